@@ -170,7 +170,8 @@ fail, and an administrator decides.
 What a stop does when a checkpoint cannot be written, because checkpoint_store has no room (checked before the guest is
 paused) or fails. The guest runs on; then shutdown shuts it down, while fail makes the stop fail. Pacemaker fences the
 node after a failed stop, unless op stop has on-fail=block. A guest that is held for an unfinished move cannot be shut
-down: with shutdown its memory is lost.
+down: its memory goes to /var/lib/ferry/checkpoint or /run/ferry/checkpoint if one of them has room, and otherwise, with
+shutdown, is lost.
 </longdesc>
 <shortdesc lang="en">when memory cannot be saved</shortdesc>
 <content type="string" default="shutdown"/>

@@ -13,6 +13,7 @@ const struct cli_option vm_options[] = {
 	{ "hypervisor", "URI", "qemu:///system", "libvirt of this node" },
 	{ "node", "NAME", NULL, "this node's name in the cluster; default: uname -n" },
 	{ "instance", "NAME", NULL, "the cluster's name of this resource; default: Pacemaker's record of finished moves is not cleaned up" },
+	{ "probe", NULL, NULL, "this monitor is the first after the cluster's start or a cleanup" },
 	{ "peers", "NAMES", NULL, "without a gate: the nodes that may run the guest, separated by blanks; default: all" },
 	{ "transport", "WORD", "tls", "how the nodes' libvirt daemons reach each other: tls, ssh or tcp" },
 	{ "address-attribute", "NAME", NULL,
@@ -106,6 +107,7 @@ int vm_read_opts(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
 		r = cli_get_name(c, "domain", &o->domain, e);
 	if (r == 0 && cli_get(c, "instance"))
 		r = cli_get_name(c, "instance", &o->instance, e);
+	o->probe = cli_flag(c, "probe");
 	if (r == 0 && cli_get(c, "gate"))
 		r = cli_get_name(c, "gate", &o->gate, e);
 	if (r == 0)

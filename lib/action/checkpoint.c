@@ -14,8 +14,6 @@
 #include "lib/edge/virt_memory.h"
 #include "lib/model/ocf.h"
 
-#define BEYOND_RAM (32 * 1024 * 1024)	/* the rest of an image: device state, the domain's XML, QEMU's framing */
-
 int checkpoint_store(const struct store_name *name, struct ferry_deadline d, char *path, struct store *ret_store,
 		     struct ferry_error *e)
 {
@@ -80,7 +78,7 @@ int checkpoint_begin(struct virt_conn *c, struct virt_dom *dom, const struct sto
 	ret_new->s = *s;
 	r = describe(c, dom, node, &ret_new->m, e);
 	if (r == 0)
-		r = store_begin(s, ret_new->m.domain, ret_new->m.id, reserve ? ret_new->m.ram_kib * 1024 + BEYOND_RAM : 0,
+		r = store_begin(s, ret_new->m.domain, ret_new->m.id, reserve ? ret_new->m.ram_kib * 1024 + CHECKPOINT_BEYOND_RAM : 0,
 				&ret_new->n, e);
 	if (r < 0)
 		checkpoint_abort(ret_new);

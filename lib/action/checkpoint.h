@@ -12,6 +12,8 @@
 #include "lib/edge/store.h"
 #include "lib/model/store_name.h"
 
+#define CHECKPOINT_BEYOND_RAM (32 * 1024 * 1024)	/* the rest of an image: device state, the domain's XML, QEMU's framing */
+
 struct checkpoint_how {
 	bool compress;
 	unsigned int bandwidth_mib;	/* 0: no limit */

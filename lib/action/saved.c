@@ -27,7 +27,7 @@ static int look_in(struct virt_conn *c, const char *dir, const char *domain, con
 
 void saved_look(struct virt_conn *c, const struct vm_opts *o, const char *node, const char *domain, struct saved *s)
 {
-	struct store_name dirs[2];
+	struct store_name dirs[CHECKPOINT_DIRS];
 	int n = vm_checkpoint_dirs(o, dirs, NULL);
 
 	for (int i = 0; i < n; i++) {

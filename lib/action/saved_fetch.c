@@ -106,7 +106,7 @@ int saved_by_ferryd(const struct vm_ctx *v, const char *id, struct ferry_error *
 	struct ferryd_holder *all = calloc(SAVED_HOLDERS_MAX, sizeof *all);
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct manifest had = { .chunks = NULL };
-	struct store_name dirs[2];
+	struct store_name dirs[CHECKPOINT_DIRS];
 	size_t n = 0;
 	int r = all ? vm_checkpoint_dirs(v->o, dirs, e) : error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 

@@ -22,7 +22,8 @@ struct vm_opts {
 	const char *gate;	/* DRBD resource of its gate; NULL: its storage needs none */
 	const char *hypervisor;	/* libvirt URI of this node */
 	const char *node;	/* this node's name */
-	const char *instance;	/* the cluster's name of this resource, for lib/edge/history.h; NULL: by hand, or no time for it */
+	const char *instance;	/* the cluster's name of this resource, for lib/edge/history.h; NULL: by hand */
+	bool probe;		/* this monitor is Pacemaker's first, after its start or a cleanup */
 	const char *peers;	/* without a gate: nodes that may run it, blank-separated; NULL: any */
 	const char *transport;	/* tls, ssh, tcp: how libvirtds reach each other */
 	const char *address_attribute;	/* node attribute with the address that others move to; NULL: the node's name */

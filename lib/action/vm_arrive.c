@@ -87,8 +87,7 @@ static void note_arrival(struct vm_ctx *v)
 	if (!v->o->gate)
 		guest_tell_arrival(v->dom, v->o->downtime_ms);
 	vm_config_give_back(v);
-	if (v->o->instance)
-		history_begin(v->o->instance);
+	history_note(v->o->instance, HISTORY_DUE);
 }
 
 int vm_migrate_from(const struct vm_opts *o, const char *source, struct ferry_error *e)

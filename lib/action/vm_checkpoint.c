@@ -12,6 +12,7 @@
 #include "lib/action/guest_priv.h"
 #include "lib/base/log.h"
 #include "lib/edge/stamp_io.h"
+#include "lib/edge/virt_facts.h"
 #include "lib/model/ocf.h"
 
 #define RESUME_SHARE 4		/* a quarter of the action's time, at most ... */
@@ -19,12 +20,31 @@
 #define HELD_MAX_MS 10000	/* a held guest that cannot be saved is only ended */
 #define COPIES_SHARE 10
 #define COPIES_MAX_MS 10000
+#define SPARE_LEFT (128 * 1024 * 1024)	/* bytes that must stay free beside STORE_SPARE, where libvirt and Pacemaker write too */
 
-/* Held memory goes into a directory, because a volume is not writable if this node is not Primary. */
-static void held_name(const struct vm_opts *o, struct store_name *ret_name)
+/*
+ * The directory for memory that a failed move would otherwise lose. It is chosen beforehand, because QEMU cannot save a guest a second time. If none has room
+ * for all of the RAM, the first is tried anyway: pages of zeros take none.
+ */
+static void rescue_name(const struct vm_ctx *v, struct store_name *ret_name)
 {
-	if (vm_checkpoint_name(o, ret_name, NULL) < 0 || ret_name->is_volume)
-		store_name_parse(STORE_DEFAULT, ret_name, NULL);
+	struct store_name dirs[CHECKPOINT_DIRS];
+	int n = vm_checkpoint_dirs(v->o, dirs, NULL);
+	uint64_t kib;
+
+	store_name_parse(n > 0 ? dirs[0].dir : STORE_DEFAULT, ret_name, NULL);
+	if (virt_ram_kib(v->dom, &kib, NULL) < 0)
+		return;
+	for (int i = 0; i < n; i++) {
+		uint64_t left = strcmp(dirs[i].dir, STORE_SPARE) == 0 ? SPARE_LEFT : 0;
+
+		if (store_dir_room(dirs[i].dir) < kib * 1024 + CHECKPOINT_BEYOND_RAM + left)
+			continue;
+		if (i > 0)
+			log_warning("%s: %s has no room for its memory, which goes to %s instead", v->domain, dirs[0].dir, dirs[i].dir);
+		*ret_name = dirs[i];
+		return;
+	}
 }
 
 /* A pause by the user is noted in the mark, so that it is restored with the guest. */
@@ -158,8 +178,10 @@ int vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e)
 		r = vm_ctx_shared(v, e);
 	if (r == 0 && v->where.shared && !v->info.mark.nonce[0])
 		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "'%s' was let run without a stamp, so nothing says which run its memory is of", v->domain);
+	if (r == 0 && v->o->rescue && !name.is_volume)
+		rescue_name(v, &name);
 	if (r == 0)
-		r = save(v, &name, v->o->store ? v->o->store : STORE_DEFAULT, "stop", e);
+		r = save(v, &name, name.is_volume ? v->o->store : name.dir, "stop", e);
 	if (r == 0)
 		return 0;
 	if (v->where.shared)	/* the save may have taken long: read the stamp again */
@@ -172,7 +194,7 @@ int vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e)
 	else
 		vm_ctx_connect(v, NULL);
 	/* Otherwise the guest is shut down next, which needs the time, and thaws it as well. */
-	if (v->dom && v->o->full_fails && !v->o->rescue)
+	if (v->dom && v->o->full_fails)
 		guest_agent_awake(v->dom, held && !v->where.plan.keep_clock, v->o->deadline);
 	return r;
 }
@@ -183,7 +205,7 @@ int vm_checkpoint_held(struct vm_ctx *v, struct ferry_error *e)
 	struct store_name name;
 	int r;
 
-	held_name(v->o, &name);
+	rescue_name(v, &name);
 	if (vm_ctx_disk(v, &why) < 0 || vm_ctx_shared(v, &why) < 0)
 		log_warning("%s: %s", v->domain, why.text);
 	r = save(v, &name, name.dir, "held", e);

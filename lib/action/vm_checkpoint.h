@@ -12,7 +12,7 @@
  */
 int vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e);
 /* The same for a held guest (VIRT_PAUSED_USER or an I/O error, MARK_HELD), whatever stop_mode says. Saves into a directory, because a volume may not be writable
- * here. The memory stays bound to the run that its mark names. */
+ * here: the first of vm_checkpoint_dirs() that has room. The memory stays bound to the run that its mark names. */
 int vm_checkpoint_held(struct vm_ctx *v, struct ferry_error *e);
 
 /* The mark in the image of M, if M has a nonce. */
@@ -30,8 +30,10 @@ bool vm_checkpoint_waits(const struct vm_ctx *v);
 
 /* ---- vm_checkpoint_check.c ---- */
 int vm_checkpoint_name(const struct vm_opts *o, struct store_name *ret_name, struct ferry_error *e);
-/* The directories in which a guest's memory may have been saved: the default one, and checkpoint_store if that is a directory. Returns their number, or -errno. */
-int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[2], struct ferry_error *e);
+/* The directories in which a guest's memory may have been saved, the best first: checkpoint_store if that is a directory, STORE_DEFAULT, STORE_SPARE.
+ * Returns their number, or -errno. */
+#define CHECKPOINT_DIRS 3
+int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[CHECKPOINT_DIRS], struct ferry_error *e);
 /* Check that checkpoint_store and stop_mode fit each other, the gate and the guest's own disks (XML, LEN; NULL: not known). */
 int vm_checkpoint_check(const struct vm_opts *o, const char *xml, size_t len, struct ferry_error *e);
 /* Without a gate: if the stamp is on a volume, the guest needs a uuid, and its disks must be other volumes of the same resource. If not, an earlier checkpoint_store

@@ -24,16 +24,19 @@ int vm_checkpoint_name(const struct vm_opts *o, struct store_name *ret_name, str
 	return r;
 }
 
-int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[2], struct ferry_error *e)
+int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[CHECKPOINT_DIRS], struct ferry_error *e)
 {
+	static const char *const always[CHECKPOINT_DIRS - 1] = { STORE_DEFAULT, STORE_SPARE };
 	int n = 0, r = vm_checkpoint_name(o, &ret_names[0], e);
 
 	if (r < 0)
 		return r;
 	if (!ret_names[0].is_volume)
 		n++;
-	store_name_parse(STORE_DEFAULT, &ret_names[n], NULL);
-	return n == 1 && strcmp(ret_names[0].dir, ret_names[1].dir) == 0 ? 1 : n + 1;
+	for (int i = 0; i < CHECKPOINT_DIRS - 1; i++)
+		if (strcmp(ret_names[0].dir, always[i]) != 0)
+			store_name_parse(always[i], &ret_names[n++], NULL);
+	return n;
 }
 
 /* Memory and all of the disk must be promoted together. */

@@ -164,13 +164,17 @@ static int by_libvirt(struct vm_ctx *v, int *ret_code, const char **ret_word, st
 	return 0;
 }
 
-/* Once after each start or move, by the first recurring monitor that finds the cluster at rest. */
-static void forget_moves(const struct vm_opts *o)
+/* Finished moves are forgotten once after each start or move, by the first recurring monitor that finds the cluster at rest. */
+static void tend_history(const struct vm_opts *o)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
+	enum history h = history_of(o->instance);
 
-	if (o->instance && history_is_due(o->instance) &&
-	    history_forget(o->instance, deadline_min(o->deadline, FORGET_MS), &why) < 0)
+	if (h == HISTORY_CLEAN)
+		return;
+	if (o->probe)
+		history_note(o->instance, HISTORY_PROBED);
+	else if (h != HISTORY_LEAVING && history_forget(o->instance, deadline_min(o->deadline, FORGET_MS), &why) < 0)
 		log_info("%s: what the cluster remembers of its moves is not put in order yet: %s", o->instance, why.text);
 }
 
@@ -221,8 +225,8 @@ int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **r
 			r = by_libvirt(&v, ret_code, &word, e);
 		}
 	}
-	if (r == 0 && *ret_code == OCF_SUCCESS)
-		forget_moves(o);
+	if (r == 0 && (*ret_code == OCF_SUCCESS || *ret_code == OCF_DEGRADED))
+		tend_history(o);
 	if (ret_word)
 		*ret_word = word;
 	vm_ctx_clear(&v);

@@ -14,23 +14,30 @@
 #include "lib/base/log.h"
 #include "lib/edge/detach.h"
 #include "lib/edge/drbd.h"
+#include "lib/edge/history.h"
 #include "lib/edge/move_file.h"
 #include "lib/edge/proc.h"
 #include "lib/edge/stamp_io.h"
 #include "lib/model/ocf.h"
 
+#define CERTIFY_MS 10000	/* the least time for writing the certificate */
+
 /* QEMU here is gone: record that, then write the certificate that makes the copy the heir. *ret_state: DRBD's state after that. */
 static int certify(struct mover *m, const struct drbd_state **ret_state, struct ferry_error *e)
 {
+	struct vm_opts o = *m->v.o;
 	int r = 0;
 
+	/* The mover outlives its action. Without the certificate, a crash of this node would cost the memory. */
+	if (o.deadline.at < deadline_in(CERTIFY_MS).at)
+		o.deadline = deadline_in(CERTIFY_MS);
 	if (m->rec.phase == MOVE_SENDING) {
 		step("source-gone", "%s", m->v.domain);
 		r = move_advance(&m->rec, MOVE_EV_SUCCEEDED, e);
 	}
 	if (r < 0 || !m->v.o->gate || m->relay)
 		return r;
-	r = move_certify(&m->rec, &m->v.conf, m->v.o, e);
+	r = move_certify(&m->rec, &m->v.conf, &o, e);
 	if (r < 0) {
 		error_context(e, "'%s' has moved to %s, but its certificate could not be written", m->v.domain,
 			      m->target);
@@ -223,6 +230,7 @@ int vm_migrate_to(const struct vm_opts *o, const char *target, struct ferry_erro
 
 	if (strcmp(target, o->node) == 0)
 		return error_set(e, OCF_ERR_ARGS, EINVAL, "the target '%s' is this node", target);
+	history_note(o->instance, HISTORY_LEAVING);
 	r = detach_run(mover_main, &job, e);
 	if (r == -ECHILD) {
 		error_clear(e);

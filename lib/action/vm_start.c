@@ -249,8 +249,8 @@ int vm_start(const struct vm_opts *o, struct ferry_error *e)
 		r = handoff_take_back(&v, e);
 	if (r == 0)
 		vm_config_give_back(&v);
-	if (r == 0 && o->instance)
-		history_begin(o->instance);
+	if (r == 0)
+		history_note(o->instance, HISTORY_DUE);
 	vm_ctx_clear(&v);
 	return r;
 }

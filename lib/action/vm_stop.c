@@ -13,6 +13,7 @@
 #include "lib/action/vm_settle.h"
 #include "lib/base/log.h"
 #include "lib/edge/ferryd_run.h"
+#include "lib/edge/history.h"
 #include "lib/edge/proc.h"
 #include "lib/edge/store.h"
 #include "lib/model/ocf.h"
@@ -81,7 +82,7 @@ static int save_or_shut_down(struct vm_ctx *v, struct ferry_error *e)
 
 	if (r == 0)
 		return 0;
-	if (v->o->full_fails && !v->o->rescue)
+	if (v->o->full_fails)
 		return error_set(e, why.code, why.err, "on_full='fail', and no checkpoint could be made: %s", why.text);
 	log_warning("%s: no checkpoint could be made, so it is shut down: %s", v->domain, why.text);
 	if (!v->dom || v->info.run == VIRT_OFF)
@@ -231,6 +232,12 @@ static int stop_absent(const struct vm_ctx *v, struct ferry_error *e)
 	return vm_settle(v->domain, v->o, e);
 }
 
+/* Is this stop what Pacemaker makes of a cleanup after a move (lib/edge/history.h), and not what an administrator has asked for? */
+static bool follows_cleanup(const struct vm_opts *o)
+{
+	return o->gate && history_of(o->instance) == HISTORY_PROBED && !cluster_disabled(o->instance, deadline_min(o->deadline, ASK_MS));
+}
+
 int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -239,8 +246,8 @@ int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 	struct vm_ctx v;
 	int r;
 
-	/* A stop before Pacemaker has confirmed the move is the recovery of a failed move: save the guest's memory. */
-	if (took && o->stop_mode != VM_STOP_CHECKPOINT) {
+	/* A stop before Pacemaker has confirmed the move is the recovery of a failed move, too: save the guest's memory. */
+	if (took || follows_cleanup(o)) {
 		stopping.stop_mode = VM_STOP_CHECKPOINT;
 		stopping.rescue = true;
 	}
@@ -290,7 +297,7 @@ static int discard_saved(const struct vm_ctx *v, struct ferry_error *e)
 {
 	uint64_t newest = v->info.mark.epoch;
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct store_name dirs[2];
+	struct store_name dirs[CHECKPOINT_DIRS];
 	int n = vm_checkpoint_dirs(v->o, dirs, e), r = n < 0 ? n : 0;
 
 	for (int i = 0; r == 0 && i < n; i++) {

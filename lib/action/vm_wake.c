@@ -53,7 +53,7 @@ static int look_in(const struct vm_ctx *v, const struct store_name *name, const 
 
 static int look_in_directories(const struct vm_ctx *v, const char *uuid, struct found *f, struct ferry_error *e)
 {
-	struct store_name dirs[2];
+	struct store_name dirs[CHECKPOINT_DIRS];
 	int n = vm_checkpoint_dirs(v->o, dirs, e), r = n < 0 ? n : 0;
 
 	for (int i = 0; r == 0 && i < n; i++)

@@ -93,6 +93,19 @@ bool cluster_controls(const char *node, struct ferry_deadline d)
 	return !none;
 }
 
+bool cluster_disabled(const char *rsc, struct ferry_deadline d)
+{
+	const char *const argv[] = { "crm_resource", "--resource", rsc, "--meta", "--get-parameter", "target-role", NULL };
+	struct run_result res;
+	bool stopped;
+
+	if (ask(argv, NULL, d, &res, NULL) < 0)
+		return false;
+	stopped = strncasecmp(res.out, "stopped", strlen("stopped")) == 0;
+	run_result_clear(&res);
+	return stopped;
+}
+
 int cluster_idle(struct ferry_deadline d, bool *ret_idle, struct ferry_error *e)
 {
 	static const char *const who[] = { "crmadmin", "--quiet", "--dc_lookup", NULL };

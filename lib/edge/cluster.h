@@ -29,6 +29,9 @@ bool cluster_has(const struct cluster_view *v, const char *node);
  * was lost a moment ago still counts. True also if the CIB cannot be read. */
 bool cluster_controls(const char *node, struct ferry_deadline d);
 
+/* True if the resource RSC has target-role=Stopped, as `crm resource stop` and `restart` set it. False also if the CIB cannot be read. */
+bool cluster_disabled(const char *rsc, struct ferry_deadline d);
+
 /* Whether the cluster has no transition in progress: the DC's controller reports S_IDLE. No answer is an error, never "idle". */
 int cluster_idle(struct ferry_deadline d, bool *ret_idle, struct ferry_error *e);
 

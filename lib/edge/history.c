@@ -3,8 +3,9 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <unistd.h>
+#include <string.h>
 
+#include "lib/base/cleanup.h"
 #include "lib/base/io.h"
 #include "lib/base/log.h"
 #include "lib/edge/cluster.h"
@@ -15,24 +16,32 @@
 #define MOVED_DIR "/run/ferry/moved"
 #define PATH_SIZE (sizeof MOVED_DIR + NAME_SIZE + 2)
 
+static const char *const words[] = { [HISTORY_CLEAN] = "clean", [HISTORY_LEAVING] = "leaving", [HISTORY_DUE] = "due", [HISTORY_PROBED] = "probed" };
+
 static bool path_of(const char *instance, char *ret, size_t size)
 {
-	return name_valid(instance) && (size_t)snprintf(ret, size, MOVED_DIR "/%s", instance) < size;
+	return instance && name_valid(instance) && (size_t)snprintf(ret, size, MOVED_DIR "/%s", instance) < size;
 }
 
-void history_begin(const char *instance)
+void history_note(const char *instance, enum history h)
 {
 	char path[PATH_SIZE];
 
-	if (!path_of(instance, path, sizeof path) || io_make_dirs(MOVED_DIR, 0700) < 0 || io_replace_file(path, "", 0, 0600) < 0)
-		log_debug("%s: its moves will not be forgotten", instance);
+	if (path_of(instance, path, sizeof path) && (io_make_dirs(MOVED_DIR, 0700) < 0 || io_replace_file(path, words[h], strlen(words[h]), 0600) < 0))
+		log_warning("%s cannot be written: a cleanup of %s may cost the guest its memory", path, instance);
 }
 
-bool history_is_due(const char *instance)
+enum history history_of(const char *instance)
 {
+	ferry_autofree char *text = NULL;
 	char path[PATH_SIZE];
 
-	return path_of(instance, path, sizeof path) && access(path, F_OK) == 0;
+	if (!path_of(instance, path, sizeof path) || io_read_file(path, 64, &text, NULL) < 0)
+		return HISTORY_CLEAN;
+	for (int h = HISTORY_CLEAN; h <= HISTORY_PROBED; h++)
+		if (strcmp(text, words[h]) == 0)
+			return (enum history)h;
+	return HISTORY_DUE;	/* earlier releases left the file empty */
 }
 
 int history_forget(const char *instance, struct ferry_deadline d, struct ferry_error *e)

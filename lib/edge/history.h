@@ -7,6 +7,9 @@
  *
  * So these entries are deleted, but only once the guest runs and the cluster is idle, because any change of the status makes Pacemaker replan.
  * tests/sim/forgotten shows both problems, and that this cures them.
+ *
+ * Until then a cleanup or refresh may still make Pacemaker restart a healthy guest; so it does after a failed move that has left a copy on the target, because
+ * the probes find the guest twice. Such a stop must save the memory. /run/ferry/moved/INSTANCE tells how things stand on this node.
  */
 #ifndef FERRY_HISTORY_H
 #define FERRY_HISTORY_H
@@ -16,9 +19,16 @@
 #include "lib/base/deadline.h"
 #include "lib/base/error.h"
 
-/* The resource INSTANCE was started here or moved here: note in /run/ferry/moved/INSTANCE that its old moves are to be deleted once the cluster is idle. */
-void history_begin(const char *instance);
-bool history_is_due(const char *instance);
+enum history {
+	HISTORY_CLEAN,
+	HISTORY_LEAVING,	/* a move from here was begun; if it fails, that lasts until somebody cleans up */
+	HISTORY_DUE,		/* the guest was started here or moved here: its old moves are to be deleted once the cluster is idle */
+	HISTORY_PROBED,		/* a probe has found the guest in one of these two states; the deletion is due as well */
+};
+
+/* INSTANCE is the cluster's name of the resource. NULL, for a helper that is run by hand, has no history. */
+void history_note(const char *instance, enum history h);
+enum history history_of(const char *instance);
 /* Delete, with cibadmin, every migrate_to and migrate_from that was followed on the same node by a successful start or stop, or by a monitor that found
  * nothing running. The others stay, because they still tell where the resource is. (Such a monitor follows a restart of the node's controller; with the old
  * entries, each new plan would recover the guest.) While the cluster is busy this does nothing and returns 0: the deletion is still due. */

@@ -34,6 +34,8 @@ struct store {
 };
 
 /* ---- writing ---- */
+/* How many bytes are free in the directory DIR, which is made if it is missing; 0 if it cannot take a checkpoint at all. */
+uint64_t store_dir_room(const char *dir);
 struct store_new;
 /* Begin checkpoint ID of DOMAIN and reserve RESERVE bytes for it (fallocate; a volume: its size). With -ENOSPC, E says how many
  * bytes are needed and how many there are, and nothing is left behind. */

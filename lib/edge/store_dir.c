@@ -45,6 +45,16 @@ void store_dir_name(char out[DIR_NAME_SIZE], const char *domain, const char *id,
 	snprintf(out, DIR_NAME_SIZE, "%s.%s.%s", domain, id, kind);
 }
 
+uint64_t store_dir_room(const char *dir)
+{
+	ferry_autoclose int fd = -1;
+	struct statvfs fs;
+
+	if (store_dir_open(dir, true, &fd, NULL) < 0 || fstatvfs(fd, &fs) < 0 || (fs.f_flag & ST_RDONLY))
+		return 0;
+	return (uint64_t)fs.f_bavail * fs.f_frsize;
+}
+
 static int no_room(struct store_new *n, uint64_t want, struct ferry_error *e)
 {
 	struct statvfs fs;

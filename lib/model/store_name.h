@@ -10,6 +10,7 @@
 
 #define STORE_NAME_SIZE 512
 #define STORE_DEFAULT "/var/lib/ferry/checkpoint"
+#define STORE_SPARE "/run/ferry/checkpoint"	/* in the host's RAM: for the memory of a failed move, if no disk has room for it */
 
 struct store_name {
 	bool is_volume;
