@@ -83,24 +83,27 @@ static int boots_unrestored(const struct virt_info *info, const struct guest_whe
 	return 0;
 }
 
-/* Same epoch, but no certificate, which only the source could have written: if the source is gone, boot from
- * the disk. */
+/*
+ * Same epoch, but no certificate, which only the source could have written: this copy can never run. Boot from the disk, unless the original may still be on the
+ * source. It is not if that node is gone; nor if this copy was restored, because that start had searched all nodes first. (A fenced source may be back by then.)
+ */
 static int undecided(struct virt_conn *c, struct virt_dom *dom, const struct virt_info *info,
 		     const struct guest_where *w, uint64_t disk_epoch, struct ferry_error *e)
 {
+	const bool searched = w->plan.id[0] && !w->plan.stale_fails;
 	struct cluster_view view;
-	int r = cluster_look(w->deadline, &view, e);
+	int r = searched ? 0 : cluster_look(w->deadline, &view, e);
 
 	if (r < 0)
 		return r;
-	if (info->mark.source[0] && !cluster_has(&view, info->mark.source)) {
-		log_warning("%s: the source %s of the waiting copy is gone and never certified it: booting from the disk",
+	if (searched || (info->mark.source[0] && !cluster_has(&view, info->mark.source))) {
+		log_warning("%s: the source %s of the waiting copy has lost the guest, and never certified the copy: booting from the disk",
 			    info->name, info->mark.source);
 		return boot_instead(c, dom, info, w, disk_epoch, e);
 	}
 	return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "the copy of '%s' that waits here (move %.8s from %s) has no hand-over certificate on this disk, so it may be older than the disk: it stays paused, its memory is kept; look at the guest on %s, then either move it again, or give this copy up with: ferry-vm discard --domain %s --yes",
-			 info->name, info->mark.move, info->mark.source, info->mark.source, info->name);
+			 "the copy here may be older than its disk; look for the guest on %s, and give this one up: ferry-vm discard --domain %s --yes; until then it stays paused, because its move %.8s has no hand-over certificate on this disk",
+			 info->mark.source, info->name, info->mark.move);
 }
 
 static int act(struct virt_conn *c, struct virt_dom *dom, const struct virt_info *info,
