@@ -245,6 +245,7 @@ libferry_action_a_SOURCES = \
 	lib/action/disk_score.c \
 	lib/action/gate_action.c \
 	lib/action/gate_action.h \
+	lib/action/gate_monitor.c \
 	lib/action/gate_size.c \
 	lib/action/gate_status.c \
 	lib/action/gate_status.h \
