@@ -211,8 +211,8 @@ static int ready_again(struct mover *m, struct ferry_deadline until, struct ferr
 		if (r == 0)
 			r = move_check(m, &why);
 	} while (r < 0 && m->v.info.run == VIRT_RUNNING && !deadline_passed(until));
-	if (r == 0 && deadline_passed(until))
-		r = error_set(&why, OCF_ERR_GENERIC, ETIMEDOUT, "the time is over");
+	if ((r == 0 && deadline_passed(until)) || (r == -ETIMEDOUT && deadline_passed(m->v.o->deadline)))
+		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "the time is over");
 	return r < 0 ? error_set(e, why.code, -r, "%s", why.text) : 0;
 }
 
