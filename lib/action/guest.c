@@ -85,12 +85,13 @@ static int boots_unrestored(const struct virt_info *info, const struct guest_whe
 
 /*
  * Same epoch, but no certificate, which only the source could have written: this copy can never run. Boot from the disk, unless the original may still be on the
- * source. It is not if that node is gone; nor if this copy was restored, because that start had searched all nodes first. (A fenced source may be back by then.)
+ * source. It is not if that node is gone; nor if this copy was restored, because that start had searched all nodes first, and the stamp tells of no
+ * saved original. (A fenced source may be back by then.)
  */
 static int undecided(struct virt_conn *c, struct virt_dom *dom, const struct virt_info *info,
-		     const struct guest_where *w, uint64_t disk_epoch, struct ferry_error *e)
+		     const struct guest_where *w, const struct stamp *s, struct ferry_error *e)
 {
-	const bool searched = w->plan.id[0] && !w->plan.stale_fails;
+	const bool searched = w->plan.id[0] && !w->plan.stale_fails && !s->saved;
 	struct cluster_view view;
 	int r = searched ? 0 : cluster_look(w->deadline, &view, e);
 
@@ -99,11 +100,11 @@ static int undecided(struct virt_conn *c, struct virt_dom *dom, const struct vir
 	if (searched || (info->mark.source[0] && !cluster_has(&view, info->mark.source))) {
 		log_warning("%s: the source %s of the waiting copy has lost the guest, and never certified the copy: booting from the disk",
 			    info->name, info->mark.source);
-		return boot_instead(c, dom, info, w, disk_epoch, e);
+		return boot_instead(c, dom, info, w, s->epoch, e);
 	}
 	return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "the copy here may be older than its disk; look for the guest on %s, and give this one up: ferry-vm discard --domain %s --yes; until then it stays paused, because its move %.8s has no hand-over certificate on this disk",
-			 info->mark.source, info->name, info->mark.move);
+			 "this copy may be stale; to give it up: ferry-vm discard --domain %s --yes; look for the guest on %s first. It stays paused, because its move %.8s has no hand-over certificate on this disk",
+			 info->name, info->mark.source, info->mark.move);
 }
 
 static int act(struct virt_conn *c, struct virt_dom *dom, const struct virt_info *info,
@@ -149,7 +150,7 @@ static int act(struct virt_conn *c, struct virt_dom *dom, const struct virt_info
 		}
 		return boot_instead(c, dom, info, w, disk_epoch, e);
 	case VERDICT_UNDECIDED:
-		return undecided(c, dom, info, w, disk_epoch, e);
+		return undecided(c, dom, info, w, s, e);
 	case VERDICT_OLD_DISK:
 		return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
 				 "the disk of '%s' (epoch %llu) is older than the memory that waits here (epoch %llu): it stays paused; find the newer replica of '%s' and connect it",

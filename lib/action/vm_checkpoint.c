@@ -194,7 +194,7 @@ int vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e)
 	else
 		vm_ctx_connect(v, NULL);
 	/* Otherwise the guest is shut down next, which needs the time, and thaws it as well. */
-	if (v->dom && v->o->full_fails)
+	if (v->dom && v->o->full_fails && !v->o->rescue)
 		guest_agent_awake(v->dom, held && !v->where.plan.keep_clock, v->o->deadline);
 	return r;
 }

@@ -82,7 +82,7 @@ static int save_or_shut_down(struct vm_ctx *v, struct ferry_error *e)
 
 	if (r == 0)
 		return 0;
-	if (v->o->full_fails)
+	if (v->o->full_fails && !v->o->rescue)
 		return error_set(e, why.code, why.err, "on_full='fail', and no checkpoint could be made: %s", why.text);
 	log_warning("%s: no checkpoint could be made, so it is shut down: %s", v->domain, why.text);
 	if (!v->dom || v->info.run == VIRT_OFF)
@@ -246,8 +246,9 @@ int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 	struct vm_ctx v;
 	int r;
 
-	/* A stop before Pacemaker has confirmed the move is the recovery of a failed move, too: save the guest's memory. */
-	if (took || follows_cleanup(o)) {
+	/* A stop before Pacemaker has confirmed the move is the recovery of a failed move, too: save the guest's memory. A rescue never fails the
+	 * stop, so it does not replace a checkpoint that was configured to. */
+	if (!(o->stop_mode == VM_STOP_CHECKPOINT && o->full_fails) && (took || follows_cleanup(o))) {
 		stopping.stop_mode = VM_STOP_CHECKPOINT;
 		stopping.rescue = true;
 	}

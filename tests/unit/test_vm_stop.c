@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stop that fails costs the node: what a dead mover has left fails it only where the guest, or a certificate, is at stake. */
+/* A stop that fails costs the node: what a dead mover has left fails it only where the guest, or a certificate, is at stake.
+ * And a stop that nobody has asked for does not cost the memory. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,6 +14,7 @@
 #include "lib/action/vm.h"
 #include "lib/action/vm_checkpoint.h"
 #include "lib/action/vm_settle.h"
+#include "lib/edge/history.h"
 #include "lib/edge/proc.h"
 #include "lib/model/ocf.h"
 
@@ -20,6 +22,8 @@ static enum virt_run run;
 static bool here;
 static int settled, settled_after;	/* what vm_settle() says, with the guest and without it */
 static char seen[100];
+static enum history history;
+static bool disabled;
 
 pid_t __wrap_proc_find_qemu(const char *name, const char *uuid);
 int __wrap_vm_settle(const char *domain, const struct vm_opts *o, struct ferry_error *e);
@@ -29,6 +33,8 @@ int __wrap_vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d, struct ferry_error *e);
 int __wrap_move_forget(const char *domain, struct ferry_error *e);
+enum history __wrap_history_of(const char *instance);
+bool __wrap_cluster_disabled(const char *rsc, struct ferry_deadline d);
 
 static void note(const char *what)
 {
@@ -100,6 +106,19 @@ int __wrap_move_forget(const char *domain, struct ferry_error *e)
 	return 0;
 }
 
+enum history __wrap_history_of(const char *instance)
+{
+	(void)instance;
+	return history;
+}
+
+bool __wrap_cluster_disabled(const char *rsc, struct ferry_deadline d)
+{
+	(void)rsc;
+	(void)d;
+	return disabled;
+}
+
 static int stop(int with_it, int without_it, enum virt_run as, bool by_hand)
 {
 	const struct vm_opts o = { .domain = "vm1", .node = "node1", .stop_mode = VM_STOP_CHECKPOINT, .must_save = by_hand,
@@ -150,12 +169,38 @@ static void test_what_fails(void **state)
 	assert_string_equal(seen, "settle saved settle");
 }
 
+static void test_after_a_cleanup(void **state)
+{
+	static const struct { enum history history; bool disabled; const char *seen; } cases[] = {
+		{ HISTORY_CLEAN, false, "settle ended" },
+		{ HISTORY_LEAVING, false, "settle ended" },
+		{ HISTORY_DUE, false, "settle ended" },
+		{ HISTORY_PROBED, false, "settle saved" },
+		{ HISTORY_PROBED, true, "settle ended" },	/* crm resource stop */
+	};
+	const struct vm_opts o = { .domain = "vm1", .node = "node1", .instance = "vm1", .gate = "test-vm-stop", .stop_mode = VM_STOP_DESTROY,
+				   .deadline = { INT64_MAX } };
+
+	(void)state;
+	settled = settled_after = 0;
+	run = VIRT_RUNNING;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		history = cases[i].history;
+		disabled = cases[i].disabled;
+		here = true;
+		seen[0] = '\0';
+		assert_int_equal(vm_stop(&o, NULL), 0);
+		assert_string_equal(seen, cases[i].seen);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_settled),
 		cmocka_unit_test(test_unsettled),
 		cmocka_unit_test(test_what_fails),
+		cmocka_unit_test(test_after_a_cleanup),
 	};
 
 	return cmocka_run_group_tests_name("vm_stop", tests, NULL, NULL);
