@@ -73,20 +73,23 @@ two_primaries_never_allowed() {
 	echo "the kernels of $DATA_NODES say no"
 }
 
-# replicas_identical RESOURCE: quiesced by suspending the guest behind it where it runs (DOMAIN), then compared byte by byte
-# over what DRBD gives its users (without its own meta-data at the end), every volume
-replicas_identical() { # RESOURCE DOMAIN
+# replicas_identical RESOURCE DOMAIN: quiesced by suspending the guest behind it where it runs, then compared
+replicas_identical() {
 	at=$(where "$2")
 	on "$at" "virsh -q suspend $2 && sync" || return 1
-	minor=$(($(echo "$1" | tr -dc 0-9)))
 	wait_until "$1 in sync" 60 redundant "$1" || return 1
-	same=0
-	for image in "$1:$minor" "$1v1:1$minor"; do
-		[ -e "$FERRY_LAB_DIR/nodes/node1/${image%:*}.img" ] || continue
-		bytes=$(on "$at" "blockdev --getsize64 /dev/drbd${image#*:}")
-		cmp -n "$bytes" "$FERRY_LAB_DIR/nodes/node1/${image%:*}.img" "$FERRY_LAB_DIR/nodes/node2/${image%:*}.img" || same=1
-		echo "$bytes bytes of ${image%:*} are compared"
-	done
+	replicas_same "$1"
+	same=$?
 	on "$at" "virsh -q resume $2"
 	return $same
+}
+
+# replicas_same RESOURCE: byte by byte over what DRBD gives its users (without its own meta-data at the end), every volume. Also fails while a write is under way.
+replicas_same() {
+	for image in "$1:${1#r}" "$1v1:1${1#r}"; do
+		[ -e "$FERRY_LAB_DIR/nodes/node1/${image%:*}.img" ] || continue
+		bytes=$(on node1 "echo \$((\$(</sys/block/drbd${image#*:}/size) * 512))") && [ "$bytes" -gt 0 ] &&
+			cmp -n "$bytes" "$FERRY_LAB_DIR/nodes/node1/${image%:*}.img" "$FERRY_LAB_DIR/nodes/node2/${image%:*}.img" || return 1
+		echo "$bytes bytes of ${image%:*} are compared"
+	done
 }

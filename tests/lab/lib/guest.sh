@@ -97,12 +97,17 @@ witness_now() { tail -n 1 "$FERRY_LAB_DIR/witness.$1" | cut -d' ' -f3-; }
 # booted_anew RESOURCE NONCE: the guest on it is another boot than the one of this nonce
 booted_anew() { [ "$(witness_now "$1" | cut -d' ' -f1)" != "$2" ]; }
 
-# witness_ticks RESOURCE NUMBER: the counter has gone on by NUMBER since now
+# witness_ticks RESOURCE NUMBER: the counter has gone on by NUMBER since now, or since a boot that comes meanwhile
 witness_ticks() {
-	witness_from=$(witness_now "$1" | cut -d' ' -f2)
-	wait_until "$2 ticks of the guest on $1" "${3:-60}" witness_past "$1" $((${witness_from:-0} + $2))
+	witness_from=$(witness_now "$1" | cut -d' ' -f1,2)
+	witness_nonce=${witness_from% *} witness_from=${witness_from#* }
+	wait_until "$2 ticks of the guest on $1" "${3:-60}" witness_advanced "$1" "$2"
 }
 witness_past() { [ "$(witness_now "$1" | cut -d' ' -f2)" -ge "$2" ]; }
+witness_advanced() {
+	! booted_anew "$1" "$witness_nonce" || witness_from=0
+	witness_past "$1" $((${witness_from:-0} + $2))
+}
 
 # witness_since RESOURCE MS: what was seen from this moment on (milliseconds of the epoch), judged: one line
 #   "kept NONCE from COUNTER to COUNTER, longest pause MS ms, errors N" or "lost: why". Fails if lost.

@@ -22,22 +22,36 @@ judged() {
 	}' "$FERRY_LAB_DIR/witness.r0"
 }
 
+has_qemu() { on "$1" 'pgrep -f "[g]uest=vm1,"' >/dev/null; }
+
+# judge_outcome: fills $outcome, before anything is cleaned up: the guest runs, on the source or the target; or it is blocked, and the cluster tells why
+judge_outcome() {
+	ticked=$(witness_now r0)
+	wait_until "the guest to run, or a reason why not" 30 runs_or_blocked || { why="the guest stands still, and no reason is told"; return 1; }
+	[ "$outcome" != blocked ] || failures | grep -q '"vm1_migrate_to_0"' || { why="blocked, though its migrate_to has not failed"; return 1; }
+}
+runs_or_blocked() {
+	sleep 0.5
+	if [ "$(witness_now r0)" != "$ticked" ]; then
+		if on "$at" 'grep -q "^ *0: .* ro:Primary" /proc/drbd'; then outcome=source; else outcome=target; fi
+	else
+		remembered | grep -v '"disk-vm1_monitor.* exitcode="19' | grep -q ' exitreason="[^"]' && still_at_rest && [ "$(witness_now r0)" = "$ticked" ] && outcome=blocked
+	fi
+}
+
 # judge EXPECTED: fills $seen, $pause, $recovery; fails, with $why, where something is not as it must be. $since and $at: when the move began, and where;
-# $struck and $row: when the fault struck, and which
+# $struck: when the fault struck
 judge() {
 	# shellcheck disable=SC2046 # words
 	set -- "$1" $(judged "$since" "$struck")
 	seen=$2 pause=$3 recovery=$4
-	[ "$(on node1 'virsh -q list --all --name | grep -cx vm1')$(on node2 'virsh -q list --all --name | grep -cx vm1')" != 11 ] ||
-		{ why="a copy is left on the other node"; return 1; }
+	no has_qemu node1 || no has_qemu node2 || { why="a copy is left on the other node"; return 1; }
 	# without a promotion the streams prove nothing: there need not be one where the guest has stayed
 	said=$(never_two_primaries r0 "$since") || case $said in
 	*"no promotion"*) is_on vm1 "$at" || { why=$said; return 1; } ;;
 	*) why=$said; return 1 ;;
 	esac
-	case $row in
-	replication_cut | *_alone | *_dies | resync) said=$(replicas_identical r0 vm1 2>&1) || { why="the replicas differ: $said"; return 1; } ;;
-	esac
+	wait_until "replicas that are the same" 10 replicas_same r0 || { why="the replicas differ: $(replicas_same r0 2>&1)"; return 1; }
 	case $1$seen in
 	Kkept | Bbooted | Ekept | Ebooted) ;;
 	*) why="its memory was to be $1"; return 1 ;;

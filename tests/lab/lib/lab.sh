@@ -61,18 +61,21 @@ lab_disks() {
 	done
 }
 
+# the processors that this process may use, a line each
+lab_cpus() {
+	awk '/^Cpus_allowed_list/ { print $2 }' /proc/self/status | tr ',' '\n' | awk -F- '{ for (i = $1; i <= (NF > 1 ? $2 : $1); i++) print i }'
+}
+
 # words for the nodes and the power switch
 lab_config() {
 	mkdir -p "$FERRY_LAB_DIR/etc" "$FERRY_LAB_DIR/uml"
-	cpus=$(awk '/^Cpus_allowed_list/ { print $2 }' /proc/self/status | tr ',' '\n' |
-		awk -F- '{ for (i = $1; i <= (NF > 1 ? $2 : $1); i++) printf "%d ", i }')
 	cat >"$FERRY_LAB_DIR/config" <<-WORDS
 	KERNEL='${lab_kernel% *}'
 	MODULES='${lab_kernel#* }'
 	ROOT='$lab_root'
 	NETNS='$NETNS'
 	MEMORY_MIB='${FERRY_LAB_MEMORY_MIB:-2048}'
-	CPUS='$cpus'
+	CPUS='$(lab_cpus | paste -sd' ')'
 	WORDS
 	(umask 077 && dd if=/dev/urandom of="$FERRY_LAB_DIR/etc/authkey" bs=256 count=1 status=none)
 	many_config
@@ -183,4 +186,15 @@ lab_trap() {
 	trap 'exit 129' HUP
 	trap 'exit 130' INT
 	trap 'exit 143' TERM
+}
+
+# take QUEUE WORD...: prints the next word of a queue that several labs work off together; who finds it missing writes these into it. Fails where none is left.
+take() {
+	(
+		flock 8
+		queue=$1
+		shift
+		[ -e "$queue" ] || printf '%s\n' "$@" >"$queue"
+		[ -s "$queue" ] && head -n 1 "$queue" && sed -i 1d "$queue"
+	) 8>"$1.lock"
 }

@@ -64,9 +64,14 @@ test_begin() {
 # more WORD...: the words, where all is to be run (FERRY_LAB_ALL=1), else nothing: for cells that resemble their neighbours and take long
 more() { [ -z "${FERRY_LAB_ALL:-}" ] || echo "$@"; }
 
+# healthy: all nodes are there, nothing has failed, vm1 is on one node, with its gate and the Primary, and the replicas are up to date
 healthy() {
-	online node1 node2 node3 && [ -z "$(failures)" ] && case $(where vm1) in node1 | node2) ;; *) false ;; esac &&
-		is_on gate-vm1 "$(where vm1)" && promoted_on c-disk-vm1 "$(where vm1)" && redundant r0
+	healthy_on='//resource[@id="vm1"]/node'
+	[ "$(on node3 'crm_mon -1 --output-as=xml --include=none,dc,nodes,resources,failures' | xmllint --xpath "
+		//current_dc/@present='true' and count(//nodes/node[@online='true' and @pending='false']) = 3 and
+		not(//failure[@exitcode != 190 and @exitcode != 191]) and count($healthy_on) = 1 and count(//resource[@id='gate-vm1']/node) = 1 and
+		//resource[@id='gate-vm1']/node/@name = $healthy_on/@name and
+		//clone[@id='c-disk-vm1']/resource[@role='Promoted']/node/@name = $healthy_on/@name" - 2>/dev/null)" = true ] && redundant r0
 }
 redundant() {
 	for node in $DATA_NODES; do

@@ -31,14 +31,14 @@ wait_until() {
 		wait_now=$(now_ms)
 		wait_pause=$(((wait_now - wait_asked) * 2))
 		[ $wait_pause -gt 100 ] || wait_pause=100
-		[ $wait_pause -lt 1000 ] || wait_pause=999
+		[ $wait_pause -lt 2000 ] || wait_pause=2000
 		if [ "$wait_now" -ge "$wait_end" ]; then
 			progress_end
 			echo "# gave up after $(((wait_now - wait_begin) / 1000)) s: $wait_what" >&2
 			return 1
 		fi
 		[ ! -t 2 ] || progress "waiting for $wait_what, $(((wait_now - wait_begin) / 1000)) s"
-		sleep "0.$wait_pause"
+		sleep "${wait_pause}e-3"
 		wait_asked=$(now_ms)
 	done
 	progress_end
