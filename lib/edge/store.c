@@ -66,7 +66,7 @@ int store_begin(const struct store *s, const char *domain, const char *id, uint6
 	n->kind = s->kind;
 	n->dir = n->fd = -1;
 	n->path = strdup(s->path);
-	n->buf = store_io_alloc(STORE_GATHER);
+	n->buf = store_io_alloc(STORE_WRITE);
 	strcpy(n->domain, domain);
 	strcpy(n->id, id);
 	if (!n->path || !n->buf)
@@ -113,16 +113,16 @@ static int put_held(struct store_new *n, struct ferry_error *e)
 	return r;
 }
 
-/* Collect small chunks: each write waits for the disk, or for the peer of a replicated one. */
+/* Collect chunks: each write waits for the disk, or for the peer of a replicated one. */
 int store_put(struct store_new *n, const void *buf, size_t len, struct ferry_error *e)
 {
 	int r = 0;
 
-	if (n->held + len > STORE_GATHER)
+	if (n->held + len > STORE_WRITE)
 		r = put_held(n, e);
 	if (r < 0)
 		return r;
-	if (n->held == 0 && len > STORE_GATHER / 2)
+	if (n->held == 0 && len > STORE_WRITE / 2)
 		return put_now(n, buf, len, e);
 	memcpy(n->buf + n->held, buf, len);
 	n->held += len;

@@ -9,6 +9,8 @@
 #include "lib/base/io.h"
 #include "lib/edge/store_priv.h"
 
+#define HUGE_PAGE (2 * 1024 * 1024)
+
 void store_io_direct(int fd)
 {
 	int flags = fcntl(fd, F_GETFL);
@@ -46,7 +48,12 @@ void *store_io_alloc(size_t len)
 {
 	void *p = NULL;
 
-	return posix_memalign(&p, STORE_BLOCK, len) == 0 ? p : NULL;
+	if (posix_memalign(&p, len < HUGE_PAGE ? STORE_BLOCK : HUGE_PAGE, len) != 0)
+		return NULL;
+	/* A disk takes only so many separate pieces of memory in one request. */
+	if (len >= HUGE_PAGE)
+		madvise(p, len, MADV_HUGEPAGE);
+	return p;
 }
 
 void store_cached_open(struct store_cached *c, int fd, uint64_t len)

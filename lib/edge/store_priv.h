@@ -5,7 +5,8 @@
 
 #include "lib/edge/store.h"
 
-#define STORE_GATHER (1024 * 1024)	/* small pieces are written, and read, together */
+#define STORE_GATHER (1024 * 1024)	/* small pieces are read together */
+#define STORE_WRITE (8 * 1024 * 1024)	/* bytes in one write: the disk gets several large requests at a time */
 
 struct store_new {
 	enum store_kind kind;
@@ -17,7 +18,7 @@ struct store_new {
 	uint64_t off;		/* bytes of data written, without what BUF still holds */
 	uint64_t size;		/* of FD, where it cannot grow; else UINT64_MAX */
 	uint64_t seq;		/* of the volume's header */
-	unsigned char *buf;	/* STORE_GATHER bytes, aligned */
+	unsigned char *buf;	/* STORE_WRITE bytes, aligned */
 	size_t held;		/* bytes in BUF */
 	store_grown_fn grown;	/* may be NULL */
 	void *grown_arg;

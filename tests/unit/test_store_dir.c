@@ -275,7 +275,7 @@ static void test_directory_no_room(void **state)
 	struct store s = ck_directory();
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct store_new *n = NULL;
-	struct rlimit was, small = { 2 << 20, 0 };
+	struct rlimit was, small = { 10 << 20, 0 };
 	struct manifest m;
 	int r;
 
@@ -291,7 +291,7 @@ static void test_directory_no_room(void **state)
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
 	error_clear(&e);
 	n = NULL;
-	r = store_begin(&s, "vm1", ID_A, 3 << 20, &n, &e);
+	r = store_begin(&s, "vm1", ID_A, 11 << 20, &n, &e);
 	if (r == 0) {	/* where room cannot be reserved */
 		store_abort(n);
 		r = -ENOSPC;
@@ -303,7 +303,7 @@ static void test_directory_no_room(void **state)
 	for (r = 0; r == 0;)
 		r = store_put(n, block, CHUNK_BYTES, &e);
 	assert_int_equal(r, -ENOSPC);
-	assert_non_null(strstr(e.text, "after 2097152 bytes"));
+	assert_non_null(strstr(e.text, "after 8388608 bytes"));
 	store_abort(n);
 	assert_int_equal(ck_files(), 0);
 	/* And the manifest alone that does not go in. */

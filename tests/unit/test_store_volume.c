@@ -114,11 +114,12 @@ static void test_volume_room(void **state)
 	memset(block, 'f', CHUNK_BYTES);
 	n = begun(&s, "vm1", ID_B);
 	error_clear(&e);
-	for (r = 0; r == 0;)
-		r = store_put(n, block, CHUNK_BYTES, &e);
+	for (int i = 0; i < (VOLUME_BYTES - STAMP_AREA) / CHUNK_BYTES; i++)	/* too much only by the volume's header */
+		assert_int_equal(store_put(n, block, CHUNK_BYTES, &e), 0);
+	r = store_prepare(n, &(struct manifest){ .chunks = NULL }, &e);
 	assert_int_equal(r, -ENOSPC);
 	store_abort(n);
-	assert_non_null(strstr(e.text, "after 14680064 bytes"));
+	assert_non_null(strstr(e.text, "after 8388608 bytes"));
 	ck_flip(ck_volume, VOLUME_BYTES - STAMP_AREA, 0x53);
 	fd = open(ck_volume, O_RDONLY | O_CLOEXEC);
 	assert_int_equal(io_pread_all(fd, block, STAMP_AREA, VOLUME_BYTES - STAMP_AREA), 0);

@@ -126,7 +126,7 @@ witness_ticks r0 5
 ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 
 # --- a thin store: its file system has promised the room, and what is below it runs full half-way
-on "$at" "modprobe loop && mkdir -p /run/thin && mount -t tmpfs -o size=8m none /run/small && truncate -s 128M /run/small/disk &&
+on "$at" "modprobe loop && mkdir -p /run/thin && mount -t tmpfs -o size=12m none /run/small && truncate -s 128M /run/small/disk &&
 	mkfs.ext4 -q -m 0 -O ^has_journal /run/small/disk && mount -o loop,errors=continue /run/small/disk /run/thin && rmdir /run/thin/lost+found"
 since=$(now_ms)
 ok "a store that runs full half-way is told" refused "on_full='fail'.*/run/thin after [1-9]" "ferry-vm stop $vm --stop-mode checkpoint --on-full fail --store /run/thin"
