@@ -17,6 +17,8 @@ $3 == "libvirt" && $5 == "sent" { spend($1, "libvirt's finish"); next }
 $3 == "libvirt" && $5 == "resumed" { spend($1, "the first tick"); next }
 $3 == "pacemaker" { spend($1, "start of the agent"); next }
 $5 == "source-gone" { spend($1, "certificate"); next }
+$4 == "migrate-from" && $5 == "promoted" { spend($1, "ferry-vm migrate-from, once promoted"); next }
+$4 == "migrate-from" && $5 == "verdict" { spend($1, "ferry-vm migrate-from, claim and resume"); next }
 $5 == "resumed" { spend($1, "the first tick"); next }
 $5 == "begin" { spend($1, $3 " " $4); next }
 $5 == "end" { spend($1, "Pacemaker"); next }
