@@ -11,9 +11,6 @@
 #include "lib/base/io.h"
 #include "lib/model/ocf.h"
 
-#define WRITE_BACK (16 * FRAME_CHUNK)
-#define WRITE_BACK_LAG (4 * FRAME_CHUNK)	/* other connections may still be writing so far behind this one */
-
 static int write_failed(int r, uint64_t off, struct ferry_error *e)
 {
 	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
@@ -82,9 +79,8 @@ int sink_data(const struct sink *s, uint64_t off, const struct frame_data *d, un
 		if (r < 0)
 			return r;
 	}
-	/* Start writing to the disk early, so that the flush at the end has little to do; but in large requests. */
-	if (off > WRITE_BACK && off % WRITE_BACK == WRITE_BACK_LAG)
-		sync_file_range(s->fd, 0, (off_t)(off - WRITE_BACK_LAG), SYNC_FILE_RANGE_WRITE);
+	/* Start writing to the disk now, so that the flush at the end has little to do. */
+	sync_file_range(s->fd, (off_t)off, (off_t)d->extent, SYNC_FILE_RANGE_WRITE);
 	s->table->digests[off / FRAME_CHUNK] = d->digest;
 	return 0;
 }
