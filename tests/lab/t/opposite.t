@@ -22,6 +22,8 @@ if [ "$(where vm2)" != "$b" ]; then
 fi
 ok "vm1 is on $a, vm2 on $b" wait_until "both guests" 60 both_well "$a" "$b"
 
+limit=$(on node3 'crm_attribute -n migration-limit -G -q')
+ok "two may move at a time" on node3 'crm_attribute -n migration-limit -v 2'
 for round in 1 2; do
 	since=$(now_ms)
 	on node3 "crm resource migrate vm1 $b; crm resource migrate vm2 $a" >/dev/null 2>&1
@@ -35,7 +37,7 @@ for round in 1 2; do
 	c=$a a=$b b=$c
 done
 
-on node3 "crm resource clear vm1; crm resource clear vm2" >/dev/null 2>&1
+on node3 "crm resource clear vm1; crm resource clear vm2; crm_attribute -n migration-limit -v $limit" >/dev/null 2>&1
 cluster_idle 120
 ok "clearing both moves leaves the guests where they are" both_at "$a" "$b"
 is "nothing has failed" "$(failures)" ""
