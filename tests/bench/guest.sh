@@ -4,10 +4,10 @@
 # The guest of those benchmarks that run on this machine itself (alone), and how they time what they do with it. To be sourced after lib.sh; $dir is alone's DIR.
 # shellcheck disable=SC2034,SC2154 # some are the benchmark's, and for it
 
-# guest_filled MIB: its boot sector, which fills half of its memory with what no compressor makes smaller
+# guest_filled MIB [OPTIONS]: its boot sector, which fills half of its memory with what no compressor makes smaller
 guest_filled() {
 	mkdir -p "$FERRY_LAB_DIR/bin" || return 1
-	WITNESS_OPTIONS="--defsym FILL=$(($1 * 1048576 / 2)) --defsym SCATTER=1"
+	WITNESS_OPTIONS="--defsym FILL=$(($1 * 1048576 / 2)) --defsym SCATTER=1 ${2:-}"
 	guest_build
 }
 

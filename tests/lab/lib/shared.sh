@@ -19,7 +19,7 @@ shared_up() {
 }
 
 shared_xml() {
-	guest_xml "$1" none | sed -e "s/<disk type='block'/<disk type='network'/; s/ io='native'//" \
+	guest_xml "$1" none "${2:-}" | sed -e "s/<disk type='block'/<disk type='network'/; s/ io='native'//" \
 		-e "s,<source dev=.*,<source protocol='nbd' name='$1'><host name='10.77.0.254' port='10809'/></source>,"
 }
 

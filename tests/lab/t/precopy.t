@@ -91,7 +91,18 @@ ok "shared: it was paused for that" stepped "$since" "node1 ferry-vm migrate-to 
 ok "shared: and runs there" runs node2 vm3
 ok "shared: it is told how long it stood still" matches "$(by_node node2 migrate-from --source node1)" 'vm3 stood still for [0-9]+ ms until all of its memory was here'
 went_on "shared: with its memory" vm3
-ok "shared: it can be stopped" by_node node2 stop --stop-mode destroy
+
+# --- slowed down, the default. How much is enough depends on the machine (tests/bench/precopy): so after two steps a longer pause is allowed.
+since=$(now_ms)
+by_node node2 migrate-to --target node1 --bandwidth 8 >"$answer" &
+hand=$!
+ok "auto-converge: it is slowed down, step by step" wait_until "that" 60 grep -q 'its CPUs are slowed down by [3-9]0 %' "$answer"
+on node2 'virsh -q migrate-setmaxdowntime vm3 60000'
+wait "$hand"
+is "auto-converge: it arrives" $? 0
+ok "auto-converge: and runs there" runs node1 vm3
+went_on "auto-converge: with its memory" vm3
+ok "shared: it can be stopped" by_node node1 stop --stop-mode destroy
 shared_down
 unset WITNESS_OPTIONS
 witness_unwatch
