@@ -112,6 +112,8 @@ strike_turned_back() { on node3 "crm_resource --clear -r vm1 -Q; crm_resource --
 # as pcs does it: crm_resource refuses while it believes the guest to be there
 strike_second_move() { on node3 "cibadmin -M -o constraints -X '<rsc_location id=\"cli-prefer-vm1\" node=\"$at\"/>'"; }
 strike_clear() { on node3 'crm_resource --clear -r vm1 -Q'; }
+# An earlier cell may have left a "degraded". Its cleanup would wait for the action that stands still, and that for the end of the strike.
+before_cleanup() { [ -z "$(remembered)" ] || { strike_cleanup && rest 60 && wait_until "a healthy cluster" 60 healthy; }; }
 strike_cleanup() { on node3 'crm_resource --cleanup'; }
 strike_clear_cleanup() { strike_clear && rest 60 && on node3 'crm_resource --cleanup -r vm1'; }
 strike_refresh() { on node3 'crm_resource --refresh'; }
