@@ -9,6 +9,8 @@ libferry_base_a_SOURCES = \
 	lib/base/deadline.h \
 	lib/base/error.c \
 	lib/base/error.h \
+	lib/base/findings.c \
+	lib/base/findings.h \
 	lib/base/io.c \
 	lib/base/io.h \
 	lib/base/log.c \
