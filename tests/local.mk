@@ -37,6 +37,7 @@ dist_check_SCRIPTS = \
 	tests/tally
 
 include tests/net/local.mk
+include tests/virt/local.mk
 
 TESTS += $(dist_check_SCRIPTS)
 EXTRA_DIST += \
