@@ -7,6 +7,7 @@
 #
 # Set by the caller, all optional:
 #   FERRY_STAGE      what 'make install DESTDIR=...' made: goes into the nodes at their first start
+#   FERRY_LAB_KIND   three-node (the default), two-node or stock: see README.md
 #   FERRY_LAB_RELEASE  the nodes run this release of Debian (trixie, testing ...), not the machine's own: see ../release
 #   FERRY_LAB_DIR    the lab's state folder; else a new one under ${TMPDIR:-/tmp}
 #   FERRY_LAB_KEEP   where the logs of failed tests go; else ${TMPDIR:-/tmp}/ferry-lab-failed

@@ -10,7 +10,7 @@ configured() {
 	esac
 	case $(cat "$FERRY_LAB_DIR/faults" 2>/dev/null) in
 	"$1 $patience") return 0 ;;
-	*" $patience") on node3 "crm_resource -r vm1 -p handoff -v $1" ;;
+	*" $patience") admin "crm_resource -r vm1 -p handoff -v $1" ;;
 	*)
 		(FERRY_HANDOFF=$1 && ferry_config vm1 r0) | sed -E "s/timeout=[0-9]+s/timeout=${patience}s/" >"$FERRY_LAB_DIR/faults.crm"
 		crm_load "$FERRY_LAB_DIR/faults.crm"
@@ -27,7 +27,7 @@ begun() {
 	since=$(now_ms)
 	[ "$point" != precopy-running ] || on "$at" 'virsh -q migrate-setspeed vm1 2'	# MiB/s: it lasts for some seconds
 	[ "$program" = - ] || inject "$node" "$program" "$point" stop
-	on node3 "crm_resource --move -r vm1 -N $to -Q" >/dev/null 2>&1
+	admin "crm_resource --move -r vm1 -N $to -Q" >/dev/null 2>&1
 	wait_until "$program at $point" 90 cell_there || return 1
 	[ "$program" != - ] || return 0
 	injected "$node" "$program" "$point" || { on "$node" 'rm -rf /run/ferry/test'; return 1; }
@@ -41,7 +41,7 @@ goes_on() { [ "$program" = - ] || ! node_is_on "$node" || on -t 10 "$node" "pkil
 
 # cell_again: the move has passed that step by, or has failed before it: what is left of it is cleaned up
 cell_again() {
-	on node3 'crm_resource --clear -r vm1 -Q' >/dev/null 2>&1
+	admin 'crm_resource --clear -r vm1 -Q' >/dev/null 2>&1
 	rest 60
 	as_documented
 }
@@ -73,12 +73,12 @@ struck_at() {
 as_documented() {
 	! healthy || return 0
 	case $(failures) in
-	*'"vm1_'*) on node3 'crm_resource --refresh -r vm1' >/dev/null 2>&1 && rest 60 ;;
+	*'"vm1_'*) admin 'crm_resource --refresh -r vm1' >/dev/null 2>&1 && rest 60 ;;
 	esac
-	[ -z "$(failures)" ] || { on node3 'crm_resource --cleanup -r c-disk-vm1; crm_resource --cleanup -r gate-vm1' >/dev/null 2>&1 && rest 60; }
+	[ -z "$(failures)" ] || { admin 'crm_resource --cleanup -r c-disk-vm1; crm_resource --cleanup -r gate-vm1' >/dev/null 2>&1 && rest 60; }
 	! wait_until "a healthy cluster" 10 healthy || return 0
 	# a clean-up in the middle of a move may have taken the failure away, and left its count
-	on node3 'crm_resource --refresh -r c-disk-vm1' >/dev/null 2>&1 && rest 60
+	admin 'crm_resource --refresh -r c-disk-vm1' >/dev/null 2>&1 && rest 60
 	wait_until "a healthy cluster" 60 healthy
 }
 
@@ -89,7 +89,7 @@ cell_plain() {
 	cell_begin
 	program=- point=-
 	begun target || { why="the move did not get there"; return 1; }
-	on node3 'crm_resource --clear -r vm1 -Q' >/dev/null 2>&1
+	admin 'crm_resource --clear -r vm1 -Q' >/dev/null 2>&1
 	witness_ticks r0 2 || { why="the guest does not run"; return 1; }
 	# shellcheck disable=SC2046 # words
 	set -- $(judged "$since" "$since")

@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Verbs for the cluster as a whole.
 
-# online NODE...: all of them are online members, as node3, or the first that answers, sees it
+# online NODE...: all of them are online members, as the administrator's node, or the first that answers, sees it
 online() {
-	for ask in node3 node1 node2; do
-		monitor=$(on -t 60 $ask crm_mon -1 --output-as=xml --include=none,nodes,dc 2>/dev/null) && break
+	for ask in $(cat "$FERRY_LAB_DIR/admin") $DATA_NODES; do
+		monitor=$(on -t 60 "$ask" crm_mon -1 --output-as=xml --include=none,nodes,dc 2>/dev/null) && break
 	done
 	echo "$monitor" | grep -q '<current_dc present="true"' || return 1
 	for member in "$@"; do
@@ -36,18 +36,18 @@ offline() { ! online "$1"; }
 
 # cluster_idle: no transition is under way (asked of the DC by Pacemaker's own wait)
 cluster_idle() {
-	on -t "$((${1:-120} * WAIT_PATIENCE + 5))" node3 crm_resource --wait --timeout="$((${1:-120} * WAIT_PATIENCE))s"
+	admin -t "$((${1:-120} * WAIT_PATIENCE + 5))" crm_resource --wait --timeout="$((${1:-120} * WAIT_PATIENCE))s"
 }
 
 # at_rest: nothing is under way (at this moment: what a fault has set off may only begin). The DC is looked for only if the last one is it no more.
 at_rest() {
 	rest_state=
-	! read -r rest_dc 2>/dev/null <"$FERRY_LAB_DIR/dc" || rest_state=$(on node3 "crmadmin -q -t 5s -S $rest_dc" 2>/dev/null)
+	! read -r rest_dc 2>/dev/null <"$FERRY_LAB_DIR/dc" || rest_state=$(admin "crmadmin -q -t 5s -S $rest_dc" 2>/dev/null)
 	case $rest_state in
 	S_IDLE) return 0 ;;
 	S_TRANSITION_ENGINE | S_POLICY_ENGINE) return 1 ;;
 	esac
-	rest_dc=$(on node3 'crmadmin -q -t 5s -D') && echo "$rest_dc" >"$FERRY_LAB_DIR/dc" && [ "$(on node3 "crmadmin -q -t 5s -S $rest_dc")" = S_IDLE ]
+	rest_dc=$(admin 'crmadmin -q -t 5s -D') && echo "$rest_dc" >"$FERRY_LAB_DIR/dc" && [ "$(admin "crmadmin -q -t 5s -S $rest_dc")" = S_IDLE ]
 }
 # rest SECONDS: the cluster has done what it can. Not by Pacemaker's own wait: it sees no action that is under way, and waits for those that can never
 # begin, as beside a guest that is blocked.
@@ -57,7 +57,7 @@ still_at_rest() { at_rest && sleep 1.5 && at_rest; }
 # look_away: the cluster keeps its hands off from here on (maintenance mode), and nothing that it had begun is under way. Pacemaker's own
 # wait is not asked: a monitor that was cancelled counts as pending for as long as this lasts.
 look_away() {
-	on node3 'crm_attribute -n maintenance-mode -v true -q' >/dev/null &&
+	admin 'crm_attribute -n maintenance-mode -v true -q' >/dev/null &&
 		wait_until "the cluster to look away" 60 at_rest || return 1
 	for node in $DATA_NODES; do
 		wait_until "the last action on $node to end" 120 on "$node" '! pgrep -x "ferry-(vm|gate|drbd)"'

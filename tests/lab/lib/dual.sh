@@ -23,10 +23,10 @@ dual_up() {
 
 # dual_gone VM RESOURCE: stopped, and out of the configuration
 dual_gone() {
-	on -t 300 node3 "crm resource clear at-$1; crm resource cleanup c-disk-$1; crm resource stop $1; crm_resource --wait --timeout=120s
+	admin -t 300 "crm resource clear at-$1; crm resource cleanup c-disk-$1; crm resource stop $1; crm_resource --wait --timeout=120s
 		crm -F configure delete $1 at-$1 c-disk-$1 disk-$1" >/dev/null 2>&1
 	cluster_idle 120
-	on node3 "! crm_resource --locate -r $1 2>/dev/null | grep -q 'running on'"
+	admin "! crm_resource --locate -r $1 2>/dev/null | grep -q 'running on'"
 }
 
 # settled VM RESOURCE NODE: the guest is there, its disk Primary there and nowhere else, in sync, and the kernels allow no

@@ -108,22 +108,22 @@ strike_resync() { on "$to" 'drbdadm invalidate r0' || on "$at" 'drbdadm invalida
 # --- the administrator, at the wrong moment
 turned_back() { is_on vm1 "$at" && healthy; }
 claim_turned_back() { wait_until "the guest to be back" 60 turned_back; } # the guest is back, and nothing has to be cleaned up
-strike_turned_back() { on node3 "crm_resource --clear -r vm1 -Q; crm_resource --ban -r vm1 -N $to -Q"; }
+strike_turned_back() { admin "crm_resource --clear -r vm1 -Q; crm_resource --ban -r vm1 -N $to -Q"; }
 # as pcs does it: crm_resource refuses while it believes the guest to be there
-strike_second_move() { on node3 "cibadmin -M -o constraints -X '<rsc_location id=\"cli-prefer-vm1\" node=\"$at\"/>'"; }
-strike_clear() { on node3 'crm_resource --clear -r vm1 -Q'; }
+strike_second_move() { admin "cibadmin -M -o constraints -X '<rsc_location id=\"cli-prefer-vm1\" node=\"$at\"/>'"; }
+strike_clear() { admin 'crm_resource --clear -r vm1 -Q'; }
 # An earlier cell may have left a "degraded". Its cleanup would wait for the action that stands still, and that for the end of the strike.
 before_cleanup() { [ -z "$(remembered)" ] || { strike_cleanup && rest 60 && wait_until "a healthy cluster" 60 healthy; }; }
-strike_cleanup() { on node3 'crm_resource --cleanup'; }
-strike_clear_cleanup() { strike_clear && rest 60 && on node3 'crm_resource --cleanup -r vm1'; }
-strike_refresh() { on node3 'crm_resource --refresh'; }
-strike_restart() { on -t 20 node3 'setsid crm_resource --restart -r vm1 --timeout=60s >/dev/null 2>&1 &'; }
-strike_unmanage() { on node3 'crm_resource --meta -r vm1 -p is-managed -v false'; }
-strike_maintenance() { on node3 'crm_attribute -n maintenance-mode -v true -q'; }
-strike_standby_source() { on node3 "crm_standby -N $at -v on -q"; }
-strike_standby_target() { on node3 "crm_standby -N $to -v on -q"; }
+strike_cleanup() { admin 'crm_resource --cleanup'; }
+strike_clear_cleanup() { strike_clear && rest 60 && admin 'crm_resource --cleanup -r vm1'; }
+strike_refresh() { admin 'crm_resource --refresh'; }
+strike_restart() { admin -t 20 'setsid crm_resource --restart -r vm1 --timeout=60s >/dev/null 2>&1 &'; }
+strike_unmanage() { admin 'crm_resource --meta -r vm1 -p is-managed -v false'; }
+strike_maintenance() { admin 'crm_attribute -n maintenance-mode -v true -q'; }
+strike_standby_source() { admin "crm_standby -N $at -v on -q"; }
+strike_standby_target() { admin "crm_standby -N $to -v on -q"; }
 # anything that changes in the CIB makes Pacemaker plan anew
-strike_attribute() { on node3 "crm_attribute -N $at -n colour -v $(now_ms) -q"; }
+strike_attribute() { admin "crm_attribute -N $at -n colour -v $(now_ms) -q"; }
 
 # mend: what struck is no more; nodes, links and daemons are there again, all that stood still goes on, and the move is cleared
 mend() {
@@ -134,7 +134,7 @@ mend() {
 			[ ! -e '$SPEAKS'.real ] || mv '$SPEAKS'.real '$SPEAKS'
 			pgrep -x libvirtd >/dev/null' || libvirtd_start "$node" || return 1
 	done
-	on node3 'there=$(cibadmin -Q -o configuration)
+	admin 'there=$(cibadmin -Q -o configuration)
 		case $there in *\"maintenance-mode\"*) crm_attribute -n maintenance-mode -D -q ;; esac
 		case $there in *\"is-managed\"*) crm_resource --meta -r vm1 -d is-managed ;; esac
 		for n in node1 node2; do case $there in *\"standby\"*) crm_standby -D -N $n -q ;; esac; done

@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Verbs for Ferry in the lab: the shipped configuration, where things run, what was traced.
 
-# crm_load FILE [SECONDS]: into the cluster, by crmsh on node3. The 20 and 30 s that the examples give a monitor are too short for a node that has a
+# crm_load FILE [SECONDS]: into the cluster, by crmsh. The 20 and 30 s that the examples give a monitor are too short for a node that has a
 # part of a busy processor.
 crm_load() {
 	sed 's/\(op monitor .*timeout=\)[23]0s/\1120s/' "$1" |
-		on -i -t "${2:-600}" node3 'cat >/tmp/load.crm && crm -F configure load update /tmp/load.crm'
+		case $NODES in *node3) cat ;; *) grep -v '^location .* node3$' ;; esac |
+		admin -i -t "${2:-600}" 'cat >/tmp/load.crm && crm -F configure load update /tmp/load.crm'
 }
 
 # ferry_config [VM RESOURCE [MONITOR_SECONDS]]: the shipped example for this guest and resource, on stdout.
@@ -29,21 +30,21 @@ ferry_up() {
 
 # ferry_gone VM: out of the cluster again, with its disk and its gate, so that the next test finds what it expects
 ferry_gone() {
-	on -t 300 node3 "crm_resource -r c-disk-$1 --meta -p target-role -v Stopped -Q; crm_resource --wait --timeout=240s
+	admin -t 300 "crm_resource -r c-disk-$1 --meta -p target-role -v Stopped -Q; crm_resource --wait --timeout=240s
 		crm -F configure delete $1 gate-$1 c-disk-$1 disk-$1" >/dev/null 2>&1
 	rm -f "$FERRY_LAB_DIR/$1.crm"
-	cluster_idle 120 && no on node3 "cibadmin -Q | grep -q 'id=\"$1\"'"
+	cluster_idle 120 && no admin "cibadmin -Q | grep -q 'id=\"$1\"'"
 }
 
 # where RESOURCE: nodes on which the cluster says it is active
-where() { on node3 "crm_resource --locate -r $1 -Q 2>/dev/null" | sort | paste -sd' '; }
+where() { admin "crm_resource --locate -r $1 -Q 2>/dev/null" | sort | paste -sd' '; }
 is_on() { [ "$(where "$1")" = "$2" ]; }
 
 # promoted_on CLONE NODE
-promoted_on() { on node3 "crm_resource --locate -r $1 2>/dev/null" | grep -qE "on: $2 (Promoted|Master)"; }
+promoted_on() { admin "crm_resource --locate -r $1 2>/dev/null" | grep -qE "on: $2 (Promoted|Master)"; }
 
 # remembered: what the cluster lists as failed actions, one a line; none: nothing
-remembered() { on node3 "crm_mon -1 --output-as=xml --include=none,failures" | grep -oE '<failure [^>]*>' ; }
+remembered() { admin "crm_mon -1 --output-as=xml --include=none,failures" | grep -oE '<failure [^>]*>' ; }
 # failures: those that are failures; degraded: those that are not, but could be better (190, 191)
 failures() { remembered | grep -vE ' exitcode="19[01]"'; }
 degraded() { remembered | grep -E ' exitcode="19[01]"'; }
@@ -91,12 +92,12 @@ other() { if [ "$1" = node1 ]; then echo node2; else echo node1; fi; }
 
 # move_to NODE: by the stock command, and wait for it; the cluster is idle afterwards
 move_to() {
-	on node3 "crm resource migrate vm1 $1" >/dev/null 2>&1
+	admin "crm resource migrate vm1 $1" >/dev/null 2>&1
 	wait_until "vm1 on $1" 180 is_on vm1 "$1" && cluster_idle 180 && wait_until "a healthy cluster" 120 healthy
 }
 
 # tidy: what an administrator does after a failed move: clear first, then clean up
 tidy() {
-	on node3 'crm resource clear vm1; crm resource cleanup c-disk-vm1; crm resource cleanup gate-vm1; crm resource refresh vm1' >/dev/null 2>&1
+	admin 'crm resource clear vm1; crm resource cleanup c-disk-vm1; crm resource cleanup gate-vm1; crm resource refresh vm1' >/dev/null 2>&1
 	cluster_idle 120
 }

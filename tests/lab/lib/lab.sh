@@ -2,7 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # A lab's life: lab_up, lab_down, and what is in between.
 
-NODES="node1 node2 node3"
+case ${FERRY_LAB_KIND:=three-node} in
+three-node) NODES="node1 node2 node3" ;;
+two-node | stock) NODES="node1 node2" ;;
+*) echo "lab: FERRY_LAB_KIND=$FERRY_LAB_KIND: use three-node, two-node or stock" >&2; exit 2 ;;
+esac
 # shellcheck disable=SC2034 # a word for tests
 DATA_NODES="node1 node2"
 RESOURCES="r0 r1 r2"
@@ -78,6 +82,8 @@ lab_config() {
 	CPUS='$(lab_cpus | paste -sd' ')'
 	WORDS
 	(umask 077 && dd if=/dev/urandom of="$FERRY_LAB_DIR/etc/authkey" bs=256 count=1 status=none)
+	echo "$FERRY_LAB_KIND" >"$FERRY_LAB_DIR/etc/kind"
+	admin_on "${NODES##* }"
 	many_config
 	minor=0
 	for res in $RESOURCES; do
@@ -105,7 +111,7 @@ power_switch_down() {
 	rm -f "$FERRY_LAB_DIR/power-switch.pid"
 }
 
-# lab_up: three nodes, one cluster, empty but for its fencing. On failure everything is taken down again.
+# lab_up: the nodes as one cluster, empty but for its fencing. On failure everything is taken down again.
 lab_up() {
 	lab_requires || return 1
 	progress "looking for a kernel for the nodes"
@@ -182,7 +188,7 @@ lab_down() {
 
 # lab_trap: from here on the lab goes down with this script, however it ends
 lab_trap() {
-	trap 'lab_down' EXIT
+	trap 'trap "" HUP INT TERM; lab_down' EXIT
 	trap 'exit 129' HUP
 	trap 'exit 130' INT
 	trap 'exit 143' TERM

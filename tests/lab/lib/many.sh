@@ -51,7 +51,7 @@ many_up() {
 # many_redundant: every disk has two good copies; many_offered: and is offered for promotion on both nodes
 many_redundant() { [ "$(on node1 "drbdadm dstate $(many_disks)" | grep -c '^UpToDate/UpToDate$')" = "$FERRY_LAB_MANY" ]; }
 many_offered() {
-	many_redundant && [ "$(on node3 'crm_mon -1 -A --include=none,attributes' | grep -c 'master-disk-vm.*: 10000')" = $((FERRY_LAB_MANY * 2)) ]
+	many_redundant && [ "$(admin 'crm_mon -1 -A --include=none,attributes' | grep -c 'master-disk-vm.*: 10000')" = $((FERRY_LAB_MANY * 2)) ]
 }
 many_run() { [ "$(cut -d' ' -f2 "$FERRY_LAB_DIR/witness.many" | sort -u | wc -l)" = "$FERRY_LAB_MANY" ]; }
 

@@ -5,6 +5,19 @@
 # on [-i] [-t SECONDS] NODE COMMAND...: as ssh would. 124: it took too long; 125: the node does not answer. See src/on.c.
 on() { "$FERRY_LAB_DIR/bin/on" "$@"; }
 
+# admin [-i] [-t SECONDS] COMMAND...: as `on`, on the node where the administrator works
+admin() {
+	read -r admin_node <"$FERRY_LAB_DIR/admin" || return 125
+	admin_options=
+	[ "$1" != -i ] || { admin_options=-i; shift; }
+	[ "$1" != -t ] || { admin_options="$admin_options -t $2"; shift 2; }
+	# shellcheck disable=SC2086 # words
+	on $admin_options "$admin_node" "$@"
+}
+
+# admin_on NODE: choose that node; at first it is the last one. Of two nodes, choose the survivor.
+admin_on() { echo "$1" >"$FERRY_LAB_DIR/admin"; }
+
 # kill_node NODE: power loss, at once. What the node had not synced is lost.
 kill_node() { "$FERRY_LAB/power" off "$1" >/dev/null; }
 

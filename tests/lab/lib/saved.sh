@@ -5,9 +5,9 @@
 STORE=/var/lib/ferry/checkpoint
 
 # to_stop MODE: vm1's stop_mode from now on
-to_stop() { on node3 "crm_resource -r vm1 -p stop_mode -v $1" >/dev/null && cluster_idle 120; }
+to_stop() { admin "crm_resource -r vm1 -p stop_mode -v $1" >/dev/null && cluster_idle 120; }
 # stopped [VM]: by the stock command
-stopped() { on node3 "crm resource stop ${1:-vm1}" >/dev/null 2>&1; cluster_idle 240; is_on "${1:-vm1}" ""; }
+stopped() { admin "crm resource stop ${1:-vm1}" >/dev/null 2>&1; cluster_idle 240; is_on "${1:-vm1}" ""; }
 # kept NODE: how many checkpoints lie in its directory
 kept() { on "$1" "ls $STORE/*.json 2>/dev/null | wc -l"; }
 
@@ -22,7 +22,7 @@ saving_up() {
 	wait_until "the guest $1 to run" 180 test -s "$FERRY_LAB_DIR/witness.r2" && cluster_idle 120
 }
 saving_gone() {
-	on node3 "crm_resource -r $1 -p stop_mode -v destroy" >/dev/null && cluster_idle 60
+	admin "crm_resource -r $1 -p stop_mode -v destroy" >/dev/null && cluster_idle 60
 	ferry_gone "$1" && volume_clear r2 1 || return 1
 	witness_unwatch
 	witness_watch r0

@@ -67,8 +67,8 @@ more() { [ -z "${FERRY_LAB_ALL:-}" ] || echo "$@"; }
 # healthy: all nodes are there, nothing has failed, vm1 is on one node, with its gate and the Primary, and the replicas are up to date
 healthy() {
 	healthy_on='//resource[@id="vm1"]/node'
-	[ "$(on node3 'crm_mon -1 --output-as=xml --include=none,dc,nodes,resources,failures' | xmllint --xpath "
-		//current_dc/@present='true' and count(//nodes/node[@online='true' and @pending='false']) = 3 and
+	[ "$(admin 'crm_mon -1 --output-as=xml --include=none,dc,nodes,resources,failures' | xmllint --xpath "
+		//current_dc/@present='true' and count(//nodes/node[@online='true' and @pending='false']) = count(//nodes/node) and
 		not(//failure[@exitcode != 190 and @exitcode != 191]) and count($healthy_on) = 1 and count(//resource[@id='gate-vm1']/node) = 1 and
 		//resource[@id='gate-vm1']/node/@name = $healthy_on/@name and
 		//clone[@id='c-disk-vm1']/resource[@role='Promoted']/node/@name = $healthy_on/@name" - 2>/dev/null)" = true ] && redundant r0
@@ -85,7 +85,7 @@ lab_reset() {
 	fencing_fails off
 	whole || return 1
 	# shellcheck disable=SC2016 # the node expands it
-	on -t 300 node3 'for n in node1 node2 node3; do crm_standby -D -N $n -q 2>/dev/null; done; crm_resource --clear -r vm1 -Q 2>/dev/null
+	admin -t 300 'for n in '"$NODES"'; do crm_standby -D -N $n -q 2>/dev/null; done; crm_resource --clear -r vm1 -Q 2>/dev/null
 		crm_attribute -n maintenance-mode -D -q 2>/dev/null; rm -rf /run/ferry/test; crm_resource -C >/dev/null 2>&1; true'
 	for node in $DATA_NODES; do on "$node" 'rm -rf /run/ferry/test'; done
 	wait_until "a healthy cluster" 120 healthy && cluster_idle 120 && witness_ticks r0 5

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # takes: long
 # shellcheck shell=sh disable=SC1091,SC2016,SC2154 # commands for nodes are quoted here, expanded there
 # Plain DRBD, active-passive: no gate, no live migration. The memory is saved on a second volume of the disk's own resource, and

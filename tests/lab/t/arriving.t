@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # wants: faults
 # A guest that is neither here nor absent: the copy whose QEMU is still starting, as on a busy machine, and the one that ends while it is being stopped.
 # Taken for running the first would be "active on two nodes" after a refresh, and Pacemaker would stop both; a stop that fails costs the node.

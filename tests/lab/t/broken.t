@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 2
 # Ways that cannot be gone: certificates that do not fit, a node without its address. The move is refused before anything changes, the
 # reason names the cause, and the guest runs on. And migrations that break on their way: tried again as often as is allowed.
 

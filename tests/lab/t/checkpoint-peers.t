@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
-# turn: 2
 # checkpoint_peers: memory that a stop saves is on other nodes too when the stop has ended, and outlives the node that saved it. No directory is shared, no
 # volume holds it. Over a network of its own, which is cut; to a node without a ferryd; and with one node alone that has it.
 

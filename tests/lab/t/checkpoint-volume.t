@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 1
 # takes: long
 # wants: faults
 # Checkpoints on a volume of the guest's own DRBD resource: memory and disk are promoted together, on either node, also when the

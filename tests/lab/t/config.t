@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 2
 # A guest is judged by what it is now, not by its file: what was plugged in since its start and ties it to its node keeps it
 # there, and nothing is changed by the refusal. And its file may be lost on either node: it is looked after without, and a
 # move or a start gives the file back.

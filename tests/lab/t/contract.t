@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # resource-agents' own ocf-tester passes for each agent, on a node with real DRBD and libvirt, r1 and a guest of its own.
 # shellcheck shell=sh disable=SC1091,SC2016 # commands for nodes are quoted here, expanded there
 

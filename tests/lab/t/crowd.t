@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 1
 # Three guests leave their node by a standby, one of them slowly. With the shipped configuration none is paused while another one is copied.
 # doc/performance.md tells why that needs migration-limit=1.
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 1
 # What works, but could be better, is told and not touched: a disk without a second current copy (190, 191), a guest that its
 # user has paused (190).
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 2
 # takes: long
 # wants: faults
 # shellcheck shell=sh disable=SC1091,SC2016,SC2154

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
-# turn: 1
 # wants: faults
 # Memory that was saved in a directory of one node is found by a start on the other, and brought there: after a stop, and after a move that was
 # turned back when the guest stood on neither side. What is stale is left where it is.

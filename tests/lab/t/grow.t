@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 2
 # DRBD's volume grows under a running guest: stamp and gates follow by themselves, and the guest can leave as before.
 # shellcheck shell=sh disable=SC2016 # commands for nodes are quoted here, expanded there
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # takes: long
 # wants: faults
 # A guest with Debian's qemu-guest-agent: its clock is right again when it wakes, what was frozen for a save is thawed whoever was killed, and an agent

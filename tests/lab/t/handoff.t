@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
+# set: fixed
 # Both ways in which the disk follows a guest that moves: taken along by the move's own two actions (early, the default), or by Pacemaker's, one after the
 # other (ordered). Monitors every second are quiet about either. (What breaks them: the fault matrix, tests/lab/faults.)
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 2
 # wants: faults
 # Memory that is held when its guest must be stopped is saved, found again by the next start on that node, and goes on with
 # the disk it belongs to; with a newer disk it is thrown away. Done by the helpers, with the cluster looking away.

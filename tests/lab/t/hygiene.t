@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # The host does not look into a guest's disk: real udevd, LVM and md on both nodes, and a disk inside which the guest has a volume
 # group, then a RAID member. Each time it is first shown that without the shipped pieces the host does take it: the bait is good.
 # shellcheck shell=sh disable=SC1091,SC2016 # commands for nodes are quoted here, expanded there

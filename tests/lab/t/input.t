@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 1
 # Configurations that are not there, or not what they should be, given to each agent on a real node: one exit reason and its code from
 # validate-all and start, no failure of a stop, for which a node would be fenced, and nothing changed. What needs no node is in
 # tests/cli/parameters.t; names in use, sizes that differ and gates half-swapped in gate.t and disk.t.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # wants: faults
 # A gate's opening that is killed between the resume and the mark, and a gate that is to be closed next: the guest runs, whatever its mark says,
 # and must be paused before its disk goes away. (Helpers that are killed in a move: the fault matrix, tests/lab/faults.)

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 2
 # takes: long
 # A whole copy of the guest's memory that a broken move has left on the other node never runs once the guest has gone on: a new move removes it,
 # and after a crash it is proved stale. (Moves that break: the fault matrix, tests/lab/faults.)

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # A libvirtd that hangs, then none: what asks it is an error in its time, never "not running", and changes nothing; what can be told
 # without it is. Then through Pacemaker: resources that cannot be started.
 # shellcheck shell=sh disable=SC1091,SC2016,SC2086 # commands for nodes are quoted here, expanded there; words

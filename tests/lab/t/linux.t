@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 1
 # takes: long
 # A guest with a real kernel and virtio, whose memory and disk check each other with every block, moves back and forth.
 # It is suspended before each move, and resumed after it: QEMU 7.2 without KVM loses writes of a guest that runs while it

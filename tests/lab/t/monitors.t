@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # takes: long
 # Monitors every second: quiet over moves and while libvirtd hangs; each real failure is told by the resource that has it,
 # and mended without losing the guest's memory where there is one to lose.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 1
 # Two guests on two DRBD resources move in opposite directions at the same time.
 
 . "${FERRY_LAB:?}/lib.sh"

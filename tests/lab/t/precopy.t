@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 1
 # takes: long
 # wants: faults
 # A guest that changes its memory faster than it goes. Left alone it is not moved, and it is said why; paused for the rest of it, it arrives, behind a gate and

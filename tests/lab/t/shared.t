@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # takes: long
 # A guest without a gate on a disk that both nodes reach: taken over from ocf:heartbeat:VirtualDomain while it runs, moved live,
 # never started twice, started anew where its node has died.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # takes: long
 # wants: faults
 # Eight moves in a row of one guest, a fault in every fourth: what one leaves behind is the next one's beginning. FERRY_LAB_SEED draws the

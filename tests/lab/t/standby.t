@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
+# set: fixed
 # Standby of each node, ban and clear: the guest moves live and comes to no harm.
 
 . "${FERRY_LAB:?}/lib.sh"

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 3
 # Moves over tcp, tls and ssh, on a network for migrations that a node attribute names. What is judged is what crosses the wires: which
 # of them carried the memory, and whether it can be read there.
 

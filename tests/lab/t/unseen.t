@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 2
 # takes: long
 # wants: faults
 # The guest's memory has gone, and whoever should record that is killed. libvirt has written it down, so the move comes to its end by

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# turn: 1
 # A defined domain with two disks on the two volumes of one resource: it moves live, its definition with it; a managed save
 # of it is never restored; and it fails over. The witness ticks on both disks.
 
