@@ -11,8 +11,8 @@ nodes get the same promotion score, so that clearing a move leaves the guest whe
 The DRBD resource must use protocol C, fencing resource-and-stonith with DRBD's fence-peer handler, no
 allow-two-primaries, and auto-promote no where DRBD has it. Its devices must have logical blocks of 512 bytes.
 
-Where a replica is missing or not up to date, the monitor reports the disk as degraded (190, on the Promoted node 191),
-not as failed: Pacemaker lists that with the reason, and does nothing.
+A replica that is missing or not up to date is no failure. The monitor logs it, and sets the node
+attribute ferry-degraded-RESOURCE, which crm_mon -A shows, until the resource is redundant again.
 
 Use it with the clone options promotable=true promoted-max=1 promoted-node-max=1 clone-max=2 clone-node-max=1
 interleave=true, as in the file single-primary.crm among Ferry's examples. Notifications (notify=true) would only

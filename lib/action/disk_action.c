@@ -234,6 +234,7 @@ int disk_stop(const struct disk_opts *o, struct ferry_error *e)
 	if (o->instance)
 		cluster_forget_promotion(o->instance);
 	disk_set_score(o, -1);
+	disk_report_redundancy(o, NULL);
 	step("disk-stopped", "%s", o->resource);
 	return 0;
 }

@@ -37,9 +37,10 @@ int disk_succeed(const struct disk_opts *o, struct drbd_state *ret_state, struct
 int disk_demote(const struct disk_opts *o, struct ferry_error *e);
 /* Demote a disk that was promoted ahead of Pacemaker and that Pacemaker has not confirmed since: nobody else would demote it. */
 int disk_give_back(const struct disk_opts *o, struct ferry_error *e);
-/* *ret_code: 0 Secondary, 8 Primary, 7 not up. 190 and 191 instead of 0 and 8, with the reason in E: a replica is missing or out of date (a probe does not
- * check that), Pacemaker has not confirmed an early hand-off in time, or two nodes stay Primary without a move. 1 (9 on a Primary): a gate device is
- * missing or foreign, or a disk has failed or was detached. Sets the promotion score if it has changed. */
+/* *ret_code: 0 Secondary, 8 Primary, 7 not up, whatever the state of the peer. 190 and 191 instead
+ * of 0 and 8, with the reason in E, only in an idle cluster: Pacemaker has not confirmed an early
+ * hand-off, or two nodes stay Primary. 1 (9 on a Primary): a gate device is foreign, or a disk has
+ * failed or was detached. Creates missing gates; updates the promotion score and node attribute. */
 int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *ret_state,
 		 struct ferry_error *e);
 /* LEVEL 0: parameters alone; 10: configuration and host as well. */
@@ -65,6 +66,9 @@ bool disk_peer_is_member(const struct disk_opts *o, const struct drbd_conf *c);
 int disk_quality(const struct disk_opts *o, const struct drbd_state *s);
 /* Set the score that S deserves. TYPE_OP as in disk_notify(), "" for no notification. */
 void disk_offer(const struct disk_opts *o, const struct drbd_state *s, const char *type_op);
+/* Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log its changes.
+ * S is NULL for a resource that is down. */
+void disk_report_redundancy(const struct disk_opts *o, const struct drbd_state *s);
 /* A disk that has failed or was detached is an error. */
 int disk_check(const struct drbd_state *s, struct ferry_error *e);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The disk's monitor, and Pacemaker's notifications about its peers. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "lib/action/disk_dual.h"
 #include "lib/action/gate_action.h"
@@ -10,6 +11,8 @@
 #include "lib/edge/drbd.h"
 #include "lib/edge/handoff_file.h"
 #include "lib/model/ocf.h"
+
+#define ATTRIBUTE_MS 5000
 
 int disk_check(const struct drbd_state *s, struct ferry_error *e)
 {
@@ -22,6 +25,55 @@ int disk_check(const struct drbd_state *s, struct ferry_error *e)
 					 s->volumes[i].volume, s->resource, drbd_disk_name(disk), s->resource);
 	}
 	return 0;
+}
+
+/*
+ * Not by the exit codes 190 and 191: Pacemaker records those as failed actions. And if the lost
+ * peer was the DC, the new DC does not find such a monitor in the history, and waits for its
+ * cancellation to time out before it fences.
+ */
+void disk_report_redundancy(const struct disk_opts *o, const struct drbd_state *s)
+{
+	const char *value = s ? drbd_degradation(s) : NULL;
+	struct ferry_error why = FERRY_ERROR_INIT;
+	char name[NAME_SIZE + 16], text[200];
+	int r;
+
+	if (!o->instance)
+		return;
+	snprintf(name, sizeof name, "ferry-degraded-%s", o->resource);
+	r = cluster_set_attribute(name, value, o->probe, deadline_min(o->deadline, ATTRIBUTE_MS),
+				  &why);
+	if (r < 0)
+		log_warning("%s", why.text);
+	if (r == 0 || !s)
+		return;
+	drbd_redundancy_text(s, text, sizeof text);
+	if (value)
+		log_warning("%s is not redundant: %s", o->resource, text);
+	else
+		log_info("%s is redundant again", o->resource);
+}
+
+/* Unused device-mapper devices get removed, by blkdeactivate(8) or "dmsetup remove_all". */
+static int create_missing_gates(const struct disk_opts *o, const struct drbd_state *s,
+				struct ferry_error *e)
+{
+	struct dm_gate gates[DRBD_MAX_VOLUMES];
+	struct drbd_conf c;
+	unsigned int n = 0;
+	/* A resource that was brought up by hand has not passed the checks of a start. */
+	int r = o->probe ? disk_validate(o, 10, e) : 0;
+
+	if (r < 0)
+		return r;
+	drbd_conf_as_up(s, &c);
+	r = drbd_gates(&c, gates, &n, e);
+	for (unsigned int i = 0; r == 0 && i < n; i++)
+		r = dm_gate_create(&gates[i], e);
+	if (r == 0)
+		log_info("%s: created the missing gate devices", o->resource);
+	return r;
 }
 
 /* What is wrong with a resource that is up; 0 if nothing. */
@@ -37,8 +89,7 @@ static int check_health(const struct disk_opts *o, const struct drbd_state *s, s
 		return r;
 	r = dm_gate_list(o->resource, gates, DRBD_MAX_VOLUMES, &n, e);
 	if (r == 0 && n < s->nvolumes && !o->during_move)
-		r = error_set(e, OCF_ERR_GENERIC, ENODEV, "%u of the %u gate devices of '%s' are missing",
-			      s->nvolumes - n, s->nvolumes, o->resource);
+		r = create_missing_gates(o, s, e);
 	for (unsigned int i = 0; r == 0 && i < n; i++) {
 		r = dm_gate_look(&gates[i], &seen, e);
 		if (r == 0 && seen.state == GATE_FOREIGN)
@@ -91,13 +142,13 @@ int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *re
 	struct ferry_error why = FERRY_ERROR_INIT;
 	bool primary, late, lingers = false;
 	struct drbd_conf c;
-	char text[200];
 	int r = drbd_state_now(o->resource, o->deadline, ret_state, e);
 
 	if (r < 0)
 		return r;
 	if (!ret_state->exists) {
 		handoff_file_end(HANDOFF_DISK, o->resource);	/* the resource will come up Secondary, as Pacemaker expects */
+		disk_report_redundancy(o, NULL);
 		*ret_code = OCF_NOT_RUNNING;
 		return 0;
 	}
@@ -116,6 +167,7 @@ int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *re
 			e->code = OCF_FAILED_PROMOTED;
 		return r;
 	}
+	disk_report_redundancy(o, ret_state);
 	if (!o->probe && !o->during_move && ret_state->role != DRBD_PRIMARY) {
 		drbd_conf_as_up(ret_state, &c);
 		if (gate_follow(&c, false, o->deadline, &why) < 0)
@@ -127,14 +179,6 @@ int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *re
 		error_clear(e);
 		error_set(e, *ret_code, 0, "'%s' is %s here for a move, and Pacemaker has not confirmed that yet", o->resource,
 			  drbd_role_name(ret_state->role));
-		return 0;
-	}
-	/* A probe asks what is here, not how well it does. */
-	if (!o->probe && !drbd_fully_redundant(ret_state)) {
-		*ret_code = primary ? OCF_DEGRADED_PROMOTED : OCF_DEGRADED;
-		drbd_redundancy_text(ret_state, text, sizeof text);
-		error_clear(e);
-		error_set(e, *ret_code, 0, "'%s' is not redundant: %s", o->resource, text);
 	}
 	return 0;
 }

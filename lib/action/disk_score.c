@@ -5,6 +5,8 @@
 #include "lib/edge/cluster.h"
 #include "lib/edge/drbd.h"
 
+#define IDLE_MS 8000	/* for the DC's answer */
+
 int disk_score(const struct drbd_state *s)
 {
 	bool consistent = s->nvolumes > 0;
@@ -62,12 +64,25 @@ int disk_quality(const struct disk_opts *o, const struct drbd_state *s)
 	return score;
 }
 
+/*
+ * The peer's disk may be about to start. It would connect, get the full score before this node's
+ * next monitor, and attract a guest that was just created here. Only in an idle cluster is no such
+ * start pending.
+ */
+static bool peer_may_start(const struct disk_opts *o)
+{
+	bool idle = false;
+
+	return o->instance &&
+	       (cluster_idle(deadline_min(o->deadline, IDLE_MS), &idle, NULL) < 0 || !idle);
+}
+
 void disk_offer(const struct disk_opts *o, const struct drbd_state *s, const char *type_op)
 {
 	int score = disk_quality(o, s);
 
 	if (o->during_move)
 		disk_dual_offer(o, s, score, type_op);
-	else
+	else if (score != DISK_SCORE_CONSISTENT || !peer_may_start(o))
 		disk_set_score(o, score);
 }

@@ -15,6 +15,7 @@
 #include "lib/model/ocf.h"
 
 #define CONTROLLER_MS 10000	/* crmadmin waits half a minute for a controller that is not there */
+#define ATTRIBUTE_DIR "/run/ferry/attribute"
 #define SCORE_DIR "/run/ferry/score"
 #define SCORE_AGE_S 60		/* a score older than this is checked again */
 #define NO_SUCH 105 /* CRM_EX_NOSUCH: what Pacemaker's tools answer if there is no such thing */
@@ -238,4 +239,32 @@ void cluster_forget_promotion(const char *rsc)
 
 	if ((size_t)snprintf(path, sizeof path, SCORE_DIR "/%s", rsc) < sizeof path && !strchr(rsc, '/'))
 		io_remove_file(path);
+}
+
+int cluster_set_attribute(const char *name, const char *value, bool force, struct ferry_deadline d,
+			  struct ferry_error *e)
+{
+	const char *const argv[] = { "attrd_updater", "--name", name,
+				     value ? "--update" : "--delete", value, NULL };
+	ferry_autofree char *last = NULL;
+	struct run_result res;
+	char path[256];
+	bool changed;
+	int r;
+
+	if ((size_t)snprintf(path, sizeof path, ATTRIBUTE_DIR "/%s", name) >= sizeof path ||
+	    strchr(name, '/'))
+		return error_set(e, OCF_ERR_ARGS, EINVAL, "invalid attribute name '%s'", name);
+	io_read_file(path, 256, &last, NULL);
+	changed = strcmp(last ? last : "", value ? value : "") != 0;
+	if (!changed && !(force && value))
+		return 0;
+	r = ask(argv, NULL, d, &res, e);
+	if (r < 0)
+		return r;
+	run_result_clear(&res);
+	r = io_make_dirs(ATTRIBUTE_DIR, 0700);
+	if (r == 0)
+		r = value ? io_replace_file(path, value, strlen(value), 0600) : io_remove_file(path);
+	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : changed;
 }

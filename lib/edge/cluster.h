@@ -48,4 +48,12 @@ int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline d, s
  * start and a probe set them anew. */
 void cluster_forget_promotion(const char *rsc);
 
+/*
+ * Set this node's transient attribute NAME; VALUE NULL deletes it. Does nothing if that value was
+ * the last one set (remembered in /run/ferry/attribute), unless FORCE. It waits neither for the CIB
+ * nor for a DC: attrd_updater(8). Returns 1 if the value has changed, 0 if not, or -errno.
+ */
+int cluster_set_attribute(const char *name, const char *value, bool force, struct ferry_deadline d,
+			  struct ferry_error *e);
+
 #endif

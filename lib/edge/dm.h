@@ -61,6 +61,9 @@ int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry
  */
 int dm_gate_bring(const struct dm_gate *g, enum gate_goal goal, struct ferry_deadline d,
 		  struct ferry_error *e);
+/* Create the gate, closed, if it does not exist. Never changes one that exists, so another action
+ * may open it at the same time. */
+int dm_gate_create(const struct dm_gate *g, struct ferry_error *e);
 /* The volume has grown to SECTORS: give the gate that length. An open gate grows while it is in use, a closed one only if nobody has it
  * open. */
 int dm_gate_lengthen(const struct dm_gate *g, struct ferry_deadline d, struct ferry_error *e);

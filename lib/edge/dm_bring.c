@@ -57,6 +57,14 @@ static int create_closed(const struct dm_gate *g, struct ferry_error *e)
 	return r;
 }
 
+int dm_gate_create(const struct dm_gate *g, struct ferry_error *e)
+{
+	struct dm_seen seen;
+	int r = dm_gate_look(g, &seen, e);
+
+	return r < 0 || seen.state != GATE_ABSENT ? r : create_closed(g, e);
+}
+
 static int load_and_swap(const struct dm_gate *g, const struct dm_seen *l, enum gate_goal goal,
 			 struct ferry_deadline d, struct ferry_error *e)
 {

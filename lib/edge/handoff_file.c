@@ -30,12 +30,12 @@ static int path_of(enum handoff_of of, const char *resource, char *ret, size_t s
 	return 0;
 }
 
-/* If the controller does not answer, no confirmation will come either. */
+/* No answer may mean that the DC has died: a degraded monitor would then delay its fencing. */
 static bool at_rest(void)
 {
-	bool idle = true;
+	bool idle = false;
 
-	return cluster_idle(deadline_in(ASK_MS), &idle, NULL) < 0 || idle;
+	return cluster_idle(deadline_in(ASK_MS), &idle, NULL) == 0 && idle;
 }
 
 enum handoff handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh)

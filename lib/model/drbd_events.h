@@ -77,6 +77,11 @@ bool drbd_fully_redundant(const struct drbd_state *s);
 bool drbd_peers_current(const struct drbd_state *s, char *ret_why, size_t size);
 /* What is missing for full redundancy, in words, for an exit reason; "" if nothing. */
 void drbd_redundancy_text(const struct drbd_state *s, char *buf, size_t size);
+/* The same in one static word, which stays the same while DRBD retries a connection or resyncs:
+ * "suspended", "standalone", "disconnected" or "out-of-sync". NULL if redundant, or not up. */
+const char *drbd_degradation(const struct drbd_state *s);
+/* DRBD does not try to connect to a peer. */
+bool drbd_standalone(const struct drbd_state *s);
 bool drbd_any_peer_primary(const struct drbd_state *s);
 /* A resync to a disk of this node is running or about to start; false while it is paused. */
 bool drbd_resync_to_here(const struct drbd_state *s);

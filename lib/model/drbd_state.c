@@ -138,12 +138,13 @@ static void __attribute__((format(printf, 2, 3))) fault(struct faults *f, const 
 
 static void peer_faults(const struct drbd_state *s, const struct drbd_peer *p, struct faults *f)
 {
+	char peer[NAME_SIZE + 8] = "the peer";
+
+	/* DRBD 8.4 does not know its peer's name, and calls it "peer". */
+	if (p->name[0] && strcmp(p->name, "peer") != 0)
+		snprintf(peer, sizeof peer, "peer %s", p->name);
 	if (!p->connected) {
-		/* 8.4 does not tell the name of a peer that it has not talked to. */
-		if (p->name[0])
-			fault(f, "peer %s is not connected (%s)", p->name, p->connection);
-		else
-			fault(f, "the peer is not connected (%s)", p->connection);
+		fault(f, "%s is not connected (%s)", peer, p->connection);
 		return;
 	}
 	for (unsigned int i = 0; i < s->nvolumes; i++) {
@@ -151,13 +152,13 @@ static void peer_faults(const struct drbd_state *s, const struct drbd_peer *p, s
 		const struct drbd_peer_volume *v = peer_volume(p, volume);
 
 		if (!v) {
-			fault(f, "peer %s does not know volume %d", p->name, volume);
+			fault(f, "%s does not know volume %d", peer, volume);
 			continue;
 		}
 		if (v->disk != DRBD_UPTODATE)
-			fault(f, "volume %d on peer %s is %s", volume, p->name, drbd_disk_name(v->disk));
+			fault(f, "volume %d on %s is %s", volume, peer, drbd_disk_name(v->disk));
 		if (strcmp(v->replication, "Established") != 0)
-			fault(f, "volume %d with peer %s is in state %s", volume, p->name, v->replication);
+			fault(f, "volume %d with %s is in state %s", volume, peer, v->replication);
 	}
 }
 
@@ -232,4 +233,26 @@ void drbd_redundancy_text(const struct drbd_state *s, char *buf, size_t size)
 		return;
 	buf[0] = '\0';
 	all_faults(s, true, &f);
+}
+
+bool drbd_standalone(const struct drbd_state *s)
+{
+	for (unsigned int i = 0; i < s->npeers; i++)
+		if (strcmp(s->peers[i].connection, "StandAlone") == 0)
+			return true;
+	return s->exists && s->npeers == 0;	/* 8.4 announces it as "destroy connection" */
+}
+
+const char *drbd_degradation(const struct drbd_state *s)
+{
+	if (!s->exists || drbd_fully_redundant(s))
+		return NULL;
+	if (s->suspended)
+		return "suspended";
+	if (drbd_standalone(s))
+		return "standalone";
+	for (unsigned int i = 0; i < s->npeers; i++)
+		if (!s->peers[i].connected && !peer_is_client(s, &s->peers[i]))
+			return "disconnected";
+	return "out-of-sync";
 }

@@ -73,7 +73,7 @@ static void test_84_recorded(void **state)
 	assert_true(drbd_all_uptodate(&s));
 	assert_false(drbd_fully_redundant(&s));
 	drbd_redundancy_text(&s, text, sizeof text);
-	assert_string_equal(text, "peer peer is not connected (Disconnecting)");
+	assert_string_equal(text, "the peer is not connected (Disconnecting)");
 	feed_until(&s, "destroy connection");
 	assert_int_equal(s.npeers, 0);
 	assert_false(drbd_fully_redundant(&s)); /* no peer is no replica */

@@ -151,7 +151,7 @@ static void test_when_a_word_is_due(void **state)
 	assert_true(fresh);
 	silent = true;
 	assert_int_equal(stands(&fresh), HANDOFF_GAVE);
-	assert_false(fresh);
+	assert_true(fresh);	/* a degraded monitor would delay the fencing of a dead DC */
 }
 
 int main(void)

@@ -55,7 +55,6 @@ struck_at() {
 	# shellcheck disable=SC2046 # words
 	set -- "$2" $(awk -v p="$1" '$1 == "point" && $2 == p { print $3, $4, $5, $6, $7 }' "$FERRY_LAB/matrix")
 	configured "$2" "$1" || { why="the cluster did not come up with its configuration"; return 1; }
-	maybe "before_$row" || { why="the cluster could not be prepared"; return 1; }
 	program=$4 point=$5 further=${6:-}
 	begun "$3" || { cell_again; begun "$3"; } || { cell_again; begun "$3"; } || { why="the move did not get there"; return 1; }
 	struck=$(now_ms)

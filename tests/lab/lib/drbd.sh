@@ -64,6 +64,11 @@ never_two_primaries() {
 	}'
 }
 
+# degradation_is NODE RESOURCE VALUE: what the disk's monitor has published; "none" if redundant
+degradation_is() {
+	[ "$(on "$1" "crm_attribute -N $1 -n ferry-degraded-$2 -l reboot -G -q -d none")" = "$3" ]
+}
+
 # two_primaries_never_allowed RESOURCE: the kernel of each node says allow-two-primaries no
 two_primaries_never_allowed() {
 	for node in $DATA_NODES; do

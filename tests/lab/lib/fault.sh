@@ -112,8 +112,6 @@ strike_turned_back() { admin "crm_resource --clear -r vm1 -Q; crm_resource --ban
 # as pcs does it: crm_resource refuses while it believes the guest to be there
 strike_second_move() { admin "cibadmin -M -o constraints -X '<rsc_location id=\"cli-prefer-vm1\" node=\"$at\"/>'"; }
 strike_clear() { admin 'crm_resource --clear -r vm1 -Q'; }
-# An earlier cell may have left a "degraded". Its cleanup would wait for the action that stands still, and that for the end of the strike.
-before_cleanup() { [ -z "$(remembered)" ] || { strike_cleanup && rest 60 && wait_until "a healthy cluster" 60 healthy; }; }
 strike_cleanup() { admin 'crm_resource --cleanup'; }
 strike_clear_cleanup() { strike_clear && rest 60 && admin 'crm_resource --cleanup -r vm1'; }
 strike_refresh() { admin 'crm_resource --refresh'; }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# What works, but could be better, is told and not touched: a disk without a second current copy (190, 191), a guest that its
+# What works, but could be better, is told and not touched: a disk without a second current copy (a node attribute), a guest that its
 # user has paused (190).
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -19,14 +19,16 @@ counted() { on node3 "crm_mon -1 --output-as=xml --include=none,failcounts" | gr
 
 # --- the disk: a Secondary that hangs up by itself is outdated, and nobody is fenced for it
 on "$peer" 'drbdadm disconnect r0'
-ok "the Primary without a second copy tells 191, and why" wait_until "it" 60 told disk-vm1_monitor_ "$at" 191 'peer .* is not connected'
-ok "the Secondary tells 190" wait_until "it" 60 told disk-vm1_monitor_ "$peer" 190 'is not connected'
+ok "the Primary reports its lost peer" wait_until "it" 60 degradation_is "$at" r0 disconnected
+ok "so does the Secondary" wait_until "it" 60 degradation_is "$peer" r0 standalone
+is "neither as a failed action" "$(remembered)" ""
 is "no failure is counted" "$(counted)" ""
 ok "the guest is where it was" is_on vm1 "$at"
 ok "the Secondary is not offered for promotion any more" wait_until "its score to go" 60 no offered "$peer"
 on "$peer" 'drbdadm connect r0'
 wait_until "r0 to be redundant" 60 redundant r0
 ok "but is, once it is in sync again: no notification is needed for that" wait_until "its score" 60 offered "$peer"
+ok "the report ends by itself" wait_until "it" 60 degradation_is "$at" r0 none
 
 # --- the guest: paused by its user, and not by Ferry
 on "$at" 'virsh -q suspend vm1'

@@ -142,7 +142,7 @@ wants "again" 0
 # --- disks that must not be promoted ---
 on node2 'drbdadm pause-sync r1 && drbdadm invalidate r1'
 drbd node2 monitor
-wants "an Inconsistent disk has no score" 190 'score -1'
+wants "an Inconsistent disk has no score" 0 'score -1'
 drbd node2 promote
 wants "and is not promoted" 1 'not promoted here: .*Inconsistent'
 on node2 'drbdadm resume-sync r1'
@@ -151,7 +151,7 @@ on node2 'drbdadm disconnect r1; drbdadm outdate r1'
 drbd node2 promote
 wants "nor is an Outdated one" 1 'not promoted here: .*Outdated'
 drbd node2 monitor
-wants "which has no score either" 190 'score -1'
+wants "which has no score either" 0 'score -1'
 both 'drbdadm connect r1'
 wait_until "r1 in sync" 60 in_sync node2
 since=$(now_ms)
@@ -176,11 +176,8 @@ wait_until "r1 in sync" 60 in_sync node2
 # --- gates that are missing, in use, somebody else's ---
 on node2 "dmsetup remove $GATE"
 drbd node2 monitor
-wants "a missing gate is a failure" 1 'gate devices of .r1. are missing'
-drbd node2 start
-wants "which a start mends" 0
-drbd node2 monitor
-wants "healthy again" 0
+wants "a missing gate is no failure" 0 'created the missing gate'
+is "it is there again, closed" "$(table node2)" "0 $whole error "
 on node2 "dmsetup suspend $GATE"
 drbd node2 start
 wants "a gate left suspended by a crash" 0
@@ -287,7 +284,7 @@ wait_until "r1 connected" 60 connected
 drbd node1 start
 wants "a resource that is new is started" 0
 drbd node1 monitor
-wants "and told to be one, with the cure" 190 'A NEW RESOURCE'
+wants "and told to be one, with the cure" 0 'A NEW RESOURCE'
 try node1 'drbdadm primary --force r1 && ferry-drbd stamp-init --drbd-resource r1 --yes && drbdadm secondary r1'
 wants "it is said whose disk counts" 0
 drbd node1 monitor
