@@ -22,6 +22,7 @@ pieces_lvm = $(DESTDIR)$(pkgdatadir)/host
 
 install-data-local:
 	$(MKDIR_P) "$(pieces_apparmor)" "$(pieces_multipath)" "$(pieces_pacemaker)" "$(pieces_systemd)" "$(pieces_lvm)"
+	$(MKDIR_P) "$(DESTDIR)$(sysconfdir)/ferry"
 	$(INSTALL_DATA) $(srcdir)/host/apparmor-libvirt-qemu "$(pieces_apparmor)/ferry"
 	$(INSTALL_DATA) $(srcdir)/host/ferryd.service "$(pieces_systemd)/ferryd.service"
 	$(INSTALL_DATA) $(srcdir)/host/multipath.conf "$(pieces_multipath)/ferry.conf"

@@ -82,7 +82,7 @@ void way_cure(const struct way *w, char *ret_text, size_t size)
 		break;
 	case WAY_TCP:
 		snprintf(ret_text, size,
-			 "libvirtd on %s must listen for tcp (listen_tcp, or libvirtd-tcp.socket, or virtproxyd-tcp.socket) at '%s', and no firewall may keep port 16509 shut",
+			 "libvirtd on %s must listen for tcp (libvirtd-tcp.socket: see ferry-vm(8), TRANSPORTS) at '%s', and no firewall may keep port 16509 shut",
 			 w->node, w->address);
 		break;
 	}
