@@ -44,7 +44,7 @@ pki_install() {
 	put "$1" "$FERRY_LAB_DIR/pki/${4:-ca}.pem" /tmp/pki.ca && put "$1" "$FERRY_LAB_DIR/pki/${3:-$1}.pem" /tmp/pki.cert &&
 		put "$1" "$FERRY_LAB_DIR/pki/${3:-$1}.key" /tmp/pki.key || return 1
 	# shellcheck disable=SC2016 # the node expands it
-	on "$1" 'umask 077; cd /tmp
+	on "$1" 'mkdir -p /etc/pki; umask 077; cd /tmp
 		if [ '"$2"' = qemu ]; then
 			mkdir -p /etc/pki/qemu && cp pki.ca /etc/pki/qemu/ca-cert.pem
 			for end in server client; do

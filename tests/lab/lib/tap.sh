@@ -42,21 +42,32 @@ test_end() {
 	exit $tap_failed
 }
 
-# test_begin NAME: in the lab that tests/lab/run has up (or one of its own), with vm1 running on r0 and nothing failed
-test_begin() {
+# bail_out WHY: the test cannot go on
+bail_out() {
+	collect "$test_name"
+	echo "Bail out! $1"
+	exit 1
+}
+
+# test_lab NAME: a new lab, which ends with the test; under tests/lab/shell, the one that is up
+test_lab() {
 	test_name=$1
-	if [ -n "${FERRY_LAB_DIR:-}" ] && [ -e "$FERRY_LAB_DIR/config" ]; then
+	if [ -e "${FERRY_LAB_DIR:-}/config" ]; then
 		lab_names
 	else
 		lab_trap
 		lab_up || { echo "Bail out! no lab"; exit 1; }
 	fi
-	if [ ! -e "$FERRY_LAB_DIR/vm1.crm" ]; then
-		ferry_up vm1 r0 || { collect "$test_name"; echo "Bail out! the guest did not come up"; exit 1; }
-	fi
-	# the fault matrix has a configuration of its own
-	if [ -e "$FERRY_LAB_DIR/faults" ]; then rm "$FERRY_LAB_DIR/faults" && crm_load "$FERRY_LAB_DIR/vm1.crm"; fi
-	lab_reset || { collect "$test_name"; echo "Bail out! the lab cannot be reset"; exit 1; }
+}
+
+# test_begin NAME: the same, with vm1 running on r0 and nothing failed
+test_begin() {
+	test_lab "$1"
+	if [ -e "$FERRY_LAB_DIR/vm1.crm" ]; then
+		lab_reset
+	else
+		ferry_up vm1 r0 && lab_settled
+	fi || bail_out "the guest does not run in a healthy cluster"
 	# shellcheck disable=SC2034 # for tests
 	began=$(now_ms)
 }
@@ -88,6 +99,9 @@ lab_reset() {
 	admin -t 300 'for n in '"$NODES"'; do crm_standby -D -N $n -q 2>/dev/null; done; crm_resource --clear -r vm1 -Q 2>/dev/null
 		crm_attribute -n maintenance-mode -D -q 2>/dev/null; rm -rf /run/ferry/test; crm_resource -C >/dev/null 2>&1; true'
 	for node in $DATA_NODES; do on "$node" 'rm -rf /run/ferry/test'; done
+	lab_settled
+}
+lab_settled() {
 	wait_until "a healthy cluster" 120 healthy && cluster_idle 120 && witness_ticks r0 5
 }
 
@@ -103,6 +117,7 @@ collect() {
 		cp "$FERRY_LAB_DIR/nodes/$node"/*.log "$keep/$node" 2>/dev/null
 		on -t 30 "$node" 'cd / && tar -czf - var/log/pacemaker/*.log var/log/corosync var/log/libvirt/qemu var/log/*.out \
 			var/log/*.log var/lib/ferry/trace var/lib/ferry/move var/lib/pacemaker/pengine 2>/dev/null' >"$keep/$node/logs.tar.gz"
+		[ "$FERRY_LAB_KIND" != stock ] || on -t 60 "$node" journalctl >"$keep/$node/journal"
 		on -t 10 "$node" 'crm_mon -1rfA; cat /proc/drbd; dmsetup table; virsh list --all' >"$keep/$node/state" 2>&1
 	done
 	echo "# logs kept in $keep"

@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: stock
+# release: trixie
+# takes: long
+# Two Debian 13 nodes with systemd, udev, enforcing AppArmor and the package's qemu.conf, set up by
+# the manuals' own commands: migration, standby, checkpoint, reboot, power loss and partition.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab stock
+doc=$FERRY_LAB/../../doc
+
+# recipe NAME: runs the commands that ferry-vm(8) gives for that transport, on both nodes
+recipe() {
+	commands=$(sed -n "/ recipe: $1\$/,/^\\.fi/ { /^\\./d; s/\\\\-/-/g; p }" "$doc/man/ferry-vm.8")
+	for node in $NODES; do on "$node" "set -e; $commands" || return 1; done
+	for node in $NODES; do
+		on "$node" "virsh -c qemu+$1://$(other "$node")/system list" || return 1
+	done
+}
+
+# scenario: begins in a healthy cluster; the guest is on $at, the administrator on $to
+scenario() {
+	lab_settled || bail_out "the cluster is not healthy"
+	at=$(where vm1)
+	to=$(other "$at")
+	admin_on "$to"
+	since=$(now_ms)
+	nonce=$(witness_now r0 | cut -d' ' -f1)
+}
+
+# kept_on NODE: the guest runs there, and has not booted in this scenario
+kept_on() {
+	wait_until "vm1 on $1" 120 is_on gate-vm1 "$1" && cluster_idle && witness_ticks r0 5 &&
+		witness_since r0 "$since"
+}
+
+# last_write NODE: the highest counter of this scenario's first boot that reached that disk
+last_write() {
+	awk -v node="$1" -v nonce="$nonce" '$2 == node && $3 == nonce && $4 > n { n = $4 }
+		END { print n + 0 }' "$FERRY_LAB_DIR/witness.r0"
+}
+
+# failed_over WHAT: $at is fenced, the guest boots on $to, and $at comes back as a replica
+failed_over() {
+	ok "$1: the guest boots again" wait_until "the guest to boot" 120 booted_anew r0 "$nonce"
+	# the guest waits for each write, so one may be on one disk only
+	ok "$1: no acknowledged write is lost" test "$(last_write "$at")" -le $(($(last_write "$to") + 1))
+	heal_all
+	ok "$1: $at rejoins and resynchronises" lab_settled
+	is "$1: the guest is on $to" "$(where vm1)" "$to"
+	is "$1: one node was fenced, once" "$(awk -v since=$((since / 1000)) \
+		'$1 >= since && /fencing asks: (reboot|off)/ { print $NF }' "$FERRY_LAB_DIR/power.log")" "$at"
+	is "$1: no failed action" "$(remembered)" ""
+}
+
+journals() { for node in $NODES; do on "$node" "journalctl -q -o cat $*"; done; }
+
+for node in $NODES; do
+	ok "$node: the installation has made /etc/ferry" on "$node" test -d /etc/ferry
+	is "$node: qemu.conf is the package's" \
+		"$(on "$node" 'grep -v "^#" /etc/libvirt/qemu.conf 2>&1')" ""
+	sed 's,/dev/vg0/vm1,/dev/ubdb,; s/192\.0\.2\./10.78.0./' "$doc/examples/r0.res" |
+		on -i "$node" 'cat >/etc/drbd.d/r0.res'
+	# as ferry-host(7) advises
+	on "$node" 'systemctl -q disable --now libvirt-guests; systemctl start ferryd
+		systemctl show -P WantedBy virt-guest-shutdown.target | grep -q . ||
+			systemctl stop virt-guest-shutdown.target'
+done
+ok "the manual's commands for tcp work" recipe tcp
+
+began=$(now_ms)
+ferry_up vm1 r0 || bail_out "the guest does not start"
+scenario
+ok "the first start needs no migration" no stepped "$began" ' migrate-to '
+qemu=$(on "$at" cat /run/libvirt/qemu/vm1.pid)
+is "QEMU is unprivileged and confined" \
+	"$(on "$at" "stat -c %U /proc/$qemu; cat /proc/$qemu/attr/current" | paste -sd' ')" \
+	"libvirt-qemu libvirt-$(guest_uuid vm1) (enforce)"
+ok "udev has linked the gate" on "$at" test -L /dev/mapper/ferry-r0-0
+
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+ok "migration by tcp: the memory is kept" kept_on "$to"
+admin 'crm resource clear vm1' >/dev/null 2>&1
+
+scenario
+for node in $NODES; do
+	pki_node "$node" && pki_install "$node" libvirt && pki_install "$node" qemu
+done
+ok "the manual's commands for tls work, beside a running guest" recipe tls
+admin 'crm_resource -r vm1 -d migration_transport' >/dev/null && cluster_idle
+admin "crm node standby $at" >/dev/null 2>&1
+ok "standby, by tls: the memory is kept" kept_on "$to"
+admin "crm node online $at" >/dev/null 2>&1
+
+scenario
+is "standby: no failed action" "$(remembered)" ""
+admin 'crm_resource -r vm1 -p stop_mode -v checkpoint
+	crm_resource -r vm1 -p checkpoint_peers -v all' >/dev/null && cluster_idle
+admin 'crm_resource -r vm1 --meta -p allow-migrate -v false' >/dev/null && cluster_idle
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+ok "move by checkpoint: the memory is kept" kept_on "$to"
+ok "move by checkpoint: it was restored" stepped "$since" "$to ferry-vm start restored"
+admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v true' >/dev/null 2>&1
+
+scenario
+on "$at" systemctl reboot
+ok "reboot of the active node: the memory is kept" kept_on "$to"
+ok "reboot: by a live migration" stepped "$since" "$to ferry-vm migrate-from"
+ok "reboot: the node shuts down" wait_until "$at to shut down" 120 no node_is_on "$at"
+is "reboot: no failed action" "$(remembered)" ""
+boot_node "$at"
+
+scenario
+is "nothing was fenced so far" "$(grep -E 'asks: (reboot|off)' "$FERRY_LAB_DIR/power.log")" ""
+is "the active node is the DC" "$(admin crmadmin -q -D)" "$at"
+is "AppArmor has denied nothing of Ferry's" "$(journals -k | grep 'DENIED.*\(ferry\|dm-\|drbd\)')" ""
+on "$at" sync
+kill_node "$at"
+failed_over "power loss"
+is "power loss: fencing did not wait for a lost action" "$(journals | grep 'did not send')" ""
+
+# Fencing is slow, and the active node loses the race: it has quorum, but must not write.
+scenario
+admin "crm_attribute -n stonith-timeout -v 600s; crm_attribute -n priority-fencing-delay -v 0
+	crm_resource -r fencing -p pcmk_delay_base -v '$at:50s;$to:400s'" >/dev/null && cluster_idle
+on "$at" sync
+cut_link "$at" all
+failed_over partition
+
+is "DRBD saw no split brain" "$(journals | grep -i 'split-brain')" ""
+ok "never two Primaries" never_two_primaries r0
+ok "both replicas are identical" replicas_identical r0 vm1
+test_end
