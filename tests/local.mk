@@ -26,6 +26,7 @@ dist_check_SCRIPTS = \
 	tests/doc/tools \
 	tests/fuzz/replay \
 	tests/rooms \
+	tests/selection \
 	tests/sim/active-passive \
 	tests/sim/checkpoint-peers \
 	tests/sim/dual-primary \
@@ -67,6 +68,9 @@ EXTRA_DIST += \
 
 include tests/unit/local.mk
 include tests/fuzz/local.mk
+
+.PHONY: fuzzers
+fuzzers: $(FUZZ_TARGETS)
 
 # For tests/check, which wants a result of every one of them.
 .PHONY: list-tests
