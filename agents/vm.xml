@@ -203,7 +203,7 @@ How long the guest may be paused to send the last changes of its memory, in mill
 pauses the guest and switches over when it expects to send them in this time. The limit is for these changes alone. The
 state of the guest's devices, the exchange between the two libvirts and, behind a gate, the hand-over of the disk take
 additional time. The node that the guest moved to logs the limit and how long the guest really stood still until all of
-its memory was there.
+its memory was there. 0 means the default, as for ocf:heartbeat:VirtualDomain.
 </longdesc>
 <shortdesc lang="en">pause for the last changes of memory, ms</shortdesc>
 <content type="integer" default="300"/>

@@ -92,7 +92,7 @@ int cli_get_int(const struct cli *c, const char *option, int64_t min, int64_t ma
 /* One of the blank-separated WORDS. */
 int cli_get_word(const struct cli *c, const char *option, const char *words,
 		 const char **ret_value, struct ferry_error *e);
-/* true or false, in the words that OCF agents take for them. */
+/* true or false, in any spelling that Pacemaker accepts. */
 int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struct ferry_error *e);
 /* A valid name (name_valid). */
 int cli_get_name(const struct cli *c, const char *option, const char **ret_value,

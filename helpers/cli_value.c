@@ -206,11 +206,21 @@ int cli_get_word(const struct cli *c, const char *option, const char *words,
 
 int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struct ferry_error *e)
 {
-	const char *word;
-	int r = cli_get_word(c, option, "true false yes no on off 1 0", &word, e);
+	/* Pacemaker Explained, "Configuration Value Types" */
+	static const char *const words[] = { "false", "true", "no", "yes", "n", "y", "off", "on",
+					     "0", "1" };
+	const char *value = cli_get(c, option);
+	int r;
 
+	for (size_t i = 0; value && i < sizeof words / sizeof *words; i++) {
+		if (strcasecmp(value, words[i]) == 0) {
+			*ret_value = i % 2;
+			return 0;
+		}
+	}
+	r = cli_get_word(c, option, "true false", &value, e);	/* an error, or the default */
 	if (r == 0)
-		*ret_value = word_in("true yes on 1", word);
+		*ret_value = strcmp(value, "true") == 0;
 	return r;
 }
 

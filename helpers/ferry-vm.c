@@ -100,16 +100,20 @@ static int verb_reload(const struct cli *c, int *ret_code, struct ferry_error *e
 
 static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *e)
 {
+	struct findings f = FINDINGS_INIT;
 	struct vm_opts o;
-	int64_t level;
-	int r = vm_read_opts(c, &o, e);
+	int64_t level = 0;
 
 	(void)ret_code;
-	if (r == 0)
-		r = cli_get_int(c, "level", 0, 20, &level, e);
-	if (r == 0)
-		r = vm_read_way(c, &o, e);
-	return r < 0 ? r : vm_validate(&o, (int)level, e);
+	if (!cli_get(c, "config") && !cli_get(c, "domain"))
+		error_set(findings_next(&f), OCF_ERR_CONFIGURED, EINVAL,
+			  "neither config nor domain is set: give the path of the domain's XML, "
+			  "or the name of a defined domain");
+	vm_collect_opts(c, &o, &f);
+	vm_collect_way(c, &o, &f);
+	cli_get_int(c, "level", 0, 20, &level, findings_next(&f));
+	vm_validate(&o, (int)level, &f);
+	return findings_report(&f, e);
 }
 
 static int verb_discard(const struct cli *c, int *ret_code, struct ferry_error *e)

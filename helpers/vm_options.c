@@ -2,6 +2,7 @@
 #include "helpers/vm_options.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/model/ocf.h"
@@ -20,7 +21,7 @@ const struct cli_option vm_options[] = {
 	  "node attribute with the address that moves to that node go to; none: its name" },
 	{ "target", "NODE", NULL, "where to move the guest" },
 	{ "source", "NODE", NULL, "the node that the guest came from" },
-	{ "downtime", "MS", "300", "longest expected pause for the last changes of memory, milliseconds" },
+	{ "downtime", "MS", "300", "longest expected pause for the last changes of memory, milliseconds; 0: the default" },
 	{ "bandwidth", "MIB", "0", "limit of the migration's bandwidth, MiB/s; 0: none" },
 	{ "convergence", "WORD", "auto-converge", "when RAM changes faster than it can be sent: none, auto-converge or pause" },
 	{ "parallel", "N", "0", "connections for the RAM, up to 255; 0: the usual one" },
@@ -41,107 +42,115 @@ const struct cli_option vm_options[] = {
 	{ NULL, NULL, NULL, NULL },
 };
 
-static int read_numbers(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
+/* The readers below return the option's default, or NULL, in place of a value that they refuse. */
+static const char *default_of(const char *option)
 {
-	int64_t downtime, bandwidth, parallel, retries, checkpoint;
-	const char *word;
-	int r = cli_get_int(c, "downtime", 1, 2000000, &downtime, e);
+	const struct cli_option *o = vm_options;
 
-	if (r == 0)
-		r = cli_get_int(c, "bandwidth", 0, 1000000, &bandwidth, e);
-	if (r == 0)
-		r = cli_get_int(c, "parallel", 0, 255, &parallel, e);
-	if (r == 0)
-		r = cli_get_int(c, "retries", 0, 100, &retries, e);
-	if (r == 0)
-		r = cli_get_int(c, "checkpoint-bandwidth", 0, 1000000, &checkpoint, e);
-	if (r == 0)
-		r = cli_get_word(c, "convergence", "none auto-converge pause", &word, e);
-	if (r < 0)
-		return r;
-	o->checkpoint_bandwidth_mib = (unsigned int)checkpoint;
-	o->downtime_ms = (unsigned int)downtime;
-	o->bandwidth_mib = (unsigned int)bandwidth;
-	o->parallel = (unsigned int)parallel;
-	o->retries = (unsigned int)retries;
-	o->convergence = strcmp(word, "none") == 0  ? VIRT_CONVERGE_NONE :
-			 strcmp(word, "pause") == 0 ? VIRT_CONVERGE_PAUSE :
-						      VIRT_CONVERGE_AUTO;
-	return 0;
+	while (strcmp(o->name, option) != 0)
+		o++;
+	return o->def;
 }
 
-static int read_checkpoint(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
+static unsigned int number(const struct cli *c, const char *option, int64_t max, struct findings *f)
 {
-	const char *compression, *stale, *full;
-	bool sync = true;
-	int r = cli_get_word(c, "compression", "none zstd", &compression, e);
+	int64_t n = 0;
 
-	if (r == 0)
-		r = cli_get_word(c, "on-stale", "boot fail", &stale, e);
-	if (r == 0)
-		r = cli_get_word(c, "on-full", "shutdown fail", &full, e);
-	if (r == 0)
-		r = cli_get_store(c, "store", &o->store, e);
-	if (r == 0)
-		r = cli_get_names(c, "copies", &o->copies, e);
-	if (r == 0)
-		r = cli_get_bool(c, "freeze", &o->freeze, e);
-	if (r == 0)
-		r = cli_get_bool(c, "sync-time", &sync, e);
-	if (r < 0)
-		return r;
-	o->compress = strcmp(compression, "zstd") == 0;
-	o->stale_fails = strcmp(stale, "fail") == 0;
-	o->full_fails = strcmp(full, "fail") == 0;
+	if (cli_get_int(c, option, 0, max, &n, findings_next(f)) < 0)
+		n = atoi(default_of(option));
+	return (unsigned int)n;
+}
+
+static const char *word(const struct cli *c, const char *option, const char *words,
+			struct findings *f)
+{
+	const char *value = default_of(option);
+
+	cli_get_word(c, option, words, &value, findings_next(f));
+	return value;
+}
+
+static const char *name(const struct cli *c, const char *option, struct findings *f)
+{
+	const char *value = NULL;
+
+	if (cli_get(c, option))
+		cli_get_name(c, option, &value, findings_next(f));
+	return value;
+}
+
+static void read_migration(const struct cli *c, struct vm_opts *o, struct findings *f)
+{
+	const char *convergence = word(c, "convergence", "none auto-converge pause", f);
+
+	o->convergence = strcmp(convergence, "none") == 0  ? VIRT_CONVERGE_NONE :
+			 strcmp(convergence, "pause") == 0 ? VIRT_CONVERGE_PAUSE :
+							     VIRT_CONVERGE_AUTO;
+	o->transport = word(c, "transport", "tls ssh tcp", f);
+	o->early_handoff = strcmp(word(c, "handoff", "early ordered", f), "early") == 0;
+	o->downtime_ms = number(c, "downtime", 2000000, f);
+	if (o->downtime_ms == 0)	/* as for ocf:heartbeat:VirtualDomain */
+		o->downtime_ms = (unsigned int)atoi(default_of("downtime"));
+	o->bandwidth_mib = number(c, "bandwidth", 1000000, f);
+	o->parallel = number(c, "parallel", 255, f);
+	o->retries = number(c, "retries", 100, f);
+}
+
+static void read_checkpoint(const struct cli *c, struct vm_opts *o, struct findings *f)
+{
+	const char *mode = word(c, "stop-mode", "shutdown checkpoint destroy", f);
+	bool sync = true;
+
+	o->stop_mode = strcmp(mode, "destroy") == 0    ? VM_STOP_DESTROY :
+		       strcmp(mode, "checkpoint") == 0 ? VM_STOP_CHECKPOINT :
+							 VM_STOP_SHUTDOWN;
+	o->compress = strcmp(word(c, "compression", "none zstd", f), "zstd") == 0;
+	o->stale_fails = strcmp(word(c, "on-stale", "boot fail", f), "fail") == 0;
+	o->full_fails = strcmp(word(c, "on-full", "shutdown fail", f), "fail") == 0;
+	o->checkpoint_bandwidth_mib = number(c, "checkpoint-bandwidth", 1000000, f);
+	cli_get_store(c, "store", &o->store, findings_next(f));
+	cli_get_names(c, "copies", &o->copies, findings_next(f));
+	cli_get_bool(c, "freeze", &o->freeze, findings_next(f));
+	cli_get_bool(c, "sync-time", &sync, findings_next(f));
 	o->keep_clock = !sync;
-	return 0;
+}
+
+void vm_collect_opts(const struct cli *c, struct vm_opts *o, struct findings *f)
+{
+	memset(o, 0, sizeof *o);
+	o->domain = name(c, "domain", f);
+	o->instance = name(c, "instance", f);
+	o->gate = name(c, "gate", f);
+	cli_get_path(c, "config", &o->config, findings_next(f));
+	cli_get_uri(c, "hypervisor", &o->hypervisor, findings_next(f));
+	cli_get_names(c, "peers", &o->peers, findings_next(f));
+	read_migration(c, o, f);
+	read_checkpoint(c, o, f);
+	o->probe = cli_flag(c, "probe");
+	o->node = cli_node(c);
+	o->deadline = cli_deadline(c);
 }
 
 int vm_read_opts(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
 {
-	const char *mode, *handoff;
-	int r = 0;
+	struct findings f = FINDINGS_INIT;
 
-	memset(o, 0, sizeof *o);
-	if (cli_get(c, "domain"))
-		r = cli_get_name(c, "domain", &o->domain, e);
-	if (r == 0 && cli_get(c, "instance"))
-		r = cli_get_name(c, "instance", &o->instance, e);
-	o->probe = cli_flag(c, "probe");
-	if (r == 0 && cli_get(c, "gate"))
-		r = cli_get_name(c, "gate", &o->gate, e);
-	if (r == 0)
-		r = cli_get_word(c, "transport", "tls ssh tcp", &o->transport, e);
-	if (r == 0)
-		r = cli_get_word(c, "stop-mode", "shutdown checkpoint destroy", &mode, e);
-	if (r == 0)
-		r = cli_get_word(c, "handoff", "early ordered", &handoff, e);
-	if (r == 0)
-		r = read_checkpoint(c, o, e);
-	if (r == 0)
-		r = read_numbers(c, o, e);
-	if (r == 0)
-		r = cli_get_names(c, "peers", &o->peers, e);
-	if (r == 0)
-		r = cli_get_path(c, "config", &o->config, e);
-	if (r == 0)
-		r = cli_get_uri(c, "hypervisor", &o->hypervisor, e);
-	if (r < 0)
-		return r;
-	o->early_handoff = strcmp(handoff, "early") == 0;
-	o->node = cli_node(c);
-	o->stop_mode = strcmp(mode, "destroy") == 0    ? VM_STOP_DESTROY :
-		       strcmp(mode, "checkpoint") == 0 ? VM_STOP_CHECKPOINT :
-							 VM_STOP_SHUTDOWN;
-	o->deadline = cli_deadline(c);
-	return 0;
+	vm_collect_opts(c, o, &f);
+	return findings_report(&f, e);
+}
+
+void vm_collect_way(const struct cli *c, struct vm_opts *o, struct findings *f)
+{
+	if (o->parallel > 0 && strcmp(o->transport, "ssh") == 0)
+		cli_refuse(c, "parallel", findings_next(f),
+			   "by ssh the RAM goes inside libvirt's one connection; leave it at 0, or move by tls or tcp");
+	o->address_attribute = name(c, "address-attribute", f);
 }
 
 int vm_read_way(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
 {
-	if (o->parallel > 0 && strcmp(o->transport, "ssh") == 0)
-		return cli_refuse(c, "parallel", e,
-				  "by ssh the RAM goes inside libvirt's one connection; leave it at 0, or move by tls or tcp");
-	return cli_get(c, "address-attribute") ?
-		cli_get_name(c, "address-attribute", &o->address_attribute, e) : 0;
+	struct findings f = FINDINGS_INIT;
+
+	vm_collect_way(c, o, &f);
+	return findings_report(&f, e);
 }

@@ -16,5 +16,8 @@ extern const struct cli_option vm_options[];
 int vm_read_opts(const struct cli *c, struct vm_opts *o, struct ferry_error *e);
 /* The options for reaching other nodes. */
 int vm_read_way(const struct cli *c, struct vm_opts *o, struct ferry_error *e);
+/* The same two, adding each invalid value to F. In O such an option has its default, or is NULL. */
+void vm_collect_opts(const struct cli *c, struct vm_opts *o, struct findings *f);
+void vm_collect_way(const struct cli *c, struct vm_opts *o, struct findings *f);
 
 #endif

@@ -191,7 +191,9 @@ libferry_edge_a_SOURCES = \
 	lib/edge/virt_status.c \
 	lib/edge/virt_status.h \
 	lib/edge/virt_store.c \
-	lib/edge/virt_store.h
+	lib/edge/virt_store.h \
+	lib/edge/virt_validate.c \
+	lib/edge/virt_validate.h
 
 libferry_transfer_a_SOURCES = \
 	lib/transfer/busy.c \
@@ -297,6 +299,7 @@ libferry_action_a_SOURCES = \
 	lib/action/vm_start.c \
 	lib/action/vm_stop.c \
 	lib/action/vm_two.c \
+	lib/action/vm_validate.c \
 	lib/action/vm_wake.c \
 	lib/action/vm_way.c \
 	lib/action/vm_way.h

@@ -33,7 +33,7 @@ int checkpoint_store(const struct store_name *name, struct ferry_deadline d, cha
 			snprintf(path, STORE_NAME_SIZE, "/dev/drbd%d", conf.minors[i]);
 			return 0;
 		}
-	return r < 0 ? r : error_set(e, OCF_ERR_CONFIGURED, ENOENT,
+	return r < 0 ? r : error_set(e, OCF_ERR_INSTALLED, ENOENT,
 				     "DRBD resource '%s' has no volume %d to keep checkpoints on", name->resource, name->volume);
 }
 

@@ -10,6 +10,7 @@
 #include "lib/action/guest.h"
 #include "lib/base/deadline.h"
 #include "lib/base/error.h"
+#include "lib/base/findings.h"
 #include "lib/edge/cluster.h"
 #include "lib/edge/virt.h"
 #include "lib/model/drbd_conf.h"
@@ -60,8 +61,9 @@ int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **r
 int vm_migrate_to(const struct vm_opts *o, const char *target, struct ferry_error *e);
 /* 0 only if the guest is here: held and complete, or running. SOURCE: the node that it comes from; NULL: not known. */
 int vm_migrate_from(const struct vm_opts *o, const char *source, struct ferry_error *e);
-/* LEVEL 0: parameters, and the text of the domain XML if this node has it; 10: host and DRBD as well. */
-int vm_validate(const struct vm_opts *o, int level, struct ferry_error *e);
+/* Add to F all that is wrong. LEVEL 0: parameters, and the text of the domain XML if this node has
+ * it; 10: the host, libvirt and DRBD as well. Skips what depends on a parameter that is NULL. */
+void vm_validate(const struct vm_opts *o, int level, struct findings *f);
 /* Give up a held copy and all saved memory of the guest, by an operator's decision. Refuses a guest that runs. */
 int vm_discard(const struct vm_opts *o, struct ferry_error *e);
 

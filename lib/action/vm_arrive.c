@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* vm migrate_from and validate. */
+/* vm migrate_from. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,15 +7,11 @@
 #include "lib/action/guest_release.h"
 #include "lib/action/handoff.h"
 #include "lib/action/vm.h"
-#include "lib/action/vm_checkpoint.h"
 #include "lib/action/vm_config.h"
-#include "lib/action/vm_form.h"
 #include "lib/action/vm_settle.h"
-#include "lib/action/vm_way.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/log.h"
 #include "lib/edge/dm.h"
-#include "lib/edge/drbd.h"
 #include "lib/edge/history.h"
 #include "lib/edge/move_file.h"
 #include "lib/model/ocf.h"
@@ -122,81 +118,6 @@ int vm_migrate_from(const struct vm_opts *o, const char *source, struct ferry_er
 		r = run_behind_open_gate(&v, e);
 	if (r == 0)
 		note_arrival(&v);
-	vm_ctx_clear(&v);
-	return r;
-}
-
-static int validate_xml(const struct vm_ctx *v, struct ferry_error *e)
-{
-	ferry_autofree char *xml = NULL;
-	int r = 0;
-
-	if (v->xml)
-		r = vm_form_check(v->o, v->xml, v->xml_len, e);
-	else if (v->dom && (r = virt_get_xml(v->dom, &xml, e)) == 0)
-		r = vm_form_check(v->o, xml, strlen(xml), e);
-	if (r < 0 && v->xml)
-		error_context(e, "config='%s'", v->o->config);
-	if (r == 0)
-		r = vm_checkpoint_check(v->o, v->xml ? v->xml : xml, v->xml ? v->xml_len : xml ? strlen(xml) : 0, e);
-	return r;
-}
-
-static int validate_host(struct vm_ctx *v, struct ferry_error *e)
-{
-	int r = vm_ctx_disk(v, e);
-	struct way here;
-
-	if (r == 0 && v->o->gate)
-		r = drbd_conf_check_here(&v->conf, e);
-	if (r == 0)
-		r = vm_ctx_connect(v, e);
-	if (r == -EPROTONOSUPPORT && e)	/* libvirt has answered: the URI is wrong */
-		e->code = OCF_ERR_CONFIGURED;
-	if (r == 0 && !v->xml && !v->dom)
-		r = error_set(e, OCF_ERR_INSTALLED, ENOENT, "domain='%s' is not defined in libvirt on this node",
-			      v->domain);
-	if (r == 0 && v->info.autostart)
-		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-			      "'%s' is set to autostart, which would start it behind the cluster's back: virsh autostart --disable %s",
-			      v->domain, v->domain);
-	if (r == 0 && v->info.managed_save)
-		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-			      "'%s' has a managed save, which may be older than its disk: virsh managedsave-remove %s",
-			      v->domain, v->domain);
-	if (r == 0)
-		r = vm_checkpoint_check_host(v->o, e);
-	if (r == 0)	/* the address to which other nodes would move the guest */
-		r = vm_way(v->o, v->o->node, &here, e);
-	return r;
-}
-
-int vm_validate(const struct vm_opts *o, int level, struct ferry_error *e)
-{
-	struct vm_ctx v;
-	int r;
-
-	if (o->gate && o->peers)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "peers='%s': leave it away, because behind a gate the DRBD resource '%s' names the nodes",
-				 o->peers, o->gate);
-	r = vm_checkpoint_check(o, NULL, 0, e);
-	if (r < 0)
-		return r;
-	/* Level 0 must not look at the host, except for the XML's text if the file is here. */
-	if (level < 10)
-		return o->config || o->domain ? vm_form_check_file(o, e) :
-			error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				  "neither config nor domain is set: give the path of the domain's XML, or the name of a defined domain");
-	r = vm_ctx_init(&v, o, e);
-	if (r == 0 && o->config && !v.xml)
-		r = error_set(e, v.config_why.code, v.config_why.err, "%s", v.config_why.text);
-	if (r == 0 && v.xml)
-		r = validate_xml(&v, e);
-	if (r == 0)
-		r = validate_host(&v, e);
-	if (r == 0 && !v.xml)
-		r = validate_xml(&v, e);
 	vm_ctx_clear(&v);
 	return r;
 }

@@ -34,12 +34,14 @@ int vm_checkpoint_name(const struct vm_opts *o, struct store_name *ret_name, str
  * Returns their number, or -errno. */
 #define CHECKPOINT_DIRS 3
 int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[CHECKPOINT_DIRS], struct ferry_error *e);
-/* Check that checkpoint_store and stop_mode fit each other, the gate and the guest's own disks (XML, LEN; NULL: not known). */
-int vm_checkpoint_check(const struct vm_opts *o, const char *xml, size_t len, struct ferry_error *e);
+/* Check that checkpoint_store fits checkpoint_peers and the gate: OCF_ERR_CONFIGURED. */
+void vm_checkpoint_check(const struct vm_opts *o, struct findings *f);
+/* Check that checkpoint_store and stop_mode fit this node's XML of the domain: OCF_ERR_INSTALLED. */
+int vm_checkpoint_check_domain(const struct vm_opts *o, const struct domxml *d, struct ferry_error *e);
 /* Without a gate: if the stamp is on a volume, the guest needs a uuid, and its disks must be other volumes of the same resource. If not, an earlier checkpoint_store
  * must not have left a stamp on a volume beside its disks. */
 int vm_checkpoint_check_disks(const struct vm_ctx *v, const char *xml, size_t len, struct ferry_error *e);
-/* Check that this node's DRBD configuration has the volume of checkpoint_store. */
+/* Check that this node has the volume of checkpoint_store, or can write to the directory. */
 int vm_checkpoint_check_host(const struct vm_opts *o, struct ferry_error *e);
 
 #endif

@@ -9,6 +9,7 @@
 #include "lib/action/checkpoint.h"
 #include "lib/action/vm_checkpoint.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/io.h"
 #include "lib/base/log.h"
 #include "lib/edge/drbd.h"
 #include "lib/edge/stamp_io.h"
@@ -39,6 +40,21 @@ int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[CHEC
 	return n;
 }
 
+/* Whether PATH is the device of C's volume at index N. While the resource is down, as it may be
+ * for a validation, only the names that DRBD's udev rules give can tell. */
+static bool is_volume(const char *path, const struct drbd_conf *c, unsigned int n)
+{
+	char by_minor[32], by_res[NAME_SIZE + 32];
+	struct stat st;
+
+	if (stat(path, &st) == 0)
+		return S_ISBLK(st.st_mode) && major(st.st_rdev) == DRBD_BLOCK_MAJOR &&
+		       (int)minor(st.st_rdev) == c->minors[n];
+	snprintf(by_minor, sizeof by_minor, "/dev/drbd%d", c->minors[n]);
+	snprintf(by_res, sizeof by_res, "/dev/drbd/by-res/%s/%d", c->resource, c->volumes[n]);
+	return strcmp(path, by_minor) == 0 || strcmp(path, by_res) == 0;
+}
+
 /* Memory and all of the disk must be promoted together. */
 static int check_disks(const struct vm_ctx *v, const struct domxml *d, struct ferry_error *e)
 {
@@ -47,14 +63,12 @@ static int check_disks(const struct vm_ctx *v, const struct domxml *d, struct fe
 				 "domain %s: <uuid> is missing, so it would be another guest after each start; give it a fixed one", d->name);
 	for (unsigned int i = 0; i < d->ndisks; i++) {
 		const struct domxml_disk *k = &d->disks[i];
-		struct stat st;
 		bool own = false;
 
-		if (k->readonly)
+		if (k->readonly || (strcmp(k->device, "floppy") == 0 && !k->source[0]))
 			continue;
-		if (stat(k->source, &st) == 0 && S_ISBLK(st.st_mode) && major(st.st_rdev) == DRBD_BLOCK_MAJOR)
-			for (unsigned int n = 0; n < v->conf.nvolumes; n++)
-				own |= v->conf.minors[n] == (int)minor(st.st_rdev) && v->conf.minors[n] != v->where.stamp_minor;
+		for (unsigned int n = 0; n < v->conf.nvolumes; n++)
+			own |= is_volume(k->source, &v->conf, n) && v->conf.minors[n] != v->where.stamp_minor;
 		if (!own)
 			return error_set(e, OCF_ERR_INSTALLED, EINVAL,
 					 "domain %s, disk %s (%s): checkpoint_store='%s' wants each disk that the guest writes to on another volume of the same DRBD resource",
@@ -115,45 +129,38 @@ int vm_checkpoint_check_disks(const struct vm_ctx *v, const char *xml, size_t le
 	return r;
 }
 
-static int check_volume(const struct vm_opts *o, const struct store_name *name, const struct domxml *d, struct ferry_error *e)
+void vm_checkpoint_check(const struct vm_opts *o, struct findings *f)
 {
-	char gate[NAME_SIZE + 32];
+	struct store_name name;
 
-	if (!o->gate)
-		return 0;
-	if (strcmp(name->resource, o->gate) != 0)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "checkpoint_store='%s': memory and disk must be promoted together: name a volume of '%s', the resource of the gate",
-				 o->store, o->gate);
-	snprintf(gate, sizeof gate, "/dev/mapper/ferry-%s-%d", name->resource, name->volume);
-	for (unsigned int i = 0; d && i < d->ndisks; i++)
-		if (strcmp(d->disks[i].source, gate) == 0)
-			return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-					 "checkpoint_store='%s': that volume is the guest's disk %s; give checkpoints one of their own",
-					 o->store, d->disks[i].target);
-	return 0;
+	if (vm_checkpoint_name(o, &name, findings_next(f)) < 0 || !name.is_volume)
+		return;
+	if (o->copies)
+		error_set(findings_next(f), OCF_ERR_CONFIGURED, EINVAL,
+			  "checkpoint_peers='%s': leave it away, because DRBD carries checkpoint_store='%s' to the nodes of '%s'; or give checkpoint_store a directory",
+			  o->copies, o->store, name.resource);
+	if (o->gate && strcmp(name.resource, o->gate) != 0)
+		error_set(findings_next(f), OCF_ERR_CONFIGURED, EINVAL,
+			  "checkpoint_store='%s': memory and disk must be promoted together: name a volume of '%s', the resource of the gate",
+			  o->store, o->gate);
 }
 
-int vm_checkpoint_check(const struct vm_opts *o, const char *xml, size_t len, struct ferry_error *e)
+int vm_checkpoint_check_domain(const struct vm_opts *o, const struct domxml *d, struct ferry_error *e)
 {
-	ferry_autofree struct domxml *d = NULL;
 	struct store_name name;
 	int r = vm_checkpoint_name(o, &name, e);
 
-	if (r == 0 && o->copies && name.is_volume)
-		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-			      "checkpoint_peers='%s': leave it away, because DRBD carries checkpoint_store='%s' to the nodes of '%s'; or give checkpoint_store a directory",
-			      o->copies, o->store, name.resource);
 	if (r < 0)
 		return r;
-	if (xml)	/* invalid XML is reported when the guest is started */
-		domxml_new(xml, len, &d, NULL);
-	if (name.is_volume)
-		r = check_volume(o, &name, d, e);
-	else if (d && o->stop_mode == VM_STOP_CHECKPOINT && !d->uuid[0])
-		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-			      "stop_mode='checkpoint' wants a fixed <uuid> in the XML of domain %s, else it is another guest after each start", d->name);
-	return r;
+	for (unsigned int i = 0; name.is_volume && i < d->ndisks; i++)
+		if (domxml_gate_volume(&d->disks[i], name.resource) == name.volume)
+			return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+					 "checkpoint_store='%s': that volume is the guest's disk %s; give checkpoints one of their own",
+					 o->store, d->disks[i].target);
+	if (!o->gate && !name.is_volume && o->stop_mode == VM_STOP_CHECKPOINT && !d->uuid[0])
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+				 "stop_mode='checkpoint' wants a fixed <uuid> in the XML of domain %s, else it is another guest after each start", d->name);
+	return 0;
 }
 
 int vm_checkpoint_check_host(const struct vm_opts *o, struct ferry_error *e)
@@ -163,8 +170,14 @@ int vm_checkpoint_check_host(const struct vm_opts *o, struct ferry_error *e)
 	struct store s;
 	int r = vm_checkpoint_name(o, &name, e);
 
-	if (r < 0 || !name.is_volume)
+	if (r < 0)
 		return r;
+	if (!name.is_volume) {
+		r = io_can_make_dirs(name.dir);
+		return r == 0 ? 0 : error_set(e, OCF_ERR_INSTALLED, -r,
+					      "checkpoint_store='%s': %s; give a writable directory",
+					      name.dir, strerror(-r));
+	}
 	r = checkpoint_store(&name, o->deadline, path, &s, e);
 	if (r < 0)
 		error_context(e, "checkpoint_store='%s'", o->store);

@@ -5,87 +5,79 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/action/vm_checkpoint.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/io.h"
 #include "lib/model/ocf.h"
 
-static int check_there(const struct domxml *d, const char *what, const char *path, struct ferry_error *e)
+static void check_there(const struct domxml *d, const char *what, const char *path, struct findings *f)
 {
-	if (access(path, R_OK) == 0)
-		return 0;
-	return error_set(e, OCF_ERR_INSTALLED, errno,
-			 "domain %s, %s: %s is not on this node (%s); put it on every node that may run the guest, or remove it",
-			 d->name, what, path, strerror(errno));
+	struct ferry_error *e = findings_next(f);
+
+	if (access(path, R_OK) < 0)
+		error_set(e, OCF_ERR_INSTALLED, errno,
+			  "domain %s, %s: %s is not on this node (%s); put it on every node that may run the guest, or remove it",
+			  d->name, what, path, strerror(errno));
 }
 
-/* Check that every file which the guest only reads is here. */
-static int check_images(const struct domxml *d, struct ferry_error *e)
+void vm_form_check_files(const struct vm_opts *o, const struct domxml *d, bool writable,
+			 struct findings *f)
 {
-	int r = 0;
-
-	for (unsigned int i = 0; r == 0 && i < d->host.nimages; i++)
-		r = check_there(d, d->host.images[i].element, d->host.images[i].path, e);
-	for (unsigned int i = 0; r == 0 && i < d->ndisks; i++) {
+	for (unsigned int i = 0; i < d->host.nimages; i++)
+		check_there(d, d->host.images[i].element, d->host.images[i].path, f);
+	for (unsigned int i = 0; i < d->ndisks; i++) {
 		const struct domxml_disk *k = &d->disks[i];
 
-		if (k->readonly && !k->optional && k->source[0] == '/' && strcmp(k->type, "network") != 0)
-			r = check_there(d, k->target[0] ? k->target : "disk", k->source, e);
+		if (k->optional || !k->source[0] || !strcmp(k->type, "network") ||
+		    !strcmp(k->type, "volume"))
+			continue;
+		if (!k->readonly && !writable)
+			continue;
+		/* Gates and DRBD devices exist only while the cluster has started their resource. */
+		if (domxml_gate_volume(k, o->gate) >= 0)
+			continue;
+		if (strncmp(k->source, "/dev/drbd", strlen("/dev/drbd")) != 0)
+			check_there(d, k->target[0] ? k->target : "disk", k->source, f);
 	}
-	return r;
 }
 
-/* Parse XML into *ret_dom, which the caller frees; behind a gate, check its form, too. */
-static int check_form(const char *gate, const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *e)
+struct domxml *vm_form_parse(const struct vm_opts *o, const char *xml, size_t len, struct findings *f)
 {
-	int r = domxml_new(xml, len, ret_dom, e);
+	struct ferry_error *e = findings_next(f);
+	struct domxml *d;
 
-	return r == 0 && gate ? domxml_check_gated(*ret_dom, gate, e) : r;
-}
-
-/* The same for this node's own XML. If that is bad the guest may still run elsewhere, which OCF_ERR_CONFIGURED would forbid. */
-static int check_own(const char *gate, const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *e)
-{
-	int r = check_form(gate, xml, len, ret_dom, e);
-
-	if (r < 0 && e)
+	if (domxml_new(xml, len, &d, e) < 0) {
 		e->code = OCF_ERR_INSTALLED;
-	return r;
+		return NULL;
+	}
+	if (o->gate)
+		domxml_check_gated(d, o->gate, f);
+	vm_checkpoint_check_domain(o, d, findings_next(f));
+	return d;
 }
 
 int vm_form_check(const struct vm_opts *o, const char *xml, size_t len, struct ferry_error *e)
 {
-	ferry_autofree struct domxml *d = NULL;
-	int r = check_own(o->gate, xml, len, &d, e);
+	struct findings f = FINDINGS_INIT;
+	ferry_autofree struct domxml *d = vm_form_parse(o, xml, len, &f);
 
-	return r < 0 ? r : check_images(d, e);
-}
-
-int vm_form_check_file(const struct vm_opts *o, struct ferry_error *e)
-{
-	ferry_autofree struct domxml *d = NULL;
-	ferry_autofree char *xml = NULL;
-	size_t len;
-	int r;
-
-	if (!o->config || io_read_file(o->config, DOMXML_MAX, &xml, &len) < 0)
-		return 0;
-	r = check_own(o->gate, xml, len, &d, e);
-	if (r < 0)
-		error_context(e, "config='%s'", o->config);
-	return r;
+	if (d)
+		vm_form_check_files(o, d, false, &f);	/* a libvirt hook may yet provide disks */
+	return findings_report(&f, e);
 }
 
 int vm_form_check_live(const struct vm_ctx *v, struct ferry_error *e)
 {
+	struct findings f = FINDINGS_INIT;
 	ferry_autofree struct domxml *d = NULL;
 	ferry_autofree char *xml = NULL;
 	int r;
 
 	if (!v->o->gate)
 		return 0;
-	r = virt_get_live_xml(v->dom, &xml, e);
-	if (r == 0)
-		r = check_form(v->o->gate, xml, strlen(xml), &d, e);
+	if (virt_get_live_xml(v->dom, &xml, findings_next(&f)) == 0 &&
+	    domxml_new(xml, strlen(xml), &d, findings_next(&f)) == 0)
+		domxml_check_gated(d, v->o->gate, &f);
+	r = findings_report(&f, e);
 	if (r < 0)
 		error_context(e, "the guest, as it runs now, cannot be moved");
 	return r;

@@ -19,6 +19,8 @@ static void add(struct findings *f, const struct ferry_error *e)
 
 struct ferry_error *findings_next(struct findings *f)
 {
+	if (f->context)
+		error_context(&f->next, "%s", f->context);
 	if (f->next.code)
 		add(f, &f->next);
 	error_clear(&f->next);
@@ -29,6 +31,12 @@ size_t findings_count(struct findings *f)
 {
 	findings_next(f);
 	return f->count;
+}
+
+void findings_context(struct findings *f, const char *context)
+{
+	findings_next(f);
+	f->context = context;
 }
 
 int findings_report(struct findings *f, struct ferry_error *e)

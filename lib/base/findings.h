@@ -22,6 +22,7 @@
 
 struct findings {	/* private: use the functions */
 	size_t count;
+	const char *context;
 	struct ferry_error next, worst, list[FINDINGS_MAX];
 };
 
@@ -33,6 +34,9 @@ struct ferry_error *findings_next(struct findings *f);
 
 /* The number of findings so far. */
 size_t findings_count(struct findings *f);
+
+/* Put "CONTEXT: " in front of the findings that follow; NULL ends that. Not copied. */
+void findings_context(struct findings *f, const char *context);
 
 /*
  * Returns 0 without findings. Otherwise fills E (may be NULL) from the first finding with the

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -181,4 +182,22 @@ int io_make_dirs(const char *path, mode_t mode)
 			return -errno;
 	}
 	return 0;
+}
+
+int io_can_make_dirs(const char *path)
+{
+	ferry_autofree char *copy = strdup(path);
+	char *dir = copy;
+	struct stat st;
+
+	if (!copy)
+		return -ENOMEM;
+	while (stat(dir, &st) < 0) {
+		if (errno != ENOENT || !strchr(dir, '/'))
+			return -errno;
+		dir = dirname(dir);
+	}
+	if (!S_ISDIR(st.st_mode))
+		return -ENOTDIR;
+	return access(dir, W_OK) < 0 ? -errno : 0;
 }

@@ -25,5 +25,7 @@ int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode);
 int io_remove_file(const char *path);
 /* mkdir -p with MODE for the directories that it makes. */
 int io_make_dirs(const char *path, mode_t mode);
+/* Whether PATH is a writable directory, or could be made one. Changes nothing. */
+int io_can_make_dirs(const char *path);
 
 #endif

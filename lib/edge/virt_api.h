@@ -29,6 +29,10 @@
 	X(virDomainAgentSetResponseTimeout) X(virDomainFSFreeze) X(virDomainFSThaw) X(virDomainGetTime) X(virDomainSetTime)  \
 	X(virStoragePoolCreateXML) X(virStoragePoolDestroy) X(virStoragePoolFree) X(virStoragePoolListAllVolumes)      \
 	X(virStorageVolLookupByName) X(virStorageVolGetName) X(virStorageVolDownload) X(virStorageVolDelete) X(virStorageVolFree) \
+	X(virConnectDomainXMLToNative) X(virConnectGetDomainCapabilities)                          \
+	X(virNetworkLookupByName) X(virNetworkIsActive) X(virNetworkFree)                          \
+	X(virNWFilterLookupByName) X(virNWFilterFree)                                              \
+	X(virDomainLookupByUUIDString)                                                             \
 	X(virStreamNew) X(virStreamRecv) X(virStreamFinish) X(virStreamAbort) X(virStreamFree)       \
 	X(virTypedParamsAddString) X(virTypedParamsAddULLong) X(virTypedParamsAddInt)              \
 	X(virTypedParamsGetULLong) X(virTypedParamsGetInt)                                               \

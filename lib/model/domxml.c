@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "lib/model/domxml.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -9,18 +10,20 @@
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
 
-/* Each type of disk names its source in another attribute; the first one present counts. */
+/* Each type of disk names its source in another attribute; libvirt ignores the others. */
 static int read_source(const xmlNode *disk, struct domxml_disk *d, struct ferry_error *e)
 {
-	static const char *const attrs[] = { "dev", "file", "name", "volume", "dir" };
-	const xmlNode *source = xml_child(disk, "source");
+	static const char *const attrs[][2] = {
+		{ "file", "file" }, { "block", "dev" }, { "network", "name" },
+		{ "volume", "volume" }, { "dir", "dir" }, { "vhostvdpa", "dev" },
+	};
 
-	for (size_t i = 0; i < sizeof attrs / sizeof *attrs; i++) {
-		int r = xml_attr(source, attrs[i], d->source, sizeof d->source, e);
-
-		if (r < 0 || d->source[0] != '\0')
-			return r;
-	}
+	if (d->type[0] == '\0')
+		strcpy(d->type, "file");
+	for (size_t i = 0; i < sizeof attrs / sizeof *attrs; i++)
+		if (strcmp(d->type, attrs[i][0]) == 0)
+			return xml_prop(xml_child(disk, "source"), attrs[i][1], d->source,
+					sizeof d->source, e);
 	return 0;
 }
 
@@ -39,10 +42,10 @@ static int read_target(const xmlNode *target, struct domxml_disk *d, struct ferr
 	static const char *const buses[][2] = {
 		{ "hd", "ide" }, { "vd", "virtio" }, { "sd", "scsi" }, { "fd", "fdc" }, { "xvd", "xen" },
 	};
-	int r = xml_attr(target, "dev", d->target, sizeof d->target, e);
+	int r = xml_prop(target, "dev", d->target, sizeof d->target, e);
 
 	if (r == 0)
-		r = xml_attr(target, "bus", d->bus, sizeof d->bus, e);
+		r = xml_prop(target, "bus", d->bus, sizeof d->bus, e);
 	for (size_t i = 0; r == 0 && d->bus[0] == '\0' && i < sizeof buses / sizeof buses[0]; i++)
 		if (strncmp(d->target, buses[i][0], strlen(buses[i][0])) == 0)
 			strcpy(d->bus, buses[i][1]);
@@ -58,42 +61,45 @@ static void read_flags(const xmlNode *n, struct domxml_disk *d)
 	d->shareable = xml_child(n, "shareable");
 	d->transient = xml_child(n, "transient");
 	d->mirror = xml_child(n, "mirror");
+	d->encrypted = xml_child(n, "encryption") || xml_child(xml_child(n, "source"), "encryption");
 	d->backing = has_backing(n);
 	d->geometry = geometry && xmlHasProp(geometry, (const xmlChar *)"cyls") &&
 		      xmlHasProp(geometry, (const xmlChar *)"heads") && xmlHasProp(geometry, (const xmlChar *)"secs");
-	d->optional = xml_attr(xml_child(n, "source"), "startupPolicy", policy, sizeof policy, NULL) == 0 &&
+	d->optional = xml_prop(xml_child(n, "source"), "startupPolicy", policy, sizeof policy, NULL) == 0 &&
 		      strcmp(policy, "optional") == 0;
 }
 
 static int read_disk(const xmlNode *n, struct domxml_disk *d, struct ferry_error *e)
 {
 	const xmlNode *driver = xml_child(n, "driver");
-	uint64_t block = 0;
+	char block[32];
 	int r;
 
 	memset(d, 0, sizeof *d);
-	r = xml_attr(n, "device", d->device, sizeof d->device, e);
+	r = xml_prop(n, "device", d->device, sizeof d->device, e);
 	if (r == 0 && d->device[0] == '\0')
 		strcpy(d->device, "disk");	/* formatdomain's default */
 	if (r == 0)
-		r = xml_attr(n, "type", d->type, sizeof d->type, e);
+		r = xml_prop(n, "type", d->type, sizeof d->type, e);
 	if (r == 0)
 		r = read_source(n, d, e);
 	if (r == 0)
 		r = read_target(xml_child(n, "target"), d, e);
 	if (r == 0)
-		r = xml_attr(driver, "type", d->format, sizeof d->format, e);
+		r = xml_prop(driver, "type", d->format, sizeof d->format, e);
 	if (r == 0)
-		r = xml_attr(driver, "cache", d->cache, sizeof d->cache, e);
+		r = xml_prop(driver, "cache", d->cache, sizeof d->cache, e);
 	if (r == 0)
-		r = xml_attr(driver, "error_policy", d->error_policy, sizeof d->error_policy, e);
+		r = xml_prop(driver, "error_policy", d->error_policy, sizeof d->error_policy, e);
 	if (r == 0)
-		r = xml_attr(driver, "rerror_policy", d->rerror_policy, sizeof d->rerror_policy, e);
+		r = xml_prop(driver, "rerror_policy", d->rerror_policy, sizeof d->rerror_policy, e);
 	if (r == 0)
-		r = xml_attr_u64(xml_child(n, "blockio"), "logical_block_size", UINT32_MAX, &block, e);
-	if (r < 0 && r != -ENOENT)
+		r = xml_prop(xml_child(n, "blockio"), "logical_block_size", block, sizeof block, e);
+	if (r < 0)
 		return r;
-	d->logical_block_size = (unsigned int)block;
+	if (d->format[0] == '\0')
+		strcpy(d->format, "raw");
+	d->logical_block_size = (unsigned int)strtoul(block, NULL, 10);
 	read_flags(n, d);
 	return 0;
 }
@@ -106,7 +112,7 @@ static int read_devices(const xmlNode *domain, struct domxml *dom, struct ferry_
 		int r;
 
 		if (dom->ndisks >= DOMXML_MAX_DISKS)
-			return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "domain %s has more than %d disks",
+			return error_set(e, OCF_ERR_INSTALLED, EINVAL, "domain %s has more than %d disks",
 					 dom->name, DOMXML_MAX_DISKS);
 		r = read_disk(n, &dom->disks[dom->ndisks], e);
 		if (r < 0)
@@ -116,28 +122,68 @@ static int read_devices(const xmlNode *domain, struct domxml *dom, struct ferry_
 	return 0;
 }
 
+/* libvirt accepts either case, and any hyphens and blanks before each byte. */
+static bool canonical_uuid(const char *text, char ret_uuid[UUID_SIZE])
+{
+	for (int byte = 0; byte < 16; byte++) {
+		text += strspn(text, "- ");
+		if (byte == 4 || byte == 6 || byte == 8 || byte == 10)
+			*ret_uuid++ = '-';
+		for (int digit = 0; digit < 2; digit++) {
+			if (!isxdigit((unsigned char)*text))
+				return false;
+			*ret_uuid++ = (char)tolower((unsigned char)*text++);
+		}
+	}
+	*ret_uuid = '\0';
+	return *text == '\0';
+}
+
+/* Without <uuid>, libvirt takes the one for SMBIOS. */
+static const xmlNode *smbios_uuid(const xmlNode *domain)
+{
+	char name[8];
+
+	for (const xmlNode *s = xml_child(domain, "sysinfo"); s; s = xml_next(s, "sysinfo")) {
+		const xmlNode *n = xml_child(xml_child(s, "system"), "entry");
+
+		for (; n; n = xml_next(n, "entry"))
+			if (xml_prop(n, "name", name, sizeof name, NULL) == 0 && !strcmp(name, "uuid"))
+				return n;
+	}
+	return NULL;
+}
+
+static int read_uuid(const xmlNode *domain, struct domxml *dom, struct ferry_error *e)
+{
+	char text[128];
+	int r = xml_text(xml_child(domain, "uuid"), text, sizeof text, e);
+
+	if (r == 0 && text[0] == '\0')
+		r = xml_text(smbios_uuid(domain), text, sizeof text, e);
+	if (r < 0 || text[0] == '\0' || canonical_uuid(text, dom->uuid))
+		return r;
+	return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+			 "domain %s: <uuid>%s</uuid> is not 32 hexadecimal digits; make one with uuidgen",
+			 dom->name, text);
+}
+
 static int read_domain(const xmlNode *domain, struct domxml *dom, struct ferry_error *e)
 {
-	int r = xml_text(xml_child(domain, "name"), dom->name, sizeof dom->name, e);
+	int r = xml_string(xml_child(domain, "name"), dom->name, sizeof dom->name, e);
 
 	if (r == 0 && dom->name[0] == '\0')
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "the domain's XML has no <name>");
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL, "the domain's XML has no <name>");
 	if (r == 0)
-		r = xml_text(xml_child(domain, "uuid"), dom->uuid, sizeof dom->uuid, e);
-	for (char *c = dom->uuid; r == 0 && *c; c++)	/* libvirt accepts upper case, but prints lower case */
-		if (*c >= 'A' && *c <= 'F')
-			*c = (char)(*c - 'A' + 'a');
-	if (r == 0 && dom->uuid[0] != '\0' && !uuid_valid(dom->uuid))
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "domain %s: <uuid>%s</uuid> is not of the form 8-4-4-4-12", dom->name, dom->uuid);
+		r = read_uuid(domain, dom, e);
 	if (r == 0)
-		r = xml_attr(domain, "type", dom->domain_type, sizeof dom->domain_type, e);
+		r = xml_prop(domain, "type", dom->domain_type, sizeof dom->domain_type, e);
 	if (r == 0)
-		r = xml_text(xml_child(domain, "on_crash"), dom->on_crash, sizeof dom->on_crash, e);
+		r = xml_string(xml_child(domain, "on_crash"), dom->on_crash, sizeof dom->on_crash, e);
 	if (r == 0)
-		r = xml_attr(xml_child(xml_child(domain, "os"), "type"), "machine", dom->machine, sizeof dom->machine, e);
+		r = xml_prop(xml_child(xml_child(domain, "os"), "type"), "machine", dom->machine, sizeof dom->machine, e);
 	if (r == 0)
-		r = xml_attr(xml_child(domain, "cpu"), "mode", dom->cpu_mode, sizeof dom->cpu_mode, e);
+		r = xml_prop(xml_child(domain, "cpu"), "mode", dom->cpu_mode, sizeof dom->cpu_mode, e);
 	if (r == 0)
 		r = domxml_read_host(domain, &dom->host, e);
 	if (r == 0)
@@ -148,14 +194,34 @@ static int read_domain(const xmlNode *domain, struct domxml *dom, struct ferry_e
 	return r;
 }
 
+/* libvirt selects by XPath, such as ./devices/disk, so it also reads a second <devices>. */
+static void merge_repeated(xmlNode *domain, const char *name)
+{
+	xmlNode *first = xml_child(domain, name);
+
+	for (xmlNode *more = xml_next(first, name); more; more = xml_next(more, name)) {
+		xmlNode *child;
+
+		while ((child = xmlFirstElementChild(more))) {
+			xmlUnlinkNode(child);
+			xmlAddChild(first, child);
+			xmlReconciliateNs(domain->doc, child);
+		}
+	}
+}
+
 int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_error *e)
 {
 	int r = xml_read_doc(xml, len, DOMXML_MAX, "the domain's XML", ret_doc, e);
 
 	if (r == 0 && !xml_is(xmlDocGetRootElement(*ret_doc), "domain"))
-		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL, "the domain's XML begins with <%s>, not <domain>",
+		r = error_set(e, OCF_ERR_INSTALLED, EINVAL, "the domain's XML begins with <%s>, not <domain>",
 			      (const char *)xmlDocGetRootElement(*ret_doc)->name);
-	return r;
+	if (r < 0)
+		return r;
+	merge_repeated(xmlDocGetRootElement(*ret_doc), "devices");
+	merge_repeated(xmlDocGetRootElement(*ret_doc), "os");
+	return 0;
 }
 
 int domxml_parse(const char *xml, size_t len, struct domxml *ret_dom, struct ferry_error *e)

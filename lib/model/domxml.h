@@ -11,24 +11,26 @@
 #include <stddef.h>
 
 #include "lib/base/error.h"
+#include "lib/base/findings.h"
 #include "lib/model/domxml_host.h"
 #include "lib/model/mark.h"
 #include "lib/model/origin.h"
 
 #define DOMXML_MAX (1024 * 1024)
-#define DOMXML_MAX_DISKS 64
+#define DOMXML_MAX_DISKS 256
 
 struct domxml_disk {
 	char device[16];	/* disk, cdrom, floppy, lun */
 	char type[16];		/* file, block, network, ... */
 	char bus[16];		/* virtio, ide, ...; if not given, libvirt's default for the target */
-	char source[512];	/* dev=, file= or name=; "" for an empty drive */
+	char source[512];	/* dev=, file=, name=, ..., as the type says; "" for an empty drive */
 	char target[32];	/* vda */
-	char format[16];	/* driver type=; "" if not given */
+	char format[16];	/* driver type=; raw if not given: libvirt does not probe */
 	char cache[24], error_policy[16], rerror_policy[16];
 	unsigned int logical_block_size;	/* <blockio>; 0 if not given */
 	bool readonly, shareable, backing;	/* backing: a <backingStore> with content */
 	bool transient, mirror;			/* mirror: a block job is under way */
+	bool encrypted;
 	bool geometry;				/* cyls, heads and secs are given */
 	bool optional;				/* libvirt may start the guest without its image (startupPolicy) */
 };
@@ -65,13 +67,15 @@ int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_
 
 /*
  * What a gated guest must look like (doc/architecture.md): every writable disk raw on
- * /dev/mapper/ferry-RESOURCE-VOLUME, explicit type, no backing chain, cache none or directsync,
- * error_policy and rerror_policy stop, logical blocks of 512 bytes (or not given: the device decides, and its size is
+ * /dev/mapper/ferry-RESOURCE-VOLUME, no encryption, no backing chain, cache none or directsync,
+ * error_policy stop (for reads too), logical blocks of 512 bytes (or not given: the device decides, and its size is
  * compared when the gate is created), the geometry of an IDE or SATA disk pinned (QEMU guesses it from the first
  * sector, which a closed gate does not show), no on_crash=restart, a uuid, nothing that ties it to this host
- * (domxml_host.h). Read-only image files are allowed. 0, or -EINVAL with the first fault: the element, its value and
+ * (domxml_host.h). Read-only image files are allowed. Adds each fault to F (OCF_ERR_INSTALLED): the element, its value and
  * the cure. Never looks at the host.
  */
-int domxml_check_gated(const struct domxml *d, const char *resource, struct ferry_error *e);
+void domxml_check_gated(const struct domxml *d, const char *resource, struct findings *f);
+/* The volume of RESOURCE (may be NULL) whose gate is the disk's source; -1 if there is none. */
+int domxml_gate_volume(const struct domxml_disk *k, const char *resource);
 
 #endif

@@ -12,16 +12,15 @@
 #define QEMU_URI "http://libvirt.org/schemas/domain/qemu/1.0"
 #define WORD 32
 
-/* Only the first tie is kept: the user gets one fault with its cure at a time. */
 __attribute__((format(printf, 2, 3)))
 static int tie(struct domxml_host *h, const char *fmt, ...)
 {
 	va_list ap;
 
-	if (h->tie[0] != '\0')
+	if (h->nties == DOMXML_MAX_TIES)
 		return 0;
 	va_start(ap, fmt);
-	vsnprintf(h->tie, sizeof h->tie, fmt, ap);
+	vsnprintf(h->ties[h->nties++], sizeof h->ties[0], fmt, ap);
 	va_end(ap);
 	return 0;
 }
@@ -34,7 +33,7 @@ static int image(struct domxml_host *h, const char *element, const char *path, s
 	if (path[0] == '\0')
 		return 0;
 	if (h->nimages == DOMXML_MAX_IMAGES)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "the domain's XML names more than %d files that are only read",
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL, "the domain's XML names more than %d files that are only read",
 				 DOMXML_MAX_IMAGES);
 	snprintf(i->element, sizeof i->element, "%s", element);
 	snprintf(i->path, sizeof i->path, "%s", path);
@@ -45,7 +44,7 @@ static int image(struct domxml_host *h, const char *element, const char *path, s
 static int image_of(struct domxml_host *h, const xmlNode *n, struct ferry_error *e)
 {
 	char path[sizeof h->images[0].path];
-	int r = xml_text(n, path, sizeof path, e);
+	int r = xml_string(n, path, sizeof path, e);
 
 	return r < 0 || !n ? r : image(h, (const char *)n->name, path, e);
 }
@@ -54,7 +53,7 @@ static bool says(const xmlNode *n, const char *attr, const char *word)
 {
 	char text[WORD];
 
-	return xml_attr(n, attr, text, sizeof text, NULL) == 0 && strcmp(text, word) == 0;
+	return xml_prop(n, attr, text, sizeof text, NULL) == 0 && strcmp(text, word) == 0;
 }
 
 /*
@@ -103,7 +102,7 @@ static int read_sysinfo(const xmlNode *domain, struct domxml_host *h, struct fer
 	for (const xmlNode *s = xml_child(domain, "sysinfo"); s; s = xml_next(s, "sysinfo"))
 		for (const xmlNode *n = xml_child(s, "entry"); n; n = xml_next(n, "entry")) {
 			char path[sizeof h->images[0].path];
-			int r = xml_attr(n, "file", path, sizeof path, e);
+			int r = xml_prop(n, "file", path, sizeof path, e);
 
 			if (r == 0)
 				r = image(h, "sysinfo", path, e);
@@ -155,7 +154,7 @@ static int read_device(const xmlNode *n, struct domxml_host *h, struct ferry_err
 	};
 	static const char *const chardevs[] = { "serial", "parallel", "console", "channel", "redirdev", "smartcard" };
 	const char *name = (const char *)n->name;
-	char kind[WORD];
+	char kind[256];
 	int r;
 
 	if (strcmp(name, "tpm") == 0)
@@ -163,13 +162,13 @@ static int read_device(const xmlNode *n, struct domxml_host *h, struct ferry_err
 	for (size_t i = 0; i < sizeof ties / sizeof ties[0]; i++) {
 		if (strcmp(name, ties[i].element) != 0)
 			continue;
-		r = xml_attr(n, ties[i].attr, kind, sizeof kind, e);
+		r = xml_prop(n, ties[i].attr, kind, sizeof kind, e);
 		if (r < 0)
 			return r;
 		if (!ties[i].value || strcmp(kind, ties[i].value) == 0)
 			return tie(h, "<%s %s='%s'> %s", name, ties[i].attr, kind, ties[i].why);
 	}
-	r = xml_attr(n, "type", kind, sizeof kind, e);
+	r = xml_prop(n, "type", kind, sizeof kind, e);
 	if (r == 0 && strcmp(name, "interface") == 0)
 		return read_interface(kind, h);
 	for (size_t i = 0; r == 0 && i < sizeof chardevs / sizeof chardevs[0]; i++)
@@ -186,7 +185,7 @@ static int read_arguments(const xmlNode *domain, struct domxml_host *h)
 		    strcmp((const char *)c->name, "commandline") != 0)
 			continue;
 		for (const xmlNode *n = c->children; n; n = n->next) {
-			xmlChar *v = n->type == XML_ELEMENT_NODE ? xmlGetNoNsProp(n, (const xmlChar *)"value") : NULL;
+			xmlChar *v = n->type == XML_ELEMENT_NODE ? xmlGetProp(n, (const xmlChar *)"value") : NULL;
 			bool path = v && strcmp((const char *)n->name, "arg") == 0 &&
 				    (v[0] == '/' || strstr((const char *)v, "=/"));
 

@@ -10,6 +10,7 @@
 #include "lib/model/xml_read.h"
 
 #define DOMXML_MAX_IMAGES 16
+#define DOMXML_MAX_TIES 16	/* further ones are dropped */
 
 struct domxml_image {
 	char element[24];	/* "kernel" */
@@ -17,7 +18,8 @@ struct domxml_image {
 };
 
 struct domxml_host {
-	char tie[400];		/* the first tie: element, why, and after "; " the cure; "" if there is none */
+	unsigned int nties;
+	char ties[DOMXML_MAX_TIES][400];	/* element, why, and after "; " the cure */
 	unsigned int nimages;
 	struct domxml_image images[DOMXML_MAX_IMAGES];
 };

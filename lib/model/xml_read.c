@@ -119,6 +119,32 @@ int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *e)
 	return r;
 }
 
+/* Frees VALUE, which may be NULL. */
+static int copy_exact(xmlChar *value, const xmlNode *node, const char *name, char *buf, size_t size,
+		      struct ferry_error *e)
+{
+	size_t len = (size_t)snprintf(buf, size, "%s", value ? (const char *)value : "");
+
+	xmlFree(value);
+	if (len < size)
+		return 0;
+	buf[0] = '\0';
+	return error_set(e, OCF_ERR_GENERIC, EINVAL, "<%s>: %s is longer than %zu bytes",
+			 (const char *)node->name, name, size - 1);
+}
+
+int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *e)
+{
+	buf[0] = '\0';
+	return node ? copy_exact(xmlGetProp(node, (const xmlChar *)name), node, name, buf, size, e) : 0;
+}
+
+int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *e)
+{
+	buf[0] = '\0';
+	return node ? copy_exact(xmlNodeGetContent(node), node, "its text", buf, size, e) : 0;
+}
+
 /* Decimal digits and nothing else, at most MAX. */
 static bool decimal_read(const char *s, uint64_t max, uint64_t *ret)
 {

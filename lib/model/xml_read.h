@@ -26,6 +26,10 @@ bool xml_is(const xmlNode *node, const char *name);
  * cut off; "" if NODE is NULL or has none. -EINVAL if it does not fit. */
 int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *e);
 int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *e);
+/* The same two as libvirt reads a domain's XML: white space is kept, and an attribute is found in
+ * any namespace. */
+int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *e);
+int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *e);
 /* A decimal attribute of 0..MAX: 0, -ENOENT if there is none (E untouched), -EINVAL. */
 int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *ret,
 		 struct ferry_error *e);

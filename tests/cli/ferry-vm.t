@@ -81,7 +81,7 @@ sed "s/pid='5080'/pid='$fake'/; s/<name>vm1</<name>ferry-cli-fake</" "$srcdir/te
 says 0 out '^\{"state":"running","code":0\}$' monitor --domain ferry-cli-fake --json
 says 190 err "${reason}migration_transport=\"pigeon\": give one of: tls ssh tcp; going on with tls" monitor --agent \
 	--domain ferry-cli-fake --transport pigeon
-says 190 err "${reason}migration_downtime=\"0\": give a whole number" monitor --agent --domain ferry-cli-fake --downtime 0
+says 190 err "${reason}migration_downtime=\"1s\": give a whole number" monitor --agent --domain ferry-cli-fake --downtime 1s
 says 190 err "${reason}stop_mode=\"later\": give one of" monitor --agent --domain ferry-cli-fake --stop-mode later
 kill $fake
 rm -rf "$tmp/run"

@@ -21,6 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct domxml d, again;	/* large */
 	struct ferry_error e = FERRY_ERROR_INIT;
+	struct findings f = FINDINGS_INIT;
 	ferry_autofree char *xml = NULL, *plain = NULL;
 	int r = domxml_parse((const char *)data, size, &d, &e);
 
@@ -29,7 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	must(d.name[0] && d.ndisks <= DOMXML_MAX_DISKS && mark_valid(&d.mark));
 	error_clear(&e);
-	r = domxml_check_gated(&d, "r0", &e);
+	domxml_check_gated(&d, "r0", &f);
+	r = findings_report(&f, &e);
 	must(r == 0 || (r < 0 && e.code != 0));
 	error_clear(&e);
 	if (domxml_with_mark((const char *)data, size, &held, &xml, &e) < 0)
@@ -38,7 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (domxml_parse(xml, strlen(xml), &again, &e) < 0)
 		return 0;
 	must(strcmp(again.name, d.name) == 0 && again.ndisks == d.ndisks);
-	must(strcmp(again.origin.path, d.origin.path) == 0 && strcmp(again.host.tie, d.host.tie) == 0);
+	must(strcmp(again.origin.path, d.origin.path) == 0 && again.host.nties == d.host.nties);
 	must(again.mark.state == held.state && again.mark.epoch == held.epoch &&
 	     strcmp(again.mark.move, held.move) == 0 && strcmp(again.mark.source, held.source) == 0);
 	must(domxml_plain(xml, strlen(xml), &plain, &e) == 0 && domxml_parse(plain, strlen(plain), &again, &e) == 0);

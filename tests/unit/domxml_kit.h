@@ -39,4 +39,12 @@ static void with(const char *from, const char *to)
 		fail_msg("%s: %s", to, e.text);
 }
 
+static inline int check_gated(struct ferry_error *e)
+{
+	struct findings f = FINDINGS_INIT;
+
+	domxml_check_gated(&dom, "r0", &f);
+	return findings_report(&f, e);
+}
+
 #endif

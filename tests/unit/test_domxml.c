@@ -30,7 +30,7 @@ static void test_read(void **state)
 	assert_false(dom.disks[0].backing); /* libvirt's empty <backingStore/> is none */
 	assert_int_equal(dom.mark.state, MARK_RUNNING);
 	assert_true(dom.mark.epoch == 1);
-	assert_int_equal(domxml_check_gated(&dom, "r0", NULL), 0);
+	assert_int_equal(check_gated(NULL), 0);
 }
 
 static void test_refusals(void **state)
@@ -40,10 +40,13 @@ static void test_refusals(void **state)
 		{ "<uuid>a8282f87-25c0-42d0-8974-2ae778942970</uuid>", "", "no <uuid>" },
 		{ "<on_crash>destroy", "<on_crash>restart", "restart: libvirt would start it without Ferry; set destroy" },
 		{ "type='raw'", "type='qcow2'", "qcow2; set type='raw'" },
-		{ "type='raw' ", "", "is not given; set type='raw'" },
+		{ "<backingStore/>", "<encryption format='luks'/>", "<encryption> is set" },
+		{ "source dev=", "source file=", "outside the gate" },
+		{ "ferry-r0-0", "ferry-r0-0 ", "outside the gate" },
+		{ "</devices>", "</devices><devices><tpm/></devices>", "<tpm>" },
 		{ "cache='none'", "cache='writeback'", "writeback; set cache='none'" },
 		{ " error_policy='stop'", " error_policy='report'", "report; set error_policy='stop'" },
-		{ "rerror_policy='stop'", "", "rerror_policy=> is not given; set rerror_policy='stop'" },
+		{ "rerror_policy='stop'", "rerror_policy='report'", "report; set rerror_policy='stop'" },
 		{ "ferry-r0-0", "ferry-r1-0", "\"/dev/mapper/ferry-r1-0\", outside the gate; use" },
 		{ "ferry-r0-0", "ferry-r0-00", "outside the gate" },
 		{ "ferry-r0-0", "ferry-r0-0x", "outside the gate" },
@@ -67,15 +70,15 @@ static void test_refusals(void **state)
 		struct ferry_error e = FERRY_ERROR_INIT;
 
 		with(cases[i][0], cases[i][1]);
-		if (domxml_check_gated(&dom, "r0", &e) == 0)
+		if (check_gated(&e) == 0)
 			fail_msg("accepted: %s", cases[i][1]);
-		assert_int_equal(e.code, OCF_ERR_CONFIGURED);
+		assert_int_equal(e.code, OCF_ERR_INSTALLED);
 		if (!strstr(e.text, cases[i][2]) || !strstr(e.text, "vm1"))
 			fail_msg("'%s' does not say '%s'", e.text, cases[i][2]);
 	}
 	with("<memballoon model='none'/>", "<disk type='file' device='cdrom'><driver type='raw'/><target dev='sda'/>"
 	     "<readonly/></disk>");
-	assert_int_equal(domxml_check_gated(&dom, "r0", NULL), 0);
+	assert_int_equal(check_gated(NULL), 0);
 }
 
 static void test_malformed(void **state)
@@ -174,7 +177,7 @@ static void test_origin(void **state)
 	assert_int_equal(domxml_parse(plain, strlen(plain), &dom, NULL), 0);
 	assert_string_equal(dom.origin.path, "");
 	assert_int_equal(dom.mark.state, MARK_NONE);
-	assert_int_equal(domxml_check_gated(&dom, "r0", NULL), 0);
+	assert_int_equal(check_gated(NULL), 0);
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
 		char text[200];
 

@@ -75,9 +75,9 @@ static void test_refused(void **state)
 		struct ferry_error e = FERRY_ERROR_INIT;
 
 		with(cases[i][0], cases[i][1]);
-		if (domxml_check_gated(&dom, "r0", &e) == 0)
+		if (check_gated(&e) == 0)
 			fail_msg("accepted: %s", cases[i][1]);
-		assert_int_equal(e.code, OCF_ERR_CONFIGURED);
+		assert_int_equal(e.code, OCF_ERR_INSTALLED);
 		if (!strstr(e.text, cases[i][2]) || !strstr(e.text, "domain vm1"))
 			fail_msg("%s: '%s' does not say '%s'", cases[i][1], e.text, cases[i][2]);
 		assert_true(strlen(e.text) < sizeof e.text - 1);
@@ -117,7 +117,7 @@ static void test_accepted(void **state)
 		struct ferry_error e = FERRY_ERROR_INIT;
 
 		with(cases[i][0], cases[i][1]);
-		if (domxml_check_gated(&dom, "r0", &e) < 0)
+		if (check_gated(&e) < 0)
 			fail_msg("refused: %s: %s", cases[i][1], e.text);
 	}
 }
@@ -130,7 +130,7 @@ static void test_images(void **state)
 	assert_int_equal(dom.host.nimages, 5);
 	assert_string_equal(dom.host.images[0].element, "loader");
 	assert_string_equal(dom.host.images[1].path, "/k");
-	assert_string_equal(dom.host.images[2].path, "/i");
+	assert_string_equal(dom.host.images[2].path, " /i ");	/* as libvirt does */
 	assert_string_equal(dom.host.images[4].element, "table");
 	with(TOP, "<sysinfo type='fwcfg'><entry name='opt/a' file='/f'/><entry name='opt/b'>text</entry></sysinfo>");
 	assert_int_equal(dom.host.nimages, 1);
@@ -149,8 +149,8 @@ static void test_live(void **state)
 
 	(void)state;
 	assert_int_equal(domxml_parse(live, strlen(live), &dom, &e), 0);
-	assert_string_equal(dom.host.tie, "");
-	if (domxml_check_gated(&dom, "r0", &e) < 0)
+	assert_int_equal(dom.host.nties, 0);
+	if (check_gated(&e) < 0)
 		fail_msg("%s", e.text);
 	free(live);
 }

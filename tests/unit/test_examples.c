@@ -26,6 +26,14 @@ static const char *example(const char *name)
 	return path;
 }
 
+static int check_gated(const struct domxml *d, const char *resource, struct ferry_error *e)
+{
+	struct findings f = FINDINGS_INIT;
+
+	domxml_check_gated(d, resource, &f);
+	return findings_report(&f, e);
+}
+
 static void test_domain(void **state)
 {
 	static struct domxml d;		/* too large for the stack */
@@ -35,12 +43,12 @@ static void test_domain(void **state)
 
 	(void)state;
 	assert_int_equal(io_read_file(example("vm1.xml"), DOMXML_MAX, &xml, &len), 0);
-	if (domxml_parse(xml, len, &d, &e) < 0 || domxml_check_gated(&d, "r0", &e) < 0)
+	if (domxml_parse(xml, len, &d, &e) < 0 || check_gated(&d, "r0", &e) < 0)
 		fail_msg("%s", e.text);
 	assert_string_equal(d.name, "vm1");
 	assert_int_equal(d.ndisks, 1);
 	assert_int_equal(d.mark.state, MARK_NONE);
-	assert_int_not_equal(domxml_check_gated(&d, "r1", NULL), 0);
+	assert_int_not_equal(check_gated(&d, "r1", NULL), 0);
 }
 
 /* The file through SCRIPT, then through drbdadm as it is for VERSION of the module. */

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Asks this node's libvirt whether it could start a domain, without defining or starting it.
+ * Source: libvirt's virConnectGetDomainCapabilities and virConnectDomainXMLToNative.
+ */
+#ifndef FERRY_VIRT_VALIDATE_H
+#define FERRY_VIRT_VALIDATE_H
+
+#include "lib/base/findings.h"
+#include "lib/edge/virt.h"
+#include "lib/model/domxml.h"
+
+/*
+ * D is parsed from the LEN bytes of XML. Adds to F, as OCF_ERR_INSTALLED: another domain with the
+ * same name or UUID; each missing network, bridge, host interface and filter; an emulator,
+ * architecture, domain type or machine type that this node lacks; and the first thing that libvirt
+ * refuses while it builds QEMU's command line. What only QEMU notices, such as too little free
+ * memory, is not found.
+ */
+void virt_validate(struct virt_conn *c, const struct domxml *d, const char *xml, size_t len,
+		   struct findings *f);
+
+#endif
