@@ -34,6 +34,7 @@ FERRY_NEED([JSONC], [json-c], [libjson-c-dev], [json-c-devel])
 FERRY_NEED([XXHASH], [libxxhash >= 0.8.0], [libxxhash-dev], [xxhash-devel])
 FERRY_NEED([ZSTD], [libzstd >= 1.4.0], [libzstd-dev], [libzstd-devel])
 FERRY_NEED([GNUTLS], [gnutls >= 3.6.13], [libgnutls28-dev], [gnutls-devel])
+FERRY_NEED([SECCOMP], [libseccomp >= 2.5.0], [libseccomp-dev], [libseccomp-devel])
 FERRY_NEED([CPG], [libcpg], [libcpg-dev], [corosynclib-devel])
 FERRY_NEED([QB], [libqb >= 1.9], [libqb-dev], [libqb-devel])
 

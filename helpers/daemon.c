@@ -13,6 +13,7 @@
 #include "helpers/daemon_lock.h"
 #include "helpers/daemon_priv.h"
 #include "helpers/daemon_privilege.h"
+#include "helpers/daemon_sandbox.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/deadline.h"
 #include "lib/base/log.h"
@@ -252,6 +253,8 @@ static int set_up(struct daemon *d, struct ferry_error *e)
 
 	d->serve = (struct serve_opts){ .node = o->node, .stores = o->stores, .files = o->files, .run = TRANSFER_RUN, .plain = o->plain,
 					.key = o->plain ? NULL : &d->key };
+	if (r == 0)
+		r = sandbox_check(e);
 	if (r == 0)
 		r = daemon_lock_take(&d->lock, e);
 	if (r == 0)

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "helpers/daemon_priv.h"
+#include "helpers/daemon_sandbox.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/deadline.h"
 #include "lib/model/frame.h"
@@ -138,6 +139,7 @@ static struct json_object *status(struct daemon *d)
 	json_object_object_add(o, "port", json_object_new_int(d->self.port));
 	json_object_object_add(o, "key", json_object_new_string(d->o->key));
 	json_object_object_add(o, "plain", json_object_new_boolean(d->serve.plain));
+	json_object_object_add(o, "landlock", json_object_new_boolean(sandbox_landlock_abi() > 0));
 	json_object_object_add(o, "seconds", json_object_new_int64((now_ms() - d->begun_ms) / 1000));
 	json_object_object_add(o, "group", json_object_new_boolean(group_joined(d->group)));
 	json_object_object_add(o, "members", members(d));

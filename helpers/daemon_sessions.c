@@ -74,7 +74,10 @@ static void __attribute__((noreturn)) session(const struct sessions *s, int fd, 
 #ifndef SANITIZED
 	setrlimit(RLIMIT_DATA, &(struct rlimit){ SESSION_DATA, SESSION_DATA });
 #endif
-	sandbox_enter(o);
+	if (sandbox_enter(o, fd, &e) < 0) {
+		log_error("connection closed: %s", e.text);
+		_exit(1);
+	}
 	r = transfer_serve(fd, o, &e);
 	if (r < 0)
 		log_warning("%s", e.text);

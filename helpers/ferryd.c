@@ -16,6 +16,7 @@
 #include "helpers/daemon.h"
 #include "helpers/daemon_lock.h"
 #include "helpers/daemon_privilege.h"
+#include "helpers/daemon_sandbox.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/log.h"
 #include "lib/edge/detach.h"
@@ -239,6 +240,8 @@ static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error 
 	if (!o.plain)
 		r = key_load(o.key, &key, e);
 	if (r == 0)
+		r = sandbox_check(e);
+	if (r == 0)
 		r = daemon_lock_look(&pid, e);
 	return r < 0 || pid != 0 ? r : listen_open(&o.where, o.port, &fd, told, e);
 }
@@ -248,7 +251,7 @@ static const struct cli_verb verbs[] = {
 	{ "start", "the same in the background; returns when it can be reached", "", SETTINGS, false, verb_start },
 	{ "stop", "end ferryd and every session", "", SETTINGS, false, verb_stop },
 	{ "monitor", "0 if ferryd answers, 7 if nothing of it runs, 1 if it does not answer", "", SETTINGS, true, verb_monitor },
-	{ "validate", "check the parameters; at level 10 the key and the address too", "", SETTINGS " level", true, verb_validate },
+	{ "validate", "check the parameters; at level 10 the key, the sandbox and the address too", "", SETTINGS " level", true, verb_validate },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };
 

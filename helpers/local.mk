@@ -34,7 +34,7 @@ ferryd_SOURCES = helpers/ferryd.c helpers/daemon.c helpers/daemon.h helpers/daem
 	helpers/daemon_stores.h $(HELPER_COMMON)
 # Its monitor runs often: no library is loaded for it that ferryd does not use.
 ferryd_LDFLAGS = $(AM_LDFLAGS) -Wl,--as-needed
-ferryd_LDADD = $(TRANSFER_LIBS) $(CPG_LIBS) $(QB_LIBS)
+ferryd_LDADD = $(TRANSFER_LIBS) $(CPG_LIBS) $(QB_LIBS) $(SECCOMP_LIBS)
 
 ferry_xfer_SOURCES = helpers/ferry-xfer.c helpers/xfer_follow.c helpers/xfer_follow.h helpers/xfer_group.c helpers/xfer_group.h \
 	helpers/xfer_job.c helpers/xfer_job.h helpers/xfer_show.c helpers/xfer_show.h helpers/xfer_way.c \

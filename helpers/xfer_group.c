@@ -178,6 +178,8 @@ int xfer_status(const struct cli *c, int *ret_code, struct ferry_error *e)
 	printf("ferryd %s on %s, process %s, for %s s\n", word(o, "version"), word(o, "node"), word(o, "pid"), word(o, "seconds"));
 	printf("listens on port %s of %s%s\n", word(o, "port"), *word(o, "address") ? word(o, "address") : "every address",
 	       yes(o, "plain") ? ", neither encrypted nor authenticated" : "");
+	printf("sandbox: seccomp%s\n", yes(o, "landlock") ? " and Landlock" :
+	       " only; without Landlock, sessions are not confined to their directories");
 	printf("group: %s\n", yes(o, "group") ? "joined" : "alone, for corosync does not answer");
 	n = length(o, "members", &list);
 	for (size_t i = 0; i < n; i++) {

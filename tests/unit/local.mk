@@ -176,7 +176,7 @@ tests_unit_test_saved_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=stamp_peek,--wrap=drbd_
 
 UNIT_TESTS += tests/unit/test_sandbox
 tests_unit_test_sandbox_SOURCES = tests/unit/test_sandbox.c helpers/daemon_sandbox.c helpers/daemon_sandbox.h
-tests_unit_test_sandbox_LDADD = $(UNIT_LIBS)
+tests_unit_test_sandbox_LDADD = $(UNIT_LIBS) $(SECCOMP_LIBS)
 
 UNIT_TESTS += tests/unit/test_send
 tests_unit_test_send_SOURCES = tests/unit/test_send.c
