@@ -48,7 +48,7 @@ itself need not use it.
 <parameter name="plain" unique="0" required="0">
 <longdesc lang="en">
 Whether transfers go without encryption and authentication. Set true only on a network that nobody else can reach:
-whoever can reach it can read the memory of your guests, and replace it.
+whoever can reach it can read the memory of your guests, and fill the stores.
 </longdesc>
 <shortdesc lang="en">no encryption, no authentication</shortdesc>
 <content type="boolean" default="false"/>

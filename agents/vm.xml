@@ -159,7 +159,8 @@ effect at the next start or move.
 <parameter name="on_stale" unique="0" required="0" reloadable="1">
 <longdesc lang="en">
 What a start does when saved memory cannot be used, because it is older than the disk, is damaged, does not fit this
-node, or cannot be found. boot starts the guest from its disk, and the log says what was lost. fail makes the start
+node, does not have this cluster's signature, or cannot be found.
+boot starts the guest from its disk, and the log says what was lost. fail makes the start
 fail, and an administrator decides.
 </longdesc>
 <shortdesc lang="en">when saved memory cannot be used</shortdesc>

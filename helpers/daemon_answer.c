@@ -45,6 +45,8 @@ static struct json_object *who(struct daemon *d, struct json_object *question)
 
 		add_where(one, found[i].member);
 		json_object_object_add(one, "domain", json_object_new_string(h->domain));
+		if (h->uuid[0])
+			json_object_object_add(one, "uuid", json_object_new_string(h->uuid));
 		json_object_object_add(one, "id", json_object_new_string(h->id));
 		json_object_object_add(one, "epoch", json_object_new_uint64(h->epoch));
 		json_object_object_add(one, "made_ms", json_object_new_int64(h->made_ms));

@@ -144,15 +144,18 @@ int verb_checkpoint_show(const struct cli *c, int *ret_code, struct ferry_error 
 
 int verb_checkpoint_verify(const struct cli *c, int *ret_code, struct ferry_error *e)
 {
+	struct signing_key key;
 	struct manifest m;
 	struct place p;
 	int r = find(c, &p, &m, e);
 
 	(void)ret_code;
 	if (r == 0)
-		r = store_read(&p.store, &m, NULL, NULL, e);
+		r = keyring_verify(&m, cli_deadline(c), &key, e);
+	if (r == 0)
+		r = store_read(&p.store, &m, &key.chunks, NULL, NULL, e);
 	if (r == 0 && !cli_json(c))
-		printf("%s: all %zu chunks are what the manifest says\n", m.id, m.nchunks);
+		printf("%s: the signature is valid, and all %zu chunks are what the manifest says\n", m.id, m.nchunks);
 	manifest_clear(&m);
 	return r;
 }

@@ -59,6 +59,8 @@ static struct json_object *holder_json(const struct ferryd_holder *h)
 	json_object_object_add(o, "address", json_object_new_string(h->address));
 	json_object_object_add(o, "port", json_object_new_int(h->port));
 	json_object_object_add(o, "domain", json_object_new_string(h->held.domain));
+	if (h->held.uuid[0])
+		json_object_object_add(o, "uuid", json_object_new_string(h->held.uuid));
 	json_object_object_add(o, "id", json_object_new_string(h->held.id));
 	json_object_object_add(o, "epoch", json_object_new_uint64(h->held.epoch));
 	json_object_object_add(o, "made_ms", json_object_new_int64(h->held.made_ms));

@@ -135,6 +135,8 @@ libferry_edge_a_SOURCES = \
 	lib/edge/history.h \
 	lib/edge/image.c \
 	lib/edge/image.h \
+	lib/edge/keyring.c \
+	lib/edge/keyring.h \
 	lib/edge/move_file.c \
 	lib/edge/move_file.h \
 	lib/edge/pipeline.c \
@@ -150,8 +152,12 @@ libferry_edge_a_SOURCES = \
 	lib/edge/run_feed.c \
 	lib/edge/run_priv.h \
 	lib/edge/run_stream.c \
+	lib/edge/secret.c \
+	lib/edge/secret.h \
 	lib/edge/shared_stamp.c \
 	lib/edge/shared_stamp.h \
+	lib/edge/signature.c \
+	lib/edge/signature.h \
 	lib/edge/stamp_io.c \
 	lib/edge/stamp_io.h \
 	lib/edge/start_file.c \

@@ -70,13 +70,15 @@ static int describe(struct virt_conn *c, struct virt_dom *dom, const char *node,
 }
 
 int checkpoint_begin(struct virt_conn *c, struct virt_dom *dom, const struct store *s, const char *node, bool reserve,
-		     struct checkpoint_new *ret_new, struct ferry_error *e)
+		     struct ferry_deadline d, struct checkpoint_new *ret_new, struct ferry_error *e)
 {
 	int r;
 
 	memset(ret_new, 0, sizeof *ret_new);
 	ret_new->s = *s;
 	r = describe(c, dom, node, &ret_new->m, e);
+	if (r == 0)
+		r = keyring_choose(&ret_new->m, d, &ret_new->key, e);
 	if (r == 0)
 		r = store_begin(s, ret_new->m.domain, ret_new->m.id, reserve ? ret_new->m.ram_kib * 1024 + CHECKPOINT_BEYOND_RAM : 0,
 				&ret_new->n, e);
@@ -130,7 +132,8 @@ static int judge_end(const struct checkpoint_new *k, pid_t pid, uint64_t start, 
 int checkpoint_save(struct virt_dom *dom, const struct guest_where *w, const struct checkpoint_how *how,
 		    struct checkpoint_new *k, struct ferry_error *e)
 {
-	const struct image_how pack = { .compress = how->compress, .bandwidth_mib = how->bandwidth_mib };
+	const struct image_how pack = { .compress = how->compress, .bandwidth_mib = how->bandwidth_mib,
+					.mac = &k->key.chunks };
 	struct image_source src = { .read = virt_save_read };
 	struct virt_save *s = NULL;
 	struct virt_info info;
@@ -149,6 +152,8 @@ int checkpoint_save(struct virt_dom *dom, const struct guest_where *w, const str
 	src.arg = s;
 	if (r == 0)
 		r = image_pack(&src, &pack, k->n, &k->m, e);
+	if (r == 0)
+		r = signature_sign(&k->key, &k->m, e);
 	if (r == 0)
 		r = store_prepare(k->n, &k->m, e);
 	if (r == 0) {
@@ -181,8 +186,11 @@ int checkpoint_restore(struct virt_conn *c, const struct store *s, const struct 
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct virt_restore *v = NULL;
 	struct manifest_host host;
-	int end, r = virt_host_facts(c, &host, e);
+	struct signing_key key;
+	int end, r = keyring_verify(m, d, &key, e);
 
+	if (r == 0)
+		r = virt_host_facts(c, &host, e);
 	if (r == 0)
 		r = manifest_fits(m, domain, uuid, &host, e);
 	if (r == 0) {
@@ -191,7 +199,7 @@ int checkpoint_restore(struct virt_conn *c, const struct store *s, const struct 
 	}
 	if (r < 0)
 		return r;
-	r = store_read(s, m, virt_restore_write, v, &why);
+	r = store_read(s, m, &key.chunks, virt_restore_write, v, &why);
 	if (r == -EIO)	/* a chunk cannot be read: treat it as damaged */
 		r = -EBADMSG;
 	end = virt_restore_end(v, r == 0, e);
@@ -208,5 +216,5 @@ int checkpoint_restore(struct virt_conn *c, const struct store *s, const struct 
 
 bool checkpoint_refused(int r)
 {
-	return r == -EINVAL || r == -EBADMSG || r == -ESTALE;
+	return r == -EINVAL || r == -EBADMSG || r == -ESTALE || r == -EPROTONOSUPPORT;
 }

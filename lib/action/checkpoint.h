@@ -9,6 +9,7 @@
 #define FERRY_CHECKPOINT_H
 
 #include "lib/action/guest.h"
+#include "lib/edge/keyring.h"
 #include "lib/edge/store.h"
 #include "lib/model/store_name.h"
 
@@ -36,9 +37,10 @@ struct checkpoint_new {
 	struct store s;		/* its path belongs to the caller */
 	struct store_new *n;
 	struct manifest m;
+	struct signing_key key;
 };
 int checkpoint_begin(struct virt_conn *c, struct virt_dom *dom, const struct store *s, const char *node, bool reserve,
-		     struct checkpoint_new *ret_new, struct ferry_error *e);
+		     struct ferry_deadline d, struct checkpoint_new *ret_new, struct ferry_error *e);
 void checkpoint_abort(struct checkpoint_new *k);
 
 /*
@@ -49,14 +51,14 @@ int checkpoint_save(struct virt_dom *dom, const struct guest_where *w, const str
 		    struct checkpoint_new *k, struct ferry_error *e);
 
 /*
- * Create the guest, paused, from checkpoint M in S, if it fits DOMAIN, UUID and this node. Only verified data reaches QEMU. -EINVAL: it does not fit; -EBADMSG: its
- * data does not match the manifest; other errors come from libvirt or the node. On an error there is no guest.
+ * Create the guest, paused, from checkpoint M in S, if it fits DOMAIN, UUID and this node. Only data that this cluster has signed reaches libvirt.
+ * -EINVAL: it does not fit; -EBADMSG: its signature is bad, or its data does not match the manifest; other errors come from libvirt or the node. On an error there is no guest.
  */
 int checkpoint_restore(struct virt_conn *c, const struct store *s, const struct manifest *m, const char *domain, const char *uuid,
 		       struct ferry_deadline d, struct ferry_error *e);
 
 /* True if R means that the checkpoint itself is unusable, so that a retry would fail as well: -EINVAL or -EBADMSG of checkpoint_restore(), or -ESTALE (older than
- * its disk). libvirt's errors do not count, because they may be temporary: no memory, a restart. */
+ * its disk), or -EPROTONOSUPPORT (a newer format). libvirt's errors do not count, because they may be temporary: no memory, a restart. */
 bool checkpoint_refused(int r);
 
 #endif

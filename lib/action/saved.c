@@ -9,18 +9,21 @@
 #include "lib/base/log.h"
 #include "lib/edge/drbd.h"
 #include "lib/edge/ferryd_run.h"
+#include "lib/edge/keyring.h"
 #include "lib/edge/stamp_io.h"
 #include "lib/edge/virt_store.h"
 #include "lib/model/ocf.h"
 
-static int look_in(struct virt_conn *c, const char *dir, const char *domain, const char *uuid, struct manifest *ret_m, struct ferry_error *e)
+static int look_in(struct virt_conn *c, const char *dir, const char *domain, const char *uuid,
+		   struct ferry_deadline d, struct manifest *ret_m, struct ferry_error *e)
 {
+	const struct store_filter authentic = { keyring_accepts, &d };
 	struct virt_store *s;
 	int r = virt_store_open(c, dir, &s, e);
 
 	if (r < 0)
 		return r;
-	r = virt_store_find_for(s, domain, uuid, ret_m, e);
+	r = virt_store_find_for(s, domain, uuid, &authentic, ret_m, e);
 	virt_store_close(s);
 	return r;
 }
@@ -33,7 +36,7 @@ void saved_look(struct virt_conn *c, const struct vm_opts *o, const char *node, 
 	for (int i = 0; i < n; i++) {
 		struct ferry_error why = FERRY_ERROR_INIT;
 		struct manifest m = { .chunks = NULL };
-		int r = look_in(c, dirs[i].dir, domain, s->uuid, &m, &why);
+		int r = look_in(c, dirs[i].dir, domain, s->uuid, o->deadline, &m, &why);
 
 		if (r < 0 && r != -ENOENT)
 			log_warning("whether memory of %s was saved on %s is not known: %s", domain, node, why.text);
@@ -58,14 +61,17 @@ void saved_ask(const struct vm_ctx *v, struct saved *s)
 		log_info("%s: which nodes have copies of its memory is not known: %s", v->domain, all ? why.text : "out of memory");
 	for (size_t i = 0; i < n; i++) {
 		const struct held *h = &all[i].held;
-		const struct manifest m = { .epoch = h->epoch, .made_ms = h->made_ms };
+		struct manifest m = { .epoch = h->epoch, .made_ms = h->made_ms };
 
 		if (strcmp(all[i].node, v->o->node) == 0)
 			continue;
+		if (h->uuid[0] && strcmp(h->uuid, s->uuid) != 0)	/* another guest of this name */
+			continue;
+		memcpy(m.uuid, s->uuid, sizeof m.uuid);
 		if (s->there && strcmp(s->node, all[i].node) == 0 && strcmp(s->m.id, h->id) == 0)
 			s->by_ferryd = true;
-		/* Prefer what libvirt has found on that node: it has checked whose memory that is, while a ferryd knows only the guest's name. */
-		if (s->there && ((!s->told && strcmp(s->node, all[i].node) == 0) || !manifest_newer(&m, &s->m)))
+		/* Prefer what libvirt has found on that node: its signature was checked, which a ferryd cannot do. */
+		if (s->there && ((!s->told && strcmp(s->node, all[i].node) == 0) || !manifest_rather(&m, &s->m, s->uuid)))
 			continue;
 		s->there = s->told = s->by_ferryd = true;
 		s->m = m;
@@ -84,10 +90,13 @@ static int peek(const struct vm_ctx *v, enum stamp_state *ret_state, struct stam
 	char disk[STORE_NAME_SIZE];
 	unsigned int block;
 	uint64_t bytes;
-	int r = drbd_device_limits(v->where.stamp_minor, &bytes, &block, e);
+	int volume = 0, r = drbd_device_limits(v->where.stamp_minor, &bytes, &block, e);
 
+	for (unsigned int i = 0; i < v->conf.nvolumes; i++)
+		if (v->conf.minors[i] == v->where.stamp_minor)
+			volume = v->conf.volumes[i];
 	if (r == 0)
-		r = drbd_disk_below(v->conf.resource, 0, v->o->deadline, disk, sizeof disk, e);
+		r = drbd_disk_below(v->conf.resource, volume, v->o->deadline, disk, sizeof disk, e);
 	return r < 0 ? r : stamp_peek(disk, bytes, v->o->deadline, ret_state, ret_stamp, e);
 }
 
@@ -102,6 +111,22 @@ static struct mark mark_in(const struct manifest *m, const struct stamp *s)
 		memcpy(k.source, m->node, sizeof k.source);
 	}
 	return k;
+}
+
+int saved_outdated(const struct vm_ctx *v, const struct manifest *m, struct ferry_error *e)
+{
+	enum stamp_state state;
+	struct stamp stamp;
+	struct mark k;
+
+	if (peek(v, &state, &stamp, NULL) < 0 || state != STAMP_VALID)
+		return 0;
+	k = mark_in(m, &stamp);
+	if (verdict_of(&k, m->uuid, &stamp) != VERDICT_STALE)
+		return 0;
+	return error_set(e, OCF_ERR_GENERIC, ESTALE,
+			 "it is older than its disk (epoch %llu, not %llu); see ferry-vm discard",
+			 (unsigned long long)m->epoch, (unsigned long long)stamp.epoch);
 }
 
 int saved_judge(const struct vm_ctx *v, const struct saved *s, struct ferry_error *e)

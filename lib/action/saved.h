@@ -15,7 +15,7 @@
 struct saved {
 	char uuid[UUID_SIZE];	/* of the guest that is started; "": not known */
 	bool there;
-	bool told;		/* known from the ferryds alone (saved_ask()): M has only domain, id, epoch and made_ms */
+	bool told;		/* known from the ferryds alone (saved_ask()): M has only domain, uuid, id, epoch and made_ms */
 	bool by_ferryd;		/* it can be fetched from ferryd there */
 	char node[NAME_SIZE];
 	char dir[STORE_NAME_SIZE];
@@ -32,6 +32,12 @@ void saved_ask(const struct vm_ctx *v, struct saved *s);
 
 /* Behind a gate: -ESTALE if this node's own replica already rules out that S may be used. On any other error that is not known. */
 int saved_judge(const struct vm_ctx *v, const struct saved *s, struct ferry_error *e);
+
+/*
+ * On DRBD: -ESTALE if this node's replica proves M older than the disk, else 0. An old checkpoint
+ * has a valid signature, but restoring it would bring back the domain XML of its time.
+ */
+int saved_outdated(const struct vm_ctx *v, const struct manifest *m, struct ferry_error *e);
 
 /*
  * Copy S to this node; *ret_here: it is here. If it came through libvirt, PLAN gets its origin. A broken connection is retried until the start's time is up. If

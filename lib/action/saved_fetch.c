@@ -28,6 +28,7 @@ struct task {
 	const struct saved *s;
 	const struct way *way;
 	const char *id;		/* the copy's id on this node */
+	struct ferry_deadline deadline;
 };
 
 static int copy(void *arg, void *reply, struct ferry_error *e)
@@ -37,6 +38,7 @@ static int copy(void *arg, void *reply, struct ferry_error *e)
 	struct manifest m = { .chunks = NULL };
 	struct virt_store *there = NULL;
 	struct virt_conn *c = NULL;
+	struct signing_key key;
 	int r = vm_way_open(t->way, &c, e);
 
 	(void)reply;
@@ -47,7 +49,9 @@ static int copy(void *arg, void *reply, struct ferry_error *e)
 	if (r == -ENOENT)
 		r = error_set(e, OCF_ERR_GENERIC, EBADMSG, "it has gone from %s", t->s->dir);
 	if (r == 0)
-		r = virt_store_fetch(there, &m, t->id, &here, e);
+		r = keyring_verify(&m, t->deadline, &key, e);
+	if (r == 0)
+		r = virt_store_fetch(there, &m, &key.chunks, t->id, &here, e);
 	manifest_clear(&m);
 	virt_store_close(there);
 	virt_close(c);
@@ -66,7 +70,7 @@ static int copy_bounded(struct vm_ctx *v, const struct saved *s, const struct wa
 	const struct store here = { STORE_DIRECTORY, s->dir };
 	struct ferry_error why = FERRY_ERROR_INIT;
 	char id[NONCE_SIZE] = "";
-	const struct task t = { s, way, id };
+	const struct task t = { s, way, id, v->o->deadline };
 	int r = nonce_make(id, e);
 
 	if (r == 0)
@@ -120,10 +124,13 @@ int saved_by_ferryd(const struct vm_ctx *v, const char *id, struct ferry_error *
 		if (strcmp(all[i].node, v->o->node) == 0 || strcmp(all[i].held.id, id) != 0)
 			continue;
 		/* A complete checkpoint with that id here is damaged, or nobody would look for a copy: remove it. A partial
-		 * one is continued. */
+		 * one is continued. One that is only unreadable or of a newer format stays. */
 		error_clear(&why);
-		r = store_find(&here, v->domain, id, &had, NULL);
+		r = store_find(&here, v->domain, id, &had, &why);
 		manifest_clear(&had);
+		if (r < 0 && r != -ENOENT && r != -EINVAL && r != -EBADMSG)
+			break;
+		error_clear(&why);
 		r = r == -ENOENT ? 0 : store_remove(&here, v->domain, id, &why);
 		if (r == 0)
 			r = fetch_from(v, &all[i], here.path, &why);

@@ -136,7 +136,7 @@ static int save(struct vm_ctx *v, const struct store_name *name, const char *tex
 	if (r == 0 && v->info.run == VIRT_PAUSED_USER)
 		r = virt_activate_blocks(v->dom, e);
 	if (r == 0)
-		r = checkpoint_begin(v->conn, v->dom, &s, v->o->node, must_fit, &k, e);
+		r = checkpoint_begin(v->conn, v->dom, &s, v->o->node, must_fit, v->o->deadline, &k, e);
 	if (r < 0)
 		return r;
 	snprintf(id, sizeof id, "%s", k.m.id);

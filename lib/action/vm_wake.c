@@ -25,11 +25,12 @@ static int look_in(const struct vm_ctx *v, const struct store_name *name, const 
 	struct ferry_error why = FERRY_ERROR_INIT;
 	char path[STORE_NAME_SIZE];
 	struct manifest m = { .chunks = NULL };
+	const struct store_filter authentic = { keyring_accepts, &v->o->deadline };
 	struct store s;
 	int r = checkpoint_store(name, v->o->deadline, path, &s, e);
 
 	if (r == 0)
-		r = store_find_for(&s, v->domain, uuid, &m, &why);
+		r = store_find_for(&s, v->domain, uuid, &authentic, &m, &why);
 	if (r == -ENOENT)
 		return 0;
 	if (checkpoint_refused(r) && !v->o->stale_fails) {	/* what is there is no checkpoint */
@@ -83,8 +84,6 @@ static int judge(const struct vm_ctx *v, const struct manifest *m, const char *u
 	char why[160];
 	int r;
 
-	if (!v->where.shared)
-		return 0;
 	r = shared_stamp_quorum(e);
 	if (r == 0)
 		r = shared_stamp_read(v->where.shared, &run, v->o->deadline, &there, &s, why, sizeof why, e);
@@ -107,7 +106,7 @@ static int bring_newer(struct vm_ctx *v, const struct saved *s, struct found *f,
 	bool here = false;
 	int r;
 
-	if (!s->there || (f->there && !manifest_rather(&s->m, &f->m, s->told ? NULL : s->uuid)))
+	if (!s->there || (f->there && !manifest_rather(&s->m, &f->m, s->uuid)))
 		return 0;
 	r = v->where.shared ? judge(v, &s->m, s->uuid, s->told, &why) : saved_judge(v, s, &why);
 	if (r == -ESTALE) {
@@ -172,7 +171,9 @@ int vm_checkpoint_start(struct vm_ctx *v, const struct saved *saved, bool *ret_t
 		manifest_clear(&f.m);
 		return r;
 	}
-	r = judge(v, &f.m, uuid, false, &why);
+	r = v->where.shared ? judge(v, &f.m, uuid, false, &why) : saved_outdated(v, &f.m, &why);
+	if (r == -ESTALE)
+		step("checkpoint-refused", "%s %s", v->domain, f.m.id);
 	if (r == 0)
 		r = checkpoint_restore(v->conn, &f.store, &f.m, v->domain, uuid, v->o->deadline, &why);
 	if (r == -EBADMSG && v->o->copies)
@@ -184,7 +185,8 @@ int vm_checkpoint_start(struct vm_ctx *v, const struct saved *saved, bool *ret_t
 		snprintf(plan->store, sizeof plan->store, "%s", f.name);
 		memcpy(plan->id, f.m.id, sizeof plan->id);
 	}
-	if (checkpoint_refused(r) && !v->o->stale_fails) {
+	/* Beside a stale checkpoint in a directory, the volume may have the current one. */
+	if ((checkpoint_refused(r) && !v->o->stale_fails) || (r == -ESTALE && own.is_volume)) {
 		log_warning("%s: its memory in %s (checkpoint %s) cannot be used: %s", v->domain, f.name, f.m.id, why.text);
 		r = 0;
 	} else if (r < 0) {

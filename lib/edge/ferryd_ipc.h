@@ -4,7 +4,7 @@
  * another JSON object; if the request failed, it has the member "error".
  *
  *   "ping"                           {}
- *   "who", "domain"                  "held": [{"node", "address", "port", "domain", "id", "epoch", "made_ms", "bytes", "store"}], the one to
+ *   "who", "domain"                  "held": [{"node", "address", "port", "domain", "uuid", "id", "epoch", "made_ms", "bytes", "store"}], the one to
  *                                    fetch first comes first
  *   "forget", "domain", "epoch"      "members": how many were told; each removes its checkpoints of that guest up to that epoch
  *   "cancel", "name"                 "sessions": how many connections the transfer of that name had; they are ended

@@ -24,6 +24,7 @@ static int add(void *arg, const char *id, const struct manifest *m, const struct
 		return 1;
 	*h = (struct held){ .epoch = m->epoch, .bytes = m->stored_bytes, .made_ms = m->made_ms };
 	snprintf(h->domain, sizeof h->domain, "%s", m->domain);
+	snprintf(h->uuid, sizeof h->uuid, "%s", m->uuid);
 	snprintf(h->id, sizeof h->id, "%s", id);
 	snprintf(h->store, sizeof h->store, "%s", l->store);
 	l->n++;

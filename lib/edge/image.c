@@ -68,7 +68,7 @@ static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *e)
 {
 	struct pack *p = arg;
 	uint64_t padded = manifest_padded(s->chunk.stored);
-	int r = manifest_add(p->m, s->chunk.xxh3, s->chunk.stored, e);
+	int r = manifest_add(p->m, s->chunk.digest, s->chunk.stored, e);
 
 	if (r == 0 && s->data)
 		r = store_put(p->n, s->data, padded, e);
@@ -81,7 +81,8 @@ int image_pack(const struct image_source *src, const struct image_how *how, stru
 	       struct ferry_error *e)
 {
 	struct pack p = { .src = src, .how = how, .n = n, .m = m, .whole = XXH3_createState() };
-	struct pipeline line = { .workers = how->threads, .fill = fill, .work = work, .drain = drain, .arg = &p };
+	struct pipeline line = { .workers = how->threads, .fill = fill, .work = work, .drain = drain, .arg = &p,
+				 .mac = how->mac };
 	int r;
 
 	if (!p.whole)

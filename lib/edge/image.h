@@ -22,6 +22,7 @@ struct image_how {
 	bool compress;		/* zstd */
 	unsigned int bandwidth_mib;	/* MiB/s read from the source at most; 0: no limit */
 	unsigned int threads;	/* for hashing and compression; 0: one per processor, at most 8 */
+	const struct chunk_mac *mac;	/* NULL: for a manifest that will not be signed */
 };
 
 /* Store everything up to the source's end. Fills chunks, image_bytes, stored_bytes, chunk_bytes and whole of M; N is still the

@@ -158,7 +158,7 @@ static int prepare(struct run *x, struct ferry_error *e)
 			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the chunks of an image");
 	}
 	for (unsigned int i = 0; i < x->workers; i++) {
-		x->codec[i] = chunk_codec_new();
+		x->codec[i] = chunk_codec_new(x->p->mac);
 		if (!x->codec[i])
 			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to compress with");
 	}

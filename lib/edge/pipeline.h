@@ -29,6 +29,7 @@ struct pipeline {
 	int (*work)(void *arg, struct chunk_codec *k, struct pipeline_slot *s, struct ferry_error *e);
 	int (*drain)(void *arg, struct pipeline_slot *s, struct ferry_error *e);
 	void *arg;
+	const struct chunk_mac *mac;	/* for chunk_codec_new() */
 };
 
 /*

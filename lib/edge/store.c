@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/log.h"
 #include "lib/edge/store_priv.h"
 #include "lib/model/ocf.h"
 
@@ -194,7 +195,15 @@ int store_each(const struct store *s, const char *domain,
 int store_pick_one(void *pick, const char *id, struct manifest *m, const struct ferry_error *why)
 {
 	struct store_pick *p = pick;
+	struct ferry_error rejected = FERRY_ERROR_INIT;
+	int r = m && p->filter ? p->filter->accepts(p->filter->arg, m, &rejected) : 0;
 
+	if (r < 0) {
+		log_warning("%s: %s", m->domain, rejected.text);
+		rejected.err = -r;
+		why = &rejected;
+		m = NULL;
+	}
 	if (!m) {
 		/* A volume that holds no checkpoint gives no id. */
 		if (p->why.code == 0 && (!p->id || !id[0] || strcmp(p->id, id) == 0))
@@ -239,9 +248,10 @@ int store_find(const struct store *s, const char *domain, const char *id, struct
 	return find(s, domain, (struct store_pick){ .id = id }, ret_m, e);
 }
 
-int store_find_for(const struct store *s, const char *domain, const char *uuid, struct manifest *ret_m, struct ferry_error *e)
+int store_find_for(const struct store *s, const char *domain, const char *uuid,
+		   const struct store_filter *filter, struct manifest *ret_m, struct ferry_error *e)
 {
-	return find(s, domain, (struct store_pick){ .uuid = uuid }, ret_m, e);
+	return find(s, domain, (struct store_pick){ .uuid = uuid, .filter = filter }, ret_m, e);
 }
 
 /* ---- removing ---- */

@@ -9,7 +9,8 @@
  * (lib/model/volume_header.h); the data from VOLUME_DATA on, the manifest's text behind it. A header gives place, length and XXH3
  * of the manifest, or says "empty". A volume holds one checkpoint: writing a new one begins with the header "empty", which removes
  * the old one even if the new one then fails. On a Primary only. Ferry never writes to a volume whose first MiB is neither zeros
- * nor Ferry's, or that holds another domain's checkpoint. The last MiB is left alone: a guest without a gate has its stamp there.
+ * nor Ferry's, or that holds another domain's checkpoint, or one that is unreadable or of a newer format.
+ * The last MiB is left alone: a guest without a gate has its stamp there.
  *
  * Files are written and read past the page cache (O_DIRECT) if the file system allows it, except that a restore uses what it finds
  * in the cache. All calls may block for as long as the disk does.
@@ -24,6 +25,7 @@
 #include <stdint.h>
 
 #include "lib/base/error.h"
+#include "lib/model/chunk.h"
 #include "lib/model/manifest.h"
 
 enum store_kind { STORE_DIRECTORY, STORE_VOLUME };
@@ -64,20 +66,27 @@ int store_each(const struct store *s, const char *domain,
 /* The checkpoint ID (NULL: the one of the highest epoch, then the latest) of DOMAIN; the caller clears *ret_m. -ENOENT if there is none. If
  * there are only unreadable ones, another -errno says why: never -ENOENT for what could not be read. */
 int store_find(const struct store *s, const char *domain, const char *id, struct manifest *ret_m, struct ferry_error *e);
-/* The checkpoint that suits the guest UUID best (manifest_rather()). */
-int store_find_for(const struct store *s, const char *domain, const char *uuid, struct manifest *ret_m, struct ferry_error *e);
+/* A checkpoint for which ACCEPTS returns -errno counts as unreadable, so it hides no other. */
+struct store_filter {
+	int (*accepts)(const void *arg, const struct manifest *m, struct ferry_error *e);
+	const void *arg;
+};
+/* The checkpoint that suits the guest UUID best (manifest_rather()). FILTER may be NULL. */
+int store_find_for(const struct store *s, const char *domain, const char *uuid,
+		   const struct store_filter *filter, struct manifest *ret_m, struct ferry_error *e);
 /*
  * Read the image of M, in order: each chunk is verified before WRITE (may be NULL) gets it, and the whole at the end (before WRITE gets
  * the last chunk). -EBADMSG names the chunk. WRITE is called in the caller's thread; 0, or -errno to stop. Other threads read ahead,
- * unpack and verify.
+ * unpack and verify. MAC comes from keyring_verify(); NULL if M is not signed.
  */
-int store_read(const struct store *s, const struct manifest *m, int (*write)(void *arg, const void *buf, size_t len), void *arg,
+int store_read(const struct store *s, const struct manifest *m, const struct chunk_mac *mac,
+	       int (*write)(void *arg, const void *buf, size_t len), void *arg,
 	       struct ferry_error *e);
 /* Remove checkpoint ID of DOMAIN, its manifest first. 0 also if it is not there; -EBUSY while it is being written. */
 int store_remove(const struct store *s, const char *domain, const char *id, struct ferry_error *e);
-/* Remove the checkpoints of DOMAIN whose epoch is at most EPOCH, except KEEP (may be NULL). Also removes damaged checkpoints, and data without a manifest
- * that no running process is writing. Adds the number of checkpoints removed to *ret_gone (may be NULL). Continues after a failure, and returns the
- * first. */
+/* Remove the checkpoints of DOMAIN whose epoch is at most EPOCH, except KEEP (may be NULL). A checkpoint whose manifest cannot be read or parsed is kept, with a
+ * warning. Also removes data without a manifest that no running process is writing.
+ * Adds the number of checkpoints removed to *ret_gone (may be NULL). Continues after a failure, and returns the first. */
 int store_forget(const struct store *s, const char *domain, uint64_t epoch, const char *keep, size_t *ret_gone, struct ferry_error *e);
 /* Remove every checkpoint of DOMAIN except KEEP (NULL: all), and data without a manifest that no running process is writing. */
 int store_prune(const struct store *s, const char *domain, const char *keep, struct ferry_error *e);

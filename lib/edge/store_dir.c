@@ -32,7 +32,7 @@ int store_dir_open(const char *path, bool make, int *ret_fd, struct ferry_error 
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return error_set(e, OCF_ERR_GENERIC, errno, "the directory %s for checkpoints cannot be opened: %s", path,
 				 strerror(errno));
-	/* Whoever can put a checkpoint there can put anything into a guest's memory. */
+	/* Whoever can write there can delete a guest's memory. */
 	if ((st.st_mode & (S_IWGRP | S_IWOTH)) || (st.st_uid != 0 && st.st_uid != geteuid()))
 		return error_set(e, OCF_ERR_GENERIC, EPERM,
 				 "others than root can write to the directory %s: it is not used for checkpoints; chown root, chmod 0700", path);

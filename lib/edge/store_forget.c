@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/log.h"
 #include "lib/edge/store_dir_priv.h"
 #include "lib/edge/store_priv.h"
 
@@ -20,9 +21,13 @@ static int note(void *arg, const char *id, const struct manifest *m, const struc
 {
 	struct old *o = arg;
 
-	(void)why;
-	/* A damaged checkpoint (M is NULL) counts as old. */
-	if ((m && m->epoch > o->epoch) || (o->keep && strcmp(id, o->keep) == 0) || !nonce_valid(id))
+	/* Its epoch is unknown, so it may be the only copy of the newest memory. */
+	if (!m) {
+		log_warning("checkpoint %s is not pruned: %s; see ferry-vm checkpoint discard", id,
+			    why->text);
+		return 0;
+	}
+	if (m->epoch > o->epoch || (o->keep && strcmp(id, o->keep) == 0))
 		return 0;
 	snprintf(o->ids[o->n++], NONCE_SIZE, "%s", id);
 	return o->n == SOME;

@@ -34,6 +34,7 @@ typedef int (*store_scan_fn)(void *arg, const char *id, struct manifest *m, cons
  * WHERE, and answers as store_find() does. */
 struct store_pick {
 	const char *id, *uuid;
+	const struct store_filter *filter;	/* may be NULL */
 	struct manifest best;
 	bool found;
 	struct ferry_error why;	/* of a checkpoint that cannot be read */

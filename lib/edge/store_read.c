@@ -111,11 +111,12 @@ static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *e)
 		     : 0;
 }
 
-int store_read(const struct store *s, const struct manifest *m, int (*write)(void *arg, const void *buf, size_t len), void *arg,
+int store_read(const struct store *s, const struct manifest *m, const struct chunk_mac *mac,
+	       int (*write)(void *arg, const void *buf, size_t len), void *arg,
 	       struct ferry_error *e)
 {
 	struct image_reader x = { .s = s, .m = m, .fd = -1, .cached = { .fd = -1 }, .write = write, .arg = arg };
-	struct pipeline line = { .fill = fill, .work = work, .drain = drain, .arg = &x };
+	struct pipeline line = { .fill = fill, .work = work, .drain = drain, .arg = &x, .mac = mac };
 	ferry_autoclose int fd = -1;
 	int r = manifest_check(m, e);
 

@@ -149,7 +149,7 @@ static int load(const char *path, int fd, const struct volume *v, struct manifes
 
 /* 1 if the volume holds a checkpoint of DOMAIN, or one that cannot be read; 0 if it holds
  * another domain's, or none. */
-static int holds(const char *path, int fd, const struct volume *v, const char *domain, char other[NAME_SIZE])
+static int holds(const char *path, int fd, const struct volume *v, const char *domain)
 {
 	struct manifest m;
 	int mine;
@@ -159,17 +159,38 @@ static int holds(const char *path, int fd, const struct volume *v, const char *d
 	if (load(path, fd, v, &m, NULL) < 0)
 		return 1;
 	mine = !domain || strcmp(m.domain, domain) == 0;
-	memcpy(other, m.domain, NAME_SIZE);
 	manifest_clear(&m);
 	return mine;
 }
 
 /* ---- writing ---- */
 
+/* A save replaces only the guest's own checkpoint, or one that is proved damaged. */
+static int may_overwrite(const struct store_new *n, const struct volume *v, struct ferry_error *e)
+{
+	ferry_cleanup(manifest_clear) struct manifest m = { .chunks = NULL };
+	struct ferry_error why = FERRY_ERROR_INIT;
+	int r;
+
+	if (v->state != VOLUME_VALID || !v->h.full)
+		return 0;
+	r = load(n->path, n->fd, v, &m, &why);
+	if (r == -EBADMSG || r == -EINVAL)
+		return 0;
+	if (r < 0)
+		return error_set(e, OCF_ERR_GENERIC, EEXIST,
+				 "%s; not overwritten: remove it with ferry-vm checkpoint discard",
+				 why.text);
+	if (strcmp(m.domain, n->domain) != 0)
+		return error_set(e, OCF_ERR_GENERIC, EEXIST,
+				 "the volume %s holds a checkpoint of %s: give each guest a volume of its own, or discard that checkpoint",
+				 n->path, m.domain);
+	return 0;
+}
+
 int store_volume_begin(struct store_new *n, uint64_t reserve, struct ferry_error *e)
 {
 	uint64_t want = VOLUME_DATA + reserve + round_up(reserve / CHUNK_BYTES * 24 + TEXT_SPARE);
-	char other[NAME_SIZE] = "";
 	struct volume v;
 	int r = open_volume(n->path, true, &n->fd, &v, e);
 
@@ -183,10 +204,9 @@ int store_volume_begin(struct store_new *n, uint64_t reserve, struct ferry_error
 		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
 				 "the volume %s has no room for a checkpoint: %" PRIu64 " bytes are wanted, it has %" PRIu64, n->path,
 				 want, v.size);
-	if (v.state == VOLUME_VALID && v.h.full && !holds(n->path, n->fd, &v, n->domain, other))
-		return error_set(e, OCF_ERR_GENERIC, EEXIST,
-				 "the volume %s holds a checkpoint of %s: give each guest a volume of its own, or discard that checkpoint",
-				 n->path, other);
+	r = may_overwrite(n, &v, e);
+	if (r < 0)
+		return r;
 	n->base = VOLUME_DATA;
 	n->size = v.size;
 	n->seq = v.h.seq;
@@ -302,7 +322,6 @@ int store_volume_data(const char *path, const struct manifest *m, int *ret_fd, u
 
 static int empty(const char *path, const char *domain, const char *only, const char *keep, struct ferry_error *e)
 {
-	char other[NAME_SIZE] = "";
 	ferry_autoclose int fd = -1;
 	struct volume v;
 	int r = open_volume(path, true, &fd, &v, e);
@@ -313,7 +332,7 @@ static int empty(const char *path, const char *domain, const char *only, const c
 		return r;
 	if ((only && strcmp(v.h.id, only) != 0) || (keep && strcmp(v.h.id, keep) == 0))
 		return 0;
-	return holds(path, fd, &v, domain, other) ? write_empty(path, fd, &v.h.seq, e) : 0;
+	return holds(path, fd, &v, domain) ? write_empty(path, fd, &v.h.seq, e) : 0;
 }
 
 int store_volume_remove(const char *path, const char *domain, const char *id, struct ferry_error *e)

@@ -212,9 +212,10 @@ int virt_store_find(struct virt_store *s, const char *domain, const char *id, st
 	return find(s, domain, (struct store_pick){ .id = id }, ret_m, e);
 }
 
-int virt_store_find_for(struct virt_store *s, const char *domain, const char *uuid, struct manifest *ret_m, struct ferry_error *e)
+int virt_store_find_for(struct virt_store *s, const char *domain, const char *uuid,
+			const struct store_filter *filter, struct manifest *ret_m, struct ferry_error *e)
 {
-	return find(s, domain, (struct store_pick){ .uuid = uuid }, ret_m, e);
+	return find(s, domain, (struct store_pick){ .uuid = uuid, .filter = filter }, ret_m, e);
 }
 
 /* ---- data ---- */
@@ -222,9 +223,29 @@ int virt_store_find_for(struct virt_store *s, const char *domain, const char *uu
 struct data {
 	struct store_new *n;
 	uint64_t left;		/* bytes still to come, by the manifest */
-	unsigned char *buf;	/* STORE_GATHER bytes: a store takes whole blocks */
+	const struct manifest *m;
+	struct chunk_codec *codec;
+	size_t chunk;		/* the one that is arriving */
+	unsigned char *buf;	/* CHUNK_BYTES for it, then as many to unpack it */
 	size_t held;
 };
+
+/*
+ * libvirt follows symbolic links. Unverified, any file of the other node could be copied to where
+ * the store's users can read it.
+ */
+static int put_chunk(struct data *d, struct ferry_error *e)
+{
+	const void *unpacked;
+	int r = chunk_unpack(d->codec, d->buf, &d->m->chunks[d->chunk],
+			     manifest_chunk_len(d->m, d->chunk), d->buf + CHUNK_BYTES, &unpacked, e);
+
+	if (r < 0) {
+		error_context(e, "chunk %zu of checkpoint %s is damaged", d->chunk, d->m->id);
+		return r;
+	}
+	return store_put(d->n, d->buf, d->held, e);
+}
 
 static int take_data(void *arg, const void *buf, size_t len, struct ferry_error *e)
 {
@@ -236,23 +257,27 @@ static int take_data(void *arg, const void *buf, size_t len, struct ferry_error 
 		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "it has more bytes than its manifest names");
 	d->left -= len;
 	while (r == 0 && len > 0) {
-		size_t some = len < STORE_GATHER - d->held ? len : STORE_GATHER - d->held;
+		size_t missing = manifest_padded(d->m->chunks[d->chunk].stored) - d->held;
+		size_t some = len < missing ? len : missing;
 
 		memcpy(d->buf + d->held, p, some);
 		d->held += some;
 		p += some;
 		len -= some;
-		if (d->held < STORE_GATHER && d->left > 0)
+		if (some < missing)
 			break;
-		r = store_put(d->n, d->buf, d->held, e);
+		if (d->held > 0)	/* nothing is stored for a chunk of zeros */
+			r = put_chunk(d, e);
+		d->chunk++;
 		d->held = 0;
 	}
 	return r;
 }
 
-int virt_store_fetch(struct virt_store *s, const struct manifest *m, const char *id, const struct store *to, struct ferry_error *e)
+int virt_store_fetch(struct virt_store *s, const struct manifest *m, const struct chunk_mac *mac,
+		     const char *id, const struct store *to, struct ferry_error *e)
 {
-	struct data d = { .left = m->stored_bytes };
+	struct data d = { .m = m, .left = m->stored_bytes };
 	struct manifest as = *m;	/* shares M's chunks */
 	char name[DIR_NAME_SIZE];
 	int r = store_begin(to, m->domain, id, m->stored_bytes, &d.n, e);
@@ -260,11 +285,13 @@ int virt_store_fetch(struct virt_store *s, const struct manifest *m, const char 
 	if (r < 0)
 		return r;
 	snprintf(as.id, sizeof as.id, "%s", id);
-	d.buf = store_io_alloc(STORE_GATHER);
+	d.buf = store_io_alloc(2 * CHUNK_BYTES);
+	d.codec = chunk_codec_new(mac);
 	store_dir_name(name, m->domain, m->id, DIR_DATA);
-	r = d.buf ? download(s, name, take_data, &d, e) : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to fetch a checkpoint");
+	r = d.buf && d.codec ? download(s, name, take_data, &d, e) : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to fetch a checkpoint");
 	if (r == 0 && d.left > 0)
 		r = error_set(e, OCF_ERR_GENERIC, EBADMSG, "%s/%s ends %" PRIu64 " bytes too early", s->dir, name, d.left);
+	chunk_codec_free(d.codec);
 	free(d.buf);
 	if (r == 0)
 		return store_commit(d.n, &as, e);

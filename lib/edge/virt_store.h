@@ -19,11 +19,13 @@ void virt_store_close(struct virt_store *s);	/* accepts NULL */
 /* As store_find(). */
 int virt_store_find(struct virt_store *s, const char *domain, const char *id, struct manifest *ret_m, struct ferry_error *e);
 /* As store_find_for(). */
-int virt_store_find_for(struct virt_store *s, const char *domain, const char *uuid, struct manifest *ret_m, struct ferry_error *e);
+int virt_store_find_for(struct virt_store *s, const char *domain, const char *uuid,
+			const struct store_filter *filter, struct manifest *ret_m, struct ferry_error *e);
 /* Copy M into the store TO, after reserving room: either the whole checkpoint exists there, or nothing is left. The copy gets a new ID, because TO may
- * turn out to be the same directory. Its chunks are verified when they are read (store_read()). -EBADMSG: the data is not as long as M says. Errors of
+ * turn out to be the same directory. Each chunk is verified with MAC (see store_read()) before it is written. -EBADMSG: the data is not what M says. Errors of
  * TO: see store.h. */
-int virt_store_fetch(struct virt_store *s, const struct manifest *m, const char *id, const struct store *to, struct ferry_error *e);
+int virt_store_fetch(struct virt_store *s, const struct manifest *m, const struct chunk_mac *mac,
+		     const char *id, const struct store *to, struct ferry_error *e);
 /* As store_remove(), but only for a checkpoint that nobody is writing. */
 int virt_store_remove(struct virt_store *s, const char *domain, const char *id, struct ferry_error *e);
 

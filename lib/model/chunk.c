@@ -13,16 +13,18 @@
 #define LEVEL 1	/* the fastest: the guest is paused while it is saved */
 
 struct chunk_codec {
+	const struct chunk_mac *mac;
 	ZSTD_CCtx *c;
 	ZSTD_DCtx *d;
 };
 
-struct chunk_codec *chunk_codec_new(void)
+struct chunk_codec *chunk_codec_new(const struct chunk_mac *mac)
 {
 	struct chunk_codec *k = calloc(1, sizeof *k);
 
 	if (!k)
 		return NULL;
+	k->mac = mac;
 	k->c = ZSTD_createCCtx();
 	k->d = ZSTD_createDCtx();
 	if (k->c && k->d)
@@ -38,6 +40,15 @@ void chunk_codec_free(struct chunk_codec *k)
 	ZSTD_freeCCtx(k->c);
 	ZSTD_freeDCtx(k->d);
 	free(k);
+}
+
+static int digest_of(const struct chunk_codec *k, const void *data, size_t len,
+		     uint64_t *ret_digest, struct ferry_error *e)
+{
+	if (k->mac)
+		return k->mac->digest(k->mac, data, len, ret_digest, e);
+	*ret_digest = XXH3_64bits(data, len);
+	return 0;
 }
 
 static void pad(void *data, uint32_t stored)
@@ -60,10 +71,13 @@ int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void 
 	       const void **ret_data, struct ferry_error *e)
 {
 	uint32_t n;
+	int r;
 
 	if (len == 0 || len > CHUNK_BYTES)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a chunk of %zu bytes cannot be packed", len);
-	ret_chunk->xxh3 = XXH3_64bits(in, len);
+	r = digest_of(k, in, len, &ret_chunk->digest, e);
+	if (r < 0)
+		return r;
 	ret_chunk->stored = 0;
 	*ret_data = NULL;
 	if (bytes_are_zero(in, len))
@@ -79,6 +93,8 @@ int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_ch
 		 const void **ret_data, struct ferry_error *e)
 {
 	const void *data = out;
+	uint64_t digest;
+	int r;
 
 	if (len == 0 || len > CHUNK_BYTES || c->stored > len)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a chunk of %zu bytes with %u stored cannot be unpacked", len,
@@ -97,7 +113,10 @@ int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_ch
 			return error_set(e, OCF_ERR_GENERIC, EBADMSG, "what is stored decompresses to %zu bytes, not to %zu", n,
 					 len);
 	}
-	if (XXH3_64bits(data, len) != c->xxh3)
+	r = digest_of(k, data, len, &digest, e);
+	if (r < 0)
+		return r;
+	if (digest != c->digest)
 		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "its bytes are not those that were saved: the checksums differ");
 	*ret_data = data;
 	return 0;

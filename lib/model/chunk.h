@@ -10,9 +10,19 @@
 #include "lib/base/error.h"
 #include "lib/model/manifest.h"
 
-/* zstd's working memory, for one thread at a time. NULL on no memory. */
+#define MAC_BYTES 32
+
+/* The keyed digest of a signed checkpoint's chunks (lib/edge/signature.h). Thread-safe. */
+struct chunk_mac {
+	int (*digest)(const struct chunk_mac *mac, const void *data, size_t len,
+		      uint64_t *ret_digest, struct ferry_error *e);
+	unsigned char hash_key[MAC_BYTES], key[MAC_BYTES];
+};
+
+/* zstd's working memory, for one thread at a time. NULL on no memory. MAC must outlive it; if MAC
+ * is NULL, digests are XXH3-64. */
 struct chunk_codec;
-struct chunk_codec *chunk_codec_new(void);
+struct chunk_codec *chunk_codec_new(const struct chunk_mac *mac);
 void chunk_codec_free(struct chunk_codec *k);	/* accepts NULL */
 
 /*

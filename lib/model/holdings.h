@@ -7,7 +7,7 @@
  *   "node", "address", "port"    the sender, and where its ferryd listens ("address" "": at the node's name)
  *   "first"   true: replaces the sender's earlier messages; false: continues them
  *   "from"    optional, only with "first": at most HOLDINGS_FROM_MAX numeric addresses that the sender's connections may come from
- *   "held"    at most HOLDINGS_PART of {"domain", "id", "epoch", "made_ms", "bytes", "store"}
+ *   "held"    at most HOLDINGS_PART of {"domain", "id", "epoch", "made_ms", "bytes", "store"}, and optionally "uuid"
  *
  *   "kind"    "forget": the guest runs again, so its saved memory of these runs is useless
  *   "domain", "epoch"            every checkpoint of this guest whose epoch is at most this one
@@ -34,6 +34,7 @@
 
 struct held {
 	char domain[NAME_SIZE], id[NONCE_SIZE];
+	char uuid[UUID_SIZE];		/* "": an older ferryd does not tell */
 	uint64_t epoch, bytes;
 	int64_t made_ms;
 	char store[STORE_NAME_SIZE];	/* its directory */

@@ -30,6 +30,7 @@ static struct json_object *held_make(const struct held *h)
 	struct json_object *o = json_object_new_object();
 
 	if (o && json_add(o, "domain", json_object_new_string(h->domain)) && json_add(o, "id", json_object_new_string(h->id)) &&
+	    (!h->uuid[0] || json_add(o, "uuid", json_object_new_string(h->uuid))) &&
 	    json_add(o, "epoch", json_object_new_uint64(h->epoch)) && json_add(o, "made_ms", json_object_new_int64(h->made_ms)) &&
 	    json_add(o, "bytes", json_object_new_uint64(h->bytes)) && json_add(o, "store", json_object_new_string(h->store)))
 		return o;
@@ -101,6 +102,8 @@ static int held_read(struct json_object *o, struct held *h, struct ferry_error *
 
 	if (r == 0)
 		r = json_read_string(o, "domain", name_valid, h->domain, sizeof h->domain, e);
+	if (r == 0 && json_object_object_get_ex(o, "uuid", NULL))
+		r = json_read_string(o, "uuid", uuid_valid, h->uuid, sizeof h->uuid, e);
 	if (r == 0)
 		r = json_read_string(o, "id", nonce_valid, h->id, sizeof h->id, e);
 	if (r == 0)

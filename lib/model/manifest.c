@@ -15,7 +15,7 @@ void manifest_clear(struct manifest *m)
 }
 
 /* The array doubles when its number of chunks is a power of two, so that no capacity need be kept. */
-int manifest_add(struct manifest *m, uint64_t xxh3, uint32_t stored, struct ferry_error *e)
+int manifest_add(struct manifest *m, uint64_t digest, uint32_t stored, struct ferry_error *e)
 {
 	size_t n = m->nchunks;
 
@@ -29,7 +29,7 @@ int manifest_add(struct manifest *m, uint64_t xxh3, uint32_t stored, struct ferr
 			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the list of chunks");
 		m->chunks = more;
 	}
-	m->chunks[n].xxh3 = xxh3;
+	m->chunks[n].digest = digest;
 	m->chunks[n].stored = stored;
 	m->nchunks = n + 1;
 	return 0;
@@ -135,6 +135,9 @@ int manifest_check_head(const struct manifest *m, size_t n, struct ferry_error *
 		return bad(e, "qemu or libvirt", "is no version");
 	if (m->ram_kib == 0 || m->ram_kib > INT64_MAX)
 		return bad(e, "ram_kib", "is impossible");
+	if (m->signature[0] && (!name_valid(m->key) ||
+				strspn(m->signature, "0123456789abcdef") != MANIFEST_SIGNATURE_LEN))
+		return bad(e, "key or signature", "is malformed");
 	if (m->made_ms < 0)
 		return bad(e, "made_ms", "is before 1970");
 	return check_size(m, n, e);

@@ -3,7 +3,7 @@
  * The manifest of a checkpoint: which guest and which run of it was saved, and the checksums of the saved memory. It is written last;
  * a checkpoint without a complete, self-consistent manifest does not exist. JSON, one object:
  *
- *   "format"      1; any other number is refused
+ *   "format"      2; or 1, which has no "key" and "signature" and is listed and pruned, but never restored
  *   "id"          this checkpoint: 128 random bits as 32 hex digits
  *   "domain", "uuid", "node", "made_ms", "how"
  *   "resource", "epoch", "nonce"          the run that the memory comes from, as the disk's stamp named it when the memory froze
@@ -12,9 +12,12 @@
  *   "qemu", "libvirt", "machine", "cpu", "host_cpu", "ram_kib"   what a restore needs
  *   "image_bytes", "chunk_bytes", "whole" the image as libvirt wants it back: its length and its XXH3-64
  *   "stored_bytes"                        what it takes in the store, with padding
- *   "chunks"      one string: 24 hex digits for each chunk, 16 of its XXH3-64 and 8 of the bytes stored for it. 0: all zeros, nothing
+ *   "key", "signature"                    which secret has signed it (lib/edge/keyring.h), and 64 hex digits
+ *   "chunks"      one string: 24 hex digits for each chunk, 16 of its digest and 8 of the bytes stored for it. 0: all zeros, nothing
  *                 stored; the chunk's own length: as it is; less: one zstd frame
  *   "check"       the last member: 16 hex digits, XXH3-64 of all the text in front of its comma
+ *
+ * lib/edge/signature.h defines the signature and the digests. In format 1 a digest is an XXH3-64.
  *
  * "format" is the first member, so that a later format is recognised before anything else is parsed. There is no white space between
  * the members. Unknown ones are ignored, but no other member, at any depth, may be called "chunks"; missing ones and bad values are errors.
@@ -29,7 +32,9 @@
 #include "lib/base/error.h"
 #include "lib/model/ids.h"
 
-#define MANIFEST_FORMAT 1
+#define MANIFEST_FORMAT 2
+#define MANIFEST_FORMAT_UNSIGNED 1
+#define MANIFEST_SIGNATURE_LEN 64
 #define MANIFEST_WORD 64			/* QEMU's machine, a CPU's model */
 #define MANIFEST_TEXT_MAX (64 * 1024 * 1024)	/* bytes of its JSON: 2.7 million chunks, a guest of 2.6 TiB */
 #define MANIFEST_CHUNKS_MAX ((MANIFEST_TEXT_MAX - 65536) / 24)
@@ -37,7 +42,7 @@
 #define STORE_BLOCK 4096			/* a chunk's stored bytes are padded with zeros to a multiple of this */
 
 struct manifest_chunk {
-	uint64_t xxh3;		/* of the chunk in the image, not of its stored bytes */
+	uint64_t digest;	/* of the chunk in the image, not of its stored bytes */
 	uint32_t stored;	/* bytes, without padding */
 };
 
@@ -56,13 +61,14 @@ struct manifest {
 	uint64_t image_bytes, stored_bytes;
 	uint32_t chunk_bytes;		/* CHUNK_BYTES */
 	uint64_t whole;
+	char key[NAME_SIZE], signature[MANIFEST_SIGNATURE_LEN + 1];	/* "": not signed */
 	size_t nchunks;			/* ceil(image_bytes / chunk_bytes) */
 	struct manifest_chunk *chunks;	/* owned */
 };
 
 void manifest_clear(struct manifest *m);
 /* Append a chunk; -ENOMEM, or -EFBIG beyond what MANIFEST_TEXT_MAX can hold. */
-int manifest_add(struct manifest *m, uint64_t xxh3, uint32_t stored, struct ferry_error *e);
+int manifest_add(struct manifest *m, uint64_t digest, uint32_t stored, struct ferry_error *e);
 /* Bytes that a chunk takes in the store: STORED rounded up to STORE_BLOCK. */
 uint64_t manifest_padded(uint32_t stored);
 /* Length of chunk I of the image. */
@@ -83,7 +89,7 @@ int manifest_check_sum(const struct manifest *m, uint64_t sum, struct ferry_erro
 /* Its text, with its length; caller frees. -EINVAL for what would not decode again, -ENOMEM. */
 int manifest_to_json(const struct manifest *m, char **ret_text, size_t *ret_len, struct ferry_error *e);
 /* From exactly LEN bytes; the caller clears *ret_m. -EINVAL says what is wrong. Everything is checked: names, the sum over the
- * text, number and sizes of the chunks against image_bytes and stored_bytes. */
+ * text, number and sizes of the chunks against image_bytes and stored_bytes; but not the signature. -EPROTONOSUPPORT: a newer format. */
 int manifest_from_json(const char *text, size_t len, struct manifest *ret_m, struct ferry_error *e);
 /* The same with all checks, but *ret_m gets no chunks, so it takes no more memory for a large guest than for a small one. */
 int manifest_head_from_json(const char *text, size_t len, struct manifest *ret_m, struct ferry_error *e);

@@ -41,7 +41,7 @@ static struct json_object *chunks_make(const struct manifest *m)
 	if (!hex)
 		return NULL;
 	for (size_t i = 0; i < m->nchunks; i++) {
-		put_hex(hex + i * CHUNK_HEX, m->chunks[i].xxh3, HASH_HEX);
+		put_hex(hex + i * CHUNK_HEX, m->chunks[i].digest, HASH_HEX);
 		put_hex(hex + i * CHUNK_HEX + HASH_HEX, m->chunks[i].stored, CHUNK_HEX - HASH_HEX);
 	}
 	return json_object_new_string_len(hex, (int)len);
@@ -62,7 +62,8 @@ static bool members_add(struct json_object *o, const struct manifest *m)
 	char whole[HASH_HEX + 1] = "";
 
 	put_hex(whole, m->whole, HASH_HEX);
-	return add_u64(o, "format", MANIFEST_FORMAT) && add_string(o, "id", m->id) &&
+	return add_u64(o, "format", m->signature[0] ? MANIFEST_FORMAT : MANIFEST_FORMAT_UNSIGNED) &&
+	       add_string(o, "id", m->id) &&
 	       add_string(o, "domain", m->domain) && add_string(o, "uuid", m->uuid) && add_string(o, "node", m->node) &&
 	       json_add(o, "made_ms", json_object_new_int64(m->made_ms)) && add_string(o, "how", m->how) &&
 	       add_string(o, "resource", m->resource) && add_u64(o, "epoch", m->epoch) && add_string(o, "nonce", m->nonce) &&
@@ -71,6 +72,8 @@ static bool members_add(struct json_object *o, const struct manifest *m)
 	       add_string(o, "cpu", m->cpu) && add_string(o, "host_cpu", m->host_cpu) && add_u64(o, "ram_kib", m->ram_kib) &&
 	       add_u64(o, "image_bytes", m->image_bytes) && add_u64(o, "chunk_bytes", m->chunk_bytes) &&
 	       add_string(o, "whole", whole) && add_u64(o, "stored_bytes", m->stored_bytes) &&
+	       (!m->signature[0] ||
+		(add_string(o, "key", m->key) && add_string(o, "signature", m->signature))) &&
 	       json_add(o, "chunks", chunks_make(m));
 }
 
@@ -180,13 +183,13 @@ static int chunks_read(struct json_object *o, const struct list *l, bool keep, s
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"chunks\" has an impossible length");
 	r = manifest_check_head(m, n, e);
 	for (size_t i = 0; r == 0 && i < n; i++, hex += CHUNK_HEX) {
-		uint64_t xxh3, stored;
+		uint64_t digest, stored;
 
-		if (!get_hex(hex, HASH_HEX, &xxh3) || !get_hex(hex + HASH_HEX, CHUNK_HEX - HASH_HEX, &stored))
+		if (!get_hex(hex, HASH_HEX, &digest) || !get_hex(hex + HASH_HEX, CHUNK_HEX - HASH_HEX, &stored))
 			return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"chunks\" holds something else than hex digits");
 		r = manifest_check_chunk(m, i, (uint32_t)stored, &sum, e);
 		if (r == 0 && keep)
-			r = manifest_add(m, xxh3, (uint32_t)stored, e);
+			r = manifest_add(m, digest, (uint32_t)stored, e);
 	}
 	return r < 0 ? r : manifest_check_sum(m, sum, e);
 }
@@ -238,6 +241,19 @@ static int strings_read(struct json_object *o, struct manifest *m, struct ferry_
 	return r;
 }
 
+static int signature_read(struct json_object *o, struct manifest *m, struct ferry_error *e)
+{
+	uint64_t format = 0;
+	int r = json_read_u64(o, "format", MANIFEST_FORMAT, &format, e);
+
+	if (r < 0 || format == MANIFEST_FORMAT_UNSIGNED)
+		return r;
+	r = json_read_string(o, "key", name_valid, m->key, sizeof m->key, e);
+	if (r < 0)
+		return r;
+	return json_read_string(o, "signature", name_valid, m->signature, sizeof m->signature, e);
+}
+
 /* Checks the format's number and the checksum before json-c sees the text, and that json-c cannot be made to exhaust the memory. */
 static int text_check(const char *text, size_t len, struct ferry_error *e)
 {
@@ -254,8 +270,9 @@ static int text_check(const char *text, size_t len, struct ferry_error *e)
 		format = 10 * format + (unsigned int)digit(text[i]);
 	if (i == first || text[i] != ',')
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "no manifest: it names no format");
-	if (format != MANIFEST_FORMAT)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a manifest of format %llu, and this Ferry knows %d", format,
+	if (format != MANIFEST_FORMAT && format != MANIFEST_FORMAT_UNSIGNED)
+		return error_set(e, OCF_ERR_GENERIC, format ? EPROTONOSUPPORT : EINVAL,
+				 "a manifest of format %llu, and this Ferry knows %d", format,
 				 MANIFEST_FORMAT);
 	check_text(sum, text, len - CHECK_LEN);
 	if (memcmp(text + len - CHECK_LEN, sum, CHECK_LEN) != 0)
@@ -285,6 +302,8 @@ static int from_json(const char *text, size_t len, bool keep, struct manifest *r
 	r = strings_read(o, &m, e);
 	if (r == 0)
 		r = numbers_read(o, &m, e);
+	if (r == 0)
+		r = signature_read(o, &m, e);
 	if (r == 0)
 		r = chunks_read(o, &l, keep, &m, e);
 	if (r < 0)

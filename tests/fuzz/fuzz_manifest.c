@@ -34,7 +34,7 @@ static void round_trip(const char *text, size_t len)
 	must(manifest_from_json(json, n, &again, &e) == 0);
 	must(again.nchunks == m.nchunks);
 	for (size_t i = 0; i < m.nchunks; i++)
-		must(again.chunks[i].xxh3 == m.chunks[i].xxh3 && again.chunks[i].stored == m.chunks[i].stored);
+		must(again.chunks[i].digest == m.chunks[i].digest && again.chunks[i].stored == m.chunks[i].stored);
 	must(again.epoch == m.epoch && again.whole == m.whole && strcmp(again.nonce, m.nonce) == 0 && strcmp(again.claim, m.claim) == 0);
 	manifest_clear(&again);
 	manifest_clear(&m);

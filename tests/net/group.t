@@ -57,6 +57,7 @@ is "and know what another had before" says node3 "node1 +epoch 3 .* $old" who vm
 new=$(put node2 vm1 5)
 put node2 vm2 9 >/dev/null
 is "a new checkpoint is known elsewhere" says node3 "node2 +epoch 5 .* $new" who vm1
+is "with its guest's uuid" says node3 '"uuid":"11111111-' who vm1 --json
 silent "the newest comes first" "$(on node3 "$xfer" who vm1 | head -n 1 | grep -v node2)"
 silent "and where it is to be fetched is told" "$(on node3 "$xfer" who vm1 --json | jq -c '.held[0] | [.address, .port]' | grep -vxF '["node2",7480]')"
 

@@ -43,7 +43,7 @@ tells "nor told to be one" "$tmp/out" "no node has memory of vm1"
 xfer send "$tmp/mine/vm1.$id" --area checkpoint; rc=$?
 holds "a new sender goes on with it" "$rc/$(field files)" = 0/2
 holds "and does not send again what is there" "$(field kept)" -ge $half
-inside "$builddir/ferry-vm" checkpoint verify --domain vm1 --store "$tmp/store" >"$tmp/out" 2>&1
+inside "$builddir/tests/net/put_checkpoint" --verify "$tmp/store" vm1 >"$tmp/out" 2>&1
 holds "now it is one" $? = 0
 
 half_of vm2

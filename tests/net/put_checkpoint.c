@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* put_checkpoint DIR DOMAIN EPOCH [MIB [ZEROS]]: a checkpoint such as a stop leaves, of random bytes, and of ZEROS MiB more for which nothing is stored (they are not in
- * its "whole", which would take hours for a large guest). Its id goes to standard output. */
+ * its "whole", which would take hours for a large guest). Its id goes to standard output. It is not signed: ferryd has no use for that.
+ * put_checkpoint --verify DIR DOMAIN: succeeds if such a checkpoint is there and intact. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,6 +44,17 @@ static int put(const struct store *s, struct manifest *m, size_t mib, size_t zer
 	return r;
 }
 
+static int verify(const struct store *s, const char *domain)
+{
+	struct ferry_error e = FERRY_ERROR_INIT;
+	struct manifest m = { .chunks = NULL };
+
+	if (store_find(s, domain, NULL, &m, &e) < 0 || store_read(s, &m, NULL, NULL, NULL, &e) < 0)
+		fprintf(stderr, "%s\n", e.text);
+	manifest_clear(&m);
+	return e.code != 0;
+}
+
 int main(int argc, char **argv)
 {
 	struct manifest m = { .uuid = "11111111-2222-3333-4444-555555555555", .node = "node1", .how = "stop", .resource = "r0", .qemu = 7002000,
@@ -50,6 +62,8 @@ int main(int argc, char **argv)
 	struct ferry_error e = FERRY_ERROR_INIT;
 	unsigned char random[NONCE_LEN / 2];
 
+	if (argc == 4 && strcmp(argv[1], "--verify") == 0)
+		return verify(&(struct store){ STORE_DIRECTORY, argv[2] }, argv[3]);
 	if (argc < 4 || getrandom(random, sizeof random, 0) != sizeof random)
 		return 2;
 	for (size_t i = 0; i < sizeof random; i++)

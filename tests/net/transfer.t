@@ -85,7 +85,7 @@ holds "and nothing appears" ! -e "$tmp/files/given-up"
 
 # whole WHAT DIR: the checkpoint of vm1 there is one, byte for byte
 whole() {
-	if ip netns exec "$here" sh -c "$alone" sh "$builddir/ferry-vm" checkpoint verify --domain vm1 --store "$2" >"$tmp/out" 2>"$tmp/said"; then
+	if ip netns exec "$here" sh -c "$alone" sh "$builddir/tests/net/put_checkpoint" --verify "$2" vm1 >"$tmp/out" 2>"$tmp/said"; then
 		pass "$1"
 	else
 		fail "$1" "$(said)"

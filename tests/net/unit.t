@@ -85,7 +85,7 @@ is "a file arrives" sent one
 mkdir -m 700 "$tmp/store"
 id=$("$builddir/tests/net/put_checkpoint" "$tmp/store" vm1 7 5)
 is "a guest's memory arrives" xfer send node1 "$tmp/store/vm1.$id.ram" --area checkpoint
-is "and is whole there" within "$builddir/ferry-vm" checkpoint verify --domain vm1
+is "and is whole there" within "$builddir/tests/net/put_checkpoint" --verify /var/lib/ferry/checkpoint vm1
 is "and can be fetched" xfer fetch node1 "vm1.$id" --area checkpoint --as /root
 
 main=$(of_unit MainPID)

@@ -44,7 +44,7 @@ static inline void assert_same(const struct manifest *a, const struct manifest *
 
 	assert_int_equal(a->nchunks, b->nchunks);
 	for (size_t i = 0; i < a->nchunks; i++) {
-		assert_true(a->chunks[i].xxh3 == b->chunks[i].xxh3);
+		assert_true(a->chunks[i].digest == b->chunks[i].digest);
 		assert_int_equal(a->chunks[i].stored, b->chunks[i].stored);
 	}
 	x.chunks = y.chunks = NULL;
@@ -55,8 +55,9 @@ static inline void refuse_text(const char *text, size_t len, const char *why)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct manifest m;
+	int r = manifest_from_json(text, len, &m, &e);
 
-	if (manifest_from_json(text, len, &m, &e) != -EINVAL)
+	if (r != -EINVAL && !(r == -EPROTONOSUPPORT && strstr(e.text, "of format")))
 		fail_msg("accepted: %.*s", (int)len, text);
 	if (!strstr(e.text, why))
 		fail_msg("'%s' does not say '%s'", e.text, why);

@@ -73,7 +73,7 @@ static inline void found(const struct store *s, const char *domain, const char *
 		fail_msg("%s", e.text);
 	assert_string_equal(m.id, want);
 	assert_string_equal(m.domain, domain);
-	assert_int_equal(store_read(s, &m, NULL, NULL, &e), 0);
+	assert_int_equal(store_read(s, &m, NULL, NULL, NULL, &e), 0);
 	manifest_clear(&m);
 }
 

@@ -108,11 +108,11 @@ static void test_flipped(void **state)
 				assert_int_equal(r, -EBADMSG);
 			copy[i] ^= (unsigned char)(1 << i % 8);
 		}
-		c.xxh3 ^= 1;
+		c.digest ^= 1;
 		refused(copy, &c, len);
 	}
 	packed(ZEROS, len, true, &c);
-	c.xxh3 ^= 1ULL << 63;
+	c.digest ^= 1ULL << 63;
 	refused(NULL, &c, len);
 }
 
@@ -143,7 +143,7 @@ static void test_other_sizes(void **state)
 static int setup(void **state)
 {
 	(void)state;
-	k = chunk_codec_new();
+	k = chunk_codec_new(NULL);
 	return k ? 0 : -1;
 }
 

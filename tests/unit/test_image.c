@@ -126,10 +126,10 @@ static void round_trip(const struct store *s, uint64_t size, size_t most, bool c
 		assert_true(m.stored_bytes < size * 7 / 10);
 	assert_int_equal(store_find(s, "vm1", NULL, &found, &e), 0);
 	assert_true(found.whole == m.whole && found.nchunks == m.nchunks);
-	if (store_read(s, &found, check_write, &c, &e) < 0)
+	if (store_read(s, &found, NULL, check_write, &c, &e) < 0)
 		fail_msg("%s", e.text);
 	assert_true(c.at == size);
-	assert_int_equal(store_read(s, &found, NULL, NULL, NULL), 0); /* verify alone */
+	assert_int_equal(store_read(s, &found, NULL, NULL, NULL, NULL), 0); /* verify alone */
 	manifest_clear(&found);
 	manifest_clear(&m);
 	assert_int_equal(store_remove(s, "vm1", ID_A, NULL), 0);
@@ -220,7 +220,7 @@ static void test_taker_fails(void **state)
 			struct check c = { 0, at };
 
 			error_clear(&e);
-			assert_int_equal(store_read(&stores[kind], &m, check_write, &c, &e), -EPIPE);
+			assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e), -EPIPE);
 			assert_non_null(strstr(e.text, "handed on"));
 		}
 		manifest_clear(&m);
@@ -249,9 +249,9 @@ static void test_no_threads(void **state)
 	assert_int_equal(save(&s, from, true, 4, &m, &e), 0);
 	threads_left = 0;
 	error_clear(&e);
-	assert_int_equal(store_read(&s, &m, check_write, &c, &e), -EAGAIN);
+	assert_int_equal(store_read(&s, &m, NULL, check_write, &c, &e), -EAGAIN);
 	threads_left = -1;
-	assert_int_equal(store_read(&s, &m, check_write, &c, NULL), 0);
+	assert_int_equal(store_read(&s, &m, NULL, check_write, &c, NULL), 0);
 	manifest_clear(&m);
 	assert_int_equal(store_remove(&s, "vm1", ID_A, NULL), 0);
 }
@@ -280,7 +280,7 @@ static void test_damaged(void **state)
 				continue;
 			ck_flip(path, at + m.chunks[i].stored / 2, 0x10);
 			error_clear(&e);
-			assert_int_equal(store_read(&stores[kind], &m, check_write, &c, &e), -EBADMSG);
+			assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e), -EBADMSG);
 			snprintf(word, sizeof word, "chunk %zu ", i);
 			assert_non_null(strstr(e.text, word));
 			assert_true(c.at <= i * CHUNK_BYTES);
@@ -292,12 +292,12 @@ static void test_damaged(void **state)
 
 		m.whole ^= 1;
 		error_clear(&e);
-		assert_int_equal(store_read(&stores[kind], &m, check_write, &c, &e), -EBADMSG);
+		assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e), -EBADMSG);
 		assert_true(c.at == 5 * CHUNK_BYTES);
 		assert_non_null(strstr(e.text, "the whole"));
 		m.whole ^= 1;
 		m.stored_bytes++; /* no manifest that could have been read */
-		assert_int_equal(store_read(&stores[kind], &m, check_write, &c, NULL), -EINVAL);
+		assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, NULL), -EINVAL);
 		manifest_clear(&m);
 		assert_int_equal(store_remove(&stores[kind], "vm1", ID_A, NULL), 0);
 	}

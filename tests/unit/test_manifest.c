@@ -123,7 +123,7 @@ static void test_sizes(void **state)
 	for (size_t i = 0; i < 1000; i++)
 		assert_int_equal(manifest_add(&m, i, (uint32_t)i, NULL), 0);
 	for (size_t i = 0; i < 1000; i++)
-		assert_true(m.chunks[i].xxh3 == i && m.chunks[i].stored == i);
+		assert_true(m.chunks[i].digest == i && m.chunks[i].stored == i);
 	m.nchunks = MANIFEST_CHUNKS_MAX;
 	assert_int_equal(manifest_add(&m, 0, 0, &e), -EFBIG);
 	manifest_clear(&m);

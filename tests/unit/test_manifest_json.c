@@ -63,7 +63,7 @@ static void test_bad_members(void **state)
 		snprintf(other, sizeof other, "\"%s\":[],\"x\":", names[i]);
 		with(key, other, names[i]);
 	}
-	with("{\"format\":1", "{\"format\":2", "format 2");
+	with("{\"format\":1", "{\"format\":2", "key");
 	with("{\"format\":1", "{\"format\":0", "format 0");
 	with("{\"format\":1", "{\"format\":\"1\"", "names no format");
 	with("{\"format\":1", "{\"format\":99999999999999999999", "names no format");

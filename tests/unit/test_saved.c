@@ -153,6 +153,28 @@ static void test_newest_of_the_group(void **state)
 	asked(older, true, "node2", RUN, true);
 }
 
+/* A removed guest of the same name has left a checkpoint of a higher epoch. */
+static void test_name_reused(void **state)
+{
+	static const struct vm_opts o = { .node = "node1", .deadline = { INT64_MAX } };
+	static const struct vm_ctx v = { .o = &o, .domain = "vm1" };
+	static const struct ferryd_holder both[] = {
+		{ .node = "node3", .held = { .id = OTHER, .epoch = 90, .uuid = "removed" } },
+		{ .node = "node3", .held = { .id = RUN, .epoch = 2, .uuid = UUID } },
+		{ .node = "" },
+	};
+
+	(void)state;
+	holders = both;
+	for (int also_on_node2 = 0; also_on_node2 < 2; also_on_node2++) {
+		struct saved s = { .uuid = UUID, .there = also_on_node2, .node = "node2",
+				   .m = { .id = OTHER, .epoch = 90, .uuid = "removed" } };
+
+		saved_ask(&v, &s);
+		assert_string_equal(s.m.id, RUN);
+	}
+}
+
 static void test_not_known(void **state)
 {
 	(void)state;
@@ -170,6 +192,7 @@ int main(void)
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_of_the_run_that_ended),
 		cmocka_unit_test(test_of_a_move),
+		cmocka_unit_test(test_name_reused),
 		cmocka_unit_test(test_not_known),
 		cmocka_unit_test(test_newest_of_the_group),
 	};

@@ -140,7 +140,7 @@ static long long restored(const struct store *s)
 	struct manifest m;
 
 	assert_int_equal(store_find(s, "vm1", ID_A, &m, &e), 0);
-	assert_int_equal(store_read(s, &m, take, NULL, &e), 0);
+	assert_int_equal(store_read(s, &m, NULL, take, NULL, &e), 0);
 	manifest_clear(&m);
 	return disk_bytes() - before;
 }

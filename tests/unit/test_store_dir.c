@@ -74,15 +74,15 @@ static void test_directory_same_name(void **state)
 	memcpy(uuid, m.uuid, sizeof uuid);
 	m.uuid[0] = m.uuid[0] == 'f' ? 'e' : 'f';
 	assert_int_equal(store_commit(n, &m, NULL), 0);
-	assert_int_equal(store_find_for(&s, "vm1", uuid, &got, NULL), 0);
+	assert_int_equal(store_find_for(&s, "vm1", uuid, NULL, &got, NULL), 0);
 	assert_string_equal(got.id, ID_A);
 	manifest_clear(&got);
-	assert_int_equal(store_find_for(&s, "vm1", "", &got, NULL), 0);
+	assert_int_equal(store_find_for(&s, "vm1", "", NULL, &got, NULL), 0);
 	assert_string_equal(got.id, ID_B);
 	manifest_clear(&got);
 	assert_int_equal(store_remove(&s, "vm1", ID_A, NULL), 0);
 	/* The only one there is, for who looks to tell why not. */
-	assert_int_equal(store_find_for(&s, "vm1", uuid, &got, NULL), 0);
+	assert_int_equal(store_find_for(&s, "vm1", uuid, NULL, &got, NULL), 0);
 	assert_string_equal(got.id, ID_B);
 	manifest_clear(&got);
 	manifest_clear(&m);
@@ -223,21 +223,21 @@ static void test_directory_damaged(void **state)
 	assert_int_equal(store_find(&s, "vm1", NULL, &m, NULL), 0);
 	/* Data: cut off, longer, missing, a link, a bit. */
 	assert_int_equal(truncate(data, CHUNK_BYTES), 0);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, &e), -EBADMSG);
+	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
 	assert_non_null(strstr(e.text, "1048576 bytes"));
 	assert_int_equal(truncate(data, CHUNK_BYTES + STORE_BLOCK), 0); /* and zeros where the second chunk was */
 	error_clear(&e);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, &e), -EBADMSG);
+	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
 	assert_non_null(strstr(e.text, "chunk 1 "));
 	assert_int_equal(truncate(data, CHUNK_BYTES + 2 * STORE_BLOCK), 0);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL), -EBADMSG);
+	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, NULL), -EBADMSG);
 	assert_int_equal(rename(data, away), 0);
 	error_clear(&e);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, &e), -EBADMSG);
+	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
 	assert_non_null(strstr(e.text, "not there"));
 	assert_int_equal(symlink(away, data), 0);
 	error_clear(&e);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, &e), -EBADMSG);
+	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
 	assert_non_null(strstr(e.text, "symbolic link"));
 	manifest_clear(&m);
 	/* Manifests: a bit, another's name, empty, a link, a directory. */

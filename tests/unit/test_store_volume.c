@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A volume with one checkpoint: torn headers, lost manifests, and what is not Ferry's. */
+#include "lib/edge/store_priv.h"
 #include "lib/model/stamp.h"
 #include "tests/unit/store_kit.h"
 
@@ -160,9 +161,27 @@ static void test_volume_busy(void **state)
 	found(&s, "vm1", NULL, ID_A);
 }
 
+static void test_newer_format_is_kept(void **state)
+{
+	static const char text[] = "{\"format\":3,\"of\":\"a Ferry that is newer than this one\"}";
+	struct store s = ck_fresh_volume(VOLUME_BYTES);
+	struct store_new *n = begun(&s, "vm1", ID_A);
+
+	(void)state;
+	assert_int_equal(store_volume_prepare(n, text, sizeof text - 1, NULL), 0);
+	n->prepared = true;
+	assert_int_equal(store_commit(n, NULL, NULL), 0);
+	assert_int_equal(store_forget(&s, "vm1", 9, NULL, NULL, NULL), 0);
+	assert_int_equal(store_begin(&s, "vm1", ID_B, 0, &n, NULL), -EEXIST);
+	not_found(&s, "vm1", ID_A, -EPROTONOSUPPORT, "format 3");
+	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0);	/* checkpoint discard */
+	keep(&s, "vm1", ID_B, 1, 1000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_newer_format_is_kept),
 		cmocka_unit_test(test_volume_torn),
 		cmocka_unit_test(test_volume_manifest),
 		cmocka_unit_test(test_volume_foreign),

@@ -242,7 +242,7 @@ static int fetch(size_t data_len, struct ferry_error *e)
 
 	put_checkpoint("vm1", ID_A, 3, data_len);
 	assert_int_equal(virt_store_find(s, "vm1", NULL, &m, NULL), 0);
-	r = virt_store_fetch(s, &m, ID_B, &here, e);
+	r = virt_store_fetch(s, &m, NULL, ID_B, &here, e);
 	manifest_clear(&m);
 	virt_store_close(s);
 	clear_files();
@@ -271,6 +271,24 @@ static void test_fetch(void **state)
 	ck_empty_directory();
 }
 
+/* The data file there is a symbolic link to some other file of the same size. */
+static void test_fetch_other_file(void **state)
+{
+	const struct store here = ck_directory();
+	struct virt_store *s = opened();
+	struct manifest m;
+
+	(void)state;
+	put_checkpoint("vm1", ID_A, 3, CHUNK_BYTES + STORE_BLOCK);
+	memcpy(files[1].data, "secret", 6);
+	assert_int_equal(virt_store_find(s, "vm1", NULL, &m, NULL), 0);
+	assert_int_equal(virt_store_fetch(s, &m, NULL, ID_B, &here, NULL), -EBADMSG);
+	assert_int_equal(ck_files(), 0);
+	manifest_clear(&m);
+	virt_store_close(s);
+	clear_files();
+}
+
 static void test_remove(void **state)
 {
 	struct virt_store *s = opened();
@@ -295,6 +313,7 @@ int main(void)
 		cmocka_unit_test(test_open),
 		cmocka_unit_test(test_find),
 		cmocka_unit_test(test_fetch),
+		cmocka_unit_test(test_fetch_other_file),
 		cmocka_unit_test(test_remove),
 	};
 

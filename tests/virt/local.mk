@@ -4,3 +4,8 @@
 EXTRA_DIST += tests/virt/lib.sh
 
 dist_check_SCRIPTS += tests/virt/identity.t
+
+dist_check_SCRIPTS += tests/virt/untrusted.t
+check_PROGRAMS += tests/virt/forge
+tests_virt_forge_SOURCES = tests/virt/forge.c
+tests_virt_forge_LDADD = $(EDGE_LIBS)

@@ -64,8 +64,9 @@ manifest_told() {
 	[ -e "$FERRY_LAB_DIR/bin/manifest" ] ||
 		gcc -std=gnu11 -O1 -Wall -Wextra -D_GNU_SOURCE "-I$manifest_top" -o "$FERRY_LAB_DIR/bin/manifest" "$FERRY_LAB/src/manifest.c" \
 			"$manifest_model/manifest.c" "$manifest_model/manifest_json.c" "$manifest_model/json_read.c" "$manifest_model/ids.c" \
+			"$manifest_top/lib/edge/signature.c" "$manifest_top/lib/base/io.c" \
 			"$manifest_top/lib/base/error.c" $(pkg-config --cflags --libs json-c libxxhash) || return 1
-	"$FERRY_LAB_DIR/bin/manifest" "$@"
+	"$FERRY_LAB_DIR/bin/manifest" "$FERRY_LAB_DIR/etc/authkey" "$@"
 }
 
 # witness_watch RESOURCE: follow the witness on it into $FERRY_LAB_DIR/witness.RESOURCE. r2v1 is the second volume of r2, for all

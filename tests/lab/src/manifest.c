@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * manifest MEMBER=VALUE...: the manifest of a checkpoint from stdin to stdout, with other facts about where it was made, and
- * complete and self-consistent again: by Ferry's own code, lib/model/manifest.h. So a node can be given a checkpoint of a QEMU that
+ * manifest AUTHKEY MEMBER=VALUE...: the manifest of a checkpoint from stdin to stdout, with other facts about where it was made, and
+ * complete and signed again: by Ferry's own code, lib/model/manifest.h. So a node can be given a checkpoint of a QEMU that
  * it does not have.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/io.h"
+#include "lib/edge/signature.h"
 #include "lib/model/manifest.h"
 
 static int set(struct manifest *m, const char *member, const char *value)
@@ -29,13 +31,14 @@ int main(int argc, char **argv)
 	size_t len = fread(text, 1, sizeof text, stdin);
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct manifest m;
-	char *out;
+	struct signing_key key;
+	char *out, *secret;
 
 	if (manifest_from_json(text, len, &m, &e) < 0) {
 		fprintf(stderr, "manifest: %s\n", e.text);
 		return 1;
 	}
-	for (int i = 1; i < argc; i++) {
+	for (int i = 2; i < argc; i++) {
 		char *value = strchr(argv[i], '=');
 
 		if (value)
@@ -45,7 +48,10 @@ int main(int argc, char **argv)
 			return 2;
 		}
 	}
-	if (manifest_to_json(&m, &out, &len, &e) < 0) {
+	if (argc < 2 || io_read_file(argv[1], 65536, &secret, &len) < 0)
+		return 2;
+	if (signature_derive(secret, len, &key, &e) < 0 || signature_sign(&key, &m, &e) < 0 ||
+	    manifest_to_json(&m, &out, &len, &e) < 0) {
 		fprintf(stderr, "manifest: %s\n", e.text);
 		return 1;
 	}

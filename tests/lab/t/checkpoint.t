@@ -44,7 +44,7 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 "crm resource ban vm1 $to" >/dev/null 2>&1
 since=$(now_ms)
 ok "started on $at, with the old one" started
-ok "which is restored and found stale" stepped "$since" "$at ferry-gate open stale-discarded"
+ok "which is found stale" stepped "$since" "$at ferry-vm start checkpoint-refused"
 ok "so it boots" wait_until "another boot" 60 booted_anew r0 "$nonce"
 on node3 "crm resource clear vm1" >/dev/null 2>&1
 since=$(now_ms)
@@ -81,9 +81,9 @@ on "$at" "virsh -q resume vm1"
 witness_ticks r0 5
 ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 ok "a second one is saved from there" save
-on "$at" "rm -f $STORE/* && cp -a /var/lib/ferry/copied/* $STORE/ && ferry-vm start $vm --on-stale fail"
-ok "an old one, copied back: refused" refused "on_stale='fail'.*is older than its disk" "ferry-gate open $gate"
-is "it stays paused" "$(on "$at" 'virsh -q domstate vm1')" paused
+on "$at" "rm -f $STORE/* && cp -a /var/lib/ferry/copied/* $STORE/"
+ok "an old one, copied back: refused" refused "is older than its disk" "ferry-vm start $vm --on-stale fail"
+ok "before libvirt gets its XML" off
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on "$at" "ferry-gate close $gate; ferry-vm discard $vm --yes"
 ok "given up: it boots" wake boot

@@ -42,7 +42,7 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 since=$(now_ms)
 kill_node "$at"
 ok "then $at crashes: $to boots the guest from its disk" wait_until "another boot" 240 booted_anew r0 "$nonce"
-ok "because the copy is proved stale" stepped "$since" "$to ferry-(gate open|vm start) stale-discarded"
+ok "because the copy is proved stale" stepped "$since" "$to ferry-(gate open|vm start) (stale-discarded|checkpoint-refused)"
 since=$(now_ms)
 witness_ticks r0 5
 ok "disk and memory belong together: $(witness_since r0 "$since")" witness_since r0 "$since"

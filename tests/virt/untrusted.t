@@ -1,0 +1,99 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Whoever can write to a checkpoint store cannot choose what libvirt starts. Pruning keeps what it
+# cannot read.
+# shellcheck disable=SC2317 # functions are called by check()
+
+# shellcheck source=tests/virt/lib.sh
+. "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
+
+store=/var/lib/ferry/checkpoint
+authkey=/etc/corosync/authkey
+xml=$tmp/vm1.xml
+domain_xml vm1 >"$xml"
+
+# vm WHAT CODE ACTION [PARAMETER=VALUE]...
+vm() {
+	what=$1 code=$2 action=$3
+	shift 3
+	returns "$what" "$code" "$action" config="$xml" stop_mode=checkpoint on_stale=fail \
+		on_full=fail "$@"
+}
+verify() { "$builddir/ferry-vm" checkpoint verify --domain vm1; }
+new_authkey() { head -c 256 /dev/urandom | install -m 400 /dev/stdin $authkey; }
+resumed() { virsh dumpxml vm1 | grep -q '<rng' && [ "$(virsh -q domstate vm1)" = running ]; }
+genuine() { rm -f $store/* /tmp/owned && cp "$tmp"/genuine/* $store; }
+
+# The attacker's emulator. Its path is as long as QEMU's, so the image's header stays right.
+evil=/tmp/bin/qemu-system-x86_64
+mkdir -m 755 /tmp/bin
+printf '#!/bin/sh\nid >/tmp/owned\nexit 1\n' | install -m 755 /dev/stdin $evil
+evil_image() { LC_ALL=C sed "s,/usr/bin/qemu-system-x86_64,$evil," "$tmp"/genuine/*.ram; }
+forge() { evil_image | "$builddir/tests/virt/forge" $store vm1 "$@"; }
+only_forged() { genuine && forge "$@" && find $store -type f ! -name 'vm1.ffffffff*' -delete; }
+
+# refused WHAT REASON
+refused() {
+	vm "$1: start fails" 1 start
+	said "$1: with the reason" "$2"
+	check "$1: the attacker's program has not run" not cat /tmp/owned
+	check "$1: checkpoint verify fails" not verify
+}
+
+new_authkey
+vm "start" 0 start
+echo "<rng model='virtio'><backend model='builtin'/></rng>" >"$tmp/rng.xml"
+check "hot-plug a device" virsh attach-device vm1 "$tmp/rng.xml"
+vm "stop saves a checkpoint" 0 stop
+check "which verifies" verify
+cp -a $store "$tmp/genuine"
+
+only_forged
+refused "unsigned" "has no signature"
+only_forged guessed
+refused "signed with another key" "has a bad signature"
+genuine
+evil_image >"$(echo $store/*.ram)"
+refused "other data for the genuine manifest" "chunk 0"
+
+genuine
+mkdir -p /etc/ferry && mv $authkey "$tmp/authkey" && new_authkey
+refused "authkey replaced" "another $authkey"
+mv "$tmp/authkey" /etc/ferry/authkey.old
+check "the previous authkey can be kept for it" verify
+
+genuine
+check "add a forged checkpoint that is newer" forge
+sed -i 's/>16</>24</' "$xml"
+vm "it does not hide the genuine one" 0 start
+check "the guest resumes with its hot-plugged device, although its XML was edited" resumed
+check "the attacker's program has not run" not cat /tmp/owned
+
+newer=$store/vm1.aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
+unreadable=$store/vm1.bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+sed 's/"format":./"format":99/' "$tmp"/genuine/*.json >$newer.json
+mkfifo $unreadable.json
+touch $newer.ram $unreadable.ram
+rm $authkey /etc/ferry/authkey.old
+vm "stop in a cluster without an authkey" 0 stop
+check "pruning keeps a checkpoint of a newer format" ls $newer.json $newer.ram
+check "and an unreadable one" ls $unreadable.json $unreadable.ram
+said "and warns" "is not pruned"
+check "but removes an older one" not ls $store/vm1.ffffffff*
+rm -r $newer.* $unreadable.* "$tmp/genuine"
+cp -a $store "$tmp/genuine"
+
+only_forged guessed
+refused "without an authkey" "has a bad signature"
+genuine
+new_authkey
+vm "start with the key in the CIB, after an authkey was added" 0 start
+check "the guest resumes" resumed
+
+vm "stop" 0 stop
+only_forged
+vm "with on_stale=boot a forged checkpoint does not block the start" 0 start on_stale=boot
+check "and is not used" not cat /tmp/owned
+
+tap_end
