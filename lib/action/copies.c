@@ -8,6 +8,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/log.h"
+#include "lib/edge/ferryd_run.h"
 #include "lib/edge/recent.h"
 #include "lib/edge/run.h"
 #include "lib/model/ocf.h"
@@ -83,6 +84,22 @@ static char *nodes_of(const struct vm_ctx *v, const struct cluster_view *view)
 	return list;
 }
 
+/*
+ * A peer that missed the start of this run still has checkpoints of earlier ones, and would need
+ * room for the guest's memory twice. Only a guest that was allowed to run proves them stale.
+ */
+static void prune_peers(const struct vm_ctx *v)
+{
+	const struct ferry_deadline d = deadline_min(v->o->deadline, ASK_MS);
+	const struct mark *mark = &v->info.mark;
+	struct ferry_error why = FERRY_ERROR_INIT;
+
+	if (mark->state != MARK_RUNNING || mark->epoch == 0)
+		return;
+	if (ferryd_run_forget(v->domain, mark->epoch - 1, d, &why) < 0)
+		log_info("%s: cannot prune checkpoints on other nodes: %s", v->domain, why.text);
+}
+
 struct copies *copies_begin(const struct vm_ctx *v, const struct store *s, const char *id, uint64_t room)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -102,6 +119,7 @@ struct copies *copies_begin(const struct vm_ctx *v, const struct store *s, const
 	}
 	snprintf(c->domain, sizeof c->domain, "%s", v->domain);
 	c->room = room;
+	prune_peers(v);
 	if (recent_make(RECENT, &c->recent, &why) < 0)
 		log_info("%s: %s", v->domain, why.text);
 	error_clear(&why);

@@ -21,6 +21,17 @@ sed 's/primitive receiver ocf:ferry:receiver/& params address=10.79.0.0\/24/' "$
 ok "the example is loaded" crm_load "$FERRY_LAB_DIR/peers.crm"
 ok "three ferryds find one another, in a network of their own" wait_until "the group" 120 joined "node1 10.79.0.1,node2 10.79.0.2,node3 10.79.0.3"
 on node3 'crm_resource -r vm1 -p stop_mode -v checkpoint' >/dev/null
+
+# --- the peer has a stale checkpoint, as after a failed migration
+ok "stopped without copies" stopped
+for node in $DATA_NODES; do
+	[ "$(kept "$node")" = 0 ] || on "$node" "tar -cC $STORE ." >"$FERRY_LAB_DIR/stale.tar"
+done
+ok "and started again" started
+to=$(other "$(where vm1)")
+on -i "$to" "tar -xC $STORE" <"$FERRY_LAB_DIR/stale.tar"
+is "$to has a checkpoint of the earlier run" "$(kept "$to")" 1
+stale=$(on "$to" "ls $STORE/*.json")
 peers all
 
 # --- the node that saved it dies right after the stop
@@ -28,6 +39,7 @@ at=$(where vm1)
 to=$(other "$at")
 since=$(now_ms)
 ok "stopped on $at" stopped
+ok "which prunes the stale one" wait_until "that" 30 on "$to" "test ! -e $stale"
 is "its memory is there and on $to" "$(kept "$at") $(kept "$to") $(kept node3)" "1 1 0"
 ok "every byte of it" on "$to" 'ferry-vm checkpoint-verify --domain vm1'
 lose_power "$at"
