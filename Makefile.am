@@ -9,7 +9,7 @@ AM_CPPFLAGS = -I$(top_srcdir) -D_GNU_SOURCE $(LIBVIRT_CFLAGS) $(DEVMAPPER_CFLAGS
 	$(LIBXML_CFLAGS) $(JSONC_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(GNUTLS_CFLAGS) $(QB_CFLAGS) \
 	$(SECCOMP_CFLAGS) -DFERRY_SBINDIR='"$(sbindir)"' -DFERRY_PKGDATADIR='"$(pkgdatadir)"'
 AM_CFLAGS = -std=gnu11 $(WARN_CFLAGS) $(SANITIZE_FLAGS)
-AM_LDFLAGS = $(SANITIZE_FLAGS)
+AM_LDFLAGS = $(SANITIZE_FLAGS) $(SANITIZE_LIBS)
 ARFLAGS = cr
 
 # The agents' directory is not under the prefix: distcheck must not install into the machine's own.

@@ -113,6 +113,13 @@ AS_IF([test "$enable_sanitizers" = yes],
    FERRY_TRY_LINK([$SANITIZE_FLAGS], [],
      [AC_MSG_ERROR([$CC cannot link with $SANITIZE_FLAGS. Debian: libgcc-12-dev (gcc) or libclang-rt-14-dev (clang). Fedora: libasan and libubsan (gcc) or compiler-rt (clang).])])])
 
+# ASan intercepts xdr_*() and looks the real functions up at startup. If libtirpc is loaded only
+# later, with libvirt, the first call to libvirtd jumps to address 0.
+SANITIZE_LIBS=
+AS_IF([test "$enable_sanitizers" = yes],
+  [SANITIZE_LIBS="-Wl,--push-state,--no-as-needed,-l:libtirpc.so.3,--pop-state"])
+AC_SUBST([SANITIZE_LIBS])
+
 AC_ARG_ENABLE([fuzzers],
   [AS_HELP_STRING([--enable-fuzzers], [link tests/fuzz/* with libFuzzer (clang) instead of the corpus replayer])],
   [], [enable_fuzzers=no])
