@@ -8,7 +8,7 @@ A DRBD resource that is a guest's disk, as a promotable clone. The agent brings 
 devices of its volumes, and promotes and demotes it. It promotes only an UpToDate disk, and never by force. All UpToDate
 nodes get the same promotion score, so that clearing a move leaves the guest where it is.
 
-The DRBD resource must use protocol C, fencing resource-and-stonith with DRBD's fence-peer handler, no
+The DRBD resource must use protocol C, fencing resource-and-stonith with the handlers of ferry-fence(8), no
 allow-two-primaries, and auto-promote no where DRBD has it. Its devices must have logical blocks of 512 bytes.
 
 A replica that is missing or not up to date is no failure. The monitor logs it, and sets the node

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Man pages: doc/man/*.8 and ferry-*.7 are plain roff; ocf_ferry_NAME.7 is made from agents/NAME.xml.
 
-MAN_PAGES = doc/man/ferry-drbd.8 doc/man/ferry-gate.8 doc/man/ferry-vm.8 doc/man/ferry-xfer.8 doc/man/ferryd.8
+MAN_PAGES = doc/man/ferry-drbd.8 doc/man/ferry-fence.8 doc/man/ferry-gate.8 \
+	doc/man/ferry-vm.8 doc/man/ferry-xfer.8 doc/man/ferryd.8
 AGENT_MAN_PAGES = doc/man/ocf_ferry_drbd.7 doc/man/ocf_ferry_gate.7 doc/man/ocf_ferry_receiver.7 \
 	doc/man/ocf_ferry_vm.7
 
@@ -24,7 +25,8 @@ dist_example_DATA = doc/examples/active-passive.crm doc/examples/active-passive.
 	doc/examples/single-primary.crm doc/examples/single-primary.pcs doc/examples/vm1.xml
 
 # What the README and the man pages send an administrator to.
-dist_doc_DATA = README doc/checkpoints.md doc/failure-model.md doc/operations.md doc/performance.md doc/transfer.md
+dist_doc_DATA = README doc/checkpoints.md doc/failure-model.md doc/fencing.md \
+	doc/operations.md doc/performance.md doc/transfer.md
 
 # Texts for readers of the source.
 dist-hook:

@@ -16,10 +16,14 @@ HELPER_COMMON = \
 	helpers/cli_watch.c \
 	helpers/cli_watch.h
 
-sbin_PROGRAMS += ferry-drbd ferry-gate ferry-vm ferry-xfer ferryd
+sbin_PROGRAMS += ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
 
 ferry_drbd_SOURCES = helpers/ferry-drbd.c $(HELPER_COMMON)
 ferry_drbd_LDADD = $(ACTION_LIBS)
+
+ferry_fence_SOURCES = helpers/ferry-fence.c $(HELPER_COMMON)
+ferry_fence_LDFLAGS = $(AM_LDFLAGS) -Wl,--as-needed
+ferry_fence_LDADD = libferry-fence.a $(EDGE_LIBS) $(PACEMAKER_LIBS)
 
 ferry_gate_SOURCES = helpers/ferry-gate.c $(HELPER_COMMON)
 ferry_gate_LDADD = $(ACTION_LIBS)

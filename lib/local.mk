@@ -24,6 +24,8 @@ libferry_model_a_SOURCES = \
 	lib/model/bytes.h \
 	lib/model/chunk.c \
 	lib/model/chunk.h \
+	lib/model/cib_nodes.c \
+	lib/model/cib_nodes.h \
 	lib/model/domlog.c \
 	lib/model/domlog.h \
 	lib/model/domstatus.c \
@@ -44,6 +46,10 @@ libferry_model_a_SOURCES = \
 	lib/model/drbd_words.h \
 	lib/model/dual.c \
 	lib/model/dual.h \
+	lib/model/fence.c \
+	lib/model/fence.h \
+	lib/model/fence_cib.c \
+	lib/model/fence_cib.h \
 	lib/model/fold.c \
 	lib/model/fold.h \
 	lib/model/frame.c \
@@ -120,6 +126,8 @@ libferry_edge_a_SOURCES = \
 	lib/edge/drbd_watch.c \
 	lib/edge/dual_file.c \
 	lib/edge/dual_file.h \
+	lib/edge/fence_file.c \
+	lib/edge/fence_file.h \
 	lib/edge/ferryd_ask.c \
 	lib/edge/ferryd_ipc.c \
 	lib/edge/ferryd_ipc.h \
@@ -309,6 +317,15 @@ libferry_action_a_SOURCES = \
 	lib/action/vm_wake.c \
 	lib/action/vm_way.c \
 	lib/action/vm_way.h
+
+# What needs Pacemaker's libraries. Only ferry-fence links it, so that no monitor has to load them.
+noinst_LIBRARIES += libferry-fence.a
+libferry_fence_a_CPPFLAGS = $(AM_CPPFLAGS) $(PACEMAKER_CFLAGS)
+libferry_fence_a_SOURCES = \
+	lib/action/fence_action.c \
+	lib/action/fence_action.h \
+	lib/edge/pacemaker.c \
+	lib/edge/pacemaker.h
 
 # What a program of each level links. The order matters to the linker: callers first.
 BASE_LIBS = libferry-base.a

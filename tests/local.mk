@@ -12,6 +12,7 @@ AM_TESTS_ENVIRONMENT = \
 
 dist_check_SCRIPTS = \
 	tests/cli/ferry-drbd.t \
+	tests/cli/ferry-fence.t \
 	tests/cli/ferry-gate.t \
 	tests/cli/ferry-vm.t \
 	tests/cli/ferryd.t \

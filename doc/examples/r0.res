@@ -5,7 +5,7 @@
 # whose disk counts: Ferry promotes and demotes a resource, but does not choose between two disks that are both new. One of
 # these commands, stamp-init, is only for a guest behind a gate: a guest whose disk is /dev/drbd0 itself would lose data.
 #
-# As it stands it is for DRBD 8.4. DRBD 9 has the fencing policy in another section, handlers of its own and two
+# As it stands it is for DRBD 8.4. DRBD 9 has the fencing policy in another section, and two
 # options more; this makes the file for it (drbd-utils 9 reads both):
 #	sed -e '/# 8\.4$/d' -e 's/\t# DRBD 9: /\t/' r0.res >/etc/drbd.d/r0.res
 #
@@ -13,14 +13,11 @@
 
 resource r0 {
 	handlers {
-		# The handler keeps the peer from being promoted, by a constraint in Pacemaker, until it is in sync again. Without a
-		# handler resource-and-stonith would freeze the guest's I/O for ever. Without quorum the I/O must stay frozen, but 8.4's
-		# handler then takes every unreachable peer for fenced (DRBD 9's does not): hence the test after it. The test before it
-		# is there because a constraint written in a partition without quorum may win when the cluster is whole again.
-		fence-peer "test $(crm_node -q) = 1 && /usr/lib/drbd/crm-fence-peer.sh --timeout 30 --dc-timeout 60; rc=$?; test $(crm_node -q) = 1 && exit $rc";	# 8.4
-		after-resync-target "/usr/lib/drbd/crm-unfence-peer.sh";	# 8.4
-		# DRBD 9: fence-peer "/usr/lib/drbd/crm-fence-peer.9.sh --timeout 30 --dc-timeout 60";
-		# DRBD 9: unfence-peer "/usr/lib/drbd/crm-unfence-peer.9.sh";
+		# A Primary that loses its peer suspends I/O until the peer is fenced or banned from
+		# promotion: see ferry-fence(8). DRBD's own crm-fence-peer scripts can resume I/O before
+		# that, which loses writes.
+		fence-peer "/usr/sbin/ferry-fence fence-peer";
+		unfence-peer "/usr/sbin/ferry-fence unfence-peer";
 	}
 	disk {	# 8.4
 		fencing resource-and-stonith;	# 8.4
@@ -49,7 +46,7 @@ resource r0 {
 		disk /dev/vg0/vm1;
 		meta-disk internal;
 	}
-	# The node names in the cluster, which must be those of "uname -n".
+	# The host names, as "uname -n" prints them. The cluster may name its nodes differently.
 	on node1 {
 		address 192.0.2.1:7788;
 	}

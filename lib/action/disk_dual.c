@@ -37,7 +37,7 @@ static bool lost_peer_is_member(const struct disk_opts *o, const struct drbd_sta
 	if (drbd_module_major() == 8 || cluster_look(o->deadline, &view, NULL) < 0)
 		return disk_peer_is_member(o, &c);
 	for (unsigned int i = 0; i < s->npeers; i++)
-		if (!s->peers[i].connected && cluster_has(&view, s->peers[i].name))
+		if (!s->peers[i].connected && cluster_has_host(&view, s->peers[i].name, o->deadline))
 			return true;
 	return false;
 }

@@ -9,7 +9,9 @@
 #include "lib/edge/cluster.h"
 #include "lib/edge/dm.h"
 #include "lib/edge/drbd.h"
+#include "lib/edge/fence_file.h"
 #include "lib/edge/handoff_file.h"
+#include "lib/edge/run.h"
 #include "lib/model/ocf.h"
 
 #define ATTRIBUTE_MS 5000
@@ -135,6 +137,25 @@ static bool believed_primary(const struct disk_opts *o, const struct drbd_state 
 	return !primary;
 }
 
+/* DRBD calls each handler once at most; this makes up for a call that failed or never came. */
+static void reconcile_fencing(const struct disk_opts *o, const struct drbd_state *s)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry-fence";
+	const char *const argv[] = { program, "reconcile", "--drbd-resource", o->resource, NULL };
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct run_result res;
+
+	if (!o->instance || !fence_file_reconcile_due(s))
+		return;
+	if (run(argv, NULL, o->deadline, &res, &why) < 0) {
+		log_warning("%s", why.text);
+		return;
+	}
+	if (res.status != 0)
+		log_warning("ferry-fence reconcile failed (%d): %s", res.status, res.err);
+	run_result_clear(&res);
+}
+
 int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *ret_state,
 		 struct ferry_error *e)
 {
@@ -155,6 +176,7 @@ int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *re
 	primary = believed_primary(o, ret_state, &before, &late);
 	if (o->probe && o->instance)
 		cluster_forget_promotion(o->instance);
+	reconcile_fencing(o, ret_state);
 	r = check_health(o, ret_state, e);
 	if (r < 0)
 		disk_set_score(o, -1);

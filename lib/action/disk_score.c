@@ -40,7 +40,7 @@ bool disk_peer_is_member(const struct disk_opts *o, const struct drbd_conf *c)
 	if (!o->instance || cluster_look(o->deadline, &view, NULL) < 0)
 		return true; /* not known: then wait, and let the kernel refuse */
 	for (unsigned int i = 0; i < c->nhosts; i++)
-		n += cluster_has(&view, c->hosts[i]);
+		n += cluster_has_host(&view, c->hosts[i], o->deadline);
 	return n > 1;
 }
 

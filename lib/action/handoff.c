@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/log.h"
 #include "lib/edge/bounded.h"
+#include "lib/edge/cluster.h"
 #include "lib/edge/dm.h"
 #include "lib/edge/drbd.h"
 #include "lib/edge/handoff_file.h"
@@ -78,10 +79,10 @@ struct handoff_taking {
 };
 
 /* Can the node BY still give the disk back? If it is gone, only Pacemaker can recover the disk, and it waits for this action to end. */
-static bool is_had(const struct drbd_state *s, const char *by)
+static bool is_had(const struct drbd_state *s, const char *by, struct ferry_deadline d)
 {
 	for (unsigned int i = 0; i < s->npeers; i++)	/* 8.4 has one peer, and may not know its name */
-		if (s->peers[i].connected && (s->npeers == 1 || (by && strcmp(s->peers[i].name, by) == 0)))
+		if (s->peers[i].connected && (s->npeers == 1 || (by && cluster_host_is(s->peers[i].name, by, d))))
 			return true;
 	return drbd_any_peer_primary(s) || !s->initial_done;	/* the last: DRBD has not reported its state yet */
 }
@@ -92,7 +93,7 @@ static int await_disk(const struct handoff_taking *t, struct drbd_state *ret_sta
 	for (;;) {
 		int r = disk_succeed(&t->disk, ret_state, e);
 
-		if (r != -ETIMEDOUT || !t->only_we || !is_had(ret_state, t->source) || deadline_passed(t->disk.deadline))
+		if (r != -ETIMEDOUT || !t->only_we || !is_had(ret_state, t->source, t->disk.deadline) || deadline_passed(t->disk.deadline))
 			return r;
 		error_clear(e);
 		if (!ret_state->initial_done || !drbd_all_uptodate(ret_state) || drbd_any_peer_primary(ret_state))

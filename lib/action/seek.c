@@ -113,7 +113,8 @@ int seek_memory(struct vm_ctx *v, bool *ret_brought, struct saved *saved, struct
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < v->conf.nhosts; i++) {
-		const char *peer = v->conf.hosts[i];
+		char name[NAME_SIZE];
+		const char *peer = cluster_node_of_host(&view, v->conf.hosts[i], v->o->deadline, name);
 		struct ferry_error why = FERRY_ERROR_INIT;
 
 		if (strcmp(peer, v->o->node) == 0 || !cluster_has(&view, peer))

@@ -10,17 +10,19 @@
 
 #include "lib/action/vm_move.h"
 #include "lib/base/cleanup.h"
+#include "lib/edge/cluster.h"
 #include "lib/edge/drbd.h"
 #include "lib/model/domxml.h"
 #include "lib/model/ocf.h"
 
 /* The peer on TARGET; 8.4 does not tell its name. */
-static const struct drbd_peer *peer_on(const struct drbd_state *s, const char *target)
+static const struct drbd_peer *peer_on(const struct drbd_state *s, const char *target,
+				       struct ferry_deadline d)
 {
 	for (unsigned int i = 0; i < s->npeers; i++)
-		if (strcmp(s->peers[i].name, target) == 0)
+		if (s->npeers == 1 || cluster_host_is(s->peers[i].name, target, d))
 			return &s->peers[i];
-	return s->npeers == 1 ? &s->peers[0] : NULL;
+	return NULL;
 }
 
 static int check_device(const struct mover *m, const char *path, int minor, struct ferry_error *e)
@@ -40,7 +42,7 @@ static int check_device(const struct mover *m, const char *path, int minor, stru
 		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
 				 "DRBD resource '%s', disk %s of '%s', is not up to date on its peer (%s): wait for the resync or mend the connection",
 				 name, path, m->v.domain, text);
-	peer = peer_on(&s, m->target);
+	peer = peer_on(&s, m->target, m->v.o->deadline);
 	if (s.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
 		return 0;
 	return error_set(e, OCF_ERR_GENERIC, EROFS,

@@ -12,7 +12,9 @@
 #include "lib/base/log.h"
 #include "lib/edge/quorum.h"
 #include "lib/edge/run.h"
+#include "lib/model/cib_nodes.h"
 #include "lib/model/ocf.h"
+#include "lib/model/xml_read.h"
 
 #define CONTROLLER_MS 10000	/* crmadmin waits half a minute for a controller that is not there */
 #define ATTRIBUTE_DIR "/run/ferry/attribute"
@@ -76,6 +78,66 @@ bool cluster_has(const struct cluster_view *v, const char *node)
 		if (strcmp(v->nodes[i], node) == 0)
 			return true;
 	return false;
+}
+
+const char *cluster_node_of_host(const struct cluster_view *v, const char *host,
+				 struct ferry_deadline d, char buf[NAME_SIZE])
+{
+	static const char *const argv[] = { "cibadmin", "--query", "--scope", "nodes", NULL };
+	xml_autodoc xmlDoc *doc = NULL;
+	struct run_result res;
+	int r;
+
+	if ((v && cluster_has(v, host)) || ask(argv, NULL, d, &res, NULL) < 0)
+		return host;
+	r = xml_read_doc(res.out, res.out_len, RUN_OUTPUT_MAX, "the CIB's nodes", &doc, NULL);
+	run_result_clear(&res);
+	return r == 0 && cib_node_name(xmlDocGetRootElement(doc), host, buf) ? buf : host;
+}
+
+bool cluster_has_host(const struct cluster_view *v, const char *host, struct ferry_deadline d)
+{
+	char buf[NAME_SIZE];
+
+	return cluster_has(v, cluster_node_of_host(v, host, d, buf));
+}
+
+bool cluster_host_is(const char *host, const char *node, struct ferry_deadline d)
+{
+	char buf[NAME_SIZE];
+
+	return strcmp(host, node) == 0 || strcmp(cluster_node_of_host(NULL, host, d, buf), node) == 0;
+}
+
+int cluster_local_node(struct ferry_deadline d, char ret_node[NAME_SIZE], struct ferry_error *e)
+{
+	static const char *const argv[] = { "crm_node", "--name", NULL };
+	struct run_result res;
+	int r = ask(argv, NULL, d, &res, e);
+
+	if (r < 0)
+		return r;
+	res.out[strcspn(res.out, "\n")] = '\0';
+	if (name_valid(res.out))
+		strcpy(ret_node, res.out);
+	else
+		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "crm_node --name: '%.60s' is no node name",
+			      res.out);
+	run_result_clear(&res);
+	return r;
+}
+
+int cluster_set_node_attribute(const char *node, const char *name, const char *value,
+			       struct ferry_deadline d, struct ferry_error *e)
+{
+	const char *const argv[] = { "crm_attribute", "--update", value, "--node", node,
+				     "--name", name, "--lifetime", "forever", NULL };
+	struct run_result res;
+	int r = ask(argv, NULL, d, &res, e);
+
+	if (r == 0)
+		run_result_clear(&res);
+	return r;
 }
 
 bool cluster_controls(const char *node, struct ferry_deadline d)

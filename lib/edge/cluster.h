@@ -40,6 +40,21 @@ int cluster_idle(struct ferry_deadline d, bool *ret_idle, struct ferry_error *e)
 int cluster_node_attribute(const char *node, const char *name, struct ferry_deadline d, char *ret_value,
 			   size_t size, struct ferry_error *e);
 
+/* Set a permanent node attribute. */
+int cluster_set_node_attribute(const char *node, const char *name, const char *value,
+			       struct ferry_deadline d, struct ferry_error *e);
+
+/* This node's name in the cluster. */
+int cluster_local_node(struct ferry_deadline d, char ret_node[NAME_SIZE], struct ferry_error *e);
+/* The cluster's name for HOST, a name from DRBD (lib/model/cib_nodes.h); HOST itself if unknown.
+ * Reads the CIB unless V (may be NULL) has a member of that name. Returns HOST or BUF. */
+const char *cluster_node_of_host(const struct cluster_view *v, const char *host,
+				 struct ferry_deadline d, char buf[NAME_SIZE]);
+/* cluster_has() for a name from DRBD. */
+bool cluster_has_host(const struct cluster_view *v, const char *host, struct ferry_deadline d);
+/* Whether HOST, a name from DRBD, is the cluster node NODE. */
+bool cluster_host_is(const char *host, const char *node, struct ferry_deadline d);
+
 /* Set the promotion score of the clone instance RSC on this node; SCORE -1 removes it. Calls crm_attribute only if the score differs
  * from the one last set (remembered in /run/ferry/score/RSC), and once a minute to check that the cluster still has it. */
 int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline d, struct ferry_error *e);

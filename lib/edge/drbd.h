@@ -51,6 +51,8 @@ int drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error 
 int drbd_primary(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
 /* -EBUSY if something holds a device open; the error names the holder. */
 int drbd_secondary(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
+/* Resume suspended I/O. Safe only once no disconnected peer can be promoted. */
+int drbd_resume_io(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
 
 /* DRBD's allow-two-primaries, as the kernel has it for the connections of a resource that is up. Setting it
  * changes no file. Both 8.4 and 9 pass the setting on to a connected peer. Clearing it waits some seconds for

@@ -200,3 +200,18 @@ int drbd_secondary(const struct drbd_state *s, struct ferry_deadline d, struct f
 	step("demoted", "%s", s->resource);
 	return 0;
 }
+
+int drbd_resume_io(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e)
+{
+	for (unsigned int i = 0; i < s->nvolumes; i++) {
+		char minor[16];
+		int no, r;
+
+		snprintf(minor, sizeof minor, "%d", s->volumes[i].minor);
+		r = setup("resume-io", minor, d, &no, e);
+		if (r < 0)
+			return r;
+	}
+	step("io-resumed", "%s", s->resource);
+	return 0;
+}

@@ -93,8 +93,8 @@ static void test_disk_84(void **state)
 	(void)state;
 	dump("exec drbdadm -c \"$1\" dump-xml", "DRBD_DRIVER_VERSION_OVERRIDE=8.4.11", &r);
 	check(&r, false, &c);
-	assert_non_null(strstr(c.fence_peer, "/crm-fence-peer.sh "));
-	assert_non_null(strstr(r.out, "/crm-unfence-peer.sh"));
+	assert_non_null(strstr(c.fence_peer, "/ferry-fence fence-peer"));
+	assert_non_null(strstr(r.out, "/ferry-fence unfence-peer"));
 	run_result_clear(&r);
 }
 
@@ -115,8 +115,8 @@ static void test_disk_9(void **state)
 	check(&r, true, &c);
 	assert_true(c.auto_promote_set);
 	assert_false(c.auto_promote);
-	assert_non_null(strstr(c.fence_peer, "/crm-fence-peer.9.sh "));
-	assert_non_null(strstr(r.out, "/crm-unfence-peer.9.sh"));
+	assert_non_null(strstr(c.fence_peer, "/ferry-fence fence-peer"));
+	assert_non_null(strstr(r.out, "/ferry-fence unfence-peer"));
 	assert_null(strstr(r.out, "fence-peer.sh"));
 	assert_non_null(strstr(r.out, "name=\"quorum\" value=\"off\""));
 	run_result_clear(&r);

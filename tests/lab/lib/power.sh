@@ -38,9 +38,14 @@ autostart() {
 freeze_node() { kill -s STOP -- "-$(cat "$FERRY_LAB_DIR/nodes/$1/pid")"; }
 thaw_node() { kill -s CONT -- "-$(cat "$FERRY_LAB_DIR/nodes/$1/pid")"; }
 
-# fencing_fails on|off: the power switch refuses what the cluster asks of it (kill_node and boot_node still work)
+# fencing_fails on|off [NODE]: the power switch refuses to fence any node, or NODE (kill_node and
+# boot_node still work). A request is held for 10 s first, and is carried out if "off" comes by then.
 fencing_fails() {
-	if [ "$1" = on ]; then : >"$FERRY_LAB_DIR/fencing-fails"; else rm -f "$FERRY_LAB_DIR/fencing-fails"; fi
+	if [ "$1" = on ]; then
+		: >"$FERRY_LAB_DIR/fencing-fails${2:+.$2}"
+	else
+		rm -f "$FERRY_LAB_DIR/fencing-fails${2:+.$2}"*
+	fi
 }
 
 # put NODE FILE [THERE], get NODE THERE FILE: one file each

@@ -87,9 +87,7 @@ ok "with its memory: $(went_on "$since")" went_on "$since"
 heal_link "$at" all
 wait_cluster_online
 cluster_idle 240
-# Which of them has it now is not said: 8.4's handler may have forbidden the others to promote before the quorum was seen to be lost, and
-# the configuration of the part that was cut off may be the newer one.
-at=$(where vm3)
+at=$to
 ok "the cluster is whole again, and it is well: on $at" up_on "$at"
 ok "still with its memory: $(went_on "$since")" went_on "$since"
 

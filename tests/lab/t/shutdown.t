@@ -79,9 +79,8 @@ ok "the disk is up on $to" is_on c-disk-vm1 "$to"
 is "and not promoted" "$(on "$to" 'drbdadm role r0')" Secondary/Unknown
 is "nor is the guest booted" "$(where vm1)" ""
 is "without a failure that somebody would have to clean up" "$(failures)" ""
-# $at is lost, says the administrator, at the terminal that the handler wants
-ok "the manual's cure is taken" on "$to" 'script -qec "DRBD_RESOURCE=r0 /usr/lib/drbd/crm-fence-peer.sh --unreachable-peer-is-outdated" /dev/null;
-	drbdadm primary r0 && drbdadm secondary r0'
+# $at is lost, says the administrator
+ok "the manual's cure is taken" on "$to" 'ferry-fence outdate-peer --drbd-resource r0 --yes'
 ok "and boots it" wait_until "another boot" 120 booted_anew r0 "$nonce"
 is "on $to" "$(where vm1)" "$to"
 since=$(now_ms)

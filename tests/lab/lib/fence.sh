@@ -1,0 +1,36 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+# Oracles about fencing: DRBD's handlers, their constraint, and the power switch.
+
+# io_suspended NODE RESOURCE
+io_suspended() { on "$1" "drbdsetup events2 --now $2" | grep -q 'suspended:fencing'; }
+
+# ban_exempts NODE RESOURCE EXEMPT: in NODE's CIB only EXEMPT may be promoted; "": there is no ban
+ban_exempts() {
+	ban_xml=$(on "$1" 'cibadmin --query --scope constraints') || return 1
+	[ "$(echo "$ban_xml" | xmllint --xpath \
+		"string(//*[starts-with(@id, 'drbd-fence-by-handler-$2-')]/@value)" -)" = "$3" ]
+}
+
+# power_count SINCE_MS PATTERN: how many lines of the power switch's log match since then
+power_count() {
+	awk -v since="$1" -v pattern="$2" '$1 * 1000 >= since && $0 ~ pattern { n++ }
+		END { print n + 0 }' "$FERRY_LAB_DIR/power.log"
+}
+# power_logged SINCE_MS PATTERN COUNT: at least so many
+power_logged() { [ "$(power_count "$1" "$2")" -ge "$3" ]; }
+
+# no_write_lost RESOURCE NONCE SURVIVOR: its replica has had every write that was acknowledged to
+# the witness of that boot. The witness waits for each write, so only its last can be unacknowledged.
+no_write_lost() {
+	awk -v nonce="$2" -v survivor="$3" '
+	$3 "" != nonce "" { next }
+	$4 > written { written = $4 }
+	$2 == survivor && $4 > kept { kept = $4 }
+	END {
+		printf "the guest issued write %d, %s has write %d\n", written, survivor, kept
+		exit !(kept > 0 && written <= kept + 1)
+	}' "$FERRY_LAB_DIR/witness.$1"
+}
+
+no_split_brain() { ! drbd_events | grep 'helper:.*split-brain'; }

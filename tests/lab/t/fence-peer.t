@@ -1,0 +1,91 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# ferry-fence beyond two-node.t: host names that are not the cluster's, a handler that cannot start,
+# lost and stale bans, several volumes, two Primaries, and a cluster that does not fence by itself.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_begin fence-peer
+
+at=$(where vm1)
+peer=$(other "$at")
+ban_becomes() { wait_until "the ban of $1 to exempt '$2'" 60 ban_exempts node3 "$1" "$2"; }
+expire_markers() { on "$1" 'touch -d yesterday /run/ferry/fence/*'; }
+
+# --- host names that have nothing in common with the node names
+for node in $DATA_NODES; do
+	on "$node" "hostname host${node#node}.example.org
+		sed -i -E 's/on node([12]) /on host\\1.example.org /' /etc/drbd.d/*.res"
+	expire_markers "$node"
+done
+for node in $DATA_NODES; do
+	ok "$node publishes its host name" wait_until "the attribute" 60 \
+		admin "crm_attribute --query --node $node --name ferry-hostname"
+done
+cut_link "$peer" data
+ok "the ban has the cluster's name" ban_becomes r0 "$at"
+ok "I/O resumes" witness_ticks r0 5
+
+# --- the CIB is replaced
+admin 'cibadmin --query --xpath "//rsc_location[starts-with(@id, \"drbd-fence\")]" >/tmp/ban.xml'
+ok "the ban is lost" admin 'cibadmin --delete --scope constraints --xml-file /tmp/ban.xml'
+expire_markers "$at"
+ok "and written again" ban_becomes r0 "$at"
+heal_all
+ok "the resync removes it" ban_becomes r0 ""
+ok "a stale ban appears" admin 'cibadmin --create --scope constraints --xml-file /tmp/ban.xml'
+expire_markers "$at"
+ok "and is removed" ban_becomes r0 ""
+
+# --- drbdadm runs no handler while any resource's file has an error
+since=$(now_ms)
+on "$at" 'echo "resource typo {" >/etc/drbd.d/typo.res'
+cut_link "$peer" data
+ok "the monitor stands in for the handler" wait_until "resume-io" 60 \
+	stepped "$since" "$at ferry-fence reconcile io-resumed"
+ok "with a ban" ban_exempts "$peer" r0 "$at"
+ok "I/O resumes" witness_ticks r0 5
+on "$at" 'rm /etc/drbd.d/typo.res'
+heal_all
+ok "the resync removes the ban" ban_becomes r0 ""
+ok "the replicas are identical" replicas_identical r0 vm1
+
+# --- two Primaries, of a resource with two volumes; the guest must be on the side that wins
+ok "a guest for two Primaries" dual_up vm3 r2
+rest 60
+source=$(where vm3)
+target=$(other "$source")
+since=$(now_ms)
+inject "$source" ferry-vm precopy-begin stop
+admin "crm_resource --move --resource at-vm3 --node $target" >/dev/null
+ok "its migration begins" wait_until "the pre-copy" 120 injected "$source" ferry-vm precopy-begin
+cut_link "$target" data
+ok "the source bans the target" ban_becomes r2 "$source"
+ok "and resumes I/O" witness_ticks r2 5
+ok "the target does not" io_suspended "$target" r2
+let_go "$source" ferry-vm
+ok "the target is demoted" wait_until "the demotion" 120 \
+	on "$target" '! drbdadm role r2 | grep -q ^Primary'
+admin 'crm_resource --clear --resource at-vm3' >/dev/null
+on "$source" 'drbdadm pause-sync r2/1; dd if=/dev/zero of=/dev/drbd12 bs=4k count=1 oflag=direct'
+heal_all
+ok "one volume is in sync" wait_until "the resync" 60 \
+	on "$source" 'drbdadm dstate r2/0 | grep -qx UpToDate/UpToDate'
+on "$source" 'ferry-fence unfence-peer --drbd-resource r2; flock /run/ferry/fence/r2.active true'
+ok "which does not remove the ban" ban_exempts node3 r2 "$source"
+on "$source" 'drbdadm resume-sync r2/1'
+ok "the second volume does" ban_becomes r2 ""
+ok "the guest has kept running: $(witness_since r2 "$since")" witness_since r2 "$since"
+is "nobody was fenced so far" "$(power_count "$began" 'asks: (reboot|off)')" 0
+
+# --- Pacemaker fences nobody in maintenance mode
+ban_becomes r0 ""
+look_away
+since=$(now_ms)
+lose_power "$peer"
+ok "the handler has the lost peer fenced" ban_becomes r0 "$at"
+ok "I/O resumes" witness_ticks r0 5
+is "it was fenced once" "$(power_count "$since" "asks: reboot $peer")" 1
+ok "vm1 has kept running: $(witness_since r0 "$began")" witness_since r0 "$began"
+ok "no split brain" no_split_brain
+test_end
