@@ -20,6 +20,7 @@
 #include "lib/edge/stamp_io.h"
 #include "lib/model/ocf.h"
 
+#define CLOSE_S 5		/* for closing the connections to libvirt */
 #define CERTIFY_MS 10000	/* the least time for writing the certificate */
 
 /* QEMU here is gone: record that, then write the certificate that makes the copy the heir. *ret_state: DRBD's state after that. */
@@ -46,7 +47,18 @@ static int certify(struct mover *m, const struct drbd_state **ret_state, struct 
 	return drbd_watch_look(m->watch, ret_state, e);
 }
 
-/* For an early hand-off, once certified: report success now, and hand the disk over while Pacemaker plans its next action. Returns only if that is not
+/* The migration is decided, and only libvirt's connections are left to close. Nobody must wait for
+ * that, and a libvirtd that hangs must not keep this process. */
+static void finish(struct mover *m)
+{
+	m->finished = true;
+	drbd_watch_close(take_ptr(m->watch));
+	if (m->lock >= 0)
+		close(take_fd(&m->lock));
+	detach_end_in(CLOSE_S);
+}
+
+/* For an early hand-off, once certified: report success now, and hand the disk over while Pacemaker plans its next action. Not if that is not
  * wanted, or if the agent has been killed: Pacemaker then takes the move for failed, and nobody would take the disk over. */
 static void depart(struct mover *m, const struct drbd_state *s)
 {
@@ -58,8 +70,7 @@ static void depart(struct mover *m, const struct drbd_state *s)
 	if (move_advance(&m->rec, MOVE_EV_CERTIFIED, &why) < 0)
 		log_warning("%s", why.text);
 	handoff_give(&m->v, s);
-	drbd_watch_close(m->watch);
-	detach_end(m->self);
+	finish(m);
 }
 
 void move_at_once(struct mover *m)
@@ -69,6 +80,8 @@ void move_at_once(struct mover *m)
 
 	if (certify(m, &s, &why) == 0 && drbd_fully_redundant(s))
 		depart(m, s);
+	if (m->finished)
+		return;
 	log_info("%s: its disk is not given away at once: %s", m->v.domain, why.code ? why.text : "its replica is behind");
 }
 
@@ -79,7 +92,7 @@ static int hand_over(struct mover *m, struct ferry_error *e)
 	char text[160];
 	int r;
 
-	if (m->rec.phase == MOVE_LOST_SIGHT)	/* there is nothing to hand over */
+	if (m->finished || m->rec.phase == MOVE_LOST_SIGHT)	/* there is nothing to hand over */
 		return 0;
 	r = proc_wait_gone(m->rec.qemu_pid, m->rec.qemu_start, deadline_min(m->v.o->deadline, GONE_MS), e);
 	if (r < 0) {
@@ -93,7 +106,7 @@ static int hand_over(struct mover *m, struct ferry_error *e)
 	if (!m->v.o->gate || m->relay || drbd_peers_current(s, text, sizeof text) || !drbd_all_uptodate(s)) {
 		if (m->watch && drbd_fully_redundant(s))
 			depart(m, s);
-		return move_advance(&m->rec, MOVE_EV_CERTIFIED, e);
+		return m->finished ? 0 : move_advance(&m->rec, MOVE_EV_CERTIFIED, e);
 	}
 	step("replica-behind", "%s", text);
 	r = move_advance(&m->rec, MOVE_EV_NO_REPLICA, e);
@@ -166,8 +179,7 @@ struct job {
 static int mover_main(void *arg, struct detached *self, struct ferry_error *e)
 {
 	struct job *job = arg;
-	struct mover m = { .target = job->target, .self = self };
-	ferry_autoclose int lock = -1;
+	struct mover m = { .target = job->target, .self = self, .lock = -1 };
 	int r = vm_ctx_init(&m.v, job->o, e);
 
 	m.v.patience = job->o->deadline;
@@ -176,13 +188,17 @@ static int mover_main(void *arg, struct detached *self, struct ferry_error *e)
 	if (r == 0)	/* clean up after a dead mover; wait for a live one */
 		r = vm_settle(m.v.domain, job->o, e);
 	if (r == 0)
-		r = move_lock(m.v.domain, job->o->deadline, &lock, e);
+		r = move_lock(m.v.domain, job->o->deadline, &m.lock, e);
 	if (r == 0)
 		r = move_locked(&m, e);
-	if (r == 0)
+	if (r == 0 && !m.finished)
 		give_back(job->o);
-	drbd_watch_close(m.watch);
-	/* This process ends with its answer. Closing the libvirt connection first could hang with libvirtd. */
+	finish(&m);
+	if (r < 0)
+		detach_fail(self, e);
+	else
+		detach_succeed(self);
+	vm_ctx_clear(&m.v);	/* libvirtd logs an error for a connection that just ends */
 	return r;
 }
 

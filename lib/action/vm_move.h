@@ -15,6 +15,8 @@ struct mover {
 	struct drbd_watch *watch;	/* of the guest's disk; NULL without a gate, or when this node is not Primary */
 	struct move rec;
 	struct detached *self;
+	int lock;			/* move_lock(); -1: not held */
+	bool finished;			/* the lock is released: change nothing any more */
 	bool relay;			/* a held guest, which never ran here, is passed on */
 	int64_t span_ms;		/* for the pre-copy, however many tries it takes */
 	struct precopy_round round;	/* vm_pause.h */
@@ -44,7 +46,7 @@ bool move_died_there(const struct mover *m);
 int move_discard_there(struct mover *m, const char *id, struct ferry_error *e);
 
 /* The memory has moved and QEMU here has ended, but libvirt's call has not returned yet. For an early hand-off the mover now writes the certificate, reports
- * success, hands the disk over and exits. Returns only if that is not wanted or fails; then the move continues in the normal way. */
+ * success, hands the disk over and sets M->finished. If that is not wanted or fails, the move continues in the normal way. */
 void move_at_once(struct mover *m);
 
 /* The copy has arrived, but its disk cannot follow: bring it back here and let it run. */

@@ -63,10 +63,13 @@ static int on_progress(void *arg, const struct virt_progress *p, struct ferry_er
 			 text);
 }
 
-static void on_gone(void *arg, const struct virt_progress *last)
+static bool on_gone(void *arg, const struct virt_progress *last)
 {
+	struct mover *m = arg;
+
 	sent(last);
-	move_at_once(arg);
+	move_at_once(m);
+	return m->finished;
 }
 
 /* Answer now: Pacemaker fences a dead target only after migrate_to returns, and DRBD freezes this Primary until then. */
@@ -108,7 +111,7 @@ static int send_memory(struct mover *m, struct ferry_deadline until, struct ferr
 	}
 	step("precopy-begin", "%s to %s", m->v.domain, m->target);
 	r = virt_migrate(m->v.dom, &mig, until, &done, e);
-	if (r == 0)
+	if (r == 0 && !m->finished)
 		sent(&done.last);
 	return r;
 }
@@ -229,7 +232,7 @@ static int try_once(struct mover *m, struct ferry_deadline until, bool *ret_anew
 	if (r == 0)
 		r = send_memory(m, until, cause);
 	/* The call may fail after libvirt has recorded its success, and after move_at_once() has seen that. */
-	if (r == 0 || m->rec.phase == MOVE_SENT)
+	if (r == 0 || m->finished || m->rec.phase == MOVE_SENT)
 		return 1;
 	*ret_anew = r == -ECONNRESET && !m->relay;
 	return roll_back(m, cause, e);

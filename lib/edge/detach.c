@@ -56,10 +56,10 @@ bool detach_alone(const struct detached *self)
 	return self->fd >= 0 && poll(&p, 1, 0) == 1 && (p.revents & POLLERR);
 }
 
-void detach_end(struct detached *self)
+void detach_end_in(unsigned int seconds)
 {
-	detach_succeed(self);
-	_exit(0);
+	signal(SIGALRM, SIG_DFL);
+	alarm(seconds);
 }
 
 static void child_main(int (*fn)(void *arg, struct detached *self, struct ferry_error *e), void *arg, int fd)

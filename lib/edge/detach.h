@@ -24,7 +24,7 @@ bool detach_succeed(struct detached *self);
 void detach_fail(struct detached *self, const struct ferry_error *e);
 /* True if the caller has gone without an answer, and so will never get one. */
 bool detach_alone(const struct detached *self);
-/* End the child now, whatever its other threads wait for. If no answer was given yet, it is "success". */
-void detach_end(struct detached *self) __attribute__((noreturn));
+/* End the child after SECONDS at the latest, whatever it waits for then. */
+void detach_end_in(unsigned int seconds);
 
 #endif

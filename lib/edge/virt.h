@@ -102,8 +102,9 @@ struct virt_migration {
 	 * cancels the job, and becomes the error of virt_migrate(); the return value is ignored. NULL: none. */
 	int (*watch)(void *arg, const struct virt_progress *p, struct ferry_error *why);
 	/* Called once, from the calling thread, when libvirt has recorded that the migration succeeded and QEMU here, process PID, has
-	 * ended. libvirt's own call returns only a fifth of a second later. May never be called. NULL: none. */
-	void (*gone)(void *arg, const struct virt_progress *last);
+	 * ended. libvirt's own call returns only a fifth of a second later. May never be called. NULL: none.
+	 * If it returns true, the job is no longer watched or cancelled. */
+	bool (*gone)(void *arg, const struct virt_progress *last);
 	/* Called once, from another thread, if a migration has not ended some seconds after it was cancelled for the reason WHY: libvirt may wait
 	 * for minutes for a target that has died. NULL: none. */
 	void (*stuck)(void *arg, const struct ferry_error *why);

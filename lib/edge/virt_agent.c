@@ -3,10 +3,12 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/edge/bounded.h"
 #include "lib/edge/virt_priv.h"
+#include "lib/model/domxml.h"
 #include "lib/model/frozen.h"
 #include "lib/model/ocf.h"
 
@@ -54,6 +56,41 @@ int virt_agent_wait_s(int left_ms)
 	return half > left - GREETING_S ? half : left - GREETING_S;
 }
 
+/* 0 if an agent has opened its channel, or if that cannot be told; else -ENOTCONN, or -ENOTSUP
+ * without a channel. Asking the agent would tell too, but libvirtd logs an error each time. */
+static int channel_state(const struct virt_dom *d)
+{
+	ferry_autofree char *xml = d->api->virDomainGetXMLDesc(d->dom, 0);
+	xml_autodoc xmlDoc *doc = NULL;
+	const xmlNode *devices;
+	char text[32];
+
+	if (!xml || domxml_read_doc(xml, strlen(xml), &doc, NULL) < 0)
+		return 0;
+	devices = xml_child(xmlDocGetRootElement(doc), "devices");
+	for (const xmlNode *n = xml_child(devices, "channel"); n; n = xml_next(n, "channel")) {
+		xml_attr(xml_child(n, "target"), "name", text, sizeof text, NULL);
+		if (strcmp(text, "org.qemu.guest_agent.0") != 0)
+			continue;
+		xml_attr(xml_child(n, "target"), "state", text, sizeof text, NULL);
+		return strcmp(text, "disconnected") == 0 ? -ENOTCONN : 0;
+	}
+	return -ENOTSUP;
+}
+
+static int await_channel(const struct virt_dom *d, struct ferry_deadline until, struct ferry_error *e)
+{
+	int r;
+
+	while ((r = channel_state(d)) == -ENOTCONN && !deadline_passed(until))
+		deadline_sleep(until, RETRY_MS);
+	if (r == -ENOTCONN)
+		return error_set(e, OCF_ERR_GENERIC, ENOTCONN, "the guest's agent is not connected");
+	if (r < 0)
+		return error_set(e, OCF_ERR_GENERIC, ENOTSUP, "the guest has no channel for an agent");
+	return 0;
+}
+
 /*
  * A guest that has just woken is slow to answer, so ask again until the deadline. If no agent is connected, libvirt says so at once, with the same
  * error number; most such guests never had an agent, so they are not waited for as long. If libvirt has waited for a freeze, that may still be in
@@ -62,8 +99,10 @@ int virt_agent_wait_s(int left_ms)
 static int ask_until_there(const struct virt_dom *d, const struct question *q, struct ferry_error *e)
 {
 	struct ferry_deadline connected = deadline_min(q->deadline, CONNECT_MS);
-	int seconds;
+	int seconds, r = await_channel(d, connected, e);
 
+	if (r < 0)
+		return r;
 	while ((seconds = virt_agent_wait_s(deadline_poll_ms(q->deadline))) > 0) {
 		int64_t began = now_ms();
 		bool waited;
@@ -73,8 +112,6 @@ static int ask_until_there(const struct virt_dom *d, const struct question *q, s
 		if (ask(d, q->what) >= 0)
 			return 0;
 		no = virt_api_errno(d->api);
-		if (no == VIR_ERR_ARGUMENT_UNSUPPORTED)
-			return error_set(e, OCF_ERR_GENERIC, ENOTSUP, "the guest has no channel for an agent");
 		waited = now_ms() - began >= AT_ONCE_MS;
 		if ((no != VIR_ERR_AGENT_UNRESPONSIVE && no != AGENT_COMMAND_TIMEOUT) ||
 		    (waited ? q->what == VIRT_AGENT_FREEZE : deadline_passed(connected)))

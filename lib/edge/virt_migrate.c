@@ -174,8 +174,8 @@ static void watch(struct call *c, struct ferry_deadline dl, struct virt_progress
 		int active;
 
 		if (p[1].revents) {
-			if (has_moved(c))
-				c->m->gone(c->m->arg, last);
+			if (has_moved(c) && c->m->gone(c->m->arg, last))
+				return;
 			p[1] = (struct pollfd){ .fd = -1 };
 			continue;
 		}

@@ -91,7 +91,7 @@ UNIT_TESTS += tests/unit/test_hand_over
 tests_unit_test_hand_over_SOURCES = tests/unit/test_hand_over.c
 tests_unit_test_hand_over_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
 tests_unit_test_hand_over_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=stamp_change,--wrap=drbd_gates,--wrap=drbd_state_now,--wrap=drbd_watch_look \
-	-Wl,--wrap=drbd_watch_close,--wrap=detach_succeed,--wrap=detach_end,--wrap=handoff_give,--wrap=handoff_file_read,--wrap=vm_ctx_disk \
+	-Wl,--wrap=drbd_watch_close,--wrap=detach_succeed,--wrap=detach_end_in,--wrap=handoff_give,--wrap=handoff_file_read,--wrap=vm_ctx_disk \
 	-Wl,--wrap=move_file_read,--wrap=move_file_write,--wrap=move_file_remove,--wrap=move_lock,--wrap=dm_gate_all,--wrap=guest_confirm_here \
 	-Wl,--wrap=vm_ctx_connect,--wrap=virt_set_mark,--wrap=virt_look
 

@@ -33,7 +33,6 @@ static struct drbd_state drbd;
 static bool agent_killed, record_refused, conf_is_slow;
 static int gate;
 static char seen[200];	/* what was done, in its order */
-static jmp_buf ended;
 
 int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e), void *arg, struct ferry_deadline d,
 			struct stamp *ret_stamp, struct ferry_error *e);
@@ -42,7 +41,7 @@ int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d, struct 
 int __wrap_drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state, struct ferry_error *e);
 void __wrap_drbd_watch_close(struct drbd_watch *w);
 bool __wrap_detach_succeed(struct detached *self);
-void __wrap_detach_end(struct detached *self) __attribute__((noreturn));
+void __wrap_detach_end_in(unsigned int seconds);
 void __wrap_handoff_give(struct vm_ctx *v, const struct drbd_state *s);
 enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh);
 int __wrap_move_file_read(const char *domain, struct move *ret_move, struct ferry_error *e);
@@ -116,11 +115,7 @@ bool __wrap_detach_succeed(struct detached *self)
 	return !agent_killed;
 }
 
-void __wrap_detach_end(struct detached *self)
-{
-	(void)self;
-	longjmp(ended, 1);
-}
+void __wrap_detach_end_in(unsigned int seconds) { (void)seconds; }
 
 void __wrap_handoff_give(struct vm_ctx *v, const struct drbd_state *s)
 {
@@ -239,10 +234,9 @@ static bool it_has_gone(void)
 {
 	struct mover m = { .v = { .o = &opts, .domain = "vm1", .conf.minors = { 3 } }, .target = "node2", .rec = record };
 
-	if (setjmp(ended))
-		return true;
+	m.lock = -1;
 	move_at_once(&m);
-	return false;
+	return m.finished;
 }
 
 static void test_the_order(void **state)

@@ -94,11 +94,12 @@ static const struct virt_api api = {
 	.virTypedParamsFree = free_params, .virDomainMigrateToURI3 = migrate, .virDomainGetJobStats = job_stats, .virDomainAbortJob = abort_job,
 };
 
-static void on_gone(void *arg, const struct virt_progress *last)
+static bool on_gone(void *arg, const struct virt_progress *last)
 {
 	(void)arg;
 	(void)last;
 	gone = held;	/* later it is of no use */
+	return false;
 }
 
 static int move(int how, int64_t ms)
