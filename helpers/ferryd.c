@@ -18,6 +18,8 @@
 #include "helpers/daemon_privilege.h"
 #include "helpers/daemon_sandbox.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/findings.h"
+#include "lib/base/io.h"
 #include "lib/base/log.h"
 #include "lib/edge/detach.h"
 #include "lib/edge/ferryd_ipc.h"
@@ -63,26 +65,29 @@ static int read_stores(const struct cli *c, struct daemon_opts *o, struct ferry_
 	return 0;
 }
 
-static int read_opts(const struct cli *c, struct daemon_opts *o, struct ferry_error *e)
+/* What is invalid is added to F, and is 0 or NULL in O. */
+static void collect_opts(const struct cli *c, struct daemon_opts *o, struct findings *f)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int64_t port = 0;
-	int r = cli_get_int(c, "port", 1, 65535, &port, e);
 
+	cli_get_int(c, "port", 1, 65535, &port, findings_next(f));
 	*o = (struct daemon_opts){ .port = (uint16_t)port, .node = cli_node(c) };
-	if (r == 0 && listen_parse(cli_get(c, "address"), &o->where, &why) < 0)
-		r = cli_refuse(c, "address", e, "%s", why.text);
-	if (r == 0)
-		r = read_stores(c, o, e);
-	if (r == 0)
-		r = cli_get_path(c, "files", &o->files, e);
-	if (r == 0)
-		r = cli_get_path(c, "key", &o->key, e);
-	if (r == 0)
-		r = cli_get_bool(c, "plain", &o->plain, e);
-	if (r == 0)
-		r = cli_get_int(c, "max-sessions", 1, DAEMON_SESSIONS_MAX, &o->max_sessions, e);
-	return r;
+	if (listen_parse(cli_get(c, "address"), &o->where, &why) < 0)
+		cli_refuse(c, "address", findings_next(f), "%s", why.text);
+	read_stores(c, o, findings_next(f));
+	cli_get_path(c, "files", &o->files, findings_next(f));
+	cli_get_path(c, "key", &o->key, findings_next(f));
+	cli_get_bool(c, "plain", &o->plain, findings_next(f));
+	cli_get_int(c, "max-sessions", 1, DAEMON_SESSIONS_MAX, &o->max_sessions, findings_next(f));
+}
+
+static int read_opts(const struct cli *c, struct daemon_opts *o, struct ferry_error *e)
+{
+	struct findings f = FINDINGS_INIT;
+
+	collect_opts(c, o, &f);
+	return findings_report(&f, e);
 }
 
 /* ---- run ---- */
@@ -222,28 +227,39 @@ static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *
 	return r;
 }
 
-static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *e)
+static void validate_host(const struct daemon_opts *o, struct findings *f)
 {
 	char told[ADDRESS_SIZE];
 	struct transfer_key key;
-	struct daemon_opts o;
 	ferry_autoclose int fd = -1;
-	int64_t level;
 	pid_t pid = 0;
-	int r = read_opts(c, &o, e);
+
+	if (!o->plain && o->key)
+		key_load(o->key, &key, findings_next(f));
+	for (const char *const *dir = o->stores; *dir; dir++) {
+		int r = io_can_make_dirs(*dir);
+
+		if (r < 0)
+			error_set(findings_next(f), OCF_ERR_INSTALLED, -r,
+				  "stores: %s: %s; give a writable directory", *dir, strerror(-r));
+	}
+	sandbox_check(findings_next(f));
+	if (o->port && daemon_lock_look(&pid, findings_next(f)) == 0 && pid == 0)
+		listen_open(&o->where, o->port, &fd, told, findings_next(f));
+}
+
+static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *e)
+{
+	struct findings f = FINDINGS_INIT;
+	struct daemon_opts o;
+	int64_t level = 0;
 
 	(void)ret_code;
-	if (r == 0)
-		r = cli_get_int(c, "level", 0, 20, &level, e);
-	if (r < 0 || level < 10)
-		return r;
-	if (!o.plain)
-		r = key_load(o.key, &key, e);
-	if (r == 0)
-		r = sandbox_check(e);
-	if (r == 0)
-		r = daemon_lock_look(&pid, e);
-	return r < 0 || pid != 0 ? r : listen_open(&o.where, o.port, &fd, told, e);
+	collect_opts(c, &o, &f);
+	cli_get_int(c, "level", 0, 20, &level, findings_next(&f));
+	if (level >= 10)
+		validate_host(&o, &f);
+	return findings_report(&f, e);
 }
 
 static const struct cli_verb verbs[] = {
@@ -251,7 +267,7 @@ static const struct cli_verb verbs[] = {
 	{ "start", "the same in the background; returns when it can be reached", "", SETTINGS, false, verb_start },
 	{ "stop", "end ferryd and every session", "", SETTINGS, false, verb_stop },
 	{ "monitor", "0 if ferryd answers, 7 if nothing of it runs, 1 if it does not answer", "", SETTINGS, true, verb_monitor },
-	{ "validate", "check the parameters; at level 10 the key, the sandbox and the address too", "", SETTINGS " level", true, verb_validate },
+	{ "validate", "check the parameters; at level 10 key, stores, sandbox and address too", "", SETTINGS " level", true, verb_validate },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };
 

@@ -14,6 +14,9 @@ says 0 out '^Usage: ferryd start' start --help
 says 0 out '^ferryd \(Ferry\) [0-9]' --version
 says 2 err "${reason}which verb"
 says 3 err "${reason}ferryd knows no verb \"restart\".*run start stop monitor validate" restart
+says 6 err "${reason}1 of 2 problems: --port" validate --port 0 --plain maybe
+says 5 err "^error: stores: /dev/null/x: Not a directory" validate --level 10 --key /none \
+	--stores /dev/null/x --address 127.0.0.1
 says 6 err "${reason}--port \"0\": give a whole number from 1" start --port 0
 says 6 err "${reason}--address \"node1\": give an IPv4 or IPv6 address" start --address node1
 says 6 err "${reason}--stores \"x\": give absolute paths" start --stores x
