@@ -11,7 +11,7 @@
 A guest (libvirt domain) that Pacemaker moves between nodes without losing its memory.
 
 Behind a gate (parameter gate) the guest's disks are the volumes of one DRBD resource, which QEMU opens as
-/dev/mapper/ferry-RESOURCE-VOLUME. A planned move (crm resource migrate, crm node standby) is then a live migration, and
+/dev/mapper/ferry-RESOURCE-VOLUME. A planned move (crm resource move, crm node standby) is then a live migration, and
 DRBD never has two Primaries: the guest arrives paused, the disk follows, and ocf:ferry:gate lets the guest run when the
 stamp on the disk shows that this copy of its memory belongs to it. allow-two-primaries stays off.
 
@@ -22,7 +22,7 @@ A guest usually needs three resources: a promotable clone of ocf:ferry:drbd, an 
 allow-migrate=true. The file single-primary.crm among Ferry's examples has them and the constraints between them, ready
 to load. Set config (or domain), gate and the timeouts, and give migrate_to on-fail=block.
 
-A guest behind a gate must have: raw disks on its own gate, cache none or directsync, error_policy and rerror_policy
+A guest behind a gate must have: raw disks on its own gate, cache none or directsync, error_policy
 stop, a uuid, no autostart, no managed save, no on_crash=restart, and nothing that ties it to its host: no UEFI
 variables (a stateless loader has none), no TPM, no devices or directories of the host, no writable file outside the
 gate (instead of a serial console to a file, use one of type pty with a log). Images that the guest only reads (CD-ROM,

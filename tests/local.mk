@@ -35,6 +35,7 @@ dist_check_SCRIPTS = \
 	tests/sim/recovery \
 	tests/sim/shared-storage \
 	tests/sim/single-primary \
+	tests/sim/two-nodes \
 	tests/static \
 	tests/tally
 
@@ -56,7 +57,9 @@ EXTRA_DIST += \
 	tests/setup \
 	tests/sim/case.py \
 	tests/sim/check.py \
+	tests/quorum_node.awk \
 	tests/sim/cluster.xml \
+	tests/sim/two-nodes.xml \
 	tests/sim/load \
 	tests/sim/plan.py \
 	tests/sim/plans \

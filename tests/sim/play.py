@@ -19,7 +19,8 @@ TOO_MANY = 100      # so many are planned, and not played: crm_simulate takes mi
 
 
 class Sim:
-    def __init__(self, shape, work):
+    def __init__(self, shape, work, cluster="cluster.xml"):
+        self.cluster = cluster
         self.shape = shape
         self.work = work
         self.aside = ()     # resources of which nothing is told, nor of when a node may shut down
@@ -29,7 +30,7 @@ class Sim:
     def load(self, name, *crm):
         """A fresh cluster with these configurations; crmsh's words."""
         cib = os.path.join(self.work, f"{name}.xml")
-        shutil.copy(os.path.join(here, "cluster.xml"), cib)
+        shutil.copy(os.path.join(here, self.cluster), cib)
         done = subprocess.run([os.path.join(here, "load"), cib, *crm], capture_output=True, text=True, check=False)
         self.ends[name] = cib
         self.fresh.add(name)

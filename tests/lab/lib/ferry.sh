@@ -6,7 +6,7 @@
 # part of a busy processor.
 crm_load() {
 	sed 's/\(op monitor .*timeout=\)[23]0s/\1120s/' "$1" |
-		case $NODES in *node3) cat ;; *) grep -v '^location .* node3$' ;; esac |
+		case $NODES in *node3) awk -f "$FERRY_LAB/../quorum_node.awk" ;; *) grep -v '^location .* node3$' ;; esac |
 		admin -i -t "${2:-600}" 'cat >/tmp/load.crm && crm -F configure load update /tmp/load.crm'
 }
 
@@ -92,7 +92,7 @@ other() { if [ "$1" = node1 ]; then echo node2; else echo node1; fi; }
 
 # move_to NODE: by the stock command, and wait for it; the cluster is idle afterwards
 move_to() {
-	admin "crm resource migrate vm1 $1" >/dev/null 2>&1
+	admin "crm resource move vm1 $1" >/dev/null 2>&1
 	wait_until "vm1 on $1" 180 is_on vm1 "$1" && cluster_idle 180 && wait_until "a healthy cluster" 120 healthy
 }
 
