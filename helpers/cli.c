@@ -186,6 +186,8 @@ int cli_main(const struct cli_program *p, int argc, char **argv)
 		r = cli_check_options(&c, &e);
 	if (r == 0)
 		r = not_root(&c, &e);
+	if (r == 0 && p->prepare)
+		p->prepare(&c);
 	if (r < 0)
 		code = e.code;
 	else

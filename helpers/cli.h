@@ -71,6 +71,7 @@ struct cli_program {
 	 * if nothing can run here that would have to be stopped. */
 	const char *stop;
 	bool (*nothing_here)(const struct cli *c);
+	void (*prepare)(struct cli *c);		/* called before the verb, and may replace values; or NULL */
 	const struct cli_words *words;		/* ends with verb NULL; NULL: a verb is the only word */
 	const struct cli_option *options;	/* ends with name NULL */
 	const struct cli_verb *verbs;		/* ends with name NULL */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What cli.c (main), cli_args.c (the command line) and cli_value.c (its values) share; nobody else includes it. */
+/* What cli.c (main), cli_args.c (the command line) and cli_value.c (its values) share, with a program's prepare(). */
 #ifndef FERRY_CLI_PRIV_H
 #define FERRY_CLI_PRIV_H
 

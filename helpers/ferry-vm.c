@@ -7,6 +7,7 @@
 #include "helpers/cli.h"
 #include "helpers/vm_checkpoints.h"
 #include "helpers/vm_options.h"
+#include "helpers/vm_stop_params.h"
 #include "lib/action/vm.h"
 #include "lib/base/log.h"
 #include "lib/edge/proc.h"
@@ -131,14 +132,14 @@ static const struct cli_verb verbs[] = {
 	{ "start", "look for the guest's memory, adopt or bring it, else boot behind its gate", "",
 	  VM_COMMON VM_WAKING " instance peers address-attribute", false, verb_start },
 	{ "stop", "shut the guest down, save or end it; memory that is held is saved in any case", "",
-	  VM_COMMON VM_SAVING " instance stop-mode peers address-attribute", false, verb_stop },
+	  VM_STOPPING, false, verb_stop },
 	{ "monitor", "tell whether the guest is here: 0, 7 or 1", "",
 	  VM_COMMON VM_MOVING VM_SAVING " instance probe stop-mode on-stale sync-time level", true, verb_monitor },
 	{ "migrate-to", "move the guest to another node, live", "target",
 	  VM_COMMON VM_MOVING " instance", false, verb_migrate_to },
-	{ "migrate-from", "check that the guest has arrived here", "", VM_COMMON " instance source downtime handoff sync-time", false, verb_migrate_from },
+	{ "migrate-from", "check that the guest has arrived here", "", VM_STOPPING " source downtime handoff sync-time", false, verb_migrate_from },
 	{ "reload", "warn of what is wrong with parameters that were changed", "",
-	  VM_COMMON VM_MOVING VM_SAVING " stop-mode on-stale sync-time", true, verb_reload },
+	  VM_COMMON VM_MOVING VM_SAVING " instance stop-mode on-stale sync-time", true, verb_reload },
 	{ "validate", "check the parameters; at level 10 the host too", "",
 	  VM_COMMON VM_MOVING VM_SAVING " stop-mode on-stale sync-time level", true, verb_validate },
 	{ "discard", "give up a copy that is held here, and the saved memory of the guest", "", VM_COMMON " store yes", false, verb_discard },
@@ -183,6 +184,7 @@ static const struct cli_program program = {
 	.stop = "stop",
 	.nothing_here = nothing_here,
 	.name = "ferry-vm",
+	.prepare = vm_stop_params_prepare,
 	.parameters = parameters,
 	.patient = "checkpoint-save checkpoint-restore checkpoint-verify",
 	.forgiving = "stop monitor migrate-from reload",

@@ -29,7 +29,7 @@ ferry_gate_SOURCES = helpers/ferry-gate.c $(HELPER_COMMON)
 ferry_gate_LDADD = $(ACTION_LIBS)
 
 ferry_vm_SOURCES = helpers/ferry-vm.c helpers/vm_checkpoints.c helpers/vm_checkpoints.h helpers/vm_options.c \
-	helpers/vm_options.h $(HELPER_COMMON)
+	helpers/vm_options.h helpers/vm_stop_params.c helpers/vm_stop_params.h $(HELPER_COMMON)
 ferry_vm_LDADD = $(ACTION_LIBS)
 
 ferryd_SOURCES = helpers/ferryd.c helpers/daemon.c helpers/daemon.h helpers/daemon_answer.c helpers/daemon_listen.c helpers/daemon_listen.h \

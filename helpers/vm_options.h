@@ -8,6 +8,7 @@
 
 #define VM_COMMON "domain config gate hypervisor node transport"
 #define VM_SAVING " store copies compression checkpoint-bandwidth freeze on-full"
+#define VM_STOPPING VM_COMMON VM_SAVING " instance stop-mode peers address-attribute"
 #define VM_WAKING " store copies on-stale sync-time"
 #define VM_MOVING " peers address-attribute downtime bandwidth convergence parallel retries handoff"
 

@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: two-node
+# Parameters that were changed on one node hold after a migration to the other, although Pacemaker
+# calls stop there with those of its probe. And connections to libvirtd are closed properly.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_begin parameters
+to=$(other "$(where vm1)")
+STORE=/var/lib/ferry/changed
+LOG=/var/log/libvirt/libvirtd.log
+for node in $DATA_NODES; do on "$node" ": >$LOG"; done
+
+admin "crm_resource -r vm1 -p checkpoint_store -v $STORE" >/dev/null
+ok "stop_mode and checkpoint_store are changed" to_stop checkpoint
+ok "the guest migrates" move_to "$to"
+ok "and is stopped" stopped
+is "the stop has used the changed parameters" "$(kept "$to")" 1
+admin "crm resource start vm1" >/dev/null 2>&1
+ok "it starts again" lab_settled
+ok "with its memory: $(witness_since r0 "$began")" witness_since r0 "$began"
+
+for node in $DATA_NODES; do
+	is "$node: every connection to libvirtd was closed" \
+		"$(on "$node" "grep -a 'End of file while reading data' $LOG" 2>&1)" ""
+	diag "$(on "$node" "grep -a ' error : ' $LOG")"
+done
+test_end
