@@ -2,9 +2,11 @@
 #include "lib/edge/virt_validate.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <limits.h>
 #include <net/if.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/edge/virt_priv.h"
@@ -94,6 +96,29 @@ static void check_interface(const struct virt_conn *c, const xmlNode *n, struct 
 			  type, link);
 }
 
+/* libvirt creates the file that attribute NAME of NODE names, but not its directory. */
+static void check_output(const xmlNode *node, const char *name, struct findings *f)
+{
+	char path[VALUE_SIZE];
+	const char *dir = attribute(node, name, path) ? dirname(path) : NULL;
+
+	if (dir && access(dir, F_OK) < 0)
+		error_set(findings_next(f), OCF_ERR_INSTALLED, ENOENT,
+			  "<%s>: this node has no directory %s; create it on every node",
+			  (const char *)node->parent->name, dir);
+}
+
+static void check_device(const struct virt_conn *c, const xmlNode *n, struct findings *f)
+{
+	char type[VALUE_SIZE];
+
+	if (xml_is(n, "interface"))
+		check_interface(c, n, f);
+	check_output(xml_child(n, "log"), "file", f);
+	if (attribute(n, "type", type) && strcmp(type, "file") == 0)
+		check_output(xml_child(n, "source"), "path", f);
+}
+
 static bool check_machine(const struct virt_conn *c, const xmlNode *domain, struct findings *f)
 {
 	char emulator[PATH_MAX], arch[VALUE_SIZE], machine[VALUE_SIZE], type[VALUE_SIZE];
@@ -108,6 +133,40 @@ static bool check_machine(const struct virt_conn *c, const xmlNode *domain, stru
 	if (!capabilities)
 		refused(c, f);
 	return capabilities != NULL;
+}
+
+static bool is_one_of(const xmlNode *n, const char *const *names)
+{
+	while (*names && !xml_is(n, *names))
+		names++;
+	return *names != NULL;
+}
+
+/* Removes the child elements that are among NAMES if LISTED, else the others. */
+static void remove_children(xmlNode *parent, const char *const *names, bool listed)
+{
+	for (xmlNode *n = xmlFirstElementChild(parent), *next; n; n = next) {
+		next = xmlNextElementSibling(n);
+		if (is_one_of(n, names) != listed)
+			continue;
+		xmlUnlinkNode(n);
+		xmlFreeNode(n);
+	}
+}
+
+/* Even for a command line that it only prints, libvirt creates tap devices, whose names a running
+ * guest may be using. So it gets to see only the guest's side of each interface, and none of the
+ * devices for which a real start first prepares the host. */
+static void detach_from_host(xmlNode *devices)
+{
+	static const char *const prepared[] = { "hostdev", "filesystem", "tpm", "vsock", NULL };
+	static const char *const frontend[] = { "mac", "model", "address", "boot", "rom", NULL };
+
+	remove_children(devices, prepared, true);
+	for (xmlNode *n = xml_child(devices, "interface"); n; n = xml_next(n, "interface")) {
+		xmlSetProp(n, (const xmlChar *)"type", (const xmlChar *)"user");
+		remove_children(n, frontend, false);
+	}
 }
 
 static void check_command_line(const struct virt_conn *c, xmlDoc *doc, struct findings *f)
@@ -126,7 +185,7 @@ void virt_validate(struct virt_conn *c, const struct domxml *d, const char *xml,
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	char context[NAME_SIZE + 8];
-	const xmlNode *domain, *devices;
+	xmlNode *domain, *devices;
 
 	if (domxml_read_doc(xml, len, &doc, findings_next(f)) < 0)
 		return;
@@ -136,8 +195,9 @@ void virt_validate(struct virt_conn *c, const struct domxml *d, const char *xml,
 	snprintf(context, sizeof context, "domain %s", d->name);
 	findings_context(f, context);
 	check_identity(c, d, f);
-	for (const xmlNode *n = xml_child(devices, "interface"); n; n = xml_next(n, "interface"))
-		check_interface(c, n, f);
+	for (xmlNode *n = xmlFirstElementChild(devices); n; n = xmlNextElementSibling(n))
+		check_device(c, n, f);
+	detach_from_host(devices);
 	if (check_machine(c, domain, f))
 		check_command_line(c, doc, f);
 	findings_context(f, NULL);

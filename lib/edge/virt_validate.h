@@ -12,10 +12,10 @@
 
 /*
  * D is parsed from the LEN bytes of XML. Adds to F, as OCF_ERR_INSTALLED: another domain with the
- * same name or UUID; each missing network, bridge, host interface and filter; an emulator,
- * architecture, domain type or machine type that this node lacks; and the first thing that libvirt
- * refuses while it builds QEMU's command line. What only QEMU notices, such as too little free
- * memory, is not found.
+ * same name or UUID; each missing network, bridge, host interface, filter and log directory; an
+ * emulator, architecture, domain type or machine type that this node lacks; and the first thing
+ * that libvirt refuses while it builds QEMU's command line. Not checked: passed-through devices,
+ * TPM, and what only QEMU notices, such as too little free memory.
  */
 void virt_validate(struct virt_conn *c, const struct domxml *d, const char *xml, size_t len,
 		   struct findings *f);

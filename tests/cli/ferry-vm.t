@@ -65,6 +65,11 @@ says 0 out '' validate --config "$tmp/tied.xml" --json
 says 5 err "${reason}config='$tmp/tied.xml': domain vm1: <hostdev type='pci'> is a device of this host; remove it" validate --config "$tmp/tied.xml" --gate r0
 says 5 err "${reason}config='$tmp/good.xml'.*/dev/mapper/ferry-r0-0.*outside the gate" validate --config "$tmp/good.xml" --gate r1
 says 5 err "${reason}config='$tmp/broken.xml'.*not well-formed" validate --config "$tmp/broken.xml" --gate r0
+xml many "<tpm/><hostdev type='usb'/><disk><driver type='qcow2'/><source file='/b'/><target dev='vdb'/></disk>"
+says 5 err "${reason}1 of 6 problems: .*<tpm>" validate --config "$tmp/many.xml" --gate r0
+says 6 err "^error: .*disk vdb: <driver cache=>" validate --config "$tmp/many.xml" --gate r0 --retries x
+says 5 err "${reason}.*that volume is the guest's disk" validate --config "$tmp/good.xml" --gate r0 --store volume:r0/0
+says 5 err "${reason}domain='vm2' but" validate --config "$tmp/good.xml" --domain vm2
 
 # /proc proves that it is not here, whether or not there is a libvirt.
 says 7 out '^\{"state":"off","code":7\}$' monitor --domain ferry-cli-test --json

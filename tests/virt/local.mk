@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # ocf:ferry:vm against a real libvirtd and QEMU: tests/virt/*.t, as root. lib.sh says how.
 
+dist_check_SCRIPTS += tests/virt/validate.t
+
 EXTRA_DIST += tests/virt/lib.sh
 
 dist_check_SCRIPTS += tests/virt/identity.t

@@ -1,0 +1,132 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# validate-all at level 10 against libvirt itself: it accepts a definition if and only if libvirt
+# starts it, and Ferry reads it as libvirt does. Prints TAP.
+set -u
+# shellcheck source=tests/virt/lib.sh
+. "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
+
+xml=$tmp/vm1.xml
+uuid=$(domain_uuid vm1)
+edit() { domain_xml vm1 | LC_ALL=C sed "$1" >"$xml"; }
+device() { echo "s|</devices>|$1&|"; }
+validate() { agent validate-all OCF_CHECK_LEVEL=10 "$@"; }
+exits() { code=$1; shift; "$@"; [ $? = "$code" ] || echo "$*: not $code: $(cat "$tmp/said")"; }
+host_state() { ip -o link | cut -d: -f1,2; find /run /var/lib/libvirt -type s -printf '%i %p\n'; }
+
+# accepted WHAT [SED]: it is valid, starts, and is recognized
+accepted() {
+	[ $# = 1 ] || edit "$2"
+	silent "accepted: $1" "$(
+		exits 0 validate config="$xml"
+		exits 0 agent start config="$xml"
+		[ "$(virsh -q domuuid vm1)" = "$uuid" ] || echo "libvirt reads another UUID"
+		exits 0 agent monitor config="$xml"
+		before=$(host_state)
+		exits 0 validate config="$xml" stop_mode=checkpoint
+		[ "$(host_state)" = "$before" ] || echo "validation has changed the host"
+		exits 0 agent stop config="$xml" stop_mode=destroy)"
+}
+# refused WORDS SED: libvirt does not start it, and validation says why, as a fault of this node
+refused() {
+	edit "$2"
+	silent "refused: $1" "$(
+		exits 5 validate config="$xml"
+		grep -q "^ocf-exit-reason:.*$1" "$tmp/said" || cat "$tmp/said"
+		if virsh create --paused "$xml" >/dev/null 2>&1; then virsh destroy vm1; fi)"
+}
+
+[ -e /dev/net/tun ] || { mkdir -p /dev/net && mknod /dev/net/tun c 10 200; }
+ip link add br0 type bridge
+for network in default down; do
+	echo "<network><name>$network</name><forward mode='bridge'/><bridge name='br0'/></network>" |
+		virsh -q net-define /dev/stdin
+done
+virsh -q net-start default
+mkdir -p /srv/images
+truncate -s 1M /srv/images/vm1.img
+ln -s vm1.img /srv/images/link
+virsh -q pool-create-as images dir --target /srv/images
+
+sed "s|<uuid>.*<|<uuid>$uuid<|" "$srcdir/tests/fixtures/libvirt/desktop.xml" >"$xml"
+accepted "a definition in virt-manager's style"
+accepted "a UUID in capitals, without hyphens" "s/$uuid/ $(echo "$uuid" | tr -d - | tr a-f A-F)\n/"
+accepted "a UUID with blanks, for SMBIOS only" "s|<uuid>.*|<sysinfo type='smbios'><system>\
+<entry name='uuid'>$(echo "$uuid" | tr - ' ')</entry></system></sysinfo>|"
+accepted "Latin-1, CDATA, references, comments, units, no machine type" \
+	"1s/^/<?xml version='1.0' encoding='ISO-8859-1'?>/; s/ arch=.*'pc'//; s/'MiB'>16/'kb'>17000/
+	s|vm1</name>|<![CDATA[v]]>\&#109;<!-- one -->1</name><title>\xe4</title>|"
+accepted "a disk with defaults, behind a symbolic link, in a second <devices>" \
+	"$(device "</devices><devices><disk><source file='/srv/images/link'/><target dev='vda'/></disk>")"
+accepted "a pool's volume, an empty drive, a missing optional image" "$(device "\
+<disk type='volume'><source pool='images' volume='vm1.img'/><target dev='vda'/></disk>\
+<disk device='cdrom'><source dev='/ignored'/><target dev='hda'/></disk>\
+<disk device='cdrom'><source file='/none' startupPolicy='optional'/><target dev='hdb'/></disk>")"
+accepted "a bridge, sockets, a log, a long name" "$(device "\
+<interface type='bridge'><source bridge='br0'/><model type='virtio'/>\
+<target dev='tap-vm1'/><driver queues='2'/></interface>\
+<interface type='user'/><graphics type='vnc'><listen type='socket'/></graphics>\
+<serial type='unix'><source mode='bind' path='/run/vm1.sock'/><log file='/var/log/vm1'/></serial>\
+<shmem name='$uuid'><model type='ivshmem-plain'/></shmem>")"
+
+refused pc-q35-99 "s/'pc'/'pc-q35-99'/"
+refused hvf "s/'qemu'/'hvf'/"
+refused s390x "s/x86_64/s390x/"
+refused /no/qemu "$(device "<emulator>/no/qemu</emulator>")"
+refused parsecs "s/MiB/parsecs/"
+refused CPU "s|<os>|<vcpu>9999</vcpu>&|"
+refused Z80 "s|<os>|<cpu><model fallback='forbid'>Z80</model></cpu>&|"
+refused " /bin/sh " "s|</os>|<kernel> /bin/sh </kernel>&|"
+refused "'br9'" "$(device "<interface type='bridge'><source bridge='br9'/></interface>")"
+refused "'eth9'" "$(device "<interface type='direct'><source dev='eth9'/></interface>")"
+refused "'none'" "$(device "<interface type='network'><source network='none'/></interface>")"
+refused "not active" "$(device "<interface type='network'><source network='down'/></interface>")"
+refused "'sieve'" "$(device "<interface type='bridge'><source bridge='br0'/>\
+<filterref filter='sieve'/></interface>")"
+refused /no/disk "$(device "<disk><source file='/no/disk'/><target dev='vda'/></disk>")"
+refused no.img "$(device "<disk type='volume'><source pool='images' volume='no.img'/>\
+<target dev='vda'/></disk>")"
+refused /no/dir "$(device "<serial type='pty'><log file='/no/dir/log'/></serial>")"
+refused /no/dir "$(device "<serial type='file'><source path='/no/dir/out'/></serial>")"
+
+edit "s/>vm1</>other</"
+virsh -q define "$xml"
+refused "already has 'other'" ""
+virsh -q autostart other
+silent "autostart is a fault of this node" "$(exits 5 validate domain=other)"
+virsh -q undefine other
+
+# What Ferry takes for libvirt's defaults behind a gate is what QEMU is told.
+edit "$(device "<disk type='block'><driver cache='none' error_policy='stop'/>\
+<source dev='/dev/mapper/ferry-r0-0'/><target dev='vda'/></disk>")"
+returns "a gated disk needs neither a format nor rerror_policy" 0 validate-all config="$xml" gate=r0
+virsh domxml-to-native qemu-argv "$xml" >"$tmp/said" 2>&1
+said "because libvirt applies error_policy to reads" '"rerror":"stop"'
+validate config="$xml" gate=r0
+check "a gate need not exist yet" not grep 'ferry-r0-0\|libvirt' "$tmp/said"
+
+edit "s/'pc'/'pc-q35-99'/; $(device "<interface type='bridge'><source bridge='br9'/></interface>")"
+silent "with a bad parameter among the findings, the code is 6" "$(
+	exits 6 validate config="$xml" stop_mode=later migration_retries=x checkpoint_store="$xml/dir")"
+said "all findings are reported at once" 'error: stop_mode="later"' 'error: migration_retries="x"' \
+	"Not a directory" pc-q35-99 br9 "ocf-exit-reason:1 of 5 problems: migration_retries"
+echo '<domain' >"$xml"
+silent "the copy that Ferry kept does not make a broken file valid" "$(exits 5 validate config="$xml")"
+
+# Pacemaker calls stop with outdated parameters after a migration (tests/lab/t/parameters.t).
+edit "$(device "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>")"
+set -- config="$xml" stop_mode=checkpoint checkpoint_store=/srv/new
+saved() { ls /srv/new/*.json; }
+agent start "$@"
+returns "migrate_from finds the guest" 0 migrate_from "$@"
+returns "a stop with outdated parameters" 0 stop config=/old.xml stop_mode=destroy
+check "uses those of migrate_from" saved
+returns "the guest is restored" 0 start "$@"
+said "its missing agent is reported" "agent is not connected"
+check "but not by libvirtd" not grep "agent is not responding" /var/log/libvirtd.log
+agent migrate_from "$@"
+agent reload-agent config="$xml" stop_mode=destroy
+returns "a stop after a reload" 0 stop config="$xml" stop_mode=destroy
+check "uses its own parameters" not saved
+tap_end
