@@ -158,7 +158,7 @@ static int stamp_minor(const struct disk_opts *o, int *ret_minor, struct ferry_e
 	int r = drbd_conf_load(o->resource, o->deadline, &conf, e);
 
 	if (r == 0 && (conf.nvolumes == 0 || conf.volumes[0] != 0))
-		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL, "DRBD resource '%s' has no volume 0", o->resource);
+		r = error_set(e, OCF_ERR_INSTALLED, EINVAL, "DRBD resource '%s' has no volume 0", o->resource);
 	if (r == 0)
 		*ret_minor = conf.minors[0];
 	return r;

@@ -42,6 +42,8 @@ libferry_model_a_SOURCES = \
 	lib/model/drbd_events.h \
 	lib/model/drbd_find.c \
 	lib/model/drbd_find.h \
+	lib/model/drbd_sections.c \
+	lib/model/drbd_sections.h \
 	lib/model/drbd_state.c \
 	lib/model/drbd_words.h \
 	lib/model/dual.c \
@@ -123,6 +125,9 @@ libferry_edge_a_SOURCES = \
 	lib/edge/drbd.c \
 	lib/edge/drbd.h \
 	lib/edge/drbd_change.c \
+	lib/edge/drbd_files.c \
+	lib/edge/drbd_files.h \
+	lib/edge/drbd_reconnect.c \
 	lib/edge/drbd_watch.c \
 	lib/edge/dual_file.c \
 	lib/edge/dual_file.h \
@@ -261,6 +266,7 @@ libferry_action_a_SOURCES = \
 	lib/action/disk_monitor.c \
 	lib/action/disk_role.c \
 	lib/action/disk_score.c \
+	lib/action/disk_validate.c \
 	lib/action/gate_action.c \
 	lib/action/gate_action.h \
 	lib/action/gate_monitor.c \

@@ -10,6 +10,7 @@
 #include "lib/edge/cluster.h"
 #include "lib/edge/dm.h"
 #include "lib/edge/drbd.h"
+#include "lib/edge/drbd_files.h"
 #include "lib/edge/handoff_file.h"
 #include "lib/model/ocf.h"
 
@@ -59,25 +60,6 @@ static bool is_in_sync(const struct drbd_state *s, void *arg)
 	return !s->exists || !drbd_resync_to_here(s);
 }
 
-/* Gates are made from the configuration's minors (those of its first host), so this node must have the same. */
-static int check_minors(const struct drbd_conf *c, const struct drbd_state *s, struct ferry_error *e)
-{
-	for (unsigned int i = 0; i < c->nvolumes && i < s->nvolumes; i++)
-		if (c->volumes[i] != s->volumes[i].volume || c->minors[i] != s->volumes[i].minor)
-			return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-					 "volume %d of '%s' is /dev/drbd%d on this node and /dev/drbd%d in the configuration: give it the same minor on all nodes",
-					 s->volumes[i].volume, s->resource, s->volumes[i].minor, c->minors[i]);
-	return 0;
-}
-
-static int check_conf(const struct disk_opts *o, const struct drbd_conf *c, struct ferry_error *e)
-{
-	if (c->nvolumes == 0 || c->volumes[0] != 0)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "drbd_resource='%s' has no volume 0, which is where Ferry keeps its stamp", o->resource);
-	return drbd_conf_check_here(c, e);
-}
-
 static bool is_open(enum gate_state s)
 {
 	return s == GATE_OPEN || s == GATE_OPEN_SUSPENDED || s == GATE_OPEN_LOADED;
@@ -99,17 +81,35 @@ static int make_gates(const struct disk_opts *o, const struct drbd_conf *c, stru
 	return r;
 }
 
+/* A resource that is up already is left as it is if its files have become invalid. */
+static int configure(const struct disk_opts *o, struct drbd_conf *c, struct ferry_error *e)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct drbd_state s;
+	int r = drbd_state_now(o->resource, o->deadline, &s, e);
+
+	if (r < 0)
+		return r;
+	if (!s.exists)
+		drbd_snapshot_remove(o->resource);
+	r = drbd_snapshot_update(o->resource, o->deadline, &why);
+	if (drbd_snapshot_read(o->resource, c) < 0)
+		return r < 0 ? error_set(e, why.code, -r, "%s", why.text) : -EIO;
+	if (r < 0) {
+		log_warning("%s keeps its last valid configuration: %s", o->resource, why.text);
+		return disk_check_host(o, c, e);
+	}
+	r = disk_check_host(o, c, e);
+	return r < 0 ? r : drbd_up(o->resource, o->deadline, e);
+}
+
 static int bring_up(const struct disk_opts *o, struct drbd_conf *c, struct ferry_error *e)
 {
 	struct drbd_state s;
 	int r = drbd_load_module(o->deadline, e);
 
 	if (r == 0)
-		r = drbd_conf_load(o->resource, o->deadline, c, e);
-	if (r == 0)
-		r = check_conf(o, c, e);
-	if (r == 0)
-		r = drbd_up(o->resource, o->deadline, e);
+		r = configure(o, c, e);
 	if (r < 0)
 		return r;
 	r = drbd_wait(o->resource, is_attached, c, o->deadline, &s, e);
@@ -117,7 +117,7 @@ static int bring_up(const struct disk_opts *o, struct drbd_conf *c, struct ferry
 		error_context(e, "attaching the disks of '%s'", o->resource);
 	if (r == 0)
 		r = disk_check(&s, e);
-	return r == 0 ? check_minors(c, &s, e) : r;
+	return r == 0 ? drbd_snapshot_register(&s, e) : r;
 }
 
 int disk_start(const struct disk_opts *o, struct ferry_error *e)
@@ -152,19 +152,20 @@ int disk_start(const struct disk_opts *o, struct ferry_error *e)
 
 /*
  * A closed gate leads nowhere, so one that a held guest's QEMU still has open may stay: the guest loses nothing when DRBD goes down, but a failed stop would
- * get this node fenced. The next start finds the gate, the next stop removes it. An open gate leads to the disk, so the stop fails.
+ * get this node fenced. The next start finds the gate, the next stop removes it. The stop fails only for an open gate that is in use.
  */
 static int remove_gate(const struct disk_opts *o, const struct dm_gate *g, struct ferry_error *e)
 {
+	struct ferry_error why = FERRY_ERROR_INIT;
 	struct dm_seen seen;
 	int r = dm_gate_look(g, &seen, e);
 
 	if (r < 0)
 		return r;
-	if (is_open(seen.state))
+	if (is_open(seen.state) && seen.open_count > 0)
 		return error_set(e, OCF_ERR_GENERIC, EBUSY,
-				 "the gate %s is open%s: stop the gate's resource first, or: ferry-gate close --drbd-resource %s --domain GUEST", g->name,
-				 seen.open_count > 0 ? " and in use" : "", o->resource);
+				 "the gate %s is open and in use: stop the gate's resource first, or: ferry-gate close --drbd-resource %s --domain GUEST",
+				 g->name, o->resource);
 	if (seen.state == GATE_FOREIGN) {
 		log_warning("%s is not Ferry's, and stays: %s", g->name, seen.why);
 		return 0;
@@ -173,7 +174,10 @@ static int remove_gate(const struct disk_opts *o, const struct dm_gate *g, struc
 		log_info("the gate %s is in use by a guest that is held here, and stays, closed", g->name);
 		return dm_gate_bring(g, GATE_WANT_CLOSED, o->deadline, e);
 	}
-	return dm_gate_bring(g, GATE_WANT_ABSENT, o->deadline, e);
+	/* If it still leads to the disk, DRBD refuses to go down. */
+	if (dm_gate_bring(g, GATE_WANT_ABSENT, o->deadline, &why) < 0)
+		log_warning("%s", why.text);
+	return 0;
 }
 
 static bool is_taken(const struct drbd_state *s, void *arg)
@@ -228,6 +232,7 @@ int disk_stop(const struct disk_opts *o, struct ferry_error *e)
 		r = drbd_down(o->resource, o->deadline, e);
 	if (r < 0)
 		return r;
+	drbd_snapshot_remove(o->resource);
 	handoff_file_end(HANDOFF_DISK, o->resource);
 	if (o->during_move)
 		disk_dual_over(o);
@@ -237,14 +242,4 @@ int disk_stop(const struct disk_opts *o, struct ferry_error *e)
 	disk_report_redundancy(o, NULL);
 	step("disk-stopped", "%s", o->resource);
 	return 0;
-}
-
-int disk_validate(const struct disk_opts *o, int level, struct ferry_error *e)
-{
-	struct drbd_conf c;
-	int r = level >= 10 ? drbd_conf_load(o->resource, o->deadline, &c, e) : 0;
-
-	if (level < 10 || r < 0)
-		return r;
-	return check_conf(o, &c, e);
 }

@@ -24,7 +24,7 @@ struct disk_opts {
 
 /* Bring the resource up, create closed gates once its disks are attached, wait a little for the peers and for a short resync, and set the promotion score. */
 int disk_start(const struct disk_opts *o, struct ferry_error *e);
-/* Remove the gates, take the resource down, remove the score. Fails if a gate is open. A closed gate that a held guest still has open stays: it leads
+/* Remove the gates, take the resource down, remove the score. Fails if an open gate is in use. A closed gate that a held guest still has open stays: it leads
  * nowhere. */
 int disk_stop(const struct disk_opts *o, struct ferry_error *e);
 /* Waits up to half a minute for a running resync to this disk, and refuses it if it is still Inconsistent or Outdated, before asking the kernel.
@@ -58,6 +58,8 @@ int disk_score(const struct drbd_state *s);
 
 /* ---- internal to the disk's actions ---- */
 
+/* All that would keep the resource C from starting on this node. Loads DRBD's module. */
+int disk_check_host(const struct disk_opts *o, const struct drbd_conf *c, struct ferry_error *e);
 /* A score that cannot be set now is set by the next monitor: no reason to fail an action. */
 void disk_set_score(const struct disk_opts *o, int score);
 /* Is another node of the resource's configuration a member of the cluster? True if that is not known. */

@@ -9,12 +9,14 @@
 #include "lib/edge/cluster.h"
 #include "lib/edge/dm.h"
 #include "lib/edge/drbd.h"
+#include "lib/edge/drbd_files.h"
 #include "lib/edge/fence_file.h"
 #include "lib/edge/handoff_file.h"
 #include "lib/edge/run.h"
 #include "lib/model/ocf.h"
 
 #define ATTRIBUTE_MS 5000
+#define UPKEEP_MS 8000
 
 int disk_check(const struct drbd_state *s, struct ferry_error *e)
 {
@@ -64,9 +66,12 @@ static int create_missing_gates(const struct disk_opts *o, const struct drbd_sta
 	struct dm_gate gates[DRBD_MAX_VOLUMES];
 	struct drbd_conf c;
 	unsigned int n = 0;
-	/* A resource that was brought up by hand has not passed the checks of a start. */
-	int r = o->probe ? disk_validate(o, 10, e) : 0;
+	int r = 0;
 
+	/* A resource that was brought up by hand has not passed the checks of a start. */
+	if (o->probe)
+		r = drbd_snapshot_read(o->resource, &c) == 0 ? disk_check_host(o, &c, e) :
+							       disk_validate(o, 10, e);
 	if (r < 0)
 		return r;
 	drbd_conf_as_up(s, &c);
@@ -99,6 +104,22 @@ static int check_health(const struct disk_opts *o, const struct drbd_state *s, s
 				      seen.why);
 	}
 	return r;
+}
+
+/* Nothing here is a reason to fail a resource that is up. */
+static void upkeep(const struct disk_opts *o, const struct drbd_state *s)
+{
+	const struct ferry_deadline d = deadline_min(o->deadline, UPKEEP_MS);
+	struct ferry_error why = FERRY_ERROR_INIT;
+
+	if (drbd_snapshot_update(o->resource, d, &why) < 0)
+		log_warning("%s keeps its last valid configuration: %s", o->resource, why.text);
+	error_clear(&why);
+	if (drbd_snapshot_register(s, &why) < 0)
+		log_warning("%s", why.text);
+	error_clear(&why);
+	if (!o->probe && drbd_reconnect(s, d, &why) < 0)
+		log_warning("%s", why.text);
 }
 
 struct ahead {
@@ -176,6 +197,7 @@ int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *re
 	primary = believed_primary(o, ret_state, &before, &late);
 	if (o->probe && o->instance)
 		cluster_forget_promotion(o->instance);
+	upkeep(o, ret_state);
 	reconcile_fencing(o, ret_state);
 	r = check_health(o, ret_state, e);
 	if (r < 0)

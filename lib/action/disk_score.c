@@ -37,7 +37,7 @@ bool disk_peer_is_member(const struct disk_opts *o, const struct drbd_conf *c)
 	struct cluster_view view;
 	unsigned int n = 0;
 
-	if (!o->instance || cluster_look(o->deadline, &view, NULL) < 0)
+	if (!o->instance || c->nhosts == 0 || cluster_look(o->deadline, &view, NULL) < 0)
 		return true; /* not known: then wait, and let the kernel refuse */
 	for (unsigned int i = 0; i < c->nhosts; i++)
 		n += cluster_has_host(&view, c->hosts[i], o->deadline);

@@ -76,7 +76,7 @@ int vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e)
 	if (!resource || v->where.stamp_minor >= 0)
 		return 0;
 	r = drbd_conf_load(resource, v->o->deadline, &v->conf, e);
-	if (r < 0 && e && e->code == OCF_ERR_CONFIGURED)
+	if (r < 0 && e && e->code == OCF_ERR_INSTALLED)
 		error_context(e, "%s='%s'", v->o->gate ? "gate" : "checkpoint_store", v->o->gate ? v->o->gate : v->o->store);
 	if (r < 0)
 		return r;
@@ -86,7 +86,7 @@ int vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e)
 		if (v->conf.volumes[i] == want)
 			v->where.stamp_minor = v->conf.minors[i];
 	return v->where.stamp_minor >= 0 ? 0 :
-		error_set(e, OCF_ERR_CONFIGURED, EINVAL, "DRBD resource '%s' has no volume %d, which is where Ferry keeps its stamp",
+		error_set(e, OCF_ERR_INSTALLED, EINVAL, "DRBD resource '%s' has no volume %d, which is where Ferry keeps its stamp",
 			  resource, want);
 }
 

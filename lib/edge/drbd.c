@@ -11,32 +11,54 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/io.h"
+#include "lib/base/log.h"
 #include "lib/edge/dm.h"
+#include "lib/edge/drbd_files.h"
 #include "lib/edge/run.h"
 #include "lib/model/drbd_find.h"
 #include "lib/model/dual.h"
 #include "lib/model/ocf.h"
 #include "lib/model/stamp.h"
 
+/* "" if C does not have that volume. */
+static const char *disk_of(const struct drbd_conf *c, int volume)
+{
+	for (unsigned int i = 0; i < c->nvolumes; i++)
+		if (c->volumes[i] == volume)
+			return c->disks[i];
+	return "";
+}
+
 int drbd_conf_load(const char *resource, struct ferry_deadline d, struct drbd_conf *ret_conf,
 		   struct ferry_error *e)
 {
-	/* No resource name here: with one, drbdadm leaves <common> out. */
-	static const char *const argv[] = { "drbdadm", "dump-xml", NULL };
-	struct run_result res;
-	int r = run(argv, NULL, d, &res, e);
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct drbd_state s;
+	struct drbd_conf c;
+	bool attached = false;
+	int r = drbd_state_now(resource, d, &s, e);
 
-	if (r == -ENOENT)
-		error_context(e, "install drbd-utils");
 	if (r < 0)
 		return r;
-	if (res.status != 0)
-		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL, "drbdadm dump-xml failed (%d): %s", res.status,
-			      res.err);
-	else
-		r = drbd_conf_parse(res.out, res.out_len, resource, ret_conf, e);
-	run_result_clear(&res);
-	return r;
+	if (s.nvolumes == 0)
+		return drbd_files_read(resource, d, ret_conf, e);
+	if (drbd_snapshot_read(resource, &c) < 0 && drbd_files_read(resource, d, &c, &why) < 0) {
+		log_warning("%s: its hosts are unknown: %s", resource, why.text);
+		drbd_conf_as_up(&s, &c);
+	}
+	*ret_conf = c;
+	/* A start that is under way creates all minors before it attaches the first. */
+	for (unsigned int i = 0; i < s.nvolumes; i++)
+		attached |= s.volumes[i].disk != DRBD_DISKLESS;
+	if (!attached && s.role != DRBD_PRIMARY)
+		return 0;
+	ret_conf->nvolumes = s.nvolumes;
+	for (unsigned int i = 0; i < s.nvolumes; i++) {
+		ret_conf->volumes[i] = s.volumes[i].volume;
+		ret_conf->minors[i] = s.volumes[i].minor;
+		strcpy(ret_conf->disks[i], disk_of(&c, s.volumes[i].volume));
+	}
+	return 0;
 }
 
 int drbd_module_major(void)
@@ -150,22 +172,18 @@ int drbd_resource_of(int minor, struct ferry_deadline d, char *ret_resource, siz
 
 int drbd_disk_below(const char *resource, int volume, struct ferry_deadline d, char *ret_path, size_t size, struct ferry_error *e)
 {
-	char what[NAME_SIZE + 16];
-	const char *const argv[] = { "drbdadm", "sh-ll-dev", what, NULL };
-	struct run_result res;
-	int r;
+	struct drbd_conf c;
+	const char *disk;
+	int r = drbd_conf_load(resource, d, &c, e);
 
-	snprintf(what, sizeof what, "%s/%d", resource, volume);
-	r = run(argv, NULL, d, &res, e);
 	if (r < 0)
 		return r;
-	res.out[strcspn(res.out, "\n")] = '\0';
-	if (res.status != 0 || res.out[0] != '/' || strlen(res.out) >= size)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdadm sh-ll-dev %s does not tell its disk (%d): %s", what, res.status, res.err);
-	else
-		strcpy(ret_path, res.out);
-	run_result_clear(&res);
-	return r;
+	disk = disk_of(&c, volume);
+	if (disk[0] != '/' || strlen(disk) >= size)
+		return error_set(e, OCF_ERR_GENERIC, EIO, "the backing device of %s/%d is unknown",
+				 resource, volume);
+	strcpy(ret_path, disk);
+	return 0;
 }
 
 static int read_number(int minor, const char *file, uint64_t *ret, struct ferry_error *e)
@@ -199,25 +217,34 @@ int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical
 	return 0;
 }
 
+int drbd_check_limits(const char *device, int volume, uint64_t bytes, unsigned int logical_block,
+		      struct ferry_error *e)
+{
+	/* A guest that has learned 512 from a closed gate could not write to it. */
+	if (logical_block != 512)
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL, "%s has logical blocks of %u bytes: "
+				 "put DRBD on a device with 512-byte blocks", device, logical_block);
+	if (volume == 0 && bytes < 2 * STAMP_AREA)
+		return error_set(e, OCF_ERR_INSTALLED, ENOSPC, "%s has %" PRIu64 " bytes: too small "
+				 "for a guest's disk and the stamp's MiB", device, bytes);
+	return 0;
+}
+
 static int fill_gate(const struct drbd_conf *c, unsigned int i, struct dm_gate *g, struct ferry_error *e)
 {
 	unsigned int block;
+	char device[32];
 	uint64_t bytes;
 	int r = drbd_device_limits(c->minors[i], &bytes, &block, e);
 
 	if (r < 0)
 		return r;
-	if (block != 512)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "/dev/drbd%d has logical blocks of %u bytes; a closed gate has 512, and a guest that learned 512 cannot write to it: put DRBD on a device with 512-byte blocks on every node",
-				 c->minors[i], block);
-	if (c->volumes[i] == 0) {
-		if (bytes < 2 * STAMP_AREA)
-			return error_set(e, OCF_ERR_CONFIGURED, ENOSPC,
-					 "/dev/drbd%d has %" PRIu64 " bytes: too small for a guest's disk and the stamp's MiB",
-					 c->minors[i], bytes);
+	snprintf(device, sizeof device, "/dev/drbd%d", c->minors[i]);
+	r = drbd_check_limits(device, c->volumes[i], bytes, block, e);
+	if (r < 0)
+		return r;
+	if (c->volumes[i] == 0)
 		bytes -= STAMP_AREA;
-	}
 	memset(g, 0, sizeof *g);
 	g->volume = c->volumes[i];
 	g->sectors = bytes / 512;

@@ -16,8 +16,9 @@
 
 #define DRBD_BLOCK_MAJOR 147	/* LANANA's device list; DRBD has had it since 0.7 */
 
-/* The configuration of RESOURCE. Unknown resource: OCF_ERR_CONFIGURED, -ENOENT. drbd-utils not
- * installed: OCF_ERR_INSTALLED. */
+/* RESOURCE on this node. If it is up, no error in a file makes this fail: volumes and minors are
+ * the kernel's, and the rest is from its snapshot (drbd_files.h), else from the files, else empty.
+ * If it is down, this is drbd_files_read(). */
 int drbd_conf_load(const char *resource, struct ferry_deadline d, struct drbd_conf *ret_conf,
 		   struct ferry_error *e);
 /* The running module's major version: 8 or 9. -ENODEV only when it is proved not to be loaded. */
@@ -44,8 +45,17 @@ int drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state, s
 void drbd_watch_close(struct drbd_watch *w);	/* accepts NULL */
 
 int drbd_load_module(struct ferry_deadline d, struct ferry_error *e);	/* idempotent */
+/* Call drbd_snapshot_update() first. Works without the local address, too. */
 int drbd_up(const char *resource, struct ferry_deadline d, struct ferry_error *e);	/* idempotent */
+/* Reads no configuration. -EBUSY, naming the holder, if a device stays open for half of D. */
 int drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *e);	/* idempotent */
+/* Never discards data: DRBD itself refuses to connect over a split brain. */
+int drbd_connect(const char *resource, struct ferry_deadline d, struct ferry_error *e);
+/* True only if this host certainly lacks its replication address. */
+bool drbd_address_missing(const struct drbd_conf *c);
+/* For each monitor: connect S if it is StandAlone because its address was missing, and that is
+ * back. After a split brain or "drbdadm disconnect" it stays StandAlone. */
+int drbd_reconnect(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
 /* S provides the minors, because 8.4 has a role for each. Never forced. -EBUSY if a peer stays
  * Primary for some seconds. */
 int drbd_primary(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
@@ -70,8 +80,13 @@ int drbd_disk_below(const char *resource, int volume, struct ferry_deadline d, c
 int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
 		       struct ferry_error *e);
 
+/* Can VOLUME have a gate, if DEVICE (its DRBD or backing device) has these limits, in bytes? Else
+ * OCF_ERR_INSTALLED: logical blocks other than 512, or no room for the stamp. */
+int drbd_check_limits(const char *device, int volume, uint64_t bytes, unsigned int logical_block,
+		      struct ferry_error *e);
+
 /* The gates of a resource: volumes, minors, sizes filled from configuration and sysfs; sizes less
- * the stamp's MiB on volume 0. Refuses (OCF_ERR_CONFIGURED) logical blocks other than 512. */
+ * the stamp's MiB on volume 0. Refuses what drbd_check_limits() does. */
 struct dm_gate;
 int drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n,
 	       struct ferry_error *e);

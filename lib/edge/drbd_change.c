@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Changes a DRBD resource. Up and down need the configuration, so they use drbdadm. The role is
+ * Changes a DRBD resource. Up and connect need the configuration, so they use drbdadm. The role is
  * changed inside the guest's pause, so that uses drbdsetup: measured in the lab, it takes 120 ms
  * against 200 ms for drbdadm, which reads all of the configuration first (25 and 55 ms on real
  * machines). drbdadm would add nothing: the kernel itself calls the fence-peer handler, and --force is
@@ -9,12 +9,14 @@
  * Refusals are recognised by the number in front of the kernel's words: "(-1)", "(-12)".
  */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/base/log.h"
 #include "lib/edge/blockdev.h"
 #include "lib/edge/drbd.h"
+#include "lib/edge/drbd_files.h"
 #include "lib/edge/run.h"
 #include "lib/model/ocf.h"
 
@@ -33,11 +35,14 @@ static int kernel_error(const char *text)
 	return p && sscanf(p, ": (%d)", &no) == 1 ? (no < 0 ? -no : no) : 0;
 }
 
-static int adm(const char *command, const char *resource, struct ferry_deadline d, struct ferry_error *e)
+/* FILE is NULL for drbdadm's own configuration. */
+static int adm(const char *file, const char *command, const char *resource, struct ferry_deadline d,
+	       struct ferry_error *e)
 {
-	const char *const argv[] = { "drbdadm", command, resource, NULL };
+	const char *const plain[] = { "drbdadm", command, resource, NULL };
+	const char *const with_file[] = { "drbdadm", "--config-file", file, command, resource, NULL };
 	struct run_result res;
-	int r = run(argv, NULL, d, &res, e);
+	int r = run(file ? with_file : plain, NULL, d, &res, e);
 
 	if (r < 0)
 		return r;
@@ -102,7 +107,8 @@ int drbd_load_module(struct ferry_deadline d, struct ferry_error *e)
 	return r;
 }
 
-int drbd_up(const char *resource, struct ferry_deadline d, struct ferry_error *e)
+static int up_from(const char *file, const char *resource, struct ferry_deadline d,
+		   struct ferry_error *e)
 {
 	struct drbd_state s;
 	int r = drbd_state_now(resource, d, &s, e);
@@ -110,15 +116,26 @@ int drbd_up(const char *resource, struct ferry_deadline d, struct ferry_error *e
 	if (r < 0)
 		return r;
 	/* An earlier start may have been killed halfway: adjust completes it. */
-	return adm(s.exists ? "adjust" : "up", resource, d, e);
+	return adm(file, s.exists ? "adjust" : "up", resource, d, e);
 }
 
-int drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *e)
+int drbd_up(const char *resource, struct ferry_deadline d, struct ferry_error *e)
 {
-	struct drbd_state s;
-	int r = drbd_state_now(resource, d, &s, e);
+	struct ferry_error why = FERRY_ERROR_INIT;
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
 
-	return r < 0 || !s.exists ? r : adm("down", resource, d, e);
+	/* The whole configuration first: only that has the resources that resync-after names. */
+	if (up_from(NULL, resource, d, &why) == 0)
+		return 0;
+	log_warning("%s; trying with the configuration of %s alone", why.text, resource);
+	return up_from(drbd_snapshot_path(resource, path), resource, d, e);
+}
+
+int drbd_connect(const char *resource, struct ferry_deadline d, struct ferry_error *e)
+{
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+
+	return adm(drbd_snapshot_path(resource, path), "connect", resource, d, e);
 }
 
 int drbd_primary(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e)
@@ -146,7 +163,9 @@ int drbd_primary(const struct drbd_state *s, struct ferry_deadline d, struct fer
 static int net_options(const char *resource, const char *option, struct ferry_deadline d, int *ret_kernel,
 		       struct ferry_error *e)
 {
-	const char *const argv[] = { "drbdadm", "net-options", option, resource, NULL };
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	const char *const argv[] = { "drbdadm", "--config-file", drbd_snapshot_path(resource, path),
+				     "net-options", option, resource, NULL };
 	struct run_result res;
 	int r = run(argv, NULL, d, &res, e);
 
@@ -214,4 +233,28 @@ int drbd_resume_io(const struct drbd_state *s, struct ferry_deadline d, struct f
 	}
 	step("io-resumed", "%s", s->resource);
 	return 0;
+}
+
+int drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *e)
+{
+	const struct ferry_deadline patience = deadline_keep(d, 2, INT_MAX);
+	struct ferry_error why = FERRY_ERROR_INIT;
+	char holder[200] = "";
+	struct drbd_state s;
+	int no, r = drbd_state_now(resource, d, &s, e);
+
+	if (r < 0 || !s.exists)
+		return r;
+	/* The kernel refuses while udev or LVM scans a device, or during another state change. */
+	while ((r = setup("down", resource, d, &no, &why)) == -EBUSY && !deadline_passed(patience)) {
+		deadline_sleep(patience, RETRY_MS);
+		error_clear(&why);
+	}
+	if (r == 0)
+		return 0;
+	if (no == NO_IN_USE) {
+		find_holder(&s, holder, sizeof holder);
+		error_context(&why, "DRBD resource '%s' is held open by %s", resource, holder);
+	}
+	return error_set(e, why.code, -r, "%s", why.text);
 }

@@ -46,7 +46,7 @@ static int open_area(const struct request *q, int *ret_fd, off_t *ret_off, struc
 				 write ? "written" : "read", strerror(errno));
 	size = q->below ? (off_t)q->bytes : lseek(fd, 0, SEEK_END);
 	if (size < 2 * STAMP_AREA)
-		return error_set(e, OCF_ERR_CONFIGURED, ENOSPC,
+		return error_set(e, OCF_ERR_INSTALLED, ENOSPC,
 				 "%s has %lld bytes: too small for a guest's disk and its stamp", path,
 				 (long long)size);
 	*ret_fd = take_fd(&fd);

@@ -12,7 +12,7 @@
 
 static int bad_conf(struct ferry_error *e, const char *resource, const char *what)
 {
-	return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "DRBD resource %s: %s in drbdadm's dump-xml",
+	return error_set(e, OCF_ERR_INSTALLED, EINVAL, "DRBD resource %s: %s in drbdadm's dump-xml",
 			 resource, what);
 }
 
@@ -144,8 +144,29 @@ static int read_volumes(const xmlNode *host, int *volumes, int *minors, unsigned
 	return 0;
 }
 
-static int read_hosts(const xmlNode *res, struct drbd_conf *c, struct ferry_error *e)
+/* What differs between hosts. read_volumes() has accepted HOST, and returned MINORS. */
+static int read_this_host(const xmlNode *host, const int *minors, struct drbd_conf *c,
+			  struct ferry_error *e)
 {
+	memcpy(c->minors, minors, c->nvolumes * sizeof minors[0]);
+	for (const xmlNode *v = xml_child(host, "volume"); v; v = xml_next(v, "volume")) {
+		uint64_t number;
+		int r = xml_attr_u64(v, "vnr", 65535, &number, e);
+
+		for (unsigned int i = 0; r == 0 && i < c->nvolumes; i++)
+			if (c->volumes[i] == (int)number)
+				r = xml_text(xml_child(v, "disk"), c->disks[i], sizeof c->disks[i], e);
+		if (r < 0)
+			return r;
+	}
+	return xml_text(xml_child(host, "address"), c->address, sizeof c->address, e);
+}
+
+static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *c,
+		      struct ferry_error *e)
+{
+	bool found = false;
+
 	for (const xmlNode *h = xml_child(res, "host"); h; h = xml_next(h, "host")) {
 		int volumes[DRBD_MAX_VOLUMES], minors[DRBD_MAX_VOLUMES];
 		unsigned int n = 0;
@@ -163,9 +184,14 @@ static int read_hosts(const xmlNode *res, struct drbd_conf *c, struct ferry_erro
 		if (c->nhosts == 0) {
 			c->nvolumes = n;
 			memcpy(c->volumes, volumes, n * sizeof volumes[0]);
-			memcpy(c->minors, minors, n * sizeof minors[0]);
 		} else if (n != c->nvolumes || memcmp(volumes, c->volumes, n * sizeof volumes[0]) != 0) {
 			return bad_conf(e, c->resource, "hosts with different volumes");
+		}
+		if (!found && (!host || strcmp(c->hosts[c->nhosts], host) == 0)) {
+			found = true;
+			r = read_this_host(h, minors, c, e);
+			if (r < 0)
+				return r;
 		}
 		c->nhosts++;
 	}
@@ -173,6 +199,9 @@ static int read_hosts(const xmlNode *res, struct drbd_conf *c, struct ferry_erro
 		return bad_conf(e, c->resource, "no host");
 	if (c->nvolumes == 0)
 		return bad_conf(e, c->resource, "no volume");
+	if (host && !found)
+		return error_set(e, OCF_ERR_INSTALLED, ENOENT, "DRBD resource %s has no section "
+				 "\"on %s\": use the name that uname -n prints", c->resource, host);
 	return 0;
 }
 
@@ -190,12 +219,12 @@ static int find_resource(const xmlNode *root, const char *resource, const xmlNod
 			return 0;
 		}
 	}
-	return error_set(e, OCF_ERR_CONFIGURED, ENOENT,
+	return error_set(e, OCF_ERR_INSTALLED, ENOENT,
 			 "DRBD resource %s is not in drbdadm's configuration; see /etc/drbd.d", resource);
 }
 
-int drbd_conf_parse(const char *xml, size_t len, const char *resource, struct drbd_conf *ret_conf,
-		    struct ferry_error *e)
+int drbd_conf_parse(const char *xml, size_t len, const char *resource, const char *host,
+		    struct drbd_conf *ret_conf, struct ferry_error *e)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *root, *res = NULL;
@@ -221,7 +250,7 @@ int drbd_conf_parse(const char *xml, size_t len, const char *resource, struct dr
 	if (r == 0)
 		r = read_connections(res, &c, e);
 	if (r == 0)
-		r = read_hosts(res, &c, e);
+		r = read_hosts(res, host, &c, e);
 	if (r == 0)
 		*ret_conf = c;
 	return r;
@@ -238,32 +267,43 @@ void drbd_conf_as_up(const struct drbd_state *s, struct drbd_conf *ret_conf)
 	}
 }
 
-int drbd_conf_check(const struct drbd_conf *c, bool drbd9, struct ferry_error *e)
+void drbd_conf_findings(const struct drbd_conf *c, bool drbd9, struct findings *f)
 {
 	if (c->protocol != 'C')
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "DRBD resource %s uses protocol %c: the peer may lack the last writes; set \"protocol C;\" in net",
-				 c->resource, c->protocol);
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s uses protocol %c: the peer may lack the last writes; set \"protocol C;\" in net",
+			  c->resource, c->protocol);
 	if (strcmp(c->fencing, "resource-and-stonith") != 0)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "DRBD resource %s has fencing %s: a stale replica could be promoted; set \"fencing resource-and-stonith;\" in %s",
-				 c->resource, c->fencing, drbd9 ? "net" : "disk");
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s has fencing %s: a stale replica could be promoted; set \"fencing resource-and-stonith;\" in %s",
+			  c->resource, c->fencing, drbd9 ? "net" : "disk");
 	if (c->fence_peer[0] == '\0')
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "DRBD resource %s has no fence-peer handler: fencing would freeze its I/O for ever; set \"fence-peer\" in handlers as doc/examples/r0.res has it",
-				 c->resource);
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s has no fence-peer handler: fencing would freeze its I/O for ever; set \"fence-peer\" in handlers as doc/examples/r0.res has it",
+			  c->resource);
 	/* On a node that is cut off Pacemaker records its peers as "expected down", and crm-fence-peer.sh trusts that. */
 	if (!drbd9 && strstr(c->fence_peer, "crm-fence-peer.sh") && !strstr(c->fence_peer, "crm_node"))
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "DRBD resource %s has a fence-peer handler that does not ask for quorum: a Primary that is cut off would write on; set \"fence-peer\" in handlers as doc/examples/r0.res has it",
-				 c->resource);
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s has a fence-peer handler that does not ask for quorum: a Primary that is cut off would write on; set \"fence-peer\" in handlers as doc/examples/r0.res has it",
+			  c->resource);
 	if (c->allow_two_primaries)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "DRBD resource %s has allow-two-primaries yes: Ferry moves guests with one Primary; remove it from net",
-				 c->resource);
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s has allow-two-primaries yes: Ferry moves guests with one Primary; remove it from net",
+			  c->resource);
 	if (drbd9 && c->auto_promote)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "DRBD resource %s has auto-promote %s: opening the device would promote it; set \"auto-promote no;\" in options",
-				 c->resource, c->auto_promote_set ? "yes" : "unset (yes)");
-	return 0;
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s has auto-promote %s: opening the device would promote it; set \"auto-promote no;\" in options",
+			  c->resource, c->auto_promote_set ? "yes" : "unset (yes)");
+	if (c->volumes[0] != 0)
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s has no volume 0, which is where Ferry keeps its stamp",
+			  c->resource);
+}
+
+int drbd_conf_check(const struct drbd_conf *c, bool drbd9, struct ferry_error *e)
+{
+	struct findings f = FINDINGS_INIT;
+
+	drbd_conf_findings(c, drbd9, &f);
+	return findings_report(&f, e);
 }

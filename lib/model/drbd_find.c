@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/model/ids.h"
+
 /* The value of " KEY:" in a line of LEN bytes; *RET_LEN is its length. NULL: the line has none. */
 static const char *value_of(const char *line, size_t len, const char *key, size_t *ret_len)
 {
@@ -43,4 +45,23 @@ int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t si
 		line += len;
 	}
 	return -ENOENT;
+}
+
+enum drbd_attempt drbd_find_attempt(const char *log, const char *resource)
+{
+	static const char connect[] = "conn( StandAlone -> ";
+	enum drbd_attempt last = DRBD_ATTEMPT_UNKNOWN;
+	char prefix[NAME_SIZE + 8], line[64];
+	int err;
+
+	snprintf(prefix, sizeof prefix, "drbd %s: ", resource);
+	while ((log = strstr(log, prefix))) {
+		log += strlen(prefix);
+		snprintf(line, sizeof line, "%.*s", (int)strcspn(log, "\n"), log);
+		if (strncmp(line, connect, sizeof connect - 1) == 0)
+			last = DRBD_ATTEMPT_OTHER;
+		else if (sscanf(line, "bind before %*s failed, err = %5d", &err) == 1)
+			last = err == -EADDRNOTAVAIL ? DRBD_ATTEMPT_NO_ADDRESS : DRBD_ATTEMPT_OTHER;
+	}
+	return last;
 }

@@ -37,7 +37,7 @@ else
 	says 7 err "$reason.*is not up on this node" promote --drbd-resource ferry-cli-test
 fi
 if command -v drbdadm >/dev/null; then
-	says 6 err "$reason.*ferry-cli-test.*/etc/drbd.d" validate --drbd-resource ferry-cli-test --level 10
+	says 5 err "$reason.*ferry-cli-test.*/etc/drbd.d" validate --drbd-resource ferry-cli-test --level 10
 else
 	says 5 err "$reason.*install drbd-utils" validate --drbd-resource ferry-cli-test --level 10
 fi

@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct drbd_conf c;
 	struct ferry_error e = FERRY_ERROR_INIT;
-	int r = drbd_conf_parse((const char *)data, size, "r0", &c, &e);
+	int r = drbd_conf_parse((const char *)data, size, "r0", NULL, &c, &e);
 
 	must(r == 0 || (r < 0 && e.code != 0));
 	if (r < 0)

@@ -21,7 +21,7 @@ static void load(const char *fixture, const char *resource, struct drbd_conf *c)
 	size_t len;
 
 	xml = fixture_read(fixture, &len);
-	if (drbd_conf_parse(xml, len, resource, c, &e) < 0)
+	if (drbd_conf_parse(xml, len, resource, NULL, c, &e) < 0)
 		fail_msg("%s", e.text);
 }
 
@@ -68,7 +68,7 @@ static void assert_refused(const struct drbd_conf *c, bool drbd9, const char *wo
 	struct ferry_error e = FERRY_ERROR_INIT;
 
 	assert_int_equal(drbd_conf_check(c, drbd9, &e), -EINVAL);
-	assert_int_equal(e.code, OCF_ERR_CONFIGURED);
+	assert_int_equal(e.code, OCF_ERR_INSTALLED);
 	assert_non_null(strstr(e.text, word));
 }
 
@@ -126,8 +126,8 @@ static void test_unknown_resource(void **state)
 
 	(void)state;
 	xml = fixture_read("drbd/dump-xml-8.4.xml", &len);
-	assert_int_equal(drbd_conf_parse(xml, len, "r2", &c, &e), -ENOENT);
-	assert_int_equal(e.code, OCF_ERR_CONFIGURED);
+	assert_int_equal(drbd_conf_parse(xml, len, "r2", NULL, &c, &e), -ENOENT);
+	assert_int_equal(e.code, OCF_ERR_INSTALLED);
 	assert_non_null(strstr(e.text, "r2"));
 }
 
@@ -143,7 +143,7 @@ static void test_cut_short(void **state)
 	while (xml[len - 1] == '\n')
 		len--;
 	for (size_t n = 0; n < len; n += 7)
-		assert_true(drbd_conf_parse(xml, n, "r0", &c, NULL) < 0);
+		assert_true(drbd_conf_parse(xml, n, "r0", NULL, &c, NULL) < 0);
 }
 
 int main(void)

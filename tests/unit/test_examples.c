@@ -75,7 +75,7 @@ static void check(const struct run_result *r, bool drbd9, struct drbd_conf *ret_
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
 
-	if (drbd_conf_parse(r->out, r->out_len, "r0", ret_conf, &e) < 0 ||
+	if (drbd_conf_parse(r->out, r->out_len, "r0", NULL, ret_conf, &e) < 0 ||
 	    drbd_conf_check(ret_conf, drbd9, &e) < 0)
 		fail_msg("%s", e.text);
 	assert_int_equal(ret_conf->nhosts, 2);

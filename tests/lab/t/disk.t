@@ -93,8 +93,8 @@ on node1 'umount /run/ferry-test'
 on node1 "dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) linear /dev/drbd1 0' && dmsetup resume $GATE"
 drbd node1 demote
 wants "so is a gate that is open" 1 "its gate $GATE is open"
-drbd node1 stop
-wants "stop is refused while the gate is open" 1 "the gate $GATE is open"
+try node1 "ferry-drbd stop --drbd-resource r1 3</dev/mapper/$GATE"
+wants "stop is refused while the gate is open and in use" 1 "the gate $GATE is open and in use"
 drbd node1 start
 wants "a start in place" 0
 ok "leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - "$(table node1)"
@@ -210,9 +210,9 @@ for case in 's/protocol C/protocol A/|protocol' \
 	's/volume 0/volume 1/|no volume 0'; do
 	edit "${case%|*}"
 	drbd node1 validate --level 10
-	wants "validate refuses ${case%|*}" 6 "ocf-exit-reason:.*${case#*|}"
+	wants "validate refuses ${case%|*}" 5 "ocf-exit-reason:.*${case#*|}"
 	drbd node1 start
-	wants "and so does start" 6 "${case#*|}"
+	wants "and so does start" 5 "${case#*|}"
 	drbd node1 validate --level 0
 	wants "level 0 does not look at the host" 0
 done
@@ -220,7 +220,7 @@ edit
 drbd node1 validate --level 10
 wants "the lab's own configuration is fine" 0
 try node1 'ferry-drbd validate --drbd-resource nosuch --level 10'
-wants "an unknown resource is told by name" 6 nosuch
+wants "an unknown resource is told by name" 5 nosuch
 drbd node1 monitor
 wants "nothing was started" 7
 
@@ -230,7 +230,7 @@ on node1 'modprobe loop; truncate -s 32M /root/4k.img; losetup -b 4096 /dev/loop
 	drbdadm create-md --force r4k' >/dev/null 2>&1
 is "a device with blocks of 4096 bytes" "$(on node1 'blockdev --getss /dev/loop7')" 4096
 try node1 'ferry-drbd start --drbd-resource r4k'
-wants "is refused" 6 'logical blocks of 4096'
+wants "is refused" 5 'logical blocks of 4096'
 try node1 'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7; rm -f /etc/drbd.d/r4k.res /root/4k.img'
 wants "and stopped" 0
 
