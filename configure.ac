@@ -27,6 +27,7 @@ AC_CHECK_PROGS([XSLTPROC], [xsltproc])
 AS_IF([test -z "$XSLTPROC"], [FERRY_MISSING([xsltproc], [xsltproc], [libxslt])])
 
 FERRY_NEED([LIBVIRT], [libvirt >= 9.0], [libvirt-dev], [libvirt-devel])
+FERRY_NEED([BLKID], [blkid], [libblkid-dev], [libblkid-devel])
 FERRY_NEED([DEVMAPPER], [devmapper], [libdevmapper-dev], [device-mapper-devel])
 FERRY_NEED([LIBXML], [libxml-2.0], [libxml2-dev], [libxml2-devel])
 FERRY_NEED([QUORUM], [libquorum], [libquorum-dev], [corosynclib-devel])

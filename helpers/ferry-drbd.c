@@ -22,6 +22,7 @@ static const struct cli_option options[] = {
 	{ "probe", NULL, NULL, "the first look after the cluster's start: set the promotion score anew" },
 	{ "level", "N", "0", "OCF check level: 0, or 10 for a look at the host" },
 	{ "yes", NULL, NULL, "yes, write over what stands where the stamp goes" },
+	{ "data-size", "BYTES", NULL, "where the disk's data ends, if its header does not tell" },
 	{ NULL, NULL, NULL, NULL },
 };
 
@@ -201,15 +202,18 @@ static int verb_stamp_show(const struct cli *c, int *ret_code, struct ferry_erro
 static int verb_stamp_init(const struct cli *c, int *ret_code, struct ferry_error *e)
 {
 	struct disk_opts o;
+	int64_t data_size = 0;
 	int minor, r = read_opts(c, &o, e);
 
 	(void)ret_code;
+	if (r == 0 && cli_get(c, "data-size"))
+		r = cli_get_int(c, "data-size", 1, INT64_MAX, &data_size, e);
 	if (r == 0 && !cli_flag(c, "yes"))
 		r = error_set(e, OCF_ERR_ARGS, EINVAL,
-			      "this writes over the first 8 KiB of the last MiB of volume 0: say --yes if the guest's data ends before it");
+			      "this writes over the first 12 KiB of the last MiB of volume 0: say --yes if the guest's data ends before it");
 	if (r == 0)
 		r = stamp_minor(&o, &minor, e);
-	return r < 0 ? r : stamp_clear(minor, o.deadline, e);
+	return r < 0 ? r : stamp_clear(minor, (uint64_t)data_size, o.deadline, e);
 }
 
 static const struct cli_verb verbs[] = {
@@ -227,7 +231,7 @@ static const struct cli_verb verbs[] = {
 	{ "validate", "check the parameters; at level 10 DRBD's configuration too", "drbd-resource",
 	  "instance dual-primary level", true, verb_validate },
 	{ "stamp-show", "print the stamp, on a Primary", "drbd-resource", "", true, verb_stamp_show },
-	{ "stamp-init", "make the stamp's place empty, on a Primary", "drbd-resource", "yes", false,
+	{ "stamp-init", "make the stamp's place empty, on a Primary", "drbd-resource", "yes data-size", false,
 	  verb_stamp_init },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };

@@ -26,6 +26,8 @@ libferry_model_a_SOURCES = \
 	lib/model/chunk.h \
 	lib/model/cib_nodes.c \
 	lib/model/cib_nodes.h \
+	lib/model/content_size.c \
+	lib/model/content_size.h \
 	lib/model/domlog.c \
 	lib/model/domlog.h \
 	lib/model/domstatus.c \
@@ -113,6 +115,8 @@ libferry_edge_a_SOURCES = \
 	lib/edge/cib_stamp.h \
 	lib/edge/cluster.c \
 	lib/edge/cluster.h \
+	lib/edge/content.c \
+	lib/edge/content.h \
 	lib/edge/detach.c \
 	lib/edge/detach.h \
 	lib/edge/dm.c \
@@ -336,6 +340,6 @@ libferry_fence_a_SOURCES = \
 # What a program of each level links. The order matters to the linker: callers first.
 BASE_LIBS = libferry-base.a
 MODEL_LIBS = libferry-model.a $(BASE_LIBS) $(LIBXML_LIBS) $(JSONC_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS)
-EDGE_LIBS = libferry-edge.a $(MODEL_LIBS) $(DEVMAPPER_LIBS) $(DL_LIBS) $(THREAD_LIBS)
+EDGE_LIBS = libferry-edge.a $(MODEL_LIBS) $(DEVMAPPER_LIBS) $(BLKID_LIBS) $(DL_LIBS) $(THREAD_LIBS)
 TRANSFER_LIBS = libferry-transfer.a $(EDGE_LIBS) $(GNUTLS_LIBS)
 ACTION_LIBS = libferry-action.a $(EDGE_LIBS)

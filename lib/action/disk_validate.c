@@ -46,8 +46,8 @@ static int check_minor(const struct disk_opts *o, int minor, struct ferry_error 
 			 "give %s another minor", minor, owner, o->resource);
 }
 
-static void check_backing_device(const struct disk_opts *o, const char *disk, int volume, bool up,
-				 struct findings *f)
+static void check_backing_device(const struct disk_opts *o, const char *disk, int volume,
+				 bool metadata, struct findings *f)
 {
 	ferry_autoclose int fd = open(disk, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	uint64_t bytes;
@@ -62,21 +62,20 @@ static void check_backing_device(const struct disk_opts *o, const char *disk, in
 	}
 	if (!o->during_move)
 		drbd_check_limits(disk, volume, bytes, (unsigned int)block, findings_next(f));
-	if (!up)
+	if (metadata)
 		drbd_files_check_metadata(o->resource, volume, o->deadline, findings_next(f));
 }
 
-int disk_check_host(const struct disk_opts *o, const struct drbd_conf *c, struct ferry_error *e)
+static int check_host(const struct disk_opts *o, const struct drbd_conf *c, bool metadata,
+		      struct ferry_error *e)
 {
 	struct findings f = FINDINGS_INIT;
-	struct drbd_state s;
 
 	drbd_load_module(o->deadline, findings_next(&f));	/* the rules depend on its version */
-	drbd_state_now(o->resource, o->deadline, &s, findings_next(&f));
 	drbd_conf_findings(c, drbd_module_major() >= 9, &f);
 	for (unsigned int i = 0; i < c->nvolumes; i++) {
 		check_minor(o, c->minors[i], findings_next(&f));
-		check_backing_device(o, c->disks[i], c->volumes[i], s.exists, &f);
+		check_backing_device(o, c->disks[i], c->volumes[i], metadata, &f);
 		if (!o->during_move)
 			check_gate_name(o->resource, c->volumes[i], findings_next(&f));
 	}
@@ -84,6 +83,11 @@ int disk_check_host(const struct disk_opts *o, const struct drbd_conf *c, struct
 		log_warning("%s: this node lacks the address %s: no replication until it is there",
 			    o->resource, c->address);
 	return findings_report(&f, e);
+}
+
+int disk_check_host(const struct disk_opts *o, const struct drbd_conf *c, struct ferry_error *e)
+{
+	return check_host(o, c, false, e);	/* attaching a disk checks its metadata */
 }
 
 int disk_validate(const struct disk_opts *o, int level, struct ferry_error *e)
@@ -94,5 +98,5 @@ int disk_validate(const struct disk_opts *o, int level, struct ferry_error *e)
 	if (level < 10)
 		return 0;
 	r = drbd_files_read(o->resource, o->deadline, &c, e);
-	return r < 0 ? r : disk_check_host(o, &c, e);
+	return r < 0 ? r : check_host(o, &c, true, e);
 }

@@ -14,6 +14,7 @@
 #include "lib/edge/drbd.h"
 #include "lib/edge/handoff_file.h"
 #include "lib/edge/proc.h"
+#include "lib/edge/stamp_io.h"
 #include "lib/edge/start_file.h"
 #include "lib/model/ocf.h"
 
@@ -95,6 +96,22 @@ static int promote_again(const struct gate_opts *o, struct drbd_state *s, struct
 	return r < 0 ? r : drbd_state_now(o->resource, o->deadline, s, e);
 }
 
+/* Would opening the gate of volume 0 cut the disk's content short? */
+static int check_room(const struct drbd_conf *c, struct ferry_deadline d, struct ferry_error *e)
+{
+	struct gates gates = { .n = 0 };
+	struct dm_seen seen;
+	int r = drbd_gates(c, gates.g, &gates.n, e);
+
+	if (r == 0)
+		r = dm_gate_look(&gates.g[0], &seen, e);
+	if (r < 0 || seen.state == GATE_OPEN)
+		return r;
+	if (seen.sectors > 0 && seen.sectors < gates.g[0].sectors)
+		return 0;	/* it has grown: stamp_follow() checks that */
+	return stamp_check_room(c->minors[0], d, e);
+}
+
 int gate_open(const struct gate_opts *o, struct ferry_error *e)
 {
 	struct drbd_state s;
@@ -114,7 +131,9 @@ int gate_open(const struct gate_opts *o, struct ferry_error *e)
 				 "the gate of '%s' stays closed: DRBD is %s%s here; promote it first", o->resource,
 				 drbd_role_name(s.role), s.role == DRBD_PRIMARY ? " with a disk that is not UpToDate" : "");
 	drbd_conf_as_up(&s, &c);
-	r = gate_bring_open(&c, o->deadline, e);
+	r = check_room(&c, o->deadline, e);
+	if (r == 0)
+		r = gate_bring_open(&c, o->deadline, e);
 	if (r == 0)
 		r = release_guest(o, c.minors[0], e);
 	if (r == 0)
@@ -226,11 +245,19 @@ int gate_close(const struct gate_opts *o, struct ferry_error *e)
 
 int gate_validate(const struct gate_opts *o, int level, struct ferry_error *e)
 {
+	struct findings f = FINDINGS_INIT;
+	struct drbd_state s;
 	struct drbd_conf c;
 	int r;
 
 	if (level < 10)
 		return 0;
 	r = drbd_conf_load(o->resource, o->deadline, &c, e);
-	return r < 0 ? r : drbd_conf_check_here(&c, e);
+	if (r < 0)
+		return r;
+	drbd_conf_findings(&c, drbd_module_major() >= 9, &f);
+	if (drbd_state_now(o->resource, o->deadline, &s, findings_next(&f)) == 0 &&
+	    s.role == DRBD_PRIMARY)
+		check_room(&c, o->deadline, findings_next(&f));
+	return findings_report(&f, e);
 }

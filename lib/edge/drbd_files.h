@@ -26,7 +26,7 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 /* RESOURCE on this host, as the files have it now. Its address need not be present. */
 int drbd_files_read(const char *resource, struct ferry_deadline d, struct drbd_conf *ret_conf,
 		    struct ferry_error *e);
-/* For a resource that is down: -EINVAL if VOLUME has no valid metadata, or its disk is in use. */
+/* -EINVAL if VOLUME is not attached and has no valid metadata, or its disk is in use. */
 int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline d,
 			      struct ferry_error *e);
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +13,11 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/io.h"
 #include "lib/edge/bounded.h"
+#include "lib/edge/content.h"
 #include "lib/model/ocf.h"
+
+/* stamp_clear() writes this behind the slots: the administrator has given the last MiB to Ferry. */
+static const char reserved_mark[] = "Ferry: the last MiB of this volume is reserved\n";
 
 struct request {
 	int minor;
@@ -21,6 +26,8 @@ struct request {
 	int (*change)(void *arg, struct stamp *s, struct ferry_error *e);	/* NULL: only read */
 	void *arg;
 	bool clear;			/* write zeros over both slots, whatever is there */
+	uint64_t data_size;		/* see stamp_clear() */
+	bool check;			/* stamp_check_room() */
 	uint64_t from;			/* stamp_follow(): the stamp's old place */
 };
 
@@ -93,6 +100,49 @@ static int write_slot(int fd, off_t off, const struct stamp *s, void *buf, struc
 	return r;
 }
 
+static bool is_reserved(int fd, off_t off, void *buf)
+{
+	return io_pread_all(fd, buf, STAMP_SLOT, off + STAMP_READ) == 0 &&
+	       memcmp(buf, reserved_mark, sizeof reserved_mark) == 0;
+}
+
+static int reserve_area(int fd, off_t off, void *buf, struct ferry_error *e)
+{
+	int r = clear_area(fd, off, buf, e);
+
+	if (r < 0)
+		return r;
+	memcpy(buf, reserved_mark, sizeof reserved_mark);
+	r = io_pwrite_all(fd, buf, STAMP_SLOT, off + STAMP_READ);
+	if (r < 0)
+		return error_set(e, OCF_ERR_GENERIC, -r, "cannot write the stamp: %s", strerror(-r));
+	return 0;
+}
+
+/* Does the disk's content end by OFF? RESERVED: content of unknown size was made for that limit. */
+static int check_room(const struct request *q, off_t off, bool reserved, struct ferry_error *e)
+{
+	struct content c;
+	char device[32];
+	int r;
+
+	snprintf(device, sizeof device, "/dev/drbd%d", q->minor);
+	r = content_probe(device, &c, e);
+	if (r < 0)
+		return r;
+	if (q->data_size > c.end)
+		c = (struct content){ .end = q->data_size, .type = "its data" };
+	if (c.end > (uint64_t)off)
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "%s: %s reaches into the last MiB, which "
+				 "Ferry needs: grow the volume by %" PRIu64 " bytes; see man "
+				 "ferry-drbd, A DISK WITH DATA", device, c.type, c.end - (uint64_t)off);
+	if (c.unsized[0] && !reserved && q->data_size == 0)
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "%s: %s may reach into the last MiB, which "
+				 "Ferry needs: use stamp-init --data-size; see man ferry-drbd, A DISK "
+				 "WITH DATA", device, c.unsized);
+	return 0;
+}
+
 static int in_child(void *arg, void *reply, struct ferry_error *e)
 {
 	const struct request *q = arg;
@@ -107,10 +157,11 @@ static int in_child(void *arg, void *reply, struct ferry_error *e)
 		return r;
 	if (posix_memalign(&buf, STAMP_SLOT, STAMP_READ) != 0)
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read a stamp");
-	if (q->clear)
-		r = clear_area(fd, off, buf, e);
-	if (r == 0)
-		r = read_area(fd, off, buf, rep, e);
+	r = read_area(fd, off, buf, rep, e);
+	if (r == 0 && (q->clear || ((q->check || q->change) && rep->state != STAMP_VALID)))
+		r = check_room(q, off, rep->state == STAMP_VALID || is_reserved(fd, off, buf), e);
+	if (r == 0 && q->clear)
+		r = reserve_area(fd, off, buf, e);
 	if (r < 0 || !q->change)
 		return r;
 	if (rep->state == STAMP_FOREIGN)
@@ -187,9 +238,18 @@ int stamp_write(int minor, struct stamp *s, struct ferry_deadline d, struct ferr
 	return r < 0 ? r : 0;
 }
 
-int stamp_clear(int minor, struct ferry_deadline d, struct ferry_error *e)
+int stamp_check_room(int minor, struct ferry_deadline d, struct ferry_error *e)
 {
-	struct request q = { .minor = minor, .clear = true };
+	struct request q = { .minor = minor, .check = true };
+	enum stamp_state state;
+	struct stamp s;
+
+	return read_bounded(&q, d, &state, &s, NULL, 0, e);
+}
+
+int stamp_clear(int minor, uint64_t data_size, struct ferry_deadline d, struct ferry_error *e)
+{
+	struct request q = { .minor = minor, .clear = true, .data_size = data_size };
 	struct reply rep;
 
 	memset(&rep, 0, sizeof rep);
@@ -221,10 +281,13 @@ static int follow(void *arg, void *reply, struct ferry_error *e)
 		r = read_area(fd, from, buf, &old, e);
 	if (r == 0)
 		r = read_area(fd, off, buf, &here, e);
+	if (r == 0 && !came_along(&here, &old))
+		r = check_room(q, off, old.state == STAMP_VALID || is_reserved(fd, from, buf) ||
+				       is_reserved(fd, off, buf), e);
 	if (r < 0 || old.state == STAMP_FOREIGN)
 		return r;
 	if (!came_along(&here, &old)) {
-		r = clear_area(fd, off, buf, e);
+		r = reserve_area(fd, off, buf, e);
 		old.stamp.seq++;
 		if (r == 0 && old.state == STAMP_VALID)
 			r = write_slot(fd, off, &old.stamp, buf, &here, e);

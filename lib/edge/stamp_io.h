@@ -28,8 +28,14 @@ int stamp_write(int minor, struct stamp *s, struct ferry_deadline d, struct ferr
 int stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e), void *arg, struct ferry_deadline d,
 		 struct stamp *ret_stamp, struct ferry_error *e);
 
-/* Zero both slots, whatever they hold: the resource is then fresh. Only at an operator's request. */
-int stamp_clear(int minor, struct ferry_deadline d, struct ferry_error *e);
+/* -ENOSPC if the disk has no stamp yet, and a partition table, file system or the like (content.h)
+ * reaches into its last MiB, or may do so. Each function that writes checks this itself. A disk
+ * with a stamp is not probed: what its guest writes must not keep that guest from running. */
+int stamp_check_room(int minor, struct ferry_deadline d, struct ferry_error *e);
+
+/* Zero both slots: the resource is then fresh. Only at an operator's request. -ENOSPC as above,
+ * with or without a stamp. DATA_SIZE: where content of unknown size ends, in bytes; 0: not told. */
+int stamp_clear(int minor, uint64_t data_size, struct ferry_deadline d, struct ferry_error *e);
 
 /* The device has grown, which moves the stamp's place: move the stamp there from its old place, FROM, in bytes. 0 also if that was done before, or there was
  * no stamp. */

@@ -269,6 +269,11 @@ void drbd_conf_as_up(const struct drbd_state *s, struct drbd_conf *ret_conf)
 
 void drbd_conf_findings(const struct drbd_conf *c, bool drbd9, struct findings *f)
 {
+	if (c->nhosts == 0) {	/* from drbd_conf_as_up() */
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s has no valid configuration; see /etc/drbd.d", c->resource);
+		return;
+	}
 	if (c->protocol != 'C')
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "DRBD resource %s uses protocol %c: the peer may lack the last writes; set \"protocol C;\" in net",

@@ -117,6 +117,7 @@ int __wrap_dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struc
 	(void)g;
 	(void)e;
 	*ret_seen = (struct dm_seen){ .state = node.gate, .major = node.gate == GATE_OPEN ? DRBD_BLOCK_MAJOR : 0 };
+	ret_seen->open_count = node.gate == GATE_OPEN;
 	happens();
 	return 0;
 }
