@@ -109,6 +109,7 @@ int cli_get_store(const struct cli *c, const char *option, const char **ret_valu
 /* The URI of a libvirt on this node: SCHEME:///... */
 int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
 		struct ferry_error *e);
+bool cli_agent(const struct cli *c);	/* --agent was given */
 bool cli_json(const struct cli *c);
 /* From --timeout (ms, the action's own time-out as Pacemaker gives it in
  * OCF_RESKEY_CRM_meta_timeout; default 20 s, or one hour for patient verbs) less a margin for reporting a failure. */

@@ -321,6 +321,11 @@ int cli_get_store(const struct cli *c, const char *option, const char **ret_valu
 
 /* ---- the rest ---- */
 
+bool cli_agent(const struct cli *c)
+{
+	return c->agent;
+}
+
 bool cli_json(const struct cli *c)
 {
 	return c->json;

@@ -8,6 +8,7 @@
 #include "helpers/cli.h"
 #include "lib/action/gate_action.h"
 #include "lib/action/gate_status.h"
+#include "lib/base/log.h"
 #include "lib/model/ocf.h"
 
 #define GATE_COMMON "hypervisor node"
@@ -51,6 +52,15 @@ static int verb_close(const struct cli *c, int *ret_code, struct ferry_error *e)
 	int r = read_opts(c, &o, e);
 
 	(void)ret_code;
+	if (r == 0 && !o.domain)
+		r = cli_get_name(c, "domain", &o.domain, e);	/* reports that it is missing */
+	/* A failed stop would get the node fenced, and the gate is known by its resource alone. */
+	if (r < 0 && o.resource && cli_agent(c)) {
+		log_warning("%s; closing the gate without pausing the guest", e->text);
+		error_clear(e);
+		o.domain = NULL;
+		r = 0;
+	}
 	return r < 0 ? r : gate_close(&o, e);
 }
 
@@ -161,7 +171,7 @@ static const struct cli_verb verbs[] = {
 	{ "open", "open the gate on a Primary, then let the guest run if it is entitled to",
 	  "drbd-resource domain", GATE_COMMON, false, verb_open },
 	{ "close", "hold the guest if it runs here, close the gate with a flush, let DRBD's devices go",
-	  "drbd-resource domain", GATE_COMMON, false, verb_close },
+	  "drbd-resource", "domain " GATE_COMMON, false, verb_close },
 	{ "monitor", "0 if every volume's gate is open, 7 if closed or absent, 1 if damaged", "drbd-resource",
 	  "domain probe " GATE_COMMON, true, verb_monitor },
 	{ "status", "print how each volume's gate is, where it leads and who has it open", "drbd-resource", "", true,
@@ -171,17 +181,12 @@ static const struct cli_verb verbs[] = {
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };
 
-/* No gate can have an invalid name, or exist without device-mapper in the kernel; and if no gate is open, there is nothing
- * to close, whatever the guest's name. */
+/* No gate can have an invalid name. */
 static bool nothing_here(const struct cli *c)
 {
-	struct gate_opts o = { .node = cli_node(c), .deadline = cli_deadline(c) };
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int code = OCF_SUCCESS;
+	const char *resource;
 
-	if (cli_get_name(c, "drbd-resource", &o.resource, NULL) < 0)
-		return true;
-	return gate_monitor(&o, &code, &why) < 0 ? why.code == OCF_ERR_INSTALLED : code == OCF_NOT_RUNNING;
+	return cli_get_name(c, "drbd-resource", &resource, NULL) < 0;
 }
 
 static const struct cli_program program = {

@@ -10,6 +10,7 @@
 #include "lib/action/vm.h"
 #include "lib/action/vm_settle.h"
 #include "lib/base/log.h"
+#include "lib/edge/bounded.h"
 #include "lib/edge/dm.h"
 #include "lib/edge/drbd.h"
 #include "lib/edge/handoff_file.h"
@@ -17,6 +18,8 @@
 #include "lib/edge/stamp_io.h"
 #include "lib/edge/start_file.h"
 #include "lib/model/ocf.h"
+
+#define CLOSE_MAX_MS 30000	/* a stop keeps half of its time for closing, at most this */
 
 struct gates {
 	struct dm_gate g[DRBD_MAX_VOLUMES];
@@ -172,6 +175,29 @@ static int hold_guest(const struct gate_opts *o, struct ferry_error *e)
 	return r;
 }
 
+static int hold_in_child(void *arg, void *reply, struct ferry_error *e)
+{
+	(void)reply;
+	return hold_guest(arg, e);
+}
+
+/*
+ * If libvirtd or QEMU does not answer, the gate is closed all the same, since a failed stop would
+ * get the node fenced. No write is lost: QEMU pauses at the first error (error_policy='stop'), and
+ * repeats the request when the gate's start resumes it.
+ */
+static void try_hold_guest(const struct gate_opts *o)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct gate_opts hold = *o;
+
+	if (proc_find_qemu(o->domain, NULL) == 0)
+		return;
+	hold.deadline = deadline_keep(o->deadline, 2, CLOSE_MAX_MS);
+	if (bounded("pausing the guest", hold_in_child, &hold, NULL, 0, hold.deadline, &why) < 0)
+		log_warning("%s; closing the gate of '%s' anyway", why.text, o->resource);
+}
+
 /* What is left to close? *ret_open: writes can still pass. *ret_left: a closed device is suspended, or has the table of an interrupted start loaded
  * beside its own, which holds DRBD's device as well. */
 static int what_is_left(const struct gates *gates, bool *ret_open, bool *ret_left, struct ferry_error *e)
@@ -217,21 +243,23 @@ int gate_close(const struct gate_opts *o, struct ferry_error *e)
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct gates gates = { .n = 0 };
 	bool open = false, left = false;
-	int r = dm_gate_list(o->resource, gates.g, DRBD_MAX_VOLUMES, &gates.n, e);
+	int r = dm_gate_list(o->resource, gates.g, DRBD_MAX_VOLUMES, &gates.n, &why);
 
-	if (r == 0)
-		r = what_is_left(&gates, &open, &left, e);
+	/* A kernel without device-mapper has no gate. */
+	if (r < 0)
+		return why.code == OCF_ERR_INSTALLED ? 0 : error_set(e, why.code, -r, "%s", why.text);
+	r = what_is_left(&gates, &open, &left, e);
 	/* This is the last moment at which this node can write the certificate that a dead mover left unwritten. A guest that is still here needs
 	 * none. */
-	if (r == 0 && open)
+	if (r == 0 && open && o->domain)
 		r = vm_settle(o->domain, &vm, e);
-	if (r < 0 && r != -EBUSY && open && proc_find_qemu(o->domain, NULL) > 0) {
+	if (r < 0 && r != -EBUSY && open && o->domain && proc_find_qemu(o->domain, NULL) > 0) {
 		log_warning("the gate of '%s' is closed all the same: %s", o->resource, e ? e->text : "a move is not settled");
 		error_clear(e);
 		r = 0;
 	}
-	if (r == 0 && open)
-		r = hold_guest(o, e);
+	if (r == 0 && open && o->domain)
+		try_hold_guest(o);
 	if (r == 0 && (open || left))
 		r = gate_shut(o, e);
 	if (r == 0)

@@ -23,7 +23,7 @@ struct gate_opts {
  * (guest_let_run). Without a guest here, only open. */
 int gate_open(const struct gate_opts *o, struct ferry_error *e);
 /* Hold a guest that could still write (paused, mark "held"), close every gate with a flush, prove
- * that DRBD's devices are no longer held by us. If QEMU is here but libvirt cannot be asked: fails. */
+ * that DRBD's devices are no longer held by us. Closes also if the guest cannot be held, or DOMAIN is NULL. */
 int gate_close(const struct gate_opts *o, struct ferry_error *e);
 /* *ret_code: the worst gate_monitor_code() of all volumes. A gate that was closed ahead of Pacemaker (handoff_file.h) is reported as running until Pacemaker stops
  * or probes it. Except in a probe, open gates also follow volumes that have grown. */

@@ -70,8 +70,6 @@ agent_told "validate-all: drbd-utils are not installed" 5 "install drbd-utils"
 # A name that is none cannot have been started either; but what is here is neither stopped by it nor taken for stopped.
 agent_run "$at" gate stop drbd_resource=r1 domain=../x
 agent_told "stop: a bad name, and the gate is shut" 0
-agent_run "$at" gate stop drbd_resource=r0 domain=../x
-agent_told "stop: a bad name, and the gate is open" 6 'domain="../x"'
 agent_run "$at" vm stop config=/etc/ferry/vm1.xml domain=vm1 gate=r/0
 agent_told "stop: a bad value, and the guest is here" 6 'gate="r/0"'
 is "none of this has changed anything" "$(left_alone)" "$before"
