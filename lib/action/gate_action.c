@@ -106,8 +106,9 @@ static int check_room(const struct drbd_conf *c, struct ferry_deadline d, struct
 	struct dm_seen seen;
 	int r = drbd_gates(c, gates.g, &gates.n, e);
 
-	if (r == 0)
-		r = dm_gate_look(&gates.g[0], &seen, e);
+	if (r < 0)
+		return r;
+	r = dm_gate_look(&gates.g[0], &seen, e);
 	if (r < 0 || seen.state == GATE_OPEN)
 		return r;
 	if (seen.sectors > 0 && seen.sectors < gates.g[0].sectors)

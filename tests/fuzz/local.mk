@@ -23,6 +23,11 @@ tests_fuzz_fuzz_answers_SOURCES = tests/fuzz/fuzz_answers.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_answers_LDADD = $(TRANSFER_LIBS)
 tests_fuzz_fuzz_answers_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_content_size
+tests_fuzz_fuzz_content_size_SOURCES = tests/fuzz/fuzz_content_size.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_content_size_LDADD = $(MODEL_LIBS)
+tests_fuzz_fuzz_content_size_LDFLAGS = $(FUZZ_LINK)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_domlog
 tests_fuzz_fuzz_domlog_SOURCES = tests/fuzz/fuzz_domlog.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_domlog_LDADD = $(MODEL_LIBS)
@@ -52,6 +57,11 @@ FUZZ_TARGETS += tests/fuzz/fuzz_holdings
 tests_fuzz_fuzz_holdings_SOURCES = tests/fuzz/fuzz_holdings.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_holdings_LDADD = $(MODEL_LIBS)
 tests_fuzz_fuzz_holdings_LDFLAGS = $(FUZZ_LINK)
+
+FUZZ_TARGETS += tests/fuzz/fuzz_drbd_sections
+tests_fuzz_fuzz_drbd_sections_SOURCES = tests/fuzz/fuzz_drbd_sections.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_drbd_sections_LDADD = $(MODEL_LIBS)
+tests_fuzz_fuzz_drbd_sections_LDFLAGS = $(FUZZ_LINK)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_frame
 tests_fuzz_fuzz_frame_SOURCES = tests/fuzz/fuzz_frame.c $(FUZZ_MAIN)

@@ -33,6 +33,10 @@ tests_unit_test_cib_stamp_SOURCES = tests/unit/test_cib_stamp.c
 tests_unit_test_cib_stamp_LDADD = $(UNIT_LIBS)
 tests_unit_test_cib_stamp_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=run
 
+UNIT_TESTS += tests/unit/test_content
+tests_unit_test_content_SOURCES = tests/unit/test_content.c tests/unit/fixture.h
+tests_unit_test_content_LDADD = $(UNIT_LIBS)
+
 UNIT_TESTS += tests/unit/test_copies
 tests_unit_test_copies_SOURCES = tests/unit/test_copies.c
 tests_unit_test_copies_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
@@ -54,6 +58,10 @@ UNIT_TESTS += tests/unit/test_domxml_host
 tests_unit_test_domxml_host_SOURCES = tests/unit/test_domxml_host.c tests/unit/domxml_kit.h tests/unit/fixture.h
 tests_unit_test_domxml_host_LDADD = $(UNIT_LIBS)
 
+UNIT_TESTS += tests/unit/test_drbd_9
+tests_unit_test_drbd_9_SOURCES = tests/unit/test_drbd_9.c tests/unit/fixture.h
+tests_unit_test_drbd_9_LDADD = $(UNIT_LIBS)
+
 UNIT_TESTS += tests/unit/test_drbd_conf
 tests_unit_test_drbd_conf_SOURCES = tests/unit/test_drbd_conf.c tests/unit/fixture.h
 tests_unit_test_drbd_conf_LDADD = $(UNIT_LIBS)
@@ -61,6 +69,10 @@ tests_unit_test_drbd_conf_LDADD = $(UNIT_LIBS)
 UNIT_TESTS += tests/unit/test_drbd_events
 tests_unit_test_drbd_events_SOURCES = tests/unit/test_drbd_events.c tests/unit/fixture.h
 tests_unit_test_drbd_events_LDADD = $(UNIT_LIBS)
+
+UNIT_TESTS += tests/unit/test_drbd_files
+tests_unit_test_drbd_files_SOURCES = tests/unit/test_drbd_files.c tests/unit/fixture.h
+tests_unit_test_drbd_files_LDADD = $(UNIT_LIBS)
 
 UNIT_TESTS += tests/unit/test_dual
 tests_unit_test_dual_SOURCES = tests/unit/test_dual.c tests/unit/fixture.h
