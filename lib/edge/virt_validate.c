@@ -5,7 +5,9 @@
 #include <libgen.h>
 #include <limits.h>
 #include <net/if.h>
+#include <netdb.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
@@ -108,12 +110,48 @@ static void check_output(const xmlNode *node, const char *name, struct findings 
 			  (const char *)node->parent->name, dir);
 }
 
+/* XML that was copied from another node may still name that node's address. */
+static void check_listen(const xmlNode *node, const char *name, struct findings *f)
+{
+	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
+	ferry_autoclose int fd = -1;
+	char address[VALUE_SIZE];
+	struct addrinfo *a;
+
+	if (!attribute(node, name, address) || getaddrinfo(address, NULL, &hints, &a) != 0)
+		return;
+	fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd >= 0 && bind(fd, a->ai_addr, a->ai_addrlen) < 0)
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EADDRNOTAVAIL,
+			  "<graphics>: this node cannot listen on %s; set the address in qemu.conf",
+			  address);
+	freeaddrinfo(a);
+}
+
+/* QEMU has one driver for files and one for devices. libvirt corrects the choice for CD-ROMs. */
+static void check_disk_type(const struct domxml_disk *k, struct findings *f)
+{
+	struct stat st;
+
+	if (strcmp(k->device, "cdrom") == 0 || stat(k->source, &st) < 0)
+		return;
+	if ((strcmp(k->type, "block") == 0 && S_ISREG(st.st_mode)) ||
+	    (strcmp(k->type, "file") == 0 && !S_ISREG(st.st_mode)))
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "disk %s: type='%s' does not fit %s; use file for an image, block for a "
+			  "device", k->target, k->type, k->source);
+}
+
 static void check_device(const struct virt_conn *c, const xmlNode *n, struct findings *f)
 {
 	char type[VALUE_SIZE];
 
 	if (xml_is(n, "interface"))
 		check_interface(c, n, f);
+	if (xml_is(n, "graphics")) {
+		check_listen(n, "listen", f);
+		check_listen(xml_child(n, "listen"), "address", f);
+	}
 	check_output(xml_child(n, "log"), "file", f);
 	if (attribute(n, "type", type) && strcmp(type, "file") == 0)
 		check_output(xml_child(n, "source"), "path", f);
@@ -195,6 +233,8 @@ void virt_validate(struct virt_conn *c, const struct domxml *d, const char *xml,
 	snprintf(context, sizeof context, "domain %s", d->name);
 	findings_context(f, context);
 	check_identity(c, d, f);
+	for (unsigned int i = 0; i < d->ndisks; i++)
+		check_disk_type(&d->disks[i], f);
 	for (xmlNode *n = xmlFirstElementChild(devices); n; n = xmlNextElementSibling(n))
 		check_device(c, n, f);
 	detach_from_host(devices);

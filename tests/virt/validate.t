@@ -18,6 +18,7 @@ host_state() { ip -o link | cut -d: -f1,2; find /run /var/lib/libvirt -type s -p
 # accepted WHAT [SED]: it is valid, starts, and is recognized
 accepted() {
 	[ $# = 1 ] || edit "$2"
+	rm -rf /var/lib/ferry/config	# or the copy of an earlier file would do
 	silent "accepted: $1" "$(
 		exits 0 validate config="$xml"
 		exits 0 agent start config="$xml"
@@ -87,6 +88,9 @@ refused "'sieve'" "$(device "<interface type='bridge'><source bridge='br0'/>\
 refused /no/disk "$(device "<disk><source file='/no/disk'/><target dev='vda'/></disk>")"
 refused no.img "$(device "<disk type='volume'><source pool='images' volume='no.img'/>\
 <target dev='vda'/></disk>")"
+refused "does not fit" "$(device "<disk type='block'><source dev='/srv/images/link'/>\
+<target dev='vda'/></disk>")"
+refused 192.0.2.1 "$(device "<graphics type='vnc' listen='192.0.2.1'/>")"
 refused /no/dir "$(device "<serial type='pty'><log file='/no/dir/log'/></serial>")"
 refused /no/dir "$(device "<serial type='file'><source path='/no/dir/out'/></serial>")"
 
@@ -117,16 +121,16 @@ silent "the copy that Ferry kept does not make a broken file valid" "$(exits 5 v
 # Pacemaker calls stop with outdated parameters after a migration (tests/lab/t/parameters.t).
 edit "$(device "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>")"
 set -- config="$xml" stop_mode=checkpoint checkpoint_store=/srv/new
-saved() { ls /srv/new/*.json; }
 agent start "$@"
 returns "migrate_from finds the guest" 0 migrate_from "$@"
 returns "a stop with outdated parameters" 0 stop config=/old.xml stop_mode=destroy
-check "uses those of migrate_from" saved
+check "uses those of migrate_from" ls /srv/new/*.json
+agent stop "$@"
 returns "the guest is restored" 0 start "$@"
 said "its missing agent is reported" "agent is not connected"
 check "but not by libvirtd" not grep "agent is not responding" /var/log/libvirtd.log
 agent migrate_from "$@"
 agent reload-agent config="$xml" stop_mode=destroy
 returns "a stop after a reload" 0 stop config="$xml" stop_mode=destroy
-check "uses its own parameters" not saved
+check "uses its own parameters" not ls /srv/new/*.json
 tap_end
