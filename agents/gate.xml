@@ -24,14 +24,16 @@ the guest does not see.
 </parameter>
 <parameter name="domain" unique="0" required="1">
 <longdesc lang="en">
-Name of the guest's libvirt domain.
+Name of the guest's libvirt domain. If the guest that uses the gate has another name, that guest is
+paused and resumed instead, with a warning.
 </longdesc>
 <shortdesc lang="en">the guest behind the gate</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="hypervisor" unique="0" required="0">
 <longdesc lang="en">
-URI by which each node reaches its own libvirt, which runs the guest.
+URI by which each node reaches its own libvirt, which runs the guest. Only the system instance of
+the QEMU driver is supported: qemu:///system, optionally with a transport and parameters.
 </longdesc>
 <shortdesc lang="en">libvirt URI of this node</shortdesc>
 <content type="string" default="qemu:///system"/>

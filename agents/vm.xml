@@ -16,7 +16,10 @@ DRBD never has two Primaries: the guest arrives paused, the disk follows, and oc
 stamp on the disk shows that this copy of its memory belongs to it. allow-two-primaries stays off.
 
 The monitor reports a guest that its user has paused, or that is still paused behind its open gate, as degraded (190),
-not as failed: Pacemaker lists it, and leaves it alone.
+not as failed: Pacemaker lists it, and leaves it alone. The same goes for a guest that writes to an
+overlay instead of DRBD, and for an unknown state. Dumps, snapshots, backups and suspend to RAM are
+normal operation. A running guest is identified by the UUID that it had when it was started or
+found, so it is still monitored and stopped after its XML or these parameters were edited.
 
 A guest usually needs three resources: a promotable clone of ocf:ferry:drbd, an ocf:ferry:gate, and this one with
 allow-migrate=true. The file single-primary.crm among Ferry's examples has them and the constraints between them, ready
@@ -78,14 +81,15 @@ empty, because the DRBD resource names the nodes.
 </parameter>
 <parameter name="hypervisor" unique="0" required="0">
 <longdesc lang="en">
-URI by which each node reaches its own libvirt, which runs the guest.
+URI by which each node reaches its own libvirt, which runs the guest. Only the system instance of
+the QEMU driver is supported: qemu:///system, optionally with a transport and parameters.
 </longdesc>
 <shortdesc lang="en">libvirt URI of this node</shortdesc>
 <content type="string" default="qemu:///system"/>
 </parameter>
 <parameter name="stop_mode" unique="0" required="0" reloadable="1">
 <longdesc lang="en">
-How a stop ends the guest. shutdown asks the guest's operating system to power off, and ends the guest by force when
+How a stop ends the guest. shutdown asks the guest's operating system to power off, every 3 s, and ends the guest by force when
 only a fifth of the action's time, 30 s at most, is left. checkpoint saves the guest's RAM to checkpoint_store and ends
 the guest; the next start resumes it from there, unless the guest has run since. destroy ends the guest at once. Memory
 that is held for an unfinished move is saved on the node whatever stop_mode says; if that fails, on_full decides. While

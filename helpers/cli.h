@@ -98,6 +98,9 @@ int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struc
 /* A valid name (name_valid). */
 int cli_get_name(const struct cli *c, const char *option, const char **ret_value,
 		 struct ferry_error *e);
+/* The name of a libvirt domain (domain_name_valid). */
+int cli_get_domain(const struct cli *c, const char *option, const char **ret_value,
+		   struct ferry_error *e);
 /* Valid names with blanks between them, NULL if not given. */
 int cli_get_names(const struct cli *c, const char *option, const char **ret_value,
 		  struct ferry_error *e);
@@ -106,7 +109,7 @@ int cli_get_path(const struct cli *c, const char *option, const char **ret_value
 		 struct ferry_error *e);
 /* Where checkpoints are kept (lib/model/store_name.h). */
 int cli_get_store(const struct cli *c, const char *option, const char **ret_value, struct ferry_error *e);
-/* The URI of a libvirt on this node: SCHEME:///... */
+/* The URI of the system instance of libvirt's QEMU driver on this node. */
 int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
 		struct ferry_error *e);
 bool cli_agent(const struct cli *c);	/* --agent was given */

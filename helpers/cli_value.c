@@ -239,6 +239,19 @@ int cli_get_name(const struct cli *c, const char *option, const char **ret_value
 	return 0;
 }
 
+int cli_get_domain(const struct cli *c, const char *option, const char **ret_value,
+		   struct ferry_error *e)
+{
+	const char *value = cli_get(c, option);
+
+	if (!value)
+		return cli_missing(c, option, "NAME", e);
+	if (!domain_name_valid(value))
+		return cli_refuse(c, option, e, DOMAIN_NAME_RULE);
+	*ret_value = value;
+	return 0;
+}
+
 int cli_get_names(const struct cli *c, const char *option, const char **ret_value,
 		  struct ferry_error *e)
 {
@@ -283,6 +296,15 @@ int cli_get_path(const struct cli *c, const char *option, const char **ret_value
 	return 0;
 }
 
+/* Only this driver's guests have their status and pid files where Ferry looks for them. */
+static bool is_system_qemu(const char *uri)
+{
+	const char *path = strstr(uri, ":///");
+
+	return (strncmp(uri, "qemu:", 5) == 0 || strncmp(uri, "qemu+", 5) == 0) &&
+	       (strcmp(path, ":///system") == 0 || strncmp(path, ":///system?", 11) == 0);
+}
+
 int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
 		struct ferry_error *e)
 {
@@ -297,6 +319,8 @@ int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
 	    !is_printable(value) || strchr(value, ' '))
 		return cli_refuse(c, option, e,
 				  "give the URI of this node's own libvirt, without a host in it, such as qemu:///system");
+	if (!is_system_qemu(value))
+		return cli_refuse(c, option, e, "this driver is not supported; use qemu:///system");
 	*ret_value = value;
 	return 0;
 }

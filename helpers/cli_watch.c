@@ -19,6 +19,7 @@ static struct {
 	const struct cli_watch *w;
 	char step[2][64];
 	volatile sig_atomic_t current;
+	pid_t pid;	/* of the action itself */
 	timer_t timer;
 	bool armed;
 } watch;
@@ -144,6 +145,8 @@ static void inject_fault(const char *program, const char *name)
 	do_stop = strncmp(what, "stop", 4) == 0;
 	free(what);
 	unlink(path);
+	if (do_kill && strcmp(watch.w->trace.verb, "stop") == 0)	/* not only its child */
+		kill(watch.pid, SIGKILL);
 	if (do_kill)
 		kill(getpid(), SIGKILL);
 	if (do_stop)
@@ -169,6 +172,7 @@ static void on_step(void *arg, const char *name, const char *detail)
 void cli_watch_begin(const struct cli_watch *w)
 {
 	watch.w = w;
+	watch.pid = getpid();
 	step_set_sink(on_step, (void *)w);
 	arm(w->after_ms);
 }

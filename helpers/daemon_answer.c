@@ -35,7 +35,7 @@ static struct json_object *who(struct daemon *d, struct json_object *question)
 	char domain[NAME_SIZE];
 	size_t n;
 
-	if (json_read_string(question, "domain", name_valid, domain, sizeof domain, &e) < 0)
+	if (json_read_string(question, "domain", domain_name_valid, domain, sizeof domain, &e) < 0)
 		return refusal(&e);
 	n = holdings_who(&d->table, domain, found, TOLD_MAX);
 	list = json_object_new_array();
@@ -67,7 +67,7 @@ static struct json_object *forget(struct daemon *d, struct json_object *question
 	ferry_autofree char *text = NULL;
 	struct json_object *o;
 
-	if (json_read_string(question, "domain", name_valid, m.domain, sizeof m.domain, &e) < 0 ||
+	if (json_read_string(question, "domain", domain_name_valid, m.domain, sizeof m.domain, &e) < 0 ||
 	    json_read_u64(question, "epoch", UINT64_MAX, &m.epoch, &e) < 0)
 		return refusal(&e);
 	if (!group_joined(d->group))

@@ -9,6 +9,7 @@
 #include "lib/action/gate_action.h"
 #include "lib/action/gate_status.h"
 #include "lib/base/log.h"
+#include "lib/edge/virt.h"
 #include "lib/model/ocf.h"
 
 #define GATE_COMMON "hypervisor node"
@@ -28,7 +29,7 @@ static int read_opts(const struct cli *c, struct gate_opts *o, struct ferry_erro
 	int r = cli_get_name(c, "drbd-resource", &o->resource, e);
 
 	if (r == 0 && cli_get(c, "domain"))
-		r = cli_get_name(c, "domain", &o->domain, e);
+		r = cli_get_domain(c, "domain", &o->domain, e);
 	if (r == 0)
 		r = cli_get_uri(c, "hypervisor", &o->hypervisor, e);
 	o->node = cli_node(c);
@@ -43,25 +44,30 @@ static int verb_open(const struct cli *c, int *ret_code, struct ferry_error *e)
 	int r = read_opts(c, &o, e);
 
 	(void)ret_code;
-	return r < 0 ? r : gate_open(&o, e);
+	if (r < 0)
+		return r;
+	gate_find_guest(&o);
+	return gate_open(&o, e);
 }
 
 static int verb_close(const struct cli *c, int *ret_code, struct ferry_error *e)
 {
-	struct gate_opts o = { 0 };
+	struct gate_opts o = { .hypervisor = VIRT_SYSTEM_URI };
 	int r = read_opts(c, &o, e);
 
 	(void)ret_code;
 	if (r == 0 && !o.domain)
-		r = cli_get_name(c, "domain", &o.domain, e);	/* reports that it is missing */
+		r = cli_get_domain(c, "domain", &o.domain, e);	/* reports that it is missing */
 	/* A failed stop would get the node fenced, and the gate is known by its resource alone. */
 	if (r < 0 && o.resource && cli_agent(c)) {
-		log_warning("%s; closing the gate without pausing the guest", e->text);
+		log_warning("%s; closing the gate without it", e->text);
 		error_clear(e);
-		o.domain = NULL;
 		r = 0;
 	}
-	return r < 0 ? r : gate_close(&o, e);
+	if (r < 0)
+		return r;
+	gate_find_guest(&o);
+	return gate_close(&o, e);
 }
 
 static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *e)
@@ -69,7 +75,15 @@ static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *
 	struct gate_opts o = { 0 };
 	int r = read_opts(c, &o, e);
 
-	return r < 0 ? r : gate_monitor(&o, ret_code, e);
+	if (o.resource && o.probe)
+		gate_find_guest(&o);
+	if (r == 0)
+		return gate_monitor(&o, ret_code, e);
+	/* An invalid domain or hypervisor must not have an open gate taken for stopped. */
+	if (!o.resource || gate_monitor(&o, ret_code, NULL) < 0 || *ret_code == OCF_NOT_RUNNING)
+		return r;
+	*ret_code = OCF_DEGRADED;
+	return 0;
 }
 
 static json_object *text_or_null(const char *text)

@@ -9,8 +9,8 @@
 #include "helpers/vm_options.h"
 #include "helpers/vm_stop_params.h"
 #include "lib/action/vm.h"
+#include "lib/action/vm_identity.h"
 #include "lib/base/log.h"
-#include "lib/edge/proc.h"
 #include "lib/model/ocf.h"
 
 static int verb_start(const struct cli *c, int *ret_code, struct ferry_error *e)
@@ -33,28 +33,48 @@ static void try_way(const struct cli *c, struct vm_opts *o)
 		log_warning("%s", why.text);
 }
 
+/* An invalid name, path or URI is an error only if the guest is not here; else it is left in BAD. */
+static int read_for_running(const struct cli *c, struct vm_opts *o, struct ferry_error *bad,
+			    struct ferry_error *e)
+{
+	if (vm_read_opts(c, o, bad) < 0 && vm_is_absent(o))
+		return error_set(e, bad->code, bad->err, "%s", bad->text);
+	if (!o->hypervisor)
+		o->hypervisor = VIRT_SYSTEM_URI;
+	return 0;
+}
+
 static int verb_stop(const struct cli *c, int *ret_code, struct ferry_error *e)
 {
+	struct ferry_error bad = FERRY_ERROR_INIT;
 	struct vm_opts o;
-	int r = vm_read_opts(c, &o, e);
+	int r = read_for_running(c, &o, &bad, e);
 
 	(void)ret_code;
-	if (r == 0)
-		try_way(c, &o);
-	return r < 0 ? r : vm_stop(&o, e);
+	if (r < 0)
+		return r;
+	if (bad.code)
+		log_warning("%s; stopping the guest without it", bad.text);
+	try_way(c, &o);
+	return vm_stop(&o, e);
 }
 
 static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *e)
 {
+	struct ferry_error bad = FERRY_ERROR_INIT;
 	const char *word = "";
 	struct vm_opts o;
 	int64_t level;
-	int r = vm_read_opts(c, &o, e);
+	int r = read_for_running(c, &o, &bad, e);
 
 	if (r == 0)
 		r = cli_get_int(c, "level", 0, 20, &level, e);
 	if (r == 0)
 		r = vm_monitor(&o, level >= 10, ret_code, &word, e);
+	if (r == 0 && bad.code && *ret_code == OCF_SUCCESS) {
+		*ret_code = OCF_DEGRADED;
+		error_set(e, OCF_DEGRADED, 0, "%s", bad.text);
+	}
 	if (r == 0)
 		cli_answer(c, "state", json_object_new_string(word));
 	return r;
@@ -172,12 +192,13 @@ static const struct cli_parameter parameters[] = {
 	{ NULL, NULL },
 };
 
-/* No guest can have an invalid name; for a valid one /proc shows whether its QEMU runs. */
 static bool nothing_here(const struct cli *c)
 {
-	const char *domain;
+	struct findings ignored = FINDINGS_INIT;
+	struct vm_opts o;
 
-	return cli_get_name(c, "domain", &domain, NULL) < 0 || proc_find_qemu(domain, NULL) == 0;
+	vm_collect_opts(c, &o, &ignored);
+	return vm_is_absent(&o);
 }
 
 static const struct cli_program program = {

@@ -36,7 +36,7 @@ static int read_place(const struct cli *c, struct place *p, struct ferry_error *
 	if (r == 0)
 		r = checkpoint_store(&name, cli_deadline(c), p->path, &p->store, e);
 	if (r == 0 && cli_get(c, "domain"))
-		r = cli_get_name(c, "domain", &p->domain, e);
+		r = cli_get_domain(c, "domain", &p->domain, e);
 	return r;
 }
 

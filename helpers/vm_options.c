@@ -118,7 +118,8 @@ static void read_checkpoint(const struct cli *c, struct vm_opts *o, struct findi
 void vm_collect_opts(const struct cli *c, struct vm_opts *o, struct findings *f)
 {
 	memset(o, 0, sizeof *o);
-	o->domain = name(c, "domain", f);
+	if (cli_get(c, "domain"))
+		cli_get_domain(c, "domain", &o->domain, findings_next(f));
 	o->instance = name(c, "instance", f);
 	o->gate = name(c, "gate", f);
 	cli_get_path(c, "config", &o->config, findings_next(f));

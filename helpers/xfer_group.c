@@ -75,7 +75,7 @@ int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *e)
 	struct json_object *list;
 	const char *domain;
 	size_t n = 0;
-	int r = cli_get_name(c, "domain", &domain, e);
+	int r = cli_get_domain(c, "domain", &domain, e);
 
 	(void)ret_code;
 	if (r == 0)
@@ -105,7 +105,7 @@ int xfer_forget(const struct cli *c, int *ret_code, struct ferry_error *e)
 	const char *domain;
 	uint64_t told = 0;
 	int64_t epoch = 0;
-	int r = cli_get_name(c, "domain", &domain, e);
+	int r = cli_get_domain(c, "domain", &domain, e);
 
 	(void)ret_code;
 	if (r == 0)

@@ -30,6 +30,8 @@ libferry_model_a_SOURCES = \
 	lib/model/content_size.h \
 	lib/model/domlog.c \
 	lib/model/domlog.h \
+	lib/model/domstate.c \
+	lib/model/domstate.h \
 	lib/model/domstatus.c \
 	lib/model/domstatus.h \
 	lib/model/domxml.c \
@@ -308,6 +310,10 @@ libferry_action_a_SOURCES = \
 	lib/action/vm_ctx.c \
 	lib/action/vm_form.c \
 	lib/action/vm_form.h \
+	lib/action/vm_identity.c \
+	lib/action/vm_identity.h \
+	lib/action/vm_live.c \
+	lib/action/vm_live.h \
 	lib/action/vm_managed.c \
 	lib/action/vm_managed.h \
 	lib/action/vm_monitor.c \

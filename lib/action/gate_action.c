@@ -9,6 +9,7 @@
 #include "lib/action/guest_release.h"
 #include "lib/action/vm.h"
 #include "lib/action/vm_settle.h"
+#include "lib/base/cleanup.h"
 #include "lib/base/log.h"
 #include "lib/edge/bounded.h"
 #include "lib/edge/dm.h"
@@ -17,6 +18,7 @@
 #include "lib/edge/proc.h"
 #include "lib/edge/stamp_io.h"
 #include "lib/edge/start_file.h"
+#include "lib/edge/virt_status.h"
 #include "lib/model/ocf.h"
 
 #define CLOSE_MAX_MS 30000	/* a stop keeps half of its time for closing, at most this */
@@ -25,6 +27,29 @@ struct gates {
 	struct dm_gate g[DRBD_MAX_VOLUMES];
 	unsigned int n;
 };
+
+void gate_find_guest(struct gate_opts *o)
+{
+	ferry_autoclosedir DIR *dir = NULL;
+	struct domstatus s;
+
+	if (o->domain && virt_status_active(o->domain, &s)) {
+		if (strcmp(s.gate, o->resource) == 0)
+			return;
+		log_warning("domain='%s' does not use the gate of '%s', and is left alone", o->domain,
+			    o->resource);
+		o->domain = NULL;
+	}
+	while (virt_status_next(&dir, &s)) {
+		if (strcmp(s.gate, o->resource) != 0)
+			continue;
+		log_warning("the guest behind the gate of '%s' is '%s': set domain to that",
+			    o->resource, s.name);
+		memcpy(o->found, s.name, sizeof o->found);
+		o->domain = o->found;
+		return;
+	}
+}
 
 /* Let the guest behind the gate run, if there is one here. */
 static int release_guest(const struct gate_opts *o, int stamp_minor, struct ferry_error *e)
@@ -40,7 +65,7 @@ static int release_guest(const struct gate_opts *o, int stamp_minor, struct ferr
 	if (pid < 0)
 		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s", strerror(-pid));
 	if (pid == 0) {
-		log_info("%s: no guest %s here", o->resource, o->domain);
+		log_info("%s: no guest here", o->resource);
 		return 0;
 	}
 	/* The move's own action has already resumed the guest, and this start only confirms that. It must not fail because libvirtd is being

@@ -12,12 +12,17 @@
 
 struct gate_opts {
 	const char *resource;
-	const char *domain;	/* the guest behind it */
+	const char *domain;	/* the guest behind it; NULL: none is known */
+	char found[NAME_SIZE];	/* storage for DOMAIN, see gate_find_guest() */
 	const char *hypervisor;	/* libvirt URI */
 	const char *node;	/* this node's name in the cluster */
 	bool probe;		/* monitor: Pacemaker's probe, whose answer it will believe */
 	struct ferry_deadline deadline;
 };
+
+/* Correct O->domain: the gate's guest is the one whose disks are on it, whatever its name. A running
+ * guest that does not use the gate never is. Reads only libvirt's status files. */
+void gate_find_guest(struct gate_opts *o);
 
 /* Open every volume's gate (role Primary and sizes checked first), drop caches, then resume the guest if Ferry holds it here and the stamp entitles it to run
  * (guest_let_run). Without a guest here, only open. */

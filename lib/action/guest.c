@@ -184,15 +184,15 @@ int guest_let_run(struct virt_conn *c, struct virt_dom *dom, const struct guest_
 
 	if (r < 0)
 		return r;
+	if (domstate_leave_alone(info.run) &&
+	    (info.mark.state == MARK_RUNNING || (info.mark.state == MARK_NONE && !w->resource))) {
+		log_info("%s is %s: left as it is", info.name, virt_run_name(info.run));
+		return 0;
+	}
 	switch (info.run) {
 	case VIRT_RUNNING:
 	case VIRT_PAUSED_IOERROR:
-		break;
 	case VIRT_PAUSED_USER:
-		if (info.mark.state == MARK_RUNNING) {
-			log_info("%s is paused by its user: left as it is", info.name);
-			return 0;
-		}
 		break;
 	default:
 		return error_set(e, OCF_ERR_GENERIC, EAGAIN, "'%s' cannot be let run: it is %s",

@@ -31,7 +31,7 @@ struct guest_where {
  * - running already on its own nonce: nothing to do, or a claim cut short is finished.
  * - held, reserved, or paused by an I/O error: by verdict_of(): advance and resume / discard and
  *   boot anew / refuse with the guest left paused, its memory kept, and a reason with a cure.
- * - paused by the user (mark "running"): left alone.
+ * - paused by the user or for a job, or suspended to RAM (mark "running"): left alone.
  * The claim: nonce into the mark, then the stamp, then resume, then mark "running"; killed
  * anywhere in between, a second call finishes.
  */

@@ -160,7 +160,7 @@ bool guest_runs_by_files(const char *domain, pid_t pid, const struct guest_where
 	struct stamp s;
 	bool there = false;
 
-	return virt_status_read(domain, &d) == 0 && d.pid == pid && strcmp(d.state, "running") == 0 && !d.frozen && d.mark.state == MARK_RUNNING &&
+	return virt_status_read(domain, &d) == 0 && d.pid == pid && d.run == VIRT_RUNNING && !d.frozen && d.mark.state == MARK_RUNNING &&
 	       guest_read_stamp(w, &d.mark, &there, &s, NULL) == 0 && there && strcmp(s.node, w->node) == 0 &&
 	       verdict_of(&d.mark, d.uuid, &s) == VERDICT_RUN_ORIGINAL;
 }

@@ -42,6 +42,12 @@ int peer_open(const struct vm_opts *o, const char *node, const char *domain, str
 		r = virt_lookup(p.conn, domain, &p.dom, e);
 	if (r == 0 && p.dom)
 		r = virt_look(p.dom, &p.info, e);
+	if (r == 0 && p.info.run == VIRT_OFF && o->uuid) {
+		virt_dom_free(p.dom);
+		r = virt_lookup_active(p.conn, o->uuid, o->config, &p.dom, e);
+		if (r == 0 && p.dom)
+			r = virt_look(p.dom, &p.info, e);
+	}
 	*ret_peer = p;
 	return r;
 }

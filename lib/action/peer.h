@@ -11,6 +11,7 @@
 /*
  * Ask NODE's libvirt for the state of DOMAIN; VIRT_OFF if there is no such domain. A child process asks, so a libvirtd that accepts the
  * connection and never answers cannot block this one: -ETIMEDOUT at D. On any error the state is not known.
+ * With O->uuid, the guest is also found under another name, which *ret_info then tells.
  * SAVED (may be NULL): if the guest is off there, also look for memory that was saved there, over the same connection (saved_look()), for a few
  * seconds at most.
  */

@@ -67,7 +67,8 @@ static int ask(struct vm_ctx *v, const struct vm_opts *o, const char *node, stru
 	case VIRT_OFF:
 		return 0;
 	case VIRT_PAUSED_USER:
-		if (info.mark.state == MARK_HELD) {
+		/* Under another name it is resumed only where it is: it may be another guest. */
+		if (info.mark.state == MARK_HELD && strcmp(info.name, v->domain) == 0) {
 			r = fetch(v, o, node, e);
 			return r < 0 ? r : 1;
 		}
@@ -77,11 +78,16 @@ static int ask(struct vm_ctx *v, const struct vm_opts *o, const char *node, stru
 	case VIRT_PAUSED_MOVING:
 		return error_set(e, OCF_ERR_GENERIC, EAGAIN, "'%s' is being moved to or from %s", v->domain,
 				 node);
+	case VIRT_PAUSED_JOB:
+		if (info.mark.state == MARK_HELD)
+			return error_set(e, OCF_ERR_GENERIC, EAGAIN, "'%s' is being saved on %s",
+					 v->domain, node);
+		break;
 	default:
 		break;
 	}
 	return error_set(e, OCF_ERR_GENERIC, EBUSY,
-			 "'%s' is %s on %s: it is not started a second time; stop it there first", v->domain,
+			 "'%s' is %s on %s: it is not started a second time; stop it there first", info.name,
 			 virt_run_name(info.run), node);
 }
 

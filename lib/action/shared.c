@@ -33,7 +33,8 @@ bool shared_may_run(const struct vm_opts *o, const char *node)
 
 static bool ran(enum virt_run run)
 {
-	return run == VIRT_RUNNING || run == VIRT_PAUSED_IOERROR || run == VIRT_SHUTTING_DOWN;
+	return run == VIRT_RUNNING || run == VIRT_PAUSED_IOERROR || run == VIRT_SHUTTING_DOWN ||
+	       run == VIRT_PAUSED_JOB || run == VIRT_PMSUSPENDED;
 }
 
 /* 0: not there, -EAGAIN: no answer, other -errno: it is there. */
@@ -46,8 +47,8 @@ static int ask(struct vm_ctx *v, const char *node, struct ferry_deadline until, 
 	if (info.run == VIRT_OFF || (info.run == VIRT_PAUSED_USER && info.mark.state == MARK_RESERVED))
 		return 0;
 	return error_set(e, OCF_ERR_GENERIC, EBUSY,
-			 "'%s' is %s on %s: it is not started a second time; stop it there first", v->domain,
-			 virt_run_name(info.run), node);
+			 "'%s' is %s on %s: it is not started a second time; stop it there first",
+			 info.name[0] ? info.name : v->domain, virt_run_name(info.run), node);
 }
 
 int shared_alone(struct vm_ctx *v, struct ferry_deadline until, struct saved *saved, struct ferry_error *e)

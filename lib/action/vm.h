@@ -20,6 +20,7 @@ enum vm_stop_mode { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT, VM_STOP_DESTROY };
 struct vm_opts {
 	const char *domain;	/* name of the domain; NULL: read from CONFIG */
 	const char *config;	/* path of its XML; NULL: the domain is defined in libvirt */
+	const char *uuid;	/* set by start: peers are searched by it (may be "") and by CONFIG, too */
 	const char *gate;	/* DRBD resource of its gate; NULL: its storage needs none */
 	const char *hypervisor;	/* libvirt URI of this node */
 	const char *node;	/* this node's name */
@@ -53,7 +54,8 @@ int vm_start(const struct vm_opts *o, struct ferry_error *e);
 /* Stop the guest as stop_mode says; 0: proved gone. Held memory is saved in any mode; if that fails it is given up, unless on_full=fail. */
 int vm_stop(const struct vm_opts *o, struct ferry_error *e);
 /* *ret_code: 0; 7 (no QEMU of it is here, or only a copy that is still arriving); 1; or 190 with the reason in E: the guest is paused, by its user, by
- * a failed move or behind an open gate, or its file systems are frozen. DEEP: always ask libvirt. WORD (may be NULL) gets a static word for the state. */
+ * a failed move or behind an open gate, its file systems are frozen, it writes past DRBD, or libvirt does not answer.
+ * DEEP: always ask libvirt. WORD (may be NULL) gets a static word for the state. */
 int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **ret_word,
 	       struct ferry_error *e);
 /* Move the running (or held) guest to node TARGET. On failure the guest is here again, or E says where its memory is. The work is done by a detached
@@ -72,6 +74,8 @@ int vm_discard(const struct vm_opts *o, struct ferry_error *e);
 struct vm_ctx {
 	const struct vm_opts *o;
 	char domain[NAME_SIZE];
+	char uuid[UUID_SIZE];		/* of the guest that is here, else from CONFIG; "" if not known */
+	char gate[NAME_SIZE];		/* vm_identify(): the gate that it really uses; "" if none is seen */
 	char *xml;			/* from CONFIG, or from the copy that Ferry kept of it; NULL without one */
 	size_t xml_len;
 	struct ferry_error config_why;	/* what is wrong with CONFIG; code 0 if nothing is */
@@ -79,13 +83,14 @@ struct vm_ctx {
 	struct guest_where where;	/* vm_ctx_disk() fills its stamp_minor */
 	struct shared_place shared;	/* valid if where.shared */
 	struct ferry_deadline patience;	/* how long vm_ctx_connect() waits for a libvirtd that is down; initially not at all */
+	struct ferry_deadline grace;	/* stop: a guest that has not shut down by then is destroyed */
 	struct virt_conn *conn;		/* NULL until vm_ctx_connect */
 	struct virt_dom *dom;		/* NULL: no such domain */
 	struct virt_info info;		/* VIRT_OFF without a domain */
 };
 
 /* The guest's name, from --domain or the configuration. A configuration that this node has lost is
- * taken from the copy that Ferry kept; without one, the name is that of the guest here that was started from it. */
+ * taken from the copy that Ferry kept. To act on a guest, use vm_identify() instead. */
 int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e);
 /* The value of v->patience for an action that must save or end a guest once libvirt answers: it leaves time for that. */
 struct ferry_deadline vm_patience(const struct vm_opts *o);

@@ -8,6 +8,7 @@
 #include "lib/action/handoff.h"
 #include "lib/action/vm.h"
 #include "lib/action/vm_config.h"
+#include "lib/action/vm_identity.h"
 #include "lib/action/vm_settle.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/log.h"
@@ -22,15 +23,13 @@ static int check_arrived(const struct vm_ctx *v, const char *source, struct ferr
 {
 	const struct virt_info *i = &v->info;
 
-	if (i->run == VIRT_RUNNING)
+	if (i->run == VIRT_RUNNING || (!v->o->gate && domstate_leave_alone(i->run)))
 		return 0;
 	if (i->run == VIRT_OFF)
 		return error_set(e, OCF_ERR_GENERIC, ENOENT, "'%s' has not arrived on this node", v->domain);
 	if (i->run != VIRT_PAUSED_USER)
 		return error_set(e, OCF_ERR_GENERIC, EIO, "'%s' has arrived, but it is %s", v->domain,
 				 virt_run_name(i->run));
-	if (!v->o->gate)	/* its user had paused it */
-		return 0;
 	if (i->mark.state != MARK_HELD && i->mark.state != MARK_RESERVED)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL,
 				 "'%s' is paused here without Ferry's mark: it is not the copy of a move", v->domain);
@@ -79,6 +78,7 @@ static int close_old_record(const struct vm_ctx *v, struct ferry_error *e)
 /* What can wait until the guest runs; after an early hand-off it already does. */
 static void note_arrival(struct vm_ctx *v)
 {
+	vm_identity_record(v);
 	vm_plan_release(v);
 	if (!v->o->gate)
 		guest_tell_arrival(v->dom, v->o->downtime_ms);
@@ -92,7 +92,7 @@ int vm_migrate_from(const struct vm_opts *o, const char *source, struct ferry_er
 	const bool early = taking != NULL;	/* then handoff_take_end() resumes the guest */
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct vm_ctx v;
-	int taken, r = vm_ctx_init(&v, o, e);
+	int taken, r = vm_identify(&v, o, e);
 
 	v.patience = o->deadline;
 	if (r == 0)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "lib/action/vm_config.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,8 +8,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/io.h"
 #include "lib/base/log.h"
-#include "lib/edge/proc.h"
-#include "lib/model/domstatus.h"
 #include "lib/model/ocf.h"
 
 #define KEPT_DIR "/var/lib/ferry/config"
@@ -81,35 +78,6 @@ int vm_config_load(struct vm_ctx *v, struct domxml **ret_dom, struct ferry_error
 		return 0;
 	}
 	return error_set(e, why->code, why->err, "%s", why->text);
-}
-
-/* Does libvirt's status file FILE describe a guest that was started from PATH and whose QEMU is here? It is put into *S. */
-static bool is_from(const char *file, const char *path, struct domstatus *s)
-{
-	char full[sizeof VIRT_STATUS_DIR + 1 + sizeof ((struct dirent *)NULL)->d_name];
-	ferry_autofree char *xml = NULL;
-	size_t len;
-
-	snprintf(full, sizeof full, VIRT_STATUS_DIR "/%s", file);
-	return io_read_file(full, 2 * DOMXML_MAX, &xml, &len) == 0 && domstatus_parse(xml, len, s, NULL) == 0 &&
-	       strcmp(s->origin.path, path) == 0 && proc_is_qemu_of(s->pid, s->name, s->uuid);
-}
-
-int vm_config_find(const char *path, char *ret_name, size_t size)
-{
-	ferry_autoclosedir DIR *dir = opendir(VIRT_STATUS_DIR);
-	const struct dirent *entry;
-	struct domstatus s;
-
-	while (dir && (entry = readdir(dir))) {
-		const char *dot = strrchr(entry->d_name, '.');
-
-		if (dot && strcmp(dot, ".xml") == 0 && is_from(entry->d_name, path, &s)) {
-			snprintf(ret_name, size, "%s", s.name);
-			return 0;
-		}
-	}
-	return -ENOENT;
 }
 
 int vm_config_with_origin(const struct vm_ctx *v, char **ret_xml, struct ferry_error *e)

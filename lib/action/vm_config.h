@@ -13,9 +13,6 @@
 /* Load the file, or else the kept copy, into V->xml and *RET_DOM, which the caller frees. V->config_why tells what is wrong with the
  * file. */
 int vm_config_load(struct vm_ctx *v, struct domxml **ret_dom, struct ferry_error *e);
-/* Find the name of the guest that is here and was started, on whichever node, from the file PATH: 0 or -ENOENT. Does not need
- * libvirtd. */
-int vm_config_find(const char *path, char *ret_name, size_t size);
 /* V->xml with a note of its origin, to create the guest from; caller frees. */
 int vm_config_with_origin(const struct vm_ctx *v, char **ret_xml, struct ferry_error *e);
 /* The guest is here: if its file, or its definition in libvirt, is missing on this node or the file is empty, recreate it from the

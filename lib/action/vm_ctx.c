@@ -19,7 +19,6 @@
 
 int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e)
 {
-	char found[NAME_SIZE];
 	ferry_autofree struct domxml *d = NULL;
 	int r;
 
@@ -35,19 +34,21 @@ int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e
 		return 0;
 	}
 	r = vm_config_load(v, &d, e);
-	if (r < 0 && (o->domain || vm_config_find(o->config, found, sizeof found) == 0)) {
+	if (r < 0 && o->domain) {
 		/* There is neither file nor copy, but the guest's name is known, so it can be monitored and stopped. */
 		error_clear(e);
-		snprintf(v->domain, sizeof v->domain, "%s", o->domain ? o->domain : found);
+		snprintf(v->domain, sizeof v->domain, "%s", o->domain);
 		log_warning("%s; going on for '%s' without it", v->config_why.text, v->domain);
 		return 0;
 	}
-	if (r == 0 && o->domain && strcmp(o->domain, d->name) != 0)
+	if (r < 0)
+		return r;
+	memcpy(v->domain, d->name, sizeof v->domain);
+	memcpy(v->uuid, d->uuid, sizeof v->uuid);
+	if (o->domain && strcmp(o->domain, d->name) != 0)
 		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL,
 			      "domain='%s' but config='%s' describes '%s': make them agree, or leave domain away",
 			      o->domain, o->config, d->name);
-	if (r == 0)
-		memcpy(v->domain, d->name, sizeof v->domain);
 	return r;
 }
 

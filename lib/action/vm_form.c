@@ -49,6 +49,9 @@ struct domxml *vm_form_parse(const struct vm_opts *o, const char *xml, size_t le
 		e->code = OCF_ERR_INSTALLED;
 		return NULL;
 	}
+	if (!domain_name_valid(d->name))
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL, "<name>%s</name>: " DOMAIN_NAME_RULE,
+			  d->name);
 	if (o->gate)
 		domxml_check_gated(d, o->gate, f);
 	vm_checkpoint_check_domain(o, d, findings_next(f));

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * vm monitor. For a healthy guest it reads only libvirt's status file and /proc, which takes a few milliseconds and no child process. It asks libvirt if in
- * doubt, under the helper's watchdog.
+ * doubt, in a child process.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -10,11 +10,14 @@
 
 #include "lib/action/guest_agent.h"
 #include "lib/action/vm.h"
+#include "lib/action/vm_identity.h"
+#include "lib/action/vm_live.h"
 #include "lib/action/vm_pause.h"
 #include "lib/action/vm_settle.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/io.h"
 #include "lib/base/log.h"
+#include "lib/edge/bounded.h"
 #include "lib/edge/cluster.h"
 #include "lib/edge/dm.h"
 #include "lib/edge/history.h"
@@ -28,27 +31,22 @@
 #define RESUME_MS 500	/* ... this far apart */
 #define FORGET_MS 5000
 #define SETTLE_MS 5000
+#define ANSWER_SHARE 8	/* of the time, kept back in case libvirt hangs, ... */
+#define ANSWER_MS 2000	/* ... but at most this */
 
-/* True when the files prove it healthy; nothing else is decided here. *RET_HELD: Ferry holds it. */
-static bool healthy_by_files(const struct vm_ctx *v, bool *ret_held)
+/* Paused by Ferry. */
+static bool is_held(enum virt_run run, const struct mark *m)
 {
-	struct domstatus s;
-
-	if (virt_status_read(v->domain, &s) < 0 || !proc_is_qemu_of(s.pid, s.name, s.uuid))
-		return false;
-	if (strcmp(s.state, "running") == 0)
-		return !s.frozen;
-	*ret_held = strcmp(s.state, "paused") == 0 && strcmp(s.reason, "user") == 0 &&
-		    (s.mark.state == MARK_HELD || s.mark.state == MARK_RESERVED);
-	return *ret_held;
+	return run == VIRT_PAUSED_USER && (m->state == MARK_HELD || m->state == MARK_RESERVED);
 }
 
 /* Is the guest held behind an open gate, with no restore under way? Does not ask libvirt, because whoever opened the gate may be waiting for libvirt, too. */
 static bool stands_open(const struct vm_ctx *v)
 {
-	bool held = false;
+	struct domstatus s;
 
-	return v->o->gate && dm_gate_all(v->o->gate) == GATE_OPEN && !start_locked(v->domain) && healthy_by_files(v, &held) && held;
+	return v->o->gate && dm_gate_all(v->o->gate) == GATE_OPEN && !start_locked(v->domain) &&
+	       virt_status_active(v->domain, &s) && is_held(s.run, &s.mark);
 }
 
 /* Whoever opens or closes the gate takes care of the guest within a moment, or a little later on a busy node. If the guest is still held when the cluster is
@@ -104,13 +102,52 @@ static bool paused_for_a_move(struct vm_ctx *v, int *ret_code, struct ferry_erro
 	return true;
 }
 
-static int by_libvirt(struct vm_ctx *v, int *ret_code, const char **ret_word, struct ferry_error *e)
+/* The exit code for a guest in this state; E gets the reason for 1 and 190. */
+static int judge(const struct vm_ctx *v, enum virt_run run, const struct mark *mark,
+		 struct ferry_error *e)
 {
+	const int code = domstate_monitor_code(run);
 	struct move m;
+
+	if (is_held(run, mark))
+		return OCF_SUCCESS;
+	if (run == VIRT_PAUSED_IOERROR && gate_is_shut(v)) {
+		log_warning("%s waits for its gate, which is not open", v->domain);
+		return OCF_SUCCESS;
+	}
+	/* A guest that is leaving is still ours. */
+	if (run == VIRT_PAUSED_MOVING && move_file_read(v->domain, &m, NULL) == 0 &&
+	    m.phase != MOVE_NONE && proc_alive(m.qemu_pid, m.qemu_start))
+		return OCF_SUCCESS;
+	if (run == VIRT_OFF && vm_find_qemu(v) != 0) {
+		error_set(e, OCF_ERR_GENERIC, EIO,
+			  "libvirt does not know '%s', but a QEMU process of it is here: restart libvirtd, or end that process",
+			  v->domain);
+		return OCF_ERR_GENERIC;
+	}
+	if (run == VIRT_PAUSED_USER)
+		error_set(e, code, 0, "'%s' is paused by its user; to let it go on: virsh resume %s",
+			  v->domain, v->domain);
+	else if (code == OCF_DEGRADED || code == OCF_ERR_GENERIC)
+		error_set(e, code, EIO, "'%s' is %s; see virsh domstate --reason", v->domain,
+			  virt_run_name(run));
+	return code;
+}
+
+struct result {
+	int code;
+	enum virt_run run;
+	struct ferry_error reason;
+};
+
+/* For bounded(). Fails only if libvirt does not answer. */
+static int ask_libvirt(void *arg, void *reply, struct ferry_error *e)
+{
+	struct vm_ctx *v = arg;
+	struct result *res = reply;
+	struct domstatus s;
 	int r = vm_ctx_connect(v, e);
 
-	if (r < 0)
-		return r;
 	/* A gate that was just opened resumes its guest within a moment: not a failure yet. */
 	for (int i = 0; r == 0 && v->info.run == VIRT_PAUSED_IOERROR && v->o->gate && i < RESUME_TRIES && !gate_is_shut(v); i++) {
 		deadline_sleep(v->o->deadline, RESUME_MS);
@@ -118,50 +155,63 @@ static int by_libvirt(struct vm_ctx *v, int *ret_code, const char **ret_word, st
 	}
 	if (r < 0)
 		return r;
-	*ret_word = virt_run_name(v->info.run);
-	if (paused_for_a_move(v, ret_code, e))
+	res->run = v->info.run;
+	if (paused_for_a_move(v, &res->code, &res->reason))
 		return 0;
-	*ret_word = virt_run_name(v->info.run);
-	switch (v->info.run) {
-	case VIRT_RUNNING:
-		*ret_code = by_its_files(v, e);
+	res->run = v->info.run;
+	if (res->run == VIRT_RUNNING) {
+		res->code = by_its_files(v, &res->reason);
 		return 0;
-	case VIRT_SHUTTING_DOWN:
-		*ret_code = OCF_SUCCESS;
-		return 0;
-	case VIRT_PAUSED_USER:
-		*ret_code = OCF_SUCCESS;
-		if (v->info.mark.state != MARK_HELD && v->info.mark.state != MARK_RESERVED) {
-			*ret_code = OCF_DEGRADED;
-			error_clear(e);
-			error_set(e, OCF_DEGRADED, 0, "'%s' is paused by its user; to let it go on: virsh resume %s", v->domain,
-				  v->domain);
-		}
-		return 0;
-	case VIRT_PAUSED_MOVING:
-		/* A guest that is leaving is still ours; one that is arriving is the source's until it is complete. */
-		r = move_file_read(v->domain, &m, e);
-		*ret_code = r == 0 && (m.phase == MOVE_NONE || !proc_alive(m.qemu_pid, m.qemu_start)) ? OCF_NOT_RUNNING : OCF_SUCCESS;
-		return r;
-	case VIRT_OFF:
-		break;
-	case VIRT_PAUSED_IOERROR:
-		if (gate_is_shut(v)) {
-			log_warning("%s waits for its gate, which is not open", v->domain);
-			*ret_code = OCF_SUCCESS;
-			return 0;
-		}
-		__attribute__((fallthrough));
-	default:
-		return error_set(e, OCF_ERR_GENERIC, EIO, "'%s' is %s", v->domain,
-				 virt_run_name(v->info.run));
 	}
-	if (proc_find_qemu(v->domain, NULL) != 0)
-		return error_set(e, OCF_ERR_GENERIC, EIO,
-				 "libvirt does not know '%s', but a QEMU process of it is here: restart libvirtd, or end that process",
-				 v->domain);
-	*ret_code = OCF_NOT_RUNNING;
+	/* The status file also tells the job. But libvirt does not write every failure to it. */
+	if (res->run != VIRT_OFF && virt_status_active(v->domain, &s) &&
+	    (res->run == VIRT_PAUSED_MOVING || s.run != VIRT_RUNNING))
+		res->run = s.run;
+	res->code = judge(v, res->run, &v->info.mark, &res->reason);
 	return 0;
+}
+
+/* Guests outlive libvirtd: that it is dead or hangs is no reason to have one recovered. */
+static int by_libvirt(struct vm_ctx *v, struct result *res, struct ferry_error *e)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct domstatus s;
+	int r = bounded("libvirt", ask_libvirt, v, res, sizeof *res,
+			deadline_keep(v->o->deadline, ANSWER_SHARE, ANSWER_MS), &why);
+
+	if (r == 0)
+		return 0;
+	if (!virt_status_active(v->domain, &s))
+		return error_set(e, why.code, -r, "%s", why.text);
+	res->run = s.run;
+	res->code = judge(v, s.run, &s.mark, &res->reason);
+	if (res->code == OCF_NOT_RUNNING)
+		return error_set(e, why.code, -r, "%s", why.text);
+	if (res->code == OCF_SUCCESS) {
+		res->code = OCF_DEGRADED;
+		error_set(&res->reason, OCF_DEGRADED, 0, "'%s' is %s, but: %s", v->domain,
+			  virt_run_name(s.run), why.text);
+	}
+	return 0;
+}
+
+/* True if the status file proves that the guest has not failed, and there is nothing to repair. */
+static bool by_status(const struct vm_ctx *v, const struct domstatus *s, struct result *res)
+{
+	const bool held = is_held(s->run, &s->mark);
+
+	if ((!held && domstate_monitor_code(s->run) != OCF_SUCCESS) ||
+	    (s->run == VIRT_RUNNING && s->frozen))
+		return false;
+	res->run = held ? VIRT_RUNNING : s->run;
+	res->code = OCF_SUCCESS;
+	if (held && is_forgotten(v)) {
+		res->code = OCF_DEGRADED;
+		error_set(&res->reason, OCF_DEGRADED, 0,
+			  "'%s' stands still behind its open gate; if nobody is saving it, whoever opened that has failed, and this lets it go on: ferry-gate open --drbd-resource %s --domain %s",
+			  v->domain, v->o->gate, v->domain);
+	}
+	return true;
 }
 
 /* Finished moves are forgotten once after each start or move, by the first recurring monitor that finds the cluster at rest. */
@@ -189,46 +239,56 @@ static void settle_move(const struct vm_ctx *v)
 		log_info("%s: its move is not settled yet: %s", v->domain, why.text);
 }
 
+static int examine(struct vm_ctx *v, bool deep, struct result *res, struct ferry_error *e)
+{
+	struct domstatus s;
+	const bool active = virt_status_active(v->domain, &s);
+	int r = 0;
+
+	if (deep || !active || !by_status(v, &s, res)) {
+		if (start_locked(v->domain))	/* the gate's start restores it */
+			*res = (struct result){ .code = OCF_SUCCESS, .run = VIRT_PAUSED_MOVING };
+		else if (!deep && vm_find_qemu(v) == 0)	/* whatever libvirt would say */
+			settle_move(v);
+		else
+			r = by_libvirt(v, res, e);
+	}
+	if (r < 0 || res->code == OCF_NOT_RUNNING)
+		return r;
+	if (active)
+		vm_identity_record(v);
+	if (res->code == OCF_ERR_GENERIC)
+		return error_set(e, OCF_ERR_GENERIC, EIO, "%s", res->reason.text);
+	if (active && vm_check_replicated(v, &s, &res->reason) < 0)
+		res->code = OCF_DEGRADED;
+	if (res->code == OCF_DEGRADED)
+		error_set(e, OCF_DEGRADED, 0, "%s", res->reason.text);
+	tend_history(v->o);
+	return 0;
+}
+
 int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **ret_word,
 	       struct ferry_error *e)
 {
-	const char *word = "off";
-	bool held = false;
+	struct result res = { .code = OCF_NOT_RUNNING, .run = VIRT_OFF };
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct vm_opts actual = *o;
 	struct vm_ctx v;
-	pid_t pid;
-	int r = vm_ctx_init(&v, o, e);
+	int r = vm_identify(&v, &actual, &why);
 
-	if (r < 0 && v.config_why.code && !v.xml) {
-		/* No file, no copy, and no guest here that was started from that file: the guest is not here. */
-		log_warning("%s", v.config_why.text);
-		error_clear(e);
-		*ret_code = OCF_NOT_RUNNING;
+	if (v.gate[0])
+		actual.gate = v.where.resource = v.gate;
+	if (r == 0) {
+		r = examine(&v, deep, &res, e);
+	} else if (r == -EEXIST || (v.config_why.code && !v.xml)) {
+		log_warning("%s", why.text);	/* it is not here; a start will report this */
 		r = 0;
-	} else if (r == 0 && !deep && healthy_by_files(&v, &held)) {
-		*ret_code = OCF_SUCCESS;
-		word = "running";
-		if (held && is_forgotten(&v)) {
-			*ret_code = OCF_DEGRADED;
-			error_set(e, OCF_DEGRADED, 0,
-				  "'%s' stands still behind its open gate; if nobody is saving it, whoever opened that has failed, and this lets it go on: ferry-gate open --drbd-resource %s --domain %s",
-				  v.domain, v.o->gate, v.domain);
-		}
-	} else if (r == 0 && start_locked(v.domain)) {
-		*ret_code = OCF_SUCCESS;	/* the gate's start restores it */
-		word = "waking";
-	} else if (r == 0) {
-		pid = proc_find_qemu(v.domain, NULL);
-		if (pid == 0 && !deep) {
-			settle_move(&v);
-			*ret_code = OCF_NOT_RUNNING;	/* no process, no guest: whatever libvirt would say */
-		} else {
-			r = by_libvirt(&v, ret_code, &word, e);
-		}
+	} else {
+		error_set(e, why.code, -r, "%s", why.text);
 	}
-	if (r == 0 && (*ret_code == OCF_SUCCESS || *ret_code == OCF_DEGRADED))
-		tend_history(o);
+	*ret_code = res.code;
 	if (ret_word)
-		*ret_word = word;
+		*ret_word = virt_run_name(res.run);
 	vm_ctx_clear(&v);
 	return r;
 }

@@ -9,6 +9,8 @@
 
 #include "lib/action/handoff.h"
 #include "lib/action/shared.h"
+#include "lib/action/vm_identity.h"
+#include "lib/action/vm_live.h"
 #include "lib/action/vm_settle.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/log.h"
@@ -138,6 +140,10 @@ static int move_locked(struct mover *m, struct ferry_error *e)
 		return r;
 	if (done_already(m))
 		return 0;
+	/* libvirt runs one job at a time. Half of the time is kept for the migration. */
+	r = vm_await_idle(&m->v, false, deadline_keep(m->v.o->deadline, 2, INT32_MAX), e);
+	if (r < 0)
+		return r;
 	/* A gate's start that was killed after it resumed the guest has left the claim unfinished: finish it. */
 	if (m->v.o->gate && m->v.info.run == VIRT_RUNNING && m->v.info.mark.state != MARK_RUNNING) {
 		r = vm_run_if_open(&m->v, e);
@@ -146,6 +152,8 @@ static int move_locked(struct mover *m, struct ferry_error *e)
 	}
 	if (r == 0)
 		r = move_check(m, e);
+	if (r == 0)
+		vm_identity_label(&m->v);
 	/* If a check hung, the action may have timed out meanwhile, and nobody waits for the move any more. */
 	if (r == 0 && deadline_passed(m->v.o->deadline))
 		r = error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
@@ -180,7 +188,7 @@ static int mover_main(void *arg, struct detached *self, struct ferry_error *e)
 {
 	struct job *job = arg;
 	struct mover m = { .target = job->target, .self = self, .lock = -1 };
-	int r = vm_ctx_init(&m.v, job->o, e);
+	int r = vm_identify(&m.v, job->o, e);
 
 	m.v.patience = job->o->deadline;
 	if (r == 0)
@@ -211,7 +219,7 @@ static int after_death(const struct vm_opts *o, const char *target, struct ferry
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct move rec;
 	struct vm_ctx v;
-	int r = vm_ctx_init(&v, o, &why);
+	int r = vm_identify(&v, o, &why);
 
 	step("mover-died", "%s", v.domain);
 	if (r == 0)

@@ -9,6 +9,7 @@
 #include "lib/action/seek.h"
 #include "lib/action/shared.h"
 #include "lib/action/vm_form.h"
+#include "lib/action/vm_live.h"
 #include "lib/action/vm_move.h"
 #include "lib/action/vm_settle.h"
 #include "lib/base/cleanup.h"
@@ -94,6 +95,9 @@ static int check_guest(struct mover *m, struct ferry_error *e)
 {
 	const struct virt_info *i = &m->v.info;
 
+	if (m->v.gate[0] && !m->v.o->gate)
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "'%s' runs behind a gate: set gate=%s",
+				 m->v.domain, m->v.gate);
 	switch (i->run) {
 	case VIRT_OFF:
 		return error_set(e, OCF_NOT_RUNNING, ESRCH, "'%s' does not run on this node", m->v.domain);
@@ -128,6 +132,8 @@ int move_check(struct mover *m, struct ferry_error *e)
 		return r;
 	if (m->v.o->gate && !m->relay)
 		r = vm_form_check_live(&m->v, e);
+	if (r == 0)
+		r = vm_check_replicated(&m->v, NULL, e);
 	if (r == 0 && m->v.o->gate && !m->relay)
 		r = check_disk(m, e);
 	if (r == 0 && !m->v.o->gate)

@@ -10,6 +10,7 @@
 #include "lib/action/vm_checkpoint.h"
 #include "lib/action/vm_config.h"
 #include "lib/action/vm_form.h"
+#include "lib/action/vm_identity.h"
 #include "lib/action/vm_managed.h"
 #include "lib/action/vm_settle.h"
 #include "lib/base/cleanup.h"
@@ -17,7 +18,6 @@
 #include "lib/edge/dm.h"
 #include "lib/edge/drbd.h"
 #include "lib/edge/history.h"
-#include "lib/edge/proc.h"
 #include "lib/edge/start_file.h"
 #include "lib/model/ocf.h"
 
@@ -133,7 +133,7 @@ static int start_absent(struct vm_ctx *v, struct ferry_error *e)
 	struct start_plan plan = { .stale_fails = v->o->stale_fails };
 	struct saved saved = { .there = false };
 	bool brought = false;
-	pid_t pid = proc_find_qemu(v->domain, NULL);
+	pid_t pid = vm_find_qemu(v);
 	int r;
 
 	if (pid < 0)
@@ -169,28 +169,38 @@ static int start_absent(struct vm_ctx *v, struct ferry_error *e)
 
 static int adopt(struct vm_ctx *v, struct ferry_error *e)
 {
-	switch (v->info.run) {
-	case VIRT_RUNNING:
-	case VIRT_PAUSED_IOERROR:
-	case VIRT_PAUSED_USER:
-		step("adopt", "%s: %s, mark %s", v->domain, virt_run_name(v->info.run),
-		     mark_state_name(v->info.mark.state));
-		return vm_run_if_open(v, e);
-	default:
+	const enum virt_run run = v->info.run;
+
+	if (run != VIRT_RUNNING && run != VIRT_PAUSED_IOERROR && !domstate_leave_alone(run))
 		return error_set(e, OCF_ERR_GENERIC, EBUSY, "'%s' is here but %s", v->domain,
-				 virt_run_name(v->info.run));
-	}
+				 virt_run_name(run));
+	step("adopt", "%s: %s, mark %s", v->domain, virt_run_name(run),
+	     mark_state_name(v->info.mark.state));
+	return vm_run_if_open(v, e);
 }
 
-/* A guest that is arriving, or whose QEMU is still starting, is neither here nor absent, so wait for the outcome. If its source has died, libvirt ends
- * the copy when it notices. */
+static bool in_transition(const struct vm_ctx *v)
+{
+	const enum virt_run run = v->info.run;
+
+	if (run == VIRT_PAUSED_MOVING || run == VIRT_SHUTTING_DOWN ||
+	    (run == VIRT_PAUSED_JOB && v->info.mark.state == MARK_HELD))
+		return true;
+	return run != VIRT_OFF && vm_find_qemu(v) == 0;	/* libvirt has yet to notice its end */
+}
+
+/* A guest that is arriving, starting or ending is neither here nor absent, so wait for the outcome.
+ * If its source has died, libvirt ends the copy when it notices. */
 static int await_arrival(struct vm_ctx *v, struct ferry_error *e)
 {
 	int r = 0;
 
 	if (v->info.run == VIRT_PAUSED_MOVING)
 		step("arriving", "%s", v->domain);
-	while (r == 0 && v->info.run == VIRT_PAUSED_MOVING && !deadline_passed(v->o->deadline)) {
+	while (r == 0 && in_transition(v)) {
+		if (deadline_passed(v->o->deadline))
+			return error_set(e, OCF_ERR_GENERIC, EBUSY, "'%s' is here but %s", v->domain,
+					 vm_find_qemu(v) ? virt_run_name(v->info.run) : "has no QEMU");
 		deadline_sleep(v->o->deadline, ARRIVE_RETRY_MS);
 		r = vm_ctx_connect(v, e);
 	}
@@ -219,8 +229,18 @@ int vm_start(const struct vm_opts *o, struct ferry_error *e)
 {
 	struct vm_ctx v;
 	bool absent = false;
-	int r = vm_ctx_init(&v, o, e);
+	struct vm_opts starting = *o;
+	int r = vm_identify(&v, &starting, e);
 
+	/* The record of a guest that has left must not name the one that is created now. */
+	if (r == 0 && vm_find_qemu(&v) == 0) {
+		vm_identity_forget(o);
+		vm_ctx_clear(&v);
+		r = vm_identify(&v, &starting, e);
+	}
+	if (r == 0 && v.xml && !domain_name_valid(v.domain))	/* before it is used in a path */
+		r = vm_form_check(o, v.xml, v.xml_len, e);
+	starting.uuid = v.uuid;
 	v.patience = o->deadline;
 	if (r == 0)
 		r = vm_ctx_disk(&v, e);
@@ -238,10 +258,13 @@ int vm_start(const struct vm_opts *o, struct ferry_error *e)
 		r = vm_ctx_shared(&v, e);
 	if (r == 0 && v.where.shared)
 		shared_stamp_keep(v.where.shared, true);
+	if (v.dom && !v.uuid[0])
+		memcpy(v.uuid, v.info.uuid, sizeof v.uuid);
 	absent = v.info.run == VIRT_OFF;
 	if (r == 0 && absent)
 		r = start_absent(&v, e);
 	if (r == 0) {
+		vm_identity_record(&v);
 		vm_plan_release(&v);
 		r = adopt_or_end(&v, absent, e);
 	}

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* vm stop and discard: the guest is proved gone when these return 0. */
+/*
+ * vm stop and discard: the guest is proved gone when these return 0. A failed stop gets the node
+ * fenced, and any libvirt call can hang. So a child process stops the guest through libvirt, and if
+ * it fails or is late, the parent terminates QEMU by signal.
+ */
 #include <errno.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,35 +13,26 @@
 #include "lib/action/shared.h"
 #include "lib/action/vm.h"
 #include "lib/action/vm_checkpoint.h"
+#include "lib/action/vm_identity.h"
+#include "lib/action/vm_live.h"
 #include "lib/action/vm_settle.h"
 #include "lib/base/log.h"
+#include "lib/edge/bounded.h"
 #include "lib/edge/ferryd_run.h"
 #include "lib/edge/history.h"
 #include "lib/edge/proc.h"
 #include "lib/edge/store.h"
+#include "lib/edge/virt_status.h"
 #include "lib/model/ocf.h"
 
 #define DESTROY_SHARE 5		/* a fifth of the action's time, at most ... */
 #define DESTROY_MAX_MS 30000	/* ... this, is kept back for ending a guest that does not shut down */
 #define ASK_MS 5000		/* for the answers of other nodes */
 #define TELL_MS 15000		/* for the stamp on shared storage: if a cluster or file server hangs, time must be left for the shutdown */
-#define TERM_MS 5000		/* between SIGTERM and SIGKILL for a QEMU that libvirt cannot be asked to end */
-
-/* libvirt cannot end this guest's QEMU, so signal it as libvirt would. */
-static int end_without_libvirt(const struct vm_ctx *v, pid_t pid, struct ferry_error *e)
-{
-	uint64_t start;
-
-	if (proc_start_time(pid, &start, NULL) < 0)
-		return 0;
-	log_warning("libvirt does not answer: QEMU process %d of %s is ended by signal", (int)pid, v->domain);
-	kill(pid, SIGTERM);
-	if (proc_wait_gone(pid, start, deadline_min(v->o->deadline, TERM_MS), NULL) == 0)
-		return 0;
-	if (proc_alive(pid, start))
-		kill(pid, SIGKILL);
-	return proc_wait_gone(pid, start, v->o->deadline, e);
-}
+#define REPEAT_MS 3000		/* between shutdown requests: a booting guest misses them */
+#define KILL_SHARE 8		/* of the action's time, kept back for terminating QEMU: ... */
+#define KILL_MIN_MS 3000	/* ... at least this, if it is no more than half, ... */
+#define KILL_MAX_MS 15000	/* ... and at most this */
 
 static int shut_down(struct vm_ctx *v, struct ferry_error *e)
 {
@@ -52,12 +46,14 @@ static int shut_down(struct vm_ctx *v, struct ferry_error *e)
 	if (guest_agent_thaw(v->dom, v->domain, v->o->deadline, &why) < 0)
 		log_warning("%s: its file systems are frozen: %s", v->domain, why.text);
 	step("shutdown-asked", "%s", v->domain);
-	if (virt_shutdown(v->dom, NULL) < 0)
-		log_warning("%s cannot be asked to shut down: it will be ended", v->domain);
-	else if (proc_wait_gone(pid, start, deadline_keep(v->o->deadline, DESTROY_SHARE, DESTROY_MAX_MS), NULL) == 0)
-		return 0;
-	else
-		log_warning("%s did not shut down in time: it is ended", v->domain);
+	error_clear(&why);
+	do {
+		virt_shutdown(v->dom, &why);
+		if (proc_wait_gone(pid, start, deadline_min(v->grace, REPEAT_MS), NULL) == 0)
+			return 0;
+	} while (!deadline_passed(v->grace));
+	log_warning("%s did not shut down in time, and is destroyed%s%s", v->domain,
+		    why.code ? ": " : "", why.text);
 	return guest_end(v->dom, &v->info, v->o->deadline, e);
 }
 
@@ -78,8 +74,10 @@ static int save_held(struct vm_ctx *v, struct ferry_error *e)
 static int save_or_shut_down(struct vm_ctx *v, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = vm_checkpoint_stop(v, &why);
+	int r = vm_check_replicated(v, NULL, &why);	/* or the memory would not match the disk */
 
+	if (r == 0)
+		r = vm_checkpoint_stop(v, &why);
 	if (r == 0)
 		return 0;
 	if (v->o->full_fails && !v->o->rescue)
@@ -134,8 +132,19 @@ static void tell_run(struct vm_ctx *v)
 		log_warning("%s: whether its stamp is that of this run cannot be seen to: %s", v->domain, why.text);
 }
 
+/* A guest cannot shut down or be saved while it is paused for a job or suspended to RAM. */
+static void end_job(struct vm_ctx *v)
+{
+	const struct ferry_deadline half = deadline_keep(v->o->deadline, 2, INT32_MAX);
+	struct ferry_error why = FERRY_ERROR_INIT;
+
+	if (v->o->stop_mode != VM_STOP_DESTROY && vm_await_idle(v, !v->o->must_save, half, &why) < 0)
+		log_warning("%s", why.text);
+}
+
 static int stop_present(struct vm_ctx *v, struct ferry_error *e)
 {
+	end_job(v);
 	if (!v->o->gate)
 		v->where.deadline = deadline_min(v->o->deadline, TELL_MS);
 	finish_claim(v);
@@ -172,7 +181,7 @@ static int stop_present(struct vm_ctx *v, struct ferry_error *e)
  */
 static int forgive_gone(const struct vm_ctx *v, int r, struct ferry_error *e)
 {
-	if (r == 0 || v->o->must_save || proc_find_qemu(v->domain, NULL) != 0)
+	if (r == 0 || v->o->must_save || vm_find_qemu(v) != 0)
 		return r;
 	log_warning("%s has ended while it was being stopped: %s", v->domain, e ? e->text : strerror(-r));
 	error_clear(e);
@@ -182,12 +191,22 @@ static int forgive_gone(const struct vm_ctx *v, int r, struct ferry_error *e)
 /* Nothing of it may be left, whatever libvirt says. */
 static int prove_gone(const struct vm_ctx *v, struct ferry_error *e)
 {
-	pid_t pid = proc_find_qemu(v->domain, NULL);
+	pid_t pid;
 
+	while ((pid = vm_find_qemu(v)) > 0) {
+		int r;
+
+		log_warning("%s: terminating QEMU process %d by signal", v->domain, (int)pid);
+		r = proc_terminate(pid, v->o->deadline, e);
+		if (r < 0) {
+			error_context(e, "QEMU of '%s'", v->domain);
+			return r;
+		}
+	}
 	if (pid < 0)
 		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s",
 				 strerror(-pid));
-	return pid == 0 ? 0 : end_without_libvirt(v, pid, e);
+	return 0;
 }
 
 /*
@@ -202,12 +221,30 @@ static void leave_unsettled(const struct vm_ctx *v, struct vm_opts *stopping, st
 		stopping->stop_mode = VM_STOP_DESTROY;
 }
 
-/* Stop a guest whose QEMU is here. *ret_unsettled: a dead mover's move must be settled once QEMU is gone. V->o is STOPPING. */
-static int stop_here(struct vm_ctx *v, struct vm_opts *stopping, bool *ret_unsettled, struct ferry_error *e)
+struct stop {
+	struct vm_ctx *v;
+	struct vm_opts *o;	/* the same as V->o */
+};
+
+/* For bounded(). REPLY, a bool: a dead mover's move must be settled once QEMU is gone. */
+static int stop_by_libvirt(void *arg, void *reply, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = vm_settle(v->domain, stopping, e);
+	const struct stop *stop = arg;
+	struct vm_ctx *v = stop->v;
+	struct vm_opts *stopping = stop->o;
+	bool *ret_unsettled = reply;
+	int r;
 
+	/* All supported URIs lead to the same daemon, so a mistyped one need not cost the shutdown. */
+	if (stopping->hypervisor && strcmp(stopping->hypervisor, VIRT_SYSTEM_URI) != 0 &&
+	    virt_open(stopping->hypervisor, &v->conn, NULL) < 0 &&
+	    virt_open(VIRT_SYSTEM_URI, &v->conn, NULL) == 0) {
+		log_warning("hypervisor='%s' cannot be reached; using " VIRT_SYSTEM_URI,
+			    stopping->hypervisor);
+		stopping->hypervisor = VIRT_SYSTEM_URI;
+	}
+	r = vm_settle(v->domain, stopping, e);
 	*ret_unsettled = r < 0;
 	if (vm_ctx_connect(v, &why) < 0) {
 		error_clear(e);
@@ -222,6 +259,43 @@ static int stop_here(struct vm_ctx *v, struct vm_opts *stopping, bool *ret_unset
 	if (r < 0)
 		leave_unsettled(v, stopping, e);
 	return v->dom ? forgive_gone(v, stop_present(v, e), e) : 0;
+}
+
+static bool has_memory_to_save(const struct vm_ctx *v)
+{
+	struct domstatus s;
+
+	if (v->o->stop_mode == VM_STOP_CHECKPOINT && !v->o->rescue)
+		return vm_find_qemu(v) != 0;
+	return virt_status_active(v->domain, &s) && s.mark.state == MARK_HELD;
+}
+
+/* Stop a guest whose QEMU is here. 0 also if QEMU is left for prove_gone(). V->o is O. */
+static int stop_here(struct vm_ctx *v, struct vm_opts *o, bool *ret_unsettled, struct ferry_error *e)
+{
+	const struct ferry_deadline end = o->deadline;
+	const struct ferry_deadline by_share = deadline_keep(end, KILL_SHARE, KILL_MAX_MS);
+	const struct ferry_deadline at_least = deadline_keep(end, 2, KILL_MIN_MS);
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct stop stop = { v, o };
+	int r;
+
+	v->grace = deadline_keep(end, DESTROY_SHARE, DESTROY_MAX_MS);
+	if (o->must_save)
+		return stop_by_libvirt(&stop, ret_unsettled, e);
+	vm_warn_overlays(v);
+	*ret_unsettled = true;	/* unless the child reports otherwise */
+	o->deadline = v->where.deadline = by_share.at < at_least.at ? by_share : at_least;
+	r = bounded("the stop through libvirt", stop_by_libvirt, &stop, ret_unsettled,
+		    sizeof *ret_unsettled, o->deadline, &why);
+	o->deadline = end;
+	if (r == 0)
+		return 0;
+	/* on_full=fail asks for a failed stop rather than the loss of memory that is to be saved. */
+	if (o->full_fails && has_memory_to_save(v))
+		return error_set(e, why.code, -r, "%s", why.text);
+	log_warning("%s: %s", v->domain, why.text);
+	return 0;
 }
 
 static int stop_absent(const struct vm_ctx *v, struct ferry_error *e)
@@ -241,20 +315,23 @@ static bool follows_cleanup(const struct vm_opts *o)
 int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	bool took = handoff_took(o), unsettled = false;
+	bool took, unsettled = false;
 	struct vm_opts stopping = *o;
 	struct vm_ctx v;
-	int r;
+	int r = vm_identify(&v, &stopping, &why);
 
+	if (v.gate[0])
+		stopping.gate = v.where.resource = v.gate;
+	o = &stopping;
+	took = handoff_took(o);
 	/* A stop before Pacemaker has confirmed the move is the recovery of a failed move, too: save the guest's memory. A rescue never fails the
 	 * stop, so it does not replace a checkpoint that was configured to. */
 	if (!(o->stop_mode == VM_STOP_CHECKPOINT && o->full_fails) && (took || follows_cleanup(o))) {
 		stopping.stop_mode = VM_STOP_CHECKPOINT;
 		stopping.rescue = true;
 	}
-	r = vm_ctx_init(&v, &stopping, &why);
-	if (r < 0 && v.config_why.code && !v.xml) {
-		/* No file, no copy, and no guest here that was started from it. Failing would fence this node. */
+	if (r < 0 && o->config && !o->must_save) {
+		/* The file is missing or wrong, and the guest is not here. Failing would fence this node. */
 		log_warning("%s; no guest of that file is here, so nothing is stopped", why.text);
 		r = took ? handoff_undo(o, e) : 0;
 		goto out;
@@ -266,7 +343,7 @@ int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 	v.where.stopping = true;
 	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
 	v.patience = vm_patience(o);
-	r = proc_find_qemu(v.domain, NULL) != 0 ? stop_here(&v, &stopping, &unsettled, e) : stop_absent(&v, e);
+	r = vm_find_qemu(&v) != 0 ? stop_here(&v, &stopping, &unsettled, e) : stop_absent(&v, e);
 	if (r == 0)
 		r = prove_gone(&v, e);
 	if (r == 0 && unsettled)
@@ -278,6 +355,8 @@ int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 	if (r == 0)
 		step("stopped", "%s", v.domain);
 out:
+	if (r == 0)
+		vm_identity_forget(o);
 	vm_ctx_clear(&v);
 	return r;
 }
@@ -315,11 +394,13 @@ static int discard_saved(const struct vm_ctx *v, struct ferry_error *e)
 int vm_discard(const struct vm_opts *o, struct ferry_error *e)
 {
 	struct vm_ctx v;
-	int r = vm_ctx_init(&v, o, e);
+	int r = vm_identify(&v, o, e);
 
 	if (r == 0)
 		r = vm_ctx_connect(&v, e);
-	if (r == 0 && v.info.run == VIRT_RUNNING)
+	if (r == 0 && (v.info.run == VIRT_RUNNING ||
+		       (v.info.run != VIRT_PAUSED_USER && v.info.mark.state != MARK_HELD &&
+			domstate_leave_alone(v.info.run))))
 		r = error_set(e, OCF_ERR_GENERIC, EBUSY,
 			      "'%s' runs here: discard gives up held copies only; to stop the guest use crm resource stop",
 			      v.domain);

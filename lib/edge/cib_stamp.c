@@ -46,10 +46,38 @@ static bool set(xmlNode *n, const char *name, const char *value)
 	return xmlNewProp(n, (const xmlChar *)name, (const xmlChar *)value) != NULL;
 }
 
+/* JSON with \u escapes in place of UTF-8 (RFC 8259, section 7): Pacemaker 2.1.5 cuts a value short at
+ * the first quotation mark after a character that is not ASCII. The caller frees; NULL if out of
+ * memory. */
+static char *ascii_json(const char *json)
+{
+	char *text = json ? malloc(6 * strlen(json) + 1) : NULL, *out = text;
+
+	if (!text)
+		return NULL;
+	while (*json) {
+		int len = (int)strnlen(json, 4);
+		int c = xmlGetUTF8Char((const xmlChar *)json, &len);
+
+		if (c < 0x80) {
+			*out++ = *json++;
+			continue;
+		}
+		if (c > 0xffff) {
+			out += sprintf(out, "\\u%04x", (unsigned int)(0xd800 + ((c - 0x10000) >> 10)));
+			c = 0xdc00 + (c & 0x3ff);
+		}
+		out += sprintf(out, "\\u%04x", (unsigned int)c);
+		json += len;
+	}
+	*out = '\0';
+	return text;
+}
+
 /* The template with its one meta attribute; the caller frees. NULL if out of memory. */
 static char *entry_xml(const struct stamp *s)
 {
-	ferry_autofree char *value = stamp_to_json(s);
+	ferry_autofree char *json = stamp_to_json(s), *value = ascii_json(json);
 	struct entry_name n = entry_name(s->uuid);
 	char attributes[sizeof n.text + 16], id[sizeof attributes + sizeof VALUE];
 	xmlNode *top = xmlNewNode(NULL, (const xmlChar *)"template");

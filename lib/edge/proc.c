@@ -3,20 +3,26 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/io.h"
+#include "lib/edge/virt.h"
 #include "lib/model/ocf.h"
 
 #define REAP_GRACE_MS 500		/* after SIGKILL; longer means uninterruptible sleep */
 #define CMDLINE_MAX (1024 * 1024)	/* libvirt's QEMU command lines have tens of KiB */
+#define QEMU_LIB_DIR "/var/lib/libvirt/qemu"	/* libvirtd gives it to the user of qemu.conf */
+#define TERM_MS 5000			/* between SIGTERM and SIGKILL, at most */
 
 int proc_open(pid_t pid)
 {
@@ -118,20 +124,45 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline d, struct fe
 	return 0;
 }
 
+int proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e)
+{
+	ferry_autoclose int fd = proc_open(pid);
+	const int left_ms = deadline_poll_ms(deadline_min(d, 3 * TERM_MS));
+
+	if (fd == -ESRCH)
+		return 0;
+	if (fd < 0)
+		return error_set(e, OCF_ERR_GENERIC, -fd, "cannot watch process %ld: %s", (long)pid,
+				 strerror(-fd));
+	syscall(SYS_pidfd_send_signal, fd, SIGTERM, NULL, 0);
+	if (wait_end(fd, deadline_in(left_ms / 3)) > 0)
+		return 0;
+	syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
+	if (wait_end(fd, d) > 0)
+		return 0;
+	return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+			 "process %ld survives SIGKILL; is its storage blocked?", (long)pid);
+}
+
+/* In QEMU's options a comma ends a value, and two commas stand for one (qemu(1)). */
+static bool option_value_is(const char *value, const char *want)
+{
+	for (; *want; want++)
+		if (*value++ != *want || (*want == ',' && *value++ != ','))
+			return false;
+	return value[0] == '\0' || (value[0] == ',' && value[1] != ',');
+}
+
 /* Whether OPTION and its VALUE name the guest. */
 static bool names_guest(const char *option, const char *value, const char *domain, const char *uuid)
 {
-	/* Other programs have an option -name too (find -name vm1), but not libvirt's "guest=" in its value. */
-	if (domain && strcmp(option, "-name") == 0 && strncmp(value, "guest=", 6) == 0) {
-		size_t len = strlen(domain);
-
-		value += 6;
-		return strncmp(value, domain, len) == 0 && (value[len] == ',' || value[len] == '\0');
-	}
+	if (domain && strcmp(option, "-name") == 0 && strncmp(value, "guest=", 6) == 0)
+		return option_value_is(value + 6, domain);
 	return uuid && strcmp(option, "-uuid") == 0 && strcasecmp(value, uuid) == 0;
 }
 
-/* 1 or 0, or -errno if it cannot be told; a process that ended meanwhile is 0. */
+/* 1 or 0, or -errno if it cannot be told; a process that ended meanwhile is 0. -ENODATA: it is
+ * exiting, and has no arguments any more. */
 static int is_qemu_of(pid_t pid, const char *domain, const char *uuid)
 {
 	ferry_autofree char *text = NULL;
@@ -147,6 +178,8 @@ static int is_qemu_of(pid_t pid, const char *domain, const char *uuid)
 		return 0;
 	if (r < 0)
 		return r;
+	if (len == 0)
+		return -ENODATA;
 	for (const char *arg = text, *end = text + len; arg < end;) {
 		const char *next = arg + strlen(arg) + 1;
 
@@ -157,27 +190,72 @@ static int is_qemu_of(pid_t pid, const char *domain, const char *uuid)
 	return 0;
 }
 
+/* The process that holds the write lock on the domain's pid file, or 0. libvirt takes that lock for
+ * QEMU before it drops root's privileges (virCommandSetPidFile), so nobody else can have it. */
+static pid_t pid_file_holder(const char *domain)
+{
+	struct flock lock = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
+	ferry_autoclose int fd = -1;
+	char path[PATH_MAX];
+
+	if (!domain)
+		return 0;
+	snprintf(path, sizeof path, VIRT_STATUS_DIR "/%s.pid", domain);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	if (fd < 0 || fcntl(fd, F_GETLK, &lock) < 0 || lock.l_type == F_UNLCK || lock.l_pid < 0)
+		return 0;
+	return lock.l_pid;
+}
+
+/* Could this node's libvirt have started PID? Arguments alone prove nothing, nor does the user
+ * alone: anybody can pass any arguments to a set-user-ID program. */
+static bool is_system_qemu(pid_t pid)
+{
+	char path[48], exe[PATH_MAX] = "";
+	struct stat its, ours;
+
+	snprintf(path, sizeof path, "/proc/%ld/exe", (long)pid);
+	/* Without CAP_SYS_PTRACE the link cannot be read, and the user has to suffice. */
+	if (readlink(path, exe, sizeof exe - 1) < 0 ? errno != EACCES :
+	    !strstr(basename(exe), "qemu-system") && !strstr(basename(exe), "qemu-kvm"))
+		return false;
+	snprintf(path, sizeof path, "/proc/%ld/ns/pid", (long)pid);
+	if (stat(path, &its) == 0 && stat("/proc/self/ns/pid", &ours) == 0 &&
+	    its.st_ino != ours.st_ino)
+		return false;	/* in a container */
+	snprintf(path, sizeof path, "/proc/%ld", (long)pid);
+	if (stat(path, &its) < 0)
+		return false;
+	return its.st_uid == geteuid() ||
+	       (stat(QEMU_LIB_DIR, &ours) == 0 && its.st_uid == ours.st_uid);
+}
+
 bool proc_is_qemu_of(pid_t pid, const char *domain, const char *uuid)
 {
-	return is_qemu_of(pid, domain, uuid) == 1;
+	return (pid == pid_file_holder(domain) || is_system_qemu(pid)) &&
+	       is_qemu_of(pid, domain, uuid) == 1;
 }
 
 pid_t proc_find_qemu(const char *domain, const char *uuid)
 {
-	ferry_autoclosedir DIR *dir = opendir("/proc");
+	ferry_autoclosedir DIR *dir = NULL;
+	pid_t pid = pid_file_holder(domain);
 	struct dirent *entry;
 
+	/* Also one that is exiting: while it has files open, a write may still reach the disk. */
+	if (pid > 0 && is_qemu_of(pid, domain, uuid) != 0)
+		return pid;
+	dir = opendir("/proc");
 	if (!dir)
 		return -errno;
 	while (errno = 0, (entry = readdir(dir))) {
-		pid_t pid;
 		int r;
 
 		if (!isdigit((unsigned char)entry->d_name[0]))
 			continue;
 		pid = (pid_t)strtol(entry->d_name, NULL, 10);
-		r = is_qemu_of(pid, domain, uuid);
-		if (r != 0)
+		r = is_system_qemu(pid) ? is_qemu_of(pid, domain, uuid) : 0;
+		if (r != 0 && r != -ENODATA)
 			return r < 0 ? r : pid;
 	}
 	return -errno;

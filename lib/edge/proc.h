@@ -28,7 +28,11 @@ int proc_start_time(pid_t pid, uint64_t *ret_ticks, char *ret_state);
 bool proc_alive(pid_t pid, uint64_t start);
 /* Wait until that process has ended: 0, or -ETIMEDOUT. */
 int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline d, struct ferry_error *e);
-/* /proc/PID/cmdline holds "guest=NAME," or "-uuid UUID" of this guest's QEMU. */
+/* Send SIGTERM, then SIGKILL. 0 once the process is gone; -ETIMEDOUT if it is still there at D. */
+int proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e);
+
+/* Is PID a QEMU of qemu:///system with "-name guest=DOMAIN" or "-uuid UUID"? Either may be NULL.
+ * Processes of ordinary users, such as guests of qemu:///session, never count. */
 bool proc_is_qemu_of(pid_t pid, const char *domain, const char *uuid);
 
 /* Find any QEMU process of this guest in /proc, whatever libvirt says: >0 = its pid, 0 = there is

@@ -19,7 +19,7 @@
 
 static bool path_in(const char *dir, const char *domain, char *ret_path, size_t size)
 {
-	return name_valid(domain) && (size_t)snprintf(ret_path, size, "%s/%s", dir, domain) < size;
+	return domain_name_valid(domain) && (size_t)snprintf(ret_path, size, "%s/%s", dir, domain) < size;
 }
 
 void start_file_read(const char *domain, struct start_plan *ret_plan)

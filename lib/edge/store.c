@@ -30,7 +30,7 @@ static const struct kind {
 /* Check names that become part of a path, or are compared with one. */
 static int names_check(const char *domain, const char *id, struct ferry_error *e)
 {
-	if (domain && !name_valid(domain))
+	if (domain && !domain_name_valid(domain))
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "'%.*s' is no name of a guest that a checkpoint can have",
 				 NAME_SIZE, domain);
 	if (id && !nonce_valid(id))

@@ -30,7 +30,7 @@ bool store_dir_parse(const char *name, char ret_domain[NAME_SIZE], char ret_id[N
 	memcpy(ret_domain, name, len);
 	ret_domain[len] = '\0';
 	*ret_kind = dot + 1;
-	return nonce_valid(ret_id) && name_valid(ret_domain) &&
+	return nonce_valid(ret_id) && domain_name_valid(ret_domain) &&
 	       (strcmp(*ret_kind, DIR_DATA) == 0 || strcmp(*ret_kind, DIR_TEXT) == 0 || strcmp(*ret_kind, DIR_PART) == 0);
 }
 

@@ -95,6 +95,41 @@ int virt_lookup(struct virt_conn *c, const char *name, struct virt_dom **ret_dom
 	return virt_dom_wrap(c->api, dom, ret_dom, e);
 }
 
+static bool is_guest(const struct virt_api *api, virDomainPtr dom, const char *uuid,
+		     const char *config)
+{
+	ferry_autofree char *xml = NULL;
+	char its[UUID_SIZE];
+	struct origin o;
+
+	if (api->virDomainGetUUIDString(dom, its) == 0 && strcmp(its, uuid) == 0)
+		return true;
+	if (!config)
+		return false;
+	xml = api->virDomainGetMetadata(dom, VIR_DOMAIN_METADATA_ELEMENT, ORIGIN_URI,
+					VIR_DOMAIN_AFFECT_LIVE);
+	return xml && origin_from_xml(xml, &o) && strcmp(o.path, config) == 0;
+}
+
+int virt_lookup_active(struct virt_conn *c, const char *uuid, const char *config,
+		       struct virt_dom **ret_dom, struct ferry_error *e)
+{
+	virDomainPtr *all = NULL, found = NULL;
+	int n = c->api->virConnectListAllDomains(c->conn, &all, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
+
+	*ret_dom = NULL;
+	if (n < 0)
+		return virt_api_error(c->api, e, "cannot list the domains");
+	for (int i = 0; i < n; i++) {
+		if (!found && is_guest(c->api, all[i], uuid, config))
+			found = all[i];
+		else
+			c->api->virDomainFree(all[i]);
+	}
+	free(all);
+	return found ? virt_dom_wrap(c->api, found, ret_dom, e) : 0;
+}
+
 void virt_dom_free(struct virt_dom *d)
 {
 	if (!d)
@@ -103,62 +138,10 @@ void virt_dom_free(struct virt_dom *d)
 	free(d);
 }
 
-static enum virt_run run_of(int state, int reason)
-{
-	switch (state) {
-	case VIR_DOMAIN_RUNNING:
-		return VIRT_RUNNING;
-	case VIR_DOMAIN_BLOCKED:
-		return VIRT_RUNNING;
-	case VIR_DOMAIN_SHUTDOWN:
-		return VIRT_SHUTTING_DOWN;
-	case VIR_DOMAIN_SHUTOFF:
-		return VIRT_OFF;
-	case VIR_DOMAIN_CRASHED:
-		return VIRT_CRASHED;
-	case VIR_DOMAIN_PAUSED:
-		break;
-	default:
-		return VIRT_PAUSED_BROKEN;
-	}
-	switch (reason) {
-	case VIR_DOMAIN_PAUSED_USER:
-		return VIRT_PAUSED_USER;
-	case VIR_DOMAIN_PAUSED_STARTING_UP:	/* QEMU is starting, for a boot, a restore or an incoming migration */
-	case VIR_DOMAIN_PAUSED_MIGRATION:
-	case VIR_DOMAIN_PAUSED_POSTCOPY:
-	case VIR_DOMAIN_PAUSED_SAVE:
-	case VIR_DOMAIN_PAUSED_DUMP:
-	case VIR_DOMAIN_PAUSED_FROM_SNAPSHOT:
-	case VIR_DOMAIN_PAUSED_SNAPSHOT:
-		return VIRT_PAUSED_MOVING;
-	case VIR_DOMAIN_PAUSED_IOERROR:
-		return VIRT_PAUSED_IOERROR;
-	default:
-		return VIRT_PAUSED_BROKEN;
-	}
-}
-
-const char *virt_run_name(enum virt_run r)
-{
-	static const char *const names[] = {
-		[VIRT_OFF] = "off",
-		[VIRT_RUNNING] = "running",
-		[VIRT_PAUSED_USER] = "paused",
-		[VIRT_PAUSED_MOVING] = "paused (start, migration or save under way)",
-		[VIRT_PAUSED_IOERROR] = "paused by an I/O error",
-		[VIRT_PAUSED_BROKEN] = "paused for a reason that it cannot be resumed from",
-		[VIRT_SHUTTING_DOWN] = "shutting down",
-		[VIRT_CRASHED] = "crashed",
-	};
-
-	return names[r];
-}
-
 bool virt_paused_by_user(const struct virt_info *i)
 {
 	return i->run == VIRT_PAUSED_USER && i->mark.state == MARK_RUNNING &&
-	       (i->reason == VIR_DOMAIN_PAUSED_USER || i->mark.user_paused);
+	       (domstate_from_api(i->state, i->reason) == VIRT_PAUSED_USER || i->mark.user_paused);
 }
 
 static int look_mark(struct virt_dom *d, struct mark *ret_mark, struct ferry_error *e)
@@ -173,6 +156,8 @@ static int look_mark(struct virt_dom *d, struct mark *ret_mark, struct ferry_err
 	case VIR_ERR_NO_DOMAIN_METADATA:
 	case VIR_ERR_OPERATION_INVALID:	/* the domain is not active any more */
 		return 0;
+	case VIR_ERR_NO_DOMAIN:		/* a transient one has ended meanwhile */
+		return -ENOENT;
 	}
 	return virt_api_error(d->api, e, "cannot read the domain's metadata");
 }
@@ -187,7 +172,7 @@ static bool at_rest(struct virt_dom *d, const struct virt_info *i)
 
 	return i->run == VIRT_PAUSED_MOVING && i->reason == VIR_DOMAIN_PAUSED_MIGRATION &&
 	       (i->mark.state == MARK_HELD || i->mark.user_paused) && d->api->virDomainGetJobInfo(d->dom, &job) == 0 &&
-	       job.type == VIR_DOMAIN_JOB_NONE;
+	       !virt_job_type_active(job.type);
 }
 
 int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
@@ -207,7 +192,7 @@ int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error
 		*ret_info = i;
 		return 0;
 	}
-	i.run = run_of(i.state, i.reason);
+	i.run = domstate_from_api(i.state, i.reason);
 	i.persistent = d->api->virDomainIsPersistent(d->dom) == 1;
 	if (i.persistent) {
 		int autostart = 0;
@@ -219,7 +204,9 @@ int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error
 	}
 	if (i.run != VIRT_OFF) {
 		r = look_mark(d, &i.mark, e);
-		if (r < 0)
+		if (r == -ENOENT)
+			i.run = VIRT_OFF;
+		else if (r < 0)
 			return r;
 		if (at_rest(d, &i))
 			i.run = VIRT_PAUSED_USER;

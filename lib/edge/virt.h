@@ -13,11 +13,13 @@
 
 #include "lib/base/deadline.h"
 #include "lib/base/error.h"
+#include "lib/model/domstate.h"
 #include "lib/model/domxml.h"
 #include "lib/model/mark.h"
 #include "lib/model/precopy.h"
 #include "lib/model/way.h"
 
+#define VIRT_SYSTEM_URI "qemu:///system"
 #define VIRT_STATUS_DIR "/run/libvirt/qemu"	/* NAME.xml: libvirt's status file of each active guest */
 
 struct virt_conn;
@@ -33,18 +35,11 @@ void virt_close(struct virt_conn *c);	/* accepts NULL */
 
 /* *ret_dom is NULL if there is no such domain: that is an answer, not an error. */
 int virt_lookup(struct virt_conn *c, const char *name, struct virt_dom **ret_dom, struct ferry_error *e);
+/* An active domain that has this UUID (may be "") or was started from the file CONFIG (may be NULL;
+ * origin.h). *ret_dom is NULL if there is none; the caller frees it. */
+int virt_lookup_active(struct virt_conn *c, const char *uuid, const char *config,
+		       struct virt_dom **ret_dom, struct ferry_error *e);
 void virt_dom_free(struct virt_dom *d);	/* accepts NULL */
-
-enum virt_run {
-	VIRT_OFF,		/* defined, not running; also "no such domain" in virt_look() */
-	VIRT_RUNNING,
-	VIRT_PAUSED_USER,	/* also a guest that was migrated or restored paused; its mark tells which */
-	VIRT_PAUSED_MOVING,	/* QEMU is starting, memory is still arriving, its own migration is at the switchover, or it is being saved */
-	VIRT_PAUSED_IOERROR,
-	VIRT_PAUSED_BROKEN,	/* post-copy failed, watchdog, crashed, unknown reasons */
-	VIRT_SHUTTING_DOWN,
-	VIRT_CRASHED,
-};
 
 struct virt_info {
 	enum virt_run run;
@@ -57,11 +52,13 @@ struct virt_info {
 
 /* State, reason and mark of a domain handle. A domain that vanished meanwhile is VIRT_OFF. */
 int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e);
-const char *virt_run_name(enum virt_run r);
 /* Paused by its user, not by Ferry: here, or before a move that kept it paused. */
 bool virt_paused_by_user(const struct virt_info *i);
 
 int virt_set_mark(struct virt_dom *d, const struct mark *m, struct ferry_error *e);
+int virt_set_origin(struct virt_dom *d, const struct origin *o, struct ferry_error *e);
+/* Ask a guest that is VIRT_PMSUSPENDED to wake up; it runs a moment later. */
+int virt_wake_up(struct virt_dom *d, struct ferry_error *e);
 int virt_suspend(struct virt_dom *d, struct ferry_error *e);
 int virt_resume(struct virt_dom *d, struct ferry_error *e);
 /* The XML in migratable form, with secrets; caller frees. */

@@ -22,6 +22,7 @@
 	X(virDomainHasManagedSaveImage) X(virDomainManagedSaveRemove) X(virDomainGetXMLDesc)                                     \
 	X(virDomainGetMetadata) X(virDomainSetMetadata)                                            \
 	X(virDomainDefineXML) X(virDomainCreateXML) X(virDomainCreateWithFlags) X(virDomainSuspend) X(virDomainResume)   \
+	X(virConnectListAllDomains) X(virDomainPMWakeup)                                           \
 	X(virDomainShutdownFlags) X(virDomainDestroyFlags)                                         \
 	X(virDomainSaveFlags) X(virDomainSaveParams) X(virDomainRestoreFlags)                                             \
 	X(virDomainMigrateToURI3) X(virDomainMigrateSetMaxDowntime) X(virDomainGetJobStats)        \

@@ -299,7 +299,7 @@ int virt_job_active(struct virt_dom *d, struct ferry_error *e)
 			return 0;
 		return virt_api_error(d->api, e, "cannot ask for the domain's job");
 	}
-	return info.type == VIR_DOMAIN_JOB_BOUNDED || info.type == VIR_DOMAIN_JOB_UNBOUNDED;
+	return virt_job_type_active(info.type);
 }
 
 int virt_abort_job(struct virt_dom *d, struct ferry_error *e)

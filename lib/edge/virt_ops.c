@@ -20,6 +20,25 @@ int virt_set_mark(struct virt_dom *d, const struct mark *m, struct ferry_error *
 	return 0;
 }
 
+int virt_set_origin(struct virt_dom *d, const struct origin *o, struct ferry_error *e)
+{
+	ferry_autofree char *xml = origin_to_xml(o);
+
+	if (!xml)
+		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the guest's origin");
+	if (d->api->virDomainSetMetadata(d->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, ORIGIN_KEY,
+					 ORIGIN_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
+		return virt_api_error(d->api, e, "cannot write the guest's origin into the domain");
+	return 0;
+}
+
+int virt_wake_up(struct virt_dom *d, struct ferry_error *e)
+{
+	if (d->api->virDomainPMWakeup(d->dom, 0) < 0)
+		return virt_api_error(d->api, e, "cannot wake the guest up");
+	return 0;
+}
+
 int virt_suspend(struct virt_dom *d, struct ferry_error *e)
 {
 	if (d->api->virDomainSuspend(d->dom) < 0)

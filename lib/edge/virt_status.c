@@ -7,6 +7,7 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/io.h"
+#include "lib/edge/proc.h"
 #include "lib/edge/virt.h"
 
 int virt_status_read(const char *domain, struct domstatus *ret_status)
@@ -26,4 +27,29 @@ int virt_status_read(const char *domain, struct domstatus *ret_status)
 	if (r == 0)
 		*ret_status = s;
 	return r;
+}
+
+bool virt_status_active(const char *domain, struct domstatus *ret_status)
+{
+	return virt_status_read(domain, ret_status) == 0 &&
+	       proc_is_qemu_of(ret_status->pid, ret_status->name, ret_status->uuid);
+}
+
+bool virt_status_next(DIR **dir, struct domstatus *ret_status)
+{
+	const struct dirent *entry;
+
+	if (!*dir)
+		*dir = opendir(VIRT_STATUS_DIR);
+	while (*dir && (entry = readdir(*dir))) {
+		const char *dot = strrchr(entry->d_name, '.');
+		char name[NAME_SIZE];
+
+		if (!dot || strcmp(dot, ".xml") != 0)
+			continue;
+		snprintf(name, sizeof name, "%.*s", (int)(dot - entry->d_name), entry->d_name);
+		if (virt_status_active(name, ret_status))
+			return true;
+	}
+	return false;
 }

@@ -3,9 +3,15 @@
 #ifndef FERRY_VIRT_STATUS_H
 #define FERRY_VIRT_STATUS_H
 
+#include <dirent.h>
+
 #include "lib/model/domstatus.h"
 
 /* -errno also if the file is not as expected: then ask libvirt. */
 int virt_status_read(const char *domain, struct domstatus *ret_status);
+/* The same, and its QEMU is alive. False does not prove that there is none: proc_find_qemu(). */
+bool virt_status_active(const char *domain, struct domstatus *ret_status);
+/* Iterate over all such guests; false at the end. Begin with *DIR NULL; the caller closes it. */
+bool virt_status_next(DIR **dir, struct domstatus *ret_status);
 
 #endif

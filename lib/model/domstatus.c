@@ -3,12 +3,14 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
 
 #define STATUS_MAX (2 * 1024 * 1024)
+#define GATE_PREFIX "/dev/mapper/ferry-"
 
 static int bad_status(struct ferry_error *e, const char *what)
 {
@@ -23,6 +25,64 @@ static bool is_moved_away(const xmlNode *root)
 
 	return job && xml_attr(job, "async", async, sizeof async, NULL) == 0 && strcmp(async, "migration out") == 0 &&
 	       xml_attr(job, "phase", phase, sizeof phase, NULL) == 0 && strcmp(phase, "confirm3") == 0;
+}
+
+static enum virt_job job_of(const xmlNode *root)
+{
+	char async[32];
+
+	if (xml_attr(xml_child(root, "job"), "async", async, sizeof async, NULL) < 0)
+		return VIRT_JOB_UNKNOWN;
+	return virt_job_from_status(async);
+}
+
+bool domstatus_is_drbd(const char *path)
+{
+	return strncmp(path, "/dev/drbd", strlen("/dev/drbd")) == 0;
+}
+
+/* Is PATH named like a gate? The first one's resource is noted in S. */
+static bool note_gate(const char *path, struct domstatus *s)
+{
+	const char *name, *dash;
+
+	if (strncmp(path, GATE_PREFIX, strlen(GATE_PREFIX)) != 0)
+		return false;
+	name = path + strlen(GATE_PREFIX);
+	dash = strrchr(name, '-');
+	if (!dash || !dash[1] || dash[1 + strspn(dash + 1, "0123456789")])
+		return false;
+	if (!s->gate[0])
+		snprintf(s->gate, sizeof s->gate, "%.*s", (int)(dash - name), name);
+	return true;
+}
+
+/* LAYER is a <disk> or a <backingStore>. False for an empty drive, and at the end of a chain. */
+static bool source_of(const xmlNode *layer, char ret_path[PATH_MAX])
+{
+	static const char *const attrs[] = { "dev", "file", "name", "volume" };
+
+	for (size_t i = 0; i < sizeof attrs / sizeof *attrs; i++)
+		if (xml_attr(xml_child(layer, "source"), attrs[i], ret_path, PATH_MAX, NULL) == 0 &&
+		    ret_path[0])
+			return true;
+	return false;
+}
+
+static void read_disk(const xmlNode *disk, struct domstatus *s)
+{
+	struct domstatus_disk d = { .overlay = false };
+	const xmlNode *layer = disk;
+	char path[PATH_MAX];
+
+	if (!source_of(disk, path) || note_gate(path, s) || domstatus_is_drbd(path))
+		return;
+	snprintf(d.source, sizeof d.source, "%.*s", (int)sizeof d.source - 1, path);
+	xml_attr(xml_child(disk, "target"), "dev", d.target, sizeof d.target, NULL);
+	while ((layer = xml_child(layer, "backingStore")) && source_of(layer, path))
+		d.overlay |= note_gate(path, s) || domstatus_is_drbd(path);
+	if (!xml_child(disk, "readonly") && s->noff_drbd < DOMSTATUS_DISKS)
+		s->off_drbd[s->noff_drbd++] = d;
 }
 
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status, struct ferry_error *e)
@@ -60,6 +120,11 @@ int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status, s
 	if (r == 0)
 		r = mark_from_domain(domain, &s.mark, e);
 	origin_from_domain(domain, &s.origin);
+	s.job = job_of(root);
+	s.run = domstate_from_status(s.state, s.reason, s.job);
+	for (const xmlNode *n = xml_child(xml_child(domain, "devices"), "disk"); n;
+	     n = xml_next(n, "disk"))
+		read_disk(n, &s);
 	s.frozen = frozen_in_domain(domain);
 	if (r == 0)
 		*ret_status = s;

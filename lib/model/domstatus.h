@@ -13,11 +13,23 @@
 #include <sys/types.h>
 
 #include "lib/base/error.h"
+#include "lib/model/domstate.h"
 #include "lib/model/frozen.h"
 #include "lib/model/mark.h"
 #include "lib/model/origin.h"
 
+#define DOMSTATUS_DISKS 64
+
+/* A writable disk whose active layer is neither a gate nor a DRBD device. */
+struct domstatus_disk {
+	char target[32];	/* vda */
+	char source[160];	/* for messages: cut short if it is longer */
+	bool overlay;		/* its backing chain contains a gate or a DRBD device */
+};
+
 struct domstatus {
+	enum virt_run run;
+	enum virt_job job;
 	char state[24];		/* "running", "paused", ... */
 	char reason[32];	/* "booted", "migrated", "unpaused", "user", "ioerror", ... */
 	pid_t pid;
@@ -27,8 +39,13 @@ struct domstatus {
 	struct mark mark;
 	struct origin origin;
 	bool frozen;		/* its file systems were frozen for a save (frozen.h) */
+	char gate[NAME_SIZE];	/* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
+	unsigned int noff_drbd;
+	struct domstatus_disk off_drbd[DOMSTATUS_DISKS];
 };
 
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status, struct ferry_error *e);
+/* Is PATH the name of a DRBD device: /dev/drbdN, /dev/drbd_NAME or /dev/drbd/by-res/...? */
+bool domstatus_is_drbd(const char *path);
 
 #endif

@@ -151,9 +151,6 @@ void domxml_check_gated(const struct domxml *d, const char *resource, struct fin
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "domain %s has no <uuid>: libvirt would make up another on each node; add one (uuidgen)",
 			  d->name);
-	if (!name_valid(d->name))
-		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "domain %s: the name must be of letters, digits, '.', '_', '+', '-'", d->name);
 	if (strcmp(d->on_crash, "restart") == 0 || strcmp(d->on_crash, "coredump-restart") == 0)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "domain %s: <on_crash> is %s: libvirt would start it without Ferry; set destroy",

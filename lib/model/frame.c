@@ -249,12 +249,31 @@ bool frame_token_valid(const unsigned char *in, size_t len)
 	return true;
 }
 
+/* DOMAIN.ID, with or without an extension. */
+static bool names_checkpoint(const char *path)
+{
+	char name[FRAME_NAME_SIZE], *dot;
+
+	strcpy(name, path);
+	dot = strrchr(name, '.');
+	if (dot && (strcmp(dot, ".ram") == 0 || strcmp(dot, ".json") == 0)) {
+		*dot = '\0';
+		dot = strrchr(name, '.');
+	}
+	if (!dot)
+		return false;
+	*dot = '\0';
+	return nonce_valid(dot + 1) && domain_name_valid(name);
+}
+
 bool frame_path_valid(const char *path)
 {
 	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._+:@-";
 
 	if (strlen(path) >= FRAME_NAME_SIZE)
 		return false;
+	if (names_checkpoint(path))
+		return true;
 	for (int depth = 1;; depth++) {
 		size_t len = strspn(path, letters);
 

@@ -87,7 +87,8 @@ size_t frame_put_text(unsigned char *out, const char *text);
 void frame_get_text(const unsigned char *in, size_t len, char ret_text[FRAME_TEXT_MAX + 1]);
 
 bool frame_token_valid(const unsigned char *in, size_t len);	/* FRAME_TOKEN_LEN hex digits in lower case */
-/* A relative path: at most FRAME_DEPTH_MAX components of [A-Za-z0-9._+:@-], none empty or beginning with a dot, each at most 200 bytes. */
+/* A relative path: at most FRAME_DEPTH_MAX components of [A-Za-z0-9._+:@-], none empty or beginning with a dot, each at most 200 bytes.
+ * Or the name of a checkpoint, DOMAIN.ID[.ram|.json], with any domain_name_valid() DOMAIN. */
 bool frame_path_valid(const char *path);
 
 uint64_t frame_u64(const unsigned char *in);

@@ -18,7 +18,7 @@ static int holder_read(struct json_object *o, struct ferryd_holder *h, struct fe
 	int r = json_read_string(o, "node", name_valid, h->node, sizeof h->node, e);
 
 	if (r == 0)
-		r = json_read_string(o, "domain", name_valid, h->held.domain, sizeof h->held.domain, e);
+		r = json_read_string(o, "domain", domain_name_valid, h->held.domain, sizeof h->held.domain, e);
 	h->held.uuid[0] = '\0';
 	if (r == 0 && json_object_object_get_ex(o, "uuid", NULL))
 		r = json_read_string(o, "uuid", uuid_valid, h->held.uuid, sizeof h->held.uuid, e);

@@ -101,7 +101,7 @@ static int held_read(struct json_object *o, struct held *h, struct ferry_error *
 	int r = json_object_is_type(o, json_type_object) ? 0 : error_set(e, OCF_ERR_GENERIC, EINVAL, "\"held\" has a member that is no object");
 
 	if (r == 0)
-		r = json_read_string(o, "domain", name_valid, h->domain, sizeof h->domain, e);
+		r = json_read_string(o, "domain", domain_name_valid, h->domain, sizeof h->domain, e);
 	if (r == 0 && json_object_object_get_ex(o, "uuid", NULL))
 		r = json_read_string(o, "uuid", uuid_valid, h->uuid, sizeof h->uuid, e);
 	if (r == 0)
@@ -191,7 +191,7 @@ int holdings_from_json(const char *text, size_t len, struct holdings_message *re
 		r = holds_read(o, &m, e);
 	} else if (strcmp(kind, "forget") == 0) {
 		m.kind = HOLDINGS_FORGET;
-		r = json_read_string(o, "domain", name_valid, m.domain, sizeof m.domain, e);
+		r = json_read_string(o, "domain", domain_name_valid, m.domain, sizeof m.domain, e);
 		if (r == 0)
 			r = json_read_u64(o, "epoch", UINT64_MAX, &m.epoch, e);
 	} else {

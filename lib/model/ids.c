@@ -45,3 +45,13 @@ bool name_valid(const char *s)
 			return false;
 	return true;
 }
+
+bool domain_name_valid(const char *s)
+{
+	if (s[0] == '\0' || s[0] == '.' || s[0] == '-')
+		return false;
+	for (size_t i = 0; s[i] != '\0'; i++)
+		if (i >= NAME_SIZE - 1 || (unsigned char)s[i] < ' ' || s[i] == 0x7f || s[i] == '/')
+			return false;
+	return true;
+}

@@ -16,5 +16,10 @@ bool uuid_valid(const char *s);
 /* A name that may stand in a path and a device-mapper name: 1..127 of [A-Za-z0-9._+-], not
  * beginning with '.' or '-'. */
 bool name_valid(const char *s);
+/* The name of a libvirt domain. It is safe as a file name and as an argument, but may contain
+ * spaces, punctuation and UTF-8. DOMAIN_NAME_RULE is the rule, for error messages. */
+bool domain_name_valid(const char *s);
+#define DOMAIN_NAME_RULE \
+	"a name has 1 to 127 bytes, no / or control character, and does not begin with . or -"
 
 #endif

@@ -114,11 +114,11 @@ int manifest_check_head(const struct manifest *m, size_t n, struct ferry_error *
 {
 	if (!nonce_valid(m->id))
 		return bad(e, "id", "is no 32 hex digits");
-	if (!name_valid(m->domain) || !name_valid(m->node) || !name_valid(m->how))
+	if (!domain_name_valid(m->domain) || !name_valid(m->node) || !name_valid(m->how))
 		return bad(e, "domain, node or how", "is no name");
 	if (!uuid_valid(m->uuid))
 		return bad(e, "uuid", "is no UUID");
-	if (m->resource[0] && !name_valid(m->resource))
+	if (m->resource[0] && !domain_name_valid(m->resource))
 		return bad(e, "resource", "is no name");
 	if (m->nonce[0] && !nonce_valid(m->nonce))
 		return bad(e, "nonce", "is no 32 hex digits");

@@ -112,7 +112,7 @@ static int members_read(struct json_object *o, struct move *m, struct ferry_erro
 	if (r == 0)
 		r = json_read_string(o, "id", nonce_valid, m->id, sizeof m->id, e);
 	if (r == 0)
-		r = json_read_string(o, "domain", name_valid, m->domain, sizeof m->domain, e);
+		r = json_read_string(o, "domain", domain_name_valid, m->domain, sizeof m->domain, e);
 	if (r == 0)
 		r = json_read_string(o, "uuid", uuid_valid, m->uuid, sizeof m->uuid, e);
 	if (r == 0)

@@ -9,6 +9,8 @@
 
 #include "lib/model/xml_read.h"
 
+#define ORIGIN_MAX 4096	/* bytes of XML */
+
 int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin)
 {
 	struct origin o;
@@ -21,6 +23,21 @@ int origin_of(const char *path, const void *content, size_t len, struct origin *
 	return 0;
 }
 
+static bool from_node(const xmlNode *n, struct origin *o)
+{
+	return xml_attr(n, "path", o->path, sizeof o->path, NULL) == 0 && o->path[0] == '/' &&
+	       xml_attr(n, "hash", o->hash, sizeof o->hash, NULL) == 0 &&
+	       strspn(o->hash, "0123456789abcdef") == ORIGIN_HASH - 1;
+}
+
+bool origin_from_xml(const char *xml, struct origin *ret_origin)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+
+	return xml_read_doc(xml, strlen(xml), ORIGIN_MAX, "the origin", &doc, NULL) == 0 &&
+	       from_node(xmlDocGetRootElement(doc), ret_origin);
+}
+
 void origin_from_domain(const xmlNode *domain, struct origin *ret_origin)
 {
 	struct origin o;
@@ -30,9 +47,7 @@ void origin_from_domain(const xmlNode *domain, struct origin *ret_origin)
 		for (const xmlNode *n = md->children; n; n = n->next) {
 			if (n->type != XML_ELEMENT_NODE || !n->ns || strcmp((const char *)n->ns->href, ORIGIN_URI) != 0)
 				continue;
-			if (xml_attr(n, "path", o.path, sizeof o.path, NULL) == 0 && o.path[0] == '/' &&
-			    xml_attr(n, "hash", o.hash, sizeof o.hash, NULL) == 0 &&
-			    strspn(o.hash, "0123456789abcdef") == ORIGIN_HASH - 1)
+			if (from_node(n, &o))
 				*ret_origin = o;
 		}
 }
@@ -46,4 +61,16 @@ xmlNode *origin_to_node(const struct origin *o)
 		return n;
 	xmlFreeNode(n);
 	return NULL;
+}
+
+char *origin_to_xml(const struct origin *o)
+{
+	xml_autodoc xmlDoc *doc = xmlNewDoc(NULL);
+	xmlNode *n = doc ? origin_to_node(o) : NULL;
+	char *xml = NULL;
+
+	if (!n)
+		return NULL;
+	xmlDocSetRootElement(doc, n);
+	return xml_print(doc, &xml, NULL) == 0 ? xml : NULL;
 }

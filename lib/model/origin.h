@@ -10,6 +10,7 @@
 #define FERRY_ORIGIN_H
 
 #include <libxml/tree.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/error.h"
@@ -29,5 +30,9 @@ int origin_of(const char *path, const void *content, size_t len, struct origin *
 void origin_from_domain(const xmlNode *domain, struct origin *ret_origin);
 /* Unlinked and owned by the caller, without a namespace; NULL on no memory. */
 xmlNode *origin_to_node(const struct origin *o);
+/* The element alone, as libvirt's metadata calls have it. False if it is not valid. */
+bool origin_from_xml(const char *xml, struct origin *ret_origin);
+/* The caller frees; NULL on no memory. */
+char *origin_to_xml(const struct origin *o);
 
 #endif

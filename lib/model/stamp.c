@@ -34,7 +34,7 @@ static int stamp_check(const struct stamp *s, struct ferry_error *e)
 
 	if (s->seq == UINT64_MAX || s->epoch >= UINT64_MAX - 1)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a counter is at its end");
-	if (!name_valid(s->resource) || !name_valid(s->domain) || !name_valid(s->node) ||
+	if (!domain_name_valid(s->resource) || !domain_name_valid(s->domain) || !name_valid(s->node) ||
 	    !uuid_valid(s->uuid) || !nonce_valid(s->nonce))
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a name, the uuid or the nonce is malformed");
 	if ((s->epoch == 0) != (strcmp(s->nonce, zero_nonce) == 0))
@@ -108,9 +108,10 @@ static int endings_read(struct json_object *o, struct stamp *s, struct ferry_err
 static int payload_read(struct json_object *o, struct stamp *s, struct ferry_error *e)
 {
 	struct json_object *beside;
-	int r = json_read_string(o, "resource", name_valid, s->resource, sizeof s->resource, e);
+	/* On shared storage the resource is named after the domain. */
+	int r = json_read_string(o, "resource", domain_name_valid, s->resource, sizeof s->resource, e);
 	if (r == 0)
-		r = json_read_string(o, "domain", name_valid, s->domain, sizeof s->domain, e);
+		r = json_read_string(o, "domain", domain_name_valid, s->domain, sizeof s->domain, e);
 	if (r == 0)
 		r = json_read_string(o, "uuid", uuid_valid, s->uuid, sizeof s->uuid, e);
 	if (r == 0)

@@ -77,8 +77,9 @@ one_json monitor --domain ferry-cli-test --json
 one_json validate --domain ferry-cli-test --json
 # A healthy guest is told from libvirt's file and its process, here a stand-in for QEMU; a bad value makes it degraded, no more.
 mkfifo "$tmp/fifo"
+cp /bin/sh "$tmp/qemu-system-fake"
 # shellcheck disable=SC2016 # the inner shell expands it
-sh -c 'read -r _ <"$0"' "$tmp/fifo" -name guest=ferry-cli-fake -uuid a8282f87-25c0-42d0-8974-2ae778942970 >/dev/null 2>&1 &
+"$tmp/qemu-system-fake" -c 'read -r _ <"$0"' "$tmp/fifo" -name guest=ferry-cli-fake -uuid a8282f87-25c0-42d0-8974-2ae778942970 >/dev/null 2>&1 &
 fake=$!
 mkdir -p "$tmp/run/libvirt/qemu"
 sed "s/pid='5080'/pid='$fake'/; s/<name>vm1</<name>ferry-cli-fake</" "$srcdir/tests/fixtures/libvirt/status-9.0-running.xml" \

@@ -27,7 +27,7 @@ static void round_trip(const char *text, size_t len)
 	must(r < 0 || (!head.chunks && head.stored_bytes == m.stored_bytes && strcmp(head.id, m.id) == 0));
 	if (r < 0)
 		return;
-	must(manifest_check(&m, &e) == 0 && name_valid(m.domain) && nonce_valid(m.id));
+	must(manifest_check(&m, &e) == 0 && domain_name_valid(m.domain) && nonce_valid(m.id));
 	manifest_fits(&m, "vm1", m.uuid, &host, &e);
 	error_clear(&e);
 	must(manifest_to_json(&m, &json, &n, &e) == 0);

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(r == 0 || (r < 0 && e.code != 0));
 	if (r < 0)
 		return 0;
-	must(m.phase < MOVE_STATES && nonce_valid(m.id) && name_valid(m.domain) && name_valid(m.target));
+	must(m.phase < MOVE_STATES && nonce_valid(m.id) && domain_name_valid(m.domain) && name_valid(m.target));
 	for (int ev = 0; ev < MOVE_EVENTS; ev++)
 		must(move_next(m.phase, (enum move_event)ev) <= MOVE_STATES);
 	json = move_to_json(&m);

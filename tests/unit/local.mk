@@ -50,6 +50,10 @@ UNIT_TESTS += tests/unit/test_domlog
 tests_unit_test_domlog_SOURCES = tests/unit/test_domlog.c tests/unit/fixture.h
 tests_unit_test_domlog_LDADD = $(UNIT_LIBS)
 
+UNIT_TESTS += tests/unit/test_domstate
+tests_unit_test_domstate_SOURCES = tests/unit/test_domstate.c
+tests_unit_test_domstate_LDADD = $(UNIT_LIBS)
+
 UNIT_TESTS += tests/unit/test_domxml
 tests_unit_test_domxml_SOURCES = tests/unit/test_domxml.c tests/unit/domxml_kit.h tests/unit/fixture.h
 tests_unit_test_domxml_LDADD = $(UNIT_LIBS)
@@ -260,7 +264,7 @@ UNIT_TESTS += tests/unit/test_vm_stop
 tests_unit_test_vm_stop_SOURCES = tests/unit/test_vm_stop.c
 tests_unit_test_vm_stop_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
 tests_unit_test_vm_stop_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=proc_find_qemu,--wrap=vm_settle,--wrap=move_forget,--wrap=vm_ctx_connect,--wrap=vm_ctx_clear \
-	-Wl,--wrap=vm_ctx_shared,--wrap=vm_checkpoint_stop,--wrap=guest_end,--wrap=history_of,--wrap=cluster_disabled
+	-Wl,--wrap=vm_ctx_shared,--wrap=vm_checkpoint_stop,--wrap=guest_end,--wrap=history_of,--wrap=cluster_disabled,--wrap=proc_terminate
 
 UNIT_TESTS += tests/unit/test_way
 tests_unit_test_way_SOURCES = tests/unit/test_way.c

@@ -102,6 +102,8 @@ static void test_paths(void **state)
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		if (frame_path_valid(bad[i]))
 			fail_msg("\"%s\" is taken", bad[i]);
+	assert_true(frame_path_valid("File Server.0123456789abcdef0123456789abcdef.ram"));
+	assert_false(frame_path_valid("a/../File Server.0123456789abcdef0123456789abcdef.ram"));
 	memset(longest, 'a', sizeof longest);
 	longest[200] = '\0';
 	assert_true(frame_path_valid(longest));

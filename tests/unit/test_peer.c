@@ -37,6 +37,17 @@ int virt_lookup(struct virt_conn *c, const char *name, struct virt_dom **ret_dom
 	return 0;
 }
 
+int virt_lookup_active(struct virt_conn *c, const char *uuid, const char *config,
+		       struct virt_dom **ret_dom, struct ferry_error *e)
+{
+	(void)c;
+	(void)uuid;
+	(void)config;
+	(void)e;
+	*ret_dom = NULL;
+	return 0;
+}
+
 int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
 {
 	(void)d;

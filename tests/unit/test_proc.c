@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/sendfile.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -31,14 +35,19 @@ static pid_t sleeper(void)
 	return pid;
 }
 
-/* A process that looks like libvirt's QEMU: /proc tells its arguments, not what it is. */
+/* A process that looks like libvirt's QEMU: a copy of the shell under its name. */
 static pid_t fake_qemu(const char *name, const char *uuid)
 {
 	pid_t pid = fork();
 
 	if (pid == 0) {
+		int copy = memfd_create("qemu-system-x86_64", 0);
+		char path[32];
+
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		execl("/bin/sh", "qemu-system-x86_64", "-c", "while :; do sleep 1 & wait; done", "-name", name,
+		sendfile(copy, open("/bin/sh", O_RDONLY), NULL, 1 << 30);
+		snprintf(path, sizeof path, "/proc/self/fd/%d", copy);
+		execl(path, "qemu-system-x86_64", "-c", "while :; do sleep 1 & wait; done", "-name", name,
 		      "-S", "-uuid", uuid, (char *)NULL);
 		_exit(127);
 	}

@@ -195,7 +195,8 @@ static void test_went(void **state)
 
 	(void)state;
 	for (there = VIRT_OFF; there <= VIRT_CRASHED; there++) {
-		bool runs = there == VIRT_RUNNING || there == VIRT_PAUSED_IOERROR || there == VIRT_SHUTTING_DOWN;
+		bool runs = there == VIRT_RUNNING || there == VIRT_PAUSED_IOERROR || there == VIRT_SHUTTING_DOWN ||
+			    there == VIRT_PAUSED_JOB || there == VIRT_PMSUSPENDED;
 
 		reset();
 		assert_int_equal(shared_went(&o, "vm1", "node2", "played", NULL), runs ? 0 : -EIO);

@@ -95,7 +95,7 @@ static void test_bad_names(void **state)
 
 	(void)state;
 	for (int kind = 0; kind < 2; kind++) {
-		static const char *const names[] = { "", ".", "..", "../vm1", "a/b", "-x", "a b" };
+		static const char *const names[] = { "", ".", "..", "../vm1", "a/b", "-x", "a\nb" };
 		const struct store *s = &stores[kind];
 		struct ferry_error e = FERRY_ERROR_INIT;
 		struct store_new *n = NULL;

@@ -14,6 +14,7 @@
 #include "lib/action/vm.h"
 #include "lib/action/vm_checkpoint.h"
 #include "lib/action/vm_settle.h"
+#include "lib/edge/bounded.h"
 #include "lib/edge/history.h"
 #include "lib/edge/proc.h"
 #include "lib/model/ocf.h"
@@ -26,6 +27,7 @@ static enum history history;
 static bool disabled;
 
 pid_t __wrap_proc_find_qemu(const char *name, const char *uuid);
+int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e);
 int __wrap_vm_settle(const char *domain, const struct vm_opts *o, struct ferry_error *e);
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
 void __wrap_vm_ctx_clear(struct vm_ctx *v);
@@ -67,6 +69,16 @@ int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
 	(void)e;
 	v->dom = (struct virt_dom *)&dom;
 	v->info = (struct virt_info){ .run = run, .mark = { .state = MARK_RUNNING, .user_paused = run == VIRT_PAUSED_USER } };
+	return 0;
+}
+
+int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e)
+{
+	(void)pid;
+	(void)d;
+	(void)e;
+	note("signalled");
+	here = false;
 	return 0;
 }
 
@@ -158,9 +170,10 @@ static void test_unsettled(void **state)
 static void test_what_fails(void **state)
 {
 	(void)state;
-	/* A mover lives. */
-	assert_int_equal(stop(-EBUSY, 0, VIRT_RUNNING, false), -EBUSY);
-	assert_string_equal(seen, "settle");
+	/* A mover hangs. It may end with its QEMU; if not, it may owe a certificate. */
+	assert_int_equal(stop(-EBUSY, 0, VIRT_RUNNING, false), 0);
+	assert_string_equal(seen, "settle signalled settle");
+	assert_int_equal(stop(-EBUSY, -EBUSY, VIRT_RUNNING, false), -EBUSY);
 	/* Saving is what was asked for. */
 	assert_int_equal(stop(-EAGAIN, 0, VIRT_RUNNING, true), -EAGAIN);
 	assert_string_equal(seen, "settle");
@@ -178,7 +191,7 @@ static void test_after_a_cleanup(void **state)
 		{ HISTORY_PROBED, false, "settle saved" },
 		{ HISTORY_PROBED, true, "settle ended" },	/* crm resource stop */
 	};
-	const struct vm_opts o = { .domain = "vm1", .node = "node1", .instance = "vm1", .gate = "test-vm-stop", .stop_mode = VM_STOP_DESTROY,
+	const struct vm_opts o = { .domain = "vm1", .node = "node1", .instance = "test-vm-stop", .gate = "test-vm-stop", .stop_mode = VM_STOP_DESTROY,
 				   .deadline = { INT64_MAX } };
 
 	(void)state;
@@ -203,5 +216,6 @@ int main(void)
 		cmocka_unit_test(test_after_a_cleanup),
 	};
 
+	bounded_suffices();	/* no child process: its calls are to be seen here */
 	return cmocka_run_group_tests_name("vm_stop", tests, NULL, NULL);
 }

@@ -7,12 +7,107 @@
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
 
 xml=$tmp/vm1.xml
+# fresh [virsh]: vm1 runs from an unedited file, started by the agent or by virsh
+fresh() {
+	virsh destroy vm1 >/dev/null 2>&1
+	rm -rf /run/ferry/guest /var/lib/ferry/config
+	domain_xml vm1 >"$xml"
+	if [ $# = 0 ]; then agent start config="$xml"; else virsh create "$xml" >"$tmp/said"; fi ||
+		give_up "vm1 starts" "$(cat "$tmp/said")"
+}
+rename() { sed -i 's,<name>vm1<,<name>web<,' "$xml"; }
+new_uuid() { sed -i 's,<uuid>0,<uuid>1,' "$xml"; }
+# stops WHAT PARAMETER...
+stops() {
+	title=$1
+	shift
+	returns "$title: stop" 0 stop stop_mode=destroy "$@"
+	check "$title: QEMU is gone" not qemu_pid vm1
+}
+nobody="setpriv --reuid nobody --regid nogroup --clear-groups"
+
+# An ordinary user's QEMU, as under qemu:///session, and another program with root's privileges.
 domain_xml vm1 >"$xml"
-returns "probe before the start" 7 probe config="$xml"
-returns "start" 0 start config="$xml"
+set -- -uuid "$(domain_uuid vm1)" -name guest=vm1,debug-threads=on
+$nobody qemu-system-x86_64 -M none -display none -nodefaults "$@" &
+session=$!
+sh -c 'sleep 1000; :' "$@" &
+other=$!
+until_true 30 grep -q qemu "/proc/$session/comm"
+returns "impostors: probe" 7 probe config="$xml"
+returns "impostors: stop" 0 stop config="$xml"
+check "impostors: they are left alone" kill -KILL "$session" "$other"
+wait "$session" "$other" 2>/dev/null
+
+fresh
 check "QEMU is unprivileged" [ "$(stat -c %u "/proc/$(qemu_pid vm1)/")" != 0 ]
 returns "monitor" 0 monitor config="$xml"
-returns "stop" 0 stop config="$xml" stop_mode=destroy
-check "QEMU is gone" not qemu_pid vm1
+(export LD_DEBUG=files && agent monitor config="$xml")
+check "it does not load libvirt" not grep libvirt.so "$tmp/said"
+
+instance=vm2
+for forgotten in 's,<name>vm1,<name>vm2,' 's,<uuid>0,<uuid>1,'; do
+	sed "$forgotten" "$xml" >"$tmp/vm2.xml"
+	returns "a copy with only $forgotten: probe" 7 probe config="$tmp/vm2.xml"
+	returns "start" 5 start config="$tmp/vm2.xml"
+	returns "stop" 0 stop config="$tmp/vm2.xml" stop_mode=destroy
+	check "the original is left alone" qemu_pid vm1
+done
+instance=vm1
+
+qemu_pid vm1 >/dev/null || fresh
+for bad in gate=r/0 hypervisor=qemu:/system hypervisor=xen:///system config=vm1.xml domain=a/b; do
+	returns "$bad: monitor" 190 monitor config="$xml" "$bad"
+done
+returns "another domain: monitor" 0 monitor config="$xml" domain=web
+returns "another file: monitor" 0 monitor config=/nonexistent.xml
+stops "all parameters wrong" config=vm1.xml gate=r/0 hypervisor=qemu:/system
+
+fresh
+rename
+new_uuid
+returns "new name and UUID: monitor" 0 monitor config="$xml"
+returns "also by hand" 0 monitor config="$xml" OCF_RESOURCE_INSTANCE=
+returns "start" 0 start config="$xml"
+check "has not created a second guest" not qemu_pid web
+stops "by hand, with a bad gate" config="$xml" gate=r/0 OCF_RESOURCE_INSTANCE=
+returns "the next start" 0 start config="$xml"
+check "uses the new name" virsh destroy web
+
+fresh virsh
+rename
+returns "started by virsh, then renamed: probe" 0 probe config="$xml"
+new_uuid
+returns "then a new UUID: monitor" 0 monitor config="$xml"
+echo '<domain' >"$xml"
+rm -rf /var/lib/ferry/config
+returns "then a broken file: monitor" 0 monitor config="$xml"
+libvirtd_kill
+rm /run/libvirt/qemu/vm1.*
+libvirtd_start
+returns "then libvirt loses track of it: monitor" 1 monitor config="$xml"
+stops "lost" config="$xml"
+
+ids=+4711:+$(stat -c %g /var/lib/libvirt/qemu)
+label="<seclabel type='static' model='dac' relabel='yes'><label>$ids</label></seclabel>"
+domain_xml vm1 | sed "s,</domain>,$label&," >"$xml"
+returns "a guest with a user of its own: start" 0 start config="$xml"
+returns "monitor" 0 monitor config="$xml"
+stops "its own user" config="$xml"
+
+name="File Server, Jörg's (2)"
+domain_xml "$name" >"$xml"
+returns "$name: start" 0 start config="$xml"
+returns "monitor by name" 0 monitor domain="$name" OCF_RESOURCE_INSTANCE=
+returns "checkpoint" 0 stop config="$xml" stop_mode=checkpoint on_full=fail
+returns "restore" 0 start config="$xml" on_stale=fail
+check "it was restored" grep -q '"restored"' /var/lib/ferry/trace/ferry-vm.jsonl
+returns "stop by name" 0 stop domain="$name" stop_mode=destroy
+check "QEMU is gone" not pgrep -f 'guest=.*,'
+
+domain_xml .hidden >"$xml"
+returns "a name that cannot be used: validate" 5 validate-all config="$xml"
+returns "start" 5 start config="$xml"
+returns "stop" 0 stop config="$xml"
 
 tap_end

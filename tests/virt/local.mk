@@ -3,9 +3,9 @@
 
 dist_check_SCRIPTS += tests/virt/validate.t
 
-EXTRA_DIST += tests/virt/lib.sh
+EXTRA_DIST += tests/virt/button.S tests/virt/lib.sh
 
-dist_check_SCRIPTS += tests/virt/identity.t
+dist_check_SCRIPTS += tests/virt/identity.t tests/virt/states.t
 
 dist_check_SCRIPTS += tests/virt/untrusted.t
 check_PROGRAMS += tests/virt/forge

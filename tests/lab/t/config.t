@@ -45,7 +45,8 @@ is "it runs here" "$(on "$at" 'virsh -q domstate vm1')" running
 ok "and nothing of it is on $to" no on "$to" 'virsh -q domstate vm1'
 
 lost "$at"
-ok "without its file and the kept copy the guest is monitored" on -t 240 "$at" "ferry-vm monitor $here"
+try "$at" "ferry-vm monitor $here"
+wants "without its file and the kept copy the guest is monitored" 190 "vdx to /root/disk, not to DRBD"
 ok "and stopped" on -t 240 "$at" "ferry-vm stop $here --stop-mode destroy"
 is "no QEMU is left" "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" 0
 ok "stopped again: nothing to do" on -t 240 "$at" "ferry-vm stop $here"

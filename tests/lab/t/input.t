@@ -55,9 +55,9 @@ GOOD="config=$TRY/good.xml gate=r1"
 agent_run "$at" vm validate-all $GOOD
 agent_told "validate-all: what those were made of is right" 0
 agent_run "$at" vm validate-all $GOOD hypervisor=nosuch:///system
-agent_told "validate-all: a hypervisor that libvirt has no driver for" 6 "hypervisor='nosuch:///system': libvirt on this node has no driver"
+agent_told "validate-all: a hypervisor that libvirt has no driver for" 6 'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD hypervisor=nosuch:///system
-agent_told "start: the same" 1 "hypervisor='nosuch:///system': libvirt on this node has no driver"
+agent_told "start: the same" 6 'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD "hypervisor=qemu+unix:///system?socket=/nonexistent"
 agent_told "start: a libvirt that is not there" 1 "hypervisor='qemu.unix:///system.socket=/nonexistent': cannot reach libvirt"
 agent_run "$at" vm migrate_to config=$TRY/none.xml gate=r1 CRM_meta_migrate_target="$peer"
@@ -67,11 +67,13 @@ agent_run "$at" drbd validate-all drbd_resource=r1
 on "$at" 'umount /usr/sbin/drbdadm'
 agent_told "validate-all: drbd-utils are not installed" 5 "install drbd-utils"
 
-# A name that is none cannot have been started either; but what is here is neither stopped by it nor taken for stopped.
+# A name that is none cannot have been started either; but what is here is not taken for stopped (t/everyday.t stops it).
 agent_run "$at" gate stop drbd_resource=r1 domain=../x
 agent_told "stop: a bad name, and the gate is shut" 0
-agent_run "$at" vm stop config=/etc/ferry/vm1.xml domain=vm1 gate=r/0
-agent_told "stop: a bad value, and the guest is here" 6 'gate="r/0"'
+agent_run "$at" gate monitor drbd_resource=r0 domain=../x
+agent_told "monitor: a bad name, and the gate is open" 190 'domain="../x"'
+agent_run "$at" vm monitor config=/etc/ferry/vm1.xml domain=vm1 gate=r/0
+agent_told "monitor: a bad value, and the guest is here" 190 'gate="r/0"'
 is "none of this has changed anything" "$(left_alone)" "$before"
 witness_ticks r0 5
 ok "the guest on r0 went on: $(witness_since r0 "$began")" witness_since r0 "$began"

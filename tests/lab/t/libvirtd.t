@@ -6,7 +6,7 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_begin libvirtd
 at=$(where vm1)
-ASKING="vm:monitor vm:migrate_to vm:migrate_from vm:validate-all vm:start gate:stop"
+ASKING="vm:migrate_to vm:migrate_from vm:validate-all vm:start gate:stop"
 VM1="config=/etc/ferry/vm1.xml gate=r0 drbd_resource=r0 domain=vm1 CRM_meta_migrate_target=$(other "$at") CRM_meta_migrate_source=$(other "$at")"
 ask() { agent_run "$at" "${1%:*}" "${1#*:}" $VM1; }
 power() { grep -v 'asks: status' "$FERRY_LAB_DIR/power.log"; }
@@ -29,8 +29,10 @@ answer_of() { rc=$(head -n 1 "$FERRY_LAB_DIR/said.$1") said=$(sed 1d "$FERRY_LAB
 # --- it hangs
 on "$at" 'pkill -STOP -x libvirtd'
 agent_timeout=20000
-ask_all $ASKING vm:stop
-for what in $ASKING vm:stop; do
+ask_all $ASKING vm:monitor	# vm:stop would terminate QEMU: tests/virt/states.t
+answer_of vm:monitor
+agent_told "vm:monitor while libvirtd hangs: the guest has not failed" 190 'libvirt did not come back'
+for what in $ASKING; do
 	answer_of $what
 	agent_told "$what while libvirtd hangs: an error in its time, not 7" 1 'no answer within 19 s'
 done
@@ -45,7 +47,9 @@ is "nothing was done then, nor when it answers again" "$(left_alone)" "$before"
 # --- it is gone, and does not come back
 libvirtd_kill "$at"
 agent_timeout=20000
-ask_all $ASKING
+ask_all $ASKING vm:monitor
+answer_of vm:monitor
+agent_told "vm:monitor without libvirtd: the guest has not failed" 190 'cannot reach libvirt'
 agent_timeout=120000
 for what in $ASKING; do
 	answer_of $what
