@@ -53,7 +53,7 @@ failed_over() {
 	is "$1: no failed action" "$(remembered)" ""
 }
 
-journals() { for node in $NODES; do on "$node" "journalctl -q -o cat $*"; done; }
+journals() { for node in $NODES; do on "$node" journalctl -q -o cat; done; }
 
 for node in $NODES; do
 	ok "$node: the installation has made /etc/ferry" on "$node" test -d /etc/ferry
@@ -113,7 +113,7 @@ boot_node "$at"
 scenario
 is "nothing was fenced so far" "$(grep -E 'asks: (reboot|off)' "$FERRY_LAB_DIR/power.log")" ""
 is "the active node is the DC" "$(admin crmadmin -q -D)" "$at"
-is "AppArmor has denied nothing of Ferry's" "$(journals -k | grep 'DENIED.*\(ferry\|dm-\|drbd\)')" ""
+is "AppArmor has denied nothing of Ferry's" "$(journals | grep 'DENIED.*\(ferry\|dm-\|drbd\)')" ""
 on "$at" sync
 kill_node "$at"
 failed_over "power loss"
