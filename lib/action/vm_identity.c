@@ -71,6 +71,13 @@ void vm_identity_forget(const struct vm_opts *o)
 		log_warning("cannot remove %s: %s", path, strerror(errno));
 }
 
+bool vm_identity_recorded(const struct vm_opts *o)
+{
+	struct record rec;
+
+	return record_read(o->instance, &rec);
+}
+
 void vm_identity_label(const struct vm_ctx *v)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;

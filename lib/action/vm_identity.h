@@ -29,6 +29,7 @@ bool vm_is_absent(const struct vm_opts *o);
 /* Record V's guest as that of its resource, or remove the record. Failures are logged. */
 void vm_identity_record(const struct vm_ctx *v);
 void vm_identity_forget(const struct vm_opts *o);
+bool vm_identity_recorded(const struct vm_opts *o);
 /* Before a migration: give a guest that was started outside Ferry an origin, for the target. */
 void vm_identity_label(const struct vm_ctx *v);
 

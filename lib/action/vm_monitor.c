@@ -31,6 +31,8 @@
 #define RESUME_MS 500	/* ... this far apart */
 #define FORGET_MS 5000
 #define SETTLE_MS 5000
+#define REVERT_MS 5000	/* for the start of a new QEMU */
+#define REVERT_POLL_MS 50
 #define ANSWER_SHARE 8	/* of the time, kept back in case libvirt hangs, ... */
 #define ANSWER_MS 2000	/* ... but at most this */
 
@@ -239,10 +241,36 @@ static void settle_move(const struct vm_ctx *v)
 		log_info("%s: its move is not settled yet: %s", v->domain, why.text);
 }
 
+/* For bounded(). */
+static int await_start(void *arg, void *reply, struct ferry_error *e)
+{
+	struct vm_ctx *v = arg;
+	int r;
+
+	(void)reply;
+	while ((r = vm_ctx_connect(v, e)) == 0 && v->info.run == VIRT_PAUSED_MOVING)
+		deadline_sleep(v->o->deadline, REVERT_POLL_MS);
+	return r;
+}
+
+/* The guest has vanished without a stop or a migration. Is it back? To revert to a snapshot, libvirt
+ * replaces its QEMU. */
+static bool reappears(struct vm_ctx *v, struct domstatus *ret_status)
+{
+	const struct ferry_deadline half = deadline_keep(v->o->deadline, 2, INT32_MAX);
+	struct move m;
+
+	if (!vm_identity_recorded(v->o) || start_locked(v->domain) ||
+	    move_file_read(v->domain, &m, NULL) < 0 || m.phase != MOVE_NONE)
+		return false;
+	bounded("libvirt", await_start, v, NULL, 0, deadline_min(half, REVERT_MS), NULL);
+	return virt_status_active(v->domain, ret_status);
+}
+
 static int examine(struct vm_ctx *v, bool deep, struct result *res, struct ferry_error *e)
 {
 	struct domstatus s;
-	const bool active = virt_status_active(v->domain, &s);
+	const bool active = virt_status_active(v->domain, &s) || reappears(v, &s);
 	int r = 0;
 
 	if (deep || !active || !by_status(v, &s, res)) {

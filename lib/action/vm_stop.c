@@ -318,6 +318,8 @@ int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 	bool took, unsettled = false;
 	struct vm_opts stopping = *o;
 	struct vm_ctx v;
+	uint64_t start = 0;
+	pid_t pid;
 	int r = vm_identify(&v, &stopping, &why);
 
 	if (v.gate[0])
@@ -343,9 +345,15 @@ int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 	v.where.stopping = true;
 	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
 	v.patience = vm_patience(o);
-	r = vm_find_qemu(&v) != 0 ? stop_here(&v, &stopping, &unsettled, e) : stop_absent(&v, e);
+	pid = vm_find_qemu(&v);
+	if (pid > 0)
+		proc_start_time(pid, &start, NULL);
+	r = pid != 0 ? stop_here(&v, &stopping, &unsettled, e) : stop_absent(&v, e);
 	if (r == 0)
 		r = prove_gone(&v, e);
+	/* An exiting process has no arguments, and libvirt may have removed its pid file. */
+	if (r == 0 && start)
+		r = proc_wait_gone(pid, start, o->deadline, e);
 	if (r == 0 && unsettled)
 		r = vm_settle(v.domain, o, e);
 	if (r == 0)

@@ -106,6 +106,11 @@ xfer send "$tmp/mine/vm3.$id.ram" --area checkpoint; rc=$?
 holds "one of a guest of 2.5 TiB" "$rc/$(field files)" = 0/2
 rm "$tmp"/*/vm3.*
 
+id=$("$builddir/tests/net/put_checkpoint" "$tmp/mine" "File Server" 7 1)
+xfer send "$tmp/mine/File Server.$id.ram" --area checkpoint; rc=$?
+holds "one of a guest with a space in its name" "$rc/$(field files)" = 0/2
+rm "$tmp"/*/File*
+
 id=$("$builddir/tests/net/put_checkpoint" "$tmp/mine" vm2 7 2)
 truncate -s 1M "$tmp/mine/vm2.$id.ram"
 xfer send "$tmp/mine/vm2.$id.ram" --area checkpoint; rc=$?

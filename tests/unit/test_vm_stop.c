@@ -49,7 +49,7 @@ pid_t __wrap_proc_find_qemu(const char *name, const char *uuid)
 {
 	(void)name;
 	(void)uuid;
-	return here ? 1234 : 0;
+	return here ? INT32_MAX : 0;	/* no real process */
 }
 
 int __wrap_vm_settle(const char *domain, const struct vm_opts *o, struct ferry_error *e)

@@ -109,6 +109,21 @@ reaches crashed
 monitors "panic" 1
 returns "panic: stop" 0 stop config="$xml"
 
+qemu-img create -q -f qcow2 "$tmp/disk" 1M
+sed -i "s,<source,<driver type='qcow2'/>&," "$xml"
+agent start config="$xml"
+{
+	virsh snapshot-create-as vm1 one && virsh snapshot-revert vm1 one &&
+		virsh snapshot-revert vm1 one && virsh snapshot-delete vm1 one
+	echo $? >"$tmp/done"
+} >/dev/null &
+silent "an internal snapshot is made and reverted to: no monitor fails" "$(
+	until [ -s "$tmp/done" ]; do agent monitor config="$xml"; echo $?; done | grep -vxE '0|190')"
+check "and virsh has succeeded" grep -x 0 "$tmp/done"
+kill -KILL "$(qemu_pid vm1)"
+until_true 30 not virsh domid vm1 >/dev/null 2>&1
+monitors "QEMU was killed" 7
+
 # stop_all WHAT COMMAND: three guests, then COMMAND, then a stop in each mode, all at the same time
 stop_all() {
 	for instance in shutdown checkpoint destroy; do

@@ -36,6 +36,8 @@ edit 's,<uuid>.\{8\},<uuid>00000000,'
 vm "$to" start
 agent_told "with a new UUID too: by its file" 1 "'vm1' is running on $at"
 witness_ticks r0 2
+ok "it is made to look as if virsh had started it" \
+	on "$at" 'virsh metadata vm1 urn:ferry:origin:1 --live --remove'
 since=$(now_ms)
 ok "the cluster migrates it all the same" move_to "$to"
 witness_ticks r0 2
