@@ -6,8 +6,8 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_begin libvirtd
 at=$(where vm1)
-ASKING="vm:migrate_to vm:migrate_from vm:validate-all vm:start gate:stop"
-VM1="config=/etc/ferry/vm1.xml gate=r0 drbd_resource=r0 domain=vm1 CRM_meta_migrate_target=$(other "$at") CRM_meta_migrate_source=$(other "$at")"
+ASKING="vm:migrate_to vm:migrate_from vm:validate-all vm:start"	# gate:stop succeeds: disk-failover.t
+VM1="config=/etc/ferry/vm1.xml gate=r0 domain=vm1 CRM_meta_migrate_target=$(other "$at") CRM_meta_migrate_source=$(other "$at")"
 ask() { agent_run "$at" "${1%:*}" "${1#*:}" $VM1; }
 power() { grep -v 'asks: status' "$FERRY_LAB_DIR/power.log"; }
 switched=$(power)
