@@ -45,8 +45,11 @@ int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e
 		return r;
 	memcpy(v->domain, d->name, sizeof v->domain);
 	memcpy(v->uuid, d->uuid, sizeof v->uuid);
+	if (!domain_name_valid(d->name))
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+				 "config='%s': <name>%s</name>: " DOMAIN_NAME_RULE, o->config, d->name);
 	if (o->domain && strcmp(o->domain, d->name) != 0)
-		r = error_set(e, OCF_ERR_CONFIGURED, EINVAL,
+		r = error_set(e, OCF_ERR_INSTALLED, EINVAL,
 			      "domain='%s' but config='%s' describes '%s': make them agree, or leave domain away",
 			      o->domain, o->config, d->name);
 	return r;

@@ -23,7 +23,7 @@ static int path_of(const char *dir, const char *domain, const char *suffix, char
 	int n = snprintf(ret, size, "%s/%s%s", dir, domain, suffix);
 
 	if (!domain_name_valid(domain) || n < 0 || (size_t)n >= size)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
 				 "domain '%s' cannot be part of a path: " DOMAIN_NAME_RULE,
 				 domain);
 	return 0;

@@ -49,7 +49,7 @@ int start_file_write(const char *domain, const struct start_plan *p, struct ferr
 	int r = text ? 0 : -ENOMEM;
 
 	if (!path_in(PLAN_DIR, domain, path, sizeof path))
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "domain '%s' cannot be part of a path", domain);
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL, "domain '%s' cannot be part of a path", domain);
 	if (r == 0)
 		r = io_make_dirs(PLAN_DIR, 0700);
 	if (r == 0)

@@ -101,6 +101,16 @@ virsh -q autostart other
 silent "autostart is a fault of this node" "$(exits 5 validate domain=other)"
 virsh -q undefine other
 
+# A name in this node's file must neither keep the guest off other nodes nor get this one fenced.
+for name in other:domain=vm1 a/b:domain=; do
+	edit "s|>vm1<|>${name%:*}<|"
+	set -- config="$xml" "${name#*:}"
+	silent "a wrong <name> is a local fault: $name" "$(
+		exits 5 validate "$@"
+		exits 5 agent start "$@"
+		exits 0 agent stop "$@")"
+done
+
 # What Ferry takes for libvirt's defaults behind a gate is what QEMU is told.
 edit "$(device "<disk type='block'><driver cache='none' error_policy='stop'/>\
 <source dev='/dev/mapper/ferry-r0-0'/><target dev='vda'/></disk>")"

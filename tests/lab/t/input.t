@@ -45,7 +45,7 @@ done <<ROWS
 5 vm:config=$TRY/noname.xml,gate=r1 config='$TRY/noname.xml': .*has no <name>
 5 vm:config=$TRY/outside.xml,gate=r1 config='$TRY/outside.xml': .*"/dev/drbd1", outside the gate; use .*/dev/mapper/ferry-r1-VOLUME
 5 vm:config=$TRY/others.xml,gate=r1 config='$TRY/others.xml': .*"/dev/mapper/ferry-r0-0", outside the gate
-6 vm:config=$TRY/good.xml,domain=other,gate=r1 domain='other' but .* describes 'bad1'
+5 vm:config=$TRY/good.xml,domain=other,gate=r1 domain='other' but .* describes 'bad1'
 5 vm:config=$TRY/nosuch.xml,gate=nosuch gate='nosuch': .*not in drbdadm's configuration; see /etc/drbd.d
 5 gate:drbd_resource=nosuch,domain=bad1 DRBD resource nosuch is not in drbdadm's configuration; see /etc/drbd.d
 5 drbd:drbd_resource=nosuch DRBD resource nosuch is not in drbdadm's configuration; see /etc/drbd.d
