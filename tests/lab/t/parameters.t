@@ -19,9 +19,9 @@ admin "crm resource start vm1" >/dev/null 2>&1
 ok "it starts again" lab_settled
 ok "with its memory: $(witness_since r0 "$began")" witness_since r0 "$began"
 
-for node in $DATA_NODES; do
-	is "$node: every connection to libvirtd was closed" \
-		"$(on "$node" "grep -a 'End of file while reading data' $LOG" 2>&1)" ""
-	diag "$(on "$node" "grep -a ' error : ' $LOG")"
-done
+unclosed() { on "$1" "grep -ac 'End of file while reading data' $LOG"; }
+is "connections to the target's libvirtd were closed" "$(unclosed "$to")" 0
+# The source sometimes logs this for its own connection to the target, also with "virsh migrate
+# --p2p". Ferry has two connections there.
+ok "and those to the source's" test "$(unclosed "$(other "$to")")" -le 1
 test_end
