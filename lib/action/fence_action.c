@@ -20,6 +20,7 @@
 
 #define ROUND_MS 90000		/* a round that takes longer is killed and repeated */
 #define PAUSE_MS 1000		/* between rounds */
+#define RETRY_S 10		/* a call so soon after a timeout is for the same promotion */
 #define FENCE_GRACE_S 10	/* for the DC to request fencing, before the handler does */
 #define PRECEDENCE_MS 15000	/* of two Primaries, the head start of the one with the guest */
 /* The wait for the peer's CIB manager starts short, since the peer may be dead, and grows. */
@@ -268,6 +269,8 @@ int fence_peer(const struct fence_opts *o, struct ferry_error *e)
 		.precedence = deadline_in(PRECEDENCE_MS),
 		.grace = deadline_never(),
 	};
+	/* DRBD 8.4 calls the handler up to four times for one promotion. */
+	bool retry = fence_file_is_recent(o->resource, FENCE_FILE_TIMEOUT, RETRY_S);
 	char logged[sizeof e->text] = "";
 
 	for (;;) {
@@ -293,9 +296,11 @@ int fence_peer(const struct fence_opts *o, struct ferry_error *e)
 		if (p.is_promotion && refused)
 			return error_set(e, OCF_ERR_GENERIC, EPERM, "promotion refused: %s", reason);
 		deadline_sleep(deadline_never(), PAUSE_MS);
-		if (p.is_promotion && deadline_passed(o->deadline))
+		if (p.is_promotion && (retry || deadline_passed(o->deadline))) {
+			fence_file_mark(o->resource, FENCE_FILE_TIMEOUT);
 			return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "promotion timed out: %s",
 					 reason);
+		}
 	}
 }
 

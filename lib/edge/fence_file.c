@@ -22,7 +22,9 @@ struct path {
 
 static const char *path_of(const char *resource, enum fence_file kind, struct path *p)
 {
-	static const char *const kinds[] = { "active", "update", "override", "clear", "banned" };
+	static const char *const kinds[] = {
+		"active", "update", "override", "clear", "banned", "timeout",
+	};
 
 	snprintf(p->text, sizeof p->text, FENCE_DIR "/%s.%s", resource, kinds[kind]);
 	return p->text;
@@ -65,7 +67,8 @@ void fence_file_mark(const char *resource, enum fence_file kind)
 
 	if (fd >= 0)
 		futimens(fd, NULL);
-	unlink(path_of(resource, other, &p));
+	if (kind != FENCE_FILE_TIMEOUT)
+		unlink(path_of(resource, other, &p));
 }
 
 bool fence_file_is_marked(const char *resource, enum fence_file kind)
@@ -75,7 +78,7 @@ bool fence_file_is_marked(const char *resource, enum fence_file kind)
 	return access(path_of(resource, kind, &p), F_OK) == 0;
 }
 
-static bool is_recent(const char *resource, enum fence_file kind, int seconds)
+bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds)
 {
 	struct stat st;
 	struct path p;
@@ -89,10 +92,10 @@ bool fence_file_reconcile_due(const struct drbd_state *s)
 	bool due;
 
 	if (drbd_fully_redundant(s))
-		due = !is_recent(s->resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
+		due = !fence_file_is_recent(s->resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
 	else
 		due = fence_is_suspended(s) ||
 		      (fence_file_is_marked(s->resource, FENCE_FILE_BANNED) &&
-		       !is_recent(s->resource, FENCE_FILE_BANNED, BANNED_VALID_S));
+		       !fence_file_is_recent(s->resource, FENCE_FILE_BANNED, BANNED_VALID_S));
 	return due && !fence_file_is_locked(s->resource, FENCE_FILE_ACTIVE);
 }

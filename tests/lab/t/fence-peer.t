@@ -1,8 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# ferry-fence beyond two-node.t: host names that are not the cluster's, a handler that cannot start,
+# ferry-fence beyond two-node.t: host names that are not the cluster's, a handler that is killed,
 # lost and stale bans, several volumes, two Primaries, and a cluster that does not fence by itself.
+# wants: faults
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin fence-peer
@@ -37,15 +38,14 @@ ok "a stale ban appears" admin 'cibadmin --create --scope constraints --xml-file
 expire_markers "$at"
 ok "and is removed" ban_becomes r0 ""
 
-# --- drbdadm runs no handler while any resource's file has an error
+# --- the handler is killed
 since=$(now_ms)
-on "$at" 'echo "resource typo {" >/etc/drbd.d/typo.res'
+inject "$at" ferry-fence begin kill
 cut_link "$peer" data
 ok "the monitor stands in for the handler" wait_until "resume-io" 60 \
 	stepped "$since" "$at ferry-fence reconcile io-resumed"
 ok "with a ban" ban_exempts "$peer" r0 "$at"
 ok "I/O resumes" witness_ticks r0 5
-on "$at" 'rm /etc/drbd.d/typo.res'
 heal_all
 ok "the resync removes the ban" ban_becomes r0 ""
 ok "the replicas are identical" replicas_identical r0 vm1
