@@ -64,8 +64,9 @@ static int read_peer(struct fence_opts *o, struct ferry_error *e)
 	}
 	n = strtol(id, &end, 10);
 	if (end == id || *end || n < 0 || n > DRBD_NODE_ID_MAX)
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "DRBD_PEER_NODE_ID='%.20s': expected 0 to %d",
-				 id, DRBD_NODE_ID_MAX);
+		return error_set(e, OCF_ERR_ARGS, EINVAL,
+				 "DRBD_PEER_NODE_ID='%.20s': expected 0 to %d", id,
+				 DRBD_NODE_ID_MAX);
 	o->peer_node_id = (int)n;
 	snprintf(name, sizeof name, "DRBD_NODE_ID_%d", o->peer_node_id);
 	o->peer_host = getenv(name);
@@ -156,7 +157,7 @@ static int verb_outdate_peer(const struct cli *c, int *ret_code, struct ferry_er
 		return r;
 	if (!cli_flag(c, "yes"))
 		return error_set(e, OCF_ERR_ARGS, EINVAL,
-				 "%s: writes that only the peer has will be lost; confirm with --yes",
+				 "%s: writes that only the peer has will be lost; give --yes",
 				 o.resource);
 	r = fence_outdate_peer(&o, e);
 	error_context(e, "%s", o.resource);

@@ -66,16 +66,35 @@ static void check_backing_device(const struct disk_opts *o, const char *disk, in
 		drbd_files_check_metadata(o->resource, volume, o->deadline, findings_next(f));
 }
 
-static int check_host(const struct disk_opts *o, const struct drbd_conf *c, bool metadata,
+/* A start only warns: a cluster that is being upgraded must still be able to run its guests. */
+static void check_handlers(const struct drbd_conf *c, bool validating, struct findings *all)
+{
+	struct findings warnings = FINDINGS_INIT, *f = validating ? all : &warnings;
+	struct ferry_error why = FERRY_ERROR_INIT;
+	char program[sizeof c->fence_peer];
+
+	snprintf(program, sizeof program, "%.*s", (int)strcspn(c->fence_peer, " \t;&|<>"),
+		 c->fence_peer);
+	if (program[0] == '/' && access(program, X_OK) < 0)
+		error_set(findings_next(f), OCF_ERR_INSTALLED, ENOENT,
+			  "DRBD resource %s: fence-peer handler %s is not installed; use "
+			  FERRY_SBINDIR "/ferry-fence", c->resource, program);
+	drbd_conf_handler_findings(c, f);
+	if (findings_report(&warnings, &why) < 0)
+		log_warning("%s", why.text);
+}
+
+static int check_host(const struct disk_opts *o, const struct drbd_conf *c, bool validating,
 		      struct ferry_error *e)
 {
 	struct findings f = FINDINGS_INIT;
 
 	drbd_load_module(o->deadline, findings_next(&f));	/* the rules depend on its version */
 	drbd_conf_findings(c, drbd_module_major() >= 9, &f);
+	check_handlers(c, validating, &f);
 	for (unsigned int i = 0; i < c->nvolumes; i++) {
 		check_minor(o, c->minors[i], findings_next(&f));
-		check_backing_device(o, c->disks[i], c->volumes[i], metadata, &f);
+		check_backing_device(o, c->disks[i], c->volumes[i], validating, &f);
 		if (!o->during_move)
 			check_gate_name(o->resource, c->volumes[i], findings_next(&f));
 	}

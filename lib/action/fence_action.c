@@ -147,6 +147,8 @@ static void ask_peer(const struct view *v, struct progress *p, struct fence_fact
 	if (f->role == FENCE_ROLE_PROMOTED && !deadline_passed(p->precedence) &&
 	    (fence_cib_migrating(v->cib, v->peer) || !is_in_use(&v->drbd)))
 		f->flags |= FENCE_PEER_FIRST;
+	if (f->ban == FENCE_BAN_SELF && fence_may_detach(&v->drbd) && is_in_use(&v->drbd))
+		f->flags |= FENCE_BLOCKS_USER;
 }
 
 static int gather(const struct view *v, struct progress *p, struct fence_facts *f,
@@ -156,7 +158,8 @@ static int gather(const struct view *v, struct progress *p, struct fence_facts *
 	int r = 0;
 
 	*f = (struct fence_facts){ .local = fence_local_state(&v->drbd) };
-	if (f->local == FENCE_CONSISTENT && fence_file_is_locked(v->o->resource, FENCE_FILE_OVERRIDE))
+	if (f->local == FENCE_CONSISTENT &&
+	    fence_file_is_locked(v->o->resource, FENCE_FILE_OVERRIDE))
 		f->local = FENCE_UPTODATE;
 	fence_cib_facts(v->cib, &v->rsc, v->self, v->peer, f);
 	if (!is_quorate(v))
@@ -222,6 +225,8 @@ static int decide_and_act(struct view *v, const struct drbd_peer *peer, struct p
 	if (r < 0)
 		return r;
 	p->decision = fence_decide(&f);
+	if (p->decision.action == FENCE_DETACH)
+		return drbd_fail_io(&v->drbd, deadline_never(), e);
 	if (p->decision.action == FENCE_REQUEST) {
 		p->grace = deadline_never();
 		step("fencing-requested", "%s", v->peer);
@@ -249,7 +254,7 @@ static int fence_round(void *arg, void *reply, struct ferry_error *e)
 		return error_set(e, OCF_ERR_GENERIC, ECANCELED, "the resource is demoted or down");
 	p->was_primary = v.drbd.role == DRBD_PRIMARY;
 	p->is_promotion = !p->was_primary;
-	/* A promotion with DRBD 8.4 blocks the handshake, so only the peer's role proves it done. */
+	/* A promotion with DRBD 8.4 blocks the handshake, so check the peer's role too. */
 	if (peer && peer->connected && peer->role != DRBD_ROLE_UNKNOWN)
 		return error_set(e, OCF_ERR_GENERIC, ECANCELED, "the peer is connected");
 	if (is_diskless_client(peer)) {
@@ -276,7 +281,7 @@ int fence_peer(const struct fence_opts *o, struct ferry_error *e)
 	for (;;) {
 		struct ferry_error why = FERRY_ERROR_INIT;
 		bool limited = !p.was_primary && !deadline_passed(o->deadline);
-		int r = bounded("querying DRBD and the cluster", fence_round, (void *)o, &p, sizeof p,
+		int r = bounded("querying the cluster", fence_round, (void *)o, &p, sizeof p,
 				limited ? o->deadline : deadline_in(ROUND_MS), &why);
 		const char *reason = r < 0 ? why.text : p.decision.reason;
 		bool refused = r == -ENOENT || (r == 0 && p.decision.action == FENCE_REFUSE);
@@ -291,10 +296,12 @@ int fence_peer(const struct fence_opts *o, struct ferry_error *e)
 		if (strcmp(logged, reason) != 0) {
 			snprintf(logged, sizeof logged, "%s", reason);
 			step("waiting", "%s", reason);
-			log_warning("%s: cannot continue without the peer: %s", o->resource, reason);
+			log_warning("%s: cannot continue without the peer: %s", o->resource,
+				    reason);
 		}
 		if (p.is_promotion && refused)
-			return error_set(e, OCF_ERR_GENERIC, EPERM, "promotion refused: %s", reason);
+			return error_set(e, OCF_ERR_GENERIC, EPERM, "promotion refused: %s",
+					 reason);
 		deadline_sleep(deadline_never(), PAUSE_MS);
 		if (p.is_promotion && (retry || deadline_passed(o->deadline))) {
 			fence_file_mark(o->resource, FENCE_FILE_TIMEOUT);
@@ -364,7 +371,8 @@ static int update_ban(void *arg, void *reply, struct ferry_error *e)
 
 int fence_update_ban(const struct fence_opts *o, struct ferry_error *e)
 {
-	return bounded("updating the ban", update_ban, (void *)o, NULL, 0, deadline_in(ROUND_MS), e);
+	return bounded("updating the ban", update_ban, (void *)o, NULL, 0,
+		       deadline_in(ROUND_MS), e);
 }
 
 /* Call FN for each disconnected peer of S, until it fails. */
@@ -441,7 +449,7 @@ static int drop_ban_in_child(void *arg, void *reply, struct ferry_error *e)
 	fence_cib_facts(v.cib, &v.rsc, v.self, v.peer, &f);
 	if (f.node != FENCE_NODE_DOWN)
 		return error_set(e, OCF_ERR_GENERIC, EPERM,
-				 "%s is neither fenced nor shut down; see ferry-fence(8), A LOST PEER",
+				 "%s is neither fenced nor shut down; see ferry-fence(8)",
 				 v.peer);
 	return f.ban == FENCE_BAN_SELF ? remove_from_ban(&v, v.peer, NULL, e) : 0;
 }
@@ -449,7 +457,8 @@ static int drop_ban_in_child(void *arg, void *reply, struct ferry_error *e)
 /* Check that the peer is down, and remove a ban that it has left behind. */
 static int drop_ban(const struct fence_opts *o, struct ferry_error *e)
 {
-	return bounded("querying the cluster", drop_ban_in_child, (void *)o, NULL, 0, o->deadline, e);
+	return bounded("querying the cluster", drop_ban_in_child, (void *)o, NULL, 0,
+		       o->deadline, e);
 }
 
 int fence_outdate_peer(const struct fence_opts *o, struct ferry_error *e)

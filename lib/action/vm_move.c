@@ -106,7 +106,7 @@ static int hand_over(struct mover *m, struct ferry_error *e)
 		return r;
 	/* If the disk here has failed, the certificate was written to the peer's disk, or not at all. */
 	if (!m->v.o->gate || m->relay || drbd_peers_current(s, text, sizeof text) || !drbd_all_uptodate(s)) {
-		if (m->watch && drbd_fully_redundant(s))
+		if (m->v.o->gate && m->watch && drbd_fully_redundant(s))
 			depart(m, s);
 		return m->finished ? 0 : move_advance(&m->rec, MOVE_EV_CERTIFIED, e);
 	}

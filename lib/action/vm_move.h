@@ -12,7 +12,7 @@ struct mover {
 	struct vm_ctx v;
 	const char *target;
 	struct way way;			/* to TARGET */
-	struct drbd_watch *watch;	/* of the guest's disk; NULL without a gate, or when this node is not Primary */
+	struct drbd_watch *watch;	/* of the guest's disk; NULL without DRBD, or when this node is not Primary */
 	struct move rec;
 	struct detached *self;
 	int lock;			/* move_lock(); -1: not held */
@@ -28,7 +28,7 @@ struct mover {
 int move_check(struct mover *m, struct ferry_error *e);
 
 /* Without a gate: check that the guest's disks on DRBD devices are up to date and Primary, here and on the target. */
-int move_check_two(const struct mover *m, struct ferry_error *e);
+int move_check_two(struct mover *m, struct ferry_error *e);
 
 /* After move_check(): record the move and send the memory, again if the connection broke and migration_retries allows it. 0: the memory is on the target, or on
  * neither node (MOVE_LOST_SIGHT). On an error the guest's place is decided, and E names it. (vm_send.c) */

@@ -59,7 +59,7 @@ static int on_progress(void *arg, const struct virt_progress *p, struct ferry_er
 	if (drbd_peers_current(s, text, sizeof text))
 		return 0;
 	return error_set(why, OCF_ERR_GENERIC, ENOTCONN,
-			 "replication of '%s' was lost during the move (%s): the guest stays here", m->v.o->gate,
+			 "replication of '%s' was lost during the move (%s): the guest stays here", s->resource,
 			 text);
 }
 
@@ -94,7 +94,7 @@ static int send_memory(struct mover *m, struct ferry_deadline until, struct ferr
 		.way = &m->way, .paused = m->v.o->gate != NULL,
 		.downtime_ms = m->v.o->downtime_ms, .bandwidth_mib = m->v.o->bandwidth_mib,
 		.parallel = m->v.o->parallel, .convergence = m->v.o->convergence,
-		.watch = on_progress, .gone = m->watch && handoff_wanted(m->v.o) ? on_gone : NULL, .pid = m->rec.qemu_pid, .arg = m, .stuck = on_stuck,
+		.watch = on_progress, .gone = m->v.o->gate && m->watch && handoff_wanted(m->v.o) ? on_gone : NULL, .pid = m->rec.qemu_pid, .arg = m, .stuck = on_stuck,
 	};
 	int r;
 

@@ -25,7 +25,16 @@ static const struct drbd_peer *peer_on(const struct drbd_state *s, const char *t
 	return NULL;
 }
 
-static int check_device(const struct mover *m, const char *path, int minor, struct ferry_error *e)
+/* So that the migration is cancelled if replication fails. One resource stands for the link. */
+static int watch_replication(struct mover *m, const char *resource, struct ferry_error *e)
+{
+	struct drbd_state s;
+	int r = m->watch ? 0 : drbd_watch_open(resource, &m->watch, e);
+
+	return r < 0 ? r : drbd_watch_until(m->watch, NULL, NULL, m->v.o->deadline, &s, e);
+}
+
+static int check_device(struct mover *m, const char *path, int minor, struct ferry_error *e)
 {
 	const struct drbd_peer *peer;
 	char name[NAME_SIZE], text[160];
@@ -44,13 +53,13 @@ static int check_device(const struct mover *m, const char *path, int minor, stru
 				 name, path, m->v.domain, text);
 	peer = peer_on(&s, m->target, m->v.o->deadline);
 	if (s.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
-		return 0;
+		return watch_replication(m, name, e);
 	return error_set(e, OCF_ERR_GENERIC, EROFS,
 			 "DRBD resource '%s', disk %s of '%s', is %s here and %s on %s: without a gate a guest moves between two Primaries only; set dual_primary=during_move for it, and move the guest's place as in doc/examples/dual-primary.crm",
 			 name, path, m->v.domain, drbd_role_name(s.role), peer ? drbd_role_name(peer->role) : "not", m->target);
 }
 
-int move_check_two(const struct mover *m, struct ferry_error *e)
+int move_check_two(struct mover *m, struct ferry_error *e)
 {
 	ferry_autofree struct domxml *d = NULL;
 	ferry_autofree char *xml = NULL;

@@ -61,6 +61,8 @@ int drbd_reconnect(const struct drbd_state *s, struct ferry_deadline d, struct f
 int drbd_primary(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
 /* -EBUSY if something holds a device open; the error names the holder. */
 int drbd_secondary(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
+/* Make suspended I/O fail: detach all disks by force, then resume it. */
+int drbd_fail_io(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
 /* Resume suspended I/O. Safe only once no disconnected peer can be promoted. */
 int drbd_resume_io(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
 

@@ -258,3 +258,26 @@ int drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error 
 	}
 	return error_set(e, why.code, -r, "%s", why.text);
 }
+
+int drbd_fail_io(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e)
+{
+	for (unsigned int i = 0; i < s->nvolumes; i++) {
+		char minor[16];
+		const char *const argv[] = { drbd_setup_program(), "detach", minor, "--force", NULL };
+		struct run_result res;
+		int r;
+
+		snprintf(minor, sizeof minor, "%d", s->volumes[i].minor);
+		r = run(argv, NULL, d, &res, e);
+		if (r < 0)
+			return r;
+		if (res.status != 0)
+			r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup detach %s failed (%d): %s",
+				      minor, res.status, res.err);
+		run_result_clear(&res);
+		if (r < 0)
+			return r;
+	}
+	step("detached", "%s", s->resource);
+	return drbd_resume_io(s, d, e);
+}

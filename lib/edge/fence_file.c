@@ -33,7 +33,7 @@ static const char *path_of(const char *resource, enum fence_file kind, struct pa
 static int create(const char *resource, enum fence_file kind)
 {
 	int r = name_valid(resource) ? io_make_dirs(FENCE_DIR, 0700) : -EINVAL;
-	struct path p;
+	struct path p = { "" };
 
 	if (r < 0)
 		return r;
@@ -52,7 +52,7 @@ int fence_file_lock(const char *resource, enum fence_file kind)
 
 bool fence_file_is_locked(const char *resource, enum fence_file kind)
 {
-	struct path p;
+	struct path p = { "" };
 	ferry_autoclose int fd = open(path_of(resource, kind, &p), O_RDONLY | O_CLOEXEC);
 	int conflicting = kind == FENCE_FILE_ACTIVE ? LOCK_EX : LOCK_SH;
 
@@ -63,7 +63,7 @@ void fence_file_mark(const char *resource, enum fence_file kind)
 {
 	enum fence_file other = kind == FENCE_FILE_CLEAR ? FENCE_FILE_BANNED : FENCE_FILE_CLEAR;
 	ferry_autoclose int fd = create(resource, kind);
-	struct path p;
+	struct path p = { "" };
 
 	if (fd >= 0)
 		futimens(fd, NULL);
@@ -73,7 +73,7 @@ void fence_file_mark(const char *resource, enum fence_file kind)
 
 bool fence_file_is_marked(const char *resource, enum fence_file kind)
 {
-	struct path p;
+	struct path p = { "" };
 
 	return access(path_of(resource, kind, &p), F_OK) == 0;
 }
@@ -81,7 +81,7 @@ bool fence_file_is_marked(const char *resource, enum fence_file kind)
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds)
 {
 	struct stat st;
-	struct path p;
+	struct path p = { "" };
 
 	return stat(path_of(resource, kind, &p), &st) == 0 &&
 	       llabs(wall_ms() / 1000 - st.st_mtime) < seconds;

@@ -93,7 +93,8 @@ int pacemaker_fencing_status(const char *node, unsigned int *flags, struct ferry
 	int rc = connect_fencer();
 
 	if (rc == pcmk_ok)
-		rc = fencer->cmds->history(fencer, st_opt_sync_call, node, &history, CALL_TIMEOUT_S);
+		rc = fencer->cmds->history(fencer, st_opt_sync_call, node, &history,
+					   CALL_TIMEOUT_S);
 	for (const stonith_history_t *h = history; h; h = h->next) {
 		if (h->state == st_done)
 			done = MAX(done, h->completed);

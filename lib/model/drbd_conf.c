@@ -49,6 +49,15 @@ static bool is_yes(const char *value)
 	return strcmp(value, "yes") == 0 || value[0] == '\0';
 }
 
+static bool is_crm_unfence(const xmlNode *n, const char *handler)
+{
+	char command[1024] = "";
+	bool found;
+
+	return read_option(n, "handlers", handler, command, sizeof command, &found, NULL) == 0 &&
+	       strstr(command, "crm-unfence-peer");
+}
+
 /* The options that matter, at one level (common, resource, connection). */
 static int read_level(const xmlNode *n, struct drbd_conf *c, struct ferry_error *e)
 {
@@ -81,6 +90,8 @@ static int read_level(const xmlNode *n, struct drbd_conf *c, struct ferry_error 
 	found = false;
 	if (r == 0)
 		r = read_option(n, "handlers", "fence-peer", c->fence_peer, sizeof c->fence_peer, &found, e);
+	if (is_crm_unfence(n, "after-resync-target") || is_crm_unfence(n, "unfence-peer"))
+		c->crm_unfence = true;
 	return r;
 }
 
@@ -311,4 +322,16 @@ int drbd_conf_check(const struct drbd_conf *c, bool drbd9, struct ferry_error *e
 
 	drbd_conf_findings(c, drbd9, &f);
 	return findings_report(&f, e);
+}
+
+void drbd_conf_handler_findings(const struct drbd_conf *c, struct findings *f)
+{
+	if (strstr(c->fence_peer, "crm-fence-peer"))
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s: crm-fence-peer can resume I/O before fencing, which loses "
+			  "writes on two nodes; use the handlers of ferry-fence(8)", c->resource);
+	else if (c->crm_unfence)
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "DRBD resource %s: crm-unfence-peer can remove a ban that is still needed; "
+			  "use only the handlers of ferry-fence(8)", c->resource);
 }

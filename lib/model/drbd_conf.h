@@ -32,6 +32,7 @@ struct drbd_conf {
 	bool auto_promote;		/* DRBD 9's default is yes; auto_promote_set: it was set at all */
 	bool auto_promote_set;
 	char fence_peer[256];		/* handler, "" if none */
+	bool crm_unfence;		/* some handler is DRBD's crm-unfence-peer script */
 };
 
 /* -EINVAL for what cannot be understood (such as a <resource> without the <config> around it), -ENOENT
@@ -49,5 +50,7 @@ void drbd_conf_as_up(const struct drbd_state *s, struct drbd_conf *ret_conf);
 void drbd_conf_findings(const struct drbd_conf *c, bool drbd9, struct findings *f);
 /* The same as one error: 0 or -EINVAL. */
 int drbd_conf_check(const struct drbd_conf *c, bool drbd9, struct ferry_error *e);
+/* What is unsafe about the handlers, but no reason to keep a guest from starting. */
+void drbd_conf_handler_findings(const struct drbd_conf *c, struct findings *f);
 
 #endif

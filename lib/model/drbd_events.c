@@ -17,7 +17,7 @@
 struct line {
 	const char *kind, *object;
 	const char *name, *new_name, *conn_name, *connection, *replication, *suspended;
-	const char *role, *disk, *peer_disk, *peer_client;
+	const char *role, *disk, *peer_disk, *peer_client, *upper_pending;
 	int64_t volume, minor, node_id;
 };
 
@@ -57,6 +57,7 @@ static int take_pair(struct line *l, const char *key, const char *value, struct 
 		{ "disk", &l->disk },
 		{ "peer-disk", &l->peer_disk },
 		{ "peer-client", &l->peer_client },
+		{ "upper-pending", &l->upper_pending },
 	};
 	const struct {
 		const char *key;
@@ -183,6 +184,7 @@ static int feed_device(struct drbd_state *s, const struct line *l, bool gone, st
 		s->nvolumes++;
 	}
 	v->disk = disk;
+	v->drained = l->upper_pending && strcmp(l->upper_pending, "0") == 0;
 	if (l->minor >= 0)
 		v->minor = (int)l->minor;
 	return 0;

@@ -29,6 +29,7 @@ struct drbd_volume {
 	int volume;			/* volume number */
 	int minor;			/* /dev/drbdMINOR; -1 unknown */
 	enum drbd_disk disk;
+	bool drained;			/* its latest line says that no request is in flight */
 };
 
 struct drbd_peer_volume {

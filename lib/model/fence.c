@@ -12,6 +12,10 @@ static const struct row {
 	unsigned int with, without;		/* all, and none, of these flags */
 	struct fence_decision then;
 } table[] = {
+	/* The loser of two Primaries cannot be demoted while a process is blocked on its device. */
+	{ .role = FENCE_ROLE_PROMOTED, .ban = FENCE_BAN_SELF,
+	  .with = FENCE_PEER_ANSWERS | FENCE_BLOCKS_USER,
+	  .then = { FENCE_DETACH, "the other Primary has banned this node" } },
 	{ .local = FENCE_NO_DATA,
 	  .then = { FENCE_REFUSE, "the local disk is not up to date" } },
 	{ .ban = FENCE_BAN_SELF,
@@ -100,6 +104,17 @@ enum fence_local fence_local_state(const struct drbd_state *s)
 bool fence_is_suspended(const struct drbd_state *s)
 {
 	return s->role == DRBD_PRIMARY && s->suspended && strcmp(s->suspended_why, "fencing") == 0;
+}
+
+bool fence_may_detach(const struct drbd_state *s)
+{
+	for (unsigned int i = 0; i < s->npeers; i++)
+		if (s->peers[i].connected)
+			return false;
+	for (unsigned int i = 0; i < s->nvolumes; i++)
+		if (!s->volumes[i].drained)
+			return false;
+	return fence_is_suspended(s);
 }
 
 bool fence_may_unban(const struct drbd_state *s, unsigned int nexempt)

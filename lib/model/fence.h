@@ -38,7 +38,7 @@ enum fence_role {
 /* Whom the location constraint bans from the Promoted role. */
 enum fence_ban {
 	FENCE_BAN_NONE = 1 << 0,	/* there is no constraint */
-	FENCE_BAN_OTHERS = 1 << 1,	/* neither this node nor the peer (three replicas or more) */
+	FENCE_BAN_OTHERS = 1 << 1,	/* neither this node nor the peer (3 replicas or more) */
 	FENCE_BAN_PEER = 1 << 2,
 	FENCE_BAN_SELF = 1 << 3,
 };
@@ -51,8 +51,9 @@ enum fence_flag {
 	FENCE_PEER_FIRST = 1 << 4,	/* of two Primaries, the peer seems to run the guest */
 	FENCE_PENDING = 1 << 5,		/* the fencer is working on the peer */
 	FENCE_FAILED = 1 << 6,		/* its last attempt has failed */
-	FENCE_OVERDUE = 1 << 7,		/* fencing is enabled, and the DC has had time to request it */
-	FENCE_DC_IDLE = 1 << 8,
+	FENCE_OVERDUE = 1 << 7,		/* fencing is enabled, and the DC is late to request it */
+	FENCE_BLOCKS_USER = 1 << 8,	/* fence_may_detach(), and a device is open */
+	FENCE_DC_IDLE = 1 << 9,
 };
 
 struct fence_facts {
@@ -68,6 +69,7 @@ enum fence_action {
 	FENCE_WRITE_BAN,
 	FENCE_REQUEST,	/* ask the fencer to fence the peer */
 	FENCE_REFUSE,	/* fail the promotion; a Primary keeps waiting */
+	FENCE_DETACH,	/* detach the disks, so that suspended I/O fails */
 	FENCE_RELEASE,	/* the peer cannot be promoted: this node may write alone */
 };
 
@@ -83,6 +85,8 @@ enum fence_local fence_local_state(const struct drbd_state *s);
 bool fence_peer_in_sync(const struct drbd_peer *p);
 /* A Primary whose I/O is suspended for fencing, and for no other reason. */
 bool fence_is_suspended(const struct drbd_state *s);
+/* Whether I/O that is resumed without the disks can only fail. Requests in flight could succeed. */
+bool fence_may_detach(const struct drbd_state *s);
 /* Whether a node that the constraint exempts, one of NEXEMPT, may remove it. */
 bool fence_may_unban(const struct drbd_state *s, unsigned int nexempt);
 

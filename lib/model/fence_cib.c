@@ -235,10 +235,12 @@ xmlDoc *fence_cib_new_ban(const xmlNode *cib, const struct fence_resource *rsc,
 
 	if (!out)
 		return NULL;
-	fprintf(out, "<rsc_location id='%s' rsc='%s'><rule id='%s-rule' role='%s' score='-INFINITY'>",
+	fprintf(out, "<rsc_location id='%s' rsc='%s'>"
+		"<rule id='%s-rule' role='%s' score='-INFINITY'>",
 		rsc->ban_id, rsc->clone, rsc->ban_id, promoted_role(cib));
 	for (unsigned int i = 0; i < n; i++)
-		fprintf(out, "<expression id='%s-expr-%u' attribute='#uname' operation='ne' value='%s'/>",
+		fprintf(out, "<expression id='%s-expr-%u' attribute='#uname'"
+			" operation='ne' value='%s'/>",
 			rsc->ban_id, i, exempt[i]);
 	fputs("</rule></rsc_location>", out);
 	if (fclose(out) == 0)

@@ -13,6 +13,19 @@ peer=$(other "$at")
 ban_becomes() { wait_until "the ban of $1 to exempt '$2'" 60 ban_exempts node3 "$1" "$2"; }
 expire_markers() { on "$1" 'touch -d yesterday /run/ferry/fence/*'; }
 
+# --- validation
+validate_with() {
+	try "$peer" "cp /etc/drbd.d/r1.res /tmp; sed -i '$1' /etc/drbd.d/r1.res
+		ferry-drbd validate --drbd-resource r1 --level 10"
+	on "$peer" 'cp /tmp/r1.res /etc/drbd.d'
+}
+validate_with 's,/usr/sbin/ferry-fence fence-peer,/usr/lib/drbd/crm-fence-peer.9.sh,'
+wants "validation reports DRBD's own handler" 5 'loses writes'
+validate_with 's,/usr/sbin/ferry-fence unfence-peer,/usr/lib/drbd/crm-unfence-peer.sh,'
+wants "and its unfence handler" 5 crm-unfence-peer
+validate_with 's,/usr/sbin/,/opt/,'
+wants "and one that is not installed" 5 '/opt/ferry-fence is not installed'
+
 # --- host names that have nothing in common with the node names
 for node in $DATA_NODES; do
 	on "$node" "hostname host${node#node}.example.org
@@ -64,10 +77,12 @@ ok "the source bans the target" ban_becomes r2 "$source"
 ok "and resumes I/O" witness_ticks r2 5
 ok "the target does not" io_suspended "$target" r2
 let_go "$source" ferry-vm
-ok "the target is demoted" wait_until "the demotion" 120 \
+ok "the target is demoted" wait_until "the demotion" 60 \
 	on "$target" '! drbdadm role r2 | grep -q ^Primary'
-admin 'crm_resource --clear --resource at-vm3' >/dev/null
-on "$source" 'drbdadm pause-sync r2/1; dd if=/dev/zero of=/dev/drbd12 bs=4k count=1 oflag=direct'
+admin "crm_resource --move --resource at-vm3 --node $source
+	crm_resource --cleanup --resource disk-vm3" >/dev/null
+on "$source" 'drbdadm pause-sync r2/1
+	dd if=/dev/zero of=/dev/drbd12 bs=4k count=1 oflag=direct status=none'
 heal_all
 ok "one volume is in sync" wait_until "the resync" 60 \
 	on "$source" 'drbdadm dstate r2/0 | grep -qx UpToDate/UpToDate'

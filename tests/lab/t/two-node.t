@@ -92,6 +92,8 @@ admin_on "$peer"
 on -t 600 "$at" "$FERRY_LAB/node/cluster stop"
 ok "the guest migrates" wait_until "vm1 on $peer" 120 is_on gate-vm1 "$peer"
 ok "and writes" witness_ticks r0 5
+try "$peer" 'ferry-fence fence-peer --drbd-resource r0'
+wants "the handler accepts a peer that has shut down" 4
 is "nobody was fenced" "$(power_count "$since" 'asks: (reboot|off)')" 0
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

@@ -1,0 +1,32 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# The Secondary of two nodes is fenced and comes back alone, with old data and a CIB without the ban.
+# It is not promoted until the administrator follows ferry-fence(8), A LOST PEER.
+# lab: two-node
+
+. "${FERRY_LAB:?}/lib.sh"
+test_begin two-node-alone
+
+at=$(where vm1)
+peer=$(other "$at")
+nonce=$(witness_now r0 | cut -d' ' -f1)
+lose_power "$peer"
+ok "the Primary bans its fenced peer" wait_until "the ban" 60 ban_exempts "$at" r0 "$at"
+ok "and writes alone" witness_ticks r0 5
+lose_power "$at"
+
+admin_on "$peer"
+boot_node "$peer"
+on -t 300 "$peer" "$FERRY_LAB/node/cluster start"
+ok "the peer gets quorum alone" admin 'corosync-cmapctl -s quorum.cancel_wait_for_all u8 1'
+ok "and starts its disk" wait_until "the disk" 120 is_on c-disk-vm1 "$peer"
+rest 60
+ok "its CIB has no ban" ban_exempts "$peer" r0 ""
+is "yet the guest does not start" "$(where vm1)" ""
+ok "nor can the disk be promoted by hand" no admin 'drbdadm primary r0'
+ok "the administrator gives up the newer data" \
+	admin 'ferry-fence outdate-peer --drbd-resource r0 --yes'
+ok "the guest boots" wait_until "a new boot" 120 booted_anew r0 "$nonce"
+is "nothing has failed" "$(failures)" ""
+test_end
