@@ -22,6 +22,7 @@
 #define PAUSE_MS 1000		/* between rounds */
 #define RETRY_S 10		/* a call so soon after a timeout is for the same promotion */
 #define FENCE_GRACE_S 10	/* for the DC to request fencing, before the handler does */
+#define TIE_BREAK_S 25		/* more than the usual pcmk_delay_base, which could cancel it */
 #define PRECEDENCE_MS 15000	/* of two Primaries, the head start of the one with the guest */
 /* The wait for the peer's CIB manager starts short, since the peer may be dead, and grows. */
 #define ANSWER_MIN_S 2
@@ -151,10 +152,18 @@ static void ask_peer(const struct view *v, struct progress *p, struct fence_fact
 		f->flags |= FENCE_BLOCKS_USER;
 }
 
+/* Two nodes may both have quorum and a suspended Primary: they must not fence each other. */
+static int64_t grace_ms(const struct view *v)
+{
+	bool yields = xmlChildElementCount((xmlNode *)v->nodes) == 2 &&
+		      strcmp(v->self, v->peer) > 0;
+
+	return (FENCE_GRACE_S + (yields ? TIE_BREAK_S : 0)) * 1000;
+}
+
 static int gather(const struct view *v, struct progress *p, struct fence_facts *f,
 		  struct ferry_error *e)
 {
-	bool unclean, idle = false;
 	int r = 0;
 
 	*f = (struct fence_facts){ .local = fence_local_state(&v->drbd) };
@@ -166,16 +175,13 @@ static int gather(const struct view *v, struct progress *p, struct fence_facts *
 		f->flags |= FENCE_NO_QUORUM;
 	if (f->node == FENCE_NODE_MEMBER)
 		ask_peer(v, p, f);
-	if (f->node == FENCE_NODE_LEFT && cluster_idle(deadline_never(), &idle, NULL) == 0 && idle)
-		f->flags |= FENCE_DC_IDLE;
-	unclean = f->node == FENCE_NODE_LEFT || f->node == FENCE_NODE_LOST;
-	if (unclean)
+	if (f->node == FENCE_NODE_LOST)
 		r = pacemaker_fencing_status(v->peer, &f->flags, e);
 
-	if (!unclean || (f->flags & (FENCE_PENDING | FENCE_NO_QUORUM)))
+	if (f->node != FENCE_NODE_LOST || (f->flags & (FENCE_PENDING | FENCE_NO_QUORUM)))
 		p->grace = deadline_never();
 	else
-		p->grace = deadline_min(p->grace, FENCE_GRACE_S * 1000);
+		p->grace = deadline_min(p->grace, grace_ms(v));
 	if (deadline_passed(p->grace) && fence_cib_action(v->cib))
 		f->flags |= FENCE_OVERDUE;
 	return r;
@@ -375,20 +381,28 @@ int fence_update_ban(const struct fence_opts *o, struct ferry_error *e)
 		       deadline_in(ROUND_MS), e);
 }
 
-/* Call FN for each disconnected peer of S, until it fails. */
+/* Call FN for each disconnected peer of S, until it fails. -ECANCELED if there is none. */
 static int for_lost_peers(const struct fence_opts *o, const struct drbd_state *s,
 			  int (*fn)(const struct fence_opts *, struct ferry_error *),
 			  struct ferry_error *e)
 {
 	struct fence_opts one = *o;
-	int r = s->npeers == 0 ? fn(o, e) : 0;
+	bool found = false;
 
-	for (unsigned int i = 0; r == 0 && i < s->npeers; i++) {
+	if (s->npeers == 0)
+		return fn(o, e);
+	for (unsigned int i = 0; i < s->npeers; i++) {
+		int r;
+
+		if (s->peers[i].connected)
+			continue;
+		found = true;
 		one.peer_node_id = s->peers[i].node_id;
-		if (!fence_peer_in_sync(&s->peers[i]))
-			r = fn(&one, e);
+		r = fn(&one, e);
+		if (r < 0)
+			return r;
 	}
-	return r;
+	return found ? 0 : error_set(e, OCF_ERR_GENERIC, ECANCELED, "all peers are connected");
 }
 
 /* ARG: the state for which the peers were excluded. It must still hold, and so must the ban. */

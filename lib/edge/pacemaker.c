@@ -89,22 +89,14 @@ int pacemaker_remove(const char *xpath, struct ferry_error *e)
 int pacemaker_fencing_status(const char *node, unsigned int *flags, struct ferry_error *e)
 {
 	stonith_history_t *history = NULL;
-	time_t done = 0, failed = 0;
 	int rc = connect_fencer();
 
 	if (rc == pcmk_ok)
 		rc = fencer->cmds->history(fencer, st_opt_sync_call, node, &history,
 					   CALL_TIMEOUT_S);
-	for (const stonith_history_t *h = history; h; h = h->next) {
-		if (h->state == st_done)
-			done = MAX(done, h->completed);
-		else if (h->state == st_failed)
-			failed = MAX(failed, h->completed);
-		else
+	for (const stonith_history_t *h = history; h; h = h->next)
+		if (h->state != st_done && h->state != st_failed)
 			*flags |= FENCE_PENDING;
-	}
-	if (failed > done)
-		*flags |= FENCE_FAILED;
 	stonith_history_free(history);
 	return check(rc, "read the fencing history", e);
 }

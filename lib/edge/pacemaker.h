@@ -23,7 +23,7 @@ int pacemaker_create(const char *section, xmlDoc *doc, struct ferry_error *e);
 /* Remove the element that XPATH selects, if there is one. */
 int pacemaker_remove(const char *xpath, struct ferry_error *e);
 
-/* Add FENCE_PENDING and FENCE_FAILED (lib/model/fence.h) to *FLAGS, by NODE's fencing history. */
+/* Add FENCE_PENDING (lib/model/fence.h) to *FLAGS if NODE is being fenced. */
 int pacemaker_fencing_status(const char *node, unsigned int *flags, struct ferry_error *e);
 /* Request fencing unless NODE was fenced in the last TOLERANCE_S seconds. Does not wait for it. */
 int pacemaker_fence(const char *node, const char *action, int tolerance_s, struct ferry_error *e);

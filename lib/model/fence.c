@@ -4,7 +4,6 @@
 #include <string.h>
 
 #define PROMOTION (FENCE_UPTODATE | FENCE_CONSISTENT)
-#define UNCLEAN (FENCE_NODE_LEFT | FENCE_NODE_LOST)
 
 /* The first row that matches decides. A column that is left out matches anything. */
 static const struct row {
@@ -26,7 +25,7 @@ static const struct row {
 	  .then = { FENCE_WAIT, "the peer is joining the cluster" } },
 
 	/* A node that was down has an old CIB: that it contains no ban proves nothing. */
-	{ .local = FENCE_CONSISTENT, .node = FENCE_NODE_DOWN | UNCLEAN,
+	{ .local = FENCE_CONSISTENT, .node = FENCE_NODE_DOWN | FENCE_NODE_LOST,
 	  .then = { FENCE_REFUSE, "the peer is absent and may have newer data" } },
 	{ .local = FENCE_CONSISTENT, .with = FENCE_PEER_UPTODATE,
 	  .then = { FENCE_REFUSE, "the peer's disk is UpToDate, this one only Consistent" } },
@@ -36,17 +35,11 @@ static const struct row {
 	{ .node = FENCE_NODE_DOWN,
 	  .then = { FENCE_WRITE_BAN, "the peer is fenced or shut down" } },
 
-	{ .node = UNCLEAN, .with = FENCE_PENDING,
+	{ .node = FENCE_NODE_LOST, .with = FENCE_PENDING,
 	  .then = { FENCE_WAIT, "fencing of the peer is in progress" } },
-	/* Pacemaker was stopped there while the resource was unmanaged. */
-	{ .node = FENCE_NODE_LEFT, .ban = FENCE_BAN_PEER,
-	  .with = FENCE_DC_IDLE, .without = FENCE_FAILED,
-	  .then = { FENCE_RELEASE, "the peer has left the cluster cleanly, and is banned" } },
-	{ .node = FENCE_NODE_LEFT, .with = FENCE_DC_IDLE, .without = FENCE_FAILED,
-	  .then = { FENCE_WRITE_BAN, "the peer has left the cluster cleanly" } },
-	{ .node = UNCLEAN, .with = FENCE_OVERDUE,
+	{ .node = FENCE_NODE_LOST, .with = FENCE_OVERDUE,
 	  .then = { FENCE_REQUEST, "the peer is lost, and the cluster is not fencing it" } },
-	{ .node = UNCLEAN,
+	{ .node = FENCE_NODE_LOST,
 	  .then = { FENCE_WAIT, "the peer is lost, and not fenced yet" } },
 
 	/* The peer is a member, unless corosync has not noticed a partition yet. */

@@ -23,8 +23,7 @@ enum fence_node {
 	FENCE_NODE_MEMBER = 1 << 0,
 	FENCE_NODE_JOINING = 1 << 1,
 	FENCE_NODE_DOWN = 1 << 2,	/* fenced or shut down, and DRBD not started since */
-	FENCE_NODE_LEFT = 1 << 3,	/* expected down, but DRBD is still recorded as active */
-	FENCE_NODE_LOST = 1 << 4,	/* unclean, or never seen */
+	FENCE_NODE_LOST = 1 << 3,	/* unclean, never seen, or gone with DRBD still active */
 };
 
 /* The DRBD resource on the peer, according to the CIB. */
@@ -50,10 +49,8 @@ enum fence_flag {
 	FENCE_PEER_UPTODATE = 1 << 3,	/* by its promotion score */
 	FENCE_PEER_FIRST = 1 << 4,	/* of two Primaries, the peer seems to run the guest */
 	FENCE_PENDING = 1 << 5,		/* the fencer is working on the peer */
-	FENCE_FAILED = 1 << 6,		/* its last attempt has failed */
-	FENCE_OVERDUE = 1 << 7,		/* fencing is enabled, and the DC is late to request it */
-	FENCE_BLOCKS_USER = 1 << 8,	/* fence_may_detach(), and a device is open */
-	FENCE_DC_IDLE = 1 << 9,
+	FENCE_OVERDUE = 1 << 6,		/* fencing is enabled, and the DC is late to request it */
+	FENCE_BLOCKS_USER = 1 << 7,	/* fence_may_detach(), and a device is open */
 };
 
 struct fence_facts {

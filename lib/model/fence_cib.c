@@ -161,9 +161,7 @@ static enum fence_node classify(const xmlNode *state, enum fence_role role)
 		return FENCE_NODE_MEMBER;
 	if (!expected && role == FENCE_ROLE_STOPPED)
 		return FENCE_NODE_DOWN;
-	if (online)
-		return FENCE_NODE_JOINING;
-	return expected ? FENCE_NODE_LOST : FENCE_NODE_LEFT;
+	return online ? FENCE_NODE_JOINING : FENCE_NODE_LOST;
 }
 
 void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const char *self,

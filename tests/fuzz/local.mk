@@ -28,6 +28,11 @@ tests_fuzz_fuzz_content_size_SOURCES = tests/fuzz/fuzz_content_size.c $(FUZZ_MAI
 tests_fuzz_fuzz_content_size_LDADD = $(MODEL_LIBS)
 tests_fuzz_fuzz_content_size_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_fence_cib
+tests_fuzz_fuzz_fence_cib_SOURCES = tests/fuzz/fuzz_fence_cib.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_fence_cib_LDADD = $(MODEL_LIBS)
+tests_fuzz_fuzz_fence_cib_LDFLAGS = $(FUZZ_LINK)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_domlog
 tests_fuzz_fuzz_domlog_SOURCES = tests/fuzz/fuzz_domlog.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_domlog_LDADD = $(MODEL_LIBS)

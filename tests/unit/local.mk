@@ -86,6 +86,10 @@ UNIT_TESTS += tests/unit/test_examples
 tests_unit_test_examples_SOURCES = tests/unit/test_examples.c
 tests_unit_test_examples_LDADD = $(UNIT_LIBS)
 
+UNIT_TESTS += tests/unit/test_fence
+tests_unit_test_fence_SOURCES = tests/unit/test_fence.c
+tests_unit_test_fence_LDADD = $(UNIT_LIBS)
+
 UNIT_TESTS += tests/unit/test_frame
 tests_unit_test_frame_SOURCES = tests/unit/test_frame.c
 tests_unit_test_frame_LDADD = $(UNIT_LIBS)

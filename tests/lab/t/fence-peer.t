@@ -1,4 +1,3 @@
-#!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # ferry-fence beyond two-node.t: host names that are not the cluster's, a handler that is killed,

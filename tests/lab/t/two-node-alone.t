@@ -1,4 +1,3 @@
-#!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The Secondary of two nodes is fenced and comes back alone, with old data and a CIB without the ban.

@@ -1,4 +1,3 @@
-#!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # With two_node both halves of a split cluster have quorum. No acknowledged write may be lost,

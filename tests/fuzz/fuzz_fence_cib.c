@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The CIB as ferry-fence reads it: whatever resource is found, a ban can be made for it. */
+#include "lib/model/cib_nodes.h"
+#include "lib/model/fence_cib.h"
+#include "lib/model/xml_read.h"
+#include "tests/fuzz/fuzz.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct fence_facts f = { .local = FENCE_PRIMARY };
+	xml_autodoc xmlDoc *doc = NULL;
+	xml_autodoc xmlDoc *ban = NULL;
+	struct fence_resource rsc;
+	char self[1][NAME_SIZE];
+	const xmlNode *cib;
+
+	if (xml_read_doc((const char *)data, size, size, "CIB", &doc, NULL) < 0)
+		return 0;
+	cib = xmlDocGetRootElement(doc);
+	if (fence_cib_resource(cib, "r0", &rsc, NULL) < 0 ||
+	    !cib_node_name(fence_cib_section(cib, "nodes"), "self", self[0]))
+		return 0;
+	fence_cib_facts(cib, &rsc, self[0], "peer", &f);
+	must(fence_decide(&f).action != FENCE_RELEASE || f.node == FENCE_NODE_DOWN);
+	ban = fence_cib_new_ban(cib, &rsc, self, 1);
+	must(ban != NULL);
+	return 0;
+}
