@@ -20,6 +20,7 @@ enum vm_stop_mode { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT, VM_STOP_DESTROY };
 struct vm_opts {
 	const char *domain;	/* name of the domain; NULL: read from CONFIG */
 	const char *config;	/* path of its XML; NULL: the domain is defined in libvirt */
+	bool kept_config;	/* do not touch CONFIG: use the copy that Ferry kept of it */
 	const char *uuid;	/* set by start: peers are searched by it (may be "") and by CONFIG, too */
 	const char *gate;	/* DRBD resource of its gate; NULL: its storage needs none */
 	const char *hypervisor;	/* libvirt URI of this node */

@@ -8,9 +8,11 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/io.h"
 #include "lib/base/log.h"
+#include "lib/edge/bounded.h"
 #include "lib/model/ocf.h"
 
 #define KEPT_DIR "/var/lib/ferry/config"
+#define READ_MS 5000
 
 /* Where the copy of a configuration file is kept: its path with '/' as '%'. */
 static int kept_path(const char *config, char *ret_path, size_t size)
@@ -67,17 +69,46 @@ int vm_config_load(struct vm_ctx *v, struct domxml **ret_dom, struct ferry_error
 {
 	struct ferry_error *why = &v->config_why;
 	char path[600];
-	int r = load_from(v, v->o->config, ret_dom, why);
+	int r;
 
+	if (v->o->kept_config)
+		r = error_set(why, OCF_ERR_INSTALLED, EAGAIN, "config='%s' is not read", v->o->config);
+	else
+		r = load_from(v, v->o->config, ret_dom, why);
 	if (r == 0) {
 		keep_copy(v->o->config, v->xml, v->xml_len);
 		return 0;
 	}
 	if (kept_path(v->o->config, path, sizeof path) == 0 && load_from(v, path, ret_dom, NULL) == 0) {
-		log_warning("%s; using the copy that Ferry kept", why->text);
+		if (!v->o->kept_config)
+			log_warning("%s; using the copy that Ferry kept", why->text);
 		return 0;
 	}
 	return error_set(e, why->code, why->err, "%s", why->text);
+}
+
+/* For bounded(). */
+static int read_once(void *arg, void *reply, struct ferry_error *e)
+{
+	const char *const *path = arg;
+	ferry_autofree char *text = NULL;
+
+	(void)reply;
+	(void)e;
+	io_read_file(*path, DOMXML_MAX, &text, NULL);
+	return 0;
+}
+
+bool vm_config_hangs(const struct vm_opts *o)
+{
+	const struct ferry_deadline half = deadline_keep(o->deadline, 2, INT32_MAX);
+	const char *path = o->config;
+
+	if (!path ||
+	    bounded(path, read_once, &path, NULL, 0, deadline_min(half, READ_MS), NULL) != -ETIMEDOUT)
+		return false;
+	log_warning("config='%s': reading it hangs; going on without it", path);
+	return true;
 }
 
 int vm_config_with_origin(const struct vm_ctx *v, char **ret_xml, struct ferry_error *e)

@@ -124,17 +124,38 @@ static int clues_matching(const struct vm_ctx *v, const struct domstatus *s)
 	return clues;
 }
 
+/* The XML has writable disks, and S uses none of them. */
+static bool has_other_disks(const struct vm_ctx *v, const struct domstatus *s)
+{
+	ferry_autofree struct domxml *d = NULL;
+	bool any = false;
+
+	if (domxml_new(v->xml, v->xml_len, &d, NULL) < 0)
+		return false;
+	for (unsigned int i = 0; i < d->ndisks; i++) {
+		if (d->disks[i].readonly || !d->disks[i].source[0])
+			continue;
+		if (domstatus_uses(s, d->disks[i].source))
+			return false;
+		any = true;
+	}
+	return any;
+}
+
 /* CLUES, at least one, match S. Is it another guest all the same? */
 static bool is_foreign(const struct vm_ctx *v, const struct domstatus *s, int clues)
 {
 	const bool several = clues & (clues - 1);
+	bool other_file, other_resource;
 
-	/* Without an XML nothing contradicts. */
-	if (several || !v->xml)
+	if (!v->xml)	/* nothing contradicts */
 		return false;
-	if (clues != BY_ORIGIN && s->origin.path[0] && access(s->origin.path, F_OK) == 0)
-		return true;
-	return recorded_for_another(v->o->instance, s->uuid);
+	other_file = !(clues & BY_ORIGIN) && s->origin.path[0] && access(s->origin.path, F_OK) == 0;
+	other_resource = recorded_for_another(v->o->instance, s->uuid);
+	if (several)
+		return other_file && other_resource;
+	return other_file || other_resource ||
+	       (clues != BY_ORIGIN && v->uuid[0] && has_other_disks(v, s));
 }
 
 /* 1: found, in *RET. 0: none. -EEXIST: none, and the guest in *RET has its name or UUID. */
@@ -216,6 +237,18 @@ int vm_identify(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e
 				 "config='%s': its <%s> is that of another guest, '%s'; change it",
 				 o->config, strcmp(s.uuid, v->uuid) == 0 ? "uuid" : "name", s.name);
 	return 0;
+}
+
+int vm_identity_check_unchanged(const struct vm_ctx *v, struct ferry_error *e)
+{
+	ferry_autofree struct domxml *d = NULL;
+
+	if (!v->xml || domxml_new(v->xml, v->xml_len, &d, NULL) < 0 ||
+	    (strcmp(d->name, v->domain) == 0 && (!d->uuid[0] || strcmp(d->uuid, v->uuid) == 0)))
+		return 0;
+	return error_set(e, OCF_ERR_GENERIC, ESTALE,
+			 "<name> or <uuid> of '%s' was changed in %s, so no start could restore it",
+			 v->domain, v->o->config);
 }
 
 pid_t vm_find_qemu(const struct vm_ctx *v)

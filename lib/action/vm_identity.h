@@ -4,9 +4,10 @@
  * so they are only clues. In this order:
  *
  * 1. The UUID that was recorded for the resource when the guest started, arrived or was found.
- * 2. The active domain that best matches the XML's path (origin.h), the UUID and the name. If only
- *    one of them matches, that domain must not belong to another file or resource: a
- *    copied XML with a forgotten <uuid> must not get the original stopped.
+ * 2. The active domain that best matches the XML's path (origin.h), the UUID and the name. But a
+ *    copied XML must not get the original stopped. So a domain is left alone if it belongs to another
+ *    file and another resource; and, if only one clue matches, if it belongs to either or has none
+ *    of the XML's disks.
  *
  * Only files are read; libvirtd is not needed.
  */
@@ -21,6 +22,8 @@
  * The caller clears V in any case.
  */
 int vm_identify(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e);
+/* -ESTALE if the XML now gives the guest another name or UUID than it runs with. */
+int vm_identity_check_unchanged(const struct vm_ctx *v, struct ferry_error *e);
 /* proc_find_qemu() for V's guest. */
 pid_t vm_find_qemu(const struct vm_ctx *v);
 /* True only if no QEMU on this node can be the guest of O. */

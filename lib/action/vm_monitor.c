@@ -10,6 +10,7 @@
 
 #include "lib/action/guest_agent.h"
 #include "lib/action/vm.h"
+#include "lib/action/vm_config.h"
 #include "lib/action/vm_identity.h"
 #include "lib/action/vm_live.h"
 #include "lib/action/vm_pause.h"
@@ -76,10 +77,12 @@ static bool gate_is_shut(const struct vm_ctx *v)
 static int by_its_files(const struct vm_ctx *v, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = guest_agent_thaw(v->dom, v->domain, v->o->deadline, &why);
+	/* Before by_libvirt() gives up. */
+	const struct ferry_deadline d = deadline_keep(v->o->deadline, ANSWER_SHARE / 2, 2 * ANSWER_MS);
+	int r = guest_agent_thaw(v->dom, v->domain, d, &why);
 
 	if (r > 0 && !v->o->keep_clock)	/* its clock could not be set either when it was resumed */
-		guest_agent_set_clock(v->dom, v->domain, v->o->deadline);
+		guest_agent_set_clock(v->dom, v->domain, d);
 	if (r >= 0)
 		return OCF_SUCCESS;
 	error_clear(e);
@@ -169,6 +172,8 @@ static int ask_libvirt(void *arg, void *reply, struct ferry_error *e)
 	if (res->run != VIRT_OFF && virt_status_active(v->domain, &s) &&
 	    (res->run == VIRT_PAUSED_MOVING || s.run != VIRT_RUNNING))
 		res->run = s.run;
+	if (res->run == VIRT_UNKNOWN)
+		res->run = virt_ask_qemu(v->dom);
 	res->code = judge(v, res->run, &v->info.mark, &res->reason);
 	return 0;
 }
@@ -302,8 +307,11 @@ int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **r
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct vm_opts actual = *o;
 	struct vm_ctx v;
-	int r = vm_identify(&v, &actual, &why);
+	int r;
 
+	/* Once the guest is recorded, the cluster's monitors do not depend on the file. */
+	actual.kept_config = o->instance && (vm_identity_recorded(o) || vm_config_hangs(o));
+	r = vm_identify(&v, &actual, &why);
 	if (v.gate[0])
 		actual.gate = v.where.resource = v.gate;
 	if (r == 0) {

@@ -238,8 +238,6 @@ int vm_start(const struct vm_opts *o, struct ferry_error *e)
 		vm_ctx_clear(&v);
 		r = vm_identify(&v, &starting, e);
 	}
-	if (r == 0 && v.xml && !domain_name_valid(v.domain))	/* before it is used in a path */
-		r = vm_form_check(o, v.xml, v.xml_len, e);
 	starting.uuid = v.uuid;
 	v.patience = o->deadline;
 	if (r == 0)

@@ -13,6 +13,7 @@
 #include "lib/action/shared.h"
 #include "lib/action/vm.h"
 #include "lib/action/vm_checkpoint.h"
+#include "lib/action/vm_config.h"
 #include "lib/action/vm_identity.h"
 #include "lib/action/vm_live.h"
 #include "lib/action/vm_settle.h"
@@ -77,6 +78,8 @@ static int save_or_shut_down(struct vm_ctx *v, struct ferry_error *e)
 	int r = vm_check_replicated(v, NULL, &why);	/* or the memory would not match the disk */
 
 	if (r == 0)
+		r = vm_identity_check_unchanged(v, &why);
+	if (r == 0)
 		r = vm_checkpoint_stop(v, &why);
 	if (r == 0)
 		return 0;
@@ -132,6 +135,21 @@ static void tell_run(struct vm_ctx *v)
 		log_warning("%s: whether its stamp is that of this run cannot be seen to: %s", v->domain, why.text);
 }
 
+/* on_full=fail asks for a failed stop rather than the loss of memory that is to be saved. */
+static bool must_keep_memory(const struct vm_ctx *v)
+{
+	const bool saving = v->o->stop_mode == VM_STOP_CHECKPOINT && !v->o->rescue;
+	struct domstatus s;
+
+	if (!v->o->full_fails || !virt_status_active(v->domain, &s))
+		return false;
+	if (s.mark.state == MARK_HELD && s.run == VIRT_PAUSED_IOERROR)
+		return true;
+	if (s.run == VIRT_SHUTTING_DOWN || (s.run != VIRT_RUNNING && !domstate_leave_alone(s.run)))
+		return false;
+	return s.mark.state == MARK_HELD || (saving && s.mark.state != MARK_RESERVED);
+}
+
 /* A guest cannot shut down or be saved while it is paused for a job or suspended to RAM. */
 static void end_job(struct vm_ctx *v)
 {
@@ -170,6 +188,10 @@ static int stop_present(struct vm_ctx *v, struct ferry_error *e)
 			return shut_down(v, e);
 		break;
 	default:
+		if (domstate_leave_alone(v->info.run) && must_keep_memory(v))
+			return error_set(e, OCF_ERR_GENERIC, EBUSY,
+					 "on_full='fail', and '%s' cannot be saved: it is %s", v->domain,
+					 virt_run_name(v->info.run));
 		break;
 	}
 	return guest_end(v->dom, &v->info, v->o->deadline, e);
@@ -248,26 +270,13 @@ static int stop_by_libvirt(void *arg, void *reply, struct ferry_error *e)
 	*ret_unsettled = r < 0;
 	if (vm_ctx_connect(v, &why) < 0) {
 		error_clear(e);
-		if (stopping->must_save)
-			return error_set(e, why.code, why.err, "%s", why.text);
-		/* A failed stop would get the node fenced, with all that runs there. */
-		log_warning("%s", why.text);
-		return 0;
+		return error_set(e, why.code, why.err, "%s", why.text);
 	}
 	if (r == -EBUSY || (r < 0 && stopping->must_save))
 		return r;
 	if (r < 0)
 		leave_unsettled(v, stopping, e);
 	return v->dom ? forgive_gone(v, stop_present(v, e), e) : 0;
-}
-
-static bool has_memory_to_save(const struct vm_ctx *v)
-{
-	struct domstatus s;
-
-	if (v->o->stop_mode == VM_STOP_CHECKPOINT && !v->o->rescue)
-		return vm_find_qemu(v) != 0;
-	return virt_status_active(v->domain, &s) && s.mark.state == MARK_HELD;
 }
 
 /* Stop a guest whose QEMU is here. 0 also if QEMU is left for prove_gone(). V->o is O. */
@@ -291,8 +300,7 @@ static int stop_here(struct vm_ctx *v, struct vm_opts *o, bool *ret_unsettled, s
 	o->deadline = end;
 	if (r == 0)
 		return 0;
-	/* on_full=fail asks for a failed stop rather than the loss of memory that is to be saved. */
-	if (o->full_fails && has_memory_to_save(v))
+	if (must_keep_memory(v))
 		return error_set(e, why.code, -r, "%s", why.text);
 	log_warning("%s: %s", v->domain, why.text);
 	return 0;
@@ -320,8 +328,10 @@ int vm_stop(const struct vm_opts *o, struct ferry_error *e)
 	struct vm_ctx v;
 	uint64_t start = 0;
 	pid_t pid;
-	int r = vm_identify(&v, &stopping, &why);
+	int r;
 
+	stopping.kept_config = vm_config_hangs(o);
+	r = vm_identify(&v, &stopping, &why);
 	if (v.gate[0])
 		stopping.gate = v.where.resource = v.gate;
 	o = &stopping;

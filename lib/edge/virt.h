@@ -86,6 +86,9 @@ int virt_destroy(struct virt_dom *d, struct ferry_error *e);
  * through QMP. Harmless on a guest that needs none. */
 int virt_activate_blocks(struct virt_dom *d, struct ferry_error *e);
 
+/* For a guest that is VIRT_UNKNOWN: what QEMU itself says. VIRT_UNKNOWN on any error. */
+enum virt_run virt_ask_qemu(struct virt_dom *d);
+
 /* ---- migration (virt_migrate.c) ---- */
 struct virt_migration {
 	const struct way *way;		/* how the source's libvirtd reaches the target's */

@@ -122,3 +122,14 @@ int virt_activate_blocks(struct virt_dom *d, struct ferry_error *e)
 	r2 = qmp(d, "nbd-server-stop", NULL, NULL, r < 0 ? NULL : e);
 	return r < 0 ? r : r2;
 }
+
+enum virt_run virt_ask_qemu(struct virt_dom *d)
+{
+	auto_json json_object *reply = NULL;
+	json_object *status = NULL;
+
+	if (qmp(d, "query-status", NULL, &reply, NULL) < 0 ||
+	    !json_object_object_get_ex(reply, "status", &status) || !status)
+		return VIRT_UNKNOWN;
+	return domstate_from_qemu(json_object_get_string(status));
+}

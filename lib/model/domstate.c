@@ -80,6 +80,18 @@ static const struct row jobs[] = {
 	[VIRT_JOB_UNKNOWN] = { "unknown", VIRT_PAUSED_JOB },
 };
 
+/* QEMU's RunState. libvirt shows a KVM internal error only as "paused (unknown)", and so it does
+ * with any event that it has missed. */
+static const struct row qemu_states[] = {
+	{ "running", VIRT_RUNNING },
+	{ "paused", VIRT_PAUSED_USER },
+	{ "suspended", VIRT_PMSUSPENDED },
+	{ "internal-error", VIRT_CRASHED },
+	{ "guest-panicked", VIRT_CRASHED },
+	{ "io-error", VIRT_PAUSED_IOERROR },
+	{ "watchdog", VIRT_PAUSED_BROKEN },
+};
+
 /* By virDomainJobType: none, bounded, unbounded, completed, failed, cancelled. */
 static const bool job_type_active[] = { false, true, true, false, false, false };
 
@@ -114,6 +126,13 @@ enum virt_run domstate_from_status(const char *state, const char *reason, enum v
 	    (run == VIRT_PAUSED_MOVING || run == VIRT_PAUSED_JOB || run == VIRT_UNKNOWN))
 		return jobs[job].run;
 	return run;
+}
+
+enum virt_run domstate_from_qemu(const char *status)
+{
+	int i = index_of(qemu_states, COUNT(qemu_states), status);
+
+	return i < 0 ? VIRT_UNKNOWN : qemu_states[i].run;
 }
 
 int domstate_monitor_code(enum virt_run run)

@@ -41,6 +41,8 @@ enum virt_run domstate_from_api(int state, int reason);
 /* From the words of a status file. The job tells a pause that will end from one that will not, so
  * VIRT_PAUSED_MOVING is left only for an incoming migration. */
 enum virt_run domstate_from_status(const char *state, const char *reason, enum virt_job job);
+/* From the RunState of QMP's query-status, where libvirt has no explanation. */
+enum virt_run domstate_from_qemu(const char *status);
 /* The OCF code of a monitor, unless the guest's mark or its gate explains the state. */
 int domstate_monitor_code(enum virt_run run);
 /* The guest is not running, but has not failed, and resuming it is up to libvirt or its user. */

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
@@ -69,12 +70,32 @@ static bool source_of(const xmlNode *layer, char ret_path[PATH_MAX])
 	return false;
 }
 
+static void note_sources(const xmlNode *layer, struct domstatus *s)
+{
+	char path[PATH_MAX];
+
+	for (; layer && source_of(layer, path); layer = xml_child(layer, "backingStore"))
+		if (s->nsources < sizeof s->sources / sizeof *s->sources)
+			s->sources[s->nsources++] = XXH3_64bits(path, strlen(path));
+}
+
+bool domstatus_uses(const struct domstatus *s, const char *source)
+{
+	const uint64_t hash = XXH3_64bits(source, strlen(source));
+
+	for (unsigned int i = 0; i < s->nsources; i++)
+		if (s->sources[i] == hash)
+			return true;
+	return false;
+}
+
 static void read_disk(const xmlNode *disk, struct domstatus *s)
 {
 	struct domstatus_disk d = { .overlay = false };
 	const xmlNode *layer = disk;
 	char path[PATH_MAX];
 
+	note_sources(disk, s);
 	if (!source_of(disk, path) || note_gate(path, s) || domstatus_is_drbd(path))
 		return;
 	snprintf(d.source, sizeof d.source, "%.*s", (int)sizeof d.source - 1, path);

@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "lib/base/error.h"
@@ -40,11 +41,15 @@ struct domstatus {
 	struct origin origin;
 	bool frozen;		/* its file systems were frozen for a save (frozen.h) */
 	char gate[NAME_SIZE];	/* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
+	unsigned int nsources;
+	uint64_t sources[4 * DOMSTATUS_DISKS];	/* hashes, for domstatus_uses() */
 	unsigned int noff_drbd;
 	struct domstatus_disk off_drbd[DOMSTATUS_DISKS];
 };
 
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status, struct ferry_error *e);
+/* Is SOURCE (as in struct domxml_disk) a disk of the guest, or in the backing chain of one? */
+bool domstatus_uses(const struct domstatus *s, const char *source);
 /* Is PATH the name of a DRBD device: /dev/drbdN, /dev/drbd_NAME or /dev/drbd/by-res/...? */
 bool domstatus_is_drbd(const char *path);
 

@@ -94,6 +94,15 @@ static void test_left_alone(void **state)
 	}
 }
 
+static void test_qemu_states(void **state)
+{
+	(void)state;
+	assert_int_equal(domstate_monitor_code(domstate_from_qemu("internal-error")), 1);
+	assert_int_equal(domstate_monitor_code(domstate_from_qemu("guest-panicked")), 1);
+	assert_int_equal(domstate_monitor_code(domstate_from_qemu("debug")), 190);
+	assert_int_equal(domstate_monitor_code(domstate_from_qemu("future")), 190);
+}
+
 static void test_job_types(void **state)
 {
 	(void)state;
@@ -142,6 +151,7 @@ int main(void)
 		cmocka_unit_test(test_states),
 		cmocka_unit_test(test_paused),
 		cmocka_unit_test(test_left_alone),
+		cmocka_unit_test(test_qemu_states),
 		cmocka_unit_test(test_job_types),
 		cmocka_unit_test(test_disks),
 	};

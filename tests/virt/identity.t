@@ -46,7 +46,7 @@ returns "monitor" 0 monitor config="$xml"
 check "it does not load libvirt" not grep libvirt.so "$tmp/said"
 
 instance=vm2
-for forgotten in 's,<name>vm1,<name>vm2,' 's,<uuid>0,<uuid>1,'; do
+for forgotten in 's,<name>vm1,<name>vm2,' 's,<uuid>0,<uuid>1,' 's,>16<,>32<,'; do
 	sed "$forgotten" "$xml" >"$tmp/vm2.xml"
 	returns "a copy with only $forgotten: probe" 7 probe config="$tmp/vm2.xml"
 	returns "start" 5 start config="$tmp/vm2.xml"
@@ -70,11 +70,24 @@ returns "new name and UUID: monitor" 0 monitor config="$xml"
 returns "also by hand" 0 monitor config="$xml" OCF_RESOURCE_INSTANCE=
 returns "start" 0 start config="$xml"
 check "has not created a second guest" not qemu_pid web
+returns "no checkpoint that cannot be restored" 1 stop config="$xml" stop_mode=checkpoint on_full=fail
+said "it says why" "was changed in $xml"
 stops "by hand, with a bad gate" config="$xml" gate=r/0 OCF_RESOURCE_INSTANCE=
 returns "the next start" 0 start config="$xml"
 check "uses the new name" virsh destroy web
 
+fresh
+rm "$xml"
+mkfifo "$xml"
+returns "reading the file hangs: monitor" 0 monitor config="$xml" CRM_meta_timeout=5000
+stops "reading the file hangs" config="$xml" CRM_meta_timeout=6000
+rm "$xml"
+
 fresh virsh
+domain_xml vm1 "<disk type='file'><source file='/vm2.img'/><target dev='vda'/></disk>" |
+	sed 's,<name>vm1,<name>vm2,' >"$tmp/vm2.xml"
+returns "a copy of an unmanaged guest's XML, with another disk: probe" 7 probe \
+	config="$tmp/vm2.xml" OCF_RESOURCE_INSTANCE=vm2
 rename
 returns "started by virsh, then renamed: probe" 0 probe config="$xml"
 new_uuid

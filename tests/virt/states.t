@@ -40,6 +40,10 @@ shuts_down() {
 	returns "$title: stop" 0 stop config="$xml" "$@"
 	check "$title: the guest has powered off by itself" powered_off
 }
+keeps() {
+	returns "$1: with on_full=fail the memory is not given up" 1 stop config="$xml" \
+		stop_mode=checkpoint on_full=fail CRM_meta_timeout=3000
+}
 # dump: begins one that lasts until dump_end
 dump() {
 	rm -f "$tmp/core"
@@ -62,6 +66,7 @@ returns "dump: start" 0 start config="$xml"
 returns "dump: migrate_to" 1 migrate_to config="$xml" CRM_meta_migrate_target=node2 \
 	CRM_meta_timeout=4000
 said "it names the job" "busy with a dump job"
+keeps "dump"
 : >/var/lib/ferry/trace/ferry-vm.jsonl
 agent stop config="$xml" &
 stopping=$!
@@ -75,7 +80,13 @@ virsh -q suspend vm1 >/dev/null
 monitors "suspend" 190
 libvirtd_kill
 monitors "suspend, libvirtd is dead" 190
+keeps "libvirtd is dead"
 libvirtd_start
+virsh -q resume vm1 >/dev/null
+hmp stop >/dev/null
+reaches "paused (unknown)"
+monitors "paused behind libvirt's back" 190
+said "QEMU was asked" "paused by its user"
 virsh -q resume vm1 >/dev/null
 kill -STOP "$libvirtd"
 returns "libvirtd hangs: monitor at level 10" 190 monitor config="$xml" OCF_CHECK_LEVEL=10 \
