@@ -76,8 +76,8 @@ ok "the source bans the target" ban_becomes r2 "$source"
 ok "and resumes I/O" witness_ticks r2 5
 ok "the target does not" io_suspended "$target" r2
 let_go "$source" ferry-vm
-ok "the target is demoted" wait_until "the demotion" 60 \
-	on "$target" '! drbdadm role r2 | grep -q ^Primary'
+ok "the target's disk is stopped" wait_until "the stop" 60 is_on c-disk-vm3 "$source"
+rest 60
 admin "crm_resource --move --resource at-vm3 --node $source
 	crm_resource --cleanup --resource disk-vm3" >/dev/null
 on "$source" 'drbdadm pause-sync r2/1
