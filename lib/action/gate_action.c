@@ -125,7 +125,8 @@ static int promote_again(const struct gate_opts *o, struct drbd_state *s, struct
 }
 
 /* Would opening the gate of volume 0 cut the disk's content short? */
-static int check_room(const struct drbd_conf *c, struct ferry_deadline d, struct ferry_error *e)
+static int check_room(const struct drbd_conf *c, bool reserve, struct ferry_deadline d,
+		      struct ferry_error *e)
 {
 	struct gates gates = { .n = 0 };
 	struct dm_seen seen;
@@ -138,7 +139,7 @@ static int check_room(const struct drbd_conf *c, struct ferry_deadline d, struct
 		return r;
 	if (seen.sectors > 0 && seen.sectors < gates.g[0].sectors)
 		return 0;	/* it has grown: stamp_follow() checks that */
-	return stamp_check_room(c->minors[0], d, e);
+	return stamp_check_room(c->minors[0], reserve, d, e);
 }
 
 int gate_open(const struct gate_opts *o, struct ferry_error *e)
@@ -160,7 +161,7 @@ int gate_open(const struct gate_opts *o, struct ferry_error *e)
 				 "the gate of '%s' stays closed: DRBD is %s%s here; promote it first", o->resource,
 				 drbd_role_name(s.role), s.role == DRBD_PRIMARY ? " with a disk that is not UpToDate" : "");
 	drbd_conf_as_up(&s, &c);
-	r = check_room(&c, o->deadline, e);
+	r = check_room(&c, true, o->deadline, e);
 	if (r == 0)
 		r = gate_bring_open(&c, o->deadline, e);
 	if (r == 0)
@@ -312,6 +313,6 @@ int gate_validate(const struct gate_opts *o, int level, struct ferry_error *e)
 	drbd_conf_findings(&c, drbd_module_major() >= 9, &f);
 	if (drbd_state_now(o->resource, o->deadline, &s, findings_next(&f)) == 0 &&
 	    s.role == DRBD_PRIMARY)
-		check_room(&c, o->deadline, findings_next(&f));
+		check_room(&c, false, o->deadline, findings_next(&f));
 	return findings_report(&f, e);
 }

@@ -14,9 +14,10 @@
 #include "lib/base/io.h"
 #include "lib/edge/bounded.h"
 #include "lib/edge/content.h"
+#include "lib/model/bytes.h"
 #include "lib/model/ocf.h"
 
-/* stamp_clear() writes this behind the slots: the administrator has given the last MiB to Ferry. */
+/* Behind the slots: the last MiB was found free, or the administrator has given it to Ferry. */
 static const char reserved_mark[] = "Ferry: the last MiB of this volume is reserved\n";
 
 struct request {
@@ -27,7 +28,7 @@ struct request {
 	void *arg;
 	bool clear;			/* write zeros over both slots, whatever is there */
 	uint64_t data_size;		/* see stamp_clear() */
-	bool check;			/* stamp_check_room() */
+	bool check, reserve;		/* stamp_check_room() */
 	uint64_t from;			/* stamp_follow(): the stamp's old place */
 };
 
@@ -39,7 +40,7 @@ struct reply {
 
 static int open_area(const struct request *q, int *ret_fd, off_t *ret_off, struct ferry_error *e)
 {
-	bool write = q->change || q->clear || q->from;
+	bool write = q->change || q->clear || q->reserve || q->from;
 	char device[32];
 	const char *path = q->below ? q->below : device;
 	ferry_autoclose int fd = -1;
@@ -106,17 +107,31 @@ static bool is_reserved(int fd, off_t off, void *buf)
 	       memcmp(buf, reserved_mark, sizeof reserved_mark) == 0;
 }
 
-static int reserve_area(int fd, off_t off, void *buf, struct ferry_error *e)
+static int write_reserved(int fd, off_t off, void *buf, struct ferry_error *e)
 {
-	int r = clear_area(fd, off, buf, e);
+	int r;
 
-	if (r < 0)
-		return r;
+	memset(buf, 0, STAMP_SLOT);
 	memcpy(buf, reserved_mark, sizeof reserved_mark);
 	r = io_pwrite_all(fd, buf, STAMP_SLOT, off + STAMP_READ);
 	if (r < 0)
 		return error_set(e, OCF_ERR_GENERIC, -r, "cannot write the stamp: %s", strerror(-r));
 	return 0;
+}
+
+static int reserve_area(int fd, off_t off, void *buf, struct ferry_error *e)
+{
+	int r = clear_area(fd, off, buf, e);
+
+	return r < 0 ? r : write_reserved(fd, off, buf, e);
+}
+
+static int reserve_if_empty(int fd, off_t off, void *buf, struct ferry_error *e)
+{
+	if (io_pread_all(fd, buf, STAMP_SLOT, off + STAMP_READ) < 0 ||
+	    !bytes_are_zero(buf, STAMP_SLOT))
+		return 0;
+	return write_reserved(fd, off, buf, e);
 }
 
 /* Does the disk's content end by OFF? RESERVED: content of unknown size was made for that limit. */
@@ -162,6 +177,8 @@ static int in_child(void *arg, void *reply, struct ferry_error *e)
 		r = check_room(q, off, rep->state == STAMP_VALID || is_reserved(fd, off, buf), e);
 	if (r == 0 && q->clear)
 		r = reserve_area(fd, off, buf, e);
+	if (r == 0 && q->reserve && rep->state == STAMP_ABSENT)
+		r = reserve_if_empty(fd, off, buf, e);
 	if (r < 0 || !q->change)
 		return r;
 	if (rep->state == STAMP_FOREIGN)
@@ -238,9 +255,9 @@ int stamp_write(int minor, struct stamp *s, struct ferry_deadline d, struct ferr
 	return r < 0 ? r : 0;
 }
 
-int stamp_check_room(int minor, struct ferry_deadline d, struct ferry_error *e)
+int stamp_check_room(int minor, bool reserve, struct ferry_deadline d, struct ferry_error *e)
 {
-	struct request q = { .minor = minor, .check = true };
+	struct request q = { .minor = minor, .check = true, .reserve = reserve };
 	enum stamp_state state;
 	struct stamp s;
 

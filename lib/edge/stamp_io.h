@@ -30,8 +30,9 @@ int stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct fer
 
 /* -ENOSPC if the disk has no stamp yet, and a partition table, file system or the like (content.h)
  * reaches into its last MiB, or may do so. Each function that writes checks this itself. A disk
- * with a stamp is not probed: what its guest writes must not keep that guest from running. */
-int stamp_check_room(int minor, struct ferry_deadline d, struct ferry_error *e);
+ * with a stamp is not probed: what its guest writes must not keep that guest from running.
+ * RESERVE: note on the disk that it passed, so that what is then created through its gate does. */
+int stamp_check_room(int minor, bool reserve, struct ferry_deadline d, struct ferry_error *e);
 
 /* Zero both slots: the resource is then fresh. Only at an operator's request. -ENOSPC as above,
  * with or without a stamp. DATA_SIZE: where content of unknown size ends, in bytes; 0: not told. */
