@@ -77,6 +77,12 @@ is "QEMU is unprivileged and confined" \
 	"$(on "$at" "stat -c %U /proc/$qemu; cat /proc/$qemu/attr/current" | paste -sd' ')" \
 	"libvirt-qemu libvirt-$(guest_uuid vm1) (enforce)"
 ok "udev has linked the gate" on "$at" test -L /dev/mapper/ferry-r0-0
+for node in $NODES; do
+	agent_run "$node" vm validate-all config=/etc/ferry/vm1.xml gate=r0
+	agent_told "$node: the guest validates" 0
+	agent_run "$node" drbd validate-all drbd_resource=r0
+	agent_told "$node: the example r0.res validates" 0
+done
 
 admin "crm resource move vm1 $to" >/dev/null 2>&1
 ok "migration by tcp: the memory is kept" kept_on "$to"
