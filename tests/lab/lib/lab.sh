@@ -84,6 +84,7 @@ lab_config() {
 	(umask 077 && dd if=/dev/urandom of="$FERRY_LAB_DIR/etc/authkey" bs=256 count=1 status=none)
 	echo "$FERRY_LAB_KIND" >"$FERRY_LAB_DIR/etc/kind"
 	admin_on "${NODES##* }"
+	[ ! -e "$(lab_capabilities)" ] || cp "$(lab_capabilities)" "$FERRY_LAB_DIR/etc/capabilities.tar"
 	many_config
 	minor=0
 	for res in $RESOURCES; do
@@ -166,6 +167,15 @@ lab_started() {
 	for node in $NODES; do
 		wait_until "the start of $node to be over" 120 on "$node" '! pgrep -f "[n]ode/cluster start"' || return 1
 	done
+	# Probing QEMU is a large part of a first boot. libvirt checks whether a kept result still holds.
+	[ "$FERRY_LAB_KIND" = stock ] || {
+		mkdir -p "$(dirname "$(lab_capabilities)")" &&
+			on node1 'tar -C /var/cache -c libvirt/qemu/capabilities' >"$(lab_capabilities).$$" &&
+			mv "$(lab_capabilities).$$" "$(lab_capabilities)"
+	}
+}
+lab_capabilities() {
+	echo "${FERRY_CACHE:-/var/cache/ferry-lab}/qemu-capabilities-${FERRY_LAB_RELEASE:-host}.tar"
 }
 
 # lab_down: nothing is left of the lab but what was collected

@@ -28,3 +28,16 @@ saving_gone() {
 	witness_watch r0
 	rm -f "$FERRY_LAB_DIR/$1.crm"
 }
+
+# active_passive_up VM: the witness on r2 without a gate, as doc/examples/active-passive.crm has it
+active_passive_up() {
+	guest_prepare "$1" r2 || return 1
+	for node in $DATA_NODES; do
+		on "$node" "sed -i 's,/dev/mapper/ferry-r2-0,/dev/drbd2,' /etc/ferry/$1.xml && sync" || return 1
+	done
+	witness_watch r2
+	sed "s/vm1/$1/g; s/drbd_resource=r0/drbd_resource=r2/; s,volume:r0/,volume:r2/," \
+		"$FERRY_LAB/../../doc/examples/active-passive.crm" >"$FERRY_LAB_DIR/$1.crm"
+	crm_load "$FERRY_LAB_DIR/$1.crm" &&
+		wait_until "the guest $1 to run" 180 test -s "$FERRY_LAB_DIR/witness.r2"
+}

@@ -22,16 +22,8 @@ to() {
 }
 returns() { rejoin "$1" && wait_until "all of vm4" 180 well "$2" && cluster_idle 120; }
 
-guest_prepare vm4 r2
 ok "its second volume is empty" volume_clear r2 1
-for node in $DATA_NODES; do
-	guest_xml vm4 r2 | sed 's,/dev/mapper/ferry-r2-0,/dev/drbd2,' | on -i "$node" 'cat >/etc/ferry/vm4.xml && sync'
-done
-witness_watch r2
-sed 's/vm1/vm4/g; s/drbd_resource=r0/drbd_resource=r2/; s,volume:r0/,volume:r2/,' \
-	"$FERRY_LAB/../../doc/examples/active-passive.crm" >"$FERRY_LAB_DIR/vm4.crm"
-crm_load "$FERRY_LAB_DIR/vm4.crm"
-ok "the guest boots from its DRBD device" wait_until "the guest vm4 to run" 180 test -s "$FERRY_LAB_DIR/witness.r2"
+ok "the guest boots from its DRBD device" active_passive_up vm4
 witness_ticks r2 5 120
 cluster_idle 120
 

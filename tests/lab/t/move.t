@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # Planned moves, live, on single-primary DRBD: ten back and forth with the commands that administrators use.
 
 . "${FERRY_LAB:?}/lib.sh"

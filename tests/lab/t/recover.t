@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # What README tells an operator to do after a failure, done: a guest that is blocked by a failed move, a disk that its
 # migration-threshold keeps from a node.
 

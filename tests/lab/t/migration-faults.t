@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# set: fixed
+# takes: long
+# wants: faults
+# The cells of the fault matrix that stand for the worst cases, one after the other in one cluster.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_begin migration-faults
+
+"$FERRY_LAB/faults" --tap --cell promotion-refused@arrived turned-back@certified killed@claimed \
+	replication-cut@gone source-dies@arrived
