@@ -18,6 +18,7 @@
 #include "lib/edge/dm.h"
 #include "lib/edge/drbd.h"
 #include "lib/edge/history.h"
+#include "lib/edge/keyring.h"
 #include "lib/edge/start_file.h"
 #include "lib/model/ocf.h"
 
@@ -268,10 +269,11 @@ int vm_start(const struct vm_opts *o, struct ferry_error *e)
 	}
 	if (r == 0)
 		r = handoff_take_back(&v, e);
-	if (r == 0)
+	if (r == 0) {
 		vm_config_give_back(&v);
-	if (r == 0)
 		history_note(o->instance, HISTORY_DUE);
+		keyring_prepare(vm_patience(o));
+	}
 	vm_ctx_clear(&v);
 	return r;
 }

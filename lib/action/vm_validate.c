@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/io.h"
 #include "lib/edge/drbd.h"
+#include "lib/edge/keyring.h"
 #include "lib/edge/virt_validate.h"
 #include "lib/model/ocf.h"
 
@@ -118,6 +119,7 @@ void vm_validate(const struct vm_opts *o, int level, struct findings *f)
 		d = vm_form_parse(o, v.xml, v.xml_len, f);
 	}
 	check_storage(&v, d, f);
+	keyring_check(findings_next(f));
 	if (d)
 		vm_form_check_files(o, d, !o->gate, f);
 	if (d && v.conn)

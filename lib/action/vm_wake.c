@@ -126,6 +126,19 @@ static int bring_newer(struct vm_ctx *v, const struct saved *s, struct found *f,
 	return 0;
 }
 
+/* Restore F unless the stamp proves it stale: it would bring back the domain XML of its time. */
+static int restore_current(struct vm_ctx *v, const struct found *f, const char *uuid,
+			   struct ferry_error *e)
+{
+	int r = v->where.shared ? judge(v, &f->m, uuid, false, e) : saved_outdated(v, &f->m, e);
+
+	if (r == -ESTALE)
+		step("checkpoint-refused", "%s %s", v->domain, f->m.id);
+	if (r < 0)
+		return r;
+	return checkpoint_restore(v->conn, &f->store, &f->m, v->domain, uuid, v->o->deadline, e);
+}
+
 /* The checkpoint here is damaged, so try its copies on other nodes. They are not newer, so nobody has looked for them yet. */
 static int restore_copy(struct vm_ctx *v, struct found *f, const char *uuid, struct ferry_error *e)
 {
@@ -145,7 +158,7 @@ static int restore_copy(struct vm_ctx *v, struct found *f, const char *uuid, str
 	if (r == 0 && !f->there)
 		return -EBADMSG;
 	if (r == 0)
-		r = checkpoint_restore(v->conn, &f->store, &f->m, v->domain, uuid, v->o->deadline, &why);
+		r = restore_current(v, f, uuid, &why);
 	error_clear(e);
 	return r < 0 ? error_set(e, why.code, -r, "%s", why.text) : 0;
 }
@@ -171,11 +184,7 @@ int vm_checkpoint_start(struct vm_ctx *v, const struct saved *saved, bool *ret_t
 		manifest_clear(&f.m);
 		return r;
 	}
-	r = v->where.shared ? judge(v, &f.m, uuid, false, &why) : saved_outdated(v, &f.m, &why);
-	if (r == -ESTALE)
-		step("checkpoint-refused", "%s %s", v->domain, f.m.id);
-	if (r == 0)
-		r = checkpoint_restore(v->conn, &f.store, &f.m, v->domain, uuid, v->o->deadline, &why);
+	r = restore_current(v, &f, uuid, &why);
 	if (r == -EBADMSG && v->o->copies)
 		r = restore_copy(v, &f, uuid, &why);
 	*ret_there = r == 0;

@@ -33,10 +33,13 @@
 static int load_file(const char *path, struct signing_key *ret_key, struct ferry_error *e)
 {
 	ferry_cleanup(secret_clear) struct secret secret = { NULL, 0 };
-	int r = secret_read(path, &secret, e);
+	struct ferry_error why = FERRY_ERROR_INIT;
+	int r = secret_read(path, &secret, &why);
 
-	if (r < 0)	/* not -EINVAL, which would blame the checkpoint */
-		return r == -ENOENT ? 0 : -ENOKEY;
+	if (r == -ENOENT)
+		return 0;
+	if (r < 0)	/* not -EINVAL or -EPERM, which would blame the checkpoint */
+		return error_set(e, why.code, ENOKEY, "%s", why.text);
 	r = signature_derive(secret.bytes, secret.len, ret_key, e);
 	return r < 0 ? r : 1;
 }
@@ -95,6 +98,34 @@ static int create_in_cib(struct ferry_deadline d, struct ferry_error *e)
 	return 0;
 }
 
+static int load_or_create_cib(struct ferry_deadline d, struct signing_key *ret_key,
+			      struct ferry_error *e)
+{
+	int r = load_cib(d, ret_key, e);
+
+	if (r != 0)
+		return r;
+	r = create_in_cib(d, e);
+	return r < 0 ? r : load_cib(d, ret_key, e);
+}
+
+int keyring_check(struct ferry_error *e)
+{
+	struct signing_key key;
+	int r = load_file(AUTHKEY, &key, e);
+
+	return r < 0 ? r : 0;
+}
+
+void keyring_prepare(struct ferry_deadline d)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct signing_key key;
+
+	if (load_file(AUTHKEY, &key, NULL) == 0 && load_or_create_cib(d, &key, &why) < 0)
+		log_warning("%s", why.text);
+}
+
 int keyring_choose(struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
 		   struct ferry_error *e)
 {
@@ -106,10 +137,7 @@ int keyring_choose(struct manifest *m, struct ferry_deadline d, struct signing_k
 		return 0;
 	if (r < 0)
 		log_warning("%s; signing the checkpoint with the key in the CIB", why.text);
-	r = load_cib(d, ret_key, e);
-	if (r == 0 && create_in_cib(d, e) == 0)
-		r = load_cib(d, ret_key, e);
-	if (r > 0)
+	if (load_or_create_cib(d, ret_key, e) > 0)
 		return 0;
 	r = error_set(e, OCF_ERR_GENERIC, ENOKEY, TEMPLATE " was removed from the CIB");
 	error_context(e, "no key to sign a checkpoint (corosync-keygen creates " AUTHKEY ")");
@@ -153,6 +181,10 @@ int keyring_verify(const struct manifest *m, struct ferry_deadline d, struct sig
 int keyring_accepts(const void *deadline, const struct manifest *m, struct ferry_error *e)
 {
 	struct signing_key key;
+	int r = keyring_verify(m, *(const struct ferry_deadline *)deadline, &key, e);
 
-	return keyring_verify(m, *(const struct ferry_deadline *)deadline, &key, e);
+	if (r == -EBADMSG)
+		return r;
+	error_clear(e);
+	return 0;
 }

@@ -9,6 +9,15 @@
 #include "lib/base/deadline.h"
 #include "lib/edge/signature.h"
 
+/* -ENOKEY if the authkey exists but cannot be used. Changes nothing. */
+int keyring_check(struct ferry_error *e);
+
+/*
+ * Without an authkey, create the secret in the CIB now: a save may come in a partition whose CIB
+ * is discarded later. A failure is only logged.
+ */
+void keyring_prepare(struct ferry_deadline d);
+
 /* The key for the new checkpoint M; sets M->key. Creates the secret in the CIB if necessary. */
 int keyring_choose(struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
 		   struct ferry_error *e);
@@ -20,7 +29,11 @@ int keyring_choose(struct manifest *m, struct ferry_deadline d, struct signing_k
 int keyring_verify(const struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
 		   struct ferry_error *e);
 
-/* keyring_verify() for struct store_filter. DEADLINE points to a struct ferry_deadline. */
+/*
+ * For struct store_filter: rejects what keyring_verify() proves unauthentic. If the key cannot be
+ * read, M passes: its restore then fails, and the guest does not boot over memory that may be
+ * valid. DEADLINE points to a struct ferry_deadline.
+ */
 int keyring_accepts(const void *deadline, const struct manifest *m, struct ferry_error *e);
 
 #endif

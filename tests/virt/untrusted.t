@@ -58,6 +58,12 @@ evil_image >"$(echo $store/*.ram)"
 refused "other data for the genuine manifest" "chunk 0"
 
 genuine
+chmod 644 $authkey
+vm "validation reports an authkey that others can read" 5 validate-all OCF_CHECK_LEVEL=10
+said "by its name" $authkey
+vm "the guest does not boot over a checkpoint that cannot be verified" 5 start on_stale=boot
+chmod 400 $authkey
+
 mkdir -p /etc/ferry && mv $authkey "$tmp/authkey" && new_authkey
 refused "authkey replaced" "another $authkey"
 mv "$tmp/authkey" /etc/ferry/authkey.old
@@ -76,6 +82,8 @@ sed 's/"format":./"format":99/' "$tmp"/genuine/*.json >$newer.json
 mkfifo $unreadable.json
 touch $newer.ram $unreadable.ram
 rm $authkey /etc/ferry/authkey.old
+vm "start in a cluster without an authkey" 0 start
+check "creates the key in the CIB" cibadmin -Q -A "//template[@id='ferry-checkpoint-key']"
 vm "stop in a cluster without an authkey" 0 stop
 check "pruning keeps a checkpoint of a newer format" ls $newer.json $newer.ram
 check "and an unreadable one" ls $unreadable.json $unreadable.ram
