@@ -61,6 +61,23 @@ static enum drbd_section_kind kind_of(struct drbd_span word, struct drbd_span re
 	return drbd_span_is(next_token(&rest), "{") ? DRBD_SECTION_RESOURCE : DRBD_SECTION_UNKNOWN;
 }
 
+/*
+ * Whether WORD, after a section's last brace, begins a mistyped resource. Other text stays in the
+ * section, so that a misplaced brace is an error there and does not silently drop options.
+ */
+static bool is_mistyped_resource(struct drbd_span word, struct drbd_span rest)
+{
+	static const char *const subsections[] = {
+		"on", "floating", "stacked-on-top-of", "volume", "connection", "}",
+	};
+
+	for (size_t i = 0; i < sizeof subsections / sizeof *subsections; i++)
+		if (drbd_span_is(word, subsections[i]))
+			return false;
+	next_token(&rest);
+	return drbd_span_is(word, "resource") || drbd_span_is(next_token(&rest), "{");
+}
+
 static bool ends_section(const struct drbd_section *s, int depth, enum drbd_section_kind next)
 {
 	if (s->kind == DRBD_SECTION_SKIP && (!s->body || depth > 0))
@@ -81,6 +98,8 @@ bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 	for (;;) {
 		token = next_token(rest);
 		if (token.begin == token.end || ends_section(&s, depth, kind_of(token, *rest)))
+			break;
+		if (depth == 0 && s.text.end[-1] == '}' && is_mistyped_resource(token, *rest))
 			break;
 		s.text.end = token.end;
 		depth += drbd_span_is(token, "{") - drbd_span_is(token, "}");

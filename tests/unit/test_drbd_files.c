@@ -66,6 +66,15 @@ static void test_own_typo_is_kept(void **state)
 	assert_non_null(strstr(text, "{ } net { protocol C; } }\n"));
 }
 
+static void test_mistyped_neighbour_is_left_out(void **state)
+{
+	ferry_autofree char *text = extract("neighbour");
+
+	(void)state;
+	assert_non_null(strstr(text, "neighbour { net { protocol C; } }"));
+	assert_null(strstr(text, "mistyped"));
+}
+
 static void test_relative_template(void **state)
 {
 	ferry_autofree char *text = extract("templated");
@@ -102,6 +111,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_among_broken_resources),
 		cmocka_unit_test(test_own_typo_is_kept),
+		cmocka_unit_test(test_mistyped_neighbour_is_left_out),
 		cmocka_unit_test(test_relative_template),
 		cmocka_unit_test(test_unknown_resource_is_local),
 		cmocka_unit_test(test_last_attempt),
