@@ -6,7 +6,7 @@ AGENTS = agents/drbd agents/gate agents/receiver agents/vm
 AGENT_XML = agents/drbd.xml agents/gate.xml agents/receiver.xml agents/vm.xml
 
 agent_SCRIPTS = $(AGENTS)
-dist_pkgdata_DATA = $(AGENT_XML)
+dist_pkgdata_DATA = $(AGENT_XML) agents/ra-api-1.1.dtd
 EXTRA_DIST += $(AGENTS:=.in)
 CLEANFILES += $(AGENTS)
 

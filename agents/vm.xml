@@ -1,10 +1,6 @@
 <?xml version="1.0"?>
 <!-- SPDX-License-Identifier: GPL-2.0-or-later -->
-<!-- resource-agents' DTD is of OCF 1.0; what OCF 1.1 has beyond it and Pacemaker needs for reload-agent is added here. -->
-<!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd" [
-<!ATTLIST parameter reloadable (1|0) "0">
-<!ATTLIST action name NMTOKEN #REQUIRED>
-]>
+<!DOCTYPE resource-agent SYSTEM "../ferry/ra-api-1.1.dtd">
 <resource-agent name="vm" version="0.1">
 <version>1.1</version>
 <longdesc lang="en">

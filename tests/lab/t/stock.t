@@ -133,6 +133,7 @@ on "$at" sync
 cut_link "$at" all
 failed_over partition
 
+is "Pacemaker logged no failed assertion" "$(journals | grep 'Triggered.* assert')" ""
 is "DRBD saw no split brain" "$(journals | grep -i 'split-brain')" ""
 ok "never two Primaries" never_two_primaries r0
 ok "both replicas are identical" replicas_identical r0 vm1
