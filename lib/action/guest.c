@@ -103,7 +103,7 @@ static int undecided(struct virt_conn *c, struct virt_dom *dom, const struct vir
 		return boot_instead(c, dom, info, w, s->epoch, e);
 	}
 	return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "this copy may be stale; to give it up: ferry-vm discard --domain %s --yes; look for the guest on %s first. It stays paused, because its move %.8s has no hand-over certificate on this disk",
+			 "this copy may be stale; to give it up: ferry-vm discard --domain '%s' --yes; look for the guest on %s first. It stays paused, because its move %.8s has no hand-over certificate on this disk",
 			 info->name, info->mark.source, info->mark.move);
 }
 
@@ -135,11 +135,11 @@ static int act(struct virt_conn *c, struct virt_dom *dom, const struct virt_info
 	case VERDICT_STALE:
 		if (s && s->certified)
 			return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-					 "the copy of '%s' that waits here (move %.8s) is not the heir: the disk's certificate names move %.8s to %s; bring that copy here, or give this one up with: ferry-vm discard --domain %s --yes",
+					 "the copy of '%s' that waits here (move %.8s) is not the heir: the disk's certificate names move %.8s to %s; bring that copy here, or give this one up with: ferry-vm discard --domain '%s' --yes",
 					 info->name, info->mark.move, s->cert.move, s->cert.to, info->name);
 		if (w->plan.id[0] && w->plan.stale_fails)
 			return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-					 "on_stale='fail': the memory of '%s' that was restored from %s (epoch %llu) is older than its disk (epoch %llu), and stays paused; give it up with: ferry-vm discard --domain %s --store %s --yes, or boot instead with on_stale=boot",
+					 "on_stale='fail': the memory of '%s' that was restored from %s (epoch %llu) is older than its disk (epoch %llu), and stays paused; give it up with: ferry-vm discard --domain '%s' --store %s --yes, or boot instead with on_stale=boot",
 					 info->name, w->plan.store, (unsigned long long)info->mark.epoch,
 					 (unsigned long long)disk_epoch, info->name, w->plan.store);
 		if (s && s->saved) {

@@ -46,7 +46,7 @@ void guest_agent_set_clock(struct virt_dom *dom, const char *name, struct ferry_
 	if (r == 0)
 		step("clock-set", "%s", name);
 	else if (r != -ENOTSUP)
-		log_warning("%s: its clock stood still with it and could not be set (virsh domtime %s --now): %s", name, name, why.text);
+		log_warning("%s: its clock stood still with it and could not be set (virsh domtime '%s' --now): %s", name, name, why.text);
 }
 
 /* The failed freeze may have frozen some file systems. After a time-out libvirt may even start it later: then keep the note, for one more

@@ -88,7 +88,7 @@ int guest_check_runs_here(struct virt_dom *dom, const struct virt_info *info, co
 	if (nonce_make(m.nonce, NULL) == 0 && virt_set_mark(dom, &m, NULL) == 0)
 		step("disinherited", "%s", info->name);
 	return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "'%s' (%s here) was last let run on %s and did not come here by Ferry: a copy there may have run on since, so this one is not let run; give it up with: ferry-vm discard --domain %s --yes",
+			 "'%s' (%s here) was last let run on %s and did not come here by Ferry: a copy there may have run on since, so this one is not let run; give it up with: ferry-vm discard --domain '%s' --yes",
 			 info->name, virt_run_name(info->run), s->node, info->name);
 }
 

@@ -149,7 +149,7 @@ int shared_decide(struct vm_ctx *v, const char *target, bool user_paused, bool *
 	}
 	if (r < 0)
 		return error_set(e, OCF_ERR_GENERIC, EAGAIN,
-				 "'%s' stands still here, and %s does not tell whether it runs there (%s): it is not let run; if it does not run there, say here: virsh resume %s",
+				 "'%s' stands still here, and %s does not tell whether it runs there (%s): it is not let run; if it does not run there, say here: virsh resume '%s'",
 				 v->domain, target, why.text, v->domain);
 	step("looked", "%s here: %s; on %s: %s", v->domain, virt_run_name(v->info.run), target, virt_run_name(there.run));
 	if (ran(there.run) && stands) {

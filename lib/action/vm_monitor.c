@@ -87,7 +87,7 @@ static int by_its_files(const struct vm_ctx *v, struct ferry_error *e)
 		return OCF_SUCCESS;
 	error_clear(e);
 	error_set(e, OCF_DEGRADED, 0,
-		  "the file systems of '%s' were frozen when it was saved, and its agent does not thaw them: %s; when it answers: virsh domfsthaw %s",
+		  "the file systems of '%s' were frozen when it was saved, and its agent does not thaw them: %s; when it answers: virsh domfsthaw '%s'",
 		  v->domain, why.text, v->domain);
 	return OCF_DEGRADED;
 }
@@ -131,7 +131,7 @@ static int judge(const struct vm_ctx *v, enum virt_run run, const struct mark *m
 		return OCF_ERR_GENERIC;
 	}
 	if (run == VIRT_PAUSED_USER)
-		error_set(e, code, 0, "'%s' is paused by its user; to let it go on: virsh resume %s",
+		error_set(e, code, 0, "'%s' is paused by its user; to let it go on: virsh resume '%s'",
 			  v->domain, v->domain);
 	else if (code == OCF_DEGRADED || code == OCF_ERR_GENERIC)
 		error_set(e, code, EIO, "'%s' is %s; see virsh domstate --reason", v->domain,
@@ -215,23 +215,22 @@ static bool by_status(const struct vm_ctx *v, const struct domstatus *s, struct 
 	if (held && is_forgotten(v)) {
 		res->code = OCF_DEGRADED;
 		error_set(&res->reason, OCF_DEGRADED, 0,
-			  "'%s' stands still behind its open gate; if nobody is saving it, whoever opened that has failed, and this lets it go on: ferry-gate open --drbd-resource %s --domain %s",
+			  "'%s' stands still behind its open gate; if nobody is saving it, whoever opened that has failed, and this lets it go on: ferry-gate open --drbd-resource %s --domain '%s'",
 			  v->domain, v->o->gate, v->domain);
 	}
 	return true;
 }
 
-/* Finished moves are forgotten once after each start or move, by the first recurring monitor that finds the cluster at rest. */
+/* The history is pruned once after each start, migration or probe, by the first recurring monitor that finds the cluster at rest. */
 static void tend_history(const struct vm_opts *o)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	enum history h = history_of(o->instance);
 
-	if (h == HISTORY_CLEAN)
-		return;
 	if (o->probe)
 		history_note(o->instance, HISTORY_PROBED);
-	else if (h != HISTORY_LEAVING && history_forget(o->instance, deadline_min(o->deadline, FORGET_MS), &why) < 0)
+	else if ((h == HISTORY_DUE || h == HISTORY_PROBED) &&
+		 history_forget(o->instance, deadline_min(o->deadline, FORGET_MS), &why) < 0)
 		log_info("%s: what the cluster remembers of its moves is not put in order yet: %s", o->instance, why.text);
 }
 

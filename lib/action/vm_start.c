@@ -75,7 +75,7 @@ static int start_defined(struct vm_ctx *v, struct ferry_error *e)
 				 v->domain);
 	if (v->info.autostart)
 		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-				 "'%s' is set to autostart on this node, which would start it behind the cluster's back: virsh autostart --disable %s",
+				 "'%s' is set to autostart on this node, which would start it behind the cluster's back: virsh autostart --disable '%s'",
 				 v->domain, v->domain);
 	r = virt_get_xml(v->dom, &xml, e);
 	if (r == 0)

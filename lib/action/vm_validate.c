@@ -62,11 +62,11 @@ static void check_defined(struct vm_ctx *v, struct findings *f)
 	if (v->info.autostart)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "'%s' is set to autostart, which would start it behind the cluster's "
-			  "back: virsh autostart --disable %s", v->domain, v->domain);
+			  "back: virsh autostart --disable '%s'", v->domain, v->domain);
 	if (v->info.managed_save)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "'%s' has a managed save, which may be older than its disk: "
-			  "virsh managedsave-remove %s", v->domain, v->domain);
+			  "virsh managedsave-remove '%s'", v->domain, v->domain);
 }
 
 static bool has_volume(const struct drbd_conf *c, int volume)

@@ -46,7 +46,7 @@ enum history history_of(const char *instance)
 
 int history_forget(const char *instance, struct ferry_deadline d, struct ferry_error *e)
 {
-	char path[PATH_SIZE], over[512];
+	char path[PATH_SIZE], over[NAME_SIZE + 512];
 	const char *const argv[] = { "cibadmin", "--delete-all", "--force", "--xpath", over, NULL };
 	struct run_result res;
 	bool idle = false;
@@ -61,7 +61,9 @@ int history_forget(const char *instance, struct ferry_deadline d, struct ferry_e
 	snprintf(over, sizeof over,
 		 "//node_state//lrm_resource[@id='%s']/lrm_rsc_op[(@operation='migrate_to' or @operation='migrate_from') and "
 		 "../lrm_rsc_op[((@operation='start' or @operation='stop') and @rc-code='0') or (@operation='monitor' and @rc-code='7')]"
-		 "/@call-id>@call-id]", instance);
+		 "/@call-id>@call-id or "
+		 "(@id=concat(../@id,'_last_failure_0') and @operation='monitor' and @rc-code='0')]",
+		 instance);
 	r = run(argv, NULL, d, &res, e);
 	if (r < 0)
 		return r;

@@ -57,7 +57,7 @@ ok "it runs, and cannot write" stands
 ok "then its agent hangs" linux_tell "$at" vm2 "killall -STOP qemu-ga"
 monitor 15000 >"$SAID"
 is "its monitor says that it is not well" $? 190
-ok "and why" grep -q "^ocf-exit-reason:the file systems of 'vm2' were frozen.*virsh domfsthaw vm2" "$SAID"
+ok "and why" grep -q "^ocf-exit-reason:the file systems of 'vm2' were frozen.*virsh domfsthaw 'vm2'" "$SAID"
 ok "its agent goes on" linux_tell "$at" vm2 "killall -CONT qemu-ga"
 ok "the next monitor thaws it" monitor
 ok "and sets its clock" wait_until "the guest's clock" 60 is_right
@@ -87,7 +87,7 @@ ok "it is held all the same" killed held
 ok "not frozen, as the log says" grep -q '^warning: vm2: it is saved without its file systems being frozen: ' "$SAID"
 wake >"$SAID"
 is "and wakes" $? 0
-is "one line tells of its clock" "$(grep -c '^warning: vm2: its clock stood still .*virsh domtime vm2 --now' "$SAID")" 1
+is "one line tells of its clock" "$(grep -c '^warning: vm2: its clock stood still .*virsh domtime .vm2. --now' "$SAID")" 1
 ok "it writes" writes
 
 # --- without a channel for an agent nobody can help it, and nothing is said of it

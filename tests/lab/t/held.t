@@ -50,7 +50,7 @@ inject "$at" ferry-gate gate-opened
 on "$at" "ferry-gate open $gate"
 told=$(on "$at" "ferry-vm monitor $vm" 2>&1)
 is "it stands still behind an open gate: degraded" $? 190
-ok "and how to let it go on: $told" expr "$told" : ".*ferry-gate open --drbd-resource r0 --domain vm1"
+ok "and how to let it go on: $told" expr "$told" : ".*ferry-gate open --drbd-resource r0 --domain 'vm1'"
 inject "$at" ferry-vm precopy-begin
 is "the move of it that dies is a failure" "$(on "$at" "ferry-vm migrate-to --target $(other "$at") $vm" >/dev/null 2>&1; echo $?)" 1
 ok "after which it can be stopped" on "$at" "ferry-vm stop $vm"

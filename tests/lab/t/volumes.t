@@ -63,7 +63,7 @@ refused() {
 ok "somebody saves it by virsh managedsave" on -t 240 "$at" 'virsh -q managedsave vm3'
 ok "validate tells of it" refused validate "has a managed save" "--level 10"
 on "$at" 'virsh -q autostart vm3'
-ok "while it is set to autostart it is not started" refused start "virsh autostart --disable vm3"
+ok "while it is set to autostart it is not started" refused start "virsh autostart --disable .vm3."
 on "$at" 'virsh -q autostart --disable vm3'
 ok "it is started" on -t 240 "$at" "ferry-vm start $vm"
 ok "not from the managed save" wait_until "another boot" 60 both_anew
