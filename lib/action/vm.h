@@ -107,6 +107,8 @@ void vm_leave_shared(const struct vm_ctx *v);
 /* Connect and look the domain up; may be called again to look anew. */
 int vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
 void vm_ctx_clear(struct vm_ctx *v);
+/* For ferry_cleanup() in a child process: libvirtd logs an error for a connection that just ends. */
+void vm_ctx_disconnect(struct vm_ctx **v);
 
 /* Every gate of the resource is open here (true without a gate). */
 int vm_gate_is_open(const struct vm_ctx *v, bool *ret_open, struct ferry_error *e);

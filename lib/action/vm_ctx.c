@@ -126,11 +126,16 @@ int vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
 	return r;
 }
 
+void vm_ctx_disconnect(struct vm_ctx **v)
+{
+	virt_dom_free(take_ptr((*v)->dom));
+	virt_close(take_ptr((*v)->conn));
+}
+
 void vm_ctx_clear(struct vm_ctx *v)
 {
 	free(v->xml);
-	virt_dom_free(v->dom);
-	virt_close(v->conn);
+	vm_ctx_disconnect(&v);
 	memset(v, 0, sizeof *v);
 }
 

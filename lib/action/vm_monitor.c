@@ -148,7 +148,7 @@ struct result {
 /* For bounded(). Fails only if libvirt does not answer. */
 static int ask_libvirt(void *arg, void *reply, struct ferry_error *e)
 {
-	struct vm_ctx *v = arg;
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *v = arg;
 	struct result *res = reply;
 	struct domstatus s;
 	int r = vm_ctx_connect(v, e);
@@ -248,7 +248,7 @@ static void settle_move(const struct vm_ctx *v)
 /* For bounded(). */
 static int await_start(void *arg, void *reply, struct ferry_error *e)
 {
-	struct vm_ctx *v = arg;
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *v = arg;
 	int r;
 
 	(void)reply;

@@ -17,6 +17,7 @@
 #include "lib/action/vm_identity.h"
 #include "lib/action/vm_live.h"
 #include "lib/action/vm_settle.h"
+#include "lib/base/cleanup.h"
 #include "lib/base/log.h"
 #include "lib/edge/bounded.h"
 #include "lib/edge/ferryd_run.h"
@@ -253,7 +254,7 @@ static int stop_by_libvirt(void *arg, void *reply, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	const struct stop *stop = arg;
-	struct vm_ctx *v = stop->v;
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *v = stop->v;
 	struct vm_opts *stopping = stop->o;
 	bool *ret_unsettled = reply;
 	int r;

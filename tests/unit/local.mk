@@ -267,7 +267,7 @@ tests_unit_test_virt_store_LDADD = $(UNIT_LIBS)
 UNIT_TESTS += tests/unit/test_vm_stop
 tests_unit_test_vm_stop_SOURCES = tests/unit/test_vm_stop.c
 tests_unit_test_vm_stop_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_vm_stop_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=proc_find_qemu,--wrap=vm_settle,--wrap=move_forget,--wrap=vm_ctx_connect,--wrap=vm_ctx_clear \
+tests_unit_test_vm_stop_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=proc_find_qemu,--wrap=vm_settle,--wrap=move_forget,--wrap=vm_ctx_connect,--wrap=virt_dom_free \
 	-Wl,--wrap=vm_ctx_shared,--wrap=vm_checkpoint_stop,--wrap=guest_end,--wrap=history_of,--wrap=cluster_disabled,--wrap=proc_terminate
 
 UNIT_TESTS += tests/unit/test_way

@@ -30,7 +30,7 @@ pid_t __wrap_proc_find_qemu(const char *name, const char *uuid);
 int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e);
 int __wrap_vm_settle(const char *domain, const struct vm_opts *o, struct ferry_error *e);
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
-void __wrap_vm_ctx_clear(struct vm_ctx *v);
+void __wrap_virt_dom_free(struct virt_dom *dom);
 int __wrap_vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d, struct ferry_error *e);
@@ -82,7 +82,7 @@ int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error
 	return 0;
 }
 
-void __wrap_vm_ctx_clear(struct vm_ctx *v) { (void)v; }
+void __wrap_virt_dom_free(struct virt_dom *dom) { (void)dom; }
 
 int __wrap_vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e)
 {

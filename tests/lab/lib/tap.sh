@@ -115,7 +115,7 @@ collect() {
 	for node in $NODES; do
 		mkdir -p "$keep/$node"
 		cp "$FERRY_LAB_DIR/nodes/$node"/*.log "$keep/$node" 2>/dev/null
-		on -t 30 "$node" 'cd / && tar -czf - var/log/pacemaker/*.log var/log/corosync var/log/libvirt/qemu var/log/*.out \
+		on -t 30 "$node" 'cd / && tar -czf - var/log/pacemaker/*.log var/log/corosync var/log/libvirt var/log/*.out \
 			var/log/*.log var/lib/ferry/trace var/lib/ferry/move var/lib/pacemaker/pengine 2>/dev/null' >"$keep/$node/logs.tar.gz"
 		[ "$FERRY_LAB_KIND" != stock ] || on -t 60 "$node" journalctl >"$keep/$node/journal"
 		on -t 10 "$node" 'crm_mon -1rfA; cat /proc/drbd; dmsetup table; virsh list --all' >"$keep/$node/state" 2>&1
