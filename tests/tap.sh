@@ -7,6 +7,9 @@
 
 LC_ALL=C
 export LC_ALL
+# gcc 12's sanitizers guess the bounds of a dlopen()ed library's thread-local storage from its
+# address, and LeakSanitizer crashes when they guess wrong. Leaks are still detected without that.
+export ASAN_OPTIONS="intercept_tls_get_addr=0${ASAN_OPTIONS:+:$ASAN_OPTIONS}"
 srcdir=${FERRY_SRCDIR:-$(dirname "$0")/..}
 until [ -f "$srcdir/configure.ac" ]; do srcdir=$srcdir/..; done
 srcdir=$(cd "$srcdir" && pwd) || exit 99
