@@ -108,6 +108,7 @@ static int create_reserved(struct vm_ctx *v, struct ferry_error *e)
 		r = vm_config_with_origin(v, &full, e);
 	if (r == 0)
 		r = domxml_with_mark(full, strlen(full), &reserved, &xml, e);
+	virt_dom_free(take_ptr(v->dom));	/* libvirt may know an inactive domain of this name */
 	return r < 0 ? r : virt_create_paused(v->conn, xml, &v->dom, e);
 }
 
