@@ -33,6 +33,7 @@
 #define FORGET_MS 5000
 #define SETTLE_MS 5000
 #define REVERT_MS 5000	/* for the start of a new QEMU */
+#define REVERT_TRIES 4
 #define REVERT_POLL_MS 50
 #define ANSWER_SHARE 8	/* of the time, kept back in case libvirt hangs, ... */
 #define ANSWER_MS 2000	/* ... but at most this */
@@ -257,21 +258,28 @@ static int await_start(void *arg, void *reply, struct ferry_error *e)
 	return r;
 }
 
+/* The guest was here, and no stop, restore or migration explains an absence. */
+static bool is_expected(const struct vm_ctx *v)
+{
+	struct move m;
+
+	return vm_identity_recorded(v->o) && !start_locked(v->domain) &&
+	       move_file_read(v->domain, &m, NULL) >= 0 && m.phase == MOVE_NONE;
+}
+
 /* The guest has vanished without a stop or a migration. Is it back? To revert to a snapshot, libvirt
  * replaces its QEMU. */
 static bool reappears(struct vm_ctx *v, struct domstatus *ret_status)
 {
 	const struct ferry_deadline half = deadline_keep(v->o->deadline, 2, INT32_MAX);
-	struct move m;
 
-	if (!vm_identity_recorded(v->o) || start_locked(v->domain) ||
-	    move_file_read(v->domain, &m, NULL) < 0 || m.phase != MOVE_NONE)
+	if (!is_expected(v))
 		return false;
 	bounded("libvirt", await_start, v, NULL, 0, deadline_min(half, REVERT_MS), NULL);
 	return virt_status_active(v->domain, ret_status);
 }
 
-static int examine(struct vm_ctx *v, bool deep, struct result *res, struct ferry_error *e)
+static int examine_once(struct vm_ctx *v, bool deep, struct result *res, struct ferry_error *e)
 {
 	struct domstatus s;
 	const bool active = virt_status_active(v->domain, &s) || reappears(v, &s);
@@ -297,6 +305,18 @@ static int examine(struct vm_ctx *v, bool deep, struct result *res, struct ferry
 		error_set(e, OCF_DEGRADED, 0, "%s", res->reason.text);
 	tend_history(v->o);
 	return 0;
+}
+
+/* A revert can also end QEMU between two steps of an examination, so confirm an absence. */
+static int examine(struct vm_ctx *v, bool deep, struct result *res, struct ferry_error *e)
+{
+	for (int tries = REVERT_TRIES;;) {
+		int r = examine_once(v, deep, res, e);
+
+		if (r < 0 || res->code != OCF_NOT_RUNNING || --tries == 0 || !is_expected(v))
+			return r;
+		deadline_sleep(v->o->deadline, REVERT_POLL_MS);
+	}
 }
 
 int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **ret_word,
