@@ -38,10 +38,12 @@ static int64_t margin_of(int64_t timeout_ms)
 
 static int set_times(struct cli *c, struct ferry_error *e)
 {
-	int r = cli_to_int(c, "timeout", usage_timeout(c->program, c->verb), MIN_TIMEOUT_MS, MAX_TIMEOUT_MS, &c->timeout_ms, e);
+	int r = cli_to_int(c, "timeout", usage_timeout(c->program, c->verb), MIN_TIMEOUT_MS,
+			   MAX_TIMEOUT_MS, &c->timeout_ms, e);
 
 	if (c->timeout)
-		r = cli_to_int(c, "timeout", c->timeout, MIN_TIMEOUT_MS, MAX_TIMEOUT_MS, &c->timeout_ms, e);
+		r = cli_to_int(c, "timeout", c->timeout, MIN_TIMEOUT_MS, MAX_TIMEOUT_MS,
+			       &c->timeout_ms, e);
 	c->deadline = deadline_in(c->timeout_ms - margin_of(c->timeout_ms));
 	return r;
 }
@@ -56,14 +58,16 @@ static const char *given_of(const struct cli *c, const char *const *names)
 }
 
 /*
- * Without root parts of /proc and of the kernel's tables are hidden, and must not be taken for absent. Only
- * validate below level 10 does not look at the host.
+ * Without root parts of /proc and of the kernel's tables are hidden, and must not be taken for
+ * absent. Only validate below level 10 does not look at the host.
  */
 static int not_root(const struct cli *c, struct ferry_error *e)
 {
-	if (geteuid() == 0 || (strcmp(c->verb->name, "validate") == 0 && atoi(cli_get(c, "level")) < 10))
+	if (geteuid() == 0 ||
+	    (strcmp(c->verb->name, "validate") == 0 && atoi(cli_get(c, "level")) < 10))
 		return 0;
-	return error_set(e, OCF_ERR_PERM, EPERM, "%s %s: only root can do this, or see enough to tell", c->program->name,
+	return error_set(e, OCF_ERR_PERM, EPERM,
+			 "%s %s: only root can do this, or see enough to tell", c->program->name,
 			 c->verb->name);
 }
 
@@ -97,8 +101,9 @@ static int run_verb(struct cli *c, struct cli_watch *w, int *ret_code, struct fe
 }
 
 /*
- * If a probe returns 6, Pacemaker's scheduler (tested in tests/sim) takes the resource for active, and stops it; 2 only keeps it
- * off the node. If migrate_to returns 2, 3 or 5, it bans the node, and promotes the disk elsewhere while the guest still runs here.
+ * If a probe returns 6, Pacemaker's scheduler (tested in tests/sim) takes the resource for active,
+ * and stops it; 2 only keeps it off the node. If migrate_to returns 2, 3 or 5, it bans the node,
+ * and promotes the disk elsewhere while the guest still runs here.
  */
 static int code_for_pacemaker(const struct cli *c, int code)
 {
@@ -112,7 +117,8 @@ static int code_for_pacemaker(const struct cli *c, int code)
 	return code;
 }
 
-/* Report a bad value that a forgiving verb has ignored: a monitor as "degraded", so that crm_mon shows it; the others by a warning. */
+/* Report a bad value that a forgiving verb has ignored: a monitor as "degraded", so that crm_mon
+ * shows it; the others by a warning. */
 static void tell_forgiven(const struct cli *c, int *code, struct ferry_error *e)
 {
 	if (c->forgave->code == 0)
@@ -125,11 +131,12 @@ static void tell_forgiven(const struct cli *c, int *code, struct ferry_error *e)
 	}
 }
 
-/* After a start that was refused for a bad value, Pacemaker calls stop with the same value. If that failed, the node would be fenced. */
+/* After a start that was refused for a bad value, Pacemaker calls stop with the same value. If that
+ * failed, the node would be fenced. */
 static bool nothing_to_stop(const struct cli *c, const struct ferry_error *e)
 {
-	if (!c->agent || e->code != OCF_ERR_CONFIGURED || !c->program->stop || strcmp(c->verb->name, c->program->stop) != 0 ||
-	    !c->program->nothing_here(c))
+	if (!c->agent || e->code != OCF_ERR_CONFIGURED || !c->program->stop ||
+	    strcmp(c->verb->name, c->program->stop) != 0 || !c->program->nothing_here(c))
 		return false;
 	log_warning("%s; nothing can have been started with that, so nothing is stopped", e->text);
 	return true;
@@ -140,9 +147,11 @@ static int finish(struct cli *c, int code, const struct ferry_error *e)
 	if (c->answer) {
 		json_object_object_add(c->answer, "code", json_object_new_int(code));
 		if (e->code)
-			json_object_object_add(c->answer, "reason", json_object_new_string(e->text));
-		puts(json_object_to_json_string_ext(c->answer, JSON_C_TO_STRING_PLAIN |
-						    JSON_C_TO_STRING_NOSLASHESCAPE));
+			json_object_object_add(c->answer, "reason",
+					       json_object_new_string(e->text));
+		puts(json_object_to_json_string_ext(c->answer,
+						    JSON_C_TO_STRING_PLAIN |
+							    JSON_C_TO_STRING_NOSLASHESCAPE));
 		json_object_put(c->answer);
 	}
 	if ((fflush(stdout) != 0 || ferror(stdout)) && code == OCF_SUCCESS) {
@@ -157,14 +166,14 @@ static int finish(struct cli *c, int code, const struct ferry_error *e)
 int cli_main(const struct cli_program *p, int argc, char **argv)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
-	static struct cli_watch w;	/* the step sink and the watchdog outlive this frame */
+	static struct cli_watch w; /* the step sink and the watchdog outlive this frame */
 	struct ferry_error forgave = FERRY_ERROR_INIT;
 	struct cli c = { .program = p, .forgave = &forgave };
 	struct utsname u;
 	int code = OCF_SUCCESS;
 	int r;
 
-	signal(SIGPIPE, SIG_IGN);	/* a closed pipe must not end an action halfway */
+	signal(SIGPIPE, SIG_IGN); /* a closed pipe must not end an action halfway */
 	log_set_sink(on_log, NULL);
 	if (uname(&u) == 0)
 		snprintf(c.node, sizeof c.node, "%s", u.nodename);
@@ -201,6 +210,6 @@ int cli_main(const struct cli_program *p, int argc, char **argv)
 		r = 0;
 	}
 	if (r == 0 && !ocf_is_degraded(code))
-		error_clear(&e);	/* noted on the way, and dealt with */
+		error_clear(&e); /* noted on the way, and dealt with */
 	return finish(&c, code, &e);
 }

@@ -29,10 +29,10 @@
 #define CLI_MAX_OPTIONS 32
 
 struct cli_option {
-	const char *name;	/* "domain": given as --domain VALUE or --domain=VALUE */
-	const char *value;	/* "NAME" in the usage text; NULL: a flag without a value */
-	const char *def;	/* default, NULL if none */
-	const char *help;	/* one line */
+	const char *name; /* "domain": given as --domain VALUE or --domain=VALUE */
+	const char *value; /* "NAME" in the usage text; NULL: a flag without a value */
+	const char *def; /* default, NULL if none */
+	const char *help; /* one line */
 };
 
 struct cli;
@@ -40,11 +40,12 @@ struct cli;
 struct cli_verb {
 	const char *name;
 	const char *summary;
-	const char *required;	/* option names that must be given, blank-separated */
-	const char *optional;	/* those that may be given; --timeout and --json always may */
-	bool looks;		/* called often, as a monitor is: kept out of the trace unless it fails */
-	/* Returns 0 or -errno with E filled; *ret_code is the exit code on 0 (OCF_SUCCESS unless set). For a
-	 * degraded code E gives the reason, too. Prints its answer on stdout unless cli_json(). */
+	const char *required; /* option names that must be given, blank-separated */
+	const char *optional; /* those that may be given; --timeout and --json always may */
+	bool looks; /* called often, as a monitor is: kept out of the trace unless it fails */
+	/* Returns 0 or -errno with E filled; *ret_code is the exit code on 0 (OCF_SUCCESS unless
+	 * set). For a degraded code E gives the reason, too. Prints its answer on stdout unless
+	 * cli_json(). */
 	int (*run)(const struct cli *c, int *ret_code, struct ferry_error *e);
 };
 
@@ -53,31 +54,35 @@ struct cli_parameter {
 	const char *option, *parameter;
 };
 
-/* Words after a verb are short for options that it always needs: the first word for the first of OPTIONS (blank-separated), and so on. */
+/* Words after a verb are short for options that it always needs: the first word for the first of
+ * OPTIONS (blank-separated), and so on. */
 struct cli_words {
 	const char *verb, *options;
 };
 
 struct cli_program {
-	const char *name;	/* "ferry-gate" */
+	const char *name; /* "ferry-gate" */
 	const char *summary;
-	const struct cli_parameter *parameters;	/* ends with option NULL; NULL: there are none */
+	const struct cli_parameter *parameters; /* ends with option NULL; NULL: there are none */
 	/* Verbs (blank-separated) that must not fail for a bad word or number, because they look
 	 * after a guest that is here: they warn, and use the default. NULL: none. */
 	const char *forgiving;
-	/* Verbs whose duration depends on the size of a guest's memory: their default time-out is one hour, the others' 20 s. NULL: none. */
+	/* Verbs whose duration depends on the size of a guest's memory: their default time-out is
+	 * one hour, the others' 20 s. NULL: none. */
 	const char *patient;
-	/* The verb that the agent's stop calls. If its values are invalid, nothing_here() is asked: true
-	 * if nothing can run here that would have to be stopped. */
+	/* The verb that the agent's stop calls. If its values are invalid, nothing_here() is asked:
+	 * true if nothing can run here that would have to be stopped. */
 	const char *stop;
 	bool (*nothing_here)(const struct cli *c);
-	void (*prepare)(struct cli *c);		/* called before the verb, and may replace values; or NULL */
-	const struct cli_words *words;		/* ends with verb NULL; NULL: a verb is the only word */
-	const struct cli_option *options;	/* ends with name NULL */
-	const struct cli_verb *verbs;		/* ends with name NULL */
+	void (*prepare)(
+		struct cli *c); /* called before the verb, and may replace values; or NULL */
+	const struct cli_words *words; /* ends with verb NULL; NULL: a verb is the only word */
+	const struct cli_option *options; /* ends with name NULL */
+	const struct cli_verb *verbs; /* ends with name NULL */
 };
 
-/* The whole of main(): parse, set the sinks up, arm the watchdog, run the verb, print, exit code. */
+/* The whole of main(): parse, set the sinks up, arm the watchdog, run the verb, print, exit code.
+ */
 int cli_main(const struct cli_program *p, int argc, char **argv);
 
 /* Value of an option, its default, or NULL. The option must be in the table (else abort). */
@@ -91,8 +96,8 @@ int cli_refuse(const struct cli *c, const char *option, struct ferry_error *e, c
 int cli_get_int(const struct cli *c, const char *option, int64_t min, int64_t max,
 		int64_t *ret_value, struct ferry_error *e);
 /* One of the blank-separated WORDS. */
-int cli_get_word(const struct cli *c, const char *option, const char *words,
-		 const char **ret_value, struct ferry_error *e);
+int cli_get_word(const struct cli *c, const char *option, const char *words, const char **ret_value,
+		 struct ferry_error *e);
 /* true or false, in any spelling that Pacemaker accepts. */
 int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struct ferry_error *e);
 /* A valid name (name_valid). */
@@ -108,19 +113,22 @@ int cli_get_names(const struct cli *c, const char *option, const char **ret_valu
 int cli_get_path(const struct cli *c, const char *option, const char **ret_value,
 		 struct ferry_error *e);
 /* Where checkpoints are kept (lib/model/store_name.h). */
-int cli_get_store(const struct cli *c, const char *option, const char **ret_value, struct ferry_error *e);
+int cli_get_store(const struct cli *c, const char *option, const char **ret_value,
+		  struct ferry_error *e);
 /* The URI of the system instance of libvirt's QEMU driver on this node. */
 int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
 		struct ferry_error *e);
-bool cli_agent(const struct cli *c);	/* --agent was given */
+bool cli_agent(const struct cli *c); /* --agent was given */
 bool cli_json(const struct cli *c);
 /* From --timeout (ms, the action's own time-out as Pacemaker gives it in
- * OCF_RESKEY_CRM_meta_timeout; default 20 s, or one hour for patient verbs) less a margin for reporting a failure. */
+ * OCF_RESKEY_CRM_meta_timeout; default 20 s, or one hour for patient verbs) less a margin for
+ * reporting a failure. */
 struct ferry_deadline cli_deadline(const struct cli *c);
 /* This node's name: --node (if the program declares it), else uname -n. */
 const char *cli_node(const struct cli *c);
 
-/* The member NAME of the object that --json prints; takes ownership of VALUE. Ignored without --json. */
+/* The member NAME of the object that --json prints; takes ownership of VALUE. Ignored without
+ * --json. */
 struct json_object;
 void cli_answer(const struct cli *c, const char *name, struct json_object *value);
 

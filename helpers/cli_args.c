@@ -29,7 +29,9 @@ static void long_options(const struct cli_program *p, struct option *ret_long)
 			abort();
 		ret_long[n] = (struct option){
 			p->options[n].name,
-			p->options[n].value ? required_argument : no_argument, NULL, 2000 + n,
+			p->options[n].value ? required_argument : no_argument,
+			NULL,
+			2000 + n,
 		};
 	}
 	memcpy(ret_long + n, common, sizeof common);
@@ -96,7 +98,8 @@ static int bad_option(int opt, char **argv, struct ferry_error *e)
 		return error_set(e, OCF_ERR_ARGS, EINVAL, "%s wants a value", text);
 	if (optopt >= OPT_HELP)
 		return error_set(e, OCF_ERR_ARGS, EINVAL, "%s takes no value", text);
-	return error_set(e, OCF_ERR_ARGS, EINVAL, "unknown or ambiguous option %s; see --help", text);
+	return error_set(e, OCF_ERR_ARGS, EINVAL, "unknown or ambiguous option %s; see --help",
+			 text);
 }
 
 int cli_parse(struct cli *c, int argc, char **argv, struct ferry_error *e)
@@ -114,22 +117,34 @@ int cli_parse(struct cli *c, int argc, char **argv, struct ferry_error *e)
 		const char *value = optarg && *optarg ? optarg : NULL;
 
 		switch (opt) {
-		case OPT_HELP: c->help = true; break;
-		case OPT_VERSION: c->version = true; break;
-		case OPT_JSON: c->json = true; break;
-		case OPT_AGENT: c->agent = true; break;
-		case OPT_TIMEOUT: c->timeout = value; break;
+		case OPT_HELP:
+			c->help = true;
+			break;
+		case OPT_VERSION:
+			c->version = true;
+			break;
+		case OPT_JSON:
+			c->json = true;
+			break;
+		case OPT_AGENT:
+			c->agent = true;
+			break;
+		case OPT_TIMEOUT:
+			c->timeout = value;
+			break;
 		case 1:
 			if (verb && !two[0] && !verb_called(c->program, verb) &&
-			    (size_t)snprintf(two, sizeof two, "%s-%s", verb, optarg) < sizeof two && verb_called(c->program, two)) {
+			    (size_t)snprintf(two, sizeof two, "%s-%s", verb, optarg) < sizeof two &&
+			    verb_called(c->program, two)) {
 				verb = two;
 				break;
 			}
 			if (verb && take_word(c, verb, words++, optarg))
 				break;
 			if (verb)
-				return error_set(e, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\" after the verb %s",
-						 optarg, verb);
+				return error_set(e, OCF_ERR_ARGS, EINVAL,
+						 "unexpected \"%s\" after the verb %s", optarg,
+						 verb);
 			verb = optarg;
 			break;
 		case '?':
@@ -145,7 +160,8 @@ int cli_parse(struct cli *c, int argc, char **argv, struct ferry_error *e)
 	if (verb)
 		return find_verb(c, verb, e);
 	if (!c->help && !c->version)
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "which verb? see %s --help", c->program->name);
+		return error_set(e, OCF_ERR_ARGS, EINVAL, "which verb? see %s --help",
+				 c->program->name);
 	return 0;
 }
 
@@ -160,8 +176,9 @@ int cli_check_options(const struct cli *c, struct ferry_error *e)
 		if (required && !cli_get(c, name))
 			return cli_missing(c, name, c->program->options[i].value, e);
 		if (c->given[i] && !required && !(v->optional && word_in(v->optional, name)))
-			return error_set(e, OCF_ERR_ARGS, EINVAL, "%s takes no --%s; see %s %s --help",
-					 v->name, name, c->program->name, v->name);
+			return error_set(e, OCF_ERR_ARGS, EINVAL,
+					 "%s takes no --%s; see %s %s --help", v->name, name,
+					 c->program->name, v->name);
 	}
 	return 0;
 }

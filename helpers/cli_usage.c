@@ -34,7 +34,8 @@ static void print_option(const struct cli_option *o, bool required)
 {
 	char left[64];
 
-	snprintf(left, sizeof left, "--%s%s%s", o->name, o->value ? " " : "", o->value ? o->value : "");
+	snprintf(left, sizeof left, "--%s%s%s", o->name, o->value ? " " : "",
+		 o->value ? o->value : "");
 	printf("  %-34s  %s", left, o->help);
 	if (o->def)
 		printf(" (default: %s)", o->def);
@@ -51,7 +52,8 @@ const char *usage_timeout(const struct cli_program *p, const struct cli_verb *v)
 static void print_common(const struct cli_program *p, const struct cli_verb *v)
 {
 	const struct cli_option common[] = {
-		{ "timeout", "MS", usage_timeout(p, v), "be done, or say why not, within this time" },
+		{ "timeout", "MS", usage_timeout(p, v),
+		  "be done, or say why not, within this time" },
 		{ "json", NULL, NULL, "answer with one JSON object on standard output" },
 		{ "agent", NULL, NULL, "call parameters what the resource agent calls them" },
 		{ "help", NULL, NULL, "this text; after a verb, about that verb" },
@@ -71,8 +73,10 @@ static void print_program(const struct cli_program *p)
 	for (const struct cli_option *o = p->options; o->name; o++)
 		print_option(o, false);
 	print_common(p, NULL);
-	printf("\n%s VERB --help tells which options a verb takes. Exit codes are those of OCF resource "
-	       "agents.\n", p->name);
+	printf("\n%s VERB --help tells which options a verb takes. Exit codes are those of OCF "
+	       "resource "
+	       "agents.\n",
+	       p->name);
 }
 
 static void print_verb(const struct cli_program *p, const struct cli_verb *v)

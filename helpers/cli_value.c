@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Gives the verbs the values of their options, and makes the errors about them: name, value, cure. */
+/* Gives the verbs the values of their options, and makes the errors about them: name, value, cure.
+ */
 #include <errno.h>
 #include <json-c/json.h>
 #include <stdarg.h>
@@ -13,8 +14,9 @@
 #include "lib/model/ocf.h"
 #include "lib/model/store_name.h"
 
-#define SHOWN_MAX 64	/* of a value in an error: the cure after it must fit */
-#define PATH_LEN_MAX 255	/* of a configuration file: the name of Ferry's copy contains its whole path */
+#define SHOWN_MAX 64 /* of a value in an error: the cure after it must fit */
+#define PATH_LEN_MAX \
+	255 /* of a configuration file: the name of Ferry's copy contains its whole path */
 #define URI_LEN_MAX 255
 
 int cli_place_of(const struct cli_program *p, const char *option)
@@ -30,7 +32,7 @@ const char *cli_get(const struct cli *c, const char *option)
 	int i = cli_place_of(c->program, option);
 
 	if (i < 0)
-		abort();	/* a verb asks for an option that nobody declared */
+		abort(); /* a verb asks for an option that nobody declared */
 	return c->given[i] ? c->given[i] : c->program->options[i].def;
 }
 
@@ -78,20 +80,22 @@ static void put_name(const struct cli *c, const char *option, char *buf, size_t 
 			*p = '_';
 }
 
-static int __attribute__((format(printf, 5, 0)))
-vrefuse(const struct cli *c, const char *option, const char *value, struct ferry_error *e,
-	const char *fmt, va_list ap)
+static int __attribute__((format(printf, 5, 0))) vrefuse(const struct cli *c, const char *option,
+							 const char *value, struct ferry_error *e,
+							 const char *fmt, va_list ap)
 {
 	char name[64], cure[320];
 
 	put_name(c, option, name, sizeof name);
 	vsnprintf(cure, sizeof cure, fmt, ap);
-	return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s%s\"%.*s\"%s: %s", name, c->agent ? "=" : " ", SHOWN_MAX,
-			 value, strlen(value) > SHOWN_MAX ? "..." : "", cure);
+	return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s%s\"%.*s\"%s: %s", name,
+			 c->agent ? "=" : " ", SHOWN_MAX, value,
+			 strlen(value) > SHOWN_MAX ? "..." : "", cure);
 }
 
-static int __attribute__((format(printf, 5, 6)))
-refuse(const struct cli *c, const char *option, const char *value, struct ferry_error *e, const char *fmt, ...)
+static int __attribute__((format(printf, 5, 6))) refuse(const struct cli *c, const char *option,
+							const char *value, struct ferry_error *e,
+							const char *fmt, ...)
 {
 	va_list ap;
 	int r;
@@ -120,9 +124,10 @@ int cli_missing(const struct cli *c, const char *option, const char *value, stru
 
 	put_name(c, option, name, sizeof name);
 	if (c->agent)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s is not set: it is required", name);
-	return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s wants %s %s; see %s %s --help", c->verb->name, name, value,
-			 c->program->name, c->verb->name);
+		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s is not set: it is required",
+				 name);
+	return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s wants %s %s; see %s %s --help",
+			 c->verb->name, name, value, c->program->name, c->verb->name);
 }
 
 static bool forgives(const struct cli *c)
@@ -138,8 +143,9 @@ static void forgive(const struct cli *c, const char *how, struct ferry_error *e)
 }
 
 /*
- * Whether the verb goes on with the default in place of a bad value: a word or a number that was changed while
- * the guest runs must not end the guest. E says why the value is bad; it is noted for a warning, and cleared.
+ * Whether the verb goes on with the default in place of a bad value: a word or a number that was
+ * changed while the guest runs must not end the guest. E says why the value is bad; it is noted for
+ * a warning, and cleared.
  */
 static bool forgiven(const struct cli *c, const char *option, struct ferry_error *e)
 {
@@ -164,8 +170,8 @@ int cli_to_int(const struct cli *c, const char *option, const char *value, int64
 	errno = 0;
 	n = strtoll(value, NULL, 10);
 	if (errno || !*digits || digits[strspn(digits, "0123456789")] || n < min || n > max)
-		return refuse(c, option, value, e, "give a whole number from %lld to %lld", (long long)min,
-			      (long long)max);
+		return refuse(c, option, value, e, "give a whole number from %lld to %lld",
+			      (long long)min, (long long)max);
 	*ret_value = n;
 	return 0;
 }
@@ -181,13 +187,14 @@ int cli_get_int(const struct cli *c, const char *option, int64_t min, int64_t ma
 	if (cli_to_int(c, option, value, min, max, ret_value, &why) == 0)
 		return 0;
 	if (forgiven(c, option, &why))
-		return cli_to_int(c, option, c->program->options[cli_place_of(c->program, option)].def, min, max,
-				  ret_value, e);
+		return cli_to_int(c, option,
+				  c->program->options[cli_place_of(c->program, option)].def, min,
+				  max, ret_value, e);
 	return error_set(e, why.code, why.err, "%s", why.text);
 }
 
-int cli_get_word(const struct cli *c, const char *option, const char *words,
-		 const char **ret_value, struct ferry_error *e)
+int cli_get_word(const struct cli *c, const char *option, const char *words, const char **ret_value,
+		 struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	const char *value = cli_get(c, option);
@@ -207,8 +214,8 @@ int cli_get_word(const struct cli *c, const char *option, const char *words,
 int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struct ferry_error *e)
 {
 	/* Pacemaker Explained, "Configuration Value Types" */
-	static const char *const words[] = { "false", "true", "no", "yes", "n", "y", "off", "on",
-					     "0", "1" };
+	static const char *const words[] = { "false", "true", "no", "yes", "n",
+					     "y",     "off",  "on", "0",   "1" };
 	const char *value = cli_get(c, option);
 	int r;
 
@@ -218,7 +225,7 @@ int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struc
 			return 0;
 		}
 	}
-	r = cli_get_word(c, option, "true false", &value, e);	/* an error, or the default */
+	r = cli_get_word(c, option, "true false", &value, e); /* an error, or the default */
 	if (r == 0)
 		*ret_value = strcmp(value, "true") == 0;
 	return r;
@@ -234,7 +241,8 @@ int cli_get_name(const struct cli *c, const char *option, const char **ret_value
 	if (!name_valid(value))
 		return cli_refuse(c, option, e,
 				  "a name has 1 to %d of the characters A-Z a-z 0-9 . _ + -, "
-				  "and does not begin with . or -", NAME_SIZE - 1);
+				  "and does not begin with . or -",
+				  NAME_SIZE - 1);
 	*ret_value = value;
 	return 0;
 }
@@ -264,7 +272,9 @@ int cli_get_names(const struct cli *c, const char *option, const char **ret_valu
 
 		if (snprintf(name, sizeof name, "%.*s", len, p) < NAME_SIZE && name_valid(name))
 			continue;
-		cli_refuse(c, option, &why, "give names with blanks between them, each of the characters A-Z a-z 0-9 . _ + -");
+		cli_refuse(c, option, &why,
+			   "give names with blanks between them, each of the characters A-Z a-z "
+			   "0-9 . _ + -");
 		if (!forgives(c))
 			return error_set(e, why.code, why.err, "%s", why.text);
 		forgive(c, "without", &why);
@@ -275,7 +285,8 @@ int cli_get_names(const struct cli *c, const char *option, const char **ret_valu
 	return 0;
 }
 
-/* Control characters would break a line, a terminal or a settings file; UTF-8 is allowed in a path. */
+/* Control characters would break a line, a terminal or a settings file; UTF-8 is allowed in a path.
+ */
 static bool is_printable(const char *s)
 {
 	for (; *s; s++)
@@ -290,7 +301,9 @@ int cli_get_path(const struct cli *c, const char *option, const char **ret_value
 	const char *value = cli_get(c, option);
 
 	if (value && (*value != '/' || strlen(value) > PATH_LEN_MAX || !is_printable(value)))
-		return cli_refuse(c, option, e, "give an absolute path, of at most %d bytes and without control characters",
+		return cli_refuse(c, option, e,
+				  "give an absolute path, of at most %d bytes and without control "
+				  "characters",
 				  PATH_LEN_MAX);
 	*ret_value = value;
 	return 0;
@@ -314,18 +327,21 @@ int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
 	if (!value)
 		return cli_missing(c, option, "URI", e);
 	scheme = strspn(value, "abcdefghijklmnopqrstuvwxyz0123456789+.-");
-	/* A URI with a host would mean another node's libvirt, while Ferry reads this node's /proc. */
+	/* A URI with a host would mean another node's libvirt, while Ferry reads this node's /proc.
+	 */
 	if (scheme == 0 || strncmp(value + scheme, ":///", 4) != 0 || strlen(value) > URI_LEN_MAX ||
 	    !is_printable(value) || strchr(value, ' '))
 		return cli_refuse(c, option, e,
-				  "give the URI of this node's own libvirt, without a host in it, such as qemu:///system");
+				  "give the URI of this node's own libvirt, without a host in it, "
+				  "such as qemu:///system");
 	if (!is_system_qemu(value))
 		return cli_refuse(c, option, e, "this driver is not supported; use qemu:///system");
 	*ret_value = value;
 	return 0;
 }
 
-int cli_get_store(const struct cli *c, const char *option, const char **ret_value, struct ferry_error *e)
+int cli_get_store(const struct cli *c, const char *option, const char **ret_value,
+		  struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT, cure = FERRY_ERROR_INIT;
 	const char *value = cli_get(c, option);

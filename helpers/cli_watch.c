@@ -19,7 +19,7 @@ static struct {
 	const struct cli_watch *w;
 	char step[2][64];
 	volatile sig_atomic_t current;
-	pid_t pid;	/* of the action itself */
+	pid_t pid; /* of the action itself */
 	timer_t timer;
 	bool armed;
 } watch;
@@ -128,8 +128,9 @@ void cli_watchdog_disarm(void)
 
 #ifdef FERRY_FAULT_INJECTION
 /*
- * Tests write "kill", "hang" or "stop" (until SIGCONT) into /run/ferry/test/PROGRAM.STEP. It fires once: the file is gone
- * before the fault happens, so that the action repeated by Pacemaker gets through.
+ * Tests write "kill", "hang" or "stop" (until SIGCONT) into /run/ferry/test/PROGRAM.STEP. It fires
+ * once: the file is gone before the fault happens, so that the action repeated by Pacemaker gets
+ * through.
  */
 static void inject_fault(const char *program, const char *name)
 {
@@ -145,7 +146,7 @@ static void inject_fault(const char *program, const char *name)
 	do_stop = strncmp(what, "stop", 4) == 0;
 	free(what);
 	unlink(path);
-	if (do_kill && strcmp(watch.w->trace.verb, "stop") == 0)	/* not only its child */
+	if (do_kill && strcmp(watch.w->trace.verb, "stop") == 0) /* not only its child */
 		kill(watch.pid, SIGKILL);
 	if (do_kill)
 		kill(getpid(), SIGKILL);

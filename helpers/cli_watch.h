@@ -10,8 +10,8 @@
 
 struct cli_watch {
 	struct trace trace;
-	bool json;		/* the watchdog's answer goes to stdout as well */
-	int64_t after_ms;	/* when the watchdog fires, from now */
+	bool json; /* the watchdog's answer goes to stdout as well */
+	int64_t after_ms; /* when the watchdog fires, from now */
 };
 
 /* Install the step sink and arm the watchdog; W must live until the process ends. */

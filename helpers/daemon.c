@@ -20,11 +20,11 @@
 #include "lib/model/ocf.h"
 
 #define MS (1000ULL * 1000)
-#define TELL_NS (20 * MS)		/* so that members that join together get one message */
+#define TELL_NS (20 * MS) /* so that members that join together get one message */
 #define TELL_AGAIN_NS (500 * MS)
-#define END_NS (3000 * MS)		/* for sessions to end, before they are killed */
-#define AT_ONCE 64			/* connections accepted in a row before anything else has its turn */
-#define FILES_OF_ITS_OWN 128		/* descriptors: IPC, the group, the stores */
+#define END_NS (3000 * MS) /* for sessions to end, before they are killed */
+#define AT_ONCE 64 /* connections accepted in a row before anything else has its turn */
+#define FILES_OF_ITS_OWN 128 /* descriptors: IPC, the group, the stores */
 
 /* ---- the group ---- */
 
@@ -44,7 +44,8 @@ static int tell(struct daemon *d, struct holdings_message *m)
 static void tell_soon(struct daemon *d, uint64_t ns);
 
 /* The message about this node's checkpoints HELD, N in all, from number AT on. */
-static struct holdings_message part(const struct daemon *d, const struct held *held, size_t n, size_t at)
+static struct holdings_message part(const struct daemon *d, const struct held *held, size_t n,
+				    size_t at)
 {
 	struct holdings_message m = d->self;
 
@@ -82,7 +83,8 @@ static void tell_soon(struct daemon *d, uint64_t ns)
 		qb_loop_timer_add(d->loop, QB_LOOP_MED, ns, d, tell_all, &d->telling);
 }
 
-static void next(struct daemon *d, enum holdings_what what, uint32_t nodeid, uint32_t pid, const struct holdings_message *m)
+static void next(struct daemon *d, enum holdings_what what, uint32_t nodeid, uint32_t pid,
+		 const struct holdings_message *m)
 {
 	const struct holdings_event ev = { what, nodeid, pid, m };
 	struct ferry_error e = FERRY_ERROR_INIT;
@@ -117,7 +119,7 @@ static void on_message(void *arg, uint32_t nodeid, uint32_t pid, const char *tex
 
 	if (r == 0)
 		daemon_heard(arg, nodeid, pid, &m);
-	else if (r != -ENOTSUP)		/* a newer Ferry may send more kinds */
+	else if (r != -ENOTSUP) /* a newer Ferry may send more kinds */
 		log_warning("a message of node %u is not understood: %s", nodeid, e.text);
 }
 
@@ -178,7 +180,8 @@ static void kill_sessions(void *arg)
 	qb_loop_stop(d->loop);
 }
 
-/* First leave the group, so that nobody tries to fetch from here any more; then end the sessions, whose transfers can be resumed. */
+/* First leave the group, so that nobody tries to fetch from here any more; then end the sessions,
+ * whose transfers can be resumed. */
 static int32_t on_end(int32_t sig, void *arg)
 {
 	struct daemon *d = arg;
@@ -192,7 +195,8 @@ static int32_t on_end(int32_t sig, void *arg)
 	close(take_fd(&d->listening));
 	group_leave(take_ptr(d->group));
 	sessions_signal(&d->sessions, SIGTERM);
-	if (d->sessions.n == 0 || qb_loop_timer_add(d->loop, QB_LOOP_HIGH, END_NS, d, kill_sessions, &timer) < 0)
+	if (d->sessions.n == 0 ||
+	    qb_loop_timer_add(d->loop, QB_LOOP_HIGH, END_NS, d, kill_sessions, &timer) < 0)
 		qb_loop_stop(d->loop);
 	return 0;
 }
@@ -224,7 +228,10 @@ static int set_up_loop(struct daemon *d, struct ferry_error *e)
 	static const struct {
 		int sig;
 		qb_loop_signal_dispatch_fn fn;
-	} signals[] = { { SIGCHLD, on_child }, { SIGTERM, on_end }, { SIGINT, on_end }, { SIGHUP, on_hangup } };
+	} signals[] = { { SIGCHLD, on_child },
+			{ SIGTERM, on_end },
+			{ SIGINT, on_end },
+			{ SIGHUP, on_hangup } };
 	qb_loop_signal_handle handle;
 	int r = 0;
 
@@ -232,11 +239,13 @@ static int set_up_loop(struct daemon *d, struct ferry_error *e)
 	if (!d->loop)
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a main loop");
 	for (size_t i = 0; r == 0 && i < sizeof signals / sizeof *signals; i++)
-		r = qb_loop_signal_add(d->loop, QB_LOOP_HIGH, signals[i].sig, d, signals[i].fn, &handle);
+		r = qb_loop_signal_add(d->loop, QB_LOOP_HIGH, signals[i].sig, d, signals[i].fn,
+				       &handle);
 	if (r == 0)
 		r = qb_loop_poll_add(d->loop, QB_LOOP_MED, d->listening, POLLIN, d, on_connection);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "the main loop cannot be set up: %s", strerror(-r));
+		return error_set(e, OCF_ERR_GENERIC, -r, "the main loop cannot be set up: %s",
+				 strerror(-r));
 	next(d, HOLDINGS_JOIN, 0, 0, NULL);
 	r = stores_open(d->loop, &d->serve, on_held, d, &d->stores, e);
 	if (r == 0)
@@ -251,7 +260,11 @@ static int set_up(struct daemon *d, struct ferry_error *e)
 	const struct daemon_opts *o = d->o;
 	int r = o->plain ? 0 : key_load(o->key, &d->key, e);
 
-	d->serve = (struct serve_opts){ .node = o->node, .stores = o->stores, .files = o->files, .run = TRANSFER_RUN, .plain = o->plain,
+	d->serve = (struct serve_opts){ .node = o->node,
+					.stores = o->stores,
+					.files = o->files,
+					.run = TRANSFER_RUN,
+					.plain = o->plain,
 					.key = o->plain ? NULL : &d->key };
 	if (r == 0)
 		r = sandbox_check(e);
@@ -286,9 +299,10 @@ static void tear_down(struct daemon *d)
 	free(d);
 }
 
-int daemon_run(const struct daemon_opts *o, void (*ready)(void *arg), void *arg, struct ferry_error *e)
+int daemon_run(const struct daemon_opts *o, void (*ready)(void *arg), void *arg,
+	       struct ferry_error *e)
 {
-	struct daemon *d = calloc(1, sizeof *d);	/* it contains a message: too large for a stack */
+	struct daemon *d = calloc(1, sizeof *d); /* it contains a message: too large for a stack */
 	int r;
 
 	if (!d)
@@ -296,12 +310,15 @@ int daemon_run(const struct daemon_opts *o, void (*ready)(void *arg), void *arg,
 	d->o = o;
 	d->listening = d->lock = -1;
 	d->begun_ms = now_ms();
-	/* Lead a process group, so that a stop can kill the sessions even if ferryd has died before them. */
+	/* Lead a process group, so that a stop can kill the sessions even if ferryd has died before
+	 * them. */
 	if (getpgrp() != getpid())
 		setpgid(0, 0);
 	r = set_up(d, e);
 	if (r == 0) {
-		log_info("listening on port %u, for %s", o->port, o->plain ? "everybody: neither encrypted nor authenticated" : "who has the key");
+		log_info("listening on port %u, for %s", o->port,
+			 o->plain ? "everybody: neither encrypted nor authenticated"
+				  : "who has the key");
 		ready(arg);
 		qb_loop_run(d->loop);
 	}

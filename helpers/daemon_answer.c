@@ -10,7 +10,7 @@
 #include "lib/model/frame.h"
 #include "lib/model/json_read.h"
 
-#define TOLD_MAX 128	/* checkpoints of one guest */
+#define TOLD_MAX 128 /* checkpoints of one guest */
 
 static struct json_object *refusal(const struct ferry_error *e)
 {
@@ -23,7 +23,8 @@ static struct json_object *refusal(const struct ferry_error *e)
 static void add_where(struct json_object *o, const struct holdings_member *m)
 {
 	json_object_object_add(o, "node", json_object_new_string(m->node));
-	json_object_object_add(o, "address", json_object_new_string(m->address[0] ? m->address : m->node));
+	json_object_object_add(o, "address",
+			       json_object_new_string(m->address[0] ? m->address : m->node));
 	json_object_object_add(o, "port", json_object_new_int(m->port));
 }
 
@@ -59,7 +60,8 @@ static struct json_object *who(struct daemon *d, struct json_object *question)
 	return o;
 }
 
-/* A message to the group comes back to this process, too. Without a group it is handled directly. */
+/* A message to the group comes back to this process, too. Without a group it is handled directly.
+ */
 static struct json_object *forget(struct daemon *d, struct json_object *question)
 {
 	struct holdings_message m = { .kind = HOLDINGS_FORGET };
@@ -67,12 +69,14 @@ static struct json_object *forget(struct daemon *d, struct json_object *question
 	ferry_autofree char *text = NULL;
 	struct json_object *o;
 
-	if (json_read_string(question, "domain", domain_name_valid, m.domain, sizeof m.domain, &e) < 0 ||
+	if (json_read_string(question, "domain", domain_name_valid, m.domain, sizeof m.domain, &e) <
+		    0 ||
 	    json_read_u64(question, "epoch", UINT64_MAX, &m.epoch, &e) < 0)
 		return refusal(&e);
 	if (!group_joined(d->group))
 		daemon_heard(d, 0, 0, &m);
-	else if (holdings_to_json(&m, &text, &e) < 0 || group_tell(d->group, text, strlen(text), &e) < 0)
+	else if (holdings_to_json(&m, &text, &e) < 0 ||
+		 group_tell(d->group, text, strlen(text), &e) < 0)
 		return refusal(&e);
 	o = json_object_new_object();
 	json_object_object_add(o, "members", json_object_new_int64((int64_t)d->table.n));
@@ -88,7 +92,8 @@ static struct json_object *cancel(struct daemon *d, struct json_object *question
 	if (json_read_string(question, "name", frame_path_valid, name, sizeof name, &e) < 0)
 		return refusal(&e);
 	o = json_object_new_object();
-	json_object_object_add(o, "sessions", json_object_new_uint64(sessions_cancel(&d->sessions, name)));
+	json_object_object_add(o, "sessions",
+			       json_object_new_uint64(sessions_cancel(&d->sessions, name)));
 	return o;
 }
 
@@ -142,7 +147,8 @@ static struct json_object *status(struct daemon *d)
 	json_object_object_add(o, "key", json_object_new_string(d->o->key));
 	json_object_object_add(o, "plain", json_object_new_boolean(d->serve.plain));
 	json_object_object_add(o, "landlock", json_object_new_boolean(sandbox_landlock_abi() > 0));
-	json_object_object_add(o, "seconds", json_object_new_int64((now_ms() - d->begun_ms) / 1000));
+	json_object_object_add(o, "seconds",
+			       json_object_new_int64((now_ms() - d->begun_ms) / 1000));
 	json_object_object_add(o, "group", json_object_new_boolean(group_joined(d->group)));
 	json_object_object_add(o, "members", members(d));
 	json_object_object_add(o, "max_sessions", json_object_new_int64((int64_t)d->sessions.max));
@@ -168,6 +174,7 @@ struct json_object *daemon_answer(void *arg, const char *ask, struct json_object
 		return cancel(d, question);
 	if (strcmp(ask, "status") == 0)
 		return status(d);
-	error_set(&e, 1, 0, "\"%s\" is not what this ferryd can be asked: it is older than who asks", ask);
+	error_set(&e, 1, 0,
+		  "\"%s\" is not what this ferryd can be asked: it is older than who asks", ask);
 	return refusal(&e);
 }

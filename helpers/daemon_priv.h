@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What daemon.c (the main loop) and daemon_answer.c (the answers to requests) share; nobody else includes it. */
+/* What daemon.c (the main loop) and daemon_answer.c (the answers to requests) share; nobody else
+ * includes it. */
 #ifndef FERRY_DAEMON_PRIV_H
 #define FERRY_DAEMON_PRIV_H
 
@@ -29,12 +30,13 @@ struct daemon {
 	struct stores *stores;
 	struct ferryd_ipc *ipc;
 	struct group *group;
-	struct holdings table;		/* member 0 is this process, as node 0, with or without a group */
-	struct holdings_message self;	/* what is the same in all its messages */
+	struct holdings table; /* member 0 is this process, as node 0, with or without a group */
+	struct holdings_message self; /* what is the same in all its messages */
 };
 
 /* Handle message M of a member (node 0: this process). */
-void daemon_heard(struct daemon *d, uint32_t nodeid, uint32_t pid, const struct holdings_message *m);
+void daemon_heard(struct daemon *d, uint32_t nodeid, uint32_t pid,
+		  const struct holdings_message *m);
 /* The callback for lib/edge/ferryd_ipc.h. */
 struct json_object *daemon_answer(void *arg, const char *ask, struct json_object *question);
 

@@ -17,9 +17,12 @@
 #include "lib/base/cleanup.h"
 #include "lib/model/ocf.h"
 
-#define ROOT_IS_NOBODY (SECBIT_NOROOT | SECBIT_NOROOT_LOCKED | SECBIT_NO_SETUID_FIXUP | SECBIT_NO_SETUID_FIXUP_LOCKED | SECBIT_KEEP_CAPS_LOCKED)
+#define ROOT_IS_NOBODY \
+	(SECBIT_NOROOT | SECBIT_NOROOT_LOCKED | SECBIT_NO_SETUID_FIXUP | \
+	 SECBIT_NO_SETUID_FIXUP_LOCKED | SECBIT_KEEP_CAPS_LOCKED)
 
-/* Failures are ignored: a sandbox may have taken these privileges away already, and with them the right to drop them. */
+/* Failures are ignored: a sandbox may have taken these privileges away already, and with them the
+ * right to drop them. */
 static void drop_what_may_return(void)
 {
 	for (unsigned long cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
@@ -52,13 +55,15 @@ int privilege_drop(size_t files, struct ferry_error *e)
 	umask(077);
 	/* A core dump would contain the key, and guests' memory. */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });
-	prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);	/* also where dumps are piped to a program */
+	prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* also where dumps are piped to a program */
 	if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_max > files)
 		setrlimit(RLIMIT_NOFILE, &(struct rlimit){ files, files });
-	if (clearenv() != 0 || setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1) < 0 || setenv("LC_ALL", "C", 1) < 0)
+	if (clearenv() != 0 || setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1) < 0 ||
+	    setenv("LC_ALL", "C", 1) < 0)
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for an environment");
 	drop_what_may_return();
 	if (syscall(SYS_capset, &head, none) < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "the capabilities cannot be given up: %s", strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno,
+				 "the capabilities cannot be given up: %s", strerror(errno));
 	return 0;
 }

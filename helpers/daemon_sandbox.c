@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* landlock(7) restricts which files can be opened, and seccomp(2) the system calls that landlock does not cover. */
+/* landlock(7) restricts which files can be opened, and seccomp(2) the system calls that landlock
+ * does not cover. */
 #include "helpers/daemon_sandbox.h"
 
 #include <errno.h>
@@ -21,20 +22,22 @@
 
 /* Defined here, because the headers that this is built with may be older. */
 #define FS_TRUNCATE (1ULL << 14)
-#define FS_MAY (LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR | LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG | \
-		LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_REMOVE_FILE | FS_TRUNCATE)
-#define FS_ALL (2 * LANDLOCK_ACCESS_FS_MAKE_SYM - 1)	/* of the first version */
-#define NET_ALL 3	/* to listen, and to connect, with TCP */
-#define SCOPE_ALL 3	/* abstract sockets of other processes, and signals to them */
+#define FS_MAY \
+	(LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR | \
+	 LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG | \
+	 LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_REMOVE_FILE | FS_TRUNCATE)
+#define FS_ALL (2 * LANDLOCK_ACCESS_FS_MAKE_SYM - 1) /* of the first version */
+#define NET_ALL 3 /* to listen, and to connect, with TCP */
+#define SCOPE_ALL 3 /* abstract sockets of other processes, and signals to them */
 
 #ifdef __s390__
-#define CLONE_FLAGS_ARG 1	/* clone(2), "C library/kernel differences" */
+#define CLONE_FLAGS_ARG 1 /* clone(2), "C library/kernel differences" */
 #else
 #define CLONE_FLAGS_ARG 0
 #endif
 
 struct ruleset {
-	uint64_t fs, net, scope;	/* a kernel that does not know the last ones wants them to be 0 */
+	uint64_t fs, net, scope; /* a kernel that does not know the last ones wants them to be 0 */
 };
 
 /*
@@ -44,27 +47,88 @@ struct ruleset {
  */
 static const char *const allowed[] = {
 	/* descriptors */
-	"read", "readv", "pread64", "write", "writev", "pwrite64", "lseek", "_llseek", "close",
-	"poll", "ppoll", "ppoll_time64",
+	"read",
+	"readv",
+	"pread64",
+	"write",
+	"writev",
+	"pwrite64",
+	"lseek",
+	"_llseek",
+	"close",
+	"poll",
+	"ppoll",
+	"ppoll_time64",
 	/* the connection and the log */
-	"recv", "recvfrom", "send", "setsockopt", "shutdown",
+	"recv",
+	"recvfrom",
+	"send",
+	"setsockopt",
+	"shutdown",
 	/* files; Landlock decides which */
-	"open", "openat", "mkdir", "mkdirat", "renameat", "renameat2", "unlink", "unlinkat",
-	"getdents64", "stat", "fstat", "fstat64", "newfstatat", "fstatat64", "statx", "fstatfs",
-	"fstatfs64", "flock", "ftruncate", "ftruncate64", "fallocate", "fsync", "fdatasync",
-	"sync_file_range", "sync_file_range2", "arm_sync_file_range", "fadvise64", "fadvise64_64",
+	"open",
+	"openat",
+	"mkdir",
+	"mkdirat",
+	"renameat",
+	"renameat2",
+	"unlink",
+	"unlinkat",
+	"getdents64",
+	"stat",
+	"fstat",
+	"fstat64",
+	"newfstatat",
+	"fstatat64",
+	"statx",
+	"fstatfs",
+	"fstatfs64",
+	"flock",
+	"ftruncate",
+	"ftruncate64",
+	"fallocate",
+	"fsync",
+	"fdatasync",
+	"sync_file_range",
+	"sync_file_range2",
+	"arm_sync_file_range",
+	"fadvise64",
+	"fadvise64_64",
 	"arm_fadvise64_64",
 	/* memory */
-	"brk", "munmap", "mremap", "madvise",
+	"brk",
+	"munmap",
+	"mremap",
+	"madvise",
 	/* threads */
-	"futex", "futex_time64", "set_robust_list", "rseq", "sched_yield", "sched_getaffinity",
-	"exit", "exit_group",
+	"futex",
+	"futex_time64",
+	"set_robust_list",
+	"rseq",
+	"sched_yield",
+	"sched_getaffinity",
+	"exit",
+	"exit_group",
 	/* receiving signals */
-	"rt_sigaction", "rt_sigprocmask", "rt_sigreturn", "sigreturn", "sigaltstack",
+	"rt_sigaction",
+	"rt_sigprocmask",
+	"rt_sigreturn",
+	"sigreturn",
+	"sigaltstack",
 	"restart_syscall",
 	/* time, random numbers, identity */
-	"clock_gettime", "clock_gettime64", "gettimeofday", "time", "nanosleep", "clock_nanosleep",
-	"clock_nanosleep_time64", "getrandom", "getpid", "gettid", "geteuid", "geteuid32",
+	"clock_gettime",
+	"clock_gettime64",
+	"gettimeofday",
+	"time",
+	"nanosleep",
+	"clock_nanosleep",
+	"clock_nanosleep_time64",
+	"getrandom",
+	"getpid",
+	"gettid",
+	"geteuid",
+	"geteuid32",
 };
 
 /* Calls that are allowed with certain arguments only. */
@@ -92,7 +156,8 @@ static int failed(const char *what, int err, struct ferry_error *e)
 {
 	return error_set(e, OCF_ERR_INSTALLED, err,
 			 "cannot set up the session sandbox: %s: %s; the kernel, and any filter "
-			 "around ferryd, must allow it", what, strerror(err));
+			 "around ferryd, must allow it",
+			 what, strerror(err));
 }
 
 int sandbox_landlock_abi(void)
@@ -125,7 +190,7 @@ static int restrict_files(const struct serve_opts *o, struct ferry_error *e)
 	};
 	ferry_autoclose int rules = -1;
 
-	if (abi < 0)	/* sandbox_check() has reported it */
+	if (abi < 0) /* sandbox_check() has reported it */
 		return 0;
 	rules = (int)syscall(SYS_landlock_create_ruleset, &all, sizeof all, 0);
 	if (rules < 0)
@@ -197,6 +262,7 @@ int sandbox_check(struct ferry_error *e)
 
 	if (abi < 0)
 		log_warning("Landlock is not available (%s): sessions are not confined to their "
-			    "directories; add landlock to the kernel's lsm= list", strerror(-abi));
+			    "directories; add landlock to the kernel's lsm= list",
+			    strerror(-abi));
 	return bounded("the sandbox test", try_sandbox, NULL, NULL, 0, deadline_never(), e);
 }

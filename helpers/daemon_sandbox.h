@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Restricts a session of ferryd, which runs as root, before it reads the first byte from a stranger. doc/transfer.md lists the restrictions. */
+/* Restricts a session of ferryd, which runs as root, before it reads the first byte from a
+ * stranger. doc/transfer.md lists the restrictions. */
 #ifndef FERRY_DAEMON_SANDBOX_H
 #define FERRY_DAEMON_SANDBOX_H
 

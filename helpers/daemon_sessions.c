@@ -25,7 +25,7 @@
 #define SESSION_DATA (64ULL << 20)
 
 #if defined(__SANITIZE_ADDRESS__)
-#define SANITIZED 1	/* its shadow memory counts as data */
+#define SANITIZED 1 /* its shadow memory counts as data */
 #elif defined(__has_feature)
 #if __has_feature(address_sanitizer)
 #define SANITIZED 1
@@ -35,9 +35,14 @@
 int sessions_open(struct sessions *s, size_t max, int lock, struct ferry_error *e)
 {
 	size_t places = 2 * max;
-	void *notes = mmap(NULL, places * sizeof *s->notes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	void *notes = mmap(NULL, places * sizeof *s->notes, PROT_READ | PROT_WRITE,
+			   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-	*s = (struct sessions){ .max = max, .places = places, .pids = calloc(places, sizeof *s->pids), .who = calloc(places, sizeof *s->who), .lock = lock };
+	*s = (struct sessions){ .max = max,
+				.places = places,
+				.pids = calloc(places, sizeof *s->pids),
+				.who = calloc(places, sizeof *s->who),
+				.lock = lock };
 	if (notes == MAP_FAILED || !s->pids || !s->who) {
 		free(take_ptr(s->pids));
 		free(take_ptr(s->who));
@@ -56,7 +61,8 @@ void sessions_close(struct sessions *s)
 	*s = (struct sessions){ .max = 0 };
 }
 
-static void __attribute__((noreturn)) session(const struct sessions *s, int fd, const struct serve_opts *o, pid_t parent)
+static void __attribute__((noreturn)) session(const struct sessions *s, int fd,
+					      const struct serve_opts *o, pid_t parent)
 {
 	static const int ours[] = { SIGTERM, SIGHUP, SIGINT, SIGCHLD, SIGALRM };
 	struct ferry_error e = FERRY_ERROR_INIT;
@@ -68,7 +74,7 @@ static void __attribute__((noreturn)) session(const struct sessions *s, int fd, 
 		signal(ours[i], SIG_DFL);
 	if (getppid() != parent)
 		_exit(1);
-	closelog();	/* its socket is closed next, and the sandbox allows no new one */
+	closelog(); /* its socket is closed next, and the sandbox allows no new one */
 	privilege_close_files(fd, s->lock);
 	openlog("ferryd", LOG_PID | LOG_NDELAY, LOG_DAEMON);
 #ifndef SANITIZED
@@ -107,7 +113,8 @@ static int place_for(struct sessions *s, const struct admit_session *who)
 	return -1;
 }
 
-bool sessions_accept(struct sessions *s, int listening, const struct serve_opts *o, bool (*own)(void *arg, const char *address), void *arg)
+bool sessions_accept(struct sessions *s, int listening, const struct serve_opts *o,
+		     bool (*own)(void *arg, const char *address), void *arg)
 {
 	struct sockaddr_storage from = { .ss_family = AF_UNSPEC };
 	socklen_t len = sizeof from;
@@ -121,8 +128,10 @@ bool sessions_accept(struct sessions *s, int listening, const struct serve_opts 
 	if (fd < 0)
 		return false;
 	listen_source(&from, who.from, address);
-	/* A node's users, and guests behind its NAT, have the node's address, too, but not root's ports. IPv4 has the port at the same place. */
-	who.own = ntohs(((struct sockaddr_in *)&from)->sin_port) < IPPORT_RESERVED && own(arg, address);
+	/* A node's users, and guests behind its NAT, have the node's address, too, but not root's
+	 * ports. IPv4 has the port at the same place. */
+	who.own = ntohs(((struct sockaddr_in *)&from)->sin_port) < IPPORT_RESERVED &&
+		  own(arg, address);
 	place = place_for(s, &who);
 	if (place < 0)
 		return true;
@@ -148,7 +157,8 @@ bool sessions_ended(struct sessions *s, pid_t pid, int status)
 		if (s->pids[i] != pid)
 			continue;
 		if (WIFSIGNALED(status) && WTERMSIG(status) != SIGTERM && s->notes[i].proved)
-			log_warning("the session with %.*s was ended by signal %d", (int)sizeof s->notes[i].node, s->notes[i].node,
+			log_warning("the session with %.*s was ended by signal %d",
+				    (int)sizeof s->notes[i].node, s->notes[i].node,
 				    WTERMSIG(status));
 		s->pids[i] = 0;
 		s->who[i].there = false;
@@ -170,7 +180,8 @@ size_t sessions_cancel(const struct sessions *s, const char *name)
 	size_t n = 0;
 
 	for (size_t i = 0; i < s->places; i++) {
-		if (!s->who[i].there || strncmp(s->notes[i].name, name, sizeof s->notes[i].name - 1) != 0)
+		if (!s->who[i].there ||
+		    strncmp(s->notes[i].name, name, sizeof s->notes[i].name - 1) != 0)
 			continue;
 		kill(s->pids[i], SIGUSR1);
 		n++;
@@ -178,7 +189,8 @@ size_t sessions_cancel(const struct sessions *s, const char *name)
 	return n;
 }
 
-/* A session's text may be half changed, and comes from the peer: limit its length, and replace what could break JSON or a terminal. */
+/* A session's text may be half changed, and comes from the peer: limit its length, and replace what
+ * could break JSON or a terminal. */
 static struct json_object *text_of(const char *p, size_t size)
 {
 	char buf[256];
@@ -204,11 +216,18 @@ struct json_object *sessions_json(const struct sessions *s)
 		json_object_object_add(o, "pid", json_object_new_int(s->pids[i]));
 		json_object_object_add(o, "proved", json_object_new_boolean(n->proved != 0));
 		json_object_object_add(o, "node", text_of(n->node, sizeof n->node));
-		json_object_object_add(o, "way", json_object_new_string(!n->name[0] ? "idle" : n->sending ? "sends" : "receives"));
+		json_object_object_add(o, "way",
+				       json_object_new_string(!n->name[0]  ? "idle"
+							      : n->sending ? "sends"
+									   : "receives"));
 		json_object_object_add(o, "name", text_of(n->name, sizeof n->name));
 		json_object_object_add(o, "size", json_object_new_uint64(n->size));
 		json_object_object_add(o, "done", json_object_new_uint64(n->done));
-		json_object_object_add(o, "seconds", json_object_new_int64((now_ms() - (n->begun_ms ? n->begun_ms : s->who[i].since_ms)) / 1000));
+		json_object_object_add(o, "seconds",
+				       json_object_new_int64(
+					       (now_ms() -
+						(n->begun_ms ? n->begun_ms : s->who[i].since_ms)) /
+					       1000));
 		json_object_array_add(list, o);
 	}
 	return list;

@@ -20,12 +20,14 @@
 #include "lib/model/ocf.h"
 
 #define MS (1000ULL * 1000)
-#define SETTLE_NS (50 * MS)			/* an arriving checkpoint causes several events */
+#define SETTLE_NS (50 * MS) /* an arriving checkpoint causes several events */
 #define MINUTE_NS (60ULL * 1000 * MS)
 #define PRUNE_MINUTES 60
 #define OLD_MS (24LL * 3600 * 1000)
-#define FORGET_MAX 32				/* guests whose checkpoints wait to be deleted */
-#define MANIFESTS (IN_CREATE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR)
+#define FORGET_MAX 32 /* guests whose checkpoints wait to be deleted */
+#define MANIFESTS \
+	(IN_CREATE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF | \
+	 IN_ONLYDIR)
 
 struct forget {
 	char domain[NAME_SIZE];
@@ -47,9 +49,9 @@ struct stores {
 	stores_changed_fn fn;
 	void *arg;
 	int inotify, mounts;
-	pid_t pid;			/* the child process; 0: none */
-	bool prune, again;		/* again: something has changed since the child began */
-	bool unwatched;			/* a directory was missing, or may have been replaced */
+	pid_t pid; /* the child process; 0: none */
+	bool prune, again; /* again: something has changed since the child began */
+	bool unwatched; /* a directory was missing, or may have been replaced */
 	unsigned int minutes;
 	size_t nforget;
 	struct forget forget[FORGET_MAX];
@@ -72,7 +74,8 @@ static void __attribute__((noreturn)) look_now(const struct stores *s, pid_t par
 	if (l->prune)
 		transfer_prune(s->o, OLD_MS, &l->error);
 	for (size_t i = 0; i < l->nforget; i++)
-		held_forget(s->o->stores, l->forget[i].domain, l->forget[i].epoch, &gone, &l->error);
+		held_forget(s->o->stores, l->forget[i].domain, l->forget[i].epoch, &gone,
+			    &l->error);
 	held_list(s->o->stores, l->held, HOLDINGS_EACH_MAX, &l->n, &l->error);
 	l->done = true;
 	_exit(0);
@@ -99,9 +102,10 @@ static void begin(void *arg)
 	if (s->pid == 0)
 		look_now(s, parent);
 	if (s->pid < 0) {
-		log_error("no process to look into the directories of checkpoints: %s", strerror(errno));
+		log_error("no process to look into the directories of checkpoints: %s",
+			  strerror(errno));
 		s->pid = 0;
-		s->unwatched = true;	/* tried again in a minute */
+		s->unwatched = true; /* tried again in a minute */
 		return;
 	}
 	s->prune = false;
@@ -136,11 +140,12 @@ bool stores_ended(struct stores *s, pid_t pid)
 	if (s->look->done) {
 		s->fn(s->arg, s->look->held, s->look->n);
 	} else {
-		log_warning("who looked into the directories of checkpoints was killed: tried again in a minute");
+		log_warning("who looked into the directories of checkpoints was killed: tried "
+			    "again in a minute");
 		s->unwatched = true;
 	}
-	/* Only after the child has succeeded, because a disk that hangs would block this process, too. Another child then finds what
-	 * has changed meanwhile. */
+	/* Only after the child has succeeded, because a disk that hangs would block this process,
+	 * too. Another child then finds what has changed meanwhile. */
 	if (s->look->done && s->unwatched) {
 		watch(s);
 		s->again |= !s->unwatched;
@@ -174,7 +179,8 @@ static int32_t on_inotify(int32_t fd, int32_t events, void *arg)
 	return 0;
 }
 
-/* A file system was mounted or unmounted: the directory that is watched may no longer be the one at that path. */
+/* A file system was mounted or unmounted: the directory that is watched may no longer be the one at
+ * that path. */
 static int32_t on_mounts(int32_t fd, int32_t events, void *arg)
 {
 	struct stores *s = arg;
@@ -205,7 +211,9 @@ void stores_forget(struct stores *s, const char *domain, uint64_t epoch)
 	while (i < s->nforget && strcmp(s->forget[i].domain, domain) != 0)
 		i++;
 	if (i == FORGET_MAX) {
-		log_warning("too much is to be forgotten at once: the memory of %s stays until its next save", domain);
+		log_warning("too much is to be forgotten at once: the memory of %s stays until its "
+			    "next save",
+			    domain);
 		return;
 	}
 	if (i == s->nforget) {
@@ -217,19 +225,30 @@ void stores_forget(struct stores *s, const char *domain, uint64_t epoch)
 	look_soon(s);
 }
 
-int stores_open(qb_loop_t *loop, const struct serve_opts *o, stores_changed_fn fn, void *arg, struct stores **ret_s, struct ferry_error *e)
+int stores_open(qb_loop_t *loop, const struct serve_opts *o, stores_changed_fn fn, void *arg,
+		struct stores **ret_s, struct ferry_error *e)
 {
 	struct stores *s = calloc(1, sizeof *s);
-	void *look = mmap(NULL, sizeof *s->look, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	void *look = mmap(NULL, sizeof *s->look, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
+			  -1, 0);
 
 	if (!s || look == MAP_FAILED) {
 		free(s);
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to look into the directories of checkpoints");
+		return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+				 "no memory to look into the directories of checkpoints");
 	}
-	*s = (struct stores){ .loop = loop, .o = o, .fn = fn, .arg = arg, .look = look, .mounts = -1 };
+	*s = (struct stores){ .loop = loop,
+			      .o = o,
+			      .fn = fn,
+			      .arg = arg,
+			      .look = look,
+			      .mounts = -1 };
 	s->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (s->inotify < 0 || qb_loop_poll_add(loop, QB_LOOP_LOW, s->inotify, POLLIN, s, on_inotify) < 0) {
-		int r = error_set(e, OCF_ERR_GENERIC, errno, "the directories of checkpoints cannot be watched: %s", strerror(errno));
+	if (s->inotify < 0 ||
+	    qb_loop_poll_add(loop, QB_LOOP_LOW, s->inotify, POLLIN, s, on_inotify) < 0) {
+		int r = error_set(e, OCF_ERR_GENERIC, errno,
+				  "the directories of checkpoints cannot be watched: %s",
+				  strerror(errno));
 
 		stores_close(s);
 		return r;

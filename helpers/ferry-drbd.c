@@ -15,11 +15,13 @@
 
 static const struct cli_option options[] = {
 	{ "drbd-resource", "NAME", NULL, "DRBD resource" },
-	{ "instance", "NAME", NULL, "the cluster's name of this resource, for its promotion score; none: no score" },
+	{ "instance", "NAME", NULL,
+	  "the cluster's name of this resource, for its promotion score; none: no score" },
 	{ "dual-primary", "WORD", "never", "when two Primaries are allowed: never or during_move" },
 	{ "event", "NAME", NULL, "Pacemaker's notification, such as post-promote" },
 	{ "promoting", "NODES", NULL, "with pre-promote: the nodes that are to be promoted" },
-	{ "probe", NULL, NULL, "the first look after the cluster's start: set the promotion score anew" },
+	{ "probe", NULL, NULL,
+	  "the first look after the cluster's start: set the promotion score anew" },
 	{ "level", "N", "0", "OCF check level: 0, or 10 for a look at the host" },
 	{ "yes", NULL, NULL, "yes, write over what stands where the stamp goes" },
 	{ "data-size", "BYTES", NULL, "where the disk's data ends, if its header does not tell" },
@@ -51,11 +53,11 @@ static int simple(const struct cli *c, int (*act)(const struct disk_opts *o, str
 	return r < 0 ? r : act(&o, e);
 }
 
-#define SIMPLE_VERB(name, act)                                                                   \
-	static int name(const struct cli *c, int *ret_code, struct ferry_error *e)                \
-	{                                                                                         \
-		(void)ret_code;                                                                   \
-		return simple(c, act, e);                                                         \
+#define SIMPLE_VERB(name, act) \
+	static int name(const struct cli *c, int *ret_code, struct ferry_error *e) \
+	{ \
+		(void)ret_code; \
+		return simple(c, act, e); \
 	}
 SIMPLE_VERB(verb_start, disk_start)
 SIMPLE_VERB(verb_stop, disk_stop)
@@ -71,7 +73,8 @@ static json_object *volumes_json(const struct drbd_state *s)
 
 		json_object_object_add(v, "volume", json_object_new_int(s->volumes[i].volume));
 		json_object_object_add(v, "minor", json_object_new_int(s->volumes[i].minor));
-		json_object_object_add(v, "disk", json_object_new_string(drbd_disk_name(s->volumes[i].disk)));
+		json_object_object_add(v, "disk",
+				       json_object_new_string(drbd_disk_name(s->volumes[i].disk)));
 		json_object_array_add(list, v);
 	}
 	return list;
@@ -85,8 +88,10 @@ static json_object *peers_json(const struct drbd_state *s)
 		json_object *p = json_object_new_object();
 
 		json_object_object_add(p, "name", json_object_new_string(s->peers[i].name));
-		json_object_object_add(p, "connection", json_object_new_string(s->peers[i].connection));
-		json_object_object_add(p, "role", json_object_new_string(drbd_role_name(s->peers[i].role)));
+		json_object_object_add(p, "connection",
+				       json_object_new_string(s->peers[i].connection));
+		json_object_object_add(p, "role",
+				       json_object_new_string(drbd_role_name(s->peers[i].role)));
 		json_object_array_add(list, p);
 	}
 	return list;
@@ -159,7 +164,8 @@ static int stamp_minor(const struct disk_opts *o, int *ret_minor, struct ferry_e
 	int r = drbd_conf_load(o->resource, o->deadline, &conf, e);
 
 	if (r == 0 && (conf.nvolumes == 0 || conf.volumes[0] != 0))
-		r = error_set(e, OCF_ERR_INSTALLED, EINVAL, "DRBD resource '%s' has no volume 0", o->resource);
+		r = error_set(e, OCF_ERR_INSTALLED, EINVAL, "DRBD resource '%s' has no volume 0",
+			      o->resource);
 	if (r == 0)
 		*ret_minor = conf.minors[0];
 	return r;
@@ -183,7 +189,9 @@ static int verb_stamp_show(const struct cli *c, int *ret_code, struct ferry_erro
 		return r;
 	if (state == STAMP_FOREIGN)
 		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
-				 "the last MiB of volume 0 of '%s' holds something that is no stamp: %s", o.resource, why);
+				 "the last MiB of volume 0 of '%s' holds something that is no "
+				 "stamp: %s",
+				 o.resource, why);
 	if (state == STAMP_ABSENT) {
 		cli_answer(c, "stamp", NULL);
 		if (!cli_json(c))
@@ -210,29 +218,32 @@ static int verb_stamp_init(const struct cli *c, int *ret_code, struct ferry_erro
 		r = cli_get_int(c, "data-size", 1, INT64_MAX, &data_size, e);
 	if (r == 0 && !cli_flag(c, "yes"))
 		r = error_set(e, OCF_ERR_ARGS, EINVAL,
-			      "this writes over the first 12 KiB of the last MiB of volume 0: say --yes if the guest's data ends before it");
+			      "this writes over the first 12 KiB of the last MiB of volume 0: say "
+			      "--yes if the guest's data ends before it");
 	if (r == 0)
 		r = stamp_minor(&o, &minor, e);
 	return r < 0 ? r : stamp_clear(minor, (uint64_t)data_size, o.deadline, e);
 }
 
 static const struct cli_verb verbs[] = {
-	{ "start", "bring the resource up and create its closed gates", "drbd-resource", "instance dual-primary", false,
-	  verb_start },
-	{ "stop", "remove the gates and take the resource down", "drbd-resource", "instance dual-primary", false,
-	  verb_stop },
-	{ "promote", "make it Primary here; never by force", "drbd-resource", "instance dual-primary", false,
-	  verb_promote },
-	{ "demote", "make it Secondary here", "drbd-resource", "instance dual-primary", false, verb_demote },
+	{ "start", "bring the resource up and create its closed gates", "drbd-resource",
+	  "instance dual-primary", false, verb_start },
+	{ "stop", "remove the gates and take the resource down", "drbd-resource",
+	  "instance dual-primary", false, verb_stop },
+	{ "promote", "make it Primary here; never by force", "drbd-resource",
+	  "instance dual-primary", false, verb_promote },
+	{ "demote", "make it Secondary here", "drbd-resource", "instance dual-primary", false,
+	  verb_demote },
 	{ "monitor", "0 Secondary, 8 Primary, 7 down, 1 or 9 failed", "drbd-resource",
 	  "instance dual-primary probe", true, verb_monitor },
 	{ "notify", "what a change of a peer asks for: score, two Primaries", "drbd-resource",
 	  "instance dual-primary event promoting", true, verb_notify },
 	{ "validate", "check the parameters; at level 10 DRBD's configuration too", "drbd-resource",
 	  "instance dual-primary level", true, verb_validate },
-	{ "stamp-show", "print the stamp, on a Primary", "drbd-resource", "", true, verb_stamp_show },
-	{ "stamp-init", "make the stamp's place empty, on a Primary", "drbd-resource", "yes data-size", false,
-	  verb_stamp_init },
+	{ "stamp-show", "print the stamp, on a Primary", "drbd-resource", "", true,
+	  verb_stamp_show },
+	{ "stamp-init", "make the stamp's place empty, on a Primary", "drbd-resource",
+	  "yes data-size", false, verb_stamp_init },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };
 

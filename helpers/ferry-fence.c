@@ -14,7 +14,7 @@
 #include "lib/model/ids.h"
 #include "lib/model/ocf.h"
 
-#define EXIT_PEER_OUTDATED 4	/* drbd.conf(5), fence-peer */
+#define EXIT_PEER_OUTDATED 4 /* drbd.conf(5), fence-peer */
 #define DRBD_NODE_ID_MAX 31
 
 static bool peer_excluded;
@@ -102,7 +102,7 @@ static int run_job(void *arg, struct detached *self, struct ferry_error *e)
 	if (!freopen("/dev/null", "w", stdout) || !freopen("/dev/null", "w", stderr))
 		return -errno;
 	signal(SIGTERM, SIG_DFL);
-	fence_file_lock(job->opts.resource, FENCE_FILE_ACTIVE);	/* until exit */
+	fence_file_lock(job->opts.resource, FENCE_FILE_ACTIVE); /* until exit */
 	detach_succeed(self);
 	return run_handler(job->action, &job->opts, e);
 }
@@ -125,7 +125,7 @@ static int verb_fence_peer(const struct cli *c, int *ret_code, struct ferry_erro
 	    cli_get_int(c, "promotion-timeout", 1, 86400, &seconds, e) < 0)
 		return -EINVAL;
 	o.deadline = deadline_in(seconds * 1000);
-	fence_file_lock(o.resource, FENCE_FILE_ACTIVE);	/* until exit */
+	fence_file_lock(o.resource, FENCE_FILE_ACTIVE); /* until exit */
 	r = run_handler(fence_peer, &o, e);
 	if (r < 0)
 		return r;

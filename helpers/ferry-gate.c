@@ -15,11 +15,13 @@
 #define GATE_COMMON "hypervisor node"
 
 static const struct cli_option options[] = {
-	{ "drbd-resource", "NAME", NULL, "DRBD resource; its volumes are /dev/mapper/ferry-NAME-VOLUME" },
+	{ "drbd-resource", "NAME", NULL,
+	  "DRBD resource; its volumes are /dev/mapper/ferry-NAME-VOLUME" },
 	{ "domain", "NAME", NULL, "the guest behind the gate" },
 	{ "hypervisor", "URI", "qemu:///system", "libvirt of this node" },
 	{ "node", "NAME", NULL, "this node's name in the cluster; default: uname -n" },
-	{ "probe", NULL, NULL, "the first look after the cluster's start or a clean-up: the truth, also in a hand-off" },
+	{ "probe", NULL, NULL,
+	  "the first look after the cluster's start or a clean-up: the truth, also in a hand-off" },
 	{ "level", "N", "0", "OCF check level: 0, or 10 for a look at the host" },
 	{ NULL, NULL, NULL, NULL },
 };
@@ -57,7 +59,7 @@ static int verb_close(const struct cli *c, int *ret_code, struct ferry_error *e)
 
 	(void)ret_code;
 	if (r == 0 && !o.domain)
-		r = cli_get_domain(c, "domain", &o.domain, e);	/* reports that it is missing */
+		r = cli_get_domain(c, "domain", &o.domain, e); /* reports that it is missing */
 	/* A failed stop would get the node fenced, and the gate is known by its resource alone. */
 	if (r < 0 && o.resource && cli_agent(c)) {
 		log_warning("%s; closing the gate without it", e->text);
@@ -125,19 +127,19 @@ static void print_volume(const struct gate_volume *v)
 {
 	const char *detail = gate_status_detail(&v->seen);
 
-	printf("/dev/mapper/%s: %s%s%s%s\n", v->gate.name, gate_status_word(v->seen.state), *detail ? " (" : "",
-	       detail, *detail ? ")" : "");
+	printf("/dev/mapper/%s: %s%s%s%s\n", v->gate.name, gate_status_word(v->seen.state),
+	       *detail ? " (" : "", detail, *detail ? ")" : "");
 	if (v->seen.sectors > 0)
 		printf("  length     %" PRIu64 " sectors\n", v->seen.sectors);
 	if (v->below[0])
-		printf("  leads to   %s (%u:%u), %" PRIu64 " sectors\n", v->below, v->seen.major, v->seen.minor,
-		       v->below_sectors);
+		printf("  leads to   %s (%u:%u), %" PRIu64 " sectors\n", v->below, v->seen.major,
+		       v->seen.minor, v->below_sectors);
 	else
 		printf("  leads to   nothing\n");
 	printf("  suspended  %s\n", v->seen.suspended ? "yes" : "no");
 	if (v->seen.open_count > 0)
-		printf("  open       %d time%s: %s\n", v->seen.open_count, v->seen.open_count == 1 ? "" : "s",
-		       v->holder);
+		printf("  open       %d time%s: %s\n", v->seen.open_count,
+		       v->seen.open_count == 1 ? "" : "s", v->holder);
 	else
 		printf("  open       not by anybody\n");
 }
@@ -184,14 +186,15 @@ static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error 
 static const struct cli_verb verbs[] = {
 	{ "open", "open the gate on a Primary, then let the guest run if it is entitled to",
 	  "drbd-resource domain", GATE_COMMON, false, verb_open },
-	{ "close", "hold the guest if it runs here, close the gate with a flush, let DRBD's devices go",
+	{ "close",
+	  "hold the guest if it runs here, close the gate with a flush, let DRBD's devices go",
 	  "drbd-resource", "domain " GATE_COMMON, false, verb_close },
-	{ "monitor", "0 if every volume's gate is open, 7 if closed or absent, 1 if damaged", "drbd-resource",
-	  "domain probe " GATE_COMMON, true, verb_monitor },
-	{ "status", "print how each volume's gate is, where it leads and who has it open", "drbd-resource", "", true,
-	  verb_status },
-	{ "validate", "check the parameters; at level 10 DRBD's configuration too", "drbd-resource domain",
-	  GATE_COMMON " level", true, verb_validate },
+	{ "monitor", "0 if every volume's gate is open, 7 if closed or absent, 1 if damaged",
+	  "drbd-resource", "domain probe " GATE_COMMON, true, verb_monitor },
+	{ "status", "print how each volume's gate is, where it leads and who has it open",
+	  "drbd-resource", "", true, verb_status },
+	{ "validate", "check the parameters; at level 10 DRBD's configuration too",
+	  "drbd-resource domain", GATE_COMMON " level", true, verb_validate },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };
 

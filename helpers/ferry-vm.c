@@ -33,7 +33,8 @@ static void try_way(const struct cli *c, struct vm_opts *o)
 		log_warning("%s", why.text);
 }
 
-/* An invalid name, path or URI is an error only if the guest is not here; else it is left in BAD. */
+/* An invalid name, path or URI is an error only if the guest is not here; else it is left in BAD.
+ */
 static int read_for_running(const struct cli *c, struct vm_opts *o, struct ferry_error *bad,
 			    struct ferry_error *e)
 {
@@ -106,8 +107,8 @@ static int verb_migrate_from(const struct cli *c, int *ret_code, struct ferry_er
 	return r < 0 ? r : vm_migrate_from(&o, source, e);
 }
 
-/* Every action reads the parameters anew, so a reload only has to warn of what is wrong. It must not fail for a bad word or
- * number, because Pacemaker would restart the guest. */
+/* Every action reads the parameters anew, so a reload only has to warn of what is wrong. It must
+ * not fail for a bad word or number, because Pacemaker would restart the guest. */
 static int verb_reload(const struct cli *c, int *ret_code, struct ferry_error *e)
 {
 	struct vm_opts o;
@@ -144,36 +145,46 @@ static int verb_discard(const struct cli *c, int *ret_code, struct ferry_error *
 
 	(void)ret_code;
 	if (r == 0 && !cli_flag(c, "yes"))
-		r = error_set(e, OCF_ERR_ARGS, EINVAL, "this gives the guest's memory up: say --yes if that is meant");
+		r = error_set(e, OCF_ERR_ARGS, EINVAL,
+			      "this gives the guest's memory up: say --yes if that is meant");
 	return r < 0 ? r : vm_discard(&o, e);
 }
 
 static const struct cli_verb verbs[] = {
 	{ "start", "look for the guest's memory, adopt or bring it, else boot behind its gate", "",
 	  VM_COMMON VM_WAKING " instance peers address-attribute", false, verb_start },
-	{ "stop", "shut the guest down, save or end it; memory that is held is saved in any case", "",
-	  VM_STOPPING, false, verb_stop },
+	{ "stop", "shut the guest down, save or end it; memory that is held is saved in any case",
+	  "", VM_STOPPING, false, verb_stop },
 	{ "monitor", "tell whether the guest is here: 0, 7 or 1", "",
-	  VM_COMMON VM_MOVING VM_SAVING " instance probe stop-mode on-stale sync-time level", true, verb_monitor },
+	  VM_COMMON VM_MOVING VM_SAVING " instance probe stop-mode on-stale sync-time level", true,
+	  verb_monitor },
 	{ "migrate-to", "move the guest to another node, live", "target",
 	  VM_COMMON VM_MOVING " instance", false, verb_migrate_to },
-	{ "migrate-from", "check that the guest has arrived here", "", VM_STOPPING " source downtime handoff sync-time", false, verb_migrate_from },
+	{ "migrate-from", "check that the guest has arrived here", "",
+	  VM_STOPPING " source downtime handoff sync-time", false, verb_migrate_from },
 	{ "reload", "warn of what is wrong with parameters that were changed", "",
-	  VM_COMMON VM_MOVING VM_SAVING " instance stop-mode on-stale sync-time", true, verb_reload },
+	  VM_COMMON VM_MOVING VM_SAVING " instance stop-mode on-stale sync-time", true,
+	  verb_reload },
 	{ "validate", "check the parameters; at level 10 the host too", "",
-	  VM_COMMON VM_MOVING VM_SAVING " stop-mode on-stale sync-time level", true, verb_validate },
-	{ "discard", "give up a copy that is held here, and the saved memory of the guest", "", VM_COMMON " store yes", false, verb_discard },
-	{ "checkpoint-save", "save the guest's memory and end it, or fail with the guest running", "",
-	  VM_COMMON " store copies compression checkpoint-bandwidth freeze peers address-attribute", false, verb_checkpoint_save },
+	  VM_COMMON VM_MOVING VM_SAVING " stop-mode on-stale sync-time level", true,
+	  verb_validate },
+	{ "discard", "give up a copy that is held here, and the saved memory of the guest", "",
+	  VM_COMMON " store yes", false, verb_discard },
+	{ "checkpoint-save", "save the guest's memory and end it, or fail with the guest running",
+	  "",
+	  VM_COMMON " store copies compression checkpoint-bandwidth freeze peers address-attribute",
+	  false, verb_checkpoint_save },
 	{ "checkpoint-restore", "as start, but fail where saved memory cannot be used", "",
-	  VM_COMMON " store copies sync-time peers address-attribute", false, verb_checkpoint_restore },
+	  VM_COMMON " store copies sync-time peers address-attribute", false,
+	  verb_checkpoint_restore },
 	{ "checkpoint-list", "the saved memory that there is, of one guest or of all", "",
 	  "domain store", true, verb_checkpoint_list },
-	{ "checkpoint-show", "what the manifest of a checkpoint says", "domain", "store id", true, verb_checkpoint_show },
-	{ "checkpoint-verify", "read a checkpoint and compare every byte with its manifest", "domain",
-	  "store id", true, verb_checkpoint_verify },
-	{ "checkpoint-discard", "give a checkpoint up, or all of a guest's", "domain", "store id yes", false,
-	  verb_checkpoint_discard },
+	{ "checkpoint-show", "what the manifest of a checkpoint says", "domain", "store id", true,
+	  verb_checkpoint_show },
+	{ "checkpoint-verify", "read a checkpoint and compare every byte with its manifest",
+	  "domain", "store id", true, verb_checkpoint_verify },
+	{ "checkpoint-discard", "give a checkpoint up, or all of a guest's", "domain",
+	  "store id yes", false, verb_checkpoint_discard },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };
 

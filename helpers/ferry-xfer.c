@@ -14,27 +14,42 @@
 #include "lib/model/ocf.h"
 #include "lib/transfer/serve.h"
 
-#define XFER_COMMON "address port key plain streams limit compress area store as progress node silence patience"
+#define XFER_COMMON \
+	"address port key plain streams limit compress area store as progress node silence " \
+	"patience"
 
 static const struct cli_option options[] = {
 	{ "peer", "NODE", NULL, "the other node" },
 	{ "file", "PATH", NULL, "what to send: a file, a block device or a directory" },
-	{ "name", "NAME", NULL, "what to fetch: a file or a directory there; cancel: what ferryd calls it, as status tells" },
+	{ "name", "NAME", NULL,
+	  "what to fetch: a file or a directory there; cancel: what ferryd calls it, as status "
+	  "tells" },
 	{ "as", "NAME", NULL, "another name for it at the other end; fetch: a path here" },
 	{ "area", "AREA", "files", "files, or checkpoint: the two files of one" },
 	{ "store", "DIR", NULL, "area checkpoint: that directory there; default: ferryd's first" },
-	{ "follow", NULL, NULL, "the file is still being written: standard input says how far it may be read, and ends with \"end\"" },
-	{ "address", "ADDRESS", NULL, "where the peer's ferryd listens; default: as this node's ferryd knows it, else the node's name" },
+	{ "follow", NULL, NULL,
+	  "the file is still being written: standard input says how far it may be read, and ends "
+	  "with \"end\"" },
+	{ "address", "ADDRESS", NULL,
+	  "where the peer's ferryd listens; default: as this node's ferryd knows it, else the "
+	  "node's name" },
 	{ "port", "N", NULL, "its TCP port; default: as this node's ferryd knows it, else 7480" },
-	{ "key", "FILE", NULL, "the secret that all nodes share; default: this node's ferryd's, else corosync's" },
-	{ "plain", "BOOL", NULL, "neither encrypted nor authenticated: for a network that nobody else can reach; default: as this node's ferryd" },
+	{ "key", "FILE", NULL,
+	  "the secret that all nodes share; default: this node's ferryd's, else corosync's" },
+	{ "plain", "BOOL", NULL,
+	  "neither encrypted nor authenticated: for a network that nobody else can reach; default: "
+	  "as this node's ferryd" },
 	{ "streams", "N", "2", "connections at a time" },
 	{ "limit", "MIB", "0", "MiB a second at most; 0: no limit" },
 	{ "compress", "HOW", "auto", "auto: if the network is the bottleneck; none; zstd: always" },
 	{ "silence", "S", "60", "close a connection after so many seconds of silence" },
-	{ "patience", "S", "0", "give up after so many seconds without progress; 0: only at the time-out" },
-	{ "room", "BYTES", "0", "with --follow: largest size of the file; refused if there is no room for it" },
-	{ "recent", "PATH", NULL, "with --follow: shared memory with the newest bytes of the file, to save reading them from the disk" },
+	{ "patience", "S", "0",
+	  "give up after so many seconds without progress; 0: only at the time-out" },
+	{ "room", "BYTES", "0",
+	  "with --follow: largest size of the file; refused if there is no room for it" },
+	{ "recent", "PATH", NULL,
+	  "with --follow: shared memory with the newest bytes of the file, to save reading them "
+	  "from the disk" },
 	{ "domain", "NAME", NULL, "the guest whose memory is meant" },
 	{ "epoch", "N", NULL, "delete memory of runs up to this one" },
 	{ "progress", NULL, NULL, "report the progress each second on standard error" },
@@ -67,11 +82,13 @@ static void set_signals(void)
 
 static enum squeeze_mode squeeze_of(const char *word)
 {
-	return strcmp(word, "none") == 0 ? SQUEEZE_NONE : strcmp(word, "zstd") == 0 ? SQUEEZE_ZSTD : SQUEEZE_AUTO;
+	return strcmp(word, "none") == 0   ? SQUEEZE_NONE
+	       : strcmp(word, "zstd") == 0 ? SQUEEZE_ZSTD
+					   : SQUEEZE_AUTO;
 }
 
-static int read_opts(const struct cli *c, struct xfer_opts *o, struct job *j, struct xfer_way *way, struct transfer_key *key,
-		     struct ferry_error *e)
+static int read_opts(const struct cli *c, struct xfer_opts *o, struct job *j, struct xfer_way *way,
+		     struct transfer_key *key, struct ferry_error *e)
 {
 	const char *compress = NULL, *area = NULL;
 	int64_t streams = 1, limit = 0, silence = 60, patience = 0, room = 0;
@@ -123,11 +140,13 @@ static json_object *frames_json(const uint64_t *frames)
 
 	for (int i = 1; i < FRAME_TYPES; i++)
 		if (frames[i] > 0)
-			json_object_object_add(o, frame_name(i), json_object_new_int64((int64_t)frames[i]));
+			json_object_object_add(o, frame_name(i),
+					       json_object_new_int64((int64_t)frames[i]));
 	return o;
 }
 
-static void tell(const struct cli *c, const struct job *j, const char *what, int64_t begun_ms, int r)
+static void tell(const struct cli *c, const struct job *j, const char *what, int64_t begun_ms,
+		 int r)
 {
 	double seconds = (double)(now_ms() - begun_ms) / 1000;
 	struct channel_counts n;
@@ -143,11 +162,13 @@ static void tell(const struct cli *c, const struct job *j, const char *what, int
 	cli_answer(c, "frames_out", frames_json(n.frames_out));
 	cli_answer(c, "frames_in", frames_json(n.frames_in));
 	if (r == 0 && !cli_json(c))
-		printf("%s %" PRIu64 " file%s, %.1f MiB, in %.1f s; %.1f MiB of it were there\n", what, j->files, j->files == 1 ? "" : "s",
-		       (double)j->bytes / 1048576, seconds, (double)j->kept / 1048576);
+		printf("%s %" PRIu64 " file%s, %.1f MiB, in %.1f s; %.1f MiB of it were there\n",
+		       what, j->files, j->files == 1 ? "" : "s", (double)j->bytes / 1048576,
+		       seconds, (double)j->kept / 1048576);
 }
 
-static int run(const struct cli *c, const char *what, const char *name, int (*fn)(struct job *j, const char *name, const char *as, struct ferry_error *e),
+static int run(const struct cli *c, const char *what, const char *name,
+	       int (*fn)(struct job *j, const char *name, const char *as, struct ferry_error *e),
 	       struct ferry_error *e)
 {
 	struct job j = { .follow = strcmp(what, "sent") == 0 && cli_flag(c, "follow") };
@@ -181,22 +202,24 @@ static int verb_fetch(const struct cli *c, int *ret_code, struct ferry_error *e)
 }
 
 static const struct cli_verb verbs[] = {
-	{ "send", "send a file, a block device, a directory or a checkpoint to another node", "peer file", "follow room recent " XFER_COMMON, false, verb_send },
-	{ "fetch", "fetch a file, a directory or a checkpoint from another node", "peer name", XFER_COMMON, false, verb_fetch },
-	{ "who", "which nodes have memory of a guest, the newest first", "domain", "", true, xfer_who },
-	{ "forget", "have every node take away its memory of a guest up to a run", "domain epoch", "", false, xfer_forget },
-	{ "cancel", "end a transfer that another node has begun with this one", "name", "", false, xfer_cancel },
-	{ "status", "this node's ferryd: its group, its stores, and what is under way", "", "", true, xfer_status },
+	{ "send", "send a file, a block device, a directory or a checkpoint to another node",
+	  "peer file", "follow room recent " XFER_COMMON, false, verb_send },
+	{ "fetch", "fetch a file, a directory or a checkpoint from another node", "peer name",
+	  XFER_COMMON, false, verb_fetch },
+	{ "who", "which nodes have memory of a guest, the newest first", "domain", "", true,
+	  xfer_who },
+	{ "forget", "have every node take away its memory of a guest up to a run", "domain epoch",
+	  "", false, xfer_forget },
+	{ "cancel", "end a transfer that another node has begun with this one", "name", "", false,
+	  xfer_cancel },
+	{ "status", "this node's ferryd: its group, its stores, and what is under way", "", "",
+	  true, xfer_status },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };
 
 static const struct cli_words words[] = {
-	{ "send", "peer file" },
-	{ "fetch", "peer name" },
-	{ "cancel", "name" },
-	{ "who", "domain" },
-	{ "forget", "domain epoch" },
-	{ NULL, NULL },
+	{ "send", "peer file" }, { "fetch", "peer name" },     { "cancel", "name" },
+	{ "who", "domain" },	 { "forget", "domain epoch" }, { NULL, NULL },
 };
 
 static const struct cli_program program = {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferryd: receives and sends memory dumps. Here it is started, checked and stopped; its main loop is in helpers/daemon.c. */
+/* ferryd: receives and sends memory dumps. Here it is started, checked and stopped; its main loop
+ * is in helpers/daemon.c. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -28,18 +29,22 @@
 #include "lib/transfer/key.h"
 #include "lib/transfer/serve.h"
 
-#define ANSWER_MS 5000	/* far longer than a healthy ferryd needs */
-#define KILL_MS 10000	/* part of a stop's time that is kept for killing what does not end by itself */
+#define ANSWER_MS 5000 /* far longer than a healthy ferryd needs */
+#define KILL_MS \
+	10000 /* part of a stop's time that is kept for killing what does not end by itself */
 
 #define SETTINGS "port address stores files key plain max-sessions node"
 
 static const struct cli_option options[] = {
 	{ "port", "N", "7480", "TCP port to listen on" },
-	{ "address", "ADDRESS", NULL, "where to listen: an address of this node, or a network such as 10.1.0.0/24; default: everywhere" },
+	{ "address", "ADDRESS", NULL,
+	  "where to listen: an address of this node, or a network such as 10.1.0.0/24; default: "
+	  "everywhere" },
 	{ "stores", "DIRS", STORE_DEFAULT, "directories of checkpoints, separated by colons" },
 	{ "files", "DIR", TRANSFER_FILES, "directory of other files" },
 	{ "key", "FILE", TRANSFER_KEY, "the secret that all nodes share" },
-	{ "plain", "BOOL", "false", "neither encrypted nor authenticated: for a network that nobody else can reach" },
+	{ "plain", "BOOL", "false",
+	  "neither encrypted nor authenticated: for a network that nobody else can reach" },
 	{ "max-sessions", "N", "32", "connections at a time" },
 	{ "node", "NAME", NULL, "this node's name in the cluster; default: uname -n" },
 	{ "level", "N", "0", "OCF check level: 0, or 10 for a look at the host" },
@@ -48,16 +53,21 @@ static const struct cli_option options[] = {
 
 static int read_stores(const struct cli *c, struct daemon_opts *o, struct ferry_error *e)
 {
-	static char list[DAEMON_STORES_MAX * STORE_NAME_SIZE];	/* static, because O points into it */
+	static char
+		list[DAEMON_STORES_MAX * STORE_NAME_SIZE]; /* static, because O points into it */
 	char *rest = list, *dir;
 	size_t n = 0;
 
 	if (strlen(cli_get(c, "stores")) >= sizeof list)
-		return cli_refuse(c, "stores", e, "give at most %d directories, with a colon between them", DAEMON_STORES_MAX);
+		return cli_refuse(c, "stores", e,
+				  "give at most %d directories, with a colon between them",
+				  DAEMON_STORES_MAX);
 	strcpy(list, cli_get(c, "stores"));
 	while ((dir = strsep(&rest, ":"))) {
 		if (n == DAEMON_STORES_MAX || dir[0] != '/' || !store_name_valid(dir))
-			return cli_refuse(c, "stores", e, "give absolute paths of directories, at most %d, with a colon between them",
+			return cli_refuse(c, "stores", e,
+					  "give absolute paths of directories, at most %d, with a "
+					  "colon between them",
 					  DAEMON_STORES_MAX);
 		o->stores[n++] = dir;
 	}
@@ -106,7 +116,8 @@ static void tell_systemd(void *arg)
 	if (to.sun_path[0] == '@')
 		to.sun_path[0] = '\0';
 	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || sendto(fd, "READY=1", 7, 0, (struct sockaddr *)&to, (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len)) < 0)
+	if (fd < 0 || sendto(fd, "READY=1", 7, 0, (struct sockaddr *)&to,
+			     (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len)) < 0)
 		log_warning("systemd is not told that ferryd is ready: %s", strerror(errno));
 }
 
@@ -156,7 +167,8 @@ static int in_background(void *arg, struct detached *self, struct ferry_error *e
 	/* Whoever started ferryd may wait until its output is closed. */
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)
 		if (null < 0 || dup2(null, fd) < 0)
-			return error_set(e, OCF_ERR_GENERIC, errno, "/dev/null: %s", strerror(errno));
+			return error_set(e, OCF_ERR_GENERIC, errno, "/dev/null: %s",
+					 strerror(errno));
 	openlog("ferryd", LOG_PID, LOG_DAEMON);
 	log_set_sink(to_syslog, NULL);
 	if (chdir("/") < 0)
@@ -264,10 +276,13 @@ static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error 
 
 static const struct cli_verb verbs[] = {
 	{ "run", "listen, until a SIGTERM comes", "", SETTINGS, false, verb_run },
-	{ "start", "the same in the background; returns when it can be reached", "", SETTINGS, false, verb_start },
+	{ "start", "the same in the background; returns when it can be reached", "", SETTINGS,
+	  false, verb_start },
 	{ "stop", "end ferryd and every session", "", SETTINGS, false, verb_stop },
-	{ "monitor", "0 if ferryd answers, 7 if nothing of it runs, 1 if it does not answer", "", SETTINGS, true, verb_monitor },
-	{ "validate", "check the parameters; at level 10 key, stores, sandbox and address too", "", SETTINGS " level", true, verb_validate },
+	{ "monitor", "0 if ferryd answers, 7 if nothing of it runs, 1 if it does not answer", "",
+	  SETTINGS, true, verb_monitor },
+	{ "validate", "check the parameters; at level 10 key, stores, sandbox and address too", "",
+	  SETTINGS " level", true, verb_validate },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };
 
@@ -281,7 +296,8 @@ static bool nothing_here(const struct cli *c)
 
 static const struct cli_program program = {
 	.name = "ferryd",
-	.summary = "receives memory dumps and other files, and gives them, at the speed of the wire",
+	.summary = "receives memory dumps and other files, and gives them, at the speed of the "
+		   "wire",
 	.stop = "stop",
 	.nothing_here = nothing_here,
 	.options = options,

@@ -20,8 +20,8 @@ struct listing {
 struct place {
 	char path[STORE_NAME_SIZE];
 	struct store store;
-	const char *domain;	/* NULL: all */
-	const char *id;		/* NULL: the newest */
+	const char *domain; /* NULL: all */
+	const char *id; /* NULL: the newest */
 };
 
 static int read_place(const struct cli *c, struct place *p, struct ferry_error *e)
@@ -43,7 +43,10 @@ static int read_place(const struct cli *c, struct place *p, struct ferry_error *
 static int read_id(const struct cli *c, struct place *p, struct ferry_error *e)
 {
 	p->id = cli_get(c, "id");
-	return !p->id || nonce_valid(p->id) ? 0 : cli_refuse(c, "id", e, "give the 32 hexadecimal digits that checkpoint list shows");
+	return !p->id || nonce_valid(p->id) ? 0
+					    : cli_refuse(c, "id", e,
+							 "give the 32 hexadecimal digits that "
+							 "checkpoint list shows");
 }
 
 static struct json_object *describe(const struct manifest *m)
@@ -70,7 +73,8 @@ static struct json_object *describe(const struct manifest *m)
 	return o;
 }
 
-static int list_one(void *arg, const char *id, const struct manifest *m, const struct ferry_error *why)
+static int list_one(void *arg, const char *id, const struct manifest *m,
+		    const struct ferry_error *why)
 {
 	struct listing *l = arg;
 	char when[32];
@@ -89,8 +93,10 @@ static int list_one(void *arg, const char *id, const struct manifest *m, const s
 	}
 	at = (time_t)(m->made_ms / 1000);
 	strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", gmtime_r(&at, &tm));
-	printf("%s %s epoch %llu, %s UTC on %s (%s), %llu MiB in %llu\n", m->id, m->domain, (unsigned long long)m->epoch, when,
-	       m->node, m->how, (unsigned long long)(m->image_bytes >> 20), (unsigned long long)(m->stored_bytes >> 20));
+	printf("%s %s epoch %llu, %s UTC on %s (%s), %llu MiB in %llu\n", m->id, m->domain,
+	       (unsigned long long)m->epoch, when, m->node, m->how,
+	       (unsigned long long)(m->image_bytes >> 20),
+	       (unsigned long long)(m->stored_bytes >> 20));
 	return 0;
 }
 
@@ -134,7 +140,8 @@ int verb_checkpoint_show(const struct cli *c, int *ret_code, struct ferry_error 
 		if (cli_json(c)) {
 			cli_answer(c, "checkpoint", o);
 		} else {
-			puts(json_object_to_json_string_ext(o, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_NOSLASHESCAPE));
+			puts(json_object_to_json_string_ext(
+				o, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_NOSLASHESCAPE));
 			json_object_put(o);
 		}
 	}
@@ -155,7 +162,9 @@ int verb_checkpoint_verify(const struct cli *c, int *ret_code, struct ferry_erro
 	if (r == 0)
 		r = store_read(&p.store, &m, &key.chunks, NULL, NULL, e);
 	if (r == 0 && !cli_json(c))
-		printf("%s: the signature is valid, and all %zu chunks are what the manifest says\n", m.id, m.nchunks);
+		printf("%s: the signature is valid, and all %zu chunks are what the manifest "
+		       "says\n",
+		       m.id, m.nchunks);
 	manifest_clear(&m);
 	return r;
 }
@@ -169,13 +178,16 @@ int verb_checkpoint_discard(const struct cli *c, int *ret_code, struct ferry_err
 	if (r == 0)
 		r = read_id(c, &p, e);
 	if (r == 0 && !cli_flag(c, "yes"))
-		r = error_set(e, OCF_ERR_ARGS, EINVAL, "this gives the guest's memory up: say --yes if that is meant");
+		r = error_set(e, OCF_ERR_ARGS, EINVAL,
+			      "this gives the guest's memory up: say --yes if that is meant");
 	if (r < 0)
 		return r;
-	return p.id ? store_remove(&p.store, p.domain, p.id, e) : store_prune(&p.store, p.domain, NULL, e);
+	return p.id ? store_remove(&p.store, p.domain, p.id, e)
+		    : store_prune(&p.store, p.domain, NULL, e);
 }
 
-/* These do by hand what the agent's stop and start do, but fail where those would fall back to something else. */
+/* These do by hand what the agent's stop and start do, but fail where those would fall back to
+ * something else. */
 int verb_checkpoint_save(const struct cli *c, int *ret_code, struct ferry_error *e)
 {
 	struct vm_opts o;

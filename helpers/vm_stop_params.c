@@ -26,7 +26,8 @@ static int save(const struct cli *c, const char *path)
 	for (int i = 0; vm_options[i].name; i++)
 		if (word_in(VM_STOPPING, vm_options[i].name))
 			json_object_object_add(saved, vm_options[i].name,
-					       c->given[i] ? json_object_new_string(c->given[i]) : NULL);
+					       c->given[i] ? json_object_new_string(c->given[i])
+							   : NULL);
 	text = json_object_to_json_string(saved);
 	r = text ? io_make_dirs(PARAMS_DIR, 0700) : -ENOMEM;
 	if (r == 0)
@@ -37,7 +38,7 @@ static int save(const struct cli *c, const char *path)
 
 static int load(struct cli *c, const char *path)
 {
-	static struct json_object *saved;	/* C points into it until the program ends */
+	static struct json_object *saved; /* C points into it until the program ends */
 	struct json_object *value;
 	ferry_autofree char *text = NULL;
 	int r = io_read_file(path, PARAMS_MAX, &text, NULL);

@@ -19,7 +19,9 @@ static bool on_line(struct source *s, const char *line)
 	}
 	for (const char *p = line; *p; p++) {
 		if (*p < '0' || *p > '9' || ready > UINT64_MAX / 10 - 1) {
-			log_warning("standard input says \"%.40s\": with --follow it is a number of bytes a line, and \"end\" at last", line);
+			log_warning("standard input says \"%.40s\": with --follow it is a number "
+				    "of bytes a line, and \"end\" at last",
+				    line);
 			source_end(s, false);
 			return false;
 		}
@@ -60,7 +62,9 @@ int follow_begin(struct source *s, pthread_t *ret_thread, struct ferry_error *e)
 {
 	int r = pthread_create(ret_thread, NULL, follow, s);
 
-	return r == 0 ? 0 : error_set(e, OCF_ERR_GENERIC, r, "no thread to read standard input: %s", strerror(r));
+	return r == 0 ? 0
+		      : error_set(e, OCF_ERR_GENERIC, r, "no thread to read standard input: %s",
+				  strerror(r));
 }
 
 void follow_end(pthread_t thread)

@@ -7,7 +7,8 @@
 
 #include "lib/transfer/source.h"
 
-/* One number of bytes a line; the last line is "end". If the input ends without it, or has any other line, the file is given up. */
+/* One number of bytes a line; the last line is "end". If the input ends without it, or has any
+ * other line, the file is given up. */
 int follow_begin(struct source *s, pthread_t *ret_thread, struct ferry_error *e);
 void follow_end(pthread_t thread);
 

@@ -37,7 +37,10 @@ static bool yes(struct json_object *o, const char *key)
 
 static size_t length(struct json_object *o, const char *key, struct json_object **ret_list)
 {
-	return json_object_object_get_ex(o, key, ret_list) && json_object_is_type(*ret_list, json_type_array) ? json_object_array_length(*ret_list) : 0;
+	return json_object_object_get_ex(o, key, ret_list) &&
+			       json_object_is_type(*ret_list, json_type_array)
+		       ? json_object_array_length(*ret_list)
+		       : 0;
 }
 
 static void print_time(int64_t ms)
@@ -116,8 +119,9 @@ int xfer_forget(const struct cli *c, int *ret_code, struct ferry_error *e)
 		return r;
 	cli_answer(c, "members", json_object_new_uint64(told));
 	if (!cli_json(c))
-		printf("%" PRIu64 " node%s told to forget the memory of %s up to epoch %" PRId64 "\n", told, told == 1 ? " is" : "s are", domain,
-		       epoch);
+		printf("%" PRIu64 " node%s told to forget the memory of %s up to epoch %" PRId64
+		       "\n",
+		       told, told == 1 ? " is" : "s are", domain, epoch);
 	return 0;
 }
 
@@ -135,7 +139,10 @@ int xfer_cancel(const struct cli *c, int *ret_code, struct ferry_error *e)
 	if (r < 0)
 		return r;
 	if (number(o, "sessions") == 0)
-		return error_set(e, OCF_ERR_GENERIC, ENOENT, "nothing called \"%.200s\" is under way between this node's ferryd and another node", name);
+		return error_set(e, OCF_ERR_GENERIC, ENOENT,
+				 "nothing called \"%.200s\" is under way between this node's "
+				 "ferryd and another node",
+				 name);
 	cli_answer(c, "sessions", json_object_new_uint64(number(o, "sessions")));
 	if (!cli_json(c))
 		printf("%s is cancelled\n", name);
@@ -177,17 +184,21 @@ int xfer_status(const struct cli *c, int *ret_code, struct ferry_error *e)
 			cli_answer(c, key, json_object_get(value));
 		return 0;
 	}
-	printf("ferryd %s on %s, process %s, for %s s\n", word(o, "version"), word(o, "node"), word(o, "pid"), word(o, "seconds"));
-	printf("listens on port %s of %s%s\n", word(o, "port"), *word(o, "address") ? word(o, "address") : "every address",
+	printf("ferryd %s on %s, process %s, for %s s\n", word(o, "version"), word(o, "node"),
+	       word(o, "pid"), word(o, "seconds"));
+	printf("listens on port %s of %s%s\n", word(o, "port"),
+	       *word(o, "address") ? word(o, "address") : "every address",
 	       yes(o, "plain") ? ", neither encrypted nor authenticated" : "");
-	printf("sandbox: seccomp%s\n", yes(o, "landlock") ? " and Landlock" :
-	       " only; without Landlock, sessions are not confined to their directories");
+	printf("sandbox: seccomp%s\n", yes(o, "landlock") ? " and Landlock"
+							  : " only; without Landlock, sessions are "
+							    "not confined to their directories");
 	printf("group: %s\n", yes(o, "group") ? "joined" : "alone, for corosync does not answer");
 	n = length(o, "members", &list);
 	for (size_t i = 0; i < n; i++) {
 		struct json_object *m = json_object_array_get_idx(list, i);
 
-		printf("  %s  %s port %s  %s checkpoint%s\n", word(m, "node"), word(m, "address"), word(m, "port"), word(m, "checkpoints"),
+		printf("  %s  %s port %s  %s checkpoint%s\n", word(m, "node"), word(m, "address"),
+		       word(m, "port"), word(m, "checkpoints"),
 		       number(m, "checkpoints") == 1 ? "" : "s");
 	}
 	n = length(o, "stores", &list);
@@ -195,11 +206,13 @@ int xfer_status(const struct cli *c, int *ret_code, struct ferry_error *e)
 	for (size_t i = 0; i < n; i++) {
 		struct json_object *s = json_object_array_get_idx(list, i);
 
-		printf("  %s  %s checkpoint%s, %.0f MiB\n", word(s, "store"), word(s, "checkpoints"), number(s, "checkpoints") == 1 ? "" : "s",
+		printf("  %s  %s checkpoint%s, %.0f MiB\n", word(s, "store"),
+		       word(s, "checkpoints"), number(s, "checkpoints") == 1 ? "" : "s",
 		       (double)number(s, "bytes") / MIB);
 	}
 	n = length(o, "sessions", &list);
-	printf("sessions: %zu of at most %s; %s served, %s turned away\n", n, word(o, "max_sessions"), word(o, "served"), word(o, "refused"));
+	printf("sessions: %zu of at most %s; %s served, %s turned away\n", n,
+	       word(o, "max_sessions"), word(o, "served"), word(o, "refused"));
 	for (size_t i = 0; i < n; i++) {
 		struct json_object *s = json_object_array_get_idx(list, i);
 

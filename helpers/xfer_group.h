@@ -9,7 +9,8 @@
 int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *e);
 /* --domain and --epoch: every node deletes its saved memory of the guest up to that run. */
 int xfer_forget(const struct cli *c, int *ret_code, struct ferry_error *e);
-/* --name: cancel the transfer of that name that another node has begun with this one; that node does not try again. */
+/* --name: cancel the transfer of that name that another node has begun with this one; that node
+ * does not try again. */
 int xfer_cancel(const struct cli *c, int *ret_code, struct ferry_error *e);
 int xfer_status(const struct cli *c, int *ret_code, struct ferry_error *e);
 

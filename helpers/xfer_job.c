@@ -22,12 +22,15 @@ static const char *last_part(const char *path)
 	return slash ? slash + 1 : path;
 }
 
-static int want(const struct job *j, const char *name, struct frame_want *ret_w, struct ferry_error *e)
+static int want(const struct job *j, const char *name, struct frame_want *ret_w,
+		struct ferry_error *e)
 {
 	*ret_w = (struct frame_want){ .area = j->area, .shares = 1 };
 	if (!frame_path_valid(name))
 		return error_set(e, OCF_ERR_ARGS, EINVAL,
-				 "\"%.200s\" is no name that ferryd takes: the characters A-Z a-z 0-9 . _ + : @ -, no part beginning with a dot; give another with --as",
+				 "\"%.200s\" is no name that ferryd takes: the characters A-Z a-z "
+				 "0-9 . _ + : @ -, no part beginning with a dot; give another with "
+				 "--as",
 				 name);
 	snprintf(ret_w->name, sizeof ret_w->name, "%s", name);
 	if (j->store)
@@ -36,8 +39,9 @@ static int want(const struct job *j, const char *name, struct frame_want *ret_w,
 }
 
 /* Transfer one file with FN, show its progress, and add it to the totals. */
-static int one(struct job *j, const char *name, int (*fn)(struct job *j, void *arg, struct xfer_progress *p, struct ferry_error *e), void *arg,
-	       struct ferry_error *e)
+static int one(struct job *j, const char *name,
+	       int (*fn)(struct job *j, void *arg, struct xfer_progress *p, struct ferry_error *e),
+	       void *arg, struct ferry_error *e)
 {
 	struct xfer_progress p = { .size = 0 };
 	struct show show;
@@ -69,7 +73,8 @@ static int put(struct job *j, void *arg, struct xfer_progress *p, struct ferry_e
 	return xfer_put(j->x, &s->source, &s->want, p, e);
 }
 
-static int send_file(struct job *j, const char *path, const char *name, bool follow, struct ferry_error *e)
+static int send_file(struct job *j, const char *path, const char *name, bool follow,
+		     struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct recent *recent = NULL;
@@ -105,18 +110,22 @@ static int send_directory(struct job *j, const char *path, const char *name, str
 	int r = 0;
 
 	if (!d)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be listed: %s", path, strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be listed: %s", path,
+				 strerror(errno));
 	while (r == 0 && (entry = readdir(d))) {
 		char below[PATH_MAX], as[FRAME_NAME_SIZE];
 		struct stat st;
 
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
-		if ((size_t)snprintf(below, sizeof below, "%s/%s", path, entry->d_name) >= sizeof below ||
+		if ((size_t)snprintf(below, sizeof below, "%s/%s", path, entry->d_name) >=
+			    sizeof below ||
 		    (size_t)snprintf(as, sizeof as, "%s/%s", name, entry->d_name) >= sizeof as)
-			return error_set(e, OCF_ERR_GENERIC, ENAMETOOLONG, "%s/%s has too long a name", path, entry->d_name);
+			return error_set(e, OCF_ERR_GENERIC, ENAMETOOLONG,
+					 "%s/%s has too long a name", path, entry->d_name);
 		if (lstat(below, &st) < 0)
-			return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be looked at: %s", below, strerror(errno));
+			return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be looked at: %s",
+					 below, strerror(errno));
 		if (S_ISDIR(st.st_mode))
 			r = send_directory(j, below, as, e);
 		else if (S_ISREG(st.st_mode))
@@ -137,7 +146,8 @@ static int checkpoint_stem(const char *path, char stem[PATH_MAX], struct ferry_e
 	else if (len > 5 && strcmp(path + len - 5, ".json") == 0)
 		len -= 5;
 	if (len >= PATH_MAX - 5)
-		return error_set(e, OCF_ERR_ARGS, ENAMETOOLONG, "the name of the checkpoint is too long");
+		return error_set(e, OCF_ERR_ARGS, ENAMETOOLONG,
+				 "the name of the checkpoint is too long");
 	memcpy(stem, path, len);
 	stem[len] = '\0';
 	return 0;
@@ -168,7 +178,8 @@ int job_send(struct job *j, const char *path, const char *as, struct ferry_error
 	if (!S_ISDIR(st.st_mode))
 		return send_file(j, path, as ? as : last_part(path), j->follow, e);
 	if (j->follow)
-		return error_set(e, OCF_ERR_ARGS, EISDIR, "%s is a directory: only a file can be followed", path);
+		return error_set(e, OCF_ERR_ARGS, EISDIR,
+				 "%s is a directory: only a file can be followed", path);
 	return send_directory(j, path, as ? as : last_part(path), e);
 }
 
@@ -199,7 +210,8 @@ static int fetch_file(struct job *j, const char *name, const char *path, struct 
 	return r;
 }
 
-static int fetch_checkpoint(struct job *j, const char *name, const char *store, struct ferry_error *e)
+static int fetch_checkpoint(struct job *j, const char *name, const char *store,
+			    struct ferry_error *e)
 {
 	static const char *const kinds[] = { "ram", "json" };
 	const char *const stores[] = { store, NULL };
@@ -220,7 +232,8 @@ static int fetch_checkpoint(struct job *j, const char *name, const char *store, 
 			r = place_find(&here, &local, true, &f.to, e);
 		if (r == 0)
 			r = one(j, full, get, &f, e);
-		/* Keep the data locked until its manifest is here: else this node's ferryd may prune it as a leftover. */
+		/* Keep the data locked until its manifest is here: else this node's ferryd may
+		 * prune it as a leftover. */
 		if (r == 0 && f.to.kind == PLACE_RAM)
 			r = place_join(&f.to, &held, e);
 		place_close(&f.to);
@@ -228,7 +241,8 @@ static int fetch_checkpoint(struct job *j, const char *name, const char *store, 
 	return r;
 }
 
-/* The peer's directory is listed before anything is fetched, because a connection does one thing at a time. */
+/* The peer's directory is listed before anything is fetched, because a connection does one thing at
+ * a time. */
 struct names {
 	char **names;
 	size_t n;
@@ -243,7 +257,8 @@ static int note(void *arg, const char *name, uint64_t size, struct ferry_error *
 	if (more)
 		l->names = more;
 	if (!more || !(l->names[l->n] = strdup(name)))
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the names of %zu files", l->n);
+		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the names of %zu files",
+				 l->n);
 	l->n++;
 	return 0;
 }
@@ -263,11 +278,13 @@ int job_fetch(struct job *j, const char *name, const char *as, struct ferry_erro
 		r = xfer_list(j->x, &w, note, &l, e);
 	for (size_t i = 0; r == 0 && i < l.n; i++) {
 		char path[PATH_MAX];
-		const char *rest = l.names[i] + strlen(name);	/* "" for the file itself, else "/..." */
+		const char *rest =
+			l.names[i] + strlen(name); /* "" for the file itself, else "/..." */
 
 		if (strncmp(l.names[i], name, strlen(name)) != 0 || (*rest && *rest != '/') ||
 		    (size_t)snprintf(path, sizeof path, "%s%s", as, rest) >= sizeof path) {
-			r = error_set(e, OCF_ERR_GENERIC, EBADMSG, "%.200s is not what was asked for", l.names[i]);
+			r = error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				      "%.200s is not what was asked for", l.names[i]);
 			break;
 		}
 		if (*rest) {
@@ -277,8 +294,9 @@ int job_fetch(struct job *j, const char *name, const char *as, struct ferry_erro
 			r = io_make_dirs(path, 0700);
 			*slash = '/';
 		}
-		r = r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "the directory of %s cannot be made: %s", path, strerror(-r)) :
-			    fetch_file(j, l.names[i], path, e);
+		r = r < 0 ? error_set(e, OCF_ERR_GENERIC, -r,
+				      "the directory of %s cannot be made: %s", path, strerror(-r))
+			  : fetch_file(j, l.names[i], path, e);
 	}
 	for (size_t i = 0; i < l.n; i++)
 		free(l.names[i]);

@@ -17,11 +17,13 @@ static void take(struct json_object *o, const char *key, char *buf, size_t size)
 {
 	struct json_object *v;
 
-	if (json_object_object_get_ex(o, key, &v) && strlen(json_object_get_string(v)) > 0 && strlen(json_object_get_string(v)) < size)
+	if (json_object_object_get_ex(o, key, &v) && strlen(json_object_get_string(v)) > 0 &&
+	    strlen(json_object_get_string(v)) < size)
 		strcpy(buf, json_object_get_string(v));
 }
 
-/* This node's settings are valid for the peer, too: one cluster resource configures every ferryd. */
+/* This node's settings are valid for the peer, too: one cluster resource configures every ferryd.
+ */
 static void ask_ferryd(const char *peer, struct ferry_deadline d, struct xfer_way *w)
 {
 	struct json_object *question = json_object_new_object(), *list = NULL, *v;
@@ -33,19 +35,22 @@ static void ask_ferryd(const char *peer, struct ferry_deadline d, struct xfer_wa
 	take(o, "port", w->port, sizeof w->port);
 	take(o, "key", w->key, sizeof w->key);
 	w->plain = json_object_object_get_ex(o, "plain", &v) && json_object_get_boolean(v);
-	if (!json_object_object_get_ex(o, "members", &list) || !json_object_is_type(list, json_type_array))
+	if (!json_object_object_get_ex(o, "members", &list) ||
+	    !json_object_is_type(list, json_type_array))
 		return;
 	for (size_t i = 0; i < json_object_array_length(list); i++) {
 		struct json_object *m = json_object_array_get_idx(list, i);
 
-		if (!json_object_object_get_ex(m, "node", &v) || strcmp(json_object_get_string(v), peer) != 0)
+		if (!json_object_object_get_ex(m, "node", &v) ||
+		    strcmp(json_object_get_string(v), peer) != 0)
 			continue;
 		take(m, "address", w->address, sizeof w->address);
 		take(m, "port", w->port, sizeof w->port);
 	}
 }
 
-static int given(const struct cli *c, const char *option, char *buf, size_t size, struct ferry_error *e)
+static int given(const struct cli *c, const char *option, char *buf, size_t size,
+		 struct ferry_error *e)
 {
 	const char *value = cli_get(c, option);
 
@@ -65,7 +70,8 @@ int xfer_way(const struct cli *c, const char *peer, struct xfer_way *ret_w, stru
 	snprintf(w.address, sizeof w.address, "%s", peer);
 	snprintf(w.port, sizeof w.port, "%d", TRANSFER_PORT);
 	snprintf(w.key, sizeof w.key, "%s", TRANSFER_KEY);
-	/* A user who gives both the address and the key (or plain) may mean a ferryd outside of this cluster. */
+	/* A user who gives both the address and the key (or plain) may mean a ferryd outside of
+	 * this cluster. */
 	if (r == 0 && !(cli_get(c, "address") && (cli_get(c, "key") || cli_get(c, "plain"))))
 		ask_ferryd(peer, cli_deadline(c), &w);
 	if (r == 0)

@@ -12,8 +12,8 @@ struct xfer_way {
 	bool plain;
 };
 
-/* Settings come from the options; else from this node's ferryd, from what it knows of PEER and uses itself; else, if none answers, they are
- * PEER's name and ferryd's defaults. */
+/* Settings come from the options; else from this node's ferryd, from what it knows of PEER and uses
+ * itself; else, if none answers, they are PEER's name and ferryd's defaults. */
 int xfer_way(const struct cli *c, const char *peer, struct xfer_way *ret_w, struct ferry_error *e);
 
 #endif

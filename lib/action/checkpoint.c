@@ -14,8 +14,8 @@
 #include "lib/edge/virt_memory.h"
 #include "lib/model/ocf.h"
 
-int checkpoint_store(const struct store_name *name, struct ferry_deadline d, char *path, struct store *ret_store,
-		     struct ferry_error *e)
+int checkpoint_store(const struct store_name *name, struct ferry_deadline d, char *path,
+		     struct store *ret_store, struct ferry_error *e)
 {
 	struct drbd_conf conf;
 	int r;
@@ -33,12 +33,15 @@ int checkpoint_store(const struct store_name *name, struct ferry_deadline d, cha
 			snprintf(path, STORE_NAME_SIZE, "/dev/drbd%d", conf.minors[i]);
 			return 0;
 		}
-	return r < 0 ? r : error_set(e, OCF_ERR_INSTALLED, ENOENT,
-				     "DRBD resource '%s' has no volume %d to keep checkpoints on", name->resource, name->volume);
+	return r < 0 ? r
+		     : error_set(e, OCF_ERR_INSTALLED, ENOENT,
+				 "DRBD resource '%s' has no volume %d to keep checkpoints on",
+				 name->resource, name->volume);
 }
 
 /* What a restore needs to know of guest and node. */
-static int describe(struct virt_conn *c, struct virt_dom *dom, const char *node, struct manifest *m, struct ferry_error *e)
+static int describe(struct virt_conn *c, struct virt_dom *dom, const char *node, struct manifest *m,
+		    struct ferry_error *e)
 {
 	struct manifest_host host;
 	struct virt_info info;
@@ -69,8 +72,9 @@ static int describe(struct virt_conn *c, struct virt_dom *dom, const char *node,
 	return 0;
 }
 
-int checkpoint_begin(struct virt_conn *c, struct virt_dom *dom, const struct store *s, const char *node, bool reserve,
-		     struct ferry_deadline d, struct checkpoint_new *ret_new, struct ferry_error *e)
+int checkpoint_begin(struct virt_conn *c, struct virt_dom *dom, const struct store *s,
+		     const char *node, bool reserve, struct ferry_deadline d,
+		     struct checkpoint_new *ret_new, struct ferry_error *e)
 {
 	int r;
 
@@ -80,7 +84,8 @@ int checkpoint_begin(struct virt_conn *c, struct virt_dom *dom, const struct sto
 	if (r == 0)
 		r = keyring_choose(&ret_new->m, d, &ret_new->key, e);
 	if (r == 0)
-		r = store_begin(s, ret_new->m.domain, ret_new->m.id, reserve ? ret_new->m.ram_kib * 1024 + CHECKPOINT_BEYOND_RAM : 0,
+		r = store_begin(s, ret_new->m.domain, ret_new->m.id,
+				reserve ? ret_new->m.ram_kib * 1024 + CHECKPOINT_BEYOND_RAM : 0,
 				&ret_new->n, e);
 	if (r < 0)
 		checkpoint_abort(ret_new);
@@ -94,18 +99,21 @@ void checkpoint_abort(struct checkpoint_new *k)
 }
 
 /* Record in the manifest to which run this memory belongs, as the guest's mark tells. */
-static int bind(struct virt_dom *dom, const struct guest_where *w, const struct checkpoint_how *how, struct manifest *m,
-		struct virt_info *ret_info, struct ferry_error *e)
+static int bind(struct virt_dom *dom, const struct guest_where *w, const struct checkpoint_how *how,
+		struct manifest *m, struct virt_info *ret_info, struct ferry_error *e)
 {
 	int r = virt_look(dom, ret_info, e);
 
 	if (r < 0)
 		return r;
 	if (ret_info->mark.state != MARK_HELD)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "'%s' is not held, so nothing says which run its memory is of",
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "'%s' is not held, so nothing says which run its memory is of",
 				 ret_info->name);
 	if (!w->resource)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "'%s' has no DRBD resource whose stamp its memory could be bound to",
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "'%s' has no DRBD resource whose stamp its memory could be bound "
+				 "to",
 				 ret_info->name);
 	m->epoch = ret_info->mark.epoch;
 	m->made_ms = wall_ms();
@@ -116,23 +124,29 @@ static int bind(struct virt_dom *dom, const struct guest_where *w, const struct 
 	return 0;
 }
 
-/* The save's last step may have failed. If the guest is still there, remove the checkpoint; else it is all that is left of the
- * guest. */
-static int judge_end(const struct checkpoint_new *k, pid_t pid, uint64_t start, int r, struct ferry_error *e)
+/* The save's last step may have failed. If the guest is still there, remove the checkpoint; else it
+ * is all that is left of the guest. */
+static int judge_end(const struct checkpoint_new *k, pid_t pid, uint64_t start, int r,
+		     struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
 	if (r == 0 || pid == 0 || !proc_alive(pid, start))
 		return 0;
 	if (store_remove(&k->s, k->m.domain, k->m.id, &why) < 0)
-		log_warning("the checkpoint %s is still there, though its guest is too: %s", k->m.id, why.text);
-	return r < 0 ? r : error_set(e, OCF_ERR_GENERIC, EIO, "the save ended, but the guest is still there");
+		log_warning("the checkpoint %s is still there, though its guest is too: %s",
+			    k->m.id, why.text);
+	return r < 0 ? r
+		     : error_set(e, OCF_ERR_GENERIC, EIO,
+				 "the save ended, but the guest is still there");
 }
 
-int checkpoint_save(struct virt_dom *dom, const struct guest_where *w, const struct checkpoint_how *how,
-		    struct checkpoint_new *k, struct ferry_error *e)
+int checkpoint_save(struct virt_dom *dom, const struct guest_where *w,
+		    const struct checkpoint_how *how, struct checkpoint_new *k,
+		    struct ferry_error *e)
 {
-	const struct image_how pack = { .compress = how->compress, .bandwidth_mib = how->bandwidth_mib,
+	const struct image_how pack = { .compress = how->compress,
+					.bandwidth_mib = how->bandwidth_mib,
 					.mac = &k->key.chunks };
 	struct image_source src = { .read = virt_save_read };
 	struct virt_save *s = NULL;
@@ -158,8 +172,9 @@ int checkpoint_save(struct virt_dom *dom, const struct guest_where *w, const str
 		r = store_prepare(k->n, &k->m, e);
 	if (r == 0) {
 		step("checkpoint-stored", "%s", k->m.id);
-		/* Commit before libvirt may end the guest: if this process is killed from here on, there is always a guest or a
-		 * checkpoint, and the stamp decides which one counts. A guest that is resumed advances the stamp first. */
+		/* Commit before libvirt may end the guest: if this process is killed from here on,
+		 * there is always a guest or a checkpoint, and the stamp decides which one counts.
+		 * A guest that is resumed advances the stamp first. */
 		r = store_commit(take_ptr(k->n), &k->m, e);
 		exists = r == 0;
 	}
@@ -180,8 +195,9 @@ int checkpoint_save(struct virt_dom *dom, const struct guest_where *w, const str
 	return r;
 }
 
-int checkpoint_restore(struct virt_conn *c, const struct store *s, const struct manifest *m, const char *domain, const char *uuid,
-		       struct ferry_deadline d, struct ferry_error *e)
+int checkpoint_restore(struct virt_conn *c, const struct store *s, const struct manifest *m,
+		       const char *domain, const char *uuid, struct ferry_deadline d,
+		       struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct virt_restore *v = NULL;
@@ -200,13 +216,13 @@ int checkpoint_restore(struct virt_conn *c, const struct store *s, const struct 
 	if (r < 0)
 		return r;
 	r = store_read(s, m, &key.chunks, virt_restore_write, v, &why);
-	if (r == -EIO)	/* a chunk cannot be read: treat it as damaged */
+	if (r == -EIO) /* a chunk cannot be read: treat it as damaged */
 		r = -EBADMSG;
 	end = virt_restore_end(v, r == 0, e);
-	if (r == -ECANCELED && end < 0)		/* libvirt stopped reading, and E has its reason */
+	if (r == -ECANCELED && end < 0) /* libvirt stopped reading, and E has its reason */
 		r = end;
 	else if (r < 0 && e)
-		*e = why;			/* libvirt's own error would only be about an image that ended early */
+		*e = why; /* libvirt's own error would only be about an image that ended early */
 	else if (r == 0)
 		r = end;
 	if (r == 0)

@@ -14,10 +14,14 @@
 #include "lib/model/ocf.h"
 
 #define COPIES_MAX 16
-#define RECENT (32 * 1024 * 1024)	/* how far senders may lag behind before they must read from the disk */
+#define RECENT \
+	(32 * 1024 * 1024) /* how far senders may lag behind before they must read from the disk \
+			    */
 #define ASK_MS 5000
-#define SILENCE "5"	/* seconds without a word from the peer, for one connection, ... */
-#define PATIENCE "30"	/* ... and without progress, for all tries: the stop waits for it, and Pacemaker for the stop */
+#define SILENCE "5" /* seconds without a word from the peer, for one connection, ... */
+#define PATIENCE \
+	"30" /* ... and without progress, for all tries: the stop waits for it, and Pacemaker for \
+		the stop */
 
 struct copy {
 	char node[NAME_SIZE];
@@ -30,16 +34,36 @@ struct copies {
 	unsigned int n;
 	uint64_t room;
 	bool whole;
-	struct recent *recent;		/* the newest data, in memory; NULL: senders read it from the disk */
+	struct recent *recent; /* the newest data, in memory; NULL: senders read it from the disk */
 };
 
 /* Start one sender. It learns from this node's ferryd where the peer's ferryd listens. */
-static int begin_one(struct copies *c, const struct vm_ctx *v, const struct store *s, const char *id, const char *node, struct ferry_error *e)
+static int begin_one(struct copies *c, const struct vm_ctx *v, const struct store *s,
+		     const char *id, const char *node, struct ferry_error *e)
 {
 	char path[STORE_NAME_SIZE + NAME_SIZE + NONCE_SIZE], timeout[24], room[24];
-	const char *const argv[] = { "ferry-xfer", "send", "--peer", node, "--file", path, "--area", "checkpoint", "--store", s->path, "--follow",
-				     "--room", room, "--recent", recent_path(c->recent), "--silence", SILENCE, "--patience", PATIENCE,
-				     v->o->deadline.at == INT64_MAX ? NULL : "--timeout", timeout, NULL };
+	const char *const argv[] = { "ferry-xfer",
+				     "send",
+				     "--peer",
+				     node,
+				     "--file",
+				     path,
+				     "--area",
+				     "checkpoint",
+				     "--store",
+				     s->path,
+				     "--follow",
+				     "--room",
+				     room,
+				     "--recent",
+				     recent_path(c->recent),
+				     "--silence",
+				     SILENCE,
+				     "--patience",
+				     PATIENCE,
+				     v->o->deadline.at == INT64_MAX ? NULL : "--timeout",
+				     timeout,
+				     NULL };
 	struct copy *to = &c->to[c->n];
 	int r;
 
@@ -54,14 +78,16 @@ static int begin_one(struct copies *c, const struct vm_ctx *v, const struct stor
 	return 0;
 }
 
-static void begin_to(struct copies *c, const struct vm_ctx *v, const struct store *s, const char *id, const struct cluster_view *view, const char *node)
+static void begin_to(struct copies *c, const struct vm_ctx *v, const struct store *s,
+		     const char *id, const struct cluster_view *view, const char *node)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
 	if (strcmp(node, v->o->node) == 0 || c->n == COPIES_MAX)
 		return;
 	if (!cluster_has(view, node))
-		log_info("%s: no copy of its memory goes to %s, which is not in the cluster now", v->domain, node);
+		log_info("%s: no copy of its memory goes to %s, which is not in the cluster now",
+			 v->domain, node);
 	else if (begin_one(c, v, s, id, node, &why) < 0)
 		log_warning("%s: no copy of its memory goes to %s: %s", v->domain, node, why.text);
 }
@@ -70,7 +96,7 @@ static void begin_to(struct copies *c, const struct vm_ctx *v, const struct stor
 static char *nodes_of(const struct vm_ctx *v, const struct cluster_view *view)
 {
 	const bool by_disk = v->conf.nhosts > 0;
-	const char (*all)[NAME_SIZE] = by_disk ? v->conf.hosts : view->nodes;
+	const char(*all)[NAME_SIZE] = by_disk ? v->conf.hosts : view->nodes;
 	const unsigned int n = by_disk ? v->conf.nhosts : view->nnodes;
 	char *list, *end;
 
@@ -100,7 +126,8 @@ static void prune_peers(const struct vm_ctx *v)
 		log_info("%s: cannot prune checkpoints on other nodes: %s", v->domain, why.text);
 }
 
-struct copies *copies_begin(const struct vm_ctx *v, const struct store *s, const char *id, uint64_t room)
+struct copies *copies_begin(const struct vm_ctx *v, const struct store *s, const char *id,
+			    uint64_t room)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	ferry_autofree char *nodes = NULL;
@@ -113,7 +140,8 @@ struct copies *copies_begin(const struct vm_ctx *v, const struct store *s, const
 	if (c && cluster_look(deadline_min(v->o->deadline, ASK_MS), &view, &why) == 0)
 		nodes = nodes_of(v, &view);
 	if (!nodes) {
-		log_warning("%s: no copies of its memory are made: %s", v->domain, why.code ? why.text : "out of memory");
+		log_warning("%s: no copies of its memory are made: %s", v->domain,
+			    why.code ? why.text : "out of memory");
 		free(c);
 		return NULL;
 	}
@@ -143,7 +171,8 @@ void copies_grown(void *copies, const void *buf, size_t len, uint64_t bytes)
 		recent_put(c->recent, buf, len);
 	snprintf(line, sizeof line, "%" PRIu64 "\n", bytes);
 	for (unsigned int i = 0; i < c->n; i++)
-		run_feed_tell(c->to[i].sender, line);	/* a sender that misses this line gets the next */
+		run_feed_tell(c->to[i].sender,
+			      line); /* a sender that misses this line gets the next */
 }
 
 void copies_whole(struct copies *c, uint64_t bytes)
@@ -171,12 +200,16 @@ void copies_end(struct copies *c, bool saved, struct ferry_deadline d)
 		if (saved && there)
 			step("copied", "%s to %s", c->domain, c->to[i].node);
 		else if (saved)
-			log_warning("%s: its memory is saved here, but not on %s as well: %s", c->domain, c->to[i].node, r < 0 ? why.text : res.err);
+			log_warning("%s: its memory is saved here, but not on %s as well: %s",
+				    c->domain, c->to[i].node, r < 0 ? why.text : res.err);
 		else if (there)
-			log_warning("%s: its memory could not be saved here, but there is a copy on %s: it is out of date as soon as the guest runs on", c->domain,
-				    c->to[i].node);
+			log_warning("%s: its memory could not be saved here, but there is a copy "
+				    "on %s: it is out of date as soon as the guest runs on",
+				    c->domain, c->to[i].node);
 		else
-			log_info("%s: its memory could not be saved here, so no copy of it is made on %s", c->domain, c->to[i].node);
+			log_info("%s: its memory could not be saved here, so no copy of it is made "
+				 "on %s",
+				 c->domain, c->to[i].node);
 		run_result_clear(&res);
 	}
 	if (c)

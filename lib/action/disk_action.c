@@ -14,12 +14,13 @@
 #include "lib/edge/handoff_file.h"
 #include "lib/model/ocf.h"
 
-/* How long a start waits for a peer whose node is a member of the cluster: if it connects now, DRBD asks for no fencing, and both nodes come up with equal
- * scores. */
+/* How long a start waits for a peer whose node is a member of the cluster: if it connects now, DRBD
+ * asks for no fencing, and both nodes come up with equal scores. */
 #define CONNECT_MS 10000
 /* And for a short resync to this disk, as after a node's restart. */
 #define SYNC_MS 10000
-/* While a stop waits for a guest to leave, it keeps a fifth of its time in reserve, at most this. */
+/* While a stop waits for a guest to leave, it keeps a fifth of its time in reserve, at most this.
+ */
 #define LEAVE_SHARE 5
 #define LEAVE_MAX_MS 15000
 #define LEAVE_POLL_MS 200
@@ -74,7 +75,8 @@ static int make_gates(const struct disk_opts *o, const struct drbd_conf *c, stru
 
 	for (unsigned int i = 0; r == 0 && i < n; i++) {
 		r = dm_gate_look(&gates[i], &seen, e);
-		/* An open gate belongs to the gate agent: the disk is being restarted in place, under a running guest. */
+		/* An open gate belongs to the gate agent: the disk is being restarted in place,
+		 * under a running guest. */
 		if (r == 0 && !is_open(seen.state))
 			r = dm_gate_bring(&gates[i], GATE_WANT_CLOSED, o->deadline, e);
 	}
@@ -133,16 +135,19 @@ int disk_start(const struct disk_opts *o, struct ferry_error *e)
 		return r;
 	if (o->during_move)
 		disk_dual_over(o);
-	if (drbd_wait(o->resource, is_settled, NULL, deadline_min(o->deadline, disk_peer_is_member(o, &c) ? CONNECT_MS : 0),
-		      &s, NULL) < 0) {
+	if (drbd_wait(o->resource, is_settled, NULL,
+		      deadline_min(o->deadline, disk_peer_is_member(o, &c) ? CONNECT_MS : 0), &s,
+		      NULL) < 0) {
 		log_info("%s: the peer is not connected", o->resource);
 		r = drbd_state_now(o->resource, o->deadline, &s, e);
 		if (r < 0)
 			return r;
 	}
-	/* Without this wait the disk would not be offered for promotion before the next monitor, which would delay a fail-over. */
+	/* Without this wait the disk would not be offered for promotion before the next monitor,
+	 * which would delay a fail-over. */
 	if (drbd_resync_to_here(&s))
-		drbd_wait(o->resource, is_in_sync, NULL, deadline_min(o->deadline, SYNC_MS), &s, NULL);
+		drbd_wait(o->resource, is_in_sync, NULL, deadline_min(o->deadline, SYNC_MS), &s,
+			  NULL);
 	step("disk-started", "%s", o->resource);
 	if (o->instance)
 		cluster_forget_promotion(o->instance);
@@ -151,8 +156,9 @@ int disk_start(const struct disk_opts *o, struct ferry_error *e)
 }
 
 /*
- * A closed gate leads nowhere, so one that a held guest's QEMU still has open may stay: the guest loses nothing when DRBD goes down, but a failed stop would
- * get this node fenced. The next start finds the gate, the next stop removes it. The stop fails only for an open gate that is in use.
+ * A closed gate leads nowhere, so one that a held guest's QEMU still has open may stay: the guest
+ * loses nothing when DRBD goes down, but a failed stop would get this node fenced. The next start
+ * finds the gate, the next stop removes it. The stop fails only for an open gate that is in use.
  */
 static int remove_gate(const struct disk_opts *o, const struct dm_gate *g, struct ferry_error *e)
 {
@@ -164,14 +170,16 @@ static int remove_gate(const struct disk_opts *o, const struct dm_gate *g, struc
 		return r;
 	if (is_open(seen.state) && seen.open_count > 0)
 		return error_set(e, OCF_ERR_GENERIC, EBUSY,
-				 "the gate %s is open and in use: stop the gate's resource first, or: ferry-gate close --drbd-resource %s --domain GUEST",
+				 "the gate %s is open and in use: stop the gate's resource first, "
+				 "or: ferry-gate close --drbd-resource %s --domain GUEST",
 				 g->name, o->resource);
 	if (seen.state == GATE_FOREIGN) {
 		log_warning("%s is not Ferry's, and stays: %s", g->name, seen.why);
 		return 0;
 	}
 	if (seen.state != GATE_ABSENT && seen.open_count > 0) {
-		log_info("the gate %s is in use by a guest that is held here, and stays, closed", g->name);
+		log_info("the gate %s is in use by a guest that is held here, and stays, closed",
+			 g->name);
 		return dm_gate_bring(g, GATE_WANT_CLOSED, o->deadline, e);
 	}
 	/* If it still leads to the disk, DRBD refuses to go down. */
@@ -191,9 +199,10 @@ static bool is_taken(const struct drbd_state *s, void *arg)
 }
 
 /*
- * Pacemaker may not know yet that an early hand-off has promoted this disk. If the node goes to standby in that moment, Pacemaker stops the disk while the
- * guest is still being stopped or moved away. So wait until the guest's own actions have closed the gate and demoted the disk: a failed stop would get the
- * node fenced, and lose the guest's memory.
+ * Pacemaker may not know yet that an early hand-off has promoted this disk. If the node goes to
+ * standby in that moment, Pacemaker stops the disk while the guest is still being stopped or moved
+ * away. So wait until the guest's own actions have closed the gate and demoted the disk: a failed
+ * stop would get the node fenced, and lose the guest's memory.
  */
 static void await_leave(const struct disk_opts *o)
 {
@@ -201,14 +210,16 @@ static void await_leave(const struct disk_opts *o)
 	struct drbd_state s;
 	bool told = false;
 
-	while (handoff_file_read(HANDOFF_DISK, o->resource, NULL) == HANDOFF_TOOK && !deadline_passed(patience) &&
-	       drbd_state_now(o->resource, patience, &s, NULL) == 0 && s.role == DRBD_PRIMARY) {
+	while (handoff_file_read(HANDOFF_DISK, o->resource, NULL) == HANDOFF_TOOK &&
+	       !deadline_passed(patience) && drbd_state_now(o->resource, patience, &s, NULL) == 0 &&
+	       s.role == DRBD_PRIMARY) {
 		if (!told)
 			step("leave-awaited", "%s", o->resource);
 		told = true;
 		deadline_sleep(patience, LEAVE_POLL_MS);
 	}
-	/* A guest that has moved back stays paused until its disk there is Primary. It is promoted ahead of Pacemaker only while this node is connected. */
+	/* A guest that has moved back stays paused until its disk there is Primary. It is promoted
+	 * ahead of Pacemaker only while this node is connected. */
 	if (told)
 		drbd_wait(o->resource, is_taken, NULL, deadline_min(patience, TAKEN_MS), &s, NULL);
 }

@@ -25,8 +25,8 @@ static bool all_connected(const struct drbd_state *s)
 	return s->npeers > 0;
 }
 
-/* Is the node of a disconnected peer a member? DRBD 8.4 does not name its peers: then any other node of the resource
- * counts. */
+/* Is the node of a disconnected peer a member? DRBD 8.4 does not name its peers: then any other
+ * node of the resource counts. */
 static bool lost_peer_is_member(const struct disk_opts *o, const struct drbd_state *s)
 {
 	struct cluster_view view;
@@ -37,7 +37,8 @@ static bool lost_peer_is_member(const struct disk_opts *o, const struct drbd_sta
 	if (drbd_module_major() == 8 || cluster_look(o->deadline, &view, NULL) < 0)
 		return disk_peer_is_member(o, &c);
 	for (unsigned int i = 0; i < s->npeers; i++)
-		if (!s->peers[i].connected && cluster_has_host(&view, s->peers[i].name, o->deadline))
+		if (!s->peers[i].connected &&
+		    cluster_has_host(&view, s->peers[i].name, o->deadline))
 			return true;
 	return false;
 }
@@ -78,8 +79,8 @@ static void tell_window(const struct disk_opts *o, const struct dual_window *w, 
 	log_info("%s: two Primaries were allowed here for %lld ms (%s)", o->resource, ms, how);
 }
 
-static int apply(const struct disk_opts *o, struct dual_window *w, enum dual_event ev, enum dual_order *ret_order,
-		 struct ferry_error *e)
+static int apply(const struct disk_opts *o, struct dual_window *w, enum dual_event ev,
+		 enum dual_order *ret_order, struct ferry_error *e)
 {
 	struct dual_step st = dual_next(w->state, ev);
 	enum dual_state old = w->state;
@@ -87,8 +88,8 @@ static int apply(const struct disk_opts *o, struct dual_window *w, enum dual_eve
 
 	*ret_order = st.order;
 	if (st.order == DUAL_ALLOW) {
-		/* Write the record first: after a crash in between, the kernel contradicts it, and the kernel's word
-		 * counts. */
+		/* Write the record first: after a crash in between, the kernel contradicts it, and
+		 * the kernel's word counts. */
 		if (old == DUAL_CLOSED)
 			w->since = now_ms();
 		w->state = st.next;
@@ -111,13 +112,15 @@ static int apply(const struct disk_opts *o, struct dual_window *w, enum dual_eve
 }
 
 /* Handle EV while the kernel allows two Primaries. */
-static int settle(const struct disk_opts *o, enum dual_event ev, enum dual_order *ret_order, struct ferry_error *e)
+static int settle(const struct disk_opts *o, enum dual_event ev, enum dual_order *ret_order,
+		  struct ferry_error *e)
 {
 	struct dual_window w;
 
 	recall(o, &w);
 	if (w.state == DUAL_CLOSED) {
-		/* Allowed by the peer's notification a moment ago, or by hand: count the time from now. */
+		/* Allowed by the peer's notification a moment ago, or by hand: count the time from
+		 * now. */
 		w = (struct dual_window){ DUAL_ALLOWED, now_ms() };
 		remember(o, &w);
 	}
@@ -153,16 +156,18 @@ static int announced(const struct disk_opts *o, const struct drbd_state *s, stru
 
 	if (!dual_second_primary(s, o->promoting))
 		return 0;
-	/* If only one end allowed two Primaries, DRBD would not connect again; and disconnected Primaries would
-	 * diverge. */
+	/* If only one end allowed two Primaries, DRBD would not connect again; and disconnected
+	 * Primaries would diverge. */
 	if (!all_connected(s))
 		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
-				 "'%s' is not connected to its peer: two Primaries are not allowed", o->resource);
+				 "'%s' is not connected to its peer: two Primaries are not allowed",
+				 o->resource);
 	recall(o, &w);
 	return apply(o, &w, DUAL_EV_ANNOUNCED, &order, e);
 }
 
-int disk_dual_notify(const struct disk_opts *o, const char *type_op, const struct drbd_state *s, struct ferry_error *e)
+int disk_dual_notify(const struct disk_opts *o, const char *type_op, const struct drbd_state *s,
+		     struct ferry_error *e)
 {
 	enum dual_event ev = DUAL_EV_ENDED;
 	enum dual_order order;
@@ -190,7 +195,8 @@ static bool is_held(const struct drbd_state *s, char *buf, size_t size)
 	return false;
 }
 
-static void offer(const struct disk_opts *o, const struct drbd_state *s, int quality, bool held, bool idle, bool stopped)
+static void offer(const struct disk_opts *o, const struct drbd_state *s, int quality, bool held,
+		  bool idle, bool stopped)
 {
 	int score = dual_score(s, quality, held, idle, stopped);
 
@@ -198,7 +204,8 @@ static void offer(const struct disk_opts *o, const struct drbd_state *s, int qua
 		disk_set_score(o, score);
 }
 
-void disk_dual_offer(const struct disk_opts *o, const struct drbd_state *s, int quality, const char *type_op)
+void disk_dual_offer(const struct disk_opts *o, const struct drbd_state *s, int quality,
+		     const char *type_op)
 {
 	offer(o, s, quality, false, false, strcmp(type_op, "post-stop") == 0);
 }
@@ -210,12 +217,14 @@ static bool is_idle(const struct disk_opts *o)
 	bool idle = false;
 
 	if (cluster_idle(o->deadline, &idle, &why) < 0)
-		log_warning("%s: nobody says whether a move is under way, so two Primaries stay allowed for now: %s",
+		log_warning("%s: nobody says whether a move is under way, so two Primaries stay "
+			    "allowed for now: %s",
 			    o->resource, why.text);
 	return idle;
 }
 
-bool disk_dual_monitor(const struct disk_opts *o, const struct drbd_state *s, int quality, struct ferry_error *e)
+bool disk_dual_monitor(const struct disk_opts *o, const struct drbd_state *s, int quality,
+		       struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	enum dual_order order = DUAL_NOTHING;
@@ -236,7 +245,10 @@ bool disk_dual_monitor(const struct disk_opts *o, const struct drbd_state *s, in
 		return false;
 	error_clear(e);
 	error_set(e, OCF_DEGRADED_PROMOTED, 0,
-		  "'%s' is Primary on two nodes though no move is under way (here held open by %s): a migration has failed, or something else has the device open on the node that the guest has left; see crm_mon, and man ferry-drbd, TWO PRIMARIES DURING A MOVE",
+		  "'%s' is Primary on two nodes though no move is under way (here held open by "
+		  "%s): a migration has failed, or something else has the device open on the node "
+		  "that the guest has left; see crm_mon, and man ferry-drbd, TWO PRIMARIES DURING "
+		  "A MOVE",
 		  o->resource, held ? holder : "nobody");
 	return true;
 }

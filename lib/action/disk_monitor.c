@@ -25,8 +25,10 @@ int disk_check(const struct drbd_state *s, struct ferry_error *e)
 
 		if (disk == DRBD_DISKLESS || disk == DRBD_DETACHING || disk == DRBD_FAILED)
 			return error_set(e, OCF_ERR_GENERIC, EIO,
-					 "volume %d of '%s' is %s: its disk has failed or was detached; see the kernel's log, then: drbdadm attach %s",
-					 s->volumes[i].volume, s->resource, drbd_disk_name(disk), s->resource);
+					 "volume %d of '%s' is %s: its disk has failed or was "
+					 "detached; see the kernel's log, then: drbdadm attach %s",
+					 s->volumes[i].volume, s->resource, drbd_disk_name(disk),
+					 s->resource);
 	}
 	return 0;
 }
@@ -70,8 +72,8 @@ static int create_missing_gates(const struct disk_opts *o, const struct drbd_sta
 
 	/* A resource that was brought up by hand has not passed the checks of a start. */
 	if (o->probe)
-		r = drbd_snapshot_read(o->resource, &c) == 0 ? disk_check_host(o, &c, e) :
-							       disk_validate(o, 10, e);
+		r = drbd_snapshot_read(o->resource, &c) == 0 ? disk_check_host(o, &c, e)
+							     : disk_validate(o, 10, e);
 	if (r < 0)
 		return r;
 	drbd_conf_as_up(s, &c);
@@ -84,7 +86,8 @@ static int create_missing_gates(const struct disk_opts *o, const struct drbd_sta
 }
 
 /* What is wrong with a resource that is up; 0 if nothing. */
-static int check_health(const struct disk_opts *o, const struct drbd_state *s, struct ferry_error *e)
+static int check_health(const struct disk_opts *o, const struct drbd_state *s,
+			struct ferry_error *e)
 {
 	struct dm_gate gates[DRBD_MAX_VOLUMES];
 	struct dm_seen seen;
@@ -100,8 +103,8 @@ static int check_health(const struct disk_opts *o, const struct drbd_state *s, s
 	for (unsigned int i = 0; r == 0 && i < n; i++) {
 		r = dm_gate_look(&gates[i], &seen, e);
 		if (r == 0 && seen.state == GATE_FOREIGN)
-			r = error_set(e, OCF_ERR_GENERIC, EEXIST, "%s is not as Ferry makes it: %s", gates[i].name,
-				      seen.why);
+			r = error_set(e, OCF_ERR_GENERIC, EEXIST, "%s is not as Ferry makes it: %s",
+				      gates[i].name, seen.why);
 	}
 	return r;
 }
@@ -135,10 +138,12 @@ static struct ahead look_ahead(const struct disk_opts *o)
 	return a;
 }
 
-/* The role that the monitor reports: the true one, except that between an early hand-off and Pacemaker's confirmation (handoff_file.h) it
- * is the one that Pacemaker expects. *ret_late: the confirmation is overdue. BEFORE: the record as read before S; it counts if the record
- * has ended since, because it was still valid for S. */
-static bool believed_primary(const struct disk_opts *o, const struct drbd_state *s, const struct ahead *before, bool *ret_late)
+/* The role that the monitor reports: the true one, except that between an early hand-off and
+ * Pacemaker's confirmation (handoff_file.h) it is the one that Pacemaker expects. *ret_late: the
+ * confirmation is overdue. BEFORE: the record as read before S; it counts if the record has ended
+ * since, because it was still valid for S. */
+static bool believed_primary(const struct disk_opts *o, const struct drbd_state *s,
+			     const struct ahead *before, bool *ret_late)
 {
 	struct ahead now = look_ahead(o);
 	bool primary = s->role == DRBD_PRIMARY;
@@ -150,7 +155,7 @@ static bool believed_primary(const struct disk_opts *o, const struct drbd_state 
 	*ret_late = false;
 	if (h == HANDOFF_NONE || primary != (h == HANDOFF_TOOK))
 		return primary;
-	if (o->probe) {	/* Pacemaker knows it now */
+	if (o->probe) { /* Pacemaker knows it now */
 		handoff_file_end(HANDOFF_DISK, o->resource);
 		return primary;
 	}
@@ -189,7 +194,8 @@ int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *re
 	if (r < 0)
 		return r;
 	if (!ret_state->exists) {
-		handoff_file_end(HANDOFF_DISK, o->resource);	/* the resource will come up Secondary, as Pacemaker expects */
+		handoff_file_end(HANDOFF_DISK, o->resource); /* the resource will come up Secondary,
+								as Pacemaker expects */
 		disk_report_redundancy(o, NULL);
 		*ret_code = OCF_NOT_RUNNING;
 		return 0;
@@ -221,8 +227,9 @@ int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *re
 	if (late) {
 		*ret_code = primary ? OCF_DEGRADED_PROMOTED : OCF_DEGRADED;
 		error_clear(e);
-		error_set(e, *ret_code, 0, "'%s' is %s here for a move, and Pacemaker has not confirmed that yet", o->resource,
-			  drbd_role_name(ret_state->role));
+		error_set(e, *ret_code, 0,
+			  "'%s' is %s here for a move, and Pacemaker has not confirmed that yet",
+			  o->resource, drbd_role_name(ret_state->role));
 	}
 	return 0;
 }

@@ -24,8 +24,9 @@
 
 static int need_up(const struct disk_opts *o, const struct drbd_state *s, struct ferry_error *e)
 {
-	return s && s->exists ? 0 : error_set(e, OCF_NOT_RUNNING, ENOENT,
-					      "DRBD resource '%s' is not up on this node", o->resource);
+	return s && s->exists ? 0
+			      : error_set(e, OCF_NOT_RUNNING, ENOENT,
+					  "DRBD resource '%s' is not up on this node", o->resource);
 }
 
 static bool is_promoted(const struct drbd_state *s, void *arg)
@@ -41,8 +42,9 @@ static bool resync_over(const struct drbd_state *s, void *arg)
 }
 
 /*
- * A node that crashed as Primary may be back before this one is promoted in its place, and then resyncs its last writes to this disk.
- * Refusing the promotion meanwhile would count as a failure, and ban this disk until an administrator cleans up.
+ * A node that crashed as Primary may be back before this one is promoted in its place, and then
+ * resyncs its last writes to this disk. Refusing the promotion meanwhile would count as a failure,
+ * and ban this disk until an administrator cleans up.
  */
 static void await_resync(const struct disk_opts *o, struct drbd_watch *w, struct drbd_state *s)
 {
@@ -59,15 +61,16 @@ static bool peer_let_go(const struct drbd_state *s, void *arg)
 }
 
 /*
- * The early hand-off of a move that was then turned back may have left the peer Primary. The peer demotes its disk once the guest has
- * left it again.
+ * The early hand-off of a move that was then turned back may have left the peer Primary. The peer
+ * demotes its disk once the guest has left it again.
  */
 static void await_peer(const struct disk_opts *o, struct drbd_watch *w, struct drbd_state *s)
 {
 	if (o->during_move || peer_let_go(s, NULL))
 		return;
 	step("peer-awaited", "%s", o->resource);
-	drbd_watch_until(w, peer_let_go, NULL, deadline_keep(o->deadline, PEER_SHARE, PEER_MAX_MS), s, NULL);
+	drbd_watch_until(w, peer_let_go, NULL, deadline_keep(o->deadline, PEER_SHARE, PEER_MAX_MS),
+			 s, NULL);
 }
 
 static int promote(const struct disk_opts *o, struct drbd_watch *w, struct ferry_error *e)
@@ -78,7 +81,8 @@ static int promote(const struct disk_opts *o, struct drbd_watch *w, struct ferry
 
 	if (r == 0)
 		r = need_up(o, &s, e);
-	/* DRBD 8.4 reports the highest role of all volumes. With several, an earlier promotion may have been killed half-way, so go on. */
+	/* DRBD 8.4 reports the highest role of all volumes. With several, an earlier promotion may
+	 * have been killed half-way, so go on. */
 	if (r < 0 || (is_promoted(&s, NULL) && s.nvolumes == 1))
 		return r;
 	await_resync(o, w, &s);
@@ -86,7 +90,8 @@ static int promote(const struct disk_opts *o, struct drbd_watch *w, struct ferry
 	if (disk_score(&s) < 0) {
 		drbd_redundancy_text(&s, text, sizeof text);
 		return error_set(e, OCF_ERR_GENERIC, EINVAL,
-				 "DRBD resource '%s' is not promoted here: its disk is not up to date (%s); wait for the resync, or promote the other node",
+				 "DRBD resource '%s' is not promoted here: its disk is not up to "
+				 "date (%s); wait for the resync, or promote the other node",
 				 o->resource, text);
 	}
 	r = drbd_primary(&s, o->deadline, e);
@@ -101,7 +106,8 @@ static int promote(const struct disk_opts *o, struct drbd_watch *w, struct ferry
 	if (r == 0 && s.exists)
 		return 0;
 	r = error_set(e, OCF_ERR_GENERIC, EIO,
-		      "DRBD resource '%s' was promoted, but is %s with a disk that is not up to date: demoted again",
+		      "DRBD resource '%s' was promoted, but is %s with a disk that is not up to "
+		      "date: demoted again",
 		      o->resource, drbd_role_name(s.role));
 	drbd_secondary(&s, o->deadline, NULL);
 	return r;
@@ -111,7 +117,8 @@ static int promote(const struct disk_opts *o, struct drbd_watch *w, struct ferry
 static bool is_left(const struct drbd_state *s, void *arg)
 {
 	(void)arg;
-	return !s->exists || s->role == DRBD_PRIMARY || (drbd_fully_redundant(s) && !drbd_any_peer_primary(s));
+	return !s->exists || s->role == DRBD_PRIMARY ||
+	       (drbd_fully_redundant(s) && !drbd_any_peer_primary(s));
 }
 
 /* If the lock cannot be had, the action goes on without it. */
@@ -128,9 +135,10 @@ int disk_succeed(const struct disk_opts *o, struct drbd_state *ret_state, struct
 	bool ahead;
 	int r = drbd_watch_open(o->resource, &w, e);
 
-	(void)locked;	/* held until this function returns */
+	(void)locked; /* held until this function returns */
 	if (r == 0)
-		r = drbd_watch_until(w, is_left, NULL, deadline_min(o->deadline, LEFT_MS), ret_state, e);
+		r = drbd_watch_until(w, is_left, NULL, deadline_min(o->deadline, LEFT_MS),
+				     ret_state, e);
 	if (r == -ETIMEDOUT) {
 		drbd_redundancy_text(ret_state, text, sizeof text);
 		error_context(e, "%s", text[0] ? text : "the peer is still Primary");
@@ -162,8 +170,8 @@ int disk_promote(const struct disk_opts *o, struct ferry_error *e)
 	drbd_watch_close(w);
 	if (r == 0)
 		handoff_file_end(HANDOFF_DISK, o->resource);
-	/* The guest is about to arrive, and has not opened the device yet. It must not be sent away for that, so set the score of a
-	 * node that has the guest. */
+	/* The guest is about to arrive, and has not opened the device yet. It must not be sent away
+	 * for that, so set the score of a node that has the guest. */
 	if (r == 0 && o->during_move)
 		disk_set_score(o, DUAL_SCORE_HERE);
 	return r;
@@ -188,7 +196,9 @@ int disk_demote(const struct disk_opts *o, struct ferry_error *e)
 		r = dm_gate_look(&gates[i], &seen, e);
 		if (r == 0 && seen.major != 0)
 			r = error_set(e, OCF_ERR_GENERIC, EBUSY,
-				      "DRBD resource '%s' is not demoted: its gate %s is open; close it first: ferry-gate close --drbd-resource %s --domain GUEST",
+				      "DRBD resource '%s' is not demoted: its gate %s is open; "
+				      "close it first: ferry-gate close --drbd-resource %s "
+				      "--domain GUEST",
 				      o->resource, gates[i].name, o->resource);
 	}
 	if (r == 0)
@@ -203,5 +213,7 @@ int disk_give_back(const struct disk_opts *o, struct ferry_error *e)
 	ferry_autoclose int locked = lock(o);
 
 	(void)locked;
-	return handoff_file_read(HANDOFF_DISK, o->resource, NULL) == HANDOFF_TOOK ? disk_demote(o, e) : 0;
+	return handoff_file_read(HANDOFF_DISK, o->resource, NULL) == HANDOFF_TOOK
+		       ? disk_demote(o, e)
+		       : 0;
 }

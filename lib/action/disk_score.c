@@ -5,7 +5,7 @@
 #include "lib/edge/cluster.h"
 #include "lib/edge/drbd.h"
 
-#define IDLE_MS 8000	/* for the DC's answer */
+#define IDLE_MS 8000 /* for the DC's answer */
 
 int disk_score(const struct drbd_state *s)
 {
@@ -45,19 +45,23 @@ bool disk_peer_is_member(const struct disk_opts *o, const struct drbd_conf *c)
 }
 
 /*
- * After a stop of both nodes, a disk that is only Consistent may lack later writes of the other node.
- * DRBD promotes it only if its fencing handler can keep the peer from being promoted, which requires
- * the peer's node to be in the cluster. Otherwise the promotion would fail, and the failure would ban
- * this disk when the peer comes back.
+ * After a stop of both nodes, a disk that is only Consistent may lack later writes of the other
+ * node. DRBD promotes it only if its fencing handler can keep the peer from being promoted, which
+ * requires the peer's node to be in the cluster. Otherwise the promotion would fail, and the
+ * failure would ban this disk when the peer comes back.
  */
 int disk_quality(const struct disk_opts *o, const struct drbd_state *s)
 {
 	int score = disk_score(s);
 	struct drbd_conf c;
 
-	if (o->instance && score == DISK_SCORE_CONSISTENT && drbd_conf_load(o->resource, o->deadline, &c, NULL) == 0 &&
+	if (o->instance && score == DISK_SCORE_CONSISTENT &&
+	    drbd_conf_load(o->resource, o->deadline, &c, NULL) == 0 &&
 	    !disk_peer_is_member(o, &c)) {
-		log_warning("%s: the disk here is Consistent, but its peer is neither connected nor a member of the cluster, and may have newer data: not offered for promotion; start the peer's node, or if it is lost for good, see man ferry-drbd, A NODE THAT COMES UP ALONE",
+		log_warning("%s: the disk here is Consistent, but its peer is neither connected "
+			    "nor a member of the cluster, and may have newer data: not offered for "
+			    "promotion; start the peer's node, or if it is lost for good, see man "
+			    "ferry-drbd, A NODE THAT COMES UP ALONE",
 			    o->resource);
 		score = -1;
 	}

@@ -30,7 +30,8 @@ static int check_gate_name(const char *resource, int volume, struct ferry_error 
 	if (r < 0 || seen.state != GATE_FOREIGN)
 		return r;
 	return error_set(e, OCF_ERR_GENERIC, EEXIST,
-			 "/dev/mapper/%s is not Ferry's (%s): remove or rename it", g.name, seen.why);
+			 "/dev/mapper/%s is not Ferry's (%s): remove or rename it", g.name,
+			 seen.why);
 }
 
 static int check_minor(const struct disk_opts *o, int minor, struct ferry_error *e)
@@ -42,8 +43,10 @@ static int check_minor(const struct disk_opts *o, int minor, struct ferry_error 
 	    drbd_resource_of(minor, o->deadline, owner, sizeof owner, NULL) < 0 ||
 	    strcmp(owner, o->resource) == 0)
 		return 0;
-	return error_set(e, OCF_ERR_INSTALLED, EEXIST, "/dev/drbd%d belongs to DRBD resource %s: "
-			 "give %s another minor", minor, owner, o->resource);
+	return error_set(e, OCF_ERR_INSTALLED, EEXIST,
+			 "/dev/drbd%d belongs to DRBD resource %s: "
+			 "give %s another minor",
+			 minor, owner, o->resource);
 }
 
 static void check_backing_device(const struct disk_opts *o, const char *disk, int volume,
@@ -56,8 +59,10 @@ static void check_backing_device(const struct disk_opts *o, const char *disk, in
 	if (fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0 || ioctl(fd, BLKSSZGET, &block) < 0) {
 		int err = errno == ENOTTY ? ENOTBLK : errno;
 
-		error_set(findings_next(f), OCF_ERR_INSTALLED, err, "disk '%s' of %s/%d: %s; create "
-			  "or activate it", disk, o->resource, volume, strerror(err));
+		error_set(findings_next(f), OCF_ERR_INSTALLED, err,
+			  "disk '%s' of %s/%d: %s; create "
+			  "or activate it",
+			  disk, o->resource, volume, strerror(err));
 		return;
 	}
 	if (!o->during_move)
@@ -77,8 +82,9 @@ static void check_handlers(const struct drbd_conf *c, bool validating, struct fi
 		 c->fence_peer);
 	if (program[0] == '/' && access(program, X_OK) < 0)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, ENOENT,
-			  "DRBD resource %s: fence-peer handler %s is not installed; use "
-			  FERRY_SBINDIR "/ferry-fence", c->resource, program);
+			  "DRBD resource %s: fence-peer handler %s is not installed; "
+			  "use " FERRY_SBINDIR "/ferry-fence",
+			  c->resource, program);
 	drbd_conf_handler_findings(c, f);
 	if (findings_report(&warnings, &why) < 0)
 		log_warning("%s", why.text);
@@ -89,7 +95,7 @@ static int check_host(const struct disk_opts *o, const struct drbd_conf *c, bool
 {
 	struct findings f = FINDINGS_INIT;
 
-	drbd_load_module(o->deadline, findings_next(&f));	/* the rules depend on its version */
+	drbd_load_module(o->deadline, findings_next(&f)); /* the rules depend on its version */
 	drbd_conf_findings(c, drbd_module_major() >= 9, &f);
 	check_handlers(c, validating, &f);
 	for (unsigned int i = 0; i < c->nvolumes; i++) {
@@ -106,7 +112,7 @@ static int check_host(const struct disk_opts *o, const struct drbd_conf *c, bool
 
 int disk_check_host(const struct disk_opts *o, const struct drbd_conf *c, struct ferry_error *e)
 {
-	return check_host(o, c, false, e);	/* attaching a disk checks its metadata */
+	return check_host(o, c, false, e); /* attaching a disk checks its metadata */
 }
 
 int disk_validate(const struct disk_opts *o, int level, struct ferry_error *e)

@@ -18,12 +18,12 @@
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
 
-#define ROUND_MS 90000		/* a round that takes longer is killed and repeated */
-#define PAUSE_MS 1000		/* between rounds */
-#define RETRY_S 10		/* a call so soon after a timeout is for the same promotion */
-#define FENCE_GRACE_S 10	/* for the DC to request fencing, before the handler does */
-#define TIE_BREAK_S 25		/* more than the usual pcmk_delay_base, which could cancel it */
-#define PRECEDENCE_MS 15000	/* of two Primaries, the head start of the one with the guest */
+#define ROUND_MS 90000 /* a round that takes longer is killed and repeated */
+#define PAUSE_MS 1000 /* between rounds */
+#define RETRY_S 10 /* a call so soon after a timeout is for the same promotion */
+#define FENCE_GRACE_S 10 /* for the DC to request fencing, before the handler does */
+#define TIE_BREAK_S 25 /* more than the usual pcmk_delay_base, which could cancel it */
+#define PRECEDENCE_MS 15000 /* of two Primaries, the head start of the one with the guest */
 /* The wait for the peer's CIB manager starts short, since the peer may be dead, and grows. */
 #define ANSWER_MIN_S 2
 #define ANSWER_MAX_S 20
@@ -34,7 +34,7 @@ struct view {
 	struct drbd_state drbd;
 	const xmlNode *cib, *nodes, *constraints;
 	struct fence_resource rsc;
-	char self[NAME_SIZE], peer[NAME_SIZE];	/* cluster node names */
+	char self[NAME_SIZE], peer[NAME_SIZE]; /* cluster node names */
 };
 
 /* What one round of fence_peer() passes on to the next. */
@@ -92,8 +92,8 @@ static int find_peer_node(struct view *v, const struct drbd_peer *p, struct ferr
 			return 0;
 	}
 	return error_set(e, OCF_ERR_GENERIC, ENXIO,
-			 "DRBD's peer matches no cluster node; set its node attribute "
-			 CIB_HOSTNAME_ATTRIBUTE " to its uname -n");
+			 "DRBD's peer matches no cluster node; set its node "
+			 "attribute " CIB_HOSTNAME_ATTRIBUTE " to its uname -n");
 }
 
 /* NULL if there is none: DRBD 8.4 lists no connection while it is StandAlone. */
@@ -155,8 +155,8 @@ static void ask_peer(const struct view *v, struct progress *p, struct fence_fact
 /* Two nodes may both have quorum and a suspended Primary: they must not fence each other. */
 static int64_t grace_ms(const struct view *v)
 {
-	bool yields = xmlChildElementCount((xmlNode *)v->nodes) == 2 &&
-		      strcmp(v->self, v->peer) > 0;
+	bool yields =
+		xmlChildElementCount((xmlNode *)v->nodes) == 2 && strcmp(v->self, v->peer) > 0;
 
 	return (FENCE_GRACE_S + (yields ? TIE_BREAK_S : 0)) * 1000;
 }
@@ -347,7 +347,7 @@ static int update_ban(void *arg, void *reply, struct ferry_error *e)
 	if (r < 0)
 		return r;
 	r = read_cib(&v, e);
-	if (r == -ENOENT) {	/* no clone, so no ban */
+	if (r == -ENOENT) { /* no clone, so no ban */
 		fence_file_mark(resource, FENCE_FILE_CLEAR);
 		return 0;
 	}
@@ -377,8 +377,8 @@ static int update_ban(void *arg, void *reply, struct ferry_error *e)
 
 int fence_update_ban(const struct fence_opts *o, struct ferry_error *e)
 {
-	return bounded("updating the ban", update_ban, (void *)o, NULL, 0,
-		       deadline_in(ROUND_MS), e);
+	return bounded("updating the ban", update_ban, (void *)o, NULL, 0, deadline_in(ROUND_MS),
+		       e);
 }
 
 /* Call FN for each disconnected peer of S, until it fails. -ECANCELED if there is none. */
@@ -463,16 +463,15 @@ static int drop_ban_in_child(void *arg, void *reply, struct ferry_error *e)
 	fence_cib_facts(v.cib, &v.rsc, v.self, v.peer, &f);
 	if (f.node != FENCE_NODE_DOWN)
 		return error_set(e, OCF_ERR_GENERIC, EPERM,
-				 "%s is neither fenced nor shut down; see ferry-fence(8)",
-				 v.peer);
+				 "%s is neither fenced nor shut down; see ferry-fence(8)", v.peer);
 	return f.ban == FENCE_BAN_SELF ? remove_from_ban(&v, v.peer, NULL, e) : 0;
 }
 
 /* Check that the peer is down, and remove a ban that it has left behind. */
 static int drop_ban(const struct fence_opts *o, struct ferry_error *e)
 {
-	return bounded("querying the cluster", drop_ban_in_child, (void *)o, NULL, 0,
-		       o->deadline, e);
+	return bounded("querying the cluster", drop_ban_in_child, (void *)o, NULL, 0, o->deadline,
+		       e);
 }
 
 int fence_outdate_peer(const struct fence_opts *o, struct ferry_error *e)
@@ -490,7 +489,8 @@ int fence_outdate_peer(const struct fence_opts *o, struct ferry_error *e)
 	    drbd_fully_redundant(&s))
 		return error_set(e, OCF_ERR_GENERIC, EINVAL,
 				 "not a disconnected Secondary with Consistent or UpToDate disks; "
-				 "see drbdadm status %s", o->resource);
+				 "see drbdadm status %s",
+				 o->resource);
 	r = for_lost_peers(o, &s, drop_ban, e);
 	if (r < 0 || drbd_all_uptodate(&s))
 		return r;

@@ -10,11 +10,11 @@
 #include "lib/base/error.h"
 
 struct fence_opts {
-	const char *resource;		/* DRBD's; name_valid() */
-	const char *host;		/* uname -n */
-	const char *peer_host;		/* the lost peer's; NULL: look it up */
-	int peer_node_id;		/* its node-id with DRBD 9; -1: the first peer */
-	struct ferry_deadline deadline;	/* does not apply to a suspended Primary */
+	const char *resource; /* DRBD's; name_valid() */
+	const char *host; /* uname -n */
+	const char *peer_host; /* the lost peer's; NULL: look it up */
+	int peer_node_id; /* its node-id with DRBD 9; -1: the first peer */
+	struct ferry_deadline deadline; /* does not apply to a suspended Primary */
 };
 
 /*

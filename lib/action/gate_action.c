@@ -21,7 +21,7 @@
 #include "lib/edge/virt_status.h"
 #include "lib/model/ocf.h"
 
-#define CLOSE_MAX_MS 30000	/* a stop keeps half of its time for closing, at most this */
+#define CLOSE_MAX_MS 30000 /* a stop keeps half of its time for closing, at most this */
 
 struct gates {
 	struct dm_gate g[DRBD_MAX_VOLUMES];
@@ -36,8 +36,8 @@ void gate_find_guest(struct gate_opts *o)
 	if (o->domain && virt_status_active(o->domain, &s)) {
 		if (strcmp(s.gate, o->resource) == 0)
 			return;
-		log_warning("domain='%s' does not use the gate of '%s', and is left alone", o->domain,
-			    o->resource);
+		log_warning("domain='%s' does not use the gate of '%s', and is left alone",
+			    o->domain, o->resource);
 		o->domain = NULL;
 	}
 	while (virt_status_next(&dir, &s)) {
@@ -54,7 +54,9 @@ void gate_find_guest(struct gate_opts *o)
 /* Let the guest behind the gate run, if there is one here. */
 static int release_guest(const struct gate_opts *o, int stamp_minor, struct ferry_error *e)
 {
-	struct guest_where w = { .resource = o->resource, .stamp_minor = stamp_minor, .node = o->node,
+	struct guest_where w = { .resource = o->resource,
+				 .stamp_minor = stamp_minor,
+				 .node = o->node,
 				 .deadline = o->deadline };
 	struct virt_conn *c = NULL;
 	struct virt_dom *dom = NULL;
@@ -63,14 +65,17 @@ static int release_guest(const struct gate_opts *o, int stamp_minor, struct ferr
 	int r;
 
 	if (pid < 0)
-		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s", strerror(-pid));
+		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s",
+				 strerror(-pid));
 	if (pid == 0) {
 		log_info("%s: no guest here", o->resource);
 		return 0;
 	}
-	/* The move's own action has already resumed the guest, and this start only confirms that. It must not fail because libvirtd is being
-	 * restarted, or Pacemaker would move the guest back. */
-	if (handoff_file_read(HANDOFF_GATE, o->resource, NULL) == HANDOFF_TOOK && guest_runs_by_files(o->domain, pid, &w))
+	/* The move's own action has already resumed the guest, and this start only confirms that.
+	 * It must not fail because libvirtd is being restarted, or Pacemaker would move the guest
+	 * back. */
+	if (handoff_file_read(HANDOFF_GATE, o->resource, NULL) == HANDOFF_TOOK &&
+	    guest_runs_by_files(o->domain, pid, &w))
 		return 0;
 	start_file_read(o->domain, &w.plan);
 	w.downtime_ms = w.plan.downtime_ms;
@@ -111,14 +116,17 @@ int gate_bring_open(const struct drbd_conf *c, struct ferry_deadline d, struct f
 	return r;
 }
 
-/* This node was demoted ahead of Pacemaker, for a move that was then turned back. Pacemaker still believes it promoted, and will not promote it. */
+/* This node was demoted ahead of Pacemaker, for a move that was then turned back. Pacemaker still
+ * believes it promoted, and will not promote it. */
 static int promote_again(const struct gate_opts *o, struct drbd_state *s, struct ferry_error *e)
 {
 	const struct disk_opts disk = { .resource = o->resource, .deadline = o->deadline };
 	int r;
 
-	/* With several volumes, the hand-off may have been killed after it had demoted some of them. */
-	if ((s->role != DRBD_SECONDARY && s->nvolumes == 1) || handoff_file_read(HANDOFF_DISK, o->resource, NULL) != HANDOFF_GAVE)
+	/* With several volumes, the hand-off may have been killed after it had demoted some of
+	 * them. */
+	if ((s->role != DRBD_SECONDARY && s->nvolumes == 1) ||
+	    handoff_file_read(HANDOFF_DISK, o->resource, NULL) != HANDOFF_GAVE)
 		return 0;
 	r = disk_promote(&disk, e);
 	return r < 0 ? r : drbd_state_now(o->resource, o->deadline, s, e);
@@ -138,7 +146,7 @@ static int check_room(const struct drbd_conf *c, bool reserve, struct ferry_dead
 	if (r < 0 || seen.state == GATE_OPEN)
 		return r;
 	if (seen.sectors > 0 && seen.sectors < gates.g[0].sectors)
-		return 0;	/* it has grown: stamp_follow() checks that */
+		return 0; /* it has grown: stamp_follow() checks that */
 	return stamp_check_room(c->minors[0], reserve, d, e);
 }
 
@@ -148,18 +156,22 @@ int gate_open(const struct gate_opts *o, struct ferry_error *e)
 	struct drbd_conf c;
 	int r = drbd_state_now(o->resource, o->deadline, &s, e);
 
-	/* If the resource is up, its configuration is not needed, and reading it would lengthen the guest's pause. */
+	/* If the resource is up, its configuration is not needed, and reading it would lengthen the
+	 * guest's pause. */
 	if (r == 0 && !s.exists)
 		r = drbd_conf_load(o->resource, o->deadline, &c, e);
 	if (r == 0)
 		r = promote_again(o, &s, e);
 	if (r < 0)
 		return r;
-	/* Check the role first: DRBD 9 with auto-promote would promote itself when its device is opened. */
+	/* Check the role first: DRBD 9 with auto-promote would promote itself when its device is
+	 * opened. */
 	if (s.role != DRBD_PRIMARY || !drbd_all_uptodate(&s))
 		return error_set(e, OCF_ERR_GENERIC, EROFS,
-				 "the gate of '%s' stays closed: DRBD is %s%s here; promote it first", o->resource,
-				 drbd_role_name(s.role), s.role == DRBD_PRIMARY ? " with a disk that is not UpToDate" : "");
+				 "the gate of '%s' stays closed: DRBD is %s%s here; promote it "
+				 "first",
+				 o->resource, drbd_role_name(s.role),
+				 s.role == DRBD_PRIMARY ? " with a disk that is not UpToDate" : "");
 	drbd_conf_as_up(&s, &c);
 	r = check_room(&c, true, o->deadline, e);
 	if (r == 0)
@@ -171,10 +183,14 @@ int gate_open(const struct gate_opts *o, struct ferry_error *e)
 	return r;
 }
 
-/* Pause a guest that could still write, and keep its memory, so that the gate can close under it. */
+/* Pause a guest that could still write, and keep its memory, so that the gate can close under it.
+ */
 static int hold_guest(const struct gate_opts *o, struct ferry_error *e)
 {
-	struct guest_where w = { .resource = o->resource, .stamp_minor = -1, .node = o->node, .deadline = o->deadline };
+	struct guest_where w = { .resource = o->resource,
+				 .stamp_minor = -1,
+				 .node = o->node,
+				 .deadline = o->deadline };
 	struct virt_conn *c = NULL;
 	struct virt_dom *dom = NULL;
 	pid_t pid = proc_find_qemu(o->domain, NULL);
@@ -184,19 +200,21 @@ static int hold_guest(const struct gate_opts *o, struct ferry_error *e)
 	if (pid == 0)
 		return 0;
 	if (pid < 0)
-		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s", strerror(-pid));
+		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s",
+				 strerror(-pid));
 	r = virt_open_here(o->hypervisor, o->deadline, &c, e);
 	if (r == 0)
 		r = virt_lookup(c, o->domain, &dom, e);
 	if (r == 0 && !dom)
 		r = error_set(e, OCF_ERR_GENERIC, EBUSY, "libvirt does not know it");
-	if (r == 0 && drbd_conf_load(o->resource, o->deadline, &conf, NULL) == 0 && conf.nvolumes > 0)
+	if (r == 0 && drbd_conf_load(o->resource, o->deadline, &conf, NULL) == 0 &&
+	    conf.nvolumes > 0)
 		w.stamp_minor = conf.minors[0];
 	if (r == 0)
 		r = guest_hold(dom, &w, e);
 	if (r < 0)
-		error_context(e, "QEMU process %d of '%s' can still write through the gate of '%s'", (int)pid,
-			      o->domain, o->resource);
+		error_context(e, "QEMU process %d of '%s' can still write through the gate of '%s'",
+			      (int)pid, o->domain, o->resource);
 	virt_dom_free(dom);
 	virt_close(c);
 	return r;
@@ -225,9 +243,11 @@ static void try_hold_guest(const struct gate_opts *o)
 		log_warning("%s; closing the gate of '%s' anyway", why.text, o->resource);
 }
 
-/* What is left to close? *ret_open: writes can still pass. *ret_left: a closed device is suspended, or has the table of an interrupted start loaded
- * beside its own, which holds DRBD's device as well. */
-static int what_is_left(const struct gates *gates, bool *ret_open, bool *ret_left, struct ferry_error *e)
+/* What is left to close? *ret_open: writes can still pass. *ret_left: a closed device is suspended,
+ * or has the table of an interrupted start loaded beside its own, which holds DRBD's device as
+ * well. */
+static int what_is_left(const struct gates *gates, bool *ret_open, bool *ret_left,
+			struct ferry_error *e)
 {
 	struct dm_seen seen;
 
@@ -264,8 +284,12 @@ int gate_shut(const struct gate_opts *o, struct ferry_error *e)
 
 int gate_close(const struct gate_opts *o, struct ferry_error *e)
 {
-	const struct vm_opts vm = { .domain = o->domain, .gate = o->resource, .hypervisor = o->hypervisor,
-				    .node = o->node, .transport = "tls", .deadline = o->deadline };
+	const struct vm_opts vm = { .domain = o->domain,
+				    .gate = o->resource,
+				    .hypervisor = o->hypervisor,
+				    .node = o->node,
+				    .transport = "tls",
+				    .deadline = o->deadline };
 	const struct disk_opts disk = { .resource = o->resource, .deadline = o->deadline };
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct gates gates = { .n = 0 };
@@ -274,14 +298,16 @@ int gate_close(const struct gate_opts *o, struct ferry_error *e)
 
 	/* A kernel without device-mapper has no gate. */
 	if (r < 0)
-		return why.code == OCF_ERR_INSTALLED ? 0 : error_set(e, why.code, -r, "%s", why.text);
+		return why.code == OCF_ERR_INSTALLED ? 0
+						     : error_set(e, why.code, -r, "%s", why.text);
 	r = what_is_left(&gates, &open, &left, e);
-	/* This is the last moment at which this node can write the certificate that a dead mover left unwritten. A guest that is still here needs
-	 * none. */
+	/* This is the last moment at which this node can write the certificate that a dead mover
+	 * left unwritten. A guest that is still here needs none. */
 	if (r == 0 && open && o->domain)
 		r = vm_settle(o->domain, &vm, e);
 	if (r < 0 && r != -EBUSY && open && o->domain && proc_find_qemu(o->domain, NULL) > 0) {
-		log_warning("the gate of '%s' is closed all the same: %s", o->resource, e ? e->text : "a move is not settled");
+		log_warning("the gate of '%s' is closed all the same: %s", o->resource,
+			    e ? e->text : "a move is not settled");
 		error_clear(e);
 		r = 0;
 	}
@@ -291,8 +317,8 @@ int gate_close(const struct gate_opts *o, struct ferry_error *e)
 		r = gate_shut(o, e);
 	if (r == 0)
 		handoff_file_end(HANDOFF_GATE, o->resource);
-	/* Pacemaker may have found the gate open after the hand-off, without knowing that the disk was promoted for it: nobody else would demote the
-	 * disk. */
+	/* Pacemaker may have found the gate open after the hand-off, without knowing that the disk
+	 * was promoted for it: nobody else would demote the disk. */
 	if (r == 0 && disk_give_back(&disk, &why) < 0)
 		log_warning("%s", why.text);
 	return r;

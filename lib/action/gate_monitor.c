@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The gate's monitor (declared in gate_action.h). Only the tables decide whether the gate runs; all else can at most make it "degraded". */
+/* The gate's monitor (declared in gate_action.h). Only the tables decide whether the gate runs; all
+ * else can at most make it "degraded". */
 #include <errno.h>
 
 #include "lib/action/gate_action.h"
@@ -11,10 +12,10 @@
 #include "lib/edge/proc.h"
 #include "lib/model/ocf.h"
 
-#define ASK_MS 5000	/* for the controller's answer */
+#define ASK_MS 5000 /* for the controller's answer */
 
-/* Has Pacemaker promoted the disk again, after a probe told it of the demotion? It still believes this gate open, so only a monitor that reports the
- * gate closed gets it opened again. */
+/* Has Pacemaker promoted the disk again, after a probe told it of the demotion? It still believes
+ * this gate open, so only a monitor that reports the gate closed gets it opened again. */
 static bool promoted_since(const struct gate_opts *o)
 {
 	struct drbd_state s;
@@ -24,7 +25,8 @@ static bool promoted_since(const struct gate_opts *o)
 }
 
 /* *ret_code: what the tables say. *ret_outgrown: a volume has grown beyond its open gate. */
-static int look_at_tables(const struct gate_opts *o, int *ret_code, bool *ret_outgrown, struct ferry_error *e)
+static int look_at_tables(const struct gate_opts *o, int *ret_code, bool *ret_outgrown,
+			  struct ferry_error *e)
 {
 	struct dm_gate gates[DRBD_MAX_VOLUMES];
 	unsigned int n = 0, open = 0;
@@ -41,21 +43,23 @@ static int look_at_tables(const struct gate_opts *o, int *ret_code, bool *ret_ou
 			return r;
 		code = gate_monitor_code(seen.state);
 		if (code == OCF_ERR_GENERIC)
-			return error_set(e, OCF_ERR_GENERIC, EIO, "the gate %s is %s%s%s", gates[i].name,
-					 gate_state_name(seen.state), seen.why[0] ? ": " : "", seen.why);
+			return error_set(e, OCF_ERR_GENERIC, EIO, "the gate %s is %s%s%s",
+					 gates[i].name, gate_state_name(seen.state),
+					 seen.why[0] ? ": " : "", seen.why);
 		open += code == OCF_SUCCESS;
 		*ret_outgrown |= gate_outgrown(&gates[i], &seen);
 		if (code == OCF_NOT_RUNNING)
 			*ret_code = code;
 	}
 	if (r == 0 && open > 0 && open < n)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "only %u of the %u gates of '%s' are open", open, n,
-				 o->resource);
+		return error_set(e, OCF_ERR_GENERIC, EIO,
+				 "only %u of the %u gates of '%s' are open", open, n, o->resource);
 	return r;
 }
 
-/* Pacemaker believes a probe's answer, so the record of the hand-off ends. But a gate that was opened ahead of Pacemaker for a guest that is here is
- * reported as stopped: the guest may still be waiting for the gate's start to resume it. */
+/* Pacemaker believes a probe's answer, so the record of the hand-off ends. But a gate that was
+ * opened ahead of Pacemaker for a guest that is here is reported as stopped: the guest may still be
+ * waiting for the gate's start to resume it. */
 static void tell_probe(const struct gate_opts *o, int *ret_code)
 {
 	enum handoff h = handoff_file_read(HANDOFF_GATE, o->resource, NULL);
@@ -66,7 +70,8 @@ static void tell_probe(const struct gate_opts *o, int *ret_code)
 		handoff_file_end(HANDOFF_GATE, o->resource);
 }
 
-/* An administrator has resized the volumes. The guest would run on without this, but could not be moved. */
+/* An administrator has resized the volumes. The guest would run on without this, but could not be
+ * moved. */
 static void follow_size(const struct gate_opts *o, int *ret_code, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -81,31 +86,39 @@ static void follow_size(const struct gate_opts *o, int *ret_code, struct ferry_e
 	if (r == 0)
 		return;
 	*ret_code = OCF_DEGRADED;
-	error_set(e, OCF_DEGRADED, 0, "the volumes of '%s' have grown, and stamp and gates cannot follow: %s", o->resource, why.text);
+	error_set(e, OCF_DEGRADED, 0,
+		  "the volumes of '%s' have grown, and stamp and gates cannot follow: %s",
+		  o->resource, why.text);
 }
 
 /*
- * The guest has left, but its migrate_to has failed, so Pacemaker has blocked it and it stays paused. Only this monitor can say so: Pacemaker keeps no exit
- * reason of a migrate_to, and has cancelled the guest's own monitor. It shows 128 characters of a reason.
+ * The guest has left, but its migrate_to has failed, so Pacemaker has blocked it and it stays
+ * paused. Only this monitor can say so: Pacemaker keeps no exit reason of a migrate_to, and has
+ * cancelled the guest's own monitor. It shows 128 characters of a reason.
  */
 static void tell_stranded(const struct gate_opts *o, int *ret_code, struct ferry_error *e)
 {
 	bool idle = false;
 	struct move m;
 
-	if (move_file_read(o->domain, &m, NULL) < 0 || m.phase == MOVE_NONE || proc_find_qemu(o->domain, NULL) != 0 ||
+	if (move_file_read(o->domain, &m, NULL) < 0 || m.phase == MOVE_NONE ||
+	    proc_find_qemu(o->domain, NULL) != 0 ||
 	    cluster_idle(deadline_min(o->deadline, ASK_MS), &idle, NULL) < 0 || !idle)
 		return;
-	if (move_file_read(o->domain, &m, NULL) < 0 || m.phase == MOVE_NONE)	/* the move has just ended well */
+	if (move_file_read(o->domain, &m, NULL) < 0 ||
+	    m.phase == MOVE_NONE) /* the move has just ended well */
 		return;
 	*ret_code = OCF_DEGRADED;
-	error_set(e, OCF_DEGRADED, 0, "'%s' does not run: its move to %s failed after it left; to go on: crm resource clear, then refresh, of its resource",
+	error_set(e, OCF_DEGRADED, 0,
+		  "'%s' does not run: its move to %s failed after it left; to go on: crm resource "
+		  "clear, then refresh, of its resource",
 		  o->domain, m.target);
 }
 
 int gate_monitor(const struct gate_opts *o, int *ret_code, struct ferry_error *e)
 {
-	bool outgrown, fresh, gave = handoff_file_read(HANDOFF_GATE, o->resource, &fresh) == HANDOFF_GAVE;
+	bool outgrown, fresh,
+		gave = handoff_file_read(HANDOFF_GATE, o->resource, &fresh) == HANDOFF_GAVE;
 	int r = look_at_tables(o, ret_code, &outgrown, e);
 
 	if (r == 0 && o->probe)
@@ -116,8 +129,9 @@ int gate_monitor(const struct gate_opts *o, int *ret_code, struct ferry_error *e
 		tell_stranded(o, ret_code, e);
 	if (o->probe || (r == 0 && *ret_code != OCF_NOT_RUNNING))
 		return r;
-	/* Until Pacemaker's own stop arrives, a gate that was closed ahead of it is reported as running. The record may have come or gone while the
-	 * tables were read, so either reading of it counts. */
+	/* Until Pacemaker's own stop arrives, a gate that was closed ahead of it is reported as
+	 * running. The record may have come or gone while the tables were read, so either reading
+	 * of it counts. */
 	if (!gave)
 		gave = handoff_file_read(HANDOFF_GATE, o->resource, &fresh) == HANDOFF_GAVE;
 	if (!gave || (!fresh && promoted_since(o)))
@@ -125,6 +139,9 @@ int gate_monitor(const struct gate_opts *o, int *ret_code, struct ferry_error *e
 	*ret_code = fresh ? OCF_SUCCESS : OCF_DEGRADED;
 	error_clear(e);
 	if (!fresh)
-		error_set(e, OCF_DEGRADED, 0, "the gate of '%s' was closed for a move, and Pacemaker has not confirmed that yet", o->resource);
+		error_set(e, OCF_DEGRADED, 0,
+			  "the gate of '%s' was closed for a move, and Pacemaker has not confirmed "
+			  "that yet",
+			  o->resource);
 	return 0;
 }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Follows a volume that has grown (drbdadm resize), with or without a running guest. The stamp is looked for at the end of DRBD's device, which has moved;
- * the gate's old length still tells where the stamp is. So the stamp is moved first, then the gate is lengthened. Gate start and gate monitor do both.
+ * Follows a volume that has grown (drbdadm resize), with or without a running guest. The stamp is
+ * looked for at the end of DRBD's device, which has moved; the gate's old length still tells where
+ * the stamp is. So the stamp is moved first, then the gate is lengthened. Gate start and gate
+ * monitor do both.
  */
 #include "lib/action/gate_action.h"
 
@@ -36,7 +38,8 @@ static bool has_followed(const struct drbd_conf *c, uint64_t from, struct ferry_
 	       stamp_peek(disk, from + STAMP_AREA, d, &old, &s, NULL) == 0 && old != STAMP_VALID;
 }
 
-int gate_follow(const struct drbd_conf *c, bool primary, struct ferry_deadline d, struct ferry_error *e)
+int gate_follow(const struct drbd_conf *c, bool primary, struct ferry_deadline d,
+		struct ferry_error *e)
 {
 	struct dm_gate gates[DRBD_MAX_VOLUMES];
 	struct dm_seen seen;
@@ -45,7 +48,8 @@ int gate_follow(const struct drbd_conf *c, bool primary, struct ferry_deadline d
 
 	for (unsigned int i = 0; r == 0 && i < n; i++) {
 		r = dm_gate_look(&gates[i], &seen, e);
-		if (r < 0 || seen.sectors == 0 || seen.sectors >= gates[i].sectors || (!primary && (seen.state != GATE_CLOSED || seen.open_count > 0)))
+		if (r < 0 || seen.sectors == 0 || seen.sectors >= gates[i].sectors ||
+		    (!primary && (seen.state != GATE_CLOSED || seen.open_count > 0)))
 			continue;
 		if (gates[i].volume == 0 && !primary && !has_followed(c, seen.sectors * 512, d))
 			return 0;
@@ -54,7 +58,8 @@ int gate_follow(const struct drbd_conf *c, bool primary, struct ferry_deadline d
 		if (r == 0)
 			r = dm_gate_lengthen(&gates[i], d, e);
 		if (r == 0)
-			step("gate-grown", "%s: from %" PRIu64 " to %" PRIu64 " sectors", gates[i].name, seen.sectors, gates[i].sectors);
+			step("gate-grown", "%s: from %" PRIu64 " to %" PRIu64 " sectors",
+			     gates[i].name, seen.sectors, gates[i].sectors);
 	}
 	return r;
 }

@@ -28,11 +28,12 @@ const char *gate_status_detail(const struct dm_seen *seen)
 {
 	if (seen->state == GATE_FOREIGN)
 		return seen->why;
-	/* A device without a table counts as closed, because nothing passes, and as suspended, because
-	 * it needs a table and a resume. */
+	/* A device without a table counts as closed, because nothing passes, and as suspended,
+	 * because it needs a table and a resume. */
 	if (seen->state == GATE_CLOSED_SUSPENDED && seen->sectors == 0)
 		return "closed, without a table";
-	return strcmp(gate_status_word(seen->state), "half") == 0 ? gate_state_name(seen->state) : "";
+	return strcmp(gate_status_word(seen->state), "half") == 0 ? gate_state_name(seen->state)
+								  : "";
 }
 
 static int look(struct gate_volume *v, struct ferry_error *e)

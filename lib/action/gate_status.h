@@ -8,15 +8,15 @@
 #include "lib/model/drbd_events.h"
 
 struct gate_volume {
-	struct dm_gate gate;		/* only name and volume are set */
+	struct dm_gate gate; /* only name and volume are set */
 	struct dm_seen seen;
-	char below[64];			/* path of the device that it leads to; "" if it leads nowhere */
-	uint64_t below_sectors;		/* 0 if the kernel does not say */
-	char holder[200];		/* who has it open, as text; "" if nobody has */
+	char below[64]; /* path of the device that it leads to; "" if it leads nowhere */
+	uint64_t below_sectors; /* 0 if the kernel does not say */
+	char holder[200]; /* who has it open, as text; "" if nobody has */
 };
 
-/* List the existing gates by volume number; there may be none. Does not ask DRBD. RET_VOLUMES has room
- * for DRBD_MAX_VOLUMES. */
+/* List the existing gates by volume number; there may be none. Does not ask DRBD. RET_VOLUMES has
+ * room for DRBD_MAX_VOLUMES. */
 int gate_status(const struct gate_opts *o, struct gate_volume *ret_volumes, unsigned int *ret_n,
 		struct ferry_error *e);
 /* One word: "open", "closed", "half", "foreign" or "absent". */

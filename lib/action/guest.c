@@ -28,8 +28,8 @@ int guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_d
 	return r;
 }
 
-int guest_reserve_again(struct virt_conn *c, const struct virt_info *info, const char *xml, struct virt_dom **ret_dom,
-			struct ferry_error *e)
+int guest_reserve_again(struct virt_conn *c, const struct virt_info *info, const char *xml,
+			struct virt_dom **ret_dom, struct ferry_error *e)
 {
 	static const struct mark reserved = { .state = MARK_RESERVED };
 	ferry_autofree char *marked = NULL;
@@ -41,7 +41,8 @@ int guest_reserve_again(struct virt_conn *c, const struct virt_info *info, const
 	}
 	r = virt_lookup(c, info->name, ret_dom, e);
 	if (r == 0 && !*ret_dom)
-		r = error_set(e, OCF_ERR_GENERIC, ENOENT, "the definition of '%s' has gone", info->name);
+		r = error_set(e, OCF_ERR_GENERIC, ENOENT, "the definition of '%s' has gone",
+			      info->name);
 	if (r == 0)
 		r = virt_start_defined_paused(*ret_dom, e);
 	return r < 0 ? r : virt_set_mark(*ret_dom, &reserved, e);
@@ -71,22 +72,28 @@ static int boot_instead(struct virt_conn *c, struct virt_dom *dom, const struct 
 	return r;
 }
 
-/* The last run ended with its memory saved, and this guest would boot without that memory. Is that allowed? */
-static int boots_unrestored(const struct virt_info *info, const struct guest_where *w, const struct stamp *s, struct ferry_error *e)
+/* The last run ended with its memory saved, and this guest would boot without that memory. Is that
+ * allowed? */
+static int boots_unrestored(const struct virt_info *info, const struct guest_where *w,
+			    const struct stamp *s, struct ferry_error *e)
 {
 	if (w->plan.stale_fails)
 		return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "on_stale='fail': the memory of '%s' was saved on %s in %s (checkpoint %s) and was not restored here: start it where that is, or give it up with: on_stale=boot",
+				 "on_stale='fail': the memory of '%s' was saved on %s in %s "
+				 "(checkpoint %s) and was not restored here: start it where that "
+				 "is, or give it up with: on_stale=boot",
 				 info->name, s->node, s->checkpoint.store, s->checkpoint.id);
-	log_warning("%s: its memory was saved on %s in %s (checkpoint %s) and was not restored here: booting from the disk",
+	log_warning("%s: its memory was saved on %s in %s (checkpoint %s) and was not restored "
+		    "here: booting from the disk",
 		    info->name, s->node, s->checkpoint.store, s->checkpoint.id);
 	return 0;
 }
 
 /*
- * Same epoch, but no certificate, which only the source could have written: this copy can never run. Boot from the disk, unless the original may still be on the
- * source. It is not if that node is gone; nor if this copy was restored, because that start had searched all nodes first, and the stamp tells of no
- * saved original. (A fenced source may be back by then.)
+ * Same epoch, but no certificate, which only the source could have written: this copy can never
+ * run. Boot from the disk, unless the original may still be on the source. It is not if that node
+ * is gone; nor if this copy was restored, because that start had searched all nodes first, and the
+ * stamp tells of no saved original. (A fenced source may be back by then.)
  */
 static int undecided(struct virt_conn *c, struct virt_dom *dom, const struct virt_info *info,
 		     const struct guest_where *w, const struct stamp *s, struct ferry_error *e)
@@ -98,12 +105,15 @@ static int undecided(struct virt_conn *c, struct virt_dom *dom, const struct vir
 	if (r < 0)
 		return r;
 	if (searched || (info->mark.source[0] && !cluster_has(&view, info->mark.source))) {
-		log_warning("%s: the source %s of the waiting copy has lost the guest, and never certified the copy: booting from the disk",
+		log_warning("%s: the source %s of the waiting copy has lost the guest, and never "
+			    "certified the copy: booting from the disk",
 			    info->name, info->mark.source);
 		return boot_instead(c, dom, info, w, s->epoch, e);
 	}
 	return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "this copy may be stale; to give it up: ferry-vm discard --domain '%s' --yes; look for the guest on %s first. It stays paused, because its move %.8s has no hand-over certificate on this disk",
+			 "this copy may be stale; to give it up: ferry-vm discard --domain '%s' "
+			 "--yes; look for the guest on %s first. It stays paused, because its move "
+			 "%.8s has no hand-over certificate on this disk",
 			 info->name, info->mark.source, info->mark.move);
 }
 
@@ -120,11 +130,11 @@ static int act(struct virt_conn *c, struct virt_dom *dom, const struct virt_info
 		/* If a reply was lost, another copy may have the same claim: make a new one. */
 		return guest_claim_again(dom, info, w, s, e);
 	case VERDICT_BOOT_UNCLAIMED:
-		log_warning("%s: a certified copy (move %.8s to %s) was never claimed and was found on no node: booting from the disk",
+		log_warning("%s: a certified copy (move %.8s to %s) was never claimed and was "
+			    "found on no node: booting from the disk",
 			    info->name, s->cert.move, s->cert.to);
 		return guest_claim_and_run(dom, info, w, disk_epoch, e);
-	case VERDICT_BOOT:
-	{
+	case VERDICT_BOOT: {
 		int r = s && s->saved ? boots_unrestored(info, w, s, e) : 0;
 
 		return r < 0 ? r : guest_claim_and_run(dom, info, w, disk_epoch, e);
@@ -135,12 +145,21 @@ static int act(struct virt_conn *c, struct virt_dom *dom, const struct virt_info
 	case VERDICT_STALE:
 		if (s && s->certified)
 			return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-					 "the copy of '%s' that waits here (move %.8s) is not the heir: the disk's certificate names move %.8s to %s; bring that copy here, or give this one up with: ferry-vm discard --domain '%s' --yes",
-					 info->name, info->mark.move, s->cert.move, s->cert.to, info->name);
+					 "the copy of '%s' that waits here (move %.8s) is not the "
+					 "heir: the disk's certificate names move %.8s to %s; "
+					 "bring that copy here, or give this one up with: ferry-vm "
+					 "discard --domain '%s' --yes",
+					 info->name, info->mark.move, s->cert.move, s->cert.to,
+					 info->name);
 		if (w->plan.id[0] && w->plan.stale_fails)
 			return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-					 "on_stale='fail': the memory of '%s' that was restored from %s (epoch %llu) is older than its disk (epoch %llu), and stays paused; give it up with: ferry-vm discard --domain '%s' --store %s --yes, or boot instead with on_stale=boot",
-					 info->name, w->plan.store, (unsigned long long)info->mark.epoch,
+					 "on_stale='fail': the memory of '%s' that was restored "
+					 "from %s (epoch %llu) is older than its disk (epoch "
+					 "%llu), and stays paused; give it up with: ferry-vm "
+					 "discard --domain '%s' --store %s --yes, or boot instead "
+					 "with on_stale=boot",
+					 info->name, w->plan.store,
+					 (unsigned long long)info->mark.epoch,
 					 (unsigned long long)disk_epoch, info->name, w->plan.store);
 		if (s && s->saved) {
 			int r = boots_unrestored(info, w, s, e);
@@ -153,14 +172,18 @@ static int act(struct virt_conn *c, struct virt_dom *dom, const struct virt_info
 		return undecided(c, dom, info, w, s, e);
 	case VERDICT_OLD_DISK:
 		return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "the disk of '%s' (epoch %llu) is older than the memory that waits here (epoch %llu): it stays paused; find the newer replica of '%s' and connect it",
+				 "the disk of '%s' (epoch %llu) is older than the memory that "
+				 "waits here (epoch %llu): it stays paused; find the newer replica "
+				 "of '%s' and connect it",
 				 info->name, (unsigned long long)disk_epoch,
 				 (unsigned long long)info->mark.epoch, w->resource);
 	case VERDICT_FOREIGN:
 		break;
 	}
 	return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "'%s' is not let run: its mark (%s) and the stamp of '%s' (guest '%s', uuid %s) do not belong together; was it started outside Ferry, or is the resource another guest's?",
+			 "'%s' is not let run: its mark (%s) and the stamp of '%s' (guest '%s', "
+			 "uuid %s) do not belong together; was it started outside Ferry, or is the "
+			 "resource another guest's?",
 			 info->name, mark_state_name(info->mark.state), w->resource,
 			 s ? s->domain : "none", s ? s->uuid : "none");
 }
@@ -210,12 +233,14 @@ int guest_let_run(struct virt_conn *c, struct virt_dom *dom, const struct guest_
 			return r;
 	}
 	if (info.run == VIRT_RUNNING && v == VERDICT_RUN_ORIGINAL)
-		return info.mark.state == MARK_RUNNING ?
-			0 : guest_run_claimed(dom, &info, info.mark.epoch, info.mark.nonce, e);
+		return info.mark.state == MARK_RUNNING
+			       ? 0
+			       : guest_run_claimed(dom, &info, info.mark.epoch, info.mark.nonce, e);
 	step("verdict", "%s: %s", info.name, verdict_name(v));
 	if (info.run == VIRT_RUNNING && v != VERDICT_RUN_CLAIMED)
 		return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "'%s' runs here although it is not entitled to (%s): it was let run outside Ferry; pause or end it",
+				 "'%s' runs here although it is not entitled to (%s): it was let "
+				 "run outside Ferry; pause or end it",
 				 info.name, verdict_name(v));
 	if (ret_verdict)
 		*ret_verdict = v;

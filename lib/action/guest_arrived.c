@@ -14,6 +14,9 @@ void guest_tell_arrival(struct virt_dom *dom, unsigned int limit_ms)
 	ms = virt_arrived_after(dom);
 	if (ms < 0)
 		return;
-	step("stood-still", "%s: %lld ms, migration_downtime %u ms", info.name, (long long)ms, limit_ms);
-	log_info("%s stood still for %lld ms until all of its memory was here; migration_downtime is %u ms", info.name, (long long)ms, limit_ms);
+	step("stood-still", "%s: %lld ms, migration_downtime %u ms", info.name, (long long)ms,
+	     limit_ms);
+	log_info("%s stood still for %lld ms until all of its memory was here; migration_downtime "
+		 "is %u ms",
+		 info.name, (long long)ms, limit_ms);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest's run begins: its claim is written to the stamp, then its virtual CPUs are started, unless they run already. */
+/* A guest's run begins: its claim is written to the stamp, then its virtual CPUs are started,
+ * unless they run already. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -33,7 +34,8 @@ int guest_run_claimed(struct virt_dom *dom, const struct virt_info *info, uint64
 	int r;
 
 	/* Its user's pause outlasts the move. */
-	m.user_paused = info->mark.state == MARK_HELD ? info->mark.user_paused : virt_paused_by_user(info);
+	m.user_paused =
+		info->mark.state == MARK_HELD ? info->mark.user_paused : virt_paused_by_user(info);
 	if (m.user_paused) {
 		step("left-paused", "%s", info->name);
 	} else if (info->run != VIRT_RUNNING) {
@@ -66,8 +68,8 @@ int guest_claim_again(struct virt_dom *dom, const struct virt_info *info,
 		      const struct guest_where *w, const struct stamp *s, struct ferry_error *e)
 {
 	struct virt_info original = *info;
-	/* Before the mark advances, bring the stamp's file beside the disk up to date: a file that is two runs behind
-	 * would speak against this memory. */
+	/* Before the mark advances, bring the stamp's file beside the disk up to date: a file that
+	 * is two runs behind would speak against this memory. */
 	int r = w->shared ? shared_stamp_catch_up(w->shared, s, w->deadline, e) : 0;
 
 	original.mark = mark_held_run(s->epoch, info->mark.claim);
@@ -75,12 +77,13 @@ int guest_claim_again(struct virt_dom *dom, const struct virt_info *info,
 	return r < 0 ? r : guest_claim_and_run(dom, &original, w, s->epoch, e);
 }
 
-int guest_check_runs_here(struct virt_dom *dom, const struct virt_info *info, const struct guest_where *w,
-			  const struct stamp *s, struct ferry_error *e)
+int guest_check_runs_here(struct virt_dom *dom, const struct virt_info *info,
+			  const struct guest_where *w, const struct stamp *s, struct ferry_error *e)
 {
 	struct mark m = info->mark;
 
-	if (m.state != MARK_RUNNING || strcmp(s->node, w->node) == 0 || w->shared)	/* there libvirt resumes it where it arrives */
+	if (m.state != MARK_RUNNING || strcmp(s->node, w->node) == 0 ||
+	    w->shared) /* there libvirt resumes it where it arrives */
 		return 0;
 	if (info->run == VIRT_RUNNING)
 		virt_suspend(dom, NULL);
@@ -88,7 +91,9 @@ int guest_check_runs_here(struct virt_dom *dom, const struct virt_info *info, co
 	if (nonce_make(m.nonce, NULL) == 0 && virt_set_mark(dom, &m, NULL) == 0)
 		step("disinherited", "%s", info->name);
 	return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "'%s' (%s here) was last let run on %s and did not come here by Ferry: a copy there may have run on since, so this one is not let run; give it up with: ferry-vm discard --domain '%s' --yes",
+			 "'%s' (%s here) was last let run on %s and did not come here by Ferry: a "
+			 "copy there may have run on since, so this one is not let run; give it up "
+			 "with: ferry-vm discard --domain '%s' --yes",
 			 info->name, virt_run_name(info->run), s->node, info->name);
 }
 
@@ -107,8 +112,8 @@ int guest_confirm_here(struct virt_dom *dom, const struct guest_where *w, struct
 	v = verdict_of(&info.mark, info.uuid, there ? &s : NULL);
 	if (v != VERDICT_RUN_ORIGINAL && v != VERDICT_RUN_CLAIMED)
 		return error_set(e, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "'%s' is here, but the stamp of '%s' is not its own (%s)", info.name,
-				 w->resource, verdict_name(v));
+				 "'%s' is here, but the stamp of '%s' is not its own (%s)",
+				 info.name, w->resource, verdict_name(v));
 	r = guest_check_runs_here(dom, &info, w, &s, e);
 	return r < 0 ? r : guest_claim_and_run(dom, &info, w, s.epoch, e);
 }
@@ -121,8 +126,10 @@ int guest_enrol(struct virt_dom *dom, const struct guest_where *w, struct ferry_
 	struct stamp s = { .epoch = 0 };
 	int r = virt_look(dom, &info, e);
 
-	/* A paused guest may be a copy that a failed move has left: it must not get a new right to this disk. */
-	if (r < 0 || info.run != VIRT_RUNNING || info.mark.state == MARK_HELD || info.mark.state == MARK_RESERVED)
+	/* A paused guest may be a copy that a failed move has left: it must not get a new right to
+	 * this disk. */
+	if (r < 0 || info.run != VIRT_RUNNING || info.mark.state == MARK_HELD ||
+	    info.mark.state == MARK_RESERVED)
 		return r;
 	r = guest_read_stamp(w, &info.mark, &there, &s, e);
 	if (r < 0 || (there && verdict_of(&info.mark, info.uuid, &s) == VERDICT_RUN_ORIGINAL))

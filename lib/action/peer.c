@@ -8,7 +8,8 @@
 #include "lib/base/log.h"
 #include "lib/edge/bounded.h"
 
-#define SAVED_S 5	/* for the search for saved memory: its directory may be on a file server that hangs */
+#define SAVED_S \
+	5 /* for the search for saved memory: its directory may be on a file server that hangs */
 
 struct question {
 	const struct vm_opts *o;
@@ -89,6 +90,8 @@ int peer_ask(const struct vm_opts *o, const char *node, const char *domain, stru
 	if (saved && a.looked)
 		*saved = a.saved;
 	else if (saved && a.info.run == VIRT_OFF)
-		log_warning("whether memory of %s was saved on %s is not known: its directory there does not answer", domain, node);
+		log_warning("whether memory of %s was saved on %s is not known: its directory "
+			    "there does not answer",
+			    domain, node);
 	return 0;
 }

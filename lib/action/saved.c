@@ -28,7 +28,8 @@ static int look_in(struct virt_conn *c, const char *dir, const char *domain, con
 	return r;
 }
 
-void saved_look(struct virt_conn *c, const struct vm_opts *o, const char *node, const char *domain, struct saved *s)
+void saved_look(struct virt_conn *c, const struct vm_opts *o, const char *node, const char *domain,
+		struct saved *s)
 {
 	struct store_name dirs[CHECKPOINT_DIRS];
 	int n = vm_checkpoint_dirs(o, dirs, NULL);
@@ -39,7 +40,8 @@ void saved_look(struct virt_conn *c, const struct vm_opts *o, const char *node, 
 		int r = look_in(c, dirs[i].dir, domain, s->uuid, o->deadline, &m, &why);
 
 		if (r < 0 && r != -ENOENT)
-			log_warning("whether memory of %s was saved on %s is not known: %s", domain, node, why.text);
+			log_warning("whether memory of %s was saved on %s is not known: %s", domain,
+				    node, why.text);
 		if (r == 0 && (!s->there || manifest_rather(&m, &s->m, s->uuid))) {
 			s->there = true;
 			s->m = m;
@@ -57,21 +59,25 @@ void saved_ask(const struct vm_ctx *v, struct saved *s)
 	struct ferry_error why = FERRY_ERROR_INIT;
 	size_t n = 0;
 
-	if (!all || ferryd_run_who(v->domain, deadline_min(v->o->deadline, SAVED_ASK_MS), all, SAVED_HOLDERS_MAX, &n, &why) < 0)
-		log_info("%s: which nodes have copies of its memory is not known: %s", v->domain, all ? why.text : "out of memory");
+	if (!all || ferryd_run_who(v->domain, deadline_min(v->o->deadline, SAVED_ASK_MS), all,
+				   SAVED_HOLDERS_MAX, &n, &why) < 0)
+		log_info("%s: which nodes have copies of its memory is not known: %s", v->domain,
+			 all ? why.text : "out of memory");
 	for (size_t i = 0; i < n; i++) {
 		const struct held *h = &all[i].held;
 		struct manifest m = { .epoch = h->epoch, .made_ms = h->made_ms };
 
 		if (strcmp(all[i].node, v->o->node) == 0)
 			continue;
-		if (h->uuid[0] && strcmp(h->uuid, s->uuid) != 0)	/* another guest of this name */
+		if (h->uuid[0] && strcmp(h->uuid, s->uuid) != 0) /* another guest of this name */
 			continue;
 		memcpy(m.uuid, s->uuid, sizeof m.uuid);
 		if (s->there && strcmp(s->node, all[i].node) == 0 && strcmp(s->m.id, h->id) == 0)
 			s->by_ferryd = true;
-		/* Prefer what libvirt has found on that node: its signature was checked, which a ferryd cannot do. */
-		if (s->there && ((!s->told && strcmp(s->node, all[i].node) == 0) || !manifest_rather(&m, &s->m, s->uuid)))
+		/* Prefer what libvirt has found on that node: its signature was checked, which a
+		 * ferryd cannot do. */
+		if (s->there && ((!s->told && strcmp(s->node, all[i].node) == 0) ||
+				 !manifest_rather(&m, &s->m, s->uuid)))
 			continue;
 		s->there = s->told = s->by_ferryd = true;
 		s->m = m;
@@ -85,7 +91,8 @@ void saved_ask(const struct vm_ctx *v, struct saved *s)
 
 /* ---- is it worth fetching? ---- */
 
-static int peek(const struct vm_ctx *v, enum stamp_state *ret_state, struct stamp *ret_stamp, struct ferry_error *e)
+static int peek(const struct vm_ctx *v, enum stamp_state *ret_state, struct stamp *ret_stamp,
+		struct ferry_error *e)
 {
 	char disk[STORE_NAME_SIZE];
 	unsigned int block;
@@ -100,8 +107,8 @@ static int peek(const struct vm_ctx *v, enum stamp_state *ret_state, struct stam
 	return r < 0 ? r : stamp_peek(disk, bytes, v->o->deadline, ret_state, ret_stamp, e);
 }
 
-/* The mark that the guest would have once restored. If it had arrived by a move before it was saved, the manifest does not name that move: assume
- * the certified one. */
+/* The mark that the guest would have once restored. If it had arrived by a move before it was
+ * saved, the manifest does not name that move: assume the certified one. */
 static struct mark mark_in(const struct manifest *m, const struct stamp *s)
 {
 	struct mark k = vm_checkpoint_mark(m);
@@ -139,13 +146,19 @@ int saved_judge(const struct vm_ctx *v, const struct saved *s, struct ferry_erro
 	if (r < 0 || state != STAMP_VALID)
 		return r;
 	k = mark_in(&s->m, &stamp);
-	/* If only the ferryds know of it, judge by the epoch alone; the rest is checked once it is here. */
-	switch (!s->told ? verdict_of(&k, s->uuid, &stamp) : stamp.epoch > s->m.epoch ? VERDICT_STALE : VERDICT_RUN_ORIGINAL) {
+	/* If only the ferryds know of it, judge by the epoch alone; the rest is checked once it is
+	 * here. */
+	switch (!s->told		   ? verdict_of(&k, s->uuid, &stamp)
+		: stamp.epoch > s->m.epoch ? VERDICT_STALE
+					   : VERDICT_RUN_ORIGINAL) {
 	case VERDICT_STALE:
-		return error_set(e, OCF_ERR_GENERIC, ESTALE, "it is of run %llu, and the disk of run %llu", (unsigned long long)s->m.epoch,
-				 (unsigned long long)stamp.epoch);
+		return error_set(e, OCF_ERR_GENERIC, ESTALE,
+				 "it is of run %llu, and the disk of run %llu",
+				 (unsigned long long)s->m.epoch, (unsigned long long)stamp.epoch);
 	case VERDICT_UNDECIDED:
-		return error_set(e, OCF_ERR_GENERIC, ESTALE, "it arrived there in a move without a hand-over certificate, so it may be older than the disk");
+		return error_set(e, OCF_ERR_GENERIC, ESTALE,
+				 "it arrived there in a move without a hand-over certificate, so "
+				 "it may be older than the disk");
 	default:
 		return 0;
 	}

@@ -19,15 +19,18 @@
 #include "lib/model/ocf.h"
 
 #define RETRY_MS 1000
-#define SOLE_MS 60000		/* for the only copy: a transfer whose connection was cut may block its file here for so long */
+#define SOLE_MS \
+	60000 /* for the only copy: a transfer whose connection was cut may block its file here \
+		 for so long */
 #define FORGET_MS 5000
-#define FETCH_SHARE 3		/* a third of the start's time is reserved for what follows a failed fetch, ... */
-#define FETCH_MAX_MS 60000	/* ... at most this */
+#define FETCH_SHARE \
+	3 /* a third of the start's time is reserved for what follows a failed fetch, ... */
+#define FETCH_MAX_MS 60000 /* ... at most this */
 
 struct task {
 	const struct saved *s;
 	const struct way *way;
-	const char *id;		/* the copy's id on this node */
+	const char *id; /* the copy's id on this node */
 	struct ferry_deadline deadline;
 };
 
@@ -65,7 +68,8 @@ static bool has_left(const struct saved *s, struct ferry_deadline d)
 	return cluster_look(d, &view, NULL) == 0 && !cluster_has(&view, s->node);
 }
 
-static int copy_bounded(struct vm_ctx *v, const struct saved *s, const struct way *way, struct ferry_error *e)
+static int copy_bounded(struct vm_ctx *v, const struct saved *s, const struct way *way,
+			struct ferry_error *e)
 {
 	const struct store here = { STORE_DIRECTORY, s->dir };
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -87,12 +91,16 @@ bool saved_refused(int r)
 }
 
 /* Fetch a checkpoint from H, one of the nodes that have it, into DIR. */
-static int fetch_from(const struct vm_ctx *v, const struct ferryd_holder *h, const char *dir, struct ferry_error *e)
+static int fetch_from(const struct vm_ctx *v, const struct ferryd_holder *h, const char *dir,
+		      struct ferry_error *e)
 {
 	struct ferry_deadline d = deadline_keep(v->o->deadline, FETCH_SHARE, FETCH_MAX_MS);
 	char name[NAME_SIZE + NONCE_SIZE], timeout[24];
-	const char *const argv[] = { "ferry-xfer", "fetch", "--peer", h->node, "--name", name, "--area", "checkpoint", "--store", h->held.store, "--as", dir,
-				     "--silence", "5", "--patience", "10", "--timeout", timeout, NULL };
+	const char *const argv[] = { "ferry-xfer", "fetch",	  "--peer",	h->node,
+				     "--name",	   name,	  "--area",	"checkpoint",
+				     "--store",	   h->held.store, "--as",	dir,
+				     "--silence",  "5",		  "--patience", "10",
+				     "--timeout",  timeout,	  NULL };
 	struct run_result res = { .out = NULL };
 	int r;
 
@@ -112,10 +120,12 @@ int saved_by_ferryd(const struct vm_ctx *v, const char *id, struct ferry_error *
 	struct manifest had = { .chunks = NULL };
 	struct store_name dirs[CHECKPOINT_DIRS];
 	size_t n = 0;
-	int r = all ? vm_checkpoint_dirs(v->o, dirs, e) : error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	int r = all ? vm_checkpoint_dirs(v->o, dirs, e)
+		    : error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 
 	if (r > 0)
-		r = ferryd_run_who(v->domain, deadline_min(v->o->deadline, SAVED_ASK_MS), all, SAVED_HOLDERS_MAX, &n, e);
+		r = ferryd_run_who(v->domain, deadline_min(v->o->deadline, SAVED_ASK_MS), all,
+				   SAVED_HOLDERS_MAX, &n, e);
 	if (r == 0)
 		r = -ENOENT;
 	for (size_t i = 0; r < 0 && i < n; i++) {
@@ -123,8 +133,9 @@ int saved_by_ferryd(const struct vm_ctx *v, const char *id, struct ferry_error *
 
 		if (strcmp(all[i].node, v->o->node) == 0 || strcmp(all[i].held.id, id) != 0)
 			continue;
-		/* A complete checkpoint with that id here is damaged, or nobody would look for a copy: remove it. A partial
-		 * one is continued. One that is only unreadable or of a newer format stays. */
+		/* A complete checkpoint with that id here is damaged, or nobody would look for a
+		 * copy: remove it. A partial one is continued. One that is only unreadable or of a
+		 * newer format stays. */
 		error_clear(&why);
 		r = store_find(&here, v->domain, id, &had, &why);
 		manifest_clear(&had);
@@ -137,7 +148,8 @@ int saved_by_ferryd(const struct vm_ctx *v, const char *id, struct ferry_error *
 		if (r == 0)
 			step("fetched", "%s %s by ferryd from %s", v->domain, id, all[i].node);
 		else
-			log_warning("%s: its memory cannot be fetched from %s: %s", v->domain, all[i].node, why.text);
+			log_warning("%s: its memory cannot be fetched from %s: %s", v->domain,
+				    all[i].node, why.text);
 	}
 	free(all);
 	if (r == -ENOENT)
@@ -145,11 +157,12 @@ int saved_by_ferryd(const struct vm_ctx *v, const char *id, struct ferry_error *
 	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "%s", why.text) : 0;
 }
 
-/* Fetch memory that only the ferryds know of. Retry, because a restart of ferryd or a broken connection must not cost the
- * guest its memory. */
+/* Fetch memory that only the ferryds know of. Retry, because a restart of ferryd or a broken
+ * connection must not cost the guest its memory. */
 static int fetch_sole(struct vm_ctx *v, const struct saved *s, struct ferry_error *e)
 {
-	struct ferry_deadline d = deadline_min(deadline_keep(v->o->deadline, FETCH_SHARE, FETCH_MAX_MS), SOLE_MS);
+	struct ferry_deadline d =
+		deadline_min(deadline_keep(v->o->deadline, FETCH_SHARE, FETCH_MAX_MS), SOLE_MS);
 	int r;
 
 	while ((r = saved_by_ferryd(v, s->m.id, e)) < 0 && !deadline_passed(d) && !has_left(s, d)) {
@@ -157,10 +170,11 @@ static int fetch_sole(struct vm_ctx *v, const struct saved *s, struct ferry_erro
 		error_clear(e);
 		deadline_sleep(d, RETRY_MS);
 	}
-	return r < 0 ? -EBADMSG : 0;	/* E says why */
+	return r < 0 ? -EBADMSG : 0; /* E says why */
 }
 
-int saved_fetch(struct vm_ctx *v, const struct saved *s, bool *ret_here, struct start_plan *plan, struct ferry_error *e)
+int saved_fetch(struct vm_ctx *v, const struct saved *s, bool *ret_here, struct start_plan *plan,
+		struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct manifest_host host;
@@ -173,7 +187,8 @@ int saved_fetch(struct vm_ctx *v, const struct saved *s, bool *ret_here, struct 
 		r = manifest_fits(&s->m, v->domain, s->uuid, &host, e);
 	if (r < 0)
 		return r;
-	log_info("%s: its memory was saved on %s in %s, and is brought here", v->domain, s->node, s->dir);
+	log_info("%s: its memory was saved on %s in %s, and is brought here", v->domain, s->node,
+		 s->dir);
 	step("fetch-begin", "%s %s from %s", v->domain, s->m.id, s->node);
 	if (s->by_ferryd) {
 		r = s->told ? fetch_sole(v, s, e) : saved_by_ferryd(v, s->m.id, &why);
@@ -187,10 +202,13 @@ int saved_fetch(struct vm_ctx *v, const struct saved *s, bool *ret_here, struct 
 		return r;
 	while ((r = copy_bounded(v, s, &way, &why)) < 0) {
 		if (has_left(s, v->o->deadline)) {
-			log_warning("%s: its memory was saved on %s, which has left the cluster before it could be brought here", v->domain, s->node);
+			log_warning("%s: its memory was saved on %s, which has left the cluster "
+				    "before it could be brought here",
+				    v->domain, s->node);
 			return 0;
 		}
-		if (r != -EIO || deadline_passed(v->o->deadline))	/* -EIO: any error of libvirt's, such as a broken connection */
+		if (r != -EIO || deadline_passed(v->o->deadline)) /* -EIO: any error of libvirt's,
+								     such as a broken connection */
 			return error_set(e, why.code, -r, "%s", why.text);
 		if (!told) {
 			log_info("%s: %s; trying again", v->domain, why.text);
@@ -235,7 +253,8 @@ void saved_forget(const char *domain, const struct start_plan *plan, struct ferr
 	struct served t = { domain, plan };
 
 	if (bounded(plan->from, forget, &t, NULL, 0, deadline_min(d, FORGET_MS), &why) < 0)
-		log_info("%s: the checkpoint %s has served, but is still where it came from: %s", domain, plan->from_id, why.text);
+		log_info("%s: the checkpoint %s has served, but is still where it came from: %s",
+			 domain, plan->from_id, why.text);
 	else
 		step("served-there", "%s", plan->from_id);
 }

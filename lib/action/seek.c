@@ -11,9 +11,11 @@
 #include "lib/model/ocf.h"
 
 #define RETRY_MS 500
-#define REACH_MS 20000	/* for an answer over the migration network, before the node's name is tried */
+#define REACH_MS \
+	20000 /* for an answer over the migration network, before the node's name is tried */
 
-int relay_held(struct virt_dom *dom, const struct way *way, struct ferry_deadline d, struct ferry_error *e)
+int relay_held(struct virt_dom *dom, const struct way *way, struct ferry_deadline d,
+	       struct ferry_error *e)
 {
 	struct virt_migration m = { .way = way, .paused = true };
 	struct virt_migrated done;
@@ -38,7 +40,8 @@ static int bring(struct vm_ctx *v, const char *peer, struct virt_dom *dom, struc
 	log_info("%s: its memory waits on %s and is brought here", v->domain, peer);
 	r = relay_held(dom, &here, v->o->deadline, e);
 	if (r < 0)
-		error_context(e, "the memory of '%s' waits paused on %s and could not be brought here",
+		error_context(e,
+			      "the memory of '%s' waits paused on %s and could not be brought here",
 			      v->domain, peer);
 	return r;
 }
@@ -56,12 +59,15 @@ static int fetch(struct vm_ctx *v, const struct vm_opts *o, const char *node, st
 }
 
 /* 1: brought here, 0: nothing there, -EAGAIN: no answer, other -errno: final. O: as fetch(). */
-static int ask(struct vm_ctx *v, const struct vm_opts *o, const char *node, struct saved *saved, struct ferry_error *e)
+static int ask(struct vm_ctx *v, const struct vm_opts *o, const char *node, struct saved *saved,
+	       struct ferry_error *e)
 {
 	struct virt_info info;
 	int r;
 
-	if (peer_ask(o, node, v->domain, o->address_attribute ? deadline_min(o->deadline, REACH_MS) : o->deadline, &info, saved, e) < 0)
+	if (peer_ask(o, node, v->domain,
+		     o->address_attribute ? deadline_min(o->deadline, REACH_MS) : o->deadline,
+		     &info, saved, e) < 0)
 		return -EAGAIN;
 	switch (info.run) {
 	case VIRT_OFF:
@@ -73,11 +79,11 @@ static int ask(struct vm_ctx *v, const struct vm_opts *o, const char *node, stru
 			return r < 0 ? r : 1;
 		}
 		if (info.mark.state == MARK_RESERVED)
-			return 0;	/* never ran: no memory worth keeping */
+			return 0; /* never ran: no memory worth keeping */
 		break;
 	case VIRT_PAUSED_MOVING:
-		return error_set(e, OCF_ERR_GENERIC, EAGAIN, "'%s' is being moved to or from %s", v->domain,
-				 node);
+		return error_set(e, OCF_ERR_GENERIC, EAGAIN, "'%s' is being moved to or from %s",
+				 v->domain, node);
 	case VIRT_PAUSED_JOB:
 		if (info.mark.state == MARK_HELD)
 			return error_set(e, OCF_ERR_GENERIC, EAGAIN, "'%s' is being saved on %s",
@@ -87,13 +93,15 @@ static int ask(struct vm_ctx *v, const struct vm_opts *o, const char *node, stru
 		break;
 	}
 	return error_set(e, OCF_ERR_GENERIC, EBUSY,
-			 "'%s' is %s on %s: it is not started a second time; stop it there first", info.name,
-			 virt_run_name(info.run), node);
+			 "'%s' is %s on %s: it is not started a second time; stop it there first",
+			 info.name, virt_run_name(info.run), node);
 }
 
-/* A failed migration network must not keep a guest from being started: if there is no answer, ask the peer by its node name
- * whether it has the memory. The memory itself is sent over the migration network alone. */
-static int ask_either_way(struct vm_ctx *v, const char *peer, struct saved *saved, struct ferry_error *e)
+/* A failed migration network must not keep a guest from being started: if there is no answer, ask
+ * the peer by its node name whether it has the memory. The memory itself is sent over the migration
+ * network alone. */
+static int ask_either_way(struct vm_ctx *v, const char *peer, struct saved *saved,
+			  struct ferry_error *e)
 {
 	struct vm_opts by_name = *v->o;
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -120,20 +128,25 @@ int seek_memory(struct vm_ctx *v, bool *ret_brought, struct saved *saved, struct
 		return r;
 	for (unsigned int i = 0; i < v->conf.nhosts; i++) {
 		char name[NAME_SIZE];
-		const char *peer = cluster_node_of_host(&view, v->conf.hosts[i], v->o->deadline, name);
+		const char *peer =
+			cluster_node_of_host(&view, v->conf.hosts[i], v->o->deadline, name);
 		struct ferry_error why = FERRY_ERROR_INIT;
 
 		if (strcmp(peer, v->o->node) == 0 || !cluster_has(&view, peer))
 			continue;
 		step("seek", "%s on %s", v->domain, peer);
-		while ((r = ask_either_way(v, peer, saved, &why)) == -EAGAIN && !deadline_passed(v->o->deadline)) {
+		while ((r = ask_either_way(v, peer, saved, &why)) == -EAGAIN &&
+		       !deadline_passed(v->o->deadline)) {
 			error_clear(&why);
 			deadline_sleep(v->o->deadline, RETRY_MS);
 		}
 		if (r < 0) {
 			error_set(e, OCF_ERR_GENERIC, -r, "%s", why.text);
 			if (r == -EAGAIN)
-				error_context(e, "node %s is online but does not tell whether it holds the memory of '%s', so nothing is booted; mend libvirtd there, or fence the node",
+				error_context(e,
+					      "node %s is online but does not tell whether it "
+					      "holds the memory of '%s', so nothing is booted; "
+					      "mend libvirtd there, or fence the node",
 					      peer, v->domain);
 			return r;
 		}

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Look for a guest's memory on the peers before anything boots, and bring it here if it waits there.
+ * Look for a guest's memory on the peers before anything boots, and bring it here if it waits
+ * there.
  */
 #ifndef FERRY_SEEK_H
 #define FERRY_SEEK_H
@@ -18,8 +19,9 @@
  */
 int seek_memory(struct vm_ctx *v, bool *ret_brought, struct saved *saved, struct ferry_error *e);
 
-/* Migrate the held (or reserved) domain DOM, which never ran on its present node, to the node of WAY. Its mark stays as
- * it is. */
-int relay_held(struct virt_dom *dom, const struct way *way, struct ferry_deadline d, struct ferry_error *e);
+/* Migrate the held (or reserved) domain DOM, which never ran on its present node, to the node of
+ * WAY. Its mark stays as it is. */
+int relay_held(struct virt_dom *dom, const struct way *way, struct ferry_deadline d,
+	       struct ferry_error *e);
 
 #endif

@@ -15,16 +15,21 @@
 #include "lib/edge/virt_facts.h"
 #include "lib/model/ocf.h"
 
-#define RESUME_SHARE 4		/* a quarter of the action's time, at most ... */
-#define RESUME_MAX_MS 60000	/* ... this, is reserved for resuming and then shutting down a guest that could not be saved */
-#define HELD_MAX_MS 10000	/* a held guest that cannot be saved is only ended */
+#define RESUME_SHARE 4 /* a quarter of the action's time, at most ... */
+#define RESUME_MAX_MS \
+	60000 /* ... this, is reserved for resuming and then shutting down a guest that could not \
+		 be saved */
+#define HELD_MAX_MS 10000 /* a held guest that cannot be saved is only ended */
 #define COPIES_SHARE 10
 #define COPIES_MAX_MS 10000
-#define SPARE_LEFT (128 * 1024 * 1024)	/* bytes that must stay free beside STORE_SPARE, where libvirt and Pacemaker write too */
+#define SPARE_LEFT \
+	(128 * 1024 * 1024) /* bytes that must stay free beside STORE_SPARE, where libvirt and \
+			       Pacemaker write too */
 
 /*
- * The directory for memory that a failed move would otherwise lose. It is chosen beforehand, because QEMU cannot save a guest a second time. If none has room
- * for all of the RAM, the first is tried anyway: pages of zeros take none.
+ * The directory for memory that a failed move would otherwise lose. It is chosen beforehand,
+ * because QEMU cannot save a guest a second time. If none has room for all of the RAM, the first is
+ * tried anyway: pages of zeros take none.
  */
 static void rescue_name(const struct vm_ctx *v, struct store_name *ret_name)
 {
@@ -41,7 +46,8 @@ static void rescue_name(const struct vm_ctx *v, struct store_name *ret_name)
 		if (store_dir_room(dirs[i].dir) < kib * 1024 + CHECKPOINT_BEYOND_RAM + left)
 			continue;
 		if (i > 0)
-			log_warning("%s: %s has no room for its memory, which goes to %s instead", v->domain, dirs[0].dir, dirs[i].dir);
+			log_warning("%s: %s has no room for its memory, which goes to %s instead",
+				    v->domain, dirs[0].dir, dirs[i].dir);
 		*ret_name = dirs[i];
 		return;
 	}
@@ -69,7 +75,7 @@ struct mark vm_checkpoint_mark(const struct manifest *m)
 
 struct told {
 	const struct vm_ctx *v;
-	const char *store;	/* as the parameter names it */
+	const char *store; /* as the parameter names it */
 	struct copies *copies;
 };
 
@@ -86,7 +92,8 @@ static void tell_stamp(const struct told *t, const struct manifest *m)
 	if ((!v->where.shared && v->where.stamp_minor < 0) || !m->nonce[0])
 		return;
 	r = guest_read_stamp(&v->where, &run, &there, &s, &why);
-	if (r == 0 && there && !s.certified && s.epoch == m->epoch && strcmp(s.nonce, m->nonce) == 0) {
+	if (r == 0 && there && !s.certified && s.epoch == m->epoch &&
+	    strcmp(s.nonce, m->nonce) == 0) {
 		s.saved = true;
 		snprintf(s.checkpoint.id, sizeof s.checkpoint.id, "%s", m->id);
 		snprintf(s.checkpoint.store, sizeof s.checkpoint.store, "%s", t->store);
@@ -98,7 +105,8 @@ static void tell_stamp(const struct told *t, const struct manifest *m)
 	/* Held memory is often saved on a node that is no longer Primary, where this is normal. */
 	if (r < 0)
 		log_msg(strcmp(m->how, "held") == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
-			"%s: the disk's stamp does not tell of the checkpoint %s: %s", v->domain, m->id, why.text);
+			"%s: the disk's stamp does not tell of the checkpoint %s: %s", v->domain,
+			m->id, why.text);
 }
 
 static void on_exists(void *arg, const struct manifest *m)
@@ -109,8 +117,8 @@ static void on_exists(void *arg, const struct manifest *m)
 	tell_stamp(t, m);
 }
 
-/* Remove older checkpoints, which can never be restored; one that cannot be removed only takes up space. A newer one, which another node has copied here,
- * stays. */
+/* Remove older checkpoints, which can never be restored; one that cannot be removed only takes up
+ * space. A newer one, which another node has copied here, stays. */
 static void prune(const struct vm_ctx *v, const struct store *s, const char *keep, uint64_t epoch)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -119,10 +127,12 @@ static void prune(const struct vm_ctx *v, const struct store *s, const char *kee
 		log_warning("%s: older checkpoints are still there: %s", v->domain, why.text);
 }
 
-static int save(struct vm_ctx *v, const struct store_name *name, const char *text, const char *why, struct ferry_error *e)
+static int save(struct vm_ctx *v, const struct store_name *name, const char *text, const char *why,
+		struct ferry_error *e)
 {
 	struct told told = { v, text, NULL };
-	const struct checkpoint_how how = { v->o->compress, v->o->checkpoint_bandwidth_mib, why, on_exists, &told };
+	const struct checkpoint_how how = { v->o->compress, v->o->checkpoint_bandwidth_mib, why,
+					    on_exists, &told };
 	char path[STORE_NAME_SIZE], id[NONCE_SIZE];
 	/* A held guest cannot be shut down instead, so try even if it may not fit. */
 	const bool held = strcmp(why, "held") == 0, must_fit = !held && !v->o->rescue;
@@ -136,7 +146,8 @@ static int save(struct vm_ctx *v, const struct store_name *name, const char *tex
 	if (r == 0 && v->info.run == VIRT_PAUSED_USER)
 		r = virt_activate_blocks(v->dom, e);
 	if (r == 0)
-		r = checkpoint_begin(v->conn, v->dom, &s, v->o->node, must_fit, v->o->deadline, &k, e);
+		r = checkpoint_begin(v->conn, v->dom, &s, v->o->node, must_fit, v->o->deadline, &k,
+				     e);
 	if (r < 0)
 		return r;
 	snprintf(id, sizeof id, "%s", k.m.id);
@@ -153,10 +164,15 @@ static int save(struct vm_ctx *v, const struct store_name *name, const char *tex
 		return r;
 	}
 	if (v->o->deadline.at != INT64_MAX)
-		w.deadline = deadline_keep(v->o->deadline, RESUME_SHARE, held ? HELD_MAX_MS : RESUME_MAX_MS);
+		w.deadline = deadline_keep(v->o->deadline, RESUME_SHARE,
+					   held ? HELD_MAX_MS : RESUME_MAX_MS);
 	r = checkpoint_save(v->dom, &w, &how, &k, e);
-	/* Once the guest is saved, the copies may use the remaining time, except what the end of the action needs. */
-	copies_end(told.copies, r == 0, v->o->deadline.at == INT64_MAX ? v->o->deadline : deadline_keep(v->o->deadline, COPIES_SHARE, COPIES_MAX_MS));
+	/* Once the guest is saved, the copies may use the remaining time, except what the end of
+	 * the action needs. */
+	copies_end(told.copies, r == 0,
+		   v->o->deadline.at == INT64_MAX
+			   ? v->o->deadline
+			   : deadline_keep(v->o->deadline, COPIES_SHARE, COPIES_MAX_MS));
 	if (r < 0)
 		return r;
 	epoch = k.m.epoch;
@@ -177,14 +193,17 @@ int vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e)
 	if (r == 0)
 		r = vm_ctx_shared(v, e);
 	if (r == 0 && v->where.shared && !v->info.mark.nonce[0])
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "'%s' was let run without a stamp, so nothing says which run its memory is of", v->domain);
+		r = error_set(e, OCF_ERR_GENERIC, EINVAL,
+			      "'%s' was let run without a stamp, so nothing says which run its "
+			      "memory is of",
+			      v->domain);
 	if (r == 0 && v->o->rescue && !name.is_volume)
 		rescue_name(v, &name);
 	if (r == 0)
 		r = save(v, &name, name.is_volume ? v->o->store : name.dir, "stop", e);
 	if (r == 0)
 		return 0;
-	if (v->where.shared)	/* the save may have taken long: read the stamp again */
+	if (v->where.shared) /* the save may have taken long: read the stamp again */
 		shared_stamp_keep(v->where.shared, false);
 	/* The guest may still be paused for the save: resume it. */
 	if (vm_ctx_connect(v, &why) == 0)

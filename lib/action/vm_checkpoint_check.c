@@ -25,7 +25,8 @@ int vm_checkpoint_name(const struct vm_opts *o, struct store_name *ret_name, str
 	return r;
 }
 
-int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[CHECKPOINT_DIRS], struct ferry_error *e)
+int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[CHECKPOINT_DIRS],
+		       struct ferry_error *e)
 {
 	static const char *const always[CHECKPOINT_DIRS - 1] = { STORE_DEFAULT, STORE_SPARE };
 	int n = 0, r = vm_checkpoint_name(o, &ret_names[0], e);
@@ -60,7 +61,9 @@ static int check_disks(const struct vm_ctx *v, const struct domxml *d, struct fe
 {
 	if (d->uuid[0] == '\0')
 		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-				 "domain %s: <uuid> is missing, so it would be another guest after each start; give it a fixed one", d->name);
+				 "domain %s: <uuid> is missing, so it would be another guest after "
+				 "each start; give it a fixed one",
+				 d->name);
 	for (unsigned int i = 0; i < d->ndisks; i++) {
 		const struct domxml_disk *k = &d->disks[i];
 		bool own = false;
@@ -68,32 +71,42 @@ static int check_disks(const struct vm_ctx *v, const struct domxml *d, struct fe
 		if (k->readonly || (strcmp(k->device, "floppy") == 0 && !k->source[0]))
 			continue;
 		for (unsigned int n = 0; n < v->conf.nvolumes; n++)
-			own |= is_volume(k->source, &v->conf, n) && v->conf.minors[n] != v->where.stamp_minor;
+			own |= is_volume(k->source, &v->conf, n) &&
+			       v->conf.minors[n] != v->where.stamp_minor;
 		if (!own)
 			return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-					 "domain %s, disk %s (%s): checkpoint_store='%s' wants each disk that the guest writes to on another volume of the same DRBD resource",
+					 "domain %s, disk %s (%s): checkpoint_store='%s' wants "
+					 "each disk that the guest writes to on another volume of "
+					 "the same DRBD resource",
 					 d->name, k->target, k->source, v->o->store);
 	}
 	return 0;
 }
 
-/* Fail if another volume of the disk's resource has the guest's stamp, which this start would not advance. */
-static int check_left(const struct vm_ctx *v, const struct domxml *d, const struct drbd_conf *c, struct ferry_error *e)
+/* Fail if another volume of the disk's resource has the guest's stamp, which this start would not
+ * advance. */
+static int check_left(const struct vm_ctx *v, const struct domxml *d, const struct drbd_conf *c,
+		      struct ferry_error *e)
 {
 	for (unsigned int n = 0; n < c->nvolumes; n++) {
 		enum stamp_state state;
 		struct stamp s;
 
-		if (stamp_read(c->minors[n], v->o->deadline, &state, &s, NULL, 0, NULL) == 0 && state == STAMP_VALID &&
-		    strcmp(s.uuid, d->uuid) == 0)
+		if (stamp_read(c->minors[n], v->o->deadline, &state, &s, NULL, 0, NULL) == 0 &&
+		    state == STAMP_VALID && strcmp(s.uuid, d->uuid) == 0)
 			return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-					 "'%s' has its stamp on volume %d of DRBD resource '%s', and would run without advancing it: set checkpoint_store=volume:%s/%d again, or wipe that volume's last MiB",
-					 v->domain, c->volumes[n], c->resource, c->resource, c->volumes[n]);
+					 "'%s' has its stamp on volume %d of DRBD resource '%s', "
+					 "and would run without advancing it: set "
+					 "checkpoint_store=volume:%s/%d again, or wipe that "
+					 "volume's last MiB",
+					 v->domain, c->volumes[n], c->resource, c->resource,
+					 c->volumes[n]);
 	}
 	return 0;
 }
 
-/* A guest without a stamp on DRBD must not have left one on another volume of its disks' resources. */
+/* A guest without a stamp on DRBD must not have left one on another volume of its disks' resources.
+ */
 static int check_none_left(const struct vm_ctx *v, const struct domxml *d, struct ferry_error *e)
 {
 	int r = 0;
@@ -104,10 +117,11 @@ static int check_none_left(const struct vm_ctx *v, const struct domxml *d, struc
 		struct drbd_conf c;
 		struct stat st;
 
-		if (d->disks[i].readonly || stat(d->disks[i].source, &st) < 0 || !S_ISBLK(st.st_mode) ||
-		    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+		if (d->disks[i].readonly || stat(d->disks[i].source, &st) < 0 ||
+		    !S_ISBLK(st.st_mode) || major(st.st_rdev) != DRBD_BLOCK_MAJOR)
 			continue;
-		if (drbd_resource_of((int)minor(st.st_rdev), v->o->deadline, name, sizeof name, &why) < 0 ||
+		if (drbd_resource_of((int)minor(st.st_rdev), v->o->deadline, name, sizeof name,
+				     &why) < 0 ||
 		    drbd_conf_load(name, v->o->deadline, &c, &why) < 0)
 			log_warning("disk %s of '%s': %s", d->disks[i].source, v->domain, why.text);
 		else if (c.nvolumes > 1)
@@ -116,7 +130,8 @@ static int check_none_left(const struct vm_ctx *v, const struct domxml *d, struc
 	return r;
 }
 
-int vm_checkpoint_check_disks(const struct vm_ctx *v, const char *xml, size_t len, struct ferry_error *e)
+int vm_checkpoint_check_disks(const struct vm_ctx *v, const char *xml, size_t len,
+			      struct ferry_error *e)
 {
 	ferry_autofree struct domxml *d = NULL;
 	int r;
@@ -125,7 +140,8 @@ int vm_checkpoint_check_disks(const struct vm_ctx *v, const char *xml, size_t le
 		return 0;
 	r = domxml_new(xml, len, &d, e);
 	if (r == 0)
-		r = v->where.resource && !v->where.shared ? check_disks(v, d, e) : check_none_left(v, d, e);
+		r = v->where.resource && !v->where.shared ? check_disks(v, d, e)
+							  : check_none_left(v, d, e);
 	return r;
 }
 
@@ -137,15 +153,19 @@ void vm_checkpoint_check(const struct vm_opts *o, struct findings *f)
 		return;
 	if (o->copies)
 		error_set(findings_next(f), OCF_ERR_CONFIGURED, EINVAL,
-			  "checkpoint_peers='%s': leave it away, because DRBD carries checkpoint_store='%s' to the nodes of '%s'; or give checkpoint_store a directory",
+			  "checkpoint_peers='%s': leave it away, because DRBD carries "
+			  "checkpoint_store='%s' to the nodes of '%s'; or give checkpoint_store a "
+			  "directory",
 			  o->copies, o->store, name.resource);
 	if (o->gate && strcmp(name.resource, o->gate) != 0)
 		error_set(findings_next(f), OCF_ERR_CONFIGURED, EINVAL,
-			  "checkpoint_store='%s': memory and disk must be promoted together: name a volume of '%s', the resource of the gate",
+			  "checkpoint_store='%s': memory and disk must be promoted together: name "
+			  "a volume of '%s', the resource of the gate",
 			  o->store, o->gate);
 }
 
-int vm_checkpoint_check_domain(const struct vm_opts *o, const struct domxml *d, struct ferry_error *e)
+int vm_checkpoint_check_domain(const struct vm_opts *o, const struct domxml *d,
+			       struct ferry_error *e)
 {
 	struct store_name name;
 	int r = vm_checkpoint_name(o, &name, e);
@@ -155,11 +175,14 @@ int vm_checkpoint_check_domain(const struct vm_opts *o, const struct domxml *d, 
 	for (unsigned int i = 0; name.is_volume && i < d->ndisks; i++)
 		if (domxml_gate_volume(&d->disks[i], name.resource) == name.volume)
 			return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-					 "checkpoint_store='%s': that volume is the guest's disk %s; give checkpoints one of their own",
+					 "checkpoint_store='%s': that volume is the guest's disk "
+					 "%s; give checkpoints one of their own",
 					 o->store, d->disks[i].target);
 	if (!o->gate && !name.is_volume && o->stop_mode == VM_STOP_CHECKPOINT && !d->uuid[0])
 		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-				 "stop_mode='checkpoint' wants a fixed <uuid> in the XML of domain %s, else it is another guest after each start", d->name);
+				 "stop_mode='checkpoint' wants a fixed <uuid> in the XML of domain "
+				 "%s, else it is another guest after each start",
+				 d->name);
 	return 0;
 }
 
@@ -174,9 +197,10 @@ int vm_checkpoint_check_host(const struct vm_opts *o, struct ferry_error *e)
 		return r;
 	if (!name.is_volume) {
 		r = io_can_make_dirs(name.dir);
-		return r == 0 ? 0 : error_set(e, OCF_ERR_INSTALLED, -r,
-					      "checkpoint_store='%s': %s; give a writable directory",
-					      name.dir, strerror(-r));
+		return r == 0 ? 0
+			      : error_set(e, OCF_ERR_INSTALLED, -r,
+					  "checkpoint_store='%s': %s; give a writable directory",
+					  name.dir, strerror(-r));
 	}
 	r = checkpoint_store(&name, o->deadline, path, &s, e);
 	if (r < 0)

@@ -43,14 +43,16 @@ static void keep_copy(const char *config, const char *xml, size_t len)
 }
 
 /* Load PATH into V and *RET_DOM, which the caller frees. */
-static int load_from(struct vm_ctx *v, const char *path, struct domxml **ret_dom, struct ferry_error *e)
+static int load_from(struct vm_ctx *v, const char *path, struct domxml **ret_dom,
+		     struct ferry_error *e)
 {
 	int r = io_read_file(path, DOMXML_MAX, &v->xml, &v->xml_len);
 
 	if (r < 0)
 		return error_set(e, OCF_ERR_INSTALLED, -r,
-				 "config='%s': %s; put the domain's XML there on every node that may run it", path,
-				 strerror(-r));
+				 "config='%s': %s; put the domain's XML there on every node that "
+				 "may run it",
+				 path, strerror(-r));
 	r = domxml_new(v->xml, v->xml_len, ret_dom, e);
 	if (r == 0)
 		return 0;
@@ -58,13 +60,13 @@ static int load_from(struct vm_ctx *v, const char *path, struct domxml **ret_dom
 	v->xml = NULL;
 	v->xml_len = 0;
 	error_context(e, "config='%s'", path);
-	if (e)	/* it is this node's file that is bad: the guest may run elsewhere */
+	if (e) /* it is this node's file that is bad: the guest may run elsewhere */
 		e->code = OCF_ERR_INSTALLED;
 	return r;
 }
 
-/* If this node has lost or damaged the file (a crash can leave it empty), use the copy that Ferry kept: a running guest
- * must be monitored and stopped all the same. */
+/* If this node has lost or damaged the file (a crash can leave it empty), use the copy that Ferry
+ * kept: a running guest must be monitored and stopped all the same. */
 int vm_config_load(struct vm_ctx *v, struct domxml **ret_dom, struct ferry_error *e)
 {
 	struct ferry_error *why = &v->config_why;
@@ -72,14 +74,16 @@ int vm_config_load(struct vm_ctx *v, struct domxml **ret_dom, struct ferry_error
 	int r;
 
 	if (v->o->kept_config)
-		r = error_set(why, OCF_ERR_INSTALLED, EAGAIN, "config='%s' is not read", v->o->config);
+		r = error_set(why, OCF_ERR_INSTALLED, EAGAIN, "config='%s' is not read",
+			      v->o->config);
 	else
 		r = load_from(v, v->o->config, ret_dom, why);
 	if (r == 0) {
 		keep_copy(v->o->config, v->xml, v->xml_len);
 		return 0;
 	}
-	if (kept_path(v->o->config, path, sizeof path) == 0 && load_from(v, path, ret_dom, NULL) == 0) {
+	if (kept_path(v->o->config, path, sizeof path) == 0 &&
+	    load_from(v, path, ret_dom, NULL) == 0) {
 		if (!v->o->kept_config)
 			log_warning("%s; using the copy that Ferry kept", why->text);
 		return 0;
@@ -104,8 +108,8 @@ bool vm_config_hangs(const struct vm_opts *o)
 	const struct ferry_deadline half = deadline_keep(o->deadline, 2, INT32_MAX);
 	const char *path = o->config;
 
-	if (!path ||
-	    bounded(path, read_once, &path, NULL, 0, deadline_min(half, READ_MS), NULL) != -ETIMEDOUT)
+	if (!path || bounded(path, read_once, &path, NULL, 0, deadline_min(half, READ_MS), NULL) !=
+			     -ETIMEDOUT)
 		return false;
 	log_warning("config='%s': reading it hangs; going on without it", path);
 	return true;
@@ -119,24 +123,27 @@ int vm_config_with_origin(const struct vm_ctx *v, char **ret_xml, struct ferry_e
 	return domxml_with_origin(v->xml, v->xml_len, &o, ret_xml, e);
 }
 
-/* The first line of a recreated file names the original and its hash, so that is_another() accepts it. */
+/* The first line of a recreated file names the original and its hash, so that is_another() accepts
+ * it. */
 static int made_head(const struct vm_ctx *v, const struct origin *o, char *ret, size_t size)
 {
-	return snprintf(ret, size, "<!-- Given back by Ferry: the guest %s as it ran, for %s (%s). -->\n", v->domain,
-			v->o->config, o->hash);
+	return snprintf(ret, size,
+			"<!-- Given back by Ferry: the guest %s as it ran, for %s (%s). -->\n",
+			v->domain, v->o->config, o->hash);
 }
 
-/* The content of a recreated file: the kept copy if the guest was started from exactly that, else the XML that it runs
- * with. */
-static int lost_content(const struct vm_ctx *v, const char *live, const struct origin *o, char **ret, size_t *ret_len,
-			struct ferry_error *e)
+/* The content of a recreated file: the kept copy if the guest was started from exactly that, else
+ * the XML that it runs with. */
+static int lost_content(const struct vm_ctx *v, const char *live, const struct origin *o,
+			char **ret, size_t *ret_len, struct ferry_error *e)
 {
 	ferry_autofree char *plain = NULL;
 	char head[NAME_SIZE + sizeof o->path + 128];
 	struct origin kept;
 	int n, r;
 
-	if (v->xml && origin_of(v->o->config, v->xml, v->xml_len, &kept) == 0 && strcmp(kept.hash, o->hash) == 0) {
+	if (v->xml && origin_of(v->o->config, v->xml, v->xml_len, &kept) == 0 &&
+	    strcmp(kept.hash, o->hash) == 0) {
 		*ret = strdup(v->xml);
 		*ret_len = v->xml_len;
 		return *ret ? 0 : -ENOMEM;
@@ -155,7 +162,7 @@ static int lost_content(const struct vm_ctx *v, const char *live, const struct o
 static int make_parent(const char *path)
 {
 	const char *slash = strrchr(path, '/');
-	char parent[sizeof ((struct origin *)NULL)->path];
+	char parent[sizeof((struct origin *)NULL)->path];
 
 	if (!slash || slash == path)
 		return 0;
@@ -166,7 +173,8 @@ static int make_parent(const char *path)
 	return io_make_dirs(parent, 0755);
 }
 
-static int give_file_back(const struct vm_ctx *v, const char *live, const struct origin *o, struct ferry_error *e)
+static int give_file_back(const struct vm_ctx *v, const char *live, const struct origin *o,
+			  struct ferry_error *e)
 {
 	ferry_autofree char *text = NULL;
 	size_t len = 0;
@@ -179,12 +187,13 @@ static int give_file_back(const struct vm_ctx *v, const char *live, const struct
 	if (r < 0)
 		return error_set(e, OCF_ERR_GENERIC, -r, "%s", strerror(-r));
 	step("config-given-back", "%s", v->o->config);
-	log_warning("%s was missing on this node: given back from the guest %s, which runs with it", v->o->config,
-		    v->domain);
+	log_warning("%s was missing on this node: given back from the guest %s, which runs with it",
+		    v->o->config, v->domain);
 	return 0;
 }
 
-/* Is the file here neither the one that the guest was started from nor recreated from that guest? */
+/* Is the file here neither the one that the guest was started from nor recreated from that guest?
+ */
 static bool is_another(const struct vm_ctx *v, const char *text, size_t len, const struct origin *o)
 {
 	char head[NAME_SIZE + sizeof o->path + 128];
@@ -219,7 +228,8 @@ static int give_back(struct vm_ctx *v, struct ferry_error *e)
 	if (r == -ENOENT || (r == 0 && len == 0))
 		return give_file_back(v, live, &d->origin, e);
 	if (r == 0 && is_another(v, text, len, &d->origin))
-		log_warning("%s on this node is not the file that the guest %s was started from: it runs on with its own; make them the same on every node",
+		log_warning("%s on this node is not the file that the guest %s was started from: "
+			    "it runs on with its own; make them the same on every node",
 			    v->o->config, v->domain);
 	return 0;
 }

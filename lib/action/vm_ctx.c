@@ -14,8 +14,10 @@
 #include "lib/edge/start_file.h"
 #include "lib/model/ocf.h"
 
-#define ACT_SHARE 2		/* While libvirtd is away, half of the action's time is kept for what comes after that, ... */
-#define ACT_MAX_MS 90000	/* ... but at most this */
+#define ACT_SHARE \
+	2 /* While libvirtd is away, half of the action's time is kept for what comes after that, \
+	     ... */
+#define ACT_MAX_MS 90000 /* ... but at most this */
 
 int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e)
 {
@@ -24,18 +26,22 @@ int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e
 
 	memset(v, 0, sizeof *v);
 	v->o = o;
-	v->where = (struct guest_where){ .resource = o->gate, .stamp_minor = -1, .node = o->node,
+	v->where = (struct guest_where){ .resource = o->gate,
+					 .stamp_minor = -1,
+					 .node = o->node,
 					 .deadline = o->deadline };
 	if (!o->config) {
 		if (!o->domain)
 			return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-					 "neither config nor domain is set: give the path of the domain's XML, or the name of a defined domain");
+					 "neither config nor domain is set: give the path of the "
+					 "domain's XML, or the name of a defined domain");
 		snprintf(v->domain, sizeof v->domain, "%s", o->domain);
 		return 0;
 	}
 	r = vm_config_load(v, &d, e);
 	if (r < 0 && o->domain) {
-		/* There is neither file nor copy, but the guest's name is known, so it can be monitored and stopped. */
+		/* There is neither file nor copy, but the guest's name is known, so it can be
+		 * monitored and stopped. */
 		error_clear(e);
 		snprintf(v->domain, sizeof v->domain, "%s", o->domain);
 		log_warning("%s; going on for '%s' without it", v->config_why.text, v->domain);
@@ -47,10 +53,12 @@ int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e
 	memcpy(v->uuid, d->uuid, sizeof v->uuid);
 	if (!domain_name_valid(d->name))
 		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-				 "config='%s': <name>%s</name>: " DOMAIN_NAME_RULE, o->config, d->name);
+				 "config='%s': <name>%s</name>: " DOMAIN_NAME_RULE, o->config,
+				 d->name);
 	if (o->domain && strcmp(o->domain, d->name) != 0)
 		r = error_set(e, OCF_ERR_INSTALLED, EINVAL,
-			      "domain='%s' but config='%s' describes '%s': make them agree, or leave domain away",
+			      "domain='%s' but config='%s' describes '%s': make them agree, or "
+			      "leave domain away",
 			      o->domain, o->config, d->name);
 	return r;
 }
@@ -60,7 +68,8 @@ struct ferry_deadline vm_patience(const struct vm_opts *o)
 	return deadline_keep(o->deadline, ACT_SHARE, ACT_MAX_MS);
 }
 
-/* Without a gate the guest uses its disks to the end, so its stamp is at the end of the volume that keeps its checkpoints. */
+/* Without a gate the guest uses its disks to the end, so its stamp is at the end of the volume that
+ * keeps its checkpoints. */
 static const char *stamp_place(const struct vm_opts *o, struct store_name *store)
 {
 	if (o->gate)
@@ -81,7 +90,8 @@ int vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e)
 		return 0;
 	r = drbd_conf_load(resource, v->o->deadline, &v->conf, e);
 	if (r < 0 && e && e->code == OCF_ERR_INSTALLED)
-		error_context(e, "%s='%s'", v->o->gate ? "gate" : "checkpoint_store", v->o->gate ? v->o->gate : v->o->store);
+		error_context(e, "%s='%s'", v->o->gate ? "gate" : "checkpoint_store",
+			      v->o->gate ? v->o->gate : v->o->store);
 	if (r < 0)
 		return r;
 	if (!v->o->gate)
@@ -89,9 +99,11 @@ int vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e)
 	for (unsigned int i = 0; i < v->conf.nvolumes; i++)
 		if (v->conf.volumes[i] == want)
 			v->where.stamp_minor = v->conf.minors[i];
-	return v->where.stamp_minor >= 0 ? 0 :
-		error_set(e, OCF_ERR_INSTALLED, EINVAL, "DRBD resource '%s' has no volume %d, which is where Ferry keeps its stamp",
-			  resource, want);
+	return v->where.stamp_minor >= 0 ? 0
+					 : error_set(e, OCF_ERR_INSTALLED, EINVAL,
+						     "DRBD resource '%s' has no volume %d, which "
+						     "is where Ferry keeps its stamp",
+						     resource, want);
 }
 
 void vm_ctx_disk_is(struct vm_ctx *v, const struct drbd_state *s)
@@ -169,7 +181,8 @@ void vm_plan_release(const struct vm_ctx *v)
 	plan.keep_clock = v->o->keep_clock;
 	plan.downtime_ms = v->where.downtime_ms;
 	if (start_file_write(v->domain, &plan, &why) < 0)
-		log_warning("%s: sync_time and migration_downtime are not taken over: %s", v->domain, why.text);
+		log_warning("%s: sync_time and migration_downtime are not taken over: %s",
+			    v->domain, why.text);
 }
 
 int vm_run_if_open(struct vm_ctx *v, struct ferry_error *e)
@@ -183,8 +196,8 @@ int vm_run_if_open(struct vm_ctx *v, struct ferry_error *e)
 		log_info("%s waits paused for its gate", v->domain);
 		return 0;
 	}
-	/* Without a gate, libvirt may have moved the guest here running, which the stamp does not tell: there is nothing to
-	 * decide. */
+	/* Without a gate, libvirt may have moved the guest here running, which the stamp does not
+	 * tell: there is nothing to decide. */
 	if (!v->o->gate && v->info.run == VIRT_RUNNING && v->info.mark.state == MARK_RUNNING)
 		return 0;
 	start_file_read(v->domain, &v->where.plan);

@@ -9,13 +9,15 @@
 #include "lib/base/cleanup.h"
 #include "lib/model/ocf.h"
 
-static void check_there(const struct domxml *d, const char *what, const char *path, struct findings *f)
+static void check_there(const struct domxml *d, const char *what, const char *path,
+			struct findings *f)
 {
 	struct ferry_error *e = findings_next(f);
 
 	if (access(path, R_OK) < 0)
 		error_set(e, OCF_ERR_INSTALLED, errno,
-			  "domain %s, %s: %s is not on this node (%s); put it on every node that may run the guest, or remove it",
+			  "domain %s, %s: %s is not on this node (%s); put it on every node that "
+			  "may run the guest, or remove it",
 			  d->name, what, path, strerror(errno));
 }
 
@@ -32,7 +34,8 @@ void vm_form_check_files(const struct vm_opts *o, const struct domxml *d, bool w
 			continue;
 		if (!k->readonly && !writable)
 			continue;
-		/* Gates and DRBD devices exist only while the cluster has started their resource. */
+		/* Gates and DRBD devices exist only while the cluster has started their resource.
+		 */
 		if (domxml_gate_volume(k, o->gate) >= 0)
 			continue;
 		if (strncmp(k->source, "/dev/drbd", strlen("/dev/drbd")) != 0)
@@ -40,7 +43,8 @@ void vm_form_check_files(const struct vm_opts *o, const struct domxml *d, bool w
 	}
 }
 
-struct domxml *vm_form_parse(const struct vm_opts *o, const char *xml, size_t len, struct findings *f)
+struct domxml *vm_form_parse(const struct vm_opts *o, const char *xml, size_t len,
+			     struct findings *f)
 {
 	struct ferry_error *e = findings_next(f);
 	struct domxml *d;
@@ -50,8 +54,8 @@ struct domxml *vm_form_parse(const struct vm_opts *o, const char *xml, size_t le
 		return NULL;
 	}
 	if (!domain_name_valid(d->name))
-		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL, "<name>%s</name>: " DOMAIN_NAME_RULE,
-			  d->name);
+		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+			  "<name>%s</name>: " DOMAIN_NAME_RULE, d->name);
 	if (o->gate)
 		domxml_check_gated(d, o->gate, f);
 	vm_checkpoint_check_domain(o, d, findings_next(f));
@@ -64,7 +68,7 @@ int vm_form_check(const struct vm_opts *o, const char *xml, size_t len, struct f
 	ferry_autofree struct domxml *d = vm_form_parse(o, xml, len, &f);
 
 	if (d)
-		vm_form_check_files(o, d, false, &f);	/* a libvirt hook may yet provide disks */
+		vm_form_check_files(o, d, false, &f); /* a libvirt hook may yet provide disks */
 	return findings_report(&f, e);
 }
 

@@ -148,7 +148,7 @@ static bool is_foreign(const struct vm_ctx *v, const struct domstatus *s, int cl
 	const bool several = clues & (clues - 1);
 	bool other_file, other_resource;
 
-	if (!v->xml)	/* nothing contradicts */
+	if (!v->xml) /* nothing contradicts */
 		return false;
 	other_file = !(clues & BY_ORIGIN) && s->origin.path[0] && access(s->origin.path, F_OK) == 0;
 	other_resource = recorded_for_another(v->o->instance, s->uuid);

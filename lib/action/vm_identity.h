@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which domain on this node is the resource's guest. Parameters and XML can be edited while it runs,
- * so they are only clues. In this order:
+ * Which domain on this node is the resource's guest. Parameters and XML can be edited while it
+ * runs, so they are only clues. In this order:
  *
  * 1. The UUID that was recorded for the resource when the guest started, arrived or was found.
  * 2. The active domain that best matches the XML's path (origin.h), the UUID and the name. But a
- *    copied XML must not get the original stopped. So a domain is left alone if it belongs to another
- *    file and another resource; and, if only one clue matches, if it belongs to either or has none
- *    of the XML's disks.
+ *    copied XML must not get the original stopped. So a domain is left alone if it belongs to
+ * another file and another resource; and, if only one clue matches, if it belongs to either or has
+ * none of the XML's disks.
  *
  * Only files are read; libvirtd is not needed.
  */
@@ -17,9 +17,9 @@
 #include "lib/action/vm.h"
 
 /*
- * vm_ctx_init(), and if the guest is here, V gets its real name, UUID and gate. An error implies that
- * it is not here: that of vm_ctx_init(), or -EEXIST if another guest has its name or UUID.
- * The caller clears V in any case.
+ * vm_ctx_init(), and if the guest is here, V gets its real name, UUID and gate. An error implies
+ * that it is not here: that of vm_ctx_init(), or -EEXIST if another guest has its name or UUID. The
+ * caller clears V in any case.
  */
 int vm_identify(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e);
 /* -ESTALE if the XML now gives the guest another name or UUID than it runs with. */

@@ -11,7 +11,8 @@
 
 #define POLL_MS 200
 
-/* From the status file: libvirt's own answer would wait for QEMU, which may be busy with the job. */
+/* From the status file: libvirt's own answer would wait for QEMU, which may be busy with the job.
+ */
 static enum virt_job job_of(const struct vm_ctx *v)
 {
 	struct domstatus s;
@@ -79,12 +80,13 @@ int vm_check_replicated(const struct vm_ctx *v, const struct domstatus *s, struc
 	for (unsigned int i = 0; i < s->noff_drbd; i++) {
 		const struct domstatus_disk *k = &s->off_drbd[i];
 
-		if (v->o->gate || (d ? domstatus_is_drbd(configured_source(d, k->target)) : k->overlay))
+		if (v->o->gate ||
+		    (d ? domstatus_is_drbd(configured_source(d, k->target)) : k->overlay))
 			return error_set(e, OCF_ERR_GENERIC, EXDEV,
-					 "'%s' writes %s to %s, not to DRBD; %s", v->domain, k->target,
-					 k->source,
-					 k->overlay ? "merge it: virsh blockcommit --active --pivot" :
-						      "detach it, or use virsh blockcopy --pivot");
+					 "'%s' writes %s to %s, not to DRBD; %s", v->domain,
+					 k->target, k->source,
+					 k->overlay ? "merge it: virsh blockcommit --active --pivot"
+						    : "detach it, or use virsh blockcopy --pivot");
 	}
 	return 0;
 }
@@ -101,9 +103,11 @@ void vm_warn_overlays(const struct vm_ctx *v)
 	for (unsigned int i = 0; i < s.noff_drbd; i++) {
 		const struct domstatus_disk *k = &s.off_drbd[i];
 
-		if (d ? strncmp(configured_source(d, k->target), k->source, sizeof k->source - 1) != 0 :
-			v->o->gate || k->overlay)
-			log_warning("%s: the latest writes to %s are only in %s on this node, and the "
+		if (d ? strncmp(configured_source(d, k->target), k->source, sizeof k->source - 1) !=
+				    0
+		      : v->o->gate || k->overlay)
+			log_warning("%s: the latest writes to %s are only in %s on this node, and "
+				    "the "
 				    "next start may not use them; keep that file",
 				    v->domain, k->target, k->source);
 	}

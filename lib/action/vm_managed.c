@@ -10,7 +10,7 @@
 #include "lib/base/log.h"
 #include "lib/model/ocf.h"
 
-#define MANAGED_DIR "/var/lib/libvirt/qemu/save"	/* of qemu:///system */
+#define MANAGED_DIR "/var/lib/libvirt/qemu/save" /* of qemu:///system */
 
 int vm_managed_set_aside(struct vm_ctx *v, struct ferry_error *e)
 {
@@ -24,13 +24,16 @@ int vm_managed_set_aside(struct vm_ctx *v, struct ferry_error *e)
 	/* Link it to a second name first, because libvirt deletes the one that it knows. */
 	if (link(path, aside) < 0)
 		return error_set(e, OCF_ERR_GENERIC, errno,
-				 "'%s' has a managed save, which may be older than its disk, and %s cannot be set aside (%s): keep a copy of it if you need it, then: virsh managedsave-remove '%s'",
+				 "'%s' has a managed save, which may be older than its disk, and "
+				 "%s cannot be set aside (%s): keep a copy of it if you need it, "
+				 "then: virsh managedsave-remove '%s'",
 				 v->domain, path, strerror(errno), v->domain);
 	r = virt_forget_managed_save(v->dom, e);
 	if (r < 0)
 		return r;
 	step("set-aside", "%s", aside);
-	log_warning("%s had a managed save, which may be older than its disk: it is not restored, and is kept as %s",
+	log_warning("%s had a managed save, which may be older than its disk: it is not restored, "
+		    "and is kept as %s",
 		    v->domain, aside);
 	return 0;
 }

@@ -5,8 +5,8 @@
 
 #include "lib/action/vm.h"
 
-/* libvirt's managed save of the guest of V may be older than its disk, so it is never restored: keep it under another name, and
- * log that name. Does nothing if there is none. */
+/* libvirt's managed save of the guest of V may be older than its disk, so it is never restored:
+ * keep it under another name, and log that name. Does nothing if there is none. */
 int vm_managed_set_aside(struct vm_ctx *v, struct ferry_error *e);
 
 #endif

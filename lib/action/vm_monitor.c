@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * vm monitor. For a healthy guest it reads only libvirt's status file and /proc, which takes a few milliseconds and no child process. It asks libvirt if in
- * doubt, in a child process.
+ * vm monitor. For a healthy guest it reads only libvirt's status file and /proc, which takes a few
+ * milliseconds and no child process. It asks libvirt if in doubt, in a child process.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -28,15 +28,15 @@
 #include "lib/edge/virt_status.h"
 #include "lib/model/ocf.h"
 
-#define RESUME_TRIES 6	/* looks at a guest that stands still behind an open gate ... */
-#define RESUME_MS 500	/* ... this far apart */
+#define RESUME_TRIES 6 /* looks at a guest that stands still behind an open gate ... */
+#define RESUME_MS 500 /* ... this far apart */
 #define FORGET_MS 5000
 #define SETTLE_MS 5000
-#define REVERT_MS 5000	/* for the start of a new QEMU */
+#define REVERT_MS 5000 /* for the start of a new QEMU */
 #define REVERT_TRIES 4
 #define REVERT_POLL_MS 50
-#define ANSWER_SHARE 8	/* of the time, kept back in case libvirt hangs, ... */
-#define ANSWER_MS 2000	/* ... but at most this */
+#define ANSWER_SHARE 8 /* of the time, kept back in case libvirt hangs, ... */
+#define ANSWER_MS 2000 /* ... but at most this */
 
 /* Paused by Ferry. */
 static bool is_held(enum virt_run run, const struct mark *m)
@@ -44,7 +44,8 @@ static bool is_held(enum virt_run run, const struct mark *m)
 	return run == VIRT_PAUSED_USER && (m->state == MARK_HELD || m->state == MARK_RESERVED);
 }
 
-/* Is the guest held behind an open gate, with no restore under way? Does not ask libvirt, because whoever opened the gate may be waiting for libvirt, too. */
+/* Is the guest held behind an open gate, with no restore under way? Does not ask libvirt, because
+ * whoever opened the gate may be waiting for libvirt, too. */
 static bool stands_open(const struct vm_ctx *v)
 {
 	struct domstatus s;
@@ -53,8 +54,9 @@ static bool stands_open(const struct vm_ctx *v)
 	       virt_status_active(v->domain, &s) && is_held(s.run, &s.mark);
 }
 
-/* Whoever opens or closes the gate takes care of the guest within a moment, or a little later on a busy node. If the guest is still held when the cluster is
- * idle, that action has failed although Pacemaker believes that it succeeded. */
+/* Whoever opens or closes the gate takes care of the guest within a moment, or a little later on a
+ * busy node. If the guest is still held when the cluster is idle, that action has failed although
+ * Pacemaker believes that it succeeded. */
 static bool is_forgotten(const struct vm_ctx *v)
 {
 	bool idle = false;
@@ -64,36 +66,42 @@ static bool is_forgotten(const struct vm_ctx *v)
 			return false;
 		deadline_sleep(v->o->deadline, RESUME_MS);
 	}
-	return cluster_idle(deadline_min(v->o->deadline, FORGET_MS), &idle, NULL) == 0 && idle && stands_open(v);
+	return cluster_idle(deadline_min(v->o->deadline, FORGET_MS), &idle, NULL) == 0 && idle &&
+	       stands_open(v);
 }
 
-/* Its disk is out of reach because its gate is not open: the gate's monitor tells of that, and the gate's
- * start resumes the guest. Failing here as well would restart the guest and throw its memory away. */
+/* Its disk is out of reach because its gate is not open: the gate's monitor tells of that, and the
+ * gate's start resumes the guest. Failing here as well would restart the guest and throw its memory
+ * away. */
 static bool gate_is_shut(const struct vm_ctx *v)
 {
 	return v->o->gate && dm_gate_all(v->o->gate) == GATE_CLOSED;
 }
 
-/* The guest runs, but a save may have left its file systems frozen: each monitor tries again to thaw them. */
+/* The guest runs, but a save may have left its file systems frozen: each monitor tries again to
+ * thaw them. */
 static int by_its_files(const struct vm_ctx *v, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	/* Before by_libvirt() gives up. */
-	const struct ferry_deadline d = deadline_keep(v->o->deadline, ANSWER_SHARE / 2, 2 * ANSWER_MS);
+	const struct ferry_deadline d =
+		deadline_keep(v->o->deadline, ANSWER_SHARE / 2, 2 * ANSWER_MS);
 	int r = guest_agent_thaw(v->dom, v->domain, d, &why);
 
-	if (r > 0 && !v->o->keep_clock)	/* its clock could not be set either when it was resumed */
+	if (r > 0 && !v->o->keep_clock) /* its clock could not be set either when it was resumed */
 		guest_agent_set_clock(v->dom, v->domain, d);
 	if (r >= 0)
 		return OCF_SUCCESS;
 	error_clear(e);
 	error_set(e, OCF_DEGRADED, 0,
-		  "the file systems of '%s' were frozen when it was saved, and its agent does not thaw them: %s; when it answers: virsh domfsthaw '%s'",
+		  "the file systems of '%s' were frozen when it was saved, and its agent does not "
+		  "thaw them: %s; when it answers: virsh domfsthaw '%s'",
 		  v->domain, why.text, v->domain);
 	return OCF_DEGRADED;
 }
 
-/* A failed move may have left the guest paused, if it did not converge. False: it has not, and V is up to date. */
+/* A failed move may have left the guest paused, if it did not converge. False: it has not, and V is
+ * up to date. */
 static bool paused_for_a_move(struct vm_ctx *v, int *ret_code, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -104,7 +112,10 @@ static bool paused_for_a_move(struct vm_ctx *v, int *ret_code, struct ferry_erro
 	*ret_code = r == -EBUSY ? OCF_SUCCESS : OCF_DEGRADED;
 	error_clear(e);
 	if (r != -EBUSY)
-		error_set(e, OCF_DEGRADED, 0, "'%s' was paused for a move, which has failed, and cannot be let run yet: %s", v->domain, why.text);
+		error_set(e, OCF_DEGRADED, 0,
+			  "'%s' was paused for a move, which has failed, and cannot be let run "
+			  "yet: %s",
+			  v->domain, why.text);
 	return true;
 }
 
@@ -127,12 +138,14 @@ static int judge(const struct vm_ctx *v, enum virt_run run, const struct mark *m
 		return OCF_SUCCESS;
 	if (run == VIRT_OFF && vm_find_qemu(v) != 0) {
 		error_set(e, OCF_ERR_GENERIC, EIO,
-			  "libvirt does not know '%s', but a QEMU process of it is here: restart libvirtd, or end that process",
+			  "libvirt does not know '%s', but a QEMU process of it is here: restart "
+			  "libvirtd, or end that process",
 			  v->domain);
 		return OCF_ERR_GENERIC;
 	}
 	if (run == VIRT_PAUSED_USER)
-		error_set(e, code, 0, "'%s' is paused by its user; to let it go on: virsh resume '%s'",
+		error_set(e, code, 0,
+			  "'%s' is paused by its user; to let it go on: virsh resume '%s'",
 			  v->domain, v->domain);
 	else if (code == OCF_DEGRADED || code == OCF_ERR_GENERIC)
 		error_set(e, code, EIO, "'%s' is %s; see virsh domstate --reason", v->domain,
@@ -155,7 +168,9 @@ static int ask_libvirt(void *arg, void *reply, struct ferry_error *e)
 	int r = vm_ctx_connect(v, e);
 
 	/* A gate that was just opened resumes its guest within a moment: not a failure yet. */
-	for (int i = 0; r == 0 && v->info.run == VIRT_PAUSED_IOERROR && v->o->gate && i < RESUME_TRIES && !gate_is_shut(v); i++) {
+	for (int i = 0; r == 0 && v->info.run == VIRT_PAUSED_IOERROR && v->o->gate &&
+			i < RESUME_TRIES && !gate_is_shut(v);
+	     i++) {
 		deadline_sleep(v->o->deadline, RESUME_MS);
 		r = vm_ctx_connect(v, e);
 	}
@@ -216,13 +231,16 @@ static bool by_status(const struct vm_ctx *v, const struct domstatus *s, struct 
 	if (held && is_forgotten(v)) {
 		res->code = OCF_DEGRADED;
 		error_set(&res->reason, OCF_DEGRADED, 0,
-			  "'%s' stands still behind its open gate; if nobody is saving it, whoever opened that has failed, and this lets it go on: ferry-gate open --drbd-resource %s --domain '%s'",
+			  "'%s' stands still behind its open gate; if nobody is saving it, whoever "
+			  "opened that has failed, and this lets it go on: ferry-gate open "
+			  "--drbd-resource %s --domain '%s'",
 			  v->domain, v->o->gate, v->domain);
 	}
 	return true;
 }
 
-/* The history is pruned once after each start, migration or probe, by the first recurring monitor that finds the cluster at rest. */
+/* The history is pruned once after each start, migration or probe, by the first recurring monitor
+ * that finds the cluster at rest. */
 static void tend_history(const struct vm_opts *o)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -232,10 +250,12 @@ static void tend_history(const struct vm_opts *o)
 		history_note(o->instance, HISTORY_PROBED);
 	else if ((h == HISTORY_DUE || h == HISTORY_PROBED) &&
 		 history_forget(o->instance, deadline_min(o->deadline, FORGET_MS), &why) < 0)
-		log_info("%s: what the cluster remembers of its moves is not put in order yet: %s", o->instance, why.text);
+		log_info("%s: what the cluster remembers of its moves is not put in order yet: %s",
+			 o->instance, why.text);
 }
 
-/* The guest is gone. If a move took it, write the certificate that may be missing, while libvirt's log still proves the move. */
+/* The guest is gone. If a move took it, write the certificate that may be missing, while libvirt's
+ * log still proves the move. */
 static void settle_move(const struct vm_ctx *v)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -267,8 +287,8 @@ static bool is_expected(const struct vm_ctx *v)
 	       move_file_read(v->domain, &m, NULL) >= 0 && m.phase == MOVE_NONE;
 }
 
-/* The guest has vanished without a stop or a migration. Is it back? To revert to a snapshot, libvirt
- * replaces its QEMU. */
+/* The guest has vanished without a stop or a migration. Is it back? To revert to a snapshot,
+ * libvirt replaces its QEMU. */
 static bool reappears(struct vm_ctx *v, struct domstatus *ret_status)
 {
 	const struct ferry_deadline half = deadline_keep(v->o->deadline, 2, INT32_MAX);
@@ -286,9 +306,9 @@ static int examine_once(struct vm_ctx *v, bool deep, struct result *res, struct 
 	int r = 0;
 
 	if (deep || !active || !by_status(v, &s, res)) {
-		if (start_locked(v->domain))	/* the gate's start restores it */
+		if (start_locked(v->domain)) /* the gate's start restores it */
 			*res = (struct result){ .code = OCF_SUCCESS, .run = VIRT_PAUSED_MOVING };
-		else if (!deep && vm_find_qemu(v) == 0)	/* whatever libvirt would say */
+		else if (!deep && vm_find_qemu(v) == 0) /* whatever libvirt would say */
 			settle_move(v);
 		else
 			r = by_libvirt(v, res, e);
@@ -336,7 +356,7 @@ int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **r
 	if (r == 0) {
 		r = examine(&v, deep, &res, e);
 	} else if (r == -EEXIST || (v.config_why.code && !v.xml)) {
-		log_warning("%s", why.text);	/* it is not here; a start will report this */
+		log_warning("%s", why.text); /* it is not here; a start will report this */
 		r = 0;
 	} else {
 		error_set(e, why.code, -r, "%s", why.text);

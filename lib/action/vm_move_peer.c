@@ -20,10 +20,12 @@
 #include "lib/model/ocf.h"
 #include "lib/model/verdict.h"
 
-#define NONE_MS 10000	/* the target's libvirt ends an incomplete copy within this time */
+#define NONE_MS 10000 /* the target's libvirt ends an incomplete copy within this time */
 #define NONE_POLL_MS 500
-#define DEATH_MS 30000	/* corosync notices a dead node within this time */
-#define REACH_MS 30000	/* for the target's libvirtd to answer: enough to resend a lost packet a few times */
+#define DEATH_MS 30000 /* corosync notices a dead node within this time */
+#define REACH_MS \
+	30000 /* for the target's libvirtd to answer: enough to resend a lost packet a few times \
+	       */
 
 /* The guest must be the one that the stamp names, and every replica up to date. */
 static int check_disk(struct mover *m, struct ferry_error *e)
@@ -41,24 +43,29 @@ static int check_disk(struct mover *m, struct ferry_error *e)
 		return r;
 	if (s.role != DRBD_PRIMARY)
 		return error_set(e, OCF_ERR_GENERIC, EROFS,
-				 "DRBD resource '%s' is %s here, so the guest cannot be handed over with its disk",
+				 "DRBD resource '%s' is %s here, so the guest cannot be handed "
+				 "over with its disk",
 				 m->v.o->gate, drbd_role_name(s.role));
 	if (!drbd_peers_current(&s, text, sizeof text))
 		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource '%s' is not up to date on its peer (%s): a move would leave the guest without its disk; wait for the resync or mend the connection",
+				 "DRBD resource '%s' is not up to date on its peer (%s): a move "
+				 "would leave the guest without its disk; wait for the resync or "
+				 "mend the connection",
 				 m->v.o->gate, text);
 	r = vm_gate_is_open(&m->v, &open, e);
 	if (r == 0 && !open)
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "the gate of '%s' is closed under a running guest",
-			      m->v.o->gate);
+		r = error_set(e, OCF_ERR_GENERIC, EINVAL,
+			      "the gate of '%s' is closed under a running guest", m->v.o->gate);
 	if (r == 0)
-		r = stamp_read(m->v.where.stamp_minor, m->v.o->deadline, &state, &stamp, text, sizeof text, e);
+		r = stamp_read(m->v.where.stamp_minor, m->v.o->deadline, &state, &stamp, text,
+			       sizeof text, e);
 	if (r < 0)
 		return r;
 	if (state != STAMP_VALID || strcmp(stamp.node, m->v.o->node) != 0 ||
 	    verdict_of(&m->v.info.mark, m->v.info.uuid, &stamp) != VERDICT_RUN_ORIGINAL)
 		return error_set(e, OCF_ERR_GENERIC, ESTALE,
-				 "'%s' runs here, but the stamp of '%s' is not its own: was it started outside Ferry?",
+				 "'%s' runs here, but the stamp of '%s' is not its own: was it "
+				 "started outside Ferry?",
 				 m->v.domain, m->v.o->gate);
 	return 0;
 }
@@ -78,15 +85,18 @@ static int end_copy(struct mover *m, const char *id, struct ferry_error *e)
 static int check_target(struct mover *m, struct ferry_error *e)
 {
 	struct virt_info there;
-	int r = peer_ask(m->v.o, m->target, m->v.domain, deadline_min(m->v.o->deadline, REACH_MS), &there, NULL, e);
+	int r = peer_ask(m->v.o, m->target, m->v.domain, deadline_min(m->v.o->deadline, REACH_MS),
+			 &there, NULL, e);
 
 	if (r < 0 || there.run == VIRT_OFF)
 		return r;
 	if (there.run != VIRT_PAUSED_USER ||
 	    (there.mark.state != MARK_HELD && there.mark.state != MARK_RESERVED) || m->relay)
-		return error_set(e, OCF_ERR_GENERIC, EBUSY, "'%s' is already on %s, %s: it is not moved there",
-				 m->v.domain, m->target, virt_run_name(there.run));
-	/* This node is Primary, runs the guest and owns the stamp: that copy can never be certified. */
+		return error_set(e, OCF_ERR_GENERIC, EBUSY,
+				 "'%s' is already on %s, %s: it is not moved there", m->v.domain,
+				 m->target, virt_run_name(there.run));
+	/* This node is Primary, runs the guest and owns the stamp: that copy can never be
+	 * certified. */
 	step("leftover-discarded", "%s on %s, move %.8s", m->v.domain, m->target, there.mark.move);
 	return end_copy(m, there.mark.move, e);
 }
@@ -100,11 +110,13 @@ static int check_guest(struct mover *m, struct ferry_error *e)
 				 m->v.domain, m->v.gate);
 	switch (i->run) {
 	case VIRT_OFF:
-		return error_set(e, OCF_NOT_RUNNING, ESRCH, "'%s' does not run on this node", m->v.domain);
+		return error_set(e, OCF_NOT_RUNNING, ESRCH, "'%s' does not run on this node",
+				 m->v.domain);
 	case VIRT_RUNNING:
 		if (m->v.o->gate && i->mark.state != MARK_RUNNING)
 			return error_set(e, OCF_ERR_GENERIC, EINVAL,
-					 "'%s' runs here without Ferry's mark: it was let run outside Ferry; restart it with crm resource restart",
+					 "'%s' runs here without Ferry's mark: it was let run "
+					 "outside Ferry; restart it with crm resource restart",
 					 m->v.domain);
 		return 0;
 	case VIRT_PAUSED_USER:
@@ -114,8 +126,8 @@ static int check_guest(struct mover *m, struct ferry_error *e)
 		}
 		return 0;
 	default:
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "'%s' cannot be moved: it is %s", m->v.domain,
-				 virt_run_name(i->run));
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "'%s' cannot be moved: it is %s",
+				 m->v.domain, virt_run_name(i->run));
 	}
 }
 
@@ -124,8 +136,9 @@ int move_check(struct mover *m, struct ferry_error *e)
 	int r = check_guest(m, e);
 
 	if (r == 0 && !shared_may_run(m->v.o, m->target))
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "peers='%s' does not name %s: '%s' is not moved there",
-			      m->v.o->peers, m->target, m->v.domain);
+		r = error_set(e, OCF_ERR_GENERIC, EINVAL,
+			      "peers='%s' does not name %s: '%s' is not moved there", m->v.o->peers,
+			      m->target, m->v.domain);
 	if (r == 0)
 		r = vm_way(m->v.o, m->target, &m->way, e);
 	if (r < 0)
@@ -150,13 +163,15 @@ bool move_is_lost(const struct vm_opts *o, const char *domain, const char *targe
 	const struct ferry_deadline d = deadline_min(o->deadline, NONE_MS);
 	struct virt_info there;
 
-	if (proc_find_qemu(domain, NULL) != 0)	/* it is here, or that cannot be told */
+	if (proc_find_qemu(domain, NULL) != 0) /* it is here, or that cannot be told */
 		return false;
 	do {
 		bool told = peer_ask(o, target, domain, d, &there, NULL, NULL) == 0;
 
 		if (told && there.run == VIRT_OFF) {
-			log_error("%s: its QEMU has ended before it had moved, and its memory is on neither node: it boots from its disk", domain);
+			log_error("%s: its QEMU has ended before it had moved, and its memory is "
+				  "on neither node: it boots from its disk",
+				  domain);
 			step("memory-lost", "%s", domain);
 			return true;
 		}
@@ -173,9 +188,12 @@ bool move_died_there(const struct mover *m)
 	struct cluster_view view;
 	struct virt_info there;
 
-	while (peer_ask(m->v.o, m->target, m->v.domain, deadline_min(d, NONE_MS), &there, NULL, NULL) < 0) {
+	while (peer_ask(m->v.o, m->target, m->v.domain, deadline_min(d, NONE_MS), &there, NULL,
+			NULL) < 0) {
 		if (cluster_look(d, &view, NULL) == 0 && !cluster_has(&view, m->target)) {
-			log_error("%s: %s has left the cluster with its memory: it boots from its disk", m->v.domain, m->target);
+			log_error("%s: %s has left the cluster with its memory: it boots from its "
+				  "disk",
+				  m->v.domain, m->target);
 			step("memory-lost", "%s", m->v.domain);
 			return true;
 		}
@@ -189,12 +207,15 @@ bool move_died_there(const struct mover *m)
 int move_discard_there(struct mover *m, const char *id, struct ferry_error *e)
 {
 	struct virt_info there;
-	int r = peer_ask(m->v.o, m->target, m->v.domain, deadline_min(m->v.o->deadline, REACH_MS), &there, NULL, e);
+	int r = peer_ask(m->v.o, m->target, m->v.domain, deadline_min(m->v.o->deadline, REACH_MS),
+			 &there, NULL, e);
 
 	if (r == 0 && there.run != VIRT_OFF)
 		r = end_copy(m, id, e);
 	if (r < 0)
-		error_context(e, "the copy of '%s' that the failed move left on %s (it can never run) could not be removed",
+		error_context(e,
+			      "the copy of '%s' that the failed move left on %s (it can never run) "
+			      "could not be removed",
 			      m->v.domain, m->target);
 	return r;
 }
@@ -208,7 +229,8 @@ int move_return(struct mover *m, struct ferry_error *e)
 	if (r == 0)
 		r = vm_way(m->v.o, m->v.o->node, &here, e);
 	if (r == 0 && !p.dom)
-		r = error_set(e, OCF_ERR_GENERIC, ENOENT, "'%s' is not on %s", m->v.domain, m->target);
+		r = error_set(e, OCF_ERR_GENERIC, ENOENT, "'%s' is not on %s", m->v.domain,
+			      m->target);
 	if (r == 0)
 		r = relay_held(p.dom, &here, m->v.o->deadline, e);
 	if (r == 0)
@@ -220,7 +242,10 @@ int move_return(struct mover *m, struct ferry_error *e)
 	if (r == 0)
 		r = move_advance(&m->rec, MOVE_EV_RETURNED, e);
 	if (r < 0)
-		error_context(e, "the memory of '%s' waits paused on %s, whose disk is behind, and could not be brought back; when replication is back, it can be let run there",
+		error_context(e,
+			      "the memory of '%s' waits paused on %s, whose disk is behind, and "
+			      "could not be brought back; when replication is back, it can be let "
+			      "run there",
 			      m->v.domain, m->target);
 	return r;
 }

@@ -28,7 +28,8 @@ int move_advance(struct move *m, enum move_event ev, struct ferry_error *e)
 
 	if (next == MOVE_STATES)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL,
-				 "the record of the move of '%s' is '%s', where event %d is impossible",
+				 "the record of the move of '%s' is '%s', where event %d is "
+				 "impossible",
 				 m->domain, move_phase_name(m->phase), (int)ev);
 	m->phase = next;
 	step("move-phase", "%s %s", m->domain, move_phase_name(next));
@@ -61,13 +62,17 @@ static int name_heir(void *arg, struct stamp *s, struct ferry_error *e)
 	int r;
 
 	if (s->seq == 0)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the stamp of '%s' has gone", h->o->gate);
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the stamp of '%s' has gone",
+				 h->o->gate);
 	if (s->certified && strcmp(s->cert.move, m->id) == 0)
 		return 0;
-	if (strcmp(s->nonce, m->nonce) != 0 || s->epoch != m->epoch || strcmp(s->uuid, m->uuid) != 0)
+	if (strcmp(s->nonce, m->nonce) != 0 || s->epoch != m->epoch ||
+	    strcmp(s->uuid, m->uuid) != 0)
 		return error_set(e, OCF_ERR_GENERIC, ESTALE,
-				 "the stamp of '%s' (epoch %llu) is not that of the guest that was moved (epoch %llu): no certificate",
-				 h->o->gate, (unsigned long long)s->epoch, (unsigned long long)m->epoch);
+				 "the stamp of '%s' (epoch %llu) is not that of the guest that was "
+				 "moved (epoch %llu): no certificate",
+				 h->o->gate, (unsigned long long)s->epoch,
+				 (unsigned long long)m->epoch);
 	r = drbd_gates(h->conf, gates, &n, e);
 	if (r < 0)
 		return r;
@@ -112,8 +117,10 @@ bool move_went(const struct move *m, struct ferry_deadline d)
 
 	if (!libvirt_says_went(m))
 		return false;
-	while (proc_wait_gone(m->qemu_pid, m->qemu_start, deadline_min(d, WENT_POLL_MS), NULL) < 0) {
-		/* Libvirt's last word while QEMU was alive counts. A restarted libvirtd also ends QEMU, but logs another reason. */
+	while (proc_wait_gone(m->qemu_pid, m->qemu_start, deadline_min(d, WENT_POLL_MS), NULL) <
+	       0) {
+		/* Libvirt's last word while QEMU was alive counts. A restarted libvirtd also ends
+		 * QEMU, but logs another reason. */
 		if (!libvirt_says_went(m) && proc_alive(m->qemu_pid, m->qemu_start))
 			return false;
 		if (!deadline_passed(patience))
@@ -127,8 +134,9 @@ bool move_went(const struct move *m, struct ferry_deadline d)
 }
 
 /*
- * Write the certificate that a dead mover left unwritten. Only the Primary can do that, and only while the disk still belongs to the run
- * that was moved. If this node has crashed since, others may have decided without it: then the record has outlived its move.
+ * Write the certificate that a dead mover left unwritten. Only the Primary can do that, and only
+ * while the disk still belongs to the run that was moved. If this node has crashed since, others
+ * may have decided without it: then the record has outlived its move.
  */
 static int certify_late(struct vm_ctx *v, struct move *m, struct ferry_error *e)
 {
@@ -139,29 +147,36 @@ static int certify_late(struct vm_ctx *v, struct move *m, struct ferry_error *e)
 	if (v->o->gate && m->nonce[0]) {
 		r = drbd_state_now(v->o->gate, v->o->deadline, &s, &why);
 		if (r == 0 && s.role != DRBD_PRIMARY)
-			r = error_set(&why, OCF_ERR_GENERIC, ESTALE, "'%s' is not Primary here any more", v->o->gate);
+			r = error_set(&why, OCF_ERR_GENERIC, ESTALE,
+				      "'%s' is not Primary here any more", v->o->gate);
 		if (r == 0)
 			r = vm_ctx_disk(v, &why);
 		if (r == 0)
 			r = move_certify(m, &v->conf, v->o, &why);
 	}
 	if (r == -ESTALE) {
-		log_info("%s: the move %.8s to %s is over, and gets no certificate from here any more: %s", v->domain, m->id, m->target, why.text);
+		log_info("%s: the move %.8s to %s is over, and gets no certificate from here any "
+			 "more: %s",
+			 v->domain, m->id, m->target, why.text);
 		return move_advance(m, MOVE_EV_SETTLED, e);
 	}
-	return r < 0 ? error_set(e, why.code, -r, "%s", why.text) : move_advance(m, MOVE_EV_CERTIFIED, e);
+	return r < 0 ? error_set(e, why.code, -r, "%s", why.text)
+		     : move_advance(m, MOVE_EV_CERTIFIED, e);
 }
 
 /*
- * The mover did not learn that the migration succeeded, or could not record it, but libvirt's files may prove it. *ret_went: they do, and
- * the rest of the mover's work is done. Once the gate has been closed, this node has no say about the disk any more.
+ * The mover did not learn that the migration succeeded, or could not record it, but libvirt's files
+ * may prove it. *ret_went: they do, and the rest of the mover's work is done. Once the gate has
+ * been closed, this node has no say about the disk any more.
  */
 static int settle_unseen(struct vm_ctx *v, struct move *m, bool *ret_went, struct ferry_error *e)
 {
 	int r;
 
-	/* Ask only device-mapper: the record may be older than this node's last crash, and DRBD down. */
-	*ret_went = v->o->gate && (!m->nonce[0] || dm_gate_all(v->o->gate) == GATE_OPEN) && move_went(m, v->o->deadline);
+	/* Ask only device-mapper: the record may be older than this node's last crash, and DRBD
+	 * down. */
+	*ret_went = v->o->gate && (!m->nonce[0] || dm_gate_all(v->o->gate) == GATE_OPEN) &&
+		    move_went(m, v->o->deadline);
 	if (!*ret_went)
 		return 0;
 	step("move-went", "%s", v->domain);
@@ -178,7 +193,8 @@ static int cancel_job(struct vm_ctx *v, struct ferry_error *e)
 		virt_abort_job(v->dom, NULL);
 		if (deadline_passed(v->o->deadline))
 			return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "the migration job of '%s' could not be cancelled", v->domain);
+					 "the migration job of '%s' could not be cancelled",
+					 v->domain);
 		deadline_sleep(v->o->deadline, CANCEL_RETRY_MS);
 		r = 0;
 	}
@@ -191,15 +207,19 @@ int move_confirm_here(struct vm_ctx *v, const struct move *m, struct ferry_error
 	int gate = dm_gate_all(v->o->gate), r = gate == GATE_OPEN ? vm_ctx_disk(v, e) : 0;
 
 	if (gate < 0)
-		return error_set(e, OCF_ERR_GENERIC, -gate, "whether the gate of '%s' is open cannot be told: %s", v->o->gate, strerror(-gate));
-	/* Only when gate and disk are known: once the mark says "held", no monitor tries this again. */
+		return error_set(e, OCF_ERR_GENERIC, -gate,
+				 "whether the gate of '%s' is open cannot be told: %s", v->o->gate,
+				 strerror(-gate));
+	/* Only when gate and disk are known: once the mark says "held", no monitor tries this
+	 * again. */
 	if (r == 0)
 		r = move_own_pause(v, m, e);
 	if (r < 0 || gate != GATE_OPEN)
 		return r;
 	r = guest_confirm_here(v->dom, &v->where, &why);
 	if (r == -EKEYREJECTED && !m->nonce[0]) {
-		log_info("%s: its memory is held here, as before the move: %s", v->domain, why.text);
+		log_info("%s: its memory is held here, as before the move: %s", v->domain,
+			 why.text);
 		return 0;
 	}
 	return r < 0 ? error_set(e, why.code, -r, "%s", why.text) : 0;
@@ -213,7 +233,8 @@ static int settle_here(struct vm_ctx *v, struct move *m, struct ferry_error *e)
 
 	/* Now that the job is cancelled, only its user can have paused it, or the mover. */
 	if (!v->o->gate)
-		r = shared_decide(v, m->target, v->info.run == VIRT_PAUSED_USER && !m->paused, &there, e);
+		r = shared_decide(v, m->target, v->info.run == VIRT_PAUSED_USER && !m->paused,
+				  &there, e);
 	if (r == 0 && there)
 		r = move_advance(m, MOVE_EV_SUCCEEDED, e);
 	if (r == 0 && there)
@@ -230,7 +251,7 @@ static int settle_sending(struct vm_ctx *v, struct move *m, struct ferry_error *
 
 	if (r == 0 && !went && proc_alive(m->qemu_pid, m->qemu_start)) {
 		r = cancel_job(v, e);
-		if (r == 0)	/* the migration may have succeeded before it was cancelled */
+		if (r == 0) /* the migration may have succeeded before it was cancelled */
 			r = settle_unseen(v, m, &went, e);
 	}
 	if (r < 0 || went)
@@ -273,7 +294,9 @@ int vm_settle(const char *domain, const struct vm_opts *o, struct ferry_error *e
 	if (r < 0)
 		return r;
 	snprintf(v.domain, sizeof v.domain, "%s", domain);
-	v.where = (struct guest_where){ .resource = o->gate, .stamp_minor = -1, .node = o->node,
+	v.where = (struct guest_where){ .resource = o->gate,
+					.stamp_minor = -1,
+					.node = o->node,
 					.deadline = o->deadline };
 	r = settle_locked(&v, e);
 	vm_ctx_clear(&v);

@@ -24,8 +24,9 @@ static void find_file(const struct domxml *d, struct shared_place *p)
 		snprintf(p->file, sizeof p->file, "%s" BESIDE, d->disks[i].source);
 }
 
-/* Take the uuid from the configuration, because libvirt invents one if that has none; take the disk from the running guest. A guest whose mark
- * names a run had a uuid when that run was claimed, so its live one is right. */
+/* Take the uuid from the configuration, because libvirt invents one if that has none; take the disk
+ * from the running guest. A guest whose mark names a run had a uuid when that run was claimed, so
+ * its live one is right. */
 static int find_place(const struct vm_ctx *v, struct shared_place *ret_place, struct ferry_error *e)
 {
 	ferry_autofree struct domxml *file = NULL, *live = NULL;
@@ -67,31 +68,38 @@ void vm_leave_shared(const struct vm_ctx *v)
 	if (r == 0 && there)
 		r = cib_stamp_remove(&s, v->o->deadline, &why);
 	if (r < 0)
-		log_warning("%s: whether it has a stamp from shared storage, which must go, cannot be seen to: %s", v->domain, why.text);
+		log_warning("%s: whether it has a stamp from shared storage, which must go, cannot "
+			    "be seen to: %s",
+			    v->domain, why.text);
 	else if (there)
 		step("shared-stamp-removed", "%s", v->domain);
 }
 
 int vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e)
 {
-	/* A guest whose mark names a run has a stamp, even if the cluster does not know of it or cannot say. */
+	/* A guest whose mark names a run has a stamp, even if the cluster does not know of it or
+	 * cannot say. */
 	bool known = v->info.mark.nonce[0] != '\0', wanted = v->o->stop_mode == VM_STOP_CHECKPOINT;
 	int r;
 
-	if (v->o->gate || v->where.resource || (!v->dom && !v->xml))	/* the last: a start reports that */
+	if (v->o->gate || v->where.resource ||
+	    (!v->dom && !v->xml)) /* the last: a start reports that */
 		return 0;
 	r = find_place(v, &v->shared, e);
 	if (r < 0)
 		return r;
-	if (!v->shared.uuid[0])		/* it is another guest after each start, and cannot have a stamp */
-		return !wanted ? 0 : error_set(e, OCF_ERR_INSTALLED, EINVAL,
-					       "domain %s: stop_mode='checkpoint' wants a fixed <uuid>, so that saved memory can be told to be its own",
-					       v->domain);
+	if (!v->shared.uuid[0]) /* it is another guest after each start, and cannot have a stamp */
+		return !wanted ? 0
+			       : error_set(e, OCF_ERR_INSTALLED, EINVAL,
+					   "domain %s: stop_mode='checkpoint' wants a fixed "
+					   "<uuid>, so that saved memory can be told to be its own",
+					   v->domain);
 	wanted = wanted || vm_checkpoint_waits(v);
-	if (!wanted && !known)	/* it may have had a stamp: then each run must be recorded, or older saved memory would pass for its latest */
+	if (!wanted && !known) /* it may have had a stamp: then each run must be recorded, or older
+				  saved memory would pass for its latest */
 		r = shared_stamp_known(&v->shared, v->where.deadline, &known, e);
 	if (r == 0 && (wanted || known)) {
-		v->where.resource = v->domain;	/* what messages call it */
+		v->where.resource = v->domain; /* what messages call it */
 		v->where.shared = &v->shared;
 	}
 	return r;

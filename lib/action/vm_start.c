@@ -37,7 +37,8 @@ static bool all_present(const struct vm_ctx *v, struct ferry_error *e)
 		if (dm_gate_look(&gates[i], &seen, e) < 0)
 			return false;
 		if (seen.state == GATE_ABSENT) {
-			error_set(e, OCF_ERR_GENERIC, ENODEV, "/dev/mapper/%s does not exist", gates[i].name);
+			error_set(e, OCF_ERR_GENERIC, ENODEV, "/dev/mapper/%s does not exist",
+				  gates[i].name);
 			return false;
 		}
 	}
@@ -52,7 +53,9 @@ static int wait_gates(const struct vm_ctx *v, struct ferry_error *e)
 	while (!all_present(v, &why)) {
 		if (deadline_passed(v->o->deadline)) {
 			error_set(e, OCF_ERR_GENERIC, ENODEV, "%s", why.text);
-			error_context(e, "the gate of '%s' is not there; is the ocf:ferry:drbd resource started on this node?",
+			error_context(e,
+				      "the gate of '%s' is not there; is the ocf:ferry:drbd "
+				      "resource started on this node?",
 				      v->o->gate);
 			return -ENODEV;
 		}
@@ -62,7 +65,8 @@ static int wait_gates(const struct vm_ctx *v, struct ferry_error *e)
 	return 0;
 }
 
-/* Start a domain that is defined in libvirt: nothing else may start it behind the cluster's back, or bring old memory to its disk. */
+/* Start a domain that is defined in libvirt: nothing else may start it behind the cluster's back,
+ * or bring old memory to its disk. */
 static int start_defined(struct vm_ctx *v, struct ferry_error *e)
 {
 	static const struct mark reserved = { .state = MARK_RESERVED };
@@ -71,11 +75,13 @@ static int start_defined(struct vm_ctx *v, struct ferry_error *e)
 
 	if (!v->dom)
 		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
-				 "domain='%s' is not defined in libvirt on this node: define it, or set config to the path of its XML",
+				 "domain='%s' is not defined in libvirt on this node: define it, "
+				 "or set config to the path of its XML",
 				 v->domain);
 	if (v->info.autostart)
 		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-				 "'%s' is set to autostart on this node, which would start it behind the cluster's back: virsh autostart --disable '%s'",
+				 "'%s' is set to autostart on this node, which would start it "
+				 "behind the cluster's back: virsh autostart --disable '%s'",
 				 v->domain, v->domain);
 	r = virt_get_xml(v->dom, &xml, e);
 	if (r == 0)
@@ -96,7 +102,8 @@ static int create_reserved(struct vm_ctx *v, struct ferry_error *e)
 	int r;
 
 	if (!v->xml && v->o->config)
-		return error_set(e, v->config_why.code, v->config_why.err, "%s", v->config_why.text);
+		return error_set(e, v->config_why.code, v->config_why.err, "%s",
+				 v->config_why.text);
 	if (!v->xml)
 		return start_defined(v, e);
 	r = vm_form_check(v->o, v->xml, v->xml_len, e);
@@ -108,7 +115,7 @@ static int create_reserved(struct vm_ctx *v, struct ferry_error *e)
 		r = vm_config_with_origin(v, &full, e);
 	if (r == 0)
 		r = domxml_with_mark(full, strlen(full), &reserved, &xml, e);
-	virt_dom_free(take_ptr(v->dom));	/* libvirt may know an inactive domain of this name */
+	virt_dom_free(take_ptr(v->dom)); /* libvirt may know an inactive domain of this name */
 	return r < 0 ? r : virt_create_paused(v->conn, xml, &v->dom, e);
 }
 
@@ -139,14 +146,18 @@ static int start_absent(struct vm_ctx *v, struct ferry_error *e)
 	int r;
 
 	if (pid < 0)
-		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s", strerror(-pid));
+		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s",
+				 strerror(-pid));
 	if (pid > 0)
 		return error_set(e, OCF_ERR_GENERIC, EBUSY,
-				 "QEMU process %d of '%s' runs here, but libvirt does not know it: restart libvirtd, or end that process",
+				 "QEMU process %d of '%s' runs here, but libvirt does not know it: "
+				 "restart libvirtd, or end that process",
 				 (int)pid, v->domain);
 	r = uuid_of(v, saved.uuid, e);
 	if (r == 0)
-		r = v->o->gate ? seek_memory(v, &brought, &saved, e) : shared_alone(v, v->o->deadline, v->where.shared ? &saved : NULL, e);
+		r = v->o->gate
+			    ? seek_memory(v, &brought, &saved, e)
+			    : shared_alone(v, v->o->deadline, v->where.shared ? &saved : NULL, e);
 	if (r == 0)
 		vm_leave_shared(v);
 	if (r == 0 && !brought && v->where.resource && v->o->copies)
@@ -156,7 +167,7 @@ static int start_absent(struct vm_ctx *v, struct ferry_error *e)
 		r = vm_checkpoint_start(v, &saved, &brought, &plan, e);
 	plan.keep_clock = v->o->keep_clock;
 	plan.copies = v->o->copies != NULL;
-	if (r == 0 && v->where.resource)	/* for guest_release(), which decides */
+	if (r == 0 && v->where.resource) /* for guest_release(), which decides */
 		r = start_file_write(v->domain, &plan, e);
 	if (r < 0)
 		return r;
@@ -188,7 +199,7 @@ static bool in_transition(const struct vm_ctx *v)
 	if (run == VIRT_PAUSED_MOVING || run == VIRT_SHUTTING_DOWN ||
 	    (run == VIRT_PAUSED_JOB && v->info.mark.state == MARK_HELD))
 		return true;
-	return run != VIRT_OFF && vm_find_qemu(v) == 0;	/* libvirt has yet to notice its end */
+	return run != VIRT_OFF && vm_find_qemu(v) == 0; /* libvirt has yet to notice its end */
 }
 
 /* A guest that is arriving, starting or ending is neither here nor absent, so wait for the outcome.
@@ -201,8 +212,10 @@ static int await_arrival(struct vm_ctx *v, struct ferry_error *e)
 		step("arriving", "%s", v->domain);
 	while (r == 0 && in_transition(v)) {
 		if (deadline_passed(v->o->deadline))
-			return error_set(e, OCF_ERR_GENERIC, EBUSY, "'%s' is here but %s", v->domain,
-					 vm_find_qemu(v) ? virt_run_name(v->info.run) : "has no QEMU");
+			return error_set(e, OCF_ERR_GENERIC, EBUSY, "'%s' is here but %s",
+					 v->domain,
+					 vm_find_qemu(v) ? virt_run_name(v->info.run)
+							 : "has no QEMU");
 		deadline_sleep(v->o->deadline, ARRIVE_RETRY_MS);
 		r = vm_ctx_connect(v, e);
 	}
@@ -210,8 +223,9 @@ static int await_arrival(struct vm_ctx *v, struct ferry_error *e)
 }
 
 /*
- * An earlier start here may have been killed or refused before the guest ran. On shared storage it may have been started elsewhere since, so ask the
- * peers first. If two nodes start it at the same time, the stamp refuses the slower one, which then ends its copy.
+ * An earlier start here may have been killed or refused before the guest ran. On shared storage it
+ * may have been started elsewhere since, so ask the peers first. If two nodes start it at the same
+ * time, the stamp refuses the slower one, which then ends its copy.
  */
 static int adopt_or_end(struct vm_ctx *v, bool asked, struct ferry_error *e)
 {
@@ -222,8 +236,10 @@ static int adopt_or_end(struct vm_ctx *v, bool asked, struct ferry_error *e)
 
 	if (r == 0)
 		r = adopt(v, e);
-	if (r == -ESTALE && waits && v->where.shared && (vm_ctx_connect(v, &why) < 0 || guest_end(v->dom, &v->info, v->o->deadline, &why) < 0))
-		log_warning("%s: the copy that was not let run is still here: %s", v->domain, why.text);
+	if (r == -ESTALE && waits && v->where.shared &&
+	    (vm_ctx_connect(v, &why) < 0 || guest_end(v->dom, &v->info, v->o->deadline, &why) < 0))
+		log_warning("%s: the copy that was not let run is still here: %s", v->domain,
+			    why.text);
 	return r;
 }
 
@@ -248,13 +264,15 @@ int vm_start(const struct vm_opts *o, struct ferry_error *e)
 		r = wait_gates(&v, e);
 	if (r == 0)
 		r = vm_settle(v.domain, o, e);
-	if (r == 0)	/* the record survives a crash of this node, and could pass for the next move's if that one's mover died early */
+	if (r == 0) /* the record survives a crash of this node, and could pass for the next move's
+		       if that one's mover died early */
 		r = move_forget(v.domain, e);
 	if (r == 0)
 		r = vm_ctx_connect(&v, e);
 	if (r == 0)
 		r = await_arrival(&v, e);
-	if (r == 0 && !(v.info.run == VIRT_RUNNING && v.info.mark.state == MARK_RUNNING))	/* a running guest is left as it is */
+	if (r == 0 && !(v.info.run == VIRT_RUNNING &&
+			v.info.mark.state == MARK_RUNNING)) /* a running guest is left as it is */
 		r = vm_ctx_shared(&v, e);
 	if (r == 0 && v.where.shared)
 		shared_stamp_keep(v.where.shared, true);

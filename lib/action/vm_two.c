@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * vm migrate_to without a gate, of a guest whose disks are DRBD's own devices: both QEMUs have them open during the
- * move, so both nodes must be Primary before it begins. The DRBD resources are found by the devices' numbers.
+ * vm migrate_to without a gate, of a guest whose disks are DRBD's own devices: both QEMUs have them
+ * open during the move, so both nodes must be Primary before it begins. The DRBD resources are
+ * found by the devices' numbers.
  */
 #include <errno.h>
 #include <string.h>
@@ -49,14 +50,19 @@ static int check_device(struct mover *m, const char *path, int minor, struct fer
 	}
 	if (!drbd_peers_current(&s, text, sizeof text))
 		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource '%s', disk %s of '%s', is not up to date on its peer (%s): wait for the resync or mend the connection",
+				 "DRBD resource '%s', disk %s of '%s', is not up to date on its "
+				 "peer (%s): wait for the resync or mend the connection",
 				 name, path, m->v.domain, text);
 	peer = peer_on(&s, m->target, m->v.o->deadline);
 	if (s.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
 		return watch_replication(m, name, e);
 	return error_set(e, OCF_ERR_GENERIC, EROFS,
-			 "DRBD resource '%s', disk %s of '%s', is %s here and %s on %s: without a gate a guest moves between two Primaries only; set dual_primary=during_move for it, and move the guest's place as in doc/examples/dual-primary.crm",
-			 name, path, m->v.domain, drbd_role_name(s.role), peer ? drbd_role_name(peer->role) : "not", m->target);
+			 "DRBD resource '%s', disk %s of '%s', is %s here and %s on %s: without a "
+			 "gate a guest moves between two Primaries only; set "
+			 "dual_primary=during_move for it, and move the guest's place as in "
+			 "doc/examples/dual-primary.crm",
+			 name, path, m->v.domain, drbd_role_name(s.role),
+			 peer ? drbd_role_name(peer->role) : "not", m->target);
 }
 
 int move_check_two(struct mover *m, struct ferry_error *e)
@@ -71,8 +77,9 @@ int move_check_two(struct mover *m, struct ferry_error *e)
 	for (unsigned int i = 0; r == 0 && i < d->ndisks; i++) {
 		const struct domxml_disk *disk = &d->disks[i];
 
-		if (!disk->readonly && strcmp(disk->type, "block") == 0 && stat(disk->source, &st) == 0 &&
-		    S_ISBLK(st.st_mode) && major(st.st_rdev) == DRBD_BLOCK_MAJOR)
+		if (!disk->readonly && strcmp(disk->type, "block") == 0 &&
+		    stat(disk->source, &st) == 0 && S_ISBLK(st.st_mode) &&
+		    major(st.st_rdev) == DRBD_BLOCK_MAJOR)
 			r = check_device(m, disk->source, (int)minor(st.st_rdev), e);
 	}
 	return r;

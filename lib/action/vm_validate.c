@@ -19,7 +19,8 @@ static void check_parameters(const struct vm_opts *o, struct findings *f)
 	if (o->gate && o->peers)
 		error_set(findings_next(f), OCF_ERR_CONFIGURED, EINVAL,
 			  "peers='%s': leave it away, because behind a gate the DRBD resource '%s' "
-			  "names the nodes", o->peers, o->gate);
+			  "names the nodes",
+			  o->peers, o->gate);
 	vm_checkpoint_check(o, f);
 }
 
@@ -43,7 +44,8 @@ static struct domxml *check_config(struct vm_ctx *v, bool host, struct findings 
 	if (d && o->domain && strcmp(o->domain, d->name) != 0)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "domain='%s' but config='%s' describes '%s': make them agree, or leave "
-			  "domain away", o->domain, o->config, d->name);
+			  "domain away",
+			  o->domain, o->config, d->name);
 	return d;
 }
 
@@ -62,11 +64,13 @@ static void check_defined(struct vm_ctx *v, struct findings *f)
 	if (v->info.autostart)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "'%s' is set to autostart, which would start it behind the cluster's "
-			  "back: virsh autostart --disable '%s'", v->domain, v->domain);
+			  "back: virsh autostart --disable '%s'",
+			  v->domain, v->domain);
 	if (v->info.managed_save)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "'%s' has a managed save, which may be older than its disk: "
-			  "virsh managedsave-remove '%s'", v->domain, v->domain);
+			  "virsh managedsave-remove '%s'",
+			  v->domain, v->domain);
 }
 
 static bool has_volume(const struct drbd_conf *c, int volume)
@@ -93,9 +97,10 @@ static void check_storage(struct vm_ctx *v, const struct domxml *d, struct findi
 
 		if (volume >= 0 && !has_volume(&v->conf, volume))
 			error_set(findings_next(f), OCF_ERR_INSTALLED, ENODEV,
-				  "domain %s, disk %s: DRBD resource '%s' has no volume %d; add it, "
-				  "or correct <source>", d->name, d->disks[i].target, v->o->gate,
-				  volume);
+				  "domain %s, disk %s: DRBD resource '%s' has no volume %d; add "
+				  "it, "
+				  "or correct <source>",
+				  d->name, d->disks[i].target, v->o->gate, volume);
 	}
 }
 
@@ -124,6 +129,6 @@ void vm_validate(const struct vm_opts *o, int level, struct findings *f)
 		vm_form_check_files(o, d, !o->gate, f);
 	if (d && v.conn)
 		virt_validate(v.conn, d, v.xml, v.xml_len, f);
-	if (o->hypervisor)	/* the address to which other nodes would migrate the guest */
+	if (o->hypervisor) /* the address to which other nodes would migrate the guest */
 		vm_way(o, o->node, &here, findings_next(f));
 }

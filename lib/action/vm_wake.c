@@ -15,12 +15,14 @@ struct found {
 	struct manifest m;
 	struct store store;
 	char path[STORE_NAME_SIZE];
-	char name[STORE_NAME_SIZE];	/* the store, as the parameter names it */
+	char name[STORE_NAME_SIZE]; /* the store, as the parameter names it */
 	bool there;
 };
 
-/* Look for a checkpoint in the directory NAME, and put it into *F if it suits the guest UUID better than the one there. */
-static int look_in(const struct vm_ctx *v, const struct store_name *name, const char *uuid, struct found *f, struct ferry_error *e)
+/* Look for a checkpoint in the directory NAME, and put it into *F if it suits the guest UUID better
+ * than the one there. */
+static int look_in(const struct vm_ctx *v, const struct store_name *name, const char *uuid,
+		   struct found *f, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	char path[STORE_NAME_SIZE];
@@ -33,7 +35,7 @@ static int look_in(const struct vm_ctx *v, const struct store_name *name, const 
 		r = store_find_for(&s, v->domain, uuid, &authentic, &m, &why);
 	if (r == -ENOENT)
 		return 0;
-	if (checkpoint_refused(r) && !v->o->stale_fails) {	/* what is there is no checkpoint */
+	if (checkpoint_refused(r) && !v->o->stale_fails) { /* what is there is no checkpoint */
 		log_warning("%s: %s", v->domain, why.text);
 		return 0;
 	}
@@ -52,7 +54,8 @@ static int look_in(const struct vm_ctx *v, const struct store_name *name, const 
 	return 0;
 }
 
-static int look_in_directories(const struct vm_ctx *v, const char *uuid, struct found *f, struct ferry_error *e)
+static int look_in_directories(const struct vm_ctx *v, const char *uuid, struct found *f,
+			       struct ferry_error *e)
 {
 	struct store_name dirs[CHECKPOINT_DIRS];
 	int n = vm_checkpoint_dirs(v->o, dirs, e), r = n < 0 ? n : 0;
@@ -72,10 +75,12 @@ bool vm_checkpoint_waits(const struct vm_ctx *v)
 }
 
 /*
- * On shared storage the stamp can be read before anything is restored: -ESTALE if the disk no longer belongs to this memory. That only one
- * node claims the memory is ensured when the guest is resumed.
+ * On shared storage the stamp can be read before anything is restored: -ESTALE if the disk no
+ * longer belongs to this memory. That only one node claims the memory is ensured when the guest is
+ * resumed.
  */
-static int judge(const struct vm_ctx *v, const struct manifest *m, const char *uuid, bool told, struct ferry_error *e)
+static int judge(const struct vm_ctx *v, const struct manifest *m, const char *uuid, bool told,
+		 struct ferry_error *e)
 {
 	const struct mark run = vm_checkpoint_mark(m);
 	enum verdict judged = VERDICT_STALE;
@@ -86,8 +91,9 @@ static int judge(const struct vm_ctx *v, const struct manifest *m, const char *u
 
 	r = shared_stamp_quorum(e);
 	if (r == 0)
-		r = shared_stamp_read(v->where.shared, &run, v->o->deadline, &there, &s, why, sizeof why, e);
-	if (r == 0 && told && !(there && s.epoch > m->epoch))	/* the ferryds tell only its epoch */
+		r = shared_stamp_read(v->where.shared, &run, v->o->deadline, &there, &s, why,
+				      sizeof why, e);
+	if (r == 0 && told && !(there && s.epoch > m->epoch)) /* the ferryds tell only its epoch */
 		return 0;
 	if (r == 0 && there)
 		judged = verdict_of(&run, uuid, &s);
@@ -95,12 +101,15 @@ static int judge(const struct vm_ctx *v, const struct manifest *m, const char *u
 		return r;
 	if (why[0])
 		return error_set(e, OCF_ERR_GENERIC, ESTALE, "%s", why);
-	return error_set(e, OCF_ERR_GENERIC, ESTALE, "it is older than the disk: it is of run %llu, and run %llu was begun on %s",
+	return error_set(e, OCF_ERR_GENERIC, ESTALE,
+			 "it is older than the disk: it is of run %llu, and run %llu was begun on "
+			 "%s",
 			 (unsigned long long)m->epoch, (unsigned long long)s.epoch, s.node);
 }
 
 /* Fetch a peer's saved memory if it is newer than *F and not known to be stale. */
-static int bring_newer(struct vm_ctx *v, const struct saved *s, struct found *f, struct start_plan *plan, struct ferry_error *e)
+static int bring_newer(struct vm_ctx *v, const struct saved *s, struct found *f,
+		       struct start_plan *plan, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	bool here = false;
@@ -110,7 +119,8 @@ static int bring_newer(struct vm_ctx *v, const struct saved *s, struct found *f,
 		return 0;
 	r = v->where.shared ? judge(v, &s->m, s->uuid, s->told, &why) : saved_judge(v, s, &why);
 	if (r == -ESTALE) {
-		log_info("%s: memory that was saved on %s is left there: %s", v->domain, s->node, why.text);
+		log_info("%s: memory that was saved on %s is left there: %s", v->domain, s->node,
+			 why.text);
 		return 0;
 	}
 	if (r < 0 && v->where.shared)
@@ -120,9 +130,12 @@ static int bring_newer(struct vm_ctx *v, const struct saved *s, struct found *f,
 	if (r == 0)
 		return here ? look_in_directories(v, s->uuid, f, e) : 0;
 	if (!saved_refused(r) || v->o->stale_fails)
-		return error_set(e, why.code, why.err, "the memory of '%s' was saved on %s in %s and cannot be brought here: %s; start it there", v->domain,
-				 s->node, s->dir, why.text);
-	log_warning("%s: its memory was saved on %s in %s and cannot be used here: %s", v->domain, s->node, s->dir, why.text);
+		return error_set(e, why.code, why.err,
+				 "the memory of '%s' was saved on %s in %s and cannot be brought "
+				 "here: %s; start it there",
+				 v->domain, s->node, s->dir, why.text);
+	log_warning("%s: its memory was saved on %s in %s and cannot be used here: %s", v->domain,
+		    s->node, s->dir, why.text);
 	return 0;
 }
 
@@ -139,7 +152,8 @@ static int restore_current(struct vm_ctx *v, const struct found *f, const char *
 	return checkpoint_restore(v->conn, &f->store, &f->m, v->domain, uuid, v->o->deadline, e);
 }
 
-/* The checkpoint here is damaged, so try its copies on other nodes. They are not newer, so nobody has looked for them yet. */
+/* The checkpoint here is damaged, so try its copies on other nodes. They are not newer, so nobody
+ * has looked for them yet. */
 static int restore_copy(struct vm_ctx *v, struct found *f, const char *uuid, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT, none = FERRY_ERROR_INIT;
@@ -151,7 +165,7 @@ static int restore_copy(struct vm_ctx *v, struct found *f, const char *uuid, str
 	r = saved_by_ferryd(v, id, &none);
 	if (r < 0) {
 		log_info("%s: %s", v->domain, none.text);
-		return -EBADMSG;	/* E says why */
+		return -EBADMSG; /* E says why */
 	}
 	f->there = false;
 	r = look_in_directories(v, uuid, f, &why);
@@ -163,7 +177,8 @@ static int restore_copy(struct vm_ctx *v, struct found *f, const char *uuid, str
 	return r < 0 ? error_set(e, why.code, -r, "%s", why.text) : 0;
 }
 
-int vm_checkpoint_start(struct vm_ctx *v, const struct saved *saved, bool *ret_there, struct start_plan *plan, struct ferry_error *e)
+int vm_checkpoint_start(struct vm_ctx *v, const struct saved *saved, bool *ret_there,
+			struct start_plan *plan, struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct found f = { .there = false };
@@ -190,17 +205,19 @@ int vm_checkpoint_start(struct vm_ctx *v, const struct saved *saved, bool *ret_t
 	*ret_there = r == 0;
 	if (r < 0)
 		plan->from[0] = '\0';
-	if (r == 0 || r == -ESTALE) {	/* of no more use, once the guest runs */
+	if (r == 0 || r == -ESTALE) { /* of no more use, once the guest runs */
 		snprintf(plan->store, sizeof plan->store, "%s", f.name);
 		memcpy(plan->id, f.m.id, sizeof plan->id);
 	}
 	/* Beside a stale checkpoint in a directory, the volume may have the current one. */
 	if ((checkpoint_refused(r) && !v->o->stale_fails) || (r == -ESTALE && own.is_volume)) {
-		log_warning("%s: its memory in %s (checkpoint %s) cannot be used: %s", v->domain, f.name, f.m.id, why.text);
+		log_warning("%s: its memory in %s (checkpoint %s) cannot be used: %s", v->domain,
+			    f.name, f.m.id, why.text);
 		r = 0;
 	} else if (r < 0) {
-		error_set(e, why.code, why.err, "the memory of '%s' in %s (checkpoint %s) cannot be used: %s", v->domain, f.name, f.m.id,
-			  why.text);
+		error_set(e, why.code, why.err,
+			  "the memory of '%s' in %s (checkpoint %s) cannot be used: %s", v->domain,
+			  f.name, f.m.id, why.text);
 	}
 	manifest_clear(&f.m);
 	return r;

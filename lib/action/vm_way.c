@@ -8,7 +8,7 @@
 #include "lib/edge/cluster.h"
 #include "lib/model/ocf.h"
 
-#define ATTRIBUTE_MS 20000	/* Pacemaker's tools normally answer within a tenth of a second */
+#define ATTRIBUTE_MS 20000 /* Pacemaker's tools normally answer within a tenth of a second */
 
 int vm_way(const struct vm_opts *o, const char *node, struct way *ret_way, struct ferry_error *e)
 {
@@ -16,14 +16,17 @@ int vm_way(const struct vm_opts *o, const char *node, struct way *ret_way, struc
 	int r;
 
 	if (!o->address_attribute)
-		return way_make(o->hypervisor, o->transport, node, node, "the node's name", ret_way, e);
-	r = cluster_node_attribute(node, o->address_attribute, deadline_min(o->deadline, ATTRIBUTE_MS), value,
-				   sizeof value, e);
+		return way_make(o->hypervisor, o->transport, node, node, "the node's name", ret_way,
+				e);
+	r = cluster_node_attribute(node, o->address_attribute,
+				   deadline_min(o->deadline, ATTRIBUTE_MS), value, sizeof value, e);
 	if (r < 0)
 		return r;
 	if (value[0] == '\0')
 		return error_set(e, OCF_ERR_GENERIC, ENODATA,
-				 "migration_address_attribute='%s', but node %s has no such attribute, so its address on the migration network is not known; set it: crm node attribute %s set %s ADDRESS",
+				 "migration_address_attribute='%s', but node %s has no such "
+				 "attribute, so its address on the migration network is not known; "
+				 "set it: crm node attribute %s set %s ADDRESS",
 				 o->address_attribute, node, node, o->address_attribute);
 	snprintf(whence, sizeof whence, "attribute %s of node %s", o->address_attribute, node);
 	r = way_make(o->hypervisor, o->transport, node, value, whence, ret_way, e);

@@ -6,8 +6,9 @@
 #include "lib/action/vm.h"
 #include "lib/model/way.h"
 
-/* To NODE (which may be this one, for memory that is to be brought here). Its address is the node attribute that
- * migration_address_attribute names, or else its name; an attribute that is not set is an error with its cure. */
+/* To NODE (which may be this one, for memory that is to be brought here). Its address is the node
+ * attribute that migration_address_attribute names, or else its name; an attribute that is not set
+ * is an error with its cure. */
 int vm_way(const struct vm_opts *o, const char *node, struct way *ret_way, struct ferry_error *e);
 
 /* Connect to libvirtd there, without a timeout (peer.h has one). Errors name their cure. */

@@ -40,7 +40,12 @@ static inline void cleanup_closedir(DIR **d)
 #define ferry_autofclose ferry_cleanup(cleanup_fclose)
 #define ferry_autoclosedir ferry_cleanup(cleanup_closedir)
 
-#define take_ptr(p) __extension__({ __typeof__(p) take_tmp_ = (p); (p) = NULL; take_tmp_; })
+#define take_ptr(p) \
+	__extension__({ \
+		__typeof__(p) take_tmp_ = (p); \
+		(p) = NULL; \
+		take_tmp_; \
+	})
 
 static inline int take_fd(int *fd)
 {

@@ -12,9 +12,9 @@
 #include <stdarg.h>
 
 struct ferry_error {
-	int code;	/* exit code for the caller's caller (OCF codes in Ferry); 0 = no error yet */
-	int err;	/* positive errno, what the function returned negated */
-	char text[768];	/* one line: the cause, and after ": " or ";" the cure */
+	int code; /* exit code for the caller's caller (OCF codes in Ferry); 0 = no error yet */
+	int err; /* positive errno, what the function returned negated */
+	char text[768]; /* one line: the cause, and after ": " or ";" the cure */
 };
 
 #define FERRY_ERROR_INIT { 0, 0, "" }

@@ -18,9 +18,9 @@
 
 #include <stddef.h>
 
-#define FINDINGS_MAX 32	/* further ones are only counted */
+#define FINDINGS_MAX 32 /* further ones are only counted */
 
-struct findings {	/* private: use the functions */
+struct findings { /* private: use the functions */
 	size_t count;
 	const char *context;
 	struct ferry_error next, worst, list[FINDINGS_MAX];

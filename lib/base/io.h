@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whole-file and whole-buffer input and output. All return 0 or -errno, if they do not say otherwise. */
+/* Whole-file and whole-buffer input and output. All return 0 or -errno, if they do not say
+ * otherwise. */
 #ifndef FERRY_IO_H
 #define FERRY_IO_H
 

@@ -62,7 +62,8 @@ static bool find_stacked(unsigned int major, unsigned int minor, char *buf, size
 			continue;
 		snprintf(name_path, sizeof name_path, "/sys/block/%s/dm/name", entry->d_name);
 		if (io_read_file(name_path, 256, &name, NULL) == 0)
-			snprintf(buf, size, "the device /dev/mapper/%.*s", (int)strcspn(name, "\n"), name);
+			snprintf(buf, size, "the device /dev/mapper/%.*s", (int)strcspn(name, "\n"),
+				 name);
 		else
 			snprintf(buf, size, "the device /dev/%s", entry->d_name);
 		return true;
@@ -116,7 +117,8 @@ static bool find_process(dev_t dev, char *buf, size_t size)
 		snprintf(path, sizeof path, "/proc/%s/comm", entry->d_name);
 		if (io_read_file(path, 64, &comm, NULL) < 0)
 			continue;
-		snprintf(buf, size, "process %s (%.*s)", entry->d_name, (int)strcspn(comm, "\n"), comm);
+		snprintf(buf, size, "process %s (%.*s)", entry->d_name, (int)strcspn(comm, "\n"),
+			 comm);
 		return true;
 	}
 	return false;
@@ -126,7 +128,8 @@ bool blockdev_holder(unsigned int major, unsigned int minor, char *buf, size_t s
 {
 	dev_t dev = makedev(major, minor);
 
-	if (find_stacked(major, minor, buf, size) || find_mount(dev, buf, size) || find_process(dev, buf, size))
+	if (find_stacked(major, minor, buf, size) || find_mount(dev, buf, size) ||
+	    find_process(dev, buf, size))
 		return true;
 	snprintf(buf, size, "nobody who can be seen now");
 	return false;

@@ -26,11 +26,11 @@ struct answer {
 struct bounded {
 	char what[96];
 	struct answer *a;
-	size_t size;	/* of the reply */
+	size_t size; /* of the reply */
 	pid_t pid;
 };
 
-static bool suffices;	/* this process is already a bounded child */
+static bool suffices; /* this process is already a bounded child */
 
 void bounded_suffices(void)
 {
@@ -40,7 +40,7 @@ void bounded_suffices(void)
 static void leave(int signal_number)
 {
 	(void)signal_number;
-	_exit(0);	/* the answer's RET is 0 until FN has returned */
+	_exit(0); /* the answer's RET is 0 until FN has returned */
 }
 
 void bounded_leave_in(unsigned int seconds)
@@ -55,8 +55,9 @@ static void bounded_free(struct bounded *b)
 	free(b);
 }
 
-int bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct ferry_error *e), void *arg, const void *reply,
-		  size_t size, struct bounded **ret_b, struct ferry_error *e)
+int bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct ferry_error *e),
+		  void *arg, const void *reply, size_t size, struct bounded **ret_b,
+		  struct ferry_error *e)
 {
 	struct bounded *b = calloc(1, sizeof *b);
 	pid_t self = getpid();
@@ -65,7 +66,8 @@ int bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct fer
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "%s: no memory", what);
 	snprintf(b->what, sizeof b->what, "%s", what);
 	b->size = size;
-	b->a = mmap(NULL, sizeof *b->a + size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	b->a = mmap(NULL, sizeof *b->a + size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
+		    -1, 0);
 	if (b->a == MAP_FAILED) {
 		free(b);
 		return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", what, strerror(errno));
@@ -74,7 +76,8 @@ int bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct fer
 		memcpy(b->a->reply, reply, size);
 	b->pid = fork();
 	if (b->pid == 0) {
-		/* The child must not outlive this process: the next action would collide with it. */
+		/* The child must not outlive this process: the next action would collide with it.
+		 */
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		if (getppid() != self)
 			_exit(1);
@@ -82,7 +85,8 @@ int bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct fer
 		_exit(0);
 	}
 	if (b->pid < 0) {
-		int r = error_set(e, OCF_ERR_GENERIC, errno, "%s: cannot fork: %s", what, strerror(errno));
+		int r = error_set(e, OCF_ERR_GENERIC, errno, "%s: cannot fork: %s", what,
+				  strerror(errno));
 
 		bounded_free(b);
 		return r;
@@ -94,7 +98,8 @@ int bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct fer
 /* Report FN's failure. FN may have given no more than a return value. */
 static int pass_on(int r, const struct ferry_error *why, struct ferry_error *e)
 {
-	return error_set(e, why->code ? why->code : OCF_ERR_GENERIC, -r, "%s", why->code ? why->text : strerror(-r));
+	return error_set(e, why->code ? why->code : OCF_ERR_GENERIC, -r, "%s",
+			 why->code ? why->text : strerror(-r));
 }
 
 int bounded_end(struct bounded *b, void *reply, struct ferry_deadline d, struct ferry_error *e)
@@ -104,11 +109,14 @@ int bounded_end(struct bounded *b, void *reply, struct ferry_deadline d, struct 
 
 	if (r < 0) {
 		proc_kill(b->pid, pidfd, false);
-		error_set(e, OCF_ERR_GENERIC, -r, r == -ETIMEDOUT ? "%s did not come back in time"
-								  : "%s: cannot wait for it", b->what);
+		error_set(e, OCF_ERR_GENERIC, -r,
+			  r == -ETIMEDOUT ? "%s did not come back in time"
+					  : "%s: cannot wait for it",
+			  b->what);
 	} else if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) {
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "%s: the child process died (wait status %#x)",
-			      b->what, (unsigned int)status);
+		r = error_set(e, OCF_ERR_GENERIC, EIO,
+			      "%s: the child process died (wait status %#x)", b->what,
+			      (unsigned int)status);
 	} else {
 		r = b->a->ret;
 		if (r < 0)

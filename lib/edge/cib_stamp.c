@@ -13,10 +13,10 @@
 #include "lib/model/xml_read.h"
 
 #define NAME "ferry-stamp-"
-#define VALUE "stamp"	/* the one meta attribute of the template */
+#define VALUE "stamp" /* the one meta attribute of the template */
 #define PATH_SIZE 512
-#define EXISTS 108	/* CRM_EX_EXISTS: cibadmin --create of an entry that is there */
-#define NO_SUCH 105	/* CRM_EX_NOSUCH: nothing matches the query */
+#define EXISTS 108 /* CRM_EX_EXISTS: cibadmin --create of an entry that is there */
+#define NO_SUCH 105 /* CRM_EX_NOSUCH: nothing matches the query */
 #define TEMPLATE "/cib/configuration/resources/template"
 
 struct entry_name {
@@ -31,13 +31,19 @@ static struct entry_name entry_name(const char *uuid)
 	return n;
 }
 
-/* Nonce and seq identify one write. The nvpair's id does not: an administrator's tool may have changed it. */
+/* Nonce and seq identify one write. The nvpair's id does not: an administrator's tool may have
+ * changed it. */
 static void entry_path(const struct stamp *s, char *ret_path, size_t size)
 {
 	struct entry_name n = entry_name(s->uuid);
 
-	snprintf(ret_path, size, TEMPLATE "[@id='%s']"
-		 "[meta_attributes/nvpair[@name='" VALUE "' and contains(@value,'\"nonce\":\"%s\"') and contains(@value,'\"seq\":%llu}')]]",
+	snprintf(ret_path, size,
+		 TEMPLATE "[@id='%s']"
+			  "[meta_attributes/nvpair[@name='" VALUE "' and "
+								  "contains(@value,'\"nonce\":\"%"
+								  "s\"') and "
+								  "contains(@value,'\"seq\":%llu}')"
+								  "]]",
 		 n.text, s->nonce, (unsigned long long)s->seq);
 }
 
@@ -46,8 +52,8 @@ static bool set(xmlNode *n, const char *name, const char *value)
 	return xmlNewProp(n, (const xmlChar *)name, (const xmlChar *)value) != NULL;
 }
 
-/* JSON with \u escapes in place of UTF-8 (RFC 8259, section 7): Pacemaker 2.1.5 cuts a value short at
- * the first quotation mark after a character that is not ASCII. The caller frees; NULL if out of
+/* JSON with \u escapes in place of UTF-8 (RFC 8259, section 7): Pacemaker 2.1.5 cuts a value short
+ * at the first quotation mark after a character that is not ASCII. The caller frees; NULL if out of
  * memory. */
 static char *ascii_json(const char *json)
 {
@@ -64,7 +70,8 @@ static char *ascii_json(const char *json)
 			continue;
 		}
 		if (c > 0xffff) {
-			out += sprintf(out, "\\u%04x", (unsigned int)(0xd800 + ((c - 0x10000) >> 10)));
+			out += sprintf(out, "\\u%04x",
+				       (unsigned int)(0xd800 + ((c - 0x10000) >> 10)));
 			c = 0xdc00 + (c & 0x3ff);
 		}
 		out += sprintf(out, "\\u%04x", (unsigned int)c);
@@ -81,15 +88,17 @@ static char *entry_xml(const struct stamp *s)
 	struct entry_name n = entry_name(s->uuid);
 	char attributes[sizeof n.text + 16], id[sizeof attributes + sizeof VALUE];
 	xmlNode *top = xmlNewNode(NULL, (const xmlChar *)"template");
-	xmlNode *meta = top ? xmlNewChild(top, NULL, (const xmlChar *)"meta_attributes", NULL) : NULL;
+	xmlNode *meta =
+		top ? xmlNewChild(top, NULL, (const xmlChar *)"meta_attributes", NULL) : NULL;
 	xmlNode *pair = meta ? xmlNewChild(meta, NULL, (const xmlChar *)"nvpair", NULL) : NULL;
 	xmlBuffer *buf = xmlBufferCreate();
 	char *copy = NULL;
 
 	snprintf(attributes, sizeof attributes, "%s-meta", n.text);
 	snprintf(id, sizeof id, "%s-" VALUE, attributes);
-	if (value && pair && buf && set(top, "id", n.text) && set(top, "class", "ocf") && set(top, "provider", "ferry") &&
-	    set(top, "type", "vm") && set(meta, "id", attributes) && set(pair, "id", id) && set(pair, "name", VALUE) &&
+	if (value && pair && buf && set(top, "id", n.text) && set(top, "class", "ocf") &&
+	    set(top, "provider", "ferry") && set(top, "type", "vm") &&
+	    set(meta, "id", attributes) && set(pair, "id", id) && set(pair, "name", VALUE) &&
 	    set(pair, "value", value) && xmlNodeDump(buf, NULL, top, 0, 0) >= 0)
 		copy = strdup((const char *)xmlBufferContent(buf));
 	if (buf)
@@ -98,7 +107,8 @@ static char *entry_xml(const struct stamp *s)
 	return copy;
 }
 
-static int read_entry(const char *xml, size_t len, const char *uuid, struct stamp *ret_stamp, struct ferry_error *e)
+static int read_entry(const char *xml, size_t len, const char *uuid, struct stamp *ret_stamp,
+		      struct ferry_error *e)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	char value[STAMP_SLOT] = "";
@@ -112,11 +122,13 @@ static int read_entry(const char *xml, size_t len, const char *uuid, struct stam
 	if (r == 0)
 		r = stamp_from_json(value, strlen(value), ret_stamp, e);
 	if (r == 0 && strcmp(ret_stamp->uuid, uuid) != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "it is that of another guest, %s", ret_stamp->uuid);
+		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "it is that of another guest, %s",
+			      ret_stamp->uuid);
 	return r;
 }
 
-int cib_stamp_read(const char *uuid, struct ferry_deadline d, bool *ret_there, struct stamp *ret_stamp, struct ferry_error *e)
+int cib_stamp_read(const char *uuid, struct ferry_deadline d, bool *ret_there,
+		   struct stamp *ret_stamp, struct ferry_error *e)
 {
 	struct entry_name n = entry_name(uuid);
 	char path[sizeof TEMPLATE + sizeof n.text + 16];
@@ -132,10 +144,14 @@ int cib_stamp_read(const char *uuid, struct ferry_deadline d, bool *ret_there, s
 	if (res.status == 0) {
 		r = read_entry(res.out, res.out_len, uuid, ret_stamp, e);
 		if (r < 0)
-			error_context(e, "the cluster's template %s is no stamp; if no memory of this guest is saved, or it may be lost, run: cibadmin --delete --xpath \"//template[@id='%s']\"",
+			error_context(e,
+				      "the cluster's template %s is no stamp; if no memory of this "
+				      "guest is saved, or it may be lost, run: cibadmin --delete "
+				      "--xpath \"//template[@id='%s']\"",
 				      n.text, n.text);
 	} else if (res.status != NO_SUCH) {
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "the cluster's template %s cannot be read (cibadmin: %d): %s", n.text,
+		r = error_set(e, OCF_ERR_GENERIC, EIO,
+			      "the cluster's template %s cannot be read (cibadmin: %d): %s", n.text,
 			      res.status, res.err);
 	}
 	run_result_clear(&res);
@@ -143,7 +159,8 @@ int cib_stamp_read(const char *uuid, struct ferry_deadline d, bool *ret_there, s
 }
 
 /* Make one change of the CIB. -ESTALE: cibadmin ended with the status OTHERWISE. */
-static int change(const char *const argv[], int otherwise, struct ferry_deadline d, struct ferry_error *e)
+static int change(const char *const argv[], int otherwise, struct ferry_deadline d,
+		  struct ferry_error *e)
 {
 	struct run_result res;
 	int r = run(argv, NULL, d, &res, e);
@@ -153,18 +170,22 @@ static int change(const char *const argv[], int otherwise, struct ferry_deadline
 	if (res.status == otherwise)
 		r = error_set(e, OCF_ERR_GENERIC, ESTALE, "another node was faster");
 	else if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "the cluster's configuration cannot be changed (cibadmin: %d): %s", res.status,
-			      res.err);
+		r = error_set(e, OCF_ERR_GENERIC, EIO,
+			      "the cluster's configuration cannot be changed (cibadmin: %d): %s",
+			      res.status, res.err);
 	run_result_clear(&res);
 	return r;
 }
 
-int cib_stamp_replace(const struct stamp *old, const struct stamp *s, struct ferry_deadline d, struct ferry_error *e)
+int cib_stamp_replace(const struct stamp *old, const struct stamp *s, struct ferry_deadline d,
+		      struct ferry_error *e)
 {
 	ferry_autofree char *xml = entry_xml(s);
 	char path[PATH_SIZE];
-	const char *const create[] = { "cibadmin", "--create", "--scope", "resources", "--xml-text", xml, NULL };
-	const char *const replace[] = { "cibadmin", "--replace", "--xpath", path, "--xml-text", xml, NULL };
+	const char *const create[] = { "cibadmin",   "--create", "--scope", "resources",
+				       "--xml-text", xml,	 NULL };
+	const char *const replace[] = { "cibadmin",   "--replace", "--xpath", path,
+					"--xml-text", xml,	   NULL };
 
 	if (!xml)
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a stamp");

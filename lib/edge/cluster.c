@@ -16,10 +16,10 @@
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
 
-#define CONTROLLER_MS 10000	/* crmadmin waits half a minute for a controller that is not there */
+#define CONTROLLER_MS 10000 /* crmadmin waits half a minute for a controller that is not there */
 #define ATTRIBUTE_DIR "/run/ferry/attribute"
 #define SCORE_DIR "/run/ferry/score"
-#define SCORE_AGE_S 60		/* a score older than this is checked again */
+#define SCORE_AGE_S 60 /* a score older than this is checked again */
 #define NO_SUCH 105 /* CRM_EX_NOSUCH: what Pacemaker's tools answer if there is no such thing */
 
 static int ask(const char *const argv[], const char *const env[], struct ferry_deadline d,
@@ -31,8 +31,8 @@ static int ask(const char *const argv[], const char *const env[], struct ferry_d
 		return r;
 	if (res->status == 0)
 		return 0;
-	r = error_set(e, OCF_ERR_GENERIC, EIO, "%s %s failed (%d): %s", argv[0], argv[1], res->status,
-		      res->err);
+	r = error_set(e, OCF_ERR_GENERIC, EIO, "%s %s failed (%d): %s", argv[0], argv[1],
+		      res->status, res->err);
 	run_result_clear(res);
 	return r;
 }
@@ -45,7 +45,9 @@ static int take_names(char *text, struct cluster_view *v, struct ferry_error *e)
 	for (char *w = strtok_r(text, " \t\n", &save); w; w = strtok_r(NULL, " \t\n", &save)) {
 		if (v->nnodes == CLUSTER_MAX_NODES || !name_valid(w))
 			return error_set(e, OCF_ERR_GENERIC, EPROTO,
-					 "crm_node --partition: '%.60s' is no node name, or there are too many", w);
+					 "crm_node --partition: '%.60s' is no node name, or there "
+					 "are too many",
+					 w);
 		snprintf(v->nodes[v->nnodes++], NAME_SIZE, "%s", w);
 	}
 	return 0;
@@ -106,7 +108,8 @@ bool cluster_host_is(const char *host, const char *node, struct ferry_deadline d
 {
 	char buf[NAME_SIZE];
 
-	return strcmp(host, node) == 0 || strcmp(cluster_node_of_host(NULL, host, d, buf), node) == 0;
+	return strcmp(host, node) == 0 ||
+	       strcmp(cluster_node_of_host(NULL, host, d, buf), node) == 0;
 }
 
 int cluster_local_node(struct ferry_deadline d, char ret_node[NAME_SIZE], struct ferry_error *e)
@@ -121,8 +124,8 @@ int cluster_local_node(struct ferry_deadline d, char ret_node[NAME_SIZE], struct
 	if (name_valid(res.out))
 		strcpy(ret_node, res.out);
 	else
-		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "crm_node --name: '%.60s' is no node name",
-			      res.out);
+		r = error_set(e, OCF_ERR_GENERIC, EPROTO,
+			      "crm_node --name: '%.60s' is no node name", res.out);
 	run_result_clear(&res);
 	return r;
 }
@@ -130,8 +133,8 @@ int cluster_local_node(struct ferry_deadline d, char ret_node[NAME_SIZE], struct
 int cluster_set_node_attribute(const char *node, const char *name, const char *value,
 			       struct ferry_deadline d, struct ferry_error *e)
 {
-	const char *const argv[] = { "crm_attribute", "--update", value, "--node", node,
-				     "--name", name, "--lifetime", "forever", NULL };
+	const char *const argv[] = { "crm_attribute", "--update", value,	"--node",  node,
+				     "--name",	      name,	  "--lifetime", "forever", NULL };
 	struct run_result res;
 	int r = ask(argv, NULL, d, &res, e);
 
@@ -147,8 +150,10 @@ bool cluster_controls(const char *node, struct ferry_deadline d)
 	struct run_result res;
 	bool none;
 
-	/* Since Pacemaker 2.1.7 crmd is a time stamp, or 0 if the controller is down; before, it was a word, which is no number and so not above 0. */
-	snprintf(path, sizeof path, "/cib/status/node_state[@uname='%s'][@crmd='online' or @crmd>0]", node);
+	/* Since Pacemaker 2.1.7 crmd is a time stamp, or 0 if the controller is down; before, it
+	 * was a word, which is no number and so not above 0. */
+	snprintf(path, sizeof path,
+		 "/cib/status/node_state[@uname='%s'][@crmd='online' or @crmd>0]", node);
 	if (run(argv, NULL, d, &res, NULL) < 0)
 		return true;
 	none = res.status == NO_SUCH;
@@ -158,7 +163,8 @@ bool cluster_controls(const char *node, struct ferry_deadline d)
 
 bool cluster_disabled(const char *rsc, struct ferry_deadline d)
 {
-	const char *const argv[] = { "crm_resource", "--resource", rsc, "--meta", "--get-parameter", "target-role", NULL };
+	const char *const argv[] = { "crm_resource",	"--resource",  rsc, "--meta",
+				     "--get-parameter", "target-role", NULL };
 	struct run_result res;
 	bool stopped;
 
@@ -191,14 +197,16 @@ int cluster_idle(struct ferry_deadline d, bool *ret_idle, struct ferry_error *e)
 	return 0;
 }
 
-int cluster_node_attribute(const char *node, const char *name, struct ferry_deadline d, char *ret_value,
-			   size_t size, struct ferry_error *e)
+int cluster_node_attribute(const char *node, const char *name, struct ferry_deadline d,
+			   char *ret_value, size_t size, struct ferry_error *e)
 {
 	static const char *const lifetimes[] = { "forever", "reboot" };
 
 	for (size_t i = 0; i < 2; i++) {
-		const char *const argv[] = { "crm_attribute", "--query", "--quiet", "--node", node, "--name", name,
-					     "--lifetime", lifetimes[i], NULL };
+		const char *const argv[] = {
+			"crm_attribute", "--query", "--quiet",	  "--node",	node,
+			"--name",	 name,	    "--lifetime", lifetimes[i], NULL
+		};
 		struct run_result res;
 		int r = run(argv, NULL, d, &res, e);
 		size_t len;
@@ -207,12 +215,15 @@ int cluster_node_attribute(const char *node, const char *name, struct ferry_dead
 			return r;
 		len = strcspn(res.out, "\n");
 		if (res.status == 0 && len >= size)
-			r = error_set(e, OCF_ERR_GENERIC, EMSGSIZE, "attribute %s of node %s is longer than %zu bytes", name,
+			r = error_set(e, OCF_ERR_GENERIC, EMSGSIZE,
+				      "attribute %s of node %s is longer than %zu bytes", name,
 				      node, size - 1);
 		else if (res.status == 0)
 			snprintf(ret_value, size, "%.*s", (int)len, res.out);
 		else if (res.status != NO_SUCH)
-			r = error_set(e, OCF_ERR_GENERIC, EIO, "attribute %s of node %s cannot be read (crm_attribute: %d): %s",
+			r = error_set(e, OCF_ERR_GENERIC, EIO,
+				      "attribute %s of node %s cannot be read (crm_attribute: %d): "
+				      "%s",
 				      name, node, res.status, res.err);
 		else
 			len = 0;
@@ -231,7 +242,8 @@ static bool was_set(const char *path, const char *want, bool *ret_old)
 	struct stat st;
 	int64_t age;
 
-	if (stat(path, &st) < 0 || io_read_file(path, 64, &have, NULL) < 0 || strcmp(have, want) != 0)
+	if (stat(path, &st) < 0 || io_read_file(path, 64, &have, NULL) < 0 ||
+	    strcmp(have, want) != 0)
 		return false;
 	age = wall_ms() / 1000 - st.st_mtime;
 	*ret_old = age < 0 || age >= SCORE_AGE_S;
@@ -239,12 +251,15 @@ static bool was_set(const char *path, const char *want, bool *ret_old)
 }
 
 /*
- * When a node's controller dies, Pacemaker removes the node's scores from the CIB, but the daemon that keeps them believes that they are still there. Setting
- * the same score again then changes nothing, and nothing is ever promoted there. So have the daemon send them anew.
+ * When a node's controller dies, Pacemaker removes the node's scores from the CIB, but the daemon
+ * that keeps them believes that they are still there. Setting the same score again then changes
+ * nothing, and nothing is ever promoted there. So have the daemon send them anew.
  */
-static int is_lost(const char *const env[], const char *want, struct ferry_deadline d, bool *ret_lost, struct ferry_error *e)
+static int is_lost(const char *const env[], const char *want, struct ferry_deadline d,
+		   bool *ret_lost, struct ferry_error *e)
 {
-	static const char *const get[] = { "crm_attribute", "--promotion", "--lifetime", "reboot", "--query", "--quiet", NULL };
+	static const char *const get[] = { "crm_attribute", "--promotion", "--lifetime", "reboot",
+					   "--query",	    "--quiet",	   NULL };
 	static const char *const resend[] = { "attrd_updater", "--refresh", NULL };
 	struct run_result res;
 	int r = run(get, env, d, &res, e);
@@ -262,11 +277,14 @@ static int is_lost(const char *const env[], const char *want, struct ferry_deadl
 	return r;
 }
 
-int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline d, struct ferry_error *e)
+int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline d,
+			  struct ferry_error *e)
 {
 	char path[256], value[16], instance[NAME_SIZE + 32];
-	const char *const set[] = { "crm_attribute", "--promotion", "--lifetime", "reboot", "--update", value, NULL };
-	const char *const del[] = { "crm_attribute", "--promotion", "--lifetime", "reboot", "--delete", NULL };
+	const char *const set[] = { "crm_attribute", "--promotion", "--lifetime", "reboot",
+				    "--update",	     value,	    NULL };
+	const char *const del[] = { "crm_attribute", "--promotion", "--lifetime",
+				    "reboot",	     "--delete",    NULL };
 	const char *const env[] = { instance, NULL };
 	bool old = false, lost = false;
 	struct run_result res;
@@ -274,8 +292,10 @@ int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline d, s
 
 	snprintf(value, sizeof value, "%d", score);
 	snprintf(instance, sizeof instance, "OCF_RESOURCE_INSTANCE=%s", rsc);
-	if ((size_t)snprintf(path, sizeof path, SCORE_DIR "/%s", rsc) >= sizeof path || strchr(rsc, '/'))
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "resource instance '%s' cannot be part of a path", rsc);
+	if ((size_t)snprintf(path, sizeof path, SCORE_DIR "/%s", rsc) >= sizeof path ||
+	    strchr(rsc, '/'))
+		return error_set(e, OCF_ERR_ARGS, EINVAL,
+				 "resource instance '%s' cannot be part of a path", rsc);
 	if (was_set(path, value, &old)) {
 		if (old && score != -1)
 			r = is_lost(env, value, d, &lost, e);
@@ -290,7 +310,8 @@ int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline d, s
 		step("promotion-score", "%s %s", rsc, score == -1 ? "removed" : value);
 	}
 	/* The file only saves work: without it the tool is called again. */
-	if (io_make_dirs(SCORE_DIR, 0700) < 0 || io_replace_file(path, value, strlen(value), 0600) < 0)
+	if (io_make_dirs(SCORE_DIR, 0700) < 0 ||
+	    io_replace_file(path, value, strlen(value), 0600) < 0)
 		log_debug("%s could not be written", path);
 	return 0;
 }
@@ -299,15 +320,17 @@ void cluster_forget_promotion(const char *rsc)
 {
 	char path[256];
 
-	if ((size_t)snprintf(path, sizeof path, SCORE_DIR "/%s", rsc) < sizeof path && !strchr(rsc, '/'))
+	if ((size_t)snprintf(path, sizeof path, SCORE_DIR "/%s", rsc) < sizeof path &&
+	    !strchr(rsc, '/'))
 		io_remove_file(path);
 }
 
 int cluster_set_attribute(const char *name, const char *value, bool force, struct ferry_deadline d,
 			  struct ferry_error *e)
 {
-	const char *const argv[] = { "attrd_updater", "--name", name,
-				     value ? "--update" : "--delete", value, NULL };
+	const char *const argv[] = {
+		"attrd_updater", "--name", name, value ? "--update" : "--delete", value, NULL
+	};
 	ferry_autofree char *last = NULL;
 	struct run_result res;
 	char path[256];
@@ -327,6 +350,7 @@ int cluster_set_attribute(const char *name, const char *value, bool force, struc
 	run_result_clear(&res);
 	r = io_make_dirs(ATTRIBUTE_DIR, 0700);
 	if (r == 0)
-		r = value ? io_replace_file(path, value, strlen(value), 0600) : io_remove_file(path);
+		r = value ? io_replace_file(path, value, strlen(value), 0600)
+			  : io_remove_file(path);
 	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : changed;
 }

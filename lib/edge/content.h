@@ -8,9 +8,9 @@
 #include "lib/base/error.h"
 
 struct content {
-	uint64_t end;		/* in bytes, as far as it is known; 0 if nothing was recognised */
-	char type[32];		/* what ends there, as blkid(8) names it */
-	char unsized[32];	/* something whose end is unknown, such as crypto_LUKS; else "" */
+	uint64_t end; /* in bytes, as far as it is known; 0 if nothing was recognised */
+	char type[32]; /* what ends there, as blkid(8) names it */
+	char unsized[32]; /* something whose end is unknown, such as crypto_LUKS; else "" */
 };
 
 /* Probe the device or file PATH, which has at least 1 MiB. Blocks for as long as its I/O does.

@@ -20,7 +20,7 @@ struct answer {
 };
 
 struct detached {
-	int fd;		/* -1 once the answer is given */
+	int fd; /* -1 once the answer is given */
 	bool delivered;
 };
 
@@ -45,7 +45,7 @@ void detach_fail(struct detached *self, const struct ferry_error *e)
 	const struct answer a = { -EIO, *e };
 
 	answer(self, &a);
-	self->delivered = false;	/* no "success" was delivered */
+	self->delivered = false; /* no "success" was delivered */
 }
 
 bool detach_alone(const struct detached *self)
@@ -62,13 +62,14 @@ void detach_end_in(unsigned int seconds)
 	alarm(seconds);
 }
 
-static void child_main(int (*fn)(void *arg, struct detached *self, struct ferry_error *e), void *arg, int fd)
+static void child_main(int (*fn)(void *arg, struct detached *self, struct ferry_error *e),
+		       void *arg, int fd)
 {
 	struct answer a = { 0, FERRY_ERROR_INIT };
 	struct detached self = { .fd = fd };
 
 	setsid();
-	signal(SIGPIPE, SIG_IGN);	/* whoever waited for the answer may be gone */
+	signal(SIGPIPE, SIG_IGN); /* whoever waited for the answer may be gone */
 	signal(SIGTERM, SIG_IGN);
 	signal(SIGHUP, SIG_IGN);
 	a.result = fn(arg, &self, &a.error);
@@ -76,7 +77,8 @@ static void child_main(int (*fn)(void *arg, struct detached *self, struct ferry_
 	_exit(0);
 }
 
-int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e), void *arg, struct ferry_error *e)
+int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e), void *arg,
+	       struct ferry_error *e)
 {
 	ferry_autoclose int rd = -1;
 	ferry_autoclose int wr = -1;
@@ -110,7 +112,8 @@ int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e
 	while (waitpid(pid, &status, have < sizeof a ? 0 : WNOHANG) < 0 && errno == EINTR)
 		;
 	if (have < sizeof a)
-		return error_set(e, OCF_ERR_GENERIC, ECHILD, "the process that did the work died without an answer");
+		return error_set(e, OCF_ERR_GENERIC, ECHILD,
+				 "the process that did the work died without an answer");
 	if (a.result < 0 && e && e->code == 0)
 		*e = a.error;
 	return a.result;

@@ -10,17 +10,20 @@
 
 #include "lib/base/error.h"
 
-struct detached;	/* the child's end */
+struct detached; /* the child's end */
 
-/* Fork, run FN(arg, self, e) in a new session (out of reach of terminal and group signals), and wait for
- * its answer. Returns that answer and its error; -ECHILD if the child died without one. If this process
- * is killed meanwhile, the child carries on to its end. Call it before any libvirt connection is opened. */
-int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e), void *arg, struct ferry_error *e);
+/* Fork, run FN(arg, self, e) in a new session (out of reach of terminal and group signals), and
+ * wait for its answer. Returns that answer and its error; -ECHILD if the child died without one. If
+ * this process is killed meanwhile, the child carries on to its end. Call it before any libvirt
+ * connection is opened. */
+int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e), void *arg,
+	       struct ferry_error *e);
 
-/* For FN: answer "success" now, and go on with work that nobody has to wait for. False if the caller has gone without this answer: then
- * the action counts as failed. May be called again. */
+/* For FN: answer "success" now, and go on with work that nobody has to wait for. False if the
+ * caller has gone without this answer: then the action counts as failed. May be called again. */
 bool detach_succeed(struct detached *self);
-/* Likewise answer "failed with E" now: FN may have to tidy up for longer than the caller should wait. */
+/* Likewise answer "failed with E" now: FN may have to tidy up for longer than the caller should
+ * wait. */
 void detach_fail(struct detached *self, const struct ferry_error *e);
 /* True if the caller has gone without an answer, and so will never get one. */
 bool detach_alone(const struct detached *self);

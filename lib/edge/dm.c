@@ -13,7 +13,7 @@
 
 #define PREFIX "ferry-"
 #define UUID_PREFIX "FERRY-"
-#define DM_NAME_MAX 127	/* DM_NAME_LEN of linux/dm-ioctl.h, with the NUL, is 128 */
+#define DM_NAME_MAX 127 /* DM_NAME_LEN of linux/dm-ioctl.h, with the NUL, is 128 */
 
 int dm_gate_name(const char *resource, int volume, char *ret_name, size_t size)
 {
@@ -55,17 +55,19 @@ static enum gate_state classify(const struct dm_gate *g, struct dm_task *t, stru
 	if (next)
 		return foreign(l, "it has more than one target");
 	l->sectors = type ? length : 0;
-	/* A device without a live table (left by a crash during its creation) lets nothing through either. */
+	/* A device without a live table (left by a crash during its creation) lets nothing through
+	 * either. */
 	if (!type || strcmp(type, "error") == 0)
-		return l->loaded ? GATE_CLOSED_LOADED
-		     : l->suspended || !type ? GATE_CLOSED_SUSPENDED : GATE_CLOSED;
+		return l->loaded	       ? GATE_CLOSED_LOADED
+		       : l->suspended || !type ? GATE_CLOSED_SUSPENDED
+					       : GATE_CLOSED;
 	if (strcmp(type, "linear") != 0)
 		return foreign(l, "it has a %s target", type);
 	if (sscanf(params, "%u:%u %llu", &l->major, &l->minor, &offset) != 3 || offset != 0)
 		return foreign(l, "its target is linear %s", params);
 	if (g->major != 0 && (l->major != g->major || l->minor != g->minor))
-		return foreign(l, "it leads to the device %u:%u instead of %u:%u", l->major, l->minor,
-			       g->major, g->minor);
+		return foreign(l, "it leads to the device %u:%u instead of %u:%u", l->major,
+			       l->minor, g->major, g->minor);
 	return l->loaded ? GATE_OPEN_LOADED : l->suspended ? GATE_OPEN_SUSPENDED : GATE_OPEN;
 }
 
@@ -80,7 +82,8 @@ int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry
 
 	r = dm_ask(DM_DEVICE_TABLE, g->name, &t, e);
 	if (r == 0 && !dm_task_get_info(t, &info))
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "%s: device-mapper gives no information", g->name);
+		r = error_set(e, OCF_ERR_GENERIC, EIO, "%s: device-mapper gives no information",
+			      g->name);
 	if (r == -ENXIO || (r == 0 && !info.exists)) {
 		*ret_seen = l;
 		return 0;
@@ -96,7 +99,8 @@ int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry
 	dm_uuid_of(g->name, uuid, sizeof uuid);
 	found = dm_task_get_uuid(t);
 	if (!found || strcmp(found, uuid) != 0)
-		l.state = foreign(&l, "its device-mapper UUID is \"%.60s\", not Ferry's", found ? found : "");
+		l.state = foreign(&l, "its device-mapper UUID is \"%.60s\", not Ferry's",
+				  found ? found : "");
 	else
 		l.state = classify(g, t, &l);
 	*ret_seen = l;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Replaces one table by another, with the flushes that must come before and the checks that must follow. */
+/* Replaces one table by another, with the flushes that must come before and the checks that must
+ * follow. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -28,8 +29,9 @@ static int sync_path(const char *path, struct ferry_error *e)
 
 	if (fd < 0 || fsync(fd) < 0)
 		return error_set(e, OCF_ERR_GENERIC, errno,
-				 "cannot flush %s: %s; what the guest wrote last may not be on the disk", path,
-				 strerror(errno));
+				 "cannot flush %s: %s; what the guest wrote last may not be on the "
+				 "disk",
+				 path, strerror(errno));
 	return 0;
 }
 
@@ -39,11 +41,14 @@ static int below_path(const struct dm_seen *l, char *ret_path, size_t size, stru
 	int r = blockdev_path(l->major, l->minor, ret_path, size);
 
 	return r < 0 ? error_set(e, OCF_ERR_GENERIC, ENODEV,
-				 "/sys/dev/block/%u:%u/uevent does not name the device below the gate", l->major,
-				 l->minor) : 0;
+				 "/sys/dev/block/%u:%u/uevent does not name the device below the "
+				 "gate",
+				 l->major, l->minor)
+		     : 0;
 }
 
-/* Skip fsync(2) on a suspended gate, where it would block: what waits in there was never acknowledged. */
+/* Skip fsync(2) on a suspended gate, where it would block: what waits in there was never
+ * acknowledged. */
 static int sync_before_close(const struct swap *s, struct ferry_error *e)
 {
 	char path[64 + sizeof s->g->name];
@@ -67,8 +72,8 @@ static int drop_caches(const struct dm_gate *g, struct ferry_error *e)
 	snprintf(path, sizeof path, "/dev/mapper/%s", g->name);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || ioctl(fd, BLKFLSBUF, 0) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "cannot drop the caches of %s: %s", path,
-				 strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "cannot drop the caches of %s: %s",
+				 path, strerror(errno));
 	return 0;
 }
 
@@ -115,7 +120,8 @@ static void recover(const struct dm_gate *g, struct ferry_deadline d, struct fer
 	struct swap s = { g, &l, GATE_WANT_CLOSED };
 
 	if (deadline_passed(d)) {
-		error_context(e, "%s may be left suspended: a repetition goes on from there", g->name);
+		error_context(e, "%s may be left suspended: a repetition goes on from there",
+			      g->name);
 		return;
 	}
 	if (dm_gate_look(g, &l, NULL) < 0 || l.state == GATE_FOREIGN || l.sectors == 0)
@@ -126,8 +132,8 @@ static void recover(const struct dm_gate *g, struct ferry_deadline d, struct fer
 			dm_change(DM_DEVICE_CLEAR, g->name, NULL, NULL, NULL);
 		return;
 	}
-	/* Suspended: replace the old table, whatever it is, by an error table. Without a flush, which
-	 * is impossible through a suspended device. */
+	/* Suspended: replace the old table, whatever it is, by an error table. Without a flush,
+	 * which is impossible through a suspended device. */
 	l.major = 0;
 	if (dm_load_error(g, l.sectors, NULL) < 0 ||
 	    bounded("resuming it closed", swap_tables, &s, NULL, 0, d, NULL) < 0)
@@ -143,7 +149,8 @@ int dm_swap(const struct dm_gate *g, const struct dm_seen *before, enum gate_goa
 	char what[64 + sizeof g->name];
 	int r;
 
-	snprintf(what, sizeof what, "%s the gate %s", goal == GATE_WANT_OPEN ? "opening" : "closing", g->name);
+	snprintf(what, sizeof what, "%s the gate %s",
+		 goal == GATE_WANT_OPEN ? "opening" : "closing", g->name);
 	r = bounded(what, swap_tables, &s, NULL, 0, d, e);
 	if (r < 0) {
 		recover(g, d, e);
@@ -160,10 +167,12 @@ int dm_prove_released(const struct dm_gate *g, const struct dm_seen *before, str
 
 	if (before->major == 0)
 		return 0;
-	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/holders/dm-%u", before->major, before->minor,
-		 before->own_minor);
+	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/holders/dm-%u", before->major,
+		 before->minor, before->own_minor);
 	if (access(path, F_OK) == 0)
-		return error_set(e, OCF_ERR_GENERIC, EBUSY, "%s is closed, but the kernel still lists it as a "
-				 "holder of the device %u:%u", g->name, before->major, before->minor);
+		return error_set(e, OCF_ERR_GENERIC, EBUSY,
+				 "%s is closed, but the kernel still lists it as a "
+				 "holder of the device %u:%u",
+				 g->name, before->major, before->minor);
 	return 0;
 }

@@ -10,23 +10,25 @@
 #include "lib/base/cleanup.h"
 #include "lib/model/ocf.h"
 
-/* These flags keep the host's rules (LVM, md, multipath, blkid) away from what is inside a guest's disk. */
-#define UDEV_FLAGS (DM_UDEV_DISABLE_SUBSYSTEM_RULES_FLAG | DM_UDEV_DISABLE_DISK_RULES_FLAG | \
-		    DM_UDEV_DISABLE_OTHER_RULES_FLAG)
+/* These flags keep the host's rules (LVM, md, multipath, blkid) away from what is inside a guest's
+ * disk. */
+#define UDEV_FLAGS \
+	(DM_UDEV_DISABLE_SUBSYSTEM_RULES_FLAG | DM_UDEV_DISABLE_DISK_RULES_FLAG | \
+	 DM_UDEV_DISABLE_OTHER_RULES_FLAG)
 
 /* libdevmapper reports errors to one global function that takes no argument of ours. It is
  * called only from inside dm_task_run(), and the text is used right after that. */
 static char said[256];
 
-static void __attribute__((format(printf, 5, 6)))
-on_message(int level, const char *file, int line, int dm_errno, const char *fmt, ...)
+static void __attribute__((format(printf, 5, 6))) on_message(int level, const char *file, int line,
+							     int dm_errno, const char *fmt, ...)
 {
 	va_list ap;
 
 	(void)file;
 	(void)line;
 	(void)dm_errno;
-	if ((level & 7) > 3)	/* above LOG_ERR: warnings and chatter */
+	if ((level & 7) > 3) /* above LOG_ERR: warnings and chatter */
 		return;
 	va_start(ap, fmt);
 	vsnprintf(said, sizeof said, fmt, ap);
@@ -36,13 +38,20 @@ on_message(int level, const char *file, int line, int dm_errno, const char *fmt,
 static const char *verb_of(int type)
 {
 	switch (type) {
-	case DM_DEVICE_CREATE: return "create";
-	case DM_DEVICE_RELOAD: return "load a table into";
-	case DM_DEVICE_REMOVE: return "remove";
-	case DM_DEVICE_SUSPEND: return "suspend";
-	case DM_DEVICE_RESUME: return "resume";
-	case DM_DEVICE_CLEAR: return "clear the inactive table of";
-	default: return "look at";
+	case DM_DEVICE_CREATE:
+		return "create";
+	case DM_DEVICE_RELOAD:
+		return "load a table into";
+	case DM_DEVICE_REMOVE:
+		return "remove";
+	case DM_DEVICE_SUSPEND:
+		return "suspend";
+	case DM_DEVICE_RESUME:
+		return "resume";
+	case DM_DEVICE_CLEAR:
+		return "clear the inactive table of";
+	default:
+		return "look at";
 	}
 }
 
@@ -51,8 +60,9 @@ static int failed(int type, const char *name, int err, struct ferry_error *e)
 	const char *what = name ? name : "device-mapper";
 
 	if (geteuid() != 0)
-		return error_set(e, OCF_ERR_PERM, EPERM, "cannot %s %s: only root may use device-mapper",
-				 verb_of(type), what);
+		return error_set(e, OCF_ERR_PERM, EPERM,
+				 "cannot %s %s: only root may use device-mapper", verb_of(type),
+				 what);
 	if (err == 0 && access("/sys/class/misc/device-mapper", F_OK) != 0)
 		return error_set(e, OCF_ERR_INSTALLED, ENODEV,
 				 "the kernel has no device-mapper: modprobe dm-mod");
@@ -101,7 +111,8 @@ int dm_change(int type, const char *name, const char *uuid, const struct dm_tabl
 {
 	auto_dm_task *t = NULL;
 	uint32_t cookie = 0;
-	bool nodes = type == DM_DEVICE_CREATE || type == DM_DEVICE_RESUME || type == DM_DEVICE_REMOVE;
+	bool nodes =
+		type == DM_DEVICE_CREATE || type == DM_DEVICE_RESUME || type == DM_DEVICE_REMOVE;
 	int ok, err, r;
 
 	r = make(type, name, &t, e);

@@ -12,7 +12,7 @@
 
 /* One target over the whole device. */
 struct dm_table {
-	const char *target;	/* "error", "linear" */
+	const char *target; /* "error", "linear" */
 	const char *params;
 	uint64_t sectors;
 };

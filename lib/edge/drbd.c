@@ -66,7 +66,8 @@ int drbd_module_major(void)
 	ferry_autofree char *text = NULL;
 	int major;
 
-	if (access("/sys/module/drbd", F_OK) < 0 && errno == ENOENT && access("/sys/module", F_OK) == 0)
+	if (access("/sys/module/drbd", F_OK) < 0 && errno == ENOENT &&
+	    access("/sys/module", F_OK) == 0)
 		return -ENODEV;
 	if (io_read_file("/sys/module/drbd/version", 64, &text, NULL) == 0)
 		return sscanf(text, "%d", &major) == 1 ? major : -EINVAL;
@@ -82,7 +83,8 @@ int drbd_conf_check_here(const struct drbd_conf *c, struct ferry_error *e)
 
 const char *drbd_setup_program(void)
 {
-	static const char *const for_8_4[] = { "/usr/lib/drbd/drbdsetup-84", "/lib/drbd/drbdsetup-84" };
+	static const char *const for_8_4[] = { "/usr/lib/drbd/drbdsetup-84", "/lib/drbd/"
+									     "drbdsetup-84" };
 
 	if (drbd_module_major() != 8)
 		return "drbdsetup";
@@ -108,20 +110,22 @@ static int feed_all(const struct run_result *res, struct drbd_state *s, struct f
 	}
 	/* Only a whole dump proves that something is not there. */
 	if (r == 0 && !s->initial_done)
-		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "drbdsetup events2 --now ended before it told all");
+		r = error_set(e, OCF_ERR_GENERIC, EPROTO,
+			      "drbdsetup events2 --now ended before it told all");
 	return r;
 }
 
 int drbd_state_now(const char *resource, struct ferry_deadline d, struct drbd_state *ret_state,
 		   struct ferry_error *e)
 {
-	const char *const argv[] = { drbd_setup_program(), "events2", "--now", "--statistics", resource, NULL };
+	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
+				     "--statistics",	   resource,  NULL };
 	struct run_result res;
 	int r;
 
 	drbd_state_init(ret_state, resource);
 	if (drbd_module_major() == -ENODEV)
-		return 0;	/* no module, no resource: proved */
+		return 0; /* no module, no resource: proved */
 	r = run(argv, NULL, d, &res, e);
 	if (r < 0)
 		return r;
@@ -129,30 +133,35 @@ int drbd_state_now(const char *resource, struct ferry_deadline d, struct drbd_st
 	if (res.status == 10 && strstr(res.err, "(158)"))
 		r = 0;
 	else if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s", res.status, res.err);
+		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
+			      res.status, res.err);
 	else
 		r = feed_all(&res, ret_state, e);
 	run_result_clear(&res);
 	return r;
 }
 
-int drbd_two_primaries_get(const char *resource, struct ferry_deadline d, bool *ret_allowed, struct ferry_error *e)
+int drbd_two_primaries_get(const char *resource, struct ferry_deadline d, bool *ret_allowed,
+			   struct ferry_error *e)
 {
-	const char *const argv[] = { drbd_setup_program(), "show", "--show-defaults", resource, NULL };
+	const char *const argv[] = { drbd_setup_program(), "show", "--show-defaults", resource,
+				     NULL };
 	struct run_result res;
 	int r = run(argv, NULL, d, &res, e);
 
 	if (r < 0)
 		return r;
 	if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup show %s failed (%d): %s", resource, res.status, res.err);
+		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup show %s failed (%d): %s",
+			      resource, res.status, res.err);
 	else
 		*ret_allowed = dual_allowed_in(res.out);
 	run_result_clear(&res);
 	return r;
 }
 
-int drbd_resource_of(int minor, struct ferry_deadline d, char *ret_resource, size_t size, struct ferry_error *e)
+int drbd_resource_of(int minor, struct ferry_deadline d, char *ret_resource, size_t size,
+		     struct ferry_error *e)
 {
 	const char *const argv[] = { drbd_setup_program(), "events2", "--now", NULL };
 	struct run_result res;
@@ -161,16 +170,19 @@ int drbd_resource_of(int minor, struct ferry_deadline d, char *ret_resource, siz
 	if (r < 0)
 		return r;
 	if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s", res.status, res.err);
+		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
+			      res.status, res.err);
 	else
 		r = drbd_find_minor(res.out, minor, ret_resource, size);
 	if (r == -ENOENT || r == -ENAMETOOLONG)
-		error_set(e, OCF_ERR_GENERIC, -r, "no DRBD resource on this node has /dev/drbd%d", minor);
+		error_set(e, OCF_ERR_GENERIC, -r, "no DRBD resource on this node has /dev/drbd%d",
+			  minor);
 	run_result_clear(&res);
 	return r;
 }
 
-int drbd_disk_below(const char *resource, int volume, struct ferry_deadline d, char *ret_path, size_t size, struct ferry_error *e)
+int drbd_disk_below(const char *resource, int volume, struct ferry_deadline d, char *ret_path,
+		    size_t size, struct ferry_error *e)
 {
 	struct drbd_conf c;
 	const char *disk;
@@ -197,7 +209,8 @@ static int read_number(int minor, const char *file, uint64_t *ret, struct ferry_
 	if (r == 0 && sscanf(text, "%" SCNu64, ret) != 1)
 		r = -EINVAL;
 	return r < 0 ? error_set(e, OCF_ERR_GENERIC, r == -ENOENT ? ENXIO : -r, "%s: %s", path,
-				 strerror(-r)) : 0;
+				 strerror(-r))
+		     : 0;
 }
 
 int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
@@ -211,7 +224,8 @@ int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical
 	if (r < 0)
 		return r;
 	if (sectors == 0)
-		return error_set(e, OCF_ERR_GENERIC, ENXIO, "/dev/drbd%d has no size: it is not attached", minor);
+		return error_set(e, OCF_ERR_GENERIC, ENXIO,
+				 "/dev/drbd%d has no size: it is not attached", minor);
 	*ret_bytes = sectors * 512;
 	*ret_logical_block = (unsigned int)block;
 	return 0;
@@ -222,15 +236,20 @@ int drbd_check_limits(const char *device, int volume, uint64_t bytes, unsigned i
 {
 	/* A guest that has learned 512 from a closed gate could not write to it. */
 	if (logical_block != 512)
-		return error_set(e, OCF_ERR_INSTALLED, EINVAL, "%s has logical blocks of %u bytes: "
-				 "put DRBD on a device with 512-byte blocks", device, logical_block);
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+				 "%s has logical blocks of %u bytes: "
+				 "put DRBD on a device with 512-byte blocks",
+				 device, logical_block);
 	if (volume == 0 && bytes < 2 * STAMP_AREA)
-		return error_set(e, OCF_ERR_INSTALLED, ENOSPC, "%s has %" PRIu64 " bytes: too small "
-				 "for a guest's disk and the stamp's MiB", device, bytes);
+		return error_set(e, OCF_ERR_INSTALLED, ENOSPC,
+				 "%s has %" PRIu64 " bytes: too small "
+				 "for a guest's disk and the stamp's MiB",
+				 device, bytes);
 	return 0;
 }
 
-static int fill_gate(const struct drbd_conf *c, unsigned int i, struct dm_gate *g, struct ferry_error *e)
+static int fill_gate(const struct drbd_conf *c, unsigned int i, struct dm_gate *g,
+		     struct ferry_error *e)
 {
 	unsigned int block;
 	char device[32];
@@ -251,8 +270,9 @@ static int fill_gate(const struct drbd_conf *c, unsigned int i, struct dm_gate *
 	g->major = DRBD_BLOCK_MAJOR;
 	g->minor = (unsigned int)c->minors[i];
 	r = dm_gate_name(c->resource, g->volume, g->name, sizeof g->name);
-	return r < 0 ? error_set(e, OCF_ERR_CONFIGURED, -r, "the name '%s' is too long for a gate device",
-				 c->resource) : 0;
+	return r < 0 ? error_set(e, OCF_ERR_CONFIGURED, -r,
+				 "the name '%s' is too long for a gate device", c->resource)
+		     : 0;
 }
 
 int drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n,

@@ -22,13 +22,13 @@
 #define SNAPSHOT_DIR "/run/ferry/drbd"
 #define REGISTRY_DIR "/var/run/drbd"
 #define FILE_MAX (8 * 1024 * 1024)
-#define ORIGIN "# from line "	/* precedes each section of a snapshot */
+#define ORIGIN "# from line " /* precedes each section of a snapshot */
 #define NO_IP_CHECK " disable-ip-verification;"
 
 struct extraction {
 	const char *resource;
 	FILE *out;
-	void *seen;	/* tsearch(3) tree of real paths: like drbdadm, read each file once */
+	void *seen; /* tsearch(3) tree of real paths: like drbdadm, read each file once */
 	bool has_global, has_resource;
 };
 
@@ -105,7 +105,7 @@ static void extract_included(struct extraction *x, const char *path, struct drbd
 	if (glob(pattern, 0, NULL, &files) != 0)
 		return;
 	for (size_t i = 0; i < files.gl_pathc; i++)
-		extract_file(x, files.gl_pathv[i]);	/* an unreadable one may be another's */
+		extract_file(x, files.gl_pathv[i]); /* an unreadable one may be another's */
 	globfree(&files);
 }
 
@@ -155,9 +155,12 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 		return error_set(e, OCF_ERR_INSTALLED, -r, "%s: %s; install drbd-utils", path,
 				 strerror(-r));
 	if (!x.has_resource)
-		return error_set(e, OCF_ERR_INSTALLED, ENOENT, "DRBD resource %s is not in "
-				 "drbdadm's configuration; see /etc/drbd.d", resource);
-	if (asprintf(&text, "%s%s", x.has_global ? "" : "global {" NO_IP_CHECK " }\n", sections) < 0)
+		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
+				 "DRBD resource %s is not in "
+				 "drbdadm's configuration; see /etc/drbd.d",
+				 resource);
+	if (asprintf(&text, "%s%s", x.has_global ? "" : "global {" NO_IP_CHECK " }\n", sections) <
+	    0)
 		return no_memory(e);
 	*ret_text = text;
 	return 0;

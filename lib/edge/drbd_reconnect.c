@@ -20,7 +20,7 @@
 
 /* A file for each resource that waits for its address: the kernel's log may wrap meanwhile. */
 #define WAITING_DIR "/run/ferry/reconnect"
-#define SYSLOG_ACTION_READ_ALL 3	/* syslog(2) */
+#define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
 
 bool drbd_address_missing(const struct drbd_conf *c)
@@ -49,7 +49,8 @@ static enum drbd_attempt last_attempt(const char *resource)
 
 int drbd_reconnect(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e)
 {
-	enum drbd_attempt last = drbd_standalone(s) ? last_attempt(s->resource) : DRBD_ATTEMPT_OTHER;
+	enum drbd_attempt last =
+		drbd_standalone(s) ? last_attempt(s->resource) : DRBD_ATTEMPT_OTHER;
 	char path[sizeof WAITING_DIR + NAME_SIZE];
 	struct drbd_conf c;
 	int r;

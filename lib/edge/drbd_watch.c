@@ -15,7 +15,8 @@ struct drbd_watch {
 
 int drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e)
 {
-	const char *const argv[] = { drbd_setup_program(), "events2", "--statistics", resource, NULL };
+	const char *const argv[] = { drbd_setup_program(), "events2", "--statistics", resource,
+				     NULL };
 	struct drbd_watch *w = calloc(1, sizeof *w);
 	int r;
 
@@ -42,26 +43,32 @@ static int take_in(struct drbd_watch *w, struct ferry_deadline d, struct ferry_e
 		return drbd_state_feed(&w->state, line, len, e);
 	if (r == 0)
 		return error_set(e, OCF_ERR_GENERIC, EPIPE, "drbdsetup events2 ended by itself");
-	return r == -ETIMEDOUT ? r : error_set(e, OCF_ERR_GENERIC, -r, "drbdsetup events2: %s", strerror(-r));
+	return r == -ETIMEDOUT
+		       ? r
+		       : error_set(e, OCF_ERR_GENERIC, -r, "drbdsetup events2: %s", strerror(-r));
 }
 
-int drbd_watch_until(struct drbd_watch *w, bool (*done)(const struct drbd_state *s, void *arg), void *arg,
-		     struct ferry_deadline d, struct drbd_state *ret_state, struct ferry_error *e)
+int drbd_watch_until(struct drbd_watch *w, bool (*done)(const struct drbd_state *s, void *arg),
+		     void *arg, struct ferry_deadline d, struct drbd_state *ret_state,
+		     struct ferry_error *e)
 {
 	int r = 0;
 
 	while (r == 0 && (!w->state.initial_done || (done && !done(&w->state, arg))))
 		r = take_in(w, d, e);
 	if (r == -ETIMEDOUT && !w->state.initial_done)
-		error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "drbdsetup events2 %s does not answer", w->state.resource);
+		error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "drbdsetup events2 %s does not answer",
+			  w->state.resource);
 	else if (r == -ETIMEDOUT)
-		error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "DRBD resource '%s' did not come to the wanted state in time",
+		error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+			  "DRBD resource '%s' did not come to the wanted state in time",
 			  w->state.resource);
 	*ret_state = w->state;
 	return r;
 }
 
-int drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state, struct ferry_error *e)
+int drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state,
+		    struct ferry_error *e)
 {
 	int r;
 

@@ -15,7 +15,8 @@
 static int path_of(const char *resource, char *ret, size_t size, struct ferry_error *e)
 {
 	if (!name_valid(resource) || (size_t)snprintf(ret, size, DUAL_DIR "/%s", resource) >= size)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "drbd_resource='%s' cannot be part of a path", resource);
+		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
+				 "drbd_resource='%s' cannot be part of a path", resource);
 	return 0;
 }
 

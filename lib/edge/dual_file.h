@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* This node's record of a window in which two Primaries are allowed: /run/ferry/dual/RESOURCE. Like the
- * permission itself, it does not survive a reboot. */
+/* This node's record of a window in which two Primaries are allowed: /run/ferry/dual/RESOURCE. Like
+ * the permission itself, it does not survive a reboot. */
 #ifndef FERRY_DUAL_FILE_H
 #define FERRY_DUAL_FILE_H
 

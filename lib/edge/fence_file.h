@@ -11,12 +11,12 @@
 #include "lib/model/drbd_events.h"
 
 enum fence_file {
-	FENCE_FILE_ACTIVE,	/* shared lock: a ferry-fence is running */
-	FENCE_FILE_UPDATE,	/* exclusive lock: from reading DRBD's state until acting on it */
-	FENCE_FILE_OVERRIDE,	/* exclusive lock: "ferry-fence outdate-peer" is running */
-	FENCE_FILE_CLEAR,	/* marker: when the CIB was seen to have no ban by this node */
-	FENCE_FILE_BANNED,	/* marker: when it was seen to have one */
-	FENCE_FILE_TIMEOUT,	/* marker: when a promotion timed out */
+	FENCE_FILE_ACTIVE, /* shared lock: a ferry-fence is running */
+	FENCE_FILE_UPDATE, /* exclusive lock: from reading DRBD's state until acting on it */
+	FENCE_FILE_OVERRIDE, /* exclusive lock: "ferry-fence outdate-peer" is running */
+	FENCE_FILE_CLEAR, /* marker: when the CIB was seen to have no ban by this node */
+	FENCE_FILE_BANNED, /* marker: when it was seen to have one */
+	FENCE_FILE_TIMEOUT, /* marker: when a promotion timed out */
 };
 
 /* Wait for the lock. Returns a descriptor, which the caller closes to unlock, or -errno. */

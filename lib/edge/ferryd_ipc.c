@@ -13,7 +13,7 @@
 #include "lib/model/json_read.h"
 #include "lib/model/ocf.h"
 
-#define ASKERS_MAX 16	/* at a time: each has buffers */
+#define ASKERS_MAX 16 /* at a time: each has buffers */
 
 struct ferryd_ipc {
 	qb_ipcs_service_t *service;
@@ -29,12 +29,14 @@ static int32_t add_job(enum qb_loop_priority p, void *data, qb_loop_job_dispatch
 	return qb_loop_job_add(loop_of_ipc, p, data, fn);
 }
 
-static int32_t add_fd(enum qb_loop_priority p, int32_t fd, int32_t events, void *data, qb_ipcs_dispatch_fn_t fn)
+static int32_t add_fd(enum qb_loop_priority p, int32_t fd, int32_t events, void *data,
+		      qb_ipcs_dispatch_fn_t fn)
 {
 	return qb_loop_poll_add(loop_of_ipc, p, fd, events, data, fn);
 }
 
-static int32_t mod_fd(enum qb_loop_priority p, int32_t fd, int32_t events, void *data, qb_ipcs_dispatch_fn_t fn)
+static int32_t mod_fd(enum qb_loop_priority p, int32_t fd, int32_t events, void *data,
+		      qb_ipcs_dispatch_fn_t fn)
 {
 	return qb_loop_poll_mod(loop_of_ipc, p, fd, events, data, fn);
 }
@@ -110,7 +112,10 @@ static int32_t on_question(qb_ipcs_connection_t *c, void *data, size_t size)
 	if (size < sizeof *q || q->size < (int32_t)sizeof *q || (size_t)q->size > size)
 		return -EINVAL;
 	o = answer(s, (const char *)data + sizeof *q, (size_t)q->size - sizeof *q);
-	text = json_object_to_json_string_length(o, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE, &len);
+	text = json_object_to_json_string_length(o,
+						 JSON_C_TO_STRING_PLAIN |
+							 JSON_C_TO_STRING_NOSLASHESCAPE,
+						 &len);
 	if (!o || !text || len + sizeof head > FERRYD_IPC_MAX) {
 		text = "{\"error\":\"the answer does not fit\"}";
 		len = strlen(text);
@@ -125,9 +130,11 @@ static int32_t on_question(qb_ipcs_connection_t *c, void *data, size_t size)
 	return 0;
 }
 
-int ferryd_ipc_open(qb_loop_t *loop, ferryd_answer_fn fn, void *arg, struct ferryd_ipc **ret_s, struct ferry_error *e)
+int ferryd_ipc_open(qb_loop_t *loop, ferryd_answer_fn fn, void *arg, struct ferryd_ipc **ret_s,
+		    struct ferry_error *e)
 {
-	static struct qb_ipcs_service_handlers handlers = { on_accept, on_created, on_question, on_closed, on_destroyed };
+	static struct qb_ipcs_service_handlers handlers = { on_accept, on_created, on_question,
+							    on_closed, on_destroyed };
 	static struct qb_ipcs_poll_handlers poll_handlers = { add_job, add_fd, mod_fd, del_fd };
 	struct ferryd_ipc *s = calloc(1, sizeof *s);
 	int r;
@@ -145,10 +152,12 @@ int ferryd_ipc_open(qb_loop_t *loop, ferryd_answer_fn fn, void *arg, struct ferr
 	qb_ipcs_service_context_set(s->service, s);
 	qb_ipcs_poll_handlers_set(s->service, &poll_handlers);
 	qb_ipcs_enforce_buffer_size(s->service, FERRYD_IPC_MAX);
-	r = qb_ipcs_run(s->service);	/* frees the service if it fails */
+	r = qb_ipcs_run(s->service); /* frees the service if it fails */
 	if (r < 0) {
 		free(s);
-		return error_set(e, OCF_ERR_GENERIC, -r, "the IPC \"" FERRYD_IPC_NAME "\" cannot be offered: %s", strerror(-r));
+		return error_set(e, OCF_ERR_GENERIC, -r,
+				 "the IPC \"" FERRYD_IPC_NAME "\" cannot be offered: %s",
+				 strerror(-r));
 	}
 	*ret_s = s;
 	return 0;

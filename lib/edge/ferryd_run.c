@@ -10,7 +10,8 @@
 #include "lib/model/ocf.h"
 
 /* Helpers give the reason on the last line of stderr. */
-static int ask(const char *const argv[], struct ferry_deadline d, struct run_result *res, struct ferry_error *e)
+static int ask(const char *const argv[], struct ferry_deadline d, struct run_result *res,
+	       struct ferry_error *e)
 {
 	int r = run(argv, NULL, d, res, e);
 
@@ -21,7 +22,8 @@ static int ask(const char *const argv[], struct ferry_deadline d, struct run_res
 	return r;
 }
 
-int ferryd_run_who(const char *domain, struct ferry_deadline d, struct ferryd_holder *ret, size_t max, size_t *ret_n, struct ferry_error *e)
+int ferryd_run_who(const char *domain, struct ferry_deadline d, struct ferryd_holder *ret,
+		   size_t max, size_t *ret_n, struct ferry_error *e)
 {
 	const char *const argv[] = { "ferry-xfer", "who", "--domain", domain, "--json", NULL };
 	json_auto struct json_object *o = NULL;
@@ -35,10 +37,12 @@ int ferryd_run_who(const char *domain, struct ferry_deadline d, struct ferryd_ho
 	return o ? holders_read(o, ret, max, ret_n, e) : -EINVAL;
 }
 
-int ferryd_run_forget(const char *domain, uint64_t epoch, struct ferry_deadline d, struct ferry_error *e)
+int ferryd_run_forget(const char *domain, uint64_t epoch, struct ferry_deadline d,
+		      struct ferry_error *e)
 {
 	char text[24];
-	const char *const argv[] = { "ferry-xfer", "forget", "--domain", domain, "--epoch", text, NULL };
+	const char *const argv[] = { "ferry-xfer", "forget", "--domain", domain,
+				     "--epoch",	   text,     NULL };
 	struct run_result res;
 	int r;
 

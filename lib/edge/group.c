@@ -19,9 +19,9 @@ struct group {
 	const struct group_events *ev;
 	void *arg;
 	cpg_handle_t cpg;
-	int fd;			/* -1: not connected */
-	uint32_t nodeid;	/* this node's */
-	bool joined, lost;	/* lost: the loss of corosync was already logged */
+	int fd; /* -1: not connected */
+	uint32_t nodeid; /* this node's */
+	bool joined, lost; /* lost: the loss of corosync was already logged */
 	qb_loop_timer_handle again;
 	size_t n;
 	struct cpg_address members[CPG_MEMBERS_MAX];
@@ -58,7 +58,8 @@ static void disconnect(struct group *g)
 static void lost(struct group *g, const char *what, cs_error_t why)
 {
 	if (!g->lost)
-		log_warning("corosync: %s (%d): this node is alone until it is back", what, (int)why);
+		log_warning("corosync: %s (%d): this node is alone until it is back", what,
+			    (int)why);
 	g->lost = true;
 	disconnect(g);
 	try_again(g);
@@ -71,8 +72,9 @@ static struct group *group_of(cpg_handle_t cpg)
 	return cpg_context_get(cpg, &g) == CS_OK ? g : NULL;
 }
 
-static void on_members(cpg_handle_t cpg, const struct cpg_name *name, const struct cpg_address *members, size_t n,
-		       const struct cpg_address *gone, size_t ngone, const struct cpg_address *came, size_t ncame)
+static void on_members(cpg_handle_t cpg, const struct cpg_name *name,
+		       const struct cpg_address *members, size_t n, const struct cpg_address *gone,
+		       size_t ngone, const struct cpg_address *came, size_t ncame)
 {
 	struct group *g = group_of(cpg);
 
@@ -93,7 +95,8 @@ static void on_members(cpg_handle_t cpg, const struct cpg_name *name, const stru
 	g->joined = true;
 }
 
-static void on_message(cpg_handle_t cpg, const struct cpg_name *name, uint32_t nodeid, uint32_t pid, void *text, size_t len)
+static void on_message(cpg_handle_t cpg, const struct cpg_name *name, uint32_t nodeid, uint32_t pid,
+		       void *text, size_t len)
 {
 	struct group *g = group_of(cpg);
 
@@ -110,17 +113,21 @@ static int32_t on_ready(int32_t fd, int32_t events, void *arg)
 	cs_error_t said = cpg_dispatch(g->cpg, CS_DISPATCH_ALL);
 
 	(void)fd;
-	if ((said != CS_OK && said != CS_ERR_TRY_AGAIN) || (events & (POLLHUP | POLLERR | POLLNVAL)))
+	if ((said != CS_OK && said != CS_ERR_TRY_AGAIN) ||
+	    (events & (POLLHUP | POLLERR | POLLNVAL)))
 		lost(g, "the connection has ended", said);
 	return 0;
 }
 
 static void connect_now(void *arg)
 {
-	static cpg_model_v1_data_t model = { .model = CPG_MODEL_V1, .cpg_deliver_fn = on_message, .cpg_confchg_fn = on_members };
+	static cpg_model_v1_data_t model = { .model = CPG_MODEL_V1,
+					     .cpg_deliver_fn = on_message,
+					     .cpg_confchg_fn = on_members };
 	struct cpg_name name = { .length = sizeof GROUP_NAME - 1, .value = GROUP_NAME };
 	struct group *g = arg;
-	cs_error_t said = cpg_model_initialize(&g->cpg, CPG_MODEL_V1, (cpg_model_data_t *)&model, g);
+	cs_error_t said =
+		cpg_model_initialize(&g->cpg, CPG_MODEL_V1, (cpg_model_data_t *)&model, g);
 
 	g->again = 0;
 	if (said != CS_OK) {
@@ -130,7 +137,8 @@ static void connect_now(void *arg)
 	said = cpg_local_get(g->cpg, &g->nodeid);
 	if (said == CS_OK)
 		said = cpg_fd_get(g->cpg, &g->fd);
-	if (said != CS_OK || qb_loop_poll_add(g->loop, QB_LOOP_MED, g->fd, POLLIN, g, on_ready) < 0) {
+	if (said != CS_OK ||
+	    qb_loop_poll_add(g->loop, QB_LOOP_MED, g->fd, POLLIN, g, on_ready) < 0) {
 		cpg_finalize(g->cpg);
 		g->fd = -1;
 		lost(g, "its process groups cannot be waited for", said);
@@ -148,11 +156,13 @@ static void connect_now(void *arg)
 
 static void try_again(struct group *g)
 {
-	if (!g->again && qb_loop_timer_add(g->loop, QB_LOOP_LOW, AGAIN_NS, g, connect_now, &g->again) < 0)
+	if (!g->again &&
+	    qb_loop_timer_add(g->loop, QB_LOOP_LOW, AGAIN_NS, g, connect_now, &g->again) < 0)
 		log_error("corosync: no timer to try it again: this node stays alone");
 }
 
-int group_join(qb_loop_t *loop, const struct group_events *ev, void *arg, struct group **ret_g, struct ferry_error *e)
+int group_join(qb_loop_t *loop, const struct group_events *ev, void *arg, struct group **ret_g,
+	       struct ferry_error *e)
 {
 	struct group *g = calloc(1, sizeof *g);
 
@@ -178,11 +188,16 @@ int group_tell(struct group *g, const char *text, size_t len, struct ferry_error
 	cs_error_t said;
 
 	if (!group_joined(g))
-		return error_set(e, OCF_ERR_GENERIC, ENOTCONN, "this node is not in the group " GROUP_NAME ": is corosync running?");
+		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
+				 "this node is not in the group " GROUP_NAME ": is corosync "
+									     "running?");
 	said = cpg_mcast_joined(g->cpg, CPG_TYPE_AGREED, &io, 1);
 	if (said == CS_ERR_TRY_AGAIN)
-		return error_set(e, OCF_ERR_GENERIC, EAGAIN, "corosync takes no message at the moment: try again");
-	return said == CS_OK ? 0 : error_set(e, OCF_ERR_GENERIC, EIO, "corosync does not take a message (%d)", (int)said);
+		return error_set(e, OCF_ERR_GENERIC, EAGAIN,
+				 "corosync takes no message at the moment: try again");
+	return said == CS_OK ? 0
+			     : error_set(e, OCF_ERR_GENERIC, EIO,
+					 "corosync does not take a message (%d)", (int)said);
 }
 
 void group_leave(struct group *g)
@@ -195,6 +210,6 @@ void group_leave(struct group *g)
 		qb_loop_timer_del(g->loop, g->again);
 	g->ev = &none;
 	g->n = 0;
-	disconnect(g);	/* leaves the group, too */
+	disconnect(g); /* leaves the group, too */
 	free(g);
 }

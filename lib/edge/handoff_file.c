@@ -17,8 +17,8 @@
 
 #define HANDOFF_DIR "/run/ferry/handoff"
 #define PATH_SIZE (sizeof HANDOFF_DIR + NAME_SIZE + 8)
-#define LOCK_RETRY_MS 20	/* short, because a guest may be paused meanwhile */
-#define ASK_MS 3000	/* for the controller's answer, for which a monitor waits */
+#define LOCK_RETRY_MS 20 /* short, because a guest may be paused meanwhile */
+#define ASK_MS 3000 /* for the controller's answer, for which a monitor waits */
 
 static const char *const words[] = { [HANDOFF_GAVE] = "gave", [HANDOFF_TOOK] = "took" };
 
@@ -46,7 +46,8 @@ enum handoff handoff_file_read(enum handoff_of of, const char *resource, bool *r
 
 	if (ret_fresh)
 		*ret_fresh = false;
-	if (path_of(of, resource, path, sizeof path) < 0 || io_read_file(path, 64, &text, NULL) < 0 ||
+	if (path_of(of, resource, path, sizeof path) < 0 ||
+	    io_read_file(path, 64, &text, NULL) < 0 ||
 	    sscanf(text, "%7s %" SCNd64, word, &since) != 2)
 		return HANDOFF_NONE;
 	age = now_ms() - since;
@@ -58,7 +59,8 @@ enum handoff handoff_file_read(enum handoff_of of, const char *resource, bool *r
 	return HANDOFF_NONE;
 }
 
-int handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h, struct ferry_error *e)
+int handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h,
+		       struct ferry_error *e)
 {
 	enum handoff old = handoff_file_read(of, resource, NULL);
 	char path[PATH_SIZE], text[40];

@@ -31,7 +31,8 @@ static int add(void *arg, const char *id, const struct manifest *m, const struct
 	return 0;
 }
 
-int held_list(const char *const *stores, struct held *ret, size_t max, size_t *ret_n, struct ferry_error *e)
+int held_list(const char *const *stores, struct held *ret, size_t max, size_t *ret_n,
+	      struct ferry_error *e)
 {
 	struct list l = { .held = ret, .max = max };
 	int first = 0;
@@ -49,7 +50,8 @@ int held_list(const char *const *stores, struct held *ret, size_t max, size_t *r
 	return first;
 }
 
-int held_forget(const char *const *stores, const char *domain, uint64_t epoch, size_t *ret_gone, struct ferry_error *e)
+int held_forget(const char *const *stores, const char *domain, uint64_t epoch, size_t *ret_gone,
+		struct ferry_error *e)
 {
 	int first = 0;
 

@@ -16,19 +16,26 @@
 #define MOVED_DIR "/run/ferry/moved"
 #define PATH_SIZE (sizeof MOVED_DIR + NAME_SIZE + 2)
 
-static const char *const words[] = { [HISTORY_CLEAN] = "clean", [HISTORY_LEAVING] = "leaving", [HISTORY_DUE] = "due", [HISTORY_PROBED] = "probed" };
+static const char *const words[] = { [HISTORY_CLEAN] = "clean",
+				     [HISTORY_LEAVING] = "leaving",
+				     [HISTORY_DUE] = "due",
+				     [HISTORY_PROBED] = "probed" };
 
 static bool path_of(const char *instance, char *ret, size_t size)
 {
-	return instance && name_valid(instance) && (size_t)snprintf(ret, size, MOVED_DIR "/%s", instance) < size;
+	return instance && name_valid(instance) &&
+	       (size_t)snprintf(ret, size, MOVED_DIR "/%s", instance) < size;
 }
 
 void history_note(const char *instance, enum history h)
 {
 	char path[PATH_SIZE];
 
-	if (path_of(instance, path, sizeof path) && (io_make_dirs(MOVED_DIR, 0700) < 0 || io_replace_file(path, words[h], strlen(words[h]), 0600) < 0))
-		log_warning("%s cannot be written: a cleanup of %s may cost the guest its memory", path, instance);
+	if (path_of(instance, path, sizeof path) &&
+	    (io_make_dirs(MOVED_DIR, 0700) < 0 ||
+	     io_replace_file(path, words[h], strlen(words[h]), 0600) < 0))
+		log_warning("%s cannot be written: a cleanup of %s may cost the guest its memory",
+			    path, instance);
 }
 
 enum history history_of(const char *instance)
@@ -41,7 +48,7 @@ enum history history_of(const char *instance)
 	for (int h = HISTORY_CLEAN; h <= HISTORY_PROBED; h++)
 		if (strcmp(text, words[h]) == 0)
 			return (enum history)h;
-	return HISTORY_DUE;	/* earlier releases left the file empty */
+	return HISTORY_DUE; /* earlier releases left the file empty */
 }
 
 int history_forget(const char *instance, struct ferry_deadline d, struct ferry_error *e)
@@ -53,22 +60,27 @@ int history_forget(const char *instance, struct ferry_deadline d, struct ferry_e
 	int r;
 
 	if (!path_of(instance, path, sizeof path))
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "'%s' is no name of a resource", instance);
+		return error_set(e, OCF_ERR_ARGS, EINVAL, "'%s' is no name of a resource",
+				 instance);
 	r = cluster_idle(d, &idle, e);
 	if (r < 0 || !idle)
 		return r;
 	/* call-id increases with each action of a node. */
 	snprintf(over, sizeof over,
-		 "//node_state//lrm_resource[@id='%s']/lrm_rsc_op[(@operation='migrate_to' or @operation='migrate_from') and "
-		 "../lrm_rsc_op[((@operation='start' or @operation='stop') and @rc-code='0') or (@operation='monitor' and @rc-code='7')]"
+		 "//node_state//lrm_resource[@id='%s']/lrm_rsc_op[(@operation='migrate_to' or "
+		 "@operation='migrate_from') and "
+		 "../lrm_rsc_op[((@operation='start' or @operation='stop') and @rc-code='0') or "
+		 "(@operation='monitor' and @rc-code='7')]"
 		 "/@call-id>@call-id or "
-		 "(@id=concat(../@id,'_last_failure_0') and @operation='monitor' and @rc-code='0')]",
+		 "(@id=concat(../@id,'_last_failure_0') and @operation='monitor' and "
+		 "@rc-code='0')]",
 		 instance);
 	r = run(argv, NULL, d, &res, e);
 	if (r < 0)
 		return r;
 	if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "cibadmin --delete-all failed (%d): %s", res.status, res.err);
+		r = error_set(e, OCF_ERR_GENERIC, EIO, "cibadmin --delete-all failed (%d): %s",
+			      res.status, res.err);
 	run_result_clear(&res);
 	if (r < 0)
 		return r;

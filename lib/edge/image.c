@@ -21,14 +21,16 @@ struct pack {
 	bool ended;
 };
 
-/* Keep to the bandwidth limit on average since the first byte: after a slow phase it may catch up. */
+/* Keep to the bandwidth limit on average since the first byte: after a slow phase it may catch up.
+ */
 static void pace(const struct pack *p)
 {
 	int64_t due;
 
 	if (p->how->bandwidth_mib == 0)
 		return;
-	due = p->begun + (int64_t)(p->bytes * 1000 / ((uint64_t)p->how->bandwidth_mib << 20)) - now_ms();
+	due = p->begun + (int64_t)(p->bytes * 1000 / ((uint64_t)p->how->bandwidth_mib << 20)) -
+	      now_ms();
 	if (due > 0)
 		deadline_sleep(deadline_never(), due);
 }
@@ -77,11 +79,15 @@ static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *e)
 	return r;
 }
 
-int image_pack(const struct image_source *src, const struct image_how *how, struct store_new *n, struct manifest *m,
-	       struct ferry_error *e)
+int image_pack(const struct image_source *src, const struct image_how *how, struct store_new *n,
+	       struct manifest *m, struct ferry_error *e)
 {
 	struct pack p = { .src = src, .how = how, .n = n, .m = m, .whole = XXH3_createState() };
-	struct pipeline line = { .workers = how->threads, .fill = fill, .work = work, .drain = drain, .arg = &p,
+	struct pipeline line = { .workers = how->threads,
+				 .fill = fill,
+				 .work = work,
+				 .drain = drain,
+				 .arg = &p,
 				 .mac = how->mac };
 	int r;
 
@@ -93,7 +99,8 @@ int image_pack(const struct image_source *src, const struct image_how *how, stru
 	m->chunk_bytes = CHUNK_BYTES;
 	r = pipeline_run(&line, e);
 	if (r == 0 && p.bytes == 0)
-		r = error_set(e, OCF_ERR_GENERIC, ENODATA, "the guest's memory ended before its first byte");
+		r = error_set(e, OCF_ERR_GENERIC, ENODATA,
+			      "the guest's memory ended before its first byte");
 	m->image_bytes = p.bytes;
 	m->whole = XXH3_64bits_digest(p.whole);
 	XXH3_freeState(p.whole);

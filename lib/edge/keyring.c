@@ -38,7 +38,7 @@ static int load_file(const char *path, struct signing_key *ret_key, struct ferry
 
 	if (r == -ENOENT)
 		return 0;
-	if (r < 0)	/* not -EINVAL or -EPERM, which would blame the checkpoint */
+	if (r < 0) /* not -EINVAL or -EPERM, which would blame the checkpoint */
 		return error_set(e, why.code, ENOKEY, "%s", why.text);
 	r = signature_derive(secret.bytes, secret.len, ret_key, e);
 	return r < 0 ? r : 1;
@@ -46,8 +46,8 @@ static int load_file(const char *path, struct signing_key *ret_key, struct ferry
 
 static int load_cib(struct ferry_deadline d, struct signing_key *ret_key, struct ferry_error *e)
 {
-	static const char xpath[] =
-		"/cib/configuration/resources/template[@id='" TEMPLATE "']//nvpair[@name='password']";
+	static const char xpath[] = "/cib/configuration/resources/template[@id='" TEMPLATE
+				    "']//nvpair[@name='password']";
 	const char *const argv[] = { "cibadmin", "--query", "--xpath", xpath, NULL };
 	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
 	xml_autodoc xmlDoc *doc = NULL;
@@ -74,8 +74,8 @@ static int load_cib(struct ferry_deadline d, struct signing_key *ret_key, struct
 static int create_in_cib(struct ferry_deadline d, struct ferry_error *e)
 {
 	/* Through a pipe: every user can read arguments. */
-	const char *const argv[] = { "cibadmin", "--create", "--scope", "resources", "--xml-pipe",
-				     NULL };
+	const char *const argv[] = { "cibadmin",  "--create",	"--scope",
+				     "resources", "--xml-pipe", NULL };
 	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
 	char secret[NONCE_SIZE], xml[sizeof TEMPLATE_XML + NONCE_LEN];
 	struct run_feed *feed;
@@ -173,7 +173,8 @@ int keyring_verify(const struct manifest *m, struct ferry_deadline d, struct sig
 	}
 	if (r == 0)
 		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
-				 "checkpoint %s has a bad signature: modified, or saved with another %s",
+				 "checkpoint %s has a bad signature: modified, or saved with "
+				 "another %s",
 				 m->id, cib ? TEMPLATE " in the CIB" : AUTHKEY);
 	return r < 0 ? r : 0;
 }

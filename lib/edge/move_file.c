@@ -24,8 +24,7 @@ static int path_of(const char *dir, const char *domain, const char *suffix, char
 
 	if (!domain_name_valid(domain) || n < 0 || (size_t)n >= size)
 		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-				 "domain '%s' cannot be part of a path: " DOMAIN_NAME_RULE,
-				 domain);
+				 "domain '%s' cannot be part of a path: " DOMAIN_NAME_RULE, domain);
 	return 0;
 }
 
@@ -93,10 +92,13 @@ int move_lock(const char *domain, struct ferry_deadline d, int *ret_fd, struct f
 		return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
 		if (errno != EWOULDBLOCK && errno != EINTR)
-			return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+			return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", path,
+					 strerror(errno));
 		if (deadline_passed(d))
 			return error_set(e, OCF_ERR_GENERIC, EBUSY,
-					 "a move of '%s' is under way on this node and did not end in time", domain);
+					 "a move of '%s' is under way on this node and did not end "
+					 "in time",
+					 domain);
 		deadline_sleep(d, LOCK_RETRY_MS);
 	}
 	*ret_fd = take_fd(&fd);

@@ -12,7 +12,7 @@
 
 #define CLIENT "ferry-fence"
 #define CALL_TIMEOUT_S 30
-#define FENCE_TIMEOUT_S 120	/* as stonith_admin; a device's pcmk_*_timeout overrides it */
+#define FENCE_TIMEOUT_S 120 /* as stonith_admin; a device's pcmk_*_timeout overrides it */
 
 static cib_t *cib;
 static stonith_t *fencer;

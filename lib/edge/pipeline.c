@@ -20,12 +20,12 @@ struct run {
 	pthread_mutex_t lock;
 	pthread_cond_t room, filled_one, done_one;
 	struct pipeline_slot slot[SLOTS];
-	bool done[SLOTS];		/* worked on */
+	bool done[SLOTS]; /* worked on */
 	unsigned int slots;
 	/* Chunks counted: filled >= taken >= drained. Chunk i is in slot i % slots. */
 	uint64_t filled, taken, drained;
-	bool ended;			/* fill() has reached its end */
-	int r;				/* the first failure, after which all threads leave */
+	bool ended; /* fill() has reached its end */
+	int r; /* the first failure, after which all threads leave */
 	struct ferry_error err;
 	struct chunk_codec *codec[PIPELINE_WORKERS];
 	pthread_t thread[1 + PIPELINE_WORKERS];
@@ -128,7 +128,8 @@ static void drain_all(struct run *x)
 		unsigned int i = (unsigned int)(x->drained % x->slots);
 		int r;
 
-		while (x->r == 0 && !(x->drained < x->filled && x->done[i]) && !(x->ended && x->drained == x->filled))
+		while (x->r == 0 && !(x->drained < x->filled && x->done[i]) &&
+		       !(x->ended && x->drained == x->filled))
 			pthread_cond_wait(&x->done_one, &x->lock);
 		if (x->r != 0 || x->drained == x->filled)
 			break;
@@ -155,7 +156,8 @@ static int prepare(struct run *x, struct ferry_error *e)
 		x->slot[i].in = store_io_alloc(CHUNK_BYTES);
 		x->slot[i].out = store_io_alloc(CHUNK_BYTES);
 		if (!x->slot[i].in || !x->slot[i].out)
-			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the chunks of an image");
+			return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+					 "no memory for the chunks of an image");
 	}
 	for (unsigned int i = 0; i < x->workers; i++) {
 		x->codec[i] = chunk_codec_new(x->p->mac);
@@ -165,8 +167,8 @@ static int prepare(struct run *x, struct ferry_error *e)
 	return 0;
 }
 
-/* Start the reader and the workers. One worker is enough to go on: fewer than wanted only take longer. Signals are for
- * the caller's thread. */
+/* Start the reader and the workers. One worker is enough to go on: fewer than wanted only take
+ * longer. Signals are for the caller's thread. */
 static int start(struct run *x, struct worker *w, struct ferry_error *e)
 {
 	sigset_t all, before;
@@ -197,7 +199,8 @@ int pipeline_run(const struct pipeline *p, struct ferry_error *e)
 	int r;
 
 	if (!x)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the chunks of an image");
+		return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+				 "no memory for the chunks of an image");
 	x->p = p;
 	pthread_mutex_init(&x->lock, NULL);
 	pthread_cond_init(&x->room, NULL);

@@ -19,10 +19,10 @@
 #include "lib/edge/virt.h"
 #include "lib/model/ocf.h"
 
-#define REAP_GRACE_MS 500		/* after SIGKILL; longer means uninterruptible sleep */
-#define CMDLINE_MAX (1024 * 1024)	/* libvirt's QEMU command lines have tens of KiB */
-#define QEMU_LIB_DIR "/var/lib/libvirt/qemu"	/* libvirtd gives it to the user of qemu.conf */
-#define TERM_MS 5000			/* between SIGTERM and SIGKILL, at most */
+#define REAP_GRACE_MS 500 /* after SIGKILL; longer means uninterruptible sleep */
+#define CMDLINE_MAX (1024 * 1024) /* libvirt's QEMU command lines have tens of KiB */
+#define QEMU_LIB_DIR "/var/lib/libvirt/qemu" /* libvirtd gives it to the user of qemu.conf */
+#define TERM_MS 5000 /* between SIGTERM and SIGKILL, at most */
 
 int proc_open(pid_t pid)
 {
@@ -83,7 +83,8 @@ int proc_start_time(pid_t pid, uint64_t *ret_ticks, char *ret_state)
 	p = strrchr(text, ')');
 	if (!p || sscanf(p + 1,
 			 " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %ld"
-			 " %*d %llu", &state, &threads, &start) != 3)
+			 " %*d %llu",
+			 &state, &threads, &start) != 3)
 		return -EPROTO;
 	*ret_ticks = start;
 	if (ret_state)
@@ -111,7 +112,8 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline d, struct fe
 	if (fd < 0 && fd != -ESRCH)
 		return error_set(e, OCF_ERR_GENERIC, -fd, "cannot watch process %ld: %s", (long)pid,
 				 strerror(-fd));
-	/* Check after opening: the descriptor may be that of another process that got the same pid. */
+	/* Check after opening: the descriptor may be that of another process that got the same pid.
+	 */
 	if (fd < 0 || !proc_alive(pid, start))
 		return 0;
 	r = wait_end(fd, d);
@@ -174,7 +176,7 @@ static int is_qemu_of(pid_t pid, const char *domain, const char *uuid)
 	r = io_read_file(path, CMDLINE_MAX, &text, &len);
 	if (r == -ENOENT || r == -ESRCH)
 		return 0;
-	if (r == -EFBIG)	/* no QEMU has so long a command line */
+	if (r == -EFBIG) /* no QEMU has so long a command line */
 		return 0;
 	if (r < 0)
 		return r;
@@ -216,13 +218,14 @@ static bool is_system_qemu(pid_t pid)
 
 	snprintf(path, sizeof path, "/proc/%ld/exe", (long)pid);
 	/* Without CAP_SYS_PTRACE the link cannot be read, and the user has to suffice. */
-	if (readlink(path, exe, sizeof exe - 1) < 0 ? errno != EACCES :
-	    !strstr(basename(exe), "qemu-system") && !strstr(basename(exe), "qemu-kvm"))
+	if (readlink(path, exe, sizeof exe - 1) < 0
+		    ? errno != EACCES
+		    : !strstr(basename(exe), "qemu-system") && !strstr(basename(exe), "qemu-kvm"))
 		return false;
 	snprintf(path, sizeof path, "/proc/%ld/ns/pid", (long)pid);
 	if (stat(path, &its) == 0 && stat("/proc/self/ns/pid", &ours) == 0 &&
 	    its.st_ino != ours.st_ino)
-		return false;	/* in a container */
+		return false; /* in a container */
 	snprintf(path, sizeof path, "/proc/%ld", (long)pid);
 	if (stat(path, &its) < 0)
 		return false;

@@ -15,8 +15,8 @@ int proc_open(pid_t pid);
 /* Reap the child CHILD (PIDFD from proc_open) when it ends before D: 0 with its wait status, or
  * -ETIMEDOUT, and the child is still there. */
 int proc_reap(pid_t child, int pidfd, struct ferry_deadline d, int *ret_status);
-/* Kill the child (its whole process group if GROUP) and reap it. One in uninterruptible sleep cannot
- * be waited for: it is left to the kernel, which ends it when it wakes up. */
+/* Kill the child (its whole process group if GROUP) and reap it. One in uninterruptible sleep
+ * cannot be waited for: it is left to the kernel, which ends it when it wakes up. */
 void proc_kill(pid_t child, int pidfd, bool group);
 
 /* Start time in clock ticks since boot (field 22 of /proc/PID/stat) and the state letter (may be

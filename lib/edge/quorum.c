@@ -25,7 +25,8 @@ static int load(struct api *a, struct ferry_error *e)
 		*(void **)&a->finalize = dlsym(lib, "quorum_finalize");
 	}
 	if (!lib || !a->initialize || !a->getquorate || !a->finalize)
-		return error_set(e, OCF_ERR_INSTALLED, ENOENT, "cannot load corosync's libquorum.so.5: %s", dlerror());
+		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
+				 "cannot load corosync's libquorum.so.5: %s", dlerror());
 	return 0;
 }
 
@@ -46,7 +47,8 @@ int quorum_ask(bool *ret_quorate, struct ferry_error *e)
 		a.finalize(handle);
 	}
 	if (said != CS_OK)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "corosync does not tell whether there is quorum (%d)", (int)said);
+		return error_set(e, OCF_ERR_GENERIC, EIO,
+				 "corosync does not tell whether there is quorum (%d)", (int)said);
 	*ret_quorate = quorate != 0;
 	return 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Asks corosync itself whether this partition has quorum: this happens while a guest is paused, when starting a process like
- * crm_node would take too long. Source: quorum_overview(3), quorum_getquorate(3). The library is loaded when it is needed. */
+/* Asks corosync itself whether this partition has quorum: this happens while a guest is paused,
+ * when starting a process like crm_node would take too long. Source: quorum_overview(3),
+ * quorum_getquorate(3). The library is loaded when it is needed. */
 #ifndef FERRY_QUORUM_H
 #define FERRY_QUORUM_H
 

@@ -34,13 +34,18 @@ struct recent {
 static int map(int fd, size_t room, int prot, struct recent **ret_r, struct ferry_error *e)
 {
 	struct recent *r = calloc(1, sizeof *r);
-	void *p = r ? mmap(NULL, HEAD_ROOM + room, prot, MAP_SHARED | MAP_POPULATE, fd, 0) : MAP_FAILED;
+	void *p = r ? mmap(NULL, HEAD_ROOM + room, prot, MAP_SHARED | MAP_POPULATE, fd, 0)
+		    : MAP_FAILED;
 
 	if (p == MAP_FAILED) {
 		free(r);
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the newest bytes of a file");
+		return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+				 "no memory for the newest bytes of a file");
 	}
-	*r = (struct recent){ .fd = -1, .room = room, .head = p, .bytes = (unsigned char *)p + HEAD_ROOM };
+	*r = (struct recent){ .fd = -1,
+			      .room = room,
+			      .head = p,
+			      .bytes = (unsigned char *)p + HEAD_ROOM };
 	*ret_r = r;
 	return 0;
 }
@@ -54,7 +59,8 @@ int recent_make(size_t room, struct recent **ret_r, struct ferry_error *e)
 	/* Not ftruncate(): with that, a lack of memory would show only later, as a signal, in the
 	 * middle of a stop. */
 	if (fd < 0 || fallocate(fd, 0, 0, (off_t)(HEAD_ROOM + room)) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "no memory for the newest bytes of a file: %s", strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno,
+				 "no memory for the newest bytes of a file: %s", strerror(errno));
 	err = map(fd, room, PROT_READ | PROT_WRITE, &r, e);
 	if (err < 0)
 		return err;
@@ -100,13 +106,15 @@ int recent_open(const char *path, struct recent **ret_r, struct ferry_error *e)
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
 	if (!S_ISREG(st.st_mode) || st.st_size <= HEAD_ROOM)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "%s has no newest bytes of a file", path);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "%s has no newest bytes of a file",
+				 path);
 	err = map(fd, (size_t)st.st_size - HEAD_ROOM, PROT_READ, &r, e);
 	if (err < 0)
 		return err;
 	if (r->head->magic != MAGIC || r->head->room != r->room) {
 		recent_close(r);
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "%s has no newest bytes of a file", path);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "%s has no newest bytes of a file",
+				 path);
 	}
 	*ret_r = r;
 	return 0;

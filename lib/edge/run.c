@@ -40,8 +40,8 @@ static int find_program(const char *name, char *buf, size_t size)
 
 /* In the child, between fork and exec: only what signal-safety(7) allows. */
 static void __attribute__((noreturn)) become(const char *path, const char *const argv[],
-					     const char *const env[], int in, int out, int err, int report,
-					     pid_t parent)
+					     const char *const env[], int in, int out, int err,
+					     int report, pid_t parent)
 {
 	struct sigaction dfl = { .sa_handler = SIG_DFL };
 	sigset_t none;
@@ -57,7 +57,8 @@ static void __attribute__((noreturn)) become(const char *path, const char *const
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	null = open("/dev/null", O_RDWR | O_CLOEXEC);
-	if (null >= 0 && dup2(in >= 0 ? in : null, 0) == 0 && dup2(out, 1) == 1 && dup2(err >= 0 ? err : null, 2) == 2) {
+	if (null >= 0 && dup2(in >= 0 ? in : null, 0) == 0 && dup2(out, 1) == 1 &&
+	    dup2(err >= 0 ? err : null, 2) == 2) {
 		/* All of Ferry's descriptors are close-on-exec; this is for those of libraries. */
 		close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
 		execve(path, (char *const *)(uintptr_t)argv, (char *const *)(uintptr_t)env);
@@ -87,8 +88,8 @@ static int make_pipe(int end[2])
 	return fcntl(end[0], F_SETFL, O_NONBLOCK) < 0 ? -errno : 0;
 }
 
-static int start(const char *path, const char *const argv[], const char *const env[], int in, bool want_err,
-		 struct run_child *ret_child)
+static int start(const char *path, const char *const argv[], const char *const env[], int in,
+		 bool want_err, struct run_child *ret_child)
 {
 	ferry_autoclose int pidfd = -1;
 	int out[2] = { -1, -1 }, err[2] = { -1, -1 }, report[2] = { -1, -1 };
@@ -106,7 +107,8 @@ static int start(const char *path, const char *const argv[], const char *const e
 	if (pid == 0)
 		become(path, argv, env, in, out[1], err[1], report[1], self);
 	if (pid > 0)
-		setpgid(pid, pid);	/* the child does this too, whoever is first; failing after its exec does no harm */
+		setpgid(pid, pid); /* the child does this too, whoever is first; failing after its
+				      exec does no harm */
 	for (int i = 0; i < 3; i++) {
 		int *end = i == 0 ? out : i == 1 ? err : report;
 
@@ -116,7 +118,8 @@ static int start(const char *path, const char *const argv[], const char *const e
 	if (r == 0 && (pidfd = proc_open(pid)) < 0)
 		r = pidfd;
 	if (r == 0) {
-		/* A successful exec closes the pipe; after a failed one there is an error number to read. */
+		/* A successful exec closes the pipe; after a failed one there is an error number to
+		 * read. */
 		told = (struct pollfd){ .fd = report[0], .events = POLLIN };
 		while (poll(&told, 1, -1) < 0 && errno == EINTR)
 			;
@@ -153,7 +156,8 @@ int run_spawn(const char *const argv[], const char *const extra_env[], int in, b
 
 	for (; extra_env && *extra_env; extra_env++) {
 		if (n == MAX_ENV - 1)
-			return error_set(e, OCF_ERR_GENERIC, E2BIG, "too many variables for %s", argv[0]);
+			return error_set(e, OCF_ERR_GENERIC, E2BIG, "too many variables for %s",
+					 argv[0]);
 		env[n++] = *extra_env;
 	}
 	r = find_program(argv[0], path, sizeof path);
@@ -182,7 +186,7 @@ struct sink {
 	char *buf;
 	size_t len, size;
 	size_t max;
-	bool cut;	/* more than MAX came: the beginning is kept, the rest was thrown away */
+	bool cut; /* more than MAX came: the beginning is kept, the rest was thrown away */
 };
 
 /* Read what is in the pipe: 1 = more may come, 0 = closed by the writer. */
@@ -277,7 +281,8 @@ static void one_line(const struct sink *s, char *buf, size_t size)
 	buf[n] = '\0';
 }
 
-int run_finish(struct run_child *c, const char *name, struct ferry_deadline d, struct run_result *ret_result, struct ferry_error *e)
+int run_finish(struct run_child *c, const char *name, struct ferry_deadline d,
+	       struct run_result *ret_result, struct ferry_error *e)
 {
 	struct sink out = { .max = RUN_OUTPUT_MAX }, err = { .max = sizeof ret_result->err };
 	int status = 0, r = collect(c, d, &out, &err, &status);
@@ -287,17 +292,20 @@ int run_finish(struct run_child *c, const char *name, struct ferry_deadline d, s
 	if (r == 0 && !out.buf)
 		r = -ENOMEM;
 	if (r == 0) {
-		close(c->pidfd);	/* reaped: the pid is no longer ours to kill */
+		close(c->pidfd); /* reaped: the pid is no longer ours to kill */
 		c->pidfd = -1;
 		out.buf[out.len] = '\0';
-		ret_result->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+		ret_result->status =
+			WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 		ret_result->out = take_ptr(out.buf);
 		ret_result->out_len = out.len;
 		one_line(&err, ret_result->err, sizeof ret_result->err);
 	} else if (r == -ETIMEDOUT) {
-		error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "%s did not come back in time and was killed", name);
+		error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+			  "%s did not come back in time and was killed", name);
 	} else if (r == -EMSGSIZE) {
-		error_set(e, OCF_ERR_GENERIC, EMSGSIZE, "%s printed more than %d bytes", name, RUN_OUTPUT_MAX);
+		error_set(e, OCF_ERR_GENERIC, EMSGSIZE, "%s printed more than %d bytes", name,
+			  RUN_OUTPUT_MAX);
 	} else {
 		error_set(e, OCF_ERR_GENERIC, -r, "cannot read from %s: %s", name, strerror(-r));
 	}

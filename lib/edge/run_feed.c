@@ -14,7 +14,7 @@
 
 struct run_feed {
 	struct run_child child;
-	int in;		/* a socket, so that writing to a program that has gone is an error, not a signal */
+	int in; /* a socket, so that writing to a program that has gone is an error, not a signal */
 	char name[64];
 };
 
@@ -26,11 +26,13 @@ int run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferr
 	int pair[2], r;
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "no stdin for %s: %s", argv[0], strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "no stdin for %s: %s", argv[0],
+				 strerror(errno));
 	ours = pair[0];
 	theirs = pair[1];
 	f = calloc(1, sizeof *f);
-	r = f ? run_spawn(argv, NULL, theirs, true, &child, e) : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to run %s", argv[0]);
+	r = f ? run_spawn(argv, NULL, theirs, true, &child, e)
+	      : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to run %s", argv[0]);
 	if (r < 0) {
 		free(f);
 		return r;
@@ -64,7 +66,8 @@ void run_feed_last(struct run_feed *f, const char *line)
 	close_in(f);
 }
 
-int run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result, struct ferry_error *e)
+int run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result,
+		 struct ferry_error *e)
 {
 	int r;
 

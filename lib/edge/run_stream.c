@@ -14,7 +14,7 @@
 
 struct run_stream {
 	struct run_child child;
-	size_t begin, end;	/* read, but not yet returned */
+	size_t begin, end; /* read, but not yet returned */
 	char buf[LINE_MAX_BYTES + 1];
 };
 
@@ -66,7 +66,7 @@ int run_stream_line(struct run_stream *s, struct ferry_deadline d, const char **
 			s->end += (size_t)n;
 			continue;
 		}
-		if (n == 0)	/* a last line without a newline is one all the same */
+		if (n == 0) /* a last line without a newline is one all the same */
 			return s->end == s->begin ? 0
 						  : hand_out(s, s->buf + s->end, ret_line, ret_len);
 		if (errno == EINTR)

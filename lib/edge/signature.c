@@ -14,8 +14,9 @@
 #define SONAME "libgnutls.so.30"
 #define LABEL "ferry checkpoint 1 "
 #define FUNCTIONS(X) \
-	X(gnutls_hmac_fast) X(gnutls_memcmp) \
-	X(gnutls_aead_cipher_init) X(gnutls_aead_cipher_encrypt) X(gnutls_aead_cipher_deinit)
+	X(gnutls_hmac_fast) \
+	X(gnutls_memcmp) X(gnutls_aead_cipher_init) X(gnutls_aead_cipher_encrypt) \
+		X(gnutls_aead_cipher_deinit)
 
 /* Loaded on first use, like libvirt, so that monitors do not pay for it. */
 static struct {
@@ -96,7 +97,7 @@ int signature_derive(const void *secret, size_t len, struct signing_key *ret_key
 /* Signs what was parsed, not the text that was read: nothing that Ferry uses can escape it. */
 int signature_sign(const struct signing_key *key, struct manifest *m, struct ferry_error *e)
 {
-	struct manifest blank = *m;	/* shares M's chunks */
+	struct manifest blank = *m; /* shares M's chunks */
 	ferry_autofree char *text = NULL;
 	unsigned char out[MAC_BYTES];
 	size_t len;

@@ -22,14 +22,14 @@ static const char reserved_mark[] = "Ferry: the last MiB of this volume is reser
 
 struct request {
 	int minor;
-	const char *below;		/* read here instead: the disk under a DRBD device ... */
-	uint64_t bytes;			/* ... of this size */
-	int (*change)(void *arg, struct stamp *s, struct ferry_error *e);	/* NULL: only read */
+	const char *below; /* read here instead: the disk under a DRBD device ... */
+	uint64_t bytes; /* ... of this size */
+	int (*change)(void *arg, struct stamp *s, struct ferry_error *e); /* NULL: only read */
 	void *arg;
-	bool clear;			/* write zeros over both slots, whatever is there */
-	uint64_t data_size;		/* see stamp_clear() */
-	bool check, reserve;		/* stamp_check_room() */
-	uint64_t from;			/* stamp_follow(): the stamp's old place */
+	bool clear; /* write zeros over both slots, whatever is there */
+	uint64_t data_size; /* see stamp_clear() */
+	bool check, reserve; /* stamp_check_room() */
+	uint64_t from; /* stamp_follow(): the stamp's old place */
 };
 
 struct reply {
@@ -50,13 +50,13 @@ static int open_area(const struct request *q, int *ret_fd, off_t *ret_off, struc
 	fd = open(path, (write ? O_RDWR | O_DSYNC : O_RDONLY) | O_DIRECT | O_CLOEXEC);
 	if (fd < 0)
 		return error_set(e, OCF_ERR_GENERIC, errno,
-				 "the stamp on %s cannot be %s: %s; only a Primary can be opened", path,
-				 write ? "written" : "read", strerror(errno));
+				 "the stamp on %s cannot be %s: %s; only a Primary can be opened",
+				 path, write ? "written" : "read", strerror(errno));
 	size = q->below ? (off_t)q->bytes : lseek(fd, 0, SEEK_END);
 	if (size < 2 * STAMP_AREA)
 		return error_set(e, OCF_ERR_INSTALLED, ENOSPC,
-				 "%s has %lld bytes: too small for a guest's disk and its stamp", path,
-				 (long long)size);
+				 "%s has %lld bytes: too small for a guest's disk and its stamp",
+				 path, (long long)size);
 	*ret_fd = take_fd(&fd);
 	*ret_off = size / 512 * 512 - STAMP_AREA;
 	return 0;
@@ -67,7 +67,8 @@ static int read_area(int fd, off_t off, void *buf, struct reply *rep, struct fer
 	int r = io_pread_all(fd, buf, STAMP_READ, off);
 
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be read: %s", strerror(-r));
+		return error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be read: %s",
+				 strerror(-r));
 	rep->state = stamp_decode(buf, &rep->stamp, rep->why, sizeof rep->why);
 	return 0;
 }
@@ -78,7 +79,9 @@ static int clear_area(int fd, off_t off, void *buf, struct ferry_error *e)
 
 	memset(buf, 0, STAMP_READ);
 	r = io_pwrite_all(fd, buf, STAMP_READ, off);
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be cleared: %s", strerror(-r)) : 0;
+	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be cleared: %s",
+				 strerror(-r))
+		     : 0;
 }
 
 static int write_slot(int fd, off_t off, const struct stamp *s, void *buf, struct reply *rep,
@@ -93,11 +96,13 @@ static int write_slot(int fd, off_t off, const struct stamp *s, void *buf, struc
 	if (r == 0 && fsync(fd) < 0)
 		r = -errno;
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be written: %s", strerror(-r));
+		return error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be written: %s",
+				 strerror(-r));
 	r = read_area(fd, off, buf, rep, e);
 	if (r == 0 && (rep->state != STAMP_VALID || rep->stamp.seq != s->seq ||
 		       strcmp(rep->stamp.nonce, s->nonce) != 0))
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "the stamp does not read back as it was written");
+		r = error_set(e, OCF_ERR_GENERIC, EIO,
+			      "the stamp does not read back as it was written");
 	return r;
 }
 
@@ -115,7 +120,8 @@ static int write_reserved(int fd, off_t off, void *buf, struct ferry_error *e)
 	memcpy(buf, reserved_mark, sizeof reserved_mark);
 	r = io_pwrite_all(fd, buf, STAMP_SLOT, off + STAMP_READ);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "cannot write the stamp: %s", strerror(-r));
+		return error_set(e, OCF_ERR_GENERIC, -r, "cannot write the stamp: %s",
+				 strerror(-r));
 	return 0;
 }
 
@@ -148,13 +154,18 @@ static int check_room(const struct request *q, off_t off, bool reserved, struct 
 	if (q->data_size > c.end)
 		c = (struct content){ .end = q->data_size, .type = "its data" };
 	if (c.end > (uint64_t)off)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "%s: %s reaches into the last MiB, which "
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+				 "%s: %s reaches into the last MiB, which "
 				 "Ferry needs: grow the volume by %" PRIu64 " bytes; see man "
-				 "ferry-drbd, A DISK WITH DATA", device, c.type, c.end - (uint64_t)off);
+				 "ferry-drbd, A DISK WITH DATA",
+				 device, c.type, c.end - (uint64_t)off);
 	if (c.unsized[0] && !reserved && q->data_size == 0)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "%s: %s may reach into the last MiB, which "
-				 "Ferry needs: use stamp-init --data-size; see man ferry-drbd, A DISK "
-				 "WITH DATA", device, c.unsized);
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+				 "%s: %s may reach into the last MiB, which "
+				 "Ferry needs: use stamp-init --data-size; see man ferry-drbd, A "
+				 "DISK "
+				 "WITH DATA",
+				 device, c.unsized);
 	return 0;
 }
 
@@ -183,7 +194,8 @@ static int in_child(void *arg, void *reply, struct ferry_error *e)
 		return r;
 	if (rep->state == STAMP_FOREIGN)
 		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
-				 "what stands where the stamp goes is no stamp (%s): it is not written over",
+				 "what stands where the stamp goes is no stamp (%s): it is not "
+				 "written over",
 				 rep->why);
 	s = rep->stamp;
 	r = q->change(q->arg, &s, e);
@@ -194,8 +206,8 @@ static int in_child(void *arg, void *reply, struct ferry_error *e)
 	return r < 0 ? r : 1;
 }
 
-static int read_bounded(struct request *q, struct ferry_deadline d, enum stamp_state *ret_state, struct stamp *ret_stamp, char *why,
-			size_t why_size, struct ferry_error *e)
+static int read_bounded(struct request *q, struct ferry_deadline d, enum stamp_state *ret_state,
+			struct stamp *ret_stamp, char *why, size_t why_size, struct ferry_error *e)
 {
 	struct reply rep;
 	int r;
@@ -219,16 +231,16 @@ int stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_state,
 	return read_bounded(&q, d, ret_state, ret_stamp, why, why_size, e);
 }
 
-int stamp_peek(const char *disk, uint64_t bytes, struct ferry_deadline d, enum stamp_state *ret_state, struct stamp *ret_stamp,
-	       struct ferry_error *e)
+int stamp_peek(const char *disk, uint64_t bytes, struct ferry_deadline d,
+	       enum stamp_state *ret_state, struct stamp *ret_stamp, struct ferry_error *e)
 {
 	struct request q = { .below = disk, .bytes = bytes };
 
 	return read_bounded(&q, d, ret_state, ret_stamp, NULL, 0, e);
 }
 
-int stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e), void *arg, struct ferry_deadline d,
-		 struct stamp *ret_stamp, struct ferry_error *e)
+int stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e),
+		 void *arg, struct ferry_deadline d, struct stamp *ret_stamp, struct ferry_error *e)
 {
 	struct request q = { .minor = minor, .change = change, .arg = arg };
 	struct reply rep;
@@ -273,12 +285,14 @@ int stamp_clear(int minor, uint64_t data_size, struct ferry_deadline d, struct f
 	return bounded("clearing the stamp", in_child, &q, &rep, sizeof rep, d, e);
 }
 
-/* Whether the stamp at the new place is the old one, already moved by a process that was then killed. It is if it is of the same run and no older; else
- * it may be an old stamp of whatever had that part of the disk before. */
+/* Whether the stamp at the new place is the old one, already moved by a process that was then
+ * killed. It is if it is of the same run and no older; else it may be an old stamp of whatever had
+ * that part of the disk before. */
 static bool came_along(const struct reply *here, const struct reply *old)
 {
 	return here->state == STAMP_VALID &&
-	       (old->state != STAMP_VALID || (strcmp(here->stamp.nonce, old->stamp.nonce) == 0 && here->stamp.seq >= old->stamp.seq));
+	       (old->state != STAMP_VALID || (strcmp(here->stamp.nonce, old->stamp.nonce) == 0 &&
+					      here->stamp.seq >= old->stamp.seq));
 }
 
 static int follow(void *arg, void *reply, struct ferry_error *e)
@@ -299,8 +313,10 @@ static int follow(void *arg, void *reply, struct ferry_error *e)
 	if (r == 0)
 		r = read_area(fd, off, buf, &here, e);
 	if (r == 0 && !came_along(&here, &old))
-		r = check_room(q, off, old.state == STAMP_VALID || is_reserved(fd, from, buf) ||
-				       is_reserved(fd, off, buf), e);
+		r = check_room(q, off,
+			       old.state == STAMP_VALID || is_reserved(fd, from, buf) ||
+				       is_reserved(fd, off, buf),
+			       e);
 	if (r < 0 || old.state == STAMP_FOREIGN)
 		return r;
 	if (!came_along(&here, &old)) {

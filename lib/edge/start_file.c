@@ -19,7 +19,8 @@
 
 static bool path_in(const char *dir, const char *domain, char *ret_path, size_t size)
 {
-	return domain_name_valid(domain) && (size_t)snprintf(ret_path, size, "%s/%s", dir, domain) < size;
+	return domain_name_valid(domain) &&
+	       (size_t)snprintf(ret_path, size, "%s/%s", dir, domain) < size;
 }
 
 void start_file_read(const char *domain, struct start_plan *ret_plan)
@@ -49,7 +50,8 @@ int start_file_write(const char *domain, const struct start_plan *p, struct ferr
 	int r = text ? 0 : -ENOMEM;
 
 	if (!path_in(PLAN_DIR, domain, path, sizeof path))
-		return error_set(e, OCF_ERR_INSTALLED, EINVAL, "domain '%s' cannot be part of a path", domain);
+		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+				 "domain '%s' cannot be part of a path", domain);
 	if (r == 0)
 		r = io_make_dirs(PLAN_DIR, 0700);
 	if (r == 0)
@@ -78,7 +80,9 @@ int start_lock(const char *domain)
 bool start_locked(const char *domain)
 {
 	char path[sizeof LOCK_DIR + NAME_SIZE + 2];
-	ferry_autoclose int fd = path_in(LOCK_DIR, domain, path, sizeof path) ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW) : -1;
+	ferry_autoclose int fd = path_in(LOCK_DIR, domain, path, sizeof path)
+					 ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
+					 : -1;
 
 	return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
 }

@@ -17,24 +17,28 @@ static const struct kind {
 	int (*prepare)(struct store_new *n, const char *text, size_t len, struct ferry_error *e);
 	int (*commit)(struct store_new *n, struct ferry_error *e);
 	void (*abort)(struct store_new *n);
-	int (*scan)(const char *path, const char *domain, store_scan_fn fn, void *arg, struct ferry_error *e);
+	int (*scan)(const char *path, const char *domain, store_scan_fn fn, void *arg,
+		    struct ferry_error *e);
 	int (*remove)(const char *path, const char *domain, const char *id, struct ferry_error *e);
 	int (*prune)(const char *path, const char *domain, const char *keep, struct ferry_error *e);
 } kinds[] = {
-	[STORE_DIRECTORY] = { store_dir_begin, store_dir_prepare, store_dir_commit, store_dir_abort, store_dir_scan, store_dir_remove,
-			      store_dir_prune },
-	[STORE_VOLUME] = { store_volume_begin, store_volume_prepare, store_volume_commit, store_volume_abort, store_volume_scan,
-			   store_volume_remove, store_volume_prune },
+	[STORE_DIRECTORY] = { store_dir_begin, store_dir_prepare, store_dir_commit, store_dir_abort,
+			      store_dir_scan, store_dir_remove, store_dir_prune },
+	[STORE_VOLUME] = { store_volume_begin, store_volume_prepare, store_volume_commit,
+			   store_volume_abort, store_volume_scan, store_volume_remove,
+			   store_volume_prune },
 };
 
 /* Check names that become part of a path, or are compared with one. */
 static int names_check(const char *domain, const char *id, struct ferry_error *e)
 {
 	if (domain && !domain_name_valid(domain))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "'%.*s' is no name of a guest that a checkpoint can have",
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "'%.*s' is no name of a guest that a checkpoint can have",
 				 NAME_SIZE, domain);
 	if (id && !nonce_valid(id))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "'%.*s' is no checkpoint's id: 32 hex digits", NAME_SIZE, id);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "'%.*s' is no checkpoint's id: 32 hex digits", NAME_SIZE, id);
 	return 0;
 }
 
@@ -43,7 +47,7 @@ static int names_check(const char *domain, const char *id, struct ferry_error *e
 static void new_free(struct store_new *n)
 {
 	if (n->fd >= 0)
-		close(n->fd);	/* which also unlocks it */
+		close(n->fd); /* which also unlocks it */
 	if (n->dir >= 0)
 		close(n->dir);
 	free(n->buf);
@@ -51,8 +55,8 @@ static void new_free(struct store_new *n)
 	free(n);
 }
 
-int store_begin(const struct store *s, const char *domain, const char *id, uint64_t reserve, struct store_new **ret_n,
-		struct ferry_error *e)
+int store_begin(const struct store *s, const char *domain, const char *id, uint64_t reserve,
+		struct store_new **ret_n, struct ferry_error *e)
 {
 	struct store_new *n;
 	int r = names_check(domain, id, e);
@@ -60,7 +64,8 @@ int store_begin(const struct store *s, const char *domain, const char *id, uint6
 	if (r < 0)
 		return r;
 	if (reserve > INT64_MAX / 2)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "no store has %" PRIu64 " bytes", reserve);
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "no store has %" PRIu64 " bytes",
+				 reserve);
 	n = calloc(1, sizeof *n);
 	if (!n)
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to write a checkpoint");
@@ -73,7 +78,8 @@ int store_begin(const struct store *s, const char *domain, const char *id, uint6
 	if (!n->path || !n->buf)
 		r = error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to write a checkpoint");
 	if (r == 0)
-		r = kinds[n->kind].begin(n, (reserve + STORE_BLOCK - 1) / STORE_BLOCK * STORE_BLOCK, e);
+		r = kinds[n->kind].begin(n, (reserve + STORE_BLOCK - 1) / STORE_BLOCK * STORE_BLOCK,
+					 e);
 	if (r < 0)
 		new_free(n);
 	else
@@ -90,10 +96,13 @@ static int put_now(struct store_new *n, const void *buf, size_t len, struct ferr
 	if (r == 0)
 		r = store_io_write(n->fd, buf, len, n->base + n->off);
 	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "no room is left for the checkpoint in %s after %" PRIu64 " bytes",
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+				 "no room is left for the checkpoint in %s after %" PRIu64 " bytes",
 				 n->path, n->off);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "the checkpoint cannot be written to %s: %s", n->path, strerror(-r));
+		return error_set(e, OCF_ERR_GENERIC, -r,
+				 "the checkpoint cannot be written to %s: %s", n->path,
+				 strerror(-r));
 	n->off += len;
 	if (n->grown)
 		n->grown(n->grown_arg, buf, len, n->off);
@@ -138,10 +147,12 @@ int store_prepare(struct store_new *n, const struct manifest *m, struct ferry_er
 
 	if (r == 0)
 		r = manifest_to_json(m, &text, &len, e);
-	if (r == 0 && (strcmp(m->domain, n->domain) != 0 || strcmp(m->id, n->id) != 0 || m->stored_bytes != n->off))
+	if (r == 0 && (strcmp(m->domain, n->domain) != 0 || strcmp(m->id, n->id) != 0 ||
+		       m->stored_bytes != n->off))
 		r = error_set(e, OCF_ERR_GENERIC, EINVAL,
-			      "the manifest is not of what was written: %s with %" PRIu64 " bytes, not %s with %" PRIu64, m->id,
-			      m->stored_bytes, n->id, n->off);
+			      "the manifest is not of what was written: %s with %" PRIu64
+			      " bytes, not %s with %" PRIu64,
+			      m->id, m->stored_bytes, n->id, n->off);
 	if (r == 0)
 		r = kinds[n->kind].prepare(n, text, len, e);
 	n->prepared = r == 0;
@@ -171,7 +182,8 @@ void store_abort(struct store_new *n)
 /* ---- looking ---- */
 
 struct each {
-	int (*each)(void *arg, const char *id, const struct manifest *m, const struct ferry_error *why);
+	int (*each)(void *arg, const char *id, const struct manifest *m,
+		    const struct ferry_error *why);
 	void *arg;
 };
 
@@ -183,8 +195,9 @@ static int each_one(void *arg, const char *id, struct manifest *m, const struct 
 }
 
 int store_each(const struct store *s, const char *domain,
-	       int (*each)(void *arg, const char *id, const struct manifest *m, const struct ferry_error *why), void *arg,
-	       struct ferry_error *e)
+	       int (*each)(void *arg, const char *id, const struct manifest *m,
+			   const struct ferry_error *why),
+	       void *arg, struct ferry_error *e)
 {
 	struct each x = { each, arg };
 	int r = names_check(domain, NULL, e);
@@ -214,12 +227,13 @@ int store_pick_one(void *pick, const char *id, struct manifest *m, const struct 
 		return 0;
 	manifest_clear(&p->best);
 	p->best = *m;
-	m->chunks = NULL;	/* PICK has them now */
+	m->chunks = NULL; /* PICK has them now */
 	p->found = true;
 	return 0;
 }
 
-int store_pick_end(struct store_pick *p, int r, const char *where, const char *domain, struct manifest *ret_m, struct ferry_error *e)
+int store_pick_end(struct store_pick *p, int r, const char *where, const char *domain,
+		   struct manifest *ret_m, struct ferry_error *e)
 {
 	if (r < 0) {
 		manifest_clear(&p->best);
@@ -231,10 +245,12 @@ int store_pick_end(struct store_pick *p, int r, const char *where, const char *d
 	}
 	if (p->why.code != 0)
 		return error_set(e, p->why.code, p->why.err, "%s", p->why.text);
-	return error_set(e, OCF_ERR_GENERIC, ENOENT, "%s has no checkpoint%s%s of %s", where, p->id ? " " : "", p->id ? p->id : "", domain);
+	return error_set(e, OCF_ERR_GENERIC, ENOENT, "%s has no checkpoint%s%s of %s", where,
+			 p->id ? " " : "", p->id ? p->id : "", domain);
 }
 
-static int find(const struct store *s, const char *domain, struct store_pick p, struct manifest *ret_m, struct ferry_error *e)
+static int find(const struct store *s, const char *domain, struct store_pick p,
+		struct manifest *ret_m, struct ferry_error *e)
 {
 	int r = names_check(domain, p.id, e);
 
@@ -243,7 +259,8 @@ static int find(const struct store *s, const char *domain, struct store_pick p, 
 	return store_pick_end(&p, r, s->path, domain, ret_m, e);
 }
 
-int store_find(const struct store *s, const char *domain, const char *id, struct manifest *ret_m, struct ferry_error *e)
+int store_find(const struct store *s, const char *domain, const char *id, struct manifest *ret_m,
+	       struct ferry_error *e)
 {
 	return find(s, domain, (struct store_pick){ .id = id }, ret_m, e);
 }

@@ -8,7 +8,7 @@
 #include "lib/edge/store_dir_priv.h"
 #include "lib/edge/store_priv.h"
 
-#define SOME 8	/* checkpoints are listed and removed in batches of this size */
+#define SOME 8 /* checkpoints are listed and removed in batches of this size */
 
 struct old {
 	const char *keep;
@@ -33,7 +33,8 @@ static int note(void *arg, const char *id, const struct manifest *m, const struc
 	return o->n == SOME;
 }
 
-int store_forget(const struct store *s, const char *domain, uint64_t epoch, const char *keep, size_t *ret_gone, struct ferry_error *e)
+int store_forget(const struct store *s, const char *domain, uint64_t epoch, const char *keep,
+		 size_t *ret_gone, struct ferry_error *e)
 {
 	int first = 0;
 

@@ -20,8 +20,8 @@ void store_io_direct(int fd)
 		fcntl(fd, F_SETFL, flags | O_DIRECT);
 }
 
-/* Turn O_DIRECT off: some file systems refuse it only at the first transfer, or for the rest of a transfer
- * that was cut short. */
+/* Turn O_DIRECT off: some file systems refuse it only at the first transfer, or for the rest of a
+ * transfer that was cut short. */
 static bool undirect(int fd, int r)
 {
 	int flags = r == -EINVAL ? fcntl(fd, F_GETFL) : -1;

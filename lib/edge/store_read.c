@@ -21,8 +21,8 @@ struct image_reader {
 	struct store_cached cached;
 	/* Used by the reading thread. */
 	size_t next;
-	uint64_t off;			/* in the data, of chunk `next` */
-	unsigned char *window;		/* STORE_GATHER bytes of the data, for the small chunks */
+	uint64_t off; /* in the data, of chunk `next` */
+	unsigned char *window; /* STORE_GATHER bytes of the data, for the small chunks */
 	uint64_t window_off;
 	size_t window_len;
 	/* Used by the caller's thread. */
@@ -32,12 +32,18 @@ struct image_reader {
 	void *arg;
 };
 
-static int read_at(const struct image_reader *x, void *buf, size_t len, uint64_t off, size_t chunk, struct ferry_error *e)
+static int read_at(const struct image_reader *x, void *buf, size_t len, uint64_t off, size_t chunk,
+		   struct ferry_error *e)
 {
-	int r = store_cached_read(&x->cached, buf, len, off) ? 0 : store_io_read(x->fd, buf, len, x->base + off);
+	int r = store_cached_read(&x->cached, buf, len, off)
+			? 0
+			: store_io_read(x->fd, buf, len, x->base + off);
 
-	return r == 0 ? 0 : error_set(e, OCF_ERR_GENERIC, -r, "chunk %zu of checkpoint %s cannot be read from %s at %" PRIu64 ": %s", chunk,
-				      x->m->id, x->s->path, x->base + off, strerror(-r));
+	return r == 0 ? 0
+		      : error_set(e, OCF_ERR_GENERIC, -r,
+				  "chunk %zu of checkpoint %s cannot be read from %s at %" PRIu64
+				  ": %s",
+				  chunk, x->m->id, x->s->path, x->base + off, strerror(-r));
 }
 
 /* Small chunks are read here, many at a time. */
@@ -92,7 +98,8 @@ static int work(void *arg, struct chunk_codec *k, struct pipeline_slot *s, struc
 		return r;
 	r = chunk_unpack(k, s->in, &s->chunk, s->len, s->out, &s->data, e);
 	if (r < 0)
-		error_context(e, "chunk %zu of checkpoint %s in %s is damaged", s->index, x->m->id, x->s->path);
+		error_context(e, "chunk %zu of checkpoint %s in %s is damaged", s->index, x->m->id,
+			      x->s->path);
 	return r;
 }
 
@@ -104,10 +111,13 @@ static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *e)
 	XXH3_64bits_update(x->whole, s->data, s->len);
 	if (++x->drained == x->m->nchunks && XXH3_64bits_digest(x->whole) != x->m->whole)
 		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
-				 "the whole of checkpoint %s in %s is not what was saved, though each of its chunks is: the checksums differ",
+				 "the whole of checkpoint %s in %s is not what was saved, though "
+				 "each of its chunks is: the checksums differ",
 				 x->m->id, x->s->path);
 	r = x->write ? x->write(x->arg, s->data, s->len) : 0;
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "the image of checkpoint %s cannot be handed on: %s", x->m->id, strerror(-r))
+	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r,
+				 "the image of checkpoint %s cannot be handed on: %s", x->m->id,
+				 strerror(-r))
 		     : 0;
 }
 
@@ -115,17 +125,28 @@ int store_read(const struct store *s, const struct manifest *m, const struct chu
 	       int (*write)(void *arg, const void *buf, size_t len), void *arg,
 	       struct ferry_error *e)
 {
-	struct image_reader x = { .s = s, .m = m, .fd = -1, .cached = { .fd = -1 }, .write = write, .arg = arg };
-	struct pipeline line = { .fill = fill, .work = work, .drain = drain, .arg = &x, .mac = mac };
+	struct image_reader x = { .s = s,
+				  .m = m,
+				  .fd = -1,
+				  .cached = { .fd = -1 },
+				  .write = write,
+				  .arg = arg };
+	struct pipeline line = { .fill = fill,
+				 .work = work,
+				 .drain = drain,
+				 .arg = &x,
+				 .mac = mac };
 	ferry_autoclose int fd = -1;
 	int r = manifest_check(m, e);
 
 	if (r == 0)
-		r = (s->kind == STORE_VOLUME ? store_volume_data : store_dir_data)(s->path, m, &fd, &x.base, e);
+		r = (s->kind == STORE_VOLUME ? store_volume_data : store_dir_data)(s->path, m, &fd,
+										   &x.base, e);
 	if (r < 0)
 		return r;
 	x.fd = fd;
-	/* Without WRITE the caller only verifies, and wants to know what is on the disk, not in the cache. */
+	/* Without WRITE the caller only verifies, and wants to know what is on the disk, not in the
+	 * cache. */
 	if (s->kind == STORE_DIRECTORY && write)
 		store_cached_open(&x.cached, fd, m->stored_bytes);
 	x.window = store_io_alloc(STORE_GATHER);

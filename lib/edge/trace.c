@@ -70,7 +70,7 @@ void trace_step(const struct trace *t, const char *step, const char *detail)
 		return;
 	len = asprintf(&line, "%s\n",
 		       json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN |
-						      JSON_C_TO_STRING_NOSLASHESCAPE));
+								 JSON_C_TO_STRING_NOSLASHESCAPE));
 	json_object_put(o);
 	if (len < 0) {
 		line = NULL;

@@ -15,7 +15,7 @@
 
 struct trace {
 	const char *program, *verb;
-	const char *resource, *domain;	/* NULL: left out */
+	const char *resource, *domain; /* NULL: left out */
 };
 
 void trace_step(const struct trace *t, const char *step, const char *detail);

@@ -11,8 +11,8 @@
 
 #define AWAY_MAX_MS 30000
 #define AWAY_RETRY_MS 250
-#define TELL_SHARE 4		/* a quarter of the time, but at most ... */
-#define TELL_MAX_MS 5000	/* ... this, is kept back for reporting the error */
+#define TELL_SHARE 4 /* a quarter of the time, but at most ... */
+#define TELL_MAX_MS 5000 /* ... this, is kept back for reporting the error */
 
 int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *e)
 {
@@ -29,10 +29,13 @@ int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *
 	c->conn = api->virConnectOpen(uri);
 	if (!c->conn) {
 		free(c);
-		/* libvirt answers, but has no driver for this URI: that is not the same as no answer. */
+		/* libvirt answers, but has no driver for this URI: that is not the same as no
+		 * answer. */
 		if (virt_api_errno(api) == VIR_ERR_NO_CONNECT)
 			return error_set(e, OCF_ERR_GENERIC, EPROTONOSUPPORT,
-					 "hypervisor='%s': libvirt on this node has no driver for it; give a URI that virsh -c takes here", uri);
+					 "hypervisor='%s': libvirt on this node has no driver for "
+					 "it; give a URI that virsh -c takes here",
+					 uri);
 		r = virt_api_error(api, e, "cannot reach libvirt");
 		error_context(e, "hypervisor='%s'", uri);
 		return r;
@@ -41,9 +44,11 @@ int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *
 	return 0;
 }
 
-int virt_open_here(const char *uri, struct ferry_deadline until, struct virt_conn **ret_conn, struct ferry_error *e)
+int virt_open_here(const char *uri, struct ferry_deadline until, struct virt_conn **ret_conn,
+		   struct ferry_error *e)
 {
-	struct ferry_deadline d = deadline_min(deadline_keep(until, TELL_SHARE, TELL_MAX_MS), AWAY_MAX_MS);
+	struct ferry_deadline d =
+		deadline_min(deadline_keep(until, TELL_SHARE, TELL_MAX_MS), AWAY_MAX_MS);
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int r = virt_open(uri, ret_conn, &why);
 
@@ -147,32 +152,33 @@ bool virt_paused_by_user(const struct virt_info *i)
 static int look_mark(struct virt_dom *d, struct mark *ret_mark, struct ferry_error *e)
 {
 	ferry_autofree char *xml = d->api->virDomainGetMetadata(d->dom, VIR_DOMAIN_METADATA_ELEMENT,
-								 MARK_URI, VIR_DOMAIN_AFFECT_LIVE);
+								MARK_URI, VIR_DOMAIN_AFFECT_LIVE);
 
 	memset(ret_mark, 0, sizeof *ret_mark);
 	if (xml)
 		return mark_from_xml(xml, ret_mark, e);
 	switch (virt_api_errno(d->api)) {
 	case VIR_ERR_NO_DOMAIN_METADATA:
-	case VIR_ERR_OPERATION_INVALID:	/* the domain is not active any more */
+	case VIR_ERR_OPERATION_INVALID: /* the domain is not active any more */
 		return 0;
-	case VIR_ERR_NO_DOMAIN:		/* a transient one has ended meanwhile */
+	case VIR_ERR_NO_DOMAIN: /* a transient one has ended meanwhile */
 		return -ENOENT;
 	}
 	return virt_api_error(d->api, e, "cannot read the domain's metadata");
 }
 
 /*
- * A guest that was restored paused keeps the reason "migration", because its memory arrived in the same way. It is
- * at rest if libvirt reports no job: while memory is still arriving, libvirt refuses to answer.
+ * A guest that was restored paused keeps the reason "migration", because its memory arrived in the
+ * same way. It is at rest if libvirt reports no job: while memory is still arriving, libvirt
+ * refuses to answer.
  */
 static bool at_rest(struct virt_dom *d, const struct virt_info *i)
 {
 	virDomainJobInfo job;
 
 	return i->run == VIRT_PAUSED_MOVING && i->reason == VIR_DOMAIN_PAUSED_MIGRATION &&
-	       (i->mark.state == MARK_HELD || i->mark.user_paused) && d->api->virDomainGetJobInfo(d->dom, &job) == 0 &&
-	       !virt_job_type_active(job.type);
+	       (i->mark.state == MARK_HELD || i->mark.user_paused) &&
+	       d->api->virDomainGetJobInfo(d->dom, &job) == 0 && !virt_job_type_active(job.type);
 }
 
 int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
@@ -182,7 +188,8 @@ int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error
 	int r;
 
 	if (!name || strlen(name) >= sizeof i.name)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the domain has no name that Ferry can use");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the domain has no name that Ferry can use");
 	strcpy(i.name, name);
 	if (d->api->virDomainGetUUIDString(d->dom, i.uuid) < 0)
 		return virt_api_error(d->api, e, "cannot read the domain's UUID");

@@ -20,7 +20,8 @@
 #include "lib/model/way.h"
 
 #define VIRT_SYSTEM_URI "qemu:///system"
-#define VIRT_STATUS_DIR "/run/libvirt/qemu"	/* NAME.xml: libvirt's status file of each active guest */
+#define VIRT_STATUS_DIR \
+	"/run/libvirt/qemu" /* NAME.xml: libvirt's status file of each active guest */
 
 struct virt_conn;
 struct virt_dom;
@@ -28,26 +29,28 @@ struct virt_dom;
 /* Open URI ("qemu:///system", "qemu+tls://node2/system"). Errors: OCF_ERR_GENERIC (unreachable),
  * OCF_ERR_INSTALLED (no libvirt library). */
 int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *e);
-/* Same for this node's own libvirtd, which may just be restarting, after an upgrade or a crash: tries again until shortly before UNTIL,
- * but for half a minute at most. */
-int virt_open_here(const char *uri, struct ferry_deadline until, struct virt_conn **ret_conn, struct ferry_error *e);
-void virt_close(struct virt_conn *c);	/* accepts NULL */
+/* Same for this node's own libvirtd, which may just be restarting, after an upgrade or a crash:
+ * tries again until shortly before UNTIL, but for half a minute at most. */
+int virt_open_here(const char *uri, struct ferry_deadline until, struct virt_conn **ret_conn,
+		   struct ferry_error *e);
+void virt_close(struct virt_conn *c); /* accepts NULL */
 
 /* *ret_dom is NULL if there is no such domain: that is an answer, not an error. */
-int virt_lookup(struct virt_conn *c, const char *name, struct virt_dom **ret_dom, struct ferry_error *e);
+int virt_lookup(struct virt_conn *c, const char *name, struct virt_dom **ret_dom,
+		struct ferry_error *e);
 /* An active domain that has this UUID (may be "") or was started from the file CONFIG (may be NULL;
  * origin.h). *ret_dom is NULL if there is none; the caller frees it. */
 int virt_lookup_active(struct virt_conn *c, const char *uuid, const char *config,
 		       struct virt_dom **ret_dom, struct ferry_error *e);
-void virt_dom_free(struct virt_dom *d);	/* accepts NULL */
+void virt_dom_free(struct virt_dom *d); /* accepts NULL */
 
 struct virt_info {
 	enum virt_run run;
-	int state, reason;	/* libvirt's numbers */
+	int state, reason; /* libvirt's numbers */
 	bool persistent;
-	bool autostart, managed_save;	/* only of a persistent domain */
+	bool autostart, managed_save; /* only of a persistent domain */
 	char name[NAME_SIZE], uuid[UUID_SIZE];
-	struct mark mark;	/* MARK_NONE when off or unmarked */
+	struct mark mark; /* MARK_NONE when off or unmarked */
 };
 
 /* State, reason and mark of a domain handle. A domain that vanished meanwhile is VIRT_OFF. */
@@ -91,22 +94,27 @@ enum virt_run virt_ask_qemu(struct virt_dom *d);
 
 /* ---- migration (virt_migrate.c) ---- */
 struct virt_migration {
-	const struct way *way;		/* how the source's libvirtd reaches the target's */
-	const char *dest_xml;		/* the guest's XML on the target, with the mark that it is to have there */
-	bool paused;			/* leave it paused on the target */
-	unsigned int downtime_ms;	/* QEMU switches over when it expects to send the last changes in that time; 0: its default */
-	unsigned int bandwidth_mib;	/* 0: unlimited */
-	unsigned int parallel;		/* number of connections for the RAM; 0: QEMU's usual one */
+	const struct way *way; /* how the source's libvirtd reaches the target's */
+	const char *dest_xml; /* the guest's XML on the target, with the mark that it is to have
+				 there */
+	bool paused; /* leave it paused on the target */
+	unsigned int downtime_ms; /* QEMU switches over when it expects to send the last changes in
+				     that time; 0: its default */
+	unsigned int bandwidth_mib; /* 0: unlimited */
+	unsigned int parallel; /* number of connections for the RAM; 0: QEMU's usual one */
 	enum virt_convergence convergence;
-	/* Called from the calling thread, a few times a second while the migration runs, and when its time is over. Filling WHY
-	 * cancels the job, and becomes the error of virt_migrate(); the return value is ignored. NULL: none. */
+	/* Called from the calling thread, a few times a second while the migration runs, and when
+	 * its time is over. Filling WHY cancels the job, and becomes the error of virt_migrate();
+	 * the return value is ignored. NULL: none. */
 	int (*watch)(void *arg, const struct virt_progress *p, struct ferry_error *why);
-	/* Called once, from the calling thread, when libvirt has recorded that the migration succeeded and QEMU here, process PID, has
-	 * ended. libvirt's own call returns only a fifth of a second later. May never be called. NULL: none.
-	 * If it returns true, the job is no longer watched or cancelled. */
+	/* Called once, from the calling thread, when libvirt has recorded that the migration
+	 * succeeded and QEMU here, process PID, has ended. libvirt's own call returns only a fifth
+	 * of a second later. May never be called. NULL: none. If it returns true, the job is no
+	 * longer watched or cancelled. */
 	bool (*gone)(void *arg, const struct virt_progress *last);
-	/* Called once, from another thread, if a migration has not ended some seconds after it was cancelled for the reason WHY: libvirt may wait
-	 * for minutes for a target that has died. NULL: none. */
+	/* Called once, from another thread, if a migration has not ended some seconds after it was
+	 * cancelled for the reason WHY: libvirt may wait for minutes for a target that has died.
+	 * NULL: none. */
 	void (*stuck)(void *arg, const struct ferry_error *why);
 	pid_t pid;
 	void *arg;
@@ -128,8 +136,8 @@ int virt_migrate(struct virt_dom *d, const struct virt_migration *m, struct ferr
 int virt_abort_job(struct virt_dom *d, struct ferry_error *e);
 /* 1 a job is active, 0 none, -errno. */
 int virt_job_active(struct virt_dom *d, struct ferry_error *e);
-/* On the target of a live migration: for how many milliseconds the guest was paused until all of it had arrived, as measured by libvirt; -1 if
- * libvirt does not say. (virt_arrived.c) */
+/* On the target of a live migration: for how many milliseconds the guest was paused until all of it
+ * had arrived, as measured by libvirt; -1 if libvirt does not say. (virt_arrived.c) */
 int64_t virt_arrived_after(struct virt_dom *d);
 
 #endif

@@ -30,14 +30,16 @@ static int load(const char *soname, const struct symbol *s, size_t n, struct vir
 
 	if (!lib)
 		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
-				 "cannot load %s: %s; install libvirt's client library (Debian: libvirt0, Fedora: libvirt-libs)",
+				 "cannot load %s: %s; install libvirt's client library (Debian: "
+				 "libvirt0, Fedora: libvirt-libs)",
 				 soname, dlerror());
 	for (size_t i = 0; i < n; i++) {
 		void *sym = dlsym(lib, s[i].name);
 
 		if (!sym)
 			return error_set(e, OCF_ERR_INSTALLED, ENOSYS,
-					 "%s has no %s: libvirt 9.0 or later is needed", soname, s[i].name);
+					 "%s has no %s: libvirt 9.0 or later is needed", soname,
+					 s[i].name);
 		*(void **)((char *)api + s[i].offset) = sym;
 	}
 	return 0;
@@ -56,7 +58,8 @@ int virt_api_get(const struct virt_api **ret_api, struct ferry_error *e)
 		if (r < 0)
 			return r;
 		if (api.virInitialize() < 0)
-			return error_set(e, OCF_ERR_INSTALLED, EIO, "libvirt's client library does not initialise");
+			return error_set(e, OCF_ERR_INSTALLED, EIO,
+					 "libvirt's client library does not initialise");
 		api.virSetErrorFunc(NULL, silent);
 		loaded = 1;
 	}

@@ -39,11 +39,13 @@ static int qmp(struct virt_dom *d, const char *command, json_object *args, json_
 	json_object_object_add(cmd, "execute", str(command));
 	if (args)
 		json_object_object_add(cmd, "arguments", args);
-	if (d->api->virDomainQemuMonitorCommand(d->dom, json_object_to_json_string(cmd), &text, 0) < 0)
+	if (d->api->virDomainQemuMonitorCommand(d->dom, json_object_to_json_string(cmd), &text, 0) <
+	    0)
 		return virt_api_error(d->api, e, command);
 	reply = json_tokener_parse(text);
 	if (!reply)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO, "%s: QEMU's answer is not JSON", command);
+		return error_set(e, OCF_ERR_GENERIC, EPROTO, "%s: QEMU's answer is not JSON",
+				 command);
 	if (json_object_object_get_ex(reply, "error", &member)) {
 		json_object *desc = NULL;
 
@@ -81,14 +83,16 @@ static int touch_all(struct virt_dom *d, json_object *blocks, struct ferry_error
 	for (size_t i = 0; r == 0 && i < json_object_array_length(blocks); i++) {
 		json_object *inserted = NULL, *node = NULL;
 
-		if (json_object_object_get_ex(json_object_array_get_idx(blocks, i), "inserted", &inserted) &&
+		if (json_object_object_get_ex(json_object_array_get_idx(blocks, i), "inserted",
+					      &inserted) &&
 		    json_object_object_get_ex(inserted, "node-name", &node))
 			r = touch(d, json_object_get_string(node), e);
 	}
 	return r;
 }
 
-/* Put the socket into the directory that libvirt makes for this run of the domain, owned by its QEMU. */
+/* Put the socket into the directory that libvirt makes for this run of the domain, owned by its
+ * QEMU. */
 static int server_start(struct virt_dom *d, struct ferry_error *e)
 {
 	json_object *addr = json_object_new_object(), *data = json_object_new_object();
@@ -113,7 +117,7 @@ int virt_activate_blocks(struct virt_dom *d, struct ferry_error *e)
 	r = qmp(d, "query-block", NULL, &blocks, e);
 	if (r == 0 && !json_object_is_type(blocks, json_type_array))
 		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "query-block: QEMU's answer is no list");
-	qmp(d, "nbd-server-stop", NULL, NULL, NULL);	/* left by a helper that was killed here */
+	qmp(d, "nbd-server-stop", NULL, NULL, NULL); /* left by a helper that was killed here */
 	if (r == 0)
 		r = server_start(d, e);
 	if (r < 0)

@@ -15,11 +15,14 @@
 static int host_cpu(const char *xml, char *ret_model, size_t size, struct ferry_error *e)
 {
 	xml_autodoc xmlDoc *doc = NULL;
-	int r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "libvirt's account of this node", &doc, e);
+	int r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "libvirt's account of this node",
+			     &doc, e);
 
 	if (r < 0)
 		return r;
-	return xml_text(xml_child(xml_child(xml_child(xmlDocGetRootElement(doc), "host"), "cpu"), "model"), ret_model, size, e);
+	return xml_text(xml_child(xml_child(xml_child(xmlDocGetRootElement(doc), "host"), "cpu"),
+				  "model"),
+			ret_model, size, e);
 }
 
 int virt_host_facts(struct virt_conn *c, struct manifest_host *ret_host, struct ferry_error *e)
@@ -28,7 +31,8 @@ int virt_host_facts(struct virt_conn *c, struct manifest_host *ret_host, struct 
 	unsigned long qemu, libvirt;
 
 	memset(ret_host, 0, sizeof *ret_host);
-	if (c->api->virConnectGetVersion(c->conn, &qemu) < 0 || c->api->virConnectGetLibVersion(c->conn, &libvirt) < 0)
+	if (c->api->virConnectGetVersion(c->conn, &qemu) < 0 ||
+	    c->api->virConnectGetLibVersion(c->conn, &libvirt) < 0)
 		return virt_api_error(c->api, e, "cannot ask for the versions of QEMU and libvirt");
 	xml = c->api->virConnectGetCapabilities(c->conn);
 	if (!xml)

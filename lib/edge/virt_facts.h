@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a checkpoint's manifest records about the guest and the node on which it was made; a restore compares it
- * with the present node and guest. */
+/* What a checkpoint's manifest records about the guest and the node on which it was made; a restore
+ * compares it with the present node and guest. */
 #ifndef FERRY_VIRT_FACTS_H
 #define FERRY_VIRT_FACTS_H
 

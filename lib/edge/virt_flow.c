@@ -22,14 +22,15 @@
 
 #define FLOW_DIR "/run/ferry/memory"
 #define WIDE (16 * 1024 * 1024)
-#define NARROW (1024 * 1024)	/* allowed for a root without CAP_SYS_RESOURCE */
+#define NARROW (1024 * 1024) /* allowed for a root without CAP_SYS_RESOURCE */
 #define GATHER_NS 1000000
-#define GUARD_TIMES 50		/* so many times a guard releases those who wait at the FIFO ... */
-#define GUARD_NS 100000000	/* ... at this interval, because libvirt may not have got there yet */
+#define GUARD_TIMES 50 /* so many times a guard releases those who wait at the FIFO ... */
+#define GUARD_NS 100000000 /* ... at this interval, because libvirt may not have got there yet */
 
 /*
- * Exchange the FIFO PATH for a directory, atomically: whoever then opens the path to write fails, and creates no file. Whoever already waits in an
- * open of the FIFO gets through, and then gets an error, because nobody is at the other end. Allocates no memory and logs nothing, because the
+ * Exchange the FIFO PATH for a directory, atomically: whoever then opens the path to write fails,
+ * and creates no file. Whoever already waits in an open of the FIFO gets through, and then gets an
+ * error, because nobody is at the other end. Allocates no memory and logs nothing, because the
  * guard calls it after a fork.
  */
 static int close_way(const char *path, char *aside, size_t size)
@@ -38,7 +39,8 @@ static int close_way(const char *path, char *aside, size_t size)
 
 	if ((size_t)snprintf(aside, size, "%s.d", path) >= size)
 		return -ENAMETOOLONG;
-	if ((mkdir(aside, 0700) < 0 && errno != EEXIST) || renameat2(AT_FDCWD, aside, AT_FDCWD, path, RENAME_EXCHANGE) < 0)
+	if ((mkdir(aside, 0700) < 0 && errno != EEXIST) ||
+	    renameat2(AT_FDCWD, aside, AT_FDCWD, path, RENAME_EXCHANGE) < 0)
 		return -errno;
 	fd = open(aside, O_RDWR | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
 	if (fd >= 0)
@@ -46,8 +48,8 @@ static int close_way(const char *path, char *aside, size_t size)
 	return 0;
 }
 
-/* Names are PID.NUMBER, so the pid tells which directories were left by a killed process or its guard. Remove only directories: a file would
- * be a guest's memory. */
+/* Names are PID.NUMBER, so the pid tells which directories were left by a killed process or its
+ * guard. Remove only directories: a file would be a guest's memory. */
 static void sweep(void)
 {
 	ferry_autoclosedir DIR *dir = opendir(FLOW_DIR);
@@ -64,7 +66,8 @@ static void sweep(void)
 	}
 }
 
-/* The guard's main function. It shares only the pipe with its parent: no locks, and not the output, which somebody may be reading to its end. */
+/* The guard's main function. It shares only the pipe with its parent: no locks, and not the output,
+ * which somebody may be reading to its end. */
 static void __attribute__((noreturn)) guard_main(const char *path, int pipe_fd)
 {
 	const struct timespec pause = { 0, GUARD_NS };
@@ -120,9 +123,10 @@ static int make_fifo(char *ret_path, size_t size, struct ferry_error *e)
 	static unsigned int number;
 
 	snprintf(ret_path, size, FLOW_DIR "/%d.%u", (int)getpid(), number++);
-	rmdir(ret_path);	/* left by an earlier process with this pid */
+	rmdir(ret_path); /* left by an earlier process with this pid */
 	if (mkfifo(ret_path, 0600) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be made: %s", ret_path, strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be made: %s", ret_path,
+				 strerror(errno));
 	return 0;
 }
 
@@ -171,7 +175,8 @@ static void *call_main(void *arg)
 	const uint64_t one = 1;
 
 	free(arg);
-	if (s.call(s.flow) < 0)	/* so it must be read in this thread: libvirt keeps its last error per thread */
+	if (s.call(s.flow) <
+	    0) /* so it must be read in this thread: libvirt keeps its last error per thread */
 		s.flow->result = virt_api_error(s.flow->api, &s.flow->error, "libvirt");
 	io_write_all(s.flow->done_fd, &one, sizeof one);
 	return NULL;
@@ -202,7 +207,8 @@ void flow_widen(int fd)
 
 int flow_wait(const struct virt_flow *f, int fd, short events)
 {
-	struct pollfd p[2] = { { .fd = fd, .events = events }, { .fd = f->done_fd, .events = POLLIN } };
+	struct pollfd p[2] = { { .fd = fd, .events = events },
+			       { .fd = f->done_fd, .events = POLLIN } };
 	int n;
 
 	do

@@ -11,10 +11,12 @@
 #include "lib/model/ids.h"
 
 #define LOG_DIR "/var/log/libvirt/qemu"
-#define SINCE_MAX (1024 * 1024) /* if QEMU logs more than that during a move, the log is not used as a witness */
+#define SINCE_MAX \
+	(1024 * \
+	 1024) /* if QEMU logs more than that during a move, the log is not used as a witness */
 
-/* Read the log from domlog_from(PLACE) on, or, if PLACE is 0, from domlog_from(its size) on. *ret_size: size of the whole log.
- * NULL if it cannot be read. */
+/* Read the log from domlog_from(PLACE) on, or, if PLACE is 0, from domlog_from(its size) on.
+ * *ret_size: size of the whole log. NULL if it cannot be read. */
 static char *read_from(const char *domain, uint64_t place, uint64_t *ret_size)
 {
 	char path[sizeof LOG_DIR + NAME_SIZE + 8];

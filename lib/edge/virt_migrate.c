@@ -25,17 +25,17 @@
 
 struct call {
 	struct virt_dom *d;
-	virConnectPtr conn;	/* used by the thread that makes the call */
+	virConnectPtr conn; /* used by the thread that makes the call */
 	virDomainPtr dom;
 	const struct virt_migration *m;
 	virTypedParameterPtr params;
 	int nparams;
 	unsigned int flags;
 	int done_fd;
-	int result, number;	/* libvirt's error number */
-	bool sent;		/* some memory went */
+	int result, number; /* libvirt's error number */
+	bool sent; /* some memory went */
 	struct ferry_error error;
-	bool waits;		/* the job was cancelled, and WAITER reports if it does not end soon: */
+	bool waits; /* the job was cancelled, and WAITER reports if it does not end soon: */
 	pthread_t waiter;
 	const struct ferry_error *why;
 };
@@ -47,18 +47,19 @@ static void *call_main(void *arg)
 
 	c->result = c->d->api->virDomainMigrateToURI3(c->dom, c->m->way->libvirt_uri, c->params,
 						      (unsigned int)c->nparams, c->flags);
-	if (c->result < 0) {	/* libvirt keeps its last error per thread */
+	if (c->result < 0) { /* libvirt keeps its last error per thread */
 		c->number = virt_api_errno(c->d->api);
 		virt_api_error(c->d->api, &c->error, "migration");
 	}
 	if (write(c->done_fd, &one, sizeof one) < 0)
-		abort();	/* an eventfd takes a one at any time */
+		abort(); /* an eventfd takes a one at any time */
 	return NULL;
 }
 
 /*
- * The call that blocks has a connection of its own. When two threads shared one, libvirt 9.0 was seen to let the other thread wait for an answer for
- * ever, and that is the thread which must watch the migration and end it in time.
+ * The call that blocks has a connection of its own. When two threads shared one, libvirt 9.0 was
+ * seen to let the other thread wait for an answer for ever, and that is the thread which must watch
+ * the migration and end it in time.
  */
 static int call_connect(struct call *c, struct ferry_error *e)
 {
@@ -89,20 +90,21 @@ static int call_params(struct call *c, struct ferry_error *e)
 	if (m->convergence == VIRT_CONVERGE_AUTO)
 		c->flags |= VIR_MIGRATE_AUTO_CONVERGE;
 	if (m->way->ram_uri[0])
-		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max, VIR_MIGRATE_PARAM_URI,
-						m->way->ram_uri);
+		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
+						VIR_MIGRATE_PARAM_URI, m->way->ram_uri);
 	if (m->way->listen[0])
-		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max, VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
-						m->way->listen);
+		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
+						VIR_MIGRATE_PARAM_LISTEN_ADDRESS, m->way->listen);
 	if (m->parallel)
-		r |= a->virTypedParamsAddInt(&c->params, &c->nparams, &max, VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
+		r |= a->virTypedParamsAddInt(&c->params, &c->nparams, &max,
+					     VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
 					     (int)m->parallel);
 	if (m->dest_xml)
-		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max, VIR_MIGRATE_PARAM_DEST_XML,
-						m->dest_xml);
+		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
+						VIR_MIGRATE_PARAM_DEST_XML, m->dest_xml);
 	if (m->bandwidth_mib)
-		r |= a->virTypedParamsAddULLong(&c->params, &c->nparams, &max, VIR_MIGRATE_PARAM_BANDWIDTH,
-						m->bandwidth_mib);
+		r |= a->virTypedParamsAddULLong(&c->params, &c->nparams, &max,
+						VIR_MIGRATE_PARAM_BANDWIDTH, m->bandwidth_mib);
 	if (r < 0)
 		return virt_api_error(a, e, "migration parameters");
 	return 0;
@@ -130,18 +132,21 @@ static int progress_of(struct virt_dom *d, struct virt_progress *ret)
 		ret->total = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_TOTAL);
 		ret->processed = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
 		ret->remaining = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_REMAINING);
-		ret->changes = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) * stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
+		ret->changes = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
+			       stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
 		ret->goes = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_BPS);
 		ret->iteration = (unsigned int)stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_ITERATION);
-		d->api->virTypedParamsGetInt(p, n, VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE, &throttle);
+		d->api->virTypedParamsGetInt(p, n, VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE,
+					     &throttle);
 		ret->throttle = throttle > 0 ? (unsigned int)throttle : 0;
 	}
 	d->api->virTypedParamsFree(p, n);
 	return type != VIR_DOMAIN_JOB_NONE;
 }
 
-/* Whether libvirt has recorded that the migration succeeded. Then it ends QEMU here; after a failure it would resume QEMU. It removes the status file only
- * after it has noticed the end of the process. */
+/* Whether libvirt has recorded that the migration succeeded. Then it ends QEMU here; after a
+ * failure it would resume QEMU. It removes the status file only after it has noticed the end of the
+ * process. */
 static bool has_moved(const struct call *c)
 {
 	const char *name = c->d->api->virDomainGetName(c->d->dom);
@@ -166,7 +171,8 @@ static void watch(struct call *c, struct ferry_deadline dl, struct virt_progress
 		  struct ferry_error *why)
 {
 	ferry_autoclose int end_fd = c->m->gone ? proc_open(c->m->pid) : -1;
-	struct pollfd p[] = { { .fd = c->done_fd, .events = POLLIN }, { .fd = end_fd, .events = POLLIN } };
+	struct pollfd p[] = { { .fd = c->done_fd, .events = POLLIN },
+			      { .fd = end_fd, .events = POLLIN } };
 	bool cancelled = false, set_downtime = false;
 
 	while (poll(p, 2, WATCH_MS) <= 0 || !p[0].revents) {
@@ -179,8 +185,9 @@ static void watch(struct call *c, struct ferry_deadline dl, struct virt_progress
 			p[1] = (struct pollfd){ .fd = -1 };
 			continue;
 		}
-		/* While libvirt ends QEMU it answers no question about the guest. Asking would block, and this thread would notice the end too late. Nor can
-		 * anything be cancelled any more. */
+		/* While libvirt ends QEMU it answers no question about the guest. Asking would
+		 * block, and this thread would notice the end too late. Nor can anything be
+		 * cancelled any more. */
 		if (p[1].fd >= 0 && !deadline_passed(dl) && has_moved(c))
 			continue;
 		active = progress_of(c->d, &now);
@@ -189,33 +196,41 @@ static void watch(struct call *c, struct ferry_deadline dl, struct virt_progress
 			*last = now;
 		if (active == 1 && !c->sent && now.processed > 0) {
 			c->sent = true;
-			step("precopy-running", "%llu MiB to send", (unsigned long long)(now.total >> 20));
+			step("precopy-running", "%llu MiB to send",
+			     (unsigned long long)(now.total >> 20));
 		}
 		if (active == 1 && !set_downtime && c->m->downtime_ms) {
-			/* QEMU accepts this while the job runs; if it refuses, its default holds. */
-			if (c->d->api->virDomainMigrateSetMaxDowntime(c->d->dom, c->m->downtime_ms, 0) < 0)
-				log_warning("the downtime limit could not be set: QEMU's default holds");
+			/* QEMU accepts this while the job runs; if it refuses, its default holds.
+			 */
+			if (c->d->api->virDomainMigrateSetMaxDowntime(c->d->dom, c->m->downtime_ms,
+								      0) < 0)
+				log_warning("the downtime limit could not be set: QEMU's default "
+					    "holds");
 			set_downtime = true;
 		}
 		last->left_ms = dl.at - now_ms();
 		if (!cancelled && c->m->watch)
 			c->m->watch(c->m->arg, last, why);
-		if (!cancelled && last->left_ms <= 0)	/* the watcher may have given a better reason */
-			precopy_late(&(struct precopy_round){ 0, 0 }, last, c->m->convergence, false, why);
+		if (!cancelled &&
+		    last->left_ms <= 0) /* the watcher may have given a better reason */
+			precopy_late(&(struct precopy_round){ 0, 0 }, last, c->m->convergence,
+				     false, why);
 		if (!cancelled && why->code) {
 			step("precopy-cancel", "%s", why->text);
 			cancelled = true;
 			c->why = why;
-			c->waits = c->m->stuck && pthread_create(&c->waiter, NULL, wait_main, c) == 0;
+			c->waits =
+				c->m->stuck && pthread_create(&c->waiter, NULL, wait_main, c) == 0;
 		}
-		if (cancelled)	/* again and again: the job may not have begun yet */
+		if (cancelled) /* again and again: the job may not have begun yet */
 			c->d->api->virDomainAbortJob(c->d->dom);
 	}
 }
 
 /*
- * Whether this error number may mean that a connection or a process broke: libvirt has no number of its own for that. Refusals
- * (of the configuration, the CPU, the arguments, a certificate) have theirs, and so has a job that somebody else cancelled.
+ * Whether this error number may mean that a connection or a process broke: libvirt has no number of
+ * its own for that. Refusals (of the configuration, the CPU, the arguments, a certificate) have
+ * theirs, and so has a job that somebody else cancelled.
  */
 static bool may_have_broken(int number)
 {
@@ -236,13 +251,15 @@ static int failed(const struct call *c, const struct ferry_error *why, struct fe
 {
 	char cure[600] = "";
 
-	if (why->code)	/* this says more than libvirt's "operation aborted" */
+	if (why->code) /* this says more than libvirt's "operation aborted" */
 		return error_set(e, why->code, why->err, "%s", why->text);
 	if (!c->sent && may_have_broken(c->number))
 		way_ram_cure(c->m->way, cure, sizeof cure);
-	/* libvirt may pass on all that QEMU has printed: cut it, so that the cure fits on the line. */
-	return error_set(e, c->error.code, may_have_broken(c->number) ? ECONNRESET : c->error.err, "%.*s%s%s",
-			 cure[0] ? LIBVIRT_SAID : (int)sizeof c->error.text, c->error.text, cure[0] ? "; " : "", cure);
+	/* libvirt may pass on all that QEMU has printed: cut it, so that the cure fits on the line.
+	 */
+	return error_set(e, c->error.code, may_have_broken(c->number) ? ECONNRESET : c->error.err,
+			 "%.*s%s%s", cure[0] ? LIBVIRT_SAID : (int)sizeof c->error.text,
+			 c->error.text, cure[0] ? "; " : "", cure);
 }
 
 int virt_migrate(struct virt_dom *d, const struct virt_migration *m, struct ferry_deadline dl,
@@ -267,7 +284,8 @@ int virt_migrate(struct virt_dom *d, const struct virt_migration *m, struct ferr
 	if (r == 0) {
 		r = -pthread_create(&thread, NULL, call_main, &c);
 		if (r < 0)
-			error_set(e, OCF_ERR_GENERIC, -r, "cannot start a thread: %s", strerror(-r));
+			error_set(e, OCF_ERR_GENERIC, -r, "cannot start a thread: %s",
+				  strerror(-r));
 	}
 	if (r == 0) {
 		watch(&c, dl, &done.last, &why);

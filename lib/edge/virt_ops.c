@@ -14,8 +14,8 @@ int virt_set_mark(struct virt_dom *d, const struct mark *m, struct ferry_error *
 
 	if (!xml)
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the guest's mark");
-	if (d->api->virDomainSetMetadata(d->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, MARK_KEY, MARK_URI,
-					 VIR_DOMAIN_AFFECT_LIVE) < 0)
+	if (d->api->virDomainSetMetadata(d->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, MARK_KEY,
+					 MARK_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
 		return virt_api_error(d->api, e, "cannot write Ferry's mark into the domain");
 	return 0;
 }
@@ -86,7 +86,7 @@ int virt_create_paused(struct virt_conn *c, const char *xml, struct virt_dom **r
 int virt_start_defined_paused(struct virt_dom *d, struct ferry_error *e)
 {
 	if (d->api->virDomainCreateWithFlags(d->dom, VIR_DOMAIN_START_PAUSED |
-						     VIR_DOMAIN_START_FORCE_BOOT) < 0)
+							     VIR_DOMAIN_START_FORCE_BOOT) < 0)
 		return virt_api_error(d->api, e, "cannot start the defined guest");
 	return 0;
 }
@@ -123,7 +123,8 @@ static int end(struct virt_dom *d, int r, const char *what, struct ferry_error *
 
 int virt_shutdown(struct virt_dom *d, struct ferry_error *e)
 {
-	return end(d, d->api->virDomainShutdownFlags(d->dom, 0), "cannot ask the guest to shut down", e);
+	return end(d, d->api->virDomainShutdownFlags(d->dom, 0),
+		   "cannot ask the guest to shut down", e);
 }
 
 int virt_destroy(struct virt_dom *d, struct ferry_error *e)

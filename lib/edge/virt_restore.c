@@ -13,17 +13,19 @@
 #include "lib/edge/virt_memory.h"
 #include "lib/model/ocf.h"
 
-#define MEET_MS 2	/* polling interval for things that cause no event */
+#define MEET_MS 2 /* polling interval for things that cause no event */
 #define KEPT_MAX (1024 * 1024)
 
 /*
- * Newer libvirts open the image twice: they read its header and XML, close it, and start again. So each open of the path gets a FIFO of its own,
- * and the beginning of the image is kept until the reader has read more than it would before closing. Until then the FIFO keeps its default size.
+ * Newer libvirts open the image twice: they read its header and XML, close it, and start again. So
+ * each open of the path gets a FIFO of its own, and the beginning of the image is kept until the
+ * reader has read more than it would before closing. Until then the FIFO keeps its default size.
  */
 struct virt_restore {
 	struct virt_flow flow;
-	int fd;		/* the write end; -1 until libvirt has opened the other, because a FIFO that nobody has open keeps no data */
-	char *kept;	/* KEPT_MAX bytes; NULL once nobody will need them again */
+	int fd; /* the write end; -1 until libvirt has opened the other, because a FIFO that nobody
+		   has open keeps no data */
+	char *kept; /* KEPT_MAX bytes; NULL once nobody will need them again */
 	size_t nkept;
 };
 
@@ -32,7 +34,8 @@ static int restore_call(struct virt_flow *f)
 	return f->api->virDomainRestoreFlags(f->conn, f->path, NULL, VIR_DOMAIN_SAVE_PAUSED);
 }
 
-int virt_restore_begin(struct virt_conn *c, struct ferry_deadline dl, struct virt_restore **ret_r, struct ferry_error *e)
+int virt_restore_begin(struct virt_conn *c, struct ferry_deadline dl, struct virt_restore **ret_r,
+		       struct ferry_error *e)
 {
 	struct virt_restore *v = calloc(1, sizeof *v);
 	int r;
@@ -83,7 +86,7 @@ static int meet(struct virt_restore *v, struct ferry_deadline d)
 		if (errno != ENXIO && errno != EINTR)
 			return -errno;
 		if (poll(&done, 1, MEET_MS) > 0)
-			return -ECANCELED;	/* the call has returned: it has failed */
+			return -ECANCELED; /* the call has returned: it has failed */
 		if (deadline_passed(d))
 			return -ETIMEDOUT;
 	}
@@ -105,7 +108,7 @@ static int push(struct virt_restore *v, const char *p, size_t len)
 			r = flow_wait(&v->flow, v->fd, POLLOUT);
 		else if (errno != EINTR)
 			r = -errno;
-		if (r == 0)	/* the call has returned */
+		if (r == 0) /* the call has returned */
 			return -EPIPE;
 		if (r < 0)
 			return r;
@@ -155,10 +158,12 @@ int virt_restore_write(void *arg, const void *buf, size_t len)
 	}
 	if (r == 0)
 		r = push(v, (const char *)buf + n, len - n);
-	return r == -EPIPE ? -ECANCELED : r;	/* libvirt did not want all of it: an error, which virt_restore_end() reports */
+	return r == -EPIPE ? -ECANCELED : r; /* libvirt did not want all of it: an error, which
+						virt_restore_end() reports */
 }
 
-/* A small image may still be in the FIFO, and its reader may yet close it and start again: wait until all was read, or the call has returned. */
+/* A small image may still be in the FIFO, and its reader may yet close it and start again: wait
+ * until all was read, or the call has returned. */
 static void deliver(struct virt_restore *v)
 {
 	struct pollfd p[2] = { { .fd = v->fd }, { .fd = v->flow.done_fd, .events = POLLIN } };
@@ -166,7 +171,8 @@ static void deliver(struct virt_restore *v)
 
 	while (!p[1].revents && !deadline_passed(v->flow.deadline)) {
 		poll(p, 2, MEET_MS);
-		if (ioctl(v->fd, FIONREAD, &left) < 0 || left == 0 || (p[0].revents && again(v) < 0))
+		if (ioctl(v->fd, FIONREAD, &left) < 0 || left == 0 ||
+		    (p[0].revents && again(v) < 0))
 			break;
 		p[0] = (struct pollfd){ .fd = v->fd };
 	}
@@ -180,8 +186,8 @@ int virt_restore_end(struct virt_restore *v, bool whole, struct ferry_error *e)
 		return 0;
 	if (whole && v->kept && v->fd >= 0)
 		deliver(v);
-	/* Close the FIFO, again and again until the call has returned: an incomplete image then ends too early for QEMU, and whoever opens
-	 * the path again finds nothing. */
+	/* Close the FIFO, again and again until the call has returned: an incomplete image then
+	 * ends too early for QEMU, and whoever opens the path again finds nothing. */
 	if (v->flow.begun && (!whole || v->kept)) {
 		while (meet(v, deadline_never()) == 0)
 			;

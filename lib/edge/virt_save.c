@@ -12,32 +12,34 @@
 #include "lib/edge/virt_memory.h"
 #include "lib/model/ocf.h"
 
-#define HEADER 92	/* sizeof struct _virQEMUSaveHeader */
+#define HEADER 92 /* sizeof struct _virQEMUSaveHeader */
 #define MAGIC 16
 #define UNFINISHED "LibvirtQemudPart"
 #define FINISHED "LibvirtQemudSave"
-#define IMAGE_FORMAT "image_format"	/* VIR_DOMAIN_SAVE_PARAM_IMAGE_FORMAT, since libvirt 11.2 */
+#define IMAGE_FORMAT "image_format" /* VIR_DOMAIN_SAVE_PARAM_IMAGE_FORMAT, since libvirt 11.2 */
 
 struct virt_save {
 	struct virt_flow flow;
-	int stream_fd;		/* read end of the first FIFO */
-	int latch_fd;		/* both ends of the second FIFO, which is full; -1 until the stream flows */
-	size_t latch_bytes;	/* the bytes that fill it */
+	int stream_fd; /* read end of the first FIFO */
+	int latch_fd; /* both ends of the second FIFO, which is full; -1 until the stream flows */
+	size_t latch_bytes; /* the bytes that fill it */
 	unsigned char header[HEADER];
-	size_t nheader, given;	/* header bytes read from libvirt, and returned to the caller */
+	size_t nheader, given; /* header bytes read from libvirt, and returned to the caller */
 	bool ended;
 };
 
 /*
- * Ask for the format "raw", whatever save_image_format in qemu.conf says: "sparse" needs a file to seek in, and a compressed image would be
- * compressed twice. A libvirt that does not know this parameter refuses before it does anything.
+ * Ask for the format "raw", whatever save_image_format in qemu.conf says: "sparse" needs a file to
+ * seek in, and a compressed image would be compressed twice. A libvirt that does not know this
+ * parameter refuses before it does anything.
  */
 static int save_call(struct virt_flow *f)
 {
 	virTypedParameterPtr p = NULL;
 	int n = 0, size = 0, r = -1;
 
-	if (f->api->virTypedParamsAddString(&p, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE, f->path) == 0 &&
+	if (f->api->virTypedParamsAddString(&p, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE, f->path) ==
+		    0 &&
 	    f->api->virTypedParamsAddString(&p, &n, &size, IMAGE_FORMAT, "raw") == 0)
 		r = f->api->virDomainSaveParams(f->dom, p, n, VIR_DOMAIN_SAVE_PAUSED);
 	f->api->virTypedParamsFree(p, n);
@@ -46,7 +48,8 @@ static int save_call(struct virt_flow *f)
 	return r;
 }
 
-int virt_save_begin(struct virt_dom *d, struct ferry_deadline dl, struct virt_save **ret_s, struct ferry_error *e)
+int virt_save_begin(struct virt_dom *d, struct ferry_deadline dl, struct virt_save **ret_s,
+		    struct ferry_error *e)
 {
 	struct virt_save *s = calloc(1, sizeof *s);
 	int r;
@@ -61,7 +64,8 @@ int virt_save_begin(struct virt_dom *d, struct ferry_deadline dl, struct virt_sa
 		/* open this end first: else libvirt's open would wait for it, holding the domain */
 		s->stream_fd = open(s->flow.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 		if (s->stream_fd < 0)
-			r = error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path, strerror(errno));
+			r = error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path,
+				      strerror(errno));
 	}
 	if (r == 0) {
 		r = flow_begin(&s->flow, save_call, e);
@@ -110,7 +114,8 @@ static int set_latch(struct virt_save *s, struct ferry_error *e)
 		return error_set(e, OCF_ERR_GENERIC, -r, "%s: %s", tmp, strerror(-r));
 	}
 	s->latch_fd = fd;
-	/* Only now: if the whole image fitted into the first FIFO, the save could complete without the latch. */
+	/* Only now: if the whole image fitted into the first FIFO, the save could complete without
+	 * the latch. */
 	flow_widen(s->stream_fd);
 	return 0;
 }
@@ -119,28 +124,35 @@ static int set_latch(struct virt_save *s, struct ferry_error *e)
 static ssize_t next(struct virt_save *s, void *buf, size_t len, struct ferry_error *e)
 {
 	for (;;) {
-		/* Check the deadline here too: if the store is slower than QEMU, there is always something to read, and flow_wait() is never called. */
+		/* Check the deadline here too: if the store is slower than QEMU, there is always
+		 * something to read, and flow_wait() is never called. */
 		bool late = deadline_passed(s->flow.deadline);
 		ssize_t n = late ? -1 : read(s->stream_fd, buf, len);
 		int r;
 
 		if (late)
 			return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "the guest's memory could not be saved within the action's time; give op stop a longer timeout, or the store a faster disk");
+					 "the guest's memory could not be saved within the "
+					 "action's time; give op stop a longer timeout, or the "
+					 "store a faster disk");
 		if (n > 0 || (n == 0 && s->latch_fd >= 0))
 			return n;
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
-			return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path, strerror(errno));
+			return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path,
+					 strerror(errno));
 		r = flow_wait(&s->flow, s->stream_fd, POLLIN);
 		if (r == 1)
 			continue;
-		if (r == 0) {	/* the call has returned before its stream ended: it says why */
+		if (r == 0) { /* the call has returned before its stream ended: it says why */
 			r = flow_join(&s->flow, e);
-			return r < 0 ? r : error_set(e, OCF_ERR_GENERIC, EPROTO,
-						     "libvirt says that it has saved the guest, but gave no image");
+			return r < 0 ? r
+				     : error_set(e, OCF_ERR_GENERIC, EPROTO,
+						 "libvirt says that it has saved the guest, but "
+						 "gave no image");
 		}
 		if (r != -ETIMEDOUT)
-			return error_set(e, OCF_ERR_GENERIC, -r, "the guest's memory: %s", strerror(-r));
+			return error_set(e, OCF_ERR_GENERIC, -r, "the guest's memory: %s",
+					 strerror(-r));
 	}
 }
 
@@ -157,12 +169,14 @@ static int read_header(struct virt_save *s, struct ferry_error *e)
 		if (r < 0)
 			return r;
 		if (n == 0)
-			return error_set(e, OCF_ERR_GENERIC, EPROTO, "libvirt's image ends within its header");
+			return error_set(e, OCF_ERR_GENERIC, EPROTO,
+					 "libvirt's image ends within its header");
 		s->nheader += (size_t)n;
 	}
 	if (memcmp(s->header, UNFINISHED, MAGIC) != 0)
 		return error_set(e, OCF_ERR_GENERIC, EPROTO,
-				 "libvirt's image begins with '%.16s': a format that this Ferry does not know",
+				 "libvirt's image begins with '%.16s': a format that this Ferry "
+				 "does not know",
 				 (const char *)s->header);
 	memcpy(s->header, FINISHED, MAGIC);
 	return 0;
@@ -198,7 +212,8 @@ int virt_save_release(struct virt_save *s, struct ferry_error *e)
 	if (s->latch_bytes > 0 && deadline_passed(s->flow.deadline))
 		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "no time is left to end the save");
 	while (s->latch_bytes > 0 && r == 1) {
-		ssize_t n = read(s->latch_fd, junk, s->latch_bytes < sizeof junk ? s->latch_bytes : sizeof junk);
+		ssize_t n = read(s->latch_fd, junk,
+				 s->latch_bytes < sizeof junk ? s->latch_bytes : sizeof junk);
 
 		if (n > 0)
 			s->latch_bytes -= (size_t)n;
@@ -215,8 +230,9 @@ static void give_up(struct virt_save *s)
 	char buf[4096];
 
 	if (s->latch_fd < 0 && s->stream_fd >= 0) {
-		/* No byte was read yet, and libvirt may be about to open the path: it must find a reader. Once it has written, set the
-		 * latch, without which the save cannot complete. */
+		/* No byte was read yet, and libvirt may be about to open the path: it must find a
+		 * reader. Once it has written, set the latch, without which the save cannot
+		 * complete. */
 		while (s->latch_fd < 0) {
 			ssize_t n = next(s, buf, sizeof buf, &why);
 
@@ -224,14 +240,16 @@ static void give_up(struct virt_save *s)
 				break;
 		}
 	}
-	/* From here on there is no FIFO at the path, where libvirt would wait for a reader, and libvirt cannot create a file there. */
+	/* From here on there is no FIFO at the path, where libvirt would wait for a reader, and
+	 * libvirt cannot create a file there. */
 	flow_block(&s->flow);
 	if (s->stream_fd >= 0)
 		close(s->stream_fd);
 	if (s->latch_fd >= 0)
 		close(s->latch_fd);
 	s->stream_fd = s->latch_fd = -1;
-	/* Only now: during its last write, to the latch, libvirt holds the lock that this call needs. */
+	/* Only now: during its last write, to the latch, libvirt holds the lock that this call
+	 * needs. */
 	if (!s->ended)
 		s->flow.api->virDomainAbortJob(s->flow.dom);
 }
@@ -249,7 +267,9 @@ int virt_save_end(struct virt_save *s, bool safe, struct ferry_error *e)
 	if (r < 0 && s->flow.begun && !s->flow.over) {
 		give_up(s);
 		if (flow_join(&s->flow, &why) == 0)
-			r = error_set(e, OCF_ERR_GENERIC, ENODATA, "libvirt has saved the guest and ended it, but the image was not kept");
+			r = error_set(e, OCF_ERR_GENERIC, ENODATA,
+				      "libvirt has saved the guest and ended it, but the image was "
+				      "not kept");
 	}
 	if (s->stream_fd >= 0)
 		close(s->stream_fd);

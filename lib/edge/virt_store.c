@@ -15,9 +15,9 @@
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
 
-#define TRIES 10		/* to find a spelling of the path that nobody else uses now */
+#define TRIES 10 /* to find a spelling of the path that nobody else uses now */
 #define SPELLINGS 256
-#define PIECE (256 * 1024)	/* about as much as libvirt sends at once */
+#define PIECE (256 * 1024) /* about as much as libvirt sends at once */
 
 struct virt_store {
 	const struct virt_api *api;
@@ -27,8 +27,9 @@ struct virt_store {
 };
 
 /*
- * libvirt refuses a second pool of the same path, but an administrator may have one, and other nodes may ask at the same time. It compares the paths as
- * text, so each caller adds a random number of "/." to the path.
+ * libvirt refuses a second pool of the same path, but an administrator may have one, and other
+ * nodes may ask at the same time. It compares the paths as text, so each caller adds a random
+ * number of "/." to the path.
  */
 static int describe(const char *dir, char **ret_xml, struct ferry_error *e)
 {
@@ -50,7 +51,8 @@ static int describe(const char *dir, char **ret_xml, struct ferry_error *e)
 	xmlDocSetRootElement(doc, pool);
 	xmlNewProp(pool, (const xmlChar *)"type", (const xmlChar *)"dir");
 	xmlNewTextChild(pool, NULL, (const xmlChar *)"name", (const xmlChar *)name);
-	xmlNewTextChild(xmlNewChild(pool, NULL, (const xmlChar *)"target", NULL), NULL, (const xmlChar *)"path", (const xmlChar *)path);
+	xmlNewTextChild(xmlNewChild(pool, NULL, (const xmlChar *)"target", NULL), NULL,
+			(const xmlChar *)"path", (const xmlChar *)path);
 	return xml_print(doc, ret_xml, e);
 }
 
@@ -61,13 +63,16 @@ static int open_failed(const struct virt_api *a, const char *dir, struct ferry_e
 	if (err && err->code == VIR_ERR_SYSTEM_ERROR && err->int1 == ENOENT)
 		return -ENOENT;
 	if (err && err->code == VIR_ERR_NO_SUPPORT)
-		return error_set(e, OCF_ERR_GENERIC, EOPNOTSUPP, "libvirt there has no storage driver, by which %s could be read", dir);
+		return error_set(e, OCF_ERR_GENERIC, EOPNOTSUPP,
+				 "libvirt there has no storage driver, by which %s could be read",
+				 dir);
 	virt_api_error(a, e, "libvirt there cannot read the directory");
 	error_context(e, "%s", dir);
 	return -EIO;
 }
 
-int virt_store_open(struct virt_conn *c, const char *dir, struct virt_store **ret_s, struct ferry_error *e)
+int virt_store_open(struct virt_conn *c, const char *dir, struct virt_store **ret_s,
+		    struct ferry_error *e)
 {
 	struct virt_store *s = calloc(1, sizeof *s);
 	int r = 0;
@@ -83,7 +88,8 @@ int virt_store_open(struct virt_conn *c, const char *dir, struct virt_store **re
 		r = describe(dir, &xml, e);
 		if (r == 0)
 			s->pool = s->api->virStoragePoolCreateXML(s->conn, xml, 0);
-		if (r == 0 && !s->pool && (i == TRIES || virt_api_errno(s->api) != VIR_ERR_OPERATION_FAILED))
+		if (r == 0 && !s->pool &&
+		    (i == TRIES || virt_api_errno(s->api) != VIR_ERR_OPERATION_FAILED))
 			r = open_failed(s->api, dir, e);
 	}
 	if (r < 0)
@@ -106,7 +112,8 @@ void virt_store_close(struct virt_store *s)
 
 typedef int (*piece_fn)(void *arg, const void *buf, size_t len, struct ferry_error *e);
 
-static int receive(struct virt_store *s, virStreamPtr st, const char *name, piece_fn take, void *arg, struct ferry_error *e)
+static int receive(struct virt_store *s, virStreamPtr st, const char *name, piece_fn take,
+		   void *arg, struct ferry_error *e)
 {
 	ferry_autofree char *buf = malloc(PIECE);
 	int n, r = buf ? 0 : error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
@@ -121,7 +128,8 @@ static int receive(struct virt_store *s, virStreamPtr st, const char *name, piec
 	return r;
 }
 
-static int download(struct virt_store *s, const char *name, piece_fn take, void *arg, struct ferry_error *e)
+static int download(struct virt_store *s, const char *name, piece_fn take, void *arg,
+		    struct ferry_error *e)
 {
 	virStorageVolPtr vol = s->api->virStorageVolLookupByName(s->pool, name);
 	virStreamPtr st = vol ? s->api->virStreamNew(s->conn, 0) : NULL;
@@ -153,14 +161,16 @@ static int take_text(void *arg, const void *buf, size_t len, struct ferry_error 
 	size_t room = t->room ? t->room : PIECE;
 
 	if (len > MANIFEST_TEXT_MAX - t->len)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "it is no manifest: it has more than %d bytes", MANIFEST_TEXT_MAX);
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "it is no manifest: it has more than %d bytes", MANIFEST_TEXT_MAX);
 	while (room < t->len + len)
 		room *= 2;
 	if (room != t->room) {
 		char *more = realloc(t->buf, room);
 
 		if (!more)
-			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read a manifest");
+			return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+					 "no memory to read a manifest");
 		t->buf = more;
 		t->room = room;
 	}
@@ -170,7 +180,8 @@ static int take_text(void *arg, const void *buf, size_t len, struct ferry_error 
 }
 
 /* Let P consider the file NAME of the pool, if it is a manifest of DOMAIN. */
-static void look_at(struct virt_store *s, const char *name, const char *domain, struct store_pick *p)
+static void look_at(struct virt_store *s, const char *name, const char *domain,
+		    struct store_pick *p)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	char of[NAME_SIZE], id[NONCE_SIZE];
@@ -179,17 +190,20 @@ static void look_at(struct virt_store *s, const char *name, const char *domain, 
 	const char *kind;
 	int r;
 
-	if (!store_dir_parse(name, of, id, &kind) || strcmp(kind, DIR_TEXT) != 0 || strcmp(of, domain) != 0 || (p->id && strcmp(p->id, id) != 0))
+	if (!store_dir_parse(name, of, id, &kind) || strcmp(kind, DIR_TEXT) != 0 ||
+	    strcmp(of, domain) != 0 || (p->id && strcmp(p->id, id) != 0))
 		return;
 	r = download(s, name, take_text, &t, &why);
 	if (r == 0)
-		r = store_dir_manifest(s->dir, domain, id, t.buf ? t.buf : "", t.len, manifest_from_json, &m, &why);
+		r = store_dir_manifest(s->dir, domain, id, t.buf ? t.buf : "", t.len,
+				       manifest_from_json, &m, &why);
 	store_pick_one(p, id, r == 0 ? &m : NULL, &why);
 	manifest_clear(&m);
 	free(t.buf);
 }
 
-static int find(struct virt_store *s, const char *domain, struct store_pick p, struct manifest *ret_m, struct ferry_error *e)
+static int find(struct virt_store *s, const char *domain, struct store_pick p,
+		struct manifest *ret_m, struct ferry_error *e)
 {
 	virStorageVolPtr *vols = NULL;
 	int n = s->api->virStoragePoolListAllVolumes(s->pool, &vols, 0), r = 0;
@@ -207,13 +221,15 @@ static int find(struct virt_store *s, const char *domain, struct store_pick p, s
 	return store_pick_end(&p, r, s->dir, domain, ret_m, e);
 }
 
-int virt_store_find(struct virt_store *s, const char *domain, const char *id, struct manifest *ret_m, struct ferry_error *e)
+int virt_store_find(struct virt_store *s, const char *domain, const char *id,
+		    struct manifest *ret_m, struct ferry_error *e)
 {
 	return find(s, domain, (struct store_pick){ .id = id }, ret_m, e);
 }
 
 int virt_store_find_for(struct virt_store *s, const char *domain, const char *uuid,
-			const struct store_filter *filter, struct manifest *ret_m, struct ferry_error *e)
+			const struct store_filter *filter, struct manifest *ret_m,
+			struct ferry_error *e)
 {
 	return find(s, domain, (struct store_pick){ .uuid = uuid, .filter = filter }, ret_m, e);
 }
@@ -222,11 +238,11 @@ int virt_store_find_for(struct virt_store *s, const char *domain, const char *uu
 
 struct data {
 	struct store_new *n;
-	uint64_t left;		/* bytes still to come, by the manifest */
+	uint64_t left; /* bytes still to come, by the manifest */
 	const struct manifest *m;
 	struct chunk_codec *codec;
-	size_t chunk;		/* the one that is arriving */
-	unsigned char *buf;	/* CHUNK_BYTES for it, then as many to unpack it */
+	size_t chunk; /* the one that is arriving */
+	unsigned char *buf; /* CHUNK_BYTES for it, then as many to unpack it */
 	size_t held;
 };
 
@@ -238,7 +254,8 @@ static int put_chunk(struct data *d, struct ferry_error *e)
 {
 	const void *unpacked;
 	int r = chunk_unpack(d->codec, d->buf, &d->m->chunks[d->chunk],
-			     manifest_chunk_len(d->m, d->chunk), d->buf + CHUNK_BYTES, &unpacked, e);
+			     manifest_chunk_len(d->m, d->chunk), d->buf + CHUNK_BYTES, &unpacked,
+			     e);
 
 	if (r < 0) {
 		error_context(e, "chunk %zu of checkpoint %s is damaged", d->chunk, d->m->id);
@@ -254,7 +271,8 @@ static int take_data(void *arg, const void *buf, size_t len, struct ferry_error 
 	int r = 0;
 
 	if (len > d->left)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "it has more bytes than its manifest names");
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "it has more bytes than its manifest names");
 	d->left -= len;
 	while (r == 0 && len > 0) {
 		size_t missing = manifest_padded(d->m->chunks[d->chunk].stored) - d->held;
@@ -266,7 +284,7 @@ static int take_data(void *arg, const void *buf, size_t len, struct ferry_error 
 		len -= some;
 		if (some < missing)
 			break;
-		if (d->held > 0)	/* nothing is stored for a chunk of zeros */
+		if (d->held > 0) /* nothing is stored for a chunk of zeros */
 			r = put_chunk(d, e);
 		d->chunk++;
 		d->held = 0;
@@ -278,7 +296,7 @@ int virt_store_fetch(struct virt_store *s, const struct manifest *m, const struc
 		     const char *id, const struct store *to, struct ferry_error *e)
 {
 	struct data d = { .m = m, .left = m->stored_bytes };
-	struct manifest as = *m;	/* shares M's chunks */
+	struct manifest as = *m; /* shares M's chunks */
 	char name[DIR_NAME_SIZE];
 	int r = store_begin(to, m->domain, id, m->stored_bytes, &d.n, e);
 
@@ -288,9 +306,12 @@ int virt_store_fetch(struct virt_store *s, const struct manifest *m, const struc
 	d.buf = store_io_alloc(2 * CHUNK_BYTES);
 	d.codec = chunk_codec_new(mac);
 	store_dir_name(name, m->domain, m->id, DIR_DATA);
-	r = d.buf && d.codec ? download(s, name, take_data, &d, e) : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to fetch a checkpoint");
+	r = d.buf && d.codec
+		    ? download(s, name, take_data, &d, e)
+		    : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to fetch a checkpoint");
 	if (r == 0 && d.left > 0)
-		r = error_set(e, OCF_ERR_GENERIC, EBADMSG, "%s/%s ends %" PRIu64 " bytes too early", s->dir, name, d.left);
+		r = error_set(e, OCF_ERR_GENERIC, EBADMSG, "%s/%s ends %" PRIu64 " bytes too early",
+			      s->dir, name, d.left);
 	chunk_codec_free(d.codec);
 	free(d.buf);
 	if (r == 0)
@@ -299,7 +320,8 @@ int virt_store_fetch(struct virt_store *s, const struct manifest *m, const struc
 	return r;
 }
 
-static int delete(struct virt_store *s, const char *domain, const char *id, const char *kind, struct ferry_error *e)
+static int delete(struct virt_store *s, const char *domain, const char *id, const char *kind,
+		  struct ferry_error *e)
 {
 	char name[DIR_NAME_SIZE];
 	virStorageVolPtr vol;
@@ -307,7 +329,8 @@ static int delete(struct virt_store *s, const char *domain, const char *id, cons
 
 	store_dir_name(name, domain, id, kind);
 	vol = s->api->virStorageVolLookupByName(s->pool, name);
-	if (vol ? s->api->virStorageVolDelete(vol, 0) < 0 : virt_api_errno(s->api) != VIR_ERR_NO_STORAGE_VOL) {
+	if (vol ? s->api->virStorageVolDelete(vol, 0) < 0
+		: virt_api_errno(s->api) != VIR_ERR_NO_STORAGE_VOL) {
 		r = virt_api_error(s->api, e, name);
 		error_context(e, "%s", s->dir);
 	}
@@ -316,9 +339,10 @@ static int delete(struct virt_store *s, const char *domain, const char *id, cons
 	return r;
 }
 
-int virt_store_remove(struct virt_store *s, const char *domain, const char *id, struct ferry_error *e)
+int virt_store_remove(struct virt_store *s, const char *domain, const char *id,
+		      struct ferry_error *e)
 {
-	int r = delete(s, domain, id, DIR_TEXT, e);
+	int r = delete (s, domain, id, DIR_TEXT, e);
 
-	return r < 0 ? r : delete(s, domain, id, DIR_DATA, e);
+	return r < 0 ? r : delete (s, domain, id, DIR_DATA, e);
 }

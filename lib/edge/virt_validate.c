@@ -62,7 +62,8 @@ static void check_network(const struct virt_conn *c, const char *name, struct fi
 	}
 	if (c->api->virNetworkIsActive(network) != 1)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, ENETDOWN,
-			  "network '%s' is not active; use virsh net-start and net-autostart", name);
+			  "network '%s' is not active; use virsh net-start and net-autostart",
+			  name);
 	c->api->virNetworkFree(network);
 }
 
@@ -139,7 +140,8 @@ static void check_disk_type(const struct domxml_disk *k, struct findings *f)
 	    (strcmp(k->type, "file") == 0 && !S_ISREG(st.st_mode)))
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
 			  "disk %s: type='%s' does not fit %s; use file for an image, block for a "
-			  "device", k->target, k->type, k->source);
+			  "device",
+			  k->target, k->type, k->source);
 }
 
 static void check_device(const struct virt_conn *c, const xmlNode *n, struct findings *f)
@@ -165,9 +167,11 @@ static bool check_machine(const struct virt_conn *c, const xmlNode *domain, stru
 
 	xml_string(xml_child(xml_child(domain, "devices"), "emulator"), emulator, sizeof emulator,
 		   NULL);
-	capabilities = c->api->virConnectGetDomainCapabilities(
-		c->conn, emulator[0] ? emulator : NULL, attribute(os_type, "arch", arch),
-		attribute(os_type, "machine", machine), attribute(domain, "type", type), 0);
+	capabilities =
+		c->api->virConnectGetDomainCapabilities(c->conn, emulator[0] ? emulator : NULL,
+							attribute(os_type, "arch", arch),
+							attribute(os_type, "machine", machine),
+							attribute(domain, "type", type), 0);
 	if (!capabilities)
 		refused(c, f);
 	return capabilities != NULL;

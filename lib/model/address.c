@@ -67,7 +67,8 @@ static bool is_ipv4(const char *s)
 	return *s == '\0';
 }
 
-/* RFC 4291 2.2: eight groups of up to four hexadecimal digits; "::" once for one or more groups of zeros; the last two may be IPv4. */
+/* RFC 4291 2.2: eight groups of up to four hexadecimal digits; "::" once for one or more groups of
+ * zeros; the last two may be IPv4. */
 static bool is_ipv6(const char *s)
 {
 	bool gap = false, behind_group = false;

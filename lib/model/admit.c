@@ -8,8 +8,8 @@ static bool is_stranger(const struct admit_session *s, bool own)
 	return s->there && !s->proved && s->own == own;
 }
 
-/* Whoever has one IPv6 address usually has the whole /64, so that counts as one source. Cluster nodes, whose
- * addresses are known, may share a /64. */
+/* Whoever has one IPv6 address usually has the whole /64, so that counts as one source. Cluster
+ * nodes, whose addresses are known, may share a /64. */
 static bool same_source(const struct admit_session *a, const struct admit_session *b)
 {
 	static const unsigned char ipv4[12] = { [10] = 0xff, [11] = 0xff };
@@ -18,7 +18,8 @@ static bool same_source(const struct admit_session *a, const struct admit_sessio
 	return memcmp(a->from, b->from, whole ? 16 : 8) == 0;
 }
 
-static size_t from_where(const struct admit_session *v, size_t n, const struct admit_session *who, bool own)
+static size_t from_where(const struct admit_session *v, size_t n, const struct admit_session *who,
+			 bool own)
 {
 	size_t count = 0;
 
@@ -36,7 +37,8 @@ static int worst(const struct admit_session *v, size_t n, bool own, size_t *ret_
 	for (size_t i = 0; i < n; i++) {
 		size_t count = is_stranger(&v[i], own) ? from_where(v, n, &v[i], own) : 0;
 
-		if (count == 0 || count < *ret_count || (count == *ret_count && v[i].since_ms >= v[at].since_ms))
+		if (count == 0 || count < *ret_count ||
+		    (count == *ret_count && v[i].since_ms >= v[at].since_ms))
 			continue;
 		*ret_count = count;
 		at = (int)i;
@@ -65,8 +67,10 @@ int admit(const struct admit_session *v, size_t n, size_t max, const struct admi
 	victim = worst(v, n, who->own, &count);
 	if (victim < 0)
 		return ADMIT_NO;
-	/* A peer with fewer connections than the victim's address need not wait until the victim is old. */
-	if (count > from_where(v, n, who, who->own) + 1 || who->since_ms - v[victim].since_ms >= ADMIT_YOUNG_MS)
+	/* A peer with fewer connections than the victim's address need not wait until the victim is
+	 * old. */
+	if (count > from_where(v, n, who, who->own) + 1 ||
+	    who->since_ms - v[victim].since_ms >= ADMIT_YOUNG_MS)
 		return victim;
 	return ADMIT_NO;
 }

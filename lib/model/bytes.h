@@ -37,14 +37,16 @@ static inline void bytes_put64(unsigned char *p, uint64_t v)
 	memcpy(p, &v, sizeof v);
 }
 
-/* Most non-zero pages differ in their first bytes; for the rest, comparing the buffer with itself, shifted, runs at memory speed. */
+/* Most non-zero pages differ in their first bytes; for the rest, comparing the buffer with itself,
+ * shifted, runs at memory speed. */
 static inline bool bytes_are_zero(const unsigned char *p, size_t len)
 {
 	static const unsigned char none[16];
 
 	if (len <= sizeof none)
 		return memcmp(p, none, len) == 0;
-	return memcmp(p, none, sizeof none) == 0 && memcmp(p, p + sizeof none, len - sizeof none) == 0;
+	return memcmp(p, none, sizeof none) == 0 &&
+	       memcmp(p, p + sizeof none, len - sizeof none) == 0;
 }
 
 #endif

@@ -10,7 +10,7 @@
 #include "lib/model/ocf.h"
 #include "lib/model/xxh3.h"
 
-#define LEVEL 1	/* the fastest: the guest is paused while it is saved */
+#define LEVEL 1 /* the fastest: the guest is paused while it is saved */
 
 struct chunk_codec {
 	const struct chunk_mac *mac;
@@ -67,14 +67,15 @@ static uint32_t compressed(struct chunk_codec *k, const void *in, size_t len, vo
 	return ZSTD_isError(n) ? 0 : (uint32_t)n;
 }
 
-int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void *out, struct manifest_chunk *ret_chunk,
-	       const void **ret_data, struct ferry_error *e)
+int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void *out,
+	       struct manifest_chunk *ret_chunk, const void **ret_data, struct ferry_error *e)
 {
 	uint32_t n;
 	int r;
 
 	if (len == 0 || len > CHUNK_BYTES)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a chunk of %zu bytes cannot be packed", len);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "a chunk of %zu bytes cannot be packed", len);
 	r = digest_of(k, in, len, &ret_chunk->digest, e);
 	if (r < 0)
 		return r;
@@ -89,15 +90,16 @@ int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void 
 	return 0;
 }
 
-int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_chunk *c, size_t len, void *out,
-		 const void **ret_data, struct ferry_error *e)
+int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_chunk *c, size_t len,
+		 void *out, const void **ret_data, struct ferry_error *e)
 {
 	const void *data = out;
 	uint64_t digest;
 	int r;
 
 	if (len == 0 || len > CHUNK_BYTES || c->stored > len)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a chunk of %zu bytes with %u stored cannot be unpacked", len,
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "a chunk of %zu bytes with %u stored cannot be unpacked", len,
 				 (unsigned int)c->stored);
 	if (c->stored == 0) {
 		memset(out, 0, len);
@@ -107,17 +109,20 @@ int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_ch
 		size_t n = ZSTD_decompressDCtx(k->d, out, len, in, c->stored);
 
 		if (ZSTD_isError(n))
-			return error_set(e, OCF_ERR_GENERIC, EBADMSG, "what is stored cannot be decompressed: %s",
+			return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+					 "what is stored cannot be decompressed: %s",
 					 ZSTD_getErrorName(n));
 		if (n != len)
-			return error_set(e, OCF_ERR_GENERIC, EBADMSG, "what is stored decompresses to %zu bytes, not to %zu", n,
+			return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+					 "what is stored decompresses to %zu bytes, not to %zu", n,
 					 len);
 	}
 	r = digest_of(k, data, len, &digest, e);
 	if (r < 0)
 		return r;
 	if (digest != c->digest)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "its bytes are not those that were saved: the checksums differ");
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "its bytes are not those that were saved: the checksums differ");
 	*ret_data = data;
 	return 0;
 }

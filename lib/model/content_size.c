@@ -21,25 +21,26 @@ static uint64_t ext_size(const unsigned char *head)
 	uint64_t blocks = bytes_get32(super + 0x4);
 	uint32_t log_block_size = bytes_get32(super + 0x18);
 
-	if (bytes_get32(super + 0x60) & 0x80)	/* INCOMPAT_64BIT */
+	if (bytes_get32(super + 0x60) & 0x80) /* INCOMPAT_64BIT */
 		blocks |= (uint64_t)bytes_get32(super + 0x150) << 32;
 	return log_block_size > 6 ? 0 : times(blocks, 1024U << log_block_size);
 }
 
 static uint64_t xfs_size(const unsigned char *head)
 {
-	return times(__builtin_bswap64(bytes_get64(head + 8)),	/* sb_dblocks, big-endian */
+	return times(__builtin_bswap64(bytes_get64(head + 8)), /* sb_dblocks, big-endian */
 		     __builtin_bswap32(bytes_get32(head + 4)));
 }
 
 static uint64_t btrfs_size(const unsigned char *head)
 {
-	return bytes_get64(head + 0x10000 + 0xd1);	/* dev_item.total_bytes */
+	return bytes_get64(head + 0x10000 + 0xd1); /* dev_item.total_bytes */
 }
 
 static uint64_t fat_size(const unsigned char *head)
 {
-	return times(get16(head + 19) ? get16(head + 19) : bytes_get32(head + 32), get16(head + 11));
+	return times(get16(head + 19) ? get16(head + 19) : bytes_get32(head + 32),
+		     get16(head + 11));
 }
 
 static uint64_t iso_size(const unsigned char *head)
@@ -53,7 +54,7 @@ static uint64_t swap_size(const unsigned char *head)
 {
 	for (size_t page = 4096; page <= 65536; page *= 2)
 		if (memcmp(head + page - 10, "SWAPSPACE2", 10) == 0)
-			return times(bytes_get32(head + 1028) + 1ULL, page);	/* last_page */
+			return times(bytes_get32(head + 1028) + 1ULL, page); /* last_page */
 	return 0;
 }
 
@@ -61,7 +62,8 @@ static uint64_t pv_size(const unsigned char *head)
 {
 	for (const unsigned char *label = head; label < head + 4 * 512; label += 512)
 		if (memcmp(label, "LABELONE", 8) == 0 && bytes_get32(label + 20) < 512)
-			return bytes_get64(label + bytes_get32(label + 20) + 32);	/* after its UUID */
+			return bytes_get64(label + bytes_get32(label + 20) +
+					   32); /* after its UUID */
 	return 0;
 }
 
@@ -77,10 +79,10 @@ uint64_t content_size(const char *type, const unsigned char *head)
 		const char *type;
 		uint64_t (*size)(const unsigned char *head);
 	} types[] = {
-		{ "ext2", ext_size }, { "ext3", ext_size }, { "ext4", ext_size },
-		{ "xfs", xfs_size }, { "btrfs", btrfs_size }, { "vfat", fat_size },
-		{ "iso9660", iso_size }, { "swap", swap_size }, { "LVM2_member", pv_size },
-		{ "gpt", gpt_size }, { "PMBR", gpt_size },
+		{ "ext2", ext_size },	 { "ext3", ext_size },	  { "ext4", ext_size },
+		{ "xfs", xfs_size },	 { "btrfs", btrfs_size }, { "vfat", fat_size },
+		{ "iso9660", iso_size }, { "swap", swap_size },	  { "LVM2_member", pv_size },
+		{ "gpt", gpt_size },	 { "PMBR", gpt_size },
 	};
 
 	for (size_t i = 0; i < sizeof types / sizeof *types; i++)

@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#define CONTENT_HEAD (68 * 1024)	/* bytes */
+#define CONTENT_HEAD (68 * 1024) /* bytes */
 
 /* In bytes, at most UINT64_MAX; 0 if unknown. TYPE is libblkid's TYPE or PTTYPE. HEAD has the
  * first CONTENT_HEAD bytes of a disk with 512-byte sectors, and is not trusted. */

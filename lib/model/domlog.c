@@ -15,7 +15,8 @@ struct domlog_place domlog_place(const char *text, uint64_t size)
 {
 	if (size == 0)
 		return (struct domlog_place){ 0 };
-	return (struct domlog_place){ size, XXH3_64bits(text, (size_t)(size - domlog_from(size))) >> 1 };
+	return (struct domlog_place){ size,
+				      XXH3_64bits(text, (size_t)(size - domlog_from(size))) >> 1 };
 }
 
 /* Where WHAT occurs in the text, if it does exactly once; else NULL. */
@@ -27,7 +28,8 @@ static const char *once(const char *text, size_t len, const char *what)
 	return at && !memmem(at + n, len - (size_t)(at + n - text), what, n) ? at : NULL;
 }
 
-/* Whether AT is on a line of libvirt's own, right behind the time: "2026-12-17 10:15:00.123+0000: ". */
+/* Whether AT is on a line of libvirt's own, right behind the time: "2026-12-17 10:15:00.123+0000:
+ * ". */
 static bool is_libvirts(const char *text, const char *at)
 {
 	static const char form[] = "\n0000-00-00 00:00:00.000+0000: ";
@@ -52,9 +54,12 @@ bool domlog_moved_away(const struct domlog_place *since, const char *text, size_
 		return false;
 	text += before;
 	len -= before;
-	/* The line about the end is the proof, so it must be libvirt's own; evidence against a migration counts anywhere. */
+	/* The line about the end is the proof, so it must be libvirt's own; evidence against a
+	 * migration counts anywhere. */
 	begun = once(text, len, "initiating migration");
 	ended = once(text, len, "shutting down");
-	return begun && ended && begun < ended && is_libvirts(text, ended) && !memmem(text, len, "starting up", 11) &&
-	       len - (size_t)(ended - text) >= sizeof gone - 1 && memcmp(ended, gone, sizeof gone - 1) == 0;
+	return begun && ended && begun < ended && is_libvirts(text, ended) &&
+	       !memmem(text, len, "starting up", 11) &&
+	       len - (size_t)(ended - text) >= sizeof gone - 1 &&
+	       memcmp(ended, gone, sizeof gone - 1) == 0;
 }

@@ -22,7 +22,7 @@ static const struct row states[] = {
 	[0] = { "nostate", VIRT_UNKNOWN },
 	[1] = { "running", VIRT_RUNNING },
 	[2] = { "blocked", VIRT_RUNNING },
-	[STATE_PAUSED] = { "paused", VIRT_UNKNOWN },	/* for a reason that is not listed below */
+	[STATE_PAUSED] = { "paused", VIRT_UNKNOWN }, /* for a reason that is not listed below */
 	[4] = { "shutdown", VIRT_SHUTTING_DOWN },
 	[5] = { "shutoff", VIRT_OFF },
 	[6] = { "crashed", VIRT_CRASHED },
@@ -83,12 +83,9 @@ static const struct row jobs[] = {
 /* QEMU's RunState. libvirt shows a KVM internal error only as "paused (unknown)", and so it does
  * with any event that it has missed. */
 static const struct row qemu_states[] = {
-	{ "running", VIRT_RUNNING },
-	{ "paused", VIRT_PAUSED_USER },
-	{ "suspended", VIRT_PMSUSPENDED },
-	{ "internal-error", VIRT_CRASHED },
-	{ "guest-panicked", VIRT_CRASHED },
-	{ "io-error", VIRT_PAUSED_IOERROR },
+	{ "running", VIRT_RUNNING },	    { "paused", VIRT_PAUSED_USER },
+	{ "suspended", VIRT_PMSUSPENDED },  { "internal-error", VIRT_CRASHED },
+	{ "guest-panicked", VIRT_CRASHED }, { "io-error", VIRT_PAUSED_IOERROR },
 	{ "watchdog", VIRT_PAUSED_BROKEN },
 };
 

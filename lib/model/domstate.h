@@ -10,23 +10,23 @@
 #include <stdbool.h>
 
 enum virt_run {
-	VIRT_OFF,		/* shut off; also "no such domain" */
+	VIRT_OFF, /* shut off; also "no such domain" */
 	VIRT_RUNNING,
-	VIRT_PAUSED_USER,	/* also migrated or restored paused; its mark tells which */
-	VIRT_PAUSED_MOVING,	/* QEMU is starting, memory is arriving, or it is switching over */
-	VIRT_PAUSED_JOB,	/* for a save, dump or snapshot; libvirt resumes it */
+	VIRT_PAUSED_USER, /* also migrated or restored paused; its mark tells which */
+	VIRT_PAUSED_MOVING, /* QEMU is starting, memory is arriving, or it is switching over */
+	VIRT_PAUSED_JOB, /* for a save, dump or snapshot; libvirt resumes it */
 	VIRT_PAUSED_IOERROR,
-	VIRT_PAUSED_BROKEN,	/* by its watchdog, or post-copy has failed */
-	VIRT_PMSUSPENDED,	/* suspended to RAM by its operating system */
-	VIRT_SHUTTING_DOWN,	/* also for a moment during a reboot */
+	VIRT_PAUSED_BROKEN, /* by its watchdog, or post-copy has failed */
+	VIRT_PMSUSPENDED, /* suspended to RAM by its operating system */
+	VIRT_SHUTTING_DOWN, /* also for a moment during a reboot */
 	VIRT_CRASHED,
-	VIRT_UNKNOWN,		/* unknown to libvirt or to this table; never a failure */
+	VIRT_UNKNOWN, /* unknown to libvirt or to this table; never a failure */
 };
 
 /* libvirt's asynchronous jobs. Block jobs are not among them, and never pause a guest. */
 enum virt_job {
 	VIRT_JOB_NONE,
-	VIRT_JOB_START,		/* also a restore, and reverting to a snapshot */
+	VIRT_JOB_START, /* also a restore, and reverting to a snapshot */
 	VIRT_JOB_MIGRATION_IN,
 	VIRT_JOB_MIGRATION_OUT,
 	VIRT_JOB_SAVE,
@@ -52,7 +52,7 @@ const char *virt_run_name(enum virt_run run);
 
 /* From the attribute async of a status file's <job>; "" is VIRT_JOB_NONE. */
 enum virt_job virt_job_from_status(const char *word);
-const char *virt_job_name(enum virt_job job);	/* static */
+const char *virt_job_name(enum virt_job job); /* static */
 /* Does a job of this virDomainJobType still run? True for an unknown type. */
 bool virt_job_type_active(int type);
 

@@ -24,8 +24,10 @@ static bool is_moved_away(const xmlNode *root)
 	const xmlNode *job = xml_child(root, "job");
 	char async[24], phase[24];
 
-	return job && xml_attr(job, "async", async, sizeof async, NULL) == 0 && strcmp(async, "migration out") == 0 &&
-	       xml_attr(job, "phase", phase, sizeof phase, NULL) == 0 && strcmp(phase, "confirm3") == 0;
+	return job && xml_attr(job, "async", async, sizeof async, NULL) == 0 &&
+	       strcmp(async, "migration out") == 0 &&
+	       xml_attr(job, "phase", phase, sizeof phase, NULL) == 0 &&
+	       strcmp(phase, "confirm3") == 0;
 }
 
 static enum virt_job job_of(const xmlNode *root)
@@ -106,7 +108,8 @@ static void read_disk(const xmlNode *disk, struct domstatus *s)
 		s->off_drbd[s->noff_drbd++] = d;
 }
 
-int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status, struct ferry_error *e)
+int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
+		    struct ferry_error *e)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *root, *domain;

@@ -14,8 +14,8 @@
 static int read_source(const xmlNode *disk, struct domxml_disk *d, struct ferry_error *e)
 {
 	static const char *const attrs[][2] = {
-		{ "file", "file" }, { "block", "dev" }, { "network", "name" },
-		{ "volume", "volume" }, { "dir", "dir" }, { "vhostvdpa", "dev" },
+		{ "file", "file" },	{ "block", "dev" }, { "network", "name" },
+		{ "volume", "volume" }, { "dir", "dir" },   { "vhostvdpa", "dev" },
 	};
 
 	if (d->type[0] == '\0')
@@ -40,7 +40,8 @@ static bool has_backing(const xmlNode *disk)
 static int read_target(const xmlNode *target, struct domxml_disk *d, struct ferry_error *e)
 {
 	static const char *const buses[][2] = {
-		{ "hd", "ide" }, { "vd", "virtio" }, { "sd", "scsi" }, { "fd", "fdc" }, { "xvd", "xen" },
+		{ "hd", "ide" }, { "vd", "virtio" }, { "sd", "scsi" },
+		{ "fd", "fdc" }, { "xvd", "xen" },
 	};
 	int r = xml_prop(target, "dev", d->target, sizeof d->target, e);
 
@@ -61,11 +62,14 @@ static void read_flags(const xmlNode *n, struct domxml_disk *d)
 	d->shareable = xml_child(n, "shareable");
 	d->transient = xml_child(n, "transient");
 	d->mirror = xml_child(n, "mirror");
-	d->encrypted = xml_child(n, "encryption") || xml_child(xml_child(n, "source"), "encryption");
+	d->encrypted = xml_child(n, "encryption") || xml_child(xml_child(n, "source"), "encryptio"
+										       "n");
 	d->backing = has_backing(n);
 	d->geometry = geometry && xmlHasProp(geometry, (const xmlChar *)"cyls") &&
-		      xmlHasProp(geometry, (const xmlChar *)"heads") && xmlHasProp(geometry, (const xmlChar *)"secs");
-	d->optional = xml_prop(xml_child(n, "source"), "startupPolicy", policy, sizeof policy, NULL) == 0 &&
+		      xmlHasProp(geometry, (const xmlChar *)"heads") &&
+		      xmlHasProp(geometry, (const xmlChar *)"secs");
+	d->optional = xml_prop(xml_child(n, "source"), "startupPolicy", policy, sizeof policy,
+			       NULL) == 0 &&
 		      strcmp(policy, "optional") == 0;
 }
 
@@ -78,7 +82,7 @@ static int read_disk(const xmlNode *n, struct domxml_disk *d, struct ferry_error
 	memset(d, 0, sizeof *d);
 	r = xml_prop(n, "device", d->device, sizeof d->device, e);
 	if (r == 0 && d->device[0] == '\0')
-		strcpy(d->device, "disk");	/* formatdomain's default */
+		strcpy(d->device, "disk"); /* formatdomain's default */
 	if (r == 0)
 		r = xml_prop(n, "type", d->type, sizeof d->type, e);
 	if (r == 0)
@@ -112,8 +116,9 @@ static int read_devices(const xmlNode *domain, struct domxml *dom, struct ferry_
 		int r;
 
 		if (dom->ndisks >= DOMXML_MAX_DISKS)
-			return error_set(e, OCF_ERR_INSTALLED, EINVAL, "domain %s has more than %d disks",
-					 dom->name, DOMXML_MAX_DISKS);
+			return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+					 "domain %s has more than %d disks", dom->name,
+					 DOMXML_MAX_DISKS);
 		r = read_disk(n, &dom->disks[dom->ndisks], e);
 		if (r < 0)
 			return r;
@@ -148,7 +153,8 @@ static const xmlNode *smbios_uuid(const xmlNode *domain)
 		const xmlNode *n = xml_child(xml_child(s, "system"), "entry");
 
 		for (; n; n = xml_next(n, "entry"))
-			if (xml_prop(n, "name", name, sizeof name, NULL) == 0 && !strcmp(name, "uuid"))
+			if (xml_prop(n, "name", name, sizeof name, NULL) == 0 && !strcmp(name, "uui"
+											       "d"))
 				return n;
 	}
 	return NULL;
@@ -164,7 +170,8 @@ static int read_uuid(const xmlNode *domain, struct domxml *dom, struct ferry_err
 	if (r < 0 || text[0] == '\0' || canonical_uuid(text, dom->uuid))
 		return r;
 	return error_set(e, OCF_ERR_INSTALLED, EINVAL,
-			 "domain %s: <uuid>%s</uuid> is not 32 hexadecimal digits; make one with uuidgen",
+			 "domain %s: <uuid>%s</uuid> is not 32 hexadecimal digits; make one with "
+			 "uuidgen",
 			 dom->name, text);
 }
 
@@ -179,11 +186,14 @@ static int read_domain(const xmlNode *domain, struct domxml *dom, struct ferry_e
 	if (r == 0)
 		r = xml_prop(domain, "type", dom->domain_type, sizeof dom->domain_type, e);
 	if (r == 0)
-		r = xml_string(xml_child(domain, "on_crash"), dom->on_crash, sizeof dom->on_crash, e);
+		r = xml_string(xml_child(domain, "on_crash"), dom->on_crash, sizeof dom->on_crash,
+			       e);
 	if (r == 0)
-		r = xml_prop(xml_child(xml_child(domain, "os"), "type"), "machine", dom->machine, sizeof dom->machine, e);
+		r = xml_prop(xml_child(xml_child(domain, "os"), "type"), "machine", dom->machine,
+			     sizeof dom->machine, e);
 	if (r == 0)
-		r = xml_prop(xml_child(domain, "cpu"), "mode", dom->cpu_mode, sizeof dom->cpu_mode, e);
+		r = xml_prop(xml_child(domain, "cpu"), "mode", dom->cpu_mode, sizeof dom->cpu_mode,
+			     e);
 	if (r == 0)
 		r = domxml_read_host(domain, &dom->host, e);
 	if (r == 0)
@@ -215,7 +225,8 @@ int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_
 	int r = xml_read_doc(xml, len, DOMXML_MAX, "the domain's XML", ret_doc, e);
 
 	if (r == 0 && !xml_is(xmlDocGetRootElement(*ret_doc), "domain"))
-		r = error_set(e, OCF_ERR_INSTALLED, EINVAL, "the domain's XML begins with <%s>, not <domain>",
+		r = error_set(e, OCF_ERR_INSTALLED, EINVAL,
+			      "the domain's XML begins with <%s>, not <domain>",
 			      (const char *)xmlDocGetRootElement(*ret_doc)->name);
 	if (r < 0)
 		return r;
@@ -241,7 +252,8 @@ int domxml_parse(const char *xml, size_t len, struct domxml *ret_dom, struct fer
 int domxml_new(const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *e)
 {
 	struct domxml *d = malloc(sizeof *d);
-	int r = d ? domxml_parse(xml, len, d, e) : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a domain's XML");
+	int r = d ? domxml_parse(xml, len, d, e)
+		  : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a domain's XML");
 
 	if (r < 0) {
 		free(d);

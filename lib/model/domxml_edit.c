@@ -13,7 +13,8 @@ static void drop(xmlNode *domain, const char *uri)
 	for (xmlNode *md = xml_child(domain, "metadata"); md; md = xml_next(md, "metadata")) {
 		for (xmlNode *n = md->children, *next; n; n = next) {
 			next = n->next;
-			if (n->type != XML_ELEMENT_NODE || !n->ns || strcmp((const char *)n->ns->href, uri) != 0)
+			if (n->type != XML_ELEMENT_NODE || !n->ns ||
+			    strcmp((const char *)n->ns->href, uri) != 0)
 				continue;
 			xmlUnlinkNode(n);
 			xmlFreeNode(n);
@@ -21,7 +22,8 @@ static void drop(xmlNode *domain, const char *uri)
 	}
 }
 
-/* Takes ownership of NODE. The element itself declares its namespace, as libvirt requires in metadata. */
+/* Takes ownership of NODE. The element itself declares its namespace, as libvirt requires in
+ * metadata. */
 static bool put(xmlNode *domain, xmlNode *node, const char *key, const char *uri)
 {
 	xmlNode *metadata = xml_child(domain, "metadata");
@@ -45,7 +47,8 @@ static int no_memory(struct ferry_error *e)
 	return error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 }
 
-int domxml_with_mark(const char *xml, size_t len, const struct mark *m, char **ret_xml, struct ferry_error *e)
+int domxml_with_mark(const char *xml, size_t len, const struct mark *m, char **ret_xml,
+		     struct ferry_error *e)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	xmlNode *domain;
@@ -54,17 +57,19 @@ int domxml_with_mark(const char *xml, size_t len, const struct mark *m, char **r
 	if (r < 0)
 		return r;
 	if (m->state != MARK_NONE && !mark_valid(m))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a mark that contradicts itself is not written");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "a mark that contradicts itself is not written");
 	domain = xmlDocGetRootElement(doc);
 	drop(domain, MARK_URI);
-	if (m->state == MARK_RESERVED)	/* it has no memory in which anything could be frozen */
+	if (m->state == MARK_RESERVED) /* it has no memory in which anything could be frozen */
 		drop(domain, FROZEN_URI);
 	if (m->state != MARK_NONE && !put(domain, mark_to_node(m), MARK_KEY, MARK_URI))
 		return no_memory(e);
 	return xml_print(doc, ret_xml, e);
 }
 
-int domxml_with_origin(const char *xml, size_t len, const struct origin *o, char **ret_xml, struct ferry_error *e)
+int domxml_with_origin(const char *xml, size_t len, const struct origin *o, char **ret_xml,
+		       struct ferry_error *e)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	xmlNode *domain;

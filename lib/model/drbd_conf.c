@@ -8,7 +8,7 @@
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
 
-#define CONF_MAX (8 * 1024 * 1024)	/* a node with hundreds of resources has under one MiB */
+#define CONF_MAX (8 * 1024 * 1024) /* a node with hundreds of resources has under one MiB */
 
 static int bad_conf(struct ferry_error *e, const char *resource, const char *what)
 {
@@ -71,9 +71,9 @@ static int read_level(const xmlNode *n, struct drbd_conf *c, struct ferry_error 
 		c->protocol = (char)(value[0] & ~0x20);
 	}
 	found = false;
-	if (r == 0)	/* DRBD 8.4 has it in the disk section */
+	if (r == 0) /* DRBD 8.4 has it in the disk section */
 		r = read_option(n, "disk", "fencing", c->fencing, sizeof c->fencing, &found, e);
-	if (r == 0)	/* DRBD 9 */
+	if (r == 0) /* DRBD 9 */
 		r = read_option(n, "net", "fencing", c->fencing, sizeof c->fencing, &found, e);
 	found = false;
 	if (r == 0)
@@ -89,7 +89,8 @@ static int read_level(const xmlNode *n, struct drbd_conf *c, struct ferry_error 
 	}
 	found = false;
 	if (r == 0)
-		r = read_option(n, "handlers", "fence-peer", c->fence_peer, sizeof c->fence_peer, &found, e);
+		r = read_option(n, "handlers", "fence-peer", c->fence_peer, sizeof c->fence_peer,
+				&found, e);
 	if (is_crm_unfence(n, "after-resync-target") || is_crm_unfence(n, "unfence-peer"))
 		c->crm_unfence = true;
 	return r;
@@ -104,7 +105,9 @@ static int read_connections(const xmlNode *res, struct drbd_conf *c, struct ferr
 	struct drbd_conf sum = *c;
 	unsigned int n = 0;
 
-	for (const xmlNode *conn = xml_child(res, "connection"); conn; conn = xml_next(conn, "connection")) {
+	for (const xmlNode *conn = xml_child(res, "connection"); conn; conn = xml_next(conn, "conne"
+											     "ctio"
+											     "n")) {
 		struct drbd_conf one = *c;
 		int r = read_level(conn, &one, e);
 
@@ -166,7 +169,8 @@ static int read_this_host(const xmlNode *host, const int *minors, struct drbd_co
 
 		for (unsigned int i = 0; r == 0 && i < c->nvolumes; i++)
 			if (c->volumes[i] == (int)number)
-				r = xml_text(xml_child(v, "disk"), c->disks[i], sizeof c->disks[i], e);
+				r = xml_text(xml_child(v, "disk"), c->disks[i], sizeof c->disks[i],
+					     e);
 		if (r < 0)
 			return r;
 	}
@@ -195,7 +199,8 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *c,
 		if (c->nhosts == 0) {
 			c->nvolumes = n;
 			memcpy(c->volumes, volumes, n * sizeof volumes[0]);
-		} else if (n != c->nvolumes || memcmp(volumes, c->volumes, n * sizeof volumes[0]) != 0) {
+		} else if (n != c->nvolumes ||
+			   memcmp(volumes, c->volumes, n * sizeof volumes[0]) != 0) {
 			return bad_conf(e, c->resource, "hosts with different volumes");
 		}
 		if (!found && (!host || strcmp(c->hosts[c->nhosts], host) == 0)) {
@@ -211,8 +216,10 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *c,
 	if (c->nvolumes == 0)
 		return bad_conf(e, c->resource, "no volume");
 	if (host && !found)
-		return error_set(e, OCF_ERR_INSTALLED, ENOENT, "DRBD resource %s has no section "
-				 "\"on %s\": use the name that uname -n prints", c->resource, host);
+		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
+				 "DRBD resource %s has no section "
+				 "\"on %s\": use the name that uname -n prints",
+				 c->resource, host);
 	return 0;
 }
 
@@ -231,7 +238,8 @@ static int find_resource(const xmlNode *root, const char *resource, const xmlNod
 		}
 	}
 	return error_set(e, OCF_ERR_INSTALLED, ENOENT,
-			 "DRBD resource %s is not in drbdadm's configuration; see /etc/drbd.d", resource);
+			 "DRBD resource %s is not in drbdadm's configuration; see /etc/drbd.d",
+			 resource);
 }
 
 int drbd_conf_parse(const char *xml, size_t len, const char *resource, const char *host,
@@ -252,7 +260,9 @@ int drbd_conf_parse(const char *xml, size_t len, const char *resource, const cha
 		return r;
 	root = xmlDocGetRootElement(doc);
 	if (!xml_is(root, "config"))
-		return bad_conf(e, resource, "no <config> (ask for all resources: for one, drbdadm leaves out the common section)");
+		return bad_conf(e, resource,
+				"no <config> (ask for all resources: for one, drbdadm leaves out "
+				"the common section)");
 	r = find_resource(root, resource, &res, e);
 	if (r == 0)
 		r = read_level(xml_child(root, "common"), &c, e);
@@ -280,35 +290,46 @@ void drbd_conf_as_up(const struct drbd_state *s, struct drbd_conf *ret_conf)
 
 void drbd_conf_findings(const struct drbd_conf *c, bool drbd9, struct findings *f)
 {
-	if (c->nhosts == 0) {	/* from drbd_conf_as_up() */
+	if (c->nhosts == 0) { /* from drbd_conf_as_up() */
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has no valid configuration; see /etc/drbd.d", c->resource);
+			  "DRBD resource %s has no valid configuration; see /etc/drbd.d",
+			  c->resource);
 		return;
 	}
 	if (c->protocol != 'C')
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s uses protocol %c: the peer may lack the last writes; set \"protocol C;\" in net",
+			  "DRBD resource %s uses protocol %c: the peer may lack the last writes; "
+			  "set \"protocol C;\" in net",
 			  c->resource, c->protocol);
 	if (strcmp(c->fencing, "resource-and-stonith") != 0)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has fencing %s: a stale replica could be promoted; set \"fencing resource-and-stonith;\" in %s",
+			  "DRBD resource %s has fencing %s: a stale replica could be promoted; set "
+			  "\"fencing resource-and-stonith;\" in %s",
 			  c->resource, c->fencing, drbd9 ? "net" : "disk");
 	if (c->fence_peer[0] == '\0')
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has no fence-peer handler: fencing would freeze its I/O for ever; set \"fence-peer\" in handlers as doc/examples/r0.res has it",
+			  "DRBD resource %s has no fence-peer handler: fencing would freeze its "
+			  "I/O for ever; set \"fence-peer\" in handlers as doc/examples/r0.res has "
+			  "it",
 			  c->resource);
-	/* On a node that is cut off Pacemaker records its peers as "expected down", and crm-fence-peer.sh trusts that. */
-	if (!drbd9 && strstr(c->fence_peer, "crm-fence-peer.sh") && !strstr(c->fence_peer, "crm_node"))
+	/* On a node that is cut off Pacemaker records its peers as "expected down", and
+	 * crm-fence-peer.sh trusts that. */
+	if (!drbd9 && strstr(c->fence_peer, "crm-fence-peer.sh") &&
+	    !strstr(c->fence_peer, "crm_node"))
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has a fence-peer handler that does not ask for quorum: a Primary that is cut off would write on; set \"fence-peer\" in handlers as doc/examples/r0.res has it",
+			  "DRBD resource %s has a fence-peer handler that does not ask for quorum: "
+			  "a Primary that is cut off would write on; set \"fence-peer\" in "
+			  "handlers as doc/examples/r0.res has it",
 			  c->resource);
 	if (c->allow_two_primaries)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has allow-two-primaries yes: Ferry moves guests with one Primary; remove it from net",
+			  "DRBD resource %s has allow-two-primaries yes: Ferry moves guests with "
+			  "one Primary; remove it from net",
 			  c->resource);
 	if (drbd9 && c->auto_promote)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has auto-promote %s: opening the device would promote it; set \"auto-promote no;\" in options",
+			  "DRBD resource %s has auto-promote %s: opening the device would promote "
+			  "it; set \"auto-promote no;\" in options",
 			  c->resource, c->auto_promote_set ? "yes" : "unset (yes)");
 	if (c->volumes[0] != 0)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
@@ -328,10 +349,14 @@ void drbd_conf_handler_findings(const struct drbd_conf *c, struct findings *f)
 {
 	if (strstr(c->fence_peer, "crm-fence-peer"))
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s: crm-fence-peer can resume I/O before fencing, which loses "
-			  "writes on two nodes; use the handlers of ferry-fence(8)", c->resource);
+			  "DRBD resource %s: crm-fence-peer can resume I/O before fencing, which "
+			  "loses "
+			  "writes on two nodes; use the handlers of ferry-fence(8)",
+			  c->resource);
 	else if (c->crm_unfence)
 		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s: crm-unfence-peer can remove a ban that is still needed; "
-			  "use only the handlers of ferry-fence(8)", c->resource);
+			  "DRBD resource %s: crm-unfence-peer can remove a ban that is still "
+			  "needed; "
+			  "use only the handlers of ferry-fence(8)",
+			  c->resource);
 }

@@ -23,7 +23,8 @@ struct line {
 
 static int bad_line(struct ferry_error *e, const char *what, const char *value)
 {
-	return error_set(e, OCF_ERR_GENERIC, EINVAL, "DRBD's event line has %s \"%.60s\"", what, value);
+	return error_set(e, OCF_ERR_GENERIC, EINVAL, "DRBD's event line has %s \"%.60s\"", what,
+			 value);
 }
 
 static bool read_number(const char *s, int64_t max, int64_t *ret)
@@ -94,7 +95,7 @@ static int split_line(char *buf, struct line *l, struct ferry_error *e)
 		int r;
 
 		if (!colon)
-			continue;	/* no key that we need looks like this */
+			continue; /* no key that we need looks like this */
 		*colon = '\0';
 		r = take_pair(l, word, colon + 1, e);
 		if (r < 0)
@@ -131,7 +132,8 @@ static struct drbd_peer_volume *find_peer_volume(struct drbd_peer *p, int volume
 #define remove_at(array, n, i) \
 	(memmove(&(array)[i], &(array)[(i) + 1], (*(n) - (i) - 1) * sizeof *(array)), --*(n))
 
-static int feed_resource(struct drbd_state *s, const struct line *l, bool gone, struct ferry_error *e)
+static int feed_resource(struct drbd_state *s, const struct line *l, bool gone,
+			 struct ferry_error *e)
 {
 	enum drbd_role role = s->role;
 
@@ -204,12 +206,13 @@ static int want_peer(struct drbd_state *s, const struct line *l, struct drbd_pee
 		p->node_id = (int)l->node_id;
 	}
 	if (l->conn_name)
-		strcpy(p->name, l->conn_name);	/* its length was checked */
+		strcpy(p->name, l->conn_name); /* its length was checked */
 	*ret = p;
 	return 0;
 }
 
-static int feed_connection(struct drbd_state *s, const struct line *l, bool gone, struct ferry_error *e)
+static int feed_connection(struct drbd_state *s, const struct line *l, bool gone,
+			   struct ferry_error *e)
 {
 	struct drbd_peer *p = find_peer(s, (int)l->node_id);
 	enum drbd_role role = p ? p->role : DRBD_ROLE_UNKNOWN;
@@ -235,10 +238,12 @@ static int feed_connection(struct drbd_state *s, const struct line *l, bool gone
 	return 0;
 }
 
-static int feed_peer_device(struct drbd_state *s, const struct line *l, bool gone, struct ferry_error *e)
+static int feed_peer_device(struct drbd_state *s, const struct line *l, bool gone,
+			    struct ferry_error *e)
 {
 	struct drbd_peer *p = find_peer(s, (int)l->node_id);
-	struct drbd_peer_volume *v = p && l->volume >= 0 ? find_peer_volume(p, (int)l->volume) : NULL;
+	struct drbd_peer_volume *v =
+		p && l->volume >= 0 ? find_peer_volume(p, (int)l->volume) : NULL;
 	enum drbd_disk disk = v ? v->disk : DRBD_DISK_UNKNOWN;
 	int r;
 
@@ -274,7 +279,8 @@ static int feed_rename(struct drbd_state *s, const struct line *l, struct ferry_
 {
 	if (strcmp(l->name, s->resource) == 0)
 		return feed_resource(s, l, true, e);
-	/* Another resource now has our name, and its state is unknown: the caller must restart the event stream. */
+	/* Another resource now has our name, and its state is unknown: the caller must restart the
+	 * event stream. */
 	if (l->new_name && strcmp(l->new_name, s->resource) == 0)
 		return bad_line(e, "another resource renamed to", l->new_name);
 	return 0;
@@ -288,7 +294,8 @@ int drbd_state_feed(struct drbd_state *s, const char *line, size_t len, struct f
 	int r;
 
 	if (len >= sizeof buf || memchr(line, '\0', len))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "DRBD's event line is too long or not text");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "DRBD's event line is too long or not text");
 	memcpy(buf, line, len);
 	buf[len] = '\0';
 	r = split_line(buf, &l, e);
@@ -319,6 +326,6 @@ int drbd_state_feed(struct drbd_state *s, const char *line, size_t len, struct f
 		return bad_line(e, "no peer-node-id in", l.object);
 	if (l.conn_name && strlen(l.conn_name) >= NAME_SIZE)
 		return bad_line(e, "too long a connection name", l.conn_name);
-	return strcmp(l.object, "connection") == 0 ? feed_connection(s, &l, gone, e) :
-						     feed_peer_device(s, &l, gone, e);
+	return strcmp(l.object, "connection") == 0 ? feed_connection(s, &l, gone, e)
+						   : feed_peer_device(s, &l, gone, e);
 }

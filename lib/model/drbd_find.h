@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `drbdsetup events2 --now` of all resources: finds the resource that a device belongs to. Source and texts as in drbd_events.h. */
+/* `drbdsetup events2 --now` of all resources: finds the resource that a device belongs to. Source
+ * and texts as in drbd_events.h. */
 #ifndef FERRY_DRBD_FIND_H
 #define FERRY_DRBD_FIND_H
 
@@ -9,9 +10,9 @@
 int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t size);
 
 enum drbd_attempt {
-	DRBD_ATTEMPT_UNKNOWN,		/* the log no longer has it */
-	DRBD_ATTEMPT_NO_ADDRESS,	/* given up, because the local address was missing */
-	DRBD_ATTEMPT_OTHER,		/* anything else, such as a split brain or a disconnect */
+	DRBD_ATTEMPT_UNKNOWN, /* the log no longer has it */
+	DRBD_ATTEMPT_NO_ADDRESS, /* given up, because the local address was missing */
+	DRBD_ATTEMPT_OTHER, /* anything else, such as a split brain or a disconnect */
 };
 
 /* What became of the last "connect" of RESOURCE, by the kernel's LOG; DRBD 8.4 tells that nowhere

@@ -108,7 +108,7 @@ bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 		if (drbd_span_is(token, "template-file"))
 			s.template = peek_value(*rest);
 	}
-	if (s.template.begin && s.template.end > s.text.end)	/* it lacks its value */
+	if (s.template.begin && s.template.end > s.text.end) /* it lacks its value */
 		s.template = (struct drbd_span){ NULL, NULL };
 	rest->begin = token.begin;
 	*ret_section = s;

@@ -15,7 +15,7 @@ struct drbd_span {
 };
 
 enum drbd_section_kind {
-	DRBD_SECTION_UNKNOWN,	/* what precedes a file's first statement */
+	DRBD_SECTION_UNKNOWN, /* what precedes a file's first statement */
 	DRBD_SECTION_SKIP,
 	DRBD_SECTION_INCLUDE,
 	DRBD_SECTION_GLOBAL,
@@ -26,9 +26,9 @@ enum drbd_section_kind {
 struct drbd_section {
 	enum drbd_section_kind kind;
 	struct drbd_span text;
-	struct drbd_span name;		/* of a resource, or an include's pattern; without quotes */
-	struct drbd_span template;	/* the value of template-file, without quotes; or NULLs */
-	const char *body;		/* after the opening brace; NULL if there is none */
+	struct drbd_span name; /* of a resource, or an include's pattern; without quotes */
+	struct drbd_span template; /* the value of template-file, without quotes; or NULLs */
+	const char *body; /* after the opening brace; NULL if there is none */
 };
 
 /*

@@ -15,16 +15,11 @@ static const char *const role_names[] = {
 };
 
 static const char *const disk_names[] = {
-	[DRBD_DISKLESS] = "Diskless",
-	[DRBD_ATTACHING] = "Attaching",
-	[DRBD_DETACHING] = "Detaching",
-	[DRBD_FAILED] = "Failed",
-	[DRBD_NEGOTIATING] = "Negotiating",
-	[DRBD_INCONSISTENT] = "Inconsistent",
-	[DRBD_OUTDATED] = "Outdated",
-	[DRBD_DISK_UNKNOWN] = "DUnknown",
-	[DRBD_CONSISTENT] = "Consistent",
-	[DRBD_UPTODATE] = "UpToDate",
+	[DRBD_DISKLESS] = "Diskless",	    [DRBD_ATTACHING] = "Attaching",
+	[DRBD_DETACHING] = "Detaching",	    [DRBD_FAILED] = "Failed",
+	[DRBD_NEGOTIATING] = "Negotiating", [DRBD_INCONSISTENT] = "Inconsistent",
+	[DRBD_OUTDATED] = "Outdated",	    [DRBD_DISK_UNKNOWN] = "DUnknown",
+	[DRBD_CONSISTENT] = "Consistent",   [DRBD_UPTODATE] = "UpToDate",
 };
 
 const char *drbd_role_name(enum drbd_role r)
@@ -83,7 +78,8 @@ bool drbd_any_peer_primary(const struct drbd_state *s)
 
 bool drbd_resync_to_here(const struct drbd_state *s)
 {
-	static const char *const words[] = { "StartingSyncT", "WFSyncUUID", "WFBitMapT", "SyncTarget" };
+	static const char *const words[] = { "StartingSyncT", "WFSyncUUID", "WFBitMapT",
+					     "SyncTarget" };
 
 	for (unsigned int i = 0; i < s->npeers; i++)
 		for (unsigned int v = 0; v < s->peers[i].nvolumes; v++)
@@ -101,7 +97,8 @@ static const struct drbd_peer_volume *peer_volume(const struct drbd_peer *p, int
 	return NULL;
 }
 
-/* Whether the peer is diskless on purpose for all volumes: a tie-breaker, which keeps no replica. */
+/* Whether the peer is diskless on purpose for all volumes: a tie-breaker, which keeps no replica.
+ */
 static bool peer_is_client(const struct drbd_state *s, const struct drbd_peer *p)
 {
 	for (unsigned int i = 0; i < s->nvolumes; i++) {
@@ -162,7 +159,8 @@ static void peer_faults(const struct drbd_state *s, const struct drbd_peer *p, s
 	}
 }
 
-/* Whether volume V was just created, on this node and all peers, and nobody has chosen yet whose data counts: DRBD waits for that for ever. */
+/* Whether volume V was just created, on this node and all peers, and nobody has chosen yet whose
+ * data counts: DRBD waits for that for ever. */
 static bool is_new(const struct drbd_state *s, const struct drbd_volume *v)
 {
 	unsigned int same = 0;
@@ -170,7 +168,8 @@ static bool is_new(const struct drbd_state *s, const struct drbd_volume *v)
 	for (unsigned int i = 0; v->disk == DRBD_INCONSISTENT && i < s->npeers; i++) {
 		const struct drbd_peer_volume *p = peer_volume(&s->peers[i], v->volume);
 
-		if (!s->peers[i].connected || !p || p->disk != DRBD_INCONSISTENT || strcmp(p->replication, "Established") != 0)
+		if (!s->peers[i].connected || !p || p->disk != DRBD_INCONSISTENT ||
+		    strcmp(p->replication, "Established") != 0)
 			return false;
 		same++;
 	}
@@ -193,9 +192,13 @@ static void all_faults(const struct drbd_state *s, bool want_own_disk, struct fa
 		enum drbd_disk disk = s->volumes[i].disk;
 
 		if (is_new(s, &s->volumes[i]))
-			fault(f, "volume %d is new, and it was never said whose disk counts: see man ferry-drbd, A NEW RESOURCE", s->volumes[i].volume);
+			fault(f,
+			      "volume %d is new, and it was never said whose disk counts: see man "
+			      "ferry-drbd, A NEW RESOURCE",
+			      s->volumes[i].volume);
 		else if (disk != DRBD_UPTODATE && (want_own_disk || disk != DRBD_DISKLESS))
-			fault(f, "volume %d here is %s", s->volumes[i].volume, drbd_disk_name(disk));
+			fault(f, "volume %d here is %s", s->volumes[i].volume,
+			      drbd_disk_name(disk));
 	}
 	for (unsigned int i = 0; i < s->npeers; i++) {
 		if (peer_is_client(s, &s->peers[i]))
@@ -240,7 +243,7 @@ bool drbd_standalone(const struct drbd_state *s)
 	for (unsigned int i = 0; i < s->npeers; i++)
 		if (strcmp(s->peers[i].connection, "StandAlone") == 0)
 			return true;
-	return s->exists && s->npeers == 0;	/* 8.4 announces it as "destroy connection" */
+	return s->exists && s->npeers == 0; /* 8.4 announces it as "destroy connection" */
 }
 
 const char *drbd_degradation(const struct drbd_state *s)

@@ -11,15 +11,15 @@
 /*
  * Why the less obvious cells are as they are:
  *
- * - ALLOWED in ONE_BUSY stays: the promotion may be the next action of the transition. OPEN there is cleared: the
- *   second Primary has come and gone, and another one would be announced again.
- * - APART changes nothing: DRBD connects only two nodes that both say yes or both say no, and otherwise leaves them
- *   StandAlone. The peer is alive and keeps its yes as well. The permission is cleared when they are connected again,
- * or when the peer's disk or its node is stopped.
+ * - ALLOWED in ONE_BUSY stays: the promotion may be the next action of the transition. OPEN there
+ * is cleared: the second Primary has come and gone, and another one would be announced again.
+ * - APART changes nothing: DRBD connects only two nodes that both say yes or both say no, and
+ * otherwise leaves them StandAlone. The peer is alive and keeps its yes as well. The permission is
+ * cleared when they are connected again, or when the peer's disk or its node is stopped.
  * - ALONE and ENDED clear: a node that comes back starts with no.
- * - While there are two Primaries the permission is never cleared, because the kernel refuses that. When the cluster
- * is idle they are reported, but only at the second look: at the first one, the Primary that the guest has left has
- * only just lost its score.
+ * - While there are two Primaries the permission is never cleared, because the kernel refuses that.
+ * When the cluster is idle they are reported, but only at the second look: at the first one, the
+ * Primary that the guest has left has only just lost its score.
  */
 static const struct dual_step steps[DUAL_STATES][DUAL_EVENTS] = {
 	[DUAL_CLOSED] = {
@@ -96,13 +96,15 @@ int dual_window_parse(const char *text, struct dual_window *ret_w, struct ferry_
 	int64_t since;
 	char end;
 
-	if (sscanf(text, "%15s %" SCNd64 "%c", word, &since, &end) == 3 && end == '\n' && since >= 0)
+	if (sscanf(text, "%15s %" SCNd64 "%c", word, &since, &end) == 3 && end == '\n' &&
+	    since >= 0)
 		for (enum dual_state s = DUAL_ALLOWED; s < DUAL_STATES; s++)
 			if (strcmp(word, names[s]) == 0) {
 				*ret_w = (struct dual_window){ s, since };
 				return 0;
 			}
-	return error_set(e, OCF_ERR_GENERIC, EINVAL, "\"%.40s\" is no record of two allowed Primaries", text);
+	return error_set(e, OCF_ERR_GENERIC, EINVAL,
+			 "\"%.40s\" is no record of two allowed Primaries", text);
 }
 
 bool dual_allowed_in(const char *text)

@@ -7,54 +7,59 @@
 
 /* The first row that matches decides. A column that is left out matches anything. */
 static const struct row {
-	unsigned int local, node, role, ban;	/* any of these */
-	unsigned int with, without;		/* all, and none, of these flags */
+	unsigned int local, node, role, ban; /* any of these */
+	unsigned int with, without; /* all, and none, of these flags */
 	struct fence_decision then;
 } table[] = {
 	/* The loser of two Primaries cannot be demoted while a process is blocked on its device. */
-	{ .role = FENCE_ROLE_PROMOTED, .ban = FENCE_BAN_SELF,
+	{ .role = FENCE_ROLE_PROMOTED,
+	  .ban = FENCE_BAN_SELF,
 	  .with = FENCE_PEER_ANSWERS | FENCE_BLOCKS_USER,
 	  .then = { FENCE_DETACH, "the other Primary has banned this node" } },
-	{ .local = FENCE_NO_DATA,
-	  .then = { FENCE_REFUSE, "the local disk is not up to date" } },
+	{ .local = FENCE_NO_DATA, .then = { FENCE_REFUSE, "the local disk is not up to date" } },
 	{ .ban = FENCE_BAN_SELF,
 	  .then = { FENCE_REFUSE, "this node is banned: another has newer data" } },
-	{ .with = FENCE_NO_QUORUM,
-	  .then = { FENCE_WAIT, "this partition has no quorum" } },
-	{ .node = FENCE_NODE_JOINING,
-	  .then = { FENCE_WAIT, "the peer is joining the cluster" } },
+	{ .with = FENCE_NO_QUORUM, .then = { FENCE_WAIT, "this partition has no quorum" } },
+	{ .node = FENCE_NODE_JOINING, .then = { FENCE_WAIT, "the peer is joining the cluster" } },
 
 	/* A node that was down has an old CIB: that it contains no ban proves nothing. */
-	{ .local = FENCE_CONSISTENT, .node = FENCE_NODE_DOWN | FENCE_NODE_LOST,
+	{ .local = FENCE_CONSISTENT,
+	  .node = FENCE_NODE_DOWN | FENCE_NODE_LOST,
 	  .then = { FENCE_REFUSE, "the peer is absent and may have newer data" } },
-	{ .local = FENCE_CONSISTENT, .with = FENCE_PEER_UPTODATE,
+	{ .local = FENCE_CONSISTENT,
+	  .with = FENCE_PEER_UPTODATE,
 	  .then = { FENCE_REFUSE, "the peer's disk is UpToDate, this one only Consistent" } },
 
-	{ .node = FENCE_NODE_DOWN, .ban = FENCE_BAN_PEER,
-	  .then = { FENCE_RELEASE, "the peer is fenced or shut down, and banned" } },
 	{ .node = FENCE_NODE_DOWN,
-	  .then = { FENCE_WRITE_BAN, "the peer is fenced or shut down" } },
+	  .ban = FENCE_BAN_PEER,
+	  .then = { FENCE_RELEASE, "the peer is fenced or shut down, and banned" } },
+	{ .node = FENCE_NODE_DOWN, .then = { FENCE_WRITE_BAN, "the peer is fenced or shut down" } },
 
-	{ .node = FENCE_NODE_LOST, .with = FENCE_PENDING,
-	  .then = { FENCE_WAIT, "fencing of the peer is in progress" } },
-	{ .node = FENCE_NODE_LOST, .with = FENCE_OVERDUE,
-	  .then = { FENCE_REQUEST, "the peer is lost, and the cluster is not fencing it" } },
 	{ .node = FENCE_NODE_LOST,
-	  .then = { FENCE_WAIT, "the peer is lost, and not fenced yet" } },
+	  .with = FENCE_PENDING,
+	  .then = { FENCE_WAIT, "fencing of the peer is in progress" } },
+	{ .node = FENCE_NODE_LOST,
+	  .with = FENCE_OVERDUE,
+	  .then = { FENCE_REQUEST, "the peer is lost, and the cluster is not fencing it" } },
+	{ .node = FENCE_NODE_LOST, .then = { FENCE_WAIT, "the peer is lost, and not fenced yet" } },
 
 	/* The peer is a member, unless corosync has not noticed a partition yet. */
-	{ .without = FENCE_PEER_ANSWERS,
-	  .then = { FENCE_WAIT, "the peer does not answer" } },
-	{ .local = PROMOTION, .role = FENCE_ROLE_PROMOTED,
+	{ .without = FENCE_PEER_ANSWERS, .then = { FENCE_WAIT, "the peer does not answer" } },
+	{ .local = PROMOTION,
+	  .role = FENCE_ROLE_PROMOTED,
 	  .then = { FENCE_REFUSE, "the peer is promoted" } },
-	{ .role = FENCE_ROLE_PROMOTED, .ban = FENCE_BAN_NONE | FENCE_BAN_OTHERS,
+	{ .role = FENCE_ROLE_PROMOTED,
+	  .ban = FENCE_BAN_NONE | FENCE_BAN_OTHERS,
 	  .with = FENCE_PEER_FIRST,
 	  .then = { FENCE_WAIT, "the peer is promoted too, and has precedence" } },
 	{ .ban = FENCE_BAN_NONE | FENCE_BAN_OTHERS,
 	  .then = { FENCE_WRITE_BAN, "the peer is a cluster member" } },
-	{ .local = FENCE_PRIMARY, .role = FENCE_ROLE_PROMOTING,
+	{ .local = FENCE_PRIMARY,
+	  .role = FENCE_ROLE_PROMOTING,
 	  .then = { FENCE_WAIT, "a promotion of the peer is in progress" } },
-	{ .node = FENCE_NODE_MEMBER, .ban = FENCE_BAN_PEER, .with = FENCE_PEER_HAS_BAN,
+	{ .node = FENCE_NODE_MEMBER,
+	  .ban = FENCE_BAN_PEER,
+	  .with = FENCE_PEER_HAS_BAN,
 	  .then = { FENCE_RELEASE, "the peer has confirmed the ban" } },
 };
 

@@ -12,7 +12,7 @@
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
 
-#define SCORE_UPTODATE 1000	/* ocf:ferry:drbd and ocf:linbit:drbd stay below it otherwise */
+#define SCORE_UPTODATE 1000 /* ocf:ferry:drbd and ocf:linbit:drbd stay below it otherwise */
 
 static bool attr_is(const xmlNode *node, const char *name, const char *value)
 {
@@ -73,7 +73,7 @@ int fence_cib_resource(const xmlNode *cib, const char *drbd_resource, struct fen
 	snprintf(ret->ban_id, sizeof ret->ban_id, "drbd-fence-by-handler-%s-%s", drbd_resource,
 		 cib_attr(clone, "id"));
 	for (char *p = ret->ban_id; (p = strchr(p, '+'));)
-		*p = '_';	/* not allowed in an XML ID */
+		*p = '_'; /* not allowed in an XML ID */
 	return 0;
 }
 
@@ -182,8 +182,9 @@ void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const
 
 bool fence_cib_migrating(const xmlNode *cib, const char *node)
 {
-	return select_first(node_state(cib, node),
-			    "lrm/*/*/lrm_rsc_op[@operation='migrate_to'][@op-status='-1']") != NULL;
+	return select_first(node_state(cib, node), "lrm/*/*/"
+						   "lrm_rsc_op[@operation='migrate_to'][@op-status="
+						   "'-1']") != NULL;
 }
 
 static bool is_exempt(const xmlNode *ban, const char *node)
@@ -233,11 +234,13 @@ xmlDoc *fence_cib_new_ban(const xmlNode *cib, const struct fence_resource *rsc,
 
 	if (!out)
 		return NULL;
-	fprintf(out, "<rsc_location id='%s' rsc='%s'>"
+	fprintf(out,
+		"<rsc_location id='%s' rsc='%s'>"
 		"<rule id='%s-rule' role='%s' score='-INFINITY'>",
 		rsc->ban_id, rsc->clone, rsc->ban_id, promoted_role(cib));
 	for (unsigned int i = 0; i < n; i++)
-		fprintf(out, "<expression id='%s-expr-%u' attribute='#uname'"
+		fprintf(out,
+			"<expression id='%s-expr-%u' attribute='#uname'"
 			" operation='ne' value='%s'/>",
 			rsc->ban_id, i, exempt[i]);
 	fputs("</rule></rsc_location>", out);

@@ -17,7 +17,7 @@
 struct fence_resource {
 	char primitive[NAME_SIZE];
 	char clone[NAME_SIZE];
-	char ban_id[FENCE_ID_SIZE];	/* as DRBD's own handlers name it, to share the lock */
+	char ban_id[FENCE_ID_SIZE]; /* as DRBD's own handlers name it, to share the lock */
 };
 
 /* -ENOENT if no clone manages DRBD_RESOURCE. */

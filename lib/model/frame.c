@@ -69,7 +69,8 @@ static bool get_string(const unsigned char **in, size_t *left, char *out, size_t
 
 static int bad(const char *what, size_t len, struct ferry_error *e)
 {
-	return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent a %s of %zu bytes that is none", what, len);
+	return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+			 "the peer sent a %s of %zu bytes that is none", what, len);
 }
 
 /* ---- the head ---- */
@@ -77,11 +78,13 @@ static int bad(const char *what, size_t len, struct ferry_error *e)
 const char *frame_name(int type)
 {
 	static const char *const names[FRAME_TYPES] = {
-		[FRAME_HELLO] = "HELLO", [FRAME_WELCOME] = "WELCOME", [FRAME_REFUSED] = "REFUSED", [FRAME_CANCEL] = "CANCEL",
-		[FRAME_ALIVE] = "ALIVE", [FRAME_PUT] = "PUT", [FRAME_READY] = "READY", [FRAME_JOIN] = "JOIN", [FRAME_ASK] = "ASK",
-		[FRAME_HAVE] = "HAVE", [FRAME_DATA] = "DATA", [FRAME_ZERO] = "ZERO", [FRAME_FLUSH] = "FLUSH", [FRAME_FLUSHED] = "FLUSHED",
-		[FRAME_FINISH] = "FINISH", [FRAME_DONE] = "DONE", [FRAME_GET] = "GET", [FRAME_FILE] = "FILE", [FRAME_LIST] = "LIST",
-		[FRAME_ENTRY] = "ENTRY",
+		[FRAME_HELLO] = "HELLO",   [FRAME_WELCOME] = "WELCOME", [FRAME_REFUSED] = "REFUSED",
+		[FRAME_CANCEL] = "CANCEL", [FRAME_ALIVE] = "ALIVE",	[FRAME_PUT] = "PUT",
+		[FRAME_READY] = "READY",   [FRAME_JOIN] = "JOIN",	[FRAME_ASK] = "ASK",
+		[FRAME_HAVE] = "HAVE",	   [FRAME_DATA] = "DATA",	[FRAME_ZERO] = "ZERO",
+		[FRAME_FLUSH] = "FLUSH",   [FRAME_FLUSHED] = "FLUSHED", [FRAME_FINISH] = "FINISH",
+		[FRAME_DONE] = "DONE",	   [FRAME_GET] = "GET",		[FRAME_FILE] = "FILE",
+		[FRAME_LIST] = "LIST",	   [FRAME_ENTRY] = "ENTRY",
 	};
 
 	return type > 0 && type < FRAME_TYPES ? names[type] : "?";
@@ -95,14 +98,17 @@ void frame_put_head(unsigned char out[FRAME_HEAD], int type, uint64_t arg, size_
 	put(out + 8, arg, 8);
 }
 
-int frame_get_head(const unsigned char in[FRAME_HEAD], struct frame_head *ret_h, struct ferry_error *e)
+int frame_get_head(const unsigned char in[FRAME_HEAD], struct frame_head *ret_h,
+		   struct ferry_error *e)
 {
 	uint64_t len = get(in, 4), type = get(in + 4, 2), flags = get(in + 6, 2);
 	size_t max = type == FRAME_DATA ? FRAME_BODY_MAX : FRAME_SMALL_MAX;
 
-	if (len < FRAME_HEAD - 4 || len - (FRAME_HEAD - 4) > max || type == 0 || type >= FRAME_TYPES || flags != 0)
+	if (len < FRAME_HEAD - 4 || len - (FRAME_HEAD - 4) > max || type == 0 ||
+	    type >= FRAME_TYPES || flags != 0)
 		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
-				 "the peer sent what is no frame (length %" PRIu64 ", type %" PRIu64 "): is it ferryd, and is TLS on at both ends or at none?",
+				 "the peer sent what is no frame (length %" PRIu64 ", type %" PRIu64
+				 "): is it ferryd, and is TLS on at both ends or at none?",
 				 len, type);
 	*ret_h = (struct frame_head){ (int)type, (uint32_t)len - (FRAME_HEAD - 4), get(in + 8, 8) };
 	return 0;
@@ -120,7 +126,8 @@ size_t frame_put_hello(unsigned char *out, const struct frame_hello *h)
 	return at + 4 + put_string(out + at + 4, h->node);
 }
 
-int frame_get_hello(const unsigned char *in, size_t len, struct frame_hello *ret_h, struct ferry_error *e)
+int frame_get_hello(const unsigned char *in, size_t len, struct frame_hello *ret_h,
+		    struct ferry_error *e)
 {
 	const unsigned char *p = in + sizeof FRAME_MAGIC - 1 + 4;
 	size_t left = len - (sizeof FRAME_MAGIC - 1 + 4);
@@ -131,7 +138,8 @@ int frame_get_hello(const unsigned char *in, size_t len, struct frame_hello *ret
 	h.lowest = (uint16_t)get(in + sizeof FRAME_MAGIC - 1, 2);
 	h.highest = (uint16_t)get(in + sizeof FRAME_MAGIC + 1, 2);
 	/* A newer version may say more: what follows is ignored. */
-	if (h.lowest == 0 || h.lowest > h.highest || !get_string(&p, &left, h.node, sizeof h.node) || !name_valid(h.node))
+	if (h.lowest == 0 || h.lowest > h.highest ||
+	    !get_string(&p, &left, h.node, sizeof h.node) || !name_valid(h.node))
 		return bad("hello", len, e);
 	*ret_h = h;
 	return 0;
@@ -143,13 +151,15 @@ size_t frame_put_welcome(unsigned char *out, const char *node)
 	return 4 + put_string(out + 4, node);
 }
 
-int frame_get_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_NODE_SIZE], struct ferry_error *e)
+int frame_get_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_NODE_SIZE],
+		      struct ferry_error *e)
 {
 	const unsigned char *p = in + 4;
 	size_t left = len - 4;
 	char node[FRAME_NODE_SIZE];
 
-	if (len < 4 || get(in, 4) != FRAME_CHUNK || !get_string(&p, &left, node, sizeof node) || !name_valid(node))
+	if (len < 4 || get(in, 4) != FRAME_CHUNK || !get_string(&p, &left, node, sizeof node) ||
+	    !name_valid(node))
 		return bad("welcome", len, e);
 	strcpy(ret_node, node);
 	return 0;
@@ -168,7 +178,8 @@ size_t frame_put_want(unsigned char *out, const struct frame_want *w)
 	return at + put_string(out + at, w->store);
 }
 
-int frame_get_want(const unsigned char *in, size_t len, struct frame_want *ret_w, struct ferry_error *e)
+int frame_get_want(const unsigned char *in, size_t len, struct frame_want *ret_w,
+		   struct ferry_error *e)
 {
 	const unsigned char *p = in + 12;
 	size_t left = len - 12;
@@ -181,11 +192,14 @@ int frame_get_want(const unsigned char *in, size_t len, struct frame_want *ret_w
 	w.share = in[2];
 	w.shares = in[3];
 	w.amount = get(in + 4, 8);
-	if (!get_string(&p, &left, w.name, sizeof w.name) || !get_string(&p, &left, w.store, sizeof w.store) || left != 0)
+	if (!get_string(&p, &left, w.name, sizeof w.name) ||
+	    !get_string(&p, &left, w.store, sizeof w.store) || left != 0)
 		return bad("request", len, e);
 	if (w.name[0] && !frame_path_valid(w.name))
 		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
-				 "\"%.100s\" is no name that is taken from a peer: at most %d parts of the characters A-Z a-z 0-9 . _ + : @ -, none beginning with a dot",
+				 "\"%.100s\" is no name that is taken from a peer: at most %d "
+				 "parts of the characters A-Z a-z 0-9 . _ + : @ -, none beginning "
+				 "with a dot",
 				 w.name, FRAME_DEPTH_MAX);
 	*ret_w = w;
 	return 0;
@@ -199,7 +213,8 @@ void frame_put_data(unsigned char out[FRAME_DATA_HEAD], const struct frame_data 
 	memcpy(out + 16, d->mask, FOLD_MASK);
 }
 
-int frame_get_data(const unsigned char in[FRAME_DATA_HEAD], size_t len, struct frame_data *ret_d, struct ferry_error *e)
+int frame_get_data(const unsigned char in[FRAME_DATA_HEAD], size_t len, struct frame_data *ret_d,
+		   struct ferry_error *e)
 {
 	struct frame_data d;
 	size_t folded;
@@ -268,7 +283,8 @@ static bool names_checkpoint(const char *path)
 
 bool frame_path_valid(const char *path)
 {
-	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._+:@-";
+	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz01234567"
+				      "89._+:@-";
 
 	if (strlen(path) >= FRAME_NAME_SIZE)
 		return false;

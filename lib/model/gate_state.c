@@ -9,22 +9,23 @@
  * - A suspended closed device may be resumed as it is: its `error` table lets nothing through.
  * - A suspended *open* device is never resumed on the way to closed: the writes queued in it would
  *   pass. An `error` table is loaded and swapped in, and fails them.
- * - On the way to open, a suspended open device gets a fresh `linear` table (which the caller checks
- *   against the role and the size) instead of a resume: nobody knows how old its table is.
+ * - On the way to open, a suspended open device gets a fresh `linear` table (which the caller
+ * checks against the role and the size) instead of a resume: nobody knows how old its table is.
  * - A loaded inactive table is dropped before anything else, in every column: it would become live
  *   at the next resume, and it is not known to be the one that is wanted. That includes removal.
- * - Removal goes through closed, so that a device that cannot be removed (held open) is left closed.
+ * - Removal goes through closed, so that a device that cannot be removed (held open) is left
+ * closed.
  */
 static const enum gate_step steps[GATE_STATES][3] = {
 	/*                          WANT_OPEN           WANT_CLOSED        WANT_ABSENT */
-	[GATE_ABSENT] =           { GATE_CREATE_CLOSED, GATE_CREATE_CLOSED, GATE_DONE },
-	[GATE_CLOSED] =           { GATE_LOAD_LINEAR,   GATE_DONE,          GATE_REMOVE },
-	[GATE_OPEN] =             { GATE_DONE,          GATE_LOAD_ERROR,    GATE_LOAD_ERROR },
-	[GATE_CLOSED_SUSPENDED] = { GATE_RESUME,        GATE_RESUME,        GATE_RESUME },
-	[GATE_OPEN_SUSPENDED] =   { GATE_LOAD_LINEAR,   GATE_LOAD_ERROR,    GATE_LOAD_ERROR },
-	[GATE_CLOSED_LOADED] =    { GATE_CLEAR,         GATE_CLEAR,         GATE_CLEAR },
-	[GATE_OPEN_LOADED] =      { GATE_CLEAR,         GATE_CLEAR,         GATE_CLEAR },
-	[GATE_FOREIGN] =          { GATE_REFUSE,        GATE_REFUSE,        GATE_REFUSE },
+	[GATE_ABSENT] = { GATE_CREATE_CLOSED, GATE_CREATE_CLOSED, GATE_DONE },
+	[GATE_CLOSED] = { GATE_LOAD_LINEAR, GATE_DONE, GATE_REMOVE },
+	[GATE_OPEN] = { GATE_DONE, GATE_LOAD_ERROR, GATE_LOAD_ERROR },
+	[GATE_CLOSED_SUSPENDED] = { GATE_RESUME, GATE_RESUME, GATE_RESUME },
+	[GATE_OPEN_SUSPENDED] = { GATE_LOAD_LINEAR, GATE_LOAD_ERROR, GATE_LOAD_ERROR },
+	[GATE_CLOSED_LOADED] = { GATE_CLEAR, GATE_CLEAR, GATE_CLEAR },
+	[GATE_OPEN_LOADED] = { GATE_CLEAR, GATE_CLEAR, GATE_CLEAR },
+	[GATE_FOREIGN] = { GATE_REFUSE, GATE_REFUSE, GATE_REFUSE },
 };
 
 enum gate_step gate_next(enum gate_state s, enum gate_goal goal)

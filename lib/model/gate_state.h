@@ -9,27 +9,30 @@
 #include <stdbool.h>
 
 enum gate_state {
-	GATE_ABSENT,		/* no such device */
-	GATE_CLOSED,		/* one `error` target over the whole length, not suspended */
-	GATE_OPEN,		/* one `linear` target onto the right device at offset 0, not suspended */
-	GATE_CLOSED_SUSPENDED,	/* a crash between suspend and resume */
+	GATE_ABSENT, /* no such device */
+	GATE_CLOSED, /* one `error` target over the whole length, not suspended */
+	GATE_OPEN, /* one `linear` target onto the right device at offset 0, not suspended */
+	GATE_CLOSED_SUSPENDED, /* a crash between suspend and resume */
 	GATE_OPEN_SUSPENDED,
-	GATE_CLOSED_LOADED,	/* live table closed, an inactive table loaded (a crash before resume) */
+	GATE_CLOSED_LOADED, /* live table closed, an inactive table loaded (a crash before resume)
+			     */
 	GATE_OPEN_LOADED,
-	GATE_FOREIGN,		/* the name is in use by something that is not ours (wrong dm UUID or target) */
+	GATE_FOREIGN, /* the name is in use by something that is not ours (wrong dm UUID or target)
+		       */
 	GATE_STATES,
 };
 
 enum gate_step {
-	GATE_DONE,		/* the goal is reached */
-	GATE_CREATE_CLOSED,	/* create the device with an `error` table */
-	GATE_LOAD_ERROR,	/* load an `error` table into the inactive slot */
-	GATE_LOAD_LINEAR,	/* load a `linear` table (only on a Primary, size checked) */
-	GATE_CLEAR,		/* drop a loaded, inactive table */
-	GATE_SWAP,		/* flushing suspend if live, then resume: the loaded table becomes the live one */
-	GATE_RESUME,		/* resume as it is */
+	GATE_DONE, /* the goal is reached */
+	GATE_CREATE_CLOSED, /* create the device with an `error` table */
+	GATE_LOAD_ERROR, /* load an `error` table into the inactive slot */
+	GATE_LOAD_LINEAR, /* load a `linear` table (only on a Primary, size checked) */
+	GATE_CLEAR, /* drop a loaded, inactive table */
+	GATE_SWAP, /* flushing suspend if live, then resume: the loaded table becomes the live one
+		    */
+	GATE_RESUME, /* resume as it is */
 	GATE_REMOVE,
-	GATE_REFUSE,		/* not ours: report it */
+	GATE_REFUSE, /* not ours: report it */
 };
 
 enum gate_goal { GATE_WANT_OPEN, GATE_WANT_CLOSED, GATE_WANT_ABSENT };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which nodes have a checkpoint, as ferryd answers and ferry-xfer prints it ("held" in lib/edge/ferryd_ipc.h). */
+/* Which nodes have a checkpoint, as ferryd answers and ferry-xfer prints it ("held" in
+ * lib/edge/ferryd_ipc.h). */
 #ifndef FERRY_HOLDER_H
 #define FERRY_HOLDER_H
 
@@ -8,12 +9,14 @@
 #include "lib/model/holdings.h"
 
 struct ferryd_holder {
-	char node[NAME_SIZE], address[ADDRESS_SIZE];	/* address: to fetch the checkpoint from; by default the node's name */
+	char node[NAME_SIZE], address[ADDRESS_SIZE]; /* address: to fetch the checkpoint from; by
+							default the node's name */
 	uint16_t port;
 	struct held held;
 };
 
 /* Read the first MAX entries of the answer's list "held". */
-int holders_read(struct json_object *answer, struct ferryd_holder *ret, size_t max, size_t *ret_n, struct ferry_error *e);
+int holders_read(struct json_object *answer, struct ferryd_holder *ret, size_t max, size_t *ret_n,
+		 struct ferry_error *e);
 
 #endif

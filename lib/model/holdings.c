@@ -21,7 +21,9 @@ static int joined(struct holdings *t, const struct holdings_event *ev, struct fe
 	if (member_of(t, ev->nodeid, ev->pid))
 		return 0;
 	if (t->n == HOLDINGS_MEMBERS_MAX)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "more than %d members: what the others hold is not seen", HOLDINGS_MEMBERS_MAX);
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+				 "more than %d members: what the others hold is not seen",
+				 HOLDINGS_MEMBERS_MAX);
 	t->members[t->n++] = (struct holdings_member){ .nodeid = ev->nodeid, .pid = ev->pid };
 	return 0;
 }
@@ -37,7 +39,8 @@ static void left(struct holdings *t, const struct holdings_event *ev)
 	t->members[t->n] = (struct holdings_member){ .held = NULL };
 }
 
-static int holds(struct holdings_member *m, const struct holdings_message *msg, struct ferry_error *e)
+static int holds(struct holdings_member *m, const struct holdings_message *msg,
+		 struct ferry_error *e)
 {
 	size_t n = msg->first ? 0 : m->n;
 	size_t room = HOLDINGS_EACH_MAX - n, more = msg->n < room ? msg->n : room;
@@ -46,7 +49,8 @@ static int holds(struct holdings_member *m, const struct holdings_message *msg, 
 	if (n + more > 0) {
 		held = realloc(held, (n + more) * sizeof *held);
 		if (!held)
-			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for what %s holds", msg->node);
+			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for what %s holds",
+					 msg->node);
 		memcpy(held + n, msg->held, more * sizeof *held);
 	}
 	m->held = held;
@@ -57,8 +61,9 @@ static int holds(struct holdings_member *m, const struct holdings_message *msg, 
 	if (msg->first)
 		m->from = msg->from;
 	if (more < msg->n)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "%s holds more than %d checkpoints: the others are not seen", msg->node,
-				 HOLDINGS_EACH_MAX);
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+				 "%s holds more than %d checkpoints: the others are not seen",
+				 msg->node, HOLDINGS_EACH_MAX);
 	return 0;
 }
 
@@ -70,7 +75,8 @@ static void forget(struct holdings *t, const struct holdings_message *msg)
 		size_t kept = 0;
 
 		for (size_t k = 0; k < m->n; k++)
-			if (strcmp(m->held[k].domain, msg->domain) != 0 || m->held[k].epoch > msg->epoch)
+			if (strcmp(m->held[k].domain, msg->domain) != 0 ||
+			    m->held[k].epoch > msg->epoch)
 				m->held[kept++] = m->held[k];
 		m->n = kept;
 	}
@@ -88,7 +94,9 @@ int holdings_next(struct holdings *t, const struct holdings_event *ev, struct fe
 	}
 	m = member_of(t, ev->nodeid, ev->pid);
 	if (!m)
-		return error_set(e, OCF_ERR_GENERIC, ENOENT, "a message of process %u on node %u, which is no member", ev->pid, ev->nodeid);
+		return error_set(e, OCF_ERR_GENERIC, ENOENT,
+				 "a message of process %u on node %u, which is no member", ev->pid,
+				 ev->nodeid);
 	if (ev->message->kind == HOLDINGS_HOLDS)
 		return holds(m, ev->message, e);
 	forget(t, ev->message);
@@ -107,7 +115,8 @@ bool holdings_knows(const struct holdings *t, const char *address)
 	for (size_t i = 0; i < t->n; i++) {
 		const struct holdings_member *m = &t->members[i];
 
-		/* A node also connects from the address that it listens on, which may be missing from the list if it has very many. */
+		/* A node also connects from the address that it listens on, which may be missing
+		 * from the list if it has very many. */
 		if (address[0] && strcmp(m->address, address) == 0)
 			return true;
 		for (size_t k = 0; k < m->from.n; k++)
@@ -122,7 +131,8 @@ static bool better(const struct held *a, const struct held *b)
 	return a->epoch != b->epoch ? a->epoch > b->epoch : a->made_ms > b->made_ms;
 }
 
-size_t holdings_who(const struct holdings *t, const char *domain, struct holdings_found *ret, size_t max)
+size_t holdings_who(const struct holdings *t, const char *domain, struct holdings_found *ret,
+		    size_t max)
 {
 	size_t n = 0;
 

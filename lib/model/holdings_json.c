@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The messages' text. It comes from the cluster's own nodes; it is still checked as if it came from anybody. */
+/* The messages' text. It comes from the cluster's own nodes; it is still checked as if it came from
+ * anybody. */
 #include <errno.h>
 #include <string.h>
 
@@ -29,10 +30,13 @@ static struct json_object *held_make(const struct held *h)
 {
 	struct json_object *o = json_object_new_object();
 
-	if (o && json_add(o, "domain", json_object_new_string(h->domain)) && json_add(o, "id", json_object_new_string(h->id)) &&
+	if (o && json_add(o, "domain", json_object_new_string(h->domain)) &&
+	    json_add(o, "id", json_object_new_string(h->id)) &&
 	    (!h->uuid[0] || json_add(o, "uuid", json_object_new_string(h->uuid))) &&
-	    json_add(o, "epoch", json_object_new_uint64(h->epoch)) && json_add(o, "made_ms", json_object_new_int64(h->made_ms)) &&
-	    json_add(o, "bytes", json_object_new_uint64(h->bytes)) && json_add(o, "store", json_object_new_string(h->store)))
+	    json_add(o, "epoch", json_object_new_uint64(h->epoch)) &&
+	    json_add(o, "made_ms", json_object_new_int64(h->made_ms)) &&
+	    json_add(o, "bytes", json_object_new_uint64(h->bytes)) &&
+	    json_add(o, "store", json_object_new_string(h->store)))
 		return o;
 	json_object_put(o);
 	return NULL;
@@ -54,8 +58,10 @@ static bool holds_make(struct json_object *o, const struct holdings_message *m)
 {
 	struct json_object *list = json_object_new_array();
 
-	if (!json_add(o, "kind", json_object_new_string("holds")) || !json_add(o, "node", json_object_new_string(m->node)) ||
-	    !json_add(o, "address", json_object_new_string(m->address)) || !json_add(o, "port", json_object_new_int(m->port)) ||
+	if (!json_add(o, "kind", json_object_new_string("holds")) ||
+	    !json_add(o, "node", json_object_new_string(m->node)) ||
+	    !json_add(o, "address", json_object_new_string(m->address)) ||
+	    !json_add(o, "port", json_object_new_int(m->port)) ||
 	    !json_add(o, "first", json_object_new_boolean(m->first))) {
 		json_object_put(list);
 		return false;
@@ -78,8 +84,12 @@ int holdings_to_json(const struct holdings_message *m, char **ret_text, struct f
 	struct json_object *o = json_object_new_object();
 	struct holdings_message again;
 	ferry_autofree char *text = NULL;
-	bool whole = o && (m->kind == HOLDINGS_HOLDS ? holds_make(o, m) : json_add(o, "kind", json_object_new_string("forget")) &&
-			   json_add(o, "domain", json_object_new_string(m->domain)) && json_add(o, "epoch", json_object_new_uint64(m->epoch)));
+	bool whole =
+		o && (m->kind == HOLDINGS_HOLDS
+			      ? holds_make(o, m)
+			      : json_add(o, "kind", json_object_new_string("forget")) &&
+					json_add(o, "domain", json_object_new_string(m->domain)) &&
+					json_add(o, "epoch", json_object_new_uint64(m->epoch)));
 	int r;
 
 	if (whole)
@@ -87,7 +97,8 @@ int holdings_to_json(const struct holdings_message *m, char **ret_text, struct f
 	else
 		json_object_put(o);
 	if (!text)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a message to the group");
+		return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+				 "no memory for a message to the group");
 	r = holdings_from_json(text, strlen(text), &again, e);
 	if (r == 0)
 		*ret_text = take_ptr(text);
@@ -98,10 +109,14 @@ int holdings_to_json(const struct holdings_message *m, char **ret_text, struct f
 
 static int held_read(struct json_object *o, struct held *h, struct ferry_error *e)
 {
-	int r = json_object_is_type(o, json_type_object) ? 0 : error_set(e, OCF_ERR_GENERIC, EINVAL, "\"held\" has a member that is no object");
+	int r = json_object_is_type(o, json_type_object) ? 0
+							 : error_set(e, OCF_ERR_GENERIC, EINVAL,
+								     "\"held\" has a member that "
+								     "is no object");
 
 	if (r == 0)
-		r = json_read_string(o, "domain", domain_name_valid, h->domain, sizeof h->domain, e);
+		r = json_read_string(o, "domain", domain_name_valid, h->domain, sizeof h->domain,
+				     e);
 	if (r == 0 && json_object_object_get_ex(o, "uuid", NULL))
 		r = json_read_string(o, "uuid", uuid_valid, h->uuid, sizeof h->uuid, e);
 	if (r == 0)
@@ -125,18 +140,23 @@ static int from_read(struct json_object *o, struct holdings_from *from, struct f
 		return 0;
 	if (!json_object_is_type(list, json_type_array))
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"from\" has a bad value");
-	/* A later Ferry may list more addresses: that is no reason to ignore what the node holds. */
+	/* A later Ferry may list more addresses: that is no reason to ignore what the node holds.
+	 */
 	from->n = json_object_array_length(list);
 	if (from->n > HOLDINGS_FROM_MAX)
 		from->n = HOLDINGS_FROM_MAX;
 	for (size_t i = 0; i < from->n; i++) {
 		struct json_object *one = json_object_array_get_idx(list, i);
-		const char *text = json_object_is_type(one, json_type_string) ? json_object_get_string(one) : "";
+		const char *text = json_object_is_type(one, json_type_string)
+					   ? json_object_get_string(one)
+					   : "";
 		enum address_kind kind = address_kind(text);
 
-		if ((kind != ADDRESS_IPV4 && kind != ADDRESS_IPV6) || strlen(text) != (size_t)json_object_get_string_len(one) ||
+		if ((kind != ADDRESS_IPV4 && kind != ADDRESS_IPV6) ||
+		    strlen(text) != (size_t)json_object_get_string_len(one) ||
 		    strlen(text) >= sizeof from->address[i])
-			return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"from\" has what is no address");
+			return error_set(e, OCF_ERR_GENERIC, EINVAL,
+					 "member \"from\" has what is no address");
 		strcpy(from->address[i], text);
 	}
 	return 0;
@@ -155,22 +175,27 @@ static int holds_read(struct json_object *o, struct holdings_message *m, struct 
 	if (r < 0)
 		return r;
 	m->port = (uint16_t)port;
-	if (!json_object_object_get_ex(o, "first", &first) || !json_object_is_type(first, json_type_boolean))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"first\" is missing or has a bad value");
+	if (!json_object_object_get_ex(o, "first", &first) ||
+	    !json_object_is_type(first, json_type_boolean))
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "member \"first\" is missing or has a bad value");
 	m->first = json_object_get_boolean(first);
 	r = from_read(o, &m->from, e);
 	if (r < 0)
 		return r;
-	if (!json_object_object_get_ex(o, "held", &list) || !json_object_is_type(list, json_type_array) ||
+	if (!json_object_object_get_ex(o, "held", &list) ||
+	    !json_object_is_type(list, json_type_array) ||
 	    json_object_array_length(list) > HOLDINGS_PART)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"held\" is missing or has a bad value");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "member \"held\" is missing or has a bad value");
 	m->n = json_object_array_length(list);
 	for (size_t i = 0; r == 0 && i < m->n; i++)
 		r = held_read(json_object_array_get_idx(list, i), &m->held[i], e);
 	return r;
 }
 
-int holdings_from_json(const char *text, size_t len, struct holdings_message *ret_m, struct ferry_error *e)
+int holdings_from_json(const char *text, size_t len, struct holdings_message *ret_m,
+		       struct ferry_error *e)
 {
 	json_auto struct json_object *o = NULL;
 	struct holdings_message m;
@@ -178,7 +203,8 @@ int holdings_from_json(const char *text, size_t len, struct holdings_message *re
 	int r;
 
 	if (len > HOLDINGS_TEXT_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a message of more than %d bytes", HOLDINGS_TEXT_MAX);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a message of more than %d bytes",
+				 HOLDINGS_TEXT_MAX);
 	o = json_read_object(text, len, e);
 	if (!o)
 		return -EINVAL;
@@ -195,7 +221,8 @@ int holdings_from_json(const char *text, size_t len, struct holdings_message *re
 		if (r == 0)
 			r = json_read_u64(o, "epoch", UINT64_MAX, &m.epoch, e);
 	} else {
-		r = error_set(e, OCF_ERR_GENERIC, ENOTSUP, "a message of the unknown kind \"%s\"", kind);
+		r = error_set(e, OCF_ERR_GENERIC, ENOTSUP, "a message of the unknown kind \"%s\"",
+			      kind);
 	}
 	if (r == 0)
 		*ret_m = m;

@@ -18,7 +18,7 @@ struct json_object *json_read_object(const char *text, size_t len, struct ferry_
 		error_set(e, OCF_ERR_GENERIC, EINVAL, "not JSON: too long");
 		return NULL;
 	}
-	tok = json_tokener_new_ex(8);	/* our own texts are two deep: no need to recurse further */
+	tok = json_tokener_new_ex(8); /* our own texts are two deep: no need to recurse further */
 	if (!tok) {
 		error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 		return NULL;
@@ -34,14 +34,15 @@ struct json_object *json_read_object(const char *text, size_t len, struct ferry_
 		return o;
 	json_object_put(o);
 	error_set(e, OCF_ERR_GENERIC, EINVAL, "not one JSON object: %s",
-		  why == json_tokener_success ? "wrong type or trailing bytes" :
-						json_tokener_error_desc(why));
+		  why == json_tokener_success ? "wrong type or trailing bytes"
+					      : json_tokener_error_desc(why));
 	return NULL;
 }
 
 static int bad_member(struct ferry_error *e, const char *key)
 {
-	return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"%s\" is missing or has a bad value", key);
+	return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"%s\" is missing or has a bad value",
+			 key);
 }
 
 int json_read_string(struct json_object *o, const char *key, bool (*valid)(const char *), char *buf,
@@ -86,7 +87,7 @@ int json_read_i64(struct json_object *o, const char *key, int64_t *ret, struct f
 
 	if (!json_object_object_get_ex(o, key, &v) || !json_object_is_type(v, json_type_int))
 		return bad_member(e, key);
-	if (json_object_get_uint64(v) > INT64_MAX)	/* here json-c would clamp, too */
+	if (json_object_get_uint64(v) > INT64_MAX) /* here json-c would clamp, too */
 		return bad_member(e, key);
 	*ret = json_object_get_int64(v);
 	return 0;
@@ -95,7 +96,7 @@ int json_read_i64(struct json_object *o, const char *key, int64_t *ret, struct f
 char *json_write_line(struct json_object *o)
 {
 	const char *s = json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN |
-							  JSON_C_TO_STRING_NOSLASHESCAPE);
+								  JSON_C_TO_STRING_NOSLASHESCAPE);
 	char *copy = s ? strdup(s) : NULL;
 
 	json_object_put(o);

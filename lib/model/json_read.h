@@ -14,7 +14,8 @@
 #include "lib/base/error.h"
 
 /* One JSON object of exactly LEN bytes (white space may surround it); the caller releases it with
- * json_object_put(). NULL with E filled for anything else, such as trailing bytes or another type. */
+ * json_object_put(). NULL with E filled for anything else, such as trailing bytes or another type.
+ */
 struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *e);
 
 /* A string that satisfies VALID and fits into SIZE bytes with its NUL. */

@@ -14,19 +14,23 @@ void manifest_clear(struct manifest *m)
 	memset(m, 0, sizeof *m);
 }
 
-/* The array doubles when its number of chunks is a power of two, so that no capacity need be kept. */
+/* The array doubles when its number of chunks is a power of two, so that no capacity need be kept.
+ */
 int manifest_add(struct manifest *m, uint64_t digest, uint32_t stored, struct ferry_error *e)
 {
 	size_t n = m->nchunks;
 
 	if (n >= MANIFEST_CHUNKS_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EFBIG, "the image has more than %d chunks of %d bytes: too large for a checkpoint",
+		return error_set(e, OCF_ERR_GENERIC, EFBIG,
+				 "the image has more than %d chunks of %d bytes: too large for a "
+				 "checkpoint",
 				 MANIFEST_CHUNKS_MAX, CHUNK_BYTES);
 	if ((n & (n - 1)) == 0) {
 		struct manifest_chunk *more = realloc(m->chunks, (n ? 2 * n : 1) * sizeof *more);
 
 		if (!more)
-			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the list of chunks");
+			return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+					 "no memory for the list of chunks");
 		m->chunks = more;
 	}
 	m->chunks[n].digest = digest;
@@ -46,7 +50,8 @@ uint32_t manifest_chunk_len(const struct manifest *m, size_t i)
 
 	if (at >= m->image_bytes)
 		return 0;
-	return m->image_bytes - at < m->chunk_bytes ? (uint32_t)(m->image_bytes - at) : m->chunk_bytes;
+	return m->image_bytes - at < m->chunk_bytes ? (uint32_t)(m->image_bytes - at)
+						    : m->chunk_bytes;
 }
 
 bool manifest_newer(const struct manifest *a, const struct manifest *b)
@@ -87,10 +92,12 @@ static int check_size(const struct manifest *m, size_t n, struct ferry_error *e)
 	return 0;
 }
 
-int manifest_check_chunk(const struct manifest *m, size_t i, uint32_t stored, uint64_t *sum, struct ferry_error *e)
+int manifest_check_chunk(const struct manifest *m, size_t i, uint32_t stored, uint64_t *sum,
+			 struct ferry_error *e)
 {
 	if (stored > manifest_chunk_len(m, i))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the manifest's chunk %zu stores more bytes than it has", i);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the manifest's chunk %zu stores more bytes than it has", i);
 	*sum += manifest_padded(stored);
 	return 0;
 }
@@ -146,19 +153,24 @@ int manifest_check_head(const struct manifest *m, size_t n, struct ferry_error *
 static int newer(struct ferry_error *e, const char *what, uint64_t saved, uint64_t here)
 {
 	return error_set(e, OCF_ERR_GENERIC, EINVAL,
-			 "the checkpoint was made by %s %" PRIu64 ".%" PRIu64 ".%" PRIu64 ", here is %" PRIu64 ".%" PRIu64 ".%" PRIu64
-			 ", which is older: upgrade this node, or restore on another", what,
-			 saved / 1000000, saved / 1000 % 1000, saved % 1000, here / 1000000, here / 1000 % 1000, here % 1000);
+			 "the checkpoint was made by %s %" PRIu64 ".%" PRIu64 ".%" PRIu64
+			 ", here is %" PRIu64 ".%" PRIu64 ".%" PRIu64 ", which is older: upgrade "
+								      "this node, or restore on "
+								      "another",
+			 what, saved / 1000000, saved / 1000 % 1000, saved % 1000, here / 1000000,
+			 here / 1000 % 1000, here % 1000);
 }
 
-int manifest_fits(const struct manifest *m, const char *domain, const char *uuid, const struct manifest_host *host,
-		  struct ferry_error *e)
+int manifest_fits(const struct manifest *m, const char *domain, const char *uuid,
+		  const struct manifest_host *host, struct ferry_error *e)
 {
 	if (strcmp(m->domain, domain) != 0)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the checkpoint is of the guest %s, not of %s", m->domain, domain);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the checkpoint is of the guest %s, not of %s", m->domain, domain);
 	if (strcmp(m->uuid, uuid) != 0)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL,
-				 "the checkpoint is of another guest of the name %s: its uuid is %s, this guest's is %s",
+				 "the checkpoint is of another guest of the name %s: its uuid is "
+				 "%s, this guest's is %s",
 				 domain, m->uuid, uuid);
 	if (m->qemu > host->qemu)
 		return newer(e, "QEMU", m->qemu, host->qemu);
@@ -169,6 +181,8 @@ int manifest_fits(const struct manifest *m, const char *domain, const char *uuid
 	if (m->host_cpu[0] && strcmp(m->host_cpu, host->host_cpu) == 0)
 		return 0;
 	return error_set(e, OCF_ERR_GENERIC, EINVAL,
-			 "the guest uses its host's CPU (%s), and that was '%s' when the checkpoint was made, here it is '%s'",
-			 m->cpu, m->host_cpu[0] ? m->host_cpu : "unknown", host->host_cpu[0] ? host->host_cpu : "unknown");
+			 "the guest uses its host's CPU (%s), and that was '%s' when the "
+			 "checkpoint was made, here it is '%s'",
+			 m->cpu, m->host_cpu[0] ? m->host_cpu : "unknown",
+			 host->host_cpu[0] ? host->host_cpu : "unknown");
 }

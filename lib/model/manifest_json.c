@@ -16,11 +16,13 @@
 #define HASH_HEX 16
 #define FIRST "{\"format\":"
 #define CHECK_LEN (sizeof ",\"check\":\"0123456789abcdef\"}" - 1)
-#define COMMAS_MAX 4096	/* far more than any manifest has; json-c allocates an object for each member */
+#define COMMAS_MAX \
+	4096 /* far more than any manifest has; json-c allocates an object for each member */
 
 static void check_text(char out[CHECK_LEN + 1], const char *text, size_t len)
 {
-	snprintf(out, CHECK_LEN + 1, ",\"check\":\"%016" PRIx64 "\"}", (uint64_t)XXH3_64bits(text, len));
+	snprintf(out, CHECK_LEN + 1, ",\"check\":\"%016" PRIx64 "\"}",
+		 (uint64_t)XXH3_64bits(text, len));
 }
 
 /* ---- writing ---- */
@@ -35,7 +37,7 @@ static void put_hex(char *p, uint64_t v, int digits)
 
 static struct json_object *chunks_make(const struct manifest *m)
 {
-	size_t len = m->nchunks * CHUNK_HEX;	/* at most MANIFEST_TEXT_MAX */
+	size_t len = m->nchunks * CHUNK_HEX; /* at most MANIFEST_TEXT_MAX */
 	ferry_autofree char *hex = malloc(len + 1);
 
 	if (!hex)
@@ -63,21 +65,24 @@ static bool members_add(struct json_object *o, const struct manifest *m)
 
 	put_hex(whole, m->whole, HASH_HEX);
 	return add_u64(o, "format", m->signature[0] ? MANIFEST_FORMAT : MANIFEST_FORMAT_UNSIGNED) &&
-	       add_string(o, "id", m->id) &&
-	       add_string(o, "domain", m->domain) && add_string(o, "uuid", m->uuid) && add_string(o, "node", m->node) &&
-	       json_add(o, "made_ms", json_object_new_int64(m->made_ms)) && add_string(o, "how", m->how) &&
-	       add_string(o, "resource", m->resource) && add_u64(o, "epoch", m->epoch) && add_string(o, "nonce", m->nonce) &&
-	       (!m->claim[0] || add_string(o, "claim", m->claim)) &&
-	       add_u64(o, "qemu", m->qemu) && add_u64(o, "libvirt", m->libvirt) && add_string(o, "machine", m->machine) &&
-	       add_string(o, "cpu", m->cpu) && add_string(o, "host_cpu", m->host_cpu) && add_u64(o, "ram_kib", m->ram_kib) &&
-	       add_u64(o, "image_bytes", m->image_bytes) && add_u64(o, "chunk_bytes", m->chunk_bytes) &&
-	       add_string(o, "whole", whole) && add_u64(o, "stored_bytes", m->stored_bytes) &&
+	       add_string(o, "id", m->id) && add_string(o, "domain", m->domain) &&
+	       add_string(o, "uuid", m->uuid) && add_string(o, "node", m->node) &&
+	       json_add(o, "made_ms", json_object_new_int64(m->made_ms)) &&
+	       add_string(o, "how", m->how) && add_string(o, "resource", m->resource) &&
+	       add_u64(o, "epoch", m->epoch) && add_string(o, "nonce", m->nonce) &&
+	       (!m->claim[0] || add_string(o, "claim", m->claim)) && add_u64(o, "qemu", m->qemu) &&
+	       add_u64(o, "libvirt", m->libvirt) && add_string(o, "machine", m->machine) &&
+	       add_string(o, "cpu", m->cpu) && add_string(o, "host_cpu", m->host_cpu) &&
+	       add_u64(o, "ram_kib", m->ram_kib) && add_u64(o, "image_bytes", m->image_bytes) &&
+	       add_u64(o, "chunk_bytes", m->chunk_bytes) && add_string(o, "whole", whole) &&
+	       add_u64(o, "stored_bytes", m->stored_bytes) &&
 	       (!m->signature[0] ||
 		(add_string(o, "key", m->key) && add_string(o, "signature", m->signature))) &&
 	       json_add(o, "chunks", chunks_make(m));
 }
 
-int manifest_to_json(const struct manifest *m, char **ret_text, size_t *ret_len, struct ferry_error *e)
+int manifest_to_json(const struct manifest *m, char **ret_text, size_t *ret_len,
+		     struct ferry_error *e)
 {
 	json_auto struct json_object *o = NULL;
 	const char *body;
@@ -88,11 +93,13 @@ int manifest_to_json(const struct manifest *m, char **ret_text, size_t *ret_len,
 	if (r < 0)
 		return r;
 	o = json_object_new_object();
-	body = o && members_add(o, m) ? json_object_to_json_string_length(o, JSON_C_TO_STRING_PLAIN, &len) : NULL;
+	body = o && members_add(o, m)
+		       ? json_object_to_json_string_length(o, JSON_C_TO_STRING_PLAIN, &len)
+		       : NULL;
 	text = body && len > 1 ? malloc(len + CHECK_LEN + 1) : NULL;
 	if (!text)
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a manifest");
-	len--;	/* without the closing brace */
+	len--; /* without the closing brace */
 	memcpy(text, body, len);
 	check_text(text + len, text, len);
 	*ret_text = text;
@@ -126,7 +133,7 @@ static bool get_hex(const char *p, int digits, uint64_t *ret)
 
 static bool anything(const char *s)
 {
-	(void)s;	/* manifest_check() looks at it afterwards */
+	(void)s; /* manifest_check() looks at it afterwards */
 	return true;
 }
 
@@ -137,9 +144,10 @@ static bool hash_valid(const char *s)
 	return strlen(s) == HASH_HEX && get_hex(s, HASH_HEX, &v);
 }
 
-/* The list of chunks, which is nearly all of a manifest, as it lies in TEXT, so that not even json-c copies it. */
+/* The list of chunks, which is nearly all of a manifest, as it lies in TEXT, so that not even
+ * json-c copies it. */
 struct list {
-	const char *hex;	/* NULL: there is none */
+	const char *hex; /* NULL: there is none */
 	size_t len;
 };
 
@@ -155,7 +163,8 @@ static struct list find_list(const char *text, size_t len)
 }
 
 /* Parse all other members: TEXT with an empty list. */
-static struct json_object *others(const char *text, size_t len, const struct list *l, struct ferry_error *e)
+static struct json_object *others(const char *text, size_t len, const struct list *l,
+				  struct ferry_error *e)
 {
 	size_t before = l->hex ? (size_t)(l->hex - text) : len, rest = len - l->len;
 	ferry_autofree char *copy = malloc(rest + 1);
@@ -169,7 +178,8 @@ static struct json_object *others(const char *text, size_t len, const struct lis
 	return json_read_object(copy, rest, e);
 }
 
-static int chunks_read(struct json_object *o, const struct list *l, bool keep, struct manifest *m, struct ferry_error *e)
+static int chunks_read(struct json_object *o, const struct list *l, bool keep, struct manifest *m,
+		       struct ferry_error *e)
 {
 	size_t n = l->len / CHUNK_HEX;
 	const char *hex = l->hex;
@@ -177,16 +187,21 @@ static int chunks_read(struct json_object *o, const struct list *l, bool keep, s
 	uint64_t sum = 0;
 	int r;
 
-	if (!hex || !json_object_object_get_ex(o, "chunks", &v) || !json_object_is_type(v, json_type_string) || json_object_get_string_len(v) != 0)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"chunks\" is missing or has a bad value");
+	if (!hex || !json_object_object_get_ex(o, "chunks", &v) ||
+	    !json_object_is_type(v, json_type_string) || json_object_get_string_len(v) != 0)
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "member \"chunks\" is missing or has a bad value");
 	if (l->len % CHUNK_HEX != 0 || n == 0 || n > MANIFEST_CHUNKS_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"chunks\" has an impossible length");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "member \"chunks\" has an impossible length");
 	r = manifest_check_head(m, n, e);
 	for (size_t i = 0; r == 0 && i < n; i++, hex += CHUNK_HEX) {
 		uint64_t digest, stored;
 
-		if (!get_hex(hex, HASH_HEX, &digest) || !get_hex(hex + HASH_HEX, CHUNK_HEX - HASH_HEX, &stored))
-			return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"chunks\" holds something else than hex digits");
+		if (!get_hex(hex, HASH_HEX, &digest) ||
+		    !get_hex(hex + HASH_HEX, CHUNK_HEX - HASH_HEX, &stored))
+			return error_set(e, OCF_ERR_GENERIC, EINVAL,
+					 "member \"chunks\" holds something else than hex digits");
 		r = manifest_check_chunk(m, i, (uint32_t)stored, &sum, e);
 		if (r == 0 && keep)
 			r = manifest_add(m, digest, (uint32_t)stored, e);
@@ -200,8 +215,12 @@ static int numbers_read(struct json_object *o, struct manifest *m, struct ferry_
 		const char *key;
 		uint64_t *to;
 	} of[] = {
-		{ "epoch", &m->epoch }, { "qemu", &m->qemu }, { "libvirt", &m->libvirt }, { "ram_kib", &m->ram_kib },
-		{ "image_bytes", &m->image_bytes }, { "stored_bytes", &m->stored_bytes },
+		{ "epoch", &m->epoch },
+		{ "qemu", &m->qemu },
+		{ "libvirt", &m->libvirt },
+		{ "ram_kib", &m->ram_kib },
+		{ "image_bytes", &m->image_bytes },
+		{ "stored_bytes", &m->stored_bytes },
 	};
 	uint64_t chunk_bytes = 0;
 	int r = json_read_i64(o, "made_ms", &m->made_ms, e);
@@ -221,10 +240,15 @@ static int strings_read(struct json_object *o, struct manifest *m, struct ferry_
 		char *to;
 		size_t size;
 	} of[] = {
-		{ "id", m->id, sizeof m->id }, { "domain", m->domain, sizeof m->domain }, { "uuid", m->uuid, sizeof m->uuid },
-		{ "node", m->node, sizeof m->node }, { "how", m->how, sizeof m->how },
-		{ "resource", m->resource, sizeof m->resource }, { "nonce", m->nonce, sizeof m->nonce },
-		{ "machine", m->machine, sizeof m->machine }, { "cpu", m->cpu, sizeof m->cpu },
+		{ "id", m->id, sizeof m->id },
+		{ "domain", m->domain, sizeof m->domain },
+		{ "uuid", m->uuid, sizeof m->uuid },
+		{ "node", m->node, sizeof m->node },
+		{ "how", m->how, sizeof m->how },
+		{ "resource", m->resource, sizeof m->resource },
+		{ "nonce", m->nonce, sizeof m->nonce },
+		{ "machine", m->machine, sizeof m->machine },
+		{ "cpu", m->cpu, sizeof m->cpu },
 		{ "host_cpu", m->host_cpu, sizeof m->host_cpu },
 	};
 	char whole[HASH_HEX + 1] = "";
@@ -254,7 +278,8 @@ static int signature_read(struct json_object *o, struct manifest *m, struct ferr
 	return json_read_string(o, "signature", name_valid, m->signature, sizeof m->signature, e);
 }
 
-/* Checks the format's number and the checksum before json-c sees the text, and that json-c cannot be made to exhaust the memory. */
+/* Checks the format's number and the checksum before json-c sees the text, and that json-c cannot
+ * be made to exhaust the memory. */
 static int text_check(const char *text, size_t len, struct ferry_error *e)
 {
 	const size_t first = sizeof FIRST - 1;
@@ -263,9 +288,11 @@ static int text_check(const char *text, size_t len, struct ferry_error *e)
 	size_t i = first, commas = 0;
 
 	if (len > MANIFEST_TEXT_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "no manifest: longer than %d bytes", MANIFEST_TEXT_MAX);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "no manifest: longer than %d bytes",
+				 MANIFEST_TEXT_MAX);
 	if (len < first + CHECK_LEN || memcmp(text, FIRST, first) != 0)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "no manifest: it does not begin as one");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "no manifest: it does not begin as one");
 	for (; i < len && i < first + 9 && digit(text[i]) >= 0 && digit(text[i]) < 10; i++)
 		format = 10 * format + (unsigned int)digit(text[i]);
 	if (i == first || text[i] != ',')
@@ -276,15 +303,19 @@ static int text_check(const char *text, size_t len, struct ferry_error *e)
 				 MANIFEST_FORMAT);
 	check_text(sum, text, len - CHECK_LEN);
 	if (memcmp(text + len - CHECK_LEN, sum, CHECK_LEN) != 0)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the manifest is damaged or cut off: its checksum is wrong or not there");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the manifest is damaged or cut off: its checksum is wrong or not "
+				 "there");
 	for (i = 0; i < len; i++)
 		commas += text[i] == ',';
 	if (commas > COMMAS_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "no manifest: it has too many members");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "no manifest: it has too many members");
 	return 0;
 }
 
-static int from_json(const char *text, size_t len, bool keep, struct manifest *ret_m, struct ferry_error *e)
+static int from_json(const char *text, size_t len, bool keep, struct manifest *ret_m,
+		     struct ferry_error *e)
 {
 	json_auto struct json_object *o = NULL;
 	struct manifest m;
@@ -318,7 +349,8 @@ int manifest_from_json(const char *text, size_t len, struct manifest *ret_m, str
 	return from_json(text, len, true, ret_m, e);
 }
 
-int manifest_head_from_json(const char *text, size_t len, struct manifest *ret_m, struct ferry_error *e)
+int manifest_head_from_json(const char *text, size_t len, struct manifest *ret_m,
+			    struct ferry_error *e)
 {
 	return from_json(text, len, false, ret_m, e);
 }

@@ -9,7 +9,7 @@
 #include "lib/model/ocf.h"
 #include "lib/model/xml_read.h"
 
-#define MARK_MAX 4096	/* bytes of the element's text; ours have under 400 */
+#define MARK_MAX 4096 /* bytes of the element's text; ours have under 400 */
 
 static const char *const state_names[] = {
 	[MARK_NONE] = "none",
@@ -84,12 +84,14 @@ int mark_from_node(const xmlNode *node, struct mark *ret_mark, struct ferry_erro
 
 	memset(&m, 0, sizeof m);
 	if (!mark_is_node(node))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "<%s> is not Ferry's mark", (const char *)node->name);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "<%s> is not Ferry's mark",
+				 (const char *)node->name);
 	r = xml_attr(node, "state", state, sizeof state, e);
 	if (r < 0)
 		return r;
 	if (state_from_name(state, &m.state) < 0)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "Ferry's mark has the unknown state \"%s\"", state);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "Ferry's mark has the unknown state \"%s\"", state);
 	r = xml_attr_u64(node, "epoch", UINT64_MAX - 2, &m.epoch, e);
 	if (r == -ENOENT)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "Ferry's mark has no epoch");
@@ -104,10 +106,12 @@ int mark_from_node(const xmlNode *node, struct mark *ret_mark, struct ferry_erro
 	if (r == 0)
 		r = xml_attr(node, "paused", paused, sizeof paused, e);
 	if (r == 0 && paused[0] && strcmp(paused, "user") != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "Ferry's mark says that it was paused by \"%s\"", paused);
+		r = error_set(e, OCF_ERR_GENERIC, EINVAL,
+			      "Ferry's mark says that it was paused by \"%s\"", paused);
 	m.user_paused = r == 0 && paused[0];
 	if (r == 0 && !mark_valid(&m))
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "Ferry's mark \"%s\" contradicts itself", state);
+		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "Ferry's mark \"%s\" contradicts itself",
+			      state);
 	if (r == 0)
 		*ret_mark = m;
 	return r;
@@ -136,7 +140,8 @@ int mark_from_domain(const xmlNode *domain, struct mark *ret_mark, struct ferry_
 			    strcmp((const char *)n->ns->href, MARK_URI) != 0)
 				continue;
 			if (found)
-				return error_set(e, OCF_ERR_GENERIC, EINVAL, "the domain has two of Ferry's marks");
+				return error_set(e, OCF_ERR_GENERIC, EINVAL,
+						 "the domain has two of Ferry's marks");
 			r = mark_from_node(n, &m, e);
 			if (r < 0)
 				return r;

@@ -11,10 +11,10 @@
 /*
  * Rows are phases, columns events; what is not listed is impossible (MOVE_STATES).
  *
- * A certificate is written in SENT only: the only phase that needs both the migrate call's success, or proof
- * of it, *and* the proof that QEMU is gone. From LOST_SIGHT no event leads to one, because nobody knows any
- * more whether libvirt resumed the source in between.
- * Only SETTLED ends a LOST_SIGHT record.
+ * A certificate is written in SENT only: the only phase that needs both the migrate call's success,
+ * or proof of it, *and* the proof that QEMU is gone. From LOST_SIGHT no event leads to one, because
+ * nobody knows any more whether libvirt resumed the source in between. Only SETTLED ends a
+ * LOST_SIGHT record.
  */
 #define NO MOVE_STATES
 static const enum move_phase next_phase[MOVE_STATES][MOVE_EVENTS] = {
@@ -36,12 +36,9 @@ enum move_phase move_next(enum move_phase p, enum move_event ev)
 }
 
 static const char *const phase_names[MOVE_STATES] = {
-	[MOVE_NONE] = "none",
-	[MOVE_SENDING] = "sending",
-	[MOVE_SENT] = "sent",
-	[MOVE_CERTIFIED] = "certified",
-	[MOVE_RETURNING] = "returning",
-	[MOVE_LOST_SIGHT] = "lost-sight",
+	[MOVE_NONE] = "none",		[MOVE_SENDING] = "sending",
+	[MOVE_SENT] = "sent",		[MOVE_CERTIFIED] = "certified",
+	[MOVE_RETURNING] = "returning", [MOVE_LOST_SIGHT] = "lost-sight",
 };
 
 const char *move_phase_name(enum move_phase p)
@@ -87,7 +84,8 @@ static bool nonce_valid_or_empty(const char *s)
 	return s[0] == '\0' || nonce_valid(s);
 }
 
-/* After an upgrade there may be a record of Ferry 0.x, without a place in the log: then the log proves nothing. */
+/* After an upgrade there may be a record of Ferry 0.x, without a place in the log: then the log
+ * proves nothing. */
 static int log_read(struct json_object *o, struct domlog_place *ret, struct ferry_error *e)
 {
 	int r;
@@ -105,14 +103,16 @@ static int members_read(struct json_object *o, struct move *m, struct ferry_erro
 	int r = json_read_u64(o, "version", UINT64_MAX, &version, e);
 
 	if (r == 0 && version != 1)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the record is of version %llu, this Ferry knows 1",
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the record is of version %llu, this Ferry knows 1",
 				 (unsigned long long)version);
 	if (r == 0)
 		r = json_read_string(o, "phase", phase_valid, phase, sizeof phase, e);
 	if (r == 0)
 		r = json_read_string(o, "id", nonce_valid, m->id, sizeof m->id, e);
 	if (r == 0)
-		r = json_read_string(o, "domain", domain_name_valid, m->domain, sizeof m->domain, e);
+		r = json_read_string(o, "domain", domain_name_valid, m->domain, sizeof m->domain,
+				     e);
 	if (r == 0)
 		r = json_read_string(o, "uuid", uuid_valid, m->uuid, sizeof m->uuid, e);
 	if (r == 0)
@@ -122,7 +122,8 @@ static int members_read(struct json_object *o, struct move *m, struct ferry_erro
 	if (r == 0)
 		r = json_read_u64(o, "epoch", UINT64_MAX - 2, &m->epoch, e);
 	if (r == 0)
-		r = json_read_string(o, "nonce", nonce_valid_or_empty, m->nonce, sizeof m->nonce, e);
+		r = json_read_string(o, "nonce", nonce_valid_or_empty, m->nonce, sizeof m->nonce,
+				     e);
 	if (r == 0)
 		r = json_read_u64(o, "qemu_pid", INT_MAX, &pid, e);
 	if (r == 0)

@@ -21,7 +21,8 @@ enum ocf_code {
 	OCF_DEGRADED_PROMOTED = 191,
 };
 
-/* The resource works, but is degraded: Pacemaker treats the code as a success, and shows the reason. */
+/* The resource works, but is degraded: Pacemaker treats the code as a success, and shows the
+ * reason. */
 bool ocf_is_degraded(int code);
 
 /* "ok", "error", "not running", ...: the words crm_mon uses. */

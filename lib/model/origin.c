@@ -9,7 +9,7 @@
 
 #include "lib/model/xml_read.h"
 
-#define ORIGIN_MAX 4096	/* bytes of XML */
+#define ORIGIN_MAX 4096 /* bytes of XML */
 
 int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin)
 {
@@ -45,7 +45,8 @@ void origin_from_domain(const xmlNode *domain, struct origin *ret_origin)
 	memset(ret_origin, 0, sizeof *ret_origin);
 	for (const xmlNode *md = xml_child(domain, "metadata"); md; md = xml_next(md, "metadata"))
 		for (const xmlNode *n = md->children; n; n = n->next) {
-			if (n->type != XML_ELEMENT_NODE || !n->ns || strcmp((const char *)n->ns->href, ORIGIN_URI) != 0)
+			if (n->type != XML_ELEMENT_NODE || !n->ns ||
+			    strcmp((const char *)n->ns->href, ORIGIN_URI) != 0)
 				continue;
 			if (from_node(n, &o))
 				*ret_origin = o;

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Where a guest's XML came from: the file that it was started from and that file's hash, in the guest's libvirt metadata
- * beside Ferry's mark. It travels with the guest, so that a node which has lost the file, or never had it, can still
- * identify the guest by the path, and any other node can tell whether its own file differs.
+ * Where a guest's XML came from: the file that it was started from and that file's hash, in the
+ *guest's libvirt metadata beside Ferry's mark. It travels with the guest, so that a node which has
+ *lost the file, or never had it, can still identify the guest by the path, and any other node can
+ *tell whether its own file differs.
  *
- *	<ferry-origin:file xmlns:ferry-origin="urn:ferry:origin:1" path="/etc/ferry/vm1.xml" hash="16 hex digits"/>
+ *	<ferry-origin:file xmlns:ferry-origin="urn:ferry:origin:1" path="/etc/ferry/vm1.xml"
+ *hash="16 hex digits"/>
  */
 #ifndef FERRY_ORIGIN_H
 #define FERRY_ORIGIN_H
@@ -20,8 +22,8 @@
 #define ORIGIN_HASH 17
 
 struct origin {
-	char path[512];			/* "" if it was started from no file */
-	char hash[ORIGIN_HASH];		/* XXH3 of the file's bytes */
+	char path[512]; /* "" if it was started from no file */
+	char hash[ORIGIN_HASH]; /* XXH3 of the file's bytes */
 };
 
 /* The origin for the file PATH with this content. -ENAMETOOLONG. */

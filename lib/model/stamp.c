@@ -13,7 +13,7 @@
 #define MAGIC "FERRYSTP"
 #define VERSION 1
 #define HEADER 32
-#define HASHED 24	/* bytes of the header in front of the hash itself */
+#define HASHED 24 /* bytes of the header in front of the hash itself */
 
 static const char zero_nonce[NONCE_SIZE] = "00000000000000000000000000000000";
 
@@ -34,24 +34,31 @@ static int stamp_check(const struct stamp *s, struct ferry_error *e)
 
 	if (s->seq == UINT64_MAX || s->epoch >= UINT64_MAX - 1)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a counter is at its end");
-	if (!domain_name_valid(s->resource) || !domain_name_valid(s->domain) || !name_valid(s->node) ||
-	    !uuid_valid(s->uuid) || !nonce_valid(s->nonce))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "a name, the uuid or the nonce is malformed");
+	if (!domain_name_valid(s->resource) || !domain_name_valid(s->domain) ||
+	    !name_valid(s->node) || !uuid_valid(s->uuid) || !nonce_valid(s->nonce))
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "a name, the uuid or the nonce is malformed");
 	if ((s->epoch == 0) != (strcmp(s->nonce, zero_nonce) == 0))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "epoch and nonce disagree on whether it ever ran");
-	if (s->saved && (s->epoch == 0 || !nonce_valid(s->checkpoint.id) || !store_name_valid(s->checkpoint.store)))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the checkpoint is malformed, or of no run");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "epoch and nonce disagree on whether it ever ran");
+	if (s->saved && (s->epoch == 0 || !nonce_valid(s->checkpoint.id) ||
+			 !store_name_valid(s->checkpoint.store)))
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the checkpoint is malformed, or of no run");
 	if (!s->certified)
 		return 0;
 	if (!nonce_valid(c->move) || !name_valid(c->from) || !name_valid(c->to))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the certificate's move or node is malformed");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the certificate's move or node is malformed");
 	if (s->epoch == 0 || c->epoch != s->epoch)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the certificate is of another run");
 	if (c->volumes < 1 || c->volumes > STAMP_MAX_VOLUMES)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the certificate names no volume or too many");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the certificate names no volume or too many");
 	for (unsigned int i = 0; i < c->volumes; i++)
 		if (c->volume_bytes[i] == 0 || c->volume_bytes[i] > INT64_MAX)
-			return error_set(e, OCF_ERR_GENERIC, EINVAL, "the certificate has an impossible size");
+			return error_set(e, OCF_ERR_GENERIC, EINVAL,
+					 "the certificate has an impossible size");
 	return 0;
 }
 
@@ -71,19 +78,22 @@ static int certificate_read(struct json_object *o, struct certificate *c, struct
 	if (!json_object_object_get_ex(o, "volume_bytes", &sizes) ||
 	    !json_object_is_type(sizes, json_type_array) ||
 	    json_object_array_length(sizes) > STAMP_MAX_VOLUMES)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"volume_bytes\" is missing or bad");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "member \"volume_bytes\" is missing or bad");
 	c->volumes = (unsigned int)json_object_array_length(sizes);
 	for (unsigned int i = 0; i < c->volumes; i++) {
 		struct json_object *v = json_object_array_get_idx(sizes, i);
 
 		if (!json_object_is_type(v, json_type_int) || json_object_get_int64(v) <= 0)
-			return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"volume_bytes\" is bad");
+			return error_set(e, OCF_ERR_GENERIC, EINVAL,
+					 "member \"volume_bytes\" is bad");
 		c->volume_bytes[i] = json_object_get_uint64(v);
 	}
 	return 0;
 }
 
-/* An optional member that is present but invalid makes the whole slot invalid; it is not taken for absent. */
+/* An optional member that is present but invalid makes the whole slot invalid; it is not taken for
+ * absent. */
 static int endings_read(struct json_object *o, struct stamp *s, struct ferry_error *e)
 {
 	struct json_object *cert, *saved;
@@ -91,27 +101,33 @@ static int endings_read(struct json_object *o, struct stamp *s, struct ferry_err
 
 	if (json_object_object_get_ex(o, "certificate", &cert)) {
 		if (!json_object_is_type(cert, json_type_object))
-			return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"certificate\" is not an object");
+			return error_set(e, OCF_ERR_GENERIC, EINVAL,
+					 "member \"certificate\" is not an object");
 		s->certified = true;
 		r = certificate_read(cert, &s->cert, e);
 	}
 	if (r < 0 || !json_object_object_get_ex(o, "checkpoint", &saved))
 		return r;
 	if (!json_object_is_type(saved, json_type_object))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "member \"checkpoint\" is not an object");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "member \"checkpoint\" is not an object");
 	s->saved = true;
-	r = json_read_string(saved, "id", nonce_valid, s->checkpoint.id, sizeof s->checkpoint.id, e);
-	return r < 0 ? r : json_read_string(saved, "store", store_name_valid, s->checkpoint.store,
-					    sizeof s->checkpoint.store, e);
+	r = json_read_string(saved, "id", nonce_valid, s->checkpoint.id, sizeof s->checkpoint.id,
+			     e);
+	return r < 0 ? r
+		     : json_read_string(saved, "store", store_name_valid, s->checkpoint.store,
+					sizeof s->checkpoint.store, e);
 }
 
 static int payload_read(struct json_object *o, struct stamp *s, struct ferry_error *e)
 {
 	struct json_object *beside;
 	/* On shared storage the resource is named after the domain. */
-	int r = json_read_string(o, "resource", domain_name_valid, s->resource, sizeof s->resource, e);
+	int r = json_read_string(o, "resource", domain_name_valid, s->resource, sizeof s->resource,
+				 e);
 	if (r == 0)
-		r = json_read_string(o, "domain", domain_name_valid, s->domain, sizeof s->domain, e);
+		r = json_read_string(o, "domain", domain_name_valid, s->domain, sizeof s->domain,
+				     e);
 	if (r == 0)
 		r = json_read_string(o, "uuid", uuid_valid, s->uuid, sizeof s->uuid, e);
 	if (r == 0)
@@ -120,7 +136,8 @@ static int payload_read(struct json_object *o, struct stamp *s, struct ferry_err
 		r = json_read_string(o, "nonce", nonce_valid, s->nonce, sizeof s->nonce, e);
 	if (r == 0)
 		r = json_read_string(o, "node", name_valid, s->node, sizeof s->node, e);
-	s->beside = json_object_object_get_ex(o, "beside", &beside) && json_object_get_boolean(beside);
+	s->beside =
+		json_object_object_get_ex(o, "beside", &beside) && json_object_get_boolean(beside);
 	return r < 0 ? r : endings_read(o, s, e);
 }
 
@@ -157,11 +174,13 @@ static int slot_read(const unsigned char *slot, unsigned int index, struct stamp
 	if (memcmp(slot, MAGIC, 8) != 0)
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "not a stamp (no magic)");
 	if (bytes_get32(slot + 8) != VERSION)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "stamp of layout version %u, this Ferry knows %d",
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "stamp of layout version %u, this Ferry knows %d",
 				 bytes_get32(slot + 8), VERSION);
 	len = bytes_get32(slot + 12);
 	if (len > STAMP_SLOT - HEADER)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "payload length %u is impossible", len);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "payload length %u is impossible",
+				 len);
 	if (slot_hash(slot, len) != bytes_get64(slot + HASHED))
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "checksum mismatch (torn or damaged)");
 	if (!bytes_are_zero(slot + HEADER + len, STAMP_SLOT - HEADER - len))
@@ -179,7 +198,8 @@ static int slot_read(const unsigned char *slot, unsigned int index, struct stamp
 	return r;
 }
 
-/* Whether a later Ferry wrote this slot: then the other one, even if we can read it, is out of date. */
+/* Whether a later Ferry wrote this slot: then the other one, even if we can read it, is out of
+ * date. */
 static bool newer_version(const unsigned char *slot)
 {
 	return memcmp(slot, MAGIC, 8) == 0 && bytes_get32(slot + 8) > VERSION;
@@ -238,7 +258,8 @@ static bool checkpoint_add(struct json_object *o, const struct stamp_checkpoint 
 {
 	struct json_object *saved = json_object_new_object();
 
-	return json_add(o, "checkpoint", saved) && json_add(saved, "id", json_object_new_string(c->id)) &&
+	return json_add(o, "checkpoint", saved) &&
+	       json_add(saved, "id", json_object_new_string(c->id)) &&
 	       json_add(saved, "store", json_object_new_string(c->store));
 }
 
@@ -252,7 +273,8 @@ static struct json_object *payload_make(const struct stamp *s)
 	    json_add(o, "epoch", json_object_new_uint64(s->epoch)) &&
 	    json_add(o, "nonce", json_object_new_string(s->nonce)) &&
 	    json_add(o, "node", json_object_new_string(s->node)) &&
-	    (!s->certified || certificate_add(o, &s->cert)) && (!s->saved || checkpoint_add(o, &s->checkpoint)) &&
+	    (!s->certified || certificate_add(o, &s->cert)) &&
+	    (!s->saved || checkpoint_add(o, &s->checkpoint)) &&
 	    (!s->beside || json_add(o, "beside", json_object_new_boolean(true))))
 		return o;
 	json_object_put(o);
@@ -275,7 +297,8 @@ int stamp_encode(const struct stamp *s, void *slot, size_t *ret_offset, struct f
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	len = strlen(text);
 	if (len > sizeof out - HEADER)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "the stamp does not fit into its slot");
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "the stamp does not fit into its slot");
 	memcpy(out, MAGIC, 8);
 	bytes_put32(out + 8, VERSION);
 	bytes_put32(out + 12, (uint32_t)len);

@@ -29,14 +29,19 @@ char *start_plan_to_json(const struct start_plan *p)
 	if (o && json_add(o, "stale_fails", json_object_new_int(p->stale_fails)) &&
 	    json_add(o, "keep_clock", json_object_new_int(p->keep_clock)) &&
 	    (!p->copies || json_add(o, "copies", json_object_new_int(1))) &&
-	    (!p->downtime_ms || json_add(o, "downtime_ms", json_object_new_int64(p->downtime_ms))) && json_add(o, "store", json_object_new_string(p->store)) && json_add(o, "id", json_object_new_string(p->id)) &&
-	    (!p->from[0] || (json_add(o, "from", json_object_new_string(p->from)) && json_add(o, "from_id", json_object_new_string(p->from_id)))))
+	    (!p->downtime_ms ||
+	     json_add(o, "downtime_ms", json_object_new_int64(p->downtime_ms))) &&
+	    json_add(o, "store", json_object_new_string(p->store)) &&
+	    json_add(o, "id", json_object_new_string(p->id)) &&
+	    (!p->from[0] || (json_add(o, "from", json_object_new_string(p->from)) &&
+			     json_add(o, "from_id", json_object_new_string(p->from_id)))))
 		return json_write_line(o);
 	json_object_put(o);
 	return NULL;
 }
 
-int start_plan_from_json(const char *text, size_t len, struct start_plan *ret_plan, struct ferry_error *e)
+int start_plan_from_json(const char *text, size_t len, struct start_plan *ret_plan,
+			 struct ferry_error *e)
 {
 	json_auto struct json_object *o = json_read_object(text, len, e);
 	struct start_plan p;
@@ -61,7 +66,8 @@ int start_plan_from_json(const char *text, size_t len, struct start_plan *ret_pl
 	if (r == 0 && json_object_object_get_ex(o, "from", NULL)) {
 		r = json_read_string(o, "from", empty_or_uri, p.from, sizeof p.from, e);
 		if (r == 0)
-			r = json_read_string(o, "from_id", nonce_valid, p.from_id, sizeof p.from_id, e);
+			r = json_read_string(o, "from_id", nonce_valid, p.from_id, sizeof p.from_id,
+					     e);
 	}
 	if (r == 0 && p.store[0] == '\0' && p.id[0] != '\0')
 		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "a checkpoint without a store");

@@ -10,7 +10,9 @@
 #include "lib/model/ocf.h"
 
 #define VOLUME "volume:"
-#define CURE "give the absolute path of a directory, or volume:RESOURCE/NUMBER for a DRBD volume that is used raw"
+#define CURE \
+	"give the absolute path of a directory, or volume:RESOURCE/NUMBER for a DRBD volume that " \
+	"is used raw"
 
 static bool path_valid(const char *p)
 {
@@ -30,7 +32,8 @@ int store_name_parse(const char *text, struct store_name *ret_name, struct ferry
 	int len;
 
 	if (strlen(text) >= sizeof n.dir)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "longer than %zu characters; " CURE, sizeof n.dir - 1);
+		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "longer than %zu characters; " CURE,
+				 sizeof n.dir - 1);
 	if (strncmp(text, VOLUME, strlen(VOLUME)) != 0) {
 		if (!path_valid(text))
 			return error_set(e, OCF_ERR_CONFIGURED, EINVAL, CURE);
@@ -43,11 +46,11 @@ int store_name_parse(const char *text, struct store_name *ret_name, struct ferry
 	len = slash ? (int)(slash - text) : 0;
 	if (slash && (size_t)len < sizeof n.resource)
 		snprintf(n.resource, sizeof n.resource, "%.*s", len, text);
-	if (!name_valid(n.resource) || strspn(slash + 1, "0123456789") != strlen(slash + 1) || slash[1] == '\0' ||
-	    strlen(slash + 1) > 5 || (slash[1] == '0' && slash[2] != '\0'))
+	if (!name_valid(n.resource) || strspn(slash + 1, "0123456789") != strlen(slash + 1) ||
+	    slash[1] == '\0' || strlen(slash + 1) > 5 || (slash[1] == '0' && slash[2] != '\0'))
 		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, CURE);
 	n.volume = atoi(slash + 1);
-	if (n.volume > 65534)	/* DRBD's own limit */
+	if (n.volume > 65534) /* DRBD's own limit */
 		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, CURE);
 	n.is_volume = true;
 	*ret_name = n;

@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-/* FRAME leads from FROM to TO. CANCEL and REFUSED may come at any time, and end the connection; ALIVE may come after the handshake, and
- * changes nothing. */
+/* FRAME leads from FROM to TO. CANCEL and REFUSED may come at any time, and end the connection;
+ * ALIVE may come after the handshake, and changes nothing. */
 struct step {
 	int from, frame, to;
 };
@@ -72,14 +72,18 @@ int sender_next(int state, int type)
 
 const char *receiver_name(int state)
 {
-	static const char *const names[RECEIVER_STATES] = { "new", "idle", "taking", "sharing", "flushed", "giving", "over" };
+	static const char *const names[RECEIVER_STATES] = { "new",     "idle",	  "taking",
+							    "sharing", "flushed", "giving",
+							    "over" };
 
 	return state >= 0 && state < RECEIVER_STATES ? names[state] : "?";
 }
 
 const char *sender_name(int state)
 {
-	static const char *const names[SENDER_STATES] = { "idle", "offered", "sending", "asking", "flushing", "flushed", "finishing", "over" };
+	static const char *const names[SENDER_STATES] = { "idle",      "offered",  "sending",
+							  "asking",    "flushing", "flushed",
+							  "finishing", "over" };
 
 	return state >= 0 && state < SENDER_STATES ? names[state] : "?";
 }
@@ -97,16 +101,19 @@ static void __attribute__((format(printf, 2, 3))) add(struct text *t, const char
 	int n;
 
 	va_start(ap, fmt);
-	n = vsnprintf(t->len < t->size ? t->buf + t->len : NULL, t->len < t->size ? t->size - t->len : 0, fmt, ap);
+	n = vsnprintf(t->len < t->size ? t->buf + t->len : NULL,
+		      t->len < t->size ? t->size - t->len : 0, fmt, ap);
 	va_end(ap);
 	t->len += n > 0 ? (size_t)n : 0;
 }
 
-static void graph(struct text *t, const char *who, const struct step *s, size_t n, const char *(*name)(int))
+static void graph(struct text *t, const char *who, const struct step *s, size_t n,
+		  const char *(*name)(int))
 {
 	add(t, "\tsubgraph cluster_%s {\n\t\tlabel = \"%s\";\n", who, who);
 	for (; n > 0; n--, s++)
-		add(t, "\t\t%s_%s -> %s_%s [label = \"%s\"];\n", who, name(s->from), who, name(s->to), frame_name(s->frame));
+		add(t, "\t\t%s_%s -> %s_%s [label = \"%s\"];\n", who, name(s->from), who,
+		    name(s->to), frame_name(s->frame));
 	add(t, "\t}\n");
 }
 
@@ -114,7 +121,8 @@ size_t transfer_states_dot(char *buf, size_t size)
 {
 	struct text t = { buf, size, 0 };
 
-	add(&t, "// Printed from lib/model/transfer_state.c, which a test compares with this. CANCEL and REFUSED end every state.\n");
+	add(&t, "// Printed from lib/model/transfer_state.c, which a test compares with this. "
+		"CANCEL and REFUSED end every state.\n");
 	add(&t, "digraph transfer {\n");
 	graph(&t, "receiver", receiver, COUNT(receiver), receiver_name);
 	graph(&t, "sender", sender, COUNT(sender), sender_name);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which frame may come when on one connection of a transfer: two state tables, for the receiver and for the sender. The events are the frames,
- * whichever end sends them. doc/transfer-states.dot is printed from them.
+ * Which frame may come when on one connection of a transfer: two state tables, for the receiver and
+ * for the sender. The events are the frames, whichever end sends them. doc/transfer-states.dot is
+ * printed from them.
  */
 #ifndef FERRY_TRANSFER_STATE_H
 #define FERRY_TRANSFER_STATE_H
@@ -11,21 +12,21 @@
 #include "lib/model/frame.h"
 
 enum receiver_state {
-	RECEIVER_NEW,		/* nothing was sent yet */
-	RECEIVER_IDLE,		/* the handshake is done */
-	RECEIVER_TAKING,	/* a file arrives: after PUT, or after FILE in answer to GET */
-	RECEIVER_SHARING,	/* a part arrives of a file whose PUT was on another connection */
-	RECEIVER_FLUSHED,	/* everything from this connection is on the disk */
-	RECEIVER_GIVING,	/* the roles are swapped: see the sender's states */
+	RECEIVER_NEW, /* nothing was sent yet */
+	RECEIVER_IDLE, /* the handshake is done */
+	RECEIVER_TAKING, /* a file arrives: after PUT, or after FILE in answer to GET */
+	RECEIVER_SHARING, /* a part arrives of a file whose PUT was on another connection */
+	RECEIVER_FLUSHED, /* everything from this connection is on the disk */
+	RECEIVER_GIVING, /* the roles are swapped: see the sender's states */
 	RECEIVER_OVER,
 	RECEIVER_STATES
 };
 
 enum sender_state {
 	SENDER_IDLE,
-	SENDER_OFFERED,		/* PUT or JOIN was sent */
+	SENDER_OFFERED, /* PUT or JOIN was sent */
 	SENDER_SENDING,
-	SENDER_ASKING,		/* waits to hear what the receiver already has */
+	SENDER_ASKING, /* waits to hear what the receiver already has */
 	SENDER_FLUSHING,
 	SENDER_FLUSHED,
 	SENDER_FINISHING,

@@ -22,7 +22,8 @@ static enum verdict verdict_reserved(const struct mark *m, const struct stamp *s
 		return VERDICT_BOOT;
 	if (s->certified)
 		return VERDICT_BOOT_UNCLAIMED;
-	/* If Ferry died right after it resumed the guest, the mark is unchanged, but the guest may have run. */
+	/* If Ferry died right after it resumed the guest, the mark is unchanged, but the guest may
+	 * have run. */
 	if (s->epoch > 0 && same_id(m->claim, s->nonce))
 		return VERDICT_RUN_CLAIMED;
 	return VERDICT_BOOT;
@@ -38,8 +39,8 @@ static enum verdict verdict_memory(const struct mark *m, const struct stamp *s)
 	if (same_id(m->claim, s->nonce)) {
 		if (s->epoch != m->epoch + 1)
 			return VERDICT_OLD_DISK;
-		/* The claimed run has ended with a move, which is certified only once the copy that ran is
-		 * proved gone: this one is a leftover. */
+		/* The claimed run has ended with a move, which is certified only once the copy that
+		 * ran is proved gone: this one is a leftover. */
 		return s->certified ? VERDICT_STALE : VERDICT_RUN_CLAIMED;
 	}
 	/* An arrived copy's nonce, should it have one, is not its own. */
@@ -47,15 +48,17 @@ static enum verdict verdict_memory(const struct mark *m, const struct stamp *s)
 		if (s->epoch != m->epoch)
 			return VERDICT_OLD_DISK;
 		/* A certificate says that the copy which ran is gone. A copy that was held when it
-		 * was sent on has not run since, so its memory is what the certificate hands over. */
+		 * was sent on has not run since, so its memory is what the certificate hands over.
+		 */
 		if (s->certified && m->state == MARK_RUNNING)
 			return VERDICT_STALE;
 		return VERDICT_RUN_ORIGINAL;
 	}
 	if (m->epoch != s->epoch)
 		return m->epoch < s->epoch ? VERDICT_STALE : VERDICT_OLD_DISK;
-	/* An original of the same epoch with another nonce has another history, which this certificate says
-	 * nothing about. Of the arrived copies of one run, the certificate names the only one that may run. */
+	/* An original of the same epoch with another nonce has another history, which this
+	 * certificate says nothing about. Of the arrived copies of one run, the certificate names
+	 * the only one that may run. */
 	if (m->move[0] == '\0')
 		return VERDICT_OLD_DISK;
 	return s->certified ? VERDICT_STALE : VERDICT_UNDECIDED;
@@ -99,10 +102,10 @@ bool verdict_woke(enum verdict v, bool restored)
 	case VERDICT_RUN_CLAIMED:
 	case VERDICT_RUN_ORIGINAL:
 		return true;
-	case VERDICT_RUN_CERTIFIED:	/* it arrived live, unless it was saved before it ran */
+	case VERDICT_RUN_CERTIFIED: /* it arrived live, unless it was saved before it ran */
 	case VERDICT_FOREIGN:
 		return restored;
 	default:
-		return false;	/* a guest that boots reads the hardware clock */
+		return false; /* a guest that boots reads the hardware clock */
 	}
 }

@@ -9,7 +9,7 @@
 
 #define MAGIC "FERRYCKV"
 #define VERSION 1
-#define HASHED 80	/* bytes in front of the hash */
+#define HASHED 80 /* bytes in front of the hash */
 #define USED 88
 
 /* NULL, or what is wrong with it. */
@@ -32,21 +32,24 @@ static const char *slot_read(const unsigned char *slot, unsigned int index, stru
 	if (h->seq % 2 != index || h->seq == 0 || h->seq == UINT64_MAX)
 		return "in the wrong slot";
 	if (full == 0)
-		return bytes_are_zero(slot + 24, HASHED - 24) ? NULL : "empty, yet names a checkpoint";
+		return bytes_are_zero(slot + 24, HASHED - 24) ? NULL
+							      : "empty, yet names a checkpoint";
 	memcpy(h->id, slot + 24, NONCE_LEN);
 	h->text_off = bytes_get64(slot + 56);
 	h->text_len = bytes_get64(slot + 64);
 	h->text_xxh3 = bytes_get64(slot + 72);
 	if (full != 1 || !nonce_valid(h->id))
 		return "no id";
-	if (h->text_off < VOLUME_DATA || h->text_off % STORE_BLOCK != 0 || h->text_off > INT64_MAX - MANIFEST_TEXT_MAX ||
-	    h->text_len == 0 || h->text_len > MANIFEST_TEXT_MAX)
+	if (h->text_off < VOLUME_DATA || h->text_off % STORE_BLOCK != 0 ||
+	    h->text_off > INT64_MAX - MANIFEST_TEXT_MAX || h->text_len == 0 ||
+	    h->text_len > MANIFEST_TEXT_MAX)
 		return "an impossible place of the manifest";
 	h->full = true;
 	return NULL;
 }
 
-/* Whether a later Ferry wrote this slot: then the other one, even if we can read it, is out of date. */
+/* Whether a later Ferry wrote this slot: then the other one, even if we can read it, is out of
+ * date. */
 static bool newer(const unsigned char *slot)
 {
 	return memcmp(slot, MAGIC, 8) == 0 && bytes_get32(slot + 8) > VERSION;
@@ -58,7 +61,8 @@ static bool ours(const unsigned char *slot)
 	return memcmp(slot, MAGIC, 8) == 0 || bytes_are_zero(slot, STORE_BLOCK);
 }
 
-enum volume_state volume_header_decode(const void *buf, struct volume_header *ret_h, char *why, size_t why_size)
+enum volume_state volume_header_decode(const void *buf, struct volume_header *ret_h, char *why,
+				       size_t why_size)
 {
 	const unsigned char *slot[2] = { buf, (const unsigned char *)buf + STORE_BLOCK };
 	struct volume_header h[2];
@@ -67,7 +71,8 @@ enum volume_state volume_header_decode(const void *buf, struct volume_header *re
 	for (unsigned int i = 0; i < 2; i++)
 		wrong[i] = slot_read(slot[i], i, &h[i]);
 	if (why && why_size > 0)
-		snprintf(why, why_size, "slot 0: %s; slot 1: %s", wrong[0] ? wrong[0] : "valid", wrong[1] ? wrong[1] : "valid");
+		snprintf(why, why_size, "slot 0: %s; slot 1: %s", wrong[0] ? wrong[0] : "valid",
+			 wrong[1] ? wrong[1] : "valid");
 	memset(ret_h, 0, sizeof *ret_h);
 	if (newer(slot[0]) || newer(slot[1]))
 		return VOLUME_FOREIGN;

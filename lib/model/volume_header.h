@@ -25,8 +25,8 @@
 #include "lib/model/ids.h"
 #include "lib/model/manifest.h"
 
-#define VOLUME_HEADERS (2 * STORE_BLOCK)	/* bytes that volume_header_decode wants */
-#define VOLUME_DATA (1024 * 1024)		/* where the chunks begin, the manifest's text behind them */
+#define VOLUME_HEADERS (2 * STORE_BLOCK) /* bytes that volume_header_decode wants */
+#define VOLUME_DATA (1024 * 1024) /* where the chunks begin, the manifest's text behind them */
 
 struct volume_header {
 	uint64_t seq;
@@ -36,14 +36,17 @@ struct volume_header {
 };
 
 enum volume_state {
-	VOLUME_ABSENT,	/* both slots are all zero */
+	VOLUME_ABSENT, /* both slots are all zero */
 	VOLUME_VALID,
-	VOLUME_DAMAGED,	/* Ferry's, but neither slot is whole: it holds nothing, and may be written over */
-	VOLUME_FOREIGN,	/* something else, or a later Ferry's: never written over */
+	VOLUME_DAMAGED, /* Ferry's, but neither slot is whole: it holds nothing, and may be written
+			   over */
+	VOLUME_FOREIGN, /* something else, or a later Ferry's: never written over */
 };
 
-/* Never fails. *ret_h is the valid slot of the higher seq, or empty with seq 0; WHY (may be NULL) says what is wrong with each slot. */
-enum volume_state volume_header_decode(const void *buf, struct volume_header *ret_h, char *why, size_t why_size);
+/* Never fails. *ret_h is the valid slot of the higher seq, or empty with seq 0; WHY (may be NULL)
+ * says what is wrong with each slot. */
+enum volume_state volume_header_decode(const void *buf, struct volume_header *ret_h, char *why,
+				       size_t why_size);
 /* Fill SLOT (STORE_BLOCK bytes); returns the offset at which it goes. */
 size_t volume_header_encode(const struct volume_header *h, void *slot);
 

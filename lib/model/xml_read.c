@@ -10,8 +10,10 @@
 
 #include "lib/model/ocf.h"
 
-/* Called at "<!DOCTYPE": nothing that Ferry reads has one, and every attack by entities needs one. */
-static void refuse_dtd(void *arg, const xmlChar *name, const xmlChar *external, const xmlChar *system)
+/* Called at "<!DOCTYPE": nothing that Ferry reads has one, and every attack by entities needs one.
+ */
+static void refuse_dtd(void *arg, const xmlChar *name, const xmlChar *external,
+		       const xmlChar *system)
 {
 	(void)name;
 	(void)external;
@@ -27,8 +29,9 @@ int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlD
 	int r = 0;
 
 	if (len > max || len > INT_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EFBIG, "%s: %zu bytes are more than the %zu that Ferry reads",
-				 what, len, max);
+		return error_set(e, OCF_ERR_GENERIC, EFBIG,
+				 "%s: %zu bytes are more than the %zu that Ferry reads", what, len,
+				 max);
 	ctxt = xmlNewParserCtxt();
 	if (!ctxt)
 		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
@@ -36,12 +39,14 @@ int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlD
 	doc = xmlCtxtReadMemory(ctxt, xml, (int)len, "memory.xml", NULL,
 				XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
 	if (ctxt->errNo == XML_ERR_USER_STOP || (doc && (doc->intSubset || doc->extSubset))) {
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "%s: a document type declaration is not accepted", what);
+		r = error_set(e, OCF_ERR_GENERIC, EINVAL,
+			      "%s: a document type declaration is not accepted", what);
 	} else if (!doc || !xmlDocGetRootElement(doc)) {
 		const xmlError *x = xmlCtxtGetLastError(ctxt);
 
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "%s is not well-formed XML: line %d: %s", what,
-			      x ? x->line : 0, x && x->message ? x->message : "no root element");
+		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "%s is not well-formed XML: line %d: %s",
+			      what, x ? x->line : 0,
+			      x && x->message ? x->message : "no root element");
 	}
 	xmlFreeParserCtxt(ctxt);
 	if (r < 0)
@@ -53,7 +58,8 @@ int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlD
 
 bool xml_is(const xmlNode *node, const char *name)
 {
-	return node->type == XML_ELEMENT_NODE && !node->ns && strcmp((const char *)node->name, name) == 0;
+	return node->type == XML_ELEMENT_NODE && !node->ns &&
+	       strcmp((const char *)node->name, name) == 0;
 }
 
 static xmlNode *first_named(xmlNode *n, const char *name)
@@ -73,8 +79,8 @@ xmlNode *xml_next(const xmlNode *prev, const char *name)
 	return prev ? first_named(prev->next, name) : NULL;
 }
 
-static int copy_trimmed(const char *s, const xmlNode *node, const char *name, char *buf, size_t size,
-			struct ferry_error *e)
+static int copy_trimmed(const char *s, const xmlNode *node, const char *name, char *buf,
+			size_t size, struct ferry_error *e)
 {
 	size_t len;
 
@@ -136,7 +142,8 @@ static int copy_exact(xmlChar *value, const xmlNode *node, const char *name, cha
 int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *e)
 {
 	buf[0] = '\0';
-	return node ? copy_exact(xmlGetProp(node, (const xmlChar *)name), node, name, buf, size, e) : 0;
+	return node ? copy_exact(xmlGetProp(node, (const xmlChar *)name), node, name, buf, size, e)
+		    : 0;
 }
 
 int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *e)
@@ -177,7 +184,8 @@ int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *
 	if (r < 0)
 		return r;
 	if (!decimal_read(text, max, ret))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "<%s>: %s=\"%s\" is not a number in range",
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "<%s>: %s=\"%s\" is not a number in range",
 				 (const char *)node->name, name, text);
 	return 0;
 }

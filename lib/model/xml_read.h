@@ -34,7 +34,8 @@ int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *
 int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *ret,
 		 struct ferry_error *e);
 
-/* The root element as text, not the document: no XML declaration, whose encoding libvirt would have to know. Caller frees; -ENOMEM. */
+/* The root element as text, not the document: no XML declaration, whose encoding libvirt would have
+ * to know. Caller frees; -ENOMEM. */
 int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *e);
 
 /* The mark as an element of a document, with and without Ferry's namespace (see mark.h). */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The fastest XXH3 that this processor supports, because a checkpoint is hashed twice while its guest is paused. The sums are the same. */
+/* The fastest XXH3 that this processor supports, because a checkpoint is hashed twice while its
+ * guest is paused. The sums are the same. */
 #ifndef FERRY_XXH3_H
 #define FERRY_XXH3_H
 

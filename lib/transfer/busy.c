@@ -6,8 +6,10 @@
 #include <stdbool.h>
 #include <time.h>
 
-#define EVERY_S 2	/* the sender of a checkpoint whose guest is being stopped gives up after 5 s of silence: lib/action/copies.c */
-#define STACK (256 * 1024)	/* it counts against the memory that a session may have */
+#define EVERY_S \
+	2 /* the sender of a checkpoint whose guest is being stopped gives up after 5 s of \
+	     silence: lib/action/copies.c */
+#define STACK (256 * 1024) /* it counts against the memory that a session may have */
 
 struct busy {
 	int (*fn)(void *arg, struct ferry_error *e);
@@ -41,7 +43,8 @@ static int wait(struct busy *b, struct channel *c, struct ferry_error *why)
 	pthread_mutex_lock(&b->lock);
 	while (!b->done) {
 		until.tv_sec += EVERY_S;
-		while (!b->done && pthread_cond_clockwait(&b->over, &b->lock, CLOCK_MONOTONIC, &until) != ETIMEDOUT)
+		while (!b->done && pthread_cond_clockwait(&b->over, &b->lock, CLOCK_MONOTONIC,
+							  &until) != ETIMEDOUT)
 			;
 		if (b->done || r < 0)
 			continue;
@@ -53,9 +56,14 @@ static int wait(struct busy *b, struct channel *c, struct ferry_error *why)
 	return r;
 }
 
-int busy_run(struct channel *c, int (*fn)(void *arg, struct ferry_error *e), void *arg, struct ferry_error *e)
+int busy_run(struct channel *c, int (*fn)(void *arg, struct ferry_error *e), void *arg,
+	     struct ferry_error *e)
 {
-	struct busy b = { .fn = fn, .arg = arg, .e = e, .lock = PTHREAD_MUTEX_INITIALIZER, .over = PTHREAD_COND_INITIALIZER };
+	struct busy b = { .fn = fn,
+			  .arg = arg,
+			  .e = e,
+			  .lock = PTHREAD_MUTEX_INITIALIZER,
+			  .over = PTHREAD_COND_INITIALIZER };
 	struct ferry_error why = FERRY_ERROR_INIT;
 	pthread_attr_t attr;
 	pthread_t thread;

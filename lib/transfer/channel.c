@@ -22,10 +22,11 @@ struct channel {
 	int fd;
 	struct tls *tls;
 	struct channel_opts o;
-	struct ferry_deadline frame;	/* deadline of the present frame */
+	struct ferry_deadline frame; /* deadline of the present frame */
 	struct channel_counts counts;
 	bool said;
-	const unsigned char *rest;	/* unsent rest of a frame that was cut short, in the caller's buffer */
+	const unsigned char
+		*rest; /* unsent rest of a frame that was cut short, in the caller's buffer */
 	size_t rest_len;
 	unsigned char small[FRAME_HEAD + FRAME_SMALL_MAX];
 };
@@ -37,12 +38,16 @@ static int look(void *arg, struct ferry_error *e)
 	int stop = c->o.stop ? c->o.stop(c->o.arg) : 0;
 
 	if (stop)
-		return error_set(e, OCF_ERR_GENERIC, stop, "%s", stop == ESHUTDOWN ? "ferryd is being stopped" :
-				 stop == ECONNABORTED ? "another connection of the transfer has failed" : "the transfer was cancelled");
+		return error_set(e, OCF_ERR_GENERIC, stop, "%s",
+				 stop == ESHUTDOWN	? "ferryd is being stopped"
+				 : stop == ECONNABORTED ? "another connection of the transfer has "
+							  "failed"
+							: "the transfer was cancelled");
 	if (deadline_passed(c->o.deadline))
 		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "the time is up");
 	if (deadline_passed(c->frame))
-		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "the peer has been silent, or too slow, for %lld s",
+		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "the peer has been silent, or too slow, for %lld s",
 				 (long long)c->o.silence_ms / 1000);
 	return 0;
 }
@@ -60,8 +65,11 @@ int channel_look(struct channel *c, struct ferry_error *e)
 
 static void set_socket(int fd, int64_t silence_ms)
 {
-	const struct timeval every = { LOOK_S, 0 };	/* a blocked call returns this often, to check the deadline and stop() */
-	/* Notice a dead peer soon: as long as its old session has the file, the sender cannot continue with it on a new connection. */
+	const struct timeval every = {
+		LOOK_S, 0
+	}; /* a blocked call returns this often, to check the deadline and stop() */
+	/* Notice a dead peer soon: as long as its old session has the file, the sender cannot
+	 * continue with it on a new connection. */
 	const int on = 1, idle = 5, interval = 5, probes = 12;
 	const unsigned int user_ms = (unsigned int)silence_ms;
 
@@ -75,7 +83,8 @@ static void set_socket(int fd, int64_t silence_ms)
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
-/* Read and drop what is under way from the peer: closing with unread data would reset the connection, and the peer would lose our last message. */
+/* Read and drop what is under way from the peer: closing with unread data would reset the
+ * connection, and the peer would lose our last message. */
 static void drain(int fd, struct ferry_deadline until)
 {
 	char dropped[4096];
@@ -84,12 +93,14 @@ static void drain(int fd, struct ferry_deadline until)
 	while (!deadline_passed(until)) {
 		struct pollfd p = { .fd = fd, .events = POLLIN };
 
-		if (poll(&p, 1, deadline_poll_ms(until)) <= 0 || recv(fd, dropped, sizeof dropped, MSG_DONTWAIT) <= 0)
+		if (poll(&p, 1, deadline_poll_ms(until)) <= 0 ||
+		    recv(fd, dropped, sizeof dropped, MSG_DONTWAIT) <= 0)
 			return;
 	}
 }
 
-int channel_open(int fd, const struct channel_opts *o, struct channel **ret_c, struct ferry_error *e)
+int channel_open(int fd, const struct channel_opts *o, struct channel **ret_c,
+		 struct ferry_error *e)
 {
 	struct channel *c = calloc(1, sizeof *c);
 	int r = 0;
@@ -142,16 +153,20 @@ static int failed(struct channel *c, struct ferry_error *e)
 	if (errno == EAGAIN || errno == EINTR)
 		return look(c, e);
 	if (errno == EPROTO)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer sent what is no TLS, or it was changed on its way");
+		return error_set(e, OCF_ERR_GENERIC, EPROTO,
+				 "the peer sent what is no TLS, or it was changed on its way");
 	if (errno == ETIMEDOUT)
-		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "the peer does not answer any more");
-	return error_set(e, OCF_ERR_GENERIC, ECONNRESET, "the connection broke: %s", strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "the peer does not answer any more");
+	return error_set(e, OCF_ERR_GENERIC, ECONNRESET, "the connection broke: %s",
+			 strerror(errno));
 }
 
 static int send_all(struct channel *c, const unsigned char *buf, size_t len, struct ferry_error *e)
 {
 	while (len > 0) {
-		ssize_t n = c->tls ? tls_send(c->tls, buf, len) : send(c->fd, buf, len, MSG_NOSIGNAL);
+		ssize_t n =
+			c->tls ? tls_send(c->tls, buf, len) : send(c->fd, buf, len, MSG_NOSIGNAL);
 
 		if (n < 0) {
 			int r = failed(c, e);
@@ -165,7 +180,8 @@ static int send_all(struct channel *c, const unsigned char *buf, size_t len, str
 		}
 		/* GnuTLS does this when a call is repeated with other data than it began with. */
 		if ((size_t)n > len)
-			return error_set(e, OCF_ERR_GENERIC, EPROTO, "more was sent than was to be");
+			return error_set(e, OCF_ERR_GENERIC, EPROTO,
+					 "more was sent than was to be");
 		buf += n;
 		len -= (size_t)n;
 		c->counts.bytes_out += (uint64_t)n;
@@ -178,7 +194,8 @@ static int recv_all(struct channel *c, unsigned char *buf, size_t len, struct fe
 	int r;
 
 	while (len > 0) {
-		ssize_t n = c->tls ? tls_recv(c->tls, buf, len) : recv(c->fd, buf, len, MSG_WAITALL);
+		ssize_t n =
+			c->tls ? tls_recv(c->tls, buf, len) : recv(c->fd, buf, len, MSG_WAITALL);
 
 		if (n < 0) {
 			r = failed(c, e);
@@ -187,7 +204,8 @@ static int recv_all(struct channel *c, unsigned char *buf, size_t len, struct fe
 			continue;
 		}
 		if (n == 0)
-			return error_set(e, OCF_ERR_GENERIC, ECONNRESET, "the peer has ended the connection");
+			return error_set(e, OCF_ERR_GENERIC, ECONNRESET,
+					 "the peer has ended the connection");
 		buf += n;
 		len -= (size_t)n;
 		c->counts.bytes_in += (uint64_t)n;
@@ -208,8 +226,9 @@ static int last_word(struct channel *c, int r, struct ferry_error *e)
 
 	if (r != -ECONNRESET || c->said)
 		return r;
-	for (int i = 0; i < 16 && !c->said && channel_heard(c) && channel_next(c, &h, &why) == 0 && h.len <= FRAME_SMALL_MAX &&
-			channel_body(c, c->small, h.len, &why) == 0; i++)
+	for (int i = 0; i < 16 && !c->said && channel_heard(c) && channel_next(c, &h, &why) == 0 &&
+			h.len <= FRAME_SMALL_MAX && channel_body(c, c->small, h.len, &why) == 0;
+	     i++)
 		;
 	if (!c->said)
 		return r;
@@ -217,7 +236,8 @@ static int last_word(struct channel *c, int r, struct ferry_error *e)
 	return error_set(e, why.code, why.err, "%s", why.text);
 }
 
-int channel_send_whole(struct channel *c, const unsigned char *frame, size_t len, struct ferry_error *e)
+int channel_send_whole(struct channel *c, const unsigned char *frame, size_t len,
+		       struct ferry_error *e)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int r;
@@ -232,7 +252,8 @@ int channel_send_whole(struct channel *c, const unsigned char *frame, size_t len
 	return 0;
 }
 
-int channel_send(struct channel *c, int type, uint64_t arg, const void *body, size_t len, struct ferry_error *e)
+int channel_send(struct channel *c, int type, uint64_t arg, const void *body, size_t len,
+		 struct ferry_error *e)
 {
 	if (len > FRAME_SMALL_MAX)
 		abort();
@@ -253,7 +274,8 @@ static int told(struct channel *c, const struct frame_head *h, struct ferry_erro
 		return r;
 	frame_get_text(c->small, h->len, text);
 	c->said = true;
-	return error_set(e, OCF_ERR_GENERIC, err, "the peer %s: %s", h->type == FRAME_REFUSED ? "refuses" : "has cancelled it",
+	return error_set(e, OCF_ERR_GENERIC, err, "the peer %s: %s",
+			 h->type == FRAME_REFUSED ? "refuses" : "has cancelled it",
 			 text[0] ? text : strerror(err));
 }
 
@@ -268,7 +290,8 @@ int channel_next(struct channel *c, struct frame_head *ret_h, struct ferry_error
 	r = recv_all(c, head, sizeof head, &why);
 	/* An alert of TLS, shorter than a head. */
 	if (r < 0 && !c->tls && head[0] == 21 && head[1] == 3)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer wants TLS: give --plain at both ends or at none");
+		return error_set(e, OCF_ERR_GENERIC, EPROTO,
+				 "the peer wants TLS: give --plain at both ends or at none");
 	if (r < 0)
 		return error_set(e, why.code, -r, "%s", why.text);
 	r = frame_get_head(head, &h, e);
@@ -307,8 +330,10 @@ void channel_bye(struct channel *c, int type, const struct ferry_error *why)
 	c->o.stop = NULL;
 	c->o.deadline = until;
 	wait_anew(c);
-	/* First the rest of the frame that was cut short: the peer would take anything else for it, and GnuTLS may have begun a record of it. */
-	if (send_all(c, c->rest, c->rest_len, NULL) < 0 || channel_send(c, type, (uint64_t)(why->err ? why->err : EIO), body, len, NULL) < 0)
+	/* First the rest of the frame that was cut short: the peer would take anything else for it,
+	 * and GnuTLS may have begun a record of it. */
+	if (send_all(c, c->rest, c->rest_len, NULL) < 0 ||
+	    channel_send(c, type, (uint64_t)(why->err ? why->err : EIO), body, len, NULL) < 0)
 		return;
 	if (c->tls)
 		tls_bye(c->tls);

@@ -11,8 +11,10 @@
 
 #define IDENTITY "ferry"
 /* AES-128 first: it is the fastest with hardware support, and ChaCha20 without. */
-#define PRIORITY "NONE:+VERS-TLS1.3:+ECDHE-PSK:+DHE-PSK:+AES-128-GCM:+CHACHA20-POLY1305:+AES-256-GCM:+AEAD:+SIGN-ALL:" \
-		 "+GROUP-X25519:+GROUP-SECP256R1"
+#define PRIORITY \
+	"NONE:+VERS-TLS1.3:+ECDHE-PSK:+DHE-PSK:+AES-128-GCM:+CHACHA20-POLY1305:+AES-256-GCM:+" \
+	"AEAD:+SIGN-ALL:" \
+	"+GROUP-X25519:+GROUP-SECP256R1"
 #define RECORD 16384
 
 struct tls {
@@ -21,8 +23,8 @@ struct tls {
 	gnutls_psk_client_credentials_t client;
 	struct transfer_key key;
 	int fd;
-	struct ferry_deadline look;	/* by when a reading call must return */
-	bool more;	/* another record follows at once: let the kernel put them together */
+	struct ferry_deadline look; /* by when a reading call must return */
+	bool more; /* another record follows at once: let the kernel put them together */
 };
 
 static int give_key(gnutls_session_t session, const char *user, gnutls_datum_t *ret_key)
@@ -47,7 +49,8 @@ static ssize_t push(gnutls_transport_ptr_t arg, const giovec_t *iov, int n)
 	return sendmsg(t->fd, &m, MSG_NOSIGNAL | (t->more ? MSG_MORE : 0));
 }
 
-/* GnuTLS reads until a record is complete, and each byte restarts the socket's time-out: so the time is limited here. */
+/* GnuTLS reads until a record is complete, and each byte restarts the socket's time-out: so the
+ * time is limited here. */
 static ssize_t pull(gnutls_transport_ptr_t arg, void *buf, size_t len)
 {
 	const struct tls *t = arg;
@@ -67,7 +70,8 @@ static int set_key(struct tls *t, bool server)
 	if (!server) {
 		r = gnutls_psk_allocate_client_credentials(&t->client);
 		if (r >= 0)
-			r = gnutls_psk_set_client_credentials(t->client, IDENTITY, &key, GNUTLS_PSK_KEY_RAW);
+			r = gnutls_psk_set_client_credentials(t->client, IDENTITY, &key,
+							      GNUTLS_PSK_KEY_RAW);
 		return r < 0 ? r : gnutls_credentials_set(t->session, GNUTLS_CRD_PSK, t->client);
 	}
 	r = gnutls_psk_allocate_server_credentials(&t->server);
@@ -79,7 +83,8 @@ static int set_key(struct tls *t, bool server)
 
 static int set_up(struct tls *t, bool server)
 {
-	int r = gnutls_init(&t->session, server ? GNUTLS_SERVER | GNUTLS_NO_TICKETS : GNUTLS_CLIENT | GNUTLS_NO_TICKETS);
+	int r = gnutls_init(&t->session, server ? GNUTLS_SERVER | GNUTLS_NO_TICKETS
+						: GNUTLS_CLIENT | GNUTLS_NO_TICKETS);
 
 	if (r < 0)
 		return r;
@@ -87,7 +92,7 @@ static int set_up(struct tls *t, bool server)
 	gnutls_transport_set_ptr(t->session, t);
 	gnutls_transport_set_vec_push_function(t->session, push);
 	gnutls_transport_set_pull_function(t->session, pull);
-	gnutls_handshake_set_timeout(t->session, 0);	/* the caller's AGAIN bounds it */
+	gnutls_handshake_set_timeout(t->session, 0); /* the caller's AGAIN bounds it */
 	r = gnutls_priority_set_direct(t->session, PRIORITY, NULL);
 	return r < 0 ? r : set_key(t, server);
 }
@@ -97,20 +102,29 @@ static int handshake_failed(struct tls *t, int r, struct ferry_error *e)
 {
 	int alert = r == GNUTLS_E_FATAL_ALERT_RECEIVED ? (int)gnutls_alert_get(t->session) : -1;
 
-	if (r == GNUTLS_E_PREMATURE_TERMINATION || r == GNUTLS_E_PUSH_ERROR || r == GNUTLS_E_PULL_ERROR)
-		return error_set(e, OCF_ERR_GENERIC, ECONNRESET, "the connection ended before the peer had proved who it is");
-	if (r == GNUTLS_E_UNEXPECTED_PACKET_LENGTH || r == GNUTLS_E_UNEXPECTED_PACKET || r == GNUTLS_E_UNSUPPORTED_VERSION_PACKET ||
-	    r == GNUTLS_E_RECORD_OVERFLOW)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer does not speak TLS: give --plain at both ends or at none");
-	if (r == GNUTLS_E_DECRYPTION_FAILED || r == GNUTLS_E_RECEIVED_ILLEGAL_PARAMETER || alert == GNUTLS_A_DECRYPT_ERROR ||
-	    alert == GNUTLS_A_UNKNOWN_PSK_IDENTITY || alert == GNUTLS_A_ILLEGAL_PARAMETER || alert == GNUTLS_A_BAD_RECORD_MAC ||
+	if (r == GNUTLS_E_PREMATURE_TERMINATION || r == GNUTLS_E_PUSH_ERROR ||
+	    r == GNUTLS_E_PULL_ERROR)
+		return error_set(e, OCF_ERR_GENERIC, ECONNRESET,
+				 "the connection ended before the peer had proved who it is");
+	if (r == GNUTLS_E_UNEXPECTED_PACKET_LENGTH || r == GNUTLS_E_UNEXPECTED_PACKET ||
+	    r == GNUTLS_E_UNSUPPORTED_VERSION_PACKET || r == GNUTLS_E_RECORD_OVERFLOW)
+		return error_set(e, OCF_ERR_GENERIC, EPROTO,
+				 "the peer does not speak TLS: give --plain at both ends or at "
+				 "none");
+	if (r == GNUTLS_E_DECRYPTION_FAILED || r == GNUTLS_E_RECEIVED_ILLEGAL_PARAMETER ||
+	    alert == GNUTLS_A_DECRYPT_ERROR || alert == GNUTLS_A_UNKNOWN_PSK_IDENTITY ||
+	    alert == GNUTLS_A_ILLEGAL_PARAMETER || alert == GNUTLS_A_BAD_RECORD_MAC ||
 	    alert == GNUTLS_A_ACCESS_DENIED || alert == GNUTLS_A_HANDSHAKE_FAILURE)
-		return error_set(e, OCF_ERR_GENERIC, EACCES, "the peer has another key: copy the same one to every node");
-	return error_set(e, OCF_ERR_GENERIC, EPROTO, "no TLS with the peer: %s%s%s", gnutls_strerror(r), alert >= 0 ? ": " : "",
-			 alert >= 0 ? gnutls_alert_get_name((gnutls_alert_description_t)alert) : "");
+		return error_set(e, OCF_ERR_GENERIC, EACCES,
+				 "the peer has another key: copy the same one to every node");
+	return error_set(e, OCF_ERR_GENERIC, EPROTO, "no TLS with the peer: %s%s%s",
+			 gnutls_strerror(r), alert >= 0 ? ": " : "",
+			 alert >= 0 ? gnutls_alert_get_name((gnutls_alert_description_t)alert)
+				    : "");
 }
 
-int tls_open(int fd, const struct transfer_key *key, bool server, int (*again)(void *arg, struct ferry_error *e), void *arg, struct tls **ret_t,
+int tls_open(int fd, const struct transfer_key *key, bool server,
+	     int (*again)(void *arg, struct ferry_error *e), void *arg, struct tls **ret_t,
 	     struct ferry_error *e)
 {
 	struct tls *t = calloc(1, sizeof *t);
@@ -161,13 +175,20 @@ static ssize_t said(ssize_t r)
 	if (r >= 0)
 		return r;
 	switch (r) {
-	case GNUTLS_E_AGAIN: errno = EAGAIN; break;
-	case GNUTLS_E_INTERRUPTED: errno = EINTR; break;
+	case GNUTLS_E_AGAIN:
+		errno = EAGAIN;
+		break;
+	case GNUTLS_E_INTERRUPTED:
+		errno = EINTR;
+		break;
 	case GNUTLS_E_PREMATURE_TERMINATION:
 	case GNUTLS_E_PUSH_ERROR:
 	case GNUTLS_E_PULL_ERROR:
-	case GNUTLS_E_INVALID_SESSION: errno = ECONNRESET; break;
-	default: errno = EPROTO;
+	case GNUTLS_E_INVALID_SESSION:
+		errno = ECONNRESET;
+		break;
+	default:
+		errno = EPROTO;
 	}
 	return -1;
 }

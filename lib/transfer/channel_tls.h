@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* TLS for a channel: only version 1.3, with a pre-shared key and a Diffie-Hellman exchange, so that whoever learns the key later cannot decrypt earlier
- * transfers. */
+/* TLS for a channel: only version 1.3, with a pre-shared key and a Diffie-Hellman exchange, so that
+ * whoever learns the key later cannot decrypt earlier transfers. */
 #ifndef FERRY_TRANSFER_CHANNEL_TLS_H
 #define FERRY_TRANSFER_CHANNEL_TLS_H
 
@@ -10,15 +10,16 @@
 #include "lib/base/error.h"
 #include "lib/transfer/key.h"
 
-#define LOOK_S 1	/* no call blocks for longer, whatever comes meanwhile */
+#define LOOK_S 1 /* no call blocks for longer, whatever comes meanwhile */
 
 struct tls;
 
-/* FD must be blocking, with a receive and a send time-out of LOOK_S: each time that one expires, AGAIN is called with ARG, and may end the
- * handshake with -errno. */
-int tls_open(int fd, const struct transfer_key *key, bool server, int (*again)(void *arg, struct ferry_error *e), void *arg, struct tls **ret_t,
+/* FD must be blocking, with a receive and a send time-out of LOOK_S: each time that one expires,
+ * AGAIN is called with ARG, and may end the handshake with -errno. */
+int tls_open(int fd, const struct transfer_key *key, bool server,
+	     int (*again)(void *arg, struct ferry_error *e), void *arg, struct tls **ret_t,
 	     struct ferry_error *e);
-void tls_close(struct tls *t);	/* accepts NULL; does not tell the peer, see tls_bye() */
+void tls_close(struct tls *t); /* accepts NULL; does not tell the peer, see tls_bye() */
 /* Like send(2) and recv(2), errno included; EPROTO for what is no TLS. */
 ssize_t tls_send(struct tls *t, const void *buf, size_t len);
 ssize_t tls_recv(struct tls *t, void *buf, size_t len);

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <time.h>
 
-#define BURST_US 100000		/* how much unused time may be made up for */
+#define BURST_US 100000 /* how much unused time may be made up for */
 
 void pace_wait(struct pace *p, size_t len)
 {
@@ -18,7 +18,8 @@ void pace_wait(struct pace *p, size_t len)
 	at = p->next_us;
 	do
 		mine = at < now - BURST_US ? now - BURST_US : at;
-	while (!atomic_compare_exchange_weak(&p->next_us, &at, mine + (int64_t)(len * 1000000.0 / (double)p->rate)));
+	while (!atomic_compare_exchange_weak(&p->next_us, &at,
+					     mine + (int64_t)(len * 1000000.0 / (double)p->rate)));
 	if (mine <= now)
 		return;
 	ts = (struct timespec){ mine / 1000000, mine % 1000000 * 1000 };

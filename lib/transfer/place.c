@@ -26,7 +26,8 @@ static int open_dir(int above, const char *name, bool make)
 }
 
 /* Open the directory that the last part of NAME is in, and return that part as LEAF. */
-static int walk(const char *top, const char *name, bool make, int *ret_dir, const char **ret_leaf, struct ferry_error *e)
+static int walk(const char *top, const char *name, bool make, int *ret_dir, const char **ret_leaf,
+		struct ferry_error *e)
 {
 	ferry_autoclose int dir = -1;
 	const char *slash;
@@ -35,7 +36,8 @@ static int walk(const char *top, const char *name, bool make, int *ret_dir, cons
 	if (r == 0)
 		dir = open(top, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (dir < 0)
-		return error_set(e, OCF_ERR_GENERIC, r < 0 ? -r : errno, "the directory %s cannot be opened: %s", top,
+		return error_set(e, OCF_ERR_GENERIC, r < 0 ? -r : errno,
+				 "the directory %s cannot be opened: %s", top,
 				 strerror(r < 0 ? -r : errno));
 	for (; (slash = strchr(name, '/')); name = slash + 1) {
 		char part[NAME_MAX + 1];
@@ -44,8 +46,9 @@ static int walk(const char *top, const char *name, bool make, int *ret_dir, cons
 		snprintf(part, sizeof part, "%.*s", (int)(slash - name), name);
 		next = open_dir(dir, part, make);
 		if (next < 0)
-			return error_set(e, OCF_ERR_GENERIC, -next, "%s, below %s, cannot be opened as a directory: %s", part, top,
-					 strerror(-next));
+			return error_set(e, OCF_ERR_GENERIC, -next,
+					 "%s, below %s, cannot be opened as a directory: %s", part,
+					 top, strerror(-next));
 		close(dir);
 		dir = next;
 	}
@@ -54,13 +57,16 @@ static int walk(const char *top, const char *name, bool make, int *ret_dir, cons
 	return 0;
 }
 
-static int find_file(const struct places *p, const struct frame_want *w, bool make, struct place *l, struct ferry_error *e)
+static int find_file(const struct places *p, const struct frame_want *w, bool make, struct place *l,
+		     struct ferry_error *e)
 {
 	const char *leaf;
 	int r;
 
 	if (!p->files)
-		return error_set(e, OCF_ERR_CONFIGURED, ENOENT, "ferryd has no directory for files there: only checkpoints are taken and given");
+		return error_set(e, OCF_ERR_CONFIGURED, ENOENT,
+				 "ferryd has no directory for files there: only checkpoints are "
+				 "taken and given");
 	if (!w->name[0] || !frame_path_valid(w->name))
 		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "a file without a name");
 	r = walk(p->files, w->name, make, &l->dir, &leaf, e);
@@ -83,17 +89,23 @@ static const char *find_store(const struct places *p, const char *wanted)
 	return NULL;
 }
 
-static int find_checkpoint(const struct places *p, const struct frame_want *w, bool make, struct place *l, struct ferry_error *e)
+static int find_checkpoint(const struct places *p, const struct frame_want *w, bool make,
+			   struct place *l, struct ferry_error *e)
 {
 	const char *store = find_store(p, w->store), *kind;
 	char domain[NAME_SIZE], id[NONCE_SIZE];
 	int r;
 
 	if (!store)
-		return error_set(e, OCF_ERR_CONFIGURED, ENOENT, "%.200s is none of the directories of checkpoints that ferryd was told there",
+		return error_set(e, OCF_ERR_CONFIGURED, ENOENT,
+				 "%.200s is none of the directories of checkpoints that ferryd was "
+				 "told there",
 				 w->store);
 	if (!store_dir_parse(w->name, domain, id, &kind) || strcmp(kind, DIR_PART) == 0)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "\"%.200s\" is no file of a checkpoint: DOMAIN.ID.ram or DOMAIN.ID.json", w->name);
+		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
+				 "\"%.200s\" is no file of a checkpoint: DOMAIN.ID.ram or "
+				 "DOMAIN.ID.json",
+				 w->name);
 	r = store_dir_open(store, make, &l->dir, e);
 	if (r < 0)
 		return error_set(e, OCF_ERR_GENERIC, -r, "there is no directory %s", store);
@@ -104,7 +116,8 @@ static int find_checkpoint(const struct places *p, const struct frame_want *w, b
 	return 0;
 }
 
-int place_find(const struct places *p, const struct frame_want *w, bool make, struct place *ret_p, struct ferry_error *e)
+int place_find(const struct places *p, const struct frame_want *w, bool make, struct place *ret_p,
+	       struct ferry_error *e)
 {
 	struct place l = { .kind = PLACE_FILE, .dir = -1 };
 	int r = (w->area == AREA_FILES ? find_file : find_checkpoint)(p, w, make, &l, e);
@@ -119,14 +132,16 @@ int place_local(const char *path, struct place *ret_p, struct ferry_error *e)
 	const char *slash = strrchr(path, '/'), *leaf = slash ? slash + 1 : path;
 	struct place l = { .kind = PLACE_FILE, .dir = -1 };
 
-	snprintf(l.shown, sizeof l.shown, "%.*s", slash ? (int)(slash - path) : 1, slash ? path : ".");
+	snprintf(l.shown, sizeof l.shown, "%.*s", slash ? (int)(slash - path) : 1,
+		 slash ? path : ".");
 	if (!l.shown[0])
 		strcpy(l.shown, "/");
 	if (!leaf[0] || strlen(leaf) > 240 || strcmp(leaf, ".") == 0 || strcmp(leaf, "..") == 0)
 		return error_set(e, OCF_ERR_ARGS, EINVAL, "\"%s\" is no name for a file", path);
 	l.dir = open(l.shown, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (l.dir < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "the directory %s cannot be opened: %s", l.shown, strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "the directory %s cannot be opened: %s",
+				 l.shown, strerror(errno));
 	snprintf(l.name, sizeof l.name, "%s", leaf);
 	snprintf(l.part, sizeof l.part, ".%.240s.part", leaf);
 	*ret_p = l;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Removes what unfinished transfers have left. Files that are still being written are locked, and stay. */
+/* Removes what unfinished transfers have left. Files that are still being written are locked, and
+ * stay. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -38,7 +39,8 @@ static int prune_one(int dir, const char *name, int64_t age_ms)
 
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return errno == ENOENT ? 0 : -errno;
-	if (!S_ISREG(st.st_mode) || wall_ms() - (int64_t)st.st_mtim.tv_sec * 1000 < age_ms || flock(fd, LOCK_EX | LOCK_NB) < 0)
+	if (!S_ISREG(st.st_mode) || wall_ms() - (int64_t)st.st_mtim.tv_sec * 1000 < age_ms ||
+	    flock(fd, LOCK_EX | LOCK_NB) < 0)
 		return 0;
 	return unlinkat(dir, name, 0) < 0 ? -errno : 0;
 }
@@ -60,7 +62,8 @@ static int prune_below(int dir, left_fn left, int64_t age_ms, int depth)
 		if (left(entry->d_name)) {
 			r = prune_one(dirfd(d), entry->d_name, age_ms);
 		} else if (depth > 1 && entry->d_name[0] != '.') {
-			below = openat(dirfd(d), entry->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+			below = openat(dirfd(d), entry->d_name,
+				       O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 			r = below < 0 ? 0 : prune_below(below, left, age_ms, depth - 1);
 		}
 		if (first == 0)
@@ -75,7 +78,9 @@ static void prune(const char *path, left_fn left, int64_t age_ms, int depth, str
 	int r = dir < 0 ? (errno == ENOENT ? 0 : -errno) : prune_below(dir, left, age_ms, depth);
 
 	if (r < 0)
-		error_set(e, OCF_ERR_GENERIC, -r, "what old transfers have left in %s cannot be taken away: %s", path, strerror(-r));
+		error_set(e, OCF_ERR_GENERIC, -r,
+			  "what old transfers have left in %s cannot be taken away: %s", path,
+			  strerror(-r));
 }
 
 int transfer_prune(const struct serve_opts *o, int64_t age_ms, struct ferry_error *e)

@@ -10,7 +10,8 @@
 int receive_next(struct channel *c, int *state, struct frame_head *ret_h, struct ferry_error *e)
 {
 	do {
-		/* If the peer sends faster than this end writes, no read ever waits, so stop() must be asked here. */
+		/* If the peer sends faster than this end writes, no read ever waits, so stop() must
+		 * be asked here. */
 		int r = channel_look(c, e), next;
 
 		if (r == 0)
@@ -19,22 +20,26 @@ int receive_next(struct channel *c, int *state, struct frame_head *ret_h, struct
 			return r;
 		next = receiver_next(*state, ret_h->type);
 		if (next < 0)
-			return error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer sent %s in the state \"%s\"", frame_name(ret_h->type),
-					 receiver_name(*state));
+			return error_set(e, OCF_ERR_GENERIC, EPROTO,
+					 "the peer sent %s in the state \"%s\"",
+					 frame_name(ret_h->type), receiver_name(*state));
 		*state = next;
 		if (ret_h->type == FRAME_ALIVE && ret_h->len != 0)
-			return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent an ALIVE with a body");
+			return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+					 "the peer sent an ALIVE with a body");
 	} while (ret_h->type == FRAME_ALIVE);
 	return 0;
 }
 
-static int take_data(struct channel *c, const struct frame_head *h, const struct sink *s, struct room *room, uint64_t *ret_len,
-		     struct ferry_error *e)
+static int take_data(struct channel *c, const struct frame_head *h, const struct sink *s,
+		     struct room *room, uint64_t *ret_len, struct ferry_error *e)
 {
 	unsigned char head[FRAME_DATA_HEAD];
 	struct frame_data d = { .extent = 0 };
 	size_t folded, len = h->len - FRAME_DATA_HEAD;
-	int r = h->len <= FRAME_DATA_HEAD ? error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent an empty chunk") : 0;
+	int r = h->len <= FRAME_DATA_HEAD
+			? error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent an empty chunk")
+			: 0;
 
 	if (r == 0)
 		r = channel_body(c, head, sizeof head, e);
@@ -48,15 +53,20 @@ static int take_data(struct channel *c, const struct frame_head *h, const struct
 		return r;
 	folded = fold_length(d.mask, d.extent);
 	if (d.packed && room_unpack(room, len, folded) != folded)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the chunk at %llu cannot be unpacked", (unsigned long long)h->arg);
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "the chunk at %llu cannot be unpacked",
+				 (unsigned long long)h->arg);
 	*ret_len = d.extent;
 	return sink_data(s, h->arg, &d, room->chunk, e);
 }
 
-static int take_zeros(struct channel *c, const struct frame_head *h, const struct sink *s, uint64_t *ret_len, struct ferry_error *e)
+static int take_zeros(struct channel *c, const struct frame_head *h, const struct sink *s,
+		      uint64_t *ret_len, struct ferry_error *e)
 {
 	unsigned char body[8];
-	int r = h->len == sizeof body ? channel_body(c, body, sizeof body, e) : error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent a ZERO that is none");
+	int r = h->len == sizeof body ? channel_body(c, body, sizeof body, e)
+				      : error_set(e, OCF_ERR_GENERIC, EBADMSG,
+						  "the peer sent a ZERO that is none");
 
 	if (r < 0)
 		return r;
@@ -79,12 +89,14 @@ static int look_up(void *arg, struct ferry_error *e)
 	return sink_have(x->sink, x->first, x->n, x->asked, x->room->chunk, x->bits, e);
 }
 
-static int answer(struct channel *c, const struct frame_head *h, const struct sink *s, struct room *room, uint64_t *ret_len,
-		  struct ferry_error *e)
+static int answer(struct channel *c, const struct frame_head *h, const struct sink *s,
+		  struct room *room, uint64_t *ret_len, struct ferry_error *e)
 {
 	struct have x = { .sink = s, .room = room, .first = h->arg, .n = h->len / 8 };
-	int r = h->len % 8 == 0 && x.n > 0 && x.n <= FRAME_ASK_MAX ? channel_body(c, x.asked, h->len, e) :
-		error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent an ASK that is none");
+	int r = h->len % 8 == 0 && x.n > 0 && x.n <= FRAME_ASK_MAX
+			? channel_body(c, x.asked, h->len, e)
+			: error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				    "the peer sent an ASK that is none");
 
 	if (r == 0)
 		r = busy_run(c, look_up, &x, e);
@@ -99,7 +111,8 @@ static int flush(void *arg, struct ferry_error *e)
 	return sink_flush(arg, e);
 }
 
-int receive_part(struct channel *c, int *state, const struct sink *s, struct room *room, _Atomic uint64_t *done, struct ferry_error *e)
+int receive_part(struct channel *c, int *state, const struct sink *s, struct room *room,
+		 _Atomic uint64_t *done, struct ferry_error *e)
 {
 	struct frame_head h;
 	int r;
@@ -129,14 +142,17 @@ int receive_part(struct channel *c, int *state, const struct sink *s, struct roo
 	return r < 0 ? r : channel_send(c, FRAME_FLUSHED, 0, NULL, 0, e);
 }
 
-int receive_finish(struct channel *c, int *state, uint64_t *ret_size, uint64_t *ret_digest, struct ferry_error *e)
+int receive_finish(struct channel *c, int *state, uint64_t *ret_size, uint64_t *ret_digest,
+		   struct ferry_error *e)
 {
 	unsigned char body[8];
 	struct frame_head h;
 	int r = receive_next(c, state, &h, e);
 
 	if (r == 0)
-		r = h.len == sizeof body ? channel_body(c, body, sizeof body, e) : error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent a FINISH that is none");
+		r = h.len == sizeof body ? channel_body(c, body, sizeof body, e)
+					 : error_set(e, OCF_ERR_GENERIC, EBADMSG,
+						     "the peer sent a FINISH that is none");
 	if (r < 0)
 		return r;
 	*ret_size = h.arg;

@@ -8,7 +8,7 @@
 #include "lib/model/frame.h"
 #include "lib/model/ocf.h"
 
-#define BEFORE FOLD_PAGE	/* the heads, FRAME_HEAD + FRAME_DATA_HEAD, end where the chunk begins */
+#define BEFORE FOLD_PAGE /* the heads, FRAME_HEAD + FRAME_DATA_HEAD, end where the chunk begins */
 
 static unsigned char *make(struct ferry_error *e)
 {

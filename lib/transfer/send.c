@@ -8,7 +8,7 @@
 #include "lib/model/ocf.h"
 #include "lib/model/transfer_state.h"
 
-#define LEVEL 1			/* of zstd */
+#define LEVEL 1 /* of zstd */
 #define ALIVE_MS 10000
 #define WAIT_MS 1000
 
@@ -19,7 +19,7 @@ struct sending {
 	struct work *w;
 	struct room *room;
 	struct squeeze squeeze;
-	uint64_t zeros_at, zeros;	/* a run of zeros that was not sent yet */
+	uint64_t zeros_at, zeros; /* a run of zeros that was not sent yet */
 	unsigned char have[TABLE_RUN / 8];
 };
 
@@ -28,19 +28,22 @@ static int step(int *state, int type, struct ferry_error *e)
 	int next = sender_next(*state, type);
 
 	if (next < 0)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO, "%s in the state \"%s\" of a sender", frame_name(type), sender_name(*state));
+		return error_set(e, OCF_ERR_GENERIC, EPROTO, "%s in the state \"%s\" of a sender",
+				 frame_name(type), sender_name(*state));
 	*state = next;
 	return 0;
 }
 
-int send_step(struct channel *c, int *state, int type, uint64_t arg, const void *body, size_t len, struct ferry_error *e)
+int send_step(struct channel *c, int *state, int type, uint64_t arg, const void *body, size_t len,
+	      struct ferry_error *e)
 {
 	int r = step(state, type, e);
 
 	return r < 0 ? r : channel_send(c, type, arg, body, len, e);
 }
 
-int send_await(struct channel *c, int *state, int type, struct frame_head *ret_h, struct ferry_error *e)
+int send_await(struct channel *c, int *state, int type, struct frame_head *ret_h,
+	       struct ferry_error *e)
 {
 	const struct ferry_deadline until = channel_patience(c);
 
@@ -50,9 +53,11 @@ int send_await(struct channel *c, int *state, int type, struct frame_head *ret_h
 		if (r == 0)
 			r = step(state, ret_h->type, e);
 		if (r == 0 && ret_h->type != type && ret_h->type != FRAME_ALIVE)
-			r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer sent %s, not %s", frame_name(ret_h->type), frame_name(type));
+			r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer sent %s, not %s",
+				      frame_name(ret_h->type), frame_name(type));
 		if (r == 0 && ret_h->type == FRAME_ALIVE && deadline_passed(until))
-			r = error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "the peer is alive, but does not get on");
+			r = error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+				      "the peer is alive, but does not get on");
 		if (r < 0 || ret_h->type == type)
 			return r;
 	}
@@ -67,7 +72,8 @@ static int hear(struct sending *s, struct ferry_error *e)
 	while (r == 0 && channel_heard(s->c)) {
 		r = channel_next(s->c, &h, e);
 		if (r == 0 && h.type != FRAME_ALIVE)
-			r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer sent %s while it was sent to", frame_name(h.type));
+			r = error_set(e, OCF_ERR_GENERIC, EPROTO,
+				      "the peer sent %s while it was sent to", frame_name(h.type));
 	}
 	return r < 0 ? r : channel_look(s->c, e);
 }
@@ -97,7 +103,8 @@ static int tell_zeros(struct sending *s, struct ferry_error *e)
 	return send_step(s->c, s->state, FRAME_ZERO, s->zeros_at, body, sizeof body, e);
 }
 
-static int send_data(struct sending *s, uint64_t off, struct frame_data *d, size_t len, struct ferry_error *e)
+static int send_data(struct sending *s, uint64_t off, struct frame_data *d, size_t len,
+		     struct ferry_error *e)
 {
 	unsigned char *bytes = s->room->chunk, *frame;
 	int64_t before;
@@ -108,7 +115,8 @@ static int send_data(struct sending *s, uint64_t off, struct frame_data *d, size
 		int64_t begun = clock_ns(CLOCK_THREAD_CPUTIME_ID);
 		size_t out = room_pack(s->room, len, LEVEL);
 
-		if (squeeze_tried(&s->squeeze, len, out, clock_ns(CLOCK_THREAD_CPUTIME_ID) - begun)) {
+		if (squeeze_tried(&s->squeeze, len, out,
+				  clock_ns(CLOCK_THREAD_CPUTIME_ID) - begun)) {
 			d->packed = true;
 			bytes = s->room->packed;
 			len = out;
@@ -127,13 +135,15 @@ static int send_data(struct sending *s, uint64_t off, struct frame_data *d, size
 }
 
 /* Read chunk I, of LEN bytes, and note its digest. *ret_folded is 0 for zeros. */
-static int look_at(struct sending *s, uint64_t i, size_t len, struct frame_data *ret_d, size_t *ret_folded, struct ferry_error *e)
+static int look_at(struct sending *s, uint64_t i, size_t len, struct frame_data *ret_d,
+		   size_t *ret_folded, struct ferry_error *e)
 {
 	uint64_t off = i * FRAME_CHUNK;
 	int r;
 
 	if (i >= s->w->table->chunks)
-		return error_set(e, OCF_ERR_GENERIC, EFBIG, "%s has grown beyond what can be sent, 4 TiB", s->w->source->path);
+		return error_set(e, OCF_ERR_GENERIC, EFBIG,
+				 "%s has grown beyond what can be sent, 4 TiB", s->w->source->path);
 	*ret_folded = 0;
 	*ret_d = (struct frame_data){ .extent = (uint32_t)len, .digest = DIGEST_ZEROS };
 	if (!source_hole(s->w->source, off, len)) {
@@ -179,7 +189,8 @@ static int64_t wait_for(struct sending *s, uint64_t i, struct ferry_error *e)
 		int r = 0;
 
 		if (there == -ECANCELED)
-			return error_set(e, OCF_ERR_GENERIC, ECANCELED, "%s was given up by who writes it", s->w->source->path);
+			return error_set(e, OCF_ERR_GENERIC, ECANCELED,
+					 "%s was given up by who writes it", s->w->source->path);
 		if (there != -EAGAIN)
 			return there;
 		r = tell_zeros(s, e);
@@ -202,7 +213,8 @@ static int ask(struct sending *s, uint64_t first, unsigned int n, struct ferry_e
 	int r = tell_zeros(s, e);
 
 	for (unsigned int i = 0; r == 0 && i < n; i++) {
-		int64_t len = wait_for(s, first + i, e);	/* it is there, unless the writer has just given up */
+		int64_t len = wait_for(s, first + i,
+				       e); /* it is there, unless the writer has just given up */
 		struct frame_data d;
 		size_t folded;
 
@@ -221,7 +233,8 @@ static int ask(struct sending *s, uint64_t first, unsigned int n, struct ferry_e
 }
 
 /* *ret_end: the file ends in this run. */
-static int send_run(struct sending *s, uint64_t first, unsigned int n, bool *ret_end, struct ferry_error *e)
+static int send_run(struct sending *s, uint64_t first, unsigned int n, bool *ret_end,
+		    struct ferry_error *e)
 {
 	int r = 0;
 
@@ -261,12 +274,17 @@ static int send_run(struct sending *s, uint64_t first, unsigned int n, bool *ret
 	return r;
 }
 
-int send_part(struct channel *c, int *state, struct work *w, struct room *room, struct ferry_error *e)
+int send_part(struct channel *c, int *state, struct work *w, struct room *room,
+	      struct ferry_error *e)
 {
-	/* The connections take a growing file chunk by chunk: with whole runs, one would wait for the end of its run, and the others for the beginning
-	 * of theirs. */
+	/* The connections take a growing file chunk by chunk: with whole runs, one would wait for
+	 * the end of its run, and the others for the beginning of theirs. */
 	unsigned int n = w->source->grows && !w->ask ? 1 : TABLE_RUN;
-	struct sending s = { .c = c, .state = state, .w = w, .room = room, .squeeze = SQUEEZE_INIT(w->squeeze) };
+	struct sending s = { .c = c,
+			     .state = state,
+			     .w = w,
+			     .room = room,
+			     .squeeze = SQUEEZE_INIT(w->squeeze) };
 	struct frame_head h;
 	bool end = false;
 	int r = 0;
@@ -274,7 +292,8 @@ int send_part(struct channel *c, int *state, struct work *w, struct room *room, 
 	while (r == 0 && !end) {
 		uint64_t first = atomic_fetch_add(&w->next, (uint64_t)n * w->shares);
 
-		if (first + n > w->table->chunks + TABLE_RUN || (!w->source->grows && source_ready(w->source, first * FRAME_CHUNK, 1, 0) == 0))
+		if (first + n > w->table->chunks + TABLE_RUN ||
+		    (!w->source->grows && source_ready(w->source, first * FRAME_CHUNK, 1, 0) == 0))
 			break;
 		r = send_run(&s, first, n, &end, e);
 	}
@@ -285,7 +304,8 @@ int send_part(struct channel *c, int *state, struct work *w, struct room *room, 
 	return r < 0 ? r : send_await(c, state, FRAME_FLUSHED, &h, e);
 }
 
-int send_finish(struct channel *c, int *state, uint64_t size, uint64_t digest, struct ferry_error *e)
+int send_finish(struct channel *c, int *state, uint64_t size, uint64_t digest,
+		struct ferry_error *e)
 {
 	unsigned char body[8];
 	struct frame_head h;

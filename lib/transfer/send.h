@@ -17,21 +17,28 @@
 struct work {
 	struct source *source;
 	const struct table *table;
-	_Atomic uint64_t next;		/* the first chunk that no connection has taken yet; starts at TABLE_RUN * the number of this share */
+	_Atomic uint64_t next; /* the first chunk that no connection has taken yet; starts at
+				  TABLE_RUN * the number of this share */
 	unsigned int shares;
-	bool ask;			/* the receiver already has a part of the file: ask which chunks */
+	bool ask; /* the receiver already has a part of the file: ask which chunks */
 	enum squeeze_mode squeeze;
 	struct pace *pace;
-	_Atomic uint64_t *done, *kept;	/* bytes of the file: dealt with; of these, not sent because the receiver had them */
+	_Atomic uint64_t *done, *kept; /* bytes of the file: dealt with; of these, not sent because
+					  the receiver had them */
 };
 
-/* Wait for a frame of TYPE, which STATE must allow; ALIVE is skipped. send_step() sends a frame and advances STATE. */
-int send_await(struct channel *c, int *state, int type, struct frame_head *ret_h, struct ferry_error *e);
-int send_step(struct channel *c, int *state, int type, uint64_t arg, const void *body, size_t len, struct ferry_error *e);
+/* Wait for a frame of TYPE, which STATE must allow; ALIVE is skipped. send_step() sends a frame and
+ * advances STATE. */
+int send_await(struct channel *c, int *state, int type, struct frame_head *ret_h,
+	       struct ferry_error *e);
+int send_step(struct channel *c, int *state, int type, uint64_t arg, const void *body, size_t len,
+	      struct ferry_error *e);
 
 /* Send chunks until none is left, then have them flushed. */
-int send_part(struct channel *c, int *state, struct work *w, struct room *room, struct ferry_error *e);
+int send_part(struct channel *c, int *state, struct work *w, struct room *room,
+	      struct ferry_error *e);
 /* FINISH, and wait for DONE. */
-int send_finish(struct channel *c, int *state, uint64_t size, uint64_t digest, struct ferry_error *e);
+int send_finish(struct channel *c, int *state, uint64_t size, uint64_t digest,
+		struct ferry_error *e);
 
 #endif

@@ -15,7 +15,8 @@
 
 #define HELLO_MS 10000
 
-static volatile sig_atomic_t told_to_end;	/* an errno; global, because a signal handler has no other way to tell */
+static volatile sig_atomic_t
+	told_to_end; /* an errno; global, because a signal handler has no other way to tell */
 
 static void on_signal(int sig)
 {
@@ -38,7 +39,8 @@ static void set_signals(void)
 	sigaction(SIGPIPE, &ignore, NULL);
 }
 
-int session_want(struct session *s, const struct frame_head *h, struct frame_want *ret_w, struct ferry_error *e)
+int session_want(struct session *s, const struct frame_head *h, struct frame_want *ret_w,
+		 struct ferry_error *e)
 {
 	unsigned char body[FRAME_SMALL_MAX];
 	int r = channel_body(s->c, body, h->len, e);
@@ -69,13 +71,17 @@ static int greet(struct session *s, struct ferry_error *e)
 	if (r < 0)
 		return r;
 	if (hello.lowest > FRAME_VERSION || hello.highest < FRAME_VERSION)
-		return error_set(e, OCF_ERR_GENERIC, EPROTONOSUPPORT, "%s speaks the versions %u to %u, and %s only %u: upgrade the older one", hello.node,
-				 hello.lowest, hello.highest, s->o->node, FRAME_VERSION);
+		return error_set(e, OCF_ERR_GENERIC, EPROTONOSUPPORT,
+				 "%s speaks the versions %u to %u, and %s only %u: upgrade the "
+				 "older one",
+				 hello.node, hello.lowest, hello.highest, s->o->node,
+				 FRAME_VERSION);
 	strcpy(s->peer, hello.node);
 	snprintf(s->note->node, sizeof s->note->node, "%s", hello.node);
 	s->note->proved = 1;
 	channel_set_deadline(s->c, deadline_never());
-	return channel_send(s->c, FRAME_WELCOME, FRAME_VERSION, body, frame_put_welcome(body, s->o->node), e);
+	return channel_send(s->c, FRAME_WELCOME, FRAME_VERSION, body,
+			    frame_put_welcome(body, s->o->node), e);
 }
 
 /* One request after the other, until the peer disconnects between two. */
@@ -101,7 +107,9 @@ static int attend(struct session *s, struct ferry_error *e)
 		else if (h.type == FRAME_LIST)
 			r = session_list(s, &h, e);
 		else
-			r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer sent %s, which only ferryd may", frame_name(h.type));
+			r = error_set(e, OCF_ERR_GENERIC, EPROTO,
+				      "the peer sent %s, which only ferryd may",
+				      frame_name(h.type));
 		s->note->name[0] = '\0';
 	} while (r == 0);
 	return r;
@@ -109,17 +117,26 @@ static int attend(struct session *s, struct ferry_error *e)
 
 int transfer_serve(int fd, const struct serve_opts *o, struct ferry_error *e)
 {
-	const struct channel_opts co = { .key = o->plain ? NULL : o->key, .server = true, .silence_ms = o->silence_ms,
-					 .deadline = deadline_in(o->hello_ms ? o->hello_ms : HELLO_MS), .stop = stop };
+	const struct channel_opts co = { .key = o->plain ? NULL : o->key,
+					 .server = true,
+					 .silence_ms = o->silence_ms,
+					 .deadline =
+						 deadline_in(o->hello_ms ? o->hello_ms : HELLO_MS),
+					 .stop = stop };
 	struct serve_note note = { .proved = 0 };
-	struct session s = { .o = o, .places = { o->stores, o->files }, .state = RECEIVER_NEW, .held = -1, .note = o->note ? o->note : &note };
+	struct session s = { .o = o,
+			     .places = { o->stores, o->files },
+			     .state = RECEIVER_NEW,
+			     .held = -1,
+			     .note = o->note ? o->note : &note };
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int r;
 
 	set_signals();
 	if (!o->plain && !o->key) {
 		close(fd);
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "a session wants a key, or to be plain");
+		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
+				 "a session wants a key, or to be plain");
 	}
 	r = channel_open(fd, &co, &s.c, &why);
 	if (r == 0)

@@ -14,12 +14,20 @@
 #include "lib/transfer/send.h"
 #include "lib/transfer/serve_priv.h"
 
-static int give(struct session *s, const struct frame_want *w, struct source *source, const struct table *table, struct ferry_error *e)
+static int give(struct session *s, const struct frame_want *w, struct source *source,
+		const struct table *table, struct ferry_error *e)
 {
 	struct pace pace = { .rate = w->amount / w->shares };
 	_Atomic uint64_t kept = 0;
-	struct work work = { .source = source, .table = table, .next = (uint64_t)w->share * TABLE_RUN, .shares = w->shares, .ask = w->resume,
-			     .squeeze = SQUEEZE_AUTO, .pace = &pace, .done = &s->note->done, .kept = &kept };
+	struct work work = { .source = source,
+			     .table = table,
+			     .next = (uint64_t)w->share * TABLE_RUN,
+			     .shares = w->shares,
+			     .ask = w->resume,
+			     .squeeze = SQUEEZE_AUTO,
+			     .pace = &pace,
+			     .done = &s->note->done,
+			     .kept = &kept };
 	uint64_t size = source_size(source), digest;
 	unsigned char body[8];
 	int state = SENDER_IDLE, r;
@@ -77,8 +85,10 @@ static int tell(struct session *s, const char *name, uint64_t size, struct ferry
 	return channel_send(s->c, FRAME_ENTRY, size, name, strlen(name), e);
 }
 
-/* List every file below DIR, which is called NAME; takes ownership of DIR. Files whose name no peer could ask for are skipped. */
-static int list_below(struct session *s, int dir, const char *name, int depth, uint64_t *count, struct ferry_error *e)
+/* List every file below DIR, which is called NAME; takes ownership of DIR. Files whose name no peer
+ * could ask for are skipped. */
+static int list_below(struct session *s, int dir, const char *name, int depth, uint64_t *count,
+		      struct ferry_error *e)
 {
 	ferry_autoclosedir DIR *d = fdopendir(dir);
 	struct dirent *entry;
@@ -86,20 +96,24 @@ static int list_below(struct session *s, int dir, const char *name, int depth, u
 
 	if (!d) {
 		close(dir);
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be listed: %s", name, strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be listed: %s", name,
+				 strerror(errno));
 	}
 	while (r == 0 && (entry = readdir(d))) {
 		char full[FRAME_NAME_SIZE];
 		struct stat st;
 
-		if ((size_t)snprintf(full, sizeof full, "%s%s%s", name, *name ? "/" : "", entry->d_name) >= sizeof full || !frame_path_valid(full) ||
+		if ((size_t)snprintf(full, sizeof full, "%s%s%s", name, *name ? "/" : "",
+				     entry->d_name) >= sizeof full ||
+		    !frame_path_valid(full) ||
 		    fstatat(dirfd(d), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 			continue;
 		if (S_ISREG(st.st_mode)) {
 			r = tell(s, full, (uint64_t)st.st_size, e);
 			++*count;
 		} else if (S_ISDIR(st.st_mode) && depth < FRAME_DEPTH_MAX) {
-			int below = openat(dirfd(d), entry->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+			int below = openat(dirfd(d), entry->d_name,
+					   O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
 			if (below >= 0)
 				r = list_below(s, below, full, depth + 1, count, e);
@@ -120,15 +134,19 @@ int session_list(struct session *s, const struct frame_head *h, struct ferry_err
 	if (r == 0)
 		r = place_find(&s->places, &w, false, &place, e);
 	if (r == 0 && fstatat(place.dir, place.name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-		r = error_set(e, OCF_ERR_GENERIC, errno, "%s/%s: %s", place.shown, place.name, strerror(errno));
+		r = error_set(e, OCF_ERR_GENERIC, errno, "%s/%s: %s", place.shown, place.name,
+			      strerror(errno));
 	if (r == 0 && S_ISDIR(st.st_mode) && w.area == AREA_FILES) {
-		below = openat(place.dir, place.name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+		below = openat(place.dir, place.name,
+			       O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 		count = 0;
-		r = below < 0 ? error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be opened: %s", w.name, strerror(errno)) :
-				list_below(s, below, w.name, 1, &count, e);
+		r = below < 0 ? error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be opened: %s",
+					  w.name, strerror(errno))
+			      : list_below(s, below, w.name, 1, &count, e);
 	} else if (r == 0) {
-		r = S_ISREG(st.st_mode) ? tell(s, w.name, (uint64_t)st.st_size, e) :
-					  error_set(e, OCF_ERR_GENERIC, EINVAL, "%s is no regular file", w.name);
+		r = S_ISREG(st.st_mode) ? tell(s, w.name, (uint64_t)st.st_size, e)
+					: error_set(e, OCF_ERR_GENERIC, EINVAL,
+						    "%s is no regular file", w.name);
 	}
 	place_close(&place);
 	return r < 0 ? r : channel_send(s->c, FRAME_DONE, count, NULL, 0, e);

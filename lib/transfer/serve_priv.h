@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the parts of a session share: serve.c greets the peer and dispatches its requests, serve_take.c
- * receives, serve_give.c sends. */
+/* What the parts of a session share: serve.c greets the peer and dispatches its requests,
+ * serve_take.c receives, serve_give.c sends. */
 #ifndef FERRY_TRANSFER_SERVE_PRIV_H
 #define FERRY_TRANSFER_SERVE_PRIV_H
 
@@ -14,17 +14,19 @@ struct session {
 	struct places places;
 	struct channel *c;
 	struct room room;
-	int state;		/* enum receiver_state */
-	int held;		/* a checkpoint's data file, locked until its manifest has arrived; -1: none */
+	int state; /* enum receiver_state */
+	int held; /* a checkpoint's data file, locked until its manifest has arrived; -1: none */
 	char peer[FRAME_NODE_SIZE];
-	struct serve_note *note;	/* never NULL */
+	struct serve_note *note; /* never NULL */
 };
 
 /* The body of PUT, GET or LIST. */
-int session_want(struct session *s, const struct frame_head *h, struct frame_want *ret_w, struct ferry_error *e);
+int session_want(struct session *s, const struct frame_head *h, struct frame_want *ret_w,
+		 struct ferry_error *e);
 void session_note(struct session *s, const char *name, uint64_t size, bool sending);
 
-/* H is the head of the frame that makes the request; the connection is idle again when they return 0. */
+/* H is the head of the frame that makes the request; the connection is idle again when they return
+ * 0. */
 int session_put(struct session *s, const struct frame_head *h, struct ferry_error *e);
 int session_join(struct session *s, const struct frame_head *h, struct ferry_error *e);
 int session_get(struct session *s, const struct frame_head *h, struct ferry_error *e);

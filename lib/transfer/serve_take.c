@@ -29,11 +29,13 @@ static int begin(void *arg, struct ferry_error *e)
 	bool full = false;
 	int r = place_find(&s->places, &t->want, true, &t->place, e);
 
-	/* If the data of the same checkpoint is sent again, this session's own lock would be in the way. */
+	/* If the data of the same checkpoint is sent again, this session's own lock would be in the
+	 * way. */
 	if (r == 0 && s->held >= 0 && t->place.kind == PLACE_RAM)
 		close(take_fd(&s->held));
 	if (r == 0)
-		r = place_begin(&t->place, t->want.resume, t->want.amount, t->size, &t->sink.fd, &t->had, &full, e);
+		r = place_begin(&t->place, t->want.resume, t->want.amount, t->size, &t->sink.fd,
+				&t->had, &full, e);
 	if (r == 0)
 		r = table_create(s->o->run, &t->want, t->size, &t->table, t->token, e);
 	if (r < 0)
@@ -99,10 +101,13 @@ int session_join(struct session *s, const struct frame_head *h, struct ferry_err
 	struct table table = { .head = NULL };
 	struct sink sink = { .fd = -1, .table = &table };
 	char token[FRAME_TOKEN_LEN + 1] = "";
-	int r = h->len == FRAME_TOKEN_LEN ? channel_body(s->c, token, FRAME_TOKEN_LEN, e) : -EBADMSG;
+	int r = h->len == FRAME_TOKEN_LEN ? channel_body(s->c, token, FRAME_TOKEN_LEN, e)
+					  : -EBADMSG;
 
-	if (r == -EBADMSG || (r == 0 && !frame_token_valid((const unsigned char *)token, FRAME_TOKEN_LEN)))
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent a JOIN without a token");
+	if (r == -EBADMSG ||
+	    (r == 0 && !frame_token_valid((const unsigned char *)token, FRAME_TOKEN_LEN)))
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "the peer sent a JOIN without a token");
 	if (r == 0)
 		r = table_open(s->o->run, token, &table, e);
 	if (r == 0)
@@ -115,8 +120,8 @@ int session_join(struct session *s, const struct frame_head *h, struct ferry_err
 	}
 	if (r == 0)
 		r = receive_part(s->c, &s->state, &sink, &s->room, &s->note->done, e);
-	/* Normally the first connection cleans up, when the sender reports a failure. But it may never hear of this one, and its own flush may
-	 * not report the error again. */
+	/* Normally the first connection cleans up, when the sender reports a failure. But it may
+	 * never hear of this one, and its own flush may not report the error again. */
 	if (r == -EIO && sink.fd >= 0)
 		place_leave(&place, sink.fd, r);
 	table_close(&table, false);

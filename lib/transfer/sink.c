@@ -14,24 +14,33 @@
 static int write_failed(int r, uint64_t off, struct ferry_error *e)
 {
 	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "no room is left after %" PRIu64 " bytes", off);
-	return error_set(e, OCF_ERR_GENERIC, -r, "the file cannot be written to at %" PRIu64 ": %s", off, strerror(-r));
+		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+				 "no room is left after %" PRIu64 " bytes", off);
+	return error_set(e, OCF_ERR_GENERIC, -r, "the file cannot be written to at %" PRIu64 ": %s",
+			 off, strerror(-r));
 }
 
-/* Whether [OFF, OFF + LEN) fits the file and its chunks. Only at the file's end may a chunk be short; if the size is not known, the first short
- * chunk sets the end. */
+/* Whether [OFF, OFF + LEN) fits the file and its chunks. Only at the file's end may a chunk be
+ * short; if the size is not known, the first short chunk sets the end. */
 static int check_place(const struct sink *s, uint64_t off, uint64_t len, struct ferry_error *e)
 {
 	struct table_head *h = s->table->head;
-	uint64_t size = h->size == FRAME_SIZE_UNKNOWN ? FRAME_SIZE_MAX : h->size, none = FRAME_SIZE_UNKNOWN;
+	uint64_t size = h->size == FRAME_SIZE_UNKNOWN ? FRAME_SIZE_MAX : h->size,
+		 none = FRAME_SIZE_UNKNOWN;
 
 	if (len == 0 || off % FRAME_CHUNK != 0 || off >= size || len > size - off)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent %" PRIu64 " bytes at %" PRIu64 " of a file of %" PRIu64, len, off, size);
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "the peer sent %" PRIu64 " bytes at %" PRIu64 " of a file of "
+									       "%" PRIu64,
+				 len, off, size);
 	if (len % FRAME_CHUNK == 0 || off + len == h->size)
 		return 0;
-	if (h->size == FRAME_SIZE_UNKNOWN && (atomic_compare_exchange_strong(&h->end, &none, off + len) || none == off + len))
+	if (h->size == FRAME_SIZE_UNKNOWN &&
+	    (atomic_compare_exchange_strong(&h->end, &none, off + len) || none == off + len))
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer sent a part of a chunk in the middle of the file, at %" PRIu64, off);
+	return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+			 "the peer sent a part of a chunk in the middle of the file, at %" PRIu64,
+			 off);
 }
 
 static int punch(const struct sink *s, uint64_t off, uint64_t len, struct ferry_error *e)
@@ -40,7 +49,10 @@ static int punch(const struct sink *s, uint64_t off, uint64_t len, struct ferry_
 	int r;
 
 	do
-		r = fallocate(s->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)off, (off_t)len) < 0 ? -errno : 0;
+		r = fallocate(s->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)off,
+			      (off_t)len) < 0
+			    ? -errno
+			    : 0;
 	while (r == -EINTR);
 	if (r != -EOPNOTSUPP && r != -ENOSYS)
 		return r == 0 ? 0 : write_failed(r, off, e);
@@ -55,7 +67,8 @@ static int punch(const struct sink *s, uint64_t off, uint64_t len, struct ferry_
 	return r == 0 ? 0 : write_failed(r, off, e);
 }
 
-int sink_data(const struct sink *s, uint64_t off, const struct frame_data *d, unsigned char *buf, struct ferry_error *e)
+int sink_data(const struct sink *s, uint64_t off, const struct frame_data *d, unsigned char *buf,
+	      struct ferry_error *e)
 {
 	size_t folded = fold_length(d->mask, d->extent), at = 0;
 	int r = check_place(s, off, d->extent, e);
@@ -63,7 +76,8 @@ int sink_data(const struct sink *s, uint64_t off, const struct frame_data *d, un
 	if (r < 0)
 		return r;
 	if (fold_digest(buf, folded, d->mask) != d->digest)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the chunk at %" PRIu64 " was changed on its way", off);
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "the chunk at %" PRIu64 " was changed on its way", off);
 	for (int page, next = 0; (page = fold_run(d->mask, d->extent, 1, &next)) >= 0;) {
 		size_t from = (size_t)page * FOLD_PAGE, to = (size_t)next * FOLD_PAGE;
 
@@ -74,8 +88,10 @@ int sink_data(const struct sink *s, uint64_t off, const struct frame_data *d, un
 			return write_failed(r, off + from, e);
 		at += to - from;
 	}
-	for (int page, next = 0; !s->table->head->fresh && (page = fold_run(d->mask, d->extent, 0, &next)) >= 0;) {
-		r = punch(s, off + (uint64_t)page * FOLD_PAGE, (uint64_t)(next - page) * FOLD_PAGE, e);
+	for (int page, next = 0;
+	     !s->table->head->fresh && (page = fold_run(d->mask, d->extent, 0, &next)) >= 0;) {
+		r = punch(s, off + (uint64_t)page * FOLD_PAGE, (uint64_t)(next - page) * FOLD_PAGE,
+			  e);
 		if (r < 0)
 			return r;
 	}
@@ -97,7 +113,8 @@ int sink_zeros(const struct sink *s, uint64_t off, uint64_t len, struct ferry_er
 }
 
 /* Digest of LEN bytes at OFF, with zeros for those behind the end of the file. */
-static int digest_of(const struct sink *s, uint64_t off, size_t len, unsigned char *buf, uint64_t *ret_digest)
+static int digest_of(const struct sink *s, uint64_t off, size_t len, unsigned char *buf,
+		     uint64_t *ret_digest)
 {
 	unsigned char mask[FOLD_MASK];
 	ssize_t got = io_pread_most(s->fd, buf, len, (off_t)off);
@@ -110,21 +127,28 @@ static int digest_of(const struct sink *s, uint64_t off, size_t len, unsigned ch
 	return 0;
 }
 
-int sink_have(const struct sink *s, uint64_t first, size_t n, const unsigned char *asked, unsigned char *buf, unsigned char *ret_bits,
-	      struct ferry_error *e)
+int sink_have(const struct sink *s, uint64_t first, size_t n, const unsigned char *asked,
+	      unsigned char *buf, unsigned char *ret_bits, struct ferry_error *e)
 {
 	uint64_t size = s->table->head->size;
 
 	memset(ret_bits, 0, (n + 7) / 8);
 	if (n == 0 || first >= s->table->chunks || n > s->table->chunks - first)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer asks for chunks that the file has not");
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "the peer asks for chunks that the file has not");
 	for (size_t i = 0; i < n; i++) {
-		uint64_t off = (first + i) * FRAME_CHUNK, want = frame_u64(asked + 8 * i), digest = DIGEST_MISSING;
+		uint64_t off = (first + i) * FRAME_CHUNK, want = frame_u64(asked + 8 * i),
+			 digest = DIGEST_MISSING;
 		int r;
 
 		if (size != FRAME_SIZE_UNKNOWN && off >= size)
-			return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer asks for chunks that the file has not");
-		r = digest_of(s, off, size != FRAME_SIZE_UNKNOWN && size - off < FRAME_CHUNK ? (size_t)(size - off) : FRAME_CHUNK, buf, &digest);
+			return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+					 "the peer asks for chunks that the file has not");
+		r = digest_of(s, off,
+			      size != FRAME_SIZE_UNKNOWN && size - off < FRAME_CHUNK
+				      ? (size_t)(size - off)
+				      : FRAME_CHUNK,
+			      buf, &digest);
 		/* A chunk that cannot be read is sent again. */
 		if (r < 0 || want == DIGEST_MISSING || digest != want)
 			continue;
@@ -139,17 +163,25 @@ int sink_flush(const struct sink *s, struct ferry_error *e)
 	return fdatasync(s->fd) < 0 ? write_failed(-errno, 0, e) : 0;
 }
 
-int sink_check(const struct sink *s, uint64_t size, uint64_t digest, unsigned int share, unsigned int shares, struct ferry_error *e)
+int sink_check(const struct sink *s, uint64_t size, uint64_t digest, unsigned int share,
+	       unsigned int shares, struct ferry_error *e)
 {
 	const struct table_head *h = s->table->head;
 	uint64_t end = h->end, ours = 0;
 
-	if (size > FRAME_SIZE_MAX || (h->size != FRAME_SIZE_UNKNOWN && h->size != size) || (end != FRAME_SIZE_UNKNOWN && end != size))
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer says that the file has %" PRIu64 " bytes: it said, or sent, something else before",
+	if (size > FRAME_SIZE_MAX || (h->size != FRAME_SIZE_UNKNOWN && h->size != size) ||
+	    (end != FRAME_SIZE_UNKNOWN && end != size))
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "the peer says that the file has %" PRIu64 " bytes: it said, or "
+									    "sent, something else "
+									    "before",
 				 size);
 	if (table_digest(s->table, size, share, shares, &ours) < 0)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer says that it has sent everything, and parts are missing");
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "the peer says that it has sent everything, and parts are "
+				 "missing");
 	if (ours != digest)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "what has arrived is not what was sent: its digest differs");
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "what has arrived is not what was sent: its digest differs");
 	return 0;
 }

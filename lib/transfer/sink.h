@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where an arriving file is written: a partial file and its table. Each connection has its own sink; the sinks of one file share both. */
+/* Where an arriving file is written: a partial file and its table. Each connection has its own
+ * sink; the sinks of one file share both. */
 #ifndef FERRY_TRANSFER_SINK_H
 #define FERRY_TRANSFER_SINK_H
 
@@ -15,17 +16,19 @@ struct sink {
 	const struct table *table;
 };
 
-/* Compare the folded bytes of the chunk at OFF, in BUF (FOLD_ROOM), with their digest, write them and enter them in the table. -EBADMSG if they do not fit the
- * file, or were changed. */
-int sink_data(const struct sink *s, uint64_t off, const struct frame_data *d, unsigned char *buf, struct ferry_error *e);
+/* Compare the folded bytes of the chunk at OFF, in BUF (FOLD_ROOM), with their digest, write them
+ * and enter them in the table. -EBADMSG if they do not fit the file, or were changed. */
+int sink_data(const struct sink *s, uint64_t off, const struct frame_data *d, unsigned char *buf,
+	      struct ferry_error *e);
 /* Write LEN bytes of zeros at OFF: whole chunks, or up to the end of the file. */
 int sink_zeros(const struct sink *s, uint64_t off, uint64_t len, struct ferry_error *e);
-/* Find out which of N chunks from FIRST on are already here, with the digests ASKED (big-endian). Each chunk is read into BUF. RET_BITS: one bit for each, the
- * first is the highest. */
-int sink_have(const struct sink *s, uint64_t first, size_t n, const unsigned char *asked, unsigned char *buf, unsigned char *ret_bits,
-	      struct ferry_error *e);
+/* Find out which of N chunks from FIRST on are already here, with the digests ASKED (big-endian).
+ * Each chunk is read into BUF. RET_BITS: one bit for each, the first is the highest. */
+int sink_have(const struct sink *s, uint64_t first, size_t n, const unsigned char *asked,
+	      unsigned char *buf, unsigned char *ret_bits, struct ferry_error *e);
 int sink_flush(const struct sink *s, struct ferry_error *e);
 /* Check that everything in SHARE of SHARES has arrived, and matches DIGEST. */
-int sink_check(const struct sink *s, uint64_t size, uint64_t digest, unsigned int share, unsigned int shares, struct ferry_error *e);
+int sink_check(const struct sink *s, uint64_t size, uint64_t digest, unsigned int share,
+	       unsigned int shares, struct ferry_error *e);
 
 #endif

@@ -19,7 +19,8 @@ int source_open(const char *path, bool grows, struct source *ret_s, struct ferry
 	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 
 	if (fd < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be opened: %s", path, strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be opened: %s", path,
+				 strerror(errno));
 	return source_take(fd, path, grows, ret_s, e);
 }
 
@@ -30,19 +31,24 @@ int source_take(int fd, const char *path, bool grows, struct source *ret_s, stru
 	off_t size;
 
 	if (fstat(fd, &st) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be looked at: %s", path, strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be looked at: %s", path,
+				 strerror(errno));
 	if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "%s is neither a file nor a block device", path);
+		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+				 "%s is neither a file nor a block device", path);
 	size = lseek(fd, 0, SEEK_END);
 	if (size < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s: its size cannot be told: %s", path, strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno, "%s: its size cannot be told: %s", path,
+				 strerror(errno));
 	if ((uint64_t)size > FRAME_SIZE_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EFBIG, "%s is larger than 4 TiB: send it in parts", path);
+		return error_set(e, OCF_ERR_GENERIC, EFBIG,
+				 "%s is larger than 4 TiB: send it in parts", path);
 	memset(ret_s, 0, sizeof *ret_s);
 	snprintf(ret_s->path, sizeof ret_s->path, "%s", path);
 	ret_s->st = st;
 	ret_s->grows = grows;
-	ret_s->sparse = !grows && S_ISREG(st.st_mode) && (uint64_t)st.st_blocks * 512 < (uint64_t)size;
+	ret_s->sparse =
+		!grows && S_ISREG(st.st_mode) && (uint64_t)st.st_blocks * 512 < (uint64_t)size;
 	ret_s->ready = grows ? 0 : (uint64_t)size;
 	ret_s->whole = !grows;
 	posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL);
@@ -86,7 +92,8 @@ uint64_t source_amount(struct source *s)
 
 uint64_t source_identity(const struct source *s)
 {
-	const uint64_t parts[] = { (uint64_t)s->st.st_dev, (uint64_t)s->st.st_ino, (uint64_t)s->st.st_size, (uint64_t)s->st.st_mtim.tv_sec,
+	const uint64_t parts[] = { (uint64_t)s->st.st_dev, (uint64_t)s->st.st_ino,
+				   (uint64_t)s->st.st_size, (uint64_t)s->st.st_mtim.tv_sec,
 				   (uint64_t)s->st.st_mtim.tv_nsec };
 
 	return XXH3_64bits(parts, sizeof parts);
@@ -116,14 +123,19 @@ int64_t source_ready(struct source *s, uint64_t off, size_t len, int64_t wait_ms
 	int64_t there;
 
 	if (!s->grows)
-		return s->ready <= off ? 0 : s->ready - off < len ? (int64_t)(s->ready - off) : (int64_t)len;
+		return s->ready <= off	      ? 0
+		       : s->ready - off < len ? (int64_t)(s->ready - off)
+					      : (int64_t)len;
 	clock_gettime(CLOCK_MONOTONIC, &until);
 	until.tv_sec += wait_ms / 1000;
 	pthread_mutex_lock(&s->lock);
 	while (s->ready < off + len && !s->whole && !s->given_up)
-		if (pthread_cond_clockwait(&s->grown, &s->lock, CLOCK_MONOTONIC, &until) == ETIMEDOUT)
+		if (pthread_cond_clockwait(&s->grown, &s->lock, CLOCK_MONOTONIC, &until) ==
+		    ETIMEDOUT)
 			break;
-	there = s->ready <= off ? 0 : s->ready - off < len ? (int64_t)(s->ready - off) : (int64_t)len;
+	there = s->ready <= off	       ? 0
+		: s->ready - off < len ? (int64_t)(s->ready - off)
+				       : (int64_t)len;
 	if (s->given_up)
 		there = -ECANCELED;
 	else if (there < (int64_t)len && !s->whole)
@@ -134,11 +146,14 @@ int64_t source_ready(struct source *s, uint64_t off, size_t len, int64_t wait_ms
 
 int source_read(struct source *s, void *buf, size_t len, uint64_t off, struct ferry_error *e)
 {
-	int r = s->recent && recent_get(s->recent, buf, len, off) ? 0 : store_io_read(s->fd, buf, len, off);
+	int r = s->recent && recent_get(s->recent, buf, len, off)
+			? 0
+			: store_io_read(s->fd, buf, len, off);
 
 	if (r == 0)
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, -r, "%s cannot be read at %llu: %s", s->path, (unsigned long long)off,
+	return error_set(e, OCF_ERR_GENERIC, -r, "%s cannot be read at %llu: %s", s->path,
+			 (unsigned long long)off,
 			 r == -EIO ? "it is shorter than it was, or its disk fails" : strerror(-r));
 }
 
@@ -158,9 +173,12 @@ int source_unchanged(struct source *s, struct ferry_error *e)
 
 	if (s->grows || !S_ISREG(s->st.st_mode))
 		return 0;
-	if (fstat(s->fd, &st) == 0 && st.st_size == s->st.st_size && st.st_mtim.tv_sec == s->st.st_mtim.tv_sec &&
+	if (fstat(s->fd, &st) == 0 && st.st_size == s->st.st_size &&
+	    st.st_mtim.tv_sec == s->st.st_mtim.tv_sec &&
 	    st.st_mtim.tv_nsec == s->st.st_mtim.tv_nsec)
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, ESTALE, "%s was changed while it was sent: send it again when nobody writes to it, or use --follow",
+	return error_set(e, OCF_ERR_GENERIC, ESTALE,
+			 "%s was changed while it was sent: send it again when nobody writes to "
+			 "it, or use --follow",
 			 s->path);
 }

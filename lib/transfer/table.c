@@ -29,10 +29,12 @@ static uint64_t chunks_of(uint64_t size)
 static int map(struct table *t, int fd, uint64_t chunks, struct ferry_error *e)
 {
 	size_t length = HEAD_ROOM + (size_t)chunks * sizeof *t->digests;
-	void *p = mmap(NULL, length, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
+	void *p = mmap(NULL, length, PROT_READ | PROT_WRITE,
+		       MAP_SHARED | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
 
 	if (p == MAP_FAILED)
-		return error_set(e, OCF_ERR_GENERIC, errno, "no memory for the table of a transfer: %s", strerror(errno));
+		return error_set(e, OCF_ERR_GENERIC, errno,
+				 "no memory for the table of a transfer: %s", strerror(errno));
 	t->head = p;
 	t->digests = (_Atomic uint64_t *)((unsigned char *)p + HEAD_ROOM);
 	t->chunks = chunks;
@@ -51,8 +53,10 @@ static int make_token(char token[FRAME_TOKEN_LEN + 1], struct ferry_error *e)
 	return 0;
 }
 
-/* If the size is known, space is allocated at once: on a full tmpfs a signal would kill whoever writes to the mapping. */
-static int make_file(struct table *t, const char *run, const char *token, uint64_t size, int *ret_fd, struct ferry_error *e)
+/* If the size is known, space is allocated at once: on a full tmpfs a signal would kill whoever
+ * writes to the mapping. */
+static int make_file(struct table *t, const char *run, const char *token, uint64_t size,
+		     int *ret_fd, struct ferry_error *e)
 {
 	ferry_autoclose int fd = -1;
 	off_t length = HEAD_ROOM + (off_t)(chunks_of(size) * sizeof *t->digests);
@@ -70,14 +74,15 @@ static int make_file(struct table *t, const char *run, const char *token, uint64
 	if (r < 0) {
 		if (fd >= 0)
 			unlink(t->path);
-		return error_set(e, OCF_ERR_GENERIC, -r, "no table of a transfer can be made in %s: %s", run, strerror(-r));
+		return error_set(e, OCF_ERR_GENERIC, -r,
+				 "no table of a transfer can be made in %s: %s", run, strerror(-r));
 	}
 	*ret_fd = take_fd(&fd);
 	return 0;
 }
 
-int table_create(const char *run, const struct frame_want *w, uint64_t size, struct table *ret_t, char ret_token[FRAME_TOKEN_LEN + 1],
-		 struct ferry_error *e)
+int table_create(const char *run, const struct frame_want *w, uint64_t size, struct table *ret_t,
+		 char ret_token[FRAME_TOKEN_LEN + 1], struct ferry_error *e)
 {
 	ferry_autoclose int fd = -1;
 	struct table t = { .head = NULL };
@@ -110,15 +115,18 @@ int table_open(const char *run, const char *token, struct table *ret_t, struct f
 
 	snprintf(t.path, sizeof t.path, "%s/%s", run, token);
 	fd = open(t.path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
-	if (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) < 0 || fstat(fd, &st) < 0 || st.st_size <= HEAD_ROOM)
-		return error_set(e, OCF_ERR_GENERIC, ENOENT, "the transfer that this connection belongs to is over");
+	if (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) < 0 || fstat(fd, &st) < 0 ||
+	    st.st_size <= HEAD_ROOM)
+		return error_set(e, OCF_ERR_GENERIC, ENOENT,
+				 "the transfer that this connection belongs to is over");
 	r = map(&t, fd, (uint64_t)(st.st_size - HEAD_ROOM) / sizeof *t.digests, e);
 	t.fd = take_fd(&fd);
 	if (r < 0)
 		close(t.fd);
 	if (r == 0 && t.head->magic != MAGIC) {
 		table_close(&t, false);
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "%s is no table of a transfer", t.path);
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "%s is no table of a transfer",
+				 t.path);
 	}
 	if (r == 0)
 		*ret_t = t;
@@ -137,7 +145,8 @@ void table_close(struct table *t, bool gone)
 	t->head = NULL;
 }
 
-int table_digest(const struct table *t, uint64_t size, unsigned int share, unsigned int shares, uint64_t *ret_digest)
+int table_digest(const struct table *t, uint64_t size, unsigned int share, unsigned int shares,
+		 uint64_t *ret_digest)
 {
 	uint64_t chunks = (size + FRAME_CHUNK - 1) / FRAME_CHUNK;
 	XXH3_state_t *state = XXH3_createState();

@@ -11,8 +11,8 @@
 #include "lib/transfer/xfer_priv.h"
 
 #define CONNECT_MS 10000
-#define FIRST_MS 5000		/* how long to try if ferryd has never answered */
-#define WORTH (8ULL << 20)	/* bytes for which one more connection is opened */
+#define FIRST_MS 5000 /* how long to try if ferryd has never answered */
+#define WORTH (8ULL << 20) /* bytes for which one more connection is opened */
 #define PAUSE_MS 200
 #define PAUSE_MAX_MS 3000
 
@@ -82,19 +82,22 @@ void xfer_counts(const struct xfer *x, struct channel_counts *ret_sum)
 	}
 }
 
-/* All nodes have the same key, so it proves that one of them answers, but not which. This node itself is refused: a copy on the same
- * node is no copy. */
+/* All nodes have the same key, so it proves that one of them answers, but not which. This node
+ * itself is refused: a copy on the same node is no copy. */
 static int check_node(const struct xfer_opts *o, const char *node, struct ferry_error *e)
 {
-	bool named = address_kind(o->node) != ADDRESS_IPV4;	/* ferry-xfer accepts no other kind of address as a node */
+	bool named = address_kind(o->node) !=
+		     ADDRESS_IPV4; /* ferry-xfer accepts no other kind of address as a node */
 
 	if (named ? strcmp(node, o->node) == 0 : strcmp(node, o->self) != 0)
 		return 0;
 	if (!named)
-		return error_set(e, OCF_ERR_GENERIC, ENXIO, "that is %s, this node: give the other one's address", node);
+		return error_set(e, OCF_ERR_GENERIC, ENXIO,
+				 "that is %s, this node: give the other one's address", node);
 	return error_set(e, OCF_ERR_GENERIC, ENXIO,
-			 "%s answers at %s, not %s: if it is the one that you mean, call it so, and give --address; else correct the address", node, o->address,
-			 o->node);
+			 "%s answers at %s, not %s: if it is the one that you mean, call it so, "
+			 "and give --address; else correct the address",
+			 node, o->address, o->node);
 }
 
 static int greet(struct line *l, struct ferry_error *e)
@@ -110,7 +113,8 @@ static int greet(struct line *l, struct ferry_error *e)
 	if (r == 0)
 		r = channel_next(l->c, &h, e);
 	if (r == 0 && (h.type != FRAME_WELCOME || h.arg != FRAME_VERSION))
-		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer answered a hello with %s", frame_name(h.type));
+		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer answered a hello with %s",
+			      frame_name(h.type));
 	if (r == 0)
 		r = channel_body(l->c, body, h.len, e);
 	if (r == 0)
@@ -121,8 +125,12 @@ static int greet(struct line *l, struct ferry_error *e)
 int line_open(struct line *l, struct ferry_error *e)
 {
 	const struct xfer_opts *o = &l->x->o;
-	const struct channel_opts co = { .key = o->key, .silence_ms = o->silence_ms, .patience_ms = o->patience_ms, .deadline = o->deadline,
-					 .stop = stop, .arg = l->x };
+	const struct channel_opts co = { .key = o->key,
+					 .silence_ms = o->silence_ms,
+					 .patience_ms = o->patience_ms,
+					 .deadline = o->deadline,
+					 .stop = stop,
+					 .arg = l->x };
 	int fd = -1, r = l->room.chunk ? 0 : room_make(&l->room, e);
 
 	if (r < 0 || l->c)
@@ -164,7 +172,9 @@ int lines_for(const struct xfer *x, uint64_t size)
 	return worth < (uint64_t)x->o.streams ? (int)worth : x->o.streams;
 }
 
-int lines_run(struct xfer *x, int n, int (*fn)(struct line *l, int i, void *arg, struct ferry_error *e), void *arg, struct ferry_error *e)
+int lines_run(struct xfer *x, int n,
+	      int (*fn)(struct line *l, int i, void *arg, struct ferry_error *e), void *arg,
+	      struct ferry_error *e)
 {
 	struct part parts[XFER_STREAMS_MAX];
 	const struct line *cause = NULL;
@@ -178,13 +188,15 @@ int lines_run(struct xfer *x, int n, int (*fn)(struct line *l, int i, void *arg,
 			break;
 	if (started < n) {
 		x->failed = true;
-		x->lines[0].r = error_set(&x->lines[0].e, OCF_ERR_GENERIC, EAGAIN, "no thread for another connection");
+		x->lines[0].r = error_set(&x->lines[0].e, OCF_ERR_GENERIC, EAGAIN,
+					  "no thread for another connection");
 	} else {
 		run_part(&parts[0]);
 	}
 	for (int i = 1; i < started; i++)
 		pthread_join(x->lines[i].thread, NULL);
-	/* A connection that was stopped because another one failed (ECONNABORTED) does not know the cause. */
+	/* A connection that was stopped because another one failed (ECONNABORTED) does not know the
+	 * cause. */
 	for (int i = 0; i < started; i++)
 		if (x->lines[i].r < 0 && (!cause || cause->r == -ECONNABORTED))
 			cause = &x->lines[i];
@@ -193,8 +205,8 @@ int lines_run(struct xfer *x, int n, int (*fn)(struct line *l, int i, void *arg,
 
 /* ---- trying again ---- */
 
-/* Whether trying again makes sense: a broken connection or a restarted ferryd may come back. An error that the peer has sent is final,
- * unless it means "later". */
+/* Whether trying again makes sense: a broken connection or a restarted ferryd may come back. An
+ * error that the peer has sent is final, unless it means "later". */
 static bool may_pass(const struct xfer *x, int r)
 {
 	bool said = false;
@@ -202,21 +214,35 @@ static bool may_pass(const struct xfer *x, int r)
 	for (int i = 0; i < XFER_STREAMS_MAX; i++)
 		said = said || (x->lines[i].c && channel_said(x->lines[i].c));
 	switch (-r) {
-	case EBUSY: case ESHUTDOWN: case EAGAIN: return true;
-	case ECONNRESET: case ECONNREFUSED: case ECONNABORTED: case ETIMEDOUT: case EHOSTUNREACH: case ENETUNREACH: case ENETDOWN: case EHOSTDOWN:
-	case EPIPE: return !said;
-	default: return false;
+	case EBUSY:
+	case ESHUTDOWN:
+	case EAGAIN:
+		return true;
+	case ECONNRESET:
+	case ECONNREFUSED:
+	case ECONNABORTED:
+	case ETIMEDOUT:
+	case EHOSTUNREACH:
+	case ENETUNREACH:
+	case ENETDOWN:
+	case EHOSTDOWN:
+	case EPIPE:
+		return !said;
+	default:
+		return false;
 	}
 }
 
-int xfer_try(struct xfer *x, int (*try)(struct xfer *x, void *arg, struct ferry_error *e), void *arg, struct xfer_progress *p, struct ferry_error *e)
+int xfer_try(struct xfer *x, int (*try)(struct xfer *x, void *arg, struct ferry_error *e),
+	     void *arg, struct xfer_progress *p, struct ferry_error *e)
 {
 	struct ferry_deadline first = deadline_min(x->o.deadline, FIRST_MS), idle = x->o.deadline;
 	uint64_t far = 0;
 
 	if (x->o.patience_ms)
 		idle = deadline_min(x->o.deadline, x->o.patience_ms);
-	for (int64_t pause = PAUSE_MS;; pause = pause * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause * 2) {
+	for (int64_t pause = PAUSE_MS;;
+	     pause = pause * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause * 2) {
 		struct ferry_error why = FERRY_ERROR_INIT;
 		int r, user;
 
@@ -225,7 +251,9 @@ int xfer_try(struct xfer *x, int (*try)(struct xfer *x, void *arg, struct ferry_
 		if (r == 0)
 			return 0;
 		for (int i = 0; i < XFER_STREAMS_MAX; i++)
-			x->met = x->met || x->lines[i].turned_away || (x->lines[i].c && channel_counts(x->lines[i].c)->frames_in[FRAME_WELCOME] > 0);
+			x->met = x->met || x->lines[i].turned_away ||
+				 (x->lines[i].c &&
+				  channel_counts(x->lines[i].c)->frames_in[FRAME_WELCOME] > 0);
 		user = x->o.stop ? x->o.stop(x->o.arg) : 0;
 		if (x->o.patience_ms && p->done > far) {
 			far = p->done;
@@ -234,7 +262,8 @@ int xfer_try(struct xfer *x, int (*try)(struct xfer *x, void *arg, struct ferry_
 		if (user || !may_pass(x, r) || deadline_passed(x->met ? idle : first)) {
 			/* Tell the peers that wait for more that none will come. */
 			for (int i = 0; i < XFER_STREAMS_MAX; i++)
-				if (x->lines[i].c && r != -ECONNRESET && !channel_said(x->lines[i].c))
+				if (x->lines[i].c && r != -ECONNRESET &&
+				    !channel_said(x->lines[i].c))
 					channel_bye(x->lines[i].c, FRAME_CANCEL, &why);
 			hang_up(x);
 			error_context(&why, "%s", x->o.node);

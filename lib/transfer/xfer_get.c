@@ -15,13 +15,14 @@ struct getting {
 	struct xfer_progress *progress;
 	struct table table;
 	struct sink sink;
-	uint64_t size, identity;	/* as the first connection was told */
-	int shares, state;		/* the state is the first connection's */
-	_Atomic bool alone;		/* ferryd accepted no other connection */
+	uint64_t size, identity; /* as the first connection was told */
+	int shares, state; /* the state is the first connection's */
+	_Atomic bool alone; /* ferryd accepted no other connection */
 };
 
 /* Ask for a share, and get the size and identity of the file that it belongs to. */
-static int ask_for(struct line *l, const struct getting *g, int i, int *state, uint64_t *ret_size, uint64_t *ret_identity, struct ferry_error *e)
+static int ask_for(struct line *l, const struct getting *g, int i, int *state, uint64_t *ret_size,
+		   uint64_t *ret_identity, struct ferry_error *e)
 {
 	struct frame_want w = g->want;
 	unsigned char body[FRAME_SMALL_MAX];
@@ -37,7 +38,8 @@ static int ask_for(struct line *l, const struct getting *g, int i, int *state, u
 	if (r == 0)
 		r = receive_next(l->c, state, &h, e);
 	if (r == 0 && (h.type != FRAME_FILE || h.len != 8 || h.arg > FRAME_SIZE_MAX))
-		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer answered GET with %s", frame_name(h.type));
+		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer answered GET with %s",
+			      frame_name(h.type));
 	if (r == 0)
 		r = channel_body(l->c, body, 8, e);
 	if (r < 0)
@@ -54,13 +56,15 @@ static int get_part(struct line *l, int i, void *arg, struct ferry_error *e)
 	int state = g->state;
 	int r = i == 0 ? 0 : line_open(l, e);
 
-	/* ferryd may have no free session. The other connections cannot take over this share, so the next try uses only one. */
+	/* ferryd may have no free session. The other connections cannot take over this share, so
+	 * the next try uses only one. */
 	if (r < 0 && r != -ECONNABORTED)
 		g->alone = true;
 	if (r == 0 && i > 0)
 		r = ask_for(l, g, i, &state, &size, &identity, e);
 	if (r == 0 && (size != g->size || identity != g->identity))
-		r = error_set(e, OCF_ERR_GENERIC, ESTALE, "%s was replaced while it was fetched: try again", g->want.name);
+		r = error_set(e, OCF_ERR_GENERIC, ESTALE,
+			      "%s was replaced while it was fetched: try again", g->want.name);
 	if (r == 0)
 		r = receive_part(l->c, &state, &g->sink, &l->room, &g->progress->done, e);
 	if (r == 0)
@@ -82,7 +86,8 @@ static int get_once(struct xfer *x, void *arg, struct ferry_error *e)
 	g->shares = g->alone ? 1 : x->o.streams;
 	r = ask_for(&x->lines[0], g, 0, &g->state, &g->size, &g->identity, e);
 	if (r == 0)
-		r = place_begin(g->to, g->want.resume, g->size, g->size, &g->sink.fd, &had, &full, e);
+		r = place_begin(g->to, g->want.resume, g->size, g->size, &g->sink.fd, &had, &full,
+				e);
 	if (r == 0)
 		r = table_create(NULL, &g->want, g->size, &g->table, NULL, e);
 	if (r == 0) {
@@ -102,7 +107,8 @@ static int get_once(struct xfer *x, void *arg, struct ferry_error *e)
 	return r;
 }
 
-int xfer_get(struct xfer *x, const struct frame_want *w, const struct place *to, struct xfer_progress *p, struct ferry_error *e)
+int xfer_get(struct xfer *x, const struct frame_want *w, const struct place *to,
+	     struct xfer_progress *p, struct ferry_error *e)
 {
 	struct getting g = { .want = *w, .to = to, .progress = p, .sink = { .fd = -1 } };
 
@@ -136,7 +142,8 @@ static int list_once(struct xfer *x, void *arg, struct ferry_error *e)
 		if (r == 0 && h.type == FRAME_DONE)
 			return 0;
 		if (r == 0 && (h.type != FRAME_ENTRY || h.len >= FRAME_NAME_SIZE))
-			r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer answered LIST with %s", frame_name(h.type));
+			r = error_set(e, OCF_ERR_GENERIC, EPROTO, "the peer answered LIST with %s",
+				      frame_name(h.type));
 		if (r == 0)
 			r = channel_body(c, body, h.len, e);
 		if (r < 0)
@@ -144,14 +151,16 @@ static int list_once(struct xfer *x, void *arg, struct ferry_error *e)
 		body[h.len] = '\0';
 		/* The name becomes part of a path here. */
 		if (strlen((char *)body) != h.len || !frame_path_valid((char *)body))
-			return error_set(e, OCF_ERR_GENERIC, EBADMSG, "the peer told a name that is none");
+			return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+					 "the peer told a name that is none");
 		r = a->each(a->arg, (char *)body, h.arg, e);
 	}
 	return r;
 }
 
-int xfer_list(struct xfer *x, const struct frame_want *w, int (*each)(void *arg, const char *name, uint64_t size, struct ferry_error *e), void *arg,
-	      struct ferry_error *e)
+int xfer_list(struct xfer *x, const struct frame_want *w,
+	      int (*each)(void *arg, const char *name, uint64_t size, struct ferry_error *e),
+	      void *arg, struct ferry_error *e)
 {
 	struct listing a = { w, each, arg };
 	struct xfer_progress p = { .size = 0 };

@@ -15,7 +15,7 @@ struct putting {
 	struct table table;
 	struct pace pace;
 	struct work work;
-	int state;			/* of the first connection */
+	int state; /* of the first connection */
 	char token[FRAME_TOKEN_LEN];
 };
 
@@ -30,7 +30,8 @@ static int offer(struct xfer *x, struct putting *p, struct ferry_error *e)
 		return r;
 	c = x->lines[0].c;
 	p->state = SENDER_IDLE;
-	r = send_step(c, &p->state, FRAME_PUT, source_size(p->source), body, frame_put_want(body, &p->want), e);
+	r = send_step(c, &p->state, FRAME_PUT, source_size(p->source), body,
+		      frame_put_want(body, &p->want), e);
 	if (r == 0)
 		r = send_await(c, &p->state, FRAME_READY, &h, e);
 	if (r == 0 && h.len != sizeof p->token)
@@ -69,8 +70,13 @@ static int put_once(struct xfer *x, void *arg, struct ferry_error *e)
 	uint64_t size = source_size(p->source), digest;
 	int r;
 
-	p->work = (struct work){ .source = p->source, .table = &p->table, .shares = 1, .squeeze = x->o.squeeze, .pace = &p->pace,
-				 .done = &p->progress->done, .kept = &p->progress->kept };
+	p->work = (struct work){ .source = p->source,
+				 .table = &p->table,
+				 .shares = 1,
+				 .squeeze = x->o.squeeze,
+				 .pace = &p->pace,
+				 .done = &p->progress->done,
+				 .kept = &p->progress->kept };
 	p->progress->done = 0;
 	p->progress->kept = 0;
 	r = offer(x, p, e);
@@ -83,13 +89,18 @@ static int put_once(struct xfer *x, void *arg, struct ferry_error *e)
 	size = source_size(p->source);
 	p->progress->size = size;
 	if (table_digest(&p->table, size, 0, 1, &digest) < 0)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "a part of %s was forgotten", p->source->path);
+		return error_set(e, OCF_ERR_GENERIC, EIO, "a part of %s was forgotten",
+				 p->source->path);
 	return send_finish(x->lines[0].c, &p->state, size, digest, e);
 }
 
-int xfer_put(struct xfer *x, struct source *s, const struct frame_want *w, struct xfer_progress *progress, struct ferry_error *e)
+int xfer_put(struct xfer *x, struct source *s, const struct frame_want *w,
+	     struct xfer_progress *progress, struct ferry_error *e)
 {
-	struct putting p = { .source = s, .want = *w, .progress = progress, .pace = { .rate = x->o.rate } };
+	struct putting p = { .source = s,
+			     .want = *w,
+			     .progress = progress,
+			     .pace = { .rate = x->o.rate } };
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int r;
 

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a command costs, for the benchmarks. Its output goes nowhere; an end other than exit code 0 is a failure.
+ * What a command costs, for the benchmarks. Its output goes nowhere; an end other than exit code 0
+ *is a failure.
  *
- *	measure cpu RUNS COMMAND...	runs it RUNS times: "CPU_US WALL_US RUNS", user and system time of it and of all that it
- *					waited for, from wait4(2), summed over the runs
- *	measure processes COMMAND...	runs it once, traced: how many processes it was, itself included; threads are none
- *	measure answer SECONDS COMMAND...	runs it once: "CODE WALL_US", or "none WALL_US" if it is still there then
+ *	measure cpu RUNS COMMAND...	runs it RUNS times: "CPU_US WALL_US RUNS", user and system
+ *time of it and of all that it waited for, from wait4(2), summed over the runs measure processes
+ *COMMAND...	runs it once, traced: how many processes it was, itself included; threads are none
+ *	measure answer SECONDS COMMAND...	runs it once: "CODE WALL_US", or "none WALL_US" if
+ *it is still there then
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -63,7 +65,8 @@ static void judge(int status)
 {
 	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
 		return;
-	fprintf(stderr, "measure: the command ended with %s %d\n", WIFEXITED(status) ? "exit code" : "signal",
+	fprintf(stderr, "measure: the command ended with %s %d\n",
+		WIFEXITED(status) ? "exit code" : "signal",
 		WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
 	exit(1);
 }
@@ -104,12 +107,14 @@ static int is_process(pid_t pid)
 
 static void processes(char **command)
 {
-	const long options = PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACECLONE | PTRACE_O_EXITKILL;
+	const long options =
+		PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACECLONE | PTRACE_O_EXITKILL;
 	pid_t first = start(command, 1), pid;
 	int status, count = 1, judged = 0;
 
 	if (waitpid(first, &status, 0) != first || !WIFSTOPPED(status) ||
-	    ptrace(PTRACE_SETOPTIONS, first, NULL, (void *)options) < 0 || ptrace(PTRACE_CONT, first, NULL, NULL) < 0)
+	    ptrace(PTRACE_SETOPTIONS, first, NULL, (void *)options) < 0 ||
+	    ptrace(PTRACE_CONT, first, NULL, NULL) < 0)
 		die("ptrace");
 	while ((pid = waitpid(-1, &status, __WALL)) > 0) {
 		int sig = 0;
@@ -124,7 +129,8 @@ static void processes(char **command)
 		if (status >> 16) {
 			unsigned long task;
 
-			if (ptrace(PTRACE_GETEVENTMSG, pid, NULL, &task) == 0 && is_process((pid_t)task))
+			if (ptrace(PTRACE_GETEVENTMSG, pid, NULL, &task) == 0 &&
+			    is_process((pid_t)task))
 				count++;
 		} else if (WSTOPSIG(status) != SIGSTOP && WSTOPSIG(status) != SIGTRAP) {
 			sig = WSTOPSIG(status);
@@ -147,7 +153,9 @@ static void answer(long seconds, char **command)
 		long long past = now_us() - begin;
 
 		if (ended == pid) {
-			printf("%d %lld\n", WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status), past);
+			printf("%d %lld\n",
+			       WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status),
+			       past);
 			return;
 		}
 		if (past > seconds * 1000000LL) {
@@ -169,6 +177,8 @@ int main(int argc, char **argv)
 	else if (argc > 3 && strcmp(argv[1], "answer") == 0)
 		answer(atol(argv[2]), argv + 3);
 	else
-		return fprintf(stderr, "usage: measure cpu RUNS|processes|answer SECONDS COMMAND...\n"), 2;
+		return fprintf(stderr, "usage: measure cpu RUNS|processes|answer SECONDS "
+				       "COMMAND...\n"),
+		       2;
 	return 0;
 }

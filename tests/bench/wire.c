@@ -2,10 +2,10 @@
 /*
  * What the benchmark of transfers needs beside the programs that it compares:
  *
- *	wire data FILE MIB		a dump: half zeros, a quarter noise, a quarter text, in runs of 256 KiB
- *	wire spent OUT COMMAND...	run it; OUT gets "WALL-SECONDS CPU-SECONDS PEAK-KIB", its children included
- *	wire take PORT FILE		one connection's bytes into FILE
- *	wire give ADDRESS PORT FILE	FILE by sendfile(2)
+ *	wire data FILE MIB		a dump: half zeros, a quarter noise, a quarter text, in runs
+ *of 256 KiB wire spent OUT COMMAND...	run it; OUT gets "WALL-SECONDS CPU-SECONDS PEAK-KIB", its
+ *children included wire take PORT FILE		one connection's bytes into FILE wire give ADDRESS
+ *PORT FILE	FILE by sendfile(2)
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -44,14 +44,19 @@ static uint64_t noise(void)
 /* Lines as a log has them: words that come again, numbers that do not. */
 static void text(char *out, size_t size)
 {
-	static const char *const words[] = { "kernel", "connection", "established", "from", "address", "session", "opened", "for", "user", "root",
-					     "interface", "the", "state", "changed", "failed", "with", "error", "device", "timeout", "status" };
+	static const char *const words[] = { "kernel",	"connection", "established", "from",
+					     "address", "session",    "opened",	     "for",
+					     "user",	"root",	      "interface",   "the",
+					     "state",	"changed",    "failed",	     "with",
+					     "error",	"device",     "timeout",     "status" };
 	size_t at = 0;
 
 	while (at + 64 < size) {
-		at += (size_t)snprintf(out + at, 64, "%llu", (unsigned long long)(noise() % 1000000));
+		at += (size_t)snprintf(out + at, 64, "%llu",
+				       (unsigned long long)(noise() % 1000000));
 		for (uint64_t n = 4 + noise() % 8; n > 0 && at + 64 < size; n--)
-			at += (size_t)snprintf(out + at, 32, " %s", words[noise() % (sizeof words / sizeof *words)]);
+			at += (size_t)snprintf(out + at, 32, " %s",
+					       words[noise() % (sizeof words / sizeof *words)]);
 		out[at++] = '\n';
 	}
 	memset(out + at, '.', size - at);
@@ -107,7 +112,9 @@ static int spent(const char *out, char **argv)
 	getrusage(RUSAGE_CHILDREN, &u);
 	f = fopen(out, "w");
 	must(f != NULL, out);
-	fprintf(f, "%.3f %.3f %ld\n", wall, (double)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) + (double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6,
+	fprintf(f, "%.3f %.3f %ld\n", wall,
+		(double)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) +
+			(double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6,
 		u.ru_maxrss);
 	fclose(f);
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128;
@@ -125,7 +132,8 @@ static int take(const char *port, const char *path)
 {
 	static char buf[1 << 20];
 	struct sockaddr_in a = address_of("0.0.0.0", port);
-	int on = 1, l = socket(AF_INET, SOCK_STREAM, 0), out = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600), fd;
+	int on = 1, l = socket(AF_INET, SOCK_STREAM, 0),
+	    out = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600), fd;
 	ssize_t n;
 
 	setsockopt(l, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -150,7 +158,7 @@ static int give(const char *address, const char *port, const char *path)
 		;
 	must(n == 0, "sendfile");
 	shutdown(fd, SHUT_WR);
-	return read(fd, &end, 1) == 0 ? 0 : 1;	/* when the other end has written all of it */
+	return read(fd, &end, 1) == 0 ? 0 : 1; /* when the other end has written all of it */
 }
 
 int main(int argc, char **argv)

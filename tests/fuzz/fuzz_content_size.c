@@ -7,8 +7,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const char *const types[] = { "ext4", "xfs", "btrfs", "vfat", "iso9660", "swap",
-					     "LVM2_member", "gpt" };
+	static const char *const types[] = { "ext4",	"xfs",	"btrfs",       "vfat",
+					     "iso9660", "swap", "LVM2_member", "gpt" };
 	unsigned char head[CONTENT_HEAD] = { 0 };
 
 	if (size > 0)

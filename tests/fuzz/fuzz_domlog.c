@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt's log of a guest: the first two bytes say where it ended when the move began. Only a log that has both lines after that speaks
- * for a move, and none does whose beginning has changed. */
+/* libvirt's log of a guest: the first two bytes say where it ended when the move began. Only a log
+ * that has both lines after that speaks for a move, and none does whose beginning has changed. */
 #include "lib/base/cleanup.h"
 #include "lib/model/domlog.h"
 #include "tests/fuzz/fuzz.h"
@@ -20,7 +20,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(since.size == at && since.sum <= INT64_MAX);
 	if (!domlog_moved_away(&since, log + from, size - from))
 		return 0;
-	must(at > 0 && memmem(log + at, size - at, "initiating migration", 20) && memmem(log + at, size - at, "reason=migrated\n", 16));
+	must(at > 0 && memmem(log + at, size - at, "initiating migration", 20) &&
+	     memmem(log + at, size - at, "reason=migrated\n", 16));
 	log[at - 1]++;
 	must(!domlog_moved_away(&since, log + from, size - from));
 	return 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Domain XML: what is accepted can be checked, and comes back the same with another mark. A mark put in is
- * the mark read out.
+ * Domain XML: what is accepted can be checked, and comes back the same with another mark. A mark
+ * put in is the mark read out.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static const struct mark held = {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static struct domxml d, again;	/* large */
+	static struct domxml d, again; /* large */
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct findings f = FINDINGS_INIT;
 	ferry_autofree char *xml = NULL, *plain = NULL;
@@ -42,8 +42,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(strcmp(again.name, d.name) == 0 && again.ndisks == d.ndisks);
 	must(strcmp(again.origin.path, d.origin.path) == 0 && again.host.nties == d.host.nties);
 	must(again.mark.state == held.state && again.mark.epoch == held.epoch &&
-	     strcmp(again.mark.move, held.move) == 0 && strcmp(again.mark.source, held.source) == 0);
-	must(domxml_plain(xml, strlen(xml), &plain, &e) == 0 && domxml_parse(plain, strlen(plain), &again, &e) == 0);
+	     strcmp(again.mark.move, held.move) == 0 &&
+	     strcmp(again.mark.source, held.source) == 0);
+	must(domxml_plain(xml, strlen(xml), &plain, &e) == 0 &&
+	     domxml_parse(plain, strlen(plain), &again, &e) == 0);
 	must(again.mark.state == MARK_NONE && again.origin.path[0] == '\0');
 	return 0;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stream of events, fed line by line: a refused line changes nothing, and what is kept is in range. */
+/* A stream of events, fed line by line: a refused line changes nothing, and what is kept is in
+ * range. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,7 +25,7 @@ static void check(const struct drbd_state *s)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static struct drbd_state s, before;	/* large */
+	static struct drbd_state s, before; /* large */
 	const char *p = (const char *)data, *end = p + size;
 
 	drbd_state_init(&s, "r0");

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whole frames, one after the other, as a peer may send them: what is accepted fits its frame, and encodes to the same again. */
+/* Whole frames, one after the other, as a peer may send them: what is accepted fits its frame, and
+ * encodes to the same again. */
 #include "lib/model/frame.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -11,7 +12,8 @@ static void hello(const uint8_t *body, size_t len)
 	if (frame_get_hello(body, len, &h, NULL) < 0)
 		return;
 	must(frame_get_hello(out, frame_put_hello(out, &h), &again, NULL) == 0);
-	must(again.lowest == h.lowest && again.highest == h.highest && strcmp(again.node, h.node) == 0);
+	must(again.lowest == h.lowest && again.highest == h.highest &&
+	     strcmp(again.node, h.node) == 0);
 }
 
 static void welcome(const uint8_t *body, size_t len)

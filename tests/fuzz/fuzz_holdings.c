@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a member tells the group: any bytes. What is accepted is the same after another round, and leaves a table that can be asked. */
+/* What a member tells the group: any bytes. What is accepted is the same after another round, and
+ * leaves a table that can be asked. */
 #include <string.h>
 
 #include "lib/base/cleanup.h"

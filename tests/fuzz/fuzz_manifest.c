@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The manifest: any bytes, and, because a checksum keeps chance out, the same bytes with the sum that belongs to them.
- * What is accepted is in range, and is the same after another round.
+ * The manifest: any bytes, and, because a checksum keeps chance out, the same bytes with the sum
+ * that belongs to them. What is accepted is in range, and is the same after another round.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,7 +24,8 @@ static void round_trip(const char *text, size_t len)
 
 	must(r == 0 || (r < 0 && e.code != 0));
 	must(manifest_head_from_json(text, len, &head, NULL) == r);
-	must(r < 0 || (!head.chunks && head.stored_bytes == m.stored_bytes && strcmp(head.id, m.id) == 0));
+	must(r < 0 ||
+	     (!head.chunks && head.stored_bytes == m.stored_bytes && strcmp(head.id, m.id) == 0));
 	if (r < 0)
 		return;
 	must(manifest_check(&m, &e) == 0 && domain_name_valid(m.domain) && nonce_valid(m.id));
@@ -34,8 +35,10 @@ static void round_trip(const char *text, size_t len)
 	must(manifest_from_json(json, n, &again, &e) == 0);
 	must(again.nchunks == m.nchunks);
 	for (size_t i = 0; i < m.nchunks; i++)
-		must(again.chunks[i].digest == m.chunks[i].digest && again.chunks[i].stored == m.chunks[i].stored);
-	must(again.epoch == m.epoch && again.whole == m.whole && strcmp(again.nonce, m.nonce) == 0 && strcmp(again.claim, m.claim) == 0);
+		must(again.chunks[i].digest == m.chunks[i].digest &&
+		     again.chunks[i].stored == m.chunks[i].stored);
+	must(again.epoch == m.epoch && again.whole == m.whole &&
+	     strcmp(again.nonce, m.nonce) == 0 && strcmp(again.claim, m.claim) == 0);
 	manifest_clear(&again);
 	manifest_clear(&m);
 }
@@ -47,7 +50,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	must(summed);
 	round_trip((const char *)data, size);
-	/* A corpus file is the text in front of the sum, with or without the brace and newline of an editor's. */
+	/* A corpus file is the text in front of the sum, with or without the brace and newline of
+	 * an editor's. */
 	while (len > 0 && (data[len - 1] == '\n' || data[len - 1] == '}'))
 		len--;
 	memcpy(summed, data, len);

@@ -22,8 +22,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	xml = mark_to_xml(&m);
 	must(xml && mark_from_xml(xml, &again, &e) == 0);
-	must(again.state == m.state && again.epoch == m.epoch && strcmp(again.nonce, m.nonce) == 0 &&
-	     strcmp(again.claim, m.claim) == 0 && strcmp(again.move, m.move) == 0 &&
-	     strcmp(again.source, m.source) == 0);
+	must(again.state == m.state && again.epoch == m.epoch &&
+	     strcmp(again.nonce, m.nonce) == 0 && strcmp(again.claim, m.claim) == 0 &&
+	     strcmp(again.move, m.move) == 0 && strcmp(again.source, m.source) == 0);
 	return 0;
 }

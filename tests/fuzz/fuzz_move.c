@@ -17,12 +17,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(r == 0 || (r < 0 && e.code != 0));
 	if (r < 0)
 		return 0;
-	must(m.phase < MOVE_STATES && nonce_valid(m.id) && domain_name_valid(m.domain) && name_valid(m.target));
+	must(m.phase < MOVE_STATES && nonce_valid(m.id) && domain_name_valid(m.domain) &&
+	     name_valid(m.target));
 	for (int ev = 0; ev < MOVE_EVENTS; ev++)
 		must(move_next(m.phase, (enum move_event)ev) <= MOVE_STATES);
 	json = move_to_json(&m);
 	must(json && move_from_json(json, strlen(json), &again, &e) == 0);
 	must(again.phase == m.phase && again.epoch == m.epoch && strcmp(again.id, m.id) == 0 &&
-	     again.qemu_pid == m.qemu_pid && again.qemu_start == m.qemu_start && again.log.size == m.log.size && again.log.sum == m.log.sum);
+	     again.qemu_pid == m.qemu_pid && again.qemu_start == m.qemu_start &&
+	     again.log.size == m.log.size && again.log.sum == m.log.sum);
 	return 0;
 }

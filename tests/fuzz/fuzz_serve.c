@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A whole session of ferryd with a peer that may say anything. Nothing is written but below the directories that it was told. */
+/* A whole session of ferryd with a peer that may say anything. Nothing is written but below the
+ * directories that it was told. */
 #include <dirent.h>
 #include <ftw.h>
 #include <sys/socket.h>
@@ -10,7 +11,7 @@
 #include "lib/transfer/serve.h"
 #include "tests/fuzz/fuzz.h"
 
-#define INPUT_MAX 100000	/* what a socket holds, so that one thread is enough */
+#define INPUT_MAX 100000 /* what a socket holds, so that one thread is enough */
 
 static char top[] = "/dev/shm/ferry-fuzz.XXXXXX", files[64], store[64], run[64];
 
@@ -56,7 +57,13 @@ static void look_around(void)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const char *const stores[] = { store, NULL };
-	const struct serve_opts o = { .node = "node1", .stores = stores, .files = files, .run = run, .plain = true, .hello_ms = 1000, .silence_ms = 1000 };
+	const struct serve_opts o = { .node = "node1",
+				      .stores = stores,
+				      .files = files,
+				      .run = run,
+				      .plain = true,
+				      .hello_ms = 1000,
+				      .silence_ms = 1000 };
 	struct ferry_error e = FERRY_ERROR_INIT;
 	int ends[2], r;
 
@@ -64,7 +71,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	if (!files[0])
 		begin();
-	must(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 && write(ends[0], data, size) == (ssize_t)size);
+	must(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 &&
+	     write(ends[0], data, size) == (ssize_t)size);
 	shutdown(ends[0], SHUT_WR);
 	r = transfer_serve(ends[1], &o, &e);
 	must(r == 0 || (r < 0 && e.code != 0));

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The stamp: any bytes in the two slots, and, because a checksum keeps chance out, the same bytes as the
- * payload of a slot whose header and checksum are right. What is read can be written, and reads the same.
+ * The stamp: any bytes in the two slots, and, because a checksum keeps chance out, the same bytes
+ * as the payload of a slot whose header and checksum are right. What is read can be written, and
+ * reads the same.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -52,7 +53,8 @@ static void round_trip(void)
 	must(off == (s.seq % 2) * STAMP_SLOT);
 	memcpy(again + off, slot, sizeof slot);
 	must(stamp_decode(again, &t, NULL, 0) == STAMP_VALID);
-	must(t.seq == s.seq && t.epoch == s.epoch && strcmp(t.nonce, s.nonce) == 0 && t.certified == s.certified && t.saved == s.saved);
+	must(t.seq == s.seq && t.epoch == s.epoch && strcmp(t.nonce, s.nonce) == 0 &&
+	     t.certified == s.certified && t.saved == s.saved);
 	free(stamp_to_json(&s));
 }
 

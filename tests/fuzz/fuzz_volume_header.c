@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The header of a checkpoint volume: any bytes in the two slots, and, because a checksum keeps chance out, the same bytes as the
- * fields of a slot whose magic, version and sum are right. What is read is in range, can be written, and reads the same.
+ * The header of a checkpoint volume: any bytes in the two slots, and, because a checksum keeps
+ * chance out, the same bytes as the fields of a slot whose magic, version and sum are right. What
+ * is read is in range, can be written, and reads the same.
  */
 #include <string.h>
 #include <xxhash.h>
@@ -9,7 +10,7 @@
 #include "lib/model/volume_header.h"
 #include "tests/fuzz/fuzz.h"
 
-#define FIELDS 12	/* where they begin: "full", seq, ... */
+#define FIELDS 12 /* where they begin: "full", seq, ... */
 #define SUM 80
 
 static unsigned char area[VOLUME_HEADERS];
@@ -28,15 +29,15 @@ static void round_trip(void)
 		return;
 	must(h.seq > 0 && h.seq < UINT64_MAX);
 	if (h.full)
-		must(nonce_valid(h.id) && h.text_len > 0 && h.text_len <= MANIFEST_TEXT_MAX && h.text_off >= VOLUME_DATA &&
-		     h.text_off + h.text_len < INT64_MAX);
+		must(nonce_valid(h.id) && h.text_len > 0 && h.text_len <= MANIFEST_TEXT_MAX &&
+		     h.text_off >= VOLUME_DATA && h.text_off + h.text_len < INT64_MAX);
 	memset(again, 0, sizeof again);
 	off = volume_header_encode(&h, slot);
 	must(off == h.seq % 2 * STORE_BLOCK);
 	memcpy(again + off, slot, sizeof slot);
 	must(volume_header_decode(again, &g, NULL, 0) == VOLUME_VALID);
-	must(g.seq == h.seq && g.full == h.full && strcmp(g.id, h.id) == 0 && g.text_off == h.text_off &&
-	     g.text_len == h.text_len && g.text_xxh3 == h.text_xxh3);
+	must(g.seq == h.seq && g.full == h.full && strcmp(g.id, h.id) == 0 &&
+	     g.text_off == h.text_off && g.text_len == h.text_len && g.text_xxh3 == h.text_xxh3);
 }
 
 /* Into slot I: the fields, and all that makes them a header. */

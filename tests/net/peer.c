@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A peer of ferryd that does not keep to the rules; plain. It sends a whole session at once, hangs up its half, and prints each frame that it gets as "NAME ARGUMENT
- * TEXT", at last "closed".
+ * A peer of ferryd that does not keep to the rules; plain. It sends a whole session at once, hangs
+ *up its half, and prints each frame that it gets as "NAME ARGUMENT TEXT", at last "closed".
  *
  *	peer ADDRESS PORT SCENARIO		one of the table below
- *	peer ADDRESS PORT mutate N SEED		N sessions that were good before they were changed at random; prints how many got which end
+ *	peer ADDRESS PORT mutate N SEED		N sessions that were good before they were changed
+ *at random; prints how many got which end
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -19,7 +20,7 @@
 #include "lib/model/frame.h"
 #include "lib/model/xxh3.h"
 
-#define PATIENCE_MS 60000	/* only reached where ferryd does not answer at all */
+#define PATIENCE_MS 60000 /* only reached where ferryd does not answer at all */
 #define MIB (1024 * 1024)
 
 struct session {
@@ -77,9 +78,18 @@ static void number(struct session *s, int type, uint64_t arg, uint64_t value)
 
 /* ---- scenarios ---- */
 
-static void newer(struct session *s) { hello(s, FRAME_VERSION + 1, FRAME_VERSION + 2); }
-static void both(struct session *s) { hello(s, FRAME_VERSION, FRAME_VERSION + 9); }
-static void silent(struct session *s) { (void)s; }
+static void newer(struct session *s)
+{
+	hello(s, FRAME_VERSION + 1, FRAME_VERSION + 2);
+}
+static void both(struct session *s)
+{
+	hello(s, FRAME_VERSION, FRAME_VERSION + 9);
+}
+static void silent(struct session *s)
+{
+	(void)s;
+}
 
 static void name(struct session *s, const char *path)
 {
@@ -88,11 +98,26 @@ static void name(struct session *s, const char *path)
 	data(s, 0, 5, false);
 }
 
-static void above(struct session *s) { name(s, "../outside"); }
-static void inside(struct session *s) { name(s, "a/../../outside"); }
-static void absolute(struct session *s) { name(s, "/outside"); }
-static void hidden(struct session *s) { name(s, ".outside"); }
-static void linked(struct session *s) { name(s, "link/outside"); }
+static void above(struct session *s)
+{
+	name(s, "../outside");
+}
+static void inside(struct session *s)
+{
+	name(s, "a/../../outside");
+}
+static void absolute(struct session *s)
+{
+	name(s, "/outside");
+}
+static void hidden(struct session *s)
+{
+	name(s, ".outside");
+}
+static void linked(struct session *s)
+{
+	name(s, "link/outside");
+}
 
 static void beyond(struct session *s)
 {
@@ -177,7 +202,9 @@ static void good(struct session *s)
 
 static void small(struct session *s)
 {
-	struct frame_want w = { .area = AREA_CHECKPOINT, .shares = 1, .name = "vm1.0123456789abcdef0123456789abcdef.json" };
+	struct frame_want w = { .area = AREA_CHECKPOINT,
+				.shares = 1,
+				.name = "vm1.0123456789abcdef0123456789abcdef.json" };
 	unsigned char body[FRAME_SMALL_MAX];
 
 	hello(s, 1, 1);
@@ -191,9 +218,12 @@ static const struct scenario {
 	const char *name;
 	void (*make)(struct session *s);
 } scenarios[] = {
-	{ "newer", newer }, { "both", both }, { "silent", silent }, { "above", above }, { "inside", inside }, { "absolute", absolute },
-	{ "hidden", hidden }, { "linked", linked }, { "beyond", beyond }, { "longer", longer }, { "missing", missing }, { "changed", changed },
-	{ "digest", digest }, { "enormous", enormous }, { "order", order }, { "web", web }, { "good", good }, { "small", small },
+	{ "newer", newer },   { "both", both },		{ "silent", silent },
+	{ "above", above },   { "inside", inside },	{ "absolute", absolute },
+	{ "hidden", hidden }, { "linked", linked },	{ "beyond", beyond },
+	{ "longer", longer }, { "missing", missing },	{ "changed", changed },
+	{ "digest", digest }, { "enormous", enormous }, { "order", order },
+	{ "web", web },	      { "good", good },		{ "small", small },
 };
 
 /* ---- the connection ---- */
@@ -203,7 +233,8 @@ static int dial(const char *address, const char *port)
 	struct sockaddr_in a = { .sin_family = AF_INET, .sin_port = htons((uint16_t)atoi(port)) };
 	int fd = socket(AF_INET, SOCK_STREAM, 0);
 
-	if (inet_pton(AF_INET, address, &a.sin_addr) != 1 || connect(fd, (struct sockaddr *)&a, sizeof a) < 0) {
+	if (inet_pton(AF_INET, address, &a.sin_addr) != 1 ||
+	    connect(fd, (struct sockaddr *)&a, sizeof a) < 0) {
 		perror(address);
 		exit(2);
 	}
@@ -229,7 +260,8 @@ static bool take(int fd, void *buf, size_t len)
 }
 
 /* Send it, and read to the end; returns the type of the last frame. */
-static int play(const char *address, const char *port, const unsigned char *bytes, size_t len, bool hang_up, bool print)
+static int play(const char *address, const char *port, const unsigned char *bytes, size_t len,
+		bool hang_up, bool print)
 {
 	static unsigned char body[FRAME_BODY_MAX];
 	unsigned char head[FRAME_HEAD];
@@ -246,7 +278,8 @@ static int play(const char *address, const char *port, const unsigned char *byte
 	}
 	if (hang_up)
 		shutdown(fd, SHUT_WR);
-	while (take(fd, head, sizeof head) && frame_get_head(head, &h, NULL) == 0 && take(fd, body, h.len)) {
+	while (take(fd, head, sizeof head) && frame_get_head(head, &h, NULL) == 0 &&
+	       take(fd, body, h.len)) {
 		char text[FRAME_TEXT_MAX + 1] = "";
 
 		if (h.type == FRAME_REFUSED || h.type == FRAME_CANCEL)
@@ -279,10 +312,18 @@ static size_t mutate(unsigned char *b, size_t len)
 		size_t at = roll(3) ? roll(len < 400 ? len : 400) : roll(len), more;
 
 		switch (roll(6)) {
-		case 0: b[at] ^= (unsigned char)(1 << roll(8)); break;
-		case 1: b[at] = (unsigned char)roll(256); break;
-		case 2: b[at] = roll(2) ? 0xff : 0; break;
-		case 3: len = at + 1; break;
+		case 0:
+			b[at] ^= (unsigned char)(1 << roll(8));
+			break;
+		case 1:
+			b[at] = (unsigned char)roll(256);
+			break;
+		case 2:
+			b[at] = roll(2) ? 0xff : 0;
+			break;
+		case 3:
+			len = at + 1;
+			break;
 		case 4:
 			more = 1 + roll(len - at);
 			memmove(b + at, b + at + more - 1, len - at - more + 1);
@@ -303,11 +344,13 @@ static int many(const char *address, const char *port, long n)
 	long ends[FRAME_TYPES] = { 0 };
 
 	for (long i = 0; i < n; i++) {
-		const struct scenario *base = &scenarios[3 + roll(sizeof scenarios / sizeof *scenarios - 3)];
+		const struct scenario *base =
+			&scenarios[3 + roll(sizeof scenarios / sizeof *scenarios - 3)];
 
 		s.at = s.bytes;
 		base->make(&s);
-		ends[play(address, port, s.bytes, mutate(s.bytes, (size_t)(s.at - s.bytes)), true, false)]++;
+		ends[play(address, port, s.bytes, mutate(s.bytes, (size_t)(s.at - s.bytes)), true,
+			  false)]++;
 	}
 	for (int type = 0; type < FRAME_TYPES; type++)
 		if (ends[type] > 0)
@@ -328,7 +371,8 @@ int main(int argc, char **argv)
 		if (strcmp(scenarios[i].name, argv[3]) == 0) {
 			s.at = s.bytes;
 			scenarios[i].make(&s);
-			play(argv[1], argv[2], s.bytes, (size_t)(s.at - s.bytes), scenarios[i].make != silent, true);
+			play(argv[1], argv[2], s.bytes, (size_t)(s.at - s.bytes),
+			     scenarios[i].make != silent, true);
 			return 0;
 		}
 	fprintf(stderr, "usage: peer ADDRESS PORT SCENARIO | mutate N SEED\n");

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* put_checkpoint DIR DOMAIN EPOCH [MIB [ZEROS]]: a checkpoint such as a stop leaves, of random bytes, and of ZEROS MiB more for which nothing is stored (they are not in
- * its "whole", which would take hours for a large guest). Its id goes to standard output. It is not signed: ferryd has no use for that.
- * put_checkpoint --verify DIR DOMAIN: succeeds if such a checkpoint is there and intact. */
+/* put_checkpoint DIR DOMAIN EPOCH [MIB [ZEROS]]: a checkpoint such as a stop leaves, of random
+ * bytes, and of ZEROS MiB more for which nothing is stored (they are not in its "whole", which
+ * would take hours for a large guest). Its id goes to standard output. It is not signed: ferryd has
+ * no use for that. put_checkpoint --verify DIR DOMAIN: succeeds if such a checkpoint is there and
+ * intact. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +13,8 @@
 #include "lib/base/deadline.h"
 #include "lib/edge/store.h"
 
-static int put(const struct store *s, struct manifest *m, size_t mib, size_t zeros, struct ferry_error *e)
+static int put(const struct store *s, struct manifest *m, size_t mib, size_t zeros,
+	       struct ferry_error *e)
 {
 	XXH3_state_t *whole = XXH3_createState();
 	char *chunk = aligned_alloc(STORE_BLOCK, CHUNK_BYTES);
@@ -57,8 +60,16 @@ static int verify(const struct store *s, const char *domain)
 
 int main(int argc, char **argv)
 {
-	struct manifest m = { .uuid = "11111111-2222-3333-4444-555555555555", .node = "node1", .how = "stop", .resource = "r0", .qemu = 7002000,
-			      .libvirt = 9000000, .machine = "pc", .ram_kib = 1024, .chunk_bytes = CHUNK_BYTES, .made_ms = wall_ms() };
+	struct manifest m = { .uuid = "11111111-2222-3333-4444-555555555555",
+			      .node = "node1",
+			      .how = "stop",
+			      .resource = "r0",
+			      .qemu = 7002000,
+			      .libvirt = 9000000,
+			      .machine = "pc",
+			      .ram_kib = 1024,
+			      .chunk_bytes = CHUNK_BYTES,
+			      .made_ms = wall_ms() };
 	struct ferry_error e = FERRY_ERROR_INIT;
 	unsigned char random[NONCE_LEN / 2];
 
@@ -71,7 +82,8 @@ int main(int argc, char **argv)
 	strcpy(m.nonce, m.id);
 	snprintf(m.domain, sizeof m.domain, "%s", argv[2]);
 	m.epoch = strtoull(argv[3], NULL, 10);
-	if (put(&(struct store){ STORE_DIRECTORY, argv[1] }, &m, argc > 4 ? strtoul(argv[4], NULL, 10) : 1,
+	if (put(&(struct store){ STORE_DIRECTORY, argv[1] }, &m,
+		argc > 4 ? strtoul(argv[4], NULL, 10) : 1,
 		argc > 5 ? strtoul(argv[5], NULL, 10) : 0, &e) < 0) {
 		fprintf(stderr, "%s\n", e.text);
 		return 1;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A domain as libvirt 9.0 has printed it, and the same with something else in it. After cmocka.h. */
+/* A domain as libvirt 9.0 has printed it, and the same with something else in it. After cmocka.h.
+ */
 #ifndef FERRY_DOMXML_KIT_H
 #define FERRY_DOMXML_KIT_H
 
@@ -33,8 +34,8 @@ static void with(const char *from, const char *to)
 	char text[8192];
 
 	assert_non_null(at);
-	assert_true(snprintf(text, sizeof text, "%.*s%s%s", (int)(at - recorded), recorded, to, at + strlen(from)) <
-		    (int)sizeof text);
+	assert_true(snprintf(text, sizeof text, "%.*s%s%s", (int)(at - recorded), recorded, to,
+			     at + strlen(from)) < (int)sizeof text);
 	if (domxml_parse(text, strlen(text), &dom, &e) < 0)
 		fail_msg("%s: %s", to, e.text);
 }

@@ -18,7 +18,8 @@ static inline const char *fixture_path(const char *name)
 	return path;
 }
 
-/* The whole of tests/fixtures/NAME; caller frees. (Inlined, gcc 12 takes the text for the variable that held it.) */
+/* The whole of tests/fixtures/NAME; caller frees. (Inlined, gcc 12 takes the text for the variable
+ * that held it.) */
 __attribute__((noinline, unused)) static char *fixture_read(const char *name, size_t *ret_len)
 {
 	const char *path = fixture_path(name);

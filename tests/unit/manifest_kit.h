@@ -21,15 +21,34 @@
 #define UUID "11111111-2222-3333-4444-555555555555"
 
 static struct manifest_chunk chunks[] = {
-	{ 0x0123456789abcdefULL, CHUNK_BYTES }, { 0xfedcba9876543210ULL, 0 }, { 1, 5000 }, { UINT64_MAX, 77 },
+	{ 0x0123456789abcdefULL, CHUNK_BYTES },
+	{ 0xfedcba9876543210ULL, 0 },
+	{ 1, 5000 },
+	{ UINT64_MAX, 77 },
 };
 
 static const struct manifest full = {
-	.id = ID, .domain = "vm1.x", .uuid = UUID, .node = "node1", .how = "stop", .made_ms = 1700000000123,
-	.resource = "r0", .epoch = 7, .nonce = NONCE, .qemu = 7002022, .libvirt = 9000000, .machine = "pc-q35-7.2",
-	.cpu = "host-passthrough", .host_cpu = "A \"CPU\" \\ (R)/2", .ram_kib = 1048576,
-	.image_bytes = 3 * CHUNK_BYTES + 77, .stored_bytes = CHUNK_BYTES + 8192 + 4096, .chunk_bytes = CHUNK_BYTES,
-	.whole = 0x00ff00ff00ff00ffULL, .nchunks = 4, .chunks = chunks,
+	.id = ID,
+	.domain = "vm1.x",
+	.uuid = UUID,
+	.node = "node1",
+	.how = "stop",
+	.made_ms = 1700000000123,
+	.resource = "r0",
+	.epoch = 7,
+	.nonce = NONCE,
+	.qemu = 7002022,
+	.libvirt = 9000000,
+	.machine = "pc-q35-7.2",
+	.cpu = "host-passthrough",
+	.host_cpu = "A \"CPU\" \\ (R)/2",
+	.ram_kib = 1048576,
+	.image_bytes = 3 * CHUNK_BYTES + 77,
+	.stored_bytes = CHUNK_BYTES + 8192 + 4096,
+	.chunk_bytes = CHUNK_BYTES,
+	.whole = 0x00ff00ff00ff00ffULL,
+	.nchunks = 4,
+	.chunks = chunks,
 };
 
 static inline void text_of(const struct manifest *m, char **ret_text, size_t *ret_len)

@@ -28,8 +28,10 @@ static inline struct store_new *begun(const struct store *s, const char *domain,
 	return n;
 }
 
-/* A manifest of two chunks, the first as it is, the second of 100 bytes; and their data put into N. */
-static inline struct manifest filled(struct store_new *n, const char *domain, const char *id, unsigned int epoch)
+/* A manifest of two chunks, the first as it is, the second of 100 bytes; and their data put into N.
+ */
+static inline struct manifest filled(struct store_new *n, const char *domain, const char *id,
+				     unsigned int epoch)
 {
 	struct manifest m = ck_manifest(domain, id, epoch);
 	XXH3_state_t *whole = XXH3_createState();
@@ -52,7 +54,8 @@ static inline struct manifest filled(struct store_new *n, const char *domain, co
 	return m;
 }
 
-static inline void keep(const struct store *s, const char *domain, const char *id, unsigned int epoch, int64_t made_ms)
+static inline void keep(const struct store *s, const char *domain, const char *id,
+			unsigned int epoch, int64_t made_ms)
 {
 	struct store_new *n = begun(s, domain, id);
 	struct manifest m = filled(n, domain, id, epoch);
@@ -64,7 +67,8 @@ static inline void keep(const struct store *s, const char *domain, const char *i
 	manifest_clear(&m);
 }
 
-static inline void found(const struct store *s, const char *domain, const char *id, const char *want)
+static inline void found(const struct store *s, const char *domain, const char *id,
+			 const char *want)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct manifest m;
@@ -77,7 +81,8 @@ static inline void found(const struct store *s, const char *domain, const char *
 	manifest_clear(&m);
 }
 
-static inline void not_found(const struct store *s, const char *domain, const char *id, int r, const char *why)
+static inline void not_found(const struct store *s, const char *domain, const char *id, int r,
+			     const char *why)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct manifest m;
@@ -92,7 +97,8 @@ struct seen {
 	char why[1024];
 };
 
-static inline int see(void *arg, const char *id, const struct manifest *m, const struct ferry_error *why)
+static inline int see(void *arg, const char *id, const struct manifest *m,
+		      const struct ferry_error *why)
 {
 	struct seen *s = arg;
 

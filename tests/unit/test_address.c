@@ -13,7 +13,7 @@
 static const struct {
 	const char *text;
 	enum address_kind kind;
-	const char *in_uri;	/* NULL: refused */
+	const char *in_uri; /* NULL: refused */
 } rows[] = {
 	{ "node2", ADDRESS_NAME, "node2" },
 	{ "node2.example.org", ADDRESS_NAME, "node2.example.org" },
@@ -50,7 +50,9 @@ static const struct {
 	{ " node2", ADDRESS_BAD, NULL },
 	{ "node2\n", ADDRESS_BAD, NULL },
 	{ "node2;true", ADDRESS_BAD, NULL },
-	{ "n\xc3\xb6" "de", ADDRESS_BAD, NULL },
+	{ "n\xc3\xb6"
+	  "de",
+	  ADDRESS_BAD, NULL },
 	{ "node+2", ADDRESS_BAD, NULL },
 };
 
@@ -63,7 +65,8 @@ static void test_kinds(void **state)
 		int r = address_in_uri(rows[i].text, host, sizeof host);
 
 		if (address_kind(rows[i].text) != rows[i].kind)
-			fail_msg("\"%s\" is of kind %d", rows[i].text, (int)address_kind(rows[i].text));
+			fail_msg("\"%s\" is of kind %d", rows[i].text,
+				 (int)address_kind(rows[i].text));
 		if (rows[i].in_uri ? r != 0 || strcmp(host, rows[i].in_uri) != 0 : r == 0)
 			fail_msg("\"%s\" came out as %d, \"%s\"", rows[i].text, r, host);
 	}
@@ -72,7 +75,8 @@ static void test_kinds(void **state)
 /* Every byte inside a name: letters, digits, '-', '.', '_', and nothing else. */
 static void test_each_byte(void **state)
 {
-	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._";
+	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz01234567"
+				      "89-._";
 	char text[] = "a?b";
 
 	(void)state;
@@ -95,7 +99,8 @@ static void test_lengths(void **state)
 		for (size_t i = 50; i < len; i += 51)
 			text[i] = '.';
 		if (len % 51 != 0)
-			assert_int_equal(address_kind(text), len < ADDRESS_SIZE ? ADDRESS_NAME : ADDRESS_BAD);
+			assert_int_equal(address_kind(text),
+					 len < ADDRESS_SIZE ? ADDRESS_NAME : ADDRESS_BAD);
 	}
 	/* no room, nothing written */
 	strcpy(host, "as it was");

@@ -19,7 +19,10 @@ static int64_t now;
 /* 10.0.0.HOST, an address of the cluster if OWN. */
 static struct admit_session from(unsigned char host, bool own)
 {
-	return (struct admit_session){ .there = true, .own = own, .from = { [10] = 0xff, 0xff, 10, 0, 0, host }, .since_ms = now };
+	return (struct admit_session){ .there = true,
+				       .own = own,
+				       .from = { [10] = 0xff, 0xff, 10, 0, 0, host },
+				       .since_ms = now };
 }
 
 /* As ferryd does with the answer. Returns the place, or -1. */
@@ -57,7 +60,8 @@ static int empty(void **state)
 	return 0;
 }
 
-/* One address, as fast as it can: a quarter of the places, and no more new ones than are old enough to go. */
+/* One address, as fast as it can: a quarter of the places, and no more new ones than are old enough
+ * to go. */
 static void test_one_floods(void **state)
 {
 	int served = 0, place;
@@ -142,7 +146,8 @@ static void test_one_place(void **state)
 /* A network of IPv6 is one source. */
 static void test_ipv6(void **state)
 {
-	struct admit_session who = { .there = true, .from = { 0x20, 1, 0xd, 0xb8, 0, 0, 0, 1 } }, other = who;
+	struct admit_session who = { .there = true, .from = { 0x20, 1, 0xd, 0xb8, 0, 0, 0, 1 } },
+			     other = who;
 	int place;
 
 	(void)state;
@@ -167,7 +172,8 @@ static void test_ipv6(void **state)
 /* But not that of the cluster: a node that comes too often is in nobody's way but its own. */
 static void test_ipv6_nodes(void **state)
 {
-	struct admit_session one = { .there = true, .own = true, .from = { 0xfd, [15] = 1 } }, other = one;
+	struct admit_session one = { .there = true, .own = true, .from = { 0xfd, [15] = 1 } },
+			     other = one;
 
 	(void)state;
 	one.since_ms = other.since_ms = now;
@@ -182,9 +188,12 @@ static void test_ipv6_nodes(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_one_floods, empty), cmocka_unit_test_setup(test_many_flood, empty),
-		cmocka_unit_test_setup(test_full, empty),	cmocka_unit_test_setup(test_one_place, empty),
-		cmocka_unit_test_setup(test_ipv6, empty),	cmocka_unit_test_setup(test_ipv6_nodes, empty),
+		cmocka_unit_test_setup(test_one_floods, empty),
+		cmocka_unit_test_setup(test_many_flood, empty),
+		cmocka_unit_test_setup(test_full, empty),
+		cmocka_unit_test_setup(test_one_place, empty),
+		cmocka_unit_test_setup(test_ipv6, empty),
+		cmocka_unit_test_setup(test_ipv6_nodes, empty),
 	};
 
 	return cmocka_run_group_tests_name("admit", tests, NULL, NULL);

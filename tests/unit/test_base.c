@@ -40,7 +40,8 @@ static void test_first_cause_wins(void **state)
 	assert_true(strlen(e.text) < sizeof e.text);
 	error_clear(&e);
 	assert_int_equal(e.code, 0);
-	/* A short context costs a long cause no more than its own length: the cure stands at the end. */
+	/* A short context costs a long cause no more than its own length: the cure stands at the
+	 * end. */
 	longer[700] = '\0';
 	error_set(&e, 1, EIO, "%s; the cure", longer);
 	error_context(&e, "short");
@@ -53,7 +54,8 @@ static void test_first_cause_wins(void **state)
 
 static void test_deadlines(void **state)
 {
-	struct ferry_deadline never = deadline_never(), past = { now_ms() - 1 }, soon = deadline_in(60000);
+	struct ferry_deadline never = deadline_never(), past = { now_ms() - 1 },
+			      soon = deadline_in(60000);
 
 	(void)state;
 	assert_int_equal(deadline_poll_ms(never), -1);

@@ -88,7 +88,8 @@ static void test_deadline(void **state)
 	(void)state;
 	assert_int_equal(pipe(fds), 0);
 	assert_int_equal(bounded("reading the stamp", hang, &fds[1], &reply, sizeof reply,
-				 deadline_in(3000), &e), -ETIMEDOUT);
+				 deadline_in(3000), &e),
+			 -ETIMEDOUT);
 	assert_true(now_ms() - t < 30000);
 	assert_string_equal(e.text, "reading the stamp did not come back in time");
 	assert_int_equal(reply, 0); /* an unfinished reply is none */
@@ -123,9 +124,13 @@ static void test_leaves_with_its_answer(void **state)
 	int reply = 0;
 
 	(void)state;
-	assert_int_equal(bounded("asking", answer_and_hang, NULL, &reply, sizeof reply, deadline_in(20000), NULL), 0);
+	assert_int_equal(bounded("asking", answer_and_hang, NULL, &reply, sizeof reply,
+				 deadline_in(20000), NULL),
+			 0);
 	assert_int_equal(reply, 7);
-	assert_int_equal(bounded("asking", answer_in_time, disk, &reply, sizeof reply, deadline_in(20000), NULL), -EROFS);
+	assert_int_equal(bounded("asking", answer_in_time, disk, &reply, sizeof reply,
+				 deadline_in(20000), NULL),
+			 -EROFS);
 }
 
 static int die(void *arg, void *reply, struct ferry_error *e)
@@ -152,10 +157,12 @@ static int ask_within(void *arg, void *reply, struct ferry_error *e)
 	int two = 2;
 
 	bounded_suffices();
-	assert_int_equal(bounded("adding", add, &two, &inner, sizeof inner, deadline_in(20000), e), 0);
+	assert_int_equal(bounded("adding", add, &two, &inner, sizeof inner, deadline_in(20000), e),
+			 0);
 	r->seen = inner.seen == (int)getpid();
 	r->sum = inner.sum;
-	return bounded("writing", arg ? refuse : refuse_silently, arg, NULL, 0, deadline_in(20000), e);
+	return bounded("writing", arg ? refuse : refuse_silently, arg, NULL, 0, deadline_in(20000),
+		       e);
 }
 
 static int hang_within(void *arg, void *reply, struct ferry_error *e)
@@ -173,18 +180,22 @@ static void test_one_child_suffices(void **state)
 	char c;
 
 	(void)state;
-	assert_int_equal(bounded("asking", ask_within, disk, &r, sizeof r, deadline_in(20000), &e), -EROFS);
+	assert_int_equal(bounded("asking", ask_within, disk, &r, sizeof r, deadline_in(20000), &e),
+			 -EROFS);
 	assert_true(r.seen);
 	assert_int_equal(r.sum, 42);
 	assert_int_equal(e.code, OCF_ERR_CONFIGURED);
 	assert_string_equal(e.text, "the disk is read-only");
 	error_clear(&e);
-	assert_int_equal(bounded("asking", ask_within, NULL, &r, sizeof r, deadline_in(20000), &e), -ENOSPC);
+	assert_int_equal(bounded("asking", ask_within, NULL, &r, sizeof r, deadline_in(20000), &e),
+			 -ENOSPC);
 	assert_int_equal(e.code, OCF_ERR_GENERIC);
 	error_clear(&e);
 	/* Whoever waits for the outer one is back at his own deadline, and nothing is left. */
 	assert_int_equal(pipe(fds), 0);
-	assert_int_equal(bounded("taking the disk", hang_within, &fds[1], &reply, sizeof reply, deadline_in(300), &e), -ETIMEDOUT);
+	assert_int_equal(bounded("taking the disk", hang_within, &fds[1], &reply, sizeof reply,
+				 deadline_in(300), &e),
+			 -ETIMEDOUT);
 	assert_string_equal(e.text, "taking the disk did not come back in time");
 	close(fds[1]);
 	assert_int_equal(read(fds[0], &c, 1), 1);

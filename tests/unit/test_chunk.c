@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A chunk: zeros, compressible, random, of odd lengths; and every way in which what is stored can be wrong. */
+/* A chunk: zeros, compressible, random, of odd lengths; and every way in which what is stored can
+ * be wrong. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -26,13 +27,16 @@ static void fill(enum kind kind, size_t len)
 		x ^= x << 13;
 		x ^= x >> 7;
 		x ^= x << 17;
-		in[i] = kind == ZEROS ? 0 : kind == TEXT ? (unsigned char)(1 + i / 64) : (unsigned char)x;
+		in[i] = kind == ZEROS  ? 0
+			: kind == TEXT ? (unsigned char)(1 + i / 64)
+				       : (unsigned char)x;
 	}
 	memcpy(want, in, len);
 }
 
 /* Packed, with the padding proved; returns what is to be stored. */
-static const unsigned char *packed(enum kind kind, size_t len, bool compress, struct manifest_chunk *c)
+static const unsigned char *packed(enum kind kind, size_t len, bool compress,
+				   struct manifest_chunk *c)
 {
 	const void *data = in;
 
@@ -52,7 +56,9 @@ static const unsigned char *packed(enum kind kind, size_t len, bool compress, st
 
 static void test_round_trips(void **state)
 {
-	static const size_t lengths[] = { 1, 2, 511, 4095, 4096, 4097, 8192, 100000, CHUNK_BYTES - 1, CHUNK_BYTES };
+	static const size_t lengths[] = {
+		1, 2, 511, 4095, 4096, 4097, 8192, 100000, CHUNK_BYTES - 1, CHUNK_BYTES
+	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++)
@@ -60,15 +66,20 @@ static void test_round_trips(void **state)
 			for (int compress = 0; compress < 2; compress++) {
 				size_t len = lengths[i];
 				struct manifest_chunk c;
-				const unsigned char *stored = packed((enum kind)kind, len, compress, &c);
+				const unsigned char *stored =
+					packed((enum kind)kind, len, compress, &c);
 				const void *data = NULL;
 
-				if (kind == RANDOM || (kind == TEXT && (!compress || len <= STORE_BLOCK)))
+				if (kind == RANDOM ||
+				    (kind == TEXT && (!compress || len <= STORE_BLOCK)))
 					assert_int_equal(c.stored, len);
 				if (kind == TEXT && compress && len > STORE_BLOCK)
-					assert_true(manifest_padded(c.stored) < manifest_padded((uint32_t)len));
+					assert_true(manifest_padded(c.stored) <
+						    manifest_padded((uint32_t)len));
 				memset(back, 0x77, sizeof back);
-				assert_int_equal(chunk_unpack(k, stored, &c, len, back, &data, NULL), 0);
+				assert_int_equal(chunk_unpack(k, stored, &c, len, back, &data,
+							      NULL),
+						 0);
 				assert_memory_equal(data, want, len);
 			}
 }
@@ -101,7 +112,8 @@ static void test_flipped(void **state)
 
 			copy[i] ^= (unsigned char)(1 << i % 8);
 			r = chunk_unpack(k, copy, &c, len, back, &data, &e);
-			/* A frame has bits that mean nothing: then its bytes are the right ones all the same. */
+			/* A frame has bits that mean nothing: then its bytes are the right ones all
+			 * the same. */
 			if (r == 0 && c.stored < len)
 				assert_memory_equal(data, want, len);
 			else

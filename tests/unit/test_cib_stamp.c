@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The stamp in the CIB, by Pacemaker's own tools on a CIB in a file: an entry is created once, and replaced by who has read it. */
+/* The stamp in the CIB, by Pacemaker's own tools on a CIB in a file: an entry is created once, and
+ * replaced by who has read it. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,12 +26,12 @@
 static char cib[] = CIB_FILE;
 
 /* The one door to other programs passes no environment on; here the tools are told of the file. */
-int __real_run(const char *const argv[], const char *const extra_env[], struct ferry_deadline d, struct run_result *ret_result,
-	       struct ferry_error *e);
-int __wrap_run(const char *const argv[], const char *const extra_env[], struct ferry_deadline d, struct run_result *ret_result,
-	       struct ferry_error *e);
-int __wrap_run(const char *const argv[], const char *const extra_env[], struct ferry_deadline d, struct run_result *ret_result,
-	       struct ferry_error *e)
+int __real_run(const char *const argv[], const char *const extra_env[], struct ferry_deadline d,
+	       struct run_result *ret_result, struct ferry_error *e);
+int __wrap_run(const char *const argv[], const char *const extra_env[], struct ferry_deadline d,
+	       struct run_result *ret_result, struct ferry_error *e);
+int __wrap_run(const char *const argv[], const char *const extra_env[], struct ferry_deadline d,
+	       struct run_result *ret_result, struct ferry_error *e)
 {
 	char file[sizeof cib + 16];
 	const char *const env[] = { file, NULL };
@@ -40,14 +41,26 @@ int __wrap_run(const char *const argv[], const char *const extra_env[], struct f
 	return __real_run(argv, env, d, ret_result, e);
 }
 
-static const char empty[] =
-	"<cib crm_feature_set=\"3.0.14\" validate-with=\"pacemaker-2.10\" epoch=\"1\" num_updates=\"0\" admin_epoch=\"0\"><configuration>"
-	"<crm_config><cluster_property_set id=\"cib-bootstrap-options\"/></crm_config><nodes/><resources/><constraints/></configuration>"
-	"<status><node_state id=\"1\" uname=\"node1\" crmd=\"online\"/><node_state id=\"2\" uname=\"node2\" crmd=\"offline\"/>"
-	"<node_state id=\"3\" uname=\"node3\" crmd=\"1700000000\"/><node_state id=\"4\" uname=\"node4\" crmd=\"0\"/></status></cib>";
+static const char empty[] = "<cib crm_feature_set=\"3.0.14\" validate-with=\"pacemaker-2.10\" "
+			    "epoch=\"1\" num_updates=\"0\" admin_epoch=\"0\"><configuration>"
+			    "<crm_config><cluster_property_set "
+			    "id=\"cib-bootstrap-options\"/></crm_config><nodes/><resources/"
+			    "><constraints/></configuration>"
+			    "<status><node_state id=\"1\" uname=\"node1\" "
+			    "crmd=\"online\"/><node_state id=\"2\" uname=\"node2\" "
+			    "crmd=\"offline\"/>"
+			    "<node_state id=\"3\" uname=\"node3\" crmd=\"1700000000\"/><node_state "
+			    "id=\"4\" uname=\"node4\" crmd=\"0\"/></status></cib>";
 
 static const struct stamp first = {
-	.seq = 1, .resource = "vm1", .domain = "vm1", .uuid = UUID, .epoch = 1, .nonce = A, .node = "node1", .saved = true,
+	.seq = 1,
+	.resource = "vm1",
+	.domain = "vm1",
+	.uuid = UUID,
+	.epoch = 1,
+	.nonce = A,
+	.node = "node1",
+	.saved = true,
 	.checkpoint = { .id = B, .store = "/srv/a 'b' \"c\" <d> & e" },
 };
 
@@ -89,8 +102,10 @@ static bool has(const struct stamp *s)
 	assert_int_equal(cib_stamp_read(UUID, deadline_in(60000), &there, &have, &e), 0);
 	if (!there || !s)
 		return there == (s != NULL);
-	assert_true(cib_stamp_is_on("node1", s, deadline_in(60000)) == (have.seq == s->seq && strcmp(have.nonce, s->nonce) == 0));
-	return have.seq == s->seq && strcmp(have.nonce, s->nonce) == 0 && strcmp(have.checkpoint.store, s->checkpoint.store) == 0;
+	assert_true(cib_stamp_is_on("node1", s, deadline_in(60000)) ==
+		    (have.seq == s->seq && strcmp(have.nonce, s->nonce) == 0));
+	return have.seq == s->seq && strcmp(have.nonce, s->nonce) == 0 &&
+	       strcmp(have.checkpoint.store, s->checkpoint.store) == 0;
 }
 
 static int put(const struct stamp *old, const struct stamp *s)
@@ -124,12 +139,13 @@ static void test_controls(void **state)
 	assert_true(cluster_controls("node3", deadline_in(60000)));
 	assert_false(cluster_controls("node4", deadline_in(60000)));
 	assert_false(cluster_controls("node5", deadline_in(60000)));
-	assert_true(cluster_controls("node2", deadline_in(0)));	/* nobody has told */
+	assert_true(cluster_controls("node2", deadline_in(0))); /* nobody has told */
 }
 
 static void test_entry(void **state)
 {
-	static const char *const spoilt[] = { "cibadmin", "--delete", "--xpath", "//template[@id='" ENTRY "']/meta_attributes", NULL };
+	static const char *const spoilt[] = { "cibadmin", "--delete", "--xpath",
+					      "//template[@id='" ENTRY "']/meta_attributes", NULL };
 	struct stamp second = first, third = first, other = first;
 	struct ferry_error e = FERRY_ERROR_INIT;
 	bool there;
@@ -145,11 +161,11 @@ static void test_entry(void **state)
 	assert_true(has(NULL));
 	assert_int_equal(put(NULL, &first), 0);
 	assert_true(has(&first));
-	assert_int_equal(put(NULL, &other), -ESTALE);		/* an entry that must not exist yet */
-	assert_int_equal(put(&other, &second), -ESTALE);	/* same seq, of another line */
+	assert_int_equal(put(NULL, &other), -ESTALE); /* an entry that must not exist yet */
+	assert_int_equal(put(&other, &second), -ESTALE); /* same seq, of another line */
 	assert_true(has(&first));
 	assert_int_equal(put(&first, &second), 0);
-	assert_int_equal(put(&first, &third), -ESTALE);		/* the slower one of two */
+	assert_int_equal(put(&first, &third), -ESTALE); /* the slower one of two */
 	assert_true(has(&second));
 
 	assert_int_equal(cib_stamp_remove(&second, deadline_in(60000), &e), 0);

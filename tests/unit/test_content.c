@@ -47,7 +47,7 @@ static void test_known_sizes(void **state)
 		{ "content/ext4.gz", "ext4", DISK },
 		{ "content/xfs.gz", "xfs", DISK },
 		{ "content/btrfs.gz", "btrfs", DISK },
-		{ "content/vfat.gz", "vfat", DISK / (63 * 512) * (63 * 512) },	/* whole tracks */
+		{ "content/vfat.gz", "vfat", DISK / (63 * 512) * (63 * 512) }, /* whole tracks */
 		{ "content/swap.gz", "swap", DISK },
 		{ "content/pv.gz", "LVM2_member", DISK },
 		{ "content/iso.gz", "iso9660", 356352 },

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the log says of the copies of saved memory, however the save and the sender end. The senders are played. */
+/* What the log says of the copies of saved memory, however the save and the sender end. The senders
+ * are played. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,16 +16,18 @@
 #include "lib/edge/run.h"
 #include "lib/model/ocf.h"
 
-int __wrap_cluster_look(struct ferry_deadline d, struct cluster_view *ret_view, struct ferry_error *e);
+int __wrap_cluster_look(struct ferry_deadline d, struct cluster_view *ret_view,
+			struct ferry_error *e);
 int __wrap_run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferry_error *e);
 bool __wrap_run_feed_tell(struct run_feed *f, const char *line);
 void __wrap_run_feed_last(struct run_feed *f, const char *line);
-int __wrap_run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result, struct ferry_error *e);
+int __wrap_run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result,
+			struct ferry_error *e);
 
 static char said[1024], told[64];
 static int end, status;
 static bool waited;
-static struct recent *shared;	/* as the sender has it */
+static struct recent *shared; /* as the sender has it */
 
 static void note(void *arg, enum log_level level, const char *line)
 {
@@ -41,11 +44,14 @@ static void note_step(void *arg, const char *name, const char *detail)
 	strcat(said, detail);
 }
 
-int __wrap_cluster_look(struct ferry_deadline d, struct cluster_view *ret_view, struct ferry_error *e)
+int __wrap_cluster_look(struct ferry_deadline d, struct cluster_view *ret_view,
+			struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
-	*ret_view = (struct cluster_view){ .quorate = true, .nnodes = 2, .nodes = { "node1", "node2" } };
+	*ret_view = (struct cluster_view){ .quorate = true,
+					   .nnodes = 2,
+					   .nodes = { "node1", "node2" } };
 	return 0;
 }
 
@@ -73,7 +79,8 @@ void __wrap_run_feed_last(struct run_feed *f, const char *line)
 	strcpy(told, line);
 }
 
-int __wrap_run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result, struct ferry_error *e)
+int __wrap_run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result,
+			struct ferry_error *e)
 {
 	(void)f;
 	waited = d.at == INT64_MAX;
@@ -90,14 +97,18 @@ static void test_words(void **state)
 	} rows[] = {
 		{ true, true, 0, 0, "copied vm1 to node2" },
 		{ true, true, 0, 1, "saved here, but not on node2 as well: its own words" },
-		{ true, true, -ETIMEDOUT, 0, "saved here, but not on node2 as well: took too long" },
+		{ true, true, -ETIMEDOUT, 0,
+		  "saved here, but not on node2 as well: took too long" },
 		/* It existed, and then libvirt did not end the guest: it was taken away again. */
-		{ true, false, -ETIMEDOUT, 0, "could not be saved here, so no copy of it is made on node2" },
+		{ true, false, -ETIMEDOUT, 0,
+		  "could not be saved here, so no copy of it is made on node2" },
 		{ true, false, 0, 0, "could not be saved here, but there is a copy on node2" },
 		{ false, false, -ETIMEDOUT, 0, "could not be saved here, so no copy" },
 		{ false, false, 0, 1, "could not be saved here, so no copy" },
 	};
-	static const struct vm_opts o = { .node = "node1", .copies = "node2 node3", .deadline = { INT64_MAX } };
+	static const struct vm_opts o = { .node = "node1",
+					  .copies = "node2 node3",
+					  .deadline = { INT64_MAX } };
 	static const struct vm_ctx v = { .o = &o, .domain = "vm1" };
 	const struct store s = { STORE_DIRECTORY, "/srv/memory" };
 	static const char data[4096] = "the memory of a guest";
@@ -132,7 +143,8 @@ static void test_words(void **state)
 static void test_to_whom(void **state)
 {
 	static const struct {
-		const char *copies, *peers, *away;	/* node2 is in the cluster, so that one has its copy */
+		const char *copies, *peers,
+			*away; /* node2 is in the cluster, so that one has its copy */
 		unsigned int nhosts;
 	} rows[] = {
 		{ " node2  node5 ", "node4", "node5", 3 },
@@ -144,9 +156,14 @@ static void test_to_whom(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		const struct vm_opts o = { .node = "node1", .copies = rows[i].copies, .peers = rows[i].peers, .deadline = { INT64_MAX } };
-		const struct vm_ctx v = { .o = &o, .domain = "vm1",
-					  .conf = { .nhosts = rows[i].nhosts, .hosts = { "node1", "node2", "node3" } } };
+		const struct vm_opts o = { .node = "node1",
+					   .copies = rows[i].copies,
+					   .peers = rows[i].peers,
+					   .deadline = { INT64_MAX } };
+		const struct vm_ctx v = { .o = &o,
+					  .domain = "vm1",
+					  .conf = { .nhosts = rows[i].nhosts,
+						    .hosts = { "node1", "node2", "node3" } } };
 		struct copies *c;
 
 		said[0] = '\0';
@@ -167,7 +184,8 @@ static void test_to_whom(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(test_words), cmocka_unit_test(test_to_whom) };
+	const struct CMUnitTest tests[] = { cmocka_unit_test(test_words),
+					    cmocka_unit_test(test_to_whom) };
 
 	log_set_sink(note, NULL);
 	step_set_sink(note_step, NULL);

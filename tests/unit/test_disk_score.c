@@ -38,10 +38,12 @@ static void test_every_pair_of_disks(void **state)
 	for (int a = DRBD_DISKLESS; a <= DRBD_UPTODATE; a++)
 		for (int b = DRBD_DISKLESS; b <= DRBD_UPTODATE; b++)
 			for (int connected = 0; connected < 2; connected++) {
-				struct drbd_state s = with_disks((enum drbd_disk)a, (enum drbd_disk)b, connected);
+				struct drbd_state s =
+					with_disks((enum drbd_disk)a, (enum drbd_disk)b, connected);
 
 				assert_int_equal(disk_score(&s),
-						 expected((enum drbd_disk)(a < b ? a : b), connected));
+						 expected((enum drbd_disk)(a < b ? a : b),
+							  connected));
 			}
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt's log as a witness of a migration: recorded ones, and what must not be taken for one that has succeeded. */
+/* libvirt's log as a witness of a migration: recorded ones, and what must not be taken for one that
+ * has succeeded. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,9 +16,13 @@
 
 #define BEGUN "2026-12-17 10:13:57.606+0000: initiating migration\n"
 #define MOVED "2026-12-17 10:13:58.263+0000: shutting down, reason=migrated\n"
-#define ENDED "2026-12-17T10:13:58.265494Z qemu-system-x86_64: terminating on signal 15 from pid 924 (libvirtd)\n"
+#define ENDED \
+	"2026-12-17T10:13:58.265494Z qemu-system-x86_64: terminating on signal 15 from pid 924 " \
+	"(libvirtd)\n"
 #define KILLED "2026-12-17 10:13:58.263+0000: shutting down, reason=crashed\n"
-#define STARTED "2026-12-17 10:14:12.077+0000: starting up libvirt version: 9.0.0, package: 9.0.0-4+deb12u2 (Debian)\n"
+#define STARTED \
+	"2026-12-17 10:14:12.077+0000: starting up libvirt version: 9.0.0, package: " \
+	"9.0.0-4+deb12u2 (Debian)\n"
 
 /* A move began when LOG was AT bytes long; what does NOW, the whole log as it is now, say of it? */
 static bool says(const char *log, size_t at, const char *now)
@@ -58,7 +63,8 @@ static void test_recorded(void **state)
 	free(log);
 	/* Cancelled, so QEMU went on; then it was killed. */
 	log = fixture_read("libvirt/log-9.0-killed.txt", NULL);
-	assert_non_null(strstr(log + before_last(log, "initiating"), "shutting down, reason=crashed"));
+	assert_non_null(strstr(log + before_last(log, "initiating"), "shutting down, "
+								     "reason=crashed"));
 	assert_false(says(log, before_last(log, "initiating"), log));
 	free(log);
 }
@@ -78,7 +84,8 @@ static void test_what_was_written_since(void **state)
 		{ MOVED BEGUN, false },
 		{ BEGUN KILLED, false },
 		{ BEGUN "2026-12-17 10:13:58.263+0000: shutting down, reason=destroyed\n", false },
-		{ BEGUN "2026-12-17 10:13:58.263+0000: shutting down, reason=migrated-not\n", false },
+		{ BEGUN "2026-12-17 10:13:58.263+0000: shutting down, reason=migrated-not\n",
+		  false },
 		/* failed, and moved by hand later: not this move's copy is the newest */
 		{ BEGUN BEGUN MOVED, false },
 		{ BEGUN MOVED BEGUN, false },
@@ -89,7 +96,8 @@ static void test_what_was_written_since(void **state)
 		/* not said by libvirt */
 		{ BEGUN "shutting down, reason=migrated\n", false },
 		{ BEGUN "qemu-system-x86_64: shutting down, reason=migrated\n", false },
-		{ BEGUN "guest says 2026-12-17 10:13:58.263+0000: shutting down, reason=migrated\n", false },
+		{ BEGUN "guest says 2026-12-17 10:13:58.263+0000: shutting down, reason=migrated\n",
+		  false },
 	};
 
 	(void)state;
@@ -111,8 +119,8 @@ static void test_another_log(void **state)
 	(void)state;
 	snprintf(now, sizeof now, "%s%s", old, since);
 	assert_true(says(old, strlen(old), now));
-	assert_false(says(old, 0, since));		/* there was no log, or an empty one */
-	assert_false(says(old, strlen(old), since));	/* rotated, and shorter */
+	assert_false(says(old, 0, since)); /* there was no log, or an empty one */
+	assert_false(says(old, strlen(old), since)); /* rotated, and shorter */
 	assert_false(says(old, strlen(old), ""));
 	/* cut short in its place, and grown past the old end since */
 	snprintf(now, sizeof now, "%s%s%s%s%s", STARTED, STARTED, STARTED, STARTED, since);

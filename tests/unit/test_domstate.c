@@ -7,23 +7,29 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <libvirt/libvirt.h>
+#include <cmocka.h>
 
 #include "lib/model/domstatus.h"
 #include "lib/model/ocf.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
-#define FUTURE 64	/* beyond any state, reason or job type of today */
+#define FUTURE 64 /* beyond any state, reason or job type of today */
 
 static int monitor(const char *state, const char *reason, const char *job)
 {
-	return domstate_monitor_code(domstate_from_status(state, reason, virt_job_from_status(job)));
+	return domstate_monitor_code(
+		domstate_from_status(state, reason, virt_job_from_status(job)));
 }
 
 static void test_states(void **state)
 {
-	static const struct { int state; const char *word; enum virt_run run; int code; } rows[] = {
+	static const struct {
+		int state;
+		const char *word;
+		enum virt_run run;
+		int code;
+	} rows[] = {
 		{ VIR_DOMAIN_NOSTATE, "nostate", VIRT_UNKNOWN, 190 },
 		{ VIR_DOMAIN_RUNNING, "running", VIRT_RUNNING, 0 },
 		{ VIR_DOMAIN_BLOCKED, "blocked", VIRT_RUNNING, 0 },
@@ -50,8 +56,19 @@ static void test_paused(void **state)
 		"start", "migration out", "save", "snapshot", "backup", "future",
 	};
 	/* The monitor's code without a job, during one of JOBS, a dump, an incoming migration. */
-	static const struct { int reason; const char *word; enum virt_run run; int code[4]; } rows[] = {
-#define ROW(reason, word, run, ...) { VIR_DOMAIN_PAUSED_##reason, word, run, { __VA_ARGS__ } }
+	static const struct {
+		int reason;
+		const char *word;
+		enum virt_run run;
+		int code[4];
+	} rows[] = {
+#define ROW(reason, word, run, ...) \
+	{ \
+		VIR_DOMAIN_PAUSED_##reason, word, run, \
+		{ \
+			__VA_ARGS__ \
+		} \
+	}
 		ROW(UNKNOWN, "unknown", VIRT_UNKNOWN, 190, 0, 0, 7),
 		ROW(USER, "user", VIRT_PAUSED_USER, 190, 190, 190, 190),
 		ROW(MIGRATION, "migration", VIRT_PAUSED_MOVING, 190, 0, 0, 7),
@@ -66,7 +83,7 @@ static void test_paused(void **state)
 		ROW(STARTING_UP, "starting up", VIRT_PAUSED_MOVING, 190, 0, 0, 7),
 		ROW(POSTCOPY, "post-copy", VIRT_PAUSED_MOVING, 190, 0, 0, 7),
 		ROW(POSTCOPY_FAILED, "post-copy failed", VIRT_PAUSED_BROKEN, 1, 1, 0, 1),
-		{ 14, "api error", VIRT_UNKNOWN, { 190, 0, 0, 7 } },	/* since libvirt 9.2 */
+		{ 14, "api error", VIRT_UNKNOWN, { 190, 0, 0, 7 } }, /* since libvirt 9.2 */
 		{ FUTURE, "future", VIRT_UNKNOWN, { 190, 0, 0, 7 } },
 	};
 
@@ -90,7 +107,8 @@ static void test_left_alone(void **state)
 
 		assert_non_null(virt_run_name(run));
 		assert_int_equal(domstate_leave_alone(run),
-				 run != VIRT_RUNNING && (code == OCF_SUCCESS || code == OCF_DEGRADED));
+				 run != VIRT_RUNNING &&
+					 (code == OCF_SUCCESS || code == OCF_DEGRADED));
 	}
 }
 
@@ -118,7 +136,11 @@ static void test_job_types(void **state)
 static void test_disks(void **state)
 {
 #define OVER(lower) "<source file='/o'/><backingStore>" lower "</backingStore>"
-	static const struct { const char *disk, *gate; unsigned int off; bool overlay; } rows[] = {
+	static const struct {
+		const char *disk, *gate;
+		unsigned int off;
+		bool overlay;
+	} rows[] = {
 		{ "<source dev='/dev/mapper/ferry-a-1-0'/><backingStore/>", "a-1", 0, false },
 		{ "<source dev='/dev/drbd/by-res/r0/0'/>", "", 0, false },
 		{ "<source file='/cd.iso'/><readonly/>", "", 0, false },
@@ -137,7 +159,8 @@ static void test_disks(void **state)
 		snprintf(xml, sizeof xml,
 			 "<domstatus state='running' reason='booted' pid='2'><domain><name>a</name>"
 			 "<uuid>0b1c2d3e-4f50-4617-8829-3a4b5c6d7e8f</uuid>"
-			 "<devices><disk>%s</disk></devices></domain></domstatus>", rows[i].disk);
+			 "<devices><disk>%s</disk></devices></domain></domstatus>",
+			 rows[i].disk);
 		assert_int_equal(domstatus_parse(xml, strlen(xml), &s, NULL), 0);
 		assert_string_equal(s.gate, rows[i].gate);
 		assert_int_equal(s.noff_drbd, rows[i].off);
@@ -148,12 +171,9 @@ static void test_disks(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_states),
-		cmocka_unit_test(test_paused),
-		cmocka_unit_test(test_left_alone),
-		cmocka_unit_test(test_qemu_states),
-		cmocka_unit_test(test_job_types),
-		cmocka_unit_test(test_disks),
+		cmocka_unit_test(test_states),	   cmocka_unit_test(test_paused),
+		cmocka_unit_test(test_left_alone), cmocka_unit_test(test_qemu_states),
+		cmocka_unit_test(test_job_types),  cmocka_unit_test(test_disks),
 	};
 
 	return cmocka_run_group_tests_name("domstate", tests, NULL, NULL);

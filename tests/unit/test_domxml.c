@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The guest's XML as libvirt prints it: what is read, what a gated guest may not have, the mark put in; and the
- * status file that a healthy monitor reads. */
+/* The guest's XML as libvirt prints it: what is read, what a gated guest may not have, the mark put
+ * in; and the status file that a healthy monitor reads. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -38,30 +38,40 @@ static void test_refusals(void **state)
 	static const char *const cases[][3] = {
 		/* what is changed, into what, what the refusal must name: value and cure */
 		{ "<uuid>a8282f87-25c0-42d0-8974-2ae778942970</uuid>", "", "no <uuid>" },
-		{ "<on_crash>destroy", "<on_crash>restart", "restart: libvirt would start it without Ferry; set destroy" },
+		{ "<on_crash>destroy", "<on_crash>restart",
+		  "restart: libvirt would start it without Ferry; set destroy" },
 		{ "type='raw'", "type='qcow2'", "qcow2; set type='raw'" },
 		{ "<backingStore/>", "<encryption format='luks'/>", "<encryption> is set" },
 		{ "source dev=", "source file=", "outside the gate" },
 		{ "ferry-r0-0", "ferry-r0-0 ", "outside the gate" },
 		{ "</devices>", "</devices><devices><tpm/></devices>", "<tpm>" },
 		{ "cache='none'", "cache='writeback'", "writeback; set cache='none'" },
-		{ " error_policy='stop'", " error_policy='report'", "report; set error_policy='stop'" },
-		{ "rerror_policy='stop'", "rerror_policy='report'", "report; set rerror_policy='stop'" },
+		{ " error_policy='stop'", " error_policy='report'",
+		  "report; set error_policy='stop'" },
+		{ "rerror_policy='stop'", "rerror_policy='report'",
+		  "report; set rerror_policy='stop'" },
 		{ "ferry-r0-0", "ferry-r1-0", "\"/dev/mapper/ferry-r1-0\", outside the gate; use" },
 		{ "ferry-r0-0", "ferry-r0-00", "outside the gate" },
 		{ "ferry-r0-0", "ferry-r0-0x", "outside the gate" },
 		{ "/dev/mapper/ferry-r0-0", "/dev/drbd0", "\"/dev/drbd0\", outside the gate" },
-		{ "type='block' device='disk'", "type='block' device='lun'", "lun; only device='disk'" },
-		{ "<backingStore/>", "<backingStore type='file'><format type='raw'/><source file='/b'/></backingStore>",
+		{ "type='block' device='disk'", "type='block' device='lun'",
+		  "lun; only device='disk'" },
+		{ "<backingStore/>",
+		  "<backingStore type='file'><format type='raw'/><source "
+		  "file='/b'/></backingStore>",
 		  "flatten the image" },
-		{ "<backingStore/>", "<blockio logical_block_size='4096'/>", "is 4096; set it to '512'" },
+		{ "<backingStore/>", "<blockio logical_block_size='4096'/>",
+		  "is 4096; set it to '512'" },
 		{ "<backingStore/>", "<shareable/>", "remove it: it allows two writers" },
 		{ "<memballoon model='none'/>",
-		  "<disk type='file' device='disk'><driver type='raw'/><source file='/img'/><target dev='vdb'/></disk>",
+		  "<disk type='file' device='disk'><driver type='raw'/><source "
+		  "file='/img'/><target dev='vdb'/></disk>",
 		  "disk vdb: <source> is file \"/img\", outside the gate" },
 		{ "<memballoon model='none'/>",
-		  "<disk type='block' device='disk'><driver type='raw' cache='none' error_policy='stop' "
-		  "rerror_policy='stop'/><source dev='/dev/mapper/ferry-r0-0'/><target dev='vdb'/></disk>",
+		  "<disk type='block' device='disk'><driver type='raw' cache='none' "
+		  "error_policy='stop' "
+		  "rerror_policy='stop'/><source dev='/dev/mapper/ferry-r0-0'/><target "
+		  "dev='vdb'/></disk>",
 		  "another disk's too" },
 	};
 
@@ -76,16 +86,22 @@ static void test_refusals(void **state)
 		if (!strstr(e.text, cases[i][2]) || !strstr(e.text, "vm1"))
 			fail_msg("'%s' does not say '%s'", e.text, cases[i][2]);
 	}
-	with("<memballoon model='none'/>", "<disk type='file' device='cdrom'><driver type='raw'/><target dev='sda'/>"
-	     "<readonly/></disk>");
+	with("<memballoon model='none'/>", "<disk type='file' device='cdrom'><driver "
+					   "type='raw'/><target dev='sda'/>"
+					   "<readonly/></disk>");
 	assert_int_equal(check_gated(NULL), 0);
 }
 
 static void test_malformed(void **state)
 {
 	static const char *const texts[] = {
-		"", "<domain", "<domain/>", "<domain type='qemu'><name></name></domain>", "<network/>",
-		"<!DOCTYPE d [<!ENTITY x SYSTEM 'file:///etc/passwd'>]><domain type='qemu'><name>&x;</name></domain>",
+		"",
+		"<domain",
+		"<domain/>",
+		"<domain type='qemu'><name></name></domain>",
+		"<network/>",
+		"<!DOCTYPE d [<!ENTITY x SYSTEM 'file:///etc/passwd'>]><domain "
+		"type='qemu'><name>&x;</name></domain>",
 	};
 
 	(void)state;
@@ -102,7 +118,9 @@ static void test_malformed(void **state)
 
 static void test_mark_is_put_in(void **state)
 {
-	const struct mark held = { .state = MARK_HELD, .epoch = 31, .move = "11111111111111111111111111111111",
+	const struct mark held = { .state = MARK_HELD,
+				   .epoch = 31,
+				   .move = "11111111111111111111111111111111",
 				   .source = "node1" };
 	const struct mark none = { .state = MARK_NONE };
 	char *once = NULL, *twice = NULL, *away = NULL;
@@ -126,7 +144,8 @@ static void test_mark_is_put_in(void **state)
 
 static void test_foreign_metadata_stays(void **state)
 {
-	static const char xml[] = "<domain type='qemu'><name>a</name><metadata><x:y xmlns:x='urn:x'>kept</x:y></metadata></domain>";
+	static const char xml[] = "<domain type='qemu'><name>a</name><metadata><x:y "
+				  "xmlns:x='urn:x'>kept</x:y></metadata></domain>";
 	const struct mark reserved = { .state = MARK_RESERVED };
 	char *out = NULL;
 
@@ -144,9 +163,12 @@ static void test_origin(void **state)
 		"<f:file xmlns:f='urn:ferry:origin:1' path='vm1.xml' hash='0123456789abcdef'/>",
 		"<f:file xmlns:f='urn:ferry:origin:1' path='/vm1.xml' hash='0123456789abcde'/>",
 		"<f:file xmlns:f='urn:ferry:origin:1' path='/vm1.xml' hash='0123456789abcdex'/>",
-		"<f:file xmlns:f='urn:ferry:origin:1'/>", "<f:file xmlns:f='urn:ferry:origin:2' path='/x' hash='0123456789abcdef'/>",
+		"<f:file xmlns:f='urn:ferry:origin:1'/>",
+		"<f:file xmlns:f='urn:ferry:origin:2' path='/x' hash='0123456789abcdef'/>",
 	};
-	const struct mark held = { .state = MARK_HELD, .epoch = 1, .move = "11111111111111111111111111111111",
+	const struct mark held = { .state = MARK_HELD,
+				   .epoch = 1,
+				   .move = "11111111111111111111111111111111",
 				   .source = "node1" };
 	struct origin o, other;
 	char *with_it = NULL, *marked = NULL, *plain = NULL, longest[600];
@@ -199,19 +221,25 @@ static char *with_phase_cancelled(const char *xml)
 	return text;
 }
 
-/* The note of a freeze goes with the memory: into an image, along in a move; not into a guest that begins without any. */
+/* The note of a freeze goes with the memory: into an image, along in a move; not into a guest that
+ * begins without any. */
 static void test_frozen(void **state)
 {
-	static const char xml[] = "<domstatus state='running' reason='booted' pid='7'><domain type='qemu'><name>a</name>"
-				  "<uuid>a8282f87-25c0-42d0-8974-2ae778942970</uuid><metadata>%s</metadata></domain></domstatus>";
+	static const char xml[] = "<domstatus state='running' reason='booted' pid='7'><domain "
+				  "type='qemu'><name>a</name>"
+				  "<uuid>a8282f87-25c0-42d0-8974-2ae778942970</uuid><metadata>%s</"
+				  "metadata></domain></domstatus>";
 	static const struct {
 		const char *metadata;
 		bool frozen;
 	} cases[] = {
 		{ "<ferry-frozen:files xmlns:ferry-frozen='" FROZEN_URI "'/>", true },
-		{ "<files/>", false }, { "<x:files xmlns:x='urn:x'/>", false }, { "", false },
+		{ "<files/>", false },
+		{ "<x:files xmlns:x='urn:x'/>", false },
+		{ "", false },
 	};
-	const struct mark held = mark_held_run(3, "11111111111111111111111111111111"), reserved = { .state = MARK_RESERVED };
+	const struct mark held = mark_held_run(3, "11111111111111111111111111111111"),
+			  reserved = { .state = MARK_RESERVED };
 	struct domstatus s;
 	char text[400], *out = NULL;
 
@@ -221,7 +249,9 @@ static void test_frozen(void **state)
 		assert_int_equal(domstatus_parse(text, strlen(text), &s, NULL), 0);
 		assert_true(s.frozen == cases[i].frozen);
 	}
-	snprintf(text, sizeof text, "<domain type='qemu'><name>a</name><metadata>%s</metadata></domain>", cases[0].metadata);
+	snprintf(text, sizeof text,
+		 "<domain type='qemu'><name>a</name><metadata>%s</metadata></domain>",
+		 cases[0].metadata);
 	assert_int_equal(domxml_with_mark(text, strlen(text), &held, &out, NULL), 0);
 	assert_non_null(strstr(out, FROZEN_URI));
 	free(out);

@@ -30,9 +30,9 @@ static void replay(const char *name, unsigned int lines, struct drbd_state *s)
 	while (lines-- > 0) {
 		const char *line = strsep(&rest, "\n");
 
-		if (line[0] == '2')	/* a time stamp */
+		if (line[0] == '2') /* a time stamp */
 			line += strcspn(line, " ") + 1;
-		if (s->initial_done && strncmp(line, "exists", 6) == 0)	/* a reboot */
+		if (s->initial_done && strncmp(line, "exists", 6) == 0) /* a reboot */
 			drbd_state_init(s, "r0");
 		assert_int_equal(drbd_state_feed(s, line, strlen(line), NULL), 0);
 	}
@@ -53,7 +53,8 @@ static void test_states(void **state)
 		{ NODE1, 61, "Secondary UpToDate redundant peer-primary", "" },
 		{ NODE1, 73, "Primary UpToDate disconnected", "(Connecting)" },
 		{ NODE1, 101, "Secondary Outdated out-of-sync peer-primary target", "WFBitMapT" },
-		{ NODE1, 106, "Secondary Inconsistent out-of-sync peer-primary target", "SyncTarget" },
+		{ NODE1, 106, "Secondary Inconsistent out-of-sync peer-primary target",
+		  "SyncTarget" },
 		/* For a moment only, when the Primary is lost. */
 		{ NODE1, 114, "Secondary Consistent disconnected", "(NetworkFailure)" },
 		{ NODE1, 122, "Secondary UpToDate disconnected", "(Connecting)" },

@@ -41,7 +41,9 @@ static void test_84(void **state)
 	assert_int_equal(c.protocol, 'C');
 	assert_string_equal(c.fencing, "resource-and-stonith");
 	assert_false(c.allow_two_primaries);
-	assert_string_equal(c.fence_peer, "/usr/lib/drbd/crm-fence-peer.sh --timeout 30 --dc-timeout 60; rc=$?; test $(crm_node -q) = 1 && exit $rc");
+	assert_string_equal(c.fence_peer, "/usr/lib/drbd/crm-fence-peer.sh --timeout 30 "
+					  "--dc-timeout 60; rc=$?; test $(crm_node -q) = 1 && exit "
+					  "$rc");
 	assert_int_equal(drbd_conf_check(&c, false, NULL), 0);
 }
 

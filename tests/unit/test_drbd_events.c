@@ -21,7 +21,7 @@ static void feed(struct drbd_state *s, const char *line, size_t len)
 		fail_msg("%.*s: %s", (int)len, line, e.text);
 }
 
-static char *recorded;	/* what is left of the fixture */
+static char *recorded; /* what is left of the fixture */
 
 /* Up to and with the first line that begins with TEXT. */
 static void feed_until(struct drbd_state *s, const char *text)
@@ -92,7 +92,8 @@ static void test_84_recorded(void **state)
 	assert_true(drbd_fully_redundant(&s));
 	assert_false(drbd_resync_to_here(&s));
 
-	/* A disk that failed here is on the peer; one that is only behind is not enough of an answer. */
+	/* A disk that failed here is on the peer; one that is only behind is not enough of an
+	 * answer. */
 	s.volumes[0].disk = DRBD_DISKLESS;
 	assert_false(drbd_fully_redundant(&s));
 	assert_true(drbd_peers_current(&s, text, sizeof text));
@@ -110,16 +111,26 @@ static void test_84_recorded(void **state)
 
 /* As drbdsetup of drbd-utils 9 prints them: user/v9/drbdsetup.c, print_event(). */
 static const char *const nine[] = {
-	"exists resource name:web role:Primary suspended:no force-io-failures:no may_promote:no promotion_score:10102",
-	"exists connection name:web peer-node-id:1 conn-name:beta connection:Connected role:Secondary",
-	"exists connection name:web peer-node-id:2 conn-name:gamma connection:Connected role:Secondary",
-	"exists device name:web volume:0 minor:10 backing_dev:/dev/vg/web disk:UpToDate client:no quorum:yes size:1048576",
-	"exists device name:web volume:5 minor:15 backing_dev:/dev/vg/log disk:UpToDate client:no quorum:yes size:65536",
-	"exists path name:web peer-node-id:1 conn-name:beta local:ipv4:10.0.0.1:7000 peer:ipv4:10.0.0.2:7000 established:yes",
-	"exists peer-device name:web peer-node-id:1 conn-name:beta volume:0 replication:Established peer-disk:UpToDate peer-client:no resync-suspended:no",
-	"exists peer-device name:web peer-node-id:1 conn-name:beta volume:5 replication:Established peer-disk:UpToDate peer-client:no resync-suspended:no",
-	"exists peer-device name:web peer-node-id:2 conn-name:gamma volume:0 replication:Established peer-disk:Diskless peer-client:yes resync-suspended:no",
-	"exists peer-device name:web peer-node-id:2 conn-name:gamma volume:5 replication:Established peer-disk:Diskless peer-client:yes resync-suspended:no",
+	"exists resource name:web role:Primary suspended:no force-io-failures:no may_promote:no "
+	"promotion_score:10102",
+	"exists connection name:web peer-node-id:1 conn-name:beta connection:Connected "
+	"role:Secondary",
+	"exists connection name:web peer-node-id:2 conn-name:gamma connection:Connected "
+	"role:Secondary",
+	"exists device name:web volume:0 minor:10 backing_dev:/dev/vg/web disk:UpToDate client:no "
+	"quorum:yes size:1048576",
+	"exists device name:web volume:5 minor:15 backing_dev:/dev/vg/log disk:UpToDate client:no "
+	"quorum:yes size:65536",
+	"exists path name:web peer-node-id:1 conn-name:beta local:ipv4:10.0.0.1:7000 "
+	"peer:ipv4:10.0.0.2:7000 established:yes",
+	"exists peer-device name:web peer-node-id:1 conn-name:beta volume:0 "
+	"replication:Established peer-disk:UpToDate peer-client:no resync-suspended:no",
+	"exists peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+	"replication:Established peer-disk:UpToDate peer-client:no resync-suspended:no",
+	"exists peer-device name:web peer-node-id:2 conn-name:gamma volume:0 "
+	"replication:Established peer-disk:Diskless peer-client:yes resync-suspended:no",
+	"exists peer-device name:web peer-node-id:2 conn-name:gamma volume:5 "
+	"replication:Established peer-disk:Diskless peer-client:yes resync-suspended:no",
 	"exists -",
 };
 
@@ -155,14 +166,18 @@ static void test_9(void **state)
 	say(&s, "change resource name:web suspended:user,no-data,fencing,quorum");
 	assert_string_equal(s.suspended_why, "user,no-data,fencing,quorum");
 	say(&s, "change resource name:web suspended:no");
-	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 peer-disk:Outdated");
+	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+		"peer-disk:Outdated");
 	drbd_redundancy_text(&s, text, sizeof text);
 	assert_string_equal(text, "volume 5 on peer beta is Outdated");
-	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 replication:PausedSyncT");
+	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+		"replication:PausedSyncT");
 	assert_false(drbd_resync_to_here(&s)); /* nobody knows for how long */
-	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 replication:SyncSource");
+	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+		"replication:SyncSource");
 	assert_false(drbd_resync_to_here(&s));
-	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 replication:WFBitMapT");
+	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+		"replication:WFBitMapT");
 	assert_true(drbd_resync_to_here(&s));
 	say(&s, "change connection name:web peer-node-id:1 conn-name:beta role:Primary");
 	assert_true(drbd_any_peer_primary(&s));
@@ -171,9 +186,13 @@ static void test_9(void **state)
 static void test_new_resource(void **state)
 {
 	static const char *const lines[] = {
-		"exists resource name:r1 role:Secondary suspended:no", "exists connection name:r1 peer-node-id:0 conn-name:peer connection:Connected role:Secondary",
+		"exists resource name:r1 role:Secondary suspended:no",
+		"exists connection name:r1 peer-node-id:0 conn-name:peer connection:Connected "
+		"role:Secondary",
 		"exists device name:r1 volume:0 minor:1 disk:Inconsistent",
-		"exists peer-device name:r1 peer-node-id:0 conn-name:peer volume:0 replication:Established peer-disk:Inconsistent", "exists -",
+		"exists peer-device name:r1 peer-node-id:0 conn-name:peer volume:0 "
+		"replication:Established peer-disk:Inconsistent",
+		"exists -",
 	};
 	struct drbd_state s;
 	char text[200];
@@ -184,7 +203,8 @@ static void test_new_resource(void **state)
 		say(&s, lines[i]);
 	drbd_redundancy_text(&s, text, sizeof text);
 	assert_non_null(strstr(text, "A NEW RESOURCE"));
-	say(&s, "change peer-device name:r1 peer-node-id:0 conn-name:peer volume:0 replication:SyncTarget peer-disk:UpToDate");
+	say(&s, "change peer-device name:r1 peer-node-id:0 conn-name:peer volume:0 "
+		"replication:SyncTarget peer-disk:UpToDate");
 	drbd_redundancy_text(&s, text, sizeof text);
 	assert_null(strstr(text, "A NEW RESOURCE"));
 }

@@ -22,7 +22,8 @@ static char *extract(const char *resource)
 	char *text = NULL;
 
 	assert_int_equal(drbd_files_extract(fixture_path("drbd/etc/drbd.conf"), resource, &text,
-					    NULL), 0);
+					    NULL),
+			 0);
 	return text;
 }
 
@@ -31,7 +32,7 @@ static void check_good(const char *version)
 	ferry_autofree char *text = extract("good");
 	const char *const argv[] = { "sh", "-c", "printf %s \"$0\" | drbdadm -c - dump-xml", text,
 				     NULL };
-	const char *const env[] = { version, "__DRBD_NODE__=b", NULL };	/* without b's address */
+	const char *const env[] = { version, "__DRBD_NODE__=b", NULL }; /* without b's address */
 	struct run_result res;
 	struct drbd_conf c;
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Two Primaries during a move: every cell of the table, what no order of events may do, scores, what drbdsetup says. */
+/* Two Primaries during a move: every cell of the table, what no order of events may do, scores,
+ * what drbdsetup says. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,16 +26,45 @@ static void test_every_cell(void **state)
 	/* By event, so that no slip of a column in the table is repeated here. */
 	static const struct {
 		enum dual_event ev;
-		struct dual_step to[DUAL_STATES];	/* from closed, allowed, open, lingers */
+		struct dual_step to[DUAL_STATES]; /* from closed, allowed, open, lingers */
 	} want[] = {
-		{ DUAL_EV_ANNOUNCED, { { A, DUAL_ALLOW }, { A, DUAL_ALLOW }, { O, DUAL_ALLOW }, { O, DUAL_ALLOW } } },
-		{ DUAL_EV_TWO_BUSY, { { C, DUAL_NOTHING }, { O, DUAL_NOTHING }, { O, DUAL_NOTHING }, { O, DUAL_NOTHING } } },
-		{ DUAL_EV_TWO_IDLE, { { C, DUAL_NOTHING }, { L, DUAL_NOTHING }, { L, DUAL_NOTHING }, { L, DUAL_COMPLAIN } } },
-		{ DUAL_EV_ONE_BUSY, { { C, DUAL_NOTHING }, { A, DUAL_NOTHING }, { C, DUAL_CLEAR }, { C, DUAL_CLEAR } } },
-		{ DUAL_EV_ONE_IDLE, { { C, DUAL_NOTHING }, { C, DUAL_CLEAR }, { C, DUAL_CLEAR }, { C, DUAL_CLEAR } } },
-		{ DUAL_EV_APART, { { C, DUAL_NOTHING }, { A, DUAL_NOTHING }, { O, DUAL_NOTHING }, { L, DUAL_NOTHING } } },
-		{ DUAL_EV_ALONE, { { C, DUAL_NOTHING }, { C, DUAL_CLEAR }, { C, DUAL_CLEAR }, { C, DUAL_CLEAR } } },
-		{ DUAL_EV_ENDED, { { C, DUAL_NOTHING }, { C, DUAL_CLEAR }, { C, DUAL_CLEAR }, { C, DUAL_CLEAR } } },
+		{ DUAL_EV_ANNOUNCED,
+		  { { A, DUAL_ALLOW }, { A, DUAL_ALLOW }, { O, DUAL_ALLOW }, { O, DUAL_ALLOW } } },
+		{ DUAL_EV_TWO_BUSY,
+		  { { C, DUAL_NOTHING },
+		    { O, DUAL_NOTHING },
+		    { O, DUAL_NOTHING },
+		    { O, DUAL_NOTHING } } },
+		{ DUAL_EV_TWO_IDLE,
+		  { { C, DUAL_NOTHING },
+		    { L, DUAL_NOTHING },
+		    { L, DUAL_NOTHING },
+		    { L, DUAL_COMPLAIN } } },
+		{ DUAL_EV_ONE_BUSY,
+		  { { C, DUAL_NOTHING },
+		    { A, DUAL_NOTHING },
+		    { C, DUAL_CLEAR },
+		    { C, DUAL_CLEAR } } },
+		{ DUAL_EV_ONE_IDLE,
+		  { { C, DUAL_NOTHING },
+		    { C, DUAL_CLEAR },
+		    { C, DUAL_CLEAR },
+		    { C, DUAL_CLEAR } } },
+		{ DUAL_EV_APART,
+		  { { C, DUAL_NOTHING },
+		    { A, DUAL_NOTHING },
+		    { O, DUAL_NOTHING },
+		    { L, DUAL_NOTHING } } },
+		{ DUAL_EV_ALONE,
+		  { { C, DUAL_NOTHING },
+		    { C, DUAL_CLEAR },
+		    { C, DUAL_CLEAR },
+		    { C, DUAL_CLEAR } } },
+		{ DUAL_EV_ENDED,
+		  { { C, DUAL_NOTHING },
+		    { C, DUAL_CLEAR },
+		    { C, DUAL_CLEAR },
+		    { C, DUAL_CLEAR } } },
 	};
 
 	(void)state;
@@ -81,8 +111,10 @@ static void test_nothing_is_left_behind(void **state)
 
 static void test_record_and_back(void **state)
 {
-	static const char *const bad[] = { "", "open", "open\n", "open 12", "open x\n", "open -1\n", "closed 3\n", "shut 3\n",
-					   "open 3 4\n", "lingeringlylingering 3\n" };
+	static const char *const bad[] = {
+		"",	     "open",	   "open\n",   "open 12",    "open x\n",
+		"open -1\n", "closed 3\n", "shut 3\n", "open 3 4\n", "lingeringlylingering 3\n"
+	};
 	struct dual_window w, back;
 	struct ferry_error e;
 	char text[64];
@@ -105,7 +137,8 @@ static void test_record_and_back(void **state)
 
 static void test_what_drbdsetup_says(void **state)
 {
-	char *no = fixture_read("drbd/show-8.4-no.txt", NULL), *yes = fixture_read("drbd/show-8.4-yes.txt", NULL);
+	char *no = fixture_read("drbd/show-8.4-no.txt", NULL),
+	     *yes = fixture_read("drbd/show-8.4-yes.txt", NULL);
 	char *alone = fixture_read("drbd/show-8.4-standalone.txt", NULL);
 
 	(void)state;
@@ -113,7 +146,8 @@ static void test_what_drbdsetup_says(void **state)
 	assert_true(dual_allowed_in(yes));
 	assert_false(dual_allowed_in(alone));
 	/* 9 has a net section for each connection: one of them is enough. */
-	assert_true(dual_allowed_in("net {\n allow-two-primaries no; # default\n}\nnet {\n allow-two-primaries\tyes;\n}\n"));
+	assert_true(dual_allowed_in("net {\n allow-two-primaries no; # default\n}\nnet {\n "
+				    "allow-two-primaries\tyes;\n}\n"));
 	assert_false(dual_allowed_in(""));
 	assert_false(dual_allowed_in("allow-two-primaries"));
 	free(no);
@@ -123,13 +157,13 @@ static void test_what_drbdsetup_says(void **state)
 
 static void test_whose_device(void **state)
 {
-	static const char events[] =
-		"exists resource name:r0 role:Primary suspended:no\n"
-		"exists connection name:r0 peer-node-id:0 conn-name:peer connection:Connected role:Secondary\n"
-		"exists device name:r0 volume:0 minor:0 disk:UpToDate\n"
-		"exists device name:r10 volume:0 minor:10 disk:UpToDate\n"
-		"exists device name:a-name volume:1 minor:1\n"
-		"exists -\n";
+	static const char events[] = "exists resource name:r0 role:Primary suspended:no\n"
+				     "exists connection name:r0 peer-node-id:0 conn-name:peer "
+				     "connection:Connected role:Secondary\n"
+				     "exists device name:r0 volume:0 minor:0 disk:UpToDate\n"
+				     "exists device name:r10 volume:0 minor:10 disk:UpToDate\n"
+				     "exists device name:a-name volume:1 minor:1\n"
+				     "exists -\n";
 	char name[8] = "x";
 
 	(void)state;
@@ -141,11 +175,14 @@ static void test_whose_device(void **state)
 	assert_string_equal(name, "r10");
 	assert_int_equal(drbd_find_minor(events, 2, name, sizeof name), -ENOENT);
 	assert_int_equal(drbd_find_minor("", 0, name, sizeof name), -ENOENT);
-	assert_int_equal(drbd_find_minor("exists device name:r0 volume:0 minor:7", 7, name, sizeof name), 0);
+	assert_int_equal(drbd_find_minor("exists device name:r0 volume:0 minor:7", 7, name,
+					 sizeof name),
+			 0);
 	assert_int_equal(drbd_find_minor(events, 1, name, 6), -ENAMETOOLONG);
 }
 
-static struct drbd_state pair(enum drbd_role here, enum drbd_role there, bool connected, enum drbd_disk peer_disk)
+static struct drbd_state pair(enum drbd_role here, enum drbd_role there, bool connected,
+			      enum drbd_disk peer_disk)
 {
 	struct drbd_state s;
 
@@ -158,7 +195,8 @@ static struct drbd_state pair(enum drbd_role here, enum drbd_role there, bool co
 	s.peers[0].connected = connected;
 	s.peers[0].role = connected ? there : DRBD_ROLE_UNKNOWN;
 	s.peers[0].nvolumes = 1;
-	s.peers[0].volumes[0] = (struct drbd_peer_volume){ .disk = connected ? peer_disk : DRBD_DISK_UNKNOWN };
+	s.peers[0].volumes[0] =
+		(struct drbd_peer_volume){ .disk = connected ? peer_disk : DRBD_DISK_UNKNOWN };
 	return s;
 }
 
@@ -193,7 +231,9 @@ static void test_score_of_a_primary(void **state)
 		assert_int_equal(dual_score(&one, 10000, held, idle, stopped), DUAL_SCORE_HERE);
 		assert_int_equal(dual_score(&apart, 10000, held, idle, stopped), DUAL_SCORE_HERE);
 		assert_int_equal(dual_score(&two, 10000, held, idle, stopped),
-				 held ? DUAL_SCORE_HERE : idle ? DUAL_SCORE_NONE : DUAL_SCORE_KEEP);
+				 held	? DUAL_SCORE_HERE
+				 : idle ? DUAL_SCORE_NONE
+					: DUAL_SCORE_KEEP);
 	}
 }
 
@@ -209,14 +249,20 @@ static void test_score_of_a_secondary(void **state)
 			for (enum drbd_disk d = DRBD_DISKLESS; d <= DRBD_UPTODATE; d++) {
 				struct drbd_state s = pair(DRBD_SECONDARY, there, true, d);
 
-				assert_int_equal(dual_score(&s, -1, held, idle, stopped), DUAL_SCORE_UNFIT);
+				assert_int_equal(dual_score(&s, -1, held, idle, stopped),
+						 DUAL_SCORE_UNFIT);
 				assert_int_equal(dual_score(&s, 10000, held, idle, stopped),
-						 there == DRBD_PRIMARY || d == DRBD_UPTODATE ? DUAL_SCORE_NONE : DUAL_SCORE_BETTER);
+						 there == DRBD_PRIMARY || d == DRBD_UPTODATE
+							 ? DUAL_SCORE_NONE
+							 : DUAL_SCORE_BETTER);
 				s.exists = false;
-				assert_int_equal(dual_score(&s, 10000, held, idle, stopped), DUAL_SCORE_NONE);
+				assert_int_equal(dual_score(&s, 10000, held, idle, stopped),
+						 DUAL_SCORE_NONE);
 			}
-		/* It may be Primary, and the link down: only Pacemaker knows that it has been stopped. */
-		assert_int_equal(dual_score(&lone, 10000, held, idle, stopped), stopped ? DUAL_SCORE_BETTER : DUAL_SCORE_KEEP);
+		/* It may be Primary, and the link down: only Pacemaker knows that it has been
+		 * stopped. */
+		assert_int_equal(dual_score(&lone, 10000, held, idle, stopped),
+				 stopped ? DUAL_SCORE_BETTER : DUAL_SCORE_KEEP);
 		assert_int_equal(dual_score(&lone, -1, held, idle, stopped), DUAL_SCORE_UNFIT);
 	}
 }

@@ -36,7 +36,7 @@ static int check_gated(const struct domxml *d, const char *resource, struct ferr
 
 static void test_domain(void **state)
 {
-	static struct domxml d;		/* too large for the stack */
+	static struct domxml d; /* too large for the stack */
 	ferry_autofree char *xml = NULL;
 	struct ferry_error e = FERRY_ERROR_INIT;
 	size_t len = 0;
@@ -101,12 +101,13 @@ static void test_disk_84(void **state)
 /* By the command that the file itself tells its reader to use. */
 static void test_disk_9(void **state)
 {
-	static const char script[] =
-		"how=$(sed -n 's/^#\\t\\(sed .*\\) r0\\.res >.*/\\1/p' \"$1\")\n"
-		"test -n \"$how\" || { echo 'it does not tell how' >&2; exit 1; }\n"
-		"d=$(mktemp -d) && trap 'rm -rf \"$d\"' EXIT\n"
-		"eval \"$how\" '\"$1\"' >\"$d/r0.res\"\n"
-		"drbdadm -c \"$d/r0.res\" dump-xml";
+	static const char script[] = "how=$(sed -n 's/^#\\t\\(sed .*\\) r0\\.res >.*/\\1/p' "
+				     "\"$1\")\n"
+				     "test -n \"$how\" || { echo 'it does not tell how' >&2; exit "
+				     "1; }\n"
+				     "d=$(mktemp -d) && trap 'rm -rf \"$d\"' EXIT\n"
+				     "eval \"$how\" '\"$1\"' >\"$d/r0.res\"\n"
+				     "drbdadm -c \"$d/r0.res\" dump-xml";
 	struct drbd_conf c;
 	struct run_result r;
 

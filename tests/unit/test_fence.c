@@ -48,7 +48,9 @@ static void test_every_combination(void **state)
 	(void)state;
 	for (unsigned int i = 0; i < 4 * 4 * 4 * 4; i++) {
 		struct fence_facts f = {
-			.local = 1 << i % 4, .role = 1 << i / 4 % 4, .ban = 1 << i / 16 % 4,
+			.local = 1 << i % 4,
+			.role = 1 << i / 4 % 4,
+			.ban = 1 << i / 16 % 4,
 			.node = 1 << i / 64,
 		};
 
@@ -59,7 +61,10 @@ static void test_every_combination(void **state)
 
 #define DECIDES(local, node, role, ban, flags, then) \
 	assert_int_equal(fence_decide(&(struct fence_facts){ FENCE_##local, FENCE_NODE_##node, \
-			 FENCE_ROLE_##role, FENCE_BAN_##ban, flags }).action, FENCE_##then)
+							     FENCE_ROLE_##role, FENCE_BAN_##ban, \
+							     flags }) \
+				 .action, \
+			 FENCE_##then)
 
 static void test_decisions(void **state)
 {
@@ -179,22 +184,30 @@ static void test_ban(void **state)
 	check_ban("<cib validate-with='pacemaker-4.0'/>", "Promoted");
 }
 
-#define PARAMS(r) "<instance_attributes id='set-" r "'><nvpair id='pair-" r \
-	"' name='drbd_resource' value='" r "'/></instance_attributes>"
+#define PARAMS(r) \
+	"<instance_attributes id='set-" r "'><nvpair id='pair-" r "' name='drbd_resource' " \
+								  "value='" r "'/></" \
+									      "instance_" \
+									      "attributes>"
 
 static void test_indirect_parameters(void **state)
 {
-	xml_autodoc xmlDoc *doc = parse(
-		"<cib><configuration><resources><template id='t'>" PARAMS("a") "</template>"
-		"<primitive id='gate'>" PARAMS("b") PARAMS("c") PARAMS("e") "</primitive>"
-		"<clone id='d'><primitive id='p' template='t'>" PARAMS("d") "</primitive></clone>"
-		"<clone id='a'><primitive id='p' template='t'/></clone>"
-		"<clone id='b'><primitive id='p'><instance_attributes id-ref='set-b'/>"
-		"</primitive></clone>"
-		"<master id='c'><group><primitive id='p'><instance_attributes>"
-		"<nvpair id-ref='pair-c'/>"
-		"</instance_attributes></primitive></group></master>"
-		"</resources></configuration></cib>");
+	xml_autodoc xmlDoc *doc = parse("<cib><configuration><resources><template id='t'>" PARAMS(
+		"a") "</template>"
+		     "<primitive id='gate'>" PARAMS("b") PARAMS("c") PARAMS(
+			     "e") "</primitive>"
+				  "<clone id='d'><primitive id='p' template='t'>" PARAMS(
+					  "d") "</primitive></clone>"
+					       "<clone id='a'><primitive id='p' "
+					       "template='t'/></clone>"
+					       "<clone id='b'><primitive "
+					       "id='p'><instance_attributes id-ref='set-b'/>"
+					       "</primitive></clone>"
+					       "<master id='c'><group><primitive "
+					       "id='p'><instance_attributes>"
+					       "<nvpair id-ref='pair-c'/>"
+					       "</instance_attributes></primitive></group></master>"
+					       "</resources></configuration></cib>");
 	const xmlNode *cib = xmlDocGetRootElement(doc);
 	struct fence_resource rsc;
 
@@ -209,13 +222,15 @@ static void test_indirect_parameters(void **state)
 static void test_node_names(void **state)
 {
 	static const char *const rows[][2] = {
-		{ "A", "a" }, { "a.example.org", "a" }, { "b", "b.x" }, { "b.y", "" }, { "c", "" },
-		{ "c.y", "c.y" }, { "kvm4", "d" }, { "ab", "" }, { "", "" },
+		{ "A", "a" }, { "a.example.org", "a" }, { "b", "b.x" },	 { "b.y", "" },
+		{ "c", "" },  { "c.y", "c.y" },		{ "kvm4", "d" }, { "ab", "" },
+		{ "", "" },
 	};
-	xml_autodoc xmlDoc *doc = parse(
-		"<nodes><node uname='a'/><node uname='b.x'/><node uname='c.x'/><node uname='c.y'/>"
-		"<node uname='d'><instance_attributes><nvpair name='ferry-hostname' value='kvm4'/>"
-		"</instance_attributes></node></nodes>");
+	xml_autodoc xmlDoc *doc = parse("<nodes><node uname='a'/><node uname='b.x'/><node "
+					"uname='c.x'/><node uname='c.y'/>"
+					"<node uname='d'><instance_attributes><nvpair "
+					"name='ferry-hostname' value='kvm4'/>"
+					"</instance_attributes></node></nodes>");
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {

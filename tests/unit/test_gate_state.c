@@ -22,7 +22,8 @@ static void test_every_cell(void **state)
 		{ GATE_CLOSED, GATE_LOAD_LINEAR, GATE_DONE, GATE_REMOVE, OCF_NOT_RUNNING },
 		{ GATE_OPEN, GATE_DONE, GATE_LOAD_ERROR, GATE_LOAD_ERROR, OCF_SUCCESS },
 		{ GATE_CLOSED_SUSPENDED, GATE_RESUME, GATE_RESUME, GATE_RESUME, OCF_NOT_RUNNING },
-		{ GATE_OPEN_SUSPENDED, GATE_LOAD_LINEAR, GATE_LOAD_ERROR, GATE_LOAD_ERROR, OCF_ERR_GENERIC },
+		{ GATE_OPEN_SUSPENDED, GATE_LOAD_LINEAR, GATE_LOAD_ERROR, GATE_LOAD_ERROR,
+		  OCF_ERR_GENERIC },
 		{ GATE_CLOSED_LOADED, GATE_CLEAR, GATE_CLEAR, GATE_CLEAR, OCF_NOT_RUNNING },
 		{ GATE_OPEN_LOADED, GATE_CLEAR, GATE_CLEAR, GATE_CLEAR, OCF_ERR_GENERIC },
 		{ GATE_FOREIGN, GATE_REFUSE, GATE_REFUSE, GATE_REFUSE, OCF_ERR_GENERIC },
@@ -49,7 +50,7 @@ static enum gate_state after(enum gate_state s, enum gate_step step)
 {
 	switch (step) {
 	case GATE_CREATE_CLOSED:
-	case GATE_LOAD_ERROR:	/* and swapped */
+	case GATE_LOAD_ERROR: /* and swapped */
 		return GATE_CLOSED;
 	case GATE_LOAD_LINEAR:
 		return GATE_OPEN;
@@ -81,7 +82,8 @@ static void test_every_way_ends(void **state)
 			enum gate_step step = gate_next(s, goal);
 			int n = 0;
 
-			for (; step != GATE_DONE && step != GATE_REFUSE; step = gate_next(s, goal)) {
+			for (; step != GATE_DONE && step != GATE_REFUSE;
+			     step = gate_next(s, goal)) {
 				/* On the way to closed or absent it is never opened. */
 				if (goal != GATE_WANT_OPEN)
 					assert_int_not_equal(step, GATE_LOAD_LINEAR);

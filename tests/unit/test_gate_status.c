@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What status tells of every state that device-mapper can be in; device-mapper itself is played here. */
+/* What status tells of every state that device-mapper can be in; device-mapper itself is played
+ * here. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,8 +16,8 @@
 static struct dm_seen played;
 static int look_result;
 
-int dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max, unsigned int *ret_n,
-		 struct ferry_error *e)
+int dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max,
+		 unsigned int *ret_n, struct ferry_error *e)
 {
 	(void)e;
 	assert_string_equal(resource, "r0");
@@ -29,7 +30,7 @@ int dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int m
 
 int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry_error *e)
 {
-	assert_int_equal(g->major, 0);	/* wants nothing of it: wherever an open one leads is told */
+	assert_int_equal(g->major, 0); /* wants nothing of it: wherever an open one leads is told */
 	if (look_result < 0)
 		return error_set(e, OCF_ERR_GENERIC, -look_result, "played");
 	*ret_seen = played;
@@ -49,15 +50,22 @@ static void look(struct gate_volume *ret_volumes)
 
 static void test_every_state(void **state)
 {
-	static const struct { struct dm_seen seen; const char *word, *detail; } cases[] = {
+	static const struct {
+		struct dm_seen seen;
+		const char *word, *detail;
+	} cases[] = {
 		{ { .state = GATE_ABSENT }, "absent", "" },
 		{ { .state = GATE_CLOSED, .sectors = 8 }, "closed", "" },
 		{ { .state = GATE_OPEN, .sectors = 8 }, "open", "" },
 		{ { .state = GATE_CLOSED_SUSPENDED, .sectors = 8 }, "half", "closed, suspended" },
 		{ { .state = GATE_CLOSED_SUSPENDED }, "half", "closed, without a table" },
 		{ { .state = GATE_OPEN_SUSPENDED, .sectors = 8 }, "half", "open, suspended" },
-		{ { .state = GATE_CLOSED_LOADED, .sectors = 8 }, "half", "closed, another table loaded" },
-		{ { .state = GATE_OPEN_LOADED, .sectors = 8 }, "half", "open, another table loaded" },
+		{ { .state = GATE_CLOSED_LOADED, .sectors = 8 },
+		  "half",
+		  "closed, another table loaded" },
+		{ { .state = GATE_OPEN_LOADED, .sectors = 8 },
+		  "half",
+		  "open, another table loaded" },
 		{ { .state = GATE_FOREIGN, .why = "no UUID" }, "foreign", "no UUID" },
 	};
 	struct gate_volume v[DRBD_MAX_VOLUMES];
@@ -82,8 +90,13 @@ static void test_what_is_below_is_gone(void **state)
 	struct gate_volume v[DRBD_MAX_VOLUMES];
 
 	(void)state;
-	played = (struct dm_seen){ .state = GATE_OPEN, .sectors = 8, .major = 255, .minor = 1048575, .open_count = 1,
-				   .own_major = 255, .own_minor = 1048574 };
+	played = (struct dm_seen){ .state = GATE_OPEN,
+				   .sectors = 8,
+				   .major = 255,
+				   .minor = 1048575,
+				   .open_count = 1,
+				   .own_major = 255,
+				   .own_minor = 1048574 };
 	look(v);
 	assert_string_equal(v[0].below, "a device that is not there");
 	assert_int_equal(v[0].below_sectors, 0);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stamp that was read as the gate was opened: for which guest it still holds, and when the disk is asked again. */
+/* A stamp that was read as the gate was opened: for which guest it still holds, and when the disk
+ * is asked again. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,11 +18,11 @@
 
 static int reads;
 
-int __wrap_stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_state, struct stamp *ret_stamp, char *why, size_t why_size,
-		      struct ferry_error *e);
+int __wrap_stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_state,
+		      struct stamp *ret_stamp, char *why, size_t why_size, struct ferry_error *e);
 
-int __wrap_stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_state, struct stamp *ret_stamp, char *why, size_t why_size,
-		      struct ferry_error *e)
+int __wrap_stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_state,
+		      struct stamp *ret_stamp, char *why, size_t why_size, struct ferry_error *e)
 {
 	(void)d;
 	(void)why;
@@ -30,7 +31,7 @@ int __wrap_stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_
 	assert_int_equal(minor, 3);
 	reads++;
 	*ret_state = STAMP_VALID;
-	*ret_stamp = (struct stamp){ .epoch = 6 };	/* it has gone on meanwhile */
+	*ret_stamp = (struct stamp){ .epoch = 6 }; /* it has gone on meanwhile */
 	return 0;
 }
 
@@ -51,7 +52,10 @@ static uint64_t epoch_for(const struct stamp *known, struct mark m)
 
 static void test_which_guest(void **state)
 {
-	static const struct stamp certified = { .epoch = 5, .nonce = RUN, .certified = true, .cert = { .move = MOVE, .epoch = 5 } };
+	static const struct stamp certified = { .epoch = 5,
+						.nonce = RUN,
+						.certified = true,
+						.cert = { .move = MOVE, .epoch = 5 } };
 	static const struct stamp plain = { .epoch = 5, .nonce = RUN };
 	static const struct mark arrived = { .state = MARK_HELD, .epoch = 5, .move = MOVE };
 	struct mark m = arrived;

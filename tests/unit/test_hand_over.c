@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest has moved: in which order its source says so and gives the disk away, and what a mover leaves that is killed in between. */
+/* A guest has moved: in which order its source says so and gives the disk away, and what a mover
+ * leaves that is killed in between. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -32,13 +33,17 @@ static struct move record;
 static struct drbd_state drbd;
 static bool agent_killed, record_refused, conf_is_slow;
 static int gate;
-static char seen[200];	/* what was done, in its order */
+static char seen[200]; /* what was done, in its order */
 
-int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e), void *arg, struct ferry_deadline d,
-			struct stamp *ret_stamp, struct ferry_error *e);
-int __wrap_drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n, struct ferry_error *e);
-int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d, struct drbd_state *ret_state, struct ferry_error *e);
-int __wrap_drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state, struct ferry_error *e);
+int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e),
+			void *arg, struct ferry_deadline d, struct stamp *ret_stamp,
+			struct ferry_error *e);
+int __wrap_drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n,
+		      struct ferry_error *e);
+int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
+			  struct drbd_state *ret_state, struct ferry_error *e);
+int __wrap_drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state,
+			   struct ferry_error *e);
 void __wrap_drbd_watch_close(struct drbd_watch *w);
 bool __wrap_detach_succeed(struct detached *self);
 void __wrap_detach_end_in(unsigned int seconds);
@@ -47,10 +52,12 @@ enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, 
 int __wrap_move_file_read(const char *domain, struct move *ret_move, struct ferry_error *e);
 int __wrap_move_file_write(const struct move *m, struct ferry_error *e);
 int __wrap_move_file_remove(const char *domain, struct ferry_error *e);
-int __wrap_move_lock(const char *domain, struct ferry_deadline d, int *ret_fd, struct ferry_error *e);
+int __wrap_move_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
+		     struct ferry_error *e);
 int __wrap_vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_dm_gate_all(const char *resource);
-int __wrap_guest_confirm_here(struct virt_dom *dom, const struct guest_where *w, struct ferry_error *e);
+int __wrap_guest_confirm_here(struct virt_dom *dom, const struct guest_where *w,
+			      struct ferry_error *e);
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_virt_set_mark(struct virt_dom *d, const struct mark *m, struct ferry_error *e);
 int __wrap_virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e);
@@ -62,8 +69,9 @@ static void note(const char *what)
 	snprintf(seen + len, sizeof seen - len, "%s%s", len ? " " : "", what);
 }
 
-int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e), void *arg, struct ferry_deadline d,
-			struct stamp *ret_stamp, struct ferry_error *e)
+int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e),
+			void *arg, struct ferry_deadline d, struct stamp *ret_stamp,
+			struct ferry_error *e)
 {
 	struct stamp s = disk;
 	int r = change(arg, &s, e);
@@ -79,7 +87,8 @@ int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, str
 	return r;
 }
 
-int __wrap_drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n, struct ferry_error *e)
+int __wrap_drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n,
+		      struct ferry_error *e)
 {
 	(void)c;
 	(void)e;
@@ -88,7 +97,8 @@ int __wrap_drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsi
 	return 0;
 }
 
-int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d, struct drbd_state *ret_state, struct ferry_error *e)
+int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
+			  struct drbd_state *ret_state, struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
@@ -97,7 +107,8 @@ int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d, struct 
 	return 0;
 }
 
-int __wrap_drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state, struct ferry_error *e)
+int __wrap_drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state,
+			   struct ferry_error *e)
 {
 	(void)w;
 	(void)e;
@@ -105,7 +116,10 @@ int __wrap_drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_s
 	return 0;
 }
 
-void __wrap_drbd_watch_close(struct drbd_watch *w) { (void)w; }
+void __wrap_drbd_watch_close(struct drbd_watch *w)
+{
+	(void)w;
+}
 
 bool __wrap_detach_succeed(struct detached *self)
 {
@@ -115,7 +129,10 @@ bool __wrap_detach_succeed(struct detached *self)
 	return !agent_killed;
 }
 
-void __wrap_detach_end_in(unsigned int seconds) { (void)seconds; }
+void __wrap_detach_end_in(unsigned int seconds)
+{
+	(void)seconds;
+}
 
 void __wrap_handoff_give(struct vm_ctx *v, const struct drbd_state *s)
 {
@@ -158,7 +175,8 @@ int __wrap_move_file_remove(const char *domain, struct ferry_error *e)
 	return 0;
 }
 
-int __wrap_move_lock(const char *domain, struct ferry_deadline d, int *ret_fd, struct ferry_error *e)
+int __wrap_move_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
+		     struct ferry_error *e)
 {
 	(void)domain;
 	(void)d;
@@ -175,9 +193,13 @@ int __wrap_vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e)
 	return 0;
 }
 
-int __wrap_dm_gate_all(const char *resource) { return resource ? gate : GATE_ABSENT; }
+int __wrap_dm_gate_all(const char *resource)
+{
+	return resource ? gate : GATE_ABSENT;
+}
 
-int __wrap_guest_confirm_here(struct virt_dom *dom, const struct guest_where *w, struct ferry_error *e)
+int __wrap_guest_confirm_here(struct virt_dom *dom, const struct guest_where *w,
+			      struct ferry_error *e)
 {
 	(void)dom;
 	(void)w;
@@ -190,7 +212,8 @@ int __wrap_guest_confirm_here(struct virt_dom *dom, const struct guest_where *w,
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)e;
-	v->info = (struct virt_info){ .run = VIRT_PAUSED_USER, .mark = { .state = MARK_RUNNING, .epoch = 5, .nonce = RUN } };
+	v->info = (struct virt_info){ .run = VIRT_PAUSED_USER,
+				      .mark = { .state = MARK_RUNNING, .epoch = 5, .nonce = RUN } };
 	return 0;
 }
 
@@ -210,20 +233,31 @@ int __wrap_virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferr
 	return 0;
 }
 
-static const struct vm_opts opts = { .gate = "r0", .node = "node1", .early_handoff = true, .deadline = { INT64_MAX } };
+static const struct vm_opts opts = { .gate = "r0",
+				     .node = "node1",
+				     .early_handoff = true,
+				     .deadline = { INT64_MAX } };
 
 static void given_a_move(void)
 {
 	disk = (struct stamp){ .seq = 4, .epoch = 5, .uuid = UUID, .nonce = RUN, .node = "node1" };
-	record = (struct move){ .phase = MOVE_SENDING, .id = MOVE, .domain = "vm1", .uuid = UUID, .source = "node1", .target = "node2",
-				.epoch = 5, .nonce = RUN };
+	record = (struct move){ .phase = MOVE_SENDING,
+				.id = MOVE,
+				.domain = "vm1",
+				.uuid = UUID,
+				.source = "node1",
+				.target = "node2",
+				.epoch = 5,
+				.nonce = RUN };
 	drbd_state_init(&drbd, "r0");
 	drbd.exists = drbd.initial_done = true;
 	drbd.role = role = DRBD_PRIMARY;
 	drbd.nvolumes = drbd.npeers = 1;
 	drbd.volumes[0].disk = DRBD_UPTODATE;
-	drbd.peers[0] = (struct drbd_peer){ .connected = true, .nvolumes = 1, .role = DRBD_SECONDARY };
-	drbd.peers[0].volumes[0] = (struct drbd_peer_volume){ .disk = DRBD_UPTODATE, .replication = "Established" };
+	drbd.peers[0] =
+		(struct drbd_peer){ .connected = true, .nvolumes = 1, .role = DRBD_SECONDARY };
+	drbd.peers[0].volumes[0] =
+		(struct drbd_peer_volume){ .disk = DRBD_UPTODATE, .replication = "Established" };
 	agent_killed = record_refused = conf_is_slow = false;
 	gate = GATE_OPEN;
 	seen[0] = '\0';
@@ -232,7 +266,9 @@ static void given_a_move(void)
 /* False: it came back, for the usual way. */
 static bool it_has_gone(void)
 {
-	struct mover m = { .v = { .o = &opts, .domain = "vm1", .conf.minors = { 3 } }, .target = "node2", .rec = record };
+	struct mover m = { .v = { .o = &opts, .domain = "vm1", .conf.minors = { 3 } },
+			   .target = "node2",
+			   .rec = record };
 
 	m.lock = -1;
 	move_at_once(&m);
@@ -290,7 +326,7 @@ static void test_killed_after_the_answer(void **state)
 {
 	(void)state;
 	given_a_move();
-	agent_killed = true;	/* as far as the record and the disk go, that is the same */
+	agent_killed = true; /* as far as the record and the disk go, that is the same */
 	assert_false(it_has_gone());
 	assert_int_equal(record.phase, MOVE_SENT);
 	settle(MOVE_CERTIFIED);
@@ -305,10 +341,14 @@ static void test_killed_after_the_answer(void **state)
 	settle(MOVE_NONE);
 }
 
-/* Behind a closed gate it must not be let run; and once its mark says "held", no monitor tries again what has failed. */
+/* Behind a closed gate it must not be let run; and once its mark says "held", no monitor tries
+ * again what has failed. */
 static void test_paused_by_a_dead_mover(void **state)
 {
-	static const struct { int gate, r; const char *seen; } rows[] = {
+	static const struct {
+		int gate, r;
+		const char *seen;
+	} rows[] = {
 		{ GATE_OPEN, 0, "held confirmed" },
 		{ GATE_CLOSED, 0, "held" },
 		{ GATE_OPEN, -ETIMEDOUT, "" },

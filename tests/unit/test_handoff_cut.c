@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What was cut short in an early hand-off, or does not succeed, and who must bring it to its end. */
+/* What was cut short in an early hand-off, or does not succeed, and who must bring it to its end.
+ */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,15 +17,16 @@
 #include "lib/edge/handoff_file.h"
 #include "lib/model/ocf.h"
 
-static enum handoff record;	/* of the gate */
+static enum handoff record; /* of the gate */
 static enum gate_state gate;
-static int taken, runs;		/* 0 or -errno: the disk's taking, the guest's being let run */
+static int taken, runs; /* 0 or -errno: the disk's taking, the guest's being let run */
 static unsigned int volumes, promotions, looks;
-static int left_after;		/* the peer demotes before so many looks have failed; 0: Primary already; -1: it is gone; -2: so it is, and DRBD is slow to tell;
-				 * -3: it has demoted, and its replica has failed */
+static int left_after; /* the peer demotes before so many looks have failed; 0: Primary already; -1:
+			* it is gone; -2: so it is, and DRBD is slow to tell; -3: it has demoted,
+			* and its replica has failed */
 static int (*child)(void *arg, void *reply, struct ferry_error *e);
 static void *child_arg;
-static union {			/* the child's reply begins with what it knows of the disk */
+static union { /* the child's reply begins with what it knows of the disk */
 	struct drbd_state disk;
 	max_align_t room[1024];
 } child_reply;
@@ -34,12 +36,16 @@ void __wrap_handoff_file_end(enum handoff_of of, const char *resource);
 int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d);
 int __wrap_drbd_module_major(void);
 int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e);
-int __wrap_drbd_watch_until(struct drbd_watch *w, bool (*done)(const struct drbd_state *s, void *arg), void *arg, struct ferry_deadline d,
-			    struct drbd_state *ret_state, struct ferry_error *e);
+int __wrap_drbd_watch_until(struct drbd_watch *w,
+			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
+			    struct ferry_deadline d, struct drbd_state *ret_state,
+			    struct ferry_error *e);
 int __wrap_drbd_primary(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e);
-int __wrap_bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct ferry_error *e), void *arg, const void *reply,
-			 size_t size, struct bounded **ret_b, struct ferry_error *e);
-int __wrap_bounded_end(struct bounded *b, void *reply, struct ferry_deadline d, struct ferry_error *e);
+int __wrap_bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct ferry_error *e),
+			 void *arg, const void *reply, size_t size, struct bounded **ret_b,
+			 struct ferry_error *e);
+int __wrap_bounded_end(struct bounded *b, void *reply, struct ferry_deadline d,
+		       struct ferry_error *e);
 int __wrap_quorum_ask(bool *ret_quorate, struct ferry_error *e);
 int __wrap_dm_gate_all(const char *resource);
 int __wrap_vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e);
@@ -79,8 +85,10 @@ int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, stru
 }
 
 /* Primary: of 8.4's volumes one is enough for that word. */
-int __wrap_drbd_watch_until(struct drbd_watch *w, bool (*done)(const struct drbd_state *s, void *arg), void *arg, struct ferry_deadline d,
-			    struct drbd_state *ret_state, struct ferry_error *e)
+int __wrap_drbd_watch_until(struct drbd_watch *w,
+			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
+			    struct ferry_deadline d, struct drbd_state *ret_state,
+			    struct ferry_error *e)
 {
 	(void)w;
 	(void)d;
@@ -90,10 +98,13 @@ int __wrap_drbd_watch_until(struct drbd_watch *w, bool (*done)(const struct drbd
 	ret_state->initial_done = left_after != -2;
 	ret_state->role = left_after ? DRBD_SECONDARY : DRBD_PRIMARY;
 	ret_state->npeers = 1;
-	ret_state->peers[0] = (struct drbd_peer){ .connected = left_after >= 0 || left_after == -3, .role = left_after > 0 ? DRBD_PRIMARY : DRBD_SECONDARY };
+	ret_state->peers[0] =
+		(struct drbd_peer){ .connected = left_after >= 0 || left_after == -3,
+				    .role = left_after > 0 ? DRBD_PRIMARY : DRBD_SECONDARY };
 	ret_state->nvolumes = volumes;
 	for (unsigned int i = 0; i < volumes; i++)
-		ret_state->volumes[i] = (struct drbd_volume){ .volume = (int)i, .disk = DRBD_UPTODATE };
+		ret_state->volumes[i] =
+			(struct drbd_volume){ .volume = (int)i, .disk = DRBD_UPTODATE };
 	if (!done || done(ret_state, arg))
 		return 0;
 	looks++;
@@ -112,8 +123,9 @@ int __wrap_drbd_primary(const struct drbd_state *s, struct ferry_deadline d, str
 	return 0;
 }
 
-int __wrap_bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct ferry_error *e), void *arg, const void *reply,
-			 size_t size, struct bounded **ret_b, struct ferry_error *e)
+int __wrap_bounded_begin(const char *what, int (*fn)(void *arg, void *reply, struct ferry_error *e),
+			 void *arg, const void *reply, size_t size, struct bounded **ret_b,
+			 struct ferry_error *e)
 {
 	child = fn;
 	child_arg = arg;
@@ -125,7 +137,8 @@ int __wrap_bounded_begin(const char *what, int (*fn)(void *arg, void *reply, str
 	return 0;
 }
 
-int __wrap_bounded_end(struct bounded *b, void *reply, struct ferry_deadline d, struct ferry_error *e)
+int __wrap_bounded_end(struct bounded *b, void *reply, struct ferry_deadline d,
+		       struct ferry_error *e)
 {
 	(void)b;
 	(void)d;
@@ -176,7 +189,9 @@ static void test_a_promotion_of_some_volumes(void **state)
 /* A guest has arrived that cannot be let run. 0: left to Pacemaker. */
 static int arrives(int disk, int guest, enum gate_state g, enum handoff h)
 {
-	const struct vm_opts o = { .gate = "r0", .early_handoff = true, .deadline = deadline_in(1000) };
+	const struct vm_opts o = { .gate = "r0",
+				   .early_handoff = true,
+				   .deadline = deadline_in(1000) };
 	struct vm_ctx v = { .o = &o, .domain = "no-such-guest" };
 	struct ferry_error e = FERRY_ERROR_INIT;
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record of an early hand-off: when it stands, when it ends, and when a monitor has to say a word. The file is in memory here. */
+/* The record of an early hand-off: when it stands, when it ends, and when a monitor has to say a
+ * word. The file is in memory here. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -151,7 +152,7 @@ static void test_when_a_word_is_due(void **state)
 	assert_true(fresh);
 	silent = true;
 	assert_int_equal(stands(&fresh), HANDOFF_GAVE);
-	assert_true(fresh);	/* a degraded monitor would delay the fencing of a dead DC */
+	assert_true(fresh); /* a degraded monitor would delay the fencing of a dead DC */
 }
 
 int main(void)

@@ -15,17 +15,24 @@
 
 static struct held held(const char *domain, uint64_t epoch, int64_t made_ms)
 {
-	struct held h = { .epoch = epoch, .made_ms = made_ms, .bytes = 4096, .id = "0123456789abcdef0123456789abcdef",
+	struct held h = { .epoch = epoch,
+			  .made_ms = made_ms,
+			  .bytes = 4096,
+			  .id = "0123456789abcdef0123456789abcdef",
 			  .store = "/var/lib/ferry/checkpoint" };
 
 	snprintf(h.domain, sizeof h.domain, "%s", domain);
 	return h;
 }
 
-/* What NODE (its id is the digit at its end) tells: N checkpoints of vm1, of the epochs FROM and up. */
+/* What NODE (its id is the digit at its end) tells: N checkpoints of vm1, of the epochs FROM and
+ * up. */
 static struct holdings_message holds(const char *node, uint64_t from, size_t n, bool first)
 {
-	struct holdings_message m = { .kind = HOLDINGS_HOLDS, .port = 7480, .first = first, .n = n };
+	struct holdings_message m = { .kind = HOLDINGS_HOLDS,
+				      .port = 7480,
+				      .first = first,
+				      .n = n };
 
 	snprintf(m.node, sizeof m.node, "%s", node);
 	for (size_t i = 0; i < n; i++)
@@ -33,7 +40,8 @@ static struct holdings_message holds(const char *node, uint64_t from, size_t n, 
 	return m;
 }
 
-static int next(struct holdings *t, enum holdings_what what, uint32_t nodeid, const struct holdings_message *m)
+static int next(struct holdings *t, enum holdings_what what, uint32_t nodeid,
+		const struct holdings_message *m)
 {
 	const struct holdings_event ev = { what, nodeid, 100, m };
 
@@ -47,10 +55,10 @@ static void test_members(void **state)
 	struct holdings t = { 0 };
 
 	(void)state;
-	assert_int_equal(next(&t, HOLDINGS_MESSAGE, 1, &one), -ENOENT);	/* nobody's */
+	assert_int_equal(next(&t, HOLDINGS_MESSAGE, 1, &one), -ENOENT); /* nobody's */
 	assert_int_equal(next(&t, HOLDINGS_LEAVE, 1, NULL), 0);
 	assert_int_equal(next(&t, HOLDINGS_JOIN, 1, NULL), 0);
-	assert_int_equal(next(&t, HOLDINGS_JOIN, 1, NULL), 0);		/* told twice */
+	assert_int_equal(next(&t, HOLDINGS_JOIN, 1, NULL), 0); /* told twice */
 	assert_int_equal(next(&t, HOLDINGS_JOIN, 2, NULL), 0);
 	assert_int_equal(t.n, 2);
 	assert_int_equal(next(&t, HOLDINGS_MESSAGE, 1, &one), 0);
@@ -70,7 +78,8 @@ static void test_members(void **state)
 
 static void test_told_anew(void **state)
 {
-	struct holdings_message m = holds("node1", 1, 2, true), more = holds("node1", 10, 3, false), none = holds("node1", 0, 0, true);
+	struct holdings_message m = holds("node1", 1, 2, true), more = holds("node1", 10, 3, false),
+				none = holds("node1", 0, 0, true);
 	struct holdings_found found[8];
 	struct holdings t = { 0 };
 
@@ -134,7 +143,9 @@ static void test_bounds(void **state)
 /* Where the connections of a member may come from, until it has left or told otherwise. */
 static void test_addresses(void **state)
 {
-	struct holdings_message one = holds("node1", 1, 1, true), more = holds("node1", 2, 1, false), two = holds("node2", 1, 0, true);
+	struct holdings_message one = holds("node1", 1, 1, true),
+				more = holds("node1", 2, 1, false),
+				two = holds("node2", 1, 0, true);
 	struct holdings t = { 0 };
 
 	(void)state;
@@ -146,9 +157,10 @@ static void test_addresses(void **state)
 	next(&t, HOLDINGS_MESSAGE, 1, &one);
 	next(&t, HOLDINGS_MESSAGE, 2, &two);
 	next(&t, HOLDINGS_MESSAGE, 1, &more);
-	assert_true(holdings_knows(&t, "10.1.0.1") && holdings_knows(&t, "fd00::1") && holdings_knows(&t, "10.1.0.2") &&
-		    holdings_knows(&t, "10.2.0.2"));
-	assert_false(holdings_knows(&t, "10.1.0.3") || holdings_knows(&t, "") || holdings_knows(&t, "10.1.0.10"));
+	assert_true(holdings_knows(&t, "10.1.0.1") && holdings_knows(&t, "fd00::1") &&
+		    holdings_knows(&t, "10.1.0.2") && holdings_knows(&t, "10.2.0.2"));
+	assert_false(holdings_knows(&t, "10.1.0.3") || holdings_knows(&t, "") ||
+		     holdings_knows(&t, "10.1.0.10"));
 	next(&t, HOLDINGS_LEAVE, 2, NULL);
 	one.from.n = 1;
 	next(&t, HOLDINGS_MESSAGE, 1, &one);
@@ -185,7 +197,7 @@ static void test_there_and_back(void **state)
 	m.from.n = HOLDINGS_FROM_MAX;
 	for (int i = 0; i < HOLDINGS_FROM_MAX; i++)
 		strcpy(m.from.address[i], "2001:db8:1111:2222:3333:4444:5555:6666");
-	memset(m.held[0].store, '"', sizeof m.held[0].store - 1);	/* as long as it can be */
+	memset(m.held[0].store, '"', sizeof m.held[0].store - 1); /* as long as it can be */
 	m.held[0].store[0] = '/';
 	for (int i = 0; i < 2; i++) {
 		ferry_autofree char *text = NULL;
@@ -206,7 +218,8 @@ static void test_there_and_back(void **state)
 /* A later Ferry may tell more addresses: the rest of its message is of use all the same. */
 static void test_more_addresses(void **state)
 {
-	char text[1024] = "{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,\"held\":[],\"from\":[\"10.1.0.1\"";
+	char text[1024] = "{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,"
+			  "\"first\":true,\"held\":[],\"from\":[\"10.1.0.1\"";
 	struct holdings_message m;
 
 	(void)state;
@@ -239,14 +252,29 @@ static void test_refused(void **state)
 	refused("{\"kind\":\"sings\"}", -ENOTSUP, "sings");
 	refused("{\"kind\":\"forget\",\"domain\":\"../vm1\",\"epoch\":1}", -EINVAL, "domain");
 	refused("{\"kind\":\"forget\",\"domain\":\"vm1\",\"epoch\":-1}", -EINVAL, "epoch");
-	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"a b\",\"port\":1,\"first\":true,\"held\":[]}", -EINVAL, "address");
-	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":65536,\"first\":true,\"held\":[]}", -EINVAL, "port");
-	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"held\":[]}", -EINVAL, "first");
-	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,\"from\":7,\"held\":[]}", -EINVAL, "from");
-	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,\"from\":[7],\"held\":[]}", -EINVAL, "no address");
-	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,\"from\":[\"node1\"],\"held\":[]}", -EINVAL, "no address");
-	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,\"held\":[1]}", -EINVAL, "no object");
-	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,\"held\":[{}]}", -EINVAL, "domain");
+	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"a "
+		"b\",\"port\":1,\"first\":true,\"held\":[]}",
+		-EINVAL, "address");
+	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":65536,\"first\":true,"
+		"\"held\":[]}",
+		-EINVAL, "port");
+	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"held\":[]}",
+		-EINVAL, "first");
+	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,"
+		"\"from\":7,\"held\":[]}",
+		-EINVAL, "from");
+	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,"
+		"\"from\":[7],\"held\":[]}",
+		-EINVAL, "no address");
+	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,"
+		"\"from\":[\"node1\"],\"held\":[]}",
+		-EINVAL, "no address");
+	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,"
+		"\"held\":[1]}",
+		-EINVAL, "no object");
+	refused("{\"kind\":\"holds\",\"node\":\"n\",\"address\":\"\",\"port\":1,\"first\":true,"
+		"\"held\":[{}]}",
+		-EINVAL, "domain");
 	assert_int_equal(holdings_to_json(&m, &text, NULL), -EINVAL);
 	m = holds("node1", 1, 1, true);
 	strcpy(m.held[0].store, "volume:r0/1");
@@ -266,15 +294,21 @@ static int read_answer(const char *text, struct ferryd_holder *ret, size_t max, 
 /* What ferryd answers is another process's word. */
 static void test_answer(void **state)
 {
-#define ONE(node, address, store) "{\"node\":\"" node "\",\"address\":\"" address "\",\"port\":7480,\"domain\":\"vm1\"," \
-	"\"id\":\"00112233445566778899aabbccddeeff\",\"epoch\":7,\"made_ms\":5,\"bytes\":4096,\"store\":\"" store "\"}"
+#define ONE(node, address, store) \
+	"{\"node\":\"" node "\",\"address\":\"" address "\",\"port\":7480,\"domain\":\"vm1\"," \
+	"\"id\":\"00112233445566778899aabbccddeeff\",\"epoch\":7,\"made_ms\":5,\"bytes\":4096," \
+	"\"store\":\"" store "\"}"
 	struct ferryd_holder h[2];
 	size_t n = 9;
 
 	(void)state;
 	assert_int_equal(read_answer("{\"held\":[]}", h, 2, &n), 0);
 	assert_int_equal(n, 0);
-	assert_int_equal(read_answer("{\"held\":[" ONE("node1", "10.1.0.1", "/srv/c") "," ONE("node2", "node2", "/srv/c") "]}", h, 1, &n), 0);
+	assert_int_equal(read_answer("{\"held\":[" ONE("node1", "10.1.0.1",
+						       "/srv/c") "," ONE("node2", "node2",
+									 "/srv/c") "]}",
+				     h, 1, &n),
+			 0);
 	assert_int_equal(n, 1);
 	assert_string_equal(h[0].node, "node1");
 	assert_string_equal(h[0].address, "10.1.0.1");
@@ -282,19 +316,24 @@ static void test_answer(void **state)
 	n = 9;
 	assert_int_equal(read_answer("{}", h, 2, &n), -EINVAL);
 	assert_int_equal(read_answer("{\"held\":[1]}", h, 2, &n), -EINVAL);
-	assert_int_equal(read_answer("{\"held\":[" ONE("../node1", "10.1.0.1", "/srv/c") "]}", h, 2, &n), -EINVAL);
-	assert_int_equal(read_answer("{\"held\":[" ONE("node1", "-x", "/srv/c") "]}", h, 2, &n), -EINVAL);
-	assert_int_equal(read_answer("{\"held\":[" ONE("node1", "node1", "srv") "]}", h, 2, &n), -EINVAL);
+	assert_int_equal(read_answer("{\"held\":[" ONE("../node1", "10.1.0.1", "/srv/c") "]}", h, 2,
+				     &n),
+			 -EINVAL);
+	assert_int_equal(read_answer("{\"held\":[" ONE("node1", "-x", "/srv/c") "]}", h, 2, &n),
+			 -EINVAL);
+	assert_int_equal(read_answer("{\"held\":[" ONE("node1", "node1", "srv") "]}", h, 2, &n),
+			 -EINVAL);
 	assert_int_equal(n, 9);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_members),	       cmocka_unit_test(test_told_anew), cmocka_unit_test(test_forget),
-		cmocka_unit_test(test_bounds),	       cmocka_unit_test(test_latest),	 cmocka_unit_test(test_there_and_back),
-		cmocka_unit_test(test_refused),	       cmocka_unit_test(test_answer),	 cmocka_unit_test(test_addresses),
-		cmocka_unit_test(test_more_addresses),
+		cmocka_unit_test(test_members),	  cmocka_unit_test(test_told_anew),
+		cmocka_unit_test(test_forget),	  cmocka_unit_test(test_bounds),
+		cmocka_unit_test(test_latest),	  cmocka_unit_test(test_there_and_back),
+		cmocka_unit_test(test_refused),	  cmocka_unit_test(test_answer),
+		cmocka_unit_test(test_addresses), cmocka_unit_test(test_more_addresses),
 	};
 
 	return cmocka_run_group_tests_name("holdings", tests, NULL, NULL);

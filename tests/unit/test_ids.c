@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Names that come from elsewhere: which of their bytes may go into a path or an argument. And the words for OCF codes. */
+/* Names that come from elsewhere: which of their bytes may go into a path or an argument. And the
+ * words for OCF codes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,7 +25,8 @@ static bool one_of(int c, const char *set)
 }
 
 /* Every byte at every place of TEXT: it is valid where ALLOWED says so, and nowhere else. */
-static void each_byte(const char *text, bool (*valid)(const char *), bool (*allowed)(size_t at, int c))
+static void each_byte(const char *text, bool (*valid)(const char *),
+		      bool (*allowed)(size_t at, int c))
 {
 	char s[NAME_SIZE];
 	size_t len = strlen(text);
@@ -39,7 +41,7 @@ static void each_byte(const char *text, bool (*valid)(const char *), bool (*allo
 					 allowed(at, c) ? "" : "not ");
 		}
 		strcpy(s, text);
-		s[at] = '\0';	/* cut off */
+		s[at] = '\0'; /* cut off */
 		assert_int_equal(valid(s), valid == name_valid && at > 0);
 	}
 }
@@ -85,8 +87,9 @@ static void test_uuid(void **state)
 static void test_name(void **state)
 {
 	static const char *const bad[] = {
-		"", ".", "..", "-", ".hidden", "-rf", "a/b", "/", "a b", " a", "a\n", "a'b", "a\"b", "a$b", "a;b", "a\\b",
-		"\xc3\xa9", "a\xc3\xa9", "a%", "a:b", "a=b", "a,b", "a@b", "*", "a?",
+		"",   ".",   "..",  "-",    ".hidden", "-rf", "a/b",  "/",	  "a b",
+		" a", "a\n", "a'b", "a\"b", "a$b",     "a;b", "a\\b", "\xc3\xa9", "a\xc3\xa9",
+		"a%", "a:b", "a=b", "a,b",  "a@b",     "*",   "a?",
 	};
 	static const char *const good[] = {
 		"a", "0", "_", "+", "web-1.example", "a..b", "a--b", "R0", "node_1+2",
@@ -166,10 +169,8 @@ static void test_ocf(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_nonce),
-		cmocka_unit_test(test_uuid),
-		cmocka_unit_test(test_name),
-		cmocka_unit_test(test_no_nul),
+		cmocka_unit_test(test_nonce), cmocka_unit_test(test_uuid),
+		cmocka_unit_test(test_name),  cmocka_unit_test(test_no_nul),
 		cmocka_unit_test(test_ocf),
 	};
 

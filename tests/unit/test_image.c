@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* An image into a store and out of it: the bytes that went in, and no others; and each failure on the way leaves nothing. */
+/* An image into a store and out of it: the bytes that went in, and no others; and each failure on
+ * the way leaves nothing. */
 #include <errno.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -17,7 +18,7 @@
 
 /* ---- threads that cannot be made ---- */
 
-static int threads_left = -1;	/* -1: as many as are wanted */
+static int threads_left = -1; /* -1: as many as are wanted */
 
 int __real_pthread_create(pthread_t *t, const pthread_attr_t *a, void *(*fn)(void *), void *arg);
 int __wrap_pthread_create(pthread_t *t, const pthread_attr_t *a, void *(*fn)(void *), void *arg);
@@ -36,8 +37,8 @@ int __wrap_pthread_create(pthread_t *t, const pthread_attr_t *a, void *(*fn)(voi
 /* Zeros, text and noise by turns, of a size and at offsets that are no multiples of anything. */
 struct memory {
 	uint64_t size, at;
-	uint64_t fail_at;	/* here the source fails; 0: never */
-	size_t most;		/* bytes that one read gives */
+	uint64_t fail_at; /* here the source fails; 0: never */
+	size_t most; /* bytes that one read gives */
 };
 
 static unsigned char byte_at(uint64_t at)
@@ -71,7 +72,7 @@ static ssize_t memory_read(void *arg, void *buf, size_t len, struct ferry_error 
 
 struct check {
 	uint64_t at;
-	uint64_t stop_at;	/* here the taker fails; 0: never */
+	uint64_t stop_at; /* here the taker fails; 0: never */
 };
 
 static int check_write(void *arg, const void *buf, size_t len)
@@ -89,8 +90,8 @@ static int check_write(void *arg, const void *buf, size_t len)
 }
 
 /* Save SIZE bytes, FROM may say more; *ret_m is to be cleared. */
-static int save(const struct store *s, struct memory from, bool compress, unsigned int threads, struct manifest *ret_m,
-		struct ferry_error *e)
+static int save(const struct store *s, struct memory from, bool compress, unsigned int threads,
+		struct manifest *ret_m, struct ferry_error *e)
 {
 	struct image_source src = { memory_read, &from };
 	struct image_how how = { .compress = compress, .threads = threads };
@@ -112,7 +113,8 @@ static int save(const struct store *s, struct memory from, bool compress, unsign
 	return r;
 }
 
-static void round_trip(const struct store *s, uint64_t size, size_t most, bool compress, unsigned int threads)
+static void round_trip(const struct store *s, uint64_t size, size_t most, bool compress,
+		       unsigned int threads)
 {
 	struct memory from = { .size = size, .most = most };
 	struct check c = { 0, 0 };
@@ -138,7 +140,9 @@ static void round_trip(const struct store *s, uint64_t size, size_t most, bool c
 
 static void test_round_trips(void **state)
 {
-	static const uint64_t sizes[] = { 1, 4096, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 13 * CHUNK_BYTES + 12345 };
+	static const uint64_t sizes[] = {
+		1, 4096, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 13 * CHUNK_BYTES + 12345
+	};
 	struct store s = ck_directory();
 
 	(void)state;
@@ -147,7 +151,8 @@ static void test_round_trips(void **state)
 			s = ck_fresh_volume(VOLUME_BYTES);
 		for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
 			for (int compress = 0; compress < 2; compress++)
-				round_trip(&s, sizes[i], i % 2 ? 65536 : 100003, compress, (unsigned int)i % 4);
+				round_trip(&s, sizes[i], i % 2 ? 65536 : 100003, compress,
+					   (unsigned int)i % 4);
 		if (kind == 0)
 			assert_int_equal(ck_files(), 0);
 	}
@@ -165,7 +170,8 @@ static void nothing_left(const struct store *s)
 
 static void test_source_fails(void **state)
 {
-	static const uint64_t points[] = { 1, 70000, CHUNK_BYTES, 3 * CHUNK_BYTES + 5, 12 * CHUNK_BYTES };
+	static const uint64_t points[] = { 1, 70000, CHUNK_BYTES, 3 * CHUNK_BYTES + 5,
+					   12 * CHUNK_BYTES };
 	struct store stores[] = { ck_directory(), ck_fresh_volume(VOLUME_BYTES) };
 
 	(void)state;
@@ -177,7 +183,9 @@ static void test_source_fails(void **state)
 		for (size_t i = 0; i < sizeof points / sizeof *points; i++) {
 			from.fail_at = points[i];
 			error_clear(&e);
-			assert_int_equal(save(&stores[kind], from, i % 2, (unsigned int)i % 3, &m, &e), -EPIPE);
+			assert_int_equal(save(&stores[kind], from, i % 2, (unsigned int)i % 3, &m,
+					      &e),
+					 -EPIPE);
 			assert_string_equal(e.text, "the guest is gone");
 			nothing_left(&stores[kind]);
 		}
@@ -220,7 +228,8 @@ static void test_taker_fails(void **state)
 			struct check c = { 0, at };
 
 			error_clear(&e);
-			assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e), -EPIPE);
+			assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e),
+					 -EPIPE);
 			assert_non_null(strstr(e.text, "handed on"));
 		}
 		manifest_clear(&m);
@@ -256,7 +265,8 @@ static void test_no_threads(void **state)
 	assert_int_equal(store_remove(&s, "vm1", ID_A, NULL), 0);
 }
 
-/* Every place that is damaged in turn: what has been handed on before was right, and the damage is told by its chunk. */
+/* Every place that is damaged in turn: what has been handed on before was right, and the damage is
+ * told by its chunk. */
 static void test_damaged(void **state)
 {
 	struct store stores[] = { ck_directory(), ck_fresh_volume(VOLUME_BYTES) };
@@ -280,7 +290,8 @@ static void test_damaged(void **state)
 				continue;
 			ck_flip(path, at + m.chunks[i].stored / 2, 0x10);
 			error_clear(&e);
-			assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e), -EBADMSG);
+			assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e),
+					 -EBADMSG);
 			snprintf(word, sizeof word, "chunk %zu ", i);
 			assert_non_null(strstr(e.text, word));
 			assert_true(c.at <= i * CHUNK_BYTES);
@@ -292,12 +303,14 @@ static void test_damaged(void **state)
 
 		m.whole ^= 1;
 		error_clear(&e);
-		assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e), -EBADMSG);
+		assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, &e),
+				 -EBADMSG);
 		assert_true(c.at == 5 * CHUNK_BYTES);
 		assert_non_null(strstr(e.text, "the whole"));
 		m.whole ^= 1;
 		m.stored_bytes++; /* no manifest that could have been read */
-		assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, NULL), -EINVAL);
+		assert_int_equal(store_read(&stores[kind], &m, NULL, check_write, &c, NULL),
+				 -EINVAL);
 		manifest_clear(&m);
 		assert_int_equal(store_remove(&stores[kind], "vm1", ID_A, NULL), 0);
 	}
@@ -327,12 +340,9 @@ static void test_bandwidth(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_round_trips),
-		cmocka_unit_test(test_source_fails),
-		cmocka_unit_test(test_store_full),
-		cmocka_unit_test(test_taker_fails),
-		cmocka_unit_test(test_no_threads),
-		cmocka_unit_test(test_damaged),
+		cmocka_unit_test(test_round_trips), cmocka_unit_test(test_source_fails),
+		cmocka_unit_test(test_store_full),  cmocka_unit_test(test_taker_fails),
+		cmocka_unit_test(test_no_threads),  cmocka_unit_test(test_damaged),
 		cmocka_unit_test(test_bandwidth),
 	};
 

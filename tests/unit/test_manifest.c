@@ -91,7 +91,12 @@ static void test_never_written(void **state)
 	struct manifest m;
 
 	(void)state;
-#define WITH(change, why) do { m = full; change; refuse(m, why); } while (0)
+#define WITH(change, why) \
+	do { \
+		m = full; \
+		change; \
+		refuse(m, why); \
+	} while (0)
 	WITH(m.id[0] = 'G', "id");
 	WITH(strcpy(m.domain, "a/b"), "domain");
 	WITH(m.epoch = UINT64_MAX, "epoch");
@@ -162,7 +167,8 @@ static void test_fits(void **state)
 		{ "vm1.x", UUID, "host-passthrough", "Xeon", "Xeon", 7002022, 9000000, NULL },
 		{ "vm1.x", UUID, "host-passthrough", "Xeon", "Xeon", 8000000, 10000000, NULL },
 		{ "vm1", UUID, "", "", "", 7002022, 9000000, "of the guest vm1.x, not of vm1" },
-		{ "vm1.x", "11111111-2222-3333-4444-555555555556", "", "", "", 7002022, 9000000, "another guest of the name" },
+		{ "vm1.x", "11111111-2222-3333-4444-555555555556", "", "", "", 7002022, 9000000,
+		  "another guest of the name" },
 		{ "vm1.x", UUID, "", "", "", 7002021, 9000000, "QEMU 7.2.22, here is 7.2.21" },
 		{ "vm1.x", UUID, "", "", "", 7002022, 8999999, "libvirt 9.0.0, here is 8.999.999" },
 		{ "vm1.x", UUID, "host-passthrough", "Xeon", "EPYC", 7002022, 9000000, "'Xeon'" },
@@ -182,7 +188,8 @@ static void test_fits(void **state)
 		strcpy(m.cpu, rows[i].cpu);
 		strcpy(m.host_cpu, rows[i].saved_cpu);
 		strcpy(host.host_cpu, rows[i].here_cpu);
-		assert_int_equal(manifest_fits(&m, rows[i].domain, rows[i].uuid, &host, &e), rows[i].why ? -EINVAL : 0);
+		assert_int_equal(manifest_fits(&m, rows[i].domain, rows[i].uuid, &host, &e),
+				 rows[i].why ? -EINVAL : 0);
 		if (rows[i].why && !strstr(e.text, rows[i].why))
 			fail_msg("row %zu: '%s' does not say '%s'", i, e.text, rows[i].why);
 	}
@@ -191,12 +198,9 @@ static void test_fits(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_round_trip),
-		cmocka_unit_test(test_damaged),
-		cmocka_unit_test(test_never_written),
-		cmocka_unit_test(test_sizes),
-		cmocka_unit_test(test_largest),
-		cmocka_unit_test(test_fits),
+		cmocka_unit_test(test_round_trip),    cmocka_unit_test(test_damaged),
+		cmocka_unit_test(test_never_written), cmocka_unit_test(test_sizes),
+		cmocka_unit_test(test_largest),	      cmocka_unit_test(test_fits),
 	};
 
 	return cmocka_run_group_tests_name("manifest", tests, NULL, NULL);

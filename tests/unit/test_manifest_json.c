@@ -48,12 +48,15 @@ static void with(const char *from, const char *to, const char *why)
 static void test_bad_members(void **state)
 {
 	static const char *const names[] = {
-		"id", "domain", "uuid", "node", "made_ms", "how", "resource", "epoch", "nonce", "qemu", "libvirt", "machine",
-		"cpu", "host_cpu", "ram_kib", "image_bytes", "chunk_bytes", "whole", "stored_bytes", "chunks",
+		"id",	       "domain",      "uuid",  "node",	       "made_ms",
+		"how",	       "resource",    "epoch", "nonce",	       "qemu",
+		"libvirt",     "machine",     "cpu",   "host_cpu",     "ram_kib",
+		"image_bytes", "chunk_bytes", "whole", "stored_bytes", "chunks",
 	};
 
 	(void)state;
-	with("\"node\"", "\"new\":{\"a\":[1,2]},\"node\"", NULL); /* unknown: none of our business */
+	with("\"node\"", "\"new\":{\"a\":[1,2]},\"node\"",
+	     NULL); /* unknown: none of our business */
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
 		char key[32], gone[32], other[48];
 
@@ -86,7 +89,8 @@ static void test_bad_members(void **state)
 	with("\"qemu\":7002022", "\"qemu\":0", "qemu");
 	with("pc-q35", "pc\\n-q35", "machine");
 	with("pc-q35", "pc\xc3\xa9-q35", "machine");
-	with("pc-q35", "pc-----------------------------------------------------------q35", "machine");
+	with("pc-q35", "pc-----------------------------------------------------------q35",
+	     "machine");
 	with("\"ram_kib\":1048576", "\"ram_kib\":0", "ram_kib");
 	with("\"made_ms\":1700000000123", "\"made_ms\":-1", "made_ms");
 	with("\"chunk_bytes\":1048576", "\"chunk_bytes\":524288", "chunk_bytes");

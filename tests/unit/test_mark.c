@@ -104,7 +104,8 @@ static void test_xml(void **state)
 		int ok;
 	} cases[] = {
 		{ "<mark state='running' epoch='3' nonce='" A "'/>", 1 },
-		{ "<f:mark xmlns:f='urn:ferry:mark:1' state='running' epoch='3' nonce='" A "'/>", 1 },
+		{ "<f:mark xmlns:f='urn:ferry:mark:1' state='running' epoch='3' nonce='" A "'/>",
+		  1 },
 		{ "<mark state='running' epoch='3' nonce='" A "' later='1'/>", 1 },
 		{ "<f:mark xmlns:f='urn:somebody' state='running' epoch='3' nonce='" A "'/>", 0 },
 		{ "<stamp state='running' epoch='3' nonce='" A "'/>", 0 },
@@ -120,7 +121,9 @@ static void test_xml(void **state)
 		{ "<mark state='reserved' epoch='0' paused='user'/>", 0 },
 		{ "<mark epoch='3' nonce='" A "'/>", 0 },
 		{ "<mark state='running' epoch='3' nonce='" A "'", 0 },
-		{ "<!DOCTYPE mark [<!ENTITY n '" A "'>]><mark state='running' epoch='3' nonce='&n;'/>", 0 },
+		{ "<!DOCTYPE mark [<!ENTITY n '" A "'>]><mark state='running' epoch='3' "
+						   "nonce='&n;'/>",
+		  0 },
 		{ "", 0 },
 	};
 
@@ -135,14 +138,20 @@ static void test_xml(void **state)
 		if (r < 0)
 			assert_true(e.text[0] != '\0' && m.epoch == 99);
 		else
-			assert_true(m.state == MARK_RUNNING && m.epoch == 3 && strcmp(m.nonce, A) == 0);
+			assert_true(m.state == MARK_RUNNING && m.epoch == 3 &&
+				    strcmp(m.nonce, A) == 0);
 	}
 }
 
 /* The user's pause travels with the copy. */
 static void test_user_paused(void **state)
 {
-	struct mark m = { .state = MARK_HELD, .epoch = 3, .move = A, .source = "node1", .user_paused = true }, back;
+	struct mark m = { .state = MARK_HELD,
+			  .epoch = 3,
+			  .move = A,
+			  .source = "node1",
+			  .user_paused = true },
+		    back;
 	char *xml = mark_to_xml(&m);
 
 	(void)state;

@@ -20,7 +20,8 @@ static void test_every_cell(void **state)
 	/* By event, so that no slip of a column in the table is repeated here. */
 	static const struct {
 		enum move_event ev;
-		enum move_phase to[MOVE_STATES]; /* from none, sending, sent, certified, returning, lost-sight */
+		enum move_phase to[MOVE_STATES]; /* from none, sending, sent, certified, returning,
+						    lost-sight */
 	} want[] = {
 		{ MOVE_EV_BEGIN, { MOVE_SENDING, NO, NO, NO, NO, NO } },
 		{ MOVE_EV_FAILED_HERE, { NO, MOVE_NONE, NO, NO, NO, NO } },
@@ -29,7 +30,8 @@ static void test_every_cell(void **state)
 		{ MOVE_EV_NO_REPLICA, { NO, NO, MOVE_RETURNING, NO, MOVE_RETURNING, NO } },
 		{ MOVE_EV_RETURNED, { NO, NO, NO, NO, MOVE_NONE, NO } },
 		{ MOVE_EV_MOVER_DIED,
-		  { NO, MOVE_LOST_SIGHT, MOVE_SENT, MOVE_CERTIFIED, MOVE_RETURNING, MOVE_LOST_SIGHT } },
+		  { NO, MOVE_LOST_SIGHT, MOVE_SENT, MOVE_CERTIFIED, MOVE_RETURNING,
+		    MOVE_LOST_SIGHT } },
 		{ MOVE_EV_SETTLED, { MOVE_NONE, NO, MOVE_NONE, MOVE_NONE, MOVE_NONE, MOVE_NONE } },
 	};
 
@@ -40,10 +42,11 @@ static void test_every_cell(void **state)
 			assert_int_equal(move_next(p, want[i].ev), want[i].to[p]);
 	assert_int_equal(move_next(MOVE_STATES, MOVE_EV_BEGIN), MOVE_STATES);
 	assert_int_equal(move_next(MOVE_NONE, MOVE_EVENTS), MOVE_STATES);
-	assert_int_equal(move_next((enum move_phase)-1, MOVE_EV_SETTLED), MOVE_STATES);
+	assert_int_equal(move_next((enum move_phase) - 1, MOVE_EV_SETTLED), MOVE_STATES);
 }
 
-/* However the events come: certified only by way of sent, and nothing that lost sight is ever certified. */
+/* However the events come: certified only by way of sent, and nothing that lost sight is ever
+ * certified. */
 static void test_what_can_be_certified(void **state)
 {
 	bool reached[MOVE_STATES] = { [MOVE_LOST_SIGHT] = true };
@@ -99,7 +102,8 @@ static void test_json_and_back(void **state)
 		assert_string_equal(back.source, m.source);
 		assert_string_equal(back.target, m.target);
 		assert_string_equal(back.nonce, m.nonce);
-		assert_true(back.epoch == 7 && back.qemu_pid == 4711 && back.qemu_start == m.qemu_start);
+		assert_true(back.epoch == 7 && back.qemu_pid == 4711 &&
+			    back.qemu_start == m.qemu_start);
 		assert_true(back.begun_ms == m.begun_ms);
 		assert_true(back.paused == m.paused);
 		assert_true(back.log.size == m.log.size && back.log.sum == m.log.sum);
@@ -152,7 +156,8 @@ static void test_refused(void **state)
 	free(json);
 }
 
-/* Written before there was a place in the log: nothing can be proved by it, and it is still a record. */
+/* Written before there was a place in the log: nothing can be proved by it, and it is still a
+ * record. */
 static void test_without_log(void **state)
 {
 	char *json = move_to_json(&sample), *at = strstr(json, ",\"log_size\"");
@@ -169,10 +174,8 @@ static void test_without_log(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_cell),
-		cmocka_unit_test(test_what_can_be_certified),
-		cmocka_unit_test(test_json_and_back),
-		cmocka_unit_test(test_refused),
+		cmocka_unit_test(test_every_cell),    cmocka_unit_test(test_what_can_be_certified),
+		cmocka_unit_test(test_json_and_back), cmocka_unit_test(test_refused),
 		cmocka_unit_test(test_without_log),
 	};
 

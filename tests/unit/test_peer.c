@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Another node's libvirt is asked, answers, refuses, and says nothing at all; libvirt is played here. */
+/* Another node's libvirt is asked, answers, refuses, and says nothing at all; libvirt is played
+ * here. */
 #include <errno.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -28,7 +29,8 @@ int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *
 	return 0;
 }
 
-int virt_lookup(struct virt_conn *c, const char *name, struct virt_dom **ret_dom, struct ferry_error *e)
+int virt_lookup(struct virt_conn *c, const char *name, struct virt_dom **ret_dom,
+		struct ferry_error *e)
 {
 	(void)e;
 	assert_ptr_equal(c, &played);
@@ -52,7 +54,9 @@ int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error
 {
 	(void)d;
 	(void)e;
-	*ret_info = (struct virt_info){ .run = VIRT_PAUSED_USER, .mark.state = MARK_HELD, .mark.epoch = 7 };
+	*ret_info = (struct virt_info){ .run = VIRT_PAUSED_USER,
+					.mark.state = MARK_HELD,
+					.mark.epoch = 7 };
 	return 0;
 }
 
@@ -69,7 +73,8 @@ void virt_close(struct virt_conn *c)
 /* Its directory hangs: what ends the child then comes at once. */
 static bool directory_hangs;
 
-void saved_look(struct virt_conn *c, const struct vm_opts *o, const char *node, const char *domain, struct saved *s)
+void saved_look(struct virt_conn *c, const struct vm_opts *o, const char *node, const char *domain,
+		struct saved *s)
 {
 	(void)o;
 	assert_ptr_equal(c, &played);
@@ -104,8 +109,8 @@ static void test_ask(void **state)
 	info.run = VIRT_CRASHED;
 	played = REFUSES;
 	assert_int_equal(ask(60000, &info, &e), -ECONNREFUSED);
-	assert_int_equal(info.run, VIRT_CRASHED);	/* untouched: there was no answer */
-	assert_non_null(strstr(e.text, "played: refused; "));	/* and the cure of that transport */
+	assert_int_equal(info.run, VIRT_CRASHED); /* untouched: there was no answer */
+	assert_non_null(strstr(e.text, "played: refused; ")); /* and the cure of that transport */
 }
 
 static void test_saved(void **state)
@@ -116,13 +121,13 @@ static void test_saved(void **state)
 	struct virt_info info;
 
 	(void)state;
-	played = ANSWERS;	/* the guest is there, so its memory is no saved one */
+	played = ANSWERS; /* the guest is there, so its memory is no saved one */
 	assert_int_equal(peer_ask(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
 	assert_false(s.there);
 	played = NO_DOMAIN;
 	directory_hangs = true;
 	assert_int_equal(peer_ask(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
-	assert_int_equal(info.run, VIRT_OFF);	/* this answer is not lost to it */
+	assert_int_equal(info.run, VIRT_OFF); /* this answer is not lost to it */
 	assert_false(s.there);
 	directory_hangs = false;
 	assert_int_equal(peer_ask(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);

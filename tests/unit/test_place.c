@@ -155,7 +155,10 @@ static void test_laid(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(test_held), cmocka_unit_test(test_short), cmocka_unit_test(test_left), cmocka_unit_test(test_laid) };
+	const struct CMUnitTest tests[] = { cmocka_unit_test(test_held),
+					    cmocka_unit_test(test_short),
+					    cmocka_unit_test(test_left),
+					    cmocka_unit_test(test_laid) };
 
 	return cmocka_run_group_tests_name("place", tests, ck_setup, ck_teardown);
 }

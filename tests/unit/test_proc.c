@@ -47,8 +47,8 @@ static pid_t fake_qemu(const char *name, const char *uuid)
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		sendfile(copy, open("/bin/sh", O_RDONLY), NULL, 1 << 30);
 		snprintf(path, sizeof path, "/proc/self/fd/%d", copy);
-		execl(path, "qemu-system-x86_64", "-c", "while :; do sleep 1 & wait; done", "-name", name,
-		      "-S", "-uuid", uuid, (char *)NULL);
+		execl(path, "qemu-system-x86_64", "-c", "while :; do sleep 1 & wait; done", "-name",
+		      name, "-S", "-uuid", uuid, (char *)NULL);
 		_exit(127);
 	}
 	assert_true(pid > 0);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The newest bytes of a file, shared: what is there is right, what is not is told, also while it is overwritten. */
+/* The newest bytes of a file, shared: what is there is right, what is not is told, also while it is
+ * overwritten. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -18,7 +19,7 @@
 #include "lib/transfer/source.h"
 
 #define ROOM 65536
-#define PIECE 12288	/* its end is never that of the room */
+#define PIECE 12288 /* its end is never that of the room */
 #define ROUNDS 20000
 
 static bool no_memory;
@@ -90,7 +91,8 @@ static void test_window(void **state)
 		make(buf, PIECE, end);
 		recent_put(w, buf, PIECE);
 		end += PIECE;
-		assert_true(recent_get(r, buf, (size_t)(end - begin), begin) && right(buf, (size_t)(end - begin), begin));
+		assert_true(recent_get(r, buf, (size_t)(end - begin), begin) &&
+			    right(buf, (size_t)(end - begin), begin));
 		assert_true(recent_get(r, buf, 4096, end - 4096) && right(buf, 4096, end - 4096));
 		assert_false(recent_get(r, buf, 16, end - 8));
 		assert_true(begin == 0 || !recent_get(r, buf, 16, begin - 8));
@@ -149,11 +151,13 @@ static void test_overwritten(void **state)
 		uint64_t now = written, piece = now > late ? now - late : 0;
 
 		if (recent_get(r, buf, PIECE, piece * PIECE) && !right(buf, PIECE, piece * PIECE))
-			fail_msg("piece %llu was overwritten while it was read", (unsigned long long)piece);
-		late = (late + 1) % 7;	/* some of them are just going */
+			fail_msg("piece %llu was overwritten while it was read",
+				 (unsigned long long)piece);
+		late = (late + 1) % 7; /* some of them are just going */
 	}
 	pthread_join(thread, NULL);
-	assert_true(recent_get(r, buf, PIECE, (ROUNDS - 1) * PIECE) && right(buf, PIECE, (ROUNDS - 1) * PIECE));
+	assert_true(recent_get(r, buf, PIECE, (ROUNDS - 1) * PIECE) &&
+		    right(buf, PIECE, (ROUNDS - 1) * PIECE));
 	recent_close(r);
 	recent_close(w);
 }

@@ -32,8 +32,9 @@ static void test_output_and_status(void **state)
 	struct run_result r;
 
 	(void)state;
-	assert_int_equal(sh_in("printf 'a\\nb'; printf 'first\\nsecond\\n\\n' >&2; exit 11", 20000, &r,
-			       &e), 0);
+	assert_int_equal(sh_in("printf 'a\\nb'; printf 'first\\nsecond\\n\\n' >&2; exit 11", 20000,
+			       &r, &e),
+			 0);
 	assert_int_equal(r.status, 11);
 	assert_string_equal(r.out, "a\nb");
 	assert_int_equal(r.out_len, 3);
@@ -104,8 +105,8 @@ static void test_environment_is_fixed(void **state)
 	setenv("LC_ALL", "de_DE.UTF-8", 1);
 	setenv("LEAK", "1", 1);
 	assert_int_equal(run(argv, extra, deadline_in(20000), &r, NULL), 0);
-	assert_string_equal(r.out,
-			    "PATH=/usr/sbin:/usr/bin:/sbin:/bin\nLC_ALL=C\nHOME=/\nFERRY_TEST=1\n");
+	assert_string_equal(r.out, "PATH=/usr/sbin:/usr/bin:/sbin:/bin\nLC_ALL=C\nHOME=/"
+				   "\nFERRY_TEST=1\n");
 	run_result_clear(&r);
 	setenv("LC_ALL", "C", 1);
 	unsetenv("LEAK");
@@ -122,8 +123,11 @@ static void test_nothing_is_inherited(void **state)
 	/* No pipe: the shell would still hold it while ls looks, now and then. */
 	assert_int_equal(sh_in("readlink /proc/$$/fd/0; ls /proc/$$/fd;"
 			       "ign=$(sed -n 's/^SigIgn:\\t//p' /proc/$$/status);"
-			       /* without 32 and 33, libc's own, which posix_spawn() leaves ignored */
-			       "echo $((0x$ign & 0x7fffffff))", 20000, &r, NULL), 0);
+			       /* without 32 and 33, libc's own, which posix_spawn() leaves ignored
+				*/
+			       "echo $((0x$ign & 0x7fffffff))",
+			       20000, &r, NULL),
+			 0);
 	assert_string_equal(r.out, "/dev/null\n0\n1\n2\n0\n");
 	run_result_clear(&r);
 	signal(SIGPIPE, SIG_DFL);
@@ -211,7 +215,8 @@ static void test_long_stderr_is_cut(void **state)
 
 static void test_stream(void **state)
 {
-	const char *argv[] = { "sh", "-c", "echo one; echo; printf 'two\\nthr'; sleep 0.3; printf ee", NULL };
+	const char *argv[] = { "sh", "-c",
+			       "echo one; echo; printf 'two\\nthr'; sleep 0.3; printf ee", NULL };
 	const char *want[] = { "one", "", "two", "three" };
 	struct run_stream *s;
 	const char *line;

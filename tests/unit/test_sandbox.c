@@ -47,8 +47,11 @@ static void look_at_files(long version)
 {
 	struct stat st;
 
-	WANT(write_to("store/new") == 0 && renameat(AT_FDCWD, "store/new", AT_FDCWD, "store/newer") == 0 && unlink("store/newer") == 0);
-	WANT(mkdir("files/new", 0700) == 0 && write_to("files/new/er") == 0 && open("files/new", O_RDONLY | O_DIRECTORY) >= 0);
+	WANT(write_to("store/new") == 0 &&
+	     renameat(AT_FDCWD, "store/new", AT_FDCWD, "store/newer") == 0 &&
+	     unlink("store/newer") == 0);
+	WANT(mkdir("files/new", 0700) == 0 && write_to("files/new/er") == 0 &&
+	     open("files/new", O_RDONLY | O_DIRECTORY) >= 0);
 	WANT(write_to("run/new") == 0);
 	WANT(write_to("new") == EACCES && write_to("other") == EACCES);
 	WANT(open("other", O_RDONLY) < 0 && errno == EACCES);
@@ -100,13 +103,16 @@ static void test_reach(void **state)
 {
 	static const char *const stores[] = { "store", NULL };
 	const struct serve_opts o = { .stores = stores, .files = "files", .run = "run" };
-	long version = syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
+	long version =
+		syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
 	int status;
 	pid_t pid;
 
 	(void)state;
 	if (version <= 0)
-		print_message("files are not looked at: this kernel has no Landlock, or it is not switched on: %s\n", strerror(errno));
+		print_message("files are not looked at: this kernel has no Landlock, or it is not "
+			      "switched on: %s\n",
+			      strerror(errno));
 	assert_int_equal(write_to("other"), 0);
 	pid = fork();
 	if (pid == 0) {
@@ -161,7 +167,9 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-	static const char *const files[] = { "other", "files/new/er", "run/new" }, *const dirs[] = { "files/new", "files", "run", "store" };
+	static const char *const files[] = { "other", "files/new/er", "run/new" }, *const dirs[] = {
+		"files/new", "files", "run", "store"
+	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++)

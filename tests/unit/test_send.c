@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A file that still grows, and is given up by who writes it just when the receiver is asked what it has. How far the file is, is played. */
+/* A file that still grows, and is given up by who writes it just when the receiver is asked what it
+ * has. How far the file is, is played. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -36,7 +37,14 @@ static void test_given_up(void **state)
 	_Atomic uint64_t done = 0, kept = 0;
 	struct source source;
 	struct table table;
-	struct work w = { .source = &source, .table = &table, .shares = 1, .ask = true, .squeeze = SQUEEZE_NONE, .pace = &pace, .done = &done, .kept = &kept };
+	struct work w = { .source = &source,
+			  .table = &table,
+			  .shares = 1,
+			  .ask = true,
+			  .squeeze = SQUEEZE_NONE,
+			  .pace = &pace,
+			  .done = &done,
+			  .kept = &kept };
 	struct channel *c;
 	struct room room = { .chunk = NULL };
 	int ends[2], file = memfd_create("file", MFD_CLOEXEC), sender = SENDER_IDLE;
@@ -48,7 +56,11 @@ static void test_given_up(void **state)
 	assert_int_equal(table_create(NULL, &want, FRAME_SIZE_UNKNOWN, &table, NULL, &e), 0);
 	assert_int_equal(room_make(&room, &e), 0);
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
-	assert_int_equal(channel_open(ends[0], &(struct channel_opts){ .silence_ms = 1000, .deadline = deadline_never() }, &c, &e), 0);
+	assert_int_equal(channel_open(ends[0],
+				      &(struct channel_opts){ .silence_ms = 1000,
+							      .deadline = deadline_never() },
+				      &c, &e),
+			 0);
 	assert_int_equal(send_part(c, &sender, &w, &room, &e), -ECANCELED);
 	assert_string_equal(e.text, "file was given up by who writes it");
 	channel_close(c);

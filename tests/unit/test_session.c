@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* How long a peer can hold a session of ferryd without getting anywhere. Each has a process of its own, as in ferryd. */
+/* How long a peer can hold a session of ferryd without getting anywhere. Each has a process of its
+ * own, as in ferryd. */
 #include <dirent.h>
 #include <errno.h>
 #include <poll.h>
@@ -29,10 +30,10 @@ static const struct transfer_key key = { "the cluster's, and no other one" };
 static char top[] = "/tmp/ferry-test-session.XXXXXX";
 
 struct peer {
-	const unsigned char *says;	/* at once; then nothing more ... */
+	const unsigned char *says; /* at once; then nothing more ... */
 	size_t len;
-	bool trickles;			/* ... but a byte now and then */
-	bool tls, proved;		/* inside TLS; and has the key */
+	bool trickles; /* ... but a byte now and then */
+	bool tls, proved; /* inside TLS; and has the key */
 	int fd;
 	pid_t pid;
 };
@@ -40,7 +41,14 @@ struct peer {
 static pid_t serve(int fd, int other, bool tls)
 {
 	const char *const stores[] = { top, NULL };
-	const struct serve_opts o = { .node = "node1", .stores = stores, .files = top, .run = top, .key = &key, .plain = !tls, .hello_ms = SILENCE_MS, .silence_ms = SILENCE_MS };
+	const struct serve_opts o = { .node = "node1",
+				      .stores = stores,
+				      .files = top,
+				      .run = top,
+				      .key = &key,
+				      .plain = !tls,
+				      .hello_ms = SILENCE_MS,
+				      .silence_ms = SILENCE_MS };
 	pid_t pid = fork();
 
 	assert_true(pid >= 0);
@@ -89,11 +97,20 @@ static void test_time(void **state)
 	/* The heads of records that will never be whole: of a handshake, and of data. */
 	const unsigned char hello[] = { 22, 3, 1, 0x3f, 0xff }, record[] = { 23, 3, 3, 0x3f, 0xff };
 	unsigned char one[3 * FRAME_SMALL_MAX] = { 0 }, other[3 * FRAME_SMALL_MAX] = { 0 };
-	struct peer peers[PEERS] = { { .says = one, .len = half_a_file(one, "one") }, { .says = other, .len = half_a_file(other, "other"), .trickles = true },
-				     { .says = one, .len = 0 }, { .says = hello, .len = sizeof hello, .trickles = true, .tls = true },
-				     { .says = record, .len = sizeof record, .trickles = true, .tls = true, .proved = true } };
+	struct peer peers[PEERS] = {
+		{ .says = one, .len = half_a_file(one, "one") },
+		{ .says = other, .len = half_a_file(other, "other"), .trickles = true },
+		{ .says = one, .len = 0 },
+		{ .says = hello, .len = sizeof hello, .trickles = true, .tls = true },
+		{ .says = record,
+		  .len = sizeof record,
+		  .trickles = true,
+		  .tls = true,
+		  .proved = true }
+	};
 	struct tls *t = NULL;
-	struct ferry_deadline patience = deadline_in(60000);	/* only reached where a session does not end */
+	struct ferry_deadline patience =
+		deadline_in(60000); /* only reached where a session does not end */
 	int left = PEERS;
 
 	(void)state;
@@ -105,7 +122,8 @@ static void test_time(void **state)
 		peers[i].pid = serve(ends[1], ends[0], peers[i].tls);
 		if (peers[i].proved)
 			assert_int_equal(tls_open(ends[0], &key, false, go_on, NULL, &t, NULL), 0);
-		assert_int_equal(write(ends[0], peers[i].says, peers[i].len), (ssize_t)peers[i].len);
+		assert_int_equal(write(ends[0], peers[i].says, peers[i].len),
+				 (ssize_t)peers[i].len);
 	}
 	while (left > 0 && !deadline_passed(patience)) {
 		int status;
@@ -133,7 +151,8 @@ static void test_talks(void **state)
 {
 	const struct frame_hello hello = { FRAME_VERSION, FRAME_VERSION, "node2" };
 	struct ferry_deadline patience = deadline_in(60000);
-	unsigned char out[2 * FRAME_SMALL_MAX], body[FRAME_SMALL_MAX] = { 0 }, alive[64 * FRAME_HEAD];
+	unsigned char out[2 * FRAME_SMALL_MAX], body[FRAME_SMALL_MAX] = { 0 },
+						alive[64 * FRAME_HEAD];
 	int ends[2], status = 0;
 	pid_t pid, ended = 0;
 
@@ -142,7 +161,8 @@ static void test_talks(void **state)
 		frame_put_head(alive + i, FRAME_ALIVE, 0, 0);
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
 	pid = serve(ends[1], ends[0], false);
-	assert_true(write(ends[0], out, frame(out, FRAME_HELLO, 0, body, frame_put_hello(body, &hello))) > 0);
+	assert_true(write(ends[0], out,
+			  frame(out, FRAME_HELLO, 0, body, frame_put_hello(body, &hello))) > 0);
 	assert_int_equal(recv(ends[0], body, FRAME_HEAD, MSG_WAITALL), FRAME_HEAD);
 	for (int n = 0; ended == 0 && !deadline_passed(patience); n++) {
 		poll(&(struct pollfd){ .fd = ends[0], .events = POLLOUT }, 1, 100);
@@ -178,7 +198,8 @@ static int teardown(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(test_time), cmocka_unit_test(test_talks) };
+	const struct CMUnitTest tests[] = { cmocka_unit_test(test_time),
+					    cmocka_unit_test(test_talks) };
 
 	return cmocka_run_group_tests_name("session", tests, setup, teardown);
 }

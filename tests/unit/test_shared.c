@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest without a gate: who is asked before a start, and which of two copies is the guest after a move that went wrong.
- * The other nodes are played here. */
+/* A guest without a gate: who is asked before a start, and which of two copies is the guest after a
+ * move that went wrong. The other nodes are played here. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,11 +16,11 @@
 
 #define SILENT (-1)
 
-static int there;		/* enum virt_run of the guest on every other node, or SILENT */
+static int there; /* enum virt_run of the guest on every other node, or SILENT */
 static enum mark_state there_mark;
 static char asked[100];
 static bool resumed, ended_here, ended_there;
-static bool renewed;		/* a new run was begun here */
+static bool renewed; /* a new run was begun here */
 
 int peer_ask(const struct vm_opts *o, const char *node, const char *domain, struct ferry_deadline d,
 	     struct virt_info *ret_info, struct saved *saved, struct ferry_error *e)
@@ -100,7 +100,9 @@ const char *virt_run_name(enum virt_run r)
 
 int cluster_look(struct ferry_deadline d, struct cluster_view *ret_view, struct ferry_error *e)
 {
-	static const struct cluster_view view = { .quorate = true, .nnodes = 3, .nodes = { "node1", "node2", "node3" } };
+	static const struct cluster_view view = { .quorate = true,
+						  .nnodes = 3,
+						  .nodes = { "node1", "node2", "node3" } };
 
 	(void)d;
 	(void)e;
@@ -178,7 +180,10 @@ static void test_stamped(void **state)
 
 static void test_gated(void **state)
 {
-	struct vm_opts o = { .node = "node1", .gate = "r0", .peers = "node2", .deadline = deadline_in(0) };
+	struct vm_opts o = { .node = "node1",
+			     .gate = "r0",
+			     .peers = "node2",
+			     .deadline = deadline_in(0) };
 	struct vm_ctx v = { .o = &o, .domain = "vm1" };
 
 	(void)state;
@@ -195,8 +200,9 @@ static void test_went(void **state)
 
 	(void)state;
 	for (there = VIRT_OFF; there <= VIRT_CRASHED; there++) {
-		bool runs = there == VIRT_RUNNING || there == VIRT_PAUSED_IOERROR || there == VIRT_SHUTTING_DOWN ||
-			    there == VIRT_PAUSED_JOB || there == VIRT_PMSUSPENDED;
+		bool runs = there == VIRT_RUNNING || there == VIRT_PAUSED_IOERROR ||
+			    there == VIRT_SHUTTING_DOWN || there == VIRT_PAUSED_JOB ||
+			    there == VIRT_PMSUSPENDED;
 
 		reset();
 		assert_int_equal(shared_went(&o, "vm1", "node2", "played", NULL), runs ? 0 : -EIO);
@@ -252,7 +258,8 @@ static void test_decide(void **state)
 	}
 }
 
-/* Nobody knows what the silent target has: memory of the run that goes on here must not be saved there as its last. */
+/* Nobody knows what the silent target has: memory of the run that goes on here must not be saved
+ * there as its last. */
 static void test_copy_left(void **state)
 {
 	struct vm_opts o = { .node = "node1", .deadline = deadline_never() };
@@ -272,12 +279,9 @@ static void test_copy_left(void **state)
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_start),
-		cmocka_unit_test(test_reserved_there),
-		cmocka_unit_test(test_stamped),
-		cmocka_unit_test(test_gated),
-		cmocka_unit_test(test_went),
-		cmocka_unit_test(test_decide),
+		cmocka_unit_test(test_start),	  cmocka_unit_test(test_reserved_there),
+		cmocka_unit_test(test_stamped),	  cmocka_unit_test(test_gated),
+		cmocka_unit_test(test_went),	  cmocka_unit_test(test_decide),
 		cmocka_unit_test(test_copy_left),
 	};
 

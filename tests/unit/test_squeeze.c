@@ -14,7 +14,8 @@
 
 #define CHUNK 524288
 
-/* 1000 chunks of which PACKED becomes so long, at NS a byte of the wire and COST of packing; returns how many were sent packed. */
+/* 1000 chunks of which PACKED becomes so long, at NS a byte of the wire and COST of packing;
+ * returns how many were sent packed. */
 static int play(struct squeeze *s, double wire, double cost, size_t packed)
 {
 	int sent = 0;
@@ -33,7 +34,8 @@ static int play(struct squeeze *s, double wire, double cost, size_t packed)
 
 static void test_networks(void **state)
 {
-	struct squeeze gigabit = SQUEEZE_INIT(SQUEEZE_AUTO), loopback = SQUEEZE_INIT(SQUEEZE_AUTO), fast = SQUEEZE_INIT(SQUEEZE_AUTO);
+	struct squeeze gigabit = SQUEEZE_INIT(SQUEEZE_AUTO), loopback = SQUEEZE_INIT(SQUEEZE_AUTO),
+		       fast = SQUEEZE_INIT(SQUEEZE_AUTO);
 
 	(void)state;
 	/* 1 Gbit/s with two connections: 16 ns a byte for each. */
@@ -55,7 +57,7 @@ static void test_noise(void **state)
 			tried++;
 			assert_false(squeeze_tried(&s, CHUNK, CHUNK - 100, CHUNK));
 		}
-	assert_in_range(tried, 50, 200);	/* seldom, yet not never */
+	assert_in_range(tried, 50, 200); /* seldom, yet not never */
 	/* and text is found again soon */
 	assert_in_range(play(&s, 16, 3, CHUNK / 3), 980, 1000);
 }
@@ -67,7 +69,7 @@ static void test_orders(void **state)
 	(void)state;
 	assert_int_equal(play(&none, 100, 1, 10), 0);
 	assert_int_equal(play(&all, 0.1, 100, 10), 1000);
-	assert_false(squeeze_tried(&all, CHUNK, 0, 1));	/* could not be packed */
+	assert_false(squeeze_tried(&all, CHUNK, 0, 1)); /* could not be packed */
 	squeeze_sent(&all, 0, 5);
 }
 

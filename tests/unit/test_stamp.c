@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The stamp: whatever tears or rots, the newest whole slot is read, or nothing is taken for a stamp. */
+/* The stamp: whatever tears or rots, the newest whole slot is read, or nothing is taken for a
+ * stamp. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,18 +19,39 @@
 #define ZERO "00000000000000000000000000000000"
 
 static const struct stamp plain = {
-	.seq = 4, .resource = "r0", .domain = "vm1", .uuid = "11111111-2222-3333-4444-555555555555",
-	.epoch = 5, .nonce = A, .node = "node1",
+	.seq = 4,
+	.resource = "r0",
+	.domain = "vm1",
+	.uuid = "11111111-2222-3333-4444-555555555555",
+	.epoch = 5,
+	.nonce = A,
+	.node = "node1",
 };
 static const struct stamp certified = {
-	.seq = 5, .resource = "r0", .domain = "vm1", .uuid = "11111111-2222-3333-4444-555555555555",
-	.epoch = 5, .nonce = A, .node = "node1", .certified = true,
-	.cert = { .move = M, .epoch = 5, .from = "node1", .to = "node2", .volumes = 2,
+	.seq = 5,
+	.resource = "r0",
+	.domain = "vm1",
+	.uuid = "11111111-2222-3333-4444-555555555555",
+	.epoch = 5,
+	.nonce = A,
+	.node = "node1",
+	.certified = true,
+	.cert = { .move = M,
+		  .epoch = 5,
+		  .from = "node1",
+		  .to = "node2",
+		  .volumes = 2,
 		  .volume_bytes = { 66019328, INT64_MAX } },
 };
 static const struct stamp saved = {
-	.seq = 6, .resource = "r0", .domain = "vm1", .uuid = "11111111-2222-3333-4444-555555555555",
-	.epoch = 5, .nonce = A, .node = "node1", .saved = true,
+	.seq = 6,
+	.resource = "r0",
+	.domain = "vm1",
+	.uuid = "11111111-2222-3333-4444-555555555555",
+	.epoch = 5,
+	.nonce = A,
+	.node = "node1",
+	.saved = true,
 	.checkpoint = { .id = M, .store = "volume:r0/1" },
 };
 
@@ -92,8 +114,9 @@ static void test_newest_wins(void **state)
 	assert_same(&s, &saved);
 }
 
-/* Every byte of the newer slot flipped in turn: the older one is read, never a mixture. Only a version that a later
- * Ferry may have written is refused: what we could read is then out of date. */
+/* Every byte of the newer slot flipped in turn: the older one is read, never a mixture. Only a
+ * version that a later Ferry may have written is refused: what we could read is then out of date.
+ */
 static void test_torn(void **state)
 {
 	struct stamp s;
@@ -107,7 +130,8 @@ static void test_torn(void **state)
 		bool later = i >= STAMP_SLOT + 8 && i < STAMP_SLOT + 12;
 
 		area[i] ^= 0x40;
-		assert_int_equal(stamp_decode(area, &s, NULL, 0), later ? STAMP_FOREIGN : STAMP_VALID);
+		assert_int_equal(stamp_decode(area, &s, NULL, 0),
+				 later ? STAMP_FOREIGN : STAMP_VALID);
 		if (!later)
 			assert_same(&s, &plain);
 		area[i] ^= 0x40;
@@ -170,7 +194,12 @@ static void test_what_is_never_written(void **state)
 	struct stamp s;
 
 	(void)state;
-#define WITH(of, change, text) do { s = of; change; refuse(&s, text); } while (0)
+#define WITH(of, change, text) \
+	do { \
+		s = of; \
+		change; \
+		refuse(&s, text); \
+	} while (0)
 	WITH(plain, s.seq = UINT64_MAX, "at its end");
 	WITH(plain, s.epoch = UINT64_MAX - 1, "at its end");
 	WITH(plain, strcpy(s.resource, "a/b"), "malformed");
@@ -257,12 +286,9 @@ static void test_as_text(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_newest_wins),
-		cmocka_unit_test(test_torn),
-		cmocka_unit_test(test_not_a_stamp),
-		cmocka_unit_test(test_what_is_never_written),
-		cmocka_unit_test(test_largest),
-		cmocka_unit_test(test_for_people),
+		cmocka_unit_test(test_newest_wins), cmocka_unit_test(test_torn),
+		cmocka_unit_test(test_not_a_stamp), cmocka_unit_test(test_what_is_never_written),
+		cmocka_unit_test(test_largest),	    cmocka_unit_test(test_for_people),
 		cmocka_unit_test(test_as_text),
 	};
 

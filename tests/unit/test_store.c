@@ -27,7 +27,8 @@ static void test_life(void **state)
 		assert_int_equal(store_prune(s, "vm2", NULL, NULL), 0);
 		assert_int_equal(store_prune(s, "vm1", ID_A, NULL), 0);
 		found(s, "vm1", NULL, ID_A);
-		/* One that is given up leaves nothing, and a manifest of something else is no commit. */
+		/* One that is given up leaves nothing, and a manifest of something else is no
+		 * commit. */
 		n = begun(s, "vm1", ID_B);
 		m = filled(n, "vm1", ID_B, 2);
 		manifest_clear(&m);
@@ -119,7 +120,8 @@ static long long disk_bytes(void)
 	ferry_autofree char *text = NULL;
 	const char *at;
 
-	if (io_read_file("/proc/self/io", 4096, &text, NULL) < 0 || !(at = strstr(text, "\nread_bytes: ")))
+	if (io_read_file("/proc/self/io", 4096, &text, NULL) < 0 || !(at = strstr(text, "\nread_"
+											"bytes: ")))
 		return 0;
 	return atoll(at + strlen("\nread_bytes: "));
 }
@@ -145,7 +147,8 @@ static long long restored(const struct store *s)
 	return disk_bytes() - before;
 }
 
-/* A file that was just received is in memory; one that was saved past the page cache, or a while ago, is not. */
+/* A file that was just received is in memory; one that was saved past the page cache, or a while
+ * ago, is not. */
 static void test_cached(void **state)
 {
 	struct store s = ck_directory();
@@ -155,7 +158,7 @@ static void test_cached(void **state)
 
 	(void)state;
 	keep(&s, "vm1", ID_A, 1, 1000);
-	restored(&s);		/* and with it the manifest is in memory */
+	restored(&s); /* and with it the manifest is in memory */
 	snprintf(path, sizeof path, "%s/vm1." ID_A ".ram", ck_dir);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	assert_true(fd >= 0);
@@ -174,7 +177,7 @@ static void test_cached(void **state)
 	verified = disk_bytes() - verified;
 	ck_empty_directory();
 	if (cold == 0)
-		skip();		/* this file system has no disk, or the kernel does not count */
+		skip(); /* this file system has no disk, or the kernel does not count */
 	/* Not to the byte: where memory is short, the program itself comes from the disk. */
 	assert_true(cold >= CHUNK_BYTES);
 	assert_true(half >= CHUNK_BYTES);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A directory of checkpoints: what it keeps and refuses, what a crash leaves in it, and that nothing else is touched. */
+/* A directory of checkpoints: what it keeps and refuses, what a crash leaves in it, and that
+ * nothing else is touched. */
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -27,7 +28,8 @@ static void test_directory_newest(void **state)
 	path_of(path, "vm1." ID_A ".ram");
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(st.st_mode & 07777, 0600);
-	assert_int_equal(st.st_size, CHUNK_BYTES + STORE_BLOCK); /* what was reserved beyond is given back */
+	assert_int_equal(st.st_size,
+			 CHUNK_BYTES + STORE_BLOCK); /* what was reserved beyond is given back */
 	path_of(path, "vm1." ID_A ".json");
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(st.st_mode & 07777, 0600);
@@ -61,7 +63,8 @@ static void test_directory_newest(void **state)
 	ck_empty_directory();
 }
 
-/* A guest that has taken the name of an older one is rather to have its own memory, whatever that one has left. */
+/* A guest that has taken the name of an older one is rather to have its own memory, whatever that
+ * one has left. */
 static void test_directory_same_name(void **state)
 {
 	struct store s = ck_directory();
@@ -89,7 +92,8 @@ static void test_directory_same_name(void **state)
 	ck_empty_directory();
 }
 
-/* A crash leaves data, and perhaps half a manifest: taken away by a prune, but never from under one who writes. */
+/* A crash leaves data, and perhaps half a manifest: taken away by a prune, but never from under one
+ * who writes. */
 static void test_directory_half(void **state)
 {
 	struct store s = ck_directory();
@@ -121,7 +125,8 @@ static void test_directory_half(void **state)
 	ck_empty_directory();
 }
 
-/* A save takes away what is not newer than itself: another node may have sent a later one meanwhile, or may just be sending it. */
+/* A save takes away what is not newer than itself: another node may have sent a later one
+ * meanwhile, or may just be sending it. */
 static void test_directory_forget(void **state)
 {
 	struct store s = ck_directory();
@@ -165,7 +170,8 @@ static void test_directory_crash(void **state)
 	if (pid == 0) {
 		struct store_new *n = NULL;
 
-		if (store_begin(&s, "vm1", ID_A, 1 << 20, &n, NULL) < 0 || store_put(n, block, CHUNK_BYTES, NULL) < 0)
+		if (store_begin(&s, "vm1", ID_A, 1 << 20, &n, NULL) < 0 ||
+		    store_put(n, block, CHUNK_BYTES, NULL) < 0)
 			_exit(1);
 		_exit(0);
 	}
@@ -225,7 +231,8 @@ static void test_directory_damaged(void **state)
 	assert_int_equal(truncate(data, CHUNK_BYTES), 0);
 	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
 	assert_non_null(strstr(e.text, "1048576 bytes"));
-	assert_int_equal(truncate(data, CHUNK_BYTES + STORE_BLOCK), 0); /* and zeros where the second chunk was */
+	assert_int_equal(truncate(data, CHUNK_BYTES + STORE_BLOCK),
+			 0); /* and zeros where the second chunk was */
 	error_clear(&e);
 	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
 	assert_non_null(strstr(e.text, "chunk 1 "));
@@ -292,7 +299,7 @@ static void test_directory_no_room(void **state)
 	error_clear(&e);
 	n = NULL;
 	r = store_begin(&s, "vm1", ID_A, 11 << 20, &n, &e);
-	if (r == 0) {	/* where room cannot be reserved */
+	if (r == 0) { /* where room cannot be reserved */
 		store_abort(n);
 		r = -ENOSPC;
 	}

@@ -39,9 +39,31 @@ static void test_names(void **state)
 static void test_refused(void **state)
 {
 	static const char *const bad[] = {
-		"", "/", "srv", "./srv", "/srv/..", "/..", "/../srv", "/srv/../etc", "/a\nb", "/a\x7f", "volume", "volume:",
-		"volume:r0", "volume:r0/", "volume:/1", "volume:r0/-1", "volume:r0/01", "volume:r0/65535", "volume:r0/999999",
-		"volume:r0/1x", "volume:r0/ 1", "volume:r/0/1", "volume:../1", "volume:.r/1", "Volume:r0/1",
+		"",
+		"/",
+		"srv",
+		"./srv",
+		"/srv/..",
+		"/..",
+		"/../srv",
+		"/srv/../etc",
+		"/a\nb",
+		"/a\x7f",
+		"volume",
+		"volume:",
+		"volume:r0",
+		"volume:r0/",
+		"volume:/1",
+		"volume:r0/-1",
+		"volume:r0/01",
+		"volume:r0/65535",
+		"volume:r0/999999",
+		"volume:r0/1x",
+		"volume:r0/ 1",
+		"volume:r/0/1",
+		"volume:../1",
+		"volume:.r/1",
+		"Volume:r0/1",
 	};
 	struct store_name n = { .volume = 7 };
 	char longer[STORE_NAME_SIZE + 1], name[NAME_SIZE + 16];
@@ -70,10 +92,16 @@ static void test_refused(void **state)
 static void test_plan(void **state)
 {
 	static const struct start_plan plans[] = {
-		{ .store = "" }, { .stale_fails = true }, { .stale_fails = true, .keep_clock = true, .store = "volume:r0/1" },
+		{ .store = "" },
+		{ .stale_fails = true },
+		{ .stale_fails = true, .keep_clock = true, .store = "volume:r0/1" },
 		{ .keep_clock = true, .store = "/srv/c \"x\"", .id = ID },
-		{ .copies = true, .store = "/srv/c", .id = ID }, { .downtime_ms = 300 },
-		{ .store = "/srv/c", .id = ID, .from = "qemu+ssh://node2/system?no_tty=1", .from_id = ID },
+		{ .copies = true, .store = "/srv/c", .id = ID },
+		{ .downtime_ms = 300 },
+		{ .store = "/srv/c",
+		  .id = ID,
+		  .from = "qemu+ssh://node2/system?no_tty=1",
+		  .from_id = ID },
 	};
 	struct start_plan p;
 
@@ -111,11 +139,18 @@ static void test_plan_of_an_older_version(void **state)
 static void test_bad_plans(void **state)
 {
 	static const char *const bad[] = {
-		"{}", "[]", "{\"stale_fails\":2,\"store\":\"\",\"id\":\"\"}", "{\"stale_fails\":0,\"store\":\"srv\",\"id\":\"" ID "\"}",
-		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"../x\"}", "{\"stale_fails\":0,\"store\":\"\",\"id\":\"" ID "\"}",
-		"{\"stale_fails\":0,\"store\":\"/srv\"}", "{\"stale_fails\":\"0\",\"store\":\"\",\"id\":\"\"}",
-		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"" ID "\",\"from\":\"node2\",\"from_id\":\"" ID "\"}",
-		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"" ID "\",\"from\":\"qemu+tls://node2/system\"}",
+		"{}",
+		"[]",
+		"{\"stale_fails\":2,\"store\":\"\",\"id\":\"\"}",
+		"{\"stale_fails\":0,\"store\":\"srv\",\"id\":\"" ID "\"}",
+		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"../x\"}",
+		"{\"stale_fails\":0,\"store\":\"\",\"id\":\"" ID "\"}",
+		"{\"stale_fails\":0,\"store\":\"/srv\"}",
+		"{\"stale_fails\":\"0\",\"store\":\"\",\"id\":\"\"}",
+		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"" ID "\",\"from\":\"node2\",\"from_"
+								     "id\":\"" ID "\"}",
+		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"" ID "\",\"from\":\"qemu+tls://"
+								     "node2/system\"}",
 		"{\"stale_fails\":0,\"keep_clock\":2,\"store\":\"\",\"id\":\"\"}",
 	};
 	struct start_plan p;
@@ -129,10 +164,8 @@ static void test_bad_plans(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_names),
-		cmocka_unit_test(test_refused),
-		cmocka_unit_test(test_plan),
-		cmocka_unit_test(test_plan_of_an_older_version),
+		cmocka_unit_test(test_names),	  cmocka_unit_test(test_refused),
+		cmocka_unit_test(test_plan),	  cmocka_unit_test(test_plan_of_an_older_version),
 		cmocka_unit_test(test_bad_plans),
 	};
 

@@ -115,7 +115,8 @@ static void test_volume_room(void **state)
 	memset(block, 'f', CHUNK_BYTES);
 	n = begun(&s, "vm1", ID_B);
 	error_clear(&e);
-	for (int i = 0; i < (VOLUME_BYTES - STAMP_AREA) / CHUNK_BYTES; i++)	/* too much only by the volume's header */
+	for (int i = 0; i < (VOLUME_BYTES - STAMP_AREA) / CHUNK_BYTES;
+	     i++) /* too much only by the volume's header */
 		assert_int_equal(store_put(n, block, CHUNK_BYTES, &e), 0);
 	r = store_prepare(n, &(struct manifest){ .chunks = NULL }, &e);
 	assert_int_equal(r, -ENOSPC);
@@ -174,19 +175,16 @@ static void test_newer_format_is_kept(void **state)
 	assert_int_equal(store_forget(&s, "vm1", 9, NULL, NULL, NULL), 0);
 	assert_int_equal(store_begin(&s, "vm1", ID_B, 0, &n, NULL), -EEXIST);
 	not_found(&s, "vm1", ID_A, -EPROTONOSUPPORT, "format 3");
-	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0);	/* checkpoint discard */
+	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0); /* checkpoint discard */
 	keep(&s, "vm1", ID_B, 1, 1000);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_newer_format_is_kept),
-		cmocka_unit_test(test_volume_torn),
-		cmocka_unit_test(test_volume_manifest),
-		cmocka_unit_test(test_volume_foreign),
-		cmocka_unit_test(test_volume_room),
-		cmocka_unit_test(test_volume_busy),
+		cmocka_unit_test(test_newer_format_is_kept), cmocka_unit_test(test_volume_torn),
+		cmocka_unit_test(test_volume_manifest),	     cmocka_unit_test(test_volume_foreign),
+		cmocka_unit_test(test_volume_room),	     cmocka_unit_test(test_volume_busy),
 	};
 
 	return cmocka_run_group_tests_name("store_volume", tests, ck_setup, ck_teardown);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Both tables of a transfer, cell by cell, against the same said once more as a grid; and the drawing in doc/. */
+/* Both tables of a transfer, cell by cell, against the same said once more as a grid; and the
+ * drawing in doc/. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,39 +13,43 @@
 
 #include "lib/model/transfer_state.h"
 
-/* Columns: HELLO WELCOME REFUSED CANCEL, ALIVE PUT READY JOIN, ASK HAVE DATA ZERO, FLUSH FLUSHED FINISH DONE, GET FILE LIST ENTRY. */
+/* Columns: HELLO WELCOME REFUSED CANCEL, ALIVE PUT READY JOIN, ASK HAVE DATA ZERO, FLUSH FLUSHED
+ * FINISH DONE, GET FILE LIST ENTRY. */
 static const char *const receiver[RECEIVER_STATES] = {
-	[RECEIVER_NEW]     = "i.oo .... .... .... ....",
-	[RECEIVER_IDLE]    = "..oo it.s .... .... gti.",
-	[RECEIVER_TAKING]  = "..oo t... t.tt f... ....",
+	[RECEIVER_NEW] = "i.oo .... .... .... ....",
+	[RECEIVER_IDLE] = "..oo it.s .... .... gti.",
+	[RECEIVER_TAKING] = "..oo t... t.tt f... ....",
 	[RECEIVER_SHARING] = "..oo s... s.ss i... ....",
 	[RECEIVER_FLUSHED] = "..oo f... .... ..i. ....",
-	[RECEIVER_GIVING]  = "..oo g... .... ...i ....",
-	[RECEIVER_OVER]    = ".... .... .... .... ....",
+	[RECEIVER_GIVING] = "..oo g... .... ...i ....",
+	[RECEIVER_OVER] = ".... .... .... .... ....",
 };
 static const char receiver_letters[] = "nitsfgo";
 
 static const char *const sender[SENDER_STATES] = {
-	[SENDER_IDLE]      = "..xx io.o .... .... .s..",
-	[SENDER_OFFERED]   = "..xx o.s. .... .... ....",
-	[SENDER_SENDING]   = "..xx s... a.ss f... ....",
-	[SENDER_ASKING]    = "..xx a... .s.. .... ....",
-	[SENDER_FLUSHING]  = "..xx f... .... .F.. ....",
-	[SENDER_FLUSHED]   = "..xx F..o .... ..n. ....",
+	[SENDER_IDLE] = "..xx io.o .... .... .s..",
+	[SENDER_OFFERED] = "..xx o.s. .... .... ....",
+	[SENDER_SENDING] = "..xx s... a.ss f... ....",
+	[SENDER_ASKING] = "..xx a... .s.. .... ....",
+	[SENDER_FLUSHING] = "..xx f... .... .F.. ....",
+	[SENDER_FLUSHED] = "..xx F..o .... ..n. ....",
 	[SENDER_FINISHING] = "..xx n... .... ...i ....",
-	[SENDER_OVER]      = ".... .... .... .... ....",
+	[SENDER_OVER] = ".... .... .... .... ....",
 };
 static const char sender_letters[] = "iosafFnx";
 
-static void walk(const char *const *grid, int states, const char *letters, int (*next)(int, int), const char *(*name)(int))
+static void walk(const char *const *grid, int states, const char *letters, int (*next)(int, int),
+		 const char *(*name)(int))
 {
 	for (int state = 0; state < states; state++)
 		for (int type = 1; type < FRAME_TYPES; type++) {
 			int column = type - 1, to = next(state, type);
-			char want = grid[state][column + column / 4], got = to < 0 ? '.' : letters[to];
+			char want = grid[state][column + column / 4],
+			     got = to < 0 ? '.' : letters[to];
 
 			if (got != want)
-				fail_msg("%s in \"%s\" leads to '%c', not '%c'", frame_name(type), name(state), got, want);
+				fail_msg("%s in \"%s\" leads to '%c', not '%c'", frame_name(type),
+					 name(state), got, want);
 		}
 	for (int type = -1; type <= FRAME_TYPES; type += FRAME_TYPES + 1)
 		for (int state = -1; state <= states; state++)
@@ -75,7 +80,8 @@ static void test_drawing(void **state)
 	(void)state;
 	assert_true(len < sizeof now);
 	assert_true(transfer_states_dot(there, 10) == len);
-	snprintf(path, sizeof path, "%s/doc/transfer-states.dot", getenv("FERRY_SRCDIR") ? getenv("FERRY_SRCDIR") : ".");
+	snprintf(path, sizeof path, "%s/doc/transfer-states.dot",
+		 getenv("FERRY_SRCDIR") ? getenv("FERRY_SRCDIR") : ".");
 	if (getenv("FERRY_WRITE_DOT")) {
 		f = fopen(path, "w");
 		assert_non_null(f);

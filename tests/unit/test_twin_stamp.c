@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Shared storage: a stamp in the CIB and one beside the disk. Every pair of them against every memory: it runs only where both name its own
- * run; all else is stale or boots, and the next run is later than all that are known.
+ * Shared storage: a stamp in the CIB and one beside the disk. Every pair of them against every
+ * memory: it runs only where both name its own run; all else is stale or boots, and the next run is
+ * later than all that are known.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -23,7 +24,13 @@
 
 static struct stamp stamp(uint64_t epoch, const char *nonce, bool beside)
 {
-	struct stamp s = { .seq = 1, .resource = "vm1", .domain = "vm1", .uuid = UUID, .epoch = epoch, .node = "node1", .beside = beside };
+	struct stamp s = { .seq = 1,
+			   .resource = "vm1",
+			   .domain = "vm1",
+			   .uuid = UUID,
+			   .epoch = epoch,
+			   .node = "node1",
+			   .beside = beside };
 
 	strcpy(s.nonce, nonce);
 	return s;
@@ -52,10 +59,12 @@ static void check_pair(const struct stamp *cib, const struct stamp *file, const 
 	}
 	assert_true(there || (!cib && !file && m->epoch == 0));
 	if (there)
-		assert_true(s.epoch >= m->epoch && (!cib || s.epoch >= cib->epoch) && (!file || s.epoch >= file->epoch));
+		assert_true(s.epoch >= m->epoch && (!cib || s.epoch >= cib->epoch) &&
+			    (!file || s.epoch >= file->epoch));
 }
 
-/* Runs 3, 4 and 5, each once more as another node might have claimed it: a nonce is never used twice. */
+/* Runs 3, 4 and 5, each once more as another node might have claimed it: a nonce is never used
+ * twice. */
 static void test_every_pair(void **state)
 {
 	struct stamp stamps[12];
@@ -73,10 +82,12 @@ static void test_every_pair(void **state)
 	for (size_t c = 0; c <= 12; c++)
 		for (size_t f = 0; f <= 12; f++)
 			for (size_t m = 0; m < 7; m++)
-				check_pair(c < 12 ? &stamps[c] : NULL, f < 12 ? &stamps[f] : NULL, &marks[m]);
+				check_pair(c < 12 ? &stamps[c] : NULL, f < 12 ? &stamps[f] : NULL,
+					   &marks[m]);
 }
 
-/* Killed between the CIB and the file: the memory that the run was claimed for goes on, no other does. */
+/* Killed between the CIB and the file: the memory that the run was claimed for goes on, no other
+ * does. */
 static void test_cut_short(void **state)
 {
 	struct stamp s, cib = stamp(4, B, true), file = stamp(3, A, true);
@@ -94,7 +105,8 @@ static void test_cut_short(void **state)
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_STALE);
 }
 
-/* Killed so twice: the file catches up before the mark goes on, else it would be two runs behind. */
+/* Killed so twice: the file catches up before the mark goes on, else it would be two runs behind.
+ */
 static void test_cut_short_again(void **state)
 {
 	struct stamp s, cib = stamp(5, C, true), file = stamp(3, A, true);
@@ -108,7 +120,7 @@ static void test_cut_short_again(void **state)
 	file = stamp(4, B, true);
 	assert_true(twin_stamp_join(&cib, &file, &m, UUID, &s, why, sizeof why));
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_RUN_CLAIMED);
-	cib = file;	/* killed before the CIB */
+	cib = file; /* killed before the CIB */
 	assert_true(twin_stamp_join(&cib, &file, &m, UUID, &s, why, sizeof why));
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_RUN_ORIGINAL);
 }
@@ -155,7 +167,7 @@ static void test_follows(void **state)
 
 	(void)state;
 	assert_true(twin_stamp_follows(NULL, &next));
-	assert_false(twin_stamp_follows(&have, &next));		/* the other node was faster */
+	assert_false(twin_stamp_follows(&have, &next)); /* the other node was faster */
 	next.epoch = 3;
 	assert_false(twin_stamp_follows(&have, &next));
 	next.epoch = 5;
@@ -174,12 +186,9 @@ static void test_follows(void **state)
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_pair),
-		cmocka_unit_test(test_cut_short),
-		cmocka_unit_test(test_cut_short_again),
-		cmocka_unit_test(test_reasons),
-		cmocka_unit_test(test_saved_is_told),
-		cmocka_unit_test(test_follows),
+		cmocka_unit_test(test_every_pair),	cmocka_unit_test(test_cut_short),
+		cmocka_unit_test(test_cut_short_again), cmocka_unit_test(test_reasons),
+		cmocka_unit_test(test_saved_is_told),	cmocka_unit_test(test_follows),
 	};
 
 	return cmocka_run_group_tests_name("twin_stamp", tests, NULL, NULL);

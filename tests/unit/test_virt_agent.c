@@ -14,7 +14,7 @@ static void test_libvirt_is_back_in_time(void **state)
 	(void)state;
 	for (int left = 0; left <= 120; left++) {
 		int wait = virt_agent_wait_s(left * 1000 + 999);
-		int greeting = wait < 5 ? wait : 5;	/* qemuAgentGuestSync() of libvirt */
+		int greeting = wait < 5 ? wait : 5; /* qemuAgentGuestSync() of libvirt */
 
 		assert_in_range(wait + greeting, left > 0 ? left - 1 : 0, left);
 	}
@@ -23,9 +23,9 @@ static void test_libvirt_is_back_in_time(void **state)
 static void test_named_times(void **state)
 {
 	(void)state;
-	assert_int_equal(virt_agent_wait_s(60000), 55);	/* of a freeze's minute */
+	assert_int_equal(virt_agent_wait_s(60000), 55); /* of a freeze's minute */
 	assert_int_equal(virt_agent_wait_s(15000), 10);
-	assert_int_equal(virt_agent_wait_s(1999), 0);	/* to libvirt 0 means: do not wait */
+	assert_int_equal(virt_agent_wait_s(1999), 0); /* to libvirt 0 means: do not wait */
 }
 
 int main(void)

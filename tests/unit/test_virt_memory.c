@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest's memory to and from libvirt through FIFOs, with libvirts that read an image once and twice; they are played here. */
+/* A guest's memory to and from libvirt through FIFOs, with libvirts that read an image once and
+ * twice; they are played here. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -16,15 +17,16 @@
 #include "lib/edge/virt_memory.h"
 #include "lib/edge/virt_priv.h"
 
-#define HEADER (92 + 70000)	/* with the XML and its padding: more than a FIFO holds as it is made */
+#define HEADER (92 + 70000) /* with the XML and its padding: more than a FIFO holds as it is made \
+			     */
 #define SAVED 200000
 #define CHUNK 50000
 
 static struct libvirt {
-	int opens;		/* how often it opens an image to restore */
-	bool refuses;		/* what the image's XML says */
-	bool told_format;	/* it can be told the format of an image to save */
-	size_t got;		/* of the image, in the last open */
+	int opens; /* how often it opens an image to restore */
+	bool refuses; /* what the image's XML says */
+	bool told_format; /* it can be told the format of an image to save */
+	size_t got; /* of the image, in the last open */
 	int saves;
 } libvirt;
 static virError last;
@@ -42,10 +44,11 @@ static size_t read_image(const char *path, size_t max)
 	size_t got = 0;
 	ssize_t n;
 
-	while (got < max && (n = read(fd, buf, max - got < sizeof buf ? max - got : sizeof buf)) > 0) {
+	while (got < max &&
+	       (n = read(fd, buf, max - got < sizeof buf ? max - got : sizeof buf)) > 0) {
 		for (ssize_t i = 0; i < n; i++)
 			if (buf[i] != at(got + (size_t)i))
-				abort();	/* no place for assertions: this is another thread */
+				abort(); /* no place for assertions: this is another thread */
 		got += (size_t)n;
 	}
 	close(fd);
@@ -84,9 +87,11 @@ static int save(virDomainPtr d, const char *path, const char *xml, unsigned int 
 
 static int save_params(virDomainPtr d, virTypedParameterPtr params, int n, unsigned int flags)
 {
-	last = (virError){ .code = VIR_ERR_ARGUMENT_UNSUPPORTED };	/* as libvirt 9.0 says it of a parameter that it does not know */
-	if (!libvirt.told_format || n != 2 || strcmp(params[0].field, "file") != 0 || strcmp(params[1].field, "image_format") != 0 ||
-	    strcmp(params[1].value.s, "raw") != 0)
+	last = (virError){
+		.code = VIR_ERR_ARGUMENT_UNSUPPORTED
+	}; /* as libvirt 9.0 says it of a parameter that it does not know */
+	if (!libvirt.told_format || n != 2 || strcmp(params[0].field, "file") != 0 ||
+	    strcmp(params[1].field, "image_format") != 0 || strcmp(params[1].value.s, "raw") != 0)
 		return -1;
 	return save(d, params[0].value.s, NULL, flags);
 }
@@ -121,7 +126,8 @@ static int give(size_t size, bool whole)
 
 static void test_restore(void **state)
 {
-	static const size_t sizes[] = { HEADER + 1, HEADER + 30000, 1024 * 1024, 1024 * 1024 + 1, 9000000 };
+	static const size_t sizes[] = { HEADER + 1, HEADER + 30000, 1024 * 1024, 1024 * 1024 + 1,
+					9000000 };
 
 	(void)state;
 	for (int opens = 1; opens <= 3; opens++) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The end of a migration on its source: libvirt holds the domain while it ends QEMU, and who asks about it then waits for all of that. */
+/* The end of a migration on its source: libvirt holds the domain while it ends QEMU, and who asks
+ * about it then waits for all of that. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -20,7 +21,7 @@
 
 static pid_t qemu;
 static enum { SUCCEEDS, FAILS, HANGS } libvirt;
-static atomic_bool moved, held, gone, cancelled;	/* "moved": in libvirt's file */
+static atomic_bool moved, held, gone, cancelled; /* "moved": in libvirt's file */
 
 static void wait_for(const atomic_bool *what)
 {
@@ -39,7 +40,8 @@ int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status)
 	return 0;
 }
 
-static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr p, unsigned int n, unsigned int flags)
+static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr p, unsigned int n,
+		   unsigned int flags)
 {
 	(void)dom;
 	(void)to;
@@ -47,7 +49,7 @@ static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr p, uns
 	(void)n;
 	(void)flags;
 	held = moved = libvirt != FAILS;
-	deadline_sleep(deadline_never(), 500);	/* some looks at the progress */
+	deadline_sleep(deadline_never(), 500); /* some looks at the progress */
 	if (libvirt == HANGS)
 		wait_for(&cancelled);
 	kill(qemu, SIGKILL);
@@ -59,7 +61,8 @@ static int migrate(virDomainPtr dom, const char *to, virTypedParameterPtr p, uns
 	return libvirt == SUCCEEDS ? 0 : -1;
 }
 
-static int job_stats(virDomainPtr dom, int *type, virTypedParameterPtr *p, int *n, unsigned int flags)
+static int job_stats(virDomainPtr dom, int *type, virTypedParameterPtr *p, int *n,
+		     unsigned int flags)
 {
 	(void)dom;
 	(void)p;
@@ -78,27 +81,72 @@ static int abort_job(virDomainPtr dom)
 	return 0;
 }
 
-static virErrorPtr no_error(void) { return NULL; }
-static virConnectPtr connect_of(virDomainPtr dom) { (void)dom; return NULL; }
-static char *uri_of(virConnectPtr c) { (void)c; return strdup("test:///default"); }
-static virConnectPtr open_uri(const char *uri) { (void)uri; return (virConnectPtr)&qemu; }
-static int close_conn(virConnectPtr c) { (void)c; return 0; }
-static virDomainPtr lookup(virConnectPtr c, const char *name) { (void)c; (void)name; return (virDomainPtr)&qemu; }
-static const char *name_of(virDomainPtr dom) { (void)dom; return "vm1"; }
-static int free_dom(virDomainPtr dom) { (void)dom; return 0; }
-static void free_params(virTypedParameterPtr p, int n) { (void)p; (void)n; }
+static virErrorPtr no_error(void)
+{
+	return NULL;
+}
+static virConnectPtr connect_of(virDomainPtr dom)
+{
+	(void)dom;
+	return NULL;
+}
+static char *uri_of(virConnectPtr c)
+{
+	(void)c;
+	return strdup("test:///default");
+}
+static virConnectPtr open_uri(const char *uri)
+{
+	(void)uri;
+	return (virConnectPtr)&qemu;
+}
+static int close_conn(virConnectPtr c)
+{
+	(void)c;
+	return 0;
+}
+static virDomainPtr lookup(virConnectPtr c, const char *name)
+{
+	(void)c;
+	(void)name;
+	return (virDomainPtr)&qemu;
+}
+static const char *name_of(virDomainPtr dom)
+{
+	(void)dom;
+	return "vm1";
+}
+static int free_dom(virDomainPtr dom)
+{
+	(void)dom;
+	return 0;
+}
+static void free_params(virTypedParameterPtr p, int n)
+{
+	(void)p;
+	(void)n;
+}
 
 static const struct virt_api api = {
-	.virGetLastError = no_error, .virDomainGetConnect = connect_of, .virConnectGetURI = uri_of, .virConnectOpen = open_uri,
-	.virConnectClose = close_conn, .virDomainLookupByName = lookup, .virDomainGetName = name_of, .virDomainFree = free_dom,
-	.virTypedParamsFree = free_params, .virDomainMigrateToURI3 = migrate, .virDomainGetJobStats = job_stats, .virDomainAbortJob = abort_job,
+	.virGetLastError = no_error,
+	.virDomainGetConnect = connect_of,
+	.virConnectGetURI = uri_of,
+	.virConnectOpen = open_uri,
+	.virConnectClose = close_conn,
+	.virDomainLookupByName = lookup,
+	.virDomainGetName = name_of,
+	.virDomainFree = free_dom,
+	.virTypedParamsFree = free_params,
+	.virDomainMigrateToURI3 = migrate,
+	.virDomainGetJobStats = job_stats,
+	.virDomainAbortJob = abort_job,
 };
 
 static bool on_gone(void *arg, const struct virt_progress *last)
 {
 	(void)arg;
 	(void)last;
-	gone = held;	/* later it is of no use */
+	gone = held; /* later it is of no use */
 	return false;
 }
 
@@ -112,7 +160,7 @@ static int move(int how, int64_t ms)
 	int r;
 
 	if (qemu == 0) {
-		alarm(60);	/* should this test be killed */
+		alarm(60); /* should this test be killed */
 		for (;;)
 			pause();
 	}

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Another node's directory of checkpoints, whatever its libvirt may say; libvirt's storage API is played here. */
+/* Another node's directory of checkpoints, whatever its libvirt may say; libvirt's storage API is
+ * played here. */
 #include "lib/edge/virt_priv.h"
 #include "lib/edge/virt_store.h"
 #include "tests/unit/store_kit.h"
@@ -13,9 +14,9 @@ static struct file {
 } files[FILES];
 static struct file *read_from;
 static size_t read_at;
-static int conflicts;		/* pools that are refused because another has their path */
+static int conflicts; /* pools that are refused because another has their path */
 static virError last;
-static int streams;		/* that are open */
+static int streams; /* that are open */
 
 static virErrorPtr get_last_error(void)
 {
@@ -98,7 +99,8 @@ static virStreamPtr new_stream(virConnectPtr conn, unsigned int flags)
 	return (virStreamPtr)&read_from;
 }
 
-static int begin_download(virStorageVolPtr vol, virStreamPtr st, unsigned long long off, unsigned long long len, unsigned int flags)
+static int begin_download(virStorageVolPtr vol, virStreamPtr st, unsigned long long off,
+			  unsigned long long len, unsigned int flags)
 {
 	(void)st;
 	assert_true(off == 0 && len == 0 && flags == 0);
@@ -133,10 +135,21 @@ static int stream_done(virStreamPtr st)
 }
 
 static const struct virt_api api = {
-	.virGetLastError = get_last_error, .virStoragePoolCreateXML = create_pool, .virStoragePoolDestroy = pool_done, .virStoragePoolFree = pool_done,
-	.virStoragePoolListAllVolumes = list, .virStorageVolLookupByName = look_up, .virStorageVolGetName = name_of, .virStorageVolDelete = delete_vol,
-	.virStorageVolFree = vol_done, .virStorageVolDownload = begin_download, .virStreamNew = new_stream, .virStreamRecv = receive_some,
-	.virStreamFinish = stream_ends, .virStreamAbort = stream_ends, .virStreamFree = stream_done,
+	.virGetLastError = get_last_error,
+	.virStoragePoolCreateXML = create_pool,
+	.virStoragePoolDestroy = pool_done,
+	.virStoragePoolFree = pool_done,
+	.virStoragePoolListAllVolumes = list,
+	.virStorageVolLookupByName = look_up,
+	.virStorageVolGetName = name_of,
+	.virStorageVolDelete = delete_vol,
+	.virStorageVolFree = vol_done,
+	.virStorageVolDownload = begin_download,
+	.virStreamNew = new_stream,
+	.virStreamRecv = receive_some,
+	.virStreamFinish = stream_ends,
+	.virStreamAbort = stream_ends,
+	.virStreamFree = stream_done,
 };
 static struct virt_conn conn = { &api, NULL };
 
@@ -150,7 +163,8 @@ static struct virt_store *opened(void)
 	return s;
 }
 
-static void put_file(const char *domain, const char *id, const char *kind, const void *data, size_t len)
+static void put_file(const char *domain, const char *id, const char *kind, const void *data,
+		     size_t len)
 {
 	struct file *f = files;
 
@@ -193,7 +207,7 @@ static void test_open(void **state)
 	assert_int_equal(e.code, 0);
 	assert_int_equal(virt_store_open(&conn, "/no-driver", &s, &e), -EOPNOTSUPP);
 	assert_non_null(strstr(e.text, "no storage driver"));
-	conflicts = 3;		/* others ask at the same time */
+	conflicts = 3; /* others ask at the same time */
 	virt_store_close(opened());
 	conflicts = 1000;
 	error_clear(&e);
@@ -266,7 +280,7 @@ static void test_fetch(void **state)
 	error_clear(&e);
 	if (fetch(whole, &e) < 0)
 		fail_msg("%s", e.text);
-	found(&here, "vm1", NULL, ID_B);	/* and every chunk is as it was */
+	found(&here, "vm1", NULL, ID_B); /* and every chunk is as it was */
 	assert_int_equal(ck_files(), 2);
 	ck_empty_directory();
 }
@@ -310,10 +324,8 @@ static void test_remove(void **state)
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_open),
-		cmocka_unit_test(test_find),
-		cmocka_unit_test(test_fetch),
-		cmocka_unit_test(test_fetch_other_file),
+		cmocka_unit_test(test_open),   cmocka_unit_test(test_find),
+		cmocka_unit_test(test_fetch),  cmocka_unit_test(test_fetch_other_file),
 		cmocka_unit_test(test_remove),
 	};
 

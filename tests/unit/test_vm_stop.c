@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stop that fails costs the node: what a dead mover has left fails it only where the guest, or a certificate, is at stake.
- * And a stop that nobody has asked for does not cost the memory. */
+/* A stop that fails costs the node: what a dead mover has left fails it only where the guest, or a
+ * certificate, is at stake. And a stop that nobody has asked for does not cost the memory. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -21,7 +21,7 @@
 
 static enum virt_run run;
 static bool here;
-static int settled, settled_after;	/* what vm_settle() says, with the guest and without it */
+static int settled, settled_after; /* what vm_settle() says, with the guest and without it */
 static char seen[100];
 static enum history history;
 static bool disabled;
@@ -33,7 +33,8 @@ int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
 void __wrap_virt_dom_free(struct virt_dom *dom);
 int __wrap_vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e);
-int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d, struct ferry_error *e);
+int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d,
+		     struct ferry_error *e);
 int __wrap_move_forget(const char *domain, struct ferry_error *e);
 enum history __wrap_history_of(const char *instance);
 bool __wrap_cluster_disabled(const char *rsc, struct ferry_deadline d);
@@ -49,7 +50,7 @@ pid_t __wrap_proc_find_qemu(const char *name, const char *uuid)
 {
 	(void)name;
 	(void)uuid;
-	return here ? INT32_MAX : 0;	/* no real process */
+	return here ? INT32_MAX : 0; /* no real process */
 }
 
 int __wrap_vm_settle(const char *domain, const struct vm_opts *o, struct ferry_error *e)
@@ -68,7 +69,9 @@ int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
 
 	(void)e;
 	v->dom = (struct virt_dom *)&dom;
-	v->info = (struct virt_info){ .run = run, .mark = { .state = MARK_RUNNING, .user_paused = run == VIRT_PAUSED_USER } };
+	v->info = (struct virt_info){ .run = run,
+				      .mark = { .state = MARK_RUNNING,
+						.user_paused = run == VIRT_PAUSED_USER } };
 	return 0;
 }
 
@@ -82,7 +85,10 @@ int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error
 	return 0;
 }
 
-void __wrap_virt_dom_free(struct virt_dom *dom) { (void)dom; }
+void __wrap_virt_dom_free(struct virt_dom *dom)
+{
+	(void)dom;
+}
 
 int __wrap_vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e)
 {
@@ -100,7 +106,8 @@ int __wrap_vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e)
 	return 0;
 }
 
-int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d, struct ferry_error *e)
+int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d,
+		     struct ferry_error *e)
 {
 	(void)dom;
 	(void)info;
@@ -133,7 +140,10 @@ bool __wrap_cluster_disabled(const char *rsc, struct ferry_deadline d)
 
 static int stop(int with_it, int without_it, enum virt_run as, bool by_hand)
 {
-	const struct vm_opts o = { .domain = "vm1", .node = "node1", .stop_mode = VM_STOP_CHECKPOINT, .must_save = by_hand,
+	const struct vm_opts o = { .domain = "vm1",
+				   .node = "node1",
+				   .stop_mode = VM_STOP_CHECKPOINT,
+				   .must_save = by_hand,
 				   .deadline = { INT64_MAX } };
 	struct ferry_error e = FERRY_ERROR_INIT;
 	int r;
@@ -184,14 +194,22 @@ static void test_what_fails(void **state)
 
 static void test_after_a_cleanup(void **state)
 {
-	static const struct { enum history history; bool disabled; const char *seen; } cases[] = {
+	static const struct {
+		enum history history;
+		bool disabled;
+		const char *seen;
+	} cases[] = {
 		{ HISTORY_CLEAN, false, "settle ended" },
 		{ HISTORY_LEAVING, false, "settle ended" },
 		{ HISTORY_DUE, false, "settle ended" },
 		{ HISTORY_PROBED, false, "settle saved" },
-		{ HISTORY_PROBED, true, "settle ended" },	/* crm resource stop */
+		{ HISTORY_PROBED, true, "settle ended" }, /* crm resource stop */
 	};
-	const struct vm_opts o = { .domain = "vm1", .node = "node1", .instance = "test-vm-stop", .gate = "test-vm-stop", .stop_mode = VM_STOP_DESTROY,
+	const struct vm_opts o = { .domain = "vm1",
+				   .node = "node1",
+				   .instance = "test-vm-stop",
+				   .gate = "test-vm-stop",
+				   .stop_mode = VM_STOP_DESTROY,
 				   .deadline = { INT64_MAX } };
 
 	(void)state;
@@ -216,6 +234,6 @@ int main(void)
 		cmocka_unit_test(test_after_a_cleanup),
 	};
 
-	bounded_suffices();	/* no child process: its calls are to be seen here */
+	bounded_suffices(); /* no child process: its calls are to be seen here */
 	return cmocka_run_group_tests_name("vm_stop", tests, NULL, NULL);
 }

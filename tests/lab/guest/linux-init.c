@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The first process of the lab's Linux guest, and the only one unless it has company (linux-agent.sh): a real kernel with real virtio, whose memory and disk watch each other.
+ * The first process of the lab's Linux guest, and the only one unless it has company
+ * (linux-agent.sh): a real kernel with real virtio, whose memory and disk watch each other.
  *
- * Some hundred times a second it writes a block (sequence number, contents that follow from it, checksum) to the next of SLOTS
- * places on the disk, reads another place back and compares it with what its memory says was written there last; and it
- * checks a piece of PATTERN, memory that must never change. Then it writes sector 1 as the witness does (witness.S):
- * "TICK", nonce of this boot, counter, errors; so the same tools follow it. Progress goes to the console.
- * O_DIRECT: the guest's page cache must not hide what the disk holds.
+ * Some hundred times a second it writes a block (sequence number, contents that follow from it,
+ * checksum) to the next of SLOTS places on the disk, reads another place back and compares it with
+ * what its memory says was written there last; and it checks a piece of PATTERN, memory that must
+ * never change. Then it writes sector 1 as the witness does (witness.S): "TICK", nonce of this
+ * boot, counter, errors; so the same tools follow it. Progress goes to the console. O_DIRECT: the
+ * guest's page cache must not hide what the disk holds.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -110,7 +112,8 @@ static void work(int disk, uint32_t nonce)
 	uint64_t *pattern = malloc(PATTERN);
 	uint32_t errors = 0;
 
-	if (!pattern || posix_memalign((void **)&b, 4096, BLOCK) || posix_memalign((void **)&expected, 4096, BLOCK) ||
+	if (!pattern || posix_memalign((void **)&b, 4096, BLOCK) ||
+	    posix_memalign((void **)&expected, 4096, BLOCK) ||
 	    posix_memalign((void **)&w, 4096, sizeof(*w)))
 		return;
 	memset(w, 0, sizeof(*w));

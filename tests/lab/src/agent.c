@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * PID 1 of a node: reaps orphans, and has a child that runs the shell commands which `on` sends (wire.h).
+ * PID 1 of a node: reaps orphans, and has a child that runs the shell commands which `on` sends
+ * (wire.h).
  *
- * A command is a session of its own. It is over when its first process ends; daemons that it left behind, even ones
- * that still hold its output, live on. It is killed, session leader's group whole, on time-out or when the client goes.
+ * A command is a session of its own. It is over when its first process ends; daemons that it left
+ * behind, even ones that still hold its output, live on. It is killed, session leader's group
+ * whole, on time-out or when the client goes.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -46,8 +48,12 @@ static void close_fd(int *fd)
 /* Never returns: becomes the command. */
 static void become(char *text, int in, int out, int err)
 {
-	char *const environment[] = { "PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C",
-				      "TERM=dumb", "DM_DISABLE_UDEV=1", NULL };
+	char *const environment[] = { "PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin",
+				      "HOME=/root",
+				      "LC_ALL=C",
+				      "TERM=dumb",
+				      "DM_DISABLE_UDEV=1",
+				      NULL };
 	char *const argv[] = { "bash", "-c", text, NULL };
 
 	setsid();
@@ -140,7 +146,8 @@ static void finish(int client, const struct command *c, int forced)
 	be = htonl((uint32_t)forced);
 	if (wire_send(client, WIRE_EXIT, &be, sizeof(be)) < 0)
 		return;
-	/* The end of its input may still be on the way: closing before it has come would reset the connection, and take the answer along. */
+	/* The end of its input may still be on the way: closing before it has come would reset the
+	 * connection, and take the answer along. */
 	shutdown(client, SHUT_WR);
 	while (poll(&p, 1, LINGER_MS) > 0 && read(client, dropped, sizeof(dropped)) > 0)
 		;
@@ -181,8 +188,9 @@ static void run(int client, struct command *c, int64_t deadline)
 }
 
 /*
- * A node keeps its own time from its boot on, and tests compare it with the host's. When the host's clock is set, or a busy node has missed
- * some of its time, it is behind what a command was sent at: then it goes forward to that.
+ * A node keeps its own time from its boot on, and tests compare it with the host's. When the host's
+ * clock is set, or a busy node has missed some of its time, it is behind what a command was sent
+ * at: then it goes forward to that.
  */
 static void follow_clock(long long sent_ms)
 {

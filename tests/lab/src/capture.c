@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * capture INTERFACE NONCE: looks at every frame that passes an interface of the lab's network (it is to be run there, as root) and
- * counts what can be read in it of the memory of the witness that booted with NONCE (hexadecimal): places where four words in a row are
- * what guest/witness.S has filled its memory with. And the TCP connections that were begun to the ports by which QEMU takes memory
- * in. On SIGTERM, one line:
+ * capture INTERFACE NONCE: looks at every frame that passes an interface of the lab's network (it
+ * is to be run there, as root) and counts what can be read in it of the memory of the witness that
+ * booted with NONCE (hexadecimal): places where four words in a row are what guest/witness.S has
+ * filled its memory with. And the TCP connections that were begun to the ports by which QEMU takes
+ * memory in. On SIGTERM, one line:
  *
  *   FRAMES BYTES PLACES CONNECTIONS
  */
@@ -22,7 +23,7 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#define BASE (1u << 20)		/* as in guest/witness.S */
+#define BASE (1u << 20) /* as in guest/witness.S */
 #define FILL (16u << 20)
 #define WORDS 4
 
@@ -66,7 +67,8 @@ static unsigned long long places_in(const unsigned char *frame, size_t len, uint
 	return n;
 }
 
-/* A frame that asks for a TCP connection (SYN without ACK) to a port of libvirt's migrations. No options of IP are expected. */
+/* A frame that asks for a TCP connection (SYN without ACK) to a port of libvirt's migrations. No
+ * options of IP are expected. */
 static bool begins_migration(const unsigned char *frame, size_t len)
 {
 	size_t at = sizeof(struct ether_header);
@@ -104,11 +106,13 @@ int main(int argc, char **argv)
 	nonce = (uint32_t)strtoul(argv[2], NULL, 16);
 	fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL));
 	where.sll_ifindex = (int)if_nametoindex(argv[1]);
-	if (fd < 0 || where.sll_ifindex == 0 || bind(fd, (struct sockaddr *)&where, sizeof where) < 0) {
+	if (fd < 0 || where.sll_ifindex == 0 ||
+	    bind(fd, (struct sockaddr *)&where, sizeof where) < 0) {
 		perror(argv[1]);
 		return 1;
 	}
-	/* Frames that come while it searches wait here; what is lost all the same is missing from BYTES too. */
+	/* Frames that come while it searches wait here; what is lost all the same is missing from
+	 * BYTES too. */
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer, sizeof buffer);
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &turn, sizeof turn);
 	sigaction(SIGTERM, &action, NULL);
@@ -116,7 +120,7 @@ int main(int argc, char **argv)
 		ssize_t n = recv(fd, frame, sizeof frame, 0);
 
 		if (n < 0 && stopped)
-			break;	/* and nothing waits any more */
+			break; /* and nothing waits any more */
 		if (n < 0 && errno != EAGAIN && errno != EINTR) {
 			perror(argv[1]);
 			return 1;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * manifest AUTHKEY MEMBER=VALUE...: the manifest of a checkpoint from stdin to stdout, with other facts about where it was made, and
- * complete and signed again: by Ferry's own code, lib/model/manifest.h. So a node can be given a checkpoint of a QEMU that
- * it does not have.
+ * manifest AUTHKEY MEMBER=VALUE...: the manifest of a checkpoint from stdin to stdout, with other
+ * facts about where it was made, and complete and signed again: by Ferry's own code,
+ * lib/model/manifest.h. So a node can be given a checkpoint of a QEMU that it does not have.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,7 +44,8 @@ int main(int argc, char **argv)
 		if (value)
 			*value++ = '\0';
 		if (!value || set(&m, argv[i], value) < 0) {
-			fprintf(stderr, "manifest: %s: qemu, cpu or host_cpu, and =VALUE\n", argv[i]);
+			fprintf(stderr, "manifest: %s: qemu, cpu or host_cpu, and =VALUE\n",
+				argv[i]);
 			return 2;
 		}
 	}

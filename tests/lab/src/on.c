@@ -2,10 +2,11 @@
 /*
  * on [-i] [-t SECONDS] NODE COMMAND...: run a shell command on a node of the lab, as ssh would.
  *
- * The words of COMMAND are joined by blanks; -i passes stdin on. Exit: the command's own status; 124 when it took
- * longer than SECONDS (default 300); 125 when the node cannot be reached or went away.
- * The lab's network is a namespace of its own: this enters it through the file named in FERRY_LAB_NETNS.
- * A node's name ends in its number, which is the last byte of its address on the management network, 10.79.0.0/24.
+ * The words of COMMAND are joined by blanks; -i passes stdin on. Exit: the command's own status;
+ * 124 when it took longer than SECONDS (default 300); 125 when the node cannot be reached or went
+ * away. The lab's network is a namespace of its own: this enters it through the file named in
+ * FERRY_LAB_NETNS. A node's name ends in its number, which is the last byte of its address on the
+ * management network, 10.79.0.0/24.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -56,7 +57,8 @@ static int connect_node(unsigned int number)
 		return -1;
 	if (connect(fd, (struct sockaddr *)&to, sizeof(to)) < 0 && errno != EINPROGRESS)
 		goto fail;
-	if (poll(&p, 1, CONNECT_MS) != 1 || getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0 || error)
+	if (poll(&p, 1, CONNECT_MS) != 1 ||
+	    getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0 || error)
 		goto fail;
 	fcntl(fd, F_SETFL, 0);
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
@@ -120,7 +122,8 @@ static int talk(int node, int input, const char *name)
 	uint32_t size, be;
 
 	for (;;) {
-		struct pollfd p[] = { { .fd = node, .events = POLLIN }, { .fd = input, .events = POLLIN } };
+		struct pollfd p[] = { { .fd = node, .events = POLLIN },
+				      { .fd = input, .events = POLLIN } };
 		int type;
 
 		if (poll(p, 2, -1) < 0) {

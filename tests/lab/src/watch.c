@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * watch NAME=[BYTE:]FILE...: follow a witness guest from outside everything that is tested: its sector is read
- * from the nodes' backing files on the host, every few milliseconds, and each change is one line (BYTE: where its disk begins in the file):
+ * watch NAME=[BYTE:]FILE...: follow a witness guest from outside everything that is tested: its
+ * sector is read from the nodes' backing files on the host, every few milliseconds, and each change
+ * is one line (BYTE: where its disk begins in the file):
  *
  *   MILLISECONDS NAME NONCE COUNTER ERRORS
  *
@@ -35,12 +36,12 @@ static void look(struct file *f)
 	struct sector now;
 	struct timespec ts;
 
-	if (pread(f->fd, &now, sizeof now, f->begins + 512) != (ssize_t)sizeof now || memcmp(now.magic, "TICK", 4) != 0 ||
-	    memcmp(&now, &f->last, sizeof now) == 0)
+	if (pread(f->fd, &now, sizeof now, f->begins + 512) != (ssize_t)sizeof now ||
+	    memcmp(now.magic, "TICK", 4) != 0 || memcmp(&now, &f->last, sizeof now) == 0)
 		return;
 	clock_gettime(CLOCK_REALTIME, &ts);
-	printf("%lld %s %08x %u %u\n", (long long)ts.tv_sec * 1000 + ts.tv_nsec / 1000000, f->name, now.nonce,
-	       now.counter, now.errors);
+	printf("%lld %s %08x %u %u\n", (long long)ts.tv_sec * 1000 + ts.tv_nsec / 1000000, f->name,
+	       now.nonce, now.counter, now.errors);
 	f->last = now;
 }
 

@@ -2,9 +2,10 @@
 /*
  * The words that `on` and a node's agent speak over TCP.
  *
- * The client sends one header line, "TIMEOUT_MS LENGTH\n", and LENGTH bytes of shell command. After that both sides
- * send frames: one type byte, four bytes of length (big endian), that many bytes. The client keeps the connection open
- * until it has the result: its end is a client that went away, and the agent then kills what it started for it.
+ * The client sends one header line, "TIMEOUT_MS LENGTH\n", and LENGTH bytes of shell command. After
+ * that both sides send frames: one type byte, four bytes of length (big endian), that many bytes.
+ * The client keeps the connection open until it has the result: its end is a client that went away,
+ * and the agent then kills what it started for it.
  */
 #ifndef LAB_WIRE_H
 #define LAB_WIRE_H
@@ -20,11 +21,11 @@
 #define WIRE_MAX 65536
 
 enum wire_type {
-	WIRE_INPUT = 'I',   /* client: bytes for the command's stdin */
+	WIRE_INPUT = 'I', /* client: bytes for the command's stdin */
 	WIRE_INPUT_END = 'E', /* client: no more of them */
-	WIRE_OUT = 'O',     /* agent: bytes of its stdout */
-	WIRE_ERR = 'R',     /* agent: bytes of its stderr */
-	WIRE_EXIT = 'X',    /* agent: four bytes, the exit status (124: time-out); the last frame */
+	WIRE_OUT = 'O', /* agent: bytes of its stdout */
+	WIRE_ERR = 'R', /* agent: bytes of its stderr */
+	WIRE_EXIT = 'X', /* agent: four bytes, the exit status (124: time-out); the last frame */
 };
 
 struct wire_head {
