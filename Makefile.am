@@ -1,15 +1,24 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# One non-recursive build. Each room lists its files in its own local.mk; paths there start at the
+# One non-recursive build. Each directory lists its files in its own local.mk; paths there start at the
 # top of the tree, as #include lines do.
 
 ACLOCAL_AMFLAGS = -I m4
 
-AM_CPPFLAGS = -I$(top_srcdir) -D_GNU_SOURCE $(LIBVIRT_CFLAGS) $(DEVMAPPER_CFLAGS) $(BLKID_CFLAGS) \
-	$(LIBXML_CFLAGS) $(JSONC_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(GNUTLS_CFLAGS) $(QB_CFLAGS) \
-	$(SECCOMP_CFLAGS) -DFERRY_SBINDIR='"$(sbindir)"' -DFERRY_PKGDATADIR='"$(pkgdatadir)"'
+AM_CPPFLAGS = -I$(top_srcdir) -D_GNU_SOURCE \
+	-DFERRY_SBINDIR='"$(sbindir)"' -DFERRY_PKGDATADIR='"$(pkgdatadir)"' \
+	$(BLKID_CFLAGS) $(CAPNG_CFLAGS) $(DEVMAPPER_CFLAGS) $(GLIB_CFLAGS) $(GNUTLS_CFLAGS) \
+	$(JSONC_CFLAGS) $(LIBVIRT_CFLAGS) $(LIBXML_CFLAGS) $(PACEMAKER_CFLAGS) $(QB_CFLAGS) \
+	$(SECCOMP_CFLAGS) $(SYSTEMD_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS)
 AM_CFLAGS = -std=gnu11 $(WARN_CFLAGS) $(SANITIZE_FLAGS)
-AM_LDFLAGS = $(SANITIZE_FLAGS) $(SANITIZE_LIBS)
+
+# Every program is offered every library, and keeps those that it calls: monitors run often, and
+# pay for each library that they load.
+AM_LDFLAGS = $(SANITIZE_FLAGS) $(SANITIZE_LIBS) -Wl,--as-needed
+LDADD = libferry.a \
+	$(BLKID_LIBS) $(CAPNG_LIBS) $(CMOCKA_LIBS) $(CPG_LIBS) $(DEVMAPPER_LIBS) $(GLIB_LIBS) \
+	$(GNUTLS_LIBS) $(JSONC_LIBS) $(LIBXML_LIBS) $(QB_LIBS) $(QUORUM_LIBS) $(SECCOMP_LIBS) \
+	$(SYSTEMD_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) $(PACEMAKER_LIBS) $(DL_LIBS) $(THREAD_LIBS)
 ARFLAGS = cr
 
 # The agents' directory is not under the prefix: distcheck must not install into the machine's own.
@@ -27,6 +36,6 @@ EXTRA_DIST = HACKING.md .ci/run .gitignore
 include lib/local.mk
 include helpers/local.mk
 include agents/local.mk
-include host/local.mk
+include agents/host/local.mk
 include doc/local.mk
 include tests/local.mk

@@ -1,7 +1,7 @@
 dnl SPDX-License-Identifier: GPL-2.0-or-later
 AC_PREREQ([2.71])
 AC_INIT([ferry], [0.1.0], [], [ferry])
-AC_CONFIG_SRCDIR([lib/base/error.h])
+AC_CONFIG_SRCDIR([lib/util/error.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
 AC_REQUIRE_AUX_FILE([tap-driver.sh])
@@ -34,6 +34,9 @@ FERRY_NEED([QUORUM], [libquorum], [libquorum-dev], [corosynclib-devel])
 FERRY_NEED([PACEMAKER], [pacemaker-cib >= 2.1 pacemaker-fencing], [pacemaker-dev], [pacemaker-libs-devel])
 # Its headers do not compile with our warnings.
 PACEMAKER_CFLAGS=$(AS_ECHO([" $PACEMAKER_CFLAGS"]) | $SED 's/ -I/ -isystem /g')
+FERRY_NEED([GLIB], [glib-2.0 >= 2.68], [libglib2.0-dev], [glib2-devel])
+FERRY_NEED([CAPNG], [libcap-ng], [libcap-ng-dev], [libcap-ng-devel])
+FERRY_NEED([SYSTEMD], [libsystemd], [libsystemd-dev], [systemd-devel])
 FERRY_NEED([JSONC], [json-c], [libjson-c-dev], [json-c-devel])
 FERRY_NEED([XXHASH], [libxxhash >= 0.8.0], [libxxhash-dev], [xxhash-devel])
 FERRY_NEED([ZSTD], [libzstd >= 1.4.0], [libzstd-dev], [libzstd-devel])
@@ -54,7 +57,7 @@ AS_CASE([$enable_unit_tests],
     [AC_MSG_WARN([cmocka is missing, so the unit tests will not be built. Debian: libcmocka-dev. Fedora: libcmocka-devel.])])])
 AM_CONDITIONAL([HAVE_CMOCKA], [test "$ferry_have_cmocka" = yes])
 
-# libvirt is loaded at run time (lib/edge/virt_api.c), so that a healthy monitor need not pay for it.
+# libvirt is loaded at run time (lib/virt/api.c), so that a healthy monitor need not pay for it.
 ferry_save_LIBS=$LIBS
 AC_SEARCH_LIBS([dlopen], [dl], [], [FERRY_MISSING([dlopen()], [libc6-dev], [glibc-devel])])
 AS_CASE([$ac_cv_search_dlopen], [-l*], [DL_LIBS=$ac_cv_search_dlopen], [DL_LIBS=])

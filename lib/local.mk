@@ -1,257 +1,230 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The rooms of lib/: base <- model <- edge <- transfer <- action. Add your .c and .h here, one a line, sorted.
+# One directory per subject. A directory may use only those listed before it; tests/layout reads
+# that order from this file.
 
-noinst_LIBRARIES += libferry-base.a libferry-model.a libferry-edge.a libferry-transfer.a libferry-action.a
+noinst_LIBRARIES += libferry.a
+libferry_a_SOURCES =
 
-libferry_base_a_SOURCES = \
-	lib/base/cleanup.h \
-	lib/base/deadline.c \
-	lib/base/deadline.h \
-	lib/base/error.c \
-	lib/base/error.h \
-	lib/base/findings.c \
-	lib/base/findings.h \
-	lib/base/io.c \
-	lib/base/io.h \
-	lib/base/log.c \
-	lib/base/log.h
+libferry_a_SOURCES += \
+	lib/util/address.c \
+	lib/util/address.h \
+	lib/util/blockdev.c \
+	lib/util/blockdev.h \
+	lib/util/bounded.c \
+	lib/util/bounded.h \
+	lib/util/bytes.h \
+	lib/util/cleanup.h \
+	lib/util/deadline.c \
+	lib/util/deadline.h \
+	lib/util/detach.c \
+	lib/util/detach.h \
+	lib/util/error.c \
+	lib/util/error.h \
+	lib/util/findings.c \
+	lib/util/findings.h \
+	lib/util/ids.c \
+	lib/util/ids.h \
+	lib/util/io.c \
+	lib/util/io.h \
+	lib/util/json.c \
+	lib/util/json.h \
+	lib/util/log.c \
+	lib/util/log.h \
+	lib/util/ocf.c \
+	lib/util/ocf.h \
+	lib/util/proc.c \
+	lib/util/proc.h \
+	lib/util/ringbuf.c \
+	lib/util/ringbuf.h \
+	lib/util/run.c \
+	lib/util/run.h \
+	lib/util/run_feed.c \
+	lib/util/run_priv.h \
+	lib/util/run_stream.c \
+	lib/util/secret.c \
+	lib/util/secret.h \
+	lib/util/store_name.c \
+	lib/util/store_name.h \
+	lib/util/trace.c \
+	lib/util/trace.h \
+	lib/util/xml.c \
+	lib/util/xml.h \
+	lib/util/xxh3.h
 
-libferry_model_a_SOURCES = \
-	lib/model/address.c \
-	lib/model/address.h \
-	lib/model/admit.c \
-	lib/model/admit.h \
-	lib/model/bytes.h \
-	lib/model/chunk.c \
-	lib/model/chunk.h \
-	lib/model/cib_nodes.c \
-	lib/model/cib_nodes.h \
-	lib/model/content_size.c \
-	lib/model/content_size.h \
-	lib/model/domlog.c \
-	lib/model/domlog.h \
-	lib/model/domstate.c \
-	lib/model/domstate.h \
-	lib/model/domstatus.c \
-	lib/model/domstatus.h \
-	lib/model/domxml.c \
-	lib/model/domxml.h \
-	lib/model/domxml_check.c \
-	lib/model/domxml_edit.c \
-	lib/model/domxml_host.c \
-	lib/model/domxml_host.h \
-	lib/model/drbd_conf.c \
-	lib/model/drbd_conf.h \
-	lib/model/drbd_events.c \
-	lib/model/drbd_events.h \
-	lib/model/drbd_find.c \
-	lib/model/drbd_find.h \
-	lib/model/drbd_sections.c \
-	lib/model/drbd_sections.h \
-	lib/model/drbd_state.c \
-	lib/model/drbd_words.h \
-	lib/model/dual.c \
-	lib/model/dual.h \
-	lib/model/fence.c \
-	lib/model/fence.h \
-	lib/model/fence_cib.c \
-	lib/model/fence_cib.h \
-	lib/model/fold.c \
-	lib/model/fold.h \
-	lib/model/frame.c \
-	lib/model/frame.h \
-	lib/model/frozen.c \
-	lib/model/frozen.h \
-	lib/model/gate_state.c \
-	lib/model/gate_state.h \
-	lib/model/holder.c \
-	lib/model/holder.h \
-	lib/model/holdings.c \
-	lib/model/holdings.h \
-	lib/model/holdings_json.c \
-	lib/model/ids.c \
-	lib/model/ids.h \
-	lib/model/json_read.c \
-	lib/model/json_read.h \
-	lib/model/manifest.c \
-	lib/model/manifest.h \
-	lib/model/manifest_json.c \
-	lib/model/mark.c \
-	lib/model/mark.h \
-	lib/model/move.c \
-	lib/model/move.h \
-	lib/model/ocf.c \
-	lib/model/ocf.h \
-	lib/model/origin.c \
-	lib/model/origin.h \
-	lib/model/precopy.c \
-	lib/model/precopy.h \
-	lib/model/squeeze.c \
-	lib/model/squeeze.h \
-	lib/model/stamp.c \
-	lib/model/stamp.h \
-	lib/model/start_plan.c \
-	lib/model/start_plan.h \
-	lib/model/store_name.c \
-	lib/model/store_name.h \
-	lib/model/transfer_state.c \
-	lib/model/transfer_state.h \
-	lib/model/twin_stamp.c \
-	lib/model/twin_stamp.h \
-	lib/model/verdict.c \
-	lib/model/verdict.h \
-	lib/model/volume_header.c \
-	lib/model/volume_header.h \
-	lib/model/way.c \
-	lib/model/way.h \
-	lib/model/xml_read.c \
-	lib/model/xml_read.h \
-	lib/model/xxh3.h
+libferry_a_SOURCES += \
+	lib/cluster/cib_nodes.c \
+	lib/cluster/cib_nodes.h \
+	lib/cluster/cluster.c \
+	lib/cluster/cluster.h \
+	lib/cluster/cpg.c \
+	lib/cluster/cpg.h \
+	lib/cluster/history.c \
+	lib/cluster/history.h \
+	lib/cluster/pacemaker.c \
+	lib/cluster/pacemaker.h \
+	lib/cluster/quorum.c \
+	lib/cluster/quorum.h
 
-libferry_edge_a_SOURCES = \
-	lib/edge/blockdev.c \
-	lib/edge/blockdev.h \
-	lib/edge/bounded.c \
-	lib/edge/bounded.h \
-	lib/edge/cib_stamp.c \
-	lib/edge/cib_stamp.h \
-	lib/edge/cluster.c \
-	lib/edge/cluster.h \
-	lib/edge/content.c \
-	lib/edge/content.h \
-	lib/edge/detach.c \
-	lib/edge/detach.h \
-	lib/edge/dm.c \
-	lib/edge/dm.h \
-	lib/edge/dm_bring.c \
-	lib/edge/dm_priv.h \
-	lib/edge/dm_swap.c \
-	lib/edge/dm_task.c \
-	lib/edge/dm_task.h \
-	lib/edge/drbd.c \
-	lib/edge/drbd.h \
-	lib/edge/drbd_change.c \
-	lib/edge/drbd_files.c \
-	lib/edge/drbd_files.h \
-	lib/edge/drbd_reconnect.c \
-	lib/edge/drbd_watch.c \
-	lib/edge/dual_file.c \
-	lib/edge/dual_file.h \
-	lib/edge/fence_file.c \
-	lib/edge/fence_file.h \
-	lib/edge/ferryd_ask.c \
-	lib/edge/ferryd_ipc.c \
-	lib/edge/ferryd_ipc.h \
-	lib/edge/ferryd_run.c \
-	lib/edge/ferryd_run.h \
-	lib/edge/group.c \
-	lib/edge/group.h \
-	lib/edge/handoff_file.c \
-	lib/edge/handoff_file.h \
-	lib/edge/held.c \
-	lib/edge/held.h \
-	lib/edge/history.c \
-	lib/edge/history.h \
-	lib/edge/image.c \
-	lib/edge/image.h \
-	lib/edge/keyring.c \
-	lib/edge/keyring.h \
-	lib/edge/move_file.c \
-	lib/edge/move_file.h \
-	lib/edge/pipeline.c \
-	lib/edge/pipeline.h \
-	lib/edge/proc.c \
-	lib/edge/proc.h \
-	lib/edge/quorum.c \
-	lib/edge/quorum.h \
-	lib/edge/recent.c \
-	lib/edge/recent.h \
-	lib/edge/run.c \
-	lib/edge/run.h \
-	lib/edge/run_feed.c \
-	lib/edge/run_priv.h \
-	lib/edge/run_stream.c \
-	lib/edge/secret.c \
-	lib/edge/secret.h \
-	lib/edge/shared_stamp.c \
-	lib/edge/shared_stamp.h \
-	lib/edge/signature.c \
-	lib/edge/signature.h \
-	lib/edge/stamp_io.c \
-	lib/edge/stamp_io.h \
-	lib/edge/start_file.c \
-	lib/edge/start_file.h \
-	lib/edge/store.c \
-	lib/edge/store.h \
-	lib/edge/store_dir.c \
-	lib/edge/store_dir_list.c \
-	lib/edge/store_dir_priv.h \
-	lib/edge/store_forget.c \
-	lib/edge/store_io.c \
-	lib/edge/store_priv.h \
-	lib/edge/store_read.c \
-	lib/edge/store_volume.c \
-	lib/edge/trace.c \
-	lib/edge/trace.h \
-	lib/edge/virt.c \
-	lib/edge/virt.h \
-	lib/edge/virt_agent.c \
-	lib/edge/virt_agent.h \
-	lib/edge/virt_api.c \
-	lib/edge/virt_api.h \
-	lib/edge/virt_arrived.c \
-	lib/edge/virt_blocks.c \
-	lib/edge/virt_facts.c \
-	lib/edge/virt_facts.h \
-	lib/edge/virt_flow.c \
-	lib/edge/virt_flow.h \
-	lib/edge/virt_log.c \
-	lib/edge/virt_log.h \
-	lib/edge/virt_memory.h \
-	lib/edge/virt_migrate.c \
-	lib/edge/virt_ops.c \
-	lib/edge/virt_priv.h \
-	lib/edge/virt_restore.c \
-	lib/edge/virt_save.c \
-	lib/edge/virt_status.c \
-	lib/edge/virt_status.h \
-	lib/edge/virt_store.c \
-	lib/edge/virt_store.h \
-	lib/edge/virt_validate.c \
-	lib/edge/virt_validate.h
+libferry_a_SOURCES += \
+	lib/drbd/change.c \
+	lib/drbd/conf.c \
+	lib/drbd/conf.h \
+	lib/drbd/drbd.c \
+	lib/drbd/drbd.h \
+	lib/drbd/dual.c \
+	lib/drbd/dual.h \
+	lib/drbd/dual_file.c \
+	lib/drbd/dual_file.h \
+	lib/drbd/events.c \
+	lib/drbd/events.h \
+	lib/drbd/files.c \
+	lib/drbd/files.h \
+	lib/drbd/find.c \
+	lib/drbd/find.h \
+	lib/drbd/reconnect.c \
+	lib/drbd/sections.c \
+	lib/drbd/sections.h \
+	lib/drbd/state.c \
+	lib/drbd/watch.c \
+	lib/drbd/words.h
 
-libferry_transfer_a_SOURCES = \
-	lib/transfer/busy.c \
-	lib/transfer/busy.h \
+libferry_a_SOURCES += \
+	lib/fence/cib.c \
+	lib/fence/cib.h \
+	lib/fence/decision.c \
+	lib/fence/decision.h \
+	lib/fence/fence.c \
+	lib/fence/fence.h \
+	lib/fence/file.c \
+	lib/fence/file.h
+
+libferry_a_SOURCES += \
+	lib/owner/cib.c \
+	lib/owner/cib.h \
+	lib/owner/content.c \
+	lib/owner/content.h \
+	lib/owner/content_size.c \
+	lib/owner/content_size.h \
+	lib/owner/disk.c \
+	lib/owner/disk.h \
+	lib/owner/reconcile.c \
+	lib/owner/reconcile.h \
+	lib/owner/record.c \
+	lib/owner/record.h \
+	lib/owner/run_metadata.c \
+	lib/owner/run_metadata.h \
+	lib/owner/shared.c \
+	lib/owner/shared.h \
+	lib/owner/verdict.c \
+	lib/owner/verdict.h
+
+libferry_a_SOURCES += \
+	lib/gate/device.c \
+	lib/gate/device.h \
+	lib/gate/device_priv.h \
+	lib/gate/dm_swap.c \
+	lib/gate/dm_task.c \
+	lib/gate/dm_task.h \
+	lib/gate/resize.c \
+	lib/gate/set_state.c \
+	lib/gate/state.c \
+	lib/gate/state.h \
+	lib/gate/status.c \
+	lib/gate/status.h
+
+libferry_a_SOURCES += \
+	lib/disk/disk.c \
+	lib/disk/disk.h \
+	lib/disk/dual_primary.c \
+	lib/disk/dual_primary.h \
+	lib/disk/handoff_file.c \
+	lib/disk/handoff_file.h \
+	lib/disk/monitor.c \
+	lib/disk/role.c \
+	lib/disk/score.c \
+	lib/disk/validate.c
+
+libferry_a_SOURCES += \
+	lib/checkpoint/chunk.c \
+	lib/checkpoint/chunk.h \
+	lib/checkpoint/image.c \
+	lib/checkpoint/image.h \
+	lib/checkpoint/keyring.c \
+	lib/checkpoint/keyring.h \
+	lib/checkpoint/manifest.c \
+	lib/checkpoint/manifest.h \
+	lib/checkpoint/manifest_json.c \
+	lib/checkpoint/pipeline.c \
+	lib/checkpoint/pipeline.h \
+	lib/checkpoint/signature.c \
+	lib/checkpoint/signature.h \
+	lib/checkpoint/store.c \
+	lib/checkpoint/store.h \
+	lib/checkpoint/store_dir.c \
+	lib/checkpoint/store_dir_list.c \
+	lib/checkpoint/store_dir_priv.h \
+	lib/checkpoint/store_expire.c \
+	lib/checkpoint/store_io.c \
+	lib/checkpoint/store_priv.h \
+	lib/checkpoint/store_read.c \
+	lib/checkpoint/store_volume.c \
+	lib/checkpoint/volume_header.c \
+	lib/checkpoint/volume_header.h
+
+libferry_a_SOURCES += \
+	lib/catalog/catalog.c \
+	lib/catalog/catalog.h \
+	lib/catalog/command.c \
+	lib/catalog/command.h \
+	lib/catalog/ipc.c \
+	lib/catalog/ipc.h \
+	lib/catalog/ipc_client.c \
+	lib/catalog/local.c \
+	lib/catalog/local.h \
+	lib/catalog/location.c \
+	lib/catalog/location.h \
+	lib/catalog/message.c
+
+libferry_a_SOURCES += \
+	lib/transfer/buffer.c \
+	lib/transfer/buffer.h \
 	lib/transfer/channel.c \
 	lib/transfer/channel.h \
 	lib/transfer/channel_tls.c \
 	lib/transfer/channel_tls.h \
+	lib/transfer/compress.c \
+	lib/transfer/compress.h \
 	lib/transfer/connect.c \
 	lib/transfer/connect.h \
+	lib/transfer/destination.c \
+	lib/transfer/destination.h \
+	lib/transfer/destination_file.c \
+	lib/transfer/frame.c \
+	lib/transfer/frame.h \
+	lib/transfer/keepalive.c \
+	lib/transfer/keepalive.h \
 	lib/transfer/key.c \
 	lib/transfer/key.h \
-	lib/transfer/pace.c \
-	lib/transfer/pace.h \
-	lib/transfer/place.c \
-	lib/transfer/place.h \
-	lib/transfer/place_file.c \
 	lib/transfer/prune.c \
+	lib/transfer/ratelimit.c \
+	lib/transfer/ratelimit.h \
 	lib/transfer/receive.c \
 	lib/transfer/receive.h \
-	lib/transfer/room.c \
-	lib/transfer/room.h \
 	lib/transfer/send.c \
 	lib/transfer/send.h \
 	lib/transfer/serve.c \
 	lib/transfer/serve.h \
-	lib/transfer/serve_give.c \
+	lib/transfer/serve_get.c \
 	lib/transfer/serve_priv.h \
-	lib/transfer/serve_take.c \
+	lib/transfer/serve_put.c \
 	lib/transfer/sink.c \
 	lib/transfer/sink.h \
 	lib/transfer/source.c \
 	lib/transfer/source.h \
+	lib/transfer/sparse.c \
+	lib/transfer/sparse.h \
+	lib/transfer/state.c \
+	lib/transfer/state.h \
 	lib/transfer/table.c \
 	lib/transfer/table.h \
 	lib/transfer/xfer.c \
@@ -260,92 +233,129 @@ libferry_transfer_a_SOURCES = \
 	lib/transfer/xfer_priv.h \
 	lib/transfer/xfer_put.c
 
-libferry_action_a_SOURCES = \
-	lib/action/checkpoint.c \
-	lib/action/checkpoint.h \
-	lib/action/copies.c \
-	lib/action/copies.h \
-	lib/action/disk_action.c \
-	lib/action/disk_action.h \
-	lib/action/disk_dual.c \
-	lib/action/disk_dual.h \
-	lib/action/disk_monitor.c \
-	lib/action/disk_role.c \
-	lib/action/disk_score.c \
-	lib/action/disk_validate.c \
-	lib/action/gate_action.c \
-	lib/action/gate_action.h \
-	lib/action/gate_monitor.c \
-	lib/action/gate_size.c \
-	lib/action/gate_status.c \
-	lib/action/gate_status.h \
-	lib/action/guest.c \
-	lib/action/guest.h \
-	lib/action/guest_agent.c \
-	lib/action/guest_agent.h \
-	lib/action/guest_arrived.c \
-	lib/action/guest_claim.c \
-	lib/action/guest_hold.c \
-	lib/action/guest_priv.h \
-	lib/action/guest_release.c \
-	lib/action/guest_release.h \
-	lib/action/handoff.c \
-	lib/action/handoff.h \
-	lib/action/peer.c \
-	lib/action/peer.h \
-	lib/action/saved.c \
-	lib/action/saved.h \
-	lib/action/saved_fetch.c \
-	lib/action/seek.c \
-	lib/action/seek.h \
-	lib/action/shared.c \
-	lib/action/shared.h \
-	lib/action/vm.h \
-	lib/action/vm_arrive.c \
-	lib/action/vm_checkpoint.c \
-	lib/action/vm_checkpoint.h \
-	lib/action/vm_checkpoint_check.c \
-	lib/action/vm_config.c \
-	lib/action/vm_config.h \
-	lib/action/vm_ctx.c \
-	lib/action/vm_form.c \
-	lib/action/vm_form.h \
-	lib/action/vm_identity.c \
-	lib/action/vm_identity.h \
-	lib/action/vm_live.c \
-	lib/action/vm_live.h \
-	lib/action/vm_managed.c \
-	lib/action/vm_managed.h \
-	lib/action/vm_monitor.c \
-	lib/action/vm_move.c \
-	lib/action/vm_move.h \
-	lib/action/vm_move_peer.c \
-	lib/action/vm_pause.c \
-	lib/action/vm_pause.h \
-	lib/action/vm_send.c \
-	lib/action/vm_settle.c \
-	lib/action/vm_settle.h \
-	lib/action/vm_shared.c \
-	lib/action/vm_start.c \
-	lib/action/vm_stop.c \
-	lib/action/vm_two.c \
-	lib/action/vm_validate.c \
-	lib/action/vm_wake.c \
-	lib/action/vm_way.c \
-	lib/action/vm_way.h
+libferry_a_SOURCES += \
+	lib/domain/domlog.c \
+	lib/domain/domlog.h \
+	lib/domain/domstate.c \
+	lib/domain/domstate.h \
+	lib/domain/domstatus.c \
+	lib/domain/domstatus.h \
+	lib/domain/domxml.c \
+	lib/domain/domxml.h \
+	lib/domain/domxml_check.c \
+	lib/domain/domxml_edit.c \
+	lib/domain/domxml_host.c \
+	lib/domain/domxml_host.h \
+	lib/domain/frozen.c \
+	lib/domain/frozen.h \
+	lib/domain/origin.c \
+	lib/domain/origin.h
 
-# What needs Pacemaker's libraries. Only ferry-fence links it, so that no monitor has to load them.
-noinst_LIBRARIES += libferry-fence.a
-libferry_fence_a_CPPFLAGS = $(AM_CPPFLAGS) $(PACEMAKER_CFLAGS)
-libferry_fence_a_SOURCES = \
-	lib/action/fence_action.c \
-	lib/action/fence_action.h \
-	lib/edge/pacemaker.c \
-	lib/edge/pacemaker.h
+libferry_a_SOURCES += \
+	lib/virt/api.c \
+	lib/virt/api.h \
+	lib/virt/blocks.c \
+	lib/virt/downtime.c \
+	lib/virt/endpoint.c \
+	lib/virt/endpoint.h \
+	lib/virt/fifo.c \
+	lib/virt/fifo.h \
+	lib/virt/guest_agent.c \
+	lib/virt/guest_agent.h \
+	lib/virt/host_info.c \
+	lib/virt/host_info.h \
+	lib/virt/lifecycle.c \
+	lib/virt/log.c \
+	lib/virt/log.h \
+	lib/virt/migrate.c \
+	lib/virt/precopy.c \
+	lib/virt/precopy.h \
+	lib/virt/restore.c \
+	lib/virt/save.c \
+	lib/virt/save.h \
+	lib/virt/status.c \
+	lib/virt/status.h \
+	lib/virt/store.c \
+	lib/virt/store.h \
+	lib/virt/validate.c \
+	lib/virt/validate.h \
+	lib/virt/virt.c \
+	lib/virt/virt.h \
+	lib/virt/virt_priv.h
 
-# What a program of each level links. The order matters to the linker: callers first.
-BASE_LIBS = libferry-base.a
-MODEL_LIBS = libferry-model.a $(BASE_LIBS) $(LIBXML_LIBS) $(JSONC_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS)
-EDGE_LIBS = libferry-edge.a $(MODEL_LIBS) $(DEVMAPPER_LIBS) $(BLKID_LIBS) $(DL_LIBS) $(THREAD_LIBS)
-TRANSFER_LIBS = libferry-transfer.a $(EDGE_LIBS) $(GNUTLS_LIBS)
-ACTION_LIBS = libferry-action.a $(EDGE_LIBS)
+libferry_a_SOURCES += \
+	lib/guest/activate.c \
+	lib/guest/activate.h \
+	lib/guest/agent.c \
+	lib/guest/agent.h \
+	lib/guest/checkpoint.c \
+	lib/guest/checkpoint.h \
+	lib/guest/claim.c \
+	lib/guest/downtime.c \
+	lib/guest/guest.c \
+	lib/guest/guest.h \
+	lib/guest/guest_priv.h \
+	lib/guest/hold.c \
+	lib/guest/resume_policy.c \
+	lib/guest/resume_policy.h \
+	lib/guest/resume_policy_file.c \
+	lib/guest/resume_policy_file.h
+
+libferry_a_SOURCES += \
+	lib/vm/checkpoint.c \
+	lib/vm/checkpoint.h \
+	lib/vm/checkpoint_validate.c \
+	lib/vm/config.c \
+	lib/vm/config.h \
+	lib/vm/endpoint.c \
+	lib/vm/endpoint.h \
+	lib/vm/identity.c \
+	lib/vm/identity.h \
+	lib/vm/jobs.c \
+	lib/vm/jobs.h \
+	lib/vm/locate.c \
+	lib/vm/locate.h \
+	lib/vm/managed_save.c \
+	lib/vm/managed_save.h \
+	lib/vm/peer.c \
+	lib/vm/peer.h \
+	lib/vm/remote_checkpoint.c \
+	lib/vm/remote_checkpoint.h \
+	lib/vm/remote_checkpoint_fetch.c \
+	lib/vm/replicate.c \
+	lib/vm/replicate.h \
+	lib/vm/restore.c \
+	lib/vm/shared.c \
+	lib/vm/shared.h \
+	lib/vm/shared_owner.c \
+	lib/vm/validate.c \
+	lib/vm/validate.h \
+	lib/vm/vm.c \
+	lib/vm/vm.h
+
+libferry_a_SOURCES += \
+	lib/migration/converge.c \
+	lib/migration/converge.h \
+	lib/migration/dual_primary.c \
+	lib/migration/handoff.c \
+	lib/migration/handoff.h \
+	lib/migration/record.c \
+	lib/migration/record.h \
+	lib/migration/record_file.c \
+	lib/migration/record_file.h \
+	lib/migration/recover.c \
+	lib/migration/recover.h \
+	lib/migration/send.c \
+	lib/migration/target.c \
+	lib/migration/worker.c \
+	lib/migration/worker.h
+
+libferry_a_SOURCES += \
+	lib/agent/gate.c \
+	lib/agent/gate.h \
+	lib/agent/gate_monitor.c \
+	lib/agent/vm_migrate_from.c \
+	lib/agent/vm_monitor.c \
+	lib/agent/vm_start.c \
+	lib/agent/vm_stop.c \
+	lib/agent/vm_validate.c

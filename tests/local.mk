@@ -26,7 +26,7 @@ dist_check_SCRIPTS = \
 	tests/doc/pcs \
 	tests/doc/tools \
 	tests/fuzz/replay \
-	tests/rooms \
+	tests/layout \
 	tests/selection \
 	tests/sim/active-passive \
 	tests/sim/checkpoint-peers \

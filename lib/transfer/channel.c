@@ -11,8 +11,8 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/model/ocf.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/ocf.h"
 #include "lib/transfer/channel_tls.h"
 
 #define SILENCE_MS 60000

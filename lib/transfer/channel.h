@@ -6,16 +6,15 @@
  * connection is -ECONNRESET; if the peer refuses or cancels, the error is the errno that it gave
  * (see channel_said()).
  */
-#ifndef FERRY_TRANSFER_CHANNEL_H
-#define FERRY_TRANSFER_CHANNEL_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/deadline.h"
-#include "lib/base/error.h"
-#include "lib/model/frame.h"
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+#include "lib/transfer/frame.h"
 #include "lib/transfer/key.h"
 
 struct channel_opts {
@@ -71,5 +70,3 @@ bool channel_said(const struct channel *c);
 void channel_bye(struct channel *c, int type, const struct ferry_error *why);
 
 const struct channel_counts *channel_counts(const struct channel *c);
-
-#endif

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "lib/base/deadline.h"
-#include "lib/model/ocf.h"
+#include "lib/util/deadline.h"
+#include "lib/util/ocf.h"
 
 #define IDENTITY "ferry"
 /* AES-128 first: it is the fastest with hardware support, and ChaCha20 without. */

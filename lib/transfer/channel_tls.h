@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* TLS for a channel: only version 1.3, with a pre-shared key and a Diffie-Hellman exchange, so that
  * whoever learns the key later cannot decrypt earlier transfers. */
-#ifndef FERRY_TRANSFER_CHANNEL_TLS_H
-#define FERRY_TRANSFER_CHANNEL_TLS_H
+#pragma once
 
 #include <gnutls/gnutls.h>
 #include <stdbool.h>
 
-#include "lib/base/error.h"
+#include "lib/util/error.h"
 #include "lib/transfer/key.h"
 
 #define LOOK_S 1 /* no call blocks for longer, whatever comes meanwhile */
@@ -25,5 +24,3 @@ ssize_t tls_send(struct tls *t, const void *buf, size_t len);
 ssize_t tls_recv(struct tls *t, void *buf, size_t len);
 bool tls_pending(struct tls *t);
 void tls_bye(struct tls *t);
-
-#endif

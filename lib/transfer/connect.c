@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/model/ocf.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/ocf.h"
 
 #define PORT 914 /* to 988: IANA has assigned none of these but rndc's */
 #define PORTS 75
@@ -54,7 +54,7 @@ static int connect_from(const struct addrinfo *a, unsigned int port, struct ferr
 }
 
 /* Uses a source port that only root can have. It shows ferryd that the node itself connects, not
- * one of its users, or a guest behind its NAT (helpers/daemon_sessions.c). */
+ * one of its users, or a guest behind its NAT (helpers/ferryd/sessions.c). */
 static int connect_one(const struct addrinfo *a, struct ferry_deadline until, int *ret_fd)
 {
 	unsigned char at[TRIES] = { 0 };

@@ -5,9 +5,9 @@
 #include <gnutls/crypto.h>
 #include <gnutls/gnutls.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/edge/secret.h"
-#include "lib/model/ocf.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/secret.h"
+#include "lib/util/ocf.h"
 
 static int derive(const unsigned char *secret, size_t len, struct transfer_key *ret_k)
 {

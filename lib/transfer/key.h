@@ -4,10 +4,9 @@
  * without salt, for "ferry transfer 1". So a leaked transfer key does not admit anybody to the
  * cluster, and transfers need no key of their own to be distributed.
  */
-#ifndef FERRY_TRANSFER_KEY_H
-#define FERRY_TRANSFER_KEY_H
+#pragma once
 
-#include "lib/base/error.h"
+#include "lib/util/error.h"
 
 #define KEY_BYTES 32
 #define KEY_INFO "ferry transfer 1"
@@ -19,5 +18,3 @@ struct transfer_key {
 /* Derive the key from the file PATH: a regular file of at least 32 bytes, owned by root or this
  * user, that others can neither read nor write. Else an error with the cure. */
 int key_load(const char *path, struct transfer_key *ret_k, struct ferry_error *e);
-
-#endif

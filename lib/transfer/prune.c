@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/base/deadline.h"
-#include "lib/edge/store_dir_priv.h"
-#include "lib/model/frame.h"
-#include "lib/model/ocf.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/deadline.h"
+#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/transfer/frame.h"
+#include "lib/util/ocf.h"
 #include "lib/transfer/serve.h"
 
 /* Whether a file of this name may be removed when it is old. */

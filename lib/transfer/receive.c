@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
-#include "lib/model/ocf.h"
-#include "lib/model/transfer_state.h"
-#include "lib/transfer/busy.h"
+#include "lib/util/ocf.h"
+#include "lib/transfer/state.h"
+#include "lib/transfer/keepalive.h"
 
 int receive_next(struct channel *c, int *state, struct frame_head *ret_h, struct ferry_error *e)
 {

@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Receives one connection's part of a file: in ferryd after PUT or JOIN, in ferry-xfer after the
  * FILE that answers GET. */
-#ifndef FERRY_TRANSFER_RECEIVE_H
-#define FERRY_TRANSFER_RECEIVE_H
+#pragma once
 
 #include <stdatomic.h>
 
-#include "lib/base/error.h"
+#include "lib/util/error.h"
 #include "lib/transfer/channel.h"
-#include "lib/transfer/room.h"
+#include "lib/transfer/buffer.h"
 #include "lib/transfer/sink.h"
 
-/* The next frame, which must be one that STATE (lib/model/transfer_state.h) allows; ALIVE is
+/* The next frame, which must be one that STATE (lib/transfer/state.h) allows; ALIVE is
  * skipped. */
 int receive_next(struct channel *c, int *state, struct frame_head *ret_h, struct ferry_error *e);
 /* Receive everything up to FLUSH, make it durable, and answer FLUSHED. DONE (may be NULL) counts
@@ -21,5 +20,3 @@ int receive_part(struct channel *c, int *state, const struct sink *s, struct roo
 /* Wait for FINISH, and return its size and digest. */
 int receive_finish(struct channel *c, int *state, uint64_t *ret_size, uint64_t *ret_digest,
 		   struct ferry_error *e);
-
-#endif

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "lib/model/ocf.h"
-#include "lib/model/transfer_state.h"
+#include "lib/util/ocf.h"
+#include "lib/transfer/state.h"
 
 #define LEVEL 1 /* of zstd */
 #define ALIVE_MS 10000

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Sends one connection's part of a file: in ferry-xfer after PUT or JOIN, in ferryd after FILE. */
-#ifndef FERRY_TRANSFER_SEND_H
-#define FERRY_TRANSFER_SEND_H
+#pragma once
 
 #include <stdatomic.h>
 
-#include "lib/base/error.h"
-#include "lib/model/squeeze.h"
+#include "lib/util/error.h"
+#include "lib/transfer/compress.h"
 #include "lib/transfer/channel.h"
-#include "lib/transfer/pace.h"
-#include "lib/transfer/room.h"
+#include "lib/transfer/ratelimit.h"
+#include "lib/transfer/buffer.h"
 #include "lib/transfer/source.h"
 #include "lib/transfer/table.h"
 
@@ -40,5 +39,3 @@ int send_part(struct channel *c, int *state, struct work *w, struct room *room,
 /* FINISH, and wait for DONE. */
 int send_finish(struct channel *c, int *state, uint64_t size, uint64_t digest,
 		struct ferry_error *e);
-
-#endif

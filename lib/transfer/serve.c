@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/log.h"
-#include "lib/model/ocf.h"
-#include "lib/model/transfer_state.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/transfer/state.h"
 #include "lib/transfer/receive.h"
 #include "lib/transfer/serve_priv.h"
 

@@ -4,13 +4,12 @@
  * disconnects. It sends and receives files and checkpoints as doc/wire-format.md says. Blocking;
  * every wait is bounded.
  */
-#ifndef FERRY_TRANSFER_SERVE_H
-#define FERRY_TRANSFER_SERVE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/base/error.h"
+#include "lib/util/error.h"
 
 #define TRANSFER_PORT 7480
 #define TRANSFER_RUN "/run/ferry/transfer"
@@ -63,5 +62,3 @@ int transfer_serve(int fd, const struct serve_opts *o, struct ferry_error *e);
  * o->run. Called when ferryd starts and every hour; continues after a failure, and returns the
  * first one. */
 int transfer_prune(const struct serve_opts *o, int64_t age_ms, struct ferry_error *e);
-
-#endif

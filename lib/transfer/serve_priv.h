@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the parts of a session share: serve.c greets the peer and dispatches its requests,
  * serve_take.c receives, serve_give.c sends. */
-#ifndef FERRY_TRANSFER_SERVE_PRIV_H
-#define FERRY_TRANSFER_SERVE_PRIV_H
+#pragma once
 
 #include "lib/transfer/channel.h"
-#include "lib/transfer/place.h"
-#include "lib/transfer/room.h"
+#include "lib/transfer/destination.h"
+#include "lib/transfer/buffer.h"
 #include "lib/transfer/serve.h"
 
 struct session {
@@ -31,5 +30,3 @@ int session_put(struct session *s, const struct frame_head *h, struct ferry_erro
 int session_join(struct session *s, const struct frame_head *h, struct ferry_error *e);
 int session_get(struct session *s, const struct frame_head *h, struct ferry_error *e);
 int session_list(struct session *s, const struct frame_head *h, struct ferry_error *e);
-
-#endif

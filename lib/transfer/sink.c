@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/io.h"
-#include "lib/model/ocf.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
 
 static int write_failed(int r, uint64_t off, struct ferry_error *e)
 {

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Where an arriving file is written: a partial file and its table. Each connection has its own
  * sink; the sinks of one file share both. */
-#ifndef FERRY_TRANSFER_SINK_H
-#define FERRY_TRANSFER_SINK_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/error.h"
-#include "lib/model/frame.h"
+#include "lib/util/error.h"
+#include "lib/transfer/frame.h"
 #include "lib/transfer/table.h"
 
 struct sink {
@@ -30,5 +29,3 @@ int sink_flush(const struct sink *s, struct ferry_error *e);
 /* Check that everything in SHARE of SHARES has arrived, and matches DIGEST. */
 int sink_check(const struct sink *s, uint64_t size, uint64_t digest, unsigned int share,
 	       unsigned int shares, struct ferry_error *e);
-
-#endif

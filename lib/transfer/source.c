@@ -8,11 +8,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/edge/store_priv.h"
-#include "lib/model/frame.h"
-#include "lib/model/ocf.h"
-#include "lib/model/xxh3.h"
+#include "lib/util/cleanup.h"
+#include "lib/checkpoint/store_priv.h"
+#include "lib/transfer/frame.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xxh3.h"
 
 int source_open(const char *path, bool grows, struct source *ret_s, struct ferry_error *e)
 {

@@ -3,8 +3,7 @@
  * What to send: a file, a block device, or a file that is still growing. Several threads may read
  * it at once.
  */
-#ifndef FERRY_TRANSFER_SOURCE_H
-#define FERRY_TRANSFER_SOURCE_H
+#pragma once
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -12,8 +11,8 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
-#include "lib/base/error.h"
-#include "lib/edge/recent.h"
+#include "lib/util/error.h"
+#include "lib/util/ringbuf.h"
 
 struct source {
 	int fd;
@@ -60,5 +59,3 @@ bool source_hole(struct source *s, uint64_t off, size_t len);
 /* An error if somebody has written to it since it was opened: then what was sent is a mixture of
  * old and new. */
 int source_unchanged(struct source *s, struct ferry_error *e);
-
-#endif

@@ -11,10 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/base/io.h"
-#include "lib/model/ocf.h"
-#include "lib/model/xxh3.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xxh3.h"
 
 #define MAGIC 0x6665727279746231ULL
 #define HEAD_ROOM 4096

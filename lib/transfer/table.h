@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which chunks of a file have arrived, or were sent: 8 bytes for each (lib/model/fold.h: 0 missing,
+ * Which chunks of a file have arrived, or were sent: 8 bytes for each (lib/transfer/sparse.h: 0 missing,
  * 1 all zeros, else its digest). The sessions of ferryd that receive one file share its table: a
  * file on tmpfs, named by a token that only the sender of that file is told. All of them may write
  * to it at the same time.
  */
-#ifndef FERRY_TRANSFER_TABLE_H
-#define FERRY_TRANSFER_TABLE_H
+#pragma once
 
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/error.h"
-#include "lib/model/frame.h"
+#include "lib/util/error.h"
+#include "lib/transfer/frame.h"
 
 #define TABLE_RUN \
 	16 /* chunks that are handed out together: a GET's connections take such runs in turn */
@@ -51,5 +50,3 @@ void table_close(struct table *t, bool gone);
  * SHARES has. -ENODATA if one is missing. */
 int table_digest(const struct table *t, uint64_t size, unsigned int share, unsigned int shares,
 		 uint64_t *ret_digest);
-
-#endif

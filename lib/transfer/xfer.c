@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/model/address.h"
-#include "lib/model/ocf.h"
+#include "lib/util/address.h"
+#include "lib/util/ocf.h"
 #include "lib/transfer/connect.h"
 #include "lib/transfer/send.h"
 #include "lib/transfer/xfer_priv.h"

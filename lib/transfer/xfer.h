@@ -4,16 +4,15 @@
  * once, which stay open from one file to the next. After a failure it tries again until the
  * deadline, and continues from what the receiver already has.
  */
-#ifndef FERRY_TRANSFER_XFER_H
-#define FERRY_TRANSFER_XFER_H
+#pragma once
 
 #include <stdatomic.h>
 
-#include "lib/base/deadline.h"
-#include "lib/base/error.h"
-#include "lib/model/squeeze.h"
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+#include "lib/transfer/compress.h"
 #include "lib/transfer/channel.h"
-#include "lib/transfer/place.h"
+#include "lib/transfer/destination.h"
 #include "lib/transfer/source.h"
 
 #define XFER_STREAMS_MAX 16
@@ -60,5 +59,3 @@ int xfer_list(struct xfer *x, const struct frame_want *w,
 	      void *arg, struct ferry_error *e);
 /* Of all connections so far. */
 void xfer_counts(const struct xfer *x, struct channel_counts *ret_sum);
-
-#endif

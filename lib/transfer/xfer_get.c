@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/model/ocf.h"
-#include "lib/model/transfer_state.h"
+#include "lib/util/ocf.h"
+#include "lib/transfer/state.h"
 #include "lib/transfer/receive.h"
 #include "lib/transfer/xfer_priv.h"
 

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What xfer.c (connections, trying again), xfer_put.c and xfer_get.c share. */
-#ifndef FERRY_TRANSFER_XFER_PRIV_H
-#define FERRY_TRANSFER_XFER_PRIV_H
+#pragma once
 
 #include <pthread.h>
 
-#include "lib/transfer/room.h"
+#include "lib/transfer/buffer.h"
 #include "lib/transfer/xfer.h"
 
 /* One connection; used by one thread at a time. */
@@ -41,5 +40,3 @@ int lines_for(const struct xfer *x, uint64_t size);
 /* Repeat TRY as long as its failure may be temporary. */
 int xfer_try(struct xfer *x, int (*try)(struct xfer *x, void *arg, struct ferry_error *e),
 	     void *arg, struct xfer_progress *p, struct ferry_error *e);
-
-#endif

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/model/ocf.h"
-#include "lib/model/transfer_state.h"
+#include "lib/util/ocf.h"
+#include "lib/transfer/state.h"
 #include "lib/transfer/send.h"
 #include "lib/transfer/xfer_priv.h"
 

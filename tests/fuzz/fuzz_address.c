@@ -2,8 +2,8 @@
 /* An address out of the CIB: what is accepted is harmless in a URI, and stays what it is. */
 #include <string.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/model/way.h"
+#include "lib/util/cleanup.h"
+#include "lib/virt/endpoint.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -2,7 +2,7 @@
 /* A guest writes its disk's headers: none may lead a read astray. */
 #include <string.h>
 
-#include "lib/model/content_size.h"
+#include "lib/owner/content_size.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* libvirt's log of a guest: the first two bytes say where it ended when the move began. Only a log
  * that has both lines after that speaks for a move, and none does whose beginning has changed. */
-#include "lib/base/cleanup.h"
-#include "lib/model/domlog.h"
+#include "lib/util/cleanup.h"
+#include "lib/domain/domlog.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -2,7 +2,7 @@
 /* libvirt's status file: whatever is in it, what is accepted is in range. */
 #include <stdlib.h>
 
-#include "lib/model/domstatus.h"
+#include "lib/domain/domstatus.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

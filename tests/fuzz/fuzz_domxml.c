@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/model/domxml.h"
+#include "lib/util/cleanup.h"
+#include "lib/domain/domxml.h"
 #include "tests/fuzz/fuzz.h"
 
 static const struct mark held = {

@@ -2,7 +2,7 @@
 /* `drbdadm dump-xml`: what is accepted is in range and can be judged. */
 #include <stdlib.h>
 
-#include "lib/model/drbd_conf.h"
+#include "lib/drbd/conf.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/model/drbd_events.h"
+#include "lib/drbd/events.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check(const struct drbd_state *s)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* DRBD's configuration files: sections follow one another, and their parts lie within them. */
-#include "lib/model/drbd_sections.h"
+#include "lib/drbd/sections.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The CIB as ferry-fence reads it: whatever resource is found, a ban can be made for it. */
-#include "lib/model/cib_nodes.h"
-#include "lib/model/fence_cib.h"
-#include "lib/model/xml_read.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/fence/cib.h"
+#include "lib/util/xml.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Whole frames, one after the other, as a peer may send them: what is accepted fits its frame, and
  * encodes to the same again. */
-#include "lib/model/frame.h"
+#include "lib/transfer/frame.h"
 #include "tests/fuzz/fuzz.h"
 
 static void hello(const uint8_t *body, size_t len)

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/model/manifest.h"
+#include "lib/util/cleanup.h"
+#include "lib/checkpoint/manifest.h"
 #include "tests/fuzz/fuzz.h"
 
 static void round_trip(const char *text, size_t len)

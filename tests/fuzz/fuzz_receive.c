@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/model/transfer_state.h"
+#include "lib/transfer/state.h"
 #include "lib/transfer/receive.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/cleanup.h"
+#include "lib/util/cleanup.h"
 #include "lib/transfer/serve.h"
 #include "tests/fuzz/fuzz.h"
 

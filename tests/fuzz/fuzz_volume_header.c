@@ -7,7 +7,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "lib/model/volume_header.h"
+#include "lib/checkpoint/volume_header.h"
 #include "tests/fuzz/fuzz.h"
 
 #define FIELDS 12 /* where they begin: "full", seq, ... */

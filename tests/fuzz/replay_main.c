@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/base/io.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "tests/fuzz/fuzz.h"
 
 int main(int argc, char **argv)

@@ -6,7 +6,3 @@ dist_check_SCRIPTS += tests/net/cancel.t tests/net/group.t tests/net/lost.t test
 EXTRA_DIST += tests/net/lib.sh tests/net/nodes.sh tests/net/second.py
 
 check_PROGRAMS += tests/net/peer tests/net/put_checkpoint
-tests_net_peer_SOURCES = tests/net/peer.c
-tests_net_peer_LDADD = $(MODEL_LIBS)
-tests_net_put_checkpoint_SOURCES = tests/net/put_checkpoint.c
-tests_net_put_checkpoint_LDADD = $(EDGE_LIBS)

@@ -17,8 +17,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/model/frame.h"
-#include "lib/model/xxh3.h"
+#include "lib/transfer/frame.h"
+#include "lib/util/xxh3.h"
 
 #define PATIENCE_MS 60000 /* only reached where ferryd does not answer at all */
 #define MIB (1024 * 1024)

@@ -10,8 +10,8 @@
 #include <sys/random.h>
 #include <xxhash.h>
 
-#include "lib/base/deadline.h"
-#include "lib/edge/store.h"
+#include "lib/util/deadline.h"
+#include "lib/checkpoint/store.h"
 
 static int put(const struct store *s, struct manifest *m, size_t mib, size_t zeros,
 	       struct ferry_error *e)

@@ -40,7 +40,7 @@ mount --bind /proc/sys /proc/sys
 mount -o remount,bind,ro /proc/sys
 units=/etc/systemd/system
 rm -rf /usr/lib/systemd/system/*.wants \$units/* /var/lib/ferry /var/lib/corosync/*
-install -m 644 "$srcdir/host/ferryd.service" \$units
+install -m 644 "$srcdir/agents/host/ferryd.service" \$units
 install -m 755 "$builddir/ferryd" /usr/sbin
 install -m 400 "$tmp/authkey" "$tmp/corosync.conf" /etc/corosync
 printf '[Unit]\nWants=systemd-journald.service\n' >\$units/ferry-test.target

@@ -67,7 +67,7 @@ class State:
 
 
 def fit_score(state, disk, node):
-    """The promotion score of disks that are fit: the same wherever one is up (DISK_SCORE_UPTODATE of lib/action/disk_action.h)."""
+    """The promotion score of disks that are fit: the same wherever one is up (DISK_SCORE_UPTODATE of lib/disk/disk.h)."""
     return "10000" if node in state.roles[disk] and node in state.online else None
 
 

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Recorded texts from tests/fixtures. */
-#ifndef FERRY_TEST_FIXTURE_H
-#define FERRY_TEST_FIXTURE_H
+#pragma once
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/base/io.h"
+#include "lib/util/io.h"
 
 /* Valid until the next call. */
 static inline const char *fixture_path(const char *name)
@@ -31,5 +30,3 @@ __attribute__((noinline, unused)) static char *fixture_read(const char *name, si
 	}
 	return text;
 }
-
-#endif

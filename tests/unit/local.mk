@@ -1,278 +1,152 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# For tests/unit/test_NAME.c, one cmocka group per program, write inside the `if`:
-#	UNIT_TESTS += tests/unit/test_NAME
-#	tests_unit_test_NAME_SOURCES = tests/unit/test_NAME.c
-#	tests_unit_test_NAME_LDADD = $(UNIT_LIBS)
+# The directories mirror lib/; ferryd/ is for helpers/ferryd. One cmocka group per program.
 
-UNIT_LIBS = $(EDGE_LIBS) $(CMOCKA_LIBS)
+# $(call wrap,FUNCTION...): calls from other files go to the test's __wrap_FUNCTION().
+WRAP_OPTION = -Wl,--wrap=
+wrap = $(AM_LDFLAGS) $(addprefix $(WRAP_OPTION),$(1))
+
+EXTRA_DIST += \
+	tests/unit/checkpoint/checkpoints.h \
+	tests/unit/checkpoint/manifest_kit.h \
+	tests/unit/checkpoint/store_kit.h \
+	tests/unit/domain/domxml_kit.h \
+	tests/unit/fixture.h
+
 UNIT_TESTS =
 
 if HAVE_CMOCKA
-UNIT_TESTS += tests/unit/test_address
-tests_unit_test_address_SOURCES = tests/unit/test_address.c
-tests_unit_test_address_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/util/test_address \
+	tests/unit/util/test_base \
+	tests/unit/util/test_bounded \
+	tests/unit/util/test_ids \
+	tests/unit/util/test_proc \
+	tests/unit/util/test_ringbuf \
+	tests/unit/util/test_run \
+	tests/unit/util/test_store_name
+tests_unit_util_test_ringbuf_LDFLAGS = $(call wrap, \
+	fallocate)
 
-UNIT_TESTS += tests/unit/test_admit
-tests_unit_test_admit_SOURCES = tests/unit/test_admit.c
-tests_unit_test_admit_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/drbd/test_conf \
+	tests/unit/drbd/test_drbd9 \
+	tests/unit/drbd/test_dual \
+	tests/unit/drbd/test_events \
+	tests/unit/drbd/test_files
 
-UNIT_TESTS += tests/unit/test_base
-tests_unit_test_base_SOURCES = tests/unit/test_base.c
-tests_unit_test_base_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/fence/test_fence
 
-UNIT_TESTS += tests/unit/test_bounded
-tests_unit_test_bounded_SOURCES = tests/unit/test_bounded.c
-tests_unit_test_bounded_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/owner/test_cib \
+	tests/unit/owner/test_content \
+	tests/unit/owner/test_reconcile \
+	tests/unit/owner/test_record \
+	tests/unit/owner/test_run_metadata \
+	tests/unit/owner/test_verdict
+tests_unit_owner_test_cib_LDFLAGS = $(call wrap, \
+	run)
 
-UNIT_TESTS += tests/unit/test_chunk
-tests_unit_test_chunk_SOURCES = tests/unit/test_chunk.c
-tests_unit_test_chunk_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/gate/test_state \
+	tests/unit/gate/test_status
 
-UNIT_TESTS += tests/unit/test_cib_stamp
-tests_unit_test_cib_stamp_SOURCES = tests/unit/test_cib_stamp.c
-tests_unit_test_cib_stamp_LDADD = $(UNIT_LIBS)
-tests_unit_test_cib_stamp_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=run
+UNIT_TESTS += \
+	tests/unit/disk/test_handoff_file \
+	tests/unit/disk/test_score
+tests_unit_disk_test_handoff_file_LDFLAGS = $(call wrap, \
+	io_read_file io_replace_file io_remove_file io_make_dirs now_ms \
+	cluster_idle)
 
-UNIT_TESTS += tests/unit/test_content
-tests_unit_test_content_SOURCES = tests/unit/test_content.c tests/unit/fixture.h
-tests_unit_test_content_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/checkpoint/test_chunk \
+	tests/unit/checkpoint/test_image \
+	tests/unit/checkpoint/test_manifest \
+	tests/unit/checkpoint/test_manifest_json \
+	tests/unit/checkpoint/test_store \
+	tests/unit/checkpoint/test_store_dir \
+	tests/unit/checkpoint/test_store_volume
+tests_unit_checkpoint_test_image_LDFLAGS = $(call wrap, \
+	pthread_create)
 
-UNIT_TESTS += tests/unit/test_copies
-tests_unit_test_copies_SOURCES = tests/unit/test_copies.c
-tests_unit_test_copies_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_copies_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=cluster_look,--wrap=run_feed_open,--wrap=run_feed_tell,--wrap=run_feed_last,--wrap=run_feed_end
+UNIT_TESTS += \
+	tests/unit/catalog/test_catalog
 
-UNIT_TESTS += tests/unit/test_disk_score
-tests_unit_test_disk_score_SOURCES = tests/unit/test_disk_score.c
-tests_unit_test_disk_score_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
+UNIT_TESTS += \
+	tests/unit/transfer/test_compress \
+	tests/unit/transfer/test_destination \
+	tests/unit/transfer/test_frame \
+	tests/unit/transfer/test_send \
+	tests/unit/transfer/test_session \
+	tests/unit/transfer/test_state
+tests_unit_transfer_test_send_LDFLAGS = $(call wrap, \
+	source_ready)
 
-UNIT_TESTS += tests/unit/test_domlog
-tests_unit_test_domlog_SOURCES = tests/unit/test_domlog.c tests/unit/fixture.h
-tests_unit_test_domlog_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/domain/test_domlog \
+	tests/unit/domain/test_domstate \
+	tests/unit/domain/test_domxml \
+	tests/unit/domain/test_domxml_host \
+	tests/unit/domain/test_examples
 
-UNIT_TESTS += tests/unit/test_domstate
-tests_unit_test_domstate_SOURCES = tests/unit/test_domstate.c
-tests_unit_test_domstate_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/virt/test_endpoint \
+	tests/unit/virt/test_guest_agent \
+	tests/unit/virt/test_migrate \
+	tests/unit/virt/test_precopy \
+	tests/unit/virt/test_save \
+	tests/unit/virt/test_store
+tests_unit_virt_test_migrate_LDFLAGS = $(call wrap, \
+	virt_status_read)
 
-UNIT_TESTS += tests/unit/test_domxml
-tests_unit_test_domxml_SOURCES = tests/unit/test_domxml.c tests/unit/domxml_kit.h tests/unit/fixture.h
-tests_unit_test_domxml_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/guest/test_owner
+tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \
+	stamp_read)
 
-UNIT_TESTS += tests/unit/test_domxml_host
-tests_unit_test_domxml_host_SOURCES = tests/unit/test_domxml_host.c tests/unit/domxml_kit.h tests/unit/fixture.h
-tests_unit_test_domxml_host_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/vm/test_peer \
+	tests/unit/vm/test_remote_checkpoint \
+	tests/unit/vm/test_replicate \
+	tests/unit/vm/test_shared
+tests_unit_vm_test_remote_checkpoint_LDFLAGS = $(call wrap, \
+	stamp_peek drbd_disk_below drbd_device_limits ferryd_run_who)
+tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
+	cluster_look run_feed_open run_feed_tell run_feed_last run_feed_end)
 
-UNIT_TESTS += tests/unit/test_drbd_9
-tests_unit_test_drbd_9_SOURCES = tests/unit/test_drbd_9.c tests/unit/fixture.h
-tests_unit_test_drbd_9_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/migration/test_handoff \
+	tests/unit/migration/test_handoff_interrupted \
+	tests/unit/migration/test_record \
+	tests/unit/migration/test_worker
+tests_unit_migration_test_handoff_LDFLAGS = $(call wrap, \
+	handoff_file_read handoff_file_end drbd_state_now drbd_down \
+	drbd_secondary dm_gate_list dm_gate_look dm_gate_bring deadline_sleep \
+	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
+	drbd_wait proc_find_qemu)
+tests_unit_migration_test_handoff_interrupted_LDFLAGS = $(call wrap, \
+	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
+	drbd_watch_until drbd_primary drbd_module_major bounded_begin \
+	bounded_end quorum_ask dm_gate_all vm_ctx_disk vm_run_if_open)
+tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
+	stamp_change drbd_gates drbd_state_now drbd_watch_look \
+	drbd_watch_close detach_succeed detach_end_in handoff_give \
+	handoff_file_read vm_ctx_disk move_file_read move_file_write \
+	move_file_remove move_lock dm_gate_all guest_confirm_here \
+	vm_ctx_connect virt_set_mark virt_look)
 
-UNIT_TESTS += tests/unit/test_drbd_conf
-tests_unit_test_drbd_conf_SOURCES = tests/unit/test_drbd_conf.c tests/unit/fixture.h
-tests_unit_test_drbd_conf_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/agent/test_vm_stop
+tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
+	proc_find_qemu vm_settle move_forget vm_ctx_connect virt_dom_free \
+	vm_ctx_shared vm_checkpoint_stop guest_end history_of cluster_disabled \
+	proc_terminate)
 
-UNIT_TESTS += tests/unit/test_drbd_events
-tests_unit_test_drbd_events_SOURCES = tests/unit/test_drbd_events.c tests/unit/fixture.h
-tests_unit_test_drbd_events_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_drbd_files
-tests_unit_test_drbd_files_SOURCES = tests/unit/test_drbd_files.c tests/unit/fixture.h
-tests_unit_test_drbd_files_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_dual
-tests_unit_test_dual_SOURCES = tests/unit/test_dual.c tests/unit/fixture.h
-tests_unit_test_dual_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_examples
-tests_unit_test_examples_SOURCES = tests/unit/test_examples.c
-tests_unit_test_examples_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_fence
-tests_unit_test_fence_SOURCES = tests/unit/test_fence.c
-tests_unit_test_fence_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_frame
-tests_unit_test_frame_SOURCES = tests/unit/test_frame.c
-tests_unit_test_frame_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_gate_state
-tests_unit_test_gate_state_SOURCES = tests/unit/test_gate_state.c
-tests_unit_test_gate_state_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_gate_status
-tests_unit_test_gate_status_SOURCES = tests/unit/test_gate_status.c
-tests_unit_test_gate_status_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-
-UNIT_TESTS += tests/unit/test_guest_stamp
-tests_unit_test_guest_stamp_SOURCES = tests/unit/test_guest_stamp.c
-tests_unit_test_guest_stamp_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_guest_stamp_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=stamp_read
-
-UNIT_TESTS += tests/unit/test_hand_over
-tests_unit_test_hand_over_SOURCES = tests/unit/test_hand_over.c
-tests_unit_test_hand_over_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_hand_over_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=stamp_change,--wrap=drbd_gates,--wrap=drbd_state_now,--wrap=drbd_watch_look \
-	-Wl,--wrap=drbd_watch_close,--wrap=detach_succeed,--wrap=detach_end_in,--wrap=handoff_give,--wrap=handoff_file_read,--wrap=vm_ctx_disk \
-	-Wl,--wrap=move_file_read,--wrap=move_file_write,--wrap=move_file_remove,--wrap=move_lock,--wrap=dm_gate_all,--wrap=guest_confirm_here \
-	-Wl,--wrap=vm_ctx_connect,--wrap=virt_set_mark,--wrap=virt_look
-
-UNIT_TESTS += tests/unit/test_handoff
-tests_unit_test_handoff_SOURCES = tests/unit/test_handoff.c
-tests_unit_test_handoff_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_handoff_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=handoff_file_read,--wrap=handoff_file_end,--wrap=drbd_state_now,--wrap=drbd_down \
-	-Wl,--wrap=drbd_secondary,--wrap=dm_gate_list,--wrap=dm_gate_look,--wrap=dm_gate_bring,--wrap=deadline_sleep \
-	-Wl,--wrap=handoff_file_lock,--wrap=handoff_file_begin,--wrap=drbd_watch_open,--wrap=drbd_watch_until,--wrap=drbd_wait,--wrap=proc_find_qemu
-
-UNIT_TESTS += tests/unit/test_handoff_cut
-tests_unit_test_handoff_cut_SOURCES = tests/unit/test_handoff_cut.c
-tests_unit_test_handoff_cut_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_handoff_cut_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=handoff_file_read,--wrap=handoff_file_end,--wrap=handoff_file_lock \
-	-Wl,--wrap=drbd_watch_open,--wrap=drbd_watch_until,--wrap=drbd_primary,--wrap=drbd_module_major \
-	-Wl,--wrap=bounded_begin,--wrap=bounded_end,--wrap=quorum_ask,--wrap=dm_gate_all,--wrap=vm_ctx_disk,--wrap=vm_run_if_open
-
-UNIT_TESTS += tests/unit/test_handoff_file
-tests_unit_test_handoff_file_SOURCES = tests/unit/test_handoff_file.c
-tests_unit_test_handoff_file_LDADD = $(UNIT_LIBS)
-tests_unit_test_handoff_file_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=io_read_file,--wrap=io_replace_file,--wrap=io_remove_file,--wrap=io_make_dirs \
-	-Wl,--wrap=now_ms,--wrap=cluster_idle
-
-UNIT_TESTS += tests/unit/test_holdings
-tests_unit_test_holdings_SOURCES = tests/unit/test_holdings.c
-tests_unit_test_holdings_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_manifest
-tests_unit_test_manifest_SOURCES = tests/unit/test_manifest.c tests/unit/manifest_kit.h
-tests_unit_test_manifest_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_manifest_json
-tests_unit_test_manifest_json_SOURCES = tests/unit/test_manifest_json.c tests/unit/manifest_kit.h
-tests_unit_test_manifest_json_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_mark
-tests_unit_test_mark_SOURCES = tests/unit/test_mark.c
-tests_unit_test_mark_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_ids
-tests_unit_test_ids_SOURCES = tests/unit/test_ids.c
-tests_unit_test_ids_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_image
-tests_unit_test_image_SOURCES = tests/unit/test_image.c tests/unit/checkpoints.h
-tests_unit_test_image_LDADD = $(UNIT_LIBS)
-tests_unit_test_image_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=pthread_create
-
-UNIT_TESTS += tests/unit/test_move
-tests_unit_test_move_SOURCES = tests/unit/test_move.c
-tests_unit_test_move_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_peer
-tests_unit_test_peer_SOURCES = tests/unit/test_peer.c
-tests_unit_test_peer_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-
-UNIT_TESTS += tests/unit/test_place
-tests_unit_test_place_SOURCES = tests/unit/test_place.c tests/unit/checkpoints.h tests/unit/store_kit.h
-tests_unit_test_place_LDADD = $(TRANSFER_LIBS) $(CMOCKA_LIBS)
-
-UNIT_TESTS += tests/unit/test_precopy
-tests_unit_test_precopy_SOURCES = tests/unit/test_precopy.c
-tests_unit_test_precopy_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_proc
-tests_unit_test_proc_SOURCES = tests/unit/test_proc.c
-tests_unit_test_proc_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_recent
-tests_unit_test_recent_SOURCES = tests/unit/test_recent.c
-tests_unit_test_recent_LDADD = $(TRANSFER_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_recent_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fallocate
-
-UNIT_TESTS += tests/unit/test_run
-tests_unit_test_run_SOURCES = tests/unit/test_run.c
-tests_unit_test_run_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_saved
-tests_unit_test_saved_SOURCES = tests/unit/test_saved.c
-tests_unit_test_saved_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_saved_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=stamp_peek,--wrap=drbd_disk_below,--wrap=drbd_device_limits,--wrap=ferryd_run_who
-
-UNIT_TESTS += tests/unit/test_sandbox
-tests_unit_test_sandbox_SOURCES = tests/unit/test_sandbox.c helpers/daemon_sandbox.c helpers/daemon_sandbox.h
-tests_unit_test_sandbox_LDADD = $(UNIT_LIBS) $(SECCOMP_LIBS)
-
-UNIT_TESTS += tests/unit/test_send
-tests_unit_test_send_SOURCES = tests/unit/test_send.c
-tests_unit_test_send_LDADD = $(TRANSFER_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_send_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=source_ready
-
-UNIT_TESTS += tests/unit/test_session
-tests_unit_test_session_SOURCES = tests/unit/test_session.c
-tests_unit_test_session_LDADD = $(TRANSFER_LIBS) $(CMOCKA_LIBS)
-
-UNIT_TESTS += tests/unit/test_shared
-tests_unit_test_shared_SOURCES = tests/unit/test_shared.c
-tests_unit_test_shared_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-
-UNIT_TESTS += tests/unit/test_squeeze
-tests_unit_test_squeeze_SOURCES = tests/unit/test_squeeze.c
-tests_unit_test_squeeze_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_stamp
-tests_unit_test_stamp_SOURCES = tests/unit/test_stamp.c
-tests_unit_test_stamp_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_store
-tests_unit_test_store_SOURCES = tests/unit/test_store.c tests/unit/checkpoints.h tests/unit/store_kit.h
-tests_unit_test_store_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_store_dir
-tests_unit_test_store_dir_SOURCES = tests/unit/test_store_dir.c tests/unit/checkpoints.h tests/unit/store_kit.h
-tests_unit_test_store_dir_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_store_volume
-tests_unit_test_store_volume_SOURCES = tests/unit/test_store_volume.c tests/unit/checkpoints.h tests/unit/store_kit.h
-tests_unit_test_store_volume_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_store_name
-tests_unit_test_store_name_SOURCES = tests/unit/test_store_name.c
-tests_unit_test_store_name_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_transfer_state
-tests_unit_test_transfer_state_SOURCES = tests/unit/test_transfer_state.c
-tests_unit_test_transfer_state_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_twin_stamp
-tests_unit_test_twin_stamp_SOURCES = tests/unit/test_twin_stamp.c
-tests_unit_test_twin_stamp_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_verdict
-tests_unit_test_verdict_SOURCES = tests/unit/test_verdict.c
-tests_unit_test_verdict_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_virt_agent
-tests_unit_test_virt_agent_SOURCES = tests/unit/test_virt_agent.c
-tests_unit_test_virt_agent_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_virt_migrate
-tests_unit_test_virt_migrate_SOURCES = tests/unit/test_virt_migrate.c
-tests_unit_test_virt_migrate_LDADD = $(UNIT_LIBS)
-tests_unit_test_virt_migrate_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=virt_status_read
-
-UNIT_TESTS += tests/unit/test_virt_memory
-tests_unit_test_virt_memory_SOURCES = tests/unit/test_virt_memory.c
-tests_unit_test_virt_memory_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_virt_store
-tests_unit_test_virt_store_SOURCES = tests/unit/test_virt_store.c tests/unit/checkpoints.h tests/unit/store_kit.h
-tests_unit_test_virt_store_LDADD = $(UNIT_LIBS)
-
-UNIT_TESTS += tests/unit/test_vm_stop
-tests_unit_test_vm_stop_SOURCES = tests/unit/test_vm_stop.c
-tests_unit_test_vm_stop_LDADD = $(ACTION_LIBS) $(CMOCKA_LIBS)
-tests_unit_test_vm_stop_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=proc_find_qemu,--wrap=vm_settle,--wrap=move_forget,--wrap=vm_ctx_connect,--wrap=virt_dom_free \
-	-Wl,--wrap=vm_ctx_shared,--wrap=vm_checkpoint_stop,--wrap=guest_end,--wrap=history_of,--wrap=cluster_disabled,--wrap=proc_terminate
-
-UNIT_TESTS += tests/unit/test_way
-tests_unit_test_way_SOURCES = tests/unit/test_way.c
-tests_unit_test_way_LDADD = $(UNIT_LIBS)
+UNIT_TESTS += \
+	tests/unit/ferryd/test_admit \
+	tests/unit/ferryd/test_sandbox
+tests_unit_ferryd_test_admit_SOURCES = tests/unit/ferryd/test_admit.c helpers/ferryd/admit.c
+tests_unit_ferryd_test_sandbox_SOURCES = tests/unit/ferryd/test_sandbox.c helpers/ferryd/sandbox.c
 endif
 
 check_PROGRAMS += $(UNIT_TESTS)

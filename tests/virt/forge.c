@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/cleanup.h"
-#include "lib/edge/image.h"
-#include "lib/edge/signature.h"
+#include "lib/util/cleanup.h"
+#include "lib/checkpoint/image.h"
+#include "lib/checkpoint/signature.h"
 
 static ssize_t from_stdin(void *arg, void *buf, size_t len, struct ferry_error *e)
 {

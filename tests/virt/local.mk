@@ -9,5 +9,3 @@ dist_check_SCRIPTS += tests/virt/identity.t tests/virt/states.t
 
 dist_check_SCRIPTS += tests/virt/untrusted.t
 check_PROGRAMS += tests/virt/forge
-tests_virt_forge_SOURCES = tests/virt/forge.c
-tests_virt_forge_LDADD = $(EDGE_LIBS)

@@ -59,13 +59,13 @@ volume_clear() {
 
 # manifest_told MEMBER=VALUE...: a checkpoint's manifest from stdin to stdout, which tells other facts and is whole again
 manifest_told() {
-	manifest_top=$FERRY_LAB/../.. manifest_model=$FERRY_LAB/../../lib/model
+	manifest_top=$FERRY_LAB/../..
 	# shellcheck disable=SC2046 # words
 	[ -e "$FERRY_LAB_DIR/bin/manifest" ] ||
 		gcc -std=gnu11 -O1 -Wall -Wextra -D_GNU_SOURCE "-I$manifest_top" -o "$FERRY_LAB_DIR/bin/manifest" "$FERRY_LAB/src/manifest.c" \
-			"$manifest_model/manifest.c" "$manifest_model/manifest_json.c" "$manifest_model/json_read.c" "$manifest_model/ids.c" \
-			"$manifest_top/lib/edge/signature.c" "$manifest_top/lib/base/io.c" \
-			"$manifest_top/lib/base/error.c" $(pkg-config --cflags --libs json-c libxxhash) || return 1
+			"$manifest_top/lib/checkpoint/manifest.c" "$manifest_top/lib/checkpoint/manifest_json.c" "$manifest_top/lib/util/json.c" "$manifest_top/lib/util/ids.c" \
+			"$manifest_top/lib/checkpoint/signature.c" "$manifest_top/lib/util/io.c" \
+			"$manifest_top/lib/util/error.c" $(pkg-config --cflags --libs glib-2.0 json-c libxxhash pacemaker) || return 1
 	"$FERRY_LAB_DIR/bin/manifest" "$FERRY_LAB_DIR/etc/authkey" "$@"
 }
 

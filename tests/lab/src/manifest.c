@@ -2,15 +2,15 @@
 /*
  * manifest AUTHKEY MEMBER=VALUE...: the manifest of a checkpoint from stdin to stdout, with other
  * facts about where it was made, and complete and signed again: by Ferry's own code,
- * lib/model/manifest.h. So a node can be given a checkpoint of a QEMU that it does not have.
+ * lib/checkpoint/manifest.h. So a node can be given a checkpoint of a QEMU that it does not have.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/io.h"
-#include "lib/edge/signature.h"
-#include "lib/model/manifest.h"
+#include "lib/util/io.h"
+#include "lib/checkpoint/signature.h"
+#include "lib/checkpoint/manifest.h"
 
 static int set(struct manifest *m, const char *member, const char *value)
 {

@@ -7,8 +7,7 @@
  * The client keeps the connection open until it has the result: its end is a client that went away,
  * and the agent then kills what it started for it.
  */
-#ifndef LAB_WIRE_H
-#define LAB_WIRE_H
+#pragma once
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -96,5 +95,3 @@ static inline int wire_receive(int fd, void *data, uint32_t *ret_size)
 	*ret_size = size;
 	return head.type;
 }
-
-#endif

@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* landlock(7) restricts which files can be opened, and seccomp(2) the system calls that landlock
+ * does not cover. */
+#include "helpers/ferryd/sandbox.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/landlock.h>
+#include <sched.h>
+#include <seccomp.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/bounded.h"
+#include "lib/util/ocf.h"
+
+/* Defined here, because the headers that this is built with may be older. */
+#define FS_TRUNCATE (1ULL << 14)
+#define FS_MAY \
+	(LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR | \
+	 LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG | \
+	 LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_REMOVE_FILE | FS_TRUNCATE)
+#define FS_ALL (2 * LANDLOCK_ACCESS_FS_MAKE_SYM - 1) /* of the first version */
+#define NET_ALL 3 /* to listen, and to connect, with TCP */
+#define SCOPE_ALL 3 /* abstract sockets of other processes, and signals to them */
+
+#ifdef __s390__
+#define CLONE_FLAGS_ARG 1 /* clone(2), "C library/kernel differences" */
+#else
+#define CLONE_FLAGS_ARG 0
+#endif
+
+struct ruleset {
+	uint64_t fs, net, scope; /* a kernel that does not know the last ones wants them to be 0 */
+};
+
+/*
+ * What a session, glibc, GnuTLS and the sanitizers call. libseccomp skips the names that belong
+ * to other architectures. A session has root's uid even without capabilities, so nothing here may
+ * create a socket, send a signal, or change the mode, owner or attributes of a file.
+ */
+static const char *const allowed[] = {
+	/* descriptors */
+	"read",
+	"readv",
+	"pread64",
+	"write",
+	"writev",
+	"pwrite64",
+	"lseek",
+	"_llseek",
+	"close",
+	"poll",
+	"ppoll",
+	"ppoll_time64",
+	/* the connection and the log */
+	"recv",
+	"recvfrom",
+	"send",
+	"setsockopt",
+	"shutdown",
+	/* files; Landlock decides which */
+	"open",
+	"openat",
+	"mkdir",
+	"mkdirat",
+	"renameat",
+	"renameat2",
+	"unlink",
+	"unlinkat",
+	"getdents64",
+	"stat",
+	"fstat",
+	"fstat64",
+	"newfstatat",
+	"fstatat64",
+	"statx",
+	"fstatfs",
+	"fstatfs64",
+	"flock",
+	"ftruncate",
+	"ftruncate64",
+	"fallocate",
+	"fsync",
+	"fdatasync",
+	"sync_file_range",
+	"sync_file_range2",
+	"arm_sync_file_range",
+	"fadvise64",
+	"fadvise64_64",
+	"arm_fadvise64_64",
+	/* memory */
+	"brk",
+	"munmap",
+	"mremap",
+	"madvise",
+	/* threads */
+	"futex",
+	"futex_time64",
+	"set_robust_list",
+	"rseq",
+	"sched_yield",
+	"sched_getaffinity",
+	"exit",
+	"exit_group",
+	/* receiving signals */
+	"rt_sigaction",
+	"rt_sigprocmask",
+	"rt_sigreturn",
+	"sigreturn",
+	"sigaltstack",
+	"restart_syscall",
+	/* time, random numbers, identity */
+	"clock_gettime",
+	"clock_gettime64",
+	"gettimeofday",
+	"time",
+	"nanosleep",
+	"clock_nanosleep",
+	"clock_nanosleep_time64",
+	"getrandom",
+	"getpid",
+	"gettid",
+	"geteuid",
+	"geteuid32",
+};
+
+/* Calls that are allowed with certain arguments only. */
+static const struct {
+	const char *name;
+	struct scmp_arg_cmp only;
+} allowed_if[] = {
+	/* Threads, but no process: it would outlive ferryd. glibc falls back from clone3. */
+	{ "clone", { CLONE_FLAGS_ARG, SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD } },
+	{ "mmap", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
+	{ "mmap2", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
+	{ "mprotect", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
+	/* Not F_SETOWN, which has signals sent, nor F_DUPFD: see sendmsg in restrict_calls(). */
+	{ "fcntl", { 1, SCMP_CMP_EQ, F_GETFL, 0 } },
+	{ "fcntl", { 1, SCMP_CMP_EQ, F_SETFL, 0 } },
+	{ "fcntl", { 1, SCMP_CMP_EQ, F_SETFD, 0 } },
+	{ "fcntl64", { 1, SCMP_CMP_EQ, F_GETFL, 0 } },
+	{ "fcntl64", { 1, SCMP_CMP_EQ, F_SETFL, 0 } },
+	{ "fcntl64", { 1, SCMP_CMP_EQ, F_SETFD, 0 } },
+	/* With an address, the log's socket would reach every datagram socket of the node. */
+	{ "sendto", { 4, SCMP_CMP_EQ, 0, 0 } },
+};
+
+static int failed(const char *what, int err, struct ferry_error *e)
+{
+	return error_set(e, OCF_ERR_INSTALLED, err,
+			 "cannot set up the session sandbox: %s: %s; the kernel, and any filter "
+			 "around ferryd, must allow it",
+			 what, strerror(err));
+}
+
+int sandbox_landlock_abi(void)
+{
+	long abi = syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
+
+	return abi < 0 ? -errno : (int)abi;
+}
+
+/* A directory that fails stays inaccessible; the session can still use the others. */
+static void allow_directory(int rules, const char *dir, uint64_t what)
+{
+	struct landlock_path_beneath_attr a = { .allowed_access = what };
+	ferry_autoclose int fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd < 0 && errno == ENOENT && io_make_dirs(dir, 0700) == 0)
+		fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	a.parent_fd = fd;
+	if (fd < 0 || syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &a, 0) < 0)
+		log_warning("%s is not accessible to this session: %s", dir, strerror(errno));
+}
+
+static int restrict_files(const struct serve_opts *o, struct ferry_error *e)
+{
+	const int abi = sandbox_landlock_abi();
+	const struct ruleset all = {
+		.fs = FS_ALL | (abi >= 3 ? FS_TRUNCATE : 0),
+		.net = abi >= 4 ? NET_ALL : 0,
+		.scope = abi >= 6 ? SCOPE_ALL : 0,
+	};
+	ferry_autoclose int rules = -1;
+
+	if (abi < 0) /* sandbox_check() has reported it */
+		return 0;
+	rules = (int)syscall(SYS_landlock_create_ruleset, &all, sizeof all, 0);
+	if (rules < 0)
+		return failed("landlock_create_ruleset", errno, e);
+	for (const char *const *dir = o->stores; *dir; dir++)
+		allow_directory(rules, *dir, FS_MAY & all.fs);
+	if (o->files)
+		allow_directory(rules, o->files, FS_MAY & all.fs);
+	if (o->run)
+		allow_directory(rules, o->run, FS_MAY & all.fs);
+	if (syscall(SYS_landlock_restrict_self, rules, 0) < 0)
+		return failed("landlock_restrict_self", errno, e);
+	return 0;
+}
+
+static int allow_call(scmp_filter_ctx filter, const char *name, const struct scmp_arg_cmp *only)
+{
+	return seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, seccomp_syscall_resolve_name(name),
+				      only ? 1 : 0, only);
+}
+
+static int restrict_calls(int connection, struct ferry_error *e)
+{
+	const struct scmp_arg_cmp on_connection = { 0, SCMP_CMP_EQ, (scmp_datum_t)connection, 0 };
+	/* ENOSYS makes a newer glibc fall back to the older call that is on the list. */
+	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
+	int r;
+
+	if (!filter)
+		return failed("seccomp", ENOMEM, e);
+	r = seccomp_attr_set(filter, SCMP_FLTATR_API_SYSRAWRC, 1);
+	for (size_t i = 0; r == 0 && i < sizeof allowed / sizeof *allowed; i++)
+		r = allow_call(filter, allowed[i], NULL);
+	for (size_t i = 0; r == 0 && i < sizeof allowed_if / sizeof *allowed_if; i++)
+		r = allow_call(filter, allowed_if[i].name, &allowed_if[i].only);
+	/* A filter cannot see the address in a message; TCP ignores it. */
+	if (r == 0)
+		r = allow_call(filter, "sendmsg", &on_connection);
+	if (r == 0)
+		r = seccomp_load(filter);
+	seccomp_release(filter);
+	return r < 0 ? failed("seccomp", -r, e) : 0;
+}
+
+int sandbox_enter(const struct serve_opts *o, int connection, struct ferry_error *e)
+{
+	int r;
+
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
+		return failed("PR_SET_NO_NEW_PRIVS", errno, e);
+	r = restrict_files(o, e);
+	return r < 0 ? r : restrict_calls(connection, e);
+}
+
+/* Without directories: one that hangs must not keep ferryd from starting. */
+static int try_sandbox(void *arg, void *reply, struct ferry_error *e)
+{
+	static const char *const none[] = { NULL };
+	const struct serve_opts o = { .stores = none };
+
+	(void)arg;
+	(void)reply;
+	return sandbox_enter(&o, -1, e);
+}
+
+int sandbox_check(struct ferry_error *e)
+{
+	const int abi = sandbox_landlock_abi();
+
+	if (abi < 0)
+		log_warning("Landlock is not available (%s): sessions are not confined to their "
+			    "directories; add landlock to the kernel's lsm= list",
+			    strerror(-abi));
+	return bounded("the sandbox test", try_sandbox, NULL, NULL, 0, deadline_never(), e);
+}

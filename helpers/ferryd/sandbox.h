@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Restricts a session of ferryd, which runs as root, before it reads the first byte from a
+ * stranger. doc/transfer.md lists the restrictions. */
+#pragma once
+
+#include "lib/transfer/serve.h"
+
+/*
+ * Confine this process, which must have one thread, to an allow list of system calls (others fail
+ * with ENOSYS) and, if the kernel has Landlock, to the directories of O, which are created if they
+ * are missing. Open files stay open; CONNECTION is the TCP socket, or -1.
+ * On an error (OCF_ERR_INSTALLED) the caller must exit.
+ */
+int sandbox_enter(const struct serve_opts *o, int connection, struct ferry_error *e);
+
+/* Try sandbox_enter() in a child and return its result. Logs a warning if Landlock is missing. */
+int sandbox_check(struct ferry_error *e);
+
+/* The kernel's Landlock ABI version (landlock(7)), or -errno if Landlock is not available. */
+int sandbox_landlock_abi(void);

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/vm/options.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/util/ocf.h"
+
+const struct cli_option vm_options[] = {
+	{ "domain", "NAME", NULL, "name of the guest's domain; needed unless --config names it" },
+	{ "config", "PATH", NULL, "XML of the guest's domain" },
+	{ "gate", "RESOURCE", NULL,
+	  "DRBD resource of the guest's gate; default: the guest has no gate" },
+	{ "hypervisor", "URI", "qemu:///system", "libvirt of this node" },
+	{ "node", "NAME", NULL, "this node's name in the cluster; default: uname -n" },
+	{ "instance", "NAME", NULL,
+	  "the cluster's name of this resource; default: Pacemaker's record of finished moves is "
+	  "not cleaned up" },
+	{ "probe", NULL, NULL, "this monitor is the first after the cluster's start or a cleanup" },
+	{ "peers", "NAMES", NULL,
+	  "without a gate: the nodes that may run the guest, separated by blanks; default: all" },
+	{ "transport", "WORD", "tls",
+	  "how the nodes' libvirt daemons reach each other: tls, ssh or tcp" },
+	{ "address-attribute", "NAME", NULL,
+	  "node attribute with the address that moves to that node go to; none: its name" },
+	{ "target", "NODE", NULL, "where to move the guest" },
+	{ "source", "NODE", NULL, "the node that the guest came from" },
+	{ "downtime", "MS", "300",
+	  "longest expected pause for the last changes of memory, milliseconds; 0: the default" },
+	{ "bandwidth", "MIB", "0", "limit of the migration's bandwidth, MiB/s; 0: none" },
+	{ "convergence", "WORD", "auto-converge",
+	  "when RAM changes faster than it can be sent: none, auto-converge or pause" },
+	{ "parallel", "N", "0", "connections for the RAM, up to 255; 0: the usual one" },
+	{ "retries", "N", "1",
+	  "how often a migration that broke is retried, within the action's time" },
+	{ "handoff", "WORD", "early",
+	  "how the disk follows a move: early, or ordered (by Pacemaker's actions)" },
+	{ "stop-mode", "WORD", "shutdown", "shutdown, checkpoint or destroy" },
+	{ "store", "PLACE", STORE_DEFAULT,
+	  "where checkpoints are kept: a directory, or volume:RESOURCE/NUMBER" },
+	{ "copies", "NODES", NULL,
+	  "nodes that get a copy of each checkpoint, separated by blanks; all: every node that may "
+	  "run the guest" },
+	{ "compression", "WORD", "none", "compression of checkpoints: none or zstd" },
+	{ "checkpoint-bandwidth", "MIB", "0", "limit for writing a checkpoint, MiB/s; 0: none" },
+	{ "freeze", "BOOL", "false",
+	  "freeze the guest's file systems before its memory is saved: true or false" },
+	{ "sync-time", "BOOL", "true",
+	  "set the clock of a guest that resumes after a stop: true or false" },
+	{ "on-stale", "WORD", "boot", "when a checkpoint cannot be used: boot or fail" },
+	{ "on-full", "WORD", "shutdown", "when a checkpoint cannot be written: shutdown or fail" },
+	{ "id", "ID", NULL, "ID of a checkpoint; default: the newest" },
+	{ "level", "N", "0", "OCF check level: 0, or 10 for a deep look" },
+	{ "yes", NULL, NULL, "confirm that the memory is to be deleted" },
+	{ NULL, NULL, NULL, NULL },
+};
+
+/* The readers below return the option's default, or NULL, in place of a value that they refuse. */
+static const char *default_of(const char *option)
+{
+	const struct cli_option *o = vm_options;
+
+	while (strcmp(o->name, option) != 0)
+		o++;
+	return o->def;
+}
+
+static unsigned int number(const struct cli *c, const char *option, int64_t max, struct findings *f)
+{
+	int64_t n = 0;
+
+	if (cli_get_int(c, option, 0, max, &n, findings_next(f)) < 0)
+		n = atoi(default_of(option));
+	return (unsigned int)n;
+}
+
+static const char *word(const struct cli *c, const char *option, const char *words,
+			struct findings *f)
+{
+	const char *value = default_of(option);
+
+	cli_get_word(c, option, words, &value, findings_next(f));
+	return value;
+}
+
+static const char *name(const struct cli *c, const char *option, struct findings *f)
+{
+	const char *value = NULL;
+
+	if (cli_get(c, option))
+		cli_get_name(c, option, &value, findings_next(f));
+	return value;
+}
+
+static void read_migration(const struct cli *c, struct vm_opts *o, struct findings *f)
+{
+	const char *convergence = word(c, "convergence", "none auto-converge pause", f);
+
+	o->convergence = strcmp(convergence, "none") == 0    ? VIRT_CONVERGE_NONE
+			 : strcmp(convergence, "pause") == 0 ? VIRT_CONVERGE_PAUSE
+							     : VIRT_CONVERGE_AUTO;
+	o->transport = word(c, "transport", "tls ssh tcp", f);
+	o->early_handoff = strcmp(word(c, "handoff", "early ordered", f), "early") == 0;
+	o->downtime_ms = number(c, "downtime", 2000000, f);
+	if (o->downtime_ms == 0) /* as for ocf:heartbeat:VirtualDomain */
+		o->downtime_ms = (unsigned int)atoi(default_of("downtime"));
+	o->bandwidth_mib = number(c, "bandwidth", 1000000, f);
+	o->parallel = number(c, "parallel", 255, f);
+	o->retries = number(c, "retries", 100, f);
+}
+
+static void read_checkpoint(const struct cli *c, struct vm_opts *o, struct findings *f)
+{
+	const char *mode = word(c, "stop-mode", "shutdown checkpoint destroy", f);
+	bool sync = true;
+
+	o->stop_mode = strcmp(mode, "destroy") == 0	 ? VM_STOP_DESTROY
+		       : strcmp(mode, "checkpoint") == 0 ? VM_STOP_CHECKPOINT
+							 : VM_STOP_SHUTDOWN;
+	o->compress = strcmp(word(c, "compression", "none zstd", f), "zstd") == 0;
+	o->stale_fails = strcmp(word(c, "on-stale", "boot fail", f), "fail") == 0;
+	o->full_fails = strcmp(word(c, "on-full", "shutdown fail", f), "fail") == 0;
+	o->checkpoint_bandwidth_mib = number(c, "checkpoint-bandwidth", 1000000, f);
+	cli_get_store(c, "store", &o->store, findings_next(f));
+	cli_get_names(c, "copies", &o->copies, findings_next(f));
+	cli_get_bool(c, "freeze", &o->freeze, findings_next(f));
+	cli_get_bool(c, "sync-time", &sync, findings_next(f));
+	o->keep_clock = !sync;
+}
+
+void vm_collect_opts(const struct cli *c, struct vm_opts *o, struct findings *f)
+{
+	memset(o, 0, sizeof *o);
+	if (cli_get(c, "domain"))
+		cli_get_domain(c, "domain", &o->domain, findings_next(f));
+	o->instance = name(c, "instance", f);
+	o->gate = name(c, "gate", f);
+	cli_get_path(c, "config", &o->config, findings_next(f));
+	cli_get_uri(c, "hypervisor", &o->hypervisor, findings_next(f));
+	cli_get_names(c, "peers", &o->peers, findings_next(f));
+	read_migration(c, o, f);
+	read_checkpoint(c, o, f);
+	o->probe = cli_flag(c, "probe");
+	o->node = cli_node(c);
+	o->deadline = cli_deadline(c);
+}
+
+int vm_read_opts(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
+{
+	struct findings f = FINDINGS_INIT;
+
+	vm_collect_opts(c, o, &f);
+	return findings_report(&f, e);
+}
+
+void vm_collect_way(const struct cli *c, struct vm_opts *o, struct findings *f)
+{
+	if (o->parallel > 0 && strcmp(o->transport, "ssh") == 0)
+		cli_refuse(c, "parallel", findings_next(f),
+			   "by ssh the RAM goes inside libvirt's one connection; leave it at 0, or "
+			   "move by tls or tcp");
+	o->address_attribute = name(c, "address-attribute", f);
+}
+
+int vm_read_way(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
+{
+	struct findings f = FINDINGS_INIT;
+
+	vm_collect_way(c, o, &f);
+	return findings_report(&f, e);
+}

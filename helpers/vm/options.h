@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The options of ferry-vm, and how they are read. */
+#pragma once
+
+#include "helpers/common/cli.h"
+#include "lib/vm/vm.h"
+
+#define VM_COMMON "domain config gate hypervisor node transport"
+#define VM_SAVING " store copies compression checkpoint-bandwidth freeze on-full"
+#define VM_STOPPING VM_COMMON VM_SAVING " instance stop-mode peers address-attribute"
+#define VM_WAKING " store copies on-stale sync-time"
+#define VM_MOVING " peers address-attribute downtime bandwidth convergence parallel retries handoff"
+
+extern const struct cli_option vm_options[];
+
+int vm_read_opts(const struct cli *c, struct vm_opts *o, struct ferry_error *e);
+/* The options for reaching other nodes. */
+int vm_read_way(const struct cli *c, struct vm_opts *o, struct ferry_error *e);
+/* The same two, adding each invalid value to F. In O such an option has its default, or is NULL. */
+void vm_collect_opts(const struct cli *c, struct vm_opts *o, struct findings *f);
+void vm_collect_way(const struct cli *c, struct vm_opts *o, struct findings *f);

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lib/catalog/location.h"
+
+#include <errno.h>
+
+#include "lib/util/json.h"
+#include "lib/util/ocf.h"
+
+static bool address_good(const char *s)
+{
+	return address_kind(s) != ADDRESS_BAD;
+}
+
+/* An entry of the answer's "held" is one of a group message, with the node that holds it. */
+static int holder_read(struct json_object *o, struct ferryd_holder *h, struct ferry_error *e)
+{
+	uint64_t port = 0;
+	int r = json_read_string(o, "node", name_valid, h->node, sizeof h->node, e);
+
+	if (r == 0)
+		r = json_read_string(o, "domain", domain_name_valid, h->held.domain,
+				     sizeof h->held.domain, e);
+	h->held.uuid[0] = '\0';
+	if (r == 0 && json_object_object_get_ex(o, "uuid", NULL))
+		r = json_read_string(o, "uuid", uuid_valid, h->held.uuid, sizeof h->held.uuid, e);
+	if (r == 0)
+		r = json_read_string(o, "id", nonce_valid, h->held.id, sizeof h->held.id, e);
+	if (r == 0)
+		r = json_read_string(o, "store", store_name_valid, h->held.store,
+				     sizeof h->held.store, e);
+	if (r == 0)
+		r = json_read_u64(o, "epoch", UINT64_MAX, &h->held.epoch, e);
+	if (r == 0)
+		r = json_read_u64(o, "bytes", UINT64_MAX, &h->held.bytes, e);
+	if (r == 0)
+		r = json_read_i64(o, "made_ms", &h->held.made_ms, e);
+	if (r == 0)
+		r = json_read_u64(o, "port", UINT16_MAX, &port, e);
+	h->port = (uint16_t)port;
+	if (r == 0)
+		r = json_read_string(o, "address", address_good, h->address, sizeof h->address, e);
+	return r;
+}
+
+int holders_read(struct json_object *answer, struct ferryd_holder *ret, size_t max, size_t *ret_n,
+		 struct ferry_error *e)
+{
+	struct json_object *list;
+	size_t n;
+	int r = 0;
+
+	if (!json_object_object_get_ex(answer, "held", &list) ||
+	    !json_object_is_type(list, json_type_array))
+		return error_set(e, OCF_ERR_GENERIC, EINVAL, "ferryd's answer has no list");
+	n = json_object_array_length(list) < max ? json_object_array_length(list) : max;
+	for (size_t i = 0; r == 0 && i < n; i++)
+		r = holder_read(json_object_array_get_idx(list, i), &ret[i], e);
+	if (r == 0)
+		*ret_n = n;
+	return r;
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lib/checkpoint/keyring.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/run.h"
+#include "lib/util/secret.h"
+#include "lib/owner/disk.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+
+#define AUTHKEY "/etc/corosync/authkey"
+#define OLD_AUTHKEY "/etc/ferry/authkey.old"
+
+/* Values of the manifest's "key". */
+#define KEY_COROSYNC "corosync"
+#define KEY_CIB "cib"
+
+/* A template, for the reasons in cib_stamp.h. crm_report(8) masks attributes named passw*. */
+#define TEMPLATE "ferry-checkpoint-key"
+#define TEMPLATE_XML \
+	"<template id='" TEMPLATE "' class='ocf' provider='ferry' type='vm'>" \
+	"<meta_attributes id='" TEMPLATE "-meta'>" \
+	"<nvpair id='" TEMPLATE "-meta-password' name='password' value='%s'/>" \
+	"</meta_attributes></template>\n"
+#define CRM_EX_NOSUCH 105
+#define CRM_EX_EXISTS 108
+
+/* The loaders return 1 with the key, 0 if there is none, or -errno. */
+static int load_file(const char *path, struct signing_key *ret_key, struct ferry_error *e)
+{
+	ferry_cleanup(secret_clear) struct secret secret = { NULL, 0 };
+	struct ferry_error why = FERRY_ERROR_INIT;
+	int r = secret_read(path, &secret, &why);
+
+	if (r == -ENOENT)
+		return 0;
+	if (r < 0) /* not -EINVAL or -EPERM, which would blame the checkpoint */
+		return error_set(e, why.code, ENOKEY, "%s", why.text);
+	r = signature_derive(secret.bytes, secret.len, ret_key, e);
+	return r < 0 ? r : 1;
+}
+
+static int load_cib(struct ferry_deadline d, struct signing_key *ret_key, struct ferry_error *e)
+{
+	static const char xpath[] = "/cib/configuration/resources/template[@id='" TEMPLATE
+				    "']//nvpair[@name='password']";
+	const char *const argv[] = { "cibadmin", "--query", "--xpath", xpath, NULL };
+	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
+	xml_autodoc xmlDoc *doc = NULL;
+	char secret[NONCE_SIZE] = "";
+	int r;
+
+	if (run(argv, NULL, d, &res, e) < 0)
+		return -ENOKEY;
+	if (res.status == CRM_EX_NOSUCH)
+		return 0;
+	if (res.status != 0)
+		return error_set(e, OCF_ERR_GENERIC, ENOKEY,
+				 "cannot read " TEMPLATE " from the CIB: %s", res.err);
+	if (xml_read_doc(res.out, res.out_len, RUN_OUTPUT_MAX, TEMPLATE, &doc, NULL) < 0 ||
+	    xml_attr(xmlDocGetRootElement(doc), "value", secret, sizeof secret, NULL) < 0 ||
+	    !nonce_valid(secret))
+		return error_set(e, OCF_ERR_GENERIC, ENOKEY,
+				 "template " TEMPLATE " has no valid key; restore or delete it");
+	r = signature_derive(secret, NONCE_LEN, ret_key, e);
+	return r < 0 ? r : 1;
+}
+
+/* Of two nodes that do this at once, one succeeds, and both use its secret. */
+static int create_in_cib(struct ferry_deadline d, struct ferry_error *e)
+{
+	/* Through a pipe: every user can read arguments. */
+	const char *const argv[] = { "cibadmin",  "--create",	"--scope",
+				     "resources", "--xml-pipe", NULL };
+	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
+	char secret[NONCE_SIZE], xml[sizeof TEMPLATE_XML + NONCE_LEN];
+	struct run_feed *feed;
+	int r = nonce_make(secret, e);
+
+	if (r < 0)
+		return r;
+	r = run_feed_open(argv, &feed, e);
+	if (r < 0)
+		return r;
+	snprintf(xml, sizeof xml, TEMPLATE_XML, secret);
+	run_feed_last(feed, xml);
+	r = run_feed_end(feed, d, &res, e);
+	if (r < 0)
+		return r;
+	if (res.status != 0 && res.status != CRM_EX_EXISTS)
+		return error_set(e, OCF_ERR_GENERIC, ENOKEY,
+				 "cannot create " TEMPLATE " in the CIB: cibadmin exited with %d",
+				 res.status);
+	return 0;
+}
+
+static int load_or_create_cib(struct ferry_deadline d, struct signing_key *ret_key,
+			      struct ferry_error *e)
+{
+	int r = load_cib(d, ret_key, e);
+
+	if (r != 0)
+		return r;
+	r = create_in_cib(d, e);
+	return r < 0 ? r : load_cib(d, ret_key, e);
+}
+
+int keyring_check(struct ferry_error *e)
+{
+	struct signing_key key;
+	int r = load_file(AUTHKEY, &key, e);
+
+	return r < 0 ? r : 0;
+}
+
+void keyring_prepare(struct ferry_deadline d)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct signing_key key;
+
+	if (load_file(AUTHKEY, &key, NULL) == 0 && load_or_create_cib(d, &key, &why) < 0)
+		log_warning("%s", why.text);
+}
+
+int keyring_choose(struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
+		   struct ferry_error *e)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	int r = load_file(AUTHKEY, ret_key, &why);
+
+	strcpy(m->key, r > 0 ? KEY_COROSYNC : KEY_CIB);
+	if (r > 0)
+		return 0;
+	if (r < 0)
+		log_warning("%s; signing the checkpoint with the key in the CIB", why.text);
+	if (load_or_create_cib(d, ret_key, e) > 0)
+		return 0;
+	r = error_set(e, OCF_ERR_GENERIC, ENOKEY, TEMPLATE " was removed from the CIB");
+	error_context(e, "no key to sign a checkpoint (corosync-keygen creates " AUTHKEY ")");
+	return r;
+}
+
+static int matches_file(const char *path, const struct manifest *m, struct signing_key *ret_key,
+			struct ferry_error *e)
+{
+	int r = load_file(path, ret_key, e);
+
+	return r <= 0 ? r : signature_matches(ret_key, m, e);
+}
+
+int keyring_verify(const struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
+		   struct ferry_error *e)
+{
+	const bool cib = strcmp(m->key, KEY_CIB) == 0;
+	int r;
+
+	if (!m->signature[0])
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "checkpoint %s has no signature: forged, or from an older Ferry",
+				 m->id);
+	if (cib) {
+		r = load_cib(d, ret_key, e);
+		if (r > 0)
+			r = signature_matches(ret_key, m, e);
+	} else {
+		r = matches_file(AUTHKEY, m, ret_key, e);
+		if (r == 0)
+			r = matches_file(OLD_AUTHKEY, m, ret_key, e);
+	}
+	if (r == 0)
+		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+				 "checkpoint %s has a bad signature: modified, or saved with "
+				 "another %s",
+				 m->id, cib ? TEMPLATE " in the CIB" : AUTHKEY);
+	return r < 0 ? r : 0;
+}
+
+int keyring_accepts(const void *deadline, const struct manifest *m, struct ferry_error *e)
+{
+	struct signing_key key;
+	int r = keyring_verify(m, *(const struct ferry_deadline *)deadline, &key, e);
+
+	if (r == -EBADMSG)
+		return r;
+	error_clear(e);
+	return 0;
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Removes checkpoints that a later run, or a later save, has made useless. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/log.h"
+#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/checkpoint/store_priv.h"
+
+#define SOME 8 /* checkpoints are listed and removed in batches of this size */
+
+struct old {
+	const char *keep;
+	uint64_t epoch;
+	size_t n;
+	char ids[SOME][NONCE_SIZE];
+};
+
+static int note(void *arg, const char *id, const struct manifest *m, const struct ferry_error *why)
+{
+	struct old *o = arg;
+
+	/* Its epoch is unknown, so it may be the only copy of the newest memory. */
+	if (!m) {
+		log_warning("checkpoint %s is not pruned: %s; see ferry-vm checkpoint discard", id,
+			    why->text);
+		return 0;
+	}
+	if (m->epoch > o->epoch || (o->keep && strcmp(id, o->keep) == 0))
+		return 0;
+	snprintf(o->ids[o->n++], NONCE_SIZE, "%s", id);
+	return o->n == SOME;
+}
+
+int store_forget(const struct store *s, const char *domain, uint64_t epoch, const char *keep,
+		 size_t *ret_gone, struct ferry_error *e)
+{
+	int first = 0;
+
+	for (;;) {
+		struct old o = { .keep = keep, .epoch = epoch };
+		size_t gone = 0;
+		int r = store_each(s, domain, note, &o, e);
+
+		if (r < 0)
+			return r;
+		for (size_t i = 0; i < o.n; i++) {
+			int removed = store_remove(s, domain, o.ids[i], e);
+
+			gone += removed == 0;
+			if (removed < 0 && first == 0)
+				first = removed;
+		}
+		if (ret_gone)
+			*ret_gone += gone;
+		if (r == 0 || gone == 0)
+			break;
+	}
+	if (s->kind == STORE_DIRECTORY && first == 0)
+		first = store_dir_tidy(s->path, domain, 0, e);
+	return first;
+}

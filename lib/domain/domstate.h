@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What libvirt's domain states, reasons and jobs mean to Ferry. No other code interprets them.
+ * Source: virDomainState, virDomain*Reason and virDomainJobType in libvirt-domain.h, up to libvirt
+ * 11; the words are those of libvirt's status files (domstatus.h).
+ */
+#pragma once
+
+#include <stdbool.h>
+
+enum virt_run {
+	VIRT_OFF, /* shut off; also "no such domain" */
+	VIRT_RUNNING,
+	VIRT_PAUSED_USER, /* also migrated or restored paused; its mark tells which */
+	VIRT_PAUSED_MOVING, /* QEMU is starting, memory is arriving, or it is switching over */
+	VIRT_PAUSED_JOB, /* for a save, dump or snapshot; libvirt resumes it */
+	VIRT_PAUSED_IOERROR,
+	VIRT_PAUSED_BROKEN, /* by its watchdog, or post-copy has failed */
+	VIRT_PMSUSPENDED, /* suspended to RAM by its operating system */
+	VIRT_SHUTTING_DOWN, /* also for a moment during a reboot */
+	VIRT_CRASHED,
+	VIRT_UNKNOWN, /* unknown to libvirt or to this table; never a failure */
+};
+
+/* libvirt's asynchronous jobs. Block jobs are not among them, and never pause a guest. */
+enum virt_job {
+	VIRT_JOB_NONE,
+	VIRT_JOB_START, /* also a restore, and reverting to a snapshot */
+	VIRT_JOB_MIGRATION_IN,
+	VIRT_JOB_MIGRATION_OUT,
+	VIRT_JOB_SAVE,
+	VIRT_JOB_DUMP,
+	VIRT_JOB_SNAPSHOT,
+	VIRT_JOB_BACKUP,
+	VIRT_JOB_UNKNOWN,
+};
+
+/* From the numbers of virDomainGetState(). */
+enum virt_run domstate_from_api(int state, int reason);
+/* From the words of a status file. The job tells a pause that will end from one that will not, so
+ * VIRT_PAUSED_MOVING is left only for an incoming migration. */
+enum virt_run domstate_from_status(const char *state, const char *reason, enum virt_job job);
+/* From the RunState of QMP's query-status, where libvirt has no explanation. */
+enum virt_run domstate_from_qemu(const char *status);
+/* The OCF code of a monitor, unless the guest's mark or its gate explains the state. */
+int domstate_monitor_code(enum virt_run run);
+/* The guest is not running, but has not failed, and resuming it is up to libvirt or its user. */
+bool domstate_leave_alone(enum virt_run run);
+/* A static text that follows "the guest is". */
+const char *virt_run_name(enum virt_run run);
+
+/* From the attribute async of a status file's <job>; "" is VIRT_JOB_NONE. */
+enum virt_job virt_job_from_status(const char *word);
+const char *virt_job_name(enum virt_job job); /* static */
+/* Does a job of this virDomainJobType still run? True for an unknown type. */
+bool virt_job_type_active(int type);

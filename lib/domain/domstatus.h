@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt's own status file of a running QEMU domain, /run/libvirt/qemu/NAME.xml
+ * (<domstatus state= reason= pid=> around the <domain>). It is private to libvirt, so it is trusted
+ * only to show that all is well: anything unexpected is -EINVAL, and the caller asks libvirt
+ * instead. Recorded fixtures: tests/fixtures/libvirt.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "lib/util/error.h"
+#include "lib/domain/domstate.h"
+#include "lib/domain/frozen.h"
+#include "lib/owner/run_metadata.h"
+#include "lib/domain/origin.h"
+
+#define DOMSTATUS_DISKS 64
+
+/* A writable disk whose active layer is neither a gate nor a DRBD device. */
+struct domstatus_disk {
+	char target[32]; /* vda */
+	char source[160]; /* for messages: cut short if it is longer */
+	bool overlay; /* its backing chain contains a gate or a DRBD device */
+};
+
+struct domstatus {
+	enum virt_run run;
+	enum virt_job job;
+	char state[24]; /* "running", "paused", ... */
+	char reason[32]; /* "booted", "migrated", "unpaused", "user", "ioerror", ... */
+	pid_t pid;
+	char name[NAME_SIZE];
+	char uuid[UUID_SIZE];
+	bool moved_away; /* a migration from here has succeeded: libvirt will end this QEMU, and
+			    never resume it */
+	struct mark mark;
+	struct origin origin;
+	bool frozen; /* its file systems were frozen for a save (frozen.h) */
+	char gate[NAME_SIZE]; /* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
+	unsigned int nsources;
+	uint64_t sources[4 * DOMSTATUS_DISKS]; /* hashes, for domstatus_uses() */
+	unsigned int noff_drbd;
+	struct domstatus_disk off_drbd[DOMSTATUS_DISKS];
+};
+
+int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
+		    struct ferry_error *e);
+/* Is SOURCE (as in struct domxml_disk) a disk of the guest, or in the backing chain of one? */
+bool domstatus_uses(const struct domstatus *s, const char *source);
+/* Is PATH the name of a DRBD device: /dev/drbdN, /dev/drbd_NAME or /dev/drbd/by-res/...? */
+bool domstatus_is_drbd(const char *path);

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* This node's record of a window in which two Primaries are allowed: /run/ferry/dual/RESOURCE. Like
+ * the permission itself, it does not survive a reboot. */
+#pragma once
+
+#include "lib/util/error.h"
+#include "lib/drbd/dual.h"
+
+/* Without a record the state is DUAL_CLOSED. An unreadable record is an error. */
+int dual_file_read(const char *resource, struct dual_window *ret_w, struct ferry_error *e);
+/* DUAL_CLOSED removes the record. */
+int dual_file_write(const char *resource, const struct dual_window *w, struct ferry_error *e);

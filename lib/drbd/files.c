@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lib/drbd/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/drbd/drbd.h"
+#include "lib/util/run.h"
+#include "lib/drbd/sections.h"
+#include "lib/util/ocf.h"
+
+#define SNAPSHOT_DIR "/run/ferry/drbd"
+#define REGISTRY_DIR "/var/run/drbd"
+#define FILE_MAX (8 * 1024 * 1024)
+#define ORIGIN "# from line " /* precedes each section of a snapshot */
+#define NO_IP_CHECK " disable-ip-verification;"
+
+struct extraction {
+	const char *resource;
+	FILE *out;
+	void *seen; /* tsearch(3) tree of real paths: like drbdadm, read each file once */
+	bool has_global, has_resource;
+};
+
+/* The file that drbdadm reads by default. */
+static const char *main_file(void)
+{
+	static const char *const versioned[] = {
+		"/etc/drbd-90.conf", "/etc/drbd-84.conf", "/etc/drbd-83.conf",
+		"/etc/drbd-82.conf", "/etc/drbd-08.conf",
+	};
+
+	for (size_t i = drbd_module_major() == 8; i < sizeof versioned / sizeof *versioned; i++)
+		if (access(versioned[i], R_OK) == 0)
+			return versioned[i];
+	return "/etc/drbd.conf";
+}
+
+/* How much of PATH must precede the file name NAME that occurs in it. */
+static int prefix_length(const char *path, struct drbd_span name)
+{
+	const char *slash = strrchr(path, '/');
+
+	return *name.begin == '/' || !slash ? 0 : (int)(slash + 1 - path);
+}
+
+/* Copy S, a section of the file PATH with the content TEXT, line for line. */
+static void copy_section(struct extraction *x, const char *path, const char *text,
+			 const struct drbd_section *s)
+{
+	const char *from = s->text.begin;
+	unsigned int line = 1;
+
+	for (const char *p = text; p < from; p++)
+		line += *p == '\n';
+	fprintf(x->out, ORIGIN "%u of %.*s\n", line, (int)strcspn(path, "\n"), path);
+	if (s->kind == DRBD_SECTION_GLOBAL && s->body) {
+		fprintf(x->out, "%.*s" NO_IP_CHECK, (int)(s->body - from), from);
+		from = s->body;
+	} else if (s->template.begin) {
+		fprintf(x->out, "%.*s%.*s", (int)(s->template.begin - from), from,
+			prefix_length(path, s->template), path);
+		from = s->template.begin;
+	}
+	fprintf(x->out, "%.*s\n", (int)(s->text.end - from), from);
+	x->has_global |= s->kind == DRBD_SECTION_GLOBAL;
+	x->has_resource |= s->kind == DRBD_SECTION_RESOURCE;
+}
+
+static int compare_paths(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
+
+static bool first_visit(struct extraction *x, const char *path)
+{
+	char *real = realpath(path, NULL);
+	char **node = real ? tsearch(real, &x->seen, compare_paths) : NULL;
+
+	if (node && *node == real)
+		return true;
+	free(real);
+	return false;
+}
+
+static int extract_file(struct extraction *x, const char *path);
+
+static void extract_included(struct extraction *x, const char *path, struct drbd_span name)
+{
+	char pattern[PATH_MAX];
+	glob_t files;
+
+	snprintf(pattern, sizeof pattern, "%.*s%.*s", prefix_length(path, name), path,
+		 (int)(name.end - name.begin), name.begin);
+	if (glob(pattern, 0, NULL, &files) != 0)
+		return;
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		extract_file(x, files.gl_pathv[i]); /* an unreadable one may be another's */
+	globfree(&files);
+}
+
+static int extract_file(struct extraction *x, const char *path)
+{
+	ferry_autofree char *text = NULL;
+	struct drbd_section s;
+	struct drbd_span rest;
+	size_t len;
+	int r = io_read_file(path, FILE_MAX, &text, &len);
+
+	if (r < 0 || !first_visit(x, path))
+		return r;
+	rest = (struct drbd_span){ text, text + len };
+	while (drbd_section_next(&rest, &s)) {
+		if (s.kind == DRBD_SECTION_INCLUDE)
+			extract_included(x, path, s.name);
+		else if (s.kind == DRBD_SECTION_GLOBAL || s.kind == DRBD_SECTION_COMMON ||
+			 (s.kind == DRBD_SECTION_RESOURCE && drbd_span_is(s.name, x->resource)))
+			copy_section(x, path, text, &s);
+	}
+	return 0;
+}
+
+static int no_memory(struct ferry_error *e)
+{
+	error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read DRBD's configuration");
+	return -ENOMEM;
+}
+
+int drbd_files_extract(const char *path, const char *resource, char **ret_text,
+		       struct ferry_error *e)
+{
+	ferry_autofree char *sections = NULL;
+	size_t len;
+	struct extraction x = { .resource = resource, .out = open_memstream(&sections, &len) };
+	char *text;
+	int r;
+
+	if (!x.out)
+		return no_memory(e);
+	r = extract_file(&x, path);
+	tdestroy(x.seen, free);
+	if (fclose(x.out) != 0)
+		return no_memory(e);
+	if (r < 0)
+		return error_set(e, OCF_ERR_INSTALLED, -r, "%s: %s; install drbd-utils", path,
+				 strerror(-r));
+	if (!x.has_resource)
+		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
+				 "DRBD resource %s is not in "
+				 "drbdadm's configuration; see /etc/drbd.d",
+				 resource);
+	if (asprintf(&text, "%s%s", x.has_global ? "" : "global {" NO_IP_CHECK " }\n", sections) <
+	    0)
+		return no_memory(e);
+	*ret_text = text;
+	return 0;
+}
+
+/* Print "FILE:LINE" for line WANTED of the snapshot TEXT. */
+static void print_origin(FILE *out, const char *text, unsigned long wanted)
+{
+	char file[256] = "";
+	unsigned int line = 0, first;
+
+	for (; wanted > 1 && *text; wanted--) {
+		bool marker = strncmp(text, ORIGIN, strlen(ORIGIN)) == 0 &&
+			      sscanf(text, ORIGIN "%u of %255[^\n]", &first, file) == 2;
+
+		line = marker ? first : line + 1;
+		text += strcspn(text, "\n");
+		text += *text == '\n';
+	}
+	fprintf(out, "%s:%u", file, line);
+}
+
+/* Report drbdadm's MESSAGE about TEXT in the file TEMP, with the places in the original files. */
+static int drbdadm_error(char *message, const char *temp, const char *text, struct ferry_error *e)
+{
+	ferry_autofree char *translated = NULL;
+	size_t len;
+	FILE *out = open_memstream(&translated, &len);
+
+	if (!out)
+		return no_memory(e);
+	for (char *p; (p = strstr(message, temp)) && p[strlen(temp)] == ':';) {
+		fprintf(out, "%.*s", (int)(p - message), message);
+		print_origin(out, text, strtoul(p + strlen(temp) + 1, &message, 10));
+	}
+	fputs(message, out);
+	if (fclose(out) != 0)
+		return no_memory(e);
+	return error_set(e, OCF_ERR_INSTALLED, EINVAL, "drbdadm: %s", translated);
+}
+
+static int snapshot_error(int r, struct ferry_error *e)
+{
+	error_set(e, OCF_ERR_GENERIC, -r, "cannot write to " SNAPSHOT_DIR ": %s", strerror(-r));
+	return r;
+}
+
+/* Run drbdadm COMMAND [OBJECT] with TEXT as its configuration. The caller frees *RET_OUTPUT. */
+static int drbdadm_with(const char *text, const char *command, const char *object,
+			struct ferry_deadline d, char **ret_output, struct ferry_error *e)
+{
+	char temp[] = SNAPSHOT_DIR "/.new-XXXXXX";
+	const char *const argv[] = { "drbdadm", "--config-file", temp, command, object, NULL };
+	ferry_autoclose int fd = -1;
+	struct run_result res = { .out = NULL };
+	int r = io_make_dirs(SNAPSHOT_DIR, 0700);
+
+	if (r < 0)
+		return snapshot_error(r, e);
+	fd = mkostemp(temp, O_CLOEXEC);
+	if (fd < 0)
+		return snapshot_error(-errno, e);
+	r = io_write_all(fd, text, strlen(text));
+	r = r < 0 ? snapshot_error(r, e) : run(argv, NULL, d, &res, e);
+	unlink(temp);
+	if (r == -ENOENT)
+		error_context(e, "install drbd-utils");
+	if (r < 0)
+		return r;
+	*ret_output = res.out;
+	return res.status == 0 ? 0 : drbdadm_error(res.err, temp, text, e);
+}
+
+static int parse_here(const char *xml, const char *resource, struct drbd_conf *ret_conf,
+		      struct ferry_error *e)
+{
+	struct utsname host = { .nodename = "" };
+	int r;
+
+	uname(&host);
+	r = drbd_conf_parse(xml, strlen(xml), resource, host.nodename, ret_conf, e);
+	if (r < 0 && e)
+		e->code = OCF_ERR_INSTALLED;
+	return r;
+}
+
+int drbd_files_read(const char *resource, struct ferry_deadline d, struct drbd_conf *ret_conf,
+		    struct ferry_error *e)
+{
+	ferry_autofree char *text = NULL, *xml = NULL;
+	int r = drbd_files_extract(main_file(), resource, &text, e);
+
+	if (r < 0)
+		return r;
+	r = drbdadm_with(text, "dump-xml", NULL, d, &xml, e);
+	return r < 0 ? r : parse_here(xml, resource, ret_conf, e);
+}
+
+int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline d,
+			      struct ferry_error *e)
+{
+	ferry_autofree char *text = NULL, *state = NULL;
+	char object[NAME_SIZE + 16];
+	int r = drbd_files_extract(main_file(), resource, &text, e);
+
+	if (r < 0)
+		return r;
+	snprintf(object, sizeof object, "%s/%d", resource, volume);
+	r = drbdadm_with(text, "dstate", object, d, &state, e);
+	if (r == -EINVAL)
+		error_context(e, "cannot read the metadata of %s (if it is new: drbdadm create-md)",
+			      object);
+	return r;
+}
+
+/* A snapshot is RESOURCE.conf, and its dump, RESOURCE.xml. */
+static const char *file_of(const char *resource, const char *suffix, char *buf)
+{
+	snprintf(buf, DRBD_SNAPSHOT_PATH_SIZE, SNAPSHOT_DIR "/%s.%s", resource, suffix);
+	return buf;
+}
+
+int drbd_snapshot_update(const char *resource, struct ferry_deadline d, struct ferry_error *e)
+{
+	ferry_autofree char *old = NULL, *text = NULL, *xml = NULL;
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	struct drbd_conf c;
+	int r = drbd_files_extract(main_file(), resource, &text, e);
+
+	if (r < 0)
+		return r;
+	if (io_read_file(file_of(resource, "conf", path), FILE_MAX, &old, NULL) == 0 &&
+	    strcmp(old, text) == 0)
+		return 0;
+	r = drbdadm_with(text, "dump-xml", NULL, d, &xml, e);
+	if (r < 0)
+		return r;
+	r = parse_here(xml, resource, &c, e);
+	if (r == 0 && old)
+		r = drbd_conf_check_here(&c, e);
+	if (r < 0)
+		return r;
+	/* Mode 0600, because of shared-secret. */
+	r = io_replace_file(file_of(resource, "xml", path), xml, strlen(xml), 0600);
+	if (r == 0)
+		r = io_replace_file(file_of(resource, "conf", path), text, strlen(text), 0600);
+	return r < 0 ? snapshot_error(r, e) : 0;
+}
+
+static int register_as(const char *kind, const char *name, const char *target,
+		       struct ferry_error *e)
+{
+	char link[NAME_SIZE + 64], temp[sizeof link + 8], old[DRBD_SNAPSHOT_PATH_SIZE] = "";
+
+	snprintf(link, sizeof link, REGISTRY_DIR "/drbd-%s-%s.conf", kind, name);
+	if (readlink(link, old, sizeof old - 1) > 0 && strcmp(old, target) == 0)
+		return 0;
+	snprintf(temp, sizeof temp, "%s.new", link);
+	io_make_dirs(REGISTRY_DIR, 0700);
+	unlink(temp);
+	if (symlink(target, temp) < 0 || rename(temp, link) < 0)
+		return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", link, strerror(errno));
+	return 0;
+}
+
+int drbd_snapshot_register(const struct drbd_state *s, struct ferry_error *e)
+{
+	char path[DRBD_SNAPSHOT_PATH_SIZE], minor[16];
+	int r;
+
+	if (access(file_of(s->resource, "conf", path), R_OK) < 0)
+		return 0;
+	r = register_as("resource", s->resource, path, e);
+	for (unsigned int i = 0; r == 0 && i < s->nvolumes; i++) {
+		snprintf(minor, sizeof minor, "%d", s->volumes[i].minor);
+		r = register_as("minor", minor, path, e);
+	}
+	return r;
+}
+
+int drbd_snapshot_read(const char *resource, struct drbd_conf *ret_conf)
+{
+	ferry_autofree char *xml = NULL;
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	int r = io_read_file(file_of(resource, "xml", path), FILE_MAX, &xml, NULL);
+
+	return r < 0 ? r : parse_here(xml, resource, ret_conf, NULL);
+}
+
+const char *drbd_snapshot_path(const char *resource, char buf[DRBD_SNAPSHOT_PATH_SIZE])
+{
+	return access(file_of(resource, "conf", buf), R_OK) == 0 ? buf : main_file();
+}
+
+void drbd_snapshot_remove(const char *resource)
+{
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+
+	unlink(file_of(resource, "conf", path));
+	unlink(file_of(resource, "xml", path));
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * DRBD's configuration files, one resource at a time.
+ *
+ * drbdadm parses all files for every command, and refuses to work if any of them has an error. That
+ * includes the handlers, which the kernel calls through drbdadm: a typo in another resource would
+ * leave a Primary frozen, or a survivor unpromoted. So a resource that is up has a *snapshot*: a
+ * valid file of its own under /run/ferry/drbd, with only the global and common sections and the
+ * resource. It is registered in /var/run/drbd, where drbdadm looks up the file for a handler.
+ *
+ * The files are this node's, so their errors are OCF_ERR_INSTALLED, never OCF_ERR_CONFIGURED.
+ */
+#pragma once
+
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+#include "lib/drbd/conf.h"
+
+#define DRBD_SNAPSHOT_PATH_SIZE (NAME_SIZE + 32)
+
+/* The text of a snapshot of RESOURCE, from the file PATH and those that it includes; not validated.
+ * The caller frees it. -ENOENT if they do not define RESOURCE. */
+int drbd_files_extract(const char *path, const char *resource, char **ret_text,
+		       struct ferry_error *e);
+/* RESOURCE on this host, as the files have it now. Its address need not be present. */
+int drbd_files_read(const char *resource, struct ferry_deadline d, struct drbd_conf *ret_conf,
+		    struct ferry_error *e);
+/* -EINVAL if VOLUME is not attached and has no valid metadata, or its disk is in use. */
+int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline d,
+			      struct ferry_error *e);
+
+/* Make the snapshot follow the files. Runs no program if they have not changed. An existing
+ * snapshot is kept, with an error, if they are invalid or fail drbd_conf_check(). */
+int drbd_snapshot_update(const char *resource, struct ferry_deadline d, struct ferry_error *e);
+/* Have drbdadm use the snapshot, if there is one, for the handlers of S and of its minors. */
+int drbd_snapshot_register(const struct drbd_state *s, struct ferry_error *e);
+/* Runs no program. -ENOENT if there is no snapshot. */
+int drbd_snapshot_read(const char *resource, struct drbd_conf *ret_conf);
+/* The file for drbdadm's --config-file: the snapshot, written into BUF, or else drbdadm's own. */
+const char *drbd_snapshot_path(const char *resource, char buf[DRBD_SNAPSHOT_PATH_SIZE]);
+void drbd_snapshot_remove(const char *resource);

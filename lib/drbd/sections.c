@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lib/drbd/sections.h"
+
+#include <string.h>
+
+bool drbd_span_is(struct drbd_span span, const char *word)
+{
+	size_t len = strlen(word);
+
+	return (size_t)(span.end - span.begin) == len && memcmp(span.begin, word, len) == 0;
+}
+
+/* Take a word, a quoted string or a punctuation mark off REST. Empty at the end. */
+static struct drbd_span next_token(struct drbd_span *rest)
+{
+	const char *p = rest->begin, *end = rest->end, *begin;
+	bool comment = false;
+
+	for (; p < end && (comment || strchr(" \t\r\n#", *p)); p++)
+		comment = *p == '#' || (comment && *p != '\n');
+	begin = p;
+	if (p < end && *p == '"') {
+		for (p++; p < end && *p != '"' && *p != '\n'; p++)
+			if (*p == '\\' && p + 1 < end)
+				p++;
+		p += p < end;
+	} else if (p < end && strchr("{};", *p)) {
+		p++;
+	} else {
+		while (p < end && !strchr(" \t\r\n#{};\"", *p))
+			p++;
+	}
+	rest->begin = p;
+	return (struct drbd_span){ begin, p };
+}
+
+/* The next token of REST, without its quotes. */
+static struct drbd_span peek_value(struct drbd_span rest)
+{
+	struct drbd_span token = next_token(&rest);
+
+	if (token.end - token.begin < 2 || *token.begin != '"')
+		return token;
+	return (struct drbd_span){ token.begin + 1, token.end - 1 };
+}
+
+/* The statement that WORD would begin, if REST follows it. */
+static enum drbd_section_kind kind_of(struct drbd_span word, struct drbd_span rest)
+{
+	if (drbd_span_is(word, "skip"))
+		return DRBD_SECTION_SKIP;
+	if (drbd_span_is(word, "include"))
+		return DRBD_SECTION_INCLUDE;
+	if (drbd_span_is(word, "global"))
+		return DRBD_SECTION_GLOBAL;
+	if (drbd_span_is(word, "common"))
+		return DRBD_SECTION_COMMON;
+	if (!drbd_span_is(word, "resource"))
+		return DRBD_SECTION_UNKNOWN;
+	next_token(&rest);
+	return drbd_span_is(next_token(&rest), "{") ? DRBD_SECTION_RESOURCE : DRBD_SECTION_UNKNOWN;
+}
+
+/*
+ * Whether WORD, after a section's last brace, begins a mistyped resource. Other text stays in the
+ * section, so that a misplaced brace is an error there and does not silently drop options.
+ */
+static bool is_mistyped_resource(struct drbd_span word, struct drbd_span rest)
+{
+	static const char *const subsections[] = {
+		"on", "floating", "stacked-on-top-of", "volume", "connection", "}",
+	};
+
+	for (size_t i = 0; i < sizeof subsections / sizeof *subsections; i++)
+		if (drbd_span_is(word, subsections[i]))
+			return false;
+	next_token(&rest);
+	return drbd_span_is(word, "resource") || drbd_span_is(next_token(&rest), "{");
+}
+
+static bool ends_section(const struct drbd_section *s, int depth, enum drbd_section_kind next)
+{
+	if (s->kind == DRBD_SECTION_SKIP && (!s->body || depth > 0))
+		return false;
+	return next == DRBD_SECTION_RESOURCE || (next != DRBD_SECTION_UNKNOWN && depth <= 0);
+}
+
+bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
+{
+	struct drbd_span token = next_token(rest);
+	struct drbd_section s = { .text = token };
+	int depth = 0;
+
+	if (token.begin == token.end)
+		return false;
+	s.kind = kind_of(token, *rest);
+	s.name = peek_value(*rest);
+	for (;;) {
+		token = next_token(rest);
+		if (token.begin == token.end || ends_section(&s, depth, kind_of(token, *rest)))
+			break;
+		if (depth == 0 && s.text.end[-1] == '}' && is_mistyped_resource(token, *rest))
+			break;
+		s.text.end = token.end;
+		depth += drbd_span_is(token, "{") - drbd_span_is(token, "}");
+		if (depth == 1 && !s.body)
+			s.body = token.end;
+		if (drbd_span_is(token, "template-file"))
+			s.template = peek_value(*rest);
+	}
+	if (s.template.begin && s.template.end > s.text.end) /* it lacks its value */
+		s.template = (struct drbd_span){ NULL, NULL };
+	rest->begin = token.begin;
+	*ret_section = s;
+	return true;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Splits a DRBD configuration file into its top-level statements, so that one resource can be read
+ * without the others. It validates nothing: that is left to drbdadm. Source: drbd.conf(5).
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* A part of the caller's text, not NUL-terminated. */
+struct drbd_span {
+	const char *begin, *end;
+};
+
+enum drbd_section_kind {
+	DRBD_SECTION_UNKNOWN, /* what precedes a file's first statement */
+	DRBD_SECTION_SKIP,
+	DRBD_SECTION_INCLUDE,
+	DRBD_SECTION_GLOBAL,
+	DRBD_SECTION_COMMON,
+	DRBD_SECTION_RESOURCE,
+};
+
+struct drbd_section {
+	enum drbd_section_kind kind;
+	struct drbd_span text;
+	struct drbd_span name; /* of a resource, or an include's pattern; without quotes */
+	struct drbd_span template; /* the value of template-file, without quotes; or NULLs */
+	const char *body; /* after the opening brace; NULL if there is none */
+};
+
+/*
+ * Take the next statement off REST; false at the end. Its text includes any stray words up to the
+ * next statement, so a misplaced brace stays a syntax error. A missing brace does not hide the
+ * resources that follow.
+ */
+bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section);
+
+bool drbd_span_is(struct drbd_span span, const char *word);

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What the fence handlers read from the CIB, and the constraint that they write. CIB is always the
+ * <cib> element. Source: Pacemaker Explained, "Status" and "Rules"; tests/fixtures/cib.
+ */
+#pragma once
+
+#include <libxml/tree.h>
+
+#include "lib/util/error.h"
+#include "lib/fence/decision.h"
+
+#define FENCE_ID_SIZE (2 * NAME_SIZE + 32)
+
+/* The cluster resource that manages a DRBD resource. All IDs are safe to put into an XPath. */
+struct fence_resource {
+	char primitive[NAME_SIZE];
+	char clone[NAME_SIZE];
+	char ban_id[FENCE_ID_SIZE]; /* as DRBD's own handlers name it, to share the lock */
+};
+
+/* -ENOENT if no clone manages DRBD_RESOURCE. */
+int fence_cib_resource(const xmlNode *cib, const char *drbd_resource, struct fence_resource *ret,
+		       struct ferry_error *e);
+
+/* A child of <configuration>, or NULL. */
+const xmlNode *fence_cib_section(const xmlNode *cib, const char *name);
+/* The cluster is quorate according to the CIB and to corosync, or ignores quorum. */
+bool fence_cib_quorate(const xmlNode *cib, bool corosync_quorate);
+/* "reboot" or "off"; NULL if fencing is disabled. */
+const char *fence_cib_action(const xmlNode *cib);
+
+/* Set F's node, role, ban and FENCE_PEER_UPTODATE. SELF and PEER are cluster node names. */
+void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const char *self,
+		     const char *peer, struct fence_facts *f);
+/* A migrate_to is pending on NODE. */
+bool fence_cib_migrating(const xmlNode *cib, const char *node);
+
+/* What CONSTRAINTS, a CIB's <constraints>, say. A ban of unknown form counts as FENCE_BAN_SELF. */
+enum fence_ban fence_cib_ban(const xmlNode *constraints, const struct fence_resource *rsc,
+			     const char *self, const char *peer);
+/* How many nodes the ban exempts. */
+unsigned int fence_cib_nexempt(const xmlNode *constraints, const struct fence_resource *rsc);
+/* A ban on all nodes but the N in EXEMPT, valid in CIB's schema. Caller frees; NULL: no memory. */
+xmlDoc *fence_cib_new_ban(const xmlNode *cib, const struct fence_resource *rsc,
+			  char exempt[][NAME_SIZE], unsigned int n);

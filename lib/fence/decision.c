@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lib/fence/decision.h"
+
+#include <string.h>
+
+#define PROMOTION (FENCE_UPTODATE | FENCE_CONSISTENT)
+
+/* The first row that matches decides. A column that is left out matches anything. */
+static const struct row {
+	unsigned int local, node, role, ban; /* any of these */
+	unsigned int with, without; /* all, and none, of these flags */
+	struct fence_decision then;
+} table[] = {
+	/* The loser of two Primaries cannot be demoted while a process is blocked on its device. */
+	{ .role = FENCE_ROLE_PROMOTED,
+	  .ban = FENCE_BAN_SELF,
+	  .with = FENCE_PEER_ANSWERS | FENCE_BLOCKS_USER,
+	  .then = { FENCE_DETACH, "the other Primary has banned this node" } },
+	{ .local = FENCE_NO_DATA, .then = { FENCE_REFUSE, "the local disk is not up to date" } },
+	{ .ban = FENCE_BAN_SELF,
+	  .then = { FENCE_REFUSE, "this node is banned: another has newer data" } },
+	{ .with = FENCE_NO_QUORUM, .then = { FENCE_WAIT, "this partition has no quorum" } },
+	{ .node = FENCE_NODE_JOINING, .then = { FENCE_WAIT, "the peer is joining the cluster" } },
+
+	/* A node that was down has an old CIB: that it contains no ban proves nothing. */
+	{ .local = FENCE_CONSISTENT,
+	  .node = FENCE_NODE_DOWN | FENCE_NODE_LOST,
+	  .then = { FENCE_REFUSE, "the peer is absent and may have newer data" } },
+	{ .local = FENCE_CONSISTENT,
+	  .with = FENCE_PEER_UPTODATE,
+	  .then = { FENCE_REFUSE, "the peer's disk is UpToDate, this one only Consistent" } },
+
+	{ .node = FENCE_NODE_DOWN,
+	  .ban = FENCE_BAN_PEER,
+	  .then = { FENCE_RELEASE, "the peer is fenced or shut down, and banned" } },
+	{ .node = FENCE_NODE_DOWN, .then = { FENCE_WRITE_BAN, "the peer is fenced or shut down" } },
+
+	{ .node = FENCE_NODE_LOST,
+	  .with = FENCE_PENDING,
+	  .then = { FENCE_WAIT, "fencing of the peer is in progress" } },
+	{ .node = FENCE_NODE_LOST,
+	  .with = FENCE_OVERDUE,
+	  .then = { FENCE_REQUEST, "the peer is lost, and the cluster is not fencing it" } },
+	{ .node = FENCE_NODE_LOST, .then = { FENCE_WAIT, "the peer is lost, and not fenced yet" } },
+
+	/* The peer is a member, unless corosync has not noticed a partition yet. */
+	{ .without = FENCE_PEER_ANSWERS, .then = { FENCE_WAIT, "the peer does not answer" } },
+	{ .local = PROMOTION,
+	  .role = FENCE_ROLE_PROMOTED,
+	  .then = { FENCE_REFUSE, "the peer is promoted" } },
+	{ .role = FENCE_ROLE_PROMOTED,
+	  .ban = FENCE_BAN_NONE | FENCE_BAN_OTHERS,
+	  .with = FENCE_PEER_FIRST,
+	  .then = { FENCE_WAIT, "the peer is promoted too, and has precedence" } },
+	{ .ban = FENCE_BAN_NONE | FENCE_BAN_OTHERS,
+	  .then = { FENCE_WRITE_BAN, "the peer is a cluster member" } },
+	{ .local = FENCE_PRIMARY,
+	  .role = FENCE_ROLE_PROMOTING,
+	  .then = { FENCE_WAIT, "a promotion of the peer is in progress" } },
+	{ .node = FENCE_NODE_MEMBER,
+	  .ban = FENCE_BAN_PEER,
+	  .with = FENCE_PEER_HAS_BAN,
+	  .then = { FENCE_RELEASE, "the peer has confirmed the ban" } },
+};
+
+static bool matches(unsigned int column, unsigned int fact)
+{
+	return column == 0 || (column & fact) != 0;
+}
+
+struct fence_decision fence_decide(const struct fence_facts *f)
+{
+	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
+		const struct row *r = &table[i];
+
+		if (matches(r->local, f->local) && matches(r->node, f->node) &&
+		    matches(r->role, f->role) && matches(r->ban, f->ban) &&
+		    (f->flags & r->with) == r->with && (f->flags & r->without) == 0)
+			return r->then;
+	}
+	return (struct fence_decision){ FENCE_WAIT, "the peer has not confirmed the ban yet" };
+}
+
+bool fence_peer_in_sync(const struct drbd_peer *p)
+{
+	for (unsigned int i = 0; i < p->nvolumes; i++)
+		if (p->volumes[i].disk != DRBD_UPTODATE)
+			return false;
+	return p->connected && p->nvolumes > 0;
+}
+
+enum fence_local fence_local_state(const struct drbd_state *s)
+{
+	for (unsigned int i = 0; i < s->nvolumes; i++)
+		if (s->volumes[i].disk < DRBD_CONSISTENT)
+			return FENCE_NO_DATA;
+	if (s->role == DRBD_PRIMARY)
+		return FENCE_PRIMARY;
+	return drbd_all_uptodate(s) ? FENCE_UPTODATE : FENCE_CONSISTENT;
+}
+
+bool fence_is_suspended(const struct drbd_state *s)
+{
+	return s->role == DRBD_PRIMARY && s->suspended && strcmp(s->suspended_why, "fencing") == 0;
+}
+
+bool fence_may_detach(const struct drbd_state *s)
+{
+	for (unsigned int i = 0; i < s->npeers; i++)
+		if (s->peers[i].connected)
+			return false;
+	for (unsigned int i = 0; i < s->nvolumes; i++)
+		if (!s->volumes[i].drained)
+			return false;
+	return fence_is_suspended(s);
+}
+
+bool fence_may_unban(const struct drbd_state *s, unsigned int nexempt)
+{
+	/* Only a node that may be writing alone knows for certain that it is not. */
+	return drbd_fully_redundant(s) &&
+	       (nexempt == 1 || s->role == DRBD_PRIMARY || !drbd_any_peer_primary(s));
+}

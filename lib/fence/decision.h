@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The decisions of DRBD's fence-peer and unfence-peer handlers, without I/O. doc/fencing.md
+ * explains why they are safe.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/drbd/events.h"
+
+/* Each fact is one bit, so that a row of the decision table can match several values. */
+enum fence_local {
+	FENCE_PRIMARY = 1 << 0, /* Primary, with I/O suspended */
+	FENCE_UPTODATE = 1 << 1, /* being promoted */
+	FENCE_CONSISTENT = 1 << 2, /* being promoted; has not seen the peer since it came up */
+	FENCE_NO_DATA = 1 << 3, /* some volume is less than Consistent */
+};
+
+/* The peer's node, according to the CIB. */
+enum fence_node {
+	FENCE_NODE_MEMBER = 1 << 0,
+	FENCE_NODE_JOINING = 1 << 1,
+	FENCE_NODE_DOWN = 1 << 2, /* fenced or shut down, and DRBD not started since */
+	FENCE_NODE_LOST = 1 << 3, /* unclean, never seen, or gone with DRBD still active */
+};
+
+/* The DRBD resource on the peer, according to the CIB. */
+enum fence_role {
+	FENCE_ROLE_STOPPED = 1 << 0,
+	FENCE_ROLE_UNPROMOTED = 1 << 1, /* or failed, or unknown */
+	FENCE_ROLE_PROMOTING = 1 << 2,
+	FENCE_ROLE_PROMOTED = 1 << 3,
+};
+
+/* Whom the location constraint bans from the Promoted role. */
+enum fence_ban {
+	FENCE_BAN_NONE = 1 << 0, /* there is no constraint */
+	FENCE_BAN_OTHERS = 1 << 1, /* neither this node nor the peer (3 replicas or more) */
+	FENCE_BAN_PEER = 1 << 2,
+	FENCE_BAN_SELF = 1 << 3,
+};
+
+enum fence_flag {
+	FENCE_NO_QUORUM = 1 << 0,
+	FENCE_PEER_ANSWERS = 1 << 1, /* its CIB manager has just answered a query */
+	FENCE_PEER_HAS_BAN = 1 << 2, /* and that answer bans the peer */
+	FENCE_PEER_UPTODATE = 1 << 3, /* by its promotion score */
+	FENCE_PEER_FIRST = 1 << 4, /* of two Primaries, the peer seems to run the guest */
+	FENCE_PENDING = 1 << 5, /* the fencer is working on the peer */
+	FENCE_OVERDUE = 1 << 6, /* fencing is enabled, and the DC is late to request it */
+	FENCE_BLOCKS_USER = 1 << 7, /* fence_may_detach(), and a device is open */
+};
+
+struct fence_facts {
+	enum fence_local local;
+	enum fence_node node;
+	enum fence_role role;
+	enum fence_ban ban;
+	unsigned int flags; /* enum fence_flag */
+};
+
+enum fence_action {
+	FENCE_WAIT,
+	FENCE_WRITE_BAN,
+	FENCE_REQUEST, /* ask the fencer to fence the peer */
+	FENCE_REFUSE, /* fail the promotion; a Primary keeps waiting */
+	FENCE_DETACH, /* detach the disks, so that suspended I/O fails */
+	FENCE_RELEASE, /* the peer cannot be promoted: this node may write alone */
+};
+
+struct fence_decision {
+	enum fence_action action;
+	const char *reason; /* static */
+};
+
+struct fence_decision fence_decide(const struct fence_facts *f);
+
+enum fence_local fence_local_state(const struct drbd_state *s);
+/* P is connected, and all its volumes are UpToDate. */
+bool fence_peer_in_sync(const struct drbd_peer *p);
+/* A Primary whose I/O is suspended for fencing, and for no other reason. */
+bool fence_is_suspended(const struct drbd_state *s);
+/* Whether I/O that is resumed without the disks can only fail. Requests in flight could succeed. */
+bool fence_may_detach(const struct drbd_state *s);
+/* Whether a node that the constraint exempts, one of NEXEMPT, may remove it. */
+bool fence_may_unban(const struct drbd_state *s, unsigned int nexempt);

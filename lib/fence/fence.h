@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What ferry-fence does (ferry-fence(8), doc/fencing.md). Only that program links this. Every
+ * function returns 0, or -errno with E filled.
+ */
+#pragma once
+
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+
+struct fence_opts {
+	const char *resource; /* DRBD's; name_valid() */
+	const char *host; /* uname -n */
+	const char *peer_host; /* the lost peer's; NULL: look it up */
+	int peer_node_id; /* its node-id with DRBD 9; -1: the first peer */
+	struct ferry_deadline deadline; /* does not apply to a suspended Primary */
+};
+
+/*
+ * Wait until the peer cannot be promoted. Only 0 allows this node to write alone. -ECANCELED: that
+ * is no longer needed, e.g. because the peer has reconnected.
+ */
+int fence_peer(const struct fence_opts *o, struct ferry_error *e);
+/* Remove this node's ban if all replicas are in sync; write it again if it has been lost. */
+int fence_update_ban(const struct fence_opts *o, struct ferry_error *e);
+/* Stand in for a handler that has died or was never called. */
+int fence_reconcile(const struct fence_opts *o, struct ferry_error *e);
+/* Make this node's disk UpToDate, on the administrator's word that the absent peer is lost. */
+int fence_outdate_peer(const struct fence_opts *o, struct ferry_error *e);

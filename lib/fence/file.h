@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The locks and markers of ferry-fence, /run/ferry/fence/RESOURCE.KIND. From them the disk's
+ * monitor can tell, without loading Pacemaker's libraries, whether ferry-fence has work to do.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/drbd/events.h"
+
+enum fence_file {
+	FENCE_FILE_ACTIVE, /* shared lock: a ferry-fence is running */
+	FENCE_FILE_UPDATE, /* exclusive lock: from reading DRBD's state until acting on it */
+	FENCE_FILE_OVERRIDE, /* exclusive lock: "ferry-fence outdate-peer" is running */
+	FENCE_FILE_CLEAR, /* marker: when the CIB was seen to have no ban by this node */
+	FENCE_FILE_BANNED, /* marker: when it was seen to have one */
+	FENCE_FILE_TIMEOUT, /* marker: when a promotion timed out */
+};
+
+/* Wait for the lock. Returns a descriptor, which the caller closes to unlock, or -errno. */
+int fence_file_lock(const char *resource, enum fence_file kind);
+bool fence_file_is_locked(const char *resource, enum fence_file kind);
+
+/* Set a marker; CLEAR and BANNED remove each other. Best effort. */
+void fence_file_mark(const char *resource, enum fence_file kind);
+bool fence_file_is_marked(const char *resource, enum fence_file kind);
+bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds);
+
+/* Whether "ferry-fence reconcile" should run for a resource in state S. */
+bool fence_file_reconcile_due(const struct drbd_state *s);

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lib/transfer/buffer.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/transfer/frame.h"
+#include "lib/util/ocf.h"
+
+#define BEFORE FOLD_PAGE /* the heads, FRAME_HEAD + FRAME_DATA_HEAD, end where the chunk begins */
+
+static unsigned char *make(struct ferry_error *e)
+{
+	void *p = NULL;
+
+	if (posix_memalign(&p, FOLD_PAGE, BEFORE + FOLD_ROOM) != 0) {
+		error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a chunk");
+		return NULL;
+	}
+	memset(p, 0, BEFORE);
+	return (unsigned char *)p + BEFORE;
+}
+
+int room_make(struct room *r, struct ferry_error *e)
+{
+	*r = (struct room){ .chunk = make(e) };
+	return r->chunk ? 0 : -ENOMEM;
+}
+
+int room_packed(struct room *r, struct ferry_error *e)
+{
+	if (!r->packed)
+		r->packed = make(e);
+	return r->packed ? 0 : -ENOMEM;
+}
+
+void room_free(struct room *r)
+{
+	if (r->chunk)
+		free(r->chunk - BEFORE);
+	if (r->packed)
+		free(r->packed - BEFORE);
+	ZSTD_freeCCtx(r->pack);
+	ZSTD_freeDCtx(r->unpack);
+	*r = (struct room){ .chunk = NULL };
+}
+
+size_t room_pack(struct room *r, size_t len, int level)
+{
+	size_t n;
+
+	if (room_packed(r, NULL) < 0 || (!r->pack && !(r->pack = ZSTD_createCCtx())))
+		return 0;
+	n = ZSTD_compressCCtx(r->pack, r->packed, len - 1, r->chunk, len, level);
+	return ZSTD_isError(n) ? 0 : n;
+}
+
+size_t room_unpack(struct room *r, size_t len, size_t want)
+{
+	size_t n;
+
+	if (!r->unpack && !(r->unpack = ZSTD_createDCtx()))
+		return 0;
+	n = ZSTD_decompressDCtx(r->unpack, r->chunk, want, r->packed, len);
+	return ZSTD_isError(n) || n != want ? 0 : n;
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Collects the errors of independent checks, so that a validation reports all of them at once:
+ *
+ *	struct findings f = FINDINGS_INIT;
+ *
+ *	check_name(name, findings_next(&f));
+ *	if (!size)
+ *		error_set(findings_next(&f), OCF_ERR_CONFIGURED, EINVAL, "size=0: ...");
+ *	return findings_report(&f, e);
+ *
+ * No allocation, no ownership. Only findings_report() logs.
+ */
+#pragma once
+
+#include "lib/util/error.h"
+
+#include <stddef.h>
+
+#define FINDINGS_MAX 32 /* further ones are only counted */
+
+struct findings { /* private: use the functions */
+	size_t count;
+	const char *context;
+	struct ferry_error next, worst, list[FINDINGS_MAX];
+};
+
+#define FINDINGS_INIT { 0 }
+
+/* An empty error for one check to fill, or to leave empty. It is valid until the next call on F.
+ * A text that F has already is dropped. */
+struct ferry_error *findings_next(struct findings *f);
+
+/* The number of findings so far. */
+size_t findings_count(struct findings *f);
+
+/* Put "CONTEXT: " in front of the findings that follow; NULL ends that. Not copied. */
+void findings_context(struct findings *f, const char *context);
+
+/*
+ * Returns 0 without findings. Otherwise fills E (may be NULL) from the first finding with the
+ * highest code and returns its -errno. That is the order of OCF's errors, too: fatal (6) before
+ * hard (5 to 2) before soft (1); see Pacemaker Administration, "OCF Return Codes".
+ *
+ * With several findings each is logged on a line of its own, and E's text begins with their
+ * number, because Pacemaker keeps only the first 128 characters of an exit reason.
+ */
+int findings_report(struct findings *f, struct ferry_error *e);

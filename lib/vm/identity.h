@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Which domain on this node is the resource's guest. Parameters and XML can be edited while it
+ * runs, so they are only clues. In this order:
+ *
+ * 1. The UUID that was recorded for the resource when the guest started, arrived or was found.
+ * 2. The active domain that best matches the XML's path (origin.h), the UUID and the name. But a
+ *    copied XML must not get the original stopped. So a domain is left alone if it belongs to
+ * another file and another resource; and, if only one clue matches, if it belongs to either or has
+ * none of the XML's disks.
+ *
+ * Only files are read; libvirtd is not needed.
+ */
+#pragma once
+
+#include "lib/vm/vm.h"
+
+/*
+ * vm_ctx_init(), and if the guest is here, V gets its real name, UUID and gate. An error implies
+ * that it is not here: that of vm_ctx_init(), or -EEXIST if another guest has its name or UUID. The
+ * caller clears V in any case.
+ */
+int vm_identify(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e);
+/* -ESTALE if the XML now gives the guest another name or UUID than it runs with. */
+int vm_identity_check_unchanged(const struct vm_ctx *v, struct ferry_error *e);
+/* proc_find_qemu() for V's guest. */
+pid_t vm_find_qemu(const struct vm_ctx *v);
+/* True only if no QEMU on this node can be the guest of O. */
+bool vm_is_absent(const struct vm_opts *o);
+
+/* Record V's guest as that of its resource, or remove the record. Failures are logged. */
+void vm_identity_record(const struct vm_ctx *v);
+void vm_identity_forget(const struct vm_opts *o);
+bool vm_identity_recorded(const struct vm_opts *o);
+/* Before a migration: give a guest that was started outside Ferry an origin, for the target. */
+void vm_identity_label(const struct vm_ctx *v);

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The actions of ocf:ferry:vm. Each returns 0 or -errno with the OCF code in E, and is idempotent.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/guest/guest.h"
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+#include "lib/util/findings.h"
+#include "lib/cluster/cluster.h"
+#include "lib/virt/virt.h"
+#include "lib/drbd/conf.h"
+
+enum vm_stop_mode { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT, VM_STOP_DESTROY };
+
+struct vm_opts {
+	const char *domain; /* name of the domain; NULL: read from CONFIG */
+	const char *config; /* path of its XML; NULL: the domain is defined in libvirt */
+	bool kept_config; /* do not touch CONFIG: use the copy that Ferry kept of it */
+	const char
+		*uuid; /* set by start: peers are searched by it (may be "") and by CONFIG, too */
+	const char *gate; /* DRBD resource of its gate; NULL: its storage needs none */
+	const char *hypervisor; /* libvirt URI of this node */
+	const char *node; /* this node's name */
+	const char *instance; /* the cluster's name of this resource, for lib/cluster/history.h; NULL:
+				 by hand */
+	bool probe; /* this monitor is Pacemaker's first, after its start or a cleanup */
+	const char *peers; /* without a gate: nodes that may run it, blank-separated; NULL: any */
+	const char *transport; /* tls, ssh, tcp: how libvirtds reach each other */
+	const char *address_attribute; /* node attribute with the address that others move to; NULL:
+					  the node's name */
+	unsigned int downtime_ms, bandwidth_mib;
+	unsigned int parallel; /* connections for the RAM; 0: the usual one */
+	unsigned int retries; /* of a migration that broke */
+	enum virt_convergence convergence;
+	bool early_handoff; /* of the disk: by the move's own actions (handoff.h) */
+	enum vm_stop_mode stop_mode;
+	const char *copies; /* nodes to which a checkpoint is copied as it is written,
+			       blank-separated, or COPIES_ALL; NULL: none */
+	const char *store; /* where checkpoints are kept (lib/util/store_name.h); NULL:
+			      STORE_DEFAULT */
+	bool compress; /* checkpoints */
+	unsigned int checkpoint_bandwidth_mib; /* 0: unlimited */
+	bool freeze; /* the guest's file systems, before its memory is saved */
+	bool keep_clock; /* do not set the guest's clock when it continues from saved or held memory
+			  */
+	bool stale_fails; /* a checkpoint that cannot be used is an error; else the guest boots */
+	bool full_fails; /* a checkpoint that cannot be written fails the stop; else the guest is
+			    shut down */
+	bool rescue; /* stopped because a move has failed: save its memory if at all possible */
+	bool must_save; /* saving was requested: fail if the guest cannot be saved or is not here */
+	struct ferry_deadline deadline;
+};
+
+/* Look for the guest's memory (here, then on every online peer), adopt or bring it; else create the
+ * guest paused as a reservation. Behind an open gate (or without one) it is let run. */
+int vm_start(const struct vm_opts *o, struct ferry_error *e);
+/* Stop the guest as stop_mode says; 0: proved gone. Held memory is saved in any mode; if that fails
+ * it is given up, unless on_full=fail. */
+int vm_stop(const struct vm_opts *o, struct ferry_error *e);
+/* *ret_code: 0; 7 (no QEMU of it is here, or only a copy that is still arriving); 1; or 190 with
+ * the reason in E: the guest is paused, by its user, by a failed move or behind an open gate, its
+ * file systems are frozen, it writes past DRBD, or libvirt does not answer. DEEP: always ask
+ * libvirt. WORD (may be NULL) gets a static word for the state. */
+int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **ret_word,
+	       struct ferry_error *e);
+/* Move the running (or held) guest to node TARGET. On failure the guest is here again, or E says
+ * where its memory is. The work is done by a detached mover. */
+int vm_migrate_to(const struct vm_opts *o, const char *target, struct ferry_error *e);
+/* 0 only if the guest is here: held and complete, or running. SOURCE: the node that it comes from;
+ * NULL: not known. */
+int vm_migrate_from(const struct vm_opts *o, const char *source, struct ferry_error *e);
+/* Add to F all that is wrong. LEVEL 0: parameters, and the text of the domain XML if this node has
+ * it; 10: the host, libvirt and DRBD as well. Skips what depends on a parameter that is NULL. */
+void vm_validate(const struct vm_opts *o, int level, struct findings *f);
+/* Give up a held copy and all saved memory of the guest, by an operator's decision. Refuses a guest
+ * that runs. */
+int vm_discard(const struct vm_opts *o, struct ferry_error *e);
+
+/* ---- internal to the vm's actions ---- */
+
+struct vm_ctx {
+	const struct vm_opts *o;
+	char domain[NAME_SIZE];
+	char uuid[UUID_SIZE]; /* of the guest that is here, else from CONFIG; "" if not known */
+	char gate[NAME_SIZE]; /* vm_identify(): the gate that it really uses; "" if none is seen */
+	char *xml; /* from CONFIG, or from the copy that Ferry kept of it; NULL without one */
+	size_t xml_len;
+	struct ferry_error config_why; /* what is wrong with CONFIG; code 0 if nothing is */
+	struct drbd_conf conf; /* filled by vm_ctx_disk(): with a gate, or with checkpoint_store on
+				  a volume */
+	struct guest_where where; /* vm_ctx_disk() fills its stamp_minor */
+	struct shared_place shared; /* valid if where.shared */
+	struct ferry_deadline patience; /* how long vm_ctx_connect() waits for a libvirtd that is
+					   down; initially not at all */
+	struct ferry_deadline grace; /* stop: a guest that has not shut down by then is destroyed */
+	struct virt_conn *conn; /* NULL until vm_ctx_connect */
+	struct virt_dom *dom; /* NULL: no such domain */
+	struct virt_info info; /* VIRT_OFF without a domain */
+};
+
+/* The guest's name, from --domain or the configuration. A configuration that this node has lost is
+ * taken from the copy that Ferry kept. To act on a guest, use vm_identify() instead. */
+int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e);
+/* The value of v->patience for an action that must save or end a guest once libvirt answers: it
+ * leaves time for that. */
+struct ferry_deadline vm_patience(const struct vm_opts *o);
+/* Load the configuration of the DRBD resource that holds the guest's stamp, if there is one. */
+int vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e);
+/* The same from S, the kernel's state of this guest's resource, which is up. Starts no process. */
+void vm_ctx_disk_is(struct vm_ctx *v, const struct drbd_state *s);
+/* Call after vm_ctx_disk() and vm_ctx_connect(). A guest whose stamp is not on DRBD has one in the
+ * CIB if it is to be saved, or ever was. */
+int vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e);
+/* Remove the guest's old stamp from the CIB once its stamp is on a DRBD volume. Otherwise old
+ * memory could later pass for the latest. Not behind a gate: the disk is another one there, and the
+ * start would take longer. */
+void vm_leave_shared(const struct vm_ctx *v);
+/* Connect and look the domain up; may be called again to look anew. */
+int vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
+void vm_ctx_clear(struct vm_ctx *v);
+/* For ferry_cleanup() in a child process: libvirtd logs an error for a connection that just ends.
+ */
+void vm_ctx_disconnect(struct vm_ctx **v);
+
+/* Every gate of the resource is open here (true without a gate). */
+int vm_gate_is_open(const struct vm_ctx *v, bool *ret_open, struct ferry_error *e);
+/* Store sync_time and v->where.downtime_ms for whoever resumes the guest on this node. A guest that
+ * arrived live was started elsewhere, so no start has stored them here. */
+void vm_plan_release(const struct vm_ctx *v);
+/* Let the guest run if its gate is open; leave it as it is otherwise. */
+int vm_run_if_open(struct vm_ctx *v, struct ferry_error *e);

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Transcripts of a real cluster with DRBD 9.3.3: tests/fixtures/drbd/9.3.3/README. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/drbd/conf.h"
+#include "lib/drbd/find.h"
+#include "lib/drbd/dual.h"
+#include "tests/unit/fixture.h"
+
+#define NODE1 "drbd/9.3.3/node1-events2.txt"
+#define NODE2 "drbd/9.3.3/node2-events2.txt"
+#define NOW(what) "drbd/9.3.3/now-" what ".txt"
+
+/* The state after the first LINES lines of a transcript. */
+static void replay(const char *name, unsigned int lines, struct drbd_state *s)
+{
+	ferry_autofree char *text = fixture_read(name, NULL);
+	char *rest = text;
+
+	drbd_state_init(s, "r0");
+	while (lines-- > 0) {
+		const char *line = strsep(&rest, "\n");
+
+		if (line[0] == '2') /* a time stamp */
+			line += strcspn(line, " ") + 1;
+		if (s->initial_done && strncmp(line, "exists", 6) == 0) /* a reboot */
+			drbd_state_init(s, "r0");
+		assert_int_equal(drbd_state_feed(s, line, strlen(line), NULL), 0);
+	}
+}
+
+static void test_states(void **state)
+{
+	static const struct {
+		const char *name;
+		unsigned int line;
+		const char *summary, *detail;
+	} moments[] = {
+		{ NODE1, 6, "Secondary Inconsistent out-of-sync", "volume 0 is new" },
+		{ NODE1, 13, "Primary UpToDate out-of-sync", "node2 is in state SyncSource" },
+		{ NODE1, 19, "Secondary UpToDate redundant", "" },
+		{ NODE1, 45, "Secondary Consistent disconnected", "node2 is not connected" },
+		{ NODE1, 51, "Secondary UpToDate out-of-sync", "node2 is Consistent" },
+		{ NODE1, 61, "Secondary UpToDate redundant peer-primary", "" },
+		{ NODE1, 73, "Primary UpToDate disconnected", "(Connecting)" },
+		{ NODE1, 101, "Secondary Outdated out-of-sync peer-primary target", "WFBitMapT" },
+		{ NODE1, 106, "Secondary Inconsistent out-of-sync peer-primary target",
+		  "SyncTarget" },
+		/* For a moment only, when the Primary is lost. */
+		{ NODE1, 114, "Secondary Consistent disconnected", "(NetworkFailure)" },
+		{ NODE1, 122, "Secondary UpToDate disconnected", "(Connecting)" },
+		{ NODE1, 137, "Primary UpToDate standalone", "(StandAlone)" },
+		/* The source of this resync says Established throughout. */
+		{ NODE1, 148, "Primary UpToDate out-of-sync", "node2 is Inconsistent" },
+		{ NODE1, 155, "Primary UpToDate redundant", "" },
+		{ NODE2, 148, "Primary UpToDate suspended", "I/O is suspended (fencing)" },
+		{ NODE2, 151, "Primary UpToDate disconnected", "node1 is not connected" },
+		{ NODE2, 174, "Secondary UpToDate standalone", "(StandAlone)" },
+		{ NODE2, 193, "Secondary UpToDate redundant peer-primary", "" },
+		{ NOW("primary-connected"), 6, "Primary UpToDate redundant", "" },
+		{ NOW("secondary-connected"), 6, "Secondary UpToDate redundant peer-primary", "" },
+		{ NOW("primary-after-split-brain"), 6, "Primary UpToDate standalone", "node2" },
+	};
+	struct drbd_state s;
+	char text[300];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof moments / sizeof *moments; i++) {
+		const char *degradation;
+
+		replay(moments[i].name, moments[i].line, &s);
+		degradation = drbd_degradation(&s);
+		snprintf(text, sizeof text, "%s %s %s%s%s", drbd_role_name(s.role),
+			 drbd_disk_name(s.volumes[0].disk), degradation ? degradation : "redundant",
+			 drbd_any_peer_primary(&s) ? " peer-primary" : "",
+			 drbd_resync_to_here(&s) ? " target" : "");
+		assert_string_equal(text, moments[i].summary);
+		assert_int_equal(drbd_peers_current(&s, text, sizeof text), !degradation);
+		assert_non_null(strstr(text, moments[i].detail));
+	}
+	replay(NODE1, 36, &s);
+	assert_false(s.exists);
+}
+
+static void test_configuration(void **state)
+{
+	ferry_autofree char *dump = fixture_read("drbd/9.3.3/dump-xml.xml", NULL);
+	struct drbd_conf c;
+	char xml[4096];
+
+	(void)state;
+	/* The dump of a single resource lacks the common section, and is refused. */
+	assert_int_equal(drbd_conf_parse(dump, strlen(dump), "r0", "node2", &c, NULL), -EINVAL);
+	snprintf(xml, sizeof xml, "<config>%s</config>", dump);
+	assert_int_equal(drbd_conf_parse(xml, strlen(xml), "r0", "node2", &c, NULL), 0);
+	assert_int_equal(c.nhosts, 2);
+	assert_string_equal(c.disks[0], "/dev/vg0/vm1");
+	assert_string_equal(c.address, "192.0.2.2");
+	assert_string_equal(c.fencing, "resource-and-stonith");
+	assert_false(c.auto_promote || c.allow_two_primaries);
+}
+
+static void test_lookups(void **state)
+{
+	ferry_autofree char *show = fixture_read("drbd/9.3.3/drbdsetup-show.txt", NULL);
+	ferry_autofree char *now = fixture_read(NOW("primary-connected"), NULL);
+	char name[NAME_SIZE];
+
+	(void)state;
+	assert_false(dual_allowed_in(show));
+	assert_int_equal(drbd_find_minor(now, 0, name, sizeof name), 0);
+	assert_string_equal(name, "r0");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_states),
+		cmocka_unit_test(test_configuration),
+		cmocka_unit_test(test_lookups),
+	};
+
+	return cmocka_run_group_tests_name("drbd_9", tests, NULL, NULL);
+}

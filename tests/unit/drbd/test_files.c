@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* One resource among broken ones, as the real drbdadm reads it; and why DRBD is StandAlone. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/drbd/files.h"
+#include "lib/util/run.h"
+#include "lib/drbd/find.h"
+#include "lib/util/ocf.h"
+#include "tests/unit/fixture.h"
+
+static char *extract(const char *resource)
+{
+	char *text = NULL;
+
+	assert_int_equal(drbd_files_extract(fixture_path("drbd/etc/drbd.conf"), resource, &text,
+					    NULL),
+			 0);
+	return text;
+}
+
+static void check_good(const char *version)
+{
+	ferry_autofree char *text = extract("good");
+	const char *const argv[] = { "sh", "-c", "printf %s \"$0\" | drbdadm -c - dump-xml", text,
+				     NULL };
+	const char *const env[] = { version, "__DRBD_NODE__=b", NULL }; /* without b's address */
+	struct run_result res;
+	struct drbd_conf c;
+
+	assert_int_equal(run(argv, env, deadline_in(60000), &res, NULL), 0);
+	if (res.status != 0)
+		fail_msg("%s", res.err);
+	assert_int_equal(drbd_conf_parse(res.out, res.out_len, "good", "c", &c, NULL), -ENOENT);
+	assert_int_equal(drbd_conf_parse(res.out, res.out_len, "good", "b", &c, NULL), 0);
+	run_result_clear(&res);
+	assert_int_equal(c.protocol, 'B');
+	assert_int_equal(c.minors[0], 5);
+	assert_string_equal(c.disks[0], "/dev/b");
+	assert_string_equal(c.address, "192.0.2.2");
+}
+
+static void test_among_broken_resources(void **state)
+{
+	const char *all = getenv("FERRY_ALL_TOOLS");
+
+	(void)state;
+	if (access("/sbin/drbdadm", X_OK) < 0 && !(all && strcmp(all, "1") == 0))
+		skip();
+	check_good("DRBD_DRIVER_VERSION_OVERRIDE=8.4.11");
+	check_good("DRBD_DRIVER_VERSION_OVERRIDE=9.1.0");
+}
+
+static void test_own_typo_is_kept(void **state)
+{
+	ferry_autofree char *text = extract("closed-early");
+
+	(void)state;
+	assert_non_null(strstr(text, "{ } net { protocol C; } }\n"));
+}
+
+static void test_mistyped_neighbour_is_left_out(void **state)
+{
+	ferry_autofree char *text = extract("neighbour");
+
+	(void)state;
+	assert_non_null(strstr(text, "neighbour { net { protocol C; } }"));
+	assert_null(strstr(text, "mistyped"));
+}
+
+static void test_relative_template(void **state)
+{
+	ferry_autofree char *text = extract("templated");
+
+	(void)state;
+	assert_non_null(strstr(text, "/etc/drbd.d/nodes.tpl\"; }"));
+}
+
+static void test_unknown_resource_is_local(void **state)
+{
+	struct ferry_error e = FERRY_ERROR_INIT;
+	char *text = NULL;
+
+	(void)state;
+	assert_int_equal(drbd_files_extract(fixture_path("drbd/etc/drbd.conf"), "x", &text, &e),
+			 -ENOENT);
+	assert_int_equal(e.code, OCF_ERR_INSTALLED);
+}
+
+#define CONNECT "<6>[ 1.0] drbd r1: conn( StandAlone -> Unconnected ) \n"
+#define BIND(err) "<3>[ 1.0] drbd r1: bind before listen failed, err = " err "\n"
+
+static void test_last_attempt(void **state)
+{
+	(void)state;
+	assert_int_equal(drbd_find_attempt(CONNECT BIND("-99"), "r1"), DRBD_ATTEMPT_NO_ADDRESS);
+	assert_int_equal(drbd_find_attempt(CONNECT BIND("-98"), "r1"), DRBD_ATTEMPT_OTHER);
+	assert_int_equal(drbd_find_attempt(BIND("-99") CONNECT, "r1"), DRBD_ATTEMPT_OTHER);
+	assert_int_equal(drbd_find_attempt(CONNECT BIND("-99"), "r"), DRBD_ATTEMPT_UNKNOWN);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_among_broken_resources),
+		cmocka_unit_test(test_own_typo_is_kept),
+		cmocka_unit_test(test_mistyped_neighbour_is_left_out),
+		cmocka_unit_test(test_relative_template),
+		cmocka_unit_test(test_unknown_resource_is_local),
+		cmocka_unit_test(test_last_attempt),
+	};
+
+	return cmocka_run_group_tests_name("drbd_files", tests, NULL, NULL);
+}

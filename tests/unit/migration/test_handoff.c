@@ -1,0 +1,399 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the actions of disk and gate do while an early hand-off is ahead of Pacemaker, and while its
+ * record comes or goes under their eyes. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/types.h>
+
+#include <cmocka.h>
+
+#include "lib/disk/disk.h"
+#include "lib/agent/gate.h"
+#include "lib/gate/device.h"
+#include "lib/drbd/drbd.h"
+#include "lib/disk/handoff_file.h"
+#include "lib/util/ocf.h"
+
+/* The node, as these see it. */
+static struct node {
+	enum handoff record[2];
+	bool fresh, down, guest;
+	enum drbd_role role;
+	enum gate_state gate;
+	int naps, waits;
+} node;
+
+static void (*meanwhile)(void); /* happens once, as soon as role or table have been looked at, or
+				   the lock was waited for */
+static void is_secondary(void);
+
+static void happens(void)
+{
+	void (*what)(void) = meanwhile;
+
+	meanwhile = NULL;
+	if (what)
+		what();
+}
+
+enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh);
+void __wrap_handoff_file_end(enum handoff_of of, const char *resource);
+int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
+			  struct drbd_state *ret_state, struct ferry_error *e);
+int __wrap_drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *e);
+int __wrap_drbd_secondary(const struct drbd_state *s, struct ferry_deadline d,
+			  struct ferry_error *e);
+int __wrap_dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max,
+			unsigned int *ret_n, struct ferry_error *e);
+int __wrap_dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry_error *e);
+int __wrap_dm_gate_bring(const struct dm_gate *g, enum gate_goal goal, struct ferry_deadline d,
+			 struct ferry_error *e);
+void __wrap_deadline_sleep(struct ferry_deadline d, int64_t ms);
+int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d);
+int __wrap_handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h,
+			      struct ferry_error *e);
+int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e);
+pid_t __wrap_proc_find_qemu(const char *domain, const char *uuid);
+int __wrap_drbd_watch_until(struct drbd_watch *w,
+			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
+			    struct ferry_deadline d, struct drbd_state *ret_state,
+			    struct ferry_error *e);
+int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state *s, void *arg),
+		     void *arg, struct ferry_deadline d, struct drbd_state *ret_state,
+		     struct ferry_error *e);
+
+enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh)
+{
+	(void)resource;
+	if (ret_fresh)
+		*ret_fresh = node.record[of] != HANDOFF_NONE && node.fresh;
+	return node.record[of];
+}
+
+void __wrap_handoff_file_end(enum handoff_of of, const char *resource)
+{
+	(void)resource;
+	node.record[of] = HANDOFF_NONE;
+}
+
+int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
+			  struct drbd_state *ret_state, struct ferry_error *e)
+{
+	(void)d;
+	(void)e;
+	drbd_state_init(ret_state, resource);
+	ret_state->exists = !node.down;
+	ret_state->initial_done = true;
+	ret_state->role = node.role;
+	ret_state->nvolumes = ret_state->npeers = 1;
+	ret_state->volumes[0].disk = DRBD_UPTODATE;
+	ret_state->peers[0] =
+		(struct drbd_peer){ .connected = true, .nvolumes = 1, .role = DRBD_SECONDARY };
+	ret_state->peers[0].volumes[0] =
+		(struct drbd_peer_volume){ .disk = DRBD_UPTODATE, .replication = "Established" };
+	happens();
+	return 0;
+}
+
+int __wrap_drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *e)
+{
+	(void)resource;
+	(void)d;
+	(void)e;
+	node.down = true;
+	return 0;
+}
+
+int __wrap_drbd_secondary(const struct drbd_state *s, struct ferry_deadline d,
+			  struct ferry_error *e)
+{
+	(void)s;
+	(void)d;
+	(void)e;
+	node.role = DRBD_SECONDARY;
+	return 0;
+}
+
+int __wrap_dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max,
+			unsigned int *ret_n, struct ferry_error *e)
+{
+	(void)max;
+	(void)e;
+	memset(ret_gates, 0, sizeof *ret_gates);
+	*ret_n = node.gate != GATE_ABSENT;
+	return dm_gate_name(resource, 0, ret_gates->name, sizeof ret_gates->name);
+}
+
+int __wrap_dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry_error *e)
+{
+	(void)g;
+	(void)e;
+	*ret_seen = (struct dm_seen){ .state = node.gate,
+				      .major = node.gate == GATE_OPEN ? DRBD_BLOCK_MAJOR : 0 };
+	ret_seen->open_count = node.gate == GATE_OPEN;
+	happens();
+	return 0;
+}
+
+int __wrap_dm_gate_bring(const struct dm_gate *g, enum gate_goal goal, struct ferry_deadline d,
+			 struct ferry_error *e)
+{
+	(void)g;
+	(void)d;
+	(void)e;
+	node.gate = goal == GATE_WANT_OPEN     ? GATE_OPEN
+		    : goal == GATE_WANT_CLOSED ? GATE_CLOSED
+					       : GATE_ABSENT;
+	return 0;
+}
+
+void __wrap_deadline_sleep(struct ferry_deadline d, int64_t ms)
+{
+	(void)d;
+	(void)ms;
+	if (++node.naps == 3) /* the guest leaves */
+		is_secondary();
+}
+
+int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d)
+{
+	(void)resource;
+	(void)d;
+	happens();
+	return -ENOENT;
+}
+
+int __wrap_handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h,
+			      struct ferry_error *e)
+{
+	(void)resource;
+	(void)e;
+	node.record[of] = h;
+	return 0;
+}
+
+int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e)
+{
+	(void)resource;
+	(void)e;
+	*ret_w = NULL;
+	return 0;
+}
+
+int __wrap_drbd_watch_until(struct drbd_watch *w,
+			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
+			    struct ferry_deadline d, struct drbd_state *ret_state,
+			    struct ferry_error *e)
+{
+	(void)w;
+	__wrap_drbd_state_now("r0", d, ret_state, e);
+	return !done || done(ret_state, arg) ? 0 : -ETIMEDOUT;
+}
+
+int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state *s, void *arg),
+		     void *arg, struct ferry_deadline d, struct drbd_state *ret_state,
+		     struct ferry_error *e)
+{
+	node.waits++;
+	__wrap_drbd_state_now(resource, d, ret_state, e);
+	assert_false(done(ret_state, arg));
+	ret_state->peers[0].role = DRBD_PRIMARY;
+	assert_true(done(ret_state, arg));
+	return 0;
+}
+
+pid_t __wrap_proc_find_qemu(const char *domain, const char *uuid)
+{
+	(void)domain;
+	(void)uuid;
+	return node.guest;
+}
+
+/* RECORD of both, and what is so by then. */
+static void given_node(enum handoff record, enum drbd_role role, enum gate_state gate, bool fresh)
+{
+	node = (struct node){ .record = { record, record },
+			      .fresh = fresh,
+			      .role = role,
+			      .gate = gate };
+}
+
+static void gives(void)
+{
+	given_node(HANDOFF_GAVE, DRBD_SECONDARY, GATE_CLOSED, true);
+}
+static void takes(void)
+{
+	given_node(HANDOFF_TOOK, DRBD_PRIMARY, GATE_OPEN, true);
+}
+static void is_primary(void)
+{
+	given_node(HANDOFF_NONE, DRBD_PRIMARY, GATE_OPEN, true);
+}
+static void is_secondary(void)
+{
+	given_node(HANDOFF_NONE, DRBD_SECONDARY, GATE_CLOSED, true);
+}
+
+static int disk_says(bool probe)
+{
+	const struct disk_opts o = { .resource = "r0",
+				     .probe = probe,
+				     .deadline = deadline_in(1000) };
+	struct ferry_error e = FERRY_ERROR_INIT;
+	struct drbd_state s;
+	int code = -1;
+
+	assert_int_equal(disk_monitor(&o, &code, &s, &e), 0);
+	return code;
+}
+
+static int gate_says(bool probe)
+{
+	const struct gate_opts o = { .resource = "r0",
+				     .domain = "no-such-guest",
+				     .probe = probe,
+				     .deadline = deadline_in(1000) };
+	struct ferry_error e = FERRY_ERROR_INIT;
+	int code = -1;
+
+	assert_int_equal(gate_monitor(&o, &code, &e), 0);
+	return code;
+}
+
+/* Before, after, and in between: as Pacemaker believes. */
+static void test_monitors_meet_a_change(void **state)
+{
+	static void (*const from[])(void) = { is_primary, gives, is_secondary, takes };
+	static void (*const to[])(void) = { gives, is_primary, takes, is_secondary };
+
+	(void)state;
+	for (int i = 0; i < 4; i++) {
+		bool believed = i < 2;
+
+		for (int changes = 0; changes < 2; changes++) {
+			from[i]();
+			meanwhile = changes ? to[i] : NULL;
+			assert_int_equal(disk_says(false),
+					 believed ? OCF_RUNNING_PROMOTED : OCF_SUCCESS);
+			if (!believed) /* Pacemaker has no monitor for a gate that does not run */
+				continue;
+			from[i]();
+			meanwhile = changes ? to[i] : NULL;
+			assert_int_equal(gate_says(false), OCF_SUCCESS);
+		}
+	}
+}
+
+static void test_pacemaker_does_not_confirm(void **state)
+{
+	(void)state;
+	given_node(HANDOFF_GAVE, DRBD_SECONDARY, GATE_CLOSED, false);
+	assert_int_equal(disk_says(false), OCF_DEGRADED_PROMOTED);
+	assert_int_equal(gate_says(false), OCF_DEGRADED);
+	given_node(HANDOFF_GAVE, DRBD_PRIMARY, GATE_OPEN, false);
+	assert_int_equal(gate_says(false), OCF_SUCCESS);
+}
+
+/* Only the disk was looked at anew, and promoted here again: the guest waits behind a gate that
+ * Pacemaker believes open. */
+static void test_a_gate_that_nobody_would_open(void **state)
+{
+	(void)state;
+	given_node(HANDOFF_GAVE, DRBD_SECONDARY, GATE_CLOSED, true);
+	assert_int_equal(disk_says(true), OCF_SUCCESS);
+	node.role = DRBD_PRIMARY;
+	assert_int_equal(gate_says(false), OCF_SUCCESS); /* the guest's start may be about to */
+	node.fresh = false;
+	assert_int_equal(gate_says(false), OCF_NOT_RUNNING);
+}
+
+static void test_a_probe_ends_it(void **state)
+{
+	(void)state;
+	takes();
+	assert_int_equal(disk_says(true), OCF_RUNNING_PROMOTED);
+	assert_int_equal(gate_says(true), OCF_SUCCESS);
+	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
+	assert_int_equal(node.record[HANDOFF_GATE], HANDOFF_NONE);
+	takes();
+	node.guest = true; /* it may still wait for the gate's start */
+	assert_int_equal(gate_says(true), OCF_NOT_RUNNING);
+	assert_int_equal(node.record[HANDOFF_GATE], HANDOFF_TOOK);
+	gives();
+	node.down = true;
+	assert_int_equal(disk_says(false), OCF_NOT_RUNNING);
+	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
+}
+
+static void test_a_stop_waits_for_the_guest_to_leave(void **state)
+{
+	const struct disk_opts o = { .resource = "r0", .deadline = deadline_in(60000) };
+	struct ferry_error e = FERRY_ERROR_INIT;
+
+	(void)state;
+	takes();
+	assert_int_equal(disk_stop(&o, &e), 0);
+	assert_true(node.down);
+	assert_int_equal(node.waits, 1); /* for who has it next */
+	/* What Pacemaker itself has promoted is not its to stop with an open gate. */
+	is_primary();
+	assert_int_equal(disk_stop(&o, &e), -EBUSY);
+	assert_false(node.down);
+}
+
+static void test_a_gate_that_was_found_open(void **state)
+{
+	const struct gate_opts o = { .resource = "r0",
+				     .domain = "no-such-guest",
+				     .deadline = deadline_in(1000) };
+	struct ferry_error e = FERRY_ERROR_INIT;
+
+	(void)state;
+	takes();
+	assert_int_equal(gate_says(true), OCF_SUCCESS);
+	assert_int_equal(gate_close(&o, &e), 0);
+	assert_int_equal(node.role, DRBD_SECONDARY);
+	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
+	/* The usual one leaves the role to Pacemaker. */
+	is_primary();
+	assert_int_equal(gate_close(&o, &e), 0);
+	assert_int_equal(node.role, DRBD_PRIMARY);
+}
+
+/* A move that is turned back: Pacemaker promotes the disk at the moment in which the guest's
+ * arrival takes it, or its stop gives it back. */
+static void test_pacemaker_comes_first(void **state)
+{
+	const struct disk_opts o = { .resource = "r0", .deadline = deadline_in(1000) };
+	struct ferry_error e = FERRY_ERROR_INIT;
+	struct drbd_state s;
+
+	(void)state;
+	is_secondary();
+	meanwhile = is_primary;
+	assert_int_equal(disk_succeed(&o, &s, &e), 0);
+	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
+	takes();
+	meanwhile = is_primary;
+	assert_int_equal(disk_give_back(&o, &e), 0);
+	assert_int_equal(node.role, DRBD_PRIMARY);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_monitors_meet_a_change),
+		cmocka_unit_test(test_pacemaker_does_not_confirm),
+		cmocka_unit_test(test_a_gate_that_nobody_would_open),
+		cmocka_unit_test(test_a_probe_ends_it),
+		cmocka_unit_test(test_a_stop_waits_for_the_guest_to_leave),
+		cmocka_unit_test(test_a_gate_that_was_found_open),
+		cmocka_unit_test(test_pacemaker_comes_first),
+	};
+
+	return cmocka_run_group_tests_name("handoff", tests, NULL, NULL);
+}

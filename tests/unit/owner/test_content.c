@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Where the content of a disk ends: libblkid over headers that the real tools wrote. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/owner/content.h"
+#include "lib/util/run.h"
+#include "tests/unit/fixture.h"
+
+#define MIB (1024 * 1024)
+#define DISK (320 * MIB)
+
+/* Probe a sparse disk of BYTES that begins with the fixture NAME. */
+static struct content probe(const char *name, off_t bytes)
+{
+	const char *const argv[] = { "gzip", "-dc", fixture_path(name), NULL };
+	ferry_autofclose FILE *disk = tmpfile();
+	struct run_result head;
+	struct content c;
+	char path[32];
+
+	assert_non_null(disk);
+	assert_int_equal(run(argv, NULL, deadline_in(60000), &head, NULL), 0);
+	assert_int_equal(head.status, 0);
+	assert_int_equal(io_write_all(fileno(disk), head.out, head.out_len), 0);
+	run_result_clear(&head);
+	assert_int_equal(ftruncate(fileno(disk), bytes), 0);
+	snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(disk));
+	assert_int_equal(content_probe(path, &c, NULL), 0);
+	return c;
+}
+
+static void test_known_sizes(void **state)
+{
+	static const struct {
+		const char *fixture, *type;
+		uint64_t end;
+	} disks[] = {
+		{ "content/ext4.gz", "ext4", DISK },
+		{ "content/xfs.gz", "xfs", DISK },
+		{ "content/btrfs.gz", "btrfs", DISK },
+		{ "content/vfat.gz", "vfat", DISK / (63 * 512) * (63 * 512) }, /* whole tracks */
+		{ "content/swap.gz", "swap", DISK },
+		{ "content/pv.gz", "LVM2_member", DISK },
+		{ "content/iso.gz", "iso9660", 356352 },
+		{ "content/dos.gz", "a partition", DISK },
+		{ "content/gpt.gz", "gpt", DISK },
+	};
+
+	(void)state;
+	/* Also on a disk that was grown for the stamp, or is too small for its image. */
+	for (size_t i = 0; i < sizeof disks / sizeof *disks; i++) {
+		for (off_t bytes = DISK - 4 * MIB; bytes <= DISK + 4 * MIB; bytes += 4 * MIB) {
+			struct content c = probe(disks[i].fixture, bytes);
+
+			if (bytes >= DISK)
+				assert_string_equal(c.type, disks[i].type);
+			assert_int_equal(c.end, disks[i].end);
+			assert_string_equal(c.unsized, "");
+		}
+	}
+}
+
+static void test_unknown_size(void **state)
+{
+	struct content c = probe("content/luks.gz", DISK);
+
+	(void)state;
+	assert_string_equal(c.unsized, "crypto_LUKS");
+}
+
+static void test_unreadable_is_not_empty(void **state)
+{
+	struct content c;
+
+	(void)state;
+	assert_int_equal(content_probe("/dev/null", &c, NULL), -EIO);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_known_sizes),
+		cmocka_unit_test(test_unknown_size),
+		cmocka_unit_test(test_unreadable_is_not_empty),
+	};
+
+	return cmocka_run_group_tests_name("content", tests, NULL, NULL);
+}
