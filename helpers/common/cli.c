@@ -36,14 +36,14 @@ static int64_t margin_of(int64_t timeout_ms)
 	return margin < 200 ? 200 : margin > 5000 ? 5000 : margin;
 }
 
-static int set_times(struct cli *c, struct ferry_error *e)
+static int set_times(struct cli *c, struct ferry_error *err)
 {
 	int r = cli_to_int(c, "timeout", usage_timeout(c->program, c->verb), MIN_TIMEOUT_MS,
-			   MAX_TIMEOUT_MS, &c->timeout_ms, e);
+			   MAX_TIMEOUT_MS, &c->timeout_ms, err);
 
 	if (c->timeout)
 		r = cli_to_int(c, "timeout", c->timeout, MIN_TIMEOUT_MS, MAX_TIMEOUT_MS,
-			       &c->timeout_ms, e);
+			       &c->timeout_ms, err);
 	c->deadline = deadline_in(c->timeout_ms - margin_of(c->timeout_ms));
 	return r;
 }
@@ -61,17 +61,17 @@ static const char *given_of(const struct cli *c, const char *const *names)
  * Without root parts of /proc and of the kernel's tables are hidden, and must not be taken for
  * absent. Only validate below level 10 does not look at the host.
  */
-static int not_root(const struct cli *c, struct ferry_error *e)
+static int not_root(const struct cli *c, struct ferry_error *err)
 {
 	if (geteuid() == 0 ||
 	    (strcmp(c->verb->name, "validate") == 0 && atoi(cli_get(c, "level")) < 10))
 		return 0;
-	return error_set(e, OCF_ERR_PERM, EPERM,
+	return error_set(err, OCF_ERR_PERM, EPERM,
 			 "%s %s: only root can do this, or see enough to tell", c->program->name,
 			 c->verb->name);
 }
 
-static int run_verb(struct cli *c, struct cli_watch *w, int *ret_code, struct ferry_error *e)
+static int run_verb(struct cli *c, struct cli_watch *w, int *ret_code, struct ferry_error *err)
 {
 	int64_t begun = now_ms();
 	int code = OCF_SUCCESS;
@@ -85,17 +85,17 @@ static int run_verb(struct cli *c, struct cli_watch *w, int *ret_code, struct fe
 	w->after_ms = c->timeout_ms - margin_of(c->timeout_ms) / 2;
 	cli_watch_begin(w);
 	if (!c->verb->looks)
-		step("begin", "%s", "");
-	r = c->verb->run(c, &code, e);
+		trace_event("begin", "%s", "");
+	r = c->verb->run(c, &code, err);
 	cli_watchdog_disarm();
 	if (r < 0) {
-		error_set(e, OCF_ERR_GENERIC, -r, "%s %s: %s", c->program->name, c->verb->name,
+		error_set(err, OCF_ERR_GENERIC, -r, "%s %s: %s", c->program->name, c->verb->name,
 			  strerror(-r));
-		code = e->code;
+		code = err->code;
 	}
 	if (!c->verb->looks || r < 0)
-		step("end", "code %d after %lld ms%s%s", code, (long long)(now_ms() - begun),
-		     r < 0 ? ": " : "", e->text);
+		trace_event("end", "code %d after %lld ms%s%s", code, (long long)(now_ms() - begun),
+			    r < 0 ? ": " : "", err->text);
 	*ret_code = code;
 	return r;
 }
@@ -119,7 +119,7 @@ static int code_for_pacemaker(const struct cli *c, int code)
 
 /* Report a bad value that a forgiving verb has ignored: a monitor as "degraded", so that crm_mon
  * shows it; the others by a warning. */
-static void tell_forgiven(const struct cli *c, int *code, struct ferry_error *e)
+static void tell_forgiven(const struct cli *c, int *code, struct ferry_error *err)
 {
 	if (c->forgave->code == 0)
 		return;
@@ -127,28 +127,29 @@ static void tell_forgiven(const struct cli *c, int *code, struct ferry_error *e)
 		log_warning("%s", c->forgave->text);
 	} else if (*code == OCF_SUCCESS) {
 		*code = OCF_DEGRADED;
-		*e = *c->forgave;
+		*err = *c->forgave;
 	}
 }
 
 /* After a start that was refused for a bad value, Pacemaker calls stop with the same value. If that
  * failed, the node would be fenced. */
-static bool nothing_to_stop(const struct cli *c, const struct ferry_error *e)
+static bool nothing_to_stop(const struct cli *c, const struct ferry_error *err)
 {
-	if (!c->agent || e->code != OCF_ERR_CONFIGURED || !c->program->stop ||
+	if (!c->agent || err->code != OCF_ERR_CONFIGURED || !c->program->stop ||
 	    strcmp(c->verb->name, c->program->stop) != 0 || !c->program->nothing_here(c))
 		return false;
-	log_warning("%s; nothing can have been started with that, so nothing is stopped", e->text);
+	log_warning("%s; nothing can have been started with that, so nothing is stopped",
+		    err->text);
 	return true;
 }
 
-static int finish(struct cli *c, int code, const struct ferry_error *e)
+static int finish(struct cli *c, int code, const struct ferry_error *err)
 {
 	if (c->answer) {
 		json_object_object_add(c->answer, "code", json_object_new_int(code));
-		if (e->code)
+		if (err->code)
 			json_object_object_add(c->answer, "reason",
-					       json_object_new_string(e->text));
+					       json_object_new_string(err->text));
 		puts(json_object_to_json_string_ext(c->answer,
 						    JSON_C_TO_STRING_PLAIN |
 							    JSON_C_TO_STRING_NOSLASHESCAPE));
@@ -158,14 +159,14 @@ static int finish(struct cli *c, int code, const struct ferry_error *e)
 		fputs("ocf-exit-reason:standard output cannot be written\n", stderr);
 		return OCF_ERR_GENERIC;
 	}
-	if (e->code)
-		fprintf(stderr, "ocf-exit-reason:%s\n", e->text);
+	if (err->code)
+		fprintf(stderr, "ocf-exit-reason:%s\n", err->text);
 	return code;
 }
 
 int cli_main(const struct cli_program *p, int argc, char **argv)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	static struct cli_watch w; /* the step sink and the watchdog outlive this frame */
 	struct ferry_error forgave = FERRY_ERROR_INIT;
 	struct cli c = { .program = p, .forgave = &forgave };
@@ -178,38 +179,38 @@ int cli_main(const struct cli_program *p, int argc, char **argv)
 	if (uname(&u) == 0)
 		snprintf(c.node, sizeof c.node, "%s", u.nodename);
 
-	r = cli_parse(&c, argc, argv, &e);
+	r = cli_parse(&c, argc, argv, &err);
 	if (r == 0 && c.version) {
 		printf("%s (Ferry) %s\n", p->name, PACKAGE_VERSION);
-		return finish(&c, code, &e);
+		return finish(&c, code, &err);
 	}
 	if (r == 0 && c.help) {
 		usage_print(p, c.verb);
-		return finish(&c, code, &e);
+		return finish(&c, code, &err);
 	}
 	if (c.json)
 		c.answer = json_object_new_object();
 	if (r == 0)
-		r = set_times(&c, &e);
+		r = set_times(&c, &err);
 	if (r == 0)
-		r = cli_check_options(&c, &e);
+		r = cli_check_options(&c, &err);
 	if (r == 0)
-		r = not_root(&c, &e);
+		r = not_root(&c, &err);
 	if (r == 0 && p->prepare)
 		p->prepare(&c);
 	if (r < 0)
-		code = e.code;
+		code = err.code;
 	else
-		r = run_verb(&c, &w, &code, &e);
+		r = run_verb(&c, &w, &code, &err);
 	if (r == 0)
-		tell_forgiven(&c, &code, &e);
+		tell_forgiven(&c, &code, &err);
 	if (c.verb)
 		code = code_for_pacemaker(&c, code);
-	if (r < 0 && c.verb && nothing_to_stop(&c, &e)) {
+	if (r < 0 && c.verb && nothing_to_stop(&c, &err)) {
 		code = OCF_SUCCESS;
 		r = 0;
 	}
 	if (r == 0 && !ocf_is_degraded(code))
-		error_clear(&e); /* noted on the way, and dealt with */
-	return finish(&c, code, &e);
+		error_clear(&err); /* noted on the way, and dealt with */
+	return finish(&c, code, &err);
 }

@@ -87,36 +87,36 @@ int cli_main(const struct cli_program *p, int argc, char **argv);
 /* Value of an option, its default, or NULL. The option must be in the table (else abort). */
 const char *cli_get(const struct cli *c, const char *option);
 bool cli_flag(const struct cli *c, const char *option);
-/* Fill E: the value of OPTION as it was given, by its name (above), then ": " and what to give
+/* Fill ERR: the value of OPTION as it was given, by its name (above), then ": " and what to give
  * instead. OCF_ERR_CONFIGURED; returns -EINVAL. */
-int cli_refuse(const struct cli *c, const char *option, struct ferry_error *e, const char *fmt, ...)
-	__attribute__((format(printf, 4, 5)));
+int cli_refuse(const struct cli *c, const char *option, struct ferry_error *err, const char *fmt,
+	       ...) __attribute__((format(printf, 4, 5)));
 /* A whole number within MIN..MAX; an error names option, value, range (OCF_ERR_CONFIGURED). */
 int cli_get_int(const struct cli *c, const char *option, int64_t min, int64_t max,
-		int64_t *ret_value, struct ferry_error *e);
+		int64_t *ret_value, struct ferry_error *err);
 /* One of the blank-separated WORDS. */
 int cli_get_word(const struct cli *c, const char *option, const char *words, const char **ret_value,
-		 struct ferry_error *e);
+		 struct ferry_error *err);
 /* true or false, in any spelling that Pacemaker accepts. */
-int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struct ferry_error *e);
+int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struct ferry_error *err);
 /* A valid name (name_valid). */
 int cli_get_name(const struct cli *c, const char *option, const char **ret_value,
-		 struct ferry_error *e);
+		 struct ferry_error *err);
 /* The name of a libvirt domain (domain_name_valid). */
 int cli_get_domain(const struct cli *c, const char *option, const char **ret_value,
-		   struct ferry_error *e);
+		   struct ferry_error *err);
 /* Valid names with blanks between them, NULL if not given. */
 int cli_get_names(const struct cli *c, const char *option, const char **ret_value,
-		  struct ferry_error *e);
+		  struct ferry_error *err);
 /* An absolute path, NULL if not given. */
 int cli_get_path(const struct cli *c, const char *option, const char **ret_value,
-		 struct ferry_error *e);
+		 struct ferry_error *err);
 /* Where checkpoints are kept (lib/util/store_name.h). */
 int cli_get_store(const struct cli *c, const char *option, const char **ret_value,
-		  struct ferry_error *e);
+		  struct ferry_error *err);
 /* The URI of the system instance of libvirt's QEMU driver on this node. */
 int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
-		struct ferry_error *e);
+		struct ferry_error *err);
 bool cli_agent(const struct cli *c); /* --agent was given */
 bool cli_json(const struct cli *c);
 /* From --timeout (ms, the action's own time-out as Pacemaker gives it in

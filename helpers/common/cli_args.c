@@ -46,7 +46,7 @@ static const struct cli_verb *verb_called(const struct cli_program *p, const cha
 	return v->name ? v : NULL;
 }
 
-static int find_verb(struct cli *c, const char *name, struct ferry_error *e)
+static int find_verb(struct cli *c, const char *name, struct ferry_error *err)
 {
 	char verbs[512];
 
@@ -54,8 +54,8 @@ static int find_verb(struct cli *c, const char *name, struct ferry_error *e)
 	if (c->verb)
 		return 0;
 	usage_verb_names(c->program, verbs, sizeof verbs);
-	return error_set(e, OCF_ERR_UNIMPLEMENTED, ENOSYS, "%s knows no verb \"%s\"; it knows: %s",
-			 c->program->name, name, verbs);
+	return error_set(err, OCF_ERR_UNIMPLEMENTED, ENOSYS,
+			 "%s knows no verb \"%s\"; it knows: %s", c->program->name, name, verbs);
 }
 
 const char *cli_word_of(const struct cli_program *p, const char *verb, int n, int *ret_len)
@@ -90,19 +90,19 @@ static bool take_word(struct cli *c, const char *verb, int n, const char *word)
 	return true;
 }
 
-static int bad_option(int opt, char **argv, struct ferry_error *e)
+static int bad_option(int opt, char **argv, struct ferry_error *err)
 {
 	const char *text = argv[optind - 1];
 
 	if (opt == ':')
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "%s wants a value", text);
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "%s wants a value", text);
 	if (optopt >= OPT_HELP)
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "%s takes no value", text);
-	return error_set(e, OCF_ERR_ARGS, EINVAL, "unknown or ambiguous option %s; see --help",
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "%s takes no value", text);
+	return error_set(err, OCF_ERR_ARGS, EINVAL, "unknown or ambiguous option %s; see --help",
 			 text);
 }
 
-int cli_parse(struct cli *c, int argc, char **argv, struct ferry_error *e)
+int cli_parse(struct cli *c, int argc, char **argv, struct ferry_error *err)
 {
 	struct option lng[CLI_MAX_OPTIONS + 6];
 	char two[64] = "";
@@ -142,30 +142,30 @@ int cli_parse(struct cli *c, int argc, char **argv, struct ferry_error *e)
 			if (verb && take_word(c, verb, words++, optarg))
 				break;
 			if (verb)
-				return error_set(e, OCF_ERR_ARGS, EINVAL,
+				return error_set(err, OCF_ERR_ARGS, EINVAL,
 						 "unexpected \"%s\" after the verb %s", optarg,
 						 verb);
 			verb = optarg;
 			break;
 		case '?':
 		case ':':
-			return bad_option(opt, argv, e);
+			return bad_option(opt, argv, err);
 		default:
 			opt -= 2000;
 			c->given[opt] = c->program->options[opt].value ? value : "yes";
 		}
 	}
 	if (optind < argc)
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\"", argv[optind]);
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\"", argv[optind]);
 	if (verb)
-		return find_verb(c, verb, e);
+		return find_verb(c, verb, err);
 	if (!c->help && !c->version)
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "which verb? see %s --help",
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "which verb? see %s --help",
 				 c->program->name);
 	return 0;
 }
 
-int cli_check_options(const struct cli *c, struct ferry_error *e)
+int cli_check_options(const struct cli *c, struct ferry_error *err)
 {
 	const struct cli_verb *v = c->verb;
 
@@ -174,9 +174,9 @@ int cli_check_options(const struct cli *c, struct ferry_error *e)
 		bool required = v->required && word_in(v->required, name);
 
 		if (required && !cli_get(c, name))
-			return cli_missing(c, name, c->program->options[i].value, e);
+			return cli_missing(c, name, c->program->options[i].value, err);
 		if (c->given[i] && !required && !(v->optional && word_in(v->optional, name)))
-			return error_set(e, OCF_ERR_ARGS, EINVAL,
+			return error_set(err, OCF_ERR_ARGS, EINVAL,
 					 "%s takes no --%s; see %s %s --help", v->name, name,
 					 c->program->name, v->name);
 	}

@@ -29,11 +29,12 @@ int cli_place_of(const struct cli_program *p, const char *option);
 const char *cli_word_of(const struct cli_program *p, const char *verb, int n, int *ret_len);
 /* VALUE of OPTION, which need not be in the table, as a whole number within MIN..MAX. */
 int cli_to_int(const struct cli *c, const char *option, const char *value, int64_t min, int64_t max,
-	       int64_t *ret_value, struct ferry_error *e);
+	       int64_t *ret_value, struct ferry_error *err);
 /* OPTION, which the verb needs, was not given: OCF_ERR_CONFIGURED. */
-int cli_missing(const struct cli *c, const char *option, const char *value, struct ferry_error *e);
+int cli_missing(const struct cli *c, const char *option, const char *value,
+		struct ferry_error *err);
 /* Fill C from the command line: the verb (NULL with --help or --version alone) and what was given.
  */
-int cli_parse(struct cli *c, int argc, char **argv, struct ferry_error *e);
+int cli_parse(struct cli *c, int argc, char **argv, struct ferry_error *err);
 /* Check that all options that the verb needs were given, and none that it does not take. */
-int cli_check_options(const struct cli *c, struct ferry_error *e);
+int cli_check_options(const struct cli *c, struct ferry_error *err);

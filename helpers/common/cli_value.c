@@ -81,52 +81,53 @@ static void put_name(const struct cli *c, const char *option, char *buf, size_t 
 }
 
 static int __attribute__((format(printf, 5, 0))) vrefuse(const struct cli *c, const char *option,
-							 const char *value, struct ferry_error *e,
+							 const char *value, struct ferry_error *err,
 							 const char *fmt, va_list ap)
 {
 	char name[64], cure[320];
 
 	put_name(c, option, name, sizeof name);
 	vsnprintf(cure, sizeof cure, fmt, ap);
-	return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s%s\"%.*s\"%s: %s", name,
+	return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s%s\"%.*s\"%s: %s", name,
 			 c->agent ? "=" : " ", SHOWN_MAX, value,
 			 strlen(value) > SHOWN_MAX ? "..." : "", cure);
 }
 
 static int __attribute__((format(printf, 5, 6))) refuse(const struct cli *c, const char *option,
-							const char *value, struct ferry_error *e,
+							const char *value, struct ferry_error *err,
 							const char *fmt, ...)
 {
 	va_list ap;
 	int r;
 
 	va_start(ap, fmt);
-	r = vrefuse(c, option, value, e, fmt, ap);
+	r = vrefuse(c, option, value, err, fmt, ap);
 	va_end(ap);
 	return r;
 }
 
-int cli_refuse(const struct cli *c, const char *option, struct ferry_error *e, const char *fmt, ...)
+int cli_refuse(const struct cli *c, const char *option, struct ferry_error *err, const char *fmt,
+	       ...)
 {
 	const char *value = cli_get(c, option);
 	va_list ap;
 	int r;
 
 	va_start(ap, fmt);
-	r = vrefuse(c, option, value ? value : "", e, fmt, ap);
+	r = vrefuse(c, option, value ? value : "", err, fmt, ap);
 	va_end(ap);
 	return r;
 }
 
-int cli_missing(const struct cli *c, const char *option, const char *value, struct ferry_error *e)
+int cli_missing(const struct cli *c, const char *option, const char *value, struct ferry_error *err)
 {
 	char name[64];
 
 	put_name(c, option, name, sizeof name);
 	if (c->agent)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s is not set: it is required",
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not set: it is required",
 				 name);
-	return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "%s wants %s %s; see %s %s --help",
+	return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s wants %s %s; see %s %s --help",
 			 c->verb->name, name, value, c->program->name, c->verb->name);
 }
 
@@ -136,18 +137,18 @@ static bool forgives(const struct cli *c)
 }
 
 /* Only the first one is reported. */
-static void forgive(const struct cli *c, const char *how, struct ferry_error *e)
+static void forgive(const struct cli *c, const char *how, struct ferry_error *err)
 {
-	error_set(c->forgave, OCF_DEGRADED, 0, "%s; going on %s", e->text, how);
-	error_clear(e);
+	error_set(c->forgave, OCF_DEGRADED, 0, "%s; going on %s", err->text, how);
+	error_clear(err);
 }
 
 /*
  * Whether the verb goes on with the default in place of a bad value: a word or a number that was
- * changed while the guest runs must not end the guest. E says why the value is bad; it is noted for
- * a warning, and cleared.
+ * changed while the guest runs must not end the guest. ERR says why the value is bad; it is noted
+ * for a warning, and cleared.
  */
-static bool forgiven(const struct cli *c, const char *option, struct ferry_error *e)
+static bool forgiven(const struct cli *c, const char *option, struct ferry_error *err)
 {
 	const char *def = c->program->options[cli_place_of(c->program, option)].def;
 	char how[64];
@@ -155,14 +156,14 @@ static bool forgiven(const struct cli *c, const char *option, struct ferry_error
 	if (!forgives(c) || !def || cli_get(c, option) == def)
 		return false;
 	snprintf(how, sizeof how, "with %s", def);
-	forgive(c, how, e);
+	forgive(c, how, err);
 	return true;
 }
 
 /* ---- values ---- */
 
 int cli_to_int(const struct cli *c, const char *option, const char *value, int64_t min, int64_t max,
-	       int64_t *ret_value, struct ferry_error *e)
+	       int64_t *ret_value, struct ferry_error *err)
 {
 	const char *digits = *value == '-' ? value + 1 : value;
 	long long n;
@@ -170,48 +171,48 @@ int cli_to_int(const struct cli *c, const char *option, const char *value, int64
 	errno = 0;
 	n = strtoll(value, NULL, 10);
 	if (errno || !*digits || digits[strspn(digits, "0123456789")] || n < min || n > max)
-		return refuse(c, option, value, e, "give a whole number from %lld to %lld",
+		return refuse(c, option, value, err, "give a whole number from %lld to %lld",
 			      (long long)min, (long long)max);
 	*ret_value = n;
 	return 0;
 }
 
 int cli_get_int(const struct cli *c, const char *option, int64_t min, int64_t max,
-		int64_t *ret_value, struct ferry_error *e)
+		int64_t *ret_value, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	const char *value = cli_get(c, option);
 
 	if (!value)
-		return cli_missing(c, option, "N", e);
+		return cli_missing(c, option, "N", err);
 	if (cli_to_int(c, option, value, min, max, ret_value, &why) == 0)
 		return 0;
 	if (forgiven(c, option, &why))
 		return cli_to_int(c, option,
 				  c->program->options[cli_place_of(c->program, option)].def, min,
-				  max, ret_value, e);
-	return error_set(e, why.code, why.err, "%s", why.text);
+				  max, ret_value, err);
+	return error_set(err, why.code, why.err, "%s", why.text);
 }
 
 int cli_get_word(const struct cli *c, const char *option, const char *words, const char **ret_value,
-		 struct ferry_error *e)
+		 struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	const char *value = cli_get(c, option);
 
 	if (!value)
-		return cli_missing(c, option, "WORD", e);
+		return cli_missing(c, option, "WORD", err);
 	if (strchr(value, ' ') || !word_in(words, value)) {
 		refuse(c, option, value, &why, "give one of: %s", words);
 		if (!forgiven(c, option, &why))
-			return error_set(e, why.code, why.err, "%s", why.text);
+			return error_set(err, why.code, why.err, "%s", why.text);
 		value = c->program->options[cli_place_of(c->program, option)].def;
 	}
 	*ret_value = value;
 	return 0;
 }
 
-int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struct ferry_error *e)
+int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struct ferry_error *err)
 {
 	/* Pacemaker Explained, "Configuration Value Types" */
 	static const char *const words[] = { "false", "true", "no", "yes", "n",
@@ -225,21 +226,21 @@ int cli_get_bool(const struct cli *c, const char *option, bool *ret_value, struc
 			return 0;
 		}
 	}
-	r = cli_get_word(c, option, "true false", &value, e); /* an error, or the default */
+	r = cli_get_word(c, option, "true false", &value, err); /* an error, or the default */
 	if (r == 0)
 		*ret_value = strcmp(value, "true") == 0;
 	return r;
 }
 
 int cli_get_name(const struct cli *c, const char *option, const char **ret_value,
-		 struct ferry_error *e)
+		 struct ferry_error *err)
 {
 	const char *value = cli_get(c, option);
 
 	if (!value)
-		return cli_missing(c, option, "NAME", e);
+		return cli_missing(c, option, "NAME", err);
 	if (!name_valid(value))
-		return cli_refuse(c, option, e,
+		return cli_refuse(c, option, err,
 				  "a name has 1 to %d of the characters A-Z a-z 0-9 . _ + -, "
 				  "and does not begin with . or -",
 				  NAME_SIZE - 1);
@@ -248,20 +249,20 @@ int cli_get_name(const struct cli *c, const char *option, const char **ret_value
 }
 
 int cli_get_domain(const struct cli *c, const char *option, const char **ret_value,
-		   struct ferry_error *e)
+		   struct ferry_error *err)
 {
 	const char *value = cli_get(c, option);
 
 	if (!value)
-		return cli_missing(c, option, "NAME", e);
+		return cli_missing(c, option, "NAME", err);
 	if (!domain_name_valid(value))
-		return cli_refuse(c, option, e, DOMAIN_NAME_RULE);
+		return cli_refuse(c, option, err, DOMAIN_NAME_RULE);
 	*ret_value = value;
 	return 0;
 }
 
 int cli_get_names(const struct cli *c, const char *option, const char **ret_value,
-		  struct ferry_error *e)
+		  struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	const char *value = cli_get(c, option);
@@ -276,7 +277,7 @@ int cli_get_names(const struct cli *c, const char *option, const char **ret_valu
 			   "give names with blanks between them, each of the characters A-Z a-z "
 			   "0-9 . _ + -");
 		if (!forgives(c))
-			return error_set(e, why.code, why.err, "%s", why.text);
+			return error_set(err, why.code, why.err, "%s", why.text);
 		forgive(c, "without", &why);
 		value = NULL;
 		break;
@@ -296,12 +297,12 @@ static bool is_printable(const char *s)
 }
 
 int cli_get_path(const struct cli *c, const char *option, const char **ret_value,
-		 struct ferry_error *e)
+		 struct ferry_error *err)
 {
 	const char *value = cli_get(c, option);
 
 	if (value && (*value != '/' || strlen(value) > PATH_LEN_MAX || !is_printable(value)))
-		return cli_refuse(c, option, e,
+		return cli_refuse(c, option, err,
 				  "give an absolute path, of at most %d bytes and without control "
 				  "characters",
 				  PATH_LEN_MAX);
@@ -319,40 +320,41 @@ static bool is_system_qemu(const char *uri)
 }
 
 int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
-		struct ferry_error *e)
+		struct ferry_error *err)
 {
 	const char *value = cli_get(c, option);
 	size_t scheme;
 
 	if (!value)
-		return cli_missing(c, option, "URI", e);
+		return cli_missing(c, option, "URI", err);
 	scheme = strspn(value, "abcdefghijklmnopqrstuvwxyz0123456789+.-");
 	/* A URI with a host would mean another node's libvirt, while Ferry reads this node's /proc.
 	 */
 	if (scheme == 0 || strncmp(value + scheme, ":///", 4) != 0 || strlen(value) > URI_LEN_MAX ||
 	    !is_printable(value) || strchr(value, ' '))
-		return cli_refuse(c, option, e,
+		return cli_refuse(c, option, err,
 				  "give the URI of this node's own libvirt, without a host in it, "
 				  "such as qemu:///system");
 	if (!is_system_qemu(value))
-		return cli_refuse(c, option, e, "this driver is not supported; use qemu:///system");
+		return cli_refuse(c, option, err,
+				  "this driver is not supported; use qemu:///system");
 	*ret_value = value;
 	return 0;
 }
 
 int cli_get_store(const struct cli *c, const char *option, const char **ret_value,
-		  struct ferry_error *e)
+		  struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT, cure = FERRY_ERROR_INIT;
 	const char *value = cli_get(c, option);
 	struct store_name name;
 
 	if (!value)
-		return cli_missing(c, option, "PLACE", e);
+		return cli_missing(c, option, "PLACE", err);
 	if (store_name_parse(value, &name, &cure) < 0) {
 		cli_refuse(c, option, &why, "%s", cure.text);
 		if (!forgiven(c, option, &why))
-			return error_set(e, why.code, why.err, "%s", why.text);
+			return error_set(err, why.code, why.err, "%s", why.text);
 		value = c->program->options[cli_place_of(c->program, option)].def;
 	}
 	*ret_value = value;

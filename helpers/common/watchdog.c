@@ -164,7 +164,7 @@ static void on_step(void *arg, const char *name, const char *detail)
 
 	snprintf(watch.step[spare], sizeof watch.step[spare], "%s", name);
 	watch.current = spare;
-	trace_step(&w->trace, name, detail);
+	trace_append(&w->trace, name, detail);
 #ifdef FERRY_FAULT_INJECTION
 	inject_fault(w->trace.program, name);
 #endif
@@ -174,6 +174,6 @@ void cli_watch_begin(const struct cli_watch *w)
 {
 	watch.w = w;
 	watch.pid = getpid();
-	step_set_sink(on_step, (void *)w);
+	trace_set_sink(on_step, (void *)w);
 	arm(w->after_ms);
 }

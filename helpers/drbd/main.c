@@ -8,9 +8,9 @@
 
 #include "helpers/common/cli.h"
 #include "lib/disk/disk.h"
-#include "lib/util/cleanup.h"
 #include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
 static const struct cli_option options[] = {
@@ -28,201 +28,204 @@ static const struct cli_option options[] = {
 	{ NULL, NULL, NULL, NULL },
 };
 
-static int read_opts(const struct cli *c, struct disk_opts *o, struct ferry_error *e)
+static int read_opts(const struct cli *c, struct disk_opts *opts, struct ferry_error *err)
 {
 	const char *dual;
 	int r;
 
-	memset(o, 0, sizeof *o);
-	r = cli_get_word(c, "dual-primary", "never during_move", &dual, e);
+	memset(opts, 0, sizeof *opts);
+	r = cli_get_word(c, "dual-primary", "never during_move", &dual, err);
 	if (r < 0)
 		return r;
-	o->during_move = strcmp(dual, "during_move") == 0;
-	o->instance = cli_get(c, "instance");
-	o->probe = cli_flag(c, "probe");
-	o->deadline = cli_deadline(c);
-	return cli_get_name(c, "drbd-resource", &o->resource, e);
+	opts->during_migration = strcmp(dual, "during_move") == 0;
+	opts->instance = cli_get(c, "instance");
+	opts->probe = cli_flag(c, "probe");
+	opts->deadline = cli_deadline(c);
+	return cli_get_name(c, "drbd-resource", &opts->resource, err);
 }
 
-static int simple(const struct cli *c, int (*act)(const struct disk_opts *o, struct ferry_error *e),
-		  struct ferry_error *e)
+static int simple(const struct cli *c,
+		  int (*act)(const struct disk_opts *opts, struct ferry_error *err),
+		  struct ferry_error *err)
 {
-	struct disk_opts o;
-	int r = read_opts(c, &o, e);
+	struct disk_opts opts;
+	int r = read_opts(c, &opts, err);
 
-	return r < 0 ? r : act(&o, e);
+	return r < 0 ? r : act(&opts, err);
 }
 
 #define SIMPLE_VERB(name, act) \
-	static int name(const struct cli *c, int *ret_code, struct ferry_error *e) \
+	static int name(const struct cli *c, int *ret_code, struct ferry_error *err) \
 	{ \
 		(void)ret_code; \
-		return simple(c, act, e); \
+		return simple(c, act, err); \
 	}
 SIMPLE_VERB(verb_start, disk_start)
 SIMPLE_VERB(verb_stop, disk_stop)
 SIMPLE_VERB(verb_promote, disk_promote)
 SIMPLE_VERB(verb_demote, disk_demote)
 
-static json_object *volumes_json(const struct drbd_state *s)
+static json_object *volumes_json(const struct drbd_state *state)
 {
 	json_object *list = json_object_new_array();
 
-	for (unsigned int i = 0; i < s->nvolumes; i++) {
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		json_object *v = json_object_new_object();
 
-		json_object_object_add(v, "volume", json_object_new_int(s->volumes[i].volume));
-		json_object_object_add(v, "minor", json_object_new_int(s->volumes[i].minor));
+		json_object_object_add(v, "volume", json_object_new_int(state->volumes[i].volume));
+		json_object_object_add(v, "minor", json_object_new_int(state->volumes[i].minor));
 		json_object_object_add(v, "disk",
-				       json_object_new_string(drbd_disk_name(s->volumes[i].disk)));
+				       json_object_new_string(
+					       drbd_disk_name(state->volumes[i].disk)));
 		json_object_array_add(list, v);
 	}
 	return list;
 }
 
-static json_object *peers_json(const struct drbd_state *s)
+static json_object *peers_json(const struct drbd_state *state)
 {
 	json_object *list = json_object_new_array();
 
-	for (unsigned int i = 0; i < s->npeers; i++) {
+	for (unsigned int i = 0; i < state->npeers; i++) {
 		json_object *p = json_object_new_object();
 
-		json_object_object_add(p, "name", json_object_new_string(s->peers[i].name));
+		json_object_object_add(p, "name", json_object_new_string(state->peers[i].name));
 		json_object_object_add(p, "connection",
-				       json_object_new_string(s->peers[i].connection));
+				       json_object_new_string(state->peers[i].connection));
 		json_object_object_add(p, "role",
-				       json_object_new_string(drbd_role_name(s->peers[i].role)));
+				       json_object_new_string(
+					       drbd_role_name(state->peers[i].role)));
 		json_object_array_add(list, p);
 	}
 	return list;
 }
 
-static void print_state(const struct cli *c, const struct drbd_state *s)
+static void print_state(const struct cli *c, const struct drbd_state *state)
 {
 	char text[200];
 
-	cli_answer(c, "resource", json_object_new_string(s->resource));
-	cli_answer(c, "up", json_object_new_boolean(s->exists));
-	if (s->exists) {
-		cli_answer(c, "role", json_object_new_string(drbd_role_name(s->role)));
-		cli_answer(c, "suspended", json_object_new_boolean(s->suspended));
-		cli_answer(c, "uptodate", json_object_new_boolean(drbd_all_uptodate(s)));
-		cli_answer(c, "redundant", json_object_new_boolean(drbd_fully_redundant(s)));
-		cli_answer(c, "score", json_object_new_int(disk_score(s)));
-		cli_answer(c, "volumes", volumes_json(s));
-		cli_answer(c, "peers", peers_json(s));
+	cli_answer(c, "resource", json_object_new_string(state->resource));
+	cli_answer(c, "up", json_object_new_boolean(state->exists));
+	if (state->exists) {
+		cli_answer(c, "role", json_object_new_string(drbd_role_name(state->role)));
+		cli_answer(c, "suspended", json_object_new_boolean(state->suspended));
+		cli_answer(c, "uptodate", json_object_new_boolean(drbd_all_uptodate(state)));
+		cli_answer(c, "redundant", json_object_new_boolean(drbd_fully_redundant(state)));
+		cli_answer(c, "score", json_object_new_int(disk_score(state)));
+		cli_answer(c, "volumes", volumes_json(state));
+		cli_answer(c, "peers", peers_json(state));
 	}
 	if (cli_json(c))
 		return;
-	if (!s->exists) {
-		printf("%s: down\n", s->resource);
+	if (!state->exists) {
+		printf("%s: down\n", state->resource);
 		return;
 	}
-	drbd_redundancy_text(s, text, sizeof text);
-	printf("%s: %s, score %d, %s\n", s->resource, drbd_role_name(s->role), disk_score(s),
-	       text[0] ? text : "redundant");
+	drbd_redundancy_text(state, text, sizeof text);
+	printf("%s: %s, score %d, %s\n", state->resource, drbd_role_name(state->role),
+	       disk_score(state), text[0] ? text : "redundant");
 }
 
-static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct drbd_state s;
-	struct disk_opts o;
-	int r = read_opts(c, &o, e);
+	struct drbd_state state;
+	struct disk_opts opts;
+	int r = read_opts(c, &opts, err);
 
 	if (r == 0)
-		r = disk_monitor(&o, ret_code, &s, e);
+		r = disk_monitor(&opts, ret_code, &state, err);
 	if (r == 0)
-		print_state(c, &s);
+		print_state(c, &state);
 	return r;
 }
 
-static int verb_notify(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_notify(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct disk_opts o;
-	int r = read_opts(c, &o, e);
+	struct disk_opts opts;
+	int r = read_opts(c, &opts, err);
 
 	(void)ret_code;
-	o.promoting = cli_get(c, "promoting");
-	return r < 0 ? r : disk_notify(&o, cli_get(c, "event") ? cli_get(c, "event") : "", e);
+	opts.promoting = cli_get(c, "promoting");
+	return r < 0 ? r : disk_notify(&opts, cli_get(c, "event") ? cli_get(c, "event") : "", err);
 }
 
-static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct disk_opts o;
+	struct disk_opts opts;
 	int64_t level;
-	int r = read_opts(c, &o, e);
+	int r = read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = cli_get_int(c, "level", 0, 20, &level, e);
-	return r < 0 ? r : disk_validate(&o, (int)level, e);
+		r = cli_get_int(c, "level", 0, 20, &level, err);
+	return r < 0 ? r : disk_validate(&opts, (int)level, err);
 }
 
-static int stamp_minor(const struct disk_opts *o, int *ret_minor, struct ferry_error *e)
+static int owner_minor(const struct disk_opts *opts, int *ret_minor, struct ferry_error *err)
 {
 	struct drbd_conf conf;
-	int r = drbd_conf_load(o->resource, o->deadline, &conf, e);
+	int r = drbd_conf_load(opts->resource, opts->deadline, &conf, err);
 
 	if (r == 0 && (conf.nvolumes == 0 || conf.volumes[0] != 0))
-		r = error_set(e, OCF_ERR_INSTALLED, EINVAL, "DRBD resource '%s' has no volume 0",
-			      o->resource);
+		r = error_set(err, OCF_ERR_INSTALLED, EINVAL, "DRBD resource '%s' has no volume 0",
+			      opts->resource);
 	if (r == 0)
 		*ret_minor = conf.minors[0];
 	return r;
 }
 
-static int verb_stamp_show(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_stamp_show(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	ferry_autofree char *json = NULL;
-	enum stamp_state state;
-	struct stamp s;
-	struct disk_opts o;
+	enum owner_state state;
+	struct owner_record owner;
+	struct disk_opts opts;
 	char why[160];
-	int minor, r = read_opts(c, &o, e);
+	int minor, r = read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = stamp_minor(&o, &minor, e);
+		r = owner_minor(&opts, &minor, err);
 	if (r == 0)
-		r = stamp_read(minor, o.deadline, &state, &s, why, sizeof why, e);
+		r = owner_disk_read(minor, opts.deadline, &state, &owner, why, sizeof why, err);
 	if (r < 0)
 		return r;
-	if (state == STAMP_FOREIGN)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+	if (state == OWNER_FOREIGN)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "the last MiB of volume 0 of '%s' holds something that is no "
 				 "stamp: %s",
-				 o.resource, why);
-	if (state == STAMP_ABSENT) {
+				 opts.resource, why);
+	if (state == OWNER_ABSENT) {
 		cli_answer(c, "stamp", NULL);
 		if (!cli_json(c))
 			puts("no stamp: the resource is fresh");
 		return 0;
 	}
-	json = stamp_to_json(&s);
+	json = owner_to_json(&owner);
 	if (!json)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to print a stamp");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to print a stamp");
 	cli_answer(c, "stamp", json_tokener_parse(json));
 	if (!cli_json(c))
 		puts(json);
 	return 0;
 }
 
-static int verb_stamp_init(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_stamp_init(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct disk_opts o;
+	struct disk_opts opts;
 	int64_t data_size = 0;
-	int minor, r = read_opts(c, &o, e);
+	int minor, r = read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0 && cli_get(c, "data-size"))
-		r = cli_get_int(c, "data-size", 1, INT64_MAX, &data_size, e);
+		r = cli_get_int(c, "data-size", 1, INT64_MAX, &data_size, err);
 	if (r == 0 && !cli_flag(c, "yes"))
-		r = error_set(e, OCF_ERR_ARGS, EINVAL,
+		r = error_set(err, OCF_ERR_ARGS, EINVAL,
 			      "this writes over the first 12 KiB of the last MiB of volume 0: say "
 			      "--yes if the guest's data ends before it");
 	if (r == 0)
-		r = stamp_minor(&o, &minor, e);
-	return r < 0 ? r : stamp_clear(minor, (uint64_t)data_size, o.deadline, e);
+		r = owner_minor(&opts, &minor, err);
+	return r < 0 ? r : owner_disk_clear(minor, (uint64_t)data_size, opts.deadline, err);
 }
 
 static const struct cli_verb verbs[] = {

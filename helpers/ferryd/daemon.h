@@ -23,5 +23,5 @@ struct daemon_opts {
 
 /* Run until SIGTERM. READY is called as soon as the port and the IPC answer; the caller must report
  * a failure before that. -EBUSY if a ferryd runs already. */
-int daemon_run(const struct daemon_opts *o, void (*ready)(void *arg), void *arg,
-	       struct ferry_error *e);
+int daemon_run(const struct daemon_opts *opts, void (*ready)(void *arg), void *arg,
+	       struct ferry_error *err);

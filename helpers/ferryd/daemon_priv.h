@@ -10,14 +10,14 @@
 #include "helpers/ferryd/daemon.h"
 #include "helpers/ferryd/sessions.h"
 #include "helpers/ferryd/stores.h"
+#include "lib/catalog/catalog.h"
 #include "lib/catalog/ipc.h"
 #include "lib/cluster/cpg.h"
-#include "lib/catalog/catalog.h"
 #include "lib/transfer/key.h"
 #include "lib/transfer/serve.h"
 
 struct daemon {
-	const struct daemon_opts *o;
+	const struct daemon_opts *opts;
 	struct serve_opts serve;
 	struct transfer_key key;
 	int lock, listening;
@@ -29,12 +29,11 @@ struct daemon {
 	struct stores *stores;
 	struct ferryd_ipc *ipc;
 	struct group *group;
-	struct holdings table; /* member 0 is this process, as node 0, with or without a group */
-	struct holdings_message self; /* what is the same in all its messages */
+	struct catalog table; /* member 0 is this process, as node 0, with or without a group */
+	struct catalog_message self; /* what is the same in all its messages */
 };
 
 /* Handle message M of a member (node 0: this process). */
-void daemon_heard(struct daemon *d, uint32_t nodeid, uint32_t pid,
-		  const struct holdings_message *m);
+void daemon_heard(struct daemon *d, uint32_t nodeid, uint32_t pid, const struct catalog_message *m);
 /* The callback for lib/catalog/ipc.h. */
 struct json_object *daemon_answer(void *arg, const char *ask, struct json_object *question);

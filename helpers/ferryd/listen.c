@@ -26,7 +26,7 @@ static void *bytes_of(const struct sockaddr *a, size_t *ret_n)
 				       : (void *)&((struct sockaddr_in6 *)a)->sin6_addr;
 }
 
-int listen_parse(const char *text, struct listen_where *ret_w, struct ferry_error *e)
+int listen_parse(const char *text, struct listen_where *ret_w, struct ferry_error *err)
 {
 	struct listen_where w = { .bits = -1 };
 	char host[ADDRESS_SIZE] = "";
@@ -49,7 +49,7 @@ int listen_parse(const char *text, struct listen_where *ret_w, struct ferry_erro
 	    w.bits > (kind == ADDRESS_IPV4 ? 32 : 128) ||
 	    inet_pton(w.address.ss_family, host, bytes_of((struct sockaddr *)&w.address, &size)) !=
 		    1)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "give an IPv4 or IPv6 address of this node, or the network in "
 				 "which each node has one, such as 10.1.0.0/24");
 	*ret_w = w;
@@ -69,7 +69,7 @@ static bool in_network(const struct sockaddr *a, const struct listen_where *w)
 }
 
 /* This node's address in the network of W. */
-static int find_own(struct listen_where *w, struct ferry_error *e)
+static int find_own(struct listen_where *w, struct ferry_error *err)
 {
 	char net[INET6_ADDRSTRLEN] = "";
 	struct ifaddrs *list = NULL, *i;
@@ -77,14 +77,14 @@ static int find_own(struct listen_where *w, struct ferry_error *e)
 	const void *bytes = bytes_of((const struct sockaddr *)&w->address, &n);
 
 	if (getifaddrs(&list) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno,
+		return error_set(err, OCF_ERR_GENERIC, errno,
 				 "this node's addresses cannot be listed: %s", strerror(errno));
 	for (i = list; i && !in_network(i->ifa_addr, w); i = i->ifa_next)
 		;
 	if (!i) {
 		inet_ntop(w->address.ss_family, bytes, net, sizeof net);
 		freeifaddrs(list);
-		return error_set(e, OCF_ERR_GENERIC, EADDRNOTAVAIL,
+		return error_set(err, OCF_ERR_GENERIC, EADDRNOTAVAIL,
 				 "this node has no address in the network %s/%d: is its interface "
 				 "up?",
 				 net, w->bits);
@@ -97,12 +97,12 @@ static int find_own(struct listen_where *w, struct ferry_error *e)
 }
 
 int listen_open(const struct listen_where *w, uint16_t port, int *ret_fd,
-		char ret_told[ADDRESS_SIZE], struct ferry_error *e)
+		char ret_told[ADDRESS_SIZE], struct ferry_error *err)
 {
 	struct listen_where at = *w;
 	struct sockaddr_in6 *six = (struct sockaddr_in6 *)&at.address;
 	bool everywhere = at.address.ss_family == AF_UNSPEC;
-	int r = at.bits > 0 ? find_own(&at, e) : 0, on = 1, off = 0;
+	int r = at.bits > 0 ? find_own(&at, err) : 0, on = 1, off = 0;
 	char told[ADDRESS_SIZE] = "";
 	ferry_autoclose int fd = -1;
 	size_t n;
@@ -129,7 +129,7 @@ int listen_open(const struct listen_where *w, uint16_t port, int *ret_fd,
 	    bind(fd, (struct sockaddr *)&at.address,
 		 at.address.ss_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof *six) < 0 ||
 	    listen(fd, WAITING) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno,
+		return error_set(err, OCF_ERR_GENERIC, errno,
 				 "port %u of %s cannot be listened on: %s%s", port,
 				 everywhere ? "this node" : told, strerror(errno),
 				 errno != EADDRINUSE ? ""
@@ -156,15 +156,14 @@ void listen_source(const struct sockaddr_storage *a, unsigned char ret_bytes[16]
 		  INET6_ADDRSTRLEN);
 }
 
-void listen_own(struct holdings_from *ret_from)
+void listen_own(struct catalog_from *ret_from)
 {
 	struct ifaddrs *list = NULL;
 
-	*ret_from = (struct holdings_from){ .n = 0 };
+	*ret_from = (struct catalog_from){ .n = 0 };
 	if (getifaddrs(&list) < 0)
 		return;
-	for (const struct ifaddrs *i = list; i && ret_from->n < HOLDINGS_FROM_MAX;
-	     i = i->ifa_next) {
+	for (const struct ifaddrs *i = list; i && ret_from->n < CATALOG_FROM_MAX; i = i->ifa_next) {
 		struct sockaddr_storage a = { .ss_family = AF_UNSPEC };
 		unsigned char bytes[16];
 

@@ -8,16 +8,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
 
 /* The lock belongs to the open file, not to the process (fcntl(2), "Open file description locks"):
  * a session inherits it, and others can test it without taking it. */
 static const struct flock whole = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
 
-int daemon_lock_take(int *ret_fd, struct ferry_error *e)
+int daemon_lock_take(int *ret_fd, struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
 	struct flock lock = whole;
@@ -31,20 +31,20 @@ int daemon_lock_take(int *ret_fd, struct ferry_error *e)
 	if (r == 0 && fcntl(fd, F_OFD_SETLK, &lock) < 0)
 		r = -errno;
 	if (r == -EAGAIN || r == -EACCES)
-		return error_set(e, OCF_ERR_GENERIC, EBUSY,
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "a ferryd runs already on this node: ferry-xfer status tells of "
 				 "it, ferryd stop ends it");
 	snprintf(text, sizeof text, "%d\n", (int)getpid());
 	if (r == 0)
 		r = ftruncate(fd, 0) < 0 ? -errno : io_pwrite_all(fd, text, strlen(text), 0);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, DAEMON_LOCK " cannot be written: %s",
+		return error_set(err, OCF_ERR_GENERIC, -r, DAEMON_LOCK " cannot be written: %s",
 				 strerror(-r));
 	*ret_fd = take_fd(&fd);
 	return 0;
 }
 
-int daemon_lock_look(pid_t *ret_pid, struct ferry_error *e)
+int daemon_lock_look(pid_t *ret_pid, struct ferry_error *err)
 {
 	ferry_autoclose int fd = open(DAEMON_LOCK, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 	struct flock lock = whole;
@@ -56,7 +56,7 @@ int daemon_lock_look(pid_t *ret_pid, struct ferry_error *e)
 		return 0;
 	}
 	if (fd < 0 || fcntl(fd, F_OFD_GETLK, &lock) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno,
+		return error_set(err, OCF_ERR_GENERIC, errno,
 				 DAEMON_LOCK " does not tell whether ferryd runs: %s",
 				 strerror(errno));
 	if (lock.l_type == F_UNLCK) {
@@ -68,7 +68,7 @@ int daemon_lock_look(pid_t *ret_pid, struct ferry_error *e)
 	return 0;
 }
 
-static int wait_now(void *arg, void *reply, struct ferry_error *e)
+static int wait_now(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_autoclose int fd = open(DAEMON_LOCK, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 	struct flock lock = whole;
@@ -78,12 +78,12 @@ static int wait_now(void *arg, void *reply, struct ferry_error *e)
 	if (fd < 0 && errno == ENOENT)
 		return 0;
 	if (fd < 0 || fcntl(fd, F_OFD_SETLKW, &lock) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, DAEMON_LOCK " cannot be waited for: %s",
-				 strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, errno,
+				 DAEMON_LOCK " cannot be waited for: %s", strerror(errno));
 	return 0;
 }
 
-int daemon_lock_wait(struct ferry_deadline d, struct ferry_error *e)
+int daemon_lock_wait(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	return bounded("the end of ferryd", wait_now, NULL, NULL, 0, d, e);
+	return bounded("the end of ferryd", wait_now, NULL, NULL, 0, deadline, err);
 }

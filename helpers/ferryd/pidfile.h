@@ -16,9 +16,9 @@
 #define DAEMON_LOCK "/run/ferry/ferryd.pid"
 
 /* Take the lock, for ferryd: -EBUSY if another ferryd has it. */
-int daemon_lock_take(int *ret_fd, struct ferry_error *e);
+int daemon_lock_take(int *ret_fd, struct ferry_error *err);
 /* *ret_pid is 0 if neither ferryd nor a session runs; -1 if ferryd has not written its process id
  * yet. */
-int daemon_lock_look(pid_t *ret_pid, struct ferry_error *e);
+int daemon_lock_look(pid_t *ret_pid, struct ferry_error *err);
 /* Wait until ferryd and all its sessions have ended. -ETIMEDOUT. */
-int daemon_lock_wait(struct ferry_deadline d, struct ferry_error *e);
+int daemon_lock_wait(struct ferry_deadline deadline, struct ferry_error *err);

@@ -46,7 +46,7 @@ void privilege_close_files(int keep, int keep_too)
 	}
 }
 
-int privilege_drop(size_t files, struct ferry_error *e)
+int privilege_drop(size_t files, struct ferry_error *err)
 {
 	struct __user_cap_header_struct head = { .version = _LINUX_CAPABILITY_VERSION_3 };
 	const struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = { { 0, 0, 0 } };
@@ -60,10 +60,10 @@ int privilege_drop(size_t files, struct ferry_error *e)
 		setrlimit(RLIMIT_NOFILE, &(struct rlimit){ files, files });
 	if (clearenv() != 0 || setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1) < 0 ||
 	    setenv("LC_ALL", "C", 1) < 0)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for an environment");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for an environment");
 	drop_what_may_return();
 	if (syscall(SYS_capset, &head, none) < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno,
+		return error_set(err, OCF_ERR_GENERIC, errno,
 				 "the capabilities cannot be given up: %s", strerror(errno));
 	return 0;
 }

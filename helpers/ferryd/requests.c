@@ -5,22 +5,22 @@
 
 #include "helpers/ferryd/daemon_priv.h"
 #include "helpers/ferryd/sandbox.h"
+#include "lib/transfer/frame.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
-#include "lib/transfer/frame.h"
 #include "lib/util/json.h"
 
 #define TOLD_MAX 128 /* checkpoints of one guest */
 
-static struct json_object *refusal(const struct ferry_error *e)
+static struct json_object *refusal(const struct ferry_error *err)
 {
 	struct json_object *o = json_object_new_object();
 
-	json_object_object_add(o, "error", json_object_new_string(e->text));
+	json_object_object_add(o, "error", json_object_new_string(err->text));
 	return o;
 }
 
-static void add_where(struct json_object *o, const struct holdings_member *m)
+static void add_where(struct json_object *o, const struct catalog_member *m)
 {
 	json_object_object_add(o, "node", json_object_new_string(m->node));
 	json_object_object_add(o, "address",
@@ -30,18 +30,19 @@ static void add_where(struct json_object *o, const struct holdings_member *m)
 
 static struct json_object *who(struct daemon *d, struct json_object *question)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct holdings_found found[TOLD_MAX];
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct catalog_found found[TOLD_MAX];
 	struct json_object *o, *list;
 	char domain[NAME_SIZE];
 	size_t n;
 
-	if (json_read_string(question, "domain", domain_name_valid, domain, sizeof domain, &e) < 0)
-		return refusal(&e);
-	n = holdings_who(&d->table, domain, found, TOLD_MAX);
+	if (json_read_string(question, "domain", domain_name_valid, domain, sizeof domain, &err) <
+	    0)
+		return refusal(&err);
+	n = catalog_locate(&d->table, domain, found, TOLD_MAX);
 	list = json_object_new_array();
 	for (size_t i = 0; i < n; i++) {
-		const struct held *h = found[i].held;
+		const struct catalog_entry *h = found[i].held;
 		struct json_object *one = json_object_new_object();
 
 		add_where(one, found[i].member);
@@ -64,20 +65,20 @@ static struct json_object *who(struct daemon *d, struct json_object *question)
  */
 static struct json_object *forget(struct daemon *d, struct json_object *question)
 {
-	struct holdings_message m = { .kind = HOLDINGS_FORGET };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct catalog_message m = { .kind = CATALOG_EXPIRE };
+	struct ferry_error err = FERRY_ERROR_INIT;
 	ferry_autofree char *text = NULL;
 	struct json_object *o;
 
-	if (json_read_string(question, "domain", domain_name_valid, m.domain, sizeof m.domain, &e) <
-		    0 ||
-	    json_read_u64(question, "epoch", UINT64_MAX, &m.epoch, &e) < 0)
-		return refusal(&e);
+	if (json_read_string(question, "domain", domain_name_valid, m.domain, sizeof m.domain,
+			     &err) < 0 ||
+	    json_read_u64(question, "epoch", UINT64_MAX, &m.epoch, &err) < 0)
+		return refusal(&err);
 	if (!group_joined(d->group))
 		daemon_heard(d, 0, 0, &m);
-	else if (holdings_to_json(&m, &text, &e) < 0 ||
-		 group_tell(d->group, text, strlen(text), &e) < 0)
-		return refusal(&e);
+	else if (catalog_to_json(&m, &text, &err) < 0 ||
+		 group_send(d->group, text, strlen(text), &err) < 0)
+		return refusal(&err);
 	o = json_object_new_object();
 	json_object_object_add(o, "members", json_object_new_int64((int64_t)d->table.n));
 	return o;
@@ -85,12 +86,12 @@ static struct json_object *forget(struct daemon *d, struct json_object *question
 
 static struct json_object *cancel(struct daemon *d, struct json_object *question)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	char name[FRAME_NAME_SIZE];
 	struct json_object *o;
 
-	if (json_read_string(question, "name", frame_path_valid, name, sizeof name, &e) < 0)
-		return refusal(&e);
+	if (json_read_string(question, "name", frame_path_valid, name, sizeof name, &err) < 0)
+		return refusal(&err);
 	o = json_object_new_object();
 	json_object_object_add(o, "sessions",
 			       json_object_new_uint64(sessions_cancel(&d->sessions, name)));
@@ -102,7 +103,7 @@ static struct json_object *members(const struct daemon *d)
 	struct json_object *list = json_object_new_array();
 
 	for (size_t i = 0; i < d->table.n; i++) {
-		const struct holdings_member *m = &d->table.members[i];
+		const struct catalog_member *m = &d->table.members[i];
 		struct json_object *o = json_object_new_object();
 
 		add_where(o, m);
@@ -114,10 +115,10 @@ static struct json_object *members(const struct daemon *d)
 
 static struct json_object *stores(const struct daemon *d)
 {
-	const struct holdings_member *own = &d->table.members[0];
+	const struct catalog_member *own = &d->table.members[0];
 	struct json_object *list = json_object_new_array();
 
-	for (const char *const *dir = d->o->stores; *dir; dir++) {
+	for (const char *const *dir = d->opts->stores; *dir; dir++) {
 		struct json_object *o = json_object_new_object();
 		uint64_t n = 0, bytes = 0;
 
@@ -144,7 +145,7 @@ static struct json_object *status(struct daemon *d)
 	json_object_object_add(o, "node", json_object_new_string(d->self.node));
 	json_object_object_add(o, "address", json_object_new_string(d->self.address));
 	json_object_object_add(o, "port", json_object_new_int(d->self.port));
-	json_object_object_add(o, "key", json_object_new_string(d->o->key));
+	json_object_object_add(o, "key", json_object_new_string(d->opts->key));
 	json_object_object_add(o, "plain", json_object_new_boolean(d->serve.plain));
 	json_object_object_add(o, "landlock", json_object_new_boolean(sandbox_landlock_abi() > 0));
 	json_object_object_add(o, "seconds",
@@ -161,7 +162,7 @@ static struct json_object *status(struct daemon *d)
 
 struct json_object *daemon_answer(void *arg, const char *ask, struct json_object *question)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	struct daemon *d = arg;
 
 	if (strcmp(ask, "ping") == 0)
@@ -174,7 +175,7 @@ struct json_object *daemon_answer(void *arg, const char *ask, struct json_object
 		return cancel(d, question);
 	if (strcmp(ask, "status") == 0)
 		return status(d);
-	error_set(&e, 1, 0,
+	error_set(&err, 1, 0,
 		  "\"%s\" is not what this ferryd can be asked: it is older than who asks", ask);
-	return refusal(&e);
+	return refusal(&err);
 }

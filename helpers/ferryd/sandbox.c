@@ -14,10 +14,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
 
 /* Defined here, because the headers that this is built with may be older. */
@@ -180,7 +180,7 @@ static void allow_directory(int rules, const char *dir, uint64_t what)
 		log_warning("%s is not accessible to this session: %s", dir, strerror(errno));
 }
 
-static int restrict_files(const struct serve_opts *o, struct ferry_error *e)
+static int restrict_files(const struct serve_opts *opts, struct ferry_error *err)
 {
 	const int abi = sandbox_landlock_abi();
 	const struct ruleset all = {
@@ -194,15 +194,15 @@ static int restrict_files(const struct serve_opts *o, struct ferry_error *e)
 		return 0;
 	rules = (int)syscall(SYS_landlock_create_ruleset, &all, sizeof all, 0);
 	if (rules < 0)
-		return failed("landlock_create_ruleset", errno, e);
-	for (const char *const *dir = o->stores; *dir; dir++)
+		return failed("landlock_create_ruleset", errno, err);
+	for (const char *const *dir = opts->stores; *dir; dir++)
 		allow_directory(rules, *dir, FS_MAY & all.fs);
-	if (o->files)
-		allow_directory(rules, o->files, FS_MAY & all.fs);
-	if (o->run)
-		allow_directory(rules, o->run, FS_MAY & all.fs);
+	if (opts->files)
+		allow_directory(rules, opts->files, FS_MAY & all.fs);
+	if (opts->run)
+		allow_directory(rules, opts->run, FS_MAY & all.fs);
 	if (syscall(SYS_landlock_restrict_self, rules, 0) < 0)
-		return failed("landlock_restrict_self", errno, e);
+		return failed("landlock_restrict_self", errno, err);
 	return 0;
 }
 
@@ -212,7 +212,7 @@ static int allow_call(scmp_filter_ctx filter, const char *name, const struct scm
 				      only ? 1 : 0, only);
 }
 
-static int restrict_calls(int connection, struct ferry_error *e)
+static int restrict_calls(int connection, struct ferry_error *err)
 {
 	const struct scmp_arg_cmp on_connection = { 0, SCMP_CMP_EQ, (scmp_datum_t)connection, 0 };
 	/* ENOSYS makes a newer glibc fall back to the older call that is on the list. */
@@ -220,7 +220,7 @@ static int restrict_calls(int connection, struct ferry_error *e)
 	int r;
 
 	if (!filter)
-		return failed("seccomp", ENOMEM, e);
+		return failed("seccomp", ENOMEM, err);
 	r = seccomp_attr_set(filter, SCMP_FLTATR_API_SYSRAWRC, 1);
 	for (size_t i = 0; r == 0 && i < sizeof allowed / sizeof *allowed; i++)
 		r = allow_call(filter, allowed[i], NULL);
@@ -232,31 +232,31 @@ static int restrict_calls(int connection, struct ferry_error *e)
 	if (r == 0)
 		r = seccomp_load(filter);
 	seccomp_release(filter);
-	return r < 0 ? failed("seccomp", -r, e) : 0;
+	return r < 0 ? failed("seccomp", -r, err) : 0;
 }
 
-int sandbox_enter(const struct serve_opts *o, int connection, struct ferry_error *e)
+int sandbox_enter(const struct serve_opts *opts, int connection, struct ferry_error *err)
 {
 	int r;
 
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
-		return failed("PR_SET_NO_NEW_PRIVS", errno, e);
-	r = restrict_files(o, e);
-	return r < 0 ? r : restrict_calls(connection, e);
+		return failed("PR_SET_NO_NEW_PRIVS", errno, err);
+	r = restrict_files(opts, err);
+	return r < 0 ? r : restrict_calls(connection, err);
 }
 
 /* Without directories: one that hangs must not keep ferryd from starting. */
-static int try_sandbox(void *arg, void *reply, struct ferry_error *e)
+static int try_sandbox(void *arg, void *reply, struct ferry_error *err)
 {
 	static const char *const none[] = { NULL };
-	const struct serve_opts o = { .stores = none };
+	const struct serve_opts opts = { .stores = none };
 
 	(void)arg;
 	(void)reply;
-	return sandbox_enter(&o, -1, e);
+	return sandbox_enter(&opts, -1, err);
 }
 
-int sandbox_check(struct ferry_error *e)
+int sandbox_check(struct ferry_error *err)
 {
 	const int abi = sandbox_landlock_abi();
 
@@ -264,5 +264,5 @@ int sandbox_check(struct ferry_error *e)
 		log_warning("Landlock is not available (%s): sessions are not confined to their "
 			    "directories; add landlock to the kernel's lsm= list",
 			    strerror(-abi));
-	return bounded("the sandbox test", try_sandbox, NULL, NULL, 0, deadline_never(), e);
+	return bounded("the sandbox test", try_sandbox, NULL, NULL, 0, deadline_never(), err);
 }

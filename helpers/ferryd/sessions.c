@@ -32,7 +32,7 @@
 #endif
 #endif
 
-int sessions_open(struct sessions *s, size_t max, int lock, struct ferry_error *e)
+int sessions_open(struct sessions *s, size_t max, int lock, struct ferry_error *err)
 {
 	size_t places = 2 * max;
 	void *notes = mmap(NULL, places * sizeof *s->notes, PROT_READ | PROT_WRITE,
@@ -46,7 +46,7 @@ int sessions_open(struct sessions *s, size_t max, int lock, struct ferry_error *
 	if (notes == MAP_FAILED || !s->pids || !s->who) {
 		free(take_ptr(s->pids));
 		free(take_ptr(s->who));
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for %zu sessions", max);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for %zu sessions", max);
 	}
 	s->notes = notes;
 	return 0;
@@ -62,10 +62,10 @@ void sessions_close(struct sessions *s)
 }
 
 static void __attribute__((noreturn)) session(const struct sessions *s, int fd,
-					      const struct serve_opts *o, pid_t parent)
+					      const struct serve_opts *opts, pid_t parent)
 {
 	static const int ours[] = { SIGTERM, SIGHUP, SIGINT, SIGCHLD, SIGALRM };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	int r;
 
 	/* A session must not outlive ferryd; what it has received can be resumed. */
@@ -80,13 +80,13 @@ static void __attribute__((noreturn)) session(const struct sessions *s, int fd,
 #ifndef SANITIZED
 	setrlimit(RLIMIT_DATA, &(struct rlimit){ SESSION_DATA, SESSION_DATA });
 #endif
-	if (sandbox_enter(o, fd, &e) < 0) {
-		log_error("connection closed: %s", e.text);
+	if (sandbox_enter(opts, fd, &err) < 0) {
+		log_error("connection closed: %s", err.text);
 		_exit(1);
 	}
-	r = transfer_serve(fd, o, &e);
+	r = transfer_serve(fd, opts, &err);
 	if (r < 0)
-		log_warning("%s", e.text);
+		log_warning("%s", err.text);
 	_exit(r < 0 ? 1 : 0);
 }
 

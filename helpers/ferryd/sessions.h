@@ -8,9 +8,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/util/error.h"
 #include "helpers/ferryd/admit.h"
 #include "lib/transfer/serve.h"
+#include "lib/util/error.h"
 
 struct sessions {
 	size_t max, places, n; /* there are more places than sessions: a killed session keeps its
@@ -22,11 +22,11 @@ struct sessions {
 	int lock; /* ferryd's: its sessions keep it, so that a stop waits for them, too */
 };
 
-int sessions_open(struct sessions *s, size_t max, int lock, struct ferry_error *e);
+int sessions_open(struct sessions *s, size_t max, int lock, struct ferry_error *err);
 void sessions_close(struct sessions *s);
-/* Accept the next connection at LISTENING, if helpers/ferryd/admit.h admits it; OWN tells whether an
- * address is a cluster node's. False: none is waiting, or none can be accepted now. */
-bool sessions_accept(struct sessions *s, int listening, const struct serve_opts *o,
+/* Accept the next connection at LISTENING, if helpers/ferryd/admit.h admits it; OWN tells whether
+ * an address is a cluster node's. False: none is waiting, or none can be accepted now. */
+bool sessions_accept(struct sessions *s, int listening, const struct serve_opts *opts,
 		     bool (*own)(void *arg, const char *address), void *arg);
 /* PID has ended. False if it was no session. */
 bool sessions_ended(struct sessions *s, pid_t pid, int status);

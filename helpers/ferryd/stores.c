@@ -13,10 +13,10 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "lib/catalog/local.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/catalog/local.h"
 #include "lib/util/ocf.h"
 
 #define MS (1000ULL * 1000)
@@ -40,12 +40,12 @@ struct look {
 	size_t nforget, n;
 	struct forget forget[FORGET_MAX];
 	struct ferry_error error;
-	struct held held[HOLDINGS_EACH_MAX];
+	struct catalog_entry held[CATALOG_EACH_MAX];
 };
 
 struct stores {
 	qb_loop_t *loop;
-	const struct serve_opts *o;
+	const struct serve_opts *opts;
 	stores_changed_fn fn;
 	void *arg;
 	int inotify, mounts;
@@ -69,14 +69,14 @@ static void __attribute__((noreturn)) look_now(const struct stores *s, pid_t par
 	if (getppid() != parent)
 		_exit(1);
 	/* With the mode that a save would give them. */
-	for (const char *const *dir = s->o->stores; *dir; dir++)
+	for (const char *const *dir = s->opts->stores; *dir; dir++)
 		io_make_dirs(*dir, 0700);
 	if (l->prune)
-		transfer_prune(s->o, OLD_MS, &l->error);
+		transfer_prune(s->opts, OLD_MS, &l->error);
 	for (size_t i = 0; i < l->nforget; i++)
-		held_forget(s->o->stores, l->forget[i].domain, l->forget[i].epoch, &gone,
-			    &l->error);
-	held_list(s->o->stores, l->held, HOLDINGS_EACH_MAX, &l->n, &l->error);
+		catalog_expire_local(s->opts->stores, l->forget[i].domain, l->forget[i].epoch,
+				     &gone, &l->error);
+	catalog_list_local(s->opts->stores, l->held, CATALOG_EACH_MAX, &l->n, &l->error);
 	l->done = true;
 	_exit(0);
 }
@@ -121,7 +121,7 @@ static void look_soon(struct stores *s)
 static void watch(struct stores *s)
 {
 	s->unwatched = false;
-	for (const char *const *dir = s->o->stores; *dir; dir++) {
+	for (const char *const *dir = s->opts->stores; *dir; dir++) {
 		if (inotify_add_watch(s->inotify, *dir, MANIFESTS) >= 0)
 			continue;
 		s->unwatched = true;
@@ -225,8 +225,8 @@ void stores_forget(struct stores *s, const char *domain, uint64_t epoch)
 	look_soon(s);
 }
 
-int stores_open(qb_loop_t *loop, const struct serve_opts *o, stores_changed_fn fn, void *arg,
-		struct stores **ret_s, struct ferry_error *e)
+int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_fn fn, void *arg,
+		struct stores **ret_s, struct ferry_error *err)
 {
 	struct stores *s = calloc(1, sizeof *s);
 	void *look = mmap(NULL, sizeof *s->look, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
@@ -234,11 +234,11 @@ int stores_open(qb_loop_t *loop, const struct serve_opts *o, stores_changed_fn f
 
 	if (!s || look == MAP_FAILED) {
 		free(s);
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
 				 "no memory to look into the directories of checkpoints");
 	}
 	*s = (struct stores){ .loop = loop,
-			      .o = o,
+			      .opts = opts,
 			      .fn = fn,
 			      .arg = arg,
 			      .look = look,
@@ -246,7 +246,7 @@ int stores_open(qb_loop_t *loop, const struct serve_opts *o, stores_changed_fn f
 	s->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	if (s->inotify < 0 ||
 	    qb_loop_poll_add(loop, QB_LOOP_LOW, s->inotify, POLLIN, s, on_inotify) < 0) {
-		int r = error_set(e, OCF_ERR_GENERIC, errno,
+		int r = error_set(err, OCF_ERR_GENERIC, errno,
 				  "the directories of checkpoints cannot be watched: %s",
 				  strerror(errno));
 

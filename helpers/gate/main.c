@@ -9,8 +9,8 @@
 #include "lib/agent/gate.h"
 #include "lib/gate/status.h"
 #include "lib/util/log.h"
-#include "lib/virt/virt.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/virt.h"
 
 #define GATE_COMMON "hypervisor node"
 
@@ -26,63 +26,64 @@ static const struct cli_option options[] = {
 	{ NULL, NULL, NULL, NULL },
 };
 
-static int read_opts(const struct cli *c, struct gate_opts *o, struct ferry_error *e)
+static int read_opts(const struct cli *c, struct gate_opts *opts, struct ferry_error *err)
 {
-	int r = cli_get_name(c, "drbd-resource", &o->resource, e);
+	int r = cli_get_name(c, "drbd-resource", &opts->resource, err);
 
 	if (r == 0 && cli_get(c, "domain"))
-		r = cli_get_domain(c, "domain", &o->domain, e);
+		r = cli_get_domain(c, "domain", &opts->domain, err);
 	if (r == 0)
-		r = cli_get_uri(c, "hypervisor", &o->hypervisor, e);
-	o->node = cli_node(c);
-	o->probe = cli_flag(c, "probe");
-	o->deadline = cli_deadline(c);
+		r = cli_get_uri(c, "hypervisor", &opts->hypervisor, err);
+	opts->node = cli_node(c);
+	opts->probe = cli_flag(c, "probe");
+	opts->deadline = cli_deadline(c);
 	return r;
 }
 
-static int verb_open(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_open(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct gate_opts o = { 0 };
-	int r = read_opts(c, &o, e);
+	struct gate_opts opts = { 0 };
+	int r = read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	gate_find_guest(&o);
-	return gate_open(&o, e);
+	gate_find_guest(&opts);
+	return gate_start(&opts, err);
 }
 
-static int verb_close(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_close(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct gate_opts o = { .hypervisor = VIRT_SYSTEM_URI };
-	int r = read_opts(c, &o, e);
+	struct gate_opts opts = { .hypervisor = VIRT_SYSTEM_URI };
+	int r = read_opts(c, &opts, err);
 
 	(void)ret_code;
-	if (r == 0 && !o.domain)
-		r = cli_get_domain(c, "domain", &o.domain, e); /* reports that it is missing */
+	if (r == 0 && !opts.domain)
+		r = cli_get_domain(c, "domain", &opts.domain, err); /* reports that it is missing */
 	/* A failed stop would get the node fenced, and the gate is known by its resource alone. */
-	if (r < 0 && o.resource && cli_agent(c)) {
-		log_warning("%s; closing the gate without it", e->text);
-		error_clear(e);
+	if (r < 0 && opts.resource && cli_agent(c)) {
+		log_warning("%s; closing the gate without it", err->text);
+		error_clear(err);
 		r = 0;
 	}
 	if (r < 0)
 		return r;
-	gate_find_guest(&o);
-	return gate_close(&o, e);
+	gate_find_guest(&opts);
+	return gate_stop(&opts, err);
 }
 
-static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct gate_opts o = { 0 };
-	int r = read_opts(c, &o, e);
+	struct gate_opts opts = { 0 };
+	int r = read_opts(c, &opts, err);
 
-	if (o.resource && o.probe)
-		gate_find_guest(&o);
+	if (opts.resource && opts.probe)
+		gate_find_guest(&opts);
 	if (r == 0)
-		return gate_monitor(&o, ret_code, e);
+		return gate_monitor(&opts, ret_code, err);
 	/* An invalid domain or hypervisor must not have an open gate taken for stopped. */
-	if (!o.resource || gate_monitor(&o, ret_code, NULL) < 0 || *ret_code == OCF_NOT_RUNNING)
+	if (!opts.resource || gate_monitor(&opts, ret_code, NULL) < 0 ||
+	    *ret_code == OCF_NOT_RUNNING)
 		return r;
 	*ret_code = OCF_DEGRADED;
 	return 0;
@@ -112,7 +113,7 @@ static json_object *volume_json(const struct gate_volume *v)
 	snprintf(device, sizeof device, "/dev/mapper/%s", v->gate.name);
 	json_object_object_add(o, "volume", json_object_new_int(v->gate.volume));
 	json_object_object_add(o, "device", json_object_new_string(device));
-	json_object_object_add(o, "state", json_object_new_string(gate_status_word(v->seen.state)));
+	json_object_object_add(o, "state", json_object_new_string(gate_status_name(v->seen.state)));
 	json_object_object_add(o, "detail", text_or_null(gate_status_detail(&v->seen)));
 	json_object_object_add(o, "suspended", json_object_new_boolean(v->seen.suspended));
 	json_object_object_add(o, "loaded", json_object_new_boolean(v->seen.loaded));
@@ -127,7 +128,7 @@ static void print_volume(const struct gate_volume *v)
 {
 	const char *detail = gate_status_detail(&v->seen);
 
-	printf("/dev/mapper/%s: %s%s%s%s\n", v->gate.name, gate_status_word(v->seen.state),
+	printf("/dev/mapper/%s: %s%s%s%s\n", v->gate.name, gate_status_name(v->seen.state),
 	       *detail ? " (" : "", detail, *detail ? ")" : "");
 	if (v->seen.sectors > 0)
 		printf("  length     %" PRIu64 " sectors\n", v->seen.sectors);
@@ -144,43 +145,43 @@ static void print_volume(const struct gate_volume *v)
 		printf("  open       not by anybody\n");
 }
 
-static int verb_status(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_status(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	struct gate_volume volumes[DRBD_MAX_VOLUMES];
-	struct gate_opts o = { 0 };
+	struct gate_opts opts = { 0 };
 	json_object *list;
 	unsigned int n = 0;
-	int r = read_opts(c, &o, e);
+	int r = read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = gate_status(&o, volumes, &n, e);
+		r = gate_status(&opts, volumes, &n, err);
 	if (r < 0)
 		return r;
 	list = json_object_new_array();
 	for (unsigned int i = 0; i < n; i++)
 		json_object_array_add(list, volume_json(&volumes[i]));
-	cli_answer(c, "resource", json_object_new_string(o.resource));
+	cli_answer(c, "resource", json_object_new_string(opts.resource));
 	cli_answer(c, "volumes", list);
 	if (cli_json(c))
 		return 0;
 	if (n == 0)
-		printf("%s: no gate on this node\n", o.resource);
+		printf("%s: no gate on this node\n", opts.resource);
 	for (unsigned int i = 0; i < n; i++)
 		print_volume(&volumes[i]);
 	return 0;
 }
 
-static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct gate_opts o = { 0 };
+	struct gate_opts opts = { 0 };
 	int64_t level;
-	int r = read_opts(c, &o, e);
+	int r = read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = cli_get_int(c, "level", 0, 20, &level, e);
-	return r < 0 ? r : gate_validate(&o, (int)level, e);
+		r = cli_get_int(c, "level", 0, 20, &level, err);
+	return r < 0 ? r : gate_validate(&opts, (int)level, err);
 }
 
 static const struct cli_verb verbs[] = {

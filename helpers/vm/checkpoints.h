@@ -4,9 +4,9 @@
 
 #include "helpers/common/cli.h"
 
-int verb_checkpoint_save(const struct cli *c, int *ret_code, struct ferry_error *e);
-int verb_checkpoint_restore(const struct cli *c, int *ret_code, struct ferry_error *e);
-int verb_checkpoint_list(const struct cli *c, int *ret_code, struct ferry_error *e);
-int verb_checkpoint_show(const struct cli *c, int *ret_code, struct ferry_error *e);
-int verb_checkpoint_verify(const struct cli *c, int *ret_code, struct ferry_error *e);
-int verb_checkpoint_discard(const struct cli *c, int *ret_code, struct ferry_error *e);
+int verb_checkpoint_save(const struct cli *c, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_restore(const struct cli *c, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_list(const struct cli *c, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_show(const struct cli *c, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_verify(const struct cli *c, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_discard(const struct cli *c, int *ret_code, struct ferry_error *err);

@@ -8,146 +8,146 @@
 #include "helpers/vm/checkpoints.h"
 #include "helpers/vm/options.h"
 #include "helpers/vm/stop_params.h"
-#include "lib/vm/vm.h"
-#include "lib/vm/identity.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/identity.h"
+#include "lib/vm/vm.h"
 
-static int verb_start(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_start(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct vm_opts o;
-	int r = vm_read_opts(c, &o, e);
+	struct vm_opts opts;
+	int r = vm_read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = vm_read_way(c, &o, e);
-	return r < 0 ? r : vm_start(&o, e);
+		r = vm_read_way(c, &opts, err);
+	return r < 0 ? r : vm_start(&opts, err);
 }
 
 /* For verbs that must not fail for a bad value. */
-static void try_way(const struct cli *c, struct vm_opts *o)
+static void try_way(const struct cli *c, struct vm_opts *opts)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (vm_read_way(c, o, &why) < 0)
+	if (vm_read_way(c, opts, &why) < 0)
 		log_warning("%s", why.text);
 }
 
 /* An invalid name, path or URI is an error only if the guest is not here; else it is left in BAD.
  */
-static int read_for_running(const struct cli *c, struct vm_opts *o, struct ferry_error *bad,
-			    struct ferry_error *e)
+static int read_for_running(const struct cli *c, struct vm_opts *opts, struct ferry_error *bad,
+			    struct ferry_error *err)
 {
-	if (vm_read_opts(c, o, bad) < 0 && vm_is_absent(o))
-		return error_set(e, bad->code, bad->err, "%s", bad->text);
-	if (!o->hypervisor)
-		o->hypervisor = VIRT_SYSTEM_URI;
+	if (vm_read_opts(c, opts, bad) < 0 && vm_is_absent(opts))
+		return error_set(err, bad->code, bad->err, "%s", bad->text);
+	if (!opts->hypervisor)
+		opts->hypervisor = VIRT_SYSTEM_URI;
 	return 0;
 }
 
-static int verb_stop(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_stop(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_error bad = FERRY_ERROR_INIT;
-	struct vm_opts o;
-	int r = read_for_running(c, &o, &bad, e);
+	struct vm_opts opts;
+	int r = read_for_running(c, &opts, &bad, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
 	if (bad.code)
 		log_warning("%s; stopping the guest without it", bad.text);
-	try_way(c, &o);
-	return vm_stop(&o, e);
+	try_way(c, &opts);
+	return vm_stop(&opts, err);
 }
 
-static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_error bad = FERRY_ERROR_INIT;
 	const char *word = "";
-	struct vm_opts o;
+	struct vm_opts opts;
 	int64_t level;
-	int r = read_for_running(c, &o, &bad, e);
+	int r = read_for_running(c, &opts, &bad, err);
 
 	if (r == 0)
-		r = cli_get_int(c, "level", 0, 20, &level, e);
+		r = cli_get_int(c, "level", 0, 20, &level, err);
 	if (r == 0)
-		r = vm_monitor(&o, level >= 10, ret_code, &word, e);
+		r = vm_monitor(&opts, level >= 10, ret_code, &word, err);
 	if (r == 0 && bad.code && *ret_code == OCF_SUCCESS) {
 		*ret_code = OCF_DEGRADED;
-		error_set(e, OCF_DEGRADED, 0, "%s", bad.text);
+		error_set(err, OCF_DEGRADED, 0, "%s", bad.text);
 	}
 	if (r == 0)
 		cli_answer(c, "state", json_object_new_string(word));
 	return r;
 }
 
-static int verb_migrate_to(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_migrate_to(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	const char *target;
-	struct vm_opts o;
-	int r = vm_read_opts(c, &o, e);
+	struct vm_opts opts;
+	int r = vm_read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = cli_get_name(c, "target", &target, e);
+		r = cli_get_name(c, "target", &target, err);
 	if (r == 0)
-		r = vm_read_way(c, &o, e);
-	return r < 0 ? r : vm_migrate_to(&o, target, e);
+		r = vm_read_way(c, &opts, err);
+	return r < 0 ? r : vm_migrate_to(&opts, target, err);
 }
 
-static int verb_migrate_from(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_migrate_from(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	const char *source = NULL;
-	struct vm_opts o;
-	int r = vm_read_opts(c, &o, e);
+	struct vm_opts opts;
+	int r = vm_read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0 && cli_get(c, "source"))
-		r = cli_get_name(c, "source", &source, e);
-	return r < 0 ? r : vm_migrate_from(&o, source, e);
+		r = cli_get_name(c, "source", &source, err);
+	return r < 0 ? r : vm_migrate_from(&opts, source, err);
 }
 
 /* Every action reads the parameters anew, so a reload only has to warn of what is wrong. It must
  * not fail for a bad word or number, because Pacemaker would restart the guest. */
-static int verb_reload(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_reload(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct vm_opts o;
-	int r = vm_read_opts(c, &o, e);
+	struct vm_opts opts;
+	int r = vm_read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0)
-		try_way(c, &o);
+		try_way(c, &opts);
 	return r;
 }
 
-static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct findings f = FINDINGS_INIT;
-	struct vm_opts o;
+	struct findings findings = FINDINGS_INIT;
+	struct vm_opts opts;
 	int64_t level = 0;
 
 	(void)ret_code;
 	if (!cli_get(c, "config") && !cli_get(c, "domain"))
-		error_set(findings_next(&f), OCF_ERR_CONFIGURED, EINVAL,
+		error_set(findings_next(&findings), OCF_ERR_CONFIGURED, EINVAL,
 			  "neither config nor domain is set: give the path of the domain's XML, "
 			  "or the name of a defined domain");
-	vm_collect_opts(c, &o, &f);
-	vm_collect_way(c, &o, &f);
-	cli_get_int(c, "level", 0, 20, &level, findings_next(&f));
-	vm_validate(&o, (int)level, &f);
-	return findings_report(&f, e);
+	vm_collect_opts(c, &opts, &findings);
+	vm_collect_way(c, &opts, &findings);
+	cli_get_int(c, "level", 0, 20, &level, findings_next(&findings));
+	vm_validate(&opts, (int)level, &findings);
+	return findings_report(&findings, err);
 }
 
-static int verb_discard(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_discard(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	struct vm_opts o;
-	int r = vm_read_opts(c, &o, e);
+	struct vm_opts opts;
+	int r = vm_read_opts(c, &opts, err);
 
 	(void)ret_code;
 	if (r == 0 && !cli_flag(c, "yes"))
-		r = error_set(e, OCF_ERR_ARGS, EINVAL,
+		r = error_set(err, OCF_ERR_ARGS, EINVAL,
 			      "this gives the guest's memory up: say --yes if that is meant");
-	return r < 0 ? r : vm_discard(&o, e);
+	return r < 0 ? r : vm_discard(&opts, err);
 }
 
 static const struct cli_verb verbs[] = {
@@ -206,10 +206,10 @@ static const struct cli_parameter parameters[] = {
 static bool nothing_here(const struct cli *c)
 {
 	struct findings ignored = FINDINGS_INIT;
-	struct vm_opts o;
+	struct vm_opts opts;
 
-	vm_collect_opts(c, &o, &ignored);
-	return vm_is_absent(&o);
+	vm_collect_opts(c, &opts, &ignored);
+	return vm_is_absent(&opts);
 }
 
 static const struct cli_program program = {

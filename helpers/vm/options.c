@@ -66,107 +66,108 @@ static const char *default_of(const char *option)
 	return o->def;
 }
 
-static unsigned int number(const struct cli *c, const char *option, int64_t max, struct findings *f)
+static unsigned int number(const struct cli *c, const char *option, int64_t max,
+			   struct findings *findings)
 {
 	int64_t n = 0;
 
-	if (cli_get_int(c, option, 0, max, &n, findings_next(f)) < 0)
+	if (cli_get_int(c, option, 0, max, &n, findings_next(findings)) < 0)
 		n = atoi(default_of(option));
 	return (unsigned int)n;
 }
 
 static const char *word(const struct cli *c, const char *option, const char *words,
-			struct findings *f)
+			struct findings *findings)
 {
 	const char *value = default_of(option);
 
-	cli_get_word(c, option, words, &value, findings_next(f));
+	cli_get_word(c, option, words, &value, findings_next(findings));
 	return value;
 }
 
-static const char *name(const struct cli *c, const char *option, struct findings *f)
+static const char *name(const struct cli *c, const char *option, struct findings *findings)
 {
 	const char *value = NULL;
 
 	if (cli_get(c, option))
-		cli_get_name(c, option, &value, findings_next(f));
+		cli_get_name(c, option, &value, findings_next(findings));
 	return value;
 }
 
-static void read_migration(const struct cli *c, struct vm_opts *o, struct findings *f)
+static void read_migration(const struct cli *c, struct vm_opts *opts, struct findings *findings)
 {
-	const char *convergence = word(c, "convergence", "none auto-converge pause", f);
+	const char *convergence = word(c, "convergence", "none auto-converge pause", findings);
 
-	o->convergence = strcmp(convergence, "none") == 0    ? VIRT_CONVERGE_NONE
-			 : strcmp(convergence, "pause") == 0 ? VIRT_CONVERGE_PAUSE
-							     : VIRT_CONVERGE_AUTO;
-	o->transport = word(c, "transport", "tls ssh tcp", f);
-	o->early_handoff = strcmp(word(c, "handoff", "early ordered", f), "early") == 0;
-	o->downtime_ms = number(c, "downtime", 2000000, f);
-	if (o->downtime_ms == 0) /* as for ocf:heartbeat:VirtualDomain */
-		o->downtime_ms = (unsigned int)atoi(default_of("downtime"));
-	o->bandwidth_mib = number(c, "bandwidth", 1000000, f);
-	o->parallel = number(c, "parallel", 255, f);
-	o->retries = number(c, "retries", 100, f);
+	opts->convergence = strcmp(convergence, "none") == 0	? VIRT_CONVERGE_NONE
+			    : strcmp(convergence, "pause") == 0 ? VIRT_CONVERGE_PAUSE
+								: VIRT_CONVERGE_AUTO;
+	opts->transport = word(c, "transport", "tls ssh tcp", findings);
+	opts->early_handoff = strcmp(word(c, "handoff", "early ordered", findings), "early") == 0;
+	opts->downtime_ms = number(c, "downtime", 2000000, findings);
+	if (opts->downtime_ms == 0) /* as for ocf:heartbeat:VirtualDomain */
+		opts->downtime_ms = (unsigned int)atoi(default_of("downtime"));
+	opts->bandwidth_mib = number(c, "bandwidth", 1000000, findings);
+	opts->parallel = number(c, "parallel", 255, findings);
+	opts->retries = number(c, "retries", 100, findings);
 }
 
-static void read_checkpoint(const struct cli *c, struct vm_opts *o, struct findings *f)
+static void read_checkpoint(const struct cli *c, struct vm_opts *opts, struct findings *findings)
 {
-	const char *mode = word(c, "stop-mode", "shutdown checkpoint destroy", f);
+	const char *mode = word(c, "stop-mode", "shutdown checkpoint destroy", findings);
 	bool sync = true;
 
-	o->stop_mode = strcmp(mode, "destroy") == 0	 ? VM_STOP_DESTROY
-		       : strcmp(mode, "checkpoint") == 0 ? VM_STOP_CHECKPOINT
-							 : VM_STOP_SHUTDOWN;
-	o->compress = strcmp(word(c, "compression", "none zstd", f), "zstd") == 0;
-	o->stale_fails = strcmp(word(c, "on-stale", "boot fail", f), "fail") == 0;
-	o->full_fails = strcmp(word(c, "on-full", "shutdown fail", f), "fail") == 0;
-	o->checkpoint_bandwidth_mib = number(c, "checkpoint-bandwidth", 1000000, f);
-	cli_get_store(c, "store", &o->store, findings_next(f));
-	cli_get_names(c, "copies", &o->copies, findings_next(f));
-	cli_get_bool(c, "freeze", &o->freeze, findings_next(f));
-	cli_get_bool(c, "sync-time", &sync, findings_next(f));
-	o->keep_clock = !sync;
+	opts->stop_mode = strcmp(mode, "destroy") == 0	    ? VM_STOP_DESTROY
+			  : strcmp(mode, "checkpoint") == 0 ? VM_STOP_CHECKPOINT
+							    : VM_STOP_SHUTDOWN;
+	opts->compress = strcmp(word(c, "compression", "none zstd", findings), "zstd") == 0;
+	opts->stale_fails = strcmp(word(c, "on-stale", "boot fail", findings), "fail") == 0;
+	opts->full_fails = strcmp(word(c, "on-full", "shutdown fail", findings), "fail") == 0;
+	opts->checkpoint_bandwidth_mib = number(c, "checkpoint-bandwidth", 1000000, findings);
+	cli_get_store(c, "store", &opts->store, findings_next(findings));
+	cli_get_names(c, "copies", &opts->copies, findings_next(findings));
+	cli_get_bool(c, "freeze", &opts->freeze, findings_next(findings));
+	cli_get_bool(c, "sync-time", &sync, findings_next(findings));
+	opts->keep_clock = !sync;
 }
 
-void vm_collect_opts(const struct cli *c, struct vm_opts *o, struct findings *f)
+void vm_collect_opts(const struct cli *c, struct vm_opts *opts, struct findings *findings)
 {
-	memset(o, 0, sizeof *o);
+	memset(opts, 0, sizeof *opts);
 	if (cli_get(c, "domain"))
-		cli_get_domain(c, "domain", &o->domain, findings_next(f));
-	o->instance = name(c, "instance", f);
-	o->gate = name(c, "gate", f);
-	cli_get_path(c, "config", &o->config, findings_next(f));
-	cli_get_uri(c, "hypervisor", &o->hypervisor, findings_next(f));
-	cli_get_names(c, "peers", &o->peers, findings_next(f));
-	read_migration(c, o, f);
-	read_checkpoint(c, o, f);
-	o->probe = cli_flag(c, "probe");
-	o->node = cli_node(c);
-	o->deadline = cli_deadline(c);
+		cli_get_domain(c, "domain", &opts->domain, findings_next(findings));
+	opts->instance = name(c, "instance", findings);
+	opts->gate = name(c, "gate", findings);
+	cli_get_path(c, "config", &opts->config, findings_next(findings));
+	cli_get_uri(c, "hypervisor", &opts->hypervisor, findings_next(findings));
+	cli_get_names(c, "peers", &opts->peers, findings_next(findings));
+	read_migration(c, opts, findings);
+	read_checkpoint(c, opts, findings);
+	opts->probe = cli_flag(c, "probe");
+	opts->node = cli_node(c);
+	opts->deadline = cli_deadline(c);
 }
 
-int vm_read_opts(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
+int vm_read_opts(const struct cli *c, struct vm_opts *opts, struct ferry_error *err)
 {
-	struct findings f = FINDINGS_INIT;
+	struct findings findings = FINDINGS_INIT;
 
-	vm_collect_opts(c, o, &f);
-	return findings_report(&f, e);
+	vm_collect_opts(c, opts, &findings);
+	return findings_report(&findings, err);
 }
 
-void vm_collect_way(const struct cli *c, struct vm_opts *o, struct findings *f)
+void vm_collect_way(const struct cli *c, struct vm_opts *opts, struct findings *findings)
 {
-	if (o->parallel > 0 && strcmp(o->transport, "ssh") == 0)
-		cli_refuse(c, "parallel", findings_next(f),
+	if (opts->parallel > 0 && strcmp(opts->transport, "ssh") == 0)
+		cli_refuse(c, "parallel", findings_next(findings),
 			   "by ssh the RAM goes inside libvirt's one connection; leave it at 0, or "
 			   "move by tls or tcp");
-	o->address_attribute = name(c, "address-attribute", f);
+	opts->address_attribute = name(c, "address-attribute", findings);
 }
 
-int vm_read_way(const struct cli *c, struct vm_opts *o, struct ferry_error *e)
+int vm_read_way(const struct cli *c, struct vm_opts *opts, struct ferry_error *err)
 {
-	struct findings f = FINDINGS_INIT;
+	struct findings findings = FINDINGS_INIT;
 
-	vm_collect_way(c, o, &f);
-	return findings_report(&f, e);
+	vm_collect_way(c, opts, &findings);
+	return findings_report(&findings, err);
 }

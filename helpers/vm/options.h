@@ -13,9 +13,10 @@
 
 extern const struct cli_option vm_options[];
 
-int vm_read_opts(const struct cli *c, struct vm_opts *o, struct ferry_error *e);
+int vm_read_opts(const struct cli *c, struct vm_opts *opts, struct ferry_error *err);
 /* The options for reaching other nodes. */
-int vm_read_way(const struct cli *c, struct vm_opts *o, struct ferry_error *e);
-/* The same two, adding each invalid value to F. In O such an option has its default, or is NULL. */
-void vm_collect_opts(const struct cli *c, struct vm_opts *o, struct findings *f);
-void vm_collect_way(const struct cli *c, struct vm_opts *o, struct findings *f);
+int vm_read_way(const struct cli *c, struct vm_opts *opts, struct ferry_error *err);
+/* The same two, adding each invalid value to FINDINGS. In OPTS such an option has its default, or
+ * is NULL. */
+void vm_collect_opts(const struct cli *c, struct vm_opts *opts, struct findings *findings);
+void vm_collect_way(const struct cli *c, struct vm_opts *opts, struct findings *findings);

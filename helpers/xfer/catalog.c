@@ -54,7 +54,7 @@ static void print_time(int64_t ms)
 	printf("%s", text);
 }
 
-static struct json_object *holder_json(const struct ferryd_holder *h)
+static struct json_object *holder_json(const struct catalog_location *h)
 {
 	struct json_object *o = json_object_new_object();
 
@@ -72,17 +72,18 @@ static struct json_object *holder_json(const struct ferryd_holder *h)
 	return o;
 }
 
-int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *e)
+int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	static struct ferryd_holder found[128];
+	static struct catalog_location found[128];
 	struct json_object *list;
 	const char *domain;
 	size_t n = 0;
-	int r = cli_get_domain(c, "domain", &domain, e);
+	int r = cli_get_domain(c, "domain", &domain, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = ferryd_who(domain, cli_deadline(c), found, sizeof found / sizeof *found, &n, e);
+		r = ferryd_locate(domain, cli_deadline(c), found, sizeof found / sizeof *found, &n,
+				  err);
 	if (r < 0)
 		return r;
 	list = json_object_new_array();
@@ -94,7 +95,7 @@ int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *e)
 	if (n == 0)
 		printf("no node has memory of %s\n", domain);
 	for (size_t i = 0; i < n; i++) {
-		const struct held *h = &found[i].held;
+		const struct catalog_entry *h = &found[i].held;
 
 		printf("%s  epoch %" PRIu64 "  ", found[i].node, h->epoch);
 		print_time(h->made_ms);
@@ -103,18 +104,18 @@ int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *e)
 	return 0;
 }
 
-int xfer_forget(const struct cli *c, int *ret_code, struct ferry_error *e)
+int xfer_forget(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	const char *domain;
 	uint64_t told = 0;
 	int64_t epoch = 0;
-	int r = cli_get_domain(c, "domain", &domain, e);
+	int r = cli_get_domain(c, "domain", &domain, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = cli_get_int(c, "epoch", 0, INT64_MAX, &epoch, e);
+		r = cli_get_int(c, "epoch", 0, INT64_MAX, &epoch, err);
 	if (r == 0)
-		r = ferryd_forget(domain, (uint64_t)epoch, cli_deadline(c), &told, e);
+		r = ferryd_expire(domain, (uint64_t)epoch, cli_deadline(c), &told, err);
 	if (r < 0)
 		return r;
 	cli_answer(c, "members", json_object_new_uint64(told));
@@ -125,7 +126,7 @@ int xfer_forget(const struct cli *c, int *ret_code, struct ferry_error *e)
 	return 0;
 }
 
-int xfer_cancel(const struct cli *c, int *ret_code, struct ferry_error *e)
+int xfer_cancel(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	struct json_object *question = json_object_new_object();
 	json_auto struct json_object *o = NULL;
@@ -135,11 +136,11 @@ int xfer_cancel(const struct cli *c, int *ret_code, struct ferry_error *e)
 	(void)ret_code;
 	json_object_object_add(question, "ask", json_object_new_string("cancel"));
 	json_object_object_add(question, "name", json_object_new_string(name));
-	r = ferryd_ask(question, cli_deadline(c), &o, e);
+	r = ferryd_request(question, cli_deadline(c), &o, err);
 	if (r < 0)
 		return r;
 	if (number(o, "sessions") == 0)
-		return error_set(e, OCF_ERR_GENERIC, ENOENT,
+		return error_set(err, OCF_ERR_GENERIC, ENOENT,
 				 "nothing called \"%.200s\" is under way between this node's "
 				 "ferryd and another node",
 				 name);
@@ -166,7 +167,7 @@ static void print_session(struct json_object *s)
 	putchar('\n');
 }
 
-int xfer_status(const struct cli *c, int *ret_code, struct ferry_error *e)
+int xfer_status(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	json_auto struct json_object *o = NULL;
 	struct json_object *list = NULL;
@@ -176,7 +177,7 @@ int xfer_status(const struct cli *c, int *ret_code, struct ferry_error *e)
 
 	(void)ret_code;
 	json_object_object_add(question, "ask", json_object_new_string("status"));
-	r = ferryd_ask(question, cli_deadline(c), &o, e);
+	r = ferryd_request(question, cli_deadline(c), &o, err);
 	if (r < 0)
 		return r;
 	if (cli_json(c)) {

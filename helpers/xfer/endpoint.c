@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "lib/catalog/ipc.h"
+#include "lib/transfer/serve.h"
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
-#include "lib/transfer/serve.h"
 
 #define ASK_MS 2000
 
@@ -24,13 +24,13 @@ static void take(struct json_object *o, const char *key, char *buf, size_t size)
 
 /* This node's settings are valid for the peer, too: one cluster resource configures every ferryd.
  */
-static void ask_ferryd(const char *peer, struct ferry_deadline d, struct xfer_way *w)
+static void ask_ferryd(const char *peer, struct ferry_deadline deadline, struct xfer_way *w)
 {
 	struct json_object *question = json_object_new_object(), *list = NULL, *v;
 	json_auto struct json_object *o = NULL;
 
 	json_object_object_add(question, "ask", json_object_new_string("status"));
-	if (ferryd_ask(question, deadline_min(d, ASK_MS), &o, NULL) < 0)
+	if (ferryd_request(question, deadline_min(deadline, ASK_MS), &o, NULL) < 0)
 		return;
 	take(o, "port", w->port, sizeof w->port);
 	take(o, "key", w->key, sizeof w->key);
@@ -50,22 +50,22 @@ static void ask_ferryd(const char *peer, struct ferry_deadline d, struct xfer_wa
 }
 
 static int given(const struct cli *c, const char *option, char *buf, size_t size,
-		 struct ferry_error *e)
+		 struct ferry_error *err)
 {
 	const char *value = cli_get(c, option);
 
 	if (value && strlen(value) >= size)
-		return cli_refuse(c, option, e, "it is too long");
+		return cli_refuse(c, option, err, "it is too long");
 	if (value)
 		strcpy(buf, value);
 	return 0;
 }
 
-int xfer_way(const struct cli *c, const char *peer, struct xfer_way *ret_w, struct ferry_error *e)
+int xfer_way(const struct cli *c, const char *peer, struct xfer_way *ret_w, struct ferry_error *err)
 {
 	struct xfer_way w = { .plain = false };
 	int64_t port;
-	int r = cli_get(c, "port") ? cli_get_int(c, "port", 1, 65535, &port, e) : 0;
+	int r = cli_get(c, "port") ? cli_get_int(c, "port", 1, 65535, &port, err) : 0;
 
 	snprintf(w.address, sizeof w.address, "%s", peer);
 	snprintf(w.port, sizeof w.port, "%d", TRANSFER_PORT);
@@ -75,13 +75,13 @@ int xfer_way(const struct cli *c, const char *peer, struct xfer_way *ret_w, stru
 	if (r == 0 && !(cli_get(c, "address") && (cli_get(c, "key") || cli_get(c, "plain"))))
 		ask_ferryd(peer, cli_deadline(c), &w);
 	if (r == 0)
-		r = given(c, "address", w.address, sizeof w.address, e);
+		r = given(c, "address", w.address, sizeof w.address, err);
 	if (r == 0)
-		r = given(c, "port", w.port, sizeof w.port, e);
+		r = given(c, "port", w.port, sizeof w.port, err);
 	if (r == 0)
-		r = given(c, "key", w.key, sizeof w.key, e);
+		r = given(c, "key", w.key, sizeof w.key, err);
 	if (r == 0 && cli_get(c, "plain"))
-		r = cli_get_bool(c, "plain", &w.plain, e);
+		r = cli_get_bool(c, "plain", &w.plain, err);
 	if (r == 0)
 		*ret_w = w;
 	return r;

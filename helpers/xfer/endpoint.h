@@ -13,4 +13,5 @@ struct xfer_way {
 
 /* Settings come from the options; else from this node's ferryd, from what it knows of PEER and uses
  * itself; else, if none answers, they are PEER's name and ferryd's defaults. */
-int xfer_way(const struct cli *c, const char *peer, struct xfer_way *ret_w, struct ferry_error *e);
+int xfer_way(const struct cli *c, const char *peer, struct xfer_way *ret_w,
+	     struct ferry_error *err);

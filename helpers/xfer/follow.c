@@ -58,12 +58,12 @@ static void *follow(void *arg)
 	}
 }
 
-int follow_begin(struct source *s, pthread_t *ret_thread, struct ferry_error *e)
+int follow_begin(struct source *s, pthread_t *ret_thread, struct ferry_error *err)
 {
 	int r = pthread_create(ret_thread, NULL, follow, s);
 
 	return r == 0 ? 0
-		      : error_set(e, OCF_ERR_GENERIC, r, "no thread to read standard input: %s",
+		      : error_set(err, OCF_ERR_GENERIC, r, "no thread to read standard input: %s",
 				  strerror(r));
 }
 

@@ -8,5 +8,5 @@
 
 /* One number of bytes a line; the last line is "end". If the input ends without it, or has any
  * other line, the file is given up. */
-int follow_begin(struct source *s, pthread_t *ret_thread, struct ferry_error *e);
+int follow_begin(struct source *s, pthread_t *ret_thread, struct ferry_error *err);
 void follow_end(pthread_t thread);

@@ -9,10 +9,10 @@
 
 #include "helpers/common/cli.h"
 #include "helpers/xfer/catalog.h"
-#include "helpers/xfer/job.h"
 #include "helpers/xfer/endpoint.h"
-#include "lib/util/ocf.h"
+#include "helpers/xfer/job.h"
 #include "lib/transfer/serve.h"
+#include "lib/util/ocf.h"
 
 #define XFER_COMMON \
 	"address port key plain streams limit compress area store as progress node silence " \
@@ -80,53 +80,53 @@ static void set_signals(void)
 	sigaction(SIGHUP, &sa, NULL);
 }
 
-static enum squeeze_mode squeeze_of(const char *word)
+static enum compress_mode squeeze_of(const char *word)
 {
-	return strcmp(word, "none") == 0   ? SQUEEZE_NONE
-	       : strcmp(word, "zstd") == 0 ? SQUEEZE_ZSTD
-					   : SQUEEZE_AUTO;
+	return strcmp(word, "none") == 0   ? COMPRESS_NONE
+	       : strcmp(word, "zstd") == 0 ? COMPRESS_ZSTD
+					   : COMPRESS_AUTO;
 }
 
-static int read_opts(const struct cli *c, struct xfer_opts *o, struct job *j, struct xfer_way *way,
-		     struct transfer_key *key, struct ferry_error *e)
+static int read_opts(const struct cli *c, struct xfer_opts *opts, struct job *j,
+		     struct xfer_way *endpoint, struct transfer_key *key, struct ferry_error *err)
 {
 	const char *compress = NULL, *area = NULL;
 	int64_t streams = 1, limit = 0, silence = 60, patience = 0, room = 0;
-	int r = cli_get_name(c, "peer", &o->node, e);
+	int r = cli_get_name(c, "peer", &opts->node, err);
 
 	if (r == 0)
-		r = cli_get_int(c, "streams", 1, XFER_STREAMS_MAX, &streams, e);
+		r = cli_get_int(c, "streams", 1, XFER_STREAMS_MAX, &streams, err);
 	if (r == 0)
-		r = cli_get_int(c, "limit", 0, 1000000, &limit, e);
+		r = cli_get_int(c, "limit", 0, 1000000, &limit, err);
 	if (r == 0)
-		r = cli_get_int(c, "silence", 1, 3600, &silence, e);
+		r = cli_get_int(c, "silence", 1, 3600, &silence, err);
 	if (r == 0)
-		r = cli_get_int(c, "patience", 0, 86400, &patience, e);
+		r = cli_get_int(c, "patience", 0, 86400, &patience, err);
 	if (r == 0 && j->follow)
-		r = cli_get_int(c, "room", 0, INT64_MAX, &room, e);
+		r = cli_get_int(c, "room", 0, INT64_MAX, &room, err);
 	if (r == 0)
-		r = cli_get_word(c, "compress", "auto none zstd", &compress, e);
+		r = cli_get_word(c, "compress", "auto none zstd", &compress, err);
 	if (r == 0)
-		r = cli_get_word(c, "area", "files checkpoint", &area, e);
+		r = cli_get_word(c, "area", "files checkpoint", &area, err);
 	if (r == 0)
-		r = xfer_way(c, o->node, way, e);
-	if (r == 0 && !way->plain) {
-		r = key_load(way->key, key, e);
-		o->key = key;
+		r = xfer_way(c, opts->node, endpoint, err);
+	if (r == 0 && !endpoint->plain) {
+		r = key_load(endpoint->key, key, err);
+		opts->key = key;
 	}
 	if (r < 0)
 		return r;
-	o->self = cli_node(c);
-	o->address = way->address;
-	o->port = way->port;
-	o->streams = (int)streams;
-	o->rate = (uint64_t)limit << 20;
-	o->silence_ms = silence * 1000;
-	o->patience_ms = patience * 1000;
+	opts->self = cli_node(c);
+	opts->address = endpoint->address;
+	opts->port = endpoint->port;
+	opts->streams = (int)streams;
+	opts->rate = (uint64_t)limit << 20;
+	opts->idle_timeout_ms = silence * 1000;
+	opts->stall_timeout_ms = patience * 1000;
 	j->room = (uint64_t)room;
-	o->squeeze = squeeze_of(compress);
-	o->deadline = cli_deadline(c);
-	o->stop = stop;
+	opts->squeeze = squeeze_of(compress);
+	opts->deadline = cli_deadline(c);
+	opts->stop = stop;
 	j->area = strcmp(area, "checkpoint") == 0 ? AREA_CHECKPOINT : AREA_FILES;
 	j->store = cli_get(c, "store");
 	j->recent = j->follow ? cli_get(c, "recent") : NULL;
@@ -168,37 +168,37 @@ static void tell(const struct cli *c, const struct job *j, const char *what, int
 }
 
 static int run(const struct cli *c, const char *what, const char *name,
-	       int (*fn)(struct job *j, const char *name, const char *as, struct ferry_error *e),
-	       struct ferry_error *e)
+	       int (*fn)(struct job *j, const char *name, const char *as, struct ferry_error *err),
+	       struct ferry_error *err)
 {
 	struct job j = { .follow = strcmp(what, "sent") == 0 && cli_flag(c, "follow") };
-	struct xfer_opts o = { .node = NULL };
+	struct xfer_opts opts = { .node = NULL };
 	struct transfer_key key;
-	struct xfer_way way;
+	struct xfer_way endpoint;
 	int64_t begun = now_ms();
-	int r = read_opts(c, &o, &j, &way, &key, e);
+	int r = read_opts(c, &opts, &j, &endpoint, &key, err);
 
 	if (r == 0)
-		r = xfer_open(&o, &j.x, e);
+		r = xfer_open(&opts, &j.x, err);
 	if (r < 0)
 		return r;
 	set_signals();
-	r = fn(&j, name, cli_get(c, "as"), e);
+	r = fn(&j, name, cli_get(c, "as"), err);
 	tell(c, &j, what, begun, r);
 	xfer_close(j.x);
 	return r;
 }
 
-static int verb_send(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_send(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
-	return run(c, "sent", cli_get(c, "file"), job_send, e);
+	return run(c, "sent", cli_get(c, "file"), job_send, err);
 }
 
-static int verb_fetch(const struct cli *c, int *ret_code, struct ferry_error *e)
+static int verb_fetch(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
-	return run(c, "fetched", cli_get(c, "name"), job_fetch, e);
+	return run(c, "fetched", cli_get(c, "name"), job_fetch, err);
 }
 
 static const struct cli_verb verbs[] = {

@@ -4,10 +4,10 @@
 
 #include <stdbool.h>
 
-#include "lib/util/deadline.h"
-#include "lib/util/error.h"
 #include "lib/drbd/conf.h"
 #include "lib/gate/state.h"
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
 
 struct gate_opts {
 	const char *resource;
@@ -19,39 +19,40 @@ struct gate_opts {
 	struct ferry_deadline deadline;
 };
 
-/* Correct O->domain: the gate's guest is the one whose disks are on it, whatever its name. A
+/* Correct OPTS->domain: the gate's guest is the one whose disks are on it, whatever its name. A
  * running guest that does not use the gate never is. Reads only libvirt's status files. */
-void gate_find_guest(struct gate_opts *o);
+void gate_find_guest(struct gate_opts *opts);
 
 /* Open every volume's gate (role Primary and sizes checked first), drop caches, then resume the
- * guest if Ferry holds it here and the stamp entitles it to run (guest_let_run). Without a guest
+ * guest if Ferry holds it here and the stamp entitles it to run (guest_resume). Without a guest
  * here, only open. */
-int gate_open(const struct gate_opts *o, struct ferry_error *e);
+int gate_start(const struct gate_opts *opts, struct ferry_error *err);
 /* Hold a guest that could still write (paused, mark "held"), close every gate with a flush, prove
  * that DRBD's devices are no longer held by us. Closes also if the guest cannot be held, or DOMAIN
  * is NULL. */
-int gate_close(const struct gate_opts *o, struct ferry_error *e);
+int gate_stop(const struct gate_opts *opts, struct ferry_error *err);
 /* *ret_code: the worst gate_monitor_code() of all volumes. A gate that was closed ahead of
  * Pacemaker (handoff_file.h) is reported as running until Pacemaker stops or probes it. Except in a
  * probe, open gates also follow volumes that have grown. */
-int gate_monitor(const struct gate_opts *o, int *ret_code, struct ferry_error *e);
-int gate_validate(const struct gate_opts *o, int level, struct ferry_error *e);
+int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error *err);
+int gate_validate(const struct gate_opts *opts, int level, struct ferry_error *err);
 
 /* ---- the gates alone, without regard to the guest ---- */
 
-/* Open all gates of a resource that is Primary here. C: its volumes and minors. */
-int gate_bring_open(const struct drbd_conf *c, struct ferry_deadline d, struct ferry_error *e);
+/* Open all gates of a resource that is Primary here. CONF: its volumes and minors. */
+int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline,
+	      struct ferry_error *err);
 /* The volume below this open gate has grown beyond it. */
-struct dm_gate;
-struct dm_seen;
-bool gate_outgrown(const struct dm_gate *g, const struct dm_seen *seen);
+struct gate_device;
+struct gate_info;
+bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *info);
 /*
  * Adapt stamp and gates to volumes that have grown. On the PRIMARY, move the stamp to the new end
  * of volume 0 and lengthen each gate that is too short, even under a running guest. On a Secondary,
  * lengthen closed gates that nobody has open, once the Primary has moved the stamp, so that an
  * arriving guest finds the right length.
  */
-int gate_follow(const struct drbd_conf *c, bool primary, struct ferry_deadline d,
-		struct ferry_error *e);
+int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadline deadline,
+		struct ferry_error *err);
 /* Close all gates. The caller must have made sure that no guest writes. */
-int gate_shut(const struct gate_opts *o, struct ferry_error *e);
+int gate_close(const struct gate_opts *opts, struct ferry_error *err);

@@ -4,43 +4,43 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/cluster/history.h"
+#include "lib/gate/device.h"
 #include "lib/guest/activate.h"
 #include "lib/migration/handoff.h"
-#include "lib/vm/vm.h"
-#include "lib/vm/config.h"
-#include "lib/vm/identity.h"
+#include "lib/migration/record_file.h"
 #include "lib/migration/recover.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/gate/device.h"
-#include "lib/cluster/history.h"
-#include "lib/migration/record_file.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/config.h"
+#include "lib/vm/identity.h"
+#include "lib/vm/vm.h"
 
 #define ARRIVE_RETRY_MS 50
 
-static int check_arrived(const struct vm_ctx *v, const char *source, struct ferry_error *e)
+static int check_arrived(const struct vm_ctx *vm, const char *source, struct ferry_error *err)
 {
-	const struct virt_info *i = &v->info;
+	const struct virt_info *i = &vm->info;
 
-	if (i->run == VIRT_RUNNING || (!v->o->gate && domstate_leave_alone(i->run)))
+	if (i->run == VIRT_RUNNING || (!vm->opts->gate && domstate_leave_alone(i->run)))
 		return 0;
 	if (i->run == VIRT_OFF)
-		return error_set(e, OCF_ERR_GENERIC, ENOENT, "'%s' has not arrived on this node",
-				 v->domain);
+		return error_set(err, OCF_ERR_GENERIC, ENOENT, "'%s' has not arrived on this node",
+				 vm->domain);
 	if (i->run != VIRT_PAUSED_USER)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "'%s' has arrived, but it is %s",
-				 v->domain, virt_run_name(i->run));
-	if (i->mark.state != MARK_HELD && i->mark.state != MARK_RESERVED)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+		return error_set(err, OCF_ERR_GENERIC, EIO, "'%s' has arrived, but it is %s",
+				 vm->domain, virt_state_name(i->run));
+	if (i->meta.state != RUN_META_HELD && i->meta.state != RUN_META_RESERVED)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "'%s' is paused here without Ferry's mark: it is not the copy of "
 				 "a move",
-				 v->domain);
+				 vm->domain);
 	/* A copy that was passed on without having run keeps the mark of the node that it first
 	 * left. */
-	if (source && i->mark.source[0] && strcmp(i->mark.source, source) != 0)
-		log_info("%s: a copy of the move from %s, passed on by %s", v->domain,
-			 i->mark.source, source);
+	if (source && i->meta.source[0] && strcmp(i->meta.source, source) != 0)
+		log_info("%s: a copy of the move from %s, passed on by %s", vm->domain,
+			 i->meta.source, source);
 	return 0;
 }
 
@@ -49,87 +49,88 @@ static int check_arrived(const struct vm_ctx *v, const char *source, struct ferr
  * both still started and plans no start that would resume the guest. So resume it here. In any
  * other move the gate is closed now.
  */
-static int run_behind_open_gate(struct vm_ctx *v, struct ferry_error *e)
+static int run_behind_open_gate(struct vm_ctx *vm, struct ferry_error *err)
 {
 	int r;
 
-	if (!v->o->gate || v->info.run != VIRT_PAUSED_USER || dm_gate_all(v->o->gate) != GATE_OPEN)
+	if (!vm->opts->gate || vm->info.run != VIRT_PAUSED_USER ||
+	    gate_resource_state(vm->opts->gate) != GATE_OPEN)
 		return 0;
-	step("gate-open-already", "%s", v->domain);
-	r = vm_ctx_disk(v, e);
-	return r < 0 ? r : vm_run_if_open(v, e);
+	trace_event("gate-open-already", "%s", vm->domain);
+	r = vm_ctx_load_drbd(vm, err);
+	return r < 0 ? r : vm_resume_if_open(vm, err);
 }
 
 /* Did the guest run until this move? Held memory that is only passed on was paused for other
  * reasons, and keeps the mark of the node that it first left. */
-static bool ran_until_then(const struct vm_ctx *v, const char *source)
+static bool ran_until_then(const struct vm_ctx *vm, const char *source)
 {
-	return v->info.mark.state == MARK_HELD &&
-	       (!source || strcmp(v->info.mark.source, source) == 0);
+	return vm->info.meta.state == RUN_META_HELD &&
+	       (!source || strcmp(vm->info.meta.source, source) == 0);
 }
 
 /* The guest may once have left this node by an earlier move. If that move's certificate is missing,
  * it is written now or never; then its record can go. */
-static int close_old_record(const struct vm_ctx *v, struct ferry_error *e)
+static int close_old_record(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct move old;
+	struct migration_record old;
 	int r;
 
-	if (vm_settle(v->domain, v->o, &why) < 0)
-		log_warning("%s: the move that it once left by cannot be settled: %s", v->domain,
+	if (migration_recover(vm->domain, vm->opts, &why) < 0)
+		log_warning("%s: the move that it once left by cannot be settled: %s", vm->domain,
 			    why.text);
-	r = move_file_read(v->domain, &old, e);
-	if (r < 0 ||
-	    (old.phase != MOVE_SENT && old.phase != MOVE_CERTIFIED && old.phase != MOVE_LOST_SIGHT))
+	r = migration_file_read(vm->domain, &old, err);
+	if (r < 0 || (old.phase != MIGRATION_SENT && old.phase != MIGRATION_COMMITTED &&
+		      old.phase != MIGRATION_IN_DOUBT))
 		return r;
-	return move_advance(&old, MOVE_EV_SETTLED, e);
+	return migration_advance(&old, MIGRATION_EV_CLOSED, err);
 }
 
 /* What can wait until the guest runs; after an early hand-off it already does. */
-static void note_arrival(struct vm_ctx *v)
+static void note_arrival(struct vm_ctx *vm)
 {
-	vm_identity_record(v);
-	vm_plan_release(v);
-	if (!v->o->gate)
-		guest_tell_arrival(v->dom, v->o->downtime_ms);
-	vm_config_give_back(v);
-	history_note(v->o->instance, HISTORY_DUE);
+	vm_identity_record(vm);
+	vm_write_resume_policy(vm);
+	if (!vm->opts->gate)
+		guest_log_downtime(vm->dom, vm->opts->downtime_ms);
+	vm_config_recreate(vm);
+	history_set(vm->opts->instance, HISTORY_DUE);
 }
 
-int vm_migrate_from(const struct vm_opts *o, const char *source, struct ferry_error *e)
+int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry_error *err)
 {
-	struct handoff_taking *taking = handoff_take_begin(o, source);
-	const bool early = taking != NULL; /* then handoff_take_end() resumes the guest */
+	struct handoff_acquisition *taking = handoff_acquire_begin(opts, source);
+	const bool early = taking != NULL; /* then handoff_acquire_end() resumes the guest */
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct vm_ctx v;
-	int taken, r = vm_identify(&v, o, e);
+	struct vm_ctx vm;
+	int taken, r = vm_identify(&vm, opts, err);
 
-	v.patience = o->deadline;
+	vm.patience = opts->deadline;
 	if (r == 0)
-		r = vm_ctx_connect(&v, e);
-	while (r == 0 && v.info.run == VIRT_PAUSED_MOVING && !deadline_passed(o->deadline)) {
-		deadline_sleep(o->deadline, ARRIVE_RETRY_MS);
-		r = vm_ctx_connect(&v, e);
+		r = vm_ctx_connect(&vm, err);
+	while (r == 0 && vm.info.run == VIRT_PAUSED_MIGRATING && !deadline_passed(opts->deadline)) {
+		deadline_sleep(opts->deadline, ARRIVE_RETRY_MS);
+		r = vm_ctx_connect(&vm, err);
 	}
 	if (r == 0)
-		r = check_arrived(&v, source, e);
+		r = check_arrived(&vm, source, err);
 	if (r == 0)
-		r = close_old_record(&v, e);
+		r = close_old_record(&vm, err);
 	if (r == 0)
-		step("arrived", "%s from %s", v.domain, source ? source : "?");
-	if (r == 0 && ran_until_then(&v, source))
-		v.where.downtime_ms = o->downtime_ms;
-	taken = handoff_take_end(taking, &v, r == 0, &why);
+		trace_event("arrived", "%s from %s", vm.domain, source ? source : "?");
+	if (r == 0 && ran_until_then(&vm, source))
+		vm.guest.downtime_ms = opts->downtime_ms;
+	taken = handoff_acquire_end(taking, &vm, r == 0, &why);
 	if (taken < 0 && r < 0)
-		log_warning("%s: what was taken over for it is not given back: %s", v.domain,
+		log_warning("%s: what was taken over for it is not given back: %s", vm.domain,
 			    why.text);
 	else if (taken < 0)
-		r = error_set(e, why.code, why.err, "%s", why.text);
+		r = error_set(err, why.code, why.err, "%s", why.text);
 	if (r == 0 && !early)
-		r = run_behind_open_gate(&v, e);
+		r = run_behind_open_gate(&vm, err);
 	if (r == 0)
-		note_arrival(&v);
-	vm_ctx_clear(&v);
+		note_arrival(&vm);
+	vm_ctx_clear(&vm);
 	return r;
 }

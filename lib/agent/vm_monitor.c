@@ -8,25 +8,25 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/history.h"
+#include "lib/gate/device.h"
 #include "lib/guest/agent.h"
-#include "lib/vm/vm.h"
-#include "lib/vm/config.h"
-#include "lib/vm/identity.h"
-#include "lib/vm/jobs.h"
+#include "lib/guest/resume_policy_file.h"
 #include "lib/migration/converge.h"
+#include "lib/migration/record_file.h"
 #include "lib/migration/recover.h"
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/util/bounded.h"
-#include "lib/cluster/cluster.h"
-#include "lib/gate/device.h"
-#include "lib/cluster/history.h"
-#include "lib/migration/record_file.h"
-#include "lib/util/proc.h"
-#include "lib/guest/resume_policy_file.h"
-#include "lib/virt/status.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/virt/status.h"
+#include "lib/vm/config.h"
+#include "lib/vm/identity.h"
+#include "lib/vm/jobs.h"
+#include "lib/vm/vm.h"
 
 #define RESUME_TRIES 6 /* looks at a guest that stands still behind an open gate ... */
 #define RESUME_MS 500 /* ... this far apart */
@@ -39,331 +39,336 @@
 #define ANSWER_MS 2000 /* ... but at most this */
 
 /* Paused by Ferry. */
-static bool is_held(enum virt_run run, const struct mark *m)
+static bool is_held(enum virt_state run, const struct run_meta *meta)
 {
-	return run == VIRT_PAUSED_USER && (m->state == MARK_HELD || m->state == MARK_RESERVED);
+	return run == VIRT_PAUSED_USER &&
+	       (meta->state == RUN_META_HELD || meta->state == RUN_META_RESERVED);
 }
 
 /* Is the guest held behind an open gate, with no restore under way? Does not ask libvirt, because
  * whoever opened the gate may be waiting for libvirt, too. */
-static bool stands_open(const struct vm_ctx *v)
+static bool stands_open(const struct vm_ctx *vm)
 {
 	struct domstatus s;
 
-	return v->o->gate && dm_gate_all(v->o->gate) == GATE_OPEN && !start_locked(v->domain) &&
-	       virt_status_active(v->domain, &s) && is_held(s.run, &s.mark);
+	return vm->opts->gate && gate_resource_state(vm->opts->gate) == GATE_OPEN &&
+	       !restore_is_locked(vm->domain) && virt_status_active(vm->domain, &s) &&
+	       is_held(s.run, &s.meta);
 }
 
 /* Whoever opens or closes the gate takes care of the guest within a moment, or a little later on a
  * busy node. If the guest is still held when the cluster is idle, that action has failed although
  * Pacemaker believes that it succeeded. */
-static bool is_forgotten(const struct vm_ctx *v)
+static bool is_forgotten(const struct vm_ctx *vm)
 {
 	bool idle = false;
 
 	for (int i = 0; i < RESUME_TRIES; i++) {
-		if (!stands_open(v))
+		if (!stands_open(vm))
 			return false;
-		deadline_sleep(v->o->deadline, RESUME_MS);
+		deadline_sleep(vm->opts->deadline, RESUME_MS);
 	}
-	return cluster_idle(deadline_min(v->o->deadline, FORGET_MS), &idle, NULL) == 0 && idle &&
-	       stands_open(v);
+	return cluster_is_idle(deadline_min(vm->opts->deadline, FORGET_MS), &idle, NULL) == 0 &&
+	       idle && stands_open(vm);
 }
 
 /* Its disk is out of reach because its gate is not open: the gate's monitor tells of that, and the
  * gate's start resumes the guest. Failing here as well would restart the guest and throw its memory
  * away. */
-static bool gate_is_shut(const struct vm_ctx *v)
+static bool gate_is_shut(const struct vm_ctx *vm)
 {
-	return v->o->gate && dm_gate_all(v->o->gate) == GATE_CLOSED;
+	return vm->opts->gate && gate_resource_state(vm->opts->gate) == GATE_CLOSED;
 }
 
 /* The guest runs, but a save may have left its file systems frozen: each monitor tries again to
  * thaw them. */
-static int by_its_files(const struct vm_ctx *v, struct ferry_error *e)
+static int by_its_files(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	/* Before by_libvirt() gives up. */
-	const struct ferry_deadline d =
-		deadline_keep(v->o->deadline, ANSWER_SHARE / 2, 2 * ANSWER_MS);
-	int r = guest_agent_thaw(v->dom, v->domain, d, &why);
+	const struct ferry_deadline deadline =
+		deadline_reserve(vm->opts->deadline, ANSWER_SHARE / 2, 2 * ANSWER_MS);
+	int r = guest_agent_thaw(vm->dom, vm->domain, deadline, &why);
 
-	if (r > 0 && !v->o->keep_clock) /* its clock could not be set either when it was resumed */
-		guest_agent_set_clock(v->dom, v->domain, d);
+	if (r > 0 &&
+	    !vm->opts->keep_clock) /* its clock could not be set either when it was resumed */
+		guest_agent_set_clock(vm->dom, vm->domain, deadline);
 	if (r >= 0)
 		return OCF_SUCCESS;
-	error_clear(e);
-	error_set(e, OCF_DEGRADED, 0,
+	error_clear(err);
+	error_set(err, OCF_DEGRADED, 0,
 		  "the file systems of '%s' were frozen when it was saved, and its agent does not "
 		  "thaw them: %s; when it answers: virsh domfsthaw '%s'",
-		  v->domain, why.text, v->domain);
+		  vm->domain, why.text, vm->domain);
 	return OCF_DEGRADED;
 }
 
-/* A failed move may have left the guest paused, if it did not converge. False: it has not, and V is
- * up to date. */
-static bool paused_for_a_move(struct vm_ctx *v, int *ret_code, struct ferry_error *e)
+/* A failed move may have left the guest paused, if it did not converge. False: it has not, and VM
+ * is up to date. */
+static bool paused_for_a_move(struct vm_ctx *vm, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = vm_pause_settle(v, &why);
+	int r = migration_recover_pause(vm, &why);
 
 	if (r == 0)
 		return false;
 	*ret_code = r == -EBUSY ? OCF_SUCCESS : OCF_DEGRADED;
-	error_clear(e);
+	error_clear(err);
 	if (r != -EBUSY)
-		error_set(e, OCF_DEGRADED, 0,
+		error_set(err, OCF_DEGRADED, 0,
 			  "'%s' was paused for a move, which has failed, and cannot be let run "
 			  "yet: %s",
-			  v->domain, why.text);
+			  vm->domain, why.text);
 	return true;
 }
 
-/* The exit code for a guest in this state; E gets the reason for 1 and 190. */
-static int judge(const struct vm_ctx *v, enum virt_run run, const struct mark *mark,
-		 struct ferry_error *e)
+/* The exit code for a guest in this state; ERR gets the reason for 1 and 190. */
+static int judge(const struct vm_ctx *vm, enum virt_state run, const struct run_meta *meta,
+		 struct ferry_error *err)
 {
 	const int code = domstate_monitor_code(run);
-	struct move m;
+	struct migration_record record;
 
-	if (is_held(run, mark))
+	if (is_held(run, meta))
 		return OCF_SUCCESS;
-	if (run == VIRT_PAUSED_IOERROR && gate_is_shut(v)) {
-		log_warning("%s waits for its gate, which is not open", v->domain);
+	if (run == VIRT_PAUSED_IOERROR && gate_is_shut(vm)) {
+		log_warning("%s waits for its gate, which is not open", vm->domain);
 		return OCF_SUCCESS;
 	}
 	/* A guest that is leaving is still ours. */
-	if (run == VIRT_PAUSED_MOVING && move_file_read(v->domain, &m, NULL) == 0 &&
-	    m.phase != MOVE_NONE && proc_alive(m.qemu_pid, m.qemu_start))
+	if (run == VIRT_PAUSED_MIGRATING && migration_file_read(vm->domain, &record, NULL) == 0 &&
+	    record.phase != MIGRATION_NONE && proc_alive(record.qemu_pid, record.qemu_start))
 		return OCF_SUCCESS;
-	if (run == VIRT_OFF && vm_find_qemu(v) != 0) {
-		error_set(e, OCF_ERR_GENERIC, EIO,
+	if (run == VIRT_OFF && vm_find_qemu(vm) != 0) {
+		error_set(err, OCF_ERR_GENERIC, EIO,
 			  "libvirt does not know '%s', but a QEMU process of it is here: restart "
 			  "libvirtd, or end that process",
-			  v->domain);
+			  vm->domain);
 		return OCF_ERR_GENERIC;
 	}
 	if (run == VIRT_PAUSED_USER)
-		error_set(e, code, 0,
+		error_set(err, code, 0,
 			  "'%s' is paused by its user; to let it go on: virsh resume '%s'",
-			  v->domain, v->domain);
+			  vm->domain, vm->domain);
 	else if (code == OCF_DEGRADED || code == OCF_ERR_GENERIC)
-		error_set(e, code, EIO, "'%s' is %s; see virsh domstate --reason", v->domain,
-			  virt_run_name(run));
+		error_set(err, code, EIO, "'%s' is %s; see virsh domstate --reason", vm->domain,
+			  virt_state_name(run));
 	return code;
 }
 
 struct result {
 	int code;
-	enum virt_run run;
+	enum virt_state run;
 	struct ferry_error reason;
 };
 
 /* For bounded(). Fails only if libvirt does not answer. */
-static int ask_libvirt(void *arg, void *reply, struct ferry_error *e)
+static int ask_libvirt(void *arg, void *reply, struct ferry_error *err)
 {
-	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *v = arg;
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
 	struct result *res = reply;
 	struct domstatus s;
-	int r = vm_ctx_connect(v, e);
+	int r = vm_ctx_connect(vm, err);
 
 	/* A gate that was just opened resumes its guest within a moment: not a failure yet. */
-	for (int i = 0; r == 0 && v->info.run == VIRT_PAUSED_IOERROR && v->o->gate &&
-			i < RESUME_TRIES && !gate_is_shut(v);
+	for (int i = 0; r == 0 && vm->info.run == VIRT_PAUSED_IOERROR && vm->opts->gate &&
+			i < RESUME_TRIES && !gate_is_shut(vm);
 	     i++) {
-		deadline_sleep(v->o->deadline, RESUME_MS);
-		r = vm_ctx_connect(v, e);
+		deadline_sleep(vm->opts->deadline, RESUME_MS);
+		r = vm_ctx_connect(vm, err);
 	}
 	if (r < 0)
 		return r;
-	res->run = v->info.run;
-	if (paused_for_a_move(v, &res->code, &res->reason))
+	res->run = vm->info.run;
+	if (paused_for_a_move(vm, &res->code, &res->reason))
 		return 0;
-	res->run = v->info.run;
+	res->run = vm->info.run;
 	if (res->run == VIRT_RUNNING) {
-		res->code = by_its_files(v, &res->reason);
+		res->code = by_its_files(vm, &res->reason);
 		return 0;
 	}
 	/* The status file also tells the job. But libvirt does not write every failure to it. */
-	if (res->run != VIRT_OFF && virt_status_active(v->domain, &s) &&
-	    (res->run == VIRT_PAUSED_MOVING || s.run != VIRT_RUNNING))
+	if (res->run != VIRT_OFF && virt_status_active(vm->domain, &s) &&
+	    (res->run == VIRT_PAUSED_MIGRATING || s.run != VIRT_RUNNING))
 		res->run = s.run;
 	if (res->run == VIRT_UNKNOWN)
-		res->run = virt_ask_qemu(v->dom);
-	res->code = judge(v, res->run, &v->info.mark, &res->reason);
+		res->run = virt_query_hypervisor(vm->dom);
+	res->code = judge(vm, res->run, &vm->info.meta, &res->reason);
 	return 0;
 }
 
 /* Guests outlive libvirtd: that it is dead or hangs is no reason to have one recovered. */
-static int by_libvirt(struct vm_ctx *v, struct result *res, struct ferry_error *e)
+static int by_libvirt(struct vm_ctx *vm, struct result *res, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct domstatus s;
-	int r = bounded("libvirt", ask_libvirt, v, res, sizeof *res,
-			deadline_keep(v->o->deadline, ANSWER_SHARE, ANSWER_MS), &why);
+	int r = bounded("libvirt", ask_libvirt, vm, res, sizeof *res,
+			deadline_reserve(vm->opts->deadline, ANSWER_SHARE, ANSWER_MS), &why);
 
 	if (r == 0)
 		return 0;
-	if (!virt_status_active(v->domain, &s))
-		return error_set(e, why.code, -r, "%s", why.text);
+	if (!virt_status_active(vm->domain, &s))
+		return error_set(err, why.code, -r, "%s", why.text);
 	res->run = s.run;
-	res->code = judge(v, s.run, &s.mark, &res->reason);
+	res->code = judge(vm, s.run, &s.meta, &res->reason);
 	if (res->code == OCF_NOT_RUNNING)
-		return error_set(e, why.code, -r, "%s", why.text);
+		return error_set(err, why.code, -r, "%s", why.text);
 	if (res->code == OCF_SUCCESS) {
 		res->code = OCF_DEGRADED;
-		error_set(&res->reason, OCF_DEGRADED, 0, "'%s' is %s, but: %s", v->domain,
-			  virt_run_name(s.run), why.text);
+		error_set(&res->reason, OCF_DEGRADED, 0, "'%s' is %s, but: %s", vm->domain,
+			  virt_state_name(s.run), why.text);
 	}
 	return 0;
 }
 
 /* True if the status file proves that the guest has not failed, and there is nothing to repair. */
-static bool by_status(const struct vm_ctx *v, const struct domstatus *s, struct result *res)
+static bool by_status(const struct vm_ctx *vm, const struct domstatus *s, struct result *res)
 {
-	const bool held = is_held(s->run, &s->mark);
+	const bool held = is_held(s->run, &s->meta);
 
 	if ((!held && domstate_monitor_code(s->run) != OCF_SUCCESS) ||
 	    (s->run == VIRT_RUNNING && s->frozen))
 		return false;
 	res->run = held ? VIRT_RUNNING : s->run;
 	res->code = OCF_SUCCESS;
-	if (held && is_forgotten(v)) {
+	if (held && is_forgotten(vm)) {
 		res->code = OCF_DEGRADED;
 		error_set(&res->reason, OCF_DEGRADED, 0,
 			  "'%s' stands still behind its open gate; if nobody is saving it, whoever "
 			  "opened that has failed, and this lets it go on: ferry-gate open "
 			  "--drbd-resource %s --domain '%s'",
-			  v->domain, v->o->gate, v->domain);
+			  vm->domain, vm->opts->gate, vm->domain);
 	}
 	return true;
 }
 
 /* The history is pruned once after each start, migration or probe, by the first recurring monitor
  * that finds the cluster at rest. */
-static void tend_history(const struct vm_opts *o)
+static void tend_history(const struct vm_opts *opts)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	enum history h = history_of(o->instance);
+	enum history h = history_get(opts->instance);
 
-	if (o->probe)
-		history_note(o->instance, HISTORY_PROBED);
+	if (opts->probe)
+		history_set(opts->instance, HISTORY_PROBED);
 	else if ((h == HISTORY_DUE || h == HISTORY_PROBED) &&
-		 history_forget(o->instance, deadline_min(o->deadline, FORGET_MS), &why) < 0)
+		 history_prune(opts->instance, deadline_min(opts->deadline, FORGET_MS), &why) < 0)
 		log_info("%s: what the cluster remembers of its moves is not put in order yet: %s",
-			 o->instance, why.text);
+			 opts->instance, why.text);
 }
 
 /* The guest is gone. If a move took it, write the certificate that may be missing, while libvirt's
  * log still proves the move. */
-static void settle_move(const struct vm_ctx *v)
+static void settle_move(const struct vm_ctx *vm)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct vm_opts soon = *v->o;
+	struct vm_opts soon = *vm->opts;
 
 	soon.deadline = deadline_min(soon.deadline, SETTLE_MS);
-	if (vm_settle(v->domain, &soon, &why) < 0)
-		log_info("%s: its move is not settled yet: %s", v->domain, why.text);
+	if (migration_recover(vm->domain, &soon, &why) < 0)
+		log_info("%s: its move is not settled yet: %s", vm->domain, why.text);
 }
 
 /* For bounded(). */
-static int await_start(void *arg, void *reply, struct ferry_error *e)
+static int await_start(void *arg, void *reply, struct ferry_error *err)
 {
-	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *v = arg;
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
 	int r;
 
 	(void)reply;
-	while ((r = vm_ctx_connect(v, e)) == 0 && v->info.run == VIRT_PAUSED_MOVING)
-		deadline_sleep(v->o->deadline, REVERT_POLL_MS);
+	while ((r = vm_ctx_connect(vm, err)) == 0 && vm->info.run == VIRT_PAUSED_MIGRATING)
+		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
 	return r;
 }
 
 /* The guest was here, and no stop, restore or migration explains an absence. */
-static bool is_expected(const struct vm_ctx *v)
+static bool is_expected(const struct vm_ctx *vm)
 {
-	struct move m;
+	struct migration_record record;
 
-	return vm_identity_recorded(v->o) && !start_locked(v->domain) &&
-	       move_file_read(v->domain, &m, NULL) >= 0 && m.phase == MOVE_NONE;
+	return vm_identity_recorded(vm->opts) && !restore_is_locked(vm->domain) &&
+	       migration_file_read(vm->domain, &record, NULL) >= 0 &&
+	       record.phase == MIGRATION_NONE;
 }
 
 /* The guest has vanished without a stop or a migration. Is it back? To revert to a snapshot,
  * libvirt replaces its QEMU. */
-static bool reappears(struct vm_ctx *v, struct domstatus *ret_status)
+static bool reappears(struct vm_ctx *vm, struct domstatus *ret_status)
 {
-	const struct ferry_deadline half = deadline_keep(v->o->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
 
-	if (!is_expected(v))
+	if (!is_expected(vm))
 		return false;
-	bounded("libvirt", await_start, v, NULL, 0, deadline_min(half, REVERT_MS), NULL);
-	return virt_status_active(v->domain, ret_status);
+	bounded("libvirt", await_start, vm, NULL, 0, deadline_min(half, REVERT_MS), NULL);
+	return virt_status_active(vm->domain, ret_status);
 }
 
-static int examine_once(struct vm_ctx *v, bool deep, struct result *res, struct ferry_error *e)
+static int examine_once(struct vm_ctx *vm, bool deep, struct result *res, struct ferry_error *err)
 {
 	struct domstatus s;
-	const bool active = virt_status_active(v->domain, &s) || reappears(v, &s);
+	const bool active = virt_status_active(vm->domain, &s) || reappears(vm, &s);
 	int r = 0;
 
-	if (deep || !active || !by_status(v, &s, res)) {
-		if (start_locked(v->domain)) /* the gate's start restores it */
-			*res = (struct result){ .code = OCF_SUCCESS, .run = VIRT_PAUSED_MOVING };
-		else if (!deep && vm_find_qemu(v) == 0) /* whatever libvirt would say */
-			settle_move(v);
+	if (deep || !active || !by_status(vm, &s, res)) {
+		if (restore_is_locked(vm->domain)) /* the gate's start restores it */
+			*res = (struct result){ .code = OCF_SUCCESS, .run = VIRT_PAUSED_MIGRATING };
+		else if (!deep && vm_find_qemu(vm) == 0) /* whatever libvirt would say */
+			settle_move(vm);
 		else
-			r = by_libvirt(v, res, e);
+			r = by_libvirt(vm, res, err);
 	}
 	if (r < 0 || res->code == OCF_NOT_RUNNING)
 		return r;
 	if (active)
-		vm_identity_record(v);
+		vm_identity_record(vm);
 	if (res->code == OCF_ERR_GENERIC)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "%s", res->reason.text);
-	if (active && vm_check_replicated(v, &s, &res->reason) < 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", res->reason.text);
+	if (active && vm_check_replicated(vm, &s, &res->reason) < 0)
 		res->code = OCF_DEGRADED;
 	if (res->code == OCF_DEGRADED)
-		error_set(e, OCF_DEGRADED, 0, "%s", res->reason.text);
-	tend_history(v->o);
+		error_set(err, OCF_DEGRADED, 0, "%s", res->reason.text);
+	tend_history(vm->opts);
 	return 0;
 }
 
 /* A revert can also end QEMU between two steps of an examination, so confirm an absence. */
-static int examine(struct vm_ctx *v, bool deep, struct result *res, struct ferry_error *e)
+static int examine(struct vm_ctx *vm, bool deep, struct result *res, struct ferry_error *err)
 {
 	for (int tries = REVERT_TRIES;;) {
-		int r = examine_once(v, deep, res, e);
+		int r = examine_once(vm, deep, res, err);
 
-		if (r < 0 || res->code != OCF_NOT_RUNNING || --tries == 0 || !is_expected(v))
+		if (r < 0 || res->code != OCF_NOT_RUNNING || --tries == 0 || !is_expected(vm))
 			return r;
-		deadline_sleep(v->o->deadline, REVERT_POLL_MS);
+		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
 	}
 }
 
-int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **ret_word,
-	       struct ferry_error *e)
+int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char **ret_word,
+	       struct ferry_error *err)
 {
 	struct result res = { .code = OCF_NOT_RUNNING, .run = VIRT_OFF };
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct vm_opts actual = *o;
-	struct vm_ctx v;
+	struct vm_opts actual = *opts;
+	struct vm_ctx vm;
 	int r;
 
 	/* Once the guest is recorded, the cluster's monitors do not depend on the file. */
-	actual.kept_config = o->instance && (vm_identity_recorded(o) || vm_config_hangs(o));
-	r = vm_identify(&v, &actual, &why);
-	if (v.gate[0])
-		actual.gate = v.where.resource = v.gate;
+	actual.kept_config =
+		opts->instance && (vm_identity_recorded(opts) || vm_config_hangs(opts));
+	r = vm_identify(&vm, &actual, &why);
+	if (vm.gate[0])
+		actual.gate = vm.guest.resource = vm.gate;
 	if (r == 0) {
-		r = examine(&v, deep, &res, e);
-	} else if (r == -EEXIST || (v.config_why.code && !v.xml)) {
+		r = examine(&vm, deep, &res, err);
+	} else if (r == -EEXIST || (vm.config_why.code && !vm.xml)) {
 		log_warning("%s", why.text); /* it is not here; a start will report this */
 		r = 0;
 	} else {
-		error_set(e, why.code, -r, "%s", why.text);
+		error_set(err, why.code, -r, "%s", why.text);
 	}
 	*ret_code = res.code;
 	if (ret_word)
-		*ret_word = virt_run_name(res.run);
-	vm_ctx_clear(&v);
+		*ret_word = virt_state_name(res.run);
+	vm_ctx_clear(&vm);
 	return r;
 }

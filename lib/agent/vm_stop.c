@@ -8,28 +8,29 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/catalog/command.h"
+#include "lib/checkpoint/store.h"
+#include "lib/cluster/history.h"
 #include "lib/guest/agent.h"
 #include "lib/migration/handoff.h"
-#include "lib/vm/shared.h"
-#include "lib/vm/vm.h"
+#include "lib/migration/recover.h"
+#include "lib/util/bounded.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/virt/status.h"
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
-#include "lib/migration/recover.h"
-#include "lib/util/cleanup.h"
-#include "lib/util/log.h"
-#include "lib/util/bounded.h"
-#include "lib/catalog/command.h"
-#include "lib/cluster/history.h"
-#include "lib/util/proc.h"
-#include "lib/checkpoint/store.h"
-#include "lib/virt/status.h"
-#include "lib/util/ocf.h"
+#include "lib/vm/shared.h"
+#include "lib/vm/vm.h"
 
 #define DESTROY_SHARE 5 /* a fifth of the action's time, at most ... */
-#define DESTROY_MAX_MS 30000 /* ... this, is kept back for ending a guest that does not shut down \
-			      */
+#define DESTROY_MAX_MS \
+	30000 /* ... this, is kept back for ending a guest that does not shut down \
+	       */
 #define ASK_MS 5000 /* for the answers of other nodes */
 #define TELL_MS \
 	15000 /* for the stamp on shared storage: if a cluster or file server hangs, time must be \
@@ -39,9 +40,9 @@
 #define KILL_MIN_MS 3000 /* ... at least this, if it is no more than half, ... */
 #define KILL_MAX_MS 15000 /* ... and at most this */
 
-static int shut_down(struct vm_ctx *v, struct ferry_error *e)
+static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
-	pid_t pid = proc_find_qemu(v->domain, v->info.uuid);
+	pid_t pid = proc_find_qemu(vm->domain, vm->info.uuid);
 	struct ferry_error why = FERRY_ERROR_INIT;
 	uint64_t start;
 
@@ -49,58 +50,60 @@ static int shut_down(struct vm_ctx *v, struct ferry_error *e)
 		return 0;
 	/* A killed save may have left the guest's file systems frozen: then it could not write its
 	 * data at shutdown. */
-	if (guest_agent_thaw(v->dom, v->domain, v->o->deadline, &why) < 0)
-		log_warning("%s: its file systems are frozen: %s", v->domain, why.text);
-	step("shutdown-asked", "%s", v->domain);
+	if (guest_agent_thaw(vm->dom, vm->domain, vm->opts->deadline, &why) < 0)
+		log_warning("%s: its file systems are frozen: %s", vm->domain, why.text);
+	trace_event("shutdown-asked", "%s", vm->domain);
 	error_clear(&why);
 	do {
-		virt_shutdown(v->dom, &why);
-		if (proc_wait_gone(pid, start, deadline_min(v->grace, REPEAT_MS), NULL) == 0)
+		virt_shutdown(vm->dom, &why);
+		if (proc_wait_gone(pid, start, deadline_min(vm->grace, REPEAT_MS), NULL) == 0)
 			return 0;
-	} while (!deadline_passed(v->grace));
-	log_warning("%s did not shut down in time, and is destroyed%s%s", v->domain,
+	} while (!deadline_passed(vm->grace));
+	log_warning("%s did not shut down in time, and is destroyed%s%s", vm->domain,
 		    why.code ? ": " : "", why.text);
-	return guest_end(v->dom, &v->info, v->o->deadline, e);
+	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 
 /* If saving fails, end the guest anyway: a failed stop gets the node fenced, with every guest on
  * it. */
-static int save_held(struct vm_ctx *v, struct ferry_error *e)
+static int save_held(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (vm_checkpoint_held(v, &why) == 0)
+	if (vm_checkpoint_held(vm, &why) == 0)
 		return 0;
-	if (v->o->full_fails || v->o->must_save)
-		return error_set(e, why.code, why.err, "%s", why.text);
-	log_error("%s: its memory was held, cannot be saved, and is given up: %s", v->domain,
+	if (vm->opts->full_fails || vm->opts->must_save)
+		return error_set(err, why.code, why.err, "%s", why.text);
+	log_error("%s: its memory was held, cannot be saved, and is given up: %s", vm->domain,
 		  why.text);
-	return guest_end(v->dom, &v->info, v->o->deadline, e);
+	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 
 /* Save and end the guest; if it cannot be saved, do what on_full says. */
-static int save_or_shut_down(struct vm_ctx *v, struct ferry_error *e)
+static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = vm_check_replicated(v, NULL, &why); /* or the memory would not match the disk */
+	int r = vm_check_replicated(vm, NULL, &why); /* or the memory would not match the disk */
 
 	if (r == 0)
-		r = vm_identity_check_unchanged(v, &why);
+		r = vm_identity_check_unchanged(vm, &why);
 	if (r == 0)
-		r = vm_checkpoint_stop(v, &why);
+		r = vm_checkpoint_stop(vm, &why);
 	if (r == 0)
 		return 0;
-	if (v->o->full_fails && !v->o->rescue)
-		return error_set(e, why.code, why.err,
+	if (vm->opts->full_fails && !vm->opts->rescue)
+		return error_set(err, why.code, why.err,
 				 "on_full='fail', and no checkpoint could be made: %s", why.text);
-	log_warning("%s: no checkpoint could be made, so it is shut down: %s", v->domain, why.text);
-	if (!v->dom || v->info.run == VIRT_OFF)
+	log_warning("%s: no checkpoint could be made, so it is shut down: %s", vm->domain,
+		    why.text);
+	if (!vm->dom || vm->info.run == VIRT_OFF)
 		return 0;
-	if (v->info.run == VIRT_RUNNING)
-		return shut_down(v, e);
+	if (vm->info.run == VIRT_RUNNING)
+		return shut_down(vm, err);
 	/* The guest could not even be resumed after the failed save. */
-	return v->info.mark.state == MARK_HELD ? save_held(v, e)
-					       : guest_end(v->dom, &v->info, v->o->deadline, e);
+	return vm->info.meta.state == RUN_META_HELD
+		       ? save_held(vm, err)
+		       : guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 
 /*
@@ -108,112 +111,114 @@ static int save_or_shut_down(struct vm_ctx *v, struct ferry_error *e)
  * resume the guest first, which begins a new run: QEMU cannot save a guest twice without running it
  * in between.
  */
-static void finish_claim(struct vm_ctx *v)
+static void finish_claim(struct vm_ctx *vm)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	const struct mark *m = &v->info.mark;
+	const struct run_meta *meta = &vm->info.meta;
 	bool open = false;
 
-	if (v->o->stop_mode == VM_STOP_DESTROY ||
-	    !(m->state == MARK_HELD || m->state == MARK_RESERVED) ||
-	    (v->info.run != VIRT_RUNNING && !(v->info.run == VIRT_PAUSED_USER && m->nonce[0])))
+	if (vm->opts->stop_mode == VM_STOP_DESTROY ||
+	    !(meta->state == RUN_META_HELD || meta->state == RUN_META_RESERVED) ||
+	    (vm->info.run != VIRT_RUNNING && !(vm->info.run == VIRT_PAUSED_USER && meta->nonce[0])))
 		return;
-	if (vm_ctx_disk(v, &why) < 0 || vm_ctx_shared(v, &why) < 0 || !v->where.resource ||
-	    (v->where.shared && v->info.run != VIRT_RUNNING &&
-	     shared_alone(v, deadline_min(v->o->deadline, ASK_MS), NULL, &why) < 0) ||
-	    vm_gate_is_open(v, &open, &why) < 0 || !open || vm_run_if_open(v, &why) < 0 ||
-	    vm_ctx_connect(v, &why) < 0)
-		log_info("%s: %s", v->domain, why.code ? why.text : "its gate is closed");
+	if (vm_ctx_load_drbd(vm, &why) < 0 || vm_ctx_load_shared_owner(vm, &why) < 0 ||
+	    !vm->guest.resource ||
+	    (vm->guest.shared && vm->info.run != VIRT_RUNNING &&
+	     shared_check_inactive_elsewhere(vm, deadline_min(vm->opts->deadline, ASK_MS), NULL,
+					     &why) < 0) ||
+	    vm_gate_is_open(vm, &open, &why) < 0 || !open || vm_resume_if_open(vm, &why) < 0 ||
+	    vm_ctx_connect(vm, &why) < 0)
+		log_info("%s: %s", vm->domain, why.code ? why.text : "its gate is closed");
 }
 
 /* On shared storage the stamp must name the run that now ends, or older memory elsewhere would be
  * taken for the guest's latest. */
-static void tell_run(struct vm_ctx *v)
+static void tell_run(struct vm_ctx *vm)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int r;
 
-	if (v->o->gate || v->info.run != VIRT_RUNNING ||
-	    (v->o->stop_mode != VM_STOP_CHECKPOINT && !v->info.mark.nonce[0]))
+	if (vm->opts->gate || vm->info.run != VIRT_RUNNING ||
+	    (vm->opts->stop_mode != VM_STOP_CHECKPOINT && !vm->info.meta.nonce[0]))
 		return;
-	r = vm_ctx_disk(v, &why);
+	r = vm_ctx_load_drbd(vm, &why);
 	if (r == 0)
-		r = vm_ctx_shared(v, &why);
-	if (r == 0 && v->where.shared) {
-		shared_stamp_keep(v->where.shared,
-				  true); /* until the saved memory is noted in it */
-		r = guest_enrol(v->dom, &v->where, &why);
+		r = vm_ctx_load_shared_owner(vm, &why);
+	if (r == 0 && vm->guest.shared) {
+		owner_shared_set_caching(vm->guest.shared,
+					 true); /* until the saved memory is noted in it */
+		r = guest_register(vm->dom, &vm->guest, &why);
 	}
-	if (r == 0 && v->where.shared)
-		r = virt_look(v->dom, &v->info, &why);
+	if (r == 0 && vm->guest.shared)
+		r = virt_get_info(vm->dom, &vm->info, &why);
 	if (r < 0)
 		log_warning("%s: whether its stamp is that of this run cannot be seen to: %s",
-			    v->domain, why.text);
+			    vm->domain, why.text);
 }
 
 /* on_full=fail asks for a failed stop rather than the loss of memory that is to be saved. */
-static bool must_keep_memory(const struct vm_ctx *v)
+static bool must_keep_memory(const struct vm_ctx *vm)
 {
-	const bool saving = v->o->stop_mode == VM_STOP_CHECKPOINT && !v->o->rescue;
+	const bool saving = vm->opts->stop_mode == VM_STOP_CHECKPOINT && !vm->opts->rescue;
 	struct domstatus s;
 
-	if (!v->o->full_fails || !virt_status_active(v->domain, &s))
+	if (!vm->opts->full_fails || !virt_status_active(vm->domain, &s))
 		return false;
-	if (s.mark.state == MARK_HELD && s.run == VIRT_PAUSED_IOERROR)
+	if (s.meta.state == RUN_META_HELD && s.run == VIRT_PAUSED_IOERROR)
 		return true;
 	if (s.run == VIRT_SHUTTING_DOWN || (s.run != VIRT_RUNNING && !domstate_leave_alone(s.run)))
 		return false;
-	return s.mark.state == MARK_HELD || (saving && s.mark.state != MARK_RESERVED);
+	return s.meta.state == RUN_META_HELD || (saving && s.meta.state != RUN_META_RESERVED);
 }
 
 /* A guest cannot shut down or be saved while it is paused for a job or suspended to RAM. */
-static void end_job(struct vm_ctx *v)
+static void end_job(struct vm_ctx *vm)
 {
-	const struct ferry_deadline half = deadline_keep(v->o->deadline, 2, INT32_MAX);
+	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (v->o->stop_mode != VM_STOP_DESTROY &&
-	    vm_await_idle(v, !v->o->must_save, half, &why) < 0)
+	if (vm->opts->stop_mode != VM_STOP_DESTROY &&
+	    vm_await_idle(vm, !vm->opts->must_save, half, &why) < 0)
 		log_warning("%s", why.text);
 }
 
-static int stop_present(struct vm_ctx *v, struct ferry_error *e)
+static int stop_present(struct vm_ctx *vm, struct ferry_error *err)
 {
-	end_job(v);
-	if (!v->o->gate)
-		v->where.deadline = deadline_min(v->o->deadline, TELL_MS);
-	finish_claim(v);
-	tell_run(v);
-	v->where.deadline = v->o->deadline;
-	if (v->o->stop_mode == VM_STOP_CHECKPOINT && v->info.mark.state == MARK_RUNNING &&
-	    (v->info.run == VIRT_RUNNING || virt_paused_by_user(&v->info)))
-		return save_or_shut_down(v, e);
-	if (v->o->must_save && v->info.mark.state != MARK_HELD)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+	end_job(vm);
+	if (!vm->opts->gate)
+		vm->guest.deadline = deadline_min(vm->opts->deadline, TELL_MS);
+	finish_claim(vm);
+	tell_run(vm);
+	vm->guest.deadline = vm->opts->deadline;
+	if (vm->opts->stop_mode == VM_STOP_CHECKPOINT && vm->info.meta.state == RUN_META_RUNNING &&
+	    (vm->info.run == VIRT_RUNNING || virt_paused_by_user(&vm->info)))
+		return save_or_shut_down(vm, err);
+	if (vm->opts->must_save && vm->info.meta.state != RUN_META_HELD)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "'%s' cannot be saved: it is %s, and its mark says '%s'; a guest "
 				 "that Ferry let run can",
-				 v->domain, virt_run_name(v->info.run),
-				 mark_state_name(v->info.mark.state));
-	switch (v->info.run) {
+				 vm->domain, virt_state_name(vm->info.run),
+				 run_meta_state_name(vm->info.meta.state));
+	switch (vm->info.run) {
 	case VIRT_OFF:
 		return 0;
 	case VIRT_PAUSED_USER:
 	case VIRT_PAUSED_IOERROR: /* caused by a closed gate, whose stop then held the guest */
-		if (v->info.mark.state == MARK_HELD)
-			return save_held(v, e);
+		if (vm->info.meta.state == RUN_META_HELD)
+			return save_held(vm, err);
 		break;
 	case VIRT_RUNNING:
-		if (v->o->stop_mode != VM_STOP_DESTROY)
-			return shut_down(v, e);
+		if (vm->opts->stop_mode != VM_STOP_DESTROY)
+			return shut_down(vm, err);
 		break;
 	default:
-		if (domstate_leave_alone(v->info.run) && must_keep_memory(v))
-			return error_set(e, OCF_ERR_GENERIC, EBUSY,
+		if (domstate_leave_alone(vm->info.run) && must_keep_memory(vm))
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "on_full='fail', and '%s' cannot be saved: it is %s",
-					 v->domain, virt_run_name(v->info.run));
+					 vm->domain, virt_state_name(vm->info.run));
 		break;
 	}
-	return guest_end(v->dom, &v->info, v->o->deadline, e);
+	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 
 /*
@@ -221,34 +226,34 @@ static int stop_present(struct vm_ctx *v, struct ferry_error *e)
  * the move), one step or another fails. But the guest is gone, as requested, and a failed stop
  * would get the node fenced.
  */
-static int forgive_gone(const struct vm_ctx *v, int r, struct ferry_error *e)
+static int forgive_gone(const struct vm_ctx *vm, int r, struct ferry_error *err)
 {
-	if (r == 0 || v->o->must_save || vm_find_qemu(v) != 0)
+	if (r == 0 || vm->opts->must_save || vm_find_qemu(vm) != 0)
 		return r;
-	log_warning("%s has ended while it was being stopped: %s", v->domain,
-		    e ? e->text : strerror(-r));
-	error_clear(e);
+	log_warning("%s has ended while it was being stopped: %s", vm->domain,
+		    err ? err->text : strerror(-r));
+	error_clear(err);
 	return 0;
 }
 
 /* Nothing of it may be left, whatever libvirt says. */
-static int prove_gone(const struct vm_ctx *v, struct ferry_error *e)
+static int prove_gone(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	pid_t pid;
 
-	while ((pid = vm_find_qemu(v)) > 0) {
+	while ((pid = vm_find_qemu(vm)) > 0) {
 		int r;
 
-		log_warning("%s: terminating QEMU process %d by signal", v->domain, (int)pid);
-		r = proc_terminate(pid, v->o->deadline, e);
+		log_warning("%s: terminating QEMU process %d by signal", vm->domain, (int)pid);
+		r = proc_terminate(pid, vm->opts->deadline, err);
 		if (r < 0) {
-			error_context(e, "QEMU of '%s'", v->domain);
+			error_context(err, "QEMU of '%s'", vm->domain);
 			return r;
 		}
 	}
 	if (pid < 0)
-		return error_set(e, OCF_ERR_GENERIC, -pid, "/proc cannot be searched for QEMU: %s",
-				 strerror(-pid));
+		return error_set(err, OCF_ERR_GENERIC, -pid,
+				 "/proc cannot be searched for QEMU: %s", strerror(-pid));
 	return 0;
 }
 
@@ -257,214 +262,216 @@ static int prove_gone(const struct vm_ctx *v, struct ferry_error *e)
  * vm_stop() tries again once the guest is gone. Without a gate, a guest that is paused here may
  * have run on there, so its memory must not be saved as its latest.
  */
-static void leave_unsettled(const struct vm_ctx *v, struct vm_opts *stopping, struct ferry_error *e)
+static void leave_unsettled(const struct vm_ctx *vm, struct vm_opts *stopping,
+			    struct ferry_error *err)
 {
-	log_warning("%s is stopped all the same: %s", v->domain,
-		    e ? e->text : "its move is not settled");
-	error_clear(e);
-	if (!stopping->gate && v->info.run != VIRT_RUNNING)
+	log_warning("%s is stopped all the same: %s", vm->domain,
+		    err ? err->text : "its move is not settled");
+	error_clear(err);
+	if (!stopping->gate && vm->info.run != VIRT_RUNNING)
 		stopping->stop_mode = VM_STOP_DESTROY;
 }
 
 struct stop {
 	struct vm_ctx *v;
-	struct vm_opts *o; /* the same as V->o */
+	struct vm_opts *opts; /* the same as V->opts */
 };
 
 /* For bounded(). REPLY, a bool: a dead mover's move must be settled once QEMU is gone. */
-static int stop_by_libvirt(void *arg, void *reply, struct ferry_error *e)
+static int stop_by_libvirt(void *arg, void *reply, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	const struct stop *stop = arg;
-	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *v = stop->v;
-	struct vm_opts *stopping = stop->o;
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = stop->v;
+	struct vm_opts *stopping = stop->opts;
 	bool *ret_unsettled = reply;
 	int r;
 
 	/* All supported URIs lead to the same daemon, so a mistyped one need not cost the shutdown.
 	 */
 	if (stopping->hypervisor && strcmp(stopping->hypervisor, VIRT_SYSTEM_URI) != 0 &&
-	    virt_open(stopping->hypervisor, &v->conn, NULL) < 0 &&
-	    virt_open(VIRT_SYSTEM_URI, &v->conn, NULL) == 0) {
+	    virt_open(stopping->hypervisor, &vm->conn, NULL) < 0 &&
+	    virt_open(VIRT_SYSTEM_URI, &vm->conn, NULL) == 0) {
 		log_warning("hypervisor='%s' cannot be reached; using " VIRT_SYSTEM_URI,
 			    stopping->hypervisor);
 		stopping->hypervisor = VIRT_SYSTEM_URI;
 	}
-	r = vm_settle(v->domain, stopping, e);
+	r = migration_recover(vm->domain, stopping, err);
 	*ret_unsettled = r < 0;
-	if (vm_ctx_connect(v, &why) < 0) {
-		error_clear(e);
-		return error_set(e, why.code, why.err, "%s", why.text);
+	if (vm_ctx_connect(vm, &why) < 0) {
+		error_clear(err);
+		return error_set(err, why.code, why.err, "%s", why.text);
 	}
 	if (r == -EBUSY || (r < 0 && stopping->must_save))
 		return r;
 	if (r < 0)
-		leave_unsettled(v, stopping, e);
-	return v->dom ? forgive_gone(v, stop_present(v, e), e) : 0;
+		leave_unsettled(vm, stopping, err);
+	return vm->dom ? forgive_gone(vm, stop_present(vm, err), err) : 0;
 }
 
-/* Stop a guest whose QEMU is here. 0 also if QEMU is left for prove_gone(). V->o is O. */
-static int stop_here(struct vm_ctx *v, struct vm_opts *o, bool *ret_unsettled,
-		     struct ferry_error *e)
+/* Stop a guest whose QEMU is here. 0 also if QEMU is left for prove_gone(). VM->opts is OPTS. */
+static int stop_here(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_unsettled,
+		     struct ferry_error *err)
 {
-	const struct ferry_deadline end = o->deadline;
-	const struct ferry_deadline by_share = deadline_keep(end, KILL_SHARE, KILL_MAX_MS);
-	const struct ferry_deadline at_least = deadline_keep(end, 2, KILL_MIN_MS);
+	const struct ferry_deadline end = opts->deadline;
+	const struct ferry_deadline by_share = deadline_reserve(end, KILL_SHARE, KILL_MAX_MS);
+	const struct ferry_deadline at_least = deadline_reserve(end, 2, KILL_MIN_MS);
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct stop stop = { v, o };
+	struct stop stop = { vm, opts };
 	int r;
 
-	v->grace = deadline_keep(end, DESTROY_SHARE, DESTROY_MAX_MS);
-	if (o->must_save)
-		return stop_by_libvirt(&stop, ret_unsettled, e);
-	vm_warn_overlays(v);
+	vm->grace = deadline_reserve(end, DESTROY_SHARE, DESTROY_MAX_MS);
+	if (opts->must_save)
+		return stop_by_libvirt(&stop, ret_unsettled, err);
+	vm_warn_overlays(vm);
 	*ret_unsettled = true; /* unless the child reports otherwise */
-	o->deadline = v->where.deadline = by_share.at < at_least.at ? by_share : at_least;
+	opts->deadline = vm->guest.deadline = by_share.at < at_least.at ? by_share : at_least;
 	r = bounded("the stop through libvirt", stop_by_libvirt, &stop, ret_unsettled,
-		    sizeof *ret_unsettled, o->deadline, &why);
-	o->deadline = end;
+		    sizeof *ret_unsettled, opts->deadline, &why);
+	opts->deadline = end;
 	if (r == 0)
 		return 0;
-	if (must_keep_memory(v))
-		return error_set(e, why.code, -r, "%s", why.text);
-	log_warning("%s: %s", v->domain, why.text);
+	if (must_keep_memory(vm))
+		return error_set(err, why.code, -r, "%s", why.text);
+	log_warning("%s: %s", vm->domain, why.text);
 	return 0;
 }
 
-static int stop_absent(const struct vm_ctx *v, struct ferry_error *e)
+static int stop_absent(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	if (v->o->must_save)
-		return error_set(e, OCF_ERR_GENERIC, ENOENT,
-				 "'%s' is not here, so there is nothing to save", v->domain);
+	if (vm->opts->must_save)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT,
+				 "'%s' is not here, so there is nothing to save", vm->domain);
 	/* If a move took the guest, its certificate must be on the disk before the gate closes. */
-	return vm_settle(v->domain, v->o, e);
+	return migration_recover(vm->domain, vm->opts, err);
 }
 
-/* Is this stop what Pacemaker makes of a cleanup after a move (lib/cluster/history.h), and not what an
- * administrator has asked for? */
-static bool follows_cleanup(const struct vm_opts *o)
+/* Is this stop what Pacemaker makes of a cleanup after a move (lib/cluster/history.h), and not what
+ * an administrator has asked for? */
+static bool follows_cleanup(const struct vm_opts *opts)
 {
-	return o->gate && history_of(o->instance) == HISTORY_PROBED &&
-	       !cluster_disabled(o->instance, deadline_min(o->deadline, ASK_MS));
+	return opts->gate && history_get(opts->instance) == HISTORY_PROBED &&
+	       !cluster_resource_disabled(opts->instance, deadline_min(opts->deadline, ASK_MS));
 }
 
-int vm_stop(const struct vm_opts *o, struct ferry_error *e)
+int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	bool took, unsettled = false;
-	struct vm_opts stopping = *o;
-	struct vm_ctx v;
+	struct vm_opts stopping = *opts;
+	struct vm_ctx vm;
 	uint64_t start = 0;
 	pid_t pid;
 	int r;
 
-	stopping.kept_config = vm_config_hangs(o);
-	r = vm_identify(&v, &stopping, &why);
-	if (v.gate[0])
-		stopping.gate = v.where.resource = v.gate;
-	o = &stopping;
-	took = handoff_took(o);
+	stopping.kept_config = vm_config_hangs(opts);
+	r = vm_identify(&vm, &stopping, &why);
+	if (vm.gate[0])
+		stopping.gate = vm.guest.resource = vm.gate;
+	opts = &stopping;
+	took = handoff_was_acquired(opts);
 	/* A stop before Pacemaker has confirmed the move is the recovery of a failed move, too:
 	 * save the guest's memory. A rescue never fails the stop, so it does not replace a
 	 * checkpoint that was configured to. */
-	if (!(o->stop_mode == VM_STOP_CHECKPOINT && o->full_fails) &&
-	    (took || follows_cleanup(o))) {
+	if (!(opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails) &&
+	    (took || follows_cleanup(opts))) {
 		stopping.stop_mode = VM_STOP_CHECKPOINT;
 		stopping.rescue = true;
 	}
-	if (r < 0 && o->config && !o->must_save) {
+	if (r < 0 && opts->config && !opts->must_save) {
 		/* The file is missing or wrong, and the guest is not here. Failing would fence this
 		 * node. */
 		log_warning("%s; no guest of that file is here, so nothing is stopped", why.text);
-		r = took ? handoff_undo(o, e) : 0;
+		r = took ? handoff_undo(opts, err) : 0;
 		goto out;
 	}
 	if (r < 0) {
-		error_set(e, why.code, why.err, "%s", why.text);
+		error_set(err, why.code, why.err, "%s", why.text);
 		goto out;
 	}
-	v.where.stopping = true;
+	vm.guest.stopping = true;
 	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
-	v.patience = vm_patience(o);
-	pid = vm_find_qemu(&v);
+	vm.patience = vm_connect_deadline(opts);
+	pid = vm_find_qemu(&vm);
 	if (pid > 0)
 		proc_start_time(pid, &start, NULL);
-	r = pid != 0 ? stop_here(&v, &stopping, &unsettled, e) : stop_absent(&v, e);
+	r = pid != 0 ? stop_here(&vm, &stopping, &unsettled, err) : stop_absent(&vm, err);
 	if (r == 0)
-		r = prove_gone(&v, e);
+		r = prove_gone(&vm, err);
 	/* An exiting process has no arguments, and libvirt may have removed its pid file. */
 	if (r == 0 && start)
-		r = proc_wait_gone(pid, start, o->deadline, e);
+		r = proc_wait_gone(pid, start, opts->deadline, err);
 	if (r == 0 && unsettled)
-		r = vm_settle(v.domain, o, e);
+		r = migration_recover(vm.domain, opts, err);
 	if (r == 0)
-		r = move_forget(v.domain, e);
+		r = migration_delete_record(vm.domain, err);
 	if (r == 0 && took)
-		r = handoff_undo(o, e);
+		r = handoff_undo(opts, err);
 	if (r == 0)
-		step("stopped", "%s", v.domain);
+		trace_event("stopped", "%s", vm.domain);
 out:
 	if (r == 0)
-		vm_identity_forget(o);
-	vm_ctx_clear(&v);
+		vm_identity_delete(opts);
+	vm_ctx_clear(&vm);
 	return r;
 }
 
-static int note_newest(void *arg, const char *id, const struct manifest *m,
+static int note_newest(void *arg, const char *id, const struct manifest *manifest,
 		       const struct ferry_error *why)
 {
 	uint64_t *newest = arg;
 
 	(void)id;
 	(void)why;
-	if (m && m->epoch > *newest)
-		*newest = m->epoch;
+	if (manifest && manifest->epoch > *newest)
+		*newest = manifest->epoch;
 	return 0;
 }
 
 /* Delete the guest's saved memory wherever a start on this node would look, and its copies on other
  * nodes, which the next start would fetch. */
-static int discard_saved(const struct vm_ctx *v, struct ferry_error *e)
+static int discard_saved(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	uint64_t newest = v->info.mark.epoch;
+	uint64_t newest = vm->info.meta.epoch;
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct store_name dirs[CHECKPOINT_DIRS];
-	int n = vm_checkpoint_dirs(v->o, dirs, e), r = n < 0 ? n : 0;
+	int n = vm_checkpoint_dirs(vm->opts, dirs, err), r = n < 0 ? n : 0;
 
 	for (int i = 0; r == 0 && i < n; i++) {
-		const struct store s = { STORE_DIRECTORY, dirs[i].dir };
+		const struct store store = { STORE_DIRECTORY, dirs[i].dir };
 
-		store_each(&s, v->domain, note_newest, &newest, NULL);
-		r = store_prune(&s, v->domain, NULL, e);
+		store_each(&store, vm->domain, note_newest, &newest, NULL);
+		r = store_prune(&store, vm->domain, NULL, err);
 	}
 	if (r == 0 && newest > 0 &&
-	    ferryd_run_forget(v->domain, newest, deadline_min(v->o->deadline, ASK_MS), &why) < 0)
+	    ferryd_run_expire(vm->domain, newest, deadline_min(vm->opts->deadline, ASK_MS), &why) <
+		    0)
 		log_info("%s: copies of that memory on other nodes, if there are any, stay: %s",
-			 v->domain, why.text);
+			 vm->domain, why.text);
 	return r;
 }
 
-int vm_discard(const struct vm_opts *o, struct ferry_error *e)
+int vm_discard(const struct vm_opts *opts, struct ferry_error *err)
 {
-	struct vm_ctx v;
-	int r = vm_identify(&v, o, e);
+	struct vm_ctx vm;
+	int r = vm_identify(&vm, opts, err);
 
 	if (r == 0)
-		r = vm_ctx_connect(&v, e);
-	if (r == 0 && (v.info.run == VIRT_RUNNING ||
-		       (v.info.run != VIRT_PAUSED_USER && v.info.mark.state != MARK_HELD &&
-			domstate_leave_alone(v.info.run))))
-		r = error_set(e, OCF_ERR_GENERIC, EBUSY,
+		r = vm_ctx_connect(&vm, err);
+	if (r == 0 && (vm.info.run == VIRT_RUNNING ||
+		       (vm.info.run != VIRT_PAUSED_USER && vm.info.meta.state != RUN_META_HELD &&
+			domstate_leave_alone(vm.info.run))))
+		r = error_set(err, OCF_ERR_GENERIC, EBUSY,
 			      "'%s' runs here: discard gives up held copies only; to stop the "
 			      "guest use crm resource stop",
-			      v.domain);
-	if (r == 0 && v.info.run != VIRT_OFF) {
+			      vm.domain);
+	if (r == 0 && vm.info.run != VIRT_OFF) {
 		log_warning("%s: the copy held here (epoch %llu) is given up by its operator",
-			    v.domain, (unsigned long long)v.info.mark.epoch);
-		r = guest_end(v.dom, &v.info, o->deadline, e);
+			    vm.domain, (unsigned long long)vm.info.meta.epoch);
+		r = guest_destroy(vm.dom, &vm.info, opts->deadline, err);
 	}
 	if (r == 0)
-		r = discard_saved(&v, e);
-	vm_ctx_clear(&v);
+		r = discard_saved(&vm, err);
+	vm_ctx_clear(&vm);
 	return r;
 }

@@ -9,15 +9,15 @@
 #include <sys/uio.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/log.h"
 #include "lib/util/json.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
 #define ASKERS_MAX 16 /* at a time: each has buffers */
 
 struct ferryd_ipc {
 	qb_ipcs_service_t *service;
-	ferryd_answer_fn fn;
+	ferryd_request_fn fn;
 	void *arg;
 	int askers;
 };
@@ -91,12 +91,12 @@ static struct json_object *refusal(const char *why)
 
 static struct json_object *answer(const struct ferryd_ipc *s, const char *text, size_t len)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	json_auto struct json_object *question = json_read_object(text, len, &e);
+	struct ferry_error err = FERRY_ERROR_INIT;
+	json_auto struct json_object *question = json_read_object(text, len, &err);
 	char ask[16];
 
-	if (!question || json_read_string(question, "ask", any_word, ask, sizeof ask, &e) < 0)
-		return refusal(e.text);
+	if (!question || json_read_string(question, "ask", any_word, ask, sizeof ask, &err) < 0)
+		return refusal(err.text);
 	return s->fn(s->arg, ask, question);
 }
 
@@ -130,8 +130,8 @@ static int32_t on_question(qb_ipcs_connection_t *c, void *data, size_t size)
 	return 0;
 }
 
-int ferryd_ipc_open(qb_loop_t *loop, ferryd_answer_fn fn, void *arg, struct ferryd_ipc **ret_s,
-		    struct ferry_error *e)
+int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferryd_ipc **ret_s,
+		    struct ferry_error *err)
 {
 	static struct qb_ipcs_service_handlers handlers = { on_accept, on_created, on_question,
 							    on_closed, on_destroyed };
@@ -140,14 +140,14 @@ int ferryd_ipc_open(qb_loop_t *loop, ferryd_answer_fn fn, void *arg, struct ferr
 	int r;
 
 	if (!s)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for IPC");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for IPC");
 	s->fn = fn;
 	s->arg = arg;
 	loop_of_ipc = loop;
 	s->service = qb_ipcs_create(FERRYD_IPC_NAME, 0, QB_IPC_NATIVE, &handlers);
 	if (!s->service) {
 		free(s);
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for IPC");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for IPC");
 	}
 	qb_ipcs_service_context_set(s->service, s);
 	qb_ipcs_poll_handlers_set(s->service, &poll_handlers);
@@ -155,7 +155,7 @@ int ferryd_ipc_open(qb_loop_t *loop, ferryd_answer_fn fn, void *arg, struct ferr
 	r = qb_ipcs_run(s->service); /* frees the service if it fails */
 	if (r < 0) {
 		free(s);
-		return error_set(e, OCF_ERR_GENERIC, -r,
+		return error_set(err, OCF_ERR_GENERIC, -r,
 				 "the IPC \"" FERRYD_IPC_NAME "\" cannot be offered: %s",
 				 strerror(-r));
 	}

@@ -8,9 +8,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "lib/util/cleanup.h"
-#include "lib/util/bounded.h"
 #include "lib/catalog/ipc.h"
+#include "lib/util/bounded.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 
@@ -20,7 +20,7 @@ struct said {
 	char text[FERRYD_IPC_MAX - sizeof(struct qb_ipc_response_header)];
 };
 
-static int ask_now(void *arg, void *reply, struct ferry_error *e)
+static int ask_now(void *arg, void *reply, struct ferry_error *err)
 {
 	char *text = arg;
 	struct said *said = reply;
@@ -34,19 +34,19 @@ static int ask_now(void *arg, void *reply, struct ferry_error *e)
 	ssize_t n;
 
 	if (!c && (errno == EACCES || errno == EPERM))
-		return error_set(e, OCF_ERR_PERM, EPERM, "ferryd answers root alone");
+		return error_set(err, OCF_ERR_PERM, EPERM, "ferryd answers root alone");
 	if (!c && errno == EAGAIN)
-		return error_set(e, OCF_ERR_GENERIC, EAGAIN,
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "ferryd is asked by too many at the same time: try again");
 	if (!c)
-		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 				 "no ferryd answers on this node: start it, as a rule by its "
 				 "resource ocf:ferry:receiver");
 	/* While ferryd is down, any user can take its IPC name, and could then have a guest's
 	 * memory sent to himself. */
 	if (qb_ipcc_auth_get(c, &pid, &uid, &gid) != 0 || (uid != 0 && uid != geteuid())) {
 		qb_ipcc_disconnect(c);
-		return error_set(e, OCF_ERR_PERM, EPERM,
+		return error_set(err, OCF_ERR_PERM, EPERM,
 				 "what answers as ferryd on this node is not root's: process %d of "
 				 "user %d",
 				 (int)pid, (int)uid);
@@ -54,13 +54,13 @@ static int ask_now(void *arg, void *reply, struct ferry_error *e)
 	n = qb_ipcc_sendv_recv(c, io, 2, said, sizeof *said, -1);
 	qb_ipcc_disconnect(c);
 	if (n < (ssize_t)sizeof said->head || said->head.size != n)
-		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 				 "ferryd has ended without an answer");
 	return 0;
 }
 
-int ferryd_ask(struct json_object *question, struct ferry_deadline d,
-	       struct json_object **ret_answer, struct ferry_error *e)
+int ferryd_request(struct json_object *question, struct ferry_deadline deadline,
+		   struct json_object **ret_answer, struct ferry_error *err)
 {
 	ferry_autofree char *text = question ? json_write_line(question) : NULL;
 	ferry_autofree struct said *said = calloc(1, sizeof *said);
@@ -68,15 +68,15 @@ int ferryd_ask(struct json_object *question, struct ferry_deadline d,
 	int r;
 
 	if (!text || !said)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to ask ferryd");
-	r = bounded("ferryd's answer", ask_now, text, said, sizeof *said, d, e);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to ask ferryd");
+	r = bounded("ferryd's answer", ask_now, text, said, sizeof *said, deadline, err);
 	if (r < 0)
 		return r;
-	o = json_read_object(said->text, (size_t)said->head.size - sizeof said->head, e);
+	o = json_read_object(said->text, (size_t)said->head.size - sizeof said->head, err);
 	if (!o)
 		return -EINVAL;
 	if (json_object_object_get_ex(o, "error", &why)) {
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "ferryd: %s", json_object_get_string(why));
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "ferryd: %s", json_object_get_string(why));
 		json_object_put(o);
 		return r;
 	}
@@ -95,19 +95,19 @@ static struct json_object *question_of(const char *ask, const char *domain)
 	return NULL;
 }
 
-int ferryd_who(const char *domain, struct ferry_deadline d, struct ferryd_holder *ret, size_t max,
-	       size_t *ret_n, struct ferry_error *e)
+int ferryd_locate(const char *domain, struct ferry_deadline deadline, struct catalog_location *ret,
+		  size_t max, size_t *ret_n, struct ferry_error *err)
 {
 	json_auto struct json_object *o = NULL;
-	int r = ferryd_ask(question_of("who", domain), d, &o, e);
+	int r = ferryd_request(question_of("who", domain), deadline, &o, err);
 
 	if (r < 0)
 		return r;
-	return holders_read(o, ret, max, ret_n, e);
+	return catalog_locations_read(o, ret, max, ret_n, err);
 }
 
-int ferryd_forget(const char *domain, uint64_t epoch, struct ferry_deadline d, uint64_t *ret_told,
-		  struct ferry_error *e)
+int ferryd_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
+		  uint64_t *ret_told, struct ferry_error *err)
 {
 	struct json_object *question = question_of("forget", domain);
 	json_auto struct json_object *o = NULL;
@@ -118,9 +118,9 @@ int ferryd_forget(const char *domain, uint64_t epoch, struct ferry_deadline d, u
 		json_object_put(question);
 		question = NULL;
 	}
-	r = ferryd_ask(question, d, &o, e);
+	r = ferryd_request(question, deadline, &o, err);
 	if (r == 0)
-		r = json_read_u64(o, "members", UINT32_MAX, &told, e);
+		r = json_read_u64(o, "members", UINT32_MAX, &told, err);
 	if (r == 0 && ret_told)
 		*ret_told = told;
 	return r;

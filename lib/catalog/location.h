@@ -7,13 +7,13 @@
 
 #include "lib/catalog/catalog.h"
 
-struct ferryd_holder {
+struct catalog_location {
 	char node[NAME_SIZE], address[ADDRESS_SIZE]; /* address: to fetch the checkpoint from; by
 							default the node's name */
 	uint16_t port;
-	struct held held;
+	struct catalog_entry held;
 };
 
 /* Read the first MAX entries of the answer's list "held". */
-int holders_read(struct json_object *answer, struct ferryd_holder *ret, size_t max, size_t *ret_n,
-		 struct ferry_error *e);
+int catalog_locations_read(struct json_object *answer, struct catalog_location *ret, size_t max,
+			   size_t *ret_n, struct ferry_error *err);

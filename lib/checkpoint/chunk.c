@@ -43,10 +43,10 @@ void chunk_codec_free(struct chunk_codec *k)
 }
 
 static int digest_of(const struct chunk_codec *k, const void *data, size_t len,
-		     uint64_t *ret_digest, struct ferry_error *e)
+		     uint64_t *ret_digest, struct ferry_error *err)
 {
 	if (k->mac)
-		return k->mac->digest(k->mac, data, len, ret_digest, e);
+		return k->mac->digest(k->mac, data, len, ret_digest, err);
 	*ret_digest = XXH3_64bits(data, len);
 	return 0;
 }
@@ -68,15 +68,15 @@ static uint32_t compressed(struct chunk_codec *k, const void *in, size_t len, vo
 }
 
 int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void *out,
-	       struct manifest_chunk *ret_chunk, const void **ret_data, struct ferry_error *e)
+	       struct manifest_chunk *ret_chunk, const void **ret_data, struct ferry_error *err)
 {
 	uint32_t n;
 	int r;
 
 	if (len == 0 || len > CHUNK_BYTES)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "a chunk of %zu bytes cannot be packed", len);
-	r = digest_of(k, in, len, &ret_chunk->digest, e);
+	r = digest_of(k, in, len, &ret_chunk->digest, err);
 	if (r < 0)
 		return r;
 	ret_chunk->stored = 0;
@@ -91,14 +91,14 @@ int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void 
 }
 
 int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_chunk *c, size_t len,
-		 void *out, const void **ret_data, struct ferry_error *e)
+		 void *out, const void **ret_data, struct ferry_error *err)
 {
 	const void *data = out;
 	uint64_t digest;
 	int r;
 
 	if (len == 0 || len > CHUNK_BYTES || c->stored > len)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "a chunk of %zu bytes with %u stored cannot be unpacked", len,
 				 (unsigned int)c->stored);
 	if (c->stored == 0) {
@@ -109,19 +109,19 @@ int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_ch
 		size_t n = ZSTD_decompressDCtx(k->d, out, len, in, c->stored);
 
 		if (ZSTD_isError(n))
-			return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 					 "what is stored cannot be decompressed: %s",
 					 ZSTD_getErrorName(n));
 		if (n != len)
-			return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 					 "what is stored decompresses to %zu bytes, not to %zu", n,
 					 len);
 	}
-	r = digest_of(k, data, len, &digest, e);
+	r = digest_of(k, data, len, &digest, err);
 	if (r < 0)
 		return r;
 	if (digest != c->digest)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "its bytes are not those that were saved: the checksums differ");
 	*ret_data = data;
 	return 0;

@@ -7,8 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/util/error.h"
 #include "lib/checkpoint/manifest.h"
+#include "lib/util/error.h"
 
 #define MAC_BYTES 32
 
@@ -33,11 +33,11 @@ void chunk_codec_free(struct chunk_codec *k); /* accepts NULL */
  * block.
  */
 int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void *out,
-	       struct manifest_chunk *ret_chunk, const void **ret_data, struct ferry_error *e);
+	       struct manifest_chunk *ret_chunk, const void **ret_data, struct ferry_error *err);
 /*
  * Unpack: IN holds the stored bytes (unused if none were stored); LEN bytes are the result, and
  * *ret_data points to them, in IN or in OUT (CHUNK_BYTES). -EBADMSG if they are not the bytes that
  * the manifest names: then *ret_data is untouched, and the content of OUT must not be used.
  */
 int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_chunk *c, size_t len,
-		 void *out, const void **ret_data, struct ferry_error *e);
+		 void *out, const void **ret_data, struct ferry_error *err);

@@ -4,15 +4,15 @@
 #include <errno.h>
 #include <stdbool.h>
 
-#include "lib/util/deadline.h"
 #include "lib/checkpoint/pipeline.h"
+#include "lib/util/deadline.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
 struct pack {
 	const struct image_source *src;
-	const struct image_how *how;
-	struct store_new *n;
+	const struct image_opts *how;
+	struct store_writer *n;
 	struct manifest *m;
 	/* Only the reading thread may use these until it has ended. */
 	XXH3_state_t *whole;
@@ -35,13 +35,13 @@ static void pace(const struct pack *p)
 		deadline_sleep(deadline_never(), due);
 }
 
-static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *e)
+static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *err)
 {
 	struct pack *p = arg;
 
 	s->len = 0;
 	while (!p->ended && s->len < CHUNK_BYTES) {
-		ssize_t got = p->src->read(p->src->arg, s->in + s->len, CHUNK_BYTES - s->len, e);
+		ssize_t got = p->src->read(p->src->arg, s->in + s->len, CHUNK_BYTES - s->len, err);
 
 		if (got < 0)
 			return (int)got;
@@ -59,30 +59,34 @@ static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *e)
 	return 1;
 }
 
-static int work(void *arg, struct chunk_codec *k, struct pipeline_slot *s, struct ferry_error *e)
+static int work(void *arg, struct chunk_codec *k, struct pipeline_slot *s, struct ferry_error *err)
 {
 	const struct pack *p = arg;
 
-	return chunk_pack(k, s->in, s->len, p->how->compress, s->out, &s->chunk, &s->data, e);
+	return chunk_pack(k, s->in, s->len, p->how->compress, s->out, &s->chunk, &s->data, err);
 }
 
-static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *e)
+static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *err)
 {
 	struct pack *p = arg;
 	uint64_t padded = manifest_padded(s->chunk.stored);
-	int r = manifest_add(p->m, s->chunk.digest, s->chunk.stored, e);
+	int r = manifest_add(p->m, s->chunk.digest, s->chunk.stored, err);
 
 	if (r == 0 && s->data)
-		r = store_put(p->n, s->data, padded, e);
+		r = store_put(p->n, s->data, padded, err);
 	if (r == 0)
 		p->m->stored_bytes += padded;
 	return r;
 }
 
-int image_pack(const struct image_source *src, const struct image_how *how, struct store_new *n,
-	       struct manifest *m, struct ferry_error *e)
+int image_pack(const struct image_source *src, const struct image_opts *how,
+	       struct store_writer *writer, struct manifest *manifest, struct ferry_error *err)
 {
-	struct pack p = { .src = src, .how = how, .n = n, .m = m, .whole = XXH3_createState() };
+	struct pack p = { .src = src,
+			  .how = how,
+			  .n = writer,
+			  .m = manifest,
+			  .whole = XXH3_createState() };
 	struct pipeline line = { .workers = how->threads,
 				 .fill = fill,
 				 .work = work,
@@ -92,17 +96,17 @@ int image_pack(const struct image_source *src, const struct image_how *how, stru
 	int r;
 
 	if (!p.whole)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a checksum");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a checksum");
 	XXH3_64bits_reset(p.whole);
-	m->nchunks = 0;
-	m->stored_bytes = 0;
-	m->chunk_bytes = CHUNK_BYTES;
-	r = pipeline_run(&line, e);
+	manifest->nchunks = 0;
+	manifest->stored_bytes = 0;
+	manifest->chunk_bytes = CHUNK_BYTES;
+	r = pipeline_run(&line, err);
 	if (r == 0 && p.bytes == 0)
-		r = error_set(e, OCF_ERR_GENERIC, ENODATA,
+		r = error_set(err, OCF_ERR_GENERIC, ENODATA,
 			      "the guest's memory ended before its first byte");
-	m->image_bytes = p.bytes;
-	m->whole = XXH3_64bits_digest(p.whole);
+	manifest->image_bytes = p.bytes;
+	manifest->whole = XXH3_64bits_digest(p.whole);
 	XXH3_freeState(p.whole);
 	return r;
 }

@@ -19,7 +19,7 @@ struct image_source {
 	void *arg;
 };
 
-struct image_how {
+struct image_opts {
 	bool compress; /* zstd */
 	unsigned int bandwidth_mib; /* MiB/s read from the source at most; 0: no limit */
 	unsigned int threads; /* for hashing and compression; 0: one per processor, at most 8 */
@@ -27,7 +27,7 @@ struct image_how {
 };
 
 /* Store everything up to the source's end. Fills chunks, image_bytes, stored_bytes, chunk_bytes and
- * whole of M; N is still the caller's, also on failure. A full store (-ENOSPC) is reported at once,
- * without reading the source to its end. -ENODATA for an empty source. */
-int image_pack(const struct image_source *src, const struct image_how *how, struct store_new *n,
-	       struct manifest *m, struct ferry_error *e);
+ * whole of MANIFEST; WRITER is still the caller's, also on failure. A full store (-ENOSPC) is
+ * reported at once, without reading the source to its end. -ENODATA for an empty source. */
+int image_pack(const struct image_source *src, const struct image_opts *how,
+	       struct store_writer *writer, struct manifest *manifest, struct ferry_error *err);

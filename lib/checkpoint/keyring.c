@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/secret.h"
-#include "lib/owner/disk.h"
-#include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 #define AUTHKEY "/etc/corosync/authkey"
@@ -30,7 +30,7 @@
 #define CRM_EX_EXISTS 108
 
 /* The loaders return 1 with the key, 0 if there is none, or -errno. */
-static int load_file(const char *path, struct signing_key *ret_key, struct ferry_error *e)
+static int load_file(const char *path, struct signing_key *ret_key, struct ferry_error *err)
 {
 	ferry_cleanup(secret_clear) struct secret secret = { NULL, 0 };
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -39,12 +39,13 @@ static int load_file(const char *path, struct signing_key *ret_key, struct ferry
 	if (r == -ENOENT)
 		return 0;
 	if (r < 0) /* not -EINVAL or -EPERM, which would blame the checkpoint */
-		return error_set(e, why.code, ENOKEY, "%s", why.text);
-	r = signature_derive(secret.bytes, secret.len, ret_key, e);
+		return error_set(err, why.code, ENOKEY, "%s", why.text);
+	r = signature_derive(secret.bytes, secret.len, ret_key, err);
 	return r < 0 ? r : 1;
 }
 
-static int load_cib(struct ferry_deadline d, struct signing_key *ret_key, struct ferry_error *e)
+static int load_cib(struct ferry_deadline deadline, struct signing_key *ret_key,
+		    struct ferry_error *err)
 {
 	static const char xpath[] = "/cib/configuration/resources/template[@id='" TEMPLATE
 				    "']//nvpair[@name='password']";
@@ -54,24 +55,24 @@ static int load_cib(struct ferry_deadline d, struct signing_key *ret_key, struct
 	char secret[NONCE_SIZE] = "";
 	int r;
 
-	if (run(argv, NULL, d, &res, e) < 0)
+	if (run(argv, NULL, deadline, &res, err) < 0)
 		return -ENOKEY;
 	if (res.status == CRM_EX_NOSUCH)
 		return 0;
 	if (res.status != 0)
-		return error_set(e, OCF_ERR_GENERIC, ENOKEY,
+		return error_set(err, OCF_ERR_GENERIC, ENOKEY,
 				 "cannot read " TEMPLATE " from the CIB: %s", res.err);
 	if (xml_read_doc(res.out, res.out_len, RUN_OUTPUT_MAX, TEMPLATE, &doc, NULL) < 0 ||
 	    xml_attr(xmlDocGetRootElement(doc), "value", secret, sizeof secret, NULL) < 0 ||
 	    !nonce_valid(secret))
-		return error_set(e, OCF_ERR_GENERIC, ENOKEY,
+		return error_set(err, OCF_ERR_GENERIC, ENOKEY,
 				 "template " TEMPLATE " has no valid key; restore or delete it");
-	r = signature_derive(secret, NONCE_LEN, ret_key, e);
+	r = signature_derive(secret, NONCE_LEN, ret_key, err);
 	return r < 0 ? r : 1;
 }
 
 /* Of two nodes that do this at once, one succeeds, and both use its secret. */
-static int create_in_cib(struct ferry_deadline d, struct ferry_error *e)
+static int create_in_cib(struct ferry_deadline deadline, struct ferry_error *err)
 {
 	/* Through a pipe: every user can read arguments. */
 	const char *const argv[] = { "cibadmin",  "--create",	"--scope",
@@ -79,113 +80,113 @@ static int create_in_cib(struct ferry_deadline d, struct ferry_error *e)
 	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
 	char secret[NONCE_SIZE], xml[sizeof TEMPLATE_XML + NONCE_LEN];
 	struct run_feed *feed;
-	int r = nonce_make(secret, e);
+	int r = nonce_generate(secret, err);
 
 	if (r < 0)
 		return r;
-	r = run_feed_open(argv, &feed, e);
+	r = run_feed_open(argv, &feed, err);
 	if (r < 0)
 		return r;
 	snprintf(xml, sizeof xml, TEMPLATE_XML, secret);
 	run_feed_last(feed, xml);
-	r = run_feed_end(feed, d, &res, e);
+	r = run_feed_end(feed, deadline, &res, err);
 	if (r < 0)
 		return r;
 	if (res.status != 0 && res.status != CRM_EX_EXISTS)
-		return error_set(e, OCF_ERR_GENERIC, ENOKEY,
+		return error_set(err, OCF_ERR_GENERIC, ENOKEY,
 				 "cannot create " TEMPLATE " in the CIB: cibadmin exited with %d",
 				 res.status);
 	return 0;
 }
 
-static int load_or_create_cib(struct ferry_deadline d, struct signing_key *ret_key,
-			      struct ferry_error *e)
+static int load_or_create_cib(struct ferry_deadline deadline, struct signing_key *ret_key,
+			      struct ferry_error *err)
 {
-	int r = load_cib(d, ret_key, e);
+	int r = load_cib(deadline, ret_key, err);
 
 	if (r != 0)
 		return r;
-	r = create_in_cib(d, e);
-	return r < 0 ? r : load_cib(d, ret_key, e);
+	r = create_in_cib(deadline, err);
+	return r < 0 ? r : load_cib(deadline, ret_key, err);
 }
 
-int keyring_check(struct ferry_error *e)
+int keyring_check(struct ferry_error *err)
 {
 	struct signing_key key;
-	int r = load_file(AUTHKEY, &key, e);
+	int r = load_file(AUTHKEY, &key, err);
 
 	return r < 0 ? r : 0;
 }
 
-void keyring_prepare(struct ferry_deadline d)
+void keyring_prepare(struct ferry_deadline deadline)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct signing_key key;
 
-	if (load_file(AUTHKEY, &key, NULL) == 0 && load_or_create_cib(d, &key, &why) < 0)
+	if (load_file(AUTHKEY, &key, NULL) == 0 && load_or_create_cib(deadline, &key, &why) < 0)
 		log_warning("%s", why.text);
 }
 
-int keyring_choose(struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
-		   struct ferry_error *e)
+int keyring_choose(struct manifest *manifest, struct ferry_deadline deadline,
+		   struct signing_key *ret_key, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int r = load_file(AUTHKEY, ret_key, &why);
 
-	strcpy(m->key, r > 0 ? KEY_COROSYNC : KEY_CIB);
+	strcpy(manifest->key, r > 0 ? KEY_COROSYNC : KEY_CIB);
 	if (r > 0)
 		return 0;
 	if (r < 0)
 		log_warning("%s; signing the checkpoint with the key in the CIB", why.text);
-	if (load_or_create_cib(d, ret_key, e) > 0)
+	if (load_or_create_cib(deadline, ret_key, err) > 0)
 		return 0;
-	r = error_set(e, OCF_ERR_GENERIC, ENOKEY, TEMPLATE " was removed from the CIB");
-	error_context(e, "no key to sign a checkpoint (corosync-keygen creates " AUTHKEY ")");
+	r = error_set(err, OCF_ERR_GENERIC, ENOKEY, TEMPLATE " was removed from the CIB");
+	error_context(err, "no key to sign a checkpoint (corosync-keygen creates " AUTHKEY ")");
 	return r;
 }
 
-static int matches_file(const char *path, const struct manifest *m, struct signing_key *ret_key,
-			struct ferry_error *e)
+static int matches_file(const char *path, const struct manifest *manifest,
+			struct signing_key *ret_key, struct ferry_error *err)
 {
-	int r = load_file(path, ret_key, e);
+	int r = load_file(path, ret_key, err);
 
-	return r <= 0 ? r : signature_matches(ret_key, m, e);
+	return r <= 0 ? r : signature_matches(ret_key, manifest, err);
 }
 
-int keyring_verify(const struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
-		   struct ferry_error *e)
+int keyring_verify(const struct manifest *manifest, struct ferry_deadline deadline,
+		   struct signing_key *ret_key, struct ferry_error *err)
 {
-	const bool cib = strcmp(m->key, KEY_CIB) == 0;
+	const bool cib = strcmp(manifest->key, KEY_CIB) == 0;
 	int r;
 
-	if (!m->signature[0])
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+	if (!manifest->signature[0])
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has no signature: forged, or from an older Ferry",
-				 m->id);
+				 manifest->id);
 	if (cib) {
-		r = load_cib(d, ret_key, e);
+		r = load_cib(deadline, ret_key, err);
 		if (r > 0)
-			r = signature_matches(ret_key, m, e);
+			r = signature_matches(ret_key, manifest, err);
 	} else {
-		r = matches_file(AUTHKEY, m, ret_key, e);
+		r = matches_file(AUTHKEY, manifest, ret_key, err);
 		if (r == 0)
-			r = matches_file(OLD_AUTHKEY, m, ret_key, e);
+			r = matches_file(OLD_AUTHKEY, manifest, ret_key, err);
 	}
 	if (r == 0)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has a bad signature: modified, or saved with "
 				 "another %s",
-				 m->id, cib ? TEMPLATE " in the CIB" : AUTHKEY);
+				 manifest->id, cib ? TEMPLATE " in the CIB" : AUTHKEY);
 	return r < 0 ? r : 0;
 }
 
-int keyring_accepts(const void *deadline, const struct manifest *m, struct ferry_error *e)
+int keyring_accepts(const void *deadline, const struct manifest *manifest, struct ferry_error *err)
 {
 	struct signing_key key;
-	int r = keyring_verify(m, *(const struct ferry_deadline *)deadline, &key, e);
+	int r = keyring_verify(manifest, *(const struct ferry_deadline *)deadline, &key, err);
 
 	if (r == -EBADMSG)
 		return r;
-	error_clear(e);
+	error_clear(err);
 	return 0;
 }

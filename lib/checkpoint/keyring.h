@@ -5,32 +5,33 @@
  */
 #pragma once
 
-#include "lib/util/deadline.h"
 #include "lib/checkpoint/signature.h"
+#include "lib/util/deadline.h"
 
 /* -ENOKEY if the authkey exists but cannot be used. Changes nothing. */
-int keyring_check(struct ferry_error *e);
+int keyring_check(struct ferry_error *err);
 
 /*
  * Without an authkey, create the secret in the CIB now: a save may come in a partition whose CIB
  * is discarded later. A failure is only logged.
  */
-void keyring_prepare(struct ferry_deadline d);
+void keyring_prepare(struct ferry_deadline deadline);
 
-/* The key for the new checkpoint M; sets M->key. Creates the secret in the CIB if necessary. */
-int keyring_choose(struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
-		   struct ferry_error *e);
+/* The key for the new checkpoint MANIFEST; sets MANIFEST->key. Creates the secret in the CIB if
+ * necessary. */
+int keyring_choose(struct manifest *manifest, struct ferry_deadline deadline,
+		   struct signing_key *ret_key, struct ferry_error *err);
 
 /*
- * Check that this cluster has signed M, and return the key for its chunks. -EBADMSG: it has not.
- * Any other error means that a key could not be read, and says nothing about M.
+ * Check that this cluster has signed MANIFEST, and return the key for its chunks. -EBADMSG: it has
+ * not. Any other error means that a key could not be read, and says nothing about MANIFEST.
  */
-int keyring_verify(const struct manifest *m, struct ferry_deadline d, struct signing_key *ret_key,
-		   struct ferry_error *e);
+int keyring_verify(const struct manifest *manifest, struct ferry_deadline deadline,
+		   struct signing_key *ret_key, struct ferry_error *err);
 
 /*
  * For struct store_filter: rejects what keyring_verify() proves unauthentic. If the key cannot be
- * read, M passes: its restore then fails, and the guest does not boot over memory that may be
- * valid. DEADLINE points to a struct ferry_deadline.
+ * read, MANIFEST passes: its restore then fails, and the guest does not boot over memory that may
+ * be valid. DEADLINE points to a struct ferry_deadline.
  */
-int keyring_accepts(const void *deadline, const struct manifest *m, struct ferry_error *e);
+int keyring_accepts(const void *deadline, const struct manifest *manifest, struct ferry_error *err);

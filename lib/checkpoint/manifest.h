@@ -13,13 +13,14 @@
  * but never began: that run's nonce "qemu", "libvirt", "machine", "cpu", "host_cpu", "ram_kib" what
  * a restore needs "image_bytes", "chunk_bytes", "whole" the image as libvirt wants it back: its
  * length and its XXH3-64 "stored_bytes"                        what it takes in the store, with
- * padding "key", "signature"                    which secret has signed it (lib/checkpoint/keyring.h),
- * and 64 hex digits "chunks"      one string: 24 hex digits for each chunk, 16 of its digest and 8
- * of the bytes stored for it. 0: all zeros, nothing stored; the chunk's own length: as it is; less:
- * one zstd frame "check"       the last member: 16 hex digits, XXH3-64 of all the text in front of
- * its comma
+ * padding "key", "signature"                    which secret has signed it
+ * (lib/checkpoint/keyring.h), and 64 hex digits "chunks"      one string: 24 hex digits for each
+ * chunk, 16 of its digest and 8 of the bytes stored for it. 0: all zeros, nothing stored; the
+ * chunk's own length: as it is; less: one zstd frame "check"       the last member: 16 hex digits,
+ * XXH3-64 of all the text in front of its comma
  *
- * lib/checkpoint/signature.h defines the signature and the digests. In format 1 a digest is an XXH3-64.
+ * lib/checkpoint/signature.h defines the signature and the digests. In format 1 a digest is an
+ * XXH3-64.
  *
  * "format" is the first member, so that a later format is recognised before anything else is
  * parsed. There is no white space between the members. Unknown ones are ignored, but no other
@@ -72,40 +73,42 @@ struct manifest {
 	struct manifest_chunk *chunks; /* owned */
 };
 
-void manifest_clear(struct manifest *m);
+void manifest_clear(struct manifest *manifest);
 /* Append a chunk; -ENOMEM, or -EFBIG beyond what MANIFEST_TEXT_MAX can hold. */
-int manifest_add(struct manifest *m, uint64_t digest, uint32_t stored, struct ferry_error *e);
+int manifest_add(struct manifest *manifest, uint64_t digest, uint32_t stored,
+		 struct ferry_error *err);
 /* Bytes that a chunk takes in the store: STORED rounded up to STORE_BLOCK. */
 uint64_t manifest_padded(uint32_t stored);
 /* Length of chunk I of the image. */
-uint32_t manifest_chunk_len(const struct manifest *m, size_t i);
+uint32_t manifest_chunk_len(const struct manifest *manifest, size_t i);
 
 /* Whether A is of a later run than B, or of the same run and saved later. */
 bool manifest_newer(const struct manifest *a, const struct manifest *b);
 /* Whether the guest UUID (NULL or "": any) should prefer A to B: its own before those of another
  * guest of the same name, then the newer. */
-bool manifest_rather(const struct manifest *a, const struct manifest *b, const char *uuid);
+bool manifest_preferred(const struct manifest *a, const struct manifest *b, const char *uuid);
 
 /* The rules for every manifest, written or read: -EINVAL names the member that breaks one. */
-int manifest_check(const struct manifest *m, struct ferry_error *e);
+int manifest_check(const struct manifest *manifest, struct ferry_error *err);
 /* The same for a caller that sees the chunks one by one: first all but the N chunks; then each
  * chunk, in order, beginning with *SUM 0; then the sum. */
-int manifest_check_head(const struct manifest *m, size_t n, struct ferry_error *e);
-int manifest_check_chunk(const struct manifest *m, size_t i, uint32_t stored, uint64_t *sum,
-			 struct ferry_error *e);
-int manifest_check_sum(const struct manifest *m, uint64_t sum, struct ferry_error *e);
+int manifest_check_head(const struct manifest *manifest, size_t n, struct ferry_error *err);
+int manifest_check_chunk(const struct manifest *manifest, size_t i, uint32_t stored, uint64_t *sum,
+			 struct ferry_error *err);
+int manifest_check_sum(const struct manifest *manifest, uint64_t sum, struct ferry_error *err);
 
 /* Its text, with its length; caller frees. -EINVAL for what would not decode again, -ENOMEM. */
-int manifest_to_json(const struct manifest *m, char **ret_text, size_t *ret_len,
-		     struct ferry_error *e);
+int manifest_to_json(const struct manifest *manifest, char **ret_text, size_t *ret_len,
+		     struct ferry_error *err);
 /* From exactly LEN bytes; the caller clears *ret_m. -EINVAL says what is wrong. Everything is
  * checked: names, the sum over the text, number and sizes of the chunks against image_bytes and
  * stored_bytes; but not the signature. -EPROTONOSUPPORT: a newer format. */
-int manifest_from_json(const char *text, size_t len, struct manifest *ret_m, struct ferry_error *e);
+int manifest_from_json(const char *text, size_t len, struct manifest *ret_m,
+		       struct ferry_error *err);
 /* The same with all checks, but *ret_m gets no chunks, so it takes no more memory for a large guest
  * than for a small one. */
 int manifest_head_from_json(const char *text, size_t len, struct manifest *ret_m,
-			    struct ferry_error *e);
+			    struct ferry_error *err);
 
 /* What the node offers on which the checkpoint is to be restored. */
 struct manifest_host {
@@ -117,5 +120,5 @@ struct manifest_host {
  * differs: another domain, the same name with another uuid, a newer QEMU or libvirt than here, or,
  * for a guest that uses the host's CPU (cpu "host-passthrough" or "maximum"), another or an unknown
  * CPU. */
-int manifest_fits(const struct manifest *m, const char *domain, const char *uuid,
-		  const struct manifest_host *host, struct ferry_error *e);
+int manifest_check_compatible(const struct manifest *manifest, const char *domain, const char *uuid,
+			      const struct manifest_host *host, struct ferry_error *err);

@@ -146,7 +146,7 @@ static void drain_all(struct run *x)
 	pthread_mutex_unlock(&x->lock);
 }
 
-static int prepare(struct run *x, struct ferry_error *e)
+static int prepare(struct run *x, struct ferry_error *err)
 {
 	long cpus = x->p->workers ? (long)x->p->workers : sysconf(_SC_NPROCESSORS_ONLN);
 
@@ -156,20 +156,21 @@ static int prepare(struct run *x, struct ferry_error *e)
 		x->slot[i].in = store_io_alloc(CHUNK_BYTES);
 		x->slot[i].out = store_io_alloc(CHUNK_BYTES);
 		if (!x->slot[i].in || !x->slot[i].out)
-			return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
 					 "no memory for the chunks of an image");
 	}
 	for (unsigned int i = 0; i < x->workers; i++) {
 		x->codec[i] = chunk_codec_new(x->p->mac);
 		if (!x->codec[i])
-			return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to compress with");
+			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
+					 "no memory to compress with");
 	}
 	return 0;
 }
 
 /* Start the reader and the workers. One worker is enough to go on: fewer than wanted only take
  * longer. Signals are for the caller's thread. */
-static int start(struct run *x, struct worker *w, struct ferry_error *e)
+static int start(struct run *x, struct worker *w, struct ferry_error *err)
 {
 	sigset_t all, before;
 	int r;
@@ -188,7 +189,7 @@ static int start(struct run *x, struct worker *w, struct ferry_error *e)
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (x->threads >= 2)
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, r, "a thread cannot be made: %s", strerror(r));
+	return error_set(err, OCF_ERR_GENERIC, r, "a thread cannot be made: %s", strerror(r));
 }
 
 int pipeline_run(const struct pipeline *p, struct ferry_error *e)

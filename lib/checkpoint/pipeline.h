@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/util/error.h"
 #include "lib/checkpoint/chunk.h"
+#include "lib/util/error.h"
 
 #define PIPELINE_WORKERS 8 /* at most */
 
@@ -39,4 +39,4 @@ struct pipeline {
  * returns, so a fill() that blocks must return some time. If a stage fails, its -errno and error
  * are returned; -EAGAIN if no thread can be created, -ENOMEM.
  */
-int pipeline_run(const struct pipeline *p, struct ferry_error *e);
+int pipeline_run(const struct pipeline *p, struct ferry_error *err);

@@ -7,16 +7,16 @@
 #include <gnutls/gnutls.h>
 #include <string.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/util/bytes.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
 #define SONAME "libgnutls.so.30"
 #define LABEL "ferry checkpoint 1 "
 #define FUNCTIONS(X) \
 	X(gnutls_hmac_fast) \
-	X(gnutls_memcmp) X(gnutls_aead_cipher_init) X(gnutls_aead_cipher_encrypt) \
-		X(gnutls_aead_cipher_deinit)
+	X(gnutls_memcmp) \
+	X(gnutls_aead_cipher_init) X(gnutls_aead_cipher_encrypt) X(gnutls_aead_cipher_deinit)
 
 /* Loaded on first use, like libvirt, so that monitors do not pay for it. */
 static struct {
@@ -24,7 +24,7 @@ static struct {
 	FUNCTIONS(MEMBER)
 } api;
 
-static int load(struct ferry_error *e)
+static int load(struct ferry_error *err)
 {
 	void *lib = dlopen(SONAME, RTLD_NOW);
 	bool found = lib != NULL;
@@ -32,27 +32,28 @@ static int load(struct ferry_error *e)
 #define LOOK_UP(name) found = found && (*(void **)&api.name = dlsym(lib, #name));
 	FUNCTIONS(LOOK_UP)
 	if (!found)
-		return error_set(e, OCF_ERR_INSTALLED, ELIBACC, "cannot load " SONAME ": %s",
+		return error_set(err, OCF_ERR_INSTALLED, ELIBACC, "cannot load " SONAME ": %s",
 				 dlerror());
 	return 0;
 }
 
-static int failed(int code, struct ferry_error *e)
+static int failed(int code, struct ferry_error *err)
 {
-	return error_set(e, OCF_ERR_GENERIC, EPROTO, "cannot compute a MAC: GnuTLS error %d", code);
+	return error_set(err, OCF_ERR_GENERIC, EPROTO, "cannot compute a MAC: GnuTLS error %d",
+			 code);
 }
 
 static int hmac(const void *key, size_t key_len, const void *data, size_t len,
-		unsigned char out[MAC_BYTES], struct ferry_error *e)
+		unsigned char out[MAC_BYTES], struct ferry_error *err)
 {
 	int r = api.gnutls_hmac_fast(GNUTLS_MAC_SHA256, key, key_len, data, len, out);
 
-	return r < 0 ? failed(r, e) : 0;
+	return r < 0 ? failed(r, err) : 0;
 }
 
 /* GMAC is GCM without plain text; GnuTLS accelerates this interface. */
 static int chunk_digest(const struct chunk_mac *mac, const void *data, size_t len,
-			uint64_t *ret_digest, struct ferry_error *e)
+			uint64_t *ret_digest, struct ferry_error *err)
 {
 	static const unsigned char nonce[12];
 	const gnutls_datum_t key = { (unsigned char *)mac->hash_key, MAC_BYTES };
@@ -62,13 +63,13 @@ static int chunk_digest(const struct chunk_mac *mac, const void *data, size_t le
 	int r = api.gnutls_aead_cipher_init(&gcm, GNUTLS_CIPHER_AES_256_GCM, &key);
 
 	if (r < 0)
-		return failed(r, e);
+		return failed(r, err);
 	r = api.gnutls_aead_cipher_encrypt(gcm, nonce, sizeof nonce, data, len, sizeof hash, "", 0,
 					   hash, &hash_len);
 	api.gnutls_aead_cipher_deinit(gcm);
 	if (r < 0)
-		return failed(r, e);
-	r = hmac(mac->key, MAC_BYTES, hash, sizeof hash, out, e);
+		return failed(r, err);
+	r = hmac(mac->key, MAC_BYTES, hash, sizeof hash, out, err);
 	if (r < 0)
 		return r;
 	*ret_digest = bytes_get64(out);
@@ -76,7 +77,7 @@ static int chunk_digest(const struct chunk_mac *mac, const void *data, size_t le
 }
 
 int signature_derive(const void *secret, size_t len, struct signing_key *ret_key,
-		     struct ferry_error *e)
+		     struct ferry_error *err)
 {
 	const struct {
 		const char *label;
@@ -86,18 +87,19 @@ int signature_derive(const void *secret, size_t len, struct signing_key *ret_key
 		{ LABEL "hash", ret_key->chunks.hash_key },
 		{ LABEL "chunk", ret_key->chunks.key },
 	};
-	int r = load(e);
+	int r = load(err);
 
 	ret_key->chunks.digest = chunk_digest;
 	for (size_t i = 0; r == 0 && i < sizeof keys / sizeof *keys; i++)
-		r = hmac(secret, len, keys[i].label, strlen(keys[i].label), keys[i].key, e);
+		r = hmac(secret, len, keys[i].label, strlen(keys[i].label), keys[i].key, err);
 	return r;
 }
 
 /* Signs what was parsed, not the text that was read: nothing that Ferry uses can escape it. */
-int signature_sign(const struct signing_key *key, struct manifest *m, struct ferry_error *e)
+int signature_sign(const struct signing_key *key, struct manifest *manifest,
+		   struct ferry_error *err)
 {
-	struct manifest blank = *m; /* shares M's chunks */
+	struct manifest blank = *manifest; /* shares MANIFEST's chunks */
 	ferry_autofree char *text = NULL;
 	unsigned char out[MAC_BYTES];
 	size_t len;
@@ -105,24 +107,25 @@ int signature_sign(const struct signing_key *key, struct manifest *m, struct fer
 
 	snprintf(blank.id, sizeof blank.id, "%0*d", NONCE_LEN, 0);
 	snprintf(blank.signature, sizeof blank.signature, "%0*d", MANIFEST_SIGNATURE_LEN, 0);
-	r = manifest_to_json(&blank, &text, &len, e);
+	r = manifest_to_json(&blank, &text, &len, err);
 	if (r < 0)
 		return r;
-	r = hmac(key->manifest, MAC_BYTES, text, len, out, e);
+	r = hmac(key->manifest, MAC_BYTES, text, len, out, err);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < sizeof out; i++)
-		snprintf(m->signature + 2 * i, 3, "%02x", out[i]);
+		snprintf(manifest->signature + 2 * i, 3, "%02x", out[i]);
 	return 0;
 }
 
-int signature_matches(const struct signing_key *key, const struct manifest *m,
-		      struct ferry_error *e)
+int signature_matches(const struct signing_key *key, const struct manifest *manifest,
+		      struct ferry_error *err)
 {
-	struct manifest expected = *m;
-	int r = signature_sign(key, &expected, e);
+	struct manifest expected = *manifest;
+	int r = signature_sign(key, &expected, err);
 
 	if (r < 0)
 		return r;
-	return api.gnutls_memcmp(expected.signature, m->signature, MANIFEST_SIGNATURE_LEN) == 0;
+	return api.gnutls_memcmp(expected.signature, manifest->signature, MANIFEST_SIGNATURE_LEN) ==
+	       0;
 }

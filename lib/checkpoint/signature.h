@@ -22,11 +22,13 @@ struct signing_key {
 
 /* Derive the keys from LEN bytes of SECRET. Loads GnuTLS (else -ELIBACC); not thread-safe. */
 int signature_derive(const void *secret, size_t len, struct signing_key *ret_key,
-		     struct ferry_error *e);
+		     struct ferry_error *err);
 
-/* Set M->signature. M is complete, and its chunks' digests were made with KEY->chunks. */
-int signature_sign(const struct signing_key *key, struct manifest *m, struct ferry_error *e);
+/* Set MANIFEST->signature. MANIFEST is complete, and its chunks' digests were made with
+ * KEY->chunks. */
+int signature_sign(const struct signing_key *key, struct manifest *manifest,
+		   struct ferry_error *err);
 
-/* 1 if M was signed with KEY, 0 if not, or -errno. */
-int signature_matches(const struct signing_key *key, const struct manifest *m,
-		      struct ferry_error *e);
+/* 1 if MANIFEST was signed with KEY, 0 if not, or -errno. */
+int signature_matches(const struct signing_key *key, const struct manifest *manifest,
+		      struct ferry_error *err);

@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/checkpoint/store_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/io.h"
-#include "lib/checkpoint/store_dir_priv.h"
-#include "lib/checkpoint/store_priv.h"
 #include "lib/util/ocf.h"
 
 bool store_dir_parse(const char *name, char ret_domain[NAME_SIZE], char ret_id[NONCE_SIZE],
@@ -37,9 +37,9 @@ bool store_dir_parse(const char *name, char ret_domain[NAME_SIZE], char ret_id[N
 		strcmp(*ret_kind, DIR_PART) == 0);
 }
 
-/* Open a regular file; a symbolic link is not followed. -ENOENT without filling E. */
+/* Open a regular file; a symbolic link is not followed. -ENOENT without filling ERR. */
 static int open_file(int dir, const char *path, const char *name, int *ret_fd, uint64_t *ret_size,
-		     struct ferry_error *e)
+		     struct ferry_error *err)
 {
 	ferry_autoclose int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct stat st;
@@ -47,13 +47,13 @@ static int open_file(int dir, const char *path, const char *name, int *ret_fd, u
 	if (fd < 0 && errno == ENOENT)
 		return -ENOENT;
 	if (fd < 0 && errno == ELOOP)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s/%s is a symbolic link: it is not followed", path, name);
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s/%s cannot be opened: %s", path,
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s cannot be opened: %s", path,
 				 name, strerror(errno));
 	if (!S_ISREG(st.st_mode))
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "%s/%s is no regular file", path,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s/%s is no regular file", path,
 				 name);
 	*ret_fd = take_fd(&fd);
 	*ret_size = (uint64_t)st.st_size;
@@ -62,28 +62,28 @@ static int open_file(int dir, const char *path, const char *name, int *ret_fd, u
 
 int store_dir_manifest(const char *path, const char *domain, const char *id, const char *text,
 		       size_t size, manifest_read_fn read, struct manifest *ret_m,
-		       struct ferry_error *e)
+		       struct ferry_error *err)
 {
-	struct manifest m;
-	int r = read(text, size, &m, e);
+	struct manifest manifest;
+	int r = read(text, size, &manifest, err);
 
 	if (r < 0) {
-		error_context(e, "%s/%s.%s.%s", path, domain, id, DIR_TEXT);
+		error_context(err, "%s/%s.%s.%s", path, domain, id, DIR_TEXT);
 		return r;
 	}
-	if (strcmp(m.domain, domain) != 0 || strcmp(m.id, id) != 0) {
-		error_set(e, OCF_ERR_GENERIC, EBADMSG,
+	if (strcmp(manifest.domain, domain) != 0 || strcmp(manifest.id, id) != 0) {
+		error_set(err, OCF_ERR_GENERIC, EBADMSG,
 			  "%s/%s.%s.%s is the manifest of %s.%s: it has been renamed or copied",
-			  path, domain, id, DIR_TEXT, m.domain, m.id);
-		manifest_clear(&m);
+			  path, domain, id, DIR_TEXT, manifest.domain, manifest.id);
+		manifest_clear(&manifest);
 		return -EBADMSG;
 	}
-	*ret_m = m;
+	*ret_m = manifest;
 	return 0;
 }
 
 static int load(int dir, const char *path, const char *domain, const char *id,
-		struct manifest *ret_m, struct ferry_error *e)
+		struct manifest *ret_m, struct ferry_error *err)
 {
 	char name[DIR_NAME_SIZE];
 	ferry_autofree char *text = NULL;
@@ -92,21 +92,22 @@ static int load(int dir, const char *path, const char *domain, const char *id,
 	int r;
 
 	store_dir_name(name, domain, id, DIR_TEXT);
-	r = open_file(dir, path, name, &fd, &size, e);
+	r = open_file(dir, path, name, &fd, &size, err);
 	if (r < 0)
 		return r;
 	if (size == 0 || size > MANIFEST_TEXT_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s/%s is no manifest: it has %" PRIu64 " bytes", path, name,
 				 size);
 	text = malloc(size);
 	if (!text)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read %s/%s", path, name);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read %s/%s", path,
+				 name);
 	r = io_pread_all(fd, text, size, 0);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "%s/%s cannot be read: %s", path, name,
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s/%s cannot be read: %s", path, name,
 				 strerror(-r));
-	return store_dir_manifest(path, domain, id, text, size, manifest_from_json, ret_m, e);
+	return store_dir_manifest(path, domain, id, text, size, manifest_from_json, ret_m, err);
 }
 
 /* 1 with the next file of DOMAIN (NULL: of any), 0 at the end of the directory, -errno. */
@@ -126,16 +127,16 @@ static int next(DIR *d, const char *domain, char of[NAME_SIZE], char id[NONCE_SI
 	}
 }
 
-static int open_list(const char *path, DIR **ret_d, struct ferry_error *e)
+static int open_list(const char *path, DIR **ret_d, struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
-	int r = store_dir_open(path, false, &fd, e);
+	int r = store_dir_open(path, false, &fd, err);
 
 	if (r < 0)
 		return r;
 	*ret_d = fdopendir(fd);
 	if (!*ret_d)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be listed: %s", path,
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be listed: %s", path,
 				 strerror(errno));
 	take_fd(&fd);
 	return 0;
@@ -144,24 +145,24 @@ static int open_list(const char *path, DIR **ret_d, struct ferry_error *e)
 /* Call FN for each file of DOMAIN (NULL: of any) until it returns something other than 0, which is
  * returned. A directory that does not exist has no files. */
 typedef int (*file_fn)(int dir, const char *path, const char *domain, const char *id,
-		       const char *kind, const void *arg, struct ferry_error *e);
+		       const char *kind, const void *arg, struct ferry_error *err);
 static int each_file(const char *path, const char *domain, file_fn fn, const void *arg,
-		     struct ferry_error *e)
+		     struct ferry_error *err)
 {
 	ferry_autoclosedir DIR *d = NULL;
 	char of[NAME_SIZE], id[NONCE_SIZE];
 	const char *kind;
-	int r = open_list(path, &d, e);
+	int r = open_list(path, &d, err);
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	while ((r = next(d, domain, of, id, &kind)) > 0) {
-		r = fn(dirfd(d), path, of, id, kind, arg, e);
+		r = fn(dirfd(d), path, of, id, kind, arg, err);
 		if (r != 0)
 			return r;
 	}
 	return r == 0 ? 0
-		      : error_set(e, OCF_ERR_GENERIC, -r, "%s cannot be listed: %s", path,
+		      : error_set(err, OCF_ERR_GENERIC, -r, "%s cannot be listed: %s", path,
 				  strerror(-r));
 }
 
@@ -171,52 +172,52 @@ struct scan {
 };
 
 static int scan_one(int dir, const char *path, const char *domain, const char *id, const char *kind,
-		    const void *arg, struct ferry_error *e)
+		    const void *arg, struct ferry_error *err)
 {
 	const struct scan *s = arg;
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct manifest m;
+	struct manifest manifest;
 	int r;
 
-	(void)e;
+	(void)err;
 	if (strcmp(kind, DIR_TEXT) != 0)
 		return 0;
-	memset(&m, 0, sizeof m);
-	r = load(dir, path, domain, id, &m, &why);
+	memset(&manifest, 0, sizeof manifest);
+	r = load(dir, path, domain, id, &manifest, &why);
 	if (r == -ENOENT)
 		return 0; /* removed meanwhile */
-	r = s->fn(s->arg, id, r == 0 ? &m : NULL, &why);
-	manifest_clear(&m);
+	r = s->fn(s->arg, id, r == 0 ? &manifest : NULL, &why);
+	manifest_clear(&manifest);
 	return r;
 }
 
 int store_dir_scan(const char *path, const char *domain, store_scan_fn fn, void *arg,
-		   struct ferry_error *e)
+		   struct ferry_error *err)
 {
-	return each_file(path, domain, scan_one, &(struct scan){ fn, arg }, e);
+	return each_file(path, domain, scan_one, &(struct scan){ fn, arg }, err);
 }
 
-int store_dir_data(const char *path, const struct manifest *m, int *ret_fd, uint64_t *ret_base,
-		   struct ferry_error *e)
+int store_dir_data(const char *path, const struct manifest *manifest, int *ret_fd,
+		   uint64_t *ret_base, struct ferry_error *err)
 {
 	char name[DIR_NAME_SIZE];
 	ferry_autoclose int dir = -1, fd = -1;
 	uint64_t size;
-	int r = store_dir_open(path, false, &dir, e);
+	int r = store_dir_open(path, false, &dir, err);
 
-	store_dir_name(name, m->domain, m->id, DIR_DATA);
+	store_dir_name(name, manifest->domain, manifest->id, DIR_DATA);
 	if (r == 0)
-		r = open_file(dir, path, name, &fd, &size, e);
+		r = open_file(dir, path, name, &fd, &size, err);
 	if (r == -ENOENT)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s/%s is not there: the checkpoint has lost its data", path,
 				 name);
 	if (r < 0)
 		return r;
-	if (size != m->stored_bytes)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+	if (size != manifest->stored_bytes)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s/%s has %" PRIu64 " bytes, and its manifest names %" PRIu64,
-				 path, name, size, m->stored_bytes);
+				 path, name, size, manifest->stored_bytes);
 	store_io_direct(fd);
 	*ret_fd = take_fd(&fd);
 	*ret_base = 0;
@@ -226,33 +227,33 @@ int store_dir_data(const char *path, const struct manifest *m, int *ret_fd, uint
 /* ---- removing ---- */
 
 static int unlink_kind(int dir, const char *path, const char *domain, const char *id,
-		       const char *kind, bool *did, struct ferry_error *e)
+		       const char *kind, bool *did, struct ferry_error *err)
 {
 	char name[DIR_NAME_SIZE];
 
 	store_dir_name(name, domain, id, kind);
 	if (unlinkat(dir, name, 0) < 0)
-		return errno == ENOENT
-			       ? 0
-			       : error_set(e, OCF_ERR_GENERIC, errno, "%s/%s cannot be removed: %s",
-					   path, name, strerror(errno));
+		return errno == ENOENT ? 0
+				       : error_set(err, OCF_ERR_GENERIC, errno,
+						   "%s/%s cannot be removed: %s", path, name,
+						   strerror(errno));
 	if (did)
 		*did = true;
 	return 0;
 }
 
-static int flush_dir(int dir, const char *path, struct ferry_error *e)
+static int flush_dir(int dir, const char *path, struct ferry_error *err)
 {
 	return fsync(dir) == 0 ? 0
-			       : error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be flushed: %s",
+			       : error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be flushed: %s",
 					   path, strerror(errno));
 }
 
-/* Remove a checkpoint. -EBUSY, without filling E, if a running process is writing it. The manifest
- * goes first, and is flushed before the data is removed. The removal of the data needs no flush: if
- * a crash undoes it, a prune removes the data later. */
+/* Remove a checkpoint. -EBUSY, without filling ERR, if a running process is writing it. The
+ * manifest goes first, and is flushed before the data is removed. The removal of the data needs no
+ * flush: if a crash undoes it, a prune removes the data later. */
 static int take_away(int dir, const char *path, const char *domain, const char *id,
-		     struct ferry_error *e)
+		     struct ferry_error *err)
 {
 	char name[DIR_NAME_SIZE];
 	ferry_autoclose int fd = -1;
@@ -263,26 +264,26 @@ static int take_away(int dir, const char *path, const char *domain, const char *
 	fd = openat(dir, name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)
 		return -EBUSY;
-	r = unlink_kind(dir, path, domain, id, DIR_TEXT, &text, e);
+	r = unlink_kind(dir, path, domain, id, DIR_TEXT, &text, err);
 	if (r == 0 && text)
-		r = flush_dir(dir, path, e);
+		r = flush_dir(dir, path, err);
 	if (r == 0)
-		r = unlink_kind(dir, path, domain, id, DIR_PART, NULL, e);
+		r = unlink_kind(dir, path, domain, id, DIR_PART, NULL, err);
 	if (r == 0)
-		r = unlink_kind(dir, path, domain, id, DIR_DATA, NULL, e);
+		r = unlink_kind(dir, path, domain, id, DIR_DATA, NULL, err);
 	return r;
 }
 
-int store_dir_remove(const char *path, const char *domain, const char *id, struct ferry_error *e)
+int store_dir_remove(const char *path, const char *domain, const char *id, struct ferry_error *err)
 {
 	ferry_autoclose int dir = -1;
-	int r = store_dir_open(path, false, &dir, e);
+	int r = store_dir_open(path, false, &dir, err);
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
-	r = take_away(dir, path, domain, id, e);
+	r = take_away(dir, path, domain, id, err);
 	if (r == -EBUSY)
-		return error_set(e, OCF_ERR_GENERIC, EBUSY,
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "the checkpoint %s of %s in %s is being written: not removed", id,
 				 domain, path);
 	return r;
@@ -292,7 +293,7 @@ int store_dir_remove(const char *path, const char *domain, const char *id, struc
  * data until the manifest is there: so with the lock held and no manifest in sight, the data is a
  * leftover. */
 static int take_left(int dir, const char *path, const char *domain, const char *id, int64_t age_ms,
-		     struct ferry_error *e)
+		     struct ferry_error *err)
 {
 	char data[DIR_NAME_SIZE], text[DIR_NAME_SIZE], part[DIR_NAME_SIZE];
 	ferry_autoclose int fd = -1;
@@ -310,33 +311,34 @@ static int take_left(int dir, const char *path, const char *domain, const char *
 	if ((fd < 0 ? fstatat(dir, part, &st, AT_SYMLINK_NOFOLLOW) : fstat(fd, &st)) < 0 ||
 	    wall_ms() - (int64_t)st.st_mtim.tv_sec * 1000 < age_ms)
 		return 0;
-	r = unlink_kind(dir, path, domain, id, DIR_PART, NULL, e);
-	return r < 0 ? r : unlink_kind(dir, path, domain, id, DIR_DATA, NULL, e);
+	r = unlink_kind(dir, path, domain, id, DIR_PART, NULL, err);
+	return r < 0 ? r : unlink_kind(dir, path, domain, id, DIR_DATA, NULL, err);
 }
 
 static int prune_one(int dir, const char *path, const char *domain, const char *id,
-		     const char *kind, const void *keep, struct ferry_error *e)
+		     const char *kind, const void *keep, struct ferry_error *err)
 {
-	int r = keep && strcmp(id, keep) == 0 ? 0 : take_away(dir, path, domain, id, e);
+	int r = keep && strcmp(id, keep) == 0 ? 0 : take_away(dir, path, domain, id, err);
 
 	(void)kind;
 	return r == -EBUSY ? 0 : r;
 }
 
-int store_dir_prune(const char *path, const char *domain, const char *keep, struct ferry_error *e)
+int store_dir_prune(const char *path, const char *domain, const char *keep, struct ferry_error *err)
 {
-	return each_file(path, domain, prune_one, keep, e);
+	return each_file(path, domain, prune_one, keep, err);
 }
 
 static int tidy_one(int dir, const char *path, const char *domain, const char *id, const char *kind,
-		    const void *age_ms, struct ferry_error *e)
+		    const void *age_ms, struct ferry_error *err)
 {
 	return strcmp(kind, DIR_TEXT) == 0
 		       ? 0
-		       : take_left(dir, path, domain, id, *(const int64_t *)age_ms, e);
+		       : take_left(dir, path, domain, id, *(const int64_t *)age_ms, err);
 }
 
-int store_dir_tidy(const char *path, const char *domain, int64_t age_ms, struct ferry_error *e)
+int store_dir_remove_partial(const char *path, const char *domain, int64_t age_ms,
+			     struct ferry_error *err)
 {
-	return each_file(path, domain, tidy_one, &age_ms, e);
+	return each_file(path, domain, tidy_one, &age_ms, err);
 }

@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "lib/util/io.h"
 #include "lib/checkpoint/store_priv.h"
+#include "lib/util/io.h"
 
 #define HUGE_PAGE (2 * 1024 * 1024)
 

@@ -8,7 +8,7 @@
 #define STORE_WRITE \
 	(8 * 1024 * 1024) /* bytes in one write: the disk gets several large requests at a time */
 
-struct store_new {
+struct store_writer {
 	enum store_kind kind;
 	char *path;
 	char domain[NAME_SIZE], id[NONCE_SIZE];
@@ -20,16 +20,16 @@ struct store_new {
 	uint64_t seq; /* of the volume's header */
 	unsigned char *buf; /* STORE_WRITE bytes, aligned */
 	size_t held; /* bytes in BUF */
-	store_grown_fn grown; /* may be NULL */
+	store_append_fn grown; /* may be NULL */
 	void *grown_arg;
 	bool prepared;
 	uint64_t text_len,
 		text_xxh3; /* of the manifest, once it is written: a volume's header names them */
 };
 
-/* Like the callback of store_each(), but it may take over the contents of M; the caller clears what
- * is left. */
-typedef int (*store_scan_fn)(void *arg, const char *id, struct manifest *m,
+/* Like the callback of store_each(), but it may take over the contents of MANIFEST; the caller
+ * clears what is left. */
+typedef int (*store_scan_fn)(void *arg, const char *id, struct manifest *manifest,
 			     const struct ferry_error *why);
 
 /* Picks the best checkpoint of a scan. Start with all zeros except ID (only this one is wanted, or
@@ -43,9 +43,10 @@ struct store_pick {
 	bool found;
 	struct ferry_error why; /* of a checkpoint that cannot be read */
 };
-int store_pick_one(void *pick, const char *id, struct manifest *m, const struct ferry_error *why);
+int store_pick_one(void *pick, const char *id, struct manifest *manifest,
+		   const struct ferry_error *why);
 int store_pick_end(struct store_pick *p, int r, const char *where, const char *domain,
-		   struct manifest *ret_m, struct ferry_error *e);
+		   struct manifest *ret_m, struct ferry_error *err);
 
 /* ---- store_io.c: past the page cache if possible ---- */
 void store_io_direct(int fd); /* ask for O_DIRECT; a refusal does no harm */
@@ -71,29 +72,32 @@ void store_cached_close(struct store_cached *c);
 bool store_cached_read(const struct store_cached *c, void *buf, size_t len,
 		       uint64_t off); /* false: not all of it is cached */
 
-/* ---- one set of these for each kind. N->dir and N->fd are -1 before begin; store.c closes what is
- * open ---- */
-int store_dir_begin(struct store_new *n, uint64_t reserve, struct ferry_error *e);
-int store_dir_prepare(struct store_new *n, const char *text, size_t len, struct ferry_error *e);
-int store_dir_commit(struct store_new *n, struct ferry_error *e);
-void store_dir_abort(struct store_new *n);
+/* ---- one set of these for each kind. WRITER->dir and WRITER->fd are -1 before begin; store.c
+ * closes what is open ---- */
+int store_dir_begin(struct store_writer *writer, uint64_t reserve, struct ferry_error *err);
+int store_dir_prepare(struct store_writer *writer, const char *text, size_t len,
+		      struct ferry_error *err);
+int store_dir_commit(struct store_writer *writer, struct ferry_error *err);
+void store_dir_abort(struct store_writer *writer);
 int store_dir_scan(const char *path, const char *domain, store_scan_fn fn, void *arg,
-		   struct ferry_error *e);
-/* Open the data of M for reading; *ret_base is where it begins in the file. */
-int store_dir_data(const char *path, const struct manifest *m, int *ret_fd, uint64_t *ret_base,
-		   struct ferry_error *e);
-int store_dir_remove(const char *path, const char *domain, const char *id, struct ferry_error *e);
-int store_dir_prune(const char *path, const char *domain, const char *keep, struct ferry_error *e);
+		   struct ferry_error *err);
+/* Open the data of MANIFEST for reading; *ret_base is where it begins in the file. */
+int store_dir_data(const char *path, const struct manifest *manifest, int *ret_fd,
+		   uint64_t *ret_base, struct ferry_error *err);
+int store_dir_remove(const char *path, const char *domain, const char *id, struct ferry_error *err);
+int store_dir_prune(const char *path, const char *domain, const char *keep,
+		    struct ferry_error *err);
 
-int store_volume_begin(struct store_new *n, uint64_t reserve, struct ferry_error *e);
-int store_volume_prepare(struct store_new *n, const char *text, size_t len, struct ferry_error *e);
-int store_volume_commit(struct store_new *n, struct ferry_error *e);
-void store_volume_abort(struct store_new *n);
+int store_volume_begin(struct store_writer *writer, uint64_t reserve, struct ferry_error *err);
+int store_volume_prepare(struct store_writer *writer, const char *text, size_t len,
+			 struct ferry_error *err);
+int store_volume_commit(struct store_writer *writer, struct ferry_error *err);
+void store_volume_abort(struct store_writer *writer);
 int store_volume_scan(const char *path, const char *domain, store_scan_fn fn, void *arg,
-		      struct ferry_error *e);
-int store_volume_data(const char *path, const struct manifest *m, int *ret_fd, uint64_t *ret_base,
-		      struct ferry_error *e);
+		      struct ferry_error *err);
+int store_volume_data(const char *path, const struct manifest *manifest, int *ret_fd,
+		      uint64_t *ret_base, struct ferry_error *err);
 int store_volume_remove(const char *path, const char *domain, const char *id,
-			struct ferry_error *e);
+			struct ferry_error *err);
 int store_volume_prune(const char *path, const char *domain, const char *keep,
-		       struct ferry_error *e);
+		       struct ferry_error *err);

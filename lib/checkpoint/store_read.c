@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/checkpoint/pipeline.h"
 #include "lib/checkpoint/store_priv.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
@@ -33,21 +33,21 @@ struct image_reader {
 };
 
 static int read_at(const struct image_reader *x, void *buf, size_t len, uint64_t off, size_t chunk,
-		   struct ferry_error *e)
+		   struct ferry_error *err)
 {
 	int r = store_cached_read(&x->cached, buf, len, off)
 			? 0
 			: store_io_read(x->fd, buf, len, x->base + off);
 
 	return r == 0 ? 0
-		      : error_set(e, OCF_ERR_GENERIC, -r,
+		      : error_set(err, OCF_ERR_GENERIC, -r,
 				  "chunk %zu of checkpoint %s cannot be read from %s at %" PRIu64
 				  ": %s",
 				  chunk, x->m->id, x->s->path, x->base + off, strerror(-r));
 }
 
 /* Small chunks are read here, many at a time. */
-static int read_small(struct image_reader *x, void *buf, size_t len, struct ferry_error *e)
+static int read_small(struct image_reader *x, void *buf, size_t len, struct ferry_error *err)
 {
 	uint64_t left = x->m->stored_bytes - x->off;
 
@@ -56,7 +56,7 @@ static int read_small(struct image_reader *x, void *buf, size_t len, struct ferr
 		int r;
 
 		x->window_len = 0;
-		r = read_at(x, x->window, want, x->off, x->next, e);
+		r = read_at(x, x->window, want, x->off, x->next, err);
 		if (r < 0)
 			return r;
 		x->window_off = x->off;
@@ -66,7 +66,7 @@ static int read_small(struct image_reader *x, void *buf, size_t len, struct ferr
 	return 0;
 }
 
-static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *e)
+static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *err)
 {
 	struct image_reader *x = arg;
 	size_t padded;
@@ -79,7 +79,7 @@ static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *e)
 	s->off = x->off;
 	padded = manifest_padded(s->chunk.stored);
 	if (padded > 0 && padded <= LARGE)
-		r = read_small(x, s->in, padded, e);
+		r = read_small(x, s->in, padded, err);
 	if (r < 0)
 		return r;
 	x->off += padded;
@@ -88,45 +88,45 @@ static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *e)
 }
 
 /* Large chunks are read by the worker threads, so that the disk gets several requests at a time. */
-static int work(void *arg, struct chunk_codec *k, struct pipeline_slot *s, struct ferry_error *e)
+static int work(void *arg, struct chunk_codec *k, struct pipeline_slot *s, struct ferry_error *err)
 {
 	const struct image_reader *x = arg;
 	size_t padded = manifest_padded(s->chunk.stored);
-	int r = padded > LARGE ? read_at(x, s->in, padded, s->off, s->index, e) : 0;
+	int r = padded > LARGE ? read_at(x, s->in, padded, s->off, s->index, err) : 0;
 
 	if (r < 0)
 		return r;
-	r = chunk_unpack(k, s->in, &s->chunk, s->len, s->out, &s->data, e);
+	r = chunk_unpack(k, s->in, &s->chunk, s->len, s->out, &s->data, err);
 	if (r < 0)
-		error_context(e, "chunk %zu of checkpoint %s in %s is damaged", s->index, x->m->id,
-			      x->s->path);
+		error_context(err, "chunk %zu of checkpoint %s in %s is damaged", s->index,
+			      x->m->id, x->s->path);
 	return r;
 }
 
-static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *e)
+static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *err)
 {
 	struct image_reader *x = arg;
 	int r;
 
 	XXH3_64bits_update(x->whole, s->data, s->len);
 	if (++x->drained == x->m->nchunks && XXH3_64bits_digest(x->whole) != x->m->whole)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "the whole of checkpoint %s in %s is not what was saved, though "
 				 "each of its chunks is: the checksums differ",
 				 x->m->id, x->s->path);
 	r = x->write ? x->write(x->arg, s->data, s->len) : 0;
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r,
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r,
 				 "the image of checkpoint %s cannot be handed on: %s", x->m->id,
 				 strerror(-r))
 		     : 0;
 }
 
-int store_read(const struct store *s, const struct manifest *m, const struct chunk_mac *mac,
-	       int (*write)(void *arg, const void *buf, size_t len), void *arg,
-	       struct ferry_error *e)
+int store_read(const struct store *store, const struct manifest *manifest,
+	       const struct chunk_mac *mac, int (*write)(void *arg, const void *buf, size_t len),
+	       void *arg, struct ferry_error *err)
 {
-	struct image_reader x = { .s = s,
-				  .m = m,
+	struct image_reader x = { .s = store,
+				  .m = manifest,
 				  .fd = -1,
 				  .cached = { .fd = -1 },
 				  .write = write,
@@ -137,25 +137,26 @@ int store_read(const struct store *s, const struct manifest *m, const struct chu
 				 .arg = &x,
 				 .mac = mac };
 	ferry_autoclose int fd = -1;
-	int r = manifest_check(m, e);
+	int r = manifest_check(manifest, err);
 
 	if (r == 0)
-		r = (s->kind == STORE_VOLUME ? store_volume_data : store_dir_data)(s->path, m, &fd,
-										   &x.base, e);
+		r = (store->kind == STORE_VOLUME
+			     ? store_volume_data
+			     : store_dir_data)(store->path, manifest, &fd, &x.base, err);
 	if (r < 0)
 		return r;
 	x.fd = fd;
 	/* Without WRITE the caller only verifies, and wants to know what is on the disk, not in the
 	 * cache. */
-	if (s->kind == STORE_DIRECTORY && write)
-		store_cached_open(&x.cached, fd, m->stored_bytes);
+	if (store->kind == STORE_DIRECTORY && write)
+		store_cached_open(&x.cached, fd, manifest->stored_bytes);
 	x.window = store_io_alloc(STORE_GATHER);
 	x.whole = XXH3_createState();
 	if (x.window && x.whole) {
 		XXH3_64bits_reset(x.whole);
-		r = pipeline_run(&line, e);
+		r = pipeline_run(&line, err);
 	} else {
-		r = error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read a checkpoint");
+		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read a checkpoint");
 	}
 	store_cached_close(&x.cached);
 	free(x.window);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The header of a volume that keeps a checkpoint without a file system (lib/checkpoint/store.h). Two
- * slots of STORE_BLOCK bytes at 0 and STORE_BLOCK are written in turn (slot = seq % 2), so a torn
- * write leaves the older one. A slot is, little endian,
+ * The header of a volume that keeps a checkpoint without a file system (lib/checkpoint/store.h).
+ * Two slots of STORE_BLOCK bytes at 0 and STORE_BLOCK are written in turn (slot = seq % 2), so a
+ * torn write leaves the older one. A slot is, little endian,
  *
  *   0   8  magic "FERRYCKV"
  *   8   4  layout version, 1
@@ -21,8 +21,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/util/ids.h"
 #include "lib/checkpoint/manifest.h"
+#include "lib/util/ids.h"
 
 #define VOLUME_HEADERS (2 * STORE_BLOCK) /* bytes that volume_header_decode wants */
 #define VOLUME_DATA (1024 * 1024) /* where the chunks begin, the manifest's text behind them */

@@ -162,12 +162,13 @@ static void try_again(struct group *g)
 }
 
 int group_join(qb_loop_t *loop, const struct group_events *ev, void *arg, struct group **ret_g,
-	       struct ferry_error *e)
+	       struct ferry_error *err)
 {
 	struct group *g = calloc(1, sizeof *g);
 
 	if (!g)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for the group " GROUP_NAME);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
+				 "no memory for the group " GROUP_NAME);
 	g->loop = loop;
 	g->ev = ev;
 	g->arg = arg;
@@ -182,21 +183,21 @@ bool group_joined(const struct group *g)
 	return g && g->joined;
 }
 
-int group_tell(struct group *g, const char *text, size_t len, struct ferry_error *e)
+int group_send(struct group *g, const char *text, size_t len, struct ferry_error *err)
 {
 	struct iovec io = { (void *)text, len };
 	cs_error_t said;
 
 	if (!group_joined(g))
-		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 				 "this node is not in the group " GROUP_NAME ": is corosync "
-									     "running?");
+				 "running?");
 	said = cpg_mcast_joined(g->cpg, CPG_TYPE_AGREED, &io, 1);
 	if (said == CS_ERR_TRY_AGAIN)
-		return error_set(e, OCF_ERR_GENERIC, EAGAIN,
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "corosync takes no message at the moment: try again");
 	return said == CS_OK ? 0
-			     : error_set(e, OCF_ERR_GENERIC, EIO,
+			     : error_set(err, OCF_ERR_GENERIC, EIO,
 					 "corosync does not take a message (%d)", (int)said);
 }
 

@@ -34,10 +34,10 @@ struct group;
 
 /* Joins as soon as possible. EV and ARG must stay valid until group_leave(). -ENOMEM. */
 int group_join(qb_loop_t *loop, const struct group_events *ev, void *arg, struct group **ret_g,
-	       struct ferry_error *e);
+	       struct ferry_error *err);
 bool group_joined(const struct group *g);
 /* Send TEXT to all members. -ENOTCONN while this process is not a member, -EAGAIN while corosync
  * accepts no messages (a new membership is being formed). */
-int group_tell(struct group *g, const char *text, size_t len, struct ferry_error *e);
+int group_send(struct group *g, const char *text, size_t len, struct ferry_error *err);
 /* No events come after this. Accepts NULL. */
 void group_leave(struct group *g);

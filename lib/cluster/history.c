@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/cluster/cluster.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/ids.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/cluster/cluster.h"
-#include "lib/util/run.h"
-#include "lib/util/ids.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 
 #define MOVED_DIR "/run/ferry/moved"
 #define PATH_SIZE (sizeof MOVED_DIR + NAME_SIZE + 2)
@@ -27,7 +27,7 @@ static bool path_of(const char *instance, char *ret, size_t size)
 	       (size_t)snprintf(ret, size, MOVED_DIR "/%s", instance) < size;
 }
 
-void history_note(const char *instance, enum history h)
+void history_set(const char *instance, enum history h)
 {
 	char path[PATH_SIZE];
 
@@ -38,7 +38,7 @@ void history_note(const char *instance, enum history h)
 			    path, instance);
 }
 
-enum history history_of(const char *instance)
+enum history history_get(const char *instance)
 {
 	ferry_autofree char *text = NULL;
 	char path[PATH_SIZE];
@@ -51,7 +51,7 @@ enum history history_of(const char *instance)
 	return HISTORY_DUE; /* earlier releases left the file empty */
 }
 
-int history_forget(const char *instance, struct ferry_deadline d, struct ferry_error *e)
+int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char path[PATH_SIZE], over[NAME_SIZE + 512];
 	const char *const argv[] = { "cibadmin", "--delete-all", "--force", "--xpath", over, NULL };
@@ -60,9 +60,9 @@ int history_forget(const char *instance, struct ferry_deadline d, struct ferry_e
 	int r;
 
 	if (!path_of(instance, path, sizeof path))
-		return error_set(e, OCF_ERR_ARGS, EINVAL, "'%s' is no name of a resource",
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "'%s' is no name of a resource",
 				 instance);
-	r = cluster_idle(d, &idle, e);
+	r = cluster_is_idle(deadline, &idle, err);
 	if (r < 0 || !idle)
 		return r;
 	/* call-id increases with each action of a node. */
@@ -75,16 +75,16 @@ int history_forget(const char *instance, struct ferry_deadline d, struct ferry_e
 		 "(@id=concat(../@id,'_last_failure_0') and @operation='monitor' and "
 		 "@rc-code='0')]",
 		 instance);
-	r = run(argv, NULL, d, &res, e);
+	r = run(argv, NULL, deadline, &res, err);
 	if (r < 0)
 		return r;
 	if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "cibadmin --delete-all failed (%d): %s",
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "cibadmin --delete-all failed (%d): %s",
 			      res.status, res.err);
 	run_result_clear(&res);
 	if (r < 0)
 		return r;
 	io_remove_file(path);
-	step("moves-forgotten", "%s", instance);
+	trace_event("moves-forgotten", "%s", instance);
 	return 0;
 }

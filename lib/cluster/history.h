@@ -36,12 +36,12 @@ enum history {
 
 /* INSTANCE is the cluster's name of the resource. NULL, for a helper that is run by hand, has no
  * history. */
-void history_note(const char *instance, enum history h);
-enum history history_of(const char *instance);
+void history_set(const char *instance, enum history h);
+enum history history_get(const char *instance);
 /* Delete, with cibadmin, a successful probe's second entry, and
  * every migrate_to and migrate_from that was followed on the same node by a successful start or
  * stop, or by a monitor that found nothing running. The others stay, because they still tell where
  * the resource is. (Such a monitor follows a restart of the node's controller; with the old
  * entries, each new plan would recover the guest.) While the cluster is busy this does nothing and
  * returns 0: the deletion is still due. */
-int history_forget(const char *instance, struct ferry_deadline d, struct ferry_error *e);
+int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err);

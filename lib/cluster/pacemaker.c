@@ -17,11 +17,11 @@
 static cib_t *cib;
 static stonith_t *fencer;
 
-static int check(int rc, const char *what, struct ferry_error *e)
+static int check(int rc, const char *what, struct ferry_error *err)
 {
 	if (rc >= 0)
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, EIO, "cannot %s: %s", what,
+	return error_set(err, OCF_ERR_GENERIC, EIO, "cannot %s: %s", what,
 			 pcmk_rc_str(pcmk_legacy2rc(rc)));
 }
 
@@ -52,7 +52,7 @@ static int connect_fencer(void)
 }
 
 int pacemaker_query_from(const char *node, const char *section, int timeout_s,
-			 const xmlNode **ret_section, struct ferry_error *e)
+			 const xmlNode **ret_section, struct ferry_error *err)
 {
 	xmlNode *xml = NULL;
 	int rc = connect_cib(timeout_s);
@@ -60,33 +60,33 @@ int pacemaker_query_from(const char *node, const char *section, int timeout_s,
 	if (rc == pcmk_ok)
 		rc = cib->cmds->query_from(cib, node, section, &xml, cib_sync_call);
 	*ret_section = xml;
-	return check(rc >= 0 && !xml ? -ENODATA : rc, "read the CIB", e);
+	return check(rc >= 0 && !xml ? -ENODATA : rc, "read the CIB", err);
 }
 
-int pacemaker_query(const xmlNode **ret_cib, struct ferry_error *e)
+int pacemaker_query(const xmlNode **ret_cib, struct ferry_error *err)
 {
-	return pacemaker_query_from(NULL, NULL, CALL_TIMEOUT_S, ret_cib, e);
+	return pacemaker_query_from(NULL, NULL, CALL_TIMEOUT_S, ret_cib, err);
 }
 
-int pacemaker_create(const char *section, xmlDoc *doc, struct ferry_error *e)
+int pacemaker_create(const char *section, xmlDoc *doc, struct ferry_error *err)
 {
 	int rc = doc ? connect_cib(CALL_TIMEOUT_S) : -ENOMEM;
 
 	if (rc == pcmk_ok)
 		rc = cib->cmds->create(cib, section, xmlDocGetRootElement(doc), cib_sync_call);
-	return check(rc, "add to the CIB", e);
+	return check(rc, "add to the CIB", err);
 }
 
-int pacemaker_remove(const char *xpath, struct ferry_error *e)
+int pacemaker_remove(const char *xpath, struct ferry_error *err)
 {
 	int rc = connect_cib(CALL_TIMEOUT_S);
 
 	if (rc == pcmk_ok)
 		rc = cib->cmds->remove(cib, xpath, NULL, cib_sync_call | cib_xpath);
-	return check(rc, "remove from the CIB", e);
+	return check(rc, "remove from the CIB", err);
 }
 
-int pacemaker_fencing_status(const char *node, unsigned int *flags, struct ferry_error *e)
+int pacemaker_fencing_status(const char *node, unsigned int *flags, struct ferry_error *err)
 {
 	stonith_history_t *history = NULL;
 	int rc = connect_fencer();
@@ -98,10 +98,10 @@ int pacemaker_fencing_status(const char *node, unsigned int *flags, struct ferry
 		if (h->state != st_done && h->state != st_failed)
 			*flags |= FENCE_PENDING;
 	stonith_history_free(history);
-	return check(rc, "read the fencing history", e);
+	return check(rc, "read the fencing history", err);
 }
 
-int pacemaker_fence(const char *node, const char *action, int tolerance_s, struct ferry_error *e)
+int pacemaker_fence(const char *node, const char *action, int tolerance_s, struct ferry_error *err)
 {
 	unsigned int flags = 0;
 	int rc = connect_fencer();
@@ -110,7 +110,7 @@ int pacemaker_fence(const char *node, const char *action, int tolerance_s, struc
 		rc = fencer->cmds->fence(fencer, st_opt_none, node, action, FENCE_TIMEOUT_S,
 					 tolerance_s);
 	if (rc < 0)
-		return check(rc, "request fencing", e);
+		return check(rc, "request fencing", err);
 	/* A synchronous call: the fencer drops the unread requests of a client that has exited. */
-	return pacemaker_fencing_status(node, &flags, e);
+	return pacemaker_fencing_status(node, &flags, err);
 }

@@ -15,7 +15,7 @@ struct api {
 	__typeof__(&quorum_finalize) finalize;
 };
 
-static int load(struct api *a, struct ferry_error *e)
+static int load(struct api *a, struct ferry_error *err)
 {
 	void *lib = dlopen("libquorum.so.5", RTLD_NOW);
 
@@ -25,18 +25,18 @@ static int load(struct api *a, struct ferry_error *e)
 		*(void **)&a->finalize = dlsym(lib, "quorum_finalize");
 	}
 	if (!lib || !a->initialize || !a->getquorate || !a->finalize)
-		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "cannot load corosync's libquorum.so.5: %s", dlerror());
 	return 0;
 }
 
-int quorum_ask(bool *ret_quorate, struct ferry_error *e)
+int quorum_query(bool *ret_quorate, struct ferry_error *err)
 {
 	quorum_callbacks_t callbacks = { .quorum_notify_fn = NULL };
 	quorum_handle_t handle;
 	uint32_t type;
 	struct api a = { .initialize = NULL };
-	int quorate = 0, r = load(&a, e);
+	int quorate = 0, r = load(&a, err);
 	cs_error_t said;
 
 	if (r < 0)
@@ -47,7 +47,7 @@ int quorum_ask(bool *ret_quorate, struct ferry_error *e)
 		a.finalize(handle);
 	}
 	if (said != CS_OK)
-		return error_set(e, OCF_ERR_GENERIC, EIO,
+		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "corosync does not tell whether there is quorum (%d)", (int)said);
 	*ret_quorate = quorate != 0;
 	return 0;

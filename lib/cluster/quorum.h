@@ -9,4 +9,4 @@
 #include "lib/util/error.h"
 
 /* No answer from corosync is an error, never "quorate". */
-int quorum_ask(bool *ret_quorate, struct ferry_error *e);
+int quorum_query(bool *ret_quorate, struct ferry_error *err);

@@ -4,83 +4,84 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/util/log.h"
-#include "lib/util/blockdev.h"
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
-#include "lib/drbd/dual_file.h"
 #include "lib/drbd/dual.h"
+#include "lib/drbd/dual_file.h"
+#include "lib/util/blockdev.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-static bool two_primaries(const struct drbd_state *s)
+static bool two_primaries(const struct drbd_state *state)
 {
-	return s->role == DRBD_PRIMARY && drbd_any_peer_primary(s);
+	return state->role == DRBD_PRIMARY && drbd_any_peer_primary(state);
 }
 
-static bool all_connected(const struct drbd_state *s)
+static bool all_connected(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < s->npeers; i++)
-		if (!s->peers[i].connected)
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected)
 			return false;
-	return s->npeers > 0;
+	return state->npeers > 0;
 }
 
 /* Is the node of a disconnected peer a member? DRBD 8.4 does not name its peers: then any other
  * node of the resource counts. */
-static bool lost_peer_is_member(const struct disk_opts *o, const struct drbd_state *s)
+static bool lost_peer_is_member(const struct disk_opts *opts, const struct drbd_state *state)
 {
-	struct cluster_view view;
-	struct drbd_conf c;
+	struct cluster_membership view;
+	struct drbd_conf conf;
 
-	if (drbd_conf_load(o->resource, o->deadline, &c, NULL) < 0)
+	if (drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) < 0)
 		return true;
-	if (drbd_module_major() == 8 || cluster_look(o->deadline, &view, NULL) < 0)
-		return disk_peer_is_member(o, &c);
-	for (unsigned int i = 0; i < s->npeers; i++)
-		if (!s->peers[i].connected &&
-		    cluster_has_host(&view, s->peers[i].name, o->deadline))
+	if (drbd_module_major() == 8 || cluster_get_membership(opts->deadline, &view, NULL) < 0)
+		return disk_peer_is_member(opts, &conf);
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected &&
+		    cluster_has_host(&view, state->peers[i].name, opts->deadline))
 			return true;
 	return false;
 }
 
-static enum dual_event event_of(const struct disk_opts *o, const struct drbd_state *s, bool idle)
+static enum dual_event event_of(const struct disk_opts *opts, const struct drbd_state *state,
+				bool idle)
 {
-	if (two_primaries(s))
+	if (two_primaries(state))
 		return idle ? DUAL_EV_TWO_IDLE : DUAL_EV_TWO_BUSY;
-	if (all_connected(s))
+	if (all_connected(state))
 		return idle ? DUAL_EV_ONE_IDLE : DUAL_EV_ONE_BUSY;
-	return lost_peer_is_member(o, s) ? DUAL_EV_APART : DUAL_EV_ALONE;
+	return lost_peer_is_member(opts, state) ? DUAL_EV_APART : DUAL_EV_ALONE;
 }
 
 /* A record that cannot be read is as good as none. */
-static void recall(const struct disk_opts *o, struct dual_window *w)
+static void recall(const struct disk_opts *opts, struct dual_window *w)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (dual_file_read(o->resource, w, &why) == 0)
+	if (dual_file_read(opts->resource, w, &why) == 0)
 		return;
 	log_warning("%s", why.text);
 	*w = (struct dual_window){ .state = DUAL_CLOSED };
 }
 
-static void remember(const struct disk_opts *o, const struct dual_window *w)
+static void remember(const struct disk_opts *opts, const struct dual_window *w)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (dual_file_write(o->resource, w, &why) < 0)
+	if (dual_file_write(opts->resource, w, &why) < 0)
 		log_warning("%s", why.text);
 }
 
-static void tell_window(const struct disk_opts *o, const struct dual_window *w, const char *how)
+static void tell_window(const struct disk_opts *opts, const struct dual_window *w, const char *how)
 {
 	long long ms = (long long)(now_ms() - w->since);
 
-	step("two-primaries-cleared", "%s after %lld ms, %s", o->resource, ms, how);
-	log_info("%s: two Primaries were allowed here for %lld ms (%s)", o->resource, ms, how);
+	trace_event("two-primaries-cleared", "%s after %lld ms, %s", opts->resource, ms, how);
+	log_info("%s: two Primaries were allowed here for %lld ms (%s)", opts->resource, ms, how);
 }
 
-static int apply(const struct disk_opts *o, struct dual_window *w, enum dual_event ev,
-		 enum dual_order *ret_order, struct ferry_error *e)
+static int apply(const struct disk_opts *opts, struct dual_window *w, enum dual_event ev,
+		 enum dual_order *ret_order, struct ferry_error *err)
 {
 	struct dual_step st = dual_next(w->state, ev);
 	enum dual_state old = w->state;
@@ -93,81 +94,82 @@ static int apply(const struct disk_opts *o, struct dual_window *w, enum dual_eve
 		if (old == DUAL_CLOSED)
 			w->since = now_ms();
 		w->state = st.next;
-		remember(o, w);
-		r = drbd_two_primaries_set(o->resource, true, o->deadline, e);
+		remember(opts, w);
+		r = drbd_two_primaries_set(opts->resource, true, opts->deadline, err);
 		if (r == 0)
-			step("two-primaries-allowed", "%s", o->resource);
+			trace_event("two-primaries-allowed", "%s", opts->resource);
 		return r;
 	}
 	if (st.order == DUAL_CLEAR) {
-		r = drbd_two_primaries_set(o->resource, false, o->deadline, e);
+		r = drbd_two_primaries_set(opts->resource, false, opts->deadline, err);
 		if (r < 0)
 			return r;
-		tell_window(o, w, "cleared here");
+		tell_window(opts, w, "cleared here");
 	}
 	w->state = st.next;
 	if (w->state != old)
-		remember(o, w);
+		remember(opts, w);
 	return 0;
 }
 
 /* Handle EV while the kernel allows two Primaries. */
-static int settle(const struct disk_opts *o, enum dual_event ev, enum dual_order *ret_order,
-		  struct ferry_error *e)
+static int settle(const struct disk_opts *opts, enum dual_event ev, enum dual_order *ret_order,
+		  struct ferry_error *err)
 {
 	struct dual_window w;
 
-	recall(o, &w);
+	recall(opts, &w);
 	if (w.state == DUAL_CLOSED) {
 		/* Allowed by the peer's notification a moment ago, or by hand: count the time from
 		 * now. */
 		w = (struct dual_window){ DUAL_ALLOWED, now_ms() };
-		remember(o, &w);
+		remember(opts, &w);
 	}
-	return apply(o, &w, ev, ret_order, e);
+	return apply(opts, &w, ev, ret_order, err);
 }
 
-void disk_dual_over(const struct disk_opts *o)
+void disk_dual_reset(const struct disk_opts *opts)
 {
 	struct dual_window w;
 
-	recall(o, &w);
+	recall(opts, &w);
 	if (w.state == DUAL_CLOSED)
 		return;
-	tell_window(o, &w, "by the peer, or with the connection");
+	tell_window(opts, &w, "by the peer, or with the connection");
 	w.state = DUAL_CLOSED;
-	remember(o, &w);
+	remember(opts, &w);
 }
 
 /* Does the kernel allow two Primaries? If not, close the record. */
-static int look(const struct disk_opts *o, bool *ret_allowed, struct ferry_error *e)
+static int look(const struct disk_opts *opts, bool *ret_allowed, struct ferry_error *err)
 {
-	int r = drbd_two_primaries_get(o->resource, o->deadline, ret_allowed, e);
+	int r = drbd_two_primaries_get(opts->resource, opts->deadline, ret_allowed, err);
 
 	if (r == 0 && !*ret_allowed)
-		disk_dual_over(o);
+		disk_dual_reset(opts);
 	return r;
 }
 
-static int announced(const struct disk_opts *o, const struct drbd_state *s, struct ferry_error *e)
+static int announced(const struct disk_opts *opts, const struct drbd_state *state,
+		     struct ferry_error *err)
 {
 	enum dual_order order;
 	struct dual_window w;
 
-	if (!dual_second_primary(s, o->promoting))
+	if (!dual_second_primary(state, opts->promoting))
 		return 0;
 	/* If only one end allowed two Primaries, DRBD would not connect again; and disconnected
 	 * Primaries would diverge. */
-	if (!all_connected(s))
-		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
+	if (!all_connected(state))
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 				 "'%s' is not connected to its peer: two Primaries are not allowed",
-				 o->resource);
-	recall(o, &w);
-	return apply(o, &w, DUAL_EV_ANNOUNCED, &order, e);
+				 opts->resource);
+	recall(opts, &w);
+	return apply(opts, &w, DUAL_EV_ANNOUNCED, &order, err);
 }
 
-int disk_dual_notify(const struct disk_opts *o, const char *type_op, const struct drbd_state *s,
-		     struct ferry_error *e)
+int disk_dual_notify(const struct disk_opts *opts, const char *type_op,
+		     const struct drbd_state *state, struct ferry_error *err)
 {
 	enum dual_event ev = DUAL_EV_ENDED;
 	enum dual_order order;
@@ -175,80 +177,81 @@ int disk_dual_notify(const struct disk_opts *o, const char *type_op, const struc
 	int r;
 
 	if (strcmp(type_op, "pre-promote") == 0)
-		return announced(o, s, e);
+		return announced(opts, state, err);
 	if (strcmp(type_op, "post-promote") == 0)
 		ev = DUAL_EV_ONE_BUSY;
 	else if (strcmp(type_op, "post-demote") != 0 && strcmp(type_op, "post-stop") != 0 &&
 		 strcmp(type_op, "pre-start") != 0)
 		return 0;
-	r = look(o, &allowed, e);
+	r = look(opts, &allowed, err);
 	if (r < 0 || !allowed)
 		return r;
-	return settle(o, two_primaries(s) ? DUAL_EV_TWO_BUSY : ev, &order, e);
+	return settle(opts, two_primaries(state) ? DUAL_EV_TWO_BUSY : ev, &order, err);
 }
 
-static bool is_held(const struct drbd_state *s, char *buf, size_t size)
+static bool is_held(const struct drbd_state *state, char *buf, size_t size)
 {
-	for (unsigned int i = 0; i < s->nvolumes; i++)
-		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)s->volumes[i].minor, buf, size))
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)state->volumes[i].minor, buf,
+				    size))
 			return true;
 	return false;
 }
 
-static void offer(const struct disk_opts *o, const struct drbd_state *s, int quality, bool held,
-		  bool idle, bool stopped)
+static void offer(const struct disk_opts *opts, const struct drbd_state *state, int quality,
+		  bool held, bool idle, bool stopped)
 {
-	int score = dual_score(s, quality, held, idle, stopped);
+	int score = dual_score(state, quality, held, idle, stopped);
 
 	if (score != DUAL_SCORE_KEEP)
-		disk_set_score(o, score);
+		disk_set_score(opts, score);
 }
 
-void disk_dual_offer(const struct disk_opts *o, const struct drbd_state *s, int quality,
-		     const char *type_op)
+void disk_dual_update_score(const struct disk_opts *opts, const struct drbd_state *state,
+			    int quality, const char *type_op)
 {
-	offer(o, s, quality, false, false, strcmp(type_op, "post-stop") == 0);
+	offer(opts, state, quality, false, false, strcmp(type_op, "post-stop") == 0);
 }
 
 /* Asks the cluster's controller, so call it only if two Primaries are still allowed. */
-static bool is_idle(const struct disk_opts *o)
+static bool is_idle(const struct disk_opts *opts)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	bool idle = false;
 
-	if (cluster_idle(o->deadline, &idle, &why) < 0)
+	if (cluster_is_idle(opts->deadline, &idle, &why) < 0)
 		log_warning("%s: nobody says whether a move is under way, so two Primaries stay "
 			    "allowed for now: %s",
-			    o->resource, why.text);
+			    opts->resource, why.text);
 	return idle;
 }
 
-bool disk_dual_monitor(const struct disk_opts *o, const struct drbd_state *s, int quality,
-		       struct ferry_error *e)
+bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *state, int quality,
+		       struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	enum dual_order order = DUAL_NOTHING;
 	bool allowed = false, idle = false, held = false;
 	char holder[200] = "";
-	int r = look(o, &allowed, &why);
+	int r = look(opts, &allowed, &why);
 
 	if (r == 0 && allowed) {
-		idle = is_idle(o);
-		r = settle(o, event_of(o, s, idle), &order, &why);
+		idle = is_idle(opts);
+		r = settle(opts, event_of(opts, state, idle), &order, &why);
 	}
 	if (r < 0)
-		log_warning("%s: %s; the next monitor tries again", o->resource, why.text);
-	if (two_primaries(s))
-		held = is_held(s, holder, sizeof holder);
-	offer(o, s, quality, held, idle, false);
+		log_warning("%s: %s; the next monitor tries again", opts->resource, why.text);
+	if (two_primaries(state))
+		held = is_held(state, holder, sizeof holder);
+	offer(opts, state, quality, held, idle, false);
 	if (order != DUAL_COMPLAIN)
 		return false;
-	error_clear(e);
-	error_set(e, OCF_DEGRADED_PROMOTED, 0,
+	error_clear(err);
+	error_set(err, OCF_DEGRADED_PROMOTED, 0,
 		  "'%s' is Primary on two nodes though no move is under way (here held open by "
 		  "%s): a migration has failed, or something else has the device open on the node "
 		  "that the guest has left; see crm_mon, and man ferry-drbd, TWO PRIMARIES DURING "
 		  "A MOVE",
-		  o->resource, held ? holder : "nobody");
+		  opts->resource, held ? holder : "nobody");
 	return true;
 }

@@ -8,11 +8,11 @@
 #include <string.h>
 #include <sys/file.h>
 
+#include "lib/cluster/cluster.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
-#include "lib/util/io.h"
-#include "lib/cluster/cluster.h"
 #include "lib/util/ids.h"
+#include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
 #define HANDOFF_DIR "/run/ferry/handoff"
@@ -20,9 +20,9 @@
 #define LOCK_RETRY_MS 20 /* short, because a guest may be paused meanwhile */
 #define ASK_MS 3000 /* for the controller's answer, for which a monitor waits */
 
-static const char *const words[] = { [HANDOFF_GAVE] = "gave", [HANDOFF_TOOK] = "took" };
+static const char *const words[] = { [HANDOFF_RELEASED] = "gave", [HANDOFF_ACQUIRED] = "took" };
 
-static int path_of(enum handoff_of of, const char *resource, char *ret, size_t size)
+static int path_of(enum handoff_object of, const char *resource, char *ret, size_t size)
 {
 	if (!name_valid(resource))
 		return -EINVAL;
@@ -35,10 +35,10 @@ static bool at_rest(void)
 {
 	bool idle = false;
 
-	return cluster_idle(deadline_in(ASK_MS), &idle, NULL) == 0 && idle;
+	return cluster_is_idle(deadline_in(ASK_MS), &idle, NULL) == 0 && idle;
 }
 
-enum handoff handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh)
+enum handoff handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh)
 {
 	ferry_autofree char *text = NULL;
 	char path[PATH_SIZE], word[8];
@@ -53,14 +53,14 @@ enum handoff handoff_file_read(enum handoff_of of, const char *resource, bool *r
 	age = now_ms() - since;
 	if (ret_fresh)
 		*ret_fresh = (age >= 0 && age < HANDOFF_FRESH_MS) || !at_rest();
-	for (int h = HANDOFF_GAVE; h <= HANDOFF_TOOK; h++)
+	for (int h = HANDOFF_RELEASED; h <= HANDOFF_ACQUIRED; h++)
 		if (strcmp(word, words[h]) == 0)
 			return (enum handoff)h;
 	return HANDOFF_NONE;
 }
 
-int handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h,
-		       struct ferry_error *e)
+int handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
+		       struct ferry_error *err)
 {
 	enum handoff old = handoff_file_read(of, resource, NULL);
 	char path[PATH_SIZE], text[40];
@@ -73,16 +73,16 @@ int handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h,
 		r = io_make_dirs(HANDOFF_DIR, 0700);
 	if (r == 0)
 		r = io_replace_file(path, text, strlen(text), 0600);
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, HANDOFF_DIR ": %s", strerror(-r)) : 0;
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, HANDOFF_DIR ": %s", strerror(-r)) : 0;
 }
 
-void handoff_file_done(enum handoff_of of, const char *resource, enum handoff h)
+void handoff_file_done(enum handoff_object of, const char *resource, enum handoff h)
 {
 	if (handoff_file_read(of, resource, NULL) != h)
 		handoff_file_end(of, resource);
 }
 
-void handoff_file_end(enum handoff_of of, const char *resource)
+void handoff_file_end(enum handoff_object of, const char *resource)
 {
 	char path[PATH_SIZE];
 
@@ -90,7 +90,7 @@ void handoff_file_end(enum handoff_of of, const char *resource)
 		io_remove_file(path);
 }
 
-int handoff_file_lock(const char *resource, struct ferry_deadline d)
+int handoff_file_lock(const char *resource, struct ferry_deadline deadline)
 {
 	ferry_autoclose int fd = -1;
 	char path[PATH_SIZE];
@@ -105,9 +105,9 @@ int handoff_file_lock(const char *resource, struct ferry_deadline d)
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
 		if (errno != EWOULDBLOCK && errno != EINTR)
 			return -errno;
-		if (deadline_passed(d))
+		if (deadline_passed(deadline))
 			return -ETIMEDOUT;
-		deadline_sleep(d, LOCK_RETRY_MS);
+		deadline_sleep(deadline, LOCK_RETRY_MS);
 	}
 	return take_fd(&fd);
 }

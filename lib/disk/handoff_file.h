@@ -25,26 +25,27 @@
 	60000 /* Pacemaker usually confirms a hand-off within a second: until this age of the \
 		 record the cluster is not asked */
 
-enum handoff_of { HANDOFF_DISK, HANDOFF_GATE };
+enum handoff_object { HANDOFF_DISK, HANDOFF_GATE };
 enum handoff {
 	HANDOFF_NONE, /* Pacemaker's belief is true */
-	HANDOFF_GAVE, /* demoted or closed, while Pacemaker believes it promoted or open */
-	HANDOFF_TOOK, /* promoted or opened, while Pacemaker believes it is not */
+	HANDOFF_RELEASED, /* demoted or closed, while Pacemaker believes it promoted or open */
+	HANDOFF_ACQUIRED, /* promoted or opened, while Pacemaker believes it is not */
 };
 
 /* *ret_fresh (may be NULL): Pacemaker may still confirm the change, so a monitor need not report
  * it. An unreadable record counts as none. */
-enum handoff handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh);
+enum handoff handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh);
 /* Call this before doing H ahead of Pacemaker: it records H, unless the opposite is recorded. */
-int handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h,
-		       struct ferry_error *e);
+int handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
+		       struct ferry_error *err);
 /* Call this after H was done: if H has undone the recorded opposite, Pacemaker's belief is true
  * again, and the record is removed. */
-void handoff_file_done(enum handoff_of of, const char *resource, enum handoff h);
+void handoff_file_done(enum handoff_object of, const char *resource, enum handoff h);
 /* Remove the record: Pacemaker has confirmed the change, or knows the real state. */
-void handoff_file_end(enum handoff_of of, const char *resource);
+void handoff_file_end(enum handoff_object of, const char *resource);
 
 /* Pacemaker may promote a disk at the very moment in which the guest's own action promotes or
  * demotes it. The second of them must see what the first has done, or a record would outlive its
- * time. The lock is held while the returned descriptor is open; -errno if it cannot be had by D. */
-int handoff_file_lock(const char *resource, struct ferry_deadline d);
+ * time. The lock is held while the returned descriptor is open; -errno if it cannot be had by
+ * DEADLINE. */
+int handoff_file_lock(const char *resource, struct ferry_deadline deadline);

@@ -3,32 +3,32 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/disk/dual_primary.h"
 #include "lib/agent/gate.h"
-#include "lib/util/log.h"
 #include "lib/cluster/cluster.h"
-#include "lib/gate/device.h"
+#include "lib/disk/dual_primary.h"
+#include "lib/disk/handoff_file.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/fence/file.h"
-#include "lib/disk/handoff_file.h"
-#include "lib/util/run.h"
+#include "lib/gate/device.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 
 #define ATTRIBUTE_MS 5000
 #define UPKEEP_MS 8000
 
-int disk_check(const struct drbd_state *s, struct ferry_error *e)
+int disk_check(const struct drbd_state *state, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < s->nvolumes; i++) {
-		enum drbd_disk disk = s->volumes[i].disk;
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		enum drbd_disk disk = state->volumes[i].disk;
 
 		if (disk == DRBD_DISKLESS || disk == DRBD_DETACHING || disk == DRBD_FAILED)
-			return error_set(e, OCF_ERR_GENERIC, EIO,
+			return error_set(err, OCF_ERR_GENERIC, EIO,
 					 "volume %d of '%s' is %s: its disk has failed or was "
 					 "detached; see the kernel's log, then: drbdadm attach %s",
-					 s->volumes[i].volume, s->resource, drbd_disk_name(disk),
-					 s->resource);
+					 state->volumes[i].volume, state->resource,
+					 drbd_disk_name(disk), state->resource);
 	}
 	return 0;
 }
@@ -38,90 +38,91 @@ int disk_check(const struct drbd_state *s, struct ferry_error *e)
  * peer was the DC, the new DC does not find such a monitor in the history, and waits for its
  * cancellation to time out before it fences.
  */
-void disk_report_redundancy(const struct disk_opts *o, const struct drbd_state *s)
+void disk_report_redundancy(const struct disk_opts *opts, const struct drbd_state *state)
 {
-	const char *value = s ? drbd_degradation(s) : NULL;
+	const char *value = state ? drbd_degradation(state) : NULL;
 	struct ferry_error why = FERRY_ERROR_INIT;
 	char name[NAME_SIZE + 16], text[200];
 	int r;
 
-	if (!o->instance)
+	if (!opts->instance)
 		return;
-	snprintf(name, sizeof name, "ferry-degraded-%s", o->resource);
-	r = cluster_set_attribute(name, value, o->probe, deadline_min(o->deadline, ATTRIBUTE_MS),
-				  &why);
+	snprintf(name, sizeof name, "ferry-degraded-%s", opts->resource);
+	r = cluster_set_attribute(name, value, opts->probe,
+				  deadline_min(opts->deadline, ATTRIBUTE_MS), &why);
 	if (r < 0)
 		log_warning("%s", why.text);
-	if (r == 0 || !s)
+	if (r == 0 || !state)
 		return;
-	drbd_redundancy_text(s, text, sizeof text);
+	drbd_redundancy_text(state, text, sizeof text);
 	if (value)
-		log_warning("%s is not redundant: %s", o->resource, text);
+		log_warning("%s is not redundant: %s", opts->resource, text);
 	else
-		log_info("%s is redundant again", o->resource);
+		log_info("%s is redundant again", opts->resource);
 }
 
 /* Unused device-mapper devices get removed, by blkdeactivate(8) or "dmsetup remove_all". */
-static int create_missing_gates(const struct disk_opts *o, const struct drbd_state *s,
-				struct ferry_error *e)
+static int create_missing_gates(const struct disk_opts *opts, const struct drbd_state *state,
+				struct ferry_error *err)
 {
-	struct dm_gate gates[DRBD_MAX_VOLUMES];
-	struct drbd_conf c;
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct drbd_conf conf;
 	unsigned int n = 0;
 	int r = 0;
 
 	/* A resource that was brought up by hand has not passed the checks of a start. */
-	if (o->probe)
-		r = drbd_snapshot_read(o->resource, &c) == 0 ? disk_check_host(o, &c, e)
-							     : disk_validate(o, 10, e);
+	if (opts->probe)
+		r = drbd_snapshot_read(opts->resource, &conf) == 0
+			    ? disk_check_host(opts, &conf, err)
+			    : disk_validate(opts, 10, err);
 	if (r < 0)
 		return r;
-	drbd_conf_as_up(s, &c);
-	r = drbd_gates(&c, gates, &n, e);
+	drbd_conf_from_state(state, &conf);
+	r = gate_list_configured(&conf, gates, &n, err);
 	for (unsigned int i = 0; r == 0 && i < n; i++)
-		r = dm_gate_create(&gates[i], e);
+		r = gate_create(&gates[i], err);
 	if (r == 0)
-		log_info("%s: created the missing gate devices", o->resource);
+		log_info("%s: created the missing gate devices", opts->resource);
 	return r;
 }
 
 /* What is wrong with a resource that is up; 0 if nothing. */
-static int check_health(const struct disk_opts *o, const struct drbd_state *s,
-			struct ferry_error *e)
+static int check_health(const struct disk_opts *opts, const struct drbd_state *state,
+			struct ferry_error *err)
 {
-	struct dm_gate gates[DRBD_MAX_VOLUMES];
-	struct dm_seen seen;
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_info info;
 	unsigned int n = 0;
 	int r;
 
-	r = disk_check(s, e);
+	r = disk_check(state, err);
 	if (r < 0)
 		return r;
-	r = dm_gate_list(o->resource, gates, DRBD_MAX_VOLUMES, &n, e);
-	if (r == 0 && n < s->nvolumes && !o->during_move)
-		r = create_missing_gates(o, s, e);
+	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &n, err);
+	if (r == 0 && n < state->nvolumes && !opts->during_migration)
+		r = create_missing_gates(opts, state, err);
 	for (unsigned int i = 0; r == 0 && i < n; i++) {
-		r = dm_gate_look(&gates[i], &seen, e);
-		if (r == 0 && seen.state == GATE_FOREIGN)
-			r = error_set(e, OCF_ERR_GENERIC, EEXIST, "%s is not as Ferry makes it: %s",
-				      gates[i].name, seen.why);
+		r = gate_get_info(&gates[i], &info, err);
+		if (r == 0 && info.state == GATE_FOREIGN)
+			r = error_set(err, OCF_ERR_GENERIC, EEXIST,
+				      "%s is not as Ferry makes it: %s", gates[i].name, info.why);
 	}
 	return r;
 }
 
 /* Nothing here is a reason to fail a resource that is up. */
-static void upkeep(const struct disk_opts *o, const struct drbd_state *s)
+static void upkeep(const struct disk_opts *opts, const struct drbd_state *state)
 {
-	const struct ferry_deadline d = deadline_min(o->deadline, UPKEEP_MS);
+	const struct ferry_deadline deadline = deadline_min(opts->deadline, UPKEEP_MS);
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (drbd_snapshot_update(o->resource, d, &why) < 0)
-		log_warning("%s keeps its last valid configuration: %s", o->resource, why.text);
+	if (drbd_snapshot_update(opts->resource, deadline, &why) < 0)
+		log_warning("%s keeps its last valid configuration: %s", opts->resource, why.text);
 	error_clear(&why);
-	if (drbd_snapshot_register(s, &why) < 0)
+	if (drbd_snapshot_register(state, &why) < 0)
 		log_warning("%s", why.text);
 	error_clear(&why);
-	if (!o->probe && drbd_reconnect(s, d, &why) < 0)
+	if (!opts->probe && drbd_reconnect(state, deadline, &why) < 0)
 		log_warning("%s", why.text);
 }
 
@@ -130,33 +131,33 @@ struct ahead {
 	bool fresh;
 };
 
-static struct ahead look_ahead(const struct disk_opts *o)
+static struct ahead look_ahead(const struct disk_opts *opts)
 {
 	struct ahead a;
 
-	a.what = handoff_file_read(HANDOFF_DISK, o->resource, &a.fresh);
+	a.what = handoff_file_read(HANDOFF_DISK, opts->resource, &a.fresh);
 	return a;
 }
 
 /* The role that the monitor reports: the true one, except that between an early hand-off and
  * Pacemaker's confirmation (handoff_file.h) it is the one that Pacemaker expects. *ret_late: the
- * confirmation is overdue. BEFORE: the record as read before S; it counts if the record has ended
- * since, because it was still valid for S. */
-static bool believed_primary(const struct disk_opts *o, const struct drbd_state *s,
+ * confirmation is overdue. BEFORE: the record as read before STATE; it counts if the record has
+ * ended since, because it was still valid for STATE. */
+static bool believed_primary(const struct disk_opts *opts, const struct drbd_state *state,
 			     const struct ahead *before, bool *ret_late)
 {
-	struct ahead now = look_ahead(o);
-	bool primary = s->role == DRBD_PRIMARY;
+	struct ahead now = look_ahead(opts);
+	bool primary = state->role == DRBD_PRIMARY;
 	enum handoff h;
 
-	if (now.what == HANDOFF_NONE && !o->probe)
+	if (now.what == HANDOFF_NONE && !opts->probe)
 		now = *before;
 	h = now.what;
 	*ret_late = false;
-	if (h == HANDOFF_NONE || primary != (h == HANDOFF_TOOK))
+	if (h == HANDOFF_NONE || primary != (h == HANDOFF_ACQUIRED))
 		return primary;
-	if (o->probe) { /* Pacemaker knows it now */
-		handoff_file_end(HANDOFF_DISK, o->resource);
+	if (opts->probe) { /* Pacemaker knows it now */
+		handoff_file_end(HANDOFF_DISK, opts->resource);
 		return primary;
 	}
 	*ret_late = !now.fresh;
@@ -164,16 +165,17 @@ static bool believed_primary(const struct disk_opts *o, const struct drbd_state 
 }
 
 /* DRBD calls each handler once at most; this makes up for a call that failed or never came. */
-static void reconcile_fencing(const struct disk_opts *o, const struct drbd_state *s)
+static void reconcile_fencing(const struct disk_opts *opts, const struct drbd_state *state)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry-fence";
-	const char *const argv[] = { program, "reconcile", "--drbd-resource", o->resource, NULL };
+	const char *const argv[] = { program, "reconcile", "--drbd-resource", opts->resource,
+				     NULL };
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct run_result res;
 
-	if (!o->instance || !fence_file_reconcile_due(s))
+	if (!opts->instance || !fence_file_reconcile_due(state))
 		return;
-	if (run(argv, NULL, o->deadline, &res, &why) < 0) {
+	if (run(argv, NULL, opts->deadline, &res, &why) < 0) {
 		log_warning("%s", why.text);
 		return;
 	}
@@ -182,68 +184,68 @@ static void reconcile_fencing(const struct disk_opts *o, const struct drbd_state
 	run_result_clear(&res);
 }
 
-int disk_monitor(const struct disk_opts *o, int *ret_code, struct drbd_state *ret_state,
-		 struct ferry_error *e)
+int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state *ret_state,
+		 struct ferry_error *err)
 {
-	const struct ahead before = look_ahead(o);
+	const struct ahead before = look_ahead(opts);
 	struct ferry_error why = FERRY_ERROR_INIT;
 	bool primary, late, lingers = false;
-	struct drbd_conf c;
-	int r = drbd_state_now(o->resource, o->deadline, ret_state, e);
+	struct drbd_conf conf;
+	int r = drbd_get_state(opts->resource, opts->deadline, ret_state, err);
 
 	if (r < 0)
 		return r;
 	if (!ret_state->exists) {
-		handoff_file_end(HANDOFF_DISK, o->resource); /* the resource will come up Secondary,
-								as Pacemaker expects */
-		disk_report_redundancy(o, NULL);
+		handoff_file_end(HANDOFF_DISK, opts->resource); /* the resource will come up
+								Secondary, as Pacemaker expects */
+		disk_report_redundancy(opts, NULL);
 		*ret_code = OCF_NOT_RUNNING;
 		return 0;
 	}
-	primary = believed_primary(o, ret_state, &before, &late);
-	if (o->probe && o->instance)
-		cluster_forget_promotion(o->instance);
-	upkeep(o, ret_state);
-	reconcile_fencing(o, ret_state);
-	r = check_health(o, ret_state, e);
+	primary = believed_primary(opts, ret_state, &before, &late);
+	if (opts->probe && opts->instance)
+		cluster_invalidate_promotion(opts->instance);
+	upkeep(opts, ret_state);
+	reconcile_fencing(opts, ret_state);
+	r = check_health(opts, ret_state, err);
 	if (r < 0)
-		disk_set_score(o, -1);
-	else if (o->during_move)
-		lingers = disk_dual_monitor(o, ret_state, disk_quality(o, ret_state), e);
+		disk_set_score(opts, -1);
+	else if (opts->during_migration)
+		lingers = disk_dual_monitor(opts, ret_state, disk_base_score(opts, ret_state), err);
 	else
-		disk_offer(o, ret_state, "");
+		disk_update_score(opts, ret_state, "");
 	if (r < 0) {
-		if (primary && e)
-			e->code = OCF_FAILED_PROMOTED;
+		if (primary && err)
+			err->code = OCF_FAILED_PROMOTED;
 		return r;
 	}
-	disk_report_redundancy(o, ret_state);
-	if (!o->probe && !o->during_move && ret_state->role != DRBD_PRIMARY) {
-		drbd_conf_as_up(ret_state, &c);
-		if (gate_follow(&c, false, o->deadline, &why) < 0)
+	disk_report_redundancy(opts, ret_state);
+	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY) {
+		drbd_conf_from_state(ret_state, &conf);
+		if (gate_resize(&conf, false, opts->deadline, &why) < 0)
 			log_warning("%s", why.text);
 	}
 	*ret_code = lingers ? OCF_DEGRADED_PROMOTED : primary ? OCF_RUNNING_PROMOTED : OCF_SUCCESS;
 	if (late) {
 		*ret_code = primary ? OCF_DEGRADED_PROMOTED : OCF_DEGRADED;
-		error_clear(e);
-		error_set(e, *ret_code, 0,
+		error_clear(err);
+		error_set(err, *ret_code, 0,
 			  "'%s' is %s here for a move, and Pacemaker has not confirmed that yet",
-			  o->resource, drbd_role_name(ret_state->role));
+			  opts->resource, drbd_role_name(ret_state->role));
 	}
 	return 0;
 }
 
-int disk_notify(const struct disk_opts *o, const char *type_op, struct ferry_error *e)
+int disk_notify(const struct disk_opts *opts, const char *type_op, struct ferry_error *err)
 {
-	struct drbd_state s;
-	int r = drbd_state_now(o->resource, o->deadline, &s, e);
+	struct drbd_state state;
+	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
 
-	if (r < 0 || !s.exists)
+	if (r < 0 || !state.exists)
 		return r;
-	log_debug("%s: %s", o->resource, type_op);
-	if (o->during_move)
-		r = disk_dual_notify(o, type_op, &s, e);
-	disk_offer(o, &s, type_op);
+	log_debug("%s: %s", opts->resource, type_op);
+	if (opts->during_migration)
+		r = disk_dual_notify(opts, type_op, &state, err);
+	disk_update_score(opts, &state, type_op);
 	return r;
 }

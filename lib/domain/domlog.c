@@ -11,12 +11,13 @@ uint64_t domlog_from(uint64_t size)
 	return size > DOMLOG_TAIL ? size - DOMLOG_TAIL : 0;
 }
 
-struct domlog_place domlog_place(const char *text, uint64_t size)
+struct domlog_position domlog_position(const char *text, uint64_t size)
 {
 	if (size == 0)
-		return (struct domlog_place){ 0 };
-	return (struct domlog_place){ size,
-				      XXH3_64bits(text, (size_t)(size - domlog_from(size))) >> 1 };
+		return (struct domlog_position){ 0 };
+	return (struct domlog_position){
+		size, XXH3_64bits(text, (size_t)(size - domlog_from(size))) >> 1
+	};
 }
 
 /* Where WHAT occurs in the text, if it does exactly once; else NULL. */
@@ -44,13 +45,14 @@ static bool is_libvirts(const char *text, const char *at)
 	return true;
 }
 
-bool domlog_moved_away(const struct domlog_place *since, const char *text, size_t len)
+bool domlog_migrated(const struct domlog_position *since, const char *text, size_t len)
 {
 	static const char gone[] = "shutting down, reason=migrated\n";
 	const size_t before = (size_t)(since->size - domlog_from(since->size));
 	const char *begun, *ended;
 
-	if (since->size == 0 || len < before || domlog_place(text, since->size).sum != since->sum)
+	if (since->size == 0 || len < before ||
+	    domlog_position(text, since->size).sum != since->sum)
 		return false;
 	text += before;
 	len -= before;

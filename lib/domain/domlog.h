@@ -19,17 +19,17 @@
 
 /* Where a log ended at some moment. SIZE 0: the log was empty or missing, so it cannot be
  * recognised later. */
-struct domlog_place {
+struct domlog_position {
 	uint64_t size;
 	uint64_t sum; /* 63 bits, which JSON can hold */
 };
 
-/* Offset of the first byte that domlog_place() needs of a log of SIZE bytes. */
+/* Offset of the first byte that domlog_position() needs of a log of SIZE bytes. */
 uint64_t domlog_from(uint64_t size);
 /* TEXT: the log from domlog_from(SIZE) to SIZE. */
-struct domlog_place domlog_place(const char *text, uint64_t size);
+struct domlog_position domlog_position(const char *text, uint64_t size);
 
 /* Whether libvirt ended QEMU because the guest had migrated, by the only migration begun after
  * SINCE. TEXT: LEN bytes, the log from domlog_from(SINCE->size) to its end. False whenever there is
  * doubt: another log, other migrations, a later start. */
-bool domlog_moved_away(const struct domlog_place *since, const char *text, size_t len);
+bool domlog_migrated(const struct domlog_position *since, const char *text, size_t len);

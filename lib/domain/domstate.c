@@ -10,7 +10,7 @@
 
 struct row {
 	const char *word;
-	enum virt_run run;
+	enum virt_state run;
 };
 
 /*
@@ -33,7 +33,7 @@ static const struct row states[] = {
 static const struct row paused[] = {
 	[0] = { "unknown", VIRT_UNKNOWN },
 	[1] = { "user", VIRT_PAUSED_USER },
-	[2] = { "migration", VIRT_PAUSED_MOVING },
+	[2] = { "migration", VIRT_PAUSED_MIGRATING },
 	[3] = { "save", VIRT_PAUSED_JOB },
 	[4] = { "dump", VIRT_PAUSED_JOB },
 	[5] = { "ioerror", VIRT_PAUSED_IOERROR },
@@ -42,8 +42,8 @@ static const struct row paused[] = {
 	[8] = { "shutdown", VIRT_SHUTTING_DOWN },
 	[9] = { "snapshot", VIRT_PAUSED_JOB },
 	[10] = { "panicked", VIRT_CRASHED },
-	[11] = { "starting up", VIRT_PAUSED_MOVING },
-	[12] = { "post-copy", VIRT_PAUSED_MOVING },
+	[11] = { "starting up", VIRT_PAUSED_MIGRATING },
+	[12] = { "post-copy", VIRT_PAUSED_MIGRATING },
 	[13] = { "post-copy failed", VIRT_PAUSED_BROKEN },
 	[14] = { "api error", VIRT_UNKNOWN },
 };
@@ -57,7 +57,8 @@ static const struct {
 	[VIRT_RUNNING] = { "running", OCF_SUCCESS, false },
 	[VIRT_PAUSED_USER] = { "paused", OCF_DEGRADED, true },
 	/* An incoming guest belongs to its source until all of it has arrived. */
-	[VIRT_PAUSED_MOVING] = { "paused (start or migration under way)", OCF_NOT_RUNNING, false },
+	[VIRT_PAUSED_MIGRATING] = { "paused (start or migration under way)", OCF_NOT_RUNNING,
+				    false },
 	[VIRT_PAUSED_JOB] = { "paused for a libvirt job", OCF_SUCCESS, true },
 	[VIRT_PAUSED_IOERROR] = { "paused by an I/O error", OCF_ERR_GENERIC, false },
 	[VIRT_PAUSED_BROKEN] = { "paused (watchdog or failed post-copy)", OCF_ERR_GENERIC, false },
@@ -71,7 +72,7 @@ static const struct {
 static const struct row jobs[] = {
 	[VIRT_JOB_NONE] = { "none", VIRT_UNKNOWN },
 	[VIRT_JOB_START] = { "start", VIRT_PAUSED_JOB },
-	[VIRT_JOB_MIGRATION_IN] = { "migration in", VIRT_PAUSED_MOVING },
+	[VIRT_JOB_MIGRATION_IN] = { "migration in", VIRT_PAUSED_MIGRATING },
 	[VIRT_JOB_MIGRATION_OUT] = { "migration out", VIRT_PAUSED_JOB },
 	[VIRT_JOB_SAVE] = { "save", VIRT_PAUSED_JOB },
 	[VIRT_JOB_DUMP] = { "dump", VIRT_PAUSED_JOB },
@@ -100,49 +101,49 @@ static int index_of(const struct row *rows, int count, const char *word)
 	return -1;
 }
 
-enum virt_run domstate_from_api(int state, int reason)
+enum virt_state domstate_from_api(int state, int reason)
 {
 	if (state == STATE_PAUSED && reason >= 0 && reason < COUNT(paused))
 		return paused[reason].run;
 	return state >= 0 && state < COUNT(states) ? states[state].run : VIRT_UNKNOWN;
 }
 
-enum virt_run domstate_from_status(const char *state, const char *reason, enum virt_job job)
+enum virt_state domstate_from_status(const char *state, const char *reason, enum virt_job job)
 {
 	const int number = index_of(states, COUNT(states), state);
-	enum virt_run run = domstate_from_api(number, index_of(paused, COUNT(paused), reason));
+	enum virt_state run = domstate_from_api(number, index_of(paused, COUNT(paused), reason));
 
 	/* <watchdog action='dump'/> and <on_crash>coredump-*: recovery would cut the dump short. */
 	if (job == VIRT_JOB_DUMP && (run == VIRT_PAUSED_BROKEN || run == VIRT_CRASHED))
 		return VIRT_PAUSED_JOB;
 	/* A guest that was restored paused keeps the reason "migration". */
-	if (job == VIRT_JOB_NONE && run == VIRT_PAUSED_MOVING)
+	if (job == VIRT_JOB_NONE && run == VIRT_PAUSED_MIGRATING)
 		return VIRT_PAUSED_USER;
 	/* At the end of a live dump or snapshot QEMU pauses by itself: the reason is "unknown". */
 	if (number == STATE_PAUSED &&
-	    (run == VIRT_PAUSED_MOVING || run == VIRT_PAUSED_JOB || run == VIRT_UNKNOWN))
+	    (run == VIRT_PAUSED_MIGRATING || run == VIRT_PAUSED_JOB || run == VIRT_UNKNOWN))
 		return jobs[job].run;
 	return run;
 }
 
-enum virt_run domstate_from_qemu(const char *status)
+enum virt_state domstate_from_qemu(const char *status)
 {
 	int i = index_of(qemu_states, COUNT(qemu_states), status);
 
 	return i < 0 ? VIRT_UNKNOWN : qemu_states[i].run;
 }
 
-int domstate_monitor_code(enum virt_run run)
+int domstate_monitor_code(enum virt_state run)
 {
 	return runs[run].monitor;
 }
 
-bool domstate_leave_alone(enum virt_run run)
+bool domstate_leave_alone(enum virt_state run)
 {
 	return runs[run].leave_alone;
 }
 
-const char *virt_run_name(enum virt_run run)
+const char *virt_state_name(enum virt_state run)
 {
 	return runs[run].name;
 }

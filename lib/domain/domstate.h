@@ -8,11 +8,11 @@
 
 #include <stdbool.h>
 
-enum virt_run {
+enum virt_state {
 	VIRT_OFF, /* shut off; also "no such domain" */
 	VIRT_RUNNING,
 	VIRT_PAUSED_USER, /* also migrated or restored paused; its mark tells which */
-	VIRT_PAUSED_MOVING, /* QEMU is starting, memory is arriving, or it is switching over */
+	VIRT_PAUSED_MIGRATING, /* QEMU is starting, memory is arriving, or it is switching over */
 	VIRT_PAUSED_JOB, /* for a save, dump or snapshot; libvirt resumes it */
 	VIRT_PAUSED_IOERROR,
 	VIRT_PAUSED_BROKEN, /* by its watchdog, or post-copy has failed */
@@ -36,18 +36,18 @@ enum virt_job {
 };
 
 /* From the numbers of virDomainGetState(). */
-enum virt_run domstate_from_api(int state, int reason);
+enum virt_state domstate_from_api(int state, int reason);
 /* From the words of a status file. The job tells a pause that will end from one that will not, so
- * VIRT_PAUSED_MOVING is left only for an incoming migration. */
-enum virt_run domstate_from_status(const char *state, const char *reason, enum virt_job job);
+ * VIRT_PAUSED_MIGRATING is left only for an incoming migration. */
+enum virt_state domstate_from_status(const char *state, const char *reason, enum virt_job job);
 /* From the RunState of QMP's query-status, where libvirt has no explanation. */
-enum virt_run domstate_from_qemu(const char *status);
+enum virt_state domstate_from_qemu(const char *status);
 /* The OCF code of a monitor, unless the guest's mark or its gate explains the state. */
-int domstate_monitor_code(enum virt_run run);
+int domstate_monitor_code(enum virt_state run);
 /* The guest is not running, but has not failed, and resuming it is up to libvirt or its user. */
-bool domstate_leave_alone(enum virt_run run);
+bool domstate_leave_alone(enum virt_state run);
 /* A static text that follows "the guest is". */
-const char *virt_run_name(enum virt_run run);
+const char *virt_state_name(enum virt_state run);
 
 /* From the attribute async of a status file's <job>; "" is VIRT_JOB_NONE. */
 enum virt_job virt_job_from_status(const char *word);

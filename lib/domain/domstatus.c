@@ -13,9 +13,9 @@
 #define STATUS_MAX (2 * 1024 * 1024)
 #define GATE_PREFIX "/dev/mapper/ferry-"
 
-static int bad_status(struct ferry_error *e, const char *what)
+static int bad_status(struct ferry_error *err, const char *what)
 {
-	return error_set(e, OCF_ERR_GENERIC, EINVAL, "libvirt's status file: %s", what);
+	return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt's status file: %s", what);
 }
 
 /* After a failed migration the phase is "confirm3_cancelled", and libvirt resumes the guest. */
@@ -109,13 +109,13 @@ static void read_disk(const xmlNode *disk, struct domstatus *s)
 }
 
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
-		    struct ferry_error *e)
+		    struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *root, *domain;
 	struct domstatus s;
 	uint64_t pid = 0;
-	int r = xml_read_doc(xml, len, STATUS_MAX, "libvirt's status file", &doc, e);
+	int r = xml_read_doc(xml, len, STATUS_MAX, "libvirt's status file", &doc, err);
 
 	if (r < 0)
 		return r;
@@ -123,26 +123,26 @@ int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
 	root = xmlDocGetRootElement(doc);
 	domain = xml_child(root, "domain");
 	if (!xml_is(root, "domstatus") || !domain || xml_next(domain, "domain"))
-		return bad_status(e, "not one <domain> in a <domstatus>");
-	r = xml_attr(root, "state", s.state, sizeof s.state, e);
+		return bad_status(err, "not one <domain> in a <domstatus>");
+	r = xml_attr(root, "state", s.state, sizeof s.state, err);
 	if (r == 0)
-		r = xml_attr(root, "reason", s.reason, sizeof s.reason, e);
+		r = xml_attr(root, "reason", s.reason, sizeof s.reason, err);
 	if (r == 0)
-		r = xml_attr_u64(root, "pid", INT_MAX, &pid, e);
+		r = xml_attr_u64(root, "pid", INT_MAX, &pid, err);
 	if (r == -ENOENT || (r == 0 && pid == 0))
-		return bad_status(e, "no pid");
+		return bad_status(err, "no pid");
 	if (r == 0 && (s.state[0] == '\0' || s.reason[0] == '\0'))
-		return bad_status(e, "no state or no reason");
+		return bad_status(err, "no state or no reason");
 	s.pid = (pid_t)pid;
-	s.moved_away = is_moved_away(root);
+	s.migrated = is_moved_away(root);
 	if (r == 0)
-		r = xml_text(xml_child(domain, "name"), s.name, sizeof s.name, e);
+		r = xml_text(xml_child(domain, "name"), s.name, sizeof s.name, err);
 	if (r == 0)
-		r = xml_text(xml_child(domain, "uuid"), s.uuid, sizeof s.uuid, e);
+		r = xml_text(xml_child(domain, "uuid"), s.uuid, sizeof s.uuid, err);
 	if (r == 0 && (s.name[0] == '\0' || !uuid_valid(s.uuid)))
-		return bad_status(e, "no name or no uuid");
+		return bad_status(err, "no name or no uuid");
 	if (r == 0)
-		r = mark_from_domain(domain, &s.mark, e);
+		r = run_meta_from_domain(domain, &s.meta, err);
 	origin_from_domain(domain, &s.origin);
 	s.job = job_of(root);
 	s.run = domstate_from_status(s.state, s.reason, s.job);

@@ -12,11 +12,11 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/util/error.h"
 #include "lib/domain/domstate.h"
 #include "lib/domain/frozen.h"
-#include "lib/owner/run_metadata.h"
 #include "lib/domain/origin.h"
+#include "lib/owner/run_metadata.h"
+#include "lib/util/error.h"
 
 #define DOMSTATUS_DISKS 64
 
@@ -28,16 +28,16 @@ struct domstatus_disk {
 };
 
 struct domstatus {
-	enum virt_run run;
+	enum virt_state run;
 	enum virt_job job;
 	char state[24]; /* "running", "paused", ... */
 	char reason[32]; /* "booted", "migrated", "unpaused", "user", "ioerror", ... */
 	pid_t pid;
 	char name[NAME_SIZE];
 	char uuid[UUID_SIZE];
-	bool moved_away; /* a migration from here has succeeded: libvirt will end this QEMU, and
+	bool migrated; /* a migration from here has succeeded: libvirt will end this QEMU, and
 			    never resume it */
-	struct mark mark;
+	struct run_meta meta;
 	struct origin origin;
 	bool frozen; /* its file systems were frozen for a save (frozen.h) */
 	char gate[NAME_SIZE]; /* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
@@ -48,7 +48,7 @@ struct domstatus {
 };
 
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
-		    struct ferry_error *e);
+		    struct ferry_error *err);
 /* Is SOURCE (as in struct domxml_disk) a disk of the guest, or in the backing chain of one? */
 bool domstatus_uses(const struct domstatus *s, const char *source);
 /* Is PATH the name of a DRBD device: /dev/drbdN, /dev/drbd_NAME or /dev/drbd/by-res/...? */

@@ -11,7 +11,7 @@
 #include "lib/util/xml.h"
 
 /* Each type of disk names its source in another attribute; libvirt ignores the others. */
-static int read_source(const xmlNode *disk, struct domxml_disk *d, struct ferry_error *e)
+static int read_source(const xmlNode *disk, struct domxml_disk *d, struct ferry_error *err)
 {
 	static const char *const attrs[][2] = {
 		{ "file", "file" },	{ "block", "dev" }, { "network", "name" },
@@ -23,7 +23,7 @@ static int read_source(const xmlNode *disk, struct domxml_disk *d, struct ferry_
 	for (size_t i = 0; i < sizeof attrs / sizeof *attrs; i++)
 		if (strcmp(d->type, attrs[i][0]) == 0)
 			return xml_prop(xml_child(disk, "source"), attrs[i][1], d->source,
-					sizeof d->source, e);
+					sizeof d->source, err);
 	return 0;
 }
 
@@ -37,16 +37,16 @@ static bool has_backing(const xmlNode *disk)
 }
 
 /* If <target> names no bus, libvirt derives it from the device's name. */
-static int read_target(const xmlNode *target, struct domxml_disk *d, struct ferry_error *e)
+static int read_target(const xmlNode *target, struct domxml_disk *d, struct ferry_error *err)
 {
 	static const char *const buses[][2] = {
 		{ "hd", "ide" }, { "vd", "virtio" }, { "sd", "scsi" },
 		{ "fd", "fdc" }, { "xvd", "xen" },
 	};
-	int r = xml_prop(target, "dev", d->target, sizeof d->target, e);
+	int r = xml_prop(target, "dev", d->target, sizeof d->target, err);
 
 	if (r == 0)
-		r = xml_prop(target, "bus", d->bus, sizeof d->bus, e);
+		r = xml_prop(target, "bus", d->bus, sizeof d->bus, err);
 	for (size_t i = 0; r == 0 && d->bus[0] == '\0' && i < sizeof buses / sizeof buses[0]; i++)
 		if (strncmp(d->target, buses[i][0], strlen(buses[i][0])) == 0)
 			strcpy(d->bus, buses[i][1]);
@@ -73,32 +73,34 @@ static void read_flags(const xmlNode *n, struct domxml_disk *d)
 		      strcmp(policy, "optional") == 0;
 }
 
-static int read_disk(const xmlNode *n, struct domxml_disk *d, struct ferry_error *e)
+static int read_disk(const xmlNode *n, struct domxml_disk *d, struct ferry_error *err)
 {
 	const xmlNode *driver = xml_child(n, "driver");
 	char block[32];
 	int r;
 
 	memset(d, 0, sizeof *d);
-	r = xml_prop(n, "device", d->device, sizeof d->device, e);
+	r = xml_prop(n, "device", d->device, sizeof d->device, err);
 	if (r == 0 && d->device[0] == '\0')
 		strcpy(d->device, "disk"); /* formatdomain's default */
 	if (r == 0)
-		r = xml_prop(n, "type", d->type, sizeof d->type, e);
+		r = xml_prop(n, "type", d->type, sizeof d->type, err);
 	if (r == 0)
-		r = read_source(n, d, e);
+		r = read_source(n, d, err);
 	if (r == 0)
-		r = read_target(xml_child(n, "target"), d, e);
+		r = read_target(xml_child(n, "target"), d, err);
 	if (r == 0)
-		r = xml_prop(driver, "type", d->format, sizeof d->format, e);
+		r = xml_prop(driver, "type", d->format, sizeof d->format, err);
 	if (r == 0)
-		r = xml_prop(driver, "cache", d->cache, sizeof d->cache, e);
+		r = xml_prop(driver, "cache", d->cache, sizeof d->cache, err);
 	if (r == 0)
-		r = xml_prop(driver, "error_policy", d->error_policy, sizeof d->error_policy, e);
+		r = xml_prop(driver, "error_policy", d->error_policy, sizeof d->error_policy, err);
 	if (r == 0)
-		r = xml_prop(driver, "rerror_policy", d->rerror_policy, sizeof d->rerror_policy, e);
+		r = xml_prop(driver, "rerror_policy", d->rerror_policy, sizeof d->rerror_policy,
+			     err);
 	if (r == 0)
-		r = xml_prop(xml_child(n, "blockio"), "logical_block_size", block, sizeof block, e);
+		r = xml_prop(xml_child(n, "blockio"), "logical_block_size", block, sizeof block,
+			     err);
 	if (r < 0)
 		return r;
 	if (d->format[0] == '\0')
@@ -108,7 +110,7 @@ static int read_disk(const xmlNode *n, struct domxml_disk *d, struct ferry_error
 	return 0;
 }
 
-static int read_devices(const xmlNode *domain, struct domxml *dom, struct ferry_error *e)
+static int read_devices(const xmlNode *domain, struct domxml *dom, struct ferry_error *err)
 {
 	const xmlNode *devices = xml_child(domain, "devices");
 
@@ -116,10 +118,10 @@ static int read_devices(const xmlNode *domain, struct domxml *dom, struct ferry_
 		int r;
 
 		if (dom->ndisks >= DOMXML_MAX_DISKS)
-			return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "domain %s has more than %d disks", dom->name,
 					 DOMXML_MAX_DISKS);
-		r = read_disk(n, &dom->disks[dom->ndisks], e);
+		r = read_disk(n, &dom->disks[dom->ndisks], err);
 		if (r < 0)
 			return r;
 		dom->ndisks++;
@@ -160,46 +162,46 @@ static const xmlNode *smbios_uuid(const xmlNode *domain)
 	return NULL;
 }
 
-static int read_uuid(const xmlNode *domain, struct domxml *dom, struct ferry_error *e)
+static int read_uuid(const xmlNode *domain, struct domxml *dom, struct ferry_error *err)
 {
 	char text[128];
-	int r = xml_text(xml_child(domain, "uuid"), text, sizeof text, e);
+	int r = xml_text(xml_child(domain, "uuid"), text, sizeof text, err);
 
 	if (r == 0 && text[0] == '\0')
-		r = xml_text(smbios_uuid(domain), text, sizeof text, e);
+		r = xml_text(smbios_uuid(domain), text, sizeof text, err);
 	if (r < 0 || text[0] == '\0' || canonical_uuid(text, dom->uuid))
 		return r;
-	return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 			 "domain %s: <uuid>%s</uuid> is not 32 hexadecimal digits; make one with "
 			 "uuidgen",
 			 dom->name, text);
 }
 
-static int read_domain(const xmlNode *domain, struct domxml *dom, struct ferry_error *e)
+static int read_domain(const xmlNode *domain, struct domxml *dom, struct ferry_error *err)
 {
-	int r = xml_string(xml_child(domain, "name"), dom->name, sizeof dom->name, e);
+	int r = xml_string(xml_child(domain, "name"), dom->name, sizeof dom->name, err);
 
 	if (r == 0 && dom->name[0] == '\0')
-		return error_set(e, OCF_ERR_INSTALLED, EINVAL, "the domain's XML has no <name>");
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL, "the domain's XML has no <name>");
 	if (r == 0)
-		r = read_uuid(domain, dom, e);
+		r = read_uuid(domain, dom, err);
 	if (r == 0)
-		r = xml_prop(domain, "type", dom->domain_type, sizeof dom->domain_type, e);
+		r = xml_prop(domain, "type", dom->domain_type, sizeof dom->domain_type, err);
 	if (r == 0)
 		r = xml_string(xml_child(domain, "on_crash"), dom->on_crash, sizeof dom->on_crash,
-			       e);
+			       err);
 	if (r == 0)
 		r = xml_prop(xml_child(xml_child(domain, "os"), "type"), "machine", dom->machine,
-			     sizeof dom->machine, e);
+			     sizeof dom->machine, err);
 	if (r == 0)
 		r = xml_prop(xml_child(domain, "cpu"), "mode", dom->cpu_mode, sizeof dom->cpu_mode,
-			     e);
+			     err);
 	if (r == 0)
-		r = domxml_read_host(domain, &dom->host, e);
+		r = domxml_read_host(domain, &dom->host, err);
 	if (r == 0)
-		r = read_devices(domain, dom, e);
+		r = read_devices(domain, dom, err);
 	if (r == 0)
-		r = mark_from_domain(domain, &dom->mark, e);
+		r = run_meta_from_domain(domain, &dom->meta, err);
 	origin_from_domain(domain, &dom->origin);
 	return r;
 }
@@ -220,12 +222,12 @@ static void merge_repeated(xmlNode *domain, const char *name)
 	}
 }
 
-int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_error *e)
+int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_error *err)
 {
-	int r = xml_read_doc(xml, len, DOMXML_MAX, "the domain's XML", ret_doc, e);
+	int r = xml_read_doc(xml, len, DOMXML_MAX, "the domain's XML", ret_doc, err);
 
 	if (r == 0 && !xml_is(xmlDocGetRootElement(*ret_doc), "domain"))
-		r = error_set(e, OCF_ERR_INSTALLED, EINVAL,
+		r = error_set(err, OCF_ERR_INSTALLED, EINVAL,
 			      "the domain's XML begins with <%s>, not <domain>",
 			      (const char *)xmlDocGetRootElement(*ret_doc)->name);
 	if (r < 0)
@@ -235,25 +237,25 @@ int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_
 	return 0;
 }
 
-int domxml_parse(const char *xml, size_t len, struct domxml *ret_dom, struct ferry_error *e)
+int domxml_parse(const char *xml, size_t len, struct domxml *ret_dom, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	struct domxml dom;
-	int r = domxml_read_doc(xml, len, &doc, e);
+	int r = domxml_read_doc(xml, len, &doc, err);
 
 	memset(&dom, 0, sizeof dom);
 	if (r == 0)
-		r = read_domain(xmlDocGetRootElement(doc), &dom, e);
+		r = read_domain(xmlDocGetRootElement(doc), &dom, err);
 	if (r == 0)
 		*ret_dom = dom;
 	return r;
 }
 
-int domxml_new(const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *e)
+int domxml_new(const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *err)
 {
 	struct domxml *d = malloc(sizeof *d);
-	int r = d ? domxml_parse(xml, len, d, e)
-		  : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a domain's XML");
+	int r = d ? domxml_parse(xml, len, d, err)
+		  : error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a domain's XML");
 
 	if (r < 0) {
 		free(d);

@@ -9,11 +9,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "lib/domain/domxml_host.h"
+#include "lib/domain/origin.h"
+#include "lib/owner/run_metadata.h"
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
-#include "lib/domain/domxml_host.h"
-#include "lib/owner/run_metadata.h"
-#include "lib/domain/origin.h"
 
 #define DOMXML_MAX (1024 * 1024)
 #define DOMXML_MAX_DISKS 256
@@ -44,27 +44,27 @@ struct domxml {
 	struct domxml_host host;
 	unsigned int ndisks;
 	struct domxml_disk disks[DOMXML_MAX_DISKS];
-	struct mark mark; /* MARK_NONE if it has none */
+	struct run_meta meta; /* RUN_META_NONE if it has none */
 	struct origin origin; /* path "" if it has none */
 };
 
-int domxml_parse(const char *xml, size_t len, struct domxml *ret_dom, struct ferry_error *e);
+int domxml_parse(const char *xml, size_t len, struct domxml *ret_dom, struct ferry_error *err);
 /* The same into allocated memory, because the struct is large for a stack; the caller frees it.
  * NULL on an error. */
-int domxml_new(const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *e);
+int domxml_new(const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *err);
 
 /* The <domain> element of the same document with the mark put into <metadata>, replacing an older
- * one (MARK_NONE: only removes it); caller frees. */
-int domxml_with_mark(const char *xml, size_t len, const struct mark *m, char **ret_xml,
-		     struct ferry_error *e);
+ * one (RUN_META_NONE: only removes it); caller frees. */
+int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *meta, char **ret_xml,
+			 struct ferry_error *err);
 /* The same with the origin (path "": only removes an older one). */
 int domxml_with_origin(const char *xml, size_t len, const struct origin *o, char **ret_xml,
-		       struct ferry_error *e);
+		       struct ferry_error *err);
 /* The same without anything that Ferry has added. */
-int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *e);
+int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err);
 
 /* The document of a <domain>; the caller frees. */
-int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_error *e);
+int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_error *err);
 
 /*
  * What a gated guest must look like (doc/architecture.md): every writable disk raw on
@@ -73,9 +73,9 @@ int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_
  * and its size is compared when the gate is created), the geometry of an IDE or SATA disk pinned
  * (QEMU guesses it from the first sector, which a closed gate does not show), no on_crash=restart,
  * a uuid, nothing that ties it to this host (domxml_host.h). Read-only image files are allowed.
- * Adds each fault to F (OCF_ERR_INSTALLED): the element, its value and the cure. Never looks at the
- * host.
+ * Adds each fault to FINDINGS (OCF_ERR_INSTALLED): the element, its value and the cure. Never looks
+ * at the host.
  */
-void domxml_check_gated(const struct domxml *d, const char *resource, struct findings *f);
+void domxml_check_gated(const struct domxml *d, const char *resource, struct findings *findings);
 /* The volume of RESOURCE (may be NULL) whose gate is the disk's source; -1 if there is none. */
 int domxml_gate_volume(const struct domxml_disk *k, const char *resource);

@@ -42,57 +42,59 @@ static bool put(xmlNode *domain, xmlNode *node, const char *key, const char *uri
 	return ns;
 }
 
-static int no_memory(struct ferry_error *e)
+static int no_memory(struct ferry_error *err)
 {
-	return error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 }
 
-int domxml_with_mark(const char *xml, size_t len, const struct mark *m, char **ret_xml,
-		     struct ferry_error *e)
+int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *meta, char **ret_xml,
+			 struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	xmlNode *domain;
-	int r = domxml_read_doc(xml, len, &doc, e);
+	int r = domxml_read_doc(xml, len, &doc, err);
 
 	if (r < 0)
 		return r;
-	if (m->state != MARK_NONE && !mark_valid(m))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+	if (meta->state != RUN_META_NONE && !run_meta_valid(meta))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "a mark that contradicts itself is not written");
 	domain = xmlDocGetRootElement(doc);
-	drop(domain, MARK_URI);
-	if (m->state == MARK_RESERVED) /* it has no memory in which anything could be frozen */
+	drop(domain, RUN_META_URI);
+	if (meta->state ==
+	    RUN_META_RESERVED) /* it has no memory in which anything could be frozen */
 		drop(domain, FROZEN_URI);
-	if (m->state != MARK_NONE && !put(domain, mark_to_node(m), MARK_KEY, MARK_URI))
-		return no_memory(e);
-	return xml_print(doc, ret_xml, e);
+	if (meta->state != RUN_META_NONE &&
+	    !put(domain, run_meta_to_node(meta), RUN_META_KEY, RUN_META_URI))
+		return no_memory(err);
+	return xml_print(doc, ret_xml, err);
 }
 
 int domxml_with_origin(const char *xml, size_t len, const struct origin *o, char **ret_xml,
-		       struct ferry_error *e)
+		       struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	xmlNode *domain;
-	int r = domxml_read_doc(xml, len, &doc, e);
+	int r = domxml_read_doc(xml, len, &doc, err);
 
 	if (r < 0)
 		return r;
 	domain = xmlDocGetRootElement(doc);
 	drop(domain, ORIGIN_URI);
 	if (o->path[0] && !put(domain, origin_to_node(o), ORIGIN_KEY, ORIGIN_URI))
-		return no_memory(e);
-	return xml_print(doc, ret_xml, e);
+		return no_memory(err);
+	return xml_print(doc, ret_xml, err);
 }
 
-int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *e)
+int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
-	int r = domxml_read_doc(xml, len, &doc, e);
+	int r = domxml_read_doc(xml, len, &doc, err);
 
 	if (r < 0)
 		return r;
-	drop(xmlDocGetRootElement(doc), MARK_URI);
+	drop(xmlDocGetRootElement(doc), RUN_META_URI);
 	drop(xmlDocGetRootElement(doc), ORIGIN_URI);
 	drop(xmlDocGetRootElement(doc), FROZEN_URI);
-	return xml_print(doc, ret_xml, e);
+	return xml_print(doc, ret_xml, err);
 }

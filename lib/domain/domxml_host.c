@@ -26,14 +26,14 @@ __attribute__((format(printf, 2, 3))) static int tie(struct domxml_host *h, cons
 
 /* Add a file that the guest only reads; an empty path is ignored. */
 static int image(struct domxml_host *h, const char *element, const char *path,
-		 struct ferry_error *e)
+		 struct ferry_error *err)
 {
 	struct domxml_image *i = &h->images[h->nimages];
 
 	if (path[0] == '\0')
 		return 0;
 	if (h->nimages == DOMXML_MAX_IMAGES)
-		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "the domain's XML names more than %d files that are only read",
 				 DOMXML_MAX_IMAGES);
 	snprintf(i->element, sizeof i->element, "%s", element);
@@ -42,12 +42,12 @@ static int image(struct domxml_host *h, const char *element, const char *path,
 	return 0;
 }
 
-static int image_of(struct domxml_host *h, const xmlNode *n, struct ferry_error *e)
+static int image_of(struct domxml_host *h, const xmlNode *n, struct ferry_error *err)
 {
 	char path[sizeof h->images[0].path];
-	int r = xml_string(n, path, sizeof path, e);
+	int r = xml_string(n, path, sizeof path, err);
 
-	return r < 0 || !n ? r : image(h, (const char *)n->name, path, e);
+	return r < 0 || !n ? r : image(h, (const char *)n->name, path, err);
 }
 
 static bool says(const xmlNode *n, const char *attr, const char *word)
@@ -61,7 +61,7 @@ static bool says(const xmlNode *n, const char *attr, const char *word)
  * UEFI keeps its variables in a file of the host. libvirt adds one by itself to <os firmware='efi'>
  * and to a loader in flash, unless the loader says stateless='yes' (libvirt 8.6 and later).
  */
-static int read_firmware(const xmlNode *os, struct domxml_host *h, struct ferry_error *e)
+static int read_firmware(const xmlNode *os, struct domxml_host *h, struct ferry_error *err)
 {
 	static const char cure[] = "its variables would not follow the guest; use <loader "
 				   "stateless='yes'/>, or BIOS";
@@ -86,35 +86,35 @@ static int read_firmware(const xmlNode *os, struct domxml_host *h, struct ferry_
 	if (says(loader, "readonly", "no") || (flash && !efi && !says(loader, "readonly", "yes")))
 		return tie(h, "<loader> is a file on this host that the guest may write to; set "
 			      "readonly='yes'");
-	return image_of(h, loader, e);
+	return image_of(h, loader, err);
 }
 
-static int read_os(const xmlNode *os, struct domxml_host *h, struct ferry_error *e)
+static int read_os(const xmlNode *os, struct domxml_host *h, struct ferry_error *err)
 {
 	const xmlNode *acpi = xml_child(os, "acpi");
-	int r = read_firmware(os, h, e);
+	int r = read_firmware(os, h, err);
 
 	if (r == 0)
-		r = image_of(h, xml_child(os, "kernel"), e);
+		r = image_of(h, xml_child(os, "kernel"), err);
 	if (r == 0)
-		r = image_of(h, xml_child(os, "initrd"), e);
+		r = image_of(h, xml_child(os, "initrd"), err);
 	if (r == 0)
-		r = image_of(h, xml_child(os, "dtb"), e);
+		r = image_of(h, xml_child(os, "dtb"), err);
 	for (const xmlNode *t = xml_child(acpi, "table"); r == 0 && t; t = xml_next(t, "table"))
-		r = image_of(h, t, e);
+		r = image_of(h, t, err);
 	return r;
 }
 
 /* <sysinfo type='fwcfg'><entry name= file=/></sysinfo> */
-static int read_sysinfo(const xmlNode *domain, struct domxml_host *h, struct ferry_error *e)
+static int read_sysinfo(const xmlNode *domain, struct domxml_host *h, struct ferry_error *err)
 {
 	for (const xmlNode *s = xml_child(domain, "sysinfo"); s; s = xml_next(s, "sysinfo"))
 		for (const xmlNode *n = xml_child(s, "entry"); n; n = xml_next(n, "entry")) {
 			char path[sizeof h->images[0].path];
-			int r = xml_prop(n, "file", path, sizeof path, e);
+			int r = xml_prop(n, "file", path, sizeof path, err);
 
 			if (r == 0)
-				r = image(h, "sysinfo", path, e);
+				r = image(h, "sysinfo", path, err);
 			if (r < 0)
 				return r;
 		}
@@ -151,7 +151,7 @@ static int read_interface(const char *type, struct domxml_host *h)
 }
 
 /* Note the device if it ties the guest to this host. */
-static int read_device(const xmlNode *n, struct domxml_host *h, struct ferry_error *e)
+static int read_device(const xmlNode *n, struct domxml_host *h, struct ferry_error *err)
 {
 	static const struct {
 		const char *element, *attr, *value, *why; /* value NULL: any value */
@@ -188,13 +188,13 @@ static int read_device(const xmlNode *n, struct domxml_host *h, struct ferry_err
 	for (size_t i = 0; i < sizeof ties / sizeof ties[0]; i++) {
 		if (strcmp(name, ties[i].element) != 0)
 			continue;
-		r = xml_prop(n, ties[i].attr, kind, sizeof kind, e);
+		r = xml_prop(n, ties[i].attr, kind, sizeof kind, err);
 		if (r < 0)
 			return r;
 		if (!ties[i].value || strcmp(kind, ties[i].value) == 0)
 			return tie(h, "<%s %s='%s'> %s", name, ties[i].attr, kind, ties[i].why);
 	}
-	r = xml_prop(n, "type", kind, sizeof kind, e);
+	r = xml_prop(n, "type", kind, sizeof kind, err);
 	if (r == 0 && strcmp(name, "interface") == 0)
 		return read_interface(kind, h);
 	for (size_t i = 0; r == 0 && i < sizeof chardevs / sizeof chardevs[0]; i++)
@@ -230,11 +230,11 @@ static int read_arguments(const xmlNode *domain, struct domxml_host *h)
 	return 0;
 }
 
-int domxml_read_host(const xmlNode *domain, struct domxml_host *h, struct ferry_error *e)
+int domxml_read_host(const xmlNode *domain, struct domxml_host *h, struct ferry_error *err)
 {
 	const xmlNode *devices = xml_child(domain, "devices");
 	const xmlNode *backing = xml_child(domain, "memoryBacking");
-	int r = read_os(xml_child(domain, "os"), h, e);
+	int r = read_os(xml_child(domain, "os"), h, err);
 
 	if (r == 0 && says(xml_child(backing, "source"), "type", "file"))
 		tie(h, "<memoryBacking>: <source type='file'/> keeps the guest's memory in a file "
@@ -243,10 +243,10 @@ int domxml_read_host(const xmlNode *domain, struct domxml_host *h, struct ferry_
 		tie(h, "<launchSecurity>: memory that is encrypted by this host's processor cannot "
 		       "be sent; remove it");
 	if (r == 0)
-		r = read_sysinfo(domain, h, e);
+		r = read_sysinfo(domain, h, err);
 	for (const xmlNode *n = devices ? devices->children : NULL; r == 0 && n; n = n->next)
 		if (n->type == XML_ELEMENT_NODE && !n->ns)
-			r = read_device(n, h, e);
+			r = read_device(n, h, err);
 	if (r == 0)
 		r = read_arguments(domain, h);
 	return r;

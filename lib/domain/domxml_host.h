@@ -24,4 +24,4 @@ struct domxml_host {
 };
 
 /* Fill *H (zeroed by the caller) from a <domain>, read from a file or from libvirt. */
-int domxml_read_host(const xmlNode *domain, struct domxml_host *h, struct ferry_error *e);
+int domxml_read_host(const xmlNode *domain, struct domxml_host *h, struct ferry_error *err);

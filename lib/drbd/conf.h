@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "lib/drbd/events.h"
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
-#include "lib/drbd/events.h"
 
 #define DRBD_MAX_HOSTS 32
 
@@ -39,17 +39,18 @@ struct drbd_conf {
  * reported. HOST is this host, as uname(2) names it; -ENOENT too if RESOURCE is not on it. NULL:
  * its first. */
 int drbd_conf_parse(const char *xml, size_t len, const char *resource, const char *host,
-		    struct drbd_conf *ret_conf, struct ferry_error *e);
+		    struct drbd_conf *ret_conf, struct ferry_error *err);
 
-/* Take the volumes and minors from S, the state of a resource that is up, without reading its
+/* Take the volumes and minors from STATE, the state of a resource that is up, without reading its
  * configuration; the rest of *RET_CONF is empty. */
-void drbd_conf_as_up(const struct drbd_state *s, struct drbd_conf *ret_conf);
+void drbd_conf_from_state(const struct drbd_state *state, struct drbd_conf *ret_conf);
 
-/* Add to F all that makes this resource unfit for a guest (protocol, fencing and its handler, two
- * primaries, auto-promote, no volume 0), each with option, value and hint. OCF_ERR_INSTALLED, since
- * another node's file may be right. DRBD9 tells whether the running module is version 9. */
-void drbd_conf_findings(const struct drbd_conf *c, bool drbd9, struct findings *f);
+/* Add to FINDINGS all that makes this resource unfit for a guest (protocol, fencing and its
+ * handler, two primaries, auto-promote, no volume 0), each with option, value and hint.
+ * OCF_ERR_INSTALLED, since another node's file may be right. DRBD9 tells whether the running module
+ * is version 9. */
+void drbd_conf_findings(const struct drbd_conf *conf, bool drbd9, struct findings *findings);
 /* The same as one error: 0 or -EINVAL. */
-int drbd_conf_check(const struct drbd_conf *c, bool drbd9, struct ferry_error *e);
+int drbd_conf_check(const struct drbd_conf *conf, bool drbd9, struct ferry_error *err);
 /* What is unsafe about the handlers, but no reason to keep a guest from starting. */
-void drbd_conf_handler_findings(const struct drbd_conf *c, struct findings *f);
+void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *findings);

@@ -9,54 +9,55 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/drbd/dual.h"
+#include "lib/drbd/files.h"
+#include "lib/drbd/find.h"
+#include "lib/gate/device.h"
+#include "lib/owner/record.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/gate/device.h"
-#include "lib/drbd/files.h"
-#include "lib/util/run.h"
-#include "lib/drbd/find.h"
-#include "lib/drbd/dual.h"
 #include "lib/util/ocf.h"
-#include "lib/owner/record.h"
+#include "lib/util/run.h"
 
-/* "" if C does not have that volume. */
-static const char *disk_of(const struct drbd_conf *c, int volume)
+/* "" if CONF does not have that volume. */
+static const char *disk_of(const struct drbd_conf *conf, int volume)
 {
-	for (unsigned int i = 0; i < c->nvolumes; i++)
-		if (c->volumes[i] == volume)
-			return c->disks[i];
+	for (unsigned int i = 0; i < conf->nvolumes; i++)
+		if (conf->volumes[i] == volume)
+			return conf->disks[i];
 	return "";
 }
 
-int drbd_conf_load(const char *resource, struct ferry_deadline d, struct drbd_conf *ret_conf,
-		   struct ferry_error *e)
+int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct drbd_conf *ret_conf,
+		   struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct drbd_state s;
-	struct drbd_conf c;
+	struct drbd_state state;
+	struct drbd_conf conf;
 	bool attached = false;
-	int r = drbd_state_now(resource, d, &s, e);
+	int r = drbd_get_state(resource, deadline, &state, err);
 
 	if (r < 0)
 		return r;
-	if (s.nvolumes == 0)
-		return drbd_files_read(resource, d, ret_conf, e);
-	if (drbd_snapshot_read(resource, &c) < 0 && drbd_files_read(resource, d, &c, &why) < 0) {
+	if (state.nvolumes == 0)
+		return drbd_files_read(resource, deadline, ret_conf, err);
+	if (drbd_snapshot_read(resource, &conf) < 0 &&
+	    drbd_files_read(resource, deadline, &conf, &why) < 0) {
 		log_warning("%s: its hosts are unknown: %s", resource, why.text);
-		drbd_conf_as_up(&s, &c);
+		drbd_conf_from_state(&state, &conf);
 	}
-	*ret_conf = c;
+	*ret_conf = conf;
 	/* A start that is under way creates all minors before it attaches the first. */
-	for (unsigned int i = 0; i < s.nvolumes; i++)
-		attached |= s.volumes[i].disk != DRBD_DISKLESS;
-	if (!attached && s.role != DRBD_PRIMARY)
+	for (unsigned int i = 0; i < state.nvolumes; i++)
+		attached |= state.volumes[i].disk != DRBD_DISKLESS;
+	if (!attached && state.role != DRBD_PRIMARY)
 		return 0;
-	ret_conf->nvolumes = s.nvolumes;
-	for (unsigned int i = 0; i < s.nvolumes; i++) {
-		ret_conf->volumes[i] = s.volumes[i].volume;
-		ret_conf->minors[i] = s.volumes[i].minor;
-		strcpy(ret_conf->disks[i], disk_of(&c, s.volumes[i].volume));
+	ret_conf->nvolumes = state.nvolumes;
+	for (unsigned int i = 0; i < state.nvolumes; i++) {
+		ret_conf->volumes[i] = state.volumes[i].volume;
+		ret_conf->minors[i] = state.volumes[i].minor;
+		strcpy(ret_conf->disks[i], disk_of(&conf, state.volumes[i].volume));
 	}
 	return 0;
 }
@@ -76,9 +77,9 @@ int drbd_module_major(void)
 	return -EIO;
 }
 
-int drbd_conf_check_here(const struct drbd_conf *c, struct ferry_error *e)
+int drbd_conf_check_local(const struct drbd_conf *conf, struct ferry_error *err)
 {
-	return drbd_conf_check(c, drbd_module_major() >= 9, e);
+	return drbd_conf_check(conf, drbd_module_major() >= 9, err);
 }
 
 const char *drbd_setup_program(void)
@@ -95,7 +96,7 @@ const char *drbd_setup_program(void)
 	return "drbdsetup";
 }
 
-static int feed_all(const struct run_result *res, struct drbd_state *s, struct ferry_error *e)
+static int feed_all(const struct run_result *res, struct drbd_state *state, struct ferry_error *err)
 {
 	const char *line = res->out, *end = res->out + res->out_len;
 	int r = 0;
@@ -105,18 +106,18 @@ static int feed_all(const struct run_result *res, struct drbd_state *s, struct f
 
 		if (!newline)
 			newline = end;
-		r = drbd_state_feed(s, line, (size_t)(newline - line), e);
+		r = drbd_state_feed(state, line, (size_t)(newline - line), err);
 		line = newline + 1;
 	}
 	/* Only a whole dump proves that something is not there. */
-	if (r == 0 && !s->initial_done)
-		r = error_set(e, OCF_ERR_GENERIC, EPROTO,
+	if (r == 0 && !state->initial_done)
+		r = error_set(err, OCF_ERR_GENERIC, EPROTO,
 			      "drbdsetup events2 --now ended before it told all");
 	return r;
 }
 
-int drbd_state_now(const char *resource, struct ferry_deadline d, struct drbd_state *ret_state,
-		   struct ferry_error *e)
+int drbd_get_state(const char *resource, struct ferry_deadline deadline,
+		   struct drbd_state *ret_state, struct ferry_error *err)
 {
 	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
 				     "--statistics",	   resource,  NULL };
@@ -126,33 +127,33 @@ int drbd_state_now(const char *resource, struct ferry_deadline d, struct drbd_st
 	drbd_state_init(ret_state, resource);
 	if (drbd_module_major() == -ENODEV)
 		return 0; /* no module, no resource: proved */
-	r = run(argv, NULL, d, &res, e);
+	r = run(argv, NULL, deadline, &res, err);
 	if (r < 0)
 		return r;
 	/* For a missing resource 8.4 dumps nothing; 9 may report it as unknown, by this number. */
 	if (res.status == 10 && strstr(res.err, "(158)"))
 		r = 0;
 	else if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
 			      res.status, res.err);
 	else
-		r = feed_all(&res, ret_state, e);
+		r = feed_all(&res, ret_state, err);
 	run_result_clear(&res);
 	return r;
 }
 
-int drbd_two_primaries_get(const char *resource, struct ferry_deadline d, bool *ret_allowed,
-			   struct ferry_error *e)
+int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline, bool *ret_allowed,
+			   struct ferry_error *err)
 {
 	const char *const argv[] = { drbd_setup_program(), "show", "--show-defaults", resource,
 				     NULL };
 	struct run_result res;
-	int r = run(argv, NULL, d, &res, e);
+	int r = run(argv, NULL, deadline, &res, err);
 
 	if (r < 0)
 		return r;
 	if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup show %s failed (%d): %s",
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdsetup show %s failed (%d): %s",
 			      resource, res.status, res.err);
 	else
 		*ret_allowed = dual_allowed_in(res.out);
@@ -160,45 +161,45 @@ int drbd_two_primaries_get(const char *resource, struct ferry_deadline d, bool *
 	return r;
 }
 
-int drbd_resource_of(int minor, struct ferry_deadline d, char *ret_resource, size_t size,
-		     struct ferry_error *e)
+int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resource, size_t size,
+		     struct ferry_error *err)
 {
 	const char *const argv[] = { drbd_setup_program(), "events2", "--now", NULL };
 	struct run_result res;
-	int r = run(argv, NULL, d, &res, e);
+	int r = run(argv, NULL, deadline, &res, err);
 
 	if (r < 0)
 		return r;
 	if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
 			      res.status, res.err);
 	else
 		r = drbd_find_minor(res.out, minor, ret_resource, size);
 	if (r == -ENOENT || r == -ENAMETOOLONG)
-		error_set(e, OCF_ERR_GENERIC, -r, "no DRBD resource on this node has /dev/drbd%d",
+		error_set(err, OCF_ERR_GENERIC, -r, "no DRBD resource on this node has /dev/drbd%d",
 			  minor);
 	run_result_clear(&res);
 	return r;
 }
 
-int drbd_disk_below(const char *resource, int volume, struct ferry_deadline d, char *ret_path,
-		    size_t size, struct ferry_error *e)
+int drbd_backing_disk(const char *resource, int volume, struct ferry_deadline deadline,
+		      char *ret_path, size_t size, struct ferry_error *err)
 {
-	struct drbd_conf c;
+	struct drbd_conf conf;
 	const char *disk;
-	int r = drbd_conf_load(resource, d, &c, e);
+	int r = drbd_conf_load(resource, deadline, &conf, err);
 
 	if (r < 0)
 		return r;
-	disk = disk_of(&c, volume);
+	disk = disk_of(&conf, volume);
 	if (disk[0] != '/' || strlen(disk) >= size)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "the backing device of %s/%d is unknown",
-				 resource, volume);
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "the backing device of %s/%d is unknown", resource, volume);
 	strcpy(ret_path, disk);
 	return 0;
 }
 
-static int read_number(int minor, const char *file, uint64_t *ret, struct ferry_error *e)
+static int read_number(int minor, const char *file, uint64_t *ret, struct ferry_error *err)
 {
 	ferry_autofree char *text = NULL;
 	char path[96];
@@ -208,23 +209,23 @@ static int read_number(int minor, const char *file, uint64_t *ret, struct ferry_
 	r = io_read_file(path, 64, &text, NULL);
 	if (r == 0 && sscanf(text, "%" SCNu64, ret) != 1)
 		r = -EINVAL;
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, r == -ENOENT ? ENXIO : -r, "%s: %s", path,
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, r == -ENOENT ? ENXIO : -r, "%s: %s", path,
 				 strerror(-r))
 		     : 0;
 }
 
 int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
-		       struct ferry_error *e)
+		       struct ferry_error *err)
 {
 	uint64_t sectors, block;
-	int r = read_number(minor, "size", &sectors, e);
+	int r = read_number(minor, "size", &sectors, err);
 
 	if (r == 0)
-		r = read_number(minor, "queue/logical_block_size", &block, e);
+		r = read_number(minor, "queue/logical_block_size", &block, err);
 	if (r < 0)
 		return r;
 	if (sectors == 0)
-		return error_set(e, OCF_ERR_GENERIC, ENXIO,
+		return error_set(err, OCF_ERR_GENERIC, ENXIO,
 				 "/dev/drbd%d has no size: it is not attached", minor);
 	*ret_bytes = sectors * 512;
 	*ret_logical_block = (unsigned int)block;
@@ -232,58 +233,58 @@ int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical
 }
 
 int drbd_check_limits(const char *device, int volume, uint64_t bytes, unsigned int logical_block,
-		      struct ferry_error *e)
+		      struct ferry_error *err)
 {
 	/* A guest that has learned 512 from a closed gate could not write to it. */
 	if (logical_block != 512)
-		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "%s has logical blocks of %u bytes: "
 				 "put DRBD on a device with 512-byte blocks",
 				 device, logical_block);
-	if (volume == 0 && bytes < 2 * STAMP_AREA)
-		return error_set(e, OCF_ERR_INSTALLED, ENOSPC,
+	if (volume == 0 && bytes < 2 * OWNER_AREA)
+		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
 				 "%s has %" PRIu64 " bytes: too small "
 				 "for a guest's disk and the stamp's MiB",
 				 device, bytes);
 	return 0;
 }
 
-static int fill_gate(const struct drbd_conf *c, unsigned int i, struct dm_gate *g,
-		     struct ferry_error *e)
+static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_device *gate,
+		     struct ferry_error *err)
 {
 	unsigned int block;
 	char device[32];
 	uint64_t bytes;
-	int r = drbd_device_limits(c->minors[i], &bytes, &block, e);
+	int r = drbd_device_limits(conf->minors[i], &bytes, &block, err);
 
 	if (r < 0)
 		return r;
-	snprintf(device, sizeof device, "/dev/drbd%d", c->minors[i]);
-	r = drbd_check_limits(device, c->volumes[i], bytes, block, e);
+	snprintf(device, sizeof device, "/dev/drbd%d", conf->minors[i]);
+	r = drbd_check_limits(device, conf->volumes[i], bytes, block, err);
 	if (r < 0)
 		return r;
-	if (c->volumes[i] == 0)
-		bytes -= STAMP_AREA;
-	memset(g, 0, sizeof *g);
-	g->volume = c->volumes[i];
-	g->sectors = bytes / 512;
-	g->major = DRBD_BLOCK_MAJOR;
-	g->minor = (unsigned int)c->minors[i];
-	r = dm_gate_name(c->resource, g->volume, g->name, sizeof g->name);
-	return r < 0 ? error_set(e, OCF_ERR_CONFIGURED, -r,
-				 "the name '%s' is too long for a gate device", c->resource)
+	if (conf->volumes[i] == 0)
+		bytes -= OWNER_AREA;
+	memset(gate, 0, sizeof *gate);
+	gate->volume = conf->volumes[i];
+	gate->sectors = bytes / 512;
+	gate->major = DRBD_BLOCK_MAJOR;
+	gate->minor = (unsigned int)conf->minors[i];
+	r = gate_device_name(conf->resource, gate->volume, gate->name, sizeof gate->name);
+	return r < 0 ? error_set(err, OCF_ERR_CONFIGURED, -r,
+				 "the name '%s' is too long for a gate device", conf->resource)
 		     : 0;
 }
 
-int drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n,
-	       struct ferry_error *e)
+int gate_list_configured(const struct drbd_conf *conf, struct gate_device *ret_gates,
+			 unsigned int *ret_n, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < c->nvolumes; i++) {
-		int r = fill_gate(c, i, &ret_gates[i], e);
+	for (unsigned int i = 0; i < conf->nvolumes; i++) {
+		int r = fill_gate(conf, i, &ret_gates[i], err);
 
 		if (r < 0)
 			return r;
 	}
-	*ret_n = c->nvolumes;
+	*ret_n = conf->nvolumes;
 	return 0;
 }

@@ -90,7 +90,7 @@ int dual_window_print(const struct dual_window *w, char *ret_text, size_t size)
 	return n < 0 || (size_t)n >= size ? -ENOSPC : 0;
 }
 
-int dual_window_parse(const char *text, struct dual_window *ret_w, struct ferry_error *e)
+int dual_window_parse(const char *text, struct dual_window *ret_w, struct ferry_error *err)
 {
 	char word[16];
 	int64_t since;
@@ -103,7 +103,7 @@ int dual_window_parse(const char *text, struct dual_window *ret_w, struct ferry_
 				*ret_w = (struct dual_window){ s, since };
 				return 0;
 			}
-	return error_set(e, OCF_ERR_GENERIC, EINVAL,
+	return error_set(err, OCF_ERR_GENERIC, EINVAL,
 			 "\"%.40s\" is no record of two allowed Primaries", text);
 }
 
@@ -120,9 +120,9 @@ bool dual_allowed_in(const char *text)
 	return false;
 }
 
-bool dual_second_primary(const struct drbd_state *s, const char *nodes)
+bool dual_second_primary(const struct drbd_state *state, const char *nodes)
 {
-	unsigned int n = s->role == DRBD_PRIMARY || drbd_any_peer_primary(s) ? 1 : 0;
+	unsigned int n = state->role == DRBD_PRIMARY || drbd_any_peer_primary(state) ? 1 : 0;
 	unsigned int named = 0;
 
 	for (const char *p = nodes ? nodes + strspn(nodes, " ") : ""; *p; p += strspn(p, " ")) {
@@ -141,27 +141,27 @@ static bool peer_is_fit(const struct drbd_peer *p)
 	return p->connected && p->nvolumes > 0;
 }
 
-static int score_of_secondary(const struct drbd_state *s, bool stopped)
+static int score_of_secondary(const struct drbd_state *state, bool stopped)
 {
 	bool connected = false;
 
-	for (unsigned int i = 0; i < s->npeers; i++) {
-		connected |= s->peers[i].connected;
-		if (peer_is_fit(&s->peers[i]) || s->peers[i].role == DRBD_PRIMARY)
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		connected |= state->peers[i].connected;
+		if (peer_is_fit(&state->peers[i]) || state->peers[i].role == DRBD_PRIMARY)
 			return DUAL_SCORE_NONE;
 	}
 	/* Only Pacemaker knows anything about a peer that is not connected. */
 	return connected || stopped ? DUAL_SCORE_BETTER : DUAL_SCORE_KEEP;
 }
 
-int dual_score(const struct drbd_state *s, int quality, bool held, bool idle, bool stopped)
+int dual_score(const struct drbd_state *state, int quality, bool held, bool idle, bool stopped)
 {
-	if (!s->exists)
+	if (!state->exists)
 		return DUAL_SCORE_NONE;
-	if (s->role == DRBD_PRIMARY) {
-		if (!drbd_any_peer_primary(s) || held)
+	if (state->role == DRBD_PRIMARY) {
+		if (!drbd_any_peer_primary(state) || held)
 			return DUAL_SCORE_HERE;
 		return idle ? DUAL_SCORE_NONE : DUAL_SCORE_KEEP;
 	}
-	return quality < 0 ? DUAL_SCORE_UNFIT : score_of_secondary(s, stopped);
+	return quality < 0 ? DUAL_SCORE_UNFIT : score_of_secondary(state, stopped);
 }

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/util/error.h"
 #include "lib/drbd/events.h"
+#include "lib/util/error.h"
 
 enum dual_state {
 	DUAL_CLOSED, /* not allowed */
@@ -56,7 +56,7 @@ struct dual_window {
 };
 /* One line of text with its newline. -ENOSPC if it does not fit. */
 int dual_window_print(const struct dual_window *w, char *ret_text, size_t size);
-int dual_window_parse(const char *text, struct dual_window *ret_w, struct ferry_error *e);
+int dual_window_parse(const char *text, struct dual_window *ret_w, struct ferry_error *err);
 
 /* `drbdsetup show --show-defaults RES`, 8.4 and 9: whether any of its connections has
  * allow-two-primaries yes. */
@@ -64,7 +64,7 @@ bool dual_allowed_in(const char *text);
 
 /* Whether promoting NODES (blank-separated names; NULL or "": one node, not named) makes a second
  * Primary. */
-bool dual_second_primary(const struct drbd_state *s, const char *nodes);
+bool dual_second_primary(const struct drbd_state *state, const char *nodes);
 
 /*
  * Promotion score with dual_primary=during_move. A node that is not Primary has none: the
@@ -83,4 +83,4 @@ bool dual_second_primary(const struct drbd_state *s, const char *nodes);
 	(-1000) /* outweighs the colocation: not promoted even at the guest's place */
 #define DUAL_SCORE_NONE (-1)
 #define DUAL_SCORE_KEEP (-2) /* leave the score unchanged */
-int dual_score(const struct drbd_state *s, int quality, bool held, bool idle, bool stopped);
+int dual_score(const struct drbd_state *state, int quality, bool held, bool idle, bool stopped);

@@ -21,9 +21,9 @@ struct line {
 	int64_t volume, minor, node_id;
 };
 
-static int bad_line(struct ferry_error *e, const char *what, const char *value)
+static int bad_line(struct ferry_error *err, const char *what, const char *value)
 {
-	return error_set(e, OCF_ERR_GENERIC, EINVAL, "DRBD's event line has %s \"%.60s\"", what,
+	return error_set(err, OCF_ERR_GENERIC, EINVAL, "DRBD's event line has %s \"%.60s\"", what,
 			 value);
 }
 
@@ -42,7 +42,7 @@ static bool read_number(const char *s, int64_t max, int64_t *ret)
 	return true;
 }
 
-static int take_pair(struct line *l, const char *key, const char *value, struct ferry_error *e)
+static int take_pair(struct line *l, const char *key, const char *value, struct ferry_error *err)
 {
 	const struct {
 		const char *key;
@@ -75,12 +75,12 @@ static int take_pair(struct line *l, const char *key, const char *value, struct 
 	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
 		if (strcmp(key, numbers[i].key) == 0 &&
 		    !read_number(value, numbers[i].max, numbers[i].number))
-			return bad_line(e, key, value);
+			return bad_line(err, key, value);
 	return 0;
 }
 
 /* BUF is cut up in place; L points into it. */
-static int split_line(char *buf, struct line *l, struct ferry_error *e)
+static int split_line(char *buf, struct line *l, struct ferry_error *err)
 {
 	char *save = NULL;
 
@@ -89,7 +89,7 @@ static int split_line(char *buf, struct line *l, struct ferry_error *e)
 	l->kind = strtok_r(buf, " ", &save);
 	l->object = strtok_r(NULL, " ", &save);
 	if (!l->kind || !l->object)
-		return bad_line(e, "no object after", l->kind ? l->kind : "");
+		return bad_line(err, "no object after", l->kind ? l->kind : "");
 	for (char *word; (word = strtok_r(NULL, " ", &save));) {
 		char *colon = strchr(word, ':');
 		int r;
@@ -97,26 +97,26 @@ static int split_line(char *buf, struct line *l, struct ferry_error *e)
 		if (!colon)
 			continue; /* no key that we need looks like this */
 		*colon = '\0';
-		r = take_pair(l, word, colon + 1, e);
+		r = take_pair(l, word, colon + 1, err);
 		if (r < 0)
 			return r;
 	}
 	return 0;
 }
 
-static struct drbd_volume *find_volume(struct drbd_state *s, int volume)
+static struct drbd_volume *find_volume(struct drbd_state *state, int volume)
 {
-	for (unsigned int i = 0; i < s->nvolumes; i++)
-		if (s->volumes[i].volume == volume)
-			return &s->volumes[i];
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (state->volumes[i].volume == volume)
+			return &state->volumes[i];
 	return NULL;
 }
 
-static struct drbd_peer *find_peer(struct drbd_state *s, int node_id)
+static struct drbd_peer *find_peer(struct drbd_state *state, int node_id)
 {
-	for (unsigned int i = 0; i < s->npeers; i++)
-		if (s->peers[i].node_id == node_id)
-			return &s->peers[i];
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->peers[i].node_id == node_id)
+			return &state->peers[i];
 	return NULL;
 }
 
@@ -132,58 +132,59 @@ static struct drbd_peer_volume *find_peer_volume(struct drbd_peer *p, int volume
 #define remove_at(array, n, i) \
 	(memmove(&(array)[i], &(array)[(i) + 1], (*(n) - (i) - 1) * sizeof *(array)), --*(n))
 
-static int feed_resource(struct drbd_state *s, const struct line *l, bool gone,
-			 struct ferry_error *e)
+static int feed_resource(struct drbd_state *state, const struct line *l, bool gone,
+			 struct ferry_error *err)
 {
-	enum drbd_role role = s->role;
+	enum drbd_role role = state->role;
 
 	if (gone) {
 		char name[NAME_SIZE];
-		bool done = s->initial_done;
+		bool done = state->initial_done;
 
-		memcpy(name, s->resource, sizeof name);
-		drbd_state_init(s, name);
-		s->initial_done = done;
+		memcpy(name, state->resource, sizeof name);
+		drbd_state_init(state, name);
+		state->initial_done = done;
 		return 0;
 	}
 	if (l->role && drbd_role_read(l->role, &role) < 0)
-		return bad_line(e, "the unknown role", l->role);
-	if (l->suspended && strlen(l->suspended) >= sizeof s->suspended_why)
-		return bad_line(e, "too long a value of suspended", l->suspended);
-	s->exists = true;
-	s->role = role;
+		return bad_line(err, "the unknown role", l->role);
+	if (l->suspended && strlen(l->suspended) >= sizeof state->suspended_why)
+		return bad_line(err, "too long a value of suspended", l->suspended);
+	state->exists = true;
+	state->role = role;
 	if (l->suspended) {
-		s->suspended = strcmp(l->suspended, "no") != 0;
-		strcpy(s->suspended_why, s->suspended ? l->suspended : "");
+		state->suspended = strcmp(l->suspended, "no") != 0;
+		strcpy(state->suspended_why, state->suspended ? l->suspended : "");
 	}
 	return 0;
 }
 
-static int feed_device(struct drbd_state *s, const struct line *l, bool gone, struct ferry_error *e)
+static int feed_device(struct drbd_state *state, const struct line *l, bool gone,
+		       struct ferry_error *err)
 {
 	struct drbd_volume *v;
 	enum drbd_disk disk;
 	unsigned int i;
 
 	if (l->volume < 0)
-		return bad_line(e, "no volume in", l->object);
-	v = find_volume(s, (int)l->volume);
+		return bad_line(err, "no volume in", l->object);
+	v = find_volume(state, (int)l->volume);
 	if (gone) {
 		if (v)
-			remove_at(s->volumes, &s->nvolumes, (size_t)(v - s->volumes));
+			remove_at(state->volumes, &state->nvolumes, (size_t)(v - state->volumes));
 		return 0;
 	}
 	disk = v ? v->disk : DRBD_DISK_UNKNOWN;
 	if (l->disk && drbd_disk_read(l->disk, &disk) < 0)
-		return bad_line(e, "the unknown disk state", l->disk);
+		return bad_line(err, "the unknown disk state", l->disk);
 	if (!v) {
-		if (s->nvolumes >= DRBD_MAX_VOLUMES)
-			return bad_line(e, "more volumes than Ferry keeps in", s->resource);
-		for (i = s->nvolumes; i > 0 && s->volumes[i - 1].volume > l->volume; i--)
-			s->volumes[i] = s->volumes[i - 1];
-		v = &s->volumes[i];
+		if (state->nvolumes >= DRBD_MAX_VOLUMES)
+			return bad_line(err, "more volumes than Ferry keeps in", state->resource);
+		for (i = state->nvolumes; i > 0 && state->volumes[i - 1].volume > l->volume; i--)
+			state->volumes[i] = state->volumes[i - 1];
+		v = &state->volumes[i];
 		*v = (struct drbd_volume){ .volume = (int)l->volume, .minor = -1 };
-		s->nvolumes++;
+		state->nvolumes++;
 	}
 	v->disk = disk;
 	v->drained = l->upper_pending && strcmp(l->upper_pending, "0") == 0;
@@ -193,15 +194,15 @@ static int feed_device(struct drbd_state *s, const struct line *l, bool gone, st
 }
 
 /* Find the peer that a line is about, or add it. */
-static int want_peer(struct drbd_state *s, const struct line *l, struct drbd_peer **ret,
-		     struct ferry_error *e)
+static int want_peer(struct drbd_state *state, const struct line *l, struct drbd_peer **ret,
+		     struct ferry_error *err)
 {
-	struct drbd_peer *p = find_peer(s, (int)l->node_id);
+	struct drbd_peer *p = find_peer(state, (int)l->node_id);
 
 	if (!p) {
-		if (s->npeers >= DRBD_MAX_PEERS)
-			return bad_line(e, "more peers than Ferry keeps in", s->resource);
-		p = &s->peers[s->npeers++];
+		if (state->npeers >= DRBD_MAX_PEERS)
+			return bad_line(err, "more peers than Ferry keeps in", state->resource);
+		p = &state->peers[state->npeers++];
 		memset(p, 0, sizeof *p);
 		p->node_id = (int)l->node_id;
 	}
@@ -211,23 +212,23 @@ static int want_peer(struct drbd_state *s, const struct line *l, struct drbd_pee
 	return 0;
 }
 
-static int feed_connection(struct drbd_state *s, const struct line *l, bool gone,
-			   struct ferry_error *e)
+static int feed_connection(struct drbd_state *state, const struct line *l, bool gone,
+			   struct ferry_error *err)
 {
-	struct drbd_peer *p = find_peer(s, (int)l->node_id);
+	struct drbd_peer *p = find_peer(state, (int)l->node_id);
 	enum drbd_role role = p ? p->role : DRBD_ROLE_UNKNOWN;
 	int r;
 
 	if (gone) {
 		if (p)
-			remove_at(s->peers, &s->npeers, (size_t)(p - s->peers));
+			remove_at(state->peers, &state->npeers, (size_t)(p - state->peers));
 		return 0;
 	}
 	if (l->role && drbd_role_read(l->role, &role) < 0)
-		return bad_line(e, "the unknown role", l->role);
+		return bad_line(err, "the unknown role", l->role);
 	if (l->connection && strlen(l->connection) >= sizeof p->connection)
-		return bad_line(e, "too long a connection state", l->connection);
-	r = want_peer(s, l, &p, e);
+		return bad_line(err, "too long a connection state", l->connection);
+	r = want_peer(state, l, &p, err);
 	if (r < 0)
 		return r;
 	p->role = role;
@@ -238,29 +239,29 @@ static int feed_connection(struct drbd_state *s, const struct line *l, bool gone
 	return 0;
 }
 
-static int feed_peer_device(struct drbd_state *s, const struct line *l, bool gone,
-			    struct ferry_error *e)
+static int feed_peer_device(struct drbd_state *state, const struct line *l, bool gone,
+			    struct ferry_error *err)
 {
-	struct drbd_peer *p = find_peer(s, (int)l->node_id);
+	struct drbd_peer *p = find_peer(state, (int)l->node_id);
 	struct drbd_peer_volume *v =
 		p && l->volume >= 0 ? find_peer_volume(p, (int)l->volume) : NULL;
 	enum drbd_disk disk = v ? v->disk : DRBD_DISK_UNKNOWN;
 	int r;
 
 	if (l->volume < 0)
-		return bad_line(e, "no volume in", l->object);
+		return bad_line(err, "no volume in", l->object);
 	if (gone) {
 		if (v)
 			remove_at(p->volumes, &p->nvolumes, (size_t)(v - p->volumes));
 		return 0;
 	}
 	if (l->peer_disk && drbd_disk_read(l->peer_disk, &disk) < 0)
-		return bad_line(e, "the unknown disk state", l->peer_disk);
+		return bad_line(err, "the unknown disk state", l->peer_disk);
 	if (l->replication && strlen(l->replication) >= sizeof v->replication)
-		return bad_line(e, "too long a replication state", l->replication);
+		return bad_line(err, "too long a replication state", l->replication);
 	if (p && !v && p->nvolumes >= DRBD_MAX_VOLUMES)
-		return bad_line(e, "more volumes than Ferry keeps in", s->resource);
-	r = want_peer(s, l, &p, e);
+		return bad_line(err, "more volumes than Ferry keeps in", state->resource);
+	r = want_peer(state, l, &p, err);
 	if (r < 0)
 		return r;
 	if (!v) {
@@ -275,18 +276,18 @@ static int feed_peer_device(struct drbd_state *s, const struct line *l, bool gon
 	return 0;
 }
 
-static int feed_rename(struct drbd_state *s, const struct line *l, struct ferry_error *e)
+static int feed_rename(struct drbd_state *state, const struct line *l, struct ferry_error *err)
 {
-	if (strcmp(l->name, s->resource) == 0)
-		return feed_resource(s, l, true, e);
+	if (strcmp(l->name, state->resource) == 0)
+		return feed_resource(state, l, true, err);
 	/* Another resource now has our name, and its state is unknown: the caller must restart the
 	 * event stream. */
-	if (l->new_name && strcmp(l->new_name, s->resource) == 0)
-		return bad_line(e, "another resource renamed to", l->new_name);
+	if (l->new_name && strcmp(l->new_name, state->resource) == 0)
+		return bad_line(err, "another resource renamed to", l->new_name);
 	return 0;
 }
 
-int drbd_state_feed(struct drbd_state *s, const char *line, size_t len, struct ferry_error *e)
+int drbd_state_feed(struct drbd_state *state, const char *line, size_t len, struct ferry_error *err)
 {
 	char buf[LINE_MAX_BYTES];
 	struct line l;
@@ -294,38 +295,38 @@ int drbd_state_feed(struct drbd_state *s, const char *line, size_t len, struct f
 	int r;
 
 	if (len >= sizeof buf || memchr(line, '\0', len))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "DRBD's event line is too long or not text");
 	memcpy(buf, line, len);
 	buf[len] = '\0';
-	r = split_line(buf, &l, e);
+	r = split_line(buf, &l, err);
 	if (r < 0)
 		return r;
 	if (strcmp(l.object, "-") == 0) {
 		if (strcmp(l.kind, "exists") == 0)
-			s->initial_done = true;
+			state->initial_done = true;
 		return 0;
 	}
 	gone = strcmp(l.kind, "destroy") == 0;
 	if (strcmp(l.kind, "rename") == 0 && l.name)
-		return feed_rename(s, &l, e);
+		return feed_rename(state, &l, err);
 	if (!gone && strcmp(l.kind, "exists") != 0 && strcmp(l.kind, "create") != 0 &&
 	    strcmp(l.kind, "change") != 0)
 		return 0;
 	if (!l.name)
-		return bad_line(e, "no name in", l.object);
-	if (strcmp(l.name, s->resource) != 0)
+		return bad_line(err, "no name in", l.object);
+	if (strcmp(l.name, state->resource) != 0)
 		return 0;
 	if (strcmp(l.object, "resource") == 0)
-		return feed_resource(s, &l, gone, e);
+		return feed_resource(state, &l, gone, err);
 	if (strcmp(l.object, "device") == 0)
-		return feed_device(s, &l, gone, e);
+		return feed_device(state, &l, gone, err);
 	if (strcmp(l.object, "connection") != 0 && strcmp(l.object, "peer-device") != 0)
 		return 0;
 	if (l.node_id < 0)
-		return bad_line(e, "no peer-node-id in", l.object);
+		return bad_line(err, "no peer-node-id in", l.object);
 	if (l.conn_name && strlen(l.conn_name) >= NAME_SIZE)
-		return bad_line(e, "too long a connection name", l.conn_name);
-	return strcmp(l.object, "connection") == 0 ? feed_connection(s, &l, gone, e)
-						   : feed_peer_device(s, &l, gone, e);
+		return bad_line(err, "too long a connection name", l.conn_name);
+	return strcmp(l.object, "connection") == 0 ? feed_connection(state, &l, gone, err)
+						   : feed_peer_device(state, &l, gone, err);
 }

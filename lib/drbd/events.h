@@ -69,31 +69,32 @@ struct drbd_state {
 	struct drbd_peer peers[DRBD_MAX_PEERS];
 };
 
-void drbd_state_init(struct drbd_state *s, const char *resource);
+void drbd_state_init(struct drbd_state *state, const char *resource);
 /* One line without its newline. Lines about other resources are ignored, as are unknown kinds and
  * unknown keys; a line that cannot be understood, or more volumes or peers than fit, is -EINVAL and
- * leaves S as it was. */
-int drbd_state_feed(struct drbd_state *s, const char *line, size_t len, struct ferry_error *e);
+ * leaves STATE as it was. */
+int drbd_state_feed(struct drbd_state *state, const char *line, size_t len,
+		    struct ferry_error *err);
 
 /* Every volume's local disk is UpToDate (false when there is none). */
-bool drbd_all_uptodate(const struct drbd_state *s);
+bool drbd_all_uptodate(const struct drbd_state *state);
 /* The state is known, I/O is not suspended, and every volume is UpToDate here and on every
  * configured peer that keeps a replica (at least one): Connected, Established, UpToDate. */
-bool drbd_fully_redundant(const struct drbd_state *s);
+bool drbd_fully_redundant(const struct drbd_state *state);
 /* As much as a move needs: as above, but the disk here may be missing (Diskless, after an error or
  * a detach): then all that was written is on the peers. RET_WHY gets the obstacles in words, "" if
  * there are none. */
-bool drbd_peers_current(const struct drbd_state *s, char *ret_why, size_t size);
+bool drbd_peers_current(const struct drbd_state *state, char *ret_why, size_t size);
 /* What is missing for full redundancy, in words, for an exit reason; "" if nothing. */
-void drbd_redundancy_text(const struct drbd_state *s, char *buf, size_t size);
+void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size);
 /* The same in one static word, which stays the same while DRBD retries a connection or resyncs:
  * "suspended", "standalone", "disconnected" or "out-of-sync". NULL if redundant, or not up. */
-const char *drbd_degradation(const struct drbd_state *s);
+const char *drbd_degradation(const struct drbd_state *state);
 /* DRBD does not try to connect to a peer. */
-bool drbd_standalone(const struct drbd_state *s);
-bool drbd_any_peer_primary(const struct drbd_state *s);
+bool drbd_standalone(const struct drbd_state *state);
+bool drbd_any_peer_primary(const struct drbd_state *state);
 /* A resync to a disk of this node is running or about to start; false while it is paused. */
-bool drbd_resync_to_here(const struct drbd_state *s);
+bool drbd_is_sync_target(const struct drbd_state *state);
 
 const char *drbd_role_name(enum drbd_role r);
 const char *drbd_disk_name(enum drbd_disk d);

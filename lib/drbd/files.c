@@ -12,12 +12,12 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "lib/drbd/drbd.h"
+#include "lib/drbd/sections.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/drbd/drbd.h"
-#include "lib/util/run.h"
-#include "lib/drbd/sections.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 
 #define SNAPSHOT_DIR "/run/ferry/drbd"
 #define REGISTRY_DIR "/var/run/drbd"
@@ -130,14 +130,14 @@ static int extract_file(struct extraction *x, const char *path)
 	return 0;
 }
 
-static int no_memory(struct ferry_error *e)
+static int no_memory(struct ferry_error *err)
 {
-	error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read DRBD's configuration");
+	error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read DRBD's configuration");
 	return -ENOMEM;
 }
 
 int drbd_files_extract(const char *path, const char *resource, char **ret_text,
-		       struct ferry_error *e)
+		       struct ferry_error *err)
 {
 	ferry_autofree char *sections = NULL;
 	size_t len;
@@ -146,22 +146,22 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 	int r;
 
 	if (!x.out)
-		return no_memory(e);
+		return no_memory(err);
 	r = extract_file(&x, path);
 	tdestroy(x.seen, free);
 	if (fclose(x.out) != 0)
-		return no_memory(e);
+		return no_memory(err);
 	if (r < 0)
-		return error_set(e, OCF_ERR_INSTALLED, -r, "%s: %s; install drbd-utils", path,
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s; install drbd-utils", path,
 				 strerror(-r));
 	if (!x.has_resource)
-		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "DRBD resource %s is not in "
 				 "drbdadm's configuration; see /etc/drbd.d",
 				 resource);
 	if (asprintf(&text, "%s%s", x.has_global ? "" : "global {" NO_IP_CHECK " }\n", sections) <
 	    0)
-		return no_memory(e);
+		return no_memory(err);
 	*ret_text = text;
 	return 0;
 }
@@ -184,33 +184,33 @@ static void print_origin(FILE *out, const char *text, unsigned long wanted)
 }
 
 /* Report drbdadm's MESSAGE about TEXT in the file TEMP, with the places in the original files. */
-static int drbdadm_error(char *message, const char *temp, const char *text, struct ferry_error *e)
+static int drbdadm_error(char *message, const char *temp, const char *text, struct ferry_error *err)
 {
 	ferry_autofree char *translated = NULL;
 	size_t len;
 	FILE *out = open_memstream(&translated, &len);
 
 	if (!out)
-		return no_memory(e);
+		return no_memory(err);
 	for (char *p; (p = strstr(message, temp)) && p[strlen(temp)] == ':';) {
 		fprintf(out, "%.*s", (int)(p - message), message);
 		print_origin(out, text, strtoul(p + strlen(temp) + 1, &message, 10));
 	}
 	fputs(message, out);
 	if (fclose(out) != 0)
-		return no_memory(e);
-	return error_set(e, OCF_ERR_INSTALLED, EINVAL, "drbdadm: %s", translated);
+		return no_memory(err);
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "drbdadm: %s", translated);
 }
 
-static int snapshot_error(int r, struct ferry_error *e)
+static int snapshot_error(int r, struct ferry_error *err)
 {
-	error_set(e, OCF_ERR_GENERIC, -r, "cannot write to " SNAPSHOT_DIR ": %s", strerror(-r));
+	error_set(err, OCF_ERR_GENERIC, -r, "cannot write to " SNAPSHOT_DIR ": %s", strerror(-r));
 	return r;
 }
 
 /* Run drbdadm COMMAND [OBJECT] with TEXT as its configuration. The caller frees *RET_OUTPUT. */
 static int drbdadm_with(const char *text, const char *command, const char *object,
-			struct ferry_deadline d, char **ret_output, struct ferry_error *e)
+			struct ferry_deadline deadline, char **ret_output, struct ferry_error *err)
 {
 	char temp[] = SNAPSHOT_DIR "/.new-XXXXXX";
 	const char *const argv[] = { "drbdadm", "--config-file", temp, command, object, NULL };
@@ -219,59 +219,60 @@ static int drbdadm_with(const char *text, const char *command, const char *objec
 	int r = io_make_dirs(SNAPSHOT_DIR, 0700);
 
 	if (r < 0)
-		return snapshot_error(r, e);
+		return snapshot_error(r, err);
 	fd = mkostemp(temp, O_CLOEXEC);
 	if (fd < 0)
-		return snapshot_error(-errno, e);
+		return snapshot_error(-errno, err);
 	r = io_write_all(fd, text, strlen(text));
-	r = r < 0 ? snapshot_error(r, e) : run(argv, NULL, d, &res, e);
+	r = r < 0 ? snapshot_error(r, err) : run(argv, NULL, deadline, &res, err);
 	unlink(temp);
 	if (r == -ENOENT)
-		error_context(e, "install drbd-utils");
+		error_context(err, "install drbd-utils");
 	if (r < 0)
 		return r;
 	*ret_output = res.out;
-	return res.status == 0 ? 0 : drbdadm_error(res.err, temp, text, e);
+	return res.status == 0 ? 0 : drbdadm_error(res.err, temp, text, err);
 }
 
 static int parse_here(const char *xml, const char *resource, struct drbd_conf *ret_conf,
-		      struct ferry_error *e)
+		      struct ferry_error *err)
 {
 	struct utsname host = { .nodename = "" };
 	int r;
 
 	uname(&host);
-	r = drbd_conf_parse(xml, strlen(xml), resource, host.nodename, ret_conf, e);
-	if (r < 0 && e)
-		e->code = OCF_ERR_INSTALLED;
+	r = drbd_conf_parse(xml, strlen(xml), resource, host.nodename, ret_conf, err);
+	if (r < 0 && err)
+		err->code = OCF_ERR_INSTALLED;
 	return r;
 }
 
-int drbd_files_read(const char *resource, struct ferry_deadline d, struct drbd_conf *ret_conf,
-		    struct ferry_error *e)
+int drbd_files_read(const char *resource, struct ferry_deadline deadline,
+		    struct drbd_conf *ret_conf, struct ferry_error *err)
 {
 	ferry_autofree char *text = NULL, *xml = NULL;
-	int r = drbd_files_extract(main_file(), resource, &text, e);
+	int r = drbd_files_extract(main_file(), resource, &text, err);
 
 	if (r < 0)
 		return r;
-	r = drbdadm_with(text, "dump-xml", NULL, d, &xml, e);
-	return r < 0 ? r : parse_here(xml, resource, ret_conf, e);
+	r = drbdadm_with(text, "dump-xml", NULL, deadline, &xml, err);
+	return r < 0 ? r : parse_here(xml, resource, ret_conf, err);
 }
 
-int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline d,
-			      struct ferry_error *e)
+int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline deadline,
+			      struct ferry_error *err)
 {
 	ferry_autofree char *text = NULL, *state = NULL;
 	char object[NAME_SIZE + 16];
-	int r = drbd_files_extract(main_file(), resource, &text, e);
+	int r = drbd_files_extract(main_file(), resource, &text, err);
 
 	if (r < 0)
 		return r;
 	snprintf(object, sizeof object, "%s/%d", resource, volume);
-	r = drbdadm_with(text, "dstate", object, d, &state, e);
+	r = drbdadm_with(text, "dstate", object, deadline, &state, err);
 	if (r == -EINVAL)
-		error_context(e, "cannot read the metadata of %s (if it is new: drbdadm create-md)",
+		error_context(err,
+			      "cannot read the metadata of %s (if it is new: drbdadm create-md)",
 			      object);
 	return r;
 }
@@ -283,35 +284,36 @@ static const char *file_of(const char *resource, const char *suffix, char *buf)
 	return buf;
 }
 
-int drbd_snapshot_update(const char *resource, struct ferry_deadline d, struct ferry_error *e)
+int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err)
 {
 	ferry_autofree char *old = NULL, *text = NULL, *xml = NULL;
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
-	struct drbd_conf c;
-	int r = drbd_files_extract(main_file(), resource, &text, e);
+	struct drbd_conf conf;
+	int r = drbd_files_extract(main_file(), resource, &text, err);
 
 	if (r < 0)
 		return r;
 	if (io_read_file(file_of(resource, "conf", path), FILE_MAX, &old, NULL) == 0 &&
 	    strcmp(old, text) == 0)
 		return 0;
-	r = drbdadm_with(text, "dump-xml", NULL, d, &xml, e);
+	r = drbdadm_with(text, "dump-xml", NULL, deadline, &xml, err);
 	if (r < 0)
 		return r;
-	r = parse_here(xml, resource, &c, e);
+	r = parse_here(xml, resource, &conf, err);
 	if (r == 0 && old)
-		r = drbd_conf_check_here(&c, e);
+		r = drbd_conf_check_local(&conf, err);
 	if (r < 0)
 		return r;
 	/* Mode 0600, because of shared-secret. */
 	r = io_replace_file(file_of(resource, "xml", path), xml, strlen(xml), 0600);
 	if (r == 0)
 		r = io_replace_file(file_of(resource, "conf", path), text, strlen(text), 0600);
-	return r < 0 ? snapshot_error(r, e) : 0;
+	return r < 0 ? snapshot_error(r, err) : 0;
 }
 
 static int register_as(const char *kind, const char *name, const char *target,
-		       struct ferry_error *e)
+		       struct ferry_error *err)
 {
 	char link[NAME_SIZE + 64], temp[sizeof link + 8], old[DRBD_SNAPSHOT_PATH_SIZE] = "";
 
@@ -322,21 +324,21 @@ static int register_as(const char *kind, const char *name, const char *target,
 	io_make_dirs(REGISTRY_DIR, 0700);
 	unlink(temp);
 	if (symlink(target, temp) < 0 || rename(temp, link) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", link, strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", link, strerror(errno));
 	return 0;
 }
 
-int drbd_snapshot_register(const struct drbd_state *s, struct ferry_error *e)
+int drbd_snapshot_register(const struct drbd_state *state, struct ferry_error *err)
 {
 	char path[DRBD_SNAPSHOT_PATH_SIZE], minor[16];
 	int r;
 
-	if (access(file_of(s->resource, "conf", path), R_OK) < 0)
+	if (access(file_of(state->resource, "conf", path), R_OK) < 0)
 		return 0;
-	r = register_as("resource", s->resource, path, e);
-	for (unsigned int i = 0; r == 0 && i < s->nvolumes; i++) {
-		snprintf(minor, sizeof minor, "%d", s->volumes[i].minor);
-		r = register_as("minor", minor, path, e);
+	r = register_as("resource", state->resource, path, err);
+	for (unsigned int i = 0; r == 0 && i < state->nvolumes; i++) {
+		snprintf(minor, sizeof minor, "%d", state->volumes[i].minor);
+		r = register_as("minor", minor, path, err);
 	}
 	return r;
 }

@@ -12,28 +12,29 @@
  */
 #pragma once
 
+#include "lib/drbd/conf.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
-#include "lib/drbd/conf.h"
 
 #define DRBD_SNAPSHOT_PATH_SIZE (NAME_SIZE + 32)
 
 /* The text of a snapshot of RESOURCE, from the file PATH and those that it includes; not validated.
  * The caller frees it. -ENOENT if they do not define RESOURCE. */
 int drbd_files_extract(const char *path, const char *resource, char **ret_text,
-		       struct ferry_error *e);
+		       struct ferry_error *err);
 /* RESOURCE on this host, as the files have it now. Its address need not be present. */
-int drbd_files_read(const char *resource, struct ferry_deadline d, struct drbd_conf *ret_conf,
-		    struct ferry_error *e);
+int drbd_files_read(const char *resource, struct ferry_deadline deadline,
+		    struct drbd_conf *ret_conf, struct ferry_error *err);
 /* -EINVAL if VOLUME is not attached and has no valid metadata, or its disk is in use. */
-int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline d,
-			      struct ferry_error *e);
+int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline deadline,
+			      struct ferry_error *err);
 
 /* Make the snapshot follow the files. Runs no program if they have not changed. An existing
  * snapshot is kept, with an error, if they are invalid or fail drbd_conf_check(). */
-int drbd_snapshot_update(const char *resource, struct ferry_deadline d, struct ferry_error *e);
-/* Have drbdadm use the snapshot, if there is one, for the handlers of S and of its minors. */
-int drbd_snapshot_register(const struct drbd_state *s, struct ferry_error *e);
+int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+/* Have drbdadm use the snapshot, if there is one, for the handlers of STATE and of its minors. */
+int drbd_snapshot_register(const struct drbd_state *state, struct ferry_error *err);
 /* Runs no program. -ENOENT if there is no snapshot. */
 int drbd_snapshot_read(const char *resource, struct drbd_conf *ret_conf);
 /* The file for drbdadm's --config-file: the snapshot, written into BUF, or else drbdadm's own. */

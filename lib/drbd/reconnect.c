@@ -11,26 +11,26 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/util/cleanup.h"
-#include "lib/util/io.h"
-#include "lib/util/log.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/find.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
 
 /* A file for each resource that waits for its address: the kernel's log may wrap meanwhile. */
 #define WAITING_DIR "/run/ferry/reconnect"
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
 
-bool drbd_address_missing(const struct drbd_conf *c)
+bool drbd_address_missing(const struct drbd_conf *conf)
 {
 	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
 	ferry_autoclose int fd = -1;
 	struct addrinfo *a;
 	bool missing;
 
-	if (getaddrinfo(c->address, NULL, &hints, &a) != 0)
+	if (getaddrinfo(conf->address, NULL, &hints, &a) != 0)
 		return false;
 	fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	missing = fd >= 0 && bind(fd, a->ai_addr, a->ai_addrlen) < 0 && errno == EADDRNOTAVAIL;
@@ -47,15 +47,16 @@ static enum drbd_attempt last_attempt(const char *resource)
 	return drbd_find_attempt(log, resource);
 }
 
-int drbd_reconnect(const struct drbd_state *s, struct ferry_deadline d, struct ferry_error *e)
+int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
+		   struct ferry_error *err)
 {
 	enum drbd_attempt last =
-		drbd_standalone(s) ? last_attempt(s->resource) : DRBD_ATTEMPT_OTHER;
+		drbd_standalone(state) ? last_attempt(state->resource) : DRBD_ATTEMPT_OTHER;
 	char path[sizeof WAITING_DIR + NAME_SIZE];
-	struct drbd_conf c;
+	struct drbd_conf conf;
 	int r;
 
-	snprintf(path, sizeof path, WAITING_DIR "/%s", s->resource);
+	snprintf(path, sizeof path, WAITING_DIR "/%s", state->resource);
 	if (last == DRBD_ATTEMPT_OTHER) {
 		unlink(path);
 		return 0;
@@ -63,16 +64,17 @@ int drbd_reconnect(const struct drbd_state *s, struct ferry_deadline d, struct f
 	if (access(path, F_OK) < 0) {
 		if (last == DRBD_ATTEMPT_UNKNOWN)
 			return 0;
-		log_warning("%s lost its local address; connecting when that is back", s->resource);
+		log_warning("%s lost its local address; connecting when that is back",
+			    state->resource);
 		if (io_make_dirs(WAITING_DIR, 0700) == 0)
 			io_replace_file(path, "", 0, 0600);
 	}
-	if (drbd_snapshot_read(s->resource, &c) == 0 && drbd_address_missing(&c))
+	if (drbd_snapshot_read(state->resource, &conf) == 0 && drbd_address_missing(&conf))
 		return 0;
-	r = drbd_connect(s->resource, d, e);
+	r = drbd_connect(state->resource, deadline, err);
 	if (r < 0)
 		return r;
 	unlink(path);
-	step("reconnected", "%s", s->resource);
+	trace_event("reconnected", "%s", state->resource);
 	return 0;
 }

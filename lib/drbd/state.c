@@ -54,37 +54,37 @@ int drbd_disk_read(const char *word, enum drbd_disk *ret)
 	return -EINVAL;
 }
 
-void drbd_state_init(struct drbd_state *s, const char *resource)
+void drbd_state_init(struct drbd_state *state, const char *resource)
 {
-	memset(s, 0, sizeof *s);
-	snprintf(s->resource, sizeof s->resource, "%s", resource);
+	memset(state, 0, sizeof *state);
+	snprintf(state->resource, sizeof state->resource, "%s", resource);
 }
 
-bool drbd_all_uptodate(const struct drbd_state *s)
+bool drbd_all_uptodate(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < s->nvolumes; i++)
-		if (s->volumes[i].disk != DRBD_UPTODATE)
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (state->volumes[i].disk != DRBD_UPTODATE)
 			return false;
-	return s->exists && s->nvolumes > 0;
+	return state->exists && state->nvolumes > 0;
 }
 
-bool drbd_any_peer_primary(const struct drbd_state *s)
+bool drbd_any_peer_primary(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < s->npeers; i++)
-		if (s->peers[i].role == DRBD_PRIMARY)
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->peers[i].role == DRBD_PRIMARY)
 			return true;
 	return false;
 }
 
-bool drbd_resync_to_here(const struct drbd_state *s)
+bool drbd_is_sync_target(const struct drbd_state *state)
 {
 	static const char *const words[] = { "StartingSyncT", "WFSyncUUID", "WFBitMapT",
 					     "SyncTarget" };
 
-	for (unsigned int i = 0; i < s->npeers; i++)
-		for (unsigned int v = 0; v < s->peers[i].nvolumes; v++)
+	for (unsigned int i = 0; i < state->npeers; i++)
+		for (unsigned int v = 0; v < state->peers[i].nvolumes; v++)
 			for (size_t w = 0; w < sizeof words / sizeof words[0]; w++)
-				if (strcmp(s->peers[i].volumes[v].replication, words[w]) == 0)
+				if (strcmp(state->peers[i].volumes[v].replication, words[w]) == 0)
 					return true;
 	return false;
 }
@@ -99,10 +99,10 @@ static const struct drbd_peer_volume *peer_volume(const struct drbd_peer *p, int
 
 /* Whether the peer is diskless on purpose for all volumes: a tie-breaker, which keeps no replica.
  */
-static bool peer_is_client(const struct drbd_state *s, const struct drbd_peer *p)
+static bool peer_is_client(const struct drbd_state *state, const struct drbd_peer *p)
 {
-	for (unsigned int i = 0; i < s->nvolumes; i++) {
-		const struct drbd_peer_volume *v = peer_volume(p, s->volumes[i].volume);
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		const struct drbd_peer_volume *v = peer_volume(p, state->volumes[i].volume);
 
 		if (!v || !v->client)
 			return false;
@@ -133,7 +133,7 @@ static void __attribute__((format(printf, 2, 3))) fault(struct faults *f, const 
 	va_end(ap);
 }
 
-static void peer_faults(const struct drbd_state *s, const struct drbd_peer *p, struct faults *f)
+static void peer_faults(const struct drbd_state *state, const struct drbd_peer *p, struct faults *f)
 {
 	char peer[NAME_SIZE + 8] = "the peer";
 
@@ -144,8 +144,8 @@ static void peer_faults(const struct drbd_state *s, const struct drbd_peer *p, s
 		fault(f, "%s is not connected (%s)", peer, p->connection);
 		return;
 	}
-	for (unsigned int i = 0; i < s->nvolumes; i++) {
-		int volume = s->volumes[i].volume;
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		int volume = state->volumes[i].volume;
 		const struct drbd_peer_volume *v = peer_volume(p, volume);
 
 		if (!v) {
@@ -161,14 +161,14 @@ static void peer_faults(const struct drbd_state *s, const struct drbd_peer *p, s
 
 /* Whether volume V was just created, on this node and all peers, and nobody has chosen yet whose
  * data counts: DRBD waits for that for ever. */
-static bool is_new(const struct drbd_state *s, const struct drbd_volume *v)
+static bool is_new(const struct drbd_state *state, const struct drbd_volume *v)
 {
 	unsigned int same = 0;
 
-	for (unsigned int i = 0; v->disk == DRBD_INCONSISTENT && i < s->npeers; i++) {
-		const struct drbd_peer_volume *p = peer_volume(&s->peers[i], v->volume);
+	for (unsigned int i = 0; v->disk == DRBD_INCONSISTENT && i < state->npeers; i++) {
+		const struct drbd_peer_volume *p = peer_volume(&state->peers[i], v->volume);
 
-		if (!s->peers[i].connected || !p || p->disk != DRBD_INCONSISTENT ||
+		if (!state->peers[i].connected || !p || p->disk != DRBD_INCONSISTENT ||
 		    strcmp(p->replication, "Established") != 0)
 			return false;
 		same++;
@@ -176,86 +176,86 @@ static bool is_new(const struct drbd_state *s, const struct drbd_volume *v)
 	return same > 0;
 }
 
-static void all_faults(const struct drbd_state *s, bool want_own_disk, struct faults *f)
+static void all_faults(const struct drbd_state *state, bool want_own_disk, struct faults *f)
 {
 	unsigned int replicas = 0;
 
-	if (!s->initial_done)
+	if (!state->initial_done)
 		fault(f, "DRBD has not told its whole state yet");
-	if (!s->exists || s->nvolumes == 0) {
-		fault(f, "DRBD resource %s is not up", s->resource);
+	if (!state->exists || state->nvolumes == 0) {
+		fault(f, "DRBD resource %s is not up", state->resource);
 		return;
 	}
-	if (s->suspended)
-		fault(f, "I/O is suspended (%s)", s->suspended_why);
-	for (unsigned int i = 0; i < s->nvolumes; i++) {
-		enum drbd_disk disk = s->volumes[i].disk;
+	if (state->suspended)
+		fault(f, "I/O is suspended (%s)", state->suspended_why);
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		enum drbd_disk disk = state->volumes[i].disk;
 
-		if (is_new(s, &s->volumes[i]))
+		if (is_new(state, &state->volumes[i]))
 			fault(f,
 			      "volume %d is new, and it was never said whose disk counts: see man "
 			      "ferry-drbd, A NEW RESOURCE",
-			      s->volumes[i].volume);
+			      state->volumes[i].volume);
 		else if (disk != DRBD_UPTODATE && (want_own_disk || disk != DRBD_DISKLESS))
-			fault(f, "volume %d here is %s", s->volumes[i].volume,
+			fault(f, "volume %d here is %s", state->volumes[i].volume,
 			      drbd_disk_name(disk));
 	}
-	for (unsigned int i = 0; i < s->npeers; i++) {
-		if (peer_is_client(s, &s->peers[i]))
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		if (peer_is_client(state, &state->peers[i]))
 			continue;
 		replicas++;
-		peer_faults(s, &s->peers[i], f);
+		peer_faults(state, &state->peers[i], f);
 	}
 	if (replicas == 0)
 		fault(f, "there is no peer with a replica");
 }
 
-bool drbd_fully_redundant(const struct drbd_state *s)
+bool drbd_fully_redundant(const struct drbd_state *state)
 {
 	struct faults f = { NULL, 0, 0 };
 
-	all_faults(s, true, &f);
+	all_faults(state, true, &f);
 	return f.count == 0;
 }
 
-bool drbd_peers_current(const struct drbd_state *s, char *ret_why, size_t size)
+bool drbd_peers_current(const struct drbd_state *state, char *ret_why, size_t size)
 {
 	struct faults f = { ret_why, size, 0 };
 
 	if (size > 0)
 		ret_why[0] = '\0';
-	all_faults(s, false, &f);
+	all_faults(state, false, &f);
 	return f.count == 0;
 }
 
-void drbd_redundancy_text(const struct drbd_state *s, char *buf, size_t size)
+void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size)
 {
 	struct faults f = { buf, size, 0 };
 
 	if (size == 0)
 		return;
 	buf[0] = '\0';
-	all_faults(s, true, &f);
+	all_faults(state, true, &f);
 }
 
-bool drbd_standalone(const struct drbd_state *s)
+bool drbd_standalone(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < s->npeers; i++)
-		if (strcmp(s->peers[i].connection, "StandAlone") == 0)
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (strcmp(state->peers[i].connection, "StandAlone") == 0)
 			return true;
-	return s->exists && s->npeers == 0; /* 8.4 announces it as "destroy connection" */
+	return state->exists && state->npeers == 0; /* 8.4 announces it as "destroy connection" */
 }
 
-const char *drbd_degradation(const struct drbd_state *s)
+const char *drbd_degradation(const struct drbd_state *state)
 {
-	if (!s->exists || drbd_fully_redundant(s))
+	if (!state->exists || drbd_fully_redundant(state))
 		return NULL;
-	if (s->suspended)
+	if (state->suspended)
 		return "suspended";
-	if (drbd_standalone(s))
+	if (drbd_standalone(state))
 		return "standalone";
-	for (unsigned int i = 0; i < s->npeers; i++)
-		if (!s->peers[i].connected && !peer_is_client(s, &s->peers[i]))
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected && !peer_is_client(state, &state->peers[i]))
 			return "disconnected";
 	return "out-of-sync";
 }

@@ -60,13 +60,13 @@ static const xmlNode *find_primitive(const xmlNode *cib, const char *drbd_resour
 }
 
 int fence_cib_resource(const xmlNode *cib, const char *drbd_resource, struct fence_resource *ret,
-		       struct ferry_error *e)
+		       struct ferry_error *err)
 {
 	const xmlNode *primitive = find_primitive(cib, drbd_resource);
 	const xmlNode *clone = select_first(primitive, "ancestor::clone|ancestor::master");
 
 	if (!name_valid(cib_attr(primitive, "id")) || !name_valid(cib_attr(clone, "id")))
-		return error_set(e, OCF_ERR_GENERIC, ENOENT,
+		return error_set(err, OCF_ERR_GENERIC, ENOENT,
 				 "no clone in the cluster has drbd_resource=%s", drbd_resource);
 	strcpy(ret->primitive, cib_attr(primitive, "id"));
 	strcpy(ret->clone, cib_attr(clone, "id"));

@@ -7,8 +7,8 @@
 
 #include <libxml/tree.h>
 
-#include "lib/util/error.h"
 #include "lib/fence/decision.h"
+#include "lib/util/error.h"
 
 #define FENCE_ID_SIZE (2 * NAME_SIZE + 32)
 
@@ -21,7 +21,7 @@ struct fence_resource {
 
 /* -ENOENT if no clone manages DRBD_RESOURCE. */
 int fence_cib_resource(const xmlNode *cib, const char *drbd_resource, struct fence_resource *ret,
-		       struct ferry_error *e);
+		       struct ferry_error *err);
 
 /* A child of <configuration>, or NULL. */
 const xmlNode *fence_cib_section(const xmlNode *cib, const char *name);

@@ -89,35 +89,36 @@ bool fence_peer_in_sync(const struct drbd_peer *p)
 	return p->connected && p->nvolumes > 0;
 }
 
-enum fence_local fence_local_state(const struct drbd_state *s)
+enum fence_local fence_local_state(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < s->nvolumes; i++)
-		if (s->volumes[i].disk < DRBD_CONSISTENT)
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (state->volumes[i].disk < DRBD_CONSISTENT)
 			return FENCE_NO_DATA;
-	if (s->role == DRBD_PRIMARY)
+	if (state->role == DRBD_PRIMARY)
 		return FENCE_PRIMARY;
-	return drbd_all_uptodate(s) ? FENCE_UPTODATE : FENCE_CONSISTENT;
+	return drbd_all_uptodate(state) ? FENCE_UPTODATE : FENCE_CONSISTENT;
 }
 
-bool fence_is_suspended(const struct drbd_state *s)
+bool fence_is_suspended(const struct drbd_state *state)
 {
-	return s->role == DRBD_PRIMARY && s->suspended && strcmp(s->suspended_why, "fencing") == 0;
+	return state->role == DRBD_PRIMARY && state->suspended &&
+	       strcmp(state->suspended_why, "fencing") == 0;
 }
 
-bool fence_may_detach(const struct drbd_state *s)
+bool fence_may_detach(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < s->npeers; i++)
-		if (s->peers[i].connected)
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->peers[i].connected)
 			return false;
-	for (unsigned int i = 0; i < s->nvolumes; i++)
-		if (!s->volumes[i].drained)
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (!state->volumes[i].drained)
 			return false;
-	return fence_is_suspended(s);
+	return fence_is_suspended(state);
 }
 
-bool fence_may_unban(const struct drbd_state *s, unsigned int nexempt)
+bool fence_may_unban(const struct drbd_state *state, unsigned int nexempt)
 {
 	/* Only a node that may be writing alone knows for certain that it is not. */
-	return drbd_fully_redundant(s) &&
-	       (nexempt == 1 || s->role == DRBD_PRIMARY || !drbd_any_peer_primary(s));
+	return drbd_fully_redundant(state) &&
+	       (nexempt == 1 || state->role == DRBD_PRIMARY || !drbd_any_peer_primary(state));
 }

@@ -76,12 +76,12 @@ struct fence_decision {
 
 struct fence_decision fence_decide(const struct fence_facts *f);
 
-enum fence_local fence_local_state(const struct drbd_state *s);
+enum fence_local fence_local_state(const struct drbd_state *state);
 /* P is connected, and all its volumes are UpToDate. */
 bool fence_peer_in_sync(const struct drbd_peer *p);
 /* A Primary whose I/O is suspended for fencing, and for no other reason. */
-bool fence_is_suspended(const struct drbd_state *s);
+bool fence_is_suspended(const struct drbd_state *state);
 /* Whether I/O that is resumed without the disks can only fail. Requests in flight could succeed. */
-bool fence_may_detach(const struct drbd_state *s);
+bool fence_may_detach(const struct drbd_state *state);
 /* Whether a node that the constraint exempts, one of NEXEMPT, may remove it. */
-bool fence_may_unban(const struct drbd_state *s, unsigned int nexempt);
+bool fence_may_unban(const struct drbd_state *state, unsigned int nexempt);

@@ -20,10 +20,10 @@ struct fence_opts {
  * Wait until the peer cannot be promoted. Only 0 allows this node to write alone. -ECANCELED: that
  * is no longer needed, e.g. because the peer has reconnected.
  */
-int fence_peer(const struct fence_opts *o, struct ferry_error *e);
+int fence_peer(const struct fence_opts *opts, struct ferry_error *err);
 /* Remove this node's ban if all replicas are in sync; write it again if it has been lost. */
-int fence_update_ban(const struct fence_opts *o, struct ferry_error *e);
+int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err);
 /* Stand in for a handler that has died or was never called. */
-int fence_reconcile(const struct fence_opts *o, struct ferry_error *e);
+int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err);
 /* Make this node's disk UpToDate, on the administrator's word that the absent peer is lost. */
-int fence_outdate_peer(const struct fence_opts *o, struct ferry_error *e);
+int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err);

@@ -6,10 +6,10 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "lib/fence/decision.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/io.h"
-#include "lib/fence/decision.h"
 
 #define FENCE_DIR "/run/ferry/fence"
 /* The CIB can be replaced, by an administrator or a joining node, so the markers expire. */
@@ -87,15 +87,15 @@ bool fence_file_is_recent(const char *resource, enum fence_file kind, int second
 	       llabs(wall_ms() / 1000 - st.st_mtime) < seconds;
 }
 
-bool fence_file_reconcile_due(const struct drbd_state *s)
+bool fence_file_reconcile_due(const struct drbd_state *state)
 {
 	bool due;
 
-	if (drbd_fully_redundant(s))
-		due = !fence_file_is_recent(s->resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
+	if (drbd_fully_redundant(state))
+		due = !fence_file_is_recent(state->resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
 	else
-		due = fence_is_suspended(s) ||
-		      (fence_file_is_marked(s->resource, FENCE_FILE_BANNED) &&
-		       !fence_file_is_recent(s->resource, FENCE_FILE_BANNED, BANNED_VALID_S));
-	return due && !fence_file_is_locked(s->resource, FENCE_FILE_ACTIVE);
+		due = fence_is_suspended(state) ||
+		      (fence_file_is_marked(state->resource, FENCE_FILE_BANNED) &&
+		       !fence_file_is_recent(state->resource, FENCE_FILE_BANNED, BANNED_VALID_S));
+	return due && !fence_file_is_locked(state->resource, FENCE_FILE_ACTIVE);
 }

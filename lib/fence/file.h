@@ -27,5 +27,5 @@ void fence_file_mark(const char *resource, enum fence_file kind);
 bool fence_file_is_marked(const char *resource, enum fence_file kind);
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds);
 
-/* Whether "ferry-fence reconcile" should run for a resource in state S. */
-bool fence_file_reconcile_due(const struct drbd_state *s);
+/* Whether "ferry-fence reconcile" should run for a resource in state STATE. */
+bool fence_file_reconcile_due(const struct drbd_state *state);

@@ -6,16 +6,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/drbd/events.h"
 #include "lib/gate/device_priv.h"
 #include "lib/gate/dm_task.h"
-#include "lib/drbd/events.h"
 #include "lib/util/ocf.h"
 
 #define PREFIX "ferry-"
 #define UUID_PREFIX "FERRY-"
 #define DM_NAME_MAX 127 /* DM_NAME_LEN of linux/dm-ioctl.h, with the NUL, is 128 */
 
-int dm_gate_name(const char *resource, int volume, char *ret_name, size_t size)
+int gate_device_name(const char *resource, int volume, char *ret_name, size_t size)
 {
 	char name[2 * NAME_SIZE];
 	int len = snprintf(name, sizeof name, PREFIX "%s-%d", resource, volume);
@@ -31,10 +31,10 @@ void dm_uuid_of(const char *name, char *ret_uuid, size_t size)
 	snprintf(ret_uuid, size, UUID_PREFIX "%s", name + strlen(PREFIX));
 }
 
-static enum gate_state foreign(struct dm_seen *l, const char *fmt, ...)
+static enum gate_state foreign(struct gate_info *l, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 
-static enum gate_state foreign(struct dm_seen *l, const char *fmt, ...)
+static enum gate_state foreign(struct gate_info *l, const char *fmt, ...)
 {
 	va_list ap;
 
@@ -44,7 +44,8 @@ static enum gate_state foreign(struct dm_seen *l, const char *fmt, ...)
 	return GATE_FOREIGN;
 }
 
-static enum gate_state classify(const struct dm_gate *g, struct dm_task *t, struct dm_seen *l)
+static enum gate_state classify(const struct gate_device *gate, struct dm_task *t,
+				struct gate_info *l)
 {
 	uint64_t start = 0, length = 0;
 	char *type = NULL, *params = NULL;
@@ -65,25 +66,26 @@ static enum gate_state classify(const struct dm_gate *g, struct dm_task *t, stru
 		return foreign(l, "it has a %s target", type);
 	if (sscanf(params, "%u:%u %llu", &l->major, &l->minor, &offset) != 3 || offset != 0)
 		return foreign(l, "its target is linear %s", params);
-	if (g->major != 0 && (l->major != g->major || l->minor != g->minor))
+	if (gate->major != 0 && (l->major != gate->major || l->minor != gate->minor))
 		return foreign(l, "it leads to the device %u:%u instead of %u:%u", l->major,
-			       l->minor, g->major, g->minor);
+			       l->minor, gate->major, gate->minor);
 	return l->loaded ? GATE_OPEN_LOADED : l->suspended ? GATE_OPEN_SUSPENDED : GATE_OPEN;
 }
 
-int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry_error *e)
+int gate_get_info(const struct gate_device *gate, struct gate_info *ret_seen,
+		  struct ferry_error *err)
 {
 	auto_dm_task *t = NULL;
-	struct dm_seen l = { .state = GATE_ABSENT };
-	char uuid[sizeof g->name];
+	struct gate_info l = { .state = GATE_ABSENT };
+	char uuid[sizeof gate->name];
 	struct dm_info info;
 	const char *found;
 	int r;
 
-	r = dm_ask(DM_DEVICE_TABLE, g->name, &t, e);
+	r = dm_query(DM_DEVICE_TABLE, gate->name, &t, err);
 	if (r == 0 && !dm_task_get_info(t, &info))
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "%s: device-mapper gives no information",
-			      g->name);
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "%s: device-mapper gives no information",
+			      gate->name);
 	if (r == -ENXIO || (r == 0 && !info.exists)) {
 		*ret_seen = l;
 		return 0;
@@ -96,13 +98,13 @@ int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry
 	l.loaded = info.inactive_table;
 	l.own_major = info.major;
 	l.own_minor = info.minor;
-	dm_uuid_of(g->name, uuid, sizeof uuid);
+	dm_uuid_of(gate->name, uuid, sizeof uuid);
 	found = dm_task_get_uuid(t);
 	if (!found || strcmp(found, uuid) != 0)
 		l.state = foreign(&l, "its device-mapper UUID is \"%.60s\", not Ferry's",
 				  found ? found : "");
 	else
-		l.state = classify(g, t, &l);
+		l.state = classify(gate, t, &l);
 	*ret_seen = l;
 	return 0;
 }
@@ -124,7 +126,7 @@ static int volume_of(const char *name, const char *resource)
 	return volume;
 }
 
-static void insert(struct dm_gate *gates, unsigned int n, const struct dm_gate *new)
+static void insert(struct gate_device *gates, unsigned int n, const struct gate_device *new)
 {
 	unsigned int i = n;
 
@@ -133,29 +135,30 @@ static void insert(struct dm_gate *gates, unsigned int n, const struct dm_gate *
 	gates[i] = *new;
 }
 
-int dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max,
-		 unsigned int *ret_n, struct ferry_error *e)
+int gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
+	      unsigned int *ret_n, struct ferry_error *err)
 {
 	auto_dm_task *t = NULL;
 	struct dm_names *names;
 	unsigned int n = 0;
 	int r;
 
-	r = dm_ask(DM_DEVICE_LIST, NULL, &t, e);
+	r = dm_query(DM_DEVICE_LIST, NULL, &t, err);
 	if (r < 0)
 		return r;
 	names = dm_task_get_names(t);
 	if (!names)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "device-mapper gives no list of devices");
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "device-mapper gives no list of devices");
 	while (names->dev) {
-		struct dm_gate g = { .volume = volume_of(names->name, resource) };
+		struct gate_device gate = { .volume = volume_of(names->name, resource) };
 
-		if (g.volume >= 0) {
+		if (gate.volume >= 0) {
 			if (n == max)
-				return error_set(e, OCF_ERR_GENERIC, EOVERFLOW,
+				return error_set(err, OCF_ERR_GENERIC, EOVERFLOW,
 						 "%s has more than %u gate devices", resource, max);
-			snprintf(g.name, sizeof g.name, "%s", names->name);
-			insert(ret_gates, n++, &g);
+			snprintf(gate.name, sizeof gate.name, "%s", names->name);
+			insert(ret_gates, n++, &gate);
 		}
 		if (!names->next)
 			break;
@@ -165,19 +168,19 @@ int dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int m
 	return 0;
 }
 
-int dm_gate_all(const char *resource)
+int gate_resource_state(const char *resource)
 {
-	struct dm_gate gates[DRBD_MAX_VOLUMES];
-	struct dm_seen seen;
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_info info;
 	unsigned int n = 0;
-	int r = dm_gate_list(resource, gates, DRBD_MAX_VOLUMES, &n, NULL);
+	int r = gate_list(resource, gates, DRBD_MAX_VOLUMES, &n, NULL);
 
 	if (r < 0 || n == 0)
 		return r < 0 ? r : GATE_ABSENT;
 	for (unsigned int i = 0; i < n; i++) {
-		int looked = dm_gate_look(&gates[i], &seen, NULL);
+		int looked = gate_get_info(&gates[i], &info, NULL);
 
-		if (looked == 0 && seen.state != GATE_OPEN)
+		if (looked == 0 && info.state != GATE_OPEN)
 			return GATE_CLOSED;
 		if (looked < 0)
 			r = looked;

@@ -12,12 +12,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/gate/state.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
-#include "lib/gate/state.h"
 #include "lib/util/ids.h"
 
-struct dm_gate {
+struct gate_device {
 	char name[NAME_SIZE + 16]; /* ferry-RES-VOL */
 	int volume;
 	uint64_t sectors; /* wanted length, 512-byte sectors; 0: unknown, not compared */
@@ -25,7 +25,7 @@ struct dm_gate {
 		minor; /* of the DRBD device below; major 0: the gate is not to be opened */
 };
 
-struct dm_seen {
+struct gate_info {
 	enum gate_state state;
 	uint64_t sectors; /* length of the live table, 0 if none */
 	int open_count; /* openers of the gate device itself (QEMU) */
@@ -37,16 +37,17 @@ struct dm_seen {
 };
 
 /* -ENAMETOOLONG where device-mapper's limit (127) or SIZE is too small. */
-int dm_gate_name(const char *resource, int volume, char *ret_name, size_t size);
+int gate_device_name(const char *resource, int volume, char *ret_name, size_t size);
 /* The gate devices that RESOURCE has on this node, by volume number; sectors and major are 0. At
  * most MAX (-EOVERFLOW beyond). Asks device-mapper alone, so it works where DRBD does not. */
-int dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max,
-		 unsigned int *ret_n, struct ferry_error *e);
+int gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
+	      unsigned int *ret_n, struct ferry_error *err);
 /* The state of all gates of RESOURCE together: GATE_OPEN if all are open, GATE_ABSENT if there are
  * none, GATE_CLOSED if at least one is not open, even if others cannot be read; else -errno. */
-int dm_gate_all(const char *resource);
+int gate_resource_state(const char *resource);
 /* Look; never changes anything. With major 0, a `linear` table onto any device counts as open. */
-int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry_error *e);
+int gate_get_info(const struct gate_device *gate, struct gate_info *ret_seen,
+		  struct ferry_error *err);
 /*
  * Bring the gate to GOAL by the steps of gate_next().
  *
@@ -59,11 +60,12 @@ int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry
  * the volume's old end must be moved first; -EINVAL if the gate is closed and in use. After a
  * failed swap an error table is put back and the device is resumed.
  */
-int dm_gate_bring(const struct dm_gate *g, enum gate_goal goal, struct ferry_deadline d,
-		  struct ferry_error *e);
+int gate_set_state(const struct gate_device *gate, enum gate_goal goal,
+		   struct ferry_deadline deadline, struct ferry_error *err);
 /* Create the gate, closed, if it does not exist. Never changes one that exists, so another action
  * may open it at the same time. */
-int dm_gate_create(const struct dm_gate *g, struct ferry_error *e);
+int gate_create(const struct gate_device *gate, struct ferry_error *err);
 /* The volume has grown to SECTORS: give the gate that length. An open gate grows while it is in
  * use, a closed one only if nobody has it open. */
-int dm_gate_lengthen(const struct dm_gate *g, struct ferry_deadline d, struct ferry_error *e);
+int gate_extend(const struct gate_device *gate, struct ferry_deadline deadline,
+		struct ferry_error *err);

@@ -72,7 +72,7 @@ static int failed(int type, const char *name, int err, struct ferry_error *e)
 			 *said ? said : strerror(err));
 }
 
-static int make(int type, const char *name, struct dm_task **ret_task, struct ferry_error *e)
+static int make(int type, const char *name, struct dm_task **ret_task, struct ferry_error *err)
 {
 	struct dm_task *t;
 
@@ -80,16 +80,16 @@ static int make(int type, const char *name, struct dm_task **ret_task, struct fe
 	dm_log_with_errno_init(on_message);
 	t = dm_task_create(type);
 	if (!t)
-		return failed(type, name, 0, e);
+		return failed(type, name, 0, err);
 	if (name && !dm_task_set_name(t, name)) {
 		dm_task_destroy(t);
-		return failed(type, name, EINVAL, e);
+		return failed(type, name, EINVAL, err);
 	}
 	*ret_task = t;
 	return 0;
 }
 
-int dm_ask(int type, const char *name, struct dm_task **ret_task, struct ferry_error *e)
+int dm_query(int type, const char *name, struct dm_task **ret_task, struct ferry_error *e)
 {
 	struct dm_task *t;
 	int err, r;

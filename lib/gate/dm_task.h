@@ -25,9 +25,9 @@ static inline void cleanup_dm_task(struct dm_task **t)
 
 /* Query (TABLE, LIST): the caller reads *ret_task and destroys it. NAME is NULL for LIST. -ENXIO
  * if there is no such device. */
-int dm_ask(int type, const char *name, struct dm_task **ret_task, struct ferry_error *e);
+int dm_query(int type, const char *name, struct dm_task **ret_task, struct ferry_error *err);
 
 /* Change (CREATE, RELOAD, CLEAR, SUSPEND, RESUME, REMOVE). UUID for CREATE alone, TABLE for CREATE
  * and RELOAD. Returns once the nodes in /dev reflect the change. */
 int dm_change(int type, const char *name, const char *uuid, const struct dm_table *table,
-	      struct ferry_error *e);
+	      struct ferry_error *err);

@@ -9,57 +9,61 @@
 
 #include <inttypes.h>
 
-#include "lib/util/log.h"
-#include "lib/util/blockdev.h"
-#include "lib/gate/device.h"
 #include "lib/drbd/drbd.h"
+#include "lib/gate/device.h"
 #include "lib/owner/disk.h"
+#include "lib/util/blockdev.h"
+#include "lib/util/log.h"
 
-bool gate_outgrown(const struct dm_gate *g, const struct dm_seen *seen)
+bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *info)
 {
 	uint64_t below;
 
-	return seen->major != 0 && blockdev_sectors(seen->major, seen->minor, &below) == 0 &&
-	       seen->sectors + (g->volume == 0 ? STAMP_AREA / 512 : 0) < below;
+	return info->major != 0 && blockdev_sectors(info->major, info->minor, &below) == 0 &&
+	       info->sectors + (gate->volume == 0 ? OWNER_AREA / 512 : 0) < below;
 }
 
 /* Has the Primary moved the stamp? Read from this node's own replica. */
-static bool has_followed(const struct drbd_conf *c, uint64_t from, struct ferry_deadline d)
+static bool has_followed(const struct drbd_conf *conf, uint64_t from,
+			 struct ferry_deadline deadline)
 {
-	enum stamp_state here, old;
+	enum owner_state here, old;
 	unsigned int block;
-	struct stamp s;
+	struct owner_record owner;
 	uint64_t bytes;
 	char disk[256];
 
-	return drbd_device_limits(c->minors[0], &bytes, &block, NULL) == 0 &&
-	       drbd_disk_below(c->resource, 0, d, disk, sizeof disk, NULL) == 0 &&
-	       stamp_peek(disk, bytes, d, &here, &s, NULL) == 0 && here == STAMP_VALID &&
-	       stamp_peek(disk, from + STAMP_AREA, d, &old, &s, NULL) == 0 && old != STAMP_VALID;
+	return drbd_device_limits(conf->minors[0], &bytes, &block, NULL) == 0 &&
+	       drbd_backing_disk(conf->resource, 0, deadline, disk, sizeof disk, NULL) == 0 &&
+	       owner_disk_peek(disk, bytes, deadline, &here, &owner, NULL) == 0 &&
+	       here == OWNER_VALID &&
+	       owner_disk_peek(disk, from + OWNER_AREA, deadline, &old, &owner, NULL) == 0 &&
+	       old != OWNER_VALID;
 }
 
-int gate_follow(const struct drbd_conf *c, bool primary, struct ferry_deadline d,
-		struct ferry_error *e)
+int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadline deadline,
+		struct ferry_error *err)
 {
-	struct dm_gate gates[DRBD_MAX_VOLUMES];
-	struct dm_seen seen;
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_info info;
 	unsigned int n = 0;
-	int r = drbd_gates(c, gates, &n, e);
+	int r = gate_list_configured(conf, gates, &n, err);
 
 	for (unsigned int i = 0; r == 0 && i < n; i++) {
-		r = dm_gate_look(&gates[i], &seen, e);
-		if (r < 0 || seen.sectors == 0 || seen.sectors >= gates[i].sectors ||
-		    (!primary && (seen.state != GATE_CLOSED || seen.open_count > 0)))
+		r = gate_get_info(&gates[i], &info, err);
+		if (r < 0 || info.sectors == 0 || info.sectors >= gates[i].sectors ||
+		    (!primary && (info.state != GATE_CLOSED || info.open_count > 0)))
 			continue;
-		if (gates[i].volume == 0 && !primary && !has_followed(c, seen.sectors * 512, d))
+		if (gates[i].volume == 0 && !primary &&
+		    !has_followed(conf, info.sectors * 512, deadline))
 			return 0;
 		if (gates[i].volume == 0 && primary)
-			r = stamp_follow(c->minors[i], seen.sectors * 512, d, e);
+			r = owner_disk_relocate(conf->minors[i], info.sectors * 512, deadline, err);
 		if (r == 0)
-			r = dm_gate_lengthen(&gates[i], d, e);
+			r = gate_extend(&gates[i], deadline, err);
 		if (r == 0)
-			step("gate-grown", "%s: from %" PRIu64 " to %" PRIu64 " sectors",
-			     gates[i].name, seen.sectors, gates[i].sectors);
+			trace_event("gate-grown", "%s: from %" PRIu64 " to %" PRIu64 " sectors",
+				    gates[i].name, info.sectors, gates[i].sectors);
 	}
 	return r;
 }

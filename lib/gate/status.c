@@ -6,7 +6,7 @@
 
 #include "lib/util/blockdev.h"
 
-const char *gate_status_word(enum gate_state s)
+const char *gate_status_name(enum gate_state s)
 {
 	switch (s) {
 	case GATE_ABSENT:
@@ -24,21 +24,21 @@ const char *gate_status_word(enum gate_state s)
 	return "half";
 }
 
-const char *gate_status_detail(const struct dm_seen *seen)
+const char *gate_status_detail(const struct gate_info *info)
 {
-	if (seen->state == GATE_FOREIGN)
-		return seen->why;
+	if (info->state == GATE_FOREIGN)
+		return info->why;
 	/* A device without a table counts as closed, because nothing passes, and as suspended,
 	 * because it needs a table and a resume. */
-	if (seen->state == GATE_CLOSED_SUSPENDED && seen->sectors == 0)
+	if (info->state == GATE_CLOSED_SUSPENDED && info->sectors == 0)
 		return "closed, without a table";
-	return strcmp(gate_status_word(seen->state), "half") == 0 ? gate_state_name(seen->state)
+	return strcmp(gate_status_name(info->state), "half") == 0 ? gate_state_name(info->state)
 								  : "";
 }
 
-static int look(struct gate_volume *v, struct ferry_error *e)
+static int look(struct gate_volume *v, struct ferry_error *err)
 {
-	int r = dm_gate_look(&v->gate, &v->seen, e);
+	int r = gate_get_info(&v->gate, &v->seen, err);
 
 	if (r < 0)
 		return r;
@@ -53,17 +53,17 @@ static int look(struct gate_volume *v, struct ferry_error *e)
 	return 0;
 }
 
-int gate_status(const struct gate_opts *o, struct gate_volume *ret_volumes, unsigned int *ret_n,
-		struct ferry_error *e)
+int gate_status(const struct gate_opts *opts, struct gate_volume *ret_volumes, unsigned int *ret_n,
+		struct ferry_error *err)
 {
-	struct dm_gate gates[DRBD_MAX_VOLUMES];
+	struct gate_device gates[DRBD_MAX_VOLUMES];
 	unsigned int n = 0;
-	int r = dm_gate_list(o->resource, gates, DRBD_MAX_VOLUMES, &n, e);
+	int r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &n, err);
 
 	for (unsigned int i = 0; r == 0 && i < n; i++) {
 		struct gate_volume v = { .gate = gates[i] };
 
-		r = look(&v, e);
+		r = look(&v, err);
 		ret_volumes[i] = v;
 	}
 	if (r == 0)

@@ -5,85 +5,85 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/guest/checkpoint.h"
+#include "lib/catalog/command.h"
 #include "lib/guest/agent.h"
+#include "lib/guest/checkpoint.h"
 #include "lib/guest/guest_priv.h"
-#include "lib/vm/remote_checkpoint.h"
+#include "lib/guest/resume_policy_file.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/catalog/command.h"
-#include "lib/guest/resume_policy_file.h"
-#include "lib/virt/status.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/status.h"
+#include "lib/vm/remote_checkpoint.h"
 
 #define FORGET_MS 5000
 
 /*
  * Find the checkpoint that the stamp names. On a volume of the stamp's own resource, a checkpoint
  * whose manifest names the stamp's run will do: the process that saved it died before it could
- * update the stamp. -ENOENT with E untouched: none is available here.
+ * update the stamp. -ENOENT with ERR untouched: none is available here.
  */
-static int find_saved(const struct guest_where *w, const struct virt_info *info,
-		      const struct stamp *s, char *path, struct store *ret_store,
-		      struct manifest *ret_m, struct ferry_error *e)
+static int find_saved(const struct guest_ctx *ctx, const struct virt_info *info,
+		      const struct owner_record *owner, char *path, struct store *ret_store,
+		      struct manifest *ret_m, struct ferry_error *err)
 {
-	const char *text = s->saved ? s->checkpoint.store : w->plan.store,
-		   *id = s->saved ? s->checkpoint.id : NULL;
+	const char *text = owner->saved ? owner->checkpoint.store : ctx->plan.store,
+		   *id = owner->saved ? owner->checkpoint.id : NULL;
 	struct ferry_error none = FERRY_ERROR_INIT;
 	struct store_name name;
 	int r;
 
-	if (s->certified || s->epoch == 0 || store_name_parse(text, &name, NULL) < 0 ||
-	    (!name.is_volume && !s->saved))
+	if (owner->has_token || owner->epoch == 0 || store_name_parse(text, &name, NULL) < 0 ||
+	    (!name.is_volume && !owner->saved))
 		return -ENOENT;
 	/* Another resource may be Primary elsewhere, so its volume cannot be trusted here. */
-	if (name.is_volume && strcmp(name.resource, w->resource) != 0)
+	if (name.is_volume && strcmp(name.resource, ctx->resource) != 0)
 		return -ENOENT;
-	r = checkpoint_store(&name, w->deadline, path, ret_store, e);
+	r = checkpoint_store(&name, ctx->deadline, path, ret_store, err);
 	if (r < 0)
 		return r;
 	r = store_find(ret_store, info->name, id, ret_m, &none);
-	if (r == 0 && ret_m->epoch == s->epoch && strcmp(ret_m->nonce, s->nonce) == 0)
+	if (r == 0 && ret_m->epoch == owner->epoch && strcmp(ret_m->nonce, owner->nonce) == 0)
 		return 0;
 	manifest_clear(ret_m);
 	return r == 0 || r == -ENOENT ? -ENOENT
-				      : error_set(e, none.code, none.err, "%s", none.text);
+				      : error_set(err, none.code, none.err, "%s", none.text);
 }
 
 /* May saved memory replace the guest here? Only if the guest never ran, or its memory is provably
  * older than the disk. */
-static bool may_go(const struct virt_info *info, const struct stamp *s)
+static bool may_go(const struct virt_info *info, const struct owner_record *owner)
 {
 	if (info->run != VIRT_PAUSED_USER)
 		return false;
-	return info->mark.state == MARK_RESERVED ||
-	       (info->mark.state == MARK_HELD &&
-		verdict_of(&info->mark, info->uuid, s) == VERDICT_STALE);
+	return info->meta.state == RUN_META_RESERVED ||
+	       (info->meta.state == RUN_META_HELD &&
+		verdict_of(&info->meta, info->uuid, owner) == VERDICT_STALE);
 }
 
 /* Replace the reserved guest with the restored one. If the restore fails, reserve the guest again.
  */
-static int exchange(struct virt_conn *c, struct virt_dom **dom, const struct virt_info *info,
-		    const struct guest_where *w, const struct store *store,
-		    const struct manifest *m, struct ferry_error *e)
+static int exchange(struct virt_conn *conn, struct virt_dom **dom, const struct virt_info *info,
+		    const struct guest_ctx *ctx, const struct store *store,
+		    const struct manifest *manifest, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	ferry_autofree char *xml = NULL;
 	struct virt_dom *fresh = NULL;
-	int back, r = virt_get_xml(*dom, &xml, e);
+	int back, r = virt_get_xml(*dom, &xml, err);
 
 	if (r == 0)
-		r = guest_end(*dom, info, w->deadline, e);
+		r = guest_destroy(*dom, info, ctx->deadline, err);
 	if (r < 0)
 		return r;
-	r = checkpoint_restore(c, store, m, info->name, info->uuid, w->deadline, e);
+	r = checkpoint_restore(conn, store, manifest, info->name, info->uuid, ctx->deadline, err);
 	if (r == 0) {
-		r = virt_lookup(c, info->name, &fresh, e);
+		r = virt_lookup(conn, info->name, &fresh, err);
 		if (r == 0 && !fresh)
-			r = error_set(e, OCF_ERR_GENERIC, ENOENT,
+			r = error_set(err, OCF_ERR_GENERIC, ENOENT,
 				      "'%s' was restored and has gone again", info->name);
 	} else {
-		back = guest_reserve_again(c, info, xml, &fresh, &why);
+		back = guest_recreate_paused(conn, info, xml, &fresh, &why);
 		if (back < 0)
 			log_error("%s", why.text);
 	}
@@ -94,119 +94,122 @@ static int exchange(struct virt_conn *c, struct virt_dom **dom, const struct vir
 	return r;
 }
 
-static int wake(struct virt_conn *c, struct virt_dom **dom, struct guest_where *w,
-		struct ferry_error *e)
+static int wake(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx *ctx,
+		struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	char path[STORE_NAME_SIZE];
-	struct manifest m = { .chunks = NULL };
+	struct manifest manifest = { .chunks = NULL };
 	struct virt_info info;
 	struct store store;
-	struct stamp s;
+	struct owner_record owner;
 	bool there = false;
-	int lock, r = virt_look(*dom, &info, e);
+	int lock, r = virt_get_info(*dom, &info, err);
 
-	if (r < 0 || !w->resource ||
-	    (info.mark.state != MARK_RESERVED && info.mark.state != MARK_HELD))
+	if (r < 0 || !ctx->resource ||
+	    (info.meta.state != RUN_META_RESERVED && info.meta.state != RUN_META_HELD))
 		return r;
-	r = guest_read_stamp(w, &info.mark, &there, &s, e);
-	if (r < 0 || !there || !may_go(&info, &s))
+	r = guest_read_owner(ctx, &info.meta, &there, &owner, err);
+	if (r < 0 || !there || !may_go(&info, &owner))
 		return r;
-	r = find_saved(w, &info, &s, path, &store, &m, &why);
+	r = find_saved(ctx, &info, &owner, path, &store, &manifest, &why);
 	if (r == -ENOENT && !why.code)
 		return 0;
 	if (r == 0) {
-		lock = start_lock(info.name); /* so that the monitor does not report the guest as
+		lock = restore_lock(info.name); /* so that the monitor does not report the guest as
 						 gone meanwhile */
-		r = exchange(c, dom, &info, w, &store, &m, &why);
+		r = exchange(conn, dom, &info, ctx, &store, &manifest, &why);
 		if (lock >= 0)
 			close(lock);
 	}
 	if (r == 0) {
-		memcpy(w->plan.id, m.id, sizeof w->plan.id);
-		if (s.saved)
-			snprintf(w->plan.store, sizeof w->plan.store, "%s", s.checkpoint.store);
+		memcpy(ctx->plan.id, manifest.id, sizeof ctx->plan.id);
+		if (owner.saved)
+			snprintf(ctx->plan.store, sizeof ctx->plan.store, "%s",
+				 owner.checkpoint.store);
 	}
-	manifest_clear(&m);
+	manifest_clear(&manifest);
 	if (r == 0)
 		return 0;
-	if (w->plan.stale_fails || !checkpoint_refused(r))
-		return error_set(e, why.code, why.err,
+	if (ctx->plan.stale_fails || !checkpoint_is_unusable(r))
+		return error_set(err, why.code, why.err,
 				 "the memory of '%s' is in %s and cannot be used: %s", info.name,
-				 s.saved ? s.checkpoint.store : w->plan.store, why.text);
+				 owner.saved ? owner.checkpoint.store : ctx->plan.store, why.text);
 	log_warning("%s: its memory is in %s and cannot be used: %s", info.name,
-		    s.saved ? s.checkpoint.store : w->plan.store, why.text);
+		    owner.saved ? owner.checkpoint.store : ctx->plan.store, why.text);
 	return 0;
 }
 
-static int remove_served(const char *domain, const struct guest_where *w, struct ferry_error *e)
+static int remove_served(const char *domain, const struct guest_ctx *ctx, struct ferry_error *err)
 {
 	char path[STORE_NAME_SIZE];
 	struct store_name name;
 	struct store store;
-	int r = store_name_parse(w->plan.store, &name, e);
+	int r = store_name_parse(ctx->plan.store, &name, err);
 
 	if (r == 0)
-		r = checkpoint_store(&name, w->deadline, path, &store, e);
-	return r < 0 ? r : store_remove(&store, domain, w->plan.id, e);
+		r = checkpoint_store(&name, ctx->deadline, path, &store, err);
+	return r < 0 ? r : store_remove(&store, domain, ctx->plan.id, err);
 }
 
 /* The guest runs on from its saved memory, or that was proved stale, so it must never be restored
  * again: remove it here, where it came from, and wherever there is a copy. */
-static void served(const struct virt_info *i, const struct guest_where *w)
+static void served(const struct virt_info *i, const struct guest_ctx *ctx)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct start_plan plan = { .stale_fails = w->plan.stale_fails,
-				   .keep_clock = w->plan.keep_clock };
+	struct resume_policy plan = { .stale_fails = ctx->plan.stale_fails,
+				      .keep_clock = ctx->plan.keep_clock };
 
-	if (start_file_write(i->name, &plan, &why) < 0 ||
-	    (w->plan.id[0] && remove_served(i->name, w, &why) < 0))
+	if (resume_policy_write(i->name, &plan, &why) < 0 ||
+	    (ctx->plan.id[0] && remove_served(i->name, ctx, &why) < 0))
 		log_warning("the checkpoint %s of %s has served, but is still there: %s",
-			    w->plan.id, i->name, why.text);
-	else if (w->plan.id[0])
-		step("checkpoint-served", "%s", w->plan.id);
-	if (w->plan.from[0])
-		saved_forget(i->name, &w->plan, w->deadline);
+			    ctx->plan.id, i->name, why.text);
+	else if (ctx->plan.id[0])
+		trace_event("checkpoint-served", "%s", ctx->plan.id);
+	if (ctx->plan.from[0])
+		remote_checkpoint_delete(i->name, &ctx->plan, ctx->deadline);
 	error_clear(&why);
-	if (w->plan.copies && i->mark.epoch > 0 &&
-	    ferryd_run_forget(i->name, i->mark.epoch - 1, deadline_min(w->deadline, FORGET_MS),
+	if (ctx->plan.copies && i->meta.epoch > 0 &&
+	    ferryd_run_expire(i->name, i->meta.epoch - 1, deadline_min(ctx->deadline, FORGET_MS),
 			      &why) < 0)
 		log_info("%s: other nodes may still have copies of its memory, which are stale: %s",
 			 i->name, why.text);
 }
 
-bool guest_runs_by_files(const char *domain, pid_t pid, const struct guest_where *w)
+bool guest_is_activated(const char *domain, pid_t pid, const struct guest_ctx *ctx)
 {
 	struct domstatus d;
-	struct stamp s;
+	struct owner_record owner;
 	bool there = false;
 
 	return virt_status_read(domain, &d) == 0 && d.pid == pid && d.run == VIRT_RUNNING &&
-	       !d.frozen && d.mark.state == MARK_RUNNING &&
-	       guest_read_stamp(w, &d.mark, &there, &s, NULL) == 0 && there &&
-	       strcmp(s.node, w->node) == 0 &&
-	       verdict_of(&d.mark, d.uuid, &s) == VERDICT_RUN_ORIGINAL;
+	       !d.frozen && d.meta.state == RUN_META_RUNNING &&
+	       guest_read_owner(ctx, &d.meta, &there, &owner, NULL) == 0 && there &&
+	       strcmp(owner.node, ctx->node) == 0 &&
+	       verdict_of(&d.meta, d.uuid, &owner) == VERDICT_RUN_ORIGINAL;
 }
 
-int guest_release(struct virt_conn *c, struct virt_dom **dom, struct guest_where *w,
-		  struct ferry_error *e)
+int guest_activate(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx *ctx,
+		   struct ferry_error *err)
 {
 	enum verdict v = VERDICT_FOREIGN; /* never lets a guest run, so it stands for "nothing had
 					     to be decided" */
 	struct virt_info info;
-	int r = wake(c, dom, w, e);
+	int r = wake(conn, dom, ctx, err);
 
 	if (r == 0)
-		r = guest_let_run(c, *dom, w, &v, e);
-	if (r == 0 && v == VERDICT_RUN_CERTIFIED && w->downtime_ms && !w->stopping)
-		guest_tell_arrival(*dom, w->downtime_ms);
+		r = guest_resume(conn, *dom, ctx, &v, err);
+	if (r == 0 && v == VERDICT_RUN_SUCCESSOR && ctx->downtime_ms && !ctx->stopping)
+		guest_log_downtime(*dom, ctx->downtime_ms);
 	/* Before the checkpoint is removed: if this is killed in between, a repetition still knows
 	 * that the guest was restored. */
-	if (r == 0 && !w->stopping)
-		guest_agent_awake(*dom, verdict_woke(v, w->plan.id[0]) && !w->plan.keep_clock,
-				  w->deadline);
-	if (r == 0 && (w->plan.id[0] || w->plan.copies) && virt_look(*dom, &info, NULL) == 0 &&
-	    info.mark.state == MARK_RUNNING)
-		served(&info, w);
+	if (r == 0 && !ctx->stopping)
+		guest_agent_post_resume(*dom,
+					verdict_clock_behind(v, ctx->plan.id[0]) &&
+						!ctx->plan.keep_clock,
+					ctx->deadline);
+	if (r == 0 && (ctx->plan.id[0] || ctx->plan.copies) &&
+	    virt_get_info(*dom, &info, NULL) == 0 && info.meta.state == RUN_META_RUNNING)
+		served(&info, ctx);
 	return r;
 }

@@ -12,42 +12,43 @@
 #define FREEZE_MS \
 	60000 /* ... or this for a freeze, because the guest writes its caches back first */
 
-static struct ferry_deadline bound(struct ferry_deadline d, int share, int64_t max_ms)
+static struct ferry_deadline bound(struct ferry_deadline deadline, int share, int64_t max_ms)
 {
-	return d.at == INT64_MAX ? deadline_in(max_ms)
-				 : deadline_min(deadline_in((d.at - now_ms()) / share), max_ms);
+	return deadline.at == INT64_MAX
+		       ? deadline_in(max_ms)
+		       : deadline_min(deadline_in((deadline.at - now_ms()) / share), max_ms);
 }
 
-static int thaw(struct virt_dom *dom, struct ferry_deadline d, struct ferry_error *e)
+static int thaw(struct virt_dom *dom, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = virt_agent(dom, VIRT_AGENT_THAW, bound(d, THAW_SHARE, ANSWER_MS), e);
+	int r = virt_agent(dom, VIRT_AGENT_THAW, bound(deadline, THAW_SHARE, ANSWER_MS), err);
 
 	if (r == 0)
-		r = virt_set_frozen(dom, false, e);
+		r = virt_set_frozen(dom, false, err);
 	return r;
 }
 
-int guest_agent_thaw(struct virt_dom *dom, const char *name, struct ferry_deadline d,
-		     struct ferry_error *e)
+int guest_agent_thaw(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
+		     struct ferry_error *err)
 {
 	int r;
 
 	if (!virt_is_frozen(dom))
 		return 0;
-	r = thaw(dom, d, e);
+	r = thaw(dom, deadline, err);
 	if (r < 0)
 		return r;
-	step("files-thawed", "%s", name);
+	trace_event("files-thawed", "%s", name);
 	return 1;
 }
 
-void guest_agent_set_clock(struct virt_dom *dom, const char *name, struct ferry_deadline d)
+void guest_agent_set_clock(struct virt_dom *dom, const char *name, struct ferry_deadline deadline)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = virt_agent(dom, VIRT_AGENT_SET_TIME, bound(d, SHARE, ANSWER_MS), &why);
+	int r = virt_agent(dom, VIRT_AGENT_SET_TIME, bound(deadline, SHARE, ANSWER_MS), &why);
 
 	if (r == 0)
-		step("clock-set", "%s", name);
+		trace_event("clock-set", "%s", name);
 	else if (r != -ENOTSUP)
 		log_warning("%s: its clock stood still with it and could not be set (virsh domtime "
 			    "'%s' --now): %s",
@@ -56,53 +57,55 @@ void guest_agent_set_clock(struct virt_dom *dom, const char *name, struct ferry_
 
 /* The failed freeze may have frozen some file systems. After a time-out libvirt may even start it
  * later: then keep the note, for one more thaw. */
-static int undo_freeze(struct virt_dom *dom, int r, struct ferry_deadline d, struct ferry_error *e)
+static int undo_freeze(struct virt_dom *dom, int r, struct ferry_deadline deadline,
+		       struct ferry_error *err)
 {
-	return r == -ETIMEDOUT
-		       ? virt_agent(dom, VIRT_AGENT_THAW, bound(d, THAW_SHARE, ANSWER_MS), e)
-		       : thaw(dom, d, e);
+	return r == -ETIMEDOUT ? virt_agent(dom, VIRT_AGENT_THAW,
+					    bound(deadline, THAW_SHARE, ANSWER_MS), err)
+			       : thaw(dom, deadline, err);
 }
 
-void guest_agent_freeze(struct virt_dom *dom, const char *name, struct ferry_deadline d)
+void guest_agent_freeze(struct virt_dom *dom, const char *name, struct ferry_deadline deadline)
 {
 	struct ferry_error why = FERRY_ERROR_INIT, left = FERRY_ERROR_INIT;
 	/* Thaw first: this proves that the agent is able to, and undoes what a killed save has
 	 * left. Only then may anything be frozen. */
-	int r = thaw(dom, d, &why);
+	int r = thaw(dom, deadline, &why);
 
 	if (r == 0)
 		r = virt_set_frozen(dom, true, &why);
 	if (r == 0) {
-		step("freeze-noted", "%s", name);
-		r = virt_agent(dom, VIRT_AGENT_FREEZE, bound(d, SHARE, FREEZE_MS), &why);
-		if (r < 0 && undo_freeze(dom, r, d, &left) < 0)
+		trace_event("freeze-noted", "%s", name);
+		r = virt_agent(dom, VIRT_AGENT_FREEZE, bound(deadline, SHARE, FREEZE_MS), &why);
+		if (r < 0 && undo_freeze(dom, r, deadline, &left) < 0)
 			log_warning("%s: its file systems may be frozen, and are thawed as soon as "
 				    "its agent answers: %s",
 				    name, left.text);
 	}
 	if (r == 0)
-		step("files-frozen", "%s", name);
+		trace_event("files-frozen", "%s", name);
 	else
 		log_warning("%s: it is saved without its file systems being frozen: %s", name,
 			    why.text);
 }
 
-void guest_agent_awake(struct virt_dom *dom, bool stood_still, struct ferry_deadline d)
+void guest_agent_post_resume(struct virt_dom *dom, bool clock_behind,
+			     struct ferry_deadline deadline)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct virt_info info;
-	int r = virt_look(dom, &info, &why);
+	int r = virt_get_info(dom, &info, &why);
 
 	if (r < 0 ||
 	    info.run != VIRT_RUNNING) /* its user keeps it paused; the monitor thaws it later */
 		return;
-	if (guest_agent_thaw(dom, info.name, d, &why) < 0) {
+	if (guest_agent_thaw(dom, info.name, deadline, &why) < 0) {
 		log_error("%s: its file systems were frozen when it was saved, and are not thawed "
 			  "yet: %s",
 			  info.name, why.text);
 		return; /* the agent would not set the clock either; the monitor that thaws the
 			   guest does */
 	}
-	if (stood_still)
-		guest_agent_set_clock(dom, info.name, d);
+	if (clock_behind)
+		guest_agent_set_clock(dom, info.name, deadline);
 }

@@ -6,28 +6,28 @@
  */
 #pragma once
 
+#include "lib/guest/resume_policy.h"
+#include "lib/owner/shared.h"
+#include "lib/owner/verdict.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
-#include "lib/owner/shared.h"
 #include "lib/virt/virt.h"
-#include "lib/guest/resume_policy.h"
-#include "lib/owner/verdict.h"
 
-struct guest_where {
+struct guest_ctx {
 	const char *resource; /* DRBD resource with the guest's stamp, or the guest's name if the
 				 stamp is SHARED; NULL: no stamp */
-	struct shared_place *shared; /* where the stamp is if not on DRBD; else NULL */
-	int stamp_minor; /* minor of the volume with the stamp, Primary here, gate open; unused
+	struct owner_shared *shared; /* where the stamp is if not on DRBD; else NULL */
+	int owner_minor; /* minor of the volume with the stamp, Primary here, gate open; unused
 			    without a resource, -1: not known */
-	const struct stamp *stamp; /* the stamp as read a moment ago, when the gate was opened;
-				      NULL: not known */
+	const struct owner_record *owner; /* the stamp as read a moment ago, when the gate was
+				      opened; NULL: not known */
 	const char *node; /* this node */
 	struct ferry_deadline deadline;
 	bool stopping; /* resumed only to be stopped: the stop itself makes the requests to the
 			  guest agent */
 	unsigned int downtime_ms; /* migration_downtime, if the guest arrived live and waits to be
 				     resumed; else 0 */
-	struct start_plan
+	struct resume_policy
 		plan; /* from vm's start: what to do if saved memory does not fit or is not here */
 };
 
@@ -41,24 +41,24 @@ struct guest_where {
  * The claim: nonce into the mark, then the stamp, then resume, then mark "running"; killed
  * anywhere in between, a second call finishes.
  */
-int guest_let_run(struct virt_conn *c, struct virt_dom *dom, const struct guest_where *w,
-		  enum verdict *ret_verdict, struct ferry_error *e);
+int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct guest_ctx *ctx,
+		 enum verdict *ret_verdict, struct ferry_error *err);
 
 /* The guest runs here again after a move that failed (libvirt resumes it with no hook in between):
  * advance the epoch, so that whatever copy the move left elsewhere is proved stale. */
-int guest_confirm_here(struct virt_dom *dom, const struct guest_where *w, struct ferry_error *e);
+int guest_reclaim(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
 /* Make sure that the stamp names the guest that runs here. If not (it was started without a stamp,
  * or the CIB was reset), begin a new run. A paused guest is left as it is. For shared storage,
  * where only the cluster and libvirt know who runs. */
-int guest_enrol(struct virt_dom *dom, const struct guest_where *w, struct ferry_error *e);
+int guest_register(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
 /* Pause a running guest as "held" in place (same nonce), so that its gate can be closed without
  * losing its memory. Idempotent. A guest that its user has paused, or without a mark, is left as it
  * is. If a process resumed the guest and died before it could update the mark, the claim on the
  * stamp shows that the guest has run. */
-int guest_hold(struct virt_dom *dom, const struct guest_where *w, struct ferry_error *e);
+int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
 /* End a guest here (any state) and prove that its QEMU is gone. */
-int guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d,
-	      struct ferry_error *e);
+int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
+		  struct ferry_deadline deadline, struct ferry_error *err);

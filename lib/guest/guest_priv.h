@@ -5,36 +5,39 @@
 #include "lib/guest/guest.h"
 #include "lib/owner/record.h"
 
-/* Read the stamp of w->resource, to judge M by. *ret_there: false if no stamp was ever written.
+/* Read the stamp of w->resource, to judge META by. *ret_there: false if no stamp was ever written.
  * Foreign data in its place is an error. */
-int guest_read_stamp(const struct guest_where *w, const struct mark *m, bool *ret_there,
-		     struct stamp *ret_stamp, struct ferry_error *e);
+int guest_read_owner(const struct guest_ctx *ctx, const struct run_meta *meta, bool *ret_there,
+		     struct owner_record *ret_owner, struct ferry_error *err);
 /* Write the stamp, on DRBD or shared storage. -ESTALE (shared storage only): another node has
  * claimed the guest's next run. */
-int guest_write_stamp(const struct guest_where *w, struct stamp *s, struct ferry_error *e);
+int guest_write_owner(const struct guest_ctx *ctx, struct owner_record *owner,
+		      struct ferry_error *err);
 
 /* The claim is on the stamp: resume the guest unless its user had paused it, then set its mark to
  * "running". */
-int guest_run_claimed(struct virt_dom *dom, const struct virt_info *info, uint64_t epoch,
-		      const char *nonce, struct ferry_error *e);
+int guest_resume_claimed(struct virt_dom *dom, const struct virt_info *info, uint64_t epoch,
+			 const char *nonce, struct ferry_error *err);
 /* Begin a new run, with an epoch after DISK_EPOCH and the copy's own, by the whole claim that
  * guest.h describes. */
-int guest_claim_and_run(struct virt_dom *dom, const struct virt_info *info,
-			const struct guest_where *w, uint64_t disk_epoch, struct ferry_error *e);
-/* An earlier call's claim is already on the stamp S, so this copy is the original: claim a new run
- * for it. */
+int guest_claim_and_resume(struct virt_dom *dom, const struct virt_info *info,
+			   const struct guest_ctx *ctx, uint64_t disk_epoch,
+			   struct ferry_error *err);
+/* An earlier call's claim is already on the stamp OWNER, so this copy is the original: claim a new
+ * run for it. */
 int guest_claim_again(struct virt_dom *dom, const struct virt_info *info,
-		      const struct guest_where *w, const struct stamp *s, struct ferry_error *e);
+		      const struct guest_ctx *ctx, const struct owner_record *owner,
+		      struct ferry_error *err);
 /*
  * A mark that says "running" is valid only on the node that wrote the stamp: a plain `virsh
  * migrate` takes mark and nonce along, and if its last reply is lost both copies have them. Such a
  * copy is paused and loses the nonce, so that no later hold or restore makes it the heir.
  */
-int guest_check_runs_here(struct virt_dom *dom, const struct virt_info *info,
-			  const struct guest_where *w, const struct stamp *s,
-			  struct ferry_error *e);
+int guest_check_owner_node(struct virt_dom *dom, const struct virt_info *info,
+			   const struct guest_ctx *ctx, const struct owner_record *owner,
+			   struct ferry_error *err);
 
 /* Recreate an ended guest as a paused reservation: from its definition, or from XML if it is
  * transient. */
-int guest_reserve_again(struct virt_conn *c, const struct virt_info *info, const char *xml,
-			struct virt_dom **ret_dom, struct ferry_error *e);
+int guest_recreate_paused(struct virt_conn *conn, const struct virt_info *info, const char *xml,
+			  struct virt_dom **ret_dom, struct ferry_error *err);

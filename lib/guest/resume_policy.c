@@ -22,7 +22,7 @@ static bool empty_or_uri(const char *s)
 	return s[0] == '\0' || strstr(s, "://");
 }
 
-char *start_plan_to_json(const struct start_plan *p)
+char *resume_policy_to_json(const struct resume_policy *p)
 {
 	struct json_object *o = json_object_new_object();
 
@@ -40,37 +40,37 @@ char *start_plan_to_json(const struct start_plan *p)
 	return NULL;
 }
 
-int start_plan_from_json(const char *text, size_t len, struct start_plan *ret_plan,
-			 struct ferry_error *e)
+int resume_policy_from_json(const char *text, size_t len, struct resume_policy *ret_plan,
+			    struct ferry_error *err)
 {
-	json_auto struct json_object *o = json_read_object(text, len, e);
-	struct start_plan p;
+	json_auto struct json_object *o = json_read_object(text, len, err);
+	struct resume_policy p;
 	uint64_t fails, keep = 0, copies = 0, downtime = 0;
 	int r;
 
 	if (!o)
 		return -EINVAL;
 	memset(&p, 0, sizeof p);
-	r = json_read_u64(o, "stale_fails", 1, &fails, e);
+	r = json_read_u64(o, "stale_fails", 1, &fails, err);
 	/* Optional, because a guest that was started before an upgrade has a plan without it. */
 	if (r == 0 && json_object_object_get_ex(o, "keep_clock", NULL))
-		r = json_read_u64(o, "keep_clock", 1, &keep, e);
+		r = json_read_u64(o, "keep_clock", 1, &keep, err);
 	if (r == 0 && json_object_object_get_ex(o, "copies", NULL))
-		r = json_read_u64(o, "copies", 1, &copies, e);
+		r = json_read_u64(o, "copies", 1, &copies, err);
 	if (r == 0 && json_object_object_get_ex(o, "downtime_ms", NULL))
-		r = json_read_u64(o, "downtime_ms", UINT32_MAX, &downtime, e);
+		r = json_read_u64(o, "downtime_ms", UINT32_MAX, &downtime, err);
 	if (r == 0)
-		r = json_read_string(o, "store", empty_or_store, p.store, sizeof p.store, e);
+		r = json_read_string(o, "store", empty_or_store, p.store, sizeof p.store, err);
 	if (r == 0)
-		r = json_read_string(o, "id", empty_or_nonce, p.id, sizeof p.id, e);
+		r = json_read_string(o, "id", empty_or_nonce, p.id, sizeof p.id, err);
 	if (r == 0 && json_object_object_get_ex(o, "from", NULL)) {
-		r = json_read_string(o, "from", empty_or_uri, p.from, sizeof p.from, e);
+		r = json_read_string(o, "from", empty_or_uri, p.from, sizeof p.from, err);
 		if (r == 0)
 			r = json_read_string(o, "from_id", nonce_valid, p.from_id, sizeof p.from_id,
-					     e);
+					     err);
 	}
 	if (r == 0 && p.store[0] == '\0' && p.id[0] != '\0')
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "a checkpoint without a store");
+		r = error_set(err, OCF_ERR_GENERIC, EINVAL, "a checkpoint without a store");
 	if (r < 0)
 		return r;
 	p.stale_fails = fails != 0;

@@ -13,9 +13,9 @@
 #include "lib/util/ids.h"
 #include "lib/util/store_name.h"
 
-#define START_FROM_SIZE 256
+#define RESUME_URI_SIZE 256
 
-struct start_plan {
+struct resume_policy {
 	bool stale_fails; /* on_stale=fail */
 	bool keep_clock; /* sync_time=false */
 	bool copies; /* other nodes may have saved memory of the guest, which is useless once it
@@ -25,11 +25,11 @@ struct start_plan {
 				      * volume that could not be read yet. "": no checkpoint was
 				      * restored, and there is no volume to read */
 	char id[NONCE_SIZE]; /* of the checkpoint that was restored; "" */
-	char from[START_FROM_SIZE]; /* if the checkpoint was fetched: URI of libvirt on the node
+	char from[RESUME_URI_SIZE]; /* if the checkpoint was fetched: URI of libvirt on the node
 				     * that has it too, in the same directory; else "" */
 	char from_id[NONCE_SIZE]; /* the checkpoint's id on that node; else "" */
 };
 
-char *start_plan_to_json(const struct start_plan *p); /* caller frees; NULL on no memory */
-int start_plan_from_json(const char *text, size_t len, struct start_plan *ret_plan,
-			 struct ferry_error *e);
+char *resume_policy_to_json(const struct resume_policy *p); /* caller frees; NULL on no memory */
+int resume_policy_from_json(const char *text, size_t len, struct resume_policy *ret_plan,
+			    struct ferry_error *err);

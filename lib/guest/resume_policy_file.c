@@ -23,7 +23,7 @@ static bool path_in(const char *dir, const char *domain, char *ret_path, size_t 
 	       (size_t)snprintf(ret_path, size, "%s/%s", dir, domain) < size;
 }
 
-void start_file_read(const char *domain, struct start_plan *ret_plan)
+void resume_policy_read(const char *domain, struct resume_policy *ret_plan)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	ferry_autofree char *text = NULL;
@@ -38,28 +38,28 @@ void start_file_read(const char *domain, struct start_plan *ret_plan)
 	if (r == -ENOENT)
 		return;
 	if (r == 0)
-		r = start_plan_from_json(text, len, ret_plan, &why);
+		r = resume_policy_from_json(text, len, ret_plan, &why);
 	if (r < 0)
 		log_warning("%s: %s", path, why.code ? why.text : strerror(-r));
 }
 
-int start_file_write(const char *domain, const struct start_plan *p, struct ferry_error *e)
+int resume_policy_write(const char *domain, const struct resume_policy *p, struct ferry_error *err)
 {
-	ferry_autofree char *text = start_plan_to_json(p);
+	ferry_autofree char *text = resume_policy_to_json(p);
 	char path[sizeof PLAN_DIR + NAME_SIZE + 2];
 	int r = text ? 0 : -ENOMEM;
 
 	if (!path_in(PLAN_DIR, domain, path, sizeof path))
-		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "domain '%s' cannot be part of a path", domain);
 	if (r == 0)
 		r = io_make_dirs(PLAN_DIR, 0700);
 	if (r == 0)
 		r = io_replace_file(path, text, strlen(text), 0600);
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
 }
 
-int start_lock(const char *domain)
+int restore_lock(const char *domain)
 {
 	char path[sizeof LOCK_DIR + NAME_SIZE + 2];
 	int fd, r = io_make_dirs(LOCK_DIR, 0700);
@@ -77,7 +77,7 @@ int start_lock(const char *domain)
 	return r;
 }
 
-bool start_locked(const char *domain)
+bool restore_is_locked(const char *domain)
 {
 	char path[sizeof LOCK_DIR + NAME_SIZE + 2];
 	ferry_autoclose int fd = path_in(LOCK_DIR, domain, path, sizeof path)

@@ -6,10 +6,10 @@
 #include "lib/guest/resume_policy.h"
 
 /* An empty plan if there is no file, or it cannot be read, which logs a warning. */
-void start_file_read(const char *domain, struct start_plan *ret_plan);
-int start_file_write(const char *domain, const struct start_plan *p, struct ferry_error *e);
+void resume_policy_read(const char *domain, struct resume_policy *ret_plan);
+int resume_policy_write(const char *domain, const struct resume_policy *p, struct ferry_error *err);
 
 /* Lock the guest while a restored one takes its place. Returns a descriptor that holds the lock
  * until it is closed, or -errno. */
-int start_lock(const char *domain);
-bool start_locked(const char *domain);
+int restore_lock(const char *domain);
+bool restore_is_locked(const char *domain);

@@ -10,20 +10,22 @@
  */
 #pragma once
 
-#include "lib/vm/vm.h"
 #include "lib/migration/record.h"
+#include "lib/vm/vm.h"
 
-struct mover;
+struct migration_worker;
 
 /* Call for each progress report of a running migration. Non-zero: its time is up, and WHY tells the
  * facts and the cures. */
-int move_converge(struct mover *m, const struct virt_progress *p, struct ferry_error *why);
+int migration_converge(struct migration_worker *worker, const struct virt_progress *p,
+		       struct ferry_error *why);
 
-/* Call when the migration of M has failed, its job has ended, and V was refreshed since. If the
- * guest is behind a gate and still paused by the mover, mark it "held", so that it is resumed when
- * it is confirmed here or its gate opens. */
-int move_own_pause(struct vm_ctx *v, const struct move *m, struct ferry_error *e);
+/* Call when the migration of RECORD has failed, its job has ended, and VM was refreshed since. If
+ * the guest is behind a gate and still paused by the mover, mark it "held", so that it is resumed
+ * when it is confirmed here or its gate opens. */
+int migration_adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
+			  struct ferry_error *err);
 
 /* For the monitor: do the same if mover and agent were killed before they could. 0: done, or not
- * needed, and V is up to date; -EBUSY: a mover is at work. */
-int vm_pause_settle(struct vm_ctx *v, struct ferry_error *e);
+ * needed, and VM is up to date; -EBUSY: a mover is at work. */
+int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err);

@@ -9,78 +9,82 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "lib/cluster/cluster.h"
+#include "lib/domain/domxml.h"
+#include "lib/drbd/drbd.h"
 #include "lib/migration/worker.h"
 #include "lib/util/cleanup.h"
-#include "lib/cluster/cluster.h"
-#include "lib/drbd/drbd.h"
-#include "lib/domain/domxml.h"
 #include "lib/util/ocf.h"
 
 /* The peer on TARGET; 8.4 does not tell its name. */
-static const struct drbd_peer *peer_on(const struct drbd_state *s, const char *target,
-				       struct ferry_deadline d)
+static const struct drbd_peer *peer_on(const struct drbd_state *state, const char *target,
+				       struct ferry_deadline deadline)
 {
-	for (unsigned int i = 0; i < s->npeers; i++)
-		if (s->npeers == 1 || cluster_host_is(s->peers[i].name, target, d))
-			return &s->peers[i];
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->npeers == 1 || cluster_host_is(state->peers[i].name, target, deadline))
+			return &state->peers[i];
 	return NULL;
 }
 
 /* So that the migration is cancelled if replication fails. One resource stands for the link. */
-static int watch_replication(struct mover *m, const char *resource, struct ferry_error *e)
+static int watch_replication(struct migration_worker *worker, const char *resource,
+			     struct ferry_error *err)
 {
-	struct drbd_state s;
-	int r = m->watch ? 0 : drbd_watch_open(resource, &m->watch, e);
+	struct drbd_state state;
+	int r = worker->watch ? 0 : drbd_watch_open(resource, &worker->watch, err);
 
-	return r < 0 ? r : drbd_watch_until(m->watch, NULL, NULL, m->v.o->deadline, &s, e);
+	return r < 0 ? r
+		     : drbd_watch_until(worker->watch, NULL, NULL, worker->vm.opts->deadline,
+					&state, err);
 }
 
-static int check_device(struct mover *m, const char *path, int minor, struct ferry_error *e)
+static int check_device(struct migration_worker *worker, const char *path, int minor,
+			struct ferry_error *err)
 {
 	const struct drbd_peer *peer;
 	char name[NAME_SIZE], text[160];
-	struct drbd_state s;
-	int r = drbd_resource_of(minor, m->v.o->deadline, name, sizeof name, e);
+	struct drbd_state state;
+	int r = drbd_resource_of(minor, worker->vm.opts->deadline, name, sizeof name, err);
 
 	if (r == 0)
-		r = drbd_state_now(name, m->v.o->deadline, &s, e);
+		r = drbd_get_state(name, worker->vm.opts->deadline, &state, err);
 	if (r < 0) {
-		error_context(e, "disk %s of '%s'", path, m->v.domain);
+		error_context(err, "disk %s of '%s'", path, worker->vm.domain);
 		return r;
 	}
-	if (!drbd_peers_current(&s, text, sizeof text))
-		return error_set(e, OCF_ERR_GENERIC, ENOTCONN,
+	if (!drbd_peers_current(&state, text, sizeof text))
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 				 "DRBD resource '%s', disk %s of '%s', is not up to date on its "
 				 "peer (%s): wait for the resync or mend the connection",
-				 name, path, m->v.domain, text);
-	peer = peer_on(&s, m->target, m->v.o->deadline);
-	if (s.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
-		return watch_replication(m, name, e);
-	return error_set(e, OCF_ERR_GENERIC, EROFS,
+				 name, path, worker->vm.domain, text);
+	peer = peer_on(&state, worker->target, worker->vm.opts->deadline);
+	if (state.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
+		return watch_replication(worker, name, err);
+	return error_set(err, OCF_ERR_GENERIC, EROFS,
 			 "DRBD resource '%s', disk %s of '%s', is %s here and %s on %s: without a "
 			 "gate a guest moves between two Primaries only; set "
 			 "dual_primary=during_move for it, and move the guest's place as in "
 			 "doc/examples/dual-primary.crm",
-			 name, path, m->v.domain, drbd_role_name(s.role),
-			 peer ? drbd_role_name(peer->role) : "not", m->target);
+			 name, path, worker->vm.domain, drbd_role_name(state.role),
+			 peer ? drbd_role_name(peer->role) : "not", worker->target);
 }
 
-int move_check_two(struct mover *m, struct ferry_error *e)
+int migration_check_dual_primary(struct migration_worker *worker, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *d = NULL;
 	ferry_autofree char *xml = NULL;
 	struct stat st;
-	int r = virt_get_xml(m->v.dom, &xml, e);
+	int r = virt_get_xml(worker->vm.dom, &xml, err);
 
 	if (r == 0)
-		r = domxml_new(xml, strlen(xml), &d, e);
+		r = domxml_new(xml, strlen(xml), &d, err);
 	for (unsigned int i = 0; r == 0 && i < d->ndisks; i++) {
 		const struct domxml_disk *disk = &d->disks[i];
 
 		if (!disk->readonly && strcmp(disk->type, "block") == 0 &&
 		    stat(disk->source, &st) == 0 && S_ISBLK(st.st_mode) &&
 		    major(st.st_rdev) == DRBD_BLOCK_MAJOR)
-			r = check_device(m, disk->source, (int)minor(st.st_rdev), e);
+			r = check_device(worker, disk->source, (int)minor(st.st_rdev), err);
 	}
 	return r;
 }

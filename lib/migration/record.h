@@ -9,41 +9,44 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "lib/util/error.h"
 #include "lib/domain/domlog.h"
+#include "lib/util/error.h"
 #include "lib/util/ids.h"
 
-enum move_phase {
-	MOVE_NONE, /* no record */
-	MOVE_SENDING, /* RAM is being sent; the guest runs here, unless the switchover happened
+enum migration_phase {
+	MIGRATION_NONE, /* no record */
+	MIGRATION_SENDING, /* RAM is being sent; the guest runs here, unless the switchover happened
 			 unnoticed */
-	MOVE_SENT, /* the migration succeeded and the source's QEMU is proved gone: may be certified
-		    */
-	MOVE_CERTIFIED, /* the certificate is on the disk: it entitles the target's copy to run */
-	MOVE_RETURNING, /* sent, but the disk could not follow: the copy is being brought back */
-	MOVE_LOST_SIGHT, /* nobody saw how SENDING ended, the guest is not here and nothing proves
-			    that it has moved: never certify */
-	MOVE_STATES,
+	MIGRATION_SENT, /* the migration succeeded and the source's QEMU is proved gone: may be
+			 * certified
+			 */
+	MIGRATION_COMMITTED, /* the certificate is on the disk: it entitles the target's copy to run
+			      */
+	MIGRATION_ROLLING_BACK, /* sent, but the disk could not follow: the copy is being brought
+				   back */
+	MIGRATION_IN_DOUBT, /* nobody saw how SENDING ended, the guest is not here and nothing
+			    proves that it has moved: never certify */
+	MIGRATION_STATES,
 };
 
-enum move_event {
-	MOVE_EV_BEGIN, /* all checks that can refuse the move have passed */
-	MOVE_EV_FAILED_HERE, /* the migrate call failed or was cancelled and the guest is proved
+enum migration_event {
+	MIGRATION_EV_BEGIN, /* all checks that can refuse the move have passed */
+	MIGRATION_EV_FAILED, /* the migrate call failed or was cancelled and the guest is proved
 				here */
-	MOVE_EV_SUCCEEDED, /* the migrate call succeeded, or libvirt's files prove that it would
-			      have; and the source's QEMU is proved gone */
-	MOVE_EV_CERTIFIED, /* certificate written and flushed, or none is needed */
-	MOVE_EV_NO_REPLICA, /* certificate written here, but the peer's disk did not follow */
-	MOVE_EV_RETURNED, /* the copy is back here and runs or is held here */
-	MOVE_EV_MOVER_DIED, /* found: a record without a mover, or one whose mover does not know
-			       where the guest went */
-	MOVE_EV_SETTLED, /* nothing of the guest is left here, or it is back; or it is too late for
-			    a certificate */
-	MOVE_EVENTS,
+	MIGRATION_EV_SUCCEEDED, /* the migrate call succeeded, or libvirt's files prove that it
+			      would have; and the source's QEMU is proved gone */
+	MIGRATION_EV_COMMITTED, /* certificate written and flushed, or none is needed */
+	MIGRATION_EV_NO_REPLICA, /* certificate written here, but the peer's disk did not follow */
+	MIGRATION_EV_ROLLED_BACK, /* the copy is back here and runs or is held here */
+	MIGRATION_EV_WORKER_DIED, /* found: a record without a mover, or one whose mover does not
+			       know where the guest went */
+	MIGRATION_EV_CLOSED, /* nothing of the guest is left here, or it is back; or it is too late
+			    for a certificate */
+	MIGRATION_EVENTS,
 };
 
-struct move {
-	enum move_phase phase;
+struct migration_record {
+	enum migration_phase phase;
 	char id[NONCE_SIZE];
 	char domain[NAME_SIZE];
 	char uuid[UUID_SIZE];
@@ -56,14 +59,16 @@ struct move {
 	int64_t begun_ms; /* wall clock, for people */
 	bool paused; /* the mover paused the guest, or was about to, to send the rest of its memory:
 			the pause is not the user's */
-	struct domlog_place log; /* where libvirt's log ended when the move began: later lines are
-				    about this move */
+	struct domlog_position log; /* where libvirt's log ended when the move began: later lines
+				    are about this move */
 };
 
-/* The next phase, or MOVE_STATES where the event is impossible in this phase (a bug, or a record
- * that was tampered with): the caller refuses. */
-enum move_phase move_next(enum move_phase p, enum move_event ev);
-const char *move_phase_name(enum move_phase p);
+/* The next phase, or MIGRATION_STATES where the event is impossible in this phase (a bug, or a
+ * record that was tampered with): the caller refuses. */
+enum migration_phase migration_next(enum migration_phase p, enum migration_event ev);
+const char *migration_phase_name(enum migration_phase p);
 
-char *move_to_json(const struct move *m); /* caller frees; NULL on no memory */
-int move_from_json(const char *text, size_t len, struct move *ret_move, struct ferry_error *e);
+char *migration_to_json(
+	const struct migration_record *record); /* caller frees; NULL on no memory */
+int migration_from_json(const char *text, size_t len, struct migration_record *ret_migration,
+			struct ferry_error *err);

@@ -7,15 +7,17 @@
 
 #include <stdbool.h>
 
+#include "lib/migration/record.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
-#include "lib/migration/record.h"
 
-/* phase MOVE_NONE when there is no record. */
-int move_file_read(const char *domain, struct move *ret_move, struct ferry_error *e);
-/* Write M in its present phase, durable when this returns. */
-int move_file_write(const struct move *m, struct ferry_error *e);
-int move_file_remove(const char *domain, struct ferry_error *e);
+/* phase MIGRATION_NONE when there is no record. */
+int migration_file_read(const char *domain, struct migration_record *ret_migration,
+			struct ferry_error *err);
+/* Write RECORD in its present phase, durable when this returns. */
+int migration_file_write(const struct migration_record *record, struct ferry_error *err);
+int migration_file_remove(const char *domain, struct ferry_error *err);
 
-/* Take the lock: *ret_fd >= 0 (caller closes); -EBUSY if a mover still holds it at D. */
-int move_lock(const char *domain, struct ferry_deadline d, int *ret_fd, struct ferry_error *e);
+/* Take the lock: *ret_fd >= 0 (caller closes); -EBUSY if a mover still holds it at DEADLINE. */
+int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
+		   struct ferry_error *err);

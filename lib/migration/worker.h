@@ -2,20 +2,20 @@
 /* The parts of a move on its source: checks, what is done to the target, the way back. */
 #pragma once
 
-#include "lib/vm/endpoint.h"
-#include "lib/util/detach.h"
 #include "lib/drbd/drbd.h"
 #include "lib/migration/record.h"
+#include "lib/util/detach.h"
+#include "lib/vm/endpoint.h"
 
-struct mover {
-	struct vm_ctx v;
+struct migration_worker {
+	struct vm_ctx vm;
 	const char *target;
-	struct way way; /* to TARGET */
+	struct endpoint endpoint; /* to TARGET */
 	struct drbd_watch *watch; /* of the guest's disk; NULL without DRBD, or when this node is
 				     not Primary */
-	struct move rec;
+	struct migration_record rec;
 	struct detached *self;
-	int lock; /* move_lock(); -1: not held */
+	int lock; /* migration_lock(); -1: not held */
 	bool finished; /* the lock is released: change nothing any more */
 	bool relay; /* a held guest, which never ran here, is passed on */
 	int64_t span_ms; /* for the pre-copy, however many tries it takes */
@@ -26,33 +26,34 @@ struct mover {
 /* Check everything that can prevent the move, before the first byte is sent: state of guest, gate,
  * replicas and stamp. A copy on the target that an earlier move has left is removed if it is
  * provably not the heir. */
-int move_check(struct mover *m, struct ferry_error *e);
+int migration_check(struct migration_worker *worker, struct ferry_error *err);
 
 /* Without a gate: check that the guest's disks on DRBD devices are up to date and Primary, here and
  * on the target. */
-int move_check_two(struct mover *m, struct ferry_error *e);
+int migration_check_dual_primary(struct migration_worker *worker, struct ferry_error *err);
 
-/* After move_check(): record the move and send the memory, again if the connection broke and
+/* After migration_check(): record the move and send the memory, again if the connection broke and
  * migration_retries allows it. 0: the memory is on the target, or on neither node
- * (MOVE_LOST_SIGHT). On an error the guest's place is decided, and E names it. (vm_send.c) */
-int move_send(struct mover *m, struct ferry_error *e);
+ * (MIGRATION_IN_DOUBT). On an error the guest's place is decided, and ERR names it. (vm_send.c) */
+int migration_send(struct migration_worker *worker, struct ferry_error *err);
 
 /* True if no QEMU of the guest is left here or on TARGET, so its memory is lost. Then migrate_to
  * must succeed: migrate_from fails, and Pacemaker boots the guest. If migrate_to failed, the guest
  * would stay down until an administrator steps in. */
-bool move_is_lost(const struct vm_opts *o, const char *domain, const char *target);
+bool migration_is_lost(const struct vm_opts *opts, const char *domain, const char *target);
 
 /* True if the target has left the cluster after the copy arrived there, so the memory is lost.
  * Waits until the target answers or has left, for half a minute at most. */
-bool move_died_there(const struct mover *m);
+bool migration_target_died(const struct migration_worker *worker);
 
 /* End the copy on the target that has move ID in its mark. 0 also if there is none. */
-int move_discard_there(struct mover *m, const char *id, struct ferry_error *e);
+int migration_destroy_target(struct migration_worker *worker, const char *id,
+			     struct ferry_error *err);
 
 /* The memory has moved and QEMU here has ended, but libvirt's call has not returned yet. For an
  * early hand-off the mover now writes the certificate, reports success, hands the disk over and
- * sets M->finished. If that is not wanted or fails, the move continues in the normal way. */
-void move_at_once(struct mover *m);
+ * sets WORKER->finished. If that is not wanted or fails, the move continues in the normal way. */
+void migration_finish_early(struct migration_worker *worker);
 
 /* The copy has arrived, but its disk cannot follow: bring it back here and let it run. */
-int move_return(struct mover *m, struct ferry_error *e);
+int migration_roll_back(struct migration_worker *worker, struct ferry_error *err);

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/run.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 #include "lib/util/xml.h"
 
 #define NAME "ferry-stamp-"
@@ -33,18 +33,18 @@ static struct entry_name entry_name(const char *uuid)
 
 /* Nonce and seq identify one write. The nvpair's id does not: an administrator's tool may have
  * changed it. */
-static void entry_path(const struct stamp *s, char *ret_path, size_t size)
+static void entry_path(const struct owner_record *owner, char *ret_path, size_t size)
 {
-	struct entry_name n = entry_name(s->uuid);
+	struct entry_name n = entry_name(owner->uuid);
 
 	snprintf(ret_path, size,
 		 TEMPLATE "[@id='%s']"
 			  "[meta_attributes/nvpair[@name='" VALUE "' and "
-								  "contains(@value,'\"nonce\":\"%"
-								  "s\"') and "
-								  "contains(@value,'\"seq\":%llu}')"
-								  "]]",
-		 n.text, s->nonce, (unsigned long long)s->seq);
+			  "contains(@value,'\"nonce\":\"%"
+			  "s\"') and "
+			  "contains(@value,'\"seq\":%llu}')"
+			  "]]",
+		 n.text, owner->nonce, (unsigned long long)owner->seq);
 }
 
 static bool set(xmlNode *n, const char *name, const char *value)
@@ -82,10 +82,10 @@ static char *ascii_json(const char *json)
 }
 
 /* The template with its one meta attribute; the caller frees. NULL if out of memory. */
-static char *entry_xml(const struct stamp *s)
+static char *entry_xml(const struct owner_record *owner)
 {
-	ferry_autofree char *json = stamp_to_json(s), *value = ascii_json(json);
-	struct entry_name n = entry_name(s->uuid);
+	ferry_autofree char *json = owner_to_json(owner), *value = ascii_json(json);
+	struct entry_name n = entry_name(owner->uuid);
 	char attributes[sizeof n.text + 16], id[sizeof attributes + sizeof VALUE];
 	xmlNode *top = xmlNewNode(NULL, (const xmlChar *)"template");
 	xmlNode *meta =
@@ -107,28 +107,28 @@ static char *entry_xml(const struct stamp *s)
 	return copy;
 }
 
-static int read_entry(const char *xml, size_t len, const char *uuid, struct stamp *ret_stamp,
-		      struct ferry_error *e)
+static int read_entry(const char *xml, size_t len, const char *uuid, struct owner_record *ret_owner,
+		      struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
-	char value[STAMP_SLOT] = "";
+	char value[OWNER_SLOT] = "";
 	const xmlNode *pair;
-	int r = xml_read_doc(xml, len, RUN_OUTPUT_MAX, "the cluster's configuration", &doc, e);
+	int r = xml_read_doc(xml, len, RUN_OUTPUT_MAX, "the cluster's configuration", &doc, err);
 
 	if (r < 0)
 		return r;
 	pair = xml_child(xml_child(xmlDocGetRootElement(doc), "meta_attributes"), "nvpair");
-	r = xml_attr(pair, "value", value, sizeof value, e);
+	r = xml_attr(pair, "value", value, sizeof value, err);
 	if (r == 0)
-		r = stamp_from_json(value, strlen(value), ret_stamp, e);
-	if (r == 0 && strcmp(ret_stamp->uuid, uuid) != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "it is that of another guest, %s",
-			      ret_stamp->uuid);
+		r = owner_from_json(value, strlen(value), ret_owner, err);
+	if (r == 0 && strcmp(ret_owner->uuid, uuid) != 0)
+		r = error_set(err, OCF_ERR_GENERIC, EINVAL, "it is that of another guest, %s",
+			      ret_owner->uuid);
 	return r;
 }
 
-int cib_stamp_read(const char *uuid, struct ferry_deadline d, bool *ret_there,
-		   struct stamp *ret_stamp, struct ferry_error *e)
+int owner_cib_read(const char *uuid, struct ferry_deadline deadline, bool *ret_there,
+		   struct owner_record *ret_owner, struct ferry_error *err)
 {
 	struct entry_name n = entry_name(uuid);
 	char path[sizeof TEMPLATE + sizeof n.text + 16];
@@ -137,20 +137,20 @@ int cib_stamp_read(const char *uuid, struct ferry_deadline d, bool *ret_there,
 	int r;
 
 	snprintf(path, sizeof path, TEMPLATE "[@id='%s']", n.text);
-	r = run(argv, NULL, d, &res, e);
+	r = run(argv, NULL, deadline, &res, err);
 	if (r < 0)
 		return r;
 	*ret_there = res.status == 0;
 	if (res.status == 0) {
-		r = read_entry(res.out, res.out_len, uuid, ret_stamp, e);
+		r = read_entry(res.out, res.out_len, uuid, ret_owner, err);
 		if (r < 0)
-			error_context(e,
+			error_context(err,
 				      "the cluster's template %s is no stamp; if no memory of this "
 				      "guest is saved, or it may be lost, run: cibadmin --delete "
 				      "--xpath \"//template[@id='%s']\"",
 				      n.text, n.text);
 	} else if (res.status != NO_SUCH) {
-		r = error_set(e, OCF_ERR_GENERIC, EIO,
+		r = error_set(err, OCF_ERR_GENERIC, EIO,
 			      "the cluster's template %s cannot be read (cibadmin: %d): %s", n.text,
 			      res.status, res.err);
 	}
@@ -159,28 +159,28 @@ int cib_stamp_read(const char *uuid, struct ferry_deadline d, bool *ret_there,
 }
 
 /* Make one change of the CIB. -ESTALE: cibadmin ended with the status OTHERWISE. */
-static int change(const char *const argv[], int otherwise, struct ferry_deadline d,
-		  struct ferry_error *e)
+static int change(const char *const argv[], int otherwise, struct ferry_deadline deadline,
+		  struct ferry_error *err)
 {
 	struct run_result res;
-	int r = run(argv, NULL, d, &res, e);
+	int r = run(argv, NULL, deadline, &res, err);
 
 	if (r < 0)
 		return r;
 	if (res.status == otherwise)
-		r = error_set(e, OCF_ERR_GENERIC, ESTALE, "another node was faster");
+		r = error_set(err, OCF_ERR_GENERIC, ESTALE, "another node was faster");
 	else if (res.status != 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO,
+		r = error_set(err, OCF_ERR_GENERIC, EIO,
 			      "the cluster's configuration cannot be changed (cibadmin: %d): %s",
 			      res.status, res.err);
 	run_result_clear(&res);
 	return r;
 }
 
-int cib_stamp_replace(const struct stamp *old, const struct stamp *s, struct ferry_deadline d,
-		      struct ferry_error *e)
+int owner_cib_replace(const struct owner_record *old, const struct owner_record *owner,
+		      struct ferry_deadline deadline, struct ferry_error *err)
 {
-	ferry_autofree char *xml = entry_xml(s);
+	ferry_autofree char *xml = entry_xml(owner);
 	char path[PATH_SIZE];
 	const char *const create[] = { "cibadmin",   "--create", "--scope", "resources",
 				       "--xml-text", xml,	 NULL };
@@ -188,31 +188,33 @@ int cib_stamp_replace(const struct stamp *old, const struct stamp *s, struct fer
 					"--xml-text", xml,	   NULL };
 
 	if (!xml)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a stamp");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a stamp");
 	if (!old)
-		return change(create, EXISTS, d, e);
+		return change(create, EXISTS, deadline, err);
 	entry_path(old, path, sizeof path);
-	return change(replace, NO_SUCH, d, e);
+	return change(replace, NO_SUCH, deadline, err);
 }
 
-int cib_stamp_remove(const struct stamp *s, struct ferry_deadline d, struct ferry_error *e)
+int owner_cib_remove(const struct owner_record *owner, struct ferry_deadline deadline,
+		     struct ferry_error *err)
 {
 	char path[PATH_SIZE];
 	const char *const argv[] = { "cibadmin", "--delete", "--xpath", path, NULL };
 
-	entry_path(s, path, sizeof path);
-	return change(argv, NO_SUCH, d, e);
+	entry_path(owner, path, sizeof path);
+	return change(argv, NO_SUCH, deadline, err);
 }
 
-bool cib_stamp_is_on(const char *node, const struct stamp *s, struct ferry_deadline d)
+bool owner_cib_node_has(const char *node, const struct owner_record *owner,
+			struct ferry_deadline deadline)
 {
 	char path[PATH_SIZE];
 	const char *const argv[] = { "cibadmin", "--query", "--node", node, "--xpath", path, NULL };
 	struct run_result res;
 	bool there;
 
-	entry_path(s, path, sizeof path);
-	if (run(argv, NULL, d, &res, NULL) < 0)
+	entry_path(owner, path, sizeof path);
+	if (run(argv, NULL, deadline, &res, NULL) < 0)
 		return false;
 	there = res.status == 0;
 	run_result_clear(&res);

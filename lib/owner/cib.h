@@ -11,23 +11,25 @@
 
 #include <stdbool.h>
 
+#include "lib/owner/record.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
-#include "lib/owner/record.h"
 
 /* Read from this node's copy of the CIB. *ret_there false: there is no entry. An entry that is no
  * valid stamp is an error. */
-int cib_stamp_read(const char *uuid, struct ferry_deadline d, bool *ret_there,
-		   struct stamp *ret_stamp, struct ferry_error *e);
+int owner_cib_read(const char *uuid, struct ferry_deadline deadline, bool *ret_there,
+		   struct owner_record *ret_owner, struct ferry_error *err);
 
-/* Replace OLD with S (OLD NULL: create an entry that must not exist yet). All nodes apply changes
- * in the same order, so of two that replace the same OLD only one succeeds. -ESTALE: another node
- * was faster. */
-int cib_stamp_replace(const struct stamp *old, const struct stamp *s, struct ferry_deadline d,
-		      struct ferry_error *e);
+/* Replace OLD with OWNER (OLD NULL: create an entry that must not exist yet). All nodes apply
+ * changes in the same order, so of two that replace the same OLD only one succeeds. -ESTALE:
+ * another node was faster. */
+int owner_cib_replace(const struct owner_record *old, const struct owner_record *owner,
+		      struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Remove S if it is still there. */
-int cib_stamp_remove(const struct stamp *s, struct ferry_deadline d, struct ferry_error *e);
+/* Remove OWNER if it is still there. */
+int owner_cib_remove(const struct owner_record *owner, struct ferry_deadline deadline,
+		     struct ferry_error *err);
 
-/* True if NODE's own copy of the CIB has exactly S; false also if NODE does not answer. */
-bool cib_stamp_is_on(const char *node, const struct stamp *s, struct ferry_deadline d);
+/* True if NODE's own copy of the CIB has exactly OWNER; false also if NODE does not answer. */
+bool owner_cib_node_has(const char *node, const struct owner_record *owner,
+			struct ferry_deadline deadline);

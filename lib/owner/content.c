@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/owner/content_size.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/owner/content_size.h"
 #include "lib/util/ocf.h"
 
 static void reaches(struct content *c, const char *type, uint64_t end)
@@ -86,7 +86,7 @@ static int probe_fd(int fd, struct content *c)
 	return r;
 }
 
-int content_probe(const char *path, struct content *ret_content, struct ferry_error *e)
+int content_probe(const char *path, struct content *ret_content, struct ferry_error *err)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
 	int r;
@@ -94,6 +94,7 @@ int content_probe(const char *path, struct content *ret_content, struct ferry_er
 	*ret_content = (struct content){ .end = 0 };
 	r = fd < 0 ? -errno : probe_fd(fd, ret_content);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "cannot probe %s: %s", path, strerror(-r));
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot probe %s: %s", path,
+				 strerror(-r));
 	return 0;
 }

@@ -14,4 +14,4 @@ struct content {
 
 /* Probe the device or file PATH, which has at least 1 MiB. Blocks for as long as its I/O does.
  * A read error is -errno, never an empty disk. */
-int content_probe(const char *path, struct content *ret_content, struct ferry_error *e);
+int content_probe(const char *path, struct content *ret_content, struct ferry_error *err);

@@ -10,11 +10,11 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "lib/owner/content.h"
+#include "lib/util/bounded.h"
+#include "lib/util/bytes.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/util/bounded.h"
-#include "lib/owner/content.h"
-#include "lib/util/bytes.h"
 #include "lib/util/ocf.h"
 
 /* Behind the slots: the last MiB was found free, or the administrator has given it to Ferry. */
@@ -24,21 +24,22 @@ struct request {
 	int minor;
 	const char *below; /* read here instead: the disk under a DRBD device ... */
 	uint64_t bytes; /* ... of this size */
-	int (*change)(void *arg, struct stamp *s, struct ferry_error *e); /* NULL: only read */
+	int (*change)(void *arg, struct owner_record *s,
+		      struct ferry_error *e); /* NULL: only read */
 	void *arg;
 	bool clear; /* write zeros over both slots, whatever is there */
-	uint64_t data_size; /* see stamp_clear() */
-	bool check, reserve; /* stamp_check_room() */
-	uint64_t from; /* stamp_follow(): the stamp's old place */
+	uint64_t data_size; /* see owner_disk_clear() */
+	bool check, reserve; /* owner_disk_check_space() */
+	uint64_t from; /* owner_disk_relocate(): the stamp's old place */
 };
 
 struct reply {
-	enum stamp_state state;
-	struct stamp stamp;
+	enum owner_state state;
+	struct owner_record owner;
 	char why[160];
 };
 
-static int open_area(const struct request *q, int *ret_fd, off_t *ret_off, struct ferry_error *e)
+static int open_area(const struct request *q, int *ret_fd, off_t *ret_off, struct ferry_error *err)
 {
 	bool write = q->change || q->clear || q->reserve || q->from;
 	char device[32];
@@ -49,118 +50,118 @@ static int open_area(const struct request *q, int *ret_fd, off_t *ret_off, struc
 	snprintf(device, sizeof device, "/dev/drbd%d", q->minor);
 	fd = open(path, (write ? O_RDWR | O_DSYNC : O_RDONLY) | O_DIRECT | O_CLOEXEC);
 	if (fd < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno,
+		return error_set(err, OCF_ERR_GENERIC, errno,
 				 "the stamp on %s cannot be %s: %s; only a Primary can be opened",
 				 path, write ? "written" : "read", strerror(errno));
 	size = q->below ? (off_t)q->bytes : lseek(fd, 0, SEEK_END);
-	if (size < 2 * STAMP_AREA)
-		return error_set(e, OCF_ERR_INSTALLED, ENOSPC,
+	if (size < 2 * OWNER_AREA)
+		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
 				 "%s has %lld bytes: too small for a guest's disk and its stamp",
 				 path, (long long)size);
 	*ret_fd = take_fd(&fd);
-	*ret_off = size / 512 * 512 - STAMP_AREA;
+	*ret_off = size / 512 * 512 - OWNER_AREA;
 	return 0;
 }
 
-static int read_area(int fd, off_t off, void *buf, struct reply *rep, struct ferry_error *e)
+static int read_area(int fd, off_t off, void *buf, struct reply *rep, struct ferry_error *err)
 {
-	int r = io_pread_all(fd, buf, STAMP_READ, off);
+	int r = io_pread_all(fd, buf, OWNER_READ, off);
 
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be read: %s",
+		return error_set(err, OCF_ERR_GENERIC, -r, "the stamp cannot be read: %s",
 				 strerror(-r));
-	rep->state = stamp_decode(buf, &rep->stamp, rep->why, sizeof rep->why);
+	rep->state = owner_decode(buf, &rep->owner, rep->why, sizeof rep->why);
 	return 0;
 }
 
-static int clear_area(int fd, off_t off, void *buf, struct ferry_error *e)
+static int clear_area(int fd, off_t off, void *buf, struct ferry_error *err)
 {
 	int r;
 
-	memset(buf, 0, STAMP_READ);
-	r = io_pwrite_all(fd, buf, STAMP_READ, off);
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be cleared: %s",
+	memset(buf, 0, OWNER_READ);
+	r = io_pwrite_all(fd, buf, OWNER_READ, off);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "the stamp cannot be cleared: %s",
 				 strerror(-r))
 		     : 0;
 }
 
-static int write_slot(int fd, off_t off, const struct stamp *s, void *buf, struct reply *rep,
-		      struct ferry_error *e)
+static int write_slot(int fd, off_t off, const struct owner_record *owner, void *buf,
+		      struct reply *rep, struct ferry_error *err)
 {
 	size_t slot_off;
-	int r = stamp_encode(s, buf, &slot_off, e);
+	int r = owner_encode(owner, buf, &slot_off, err);
 
 	if (r < 0)
 		return r;
-	r = io_pwrite_all(fd, buf, STAMP_SLOT, off + (off_t)slot_off);
+	r = io_pwrite_all(fd, buf, OWNER_SLOT, off + (off_t)slot_off);
 	if (r == 0 && fsync(fd) < 0)
 		r = -errno;
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "the stamp cannot be written: %s",
+		return error_set(err, OCF_ERR_GENERIC, -r, "the stamp cannot be written: %s",
 				 strerror(-r));
-	r = read_area(fd, off, buf, rep, e);
-	if (r == 0 && (rep->state != STAMP_VALID || rep->stamp.seq != s->seq ||
-		       strcmp(rep->stamp.nonce, s->nonce) != 0))
-		r = error_set(e, OCF_ERR_GENERIC, EIO,
+	r = read_area(fd, off, buf, rep, err);
+	if (r == 0 && (rep->state != OWNER_VALID || rep->owner.seq != owner->seq ||
+		       strcmp(rep->owner.nonce, owner->nonce) != 0))
+		r = error_set(err, OCF_ERR_GENERIC, EIO,
 			      "the stamp does not read back as it was written");
 	return r;
 }
 
 static bool is_reserved(int fd, off_t off, void *buf)
 {
-	return io_pread_all(fd, buf, STAMP_SLOT, off + STAMP_READ) == 0 &&
+	return io_pread_all(fd, buf, OWNER_SLOT, off + OWNER_READ) == 0 &&
 	       memcmp(buf, reserved_mark, sizeof reserved_mark) == 0;
 }
 
-static int write_reserved(int fd, off_t off, void *buf, struct ferry_error *e)
+static int write_reserved(int fd, off_t off, void *buf, struct ferry_error *err)
 {
 	int r;
 
-	memset(buf, 0, STAMP_SLOT);
+	memset(buf, 0, OWNER_SLOT);
 	memcpy(buf, reserved_mark, sizeof reserved_mark);
-	r = io_pwrite_all(fd, buf, STAMP_SLOT, off + STAMP_READ);
+	r = io_pwrite_all(fd, buf, OWNER_SLOT, off + OWNER_READ);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "cannot write the stamp: %s",
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot write the stamp: %s",
 				 strerror(-r));
 	return 0;
 }
 
-static int reserve_area(int fd, off_t off, void *buf, struct ferry_error *e)
+static int reserve_area(int fd, off_t off, void *buf, struct ferry_error *err)
 {
-	int r = clear_area(fd, off, buf, e);
+	int r = clear_area(fd, off, buf, err);
 
-	return r < 0 ? r : write_reserved(fd, off, buf, e);
+	return r < 0 ? r : write_reserved(fd, off, buf, err);
 }
 
-static int reserve_if_empty(int fd, off_t off, void *buf, struct ferry_error *e)
+static int reserve_if_empty(int fd, off_t off, void *buf, struct ferry_error *err)
 {
-	if (io_pread_all(fd, buf, STAMP_SLOT, off + STAMP_READ) < 0 ||
-	    !bytes_are_zero(buf, STAMP_SLOT))
+	if (io_pread_all(fd, buf, OWNER_SLOT, off + OWNER_READ) < 0 ||
+	    !bytes_are_zero(buf, OWNER_SLOT))
 		return 0;
-	return write_reserved(fd, off, buf, e);
+	return write_reserved(fd, off, buf, err);
 }
 
 /* Does the disk's content end by OFF? RESERVED: content of unknown size was made for that limit. */
-static int check_room(const struct request *q, off_t off, bool reserved, struct ferry_error *e)
+static int check_room(const struct request *q, off_t off, bool reserved, struct ferry_error *err)
 {
 	struct content c;
 	char device[32];
 	int r;
 
 	snprintf(device, sizeof device, "/dev/drbd%d", q->minor);
-	r = content_probe(device, &c, e);
+	r = content_probe(device, &c, err);
 	if (r < 0)
 		return r;
 	if (q->data_size > c.end)
 		c = (struct content){ .end = q->data_size, .type = "its data" };
 	if (c.end > (uint64_t)off)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
 				 "%s: %s reaches into the last MiB, which "
 				 "Ferry needs: grow the volume by %" PRIu64 " bytes; see man "
 				 "ferry-drbd, A DISK WITH DATA",
 				 device, c.type, c.end - (uint64_t)off);
 	if (c.unsized[0] && !reserved && q->data_size == 0)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
 				 "%s: %s may reach into the last MiB, which "
 				 "Ferry needs: use stamp-init --data-size; see man ferry-drbd, A "
 				 "DISK "
@@ -169,120 +170,128 @@ static int check_room(const struct request *q, off_t off, bool reserved, struct 
 	return 0;
 }
 
-static int in_child(void *arg, void *reply, struct ferry_error *e)
+static int in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct request *q = arg;
 	struct reply *rep = reply;
 	ferry_autoclose int fd = -1;
 	ferry_autofree void *buf = NULL;
-	struct stamp s;
+	struct owner_record owner;
 	off_t off = 0;
-	int r = open_area(q, &fd, &off, e);
+	int r = open_area(q, &fd, &off, err);
 
 	if (r < 0)
 		return r;
-	if (posix_memalign(&buf, STAMP_SLOT, STAMP_READ) != 0)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read a stamp");
-	r = read_area(fd, off, buf, rep, e);
-	if (r == 0 && (q->clear || ((q->check || q->change) && rep->state != STAMP_VALID)))
-		r = check_room(q, off, rep->state == STAMP_VALID || is_reserved(fd, off, buf), e);
+	if (posix_memalign(&buf, OWNER_SLOT, OWNER_READ) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read a stamp");
+	r = read_area(fd, off, buf, rep, err);
+	if (r == 0 && (q->clear || ((q->check || q->change) && rep->state != OWNER_VALID)))
+		r = check_room(q, off, rep->state == OWNER_VALID || is_reserved(fd, off, buf), err);
 	if (r == 0 && q->clear)
-		r = reserve_area(fd, off, buf, e);
-	if (r == 0 && q->reserve && rep->state == STAMP_ABSENT)
-		r = reserve_if_empty(fd, off, buf, e);
+		r = reserve_area(fd, off, buf, err);
+	if (r == 0 && q->reserve && rep->state == OWNER_ABSENT)
+		r = reserve_if_empty(fd, off, buf, err);
 	if (r < 0 || !q->change)
 		return r;
-	if (rep->state == STAMP_FOREIGN)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+	if (rep->state == OWNER_FOREIGN)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "what stands where the stamp goes is no stamp (%s): it is not "
 				 "written over",
 				 rep->why);
-	s = rep->stamp;
-	r = q->change(q->arg, &s, e);
+	owner = rep->owner;
+	r = q->change(q->arg, &owner, err);
 	if (r <= 0)
 		return r;
-	s.seq = rep->stamp.seq + 1;
-	r = write_slot(fd, off, &s, buf, rep, e);
+	owner.seq = rep->owner.seq + 1;
+	r = write_slot(fd, off, &owner, buf, rep, err);
 	return r < 0 ? r : 1;
 }
 
-static int read_bounded(struct request *q, struct ferry_deadline d, enum stamp_state *ret_state,
-			struct stamp *ret_stamp, char *why, size_t why_size, struct ferry_error *e)
+static int read_bounded(struct request *q, struct ferry_deadline deadline,
+			enum owner_state *ret_state, struct owner_record *ret_owner, char *why,
+			size_t why_size, struct ferry_error *err)
 {
 	struct reply rep;
 	int r;
 
 	memset(&rep, 0, sizeof rep);
-	r = bounded("reading the stamp", in_child, q, &rep, sizeof rep, d, e);
+	r = bounded("reading the stamp", in_child, q, &rep, sizeof rep, deadline, err);
 	if (r < 0)
 		return r;
 	*ret_state = rep.state;
-	*ret_stamp = rep.stamp;
+	*ret_owner = rep.owner;
 	if (why)
 		snprintf(why, why_size, "%s", rep.why);
 	return 0;
 }
 
-int stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_state,
-	       struct stamp *ret_stamp, char *why, size_t why_size, struct ferry_error *e)
+int owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
+		    struct owner_record *ret_owner, char *why, size_t why_size,
+		    struct ferry_error *err)
 {
 	struct request q = { .minor = minor };
 
-	return read_bounded(&q, d, ret_state, ret_stamp, why, why_size, e);
+	return read_bounded(&q, deadline, ret_state, ret_owner, why, why_size, err);
 }
 
-int stamp_peek(const char *disk, uint64_t bytes, struct ferry_deadline d,
-	       enum stamp_state *ret_state, struct stamp *ret_stamp, struct ferry_error *e)
+int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
+		    enum owner_state *ret_state, struct owner_record *ret_owner,
+		    struct ferry_error *err)
 {
 	struct request q = { .below = disk, .bytes = bytes };
 
-	return read_bounded(&q, d, ret_state, ret_stamp, NULL, 0, e);
+	return read_bounded(&q, deadline, ret_state, ret_owner, NULL, 0, err);
 }
 
-int stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e),
-		 void *arg, struct ferry_deadline d, struct stamp *ret_stamp, struct ferry_error *e)
+int owner_disk_update(int minor,
+		      int (*change)(void *arg, struct owner_record *owner, struct ferry_error *err),
+		      void *arg, struct ferry_deadline deadline, struct owner_record *ret_owner,
+		      struct ferry_error *err)
 {
 	struct request q = { .minor = minor, .change = change, .arg = arg };
 	struct reply rep;
 	int r;
 
 	memset(&rep, 0, sizeof rep);
-	r = bounded("writing the stamp", in_child, &q, &rep, sizeof rep, d, e);
-	if (r >= 0 && ret_stamp)
-		*ret_stamp = rep.stamp;
+	r = bounded("writing the stamp", in_child, &q, &rep, sizeof rep, deadline, err);
+	if (r >= 0 && ret_owner)
+		*ret_owner = rep.owner;
 	return r;
 }
 
-static int replace(void *arg, struct stamp *s, struct ferry_error *e)
+static int replace(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
-	(void)e;
-	*s = *(const struct stamp *)arg;
+	(void)err;
+	*owner = *(const struct owner_record *)arg;
 	return 1;
 }
 
-int stamp_write(int minor, struct stamp *s, struct ferry_deadline d, struct ferry_error *e)
+int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadline deadline,
+		     struct ferry_error *err)
 {
-	int r = stamp_change(minor, replace, s, d, s, e);
+	int r = owner_disk_update(minor, replace, owner, deadline, owner, err);
 
 	return r < 0 ? r : 0;
 }
 
-int stamp_check_room(int minor, bool reserve, struct ferry_deadline d, struct ferry_error *e)
+int owner_disk_check_space(int minor, bool reserve, struct ferry_deadline deadline,
+			   struct ferry_error *err)
 {
 	struct request q = { .minor = minor, .check = true, .reserve = reserve };
-	enum stamp_state state;
-	struct stamp s;
+	enum owner_state state;
+	struct owner_record owner;
 
-	return read_bounded(&q, d, &state, &s, NULL, 0, e);
+	return read_bounded(&q, deadline, &state, &owner, NULL, 0, err);
 }
 
-int stamp_clear(int minor, uint64_t data_size, struct ferry_deadline d, struct ferry_error *e)
+int owner_disk_clear(int minor, uint64_t data_size, struct ferry_deadline deadline,
+		     struct ferry_error *err)
 {
 	struct request q = { .minor = minor, .clear = true, .data_size = data_size };
 	struct reply rep;
 
 	memset(&rep, 0, sizeof rep);
-	return bounded("clearing the stamp", in_child, &q, &rep, sizeof rep, d, e);
+	return bounded("clearing the stamp", in_child, &q, &rep, sizeof rep, deadline, err);
 }
 
 /* Whether the stamp at the new place is the old one, already moved by a process that was then
@@ -290,12 +299,12 @@ int stamp_clear(int minor, uint64_t data_size, struct ferry_deadline d, struct f
  * that part of the disk before. */
 static bool came_along(const struct reply *here, const struct reply *old)
 {
-	return here->state == STAMP_VALID &&
-	       (old->state != STAMP_VALID || (strcmp(here->stamp.nonce, old->stamp.nonce) == 0 &&
-					      here->stamp.seq >= old->stamp.seq));
+	return here->state == OWNER_VALID &&
+	       (old->state != OWNER_VALID || (strcmp(here->owner.nonce, old->owner.nonce) == 0 &&
+					      here->owner.seq >= old->owner.seq));
 }
 
-static int follow(void *arg, void *reply, struct ferry_error *e)
+static int follow(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct request *q = arg;
 	const off_t from = (off_t)q->from;
@@ -303,44 +312,46 @@ static int follow(void *arg, void *reply, struct ferry_error *e)
 	ferry_autofree void *buf = NULL;
 	struct reply old, here;
 	off_t off = 0;
-	int r = open_area(q, &fd, &off, e);
+	int r = open_area(q, &fd, &off, err);
 
 	(void)reply;
-	if (r == 0 && posix_memalign(&buf, STAMP_SLOT, STAMP_READ) != 0)
-		r = error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read a stamp");
+	if (r == 0 && posix_memalign(&buf, OWNER_SLOT, OWNER_READ) != 0)
+		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read a stamp");
 	if (r == 0)
-		r = read_area(fd, from, buf, &old, e);
+		r = read_area(fd, from, buf, &old, err);
 	if (r == 0)
-		r = read_area(fd, off, buf, &here, e);
+		r = read_area(fd, off, buf, &here, err);
 	if (r == 0 && !came_along(&here, &old))
 		r = check_room(q, off,
-			       old.state == STAMP_VALID || is_reserved(fd, from, buf) ||
+			       old.state == OWNER_VALID || is_reserved(fd, from, buf) ||
 				       is_reserved(fd, off, buf),
-			       e);
-	if (r < 0 || old.state == STAMP_FOREIGN)
+			       err);
+	if (r < 0 || old.state == OWNER_FOREIGN)
 		return r;
 	if (!came_along(&here, &old)) {
-		r = reserve_area(fd, off, buf, e);
-		old.stamp.seq++;
-		if (r == 0 && old.state == STAMP_VALID)
-			r = write_slot(fd, off, &old.stamp, buf, &here, e);
+		r = reserve_area(fd, off, buf, err);
+		old.owner.seq++;
+		if (r == 0 && old.state == OWNER_VALID)
+			r = write_slot(fd, off, &old.owner, buf, &here, err);
 	}
-	return r == 0 && old.state == STAMP_VALID ? clear_area(fd, from, buf, e) : r;
+	return r == 0 && old.state == OWNER_VALID ? clear_area(fd, from, buf, err) : r;
 }
 
-int stamp_follow(int minor, uint64_t from, struct ferry_deadline d, struct ferry_error *e)
+int owner_disk_relocate(int minor, uint64_t from, struct ferry_deadline deadline,
+			struct ferry_error *err)
 {
 	struct request q = { .minor = minor, .from = from };
 
-	return bounded("bringing the stamp along", follow, &q, NULL, 0, d, e);
+	return bounded("bringing the stamp along", follow, &q, NULL, 0, deadline, err);
 }
 
-int nonce_make(char ret_nonce[NONCE_SIZE], struct ferry_error *e)
+int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err)
 {
 	unsigned char raw[NONCE_LEN / 2];
 
 	if (getrandom(raw, sizeof raw, 0) != (ssize_t)sizeof raw)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "no random numbers: %s", strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, EIO, "no random numbers: %s",
+				 strerror(errno));
 	for (size_t i = 0; i < sizeof raw; i++)
 		snprintf(ret_nonce + 2 * i, 3, "%02x", raw[i]);
 	return 0;

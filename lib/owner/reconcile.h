@@ -11,19 +11,20 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "lib/owner/run_metadata.h"
 #include "lib/owner/record.h"
+#include "lib/owner/run_metadata.h"
 
 /*
  * Combine CIB and FILE (NULL if missing) into the stamp by which verdict_of() judges the guest with
- * UUID and the mark M. False: there is no stamp. If they contradict each other or M, WHY says so
- * (else ""), and *ret_stamp names a new run, later than all known ones, to which no memory belongs:
- * so all existing memory is stale, and a boot continues after that run. It still says where memory
- * was saved last.
+ * UUID and the mark META. False: there is no stamp. If they contradict each other or META, WHY says
+ * so (else ""), and *ret_owner names a new run, later than all known ones, to which no memory
+ * belongs: so all existing memory is stale, and a boot continues after that run. It still says
+ * where memory was saved last.
  */
-bool twin_stamp_join(const struct stamp *cib, const struct stamp *file, const struct mark *m,
-		     const char *uuid, struct stamp *ret_stamp, char *why, size_t why_size);
+bool owner_reconcile(const struct owner_record *cib, const struct owner_record *file,
+		     const struct run_meta *meta, const char *uuid, struct owner_record *ret_owner,
+		     char *why, size_t why_size);
 
 /* May NEXT take the place of HAVE (NULL: none) in the CIB? Each run is claimed once; after that
  * only its checkpoint can be added. */
-bool twin_stamp_follows(const struct stamp *have, const struct stamp *next);
+bool owner_may_replace(const struct owner_record *have, const struct owner_record *next);

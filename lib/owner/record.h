@@ -32,28 +32,28 @@
 #include "lib/util/ids.h"
 #include "lib/util/store_name.h"
 
-#define STAMP_AREA (1024 * 1024) /* bytes hidden from the guest at the end of volume 0 */
-#define STAMP_SLOT 4096 /* bytes of one slot */
-#define STAMP_READ (2 * STAMP_SLOT) /* bytes that stamp_decode wants */
-#define STAMP_MAX_VOLUMES 32
+#define OWNER_AREA (1024 * 1024) /* bytes hidden from the guest at the end of volume 0 */
+#define OWNER_SLOT 4096 /* bytes of one slot */
+#define OWNER_READ (2 * OWNER_SLOT) /* bytes that owner_decode wants */
+#define OWNER_MAX_VOLUMES 32
 
-struct certificate {
+struct handoff_token {
 	char move[NONCE_SIZE]; /* move id: 128 random bits */
 	uint64_t epoch; /* the run that ended with this move */
 	char from[NAME_SIZE]; /* node that wrote it */
 	char to[NAME_SIZE]; /* node that the copy was sent to; from there it may be passed on
 			       without having run */
 	unsigned int volumes; /* number of volumes of the resource at the hand-over */
-	uint64_t volume_bytes[STAMP_MAX_VOLUMES]; /* size of each gate device, by order of volume
+	uint64_t volume_bytes[OWNER_MAX_VOLUMES]; /* size of each gate device, by order of volume
 						     number */
 };
 
-struct stamp_checkpoint {
+struct owner_checkpoint {
 	char id[NONCE_SIZE];
 	char store[STORE_NAME_SIZE]; /* as the parameter checkpoint_store named it */
 };
 
-struct stamp {
+struct owner_record {
 	uint64_t seq;
 	char resource[NAME_SIZE];
 	char domain[NAME_SIZE];
@@ -61,29 +61,32 @@ struct stamp {
 	uint64_t epoch; /* 0: initialised, never run */
 	char nonce[NONCE_SIZE]; /* of the copy that may run; all zeros while epoch is 0 */
 	char node[NAME_SIZE]; /* node that wrote this stamp */
-	bool certified;
-	struct certificate cert; /* valid if certified */
+	bool has_token;
+	struct handoff_token token; /* valid if certified */
 	bool saved;
-	struct stamp_checkpoint checkpoint; /* valid if saved */
+	struct owner_checkpoint checkpoint; /* valid if saved */
 	bool beside; /* on shared storage: a copy of it is kept beside the disk (twin_stamp.h) */
 };
 
-enum stamp_state {
-	STAMP_ABSENT, /* both slots are all zero: a fresh resource */
-	STAMP_VALID, /* *ret_stamp is the valid slot with the higher seq */
-	STAMP_FOREIGN, /* something else is there: never overwritten without an explicit order */
+enum owner_state {
+	OWNER_ABSENT, /* both slots are all zero: a fresh resource */
+	OWNER_VALID, /* *ret_owner is the valid slot with the higher seq */
+	OWNER_FOREIGN, /* something else is there: never overwritten without an explicit order */
 };
 
-/* BUF holds STAMP_READ bytes. Never fails: what cannot be read as a stamp is FOREIGN, and WHY
+/* BUF holds OWNER_READ bytes. Never fails: what cannot be read as a stamp is FOREIGN, and WHY
  * (may be NULL) says what was wrong with each slot. */
-enum stamp_state stamp_decode(const void *buf, struct stamp *ret_stamp, char *why, size_t why_size);
+enum owner_state owner_decode(const void *buf, struct owner_record *ret_owner, char *why,
+			      size_t why_size);
 
-/* Fill SLOT (STAMP_SLOT bytes) and tell the offset inside the area at which it goes. S->seq is
+/* Fill SLOT (OWNER_SLOT bytes) and tell the offset inside the area at which it goes. OWNER->seq is
  * used as it is: the caller has advanced it. -EINVAL if a field would not decode again. */
-int stamp_encode(const struct stamp *s, void *slot, size_t *ret_offset, struct ferry_error *e);
+int owner_encode(const struct owner_record *owner, void *slot, size_t *ret_offset,
+		 struct ferry_error *err);
 
 /* One JSON object on one line, for people and for stamps that are kept as text; caller frees. NULL
  * on no memory. */
-char *stamp_to_json(const struct stamp *s);
+char *owner_to_json(const struct owner_record *owner);
 /* Parse that text, with the same checks as for a slot: -EINVAL. */
-int stamp_from_json(const char *text, size_t len, struct stamp *ret_stamp, struct ferry_error *e);
+int owner_from_json(const char *text, size_t len, struct owner_record *ret_owner,
+		    struct ferry_error *err);

@@ -11,18 +11,18 @@
 #include "lib/util/error.h"
 #include "lib/util/ids.h"
 
-#define MARK_URI "urn:ferry:mark:1"
-#define MARK_KEY "ferry"
+#define RUN_META_URI "urn:ferry:mark:1"
+#define RUN_META_KEY "ferry"
 
-enum mark_state {
-	MARK_NONE, /* no mark: not started by Ferry */
-	MARK_RESERVED, /* created paused, never run: no memory worth keeping */
-	MARK_HELD, /* paused by Ferry; holds memory that must not be thrown away */
-	MARK_RUNNING, /* resumed by Ferry; if it is paused now, somebody else paused it */
+enum run_meta_state {
+	RUN_META_NONE, /* no mark: not started by Ferry */
+	RUN_META_RESERVED, /* created paused, never run: no memory worth keeping */
+	RUN_META_HELD, /* paused by Ferry; holds memory that must not be thrown away */
+	RUN_META_RUNNING, /* resumed by Ferry; if it is paused now, somebody else paused it */
 };
 
-struct mark {
-	enum mark_state state;
+struct run_meta {
+	enum run_meta_state state;
 	uint64_t epoch; /* the run that its memory comes from */
 	char nonce[NONCE_SIZE]; /* the stamp's nonce if this is the original copy; "" for an arrived
 				   one */
@@ -44,18 +44,19 @@ struct mark {
  * move and source. Never both: only a certificate can entitle an arrived copy. Perhaps a claim
  *   RUNNING   epoch and nonce (both empty for a guest without a gate); perhaps a claim
  */
-bool mark_valid(const struct mark *m);
+bool run_meta_valid(const struct run_meta *meta);
 
 /* The mark of an original that is held where it ran, in the run with this epoch (not 0) and nonce.
  */
-struct mark mark_held_run(uint64_t epoch, const char *nonce);
+struct run_meta run_meta_held(uint64_t epoch, const char *nonce);
 
 /* The metadata element for virDomainSetMetadata, without a namespace: libvirt adds it from its key
- * and uri arguments (MARK_KEY, MARK_URI), and fails if it is there already. Caller frees; NULL on
- * no memory or if M is NONE or not valid. */
-char *mark_to_xml(const struct mark *m);
+ * and uri arguments (RUN_META_KEY, RUN_META_URI), and fails if it is there already. Caller frees;
+ * NULL on no memory or if META is NONE or not valid. */
+char *run_meta_to_xml(const struct run_meta *meta);
 /* From that element's text, as virDomainGetMetadata gives it (libvirt takes the namespace off
- * again; with Ferry's namespace it is accepted too). -EINVAL for anything that mark_valid refuses.
+ * again; with Ferry's namespace it is accepted too). -EINVAL for anything that run_meta_valid
+ * refuses.
  */
-int mark_from_xml(const char *xml, struct mark *ret_mark, struct ferry_error *e);
-const char *mark_state_name(enum mark_state s);
+int run_meta_from_xml(const char *xml, struct run_meta *ret_run_meta, struct ferry_error *err);
+const char *run_meta_state_name(enum run_meta_state s);

@@ -17,15 +17,15 @@
 
 #include <stdbool.h>
 
-#include "lib/owner/run_metadata.h"
 #include "lib/owner/record.h"
+#include "lib/owner/run_metadata.h"
 
 enum verdict {
 	VERDICT_RUN_CLAIMED, /* its claim is the stamp's nonce: the stamp was advanced for it
 			      * already, and it may have run since. If it is still paused: put nonce
 			      * = claim and the stamp's epoch into the mark, then as RUN_ORIGINAL */
 	VERDICT_RUN_ORIGINAL, /* its nonce is the stamp's: advance the epoch, resume */
-	VERDICT_RUN_CERTIFIED, /* the certificate names its move: advance the epoch, resume */
+	VERDICT_RUN_SUCCESSOR, /* the certificate names its move: advance the epoch, resume */
 	VERDICT_BOOT, /* never run: advance, resume */
 	VERDICT_BOOT_UNCLAIMED, /* never run, but a certificate names a copy that nobody claimed:
 				 * that copy must be looked for (vm's start does) before this one
@@ -41,11 +41,12 @@ enum verdict {
 };
 #define VERDICTS (VERDICT_FOREIGN + 1)
 
-/* S is NULL if the area is fresh (STAMP_ABSENT). UUID is the guest's. The caller checks that the
- * stamp is for its resource and domain. */
-enum verdict verdict_of(const struct mark *m, const char *uuid, const struct stamp *s);
+/* OWNER is NULL if the area is fresh (OWNER_ABSENT). UUID is the guest's. The caller checks that
+ * the stamp is for its resource and domain. */
+enum verdict verdict_of(const struct run_meta *meta, const char *uuid,
+			const struct owner_record *owner);
 const char *verdict_name(enum verdict v);
 /* Whether a guest that was resumed by V had been paused for longer than a switchover, so that its
  * clock is behind. RESTORED: its memory came from a checkpoint. V is VERDICT_FOREIGN if there was
  * nothing to decide. */
-bool verdict_woke(enum verdict v, bool restored);
+bool verdict_clock_behind(enum verdict v, bool restored);

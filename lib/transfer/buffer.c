@@ -8,34 +8,35 @@
 #include "lib/transfer/frame.h"
 #include "lib/util/ocf.h"
 
-#define BEFORE FOLD_PAGE /* the heads, FRAME_HEAD + FRAME_DATA_HEAD, end where the chunk begins */
+#define BEFORE SPARSE_PAGE /* the heads, FRAME_HEAD + FRAME_DATA_HEAD, end where the chunk begins \
+			    */
 
-static unsigned char *make(struct ferry_error *e)
+static unsigned char *make(struct ferry_error *err)
 {
 	void *p = NULL;
 
-	if (posix_memalign(&p, FOLD_PAGE, BEFORE + FOLD_ROOM) != 0) {
-		error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for a chunk");
+	if (posix_memalign(&p, SPARSE_PAGE, BEFORE + SPARSE_BUFFER_SIZE) != 0) {
+		error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a chunk");
 		return NULL;
 	}
 	memset(p, 0, BEFORE);
 	return (unsigned char *)p + BEFORE;
 }
 
-int room_make(struct room *r, struct ferry_error *e)
+int buffer_init(struct buffer *r, struct ferry_error *err)
 {
-	*r = (struct room){ .chunk = make(e) };
+	*r = (struct buffer){ .chunk = make(err) };
 	return r->chunk ? 0 : -ENOMEM;
 }
 
-int room_packed(struct room *r, struct ferry_error *e)
+int buffer_alloc_compressed(struct buffer *r, struct ferry_error *err)
 {
 	if (!r->packed)
-		r->packed = make(e);
+		r->packed = make(err);
 	return r->packed ? 0 : -ENOMEM;
 }
 
-void room_free(struct room *r)
+void buffer_free(struct buffer *r)
 {
 	if (r->chunk)
 		free(r->chunk - BEFORE);
@@ -43,20 +44,20 @@ void room_free(struct room *r)
 		free(r->packed - BEFORE);
 	ZSTD_freeCCtx(r->pack);
 	ZSTD_freeDCtx(r->unpack);
-	*r = (struct room){ .chunk = NULL };
+	*r = (struct buffer){ .chunk = NULL };
 }
 
-size_t room_pack(struct room *r, size_t len, int level)
+size_t buffer_compress(struct buffer *r, size_t len, int level)
 {
 	size_t n;
 
-	if (room_packed(r, NULL) < 0 || (!r->pack && !(r->pack = ZSTD_createCCtx())))
+	if (buffer_alloc_compressed(r, NULL) < 0 || (!r->pack && !(r->pack = ZSTD_createCCtx())))
 		return 0;
 	n = ZSTD_compressCCtx(r->pack, r->packed, len - 1, r->chunk, len, level);
 	return ZSTD_isError(n) ? 0 : n;
 }
 
-size_t room_unpack(struct room *r, size_t len, size_t want)
+size_t buffer_decompress(struct buffer *r, size_t len, size_t want)
 {
 	size_t n;
 

@@ -8,17 +8,17 @@
 
 #include "lib/util/error.h"
 
-struct room {
-	unsigned char *chunk; /* FOLD_ROOM bytes, aligned to a page */
-	unsigned char *packed; /* the same; NULL until room_packed() */
+struct buffer {
+	unsigned char *chunk; /* SPARSE_BUFFER_SIZE bytes, aligned to a page */
+	unsigned char *packed; /* the same; NULL until buffer_alloc_compressed() */
 	ZSTD_CCtx *pack;
 	ZSTD_DCtx *unpack;
 };
 
-int room_make(struct room *r, struct ferry_error *e);
-void room_free(struct room *r);
+int buffer_init(struct buffer *r, struct ferry_error *err);
+void buffer_free(struct buffer *r);
 /* Both return a length, or 0 on failure (too long, no memory, not zstd). PACK: chunk -> packed,
  * LEVEL of zstd; UNPACK: packed -> chunk, of exactly WANT bytes. */
-size_t room_pack(struct room *r, size_t len, int level);
-size_t room_unpack(struct room *r, size_t len, size_t want);
-int room_packed(struct room *r, struct ferry_error *e);
+size_t buffer_compress(struct buffer *r, size_t len, int level);
+size_t buffer_decompress(struct buffer *r, size_t len, size_t want);
+int buffer_alloc_compressed(struct buffer *r, struct ferry_error *err);

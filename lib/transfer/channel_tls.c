@@ -98,44 +98,44 @@ static int set_up(struct tls *t, bool server)
 }
 
 /* Name the likely cause. */
-static int handshake_failed(struct tls *t, int r, struct ferry_error *e)
+static int handshake_failed(struct tls *t, int r, struct ferry_error *err)
 {
 	int alert = r == GNUTLS_E_FATAL_ALERT_RECEIVED ? (int)gnutls_alert_get(t->session) : -1;
 
 	if (r == GNUTLS_E_PREMATURE_TERMINATION || r == GNUTLS_E_PUSH_ERROR ||
 	    r == GNUTLS_E_PULL_ERROR)
-		return error_set(e, OCF_ERR_GENERIC, ECONNRESET,
+		return error_set(err, OCF_ERR_GENERIC, ECONNRESET,
 				 "the connection ended before the peer had proved who it is");
 	if (r == GNUTLS_E_UNEXPECTED_PACKET_LENGTH || r == GNUTLS_E_UNEXPECTED_PACKET ||
 	    r == GNUTLS_E_UNSUPPORTED_VERSION_PACKET || r == GNUTLS_E_RECORD_OVERFLOW)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO,
+		return error_set(err, OCF_ERR_GENERIC, EPROTO,
 				 "the peer does not speak TLS: give --plain at both ends or at "
 				 "none");
 	if (r == GNUTLS_E_DECRYPTION_FAILED || r == GNUTLS_E_RECEIVED_ILLEGAL_PARAMETER ||
 	    alert == GNUTLS_A_DECRYPT_ERROR || alert == GNUTLS_A_UNKNOWN_PSK_IDENTITY ||
 	    alert == GNUTLS_A_ILLEGAL_PARAMETER || alert == GNUTLS_A_BAD_RECORD_MAC ||
 	    alert == GNUTLS_A_ACCESS_DENIED || alert == GNUTLS_A_HANDSHAKE_FAILURE)
-		return error_set(e, OCF_ERR_GENERIC, EACCES,
+		return error_set(err, OCF_ERR_GENERIC, EACCES,
 				 "the peer has another key: copy the same one to every node");
-	return error_set(e, OCF_ERR_GENERIC, EPROTO, "no TLS with the peer: %s%s%s",
+	return error_set(err, OCF_ERR_GENERIC, EPROTO, "no TLS with the peer: %s%s%s",
 			 gnutls_strerror(r), alert >= 0 ? ": " : "",
 			 alert >= 0 ? gnutls_alert_get_name((gnutls_alert_description_t)alert)
 				    : "");
 }
 
 int tls_open(int fd, const struct transfer_key *key, bool server,
-	     int (*again)(void *arg, struct ferry_error *e), void *arg, struct tls **ret_t,
-	     struct ferry_error *e)
+	     int (*again)(void *arg, struct ferry_error *err), void *arg, struct tls **ret_t,
+	     struct ferry_error *err)
 {
 	struct tls *t = calloc(1, sizeof *t);
 	int r = 0;
 
 	if (!t)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory for TLS");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for TLS");
 	t->fd = fd;
 	t->key = *key;
 	if (set_up(t, server) < 0)
-		r = error_set(e, OCF_ERR_GENERIC, EIO, "TLS cannot be set up");
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "TLS cannot be set up");
 	while (r == 0) {
 		int said;
 
@@ -146,9 +146,9 @@ int tls_open(int fd, const struct transfer_key *key, bool server,
 			return 0;
 		}
 		if (said == GNUTLS_E_AGAIN || said == GNUTLS_E_INTERRUPTED) {
-			r = again(arg, e);
+			r = again(arg, err);
 		} else if (gnutls_error_is_fatal(said)) {
-			r = handshake_failed(t, said, e);
+			r = handshake_failed(t, said, err);
 			gnutls_alert_send_appropriate(t->session, said);
 		}
 	}

@@ -6,8 +6,8 @@
 #include <gnutls/gnutls.h>
 #include <stdbool.h>
 
-#include "lib/util/error.h"
 #include "lib/transfer/key.h"
+#include "lib/util/error.h"
 
 #define LOOK_S 1 /* no call blocks for longer, whatever comes meanwhile */
 
@@ -16,8 +16,8 @@ struct tls;
 /* FD must be blocking, with a receive and a send time-out of LOOK_S: each time that one expires,
  * AGAIN is called with ARG, and may end the handshake with -errno. */
 int tls_open(int fd, const struct transfer_key *key, bool server,
-	     int (*again)(void *arg, struct ferry_error *e), void *arg, struct tls **ret_t,
-	     struct ferry_error *e);
+	     int (*again)(void *arg, struct ferry_error *err), void *arg, struct tls **ret_t,
+	     struct ferry_error *err);
 void tls_close(struct tls *t); /* accepts NULL; does not tell the peer, see tls_bye() */
 /* Like send(2) and recv(2), errno included; EPROTO for what is no TLS. */
 ssize_t tls_send(struct tls *t, const void *buf, size_t len);

@@ -4,7 +4,7 @@
 #define MEMORY \
 	0.125 /* the newest value's weight in an average: about the last eight chunks count */
 #define FADE 0.01
-#define FIRST_COST 2.0 /* as SQUEEZE_INIT has them */
+#define FIRST_COST 2.0 /* as COMPRESS_INIT has them */
 #define FIRST_LEFT 0.5
 #define SKIP_MAX \
 	8 /* compressible and random data lie side by side in a guest's memory, so try again soon \
@@ -16,10 +16,10 @@ static void blend(double *what, double now)
 	*what += (now - *what) * MEMORY;
 }
 
-bool squeeze_wants(struct squeeze *s)
+bool compress_wants(struct compressor *s)
 {
-	if (s->mode != SQUEEZE_AUTO)
-		return s->mode == SQUEEZE_ZSTD;
+	if (s->mode != COMPRESS_AUTO)
+		return s->mode == COMPRESS_ZSTD;
 	if (s->wire * (1 - s->left) <= s->cost * WORTH) {
 		/* Nothing is measured while nothing is tried, so let the old values fade to their
 		 * defaults. */
@@ -33,7 +33,7 @@ bool squeeze_wants(struct squeeze *s)
 	return false;
 }
 
-void squeeze_sent(struct squeeze *s, size_t len, int64_t ns)
+void compress_sent(struct compressor *s, size_t len, int64_t ns)
 {
 	if (len == 0)
 		return;
@@ -43,9 +43,9 @@ void squeeze_sent(struct squeeze *s, size_t len, int64_t ns)
 		blend(&s->wire, (double)ns / (double)len);
 }
 
-bool squeeze_tried(struct squeeze *s, size_t len, size_t out, int64_t ns)
+bool compress_tried(struct compressor *s, size_t len, size_t out, int64_t ns)
 {
-	bool good = out > 0 && (double)out < (double)len * SQUEEZE_LEAVE;
+	bool good = out > 0 && (double)out < (double)len * COMPRESS_LEAVE;
 
 	if (good) {
 		/* Only chunks that shrink are averaged: the others get skipped, and say nothing

@@ -10,10 +10,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum squeeze_mode { SQUEEZE_AUTO, SQUEEZE_NONE, SQUEEZE_ZSTD };
+enum compress_mode { COMPRESS_AUTO, COMPRESS_NONE, COMPRESS_ZSTD };
 
-struct squeeze {
-	enum squeeze_mode mode;
+struct compressor {
+	enum compress_mode mode;
 	double wire; /* ns a byte, as the last sends took; 0: nothing was sent yet */
 	double cost; /* ns a byte, of compressing */
 	double left; /* compressed size divided by the original size */
@@ -21,14 +21,15 @@ struct squeeze {
 				    because of that */
 };
 
-#define SQUEEZE_INIT(mode_) ((struct squeeze){ .mode = (mode_), .cost = 2.0, .left = 0.5 })
-#define SQUEEZE_LEAVE 0.9 /* a chunk that keeps more than this share of its size is sent as it is \
-			   */
+#define COMPRESS_INIT(mode_) ((struct compressor){ .mode = (mode_), .cost = 2.0, .left = 0.5 })
+#define COMPRESS_LEAVE \
+	0.9 /* a chunk that keeps more than this share of its size is sent as it is \
+	     */
 
 /* Should the caller try to compress the next chunk? */
-bool squeeze_wants(struct squeeze *s);
+bool compress_wants(struct compressor *s);
 /* LEN bytes were sent, and the call took NS. */
-void squeeze_sent(struct squeeze *s, size_t len, int64_t ns);
+void compress_sent(struct compressor *s, size_t len, int64_t ns);
 /* A chunk of LEN bytes became OUT bytes in NS of processor time. Returns whether to send it
  * compressed. */
-bool squeeze_tried(struct squeeze *s, size_t len, size_t out, int64_t ns);
+bool compress_tried(struct compressor *s, size_t len, size_t out, int64_t ns);

@@ -68,8 +68,8 @@ static int connect_one(const struct addrinfo *a, struct ferry_deadline until, in
 	return r == EADDRINUSE || r == EADDRNOTAVAIL ? connect_from(a, 0, until, ret_fd) : r;
 }
 
-int connect_to(const char *address, const char *port, int64_t ms, struct ferry_deadline d,
-	       int *ret_fd, struct ferry_error *e)
+int connect_to(const char *address, const char *port, int64_t ms, struct ferry_deadline deadline,
+	       int *ret_fd, struct ferry_error *err)
 {
 	const struct addrinfo hints = { .ai_family = AF_UNSPEC,
 					.ai_socktype = SOCK_STREAM,
@@ -78,16 +78,16 @@ int connect_to(const char *address, const char *port, int64_t ms, struct ferry_d
 	int r = getaddrinfo(address, port, &hints, &found);
 
 	if (r != 0)
-		return error_set(e, OCF_ERR_CONFIGURED, ENXIO,
+		return error_set(err, OCF_ERR_CONFIGURED, ENXIO,
 				 "%s is no address, and no name of one: %s", address,
 				 gai_strerror(r));
 	r = ENXIO;
 	for (const struct addrinfo *a = found; a && r != 0; a = a->ai_next)
-		r = connect_one(a, deadline_min(d, ms), ret_fd);
+		r = connect_one(a, deadline_min(deadline, ms), ret_fd);
 	freeaddrinfo(found);
 	if (r == 0)
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, r, "port %s of %s cannot be reached: %s%s", port,
+	return error_set(err, OCF_ERR_GENERIC, r, "port %s of %s cannot be reached: %s%s", port,
 			 address, strerror(r),
 			 r == ECONNREFUSED ? "; is ferryd running there?" : "");
 }

@@ -4,7 +4,7 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
-/* Connect by TCP to PORT of ADDRESS, a name or a number, within MS and before D. The socket is
- * blocking afterwards. */
-int connect_to(const char *address, const char *port, int64_t ms, struct ferry_deadline d,
-	       int *ret_fd, struct ferry_error *e);
+/* Connect by TCP to PORT of ADDRESS, a name or a number, within MS and before DEADLINE. The socket
+ * is blocking afterwards. */
+int connect_to(const char *address, const char *port, int64_t ms, struct ferry_deadline deadline,
+	       int *ret_fd, struct ferry_error *err);

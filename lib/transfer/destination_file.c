@@ -13,14 +13,14 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/checkpoint/store_dir_priv.h"
-#include "lib/util/ocf.h"
 #include "lib/transfer/destination.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/ocf.h"
 
 #define TRIES 10
 
-static int failed(const struct place *p, const char *name, const char *what, int err,
+static int failed(const struct destination *p, const char *name, const char *what, int err,
 		  struct ferry_error *e)
 {
 	return error_set(e, OCF_ERR_GENERIC, err, "%s/%s cannot be %s: %s", p->shown, name, what,
@@ -29,7 +29,7 @@ static int failed(const struct place *p, const char *name, const char *what, int
 
 /* Open and lock the partial file, and check that it still has its name: it may have been pruned in
  * between. */
-static int open_locked(const struct place *p, int flags, int *ret_fd, struct ferry_error *e)
+static int open_locked(const struct destination *p, int flags, int *ret_fd, struct ferry_error *err)
 {
 	struct stat of_fd, of_name;
 
@@ -39,20 +39,20 @@ static int open_locked(const struct place *p, int flags, int *ret_fd, struct fer
 			       O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC | flags, 0600);
 
 		if (fd < 0)
-			return failed(p, p->part, "opened", errno, e);
+			return failed(p, p->part, "opened", errno, err);
 		if (fstat(fd, &of_fd) < 0 || !S_ISREG(of_fd.st_mode))
-			return failed(p, p->part, "written to", EINVAL, e);
+			return failed(p, p->part, "written to", EINVAL, err);
 		/* In another user's directory that user may have put it there, to be able to change
 		 * what arrives. */
 		if (of_fd.st_uid != geteuid() || of_fd.st_nlink > 1)
-			return error_set(e, OCF_ERR_GENERIC, EPERM,
+			return error_set(err, OCF_ERR_GENERIC, EPERM,
 					 "%s/%s is another user's, or has a second name: remove it",
 					 p->shown, p->part);
 		/* First an exclusive lock, which proves that no other transfer writes to it; then a
 		 * shared one, for the other connections of this transfer. */
 		if (((flags & O_CREAT) && flock(fd, LOCK_EX | LOCK_NB) < 0) ||
 		    flock(fd, LOCK_SH | LOCK_NB) < 0)
-			return error_set(e, OCF_ERR_GENERIC, EBUSY,
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "%s/%s is being written by another transfer", p->shown,
 					 p->name);
 		if (fstatat(p->dir, p->part, &of_name, AT_SYMLINK_NOFOLLOW) == 0 &&
@@ -61,7 +61,7 @@ static int open_locked(const struct place *p, int flags, int *ret_fd, struct fer
 			return 0;
 		}
 	}
-	return failed(p, p->part, "kept", EBUSY, e);
+	return failed(p, p->part, "kept", EBUSY, err);
 }
 
 /* Keep the file, but free the space that is reserved behind its end. */
@@ -73,8 +73,8 @@ static void trim(int fd)
 		errno = 0; /* it stays reserved until the file is pruned */
 }
 
-static int reserve(const struct place *p, int fd, uint64_t had, uint64_t amount, uint64_t size,
-		   bool *ret_full, struct ferry_error *e)
+static int reserve(const struct destination *p, int fd, uint64_t had, uint64_t amount,
+		   uint64_t size, bool *ret_full, struct ferry_error *err)
 {
 	struct statvfs fs;
 	struct statfs type;
@@ -86,9 +86,9 @@ static int reserve(const struct place *p, int fd, uint64_t had, uint64_t amount,
 	if (fstatvfs(fd, &fs) == 0) {
 		room = (uint64_t)fs.f_bavail * fs.f_frsize + had;
 		if (room < amount)
-			return error_set(e, OCF_ERR_GENERIC, ENOSPC,
+			return error_set(err, OCF_ERR_GENERIC, ENOSPC,
 					 "%s has no room for %s: %" PRIu64 " bytes are wanted, "
-									   "%" PRIu64 " are free",
+					 "%" PRIu64 " are free",
 					 p->shown, p->name, amount, room);
 	}
 	if (size == FRAME_SIZE_UNKNOWN)
@@ -104,11 +104,11 @@ static int reserve(const struct place *p, int fd, uint64_t had, uint64_t amount,
 	if (r == 0 || r == EOPNOTSUPP || r == ENOSYS)
 		return 0;
 	trim(fd); /* free what was reserved before the space ran out */
-	return error_set(e, OCF_ERR_GENERIC, r, "room for %s in %s cannot be reserved: %s", p->name,
-			 p->shown, strerror(r));
+	return error_set(err, OCF_ERR_GENERIC, r, "room for %s in %s cannot be reserved: %s",
+			 p->name, p->shown, strerror(r));
 }
 
-static bool exists(const struct place *p, const char *name)
+static bool exists(const struct destination *p, const char *name)
 {
 	struct stat st;
 
@@ -117,42 +117,42 @@ static bool exists(const struct place *p, const char *name)
 
 /* Once the manifest exists, the checkpoint is complete, and neither of its files may be changed any
  * more. */
-static int is_there(const struct place *p, struct ferry_error *e)
+static int is_there(const struct destination *p, struct ferry_error *err)
 {
 	char domain[NAME_SIZE], id[NONCE_SIZE], text[DIR_NAME_SIZE];
 	const char *kind;
 
-	if (p->kind == PLACE_FILE || !store_dir_parse(p->name, domain, id, &kind))
+	if (p->kind == DESTINATION_FILE || !store_dir_parse(p->name, domain, id, &kind))
 		return 0;
 	store_dir_name(text, domain, id, DIR_TEXT);
-	return exists(p, text) ? error_set(e, OCF_ERR_GENERIC, EEXIST, "%s/%s is there already",
+	return exists(p, text) ? error_set(err, OCF_ERR_GENERIC, EEXIST, "%s/%s is there already",
 					   p->shown, text)
 			       : 0;
 }
 
-int place_begin(const struct place *p, bool resume, uint64_t amount, uint64_t size, int *ret_fd,
-		uint64_t *ret_had, bool *ret_full, struct ferry_error *e)
+int destination_begin(const struct destination *p, bool resume, uint64_t amount, uint64_t size,
+		      int *ret_fd, uint64_t *ret_had, bool *ret_full, struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
 	struct stat st = { .st_size = 0 };
 	bool full = false;
-	int r = is_there(p, e);
+	int r = is_there(p, err);
 
 	if (r == 0)
-		r = open_locked(p, O_CREAT, &fd, e);
+		r = open_locked(p, O_CREAT, &fd, err);
 	/* Check again: whoever held the lock until now may have completed the checkpoint. */
 	if (r == 0)
-		r = is_there(p, e);
+		r = is_there(p, err);
 	if (r < 0)
 		return r;
-	if (resume && p->kind != PLACE_MANIFEST)
+	if (resume && p->kind != DESTINATION_MANIFEST)
 		fstat(fd, &st);
 	else if (ftruncate(fd, 0) < 0)
-		return failed(p, p->part, "emptied", errno, e);
-	r = reserve(p, fd, (uint64_t)st.st_blocks * 512, amount, size, &full, e);
+		return failed(p, p->part, "emptied", errno, err);
+	r = reserve(p, fd, (uint64_t)st.st_blocks * 512, amount, size, &full, err);
 	if (r < 0) {
 		if (st.st_size == 0)
-			place_drop(p);
+			destination_drop(p);
 		return r;
 	}
 	*ret_fd = take_fd(&fd);
@@ -161,7 +161,7 @@ int place_begin(const struct place *p, bool resume, uint64_t amount, uint64_t si
 	return 0;
 }
 
-uint64_t place_partial(const struct place *p)
+uint64_t destination_partial(const struct destination *p)
 {
 	struct stat st;
 
@@ -170,100 +170,101 @@ uint64_t place_partial(const struct place *p)
 		       : 0;
 }
 
-int place_join(const struct place *p, int *ret_fd, struct ferry_error *e)
+int destination_join(const struct destination *p, int *ret_fd, struct ferry_error *err)
 {
-	return open_locked(p, 0, ret_fd, e);
+	return open_locked(p, 0, ret_fd, err);
 }
 
-void place_drop(const struct place *p)
+void destination_drop(const struct destination *p)
 {
 	unlinkat(p->dir, p->part, 0);
 }
 
-void place_leave(const struct place *p, int fd, int r)
+void destination_leave(const struct destination *p, int fd, int r)
 {
 	/* A partial file must not keep a full disk full for a day. And after an I/O error, data
 	 * that never reached the disk may still be in the page cache: the next transfer would find
 	 * it there, and no flush would report the error again. */
 	if (r == -ENOSPC || r == -EIO)
-		place_drop(p);
+		destination_drop(p);
 	else
 		trim(fd);
 }
 
 /* Open and lock the data file that a manifest describes, as its sender's session does: else it
  * could be pruned as a leftover before the manifest has its name. */
-static int hold_data(const struct place *p, const struct manifest *m, int *ret_fd,
-		     struct ferry_error *e)
+static int hold_data(const struct destination *p, const struct manifest *manifest, int *ret_fd,
+		     struct ferry_error *err)
 {
 	char name[DIR_NAME_SIZE];
 	ferry_autoclose int fd = -1;
 	struct stat st;
 
-	store_dir_name(name, m->domain, m->id, DIR_DATA);
+	store_dir_name(name, manifest->domain, manifest->id, DIR_DATA);
 	fd = openat(p->dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0)
-		return error_set(e, OCF_ERR_GENERIC, EBUSY, "%s/%s is being written or taken away",
-				 p->shown, name);
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s/%s is being written or taken away", p->shown, name);
 	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || st.st_nlink == 0 ||
-	    (uint64_t)st.st_size != m->stored_bytes)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+	    (uint64_t)st.st_size != manifest->stored_bytes)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s/%s is not what its manifest says, %" PRIu64 " bytes: send it "
-										 "first",
-				 p->shown, name, m->stored_bytes);
+				 "first",
+				 p->shown, name, manifest->stored_bytes);
 	*ret_fd = take_fd(&fd);
 	return 0;
 }
 
 /* The text is mapped, and its chunks are not kept, so that the session's memory does not grow with
  * the guest. */
-static int check_manifest(const struct place *p, int fd, uint64_t size, int *ret_data,
-			  struct ferry_error *e)
+static int check_manifest(const struct destination *p, int fd, uint64_t size, int *ret_data,
+			  struct ferry_error *err)
 {
 	char domain[NAME_SIZE], id[NONCE_SIZE];
-	struct manifest m;
+	struct manifest manifest;
 	const char *kind;
 	void *text;
 	int r;
 
 	if (size == 0 || size > MANIFEST_TEXT_MAX || !store_dir_parse(p->name, domain, id, &kind))
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s is no manifest: it has %" PRIu64 " bytes", p->name, size);
 	text = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0);
 	if (text == MAP_FAILED)
-		return failed(p, p->part, "read", errno, e);
-	memset(&m, 0, sizeof m);
-	r = store_dir_manifest(p->shown, domain, id, text, size, manifest_head_from_json, &m, e);
+		return failed(p, p->part, "read", errno, err);
+	memset(&manifest, 0, sizeof manifest);
+	r = store_dir_manifest(p->shown, domain, id, text, size, manifest_head_from_json, &manifest,
+			       err);
 	munmap(text, size);
 	if (r == 0)
-		r = hold_data(p, &m, ret_data, e);
-	manifest_clear(&m);
+		r = hold_data(p, &manifest, ret_data, err);
+	manifest_clear(&manifest);
 	return r;
 }
 
-int place_commit(const struct place *p, int fd, uint64_t size, struct ferry_error *e)
+int destination_commit(const struct destination *p, int fd, uint64_t size, struct ferry_error *err)
 {
 	ferry_autoclose int data = -1;
 	int r = 0;
 
 	if (ftruncate(fd, (off_t)size) < 0 || fsync(fd) < 0)
-		return failed(p, p->part, "flushed", errno, e);
-	if (p->kind == PLACE_MANIFEST)
-		r = check_manifest(p, fd, size, &data, e);
+		return failed(p, p->part, "flushed", errno, err);
+	if (p->kind == DESTINATION_MANIFEST)
+		r = check_manifest(p, fd, size, &data, err);
 	if (r < 0)
 		return r;
 	if (strcmp(p->part, p->name) != 0 && renameat(p->dir, p->part, p->dir, p->name) < 0)
-		return failed(p, p->name, "replaced", errno, e);
-	return fsync(p->dir) < 0 ? failed(p, p->name, "flushed", errno, e) : 0;
+		return failed(p, p->name, "replaced", errno, err);
+	return fsync(p->dir) < 0 ? failed(p, p->name, "flushed", errno, err) : 0;
 }
 
-int place_read(const struct place *p, int *ret_fd, struct ferry_error *e)
+int destination_read(const struct destination *p, int *ret_fd, struct ferry_error *err)
 {
 	ferry_autoclose int fd =
 		openat(p->dir, p->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 
 	if (fd < 0)
-		return failed(p, p->name, "opened", errno, e);
+		return failed(p, p->name, "opened", errno, err);
 	*ret_fd = take_fd(&fd);
 	return 0;
 }

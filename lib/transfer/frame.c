@@ -67,9 +67,9 @@ static bool get_string(const unsigned char **in, size_t *left, char *out, size_t
 	return true;
 }
 
-static int bad(const char *what, size_t len, struct ferry_error *e)
+static int bad(const char *what, size_t len, struct ferry_error *err)
 {
-	return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+	return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 			 "the peer sent a %s of %zu bytes that is none", what, len);
 }
 
@@ -99,14 +99,14 @@ void frame_put_head(unsigned char out[FRAME_HEAD], int type, uint64_t arg, size_
 }
 
 int frame_get_head(const unsigned char in[FRAME_HEAD], struct frame_head *ret_h,
-		   struct ferry_error *e)
+		   struct ferry_error *err)
 {
 	uint64_t len = get(in, 4), type = get(in + 4, 2), flags = get(in + 6, 2);
 	size_t max = type == FRAME_DATA ? FRAME_BODY_MAX : FRAME_SMALL_MAX;
 
 	if (len < FRAME_HEAD - 4 || len - (FRAME_HEAD - 4) > max || type == 0 ||
 	    type >= FRAME_TYPES || flags != 0)
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG,
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "the peer sent what is no frame (length %" PRIu64 ", type %" PRIu64
 				 "): is it ferryd, and is TLS on at both ends or at none?",
 				 len, type);
@@ -127,20 +127,20 @@ size_t frame_put_hello(unsigned char *out, const struct frame_hello *h)
 }
 
 int frame_get_hello(const unsigned char *in, size_t len, struct frame_hello *ret_h,
-		    struct ferry_error *e)
+		    struct ferry_error *err)
 {
 	const unsigned char *p = in + sizeof FRAME_MAGIC - 1 + 4;
 	size_t left = len - (sizeof FRAME_MAGIC - 1 + 4);
 	struct frame_hello h;
 
 	if (len < HELLO_MIN || memcmp(in, FRAME_MAGIC, sizeof FRAME_MAGIC - 1) != 0)
-		return bad("hello", len, e);
+		return bad("hello", len, err);
 	h.lowest = (uint16_t)get(in + sizeof FRAME_MAGIC - 1, 2);
 	h.highest = (uint16_t)get(in + sizeof FRAME_MAGIC + 1, 2);
 	/* A newer version may say more: what follows is ignored. */
 	if (h.lowest == 0 || h.lowest > h.highest ||
 	    !get_string(&p, &left, h.node, sizeof h.node) || !name_valid(h.node))
-		return bad("hello", len, e);
+		return bad("hello", len, err);
 	*ret_h = h;
 	return 0;
 }
@@ -152,7 +152,7 @@ size_t frame_put_welcome(unsigned char *out, const char *node)
 }
 
 int frame_get_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_NODE_SIZE],
-		      struct ferry_error *e)
+		      struct ferry_error *err)
 {
 	const unsigned char *p = in + 4;
 	size_t left = len - 4;
@@ -160,12 +160,12 @@ int frame_get_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_N
 
 	if (len < 4 || get(in, 4) != FRAME_CHUNK || !get_string(&p, &left, node, sizeof node) ||
 	    !name_valid(node))
-		return bad("welcome", len, e);
+		return bad("welcome", len, err);
 	strcpy(ret_node, node);
 	return 0;
 }
 
-size_t frame_put_want(unsigned char *out, const struct frame_want *w)
+size_t frame_put_request(unsigned char *out, const struct frame_request *w)
 {
 	size_t at = 12;
 
@@ -178,15 +178,15 @@ size_t frame_put_want(unsigned char *out, const struct frame_want *w)
 	return at + put_string(out + at, w->store);
 }
 
-int frame_get_want(const unsigned char *in, size_t len, struct frame_want *ret_w,
-		   struct ferry_error *e)
+int frame_get_request(const unsigned char *in, size_t len, struct frame_request *ret_w,
+		      struct ferry_error *err)
 {
 	const unsigned char *p = in + 12;
 	size_t left = len - 12;
-	struct frame_want w;
+	struct frame_request w;
 
 	if (len < 12 || in[0] >= AREAS || in[1] > 1 || in[3] == 0 || in[2] >= in[3])
-		return bad("request", len, e);
+		return bad("request", len, err);
 	w.area = (enum frame_area)in[0];
 	w.resume = in[1];
 	w.share = in[2];
@@ -194,9 +194,9 @@ int frame_get_want(const unsigned char *in, size_t len, struct frame_want *ret_w
 	w.amount = get(in + 4, 8);
 	if (!get_string(&p, &left, w.name, sizeof w.name) ||
 	    !get_string(&p, &left, w.store, sizeof w.store) || left != 0)
-		return bad("request", len, e);
+		return bad("request", len, err);
 	if (w.name[0] && !frame_path_valid(w.name))
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL,
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "\"%.100s\" is no name that is taken from a peer: at most %d "
 				 "parts of the characters A-Z a-z 0-9 . _ + : @ -, none beginning "
 				 "with a dot",
@@ -210,27 +210,27 @@ void frame_put_data(unsigned char out[FRAME_DATA_HEAD], const struct frame_data 
 	put(out, d->digest, 8);
 	put(out + 8, d->packed, 4);
 	put(out + 12, d->extent, 4);
-	memcpy(out + 16, d->mask, FOLD_MASK);
+	memcpy(out + 16, d->mask, SPARSE_MASK);
 }
 
 int frame_get_data(const unsigned char in[FRAME_DATA_HEAD], size_t len, struct frame_data *ret_d,
-		   struct ferry_error *e)
+		   struct ferry_error *err)
 {
 	struct frame_data d;
 	size_t folded;
 
 	if (len <= FRAME_DATA_HEAD || get(in + 8, 4) > 1)
-		return bad("chunk", len, e);
+		return bad("chunk", len, err);
 	d.digest = get(in, 8);
 	d.packed = get(in + 8, 4);
 	d.extent = (uint32_t)get(in + 12, 4);
-	memcpy(d.mask, in + 16, FOLD_MASK);
+	memcpy(d.mask, in + 16, SPARSE_MASK);
 	if (d.extent == 0 || d.extent > FRAME_CHUNK || d.digest <= DIGEST_ZEROS)
-		return bad("chunk", len, e);
-	folded = fold_length(d.mask, d.extent);
+		return bad("chunk", len, err);
+	folded = sparse_length(d.mask, d.extent);
 	len -= FRAME_DATA_HEAD;
 	if (folded == 0 || folded == SIZE_MAX || (d.packed ? len >= folded : len != folded))
-		return bad("chunk", len, e);
+		return bad("chunk", len, err);
 	*ret_d = d;
 	return 0;
 }

@@ -12,16 +12,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/util/error.h"
 #include "lib/transfer/sparse.h"
+#include "lib/util/error.h"
 
 #define FRAME_MAGIC "ferry-transfer\n" /* 15 bytes, without a NUL */
 #define FRAME_VERSION 1
 #define FRAME_HEAD 16
-#define FRAME_CHUNK FOLD_MAX
+#define FRAME_CHUNK SPARSE_MAX
 #define FRAME_BODY_MAX (FRAME_CHUNK + 64)
-#define FRAME_SMALL_MAX 8192 /* of every body but DATA's; the longest is ASK's, 8 * FRAME_ASK_MAX \
-			      */
+#define FRAME_SMALL_MAX \
+	8192 /* of every body but DATA's; the longest is ASK's, 8 * FRAME_ASK_MAX \
+	      */
 #define FRAME_DATA_HEAD 32 /* before the bytes of DATA */
 #define FRAME_ASK_MAX 1024
 #define FRAME_SIZE_MAX \
@@ -66,7 +67,7 @@ struct frame_head {
 };
 void frame_put_head(unsigned char out[FRAME_HEAD], int type, uint64_t arg, size_t len);
 int frame_get_head(const unsigned char in[FRAME_HEAD], struct frame_head *ret_h,
-		   struct ferry_error *e);
+		   struct ferry_error *err);
 
 struct frame_hello {
 	uint16_t lowest, highest; /* versions */
@@ -75,16 +76,16 @@ struct frame_hello {
 /* The encoders return the length of what they wrote into OUT, of FRAME_SMALL_MAX bytes. */
 size_t frame_put_hello(unsigned char *out, const struct frame_hello *h);
 int frame_get_hello(const unsigned char *in, size_t len, struct frame_hello *ret_h,
-		    struct ferry_error *e);
+		    struct ferry_error *err);
 
 size_t frame_put_welcome(unsigned char *out, const char *node);
 int frame_get_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_NODE_SIZE],
-		      struct ferry_error *e);
+		      struct ferry_error *err);
 
 enum frame_area { AREA_FILES, AREA_CHECKPOINT, AREAS };
 
 /* Body of PUT and GET, and of LIST, where the name is a directory's. */
-struct frame_want {
+struct frame_request {
 	enum frame_area area;
 	bool resume; /* ask what the receiver already has before sending */
 	uint8_t share, shares; /* GET: this connection's part */
@@ -92,20 +93,20 @@ struct frame_want {
 	char name[FRAME_NAME_SIZE];
 	char store[FRAME_NAME_SIZE]; /* area checkpoint: the directory; "": the default one */
 };
-size_t frame_put_want(unsigned char *out, const struct frame_want *w);
-int frame_get_want(const unsigned char *in, size_t len, struct frame_want *ret_w,
-		   struct ferry_error *e);
+size_t frame_put_request(unsigned char *out, const struct frame_request *w);
+int frame_get_request(const unsigned char *in, size_t len, struct frame_request *ret_w,
+		      struct ferry_error *err);
 
 struct frame_data {
 	uint64_t digest;
 	bool packed; /* zstd */
 	uint32_t extent; /* bytes of the file that it covers, zero pages included */
-	unsigned char mask[FOLD_MASK]; /* which of its pages are in the body */
+	unsigned char mask[SPARSE_MASK]; /* which of its pages are in the body */
 };
 void frame_put_data(unsigned char out[FRAME_DATA_HEAD], const struct frame_data *d);
 /* LEN: of the whole body, with the bytes that follow. */
 int frame_get_data(const unsigned char in[FRAME_DATA_HEAD], size_t len, struct frame_data *ret_d,
-		   struct ferry_error *e);
+		   struct ferry_error *err);
 
 /* REFUSED and CANCEL: an errno as Linux numbers them, and a line of text. */
 size_t frame_put_text(unsigned char *out, const char *text);

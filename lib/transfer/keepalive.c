@@ -34,7 +34,7 @@ static void *work(void *arg)
 	return NULL;
 }
 
-static int wait(struct busy *b, struct channel *c, struct ferry_error *why)
+static int wait(struct busy *b, struct channel *channel, struct ferry_error *why)
 {
 	struct timespec until;
 	int r = 0;
@@ -49,19 +49,19 @@ static int wait(struct busy *b, struct channel *c, struct ferry_error *why)
 		if (b->done || r < 0)
 			continue;
 		pthread_mutex_unlock(&b->lock);
-		r = channel_send(c, FRAME_ALIVE, 0, NULL, 0, why);
+		r = channel_send(channel, FRAME_ALIVE, 0, NULL, 0, why);
 		pthread_mutex_lock(&b->lock);
 	}
 	pthread_mutex_unlock(&b->lock);
 	return r;
 }
 
-int busy_run(struct channel *c, int (*fn)(void *arg, struct ferry_error *e), void *arg,
-	     struct ferry_error *e)
+int keepalive_run(struct channel *channel, int (*fn)(void *arg, struct ferry_error *err), void *arg,
+		  struct ferry_error *err)
 {
 	struct busy b = { .fn = fn,
 			  .arg = arg,
-			  .e = e,
+			  .e = err,
 			  .lock = PTHREAD_MUTEX_INITIALIZER,
 			  .over = PTHREAD_COND_INITIALIZER };
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -74,10 +74,10 @@ int busy_run(struct channel *c, int (*fn)(void *arg, struct ferry_error *e), voi
 	r = pthread_create(&thread, &attr, work, &b);
 	pthread_attr_destroy(&attr);
 	if (r != 0)
-		return fn(arg, e);
-	r = wait(&b, c, &why);
+		return fn(arg, err);
+	r = wait(&b, channel, &why);
 	pthread_join(thread, NULL);
 	if (b.r < 0)
 		return b.r;
-	return r < 0 ? error_set(e, why.code, why.err, "%s", why.text) : 0;
+	return r < 0 ? error_set(err, why.code, why.err, "%s", why.text) : 0;
 }

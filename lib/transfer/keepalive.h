@@ -3,10 +3,10 @@
  * alive. */
 #pragma once
 
-#include "lib/util/error.h"
 #include "lib/transfer/channel.h"
+#include "lib/util/error.h"
 
 /* Run FN in a thread of its own; returns its result. An error of the channel is returned only after
  * FN has ended. */
-int busy_run(struct channel *c, int (*fn)(void *arg, struct ferry_error *e), void *arg,
-	     struct ferry_error *e);
+int keepalive_run(struct channel *channel, int (*fn)(void *arg, struct ferry_error *err), void *arg,
+		  struct ferry_error *err);

@@ -6,8 +6,8 @@
 #include <gnutls/gnutls.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/secret.h"
 #include "lib/util/ocf.h"
+#include "lib/util/secret.h"
 
 static int derive(const unsigned char *secret, size_t len, struct transfer_key *ret_k)
 {
@@ -27,14 +27,14 @@ static int derive(const unsigned char *secret, size_t len, struct transfer_key *
 
 /* Errors of the file are OCF_ERR_INSTALLED, because they concern only this node: after
  * OCF_ERR_CONFIGURED Pacemaker would not start ferryd anywhere. */
-int key_load(const char *path, struct transfer_key *ret_k, struct ferry_error *e)
+int key_load(const char *path, struct transfer_key *ret_k, struct ferry_error *err)
 {
 	ferry_cleanup(secret_clear) struct secret secret = { NULL, 0 };
 	struct transfer_key k;
-	int r = secret_read(path, &secret, e);
+	int r = secret_read(path, &secret, err);
 
 	if (r == -ENOENT)
-		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "there is no key %s: make one with corosync-keygen and copy it to "
 				 "every node, or name another (--key, the agent's parameter key)",
 				 path);
@@ -42,8 +42,8 @@ int key_load(const char *path, struct transfer_key *ret_k, struct ferry_error *e
 		return r;
 	r = derive(secret.bytes, secret.len, &k);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "no key can be derived from %s: %s", path,
-				 gnutls_strerror(r));
+		return error_set(err, OCF_ERR_GENERIC, EIO, "no key can be derived from %s: %s",
+				 path, gnutls_strerror(r));
 	*ret_k = k;
 	return 0;
 }

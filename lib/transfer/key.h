@@ -17,4 +17,4 @@ struct transfer_key {
 
 /* Derive the key from the file PATH: a regular file of at least 32 bytes, owned by root or this
  * user, that others can neither read nor write. Else an error with the cure. */
-int key_load(const char *path, struct transfer_key *ret_k, struct ferry_error *e);
+int key_load(const char *path, struct transfer_key *ret_k, struct ferry_error *err);

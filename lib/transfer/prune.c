@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/util/cleanup.h"
-#include "lib/util/deadline.h"
 #include "lib/checkpoint/store_dir_priv.h"
 #include "lib/transfer/frame.h"
-#include "lib/util/ocf.h"
 #include "lib/transfer/serve.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/deadline.h"
+#include "lib/util/ocf.h"
 
 /* Whether a file of this name may be removed when it is old. */
 typedef bool (*left_fn)(const char *name);
@@ -72,25 +72,26 @@ static int prune_below(int dir, left_fn left, int64_t age_ms, int depth)
 	return first;
 }
 
-static void prune(const char *path, left_fn left, int64_t age_ms, int depth, struct ferry_error *e)
+static void prune(const char *path, left_fn left, int64_t age_ms, int depth,
+		  struct ferry_error *err)
 {
 	int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int r = dir < 0 ? (errno == ENOENT ? 0 : -errno) : prune_below(dir, left, age_ms, depth);
 
 	if (r < 0)
-		error_set(e, OCF_ERR_GENERIC, -r,
+		error_set(err, OCF_ERR_GENERIC, -r,
 			  "what old transfers have left in %s cannot be taken away: %s", path,
 			  strerror(-r));
 }
 
-int transfer_prune(const struct serve_opts *o, int64_t age_ms, struct ferry_error *e)
+int transfer_prune(const struct serve_opts *opts, int64_t age_ms, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (o->files)
-		prune(o->files, is_part, age_ms, FRAME_DEPTH_MAX, &why);
-	for (const char *const *s = o->stores; *s; s++)
-		store_dir_tidy(*s, NULL, age_ms, &why);
-	prune(o->run, is_table, 0, 1, &why);
-	return why.code ? error_set(e, why.code, why.err, "%s", why.text) : 0;
+	if (opts->files)
+		prune(opts->files, is_part, age_ms, FRAME_DEPTH_MAX, &why);
+	for (const char *const *s = opts->stores; *s; s++)
+		store_dir_remove_partial(*s, NULL, age_ms, &why);
+	prune(opts->run, is_table, 0, 1, &why);
+	return why.code ? error_set(err, why.code, why.err, "%s", why.text) : 0;
 }

@@ -6,7 +6,7 @@
 
 #define BURST_US 100000 /* how much unused time may be made up for */
 
-void pace_wait(struct pace *p, size_t len)
+void ratelimit_wait(struct ratelimit *p, size_t len)
 {
 	struct timespec ts;
 	int64_t now, at, mine;

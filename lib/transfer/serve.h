@@ -46,7 +46,7 @@ struct serve_opts {
 	const struct transfer_key *key; /* NULL only if plain */
 	bool plain; /* no TLS, and peers that want it are refused */
 	int64_t hello_ms; /* how long a peer may take to prove who it is; 0: 10 s */
-	int64_t silence_ms; /* how long it may be silent, or take for one frame; 0: 60 s */
+	int64_t idle_timeout_ms; /* how long it may be silent, or take for one frame; 0: 60 s */
 	struct serve_note *note; /* may be NULL */
 };
 
@@ -56,9 +56,9 @@ struct serve_opts {
  * tries again later; SIGUSR1, that the transfer was cancelled on this node, so it does not. The
  * handlers are set here, because the process belongs to this session alone.
  */
-int transfer_serve(int fd, const struct serve_opts *o, struct ferry_error *e);
+int transfer_serve(int fd, const struct serve_opts *opts, struct ferry_error *err);
 
 /* Remove partial files that nobody has written to for AGE_MS, and what killed sessions left in
  * o->run. Called when ferryd starts and every hour; continues after a failure, and returns the
  * first one. */
-int transfer_prune(const struct serve_opts *o, int64_t age_ms, struct ferry_error *e);
+int transfer_prune(const struct serve_opts *opts, int64_t age_ms, struct ferry_error *err);

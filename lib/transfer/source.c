@@ -8,40 +8,40 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/checkpoint/store_priv.h"
 #include "lib/transfer/frame.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
-int source_open(const char *path, bool grows, struct source *ret_s, struct ferry_error *e)
+int source_open(const char *path, bool grows, struct source *ret_s, struct ferry_error *err)
 {
 	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 
 	if (fd < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be opened: %s", path,
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be opened: %s", path,
 				 strerror(errno));
-	return source_take(fd, path, grows, ret_s, e);
+	return source_take(fd, path, grows, ret_s, err);
 }
 
-int source_take(int fd, const char *path, bool grows, struct source *ret_s, struct ferry_error *e)
+int source_take(int fd, const char *path, bool grows, struct source *ret_s, struct ferry_error *err)
 {
 	ferry_autoclose int own = fd;
 	struct stat st;
 	off_t size;
 
 	if (fstat(fd, &st) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be looked at: %s", path,
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be looked at: %s", path,
 				 strerror(errno));
 	if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s is neither a file nor a block device", path);
 	size = lseek(fd, 0, SEEK_END);
 	if (size < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s: its size cannot be told: %s", path,
-				 strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: its size cannot be told: %s",
+				 path, strerror(errno));
 	if ((uint64_t)size > FRAME_SIZE_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EFBIG,
+		return error_set(err, OCF_ERR_GENERIC, EFBIG,
 				 "%s is larger than 4 TiB: send it in parts", path);
 	memset(ret_s, 0, sizeof *ret_s);
 	snprintf(ret_s->path, sizeof ret_s->path, "%s", path);
@@ -58,7 +58,7 @@ int source_take(int fd, const char *path, bool grows, struct source *ret_s, stru
 	return 0;
 }
 
-void source_share(struct source *s, const struct recent *r)
+void source_share(struct source *s, const struct ringbuf *r)
 {
 	s->recent = r;
 	store_io_direct(s->fd);
@@ -144,15 +144,15 @@ int64_t source_ready(struct source *s, uint64_t off, size_t len, int64_t wait_ms
 	return there;
 }
 
-int source_read(struct source *s, void *buf, size_t len, uint64_t off, struct ferry_error *e)
+int source_read(struct source *s, void *buf, size_t len, uint64_t off, struct ferry_error *err)
 {
-	int r = s->recent && recent_get(s->recent, buf, len, off)
+	int r = s->recent && ringbuf_get(s->recent, buf, len, off)
 			? 0
 			: store_io_read(s->fd, buf, len, off);
 
 	if (r == 0)
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, -r, "%s cannot be read at %llu: %s", s->path,
+	return error_set(err, OCF_ERR_GENERIC, -r, "%s cannot be read at %llu: %s", s->path,
 			 (unsigned long long)off,
 			 r == -EIO ? "it is shorter than it was, or its disk fails" : strerror(-r));
 }
@@ -167,7 +167,7 @@ bool source_hole(struct source *s, uint64_t off, size_t len)
 	return data < 0 ? errno == ENXIO : (uint64_t)data >= off + len;
 }
 
-int source_unchanged(struct source *s, struct ferry_error *e)
+int source_unchanged(struct source *s, struct ferry_error *err)
 {
 	struct stat st;
 
@@ -177,7 +177,7 @@ int source_unchanged(struct source *s, struct ferry_error *e)
 	    st.st_mtim.tv_sec == s->st.st_mtim.tv_sec &&
 	    st.st_mtim.tv_nsec == s->st.st_mtim.tv_nsec)
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, ESTALE,
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "%s was changed while it was sent: send it again when nobody writes to "
 			 "it, or use --follow",
 			 s->path);

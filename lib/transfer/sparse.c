@@ -9,31 +9,31 @@
 
 static int pages_of(size_t len)
 {
-	return (int)((len + FOLD_PAGE - 1) / FOLD_PAGE);
+	return (int)((len + SPARSE_PAGE - 1) / SPARSE_PAGE);
 }
 
-static bool has(const unsigned char mask[FOLD_MASK], int page)
+static bool has(const unsigned char mask[SPARSE_MASK], int page)
 {
 	return mask[page / 8] & (0x80 >> page % 8);
 }
 
 static size_t page_length(size_t len, int page)
 {
-	size_t left = len - (size_t)page * FOLD_PAGE;
+	size_t left = len - (size_t)page * SPARSE_PAGE;
 
-	return left < FOLD_PAGE ? left : FOLD_PAGE;
+	return left < SPARSE_PAGE ? left : SPARSE_PAGE;
 }
 
-size_t fold(unsigned char *buf, size_t len, unsigned char ret_mask[FOLD_MASK])
+size_t sparse_pack(unsigned char *buf, size_t len, unsigned char ret_mask[SPARSE_MASK])
 {
 	size_t out = 0;
 
-	memset(ret_mask, 0, FOLD_MASK);
+	memset(ret_mask, 0, SPARSE_MASK);
 	for (int i = 0; i < pages_of(len); i++)
-		if (!bytes_are_zero(buf + (size_t)i * FOLD_PAGE, page_length(len, i)))
+		if (!bytes_are_zero(buf + (size_t)i * SPARSE_PAGE, page_length(len, i)))
 			ret_mask[i / 8] |= (unsigned char)(0x80 >> i % 8);
-	for (int at, next = 0; (at = fold_run(ret_mask, len, 1, &next)) >= 0;) {
-		size_t from = (size_t)at * FOLD_PAGE, to = (size_t)next * FOLD_PAGE;
+	for (int at, next = 0; (at = sparse_run(ret_mask, len, 1, &next)) >= 0;) {
+		size_t from = (size_t)at * SPARSE_PAGE, to = (size_t)next * SPARSE_PAGE;
 
 		if (to > len)
 			to = len;
@@ -44,11 +44,11 @@ size_t fold(unsigned char *buf, size_t len, unsigned char ret_mask[FOLD_MASK])
 	return out;
 }
 
-size_t fold_length(const unsigned char mask[FOLD_MASK], size_t len)
+size_t sparse_length(const unsigned char mask[SPARSE_MASK], size_t len)
 {
 	size_t sum = 0;
 
-	for (int i = 0; i < FOLD_MASK * 8; i++) {
+	for (int i = 0; i < SPARSE_MASK * 8; i++) {
 		if (!has(mask, i))
 			continue;
 		if (i >= pages_of(len))
@@ -58,7 +58,7 @@ size_t fold_length(const unsigned char mask[FOLD_MASK], size_t len)
 	return sum;
 }
 
-int fold_run(const unsigned char mask[FOLD_MASK], size_t len, int there, int *from)
+int sparse_run(const unsigned char mask[SPARSE_MASK], size_t len, int there, int *from)
 {
 	int end = pages_of(len), at = *from;
 
@@ -71,13 +71,13 @@ int fold_run(const unsigned char mask[FOLD_MASK], size_t len, int there, int *fr
 	return at;
 }
 
-uint64_t fold_digest(unsigned char *buf, size_t folded, const unsigned char mask[FOLD_MASK])
+uint64_t sparse_digest(unsigned char *buf, size_t folded, const unsigned char mask[SPARSE_MASK])
 {
 	uint64_t digest;
 
 	if (folded == 0)
 		return DIGEST_ZEROS;
-	memcpy(buf + folded, mask, FOLD_MASK);
-	digest = XXH3_64bits(buf, folded + FOLD_MASK);
+	memcpy(buf + folded, mask, SPARSE_MASK);
+	digest = XXH3_64bits(buf, folded + SPARSE_MASK);
 	return digest <= DIGEST_ZEROS ? digest + 2 : digest;
 }

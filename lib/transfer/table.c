@@ -26,14 +26,14 @@ static uint64_t chunks_of(uint64_t size)
 	return (size == FRAME_SIZE_UNKNOWN ? FRAME_SIZE_MAX : size) / FRAME_CHUNK + 1;
 }
 
-static int map(struct table *t, int fd, uint64_t chunks, struct ferry_error *e)
+static int map(struct table *t, int fd, uint64_t chunks, struct ferry_error *err)
 {
 	size_t length = HEAD_ROOM + (size_t)chunks * sizeof *t->digests;
 	void *p = mmap(NULL, length, PROT_READ | PROT_WRITE,
 		       MAP_SHARED | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
 
 	if (p == MAP_FAILED)
-		return error_set(e, OCF_ERR_GENERIC, errno,
+		return error_set(err, OCF_ERR_GENERIC, errno,
 				 "no memory for the table of a transfer: %s", strerror(errno));
 	t->head = p;
 	t->digests = (_Atomic uint64_t *)((unsigned char *)p + HEAD_ROOM);
@@ -42,12 +42,12 @@ static int map(struct table *t, int fd, uint64_t chunks, struct ferry_error *e)
 	return 0;
 }
 
-static int make_token(char token[FRAME_TOKEN_LEN + 1], struct ferry_error *e)
+static int make_token(char token[FRAME_TOKEN_LEN + 1], struct ferry_error *err)
 {
 	unsigned char random[FRAME_TOKEN_LEN / 2];
 
 	if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
-		return error_set(e, OCF_ERR_GENERIC, EIO, "no random numbers");
+		return error_set(err, OCF_ERR_GENERIC, EIO, "no random numbers");
 	for (size_t i = 0; i < sizeof random; i++)
 		snprintf(token + 2 * i, 3, "%02x", random[i]);
 	return 0;
@@ -56,7 +56,7 @@ static int make_token(char token[FRAME_TOKEN_LEN + 1], struct ferry_error *e)
 /* If the size is known, space is allocated at once: on a full tmpfs a signal would kill whoever
  * writes to the mapping. */
 static int make_file(struct table *t, const char *run, const char *token, uint64_t size,
-		     int *ret_fd, struct ferry_error *e)
+		     int *ret_fd, struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
 	off_t length = HEAD_ROOM + (off_t)(chunks_of(size) * sizeof *t->digests);
@@ -74,24 +74,24 @@ static int make_file(struct table *t, const char *run, const char *token, uint64
 	if (r < 0) {
 		if (fd >= 0)
 			unlink(t->path);
-		return error_set(e, OCF_ERR_GENERIC, -r,
+		return error_set(err, OCF_ERR_GENERIC, -r,
 				 "no table of a transfer can be made in %s: %s", run, strerror(-r));
 	}
 	*ret_fd = take_fd(&fd);
 	return 0;
 }
 
-int table_create(const char *run, const struct frame_want *w, uint64_t size, struct table *ret_t,
-		 char ret_token[FRAME_TOKEN_LEN + 1], struct ferry_error *e)
+int table_create(const char *run, const struct frame_request *w, uint64_t size, struct table *ret_t,
+		 char ret_token[FRAME_TOKEN_LEN + 1], struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
 	struct table t = { .head = NULL };
-	int r = run ? make_token(ret_token, e) : 0;
+	int r = run ? make_token(ret_token, err) : 0;
 
 	if (r == 0 && run)
-		r = make_file(&t, run, ret_token, size, &fd, e);
+		r = make_file(&t, run, ret_token, size, &fd, err);
 	if (r == 0)
-		r = map(&t, fd, chunks_of(size), e);
+		r = map(&t, fd, chunks_of(size), err);
 	if (r < 0) {
 		if (fd >= 0)
 			unlink(t.path);
@@ -106,7 +106,7 @@ int table_create(const char *run, const struct frame_want *w, uint64_t size, str
 	return 0;
 }
 
-int table_open(const char *run, const char *token, struct table *ret_t, struct ferry_error *e)
+int table_open(const char *run, const char *token, struct table *ret_t, struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
 	struct table t = { .head = NULL };
@@ -117,15 +117,15 @@ int table_open(const char *run, const char *token, struct table *ret_t, struct f
 	fd = open(t.path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) < 0 || fstat(fd, &st) < 0 ||
 	    st.st_size <= HEAD_ROOM)
-		return error_set(e, OCF_ERR_GENERIC, ENOENT,
+		return error_set(err, OCF_ERR_GENERIC, ENOENT,
 				 "the transfer that this connection belongs to is over");
-	r = map(&t, fd, (uint64_t)(st.st_size - HEAD_ROOM) / sizeof *t.digests, e);
+	r = map(&t, fd, (uint64_t)(st.st_size - HEAD_ROOM) / sizeof *t.digests, err);
 	t.fd = take_fd(&fd);
 	if (r < 0)
 		close(t.fd);
 	if (r == 0 && t.head->magic != MAGIC) {
 		table_close(&t, false);
-		return error_set(e, OCF_ERR_GENERIC, EBADMSG, "%s is no table of a transfer",
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s is no table of a transfer",
 				 t.path);
 	}
 	if (r == 0)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which chunks of a file have arrived, or were sent: 8 bytes for each (lib/transfer/sparse.h: 0 missing,
- * 1 all zeros, else its digest). The sessions of ferryd that receive one file share its table: a
- * file on tmpfs, named by a token that only the sender of that file is told. All of them may write
- * to it at the same time.
+ * Which chunks of a file have arrived, or were sent: 8 bytes for each (lib/transfer/sparse.h: 0
+ * missing, 1 all zeros, else its digest). The sessions of ferryd that receive one file share its
+ * table: a file on tmpfs, named by a token that only the sender of that file is told. All of them
+ * may write to it at the same time.
  */
 #pragma once
 
@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/util/error.h"
 #include "lib/transfer/frame.h"
+#include "lib/util/error.h"
 
 #define TABLE_RUN \
 	16 /* chunks that are handed out together: a GET's connections take such runs in turn */
@@ -25,7 +25,7 @@ struct table_head {
 				 none came yet */
 	uint32_t fresh; /* nothing was there before: what is not written reads as zeros */
 	uint32_t full; /* space was allocated for the whole file: zeros must be punched out again */
-	struct frame_want want;
+	struct frame_request want;
 };
 
 struct table {
@@ -40,9 +40,9 @@ struct table {
 
 /* For a file of SIZE bytes (FRAME_SIZE_UNKNOWN: up to the largest). RUN: the directory that the
  * sessions share, and *ret_token is filled; NULL: private to this process. */
-int table_create(const char *run, const struct frame_want *w, uint64_t size, struct table *ret_t,
-		 char ret_token[FRAME_TOKEN_LEN + 1], struct ferry_error *e);
-int table_open(const char *run, const char *token, struct table *ret_t, struct ferry_error *e);
+int table_create(const char *run, const struct frame_request *w, uint64_t size, struct table *ret_t,
+		 char ret_token[FRAME_TOKEN_LEN + 1], struct ferry_error *err);
+int table_open(const char *run, const char *token, struct table *ret_t, struct ferry_error *err);
 /* GONE: remove its file, so that nobody can open it any more. Accepts a table of zeros. */
 void table_close(struct table *t, bool gone);
 

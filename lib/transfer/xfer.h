@@ -8,12 +8,12 @@
 
 #include <stdatomic.h>
 
-#include "lib/util/deadline.h"
-#include "lib/util/error.h"
-#include "lib/transfer/compress.h"
 #include "lib/transfer/channel.h"
+#include "lib/transfer/compress.h"
 #include "lib/transfer/destination.h"
 #include "lib/transfer/source.h"
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
 
 #define XFER_STREAMS_MAX 16
 
@@ -25,9 +25,9 @@ struct xfer_opts {
 	const struct transfer_key *key; /* NULL: plain */
 	int streams; /* 1 to XFER_STREAMS_MAX */
 	uint64_t rate; /* bytes a second; 0: no limit */
-	enum squeeze_mode squeeze;
-	int64_t silence_ms; /* 0: 60 s */
-	int64_t patience_ms; /* give up after this long without progress, however often it was
+	enum compress_mode squeeze;
+	int64_t idle_timeout_ms; /* 0: 60 s */
+	int64_t stall_timeout_ms; /* give up after this long without progress, however often it was
 				tried; 0: at the deadline */
 	struct ferry_deadline deadline;
 	int (*stop)(void *arg); /* an errno when the user wants it to end, else 0 */
@@ -43,19 +43,19 @@ struct xfer_progress {
 };
 
 struct xfer;
-int xfer_open(const struct xfer_opts *o, struct xfer **ret_x, struct ferry_error *e);
+int xfer_open(const struct xfer_opts *opts, struct xfer **ret_x, struct ferry_error *err);
 void xfer_close(struct xfer *x); /* accepts NULL */
 
 /* Send S as W says (area, name, store; the rest is filled here). A checkpoint that the peer already
  * has counts as sent, because its id identifies it. */
-int xfer_put(struct xfer *x, struct source *s, const struct frame_want *w, struct xfer_progress *p,
-	     struct ferry_error *e);
+int xfer_put(struct xfer *x, struct source *s, const struct frame_request *w,
+	     struct xfer_progress *p, struct ferry_error *err);
 /* Fetch what W names to the place TO. */
-int xfer_get(struct xfer *x, const struct frame_want *w, const struct place *to,
-	     struct xfer_progress *p, struct ferry_error *e);
+int xfer_get(struct xfer *x, const struct frame_request *w, const struct destination *to,
+	     struct xfer_progress *p, struct ferry_error *err);
 /* Call EACH for every file that W names: itself, or those below a directory. */
-int xfer_list(struct xfer *x, const struct frame_want *w,
-	      int (*each)(void *arg, const char *name, uint64_t size, struct ferry_error *e),
-	      void *arg, struct ferry_error *e);
+int xfer_list(struct xfer *x, const struct frame_request *w,
+	      int (*each)(void *arg, const char *name, uint64_t size, struct ferry_error *err),
+	      void *arg, struct ferry_error *err);
 /* Of all connections so far. */
 void xfer_counts(const struct xfer *x, struct channel_counts *ret_sum);

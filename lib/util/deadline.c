@@ -37,43 +37,43 @@ struct ferry_deadline deadline_never(void)
 	return (struct ferry_deadline){ INT64_MAX };
 }
 
-struct ferry_deadline deadline_min(struct ferry_deadline d, int64_t ms)
+struct ferry_deadline deadline_min(struct ferry_deadline deadline, int64_t ms)
 {
 	struct ferry_deadline other = deadline_in(ms);
 
-	return other.at < d.at ? other : d;
+	return other.at < deadline.at ? other : deadline;
 }
 
-struct ferry_deadline deadline_keep(struct ferry_deadline d, int share, int64_t max_ms)
+struct ferry_deadline deadline_reserve(struct ferry_deadline deadline, int share, int64_t max_ms)
 {
 	int64_t keep;
 
-	if (d.at == INT64_MAX)
+	if (deadline.at == INT64_MAX)
 		return deadline_in(max_ms);
-	keep = (d.at - now_ms()) / share;
-	return (struct ferry_deadline){ d.at - (keep > max_ms ? max_ms : keep) };
+	keep = (deadline.at - now_ms()) / share;
+	return (struct ferry_deadline){ deadline.at - (keep > max_ms ? max_ms : keep) };
 }
 
-bool deadline_passed(struct ferry_deadline d)
+bool deadline_passed(struct ferry_deadline deadline)
 {
-	return now_ms() >= d.at;
+	return now_ms() >= deadline.at;
 }
 
-int deadline_poll_ms(struct ferry_deadline d)
+int deadline_poll_ms(struct ferry_deadline deadline)
 {
 	int64_t left;
 
-	if (d.at == INT64_MAX)
+	if (deadline.at == INT64_MAX)
 		return -1;
-	left = d.at - now_ms();
+	left = deadline.at - now_ms();
 	if (left < 0)
 		return 0;
 	return left > INT_MAX ? INT_MAX : (int)left;
 }
 
-void deadline_sleep(struct ferry_deadline d, int64_t ms)
+void deadline_sleep(struct ferry_deadline deadline, int64_t ms)
 {
-	struct ferry_deadline until = deadline_min(d, ms);
+	struct ferry_deadline until = deadline_min(deadline, ms);
 	struct timespec ts = { until.at / 1000, (until.at % 1000) * 1000000 };
 
 	while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &ts, NULL) == EINTR)

@@ -40,15 +40,15 @@ bool detach_succeed(struct detached *self)
 	return answer(self, &a);
 }
 
-void detach_fail(struct detached *self, const struct ferry_error *e)
+void detach_fail(struct detached *self, const struct ferry_error *err)
 {
-	const struct answer a = { -EIO, *e };
+	const struct answer a = { -EIO, *err };
 
 	answer(self, &a);
 	self->delivered = false; /* no "success" was delivered */
 }
 
-bool detach_alone(const struct detached *self)
+bool detach_is_orphaned(const struct detached *self)
 {
 	struct pollfd p = { .fd = self->fd };
 
@@ -56,13 +56,13 @@ bool detach_alone(const struct detached *self)
 	return self->fd >= 0 && poll(&p, 1, 0) == 1 && (p.revents & POLLERR);
 }
 
-void detach_end_in(unsigned int seconds)
+void detach_exit_after(unsigned int seconds)
 {
 	signal(SIGALRM, SIG_DFL);
 	alarm(seconds);
 }
 
-static void child_main(int (*fn)(void *arg, struct detached *self, struct ferry_error *e),
+static void child_main(int (*fn)(void *arg, struct detached *self, struct ferry_error *err),
 		       void *arg, int fd)
 {
 	struct answer a = { 0, FERRY_ERROR_INIT };
@@ -77,8 +77,8 @@ static void child_main(int (*fn)(void *arg, struct detached *self, struct ferry_
 	_exit(0);
 }
 
-int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e), void *arg,
-	       struct ferry_error *e)
+int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *err), void *arg,
+	       struct ferry_error *err)
 {
 	ferry_autoclose int rd = -1;
 	ferry_autoclose int wr = -1;
@@ -88,12 +88,12 @@ int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e
 	pid_t pid;
 
 	if (pipe2(fds, O_CLOEXEC) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
 	rd = fds[0];
 	wr = fds[1];
 	pid = fork();
 	if (pid < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "fork: %s", strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, errno, "fork: %s", strerror(errno));
 	if (pid == 0) {
 		close(rd);
 		child_main(fn, arg, wr);
@@ -112,9 +112,9 @@ int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e
 	while (waitpid(pid, &status, have < sizeof a ? 0 : WNOHANG) < 0 && errno == EINTR)
 		;
 	if (have < sizeof a)
-		return error_set(e, OCF_ERR_GENERIC, ECHILD,
+		return error_set(err, OCF_ERR_GENERIC, ECHILD,
 				 "the process that did the work died without an answer");
-	if (a.result < 0 && e && e->code == 0)
-		*e = a.error;
+	if (a.result < 0 && err && err->code == 0)
+		*err = a.error;
 	return a.result;
 }

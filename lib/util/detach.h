@@ -15,16 +15,16 @@ struct detached; /* the child's end */
  * wait for its answer. Returns that answer and its error; -ECHILD if the child died without one. If
  * this process is killed meanwhile, the child carries on to its end. Call it before any libvirt
  * connection is opened. */
-int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *e), void *arg,
-	       struct ferry_error *e);
+int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *err), void *arg,
+	       struct ferry_error *err);
 
 /* For FN: answer "success" now, and go on with work that nobody has to wait for. False if the
  * caller has gone without this answer: then the action counts as failed. May be called again. */
 bool detach_succeed(struct detached *self);
-/* Likewise answer "failed with E" now: FN may have to tidy up for longer than the caller should
+/* Likewise answer "failed with ERR" now: FN may have to tidy up for longer than the caller should
  * wait. */
-void detach_fail(struct detached *self, const struct ferry_error *e);
+void detach_fail(struct detached *self, const struct ferry_error *err);
 /* True if the caller has gone without an answer, and so will never get one. */
-bool detach_alone(const struct detached *self);
+bool detach_is_orphaned(const struct detached *self);
 /* End the child after SECONDS at the latest, whatever it waits for then. */
-void detach_end_in(unsigned int seconds);
+void detach_exit_after(unsigned int seconds);

@@ -26,24 +26,24 @@ int error_set(struct ferry_error *e, int code, int err, const char *fmt, ...)
 	return -err;
 }
 
-void error_context(struct ferry_error *e, const char *fmt, ...)
+void error_context(struct ferry_error *err, const char *fmt, ...)
 {
-	char front[256], rest[sizeof e->text];
+	char front[256], rest[sizeof err->text];
 	va_list ap;
 
-	if (!e || e->code == 0)
+	if (!err || err->code == 0)
 		return;
 	va_start(ap, fmt);
 	vsnprintf(front, sizeof front, fmt, ap);
 	va_end(ap);
 	one_line(front);
-	memcpy(rest, e->text, sizeof rest);
-	snprintf(e->text, sizeof e->text, "%s: %.*s", front,
-		 (int)(sizeof e->text - strlen(front) - 3), rest);
+	memcpy(rest, err->text, sizeof rest);
+	snprintf(err->text, sizeof err->text, "%s: %.*s", front,
+		 (int)(sizeof err->text - strlen(front) - 3), rest);
 }
 
-void error_clear(struct ferry_error *e)
+void error_clear(struct ferry_error *err)
 {
-	if (e)
-		memset(e, 0, sizeof *e);
+	if (err)
+		memset(err, 0, sizeof *err);
 }

@@ -23,9 +23,9 @@ struct ferry_error {
 int error_set(struct ferry_error *e, int code, int err, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
 
-/* Put "CONTEXT: " in front of E's text. Does nothing on an empty or NULL error. */
-void error_context(struct ferry_error *e, const char *fmt, ...)
+/* Put "CONTEXT: " in front of ERR's text. Does nothing on an empty or NULL error. */
+void error_context(struct ferry_error *err, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 
 /* Forget the error, for a caller that has dealt with it. */
-void error_clear(struct ferry_error *e);
+void error_clear(struct ferry_error *err);

@@ -5,52 +5,53 @@
 
 #include <string.h>
 
-static void add(struct findings *f, const struct ferry_error *e)
+static void add(struct findings *findings, const struct ferry_error *err)
 {
-	if (e->code > f->worst.code)
-		f->worst = *e;
-	for (size_t i = 0; i < f->count && i < FINDINGS_MAX; i++)
-		if (!strcmp(f->list[i].text, e->text))
+	if (err->code > findings->worst.code)
+		findings->worst = *err;
+	for (size_t i = 0; i < findings->count && i < FINDINGS_MAX; i++)
+		if (!strcmp(findings->list[i].text, err->text))
 			return;
-	if (f->count < FINDINGS_MAX)
-		f->list[f->count] = *e;
-	f->count++;
+	if (findings->count < FINDINGS_MAX)
+		findings->list[findings->count] = *err;
+	findings->count++;
 }
 
-struct ferry_error *findings_next(struct findings *f)
+struct ferry_error *findings_next(struct findings *findings)
 {
-	if (f->context)
-		error_context(&f->next, "%s", f->context);
-	if (f->next.code)
-		add(f, &f->next);
-	error_clear(&f->next);
-	return &f->next;
+	if (findings->context)
+		error_context(&findings->next, "%s", findings->context);
+	if (findings->next.code)
+		add(findings, &findings->next);
+	error_clear(&findings->next);
+	return &findings->next;
 }
 
-size_t findings_count(struct findings *f)
+size_t findings_count(struct findings *findings)
 {
-	findings_next(f);
-	return f->count;
+	findings_next(findings);
+	return findings->count;
 }
 
-void findings_context(struct findings *f, const char *context)
+void findings_context(struct findings *findings, const char *context)
 {
-	findings_next(f);
-	f->context = context;
+	findings_next(findings);
+	findings->context = context;
 }
 
-int findings_report(struct findings *f, struct ferry_error *e)
+int findings_report(struct findings *findings, struct ferry_error *err)
 {
-	size_t count = findings_count(f);
+	size_t count = findings_count(findings);
 
 	if (count == 0)
 		return 0;
 	if (count == 1)
-		return error_set(e, f->worst.code, f->worst.err, "%s", f->worst.text);
+		return error_set(err, findings->worst.code, findings->worst.err, "%s",
+				 findings->worst.text);
 	for (size_t i = 0; i < count && i < FINDINGS_MAX; i++)
-		log_error("%s", f->list[i].text);
+		log_error("%s", findings->list[i].text);
 	if (count > FINDINGS_MAX)
 		log_error("and %zu more problems", count - FINDINGS_MAX);
-	return error_set(e, f->worst.code, f->worst.err, "1 of %zu problems: %s", count,
-			 f->worst.text);
+	return error_set(err, findings->worst.code, findings->worst.err, "1 of %zu problems: %s",
+			 count, findings->worst.text);
 }

@@ -27,22 +27,22 @@ struct findings { /* private: use the functions */
 
 #define FINDINGS_INIT { 0 }
 
-/* An empty error for one check to fill, or to leave empty. It is valid until the next call on F.
- * A text that F has already is dropped. */
-struct ferry_error *findings_next(struct findings *f);
+/* An empty error for one check to fill, or to leave empty. It is valid until the next call on
+ * FINDINGS. A text that FINDINGS has already is dropped. */
+struct ferry_error *findings_next(struct findings *findings);
 
 /* The number of findings so far. */
-size_t findings_count(struct findings *f);
+size_t findings_count(struct findings *findings);
 
 /* Put "CONTEXT: " in front of the findings that follow; NULL ends that. Not copied. */
-void findings_context(struct findings *f, const char *context);
+void findings_context(struct findings *findings, const char *context);
 
 /*
- * Returns 0 without findings. Otherwise fills E (may be NULL) from the first finding with the
+ * Returns 0 without findings. Otherwise fills ERR (may be NULL) from the first finding with the
  * highest code and returns its -errno. That is the order of OCF's errors, too: fatal (6) before
  * hard (5 to 2) before soft (1); see Pacemaker Administration, "OCF Return Codes".
  *
- * With several findings each is logged on a line of its own, and E's text begins with their
+ * With several findings each is logged on a line of its own, and ERR's text begins with their
  * number, because Pacemaker keeps only the first 128 characters of an exit reason.
  */
-int findings_report(struct findings *f, struct ferry_error *e);
+int findings_report(struct findings *findings, struct ferry_error *err);

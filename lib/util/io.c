@@ -65,7 +65,7 @@ int io_write_all(int fd, const void *buf, size_t len)
 	return 0;
 }
 
-ssize_t io_pread_most(int fd, void *buf, size_t len, off_t off)
+ssize_t io_pread_upto(int fd, void *buf, size_t len, off_t off)
 {
 	size_t got = 0;
 
@@ -85,7 +85,7 @@ ssize_t io_pread_most(int fd, void *buf, size_t len, off_t off)
 
 int io_pread_all(int fd, void *buf, size_t len, off_t off)
 {
-	ssize_t n = io_pread_most(fd, buf, len, off);
+	ssize_t n = io_pread_upto(fd, buf, len, off);
 
 	if (n < 0)
 		return (int)n;

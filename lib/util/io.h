@@ -13,7 +13,7 @@ int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len);
 /* Write all of BUF to FD, over short writes and EINTR. */
 int io_write_all(int fd, const void *buf, size_t len);
 /* Read up to LEN bytes at OFF, fewer only at the end of the file. Returns how many, or -errno. */
-ssize_t io_pread_most(int fd, void *buf, size_t len, off_t off);
+ssize_t io_pread_upto(int fd, void *buf, size_t len, off_t off);
 /* Read exactly LEN bytes at OFF; -EIO on a short file. */
 int io_pread_all(int fd, void *buf, size_t len, off_t off);
 int io_pwrite_all(int fd, const void *buf, size_t len, off_t off);

@@ -13,17 +13,18 @@
 #include "lib/util/error.h"
 
 /* One JSON object of exactly LEN bytes (white space may surround it); the caller releases it with
- * json_object_put(). NULL with E filled for anything else, such as trailing bytes or another type.
+ * json_object_put(). NULL with ERR filled for anything else, such as trailing bytes or another
+ * type.
  */
-struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *e);
+struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *err);
 
 /* A string that satisfies VALID and fits into SIZE bytes with its NUL. */
 int json_read_string(struct json_object *o, const char *key, bool (*valid)(const char *), char *buf,
-		     size_t size, struct ferry_error *e);
+		     size_t size, struct ferry_error *err);
 /* An integer of 0..MAX, and one of INT64_MIN..INT64_MAX. */
 int json_read_u64(struct json_object *o, const char *key, uint64_t max, uint64_t *ret,
-		  struct ferry_error *e);
-int json_read_i64(struct json_object *o, const char *key, int64_t *ret, struct ferry_error *e);
+		  struct ferry_error *err);
+int json_read_i64(struct json_object *o, const char *key, int64_t *ret, struct ferry_error *err);
 
 /* The text of O as one line; caller frees; NULL on no memory. Releases O. */
 char *json_write_line(struct json_object *o);

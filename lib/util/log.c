@@ -7,7 +7,7 @@
 static struct {
 	log_sink_fn log;
 	void *log_arg;
-	step_sink_fn step;
+	trace_sink_fn step;
 	void *step_arg;
 } sinks;
 
@@ -17,7 +17,7 @@ void log_set_sink(log_sink_fn fn, void *arg)
 	sinks.log_arg = arg;
 }
 
-void step_set_sink(step_sink_fn fn, void *arg)
+void trace_set_sink(trace_sink_fn fn, void *arg)
 {
 	sinks.step = fn;
 	sinks.step_arg = arg;
@@ -36,7 +36,7 @@ void log_msg(enum log_level level, const char *fmt, ...)
 	sinks.log(sinks.log_arg, level, line);
 }
 
-void step(const char *name, const char *fmt, ...)
+void trace_event(const char *name, const char *fmt, ...)
 {
 	char detail[512];
 	va_list ap;

@@ -12,10 +12,10 @@
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARNING, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
 typedef void (*log_sink_fn)(void *arg, enum log_level level, const char *line);
-typedef void (*step_sink_fn)(void *arg, const char *step, const char *detail);
+typedef void (*trace_sink_fn)(void *arg, const char *step, const char *detail);
 
 void log_set_sink(log_sink_fn fn, void *arg);
-void step_set_sink(step_sink_fn fn, void *arg);
+void trace_set_sink(trace_sink_fn fn, void *arg);
 
 void log_msg(enum log_level level, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 #define log_error(...) log_msg(LOG_LEVEL_ERROR, __VA_ARGS__)
@@ -24,4 +24,4 @@ void log_msg(enum log_level level, const char *fmt, ...) __attribute__((format(p
 #define log_debug(...) log_msg(LOG_LEVEL_DEBUG, __VA_ARGS__)
 
 /* Record that STEP has been reached; the detail is free text, "" for none. */
-void step(const char *name, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+void trace_event(const char *name, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

@@ -16,8 +16,8 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
-#include "lib/virt/virt.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/virt.h"
 
 #define REAP_GRACE_MS 500 /* after SIGKILL; longer means uninterruptible sleep */
 #define CMDLINE_MAX (1024 * 1024) /* libvirt's QEMU command lines have tens of KiB */
@@ -31,21 +31,21 @@ int proc_open(pid_t pid)
 	return fd < 0 ? -errno : fd;
 }
 
-/* 1 when the process behind PIDFD has ended, 0 at D. */
-static int wait_end(int pidfd, struct ferry_deadline d)
+/* 1 when the process behind PIDFD has ended, 0 at DEADLINE. */
+static int wait_end(int pidfd, struct ferry_deadline deadline)
 {
 	struct pollfd p = { .fd = pidfd, .events = POLLIN };
 	int n;
 
 	do {
-		n = poll(&p, 1, deadline_poll_ms(d));
-	} while ((n < 0 && errno == EINTR) || (n == 0 && !deadline_passed(d)));
+		n = poll(&p, 1, deadline_poll_ms(deadline));
+	} while ((n < 0 && errno == EINTR) || (n == 0 && !deadline_passed(deadline)));
 	return n < 0 ? -errno : n > 0;
 }
 
-int proc_reap(pid_t child, int pidfd, struct ferry_deadline d, int *ret_status)
+int proc_reap(pid_t child, int pidfd, struct ferry_deadline deadline, int *ret_status)
 {
-	int r = wait_end(pidfd, d);
+	int r = wait_end(pidfd, deadline);
 	pid_t p;
 
 	if (r < 0)
@@ -104,45 +104,46 @@ bool proc_alive(pid_t pid, uint64_t start)
 	return now == start && state != 'Z' && state != 'X';
 }
 
-int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline d, struct ferry_error *e)
+int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
+		   struct ferry_error *err)
 {
 	ferry_autoclose int fd = proc_open(pid);
 	int r;
 
 	if (fd < 0 && fd != -ESRCH)
-		return error_set(e, OCF_ERR_GENERIC, -fd, "cannot watch process %ld: %s", (long)pid,
-				 strerror(-fd));
+		return error_set(err, OCF_ERR_GENERIC, -fd, "cannot watch process %ld: %s",
+				 (long)pid, strerror(-fd));
 	/* Check after opening: the descriptor may be that of another process that got the same pid.
 	 */
 	if (fd < 0 || !proc_alive(pid, start))
 		return 0;
-	r = wait_end(fd, d);
+	r = wait_end(fd, deadline);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "cannot watch process %ld: %s", (long)pid,
-				 strerror(-r));
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot watch process %ld: %s",
+				 (long)pid, strerror(-r));
 	if (r == 0 && proc_alive(pid, start))
-		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "process %ld has not ended in time",
-				 (long)pid);
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "process %ld has not ended in time", (long)pid);
 	return 0;
 }
 
-int proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e)
+int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	ferry_autoclose int fd = proc_open(pid);
-	const int left_ms = deadline_poll_ms(deadline_min(d, 3 * TERM_MS));
+	const int left_ms = deadline_poll_ms(deadline_min(deadline, 3 * TERM_MS));
 
 	if (fd == -ESRCH)
 		return 0;
 	if (fd < 0)
-		return error_set(e, OCF_ERR_GENERIC, -fd, "cannot watch process %ld: %s", (long)pid,
-				 strerror(-fd));
+		return error_set(err, OCF_ERR_GENERIC, -fd, "cannot watch process %ld: %s",
+				 (long)pid, strerror(-fd));
 	syscall(SYS_pidfd_send_signal, fd, SIGTERM, NULL, 0);
 	if (wait_end(fd, deadline_in(left_ms / 3)) > 0)
 		return 0;
 	syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
-	if (wait_end(fd, d) > 0)
+	if (wait_end(fd, deadline) > 0)
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 			 "process %ld survives SIGKILL; is its storage blocked?", (long)pid);
 }
 

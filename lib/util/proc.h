@@ -11,9 +11,9 @@
 
 /* A descriptor for PID that poll(2) reports readable once the process has ended; -errno. */
 int proc_open(pid_t pid);
-/* Reap the child CHILD (PIDFD from proc_open) when it ends before D: 0 with its wait status, or
- * -ETIMEDOUT, and the child is still there. */
-int proc_reap(pid_t child, int pidfd, struct ferry_deadline d, int *ret_status);
+/* Reap the child CHILD (PIDFD from proc_open) when it ends before DEADLINE: 0 with its wait status,
+ * or -ETIMEDOUT, and the child is still there. */
+int proc_reap(pid_t child, int pidfd, struct ferry_deadline deadline, int *ret_status);
 /* Kill the child (its whole process group if GROUP) and reap it. One in uninterruptible sleep
  * cannot be waited for: it is left to the kernel, which ends it when it wakes up. */
 void proc_kill(pid_t child, int pidfd, bool group);
@@ -26,9 +26,11 @@ int proc_start_time(pid_t pid, uint64_t *ret_ticks, char *ret_state);
 /* The process with this pid and start time still exists and is no zombie. */
 bool proc_alive(pid_t pid, uint64_t start);
 /* Wait until that process has ended: 0, or -ETIMEDOUT. */
-int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline d, struct ferry_error *e);
-/* Send SIGTERM, then SIGKILL. 0 once the process is gone; -ETIMEDOUT if it is still there at D. */
-int proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e);
+int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
+		   struct ferry_error *err);
+/* Send SIGTERM, then SIGKILL. 0 once the process is gone; -ETIMEDOUT if it is still there at
+ * DEADLINE. */
+int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
 
 /* Is PID a QEMU of qemu:///system with "-name guest=DOMAIN" or "-uuid UUID"? Either may be NULL.
  * Processes of ordinary users, such as guests of qemu:///session, never count. */

@@ -23,7 +23,7 @@ struct head {
 	_Atomic uint64_t begin, end;
 };
 
-struct recent {
+struct ringbuf {
 	int fd;
 	size_t room;
 	struct head *head;
@@ -31,29 +31,29 @@ struct recent {
 	char path[48];
 };
 
-static int map(int fd, size_t room, int prot, struct recent **ret_r, struct ferry_error *e)
+static int map(int fd, size_t room, int prot, struct ringbuf **ret_r, struct ferry_error *err)
 {
-	struct recent *r = calloc(1, sizeof *r);
+	struct ringbuf *r = calloc(1, sizeof *r);
 	void *p = r ? mmap(NULL, HEAD_ROOM + room, prot, MAP_SHARED | MAP_POPULATE, fd, 0)
 		    : MAP_FAILED;
 
 	if (p == MAP_FAILED) {
 		free(r);
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM,
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
 				 "no memory for the newest bytes of a file");
 	}
-	*r = (struct recent){ .fd = -1,
-			      .room = room,
-			      .head = p,
-			      .bytes = (unsigned char *)p + HEAD_ROOM };
+	*r = (struct ringbuf){ .fd = -1,
+			       .room = room,
+			       .head = p,
+			       .bytes = (unsigned char *)p + HEAD_ROOM };
 	*ret_r = r;
 	return 0;
 }
 
-int recent_make(size_t room, struct recent **ret_r, struct ferry_error *e)
+int ringbuf_create(size_t room, struct ringbuf **ret_r, struct ferry_error *e)
 {
 	ferry_autoclose int fd = memfd_create("ferry-recent", MFD_CLOEXEC);
-	struct recent *r;
+	struct ringbuf *r;
 	int err;
 
 	/* Not ftruncate(): with that, a lack of memory would show only later, as a signal, in the
@@ -72,12 +72,12 @@ int recent_make(size_t room, struct recent **ret_r, struct ferry_error *e)
 	return 0;
 }
 
-const char *recent_path(const struct recent *r)
+const char *ringbuf_path(const struct ringbuf *r)
 {
 	return r ? r->path : "";
 }
 
-void recent_put(struct recent *r, const void *buf, size_t len)
+void ringbuf_put(struct ringbuf *r, const void *buf, size_t len)
 {
 	uint64_t at = r->head->end, end = at + len;
 	size_t first;
@@ -96,10 +96,10 @@ void recent_put(struct recent *r, const void *buf, size_t len)
 	atomic_store(&r->head->end, end);
 }
 
-int recent_open(const char *path, struct recent **ret_r, struct ferry_error *e)
+int ringbuf_open(const char *path, struct ringbuf **ret_r, struct ferry_error *e)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
-	struct recent *r;
+	struct ringbuf *r;
 	struct stat st;
 	int err;
 
@@ -112,7 +112,7 @@ int recent_open(const char *path, struct recent **ret_r, struct ferry_error *e)
 	if (err < 0)
 		return err;
 	if (r->head->magic != MAGIC || r->head->room != r->room) {
-		recent_close(r);
+		ringbuf_close(r);
 		return error_set(e, OCF_ERR_GENERIC, EINVAL, "%s has no newest bytes of a file",
 				 path);
 	}
@@ -120,7 +120,7 @@ int recent_open(const char *path, struct recent **ret_r, struct ferry_error *e)
 	return 0;
 }
 
-bool recent_get(const struct recent *r, void *buf, size_t len, uint64_t off)
+bool ringbuf_get(const struct ringbuf *r, void *buf, size_t len, uint64_t off)
 {
 	size_t first = r->room - (size_t)(off % r->room);
 
@@ -135,7 +135,7 @@ bool recent_get(const struct recent *r, void *buf, size_t len, uint64_t off)
 	return off >= r->head->begin;
 }
 
-void recent_close(struct recent *r)
+void ringbuf_close(struct ringbuf *r)
 {
 	if (!r)
 		return;

@@ -12,19 +12,19 @@
 
 #include "lib/util/error.h"
 
-struct recent;
+struct ringbuf;
 
 /* Make room for ROOM bytes, a multiple of the page size. The memory is allocated at once. */
-int recent_make(size_t room, struct recent **ret_r, struct ferry_error *e);
+int ringbuf_create(size_t room, struct ringbuf **ret_r, struct ferry_error *err);
 /* The path by which a process of the same user can open R, for as long as R exists; "" if R is
  * NULL. */
-const char *recent_path(const struct recent *r);
+const char *ringbuf_path(const struct ringbuf *r);
 /* Add the next LEN bytes of the file. Only one thread may call this. */
-void recent_put(struct recent *r, const void *buf, size_t len);
+void ringbuf_put(struct ringbuf *r, const void *buf, size_t len);
 
-int recent_open(const char *path, struct recent **ret_r, struct ferry_error *e);
+int ringbuf_open(const char *path, struct ringbuf **ret_r, struct ferry_error *err);
 /* Copy the file's bytes [OFF, OFF + LEN) to BUF. False if they are not there yet, or no longer; BUF
  * may then hold anything. Any number of threads may call this. */
-bool recent_get(const struct recent *r, void *buf, size_t len, uint64_t off);
+bool ringbuf_get(const struct ringbuf *r, void *buf, size_t len, uint64_t off);
 
-void recent_close(struct recent *r); /* accepts NULL */
+void ringbuf_close(struct ringbuf *r); /* accepts NULL */

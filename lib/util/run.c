@@ -13,9 +13,9 @@
 #include <sys/wait.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run_priv.h"
-#include "lib/util/ocf.h"
 
 #define MAX_ENV 16
 #define CHUNK 4096
@@ -147,7 +147,7 @@ static int start(const char *path, const char *const argv[], const char *const e
 }
 
 int run_spawn(const char *const argv[], const char *const extra_env[], int in, bool want_err,
-	      struct run_child *ret_child, struct ferry_error *e)
+	      struct run_child *ret_child, struct ferry_error *err)
 {
 	const char *env[MAX_ENV] = { "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "HOME=/" };
 	char path[PATH_MAX];
@@ -156,17 +156,17 @@ int run_spawn(const char *const argv[], const char *const extra_env[], int in, b
 
 	for (; extra_env && *extra_env; extra_env++) {
 		if (n == MAX_ENV - 1)
-			return error_set(e, OCF_ERR_GENERIC, E2BIG, "too many variables for %s",
+			return error_set(err, OCF_ERR_GENERIC, E2BIG, "too many variables for %s",
 					 argv[0]);
 		env[n++] = *extra_env;
 	}
 	r = find_program(argv[0], path, sizeof path);
 	if (r < 0)
-		return error_set(e, OCF_ERR_INSTALLED, -r, "%s is not installed: %s", argv[0],
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s is not installed: %s", argv[0],
 				 strerror(-r));
 	r = start(path, argv, env, in, want_err, ret_child);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "cannot run %s: %s", path, strerror(-r));
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot run %s: %s", path, strerror(-r));
 	return 0;
 }
 
@@ -229,8 +229,8 @@ static int drain(int fd, struct sink *s)
 
 /* Read both pipes until the program has ended. The pidfd tells that, not the pipes: a process that
  * the program left in the background may hold them open for ever. */
-static int collect(struct run_child *c, struct ferry_deadline d, struct sink *out, struct sink *err,
-		   int *ret_status)
+static int collect(struct run_child *c, struct ferry_deadline deadline, struct sink *out,
+		   struct sink *err, int *ret_status)
 {
 	struct pollfd p[3] = {
 		{ .fd = c->out, .events = POLLIN },
@@ -242,7 +242,7 @@ static int collect(struct run_child *c, struct ferry_deadline d, struct sink *ou
 	int r;
 
 	while (!ended) {
-		if (poll(p, 3, deadline_poll_ms(d)) < 0 && errno != EINTR)
+		if (poll(p, 3, deadline_poll_ms(deadline)) < 0 && errno != EINTR)
 			return -errno;
 		ended = p[2].revents != 0;
 		for (int i = 0; i < 2; i++) {
@@ -256,7 +256,7 @@ static int collect(struct run_child *c, struct ferry_deadline d, struct sink *ou
 		}
 		if (out->cut)
 			return -EMSGSIZE;
-		if (!ended && deadline_passed(d))
+		if (!ended && deadline_passed(deadline))
 			return -ETIMEDOUT;
 	}
 	return proc_reap(c->pid, c->pidfd, deadline_never(), ret_status);
@@ -281,11 +281,11 @@ static void one_line(const struct sink *s, char *buf, size_t size)
 	buf[n] = '\0';
 }
 
-int run_finish(struct run_child *c, const char *name, struct ferry_deadline d,
+int run_finish(struct run_child *c, const char *name, struct ferry_deadline deadline,
 	       struct run_result *ret_result, struct ferry_error *e)
 {
 	struct sink out = { .max = RUN_OUTPUT_MAX }, err = { .max = sizeof ret_result->err };
-	int status = 0, r = collect(c, d, &out, &err, &status);
+	int status = 0, r = collect(c, deadline, &out, &err, &status);
 
 	if (r == 0 && !out.buf)
 		out.buf = calloc(1, 1);
@@ -315,13 +315,13 @@ int run_finish(struct run_child *c, const char *name, struct ferry_deadline d,
 	return r;
 }
 
-int run(const char *const argv[], const char *const extra_env[], struct ferry_deadline d,
-	struct run_result *ret_result, struct ferry_error *e)
+int run(const char *const argv[], const char *const extra_env[], struct ferry_deadline deadline,
+	struct run_result *ret_result, struct ferry_error *err)
 {
 	struct run_child c = { -1, -1, -1, -1 };
-	int r = run_spawn(argv, extra_env, -1, true, &c, e);
+	int r = run_spawn(argv, extra_env, -1, true, &c, err);
 
-	return r < 0 ? r : run_finish(&c, argv[0], d, ret_result, e);
+	return r < 0 ? r : run_finish(&c, argv[0], deadline, ret_result, err);
 }
 
 void run_result_clear(struct run_result *r)

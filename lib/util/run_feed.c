@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/run_priv.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run_priv.h"
 
 #define LAST_MS 1000
 
@@ -18,7 +18,7 @@ struct run_feed {
 	char name[64];
 };
 
-int run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferry_error *e)
+int run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferry_error *err)
 {
 	ferry_autoclose int ours = -1, theirs = -1;
 	struct run_child child;
@@ -26,13 +26,13 @@ int run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferr
 	int pair[2], r;
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "no stdin for %s: %s", argv[0],
+		return error_set(err, OCF_ERR_GENERIC, errno, "no stdin for %s: %s", argv[0],
 				 strerror(errno));
 	ours = pair[0];
 	theirs = pair[1];
 	f = calloc(1, sizeof *f);
-	r = f ? run_spawn(argv, NULL, theirs, true, &child, e)
-	      : error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to run %s", argv[0]);
+	r = f ? run_spawn(argv, NULL, theirs, true, &child, err)
+	      : error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to run %s", argv[0]);
 	if (r < 0) {
 		free(f);
 		return r;
@@ -43,7 +43,7 @@ int run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferr
 	return 0;
 }
 
-bool run_feed_tell(struct run_feed *f, const char *line)
+bool run_feed_send(struct run_feed *f, const char *line)
 {
 	size_t len = strlen(line);
 
@@ -61,18 +61,18 @@ void run_feed_last(struct run_feed *f, const char *line)
 	struct ferry_deadline until = deadline_in(LAST_MS);
 	struct pollfd p = { .fd = f->in, .events = POLLOUT };
 
-	while (!run_feed_tell(f, line) && errno == EAGAIN && !deadline_passed(until))
+	while (!run_feed_send(f, line) && errno == EAGAIN && !deadline_passed(until))
 		poll(&p, 1, deadline_poll_ms(until));
 	close_in(f);
 }
 
-int run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result,
-		 struct ferry_error *e)
+int run_feed_end(struct run_feed *f, struct ferry_deadline deadline, struct run_result *ret_result,
+		 struct ferry_error *err)
 {
 	int r;
 
 	close_in(f);
-	r = run_finish(&f->child, f->name, d, ret_result, e);
+	r = run_finish(&f->child, f->name, deadline, ret_result, err);
 	free(f);
 	return r;
 }

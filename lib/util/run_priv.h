@@ -16,10 +16,10 @@ struct run_child {
 
 /* IN becomes the program's stdin, and stays the caller's; -1: /dev/null. */
 int run_spawn(const char *const argv[], const char *const extra_env[], int in, bool want_err,
-	      struct run_child *ret_child, struct ferry_error *e);
+	      struct run_child *ret_child, struct ferry_error *err);
 /* Read the program's output until it ends by itself, and reap it; see run(). Clears C in any case.
  */
-int run_finish(struct run_child *c, const char *name, struct ferry_deadline d,
-	       struct run_result *ret_result, struct ferry_error *e);
+int run_finish(struct run_child *c, const char *name, struct ferry_deadline deadline,
+	       struct run_result *ret_result, struct ferry_error *err);
 /* Kill the process group unless the child was reaped, and close what is open. */
 void run_child_clear(struct run_child *c);

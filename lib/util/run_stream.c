@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/run_priv.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run_priv.h"
 
 #define LINE_MAX_BYTES 65536
 
@@ -18,14 +18,14 @@ struct run_stream {
 	char buf[LINE_MAX_BYTES + 1];
 };
 
-int run_stream_open(const char *const argv[], struct run_stream **ret_s, struct ferry_error *e)
+int run_stream_open(const char *const argv[], struct run_stream **ret_s, struct ferry_error *err)
 {
 	ferry_autofree struct run_stream *s = calloc(1, sizeof *s);
 	int r;
 
 	if (!s)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
-	r = run_spawn(argv, NULL, -1, false, &s->child, e);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	r = run_spawn(argv, NULL, -1, false, &s->child, err);
 	if (r < 0)
 		return r;
 	*ret_s = take_ptr(s);
@@ -41,7 +41,7 @@ static int hand_out(struct run_stream *s, char *newline, const char **ret_line, 
 	return 1;
 }
 
-int run_stream_line(struct run_stream *s, struct ferry_deadline d, const char **ret_line,
+int run_stream_line(struct run_stream *s, struct ferry_deadline deadline, const char **ret_line,
 		    size_t *ret_len)
 {
 	struct pollfd p = { .fd = s->child.out, .events = POLLIN };
@@ -73,9 +73,9 @@ int run_stream_line(struct run_stream *s, struct ferry_deadline d, const char **
 			continue;
 		if (errno != EAGAIN)
 			return -errno;
-		if (deadline_passed(d))
+		if (deadline_passed(deadline))
 			return -ETIMEDOUT;
-		if (poll(&p, 1, deadline_poll_ms(d)) < 0 && errno != EINTR)
+		if (poll(&p, 1, deadline_poll_ms(deadline)) < 0 && errno != EINTR)
 			return -errno;
 	}
 }

@@ -13,7 +13,7 @@
 #define SECRET_MIN 32
 #define SECRET_MAX 65536
 
-int secret_read(const char *path, struct secret *ret_secret, struct ferry_error *e)
+int secret_read(const char *path, struct secret *ret_secret, struct ferry_error *err)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	ferry_autofree unsigned char *secret = NULL;
@@ -23,28 +23,29 @@ int secret_read(const char *path, struct secret *ret_secret, struct ferry_error 
 	if (fd < 0 && errno == ENOENT)
 		return -ENOENT;
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return error_set(e, OCF_ERR_INSTALLED, errno, "the key %s cannot be opened: %s",
+		return error_set(err, OCF_ERR_INSTALLED, errno, "the key %s cannot be opened: %s",
 				 path, strerror(errno));
 	if (!S_ISREG(st.st_mode))
-		return error_set(e, OCF_ERR_INSTALLED, EINVAL, "the key %s is no regular file",
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL, "the key %s is no regular file",
 				 path);
 	if ((st.st_mode & 077) || (st.st_uid != 0 && st.st_uid != geteuid()))
-		return error_set(e, OCF_ERR_INSTALLED, EPERM,
+		return error_set(err, OCF_ERR_INSTALLED, EPERM,
 				 "others than root can read the key %s: it is not used; chown "
 				 "root, chmod 0400, and make a new one if it is not secret any "
 				 "more",
 				 path);
 	if (st.st_size < SECRET_MIN || st.st_size > SECRET_MAX)
-		return error_set(e, OCF_ERR_INSTALLED, EINVAL,
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "the key %s has %lld bytes: give one of %d to %d, as "
 				 "corosync-keygen makes it",
 				 path, (long long)st.st_size, SECRET_MIN, SECRET_MAX);
 	secret = malloc((size_t)st.st_size);
 	if (!secret)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to read the key %s", path);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read the key %s",
+				 path);
 	r = io_pread_all(fd, secret, (size_t)st.st_size, 0);
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, "the key %s cannot be read: %s", path,
+		return error_set(err, OCF_ERR_GENERIC, -r, "the key %s cannot be read: %s", path,
 				 strerror(-r));
 	ret_secret->bytes = take_ptr(secret);
 	ret_secret->len = (size_t)st.st_size;

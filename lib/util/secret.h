@@ -13,9 +13,9 @@ struct secret {
 
 /*
  * Read PATH: a regular file of 32 to 65536 bytes that only root or this user can access (else
- * -EINVAL or -EPERM). -ENOENT, with E untouched, if it is missing. The caller clears *ret_secret.
+ * -EINVAL or -EPERM). -ENOENT, with ERR untouched, if it is missing. The caller clears *ret_secret.
  */
-int secret_read(const char *path, struct secret *ret_secret, struct ferry_error *e);
+int secret_read(const char *path, struct secret *ret_secret, struct ferry_error *err);
 
 /* Wipe and free the bytes. Accepts a zeroed struct. */
 void secret_clear(struct secret *s);

@@ -25,18 +25,18 @@ static bool path_valid(const char *p)
 	return !strstr(p, "/../") && !(strlen(p) >= 3 && strcmp(p + strlen(p) - 3, "/..") == 0);
 }
 
-int store_name_parse(const char *text, struct store_name *ret_name, struct ferry_error *e)
+int store_name_parse(const char *text, struct store_name *ret_name, struct ferry_error *err)
 {
 	struct store_name n = { .volume = -1 };
 	const char *slash;
 	int len;
 
 	if (strlen(text) >= sizeof n.dir)
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, "longer than %zu characters; " CURE,
-				 sizeof n.dir - 1);
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "longer than %zu characters; " CURE, sizeof n.dir - 1);
 	if (strncmp(text, VOLUME, strlen(VOLUME)) != 0) {
 		if (!path_valid(text))
-			return error_set(e, OCF_ERR_CONFIGURED, EINVAL, CURE);
+			return error_set(err, OCF_ERR_CONFIGURED, EINVAL, CURE);
 		snprintf(n.dir, sizeof n.dir, "%s", text);
 		*ret_name = n;
 		return 0;
@@ -48,10 +48,10 @@ int store_name_parse(const char *text, struct store_name *ret_name, struct ferry
 		snprintf(n.resource, sizeof n.resource, "%.*s", len, text);
 	if (!name_valid(n.resource) || strspn(slash + 1, "0123456789") != strlen(slash + 1) ||
 	    slash[1] == '\0' || strlen(slash + 1) > 5 || (slash[1] == '0' && slash[2] != '\0'))
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, CURE);
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, CURE);
 	n.volume = atoi(slash + 1);
 	if (n.volume > 65534) /* DRBD's own limit */
-		return error_set(e, OCF_ERR_CONFIGURED, EINVAL, CURE);
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, CURE);
 	n.is_volume = true;
 	*ret_name = n;
 	return 0;

@@ -10,7 +10,7 @@
 
 #define STORE_NAME_SIZE 512
 #define STORE_DEFAULT "/var/lib/ferry/checkpoint"
-#define STORE_SPARE \
+#define STORE_FALLBACK \
 	"/run/ferry/checkpoint" /* in the host's RAM: for the memory of a failed move, if no disk \
 				   has room for it */
 
@@ -21,8 +21,8 @@ struct store_name {
 	int volume; /* -1 for a directory */
 };
 
-/* -EINVAL with the cure in E (OCF_ERR_CONFIGURED); the caller puts the parameter's name in front.
+/* -EINVAL with the cure in ERR (OCF_ERR_CONFIGURED); the caller puts the parameter's name in front.
  */
-int store_name_parse(const char *text, struct store_name *ret_name, struct ferry_error *e);
+int store_name_parse(const char *text, struct store_name *ret_name, struct ferry_error *err);
 /* The same as a predicate, for what is read from a disk. */
 bool store_name_valid(const char *text);

@@ -56,7 +56,7 @@ static int open_file(const char *program)
 	return fd;
 }
 
-void trace_step(const struct trace *t, const char *step, const char *detail)
+void trace_append(const struct trace *t, const char *step, const char *detail)
 {
 	ferry_autoclose int fd = open_file(t->program);
 	ferry_autofree char *line = NULL;

@@ -17,4 +17,4 @@ struct trace {
 	const char *resource, *domain; /* NULL: left out */
 };
 
-void trace_step(const struct trace *t, const char *step, const char *detail);
+void trace_append(const struct trace *t, const char *step, const char *detail);

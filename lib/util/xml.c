@@ -22,30 +22,30 @@ static void refuse_dtd(void *arg, const xmlChar *name, const xmlChar *external,
 }
 
 int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlDoc **ret_doc,
-		 struct ferry_error *e)
+		 struct ferry_error *err)
 {
 	xmlParserCtxt *ctxt;
 	xmlDoc *doc;
 	int r = 0;
 
 	if (len > max || len > INT_MAX)
-		return error_set(e, OCF_ERR_GENERIC, EFBIG,
+		return error_set(err, OCF_ERR_GENERIC, EFBIG,
 				 "%s: %zu bytes are more than the %zu that Ferry reads", what, len,
 				 max);
 	ctxt = xmlNewParserCtxt();
 	if (!ctxt)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	ctxt->sax->internalSubset = refuse_dtd;
 	doc = xmlCtxtReadMemory(ctxt, xml, (int)len, "memory.xml", NULL,
 				XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
 	if (ctxt->errNo == XML_ERR_USER_STOP || (doc && (doc->intSubset || doc->extSubset))) {
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL,
+		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
 			      "%s: a document type declaration is not accepted", what);
 	} else if (!doc || !xmlDocGetRootElement(doc)) {
 		const xmlError *x = xmlCtxtGetLastError(ctxt);
 
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL, "%s is not well-formed XML: line %d: %s",
-			      what, x ? x->line : 0,
+		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
+			      "%s is not well-formed XML: line %d: %s", what, x ? x->line : 0,
 			      x && x->message ? x->message : "no root element");
 	}
 	xmlFreeParserCtxt(ctxt);
@@ -80,7 +80,7 @@ xmlNode *xml_next(const xmlNode *prev, const char *name)
 }
 
 static int copy_trimmed(const char *s, const xmlNode *node, const char *name, char *buf,
-			size_t size, struct ferry_error *e)
+			size_t size, struct ferry_error *err)
 {
 	size_t len;
 
@@ -90,14 +90,14 @@ static int copy_trimmed(const char *s, const xmlNode *node, const char *name, ch
 	while (len > 0 && isspace((unsigned char)s[len - 1]))
 		len--;
 	if (len >= size)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "<%s>: %s is longer than %zu bytes",
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "<%s>: %s is longer than %zu bytes",
 				 (const char *)node->name, name, size - 1);
 	memcpy(buf, s, len);
 	buf[len] = '\0';
 	return 0;
 }
 
-int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *e)
+int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *err)
 {
 	xmlChar *v;
 	int r;
@@ -106,12 +106,12 @@ int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size, stru
 	v = node ? xmlGetNoNsProp(node, (const xmlChar *)name) : NULL;
 	if (!v)
 		return 0;
-	r = copy_trimmed((const char *)v, node, name, buf, size, e);
+	r = copy_trimmed((const char *)v, node, name, buf, size, err);
 	xmlFree(v);
 	return r;
 }
 
-int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *e)
+int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *err)
 {
 	xmlChar *v;
 	int r;
@@ -120,14 +120,14 @@ int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *e)
 	v = node ? xmlNodeGetContent(node) : NULL;
 	if (!v)
 		return 0;
-	r = copy_trimmed((const char *)v, node, "its text", buf, size, e);
+	r = copy_trimmed((const char *)v, node, "its text", buf, size, err);
 	xmlFree(v);
 	return r;
 }
 
 /* Frees VALUE, which may be NULL. */
 static int copy_exact(xmlChar *value, const xmlNode *node, const char *name, char *buf, size_t size,
-		      struct ferry_error *e)
+		      struct ferry_error *err)
 {
 	size_t len = (size_t)snprintf(buf, size, "%s", value ? (const char *)value : "");
 
@@ -135,21 +135,22 @@ static int copy_exact(xmlChar *value, const xmlNode *node, const char *name, cha
 	if (len < size)
 		return 0;
 	buf[0] = '\0';
-	return error_set(e, OCF_ERR_GENERIC, EINVAL, "<%s>: %s is longer than %zu bytes",
+	return error_set(err, OCF_ERR_GENERIC, EINVAL, "<%s>: %s is longer than %zu bytes",
 			 (const char *)node->name, name, size - 1);
 }
 
-int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *e)
+int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *err)
 {
 	buf[0] = '\0';
-	return node ? copy_exact(xmlGetProp(node, (const xmlChar *)name), node, name, buf, size, e)
+	return node ? copy_exact(xmlGetProp(node, (const xmlChar *)name), node, name, buf, size,
+				 err)
 		    : 0;
 }
 
-int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *e)
+int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *err)
 {
 	buf[0] = '\0';
-	return node ? copy_exact(xmlNodeGetContent(node), node, "its text", buf, size, e) : 0;
+	return node ? copy_exact(xmlNodeGetContent(node), node, "its text", buf, size, err) : 0;
 }
 
 /* Decimal digits and nothing else, at most MAX. */
@@ -173,24 +174,24 @@ static bool decimal_read(const char *s, uint64_t max, uint64_t *ret)
 }
 
 int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *ret,
-		 struct ferry_error *e)
+		 struct ferry_error *err)
 {
 	char text[32];
 	int r;
 
 	if (!node || !xmlHasProp(node, (const xmlChar *)name))
 		return -ENOENT;
-	r = xml_attr(node, name, text, sizeof text, e);
+	r = xml_attr(node, name, text, sizeof text, err);
 	if (r < 0)
 		return r;
 	if (!decimal_read(text, max, ret))
-		return error_set(e, OCF_ERR_GENERIC, EINVAL,
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "<%s>: %s=\"%s\" is not a number in range",
 				 (const char *)node->name, name, text);
 	return 0;
 }
 
-int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *e)
+int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *err)
 {
 	xmlBuffer *buf = xmlBufferCreate();
 	char *copy = NULL;
@@ -200,7 +201,7 @@ int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *e)
 	if (buf)
 		xmlBufferFree(buf);
 	if (!copy)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	*ret_xml = copy;
 	return 0;
 }

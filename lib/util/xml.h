@@ -9,12 +9,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "lib/util/error.h"
 #include "lib/owner/run_metadata.h"
+#include "lib/util/error.h"
 
 /* The caller frees the document. WHAT names it in the error. -EINVAL, -EFBIG over MAX, -ENOMEM. */
 int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlDoc **ret_doc,
-		 struct ferry_error *e);
+		 struct ferry_error *err);
 
 /* First child element NAME without a namespace (the next one after PREV if that is not NULL). */
 xmlNode *xml_child(const xmlNode *parent, const char *name);
@@ -23,26 +23,29 @@ bool xml_is(const xmlNode *node, const char *name);
 
 /* Attribute NAME of NODE, or the text inside NODE, copied into BUF with white space at its ends
  * cut off; "" if NODE is NULL or has none. -EINVAL if it does not fit. */
-int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *e);
-int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *e);
+int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size,
+	     struct ferry_error *err);
+int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *err);
 /* The same two as libvirt reads a domain's XML: white space is kept, and an attribute is found in
  * any namespace. */
-int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *e);
-int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *e);
-/* A decimal attribute of 0..MAX: 0, -ENOENT if there is none (E untouched), -EINVAL. */
+int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size,
+	     struct ferry_error *err);
+int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *err);
+/* A decimal attribute of 0..MAX: 0, -ENOENT if there is none (ERR untouched), -EINVAL. */
 int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *ret,
-		 struct ferry_error *e);
+		 struct ferry_error *err);
 
 /* The root element as text, not the document: no XML declaration, whose encoding libvirt would have
  * to know. Caller frees; -ENOMEM. */
-int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *e);
+int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *err);
 
 /* The mark as an element of a document, with and without Ferry's namespace (see mark.h). */
-int mark_from_node(const xmlNode *node, struct mark *ret_mark, struct ferry_error *e);
-/* The mark in the <metadata> of a <domain>; MARK_NONE if there is none; two are -EINVAL. */
-int mark_from_domain(const xmlNode *domain, struct mark *ret_mark, struct ferry_error *e);
+int run_meta_from_node(const xmlNode *node, struct run_meta *ret_run_meta, struct ferry_error *err);
+/* The mark in the <metadata> of a <domain>; RUN_META_NONE if there is none; two are -EINVAL. */
+int run_meta_from_domain(const xmlNode *domain, struct run_meta *ret_run_meta,
+			 struct ferry_error *err);
 /* Unlinked and owned by the caller; NULL on no memory. */
-xmlNode *mark_to_node(const struct mark *m);
+xmlNode *run_meta_to_node(const struct run_meta *meta);
 
 static inline void xml_cleanup_doc(xmlDoc **doc)
 {

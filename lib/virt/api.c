@@ -24,12 +24,12 @@ static void silent(void *arg, virErrorPtr err)
 }
 
 static int load(const char *soname, const struct symbol *s, size_t n, struct virt_api *api,
-		struct ferry_error *e)
+		struct ferry_error *err)
 {
 	void *lib = dlopen(soname, RTLD_NOW | RTLD_GLOBAL);
 
 	if (!lib)
-		return error_set(e, OCF_ERR_INSTALLED, ENOENT,
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "cannot load %s: %s; install libvirt's client library (Debian: "
 				 "libvirt0, Fedora: libvirt-libs)",
 				 soname, dlerror());
@@ -37,7 +37,7 @@ static int load(const char *soname, const struct symbol *s, size_t n, struct vir
 		void *sym = dlsym(lib, s[i].name);
 
 		if (!sym)
-			return error_set(e, OCF_ERR_INSTALLED, ENOSYS,
+			return error_set(err, OCF_ERR_INSTALLED, ENOSYS,
 					 "%s has no %s: libvirt 9.0 or later is needed", soname,
 					 s[i].name);
 		*(void **)((char *)api + s[i].offset) = sym;
@@ -45,20 +45,21 @@ static int load(const char *soname, const struct symbol *s, size_t n, struct vir
 	return 0;
 }
 
-int virt_api_get(const struct virt_api **ret_api, struct ferry_error *e)
+int virt_api_get(const struct virt_api **ret_api, struct ferry_error *err)
 {
 	static struct virt_api api;
 	static int loaded;
 	int r;
 
 	if (!loaded) {
-		r = load("libvirt.so.0", core, sizeof core / sizeof core[0], &api, e);
+		r = load("libvirt.so.0", core, sizeof core / sizeof core[0], &api, err);
 		if (r == 0)
-			r = load("libvirt-qemu.so.0", qemu, sizeof qemu / sizeof qemu[0], &api, e);
+			r = load("libvirt-qemu.so.0", qemu, sizeof qemu / sizeof qemu[0], &api,
+				 err);
 		if (r < 0)
 			return r;
 		if (api.virInitialize() < 0)
-			return error_set(e, OCF_ERR_INSTALLED, EIO,
+			return error_set(err, OCF_ERR_INSTALLED, EIO,
 					 "libvirt's client library does not initialise");
 		api.virSetErrorFunc(NULL, silent);
 		loaded = 1;

@@ -14,16 +14,17 @@
 
 #define VIRT_API_CORE(X) \
 	X(virInitialize) \
-	X(virSetErrorFunc) X(virGetLastError) X(virConnectOpen) X(virConnectClose) X(virConnectGetVersion) X( \
-		virConnectGetLibVersion) X(virConnectGetCapabilities) X(virDomainGetInfo) X(virDomainGetConnect) X(virConnectGetURI) \
-		X(virDomainLookupByName) X(virDomainFree) X(virDomainGetID) X(virDomainGetName) X(virDomainGetUUIDString) X( \
-			virDomainGetState) X(virDomainIsPersistent) X(virDomainGetAutostart) X(virDomainHasManagedSaveImage) \
-			X(virDomainManagedSaveRemove) X(virDomainGetXMLDesc) X(virDomainGetMetadata) X( \
-				virDomainSetMetadata) X(virDomainDefineXML) X(virDomainCreateXML) X(virDomainCreateWithFlags) \
-				X(virDomainSuspend) X(virDomainResume) X(virConnectListAllDomains) X(virDomainPMWakeup) X( \
-					virDomainShutdownFlags) X(virDomainDestroyFlags) X(virDomainSaveFlags) X(virDomainSaveParams) \
-					X(virDomainRestoreFlags) X(virDomainMigrateToURI3) X(virDomainMigrateSetMaxDowntime) X( \
-						virDomainGetJobStats) X(virDomainGetJobInfo) X(virDomainAbortJob) X(virDomainAgentSetResponseTimeout) \
+	X(virSetErrorFunc) \
+	X(virGetLastError) X(virConnectOpen) X(virConnectClose) X(virConnectGetVersion) X(virConnectGetLibVersion) X( \
+		virConnectGetCapabilities) X(virDomainGetInfo) X(virDomainGetConnect) X(virConnectGetURI) X(virDomainLookupByName) \
+		X(virDomainFree) X(virDomainGetID) X(virDomainGetName) X(virDomainGetUUIDString) X(virDomainGetState) X( \
+			virDomainIsPersistent) X(virDomainGetAutostart) X(virDomainHasManagedSaveImage) X(virDomainManagedSaveRemove) \
+			X(virDomainGetXMLDesc) X(virDomainGetMetadata) X(virDomainSetMetadata) X(virDomainDefineXML) X( \
+				virDomainCreateXML) X(virDomainCreateWithFlags) X(virDomainSuspend) X(virDomainResume) \
+				X(virConnectListAllDomains) X(virDomainPMWakeup) X(virDomainShutdownFlags) X( \
+					virDomainDestroyFlags) X(virDomainSaveFlags) X(virDomainSaveParams) X(virDomainRestoreFlags) \
+					X(virDomainMigrateToURI3) X(virDomainMigrateSetMaxDowntime) X(virDomainGetJobStats) X( \
+						virDomainGetJobInfo) X(virDomainAbortJob) X(virDomainAgentSetResponseTimeout) \
 						X(virDomainFSFreeze) X(virDomainFSThaw) X(virDomainGetTime) X( \
 							virDomainSetTime) X(virStoragePoolCreateXML) X(virStoragePoolDestroy) \
 							X(virStoragePoolFree) X(virStoragePoolListAllVolumes) X( \
@@ -52,10 +53,10 @@ struct virt_api {
 };
 
 /* Load once; the table lives as long as the process. */
-int virt_api_get(const struct virt_api **ret_api, struct ferry_error *e);
+int virt_api_get(const struct virt_api **ret_api, struct ferry_error *err);
 
-/* Fill E from libvirt's last error of this thread: "WHAT: libvirt's words". Returns -EIO, or
+/* Fill ERR from libvirt's last error of this thread: "WHAT: libvirt's words". Returns -EIO, or
  * -ENOENT for VIR_ERR_NO_DOMAIN, which callers treat as an answer. */
-int virt_api_error(const struct virt_api *a, struct ferry_error *e, const char *what);
+int virt_api_error(const struct virt_api *a, struct ferry_error *err, const char *what);
 /* libvirt's last error number of this thread, 0 if none. */
 int virt_api_errno(const struct virt_api *a);

@@ -13,8 +13,8 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/virt/virt_priv.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/virt_priv.h"
 
 static void put_json(json_object **o)
 {
@@ -28,8 +28,8 @@ static json_object *str(const char *s)
 }
 
 /* One command; ARGS is consumed. An error of QEMU's is this call's error. */
-static int qmp(struct virt_dom *d, const char *command, json_object *args, json_object **ret_return,
-	       struct ferry_error *e)
+static int qmp(struct virt_dom *dom, const char *command, json_object *args,
+	       json_object **ret_return, struct ferry_error *err)
 {
 	auto_json json_object *cmd = json_object_new_object();
 	auto_json json_object *reply = NULL;
@@ -39,18 +39,18 @@ static int qmp(struct virt_dom *d, const char *command, json_object *args, json_
 	json_object_object_add(cmd, "execute", str(command));
 	if (args)
 		json_object_object_add(cmd, "arguments", args);
-	if (d->api->virDomainQemuMonitorCommand(d->dom, json_object_to_json_string(cmd), &text, 0) <
-	    0)
-		return virt_api_error(d->api, e, command);
+	if (dom->api->virDomainQemuMonitorCommand(dom->dom, json_object_to_json_string(cmd), &text,
+						  0) < 0)
+		return virt_api_error(dom->api, err, command);
 	reply = json_tokener_parse(text);
 	if (!reply)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO, "%s: QEMU's answer is not JSON",
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "%s: QEMU's answer is not JSON",
 				 command);
 	if (json_object_object_get_ex(reply, "error", &member)) {
 		json_object *desc = NULL;
 
 		json_object_object_get_ex(member, "desc", &desc);
-		return error_set(e, OCF_ERR_GENERIC, EIO, "%s: QEMU says: %s", command,
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: QEMU says: %s", command,
 				 desc ? json_object_get_string(desc) : "no reason given");
 	}
 	if (ret_return && json_object_object_get_ex(reply, "return", &member))
@@ -58,7 +58,7 @@ static int qmp(struct virt_dom *d, const char *command, json_object *args, json_
 	return 0;
 }
 
-static int touch(struct virt_dom *d, const char *node, struct ferry_error *e)
+static int touch(struct virt_dom *dom, const char *node, struct ferry_error *err)
 {
 	json_object *args = json_object_new_object();
 	int r;
@@ -67,16 +67,16 @@ static int touch(struct virt_dom *d, const char *node, struct ferry_error *e)
 	json_object_object_add(args, "id", str("ferry-activate"));
 	json_object_object_add(args, "node-name", str(node));
 	json_object_object_add(args, "writable", json_object_new_boolean(0));
-	r = qmp(d, "block-export-add", args, NULL, e);
+	r = qmp(dom, "block-export-add", args, NULL, err);
 	if (r < 0)
 		return r;
 	args = json_object_new_object();
 	json_object_object_add(args, "id", str("ferry-activate"));
 	json_object_object_add(args, "mode", str("hard"));
-	return qmp(d, "block-export-del", args, NULL, e);
+	return qmp(dom, "block-export-del", args, NULL, err);
 }
 
-static int touch_all(struct virt_dom *d, json_object *blocks, struct ferry_error *e)
+static int touch_all(struct virt_dom *dom, json_object *blocks, struct ferry_error *err)
 {
 	int r = 0;
 
@@ -86,53 +86,54 @@ static int touch_all(struct virt_dom *d, json_object *blocks, struct ferry_error
 		if (json_object_object_get_ex(json_object_array_get_idx(blocks, i), "inserted",
 					      &inserted) &&
 		    json_object_object_get_ex(inserted, "node-name", &node))
-			r = touch(d, json_object_get_string(node), e);
+			r = touch(dom, json_object_get_string(node), err);
 	}
 	return r;
 }
 
 /* Put the socket into the directory that libvirt makes for this run of the domain, owned by its
  * QEMU. */
-static int server_start(struct virt_dom *d, struct ferry_error *e)
+static int server_start(struct virt_dom *dom, struct ferry_error *err)
 {
 	json_object *addr = json_object_new_object(), *data = json_object_new_object();
 	json_object *args = json_object_new_object();
 	char path[108];
 
 	snprintf(path, sizeof path, "/var/lib/libvirt/qemu/domain-%u-%.20s/ferry-nbd.sock",
-		 d->api->virDomainGetID(d->dom), d->api->virDomainGetName(d->dom));
+		 dom->api->virDomainGetID(dom->dom), dom->api->virDomainGetName(dom->dom));
 	json_object_object_add(data, "path", str(path));
 	json_object_object_add(addr, "type", str("unix"));
 	json_object_object_add(addr, "data", data);
 	json_object_object_add(args, "addr", addr);
-	return qmp(d, "nbd-server-start", args, NULL, e);
+	return qmp(dom, "nbd-server-start", args, NULL, err);
 }
 
-int virt_activate_blocks(struct virt_dom *d, struct ferry_error *e)
+int virt_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
 {
 	auto_json json_object *blocks = NULL;
 	int r, r2;
 
-	step("blocks-activate", "%s", d->api->virDomainGetName(d->dom));
-	r = qmp(d, "query-block", NULL, &blocks, e);
+	trace_event("blocks-activate", "%s", dom->api->virDomainGetName(dom->dom));
+	r = qmp(dom, "query-block", NULL, &blocks, err);
 	if (r == 0 && !json_object_is_type(blocks, json_type_array))
-		r = error_set(e, OCF_ERR_GENERIC, EPROTO, "query-block: QEMU's answer is no list");
-	qmp(d, "nbd-server-stop", NULL, NULL, NULL); /* left by a helper that was killed here */
+		r = error_set(err, OCF_ERR_GENERIC, EPROTO,
+			      "query-block: QEMU's answer is no list");
+	qmp(dom, "nbd-server-stop", NULL, NULL, NULL); /* left by a helper that was killed here */
 	if (r == 0)
-		r = server_start(d, e);
+		r = server_start(dom, err);
 	if (r < 0)
 		return r;
-	r = touch_all(d, blocks, e);
-	r2 = qmp(d, "nbd-server-stop", NULL, NULL, r < 0 ? NULL : e);
+	r = touch_all(dom, blocks, err);
+	r2 = qmp(dom, "nbd-server-stop", NULL, NULL, r < 0 ? NULL : err);
 	return r < 0 ? r : r2;
 }
 
-enum virt_run virt_ask_qemu(struct virt_dom *d)
+enum virt_state virt_query_hypervisor(struct virt_dom *dom)
 {
 	auto_json json_object *reply = NULL;
 	json_object *status = NULL;
 
-	if (qmp(d, "query-status", NULL, &reply, NULL) < 0 ||
+	if (qmp(dom, "query-status", NULL, &reply, NULL) < 0 ||
 	    !json_object_object_get_ex(reply, "status", &status) || !status)
 		return VIRT_UNKNOWN;
 	return domstate_from_qemu(json_object_get_string(status));

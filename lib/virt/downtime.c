@@ -3,16 +3,16 @@
  * job, which the source sent along. */
 #include "lib/virt/virt_priv.h"
 
-int64_t virt_arrived_after(struct virt_dom *d)
+int64_t virt_get_downtime(struct virt_dom *dom)
 {
-	const struct virt_api *a = d->api;
+	const struct virt_api *a = dom->api;
 	virTypedParameterPtr p = NULL;
 	unsigned long long ms = 0;
 	int n = 0, type = VIR_DOMAIN_JOB_NONE;
 	bool told;
 
 	/* Leave the statistics there, for virsh domjobinfo --completed. */
-	if (a->virDomainGetJobStats(d->dom, &type, &p, &n,
+	if (a->virDomainGetJobStats(dom->dom, &type, &p, &n,
 				    VIR_DOMAIN_JOB_STATS_COMPLETED |
 					    VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0)
 		return -1;

@@ -8,14 +8,14 @@
  */
 #pragma once
 
-#include "lib/util/error.h"
 #include "lib/util/address.h"
+#include "lib/util/error.h"
 #include "lib/util/ids.h"
 
-enum way_transport { WAY_TLS, WAY_SSH, WAY_TCP };
+enum endpoint_transport { ENDPOINT_TLS, ENDPOINT_SSH, ENDPOINT_TCP };
 
-struct way {
-	enum way_transport transport;
+struct endpoint {
+	enum endpoint_transport transport;
 	char node[NAME_SIZE];
 	char address[ADDRESS_SIZE]; /* the node's name, or its address on the migration network */
 	char libvirt_uri[2 * NAME_SIZE];
@@ -28,11 +28,12 @@ struct way {
  * used for the peer as well; ADDRESS that of NODE, and WHENCE says, for the error, where it came
  * from. Errors: OCF_ERR_CONFIGURED for HYPERVISOR, OCF_ERR_GENERIC for ADDRESS.
  */
-int way_make(const char *hypervisor, const char *transport, const char *node, const char *address,
-	     const char *whence, struct way *ret_way, struct ferry_error *e);
+int endpoint_init(const char *hypervisor, const char *transport, const char *node,
+		  const char *address, const char *whence, struct endpoint *ret_endpoint,
+		  struct ferry_error *err);
 
 /* What to check when the peer's libvirtd could not be reached, and when QEMU's own connection
  * failed before any memory was sent
  * ("" if there is nothing to say). */
-void way_cure(const struct way *w, char *ret_text, size_t size);
-void way_ram_cure(const struct way *w, char *ret_text, size_t size);
+void endpoint_hint(const struct endpoint *endpoint, char *ret_text, size_t size);
+void endpoint_migration_hint(const struct endpoint *endpoint, char *ret_text, size_t size);

@@ -93,21 +93,22 @@ static void __attribute__((noreturn)) guard_main(const char *path, int pipe_fd)
 	_exit(0);
 }
 
-static int guard_begin(struct virt_flow *f, struct ferry_error *e)
+static int guard_begin(struct virt_fifo *f, struct ferry_error *err)
 {
 	int fds[2];
 
 	if (pipe2(fds, O_CLOEXEC) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
 	f->guard = fork();
 	if (f->guard == 0)
 		guard_main(f->path, fds[0]);
 	close(fds[0]);
 	f->guard_fd = fds[1];
-	return f->guard < 0 ? error_set(e, OCF_ERR_GENERIC, errno, "fork: %s", strerror(errno)) : 0;
+	return f->guard < 0 ? error_set(err, OCF_ERR_GENERIC, errno, "fork: %s", strerror(errno))
+			    : 0;
 }
 
-static void guard_end(struct virt_flow *f)
+static void guard_end(struct virt_fifo *f)
 {
 	if (f->guard_fd < 0)
 		return;
@@ -118,43 +119,43 @@ static void guard_end(struct virt_flow *f)
 		;
 }
 
-static int make_fifo(char *ret_path, size_t size, struct ferry_error *e)
+static int make_fifo(char *ret_path, size_t size, struct ferry_error *err)
 {
 	static unsigned int number;
 
 	snprintf(ret_path, size, FLOW_DIR "/%d.%u", (int)getpid(), number++);
 	rmdir(ret_path); /* left by an earlier process with this pid */
 	if (mkfifo(ret_path, 0600) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s cannot be made: %s", ret_path,
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be made: %s", ret_path,
 				 strerror(errno));
 	return 0;
 }
 
-int flow_init(struct virt_flow *f, struct ferry_deadline d, struct ferry_error *e)
+int fifo_init(struct virt_fifo *f, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	int r = io_make_dirs(FLOW_DIR, 0700);
 
 	f->done_fd = f->guard_fd = -1;
 	f->path[0] = '\0';
-	f->deadline = d;
+	f->deadline = deadline;
 	if (r < 0)
-		return error_set(e, OCF_ERR_GENERIC, -r, FLOW_DIR ": %s", strerror(-r));
+		return error_set(err, OCF_ERR_GENERIC, -r, FLOW_DIR ": %s", strerror(-r));
 	sweep();
 	f->done_fd = eventfd(0, EFD_CLOEXEC);
 	if (f->done_fd < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
-	r = make_fifo(f->path, sizeof f->path, e);
+		return error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
+	r = make_fifo(f->path, sizeof f->path, err);
 	if (r < 0)
 		f->path[0] = '\0';
-	return r < 0 ? r : guard_begin(f, e);
+	return r < 0 ? r : guard_begin(f, err);
 }
 
-int flow_fifo(const struct virt_flow *f, char *ret_tmp, struct ferry_error *e)
+int fifo_create_sibling(const struct virt_fifo *f, char *ret_tmp, struct ferry_error *err)
 {
-	return make_fifo(ret_tmp, sizeof f->path, e);
+	return make_fifo(ret_tmp, sizeof f->path, err);
 }
 
-void flow_block(struct virt_flow *f)
+void fifo_block(struct virt_fifo *f)
 {
 	char aside[sizeof f->path + 4];
 	int r = close_way(f->path, aside, sizeof aside);
@@ -165,8 +166,8 @@ void flow_block(struct virt_flow *f)
 }
 
 struct start {
-	struct virt_flow *flow;
-	int (*call)(struct virt_flow *f);
+	struct virt_fifo *flow;
+	int (*call)(struct virt_fifo *f);
 };
 
 static void *call_main(void *arg)
@@ -182,7 +183,7 @@ static void *call_main(void *arg)
 	return NULL;
 }
 
-int flow_begin(struct virt_flow *f, int (*call)(struct virt_flow *f), struct ferry_error *e)
+int fifo_begin(struct virt_fifo *f, int (*call)(struct virt_fifo *f), struct ferry_error *err)
 {
 	struct start *s = malloc(sizeof *s);
 	int r = s ? 0 : ENOMEM;
@@ -193,19 +194,19 @@ int flow_begin(struct virt_flow *f, int (*call)(struct virt_flow *f), struct fer
 	}
 	if (r != 0) {
 		free(s);
-		return error_set(e, OCF_ERR_GENERIC, r, "cannot start a thread: %s", strerror(r));
+		return error_set(err, OCF_ERR_GENERIC, r, "cannot start a thread: %s", strerror(r));
 	}
 	f->begun = true;
 	return 0;
 }
 
-void flow_widen(int fd)
+void fifo_enlarge(int fd)
 {
 	if (fcntl(fd, F_SETPIPE_SZ, WIDE) < 0)
 		fcntl(fd, F_SETPIPE_SZ, NARROW);
 }
 
-int flow_wait(const struct virt_flow *f, int fd, short events)
+int fifo_wait(const struct virt_fifo *f, int fd, short events)
 {
 	struct pollfd p[2] = { { .fd = fd, .events = events },
 			       { .fd = f->done_fd, .events = POLLIN } };
@@ -224,16 +225,16 @@ int flow_wait(const struct virt_flow *f, int fd, short events)
 	return 1;
 }
 
-int flow_join(struct virt_flow *f, struct ferry_error *e)
+int fifo_join(struct virt_fifo *f, struct ferry_error *err)
 {
 	if (f->begun && !f->over) {
 		pthread_join(f->thread, NULL);
 		f->over = true;
 	}
-	return f->result < 0 ? error_set(e, f->error.code, f->error.err, "%s", f->error.text) : 0;
+	return f->result < 0 ? error_set(err, f->error.code, f->error.err, "%s", f->error.text) : 0;
 }
 
-void flow_clear(struct virt_flow *f)
+void fifo_clear(struct virt_fifo *f)
 {
 	guard_end(f);
 	if (f->path[0])

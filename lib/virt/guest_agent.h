@@ -10,24 +10,24 @@
 
 #include "lib/virt/virt.h"
 
-enum virt_agent_do {
+enum virt_agent_command {
 	VIRT_AGENT_SET_TIME, /* set the guest's clock to this node's; QEMU then drops the timer
 				ticks that the guest has missed */
 	VIRT_AGENT_FREEZE, /* freeze all file systems of the guest, after flushing them */
 	VIRT_AGENT_THAW, /* thaw them; succeeds also if nothing is frozen */
 };
 
-/* -ENOTSUP: the guest has no channel for an agent. -ETIMEDOUT: no answer by DL; libvirt may still
- * pass the request on later. Other errors: the agent is not there, was too slow (and may have done
- * it all the same), or reported an error itself. Only a running guest can answer; just after it was
- * resumed, its agent is waited for. */
-int virt_agent(struct virt_dom *d, enum virt_agent_do what, struct ferry_deadline dl,
-	       struct ferry_error *e);
+/* -ENOTSUP: the guest has no channel for an agent. -ETIMEDOUT: no answer by DEADLINE; libvirt may
+ * still pass the request on later. Other errors: the agent is not there, was too slow (and may have
+ * done it all the same), or reported an error itself. Only a running guest can answer; just after
+ * it was resumed, its agent is waited for. */
+int virt_agent(struct virt_dom *dom, enum virt_agent_command what, struct ferry_deadline deadline,
+	       struct ferry_error *err);
 
 /* The agent time-out, in seconds, with which libvirt's call returns within LEFT_MS; 0: there is no
  * time to ask. */
 int virt_agent_wait_s(int left_ms);
 
 /* The note in the guest's metadata (lib/domain/frozen.h). */
-bool virt_is_frozen(struct virt_dom *d);
-int virt_set_frozen(struct virt_dom *d, bool frozen, struct ferry_error *e);
+bool virt_is_frozen(struct virt_dom *dom);
+int virt_set_frozen(struct virt_dom *dom, bool frozen, struct ferry_error *err);

@@ -5,49 +5,51 @@
 #include <string.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/virt/virt_priv.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
+#include "lib/virt/virt_priv.h"
 
 #define CAPABILITIES_MAX (4 * 1024 * 1024)
 
 /* <capabilities><host><cpu><model> */
-static int host_cpu(const char *xml, char *ret_model, size_t size, struct ferry_error *e)
+static int host_cpu(const char *xml, char *ret_model, size_t size, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	int r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "libvirt's account of this node",
-			     &doc, e);
+			     &doc, err);
 
 	if (r < 0)
 		return r;
 	return xml_text(xml_child(xml_child(xml_child(xmlDocGetRootElement(doc), "host"), "cpu"),
 				  "model"),
-			ret_model, size, e);
+			ret_model, size, err);
 }
 
-int virt_host_facts(struct virt_conn *c, struct manifest_host *ret_host, struct ferry_error *e)
+int virt_get_host_info(struct virt_conn *conn, struct manifest_host *ret_host,
+		       struct ferry_error *err)
 {
 	ferry_autofree char *xml = NULL;
 	unsigned long qemu, libvirt;
 
 	memset(ret_host, 0, sizeof *ret_host);
-	if (c->api->virConnectGetVersion(c->conn, &qemu) < 0 ||
-	    c->api->virConnectGetLibVersion(c->conn, &libvirt) < 0)
-		return virt_api_error(c->api, e, "cannot ask for the versions of QEMU and libvirt");
-	xml = c->api->virConnectGetCapabilities(c->conn);
+	if (conn->api->virConnectGetVersion(conn->conn, &qemu) < 0 ||
+	    conn->api->virConnectGetLibVersion(conn->conn, &libvirt) < 0)
+		return virt_api_error(conn->api, err,
+				      "cannot ask for the versions of QEMU and libvirt");
+	xml = conn->api->virConnectGetCapabilities(conn->conn);
 	if (!xml)
-		return virt_api_error(c->api, e, "cannot ask for the node's CPU");
+		return virt_api_error(conn->api, err, "cannot ask for the node's CPU");
 	ret_host->qemu = qemu;
 	ret_host->libvirt = libvirt;
-	return host_cpu(xml, ret_host->host_cpu, sizeof ret_host->host_cpu, e);
+	return host_cpu(xml, ret_host->host_cpu, sizeof ret_host->host_cpu, err);
 }
 
-int virt_ram_kib(struct virt_dom *d, uint64_t *ret_kib, struct ferry_error *e)
+int virt_ram_kib(struct virt_dom *dom, uint64_t *ret_kib, struct ferry_error *err)
 {
 	virDomainInfo info;
 
-	if (d->api->virDomainGetInfo(d->dom, &info) < 0)
-		return virt_api_error(d->api, e, "cannot ask for the guest's RAM");
+	if (dom->api->virDomainGetInfo(dom->dom, &info) < 0)
+		return virt_api_error(dom->api, err, "cannot ask for the guest's RAM");
 	*ret_kib = info.maxMem;
 	return 0;
 }

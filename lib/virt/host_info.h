@@ -3,10 +3,11 @@
  * compares it with the present node and guest. */
 #pragma once
 
-#include "lib/virt/virt.h"
 #include "lib/checkpoint/manifest.h"
+#include "lib/virt/virt.h"
 
 /* Versions of QEMU and libvirt, and the model of the node's CPU ("" where libvirt knows none). */
-int virt_host_facts(struct virt_conn *c, struct manifest_host *ret_host, struct ferry_error *e);
+int virt_get_host_info(struct virt_conn *conn, struct manifest_host *ret_host,
+		       struct ferry_error *err);
 /* The guest's RAM, KiB. */
-int virt_ram_kib(struct virt_dom *d, uint64_t *ret_kib, struct ferry_error *e);
+int virt_ram_kib(struct virt_dom *dom, uint64_t *ret_kib, struct ferry_error *err);

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 
 #include "lib/util/cleanup.h"
-#include "lib/util/io.h"
 #include "lib/util/ids.h"
+#include "lib/util/io.h"
 
 #define LOG_DIR "/var/log/libvirt/qemu"
 #define SINCE_MAX \
@@ -40,18 +40,18 @@ static char *read_from(const char *domain, uint64_t place, uint64_t *ret_size)
 	return take_ptr(text);
 }
 
-struct domlog_place virt_log_place(const char *domain)
+struct domlog_position virt_log_position(const char *domain)
 {
 	uint64_t size = 0;
 	ferry_autofree char *text = read_from(domain, 0, &size);
 
-	return domlog_place(text, size);
+	return domlog_position(text, size);
 }
 
-bool virt_log_moved_away(const char *domain, const struct domlog_place *since)
+bool virt_log_migrated(const char *domain, const struct domlog_position *since)
 {
 	uint64_t size = 0;
 	ferry_autofree char *text = since->size ? read_from(domain, since->size, &size) : NULL;
 
-	return text && domlog_moved_away(since, text, (size_t)(size - domlog_from(since->size)));
+	return text && domlog_migrated(since, text, (size_t)(size - domlog_from(since->size)));
 }

@@ -5,6 +5,6 @@
 #include "lib/domain/domlog.h"
 
 /* Where the log ends now; size 0 if it cannot be read. */
-struct domlog_place virt_log_place(const char *domain);
-/* domlog_moved_away() for what was written since then; false if the log cannot be read. */
-bool virt_log_moved_away(const char *domain, const struct domlog_place *since);
+struct domlog_position virt_log_position(const char *domain);
+/* domlog_migrated() for what was written since then; false if the log cannot be read. */
+bool virt_log_migrated(const char *domain, const struct domlog_position *since);

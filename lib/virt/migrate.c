@@ -14,10 +14,10 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/util/proc.h"
-#include "lib/virt/virt_priv.h"
-#include "lib/virt/status.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/virt/status.h"
+#include "lib/virt/virt_priv.h"
 
 #define LIBVIRT_SAID 320 /* bytes of libvirt's message, if a cure follows */
 #define STUCK_MS 5000
@@ -45,8 +45,9 @@ static void *call_main(void *arg)
 	struct call *c = arg;
 	const uint64_t one = 1;
 
-	c->result = c->d->api->virDomainMigrateToURI3(c->dom, c->m->way->libvirt_uri, c->params,
-						      (unsigned int)c->nparams, c->flags);
+	c->result =
+		c->d->api->virDomainMigrateToURI3(c->dom, c->m->endpoint->libvirt_uri, c->params,
+						  (unsigned int)c->nparams, c->flags);
 	if (c->result < 0) { /* libvirt keeps its last error per thread */
 		c->number = virt_api_errno(c->d->api);
 		virt_api_error(c->d->api, &c->error, "migration");
@@ -61,7 +62,7 @@ static void *call_main(void *arg)
  * seen to let the other thread wait for an answer for ever, and that is the thread which must watch
  * the migration and end it in time.
  */
-static int call_connect(struct call *c, struct ferry_error *e)
+static int call_connect(struct call *c, struct ferry_error *err)
 {
 	const struct virt_api *a = c->d->api;
 	char *uri = a->virConnectGetURI(a->virDomainGetConnect(c->d->dom));
@@ -69,10 +70,10 @@ static int call_connect(struct call *c, struct ferry_error *e)
 	c->conn = uri ? a->virConnectOpen(uri) : NULL;
 	free(uri);
 	c->dom = c->conn ? a->virDomainLookupByName(c->conn, a->virDomainGetName(c->d->dom)) : NULL;
-	return c->dom ? 0 : virt_api_error(a, e, "cannot connect for the migration");
+	return c->dom ? 0 : virt_api_error(a, err, "cannot connect for the migration");
 }
 
-static int call_params(struct call *c, struct ferry_error *e)
+static int call_params(struct call *c, struct ferry_error *err)
 {
 	const struct virt_api *a = c->d->api;
 	const struct virt_migration *m = c->m;
@@ -81,20 +82,21 @@ static int call_params(struct call *c, struct ferry_error *e)
 	c->flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER | VIR_MIGRATE_ABORT_ON_ERROR;
 	if (m->paused)
 		c->flags |= VIR_MIGRATE_PAUSED;
-	if (m->way->transport == WAY_TLS)
+	if (m->endpoint->transport == ENDPOINT_TLS)
 		c->flags |= VIR_MIGRATE_TLS;
-	if (m->way->transport == WAY_SSH)
+	if (m->endpoint->transport == ENDPOINT_SSH)
 		c->flags |= VIR_MIGRATE_TUNNELLED;
 	if (m->parallel)
 		c->flags |= VIR_MIGRATE_PARALLEL;
 	if (m->convergence == VIRT_CONVERGE_AUTO)
 		c->flags |= VIR_MIGRATE_AUTO_CONVERGE;
-	if (m->way->ram_uri[0])
+	if (m->endpoint->ram_uri[0])
 		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
-						VIR_MIGRATE_PARAM_URI, m->way->ram_uri);
-	if (m->way->listen[0])
+						VIR_MIGRATE_PARAM_URI, m->endpoint->ram_uri);
+	if (m->endpoint->listen[0])
 		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
-						VIR_MIGRATE_PARAM_LISTEN_ADDRESS, m->way->listen);
+						VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
+						m->endpoint->listen);
 	if (m->parallel)
 		r |= a->virTypedParamsAddInt(&c->params, &c->nparams, &max,
 					     VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
@@ -106,41 +108,41 @@ static int call_params(struct call *c, struct ferry_error *e)
 		r |= a->virTypedParamsAddULLong(&c->params, &c->nparams, &max,
 						VIR_MIGRATE_PARAM_BANDWIDTH, m->bandwidth_mib);
 	if (r < 0)
-		return virt_api_error(a, e, "migration parameters");
+		return virt_api_error(a, err, "migration parameters");
 	return 0;
 }
 
-static uint64_t stat_of(struct virt_dom *d, virTypedParameterPtr p, int n, const char *name)
+static uint64_t stat_of(struct virt_dom *dom, virTypedParameterPtr p, int n, const char *name)
 {
 	unsigned long long v = 0;
 
-	d->api->virTypedParamsGetULLong(p, n, name, &v);
+	dom->api->virTypedParamsGetULLong(p, n, name, &v);
 	return v;
 }
 
 /* 1: a migration job is active and *ret is filled, 0: none, -errno. */
-static int progress_of(struct virt_dom *d, struct virt_progress *ret)
+static int progress_of(struct virt_dom *dom, struct virt_progress *ret)
 {
 	virTypedParameterPtr p = NULL;
 	int n = 0, type = VIR_DOMAIN_JOB_NONE, throttle = 0;
 
-	if (d->api->virDomainGetJobStats(d->dom, &type, &p, &n, 0) < 0)
+	if (dom->api->virDomainGetJobStats(dom->dom, &type, &p, &n, 0) < 0)
 		return -EIO;
 	if (type != VIR_DOMAIN_JOB_NONE) {
 		memset(ret, 0, sizeof *ret);
-		ret->elapsed_ms = (int64_t)stat_of(d, p, n, VIR_DOMAIN_JOB_TIME_ELAPSED);
-		ret->total = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_TOTAL);
-		ret->processed = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
-		ret->remaining = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_REMAINING);
-		ret->changes = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
-			       stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
-		ret->goes = stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_BPS);
-		ret->iteration = (unsigned int)stat_of(d, p, n, VIR_DOMAIN_JOB_MEMORY_ITERATION);
-		d->api->virTypedParamsGetInt(p, n, VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE,
-					     &throttle);
+		ret->elapsed_ms = (int64_t)stat_of(dom, p, n, VIR_DOMAIN_JOB_TIME_ELAPSED);
+		ret->total = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_TOTAL);
+		ret->processed = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
+		ret->remaining = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_REMAINING);
+		ret->changes = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
+			       stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
+		ret->goes = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_BPS);
+		ret->iteration = (unsigned int)stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_ITERATION);
+		dom->api->virTypedParamsGetInt(p, n, VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE,
+					       &throttle);
 		ret->throttle = throttle > 0 ? (unsigned int)throttle : 0;
 	}
-	d->api->virTypedParamsFree(p, n);
+	dom->api->virTypedParamsFree(p, n);
 	return type != VIR_DOMAIN_JOB_NONE;
 }
 
@@ -152,7 +154,7 @@ static bool has_moved(const struct call *c)
 	const char *name = c->d->api->virDomainGetName(c->d->dom);
 	struct domstatus s;
 
-	return name && virt_status_read(name, &s) == 0 && s.pid == c->m->pid && s.moved_away;
+	return name && virt_status_read(name, &s) == 0 && s.pid == c->m->pid && s.migrated;
 }
 
 /* Runs in a thread of its own, because libvirt may block the one that cancels the job, too. */
@@ -167,7 +169,7 @@ static void *wait_main(void *arg)
 }
 
 /* Watch the job until the call is done; cancel it at the deadline or when the watcher says so. */
-static void watch(struct call *c, struct ferry_deadline dl, struct virt_progress *last,
+static void watch(struct call *c, struct ferry_deadline deadline, struct virt_progress *last,
 		  struct ferry_error *why)
 {
 	ferry_autoclose int end_fd = c->m->gone ? proc_open(c->m->pid) : -1;
@@ -188,7 +190,7 @@ static void watch(struct call *c, struct ferry_deadline dl, struct virt_progress
 		/* While libvirt ends QEMU it answers no question about the guest. Asking would
 		 * block, and this thread would notice the end too late. Nor can anything be
 		 * cancelled any more. */
-		if (p[1].fd >= 0 && !deadline_passed(dl) && has_moved(c))
+		if (p[1].fd >= 0 && !deadline_passed(deadline) && has_moved(c))
 			continue;
 		active = progress_of(c->d, &now);
 
@@ -196,8 +198,8 @@ static void watch(struct call *c, struct ferry_deadline dl, struct virt_progress
 			*last = now;
 		if (active == 1 && !c->sent && now.processed > 0) {
 			c->sent = true;
-			step("precopy-running", "%llu MiB to send",
-			     (unsigned long long)(now.total >> 20));
+			trace_event("precopy-running", "%llu MiB to send",
+				    (unsigned long long)(now.total >> 20));
 		}
 		if (active == 1 && !set_downtime && c->m->downtime_ms) {
 			/* QEMU accepts this while the job runs; if it refuses, its default holds.
@@ -208,15 +210,15 @@ static void watch(struct call *c, struct ferry_deadline dl, struct virt_progress
 					    "holds");
 			set_downtime = true;
 		}
-		last->left_ms = dl.at - now_ms();
+		last->left_ms = deadline.at - now_ms();
 		if (!cancelled && c->m->watch)
 			c->m->watch(c->m->arg, last, why);
 		if (!cancelled &&
 		    last->left_ms <= 0) /* the watcher may have given a better reason */
-			precopy_late(&(struct precopy_round){ 0, 0 }, last, c->m->convergence,
-				     false, why);
+			precopy_timeout_error(&(struct precopy_round){ 0, 0 }, last,
+					      c->m->convergence, false, why);
 		if (!cancelled && why->code) {
-			step("precopy-cancel", "%s", why->text);
+			trace_event("precopy-cancel", "%s", why->text);
 			cancelled = true;
 			c->why = why;
 			c->waits =
@@ -247,87 +249,88 @@ static bool may_have_broken(int number)
 	}
 }
 
-static int failed(const struct call *c, const struct ferry_error *why, struct ferry_error *e)
+static int failed(const struct call *c, const struct ferry_error *why, struct ferry_error *err)
 {
 	char cure[600] = "";
 
 	if (why->code) /* this says more than libvirt's "operation aborted" */
-		return error_set(e, why->code, why->err, "%s", why->text);
+		return error_set(err, why->code, why->err, "%s", why->text);
 	if (!c->sent && may_have_broken(c->number))
-		way_ram_cure(c->m->way, cure, sizeof cure);
+		endpoint_migration_hint(c->m->endpoint, cure, sizeof cure);
 	/* libvirt may pass on all that QEMU has printed: cut it, so that the cure fits on the line.
 	 */
-	return error_set(e, c->error.code, may_have_broken(c->number) ? ECONNRESET : c->error.err,
+	return error_set(err, c->error.code, may_have_broken(c->number) ? ECONNRESET : c->error.err,
 			 "%.*s%s%s", cure[0] ? LIBVIRT_SAID : (int)sizeof c->error.text,
 			 c->error.text, cure[0] ? "; " : "", cure);
 }
 
-int virt_migrate(struct virt_dom *d, const struct virt_migration *m, struct ferry_deadline dl,
-		 struct virt_migrated *ret_done, struct ferry_error *e)
+int virt_migrate(struct virt_dom *dom, const struct virt_migration *m,
+		 struct ferry_deadline deadline, struct virt_migrated *ret_done,
+		 struct ferry_error *err)
 {
-	struct call c = { .d = d, .m = m, .done_fd = -1, .error = FERRY_ERROR_INIT };
+	struct call c = { .d = dom, .m = m, .done_fd = -1, .error = FERRY_ERROR_INIT };
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct virt_migrated done = { .last = { .left_ms = 0 } };
 	pthread_t thread;
 	int r;
 
-	r = call_connect(&c, e);
+	r = call_connect(&c, err);
 	if (r == 0)
-		r = call_params(&c, e);
+		r = call_params(&c, err);
 	if (r == 0) {
 		c.done_fd = eventfd(0, EFD_CLOEXEC);
 		if (c.done_fd < 0)
-			r = error_set(e, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
+			r = error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
 	}
 	if (r == 0 && m->downtime_ms)
-		d->api->virDomainMigrateSetMaxDowntime(d->dom, m->downtime_ms, 0);
+		dom->api->virDomainMigrateSetMaxDowntime(dom->dom, m->downtime_ms, 0);
 	if (r == 0) {
 		r = -pthread_create(&thread, NULL, call_main, &c);
 		if (r < 0)
-			error_set(e, OCF_ERR_GENERIC, -r, "cannot start a thread: %s",
+			error_set(err, OCF_ERR_GENERIC, -r, "cannot start a thread: %s",
 				  strerror(-r));
 	}
 	if (r == 0) {
-		watch(&c, dl, &done.last, &why);
+		watch(&c, deadline, &done.last, &why);
 		pthread_join(thread, NULL);
 		if (c.waits)
 			pthread_join(c.waiter, NULL);
 		if (c.result < 0)
-			r = failed(&c, &why, e);
+			r = failed(&c, &why, err);
 		else
 			*ret_done = done;
 	}
 	if (c.done_fd >= 0)
 		close(c.done_fd);
-	d->api->virTypedParamsFree(c.params, c.nparams);
+	dom->api->virTypedParamsFree(c.params, c.nparams);
 	if (c.dom)
-		d->api->virDomainFree(c.dom);
+		dom->api->virDomainFree(c.dom);
 	if (c.conn)
-		d->api->virConnectClose(c.conn);
+		dom->api->virConnectClose(c.conn);
 	return r;
 }
 
-int virt_job_active(struct virt_dom *d, struct ferry_error *e)
+int virt_job_active(struct virt_dom *dom, struct ferry_error *err)
 {
 	virDomainJobInfo info;
 
-	if (d->api->virDomainGetJobInfo(d->dom, &info) < 0) {
-		if (virt_api_errno(d->api) == VIR_ERR_NO_DOMAIN ||
-		    virt_api_errno(d->api) == VIR_ERR_OPERATION_INVALID)
+	if (dom->api->virDomainGetJobInfo(dom->dom, &info) < 0) {
+		if (virt_api_errno(dom->api) == VIR_ERR_NO_DOMAIN ||
+		    virt_api_errno(dom->api) == VIR_ERR_OPERATION_INVALID)
 			return 0;
-		return virt_api_error(d->api, e, "cannot ask for the domain's job");
+		return virt_api_error(dom->api, err, "cannot ask for the domain's job");
 	}
 	return virt_job_type_active(info.type);
 }
 
-int virt_abort_job(struct virt_dom *d, struct ferry_error *e)
+int virt_abort_job(struct virt_dom *dom, struct ferry_error *err)
 {
-	int active = virt_job_active(d, e);
+	int active = virt_job_active(dom, err);
 
 	if (active <= 0)
 		return active;
-	if (d->api->virDomainAbortJob(d->dom) < 0 &&
-	    virt_api_errno(d->api) != VIR_ERR_OPERATION_INVALID)
-		return virt_api_error(d->api, e, "cannot cancel the domain's job");
+	if (dom->api->virDomainAbortJob(dom->dom) < 0 &&
+	    virt_api_errno(dom->api) != VIR_ERR_OPERATION_INVALID)
+		return virt_api_error(dom->api, err, "cannot cancel the domain's job");
 	return 0;
 }

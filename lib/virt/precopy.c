@@ -16,7 +16,7 @@ static uint64_t speed(const struct virt_progress *p)
 	return p->processed / (uint64_t)p->elapsed_ms * 1000;
 }
 
-void precopy_look(struct precopy_round *r, const struct virt_progress *p)
+void precopy_update(struct precopy_round *r, const struct virt_progress *p)
 {
 	if (p->iteration != r->iteration)
 		*r = (struct precopy_round){ p->iteration, p->remaining };
@@ -30,8 +30,8 @@ bool precopy_pause_now(const struct precopy_round *r, const struct virt_progress
 	return (double)(p->remaining + r->bytes) <= (double)speed(p) * (double)p->left_ms / 1000;
 }
 
-int precopy_late(const struct precopy_round *r, const struct virt_progress *p,
-		 enum virt_convergence c, bool paused, struct ferry_error *e)
+int precopy_timeout_error(const struct precopy_round *r, const struct virt_progress *p,
+			  enum virt_convergence c, bool paused, struct ferry_error *err)
 {
 	const double left = (double)p->remaining / MIB, all = (double)p->total / MIB,
 		     goes = (double)speed(p) / MIB;
@@ -40,18 +40,18 @@ int precopy_late(const struct precopy_round *r, const struct virt_progress *p,
 	char cure[240];
 
 	if (p->total == 0)
-		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 				 "the memory did not arrive in time: libvirt had not begun to send "
 				 "it; look at its log on the target, or raise migrate_to's "
 				 "timeout");
 	if (p->iteration < 2)
-		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 				 "the memory did not arrive in time: after %lld s %.1f MiB of %.1f "
 				 "MiB had not been sent once, at %.1f MiB/s; raise migrate_to's "
 				 "timeout, or migration_bandwidth if that holds it back",
 				 s, left, all, goes);
 	if (paused)
-		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 				 "the memory did not arrive in time, although the guest was paused "
 				 "for the rest: after %lld s %.1f MiB of %.1f MiB were left, at "
 				 "%.1f MiB/s; raise migrate_to's timeout or migration_bandwidth",
@@ -74,7 +74,7 @@ int precopy_late(const struct precopy_round *r, const struct virt_progress *p,
 			 "would pause it for the rest; or raise");
 		break;
 	}
-	return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 			 "the memory did not arrive in time: it changes at %.1f MiB/s and goes at "
 			 "%.1f MiB/s, and after %lld s %.1f MiB of %.1f MiB had to be sent again; "
 			 "%s migration_bandwidth, migration_downtime or migrate_to's timeout",

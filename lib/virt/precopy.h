@@ -38,7 +38,7 @@ struct precopy_round {
 	3 /* pause only in the last third of the pre-copy's time, as the manual says */
 
 /* To be called with every progress report. */
-void precopy_look(struct precopy_round *r, const struct virt_progress *p);
+void precopy_update(struct precopy_round *r, const struct virt_progress *p);
 
 /*
  * Whether to pause now a guest whose changes do not come to an end. SPAN_MS is all of the time that
@@ -49,7 +49,7 @@ void precopy_look(struct precopy_round *r, const struct virt_progress *p);
 bool precopy_pause_now(const struct precopy_round *r, const struct virt_progress *p,
 		       int64_t span_ms);
 
-/* The pre-copy's time is over: fill E with the facts and the cures. PAUSED: the guest was paused
+/* The pre-copy's time is over: fill ERR with the facts and the cures. PAUSED: the guest was paused
  * for the rest. Returns -ETIMEDOUT. */
-int precopy_late(const struct precopy_round *r, const struct virt_progress *p,
-		 enum virt_convergence c, bool paused, struct ferry_error *e);
+int precopy_timeout_error(const struct precopy_round *r, const struct virt_progress *p,
+			  enum virt_convergence c, bool paused, struct ferry_error *err);

@@ -9,9 +9,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "lib/util/ocf.h"
 #include "lib/virt/fifo.h"
 #include "lib/virt/save.h"
-#include "lib/util/ocf.h"
 
 #define MEET_MS 2 /* polling interval for things that cause no event */
 #define KEPT_MAX (1024 * 1024)
@@ -22,35 +22,35 @@
  * reader has read more than it would before closing. Until then the FIFO keeps its default size.
  */
 struct virt_restore {
-	struct virt_flow flow;
+	struct virt_fifo flow;
 	int fd; /* the write end; -1 until libvirt has opened the other, because a FIFO that nobody
 		   has open keeps no data */
 	char *kept; /* KEPT_MAX bytes; NULL once nobody will need them again */
 	size_t nkept;
 };
 
-static int restore_call(struct virt_flow *f)
+static int restore_call(struct virt_fifo *f)
 {
 	return f->api->virDomainRestoreFlags(f->conn, f->path, NULL, VIR_DOMAIN_SAVE_PAUSED);
 }
 
-int virt_restore_begin(struct virt_conn *c, struct ferry_deadline dl, struct virt_restore **ret_r,
-		       struct ferry_error *e)
+int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
+		       struct virt_restore **ret_r, struct ferry_error *err)
 {
 	struct virt_restore *v = calloc(1, sizeof *v);
 	int r;
 
 	if (!v)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to restore a guest");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to restore a guest");
 	v->fd = -1;
-	v->flow.api = c->api;
-	v->flow.conn = c->conn;
-	r = flow_init(&v->flow, dl, e);
+	v->flow.api = conn->api;
+	v->flow.conn = conn->conn;
+	r = fifo_init(&v->flow, deadline, err);
 	v->kept = malloc(KEPT_MAX);
 	if (r == 0 && !v->kept)
-		r = error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to restore a guest");
+		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to restore a guest");
 	if (r == 0)
-		r = flow_begin(&v->flow, restore_call, e);
+		r = fifo_begin(&v->flow, restore_call, err);
 	if (r < 0) {
 		virt_restore_end(v, false, NULL);
 		return r;
@@ -63,7 +63,7 @@ int virt_restore_begin(struct virt_conn *c, struct ferry_deadline dl, struct vir
 static int next_fifo(struct virt_restore *v)
 {
 	char tmp[sizeof v->flow.path];
-	int r = flow_fifo(&v->flow, tmp, NULL);
+	int r = fifo_create_sibling(&v->flow, tmp, NULL);
 
 	if (r == 0 && rename(tmp, v->flow.path) < 0) {
 		r = -errno;
@@ -72,8 +72,9 @@ static int next_fifo(struct virt_restore *v)
 	return r;
 }
 
-/* libvirt's open waits for a writer: open the other end. 0 once both are open; -ETIMEDOUT at D. */
-static int meet(struct virt_restore *v, struct ferry_deadline d)
+/* libvirt's open waits for a writer: open the other end. 0 once both are open; -ETIMEDOUT at
+ * DEADLINE. */
+static int meet(struct virt_restore *v, struct ferry_deadline deadline)
 {
 	if (v->fd >= 0)
 		close(v->fd);
@@ -87,7 +88,7 @@ static int meet(struct virt_restore *v, struct ferry_deadline d)
 			return -errno;
 		if (poll(&done, 1, MEET_MS) > 0)
 			return -ECANCELED; /* the call has returned: it has failed */
-		if (deadline_passed(d))
+		if (deadline_passed(deadline))
 			return -ETIMEDOUT;
 	}
 }
@@ -105,7 +106,7 @@ static int push(struct virt_restore *v, const char *p, size_t len)
 			continue;
 		}
 		if (errno == EAGAIN)
-			r = flow_wait(&v->flow, v->fd, POLLOUT);
+			r = fifo_wait(&v->flow, v->fd, POLLOUT);
 		else if (errno != EINTR)
 			r = -errno;
 		if (r == 0) /* the call has returned */
@@ -141,7 +142,7 @@ static int write_kept(struct virt_restore *v, const char *p, size_t len)
 	if (r == 0 && v->nkept == KEPT_MAX) {
 		free(v->kept);
 		v->kept = NULL;
-		flow_widen(v->fd);
+		fifo_enlarge(v->fd);
 	}
 	return r;
 }
@@ -178,7 +179,7 @@ static void deliver(struct virt_restore *v)
 	}
 }
 
-int virt_restore_end(struct virt_restore *v, bool whole, struct ferry_error *e)
+int virt_restore_end(struct virt_restore *v, bool whole, struct ferry_error *err)
 {
 	int r = 0;
 
@@ -195,10 +196,10 @@ int virt_restore_end(struct virt_restore *v, bool whole, struct ferry_error *e)
 	if (v->fd >= 0)
 		close(v->fd);
 	if (v->flow.begun)
-		r = flow_join(&v->flow, e);
+		r = fifo_join(&v->flow, err);
 	if (r == 0 && !whole)
-		r = error_set(e, OCF_ERR_GENERIC, ECANCELED, "the restore was given up");
-	flow_clear(&v->flow);
+		r = error_set(err, OCF_ERR_GENERIC, ECANCELED, "the restore was given up");
+	fifo_clear(&v->flow);
 	free(v->kept);
 	free(v);
 	return r;

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/ocf.h"
 #include "lib/virt/fifo.h"
 #include "lib/virt/save.h"
-#include "lib/util/ocf.h"
 
 #define HEADER 92 /* sizeof struct _virQEMUSaveHeader */
 #define MAGIC 16
@@ -19,7 +19,7 @@
 #define IMAGE_FORMAT "image_format" /* VIR_DOMAIN_SAVE_PARAM_IMAGE_FORMAT, since libvirt 11.2 */
 
 struct virt_save {
-	struct virt_flow flow;
+	struct virt_fifo flow;
 	int stream_fd; /* read end of the first FIFO */
 	int latch_fd; /* both ends of the second FIFO, which is full; -1 until the stream flows */
 	size_t latch_bytes; /* the bytes that fill it */
@@ -33,7 +33,7 @@ struct virt_save {
  * seek in, and a compressed image would be compressed twice. A libvirt that does not know this
  * parameter refuses before it does anything.
  */
-static int save_call(struct virt_flow *f)
+static int save_call(struct virt_fifo *f)
 {
 	virTypedParameterPtr p = NULL;
 	int n = 0, size = 0, r = -1;
@@ -48,27 +48,27 @@ static int save_call(struct virt_flow *f)
 	return r;
 }
 
-int virt_save_begin(struct virt_dom *d, struct ferry_deadline dl, struct virt_save **ret_s,
-		    struct ferry_error *e)
+int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline, struct virt_save **ret_s,
+		    struct ferry_error *err)
 {
 	struct virt_save *s = calloc(1, sizeof *s);
 	int r;
 
 	if (!s)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM, "no memory to save a guest");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to save a guest");
 	s->stream_fd = s->latch_fd = -1;
-	s->flow.api = d->api;
-	s->flow.dom = d->dom;
-	r = flow_init(&s->flow, dl, e);
+	s->flow.api = dom->api;
+	s->flow.dom = dom->dom;
+	r = fifo_init(&s->flow, deadline, err);
 	if (r == 0) {
 		/* open this end first: else libvirt's open would wait for it, holding the domain */
 		s->stream_fd = open(s->flow.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 		if (s->stream_fd < 0)
-			r = error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path,
+			r = error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path,
 				      strerror(errno));
 	}
 	if (r == 0) {
-		r = flow_begin(&s->flow, save_call, e);
+		r = fifo_begin(&s->flow, save_call, err);
 	}
 	if (r < 0) {
 		virt_save_end(s, false, NULL);
@@ -93,10 +93,10 @@ static int fill(struct virt_save *s, int fd)
 }
 
 /* libvirt has opened the path and writes: put the latch there for its next open. */
-static int set_latch(struct virt_save *s, struct ferry_error *e)
+static int set_latch(struct virt_save *s, struct ferry_error *err)
 {
 	char tmp[sizeof s->flow.path];
-	int fd, r = flow_fifo(&s->flow, tmp, e);
+	int fd, r = fifo_create_sibling(&s->flow, tmp, err);
 
 	if (r < 0)
 		return r;
@@ -111,70 +111,70 @@ static int set_latch(struct virt_save *s, struct ferry_error *e)
 		if (fd >= 0)
 			close(fd);
 		unlink(tmp);
-		return error_set(e, OCF_ERR_GENERIC, -r, "%s: %s", tmp, strerror(-r));
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", tmp, strerror(-r));
 	}
 	s->latch_fd = fd;
 	/* Only now: if the whole image fitted into the first FIFO, the save could complete without
 	 * the latch. */
-	flow_widen(s->stream_fd);
+	fifo_enlarge(s->stream_fd);
 	return 0;
 }
 
 /* Read bytes of the stream; 0 at its end. */
-static ssize_t next(struct virt_save *s, void *buf, size_t len, struct ferry_error *e)
+static ssize_t next(struct virt_save *s, void *buf, size_t len, struct ferry_error *err)
 {
 	for (;;) {
 		/* Check the deadline here too: if the store is slower than QEMU, there is always
-		 * something to read, and flow_wait() is never called. */
+		 * something to read, and fifo_wait() is never called. */
 		bool late = deadline_passed(s->flow.deadline);
 		ssize_t n = late ? -1 : read(s->stream_fd, buf, len);
 		int r;
 
 		if (late)
-			return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 					 "the guest's memory could not be saved within the "
 					 "action's time; give op stop a longer timeout, or the "
 					 "store a faster disk");
 		if (n > 0 || (n == 0 && s->latch_fd >= 0))
 			return n;
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
-			return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path,
+			return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path,
 					 strerror(errno));
-		r = flow_wait(&s->flow, s->stream_fd, POLLIN);
+		r = fifo_wait(&s->flow, s->stream_fd, POLLIN);
 		if (r == 1)
 			continue;
 		if (r == 0) { /* the call has returned before its stream ended: it says why */
-			r = flow_join(&s->flow, e);
+			r = fifo_join(&s->flow, err);
 			return r < 0 ? r
-				     : error_set(e, OCF_ERR_GENERIC, EPROTO,
+				     : error_set(err, OCF_ERR_GENERIC, EPROTO,
 						 "libvirt says that it has saved the guest, but "
 						 "gave no image");
 		}
 		if (r != -ETIMEDOUT)
-			return error_set(e, OCF_ERR_GENERIC, -r, "the guest's memory: %s",
+			return error_set(err, OCF_ERR_GENERIC, -r, "the guest's memory: %s",
 					 strerror(-r));
 	}
 }
 
-static int read_header(struct virt_save *s, struct ferry_error *e)
+static int read_header(struct virt_save *s, struct ferry_error *err)
 {
 	while (s->nheader < HEADER) {
-		ssize_t n = next(s, s->header + s->nheader, HEADER - s->nheader, e);
+		ssize_t n = next(s, s->header + s->nheader, HEADER - s->nheader, err);
 		int r = 0;
 
 		if (n < 0)
 			return (int)n;
 		if (n > 0 && s->latch_fd < 0)
-			r = set_latch(s, e);
+			r = set_latch(s, err);
 		if (r < 0)
 			return r;
 		if (n == 0)
-			return error_set(e, OCF_ERR_GENERIC, EPROTO,
+			return error_set(err, OCF_ERR_GENERIC, EPROTO,
 					 "libvirt's image ends within its header");
 		s->nheader += (size_t)n;
 	}
 	if (memcmp(s->header, UNFINISHED, MAGIC) != 0)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO,
+		return error_set(err, OCF_ERR_GENERIC, EPROTO,
 				 "libvirt's image begins with '%.16s': a format that this Ferry "
 				 "does not know",
 				 (const char *)s->header);
@@ -182,11 +182,11 @@ static int read_header(struct virt_save *s, struct ferry_error *e)
 	return 0;
 }
 
-ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *e)
+ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err)
 {
 	struct virt_save *s = arg;
 	ssize_t n;
-	int r = s->nheader < HEADER ? read_header(s, e) : 0;
+	int r = s->nheader < HEADER ? read_header(s, err) : 0;
 
 	if (r < 0)
 		return r;
@@ -196,21 +196,22 @@ ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *e)
 		s->given += (size_t)n;
 		return n;
 	}
-	n = next(s, buf, len, e);
+	n = next(s, buf, len, err);
 	s->ended = n == 0;
 	return n;
 }
 
 /* Let libvirt write its header: then it ends the guest, and there is no way back. */
-int virt_save_release(struct virt_save *s, struct ferry_error *e)
+int virt_save_release(struct virt_save *s, struct ferry_error *err)
 {
 	unsigned char junk[4096] = { 0 };
 	int r = 1;
 
 	if (!s->ended)
-		return error_set(e, OCF_ERR_GENERIC, EPROTO, "the image was not read to its end");
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "the image was not read to its end");
 	if (s->latch_bytes > 0 && deadline_passed(s->flow.deadline))
-		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "no time is left to end the save");
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "no time is left to end the save");
 	while (s->latch_bytes > 0 && r == 1) {
 		ssize_t n = read(s->latch_fd, junk,
 				 s->latch_bytes < sizeof junk ? s->latch_bytes : sizeof junk);
@@ -220,7 +221,8 @@ int virt_save_release(struct virt_save *s, struct ferry_error *e)
 		else
 			r = errno == EINTR ? 1 : -errno;
 	}
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "the save's latch: %s", strerror(-r)) : 0;
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "the save's latch: %s", strerror(-r))
+		     : 0;
 }
 
 /* Give the save up: close the stream, and make libvirt's last write fail. */
@@ -242,7 +244,7 @@ static void give_up(struct virt_save *s)
 	}
 	/* From here on there is no FIFO at the path, where libvirt would wait for a reader, and
 	 * libvirt cannot create a file there. */
-	flow_block(&s->flow);
+	fifo_block(&s->flow);
 	if (s->stream_fd >= 0)
 		close(s->stream_fd);
 	if (s->latch_fd >= 0)
@@ -254,20 +256,20 @@ static void give_up(struct virt_save *s)
 		s->flow.api->virDomainAbortJob(s->flow.dom);
 }
 
-int virt_save_end(struct virt_save *s, bool safe, struct ferry_error *e)
+int virt_save_end(struct virt_save *s, bool safe, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int r;
 
 	if (!s)
 		return 0;
-	r = safe ? virt_save_release(s, e) : -ECANCELED;
+	r = safe ? virt_save_release(s, err) : -ECANCELED;
 	if (r == 0)
-		r = flow_join(&s->flow, e);
+		r = fifo_join(&s->flow, err);
 	if (r < 0 && s->flow.begun && !s->flow.over) {
 		give_up(s);
-		if (flow_join(&s->flow, &why) == 0)
-			r = error_set(e, OCF_ERR_GENERIC, ENODATA,
+		if (fifo_join(&s->flow, &why) == 0)
+			r = error_set(err, OCF_ERR_GENERIC, ENODATA,
 				      "libvirt has saved the guest and ended it, but the image was "
 				      "not kept");
 	}
@@ -275,7 +277,7 @@ int virt_save_end(struct virt_save *s, bool safe, struct ferry_error *e)
 		close(s->stream_fd);
 	if (s->latch_fd >= 0)
 		close(s->latch_fd);
-	flow_clear(&s->flow);
+	fifo_clear(&s->flow);
 	free(s);
 	return r;
 }

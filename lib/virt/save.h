@@ -21,31 +21,31 @@
 struct virt_save;
 struct virt_restore;
 
-/* Begin to save D, and pause it if it runs. After a restore it will be paused. */
-int virt_save_begin(struct virt_dom *d, struct ferry_deadline dl, struct virt_save **ret_s,
-		    struct ferry_error *e);
+/* Begin to save DOM, and pause it if it runs. After a restore it will be paused. */
+int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline, struct virt_save **ret_s,
+		    struct ferry_error *err);
 /* The next bytes, at least one; 0 at the end of the image; -errno. ARG is the struct virt_save. */
-ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *e);
+ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err);
 /* Everything was read, to the end, and would survive a crash of this node: let libvirt end the
  * guest, while the caller goes on. virt_save_end() must follow, with SAFE true, and waits for that.
  */
-int virt_save_release(struct virt_save *s, struct ferry_error *e);
+int virt_save_release(struct virt_save *s, struct ferry_error *err);
 /*
  * Finish the save. SAFE: everything was read, to the end, and would survive a crash of this node.
- * 0: libvirt says that the save is complete, and the domain is gone. On an error (-ECANCELED, E
+ * 0: libvirt says that the save is complete, and the domain is gone. On an error (-ECANCELED, ERR
  * untouched, if not SAFE) the domain is still there, paused, or running again if it ran before:
  * look. The exception is -ENODATA: libvirt had finished the save and ended the guest, although the
  * image was not kept; only possible if not even its first byte was read. Frees S in any case;
  * accepts NULL.
  */
-int virt_save_end(struct virt_save *s, bool safe, struct ferry_error *e);
+int virt_save_end(struct virt_save *s, bool safe, struct ferry_error *err);
 
 /* Begin to restore: the domain will be created, paused, from what is written. */
-int virt_restore_begin(struct virt_conn *c, struct ferry_deadline dl, struct virt_restore **ret_r,
-		       struct ferry_error *e);
+int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
+		       struct virt_restore **ret_r, struct ferry_error *err);
 /* Write LEN bytes of the image. 0 or -errno; virt_restore_end() gives libvirt's own error. ARG is
  * the struct virt_restore. */
 int virt_restore_write(void *arg, const void *buf, size_t len);
 /* WHOLE: all of the image was written. If not, libvirt gets a truncated image and creates nothing.
  * 0: the domain is here, paused. Frees R in any case; accepts NULL. */
-int virt_restore_end(struct virt_restore *r, bool whole, struct ferry_error *e);
+int virt_restore_end(struct virt_restore *r, bool whole, struct ferry_error *err);

@@ -5,16 +5,16 @@
  */
 #pragma once
 
+#include "lib/domain/domxml.h"
 #include "lib/util/findings.h"
 #include "lib/virt/virt.h"
-#include "lib/domain/domxml.h"
 
 /*
- * D is parsed from the LEN bytes of XML. Adds to F, as OCF_ERR_INSTALLED: another domain with the
- * same name or UUID; each missing network, bridge, host interface, filter and log directory; an
- * emulator, architecture, domain type or machine type that this node lacks; and the first thing
- * that libvirt refuses while it builds QEMU's command line. Not checked: passed-through devices,
- * TPM, and what only QEMU notices, such as too little free memory.
+ * D is parsed from the LEN bytes of XML. Adds to FINDINGS, as OCF_ERR_INSTALLED: another domain
+ * with the same name or UUID; each missing network, bridge, host interface, filter and log
+ * directory; an emulator, architecture, domain type or machine type that this node lacks; and the
+ * first thing that libvirt refuses while it builds QEMU's command line. Not checked: passed-through
+ * devices, TPM, and what only QEMU notices, such as too little free memory.
  */
-void virt_validate(struct virt_conn *c, const struct domxml *d, const char *xml, size_t len,
-		   struct findings *f);
+void virt_validate(struct virt_conn *conn, const struct domxml *d, const char *xml, size_t len,
+		   struct findings *findings);

@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/guest/checkpoint.h"
-#include "lib/vm/replicate.h"
 #include "lib/guest/agent.h"
+#include "lib/guest/checkpoint.h"
 #include "lib/guest/guest_priv.h"
-#include "lib/util/log.h"
 #include "lib/owner/disk.h"
-#include "lib/virt/host_info.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/host_info.h"
+#include "lib/vm/replicate.h"
 
 #define RESUME_SHARE 4 /* a quarter of the action's time, at most ... */
 #define RESUME_MAX_MS \
@@ -23,7 +23,7 @@
 #define COPIES_SHARE 10
 #define COPIES_MAX_MS 10000
 #define SPARE_LEFT \
-	(128 * 1024 * 1024) /* bytes that must stay free beside STORE_SPARE, where libvirt and \
+	(128 * 1024 * 1024) /* bytes that must stay free beside STORE_FALLBACK, where libvirt and \
 			       Pacemaker write too */
 
 /*
@@ -31,204 +31,207 @@
  * because QEMU cannot save a guest a second time. If none has room for all of the RAM, the first is
  * tried anyway: pages of zeros take none.
  */
-static void rescue_name(const struct vm_ctx *v, struct store_name *ret_name)
+static void rescue_name(const struct vm_ctx *vm, struct store_name *ret_name)
 {
 	struct store_name dirs[CHECKPOINT_DIRS];
-	int n = vm_checkpoint_dirs(v->o, dirs, NULL);
+	int n = vm_checkpoint_dirs(vm->opts, dirs, NULL);
 	uint64_t kib;
 
 	store_name_parse(n > 0 ? dirs[0].dir : STORE_DEFAULT, ret_name, NULL);
-	if (virt_ram_kib(v->dom, &kib, NULL) < 0)
+	if (virt_ram_kib(vm->dom, &kib, NULL) < 0)
 		return;
 	for (int i = 0; i < n; i++) {
-		uint64_t left = strcmp(dirs[i].dir, STORE_SPARE) == 0 ? SPARE_LEFT : 0;
+		uint64_t left = strcmp(dirs[i].dir, STORE_FALLBACK) == 0 ? SPARE_LEFT : 0;
 
-		if (store_dir_room(dirs[i].dir) < kib * 1024 + CHECKPOINT_BEYOND_RAM + left)
+		if (store_dir_free_space(dirs[i].dir) < kib * 1024 + CHECKPOINT_OVERHEAD + left)
 			continue;
 		if (i > 0)
 			log_warning("%s: %s has no room for its memory, which goes to %s instead",
-				    v->domain, dirs[0].dir, dirs[i].dir);
+				    vm->domain, dirs[0].dir, dirs[i].dir);
 		*ret_name = dirs[i];
 		return;
 	}
 }
 
 /* A pause by the user is noted in the mark, so that it is restored with the guest. */
-static int hold(struct vm_ctx *v, struct ferry_error *e)
+static int hold(struct vm_ctx *vm, struct ferry_error *err)
 {
-	struct mark m = v->info.mark;
+	struct run_meta meta = vm->info.meta;
 
-	if (!virt_paused_by_user(&v->info))
-		return guest_hold(v->dom, &v->where, e);
-	m.state = MARK_HELD;
-	m.user_paused = true;
-	return virt_set_mark(v->dom, &m, e);
+	if (!virt_paused_by_user(&vm->info))
+		return guest_hold(vm->dom, &vm->guest, err);
+	meta.state = RUN_META_HELD;
+	meta.user_paused = true;
+	return virt_set_run_meta(vm->dom, &meta, err);
 }
 
-struct mark vm_checkpoint_mark(const struct manifest *m)
+struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest)
 {
-	struct mark run = mark_held_run(m->epoch, m->nonce);
+	struct run_meta run = run_meta_held(manifest->epoch, manifest->nonce);
 
-	memcpy(run.claim, m->claim, sizeof run.claim);
+	memcpy(run.claim, manifest->claim, sizeof run.claim);
 	return run;
 }
 
 struct told {
 	const struct vm_ctx *v;
 	const char *store; /* as the parameter names it */
-	struct copies *copies;
+	struct replication *copies;
 };
 
 /* Note in the stamp that the run ended with its memory saved, for whoever boots from this disk. */
-static void tell_stamp(const struct told *t, const struct manifest *m)
+static void tell_stamp(const struct told *t, const struct manifest *manifest)
 {
-	const struct vm_ctx *v = t->v;
-	const struct mark run = vm_checkpoint_mark(m);
+	const struct vm_ctx *vm = t->v;
+	const struct run_meta run = vm_checkpoint_run_meta(manifest);
 	struct ferry_error why = FERRY_ERROR_INIT;
 	bool there = false;
-	struct stamp s;
+	struct owner_record owner;
 	int r;
 
-	if ((!v->where.shared && v->where.stamp_minor < 0) || !m->nonce[0])
+	if ((!vm->guest.shared && vm->guest.owner_minor < 0) || !manifest->nonce[0])
 		return;
-	r = guest_read_stamp(&v->where, &run, &there, &s, &why);
-	if (r == 0 && there && !s.certified && s.epoch == m->epoch &&
-	    strcmp(s.nonce, m->nonce) == 0) {
-		s.saved = true;
-		snprintf(s.checkpoint.id, sizeof s.checkpoint.id, "%s", m->id);
-		snprintf(s.checkpoint.store, sizeof s.checkpoint.store, "%s", t->store);
-		snprintf(s.node, sizeof s.node, "%s", v->o->node);
-		r = guest_write_stamp(&v->where, &s, &why);
+	r = guest_read_owner(&vm->guest, &run, &there, &owner, &why);
+	if (r == 0 && there && !owner.has_token && owner.epoch == manifest->epoch &&
+	    strcmp(owner.nonce, manifest->nonce) == 0) {
+		owner.saved = true;
+		snprintf(owner.checkpoint.id, sizeof owner.checkpoint.id, "%s", manifest->id);
+		snprintf(owner.checkpoint.store, sizeof owner.checkpoint.store, "%s", t->store);
+		snprintf(owner.node, sizeof owner.node, "%s", vm->opts->node);
+		r = guest_write_owner(&vm->guest, &owner, &why);
 		if (r == 0)
-			step("stamp-saved", "%s", m->id);
+			trace_event("stamp-saved", "%s", manifest->id);
 	}
 	/* Held memory is often saved on a node that is no longer Primary, where this is normal. */
 	if (r < 0)
-		log_msg(strcmp(m->how, "held") == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
-			"%s: the disk's stamp does not tell of the checkpoint %s: %s", v->domain,
-			m->id, why.text);
+		log_msg(strcmp(manifest->how, "held") == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
+			"%s: the disk's stamp does not tell of the checkpoint %s: %s", vm->domain,
+			manifest->id, why.text);
 }
 
-static void on_exists(void *arg, const struct manifest *m)
+static void on_exists(void *arg, const struct manifest *manifest)
 {
 	const struct told *t = arg;
 
-	copies_whole(t->copies, m->stored_bytes);
-	tell_stamp(t, m);
+	replicate_complete(t->copies, manifest->stored_bytes);
+	tell_stamp(t, manifest);
 }
 
 /* Remove older checkpoints, which can never be restored; one that cannot be removed only takes up
  * space. A newer one, which another node has copied here, stays. */
-static void prune(const struct vm_ctx *v, const struct store *s, const char *keep, uint64_t epoch)
+static void prune(const struct vm_ctx *vm, const struct store *store, const char *keep,
+		  uint64_t epoch)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (store_forget(s, v->domain, epoch, keep, NULL, &why) < 0)
-		log_warning("%s: older checkpoints are still there: %s", v->domain, why.text);
+	if (store_expire(store, vm->domain, epoch, keep, NULL, &why) < 0)
+		log_warning("%s: older checkpoints are still there: %s", vm->domain, why.text);
 }
 
-static int save(struct vm_ctx *v, const struct store_name *name, const char *text, const char *why,
-		struct ferry_error *e)
+static int save(struct vm_ctx *vm, const struct store_name *name, const char *text, const char *why,
+		struct ferry_error *err)
 {
-	struct told told = { v, text, NULL };
-	const struct checkpoint_how how = { v->o->compress, v->o->checkpoint_bandwidth_mib, why,
-					    on_exists, &told };
+	struct told told = { vm, text, NULL };
+	const struct checkpoint_opts how = { vm->opts->compress, vm->opts->checkpoint_bandwidth_mib,
+					     why, on_exists, &told };
 	char path[STORE_NAME_SIZE], id[NONCE_SIZE];
 	/* A held guest cannot be shut down instead, so try even if it may not fit. */
-	const bool held = strcmp(why, "held") == 0, must_fit = !held && !v->o->rescue;
-	struct guest_where w = v->where;
-	struct checkpoint_new k;
-	struct store s;
+	const bool held = strcmp(why, "held") == 0, must_fit = !held && !vm->opts->rescue;
+	struct guest_ctx ctx = vm->guest;
+	struct checkpoint_writer k;
+	struct store store;
 	uint64_t epoch;
-	int r = checkpoint_store(name, v->o->deadline, path, &s, e);
+	int r = checkpoint_store(name, vm->opts->deadline, path, &store, err);
 
 	/* QEMU cannot yet save the block nodes of a guest that has arrived and never ran. */
-	if (r == 0 && v->info.run == VIRT_PAUSED_USER)
-		r = virt_activate_blocks(v->dom, e);
+	if (r == 0 && vm->info.run == VIRT_PAUSED_USER)
+		r = virt_activate_blocks(vm->dom, err);
 	if (r == 0)
-		r = checkpoint_begin(v->conn, v->dom, &s, v->o->node, must_fit, v->o->deadline, &k,
-				     e);
+		r = checkpoint_begin(vm->conn, vm->dom, &store, vm->opts->node, must_fit,
+				     vm->opts->deadline, &k, err);
 	if (r < 0)
 		return r;
 	snprintf(id, sizeof id, "%s", k.m.id);
 	/* Before the guest is paused, because this asks the cluster. */
-	told.copies = copies_begin(v, &s, id, k.m.ram_kib * 1024);
+	told.copies = replicate_begin(vm, &store, id, k.m.ram_kib * 1024);
 	if (told.copies)
-		store_watch(k.n, copies_grown, told.copies);
-	if (v->o->freeze && v->info.run == VIRT_RUNNING)
-		guest_agent_freeze(v->dom, v->domain, v->o->deadline);
-	r = hold(v, e);
+		store_watch(k.n, replicate_append, told.copies);
+	if (vm->opts->freeze && vm->info.run == VIRT_RUNNING)
+		guest_agent_freeze(vm->dom, vm->domain, vm->opts->deadline);
+	r = hold(vm, err);
 	if (r < 0) {
-		copies_end(told.copies, false, deadline_in(0));
+		replicate_end(told.copies, false, deadline_in(0));
 		checkpoint_abort(&k);
 		return r;
 	}
-	if (v->o->deadline.at != INT64_MAX)
-		w.deadline = deadline_keep(v->o->deadline, RESUME_SHARE,
-					   held ? HELD_MAX_MS : RESUME_MAX_MS);
-	r = checkpoint_save(v->dom, &w, &how, &k, e);
+	if (vm->opts->deadline.at != INT64_MAX)
+		ctx.deadline = deadline_reserve(vm->opts->deadline, RESUME_SHARE,
+						held ? HELD_MAX_MS : RESUME_MAX_MS);
+	r = checkpoint_save(vm->dom, &ctx, &how, &k, err);
 	/* Once the guest is saved, the copies may use the remaining time, except what the end of
 	 * the action needs. */
-	copies_end(told.copies, r == 0,
-		   v->o->deadline.at == INT64_MAX
-			   ? v->o->deadline
-			   : deadline_keep(v->o->deadline, COPIES_SHARE, COPIES_MAX_MS));
+	replicate_end(told.copies, r == 0,
+		      vm->opts->deadline.at == INT64_MAX
+			      ? vm->opts->deadline
+			      : deadline_reserve(vm->opts->deadline, COPIES_SHARE, COPIES_MAX_MS));
 	if (r < 0)
 		return r;
 	epoch = k.m.epoch;
 	manifest_clear(&k.m);
-	prune(v, &s, id, epoch);
+	prune(vm, &store, id, epoch);
 	return 0;
 }
 
-int vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e)
+int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct store_name name;
 	bool held = false;
-	int r = vm_checkpoint_name(v->o, &name, e);
+	int r = vm_checkpoint_name(vm->opts, &name, err);
 
 	if (r == 0)
-		r = vm_ctx_disk(v, e);
+		r = vm_ctx_load_drbd(vm, err);
 	if (r == 0)
-		r = vm_ctx_shared(v, e);
-	if (r == 0 && v->where.shared && !v->info.mark.nonce[0])
-		r = error_set(e, OCF_ERR_GENERIC, EINVAL,
+		r = vm_ctx_load_shared_owner(vm, err);
+	if (r == 0 && vm->guest.shared && !vm->info.meta.nonce[0])
+		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
 			      "'%s' was let run without a stamp, so nothing says which run its "
 			      "memory is of",
-			      v->domain);
-	if (r == 0 && v->o->rescue && !name.is_volume)
-		rescue_name(v, &name);
+			      vm->domain);
+	if (r == 0 && vm->opts->rescue && !name.is_volume)
+		rescue_name(vm, &name);
 	if (r == 0)
-		r = save(v, &name, name.is_volume ? v->o->store : name.dir, "stop", e);
+		r = save(vm, &name, name.is_volume ? vm->opts->store : name.dir, "stop", err);
 	if (r == 0)
 		return 0;
-	if (v->where.shared) /* the save may have taken long: read the stamp again */
-		shared_stamp_keep(v->where.shared, false);
+	if (vm->guest.shared) /* the save may have taken long: read the stamp again */
+		owner_shared_set_caching(vm->guest.shared, false);
 	/* The guest may still be paused for the save: resume it. */
-	if (vm_ctx_connect(v, &why) == 0)
-		held = v->dom && v->info.run == VIRT_PAUSED_USER && v->info.mark.state == MARK_HELD;
-	if (why.code || (held && vm_run_if_open(v, &why) < 0))
-		log_error("%s: %s", v->domain, why.text);
+	if (vm_ctx_connect(vm, &why) == 0)
+		held = vm->dom && vm->info.run == VIRT_PAUSED_USER &&
+		       vm->info.meta.state == RUN_META_HELD;
+	if (why.code || (held && vm_resume_if_open(vm, &why) < 0))
+		log_error("%s: %s", vm->domain, why.text);
 	else
-		vm_ctx_connect(v, NULL);
+		vm_ctx_connect(vm, NULL);
 	/* Otherwise the guest is shut down next, which needs the time, and thaws it as well. */
-	if (v->dom && v->o->full_fails && !v->o->rescue)
-		guest_agent_awake(v->dom, held && !v->where.plan.keep_clock, v->o->deadline);
+	if (vm->dom && vm->opts->full_fails && !vm->opts->rescue)
+		guest_agent_post_resume(vm->dom, held && !vm->guest.plan.keep_clock,
+					vm->opts->deadline);
 	return r;
 }
 
-int vm_checkpoint_held(struct vm_ctx *v, struct ferry_error *e)
+int vm_checkpoint_held(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct store_name name;
 	int r;
 
-	rescue_name(v, &name);
-	if (vm_ctx_disk(v, &why) < 0 || vm_ctx_shared(v, &why) < 0)
-		log_warning("%s: %s", v->domain, why.text);
-	r = save(v, &name, name.dir, "held", e);
+	rescue_name(vm, &name);
+	if (vm_ctx_load_drbd(vm, &why) < 0 || vm_ctx_load_shared_owner(vm, &why) < 0)
+		log_warning("%s: %s", vm->domain, why.text);
+	r = save(vm, &name, name.dir, "held", err);
 	if (r == 0)
-		log_warning("%s: its memory was held, and is saved in %s", v->domain, name.dir);
+		log_warning("%s: its memory was held, and is saved in %s", vm->domain, name.dir);
 	return r;
 }

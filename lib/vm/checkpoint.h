@@ -7,49 +7,50 @@
 #include "lib/vm/vm.h"
 
 /*
- * Save the guest of V, which runs or is paused by its user, and end it. 0: its memory is in the
- * store, and the guest is gone. On an error, V tells whether the guest is still there, and in which
- * state.
+ * Save the guest of VM, which runs or is paused by its user, and end it. 0: its memory is in the
+ * store, and the guest is gone. On an error, VM tells whether the guest is still there, and in
+ * which state.
  */
-int vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e);
-/* The same for a held guest (VIRT_PAUSED_USER or an I/O error, MARK_HELD), whatever stop_mode says.
- * Saves into a directory, because a volume may not be writable here: the first of
+int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err);
+/* The same for a held guest (VIRT_PAUSED_USER or an I/O error, RUN_META_HELD), whatever stop_mode
+ * says. Saves into a directory, because a volume may not be writable here: the first of
  * vm_checkpoint_dirs() that has room. The memory stays bound to the run that its mark names. */
-int vm_checkpoint_held(struct vm_ctx *v, struct ferry_error *e);
+int vm_checkpoint_held(struct vm_ctx *vm, struct ferry_error *err);
 
-/* The mark in the image of M, if M has a nonce. */
-struct mark vm_checkpoint_mark(const struct manifest *m);
+/* The mark in the image of MANIFEST, if MANIFEST has a nonce. */
+struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest);
 
 /*
  * Create the guest, paused, from its newest checkpoint in a directory of this node, or of the node
  * that SAVED names, from which it is fetched first. *ret_there: it was created. A checkpoint on a
- * volume, which may not be readable yet, is left to guest_release(), for which PLAN is filled. A
+ * volume, which may not be readable yet, is left to guest_activate(), for which PLAN is filled. A
  * checkpoint that cannot be used is an error with on_stale=fail; otherwise it is logged and stays
  * where it is.
  */
-int vm_checkpoint_start(struct vm_ctx *v, const struct saved *saved, bool *ret_there,
-			struct start_plan *plan, struct ferry_error *e);
+int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *saved, bool *ret_there,
+			struct resume_policy *plan, struct ferry_error *err);
 
 /* Does a directory of this node hold anything that claims to be a checkpoint of the guest? */
-bool vm_checkpoint_waits(const struct vm_ctx *v);
+bool vm_checkpoint_exists(const struct vm_ctx *vm);
 
 /* ---- vm_checkpoint_check.c ---- */
-int vm_checkpoint_name(const struct vm_opts *o, struct store_name *ret_name, struct ferry_error *e);
+int vm_checkpoint_name(const struct vm_opts *opts, struct store_name *ret_name,
+		       struct ferry_error *err);
 /* The directories in which a guest's memory may have been saved, the best first: checkpoint_store
- * if that is a directory, STORE_DEFAULT, STORE_SPARE. Returns their number, or -errno. */
+ * if that is a directory, STORE_DEFAULT, STORE_FALLBACK. Returns their number, or -errno. */
 #define CHECKPOINT_DIRS 3
-int vm_checkpoint_dirs(const struct vm_opts *o, struct store_name ret_names[CHECKPOINT_DIRS],
-		       struct ferry_error *e);
+int vm_checkpoint_dirs(const struct vm_opts *opts, struct store_name ret_names[CHECKPOINT_DIRS],
+		       struct ferry_error *err);
 /* Check that checkpoint_store fits checkpoint_peers and the gate: OCF_ERR_CONFIGURED. */
-void vm_checkpoint_check(const struct vm_opts *o, struct findings *f);
+void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings);
 /* Check that checkpoint_store and stop_mode fit this node's XML of the domain: OCF_ERR_INSTALLED.
  */
-int vm_checkpoint_check_domain(const struct vm_opts *o, const struct domxml *d,
-			       struct ferry_error *e);
+int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *d,
+			       struct ferry_error *err);
 /* Without a gate: if the stamp is on a volume, the guest needs a uuid, and its disks must be other
  * volumes of the same resource. If not, an earlier checkpoint_store must not have left a stamp on a
  * volume beside its disks. */
-int vm_checkpoint_check_disks(const struct vm_ctx *v, const char *xml, size_t len,
-			      struct ferry_error *e);
+int vm_checkpoint_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
+			      struct ferry_error *err);
 /* Check that this node has the volume of checkpoint_store, or can write to the directory. */
-int vm_checkpoint_check_host(const struct vm_opts *o, struct ferry_error *e);
+int vm_checkpoint_check_host(const struct vm_opts *opts, struct ferry_error *err);

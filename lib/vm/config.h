@@ -6,17 +6,17 @@
  */
 #pragma once
 
-#include "lib/vm/vm.h"
 #include "lib/domain/domxml.h"
+#include "lib/vm/vm.h"
 
-/* Load the file, or else the kept copy, into V->xml and *RET_DOM, which the caller frees.
- * V->config_why tells what is wrong with the file. */
-int vm_config_load(struct vm_ctx *v, struct domxml **ret_dom, struct ferry_error *e);
+/* Load the file, or else the kept copy, into VM->xml and *RET_DOM, which the caller frees.
+ * VM->config_why tells what is wrong with the file. */
+int vm_config_load(struct vm_ctx *vm, struct domxml **ret_dom, struct ferry_error *err);
 /* Does reading the file block, as on a dead file server? Takes a child process, and up to 5 s. */
-bool vm_config_hangs(const struct vm_opts *o);
-/* V->xml with a note of its origin, to create the guest from; caller frees. */
-int vm_config_with_origin(const struct vm_ctx *v, char **ret_xml, struct ferry_error *e);
+bool vm_config_hangs(const struct vm_opts *opts);
+/* VM->xml with a note of its origin, to create the guest from; caller frees. */
+int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_error *err);
 /* The guest is here: if its file, or its definition in libvirt, is missing on this node or the file
  * is empty, recreate it from the running guest. No other file is ever changed; if it is not the one
  * that the guest was started from, that is logged. A failure is only a warning. */
-void vm_config_give_back(struct vm_ctx *v);
+void vm_config_recreate(struct vm_ctx *vm);

@@ -4,45 +4,49 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/util/log.h"
 #include "lib/cluster/cluster.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
 #define ATTRIBUTE_MS 20000 /* Pacemaker's tools normally answer within a tenth of a second */
 
-int vm_way(const struct vm_opts *o, const char *node, struct way *ret_way, struct ferry_error *e)
+int vm_endpoint(const struct vm_opts *opts, const char *node, struct endpoint *ret_endpoint,
+		struct ferry_error *err)
 {
 	char value[ADDRESS_SIZE + 8], whence[2 * NAME_SIZE + 32];
 	int r;
 
-	if (!o->address_attribute)
-		return way_make(o->hypervisor, o->transport, node, node, "the node's name", ret_way,
-				e);
-	r = cluster_node_attribute(node, o->address_attribute,
-				   deadline_min(o->deadline, ATTRIBUTE_MS), value, sizeof value, e);
+	if (!opts->address_attribute)
+		return endpoint_init(opts->hypervisor, opts->transport, node, node,
+				     "the node's name", ret_endpoint, err);
+	r = cluster_node_attribute(node, opts->address_attribute,
+				   deadline_min(opts->deadline, ATTRIBUTE_MS), value, sizeof value,
+				   err);
 	if (r < 0)
 		return r;
 	if (value[0] == '\0')
-		return error_set(e, OCF_ERR_GENERIC, ENODATA,
+		return error_set(err, OCF_ERR_GENERIC, ENODATA,
 				 "migration_address_attribute='%s', but node %s has no such "
 				 "attribute, so its address on the migration network is not known; "
 				 "set it: crm node attribute %s set %s ADDRESS",
-				 o->address_attribute, node, node, o->address_attribute);
-	snprintf(whence, sizeof whence, "attribute %s of node %s", o->address_attribute, node);
-	r = way_make(o->hypervisor, o->transport, node, value, whence, ret_way, e);
+				 opts->address_attribute, node, node, opts->address_attribute);
+	snprintf(whence, sizeof whence, "attribute %s of node %s", opts->address_attribute, node);
+	r = endpoint_init(opts->hypervisor, opts->transport, node, value, whence, ret_endpoint,
+			  err);
 	if (r == 0)
-		step("migration-address", "%s: %s", node, value);
+		trace_event("migration-address", "%s: %s", node, value);
 	return r;
 }
 
-int vm_way_open(const struct way *w, struct virt_conn **ret_conn, struct ferry_error *e)
+int vm_endpoint_open(const struct endpoint *endpoint, struct virt_conn **ret_conn,
+		     struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	char cure[600];
-	int r = virt_open(w->libvirt_uri, ret_conn, &why);
+	int r = virt_open(endpoint->libvirt_uri, ret_conn, &why);
 
 	if (r == 0)
 		return 0;
-	way_cure(w, cure, sizeof cure);
-	return error_set(e, why.code, -r, "%s; %s", why.text, cure);
+	endpoint_hint(endpoint, cure, sizeof cure);
+	return error_set(err, why.code, -r, "%s; %s", why.text, cure);
 }

@@ -5,15 +5,15 @@
 #include <limits.h>
 #include <string.h>
 
+#include "lib/gate/device.h"
+#include "lib/guest/resume_policy_file.h"
+#include "lib/migration/record_file.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
-#include "lib/gate/device.h"
-#include "lib/migration/record_file.h"
-#include "lib/util/proc.h"
-#include "lib/guest/resume_policy_file.h"
-#include "lib/virt/status.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/virt/status.h"
 
 /* A file for each resource, with the line "UUID NAME". Like the guest, it ends with a reboot. */
 #define RECORD_DIR "/run/ferry/guest"
@@ -43,53 +43,53 @@ static bool record_read(const char *instance, struct record *ret)
 	       sscanf(text, "%36s%*c%127[^\n]", ret->uuid, ret->name) == 2;
 }
 
-void vm_identity_record(const struct vm_ctx *v)
+void vm_identity_record(const struct vm_ctx *vm)
 {
-	const char *uuid = v->info.run != VIRT_OFF ? v->info.uuid : v->uuid;
+	const char *uuid = vm->info.run != VIRT_OFF ? vm->info.uuid : vm->uuid;
 	char path[PATH_MAX], line[RECORD_MAX];
 	struct record old;
 	int r;
 
-	if (!uuid[0] || !record_path(v->o->instance, path))
+	if (!uuid[0] || !record_path(vm->opts->instance, path))
 		return;
-	if (record_read(v->o->instance, &old) && strcmp(old.uuid, uuid) == 0 &&
-	    strcmp(old.name, v->domain) == 0)
+	if (record_read(vm->opts->instance, &old) && strcmp(old.uuid, uuid) == 0 &&
+	    strcmp(old.name, vm->domain) == 0)
 		return;
-	snprintf(line, sizeof line, "%s %s\n", uuid, v->domain);
+	snprintf(line, sizeof line, "%s %s\n", uuid, vm->domain);
 	r = io_make_dirs(RECORD_DIR, 0700);
 	if (r == 0)
 		r = io_replace_file(path, line, strlen(line), 0600);
 	if (r < 0)
-		log_warning("%s: cannot write %s: %s", v->domain, path, strerror(-r));
+		log_warning("%s: cannot write %s: %s", vm->domain, path, strerror(-r));
 }
 
-void vm_identity_forget(const struct vm_opts *o)
+void vm_identity_delete(const struct vm_opts *opts)
 {
 	char path[PATH_MAX];
 
-	if (record_path(o->instance, path) && unlink(path) < 0 && errno != ENOENT)
+	if (record_path(opts->instance, path) && unlink(path) < 0 && errno != ENOENT)
 		log_warning("cannot remove %s: %s", path, strerror(errno));
 }
 
-bool vm_identity_recorded(const struct vm_opts *o)
+bool vm_identity_recorded(const struct vm_opts *opts)
 {
 	struct record rec;
 
-	return record_read(o->instance, &rec);
+	return record_read(opts->instance, &rec);
 }
 
-void vm_identity_label(const struct vm_ctx *v)
+void vm_identity_label(const struct vm_ctx *vm)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct domstatus s;
 	struct origin o;
 
-	if (!v->o->config || virt_status_read(v->domain, &s) < 0 ||
-	    strcmp(s.origin.path, v->o->config) == 0 ||
-	    origin_of(v->o->config, v->xml, v->xml_len, &o) < 0)
+	if (!vm->opts->config || virt_status_read(vm->domain, &s) < 0 ||
+	    strcmp(s.origin.path, vm->opts->config) == 0 ||
+	    origin_of(vm->opts->config, vm->xml, vm->xml_len, &o) < 0)
 		return;
-	if (virt_set_origin(v->dom, &o, &why) < 0)
-		log_warning("%s: %s", v->domain, why.text);
+	if (virt_set_origin(vm->dom, &o, &why) < 0)
+		log_warning("%s: %s", vm->domain, why.text);
 }
 
 static bool recorded_for_another(const char *instance, const char *uuid)
@@ -105,32 +105,33 @@ static bool recorded_for_another(const char *instance, const char *uuid)
 	return false;
 }
 
-static int clues_known(const struct vm_ctx *v)
+static int clues_known(const struct vm_ctx *vm)
 {
-	return (v->domain[0] ? BY_NAME : 0) | (v->uuid[0] ? BY_UUID : 0) |
-	       (v->o->config ? BY_ORIGIN : 0);
+	return (vm->domain[0] ? BY_NAME : 0) | (vm->uuid[0] ? BY_UUID : 0) |
+	       (vm->opts->config ? BY_ORIGIN : 0);
 }
 
-static int clues_matching(const struct vm_ctx *v, const struct domstatus *s)
+static int clues_matching(const struct vm_ctx *vm, const struct domstatus *s)
 {
 	int clues = 0;
 
-	if (strcmp(s->name, v->domain) == 0 || (v->o->domain && strcmp(s->name, v->o->domain) == 0))
+	if (strcmp(s->name, vm->domain) == 0 ||
+	    (vm->opts->domain && strcmp(s->name, vm->opts->domain) == 0))
 		clues |= BY_NAME;
-	if (strcmp(s->uuid, v->uuid) == 0)
+	if (strcmp(s->uuid, vm->uuid) == 0)
 		clues |= BY_UUID;
-	if (v->o->config && strcmp(s->origin.path, v->o->config) == 0)
+	if (vm->opts->config && strcmp(s->origin.path, vm->opts->config) == 0)
 		clues |= BY_ORIGIN;
 	return clues;
 }
 
 /* The XML has writable disks, and S uses none of them. */
-static bool has_other_disks(const struct vm_ctx *v, const struct domstatus *s)
+static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *s)
 {
 	ferry_autofree struct domxml *d = NULL;
 	bool any = false;
 
-	if (domxml_new(v->xml, v->xml_len, &d, NULL) < 0)
+	if (domxml_new(vm->xml, vm->xml_len, &d, NULL) < 0)
 		return false;
 	for (unsigned int i = 0; i < d->ndisks; i++) {
 		if (d->disks[i].readonly || !d->disks[i].source[0])
@@ -143,37 +144,37 @@ static bool has_other_disks(const struct vm_ctx *v, const struct domstatus *s)
 }
 
 /* CLUES, at least one, match S. Is it another guest all the same? */
-static bool is_foreign(const struct vm_ctx *v, const struct domstatus *s, int clues)
+static bool is_foreign(const struct vm_ctx *vm, const struct domstatus *s, int clues)
 {
 	const bool several = clues & (clues - 1);
 	bool other_file, other_resource;
 
-	if (!v->xml) /* nothing contradicts */
+	if (!vm->xml) /* nothing contradicts */
 		return false;
 	other_file = !(clues & BY_ORIGIN) && s->origin.path[0] && access(s->origin.path, F_OK) == 0;
-	other_resource = recorded_for_another(v->o->instance, s->uuid);
+	other_resource = recorded_for_another(vm->opts->instance, s->uuid);
 	if (several)
 		return other_file && other_resource;
 	return other_file || other_resource ||
-	       (clues != BY_ORIGIN && v->uuid[0] && has_other_disks(v, s));
+	       (clues != BY_ORIGIN && vm->uuid[0] && has_other_disks(vm, s));
 }
 
 /* 1: found, in *RET. 0: none. -EEXIST: none, and the guest in *RET has its name or UUID. */
-static int search(const struct vm_ctx *v, struct domstatus *ret)
+static int search(const struct vm_ctx *vm, struct domstatus *ret)
 {
 	ferry_autoclosedir DIR *dir = NULL;
 	struct domstatus s;
 	int best = 0, r = 0;
 
-	if (domain_name_valid(v->domain) && virt_status_active(v->domain, ret) &&
-	    clues_matching(v, ret) == clues_known(v))
+	if (domain_name_valid(vm->domain) && virt_status_active(vm->domain, ret) &&
+	    clues_matching(vm, ret) == clues_known(vm))
 		return 1;
 	while (virt_status_next(&dir, &s)) {
-		const int clues = clues_matching(v, &s);
+		const int clues = clues_matching(vm, &s);
 
 		if (clues <= best)
 			continue;
-		if (!is_foreign(v, &s, clues)) {
+		if (!is_foreign(vm, &s, clues)) {
 			best = clues;
 			*ret = s;
 			r = 1;
@@ -185,17 +186,17 @@ static int search(const struct vm_ctx *v, struct domstatus *ret)
 	return r;
 }
 
-static int take_status(struct vm_ctx *v, const struct domstatus *s)
+static int take_status(struct vm_ctx *vm, const struct domstatus *s)
 {
 	int state = GATE_OPEN;
 
-	memcpy(v->domain, s->name, sizeof v->domain);
-	memcpy(v->uuid, s->uuid, sizeof v->uuid);
+	memcpy(vm->domain, s->name, sizeof vm->domain);
+	memcpy(vm->uuid, s->uuid, sizeof vm->uuid);
 	/* The name alone could also be that of a logical volume. */
-	if (s->gate[0] && (!v->o->gate || strcmp(v->o->gate, s->gate) != 0))
-		state = name_valid(s->gate) ? dm_gate_all(s->gate) : GATE_ABSENT;
+	if (s->gate[0] && (!vm->opts->gate || strcmp(vm->opts->gate, s->gate) != 0))
+		state = name_valid(s->gate) ? gate_resource_state(s->gate) : GATE_ABSENT;
 	if (state == GATE_OPEN || state == GATE_CLOSED)
-		memcpy(v->gate, s->gate, sizeof v->gate);
+		memcpy(vm->gate, s->gate, sizeof vm->gate);
 	return 0;
 }
 
@@ -203,64 +204,66 @@ static int take_status(struct vm_ctx *v, const struct domstatus *s)
  * QEMU, while it is being restored, and until its migration from here is confirmed. */
 static bool lingers(const struct record *rec)
 {
-	struct move m;
+	struct migration_record record;
 
-	return proc_find_qemu(rec->name, rec->uuid) != 0 || start_locked(rec->name) ||
-	       (move_file_read(rec->name, &m, NULL) == 0 && m.phase != MOVE_NONE);
+	return proc_find_qemu(rec->name, rec->uuid) != 0 || restore_is_locked(rec->name) ||
+	       (migration_file_read(rec->name, &record, NULL) == 0 &&
+		record.phase != MIGRATION_NONE);
 }
 
-int vm_identify(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e)
+int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct domstatus s;
 	struct record rec;
-	bool recorded = record_read(o->instance, &rec);
-	int found, r = vm_ctx_init(v, o, &why);
+	bool recorded = record_read(opts->instance, &rec);
+	int found, r = vm_ctx_init(vm, opts, &why);
 
 	if (recorded && virt_status_active(rec.name, &s)) {
 		if (strcmp(s.uuid, rec.uuid) == 0)
-			return take_status(v, &s);
+			return take_status(vm, &s);
 		recorded = false;
 	}
-	found = search(v, &s);
+	found = search(vm, &s);
 	if (found > 0)
-		return take_status(v, &s);
+		return take_status(vm, &s);
 	if (recorded && lingers(&rec)) {
-		memcpy(v->domain, rec.name, sizeof v->domain);
-		memcpy(v->uuid, rec.uuid, sizeof v->uuid);
+		memcpy(vm->domain, rec.name, sizeof vm->domain);
+		memcpy(vm->uuid, rec.uuid, sizeof vm->uuid);
 		return 0;
 	}
-	if (r < 0 && (found < 0 || !v->domain[0] || vm_find_qemu(v) == 0))
-		return error_set(e, why.code, -r, "%s", why.text);
+	if (r < 0 && (found < 0 || !vm->domain[0] || vm_find_qemu(vm) == 0))
+		return error_set(err, why.code, -r, "%s", why.text);
 	if (found < 0)
-		return error_set(e, OCF_ERR_INSTALLED, EEXIST,
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
 				 "config='%s': its <%s> is that of another guest, '%s'; change it",
-				 o->config, strcmp(s.uuid, v->uuid) == 0 ? "uuid" : "name", s.name);
+				 opts->config, strcmp(s.uuid, vm->uuid) == 0 ? "uuid" : "name",
+				 s.name);
 	return 0;
 }
 
-int vm_identity_check_unchanged(const struct vm_ctx *v, struct ferry_error *e)
+int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *d = NULL;
 
-	if (!v->xml || domxml_new(v->xml, v->xml_len, &d, NULL) < 0 ||
-	    (strcmp(d->name, v->domain) == 0 && (!d->uuid[0] || strcmp(d->uuid, v->uuid) == 0)))
+	if (!vm->xml || domxml_new(vm->xml, vm->xml_len, &d, NULL) < 0 ||
+	    (strcmp(d->name, vm->domain) == 0 && (!d->uuid[0] || strcmp(d->uuid, vm->uuid) == 0)))
 		return 0;
-	return error_set(e, OCF_ERR_GENERIC, ESTALE,
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "<name> or <uuid> of '%s' was changed in %s, so no start could restore it",
-			 v->domain, v->o->config);
+			 vm->domain, vm->opts->config);
 }
 
-pid_t vm_find_qemu(const struct vm_ctx *v)
+pid_t vm_find_qemu(const struct vm_ctx *vm)
 {
-	return proc_find_qemu(v->domain, v->uuid[0] ? v->uuid : NULL);
+	return proc_find_qemu(vm->domain, vm->uuid[0] ? vm->uuid : NULL);
 }
 
-bool vm_is_absent(const struct vm_opts *o)
+bool vm_is_absent(const struct vm_opts *opts)
 {
-	struct vm_ctx v;
-	bool absent = vm_identify(&v, o, NULL) < 0 || vm_find_qemu(&v) == 0;
+	struct vm_ctx vm;
+	bool absent = vm_identify(&vm, opts, NULL) < 0 || vm_find_qemu(&vm) == 0;
 
-	vm_ctx_clear(&v);
+	vm_ctx_clear(&vm);
 	return absent;
 }

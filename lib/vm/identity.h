@@ -16,21 +16,21 @@
 #include "lib/vm/vm.h"
 
 /*
- * vm_ctx_init(), and if the guest is here, V gets its real name, UUID and gate. An error implies
+ * vm_ctx_init(), and if the guest is here, VM gets its real name, UUID and gate. An error implies
  * that it is not here: that of vm_ctx_init(), or -EEXIST if another guest has its name or UUID. The
- * caller clears V in any case.
+ * caller clears VM in any case.
  */
-int vm_identify(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e);
+int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err);
 /* -ESTALE if the XML now gives the guest another name or UUID than it runs with. */
-int vm_identity_check_unchanged(const struct vm_ctx *v, struct ferry_error *e);
-/* proc_find_qemu() for V's guest. */
-pid_t vm_find_qemu(const struct vm_ctx *v);
-/* True only if no QEMU on this node can be the guest of O. */
-bool vm_is_absent(const struct vm_opts *o);
+int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err);
+/* proc_find_qemu() for VM's guest. */
+pid_t vm_find_qemu(const struct vm_ctx *vm);
+/* True only if no QEMU on this node can be the guest of OPTS. */
+bool vm_is_absent(const struct vm_opts *opts);
 
-/* Record V's guest as that of its resource, or remove the record. Failures are logged. */
-void vm_identity_record(const struct vm_ctx *v);
-void vm_identity_forget(const struct vm_opts *o);
-bool vm_identity_recorded(const struct vm_opts *o);
+/* Record VM's guest as that of its resource, or remove the record. Failures are logged. */
+void vm_identity_record(const struct vm_ctx *vm);
+void vm_identity_delete(const struct vm_opts *opts);
+bool vm_identity_recorded(const struct vm_opts *opts);
 /* Before a migration: give a guest that was started outside Ferry an origin, for the target. */
-void vm_identity_label(const struct vm_ctx *v);
+void vm_identity_label(const struct vm_ctx *vm);

@@ -6,55 +6,56 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/virt/status.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/status.h"
 
 #define POLL_MS 200
 
 /* From the status file: libvirt's own answer would wait for QEMU, which may be busy with the job.
  */
-static enum virt_job job_of(const struct vm_ctx *v)
+static enum virt_job job_of(const struct vm_ctx *vm)
 {
 	struct domstatus s;
 
-	if (!virt_status_active(v->domain, &s) || s.job == VIRT_JOB_START ||
+	if (!virt_status_active(vm->domain, &s) || s.job == VIRT_JOB_START ||
 	    s.job == VIRT_JOB_MIGRATION_IN)
 		return VIRT_JOB_NONE;
 	return s.job;
 }
 
-int vm_await_idle(struct vm_ctx *v, bool cancel, struct ferry_deadline until, struct ferry_error *e)
+int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline until,
+		  struct ferry_error *err)
 {
-	enum virt_job job = job_of(v);
-	bool asleep = v->info.run == VIRT_PMSUSPENDED;
+	enum virt_job job = job_of(vm);
+	bool asleep = vm->info.run == VIRT_PMSUSPENDED;
 
 	if (job != VIRT_JOB_NONE) {
-		step("job-awaited", "%s: %s", v->domain, virt_job_name(job));
-		log_info("%s: %s its %s job", v->domain, cancel ? "aborting" : "waiting for",
+		trace_event("job-awaited", "%s: %s", vm->domain, virt_job_name(job));
+		log_info("%s: %s its %s job", vm->domain, cancel ? "aborting" : "waiting for",
 			 virt_job_name(job));
-		if (cancel && v->dom)
-			virt_abort_job(v->dom, NULL);
+		if (cancel && vm->dom)
+			virt_abort_job(vm->dom, NULL);
 	} else if (!asleep) {
-		/* A job may have ended since V was filled. */
-		return v->info.run == VIRT_PAUSED_JOB ? vm_ctx_connect(v, e) : 0;
+		/* A job may have ended since VM was filled. */
+		return vm->info.run == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err) : 0;
 	}
 	while (!deadline_passed(until)) {
 		int r;
 
 		if (asleep && job == VIRT_JOB_NONE)
-			virt_wake_up(v->dom, NULL);
+			virt_wake_up(vm->dom, NULL);
 		deadline_sleep(until, POLL_MS);
-		job = job_of(v);
-		r = vm_ctx_connect(v, e);
-		asleep = v->info.run == VIRT_PMSUSPENDED;
+		job = job_of(vm);
+		r = vm_ctx_connect(vm, err);
+		asleep = vm->info.run == VIRT_PMSUSPENDED;
 		if (r < 0 || (job == VIRT_JOB_NONE && !asleep))
 			return r;
 	}
 	if (job == VIRT_JOB_NONE)
-		return error_set(e, OCF_ERR_GENERIC, EBUSY, "'%s' does not wake up", v->domain);
-	return error_set(e, OCF_ERR_GENERIC, EBUSY,
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "'%s' does not wake up", vm->domain);
+	return error_set(err, OCF_ERR_GENERIC, EBUSY,
 			 "'%s' is busy with a %s job; wait for it, or use virsh domjobabort",
-			 v->domain, virt_job_name(job));
+			 vm->domain, virt_job_name(job));
 }
 
 /* The source that the next start gives the disk TARGET; "" if the XML has no such disk. */
@@ -66,24 +67,24 @@ static const char *configured_source(const struct domxml *d, const char *target)
 	return "";
 }
 
-int vm_check_replicated(const struct vm_ctx *v, const struct domstatus *s, struct ferry_error *e)
+int vm_check_replicated(const struct vm_ctx *vm, const struct domstatus *s, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *d = NULL;
 	struct domstatus now;
 
-	if (!s && !virt_status_active(v->domain, &now))
+	if (!s && !virt_status_active(vm->domain, &now))
 		return 0;
 	if (!s)
 		s = &now;
-	if (s->noff_drbd > 0 && v->xml)
-		domxml_new(v->xml, v->xml_len, &d, NULL);
+	if (s->noff_drbd > 0 && vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &d, NULL);
 	for (unsigned int i = 0; i < s->noff_drbd; i++) {
 		const struct domstatus_disk *k = &s->off_drbd[i];
 
-		if (v->o->gate ||
+		if (vm->opts->gate ||
 		    (d ? domstatus_is_drbd(configured_source(d, k->target)) : k->overlay))
-			return error_set(e, OCF_ERR_GENERIC, EXDEV,
-					 "'%s' writes %s to %s, not to DRBD; %s", v->domain,
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "'%s' writes %s to %s, not to DRBD; %s", vm->domain,
 					 k->target, k->source,
 					 k->overlay ? "merge it: virsh blockcommit --active --pivot"
 						    : "detach it, or use virsh blockcopy --pivot");
@@ -91,24 +92,24 @@ int vm_check_replicated(const struct vm_ctx *v, const struct domstatus *s, struc
 	return 0;
 }
 
-void vm_warn_overlays(const struct vm_ctx *v)
+void vm_warn_overlays(const struct vm_ctx *vm)
 {
 	ferry_autofree struct domxml *d = NULL;
 	struct domstatus s;
 
-	if (!virt_status_active(v->domain, &s) || s.noff_drbd == 0)
+	if (!virt_status_active(vm->domain, &s) || s.noff_drbd == 0)
 		return;
-	if (v->xml)
-		domxml_new(v->xml, v->xml_len, &d, NULL);
+	if (vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &d, NULL);
 	for (unsigned int i = 0; i < s.noff_drbd; i++) {
 		const struct domstatus_disk *k = &s.off_drbd[i];
 
 		if (d ? strncmp(configured_source(d, k->target), k->source, sizeof k->source - 1) !=
 				    0
-		      : v->o->gate || k->overlay)
+		      : vm->opts->gate || k->overlay)
 			log_warning("%s: the latest writes to %s are only in %s on this node, and "
 				    "the "
 				    "next start may not use them; keep that file",
-				    v->domain, k->target, k->source);
+				    vm->domain, k->target, k->source);
 	}
 }

@@ -5,8 +5,8 @@
  */
 #pragma once
 
-#include "lib/vm/remote_checkpoint.h"
 #include "lib/vm/endpoint.h"
+#include "lib/vm/remote_checkpoint.h"
 
 /*
  * Ask every peer of the DRBD resource that is in this partition. A peer outside the partition is
@@ -16,9 +16,10 @@
  * - a held copy waits there: it is brought here, still held; *ret_brought is true.
  * - nothing: *ret_brought is false, and *SAVED tells where a stop has saved it, if one has.
  */
-int seek_memory(struct vm_ctx *v, bool *ret_brought, struct saved *saved, struct ferry_error *e);
+int vm_locate(struct vm_ctx *vm, bool *ret_brought, struct remote_checkpoint *saved,
+	      struct ferry_error *err);
 
 /* Migrate the held (or reserved) domain DOM, which never ran on its present node, to the node of
  * WAY. Its mark stays as it is. */
-int relay_held(struct virt_dom *dom, const struct way *way, struct ferry_deadline d,
-	       struct ferry_error *e);
+int vm_migrate_held(struct virt_dom *dom, const struct endpoint *endpoint,
+		    struct ferry_deadline deadline, struct ferry_error *err);

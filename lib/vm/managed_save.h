@@ -4,6 +4,6 @@
 
 #include "lib/vm/vm.h"
 
-/* libvirt's managed save of the guest of V may be older than its disk, so it is never restored:
+/* libvirt's managed save of the guest of VM may be older than its disk, so it is never restored:
  * keep it under another name, and log that name. Does nothing if there is none. */
-int vm_managed_set_aside(struct vm_ctx *v, struct ferry_error *e);
+int vm_managed_save_rename(struct vm_ctx *vm, struct ferry_error *err);

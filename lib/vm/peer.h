@@ -10,13 +10,14 @@
 /*
  * Ask NODE's libvirt for the state of DOMAIN; VIRT_OFF if there is no such domain. A child process
  * asks, so a libvirtd that accepts the connection and never answers cannot block this one:
- * -ETIMEDOUT at D. On any error the state is not known. With O->uuid, the guest is also found under
- * another name, which *ret_info then tells. SAVED (may be NULL): if the guest is off there, also
- * look for memory that was saved there, over the same connection (saved_look()), for a few seconds
- * at most.
+ * -ETIMEDOUT at DEADLINE. On any error the state is not known. With OPTS->uuid, the guest is also
+ * found under another name, which *ret_info then tells. SAVED (may be NULL): if the guest is off
+ * there, also look for memory that was saved there, over the same connection
+ * (remote_checkpoint_scan()), for a few seconds at most.
  */
-int peer_ask(const struct vm_opts *o, const char *node, const char *domain, struct ferry_deadline d,
-	     struct virt_info *ret_info, struct saved *saved, struct ferry_error *e);
+int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
+	       struct ferry_deadline deadline, struct virt_info *ret_info,
+	       struct remote_checkpoint *saved, struct ferry_error *err);
 
 struct peer {
 	struct virt_conn *conn;
@@ -25,7 +26,7 @@ struct peer {
 };
 
 /* Connect to NODE's libvirt and stay connected. Has no timeout, so use it only for a node that has
- * answered peer_ask(). Call peer_close() in any case, also after an error. */
-int peer_open(const struct vm_opts *o, const char *node, const char *domain, struct peer *ret_peer,
-	      struct ferry_error *e);
+ * answered peer_query(). Call peer_close() in any case, also after an error. */
+int peer_open(const struct vm_opts *opts, const char *node, const char *domain,
+	      struct peer *ret_peer, struct ferry_error *err);
 void peer_close(struct peer *p);

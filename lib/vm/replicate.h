@@ -6,22 +6,23 @@
  */
 #pragma once
 
-#include "lib/vm/vm.h"
 #include "lib/checkpoint/store.h"
+#include "lib/vm/vm.h"
 
-#define COPIES_ALL "all" /* as checkpoint_peers: every node that may run the guest */
+#define REPLICATE_ALL "all" /* as checkpoint_peers: every node that may run the guest */
 
-struct copies;
+struct replication;
 
-/* Start copying checkpoint ID, which store_begin() has begun in the directory S. Each copy may need
- * up to ROOM bytes on its node. NULL: no copies are made. */
-struct copies *copies_begin(const struct vm_ctx *v, const struct store *s, const char *id,
-			    uint64_t room);
+/* Start copying checkpoint ID, which store_begin() has begun in the directory STORE. Each copy may
+ * need up to ROOM bytes on its node. NULL: no copies are made. */
+struct replication *replicate_begin(const struct vm_ctx *vm, const struct store *store,
+				    const char *id, uint64_t room);
 /* For store_watch(). */
-void copies_grown(void *copies, const void *buf, size_t len, uint64_t bytes);
+void replicate_append(void *copies, const void *buf, size_t len, uint64_t bytes);
 /* The checkpoint is complete, with BYTES of data. The rest is sent while the caller goes on.
  * Accepts NULL. */
-void copies_whole(struct copies *c, uint64_t bytes);
-/* SAVED: the guest is gone and its memory is stored here, so wait for the copies until D; one that
- * is incomplete by then is not usable. If not SAVED, abandon the copies at once. Accepts NULL. */
-void copies_end(struct copies *c, bool saved, struct ferry_deadline d);
+void replicate_complete(struct replication *c, uint64_t bytes);
+/* SAVED: the guest is gone and its memory is stored here, so wait for the copies until DEADLINE;
+ * one that is incomplete by then is not usable. If not SAVED, abandon the copies at once. Accepts
+ * NULL. */
+void replicate_end(struct replication *c, bool saved, struct ferry_deadline deadline);

@@ -4,16 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/vm/vm.h"
-#include "lib/vm/checkpoint.h"
+#include "lib/domain/domxml.h"
+#include "lib/owner/cib.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
-#include "lib/owner/cib.h"
-#include "lib/domain/domxml.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/checkpoint.h"
+#include "lib/vm/vm.h"
 
 /* The stamp's file is beside the first disk that the guest writes to. */
-static void find_file(const struct domxml *d, struct shared_place *p)
+static void find_file(const struct domxml *d, struct owner_shared *p)
 {
 	unsigned int i = 0;
 
@@ -21,29 +21,30 @@ static void find_file(const struct domxml *d, struct shared_place *p)
 	while (i < d->ndisks && (d->disks[i].readonly || d->disks[i].source[0] == '\0'))
 		i++;
 	if (i < d->ndisks && strcmp(d->disks[i].type, "file") == 0 && d->disks[i].source[0] == '/')
-		snprintf(p->file, sizeof p->file, "%s" BESIDE, d->disks[i].source);
+		snprintf(p->file, sizeof p->file, "%s" OWNER_FILE_SUFFIX, d->disks[i].source);
 }
 
 /* Take the uuid from the configuration, because libvirt invents one if that has none; take the disk
  * from the running guest. A guest whose mark names a run had a uuid when that run was claimed, so
  * its live one is right. */
-static int find_place(const struct vm_ctx *v, struct shared_place *ret_place, struct ferry_error *e)
+static int find_place(const struct vm_ctx *vm, struct owner_shared *ret_place,
+		      struct ferry_error *err)
 {
 	ferry_autofree struct domxml *file = NULL, *live = NULL;
 	ferry_autofree char *text = NULL;
-	bool own = !v->xml || v->info.mark.nonce[0] != '\0';
-	int r = own ? 0 : domxml_new(v->xml, v->xml_len, &file, e);
+	bool own = !vm->xml || vm->info.meta.nonce[0] != '\0';
+	int r = own ? 0 : domxml_new(vm->xml, vm->xml_len, &file, err);
 
 	memset(ret_place, 0, sizeof *ret_place);
 	if (r == 0 && !own) {
 		memcpy(ret_place->uuid, file->uuid, sizeof ret_place->uuid);
 		find_file(file, ret_place);
 	}
-	if (r < 0 || (!own && v->info.run == VIRT_OFF))
+	if (r < 0 || (!own && vm->info.run == VIRT_OFF))
 		return r;
-	r = virt_get_live_xml(v->dom, &text, e);
+	r = virt_get_live_xml(vm->dom, &text, err);
 	if (r == 0)
-		r = domxml_new(text, strlen(text), &live, e);
+		r = domxml_new(text, strlen(text), &live, err);
 	if (r < 0)
 		return r;
 	if (own)
@@ -52,55 +53,56 @@ static int find_place(const struct vm_ctx *v, struct shared_place *ret_place, st
 	return 0;
 }
 
-void vm_leave_shared(const struct vm_ctx *v)
+void vm_delete_shared_owner(const struct vm_ctx *vm)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct shared_place p;
+	struct owner_shared p;
 	bool there = false;
-	struct stamp s;
+	struct owner_record owner;
 	int r;
 
-	if (v->o->gate || !v->where.resource || v->where.shared || (!v->dom && !v->xml))
+	if (vm->opts->gate || !vm->guest.resource || vm->guest.shared || (!vm->dom && !vm->xml))
 		return;
-	r = find_place(v, &p, &why);
+	r = find_place(vm, &p, &why);
 	if (r == 0 && p.uuid[0])
-		r = cib_stamp_read(p.uuid, v->o->deadline, &there, &s, &why);
+		r = owner_cib_read(p.uuid, vm->opts->deadline, &there, &owner, &why);
 	if (r == 0 && there)
-		r = cib_stamp_remove(&s, v->o->deadline, &why);
+		r = owner_cib_remove(&owner, vm->opts->deadline, &why);
 	if (r < 0)
 		log_warning("%s: whether it has a stamp from shared storage, which must go, cannot "
 			    "be seen to: %s",
-			    v->domain, why.text);
+			    vm->domain, why.text);
 	else if (there)
-		step("shared-stamp-removed", "%s", v->domain);
+		trace_event("shared-stamp-removed", "%s", vm->domain);
 }
 
-int vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e)
+int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 {
 	/* A guest whose mark names a run has a stamp, even if the cluster does not know of it or
 	 * cannot say. */
-	bool known = v->info.mark.nonce[0] != '\0', wanted = v->o->stop_mode == VM_STOP_CHECKPOINT;
+	bool known = vm->info.meta.nonce[0] != '\0',
+	     wanted = vm->opts->stop_mode == VM_STOP_CHECKPOINT;
 	int r;
 
-	if (v->o->gate || v->where.resource ||
-	    (!v->dom && !v->xml)) /* the last: a start reports that */
+	if (vm->opts->gate || vm->guest.resource ||
+	    (!vm->dom && !vm->xml)) /* the last: a start reports that */
 		return 0;
-	r = find_place(v, &v->shared, e);
+	r = find_place(vm, &vm->shared, err);
 	if (r < 0)
 		return r;
-	if (!v->shared.uuid[0]) /* it is another guest after each start, and cannot have a stamp */
+	if (!vm->shared.uuid[0]) /* it is another guest after each start, and cannot have a stamp */
 		return !wanted ? 0
-			       : error_set(e, OCF_ERR_INSTALLED, EINVAL,
+			       : error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					   "domain %s: stop_mode='checkpoint' wants a fixed "
 					   "<uuid>, so that saved memory can be told to be its own",
-					   v->domain);
-	wanted = wanted || vm_checkpoint_waits(v);
+					   vm->domain);
+	wanted = wanted || vm_checkpoint_exists(vm);
 	if (!wanted && !known) /* it may have had a stamp: then each run must be recorded, or older
 				  saved memory would pass for its latest */
-		r = shared_stamp_known(&v->shared, v->where.deadline, &known, e);
+		r = owner_shared_exists(&vm->shared, vm->guest.deadline, &known, err);
 	if (r == 0 && (wanted || known)) {
-		v->where.resource = v->domain; /* what messages call it */
-		v->where.shared = &v->shared;
+		vm->guest.resource = vm->domain; /* what messages call it */
+		vm->guest.shared = &vm->shared;
 	}
 	return r;
 }

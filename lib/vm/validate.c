@@ -5,27 +5,27 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/vm/checkpoint.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/checkpoint.h"
 
 static void check_there(const struct domxml *d, const char *what, const char *path,
-			struct findings *f)
+			struct findings *findings)
 {
-	struct ferry_error *e = findings_next(f);
+	struct ferry_error *err = findings_next(findings);
 
 	if (access(path, R_OK) < 0)
-		error_set(e, OCF_ERR_INSTALLED, errno,
+		error_set(err, OCF_ERR_INSTALLED, errno,
 			  "domain %s, %s: %s is not on this node (%s); put it on every node that "
 			  "may run the guest, or remove it",
 			  d->name, what, path, strerror(errno));
 }
 
-void vm_form_check_files(const struct vm_opts *o, const struct domxml *d, bool writable,
-			 struct findings *f)
+void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *d, bool writable,
+			   struct findings *findings)
 {
 	for (unsigned int i = 0; i < d->host.nimages; i++)
-		check_there(d, d->host.images[i].element, d->host.images[i].path, f);
+		check_there(d, d->host.images[i].element, d->host.images[i].path, findings);
 	for (unsigned int i = 0; i < d->ndisks; i++) {
 		const struct domxml_disk *k = &d->disks[i];
 
@@ -36,56 +36,58 @@ void vm_form_check_files(const struct vm_opts *o, const struct domxml *d, bool w
 			continue;
 		/* Gates and DRBD devices exist only while the cluster has started their resource.
 		 */
-		if (domxml_gate_volume(k, o->gate) >= 0)
+		if (domxml_gate_volume(k, opts->gate) >= 0)
 			continue;
 		if (strncmp(k->source, "/dev/drbd", strlen("/dev/drbd")) != 0)
-			check_there(d, k->target[0] ? k->target : "disk", k->source, f);
+			check_there(d, k->target[0] ? k->target : "disk", k->source, findings);
 	}
 }
 
-struct domxml *vm_form_parse(const struct vm_opts *o, const char *xml, size_t len,
-			     struct findings *f)
+struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t len,
+			    struct findings *findings)
 {
-	struct ferry_error *e = findings_next(f);
+	struct ferry_error *err = findings_next(findings);
 	struct domxml *d;
 
-	if (domxml_new(xml, len, &d, e) < 0) {
-		e->code = OCF_ERR_INSTALLED;
+	if (domxml_new(xml, len, &d, err) < 0) {
+		err->code = OCF_ERR_INSTALLED;
 		return NULL;
 	}
 	if (!domain_name_valid(d->name))
-		error_set(findings_next(f), OCF_ERR_INSTALLED, EINVAL,
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "<name>%s</name>: " DOMAIN_NAME_RULE, d->name);
-	if (o->gate)
-		domxml_check_gated(d, o->gate, f);
-	vm_checkpoint_check_domain(o, d, findings_next(f));
+	if (opts->gate)
+		domxml_check_gated(d, opts->gate, findings);
+	vm_checkpoint_check_domain(opts, d, findings_next(findings));
 	return d;
 }
 
-int vm_form_check(const struct vm_opts *o, const char *xml, size_t len, struct ferry_error *e)
+int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
+		    struct ferry_error *err)
 {
-	struct findings f = FINDINGS_INIT;
-	ferry_autofree struct domxml *d = vm_form_parse(o, xml, len, &f);
+	struct findings findings = FINDINGS_INIT;
+	ferry_autofree struct domxml *d = vm_xml_parse(opts, xml, len, &findings);
 
 	if (d)
-		vm_form_check_files(o, d, false, &f); /* a libvirt hook may yet provide disks */
-	return findings_report(&f, e);
+		vm_xml_validate_files(opts, d, false,
+				      &findings); /* a libvirt hook may yet provide disks */
+	return findings_report(&findings, err);
 }
 
-int vm_form_check_live(const struct vm_ctx *v, struct ferry_error *e)
+int vm_xml_validate_live(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	struct findings f = FINDINGS_INIT;
+	struct findings findings = FINDINGS_INIT;
 	ferry_autofree struct domxml *d = NULL;
 	ferry_autofree char *xml = NULL;
 	int r;
 
-	if (!v->o->gate)
+	if (!vm->opts->gate)
 		return 0;
-	if (virt_get_live_xml(v->dom, &xml, findings_next(&f)) == 0 &&
-	    domxml_new(xml, strlen(xml), &d, findings_next(&f)) == 0)
-		domxml_check_gated(d, v->o->gate, &f);
-	r = findings_report(&f, e);
+	if (virt_get_live_xml(vm->dom, &xml, findings_next(&findings)) == 0 &&
+	    domxml_new(xml, strlen(xml), &d, findings_next(&findings)) == 0)
+		domxml_check_gated(d, vm->opts->gate, &findings);
+	r = findings_report(&findings, err);
 	if (r < 0)
-		error_context(e, "the guest, as it runs now, cannot be moved");
+		error_context(err, "the guest, as it runs now, cannot be moved");
 	return r;
 }

@@ -6,13 +6,13 @@
 
 #include <stdbool.h>
 
+#include "lib/cluster/cluster.h"
+#include "lib/drbd/conf.h"
 #include "lib/guest/guest.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
-#include "lib/cluster/cluster.h"
 #include "lib/virt/virt.h"
-#include "lib/drbd/conf.h"
 
 enum vm_stop_mode { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT, VM_STOP_DESTROY };
 
@@ -25,8 +25,8 @@ struct vm_opts {
 	const char *gate; /* DRBD resource of its gate; NULL: its storage needs none */
 	const char *hypervisor; /* libvirt URI of this node */
 	const char *node; /* this node's name */
-	const char *instance; /* the cluster's name of this resource, for lib/cluster/history.h; NULL:
-				 by hand */
+	const char *instance; /* the cluster's name of this resource, for lib/cluster/history.h;
+				 NULL: by hand */
 	bool probe; /* this monitor is Pacemaker's first, after its start or a cleanup */
 	const char *peers; /* without a gate: nodes that may run it, blank-separated; NULL: any */
 	const char *transport; /* tls, ssh, tcp: how libvirtds reach each other */
@@ -39,7 +39,7 @@ struct vm_opts {
 	bool early_handoff; /* of the disk: by the move's own actions (handoff.h) */
 	enum vm_stop_mode stop_mode;
 	const char *copies; /* nodes to which a checkpoint is copied as it is written,
-			       blank-separated, or COPIES_ALL; NULL: none */
+			       blank-separated, or REPLICATE_ALL; NULL: none */
 	const char *store; /* where checkpoints are kept (lib/util/store_name.h); NULL:
 			      STORE_DEFAULT */
 	bool compress; /* checkpoints */
@@ -57,43 +57,44 @@ struct vm_opts {
 
 /* Look for the guest's memory (here, then on every online peer), adopt or bring it; else create the
  * guest paused as a reservation. Behind an open gate (or without one) it is let run. */
-int vm_start(const struct vm_opts *o, struct ferry_error *e);
+int vm_start(const struct vm_opts *opts, struct ferry_error *err);
 /* Stop the guest as stop_mode says; 0: proved gone. Held memory is saved in any mode; if that fails
  * it is given up, unless on_full=fail. */
-int vm_stop(const struct vm_opts *o, struct ferry_error *e);
+int vm_stop(const struct vm_opts *opts, struct ferry_error *err);
 /* *ret_code: 0; 7 (no QEMU of it is here, or only a copy that is still arriving); 1; or 190 with
- * the reason in E: the guest is paused, by its user, by a failed move or behind an open gate, its
+ * the reason in ERR: the guest is paused, by its user, by a failed move or behind an open gate, its
  * file systems are frozen, it writes past DRBD, or libvirt does not answer. DEEP: always ask
  * libvirt. WORD (may be NULL) gets a static word for the state. */
-int vm_monitor(const struct vm_opts *o, bool deep, int *ret_code, const char **ret_word,
-	       struct ferry_error *e);
-/* Move the running (or held) guest to node TARGET. On failure the guest is here again, or E says
+int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char **ret_word,
+	       struct ferry_error *err);
+/* Move the running (or held) guest to node TARGET. On failure the guest is here again, or ERR says
  * where its memory is. The work is done by a detached mover. */
-int vm_migrate_to(const struct vm_opts *o, const char *target, struct ferry_error *e);
+int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 /* 0 only if the guest is here: held and complete, or running. SOURCE: the node that it comes from;
  * NULL: not known. */
-int vm_migrate_from(const struct vm_opts *o, const char *source, struct ferry_error *e);
-/* Add to F all that is wrong. LEVEL 0: parameters, and the text of the domain XML if this node has
- * it; 10: the host, libvirt and DRBD as well. Skips what depends on a parameter that is NULL. */
-void vm_validate(const struct vm_opts *o, int level, struct findings *f);
+int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry_error *err);
+/* Add to FINDINGS all that is wrong. LEVEL 0: parameters, and the text of the domain XML if this
+ * node has it; 10: the host, libvirt and DRBD as well. Skips what depends on a parameter that is
+ * NULL. */
+void vm_validate(const struct vm_opts *opts, int level, struct findings *findings);
 /* Give up a held copy and all saved memory of the guest, by an operator's decision. Refuses a guest
  * that runs. */
-int vm_discard(const struct vm_opts *o, struct ferry_error *e);
+int vm_discard(const struct vm_opts *opts, struct ferry_error *err);
 
 /* ---- internal to the vm's actions ---- */
 
 struct vm_ctx {
-	const struct vm_opts *o;
+	const struct vm_opts *opts;
 	char domain[NAME_SIZE];
 	char uuid[UUID_SIZE]; /* of the guest that is here, else from CONFIG; "" if not known */
 	char gate[NAME_SIZE]; /* vm_identify(): the gate that it really uses; "" if none is seen */
 	char *xml; /* from CONFIG, or from the copy that Ferry kept of it; NULL without one */
 	size_t xml_len;
 	struct ferry_error config_why; /* what is wrong with CONFIG; code 0 if nothing is */
-	struct drbd_conf conf; /* filled by vm_ctx_disk(): with a gate, or with checkpoint_store on
-				  a volume */
-	struct guest_where where; /* vm_ctx_disk() fills its stamp_minor */
-	struct shared_place shared; /* valid if where.shared */
+	struct drbd_conf conf; /* filled by vm_ctx_load_drbd(): with a gate, or with
+				  checkpoint_store on a volume */
+	struct guest_ctx guest; /* vm_ctx_load_drbd() fills its owner_minor */
+	struct owner_shared shared; /* valid if where.shared */
 	struct ferry_deadline patience; /* how long vm_ctx_connect() waits for a libvirtd that is
 					   down; initially not at all */
 	struct ferry_deadline grace; /* stop: a guest that has not shut down by then is destroyed */
@@ -104,32 +105,33 @@ struct vm_ctx {
 
 /* The guest's name, from --domain or the configuration. A configuration that this node has lost is
  * taken from the copy that Ferry kept. To act on a guest, use vm_identify() instead. */
-int vm_ctx_init(struct vm_ctx *v, const struct vm_opts *o, struct ferry_error *e);
+int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err);
 /* The value of v->patience for an action that must save or end a guest once libvirt answers: it
  * leaves time for that. */
-struct ferry_deadline vm_patience(const struct vm_opts *o);
+struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts);
 /* Load the configuration of the DRBD resource that holds the guest's stamp, if there is one. */
-int vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e);
-/* The same from S, the kernel's state of this guest's resource, which is up. Starts no process. */
-void vm_ctx_disk_is(struct vm_ctx *v, const struct drbd_state *s);
-/* Call after vm_ctx_disk() and vm_ctx_connect(). A guest whose stamp is not on DRBD has one in the
- * CIB if it is to be saved, or ever was. */
-int vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e);
+int vm_ctx_load_drbd(struct vm_ctx *vm, struct ferry_error *err);
+/* The same from STATE, the kernel's state of this guest's resource, which is up. Starts no process.
+ */
+void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state);
+/* Call after vm_ctx_load_drbd() and vm_ctx_connect(). A guest whose stamp is not on DRBD has one in
+ * the CIB if it is to be saved, or ever was. */
+int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
 /* Remove the guest's old stamp from the CIB once its stamp is on a DRBD volume. Otherwise old
  * memory could later pass for the latest. Not behind a gate: the disk is another one there, and the
  * start would take longer. */
-void vm_leave_shared(const struct vm_ctx *v);
+void vm_delete_shared_owner(const struct vm_ctx *vm);
 /* Connect and look the domain up; may be called again to look anew. */
-int vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
-void vm_ctx_clear(struct vm_ctx *v);
+int vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err);
+void vm_ctx_clear(struct vm_ctx *vm);
 /* For ferry_cleanup() in a child process: libvirtd logs an error for a connection that just ends.
  */
-void vm_ctx_disconnect(struct vm_ctx **v);
+void vm_ctx_disconnect(struct vm_ctx **vm);
 
 /* Every gate of the resource is open here (true without a gate). */
-int vm_gate_is_open(const struct vm_ctx *v, bool *ret_open, struct ferry_error *e);
-/* Store sync_time and v->where.downtime_ms for whoever resumes the guest on this node. A guest that
+int vm_gate_is_open(const struct vm_ctx *vm, bool *ret_open, struct ferry_error *err);
+/* Store sync_time and v->guest.downtime_ms for whoever resumes the guest on this node. A guest that
  * arrived live was started elsewhere, so no start has stored them here. */
-void vm_plan_release(const struct vm_ctx *v);
+void vm_write_resume_policy(const struct vm_ctx *vm);
 /* Let the guest run if its gate is open; leave it as it is otherwise. */
-int vm_run_if_open(struct vm_ctx *v, struct ferry_error *e);
+int vm_resume_if_open(struct vm_ctx *vm, struct ferry_error *err);

@@ -14,11 +14,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	enum address_kind kind = address_kind(text);
 	struct ferry_error e = FERRY_ERROR_INIT;
 	char host[ADDRESS_SIZE + 2];
-	struct way w;
+	struct endpoint w;
 	int r = address_in_uri(text, host, sizeof host);
 
 	must((r == 0) == (kind != ADDRESS_BAD));
-	must((way_make("qemu:///system", "ssh", "node2", text, "a fuzzer", &w, &e) == 0) ==
+	must((endpoint_init("qemu:///system", "ssh", "node2", text, "a fuzzer", &w, &e) == 0) ==
 	     (r == 0));
 	if (r < 0)
 		return 0;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* libvirt's log of a guest: the first two bytes say where it ended when the move began. Only a log
  * that has both lines after that speaks for a move, and none does whose beginning has changed. */
-#include "lib/util/cleanup.h"
 #include "lib/domain/domlog.h"
+#include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	ferry_autofree char *log = size > 2 ? fuzz_text(data + 2, size - 2) : NULL;
-	struct domlog_place since;
+	struct domlog_position since;
 	size_t at, from;
 
 	if (!log)
@@ -16,13 +16,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	size -= 2;
 	at = (size_t)(data[0] << 8 | data[1]) % (size + 1);
 	from = (size_t)domlog_from(at);
-	since = domlog_place(log + from, at);
+	since = domlog_position(log + from, at);
 	must(since.size == at && since.sum <= INT64_MAX);
-	if (!domlog_moved_away(&since, log + from, size - from))
+	if (!domlog_migrated(&since, log + from, size - from))
 		return 0;
 	must(at > 0 && memmem(log + at, size - at, "initiating migration", 20) &&
 	     memmem(log + at, size - at, "reason=migrated\n", 16));
 	log[at - 1]++;
-	must(!domlog_moved_away(&since, log + from, size - from));
+	must(!domlog_migrated(&since, log + from, size - from));
 	return 0;
 }

@@ -13,6 +13,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	must(r == 0 || (r < 0 && e.code != 0));
 	if (r == 0)
-		must(s.pid > 0 && s.name[0] && uuid_valid(s.uuid) && mark_valid(&s.mark));
+		must(s.pid > 0 && s.name[0] && uuid_valid(s.uuid) && run_meta_valid(&s.meta));
 	return 0;
 }

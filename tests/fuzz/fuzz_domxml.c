@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/domain/domxml.h"
+#include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 
-static const struct mark held = {
-	.state = MARK_HELD,
+static const struct run_meta held = {
+	.state = RUN_META_HELD,
 	.epoch = 7,
 	.move = "0123456789abcdef0123456789abcdef",
 	.source = "node1",
@@ -28,24 +28,24 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(r == 0 || (r < 0 && e.code != 0));
 	if (r < 0)
 		return 0;
-	must(d.name[0] && d.ndisks <= DOMXML_MAX_DISKS && mark_valid(&d.mark));
+	must(d.name[0] && d.ndisks <= DOMXML_MAX_DISKS && run_meta_valid(&d.meta));
 	error_clear(&e);
 	domxml_check_gated(&d, "r0", &f);
 	r = findings_report(&f, &e);
 	must(r == 0 || (r < 0 && e.code != 0));
 	error_clear(&e);
-	if (domxml_with_mark((const char *)data, size, &held, &xml, &e) < 0)
+	if (domxml_with_run_meta((const char *)data, size, &held, &xml, &e) < 0)
 		return 0;
 	/* What grew beyond the limit by the mark is refused, never half read. */
 	if (domxml_parse(xml, strlen(xml), &again, &e) < 0)
 		return 0;
 	must(strcmp(again.name, d.name) == 0 && again.ndisks == d.ndisks);
 	must(strcmp(again.origin.path, d.origin.path) == 0 && again.host.nties == d.host.nties);
-	must(again.mark.state == held.state && again.mark.epoch == held.epoch &&
-	     strcmp(again.mark.move, held.move) == 0 &&
-	     strcmp(again.mark.source, held.source) == 0);
+	must(again.meta.state == held.state && again.meta.epoch == held.epoch &&
+	     strcmp(again.meta.move, held.move) == 0 &&
+	     strcmp(again.meta.source, held.source) == 0);
 	must(domxml_plain(xml, strlen(xml), &plain, &e) == 0 &&
 	     domxml_parse(plain, strlen(plain), &again, &e) == 0);
-	must(again.mark.state == MARK_NONE && again.origin.path[0] == '\0');
+	must(again.meta.state == RUN_META_NONE && again.origin.path[0] == '\0');
 	return 0;
 }

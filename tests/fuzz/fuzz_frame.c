@@ -27,14 +27,14 @@ static void welcome(const uint8_t *body, size_t len)
 static void want(const uint8_t *body, size_t len)
 {
 	unsigned char out[FRAME_SMALL_MAX];
-	struct frame_want w;
+	struct frame_request w;
 
-	if (frame_get_want(body, len, &w, NULL) < 0)
+	if (frame_get_request(body, len, &w, NULL) < 0)
 		return;
 	must(w.share < w.shares && w.area < AREAS);
 	must(!strstr(w.name, "..") || !strstr(w.name, "/.."));
 	must(w.name[0] != '/' && w.name[0] != '.');
-	must(frame_put_want(out, &w) == len && memcmp(out, body, len) == 0);
+	must(frame_put_request(out, &w) == len && memcmp(out, body, len) == 0);
 }
 
 static void data(const uint8_t *body, size_t len)
@@ -44,9 +44,11 @@ static void data(const uint8_t *body, size_t len)
 
 	if (len < FRAME_DATA_HEAD || frame_get_data(body, len, &d, NULL) < 0)
 		return;
-	must(d.extent > 0 && d.extent <= FRAME_CHUNK && fold_length(d.mask, d.extent) <= d.extent);
-	for (int at, next = 0; (at = fold_run(d.mask, d.extent, 1, &next)) >= 0; pages += next - at)
-		must(at < next && (size_t)(next - 1) * FOLD_PAGE < d.extent);
+	must(d.extent > 0 && d.extent <= FRAME_CHUNK &&
+	     sparse_length(d.mask, d.extent) <= d.extent);
+	for (int at, next = 0; (at = sparse_run(d.mask, d.extent, 1, &next)) >= 0;
+	     pages += next - at)
+		must(at < next && (size_t)(next - 1) * SPARSE_PAGE < d.extent);
 	must(pages > 0);
 }
 

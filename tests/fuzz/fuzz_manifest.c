@@ -9,8 +9,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/checkpoint/manifest.h"
+#include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 
 static void round_trip(const char *text, size_t len)
@@ -29,7 +29,7 @@ static void round_trip(const char *text, size_t len)
 	if (r < 0)
 		return;
 	must(manifest_check(&m, &e) == 0 && domain_name_valid(m.domain) && nonce_valid(m.id));
-	manifest_fits(&m, "vm1", m.uuid, &host, &e);
+	manifest_check_compatible(&m, "vm1", m.uuid, &host, &e);
 	error_clear(&e);
 	must(manifest_to_json(&m, &json, &n, &e) == 0);
 	must(manifest_from_json(json, n, &again, &e) == 0);

@@ -11,7 +11,7 @@
 #include "lib/owner/record.h"
 #include "tests/fuzz/fuzz.h"
 
-static unsigned char area[STAMP_READ];
+static unsigned char area[OWNER_READ];
 
 static void le(unsigned char *p, uint64_t v, unsigned int bytes)
 {
@@ -21,11 +21,11 @@ static void le(unsigned char *p, uint64_t v, unsigned int bytes)
 
 static void wrap(const uint8_t *payload, size_t len, uint64_t seq)
 {
-	unsigned char *slot = area + (seq % 2) * STAMP_SLOT;
-	unsigned char sum[STAMP_SLOT];
+	unsigned char *slot = area + (seq % 2) * OWNER_SLOT;
+	unsigned char sum[OWNER_SLOT];
 
-	if (len > STAMP_SLOT - 32)
-		len = STAMP_SLOT - 32;
+	if (len > OWNER_SLOT - 32)
+		len = OWNER_SLOT - 32;
 	memset(area, 0, sizeof area);
 	memcpy(slot, "FERRYSTP", 8);
 	le(slot + 8, 1, 4);
@@ -39,35 +39,35 @@ static void wrap(const uint8_t *payload, size_t len, uint64_t seq)
 
 static void round_trip(void)
 {
-	static unsigned char again[STAMP_READ];
-	struct stamp s, t;
+	static unsigned char again[OWNER_READ];
+	struct owner_record s, t;
 	struct ferry_error e = FERRY_ERROR_INIT;
 	size_t off;
 	char why[256];
 
-	if (stamp_decode(area, &s, why, sizeof why) != STAMP_VALID)
+	if (owner_decode(area, &s, why, sizeof why) != OWNER_VALID)
 		return;
 	memset(again, 0, sizeof again);
-	unsigned char slot[STAMP_SLOT];
-	must(stamp_encode(&s, slot, &off, &e) == 0);
-	must(off == (s.seq % 2) * STAMP_SLOT);
+	unsigned char slot[OWNER_SLOT];
+	must(owner_encode(&s, slot, &off, &e) == 0);
+	must(off == (s.seq % 2) * OWNER_SLOT);
 	memcpy(again + off, slot, sizeof slot);
-	must(stamp_decode(again, &t, NULL, 0) == STAMP_VALID);
+	must(owner_decode(again, &t, NULL, 0) == OWNER_VALID);
 	must(t.seq == s.seq && t.epoch == s.epoch && strcmp(t.nonce, s.nonce) == 0 &&
-	     t.certified == s.certified && t.saved == s.saved);
-	free(stamp_to_json(&s));
+	     t.has_token == s.has_token && t.saved == s.saved);
+	free(owner_to_json(&s));
 }
 
 /* As text, which is how the CIB has it. */
 static void round_trip_text(const uint8_t *data, size_t size)
 {
-	struct stamp s, t;
+	struct owner_record s, t;
 	char *text;
 
-	if (stamp_from_json((const char *)data, size, &s, NULL) < 0)
+	if (owner_from_json((const char *)data, size, &s, NULL) < 0)
 		return;
-	text = stamp_to_json(&s);
-	must(text && stamp_from_json(text, strlen(text), &t, NULL) == 0);
+	text = owner_to_json(&s);
+	must(text && owner_from_json(text, strlen(text), &t, NULL) == 0);
 	must(t.seq == s.seq && t.epoch == s.epoch && t.beside == s.beside);
 	free(text);
 }

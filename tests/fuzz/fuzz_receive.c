@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/transfer/state.h"
 #include "lib/transfer/receive.h"
+#include "lib/transfer/state.h"
 #include "tests/fuzz/fuzz.h"
 
 #define INPUT_MAX 100000 /* what a socket holds, so that one thread is enough */
@@ -17,12 +17,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const uint64_t sizes[] = { 0, 5000, FRAME_CHUNK, 3 * FRAME_CHUNK + 77,
 					  FRAME_SIZE_UNKNOWN };
-	const struct channel_opts o = { .silence_ms = 1000, .deadline = deadline_never() };
-	const struct frame_want w = { .shares = 1 };
+	const struct channel_opts o = { .idle_timeout_ms = 1000, .deadline = deadline_never() };
+	const struct frame_request w = { .shares = 1 };
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct table table = { .head = NULL };
 	struct sink sink = { .fd = memfd_create("file", MFD_CLOEXEC), .table = &table };
-	struct room room = { .chunk = NULL };
+	struct buffer room = { .chunk = NULL };
 	struct channel *c = NULL;
 	int ends[2], state = RECEIVER_TAKING, r;
 	uint64_t whole, digest;
@@ -36,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 &&
 	     write(ends[0], data + 1, size - 1) == (ssize_t)size - 1);
 	shutdown(ends[0], SHUT_WR);
-	must(table_create(NULL, &w, whole, &table, NULL, &e) == 0 && room_make(&room, &e) == 0 &&
+	must(table_create(NULL, &w, whole, &table, NULL, &e) == 0 && buffer_init(&room, &e) == 0 &&
 	     channel_open(ends[1], &o, &c, &e) == 0);
 	table.head->fresh = data[0] & 0x80 ? 1 : 0;
 	r = receive_part(c, &state, &sink, &room, NULL, &e);
@@ -48,7 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	channel_close(c);
 	close(ends[0]);
 	close(sink.fd);
-	room_free(&room);
+	buffer_free(&room);
 	table_close(&table, false);
 	return 0;
 }

@@ -14,7 +14,7 @@
 /* Two chunks and a bit, with a text at both ends: little is said to a peer that does not listen. */
 static void sends(struct xfer *x, struct ferry_error *e)
 {
-	const struct frame_want w = { .area = AREA_FILES, .name = "file", .shares = 1 };
+	const struct frame_request w = { .area = AREA_FILES, .name = "file", .shares = 1 };
 	struct xfer_progress p = { .size = 0 };
 	int fd = memfd_create("file", MFD_CLOEXEC);
 	struct source s;
@@ -29,19 +29,19 @@ static void sends(struct xfer *x, struct ferry_error *e)
 
 static void fetches(struct xfer *x, struct ferry_error *e)
 {
-	const struct frame_want w = { .area = AREA_FILES, .name = "file", .shares = 1 };
+	const struct frame_request w = { .area = AREA_FILES, .name = "file", .shares = 1 };
 	struct xfer_progress p = { .size = 0 };
 	char path[64];
-	struct place to;
+	struct destination to;
 	int r;
 
 	snprintf(path, sizeof path, "/dev/shm/ferry-fuzz.%d", (int)getpid());
-	must(place_local(path, &to, e) == 0);
+	must(destination_local(path, &to, e) == 0);
 	r = xfer_get(x, &w, &to, &p, e);
 	must((access(path, F_OK) == 0) == (r == 0));
-	place_drop(&to);
+	destination_drop(&to);
 	unlink(path);
-	place_close(&to);
+	destination_close(&to);
 }
 
 static int each(void *arg, const char *name, uint64_t size, struct ferry_error *e)
@@ -55,7 +55,7 @@ static int each(void *arg, const char *name, uint64_t size, struct ferry_error *
 
 static void lists(struct xfer *x, struct ferry_error *e)
 {
-	const struct frame_want w = { .area = AREA_FILES, .name = "directory", .shares = 1 };
+	const struct frame_request w = { .area = AREA_FILES, .name = "directory", .shares = 1 };
 
 	xfer_list(x, &w, each, NULL, e);
 }
@@ -64,7 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static void (*const ways[])(struct xfer *x, struct ferry_error *e) = { sends, fetches,
 									       lists };
-	const struct channel_opts co = { .silence_ms = 1000, .deadline = deadline_never() };
+	const struct channel_opts co = { .idle_timeout_ms = 1000, .deadline = deadline_never() };
 	/* Tried once: the time is up by then. */
 	const struct xfer_opts o = { .self = "node1",
 				     .node = "node2",
@@ -81,7 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 &&
 	     write(ends[0], data + 1, size - 1) == (ssize_t)size - 1);
 	shutdown(ends[0], SHUT_WR);
-	must(xfer_open(&o, &x, &e) == 0 && room_make(&x->lines[0].room, &e) == 0 &&
+	must(xfer_open(&o, &x, &e) == 0 && buffer_init(&x->lines[0].room, &e) == 0 &&
 	     channel_open(ends[1], &co, &x->lines[0].c, &e) == 0);
 	ways[data[0] % 3](x, &e);
 	xfer_close(x);

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/transfer/serve.h"
+#include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 
 #define INPUT_MAX 100000 /* what a socket holds, so that one thread is enough */
@@ -63,7 +63,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 				      .run = run,
 				      .plain = true,
 				      .hello_ms = 1000,
-				      .silence_ms = 1000 };
+				      .idle_timeout_ms = 1000 };
 	struct ferry_error e = FERRY_ERROR_INIT;
 	int ends[2], r;
 

@@ -46,23 +46,26 @@ static void hello(struct session *s, uint16_t lowest, uint16_t highest)
 
 static void put(struct session *s, const char *name, uint64_t size, uint64_t amount)
 {
-	struct frame_want w = { .area = AREA_FILES, .resume = true, .shares = 1, .amount = amount };
+	struct frame_request w = { .area = AREA_FILES,
+				   .resume = true,
+				   .shares = 1,
+				   .amount = amount };
 	unsigned char body[FRAME_SMALL_MAX];
 
 	snprintf(w.name, sizeof w.name, "%s", name);
-	frame(s, FRAME_PUT, size, body, frame_put_want(body, &w));
+	frame(s, FRAME_PUT, size, body, frame_put_request(body, &w));
 }
 
 /* LEN bytes of 'x' at OFF; with BAD another digest than theirs. Returns the digest. */
 static uint64_t data(struct session *s, uint64_t off, size_t len, bool bad)
 {
-	static unsigned char body[FRAME_DATA_HEAD + FOLD_ROOM];
+	static unsigned char body[FRAME_DATA_HEAD + SPARSE_BUFFER_SIZE];
 	struct frame_data d = { .extent = (uint32_t)len };
 	size_t folded;
 
 	memset(body + FRAME_DATA_HEAD, 'x', len);
-	folded = fold(body + FRAME_DATA_HEAD, len, d.mask);
-	d.digest = fold_digest(body + FRAME_DATA_HEAD, folded, d.mask) + bad;
+	folded = sparse_pack(body + FRAME_DATA_HEAD, len, d.mask);
+	d.digest = sparse_digest(body + FRAME_DATA_HEAD, folded, d.mask) + bad;
 	frame_put_data(body, &d);
 	frame(s, FRAME_DATA, off, body, FRAME_DATA_HEAD + folded);
 	return d.digest;
@@ -181,7 +184,7 @@ static void web(struct session *s)
 /* What each kind of request looks like when it is right: the ground of all mutations. */
 static void good(struct session *s)
 {
-	struct frame_want w = { .area = AREA_FILES, .shares = 1, .name = "good" };
+	struct frame_request w = { .area = AREA_FILES, .shares = 1, .name = "good" };
 	unsigned char body[FRAME_SMALL_MAX], table[32];
 	uint64_t last;
 
@@ -195,23 +198,23 @@ static void good(struct session *s)
 	for (int i = 0; i < 4; i++)
 		frame_put_u64(table + 8 * i, i < 3 ? DIGEST_ZEROS : last);
 	number(s, FRAME_FINISH, 3 * FRAME_CHUNK + 77, XXH3_64bits(table, sizeof table));
-	frame(s, FRAME_LIST, 0, body, frame_put_want(body, &w));
+	frame(s, FRAME_LIST, 0, body, frame_put_request(body, &w));
 	frame(s, FRAME_JOIN, 0, "0123456789abcdef0123456789abcdef", 32);
-	frame(s, FRAME_GET, 0, body, frame_put_want(body, &w));
+	frame(s, FRAME_GET, 0, body, frame_put_request(body, &w));
 }
 
 static void small(struct session *s)
 {
-	struct frame_want w = { .area = AREA_CHECKPOINT,
-				.shares = 1,
-				.name = "vm1.0123456789abcdef0123456789abcdef.json" };
+	struct frame_request w = { .area = AREA_CHECKPOINT,
+				   .shares = 1,
+				   .name = "vm1.0123456789abcdef0123456789abcdef.json" };
 	unsigned char body[FRAME_SMALL_MAX];
 
 	hello(s, 1, 1);
 	put(s, "small/file", 100, 100);
 	data(s, 0, 100, false);
 	frame(s, FRAME_FLUSH, 0, NULL, 0);
-	frame(s, FRAME_PUT, 100, body, frame_put_want(body, &w));
+	frame(s, FRAME_PUT, 100, body, frame_put_request(body, &w));
 }
 
 static const struct scenario {

@@ -10,15 +10,15 @@
 #include <sys/random.h>
 #include <xxhash.h>
 
-#include "lib/util/deadline.h"
 #include "lib/checkpoint/store.h"
+#include "lib/util/deadline.h"
 
 static int put(const struct store *s, struct manifest *m, size_t mib, size_t zeros,
 	       struct ferry_error *e)
 {
 	XXH3_state_t *whole = XXH3_createState();
 	char *chunk = aligned_alloc(STORE_BLOCK, CHUNK_BYTES);
-	struct store_new *n;
+	struct store_writer *n;
 	int r = store_begin(s, m->domain, m->id, mib * CHUNK_BYTES, &n, e);
 
 	if (r < 0 || !whole || !chunk)

@@ -56,7 +56,7 @@ UNIT_TESTS += \
 	tests/unit/disk/test_score
 tests_unit_disk_test_handoff_file_LDFLAGS = $(call wrap, \
 	io_read_file io_replace_file io_remove_file io_make_dirs now_ms \
-	cluster_idle)
+	cluster_is_idle)
 
 UNIT_TESTS += \
 	tests/unit/checkpoint/test_chunk \
@@ -102,7 +102,7 @@ tests_unit_virt_test_migrate_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/guest/test_owner
 tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \
-	stamp_read)
+	owner_disk_read)
 
 UNIT_TESTS += \
 	tests/unit/vm/test_peer \
@@ -110,9 +110,9 @@ UNIT_TESTS += \
 	tests/unit/vm/test_replicate \
 	tests/unit/vm/test_shared
 tests_unit_vm_test_remote_checkpoint_LDFLAGS = $(call wrap, \
-	stamp_peek drbd_disk_below drbd_device_limits ferryd_run_who)
+	owner_disk_peek drbd_backing_disk drbd_device_limits ferryd_run_locate)
 tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
-	cluster_look run_feed_open run_feed_tell run_feed_last run_feed_end)
+	cluster_get_membership run_feed_open run_feed_send run_feed_last run_feed_end)
 
 UNIT_TESTS += \
 	tests/unit/migration/test_handoff \
@@ -120,26 +120,26 @@ UNIT_TESTS += \
 	tests/unit/migration/test_record \
 	tests/unit/migration/test_worker
 tests_unit_migration_test_handoff_LDFLAGS = $(call wrap, \
-	handoff_file_read handoff_file_end drbd_state_now drbd_down \
-	drbd_secondary dm_gate_list dm_gate_look dm_gate_bring deadline_sleep \
+	handoff_file_read handoff_file_end drbd_get_state drbd_down \
+	drbd_secondary gate_list gate_get_info gate_set_state deadline_sleep \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
 	drbd_wait proc_find_qemu)
 tests_unit_migration_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major bounded_begin \
-	bounded_end quorum_ask dm_gate_all vm_ctx_disk vm_run_if_open)
+	bounded_end quorum_query gate_resource_state vm_ctx_load_drbd vm_resume_if_open)
 tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
-	stamp_change drbd_gates drbd_state_now drbd_watch_look \
-	drbd_watch_close detach_succeed detach_end_in handoff_give \
-	handoff_file_read vm_ctx_disk move_file_read move_file_write \
-	move_file_remove move_lock dm_gate_all guest_confirm_here \
-	vm_ctx_connect virt_set_mark virt_look)
+	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
+	drbd_watch_close detach_succeed detach_exit_after handoff_release \
+	handoff_file_read vm_ctx_load_drbd migration_file_read migration_file_write \
+	migration_file_remove migration_lock gate_resource_state guest_reclaim \
+	vm_ctx_connect virt_set_run_meta virt_get_info)
 
 UNIT_TESTS += \
 	tests/unit/agent/test_vm_stop
 tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
-	proc_find_qemu vm_settle move_forget vm_ctx_connect virt_dom_free \
-	vm_ctx_shared vm_checkpoint_stop guest_end history_of cluster_disabled \
+	proc_find_qemu migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
+	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get cluster_resource_disabled \
 	proc_terminate)
 
 UNIT_TESTS += \

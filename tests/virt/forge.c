@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/checkpoint/image.h"
 #include "lib/checkpoint/signature.h"
+#include "lib/util/cleanup.h"
 
 static ssize_t from_stdin(void *arg, void *buf, size_t len, struct ferry_error *e)
 {
@@ -24,8 +24,8 @@ static bool forge(const struct store *s, const char *domain, const char *secret,
 	ferry_cleanup(manifest_clear) struct manifest m = { .chunks = NULL };
 	struct signing_key key;
 	const struct image_source source = { .read = from_stdin };
-	const struct image_how how = { .mac = secret ? &key.chunks : NULL };
-	struct store_new *n;
+	const struct image_opts how = { .mac = secret ? &key.chunks : NULL };
+	struct store_writer *n;
 
 	if (store_find(s, domain, NULL, &m, e) < 0)
 		return false;

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/util/io.h"
-#include "lib/checkpoint/signature.h"
 #include "lib/checkpoint/manifest.h"
+#include "lib/checkpoint/signature.h"
+#include "lib/util/io.h"
 
 static int set(struct manifest *m, const char *member, const char *value)
 {

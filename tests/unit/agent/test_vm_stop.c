@@ -11,33 +11,34 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/vm.h"
-#include "lib/vm/checkpoint.h"
+#include "lib/cluster/history.h"
 #include "lib/migration/recover.h"
 #include "lib/util/bounded.h"
-#include "lib/cluster/history.h"
-#include "lib/util/proc.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/vm/checkpoint.h"
+#include "lib/vm/vm.h"
 
-static enum virt_run run;
+static enum virt_state run;
 static bool here;
-static int settled, settled_after; /* what vm_settle() says, with the guest and without it */
+static int settled,
+	settled_after; /* what migration_recover() says, with the guest and without it */
 static char seen[100];
 static enum history history;
 static bool disabled;
 
 pid_t __wrap_proc_find_qemu(const char *name, const char *uuid);
 int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e);
-int __wrap_vm_settle(const char *domain, const struct vm_opts *o, struct ferry_error *e);
+int __wrap_migration_recover(const char *domain, const struct vm_opts *o, struct ferry_error *e);
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
 void __wrap_virt_dom_free(struct virt_dom *dom);
-int __wrap_vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e);
-int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d,
-		     struct ferry_error *e);
-int __wrap_move_forget(const char *domain, struct ferry_error *e);
-enum history __wrap_history_of(const char *instance);
-bool __wrap_cluster_disabled(const char *rsc, struct ferry_deadline d);
+int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
+			 struct ferry_deadline d, struct ferry_error *e);
+int __wrap_migration_delete_record(const char *domain, struct ferry_error *e);
+enum history __wrap_history_get(const char *instance);
+bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline d);
 
 static void note(const char *what)
 {
@@ -53,7 +54,7 @@ pid_t __wrap_proc_find_qemu(const char *name, const char *uuid)
 	return here ? INT32_MAX : 0; /* no real process */
 }
 
-int __wrap_vm_settle(const char *domain, const struct vm_opts *o, struct ferry_error *e)
+int __wrap_migration_recover(const char *domain, const struct vm_opts *o, struct ferry_error *e)
 {
 	int r = here ? settled : settled_after;
 
@@ -70,7 +71,7 @@ int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
 	(void)e;
 	v->dom = (struct virt_dom *)&dom;
 	v->info = (struct virt_info){ .run = run,
-				      .mark = { .state = MARK_RUNNING,
+				      .meta = { .state = RUN_META_RUNNING,
 						.user_paused = run == VIRT_PAUSED_USER } };
 	return 0;
 }
@@ -90,7 +91,7 @@ void __wrap_virt_dom_free(struct virt_dom *dom)
 	(void)dom;
 }
 
-int __wrap_vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)v;
 	(void)e;
@@ -106,8 +107,8 @@ int __wrap_vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e)
 	return 0;
 }
 
-int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d,
-		     struct ferry_error *e)
+int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
+			 struct ferry_deadline d, struct ferry_error *e)
 {
 	(void)dom;
 	(void)info;
@@ -118,27 +119,27 @@ int __wrap_guest_end(struct virt_dom *dom, const struct virt_info *info, struct 
 	return 0;
 }
 
-int __wrap_move_forget(const char *domain, struct ferry_error *e)
+int __wrap_migration_delete_record(const char *domain, struct ferry_error *e)
 {
 	(void)domain;
 	(void)e;
 	return 0;
 }
 
-enum history __wrap_history_of(const char *instance)
+enum history __wrap_history_get(const char *instance)
 {
 	(void)instance;
 	return history;
 }
 
-bool __wrap_cluster_disabled(const char *rsc, struct ferry_deadline d)
+bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline d)
 {
 	(void)rsc;
 	(void)d;
 	return disabled;
 }
 
-static int stop(int with_it, int without_it, enum virt_run as, bool by_hand)
+static int stop(int with_it, int without_it, enum virt_state as, bool by_hand)
 {
 	const struct vm_opts o = { .domain = "vm1",
 				   .node = "node1",
@@ -234,6 +235,6 @@ int main(void)
 		cmocka_unit_test(test_after_a_cleanup),
 	};
 
-	bounded_suffices(); /* no child process: its calls are to be seen here */
+	bounded_inline_nested(); /* no child process: its calls are to be seen here */
 	return cmocka_run_group_tests_name("vm_stop", tests, NULL, NULL);
 }

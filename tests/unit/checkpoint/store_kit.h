@@ -17,10 +17,10 @@
 
 static _Alignas(STORE_BLOCK) unsigned char block[2 * CHUNK_BYTES];
 
-static inline struct store_new *begun(const struct store *s, const char *domain, const char *id)
+static inline struct store_writer *begun(const struct store *s, const char *domain, const char *id)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 
 	if (store_begin(s, domain, id, 1 << 20, &n, &e) < 0)
 		fail_msg("%s", e.text);
@@ -29,7 +29,7 @@ static inline struct store_new *begun(const struct store *s, const char *domain,
 
 /* A manifest of two chunks, the first as it is, the second of 100 bytes; and their data put into N.
  */
-static inline struct manifest filled(struct store_new *n, const char *domain, const char *id,
+static inline struct manifest filled(struct store_writer *n, const char *domain, const char *id,
 				     unsigned int epoch)
 {
 	struct manifest m = ck_manifest(domain, id, epoch);
@@ -56,7 +56,7 @@ static inline struct manifest filled(struct store_new *n, const char *domain, co
 static inline void keep(const struct store *s, const char *domain, const char *id,
 			unsigned int epoch, int64_t made_ms)
 {
-	struct store_new *n = begun(s, domain, id);
+	struct store_writer *n = begun(s, domain, id);
 	struct manifest m = filled(n, domain, id, epoch);
 	struct ferry_error e = FERRY_ERROR_INIT;
 

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "lib/util/deadline.h"
 #include "lib/checkpoint/image.h"
+#include "lib/util/deadline.h"
 #include "tests/unit/checkpoint/checkpoints.h"
 
 #define VOLUME_BYTES (64 << 20)
@@ -94,9 +94,9 @@ static int save(const struct store *s, struct memory from, bool compress, unsign
 		struct manifest *ret_m, struct ferry_error *e)
 {
 	struct image_source src = { memory_read, &from };
-	struct image_how how = { .compress = compress, .threads = threads };
+	struct image_opts how = { .compress = compress, .threads = threads };
 	struct manifest m = ck_manifest("vm1", ID_A, 3);
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 	int r = store_begin(s, "vm1", ID_A, 1 << 20, &n, e);
 
 	if (r < 0)
@@ -322,9 +322,9 @@ static void test_bandwidth(void **state)
 	struct store s = ck_directory();
 	struct memory from = { .size = 8 << 20, .most = SIZE_MAX };
 	struct image_source src = { memory_read, &from };
-	struct image_how how = { .bandwidth_mib = 40 };
+	struct image_opts how = { .bandwidth_mib = 40 };
 	struct manifest m = ck_manifest("vm1", ID_A, 3);
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 	int64_t begun;
 
 	(void)state;

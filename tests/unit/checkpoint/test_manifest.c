@@ -188,7 +188,8 @@ static void test_fits(void **state)
 		strcpy(m.cpu, rows[i].cpu);
 		strcpy(m.host_cpu, rows[i].saved_cpu);
 		strcpy(host.host_cpu, rows[i].here_cpu);
-		assert_int_equal(manifest_fits(&m, rows[i].domain, rows[i].uuid, &host, &e),
+		assert_int_equal(manifest_check_compatible(&m, rows[i].domain, rows[i].uuid, &host,
+							   &e),
 				 rows[i].why ? -EINVAL : 0);
 		if (rows[i].why && !strstr(e.text, rows[i].why))
 			fail_msg("row %zu: '%s' does not say '%s'", i, e.text, rows[i].why);

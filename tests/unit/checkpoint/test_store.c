@@ -10,7 +10,7 @@ static void test_life(void **state)
 	(void)state;
 	for (int kind = 0; kind < 2; kind++) {
 		const struct store *s = &stores[kind];
-		struct store_new *n;
+		struct store_writer *n;
 		struct manifest m;
 
 		not_found(s, "vm1", NULL, -ENOENT, "no checkpoint of vm1");
@@ -64,7 +64,7 @@ static void test_prepared(void **state)
 	(void)state;
 	for (int kind = 0; kind < 2; kind++) {
 		const struct store *s = &stores[kind];
-		struct store_new *n = begun(s, "vm1", ID_A);
+		struct store_writer *n = begun(s, "vm1", ID_A);
 		struct manifest m = filled(n, "vm1", ID_A, 1);
 
 		assert_int_equal(store_prepare(n, &m, NULL), 0);
@@ -99,7 +99,7 @@ static void test_bad_names(void **state)
 		static const char *const names[] = { "", ".", "..", "../vm1", "a/b", "-x", "a\nb" };
 		const struct store *s = &stores[kind];
 		struct ferry_error e = FERRY_ERROR_INIT;
-		struct store_new *n = NULL;
+		struct store_writer *n = NULL;
 
 		for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
 			not_found(s, names[i], NULL, -EINVAL, "no name");

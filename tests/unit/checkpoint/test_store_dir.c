@@ -55,7 +55,7 @@ static void test_directory_newest(void **state)
 	found(&s, "vm1.x", NULL, ID_A);
 	found(&s, "vm1." ID_A, NULL, ID_B);
 	/* The same again is refused, and the first one lives. */
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 	struct ferry_error e = FERRY_ERROR_INIT;
 
 	assert_int_equal(store_begin(&s, "vm1.x", ID_A, 0, &n, &e), -EEXIST);
@@ -68,7 +68,7 @@ static void test_directory_newest(void **state)
 static void test_directory_same_name(void **state)
 {
 	struct store s = ck_directory();
-	struct store_new *n = begun(&s, "vm1", ID_B);
+	struct store_writer *n = begun(&s, "vm1", ID_B);
 	struct manifest m = filled(n, "vm1", ID_B, 50), got;
 	char uuid[UUID_SIZE];
 
@@ -98,7 +98,7 @@ static void test_directory_half(void **state)
 {
 	struct store s = ck_directory();
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct store_new *n;
+	struct store_writer *n;
 	struct manifest m;
 	char path[256];
 
@@ -130,7 +130,7 @@ static void test_directory_half(void **state)
 static void test_directory_forget(void **state)
 {
 	struct store s = ck_directory();
-	struct store_new *n;
+	struct store_writer *n;
 	struct manifest m;
 	char path[256];
 	size_t gone = 0;
@@ -143,12 +143,12 @@ static void test_directory_forget(void **state)
 	assert_int_equal(io_replace_file(path, "half", 4, 0600), 0);
 	n = begun(&s, "vm1", ID_C);
 	m = filled(n, "vm1", ID_C, 3);
-	assert_int_equal(store_forget(&s, "vm1", 2, ID_B, &gone, NULL), 0);
+	assert_int_equal(store_expire(&s, "vm1", 2, ID_B, &gone, NULL), 0);
 	assert_int_equal(gone, 1);
 	assert_int_equal(ck_files(), 5); /* B, vm2's, C's data */
 	assert_int_equal(store_commit(n, &m, NULL), 0);
 	manifest_clear(&m);
-	assert_int_equal(store_forget(&s, "vm1", 2, NULL, &gone, NULL), 0);
+	assert_int_equal(store_expire(&s, "vm1", 2, NULL, &gone, NULL), 0);
 	assert_int_equal(gone, 2);
 	found(&s, "vm1", NULL, ID_C);
 	found(&s, "vm2", NULL, ID_A);
@@ -168,7 +168,7 @@ static void test_directory_crash(void **state)
 	(void)state;
 	assert_true(pid >= 0);
 	if (pid == 0) {
-		struct store_new *n = NULL;
+		struct store_writer *n = NULL;
 
 		if (store_begin(&s, "vm1", ID_A, 1 << 20, &n, NULL) < 0 ||
 		    store_put(n, block, CHUNK_BYTES, NULL) < 0)
@@ -189,7 +189,7 @@ static void test_directory_links(void **state)
 {
 	struct store s = ck_directory();
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 	struct manifest m;
 	char link[256], target[256];
 
@@ -281,7 +281,7 @@ static void test_directory_no_room(void **state)
 {
 	struct store s = ck_directory();
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 	struct rlimit was, small = { 10 << 20, 0 };
 	struct manifest m;
 	int r;
@@ -331,7 +331,7 @@ static void test_directory_no_room(void **state)
 static void test_directory_of_others(void **state)
 {
 	struct store s = ck_directory(), file = { STORE_DIRECTORY, ck_volume };
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 	struct ferry_error e = FERRY_ERROR_INIT;
 
 	(void)state;

@@ -71,7 +71,7 @@ static void test_volume_manifest(void **state)
 static void test_volume_foreign(void **state)
 {
 	static const off_t at[] = { 0, 1024, 4095, 4096, 8191, 8192, 65600, (1 << 20) - 1 };
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof at / sizeof *at; i++) {
@@ -96,7 +96,7 @@ static void test_volume_foreign(void **state)
 static void test_volume_room(void **state)
 {
 	struct store s = ck_fresh_volume(VOLUME_BYTES);
-	struct store_new *n = NULL;
+	struct store_writer *n = NULL;
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct manifest m;
 	int r, fd;
@@ -111,25 +111,25 @@ static void test_volume_room(void **state)
 	assert_non_null(strstr(e.text, "checkpoint of vm1"));
 	found(&s, "vm1", NULL, ID_A);
 	/* Filled to its end, but for the stamp's place. */
-	ck_flip(ck_volume, VOLUME_BYTES - STAMP_AREA, 0x53);
+	ck_flip(ck_volume, VOLUME_BYTES - OWNER_AREA, 0x53);
 	memset(block, 'f', CHUNK_BYTES);
 	n = begun(&s, "vm1", ID_B);
 	error_clear(&e);
-	for (int i = 0; i < (VOLUME_BYTES - STAMP_AREA) / CHUNK_BYTES;
+	for (int i = 0; i < (VOLUME_BYTES - OWNER_AREA) / CHUNK_BYTES;
 	     i++) /* too much only by the volume's header */
 		assert_int_equal(store_put(n, block, CHUNK_BYTES, &e), 0);
 	r = store_prepare(n, &(struct manifest){ .chunks = NULL }, &e);
 	assert_int_equal(r, -ENOSPC);
 	store_abort(n);
 	assert_non_null(strstr(e.text, "after 8388608 bytes"));
-	ck_flip(ck_volume, VOLUME_BYTES - STAMP_AREA, 0x53);
+	ck_flip(ck_volume, VOLUME_BYTES - OWNER_AREA, 0x53);
 	fd = open(ck_volume, O_RDONLY | O_CLOEXEC);
-	assert_int_equal(io_pread_all(fd, block, STAMP_AREA, VOLUME_BYTES - STAMP_AREA), 0);
+	assert_int_equal(io_pread_all(fd, block, OWNER_AREA, VOLUME_BYTES - OWNER_AREA), 0);
 	close(fd);
-	assert_true(block[0] == 0 && memcmp(block, block + 1, STAMP_AREA - 1) == 0);
+	assert_true(block[0] == 0 && memcmp(block, block + 1, OWNER_AREA - 1) == 0);
 	not_found(&s, "vm1", NULL, -ENOENT, "");
 	/* Room for the data and not for its manifest. */
-	s = ck_fresh_volume((1 << 20) + CHUNK_BYTES + STORE_BLOCK + STAMP_AREA);
+	s = ck_fresh_volume((1 << 20) + CHUNK_BYTES + STORE_BLOCK + OWNER_AREA);
 	error_clear(&e);
 	assert_int_equal(store_begin(&s, "vm1", ID_A, 0, &n, &e), 0);
 	m = filled(n, "vm1", ID_A, 1);
@@ -148,7 +148,7 @@ static void test_volume_room(void **state)
 static void test_volume_busy(void **state)
 {
 	struct store s = ck_fresh_volume(VOLUME_BYTES);
-	struct store_new *n = begun(&s, "vm1", ID_A), *second = NULL;
+	struct store_writer *n = begun(&s, "vm1", ID_A), *second = NULL;
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct manifest m = filled(n, "vm1", ID_A, 1);
 
@@ -166,13 +166,13 @@ static void test_newer_format_is_kept(void **state)
 {
 	static const char text[] = "{\"format\":3,\"of\":\"a Ferry that is newer than this one\"}";
 	struct store s = ck_fresh_volume(VOLUME_BYTES);
-	struct store_new *n = begun(&s, "vm1", ID_A);
+	struct store_writer *n = begun(&s, "vm1", ID_A);
 
 	(void)state;
 	assert_int_equal(store_volume_prepare(n, text, sizeof text - 1, NULL), 0);
 	n->prepared = true;
 	assert_int_equal(store_commit(n, NULL, NULL), 0);
-	assert_int_equal(store_forget(&s, "vm1", 9, NULL, NULL, NULL), 0);
+	assert_int_equal(store_expire(&s, "vm1", 9, NULL, NULL, NULL), 0);
 	assert_int_equal(store_begin(&s, "vm1", ID_B, 0, &n, NULL), -EEXIST);
 	not_found(&s, "vm1", ID_A, -EPROTONOSUPPORT, "format 3");
 	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0); /* checkpoint discard */

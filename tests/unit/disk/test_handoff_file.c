@@ -10,10 +10,10 @@
 
 #include <cmocka.h>
 
-#include "lib/util/deadline.h"
-#include "lib/util/io.h"
 #include "lib/cluster/cluster.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/util/deadline.h"
+#include "lib/util/io.h"
 
 static char file[64];
 static bool full, idle, silent;
@@ -25,7 +25,7 @@ int __wrap_io_replace_file(const char *path, const void *buf, size_t len, mode_t
 int __wrap_io_remove_file(const char *path);
 int __wrap_io_make_dirs(const char *path, mode_t mode);
 int64_t __wrap_now_ms(void);
-int __wrap_cluster_idle(struct ferry_deadline d, bool *ret_idle, struct ferry_error *e);
+int __wrap_cluster_is_idle(struct ferry_deadline d, bool *ret_idle, struct ferry_error *e);
 
 int __wrap_io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
 {
@@ -69,7 +69,7 @@ int64_t __wrap_now_ms(void)
 	return now;
 }
 
-int __wrap_cluster_idle(struct ferry_deadline d, bool *ret_idle, struct ferry_error *e)
+int __wrap_cluster_is_idle(struct ferry_deadline d, bool *ret_idle, struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
@@ -105,16 +105,16 @@ static void test_it_stands_until_it_is_undone(void **state)
 {
 	(void)state;
 	assert_int_equal(stands(NULL), HANDOFF_NONE);
-	does(HANDOFF_GAVE);
-	assert_int_equal(stands(NULL), HANDOFF_GAVE);
+	does(HANDOFF_RELEASED);
+	assert_int_equal(stands(NULL), HANDOFF_RELEASED);
 	/* Turned back: while that is under way the old belief still differs from what is. */
-	assert_int_equal(handoff_file_begin(HANDOFF_GATE, "r0", HANDOFF_TOOK, NULL), 0);
-	assert_int_equal(stands(NULL), HANDOFF_GAVE);
-	handoff_file_done(HANDOFF_GATE, "r0", HANDOFF_TOOK);
+	assert_int_equal(handoff_file_begin(HANDOFF_GATE, "r0", HANDOFF_ACQUIRED, NULL), 0);
+	assert_int_equal(stands(NULL), HANDOFF_RELEASED);
+	handoff_file_done(HANDOFF_GATE, "r0", HANDOFF_ACQUIRED);
 	assert_int_equal(stands(NULL), HANDOFF_NONE);
-	does(HANDOFF_TOOK);
-	assert_int_equal(stands(NULL), HANDOFF_TOOK);
-	does(HANDOFF_GAVE);
+	does(HANDOFF_ACQUIRED);
+	assert_int_equal(stands(NULL), HANDOFF_ACQUIRED);
+	does(HANDOFF_RELEASED);
 	assert_int_equal(stands(NULL), HANDOFF_NONE);
 }
 
@@ -123,12 +123,12 @@ static void test_no_room(void **state)
 {
 	(void)state;
 	full = true;
-	assert_int_equal(handoff_file_begin(HANDOFF_GATE, "r0", HANDOFF_GAVE, NULL), -ENOSPC);
+	assert_int_equal(handoff_file_begin(HANDOFF_GATE, "r0", HANDOFF_RELEASED, NULL), -ENOSPC);
 	assert_int_equal(stands(NULL), HANDOFF_NONE);
 	full = false;
-	does(HANDOFF_GAVE);
+	does(HANDOFF_RELEASED);
 	full = true;
-	does(HANDOFF_TOOK);
+	does(HANDOFF_ACQUIRED);
 	assert_int_equal(stands(NULL), HANDOFF_NONE);
 }
 
@@ -137,21 +137,21 @@ static void test_when_a_word_is_due(void **state)
 	bool fresh;
 
 	(void)state;
-	does(HANDOFF_GAVE);
+	does(HANDOFF_RELEASED);
 	now += HANDOFF_FRESH_MS - 1;
 	idle = true;
-	assert_int_equal(stands(&fresh), HANDOFF_GAVE);
+	assert_int_equal(stands(&fresh), HANDOFF_RELEASED);
 	assert_true(fresh);
 	assert_int_equal(asked, 0);
 	now += 1;
-	assert_int_equal(stands(&fresh), HANDOFF_GAVE);
+	assert_int_equal(stands(&fresh), HANDOFF_RELEASED);
 	assert_false(fresh);
 	/* A long move of another guest holds Pacemaker's word up. */
 	idle = false;
-	assert_int_equal(stands(&fresh), HANDOFF_GAVE);
+	assert_int_equal(stands(&fresh), HANDOFF_RELEASED);
 	assert_true(fresh);
 	silent = true;
-	assert_int_equal(stands(&fresh), HANDOFF_GAVE);
+	assert_int_equal(stands(&fresh), HANDOFF_RELEASED);
 	assert_true(fresh); /* a degraded monitor would delay the fencing of a dead DC */
 }
 

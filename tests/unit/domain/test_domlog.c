@@ -28,9 +28,9 @@
 static bool says(const char *log, size_t at, const char *now)
 {
 	const size_t from = (size_t)domlog_from(at), len = strlen(now);
-	const struct domlog_place since = domlog_place(log + from, at);
+	const struct domlog_position since = domlog_position(log + from, at);
 
-	return len > from && domlog_moved_away(&since, now + from, len - from);
+	return len > from && domlog_migrated(&since, now + from, len - from);
 }
 
 static size_t before_last(const char *log, const char *what)

@@ -27,7 +27,7 @@ static void test_states(void **state)
 	static const struct {
 		int state;
 		const char *word;
-		enum virt_run run;
+		enum virt_state run;
 		int code;
 	} rows[] = {
 		{ VIR_DOMAIN_NOSTATE, "nostate", VIRT_UNKNOWN, 190 },
@@ -59,7 +59,7 @@ static void test_paused(void **state)
 	static const struct {
 		int reason;
 		const char *word;
-		enum virt_run run;
+		enum virt_state run;
 		int code[4];
 	} rows[] = {
 #define ROW(reason, word, run, ...) \
@@ -71,7 +71,7 @@ static void test_paused(void **state)
 	}
 		ROW(UNKNOWN, "unknown", VIRT_UNKNOWN, 190, 0, 0, 7),
 		ROW(USER, "user", VIRT_PAUSED_USER, 190, 190, 190, 190),
-		ROW(MIGRATION, "migration", VIRT_PAUSED_MOVING, 190, 0, 0, 7),
+		ROW(MIGRATION, "migration", VIRT_PAUSED_MIGRATING, 190, 0, 0, 7),
 		ROW(SAVE, "save", VIRT_PAUSED_JOB, 190, 0, 0, 7),
 		ROW(DUMP, "dump", VIRT_PAUSED_JOB, 190, 0, 0, 7),
 		ROW(IOERROR, "ioerror", VIRT_PAUSED_IOERROR, 1, 1, 1, 1),
@@ -80,8 +80,8 @@ static void test_paused(void **state)
 		ROW(SHUTTING_DOWN, "shutdown", VIRT_SHUTTING_DOWN, 0, 0, 0, 0),
 		ROW(SNAPSHOT, "snapshot", VIRT_PAUSED_JOB, 190, 0, 0, 7),
 		ROW(CRASHED, "panicked", VIRT_CRASHED, 1, 1, 0, 1),
-		ROW(STARTING_UP, "starting up", VIRT_PAUSED_MOVING, 190, 0, 0, 7),
-		ROW(POSTCOPY, "post-copy", VIRT_PAUSED_MOVING, 190, 0, 0, 7),
+		ROW(STARTING_UP, "starting up", VIRT_PAUSED_MIGRATING, 190, 0, 0, 7),
+		ROW(POSTCOPY, "post-copy", VIRT_PAUSED_MIGRATING, 190, 0, 0, 7),
 		ROW(POSTCOPY_FAILED, "post-copy failed", VIRT_PAUSED_BROKEN, 1, 1, 0, 1),
 		{ 14, "api error", VIRT_UNKNOWN, { 190, 0, 0, 7 } }, /* since libvirt 9.2 */
 		{ FUTURE, "future", VIRT_UNKNOWN, { 190, 0, 0, 7 } },
@@ -102,10 +102,10 @@ static void test_paused(void **state)
 static void test_left_alone(void **state)
 {
 	(void)state;
-	for (enum virt_run run = VIRT_OFF; run <= VIRT_UNKNOWN; run++) {
+	for (enum virt_state run = VIRT_OFF; run <= VIRT_UNKNOWN; run++) {
 		int code = domstate_monitor_code(run);
 
-		assert_non_null(virt_run_name(run));
+		assert_non_null(virt_state_name(run));
 		assert_int_equal(domstate_leave_alone(run),
 				 run != VIRT_RUNNING &&
 					 (code == OCF_SUCCESS || code == OCF_DEGRADED));

@@ -28,8 +28,8 @@ static void test_read(void **state)
 	assert_string_equal(dom.disks[0].source, "/dev/mapper/ferry-r0-0");
 	assert_string_equal(dom.disks[0].format, "raw");
 	assert_false(dom.disks[0].backing); /* libvirt's empty <backingStore/> is none */
-	assert_int_equal(dom.mark.state, MARK_RUNNING);
-	assert_true(dom.mark.epoch == 1);
+	assert_int_equal(dom.meta.state, RUN_META_RUNNING);
+	assert_true(dom.meta.epoch == 1);
 	assert_int_equal(check_gated(NULL), 0);
 }
 
@@ -118,24 +118,24 @@ static void test_malformed(void **state)
 
 static void test_mark_is_put_in(void **state)
 {
-	const struct mark held = { .state = MARK_HELD,
-				   .epoch = 31,
-				   .move = "11111111111111111111111111111111",
-				   .source = "node1" };
-	const struct mark none = { .state = MARK_NONE };
+	const struct run_meta held = { .state = RUN_META_HELD,
+				       .epoch = 31,
+				       .move = "11111111111111111111111111111111",
+				       .source = "node1" };
+	const struct run_meta none = { .state = RUN_META_NONE };
 	char *once = NULL, *twice = NULL, *away = NULL;
 
 	(void)state;
 	with("<metadata>", "<metadata><app:a xmlns:app='urn:app'>kept</app:a>");
-	assert_int_equal(domxml_with_mark(recorded, strlen(recorded), &held, &once, NULL), 0);
+	assert_int_equal(domxml_with_run_meta(recorded, strlen(recorded), &held, &once, NULL), 0);
 	assert_int_equal(domxml_parse(once, strlen(once), &dom, NULL), 0);
-	assert_int_equal(dom.mark.state, MARK_HELD);
-	assert_string_equal(dom.mark.move, held.move);
+	assert_int_equal(dom.meta.state, RUN_META_HELD);
+	assert_string_equal(dom.meta.move, held.move);
 	assert_int_equal(dom.ndisks, 1);
 	assert_null(strstr(once, "running")); /* the older mark is replaced */
-	assert_int_equal(domxml_with_mark(once, strlen(once), &held, &twice, NULL), 0);
+	assert_int_equal(domxml_with_run_meta(once, strlen(once), &held, &twice, NULL), 0);
 	assert_string_equal(once, twice);
-	assert_int_equal(domxml_with_mark(once, strlen(once), &none, &away, NULL), 0);
+	assert_int_equal(domxml_with_run_meta(once, strlen(once), &none, &away, NULL), 0);
 	assert_null(strstr(away, "ferry:mark"));
 	free(once);
 	free(twice);
@@ -146,14 +146,14 @@ static void test_foreign_metadata_stays(void **state)
 {
 	static const char xml[] = "<domain type='qemu'><name>a</name><metadata><x:y "
 				  "xmlns:x='urn:x'>kept</x:y></metadata></domain>";
-	const struct mark reserved = { .state = MARK_RESERVED };
+	const struct run_meta reserved = { .state = RUN_META_RESERVED };
 	char *out = NULL;
 
 	(void)state;
-	assert_int_equal(domxml_with_mark(xml, strlen(xml), &reserved, &out, NULL), 0);
+	assert_int_equal(domxml_with_run_meta(xml, strlen(xml), &reserved, &out, NULL), 0);
 	assert_non_null(strstr(out, ">kept<"));
 	assert_int_equal(domxml_parse(out, strlen(out), &dom, NULL), 0);
-	assert_int_equal(dom.mark.state, MARK_RESERVED);
+	assert_int_equal(dom.meta.state, RUN_META_RESERVED);
 	free(out);
 }
 
@@ -166,10 +166,10 @@ static void test_origin(void **state)
 		"<f:file xmlns:f='urn:ferry:origin:1'/>",
 		"<f:file xmlns:f='urn:ferry:origin:2' path='/x' hash='0123456789abcdef'/>",
 	};
-	const struct mark held = { .state = MARK_HELD,
-				   .epoch = 1,
-				   .move = "11111111111111111111111111111111",
-				   .source = "node1" };
+	const struct run_meta held = { .state = RUN_META_HELD,
+				       .epoch = 1,
+				       .move = "11111111111111111111111111111111",
+				       .source = "node1" };
 	struct origin o, other;
 	char *with_it = NULL, *marked = NULL, *plain = NULL, longest[600];
 
@@ -184,11 +184,11 @@ static void test_origin(void **state)
 	assert_true(origin_of(longest, "", 0, &other) < 0);
 	/* It stays where the mark is changed, and an older one goes. */
 	assert_int_equal(domxml_with_origin(recorded, strlen(recorded), &o, &with_it, NULL), 0);
-	assert_int_equal(domxml_with_mark(with_it, strlen(with_it), &held, &marked, NULL), 0);
+	assert_int_equal(domxml_with_run_meta(with_it, strlen(with_it), &held, &marked, NULL), 0);
 	assert_int_equal(domxml_parse(marked, strlen(marked), &dom, NULL), 0);
 	assert_string_equal(dom.origin.path, o.path);
 	assert_string_equal(dom.origin.hash, o.hash);
-	assert_int_equal(dom.mark.state, MARK_HELD);
+	assert_int_equal(dom.meta.state, RUN_META_HELD);
 	free(with_it);
 	strcpy(o.path, "/b");
 	assert_int_equal(domxml_with_origin(marked, strlen(marked), &o, &with_it, NULL), 0);
@@ -198,7 +198,7 @@ static void test_origin(void **state)
 	assert_null(strstr(plain, "urn:"));
 	assert_int_equal(domxml_parse(plain, strlen(plain), &dom, NULL), 0);
 	assert_string_equal(dom.origin.path, "");
-	assert_int_equal(dom.mark.state, MARK_NONE);
+	assert_int_equal(dom.meta.state, RUN_META_NONE);
 	assert_int_equal(check_gated(NULL), 0);
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
 		char text[200];
@@ -238,8 +238,8 @@ static void test_frozen(void **state)
 		{ "<x:files xmlns:x='urn:x'/>", false },
 		{ "", false },
 	};
-	const struct mark held = mark_held_run(3, "11111111111111111111111111111111"),
-			  reserved = { .state = MARK_RESERVED };
+	const struct run_meta held = run_meta_held(3, "11111111111111111111111111111111"),
+			      reserved = { .state = RUN_META_RESERVED };
 	struct domstatus s;
 	char text[400], *out = NULL;
 
@@ -252,10 +252,10 @@ static void test_frozen(void **state)
 	snprintf(text, sizeof text,
 		 "<domain type='qemu'><name>a</name><metadata>%s</metadata></domain>",
 		 cases[0].metadata);
-	assert_int_equal(domxml_with_mark(text, strlen(text), &held, &out, NULL), 0);
+	assert_int_equal(domxml_with_run_meta(text, strlen(text), &held, &out, NULL), 0);
 	assert_non_null(strstr(out, FROZEN_URI));
 	free(out);
-	assert_int_equal(domxml_with_mark(text, strlen(text), &reserved, &out, NULL), 0);
+	assert_int_equal(domxml_with_run_meta(text, strlen(text), &reserved, &out, NULL), 0);
 	assert_null(strstr(out, FROZEN_URI));
 	free(out);
 	assert_int_equal(domxml_plain(text, strlen(text), &out, NULL), 0);
@@ -276,24 +276,24 @@ static void test_status_files(void **state)
 	assert_string_equal(s.name, "vm1");
 	assert_string_equal(s.uuid, "a8282f87-25c0-42d0-8974-2ae778942970");
 	assert_int_equal(s.pid, 5080);
-	assert_int_equal(s.mark.state, MARK_RUNNING);
+	assert_int_equal(s.meta.state, RUN_META_RUNNING);
 	assert_true(domstatus_parse(xml, len / 2, &s, NULL) < 0); /* half written */
 	free(xml);
 	xml = fixture_read("libvirt/status-9.0-arriving.xml", &len);
 	assert_int_equal(domstatus_parse(xml, len, &s, NULL), 0);
 	assert_string_equal(s.state, "paused");
 	assert_string_equal(s.reason, "migration");
-	assert_int_equal(s.mark.state, MARK_HELD);
-	assert_string_equal(s.mark.source, "node1");
-	assert_false(s.moved_away);
+	assert_int_equal(s.meta.state, RUN_META_HELD);
+	assert_string_equal(s.meta.source, "node1");
+	assert_false(s.migrated);
 	free(xml);
 	xml = fixture_read("libvirt/status-9.0-leaving.xml", &len);
 	assert_int_equal(domstatus_parse(xml, len, &s, NULL), 0);
-	assert_true(s.moved_away);
+	assert_true(s.migrated);
 	/* One that failed is told by another phase: the guest is resumed. */
 	cancelled = with_phase_cancelled(xml);
 	assert_int_equal(domstatus_parse(cancelled, strlen(cancelled), &s, NULL), 0);
-	assert_false(s.moved_away);
+	assert_false(s.migrated);
 	free(cancelled);
 	free(xml);
 	assert_true(domstatus_parse("<domstatus/>", 12, &s, NULL) < 0);

@@ -11,11 +11,11 @@
 
 #include <cmocka.h>
 
+#include "lib/domain/domxml.h"
+#include "lib/drbd/conf.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/run.h"
-#include "lib/domain/domxml.h"
-#include "lib/drbd/conf.h"
 
 static const char *example(const char *name)
 {
@@ -47,7 +47,7 @@ static void test_domain(void **state)
 		fail_msg("%s", e.text);
 	assert_string_equal(d.name, "vm1");
 	assert_int_equal(d.ndisks, 1);
-	assert_int_equal(d.mark.state, MARK_NONE);
+	assert_int_equal(d.meta.state, RUN_META_NONE);
 	assert_int_not_equal(check_gated(&d, "r1", NULL), 0);
 }
 

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/drbd/conf.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 #include "tests/unit/fixture.h"
 

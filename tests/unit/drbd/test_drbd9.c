@@ -10,10 +10,10 @@
 
 #include <cmocka.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/drbd/conf.h"
-#include "lib/drbd/find.h"
 #include "lib/drbd/dual.h"
+#include "lib/drbd/find.h"
+#include "lib/util/cleanup.h"
 #include "tests/unit/fixture.h"
 
 #define NODE1 "drbd/9.3.3/node1-events2.txt"
@@ -82,7 +82,7 @@ static void test_states(void **state)
 		snprintf(text, sizeof text, "%s %s %s%s%s", drbd_role_name(s.role),
 			 drbd_disk_name(s.volumes[0].disk), degradation ? degradation : "redundant",
 			 drbd_any_peer_primary(&s) ? " peer-primary" : "",
-			 drbd_resync_to_here(&s) ? " target" : "");
+			 drbd_is_sync_target(&s) ? " target" : "");
 		assert_string_equal(text, moments[i].summary);
 		assert_int_equal(drbd_peers_current(&s, text, sizeof text), !degradation);
 		assert_non_null(strstr(text, moments[i].detail));

@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "lib/drbd/find.h"
 #include "lib/drbd/dual.h"
+#include "lib/drbd/find.h"
 #include "lib/util/ocf.h"
 #include "tests/unit/fixture.h"
 

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/drbd/events.h"
+#include "lib/util/cleanup.h"
 #include "tests/unit/fixture.h"
 
 static void feed(struct drbd_state *s, const char *line, size_t len)
@@ -84,13 +84,13 @@ static void test_84_recorded(void **state)
 	assert_false(drbd_all_uptodate(&s));
 	feed_until(&s, "change peer-device " PEER " volume:0 replication:SyncTarget");
 	assert_string_equal(s.peers[0].volumes[0].replication, "SyncTarget");
-	assert_true(drbd_resync_to_here(&s));
+	assert_true(drbd_is_sync_target(&s));
 	feed_until(&s, DEVICE "Diskless");
 	assert_int_equal(s.volumes[0].disk, DRBD_DISKLESS);
 	feed_until(&s, DEVICE "UpToDate");
 	feed_until(&s, "change peer-device " PEER " volume:0 replication:Established");
 	assert_true(drbd_fully_redundant(&s));
-	assert_false(drbd_resync_to_here(&s));
+	assert_false(drbd_is_sync_target(&s));
 
 	/* A disk that failed here is on the peer; one that is only behind is not enough of an
 	 * answer. */
@@ -172,13 +172,13 @@ static void test_9(void **state)
 	assert_string_equal(text, "volume 5 on peer beta is Outdated");
 	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
 		"replication:PausedSyncT");
-	assert_false(drbd_resync_to_here(&s)); /* nobody knows for how long */
+	assert_false(drbd_is_sync_target(&s)); /* nobody knows for how long */
 	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
 		"replication:SyncSource");
-	assert_false(drbd_resync_to_here(&s));
+	assert_false(drbd_is_sync_target(&s));
 	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
 		"replication:WFBitMapT");
-	assert_true(drbd_resync_to_here(&s));
+	assert_true(drbd_is_sync_target(&s));
 	say(&s, "change connection name:web peer-node-id:1 conn-name:beta role:Primary");
 	assert_true(drbd_any_peer_primary(&s));
 }

@@ -10,11 +10,11 @@
 
 #include <cmocka.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/drbd/files.h"
-#include "lib/util/run.h"
 #include "lib/drbd/find.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 #include "tests/unit/fixture.h"
 
 static char *extract(const char *resource)

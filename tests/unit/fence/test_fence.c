@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/fence/cib.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/xml.h"
 #include "tests/unit/fixture.h"
 
@@ -186,9 +186,9 @@ static void test_ban(void **state)
 
 #define PARAMS(r) \
 	"<instance_attributes id='set-" r "'><nvpair id='pair-" r "' name='drbd_resource' " \
-								  "value='" r "'/></" \
-									      "instance_" \
-									      "attributes>"
+	"value='" r "'/></" \
+	"instance_" \
+	"attributes>"
 
 static void test_indirect_parameters(void **state)
 {

@@ -13,22 +13,22 @@
 #include "lib/gate/status.h"
 #include "lib/util/ocf.h"
 
-static struct dm_seen played;
+static struct gate_info played;
 static int look_result;
 
-int dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max,
-		 unsigned int *ret_n, struct ferry_error *e)
+int gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
+	      unsigned int *ret_n, struct ferry_error *e)
 {
 	(void)e;
 	assert_string_equal(resource, "r0");
 	assert_int_equal(max, DRBD_MAX_VOLUMES);
-	ret_gates[0] = (struct dm_gate){ .name = "ferry-r0-0" };
-	ret_gates[1] = (struct dm_gate){ .name = "ferry-r0-7", .volume = 7 };
+	ret_gates[0] = (struct gate_device){ .name = "ferry-r0-0" };
+	ret_gates[1] = (struct gate_device){ .name = "ferry-r0-7", .volume = 7 };
 	*ret_n = 2;
 	return 0;
 }
 
-int dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry_error *e)
+int gate_get_info(const struct gate_device *g, struct gate_info *ret_seen, struct ferry_error *e)
 {
 	assert_int_equal(g->major, 0); /* wants nothing of it: wherever an open one leads is told */
 	if (look_result < 0)
@@ -51,7 +51,7 @@ static void look(struct gate_volume *ret_volumes)
 static void test_every_state(void **state)
 {
 	static const struct {
-		struct dm_seen seen;
+		struct gate_info seen;
 		const char *word, *detail;
 	} cases[] = {
 		{ { .state = GATE_ABSENT }, "absent", "" },
@@ -76,7 +76,7 @@ static void test_every_state(void **state)
 		played = cases[i].seen;
 		walked |= 1U << played.state;
 		look(v);
-		assert_string_equal(gate_status_word(v[0].seen.state), cases[i].word);
+		assert_string_equal(gate_status_name(v[0].seen.state), cases[i].word);
 		assert_string_equal(gate_status_detail(&v[0].seen), cases[i].detail);
 		assert_string_equal(v[0].below, "");
 		assert_string_equal(v[0].holder, "");
@@ -90,13 +90,13 @@ static void test_what_is_below_is_gone(void **state)
 	struct gate_volume v[DRBD_MAX_VOLUMES];
 
 	(void)state;
-	played = (struct dm_seen){ .state = GATE_OPEN,
-				   .sectors = 8,
-				   .major = 255,
-				   .minor = 1048575,
-				   .open_count = 1,
-				   .own_major = 255,
-				   .own_minor = 1048574 };
+	played = (struct gate_info){ .state = GATE_OPEN,
+				     .sectors = 8,
+				     .major = 255,
+				     .minor = 1048575,
+				     .open_count = 1,
+				     .own_major = 255,
+				     .own_minor = 1048574 };
 	look(v);
 	assert_string_equal(v[0].below, "a device that is not there");
 	assert_int_equal(v[0].below_sectors, 0);

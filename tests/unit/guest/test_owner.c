@@ -18,11 +18,13 @@
 
 static int reads;
 
-int __wrap_stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_state,
-		      struct stamp *ret_stamp, char *why, size_t why_size, struct ferry_error *e);
+int __wrap_owner_disk_read(int minor, struct ferry_deadline d, enum owner_state *ret_state,
+			   struct owner_record *ret_owner, char *why, size_t why_size,
+			   struct ferry_error *e);
 
-int __wrap_stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_state,
-		      struct stamp *ret_stamp, char *why, size_t why_size, struct ferry_error *e)
+int __wrap_owner_disk_read(int minor, struct ferry_deadline d, enum owner_state *ret_state,
+			   struct owner_record *ret_owner, char *why, size_t why_size,
+			   struct ferry_error *e)
 {
 	(void)d;
 	(void)why;
@@ -30,21 +32,21 @@ int __wrap_stamp_read(int minor, struct ferry_deadline d, enum stamp_state *ret_
 	(void)e;
 	assert_int_equal(minor, 3);
 	reads++;
-	*ret_state = STAMP_VALID;
-	*ret_stamp = (struct stamp){ .epoch = 6 }; /* it has gone on meanwhile */
+	*ret_state = OWNER_VALID;
+	*ret_owner = (struct owner_record){ .epoch = 6 }; /* it has gone on meanwhile */
 	return 0;
 }
 
 /* The epoch that is taken for the disk's. */
-static uint64_t epoch_for(const struct stamp *known, struct mark m)
+static uint64_t epoch_for(const struct owner_record *known, struct run_meta m)
 {
-	const struct guest_where w = { .resource = "r0", .stamp_minor = 3, .stamp = known };
+	const struct guest_ctx w = { .resource = "r0", .owner_minor = 3, .owner = known };
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct stamp s;
+	struct owner_record s;
 	bool there = false;
 
 	reads = 0;
-	assert_int_equal(guest_read_stamp(&w, &m, &there, &s, &e), 0);
+	assert_int_equal(guest_read_owner(&w, &m, &there, &s, &e), 0);
 	assert_true(there);
 	assert_int_equal(reads, s.epoch == 6);
 	return s.epoch;
@@ -52,27 +54,27 @@ static uint64_t epoch_for(const struct stamp *known, struct mark m)
 
 static void test_which_guest(void **state)
 {
-	static const struct stamp certified = { .epoch = 5,
-						.nonce = RUN,
-						.certified = true,
-						.cert = { .move = MOVE, .epoch = 5 } };
-	static const struct stamp plain = { .epoch = 5, .nonce = RUN };
-	static const struct mark arrived = { .state = MARK_HELD, .epoch = 5, .move = MOVE };
-	struct mark m = arrived;
+	static const struct owner_record has_token = { .epoch = 5,
+						       .nonce = RUN,
+						       .has_token = true,
+						       .token = { .move = MOVE, .epoch = 5 } };
+	static const struct owner_record plain = { .epoch = 5, .nonce = RUN };
+	static const struct run_meta arrived = { .state = RUN_META_HELD, .epoch = 5, .move = MOVE };
+	struct run_meta m = arrived;
 
 	(void)state;
-	assert_int_equal(epoch_for(&certified, arrived), 5);
+	assert_int_equal(epoch_for(&has_token, arrived), 5);
 	assert_int_equal(epoch_for(NULL, arrived), 6);
 	assert_int_equal(epoch_for(&plain, arrived), 6);
 	/* Somebody else lets it run, or has: the stamp is written after the mark. */
 	strcpy(m.claim, OTHER);
-	assert_int_equal(epoch_for(&certified, m), 6);
-	m = (struct mark){ .state = MARK_RUNNING, .epoch = 6, .nonce = OTHER };
-	assert_int_equal(epoch_for(&certified, m), 6);
+	assert_int_equal(epoch_for(&has_token, m), 6);
+	m = (struct run_meta){ .state = RUN_META_RUNNING, .epoch = 6, .nonce = OTHER };
+	assert_int_equal(epoch_for(&has_token, m), 6);
 	m = arrived;
 	strcpy(m.move, OTHER);
-	assert_int_equal(epoch_for(&certified, m), 6);
-	assert_int_equal(epoch_for(&certified, (struct mark){ .state = MARK_RESERVED }), 6);
+	assert_int_equal(epoch_for(&has_token, m), 6);
+	assert_int_equal(epoch_for(&has_token, (struct run_meta){ .state = RUN_META_RESERVED }), 6);
 }
 
 int main(void)

@@ -10,11 +10,11 @@
 
 #include <cmocka.h>
 
-#include "lib/disk/disk.h"
 #include "lib/agent/gate.h"
-#include "lib/gate/device.h"
-#include "lib/drbd/drbd.h"
+#include "lib/disk/disk.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/drbd/drbd.h"
+#include "lib/gate/device.h"
 #include "lib/util/ocf.h"
 
 /* The node, as these see it. */
@@ -39,21 +39,23 @@ static void happens(void)
 		what();
 }
 
-enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh);
-void __wrap_handoff_file_end(enum handoff_of of, const char *resource);
-int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
+enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource,
+				      bool *ret_fresh);
+void __wrap_handoff_file_end(enum handoff_object of, const char *resource);
+int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
 			  struct drbd_state *ret_state, struct ferry_error *e);
 int __wrap_drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *e);
 int __wrap_drbd_secondary(const struct drbd_state *s, struct ferry_deadline d,
 			  struct ferry_error *e);
-int __wrap_dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max,
-			unsigned int *ret_n, struct ferry_error *e);
-int __wrap_dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry_error *e);
-int __wrap_dm_gate_bring(const struct dm_gate *g, enum gate_goal goal, struct ferry_deadline d,
+int __wrap_gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
+		     unsigned int *ret_n, struct ferry_error *e);
+int __wrap_gate_get_info(const struct gate_device *g, struct gate_info *ret_seen,
 			 struct ferry_error *e);
+int __wrap_gate_set_state(const struct gate_device *g, enum gate_goal goal, struct ferry_deadline d,
+			  struct ferry_error *e);
 void __wrap_deadline_sleep(struct ferry_deadline d, int64_t ms);
 int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d);
-int __wrap_handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h,
+int __wrap_handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
 			      struct ferry_error *e);
 int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e);
 pid_t __wrap_proc_find_qemu(const char *domain, const char *uuid);
@@ -65,7 +67,7 @@ int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state 
 		     void *arg, struct ferry_deadline d, struct drbd_state *ret_state,
 		     struct ferry_error *e);
 
-enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh)
+enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh)
 {
 	(void)resource;
 	if (ret_fresh)
@@ -73,13 +75,13 @@ enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, 
 	return node.record[of];
 }
 
-void __wrap_handoff_file_end(enum handoff_of of, const char *resource)
+void __wrap_handoff_file_end(enum handoff_object of, const char *resource)
 {
 	(void)resource;
 	node.record[of] = HANDOFF_NONE;
 }
 
-int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
+int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
 			  struct drbd_state *ret_state, struct ferry_error *e)
 {
 	(void)d;
@@ -117,29 +119,30 @@ int __wrap_drbd_secondary(const struct drbd_state *s, struct ferry_deadline d,
 	return 0;
 }
 
-int __wrap_dm_gate_list(const char *resource, struct dm_gate *ret_gates, unsigned int max,
-			unsigned int *ret_n, struct ferry_error *e)
+int __wrap_gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
+		     unsigned int *ret_n, struct ferry_error *e)
 {
 	(void)max;
 	(void)e;
 	memset(ret_gates, 0, sizeof *ret_gates);
 	*ret_n = node.gate != GATE_ABSENT;
-	return dm_gate_name(resource, 0, ret_gates->name, sizeof ret_gates->name);
+	return gate_device_name(resource, 0, ret_gates->name, sizeof ret_gates->name);
 }
 
-int __wrap_dm_gate_look(const struct dm_gate *g, struct dm_seen *ret_seen, struct ferry_error *e)
+int __wrap_gate_get_info(const struct gate_device *g, struct gate_info *ret_seen,
+			 struct ferry_error *e)
 {
 	(void)g;
 	(void)e;
-	*ret_seen = (struct dm_seen){ .state = node.gate,
-				      .major = node.gate == GATE_OPEN ? DRBD_BLOCK_MAJOR : 0 };
+	*ret_seen = (struct gate_info){ .state = node.gate,
+					.major = node.gate == GATE_OPEN ? DRBD_BLOCK_MAJOR : 0 };
 	ret_seen->open_count = node.gate == GATE_OPEN;
 	happens();
 	return 0;
 }
 
-int __wrap_dm_gate_bring(const struct dm_gate *g, enum gate_goal goal, struct ferry_deadline d,
-			 struct ferry_error *e)
+int __wrap_gate_set_state(const struct gate_device *g, enum gate_goal goal, struct ferry_deadline d,
+			  struct ferry_error *e)
 {
 	(void)g;
 	(void)d;
@@ -166,7 +169,7 @@ int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d)
 	return -ENOENT;
 }
 
-int __wrap_handoff_file_begin(enum handoff_of of, const char *resource, enum handoff h,
+int __wrap_handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
 			      struct ferry_error *e)
 {
 	(void)resource;
@@ -189,7 +192,7 @@ int __wrap_drbd_watch_until(struct drbd_watch *w,
 			    struct ferry_error *e)
 {
 	(void)w;
-	__wrap_drbd_state_now("r0", d, ret_state, e);
+	__wrap_drbd_get_state("r0", d, ret_state, e);
 	return !done || done(ret_state, arg) ? 0 : -ETIMEDOUT;
 }
 
@@ -198,7 +201,7 @@ int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state 
 		     struct ferry_error *e)
 {
 	node.waits++;
-	__wrap_drbd_state_now(resource, d, ret_state, e);
+	__wrap_drbd_get_state(resource, d, ret_state, e);
 	assert_false(done(ret_state, arg));
 	ret_state->peers[0].role = DRBD_PRIMARY;
 	assert_true(done(ret_state, arg));
@@ -223,11 +226,11 @@ static void given_node(enum handoff record, enum drbd_role role, enum gate_state
 
 static void gives(void)
 {
-	given_node(HANDOFF_GAVE, DRBD_SECONDARY, GATE_CLOSED, true);
+	given_node(HANDOFF_RELEASED, DRBD_SECONDARY, GATE_CLOSED, true);
 }
 static void takes(void)
 {
-	given_node(HANDOFF_TOOK, DRBD_PRIMARY, GATE_OPEN, true);
+	given_node(HANDOFF_ACQUIRED, DRBD_PRIMARY, GATE_OPEN, true);
 }
 static void is_primary(void)
 {
@@ -291,10 +294,10 @@ static void test_monitors_meet_a_change(void **state)
 static void test_pacemaker_does_not_confirm(void **state)
 {
 	(void)state;
-	given_node(HANDOFF_GAVE, DRBD_SECONDARY, GATE_CLOSED, false);
+	given_node(HANDOFF_RELEASED, DRBD_SECONDARY, GATE_CLOSED, false);
 	assert_int_equal(disk_says(false), OCF_DEGRADED_PROMOTED);
 	assert_int_equal(gate_says(false), OCF_DEGRADED);
-	given_node(HANDOFF_GAVE, DRBD_PRIMARY, GATE_OPEN, false);
+	given_node(HANDOFF_RELEASED, DRBD_PRIMARY, GATE_OPEN, false);
 	assert_int_equal(gate_says(false), OCF_SUCCESS);
 }
 
@@ -303,7 +306,7 @@ static void test_pacemaker_does_not_confirm(void **state)
 static void test_a_gate_that_nobody_would_open(void **state)
 {
 	(void)state;
-	given_node(HANDOFF_GAVE, DRBD_SECONDARY, GATE_CLOSED, true);
+	given_node(HANDOFF_RELEASED, DRBD_SECONDARY, GATE_CLOSED, true);
 	assert_int_equal(disk_says(true), OCF_SUCCESS);
 	node.role = DRBD_PRIMARY;
 	assert_int_equal(gate_says(false), OCF_SUCCESS); /* the guest's start may be about to */
@@ -322,7 +325,7 @@ static void test_a_probe_ends_it(void **state)
 	takes();
 	node.guest = true; /* it may still wait for the gate's start */
 	assert_int_equal(gate_says(true), OCF_NOT_RUNNING);
-	assert_int_equal(node.record[HANDOFF_GATE], HANDOFF_TOOK);
+	assert_int_equal(node.record[HANDOFF_GATE], HANDOFF_ACQUIRED);
 	gives();
 	node.down = true;
 	assert_int_equal(disk_says(false), OCF_NOT_RUNNING);
@@ -355,12 +358,12 @@ static void test_a_gate_that_was_found_open(void **state)
 	(void)state;
 	takes();
 	assert_int_equal(gate_says(true), OCF_SUCCESS);
-	assert_int_equal(gate_close(&o, &e), 0);
+	assert_int_equal(gate_stop(&o, &e), 0);
 	assert_int_equal(node.role, DRBD_SECONDARY);
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
 	/* The usual one leaves the role to Pacemaker. */
 	is_primary();
-	assert_int_equal(gate_close(&o, &e), 0);
+	assert_int_equal(gate_stop(&o, &e), 0);
 	assert_int_equal(node.role, DRBD_PRIMARY);
 }
 
@@ -375,11 +378,11 @@ static void test_pacemaker_comes_first(void **state)
 	(void)state;
 	is_secondary();
 	meanwhile = is_primary;
-	assert_int_equal(disk_succeed(&o, &s, &e), 0);
+	assert_int_equal(disk_promote_early(&o, &s, &e), 0);
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
 	takes();
 	meanwhile = is_primary;
-	assert_int_equal(disk_give_back(&o, &e), 0);
+	assert_int_equal(disk_demote_unconfirmed(&o, &e), 0);
 	assert_int_equal(node.role, DRBD_PRIMARY);
 }
 

@@ -10,11 +10,11 @@
 #include <cmocka.h>
 
 #include "lib/disk/disk.h"
+#include "lib/disk/handoff_file.h"
+#include "lib/drbd/drbd.h"
+#include "lib/gate/device.h"
 #include "lib/migration/handoff.h"
 #include "lib/util/bounded.h"
-#include "lib/gate/device.h"
-#include "lib/drbd/drbd.h"
-#include "lib/disk/handoff_file.h"
 #include "lib/util/ocf.h"
 
 static enum handoff record; /* of the gate */
@@ -31,8 +31,9 @@ static union { /* the child's reply begins with what it knows of the disk */
 	max_align_t room[1024];
 } child_reply;
 
-enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh);
-void __wrap_handoff_file_end(enum handoff_of of, const char *resource);
+enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource,
+				      bool *ret_fresh);
+void __wrap_handoff_file_end(enum handoff_object of, const char *resource);
 int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d);
 int __wrap_drbd_module_major(void);
 int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e);
@@ -46,19 +47,19 @@ int __wrap_bounded_begin(const char *what, int (*fn)(void *arg, void *reply, str
 			 struct ferry_error *e);
 int __wrap_bounded_end(struct bounded *b, void *reply, struct ferry_deadline d,
 		       struct ferry_error *e);
-int __wrap_quorum_ask(bool *ret_quorate, struct ferry_error *e);
-int __wrap_dm_gate_all(const char *resource);
-int __wrap_vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e);
-int __wrap_vm_run_if_open(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_quorum_query(bool *ret_quorate, struct ferry_error *e);
+int __wrap_gate_resource_state(const char *resource);
+int __wrap_vm_ctx_load_drbd(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_vm_resume_if_open(struct vm_ctx *v, struct ferry_error *e);
 
-enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh)
+enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh)
 {
 	(void)resource;
 	(void)ret_fresh;
 	return of == HANDOFF_GATE ? record : HANDOFF_NONE;
 }
 
-void __wrap_handoff_file_end(enum handoff_of of, const char *resource)
+void __wrap_handoff_file_end(enum handoff_object of, const char *resource)
 {
 	(void)of;
 	(void)resource;
@@ -146,27 +147,27 @@ int __wrap_bounded_end(struct bounded *b, void *reply, struct ferry_deadline d,
 	return taken < 0 ? error_set(e, OCF_ERR_GENERIC, -taken, "not taken") : 0;
 }
 
-int __wrap_quorum_ask(bool *ret_quorate, struct ferry_error *e)
+int __wrap_quorum_query(bool *ret_quorate, struct ferry_error *e)
 {
 	(void)e;
 	*ret_quorate = true;
 	return 0;
 }
 
-int __wrap_dm_gate_all(const char *resource)
+int __wrap_gate_resource_state(const char *resource)
 {
 	(void)resource;
 	return gate;
 }
 
-int __wrap_vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_vm_ctx_load_drbd(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)v;
 	(void)e;
 	return 0;
 }
 
-int __wrap_vm_run_if_open(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_vm_resume_if_open(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)v;
 	return runs < 0 ? error_set(e, OCF_ERR_GENERIC, -runs, "not let run") : 0;
@@ -192,45 +193,45 @@ static int arrives(int disk, int guest, enum gate_state g, enum handoff h)
 	const struct vm_opts o = { .gate = "r0",
 				   .early_handoff = true,
 				   .deadline = deadline_in(1000) };
-	struct vm_ctx v = { .o = &o, .domain = "no-such-guest" };
+	struct vm_ctx v = { .opts = &o, .domain = "no-such-guest" };
 	struct ferry_error e = FERRY_ERROR_INIT;
 
 	taken = disk;
 	runs = guest;
 	gate = g;
 	record = h;
-	return handoff_take_end(handoff_take_begin(&o, "node2"), &v, true, &e);
+	return handoff_acquire_end(handoff_acquire_begin(&o, "node2"), &v, true, &e);
 }
 
 static void test_who_lets_it_run(void **state)
 {
 	(void)state;
-	assert_int_equal(arrives(0, 0, GATE_OPEN, HANDOFF_TOOK), 0);
+	assert_int_equal(arrives(0, 0, GATE_OPEN, HANDOFF_ACQUIRED), 0);
 	/* Its start of the gate is to come. */
 	assert_int_equal(arrives(-ETIMEDOUT, 0, GATE_CLOSED, HANDOFF_NONE), 0);
-	assert_int_equal(arrives(0, -EIO, GATE_OPEN, HANDOFF_TOOK), 0);
+	assert_int_equal(arrives(0, -EIO, GATE_OPEN, HANDOFF_ACQUIRED), 0);
 	/* It believes that gate open, and would leave the guest paused for good. */
 	assert_int_equal(arrives(0, -EIO, GATE_OPEN, HANDOFF_NONE), -EIO);
 	assert_int_equal(arrives(-EINVAL, -EIO, GATE_OPEN, HANDOFF_NONE), -EIO);
 	/* Nothing had to be taken: its disk may have failed, and the peer's serve it. */
 	assert_int_equal(arrives(-EINVAL, 0, GATE_OPEN, HANDOFF_NONE), 0);
-	assert_int_equal(arrives(-EINVAL, -EIO, GATE_OPEN, HANDOFF_TOOK), 0);
-	assert_int_equal(arrives(-ETIMEDOUT, 0, GATE_CLOSED, HANDOFF_GAVE), -ETIMEDOUT);
+	assert_int_equal(arrives(-EINVAL, -EIO, GATE_OPEN, HANDOFF_ACQUIRED), 0);
+	assert_int_equal(arrives(-ETIMEDOUT, 0, GATE_CLOSED, HANDOFF_RELEASED), -ETIMEDOUT);
 }
 
 /* A guest that comes back waits for its disk as long as somebody is there to give it back. */
 static void test_nobody_gives_it_back(void **state)
 {
 	const struct vm_opts o = { .gate = "r0", .deadline = deadline_in(60000) };
-	struct vm_ctx v = { .o = &o, .domain = "no-such-guest" };
-	struct handoff_taking *t;
+	struct vm_ctx v = { .opts = &o, .domain = "no-such-guest" };
+	struct handoff_acquisition *t;
 	struct ferry_error e = FERRY_ERROR_INIT;
 
 	(void)state;
 	volumes = 1;
-	record = HANDOFF_GAVE;
+	record = HANDOFF_RELEASED;
 	gate = GATE_OPEN;
-	t = handoff_take_begin(&o, "node2");
+	t = handoff_acquire_begin(&o, "node2");
 	left_after = 3;
 	child(child_arg, &child_reply, &e);
 	assert_int_equal(looks, 3);
@@ -248,7 +249,7 @@ static void test_nobody_gives_it_back(void **state)
 	assert_int_equal(promotions, 1);
 	assert_int_equal(child_reply.disk.role, DRBD_PRIMARY);
 	left_after = 0;
-	handoff_take_end(t, &v, false, &e);
+	handoff_acquire_end(t, &v, false, &e);
 }
 
 int main(void)

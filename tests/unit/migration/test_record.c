@@ -13,63 +13,69 @@
 
 #include "lib/migration/record.h"
 
-#define NO MOVE_STATES
+#define NO MIGRATION_STATES
 
 static void test_every_cell(void **state)
 {
 	/* By event, so that no slip of a column in the table is repeated here. */
 	static const struct {
-		enum move_event ev;
-		enum move_phase to[MOVE_STATES]; /* from none, sending, sent, certified, returning,
-						    lost-sight */
+		enum migration_event ev;
+		enum migration_phase to[MIGRATION_STATES]; /* from none, sending, sent, certified,
+						    returning, lost-sight */
 	} want[] = {
-		{ MOVE_EV_BEGIN, { MOVE_SENDING, NO, NO, NO, NO, NO } },
-		{ MOVE_EV_FAILED_HERE, { NO, MOVE_NONE, NO, NO, NO, NO } },
-		{ MOVE_EV_SUCCEEDED, { NO, MOVE_SENT, NO, NO, NO, NO } },
-		{ MOVE_EV_CERTIFIED, { NO, NO, MOVE_CERTIFIED, MOVE_CERTIFIED, NO, NO } },
-		{ MOVE_EV_NO_REPLICA, { NO, NO, MOVE_RETURNING, NO, MOVE_RETURNING, NO } },
-		{ MOVE_EV_RETURNED, { NO, NO, NO, NO, MOVE_NONE, NO } },
-		{ MOVE_EV_MOVER_DIED,
-		  { NO, MOVE_LOST_SIGHT, MOVE_SENT, MOVE_CERTIFIED, MOVE_RETURNING,
-		    MOVE_LOST_SIGHT } },
-		{ MOVE_EV_SETTLED, { MOVE_NONE, NO, MOVE_NONE, MOVE_NONE, MOVE_NONE, MOVE_NONE } },
+		{ MIGRATION_EV_BEGIN, { MIGRATION_SENDING, NO, NO, NO, NO, NO } },
+		{ MIGRATION_EV_FAILED, { NO, MIGRATION_NONE, NO, NO, NO, NO } },
+		{ MIGRATION_EV_SUCCEEDED, { NO, MIGRATION_SENT, NO, NO, NO, NO } },
+		{ MIGRATION_EV_COMMITTED,
+		  { NO, NO, MIGRATION_COMMITTED, MIGRATION_COMMITTED, NO, NO } },
+		{ MIGRATION_EV_NO_REPLICA,
+		  { NO, NO, MIGRATION_ROLLING_BACK, NO, MIGRATION_ROLLING_BACK, NO } },
+		{ MIGRATION_EV_ROLLED_BACK, { NO, NO, NO, NO, MIGRATION_NONE, NO } },
+		{ MIGRATION_EV_WORKER_DIED,
+		  { NO, MIGRATION_IN_DOUBT, MIGRATION_SENT, MIGRATION_COMMITTED,
+		    MIGRATION_ROLLING_BACK, MIGRATION_IN_DOUBT } },
+		{ MIGRATION_EV_CLOSED,
+		  { MIGRATION_NONE, NO, MIGRATION_NONE, MIGRATION_NONE, MIGRATION_NONE,
+		    MIGRATION_NONE } },
 	};
 
 	(void)state;
-	assert_int_equal(sizeof want / sizeof want[0], MOVE_EVENTS);
+	assert_int_equal(sizeof want / sizeof want[0], MIGRATION_EVENTS);
 	for (size_t i = 0; i < sizeof want / sizeof want[0]; i++)
-		for (enum move_phase p = MOVE_NONE; p < MOVE_STATES; p++)
-			assert_int_equal(move_next(p, want[i].ev), want[i].to[p]);
-	assert_int_equal(move_next(MOVE_STATES, MOVE_EV_BEGIN), MOVE_STATES);
-	assert_int_equal(move_next(MOVE_NONE, MOVE_EVENTS), MOVE_STATES);
-	assert_int_equal(move_next((enum move_phase) - 1, MOVE_EV_SETTLED), MOVE_STATES);
+		for (enum migration_phase p = MIGRATION_NONE; p < MIGRATION_STATES; p++)
+			assert_int_equal(migration_next(p, want[i].ev), want[i].to[p]);
+	assert_int_equal(migration_next(MIGRATION_STATES, MIGRATION_EV_BEGIN), MIGRATION_STATES);
+	assert_int_equal(migration_next(MIGRATION_NONE, MIGRATION_EVENTS), MIGRATION_STATES);
+	assert_int_equal(migration_next((enum migration_phase) - 1, MIGRATION_EV_CLOSED),
+			 MIGRATION_STATES);
 }
 
 /* However the events come: certified only by way of sent, and nothing that lost sight is ever
  * certified. */
 static void test_what_can_be_certified(void **state)
 {
-	bool reached[MOVE_STATES] = { [MOVE_LOST_SIGHT] = true };
+	bool reached[MIGRATION_STATES] = { [MIGRATION_IN_DOUBT] = true };
 
 	(void)state;
-	for (int round = 0; round < MOVE_STATES; round++)
-		for (enum move_phase p = MOVE_NONE; p < MOVE_STATES; p++)
-			for (enum move_event ev = 0; ev < MOVE_EVENTS; ev++) {
-				enum move_phase to = move_next(p, ev);
+	for (int round = 0; round < MIGRATION_STATES; round++)
+		for (enum migration_phase p = MIGRATION_NONE; p < MIGRATION_STATES; p++)
+			for (enum migration_event ev = 0; ev < MIGRATION_EVENTS; ev++) {
+				enum migration_phase to = migration_next(p, ev);
 
 				/* A new move has a new id: what was lost sight of ended there. */
-				if (reached[p] && to != NO && ev != MOVE_EV_BEGIN)
+				if (reached[p] && to != NO && ev != MIGRATION_EV_BEGIN)
 					reached[to] = true;
-				if (to == MOVE_CERTIFIED && p != MOVE_CERTIFIED)
-					assert_int_equal(p, MOVE_SENT);
-				if (to == MOVE_SENT && p != MOVE_SENT)
-					assert_true(p == MOVE_SENDING && ev == MOVE_EV_SUCCEEDED);
+				if (to == MIGRATION_COMMITTED && p != MIGRATION_COMMITTED)
+					assert_int_equal(p, MIGRATION_SENT);
+				if (to == MIGRATION_SENT && p != MIGRATION_SENT)
+					assert_true(p == MIGRATION_SENDING &&
+						    ev == MIGRATION_EV_SUCCEEDED);
 			}
-	assert_false(reached[MOVE_SENT] || reached[MOVE_CERTIFIED]);
+	assert_false(reached[MIGRATION_SENT] || reached[MIGRATION_COMMITTED]);
 }
 
-static const struct move sample = {
-	.phase = MOVE_SENDING,
+static const struct migration_record sample = {
+	.phase = MIGRATION_SENDING,
 	.id = "0123456789abcdef0123456789abcdef",
 	.domain = "vm1",
 	.uuid = "11111111-2222-3333-4444-555555555555",
@@ -86,15 +92,15 @@ static const struct move sample = {
 static void test_json_and_back(void **state)
 {
 	(void)state;
-	for (enum move_phase p = MOVE_SENDING; p < MOVE_STATES; p++) {
-		struct move m = sample, back;
+	for (enum migration_phase p = MIGRATION_SENDING; p < MIGRATION_STATES; p++) {
+		struct migration_record m = sample, back;
 		char *json;
 
 		m.phase = p;
-		m.paused = p == MOVE_SENT;
-		json = move_to_json(&m);
+		m.paused = p == MIGRATION_SENT;
+		json = migration_to_json(&m);
 		assert_non_null(json);
-		assert_int_equal(move_from_json(json, strlen(json), &back, NULL), 0);
+		assert_int_equal(migration_from_json(json, strlen(json), &back, NULL), 0);
 		assert_int_equal(back.phase, p);
 		assert_string_equal(back.id, m.id);
 		assert_string_equal(back.domain, m.domain);
@@ -133,26 +139,27 @@ static void test_refused(void **state)
 		{ "}", "" },
 		{ "{", "[" },
 	};
-	char *json = move_to_json(&sample);
+	char *json = migration_to_json(&sample);
 
 	(void)state;
 	assert_non_null(json);
 	for (size_t i = 0; i < sizeof change / sizeof change[0]; i++) {
 		const char *at = strstr(json, change[i][0]);
 		struct ferry_error e = FERRY_ERROR_INIT;
-		struct move back = { .epoch = 99 };
+		struct migration_record back = { .epoch = 99 };
 		char text[2048];
 
 		assert_non_null(at);
 		snprintf(text, sizeof text, "%.*s%s%s", (int)(at - json), json, change[i][1],
 			 at + strlen(change[i][0]));
-		if (move_from_json(text, strlen(text), &back, &e) == 0)
+		if (migration_from_json(text, strlen(text), &back, &e) == 0)
 			fail_msg("accepted: %s", text);
 		assert_int_not_equal(e.code, 0);
 		assert_true(back.epoch == 99);
 	}
-	assert_true(move_from_json(json, strlen(json) / 2, &(struct move){ 0 }, NULL) < 0);
-	assert_true(move_from_json("", 0, &(struct move){ 0 }, NULL) < 0);
+	assert_true(migration_from_json(json, strlen(json) / 2, &(struct migration_record){ 0 },
+					NULL) < 0);
+	assert_true(migration_from_json("", 0, &(struct migration_record){ 0 }, NULL) < 0);
 	free(json);
 }
 
@@ -160,13 +167,13 @@ static void test_refused(void **state)
  * record. */
 static void test_without_log(void **state)
 {
-	char *json = move_to_json(&sample), *at = strstr(json, ",\"log_size\"");
-	struct move back;
+	char *json = migration_to_json(&sample), *at = strstr(json, ",\"log_size\"");
+	struct migration_record back;
 
 	(void)state;
 	assert_non_null(at);
 	strcpy(at, "}");
-	assert_int_equal(move_from_json(json, strlen(json), &back, NULL), 0);
+	assert_int_equal(migration_from_json(json, strlen(json), &back, NULL), 0);
 	assert_true(back.log.size == 0 && back.begun_ms == sample.begun_ms);
 	free(json);
 }

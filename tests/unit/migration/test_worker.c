@@ -12,55 +12,56 @@
 
 #include <cmocka.h>
 
-#include "lib/migration/handoff.h"
-#include "lib/migration/worker.h"
-#include "lib/migration/recover.h"
-#include "lib/gate/device.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/gate/device.h"
+#include "lib/migration/handoff.h"
 #include "lib/migration/record_file.h"
-#include "lib/util/proc.h"
+#include "lib/migration/recover.h"
+#include "lib/migration/worker.h"
 #include "lib/owner/disk.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
 
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define RUN "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define OTHER "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 #define MOVE "11111111111111111111111111111111"
 
-static struct stamp disk;
+static struct owner_record disk;
 static enum drbd_role role;
-static struct move record;
+static struct migration_record record;
 static struct drbd_state drbd;
 static bool agent_killed, record_refused, conf_is_slow;
 static int gate;
 static char seen[200]; /* what was done, in its order */
 
-int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e),
-			void *arg, struct ferry_deadline d, struct stamp *ret_stamp,
-			struct ferry_error *e);
-int __wrap_drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n,
-		      struct ferry_error *e);
-int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
+int __wrap_owner_disk_update(
+	int minor, int (*change)(void *arg, struct owner_record *s, struct ferry_error *e),
+	void *arg, struct ferry_deadline d, struct owner_record *ret_owner, struct ferry_error *e);
+int __wrap_gate_list_configured(const struct drbd_conf *c, struct gate_device *ret_gates,
+				unsigned int *ret_n, struct ferry_error *e);
+int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
 			  struct drbd_state *ret_state, struct ferry_error *e);
-int __wrap_drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state,
+int __wrap_drbd_watch_poll(struct drbd_watch *w, const struct drbd_state **ret_state,
 			   struct ferry_error *e);
 void __wrap_drbd_watch_close(struct drbd_watch *w);
 bool __wrap_detach_succeed(struct detached *self);
-void __wrap_detach_end_in(unsigned int seconds);
-void __wrap_handoff_give(struct vm_ctx *v, const struct drbd_state *s);
-enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh);
-int __wrap_move_file_read(const char *domain, struct move *ret_move, struct ferry_error *e);
-int __wrap_move_file_write(const struct move *m, struct ferry_error *e);
-int __wrap_move_file_remove(const char *domain, struct ferry_error *e);
-int __wrap_move_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
-		     struct ferry_error *e);
-int __wrap_vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e);
-int __wrap_dm_gate_all(const char *resource);
-int __wrap_guest_confirm_here(struct virt_dom *dom, const struct guest_where *w,
-			      struct ferry_error *e);
+void __wrap_detach_exit_after(unsigned int seconds);
+void __wrap_handoff_release(struct vm_ctx *v, const struct drbd_state *s);
+enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource,
+				      bool *ret_fresh);
+int __wrap_migration_file_read(const char *domain, struct migration_record *ret_migration,
+			       struct ferry_error *e);
+int __wrap_migration_file_write(const struct migration_record *m, struct ferry_error *e);
+int __wrap_migration_file_remove(const char *domain, struct ferry_error *e);
+int __wrap_migration_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
+			  struct ferry_error *e);
+int __wrap_vm_ctx_load_drbd(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_gate_resource_state(const char *resource);
+int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *e);
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
-int __wrap_virt_set_mark(struct virt_dom *d, const struct mark *m, struct ferry_error *e);
-int __wrap_virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e);
+int __wrap_virt_set_run_meta(struct virt_dom *d, const struct run_meta *m, struct ferry_error *e);
+int __wrap_virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e);
 
 static void note(const char *what)
 {
@@ -69,16 +70,16 @@ static void note(const char *what)
 	snprintf(seen + len, sizeof seen - len, "%s%s", len ? " " : "", what);
 }
 
-int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, struct ferry_error *e),
-			void *arg, struct ferry_deadline d, struct stamp *ret_stamp,
-			struct ferry_error *e)
+int __wrap_owner_disk_update(
+	int minor, int (*change)(void *arg, struct owner_record *s, struct ferry_error *e),
+	void *arg, struct ferry_deadline d, struct owner_record *ret_owner, struct ferry_error *e)
 {
-	struct stamp s = disk;
+	struct owner_record s = disk;
 	int r = change(arg, &s, e);
 
 	(void)d;
 	assert_int_equal(minor, 3);
-	assert_null(ret_stamp);
+	assert_null(ret_owner);
 	assert_int_equal(role, DRBD_PRIMARY);
 	if (r == 1) {
 		disk = s;
@@ -87,17 +88,17 @@ int __wrap_stamp_change(int minor, int (*change)(void *arg, struct stamp *s, str
 	return r;
 }
 
-int __wrap_drbd_gates(const struct drbd_conf *c, struct dm_gate *ret_gates, unsigned int *ret_n,
-		      struct ferry_error *e)
+int __wrap_gate_list_configured(const struct drbd_conf *c, struct gate_device *ret_gates,
+				unsigned int *ret_n, struct ferry_error *e)
 {
 	(void)c;
 	(void)e;
-	ret_gates[0] = (struct dm_gate){ .sectors = 4096 };
+	ret_gates[0] = (struct gate_device){ .sectors = 4096 };
 	*ret_n = 1;
 	return 0;
 }
 
-int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
+int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
 			  struct drbd_state *ret_state, struct ferry_error *e)
 {
 	(void)d;
@@ -107,7 +108,7 @@ int __wrap_drbd_state_now(const char *resource, struct ferry_deadline d,
 	return 0;
 }
 
-int __wrap_drbd_watch_look(struct drbd_watch *w, const struct drbd_state **ret_state,
+int __wrap_drbd_watch_poll(struct drbd_watch *w, const struct drbd_state **ret_state,
 			   struct ferry_error *e)
 {
 	(void)w;
@@ -129,12 +130,12 @@ bool __wrap_detach_succeed(struct detached *self)
 	return !agent_killed;
 }
 
-void __wrap_detach_end_in(unsigned int seconds)
+void __wrap_detach_exit_after(unsigned int seconds)
 {
 	(void)seconds;
 }
 
-void __wrap_handoff_give(struct vm_ctx *v, const struct drbd_state *s)
+void __wrap_handoff_release(struct vm_ctx *v, const struct drbd_state *s)
 {
 	(void)v;
 	assert_ptr_equal(s, &drbd);
@@ -142,7 +143,7 @@ void __wrap_handoff_give(struct vm_ctx *v, const struct drbd_state *s)
 	role = DRBD_SECONDARY;
 }
 
-enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, bool *ret_fresh)
+enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh)
 {
 	(void)of;
 	(void)resource;
@@ -150,33 +151,34 @@ enum handoff __wrap_handoff_file_read(enum handoff_of of, const char *resource, 
 	return HANDOFF_NONE;
 }
 
-int __wrap_move_file_read(const char *domain, struct move *ret_move, struct ferry_error *e)
+int __wrap_migration_file_read(const char *domain, struct migration_record *ret_migration,
+			       struct ferry_error *e)
 {
 	(void)domain;
 	(void)e;
-	*ret_move = record;
+	*ret_migration = record;
 	return 0;
 }
 
-int __wrap_move_file_write(const struct move *m, struct ferry_error *e)
+int __wrap_migration_file_write(const struct migration_record *m, struct ferry_error *e)
 {
-	if (record_refused && m->phase == MOVE_CERTIFIED)
+	if (record_refused && m->phase == MIGRATION_COMMITTED)
 		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "played");
 	record = *m;
-	note(move_phase_name(m->phase));
+	note(migration_phase_name(m->phase));
 	return 0;
 }
 
-int __wrap_move_file_remove(const char *domain, struct ferry_error *e)
+int __wrap_migration_file_remove(const char *domain, struct ferry_error *e)
 {
 	(void)domain;
 	(void)e;
-	record.phase = MOVE_NONE;
+	record.phase = MIGRATION_NONE;
 	return 0;
 }
 
-int __wrap_move_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
-		     struct ferry_error *e)
+int __wrap_migration_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
+			  struct ferry_error *e)
 {
 	(void)domain;
 	(void)d;
@@ -185,7 +187,7 @@ int __wrap_move_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
 	return 0;
 }
 
-int __wrap_vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_vm_ctx_load_drbd(struct vm_ctx *v, struct ferry_error *e)
 {
 	if (conf_is_slow)
 		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "played");
@@ -193,13 +195,12 @@ int __wrap_vm_ctx_disk(struct vm_ctx *v, struct ferry_error *e)
 	return 0;
 }
 
-int __wrap_dm_gate_all(const char *resource)
+int __wrap_gate_resource_state(const char *resource)
 {
 	return resource ? gate : GATE_ABSENT;
 }
 
-int __wrap_guest_confirm_here(struct virt_dom *dom, const struct guest_where *w,
-			      struct ferry_error *e)
+int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *e)
 {
 	(void)dom;
 	(void)w;
@@ -212,20 +213,22 @@ int __wrap_guest_confirm_here(struct virt_dom *dom, const struct guest_where *w,
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)e;
-	v->info = (struct virt_info){ .run = VIRT_PAUSED_USER,
-				      .mark = { .state = MARK_RUNNING, .epoch = 5, .nonce = RUN } };
+	v->info = (struct virt_info){
+		.run = VIRT_PAUSED_USER,
+		.meta = { .state = RUN_META_RUNNING, .epoch = 5, .nonce = RUN }
+	};
 	return 0;
 }
 
-int __wrap_virt_set_mark(struct virt_dom *d, const struct mark *m, struct ferry_error *e)
+int __wrap_virt_set_run_meta(struct virt_dom *d, const struct run_meta *m, struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
-	note(mark_state_name(m->state));
+	note(run_meta_state_name(m->state));
 	return 0;
 }
 
-int __wrap_virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
+int __wrap_virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
 {
 	(void)d;
 	(void)ret_info;
@@ -240,15 +243,19 @@ static const struct vm_opts opts = { .gate = "r0",
 
 static void given_a_move(void)
 {
-	disk = (struct stamp){ .seq = 4, .epoch = 5, .uuid = UUID, .nonce = RUN, .node = "node1" };
-	record = (struct move){ .phase = MOVE_SENDING,
-				.id = MOVE,
-				.domain = "vm1",
-				.uuid = UUID,
-				.source = "node1",
-				.target = "node2",
-				.epoch = 5,
-				.nonce = RUN };
+	disk = (struct owner_record){ .seq = 4,
+				      .epoch = 5,
+				      .uuid = UUID,
+				      .nonce = RUN,
+				      .node = "node1" };
+	record = (struct migration_record){ .phase = MIGRATION_SENDING,
+					    .id = MOVE,
+					    .domain = "vm1",
+					    .uuid = UUID,
+					    .source = "node1",
+					    .target = "node2",
+					    .epoch = 5,
+					    .nonce = RUN };
 	drbd_state_init(&drbd, "r0");
 	drbd.exists = drbd.initial_done = true;
 	drbd.role = role = DRBD_PRIMARY;
@@ -266,12 +273,14 @@ static void given_a_move(void)
 /* False: it came back, for the usual way. */
 static bool it_has_gone(void)
 {
-	struct mover m = { .v = { .o = &opts, .domain = "vm1", .conf.minors = { 3 } },
-			   .target = "node2",
-			   .rec = record };
+	struct migration_worker m = {
+		.vm = { .opts = &opts, .domain = "vm1", .conf.minors = { 3 } },
+		.target = "node2",
+		.rec = record
+	};
 
 	m.lock = -1;
-	move_at_once(&m);
+	migration_finish_early(&m);
 	return m.finished;
 }
 
@@ -281,11 +290,11 @@ static void test_the_order(void **state)
 	given_a_move();
 	assert_true(it_has_gone());
 	assert_string_equal(seen, "sent certificate answer certified given");
-	assert_true(disk.certified);
-	assert_string_equal(disk.cert.move, MOVE);
-	assert_string_equal(disk.cert.to, "node2");
-	assert_int_equal(disk.cert.volumes, 1);
-	assert_int_equal(disk.cert.volume_bytes[0], 4096 * 512);
+	assert_true(disk.has_token);
+	assert_string_equal(disk.token.move, MOVE);
+	assert_string_equal(disk.token.to, "node2");
+	assert_int_equal(disk.token.volumes, 1);
+	assert_int_equal(disk.token.volume_bytes[0], 4096 * 512);
 }
 
 static void test_nothing_is_given(void **state)
@@ -303,7 +312,7 @@ static void test_nothing_is_given(void **state)
 	strcpy(disk.nonce, OTHER);
 	assert_false(it_has_gone());
 	assert_string_equal(seen, "sent");
-	assert_false(disk.certified);
+	assert_false(disk.has_token);
 	given_a_move();
 	memset(&disk, 0, sizeof disk);
 	assert_false(it_has_gone());
@@ -311,15 +320,15 @@ static void test_nothing_is_given(void **state)
 }
 
 /* Whoever comes next: the guest's stop, the gate's, a start. */
-static void settle(enum move_phase expected)
+static void settle(enum migration_phase expected)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
 
 	seen[0] = '\0';
-	assert_int_equal(vm_settle("vm1", &opts, &e), 0);
+	assert_int_equal(migration_recover("vm1", &opts, &e), 0);
 	assert_int_equal(record.phase, expected);
 	assert_null(strstr(seen, "certificate"));
-	assert_true(disk.certified);
+	assert_true(disk.has_token);
 }
 
 static void test_killed_after_the_answer(void **state)
@@ -328,17 +337,17 @@ static void test_killed_after_the_answer(void **state)
 	given_a_move();
 	agent_killed = true; /* as far as the record and the disk go, that is the same */
 	assert_false(it_has_gone());
-	assert_int_equal(record.phase, MOVE_SENT);
-	settle(MOVE_CERTIFIED);
+	assert_int_equal(record.phase, MIGRATION_SENT);
+	settle(MIGRATION_COMMITTED);
 	/* The guest is stopped, or started here again. */
-	assert_int_equal(move_forget("vm1", NULL), 0);
-	assert_int_equal(record.phase, MOVE_NONE);
+	assert_int_equal(migration_delete_record("vm1", NULL), 0);
+	assert_int_equal(record.phase, MIGRATION_NONE);
 	/* The record could not be written, and the disk is the peer's. */
 	given_a_move();
 	record_refused = true;
 	assert_true(it_has_gone());
 	assert_string_equal(seen, "sent certificate answer given");
-	settle(MOVE_NONE);
+	settle(MIGRATION_NONE);
 }
 
 /* Behind a closed gate it must not be let run; and once its mark says "held", no monitor tries
@@ -363,9 +372,9 @@ static void test_paused_by_a_dead_mover(void **state)
 		assert_int_equal(proc_start_time(record.qemu_pid, &record.qemu_start, NULL), 0);
 		gate = rows[i].gate;
 		conf_is_slow = rows[i].r == -ETIMEDOUT;
-		assert_int_equal(vm_settle("vm1", &opts, NULL), rows[i].r);
+		assert_int_equal(migration_recover("vm1", &opts, NULL), rows[i].r);
 		assert_string_equal(seen, rows[i].seen);
-		assert_int_equal(record.phase, rows[i].r == 0 ? MOVE_NONE : MOVE_SENDING);
+		assert_int_equal(record.phase, rows[i].r == 0 ? MIGRATION_NONE : MIGRATION_SENDING);
 	}
 }
 

@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "lib/owner/cib.h"
 #include "lib/cluster/cluster.h"
+#include "lib/owner/cib.h"
 #include "lib/util/run.h"
 
 #define UUID "11111111-2222-3333-4444-555555555555"
@@ -52,7 +52,7 @@ static const char empty[] = "<cib crm_feature_set=\"3.0.14\" validate-with=\"pac
 			    "<node_state id=\"3\" uname=\"node3\" crmd=\"1700000000\"/><node_state "
 			    "id=\"4\" uname=\"node4\" crmd=\"0\"/></status></cib>";
 
-static const struct stamp first = {
+static const struct owner_record first = {
 	.seq = 1,
 	.resource = "vm1",
 	.domain = "vm1",
@@ -93,25 +93,25 @@ static int teardown(void **state)
 	return 0;
 }
 
-static bool has(const struct stamp *s)
+static bool has(const struct owner_record *s)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct stamp have;
+	struct owner_record have;
 	bool there = false;
 
-	assert_int_equal(cib_stamp_read(UUID, deadline_in(60000), &there, &have, &e), 0);
+	assert_int_equal(owner_cib_read(UUID, deadline_in(60000), &there, &have, &e), 0);
 	if (!there || !s)
 		return there == (s != NULL);
-	assert_true(cib_stamp_is_on("node1", s, deadline_in(60000)) ==
+	assert_true(owner_cib_node_has("node1", s, deadline_in(60000)) ==
 		    (have.seq == s->seq && strcmp(have.nonce, s->nonce) == 0));
 	return have.seq == s->seq && strcmp(have.nonce, s->nonce) == 0 &&
 	       strcmp(have.checkpoint.store, s->checkpoint.store) == 0;
 }
 
-static int put(const struct stamp *old, const struct stamp *s)
+static int put(const struct owner_record *old, const struct owner_record *s)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
-	int r = cib_stamp_replace(old, s, deadline_in(60000), &e);
+	int r = owner_cib_replace(old, s, deadline_in(60000), &e);
 
 	assert_true(r == 0 || e.code != 0);
 	return r;
@@ -134,19 +134,19 @@ static void test_controls(void **state)
 	(void)state;
 	if (no_tools())
 		skip();
-	assert_true(cluster_controls("node1", deadline_in(60000)));
-	assert_false(cluster_controls("node2", deadline_in(60000)));
-	assert_true(cluster_controls("node3", deadline_in(60000)));
-	assert_false(cluster_controls("node4", deadline_in(60000)));
-	assert_false(cluster_controls("node5", deadline_in(60000)));
-	assert_true(cluster_controls("node2", deadline_in(0))); /* nobody has told */
+	assert_true(cluster_controller_online("node1", deadline_in(60000)));
+	assert_false(cluster_controller_online("node2", deadline_in(60000)));
+	assert_true(cluster_controller_online("node3", deadline_in(60000)));
+	assert_false(cluster_controller_online("node4", deadline_in(60000)));
+	assert_false(cluster_controller_online("node5", deadline_in(60000)));
+	assert_true(cluster_controller_online("node2", deadline_in(0))); /* nobody has told */
 }
 
 static void test_entry(void **state)
 {
 	static const char *const spoilt[] = { "cibadmin", "--delete", "--xpath",
 					      "//template[@id='" ENTRY "']/meta_attributes", NULL };
-	struct stamp second = first, third = first, other = first;
+	struct owner_record second = first, third = first, other = first;
 	struct ferry_error e = FERRY_ERROR_INIT;
 	bool there;
 
@@ -168,14 +168,14 @@ static void test_entry(void **state)
 	assert_int_equal(put(&first, &third), -ESTALE); /* the slower one of two */
 	assert_true(has(&second));
 
-	assert_int_equal(cib_stamp_remove(&second, deadline_in(60000), &e), 0);
+	assert_int_equal(owner_cib_remove(&second, deadline_in(60000), &e), 0);
 	assert_true(has(NULL));
 	assert_int_equal(put(&second, &third), -ESTALE);
 	assert_int_equal(put(NULL, &third), 0);
 	assert_true(has(&third));
 
 	assert_int_equal(tool(spoilt), 0);
-	assert_int_equal(cib_stamp_read(UUID, deadline_in(60000), &there, &other, &e), -EINVAL);
+	assert_int_equal(owner_cib_read(UUID, deadline_in(60000), &there, &other, &e), -EINVAL);
 	assert_non_null(strstr(e.text, "cibadmin --delete"));
 }
 

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "lib/util/cleanup.h"
 #include "lib/owner/content.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/run.h"
 #include "tests/unit/fixture.h"
 

@@ -22,33 +22,34 @@
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define OTHER_UUID "11111111-2222-3333-4444-666666666666"
 
-static struct stamp stamp(uint64_t epoch, const char *nonce, bool beside)
+static struct owner_record owner(uint64_t epoch, const char *nonce, bool beside)
 {
-	struct stamp s = { .seq = 1,
-			   .resource = "vm1",
-			   .domain = "vm1",
-			   .uuid = UUID,
-			   .epoch = epoch,
-			   .node = "node1",
-			   .beside = beside };
+	struct owner_record s = { .seq = 1,
+				  .resource = "vm1",
+				  .domain = "vm1",
+				  .uuid = UUID,
+				  .epoch = epoch,
+				  .node = "node1",
+				  .beside = beside };
 
 	strcpy(s.nonce, nonce);
 	return s;
 }
 
-static const struct mark reserved = { .state = MARK_RESERVED };
+static const struct run_meta reserved = { .state = RUN_META_RESERVED };
 
-static void check_pair(const struct stamp *cib, const struct stamp *file, const struct mark *m)
+static void check_pair(const struct owner_record *cib, const struct owner_record *file,
+		       const struct run_meta *m)
 {
 	bool alone = cib && !cib->beside && !file, both = cib && cib->beside && file;
 	bool cib_is_own = cib && cib->epoch == m->epoch && strcmp(cib->nonce, m->nonce) == 0;
 	bool file_is_own = file && file->epoch == m->epoch && strcmp(file->nonce, m->nonce) == 0;
-	struct stamp s;
+	struct owner_record s;
 	char why[160];
-	bool there = twin_stamp_join(cib, file, m, UUID, &s, why, sizeof why);
+	bool there = owner_reconcile(cib, file, m, UUID, &s, why, sizeof why);
 	enum verdict v = verdict_of(m, UUID, there ? &s : NULL);
 
-	if (m->state == MARK_RESERVED) {
+	if (m->state == RUN_META_RESERVED) {
 		assert_int_equal(v, VERDICT_BOOT);
 	} else if (cib_is_own && (alone || (both && file_is_own))) {
 		assert_int_equal(v, VERDICT_RUN_ORIGINAL);
@@ -67,17 +68,17 @@ static void check_pair(const struct stamp *cib, const struct stamp *file, const 
  * twice. */
 static void test_every_pair(void **state)
 {
-	struct stamp stamps[12];
-	struct mark marks[7] = { reserved };
+	struct owner_record stamps[12];
+	struct run_meta marks[7] = { reserved };
 	char nonce[NONCE_SIZE];
 
 	(void)state;
 	for (unsigned int i = 0; i < 6; i++) {
 		memset(nonce, 'a' + (int)i, NONCE_LEN);
 		nonce[NONCE_LEN] = '\0';
-		stamps[2 * i] = stamp(3 + i / 2, nonce, false);
-		stamps[2 * i + 1] = stamp(3 + i / 2, nonce, true);
-		marks[i + 1] = mark_held_run(3 + i / 2, nonce);
+		stamps[2 * i] = owner(3 + i / 2, nonce, false);
+		stamps[2 * i + 1] = owner(3 + i / 2, nonce, true);
+		marks[i + 1] = run_meta_held(3 + i / 2, nonce);
 	}
 	for (size_t c = 0; c <= 12; c++)
 		for (size_t f = 0; f <= 12; f++)
@@ -90,18 +91,18 @@ static void test_every_pair(void **state)
  * does. */
 static void test_cut_short(void **state)
 {
-	struct stamp s, cib = stamp(4, B, true), file = stamp(3, A, true);
-	struct mark m = mark_held_run(3, A);
+	struct owner_record s, cib = owner(4, B, true), file = owner(3, A, true);
+	struct run_meta m = run_meta_held(3, A);
 	char why[160];
 
 	(void)state;
-	assert_true(twin_stamp_join(&cib, &file, &m, UUID, &s, why, sizeof why));
+	assert_true(owner_reconcile(&cib, &file, &m, UUID, &s, why, sizeof why));
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_STALE);
 	strcpy(m.claim, B);
-	assert_true(twin_stamp_join(&cib, &file, &m, UUID, &s, why, sizeof why));
+	assert_true(owner_reconcile(&cib, &file, &m, UUID, &s, why, sizeof why));
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_RUN_CLAIMED);
 	file.epoch = 2;
-	assert_true(twin_stamp_join(&cib, &file, &m, UUID, &s, why, sizeof why));
+	assert_true(owner_reconcile(&cib, &file, &m, UUID, &s, why, sizeof why));
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_STALE);
 }
 
@@ -109,40 +110,40 @@ static void test_cut_short(void **state)
  */
 static void test_cut_short_again(void **state)
 {
-	struct stamp s, cib = stamp(5, C, true), file = stamp(3, A, true);
-	struct mark m = mark_held_run(4, B);
+	struct owner_record s, cib = owner(5, C, true), file = owner(3, A, true);
+	struct run_meta m = run_meta_held(4, B);
 	char why[160];
 
 	(void)state;
 	strcpy(m.claim, C);
-	assert_true(twin_stamp_join(&cib, &file, &m, UUID, &s, why, sizeof why));
+	assert_true(owner_reconcile(&cib, &file, &m, UUID, &s, why, sizeof why));
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_STALE);
-	file = stamp(4, B, true);
-	assert_true(twin_stamp_join(&cib, &file, &m, UUID, &s, why, sizeof why));
+	file = owner(4, B, true);
+	assert_true(owner_reconcile(&cib, &file, &m, UUID, &s, why, sizeof why));
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_RUN_CLAIMED);
 	cib = file; /* killed before the CIB */
-	assert_true(twin_stamp_join(&cib, &file, &m, UUID, &s, why, sizeof why));
+	assert_true(owner_reconcile(&cib, &file, &m, UUID, &s, why, sizeof why));
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_RUN_ORIGINAL);
 }
 
 static void test_reasons(void **state)
 {
-	struct stamp s, old = stamp(3, A, true), last = stamp(4, B, true), foreign = last;
-	struct mark m = mark_held_run(3, A);
+	struct owner_record s, old = owner(3, A, true), last = owner(4, B, true), foreign = last;
+	struct run_meta m = run_meta_held(3, A);
 	char why[160];
 
 	(void)state;
-	twin_stamp_join(NULL, NULL, &m, UUID, &s, why, sizeof why);
+	owner_reconcile(NULL, NULL, &m, UUID, &s, why, sizeof why);
 	assert_non_null(strstr(why, "knows of no run"));
-	twin_stamp_join(&old, &last, &m, UUID, &s, why, sizeof why);
+	owner_reconcile(&old, &last, &m, UUID, &s, why, sizeof why);
 	assert_non_null(strstr(why, "configuration was set back"));
-	twin_stamp_join(&old, NULL, &m, UUID, &s, why, sizeof why);
+	owner_reconcile(&old, NULL, &m, UUID, &s, why, sizeof why);
 	assert_non_null(strstr(why, "another disk"));
-	m = mark_held_run(4, B);
-	twin_stamp_join(&last, &old, &m, UUID, &s, why, sizeof why);
+	m = run_meta_held(4, B);
+	owner_reconcile(&last, &old, &m, UUID, &s, why, sizeof why);
 	assert_non_null(strstr(why, "disk restored from a backup"));
 	strcpy(foreign.uuid, OTHER_UUID);
-	twin_stamp_join(&last, &foreign, &m, UUID, &s, why, sizeof why);
+	owner_reconcile(&last, &foreign, &m, UUID, &s, why, sizeof why);
 	assert_string_not_equal(why, "");
 	assert_int_equal(verdict_of(&m, UUID, &s), VERDICT_STALE);
 }
@@ -150,37 +151,37 @@ static void test_reasons(void **state)
 /* Where memory was saved last is told even if it is not believed: on_stale=fail must hear of it. */
 static void test_saved_is_told(void **state)
 {
-	struct stamp s, cib = stamp(4, B, true), file = stamp(3, A, true);
+	struct owner_record s, cib = owner(4, B, true), file = owner(3, A, true);
 	char why[160];
 
 	(void)state;
 	cib.saved = true;
 	strcpy(cib.checkpoint.id, A);
-	assert_true(twin_stamp_join(&cib, &file, &reserved, UUID, &s, why, sizeof why));
+	assert_true(owner_reconcile(&cib, &file, &reserved, UUID, &s, why, sizeof why));
 	assert_true(s.saved);
 	assert_string_equal(s.checkpoint.id, A);
 }
 
 static void test_follows(void **state)
 {
-	struct stamp have = stamp(4, A, false), next = stamp(4, B, false);
+	struct owner_record have = owner(4, A, false), next = owner(4, B, false);
 
 	(void)state;
-	assert_true(twin_stamp_follows(NULL, &next));
-	assert_false(twin_stamp_follows(&have, &next)); /* the other node was faster */
+	assert_true(owner_may_replace(NULL, &next));
+	assert_false(owner_may_replace(&have, &next)); /* the other node was faster */
 	next.epoch = 3;
-	assert_false(twin_stamp_follows(&have, &next));
+	assert_false(owner_may_replace(&have, &next));
 	next.epoch = 5;
-	assert_true(twin_stamp_follows(&have, &next));
+	assert_true(owner_may_replace(&have, &next));
 	next = have;
-	assert_false(twin_stamp_follows(&have, &next));
+	assert_false(owner_may_replace(&have, &next));
 	next.saved = true;
-	assert_true(twin_stamp_follows(&have, &next));
+	assert_true(owner_may_replace(&have, &next));
 	have.saved = true;
-	assert_false(twin_stamp_follows(&have, &next));
+	assert_false(owner_may_replace(&have, &next));
 	strcpy(next.nonce, B);
 	have.saved = false;
-	assert_false(twin_stamp_follows(&have, &next));
+	assert_false(owner_may_replace(&have, &next));
 }
 
 int main(void)

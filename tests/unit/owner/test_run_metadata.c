@@ -22,36 +22,36 @@ static bool empty(const char *s)
 }
 
 /* The header's paragraph, state by state. */
-static bool may_exist(const struct mark *m)
+static bool may_exist(const struct run_meta *m)
 {
 	bool original = m->epoch > 0 && !empty(m->nonce) && empty(m->move) && empty(m->source);
 	bool arrived = empty(m->nonce) && !empty(m->move) && !empty(m->source);
 	bool nothing = m->epoch == 0 && empty(m->nonce) && empty(m->move) && empty(m->source);
 
 	switch (m->state) {
-	case MARK_NONE:
+	case RUN_META_NONE:
 		return nothing && empty(m->claim);
-	case MARK_RESERVED:
+	case RUN_META_RESERVED:
 		return nothing;
-	case MARK_HELD:
+	case RUN_META_HELD:
 		return original || arrived;
-	case MARK_RUNNING:
+	case RUN_META_RUNNING:
 		return original || (nothing && empty(m->claim));
 	}
 	return false;
 }
 
-static void round_trip(const struct mark *m)
+static void round_trip(const struct run_meta *m)
 {
-	char *xml = mark_to_xml(m);
-	struct mark back;
+	char *xml = run_meta_to_xml(m);
+	struct run_meta back;
 
-	if (!may_exist(m) || m->state == MARK_NONE) {
+	if (!may_exist(m) || m->state == RUN_META_NONE) {
 		assert_null(xml);
 		return;
 	}
 	assert_non_null(xml);
-	assert_int_equal(mark_from_xml(xml, &back, NULL), 0);
+	assert_int_equal(run_meta_from_xml(xml, &back, NULL), 0);
 	assert_memory_equal(&back, m, sizeof back);
 	free(xml);
 }
@@ -62,9 +62,9 @@ static void test_every_combination(void **state)
 	unsigned int exist = 0;
 
 	(void)state;
-	for (enum mark_state st = MARK_NONE; st <= MARK_RUNNING; st++)
+	for (enum run_meta_state st = RUN_META_NONE; st <= RUN_META_RUNNING; st++)
 		for (unsigned int i = 0; i < 32; i++) {
-			struct mark m;
+			struct run_meta m;
 
 			memset(&m, 0, sizeof m);
 			m.state = st;
@@ -73,7 +73,7 @@ static void test_every_combination(void **state)
 			strcpy(m.claim, ids[i >> 2 & 1]);
 			strcpy(m.move, ids[i >> 3 & 1]);
 			strcpy(m.source, sources[i >> 4 & 1]);
-			assert_int_equal(mark_valid(&m), may_exist(&m));
+			assert_int_equal(run_meta_valid(&m), may_exist(&m));
 			round_trip(&m);
 			exist += may_exist(&m);
 		}
@@ -82,19 +82,22 @@ static void test_every_combination(void **state)
 
 static void test_limits(void **state)
 {
-	struct mark m = { .state = MARK_RUNNING, .epoch = UINT64_MAX - 2, .nonce = A };
+	struct run_meta m = { .state = RUN_META_RUNNING, .epoch = UINT64_MAX - 2, .nonce = A };
 
 	(void)state;
-	assert_true(mark_valid(&m));
+	assert_true(run_meta_valid(&m));
 	m.epoch = UINT64_MAX - 1; /* the next run must have a number, and the one after it */
-	assert_false(mark_valid(&m));
+	assert_false(run_meta_valid(&m));
 	m.epoch = 3;
 	strcpy(m.nonce, ZERO);
-	assert_false(mark_valid(&m));
+	assert_false(run_meta_valid(&m));
 	strcpy(m.nonce, "short");
-	assert_false(mark_valid(&m));
-	m = (struct mark){ .state = MARK_HELD, .epoch = 3, .move = A, .source = "../node1" };
-	assert_false(mark_valid(&m));
+	assert_false(run_meta_valid(&m));
+	m = (struct run_meta){ .state = RUN_META_HELD,
+			       .epoch = 3,
+			       .move = A,
+			       .source = "../node1" };
+	assert_false(run_meta_valid(&m));
 }
 
 static void test_xml(void **state)
@@ -122,7 +125,7 @@ static void test_xml(void **state)
 		{ "<mark epoch='3' nonce='" A "'/>", 0 },
 		{ "<mark state='running' epoch='3' nonce='" A "'", 0 },
 		{ "<!DOCTYPE mark [<!ENTITY n '" A "'>]><mark state='running' epoch='3' "
-						   "nonce='&n;'/>",
+		  "nonce='&n;'/>",
 		  0 },
 		{ "", 0 },
 	};
@@ -130,15 +133,15 @@ static void test_xml(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		struct ferry_error e = FERRY_ERROR_INIT;
-		struct mark m = { .epoch = 99 };
-		int r = mark_from_xml(cases[i].xml, &m, &e);
+		struct run_meta m = { .epoch = 99 };
+		int r = run_meta_from_xml(cases[i].xml, &m, &e);
 
 		if ((r == 0) != cases[i].ok)
 			fail_msg("%s: %d %s", cases[i].xml, r, e.text);
 		if (r < 0)
 			assert_true(e.text[0] != '\0' && m.epoch == 99);
 		else
-			assert_true(m.state == MARK_RUNNING && m.epoch == 3 &&
+			assert_true(m.state == RUN_META_RUNNING && m.epoch == 3 &&
 				    strcmp(m.nonce, A) == 0);
 	}
 }
@@ -146,34 +149,34 @@ static void test_xml(void **state)
 /* The user's pause travels with the copy. */
 static void test_user_paused(void **state)
 {
-	struct mark m = { .state = MARK_HELD,
-			  .epoch = 3,
-			  .move = A,
-			  .source = "node1",
-			  .user_paused = true },
-		    back;
-	char *xml = mark_to_xml(&m);
+	struct run_meta m = { .state = RUN_META_HELD,
+			      .epoch = 3,
+			      .move = A,
+			      .source = "node1",
+			      .user_paused = true },
+			back;
+	char *xml = run_meta_to_xml(&m);
 
 	(void)state;
 	assert_non_null(xml);
-	assert_int_equal(mark_from_xml(xml, &back, NULL), 0);
+	assert_int_equal(run_meta_from_xml(xml, &back, NULL), 0);
 	assert_true(back.user_paused);
 	free(xml);
 	m.user_paused = false;
-	xml = mark_to_xml(&m);
+	xml = run_meta_to_xml(&m);
 	assert_null(strstr(xml, "paused"));
 	free(xml);
-	m = (struct mark){ .state = MARK_NONE, .user_paused = true };
-	assert_false(mark_valid(&m));
+	m = (struct run_meta){ .state = RUN_META_NONE, .user_paused = true };
+	assert_false(run_meta_valid(&m));
 }
 
 static void test_held_run(void **state)
 {
-	struct mark m = mark_held_run(7, A);
+	struct run_meta m = run_meta_held(7, A);
 
 	(void)state;
-	assert_true(mark_valid(&m));
-	assert_true(m.state == MARK_HELD && m.epoch == 7);
+	assert_true(run_meta_valid(&m));
+	assert_true(m.state == RUN_META_HELD && m.epoch == 7);
 	assert_string_equal(m.nonce, A);
 	assert_true(!m.claim[0] && !m.move[0] && !m.source[0]);
 }

@@ -22,10 +22,10 @@
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define OTHER_UUID "11111111-2222-3333-4444-666666666666"
 
-static struct mark mark(enum mark_state s, uint64_t epoch, const char *nonce, const char *claim,
-			const char *move)
+static struct run_meta meta(enum run_meta_state s, uint64_t epoch, const char *nonce,
+			    const char *claim, const char *move)
 {
-	struct mark m = { .state = s, .epoch = epoch };
+	struct run_meta m = { .state = s, .epoch = epoch };
 
 	strcpy(m.nonce, nonce);
 	strcpy(m.claim, claim);
@@ -34,39 +34,39 @@ static struct mark mark(enum mark_state s, uint64_t epoch, const char *nonce, co
 	return m;
 }
 
-static struct stamp stamp(uint64_t epoch, const char *cert)
+static struct owner_record owner(uint64_t epoch, const char *token)
 {
-	struct stamp s = { .seq = 1,
-			   .resource = "r0",
-			   .domain = "vm1",
-			   .uuid = UUID,
-			   .epoch = epoch,
-			   .node = "node1" };
+	struct owner_record s = { .seq = 1,
+				  .resource = "r0",
+				  .domain = "vm1",
+				  .uuid = UUID,
+				  .epoch = epoch,
+				  .node = "node1" };
 
 	strcpy(s.nonce, epoch ? A : ZERO);
-	s.certified = cert[0] != '\0';
-	s.cert.epoch = s.certified ? epoch : 0;
-	strcpy(s.cert.move, cert);
+	s.has_token = token[0] != '\0';
+	s.token.epoch = s.has_token ? epoch : 0;
+	strcpy(s.token.move, token);
 	return s;
 }
 
 static bool runs(enum verdict v)
 {
-	return v == VERDICT_RUN_CLAIMED || v == VERDICT_RUN_ORIGINAL || v == VERDICT_RUN_CERTIFIED;
+	return v == VERDICT_RUN_CLAIMED || v == VERDICT_RUN_ORIGINAL || v == VERDICT_RUN_SUCCESSOR;
 }
 
-static void check_reserved(const struct mark *m, const struct stamp *s, enum verdict v)
+static void check_reserved(const struct run_meta *m, const struct owner_record *s, enum verdict v)
 {
 	bool claimed = s && s->epoch > 0 && strcmp(m->claim, s->nonce) == 0;
 
 	assert_true(v == VERDICT_BOOT || v == VERDICT_BOOT_UNCLAIMED || v == VERDICT_RUN_CLAIMED);
 	/* A certified memory is somewhere: it must be looked for, and not be written over unseen.
 	 */
-	assert_int_equal(v == VERDICT_BOOT_UNCLAIMED, s && s->certified);
-	assert_int_equal(v == VERDICT_RUN_CLAIMED, claimed && !s->certified);
+	assert_int_equal(v == VERDICT_BOOT_UNCLAIMED, s && s->has_token);
+	assert_int_equal(v == VERDICT_RUN_CLAIMED, claimed && !s->has_token);
 }
 
-static void check_memory(const struct mark *m, const struct stamp *s, enum verdict v)
+static void check_memory(const struct run_meta *m, const struct owner_record *s, enum verdict v)
 {
 	bool own, claimed, heir;
 
@@ -77,38 +77,38 @@ static void check_memory(const struct mark *m, const struct stamp *s, enum verdi
 	}
 	own = m->move[0] == '\0' && strcmp(m->nonce, s->nonce) == 0 && m->epoch == s->epoch;
 	claimed = strcmp(m->claim, s->nonce) == 0 && m->epoch + 1 == s->epoch;
-	heir = s->certified && m->state == MARK_HELD && strcmp(m->move, s->cert.move) == 0 &&
+	heir = s->has_token && m->state == RUN_META_HELD && strcmp(m->move, s->token.move) == 0 &&
 	       m->epoch == s->epoch;
 	if (runs(v))
 		assert_true(own || claimed || heir);
 	if (heir)
-		assert_int_equal(v, VERDICT_RUN_CERTIFIED);
+		assert_int_equal(v, VERDICT_RUN_SUCCESSOR);
 	/* Newer than the disk: neither run nor thrown away. */
 	if (m->epoch > s->epoch)
 		assert_int_equal(v, VERDICT_OLD_DISK);
 	/* The run has ended with a move. What ran is not run again; what stood still since may be.
 	 */
-	if (s->certified && runs(v) && !heir)
-		assert_true(own && m->state == MARK_HELD);
+	if (s->has_token && runs(v) && !heir)
+		assert_true(own && m->state == RUN_META_HELD);
 	/* Thrown away: only if the disk has gone on since, or its heir is another. */
 	if (v == VERDICT_STALE)
-		assert_true((m->epoch < s->epoch || s->certified) && !heir);
+		assert_true((m->epoch < s->epoch || s->has_token) && !heir);
 	/* (Epoch 0 is memory that never ran behind this disk: kept, for somebody to look at.) */
 	if (m->epoch > 0 && m->epoch < s->epoch && strcmp(m->claim, s->nonce) != 0 &&
 	    strcmp(m->nonce, s->nonce) != 0)
 		assert_int_equal(v, VERDICT_STALE);
 	if (v == VERDICT_UNDECIDED)
-		assert_true(m->move[0] && m->epoch == s->epoch && !s->certified);
+		assert_true(m->move[0] && m->epoch == s->epoch && !s->has_token);
 }
 
-static void check(const struct mark *m, const struct stamp *s, const char *uuid)
+static void check(const struct run_meta *m, const struct owner_record *s, const char *uuid)
 {
 	enum verdict v = verdict_of(m, uuid, s);
 
 	assert_string_not_equal(verdict_name(v), "unknown");
-	if (m->state == MARK_NONE || !mark_valid(m) || (s && strcmp(s->uuid, uuid) != 0))
+	if (m->state == RUN_META_NONE || !run_meta_valid(m) || (s && strcmp(s->uuid, uuid) != 0))
 		assert_int_equal(v, VERDICT_FOREIGN);
-	else if (m->state == MARK_RESERVED)
+	else if (m->state == RUN_META_RESERVED)
 		check_reserved(m, s, v);
 	else
 		check_memory(m, s, v);
@@ -121,24 +121,24 @@ static void test_every_combination(void **state)
 	unsigned int n = 0;
 
 	(void)state;
-	for (enum mark_state st = MARK_NONE; st <= MARK_RUNNING; st++)
+	for (enum run_meta_state st = RUN_META_NONE; st <= RUN_META_RUNNING; st++)
 		for (size_t i = 0; i < 3 * 3 * 3 * 5; i++) {
-			struct mark m = mark(st, epochs[i / 27], nonces[i % 3], nonces[i / 3 % 3],
-					     moves[i / 9 % 3]);
+			struct run_meta m = meta(st, epochs[i / 27], nonces[i % 3],
+						 nonces[i / 3 % 3], moves[i / 9 % 3]);
 
 			check(&m, NULL, UUID);
 			for (size_t c = 0; c < 3; c++) {
-				struct stamp ran = stamp(5, moves[c]), fresh = stamp(0, "");
+				struct owner_record ran = owner(5, moves[c]), fresh = owner(0, "");
 
 				check(&m, &ran, UUID);
 				check(&m, &ran, OTHER_UUID);
 				check(&m, &fresh, UUID);
-				ran.cert.epoch =
+				ran.token.epoch =
 					4; /* damaged: a certificate of another run names nobody */
 				if (c > 0)
 					assert_int_not_equal(verdict_of(&m, UUID, &ran),
-							     VERDICT_RUN_CERTIFIED);
-				n += mark_valid(&m);
+							     VERDICT_RUN_SUCCESSOR);
+				n += run_meta_valid(&m);
 			}
 		}
 	assert_true(n > 100); /* enough of them are marks that exist */
@@ -148,43 +148,45 @@ static void test_named_cells(void **state)
 {
 	static const struct {
 		const char *what;
-		enum mark_state st;
+		enum run_meta_state st;
 		uint64_t epoch;
-		const char *nonce, *claim, *move, *cert;
+		const char *nonce, *claim, *move, *token;
 		enum verdict want;
 	} cells[] = {
-		{ "a move that went well", MARK_HELD, 5, "", "", M, M, VERDICT_RUN_CERTIFIED },
-		{ "a copy without its certificate", MARK_HELD, 5, "", "", M, "",
+		{ "a move that went well", RUN_META_HELD, 5, "", "", M, M, VERDICT_RUN_SUCCESSOR },
+		{ "a copy without its certificate", RUN_META_HELD, 5, "", "", M, "",
 		  VERDICT_UNDECIDED },
-		{ "a copy whose source ran on", MARK_HELD, 4, "", "", M, "", VERDICT_STALE },
-		{ "a copy of another move", MARK_HELD, 5, "", "", N, M, VERDICT_STALE },
-		{ "it runs", MARK_RUNNING, 5, A, "", "", "", VERDICT_RUN_ORIGINAL },
-		{ "it was moved away, and a twin is left", MARK_RUNNING, 5, A, "", "", M,
+		{ "a copy whose source ran on", RUN_META_HELD, 4, "", "", M, "", VERDICT_STALE },
+		{ "a copy of another move", RUN_META_HELD, 5, "", "", N, M, VERDICT_STALE },
+		{ "it runs", RUN_META_RUNNING, 5, A, "", "", "", VERDICT_RUN_ORIGINAL },
+		{ "it was moved away, and a twin is left", RUN_META_RUNNING, 5, A, "", "", M,
 		  VERDICT_STALE },
-		{ "held by its gate's stop", MARK_HELD, 5, A, "", "", "", VERDICT_RUN_ORIGINAL },
-		{ "held, passed on and sent back", MARK_HELD, 5, A, "", "", M,
+		{ "held by its gate's stop", RUN_META_HELD, 5, A, "", "", "",
 		  VERDICT_RUN_ORIGINAL },
-		{ "killed between stamp and resume", MARK_HELD, 4, "", A, M, "",
+		{ "held, passed on and sent back", RUN_META_HELD, 5, A, "", "", M,
+		  VERDICT_RUN_ORIGINAL },
+		{ "killed between stamp and resume", RUN_META_HELD, 4, "", A, M, "",
 		  VERDICT_RUN_CLAIMED },
-		{ "the same, and moved on since", MARK_HELD, 4, "", A, M, N, VERDICT_STALE },
-		{ "killed before the stamp", MARK_HELD, 5, "", B, M, M, VERDICT_RUN_CERTIFIED },
-		{ "a stray of another line", MARK_RUNNING, 5, B, "", "", "", VERDICT_OLD_DISK },
-		{ "the same, on a disk that was handed over", MARK_HELD, 5, B, "", "", M,
+		{ "the same, and moved on since", RUN_META_HELD, 4, "", A, M, N, VERDICT_STALE },
+		{ "killed before the stamp", RUN_META_HELD, 5, "", B, M, M, VERDICT_RUN_SUCCESSOR },
+		{ "a stray of another line", RUN_META_RUNNING, 5, B, "", "", "", VERDICT_OLD_DISK },
+		{ "the same, on a disk that was handed over", RUN_META_HELD, 5, B, "", "", M,
 		  VERDICT_OLD_DISK },
-		{ "a replica that was left behind", MARK_HELD, 7, "", "", M, "", VERDICT_OLD_DISK },
-		{ "a boot", MARK_RESERVED, 0, "", "", "", "", VERDICT_BOOT },
-		{ "a boot that was killed after its resume", MARK_RESERVED, 0, "", A, "", "",
+		{ "a replica that was left behind", RUN_META_HELD, 7, "", "", M, "",
+		  VERDICT_OLD_DISK },
+		{ "a boot", RUN_META_RESERVED, 0, "", "", "", "", VERDICT_BOOT },
+		{ "a boot that was killed after its resume", RUN_META_RESERVED, 0, "", A, "", "",
 		  VERDICT_RUN_CLAIMED },
-		{ "a boot over a copy that nobody claimed", MARK_RESERVED, 0, "", "", "", M,
+		{ "a boot over a copy that nobody claimed", RUN_META_RESERVED, 0, "", "", "", M,
 		  VERDICT_BOOT_UNCLAIMED },
-		{ "not ours", MARK_NONE, 0, "", "", "", "", VERDICT_FOREIGN },
+		{ "not ours", RUN_META_NONE, 0, "", "", "", "", VERDICT_FOREIGN },
 	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cells / sizeof cells[0]; i++) {
-		struct mark m = mark(cells[i].st, cells[i].epoch, cells[i].nonce, cells[i].claim,
-				     cells[i].move);
-		struct stamp s = stamp(5, cells[i].cert);
+		struct run_meta m = meta(cells[i].st, cells[i].epoch, cells[i].nonce,
+					 cells[i].claim, cells[i].move);
+		struct owner_record s = owner(5, cells[i].token);
 		enum verdict v = verdict_of(&m, UUID, &s);
 
 		if (v != cells[i].want)
@@ -200,9 +202,9 @@ static void test_whose_clock_is_behind(void **state)
 		/* Its own run, which was held or saved. */
 		bool own = v == VERDICT_RUN_CLAIMED || v == VERDICT_RUN_ORIGINAL;
 
-		assert_int_equal(verdict_woke(v, false), own);
-		assert_int_equal(verdict_woke(v, true),
-				 own || v == VERDICT_RUN_CERTIFIED || v == VERDICT_FOREIGN);
+		assert_int_equal(verdict_clock_behind(v, false), own);
+		assert_int_equal(verdict_clock_behind(v, true),
+				 own || v == VERDICT_RUN_SUCCESSOR || v == VERDICT_FOREIGN);
 	}
 }
 

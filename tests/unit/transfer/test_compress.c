@@ -16,26 +16,28 @@
 
 /* 1000 chunks of which PACKED becomes so long, at NS a byte of the wire and COST of packing;
  * returns how many were sent packed. */
-static int play(struct squeeze *s, double wire, double cost, size_t packed)
+static int play(struct compressor *s, double wire, double cost, size_t packed)
 {
 	int sent = 0;
 
 	for (int i = 0; i < 1000; i++) {
 		size_t len = CHUNK;
 
-		if (squeeze_wants(s) && squeeze_tried(s, CHUNK, packed, (int64_t)(cost * CHUNK))) {
+		if (compress_wants(s) &&
+		    compress_tried(s, CHUNK, packed, (int64_t)(cost * CHUNK))) {
 			len = packed;
 			sent++;
 		}
-		squeeze_sent(s, len, (int64_t)(wire * (double)len));
+		compress_sent(s, len, (int64_t)(wire * (double)len));
 	}
 	return sent;
 }
 
 static void test_networks(void **state)
 {
-	struct squeeze gigabit = SQUEEZE_INIT(SQUEEZE_AUTO), loopback = SQUEEZE_INIT(SQUEEZE_AUTO),
-		       fast = SQUEEZE_INIT(SQUEEZE_AUTO);
+	struct compressor gigabit = COMPRESS_INIT(COMPRESS_AUTO),
+			  loopback = COMPRESS_INIT(COMPRESS_AUTO),
+			  fast = COMPRESS_INIT(COMPRESS_AUTO);
 
 	(void)state;
 	/* 1 Gbit/s with two connections: 16 ns a byte for each. */
@@ -47,15 +49,15 @@ static void test_networks(void **state)
 
 static void test_noise(void **state)
 {
-	struct squeeze s = SQUEEZE_INIT(SQUEEZE_AUTO);
+	struct compressor s = COMPRESS_INIT(COMPRESS_AUTO);
 	int tried = 0;
 
 	(void)state;
-	squeeze_sent(&s, CHUNK, 16 * CHUNK);
+	compress_sent(&s, CHUNK, 16 * CHUNK);
 	for (int i = 0; i < 1000; i++)
-		if (squeeze_wants(&s)) {
+		if (compress_wants(&s)) {
 			tried++;
-			assert_false(squeeze_tried(&s, CHUNK, CHUNK - 100, CHUNK));
+			assert_false(compress_tried(&s, CHUNK, CHUNK - 100, CHUNK));
 		}
 	assert_in_range(tried, 50, 200); /* seldom, yet not never */
 	/* and text is found again soon */
@@ -64,19 +66,19 @@ static void test_noise(void **state)
 
 static void test_orders(void **state)
 {
-	struct squeeze none = SQUEEZE_INIT(SQUEEZE_NONE), all = SQUEEZE_INIT(SQUEEZE_ZSTD);
+	struct compressor none = COMPRESS_INIT(COMPRESS_NONE), all = COMPRESS_INIT(COMPRESS_ZSTD);
 
 	(void)state;
 	assert_int_equal(play(&none, 100, 1, 10), 0);
 	assert_int_equal(play(&all, 0.1, 100, 10), 1000);
-	assert_false(squeeze_tried(&all, CHUNK, 0, 1)); /* could not be packed */
-	squeeze_sent(&all, 0, 5);
+	assert_false(compress_tried(&all, CHUNK, 0, 1)); /* could not be packed */
+	compress_sent(&all, 0, 5);
 }
 
 /* A network that gets faster, and slower again. */
 static void test_changes(void **state)
 {
-	struct squeeze s = SQUEEZE_INIT(SQUEEZE_AUTO);
+	struct compressor s = COMPRESS_INIT(COMPRESS_AUTO);
 
 	(void)state;
 	assert_in_range(play(&s, 16, 3, CHUNK / 3), 990, 1000);

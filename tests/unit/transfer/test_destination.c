@@ -7,30 +7,30 @@
 
 #define NAME "vm1." ID_A
 
-static struct place find(const char *name)
+static struct destination find(const char *name)
 {
 	const char *const stores[] = { ck_dir, NULL };
-	const struct places p = { stores, NULL };
-	struct frame_want w = { .area = AREA_CHECKPOINT, .shares = 1 };
+	const struct destination_roots p = { stores, NULL };
+	struct frame_request w = { .area = AREA_CHECKPOINT, .shares = 1 };
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct place l = { .dir = -1 };
+	struct destination l = { .dir = -1 };
 
 	strcpy(w.name, name);
-	if (place_find(&p, &w, true, &l, &e) < 0)
+	if (destination_find(&p, &w, true, &l, &e) < 0)
 		fail_msg("%s", e.text);
 	return l;
 }
 
-static int begin(const struct place *p, int *ret_fd)
+static int begin(const struct destination *p, int *ret_fd)
 {
 	uint64_t had;
 	bool full;
 
-	return place_begin(p, true, 0, FRAME_SIZE_UNKNOWN, ret_fd, &had, &full, NULL);
+	return destination_begin(p, true, 0, FRAME_SIZE_UNKNOWN, ret_fd, &had, &full, NULL);
 }
 
 /* The data of one is there, and its manifest has come, but has not its name. */
-static int half_there(const struct place *p, uint64_t *ret_size)
+static int half_there(const struct destination *p, uint64_t *ret_size)
 {
 	const struct store s = ck_directory();
 	char text[4096];
@@ -52,7 +52,7 @@ static int half_there(const struct place *p, uint64_t *ret_size)
 static void test_held(void **state)
 {
 	const struct store s = ck_directory();
-	struct place manifest, data;
+	struct destination manifest, data;
 	uint64_t size;
 	int fd, other;
 
@@ -64,24 +64,24 @@ static void test_held(void **state)
 	fd = half_there(&manifest, &size);
 	other = openat(data.dir, data.name, O_RDWR | O_CLOEXEC);
 	assert_int_equal(flock(other, LOCK_EX | LOCK_NB), 0);
-	assert_int_equal(place_commit(&manifest, fd, size, NULL), -EBUSY);
+	assert_int_equal(destination_commit(&manifest, fd, size, NULL), -EBUSY);
 	not_found(&s, "vm1", NULL, -ENOENT, "");
 	close(other);
-	assert_int_equal(place_commit(&manifest, fd, size, NULL), 0);
+	assert_int_equal(destination_commit(&manifest, fd, size, NULL), 0);
 	close(fd);
 	found(&s, "vm1", NULL, ID_A);
 	/* Now nobody begins with it again. */
 	assert_int_equal(begin(&data, &fd), -EEXIST);
 	assert_int_equal(begin(&manifest, &fd), -EEXIST);
-	place_close(&manifest);
-	place_close(&data);
+	destination_close(&manifest);
+	destination_close(&data);
 }
 
 static void test_short(void **state)
 {
 	const struct store s = ck_directory();
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct place manifest;
+	struct destination manifest;
 	uint64_t size;
 	int fd, other;
 
@@ -92,28 +92,28 @@ static void test_short(void **state)
 	other = openat(manifest.dir, NAME ".ram", O_RDWR | O_CLOEXEC);
 	assert_int_equal(ftruncate(other, STORE_BLOCK), 0);
 	close(other);
-	assert_int_equal(place_commit(&manifest, fd, size, &e), -EBADMSG);
+	assert_int_equal(destination_commit(&manifest, fd, size, &e), -EBADMSG);
 	assert_non_null(strstr(e.text, "send it first"));
 	not_found(&s, "vm1", NULL, -ENOENT, "");
 	close(fd);
-	place_close(&manifest);
+	destination_close(&manifest);
 }
 
 /* What a transfer leaves that ended with ERR: SIZE bytes, or no file at all. */
 static void leaves(int err, off_t size)
 {
-	struct place data;
+	struct destination data;
 	int fd;
 
 	ck_empty_directory();
 	data = find(NAME ".ram");
 	assert_int_equal(begin(&data, &fd), 0);
 	assert_int_equal(io_pwrite_all(fd, "half", 4, 0), 0);
-	place_leave(&data, fd, -err);
-	assert_int_equal(place_partial(&data), size);
+	destination_leave(&data, fd, -err);
+	assert_int_equal(destination_partial(&data), size);
 	assert_int_equal(faccessat(data.dir, data.part, F_OK, 0), size > 0 ? 0 : -1);
 	close(fd);
-	place_close(&data);
+	destination_close(&data);
 }
 
 static void test_left(void **state)
@@ -129,7 +129,7 @@ static void test_left(void **state)
 static void test_laid(void **state)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct place data;
+	struct destination data;
 	uint64_t had;
 	bool full;
 	int fd;
@@ -140,7 +140,7 @@ static void test_laid(void **state)
 	fd = openat(data.dir, data.part, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
 	close(fd);
 	assert_int_equal(linkat(data.dir, data.part, data.dir, "second", 0), 0);
-	assert_int_equal(place_begin(&data, true, 0, 4, &fd, &had, &full, &e), -EPERM);
+	assert_int_equal(destination_begin(&data, true, 0, 4, &fd, &had, &full, &e), -EPERM);
 	assert_non_null(strstr(e.text, data.part));
 	assert_int_equal(unlinkat(data.dir, "second", 0), 0);
 	if (geteuid() == 0) {
@@ -150,7 +150,7 @@ static void test_laid(void **state)
 	}
 	assert_int_equal(begin(&data, &fd), 0);
 	close(fd);
-	place_close(&data);
+	destination_close(&data);
 }
 
 int main(void)

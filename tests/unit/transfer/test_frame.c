@@ -73,30 +73,30 @@ static void test_greetings(void **state)
 
 static void test_want(void **state)
 {
-	struct frame_want in = { .area = AREA_CHECKPOINT,
-				 .resume = true,
-				 .share = 1,
-				 .shares = 2,
-				 .amount = 1ULL << 40,
-				 .name = "a/b",
-				 .store = "/x y" };
-	struct frame_want out;
+	struct frame_request in = { .area = AREA_CHECKPOINT,
+				    .resume = true,
+				    .share = 1,
+				    .shares = 2,
+				    .amount = 1ULL << 40,
+				    .name = "a/b",
+				    .store = "/x y" };
+	struct frame_request out;
 	unsigned char body[FRAME_SMALL_MAX];
-	size_t len = frame_put_want(body, &in);
+	size_t len = frame_put_request(body, &in);
 
 	(void)state;
-	assert_int_equal(frame_get_want(body, len, &out, NULL), 0);
+	assert_int_equal(frame_get_request(body, len, &out, NULL), 0);
 	assert_true(out.area == in.area && out.resume && out.share == 1 && out.shares == 2 &&
 		    out.amount == in.amount);
 	assert_string_equal(out.name, "a/b");
 	assert_string_equal(out.store, "/x y");
 	for (size_t i = 0; i < len; i++)
-		assert_true(frame_get_want(body, i, &out, NULL) < 0);
-	assert_true(frame_get_want(body, len + 1, &out, NULL) < 0);
+		assert_true(frame_get_request(body, i, &out, NULL) < 0);
+	assert_true(frame_get_request(body, len + 1, &out, NULL) < 0);
 	in.share = 2;
-	assert_true(frame_get_want(body, frame_put_want(body, &in), &out, NULL) < 0);
+	assert_true(frame_get_request(body, frame_put_request(body, &in), &out, NULL) < 0);
 	in.share = in.shares = 0;
-	assert_true(frame_get_want(body, frame_put_want(body, &in), &out, NULL) < 0);
+	assert_true(frame_get_request(body, frame_put_request(body, &in), &out, NULL) < 0);
 }
 
 static void test_paths(void **state)
@@ -160,19 +160,20 @@ static void make(unsigned char *buf, size_t len, uint64_t there)
 {
 	memset(buf, 0, len);
 	for (size_t i = 0; i < len; i++)
-		if (there >> (i / FOLD_PAGE % 64) & 1)
-			buf[i] = (unsigned char)(i / FOLD_PAGE + 1);
+		if (there >> (i / SPARSE_PAGE % 64) & 1)
+			buf[i] = (unsigned char)(i / SPARSE_PAGE + 1);
 }
 
 static void test_fold(void **state)
 {
-	static const size_t lengths[] = { 1,	15,	17,	      4095,    4096,
-					  4097, 300000, FOLD_MAX - 1, FOLD_MAX };
+	static const size_t lengths[] = { 1,	     15,   17,	   4095,
+					  4096,	     4097, 300000, SPARSE_MAX - 1,
+					  SPARSE_MAX };
 	static const uint64_t patterns[] = {
 		0, ~0ULL, 1, 1ULL << 63, 0x5555555555555555, 0xff00ff00ff00ff0f
 	};
-	unsigned char *buf = malloc(FOLD_ROOM), *back = malloc(FOLD_MAX), *want = malloc(FOLD_MAX),
-		      mask[FOLD_MASK];
+	unsigned char *buf = malloc(SPARSE_BUFFER_SIZE), *back = malloc(SPARSE_MAX),
+		      *want = malloc(SPARSE_MAX), mask[SPARSE_MASK];
 
 	(void)state;
 	for (size_t l = 0; l < sizeof lengths / sizeof *lengths; l++)
@@ -181,13 +182,13 @@ static void test_fold(void **state)
 
 			make(want, len, patterns[p]);
 			memcpy(buf, want, len);
-			folded = fold(buf, len, mask);
-			assert_true(folded == fold_length(mask, len));
+			folded = sparse_pack(buf, len, mask);
+			assert_true(folded == sparse_length(mask, len));
 			memset(back, 0, len);
-			for (int page, next = 0; (page = fold_run(mask, len, 1, &next)) >= 0;) {
-				size_t from = (size_t)page * FOLD_PAGE,
-				       to = (size_t)next * FOLD_PAGE < len
-						    ? (size_t)next * FOLD_PAGE
+			for (int page, next = 0; (page = sparse_run(mask, len, 1, &next)) >= 0;) {
+				size_t from = (size_t)page * SPARSE_PAGE,
+				       to = (size_t)next * SPARSE_PAGE < len
+						    ? (size_t)next * SPARSE_PAGE
 						    : len;
 
 				memcpy(back + from, buf + at, to - from);
@@ -195,19 +196,19 @@ static void test_fold(void **state)
 			}
 			assert_true(at == folded);
 			assert_memory_equal(back, want, len);
-			assert_true((fold_digest(buf, folded, mask) == DIGEST_ZEROS) ==
+			assert_true((sparse_digest(buf, folded, mask) == DIGEST_ZEROS) ==
 				    (folded == 0));
 		}
 	/* The same bytes at another place are another chunk. */
-	make(buf, 2 * FOLD_PAGE, 1);
-	uint64_t first = fold_digest(buf, fold(buf, 2 * FOLD_PAGE, mask), mask);
+	make(buf, 2 * SPARSE_PAGE, 1);
+	uint64_t first = sparse_digest(buf, sparse_pack(buf, 2 * SPARSE_PAGE, mask), mask);
 
-	memset(buf, 0, FOLD_PAGE);
-	memset(buf + FOLD_PAGE, 1, FOLD_PAGE);
-	assert_true(fold_digest(buf, fold(buf, 2 * FOLD_PAGE, mask), mask) != first);
+	memset(buf, 0, SPARSE_PAGE);
+	memset(buf + SPARSE_PAGE, 1, SPARSE_PAGE);
+	assert_true(sparse_digest(buf, sparse_pack(buf, 2 * SPARSE_PAGE, mask), mask) != first);
 	memset(mask, 0, sizeof mask);
 	mask[0] = 0x20; /* a third page of two */
-	assert_true(fold_length(mask, 2 * FOLD_PAGE) == SIZE_MAX);
+	assert_true(sparse_length(mask, 2 * SPARSE_PAGE) == SIZE_MAX);
 	free(buf);
 	free(back);
 	free(want);

@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "lib/transfer/state.h"
 #include "lib/transfer/send.h"
+#include "lib/transfer/state.h"
 
 int64_t __wrap_source_ready(struct source *s, uint64_t off, size_t len, int64_t wait_ms);
 
@@ -31,9 +31,9 @@ int64_t __wrap_source_ready(struct source *s, uint64_t off, size_t len, int64_t 
 static void test_given_up(void **state)
 {
 	static const int64_t ready[] = { FRAME_CHUNK, 0, -ECANCELED, -ECANCELED };
-	const struct frame_want want = { .shares = 1 };
+	const struct frame_request want = { .shares = 1 };
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct pace pace = { .rate = 0 };
+	struct ratelimit pace = { .rate = 0 };
 	_Atomic uint64_t done = 0, kept = 0;
 	struct source source;
 	struct table table;
@@ -41,12 +41,12 @@ static void test_given_up(void **state)
 			  .table = &table,
 			  .shares = 1,
 			  .ask = true,
-			  .squeeze = SQUEEZE_NONE,
+			  .squeeze = COMPRESS_NONE,
 			  .pace = &pace,
 			  .done = &done,
 			  .kept = &kept };
 	struct channel *c;
-	struct room room = { .chunk = NULL };
+	struct buffer room = { .chunk = NULL };
 	int ends[2], file = memfd_create("file", MFD_CLOEXEC), sender = SENDER_IDLE;
 
 	(void)state;
@@ -54,10 +54,10 @@ static void test_given_up(void **state)
 	assert_int_equal(ftruncate(file, 4 * FRAME_CHUNK), 0);
 	assert_int_equal(source_take(file, "file", true, &source, &e), 0);
 	assert_int_equal(table_create(NULL, &want, FRAME_SIZE_UNKNOWN, &table, NULL, &e), 0);
-	assert_int_equal(room_make(&room, &e), 0);
+	assert_int_equal(buffer_init(&room, &e), 0);
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
 	assert_int_equal(channel_open(ends[0],
-				      &(struct channel_opts){ .silence_ms = 1000,
+				      &(struct channel_opts){ .idle_timeout_ms = 1000,
 							      .deadline = deadline_never() },
 				      &c, &e),
 			 0);
@@ -65,7 +65,7 @@ static void test_given_up(void **state)
 	assert_string_equal(e.text, "file was given up by who writes it");
 	channel_close(c);
 	close(ends[1]);
-	room_free(&room);
+	buffer_free(&room);
 	table_close(&table, true);
 	source_close(&source);
 }

@@ -18,10 +18,10 @@
 
 #include <cmocka.h>
 
-#include "lib/util/deadline.h"
-#include "lib/transfer/frame.h"
 #include "lib/transfer/channel_tls.h"
+#include "lib/transfer/frame.h"
 #include "lib/transfer/serve.h"
+#include "lib/util/deadline.h"
 
 #define SILENCE_MS 1500
 #define PEERS 5
@@ -48,7 +48,7 @@ static pid_t serve(int fd, int other, bool tls)
 				      .key = &key,
 				      .plain = !tls,
 				      .hello_ms = SILENCE_MS,
-				      .silence_ms = SILENCE_MS };
+				      .idle_timeout_ms = SILENCE_MS };
 	pid_t pid = fork();
 
 	assert_true(pid >= 0);
@@ -74,12 +74,12 @@ static size_t half_a_file(unsigned char *out, const char *name)
 {
 	const struct frame_hello hello = { FRAME_VERSION, FRAME_VERSION, "node2" };
 	const struct frame_data data = { .digest = 2, .extent = 5000, .mask = { 0xc0 } };
-	struct frame_want want = { .shares = 1 };
+	struct frame_request want = { .shares = 1 };
 	unsigned char body[FRAME_SMALL_MAX] = { 0 };
 	size_t len = frame(out, FRAME_HELLO, 0, body, frame_put_hello(body, &hello));
 
 	strcpy(want.name, name);
-	len += frame(out + len, FRAME_PUT, 5000, body, frame_put_want(body, &want));
+	len += frame(out + len, FRAME_PUT, 5000, body, frame_put_request(body, &want));
 	frame_put_head(out + len, FRAME_DATA, 0, FRAME_DATA_HEAD + 5000);
 	frame_put_data(out + len + FRAME_HEAD, &data);
 	return len + FRAME_HEAD + FRAME_DATA_HEAD + 7;

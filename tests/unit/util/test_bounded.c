@@ -104,7 +104,7 @@ static int answer_and_hang(void *arg, void *reply, struct ferry_error *e)
 	(void)arg;
 	(void)e;
 	*(int *)reply = 7;
-	bounded_leave_in(1);
+	bounded_exit_after(1);
 	while (pause() < 0)
 		;
 	return -EIO;
@@ -112,8 +112,8 @@ static int answer_and_hang(void *arg, void *reply, struct ferry_error *e)
 
 static int answer_in_time(void *arg, void *reply, struct ferry_error *e)
 {
-	bounded_leave_in(1);
-	bounded_leave_in(0);
+	bounded_exit_after(1);
+	bounded_exit_after(0);
 	sleep(2);
 	return refuse(arg, reply, e);
 }
@@ -156,7 +156,7 @@ static int ask_within(void *arg, void *reply, struct ferry_error *e)
 	struct reply *r = reply, inner = { .sum = 40 };
 	int two = 2;
 
-	bounded_suffices();
+	bounded_inline_nested();
 	assert_int_equal(bounded("adding", add, &two, &inner, sizeof inner, deadline_in(20000), e),
 			 0);
 	r->seen = inner.seen == (int)getpid();
@@ -167,7 +167,7 @@ static int ask_within(void *arg, void *reply, struct ferry_error *e)
 
 static int hang_within(void *arg, void *reply, struct ferry_error *e)
 {
-	bounded_suffices();
+	bounded_inline_nested();
 	return bounded("reading the stamp", hang, arg, reply, sizeof(int), deadline_in(0), e);
 }
 

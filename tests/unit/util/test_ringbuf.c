@@ -15,8 +15,8 @@
 
 #include <cmocka.h>
 
-#include "lib/util/ringbuf.h"
 #include "lib/transfer/source.h"
+#include "lib/util/ringbuf.h"
 
 #define ROOM 65536
 #define PIECE 12288 /* its end is never that of the room */
@@ -57,22 +57,22 @@ static bool right(const unsigned char *buf, size_t len, uint64_t off)
 	return true;
 }
 
-static struct recent *made(void)
+static struct ringbuf *made(void)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct recent *r;
+	struct ringbuf *r;
 
-	if (recent_make(ROOM, &r, &e) < 0)
+	if (ringbuf_create(ROOM, &r, &e) < 0)
 		fail_msg("%s", e.text);
 	return r;
 }
 
-static struct recent *opened(const char *path)
+static struct ringbuf *opened(const char *path)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct recent *r;
+	struct ringbuf *r;
 
-	if (recent_open(path, &r, &e) < 0)
+	if (ringbuf_open(path, &r, &e) < 0)
 		fail_msg("%s", e.text);
 	return r;
 }
@@ -80,47 +80,47 @@ static struct recent *opened(const char *path)
 static void test_window(void **state)
 {
 	static unsigned char buf[2 * ROOM];
-	struct recent *w = made(), *r = opened(recent_path(w)), *none;
+	struct ringbuf *w = made(), *r = opened(ringbuf_path(w)), *none;
 	uint64_t end = 0;
 
 	(void)state;
-	assert_false(recent_get(r, buf, 8, 0));
+	assert_false(ringbuf_get(r, buf, 8, 0));
 	for (int i = 0; i < 20; i++) {
 		uint64_t begin = end + PIECE > ROOM ? end + PIECE - ROOM : 0;
 
 		make(buf, PIECE, end);
-		recent_put(w, buf, PIECE);
+		ringbuf_put(w, buf, PIECE);
 		end += PIECE;
-		assert_true(recent_get(r, buf, (size_t)(end - begin), begin) &&
+		assert_true(ringbuf_get(r, buf, (size_t)(end - begin), begin) &&
 			    right(buf, (size_t)(end - begin), begin));
-		assert_true(recent_get(r, buf, 4096, end - 4096) && right(buf, 4096, end - 4096));
-		assert_false(recent_get(r, buf, 16, end - 8));
-		assert_true(begin == 0 || !recent_get(r, buf, 16, begin - 8));
+		assert_true(ringbuf_get(r, buf, 4096, end - 4096) && right(buf, 4096, end - 4096));
+		assert_false(ringbuf_get(r, buf, 16, end - 8));
+		assert_true(begin == 0 || !ringbuf_get(r, buf, 16, begin - 8));
 	}
 	/* More than there is room for leaves nothing, and what comes next is at its place. */
-	recent_put(w, buf, ROOM + 8);
+	ringbuf_put(w, buf, ROOM + 8);
 	end += ROOM + 8;
-	assert_false(recent_get(r, buf, 8, end - 8));
+	assert_false(ringbuf_get(r, buf, 8, end - 8));
 	make(buf, PIECE, end);
-	recent_put(w, buf, PIECE);
-	assert_true(recent_get(r, buf, PIECE, end) && right(buf, PIECE, end));
-	recent_close(w);
-	assert_true(recent_get(r, buf, PIECE, end));
-	recent_close(r);
-	recent_close(NULL);
-	assert_string_equal(recent_path(NULL), "");
-	assert_true(recent_open("/proc/self/exe", &none, NULL) < 0);
-	assert_true(recent_open("/dev/null", &none, NULL) < 0);
+	ringbuf_put(w, buf, PIECE);
+	assert_true(ringbuf_get(r, buf, PIECE, end) && right(buf, PIECE, end));
+	ringbuf_close(w);
+	assert_true(ringbuf_get(r, buf, PIECE, end));
+	ringbuf_close(r);
+	ringbuf_close(NULL);
+	assert_string_equal(ringbuf_path(NULL), "");
+	assert_true(ringbuf_open("/proc/self/exe", &none, NULL) < 0);
+	assert_true(ringbuf_open("/dev/null", &none, NULL) < 0);
 }
 
 /* Before a byte is put there. */
 static void test_no_memory(void **state)
 {
-	struct recent *r;
+	struct ringbuf *r;
 
 	(void)state;
 	no_memory = true;
-	assert_int_equal(recent_make(ROOM, &r, NULL), -ENOSPC);
+	assert_int_equal(ringbuf_create(ROOM, &r, NULL), -ENOSPC);
 	no_memory = false;
 }
 
@@ -132,7 +132,7 @@ static void *write_on(void *arg)
 
 	while (written < ROUNDS) {
 		make(buf, PIECE, written * PIECE);
-		recent_put(arg, buf, PIECE);
+		ringbuf_put(arg, buf, PIECE);
 		written++;
 	}
 	return NULL;
@@ -141,7 +141,7 @@ static void *write_on(void *arg)
 static void test_overwritten(void **state)
 {
 	static unsigned char buf[PIECE];
-	struct recent *w = made(), *r = opened(recent_path(w));
+	struct ringbuf *w = made(), *r = opened(ringbuf_path(w));
 	uint64_t late = 0;
 	pthread_t thread;
 
@@ -150,16 +150,16 @@ static void test_overwritten(void **state)
 	while (written < ROUNDS) {
 		uint64_t now = written, piece = now > late ? now - late : 0;
 
-		if (recent_get(r, buf, PIECE, piece * PIECE) && !right(buf, PIECE, piece * PIECE))
+		if (ringbuf_get(r, buf, PIECE, piece * PIECE) && !right(buf, PIECE, piece * PIECE))
 			fail_msg("piece %llu was overwritten while it was read",
 				 (unsigned long long)piece);
 		late = (late + 1) % 7; /* some of them are just going */
 	}
 	pthread_join(thread, NULL);
-	assert_true(recent_get(r, buf, PIECE, (ROUNDS - 1) * PIECE) &&
+	assert_true(ringbuf_get(r, buf, PIECE, (ROUNDS - 1) * PIECE) &&
 		    right(buf, PIECE, (ROUNDS - 1) * PIECE));
-	recent_close(r);
-	recent_close(w);
+	ringbuf_close(r);
+	ringbuf_close(w);
 }
 
 /* Who sends a file that grows has it from there, and what is gone from the file. */
@@ -167,7 +167,7 @@ static void test_source(void **state)
 {
 	char path[] = "/tmp/ferry-test-recent.XXXXXX";
 	static unsigned char buf[2 * ROOM], got[PIECE];
-	struct recent *w = made();
+	struct ringbuf *w = made();
 	struct source s;
 	int fd = mkstemp(path);
 
@@ -177,7 +177,7 @@ static void test_source(void **state)
 	close(fd);
 	memset(buf, 'm', sizeof buf);
 	for (int i = 0; i < 8; i++)
-		recent_put(w, buf, sizeof buf / 8);
+		ringbuf_put(w, buf, sizeof buf / 8);
 	assert_int_equal(source_open(path, true, &s, NULL), 0);
 	source_share(&s, w);
 	assert_int_equal(source_read(&s, got, PIECE, ROOM, NULL), 0);
@@ -186,7 +186,7 @@ static void test_source(void **state)
 	assert_int_equal(got[0], 'f');
 	assert_int_equal(got[PIECE - 1], 'f');
 	source_close(&s);
-	recent_close(w);
+	ringbuf_close(w);
 	unlink(path);
 }
 

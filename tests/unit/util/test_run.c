@@ -15,9 +15,9 @@
 
 #include <cmocka.h>
 
+#include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
-#include "lib/util/ocf.h"
 
 static int sh_in(const char *script, int64_t ms, struct run_result *r, struct ferry_error *e)
 {

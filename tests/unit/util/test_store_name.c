@@ -91,7 +91,7 @@ static void test_refused(void **state)
 
 static void test_plan(void **state)
 {
-	static const struct start_plan plans[] = {
+	static const struct resume_policy plans[] = {
 		{ .store = "" },
 		{ .stale_fails = true },
 		{ .stale_fails = true, .keep_clock = true, .store = "volume:r0/1" },
@@ -103,14 +103,14 @@ static void test_plan(void **state)
 		  .from = "qemu+ssh://node2/system?no_tty=1",
 		  .from_id = ID },
 	};
-	struct start_plan p;
+	struct resume_policy p;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof plans / sizeof *plans; i++) {
-		char *text = start_plan_to_json(&plans[i]);
+		char *text = resume_policy_to_json(&plans[i]);
 
 		assert_non_null(text);
-		assert_int_equal(start_plan_from_json(text, strlen(text), &p, NULL), 0);
+		assert_int_equal(resume_policy_from_json(text, strlen(text), &p, NULL), 0);
 		assert_true(p.stale_fails == plans[i].stale_fails);
 		assert_true(p.keep_clock == plans[i].keep_clock);
 		assert_true(p.copies == plans[i].copies);
@@ -120,7 +120,7 @@ static void test_plan(void **state)
 		assert_string_equal(p.from, plans[i].from);
 		assert_string_equal(p.from_id, plans[i].from_id);
 		for (size_t len = 0; len + 1 < strlen(text); len++)
-			assert_int_equal(start_plan_from_json(text, len, &p, NULL), -EINVAL);
+			assert_int_equal(resume_policy_from_json(text, len, &p, NULL), -EINVAL);
 		free(text);
 	}
 }
@@ -128,10 +128,10 @@ static void test_plan(void **state)
 static void test_plan_of_an_older_version(void **state)
 {
 	static const char text[] = "{\"stale_fails\":1,\"store\":\"\",\"id\":\"\"}";
-	struct start_plan p = { .keep_clock = true };
+	struct resume_policy p = { .keep_clock = true };
 
 	(void)state;
-	assert_int_equal(start_plan_from_json(text, strlen(text), &p, NULL), 0);
+	assert_int_equal(resume_policy_from_json(text, strlen(text), &p, NULL), 0);
 	assert_true(p.stale_fails);
 	assert_false(p.keep_clock);
 }
@@ -148,16 +148,16 @@ static void test_bad_plans(void **state)
 		"{\"stale_fails\":0,\"store\":\"/srv\"}",
 		"{\"stale_fails\":\"0\",\"store\":\"\",\"id\":\"\"}",
 		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"" ID "\",\"from\":\"node2\",\"from_"
-								     "id\":\"" ID "\"}",
+		"id\":\"" ID "\"}",
 		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"" ID "\",\"from\":\"qemu+tls://"
-								     "node2/system\"}",
+		"node2/system\"}",
 		"{\"stale_fails\":0,\"keep_clock\":2,\"store\":\"\",\"id\":\"\"}",
 	};
-	struct start_plan p;
+	struct resume_policy p;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-		if (start_plan_from_json(bad[i], strlen(bad[i]), &p, NULL) != -EINVAL)
+		if (resume_policy_from_json(bad[i], strlen(bad[i]), &p, NULL) != -EINVAL)
 			fail_msg("'%s' is taken", bad[i]);
 }
 

@@ -31,14 +31,14 @@ static const struct {
 
 static void test_uris(void **state)
 {
-	struct way w;
+	struct endpoint w;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct ferry_error e = FERRY_ERROR_INIT;
 
-		if (way_make(rows[i].hypervisor, rows[i].transport, "node2", rows[i].address,
-			     "a test", &w, &e) < 0)
+		if (endpoint_init(rows[i].hypervisor, rows[i].transport, "node2", rows[i].address,
+				  "a test", &w, &e) < 0)
 			fail_msg("row %zu: %s", i, e.text);
 		assert_string_equal(w.libvirt_uri, rows[i].libvirt_uri);
 		assert_string_equal(w.ram_uri, rows[i].ram_uri);
@@ -53,10 +53,10 @@ static void refused(const char *hypervisor, const char *transport, const char *a
 		    const char *word)
 {
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct way w = { .transport = WAY_TCP, .node = "as it was" };
+	struct endpoint w = { .transport = ENDPOINT_TCP, .node = "as it was" };
 
-	assert_true(way_make(hypervisor, transport, "node2", address, "attribute net of node node2",
-			     &w, &e) < 0);
+	assert_true(endpoint_init(hypervisor, transport, "node2", address,
+				  "attribute net of node node2", &w, &e) < 0);
 	assert_int_equal(e.code, code);
 	if (!strstr(e.text, word))
 		fail_msg("\"%s\" does not say \"%s\"", e.text, word);
@@ -100,26 +100,26 @@ static void test_cures(void **state)
 					     "ssh -o BatchMode=yes root@10.78.0.2", "16509" };
 	struct ferry_error e = FERRY_ERROR_INIT;
 	char text[400];
-	struct way w;
+	struct endpoint w;
 
 	(void)state;
 	for (size_t i = 0; i < 3; i++) {
-		assert_int_equal(way_make("qemu:///system", transports[i], "node2", "10.78.0.2",
-					  "a test", &w, &e),
+		assert_int_equal(endpoint_init("qemu:///system", transports[i], "node2",
+					       "10.78.0.2", "a test", &w, &e),
 				 0);
-		way_cure(&w, text, sizeof text);
+		endpoint_hint(&w, text, sizeof text);
 		assert_non_null(strstr(text, words[i]));
 		assert_non_null(strstr(text, "10.78.0.2"));
 		assert_non_null(strstr(text, "node2"));
 		assert_true(strlen(text) < sizeof text - 1);
-		way_ram_cure(&w, text, sizeof text);
+		endpoint_migration_hint(&w, text, sizeof text);
 		assert_int_equal(text[0] == '\0', i == 1);
 	}
 	/* the longest names fit what holds them */
 	memset(text, 'a', 127);
 	text[127] = '\0';
 	text[60] = text[120] = '.';
-	assert_int_equal(way_make("qemu:///system", "ssh", text, text, "a test", &w, &e), 0);
+	assert_int_equal(endpoint_init("qemu:///system", "ssh", text, text, "a test", &w, &e), 0);
 	assert_string_equal(w.address, text);
 	assert_string_equal(w.libvirt_uri + strlen(w.libvirt_uri) - strlen("/system?no_tty=1"),
 			    "/system?no_tty=1");

@@ -14,8 +14,8 @@
 #include <cmocka.h>
 
 #include "lib/util/deadline.h"
-#include "lib/virt/virt_priv.h"
 #include "lib/virt/status.h"
+#include "lib/virt/virt_priv.h"
 
 #define PATIENCE_MS 20000
 
@@ -36,7 +36,7 @@ int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status);
 int __wrap_virt_status_read(const char *domain, struct domstatus *ret_status)
 {
 	assert_string_equal(domain, "vm1");
-	*ret_status = (struct domstatus){ .pid = qemu, .moved_away = moved };
+	*ret_status = (struct domstatus){ .pid = qemu, .migrated = moved };
 	return 0;
 }
 
@@ -152,8 +152,10 @@ static bool on_gone(void *arg, const struct virt_progress *last)
 
 static int move(int how, int64_t ms)
 {
-	const struct way way = { .transport = WAY_TCP };
-	const struct virt_migration m = { .way = &way, .gone = on_gone, .pid = qemu = fork() };
+	const struct endpoint endpoint = { .transport = ENDPOINT_TCP };
+	const struct virt_migration m = { .endpoint = &endpoint,
+					  .gone = on_gone,
+					  .pid = qemu = fork() };
 	struct virt_dom d = { &api, (virDomainPtr)&qemu };
 	struct ferry_error e = FERRY_ERROR_INIT;
 	struct virt_migrated done;

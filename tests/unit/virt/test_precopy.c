@@ -57,7 +57,7 @@ static void test_when_it_is_paused(void **state)
 		const struct virt_progress p =
 			look(looks[i].iteration, looks[i].left_ms, looks[i].remaining_mib);
 
-		precopy_look(&r, &p);
+		precopy_update(&r, &p);
 		if (precopy_pause_now(&r, &p, SPAN) != looks[i].pause)
 			fail_msg("look %zu: %d", i, !looks[i].pause);
 	}
@@ -71,7 +71,7 @@ static void test_not_while_it_is_sent_for_the_first_time(void **state)
 	for (int64_t left = SPAN; left > 0; left -= 200) {
 		const struct virt_progress p = look(1, left, 10);
 
-		precopy_look(&r, &p);
+		precopy_update(&r, &p);
 		assert_false(precopy_pause_now(&r, &p, SPAN));
 	}
 }
@@ -82,7 +82,7 @@ static void test_speed_that_is_not_known(void **state)
 	struct precopy_round r = { 0, 0 };
 
 	(void)state;
-	precopy_look(&r, &p);
+	precopy_update(&r, &p);
 	p.goes = 0; /* 4096 MiB in a minute */
 	assert_true(precopy_pause_now(&r, &p, SPAN));
 	p.elapsed_ms = 0;
@@ -133,7 +133,7 @@ static void test_what_is_said(void **state)
 	struct ferry_error none = FERRY_ERROR_INIT;
 
 	(void)state;
-	assert_int_equal(precopy_late(&round, &nothing, VIRT_CONVERGE_AUTO, false, &none),
+	assert_int_equal(precopy_timeout_error(&round, &nothing, VIRT_CONVERGE_AUTO, false, &none),
 			 -ETIMEDOUT);
 	assert_non_null(strstr(none.text, "had not begun to send it"));
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -141,7 +141,7 @@ static void test_what_is_said(void **state)
 		struct ferry_error e = FERRY_ERROR_INIT;
 
 		p.throttle = 70;
-		assert_int_equal(precopy_late(&round, &p, cases[i].c, cases[i].paused, &e),
+		assert_int_equal(precopy_timeout_error(&round, &p, cases[i].c, cases[i].paused, &e),
 				 -ETIMEDOUT);
 		assert_int_equal(e.err, ETIMEDOUT);
 		assert_true(strlen(e.text) < 500); /* more follows it */

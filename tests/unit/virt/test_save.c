@@ -17,8 +17,9 @@
 #include "lib/virt/save.h"
 #include "lib/virt/virt_priv.h"
 
-#define HEADER (92 + 70000) /* with the XML and its padding: more than a FIFO holds as it is made \
-			     */
+#define HEADER \
+	(92 + 70000) /* with the XML and its padding: more than a FIFO holds as it is made \
+		      */
 #define SAVED 200000
 #define CHUNK 50000
 

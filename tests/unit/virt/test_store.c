@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Another node's directory of checkpoints, whatever its libvirt may say; libvirt's storage API is
  * played here. */
-#include "lib/virt/virt_priv.h"
 #include "lib/virt/store.h"
+#include "lib/virt/virt_priv.h"
 #include "tests/unit/checkpoint/store_kit.h"
 
 #define FILES 8

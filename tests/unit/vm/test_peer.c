@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/peer.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/peer.h"
 
 static enum { ANSWERS, NO_DOMAIN, REFUSES, SILENT } played;
 
@@ -50,13 +50,13 @@ int virt_lookup_active(struct virt_conn *c, const char *uuid, const char *config
 	return 0;
 }
 
-int virt_look(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
+int virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
 	*ret_info = (struct virt_info){ .run = VIRT_PAUSED_USER,
-					.mark.state = MARK_HELD,
-					.mark.epoch = 7 };
+					.meta.state = RUN_META_HELD,
+					.meta.epoch = 7 };
 	return 0;
 }
 
@@ -73,8 +73,8 @@ void virt_close(struct virt_conn *c)
 /* Its directory hangs: what ends the child then comes at once. */
 static bool directory_hangs;
 
-void saved_look(struct virt_conn *c, const struct vm_opts *o, const char *node, const char *domain,
-		struct saved *s)
+void remote_checkpoint_scan(struct virt_conn *c, const struct vm_opts *o, const char *node,
+			    const char *domain, struct remote_checkpoint *s)
 {
 	(void)o;
 	assert_ptr_equal(c, &played);
@@ -89,7 +89,7 @@ static int ask(int64_t ms, struct virt_info *ret_info, struct ferry_error *e)
 {
 	static const struct vm_opts o = { .transport = "tcp", .hypervisor = "qemu:///system" };
 
-	return peer_ask(&o, "node2", "vm1", deadline_in(ms), ret_info, NULL, e);
+	return peer_query(&o, "node2", "vm1", deadline_in(ms), ret_info, NULL, e);
 }
 
 static void test_ask(void **state)
@@ -101,8 +101,8 @@ static void test_ask(void **state)
 	played = ANSWERS;
 	assert_int_equal(ask(60000, &info, &e), 0);
 	assert_int_equal(info.run, VIRT_PAUSED_USER);
-	assert_int_equal(info.mark.state, MARK_HELD);
-	assert_int_equal(info.mark.epoch, 7);
+	assert_int_equal(info.meta.state, RUN_META_HELD);
+	assert_int_equal(info.meta.epoch, 7);
 	played = NO_DOMAIN;
 	assert_int_equal(ask(60000, &info, &e), 0);
 	assert_int_equal(info.run, VIRT_OFF);
@@ -117,20 +117,20 @@ static void test_saved(void **state)
 {
 	static const struct vm_opts o = { .transport = "tcp", .hypervisor = "qemu:///system" };
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct saved s = { .there = false };
+	struct remote_checkpoint s = { .there = false };
 	struct virt_info info;
 
 	(void)state;
 	played = ANSWERS; /* the guest is there, so its memory is no saved one */
-	assert_int_equal(peer_ask(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
+	assert_int_equal(peer_query(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
 	assert_false(s.there);
 	played = NO_DOMAIN;
 	directory_hangs = true;
-	assert_int_equal(peer_ask(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
+	assert_int_equal(peer_query(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
 	assert_int_equal(info.run, VIRT_OFF); /* this answer is not lost to it */
 	assert_false(s.there);
 	directory_hangs = false;
-	assert_int_equal(peer_ask(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
+	assert_int_equal(peer_query(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
 	assert_true(s.there);
 	assert_string_equal(s.node, "node2");
 }

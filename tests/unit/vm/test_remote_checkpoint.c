@@ -9,11 +9,11 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/remote_checkpoint.h"
-#include "lib/drbd/drbd.h"
 #include "lib/catalog/command.h"
+#include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/remote_checkpoint.h"
 
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define RUN "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
@@ -21,19 +21,22 @@
 
 int __wrap_drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
 			      struct ferry_error *e);
-int __wrap_drbd_disk_below(const char *resource, int volume, struct ferry_deadline d,
-			   char *ret_path, size_t size, struct ferry_error *e);
-int __wrap_stamp_peek(const char *disk, uint64_t bytes, struct ferry_deadline d,
-		      enum stamp_state *ret_state, struct stamp *ret_stamp, struct ferry_error *e);
+int __wrap_drbd_backing_disk(const char *resource, int volume, struct ferry_deadline d,
+			     char *ret_path, size_t size, struct ferry_error *e);
+int __wrap_owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline d,
+			   enum owner_state *ret_state, struct owner_record *ret_owner,
+			   struct ferry_error *e);
 
-int __wrap_ferryd_run_who(const char *domain, struct ferry_deadline d, struct ferryd_holder *ret,
-			  size_t max, size_t *ret_n, struct ferry_error *e);
+int __wrap_ferryd_run_locate(const char *domain, struct ferry_deadline d,
+			     struct catalog_location *ret, size_t max, size_t *ret_n,
+			     struct ferry_error *e);
 
-static const struct ferryd_holder
+static const struct catalog_location
 	*holders; /* what the ferryds tell: ends with one without a node; NULL: none answers */
 
-int __wrap_ferryd_run_who(const char *domain, struct ferry_deadline d, struct ferryd_holder *ret,
-			  size_t max, size_t *ret_n, struct ferry_error *e)
+int __wrap_ferryd_run_locate(const char *domain, struct ferry_deadline d,
+			     struct catalog_location *ret, size_t max, size_t *ret_n,
+			     struct ferry_error *e)
 {
 	(void)d;
 	assert_string_equal(domain, "vm1");
@@ -44,8 +47,8 @@ int __wrap_ferryd_run_who(const char *domain, struct ferry_deadline d, struct fe
 	return 0;
 }
 
-static struct stamp on_disk;
-static enum stamp_state state_on_disk;
+static struct owner_record on_disk;
+static enum owner_state state_on_disk;
 static bool detached;
 
 int __wrap_drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
@@ -57,8 +60,8 @@ int __wrap_drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_
 	return detached ? error_set(e, OCF_ERR_GENERIC, ENXIO, "played") : 0;
 }
 
-int __wrap_drbd_disk_below(const char *resource, int volume, struct ferry_deadline d,
-			   char *ret_path, size_t size, struct ferry_error *e)
+int __wrap_drbd_backing_disk(const char *resource, int volume, struct ferry_deadline d,
+			     char *ret_path, size_t size, struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
@@ -68,15 +71,16 @@ int __wrap_drbd_disk_below(const char *resource, int volume, struct ferry_deadli
 	return 0;
 }
 
-int __wrap_stamp_peek(const char *disk, uint64_t bytes, struct ferry_deadline d,
-		      enum stamp_state *ret_state, struct stamp *ret_stamp, struct ferry_error *e)
+int __wrap_owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline d,
+			   enum owner_state *ret_state, struct owner_record *ret_owner,
+			   struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
 	assert_string_equal(disk, "/dev/below");
 	assert_int_equal(bytes, 1 << 26);
 	*ret_state = state_on_disk;
-	*ret_stamp = on_disk;
+	*ret_owner = on_disk;
 	return 0;
 }
 
@@ -84,19 +88,19 @@ static int judge(uint64_t epoch, const char *nonce, const char *claim)
 {
 	static const struct vm_opts o = { .gate = "r0" };
 	struct ferry_error e = FERRY_ERROR_INIT;
-	struct vm_ctx v = { .o = &o,
+	struct vm_ctx v = { .opts = &o,
 			    .domain = "vm1",
 			    .conf.resource = "r0",
-			    .where.stamp_minor = 3 };
-	struct saved s = { .there = true,
-			   .node = "node2",
-			   .uuid = UUID,
-			   .m = { .id = OTHER, .node = "node2", .epoch = epoch } };
+			    .guest.owner_minor = 3 };
+	struct remote_checkpoint s = { .there = true,
+				       .node = "node2",
+				       .uuid = UUID,
+				       .m = { .id = OTHER, .node = "node2", .epoch = epoch } };
 	int r;
 
 	strcpy(s.m.nonce, nonce);
 	strcpy(s.m.claim, claim);
-	r = saved_judge(&v, &s, &e);
+	r = remote_checkpoint_check(&v, &s, &e);
 	assert_true((r < 0) == (e.code != 0));
 	return r;
 }
@@ -104,8 +108,8 @@ static int judge(uint64_t epoch, const char *nonce, const char *claim)
 static void test_of_the_run_that_ended(void **state)
 {
 	(void)state;
-	on_disk = (struct stamp){ .epoch = 5, .uuid = UUID, .nonce = RUN };
-	state_on_disk = STAMP_VALID;
+	on_disk = (struct owner_record){ .epoch = 5, .uuid = UUID, .nonce = RUN };
+	state_on_disk = OWNER_VALID;
 	assert_int_equal(judge(5, RUN, ""), 0);
 	assert_int_equal(judge(4, OTHER, RUN), 0); /* its claim was cut short */
 	assert_int_equal(judge(4, OTHER, ""), -ESTALE);
@@ -118,11 +122,11 @@ static void test_of_the_run_that_ended(void **state)
 static void test_of_a_move(void **state)
 {
 	(void)state;
-	on_disk = (struct stamp){ .epoch = 5, .uuid = UUID, .nonce = RUN };
-	state_on_disk = STAMP_VALID;
+	on_disk = (struct owner_record){ .epoch = 5, .uuid = UUID, .nonce = RUN };
+	state_on_disk = OWNER_VALID;
 	assert_int_equal(judge(5, "", ""), -ESTALE);
-	on_disk.certified = true;
-	on_disk.cert = (struct certificate){ .move = RUN, .epoch = 5 };
+	on_disk.has_token = true;
+	on_disk.token = (struct handoff_token){ .move = RUN, .epoch = 5 };
 	assert_int_equal(judge(5, "", ""), 0);
 	assert_int_equal(judge(4, "", ""), -ESTALE);
 }
@@ -140,17 +144,17 @@ static void test_of_a_move(void **state)
 
 /* What the start knows already, of run 7 on node2, and what it goes for after it has asked the
  * ferryds. */
-static void asked(const struct ferryd_holder *all, bool there, const char *node, const char *id,
+static void asked(const struct catalog_location *all, bool there, const char *node, const char *id,
 		  bool by_ferryd)
 {
 	static const struct vm_opts o = { .node = "node1", .deadline = { INT64_MAX } };
-	static const struct vm_ctx v = { .o = &o, .domain = "vm1" };
-	struct saved s = { .there = there,
-			   .node = "node2",
-			   .m = { .id = RUN, .epoch = 7, .made_ms = 100 } };
+	static const struct vm_ctx v = { .opts = &o, .domain = "vm1" };
+	struct remote_checkpoint s = { .there = there,
+				       .node = "node2",
+				       .m = { .id = RUN, .epoch = 7, .made_ms = 100 } };
 
 	holders = all;
-	saved_ask(&v, &s);
+	remote_checkpoint_locate(&v, &s);
 	assert_int_equal(s.there, there || node);
 	if (!s.there)
 		return;
@@ -161,15 +165,16 @@ static void asked(const struct ferryd_holder *all, bool there, const char *node,
 
 static void test_newest_of_the_group(void **state)
 {
-	static const struct ferryd_holder none[] = { { .node = "" } };
-	static const struct ferryd_holder own[] = { HAS("node1", OTHER, 9, 0), { .node = "" } };
-	static const struct ferryd_holder newer[] = { HAS("node3", OTHER, 8, 0),
-						      HAS("node2", RUN, 7, 100),
-						      { .node = "" } };
-	static const struct ferryd_holder later[] = { HAS("node3", OTHER, 7, 101), { .node = "" } };
-	static const struct ferryd_holder older[] = { HAS("node2", RUN, 7, 100),
-						      HAS("node3", OTHER, 6, 200),
-						      { .node = "" } };
+	static const struct catalog_location none[] = { { .node = "" } };
+	static const struct catalog_location own[] = { HAS("node1", OTHER, 9, 0), { .node = "" } };
+	static const struct catalog_location newer[] = { HAS("node3", OTHER, 8, 0),
+							 HAS("node2", RUN, 7, 100),
+							 { .node = "" } };
+	static const struct catalog_location later[] = { HAS("node3", OTHER, 7, 101),
+							 { .node = "" } };
+	static const struct catalog_location older[] = { HAS("node2", RUN, 7, 100),
+							 HAS("node3", OTHER, 6, 200),
+							 { .node = "" } };
 
 	(void)state;
 	asked(NULL, false, NULL, NULL, false);
@@ -188,8 +193,8 @@ static void test_newest_of_the_group(void **state)
 static void test_name_reused(void **state)
 {
 	static const struct vm_opts o = { .node = "node1", .deadline = { INT64_MAX } };
-	static const struct vm_ctx v = { .o = &o, .domain = "vm1" };
-	static const struct ferryd_holder both[] = {
+	static const struct vm_ctx v = { .opts = &o, .domain = "vm1" };
+	static const struct catalog_location both[] = {
 		{ .node = "node3", .held = { .id = OTHER, .epoch = 90, .uuid = "removed" } },
 		{ .node = "node3", .held = { .id = RUN, .epoch = 2, .uuid = UUID } },
 		{ .node = "" },
@@ -198,12 +203,14 @@ static void test_name_reused(void **state)
 	(void)state;
 	holders = both;
 	for (int also_on_node2 = 0; also_on_node2 < 2; also_on_node2++) {
-		struct saved s = { .uuid = UUID,
-				   .there = also_on_node2,
-				   .node = "node2",
-				   .m = { .id = OTHER, .epoch = 90, .uuid = "removed" } };
+		struct remote_checkpoint s = {
+			.uuid = UUID,
+			.there = also_on_node2,
+			.node = "node2",
+			.m = { .id = OTHER, .epoch = 90, .uuid = "removed" }
+		};
 
-		saved_ask(&v, &s);
+		remote_checkpoint_locate(&v, &s);
 		assert_string_equal(s.m.id, RUN);
 	}
 }
@@ -211,10 +218,10 @@ static void test_name_reused(void **state)
 static void test_not_known(void **state)
 {
 	(void)state;
-	on_disk = (struct stamp){ .epoch = 5, .uuid = UUID, .nonce = RUN };
-	state_on_disk = STAMP_ABSENT;
+	on_disk = (struct owner_record){ .epoch = 5, .uuid = UUID, .nonce = RUN };
+	state_on_disk = OWNER_ABSENT;
 	assert_int_equal(judge(4, OTHER, ""), 0);
-	state_on_disk = STAMP_VALID;
+	state_on_disk = OWNER_VALID;
 	detached = true;
 	assert_int_equal(judge(4, OTHER, ""), -ENXIO);
 	detached = false;

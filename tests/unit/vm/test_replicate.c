@@ -10,16 +10,16 @@
 
 #include <cmocka.h>
 
-#include "lib/vm/replicate.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/util/ringbuf.h"
 #include "lib/util/run.h"
-#include "lib/util/ocf.h"
+#include "lib/vm/replicate.h"
 
-int __wrap_cluster_look(struct ferry_deadline d, struct cluster_view *ret_view,
-			struct ferry_error *e);
+int __wrap_cluster_get_membership(struct ferry_deadline d, struct cluster_membership *ret_view,
+				  struct ferry_error *e);
 int __wrap_run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferry_error *e);
-bool __wrap_run_feed_tell(struct run_feed *f, const char *line);
+bool __wrap_run_feed_send(struct run_feed *f, const char *line);
 void __wrap_run_feed_last(struct run_feed *f, const char *line);
 int __wrap_run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result,
 			struct ferry_error *e);
@@ -27,7 +27,7 @@ int __wrap_run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_
 static char said[1024], told[64];
 static int end, status;
 static bool waited;
-static struct recent *shared; /* as the sender has it */
+static struct ringbuf *shared; /* as the sender has it */
 
 static void note(void *arg, enum log_level level, const char *line)
 {
@@ -44,14 +44,14 @@ static void note_step(void *arg, const char *name, const char *detail)
 	strcat(said, detail);
 }
 
-int __wrap_cluster_look(struct ferry_deadline d, struct cluster_view *ret_view,
-			struct ferry_error *e)
+int __wrap_cluster_get_membership(struct ferry_deadline d, struct cluster_membership *ret_view,
+				  struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
-	*ret_view = (struct cluster_view){ .quorate = true,
-					   .nnodes = 2,
-					   .nodes = { "node1", "node2" } };
+	*ret_view = (struct cluster_membership){ .quorate = true,
+						 .nnodes = 2,
+						 .nodes = { "node1", "node2" } };
 	return 0;
 }
 
@@ -61,12 +61,12 @@ int __wrap_run_feed_open(const char *const argv[], struct run_feed **ret_f, stru
 	assert_string_equal(argv[0], "ferry-xfer");
 	while (strcmp(*argv, "--recent") != 0)
 		argv++;
-	assert_int_equal(recent_open(argv[1], &shared, NULL), 0);
+	assert_int_equal(ringbuf_open(argv[1], &shared, NULL), 0);
 	*ret_f = NULL;
 	return 0;
 }
 
-bool __wrap_run_feed_tell(struct run_feed *f, const char *line)
+bool __wrap_run_feed_send(struct run_feed *f, const char *line)
 {
 	(void)f;
 	(void)line;
@@ -109,29 +109,29 @@ static void test_words(void **state)
 	static const struct vm_opts o = { .node = "node1",
 					  .copies = "node2 node3",
 					  .deadline = { INT64_MAX } };
-	static const struct vm_ctx v = { .o = &o, .domain = "vm1" };
+	static const struct vm_ctx v = { .opts = &o, .domain = "vm1" };
 	const struct store s = { STORE_DIRECTORY, "/srv/memory" };
 	static const char data[4096] = "the memory of a guest";
 	char got[4090];
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		struct copies *c;
+		struct replication *c;
 
 		said[0] = told[0] = '\0';
 		end = rows[i].end;
 		status = rows[i].status;
-		c = copies_begin(&v, &s, "0123456789abcdef0123456789abcdef", 1 << 20);
+		c = replicate_begin(&v, &s, "0123456789abcdef0123456789abcdef", 1 << 20);
 		assert_non_null(c);
 		assert_non_null(strstr(said, "node3, which is not in the cluster"));
 		said[0] = '\0';
-		copies_grown(c, data, sizeof data, sizeof data);
-		assert_true(recent_get(shared, got, sizeof got, sizeof data - sizeof got));
+		replicate_append(c, data, sizeof data, sizeof data);
+		assert_true(ringbuf_get(shared, got, sizeof got, sizeof data - sizeof got));
 		assert_memory_equal(got, data + sizeof data - sizeof got, sizeof got);
-		recent_close(shared);
+		ringbuf_close(shared);
 		if (rows[i].exists)
-			copies_whole(c, 4096);
-		copies_end(c, rows[i].saved, deadline_never());
+			replicate_complete(c, 4096);
+		replicate_end(c, rows[i].saved, deadline_never());
 		assert_string_equal(told, rows[i].exists ? "4096\nend\n" : "");
 		if (!strstr(said, rows[i].words))
 			fail_msg("row %zu: \"%s\", not \"%s\"", i, said, rows[i].words);
@@ -148,9 +148,9 @@ static void test_to_whom(void **state)
 		unsigned int nhosts;
 	} rows[] = {
 		{ " node2  node5 ", "node4", "node5", 3 },
-		{ COPIES_ALL, NULL, "node3", 3 },
-		{ COPIES_ALL, "node1 node2 node4", "node4", 0 },
-		{ COPIES_ALL, NULL, NULL, 0 },
+		{ REPLICATE_ALL, NULL, "node3", 3 },
+		{ REPLICATE_ALL, "node1 node2 node4", "node4", 0 },
+		{ REPLICATE_ALL, NULL, NULL, 0 },
 	};
 	const struct store s = { STORE_DIRECTORY, "/srv/memory" };
 
@@ -160,24 +160,24 @@ static void test_to_whom(void **state)
 					   .copies = rows[i].copies,
 					   .peers = rows[i].peers,
 					   .deadline = { INT64_MAX } };
-		const struct vm_ctx v = { .o = &o,
+		const struct vm_ctx v = { .opts = &o,
 					  .domain = "vm1",
 					  .conf = { .nhosts = rows[i].nhosts,
 						    .hosts = { "node1", "node2", "node3" } } };
-		struct copies *c;
+		struct replication *c;
 
 		said[0] = '\0';
 		end = status = 0;
-		c = copies_begin(&v, &s, "0123456789abcdef0123456789abcdef", 1 << 20);
+		c = replicate_begin(&v, &s, "0123456789abcdef0123456789abcdef", 1 << 20);
 		assert_non_null(c);
-		recent_close(shared);
+		ringbuf_close(shared);
 		if (rows[i].away)
 			assert_non_null(strstr(said, rows[i].away));
 		else
 			assert_string_equal(said, "");
 		said[0] = '\0';
-		copies_whole(c, 4096);
-		copies_end(c, true, deadline_never());
+		replicate_complete(c, 4096);
+		replicate_end(c, true, deadline_never());
 		assert_string_equal(said, "copied vm1 to node2");
 	}
 }
@@ -188,6 +188,6 @@ int main(void)
 					    cmocka_unit_test(test_to_whom) };
 
 	log_set_sink(note, NULL);
-	step_set_sink(note_step, NULL);
+	trace_set_sink(note_step, NULL);
 	return cmocka_run_group_tests_name("copies", tests, NULL, NULL);
 }

@@ -10,20 +10,21 @@
 
 #include <cmocka.h>
 
+#include "lib/util/ocf.h"
 #include "lib/vm/peer.h"
 #include "lib/vm/shared.h"
-#include "lib/util/ocf.h"
 
 #define SILENT (-1)
 
-static int there; /* enum virt_run of the guest on every other node, or SILENT */
-static enum mark_state there_mark;
+static int there; /* enum virt_state of the guest on every other node, or SILENT */
+static enum run_meta_state there_mark;
 static char asked[100];
 static bool resumed, ended_here, ended_there;
 static bool renewed; /* a new run was begun here */
 
-int peer_ask(const struct vm_opts *o, const char *node, const char *domain, struct ferry_deadline d,
-	     struct virt_info *ret_info, struct saved *saved, struct ferry_error *e)
+int peer_query(const struct vm_opts *o, const char *node, const char *domain,
+	       struct ferry_deadline d, struct virt_info *ret_info, struct remote_checkpoint *saved,
+	       struct ferry_error *e)
 {
 	(void)o;
 	(void)d;
@@ -32,7 +33,7 @@ int peer_ask(const struct vm_opts *o, const char *node, const char *domain, stru
 	strcat(strcat(asked, " "), node);
 	if (there == SILENT)
 		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "played");
-	*ret_info = (struct virt_info){ .run = (enum virt_run)there, .mark.state = there_mark };
+	*ret_info = (struct virt_info){ .run = (enum virt_state)there, .meta.state = there_mark };
 	return 0;
 }
 
@@ -40,7 +41,7 @@ int peer_open(const struct vm_opts *o, const char *node, const char *domain, str
 	      struct ferry_error *e)
 {
 	memset(ret_peer, 0, sizeof *ret_peer);
-	return peer_ask(o, node, domain, deadline_never(), &ret_peer->info, NULL, e);
+	return peer_query(o, node, domain, deadline_never(), &ret_peer->info, NULL, e);
 }
 
 void peer_close(struct peer *p)
@@ -64,8 +65,8 @@ int virt_resume(struct virt_dom *d, struct ferry_error *e)
 	return 0;
 }
 
-int guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d,
-	      struct ferry_error *e)
+int guest_destroy(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d,
+		  struct ferry_error *e)
 {
 	(void)dom;
 	(void)info;
@@ -75,15 +76,15 @@ int guest_end(struct virt_dom *dom, const struct virt_info *info, struct ferry_d
 	return 0;
 }
 
-int vm_ctx_shared(struct vm_ctx *v, struct ferry_error *e)
+int vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)e;
-	v->where.resource = v->domain;
-	v->where.shared = &v->shared;
+	v->guest.resource = v->domain;
+	v->guest.shared = &v->shared;
 	return 0;
 }
 
-int guest_confirm_here(struct virt_dom *dom, const struct guest_where *w, struct ferry_error *e)
+int guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *e)
 {
 	(void)dom;
 	(void)e;
@@ -92,17 +93,18 @@ int guest_confirm_here(struct virt_dom *dom, const struct guest_where *w, struct
 	return 0;
 }
 
-const char *virt_run_name(enum virt_run r)
+const char *virt_state_name(enum virt_state r)
 {
 	(void)r;
 	return "played";
 }
 
-int cluster_look(struct ferry_deadline d, struct cluster_view *ret_view, struct ferry_error *e)
+int cluster_get_membership(struct ferry_deadline d, struct cluster_membership *ret_view,
+			   struct ferry_error *e)
 {
-	static const struct cluster_view view = { .quorate = true,
-						  .nnodes = 3,
-						  .nodes = { "node1", "node2", "node3" } };
+	static const struct cluster_membership view = { .quorate = true,
+							.nnodes = 3,
+							.nodes = { "node1", "node2", "node3" } };
 
 	(void)d;
 	(void)e;
@@ -114,16 +116,16 @@ static void reset(void)
 {
 	asked[0] = '\0';
 	resumed = ended_here = ended_there = renewed = false;
-	there_mark = MARK_NONE;
+	there_mark = RUN_META_NONE;
 }
 
 static int start(const char *peers, const char *node, struct ferry_error *e)
 {
 	struct vm_opts o = { .node = node, .peers = peers, .deadline = deadline_in(0) };
-	struct vm_ctx v = { .o = &o, .domain = "vm1" };
+	struct vm_ctx v = { .opts = &o, .domain = "vm1" };
 
 	reset();
-	return shared_alone(&v, o.deadline, NULL, e);
+	return shared_check_inactive_elsewhere(&v, o.deadline, NULL, e);
 }
 
 static void test_start(void **state)
@@ -153,28 +155,28 @@ static void test_start(void **state)
 static void test_reserved_there(void **state)
 {
 	struct vm_opts o = { .node = "node1", .deadline = deadline_in(0) };
-	struct vm_ctx v = { .o = &o, .domain = "vm1" };
+	struct vm_ctx v = { .opts = &o, .domain = "vm1" };
 
 	(void)state;
 	reset();
 	there = VIRT_PAUSED_USER;
-	there_mark = MARK_RESERVED;
-	assert_int_equal(shared_alone(&v, o.deadline, NULL, NULL), 0);
+	there_mark = RUN_META_RESERVED;
+	assert_int_equal(shared_check_inactive_elsewhere(&v, o.deadline, NULL, NULL), 0);
 }
 
 /* Only a stamp on DRBD, which its Primary alone can read, stands in for the question. */
 static void test_stamped(void **state)
 {
 	struct vm_opts o = { .node = "node1", .deadline = deadline_in(0) };
-	struct vm_ctx v = { .o = &o, .domain = "vm1", .where.resource = "r0" };
+	struct vm_ctx v = { .opts = &o, .domain = "vm1", .guest.resource = "r0" };
 
 	(void)state;
 	there = VIRT_RUNNING;
 	reset();
-	assert_int_equal(shared_alone(&v, o.deadline, NULL, NULL), 0);
+	assert_int_equal(shared_check_inactive_elsewhere(&v, o.deadline, NULL, NULL), 0);
 	assert_string_equal(asked, "");
-	v.where.shared = &v.shared;
-	assert_int_equal(shared_alone(&v, o.deadline, NULL, NULL), -EBUSY);
+	v.guest.shared = &v.shared;
+	assert_int_equal(shared_check_inactive_elsewhere(&v, o.deadline, NULL, NULL), -EBUSY);
 	assert_string_equal(asked, " node2");
 }
 
@@ -184,14 +186,14 @@ static void test_gated(void **state)
 			     .gate = "r0",
 			     .peers = "node2",
 			     .deadline = deadline_in(0) };
-	struct vm_ctx v = { .o = &o, .domain = "vm1" };
+	struct vm_ctx v = { .opts = &o, .domain = "vm1" };
 
 	(void)state;
 	reset();
 	there = VIRT_RUNNING;
-	assert_int_equal(shared_alone(&v, o.deadline, NULL, NULL), 0);
+	assert_int_equal(shared_check_inactive_elsewhere(&v, o.deadline, NULL, NULL), 0);
 	assert_string_equal(asked, "");
-	assert_true(shared_may_run(&o, "node9"));
+	assert_true(shared_node_allowed(&o, "node9"));
 }
 
 static void test_went(void **state)
@@ -205,11 +207,12 @@ static void test_went(void **state)
 			    there == VIRT_PMSUSPENDED;
 
 		reset();
-		assert_int_equal(shared_went(&o, "vm1", "node2", "played", NULL), runs ? 0 : -EIO);
+		assert_int_equal(shared_check_migrated(&o, "vm1", "node2", "played", NULL),
+				 runs ? 0 : -EIO);
 	}
 	there = SILENT;
 	reset();
-	assert_int_equal(shared_went(&o, "vm1", "node2", "played", NULL), -EAGAIN);
+	assert_int_equal(shared_check_migrated(&o, "vm1", "node2", "played", NULL), -EAGAIN);
 	assert_false(ended_there || ended_here || resumed);
 }
 
@@ -217,7 +220,7 @@ static void test_decide(void **state)
 {
 	enum { NOTHING, RESUME, END_THERE, BOTH, GONE_THERE, REFUSE };
 	static const struct {
-		enum virt_run here;
+		enum virt_state here;
 		bool user_paused;
 		int there;
 		int what;
@@ -225,31 +228,32 @@ static void test_decide(void **state)
 		{ VIRT_RUNNING, false, VIRT_OFF, NOTHING },
 		{ VIRT_RUNNING, false, SILENT, NOTHING },
 		{ VIRT_RUNNING, false, VIRT_RUNNING, END_THERE },
-		{ VIRT_RUNNING, false, VIRT_PAUSED_MOVING, END_THERE },
+		{ VIRT_RUNNING, false, VIRT_PAUSED_MIGRATING, END_THERE },
 		{ VIRT_RUNNING, false, VIRT_PAUSED_USER, END_THERE },
 		{ VIRT_PAUSED_USER, true, VIRT_OFF, NOTHING },
 		{ VIRT_PAUSED_USER, true, SILENT, NOTHING },
 		{ VIRT_PAUSED_USER, true, VIRT_PAUSED_USER, END_THERE },
 		{ VIRT_PAUSED_USER, false, VIRT_OFF, RESUME },
-		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_MOVING, BOTH },
+		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_MIGRATING, BOTH },
 		{ VIRT_PAUSED_USER, false, VIRT_RUNNING, GONE_THERE },
 		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_IOERROR, GONE_THERE },
 		{ VIRT_PAUSED_USER, false, VIRT_SHUTTING_DOWN, GONE_THERE },
 		{ VIRT_PAUSED_USER, false, SILENT, REFUSE },
-		{ VIRT_PAUSED_MOVING, true, VIRT_OFF, RESUME },
-		{ VIRT_PAUSED_MOVING, false, VIRT_RUNNING, GONE_THERE },
-		{ VIRT_PAUSED_MOVING, false, SILENT, REFUSE },
+		{ VIRT_PAUSED_MIGRATING, true, VIRT_OFF, RESUME },
+		{ VIRT_PAUSED_MIGRATING, false, VIRT_RUNNING, GONE_THERE },
+		{ VIRT_PAUSED_MIGRATING, false, SILENT, REFUSE },
 	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof t / sizeof *t; i++) {
 		struct vm_opts o = { .node = "node1", .deadline = deadline_never() };
-		struct vm_ctx v = { .o = &o, .domain = "vm1", .info.run = t[i].here };
+		struct vm_ctx v = { .opts = &o, .domain = "vm1", .info.run = t[i].here };
 		bool gone = false;
 
 		reset();
 		there = t[i].there;
-		assert_int_equal(shared_decide(&v, "node2", t[i].user_paused, &gone, NULL),
+		assert_int_equal(shared_recover_migration(&v, "node2", t[i].user_paused, &gone,
+							  NULL),
 				 t[i].what == REFUSE ? -EAGAIN : 0);
 		assert_int_equal(gone, t[i].what == GONE_THERE);
 		assert_int_equal(ended_here, t[i].what == GONE_THERE);
@@ -263,16 +267,16 @@ static void test_decide(void **state)
 static void test_copy_left(void **state)
 {
 	struct vm_opts o = { .node = "node1", .deadline = deadline_never() };
-	struct vm_ctx v = { .o = &o, .domain = "vm1", .info.run = VIRT_RUNNING };
+	struct vm_ctx v = { .opts = &o, .domain = "vm1", .info.run = VIRT_RUNNING };
 	bool gone = false;
 
 	(void)state;
 	reset();
 	there = SILENT;
-	assert_int_equal(shared_decide(&v, "node2", false, &gone, NULL), 0);
+	assert_int_equal(shared_recover_migration(&v, "node2", false, &gone, NULL), 0);
 	assert_false(renewed);
-	strcpy(v.info.mark.nonce, "11111111111111111111111111111111");
-	assert_int_equal(shared_decide(&v, "node2", false, &gone, NULL), 0);
+	strcpy(v.info.meta.nonce, "11111111111111111111111111111111");
+	assert_int_equal(shared_recover_migration(&v, "node2", false, &gone, NULL), 0);
 	assert_true(renewed);
 }
 
