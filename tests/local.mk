@@ -25,6 +25,7 @@ dist_check_SCRIPTS = \
 	tests/doc/host \
 	tests/doc/pcs \
 	tests/doc/tools \
+	tests/format \
 	tests/fuzz/replay \
 	tests/layout \
 	tests/selection \

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pure: no I/O, no clock. */
 /* The table of which node holds which checkpoint. */
 #include "lib/catalog/catalog.h"
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pure: no I/O, no clock. */
 /* The messages' text. It comes from the cluster's own nodes; it is still checked as if it came from
  * anybody. */
 #include <errno.h>

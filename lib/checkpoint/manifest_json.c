@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pure: no I/O, no clock. */
 /* The manifest's text. The parser must cope with anything that a disk may hold. */
 #include <errno.h>
 #include <inttypes.h>

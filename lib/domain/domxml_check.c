@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pure: no I/O, no clock. */
 /* What a gated guest must look like (declared in domxml.h). */
 #include <errno.h>
 #include <stdio.h>

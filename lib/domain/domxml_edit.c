@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pure: no I/O, no clock. */
 /* The changes that Ferry makes to a domain's XML (declared in domxml.h): only in its <metadata>. */
 #include <errno.h>
 #include <string.h>

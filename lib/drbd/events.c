@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pure: no I/O, no clock. */
 /* Reading the lines of events2 into struct drbd_state; what the state means is in drbd_state.c. */
 #include "lib/drbd/events.h"
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pure: no I/O, no clock. */
 /* What a struct drbd_state means (declared in drbd_events.h), and DRBD's words (drbd_words.h). */
 #include <errno.h>
 #include <stdarg.h>

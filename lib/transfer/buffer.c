@@ -8,8 +8,9 @@
 #include "lib/transfer/frame.h"
 #include "lib/util/ocf.h"
 
-#define BEFORE SPARSE_PAGE /* the heads, FRAME_HEAD + FRAME_DATA_HEAD, end where the chunk begins \
-			    */
+#define BEFORE \
+	SPARSE_PAGE /* the heads, FRAME_HEAD + FRAME_DATA_HEAD, end where the chunk begins \
+		     */
 
 static unsigned char *make(struct ferry_error *err)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pure: no I/O, no clock. */
 #include "lib/util/store_name.h"
 
 #include <ctype.h>

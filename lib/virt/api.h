@@ -15,28 +15,29 @@
 #define VIRT_API_CORE(X) \
 	X(virInitialize) \
 	X(virSetErrorFunc) \
-	X(virGetLastError) X(virConnectOpen) X(virConnectClose) X(virConnectGetVersion) X(virConnectGetLibVersion) X( \
-		virConnectGetCapabilities) X(virDomainGetInfo) X(virDomainGetConnect) X(virConnectGetURI) X(virDomainLookupByName) \
-		X(virDomainFree) X(virDomainGetID) X(virDomainGetName) X(virDomainGetUUIDString) X(virDomainGetState) X( \
-			virDomainIsPersistent) X(virDomainGetAutostart) X(virDomainHasManagedSaveImage) X(virDomainManagedSaveRemove) \
-			X(virDomainGetXMLDesc) X(virDomainGetMetadata) X(virDomainSetMetadata) X(virDomainDefineXML) X( \
-				virDomainCreateXML) X(virDomainCreateWithFlags) X(virDomainSuspend) X(virDomainResume) \
-				X(virConnectListAllDomains) X(virDomainPMWakeup) X(virDomainShutdownFlags) X( \
-					virDomainDestroyFlags) X(virDomainSaveFlags) X(virDomainSaveParams) X(virDomainRestoreFlags) \
-					X(virDomainMigrateToURI3) X(virDomainMigrateSetMaxDowntime) X(virDomainGetJobStats) X( \
-						virDomainGetJobInfo) X(virDomainAbortJob) X(virDomainAgentSetResponseTimeout) \
-						X(virDomainFSFreeze) X(virDomainFSThaw) X(virDomainGetTime) X( \
-							virDomainSetTime) X(virStoragePoolCreateXML) X(virStoragePoolDestroy) \
-							X(virStoragePoolFree) X(virStoragePoolListAllVolumes) X( \
-								virStorageVolLookupByName) X(virStorageVolGetName) X(virStorageVolDownload) \
-								X(virStorageVolDelete) X(virStorageVolFree) X( \
-									virConnectDomainXMLToNative) X(virConnectGetDomainCapabilities) \
-									X(virNetworkLookupByName) X(virNetworkIsActive) X( \
-										virNetworkFree) X(virNWFilterLookupByName) \
-										X(virNWFilterFree) X(virDomainLookupByUUIDString) X( \
-											virStreamNew) X(virStreamRecv) \
-											X(virStreamFinish) X(virStreamAbort) X( \
-												virStreamFree) X(virTypedParamsAddString) \
+	X(virGetLastError) \
+	X(virConnectOpen) X(virConnectClose) X(virConnectGetVersion) X(virConnectGetLibVersion) X(virConnectGetCapabilities) X( \
+		virDomainGetInfo) X(virDomainGetConnect) X(virConnectGetURI) X(virDomainLookupByName) X(virDomainFree) \
+		X(virDomainGetID) X(virDomainGetName) X(virDomainGetUUIDString) X(virDomainGetState) X(virDomainIsPersistent) X( \
+			virDomainGetAutostart) X(virDomainHasManagedSaveImage) X(virDomainManagedSaveRemove) X(virDomainGetXMLDesc) \
+			X(virDomainGetMetadata) X(virDomainSetMetadata) X(virDomainDefineXML) X(virDomainCreateXML) X( \
+				virDomainCreateWithFlags) X(virDomainSuspend) X(virDomainResume) X(virConnectListAllDomains) \
+				X(virDomainPMWakeup) X(virDomainShutdownFlags) X(virDomainDestroyFlags) X(virDomainSaveFlags) X( \
+					virDomainSaveParams) X(virDomainRestoreFlags) X(virDomainMigrateToURI3) X(virDomainMigrateSetMaxDowntime) \
+					X(virDomainGetJobStats) X(virDomainGetJobInfo) X(virDomainAbortJob) X( \
+						virDomainAgentSetResponseTimeout) X(virDomainFSFreeze) X(virDomainFSThaw) \
+						X(virDomainGetTime) X(virDomainSetTime) X(virStoragePoolCreateXML) X( \
+							virStoragePoolDestroy) X(virStoragePoolFree) X(virStoragePoolListAllVolumes) \
+							X(virStorageVolLookupByName) X(virStorageVolGetName) X( \
+								virStorageVolDownload) X(virStorageVolDelete) X(virStorageVolFree) \
+								X(virConnectDomainXMLToNative) X(virConnectGetDomainCapabilities) X( \
+									virNetworkLookupByName) X(virNetworkIsActive) \
+									X(virNetworkFree) X(virNWFilterLookupByName) X( \
+										virNWFilterFree) X(virDomainLookupByUUIDString) \
+										X(virStreamNew) X(virStreamRecv) X( \
+											virStreamFinish) X(virStreamAbort) \
+											X(virStreamFree) X( \
+												virTypedParamsAddString) \
 												X(virTypedParamsAddULLong) X( \
 													virTypedParamsAddInt) \
 													X(virTypedParamsGetULLong) \
