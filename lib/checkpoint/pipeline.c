@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/checkpoint/store_priv.h"
+#include "lib/checkpoint/store_io.h"
 #include "lib/util/ocf.h"
 
 #define SLOTS (PIPELINE_WORKERS + 4)

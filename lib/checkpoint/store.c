@@ -227,8 +227,8 @@ int store_pick_one(void *pick, const char *id, struct manifest *manifest,
 	}
 	if (!manifest) {
 		/* A volume that holds no checkpoint gives no id. */
-		if (p->why.code == 0 && (!p->id || !id[0] || strcmp(p->id, id) == 0))
-			p->why = *why;
+		if (p->cause.code == 0 && (!p->id || !id[0] || strcmp(p->id, id) == 0))
+			p->cause = *why;
 		return 0;
 	}
 	if (p->id ? strcmp(p->id, manifest->id) != 0
@@ -252,8 +252,8 @@ int store_pick_end(struct store_pick *p, int r, const char *where, const char *d
 		*ret_m = p->best;
 		return 0;
 	}
-	if (p->why.code != 0)
-		return error_set(err, p->why.code, p->why.err, "%s", p->why.text);
+	if (p->cause.code != 0)
+		return error_set(err, p->cause.code, p->cause.err, "%s", p->cause.text);
 	return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has no checkpoint%s%s of %s", where,
 			 p->id ? " " : "", p->id ? p->id : "", domain);
 }

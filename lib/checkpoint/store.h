@@ -110,3 +110,28 @@ int store_expire(const struct store *store, const char *domain, uint64_t epoch, 
  * running process is writing. */
 int store_prune(const struct store *store, const char *domain, const char *keep,
 		struct ferry_error *err);
+
+/*
+ * The selection behind store_find() and store_find_for(), for callers that list a remote store
+ * themselves. Set the criteria and zero the rest.
+ */
+struct store_pick {
+	const char *id; /* accept only this checkpoint; may be NULL */
+	const char *uuid; /* prefer this guest's checkpoints; may be NULL */
+	const struct store_filter *filter; /* may be NULL */
+
+	struct manifest best;
+	bool found;
+	struct ferry_error cause; /* from the first unreadable checkpoint */
+};
+
+/*
+ * Offer a checkpoint to PICK, a struct store_pick. For an unreadable one, pass a NULL MANIFEST
+ * and the CAUSE. May steal MANIFEST's chunks; the caller still clears it. Returns 0.
+ */
+int store_pick_one(void *pick, const char *id, struct manifest *manifest,
+		   const struct ferry_error *cause);
+
+/* Release PICK. Returns SCAN_RESULT if that is negative, otherwise as store_find(). */
+int store_pick_end(struct store_pick *pick, int scan_result, const char *path, const char *domain,
+		   struct manifest *ret_manifest, struct ferry_error *err);

@@ -10,7 +10,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/checkpoint/store_dir.h"
 #include "lib/checkpoint/store_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -45,9 +45,10 @@ int store_dir_open(const char *path, bool make, int *ret_fd, struct ferry_error 
 	return 0;
 }
 
-void store_dir_name(char out[DIR_NAME_SIZE], const char *domain, const char *id, const char *kind)
+void store_dir_name(char out[STORE_FILENAME_SIZE], const char *domain, const char *id,
+		    const char *kind)
 {
-	snprintf(out, DIR_NAME_SIZE, "%s.%s.%s", domain, id, kind);
+	snprintf(out, STORE_FILENAME_SIZE, "%s.%s.%s", domain, id, kind);
 }
 
 uint64_t store_dir_free_space(const char *dir)
@@ -124,7 +125,7 @@ static int create_locked(struct store_writer *writer, const char *name, struct f
 
 int store_dir_begin(struct store_writer *writer, uint64_t reserve, struct ferry_error *err)
 {
-	char data[DIR_NAME_SIZE], text[DIR_NAME_SIZE];
+	char data[STORE_FILENAME_SIZE], text[STORE_FILENAME_SIZE];
 	ferry_autoclose int parent = -1;
 	struct stat st;
 	int r = store_dir_open(writer->path, true, &writer->dir, err);
@@ -135,8 +136,8 @@ int store_dir_begin(struct store_writer *writer, uint64_t reserve, struct ferry_
 	parent = openat(writer->dir, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (parent >= 0)
 		fsync(parent);
-	store_dir_name(data, writer->domain, writer->id, DIR_DATA);
-	store_dir_name(text, writer->domain, writer->id, DIR_TEXT);
+	store_dir_name(data, writer->domain, writer->id, STORE_SUFFIX_DATA);
+	store_dir_name(text, writer->domain, writer->id, STORE_SUFFIX_MANIFEST);
 	if (fstatat(writer->dir, text, &st, AT_SYMLINK_NOFOLLOW) == 0)
 		return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s/%s is there already",
 				 writer->path, text);
@@ -168,10 +169,10 @@ static int write_text(struct store_writer *writer, const char *name, const char 
 int store_dir_prepare(struct store_writer *writer, const char *text, size_t len,
 		      struct ferry_error *err)
 {
-	char part[DIR_NAME_SIZE];
+	char part[STORE_FILENAME_SIZE];
 	int r;
 
-	store_dir_name(part, writer->domain, writer->id, DIR_PART);
+	store_dir_name(part, writer->domain, writer->id, STORE_SUFFIX_TMP);
 	if (ftruncate(writer->fd, (off_t)writer->off) < 0 || fsync(writer->fd) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno,
 				 "the checkpoint in %s cannot be flushed: %s", writer->path,
@@ -185,10 +186,10 @@ int store_dir_prepare(struct store_writer *writer, const char *text, size_t len,
 
 int store_dir_commit(struct store_writer *writer, struct ferry_error *err)
 {
-	char part[DIR_NAME_SIZE], final[DIR_NAME_SIZE];
+	char part[STORE_FILENAME_SIZE], final[STORE_FILENAME_SIZE];
 
-	store_dir_name(part, writer->domain, writer->id, DIR_PART);
-	store_dir_name(final, writer->domain, writer->id, DIR_TEXT);
+	store_dir_name(part, writer->domain, writer->id, STORE_SUFFIX_TMP);
+	store_dir_name(final, writer->domain, writer->id, STORE_SUFFIX_MANIFEST);
 	if (renameat(writer->dir, part, writer->dir, final) < 0 || fsync(writer->dir) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno,
 				 "the manifest cannot be renamed in %s: %s", writer->path,
@@ -198,8 +199,9 @@ int store_dir_commit(struct store_writer *writer, struct ferry_error *err)
 
 void store_dir_abort(struct store_writer *writer)
 {
-	static const char *const kinds[] = { DIR_TEXT, DIR_PART, DIR_DATA };
-	char name[DIR_NAME_SIZE];
+	static const char *const kinds[] = { STORE_SUFFIX_MANIFEST, STORE_SUFFIX_TMP,
+					     STORE_SUFFIX_DATA };
+	char name[STORE_FILENAME_SIZE];
 
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
 		store_dir_name(name, writer->domain, writer->id, kinds[i]);

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/checkpoint/store_dir.h"
 #include "lib/checkpoint/store_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
@@ -33,8 +33,9 @@ bool store_dir_parse(const char *name, char ret_domain[NAME_SIZE], char ret_id[N
 	ret_domain[len] = '\0';
 	*ret_kind = dot + 1;
 	return nonce_valid(ret_id) && domain_name_valid(ret_domain) &&
-	       (strcmp(*ret_kind, DIR_DATA) == 0 || strcmp(*ret_kind, DIR_TEXT) == 0 ||
-		strcmp(*ret_kind, DIR_PART) == 0);
+	       (strcmp(*ret_kind, STORE_SUFFIX_DATA) == 0 ||
+		strcmp(*ret_kind, STORE_SUFFIX_MANIFEST) == 0 ||
+		strcmp(*ret_kind, STORE_SUFFIX_TMP) == 0);
 }
 
 /* Open a regular file; a symbolic link is not followed. -ENOENT without filling ERR. */
@@ -61,20 +62,20 @@ static int open_file(int dir, const char *path, const char *name, int *ret_fd, u
 }
 
 int store_dir_manifest(const char *path, const char *domain, const char *id, const char *text,
-		       size_t size, manifest_read_fn read, struct manifest *ret_m,
+		       size_t size, manifest_parse_fn read, struct manifest *ret_m,
 		       struct ferry_error *err)
 {
 	struct manifest manifest;
 	int r = read(text, size, &manifest, err);
 
 	if (r < 0) {
-		error_context(err, "%s/%s.%s.%s", path, domain, id, DIR_TEXT);
+		error_context(err, "%s/%s.%s.%s", path, domain, id, STORE_SUFFIX_MANIFEST);
 		return r;
 	}
 	if (strcmp(manifest.domain, domain) != 0 || strcmp(manifest.id, id) != 0) {
 		error_set(err, OCF_ERR_GENERIC, EBADMSG,
 			  "%s/%s.%s.%s is the manifest of %s.%s: it has been renamed or copied",
-			  path, domain, id, DIR_TEXT, manifest.domain, manifest.id);
+			  path, domain, id, STORE_SUFFIX_MANIFEST, manifest.domain, manifest.id);
 		manifest_clear(&manifest);
 		return -EBADMSG;
 	}
@@ -85,13 +86,13 @@ int store_dir_manifest(const char *path, const char *domain, const char *id, con
 static int load(int dir, const char *path, const char *domain, const char *id,
 		struct manifest *ret_m, struct ferry_error *err)
 {
-	char name[DIR_NAME_SIZE];
+	char name[STORE_FILENAME_SIZE];
 	ferry_autofree char *text = NULL;
 	ferry_autoclose int fd = -1;
 	uint64_t size;
 	int r;
 
-	store_dir_name(name, domain, id, DIR_TEXT);
+	store_dir_name(name, domain, id, STORE_SUFFIX_MANIFEST);
 	r = open_file(dir, path, name, &fd, &size, err);
 	if (r < 0)
 		return r;
@@ -180,7 +181,7 @@ static int scan_one(int dir, const char *path, const char *domain, const char *i
 	int r;
 
 	(void)err;
-	if (strcmp(kind, DIR_TEXT) != 0)
+	if (strcmp(kind, STORE_SUFFIX_MANIFEST) != 0)
 		return 0;
 	memset(&manifest, 0, sizeof manifest);
 	r = load(dir, path, domain, id, &manifest, &why);
@@ -200,12 +201,12 @@ int store_dir_scan(const char *path, const char *domain, store_scan_fn fn, void 
 int store_dir_data(const char *path, const struct manifest *manifest, int *ret_fd,
 		   uint64_t *ret_base, struct ferry_error *err)
 {
-	char name[DIR_NAME_SIZE];
+	char name[STORE_FILENAME_SIZE];
 	ferry_autoclose int dir = -1, fd = -1;
 	uint64_t size;
 	int r = store_dir_open(path, false, &dir, err);
 
-	store_dir_name(name, manifest->domain, manifest->id, DIR_DATA);
+	store_dir_name(name, manifest->domain, manifest->id, STORE_SUFFIX_DATA);
 	if (r == 0)
 		r = open_file(dir, path, name, &fd, &size, err);
 	if (r == -ENOENT)
@@ -229,7 +230,7 @@ int store_dir_data(const char *path, const struct manifest *manifest, int *ret_f
 static int unlink_kind(int dir, const char *path, const char *domain, const char *id,
 		       const char *kind, bool *did, struct ferry_error *err)
 {
-	char name[DIR_NAME_SIZE];
+	char name[STORE_FILENAME_SIZE];
 
 	store_dir_name(name, domain, id, kind);
 	if (unlinkat(dir, name, 0) < 0)
@@ -255,22 +256,22 @@ static int flush_dir(int dir, const char *path, struct ferry_error *err)
 static int take_away(int dir, const char *path, const char *domain, const char *id,
 		     struct ferry_error *err)
 {
-	char name[DIR_NAME_SIZE];
+	char name[STORE_FILENAME_SIZE];
 	ferry_autoclose int fd = -1;
 	bool text = false;
 	int r;
 
-	store_dir_name(name, domain, id, DIR_DATA);
+	store_dir_name(name, domain, id, STORE_SUFFIX_DATA);
 	fd = openat(dir, name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)
 		return -EBUSY;
-	r = unlink_kind(dir, path, domain, id, DIR_TEXT, &text, err);
+	r = unlink_kind(dir, path, domain, id, STORE_SUFFIX_MANIFEST, &text, err);
 	if (r == 0 && text)
 		r = flush_dir(dir, path, err);
 	if (r == 0)
-		r = unlink_kind(dir, path, domain, id, DIR_PART, NULL, err);
+		r = unlink_kind(dir, path, domain, id, STORE_SUFFIX_TMP, NULL, err);
 	if (r == 0)
-		r = unlink_kind(dir, path, domain, id, DIR_DATA, NULL, err);
+		r = unlink_kind(dir, path, domain, id, STORE_SUFFIX_DATA, NULL, err);
 	return r;
 }
 
@@ -295,14 +296,14 @@ int store_dir_remove(const char *path, const char *domain, const char *id, struc
 static int take_left(int dir, const char *path, const char *domain, const char *id, int64_t age_ms,
 		     struct ferry_error *err)
 {
-	char data[DIR_NAME_SIZE], text[DIR_NAME_SIZE], part[DIR_NAME_SIZE];
+	char data[STORE_FILENAME_SIZE], text[STORE_FILENAME_SIZE], part[STORE_FILENAME_SIZE];
 	ferry_autoclose int fd = -1;
 	struct stat st;
 	int r;
 
-	store_dir_name(data, domain, id, DIR_DATA);
-	store_dir_name(text, domain, id, DIR_TEXT);
-	store_dir_name(part, domain, id, DIR_PART);
+	store_dir_name(data, domain, id, STORE_SUFFIX_DATA);
+	store_dir_name(text, domain, id, STORE_SUFFIX_MANIFEST);
+	store_dir_name(part, domain, id, STORE_SUFFIX_TMP);
 	fd = openat(dir, data, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0 ? errno != ENOENT : flock(fd, LOCK_EX | LOCK_NB) < 0)
 		return 0;
@@ -311,8 +312,8 @@ static int take_left(int dir, const char *path, const char *domain, const char *
 	if ((fd < 0 ? fstatat(dir, part, &st, AT_SYMLINK_NOFOLLOW) : fstat(fd, &st)) < 0 ||
 	    wall_ms() - (int64_t)st.st_mtim.tv_sec * 1000 < age_ms)
 		return 0;
-	r = unlink_kind(dir, path, domain, id, DIR_PART, NULL, err);
-	return r < 0 ? r : unlink_kind(dir, path, domain, id, DIR_DATA, NULL, err);
+	r = unlink_kind(dir, path, domain, id, STORE_SUFFIX_TMP, NULL, err);
+	return r < 0 ? r : unlink_kind(dir, path, domain, id, STORE_SUFFIX_DATA, NULL, err);
 }
 
 static int prune_one(int dir, const char *path, const char *domain, const char *id,
@@ -332,7 +333,7 @@ int store_dir_prune(const char *path, const char *domain, const char *keep, stru
 static int tidy_one(int dir, const char *path, const char *domain, const char *id, const char *kind,
 		    const void *age_ms, struct ferry_error *err)
 {
-	return strcmp(kind, DIR_TEXT) == 0
+	return strcmp(kind, STORE_SUFFIX_MANIFEST) == 0
 		       ? 0
 		       : take_left(dir, path, domain, id, *(const int64_t *)age_ms, err);
 }

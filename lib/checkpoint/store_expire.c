@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/checkpoint/store_dir.h"
 #include "lib/checkpoint/store_priv.h"
 #include "lib/util/log.h"
 

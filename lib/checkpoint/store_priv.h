@@ -3,6 +3,7 @@
 #pragma once
 
 #include "lib/checkpoint/store.h"
+#include "lib/checkpoint/store_io.h"
 
 #define STORE_GATHER (1024 * 1024) /* small pieces are read together */
 #define STORE_WRITE \
@@ -31,29 +32,6 @@ struct store_writer {
  * clears what is left. */
 typedef int (*store_scan_fn)(void *arg, const char *id, struct manifest *manifest,
 			     const struct ferry_error *why);
-
-/* Picks the best checkpoint of a scan. Start with all zeros except ID (only this one is wanted, or
- * NULL) and UUID (the guest whose checkpoint is preferred, or NULL). The scan calls
- * store_pick_one(), a store_scan_fn, for each checkpoint; store_pick_end() then gets the scan's
- * result R and the store's name WHERE, and answers as store_find() does. */
-struct store_pick {
-	const char *id, *uuid;
-	const struct store_filter *filter; /* may be NULL */
-	struct manifest best;
-	bool found;
-	struct ferry_error why; /* of a checkpoint that cannot be read */
-};
-int store_pick_one(void *pick, const char *id, struct manifest *manifest,
-		   const struct ferry_error *why);
-int store_pick_end(struct store_pick *p, int r, const char *where, const char *domain,
-		   struct manifest *ret_m, struct ferry_error *err);
-
-/* ---- store_io.c: past the page cache if possible ---- */
-void store_io_direct(int fd); /* ask for O_DIRECT; a refusal does no harm */
-int store_io_read(int fd, void *buf, size_t len,
-		  uint64_t off); /* all or -errno; -EIO at the end of the file */
-int store_io_write(int fd, const void *buf, size_t len, uint64_t off);
-void *store_io_alloc(size_t len); /* aligned to STORE_BLOCK; free() */
 
 /*
  * Data that was received a moment ago is still in the page cache, and can be read from there

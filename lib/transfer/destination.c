@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/checkpoint/store_dir.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
@@ -101,7 +101,7 @@ static int find_checkpoint(const struct destination_roots *p, const struct frame
 				 "%.200s is none of the directories of checkpoints that ferryd was "
 				 "told there",
 				 w->store);
-	if (!store_dir_parse(w->name, domain, id, &kind) || strcmp(kind, DIR_PART) == 0)
+	if (!store_dir_parse(w->name, domain, id, &kind) || strcmp(kind, STORE_SUFFIX_TMP) == 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "\"%.200s\" is no file of a checkpoint: DOMAIN.ID.ram or "
 				 "DOMAIN.ID.json",
@@ -109,10 +109,11 @@ static int find_checkpoint(const struct destination_roots *p, const struct frame
 	r = store_dir_open(store, make, &l->dir, err);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "there is no directory %s", store);
-	l->kind = strcmp(kind, DIR_DATA) == 0 ? DESTINATION_RAM : DESTINATION_MANIFEST;
+	l->kind = strcmp(kind, STORE_SUFFIX_DATA) == 0 ? DESTINATION_RAM : DESTINATION_MANIFEST;
 	snprintf(l->shown, sizeof l->shown, "%s", store);
 	store_dir_name(l->name, domain, id, kind);
-	store_dir_name(l->part, domain, id, l->kind == DESTINATION_RAM ? DIR_DATA : DIR_PART);
+	store_dir_name(l->part, domain, id,
+		       l->kind == DESTINATION_RAM ? STORE_SUFFIX_DATA : STORE_SUFFIX_TMP);
 	return 0;
 }
 

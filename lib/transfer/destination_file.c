@@ -13,7 +13,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/checkpoint/store_dir.h"
 #include "lib/transfer/destination.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
@@ -119,12 +119,12 @@ static bool exists(const struct destination *p, const char *name)
  * more. */
 static int is_there(const struct destination *p, struct ferry_error *err)
 {
-	char domain[NAME_SIZE], id[NONCE_SIZE], text[DIR_NAME_SIZE];
+	char domain[NAME_SIZE], id[NONCE_SIZE], text[STORE_FILENAME_SIZE];
 	const char *kind;
 
 	if (p->kind == DESTINATION_FILE || !store_dir_parse(p->name, domain, id, &kind))
 		return 0;
-	store_dir_name(text, domain, id, DIR_TEXT);
+	store_dir_name(text, domain, id, STORE_SUFFIX_MANIFEST);
 	return exists(p, text) ? error_set(err, OCF_ERR_GENERIC, EEXIST, "%s/%s is there already",
 					   p->shown, text)
 			       : 0;
@@ -196,11 +196,11 @@ void destination_leave(const struct destination *p, int fd, int r)
 static int hold_data(const struct destination *p, const struct manifest *manifest, int *ret_fd,
 		     struct ferry_error *err)
 {
-	char name[DIR_NAME_SIZE];
+	char name[STORE_FILENAME_SIZE];
 	ferry_autoclose int fd = -1;
 	struct stat st;
 
-	store_dir_name(name, manifest->domain, manifest->id, DIR_DATA);
+	store_dir_name(name, manifest->domain, manifest->id, STORE_SUFFIX_DATA);
 	fd = openat(p->dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,

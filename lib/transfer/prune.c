@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/checkpoint/store_dir_priv.h"
+#include "lib/checkpoint/store_dir.h"
 #include "lib/transfer/frame.h"
 #include "lib/transfer/serve.h"
 #include "lib/util/cleanup.h"

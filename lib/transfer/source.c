@@ -8,7 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/checkpoint/store_priv.h"
+#include "lib/checkpoint/manifest.h"
+#include "lib/checkpoint/store_io.h"
 #include "lib/transfer/frame.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"

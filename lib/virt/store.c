@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/checkpoint/store_dir_priv.h"
-#include "lib/checkpoint/store_priv.h"
+#include "lib/checkpoint/store_dir.h"
+#include "lib/checkpoint/store_io.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
@@ -190,7 +190,7 @@ static void look_at(struct virt_store *s, const char *name, const char *domain,
 	const char *kind;
 	int r;
 
-	if (!store_dir_parse(name, of, id, &kind) || strcmp(kind, DIR_TEXT) != 0 ||
+	if (!store_dir_parse(name, of, id, &kind) || strcmp(kind, STORE_SUFFIX_MANIFEST) != 0 ||
 	    strcmp(of, domain) != 0 || (p->id && strcmp(p->id, id) != 0))
 		return;
 	r = download(s, name, take_text, &t, &why);
@@ -298,7 +298,7 @@ int virt_store_fetch(struct virt_store *s, const struct manifest *manifest,
 {
 	struct data d = { .m = manifest, .left = manifest->stored_bytes };
 	struct manifest as = *manifest; /* shares MANIFEST's chunks */
-	char name[DIR_NAME_SIZE];
+	char name[STORE_FILENAME_SIZE];
 	int r = store_begin(to, manifest->domain, id, manifest->stored_bytes, &d.n, err);
 
 	if (r < 0)
@@ -306,7 +306,7 @@ int virt_store_fetch(struct virt_store *s, const struct manifest *manifest,
 	snprintf(as.id, sizeof as.id, "%s", id);
 	d.buf = store_io_alloc(2 * CHUNK_BYTES);
 	d.codec = chunk_codec_new(mac);
-	store_dir_name(name, manifest->domain, manifest->id, DIR_DATA);
+	store_dir_name(name, manifest->domain, manifest->id, STORE_SUFFIX_DATA);
 	r = d.buf && d.codec
 		    ? download(s, name, take_data, &d, err)
 		    : error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to fetch a checkpoint");
@@ -324,7 +324,7 @@ int virt_store_fetch(struct virt_store *s, const struct manifest *manifest,
 static int delete(struct virt_store *s, const char *domain, const char *id, const char *kind,
 		  struct ferry_error *err)
 {
-	char name[DIR_NAME_SIZE];
+	char name[STORE_FILENAME_SIZE];
 	virStorageVolPtr vol;
 	int r = 0;
 
@@ -343,7 +343,7 @@ static int delete(struct virt_store *s, const char *domain, const char *id, cons
 int virt_store_remove(struct virt_store *s, const char *domain, const char *id,
 		      struct ferry_error *err)
 {
-	int r = delete (s, domain, id, DIR_TEXT, err);
+	int r = delete (s, domain, id, STORE_SUFFIX_MANIFEST, err);
 
-	return r < 0 ? r : delete (s, domain, id, DIR_DATA, err);
+	return r < 0 ? r : delete (s, domain, id, STORE_SUFFIX_DATA, err);
 }
