@@ -52,7 +52,7 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	 * data at shutdown. */
 	if (guest_agent_thaw(vm->dom, vm->domain, vm->opts->deadline, &why) < 0)
 		log_warning("%s: its file systems are frozen: %s", vm->domain, why.text);
-	trace_event("shutdown-asked", "%s", vm->domain);
+	trace_event("shutdown-requested", "%s", vm->domain);
 	error_clear(&why);
 	do {
 		virt_shutdown(vm->dom, &why);

@@ -85,6 +85,6 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	if (r < 0)
 		return r;
 	io_remove_file(path);
-	trace_event("moves-forgotten", "%s", instance);
+	trace_event("migration-history-pruned", "%s", instance);
 	return 0;
 }

@@ -220,7 +220,7 @@ static void await_leave(const struct disk_opts *opts)
 	       drbd_get_state(opts->resource, patience, &state, NULL) == 0 &&
 	       state.role == DRBD_PRIMARY) {
 		if (!told)
-			trace_event("leave-awaited", "%s", opts->resource);
+			trace_event("guest-release-awaited", "%s", opts->resource);
 		told = true;
 		deadline_sleep(patience, LEAVE_POLL_MS);
 	}

@@ -76,7 +76,7 @@ static void tell_window(const struct disk_opts *opts, const struct dual_window *
 {
 	long long ms = (long long)(now_ms() - w->since);
 
-	trace_event("two-primaries-cleared", "%s after %lld ms, %s", opts->resource, ms, how);
+	trace_event("dual-primary-cleared", "%s after %lld ms, %s", opts->resource, ms, how);
 	log_info("%s: two Primaries were allowed here for %lld ms (%s)", opts->resource, ms, how);
 }
 
@@ -97,7 +97,7 @@ static int apply(const struct disk_opts *opts, struct dual_window *w, enum dual_
 		remember(opts, w);
 		r = drbd_two_primaries_set(opts->resource, true, opts->deadline, err);
 		if (r == 0)
-			trace_event("two-primaries-allowed", "%s", opts->resource);
+			trace_event("dual-primary-allowed", "%s", opts->resource);
 		return r;
 	}
 	if (st.order == DUAL_CLEAR) {

@@ -62,7 +62,7 @@ int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadlin
 		if (r == 0)
 			r = gate_extend(&gates[i], deadline, err);
 		if (r == 0)
-			trace_event("gate-grown", "%s: from %" PRIu64 " to %" PRIu64 " sectors",
+			trace_event("gate-resized", "%s: from %" PRIu64 " to %" PRIu64 " sectors",
 				    gates[i].name, info.sectors, gates[i].sectors);
 	}
 	return r;

@@ -165,7 +165,7 @@ static void served(const struct virt_info *i, const struct guest_ctx *ctx)
 		log_warning("the checkpoint %s of %s has served, but is still there: %s",
 			    ctx->plan.id, i->name, why.text);
 	else if (ctx->plan.id[0])
-		trace_event("checkpoint-served", "%s", ctx->plan.id);
+		trace_event("checkpoint-consumed", "%s", ctx->plan.id);
 	if (ctx->plan.from[0])
 		remote_checkpoint_delete(i->name, &ctx->plan, ctx->deadline);
 	error_clear(&why);

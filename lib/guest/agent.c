@@ -38,7 +38,7 @@ int guest_agent_thaw(struct virt_dom *dom, const char *name, struct ferry_deadli
 	r = thaw(dom, deadline, err);
 	if (r < 0)
 		return r;
-	trace_event("files-thawed", "%s", name);
+	trace_event("fs-thawed", "%s", name);
 	return 1;
 }
 
@@ -75,7 +75,7 @@ void guest_agent_freeze(struct virt_dom *dom, const char *name, struct ferry_dea
 	if (r == 0)
 		r = virt_set_frozen(dom, true, &why);
 	if (r == 0) {
-		trace_event("freeze-noted", "%s", name);
+		trace_event("freeze-recorded", "%s", name);
 		r = virt_agent(dom, VIRT_AGENT_FREEZE, bound(deadline, SHARE, FREEZE_MS), &why);
 		if (r < 0 && undo_freeze(dom, r, deadline, &left) < 0)
 			log_warning("%s: its file systems may be frozen, and are thawed as soon as "
@@ -83,7 +83,7 @@ void guest_agent_freeze(struct virt_dom *dom, const char *name, struct ferry_dea
 				    name, left.text);
 	}
 	if (r == 0)
-		trace_event("files-frozen", "%s", name);
+		trace_event("fs-frozen", "%s", name);
 	else
 		log_warning("%s: it is saved without its file systems being frozen: %s", name,
 			    why.text);

@@ -23,7 +23,7 @@ static int write_stamp(const struct guest_ctx *ctx, const struct virt_info *info
 	snprintf(owner.node, sizeof owner.node, "%s", ctx->node);
 	r = guest_write_owner(ctx, &owner, err);
 	if (r == 0)
-		trace_event("stamp-advanced", "epoch %llu", (unsigned long long)epoch);
+		trace_event("epoch-advanced", "epoch %llu", (unsigned long long)epoch);
 	return r;
 }
 
@@ -60,7 +60,7 @@ int guest_claim_and_resume(struct virt_dom *dom, const struct virt_info *info,
 		r = virt_set_run_meta(dom, &meta, err);
 	if (r < 0)
 		return r;
-	trace_event("claim-marked", "%s", info->name);
+	trace_event("claim-recorded", "%s", info->name);
 	r = write_stamp(ctx, info, epoch, meta.claim, err);
 	return r < 0 ? r : guest_resume_claimed(dom, info, epoch, meta.claim, err);
 }
@@ -92,7 +92,7 @@ int guest_check_owner_node(struct virt_dom *dom, const struct virt_info *info,
 		virt_suspend(dom, NULL);
 	meta.claim[0] = '\0';
 	if (nonce_generate(meta.nonce, NULL) == 0 && virt_set_run_meta(dom, &meta, NULL) == 0)
-		trace_event("disinherited", "%s", info->name);
+		trace_event("token-revoked", "%s", info->name);
 	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 			 "'%s' (%s here) was last let run on %s and did not come here by Ferry: a "
 			 "copy there may have run on since, so this one is not let run; give it up "

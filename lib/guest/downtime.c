@@ -14,8 +14,8 @@ void guest_log_downtime(struct virt_dom *dom, unsigned int limit_ms)
 	ms = virt_get_downtime(dom);
 	if (ms < 0)
 		return;
-	trace_event("stood-still", "%s: %lld ms, migration_downtime %u ms", info.name,
-		    (long long)ms, limit_ms);
+	trace_event("downtime", "%s: %lld ms, migration_downtime %u ms", info.name, (long long)ms,
+		    limit_ms);
 	log_info("%s stood still for %lld ms until all of its memory was here; migration_downtime "
 		 "is %u ms",
 		 info.name, (long long)ms, limit_ms);

@@ -24,7 +24,7 @@ int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 	if (r == 0 && pid > 0)
 		r = proc_wait_gone(pid, start, deadline, err);
 	if (r == 0)
-		trace_event("ended", "%s", info->name);
+		trace_event("destroyed", "%s", info->name);
 	return r;
 }
 

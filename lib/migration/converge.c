@@ -63,7 +63,7 @@ int migration_adopt_pause(struct vm_ctx *vm, const struct migration_record *reco
 	if (!record->paused || !vm->opts->gate || vm->info.run != VIRT_PAUSED_USER ||
 	    vm->info.meta.state != RUN_META_RUNNING)
 		return 0;
-	trace_event("pause-owned", "%s", vm->domain);
+	trace_event("pause-adopted", "%s", vm->domain);
 	r = virt_set_run_meta(vm->dom, &held, err);
 	return r < 0 ? r : virt_get_info(vm->dom, &vm->info, err);
 }

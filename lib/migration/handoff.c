@@ -69,8 +69,8 @@ void handoff_release(struct vm_ctx *vm, const struct drbd_state *state)
 	}
 	if (r == 0)
 		handoff_file_done(HANDOFF_DISK, resource, HANDOFF_RELEASED);
-	trace_event(r == 0 ? "handed-off" : "handoff-left", "%s%s%s", resource, r == 0 ? "" : ": ",
-		    r == 0 ? "" : why.text);
+	trace_event(r == 0 ? "handoff-released" : "handoff-deferred", "%s%s%s", resource,
+		    r == 0 ? "" : ": ", r == 0 ? "" : why.text);
 }
 
 struct taken {
@@ -224,7 +224,7 @@ int handoff_acquire_end(struct handoff_acquisition *t, struct vm_ctx *vm, bool h
 	vm->guest.owner = NULL;
 	only_we |= r < 0 &&
 		   was_open(vm->opts); /* Pacemaker does not start a gate that it believes open */
-	trace_event(r == 0 ? "taken-over" : "handoff-left", "%s%s%s", vm->opts->gate,
+	trace_event(r == 0 ? "handoff-acquired" : "handoff-deferred", "%s%s%s", vm->opts->gate,
 		    r == 0 ? "" : ": ", r == 0 ? "" : why.text);
 	return r == 0 || !only_we ? 0
 				  : error_set(err, why.code, -r,
@@ -269,7 +269,7 @@ int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
 	if (r < 0 && r != -EBUSY && r != -ENOENT)
 		return error_set(err, why.code, -r, "%s", why.text);
 	if (r == 0)
-		trace_event("handed-back", "%s", opts->gate);
+		trace_event("handoff-returned", "%s", opts->gate);
 	return 0;
 }
 
@@ -288,6 +288,6 @@ int handoff_reacquire(const struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0 || (state.role != DRBD_PRIMARY &&
 		      handoff_file_read(HANDOFF_DISK, vm->opts->gate, NULL) != HANDOFF_RELEASED))
 		return r;
-	trace_event("handoff-turned-back", "%s", vm->opts->gate);
+	trace_event("handoff-reversed", "%s", vm->opts->gate);
 	return gate_start(&g, err);
 }

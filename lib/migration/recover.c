@@ -33,7 +33,7 @@ int migration_advance(struct migration_record *record, enum migration_event ev,
 				 "impossible",
 				 record->domain, migration_phase_name(record->phase), (int)ev);
 	record->phase = next;
-	trace_event("move-phase", "%s %s", record->domain, migration_phase_name(next));
+	trace_event("migration-phase", "%s %s", record->domain, migration_phase_name(next));
 	return next == MIGRATION_NONE ? migration_file_remove(record->domain, err)
 				      : migration_file_write(record, err);
 }
@@ -100,7 +100,7 @@ int migration_write_token(const struct migration_record *record, const struct dr
 
 	if (r <= 0)
 		return r;
-	trace_event("certificate-written", "move %.8s epoch %llu to %s", record->id,
+	trace_event("token-written", "move %.8s epoch %llu to %s", record->id,
 		    (unsigned long long)record->epoch, record->target);
 	return 0;
 }
@@ -130,7 +130,8 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 		if (!deadline_passed(patience))
 			continue;
 		/* libvirtd died while it was ending QEMU, and is not back. */
-		trace_event("move-ended", "%s process %d", record->domain, (int)record->qemu_pid);
+		trace_event("source-qemu-killed", "%s process %d", record->domain,
+			    (int)record->qemu_pid);
 		kill(record->qemu_pid, SIGKILL);
 		return proc_wait_gone(record->qemu_pid, record->qemu_start, deadline, NULL) == 0;
 	}
@@ -185,7 +186,7 @@ static int settle_unseen(struct vm_ctx *vm, struct migration_record *record, boo
 		    migration_has_completed(record, vm->opts->deadline);
 	if (!*ret_went)
 		return 0;
-	trace_event("move-went", "%s", vm->domain);
+	trace_event("migration-completed", "%s", vm->domain);
 	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
 	return r < 0 ? r : certify_late(vm, record, err);
 }
@@ -195,7 +196,7 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 	int r = vm_ctx_connect(vm, err);
 
 	while (r == 0 && vm->dom && (r = virt_job_active(vm->dom, err)) == 1) {
-		trace_event("settle-cancel", "%s", vm->domain);
+		trace_event("recovery-cancel", "%s", vm->domain);
 		virt_abort_job(vm->dom, NULL);
 		if (deadline_passed(vm->opts->deadline))
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,

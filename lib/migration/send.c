@@ -84,7 +84,7 @@ static void on_stuck(void *arg, const struct ferry_error *cause)
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct migration_worker *worker = arg;
 
-	trace_event("answer-early", "%s", worker->vm.domain);
+	trace_event("early-reply", "%s", worker->vm.domain);
 	error_set(&why, OCF_ERR_GENERIC, EIO,
 		  "%.700s; libvirt still waits for the target, and the move is undone as soon as "
 		  "it gives up",
@@ -301,7 +301,7 @@ int migration_send(struct migration_worker *worker, struct ferry_error *err)
 			return error_set(err, OCF_ERR_GENERIC, EIO,
 					 "%.450s; the guest runs on here; not tried again: %s",
 					 cause.text, why.text);
-		trace_event("precopy-again", "%s to %s, %u more", worker->vm.domain, worker->target,
+		trace_event("precopy-retry", "%s to %s, %u more", worker->vm.domain, worker->target,
 			    left - 1);
 	}
 }

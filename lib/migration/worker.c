@@ -242,7 +242,7 @@ static int after_death(const struct vm_opts *opts, const char *target, struct fe
 	struct vm_ctx vm;
 	int r = vm_identify(&vm, opts, &why);
 
-	trace_event("mover-died", "%s", vm.domain);
+	trace_event("worker-died", "%s", vm.domain);
 	if (r == 0)
 		r = migration_recover(vm.domain, opts, &why);
 	if (r == 0)

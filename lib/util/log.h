@@ -3,7 +3,7 @@
  * Logging and step records go to sinks that main() chooses; without a sink they go nowhere, so
  * library code may call these and still "not log".
  *
- * A *step* is a named point in an action ("precopy-begin", "certificate-written"). Its records
+ * A *step* is a named point in an action ("precopy-begin", "token-written"). Its records
  * make the time line that operators read after a move, and they are the only points where a build
  * made for tests can inject a fault. Step names are stable: docs and tests refer to them.
  */

@@ -100,7 +100,7 @@ static void tell_stamp(const struct told *t, const struct manifest *manifest)
 		snprintf(owner.node, sizeof owner.node, "%s", vm->opts->node);
 		r = guest_write_owner(&vm->guest, &owner, &why);
 		if (r == 0)
-			trace_event("stamp-saved", "%s", manifest->id);
+			trace_event("checkpoint-recorded", "%s", manifest->id);
 	}
 	/* Held memory is often saved on a node that is no longer Primary, where this is normal. */
 	if (r < 0)

@@ -186,7 +186,7 @@ static int give_file_back(const struct vm_ctx *vm, const char *live, const struc
 		r = io_replace_file(vm->opts->config, text, len, 0600);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s", strerror(-r));
-	trace_event("config-given-back", "%s", vm->opts->config);
+	trace_event("config-recreated", "%s", vm->opts->config);
 	log_warning("%s was missing on this node: given back from the guest %s, which runs with it",
 		    vm->opts->config, vm->domain);
 	return 0;
@@ -223,7 +223,7 @@ static int give_back(struct vm_ctx *vm, struct ferry_error *err)
 		if (r == 0)
 			r = virt_define(vm->conn, plain, err);
 		if (r == 0)
-			trace_event("definition-given-back", "%s", vm->domain);
+			trace_event("definition-recreated", "%s", vm->domain);
 		return r;
 	}
 	r = io_read_file(vm->opts->config, DOMXML_MAX, &text, &len);

@@ -137,7 +137,7 @@ int vm_locate(struct vm_ctx *vm, bool *ret_brought, struct remote_checkpoint *sa
 
 		if (strcmp(peer, vm->opts->node) == 0 || !cluster_has_node(&view, peer))
 			continue;
-		trace_event("seek", "%s on %s", vm->domain, peer);
+		trace_event("locate", "%s on %s", vm->domain, peer);
 		while ((r = ask_either_way(vm, peer, saved, &why)) == -EAGAIN &&
 		       !deadline_passed(vm->opts->deadline)) {
 			error_clear(&why);

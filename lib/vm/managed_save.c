@@ -31,7 +31,7 @@ int vm_managed_save_rename(struct vm_ctx *vm, struct ferry_error *err)
 	r = virt_remove_managed_save(vm->dom, err);
 	if (r < 0)
 		return r;
-	trace_event("set-aside", "%s", aside);
+	trace_event("managed-save-renamed", "%s", aside);
 	log_warning("%s had a managed save, which may be older than its disk: it is not restored, "
 		    "and is kept as %s",
 		    vm->domain, aside);

@@ -175,7 +175,7 @@ static int fetch_sole(struct vm_ctx *vm, const struct remote_checkpoint *remote,
 
 	while ((r = remote_checkpoint_fetch_id(vm, remote->m.id, err)) < 0 &&
 	       !deadline_passed(deadline) && !has_left(remote, deadline)) {
-		trace_event("fetch-again", "%s from %s", vm->domain, remote->node);
+		trace_event("fetch-retry", "%s from %s", vm->domain, remote->node);
 		error_clear(err);
 		deadline_sleep(deadline, RETRY_MS);
 	}
@@ -223,7 +223,7 @@ int remote_checkpoint_fetch(struct vm_ctx *vm, const struct remote_checkpoint *r
 			return error_set(err, why.code, -r, "%s", why.text);
 		if (!told) {
 			log_info("%s: %s; trying again", vm->domain, why.text);
-			trace_event("fetch-again", "%s from %s", vm->domain, remote->node);
+			trace_event("fetch-retry", "%s from %s", vm->domain, remote->node);
 		}
 		told = true;
 		error_clear(&why);
@@ -268,5 +268,5 @@ void remote_checkpoint_delete(const char *domain, const struct resume_policy *pl
 		log_info("%s: the checkpoint %s has served, but is still where it came from: %s",
 			 domain, plan->from_id, why.text);
 	else
-		trace_event("served-there", "%s", plan->from_id);
+		trace_event("remote-checkpoint-deleted", "%s", plan->from_id);
 }

@@ -200,7 +200,7 @@ void replicate_end(struct replication *c, bool saved, struct ferry_deadline dead
 		bool there = c->whole && r == 0 && res.status == 0;
 
 		if (saved && there)
-			trace_event("copied", "%s to %s", c->domain, c->to[i].node);
+			trace_event("replicated", "%s to %s", c->domain, c->to[i].node);
 		else if (saved)
 			log_warning("%s: its memory is saved here, but not on %s as well: %s",
 				    c->domain, c->to[i].node, r < 0 ? why.text : res.err);

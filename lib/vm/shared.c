@@ -83,7 +83,7 @@ int shared_check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline unt
 
 		if (strcmp(peer, vm->opts->node) == 0 || !shared_node_allowed(vm->opts, peer))
 			continue;
-		trace_event("seek", "%s on %s", vm->domain, peer);
+		trace_event("locate", "%s on %s", vm->domain, peer);
 		while ((r = ask(vm, peer, until, saved, &why)) == -EAGAIN &&
 		       !deadline_passed(until)) {
 			error_clear(&why);
@@ -111,7 +111,7 @@ static int end_there(struct vm_ctx *vm, const char *target, struct ferry_error *
 	if (r == 0 && p.info.run != VIRT_OFF)
 		r = virt_destroy(p.dom, err);
 	if (r == 0)
-		trace_event("copy-ended", "%s on %s", vm->domain, target);
+		trace_event("target-destroyed", "%s on %s", vm->domain, target);
 	return r;
 }
 
@@ -181,8 +181,8 @@ int shared_recover_migration(struct vm_ctx *vm, const char *target, bool user_pa
 				 "there (%s): it is not let run; if it does not run there, say "
 				 "here: virsh resume '%s'",
 				 vm->domain, target, why.text, vm->domain);
-	trace_event("looked", "%s here: %s; on %s: %s", vm->domain, virt_state_name(vm->info.run),
-		    target, virt_state_name(there.run));
+	trace_event("state-queried", "%s here: %s; on %s: %s", vm->domain,
+		    virt_state_name(vm->info.run), target, virt_state_name(there.run));
 	if (ran(there.run) && stands) {
 		*ret_there = true;
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);

@@ -73,7 +73,7 @@ void vm_delete_shared_owner(const struct vm_ctx *vm)
 			    "be seen to: %s",
 			    vm->domain, why.text);
 	else if (there)
-		trace_event("shared-stamp-removed", "%s", vm->domain);
+		trace_event("shared-owner-removed", "%s", vm->domain);
 }
 
 int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)

@@ -20,7 +20,7 @@ refuses() {
 	by_hand "$@"
 	is "$what: code 1" $? 1
 	ok "$what: the reason says so" matches "$said" "ocf-exit-reason:.*$pattern"
-	ok "$what: nothing was begun" no stepped "$since" "$at ferry-vm migrate-to move-phase"
+	ok "$what: nothing was begun" no stepped "$since" "$at ferry-vm migrate-to migration-phase"
 }
 matches() { printf '%s\n' "$1" | grep -E -- "$2" || { printf '%s\n' "$1"; return 1; }; }
 attribute() { on "$at" "crm_attribute --node $to --name ferry-migration $*" >/dev/null 2>&1; }
@@ -71,14 +71,14 @@ by_hand_broken &
 ok "migration_retries=0: the migration breaks" breaks
 wait $!
 ok "and has failed" matches "$(cat "$FERRY_LAB_DIR/by-hand")" '^1 .*the guest runs on here'
-ok "without another try" no stepped "$since" 'precopy-again'
+ok "without another try" no stepped "$since" 'precopy-retry'
 
 since=$(now_ms)
 on "$at" 'virsh -q migrate-setspeed vm1 1'
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 ok "migration_retries=1: the migration breaks" breaks
 on "$at" 'virsh -q migrate-setspeed vm1 1000'
-ok "it is tried again" wait_until "another try" 120 stepped "$since" "$at ferry-vm migrate-to precopy-again"
+ok "it is tried again" wait_until "another try" 120 stepped "$since" "$at ferry-vm migrate-to precopy-retry"
 ok "and succeeds, in the same action" wait_until "vm1 on $to" 240 is_on vm1 "$to"
 ok "the cluster has seen no failure" wait_until "a healthy cluster" 180 healthy
 witness_ticks r0 5

@@ -98,7 +98,7 @@ back() { on "$at" "rm -rf $ALL && cp -a /srv/shared/$1 $ALL"; }
 # both have found nobody and the same memory before either claims it
 since=$(now_ms)
 ok "saved" save "$at"
-for point in restore-begin claim-marked; do
+for point in restore-begin claim-recorded; do
 	for node in $DATA_NODES; do inject "$node" ferry-vm $point stop; done
 done
 racers=
@@ -106,7 +106,7 @@ for node in $DATA_NODES; do
 	(start "$node" >"$FERRY_LAB_DIR/race.$node" 2>&1; echo "code $?" >>"$FERRY_LAB_DIR/race.$node") &
 	racers="$racers $!"
 done
-for point in restore-begin claim-marked; do
+for point in restore-begin claim-recorded; do
 	for node in $DATA_NODES; do wait_until "$node at $point" 240 injected "$node" ferry-vm $point; done
 	for node in $DATA_NODES; do let_go "$node" ferry-vm; done
 done
@@ -129,7 +129,7 @@ for point in checkpoint-written $(more checkpoint-begin checkpoint-stored); do
 	start "$at" >/dev/null 2>&1
 	ok "its memory goes on: $(went_on "$since")" witness_since vm3 "$since"
 done
-for point in claim-marked stamp-advanced $(more restore-begin restored resumed); do
+for point in claim-recorded epoch-advanced $(more restore-begin restored resumed); do
 	since=$(now_ms)
 	save "$at"
 	inject "$at" ferry-vm $point

@@ -58,9 +58,9 @@ ok "$at joins again" up_on "$to"
 ok "stopped" stopped vm3
 nonce=$(witness_now r2 | cut -d' ' -f1)
 since=$(now_ms)
-inject "$to" ferry-gate stamp-advanced hang
+inject "$to" ferry-gate epoch-advanced hang
 go
-ok "$to has claimed it" wait_until "the claim" 240 injected "$to" ferry-gate stamp-advanced
+ok "$to has claimed it" wait_until "the claim" 240 injected "$to" ferry-gate epoch-advanced
 lose_power "$to"
 ok "and dies before it runs: it boots anew on $at" wait_until "another boot" 240 booted_anew r2 "$nonce"
 cluster_idle 180
@@ -113,7 +113,7 @@ for point in checkpoint-begin checkpoint-written $(more checkpoint-stored); do
 	ok "and wakes" wake
 	ok "with its memory: $(went_on "$since")" went_on "$since"
 done
-for point in restored stamp-advanced $(more restore-begin claim-marked resumed); do
+for point in restored epoch-advanced $(more restore-begin claim-recorded resumed); do
 	on -t 200 "$at" "ferry-vm checkpoint save $vm && ferry-gate close $gate"
 	since=$(now_ms)
 	on -t 200 "$at" "ferry-vm start $vm"

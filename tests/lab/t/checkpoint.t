@@ -139,7 +139,7 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 since=$(now_ms)
 on -t 900 "$at" "ferry-vm stop $vm --stop-mode checkpoint --store /run/thin --timeout 600000" &
 stopping=$!
-ok "with on_full=shutdown it is asked to shut down all the same" wait_until "that" 120 stepped "$since" "$at ferry-vm stop shutdown-asked"
+ok "with on_full=shutdown it is asked to shut down all the same" wait_until "that" 120 stepped "$since" "$at ferry-vm stop shutdown-requested"
 on "$at" 'virsh -q destroy vm1' # as if it had
 wait $stopping
 is "and stopped" $? 0

@@ -64,7 +64,7 @@ ok "moved to $to: one Primary, no second one allowed" settled $VM $RES "$to"
 witness_ticks $RES 5
 ok "live: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 for node in $DATA_NODES; do
-	ok "$node tells how long two Primaries were allowed" stepped "$begun" "$node ferry-drbd .* two-primaries-cleared $RES after [0-9]+ ms"
+	ok "$node tells how long two Primaries were allowed" stepped "$begun" "$node ferry-drbd .* dual-primary-cleared $RES after [0-9]+ ms"
 done
 place "$at"
 ok "and back to $at" settled $VM $RES "$at"
@@ -89,14 +89,14 @@ for node in $DATA_NODES; do
 	announce "$node" OCF_RESKEY_dual_primary=during_move >/dev/null
 	ok "a permission that $node was asked for is there, or gone again by a monitor" wait_until "the permission to go" 60 allowed_nowhere
 done
-ok "it was given" stepped "$begun" "ferry-drbd notify two-primaries-allowed"
+ok "it was given" stepped "$begun" "ferry-drbd notify dual-primary-allowed"
 
 # --- killed after the permission, and in the promotion ---
 since=$(now_ms)
-inject "$at" ferry-drbd two-primaries-allowed
+inject "$at" ferry-drbd dual-primary-allowed
 inject "$to" ferry-drbd promoted
 on node3 "crm resource migrate at-$VM $to" >/dev/null 2>&1
-ok "the notification was killed on $at" wait_until "the kill" 120 injected "$at" ferry-drbd two-primaries-allowed
+ok "the notification was killed on $at" wait_until "the kill" 120 injected "$at" ferry-drbd dual-primary-allowed
 ok "the promotion was killed on $to" wait_until "the kill" 120 injected "$to" ferry-drbd promoted
 cluster_idle 240
 ok "no second Primary is allowed" wait_until "the permission to go" 60 allowed_nowhere

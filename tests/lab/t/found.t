@@ -26,7 +26,7 @@ start_on "$to"
 ok "found by a start on $to" wait_until "it" 120 injected "$to" ferry-vm fetch-begin
 libvirtd_kill "$at"
 let_go "$to" ferry-vm
-ok "libvirt has gone from $at: it is asked again" wait_until "it" 60 stepped "$since" "$to ferry-vm start fetch-again"
+ok "libvirt has gone from $at: it is asked again" wait_until "it" 60 stepped "$since" "$to ferry-vm start fetch-retry"
 libvirtd_start "$at"
 ok "started on $to" started "$to"
 ok "with its memory: $(went_on "$since")" witness_since r0 "$since"
@@ -58,9 +58,9 @@ on node3 "crm resource clear vm1" >/dev/null 2>&1
 at=$(where vm1)
 to=$(other "$at")
 since=$(now_ms)
-inject "$at" ferry-vm certificate-written stop
+inject "$at" ferry-vm token-written stop
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
-ok "turned back when the guest has left $at" wait_until "it" 120 injected "$at" ferry-vm certificate-written
+ok "turned back when the guest has left $at" wait_until "it" 120 injected "$at" ferry-vm token-written
 on node3 "crm_resource --clear -r vm1 -Q; crm_resource --ban -r vm1 -N $to -Q" >/dev/null 2>&1
 let_go "$at" ferry-vm
 cluster_idle 240

@@ -33,12 +33,12 @@ since=$(now_ms)
 ok "it sleeps for years" sleeps_for_years
 on node3 "crm resource stop vm2" >/dev/null 2>&1
 cluster_idle 300
-ok "with checkpoint_freeze=true its file systems are frozen when it is stopped" stepped "$since" "$at ferry-vm stop files-frozen vm2"
+ok "with checkpoint_freeze=true its file systems are frozen when it is stopped" stepped "$since" "$at ferry-vm stop fs-frozen vm2"
 set_param checkpoint_freeze false
 on node3 "crm resource start vm2" >/dev/null 2>&1
 wait_until "vm2 on $at" 240 is_on vm2 "$at"
 cluster_idle 240
-ok "and thawed when it runs" stepped "$since" "$at ferry-gate open files-thawed vm2"
+ok "and thawed when it runs" stepped "$since" "$at ferry-gate open fs-thawed vm2"
 ok "its clock is right again" wait_until "the guest's clock" 60 is_right
 ok "set when it ran" stepped "$since" "$at ferry-gate open clock-set vm2"
 
@@ -52,7 +52,7 @@ monitor() { on -t 100 "$at" "ferry-vm monitor --domain vm2 --timeout ${1:-60000}
 killed() { inject "$at" ferry-vm "$1"; save >"$SAID"; injected "$at" ferry-vm "$1"; }
 
 ok "it sleeps for years again" sleeps_for_years
-ok "killed after the freeze" killed files-frozen
+ok "killed after the freeze" killed fs-frozen
 ok "it runs, and cannot write" stands
 ok "then its agent hangs" linux_tell "$at" vm2 "killall -STOP qemu-ga"
 monitor 15000 >"$SAID"
@@ -70,8 +70,8 @@ wait_until "the save to be under way" 120 stepped "$began" "$at ferry-vm checkpo
 wait_until "its job to be aborted" 60 on "$at" "virsh -q domjobabort vm2"
 wait $saving
 is "a save that is aborted fails" $? 1
-ok "after its file systems were frozen" stepped "$began" "$at ferry-vm checkpoint-save files-frozen"
-ok "which it has thawed" stepped "$began" "$at ferry-vm checkpoint-save files-thawed"
+ok "after its file systems were frozen" stepped "$began" "$at ferry-vm checkpoint-save fs-frozen"
+ok "which it has thawed" stepped "$began" "$at ferry-vm checkpoint-save fs-thawed"
 
 # --- a guest that came live: what sync_time says goes with it
 ok "it sleeps for years once more" sleeps_for_years

@@ -12,11 +12,11 @@ LOG=/var/log/libvirt/libvirtd.log
 for node in $DATA_NODES; do on "$node" ": >$LOG"; done
 
 # After a probe that has found the guest, Pacemaker would restart it instead of reloading.
-wait_until "the first monitor at rest" 60 stepped 0 'monitor moves-forgotten'
+wait_until "the first monitor at rest" 60 stepped 0 'monitor migration-history-pruned'
 since=$(now_ms)
 admin 'crm_resource --refresh -r vm1' >/dev/null
 ok "a monitor prunes the history after a refresh" \
-	wait_until "it" 30 stepped "$since" 'monitor moves-forgotten'
+	wait_until "it" 30 stepped "$since" 'monitor migration-history-pruned'
 
 admin "crm_resource -r vm1 -p checkpoint_store -v $STORE" >/dev/null
 ok "stop_mode and checkpoint_store are changed" to_stop checkpoint

@@ -60,7 +60,7 @@ ok "pause, too late: libvirt lets the guest run when the migration has failed" w
 on "$at" 'virsh -q suspend vm2; kill -KILL $(pgrep -f "[f]erry-vm migrate-to")'
 wait "$hand"
 ok "pause, too late: the next monitor lets it run" wait_until "that" 60 runs "$at" vm2
-ok "pause, too late: as the move's own pause" stepped "$since" "$at ferry-vm monitor pause-owned"
+ok "pause, too late: as the move's own pause" stepped "$since" "$at ferry-vm monitor pause-adopted"
 went_on "pause, too late: it runs on" r1
 
 # --- paused, and it arrives
@@ -70,7 +70,7 @@ ok "pause: it arrives" wait_until "vm2 on $to" 180 is_on vm2 "$to"
 cluster_idle 120
 ok "pause: it was paused for that" stepped "$since" "$at ferry-vm migrate-to precopy-paused"
 went_on "pause: with its memory" r1
-ok "pause: how long it stood still is told, beside the limit" stepped "$since" "$to ferry-[a-z]* [a-z-]* stood-still vm2: [0-9]+ ms, migration_downtime 300 ms"
+ok "pause: how long it stood still is told, beside the limit" stepped "$since" "$to ferry-[a-z]* [a-z-]* downtime vm2: [0-9]+ ms, migration_downtime 300 ms"
 ok "$(never_two_primaries r1 "$began")" never_two_primaries r1 "$began"
 ok "vm2 can be taken away" ferry_gone vm2
 rm -f "$FERRY_LAB_DIR/vm2.crm"

@@ -30,7 +30,7 @@ mover_killed() {
 	what="mover killed at $1${FERRY_HANDOFF:+, $FERRY_HANDOFF hand-off}"
 	ok "$what: it was" wait_until "the kill" 120 injected "$at" ferry-vm "$1"
 	gone_on "$what"
-	ok "$what: its agent has found the proof" stepped "$since" "$at ferry-vm migrate-to move-went"
+	ok "$what: its agent has found the proof" stepped "$since" "$at ferry-vm migrate-to migration-completed"
 }
 # mover_stopped WHAT: a move whose mover stands still when the memory has gone
 mover_stopped() {
@@ -60,7 +60,7 @@ on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log vm1.log.old && mkfifo vm1.log'
 ok "libvirtd killed: it had the target's answer" wait_until "that" 120 on "$at" "grep -q \"phase='confirm3'\" /run/libvirt/qemu/vm1.xml"
 libvirtd_kill "$at"
 gone_on "libvirtd killed"
-ok "libvirtd killed: its QEMU was ended without it" stepped "$since" "$at ferry-vm migrate-to move-ended"
+ok "libvirtd killed: its QEMU was ended without it" stepped "$since" "$at ferry-vm migrate-to source-qemu-killed"
 on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log.old vm1.log'
 libvirtd_start "$at"
 on node3 'crm_resource -r vm1 -d migration_bandwidth' >/dev/null 2>&1 && cluster_idle 60
