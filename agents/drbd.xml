@@ -16,7 +16,7 @@ attribute ferry-degraded-RESOURCE, which crm_mon -A shows, until the resource is
 
 Use it with the clone options promotable=true promoted-max=1 promoted-node-max=1 clone-max=2 clone-node-max=1
 interleave=true, as in the file single-primary.crm among Ferry's examples. Notifications (notify=true) would only
-lengthen the guest's pause in a move. dual_primary=during_move does need notify=true, and also promoted-max=2 and other
+lengthen the guest's pause in a move. dual_primary=during_migration does need notify=true, and also promoted-max=2 and other
 constraints: see the file dual-primary.crm.
 </longdesc>
 <shortdesc lang="en">A DRBD resource that is the disk of a guest</shortdesc>
@@ -31,14 +31,14 @@ Ferry's stamp, which the guest does not see.
 </parameter>
 <parameter name="dual_primary" unique="0" required="0">
 <longdesc lang="en">
-When DRBD may have two Primaries: never or during_move. never: not even during a move; the guest's disk is usually
-behind a gate. during_move: DRBD's allow-two-primaries is set before the second node is promoted for a move, and cleared
+When DRBD may have two Primaries: never or during_migration. never: not even during a move; the guest's disk is usually
+behind a gate. during_migration: DRBD's allow-two-primaries is set before the second node is promoted for a move, and cleared
 when the first has been demoted; it is never in the configuration file. The guest then has no gate, and its disk is
 DRBD's own device (/dev/drbd0). To move the guest, move its place, an ocf:pacemaker:Dummy to which the constraints in
 dual-primary.crm tie it. Such a move has no pause for the disk, but for some seconds both nodes could write to it:
 choose it only with fencing that works.
 </longdesc>
-<shortdesc lang="en">two Primaries: never or during_move</shortdesc>
+<shortdesc lang="en">two Primaries: never or during_migration</shortdesc>
 <content type="string" default="never"/>
 </parameter>
 </parameters>

@@ -93,7 +93,7 @@ a guest is stopped with its memory saved, nothing else may write to its disk: Fe
 and op start (for a volume the gate's op start too) the time to write and read the RAM. On shared storage without DRBD,
 the cluster's configuration records which run the disk belongs to. After setting the configuration back (by restoring a
 backup, by pcs cluster cib-push --config or crm configure load replace of an older file, or by committing an old shadow
-CIB), discard the memory that was saved before: ferry-vm discard, with checkpoint_store as --store.
+CIB), discard the memory that was saved before: ferry-vm discard, with checkpoint_store as --checkpoint-store.
 </longdesc>
 <shortdesc lang="en">how to stop the guest</shortdesc>
 <content type="string" default="shutdown"/>

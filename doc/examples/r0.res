@@ -3,7 +3,7 @@
 # The disk of one guest, r0: one volume, two replicas. Install the same file on both nodes as /etc/drbd.d/r0.res, and run
 # "drbdadm create-md r0 && drbdadm up r0" on each. Then run the commands of man ferry-drbd, A NEW RESOURCE, once, on the node
 # whose disk counts: Ferry promotes and demotes a resource, but does not choose between two disks that are both new. One of
-# these commands, stamp-init, is only for a guest behind a gate: a guest whose disk is /dev/drbd0 itself would lose data.
+# these commands, owner-init, is only for a guest behind a gate: a guest whose disk is /dev/drbd0 itself would lose data.
 #
 # As it stands it is for DRBD 8.4. DRBD 9 has the fencing policy in another section, and two
 # options more; this makes the file for it (drbd-utils 9 reads both):

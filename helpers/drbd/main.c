@@ -17,7 +17,8 @@ static const struct cli_option options[] = {
 	{ "drbd-resource", "NAME", NULL, "DRBD resource" },
 	{ "instance", "NAME", NULL,
 	  "the cluster's name of this resource, for its promotion score; none: no score" },
-	{ "dual-primary", "WORD", "never", "when two Primaries are allowed: never or during_move" },
+	{ "dual-primary", "WORD", "never",
+	  "when two Primaries are allowed: never or during_migration" },
 	{ "event", "NAME", NULL, "Pacemaker's notification, such as post-promote" },
 	{ "promoting", "NODES", NULL, "with pre-promote: the nodes that are to be promoted" },
 	{ "probe", NULL, NULL,
@@ -34,10 +35,10 @@ static int read_opts(const struct cli *c, struct disk_opts *opts, struct ferry_e
 	int r;
 
 	memset(opts, 0, sizeof *opts);
-	r = cli_get_word(c, "dual-primary", "never during_move", &dual, err);
+	r = cli_get_word(c, "dual-primary", "never during_migration", &dual, err);
 	if (r < 0)
 		return r;
-	opts->during_migration = strcmp(dual, "during_move") == 0;
+	opts->during_migration = strcmp(dual, "during_migration") == 0;
 	opts->instance = cli_get(c, "instance");
 	opts->probe = cli_flag(c, "probe");
 	opts->deadline = cli_deadline(c);
@@ -243,9 +244,9 @@ static const struct cli_verb verbs[] = {
 	  "instance dual-primary event promoting", true, verb_notify },
 	{ "validate", "check the parameters; at level 10 DRBD's configuration too", "drbd-resource",
 	  "instance dual-primary level", true, verb_validate },
-	{ "stamp-show", "print the stamp, on a Primary", "drbd-resource", "", true,
+	{ "owner-show", "print the stamp, on a Primary", "drbd-resource", "", true,
 	  verb_stamp_show },
-	{ "stamp-init", "make the stamp's place empty, on a Primary", "drbd-resource",
+	{ "owner-init", "make the stamp's place empty, on a Primary", "drbd-resource",
 	  "yes data-size", false, verb_stamp_init },
 	{ NULL, NULL, NULL, NULL, false, NULL },
 };

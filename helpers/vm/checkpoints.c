@@ -28,7 +28,7 @@ static int read_place(const struct cli *c, struct destination *p, struct ferry_e
 {
 	struct store_name name;
 	const char *text;
-	int r = cli_get_store(c, "store", &text, err);
+	int r = cli_get_store(c, "checkpoint-store", &text, err);
 
 	p->domain = p->id = NULL;
 	if (r == 0)

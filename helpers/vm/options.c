@@ -20,31 +20,31 @@ const struct cli_option vm_options[] = {
 	{ "probe", NULL, NULL, "this monitor is the first after the cluster's start or a cleanup" },
 	{ "peers", "NAMES", NULL,
 	  "without a gate: the nodes that may run the guest, separated by blanks; default: all" },
-	{ "transport", "WORD", "tls",
+	{ "migration-transport", "WORD", "tls",
 	  "how the nodes' libvirt daemons reach each other: tls, ssh or tcp" },
-	{ "address-attribute", "NAME", NULL,
+	{ "migration-address-attribute", "NAME", NULL,
 	  "node attribute with the address that moves to that node go to; none: its name" },
 	{ "target", "NODE", NULL, "where to move the guest" },
 	{ "source", "NODE", NULL, "the node that the guest came from" },
-	{ "downtime", "MS", "300",
+	{ "migration-downtime", "MS", "300",
 	  "longest expected pause for the last changes of memory, milliseconds; 0: the default" },
-	{ "bandwidth", "MIB", "0", "limit of the migration's bandwidth, MiB/s; 0: none" },
-	{ "convergence", "WORD", "auto-converge",
+	{ "migration-bandwidth", "MIB", "0", "limit of the migration's bandwidth, MiB/s; 0: none" },
+	{ "migration-convergence", "WORD", "auto-converge",
 	  "when RAM changes faster than it can be sent: none, auto-converge or pause" },
-	{ "parallel", "N", "0", "connections for the RAM, up to 255; 0: the usual one" },
-	{ "retries", "N", "1",
+	{ "migration-parallel", "N", "0", "connections for the RAM, up to 255; 0: the usual one" },
+	{ "migration-retries", "N", "1",
 	  "how often a migration that broke is retried, within the action's time" },
 	{ "handoff", "WORD", "early",
 	  "how the disk follows a move: early, or ordered (by Pacemaker's actions)" },
 	{ "stop-mode", "WORD", "shutdown", "shutdown, checkpoint or destroy" },
-	{ "store", "PLACE", STORE_DEFAULT,
+	{ "checkpoint-store", "PLACE", STORE_DEFAULT,
 	  "where checkpoints are kept: a directory, or volume:RESOURCE/NUMBER" },
-	{ "copies", "NODES", NULL,
+	{ "checkpoint-peers", "NODES", NULL,
 	  "nodes that get a copy of each checkpoint, separated by blanks; all: every node that may "
 	  "run the guest" },
-	{ "compression", "WORD", "none", "compression of checkpoints: none or zstd" },
+	{ "checkpoint-compression", "WORD", "none", "compression of checkpoints: none or zstd" },
 	{ "checkpoint-bandwidth", "MIB", "0", "limit for writing a checkpoint, MiB/s; 0: none" },
-	{ "freeze", "BOOL", "false",
+	{ "checkpoint-freeze", "BOOL", "false",
 	  "freeze the guest's file systems before its memory is saved: true or false" },
 	{ "sync-time", "BOOL", "true",
 	  "set the clock of a guest that resumes after a stop: true or false" },
@@ -96,19 +96,20 @@ static const char *name(const struct cli *c, const char *option, struct findings
 
 static void read_migration(const struct cli *c, struct vm_opts *opts, struct findings *findings)
 {
-	const char *convergence = word(c, "convergence", "none auto-converge pause", findings);
+	const char *convergence =
+		word(c, "migration-convergence", "none auto-converge pause", findings);
 
 	opts->convergence = strcmp(convergence, "none") == 0	? VIRT_CONVERGE_NONE
 			    : strcmp(convergence, "pause") == 0 ? VIRT_CONVERGE_PAUSE
 								: VIRT_CONVERGE_AUTO;
-	opts->transport = word(c, "transport", "tls ssh tcp", findings);
+	opts->transport = word(c, "migration-transport", "tls ssh tcp", findings);
 	opts->early_handoff = strcmp(word(c, "handoff", "early ordered", findings), "early") == 0;
-	opts->downtime_ms = number(c, "downtime", 2000000, findings);
+	opts->downtime_ms = number(c, "migration-downtime", 2000000, findings);
 	if (opts->downtime_ms == 0) /* as for ocf:heartbeat:VirtualDomain */
-		opts->downtime_ms = (unsigned int)atoi(default_of("downtime"));
-	opts->bandwidth_mib = number(c, "bandwidth", 1000000, findings);
-	opts->parallel = number(c, "parallel", 255, findings);
-	opts->retries = number(c, "retries", 100, findings);
+		opts->downtime_ms = (unsigned int)atoi(default_of("migration-downtime"));
+	opts->bandwidth_mib = number(c, "migration-bandwidth", 1000000, findings);
+	opts->parallel = number(c, "migration-parallel", 255, findings);
+	opts->retries = number(c, "migration-retries", 100, findings);
 }
 
 static void read_checkpoint(const struct cli *c, struct vm_opts *opts, struct findings *findings)
@@ -119,13 +120,14 @@ static void read_checkpoint(const struct cli *c, struct vm_opts *opts, struct fi
 	opts->stop_mode = strcmp(mode, "destroy") == 0	    ? VM_STOP_DESTROY
 			  : strcmp(mode, "checkpoint") == 0 ? VM_STOP_CHECKPOINT
 							    : VM_STOP_SHUTDOWN;
-	opts->compress = strcmp(word(c, "compression", "none zstd", findings), "zstd") == 0;
+	opts->compress =
+		strcmp(word(c, "checkpoint-compression", "none zstd", findings), "zstd") == 0;
 	opts->stale_fails = strcmp(word(c, "on-stale", "boot fail", findings), "fail") == 0;
 	opts->full_fails = strcmp(word(c, "on-full", "shutdown fail", findings), "fail") == 0;
 	opts->checkpoint_bandwidth_mib = number(c, "checkpoint-bandwidth", 1000000, findings);
-	cli_get_store(c, "store", &opts->store, findings_next(findings));
-	cli_get_names(c, "copies", &opts->copies, findings_next(findings));
-	cli_get_bool(c, "freeze", &opts->freeze, findings_next(findings));
+	cli_get_store(c, "checkpoint-store", &opts->store, findings_next(findings));
+	cli_get_names(c, "checkpoint-peers", &opts->copies, findings_next(findings));
+	cli_get_bool(c, "checkpoint-freeze", &opts->freeze, findings_next(findings));
 	cli_get_bool(c, "sync-time", &sync, findings_next(findings));
 	opts->keep_clock = !sync;
 }
@@ -158,10 +160,10 @@ int vm_read_opts(const struct cli *c, struct vm_opts *opts, struct ferry_error *
 void vm_collect_way(const struct cli *c, struct vm_opts *opts, struct findings *findings)
 {
 	if (opts->parallel > 0 && strcmp(opts->transport, "ssh") == 0)
-		cli_refuse(c, "parallel", findings_next(findings),
+		cli_refuse(c, "migration-parallel", findings_next(findings),
 			   "by ssh the RAM goes inside libvirt's one connection; leave it at 0, or "
 			   "move by tls or tcp");
-	opts->address_attribute = name(c, "address-attribute", findings);
+	opts->address_attribute = name(c, "migration-address-attribute", findings);
 }
 
 int vm_read_way(const struct cli *c, struct vm_opts *opts, struct ferry_error *err)

@@ -5,11 +5,15 @@
 #include "helpers/common/cli.h"
 #include "lib/vm/vm.h"
 
-#define VM_COMMON "domain config gate hypervisor node transport"
-#define VM_SAVING " store copies compression checkpoint-bandwidth freeze on-full"
-#define VM_STOPPING VM_COMMON VM_SAVING " instance stop-mode peers address-attribute"
-#define VM_WAKING " store copies on-stale sync-time"
-#define VM_MOVING " peers address-attribute downtime bandwidth convergence parallel retries handoff"
+#define VM_COMMON "domain config gate hypervisor node migration-transport"
+#define VM_SAVING \
+	" checkpoint-store checkpoint-peers checkpoint-compression checkpoint-bandwidth " \
+	"checkpoint-freeze on-full"
+#define VM_STOPPING VM_COMMON VM_SAVING " instance stop-mode peers migration-address-attribute"
+#define VM_WAKING " checkpoint-store checkpoint-peers on-stale sync-time"
+#define VM_MOVING \
+	" peers migration-address-attribute migration-downtime migration-bandwidth " \
+	"migration-convergence migration-parallel migration-retries handoff"
 
 extern const struct cli_option vm_options[];
 

@@ -15,8 +15,9 @@
 #include "lib/util/ocf.h"
 
 #define XFER_COMMON \
-	"address port key plain streams limit compress area store as progress node silence " \
-	"patience"
+	"address port key plain streams bandwidth compress area store as progress node " \
+	"idle-timeout " \
+	"stall-timeout"
 
 static const struct cli_option options[] = {
 	{ "peer", "NODE", NULL, "the other node" },
@@ -40,14 +41,14 @@ static const struct cli_option options[] = {
 	  "neither encrypted nor authenticated: for a network that nobody else can reach; default: "
 	  "as this node's ferryd" },
 	{ "streams", "N", "2", "connections at a time" },
-	{ "limit", "MIB", "0", "MiB a second at most; 0: no limit" },
+	{ "bandwidth", "MIB", "0", "MiB a second at most; 0: no limit" },
 	{ "compress", "HOW", "auto", "auto: if the network is the bottleneck; none; zstd: always" },
-	{ "silence", "S", "60", "close a connection after so many seconds of silence" },
-	{ "patience", "S", "0",
+	{ "idle-timeout", "S", "60", "close a connection after so many seconds of idle-timeout" },
+	{ "stall-timeout", "S", "0",
 	  "give up after so many seconds without progress; 0: only at the time-out" },
-	{ "room", "BYTES", "0",
+	{ "max-size", "BYTES", "0",
 	  "with --follow: largest size of the file; refused if there is no room for it" },
-	{ "recent", "PATH", NULL,
+	{ "ring-buffer", "PATH", NULL,
 	  "with --follow: shared memory with the newest bytes of the file, to save reading them "
 	  "from the disk" },
 	{ "domain", "NAME", NULL, "the guest whose memory is meant" },
@@ -97,13 +98,13 @@ static int read_opts(const struct cli *c, struct xfer_opts *opts, struct job *j,
 	if (r == 0)
 		r = cli_get_int(c, "streams", 1, XFER_STREAMS_MAX, &streams, err);
 	if (r == 0)
-		r = cli_get_int(c, "limit", 0, 1000000, &limit, err);
+		r = cli_get_int(c, "bandwidth", 0, 1000000, &limit, err);
 	if (r == 0)
-		r = cli_get_int(c, "silence", 1, 3600, &silence, err);
+		r = cli_get_int(c, "idle-timeout", 1, 3600, &silence, err);
 	if (r == 0)
-		r = cli_get_int(c, "patience", 0, 86400, &patience, err);
+		r = cli_get_int(c, "stall-timeout", 0, 86400, &patience, err);
 	if (r == 0 && j->follow)
-		r = cli_get_int(c, "room", 0, INT64_MAX, &room, err);
+		r = cli_get_int(c, "max-size", 0, INT64_MAX, &room, err);
 	if (r == 0)
 		r = cli_get_word(c, "compress", "auto none zstd", &compress, err);
 	if (r == 0)
@@ -129,7 +130,7 @@ static int read_opts(const struct cli *c, struct xfer_opts *opts, struct job *j,
 	opts->stop = stop;
 	j->area = strcmp(area, "checkpoint") == 0 ? AREA_CHECKPOINT : AREA_FILES;
 	j->store = cli_get(c, "store");
-	j->recent = j->follow ? cli_get(c, "recent") : NULL;
+	j->recent = j->follow ? cli_get(c, "ring-buffer") : NULL;
 	j->progress = cli_flag(c, "progress");
 	return 0;
 }
@@ -203,12 +204,12 @@ static int verb_fetch(const struct cli *c, int *ret_code, struct ferry_error *er
 
 static const struct cli_verb verbs[] = {
 	{ "send", "send a file, a block device, a directory or a checkpoint to another node",
-	  "peer file", "follow room recent " XFER_COMMON, false, verb_send },
+	  "peer file", "follow max-size ring-buffer " XFER_COMMON, false, verb_send },
 	{ "fetch", "fetch a file, a directory or a checkpoint from another node", "peer name",
 	  XFER_COMMON, false, verb_fetch },
-	{ "who", "which nodes have memory of a guest, the newest first", "domain", "", true,
+	{ "locate", "which nodes have memory of a guest, the newest first", "domain", "", true,
 	  xfer_who },
-	{ "forget", "have every node take away its memory of a guest up to a run", "domain epoch",
+	{ "expire", "have every node take away its memory of a guest up to a run", "domain epoch",
 	  "", false, xfer_forget },
 	{ "cancel", "end a transfer that another node has begun with this one", "name", "", false,
 	  xfer_cancel },
@@ -219,7 +220,7 @@ static const struct cli_verb verbs[] = {
 
 static const struct cli_words words[] = {
 	{ "send", "peer file" }, { "fetch", "peer name" },     { "cancel", "name" },
-	{ "who", "domain" },	 { "forget", "domain epoch" }, { NULL, NULL },
+	{ "locate", "domain" },	 { "expire", "domain epoch" }, { NULL, NULL },
 };
 
 static const struct cli_program program = {

@@ -26,7 +26,7 @@ int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		      struct catalog_location *ret, size_t max, size_t *ret_n,
 		      struct ferry_error *err)
 {
-	const char *const argv[] = { "ferry-xfer", "who", "--domain", domain, "--json", NULL };
+	const char *const argv[] = { "ferry-xfer", "locate", "--domain", domain, "--json", NULL };
 	json_auto struct json_object *o = NULL;
 	struct run_result res;
 	int r = ask(argv, deadline, &res, err);
@@ -42,7 +42,7 @@ int ferryd_run_expire(const char *domain, uint64_t epoch, struct ferry_deadline 
 		      struct ferry_error *err)
 {
 	char text[24];
-	const char *const argv[] = { "ferry-xfer", "forget", "--domain", domain,
+	const char *const argv[] = { "ferry-xfer", "expire", "--domain", domain,
 				     "--epoch",	   text,     NULL };
 	struct run_result res;
 	int r;

@@ -16,7 +16,7 @@ struct disk_opts {
 	const char *resource;
 	const char *instance; /* the cluster's name of this resource, for the promotion score; NULL:
 				 set none */
-	bool during_migration; /* dual_primary=during_move: see disk_dual.h */
+	bool during_migration; /* dual_primary=during_migration: see disk_dual.h */
 	const char *promoting; /* notify: the nodes that are about to be promoted, blank-separated;
 				  NULL: not told */
 	bool probe; /* Pacemaker's probe: report the true role, and set the score again */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * dual_primary=during_move: two Primaries are allowed while a move is under way, and at no other
- * time. The decisions are in lib/drbd/dual.h; doc/architecture.md, "Two Primaries during a move",
- * explains them.
+ * dual_primary=during_migration: two Primaries are allowed while a move is under way, and at no
+ * other time. The decisions are in lib/drbd/dual.h; doc/architecture.md, "Two Primaries during a
+ * move", explains them.
  */
 #pragma once
 
@@ -14,7 +14,7 @@ int disk_dual_notify(const struct disk_opts *opts, const char *type_op,
 		     const struct drbd_state *state, struct ferry_error *err);
 /* Clear a left-over permission for two Primaries, and set the score. True, with the reason in ERR:
  * there were two Primaries at two monitors in a row although the cluster was idle. QUALITY: the
- * score without during_move. */
+ * score without during_migration. */
 bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *state, int quality,
 		       struct ferry_error *err);
 /* Set the score without checking whether the guest is here, so a Primary never loses it. TYPE_OP:

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Two Primaries during a move (dual_primary=during_move of ocf:ferry:drbd): when DRBD's
+ * Two Primaries during a move (dual_primary=during_migration of ocf:ferry:drbd): when DRBD's
  * allow-two-primaries is set and cleared, and on which node the disk is offered for promotion.
  * doc/architecture.md, "Two Primaries during a move".
  *
@@ -67,7 +67,7 @@ bool dual_allowed_in(const char *text);
 bool dual_second_primary(const struct drbd_state *state, const char *nodes);
 
 /*
- * Promotion score with dual_primary=during_move. A node that is not Primary has none: the
+ * Promotion score with dual_primary=during_migration. A node that is not Primary has none: the
  * colocation with the guest's place promotes it. A Primary keeps its role through its score while
  * the guest is there. QUALITY: the score that the single-primary setup would give (below 0: not fit
  * to be promoted). HELD: something has the device open here. IDLE: no transition is under way in

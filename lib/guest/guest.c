@@ -158,7 +158,8 @@ static int act(struct virt_conn *conn, struct virt_dom *dom, const struct virt_i
 					 "on_stale='fail': the memory of '%s' that was restored "
 					 "from %s (epoch %llu) is older than its disk (epoch "
 					 "%llu), and stays paused; give it up with: ferry-vm "
-					 "discard --domain '%s' --store %s --yes, or boot instead "
+					 "discard --domain '%s' --checkpoint-store %s --yes, or "
+					 "boot instead "
 					 "with on_stale=boot",
 					 info->name, ctx->plan.store,
 					 (unsigned long long)info->meta.epoch,

@@ -45,7 +45,7 @@ int guest_read_owner(const struct guest_ctx *ctx, const struct run_meta *meta, b
 				 "the last MiB of /dev/drbd%d holds no stamp that this Ferry knows "
 				 "(%s): a newer layout wants a newer Ferry on this node; what is "
 				 "nobody's data is erased as man ferry-drbd tells, under "
-				 "stamp-init",
+				 "owner-init",
 				 ctx->owner_minor, why);
 	*ret_there = state == OWNER_VALID;
 	return 0;

@@ -63,7 +63,7 @@ static int check_device(struct migration_worker *worker, const char *path, int m
 	return error_set(err, OCF_ERR_GENERIC, EROFS,
 			 "DRBD resource '%s', disk %s of '%s', is %s here and %s on %s: without a "
 			 "gate a guest moves between two Primaries only; set "
-			 "dual_primary=during_move for it, and move the guest's place as in "
+			 "dual_primary=during_migration for it, and move the guest's place as in "
 			 "doc/examples/dual-primary.crm",
 			 name, path, worker->vm.domain, drbd_role_name(state.role),
 			 peer ? drbd_role_name(peer->role) : "not", worker->target);

@@ -163,7 +163,7 @@ static int check_room(const struct request *q, off_t off, bool reserved, struct 
 	if (c.unsized[0] && !reserved && q->data_size == 0)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
 				 "%s: %s may reach into the last MiB, which "
-				 "Ferry needs: use stamp-init --data-size; see man ferry-drbd, A "
+				 "Ferry needs: use owner-init --data-size; see man ferry-drbd, A "
 				 "DISK "
 				 "WITH DATA",
 				 device, c.unsized);

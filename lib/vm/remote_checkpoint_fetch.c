@@ -100,11 +100,12 @@ static int fetch_from(const struct vm_ctx *vm, const struct catalog_location *h,
 	struct ferry_deadline deadline =
 		deadline_reserve(vm->opts->deadline, FETCH_SHARE, FETCH_MAX_MS);
 	char name[NAME_SIZE + NONCE_SIZE], timeout[24];
-	const char *const argv[] = { "ferry-xfer", "fetch",	  "--peer",	h->node,
-				     "--name",	   name,	  "--area",	"checkpoint",
-				     "--store",	   h->held.store, "--as",	dir,
-				     "--silence",  "5",		  "--patience", "10",
-				     "--timeout",  timeout,	  NULL };
+	const char *const argv[] = {
+		"ferry-xfer", "fetch",	   "--peer",	     h->node,	"--name",
+		name,	      "--area",	   "checkpoint",     "--store", h->held.store,
+		"--as",	      dir,	   "--idle-timeout", "5",	"--stall-timeout",
+		"10",	      "--timeout", timeout,	     NULL
+	};
 	struct run_result res = { .out = NULL };
 	int r;
 

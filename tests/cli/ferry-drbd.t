@@ -19,14 +19,14 @@ says 3 err "${reason}ferry-drbd knows no verb \"make-it-so\".*start stop promote
 says 2 err "${reason}unknown or ambiguous option --force" promote --drbd-resource r0 --force
 says 2 err "${reason}promote takes no --yes" promote --drbd-resource r0 --yes
 says 2 err "${reason}unexpected \"r1\"" monitor --drbd-resource r0 r1
-for verb in start stop promote demote monitor notify validate stamp-show stamp-init; do
+for verb in start stop promote demote monitor notify validate owner-show owner-init; do
 	says 6 err "${reason}$verb wants --drbd-resource" $verb
 done
 says 6 err "${reason}start wants --drbd-resource" start --drbd-resource=
 says 6 err "${reason}--drbd-resource \"../r0\": a name has" start --drbd-resource ../r0
 says 6 err "${reason}--level \"99\": give a whole number" validate --drbd-resource r0 --level 99
 says 6 err "${reason}--timeout \"soon\": give a whole number" monitor --drbd-resource r0 --timeout soon
-says 2 err "${reason}.*say --yes" stamp-init --drbd-resource r0
+says 2 err "${reason}.*say --yes" owner-init --drbd-resource r0
 says 0 out '^$|^' validate --drbd-resource r0 --level 0 --json
 
 if [ -e /sys/module/drbd ] || [ ! -e /sys/module ]; then
@@ -42,7 +42,7 @@ else
 	says 5 err "$reason.*install drbd-utils" validate --drbd-resource ferry-cli-test --level 10
 fi
 as_nobody
-for verb in start stop promote demote monitor notify stamp-show stamp-init; do
+for verb in start stop promote demote monitor notify owner-show owner-init; do
 	says 4 err "${reason}ferry-drbd $verb: only root" $verb --drbd-resource ferry-cli-test
 done
 says 4 err "${reason}ferry-drbd validate: only root" validate --drbd-resource ferry-cli-test --level 10

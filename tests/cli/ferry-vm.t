@@ -23,20 +23,20 @@ says 6 err "${reason}migrate-to wants --target" migrate-to --domain vm1
 says 6 err "${reason}--domain \"../vm1\": a name has" monitor --domain ../vm1
 says 6 err "${reason}--gate \"r/0\": a name has" start --domain vm1 --gate r/0
 says 6 err "${reason}--config \"vm1.xml\": give an absolute path" start --config vm1.xml
-says 6 err "${reason}--transport \"pigeon\": give one of: tls ssh tcp" validate --domain vm1 --transport pigeon
-says 6 err "${reason}--convergence \"post-copy\": give one of" validate --domain vm1 --convergence post-copy
-says 6 err "${reason}--convergence \"post-copy\": give one of" migrate-to --domain vm1 --gate r0 --target node2 --convergence post-copy
+says 6 err "${reason}--migration-transport \"pigeon\": give one of: tls ssh tcp" validate --domain vm1 --migration-transport pigeon
+says 6 err "${reason}--migration-convergence \"post-copy\": give one of" validate --domain vm1 --migration-convergence post-copy
+says 6 err "${reason}--migration-convergence \"post-copy\": give one of" migrate-to --domain vm1 --gate r0 --target node2 --migration-convergence post-copy
 says 6 err "${reason}--stop-mode \"later\": give one of" validate --domain vm1 --stop-mode later
 # A bad word must not fail what looks after a guest that is here.
 says 0 err "^warning: --stop-mode \"later\": give one of.*going on with shutdown" stop --domain ferry-cli-test --stop-mode later
-says 0 err "^warning: --address-attribute \"a b\": a name has" stop --domain ferry-cli-test --address-attribute "a b"
-says 6 err "${reason}--address-attribute \"a b\": a name has" checkpoint save --domain ferry-cli-test --address-attribute "a b"
-says 6 err "${reason}--downtime \"-5\": give a whole number" validate --domain vm1 --downtime=-5
-says 6 err "${reason}--address-attribute \"a b\": a name has" start --domain vm1 --address-attribute "a b"
-says 6 err "${reason}--parallel \"256\": give a whole number from 0 to 255" validate --domain vm1 --parallel 256
-says 6 err "${reason}--parallel \"2\": by ssh the RAM goes inside libvirt's one connection" validate --domain vm1 --parallel 2 --transport ssh
-says 0 err "^warning: --parallel \"2\": by ssh" reload --domain vm1 --parallel 2 --transport ssh
-says 6 err "${reason}--retries \"-1\": give a whole number from 0" migrate-to --domain vm1 --target node2 --retries=-1
+says 0 err "^warning: --migration-address-attribute \"a b\": a name has" stop --domain ferry-cli-test --migration-address-attribute "a b"
+says 6 err "${reason}--migration-address-attribute \"a b\": a name has" checkpoint save --domain ferry-cli-test --migration-address-attribute "a b"
+says 6 err "${reason}--migration-downtime \"-5\": give a whole number" validate --domain vm1 --migration-downtime=-5
+says 6 err "${reason}--migration-address-attribute \"a b\": a name has" start --domain vm1 --migration-address-attribute "a b"
+says 6 err "${reason}--migration-parallel \"256\": give a whole number from 0 to 255" validate --domain vm1 --migration-parallel 256
+says 6 err "${reason}--migration-parallel \"2\": by ssh the RAM goes inside libvirt's one connection" validate --domain vm1 --migration-parallel 2 --migration-transport ssh
+says 0 err "^warning: --migration-parallel \"2\": by ssh" reload --domain vm1 --migration-parallel 2 --migration-transport ssh
+says 6 err "${reason}--migration-retries \"-1\": give a whole number from 0" migrate-to --domain vm1 --target node2 --migration-retries=-1
 says 2 err "${reason}.*say --yes" discard --domain vm1
 
 # Checkpoints, by hand; two words are the verb with the hyphen.
@@ -47,12 +47,12 @@ says 2 err "${reason}unexpected \"now\" after the verb" checkpoint list now
 says 2 err "${reason}.*say --yes" checkpoint discard --domain vm1
 says 6 err "${reason}checkpoint-show wants --domain NAME" checkpoint show
 says 6 err "${reason}--id \"latest\": give the 32 hexadecimal digits" checkpoint show --domain vm1 --id latest
-says 6 err "${reason}--store \"srv\": give the absolute path of a directory, or volume:RESOURCE/NUMBER" checkpoint list --store srv
+says 6 err "${reason}--checkpoint-store \"srv\": give the absolute path of a directory, or volume:RESOURCE/NUMBER" checkpoint list --checkpoint-store srv
 says 1 err "${reason}.*vm1" checkpoint verify --domain vm1
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --json
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --gate r0 --json
-says 0 out '' validate --domain vm1 --stop-mode checkpoint --store volume:r0/1 --json
-says 6 err "${reason}checkpoint_store='volume:r1/1': .*name a volume of 'r0'" validate --domain vm1 --gate r0 --store volume:r1/1
+says 0 out '' validate --domain vm1 --stop-mode checkpoint --checkpoint-store volume:r0/1 --json
+says 6 err "${reason}checkpoint_store='volume:r1/1': .*name a volume of 'r0'" validate --domain vm1 --gate r0 --checkpoint-store volume:r1/1
 
 # The guest's XML is judged where the file is; a file that is not here is no fault of the parameters.
 xml() { sed "s|</devices>|$2</devices>|" "$srcdir/doc/examples/vm1.xml" >"$tmp/$1.xml"; }
@@ -67,8 +67,8 @@ says 5 err "${reason}config='$tmp/good.xml'.*/dev/mapper/ferry-r0-0.*outside the
 says 5 err "${reason}config='$tmp/broken.xml'.*not well-formed" validate --config "$tmp/broken.xml" --gate r0
 xml many "<tpm/><hostdev type='usb'/><disk><driver type='qcow2'/><source file='/b'/><target dev='vdb'/></disk>"
 says 5 err "${reason}1 of 6 problems: .*<tpm>" validate --config "$tmp/many.xml" --gate r0
-says 6 err "^error: .*disk vdb: <driver cache=>" validate --config "$tmp/many.xml" --gate r0 --retries x
-says 5 err "${reason}.*that volume is the guest's disk" validate --config "$tmp/good.xml" --gate r0 --store volume:r0/0
+says 6 err "^error: .*disk vdb: <driver cache=>" validate --config "$tmp/many.xml" --gate r0 --migration-retries x
+says 5 err "${reason}.*that volume is the guest's disk" validate --config "$tmp/good.xml" --gate r0 --checkpoint-store volume:r0/0
 says 5 err "${reason}domain='vm2' but" validate --config "$tmp/good.xml" --domain vm2
 
 # /proc proves that it is not here, whether or not there is a libvirt.
@@ -86,8 +86,8 @@ sed "s/pid='5080'/pid='$fake'/; s/<name>vm1</<name>ferry-cli-fake</" "$srcdir/te
 	>"$tmp/run/libvirt/qemu/ferry-cli-fake.xml"
 says 0 out '^\{"state":"running","code":0\}$' monitor --domain ferry-cli-fake --json
 says 190 err "${reason}migration_transport=\"pigeon\": give one of: tls ssh tcp; going on with tls" monitor --agent \
-	--domain ferry-cli-fake --transport pigeon
-says 190 err "${reason}migration_downtime=\"1s\": give a whole number" monitor --agent --domain ferry-cli-fake --downtime 1s
+	--domain ferry-cli-fake --migration-transport pigeon
+says 190 err "${reason}migration_downtime=\"1s\": give a whole number" monitor --agent --domain ferry-cli-fake --migration-downtime 1s
 says 190 err "${reason}stop_mode=\"later\": give one of" monitor --agent --domain ferry-cli-fake --stop-mode later
 kill $fake
 rm -rf "$tmp/run"
@@ -101,7 +101,7 @@ says 1 err "${reason}.*cannot reach libvirt" migrate-from --domain ferry-cli-tes
 says 1 err "${reason}.*cannot reach libvirt" start --domain ferry-cli-test --hypervisor qemu+unix:///system?socket=/nonexistent
 
 # By the names of the agent's parameters, if the agent asks.
-says 6 err "${reason}migration_transport=\"pigeon\": give one of" validate --agent --domain vm1 --transport pigeon
+says 6 err "${reason}migration_transport=\"pigeon\": give one of" validate --agent --domain vm1 --migration-transport pigeon
 says 6 err "${reason}OCF_CHECK_LEVEL=\"99\": give a whole number" validate --agent --domain vm1 --level 99
 says 6 err "${reason}CRM_meta_timeout=\"soon\": give a whole number" start --agent --domain vm1 --timeout soon
 says 6 err "${reason}CRM_meta_migrate_target is not set" migrate-to --agent --domain vm1

@@ -23,7 +23,7 @@ cut_short() {
 	shift
 	: >"$tmp/log"
 	daemon "$@"
-	sending "$tmp/dump" --streams 1 --compress none --limit 8 "$@" &
+	sending "$tmp/dump" --streams 1 --compress none --bandwidth 8 "$@" &
 	sender=$!
 	until_true 120 test -s "$tmp/files/.dump.part" || give_up "a part arrives" "$(said)"
 	reader=$(sessions)
@@ -38,7 +38,7 @@ cut_short() {
 	rm -f "$tmp/files/.dump.part"
 
 	cp "$tmp/dump" "$tmp/files/dump"
-	fetching dump --as "$tmp/mine/dump" --streams 1 --limit 8 "$@" &
+	fetching dump --as "$tmp/mine/dump" --streams 1 --bandwidth 8 "$@" &
 	reader=$!
 	until_true 120 test -s "$tmp/mine/.dump.part" || give_up "a part is fetched" "$(said)"
 	kill -STOP $reader

@@ -48,31 +48,31 @@ for node in node1 node2 node3; do
 done
 is "without corosync each is alone" says node1 'group: alone' status
 old=$(put node1 vm1 3)
-is "and knows what it has" says node1 "node1 +epoch 3 .* $old" who vm1
+is "and knows what it has" says node1 "node1 +epoch 3 .* $old" locate vm1
 
 for node in node1 node2 node3; do cluster $node; done
 is "with it they find one another" members node1 3
 is "each of them" members node3 3
-is "and know what another had before" says node3 "node1 +epoch 3 .* $old" who vm1
+is "and know what another had before" says node3 "node1 +epoch 3 .* $old" locate vm1
 new=$(put node2 vm1 5)
 put node2 vm2 9 >/dev/null
-is "a new checkpoint is known elsewhere" says node3 "node2 +epoch 5 .* $new" who vm1
-is "with its guest's uuid" says node3 '"uuid":"11111111-' who vm1 --json
-silent "the newest comes first" "$(on node3 "$xfer" who vm1 | head -n 1 | grep -v node2)"
-silent "and where it is to be fetched is told" "$(on node3 "$xfer" who vm1 --json | jq -c '.held[0] | [.address, .port]' | grep -vxF '["node2",7480]')"
+is "a new checkpoint is known elsewhere" says node3 "node2 +epoch 5 .* $new" locate vm1
+is "with its guest's uuid" says node3 '"uuid":"11111111-' locate vm1 --json
+silent "the newest comes first" "$(on node3 "$xfer" locate vm1 | head -n 1 | grep -v node2)"
+silent "and where it is to be fetched is told" "$(on node3 "$xfer" locate vm1 --json | jq -c '.held[0] | [.address, .port]' | grep -vxF '["node2",7480]')"
 
-on node3 "$xfer" forget vm1 4 >"$tmp/out"
+on node3 "$xfer" expire vm1 4 >"$tmp/out"
 silent "three nodes are told to forget" "$(grep -v '^3 nodes are told' "$tmp/out")"
 # shellcheck disable=SC2016 # expanded there
 is "what is out of date is taken away" on node1 sh -c '! ls "$1"/vm1.*' - $store
-is "what is newer is not" says node1 "node2 +epoch 5" who vm1
-is "nor another guest's" says node1 "node2 +epoch 9" who vm2
+is "what is newer is not" says node1 "node2 +epoch 5" locate vm1
+is "nor another guest's" says node1 "node2 +epoch 9" locate vm2
 
 signal node2 KILL /run/ferry/ferryd.pid
-is "what a killed ferryd held is not offered" says node1 'no node has memory' who vm1
+is "what a killed ferryd held is not offered" says node1 'no node has memory' locate vm1
 monitored "a killed ferryd is not running" node2 7
 on node2 "$ferryd" start --address 10.9.0.0/24
-is "but is again when it is back, at the address that it was given" says node1 '"address":"10.9.0.2"' who vm1 --json
+is "but is again when it is back, at the address that it was given" says node1 '"address":"10.9.0.2"' locate vm1 --json
 
 signal node1 KILL /run/corosync.number
 is "a ferryd that loses corosync is alone" says node1 'group: alone' status
@@ -81,28 +81,28 @@ on node2 "$xfer" send node1 /etc/hosts >"$tmp/out" 2>&1
 silent "but its node is not taken for dead: it is sent to as before" "$(grep -v '^sent 1 file' "$tmp/out")"
 cluster node1
 is "with a new corosync it joins by itself" members node1 3
-is "and is told again what there is" says node1 "node2 +epoch 5" who vm1
+is "and is told again what there is" says node1 "node2 +epoch 5" locate vm1
 
 ip link set to2 down
-is "a node that is cut off has nothing to give" says node1 'no node has memory' who vm1
+is "a node that is cut off has nothing to give" says node1 'no node has memory' locate vm1
 ip link set to2 up
-is "until it is back" says node1 "node2 +epoch 5" who vm1
+is "until it is back" says node1 "node2 +epoch 5" locate vm1
 
 # What a node has sent to another is there as well, for everybody.
 id=$(put node2 vm3 4)
 on node2 "$xfer" send node1 "$store/vm3.$id.ram" --area checkpoint >"$tmp/out" 2>&1
 silent "a checkpoint is sent to another node" "$(grep -v '^sent' "$tmp/out")"
-is "and is known there, too" says node3 "node1 +epoch 4 .* $id" who vm3
+is "and is known there, too" says node3 "node1 +epoch 4 .* $id" locate vm3
 
 # A disk that is mounted over the directory after ferryd has begun.
 below=$(put node3 vm5 1)
-is "a checkpoint in a directory" says node1 "node3 +epoch 1 .* $below" who vm5
+is "a checkpoint in a directory" says node1 "node3 +epoch 1 .* $below" locate vm5
 on node3 mount -t tmpfs -o mode=700 none $store
-is "is not offered when a file system has covered it" says node1 'no node has memory' who vm5
+is "is not offered when a file system has covered it" says node1 'no node has memory' locate vm5
 id=$(put node3 vm6 2)
-is "but what is there now" says node1 "node3 +epoch 2 .* $id" who vm6
+is "but what is there now" says node1 "node3 +epoch 2 .* $id" locate vm6
 on node3 umount $store
-is "until that is taken away" says node1 "node3 +epoch 1 .* $below" who vm5
+is "until that is taken away" says node1 "node3 +epoch 1 .* $below" locate vm5
 
 # strangers WHAT MOST: at node1 there are some now, and no more than that
 strangers() {

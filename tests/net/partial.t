@@ -16,7 +16,7 @@ reaches() { [ "$(stat -c %s "$1" 2>/dev/null || echo 0)" -ge "$half" ]; }
 half_of() {
 	id=$("$builddir/tests/net/put_checkpoint" "$tmp/mine" "$1" 7 64) || give_up "a checkpoint is made" "it is not"
 	part=$tmp/store/$1.$id.ram
-	sending "$tmp/mine/$1.$id" --area checkpoint --follow --room $room <"$tmp/grown" &
+	sending "$tmp/mine/$1.$id" --area checkpoint --follow --max-size $room <"$tmp/grown" &
 	sender=$!
 	exec 3>"$tmp/grown"
 	echo $half >&3
@@ -36,9 +36,9 @@ if [ "$(stat -f -c %T "$tmp")" = tmpfs ]; then skip "$what" "tmpfs cannot"; else
 vanish
 holds "the sender vanishes: half of it stays" "$(stat -c %s "$part")" -ge $half
 holds "and no more room than that" "$(allocated "$part")" -lt $((half + 4194304))
-inside "$builddir/ferry-vm" checkpoint verify --domain vm1 --store "$tmp/store" >"$tmp/out" 2>&1
+inside "$builddir/ferry-vm" checkpoint verify --domain vm1 --checkpoint-store "$tmp/store" >"$tmp/out" 2>&1
 tells "it is no checkpoint" "$tmp/out" "has no checkpoint of vm1"
-inside "$builddir/ferry-xfer" who vm1 >"$tmp/out" 2>&1
+inside "$builddir/ferry-xfer" locate vm1 >"$tmp/out" 2>&1
 tells "nor told to be one" "$tmp/out" "no node has memory of vm1"
 xfer send "$tmp/mine/vm1.$id" --area checkpoint; rc=$?
 holds "a new sender goes on with it" "$rc/$(field files)" = 0/2

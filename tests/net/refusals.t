@@ -30,7 +30,7 @@ holds "nothing has arrived from any of them" ! -e "$tmp/files/dump"
 # slowly OPTION...: in the background, until a part has arrived
 slowly() {
 	rm -f "$tmp/files/.dump.part"
-	sending "$tmp/dump" --limit 4 "$@" &
+	sending "$tmp/dump" --bandwidth 4 "$@" &
 	sender=$!
 	until_true 120 test -s "$tmp/files/.dump.part" || give_up "a part arrives" "$(said)"
 }
@@ -70,7 +70,7 @@ if python3 -c 'import ctypes, sys; sys.exit(ctypes.CDLL(None).syscall(444, None,
 	daemon
 	mkdir "$tmp/tree"
 	head -c 8M "$tmp/dump" | tee "$tmp/tree/one" >"$tmp/tree/two"
-	sending "$tmp/tree" --limit 4 --streams 1 &
+	sending "$tmp/tree" --bandwidth 4 --streams 1 &
 	sender=$!
 	until_true 60 begun
 	mv "$tmp/files" "$tmp/moved"

@@ -15,7 +15,7 @@ reaches() { [ "$(stat -c %s "$1" 2>/dev/null || echo 0)" -gt 25165824 ]; }
 begin() {
 	name=$1
 	shift
-	sending "$tmp/dump" --as "$name" --limit 8 "$@" &
+	sending "$tmp/dump" --as "$name" --bandwidth 8 "$@" &
 	sender=$!
 	until_true 120 reaches "$tmp/files/.$name.part" || give_up "$name: a third of it arrives" "$(said)"
 }
@@ -72,7 +72,7 @@ wait $sender; rc=$?
 arrives "ferryd is upgraded" "$tmp/dump" "$tmp/files/upgraded"
 holds "and goes on with what the old one had" "$(field kept)" -ge 16000000
 
-begin wire --silence 2
+begin wire --idle-timeout 2
 ip -n "$here" link set "$here" down
 sleep 4		# longer than the silence that is allowed
 # The sender has given them up, and nobody could tell ferryd: it learns it from the other node's kernel, as after a loss of power there.
@@ -84,7 +84,7 @@ arrives "which end when it asks, and the transfer goes on" "$tmp/dump" "$tmp/fil
 # begin_back: the same the other way round; this end has a part
 begin_back() {
 	rm -f "$tmp/mine/dump"
-	fetching wire --as "$tmp/mine/dump" --limit 8 &
+	fetching wire --as "$tmp/mine/dump" --bandwidth 8 &
 	sender=$!
 	until_true 120 reaches "$tmp/mine/.dump.part" || give_up "a third is fetched" "$(said)"
 }

@@ -34,12 +34,12 @@ waited() {
 
 daemon --files "$tmp/full"
 fsfreeze --freeze "$tmp/full"
-sending "$tmp/dump" --silence 5 &
+sending "$tmp/dump" --idle-timeout 5 &
 sender=$!
 stand_still
 waited "a disk that is slow to give room"
 
-sending "$tmp/dump" --follow --streams 1 --silence 5 <"$tmp/grown" &
+sending "$tmp/dump" --follow --streams 1 --idle-timeout 5 <"$tmp/grown" &
 sender=$!
 exec 3>"$tmp/grown"
 echo 8388608 >&3
@@ -51,7 +51,7 @@ stand_still
 waited "a disk that is slow to keep what it has"
 
 fsfreeze --freeze "$tmp/full"
-xfer send "$tmp/dump" --silence 5 --patience 4; rc=$?
+xfer send "$tmp/dump" --idle-timeout 5 --stall-timeout 4; rc=$?
 fsfreeze --unfreeze "$tmp/full"
 holds "one that stands still for longer than the sender has patience" "$rc" != 0
 tells "is given up, though ferryd lives" "$tmp/said" "does not get on"

@@ -28,7 +28,7 @@ arrives "compressed, over five connections, to a directory that was not there" "
 holds "it was compressed" "$(field bytes_out)" -lt 13000000
 
 # 16 MiB of it are not zeros: 8 a second take two seconds, but for what a burst may have.
-xfer send "$tmp/mixed" --as paced --limit 8 --compress none --progress; rc=$?
+xfer send "$tmp/mixed" --as paced --bandwidth 8 --compress none --progress; rc=$?
 arrives "with a limit" "$tmp/mixed" "$tmp/files/paced"
 holds "which it keeps to" "$(field seconds)" -ge 1
 holds "telling how far it is, how fast, and how long it will take" \

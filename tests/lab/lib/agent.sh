@@ -52,7 +52,7 @@ left_alone() {
 	for node in $DATA_NODES; do
 		# shellcheck disable=SC2016 # the node expands it
 		on "$node" 'for r in r0 r1; do echo "$r $(drbdadm role $r) $(drbdadm dstate $r) $(drbdadm cstate $r)"; done
-			ferry-drbd stamp-show --drbd-resource r0 --json; dmsetup table
+			ferry-drbd owner-show --drbd-resource r0 --json; dmsetup table
 			dmsetup info -c --noheadings -o name,suspended; sed -n "s/^<domstatus \(.*\) reason=[^ ]*/\1/p" /run/libvirt/qemu/*.xml
 			pgrep -f "[g]uest="; ls /etc/libvirt/qemu/*.xml /etc/libvirt/qemu/autostart /var/lib/ferry/move /var/lib/ferry/held' 2>/dev/null |
 			sed "s/^/$node: /"

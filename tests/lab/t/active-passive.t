@@ -10,7 +10,7 @@ test_begin active-passive
 well() { is_on vm4 "$1" && promoted_on c-disk-vm4 "$1" && redundant r2; }
 # stored NODE: how many checkpoints of it the volume has, as the Primary reads it
 stored() {
-	on "$1" 'ferry-vm checkpoint list --store volume:r2/1 >/run/vm4.list 2>&1 || { cat /run/vm4.list; exit 1; }
+	on "$1" 'ferry-vm checkpoint list --checkpoint-store volume:r2/1 >/run/vm4.list 2>&1 || { cat /run/vm4.list; exit 1; }
 		grep -c " vm4 epoch " /run/vm4.list; true'
 }
 stores() { [ "$(stored "$1")" = "$2" ]; }

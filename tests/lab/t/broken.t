@@ -27,10 +27,10 @@ attribute() { on "$at" "crm_attribute --node $to --name ferry-migration $*" >/de
 
 attribute --delete
 refuses "no attribute" "migration_address_attribute='ferry-migration', but node $to has no such attribute.*crm node attribute $to set" \
-	--transport tcp --address-attribute ferry-migration
+	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --update "10.78.0.2/24"
 refuses "an attribute that is no address" "'10.78.0.2/24' \(attribute ferry-migration of node $to\) is not the name or address" \
-	--transport tcp --address-attribute ferry-migration
+	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --delete
 
 ok "certificates, and libvirtd listens for tls" tls_up
@@ -41,17 +41,17 @@ pki_sign stranger "DNS:$to" 30 stranger-ca
 with_certificate() { pki_install "$to" libvirt "$@" && on "$to" 'virt-admin server-update-tls libvirtd' >/dev/null; }
 named="qemu\+tls://$to/system.*verify.*/etc/pki/libvirt/servercert.pem must name '$to' and be valid now.*cacert.pem must be the CA"
 ok "the target's certificate is of another name" with_certificate elsewhere
-refuses "another name" "$named" --transport tls
+refuses "another name" "$named" --migration-transport tls
 ok "the target's certificate is of another CA" with_certificate stranger stranger-ca
-refuses "another CA" "$named" --transport tls
+refuses "another CA" "$named" --migration-transport tls
 ok "the target's own certificate again" with_certificate "$to"
 ok "the certificate of $at has expired" pki_install "$at" libvirt old
-refuses "expired" "qemu\+tls://$to/system.*/etc/pki/libvirt/clientcert.pem has expired" --transport tls
+refuses "expired" "qemu\+tls://$to/system.*/etc/pki/libvirt/clientcert.pem has expired" --migration-transport tls
 ok "a valid one again" pki_install "$at" libvirt
 
 # libvirt's connection is well, QEMU's is not
 pki_install "$to" qemu elsewhere
-by_hand --transport tls --retries 0
+by_hand --migration-transport tls --migration-retries 0
 is "QEMU's certificate of another name: code 1" $? 1
 ok "it says so, and where the guest is" matches "$said" "no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*the guest runs on here"
 pki_install "$to" qemu
@@ -64,7 +64,7 @@ breaks() {
 
 since=$(now_ms)
 by_hand_broken() {
-	by_hand --transport tcp --bandwidth 1 --retries 0
+	by_hand --migration-transport tcp --migration-bandwidth 1 --migration-retries 0
 	echo "$? $said" >"$FERRY_LAB_DIR/by-hand"
 }
 by_hand_broken &

@@ -84,7 +84,7 @@ is "it is gone" "$(on "$at" "ls $OWN")" ""
 look_away
 vm1_at=$(where vm1)
 on "$vm1_at" 'virsh -q suspend vm1'
-vm() { echo "--config /etc/ferry/vm3.xml --node $1 --peers 'node1 node2' --transport tcp --store $ALL --timeout 240000"; }
+vm() { echo "--config /etc/ferry/vm3.xml --node $1 --peers 'node1 node2' --migration-transport tcp --checkpoint-store $ALL --timeout 240000"; }
 save() { on -t 300 "$1" "ferry-vm checkpoint save $(vm "$1")"; }
 start() { on -t 300 "$1" "ferry-vm start $(vm "$1") --on-stale ${2:-fail}"; }
 # refused NODE WORDS: a start that wants the memory fails with them, and leaves no guest

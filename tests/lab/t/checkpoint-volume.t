@@ -93,7 +93,7 @@ ok "still with its memory: $(went_on "$since")" went_on "$since"
 
 # --- saving and waking, killed between two steps; by the helpers, with the cluster looking away
 look_away
-vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --transport tcp --store volume:r2/1 --timeout 120000"
+vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --migration-transport tcp --checkpoint-store volume:r2/1 --timeout 120000"
 gate="--drbd-resource r2 --domain vm3 --node $at --timeout 120000"
 off() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm3,"')" = 0 ]; }
 wake() { on -t 200 "$at" "ferry-vm start $vm && ferry-gate open $gate"; }

@@ -54,7 +54,7 @@ is "the stale one is gone" "$(kept "$at")" 0
 
 # --- an old one copied back by hand, with on_stale=fail; by the helpers, with the cluster looking away
 look_away
-vm="--config /etc/ferry/vm1.xml --gate r0 --node $at --transport tcp --timeout 120000"
+vm="--config /etc/ferry/vm1.xml --gate r0 --node $at --migration-transport tcp --timeout 120000"
 gate="--drbd-resource r0 --domain vm1 --node $at --timeout 120000"
 off() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" = 0 ]; }
 # refused WORDS COMMAND...
@@ -67,7 +67,7 @@ refused() {
 save() { on -t 200 "$at" "ferry-vm checkpoint save $vm ${1:-} && ferry-gate close $gate"; }
 wake() { on -t 200 "$at" "ferry-vm start $vm --on-stale ${1:-fail} && ferry-gate open $gate"; }
 since=$(now_ms)
-ok "saved by hand, compressed" save "--compression zstd"
+ok "saved by hand, compressed" save "--checkpoint-compression zstd"
 ok "it takes less than the RAM" on "$at" "ferry-vm checkpoint show --domain vm1 | awk -F'[:,]' '/image_bytes/ { i = \$2 } /stored_bytes/ { s = \$2 } END { exit !(s < i) }'"
 ok "and wakes" wake
 witness_ticks r0 5
@@ -101,7 +101,7 @@ on "$at" "cp /var/lib/ferry/good/*.ram $STORE/ && truncate -s -4096 \$(ls $STORE
 ok "a truncated one too" refused "" "ferry-vm start $vm --on-stale fail"
 on "$at" "cp /var/lib/ferry/good/*.ram $STORE/"
 on "$at" "sed 's,<uuid>....,<uuid>ffff,' /etc/ferry/vm1.xml >/etc/ferry/other.xml"
-ok "nor is it for a guest of another uuid" refused "uuid" "ferry-vm start --config /etc/ferry/other.xml --gate r0 --transport tcp --timeout 60000 --on-stale fail"
+ok "nor is it for a guest of another uuid" refused "uuid" "ferry-vm start --config /etc/ferry/other.xml --gate r0 --migration-transport tcp --timeout 60000 --on-stale fail"
 
 # --- made elsewhere
 # told OF...: its manifest tells other facts of where it was made
@@ -120,7 +120,7 @@ ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 # --- no room: the guest is not even paused
 on "$at" "mkdir -p /run/small && mount -t tmpfs -o size=8m,mode=700 none /run/small"
 since=$(now_ms)
-ok "a store without room is told" refused "bytes" "ferry-vm checkpoint save $vm --store /run/small"
+ok "a store without room is told" refused "bytes" "ferry-vm checkpoint save $vm --checkpoint-store /run/small"
 is "the guest runs" "$(on "$at" 'virsh -q domstate vm1')" running
 is "and nothing of it is left" "$(on "$at" 'ls /run/small; umount /run/small')" ""
 witness_ticks r0 5
@@ -130,14 +130,14 @@ ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 on "$at" "modprobe loop && mkdir -p /run/thin && mount -t tmpfs -o size=12m none /run/small && truncate -s 128M /run/small/disk &&
 	mkfs.ext4 -q -m 0 -O ^has_journal /run/small/disk && mount -o loop,errors=continue /run/small/disk /run/thin && rmdir /run/thin/lost+found"
 since=$(now_ms)
-ok "a store that runs full half-way is told" refused "on_full='fail'.*/run/thin after [1-9]" "ferry-vm stop $vm --stop-mode checkpoint --on-full fail --store /run/thin"
+ok "a store that runs full half-way is told" refused "on_full='fail'.*/run/thin after [1-9]" "ferry-vm stop $vm --stop-mode checkpoint --on-full fail --checkpoint-store /run/thin"
 is "the guest runs" "$(on "$at" 'virsh -q domstate vm1')" running
 is "and no half of it is left" "$(on "$at" 'ls /run/thin')" ""
 witness_ticks r0 5
 ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 since=$(now_ms)
-on -t 900 "$at" "ferry-vm stop $vm --stop-mode checkpoint --store /run/thin --timeout 600000" &
+on -t 900 "$at" "ferry-vm stop $vm --stop-mode checkpoint --checkpoint-store /run/thin --timeout 600000" &
 stopping=$!
 ok "with on_full=shutdown it is asked to shut down all the same" wait_until "that" 120 stepped "$since" "$at ferry-vm stop shutdown-requested"
 on "$at" 'virsh -q destroy vm1' # as if it had

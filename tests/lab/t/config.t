@@ -10,8 +10,8 @@ FILE=/etc/ferry/vm1.xml
 KEPT=/var/lib/ferry/config/%etc%ferry%vm1.xml
 at=$(where vm1)
 to=$(other "$at")
-here="--config $FILE --gate r0 --transport tcp --node $at --timeout 180000"
-stamp() { on "$at" 'ferry-drbd stamp-show --drbd-resource r0 --json'; }
+here="--config $FILE --gate r0 --migration-transport tcp --node $at --timeout 180000"
+stamp() { on "$at" 'ferry-drbd owner-show --drbd-resource r0 --json'; }
 # refused WORDS COMMAND: COMMAND there fails, and says them
 refused() {
 	said=$(on -t 240 "$at" "$2" 2>&1) && { echo "it was done"; return 1; }

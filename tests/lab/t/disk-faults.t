@@ -69,17 +69,17 @@ wants "validation reports a GPT that the gate would cut short" 1 'gpt reaches in
 gate open
 wants "the gate is not opened" 1 'gpt reaches into the last MiB'
 sum=$(on node2 'wipefs -qaf /dev/drbd8; mke2fs -qF -t ext4 /dev/drbd8; md5sum /dev/drbd8')
-drbd node2 'stamp-init --yes'
-wants "stamp-init refuses a file system that fills the disk" 1 'ext4 reaches into the last MiB'
+drbd node2 'owner-init --yes'
+wants "owner-init refuses a file system that fills the disk" 1 'ext4 reaches into the last MiB'
 is "and writes nothing" "$(on node2 'md5sum /dev/drbd8')" "$sum"
 on node2 'dmsetup reload ferry-r7-0 --table "0 8192 error"; dmsetup resume ferry-r7-0'
 gate open
 wants "so does a gate that follows a growth" 1 'ext4 reaches into the last MiB'
 on node2 'dmsetup remove ferry-r7-0; dd if=/dev/zero of=/dev/drbd8 bs=1M count=1 status=none
 	printf "LUKS\272\276\0\1" | dd of=/dev/drbd8 conv=fsync status=none'
-drbd node2 'stamp-init --yes'
+drbd node2 'owner-init --yes'
 wants "data of unknown size is refused" 1 'crypto_LUKS may reach'
-drbd node2 'stamp-init --yes --data-size 4194304'
+drbd node2 'owner-init --yes --data-size 4194304'
 gate open
 wants "until the administrator has told its size" 0
 agent_run node2 gate stop drbd_resource=r7 domain=../x hypervisor=typo

@@ -101,16 +101,16 @@ ok "leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; fals
 on node1 "dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) error' && dmsetup resume $GATE"
 
 # --- the stamp's place ---
-drbd node2 stamp-show
+drbd node2 owner-show
 wants "on a Secondary the stamp cannot be read, which is not the same as absent" 1 ocf-exit-reason
 on node1 "dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$(((bytes - 1048576) / 4096)) oflag=direct status=none"
-drbd node1 stamp-show
+drbd node1 owner-show
 wants "something else in the stamp's place is told" 1 'no stamp'
-drbd node1 stamp-init
+drbd node1 owner-init
 wants "and not written over unasked" 2 'say --yes'
-drbd node1 stamp-init --yes
+drbd node1 owner-init --yes
 wants "but when told to" 0
-drbd node1 stamp-show
+drbd node1 owner-show
 wants "then there is no stamp" 0 'the resource is fresh'
 # --- sizes ---
 whole=$(((bytes - 1048576) / 512))
@@ -125,12 +125,12 @@ is "makes it anew" "$(table node1)" "0 $whole error "
 on node1 "dmsetup reload $GATE --table '0 8192 error' && dmsetup resume $GATE
 	dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$((whole / 8)) oflag=direct status=none
 	dd if=/dev/zero of=/dev/drbd1 bs=4096 count=2 seek=1024 oflag=direct status=none"
-drbd node1 stamp-show
+drbd node1 owner-show
 wants "at the end of a disk that has grown there is anything" 1 'no stamp'
 try node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
 wants "its gate is opened" 0
 ok "with the new length" sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - "$(table node1)" "$whole"
-drbd node1 stamp-show
+drbd node1 owner-show
 wants "and the stamp has come along" 0 'the resource is fresh'
 try node1 'ferry-gate close --drbd-resource r1 --domain ferry-test-nosuch'
 wants "closed again" 0
@@ -285,7 +285,7 @@ drbd node1 start
 wants "a resource that is new is started" 0
 drbd node1 monitor
 wants "and told to be one, with the cure" 0 'A NEW RESOURCE'
-try node1 'drbdadm primary --force r1 && ferry-drbd stamp-init --drbd-resource r1 --yes && drbdadm secondary r1'
+try node1 'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes && drbdadm secondary r1'
 wants "it is said whose disk counts" 0
 drbd node1 monitor
 ok "which has its score at once" sh -c 'case $1 in *"score 10000"*) ;; *) echo "$1"; false ;; esac' - "$said"

@@ -50,10 +50,10 @@ cluster_idle 120
 # --- who may ask for it ---
 announce "$at" >/dev/null
 ok "dual_primary is never by default: nothing is allowed" allowed_nowhere
-ok "a bad value is refused, by name" sh -c 'case $1 in *ocf-exit-reason:*dual_primary*during_move*) ;; *) echo "$1"; false ;; esac' - \
+ok "a bad value is refused, by name" sh -c 'case $1 in *ocf-exit-reason:*dual_primary*during_migration*) ;; *) echo "$1"; false ;; esac' - \
 	"$(announce "$at" OCF_RESKEY_dual_primary=sometimes)"
 ok "and nothing is allowed" allowed_nowhere
-refused=$(on -t 60 "$at" "ferry-vm migrate-to --config /etc/ferry/$VM.xml --transport tcp --target $(other "$at")" 2>&1)
+refused=$(on -t 60 "$at" "ferry-vm migrate-to --config /etc/ferry/$VM.xml --migration-transport tcp --target $(other "$at")" 2>&1)
 ok "the guest is not sent to a node that is not Primary" sh -c 'case $1 in *"between two Primaries only"*) ;; *) echo "$1"; false ;; esac' - "$refused"
 
 # --- moves ---
@@ -86,7 +86,7 @@ ok "live, all of it: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 at=$to
 to=$(other "$at")
 for node in $DATA_NODES; do
-	announce "$node" OCF_RESKEY_dual_primary=during_move >/dev/null
+	announce "$node" OCF_RESKEY_dual_primary=during_migration >/dev/null
 	ok "a permission that $node was asked for is there, or gone again by a monitor" wait_until "the permission to go" 60 allowed_nowhere
 done
 ok "it was given" stepped "$begun" "ferry-drbd notify dual-primary-allowed"

@@ -8,7 +8,7 @@ test_begin grow
 both() { for node in $DATA_NODES; do on -t 60 "$node" "$1" || return 1; done; }
 gate_sectors() { on "$1" 'dmsetup table ferry-r1-0' | awk '{ print $2 }'; }
 gates_have() { [ "$(gate_sectors node1) $(gate_sectors node2)" = "$1 $1" ]; }
-stamped() { on "$(where vm2)" 'ferry-drbd stamp-show --drbd-resource r1' | jq -c '[.epoch, .nonce, .domain]'; }
+stamped() { on "$(where vm2)" 'ferry-drbd owner-show --drbd-resource r1' | jq -c '[.epoch, .nonce, .domain]'; }
 vm2_well() { is_on vm2 "$1" && is_on gate-vm2 "$1" && promoted_on c-disk-vm2 "$1" && redundant r1 && [ -z "$(failures)" ]; }
 
 # At first r1 has half of its disk. Behind that is what somebody has left there.

@@ -45,8 +45,8 @@ ok "set when it ran" stepped "$since" "$at ferry-gate open clock-set vm2"
 # --- by hand, with the cluster looking away. A save that is killed when it holds the guest, and a start that lets it go on, are a sleep without the
 # writing and reading of its memory.
 look_away
-vm="--config /etc/ferry/vm2.xml --gate r1 --node $at --transport tcp"
-save() { on -t 300 "$at" "ferry-vm checkpoint save $vm --timeout 240000 --freeze true $*" 2>&1; }
+vm="--config /etc/ferry/vm2.xml --gate r1 --node $at --migration-transport tcp"
+save() { on -t 300 "$at" "ferry-vm checkpoint save $vm --timeout 240000 --checkpoint-freeze true $*" 2>&1; }
 wake() { on -t 300 "$at" "ferry-vm start $vm --timeout 240000" 2>&1; }
 monitor() { on -t 100 "$at" "ferry-vm monitor --domain vm2 --timeout ${1:-60000}" 2>&1; }
 killed() { inject "$at" ferry-vm "$1"; save >"$SAID"; injected "$at" ferry-vm "$1"; }

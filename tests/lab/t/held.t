@@ -7,7 +7,7 @@
 test_begin held
 
 at=$(where vm1)
-vm="--config /etc/ferry/vm1.xml --gate r0 --node $at --transport tcp --timeout 120000"
+vm="--config /etc/ferry/vm1.xml --gate r0 --node $at --migration-transport tcp --timeout 120000"
 gate="--drbd-resource r0 --domain vm1 --node $at --timeout 120000"
 saved() { on "$at" "ls $STORE/vm1.*.json"; }
 off() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" = 0 ]; }

@@ -12,8 +12,8 @@ matches() { printf '%s\n' "$1" | grep -qE -- "$2" || { printf '%s\n' "$1"; retur
 answer=$FERRY_LAB_DIR/by-hand
 by_hand() {
 	since=$(now_ms)
-	on -t 150 "$at" "ferry-vm migrate-to --config /etc/ferry/vm2.xml --gate r1 --target $to --transport tcp --bandwidth 8 --timeout ${2:-60000} \
-		--convergence $1 2>&1; echo code \$?" >"$answer"
+	on -t 150 "$at" "ferry-vm migrate-to --config /etc/ferry/vm2.xml --gate r1 --target $to --migration-transport tcp --migration-bandwidth 8 --timeout ${2:-60000} \
+		--migration-convergence $1 2>&1; echo code \$?" >"$answer"
 	wait_until "the mover's end" 60 no on "$at" 'pgrep -f "[f]erry-vm migrate-to" >/dev/null'
 }
 runs() { [ "$(on "$1" "virsh -q domstate $2" | head -n 1)" = running ]; }
@@ -80,12 +80,12 @@ shared_up vm3
 by_node() { # NODE VERB OPTION...: as the agent would call it
 	node=$1 verb=$2
 	shift 2
-	on -t 150 "$node" "ferry-vm $verb --config /etc/ferry/vm3.xml --transport tcp --node $node --timeout 60000 $* 2>&1"
+	on -t 150 "$node" "ferry-vm $verb --config /etc/ferry/vm3.xml --migration-transport tcp --node $node --timeout 60000 $* 2>&1"
 }
 ok "a busy guest on shared storage runs" by_node node1 start --peers "'node1 node2'"
 witness_ticks vm3 5 60
 since=$(now_ms)
-ok "shared: it arrives" by_node node1 migrate-to --target node2 --bandwidth 8 --convergence pause
+ok "shared: it arrives" by_node node1 migrate-to --target node2 --migration-bandwidth 8 --migration-convergence pause
 ok "shared: it was paused for that" stepped "$since" "node1 ferry-vm migrate-to precopy-paused"
 ok "shared: and runs there" runs node2 vm3
 ok "shared: it is told how long it stood still" matches "$(by_node node2 migrate-from --source node1)" 'vm3 stood still for [0-9]+ ms until all of its memory was here'
@@ -93,7 +93,7 @@ went_on "shared: with its memory" vm3
 
 # --- slowed down, the default. How much is enough depends on the machine (tests/bench/precopy): so after two steps a longer pause is allowed.
 since=$(now_ms)
-by_node node2 migrate-to --target node1 --bandwidth 8 >"$answer" &
+by_node node2 migrate-to --target node1 --migration-bandwidth 8 >"$answer" &
 hand=$!
 ok "auto-converge: it is slowed down, step by step" wait_until "that" 60 grep -q 'its CPUs are slowed down by [3-9]0 %' "$answer"
 on node2 'virsh -q migrate-setmaxdowntime vm3 60000'

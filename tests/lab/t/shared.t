@@ -10,7 +10,7 @@ there() { wait_until "vm3 on $1" 180 is_on vm3 "$1" && cluster_idle 180; }
 by_hand() { # NODE VERB...: as the agent would call it
 	by_node=$1
 	shift
-	on -t 120 "$by_node" "ferry-vm $* --config /etc/ferry/vm3.xml --transport tcp --node $by_node 2>&1"
+	on -t 120 "$by_node" "ferry-vm $* --config /etc/ferry/vm3.xml --migration-transport tcp --node $by_node 2>&1"
 }
 
 # --- taken over from VirtualDomain, as README tells, without a stop

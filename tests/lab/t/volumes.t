@@ -51,7 +51,7 @@ ok "live, both disks: $(both_went_on "$since" | paste -sd' ')" both_went_on "$si
 on node3 "crm resource clear vm3" >/dev/null 2>&1
 cluster_idle 60
 
-vm="--domain vm3 --gate r2 --node $at --transport tcp --timeout 180000"
+vm="--domain vm3 --gate r2 --node $at --migration-transport tcp --timeout 180000"
 look_away
 nonce=$(witness_now r2 | cut -d' ' -f1)
 # refused VERB WORDS

@@ -59,7 +59,7 @@ int __wrap_run_feed_open(const char *const argv[], struct run_feed **ret_f, stru
 {
 	(void)e;
 	assert_string_equal(argv[0], "ferry-xfer");
-	while (strcmp(*argv, "--recent") != 0)
+	while (strcmp(*argv, "--ring-buffer") != 0)
 		argv++;
 	assert_int_equal(ringbuf_open(argv[1], &shared, NULL), 0);
 	*ret_f = NULL;
