@@ -61,14 +61,14 @@ static struct json_object *holder_json(const struct catalog_location *h)
 	json_object_object_add(o, "node", json_object_new_string(h->node));
 	json_object_object_add(o, "address", json_object_new_string(h->address));
 	json_object_object_add(o, "port", json_object_new_int(h->port));
-	json_object_object_add(o, "domain", json_object_new_string(h->held.domain));
-	if (h->held.uuid[0])
-		json_object_object_add(o, "uuid", json_object_new_string(h->held.uuid));
-	json_object_object_add(o, "id", json_object_new_string(h->held.id));
-	json_object_object_add(o, "epoch", json_object_new_uint64(h->held.epoch));
-	json_object_object_add(o, "made_ms", json_object_new_int64(h->held.made_ms));
-	json_object_object_add(o, "bytes", json_object_new_uint64(h->held.bytes));
-	json_object_object_add(o, "store", json_object_new_string(h->held.store));
+	json_object_object_add(o, "domain", json_object_new_string(h->entry.domain));
+	if (h->entry.uuid[0])
+		json_object_object_add(o, "uuid", json_object_new_string(h->entry.uuid));
+	json_object_object_add(o, "id", json_object_new_string(h->entry.id));
+	json_object_object_add(o, "epoch", json_object_new_uint64(h->entry.epoch));
+	json_object_object_add(o, "made_ms", json_object_new_int64(h->entry.made_ms));
+	json_object_object_add(o, "bytes", json_object_new_uint64(h->entry.bytes));
+	json_object_object_add(o, "store", json_object_new_string(h->entry.store));
 	return o;
 }
 
@@ -95,7 +95,7 @@ int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *err)
 	if (n == 0)
 		printf("no node has memory of %s\n", domain);
 	for (size_t i = 0; i < n; i++) {
-		const struct catalog_entry *h = &found[i].held;
+		const struct catalog_entry *h = &found[i].entry;
 
 		printf("%s  epoch %" PRIu64 "  ", found[i].node, h->epoch);
 		print_time(h->made_ms);

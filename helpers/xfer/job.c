@@ -91,7 +91,7 @@ static int send_file(struct job *j, const char *path, const char *name, bool fol
 	if (follow && j->recent && ringbuf_open(j->recent, &recent, &why) < 0)
 		log_info("%s; it is read from the disk", why.text);
 	if (recent)
-		source_share(&s.source, recent);
+		source_use_ringbuf(&s.source, recent);
 	if (follow)
 		r = follow_begin(&s.source, &thread, err);
 	if (r == 0) {

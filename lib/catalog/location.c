@@ -19,22 +19,23 @@ static int holder_read(struct json_object *o, struct catalog_location *h, struct
 	int r = json_read_string(o, "node", name_valid, h->node, sizeof h->node, err);
 
 	if (r == 0)
-		r = json_read_string(o, "domain", domain_name_valid, h->held.domain,
-				     sizeof h->held.domain, err);
-	h->held.uuid[0] = '\0';
+		r = json_read_string(o, "domain", domain_name_valid, h->entry.domain,
+				     sizeof h->entry.domain, err);
+	h->entry.uuid[0] = '\0';
 	if (r == 0 && json_object_object_get_ex(o, "uuid", NULL))
-		r = json_read_string(o, "uuid", uuid_valid, h->held.uuid, sizeof h->held.uuid, err);
+		r = json_read_string(o, "uuid", uuid_valid, h->entry.uuid, sizeof h->entry.uuid,
+				     err);
 	if (r == 0)
-		r = json_read_string(o, "id", nonce_valid, h->held.id, sizeof h->held.id, err);
+		r = json_read_string(o, "id", nonce_valid, h->entry.id, sizeof h->entry.id, err);
 	if (r == 0)
-		r = json_read_string(o, "store", store_name_valid, h->held.store,
-				     sizeof h->held.store, err);
+		r = json_read_string(o, "store", store_name_valid, h->entry.store,
+				     sizeof h->entry.store, err);
 	if (r == 0)
-		r = json_read_u64(o, "epoch", UINT64_MAX, &h->held.epoch, err);
+		r = json_read_u64(o, "epoch", UINT64_MAX, &h->entry.epoch, err);
 	if (r == 0)
-		r = json_read_u64(o, "bytes", UINT64_MAX, &h->held.bytes, err);
+		r = json_read_u64(o, "bytes", UINT64_MAX, &h->entry.bytes, err);
 	if (r == 0)
-		r = json_read_i64(o, "made_ms", &h->held.made_ms, err);
+		r = json_read_i64(o, "made_ms", &h->entry.made_ms, err);
 	if (r == 0)
 		r = json_read_u64(o, "port", UINT16_MAX, &port, err);
 	h->port = (uint16_t)port;

@@ -11,7 +11,7 @@ struct catalog_location {
 	char node[NAME_SIZE], address[ADDRESS_SIZE]; /* address: to fetch the checkpoint from; by
 							default the node's name */
 	uint16_t port;
-	struct catalog_entry held;
+	struct catalog_entry entry;
 };
 
 /* Read the first MAX entries of the answer's list "held". */

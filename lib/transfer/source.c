@@ -59,7 +59,7 @@ int source_take(int fd, const char *path, bool grows, struct source *ret_s, stru
 	return 0;
 }
 
-void source_share(struct source *s, const struct ringbuf *r)
+void source_use_ringbuf(struct source *s, const struct ringbuf *r)
 {
 	s->recent = r;
 	store_io_direct(s->fd);

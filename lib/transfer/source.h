@@ -35,7 +35,7 @@ int source_take(int fd, const char *path, bool grows, struct source *ret_s,
 		struct ferry_error *err);
 /* R, which is the caller's, has the newest bytes before the disk does. Such a file is written past
  * the page cache, so it is read past the cache, too. */
-void source_share(struct source *s, const struct ringbuf *r);
+void source_use_ringbuf(struct source *s, const struct ringbuf *r);
 void source_close(struct source *s);
 
 /* Its size, or FRAME_SIZE_UNKNOWN while it grows; and how many bytes it has without its holes

@@ -67,7 +67,7 @@ void remote_checkpoint_locate(const struct vm_ctx *vm, struct remote_checkpoint 
 		log_info("%s: which nodes have copies of its memory is not known: %s", vm->domain,
 			 all ? why.text : "out of memory");
 	for (size_t i = 0; i < n; i++) {
-		const struct catalog_entry *h = &all[i].held;
+		const struct catalog_entry *h = &all[i].entry;
 		struct manifest manifest = { .epoch = h->epoch, .made_ms = h->made_ms };
 
 		if (strcmp(all[i].node, vm->opts->node) == 0)

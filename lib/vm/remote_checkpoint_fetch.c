@@ -102,14 +102,14 @@ static int fetch_from(const struct vm_ctx *vm, const struct catalog_location *h,
 	char name[NAME_SIZE + NONCE_SIZE], timeout[24];
 	const char *const argv[] = {
 		"ferry-xfer", "fetch",	   "--peer",	     h->node,	"--name",
-		name,	      "--area",	   "checkpoint",     "--store", h->held.store,
+		name,	      "--area",	   "checkpoint",     "--store", h->entry.store,
 		"--as",	      dir,	   "--idle-timeout", "5",	"--stall-timeout",
 		"10",	      "--timeout", timeout,	     NULL
 	};
 	struct run_result res = { .out = NULL };
 	int r;
 
-	snprintf(name, sizeof name, "%s.%s", h->held.domain, h->held.id);
+	snprintf(name, sizeof name, "%s.%s", h->entry.domain, h->entry.id);
 	snprintf(timeout, sizeof timeout, "%d", deadline_poll_ms(deadline));
 	r = run(argv, NULL, deadline, &res, err);
 	if (r == 0 && res.status != 0)
@@ -137,7 +137,7 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
 	for (size_t i = 0; r < 0 && i < n; i++) {
 		const struct store here = { STORE_DIRECTORY, dirs[0].dir };
 
-		if (strcmp(all[i].node, vm->opts->node) == 0 || strcmp(all[i].held.id, id) != 0)
+		if (strcmp(all[i].node, vm->opts->node) == 0 || strcmp(all[i].entry.id, id) != 0)
 			continue;
 		/* A complete checkpoint with that id here is damaged, or nobody would look for a
 		 * copy: remove it. A partial one is continued. One that is only unreadable or of a

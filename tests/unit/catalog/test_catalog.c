@@ -311,7 +311,7 @@ static void test_answer(void **state)
 	assert_int_equal(n, 1);
 	assert_string_equal(h[0].node, "node1");
 	assert_string_equal(h[0].address, "10.1.0.1");
-	assert_int_equal(h[0].held.epoch, 7);
+	assert_int_equal(h[0].entry.epoch, 7);
 	n = 9;
 	assert_int_equal(read_answer("{}", h, 2, &n), -EINVAL);
 	assert_int_equal(read_answer("{\"held\":[1]}", h, 2, &n), -EINVAL);

@@ -179,7 +179,7 @@ static void test_source(void **state)
 	for (int i = 0; i < 8; i++)
 		ringbuf_put(w, buf, sizeof buf / 8);
 	assert_int_equal(source_open(path, true, &s, NULL), 0);
-	source_share(&s, w);
+	source_use_ringbuf(&s, w);
 	assert_int_equal(source_read(&s, got, PIECE, ROOM, NULL), 0);
 	assert_memory_equal(got, buf, PIECE);
 	assert_int_equal(source_read(&s, got, PIECE, 0, NULL), 0);

@@ -133,7 +133,7 @@ static void test_of_a_move(void **state)
 
 #define HAS(node_, id_, epoch_, ms) \
 	{ \
-		.node = node_, .held = { \
+		.node = node_, .entry = { \
 			.domain = "vm1", \
 			.id = id_, \
 			.epoch = epoch_, \
@@ -195,8 +195,8 @@ static void test_name_reused(void **state)
 	static const struct vm_opts o = { .node = "node1", .deadline = { INT64_MAX } };
 	static const struct vm_ctx v = { .opts = &o, .domain = "vm1" };
 	static const struct catalog_location both[] = {
-		{ .node = "node3", .held = { .id = OTHER, .epoch = 90, .uuid = "removed" } },
-		{ .node = "node3", .held = { .id = RUN, .epoch = 2, .uuid = UUID } },
+		{ .node = "node3", .entry = { .id = OTHER, .epoch = 90, .uuid = "removed" } },
+		{ .node = "node3", .entry = { .id = RUN, .epoch = 2, .uuid = UUID } },
 		{ .node = "" },
 	};
 
