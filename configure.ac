@@ -57,7 +57,7 @@ AS_CASE([$enable_unit_tests],
     [AC_MSG_WARN([cmocka is missing, so the unit tests will not be built. Debian: libcmocka-dev. Fedora: libcmocka-devel.])])])
 AM_CONDITIONAL([HAVE_CMOCKA], [test "$ferry_have_cmocka" = yes])
 
-# libvirt is loaded at run time (lib/virt/api.c), so that a healthy monitor need not pay for it.
+# Large libraries are loaded on first use (lib/util/dynlib.h).
 ferry_save_LIBS=$LIBS
 AC_SEARCH_LIBS([dlopen], [dl], [], [FERRY_MISSING([dlopen()], [libc6-dev], [glibc-devel])])
 AS_CASE([$ac_cv_search_dlopen], [-l*], [DL_LIBS=$ac_cv_search_dlopen], [DL_LIBS=])
@@ -70,6 +70,13 @@ LIBS=$ferry_save_LIBS
 AC_SUBST([THREAD_LIBS])
 
 FERRY_REPORT_MISSING
+
+AC_CHECK_TOOL([OBJDUMP], [objdump], [objdump])
+FERRY_SONAME([cib], [$PACEMAKER_LIBS])
+FERRY_SONAME([gnutls], [$GNUTLS_LIBS])
+FERRY_SONAME([quorum], [$QUORUM_LIBS])
+FERRY_SONAME([virt], [$LIBVIRT_LIBS])
+FERRY_SONAME([virt-qemu], [$LIBVIRT_LIBS])
 
 # Only faster: some builds of xxhash look at run time what the processor has.
 AC_MSG_CHECKING([whether xxhash chooses its code by the processor])

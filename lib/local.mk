@@ -18,6 +18,8 @@ libferry_a_SOURCES += \
 	lib/util/deadline.h \
 	lib/util/detach.c \
 	lib/util/detach.h \
+	lib/util/dynlib.c \
+	lib/util/dynlib.h \
 	lib/util/error.c \
 	lib/util/error.h \
 	lib/util/findings.c \

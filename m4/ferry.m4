@@ -40,3 +40,16 @@ for ferry_flag in $2; do
   CFLAGS=$ferry_try_CFLAGS
 done
 AC_SUBST([$1])])
+
+dnl FERRY_SONAME(NAME, LIBS): define SONAME_NAME as the soname that linking with -lNAME records.
+AC_DEFUN([FERRY_SONAME],
+[AC_MSG_CHECKING([for the soname of lib$1])
+ferry_try_LIBS=$LIBS
+LIBS="-Wl,--no-as-needed $2 -l$1"
+ferry_soname=
+AC_LINK_IFELSE([AC_LANG_PROGRAM([], [])],
+  [ferry_soname=$($OBJDUMP -p conftest$EXEEXT | $SED -n 's/^ *NEEDED *\(lib$1\.so.*\)/\1/p')])
+LIBS=$ferry_try_LIBS
+AS_IF([test -z "$ferry_soname"], [AC_MSG_FAILURE([cannot find the soname of lib$1])])
+AC_MSG_RESULT([$ferry_soname])
+AC_DEFINE_UNQUOTED(AS_TR_CPP([SONAME_$1]), ["$ferry_soname"], [The soname of lib$1.])])

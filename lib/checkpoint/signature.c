@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "lib/checkpoint/signature.h"
 
-#include <dlfcn.h>
 #include <errno.h>
+#include <glib.h>
 #include <gnutls/crypto.h>
 #include <gnutls/gnutls.h>
 #include <string.h>
 
 #include "lib/util/bytes.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/dynlib.h"
 #include "lib/util/ocf.h"
 
-#define SONAME "libgnutls.so.30"
 #define LABEL "ferry checkpoint 1 "
 #define FUNCTIONS(X) \
 	X(gnutls_hmac_fast) \
@@ -20,22 +20,10 @@
 
 /* Loaded on first use, like libvirt, so that monitors do not pay for it. */
 static struct {
-#define MEMBER(name) __typeof__(&name) name;
-	FUNCTIONS(MEMBER)
+	FUNCTIONS(DYNLIB_MEMBER)
 } api;
 
-static int load(struct ferry_error *err)
-{
-	void *lib = dlopen(SONAME, RTLD_NOW);
-	bool found = lib != NULL;
-
-#define LOOK_UP(name) found = found && (*(void **)&api.name = dlsym(lib, #name));
-	FUNCTIONS(LOOK_UP)
-	if (!found)
-		return error_set(err, OCF_ERR_INSTALLED, ELIBACC, "cannot load " SONAME ": %s",
-				 dlerror());
-	return 0;
-}
+static const struct dynlib_symbol symbols[] = { FUNCTIONS(DYNLIB_SYMBOL) };
 
 static int failed(int code, struct ferry_error *err)
 {
@@ -87,7 +75,7 @@ int signature_derive(const void *secret, size_t len, struct signing_key *ret_key
 		{ LABEL "hash", ret_key->chunks.hash_key },
 		{ LABEL "chunk", ret_key->chunks.key },
 	};
-	int r = load(err);
+	int r = dynlib_load(SONAME_GNUTLS, "GnuTLS", symbols, G_N_ELEMENTS(symbols), err);
 
 	ret_key->chunks.digest = chunk_digest;
 	for (size_t i = 0; r == 0 && i < sizeof keys / sizeof *keys; i++)

@@ -1,21 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "lib/virt/api.h"
 
-#include <dlfcn.h>
 #include <errno.h>
-#include <stddef.h>
+#include <glib.h>
 
+#include "lib/util/dynlib.h"
 #include "lib/util/ocf.h"
 
-struct symbol {
-	const char *name;
-	size_t offset;
-};
+#define PACKAGE_HINT "libvirt 9.0 or later (Debian: libvirt0, Fedora: libvirt-libs)"
 
-#define SYMBOL(fn) { #fn, offsetof(struct virt_api, fn) },
-static const struct symbol core[] = { VIRT_API_CORE(SYMBOL) };
-static const struct symbol qemu[] = { VIRT_API_QEMU(SYMBOL) };
-#undef SYMBOL
+static struct virt_api api;
+static const struct dynlib_symbol core[] = { VIRT_API_CORE(DYNLIB_SYMBOL) };
+static const struct dynlib_symbol qemu[] = { VIRT_API_QEMU(DYNLIB_SYMBOL) };
 
 static void silent(void *arg, virErrorPtr err)
 {
@@ -23,39 +19,16 @@ static void silent(void *arg, virErrorPtr err)
 	(void)err;
 }
 
-static int load(const char *soname, const struct symbol *s, size_t n, struct virt_api *api,
-		struct ferry_error *err)
-{
-	void *lib = dlopen(soname, RTLD_NOW | RTLD_GLOBAL);
-
-	if (!lib)
-		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
-				 "cannot load %s: %s; install libvirt's client library (Debian: "
-				 "libvirt0, Fedora: libvirt-libs)",
-				 soname, dlerror());
-	for (size_t i = 0; i < n; i++) {
-		void *sym = dlsym(lib, s[i].name);
-
-		if (!sym)
-			return error_set(err, OCF_ERR_INSTALLED, ENOSYS,
-					 "%s has no %s: libvirt 9.0 or later is needed", soname,
-					 s[i].name);
-		*(void **)((char *)api + s[i].offset) = sym;
-	}
-	return 0;
-}
-
 int virt_api_get(const struct virt_api **ret_api, struct ferry_error *err)
 {
-	static struct virt_api api;
 	static int loaded;
 	int r;
 
 	if (!loaded) {
-		r = load("libvirt.so.0", core, sizeof core / sizeof core[0], &api, err);
-		if (r == 0)
-			r = load("libvirt-qemu.so.0", qemu, sizeof qemu / sizeof qemu[0], &api,
-				 err);
+		r = dynlib_load(SONAME_VIRT, PACKAGE_HINT, core, G_N_ELEMENTS(core), err);
+		if (r < 0)
+			return r;
+		r = dynlib_load(SONAME_VIRT_QEMU, PACKAGE_HINT, qemu, G_N_ELEMENTS(qemu), err);
 		if (r < 0)
 			return r;
 		if (api.virInitialize() < 0)
