@@ -257,7 +257,6 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/virt/api.c \
 	lib/virt/api.h \
-	lib/virt/blocks.c \
 	lib/virt/downtime.c \
 	lib/virt/endpoint.c \
 	lib/virt/endpoint.h \
@@ -267,17 +266,18 @@ libferry_a_SOURCES += \
 	lib/virt/guest_agent.h \
 	lib/virt/host_info.c \
 	lib/virt/host_info.h \
+	lib/virt/hypervisor.c \
+	lib/virt/hypervisor.h \
 	lib/virt/lifecycle.c \
-	lib/virt/log.c \
-	lib/virt/log.h \
 	lib/virt/migrate.c \
 	lib/virt/precopy.c \
 	lib/virt/precopy.h \
+	lib/virt/qemu.c \
+	lib/virt/qemu_priv.h \
+	lib/virt/qmp.c \
 	lib/virt/restore.c \
 	lib/virt/save.c \
 	lib/virt/save.h \
-	lib/virt/status.c \
-	lib/virt/status.h \
 	lib/virt/store.c \
 	lib/virt/store.h \
 	lib/virt/validate.c \

@@ -13,6 +13,7 @@
 #include "lib/util/ids.h"
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
+#include "lib/virt/hypervisor.h"
 
 #define SHOWN_MAX 64 /* of a value in an error: the cure after it must fit */
 #define PATH_LEN_MAX \
@@ -310,15 +311,6 @@ int cli_get_path(const struct cli *c, const char *option, const char **ret_value
 	return 0;
 }
 
-/* Only this driver's guests have their status and pid files where Ferry looks for them. */
-static bool is_system_qemu(const char *uri)
-{
-	const char *path = strstr(uri, ":///");
-
-	return (strncmp(uri, "qemu:", 5) == 0 || strncmp(uri, "qemu+", 5) == 0) &&
-	       (strcmp(path, ":///system") == 0 || strncmp(path, ":///system?", 11) == 0);
-}
-
 int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
 		struct ferry_error *err)
 {
@@ -335,7 +327,7 @@ int cli_get_uri(const struct cli *c, const char *option, const char **ret_value,
 		return cli_refuse(c, option, err,
 				  "give the URI of this node's own libvirt, without a host in it, "
 				  "such as qemu:///system");
-	if (!is_system_qemu(value))
+	if (!hypervisor_select(value))
 		return cli_refuse(c, option, err,
 				  "this driver is not supported; use qemu:///system");
 	*ret_value = value;

@@ -18,7 +18,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/vm/vm.h"
 
 #define CLOSE_MAX_MS 30000 /* a stop keeps half of its time for closing, at most this */
@@ -61,7 +61,7 @@ static int release_guest(const struct gate_opts *opts, int owner_minor, struct f
 	struct virt_conn *conn = NULL;
 	struct virt_dom *dom = NULL;
 	struct virt_info info;
-	pid_t pid = proc_find_qemu(opts->domain, NULL);
+	pid_t pid = virt_find_process(opts->domain, NULL);
 	int r;
 
 	if (pid < 0)
@@ -196,7 +196,7 @@ static int hold_guest(const struct gate_opts *opts, struct ferry_error *err)
 				 .deadline = opts->deadline };
 	struct virt_conn *conn = NULL;
 	struct virt_dom *dom = NULL;
-	pid_t pid = proc_find_qemu(opts->domain, NULL);
+	pid_t pid = virt_find_process(opts->domain, NULL);
 	struct drbd_conf conf;
 	int r;
 
@@ -240,7 +240,7 @@ static void try_hold_guest(const struct gate_opts *opts)
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct gate_opts hold = *opts;
 
-	if (proc_find_qemu(opts->domain, NULL) == 0)
+	if (virt_find_process(opts->domain, NULL) == 0)
 		return;
 	hold.deadline = deadline_reserve(opts->deadline, 2, CLOSE_MAX_MS);
 	if (bounded("pausing the guest", hold_in_child, &hold, NULL, 0, hold.deadline, &why) < 0)
@@ -310,7 +310,7 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 	if (r == 0 && open && opts->domain)
 		r = migration_recover(opts->domain, &vm, err);
 	if (r < 0 && r != -EBUSY && open && opts->domain &&
-	    proc_find_qemu(opts->domain, NULL) > 0) {
+	    virt_find_process(opts->domain, NULL) > 0) {
 		log_warning("the gate of '%s' is closed all the same: %s", opts->resource,
 			    err ? err->text : "a move is not settled");
 		error_clear(err);

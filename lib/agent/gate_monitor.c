@@ -10,7 +10,7 @@
 #include "lib/gate/device.h"
 #include "lib/migration/record_file.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
+#include "lib/virt/hypervisor.h"
 
 #define ASK_MS 5000 /* for the controller's answer */
 
@@ -67,7 +67,7 @@ static void tell_probe(const struct gate_opts *opts, int *ret_code)
 	enum handoff h = handoff_file_read(HANDOFF_GATE, opts->resource, NULL);
 
 	if (h == HANDOFF_ACQUIRED && *ret_code == OCF_SUCCESS &&
-	    proc_find_qemu(opts->domain, NULL) > 0)
+	    virt_find_process(opts->domain, NULL) > 0)
 		*ret_code = OCF_NOT_RUNNING;
 	else if (h == (*ret_code == OCF_SUCCESS ? HANDOFF_ACQUIRED : HANDOFF_RELEASED))
 		handoff_file_end(HANDOFF_GATE, opts->resource);
@@ -105,7 +105,7 @@ static void tell_stranded(const struct gate_opts *opts, int *ret_code, struct fe
 	struct migration_record record;
 
 	if (migration_file_read(opts->domain, &record, NULL) < 0 ||
-	    record.phase == MIGRATION_NONE || proc_find_qemu(opts->domain, NULL) != 0 ||
+	    record.phase == MIGRATION_NONE || virt_find_process(opts->domain, NULL) != 0 ||
 	    cluster_is_idle(deadline_min(opts->deadline, ASK_MS), &idle, NULL) < 0 || !idle)
 		return;
 	if (migration_file_read(opts->domain, &record, NULL) < 0 ||

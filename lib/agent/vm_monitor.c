@@ -22,7 +22,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
@@ -139,7 +139,7 @@ static int judge(const struct vm_ctx *vm, enum virt_state run, const struct run_
 	if (run == VIRT_PAUSED_MIGRATING && migration_file_read(vm->domain, &record, NULL) == 0 &&
 	    record.phase != MIGRATION_NONE && proc_alive(record.qemu_pid, record.qemu_start))
 		return OCF_SUCCESS;
-	if (run == VIRT_OFF && vm_find_qemu(vm) != 0) {
+	if (run == VIRT_OFF && vm_find_process(vm) != 0) {
 		error_set(err, OCF_ERR_GENERIC, EIO,
 			  "libvirt does not know '%s', but a QEMU process of it is here: restart "
 			  "libvirtd, or end that process",
@@ -312,7 +312,7 @@ static int examine_once(struct vm_ctx *vm, bool deep, struct result *res, struct
 	if (deep || !active || !by_status(vm, &s, res)) {
 		if (restore_is_locked(vm->domain)) /* the gate's start restores it */
 			*res = (struct result){ .code = OCF_SUCCESS, .run = VIRT_PAUSED_MIGRATING };
-		else if (!deep && vm_find_qemu(vm) == 0) /* whatever libvirt would say */
+		else if (!deep && vm_find_process(vm) == 0) /* whatever libvirt would say */
 			settle_move(vm);
 		else
 			r = by_libvirt(vm, res, err);

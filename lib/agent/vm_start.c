@@ -142,7 +142,7 @@ static int start_absent(struct vm_ctx *vm, struct ferry_error *err)
 	struct resume_policy plan = { .stale_fails = vm->opts->stale_fails };
 	struct remote_checkpoint saved = { .there = false };
 	bool brought = false;
-	pid_t pid = vm_find_qemu(vm);
+	pid_t pid = vm_find_process(vm);
 	int r;
 
 	if (pid < 0)
@@ -201,7 +201,7 @@ static bool in_transition(const struct vm_ctx *vm)
 	if (run == VIRT_PAUSED_MIGRATING || run == VIRT_SHUTTING_DOWN ||
 	    (run == VIRT_PAUSED_JOB && vm->info.meta.state == RUN_META_HELD))
 		return true;
-	return run != VIRT_OFF && vm_find_qemu(vm) == 0; /* libvirt has yet to notice its end */
+	return run != VIRT_OFF && vm_find_process(vm) == 0; /* libvirt has yet to notice its end */
 }
 
 /* A guest that is arriving, starting or ending is neither here nor absent, so wait for the outcome.
@@ -216,8 +216,8 @@ static int await_arrival(struct vm_ctx *vm, struct ferry_error *err)
 		if (deadline_passed(vm->opts->deadline))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY, "'%s' is here but %s",
 					 vm->domain,
-					 vm_find_qemu(vm) ? virt_state_name(vm->info.run)
-							  : "has no QEMU");
+					 vm_find_process(vm) ? virt_state_name(vm->info.run)
+							     : "has no QEMU");
 		deadline_sleep(vm->opts->deadline, ARRIVE_RETRY_MS);
 		r = vm_ctx_connect(vm, err);
 	}
@@ -256,7 +256,7 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 	int r = vm_identify(&vm, &starting, err);
 
 	/* The record of a guest that has left must not name the one that is created now. */
-	if (r == 0 && vm_find_qemu(&vm) == 0) {
+	if (r == 0 && vm_find_process(&vm) == 0) {
 		vm_identity_delete(opts);
 		vm_ctx_clear(&vm);
 		r = vm_identify(&vm, &starting, err);

@@ -19,7 +19,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
@@ -42,7 +42,7 @@
 
 static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
-	pid_t pid = proc_find_qemu(vm->domain, vm->info.uuid);
+	pid_t pid = virt_find_process(vm->domain, vm->info.uuid);
 	struct ferry_error why = FERRY_ERROR_INIT;
 	uint64_t start;
 
@@ -228,7 +228,7 @@ static int stop_present(struct vm_ctx *vm, struct ferry_error *err)
  */
 static int forgive_gone(const struct vm_ctx *vm, int r, struct ferry_error *err)
 {
-	if (r == 0 || vm->opts->must_save || vm_find_qemu(vm) != 0)
+	if (r == 0 || vm->opts->must_save || vm_find_process(vm) != 0)
 		return r;
 	log_warning("%s has ended while it was being stopped: %s", vm->domain,
 		    err ? err->text : strerror(-r));
@@ -241,7 +241,7 @@ static int prove_gone(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	pid_t pid;
 
-	while ((pid = vm_find_qemu(vm)) > 0) {
+	while ((pid = vm_find_process(vm)) > 0) {
 		int r;
 
 		log_warning("%s: terminating QEMU process %d by signal", vm->domain, (int)pid);
@@ -289,12 +289,13 @@ static int stop_by_libvirt(void *arg, void *reply, struct ferry_error *err)
 
 	/* All supported URIs lead to the same daemon, so a mistyped one need not cost the shutdown.
 	 */
-	if (stopping->hypervisor && strcmp(stopping->hypervisor, VIRT_SYSTEM_URI) != 0 &&
+	if (stopping->hypervisor &&
+	    strcmp(stopping->hypervisor, hypervisor_get()->system_uri) != 0 &&
 	    virt_open(stopping->hypervisor, &vm->conn, NULL) < 0 &&
-	    virt_open(VIRT_SYSTEM_URI, &vm->conn, NULL) == 0) {
-		log_warning("hypervisor='%s' cannot be reached; using " VIRT_SYSTEM_URI,
-			    stopping->hypervisor);
-		stopping->hypervisor = VIRT_SYSTEM_URI;
+	    virt_open(hypervisor_get()->system_uri, &vm->conn, NULL) == 0) {
+		log_warning("hypervisor='%s' cannot be reached; using %s", stopping->hypervisor,
+			    hypervisor_get()->system_uri);
+		stopping->hypervisor = hypervisor_get()->system_uri;
 	}
 	r = migration_recover(vm->domain, stopping, err);
 	*ret_unsettled = r < 0;
@@ -392,7 +393,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	vm.guest.stopping = true;
 	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
 	vm.patience = vm_connect_deadline(opts);
-	pid = vm_find_qemu(&vm);
+	pid = vm_find_process(&vm);
 	if (pid > 0)
 		proc_start_time(pid, &start, NULL);
 	r = pid != 0 ? stop_here(&vm, &stopping, &unsettled, err) : stop_absent(&vm, err);

@@ -13,7 +13,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/vm/remote_checkpoint.h"
 
 #define FORGET_MS 5000

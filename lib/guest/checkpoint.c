@@ -158,7 +158,7 @@ int checkpoint_save(struct virt_dom *dom, const struct guest_ctx *ctx,
 	int end, r = bind(dom, ctx, how, &k->m, &info, err);
 
 	if (r == 0) {
-		pid = proc_find_qemu(info.name, info.uuid);
+		pid = virt_find_process(info.name, info.uuid);
 		if (pid > 0 && proc_start_time(pid, &start, NULL) < 0)
 			pid = 0;
 		trace_event("checkpoint-begin", "%s %s", info.name, k->m.id);

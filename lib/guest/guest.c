@@ -14,7 +14,7 @@
 int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	pid_t pid = proc_find_qemu(info->name, info->uuid);
+	pid_t pid = virt_find_process(info->name, info->uuid);
 	uint64_t start = 0;
 	int r;
 

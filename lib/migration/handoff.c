@@ -209,7 +209,7 @@ int handoff_acquire_end(struct handoff_acquisition *t, struct vm_ctx *vm, bool h
 	r = bounded_end(t->child, &taken, t->disk.deadline, &why);
 	free(t);
 	if (!here) /* if QEMU is here the gate stays open, whatever is wrong with the guest */
-		return handoff_was_acquired(vm->opts) && proc_find_qemu(vm->domain, NULL) == 0
+		return handoff_was_acquired(vm->opts) && virt_find_process(vm->domain, NULL) == 0
 			       ? handoff_undo(vm->opts, err)
 			       : 0;
 	if (r == 0) {

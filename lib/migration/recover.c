@@ -15,8 +15,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/log.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/vm/shared.h"
 
 #define CANCEL_RETRY_MS 100

@@ -16,7 +16,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/log.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/vm/shared.h"
 
 #define ROLLBACK_SHARE 4 /* a quarter of the action's time, at most ... */
@@ -157,7 +157,7 @@ static int begin(struct migration_worker *worker, struct ferry_error *err)
 	rec->epoch = worker->vm.info.meta.epoch;
 	rec->begun_ms = wall_ms();
 	rec->log = virt_log_position(worker->vm.domain);
-	rec->qemu_pid = proc_find_qemu(worker->vm.domain, worker->vm.info.uuid);
+	rec->qemu_pid = virt_find_process(worker->vm.domain, worker->vm.info.uuid);
 	if (rec->qemu_pid <= 0 || proc_start_time(rec->qemu_pid, &rec->qemu_start, NULL) < 0)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH,
 				 "the QEMU process of '%s' cannot be found in /proc",

@@ -168,7 +168,7 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, NONE_MS);
 	struct virt_info there;
 
-	if (proc_find_qemu(domain, NULL) != 0) /* it is here, or that cannot be told */
+	if (virt_find_process(domain, NULL) != 0) /* it is here, or that cannot be told */
 		return false;
 	do {
 		bool told = peer_query(opts, target, domain, deadline, &there, NULL, NULL) == 0;

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include <libxml/tree.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -60,3 +61,11 @@ char *run_meta_to_xml(const struct run_meta *meta);
  */
 int run_meta_from_xml(const char *xml, struct run_meta *ret_run_meta, struct ferry_error *err);
 const char *run_meta_state_name(enum run_meta_state s);
+
+/* The mark as an element of a document, with and without Ferry's namespace (see mark.h). */
+int run_meta_from_node(const xmlNode *node, struct run_meta *ret_run_meta, struct ferry_error *err);
+/* The mark in the <metadata> of a <domain>; RUN_META_NONE if there is none; two are -EINVAL. */
+int run_meta_from_domain(const xmlNode *domain, struct run_meta *ret_run_meta,
+			 struct ferry_error *err);
+/* Unlinked and owned by the caller; NULL on no memory. */
+xmlNode *run_meta_to_node(const struct run_meta *meta);

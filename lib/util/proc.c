@@ -1,27 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "lib/util/proc.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/virt.h"
 
 #define REAP_GRACE_MS 500 /* after SIGKILL; longer means uninterruptible sleep */
-#define CMDLINE_MAX (1024 * 1024) /* libvirt's QEMU command lines have tens of KiB */
-#define QEMU_LIB_DIR "/var/lib/libvirt/qemu" /* libvirtd gives it to the user of qemu.conf */
 #define TERM_MS 5000 /* between SIGTERM and SIGKILL, at most */
 
 int proc_open(pid_t pid)
@@ -145,122 +137,4 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 			 "process %ld survives SIGKILL; is its storage blocked?", (long)pid);
-}
-
-/* In QEMU's options a comma ends a value, and two commas stand for one (qemu(1)). */
-static bool option_value_is(const char *value, const char *want)
-{
-	for (; *want; want++)
-		if (*value++ != *want || (*want == ',' && *value++ != ','))
-			return false;
-	return value[0] == '\0' || (value[0] == ',' && value[1] != ',');
-}
-
-/* Whether OPTION and its VALUE name the guest. */
-static bool names_guest(const char *option, const char *value, const char *domain, const char *uuid)
-{
-	if (domain && strcmp(option, "-name") == 0 && strncmp(value, "guest=", 6) == 0)
-		return option_value_is(value + 6, domain);
-	return uuid && strcmp(option, "-uuid") == 0 && strcasecmp(value, uuid) == 0;
-}
-
-/* 1 or 0, or -errno if it cannot be told; a process that ended meanwhile is 0. -ENODATA: it is
- * exiting, and has no arguments any more. */
-static int is_qemu_of(pid_t pid, const char *domain, const char *uuid)
-{
-	ferry_autofree char *text = NULL;
-	char path[48];
-	size_t len;
-	int r;
-
-	snprintf(path, sizeof path, "/proc/%ld/cmdline", (long)pid);
-	r = io_read_file(path, CMDLINE_MAX, &text, &len);
-	if (r == -ENOENT || r == -ESRCH)
-		return 0;
-	if (r == -EFBIG) /* no QEMU has so long a command line */
-		return 0;
-	if (r < 0)
-		return r;
-	if (len == 0)
-		return -ENODATA;
-	for (const char *arg = text, *end = text + len; arg < end;) {
-		const char *next = arg + strlen(arg) + 1;
-
-		if (next < end && names_guest(arg, next, domain, uuid))
-			return 1;
-		arg = next;
-	}
-	return 0;
-}
-
-/* The process that holds the write lock on the domain's pid file, or 0. libvirt takes that lock for
- * QEMU before it drops root's privileges (virCommandSetPidFile), so nobody else can have it. */
-static pid_t pid_file_holder(const char *domain)
-{
-	struct flock lock = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
-	ferry_autoclose int fd = -1;
-	char path[PATH_MAX];
-
-	if (!domain)
-		return 0;
-	snprintf(path, sizeof path, VIRT_STATUS_DIR "/%s.pid", domain);
-	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-	if (fd < 0 || fcntl(fd, F_GETLK, &lock) < 0 || lock.l_type == F_UNLCK || lock.l_pid < 0)
-		return 0;
-	return lock.l_pid;
-}
-
-/* Could this node's libvirt have started PID? Arguments alone prove nothing, nor does the user
- * alone: anybody can pass any arguments to a set-user-ID program. */
-static bool is_system_qemu(pid_t pid)
-{
-	char path[48], exe[PATH_MAX] = "";
-	struct stat its, ours;
-
-	snprintf(path, sizeof path, "/proc/%ld/exe", (long)pid);
-	/* Without CAP_SYS_PTRACE the link cannot be read, and the user has to suffice. */
-	if (readlink(path, exe, sizeof exe - 1) < 0
-		    ? errno != EACCES
-		    : !strstr(basename(exe), "qemu-system") && !strstr(basename(exe), "qemu-kvm"))
-		return false;
-	snprintf(path, sizeof path, "/proc/%ld/ns/pid", (long)pid);
-	if (stat(path, &its) == 0 && stat("/proc/self/ns/pid", &ours) == 0 &&
-	    its.st_ino != ours.st_ino)
-		return false; /* in a container */
-	snprintf(path, sizeof path, "/proc/%ld", (long)pid);
-	if (stat(path, &its) < 0)
-		return false;
-	return its.st_uid == geteuid() ||
-	       (stat(QEMU_LIB_DIR, &ours) == 0 && its.st_uid == ours.st_uid);
-}
-
-bool proc_is_qemu_of(pid_t pid, const char *domain, const char *uuid)
-{
-	return (pid == pid_file_holder(domain) || is_system_qemu(pid)) &&
-	       is_qemu_of(pid, domain, uuid) == 1;
-}
-
-pid_t proc_find_qemu(const char *domain, const char *uuid)
-{
-	ferry_autoclosedir DIR *dir = NULL;
-	pid_t pid = pid_file_holder(domain);
-	struct dirent *entry;
-
-	/* Also one that is exiting: while it has files open, a write may still reach the disk. */
-	if (pid > 0 && is_qemu_of(pid, domain, uuid) != 0)
-		return pid;
-	dir = opendir("/proc");
-	if (!dir)
-		return -errno;
-	while (errno = 0, (entry = readdir(dir))) {
-		int r;
-
-		if (!isdigit((unsigned char)entry->d_name[0]))
-			continue;
-		pid = (pid_t)strtol(entry->d_name, NULL, 10);
-		r = is_system_qemu(pid) ? is_qemu_of(pid, domain, uuid) : 0;
-		if (r != 0 && r != -ENODATA)
-			return r < 0 ? r : pid;
-	}
-	return -errno;
 }

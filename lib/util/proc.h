@@ -31,11 +31,3 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 /* Send SIGTERM, then SIGKILL. 0 once the process is gone; -ETIMEDOUT if it is still there at
  * DEADLINE. */
 int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
-
-/* Is PID a QEMU of qemu:///system with "-name guest=DOMAIN" or "-uuid UUID"? Either may be NULL.
- * Processes of ordinary users, such as guests of qemu:///session, never count. */
-bool proc_is_qemu_of(pid_t pid, const char *domain, const char *uuid);
-
-/* Find any QEMU process of this guest in /proc, whatever libvirt says: >0 = its pid, 0 = there is
- * none, -errno if /proc could not be read. */
-pid_t proc_find_qemu(const char *domain, const char *uuid);

@@ -8,8 +8,8 @@
 #include <libxml/tree.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
-#include "lib/owner/run_metadata.h"
 #include "lib/util/error.h"
 
 /* The caller frees the document. WHAT names it in the error. -EINVAL, -EFBIG over MAX, -ENOMEM. */
@@ -38,14 +38,6 @@ int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *
 /* The root element as text, not the document: no XML declaration, whose encoding libvirt would have
  * to know. Caller frees; -ENOMEM. */
 int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *err);
-
-/* The mark as an element of a document, with and without Ferry's namespace (see mark.h). */
-int run_meta_from_node(const xmlNode *node, struct run_meta *ret_run_meta, struct ferry_error *err);
-/* The mark in the <metadata> of a <domain>; RUN_META_NONE if there is none; two are -EINVAL. */
-int run_meta_from_domain(const xmlNode *domain, struct run_meta *ret_run_meta,
-			 struct ferry_error *err);
-/* Unlinked and owned by the caller; NULL on no memory. */
-xmlNode *run_meta_to_node(const struct run_meta *meta);
 
 static inline void xml_cleanup_doc(xmlDoc **doc)
 {

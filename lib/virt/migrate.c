@@ -16,7 +16,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/virt/virt_priv.h"
 
 #define LIBVIRT_SAID 320 /* bytes of libvirt's message, if a cure follows */

@@ -12,10 +12,6 @@
 #include "lib/virt/fifo.h"
 #include "lib/virt/save.h"
 
-#define HEADER 92 /* sizeof struct _virQEMUSaveHeader */
-#define MAGIC 16
-#define UNFINISHED "LibvirtQemudPart"
-#define FINISHED "LibvirtQemudSave"
 #define IMAGE_FORMAT "image_format" /* VIR_DOMAIN_SAVE_PARAM_IMAGE_FORMAT, since libvirt 11.2 */
 
 struct virt_save {
@@ -23,7 +19,8 @@ struct virt_save {
 	int stream_fd; /* read end of the first FIFO */
 	int latch_fd; /* both ends of the second FIFO, which is full; -1 until the stream flows */
 	size_t latch_bytes; /* the bytes that fill it */
-	unsigned char header[HEADER];
+	unsigned char header[HYPERVISOR_SAVE_HEADER_MAX];
+	size_t header_size;
 	size_t nheader, given; /* header bytes read from libvirt, and returned to the caller */
 	bool ended;
 };
@@ -57,6 +54,7 @@ int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline, struct
 	if (!s)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to save a guest");
 	s->stream_fd = s->latch_fd = -1;
+	s->header_size = hypervisor_get()->save_header_size;
 	s->flow.api = dom->api;
 	s->flow.dom = dom->dom;
 	r = fifo_init(&s->flow, deadline, err);
@@ -158,8 +156,8 @@ static ssize_t next(struct virt_save *s, void *buf, size_t len, struct ferry_err
 
 static int read_header(struct virt_save *s, struct ferry_error *err)
 {
-	while (s->nheader < HEADER) {
-		ssize_t n = next(s, s->header + s->nheader, HEADER - s->nheader, err);
+	while (s->nheader < s->header_size) {
+		ssize_t n = next(s, s->header + s->nheader, s->header_size - s->nheader, err);
 		int r = 0;
 
 		if (n < 0)
@@ -173,25 +171,19 @@ static int read_header(struct virt_save *s, struct ferry_error *err)
 					 "libvirt's image ends within its header");
 		s->nheader += (size_t)n;
 	}
-	if (memcmp(s->header, UNFINISHED, MAGIC) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "libvirt's image begins with '%.16s': a format that this Ferry "
-				 "does not know",
-				 (const char *)s->header);
-	memcpy(s->header, FINISHED, MAGIC);
-	return 0;
+	return hypervisor_get()->finish_save_header(s->header, err);
 }
 
 ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err)
 {
 	struct virt_save *s = arg;
 	ssize_t n;
-	int r = s->nheader < HEADER ? read_header(s, err) : 0;
+	int r = s->nheader < s->header_size ? read_header(s, err) : 0;
 
 	if (r < 0)
 		return r;
-	if (s->given < HEADER) {
-		n = (ssize_t)(HEADER - s->given < len ? HEADER - s->given : len);
+	if (s->given < s->header_size) {
+		n = (ssize_t)(s->header_size - s->given < len ? s->header_size - s->given : len);
 		memcpy(buf, s->header + s->given, (size_t)n);
 		s->given += (size_t)n;
 		return n;

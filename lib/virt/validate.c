@@ -221,7 +221,8 @@ static void check_command_line(const struct virt_conn *conn, xmlDoc *doc, struct
 
 	if (xml_print(doc, &xml, findings_next(findings)) < 0)
 		return;
-	argv = conn->api->virConnectDomainXMLToNative(conn->conn, "qemu-argv", xml, 0);
+	argv = conn->api->virConnectDomainXMLToNative(conn->conn, hypervisor_get()->native_format,
+						      xml, 0);
 	if (!argv)
 		refused(conn, findings);
 }

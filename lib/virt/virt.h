@@ -13,14 +13,15 @@
 #include "lib/domain/domstate.h"
 #include "lib/domain/domxml.h"
 #include "lib/owner/run_metadata.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 #include "lib/virt/endpoint.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/virt/precopy.h"
 
+/* The default of the parameter "hypervisor". */
 #define VIRT_SYSTEM_URI "qemu:///system"
-#define VIRT_STATUS_DIR \
-	"/run/libvirt/qemu" /* NAME.xml: libvirt's status file of each active guest */
 
 struct virt_conn;
 struct virt_dom;
@@ -42,6 +43,20 @@ int virt_lookup(struct virt_conn *conn, const char *name, struct virt_dom **ret_
 int virt_lookup_active(struct virt_conn *conn, const char *uuid, const char *config,
 		       struct virt_dom **ret_dom, struct ferry_error *err);
 void virt_dom_free(struct virt_dom *dom); /* accepts NULL */
+
+static inline void virt_cleanup_conn(struct virt_conn **conn)
+{
+	virt_close(*conn);
+}
+
+static inline void virt_cleanup_dom(struct virt_dom **dom)
+{
+	virt_dom_free(*dom);
+}
+
+/* Declare a connection before its domains: variables are released in reverse order. */
+#define virt_autoconn ferry_cleanup(virt_cleanup_conn)
+#define virt_autodom ferry_cleanup(virt_cleanup_dom)
 
 struct virt_info {
 	enum virt_state run;
@@ -82,14 +97,6 @@ int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err
 int virt_shutdown(struct virt_dom *dom, struct ferry_error *err);
 /* End it now. 0 also if it had already gone. */
 int virt_destroy(struct virt_dom *dom, struct ferry_error *err);
-
-/* Make the block nodes of a guest that arrived and never ran usable for saving or migrating again
- * (QEMU before 10 aborts otherwise): adds and deletes an NBD export for each disk
- * through QMP. Harmless on a guest that needs none. */
-int virt_activate_blocks(struct virt_dom *dom, struct ferry_error *err);
-
-/* For a guest that is VIRT_UNKNOWN: what QEMU itself says. VIRT_UNKNOWN on any error. */
-enum virt_state virt_query_hypervisor(struct virt_dom *dom);
 
 /* ---- migration (virt_migrate.c) ---- */
 struct virt_migration {

@@ -13,7 +13,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 
 /* A file for each resource, with the line "UUID NAME". Like the guest, it ends with a reboot. */
 #define RECORD_DIR "/run/ferry/guest"
@@ -206,7 +206,7 @@ static bool lingers(const struct record *rec)
 {
 	struct migration_record record;
 
-	return proc_find_qemu(rec->name, rec->uuid) != 0 || restore_is_locked(rec->name) ||
+	return virt_find_process(rec->name, rec->uuid) != 0 || restore_is_locked(rec->name) ||
 	       (migration_file_read(rec->name, &record, NULL) == 0 &&
 		record.phase != MIGRATION_NONE);
 }
@@ -232,7 +232,7 @@ int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 		memcpy(vm->uuid, rec.uuid, sizeof vm->uuid);
 		return 0;
 	}
-	if (r < 0 && (found < 0 || !vm->domain[0] || vm_find_qemu(vm) == 0))
+	if (r < 0 && (found < 0 || !vm->domain[0] || vm_find_process(vm) == 0))
 		return error_set(err, why.code, -r, "%s", why.text);
 	if (found < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
@@ -254,15 +254,15 @@ int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err
 			 vm->domain, vm->opts->config);
 }
 
-pid_t vm_find_qemu(const struct vm_ctx *vm)
+pid_t vm_find_process(const struct vm_ctx *vm)
 {
-	return proc_find_qemu(vm->domain, vm->uuid[0] ? vm->uuid : NULL);
+	return virt_find_process(vm->domain, vm->uuid[0] ? vm->uuid : NULL);
 }
 
 bool vm_is_absent(const struct vm_opts *opts)
 {
 	struct vm_ctx vm;
-	bool absent = vm_identify(&vm, opts, NULL) < 0 || vm_find_qemu(&vm) == 0;
+	bool absent = vm_identify(&vm, opts, NULL) < 0 || vm_find_process(&vm) == 0;
 
 	vm_ctx_clear(&vm);
 	return absent;

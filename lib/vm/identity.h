@@ -23,8 +23,8 @@
 int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err);
 /* -ESTALE if the XML now gives the guest another name or UUID than it runs with. */
 int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err);
-/* proc_find_qemu() for VM's guest. */
-pid_t vm_find_qemu(const struct vm_ctx *vm);
+/* virt_find_process() for VM's guest. */
+pid_t vm_find_process(const struct vm_ctx *vm);
 /* True only if no QEMU on this node can be the guest of OPTS. */
 bool vm_is_absent(const struct vm_opts *opts);
 

@@ -7,7 +7,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 
 #define POLL_MS 200
 

@@ -2,7 +2,7 @@
 #include "lib/vm/managed_save.h"
 
 #include <errno.h>
-#include <stdio.h>
+#include <glib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -10,17 +10,15 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-#define MANAGED_DIR "/var/lib/libvirt/qemu/save" /* of qemu:///system */
-
 int vm_managed_save_rename(struct vm_ctx *vm, struct ferry_error *err)
 {
-	char path[sizeof MANAGED_DIR + NAME_SIZE + 8], aside[sizeof path + 32];
+	ferry_autofree char *path = NULL, *aside = NULL;
 	int r;
 
 	if (!vm->info.managed_save)
 		return 0;
-	snprintf(path, sizeof path, MANAGED_DIR "/%s.save", vm->domain);
-	snprintf(aside, sizeof aside, "%s.set-aside-%lld", path, (long long)wall_ms());
+	path = virt_managed_save_path(vm->domain);
+	aside = g_strdup_printf("%s.set-aside-%lld", path, (long long)wall_ms());
 	/* Link it to a second name first, because libvirt deletes the one that it knows. */
 	if (link(path, aside) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno,

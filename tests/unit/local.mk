@@ -94,6 +94,7 @@ UNIT_TESTS += \
 	tests/unit/virt/test_guest_agent \
 	tests/unit/virt/test_migrate \
 	tests/unit/virt/test_precopy \
+	tests/unit/virt/test_qemu \
 	tests/unit/virt/test_save \
 	tests/unit/virt/test_store
 tests_unit_virt_test_migrate_LDFLAGS = $(call wrap, \
@@ -123,7 +124,7 @@ tests_unit_migration_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
 	drbd_secondary gate_list gate_get_info gate_set_state deadline_sleep \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
-	drbd_wait proc_find_qemu)
+	drbd_wait virt_find_process)
 tests_unit_migration_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major bounded_begin \
@@ -138,7 +139,7 @@ tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/agent/test_vm_stop
 tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
-	proc_find_qemu migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
+	virt_find_process migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get cluster_resource_disabled \
 	proc_terminate)
 

@@ -27,7 +27,7 @@ static char seen[100];
 static enum history history;
 static bool disabled;
 
-pid_t __wrap_proc_find_qemu(const char *name, const char *uuid);
+pid_t __wrap_virt_find_process(const char *name, const char *uuid);
 int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e);
 int __wrap_migration_recover(const char *domain, const struct vm_opts *o, struct ferry_error *e);
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
@@ -47,7 +47,7 @@ static void note(const char *what)
 	snprintf(seen + len, sizeof seen - len, "%s%s", len ? " " : "", what);
 }
 
-pid_t __wrap_proc_find_qemu(const char *name, const char *uuid)
+pid_t __wrap_virt_find_process(const char *name, const char *uuid)
 {
 	(void)name;
 	(void)uuid;

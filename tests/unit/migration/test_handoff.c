@@ -58,7 +58,7 @@ int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d);
 int __wrap_handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
 			      struct ferry_error *e);
 int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e);
-pid_t __wrap_proc_find_qemu(const char *domain, const char *uuid);
+pid_t __wrap_virt_find_process(const char *domain, const char *uuid);
 int __wrap_drbd_watch_until(struct drbd_watch *w,
 			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
 			    struct ferry_deadline d, struct drbd_state *ret_state,
@@ -208,7 +208,7 @@ int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state 
 	return 0;
 }
 
-pid_t __wrap_proc_find_qemu(const char *domain, const char *uuid)
+pid_t __wrap_virt_find_process(const char *domain, const char *uuid)
 {
 	(void)domain;
 	(void)uuid;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -9,17 +8,13 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/sendfile.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "lib/util/proc.h"
-
-#define UUID "6e2fa1a2-0b5e-4c6a-9a53-2f8f0c2b7c11"
 
 /* A child that does nothing until it is killed. */
 static pid_t sleeper(void)
@@ -30,26 +25,6 @@ static pid_t sleeper(void)
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		for (;;)
 			pause();
-	}
-	assert_true(pid > 0);
-	return pid;
-}
-
-/* A process that looks like libvirt's QEMU: a copy of the shell under its name. */
-static pid_t fake_qemu(const char *name, const char *uuid)
-{
-	pid_t pid = fork();
-
-	if (pid == 0) {
-		int copy = memfd_create("qemu-system-x86_64", 0);
-		char path[32];
-
-		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		sendfile(copy, open("/bin/sh", O_RDONLY), NULL, 1 << 30);
-		snprintf(path, sizeof path, "/proc/self/fd/%d", copy);
-		execl(path, "qemu-system-x86_64", "-c", "while :; do sleep 1 & wait; done", "-name",
-		      name, "-S", "-uuid", uuid, (char *)NULL);
-		_exit(127);
 	}
 	assert_true(pid > 0);
 	return pid;
@@ -155,48 +130,6 @@ static void test_leader_ended_thread_left(void **state)
 	end(pid);
 }
 
-static bool becomes_qemu(pid_t pid, const char *domain, const char *uuid)
-{
-	for (int i = 0; i < 500; i++) {
-		if (proc_is_qemu_of(pid, domain, uuid))
-			return true;
-		usleep(10000);
-	}
-	return false;
-}
-
-static void test_qemu(void **state)
-{
-	pid_t pid = fake_qemu("guest=ferry-test-vm1,debug-threads=on", UUID);
-
-	(void)state;
-	assert_true(becomes_qemu(pid, "ferry-test-vm1", NULL));
-	assert_true(proc_is_qemu_of(pid, NULL, UUID));
-	assert_true(proc_is_qemu_of(pid, NULL, "6E2FA1A2-0B5E-4C6A-9A53-2F8F0C2B7C11"));
-	assert_true(proc_is_qemu_of(pid, "renamed", UUID));
-	assert_false(proc_is_qemu_of(pid, "ferry-test-vm", NULL));
-	assert_false(proc_is_qemu_of(pid, "ferry-test-vm12", NULL));
-	assert_false(proc_is_qemu_of(pid, "debug-threads=on", NULL));
-	assert_false(proc_is_qemu_of(pid, NULL, "6e2fa1a2-0b5e-4c6a-9a53-2f8f0c2b7c12"));
-	assert_int_equal(proc_find_qemu("ferry-test-vm1", NULL), pid);
-	assert_int_equal(proc_find_qemu(NULL, UUID), pid);
-	assert_int_equal(proc_find_qemu("ferry-test-vm2", NULL), 0);
-	end(pid);
-	assert_false(proc_is_qemu_of(pid, "ferry-test-vm1", UUID));
-	assert_int_equal(proc_find_qemu("ferry-test-vm1", UUID), 0);
-}
-
-/* As "find / -name vm1" has it. */
-static void test_other_program(void **state)
-{
-	pid_t pid = fake_qemu("ferry-test-vm3", UUID);
-
-	(void)state;
-	assert_true(becomes_qemu(pid, NULL, UUID));
-	assert_false(proc_is_qemu_of(pid, "ferry-test-vm3", NULL));
-	end(pid);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -205,8 +138,6 @@ int main(void)
 		cmocka_unit_test(test_gone_and_zombie),
 		cmocka_unit_test(test_wait_gone),
 		cmocka_unit_test(test_leader_ended_thread_left),
-		cmocka_unit_test(test_qemu),
-		cmocka_unit_test(test_other_program),
 	};
 
 	return cmocka_run_group_tests_name("proc", tests, NULL, NULL);

@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "lib/util/deadline.h"
-#include "lib/virt/status.h"
+#include "lib/virt/hypervisor.h"
 #include "lib/virt/virt_priv.h"
 
 #define PATIENCE_MS 20000

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
+ * QMP commands, sent through libvirt.
+ *
  * QEMU before 10 aborts (bdrv_inactivate_recurse: Assertion `!(bs->open_flags & BDRV_O_INACTIVE)')
  * when a guest that arrived by migration and never ran is saved or migrated again: its block nodes
  * are still inactive. An NBD export activates the node that it is put on, so one is added to each
@@ -14,6 +16,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/qemu_priv.h"
 #include "lib/virt/virt_priv.h"
 
 static void put_json(json_object **o)
@@ -99,7 +102,7 @@ static int server_start(struct virt_dom *dom, struct ferry_error *err)
 	json_object *args = json_object_new_object();
 	char path[108];
 
-	snprintf(path, sizeof path, "/var/lib/libvirt/qemu/domain-%u-%.20s/ferry-nbd.sock",
+	snprintf(path, sizeof path, QEMU_LIB_DIR "/domain-%u-%.20s/ferry-nbd.sock",
 		 dom->api->virDomainGetID(dom->dom), dom->api->virDomainGetName(dom->dom));
 	json_object_object_add(data, "path", str(path));
 	json_object_object_add(addr, "type", str("unix"));
@@ -108,7 +111,7 @@ static int server_start(struct virt_dom *dom, struct ferry_error *err)
 	return qmp(dom, "nbd-server-start", args, NULL, err);
 }
 
-int virt_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
+int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
 {
 	auto_json json_object *blocks = NULL;
 	int r, r2;
@@ -128,7 +131,7 @@ int virt_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
 	return r < 0 ? r : r2;
 }
 
-enum virt_state virt_query_hypervisor(struct virt_dom *dom)
+enum virt_state qmp_query_state(struct virt_dom *dom)
 {
 	auto_json json_object *reply = NULL;
 	json_object *status = NULL;

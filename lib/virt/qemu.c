@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The hypervisor driver for qemu:///system. */
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/virt/qemu_priv.h"
+
+#define QEMU_STATUS_DIR "/run/libvirt/qemu"
+#define QEMU_LOG_DIR "/var/log/libvirt/qemu"
+
+/* libvirt's QEMU command lines have tens of KiB. */
+#define CMDLINE_MAX (1024 * 1024)
+
+/* A log that grows by more than this during a migration is not used as evidence. */
+#define LOG_READ_MAX (1024 * 1024)
+
+/* struct _virQEMUSaveHeader, in libvirt's src/qemu/qemu_saveimage.h */
+#define SAVE_HEADER_SIZE 92
+#define SAVE_MAGIC_SIZE 16
+#define SAVE_MAGIC_PARTIAL "LibvirtQemudPart"
+#define SAVE_MAGIC_COMPLETE "LibvirtQemudSave"
+
+/* In QEMU's options a comma ends a value, and two commas stand for one (qemu(1)). */
+static bool option_value_is(const char *value, const char *want)
+{
+	for (; *want; want++)
+		if (*value++ != *want || (*want == ',' && *value++ != ','))
+			return false;
+	return value[0] == '\0' || (value[0] == ',' && value[1] != ',');
+}
+
+static bool option_names_domain(const char *option, const char *value, const char *domain,
+				const char *uuid)
+{
+	if (domain && strcmp(option, "-name") == 0 && strncmp(value, "guest=", 6) == 0)
+		return option_value_is(value + 6, domain);
+	return uuid && strcmp(option, "-uuid") == 0 && strcasecmp(value, uuid) == 0;
+}
+
+/* 1 or 0, or -errno if it cannot be told; a process that ended meanwhile is 0. -ENODATA: it is
+ * exiting, and has no arguments any more. */
+static int cmdline_matches(pid_t pid, const char *domain, const char *uuid)
+{
+	ferry_autofree char *text = NULL;
+	char path[48];
+	size_t len;
+	int r;
+
+	snprintf(path, sizeof path, "/proc/%ld/cmdline", (long)pid);
+	r = io_read_file(path, CMDLINE_MAX, &text, &len);
+	if (r == -ENOENT || r == -ESRCH)
+		return 0;
+	if (r == -EFBIG) /* no QEMU has so long a command line */
+		return 0;
+	if (r < 0)
+		return r;
+	if (len == 0)
+		return -ENODATA;
+	for (const char *arg = text, *end = text + len; arg < end;) {
+		const char *next = arg + strlen(arg) + 1;
+
+		if (next < end && option_names_domain(arg, next, domain, uuid))
+			return 1;
+		arg = next;
+	}
+	return 0;
+}
+
+/* The process that holds the write lock on the domain's pid file, or 0. libvirt takes that lock for
+ * QEMU before it drops root's privileges (virCommandSetPidFile), so nobody else can have it. */
+static pid_t pid_file_holder(const char *domain)
+{
+	struct flock lock = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
+	ferry_autoclose int fd = -1;
+	char path[PATH_MAX];
+
+	if (!domain)
+		return 0;
+	snprintf(path, sizeof path, QEMU_STATUS_DIR "/%s.pid", domain);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	if (fd < 0 || fcntl(fd, F_GETLK, &lock) < 0 || lock.l_type == F_UNLCK || lock.l_pid < 0)
+		return 0;
+	return lock.l_pid;
+}
+
+/* Could this node's libvirt have started PID? Arguments alone prove nothing, nor does the user
+ * alone: anybody can pass any arguments to a set-user-ID program. */
+static bool is_system_qemu(pid_t pid)
+{
+	char path[48], exe[PATH_MAX] = "";
+	struct stat st, ref;
+
+	snprintf(path, sizeof path, "/proc/%ld/exe", (long)pid);
+	/* Without CAP_SYS_PTRACE the link cannot be read, and the user has to suffice. */
+	if (readlink(path, exe, sizeof exe - 1) < 0
+		    ? errno != EACCES
+		    : !strstr(basename(exe), "qemu-system") && !strstr(basename(exe), "qemu-kvm"))
+		return false;
+	snprintf(path, sizeof path, "/proc/%ld/ns/pid", (long)pid);
+	if (stat(path, &st) == 0 && stat("/proc/self/ns/pid", &ref) == 0 && st.st_ino != ref.st_ino)
+		return false; /* in a container */
+	snprintf(path, sizeof path, "/proc/%ld", (long)pid);
+	if (stat(path, &st) < 0)
+		return false;
+	return st.st_uid == geteuid() || (stat(QEMU_LIB_DIR, &ref) == 0 && st.st_uid == ref.st_uid);
+}
+
+bool qemu_process_matches(pid_t pid, const char *domain, const char *uuid)
+{
+	return (pid == pid_file_holder(domain) || is_system_qemu(pid)) &&
+	       cmdline_matches(pid, domain, uuid) == 1;
+}
+
+static pid_t qemu_find_process(const char *domain, const char *uuid)
+{
+	ferry_autoclosedir DIR *dir = NULL;
+	pid_t pid = pid_file_holder(domain);
+	struct dirent *entry;
+
+	/* Also one that is exiting: while it has files open, a write may still reach the disk. */
+	if (pid > 0 && cmdline_matches(pid, domain, uuid) != 0)
+		return pid;
+	dir = opendir("/proc");
+	if (!dir)
+		return -errno;
+	while (errno = 0, (entry = readdir(dir))) {
+		int r;
+
+		if (!isdigit((unsigned char)entry->d_name[0]))
+			continue;
+		pid = (pid_t)strtol(entry->d_name, NULL, 10);
+		r = is_system_qemu(pid) ? cmdline_matches(pid, domain, uuid) : 0;
+		if (r != 0 && r != -ENODATA)
+			return r < 0 ? r : pid;
+	}
+	return -errno;
+}
+
+static bool qemu_is_alive(const struct domstatus *status)
+{
+	return qemu_process_matches(status->pid, status->name, status->uuid);
+}
+
+/*
+ * Read the log from domlog_from(POSITION) to its end; 0 stands for its current size, which is
+ * returned in *RET_SIZE. NULL if it is unreadable.
+ */
+static char *read_log(const char *domain, uint64_t position, uint64_t *ret_size)
+{
+	ferry_autofree char *path = g_strdup_printf(QEMU_LOG_DIR "/%s.log", domain);
+	ferry_autoclose int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	ferry_autofree char *text = NULL;
+	struct stat st;
+	uint64_t size, from;
+
+	if (fd < 0 || fstat(fd, &st) < 0 || st.st_size <= 0)
+		return NULL;
+	size = (uint64_t)st.st_size;
+	from = domlog_from(position ? position : size);
+	if (size < position || size - from > LOG_READ_MAX)
+		return NULL;
+	text = malloc((size_t)(size - from));
+	if (!text || io_pread_all(fd, text, (size_t)(size - from), (off_t)from) < 0)
+		return NULL;
+	*ret_size = size;
+	return take_ptr(text);
+}
+
+static struct domlog_position qemu_log_position(const char *domain)
+{
+	uint64_t size = 0;
+	ferry_autofree char *text = read_log(domain, 0, &size);
+
+	return domlog_position(text, size);
+}
+
+static bool qemu_log_migrated(const char *domain, const struct domlog_position *since)
+{
+	uint64_t size = 0;
+	ferry_autofree char *text = since->size ? read_log(domain, since->size, &size) : NULL;
+
+	return text && domlog_migrated(since, text, (size_t)(size - domlog_from(since->size)));
+}
+
+static int qemu_finish_save_header(void *header, struct ferry_error *err)
+{
+	if (memcmp(header, SAVE_MAGIC_PARTIAL, SAVE_MAGIC_SIZE) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO,
+				 "libvirt's image begins with '%.16s': a format that this Ferry "
+				 "does not know",
+				 (const char *)header);
+	memcpy(header, SAVE_MAGIC_COMPLETE, SAVE_MAGIC_SIZE);
+	return 0;
+}
+
+const struct hypervisor_driver qemu_driver = {
+	.scheme = "qemu",
+	.system_uri = "qemu:///system",
+	.status_dir = QEMU_STATUS_DIR,
+	.managed_save_dir = QEMU_LIB_DIR "/save",
+	.native_format = "qemu-argv",
+	.save_header_size = SAVE_HEADER_SIZE,
+	.finish_save_header = qemu_finish_save_header,
+	.is_alive = qemu_is_alive,
+	.find_process = qemu_find_process,
+	.log_position = qemu_log_position,
+	.log_migrated = qemu_log_migrated,
+	.activate_blocks = qmp_activate_blocks,
+	.query_state = qmp_query_state,
+};

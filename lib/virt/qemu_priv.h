@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The QEMU driver. */
+#pragma once
+
+#include "lib/virt/hypervisor.h"
+
+/* libvirtd makes the user of qemu.conf its owner. */
+#define QEMU_LIB_DIR "/var/lib/libvirt/qemu"
+
+extern const struct hypervisor_driver qemu_driver;
+
+/* Whether PID is a QEMU of qemu:///system with "-name guest=DOMAIN" or "-uuid UUID" (or NULL). */
+bool qemu_process_matches(pid_t pid, const char *domain, const char *uuid);
+
+int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err);
+enum virt_state qmp_query_state(struct virt_dom *dom);
