@@ -40,9 +40,9 @@ half() {
 # went_on WHAT SINCE: its memory did, or this ends; how long it stood still is added to $dir/WHAT.pause
 went_on() {
 	witness_ticks disk 5
-	said=$(witness_since disk "$2")
-	case $said in
-	kept*) echo "$said" | sed -n 's/^kept .* longest pause \([0-9]*\) ms, errors 0$/\1/p' >>"$dir/$1.pause" ;;
-	*) echo "$1: $said" >"$dir/failed"; exit 1 ;;
+	output=$(witness_since disk "$2")
+	case $output in
+	kept*) echo "$output" | sed -n 's/^kept .* longest pause \([0-9]*\) ms, errors 0$/\1/p' >>"$dir/$1.pause" ;;
+	*) echo "$1: $output" >"$dir/failed"; exit 1 ;;
 	esac
 }

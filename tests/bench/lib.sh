@@ -75,7 +75,7 @@ bench_alone() {
 bench_fail() {
 	progress_end
 	echo "bench $bench_name: FAILED: $*"
-	[ ! -e "${FERRY_LAB_DIR:-}/config" ] || collect "bench-$bench_name" 2>/dev/null
+	[ ! -e "${FERRY_LAB_DIR:-}/config" ] || collect_logs "bench-$bench_name" 2>/dev/null
 	exit 1
 }
 

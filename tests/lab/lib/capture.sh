@@ -25,10 +25,10 @@ capture_end() {
 }
 
 # captured TAP bytes|places|connections: what was seen there; -1 if nothing was looked at
-captured() {
+capture_count() {
 	case $2 in
 	bytes) field=2 ;;
-	places) field=3 ;;
+	plaintext) field=3 ;;
 	connections) field=4 ;;
 	esac
 	awk -v f="$field" '{ print $f; seen = 1 } END { if (!seen) print -1 }' "$FERRY_LAB_DIR/capture.$1"

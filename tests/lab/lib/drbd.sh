@@ -80,17 +80,17 @@ two_primaries_never_allowed() {
 
 # replicas_identical RESOURCE DOMAIN: quiesced by suspending the guest behind it where it runs, then compared
 replicas_identical() {
-	at=$(where "$2")
+	at=$(locate_resource "$2")
 	on "$at" "virsh -q suspend $2 && sync" || return 1
 	wait_until "$1 in sync" 60 redundant "$1" || return 1
-	replicas_same "$1"
+	replicas_compare "$1"
 	same=$?
 	on "$at" "virsh -q resume $2"
 	return $same
 }
 
-# replicas_same RESOURCE: byte by byte over what DRBD gives its users (without its own meta-data at the end), every volume. Also fails while a write is under way.
-replicas_same() {
+# replicas_compare RESOURCE: byte by byte over what DRBD gives its users (without its own meta-data at the end), every volume. Also fails while a write is under way.
+replicas_compare() {
 	for image in "$1:${1#r}" "$1v1:1${1#r}"; do
 		[ -e "$FERRY_LAB_DIR/nodes/node1/${image%:*}.img" ] || continue
 		bytes=$(on node1 "echo \$((\$(</sys/block/drbd${image#*:}/size) * 512))") && [ "$bytes" -gt 0 ] &&

@@ -21,23 +21,23 @@ dual_up() {
 	wait_until "the guest $1 to run" 180 test -s "$FERRY_LAB_DIR/witness.$2"
 }
 
-# dual_gone VM RESOURCE: stopped, and out of the configuration
-dual_gone() {
+# dual_down VM RESOURCE: stopped, and out of the configuration
+dual_down() {
 	admin -t 300 "crm resource clear at-$1; crm resource cleanup c-disk-$1; crm resource stop $1; crm_resource --wait --timeout=120s
 		crm -F configure delete $1 at-$1 c-disk-$1 disk-$1" >/dev/null 2>&1
-	cluster_idle 120
+	wait_cluster_idle 120
 	admin "! crm_resource --locate -r $1 2>/dev/null | grep -q 'running on'"
 }
 
 # settled VM RESOURCE NODE: the guest is there, its disk Primary there and nowhere else, in sync, and the kernels allow no
 # second Primary
-settled() {
+dual_single_primary() {
 	is_on "$1" "$3" && redundant "$2" && two_primaries_never_allowed "$2" &&
 		on "$3" "drbdadm role $2" | grep -q '^Primary/Secondary'
 }
 
 # allows NODE RESOURCE: its kernel allows two Primaries
-allows() { on "$1" "drbdsetup show --show-defaults $2" | grep allow-two-primaries | grep -q 'yes;'; }
+two_primaries_allowed() { on "$1" "drbdsetup show --show-defaults $2" | grep allow-two-primaries | grep -q 'yes;'; }
 
 # two_primaries_only_in RESOURCE BEGIN-END...: by DRBD's own event streams there were two Primaries within each of these
 # moves (milliseconds of the epoch), and at no other time; a lone BEGIN-END? may have had them

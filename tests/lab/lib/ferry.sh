@@ -28,26 +28,26 @@ ferry_up() {
 	wait_until "the guest ${1:-vm1} to run" 120 test -s "$FERRY_LAB_DIR/witness.${2:-r0}"
 }
 
-# ferry_gone VM: out of the cluster again, with its disk and its gate, so that the next test finds what it expects
-ferry_gone() {
+# ferry_down VM: out of the cluster again, with its disk and its gate, so that the next test finds what it expects
+ferry_down() {
 	admin -t 300 "crm_resource -r c-disk-$1 --meta -p target-role -v Stopped -Q; crm_resource --wait --timeout=240s
 		crm -F configure delete $1 gate-$1 c-disk-$1 disk-$1" >/dev/null 2>&1
 	rm -f "$FERRY_LAB_DIR/$1.crm"
-	cluster_idle 120 && no admin "cibadmin -Q | grep -q 'id=\"$1\"'"
+	wait_cluster_idle 120 && no admin "cibadmin -Q | grep -q 'id=\"$1\"'"
 }
 
 # where RESOURCE: nodes on which the cluster says it is active
-where() { admin "crm_resource --locate -r $1 -Q 2>/dev/null" | sort | paste -sd' '; }
-is_on() { [ "$(where "$1")" = "$2" ]; }
+locate_resource() { admin "crm_resource --locate -r $1 -Q 2>/dev/null" | sort | paste -sd' '; }
+is_on() { [ "$(locate_resource "$1")" = "$2" ]; }
 
 # promoted_on CLONE NODE
 promoted_on() { admin "crm_resource --locate -r $1 2>/dev/null" | grep -qE "on: $2 (Promoted|Master)"; }
 
 # remembered: what the cluster lists as failed actions, one a line; none: nothing
-remembered() { admin "crm_mon -1 --output-as=xml --include=none,failures" | grep -oE '<failure [^>]*>' ; }
+failed_actions() { admin "crm_mon -1 --output-as=xml --include=none,failures" | grep -oE '<failure [^>]*>' ; }
 # failures: those that are failures; degraded: those that are not, but could be better (190, 191)
-failures() { remembered | grep -vE ' exitcode="19[01]"'; }
-degraded() { remembered | grep -E ' exitcode="19[01]"'; }
+failures() { failed_actions | grep -vE ' exitcode="19[01]"'; }
+degraded_actions() { failed_actions | grep -E ' exitcode="19[01]"'; }
 
 # timeline [SINCE_MS]: every helper's steps on every node, in order, for people
 timeline() {
@@ -58,46 +58,46 @@ timeline() {
 }
 
 # stepped SINCE_MS PATTERN: the time line has it ("NODE PROGRAM VERB STEP DETAIL", grep -E)
-stepped() { timeline "$1" | grep -qE -- "$2"; }
+traced() { timeline "$1" | grep -qE -- "$2"; }
 
 # logged NODE SINCE_MS: what its Pacemaker's log has since then
-logged() {
+pacemaker_log() {
 	on "$1" "awk -v since=\"\$(date -d @$(($2 / 1000)) '+%m %d %T')\" '
 		sprintf(\"%02d\", (index(\"JanFebMarAprMayJunJulAugSepOctNovDec\", \$1) + 2) / 3) \" \" \$2 \" \" \$3 >= since' /var/log/pacemaker/pacemaker.log"
 }
 
 # warned NODE TEXT: its log has it
-warned() { on "$1" "grep -q '$2' /var/log/pacemaker/pacemaker.log"; }
+log_contains() { on "$1" "grep -q '$2' /var/log/pacemaker/pacemaker.log"; }
 
 # inject NODE PROGRAM STEP [kill|hang|stop]: when that helper gets there, once (needs the build for tests: "# wants: faults")
 inject() { on "$1" "mkdir -p /run/ferry/test && echo ${4:-kill} >/run/ferry/test/$2.$3"; }
-# let_go NODE PROGRAM: what was stopped there goes on
-let_go() {
+# continue_helper NODE PROGRAM: what was stopped there goes on
+continue_helper() {
 	# the fault's file goes a moment before it stands still, and a signal that came in between would be lost
 	wait_until "$2 on $1 to stand still" 60 on "$1" "ps -o stat= -C $2 | grep -q ^T" && on "$1" "pkill -CONT -x $2"
 }
 # injected NODE PROGRAM STEP: it has fired
 injected() { no on "$1" "test -e /run/ferry/test/$2.$3"; }
 
-# monitors_told NODE SINCE_MS: what the recurring monitors of vm1 and its disk, every second or two, have told there since then,
+# monitor_results NODE SINCE_MS: what the recurring monitors of vm1 and its disk, every second or two, have told there since then,
 # without what was cancelled: "COUNT RESOURCE: WORD" a line
-monitors_told() {
-	logged "$1" "$2" | awk '
+monitor_results() {
+	pacemaker_log "$1" "$2" | awk '
 		/Result of (recurring )?monitor operation for (disk-vm1|gate-vm1|vm1) / && /_monitor_[12]000/ {
 			sub(/.*operation for /, ""); sub(/ \|.*/, ""); sub(/ on [^:]*/, ""); sub(/:[0-9]+:/, ":"); print }' |
 		grep -v Cancelled | sort | uniq -c
 }
 
-other() { if [ "$1" = node1 ]; then echo node2; else echo node1; fi; }
+peer_of() { if [ "$1" = node1 ]; then echo node2; else echo node1; fi; }
 
-# move_to NODE: by the stock command, and wait for it; the cluster is idle afterwards
-move_to() {
+# migrate_vm NODE: by the stock command, and wait for it; the cluster is idle afterwards
+migrate_vm() {
 	admin "crm resource move vm1 $1" >/dev/null 2>&1
-	wait_until "vm1 on $1" 180 is_on vm1 "$1" && cluster_idle 180 && wait_until "a healthy cluster" 120 healthy
+	wait_until "vm1 on $1" 180 is_on vm1 "$1" && wait_cluster_idle 180 && wait_until "a healthy cluster" 120 healthy
 }
 
 # tidy: what an administrator does after a failed move: clear first, then clean up
-tidy() {
+clear_and_cleanup() {
 	admin 'crm resource clear vm1; crm resource cleanup c-disk-vm1; crm resource cleanup gate-vm1; crm resource refresh vm1' >/dev/null 2>&1
-	cluster_idle 120
+	wait_cluster_idle 120
 }

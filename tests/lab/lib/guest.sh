@@ -4,11 +4,11 @@
 
 # Four to five ticks a second, not eighteen: each is a read and a write by the BIOS, which keeps asking for the time meanwhile. With all of them a guest
 # that rests takes a third of its node's processor.
-WITNESS_CALM='--defsym EVERY=4 --defsym STRETCH=0x40000'
+WITNESS_DEFAULTS='--defsym EVERY=4 --defsym STRETCH=0x40000'
 
 # guest_build: the tools and the boot sector, once for each lab and $WITNESS_OPTIONS, which are as's (guest/witness.S)
 guest_build() {
-	witness_options=${WITNESS_OPTIONS-$WITNESS_CALM}
+	witness_options=${WITNESS_OPTIONS-$WITNESS_DEFAULTS}
 	[ "$(cat "$FERRY_LAB_DIR/bin/witness.options" 2>/dev/null)" = "with $witness_options" ] && return
 	gcc -std=gnu11 -O1 -Wall -Wextra -o "$FERRY_LAB_DIR/bin/watch" "$FERRY_LAB/src/watch.c" &&
 		echo "$witness_options" | xargs as --32 -o "$FERRY_LAB_DIR/bin/witness.o" "$FERRY_LAB/guest/witness.S" &&
@@ -25,8 +25,8 @@ guest_xml() {
 		"$FERRY_LAB/guest/witness.xml.in" | sed "s/@NAME@/$1/"
 }
 
-# zero_end DEVICE: a shell command that zeroes its last MiB, where a stamp is
-zero_end() { echo "dd if=/dev/zero of=$1 bs=4096 count=256 oflag=direct seek=\$((\$(blockdev --getsize64 $1) / 4096 - 256)) 2>/dev/null"; }
+# wipe_owner_command DEVICE: a shell command that zeroes its last MiB, where a stamp is
+wipe_owner_command() { echo "dd if=/dev/zero of=$1 bs=4096 count=256 oflag=direct seek=\$((\$(blockdev --getsize64 $1) / 4096 - 256)) 2>/dev/null"; }
 
 # guest_prepare NAME RESOURCE [MIB]: domain XML on both nodes; the witness on the resource's disk, which is left down and without a
 # stamp; sector 1 is zeroed with it, on the second volume too, lest an earlier guest of this disk be taken for this one
@@ -38,7 +38,7 @@ guest_prepare() {
 	done
 	minor=$(($(echo "$2" | tr -dc 0-9)))
 	wait_until "$2 to connect" 60 on node1 "drbdadm cstate $2 | grep -q Connected" || return 1
-	on node1 "drbdadm primary $2 && $(zero_end "/dev/drbd$minor")" || return 1
+	on node1 "drbdadm primary $2 && $(wipe_owner_command "/dev/drbd$minor")" || return 1
 	on -i node1 "dd of=/dev/drbd$minor bs=1024 oflag=direct conv=notrunc,sync 2>/dev/null" <"$FERRY_LAB_DIR/bin/witness.bin" || return 1
 	[ ! -e "$FERRY_LAB_DIR/nodes/node1/$2v1.img" ] ||
 		on node1 "dd if=/dev/zero of=/dev/drbd1$minor bs=1024 count=1 oflag=direct 2>/dev/null" || return 1
@@ -52,13 +52,13 @@ volume_clear() {
 	for node in $DATA_NODES; do on "$node" "drbdadm up $1" || return 1; done
 	wait_until "$1 to be redundant" 60 redundant "$1" || return 1
 	on node1 "drbdadm primary $1 && dd if=/dev/zero of=$clear_dev bs=1M count=1 oflag=direct &&
-		$(zero_end "$clear_dev") &&
+		$(wipe_owner_command "$clear_dev") &&
 		blockdev --flushbufs $clear_dev && drbdadm secondary $1" 2>/dev/null || return 1
 	for node in $DATA_NODES; do on "$node" "drbdadm down $1" || return 1; done
 }
 
-# manifest_told MEMBER=VALUE...: a checkpoint's manifest from stdin to stdout, which tells other facts and is whole again
-manifest_told() {
+# manifest_edit MEMBER=VALUE...: a checkpoint's manifest from stdin to stdout, which tells other facts and is whole again
+manifest_edit() {
 	manifest_top=$FERRY_LAB/../..
 	# shellcheck disable=SC2046 # words
 	[ -e "$FERRY_LAB_DIR/bin/manifest" ] ||
@@ -95,8 +95,8 @@ witness_unwatch() {
 # witness_now RESOURCE: "NONCE COUNTER ERRORS" as last seen on either replica
 witness_now() { tail -n 1 "$FERRY_LAB_DIR/witness.$1" | cut -d' ' -f3-; }
 
-# booted_anew RESOURCE NONCE: the guest on it is another boot than the one of this nonce
-booted_anew() { [ "$(witness_now "$1" | cut -d' ' -f1)" != "$2" ]; }
+# witness_rebooted RESOURCE NONCE: the guest on it is another boot than the one of this nonce
+witness_rebooted() { [ "$(witness_now "$1" | cut -d' ' -f1)" != "$2" ]; }
 
 # witness_ticks RESOURCE NUMBER: the counter has gone on by NUMBER since now, or since a boot that comes meanwhile
 witness_ticks() {
@@ -104,10 +104,10 @@ witness_ticks() {
 	witness_nonce=${witness_from% *} witness_from=${witness_from#* }
 	wait_until "$2 ticks of the guest on $1" "${3:-60}" witness_advanced "$1" "$2"
 }
-witness_past() { [ "$(witness_now "$1" | cut -d' ' -f2)" -ge "$2" ]; }
+witness_reached() { [ "$(witness_now "$1" | cut -d' ' -f2)" -ge "$2" ]; }
 witness_advanced() {
-	! booted_anew "$1" "$witness_nonce" || witness_from=0
-	witness_past "$1" $((${witness_from:-0} + $2))
+	! witness_rebooted "$1" "$witness_nonce" || witness_from=0
+	witness_reached "$1" $((${witness_from:-0} + $2))
 }
 
 # witness_since RESOURCE MS: what was seen from this moment on (milliseconds of the epoch), judged: one line

@@ -20,7 +20,7 @@ lab_fail() {
 # programs that a lab needs on the host; their Debian packages are in tests/setup
 lab_requires() {
 	for program in gcc ip socat taskset setsid flock pgrep mkfs.ext4 drbdadm corosync pacemakerd crm libvirtd virsh \
-		qemu-system-x86_64 dmsetup objcopy rsync; do
+		qemu-system-x86_64 dmsetup objcopy; do
 		command -v $program >/dev/null || { lab_fail "$program is missing: run tests/setup lab"; return 1; }
 	done
 	[ "$(id -u)" = 0 ] || { lab_fail "a lab needs root (network namespace, taps, a root file system for its nodes)"; return 1; }
@@ -28,7 +28,7 @@ lab_requires() {
 }
 
 # a state folder, or the caller's; all other names derive from it
-lab_names() {
+lab_init_paths() {
 	if [ -z "${FERRY_LAB_DIR:-}" ]; then
 		FERRY_LAB_DIR=$(mktemp -d "${TMPDIR:-/tmp}/ferry-lab.XXXXXX") || return 1
 	else
@@ -122,9 +122,9 @@ lab_up() {
 		progress "looking for a root of Debian $FERRY_LAB_RELEASE"
 		lab_root=$("$FERRY_LAB/release" "$FERRY_LAB_RELEASE") || { lab_fail "no root of Debian $FERRY_LAB_RELEASE"; return 1; }
 	fi
-	lab_names || { lab_fail "cannot make the state folder"; return 1; }
+	lab_init_paths || { lab_fail "cannot make the state folder"; return 1; }
 	progress "preparing disks and networks"
-	if lab_build && lab_disks && lab_config && net_up && lab_stage && lab_power_on && wait_cluster_online && lab_started; then
+	if lab_build && lab_disks && lab_config && net_up && lab_stage && lab_power_on && wait_cluster_online && lab_wait_started; then
 		progress_end
 		return 0
 	fi
@@ -141,17 +141,6 @@ lab_stage() {
 	cp -a "$FERRY_STAGE" "$FERRY_LAB_DIR/stage"
 }
 
-# lab_install STAGE: a newer Ferry into the running nodes (and into those that boot from now on). Each file is renamed into its place: monitors go on
-# meanwhile, and one that finds no program, or half of one, is a failure.
-lab_install() {
-	FERRY_STAGE=$1
-	rm -rf "$FERRY_LAB_DIR/stage" && cp -a "$1" "$FERRY_LAB_DIR/stage" || return 1
-	for node in $NODES; do
-		tar -C "$1" -cf - . | on -i "$node" 'rm -rf /var/new && mkdir /var/new && tar -C /var/new --no-same-owner -xf - &&
-			rsync -rlpIK /var/new/ / && rm -rf /var/new' || return 1
-	done
-}
-
 lab_power_on() {
 	power_switch_up
 	for node in $NODES; do
@@ -163,7 +152,7 @@ lab_power_on() {
 }
 
 # A node is online before its libvirtd is, which on a new disk is started twice (node/cluster): a first move would meet the one that ends.
-lab_started() {
+lab_wait_started() {
 	for node in $NODES; do
 		wait_until "the start of $node to be over" 120 on "$node" '! pgrep -f "[n]ode/cluster start"' || return 1
 	done
@@ -187,11 +176,11 @@ lab_down() {
 	capture_end
 	power_switch_down
 	for node in $NODES; do
-		"$FERRY_LAB/power" off "$node" >/dev/null || lab_fail "$node could not be killed" || lab_left=1
+		"$FERRY_LAB/power" off "$node" >/dev/null || lab_fail "$node could not be killed" || lab_leftovers=1
 	done
-	net_down || lab_left=1
+	net_down || lab_leftovers=1
 	# what could not be ended keeps its folder, which says what it is
-	[ -n "${lab_left:-}" ] || rm -rf "$FERRY_LAB_DIR"
+	[ -n "${lab_leftovers:-}" ] || rm -rf "$FERRY_LAB_DIR"
 	unset FERRY_LAB_DIR FERRY_LAB_NETNS
 	progress_end
 }
@@ -205,7 +194,7 @@ lab_trap() {
 }
 
 # take QUEUE WORD...: prints the next word of a queue that several labs work off together; who finds it missing writes these into it. Fails where none is left.
-take() {
+queue_pop() {
 	(
 		flock 8
 		queue=$1

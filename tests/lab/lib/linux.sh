@@ -53,8 +53,8 @@ linux_agent_build() {
 LINUX_CHANNEL='<channel type="unix"><target type="virtio" name="org.qemu.guest_agent.0"/></channel>'
 linux_agent_xml() { linux_xml "$@" | sed "s|linux\.cpio\.gz|linux-agent.cpio.gz|; s|</devices>|$LINUX_CHANNEL</devices>|"; }
 
-# linux_tell NODE VM COMMAND: to the shell on the console of a guest with company, until it was heard
-linux_tell() {
+# linux_run NODE VM COMMAND: to the shell on the console of a guest with company, until it was heard
+linux_run() {
 	# shellcheck disable=SC2016 # the node expands it
 	on -i "$1" 'read -r vm; read -r command; heard="heard $(date +%s%N)"
 		exec 3>"$(virsh ttyconsole "$vm")"; i=0
@@ -69,8 +69,8 @@ linux_tell() {
 	WORDS
 }
 
-# linux_clock NODE VM: how many seconds its clock, as it last wrote it to its file system, is behind the node's
-linux_clock() { on "$1" "t=\$(grep -a '^clock' /var/log/$2.console | tail -n 1 | tr -dc 0-9); echo \$((\$(date +%s) - t))"; }
+# linux_clock_lag NODE VM: how many seconds its clock, as it last wrote it to its file system, is behind the node's
+linux_clock_lag() { on "$1" "t=\$(grep -a '^clock' /var/log/$2.console | tail -n 1 | tr -dc 0-9); echo \$((\$(date +%s) - t))"; }
 
 # linux_xml NAME RESOURCE [MIB]
 linux_xml() {

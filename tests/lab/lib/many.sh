@@ -23,11 +23,11 @@ many_up() {
 	# A node has one processor: Pacemaker would give it two actions at a time, and one while it is busy.
 	echo 'property node-action-limit=1000 load-threshold=10000%' >"$FERRY_LAB_DIR/many.crm"
 	for n in $(many_numbers); do
-		begins=$(((n - 20) * MANY_MIB))
+		many_offset=$(((n - 20) * MANY_MIB))
 		for node in $DATA_NODES; do
 			# Both replicas are down, and blank: what is written into both of them leaves them alike.
-			dd if="$FERRY_LAB_DIR/bin/witness.bin" of="$FERRY_LAB_DIR/nodes/$node/many.img" bs=1M seek=$begins conv=notrunc 2>/dev/null || return 1
-			set -- "$@" "r$n=$((begins * 1048576)):$FERRY_LAB_DIR/nodes/$node/many.img"
+			dd if="$FERRY_LAB_DIR/bin/witness.bin" of="$FERRY_LAB_DIR/nodes/$node/many.img" bs=1M seek=$many_offset conv=notrunc 2>/dev/null || return 1
+			set -- "$@" "r$n=$((many_offset * 1048576)):$FERRY_LAB_DIR/nodes/$node/many.img"
 		done
 		guest_xml "vm$n" "r$n" >"$FERRY_LAB_DIR/many/vm$n.xml"
 		ferry_config "vm$n" "r$n" "$monitor" | grep -v '^property' >>"$FERRY_LAB_DIR/many.crm"
@@ -46,18 +46,18 @@ many_up() {
 	wait $many_starts
 	wait_until "$FERRY_LAB_MANY disks to be redundant" 120 many_redundant || return 1
 	crm_load "$FERRY_LAB_DIR/many.crm" 600 || return 1
-	wait_until "$FERRY_LAB_MANY guests to run" $((60 + FERRY_LAB_MANY * 10)) many_run && cluster_idle $((60 + FERRY_LAB_MANY * 10))
+	wait_until "$FERRY_LAB_MANY guests to run" $((60 + FERRY_LAB_MANY * 10)) many_running && wait_cluster_idle $((60 + FERRY_LAB_MANY * 10))
 }
-# many_redundant: every disk has two good copies; many_offered: and is offered for promotion on both nodes
+# many_redundant: every disk has two good copies; many_promotable: and is offered for promotion on both nodes
 many_redundant() { [ "$(on node1 "drbdadm dstate $(many_disks)" | grep -c '^UpToDate/UpToDate$')" = "$FERRY_LAB_MANY" ]; }
-many_offered() {
+many_promotable() {
 	many_redundant && [ "$(admin 'crm_mon -1 -A --include=none,attributes' | grep -c 'master-disk-vm.*: 10000')" = $((FERRY_LAB_MANY * 2)) ]
 }
-many_run() { [ "$(cut -d' ' -f2 "$FERRY_LAB_DIR/witness.many" | sort -u | wc -l)" = "$FERRY_LAB_MANY" ]; }
+many_running() { [ "$(cut -d' ' -f2 "$FERRY_LAB_DIR/witness.many" | sort -u | wc -l)" = "$FERRY_LAB_MANY" ]; }
 
-# many_pauses SINCE_MS: "MS RESOURCE PAUSE_MS" a line, of each guest whose disk was promoted elsewhere since then: how long it stood still about that moment
+# many_downtimes SINCE_MS: "MS RESOURCE PAUSE_MS" a line, of each guest whose disk was promoted elsewhere since then: how long it stood still about that moment
 # (a busy node's clock may lag by half a second), and until when. "lost RESOURCE WHY" of one that was not handed over, was booted anew, or has errors that it had not before
-many_pauses() {
+many_downtimes() {
 	{
 		drbd_roles "" | awk -v since="$1" '$3 == "Primary" && $2 >= since { print "promoted", $4, $2 }'
 		cat "$FERRY_LAB_DIR/witness.many"

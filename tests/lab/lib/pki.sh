@@ -59,8 +59,8 @@ pki_install() {
 		rm -f pki.ca pki.cert pki.key'
 }
 
-# libvirtd_again NODE: libvirtd there is another process, which answers; guests and moves of others are not its children
-libvirtd_again() {
+# libvirtd_restart NODE: libvirtd there is another process, which answers; guests and moves of others are not its children
+libvirtd_restart() {
 	# shellcheck disable=SC2016 # the node expands it
 	on -t 150 "$1" 'old=$(pgrep -x libvirtd); kill $old; while pgrep -x libvirtd | grep -qx "$old"; do sleep 0.1; done
 		"'"$FERRY_LAB"'"/node/cluster libvirt; virsh -q list >/dev/null'
@@ -72,7 +72,7 @@ tls_up() {
 		pki_node "$node" && pki_install "$node" libvirt && pki_install "$node" qemu || return 1
 		on "$node" "grep -qx 'listen_tls = 1' /etc/libvirt/libvirtd.conf" && continue
 		on "$node" "sed -i 's/^listen_tls = 0/listen_tls = 1/' /etc/libvirt/libvirtd.conf && sync" &&
-			libvirtd_again "$node" || return 1
+			libvirtd_restart "$node" || return 1
 	done
 }
 
@@ -93,6 +93,6 @@ ssh_up() {
 			return 1
 	done
 	for node in $DATA_NODES; do
-		wait_until "ssh from $node" 60 on "$node" "ssh -n -o BatchMode=yes root@$(other "$node")-data true" || return 1
+		wait_until "ssh from $node" 60 on "$node" "ssh -n -o BatchMode=yes root@$(peer_of "$node")-data true" || return 1
 	done
 }

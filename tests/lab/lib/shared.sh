@@ -23,8 +23,8 @@ shared_xml() {
 		-e "s,<source dev=.*,<source protocol='nbd' name='$1'><host name='10.77.0.254' port='10809'/></source>,"
 }
 
-# shared_folder NODE: /srv/shared there, a folder that all nodes have at once, as one of a file server; to be asked for again after a boot
-shared_folder() {
+# shared_mount NODE: /srv/shared there, a folder that all nodes have at once, as one of a file server; to be asked for again after a boot
+shared_mount() {
 	mkdir -p "$FERRY_LAB_DIR/shared"
 	on "$1" "mkdir -p /srv/shared && { mountpoint -q /srv/shared || mount -t hostfs -o $FERRY_LAB_DIR/shared none /srv/shared; }"
 }
@@ -40,7 +40,7 @@ shared_file() {
 }
 
 # runs NODE...: QEMU of vm3 is on these nodes and no other
-runs() { [ "$(for n in $DATA_NODES; do on "$n" 'pgrep -f "guest=vm[3]," >/dev/null' && echo "$n"; done | paste -sd' ')" = "$*" ]; }
+shared_runs_on() { [ "$(for n in $DATA_NODES; do on "$n" 'pgrep -f "guest=vm[3]," >/dev/null' && echo "$n"; done | paste -sd' ')" = "$*" ]; }
 
 # shared_down: the disk's server; lab_down calls it
 shared_down() {

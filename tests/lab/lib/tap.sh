@@ -10,12 +10,12 @@ ok() {
 	ok_what=$1
 	shift
 	tap_count=$((tap_count + 1))
-	if ok_said=$("$@" 2>&1); then
+	if ok_output=$("$@" 2>&1); then
 		echo "ok $tap_count - $ok_what"
 	else
 		tap_failed=1
 		echo "not ok $tap_count - $ok_what"
-		printf '%s\n' "$ok_said" | sed 's/^/# /'
+		printf '%s\n' "$ok_output" | sed 's/^/# /'
 	fi
 }
 
@@ -33,18 +33,18 @@ is() {
 
 diag() { printf '%s\n' "$*" | sed 's/^/# /'; }
 # no COMMAND...: it fails. A node that does not answer, or not in time, has not said no.
-no() { "$@"; case $? in 0 | 124 | 125) return 1 ;; esac; }
+no() { "$@"; case $? in 0 | 124 | 125 | 126 | 127) return 1 ;; esac; }
 
 # test_end: plan and exit; what went wrong is kept
 test_end() {
 	echo "1..$tap_count"
-	[ $tap_failed = 0 ] || collect "${test_name:-test}"
+	[ $tap_failed = 0 ] || collect_logs "${test_name:-test}"
 	exit $tap_failed
 }
 
 # bail_out WHY: the test cannot go on
 bail_out() {
-	collect "$test_name"
+	collect_logs "$test_name"
 	echo "Bail out! $1"
 	exit 1
 }
@@ -53,7 +53,7 @@ bail_out() {
 test_lab() {
 	test_name=$1
 	if [ -e "${FERRY_LAB_DIR:-}/config" ]; then
-		lab_names
+		lab_init_paths
 	else
 		lab_trap
 		lab_up || { echo "Bail out! no lab"; exit 1; }
@@ -66,14 +66,14 @@ test_begin() {
 	if [ -e "$FERRY_LAB_DIR/vm1.crm" ]; then
 		lab_reset
 	else
-		ferry_up vm1 r0 && lab_settled
+		ferry_up vm1 r0 && lab_wait_healthy
 	fi || bail_out "the guest does not run in a healthy cluster"
 	# shellcheck disable=SC2034 # for tests
-	began=$(now_ms)
+	test_start=$(now_ms)
 }
 
 # more WORD...: the words, where all is to be run (FERRY_LAB_ALL=1), else nothing: for cells that resemble their neighbours and take long
-more() { [ -z "${FERRY_LAB_ALL:-}" ] || echo "$@"; }
+full_only() { [ -z "${FERRY_LAB_ALL:-}" ] || echo "$@"; }
 
 # healthy: all nodes are there, nothing has failed, vm1 is on one node, with its gate and the Primary, and the replicas are up to date
 healthy() {
@@ -94,19 +94,19 @@ redundant() {
 # lab_reset: links whole, nodes on, nothing failed, no constraint of a test's, vm1 runs
 lab_reset() {
 	fencing_fails off
-	whole || return 1
+	restore_nodes || return 1
 	# shellcheck disable=SC2016 # the node expands it
 	admin -t 300 'for n in '"$NODES"'; do crm_standby -D -N $n -q 2>/dev/null; done; crm_resource --clear -r vm1 -Q 2>/dev/null
 		crm_attribute -n maintenance-mode -D -q 2>/dev/null; rm -rf /run/ferry/test; crm_resource -C >/dev/null 2>&1; true'
 	for node in $DATA_NODES; do on "$node" 'rm -rf /run/ferry/test'; done
-	lab_settled
+	lab_wait_healthy
 }
-lab_settled() {
-	wait_until "a healthy cluster" 120 healthy && cluster_idle 120 && witness_ticks r0 5
+lab_wait_healthy() {
+	wait_until "a healthy cluster" 120 healthy && wait_cluster_idle 120 && witness_ticks r0 5
 }
 
 # collect NAME: logs, traces and scheduler inputs of all nodes, kept for whoever looks into a failure
-collect() {
+collect_logs() {
 	keep=${FERRY_LAB_KEEP:-${TMPDIR:-/tmp}/ferry-lab-failed}/$1
 	rm -rf "$keep" && mkdir -p "$keep" || return 1
 	timeline >"$keep/timeline" 2>/dev/null

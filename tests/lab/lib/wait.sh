@@ -16,20 +16,20 @@ progress() {
 progress_end() { if [ -t 2 ]; then printf '\r\033[K' >&2; fi; }
 
 # How many times as long as it says a wait lasts before it gives up: a busy machine is slow, and that is no failure.
-WAIT_PATIENCE=${FERRY_WAIT_PATIENCE:-4}
+WAIT_FACTOR=${FERRY_WAIT_PATIENCE:-4}
 
 # wait_until WHAT SECONDS COMMAND...: until COMMAND succeeds. Returns 1, and says so, when it was given up: SECONDS are what it
 # takes on a quiet machine at most. Asked again after twice the time that the answer took: who asks all the time slows down what it waits for.
 wait_until() {
 	wait_what=$1
 	wait_begin=$(now_ms)
-	wait_end=$((wait_begin + $2 * 1000 * WAIT_PATIENCE))
+	wait_end=$((wait_begin + $2 * 1000 * WAIT_FACTOR))
 	shift 2
 	[ -t 2 ] || progress "waiting for $wait_what"
-	wait_asked=$wait_begin
+	wait_polled=$wait_begin
 	while ! "$@" >/dev/null 2>&1; do
 		wait_now=$(now_ms)
-		wait_pause=$(((wait_now - wait_asked) * 2))
+		wait_pause=$(((wait_now - wait_polled) * 2))
 		[ $wait_pause -gt 100 ] || wait_pause=100
 		[ $wait_pause -lt 2000 ] || wait_pause=2000
 		if [ "$wait_now" -ge "$wait_end" ]; then
@@ -39,7 +39,7 @@ wait_until() {
 		fi
 		[ ! -t 2 ] || progress "waiting for $wait_what, $(((wait_now - wait_begin) / 1000)) s"
 		sleep "${wait_pause}e-3"
-		wait_asked=$(now_ms)
+		wait_polled=$(now_ms)
 	done
 	progress_end
 }

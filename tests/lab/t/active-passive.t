@@ -18,38 +18,38 @@ went_on() { witness_ticks r2 10 120 && witness_since r2 "$1"; }
 # to NODE: by the stock command
 to() {
 	on node3 "crm resource migrate vm4 $1" >/dev/null 2>&1
-	wait_until "vm4 on $1" 240 is_on vm4 "$1" && cluster_idle 180 && wait_until "all of vm4" 60 well "$1"
+	wait_until "vm4 on $1" 240 is_on vm4 "$1" && wait_cluster_idle 180 && wait_until "all of vm4" 60 well "$1"
 }
-returns() { rejoin "$1" && wait_until "all of vm4" 180 well "$2" && cluster_idle 120; }
+returns() { rejoin "$1" && wait_until "all of vm4" 180 well "$2" && wait_cluster_idle 120; }
 
 ok "its second volume is empty" volume_clear r2 1
 ok "the guest boots from its DRBD device" active_passive_up vm4
 witness_ticks r2 5 120
-cluster_idle 120
+wait_cluster_idle 120
 
 # --- moves: stop, demote, promote, start
-at=$(where vm4)
-b=$(other "$at")
+at=$(locate_resource vm4)
+b=$(peer_of "$at")
 since=$(now_ms)
 ok "crm resource migrate brings it to $b" to "$b"
 ok "its memory went on: $(went_on "$since")" witness_since r2 "$since"
-ok "saved on $at" stepped "$since" "$at ferry-vm stop checkpoint-written vm4"
-ok "restored on $b" stepped "$since" "$b ferry-vm start restored vm4"
+ok "saved on $at" traced "$since" "$at ferry-vm stop checkpoint-written vm4"
+ok "restored on $b" traced "$since" "$b ferry-vm start restored vm4"
 is "the checkpoint has served" "$(stored "$b")" 0
 on node3 "crm resource clear vm4" >/dev/null 2>&1
-cluster_idle 120
+wait_cluster_idle 120
 ok "the cleared move leaves it there" well "$b"
 since=$(now_ms)
 ok "it moves back to $at" to "$at"
 ok "with its memory: $(went_on "$since")" witness_since r2 "$since"
 on node3 "crm resource clear vm4" >/dev/null 2>&1
-cluster_idle 120
+wait_cluster_idle 120
 is "nothing has failed" "$(failures)" ""
 
 # --- power loss right after the stop
 since=$(now_ms)
 on node3 "crm resource stop vm4" >/dev/null 2>&1
-ok "stopped" wait_until "the stop to end" 240 stepped "$since" "$at ferry-vm stop stopped vm4"
+ok "stopped" wait_until "the stop to end" 240 traced "$since" "$at ferry-vm stop stopped vm4"
 lose_power "$at"
 ok "$at, which saved it, has lost its power; $b is promoted" wait_until "the promotion" 240 promoted_on c-disk-vm4 "$b"
 ok "the memory is there" wait_until "$b to be Primary and have it" 60 stores "$b" 1
@@ -62,15 +62,15 @@ ok "$at returns, and the guest stays" returns "$at" "$b"
 nonce=$(witness_now r2 | cut -d' ' -f1)
 since=$(now_ms)
 lose_power "$b"
-ok "$b is killed: it boots anew" wait_until "another boot" 240 booted_anew r2 "$nonce"
+ok "$b is killed: it boots anew" wait_until "another boot" 240 witness_rebooted r2 "$nonce"
 ok "on $at" wait_until "vm4 on $at" 60 is_on vm4 "$at"
-ok "no checkpoint was touched for it" no stepped "$since" "ferry-vm start restore-begin vm4"
+ok "no checkpoint was touched for it" no traced "$since" "ferry-vm start restore-begin vm4"
 since=$(now_ms)
 ok "its disk is the one it writes: $(went_on "$since")" witness_since r2 "$since"
 ok "$b returns" returns "$b" "$at"
-ok "$(never_two_primaries r2 "$began")" never_two_primaries r2 "$began"
+ok "$(never_two_primaries r2 "$test_start")" never_two_primaries r2 "$test_start"
 ok "both replicas of both volumes are identical" replicas_identical r2 vm4
-ok "vm4 can be taken away" ferry_gone vm4
+ok "vm4 can be taken away" ferry_down vm4
 ok "and its volume is emptied" volume_clear r2 1
 rm -f "$FERRY_LAB_DIR/vm4.crm"
 for node in $DATA_NODES; do on "$node" 'rm -f /etc/ferry/vm4.xml; sync'; done

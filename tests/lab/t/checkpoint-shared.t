@@ -11,40 +11,40 @@ test_begin checkpoint-shared
 OWN=/var/lib/ferry/checkpoint
 ALL=/srv/shared/memory
 ENTRY=ferry-stamp-$(guest_uuid vm3)
-param() { on node3 "crm_resource -r vm3 -p $1 -v $2" >/dev/null && cluster_idle 120; }
+param() { on node3 "crm_resource -r vm3 -p $1 -v $2" >/dev/null && wait_cluster_idle 120; }
 entry() { on node3 "cibadmin --query --xpath \"//template[@id='$ENTRY']\""; }
 no_entry() { on node3 "cibadmin --delete --xpath \"//template[@id='$ENTRY']\""; }
 set_entry() { on node3 "cibadmin --modify --allow-create --scope resources --xml-text '$1'"; }
 went_on() { witness_ticks vm3 10 120 && witness_since vm3 "$1"; }
-stopped() { on node3 "crm resource stop vm3" >/dev/null 2>&1; cluster_idle 240; runs ""; }
+stopped() { on node3 "crm resource stop vm3" >/dev/null 2>&1; wait_cluster_idle 240; shared_runs_on ""; }
 # started [NODE]: and on that one
 started() {
-	on node3 "crm resource clear vm3${1:+; crm resource ban vm3 $(other "$1")}; crm resource start vm3" >/dev/null 2>&1
-	wait_until "vm3 on ${1:-a node}" 240 is_on vm3 "${1:-$(where vm3)}" && cluster_idle 120 && runs "$(where vm3)"
+	on node3 "crm resource clear vm3${1:+; crm resource ban vm3 $(peer_of "$1")}; crm resource start vm3" >/dev/null 2>&1
+	wait_until "vm3 on ${1:-a node}" 240 is_on vm3 "${1:-$(locate_resource vm3)}" && wait_cluster_idle 120 && shared_runs_on "$(locate_resource vm3)"
 }
 
-for node in $DATA_NODES; do shared_folder "$node"; done
+for node in $DATA_NODES; do shared_mount "$node"; done
 shared_up vm3
 shared_config vm3 | sed "s,stop_mode=destroy,stop_mode=checkpoint checkpoint_store=$ALL," >"$FERRY_LAB_DIR/vm3.crm"
 crm_load "$FERRY_LAB_DIR/vm3.crm"
 ok "a guest on shared storage boots" wait_until "it" 180 test -s "$FERRY_LAB_DIR/witness.vm3"
-cluster_idle 120
+wait_cluster_idle 120
 
 # --- its memory in a folder that all nodes have
-at=$(where vm3)
-to=$(other "$at")
+at=$(locate_resource vm3)
+to=$(peer_of "$at")
 since=$(now_ms)
 on -t 1200 node3 "crm resource restart vm3" >/dev/null 2>&1
-cluster_idle 240
+wait_cluster_idle 240
 ok "crm resource restart keeps its memory: $(went_on "$since")" witness_since vm3 "$since"
 had=$(entry)
-ok "the run is claimed in the cluster's configuration" sh -c 'echo "$1" | sed "s/&quot;//g" | grep "epoch:2,.*node:$2," || { echo "$1"; exit 1; }' - "$had" "$(where vm3)"
-at=$(where vm3)
-to=$(other "$at")
+ok "the run is claimed in the cluster's configuration" sh -c 'echo "$1" | sed "s/&quot;//g" | grep "epoch:2,.*node:$2," || { echo "$1"; exit 1; }' - "$had" "$(locate_resource vm3)"
+at=$(locate_resource vm3)
+to=$(peer_of "$at")
 since=$(now_ms)
 on node3 "crm resource migrate vm3 $to" >/dev/null 2>&1
 ok "it still moves live, to $to" wait_until "vm3 on $to" 180 is_on vm3 "$to"
-cluster_idle 120
+wait_cluster_idle 120
 is "for which nothing is claimed" "$(entry)" "$had"
 ok "stopped there" stopped
 ok "started on $at" started "$at"
@@ -66,31 +66,31 @@ ok "stopped" stopped
 on "$at" "mv $OWN $OWN.away"
 nonce=$(witness_now vm3 | cut -d' ' -f1)
 ok "started on $to, while no node has its memory" started "$to"
-ok "where it boots" wait_until "another boot" 60 booted_anew vm3 "$nonce"
-ok "and the log says what was lost" warned "$to" 'its memory was saved on .* was not restored here: booting from the disk'
+ok "where it boots" wait_until "another boot" 60 witness_rebooted vm3 "$nonce"
+ok "and the log says what was lost" log_contains "$to" 'its memory was saved on .* was not restored here: booting from the disk'
 on "$at" "rm -rf $OWN && mv $OWN.away $OWN"
 param stop_mode destroy
 ok "stopped there without saving" stopped
 nonce=$(witness_now vm3 | cut -d' ' -f1)
 since=$(now_ms)
 ok "started on $at, with the old one" started "$at"
-ok "it boots" wait_until "another boot" 60 booted_anew vm3 "$nonce"
-ok "and the log says why" warned "$at" "cannot be used: it is older than the disk: it is of run .* was begun on $to"
-ok "none of it was restored" no stepped "$since" "$at ferry-vm start restore-begin"
+ok "it boots" wait_until "another boot" 60 witness_rebooted vm3 "$nonce"
+ok "and the log says why" log_contains "$at" "cannot be used: it is older than the disk: it is of run .* was begun on $to"
+ok "none of it was restored" no traced "$since" "$at ferry-vm start restore-begin"
 is "it is gone" "$(on "$at" "ls $OWN")" ""
 
 # --- by the helpers, with the cluster looking away. vm1 stands still meanwhile: on its node it would leave the other guest's QEMU too little
 # of the one processor to read its memory in time.
-look_away
-vm1_at=$(where vm1)
+enter_maintenance
+vm1_at=$(locate_resource vm1)
 on "$vm1_at" 'virsh -q suspend vm1'
 vm() { echo "--config /etc/ferry/vm3.xml --node $1 --peers 'node1 node2' --migration-transport tcp --checkpoint-store $ALL --timeout 240000"; }
 save() { on -t 300 "$1" "ferry-vm checkpoint save $(vm "$1")"; }
 start() { on -t 300 "$1" "ferry-vm start $(vm "$1") --on-stale ${2:-fail}"; }
 # refused NODE WORDS: a start that wants the memory fails with them, and leaves no guest
 refused() {
-	said=$(start "$1" 2>&1) && { echo "it was started"; return 1; }
-	printf '%s\n' "$said" | grep -q -- "^ocf-exit-reason:.*$2" && runs "" || { printf '%s\n' "$said"; return 1; }
+	output=$(start "$1" 2>&1) && { echo "it was started"; return 1; }
+	printf '%s\n' "$output" | grep -q -- "^ocf-exit-reason:.*$2" && shared_runs_on "" || { printf '%s\n' "$output"; return 1; }
 }
 keep() { on "$at" "rm -rf /srv/shared/$1 && cp -a $ALL /srv/shared/$1"; }
 back() { on "$at" "rm -rf $ALL && cp -a /srv/shared/$1 $ALL"; }
@@ -108,19 +108,19 @@ for node in $DATA_NODES; do
 done
 for point in restore-begin claim-recorded; do
 	for node in $DATA_NODES; do wait_until "$node at $point" 240 injected "$node" ferry-vm $point; done
-	for node in $DATA_NODES; do let_go "$node" ferry-vm; done
+	for node in $DATA_NODES; do continue_helper "$node" ferry-vm; done
 done
 # shellcheck disable=SC2086 # words; not for all: the guest's disk server is a child too
 wait $racers
 is "two nodes start it at once: one wins" "$(cat "$FERRY_LAB_DIR"/race.node? | grep -c '^code 0')" 1
 won=$(grep -l '^code 0' "$FERRY_LAB_DIR"/race.node? | sed 's/.*\.//')
-ok "the other is told so" grep -q "^ocf-exit-reason:.*faster" "$FERRY_LAB_DIR/race.$(other "$won")"
-ok "and keeps nothing of it" runs "$won"
+ok "the other is told so" grep -q "^ocf-exit-reason:.*faster" "$FERRY_LAB_DIR/race.$(peer_of "$won")"
+ok "and keeps nothing of it" shared_runs_on "$won"
 ok "its memory has gone on once: $(went_on "$since")" witness_since vm3 "$since"
 at=$won
-to=$(other "$at")
+to=$(peer_of "$at")
 
-for point in checkpoint-written $(more checkpoint-begin checkpoint-stored); do
+for point in checkpoint-written $(full_only checkpoint-begin checkpoint-stored); do
 	since=$(now_ms)
 	inject "$at" ferry-vm $point
 	save "$at" >/dev/null 2>&1
@@ -129,7 +129,7 @@ for point in checkpoint-written $(more checkpoint-begin checkpoint-stored); do
 	start "$at" >/dev/null 2>&1
 	ok "its memory goes on: $(went_on "$since")" witness_since vm3 "$since"
 done
-for point in claim-recorded epoch-advanced $(more restore-begin restored resumed); do
+for point in claim-recorded epoch-advanced $(full_only restore-begin restored resumed); do
 	since=$(now_ms)
 	save "$at"
 	inject "$at" ferry-vm $point
@@ -143,7 +143,7 @@ done
 since=$(now_ms)
 save "$at"
 on node3 'pkill -TERM -x pacemakerd; while pgrep -x pacemakerd; do sleep 0.1; done' >/dev/null
-ok "it wakes while Pacemaker is down on a node: $(start "$at" 2>&1)" runs "$at"
+ok "it wakes while Pacemaker is down on a node: $(start "$at" 2>&1)" shared_runs_on "$at"
 ok "its memory goes on: $(went_on "$since")" witness_since vm3 "$since"
 on node3 "$FERRY_LAB/node/cluster start"
 wait_cluster_online
@@ -159,19 +159,19 @@ fencing_fails off
 wait_until "$at to answer" 120 on "$at" true
 node_is_on "$at" || boot_node "$at"
 wait_cluster_online
-for node in $DATA_NODES; do shared_folder "$node"; done
+for node in $DATA_NODES; do shared_mount "$node"; done
 since=$(now_ms)
 ok "the others wake it" start "$to"
 ok "its memory goes on: $(went_on "$since")" witness_since vm3 "$since"
 at=$to
-to=$(other "$at")
+to=$(peer_of "$at")
 
 # --- its disk is a file: a stamp beside it tells when the cluster's configuration was set back, or the disk
 on "$at" "ferry-vm stop $(vm "$at") --stop-mode destroy"
 shared_file vm3
 nonce=$(witness_now vm3 | cut -d' ' -f1)
 ok "with its disk in a file it is started" start "$at" boot
-ok "and boots" wait_until "another boot" 120 booted_anew vm3 "$nonce"
+ok "and boots" wait_until "another boot" 120 witness_rebooted vm3 "$nonce"
 ok "saved" save "$at"
 keep first
 on "$at" 'cp -a /srv/shared/vm3.img /srv/shared/vm3.old; cp -a /srv/shared/vm3.img.ferry-stamp /srv/shared/vm3.old.ferry-stamp'
@@ -212,7 +212,7 @@ on "$at" "ferry-vm stop $(vm "$at") --stop-mode destroy"
 no_entry
 on node3 crm_resource -C >/dev/null 2>&1
 on node3 'crm configure delete --force vm3' >/dev/null 2>&1
-cluster_idle 60
+wait_cluster_idle 60
 on "$vm1_at" 'virsh -q resume vm1'
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 for node in $DATA_NODES; do on "$node" "umount /srv/shared; rm -rf $OWN /etc/ferry/vm3.xml; sync"; done

@@ -10,36 +10,36 @@ test_begin checkpoint-volume
 there() { is_on vm3 "$1" && is_on gate-vm3 "$1" && promoted_on c-disk-vm3 "$1"; }
 well() { there "$1" && redundant r2; }
 go() { on node3 "crm resource start vm3" >/dev/null 2>&1; }
-up_on() { wait_until "vm3 on $1" 240 well "$1" && cluster_idle 120; }
+up_on() { wait_until "vm3 on $1" 240 well "$1" && wait_cluster_idle 120; }
 went_on() { witness_ticks r2 5 120; witness_since r2 "$1"; }
 
-ok "a guest with a volume for checkpoints boots" saving_up vm3
-at=$(where vm3)
-to=$(other "$at")
+ok "a guest with a volume for checkpoints boots" volume_store_up vm3
+at=$(locate_resource vm3)
+to=$(peer_of "$at")
 ok "and is well" up_on "$at"
 
 since=$(now_ms)
 on -t 1200 node3 "crm resource restart vm3" >/dev/null 2>&1
-cluster_idle 240
+wait_cluster_idle 240
 ok "crm resource restart: it is back" up_on "$at"
 ok "with its memory: $(went_on "$since")" went_on "$since"
-ok "restored at the gate, in place of the reservation" stepped "$since" "$at ferry-gate open restored"
+ok "restored at the gate, in place of the reservation" traced "$since" "$at ferry-gate open restored"
 
 # --- both nodes in standby, one after the other: moved live, then saved. The first one's disk is too old to come back alone.
 since=$(now_ms)
 on node3 "crm node standby $at" >/dev/null 2>&1
 ok "standby of $at: it is moved, live" wait_until "vm3 on $to" 240 there "$to"
-cluster_idle 120
+wait_cluster_idle 120
 on node3 "crm node standby $to" >/dev/null 2>&1
-cluster_idle 240
+wait_cluster_idle 240
 ok "standby of $to too: it is stopped" is_on vm3 ""
 on node3 "crm node online $at; crm node online $to" >/dev/null 2>&1
 either() { well "$at" || well "$to"; }
 ok "both come back, and the guest with them" wait_until "vm3 somewhere" 240 either
-cluster_idle 120
+wait_cluster_idle 120
 ok "with its memory: $(went_on "$since")" went_on "$since"
-at=$(where vm3)
-to=$(other "$at")
+at=$(locate_resource vm3)
+to=$(peer_of "$at")
 
 # --- the node that saves it loses its power: the checkpoint exists, the guest is not ended yet
 since=$(now_ms)
@@ -49,27 +49,27 @@ ok "$at has saved it" wait_until "the save" 240 injected "$at" ferry-vm checkpoi
 lose_power "$at"
 go
 ok "and loses its power before the stop is over: the guest wakes on $to" wait_until "vm3 on $to" 240 there "$to"
-cluster_idle 180
+wait_cluster_idle 180
 ok "with its memory: $(went_on "$since")" went_on "$since"
 rejoin "$at"
 ok "$at joins again" up_on "$to"
 
 # --- the node that wakes it loses its power: the claim is on the disk, and nobody knows whether the guest has run
-ok "stopped" stopped vm3
+ok "stopped" stop_vm vm3
 nonce=$(witness_now r2 | cut -d' ' -f1)
 since=$(now_ms)
 inject "$to" ferry-gate epoch-advanced hang
 go
 ok "$to has claimed it" wait_until "the claim" 240 injected "$to" ferry-gate epoch-advanced
 lose_power "$to"
-ok "and dies before it runs: it boots anew on $at" wait_until "another boot" 240 booted_anew r2 "$nonce"
-cluster_idle 180
-ok "its memory was not restored a second time" no stepped "$since" "$at ferry-gate open restore-begin"
+ok "and dies before it runs: it boots anew on $at" wait_until "another boot" 240 witness_rebooted r2 "$nonce"
+wait_cluster_idle 180
+ok "its memory was not restored a second time" no traced "$since" "$at ferry-gate open restore-begin"
 rejoin "$to"
 ok "all is well" up_on "$at"
 
 # --- the node that wakes it is cut off: both parts of the cluster want the guest, and both can read its memory
-ok "stopped again" stopped vm3
+ok "stopped again" stop_vm vm3
 since=$(now_ms)
 inject "$at" ferry-gate restored hang
 go
@@ -86,18 +86,18 @@ ok "fenced: it wakes on $to" wait_until "vm3 on $to" 240 there "$to"
 ok "with its memory: $(went_on "$since")" went_on "$since"
 heal_link "$at" all
 wait_cluster_online
-cluster_idle 240
+wait_cluster_idle 240
 at=$to
 ok "the cluster is whole again, and it is well: on $at" up_on "$at"
 ok "still with its memory: $(went_on "$since")" went_on "$since"
 
 # --- saving and waking, killed between two steps; by the helpers, with the cluster looking away
-look_away
+enter_maintenance
 vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --migration-transport tcp --checkpoint-store volume:r2/1 --timeout 120000"
 gate="--drbd-resource r2 --domain vm3 --node $at --timeout 120000"
 off() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm3,"')" = 0 ]; }
 wake() { on -t 200 "$at" "ferry-vm start $vm && ferry-gate open $gate"; }
-for point in checkpoint-begin checkpoint-written $(more checkpoint-stored); do
+for point in checkpoint-begin checkpoint-written $(full_only checkpoint-stored); do
 	since=$(now_ms)
 	inject "$at" ferry-vm "$point"
 	on -t 200 "$at" "ferry-vm checkpoint save $vm" >/dev/null 2>&1
@@ -113,7 +113,7 @@ for point in checkpoint-begin checkpoint-written $(more checkpoint-stored); do
 	ok "and wakes" wake
 	ok "with its memory: $(went_on "$since")" went_on "$since"
 done
-for point in restored epoch-advanced $(more restore-begin claim-recorded resumed); do
+for point in restored epoch-advanced $(full_only restore-begin claim-recorded resumed); do
 	on -t 200 "$at" "ferry-vm checkpoint save $vm && ferry-gate close $gate"
 	since=$(now_ms)
 	on -t 200 "$at" "ferry-vm start $vm"
@@ -127,12 +127,12 @@ for point in restored epoch-advanced $(more restore-begin claim-recorded resumed
 done
 # cleaned while it looks away: what is being probed anew counts as stopped, and the guest would be moved for it
 on node3 'crm_resource -C' >/dev/null 2>&1
-cluster_idle 60
+wait_cluster_idle 60
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
-cluster_idle 120
+wait_cluster_idle 120
 ok "the cluster finds it well" wait_until "vm3 somewhere" 240 either
 is "nothing has failed" "$(failures)" ""
-ok "$(never_two_primaries r2 "$began")" never_two_primaries r2 "$began"
+ok "$(never_two_primaries r2 "$test_start")" never_two_primaries r2 "$test_start"
 ok "both replicas of both volumes are identical" replicas_identical r2 vm3
-ok "vm3 can be taken away" saving_gone vm3
+ok "vm3 can be taken away" volume_store_down vm3
 test_end

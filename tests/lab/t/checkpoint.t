@@ -6,26 +6,26 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_begin checkpoint
 
-started() { on node3 "crm resource start vm1" >/dev/null 2>&1; wait_until "vm1 to be up" 240 healthy && cluster_idle 120; }
+started() { on node3 "crm resource start vm1" >/dev/null 2>&1; wait_until "vm1 to be up" 240 healthy && wait_cluster_idle 120; }
 
-at=$(where vm1)
-to=$(other "$at")
-to_stop checkpoint
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
+set_stop_mode checkpoint
 since=$(now_ms)
 on -t 1200 node3 "crm resource restart vm1" >/dev/null 2>&1
-cluster_idle 240
+wait_cluster_idle 240
 ok "crm resource restart: all is well" wait_until "a healthy cluster" 120 healthy
 witness_ticks r0 5
 ok "its memory went on: $(witness_since r0 "$since")" witness_since r0 "$since"
-ok "from a checkpoint" stepped "$since" "$at ferry-vm start restored"
-ok "that fitted its disk" stepped "$since" "$at ferry-gate open verdict vm1: run-original"
-is "which has served" "$(kept "$at")" 0
-is "where it was" "$(where vm1)" "$at"
+ok "from a checkpoint" traced "$since" "$at ferry-vm start restored"
+ok "that fitted its disk" traced "$since" "$at ferry-gate open verdict vm1: run-original"
+is "which has served" "$(checkpoint_count "$at")" 0
+is "where it was" "$(locate_resource vm1)" "$at"
 
 # --- stopped here, booted there, back again: the old memory has lost its disk
 since=$(now_ms)
-ok "stopped" stopped
-is "one checkpoint" "$(kept "$at")" 1
+ok "stopped" stop_vm
+is "one checkpoint" "$(checkpoint_count "$at")" 1
 is "for root alone" "$(on "$at" "stat -c '%a %U' $STORE $STORE/*" | sort -u | paste -sd,)" "600 root,700 root"
 ok "listed" on "$at" "ferry-vm checkpoint list | grep -q ' vm1 epoch .* on $at (stop)'"
 ok "and every byte is what its manifest says" on "$at" "ferry-vm checkpoint verify --domain vm1"
@@ -33,27 +33,27 @@ on "$at" "mv $STORE /var/lib/ferry/copied"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 "crm resource ban vm1 $at" >/dev/null 2>&1
 ok "started on $to, while no node has it" started
-ok "where it boots" wait_until "another boot" 60 booted_anew r0 "$nonce"
-ok "and the log says what was lost" warned "$to" 'its memory was saved on .* was not restored here: booting from the disk'
+ok "where it boots" wait_until "another boot" 60 witness_rebooted r0 "$nonce"
+ok "and the log says what was lost" log_contains "$to" 'its memory was saved on .* was not restored here: booting from the disk'
 on node3 "crm resource clear vm1" >/dev/null 2>&1
 on "$at" "cp -a /var/lib/ferry/copied $STORE"
 witness_ticks r0 5
-to_stop destroy
-ok "stopped there without one" stopped
+set_stop_mode destroy
+ok "stopped there without one" stop_vm
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 "crm resource ban vm1 $to" >/dev/null 2>&1
 since=$(now_ms)
 ok "started on $at, with the old one" started
-ok "which is found stale" stepped "$since" "$at ferry-vm start checkpoint-refused"
-ok "so it boots" wait_until "another boot" 60 booted_anew r0 "$nonce"
+ok "which is found stale" traced "$since" "$at ferry-vm start checkpoint-refused"
+ok "so it boots" wait_until "another boot" 60 witness_rebooted r0 "$nonce"
 on node3 "crm resource clear vm1" >/dev/null 2>&1
 since=$(now_ms)
 witness_ticks r0 5
 ok "one guest, one memory: $(witness_since r0 "$since")" witness_since r0 "$since"
-is "the stale one is gone" "$(kept "$at")" 0
+is "the stale one is gone" "$(checkpoint_count "$at")" 0
 
 # --- an old one copied back by hand, with on_stale=fail; by the helpers, with the cluster looking away
-look_away
+enter_maintenance
 vm="--config /etc/ferry/vm1.xml --gate r0 --node $at --migration-transport tcp --timeout 120000"
 gate="--drbd-resource r0 --domain vm1 --node $at --timeout 120000"
 off() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" = 0 ]; }
@@ -61,8 +61,8 @@ off() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" = 0 ]; }
 refused() {
 	words=$1
 	shift
-	said=$(on -t 200 "$at" "$@" 2>&1) && { echo "it was done"; return 1; }
-	printf '%s\n' "$said" | grep -q -- "^ocf-exit-reason:.*$words" || { printf '%s\n' "$said"; return 1; }
+	output=$(on -t 200 "$at" "$@" 2>&1) && { echo "it was done"; return 1; }
+	printf '%s\n' "$output" | grep -q -- "^ocf-exit-reason:.*$words" || { printf '%s\n' "$output"; return 1; }
 }
 save() { on -t 200 "$at" "ferry-vm checkpoint save $vm ${1:-} && ferry-gate close $gate"; }
 wake() { on -t 200 "$at" "ferry-vm start $vm --on-stale ${1:-fail} && ferry-gate open $gate"; }
@@ -87,7 +87,7 @@ ok "before libvirt gets its XML" off
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on "$at" "ferry-gate close $gate; ferry-vm discard $vm --yes"
 ok "given up: it boots" wake boot
-ok "anew" wait_until "another boot" 60 booted_anew r0 "$nonce"
+ok "anew" wait_until "another boot" 60 witness_rebooted r0 "$nonce"
 
 # --- damaged: nothing of it reaches a guest
 witness_ticks r0 5
@@ -105,7 +105,7 @@ ok "nor is it for a guest of another uuid" refused "uuid" "ferry-vm start --conf
 
 # --- made elsewhere
 # told OF...: its manifest tells other facts of where it was made
-told() { on "$at" "cat /var/lib/ferry/good/*.json" | manifest_told "$@" | on -i "$at" "cat >\$(ls $STORE/*.json)"; }
+told() { on "$at" "cat /var/lib/ferry/good/*.json" | manifest_edit "$@" | on -i "$at" "cat >\$(ls $STORE/*.json)"; }
 told qemu=99001002
 ok "one of a newer QEMU is refused" refused "made by QEMU 99.1.2, here is .* which is older" "ferry-vm start $vm --on-stale fail"
 told cpu=host-passthrough host_cpu=Another
@@ -139,23 +139,23 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 since=$(now_ms)
 on -t 900 "$at" "ferry-vm stop $vm --stop-mode checkpoint --checkpoint-store /run/thin --timeout 600000" &
 stopping=$!
-ok "with on_full=shutdown it is asked to shut down all the same" wait_until "that" 120 stepped "$since" "$at ferry-vm stop shutdown-requested"
+ok "with on_full=shutdown it is asked to shut down all the same" wait_until "that" 120 traced "$since" "$at ferry-vm stop shutdown-requested"
 on "$at" 'virsh -q destroy vm1' # as if it had
 wait $stopping
 is "and stopped" $? 0
 ok "and is gone" off
 on "$at" "umount /run/thin /run/small; ferry-gate close $gate"
 ok "so it boots" wake boot
-ok "anew" wait_until "another boot" 60 booted_anew r0 "$nonce"
+ok "anew" wait_until "another boot" 60 witness_rebooted r0 "$nonce"
 
 on "$at" 'rm -rf /var/lib/ferry/copied /var/lib/ferry/good /etc/ferry/other.xml'
 on node3 'crm_resource -C' >/dev/null 2>&1
-cluster_idle 60
+wait_cluster_idle 60
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
-cluster_idle 60
+wait_cluster_idle 60
 ok "the cluster finds it well" wait_until "a healthy cluster" 120 healthy
 since=$(now_ms)
-ok "and the next move works" move_to "$(other "$(where vm1)")"
+ok "and the next move works" migrate_vm "$(peer_of "$(locate_resource vm1)")"
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 is "no FIFO is left" "$(for node in $DATA_NODES; do on "$node" 'ls /run/ferry/memory 2>/dev/null'; done)" ""

@@ -8,15 +8,15 @@ test_begin config
 
 FILE=/etc/ferry/vm1.xml
 KEPT=/var/lib/ferry/config/%etc%ferry%vm1.xml
-at=$(where vm1)
-to=$(other "$at")
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
 here="--config $FILE --gate r0 --migration-transport tcp --node $at --timeout 180000"
 stamp() { on "$at" 'ferry-drbd owner-show --drbd-resource r0 --json'; }
 # refused WORDS COMMAND: COMMAND there fails, and says them
 refused() {
-	said=$(on -t 240 "$at" "$2" 2>&1) && { echo "it was done"; return 1; }
-	printf '%s\n' "$said"
-	printf '%s\n' "$said" | grep -q "^ocf-exit-reason:.*$1"
+	output=$(on -t 240 "$at" "$2" 2>&1) && { echo "it was done"; return 1; }
+	printf '%s\n' "$output"
+	printf '%s\n' "$output" | grep -q "^ocf-exit-reason:.*$1"
 }
 # plugged TARGET FILE [ELEMENT]: into the running guest
 plugged() {
@@ -29,7 +29,7 @@ lost() { on "$1" "rm -f $FILE $KEPT"; }
 logged() { on "$1" "tail -n +$2 /var/log/pacemaker/pacemaker.log | grep -q '$3'"; }
 log_lines() { on "$1" 'wc -l </var/log/pacemaker/pacemaker.log'; }
 
-look_away
+enter_maintenance
 
 ok "an image that is only read is plugged in" plugged vdw /root/image '<readonly/>'
 ok "it is not on $to: the move fails, and says so" refused "/root/image.*the guest runs on here" "ferry-vm migrate-to $here --target $to"
@@ -45,8 +45,8 @@ is "it runs here" "$(on "$at" 'virsh -q domstate vm1')" running
 ok "and nothing of it is on $to" no on "$to" 'virsh -q domstate vm1'
 
 lost "$at"
-try "$at" "ferry-vm monitor $here"
-wants "without its file and the kept copy the guest is monitored" 190 "vdx to /root/disk, not to DRBD"
+run_on "$at" "ferry-vm monitor $here"
+expect_result "without its file and the kept copy the guest is monitored" 190 "vdx to /root/disk, not to DRBD"
 ok "and stopped" on -t 240 "$at" "ferry-vm stop $here --stop-mode destroy"
 is "no QEMU is left" "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" 0
 ok "stopped again: nothing to do" on -t 240 "$at" "ferry-vm stop $here"
@@ -58,11 +58,11 @@ is "and its file is back, as it was" "$(on "$at" "md5sum <$FILE; stat -c '%a %U'
 	"$(on "$to" "md5sum <$FILE") 600 root"
 on node3 'crm_attribute -n maintenance-mode -D; crm_resource -C' >/dev/null 2>&1
 ok "the cluster finds it well" wait_until "a healthy cluster" 120 healthy
-cluster_idle 60
+wait_cluster_idle 60
 
 lost "$to"
 since=$(now_ms)
-ok "it moves to $to, which has no file" move_to "$to"
+ok "it moves to $to, which has no file" migrate_vm "$to"
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 is "and has the file back, for root alone" "$(on "$to" "stat -c '%a %U' $FILE")" "600 root"
@@ -72,10 +72,10 @@ ok "and is good" on -t 240 "$to" "ferry-vm validate --config $FILE --gate r0 --l
 on "$at" "echo '<!-- another -->' >>$FILE"
 sum=$(on "$at" "md5sum <$FILE")
 lines=$(log_lines "$at")
-ok "it moves back to $at, whose file is another now" move_to "$at"
+ok "it moves back to $at, whose file is another now" migrate_vm "$at"
 is "which is left as it is" "$(on "$at" "md5sum <$FILE")" "$sum"
 ok "and the log tells" wait_until "the warning" 30 logged "$at" "$lines" "$FILE on this node is not the file that the guest vm1 was started from"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 for node in $DATA_NODES; do guest_xml vm1 r0 | on -i "$node" "cat >$FILE"; done
-cluster_idle 60
+wait_cluster_idle 60
 test_end

@@ -8,8 +8,8 @@
 test_lab disk-faults
 
 RES=/etc/drbd.d/r7.res
-drbd() { try "$1" "ferry-drbd $2 --drbd-resource r7 --timeout 60000"; }
-gate() { try node2 "ferry-gate $1 --drbd-resource r7 --domain none"; }
+drbd() { run_on "$1" "ferry-drbd $2 --drbd-resource r7 --timeout 60000"; }
+gate() { run_on node2 "ferry-gate $1 --drbd-resource r7 --domain none"; }
 both() {
 	on -t 90 node1 "$1" >/dev/null 2>&1 &
 	on -t 90 node2 "$1" >/dev/null 2>&1
@@ -29,21 +29,21 @@ on node2 "truncate -s 8M /run/4k.img; losetup -b 4096 /dev/loop6 /run/4k.img
 	sed -i 's/loop7/loop6/; s/protocol C/protocol A/' $RES"
 drbd node2 'validate --level 10'
 for finding in 'protocol A' 'blocks of 4096' 'metadata of r7/0'; do
-	wants "one validation reports $finding, as this node's fault" 5 "$finding"
+	expect_result "one validation reports $finding, as this node's fault" 5 "$finding"
 done
 on node2 "losetup -d /dev/loop6; sed 's/protocol C/protocoll C/' /run/r7.res >$RES"
 drbd node2 start
-wants "a typo in its own file is reported with its line" 5 \
+expect_result "a typo in its own file is reported with its line" 5 \
 	"$RES:$(on node2 "sed -n /protocoll/= $RES"): Parse error"
 both "cp /run/r7.res $RES; drbdadm create-md --force r7"
 
 # --- from here on, node2 has a typo in another resource; and at first it lacks its address
 on node2 'echo "resource other { protocoll C;" >/etc/drbd.d/other.res'
 drbd node2 'validate --level 10'
-wants "neither another resource's typo nor a missing address fails validation" 0 'lacks the address'
+expect_result "neither another resource's typo nor a missing address fails validation" 0 'lacks the address'
 both 'ferry-drbd start --drbd-resource r7 --instance disk-r7'
 drbd node2 'monitor --instance disk-r7'
-wants "it starts, and a missing peer is no failure" 0 Secondary
+expect_result "it starts, and a missing peer is no failure" 0 Secondary
 ok "but a node attribute" wait_until "it" 30 degradation_is node2 r7 standalone
 address add
 drbd node2 monitor
@@ -52,7 +52,7 @@ on node1 'drbdadm new-current-uuid --clear-bitmap r7/0'
 becomes UpToDate/UpToDate
 on node2 "dmsetup remove ferry-r7-0; sed -i 's,handlers {,& split-brain \"touch /run/r7.split\";,' $RES"
 drbd node2 'monitor --instance disk-r7'
-wants "a gate that was removed is no failure" 0 redundant
+expect_result "a gate that was removed is no failure" 0 redundant
 ok "it is created again" on node2 'dmsetup table ferry-r7-0 | grep -q error'
 ok "the attribute is removed" wait_until "it" 30 degradation_is node2 r7 none
 
@@ -60,32 +60,32 @@ ok "the attribute is removed" wait_until "it" 30 degradation_is node2 r7 none
 on node2 "echo '}' >>$RES"
 drbd node2 promote
 drbd node2 monitor
-wants "with a typo in its own file, it is promoted and monitored" 8 'last valid configuration'
+expect_result "with a typo in its own file, it is promoted and monitored" 8 'last valid configuration'
 
 # --- data that reaches the disk's end
 on node2 "printf 'label: gpt\n,2M\n' | sfdisk -q --no-reread --no-tell-kernel /dev/drbd8"
 gate 'validate --level 10'
-wants "validation reports a GPT that the gate would cut short" 1 'gpt reaches into the last MiB'
+expect_result "validation reports a GPT that the gate would cut short" 1 'gpt reaches into the last MiB'
 gate open
-wants "the gate is not opened" 1 'gpt reaches into the last MiB'
+expect_result "the gate is not opened" 1 'gpt reaches into the last MiB'
 sum=$(on node2 'wipefs -qaf /dev/drbd8; mke2fs -qF -t ext4 /dev/drbd8; md5sum /dev/drbd8')
 drbd node2 'owner-init --yes'
-wants "owner-init refuses a file system that fills the disk" 1 'ext4 reaches into the last MiB'
+expect_result "owner-init refuses a file system that fills the disk" 1 'ext4 reaches into the last MiB'
 is "and writes nothing" "$(on node2 'md5sum /dev/drbd8')" "$sum"
 on node2 'dmsetup reload ferry-r7-0 --table "0 8192 error"; dmsetup resume ferry-r7-0'
 gate open
-wants "so does a gate that follows a growth" 1 'ext4 reaches into the last MiB'
+expect_result "so does a gate that follows a growth" 1 'ext4 reaches into the last MiB'
 on node2 'dmsetup remove ferry-r7-0; dd if=/dev/zero of=/dev/drbd8 bs=1M count=1 status=none
 	printf "LUKS\272\276\0\1" | dd of=/dev/drbd8 conv=fsync status=none'
 drbd node2 'owner-init --yes'
-wants "data of unknown size is refused" 1 'crypto_LUKS may reach'
+expect_result "data of unknown size is refused" 1 'crypto_LUKS may reach'
 drbd node2 'owner-init --yes --data-size 4194304'
 gate open
-wants "until the administrator has told its size" 0
+expect_result "until the administrator has told its size" 0
 agent_run node2 gate stop drbd_resource=r7 domain=../x hypervisor=typo
-agent_told "the gate's stop succeeds with invalid parameters" 0
+agent_expect "the gate's stop succeeds with invalid parameters" 0
 gate monitor
-wants "and has closed it" 7
+expect_result "and has closed it" 7
 
 # --- a split brain while the address is missing
 on node1 'drbdsetup disk-options 7 --fencing=dont-care'
@@ -103,13 +103,13 @@ ok "the kernel calls the handlers in spite of the typos" wait_until "the handler
 becomes cs:StandAlone
 since=$(now_ms)
 drbd node2 monitor
-ok "after a split brain the monitor does not connect" no stepped "$since" 'reconnected r7'
+ok "after a split brain the monitor does not connect" no traced "$since" 'reconnected r7'
 
 gate open
-try node2 'exec 3</dev/drbd8; sleep 2 & exec ferry-drbd stop --drbd-resource r7 --instance disk-r7 3<&-'
-wants "stop succeeds despite the typos, an unused open gate and a passing reader" 0
+run_on node2 'exec 3</dev/drbd8; sleep 2 & exec ferry-drbd stop --drbd-resource r7 --instance disk-r7 3<&-'
+expect_result "stop succeeds despite the typos, an unused open gate and a passing reader" 0
 drbd node2 monitor
-wants "and it is down" 7
+expect_result "and it is down" 7
 
 both "rm -f /etc/drbd.d/other.res; cp /run/r7.res $RES; dmsetup remove ferry-r7-0
 	ferry-drbd stop --drbd-resource r7 --instance disk-r7

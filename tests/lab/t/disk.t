@@ -13,13 +13,13 @@ GATE=ferry-r1-0
 drbd() {
 	drbd_node=$1 drbd_verb=$2
 	shift 2
-	try "$drbd_node" "ferry-drbd $drbd_verb --drbd-resource r1 $*"
+	run_on "$drbd_node" "ferry-drbd $drbd_verb --drbd-resource r1 $*"
 }
 # The agent, as Pacemaker calls it.
 agent() {
 	agent_node=$1 agent_action=$2
 	shift 2
-	try "$agent_node" "env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESOURCE_INSTANCE=disk-test \
+	run_on "$agent_node" "env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESOURCE_INSTANCE=disk-test \
 		OCF_RESKEY_CRM_meta_timeout=60000 OCF_RESKEY_CRM_meta_interval=10000 $* \
 		/usr/lib/ocf/resource.d/ferry/drbd $agent_action"
 }
@@ -46,160 +46,160 @@ edit
 # --- start, stop, monitor: codes, and twice each ---
 for node in node1 node2; do
 	drbd $node monitor
-	wants "$node: down is 7" 7 down
+	expect_result "$node: down is 7" 7 down
 done
-try node3 'test ! -e /sys/module/drbd && ferry-drbd monitor --drbd-resource r1'
-wants "node3, where the module is not loaded: 7" 7
+run_on node3 'test ! -e /sys/module/drbd && ferry-drbd monitor --drbd-resource r1'
+expect_result "node3, where the module is not loaded: 7" 7
 drbd node3 stop
-wants "and a stop there succeeds" 0
+expect_result "and a stop there succeeds" 0
 both 'ferry-drbd start --drbd-resource r1 --timeout 60000'
 drbd node1 start
-wants "a second start succeeds" 0
+expect_result "a second start succeeds" 0
 wait_until "r1 in sync" 60 in_sync node1
 bytes=$(($(on node1 'cat /sys/block/drbd1/size') * 512))
 is "the gate is closed, and ends before the stamp" "$(table node1)" "0 $(((bytes - 1048576) / 512)) error "
 drbd node1 monitor
-wants "Secondary is 0" 0 'Secondary, score 10000, redundant'
+expect_result "Secondary is 0" 0 'Secondary, score 10000, redundant'
 drbd node1 monitor --json
 ok "--json tells the same" sh -c 'printf "%s\n" "$1" | jq -e ".code == 0 and .up and .role == \"Secondary\" and .redundant and
-	.score == 10000 and .volumes[0].minor == 1 and .volumes[0].disk == \"UpToDate\" and .peers[0].connection == \"Connected\""' - "$said"
+	.score == 10000 and .volumes[0].minor == 1 and .volumes[0].disk == \"UpToDate\" and .peers[0].connection == \"Connected\""' - "$output"
 
 # --- promote and demote ---
 drbd node1 demote
-wants "a Secondary is demoted already" 0
+expect_result "a Secondary is demoted already" 0
 drbd node1 promote
-wants "promote" 0
+expect_result "promote" 0
 drbd node1 promote
-wants "again" 0
+expect_result "again" 0
 drbd node1 monitor
-wants "Primary is 8" 8 Primary
+expect_result "Primary is 8" 8 Primary
 drbd node2 promote
-wants "promotion is refused while the peer is Primary" 1 'ocf-exit-reason:.*\(-1\).*demote it on the other node'
+expect_result "promotion is refused while the peer is Primary" 1 'ocf-exit-reason:.*\(-1\).*demote it on the other node'
 drbd node2 monitor
-wants "and leaves a Secondary" 0
+expect_result "and leaves a Secondary" 0
 
-try node1 'sleep 600 </dev/drbd1 >/dev/null 2>&1 & echo $! >/run/ferry-test.pids; sleep 0.3; ferry-drbd demote --drbd-resource r1'
-wants "a process that holds the device is named" 1 "held open by process $(on node1 'cat /run/ferry-test.pids') \(sleep\)"
+run_on node1 'sleep 600 </dev/drbd1 >/dev/null 2>&1 & echo $! >/run/ferry-test.pids; sleep 0.3; ferry-drbd demote --drbd-resource r1'
+expect_result "a process that holds the device is named" 1 "held open by process $(on node1 'cat /run/ferry-test.pids') \(sleep\)"
 on node1 'kill $(cat /run/ferry-test.pids); sleep 0.2
 	dmsetup create ferrytest --table "0 8 linear /dev/drbd1 0"'
 drbd node1 demote
-wants "so is a device upon it" 1 'held open by the device /dev/mapper/ferrytest'
+expect_result "so is a device upon it" 1 'held open by the device /dev/mapper/ferrytest'
 on node1 'dmsetup remove ferrytest
 	mke2fs -q -F /dev/drbd1 8192; mkdir -p /run/ferry-test; mount /dev/drbd1 /run/ferry-test'
 drbd node1 demote
-wants "so is a mount" 1 'held open by the mount /run/ferry-test'
+expect_result "so is a mount" 1 'held open by the mount /run/ferry-test'
 on node1 'umount /run/ferry-test'
 
 on node1 "dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) linear /dev/drbd1 0' && dmsetup resume $GATE"
 drbd node1 demote
-wants "so is a gate that is open" 1 "its gate $GATE is open"
-try node1 "ferry-drbd stop --drbd-resource r1 3</dev/mapper/$GATE"
-wants "stop is refused while the gate is open and in use" 1 "the gate $GATE is open and in use"
+expect_result "so is a gate that is open" 1 "its gate $GATE is open"
+run_on node1 "ferry-drbd stop --drbd-resource r1 3</dev/mapper/$GATE"
+expect_result "stop is refused while the gate is open and in use" 1 "the gate $GATE is open and in use"
 drbd node1 start
-wants "a start in place" 0
+expect_result "a start in place" 0
 ok "leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - "$(table node1)"
 on node1 "dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) error' && dmsetup resume $GATE"
 
 # --- the stamp's place ---
 drbd node2 owner-show
-wants "on a Secondary the stamp cannot be read, which is not the same as absent" 1 ocf-exit-reason
+expect_result "on a Secondary the stamp cannot be read, which is not the same as absent" 1 ocf-exit-reason
 on node1 "dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$(((bytes - 1048576) / 4096)) oflag=direct status=none"
 drbd node1 owner-show
-wants "something else in the stamp's place is told" 1 'no stamp'
+expect_result "something else in the stamp's place is told" 1 'no stamp'
 drbd node1 owner-init
-wants "and not written over unasked" 2 'say --yes'
+expect_result "and not written over unasked" 2 'say --yes'
 drbd node1 owner-init --yes
-wants "but when told to" 0
+expect_result "but when told to" 0
 drbd node1 owner-show
-wants "then there is no stamp" 0 'the resource is fresh'
+expect_result "then there is no stamp" 0 'the resource is fresh'
 # --- sizes ---
 whole=$(((bytes - 1048576) / 512))
 drbd node1 start
 on node1 "dmsetup reload $GATE --table '0 $((bytes / 512)) error' && dmsetup resume $GATE"
-try node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
-wants "a gate that is longer than its disk is not opened" 1 'was resized'
+run_on node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
+expect_result "a gate that is longer than its disk is not opened" 1 'was resized'
 drbd node1 start
-wants "a start" 0
+expect_result "a start" 0
 is "makes it anew" "$(table node1)" "0 $whole error "
 # As after "drbdadm resize": the stamp stands where the gate ends.
 on node1 "dmsetup reload $GATE --table '0 8192 error' && dmsetup resume $GATE
 	dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$((whole / 8)) oflag=direct status=none
 	dd if=/dev/zero of=/dev/drbd1 bs=4096 count=2 seek=1024 oflag=direct status=none"
 drbd node1 owner-show
-wants "at the end of a disk that has grown there is anything" 1 'no stamp'
-try node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
-wants "its gate is opened" 0
+expect_result "at the end of a disk that has grown there is anything" 1 'no stamp'
+run_on node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
+expect_result "its gate is opened" 0
 ok "with the new length" sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - "$(table node1)" "$whole"
 drbd node1 owner-show
-wants "and the stamp has come along" 0 'the resource is fresh'
-try node1 'ferry-gate close --drbd-resource r1 --domain ferry-test-nosuch'
-wants "closed again" 0
+expect_result "and the stamp has come along" 0 'the resource is fresh'
+run_on node1 'ferry-gate close --drbd-resource r1 --domain ferry-test-nosuch'
+expect_result "closed again" 0
 drbd node1 demote
-wants "demote" 0
+expect_result "demote" 0
 drbd node1 demote
-wants "again" 0
+expect_result "again" 0
 
 # --- disks that must not be promoted ---
 on node2 'drbdadm pause-sync r1 && drbdadm invalidate r1'
 drbd node2 monitor
-wants "an Inconsistent disk has no score" 0 'score -1'
+expect_result "an Inconsistent disk has no score" 0 'score -1'
 drbd node2 promote
-wants "and is not promoted" 1 'not promoted here: .*Inconsistent'
+expect_result "and is not promoted" 1 'not promoted here: .*Inconsistent'
 on node2 'drbdadm resume-sync r1'
 wait_until "r1 in sync" 60 in_sync node2
 on node2 'drbdadm disconnect r1; drbdadm outdate r1'
 drbd node2 promote
-wants "nor is an Outdated one" 1 'not promoted here: .*Outdated'
+expect_result "nor is an Outdated one" 1 'not promoted here: .*Outdated'
 drbd node2 monitor
-wants "which has no score either" 0 'score -1'
+expect_result "which has no score either" 0 'score -1'
 both 'drbdadm connect r1'
 wait_until "r1 in sync" 60 in_sync node2
 since=$(now_ms)
 on node2 'drbdsetup disk-options 1 --c-plan-ahead=0 --resync-rate=1M && drbdadm invalidate r1'
 # slow until the promotion has met it, then fast: it is waited for half a minute at most
-{ wait_until "it to be waited for" 60 stepped "$since" 'node2 ferry-drbd promote resync-awaited'; on node2 'drbdsetup disk-options 1 --resync-rate=200M'; } &
+{ wait_until "it to be waited for" 60 traced "$since" 'node2 ferry-drbd promote resync-awaited'; on node2 'drbdsetup disk-options 1 --resync-rate=200M'; } &
 hurry=$!
 drbd node2 promote --timeout 80000
 wait $hurry
-wants "but one that is being brought up to date is, when that is done" 0
-ok "it was waited for" stepped "$since" 'node2 ferry-drbd promote resync-awaited'
+expect_result "but one that is being brought up to date is, when that is done" 0
+ok "it was waited for" traced "$since" 'node2 ferry-drbd promote resync-awaited'
 drbd node2 monitor
-wants "up to date, and Primary" 8 'Primary, .*redundant'
+expect_result "up to date, and Primary" 8 'Primary, .*redundant'
 drbd node2 demote
-wants "and demoted again" 0
+expect_result "and demoted again" 0
 on node2 'drbdadm adjust r1; drbdadm detach r1'
 drbd node2 monitor
-wants "a detached disk is a failure" 1 'volume 0 of .r1. is Diskless.*drbdadm attach'
+expect_result "a detached disk is a failure" 1 'volume 0 of .r1. is Diskless.*drbdadm attach'
 on node2 'drbdadm attach r1'
 wait_until "r1 in sync" 60 in_sync node2
 
 # --- gates that are missing, in use, somebody else's ---
 on node2 "dmsetup remove $GATE"
 drbd node2 monitor
-wants "a missing gate is no failure" 0 'created the missing gate'
+expect_result "a missing gate is no failure" 0 'created the missing gate'
 is "it is there again, closed" "$(table node2)" "0 $whole error "
 on node2 "dmsetup suspend $GATE"
 drbd node2 start
-wants "a gate left suspended by a crash" 0
+expect_result "a gate left suspended by a crash" 0
 is "is resumed" "$(on node2 "dmsetup info -c --noheadings -o suspended $GATE")" Active
-try node2 "sleep 600 </dev/mapper/$GATE >/dev/null 2>&1 & echo \$! >/run/ferry-test.pids; sleep 0.3; ferry-drbd stop --drbd-resource r1"
-wants "a held guest that has the closed gate open does not make the stop fail" 0 'stays, closed'
+run_on node2 "sleep 600 </dev/mapper/$GATE >/dev/null 2>&1 & echo \$! >/run/ferry-test.pids; sleep 0.3; ferry-drbd stop --drbd-resource r1"
+expect_result "a held guest that has the closed gate open does not make the stop fail" 0 'stays, closed'
 drbd node2 monitor
-wants "the disk is down" 7
+expect_result "the disk is down" 7
 ok "its closed gate is there still" sh -c 'case $1 in *error*) ;; *) false ;; esac' - "$(table node2)"
 drbd node2 start
-wants "the next start takes it over" 0
+expect_result "the next start takes it over" 0
 on node2 'kill $(cat /run/ferry-test.pids); rm -f /run/ferry-test.pids; sleep 0.2'
 drbd node2 stop
-wants "stop" 0
+expect_result "stop" 0
 is "removes the gate" "$(table node2)" ""
 drbd node2 stop
-wants "again" 0
+expect_result "again" 0
 on node2 "dmsetup create $GATE --uuid SOMEBODY-ELSE --table '0 8 error'"
 drbd node2 start
-wants "a device of somebody else's with the gate's name is told" 1 "$GATE.*SOMEBODY-ELSE"
+expect_result "a device of somebody else's with the gate's name is told" 1 "$GATE.*SOMEBODY-ELSE"
 drbd node2 stop
-wants "and does not make a stop fail" 0
+expect_result "and does not make a stop fail" 0
 on node2 "dmsetup remove $GATE"
 
 # --- configurations that are not safe ---
@@ -210,55 +210,55 @@ for case in 's/protocol C/protocol A/|protocol' \
 	's/volume 0/volume 1/|no volume 0'; do
 	edit "${case%|*}"
 	drbd node1 validate --level 10
-	wants "validate refuses ${case%|*}" 5 "ocf-exit-reason:.*${case#*|}"
+	expect_result "validate refuses ${case%|*}" 5 "ocf-exit-reason:.*${case#*|}"
 	drbd node1 start
-	wants "and so does start" 5 "${case#*|}"
+	expect_result "and so does start" 5 "${case#*|}"
 	drbd node1 validate --level 0
-	wants "level 0 does not look at the host" 0
+	expect_result "level 0 does not look at the host" 0
 done
 edit
 drbd node1 validate --level 10
-wants "the lab's own configuration is fine" 0
-try node1 'ferry-drbd validate --drbd-resource nosuch --level 10'
-wants "an unknown resource is told by name" 5 nosuch
+expect_result "the lab's own configuration is fine" 0
+run_on node1 'ferry-drbd validate --drbd-resource nosuch --level 10'
+expect_result "an unknown resource is told by name" 5 nosuch
 drbd node1 monitor
-wants "nothing was started" 7
+expect_result "nothing was started" 7
 
 # A guest that learned 512 from a closed gate cannot write to a disk of 4096.
 on node1 'modprobe loop; truncate -s 32M /root/4k.img; losetup -b 4096 /dev/loop7 /root/4k.img
 	sed "s/r1/r4k/; s/drbd1/drbd7/; s/disk .dev.*/disk \/dev\/loop7;/; s/:7789/:7799/" /root/r1.res >/etc/drbd.d/r4k.res
 	drbdadm create-md --force r4k' >/dev/null 2>&1
 is "a device with blocks of 4096 bytes" "$(on node1 'blockdev --getss /dev/loop7')" 4096
-try node1 'ferry-drbd start --drbd-resource r4k'
-wants "is refused" 5 'logical blocks of 4096'
-try node1 'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7; rm -f /etc/drbd.d/r4k.res /root/4k.img'
-wants "and stopped" 0
+run_on node1 'ferry-drbd start --drbd-resource r4k'
+expect_result "is refused" 5 'logical blocks of 4096'
+run_on node1 'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7; rm -f /etc/drbd.d/r4k.res /root/4k.img'
+expect_result "and stopped" 0
 
 # --- the agent ---
 agent node1 monitor
-wants "agent: down" 7
+expect_result "agent: down" 7
 agent node1 start &
 agent_pid=$!
 agent node2 start
 wait $agent_pid # the witness has a job in the background too
 agent node2 start
-wants "agent: start" 0
+expect_result "agent: start" 0
 wait_until "r1 in sync" 60 in_sync node2
 agent node1 monitor
-wants "agent: Secondary" 0
+expect_result "agent: Secondary" 0
 agent node2 notify OCF_RESKEY_CRM_meta_notify_type=post OCF_RESKEY_CRM_meta_notify_operation=start
-wants "agent: notify" 0
+expect_result "agent: notify" 0
 ok "a score on one node" scored node1 10000
 ok "and the same on the other" scored node2 10000
 agent node2 promote
-wants "agent: promote" 0
+expect_result "agent: promote" 0
 agent node2 monitor
-wants "agent: Primary" 8
+expect_result "agent: Primary" 8
 ok "the score is no other for it" scored node2 10000
 agent node2 validate-all OCF_CHECK_LEVEL=10
-wants "agent: validate-all" 0
+expect_result "agent: validate-all" 0
 agent node2 demote
-wants "agent: demote" 0
+expect_result "agent: demote" 0
 for how in monitor notify; do
 	on node2 'drbdadm disconnect r1; drbdadm outdate r1'
 	agent node2 monitor
@@ -269,39 +269,39 @@ for how in monitor notify; do
 	ok "a $how brings it back" scored node2 10000
 done
 agent node1 stop
-wants "agent: stop" 0
+expect_result "agent: stop" 0
 ok "takes the score away" scored node1 none
 agent node2 stop
-try node1 '/usr/lib/ocf/resource.d/ferry/drbd nonsense'
-wants "agent: an unknown action" 3
-try node1 '/usr/lib/ocf/resource.d/ferry/drbd meta-data'
-wants "agent: meta-data" 0 '<resource-agent name="drbd"'
+run_on node1 '/usr/lib/ocf/resource.d/ferry/drbd nonsense'
+expect_result "agent: an unknown action" 3
+run_on node1 '/usr/lib/ocf/resource.d/ferry/drbd meta-data'
+expect_result "agent: meta-data" 0 '<resource-agent name="drbd"'
 
 # --- A NEW RESOURCE, and a volume more, in the manual's words ---
 connected() { on node1 'drbdadm cstate r1' | grep -qx Connected; }
 both 'drbdadm create-md --force r1 && drbdadm up r1'
 wait_until "r1 connected" 60 connected
 drbd node1 start
-wants "a resource that is new is started" 0
+expect_result "a resource that is new is started" 0
 drbd node1 monitor
-wants "and told to be one, with the cure" 0 'A NEW RESOURCE'
-try node1 'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes && drbdadm secondary r1'
-wants "it is said whose disk counts" 0
+expect_result "and told to be one, with the cure" 0 'A NEW RESOURCE'
+run_on node1 'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes && drbdadm secondary r1'
+expect_result "it is said whose disk counts" 0
 drbd node1 monitor
-ok "which has its score at once" sh -c 'case $1 in *"score 10000"*) ;; *) echo "$1"; false ;; esac' - "$said"
+ok "which has its score at once" sh -c 'case $1 in *"score 10000"*) ;; *) echo "$1"; false ;; esac' - "$output"
 wait_until "r1 in sync" 60 in_sync node1
 both 'ferry-drbd stop --drbd-resource r1; cp /etc/drbd.d/r1.res /root/r1.one; modprobe loop
 	truncate -s 32M /root/more.img; losetup /dev/loop7 /root/more.img
 	sed "s,^\(.*\)volume 0 {,\1volume 1 { device /dev/drbd7 minor 7; disk /dev/loop7; meta-disk internal; }\n&," /root/r1.one >/etc/drbd.d/r1.res
 	drbdadm create-md --force r1/1 && drbdadm up r1'
 wait_until "r1 connected" 60 connected
-try node1 'drbdadm primary --force r1/1 && dd if=/dev/zero of=/dev/drbd7 bs=1M count=1 oflag=direct && drbdadm secondary r1'
-wants "a volume more" 0
+run_on node1 'drbdadm primary --force r1/1 && dd if=/dev/zero of=/dev/drbd7 bs=1M count=1 oflag=direct && drbdadm secondary r1'
+expect_result "a volume more" 0
 both 'ferry-drbd start --drbd-resource r1'
 two_in_sync() { [ "$(on node1 'drbdadm dstate r1' | grep -c '^UpToDate/UpToDate')" = 2 ]; }
 ok "both are in sync" wait_until "r1 in sync" 60 two_in_sync
 drbd node1 monitor
-wants "and have their gates" 0 'score 10000, redundant'
+expect_result "and have their gates" 0 'score 10000, redundant'
 both 'ferry-drbd stop --drbd-resource r1; cp /root/r1.one /etc/drbd.d/r1.res; losetup -d /dev/loop7; rm -f /root/more.img /root/r1.one'
 
 [ -n "${FERRY_TEST_ALONE:-}" ] || is "nothing has failed" "$(failures)" ""

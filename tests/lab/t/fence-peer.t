@@ -7,23 +7,23 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_begin fence-peer
 
-at=$(where vm1)
-peer=$(other "$at")
+at=$(locate_resource vm1)
+peer=$(peer_of "$at")
 ban_becomes() { wait_until "the ban of $1 to exempt '$2'" 60 ban_exempts node3 "$1" "$2"; }
 expire_markers() { on "$1" 'touch -d yesterday /run/ferry/fence/*'; }
 
 # --- validation
 validate_with() {
-	try "$peer" "cp /etc/drbd.d/r1.res /tmp; sed -i '$1' /etc/drbd.d/r1.res
+	run_on "$peer" "cp /etc/drbd.d/r1.res /tmp; sed -i '$1' /etc/drbd.d/r1.res
 		ferry-drbd validate --drbd-resource r1 --level 10"
 	on "$peer" 'cp /tmp/r1.res /etc/drbd.d'
 }
 validate_with 's,/usr/sbin/ferry-fence fence-peer,/usr/lib/drbd/crm-fence-peer.9.sh,'
-wants "validation reports DRBD's own handler" 5 'loses writes'
+expect_result "validation reports DRBD's own handler" 5 'loses writes'
 validate_with 's,/usr/sbin/ferry-fence unfence-peer,/usr/lib/drbd/crm-unfence-peer.sh,'
-wants "and its unfence handler" 5 crm-unfence-peer
+expect_result "and its unfence handler" 5 crm-unfence-peer
 validate_with 's,/usr/sbin/,/opt/,'
-wants "and one that is not installed" 5 '/opt/ferry-fence is not installed'
+expect_result "and one that is not installed" 5 '/opt/ferry-fence is not installed'
 
 # --- host names that have nothing in common with the node names
 for node in $DATA_NODES; do
@@ -55,7 +55,7 @@ since=$(now_ms)
 inject "$at" ferry-fence begin kill
 cut_link "$peer" data
 ok "the monitor stands in for the handler" wait_until "resume-io" 60 \
-	stepped "$since" "$at ferry-fence reconcile io-resumed"
+	traced "$since" "$at ferry-fence reconcile io-resumed"
 ok "with a ban" ban_exempts "$peer" r0 "$at"
 ok "I/O resumes" witness_ticks r0 5
 heal_all
@@ -64,9 +64,9 @@ ok "the replicas are identical" replicas_identical r0 vm1
 
 # --- two Primaries, of a resource with two volumes; the guest must be on the side that wins
 ok "a guest for two Primaries" dual_up vm3 r2
-rest 60
-source=$(where vm3)
-target=$(other "$source")
+wait_dc_idle 60
+source=$(locate_resource vm3)
+target=$(peer_of "$source")
 since=$(now_ms)
 inject "$source" ferry-vm precopy-begin stop
 admin "crm_resource --move --resource at-vm3 --node $target" >/dev/null
@@ -75,9 +75,9 @@ cut_link "$target" data
 ok "the source bans the target" ban_becomes r2 "$source"
 ok "and resumes I/O" witness_ticks r2 5
 ok "the target does not" io_suspended "$target" r2
-let_go "$source" ferry-vm
+continue_helper "$source" ferry-vm
 ok "the target's disk is stopped" wait_until "the stop" 60 is_on c-disk-vm3 "$source"
-rest 60
+wait_dc_idle 60
 admin "crm_resource --move --resource at-vm3 --node $source
 	crm_resource --cleanup --resource disk-vm3" >/dev/null
 on "$source" 'drbdadm pause-sync r2/1
@@ -90,16 +90,16 @@ ok "which does not remove the ban" ban_exempts node3 r2 "$source"
 on "$source" 'drbdadm resume-sync r2/1'
 ok "the second volume does" ban_becomes r2 ""
 ok "the guest has kept running: $(witness_since r2 "$since")" witness_since r2 "$since"
-is "nobody was fenced so far" "$(power_count "$began" 'asks: (reboot|off)')" 0
+is "nobody was fenced so far" "$(power_count "$test_start" 'asks: (reboot|off)')" 0
 
 # --- Pacemaker fences nobody in maintenance mode
 ban_becomes r0 ""
-look_away
+enter_maintenance
 since=$(now_ms)
 lose_power "$peer"
 ok "the handler has the lost peer fenced" ban_becomes r0 "$at"
 ok "I/O resumes" witness_ticks r0 5
 is "it was fenced once" "$(power_count "$since" "asks: reboot $peer")" 1
-ok "vm1 has kept running: $(witness_since r0 "$began")" witness_since r0 "$began"
+ok "vm1 has kept running: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 ok "no split brain" no_split_brain
 test_end

@@ -9,8 +9,8 @@
 [ -n "${FERRY_TEST_ALONE:-}" ] || test_begin gate
 
 GATE=ferry-r1-0
-disk() { try "$1" "ferry-drbd $2 --drbd-resource r1 --timeout 60000"; }
-gate() { try node1 "ferry-gate $1 --drbd-resource r1 ${2---domain gatetest} --timeout 20000"; }
+disk() { run_on "$1" "ferry-drbd $2 --drbd-resource r1 --timeout 60000"; }
+gate() { run_on node1 "ferry-gate $1 --drbd-resource r1 ${2---domain gatetest} --timeout 20000"; }
 # dm COMMAND...: dmsetup by hand on node1, where no udev runs
 dm() { on node1 "DM_DISABLE_UDEV=1 dmsetup $*"; }
 table() { on node1 "dmsetup table $GATE 2>/dev/null"; }
@@ -41,66 +41,66 @@ linear="0 $sectors linear 147:1 0"
 
 # --- on a Secondary ---
 gate monitor ''
-wants "a closed gate: monitor says 7" 7
+expect_result "a closed gate: monitor says 7" 7
 gate open
-wants "it is not opened on a Secondary" 1 'Secondary here; promote it first'
+expect_result "it is not opened on a Secondary" 1 'Secondary here; promote it first'
 is "and nothing was changed" "$(live)" closed
-try node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=512 count=1 iflag=direct"
-wants "a read through a closed gate" 1 'Input/output error'
-try node1 "dd if=/dev/zero of=/dev/mapper/$GATE bs=512 count=1 oflag=direct"
-wants "a write through a closed gate" 1 'Input/output error'
+run_on node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=512 count=1 iflag=direct"
+expect_result "a read through a closed gate" 1 'Input/output error'
+run_on node1 "dd if=/dev/zero of=/dev/mapper/$GATE bs=512 count=1 oflag=direct"
+expect_result "a write through a closed gate" 1 'Input/output error'
 
 # told FILTER: what the last status said of volume 0
 status() { gate 'status --json' ''; }
-told() { printf '%s\n' "$said" | jq -r ".volumes[0] | $1"; }
+told() { printf '%s\n' "$output" | jq -r ".volumes[0] | $1"; }
 status
-wants "status of a closed gate" 0
+expect_result "status of a closed gate" 0
 is "it is closed and leads nowhere, nobody has it open" "$(told '"\(.state) \(.leads_to) \(.openers) \(.holder)"')" "closed null 0 null"
 is "its length" "$(told .sectors)" "$sectors"
 
 # --- open, close, again and again ---
 disk node1 promote
-wants "promoted" 0
+expect_result "promoted" 0
 gate open
-wants "open" 0
+expect_result "open" 0
 is "a linear table onto DRBD, without the stamp's MiB" "$(table)" "$linear"
 gate open
-wants "opening it again" 0
+expect_result "opening it again" 0
 gate monitor ''
-wants "monitor says 0" 0
+expect_result "monitor says 0" 0
 status
-wants "status of an open gate" 0
+expect_result "status of an open gate" 0
 is "it is open onto DRBD's device, with that one's length" \
 	"$(told '"\(.state) \(.suspended) \(.leads_to.device) \(.leads_to.major):\(.leads_to.minor) \(.leads_to.sectors)"')" \
 	"open false /dev/drbd1 147:1 $((sectors + 2048))"
-try node1 "exec 9</dev/mapper/$GATE; ferry-gate status --drbd-resource r1"
-wants "status names a process that has it open" 0 '^  open       1 time: process [0-9]+ '
+run_on node1 "exec 9</dev/mapper/$GATE; ferry-gate status --drbd-resource r1"
+expect_result "status names a process that has it open" 0 '^  open       1 time: process [0-9]+ '
 is "its UUID is Ferry's" "$(dm info -c --noheadings -o uuid $GATE)" FERRY-r1-0
 disk node1 demote
-wants "DRBD cannot be demoted below an open gate" 1 "$GATE"
+expect_result "DRBD cannot be demoted below an open gate" 1 "$GATE"
 
 # --- the stamp's place ---
 on node1 "dd if=/dev/urandom of=/tmp/stamp bs=1M count=1 status=none
 	dd if=/tmp/stamp of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M status=none"
-try node1 "dd if=/dev/zero of=/dev/mapper/$GATE oflag=seek_bytes,direct seek=$((sectors * 512)) bs=4096 count=1"
-wants "the guest cannot write behind the end of its gate" 1 'No space left'
-try node1 "dd if=/dev/drbd1 iflag=skip_bytes,direct skip=$((sectors * 512)) bs=1M count=1 status=none | cmp - /tmp/stamp"
-wants "the stamp's MiB is as it was" 0
+run_on node1 "dd if=/dev/zero of=/dev/mapper/$GATE oflag=seek_bytes,direct seek=$((sectors * 512)) bs=4096 count=1"
+expect_result "the guest cannot write behind the end of its gate" 1 'No space left'
+run_on node1 "dd if=/dev/drbd1 iflag=skip_bytes,direct skip=$((sectors * 512)) bs=1M count=1 status=none | cmp - /tmp/stamp"
+expect_result "the stamp's MiB is as it was" 0
 on node1 "dd if=/dev/zero of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M count=1 status=none"
 
 # --- closing flushes ---
 on node1 "dd if=/dev/urandom of=/tmp/data bs=1M count=8 status=none
 	dd if=/tmp/data of=/dev/mapper/$GATE bs=1M status=none"
 gate close
-wants "close, with dirty pages in the cache of the gate" 0
+expect_result "close, with dirty pages in the cache of the gate" 0
 is "an error table of the same length" "$(table | sed 's/ *$//')" "$error"
 is "nobody holds the DRBD device" "$(holders)" ""
-try node1 'dd if=/dev/drbd1 iflag=direct bs=1M count=8 status=none | cmp - /tmp/data'
-wants "what was written is on the disk" 0
+run_on node1 'dd if=/dev/drbd1 iflag=direct bs=1M count=8 status=none | cmp - /tmp/data'
+expect_result "what was written is on the disk" 0
 gate close
-wants "closing it again" 0
-try node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=4096 count=1"
-wants "its own cache does not serve a page either" 1 'Input/output error'
+expect_result "closing it again" 0
+run_on node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=4096 count=1"
+expect_result "its own cache does not serve a page either" 1 'Input/output error'
 
 # --- every state, to each goal ---
 # make STATE: the gate as a crash may leave it
@@ -131,9 +131,9 @@ for state in absent closed open closed,suspended open,suspended closed,loaded op
 	*) code=7 ;;
 	esac
 	gate monitor ''
-	wants "$state: monitor says $code" $code
+	expect_result "$state: monitor says $code" $code
 	gate open
-	wants "$state: opens" 0
+	expect_result "$state: opens" 0
 	is "$state: is open" "$(live)" open
 	make $state
 	case $state in absent) word=null ;; *,*) word=half ;; *) word=$state ;; esac
@@ -141,7 +141,7 @@ for state in absent closed open closed,suspended open,suspended closed,loaded op
 	is "$state: status says $word" "$rc $(told .state)" "0 $word"
 	is "$state: and leaves it as it is" "$(live)" "$state"
 	gate close
-	wants "$state: closes" 0
+	expect_result "$state: closes" 0
 	case $state in
 	absent) is "$state: stays absent" "$(live)" absent ;;
 	*) is "$state: is closed" "$(live)" closed ;;
@@ -150,79 +150,79 @@ for state in absent closed open closed,suspended open,suspended closed,loaded op
 done
 make none
 gate monitor ''
-wants "a device without a table: monitor says 7" 7
+expect_result "a device without a table: monitor says 7" 7
 gate close
-wants "it closes" 0
+expect_result "it closes" 0
 gate open
-wants "it opens" 0
+expect_result "it opens" 0
 make none
 disk node1 demote
-wants "and DRBD can be demoted below it" 0
+expect_result "and DRBD can be demoted below it" 0
 disk node1 promote
 
 # --- refused ---
 make absent
 dm create $GATE -u SOMEBODY --table "'$error'"
 gate monitor ''
-wants "somebody else's device of this name: monitor says 1" 1 SOMEBODY
+expect_result "somebody else's device of this name: monitor says 1" 1 SOMEBODY
 gate status ''
-wants "status tells whose it seems to be" 0 'foreign .*SOMEBODY'
+expect_result "status tells whose it seems to be" 0 'foreign .*SOMEBODY'
 gate open
-wants "it is not opened" 1 'in use by something'
+expect_result "it is not opened" 1 'in use by something'
 is "and left alone" "$(live)" closed
 dm remove $GATE
 dm create $GATE -u FERRY-r1-0 --table "'0 $sectors zero'" 2>/dev/null && {
 	gate open
-	wants "a target that Ferry never makes is not opened" 1 'in use by something'
+	expect_result "a target that Ferry never makes is not opened" 1 'in use by something'
 	dm remove $GATE
 }
 dm create $GATE -u FERRY-r1-0 --table "'0 $((sectors + 2048)) error'"
 gate open
-wants "a gate that is too long is not opened, though the kernel would" 1 'resized'
+expect_result "a gate that is too long is not opened, though the kernel would" 1 'resized'
 is "it is still closed, not suspended, nothing loaded" "$(live)" closed
 make closed
-try node2 "ferry-gate open --drbd-resource r1 --domain gatetest"
-wants "the peer does not open while this node is Primary" 1 'promote it first'
+run_on node2 "ferry-gate open --drbd-resource r1 --domain gatetest"
+expect_result "the peer does not open while this node is Primary" 1 'promote it first'
 gate close ''
-wants "close without --domain" 6 'wants --domain'
+expect_result "close without --domain" 6 'wants --domain'
 gate open "--domain ../x"
-wants "a domain that would leave its directory" 6 'a name has'
+expect_result "a domain that would leave its directory" 6 'a name has'
 
 # --- frozen I/O: the stop comes back in its time, and the next one ends the matter ---
 gate open
 on node1 'drbdadm suspend-io r1'
-try node1 "dd if=/dev/zero of=/dev/mapper/$GATE bs=4096 count=1 conv=notrunc status=none & sleep 0.2
+run_on node1 "dd if=/dev/zero of=/dev/mapper/$GATE bs=4096 count=1 conv=notrunc status=none & sleep 0.2
 	ferry-gate close --drbd-resource r1 --domain gatetest --timeout 4000"
-wants "while DRBD freezes its I/O, close gives up in its time" 1 'closing the gate.*in time|no answer within'
+expect_result "while DRBD freezes its I/O, close gives up in its time" 1 'closing the gate.*in time|no answer within'
 no_suspend=$(live)
 on node1 'drbdadm resume-io r1'
 is "the gate was not left suspended" "${no_suspend%%,suspended*}" "$no_suspend"
 gate close
-wants "afterwards it closes" 0
+expect_result "afterwards it closes" 0
 is "and is closed" "$(live)" closed
 is "DRBD is let go" "$(holders)" ""
 
 # --- the agent ---
 agent() {
-	try node1 "env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESKEY_domain=gatetest \
+	run_on node1 "env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESKEY_domain=gatetest \
 		OCF_RESKEY_CRM_meta_timeout=20000 /usr/lib/ocf/resource.d/ferry/gate $1"
 }
 agent monitor
-wants "agent: closed" 7
+expect_result "agent: closed" 7
 agent start
-wants "agent: start" 0
+expect_result "agent: start" 0
 agent monitor
-wants "agent: open" 0
+expect_result "agent: open" 0
 agent stop
-wants "agent: stop" 0
+expect_result "agent: stop" 0
 agent stop
-wants "agent: stop again" 0
+expect_result "agent: stop again" 0
 agent validate-all
-wants "agent: validate-all" 0
+expect_result "agent: validate-all" 0
 agent meta-data
-wants "agent: meta-data" 0 '<resource-agent name="gate"'
+expect_result "agent: meta-data" 0 '<resource-agent name="gate"'
 agent promote
-wants "agent: an action that it has not" 3
+expect_result "agent: an action that it has not" 3
 
 for node in node1 node2; do disk $node stop; done
 is "the disk's stop takes the gate away" "$(live)" absent

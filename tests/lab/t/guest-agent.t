@@ -9,42 +9,42 @@ test_begin guest-agent
 
 SAID=$FERRY_LAB_DIR/said
 set_param() { on node3 "crm_resource -r vm2 -p $1 -v $2" >/dev/null; }
-sleeps_for_years() { linux_tell "$at" vm2 "date -s @1000000000" && wait_until "the guest's clock to be old" 60 is_behind; }
-is_behind() { [ "$(linux_clock "$at" vm2)" -gt 100000000 ]; }
-is_right() { behind=$(linux_clock "$at" vm2); [ "$behind" -gt -60 ] && [ "$behind" -lt 60 ]; }
+sleeps_for_years() { linux_run "$at" vm2 "date -s @1000000000" && wait_until "the guest's clock to be old" 60 is_behind; }
+is_behind() { [ "$(linux_clock_lag "$at" vm2)" -gt 100000000 ]; }
+is_right() { behind=$(linux_clock_lag "$at" vm2); [ "$behind" -gt -60 ] && [ "$behind" -lt 60 ]; }
 answers() { on "$at" "virsh -q qemu-agent-command vm2 '{\"execute\":\"guest-ping\"}'"; }
 # its clock writes to its file system all the time; a line may have been on its way to the console
 lines() { on "$at" "grep -ac '^clock' /var/log/vm2.console"; }
 wrote_since() { [ "$(lines)" -gt $(($1 + 1)) ]; }
 writes() { wait_until "the guest to write to its files" 60 wrote_since "$(lines)"; }
-stands() { before=$(lines) && linux_tell "$at" vm2 "sleep 2" && no wrote_since "$before"; }
+stands() { before=$(lines) && linux_run "$at" vm2 "sleep 2" && no wrote_since "$before"; }
 
 for node in $DATA_NODES; do on "$node" 'rm -f /var/log/vm2.console'; done
 linux_agent_build || { echo "Bail out! no guest with an agent"; exit 1; }
 ok "a Linux guest with its agent, vm2, boots on r1" linux_up vm2 r1 linux_agent_xml
-at=$(where vm2)
+at=$(locate_resource vm2)
 ok "its agent answers" wait_until "the agent" 180 answers
 set_param stop_mode checkpoint
 set_param checkpoint_freeze true
-cluster_idle 120
+wait_cluster_idle 120
 
 # --- stopped and started with its memory; frozen for the save, and thawed by a start that was not told to
 since=$(now_ms)
 ok "it sleeps for years" sleeps_for_years
 on node3 "crm resource stop vm2" >/dev/null 2>&1
-cluster_idle 300
-ok "with checkpoint_freeze=true its file systems are frozen when it is stopped" stepped "$since" "$at ferry-vm stop fs-frozen vm2"
+wait_cluster_idle 300
+ok "with checkpoint_freeze=true its file systems are frozen when it is stopped" traced "$since" "$at ferry-vm stop fs-frozen vm2"
 set_param checkpoint_freeze false
 on node3 "crm resource start vm2" >/dev/null 2>&1
 wait_until "vm2 on $at" 240 is_on vm2 "$at"
-cluster_idle 240
-ok "and thawed when it runs" stepped "$since" "$at ferry-gate open fs-thawed vm2"
+wait_cluster_idle 240
+ok "and thawed when it runs" traced "$since" "$at ferry-gate open fs-thawed vm2"
 ok "its clock is right again" wait_until "the guest's clock" 60 is_right
-ok "set when it ran" stepped "$since" "$at ferry-gate open clock-set vm2"
+ok "set when it ran" traced "$since" "$at ferry-gate open clock-set vm2"
 
 # --- by hand, with the cluster looking away. A save that is killed when it holds the guest, and a start that lets it go on, are a sleep without the
 # writing and reading of its memory.
-look_away
+enter_maintenance
 vm="--config /etc/ferry/vm2.xml --gate r1 --node $at --migration-transport tcp"
 save() { on -t 300 "$at" "ferry-vm checkpoint save $vm --timeout 240000 --checkpoint-freeze true $*" 2>&1; }
 wake() { on -t 300 "$at" "ferry-vm start $vm --timeout 240000" 2>&1; }
@@ -54,24 +54,24 @@ killed() { inject "$at" ferry-vm "$1"; save >"$SAID"; injected "$at" ferry-vm "$
 ok "it sleeps for years again" sleeps_for_years
 ok "killed after the freeze" killed fs-frozen
 ok "it runs, and cannot write" stands
-ok "then its agent hangs" linux_tell "$at" vm2 "killall -STOP qemu-ga"
+ok "then its agent hangs" linux_run "$at" vm2 "killall -STOP qemu-ga"
 monitor 15000 >"$SAID"
 is "its monitor says that it is not well" $? 190
 ok "and why" grep -q "^ocf-exit-reason:the file systems of 'vm2' were frozen.*virsh domfsthaw 'vm2'" "$SAID"
-ok "its agent goes on" linux_tell "$at" vm2 "killall -CONT qemu-ga"
+ok "its agent goes on" linux_run "$at" vm2 "killall -CONT qemu-ga"
 ok "the next monitor thaws it" monitor
 ok "and sets its clock" wait_until "the guest's clock" 60 is_right
 
 # --- a save that fails leaves it running, and thawed
-began=$(now_ms)
+test_start=$(now_ms)
 save --checkpoint-bandwidth 1 >"$SAID" &
 saving=$!
-wait_until "the save to be under way" 120 stepped "$began" "$at ferry-vm checkpoint-save checkpoint-begin"
+wait_until "the save to be under way" 120 traced "$test_start" "$at ferry-vm checkpoint-save checkpoint-begin"
 wait_until "its job to be aborted" 60 on "$at" "virsh -q domjobabort vm2"
 wait $saving
 is "a save that is aborted fails" $? 1
-ok "after its file systems were frozen" stepped "$began" "$at ferry-vm checkpoint-save fs-frozen"
-ok "which it has thawed" stepped "$began" "$at ferry-vm checkpoint-save fs-thawed"
+ok "after its file systems were frozen" traced "$test_start" "$at ferry-vm checkpoint-save fs-frozen"
+ok "which it has thawed" traced "$test_start" "$at ferry-vm checkpoint-save fs-thawed"
 
 # --- a guest that came live: what sync_time says goes with it
 ok "it sleeps for years once more" sleeps_for_years
@@ -82,7 +82,7 @@ ok "and thawed it" writes
 ok "with sync_time=false it has the time that it had" is_behind
 
 # --- its agent hangs: it is saved, and wakes, with a line in the log for each
-ok "its agent hangs" linux_tell "$at" vm2 "killall -STOP qemu-ga"
+ok "its agent hangs" linux_run "$at" vm2 "killall -STOP qemu-ga"
 ok "it is held all the same" killed held
 ok "not frozen, as the log says" grep -q '^warning: vm2: it is saved without its file systems being frozen: ' "$SAID"
 wake >"$SAID"
@@ -103,12 +103,12 @@ witness_ticks r1 5 120
 ok "all of it with one memory: $(witness_since r1 "$since")" witness_since r1 "$since"
 
 on node3 'crm_resource -C' >/dev/null 2>&1
-cluster_idle 60
+wait_cluster_idle 60
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
-cluster_idle 60
+wait_cluster_idle 60
 is "nothing has failed" "$(failures)" ""
 set_param stop_mode destroy
-ok "vm2 can be taken away" ferry_gone vm2
+ok "vm2 can be taken away" ferry_down vm2
 rm -f "$FERRY_LAB_DIR/vm2.crm" "$SAID"
 witness_unwatch
 witness_watch r0

@@ -11,15 +11,15 @@ for how in early ordered; do
 	FERRY_HANDOFF=$how
 	ferry_config vm1 r0 1 >"$FERRY_LAB_DIR/$how.crm"
 	crm_load "$FERRY_LAB_DIR/$how.crm"
-	cluster_idle 120
+	wait_cluster_idle 120
 	case $how in
 	early) first="vm migrate-from resumed" ;;
 	ordered) first="drbd promote begin" ;;
 	esac
 	for i in 1 2; do
 		since=$(now_ms)
-		to=$(other "$(where vm1)")
-		ok "$how move $i, to $to" move_to "$to"
+		to=$(peer_of "$(locate_resource vm1)")
+		ok "$how move $i, to $to" migrate_vm "$to"
 		is "$how move $i: what came first, the guest that runs or Pacemaker's promotion" \
 			"$(timeline "$since" | grep -oE " $to ferry-(vm migrate-from resumed|drbd promote begin)" | head -n 1)" " $to ferry-$first"
 	done
@@ -27,12 +27,12 @@ done
 unset FERRY_HANDOFF
 for node in $DATA_NODES; do
 	is "$node: the monitors have told nothing else than ok and promoted" \
-		"$(monitors_told "$node" "$quiet" | grep -vE ': (ok|promoted)$')" ""
+		"$(monitor_results "$node" "$quiet" | grep -vE ': (ok|promoted)$')" ""
 done
 witness_ticks r0 5
 ok "all of it live: $(witness_since r0 "$quiet")" witness_since r0 "$quiet"
 
 ok "$(never_two_primaries r0)" never_two_primaries r0
 crm_load "$FERRY_LAB_DIR/vm1.crm"
-cluster_idle 120
+wait_cluster_idle 120
 test_end

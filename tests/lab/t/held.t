@@ -6,13 +6,13 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_begin held
 
-at=$(where vm1)
+at=$(locate_resource vm1)
 vm="--config /etc/ferry/vm1.xml --gate r0 --node $at --migration-transport tcp --timeout 120000"
 gate="--drbd-resource r0 --domain vm1 --node $at --timeout 120000"
 saved() { on "$at" "ls $STORE/vm1.*.json"; }
 off() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" = 0 ]; }
 
-look_away
+enter_maintenance
 since=$(now_ms)
 ok "the gate closes under the running guest" on "$at" "ferry-gate close $gate"
 is "which is held" "$(on "$at" 'virsh -q domstate vm1')" paused
@@ -39,7 +39,7 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 witness_ticks r0 5
 on "$at" "ferry-gate close $gate && ferry-vm stop $vm && rm -f $STORE/* && cp -a /var/lib/ferry/old/* $STORE/ && rm -r /var/lib/ferry/old"
 on "$at" "ferry-vm start $vm && ferry-gate open $gate"
-ok "an older file with a newer disk: booted instead" wait_until "another boot" 60 booted_anew r0 "$nonce"
+ok "an older file with a newer disk: booted instead" wait_until "another boot" 60 witness_rebooted r0 "$nonce"
 since=$(now_ms)
 witness_ticks r0 5
 ok "disk and memory belong together: $(witness_since r0 "$since")" witness_since r0 "$since"
@@ -52,18 +52,18 @@ told=$(on "$at" "ferry-vm monitor $vm" 2>&1)
 is "it stands still behind an open gate: degraded" $? 190
 ok "and how to let it go on: $told" expr "$told" : ".*ferry-gate open --drbd-resource r0 --domain 'vm1'"
 inject "$at" ferry-vm precopy-begin
-is "the move of it that dies is a failure" "$(on "$at" "ferry-vm migrate-to --target $(other "$at") $vm" >/dev/null 2>&1; echo $?)" 1
+is "the move of it that dies is a failure" "$(on "$at" "ferry-vm migrate-to --target $(peer_of "$at") $vm" >/dev/null 2>&1; echo $?)" 1
 ok "after which it can be stopped" on "$at" "ferry-vm stop $vm"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 ok "and started behind the open gate" on "$at" "ferry-vm start $vm"
-ok "where it boots" wait_until "another boot" 60 booted_anew r0 "$nonce"
+ok "where it boots" wait_until "another boot" 60 witness_rebooted r0 "$nonce"
 
 on node3 'crm_attribute -n maintenance-mode -D; crm_resource -C' >/dev/null 2>&1
-cluster_idle 60
+wait_cluster_idle 60
 ok "the cluster finds it as it was" wait_until "a healthy cluster" 120 healthy
-is "in its place" "$(where vm1)" "$at"
+is "in its place" "$(locate_resource vm1)" "$at"
 since=$(now_ms)
-ok "and the next move works" move_to "$(other "$at")"
+ok "and the next move works" migrate_vm "$(peer_of "$at")"
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 test_end

@@ -16,15 +16,15 @@ well() { is_on vm2 "$1" && is_on gate-vm2 "$1" && promoted_on c-disk-vm2 "$1" &&
 for node in $DATA_NODES; do on "$node" 'rm -f /var/log/vm2.console'; done
 ok "a Linux guest, vm2, boots on r1" linux_up vm2 r1
 ok "it works" witness_ticks r1 5 180
-cluster_idle 120
+wait_cluster_idle 120
 for round in 1 2; do
-	at=$(where vm2)
-	to=$(other "$at")
+	at=$(locate_resource vm2)
+	to=$(peer_of "$at")
 	since=$(now_ms)
 	on "$at" 'virsh -q suspend vm2'
 	on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
 	wait_until "vm2 on $to" 240 is_on vm2 "$to"
-	cluster_idle 180
+	wait_cluster_idle 180
 	ok "move $round: vm2 on $to" wait_until "all of vm2" 60 well "$to"
 	on "$to" 'virsh -q resume vm2'
 	witness_ticks r1 100 120
@@ -34,7 +34,7 @@ done
 # since then: another test may have had two Primaries on this disk, on purpose
 ok "$(never_two_primaries r1 "$before")" never_two_primaries r1 "$before"
 on node3 "crm resource clear vm2" >/dev/null 2>&1
-ok "vm2 can be taken away" ferry_gone vm2
+ok "vm2 can be taken away" ferry_down vm2
 rm -f "$FERRY_LAB_DIR/vm2.crm"
 witness_unwatch
 witness_watch r0

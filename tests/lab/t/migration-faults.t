@@ -7,5 +7,5 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_begin migration-faults
 
-"$FERRY_LAB/faults" --tap --cell promotion-refused@arrived turned-back@certified killed@claimed \
-	replication-cut@gone source-dies@arrived
+"$FERRY_LAB/faults" --tap --cell promotion-refused@arrived reversed@token killed@claimed \
+	replication-cut@qemu-exit source-dies@arrived

@@ -8,18 +8,18 @@ test_begin monitors
 
 ferry_config vm1 r0 1 >"$FERRY_LAB_DIR/fast.crm"
 crm_load "$FERRY_LAB_DIR/fast.crm"
-cluster_idle 120
+wait_cluster_idle 120
 
 failed() { failures | grep -q "resource=\"$1\|op_key=\"$1"; }
 
 # --- quiet
 since=$(now_ms)
-for i in 1 2; do ok "move $i with monitors every second" move_to "$(other "$(where vm1)")"; done
-at=$(where vm1)
+for i in 1 2; do ok "move $i with monitors every second" migrate_vm "$(peer_of "$(locate_resource vm1)")"; done
+at=$(locate_resource vm1)
 for node in $DATA_NODES; do
-	said=$(monitors_told "$node" "$began")
-	ok "$node: the monitors of all three ran" test "$(echo "$said" | grep -cE ' (disk-vm1|gate-vm1|vm1): (ok|promoted)')" -ge 3
-	is "$node: and told nothing else" "$(echo "$said" | grep -vE ': (ok|promoted)$')" ""
+	output=$(monitor_results "$node" "$test_start")
+	ok "$node: the monitors of all three ran" test "$(echo "$output" | grep -cE ' (disk-vm1|gate-vm1|vm1): (ok|promoted)')" -ge 3
+	is "$node: and told nothing else" "$(echo "$output" | grep -vE ': (ok|promoted)$')" ""
 done
 libvirtd=$(on "$at" 'pgrep -o libvirtd')
 on "$at" "kill -STOP $libvirtd"
@@ -37,7 +37,7 @@ is "not of the guest" "$(failed vm1 && echo failed)" ""
 wait_until "the gate to be open again" 60 on "$at" 'dmsetup table ferry-r0-0 | grep -q linear'
 ok "it is opened again and the guest goes on" witness_ticks r0 5
 ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
-tidy
+clear_and_cleanup
 ok "clean afterwards" wait_until "a healthy cluster" 60 healthy
 
 # --- the guest: its QEMU dies, and the memory with it; the disk is consistent
@@ -45,19 +45,19 @@ since=$(now_ms)
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on "$at" 'kill -9 $(pgrep -f "[g]uest=vm1,")'
 ok "a QEMU that died is a failure of the guest" wait_until "the failure" 60 failed vm1
-ok "it is booted again" wait_until "another boot" 120 booted_anew r0 "$nonce"
-is "where it was" "$(where vm1)" "$at"
-tidy
+ok "it is booted again" wait_until "another boot" 120 witness_rebooted r0 "$nonce"
+is "where it was" "$(locate_resource vm1)" "$at"
+clear_and_cleanup
 ok "clean afterwards" wait_until "a healthy cluster" 60 healthy
 
 # --- the disk of the Secondary
 since=$(now_ms)
-peer=$(other "$at")
+peer=$(peer_of "$at")
 on "$peer" 'drbdadm down r0'
 ok "a replica that was taken down is a failure of its disk" wait_until "the failure" 60 failed disk-vm1
-cluster_idle 120
+wait_cluster_idle 120
 ok "the guest does not mind: $(witness_ticks r0 5; witness_since r0 "$since")" witness_since r0 "$since"
-tidy
+clear_and_cleanup
 ok "clean-up brings the replica back" wait_until "a healthy cluster" 120 healthy
 
 # --- the disk of the Primary: DRBD goes on with the peer's
@@ -68,11 +68,11 @@ ok "the guest leaves for the node whose disk is good" wait_until "vm1 on $peer" 
 ok "behind its gate" wait_until "gate-vm1 on $peer" 120 is_on gate-vm1 "$peer"
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
-tidy
+clear_and_cleanup
 ok "clean-up brings the disk back" wait_until "a healthy cluster" 120 healthy
-ok "and the way back works" move_to "$at"
+ok "and the way back works" migrate_vm "$at"
 
 crm_load "$FERRY_LAB_DIR/vm1.crm"
-cluster_idle 120
+wait_cluster_idle 120
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

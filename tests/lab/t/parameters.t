@@ -6,31 +6,31 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin parameters
-to=$(other "$(where vm1)")
+to=$(peer_of "$(locate_resource vm1)")
 STORE=/var/lib/ferry/changed
 LOG=/var/log/libvirt/libvirtd.log
 for node in $DATA_NODES; do on "$node" ": >$LOG"; done
 
 # After a probe that has found the guest, Pacemaker would restart it instead of reloading.
-wait_until "the first monitor at rest" 60 stepped 0 'monitor migration-history-pruned'
+wait_until "the first monitor at rest" 60 traced 0 'monitor migration-history-pruned'
 since=$(now_ms)
 admin 'crm_resource --refresh -r vm1' >/dev/null
 ok "a monitor prunes the history after a refresh" \
-	wait_until "it" 30 stepped "$since" 'monitor migration-history-pruned'
+	wait_until "it" 30 traced "$since" 'monitor migration-history-pruned'
 
 admin "crm_resource -r vm1 -p checkpoint_store -v $STORE" >/dev/null
-ok "stop_mode and checkpoint_store are changed" to_stop checkpoint
-ok "without a restart" no stepped "$since" 'ferry-vm stop'
-ok "the guest migrates" move_to "$to"
-ok "and is stopped" stopped
-is "the stop has used the changed parameters" "$(kept "$to")" 1
+ok "stop_mode and checkpoint_store are changed" set_stop_mode checkpoint
+ok "without a restart" no traced "$since" 'ferry-vm stop'
+ok "the guest migrates" migrate_vm "$to"
+ok "and is stopped" stop_vm
+is "the stop has used the changed parameters" "$(checkpoint_count "$to")" 1
 admin "crm resource start vm1" >/dev/null 2>&1
-ok "it starts again" lab_settled
-ok "with its memory: $(witness_since r0 "$began")" witness_since r0 "$began"
+ok "it starts again" lab_wait_healthy
+ok "with its memory: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 
 unclosed() { on "$1" "grep -ac 'End of file while reading data' $LOG"; }
 is "connections to the target's libvirtd were closed" "$(unclosed "$to")" 0
 # The source sometimes logs this for its own connection to the target, also with "virsh migrate
 # --p2p". Ferry has two connections there.
-ok "and those to the source's" test "$(unclosed "$(other "$to")")" -le 1
+ok "and those to the source's" test "$(unclosed "$(peer_of "$to")")" -le 1
 test_end

@@ -30,16 +30,16 @@ ferry_config vm2 r1 | sed 's/migration_transport=tcp/& migration_bandwidth=8 mig
 	s/op migrate_to interval=0 timeout=600s/op migrate_to interval=0 timeout=60s/' >"$FERRY_LAB_DIR/vm2.crm"
 crm_load "$FERRY_LAB_DIR/vm2.crm"
 ok "a busy guest, vm2, runs" witness_ticks r1 5 120
-cluster_idle 120
-at=$(where vm2)
-to=$(other "$at")
+wait_cluster_idle 120
+at=$(locate_resource vm2)
+to=$(peer_of "$at")
 
 # --- left alone
 by_hand none 40000
 ok "none: the move fails, and tells the facts and the cures" matches "$(cat "$answer")" \
 	'changes at [0-9.]+ MiB/s and goes at [0-9.]+ MiB/s, and after [0-9]+ s [0-9.]+ MiB of .* had to be sent again; .*pause would pause it.*(the guest runs on here|the move is undone)'
 ok "none: with code 1" matches "$(cat "$answer")" '^code 1$'
-ok "none: it was not paused" no stepped "$since" "$at ferry-vm migrate-to precopy-paused"
+ok "none: it was not paused" no traced "$since" "$at ferry-vm migrate-to precopy-paused"
 went_on "none: it runs on" r1
 
 # --- killed after the pause
@@ -60,19 +60,19 @@ ok "pause, too late: libvirt lets the guest run when the migration has failed" w
 on "$at" 'virsh -q suspend vm2; kill -KILL $(pgrep -f "[f]erry-vm migrate-to")'
 wait "$hand"
 ok "pause, too late: the next monitor lets it run" wait_until "that" 60 runs "$at" vm2
-ok "pause, too late: as the move's own pause" stepped "$since" "$at ferry-vm monitor pause-adopted"
+ok "pause, too late: as the move's own pause" traced "$since" "$at ferry-vm monitor pause-adopted"
 went_on "pause, too late: it runs on" r1
 
 # --- paused, and it arrives
 since=$(now_ms)
 on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
 ok "pause: it arrives" wait_until "vm2 on $to" 180 is_on vm2 "$to"
-cluster_idle 120
-ok "pause: it was paused for that" stepped "$since" "$at ferry-vm migrate-to precopy-paused"
+wait_cluster_idle 120
+ok "pause: it was paused for that" traced "$since" "$at ferry-vm migrate-to precopy-paused"
 went_on "pause: with its memory" r1
-ok "pause: how long it stood still is told, beside the limit" stepped "$since" "$to ferry-[a-z]* [a-z-]* downtime vm2: [0-9]+ ms, migration_downtime 300 ms"
-ok "$(never_two_primaries r1 "$began")" never_two_primaries r1 "$began"
-ok "vm2 can be taken away" ferry_gone vm2
+ok "pause: how long it stood still is told, beside the limit" traced "$since" "$to ferry-[a-z]* [a-z-]* downtime vm2: [0-9]+ ms, migration_downtime 300 ms"
+ok "$(never_two_primaries r1 "$test_start")" never_two_primaries r1 "$test_start"
+ok "vm2 can be taken away" ferry_down vm2
 rm -f "$FERRY_LAB_DIR/vm2.crm"
 
 # --- without a gate, where libvirt alone lets it run on the target
@@ -86,7 +86,7 @@ ok "a busy guest on shared storage runs" by_node node1 start --peers "'node1 nod
 witness_ticks vm3 5 60
 since=$(now_ms)
 ok "shared: it arrives" by_node node1 migrate-to --target node2 --migration-bandwidth 8 --migration-convergence pause
-ok "shared: it was paused for that" stepped "$since" "node1 ferry-vm migrate-to precopy-paused"
+ok "shared: it was paused for that" traced "$since" "node1 ferry-vm migrate-to precopy-paused"
 ok "shared: and runs there" runs node2 vm3
 ok "shared: it is told how long it stood still" matches "$(by_node node2 migrate-from --source node1)" 'vm3 stood still for [0-9]+ ms until all of its memory was here'
 went_on "shared: with its memory" vm3

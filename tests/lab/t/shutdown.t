@@ -7,7 +7,7 @@ test_begin shutdown
 
 # shut_down: every node's daemons at once, as an administrator would, then the power
 shut_down() {
-	on node3 'crm_attribute -n stop-all-resources -v true' && cluster_idle 180 || return 1
+	on node3 'crm_attribute -n stop-all-resources -v true' && wait_cluster_idle 180 || return 1
 	for node in $NODES; do on -t 320 "$node" "$FERRY_LAB/node/cluster stop" & done
 	wait
 	for node in $NODES; do on "$node" 'pgrep -x pacemakerd' && return 1; done
@@ -26,18 +26,18 @@ all_stopped() { for node in $DATA_NODES; do no on "$node" 'pgrep -f "guest=vm[13
 CIB=/var/lib/pacemaker/cib
 
 # --- two guests whose stop saves their memory: vm1's into a directory of its node, vm3's onto a volume of its disk's resource
-ok "a second guest runs" saving_up vm3
+ok "a second guest runs" volume_store_up vm3
 on node3 'crm_resource -r vm1 -p stop_mode -v checkpoint' >/dev/null
-at=$(where vm1)
-to=$(other "$at")
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
 # else Pacemaker takes either node, and the directory is only on this one
 on node3 "crm configure location vm1-home vm1 100: $at"
-cluster_idle 120
+wait_cluster_idle 120
 ok "the configuration is backed up" eval 'for node in $NODES; do on "$node" "cp -a $CIB /var/lib/cib.old" || false; done'
 since=$(now_ms)
 bytes=$(on "$at" 'blockdev --getsize64 /dev/drbd0') # without DRBD's own meta-data, which differs
 on node3 'crm_attribute -n stop-all-resources -v true'
-cluster_idle 180
+wait_cluster_idle 180
 ok "an ordered stop ends the guests on both nodes" all_stopped
 is "without a failure" "$(failures)" ""
 for node in $DATA_NODES; do
@@ -53,8 +53,8 @@ away "$at"
 boot_node "$to"
 boot_node node3
 ok "$to comes back first" wait_until "its disk to be up" 180 is_on c-disk-vm1 "$to"
-cluster_idle 180
-is "and starts nothing: its disk may be the older one" "$(where vm1)$(where vm3)" ""
+wait_cluster_idle 180
+is "and starts nothing: its disk may be the older one" "$(locate_resource vm1)$(locate_resource vm3)" ""
 ok "$at, which had vm1, comes back" back "$at"
 ok "all is healthy" wait_until "a healthy cluster" 180 healthy
 went_on() { witness_ticks "$1" 5 180; witness_since "$1" "$since"; }
@@ -62,11 +62,11 @@ ok "vm1's memory went on, from a directory: $(went_on r0)" went_on r0
 ok "vm3's too, from a volume: $(went_on r2)" went_on r2
 is "nothing has failed" "$(failures)" ""
 on node3 'crm -F configure delete vm1-home; crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null
-ok "vm3 is taken away" saving_gone vm3
+ok "vm3 is taken away" volume_store_down vm3
 
 # --- the node that had it stays away: the other's disk is Consistent, and nobody knows whether it is the newest
-at=$(where vm1)
-to=$(other "$at")
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
 nonce=$(witness_now r0 | cut -d' ' -f1)
 ok "every node's cluster stops again" shut_down
 away "$at"
@@ -74,24 +74,24 @@ boot_node "$to"
 boot_node node3
 ok "two nodes are a quorum" wait_until "two nodes online" 180 online "$to" node3
 on node3 'crm_attribute -n stop-all-resources -D' >/dev/null
-cluster_idle 180
+wait_cluster_idle 180
 ok "the disk is up on $to" is_on c-disk-vm1 "$to"
 is "and not promoted" "$(on "$to" 'drbdadm role r0')" Secondary/Unknown
-is "nor is the guest booted" "$(where vm1)" ""
+is "nor is the guest booted" "$(locate_resource vm1)" ""
 is "without a failure that somebody would have to clean up" "$(failures)" ""
 # $at is lost, says the administrator
 ok "the manual's cure is taken" on "$to" 'ferry-fence outdate-peer --drbd-resource r0 --yes'
-ok "and boots it" wait_until "another boot" 120 booted_anew r0 "$nonce"
-is "on $to" "$(where vm1)" "$to"
+ok "and boots it" wait_until "another boot" 120 witness_rebooted r0 "$nonce"
+is "on $to" "$(locate_resource vm1)" "$to"
 since=$(now_ms)
 witness_ticks r0 5
 ok "one guest, one memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 back "$at"
 ok "$at joins later and is brought up to date" wait_until "a healthy cluster" 180 healthy
-is "the guest has stayed" "$(where vm1)" "$to"
+is "the guest has stayed" "$(locate_resource vm1)" "$to"
 ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 since=$(now_ms)
-ok "and the next move works" move_to "$at"
+ok "and the next move works" migrate_vm "$at"
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 ok "$(never_two_primaries r0)" never_two_primaries r0

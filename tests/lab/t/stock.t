@@ -14,15 +14,15 @@ recipe() {
 	commands=$(sed -n "/ recipe: $1\$/,/^\\.fi/ { /^\\./d; s/\\\\-/-/g; p }" "$doc/man/ferry-vm.8")
 	for node in $NODES; do on "$node" "set -e; $commands" || return 1; done
 	for node in $NODES; do
-		on "$node" "virsh -c qemu+$1://$(other "$node")/system list" || return 1
+		on "$node" "virsh -c qemu+$1://$(peer_of "$node")/system list" || return 1
 	done
 }
 
 # scenario: begins in a healthy cluster; the guest is on $at, the administrator on $to
 scenario() {
-	lab_settled || bail_out "the cluster is not healthy"
-	at=$(where vm1)
-	to=$(other "$at")
+	lab_wait_healthy || bail_out "the cluster is not healthy"
+	at=$(locate_resource vm1)
+	to=$(peer_of "$at")
 	admin_on "$to"
 	since=$(now_ms)
 	nonce=$(witness_now r0 | cut -d' ' -f1)
@@ -30,7 +30,7 @@ scenario() {
 
 # kept_on NODE: the guest runs there, and has not booted in this scenario
 kept_on() {
-	wait_until "vm1 on $1" 120 is_on gate-vm1 "$1" && cluster_idle && witness_ticks r0 5 &&
+	wait_until "vm1 on $1" 120 is_on gate-vm1 "$1" && wait_cluster_idle && witness_ticks r0 5 &&
 		witness_since r0 "$since"
 }
 
@@ -42,15 +42,15 @@ last_write() {
 
 # failed_over WHAT: $at is fenced, the guest boots on $to, and $at comes back as a replica
 failed_over() {
-	ok "$1: the guest boots again" wait_until "the guest to boot" 120 booted_anew r0 "$nonce"
+	ok "$1: the guest boots again" wait_until "the guest to boot" 120 witness_rebooted r0 "$nonce"
 	# the guest waits for each write, so one may be on one disk only
 	ok "$1: no acknowledged write is lost" test "$(last_write "$at")" -le $(($(last_write "$to") + 1))
 	heal_all
-	ok "$1: $at rejoins and resynchronises" lab_settled
-	is "$1: the guest is on $to" "$(where vm1)" "$to"
+	ok "$1: $at rejoins and resynchronises" lab_wait_healthy
+	is "$1: the guest is on $to" "$(locate_resource vm1)" "$to"
 	is "$1: one node was fenced, once" "$(awk -v since=$((since / 1000)) \
 		'$1 >= since && /fencing asks: (reboot|off)/ { print $NF }' "$FERRY_LAB_DIR/power.log")" "$at"
-	is "$1: no failed action" "$(remembered)" ""
+	is "$1: no failed action" "$(failed_actions)" ""
 }
 
 journals() { for node in $NODES; do on "$node" journalctl -q -o cat; done; }
@@ -68,10 +68,10 @@ for node in $NODES; do
 done
 ok "the manual's commands for tcp work" recipe tcp
 
-began=$(now_ms)
+test_start=$(now_ms)
 ferry_up vm1 r0 || bail_out "the guest does not start"
 scenario
-ok "the first start needs no migration" no stepped "$began" ' migrate-to '
+ok "the first start needs no migration" no traced "$test_start" ' migrate-to '
 qemu=$(on "$at" cat /run/libvirt/qemu/vm1.pid)
 is "QEMU is unprivileged and confined" \
 	"$(on "$at" "stat -c %U /proc/$qemu; cat /proc/$qemu/attr/current" | paste -sd' ')" \
@@ -79,9 +79,9 @@ is "QEMU is unprivileged and confined" \
 ok "udev has linked the gate" on "$at" test -L /dev/mapper/ferry-r0-0
 for node in $NODES; do
 	agent_run "$node" vm validate-all config=/etc/ferry/vm1.xml gate=r0
-	agent_told "$node: the guest validates" 0
+	agent_expect "$node: the guest validates" 0
 	agent_run "$node" drbd validate-all drbd_resource=r0
-	agent_told "$node: the example r0.res validates" 0
+	agent_expect "$node: the example r0.res validates" 0
 done
 
 admin "crm resource move vm1 $to" >/dev/null 2>&1
@@ -93,27 +93,27 @@ for node in $NODES; do
 	pki_node "$node" && pki_install "$node" libvirt && pki_install "$node" qemu
 done
 ok "the manual's commands for tls work, beside a running guest" recipe tls
-admin 'crm_resource -r vm1 -d migration_transport' >/dev/null && cluster_idle
+admin 'crm_resource -r vm1 -d migration_transport' >/dev/null && wait_cluster_idle
 admin "crm node standby $at" >/dev/null 2>&1
 ok "standby, by tls: the memory is kept" kept_on "$to"
 admin "crm node online $at" >/dev/null 2>&1
 
 scenario
-is "standby: no failed action" "$(remembered)" ""
+is "standby: no failed action" "$(failed_actions)" ""
 admin 'crm_resource -r vm1 -p stop_mode -v checkpoint
-	crm_resource -r vm1 -p checkpoint_peers -v all' >/dev/null && cluster_idle
-admin 'crm_resource -r vm1 --meta -p allow-migrate -v false' >/dev/null && cluster_idle
+	crm_resource -r vm1 -p checkpoint_peers -v all' >/dev/null && wait_cluster_idle
+admin 'crm_resource -r vm1 --meta -p allow-migrate -v false' >/dev/null && wait_cluster_idle
 admin "crm resource move vm1 $to" >/dev/null 2>&1
 ok "move by checkpoint: the memory is kept" kept_on "$to"
-ok "move by checkpoint: it was restored" stepped "$since" "$to ferry-vm start restored"
+ok "move by checkpoint: it was restored" traced "$since" "$to ferry-vm start restored"
 admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v true' >/dev/null 2>&1
 
 scenario
 on "$at" systemctl reboot
 ok "reboot of the active node: the memory is kept" kept_on "$to"
-ok "reboot: by a live migration" stepped "$since" "$to ferry-vm migrate-from"
+ok "reboot: by a live migration" traced "$since" "$to ferry-vm migrate-from"
 ok "reboot: the node shuts down" wait_until "$at to shut down" 120 no node_is_on "$at"
-is "reboot: no failed action" "$(remembered)" ""
+is "reboot: no failed action" "$(failed_actions)" ""
 boot_node "$at"
 
 scenario
@@ -128,7 +128,7 @@ is "power loss: fencing did not wait for a lost action" "$(journals | grep 'did 
 # Fencing is slow, and the active node loses the race: it has quorum, but must not write.
 scenario
 admin "crm_attribute -n stonith-timeout -v 600s; crm_attribute -n priority-fencing-delay -v 0
-	crm_resource -r fencing -p pcmk_delay_base -v '$at:50s;$to:400s'" >/dev/null && cluster_idle
+	crm_resource -r fencing -p pcmk_delay_base -v '$at:50s;$to:400s'" >/dev/null && wait_cluster_idle
 on "$at" sync
 cut_link "$at" all
 failed_over partition

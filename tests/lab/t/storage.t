@@ -3,7 +3,7 @@
 # lab: two-node
 # takes: long
 # The main path of each example without a gate, side by side on two nodes: dual-primary, shared
-# storage, active-passive, checkpoint_peers. Their failures are in dual.t, shared.t,
+# storage, active-passive, checkpoint_peers. Their failures are in dual-primary.t, shared.t,
 # active-passive.t and checkpoint-peers.t.
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -11,9 +11,9 @@ test_lab storage
 
 # move WHAT VM DISK RESOURCE: moves RESOURCE from $at to $to; the guest follows, with its memory
 move() {
-	cluster_idle
-	at=$(where "$2")
-	to=$(other "$at")
+	wait_cluster_idle
+	at=$(locate_resource "$2")
+	to=$(peer_of "$at")
 	since=$(now_ms)
 	admin "crm_resource --move -r $4 -N $to" >/dev/null 2>&1
 	ok "$1: the guest moves" wait_until "$2 on $to" 120 is_on "$2" "$to"
@@ -23,7 +23,7 @@ move() {
 
 dual_up vm2 r1 || bail_out "vm2 does not start"
 move dual-primary vm2 r1 at-vm2
-ok "dual-primary: one Primary again" wait_until "the demotion" 120 settled vm2 r1 "$to"
+ok "dual-primary: one Primary again" wait_until "the demotion" 120 dual_single_primary vm2 r1 "$to"
 ok "dual-primary: two only during the migration" two_primaries_only_in r1 "$since-$(now_ms)"
 
 shared_up vm3
@@ -34,11 +34,11 @@ shared_up vm3
 crm_load "$FERRY_LAB_DIR/vm3.crm"
 wait_until "vm3 to run" 120 test -s "$FERRY_LAB_DIR/witness.vm3" || bail_out "vm3 does not start"
 move "shared storage" vm3 vm3 vm3
-ok "shared storage: one QEMU" runs "$to"
+ok "shared storage: one QEMU" shared_runs_on "$to"
 
 admin 'crm_resource -r vm3 -p stop_mode -v checkpoint
-	crm_resource -r vm3 -p checkpoint_peers -v all' >/dev/null && cluster_idle
-ok "checkpoint_peers: the guest stops" stopped vm3
+	crm_resource -r vm3 -p checkpoint_peers -v all' >/dev/null && wait_cluster_idle
+ok "checkpoint_peers: the guest stops" stop_vm vm3
 for node in $NODES; do
 	ok "checkpoint_peers: $node has the checkpoint" on "$node" 'ferry-vm checkpoint verify --domain vm3'
 done
@@ -49,7 +49,7 @@ ok "checkpoint_peers: with its memory" witness_since vm3 "$since"
 
 active_passive_up vm4 || bail_out "vm4 does not start"
 move active-passive vm4 r2 vm4
-ok "active-passive: by a checkpoint" stepped "$since" "$to ferry-vm start restored vm4"
+ok "active-passive: by a checkpoint" traced "$since" "$to ferry-vm start restored vm4"
 
-is "no failed action" "$(remembered)" ""
+is "no failed action" "$(failed_actions)" ""
 test_end

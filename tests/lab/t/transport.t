@@ -8,21 +8,21 @@ test_begin transport
 # vm1_with PARAMETERS: instead of migration_transport=tcp
 vm1_with() {
 	ferry_config vm1 r0 | sed "s/migration_transport=tcp/$*/" >"$FERRY_LAB_DIR/transport.crm"
-	crm_load "$FERRY_LAB_DIR/transport.crm" && cluster_idle 120 &&
+	crm_load "$FERRY_LAB_DIR/transport.crm" && wait_cluster_idle 120 &&
 		wait_until "a healthy cluster" 120 healthy && witness_ticks r0 5
 }
 # carried WHAT: vm1 to its other node, with an eye on the cluster and the data network; its memory is 16 MiB and more
 carried() {
-	to=$(other "$(where vm1)")
+	to=$(peer_of "$(locate_resource vm1)")
 	cluster=c${to#node} data=d${to#node}
 	since=$(now_ms)
 	capture_begin r0 "$cluster" "$data"
-	ok "$1: a move" move_to "$to"
+	ok "$1: a move" migrate_vm "$to"
 	witness_ticks r0 5
 	capture_end
 	ok "$1: $(witness_since r0 "$since")" witness_since r0 "$since"
-	ok "$1: the memory went over the data network ($(captured "$data" bytes) bytes)" test "$(captured "$data" bytes)" -gt 16000000
-	is "$1: nothing of it over the cluster's" "$(captured "$cluster" places) $(captured "$cluster" connections)" "0 0"
+	ok "$1: the memory went over the data network ($(capture_count "$data" bytes) bytes)" test "$(capture_count "$data" bytes)" -gt 16000000
+	is "$1: nothing of it over the cluster's" "$(capture_count "$cluster" plaintext) $(capture_count "$cluster" connections)" "0 0"
 }
 
 for node in $DATA_NODES; do
@@ -32,8 +32,8 @@ done
 
 ok "tcp with the attribute of an address" vm1_with migration_transport=tcp migration_address_attribute=ferry-migration
 carried tcp
-ok "tcp: it could be read there, in $(captured "$data" places) places" test "$(captured "$data" places)" -gt 1000
-is "tcp: by one connection" "$(captured "$data" connections)" 1
+ok "tcp: it could be read there, in $(capture_count "$data" plaintext) places" test "$(capture_count "$data" plaintext)" -gt 1000
+is "tcp: by one connection" "$(capture_count "$data" connections)" 1
 
 ok "certificates, and libvirtd listens for tls" tls_up
 for node in $DATA_NODES; do
@@ -42,8 +42,8 @@ done
 ok "tls with two connections in parallel, IPv6" vm1_with migration_transport=tls migration_parallel=2 \
 	migration_address_attribute=ferry-migration
 carried tls
-is "tls: nothing of it can be read there" "$(captured "$data" places)" 0
-is "tls: by two connections beside the usual one" "$(captured "$data" connections)" 3
+is "tls: nothing of it can be read there" "$(capture_count "$data" plaintext)" 0
+is "tls: by two connections beside the usual one" "$(capture_count "$data" connections)" 3
 
 ok "sshd runs, root gets through" ssh_up
 for node in $DATA_NODES; do
@@ -51,8 +51,8 @@ for node in $DATA_NODES; do
 done
 ok "ssh, to a host name" vm1_with migration_transport=ssh migration_address_attribute=ferry-migration
 carried ssh
-is "ssh: nothing of it can be read there" "$(captured "$data" places)" 0
-is "ssh: by no connection of QEMU's own" "$(captured "$data" connections)" 0
+is "ssh: nothing of it can be read there" "$(capture_count "$data" plaintext)" 0
+is "ssh: by no connection of QEMU's own" "$(capture_count "$data" connections)" 0
 
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 ok "tcp to the node's name again" vm1_with migration_transport=tcp

@@ -9,9 +9,9 @@
 test_begin two-node
 
 scenario() {
-	diag "$1 (after $((($(now_ms) - began) / 1000)) s)"
-	at=$(where vm1)
-	peer=$(other "$at")
+	diag "$1 (after $((($(now_ms) - test_start) / 1000)) s)"
+	at=$(locate_resource vm1)
+	peer=$(peer_of "$at")
 	nonce=$(witness_now r0 | cut -d' ' -f1)
 	since=$(now_ms)
 }
@@ -20,15 +20,15 @@ recovers() {
 	ok "the replicas are in sync again" wait_until "r0 in sync" 120 redundant r0
 	ok "the ban is removed" wait_until "no ban" 60 ban_exempts "$1" r0 ""
 	ok "no split brain" no_split_brain
-	rest 60
-	is "the guest is on $1" "$(where vm1)" "$1"
+	wait_dc_idle 60
+	is "the guest is on $1" "$(locate_resource vm1)" "$1"
 	[ "$tap_failed" = 0 ] || test_end
 }
 
 fails_over() {
-	ok "the guest boots on $peer" wait_until "a new boot" 120 booted_anew r0 "$nonce"
+	ok "the guest boots on $peer" wait_until "a new boot" 120 witness_rebooted r0 "$nonce"
 	ok "no write is lost: $(no_write_lost r0 "$nonce" "$peer")" no_write_lost r0 "$nonce" "$peer"
-	ok "the promotion did not wait" no stepped "$since" "$peer ferry-fence fence-peer waiting"
+	ok "the promotion did not wait" no traced "$since" "$peer ferry-fence fence-peer waiting"
 	ok "$at is banned" ban_exempts "$peer" r0 "$peer"
 }
 
@@ -91,8 +91,8 @@ admin_on "$peer"
 on -t 600 "$at" "$FERRY_LAB/node/cluster stop"
 ok "the guest migrates" wait_until "vm1 on $peer" 120 is_on gate-vm1 "$peer"
 ok "and writes" witness_ticks r0 5
-try "$peer" 'ferry-fence fence-peer --drbd-resource r0'
-wants "the handler accepts a peer that has shut down" 4
+run_on "$peer" 'ferry-fence fence-peer --drbd-resource r0'
+expect_result "the handler accepts a peer that has shut down" 4
 is "nobody was fenced" "$(power_count "$since" 'asks: (reboot|off)')" 0
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

@@ -5,19 +5,19 @@
 # itself. Where nothing proves it, the copy stays paused until a person decides.
 
 . "${FERRY_LAB:?}/lib.sh"
-test_begin unseen
+test_begin migration-recovery
 
 # begin_move: vm1 to the other node
 begin_move() {
-	at=$(where vm1)
-	to=$(other "$at")
+	at=$(locate_resource vm1)
+	to=$(peer_of "$at")
 	since=$(now_ms)
 	on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 }
 # gone_on WHAT: the guest is on the target, with its memory; nothing has failed, and nobody has cleaned anything up
 gone_on() {
 	ok "$1: the guest is on $to" wait_until "vm1 on $to" 240 is_on vm1 "$to"
-	cluster_idle 180
+	wait_cluster_idle 180
 	ok "$1: healthy, without any cleaning up" wait_until "a healthy cluster" 60 healthy
 	witness_ticks r0 5
 	ok "$1: $(witness_since r0 "$since")" witness_since r0 "$since"
@@ -25,51 +25,51 @@ gone_on() {
 }
 # mover_killed STEP
 mover_killed() {
-	inject "$(where vm1)" ferry-vm "$1"
+	inject "$(locate_resource vm1)" ferry-vm "$1"
 	begin_move
 	what="mover killed at $1${FERRY_HANDOFF:+, $FERRY_HANDOFF hand-off}"
 	ok "$what: it was" wait_until "the kill" 120 injected "$at" ferry-vm "$1"
 	gone_on "$what"
-	ok "$what: its agent has found the proof" stepped "$since" "$at ferry-vm migrate-to migration-completed"
+	ok "$what: its agent has found the proof" traced "$since" "$at ferry-vm migrate-to migration-completed"
 }
 # mover_stopped WHAT: a move whose mover stands still when the memory has gone
 mover_stopped() {
-	inject "$(where vm1)" ferry-vm precopy-done stop
+	inject "$(locate_resource vm1)" ferry-vm precopy-done stop
 	begin_move
 	ok "$1: the memory is there" wait_until "that" 120 injected "$at" ferry-vm precopy-done
 	wait_until "the mover to stand still" 60 on "$at" 'pgrep -r T -f "[f]erry-vm migrate-to"'
 }
 
 mover_killed precopy-done
-for point in $(more source-gone); do mover_killed "$point"; done
+for point in $(full_only source-gone); do mover_killed "$point"; done
 
 FERRY_HANDOFF=ordered
 ferry_config vm1 r0 >"$FERRY_LAB_DIR/ordered.crm"
 crm_load "$FERRY_LAB_DIR/ordered.crm"
-cluster_idle 120
-for point in $(more precopy-done) source-gone; do mover_killed "$point"; done
+wait_cluster_idle 120
+for point in $(full_only precopy-done) source-gone; do mover_killed "$point"; done
 unset FERRY_HANDOFF
 crm_load "$FERRY_LAB_DIR/vm1.crm"
-cluster_idle 120
+wait_cluster_idle 120
 
 # libvirtd knows that the guest has moved and cannot write it into its log, for which it waits before it ends QEMU. There it is killed.
-on node3 'crm_resource -r vm1 -p migration_bandwidth -v 2' >/dev/null 2>&1 && cluster_idle 60
+on node3 'crm_resource -r vm1 -p migration_bandwidth -v 2' >/dev/null 2>&1 && wait_cluster_idle 60
 begin_move
-wait_until "the pre-copy" 120 stepped "$since" "$at ferry-vm migrate-to precopy-running"
+wait_until "the pre-copy" 120 traced "$since" "$at ferry-vm migrate-to precopy-running"
 on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log vm1.log.old && mkfifo vm1.log'
 ok "libvirtd killed: it had the target's answer" wait_until "that" 120 on "$at" "grep -q \"phase='confirm3'\" /run/libvirt/qemu/vm1.xml"
 libvirtd_kill "$at"
 gone_on "libvirtd killed"
-ok "libvirtd killed: its QEMU was ended without it" stepped "$since" "$at ferry-vm migrate-to source-qemu-killed"
+ok "libvirtd killed: its QEMU was ended without it" traced "$since" "$at ferry-vm migrate-to source-qemu-killed"
 on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log.old vm1.log'
 libvirtd_start "$at"
-on node3 'crm_resource -r vm1 -d migration_bandwidth' >/dev/null 2>&1 && cluster_idle 60
+on node3 'crm_resource -r vm1 -d migration_bandwidth' >/dev/null 2>&1 && wait_cluster_idle 60
 
 # Nobody is left to ask: the move has failed, and the next action that Pacemaker runs here finds the proof.
 mover_stopped "mover and agent killed"
 on "$at" 'kill -KILL $(pgrep -f "[f]erry-vm migrate-to")'
-cluster_idle 180
-tidy
+wait_cluster_idle 180
+clear_and_cleanup
 ok "mover and agent killed: healthy again" wait_until "a healthy cluster" 180 healthy
 witness_ticks r0 5
 ok "mover and agent killed: $(witness_since r0 "$since")" witness_since r0 "$since"
@@ -79,13 +79,13 @@ mover_stopped "no log"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on "$at" 'rm /var/log/libvirt/qemu/vm1.log && kill -KILL $(pgrep -r T -f "[f]erry-vm migrate-to")'
 ok "no log: the move fails, and it is said why" wait_until "the end" 120 \
-	stepped "$since" "$at ferry-vm migrate-to end code 1.*nobody saw the move succeed"
-cluster_idle 180
+	traced "$since" "$at ferry-vm migrate-to end code 1.*nobody saw the move succeed"
+wait_cluster_idle 180
 is "no log: the copy waits, with its memory" "$(on "$to" 'virsh -q domstate vm1' | head -n 1)" paused
-ok "no log: it was not let run" no stepped "$since" "$to ferry-[a-z]* [a-z-]* resumed"
+ok "no log: it was not let run" no traced "$since" "$to ferry-[a-z]* [a-z-]* resumed"
 ok "no log: a person gives it up" on "$to" 'ferry-vm discard --config /etc/ferry/vm1.xml --gate r0 --yes'
-tidy
-ok "no log: then the guest boots from its disk" wait_until "vm1 to boot" 180 booted_anew r0 "$nonce"
+clear_and_cleanup
+ok "no log: then the guest boots from its disk" wait_until "vm1 to boot" 180 witness_rebooted r0 "$nonce"
 ok "no log: healthy again" wait_until "a healthy cluster" 180 healthy
 
 ok "$(never_two_primaries r0)" never_two_primaries r0

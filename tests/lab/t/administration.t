@@ -4,11 +4,11 @@
 # parameters. What needs neither a gate nor a peer is in tests/virt.
 
 . "${FERRY_LAB:?}/lib.sh"
-test_begin everyday
+test_begin administration
 
 XML=/etc/ferry/vm1.xml
-at=$(where vm1)
-to=$(other "$at")
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
 agent_level=0
 vm() { agent_run "$1" vm "$2" config=$XML gate=r0 "${3:-gate=r0}" "${4:-config=$XML}"; }
 edit() { for node in $DATA_NODES; do on "$node" "sed -i '$1' $XML"; done; }
@@ -19,42 +19,42 @@ state() { on "$1" 'virsh -q domstate vm1'; }
 
 ok "an external snapshot" snapshot "$at" /var/tmp/first
 vm "$at" monitor
-agent_told "the monitor names the overlay" 190 "vda to /var/tmp/first, not to DRBD"
+agent_expect "the monitor names the overlay" 190 "vda to /var/tmp/first, not to DRBD"
 vm "$at" migrate_to CRM_meta_migrate_target="$to"
-agent_told "the guest is not migrated" 1 /var/tmp/first
+agent_expect "the guest is not migrated" 1 /var/tmp/first
 ok "the overlay is merged" on "$at" 'virsh blockcommit vm1 vda --active --pivot'
 vm "$at" monitor
-agent_told "the guest is healthy again" 0
+agent_expect "the guest is healthy again" 0
 admin 'crm resource cleanup vm1' >/dev/null 2>&1	# the cluster's monitor may have seen it
-cluster_idle 60
+wait_cluster_idle 60
 
 edit 's,<name>vm1<,<name>web<,'
 on "$to" "cp $XML /etc/ferry/web.xml"
 vm "$to" start gate=r0 config=/etc/ferry/web.xml
-agent_told "renamed: the peer is asked by UUID" 1 "'vm1' is running on $at"
+agent_expect "renamed: the peer is asked by UUID" 1 "'vm1' is running on $at"
 edit 's,<uuid>.\{8\},<uuid>00000000,'
 vm "$to" start
-agent_told "with a new UUID too: by its file" 1 "'vm1' is running on $at"
+agent_expect "with a new UUID too: by its file" 1 "'vm1' is running on $at"
 witness_ticks r0 2
 ok "it is made to look as if virsh had started it" \
 	on "$at" 'virsh metadata vm1 urn:ferry:origin:1 --live --remove'
 since=$(now_ms)
-ok "the cluster migrates it all the same" move_to "$to"
+ok "the cluster migrates it all the same" migrate_vm "$to"
 witness_ticks r0 2
 ok "live" witness_since r0 "$since"
 ok "nothing is left of that on $at" on "$at" '! ls /var/lib/ferry/move/* && ! ls /run/ferry/guest/*'
 
-look_away
+enter_maintenance
 agent_run "$to" gate stop drbd_resource=r0 domain=../x hypervisor=xen:///system
-agent_told "a gate with invalid parameters is stopped" 0
+agent_expect "a gate with invalid parameters is stopped" 0
 is "and has paused its guest" "$(state "$to")" paused
 agent_run "$to" gate start drbd_resource=r0 domain=web
 is "and resumes it, whatever its name" "$rc $(state "$to")" "0 running"
 
 ok "another snapshot" snapshot "$to" /var/tmp/second
 agent_run "$to" vm stop config=$XML gate=r/0 stop_mode=checkpoint on_full=fail
-agent_told "no checkpoint is made over it" 1 "no checkpoint.*/var/tmp/second"
+agent_expect "no checkpoint is made over it" 1 "no checkpoint.*/var/tmp/second"
 vm "$to" stop gate=r/0 stop_mode=destroy
-wants "a stop with an invalid gate succeeds, and names the overlay" 0 "only in /var/tmp/second"
+expect_result "a stop with an invalid gate succeeds, and names the overlay" 0 "only in /var/tmp/second"
 ok "QEMU is gone" on "$to" '! pgrep -f "[g]uest=vm1,"'
 test_end

@@ -3,15 +3,15 @@
 # reason names the cause, and the guest runs on. And migrations that break on their way: tried again as often as is allowed.
 
 . "${FERRY_LAB:?}/lib.sh"
-test_begin broken
+test_begin transport-errors
 
-at=$(where vm1)
-to=$(other "$at")
-began=$(now_ms)
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
+test_start=$(now_ms)
 
-# by_hand OPTION...: vm1 to the other node, without the cluster; what it said is in $said
+# by_hand OPTION...: vm1 to the other node, without the cluster; what it said is in $output
 by_hand() {
-	said=$(on -t 150 "$at" "ferry-vm migrate-to --config /etc/ferry/vm1.xml --gate r0 --target $to --timeout 120000 $*" 2>&1)
+	output=$(on -t 150 "$at" "ferry-vm migrate-to --config /etc/ferry/vm1.xml --gate r0 --target $to --timeout 120000 $*" 2>&1)
 }
 # refuses WHAT PATTERN OPTION...: code 1, that reason, and nothing was begun
 refuses() {
@@ -19,8 +19,8 @@ refuses() {
 	shift 2
 	by_hand "$@"
 	is "$what: code 1" $? 1
-	ok "$what: the reason says so" matches "$said" "ocf-exit-reason:.*$pattern"
-	ok "$what: nothing was begun" no stepped "$since" "$at ferry-vm migrate-to migration-phase"
+	ok "$what: the reason says so" matches "$output" "ocf-exit-reason:.*$pattern"
+	ok "$what: nothing was begun" no traced "$since" "$at ferry-vm migrate-to migration-phase"
 }
 matches() { printf '%s\n' "$1" | grep -E -- "$2" || { printf '%s\n' "$1"; return 1; }; }
 attribute() { on "$at" "crm_attribute --node $to --name ferry-migration $*" >/dev/null 2>&1; }
@@ -53,36 +53,36 @@ ok "a valid one again" pki_install "$at" libvirt
 pki_install "$to" qemu elsewhere
 by_hand --migration-transport tls --migration-retries 0
 is "QEMU's certificate of another name: code 1" $? 1
-ok "it says so, and where the guest is" matches "$said" "no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*the guest runs on here"
+ok "it says so, and where the guest is" matches "$output" "no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*the guest runs on here"
 pki_install "$to" qemu
 
 # breaks: the QEMU on the target dies in the middle, as soon as memory is being sent
 breaks() {
-	wait_until "the pre-copy" 120 stepped "$since" "$at ferry-vm migrate-to precopy-running" &&
+	wait_until "the pre-copy" 120 traced "$since" "$at ferry-vm migrate-to precopy-running" &&
 		on "$to" 'kill -9 $(pgrep -f "[q]emu-system.*guest=vm1,")'
 }
 
 since=$(now_ms)
 by_hand_broken() {
 	by_hand --migration-transport tcp --migration-bandwidth 1 --migration-retries 0
-	echo "$? $said" >"$FERRY_LAB_DIR/by-hand"
+	echo "$? $output" >"$FERRY_LAB_DIR/by-hand"
 }
 by_hand_broken &
 ok "migration_retries=0: the migration breaks" breaks
 wait $!
 ok "and has failed" matches "$(cat "$FERRY_LAB_DIR/by-hand")" '^1 .*the guest runs on here'
-ok "without another try" no stepped "$since" 'precopy-retry'
+ok "without another try" no traced "$since" 'precopy-retry'
 
 since=$(now_ms)
 on "$at" 'virsh -q migrate-setspeed vm1 1'
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 ok "migration_retries=1: the migration breaks" breaks
 on "$at" 'virsh -q migrate-setspeed vm1 1000'
-ok "it is tried again" wait_until "another try" 120 stepped "$since" "$at ferry-vm migrate-to precopy-retry"
+ok "it is tried again" wait_until "another try" 120 traced "$since" "$at ferry-vm migrate-to precopy-retry"
 ok "and succeeds, in the same action" wait_until "vm1 on $to" 240 is_on vm1 "$to"
 ok "the cluster has seen no failure" wait_until "a healthy cluster" 180 healthy
 witness_ticks r0 5
-ok "through all of this: $(witness_since r0 "$began")" witness_since r0 "$began"
+ok "through all of this: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

@@ -3,7 +3,7 @@
 # doc/performance.md tells why that needs migration-limit=1.
 
 . "${FERRY_LAB:?}/lib.sh"
-test_begin crowd
+test_begin migration-limit
 
 all_on() { is_on gate-vm1 "$1" && is_on gate-vm2 "$1" && is_on gate-vm3 "$1"; }
 all_redundant() { redundant r0 && redundant r1 && redundant r2; }
@@ -15,37 +15,37 @@ waits() {
 	END { print moved + 0, "moved" }'
 }
 
-a=$(where vm1)
-b=$(other "$a")
+a=$(locate_resource vm1)
+b=$(peer_of "$a")
 ok "vm2 boots on r1" ferry_up vm2 r1
 ok "vm3 boots on r2" ferry_up vm3 r2
 wait_until "good replicas" 120 all_redundant
 for vm in vm2 vm3; do
-	cluster_idle 120
+	wait_cluster_idle 120
 	is_on $vm "$a" || on node3 "crm_resource --move -r $vm -N $a -Q" >/dev/null
 	wait_until "$vm on $a" 180 is_on "gate-$vm" "$a"
-	cluster_idle 120
+	wait_cluster_idle 120
 	on node3 "crm_resource --clear -r $vm -Q" >/dev/null
 done
 ok "vm1 is to be copied slowly" on node3 'crm_resource -r vm1 -p migration_bandwidth -v 1'
-cluster_idle 120
+wait_cluster_idle 120
 ok "all three are on $a" wait_until "all on $a" 120 all_on "$a"
 
 since=$(now_ms)
 on node3 "crm_standby -N $a -v on -q"
 ok "they leave for $b" wait_until "all on $b" 300 all_on "$b"
-cluster_idle 120
+wait_cluster_idle 120
 is "none has waited for another" "$(waits "$since")" "3 moved"
 for res in r0 r1 r2; do
 	witness_ticks $res 5
 	ok "$res: $(witness_since $res "$since")" witness_since $res "$since"
-	ok "$(never_two_primaries $res "$began")" never_two_primaries $res "$began"
+	ok "$(never_two_primaries $res "$test_start")" never_two_primaries $res "$test_start"
 done
 is "nothing has failed" "$(failures)" ""
 
 on node3 "crm_resource -r vm1 -d migration_bandwidth; crm_standby -N $a -D -q" >/dev/null
 ok "$a has good replicas again" wait_until "good replicas" 120 all_redundant
-for vm in vm2 vm3; do ok "$vm can be taken away" ferry_gone $vm; done
+for vm in vm2 vm3; do ok "$vm can be taken away" ferry_down $vm; done
 witness_unwatch
 witness_watch r0
 test_end

@@ -5,7 +5,7 @@
 # On r1, which no cluster resource uses; the guest on r0 goes on meanwhile.
 
 . "${FERRY_LAB:?}/lib.sh"
-[ -n "${FERRY_TEST_ALONE:-}" ] || test_begin hygiene
+[ -n "${FERRY_TEST_ALONE:-}" ] || test_begin host-scanning
 
 GATE=ferry-r1-0
 RULES=/usr/lib/udev/rules.d

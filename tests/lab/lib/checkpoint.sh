@@ -4,26 +4,26 @@
 
 STORE=/var/lib/ferry/checkpoint
 
-# to_stop MODE: vm1's stop_mode from now on
-to_stop() { admin "crm_resource -r vm1 -p stop_mode -v $1" >/dev/null && cluster_idle 120; }
+# set_stop_mode MODE: vm1's stop_mode from now on
+set_stop_mode() { admin "crm_resource -r vm1 -p stop_mode -v $1" >/dev/null && wait_cluster_idle 120; }
 # stopped [VM]: by the stock command
-stopped() { admin "crm resource stop ${1:-vm1}" >/dev/null 2>&1; cluster_idle 240; is_on "${1:-vm1}" ""; }
+stop_vm() { admin "crm resource stop ${1:-vm1}" >/dev/null 2>&1; wait_cluster_idle 240; is_on "${1:-vm1}" ""; }
 # kept NODE: how many checkpoints lie in its directory
-kept() { on "$1" "ls $STORE/*.json 2>/dev/null | wc -l"; }
+checkpoint_count() { on "$1" "ls $STORE/*.json 2>/dev/null | wc -l"; }
 
-# saving_up VM: a guest on r2, running, whose stop saves its memory on that resource's second volume; saving_gone VM: away with it
-saving_up() {
+# volume_store_up VM: a guest on r2, running, whose stop saves its memory on that resource's second volume; volume_store_down VM: away with it
+volume_store_up() {
 	guest_prepare "$1" r2 && volume_clear r2 1 || return 1
 	witness_watch r2
 	# the gate's start reads the volume, and needs the time for it
 	ferry_config "$1" r2 | sed 's|stop_mode=destroy|stop_mode=checkpoint checkpoint_store=volume:r2/1|
 		s|op start interval=0 timeout=60s|op start interval=0 timeout=240s|' >"$FERRY_LAB_DIR/$1.crm"
 	crm_load "$FERRY_LAB_DIR/$1.crm" || return 1
-	wait_until "the guest $1 to run" 180 test -s "$FERRY_LAB_DIR/witness.r2" && cluster_idle 120
+	wait_until "the guest $1 to run" 180 test -s "$FERRY_LAB_DIR/witness.r2" && wait_cluster_idle 120
 }
-saving_gone() {
-	admin "crm_resource -r $1 -p stop_mode -v destroy" >/dev/null && cluster_idle 60
-	ferry_gone "$1" && volume_clear r2 1 || return 1
+volume_store_down() {
+	admin "crm_resource -r $1 -p stop_mode -v destroy" >/dev/null && wait_cluster_idle 60
+	ferry_down "$1" && volume_clear r2 1 || return 1
 	witness_unwatch
 	witness_watch r0
 	rm -f "$FERRY_LAB_DIR/$1.crm"

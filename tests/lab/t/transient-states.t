@@ -5,10 +5,10 @@
 # shellcheck shell=sh disable=SC1091,SC2016,SC2086 # commands for nodes are quoted here, expanded there; words
 
 . "${FERRY_LAB:?}/lib.sh"
-test_begin arriving
+test_begin transient-states
 
-at=$(where vm1)
-to=$(other "$at")
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
 GUEST="config=/etc/ferry/vm1.xml gate=r0"
 QEMU=/usr/bin/qemu-system-x86_64
 copy_begins() { on "$to" 'pgrep -f "[g]uest=vm1,"'; }
@@ -20,10 +20,10 @@ since=$(now_ms)
 on node3 "crm_resource --move -r vm1 -N $to -Q"
 ok "the copy's QEMU is started on $to" wait_until "the copy on $to" 60 copy_begins
 agent_run "$to" vm monitor $GUEST CRM_meta_interval=0
-agent_told "a probe there finds nothing that runs" 7
+agent_expect "a probe there finds nothing that runs" 7
 on "$to" 'rm /run/slow'
 ok "and the move goes on" wait_until "vm1 on $to" 180 is_on vm1 "$to"
-cluster_idle 120
+wait_cluster_idle 120
 ok "healthy" wait_until "a healthy cluster" 60 healthy
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
@@ -31,21 +31,21 @@ on "$to" "mv $QEMU.real $QEMU"
 on node3 'crm_resource --clear -r vm1 -Q'
 
 # --- the one that ends while it is being stopped: held memory, whose QEMU is killed before it can be saved
-at=$(where vm1)
-look_away
+at=$(locate_resource vm1)
+enter_maintenance
 on "$at" "ferry-gate close --drbd-resource r0 --domain vm1 --node $at"
 inject "$at" ferry-vm blocks-activate stop
 { agent_run "$at" vm stop $GUEST && echo $rc; } >"$FERRY_LAB_DIR/stopped" &
 stopping=$!
 ok "a stop begins to save held memory" wait_until "the stop" 60 injected "$at" ferry-vm blocks-activate
 on "$at" 'pkill -KILL -f "[g]uest=vm1,"'
-let_go "$at" ferry-vm
+continue_helper "$at" ferry-vm
 wait $stopping
 is "it succeeds though the guest has ended meanwhile" "$(cat "$FERRY_LAB_DIR/stopped")" 0
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 'crm_attribute -n maintenance-mode -D -q' >/dev/null 2>&1
-ok "the guest boots from its disk" wait_until "another boot" 180 booted_anew r0 "$nonce"
-cluster_idle 120
-tidy # its monitor had missed it
+ok "the guest boots from its disk" wait_until "another boot" 180 witness_rebooted r0 "$nonce"
+wait_cluster_idle 120
+clear_and_cleanup # its monitor had missed it
 ok "healthy again" wait_until "a healthy cluster" 120 healthy
 test_end

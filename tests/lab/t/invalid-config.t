@@ -5,10 +5,10 @@
 # shellcheck shell=sh disable=SC1091,SC2016,SC2046,SC2086 # commands for nodes are quoted here, expanded there; words
 
 . "${FERRY_LAB:?}/lib.sh"
-test_begin input
+test_begin invalid-config
 
-at=$(where vm1)
-peer=$(other "$at")
+at=$(locate_resource vm1)
+peer=$(peer_of "$at")
 TRY=/etc/ferry/try
 
 starting=
@@ -22,18 +22,18 @@ guest_xml bad1 r1 | on -i "$at" "mkdir -p $TRY/folder.xml && cd $TRY && cat >goo
 	echo hello >text.xml; : >empty.xml; echo '<network><name>bad1</name></network>' >network.xml; sed '/<name>/d' good.xml >noname.xml
 	sed 's,/dev/mapper/ferry-r1-0,/dev/drbd1,' good.xml >outside.xml; sed 's,ferry-r1-0,ferry-r0-0,' good.xml >others.xml
 	sed 's,ferry-r1-0,ferry-nosuch-0,' good.xml >nosuch.xml"
-look_away
+enter_maintenance
 witness_ticks r0 5
-before=$(left_alone)
+before=$(state_snapshot)
 
 # CODE AGENT:PARAMETERS PATTERN. validate-all and start say the same, a stop finds that nothing can be here.
 while read -r code what pattern; do
 	for action in validate-all start; do
 		agent_run "$at" "${what%%:*}" $action $(echo "${what#*:}" | tr , ' ')
-		agent_told "$action: ${what#*:}" "$code" "$pattern"
+		agent_expect "$action: ${what#*:}" "$code" "$pattern"
 	done
 	agent_run "$at" "${what%%:*}" stop $(echo "${what#*:}" | tr , ' ')
-	agent_told "stop: ${what#*:}" 0
+	agent_expect "stop: ${what#*:}" 0
 done <<ROWS
 5 vm:domain=nosuch,gate=r1 domain='nosuch' is not defined in libvirt
 5 vm:config=$TRY/none.xml,gate=r1 config='$TRY/none.xml': No such file.*put the domain's XML there
@@ -53,34 +53,34 @@ ROWS
 
 GOOD="config=$TRY/good.xml gate=r1"
 agent_run "$at" vm validate-all $GOOD
-agent_told "validate-all: what those were made of is right" 0
+agent_expect "validate-all: what those were made of is right" 0
 agent_run "$at" vm validate-all $GOOD hypervisor=nosuch:///system
-agent_told "validate-all: a hypervisor that libvirt has no driver for" 6 'hypervisor="nosuch:///system": this driver is not supported'
+agent_expect "validate-all: a hypervisor that libvirt has no driver for" 6 'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD hypervisor=nosuch:///system
-agent_told "start: the same" 6 'hypervisor="nosuch:///system": this driver is not supported'
+agent_expect "start: the same" 6 'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD "hypervisor=qemu+unix:///system?socket=/nonexistent"
-agent_told "start: a libvirt that is not there" 1 "hypervisor='qemu.unix:///system.socket=/nonexistent': cannot reach libvirt"
+agent_expect "start: a libvirt that is not there" 1 "hypervisor='qemu.unix:///system.socket=/nonexistent': cannot reach libvirt"
 agent_run "$at" vm migrate_to config=$TRY/none.xml gate=r1 CRM_meta_migrate_target="$peer"
-agent_told "migrate_to: 5 would bar the node and have the disk promoted elsewhere" 1 "config='$TRY/none.xml': No such file"
+agent_expect "migrate_to: 5 would bar the node and have the disk promoted elsewhere" 1 "config='$TRY/none.xml': No such file"
 on "$at" 'mount --bind /dev/null /usr/sbin/drbdadm'
 agent_run "$at" drbd validate-all drbd_resource=r1
 on "$at" 'umount /usr/sbin/drbdadm'
-agent_told "validate-all: drbd-utils are not installed" 5 "install drbd-utils"
+agent_expect "validate-all: drbd-utils are not installed" 5 "install drbd-utils"
 
-# A name that is none cannot have been started either; but what is here is not taken for stopped (t/everyday.t stops it).
+# A name that is none cannot have been started either; but what is here is not taken for stopped (t/administration.t stops it).
 agent_run "$at" gate stop drbd_resource=r1 domain=../x
-agent_told "stop: a bad name, and the gate is shut" 0
+agent_expect "stop: a bad name, and the gate is shut" 0
 agent_run "$at" gate monitor drbd_resource=r0 domain=../x
-agent_told "monitor: a bad name, and the gate is open" 190 'domain="../x"'
+agent_expect "monitor: a bad name, and the gate is open" 190 'domain="../x"'
 agent_run "$at" vm monitor config=/etc/ferry/vm1.xml domain=vm1 gate=r/0
-agent_told "monitor: a bad value, and the guest is here" 190 'gate="r/0"'
-is "none of this has changed anything" "$(left_alone)" "$before"
+agent_expect "monitor: a bad value, and the guest is here" 190 'gate="r/0"'
+is "none of this has changed anything" "$(state_snapshot)" "$before"
 witness_ticks r0 5
-ok "the guest on r0 went on: $(witness_since r0 "$began")" witness_since r0 "$began"
+ok "the guest on r0 went on: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 
 for node in $DATA_NODES; do
 	on -t 120 "$node" "ferry-drbd stop --drbd-resource r1; rm -rf $TRY /var/lib/ferry/config/*%try%*" >/dev/null 2>&1
 done
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
-cluster_idle 60
+wait_cluster_idle 60
 test_end

@@ -4,13 +4,13 @@
 # and must be paused before its disk goes away. (Helpers that are killed in a move: the fault matrix, tests/lab/faults.)
 
 . "${FERRY_LAB:?}/lib.sh"
-test_begin killed
+test_begin interrupted-claim
 
-at=$(where vm1)
+at=$(locate_resource vm1)
 since=$(now_ms)
 gate() { on "$at" "ferry-gate $1 --drbd-resource r0 --domain vm1 --node $at"; }
 paused() { on "$at" 'virsh domstate vm1' | grep -q paused; }
-look_away
+enter_maintenance
 gate close
 ok "a gate closed by hand holds its guest" paused
 inject "$at" ferry-gate resumed
@@ -21,12 +21,12 @@ held() { timeline "$since" | grep -cE "^[0-9]+ $at ferry-gate close held"; }
 is "the guest was held first, as the first time" "$(held)" 2
 ok "it is opened again" gate open
 ok "and the guest runs" no paused
-on node3 'crm_attribute -n maintenance-mode -D -q' && cluster_idle 60
+on node3 'crm_attribute -n maintenance-mode -D -q' && wait_cluster_idle 60
 witness_ticks r0 5
 ok "its memory went on: $(witness_since r0 "$since")" witness_since r0 "$since"
 
 since=$(now_ms)
-ok "the next move works" move_to "$(other "$(where vm1)")"
+ok "the next move works" migrate_vm "$(peer_of "$(locate_resource vm1)")"
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 ok "$(never_two_primaries r0)" never_two_primaries r0
