@@ -45,6 +45,8 @@ libferry_a_SOURCES += \
 	lib/util/run_stream.c \
 	lib/util/secret.c \
 	lib/util/secret.h \
+	lib/util/statefile.c \
+	lib/util/statefile.h \
 	lib/util/store_name.c \
 	lib/util/store_name.h \
 	lib/util/trace.c \

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The record of what an early hand-off has done on this node ahead of Pacemaker:
- * /run/ferry/handoff/{disk,gate}.RESOURCE. Like DRBD's roles and the gate's tables, it does not
- * survive a reboot.
+ * /run/ferry/drbd/RESOURCE.{disk,gate}-handoff. Like DRBD's roles and the gate's tables, it does
+ * not survive a reboot.
  *
  * While a record exists, Pacemaker still believes in the state before the hand-off: its own action
  * has yet to confirm the change. Until then a recurring monitor reports what Pacemaker believes,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* This node's record of a window in which two Primaries are allowed: /run/ferry/dual/RESOURCE. Like
- * the permission itself, it does not survive a reboot. */
+/* This node's record of a window in which two Primaries are allowed:
+ * /run/ferry/drbd/RESOURCE.dual-primary. Like the permission itself, it does not survive a reboot.
+ */
 #pragma once
 
 #include "lib/drbd/dual.h"

@@ -18,8 +18,9 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/util/statefile.h"
 
-#define SNAPSHOT_DIR "/run/ferry/drbd"
+#define SNAPSHOT_DIR STATEFILE_RUN "/drbd"
 #define REGISTRY_DIR "/var/run/drbd"
 #define FILE_MAX (8 * 1024 * 1024)
 #define ORIGIN "# from line " /* precedes each section of a snapshot */
@@ -277,25 +278,20 @@ int drbd_files_check_metadata(const char *resource, int volume, struct ferry_dea
 	return r;
 }
 
-/* A snapshot is RESOURCE.conf, and its dump, RESOURCE.xml. */
-static const char *file_of(const char *resource, const char *suffix, char *buf)
-{
-	snprintf(buf, DRBD_SNAPSHOT_PATH_SIZE, SNAPSHOT_DIR "/%s.%s", resource, suffix);
-	return buf;
-}
+/* A snapshot, and drbdadm's dump of it. Both may contain shared-secret. */
+static const struct statefile conf_file = { SNAPSHOT_DIR, ".conf", NULL };
+static const struct statefile xml_file = { SNAPSHOT_DIR, ".xml", NULL };
 
 int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
 	ferry_autofree char *old = NULL, *text = NULL, *xml = NULL;
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
 	struct drbd_conf conf;
 	int r = drbd_files_extract(main_file(), resource, &text, err);
 
 	if (r < 0)
 		return r;
-	if (io_read_file(file_of(resource, "conf", path), FILE_MAX, &old, NULL) == 0 &&
-	    strcmp(old, text) == 0)
+	if (statefile_read(&conf_file, resource, &old, NULL, NULL) == 0 && strcmp(old, text) == 0)
 		return 0;
 	r = drbdadm_with(text, "dump-xml", NULL, deadline, &xml, err);
 	if (r < 0)
@@ -305,11 +301,10 @@ int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 		r = drbd_conf_check_local(&conf, err);
 	if (r < 0)
 		return r;
-	/* Mode 0600, because of shared-secret. */
-	r = io_replace_file(file_of(resource, "xml", path), xml, strlen(xml), 0600);
-	if (r == 0)
-		r = io_replace_file(file_of(resource, "conf", path), text, strlen(text), 0600);
-	return r < 0 ? snapshot_error(r, err) : 0;
+	r = statefile_write(&xml_file, resource, xml, err);
+	if (r < 0)
+		return r;
+	return statefile_write(&conf_file, resource, text, err);
 }
 
 static int register_as(const char *kind, const char *name, const char *target,
@@ -330,10 +325,11 @@ static int register_as(const char *kind, const char *name, const char *target,
 
 int drbd_snapshot_register(const struct drbd_state *state, struct ferry_error *err)
 {
-	char path[DRBD_SNAPSHOT_PATH_SIZE], minor[16];
+	ferry_autofree char *path = statefile_path(&conf_file, state->resource, NULL);
+	char minor[16];
 	int r;
 
-	if (access(file_of(state->resource, "conf", path), R_OK) < 0)
+	if (!path || access(path, R_OK) < 0)
 		return 0;
 	r = register_as("resource", state->resource, path, err);
 	for (unsigned int i = 0; r == 0 && i < state->nvolumes; i++) {
@@ -346,21 +342,23 @@ int drbd_snapshot_register(const struct drbd_state *state, struct ferry_error *e
 int drbd_snapshot_read(const char *resource, struct drbd_conf *ret_conf)
 {
 	ferry_autofree char *xml = NULL;
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
-	int r = io_read_file(file_of(resource, "xml", path), FILE_MAX, &xml, NULL);
+	int r = statefile_read(&xml_file, resource, &xml, NULL, NULL);
 
 	return r < 0 ? r : parse_here(xml, resource, ret_conf, NULL);
 }
 
 const char *drbd_snapshot_path(const char *resource, char buf[DRBD_SNAPSHOT_PATH_SIZE])
 {
-	return access(file_of(resource, "conf", buf), R_OK) == 0 ? buf : main_file();
+	ferry_autofree char *path = statefile_path(&conf_file, resource, NULL);
+
+	if (!path || access(path, R_OK) < 0)
+		return main_file();
+	snprintf(buf, DRBD_SNAPSHOT_PATH_SIZE, "%s", path);
+	return buf;
 }
 
 void drbd_snapshot_remove(const char *resource)
 {
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
-
-	unlink(file_of(resource, "conf", path));
-	unlink(file_of(resource, "xml", path));
+	statefile_remove(&conf_file, resource, NULL);
+	statefile_remove(&xml_file, resource, NULL);
 }

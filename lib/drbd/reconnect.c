@@ -15,11 +15,12 @@
 #include "lib/drbd/files.h"
 #include "lib/drbd/find.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/io.h"
 #include "lib/util/log.h"
+#include "lib/util/statefile.h"
 
 /* A file for each resource that waits for its address: the kernel's log may wrap meanwhile. */
-#define WAITING_DIR "/run/ferry/reconnect"
+static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnect", NULL };
+
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
 #define LOG_BYTES (1024 * 1024)
 
@@ -52,29 +53,26 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 {
 	enum drbd_attempt last =
 		drbd_standalone(state) ? last_attempt(state->resource) : DRBD_ATTEMPT_OTHER;
-	char path[sizeof WAITING_DIR + NAME_SIZE];
 	struct drbd_conf conf;
 	int r;
 
-	snprintf(path, sizeof path, WAITING_DIR "/%s", state->resource);
 	if (last == DRBD_ATTEMPT_OTHER) {
-		unlink(path);
+		statefile_remove(&waiting_file, state->resource, NULL);
 		return 0;
 	}
-	if (access(path, F_OK) < 0) {
+	if (!statefile_exists(&waiting_file, state->resource)) {
 		if (last == DRBD_ATTEMPT_UNKNOWN)
 			return 0;
 		log_warning("%s lost its local address; connecting when that is back",
 			    state->resource);
-		if (io_make_dirs(WAITING_DIR, 0700) == 0)
-			io_replace_file(path, "", 0, 0600);
+		statefile_write(&waiting_file, state->resource, "", NULL);
 	}
 	if (drbd_snapshot_read(state->resource, &conf) == 0 && drbd_address_missing(&conf))
 		return 0;
 	r = drbd_connect(state->resource, deadline, err);
 	if (r < 0)
 		return r;
-	unlink(path);
+	statefile_remove(&waiting_file, state->resource, NULL);
 	trace_event("reconnected", "%s", state->resource);
 	return 0;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a guest's start or arrival (ocf:ferry:vm) hands over to its gate: /run/ferry/start/DOMAIN,
+ * What a guest's start or arrival (ocf:ferry:vm) hands over to its gate: /run/ferry/resume/DOMAIN,
  * one JSON object. Opening the gate, after the promotion, decides whether the guest continues from
  * its memory or boots from the disk. With this file the policy is set by parameters of vm alone.
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The file of a start's plan, /run/ferry/start/DOMAIN. Like the guest, it does not survive a
+/* The file of a start's plan, /run/ferry/resume/DOMAIN. Like the guest, it does not survive a
  * reboot. */
 #pragma once
 

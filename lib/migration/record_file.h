@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The record of a move on this node, and the lock that its mover holds.
- * /var/lib/ferry/move/DOMAIN (record), /run/ferry/move/DOMAIN.lock (flock(2), held by the mover).
+ * /var/lib/ferry/move/DOMAIN (record), /run/ferry/lock/DOMAIN.migration (flock(2), held by the
+ * mover).
  */
 #pragma once
 

@@ -4,8 +4,10 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <glib.h>
 #include <libxml/parser.h>
 #include <libxml/parserInternals.h>
+#include <libxml/xpath.h>
 #include <limits.h>
 #include <string.h>
 
@@ -78,6 +80,47 @@ xmlNode *xml_child(const xmlNode *parent, const char *name)
 xmlNode *xml_next(const xmlNode *prev, const char *name)
 {
 	return prev ? first_named(prev->next, name) : NULL;
+}
+
+xmlNode **xml_xpath_nodes(const xmlNode *node, const char *xpath)
+{
+	xmlXPathContext *ctxt;
+	xmlXPathObject *result;
+	xmlNode **nodes;
+	int count;
+
+	if (!node)
+		return g_new0(xmlNode *, 1);
+
+	ctxt = xmlXPathNewContext(node->doc);
+	result = ctxt ? xmlXPathNodeEval((xmlNode *)node, (const xmlChar *)xpath, ctxt) : NULL;
+	/* A bug, or out of memory. Reporting "no match" instead could defeat a safety check. */
+	if (!result || result->type != XPATH_NODESET)
+		g_error("cannot evaluate XPath expression %s", xpath);
+
+	count = xmlXPathNodeSetGetLength(result->nodesetval);
+	nodes = g_new0(xmlNode *, count + 1);
+	for (int i = 0; i < count; i++)
+		nodes[i] = result->nodesetval->nodeTab[i];
+	xmlXPathFreeObject(result);
+	xmlXPathFreeContext(ctxt);
+	return nodes;
+}
+
+xmlNode *xml_xpath_node(const xmlNode *node, const char *xpath)
+{
+	g_autofree xmlNode **nodes = xml_xpath_nodes(node, xpath);
+
+	return nodes[0];
+}
+
+char *xml_xpath_string(const xmlNode *node, const char *xpath)
+{
+	xmlChar *content = xmlNodeGetContent(xml_xpath_node(node, xpath));
+	char *copy = g_strdup((const char *)content);
+
+	xmlFree(content);
+	return copy;
 }
 
 static int copy_trimmed(const char *s, const xmlNode *node, const char *name, char *buf,

@@ -21,6 +21,19 @@ xmlNode *xml_child(const xmlNode *parent, const char *name);
 xmlNode *xml_next(const xmlNode *prev, const char *name);
 bool xml_is(const xmlNode *node, const char *name);
 
+/*
+ * The elements or attributes that XPATH selects, relative to NODE, in document order. Returns a
+ * NULL-terminated array, which is empty if NODE is NULL. The caller frees the array only.
+ * Aborts if XPATH is invalid, so never put unvalidated input into it.
+ */
+xmlNode **xml_xpath_nodes(const xmlNode *node, const char *xpath);
+
+/* The first match, or NULL. xml_text() and xml_string() copy its value, also an attribute's. */
+xmlNode *xml_xpath_node(const xmlNode *node, const char *xpath);
+
+/* The value of the first match, which the caller frees, or NULL if there is no match. */
+char *xml_xpath_string(const xmlNode *node, const char *xpath);
+
 /* Attribute NAME of NODE, or the text inside NODE, copied into BUF with white space at its ends
  * cut off; "" if NODE is NULL or has none. -EINVAL if it does not fit. */
 int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size,

@@ -2,6 +2,7 @@
 #include "lib/vm/config.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,36 +11,28 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
 
-#define KEPT_DIR "/var/lib/ferry/config"
 #define READ_MS 5000
 
-/* Where the copy of a configuration file is kept: its path with '/' as '%'. */
-static int kept_path(const char *config, char *ret_path, size_t size)
-{
-	int n = snprintf(ret_path, size, KEPT_DIR "/%s", config);
+/* Copies of the domains' XML files. */
+static const struct statefile cache_file = { STATEFILE_LIB "/config", "", NULL };
 
-	if (n < 0 || (size_t)n >= size)
-		return -ENAMETOOLONG;
-	for (char *p = ret_path + strlen(KEPT_DIR) + 1; *p; p++)
-		if (*p == '/')
-			*p = '%';
-	return 0;
+static char *cache_key(const char *config)
+{
+	return g_strdelimit(g_strdup(config), "/", '%');
 }
 
 static void keep_copy(const char *config, const char *xml, size_t len)
 {
-	ferry_autofree char *old = NULL;
+	ferry_autofree char *key = cache_key(config), *old = NULL;
 	size_t old_len = 0;
-	char path[600];
 
-	if (kept_path(config, path, sizeof path) < 0)
-		return;
-	if (io_read_file(path, DOMXML_MAX, &old, &old_len) == 0 && old_len == len &&
+	if (statefile_read(&cache_file, key, &old, &old_len, NULL) == 0 && old_len == len &&
 	    memcmp(old, xml, len) == 0)
 		return;
-	if (io_make_dirs(KEPT_DIR, 0700) < 0 || io_replace_file(path, xml, len, 0600) < 0)
-		log_warning("no copy of %s could be kept in %s", config, KEPT_DIR);
+	if (statefile_write_len(&cache_file, key, xml, len, NULL) < 0)
+		log_warning("no copy of %s could be kept in %s", config, cache_file.dir);
 }
 
 /* Load PATH into VM and *RET_DOM, which the caller frees. */
@@ -70,7 +63,8 @@ static int load_from(struct vm_ctx *vm, const char *path, struct domxml **ret_do
 int vm_config_load(struct vm_ctx *vm, struct domxml **ret_dom, struct ferry_error *err)
 {
 	struct ferry_error *why = &vm->config_why;
-	char path[600];
+	ferry_autofree char *key = cache_key(vm->opts->config);
+	ferry_autofree char *path = statefile_path(&cache_file, key, NULL);
 	int r;
 
 	if (vm->opts->kept_config)
@@ -82,8 +76,7 @@ int vm_config_load(struct vm_ctx *vm, struct domxml **ret_dom, struct ferry_erro
 		keep_copy(vm->opts->config, vm->xml, vm->xml_len);
 		return 0;
 	}
-	if (kept_path(vm->opts->config, path, sizeof path) == 0 &&
-	    load_from(vm, path, ret_dom, NULL) == 0) {
+	if (path && load_from(vm, path, ret_dom, NULL) == 0) {
 		if (!vm->opts->kept_config)
 			log_warning("%s; using the copy that Ferry kept", why->text);
 		return 0;

@@ -2,22 +2,20 @@
 #include "lib/vm/identity.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <string.h>
 
 #include "lib/gate/device.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/migration/record_file.h"
 #include "lib/util/cleanup.h"
-#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 
 /* A file for each resource, with the line "UUID NAME". Like the guest, it ends with a reboot. */
-#define RECORD_DIR "/run/ferry/guest"
-#define RECORD_MAX (UUID_SIZE + NAME_SIZE + 1)
+static const struct statefile record_file = { STATEFILE_RUN "/guest", "", name_valid };
 
 /* The clues, by their weight. */
 enum { BY_NAME = 1, BY_UUID = 2, BY_ORIGIN = 4 };
@@ -26,49 +24,42 @@ struct record {
 	char uuid[UUID_SIZE], name[NAME_SIZE];
 };
 
-static bool record_path(const char *instance, char ret_path[PATH_MAX])
+static bool has_instance(const struct vm_opts *opts)
 {
-	if (!instance || !name_valid(instance))
-		return false;
-	snprintf(ret_path, PATH_MAX, RECORD_DIR "/%s", instance);
-	return true;
+	return opts->instance && name_valid(opts->instance);
 }
 
 static bool record_read(const char *instance, struct record *ret)
 {
 	ferry_autofree char *text = NULL;
-	char path[PATH_MAX];
 
-	return record_path(instance, path) && io_read_file(path, RECORD_MAX, &text, NULL) == 0 &&
+	return statefile_read(&record_file, instance, &text, NULL, NULL) == 0 &&
 	       sscanf(text, "%36s%*c%127[^\n]", ret->uuid, ret->name) == 2;
 }
 
 void vm_identity_record(const struct vm_ctx *vm)
 {
 	const char *uuid = vm->info.run != VIRT_OFF ? vm->info.uuid : vm->uuid;
-	char path[PATH_MAX], line[RECORD_MAX];
+	struct ferry_error err = FERRY_ERROR_INIT;
+	char line[UUID_SIZE + NAME_SIZE + 1];
 	struct record old;
-	int r;
 
-	if (!uuid[0] || !record_path(vm->opts->instance, path))
+	if (!uuid[0] || !has_instance(vm->opts))
 		return;
 	if (record_read(vm->opts->instance, &old) && strcmp(old.uuid, uuid) == 0 &&
 	    strcmp(old.name, vm->domain) == 0)
 		return;
 	snprintf(line, sizeof line, "%s %s\n", uuid, vm->domain);
-	r = io_make_dirs(RECORD_DIR, 0700);
-	if (r == 0)
-		r = io_replace_file(path, line, strlen(line), 0600);
-	if (r < 0)
-		log_warning("%s: cannot write %s: %s", vm->domain, path, strerror(-r));
+	if (statefile_write(&record_file, vm->opts->instance, line, &err) < 0)
+		log_warning("%s: cannot write %s", vm->domain, err.text);
 }
 
 void vm_identity_delete(const struct vm_opts *opts)
 {
-	char path[PATH_MAX];
+	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (record_path(opts->instance, path) && unlink(path) < 0 && errno != ENOENT)
-		log_warning("cannot remove %s: %s", path, strerror(errno));
+	if (has_instance(opts) && statefile_remove(&record_file, opts->instance, &err) < 0)
+		log_warning("cannot remove %s", err.text);
 }
 
 bool vm_identity_recorded(const struct vm_opts *opts)
@@ -94,7 +85,7 @@ void vm_identity_label(const struct vm_ctx *vm)
 
 static bool recorded_for_another(const char *instance, const char *uuid)
 {
-	ferry_autoclosedir DIR *dir = instance ? opendir(RECORD_DIR) : NULL;
+	ferry_autoclosedir DIR *dir = instance ? opendir(record_file.dir) : NULL;
 	const struct dirent *entry;
 	struct record other;
 

@@ -30,11 +30,11 @@ int __wrap_cluster_is_idle(struct ferry_deadline d, bool *ret_idle, struct ferry
 int __wrap_io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
 {
 	(void)max;
-	(void)ret_len;
-	assert_string_equal(path, "/run/ferry/handoff/gate.r0");
+	assert_string_equal(path, "/run/ferry/drbd/r0.gate-handoff");
 	if (!file[0])
 		return -ENOENT;
 	*ret_buf = strdup(file);
+	*ret_len = strlen(file);
 	return 0;
 }
 

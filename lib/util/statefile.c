@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* State files and locks. */
+#include "lib/util/statefile.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/json.h"
+#include "lib/util/ocf.h"
+
+#define CONTENT_MAX (8 * 1024 * 1024)
+
+/* flock() has no timeout. Retry often, because a guest may be paused meanwhile. */
+#define LOCK_RETRY_MS 20
+
+static int path_error(const char *path, int errnum, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, errnum, "%s: %s", path, strerror(errnum));
+}
+
+static bool is_file_name(const char *name)
+{
+	return name[0] && !strchr(name, '/') && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+}
+
+char *statefile_path(const struct statefile *file, const char *key, struct ferry_error *err)
+{
+	if (key && is_file_name(key) && (!file->key_valid || file->key_valid(key)))
+		return g_strconcat(file->dir, "/", key, file->suffix, NULL);
+
+	error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s: invalid name '%s'", file->dir,
+		  key ? key : "");
+	return NULL;
+}
+
+void statefile_error_context(const struct statefile *file, const char *key, struct ferry_error *err)
+{
+	error_context(err, "%s/%s%s", file->dir, key, file->suffix);
+}
+
+int statefile_read(const struct statefile *file, const char *key, char **ret_text, size_t *ret_len,
+		   struct ferry_error *err)
+{
+	ferry_autofree char *path = statefile_path(file, key, err);
+	int r;
+
+	if (!path)
+		return -EINVAL;
+	r = io_read_file(path, CONTENT_MAX, ret_text, ret_len);
+	return r < 0 && r != -ENOENT ? path_error(path, -r, err) : r;
+}
+
+int statefile_read_json(const struct statefile *file, const char *key, struct json_object **ret_obj,
+			struct ferry_error *err)
+{
+	ferry_autofree char *text = NULL;
+	size_t len = 0;
+	int r = statefile_read(file, key, &text, &len, err);
+
+	if (r < 0)
+		return r;
+	*ret_obj = json_read_object(text, len, err);
+	if (!*ret_obj) {
+		statefile_error_context(file, key, err);
+		return -EINVAL;
+	}
+	return 0;
+}
+
+int statefile_write_len(const struct statefile *file, const char *key, const char *text, size_t len,
+			struct ferry_error *err)
+{
+	ferry_autofree char *path = statefile_path(file, key, err);
+	int r;
+
+	if (!path)
+		return -EINVAL;
+	if (!text)
+		return path_error(path, ENOMEM, err);
+	r = io_make_dirs(file->dir, 0700);
+	if (r < 0)
+		return path_error(path, -r, err);
+	r = io_replace_file(path, text, len, 0600);
+	return r < 0 ? path_error(path, -r, err) : 0;
+}
+
+int statefile_write(const struct statefile *file, const char *key, const char *text,
+		    struct ferry_error *err)
+{
+	return statefile_write_len(file, key, text, text ? strlen(text) : 0, err);
+}
+
+int statefile_write_json(const struct statefile *file, const char *key, struct json_object *obj,
+			 struct ferry_error *err)
+{
+	ferry_autofree char *text = obj ? json_write_line(json_object_get(obj)) : NULL;
+
+	return statefile_write(file, key, text, err);
+}
+
+int statefile_remove(const struct statefile *file, const char *key, struct ferry_error *err)
+{
+	ferry_autofree char *path = statefile_path(file, key, err);
+	int r;
+
+	if (!path)
+		return -EINVAL;
+	r = io_remove_file(path);
+	return r < 0 ? path_error(path, -r, err) : 0;
+}
+
+bool statefile_exists(const struct statefile *file, const char *key)
+{
+	ferry_autofree char *path = statefile_path(file, key, NULL);
+
+	return path && access(path, F_OK) == 0;
+}
+
+bool statefile_is_recent(const struct statefile *file, const char *key, int64_t seconds)
+{
+	ferry_autofree char *path = statefile_path(file, key, NULL);
+	struct stat st;
+
+	return path && stat(path, &st) == 0 && llabs(wall_ms() / 1000 - st.st_mtime) < seconds;
+}
+
+int statefile_lock(const struct statefile *file, const char *key, int mode,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_autofree char *path = statefile_path(file, key, err);
+	ferry_autoclose int fd = -1;
+	int r;
+
+	if (!path)
+		return -EINVAL;
+	r = io_make_dirs(file->dir, 0700);
+	if (r < 0)
+		return path_error(path, -r, err);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0)
+		return path_error(path, errno, err);
+
+	if (deadline.at != deadline_never().at)
+		mode |= LOCK_NB;
+	while (flock(fd, mode) < 0) {
+		if (errno != EWOULDBLOCK && errno != EINTR)
+			return path_error(path, errno, err);
+		if (deadline_passed(deadline))
+			return -EWOULDBLOCK;
+		deadline_sleep(deadline, LOCK_RETRY_MS);
+	}
+	return take_fd(&fd);
+}
+
+bool statefile_is_locked(const struct statefile *file, const char *key, int mode)
+{
+	ferry_autofree char *path = statefile_path(file, key, NULL);
+	ferry_autoclose int fd = path ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW) : -1;
+
+	return fd >= 0 && flock(fd, mode | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+}
