@@ -129,6 +129,9 @@ libferry_a_SOURCES += \
 	lib/gate/dm_swap.c \
 	lib/gate/dm_task.c \
 	lib/gate/dm_task.h \
+	lib/gate/gate.c \
+	lib/gate/gate.h \
+	lib/gate/geometry.c \
 	lib/gate/resize.c \
 	lib/gate/set_state.c \
 	lib/gate/state.c \
@@ -322,6 +325,10 @@ libferry_a_SOURCES += \
 	lib/vm/locate.h \
 	lib/vm/managed_save.c \
 	lib/vm/managed_save.h \
+	lib/vm/migration_file.c \
+	lib/vm/migration_file.h \
+	lib/vm/migration_record.c \
+	lib/vm/migration_record.h \
 	lib/vm/peer.c \
 	lib/vm/peer.h \
 	lib/vm/remote_checkpoint.c \
@@ -339,15 +346,15 @@ libferry_a_SOURCES += \
 	lib/vm/vm.h
 
 libferry_a_SOURCES += \
+	lib/storage/gate_start.c \
+	lib/storage/gate_start.h
+
+libferry_a_SOURCES += \
 	lib/migration/converge.c \
 	lib/migration/converge.h \
 	lib/migration/dual_primary.c \
 	lib/migration/handoff.c \
 	lib/migration/handoff.h \
-	lib/migration/record.c \
-	lib/migration/record.h \
-	lib/migration/record_file.c \
-	lib/migration/record_file.h \
 	lib/migration/recover.c \
 	lib/migration/recover.h \
 	lib/migration/send.c \
@@ -359,7 +366,9 @@ libferry_a_SOURCES += \
 	lib/agent/gate.c \
 	lib/agent/gate.h \
 	lib/agent/gate_monitor.c \
+	lib/agent/vm.h \
 	lib/agent/vm_migrate_from.c \
+	lib/agent/vm_migrate_to.c \
 	lib/agent/vm_monitor.c \
 	lib/agent/vm_start.c \
 	lib/agent/vm_stop.c \

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "helpers/vm/options.h"
+#include "lib/agent/vm.h"
 #include "lib/guest/checkpoint.h"
 #include "lib/util/ocf.h"
 

@@ -8,10 +8,10 @@
 #include "helpers/vm/checkpoints.h"
 #include "helpers/vm/options.h"
 #include "helpers/vm/stop_params.h"
+#include "lib/agent/vm.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/identity.h"
-#include "lib/vm/vm.h"
 
 static int verb_start(const struct cli *c, int *ret_code, struct ferry_error *err)
 {

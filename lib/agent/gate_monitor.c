@@ -8,9 +8,9 @@
 #include "lib/disk/handoff_file.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
-#include "lib/migration/record_file.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/migration_file.h"
 
 #define ASK_MS 5000 /* for the controller's answer */
 

@@ -4,18 +4,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/agent/vm.h"
 #include "lib/cluster/history.h"
 #include "lib/gate/device.h"
 #include "lib/guest/activate.h"
 #include "lib/migration/handoff.h"
-#include "lib/migration/record_file.h"
 #include "lib/migration/recover.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
-#include "lib/vm/vm.h"
+#include "lib/vm/migration_file.h"
 
 #define ARRIVE_RETRY_MS 50
 

@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/agent/vm.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/gate/device.h"
 #include "lib/guest/agent.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/migration/converge.h"
-#include "lib/migration/record_file.h"
 #include "lib/migration/recover.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
@@ -26,7 +26,7 @@
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
-#include "lib/vm/vm.h"
+#include "lib/vm/migration_file.h"
 
 #define RESUME_TRIES 6 /* looks at a guest that stands still behind an open gate ... */
 #define RESUME_MS 500 /* ... this far apart */

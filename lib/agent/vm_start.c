@@ -3,10 +3,11 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/agent/vm.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
 #include "lib/drbd/drbd.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/migration/handoff.h"
 #include "lib/migration/recover.h"
@@ -20,7 +21,6 @@
 #include "lib/vm/managed_save.h"
 #include "lib/vm/shared.h"
 #include "lib/vm/validate.h"
-#include "lib/vm/vm.h"
 
 #define GATE_RETRY_MS 100
 #define ARRIVE_RETRY_MS 200

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/agent/vm.h"
 #include "lib/catalog/command.h"
 #include "lib/checkpoint/store.h"
 #include "lib/cluster/history.h"
@@ -25,7 +26,6 @@
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
 #include "lib/vm/shared.h"
-#include "lib/vm/vm.h"
 
 #define DESTROY_SHARE 5 /* a fifth of the action's time, at most ... */
 #define DESTROY_MAX_MS \

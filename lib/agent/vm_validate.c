@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/agent/vm.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/drbd/drbd.h"
 #include "lib/util/cleanup.h"
@@ -12,7 +13,6 @@
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/endpoint.h"
 #include "lib/vm/validate.h"
-#include "lib/vm/vm.h"
 
 static void check_parameters(const struct vm_opts *opts, struct findings *findings)
 {

@@ -10,7 +10,7 @@
 #include "lib/disk/handoff_file.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 

@@ -3,14 +3,13 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/agent/gate.h"
 #include "lib/cluster/cluster.h"
 #include "lib/disk/dual_primary.h"
 #include "lib/disk/handoff_file.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/fence/file.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"

@@ -10,7 +10,7 @@
 #include "lib/disk/disk.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/findings.h"
@@ -66,7 +66,7 @@ static void check_backing_device(const struct disk_opts *opts, const char *disk,
 		return;
 	}
 	if (!opts->during_migration)
-		drbd_check_limits(disk, volume, bytes, (unsigned int)block,
+		gate_check_limits(disk, volume, bytes, (unsigned int)block,
 				  findings_next(findings));
 	if (metadata)
 		drbd_files_check_metadata(opts->resource, volume, opts->deadline,

@@ -12,8 +12,6 @@
 #include "lib/drbd/dual.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/find.h"
-#include "lib/gate/device.h"
-#include "lib/owner/record.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -229,62 +227,5 @@ int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical
 				 "/dev/drbd%d has no size: it is not attached", minor);
 	*ret_bytes = sectors * 512;
 	*ret_logical_block = (unsigned int)block;
-	return 0;
-}
-
-int drbd_check_limits(const char *device, int volume, uint64_t bytes, unsigned int logical_block,
-		      struct ferry_error *err)
-{
-	/* A guest that has learned 512 from a closed gate could not write to it. */
-	if (logical_block != 512)
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "%s has logical blocks of %u bytes: "
-				 "put DRBD on a device with 512-byte blocks",
-				 device, logical_block);
-	if (volume == 0 && bytes < 2 * OWNER_AREA)
-		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
-				 "%s has %" PRIu64 " bytes: too small "
-				 "for a guest's disk and the stamp's MiB",
-				 device, bytes);
-	return 0;
-}
-
-static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_device *gate,
-		     struct ferry_error *err)
-{
-	unsigned int block;
-	char device[32];
-	uint64_t bytes;
-	int r = drbd_device_limits(conf->minors[i], &bytes, &block, err);
-
-	if (r < 0)
-		return r;
-	snprintf(device, sizeof device, "/dev/drbd%d", conf->minors[i]);
-	r = drbd_check_limits(device, conf->volumes[i], bytes, block, err);
-	if (r < 0)
-		return r;
-	if (conf->volumes[i] == 0)
-		bytes -= OWNER_AREA;
-	memset(gate, 0, sizeof *gate);
-	gate->volume = conf->volumes[i];
-	gate->sectors = bytes / 512;
-	gate->major = DRBD_BLOCK_MAJOR;
-	gate->minor = (unsigned int)conf->minors[i];
-	r = gate_device_name(conf->resource, gate->volume, gate->name, sizeof gate->name);
-	return r < 0 ? error_set(err, OCF_ERR_CONFIGURED, -r,
-				 "the name '%s' is too long for a gate device", conf->resource)
-		     : 0;
-}
-
-int gate_list_configured(const struct drbd_conf *conf, struct gate_device *ret_gates,
-			 unsigned int *ret_n, struct ferry_error *err)
-{
-	for (unsigned int i = 0; i < conf->nvolumes; i++) {
-		int r = fill_gate(conf, i, &ret_gates[i], err);
-
-		if (r < 0)
-			return r;
-	}
-	*ret_n = conf->nvolumes;
 	return 0;
 }

@@ -97,14 +97,3 @@ int drbd_backing_disk(const char *resource, int volume, struct ferry_deadline de
 /* /sys/block/drbdMINOR: size in bytes and logical block size. -ENXIO when not attached. */
 int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
 		       struct ferry_error *err);
-
-/* Can VOLUME have a gate, if DEVICE (its DRBD or backing device) has these limits, in bytes? Else
- * OCF_ERR_INSTALLED: logical blocks other than 512, or no room for the stamp. */
-int drbd_check_limits(const char *device, int volume, uint64_t bytes, unsigned int logical_block,
-		      struct ferry_error *err);
-
-/* The gates of a resource: volumes, minors, sizes filled from configuration and sysfs; sizes less
- * the stamp's MiB on volume 0. Refuses what drbd_check_limits() does. */
-struct gate_device;
-int gate_list_configured(const struct drbd_conf *conf, struct gate_device *ret_gates,
-			 unsigned int *ret_n, struct ferry_error *err);

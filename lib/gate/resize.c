@@ -5,12 +5,11 @@
  * the stamp is. So the stamp is moved first, then the gate is lengthened. Gate start and gate
  * monitor do both.
  */
-#include "lib/agent/gate.h"
 
 #include <inttypes.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/log.h"

@@ -2,9 +2,8 @@
 /* The state of a resource's gates on this node, for display. Changes nothing. */
 #pragma once
 
-#include "lib/agent/gate.h"
 #include "lib/drbd/events.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 
 struct gate_volume {
 	struct gate_device gate; /* only name and volume are set */

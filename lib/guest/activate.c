@@ -10,11 +10,12 @@
 #include "lib/guest/checkpoint.h"
 #include "lib/guest/guest_priv.h"
 #include "lib/guest/resume_policy_file.h"
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/hypervisor.h"
-#include "lib/vm/remote_checkpoint.h"
+#include "lib/virt/store.h"
 
 #define FORGET_MS 5000
 
@@ -140,6 +141,43 @@ static int wake(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx 
 	return 0;
 }
 
+struct original {
+	const char *domain;
+	const struct resume_policy *plan;
+};
+
+static int delete_original_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct original *t = arg;
+	struct virt_store *there = NULL;
+	struct virt_conn *conn = NULL;
+	int r = virt_open(t->plan->from, &conn, err);
+
+	(void)reply;
+	if (r == 0)
+		r = virt_store_open(conn, t->plan->store, &there, err);
+	if (r == 0)
+		r = virt_store_remove(there, t->domain, t->plan->from_id, err);
+	virt_store_close(there);
+	virt_close(conn);
+	return r == -ENOENT ? 0 : r;
+}
+
+/* Delete a fetched checkpoint on the node that it came from. If that fails, it is merely stale. */
+static void delete_original(const char *domain, const struct resume_policy *plan,
+			    struct ferry_deadline deadline)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	struct original t = { domain, plan };
+
+	if (bounded(plan->from, delete_original_in_child, &t, NULL, 0,
+		    deadline_min(deadline, FORGET_MS), &why) < 0)
+		log_info("%s: the checkpoint %s has served, but is still where it came from: %s",
+			 domain, plan->from_id, why.text);
+	else
+		trace_event("remote-checkpoint-deleted", "%s", plan->from_id);
+}
+
 static int remove_served(const char *domain, const struct guest_ctx *ctx, struct ferry_error *err)
 {
 	char path[STORE_NAME_SIZE];
@@ -167,7 +205,7 @@ static void served(const struct virt_info *i, const struct guest_ctx *ctx)
 	else if (ctx->plan.id[0])
 		trace_event("checkpoint-consumed", "%s", ctx->plan.id);
 	if (ctx->plan.from[0])
-		remote_checkpoint_delete(i->name, &ctx->plan, ctx->deadline);
+		delete_original(i->name, &ctx->plan, ctx->deadline);
 	error_clear(&why);
 	if (ctx->plan.copies && i->meta.epoch > 0 &&
 	    ferryd_run_expire(i->name, i->meta.epoch - 1, deadline_min(ctx->deadline, FORGET_MS),

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "lib/migration/converge.h"
 
-#include "lib/migration/record_file.h"
 #include "lib/migration/recover.h"
 #include "lib/migration/worker.h"
 #include "lib/util/log.h"
+#include "lib/vm/migration_file.h"
 
 #define SETTLE_MS 5000 /* of a monitor's time */
 

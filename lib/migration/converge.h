@@ -10,7 +10,7 @@
  */
 #pragma once
 
-#include "lib/migration/record.h"
+#include "lib/vm/migration_record.h"
 #include "lib/vm/vm.h"
 
 struct migration_worker;

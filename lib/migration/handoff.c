@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/agent/gate.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/quorum.h"
 #include "lib/disk/disk.h"
 #include "lib/disk/handoff_file.h"
 #include "lib/drbd/drbd.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
+#include "lib/storage/gate_start.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"

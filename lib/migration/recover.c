@@ -7,15 +7,15 @@
 #include <string.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 #include "lib/migration/converge.h"
-#include "lib/migration/record_file.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/migration_file.h"
 #include "lib/vm/shared.h"
 
 #define CANCEL_RETRY_MS 100

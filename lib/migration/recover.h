@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "lib/migration/record.h"
+#include "lib/vm/migration_record.h"
 #include "lib/vm/vm.h"
 
 #define GONE_MS 10000 /* how long QEMU may take to exit after libvirt has reported success */

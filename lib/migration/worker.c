@@ -7,10 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/cluster/history.h"
 #include "lib/drbd/drbd.h"
 #include "lib/migration/handoff.h"
-#include "lib/migration/record_file.h"
 #include "lib/migration/recover.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
@@ -20,6 +18,7 @@
 #include "lib/util/proc.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
+#include "lib/vm/migration_file.h"
 #include "lib/vm/shared.h"
 
 #define CLOSE_S 5 /* for closing the connections to libvirt */
@@ -273,14 +272,11 @@ static int after_death(const struct vm_opts *opts, const char *target, struct fe
 	return r;
 }
 
-int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err)
+int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err)
 {
 	struct job job = { opts, target };
 	int r;
 
-	if (strcmp(target, opts->node) == 0)
-		return error_set(err, OCF_ERR_ARGS, EINVAL, "the target '%s' is this node", target);
-	history_set(opts->instance, HISTORY_LEAVING);
 	r = detach_run(mover_main, &job, err);
 	if (r == -ECHILD) {
 		error_clear(err);

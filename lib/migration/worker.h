@@ -3,9 +3,9 @@
 #pragma once
 
 #include "lib/drbd/drbd.h"
-#include "lib/migration/record.h"
 #include "lib/util/detach.h"
 #include "lib/vm/endpoint.h"
+#include "lib/vm/migration_record.h"
 
 struct migration_worker {
 	struct vm_ctx vm;
@@ -22,6 +22,9 @@ struct migration_worker {
 	struct precopy_round round; /* vm_pause.h */
 	unsigned int throttle; /* the highest that was logged so far */
 };
+
+/* Migrate the guest to TARGET in a detached worker, and recover at once if that is killed. */
+int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
 /* Check everything that can prevent the move, before the first byte is sent: state of guest, gate,
  * replicas and stamp. A copy on the target that an earlier move has left is removed if it is

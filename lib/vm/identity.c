@@ -6,13 +6,13 @@
 
 #include "lib/gate/device.h"
 #include "lib/guest/resume_policy_file.h"
-#include "lib/migration/record_file.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/migration_file.h"
 
 /* A file for each resource, with the line "UUID NAME". Like the guest, it ends with a reboot. */
 static const struct statefile record_file = { STATEFILE_RUN "/guest", "", name_valid };

@@ -63,8 +63,3 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
  * it, is damaged, or cannot be written here. After any other error it is better to start the guest
  * where the memory is. */
 bool remote_checkpoint_is_unusable(int r);
-
-/* The memory that PLAN says was fetched has been used: delete the original on its node, too. Takes
- * a few seconds at most; an original that remains is stale. */
-void remote_checkpoint_delete(const char *domain, const struct resume_policy *plan,
-			      struct ferry_deadline deadline);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Fetches saved memory from another node, and deletes it there once it has been used. */
+/* Fetches saved memory from another node. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +22,6 @@
 #define SOLE_MS \
 	60000 /* for the only copy: a transfer whose connection was cut may block its file here \
 		 for so long */
-#define FORGET_MS 5000
 #define FETCH_SHARE \
 	3 /* a third of the start's time is reserved for what follows a failed fetch, ... */
 #define FETCH_MAX_MS 60000 /* ... at most this */
@@ -235,39 +234,4 @@ int remote_checkpoint_fetch(struct vm_ctx *vm, const struct remote_checkpoint *r
 	snprintf(plan->from, sizeof plan->from, "%s", endpoint.libvirt_uri);
 	memcpy(plan->from_id, remote->m.id, sizeof plan->from_id);
 	return 0;
-}
-
-struct served {
-	const char *domain;
-	const struct resume_policy *plan;
-};
-
-static int forget(void *arg, void *reply, struct ferry_error *err)
-{
-	const struct served *t = arg;
-	struct virt_store *there = NULL;
-	struct virt_conn *conn = NULL;
-	int r = virt_open(t->plan->from, &conn, err);
-
-	(void)reply;
-	if (r == 0)
-		r = virt_store_open(conn, t->plan->store, &there, err);
-	if (r == 0)
-		r = virt_store_remove(there, t->domain, t->plan->from_id, err);
-	virt_store_close(there);
-	virt_close(conn);
-	return r == -ENOENT ? 0 : r;
-}
-
-void remote_checkpoint_delete(const char *domain, const struct resume_policy *plan,
-			      struct ferry_deadline deadline)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct served t = { domain, plan };
-
-	if (bounded(plan->from, forget, &t, NULL, 0, deadline_min(deadline, FORGET_MS), &why) < 0)
-		log_info("%s: the checkpoint %s has served, but is still where it came from: %s",
-			 domain, plan->from_id, why.text);
-	else
-		trace_event("remote-checkpoint-deleted", "%s", plan->from_id);
 }

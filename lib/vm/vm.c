@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/gate/device.h"
+#include "lib/gate/gate.h"
 #include "lib/guest/activate.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/util/cleanup.h"

@@ -110,6 +110,7 @@ tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \
 	owner_disk_read)
 
 UNIT_TESTS += \
+	tests/unit/vm/test_migration_record \
 	tests/unit/vm/test_peer \
 	tests/unit/vm/test_remote_checkpoint \
 	tests/unit/vm/test_replicate \
@@ -122,7 +123,6 @@ tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/migration/test_handoff \
 	tests/unit/migration/test_handoff_interrupted \
-	tests/unit/migration/test_record \
 	tests/unit/migration/test_worker
 tests_unit_migration_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \

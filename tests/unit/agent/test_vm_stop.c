@@ -11,13 +11,13 @@
 
 #include <cmocka.h>
 
+#include "lib/agent/vm.h"
 #include "lib/cluster/history.h"
 #include "lib/migration/recover.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/checkpoint.h"
-#include "lib/vm/vm.h"
 
 static enum virt_state run;
 static bool here;

@@ -15,12 +15,12 @@
 #include "lib/disk/handoff_file.h"
 #include "lib/gate/device.h"
 #include "lib/migration/handoff.h"
-#include "lib/migration/record_file.h"
 #include "lib/migration/recover.h"
 #include "lib/migration/worker.h"
 #include "lib/owner/disk.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/vm/migration_file.h"
 
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define RUN "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Pure: no I/O, no clock. */
-#include "lib/migration/record.h"
+#include "lib/vm/migration_record.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -8,9 +8,9 @@
 
 #include <stdbool.h>
 
-#include "lib/migration/record.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/vm/migration_record.h"
 
 /* phase MIGRATION_NONE when there is no record. */
 int migration_file_read(const char *domain, struct migration_record *ret_migration,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "lib/migration/record_file.h"
+#include "lib/vm/migration_file.h"
 
 #include <errno.h>
 #include <string.h>

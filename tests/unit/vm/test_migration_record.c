@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "lib/migration/record.h"
+#include "lib/vm/migration_record.h"
 
 #define NO MIGRATION_STATES
 

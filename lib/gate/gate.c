@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Opens and closes all gates of a DRBD resource. */
+#include "lib/gate/gate.h"
+
+#include <errno.h>
+
+#include "lib/owner/disk.h"
+#include "lib/util/log.h"
+
+static int bring_open(const struct drbd_conf *conf, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	struct gate_set gates = { .n = 0 };
+	int r = gate_list_configured(conf, gates.g, &gates.n, err);
+
+	for (unsigned int i = 0; r == 0 && i < gates.n; i++)
+		r = gate_set_state(&gates.g[i], GATE_WANT_OPEN, deadline, err);
+	return r;
+}
+
+int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r = bring_open(conf, deadline, err);
+
+	if (r == -ERANGE) {
+		error_clear(err);
+		r = gate_resize(conf, true, deadline, err);
+		if (r == 0)
+			r = bring_open(conf, deadline, err);
+	}
+	if (r == 0)
+		trace_event("gate-opened", "%s", conf->resource);
+	return r;
+}
+
+int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	struct gate_set gates = { .n = 0 };
+	struct gate_info info;
+	int r = gate_list_configured(conf, gates.g, &gates.n, err);
+
+	if (r < 0)
+		return r;
+	r = gate_get_info(&gates.g[0], &info, err);
+	if (r < 0 || info.state == GATE_OPEN)
+		return r;
+	if (info.sectors > 0 && info.sectors < gates.g[0].sectors)
+		return 0; /* it has grown: owner_disk_relocate() checks that */
+	return owner_disk_check_space(conf->minors[0], reserve, deadline, err);
+}
+
+int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_left,
+		       struct ferry_error *err)
+{
+	struct gate_info info;
+
+	*ret_open = *ret_left = false;
+	for (unsigned int i = 0; i < gates->n; i++) {
+		int r = gate_get_info(&gates->g[i], &info, err);
+
+		if (r < 0)
+			return r;
+		if (info.major != 0)
+			*ret_open = true;
+		else if (info.state == GATE_CLOSED_LOADED || info.state == GATE_CLOSED_SUSPENDED)
+			*ret_left = true;
+	}
+	return 0;
+}
+
+int gate_close(const struct gate_opts *opts, struct ferry_error *err)
+{
+	struct gate_set gates = { .n = 0 };
+	bool open = false, left = false;
+	int r = gate_list(opts->resource, gates.g, DRBD_MAX_VOLUMES, &gates.n, err);
+
+	if (r == 0)
+		r = gate_find_unclosed(&gates, &open, &left, err);
+	if (r < 0 || (!open && !left))
+		return r;
+	for (unsigned int i = 0; r == 0 && i < gates.n; i++)
+		r = gate_set_state(&gates.g[i], GATE_WANT_CLOSED, opts->deadline, err);
+	if (r == 0)
+		trace_event("gate-closed", "%s", opts->resource);
+	return r;
+}
