@@ -310,7 +310,6 @@ libferry_a_SOURCES += \
 	lib/guest/resume_policy_file.h
 
 libferry_a_SOURCES += \
-	lib/vm/checkpoint.c \
 	lib/vm/checkpoint.h \
 	lib/vm/checkpoint_validate.c \
 	lib/vm/config.c \
@@ -337,24 +336,27 @@ libferry_a_SOURCES += \
 	lib/vm/replicate.c \
 	lib/vm/replicate.h \
 	lib/vm/restore.c \
-	lib/vm/shared.c \
-	lib/vm/shared.h \
 	lib/vm/shared_owner.c \
-	lib/vm/validate.c \
-	lib/vm/validate.h \
 	lib/vm/vm.c \
 	lib/vm/vm.h
 
 libferry_a_SOURCES += \
+	lib/storage/active_passive.c \
+	lib/storage/dual_primary.c \
+	lib/storage/gate.c \
+	lib/storage/gate_handoff.c \
+	lib/storage/gate_handoff.h \
 	lib/storage/gate_start.c \
-	lib/storage/gate_start.h
+	lib/storage/gate_start.h \
+	lib/storage/peers.c \
+	lib/storage/shared.c \
+	lib/storage/storage.c \
+	lib/storage/storage.h \
+	lib/storage/storage_priv.h
 
 libferry_a_SOURCES += \
 	lib/migration/converge.c \
 	lib/migration/converge.h \
-	lib/migration/dual_primary.c \
-	lib/migration/handoff.c \
-	lib/migration/handoff.h \
 	lib/migration/recover.c \
 	lib/migration/recover.h \
 	lib/migration/send.c \
@@ -367,9 +369,13 @@ libferry_a_SOURCES += \
 	lib/agent/gate.h \
 	lib/agent/gate_monitor.c \
 	lib/agent/vm.h \
+	lib/agent/vm_checkpoint.c \
+	lib/agent/vm_checkpoint.h \
 	lib/agent/vm_migrate_from.c \
 	lib/agent/vm_migrate_to.c \
 	lib/agent/vm_monitor.c \
 	lib/agent/vm_start.c \
 	lib/agent/vm_stop.c \
-	lib/agent/vm_validate.c
+	lib/agent/vm_validate.c \
+	lib/agent/vm_xml.c \
+	lib/agent/vm_xml.h

@@ -6,10 +6,9 @@
 
 #include "lib/agent/vm.h"
 #include "lib/cluster/history.h"
-#include "lib/gate/device.h"
 #include "lib/guest/activate.h"
-#include "lib/migration/handoff.h"
 #include "lib/migration/recover.h"
+#include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -23,7 +22,8 @@ static int check_arrived(const struct vm_ctx *vm, const char *source, struct fer
 {
 	const struct virt_info *i = &vm->info;
 
-	if (i->run == VIRT_RUNNING || (!vm->opts->gate && domstate_leave_alone(i->run)))
+	if (i->run == VIRT_RUNNING ||
+	    (!storage_driver(vm->opts)->handoff && domstate_leave_alone(i->run)))
 		return 0;
 	if (i->run == VIRT_OFF)
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "'%s' has not arrived on this node",
@@ -53,12 +53,11 @@ static int run_behind_open_gate(struct vm_ctx *vm, struct ferry_error *err)
 {
 	int r;
 
-	if (!vm->opts->gate || vm->info.run != VIRT_PAUSED_USER ||
-	    gate_resource_state(vm->opts->gate) != GATE_OPEN)
+	if (vm->info.run != VIRT_PAUSED_USER || storage_get_access(vm->opts) != STORAGE_OPEN)
 		return 0;
 	trace_event("gate-open-already", "%s", vm->domain);
-	r = vm_ctx_load_drbd(vm, err);
-	return r < 0 ? r : vm_resume_if_open(vm, err);
+	r = storage_load(vm, err);
+	return r < 0 ? r : storage_resume_guest(vm, err);
 }
 
 /* Did the guest run until this move? Held memory that is only passed on was paused for other
@@ -92,7 +91,7 @@ static void note_arrival(struct vm_ctx *vm)
 {
 	vm_identity_record(vm);
 	vm_write_resume_policy(vm);
-	if (!vm->opts->gate)
+	if (!storage_driver(vm->opts)->handoff)
 		guest_log_downtime(vm->dom, vm->opts->downtime_ms);
 	vm_config_recreate(vm);
 	history_set(vm->opts->instance, HISTORY_DUE);
@@ -100,8 +99,9 @@ static void note_arrival(struct vm_ctx *vm)
 
 int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry_error *err)
 {
-	struct handoff_acquisition *taking = handoff_acquire_begin(opts, source);
-	const bool early = taking != NULL; /* then handoff_acquire_end() resumes the guest */
+	const struct storage_handoff *handoff = storage_driver(opts)->handoff;
+	struct handoff_acquisition *taking = handoff ? handoff->acquire_begin(opts, source) : NULL;
+	const bool early = taking != NULL; /* then acquire_end() resumes the guest */
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct vm_ctx vm;
 	int taken, r = vm_identify(&vm, opts, err);
@@ -121,7 +121,7 @@ int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry
 		trace_event("arrived", "%s from %s", vm.domain, source ? source : "?");
 	if (r == 0 && ran_until_then(&vm, source))
 		vm.guest.downtime_ms = opts->downtime_ms;
-	taken = handoff_acquire_end(taking, &vm, r == 0, &why);
+	taken = early ? handoff->acquire_end(taking, &vm, r == 0, &why) : 0;
 	if (taken < 0 && r < 0)
 		log_warning("%s: what was taken over for it is not given back: %s", vm.domain,
 			    why.text);

@@ -11,11 +11,11 @@
 #include "lib/agent/vm.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
-#include "lib/gate/device.h"
 #include "lib/guest/agent.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/migration/converge.h"
 #include "lib/migration/recover.h"
+#include "lib/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -25,7 +25,6 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
-#include "lib/vm/jobs.h"
 #include "lib/vm/migration_file.h"
 
 #define RESUME_TRIES 6 /* looks at a guest that stands still behind an open gate ... */
@@ -51,9 +50,8 @@ static bool stands_open(const struct vm_ctx *vm)
 {
 	struct domstatus s;
 
-	return vm->opts->gate && gate_resource_state(vm->opts->gate) == GATE_OPEN &&
-	       !restore_is_locked(vm->domain) && virt_status_active(vm->domain, &s) &&
-	       is_held(s.run, &s.meta);
+	return storage_get_access(vm->opts) == STORAGE_OPEN && !restore_is_locked(vm->domain) &&
+	       virt_status_active(vm->domain, &s) && is_held(s.run, &s.meta);
 }
 
 /* Whoever opens or closes the gate takes care of the guest within a moment, or a little later on a
@@ -77,7 +75,7 @@ static bool is_forgotten(const struct vm_ctx *vm)
  * away. */
 static bool gate_is_shut(const struct vm_ctx *vm)
 {
-	return vm->opts->gate && gate_resource_state(vm->opts->gate) == GATE_CLOSED;
+	return storage_get_access(vm->opts) == STORAGE_CLOSED;
 }
 
 /* The guest runs, but a save may have left its file systems frozen: each monitor tries again to
@@ -171,9 +169,11 @@ static int ask_libvirt(void *arg, void *reply, struct ferry_error *err)
 	int r = vm_ctx_connect(vm, err);
 
 	/* A gate that was just opened resumes its guest within a moment: not a failure yet. */
-	for (int i = 0; r == 0 && vm->info.run == VIRT_PAUSED_IOERROR && vm->opts->gate &&
-			i < RESUME_TRIES && !gate_is_shut(vm);
-	     i++) {
+	for (int i = 0; r == 0 && vm->info.run == VIRT_PAUSED_IOERROR && i < RESUME_TRIES; i++) {
+		const enum storage_access state = storage_get_access(vm->opts);
+
+		if (state == STORAGE_DIRECT || state == STORAGE_CLOSED)
+			break;
 		deadline_sleep(vm->opts->deadline, RESUME_MS);
 		r = vm_ctx_connect(vm, err);
 	}
@@ -323,7 +323,7 @@ static int examine_once(struct vm_ctx *vm, bool deep, struct result *res, struct
 		vm_identity_record(vm);
 	if (res->code == OCF_ERR_GENERIC)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", res->reason.text);
-	if (active && vm_check_replicated(vm, &s, &res->reason) < 0)
+	if (active && storage_check_replicated(vm, &s, &res->reason) < 0)
 		res->code = OCF_DEGRADED;
 	if (res->code == OCF_DEGRADED)
 		error_set(err, OCF_DEGRADED, 0, "%s", res->reason.text);

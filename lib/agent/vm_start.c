@@ -4,66 +4,21 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
-#include "lib/drbd/drbd.h"
-#include "lib/gate/gate.h"
 #include "lib/guest/resume_policy_file.h"
-#include "lib/migration/handoff.h"
 #include "lib/migration/recover.h"
+#include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
-#include "lib/vm/locate.h"
 #include "lib/vm/managed_save.h"
-#include "lib/vm/shared.h"
-#include "lib/vm/validate.h"
 
-#define GATE_RETRY_MS 100
 #define ARRIVE_RETRY_MS 200
-
-static bool all_present(const struct vm_ctx *vm, struct ferry_error *err)
-{
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	struct gate_info info;
-	unsigned int n = 0;
-
-	if (gate_list_configured(&vm->conf, gates, &n, err) < 0)
-		return false;
-	for (unsigned int i = 0; i < n; i++) {
-		if (gate_get_info(&gates[i], &info, err) < 0)
-			return false;
-		if (info.state == GATE_ABSENT) {
-			error_set(err, OCF_ERR_GENERIC, ENODEV, "/dev/mapper/%s does not exist",
-				  gates[i].name);
-			return false;
-		}
-	}
-	return true;
-}
-
-/* No constraint orders the disk's start before this one, so wait for its gates. */
-static int wait_gates(const struct vm_ctx *vm, struct ferry_error *err)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-
-	while (!all_present(vm, &why)) {
-		if (deadline_passed(vm->opts->deadline)) {
-			error_set(err, OCF_ERR_GENERIC, ENODEV, "%s", why.text);
-			error_context(err,
-				      "the gate of '%s' is not there; is the ocf:ferry:drbd "
-				      "resource started on this node?",
-				      vm->opts->gate);
-			return -ENODEV;
-		}
-		error_clear(&why);
-		deadline_sleep(vm->opts->deadline, GATE_RETRY_MS);
-	}
-	return 0;
-}
 
 /* Start a domain that is defined in libvirt: nothing else may start it behind the cluster's back,
  * or bring old memory to its disk. */
@@ -87,7 +42,7 @@ static int start_defined(struct vm_ctx *vm, struct ferry_error *err)
 	if (r == 0)
 		r = vm_xml_validate(vm->opts, xml, strlen(xml), err);
 	if (r == 0)
-		r = vm_checkpoint_check_disks(vm, xml, strlen(xml), err);
+		r = storage_check_disks(vm, xml, strlen(xml), err);
 	if (r == 0)
 		r = vm_managed_save_rename(vm, err);
 	if (r == 0)
@@ -110,7 +65,7 @@ static int create_reserved(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		error_context(err, "config='%s'", vm->opts->config);
 	if (r == 0)
-		r = vm_checkpoint_check_disks(vm, vm->xml, vm->xml_len, err);
+		r = storage_check_disks(vm, vm->xml, vm->xml_len, err);
 	if (r == 0)
 		r = vm_config_with_origin(vm, &full, err);
 	if (r == 0)
@@ -155,13 +110,7 @@ static int start_absent(struct vm_ctx *vm, struct ferry_error *err)
 				 (int)pid, vm->domain);
 	r = uuid_of(vm, saved.uuid, err);
 	if (r == 0)
-		r = vm->opts->gate
-			    ? vm_locate(vm, &brought, &saved, err)
-			    : shared_check_inactive_elsewhere(vm, vm->opts->deadline,
-							      vm->guest.shared ? &saved : NULL,
-							      err);
-	if (r == 0)
-		vm_delete_shared_owner(vm);
+		r = storage_driver(vm->opts)->locate(vm, &brought, &saved, err);
 	if (r == 0 && !brought && vm->guest.resource && vm->opts->copies)
 		remote_checkpoint_locate(vm, &saved);
 	/* Without a stamp no saved memory can be proved to belong to the disk. */
@@ -191,7 +140,7 @@ static int adopt(struct vm_ctx *vm, struct ferry_error *err)
 				 virt_state_name(run));
 	trace_event("adopt", "%s: %s, mark %s", vm->domain, virt_state_name(run),
 		    run_meta_state_name(vm->info.meta.state));
-	return vm_resume_if_open(vm, err);
+	return storage_resume_guest(vm, err);
 }
 
 static bool in_transition(const struct vm_ctx *vm)
@@ -232,11 +181,10 @@ static int await_arrival(struct vm_ctx *vm, struct ferry_error *err)
 static int adopt_or_end(struct vm_ctx *vm, bool asked, struct ferry_error *err)
 {
 	bool waits =
-		!vm->opts->gate && vm->info.run == VIRT_PAUSED_USER &&
+		vm->info.run == VIRT_PAUSED_USER &&
 		(vm->info.meta.state == RUN_META_RESERVED || vm->info.meta.state == RUN_META_HELD);
 	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = waits && !asked ? shared_check_inactive_elsewhere(vm, vm->opts->deadline, NULL, err)
-				: 0;
+	int r = waits && !asked ? storage_check_inactive_elsewhere(vm, vm->opts->deadline, err) : 0;
 
 	if (r == 0)
 		r = adopt(vm, err);
@@ -250,6 +198,7 @@ static int adopt_or_end(struct vm_ctx *vm, bool asked, struct ferry_error *err)
 
 int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 {
+	const struct storage_handoff *handoff = storage_driver(opts)->handoff;
 	struct vm_ctx vm;
 	bool absent = false;
 	struct vm_opts starting = *opts;
@@ -264,9 +213,9 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 	starting.uuid = vm.uuid;
 	vm.patience = opts->deadline;
 	if (r == 0)
-		r = vm_ctx_load_drbd(&vm, err);
-	if (r == 0 && opts->gate)
-		r = wait_gates(&vm, err);
+		r = storage_load(&vm, err);
+	if (r == 0)
+		r = storage_wait_ready(&vm, err);
 	if (r == 0)
 		r = migration_recover(vm.domain, opts, err);
 	if (r == 0) /* the record survives a crash of this node, and could pass for the next move's
@@ -292,8 +241,8 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 		vm_write_resume_policy(&vm);
 		r = adopt_or_end(&vm, absent, err);
 	}
-	if (r == 0)
-		r = handoff_reacquire(&vm, err);
+	if (r == 0 && handoff)
+		r = handoff->reacquire(&vm, err);
 	if (r == 0) {
 		vm_config_recreate(&vm);
 		history_set(opts->instance, HISTORY_DUE);

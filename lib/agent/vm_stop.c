@@ -9,12 +9,13 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_checkpoint.h"
 #include "lib/catalog/command.h"
 #include "lib/checkpoint/store.h"
 #include "lib/cluster/history.h"
 #include "lib/guest/agent.h"
-#include "lib/migration/handoff.h"
 #include "lib/migration/recover.h"
+#include "lib/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -25,16 +26,12 @@
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
-#include "lib/vm/shared.h"
 
 #define DESTROY_SHARE 5 /* a fifth of the action's time, at most ... */
 #define DESTROY_MAX_MS \
 	30000 /* ... this, is kept back for ending a guest that does not shut down \
 	       */
 #define ASK_MS 5000 /* for the answers of other nodes */
-#define TELL_MS \
-	15000 /* for the stamp on shared storage: if a cluster or file server hangs, time must be \
-		 left for the shutdown */
 #define REPEAT_MS 3000 /* between shutdown requests: a booting guest misses them */
 #define KILL_SHARE 8 /* of the action's time, kept back for terminating QEMU: ... */
 #define KILL_MIN_MS 3000 /* ... at least this, if it is no more than half, ... */
@@ -83,7 +80,8 @@ static int save_held(struct vm_ctx *vm, struct ferry_error *err)
 static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = vm_check_replicated(vm, NULL, &why); /* or the memory would not match the disk */
+	int r = storage_check_replicated(vm, NULL,
+					 &why); /* or the memory would not match the disk */
 
 	if (r == 0)
 		r = vm_identity_check_unchanged(vm, &why);
@@ -121,39 +119,14 @@ static void finish_claim(struct vm_ctx *vm)
 	    !(meta->state == RUN_META_HELD || meta->state == RUN_META_RESERVED) ||
 	    (vm->info.run != VIRT_RUNNING && !(vm->info.run == VIRT_PAUSED_USER && meta->nonce[0])))
 		return;
-	if (vm_ctx_load_drbd(vm, &why) < 0 || vm_ctx_load_shared_owner(vm, &why) < 0 ||
+	if (storage_load(vm, &why) < 0 || vm_ctx_load_shared_owner(vm, &why) < 0 ||
 	    !vm->guest.resource ||
 	    (vm->guest.shared && vm->info.run != VIRT_RUNNING &&
-	     shared_check_inactive_elsewhere(vm, deadline_min(vm->opts->deadline, ASK_MS), NULL,
-					     &why) < 0) ||
-	    vm_gate_is_open(vm, &open, &why) < 0 || !open || vm_resume_if_open(vm, &why) < 0 ||
-	    vm_ctx_connect(vm, &why) < 0)
+	     storage_check_inactive_elsewhere(vm, deadline_min(vm->opts->deadline, ASK_MS), &why) <
+		     0) ||
+	    storage_is_writable(vm, &open, &why) < 0 || !open ||
+	    storage_resume_guest(vm, &why) < 0 || vm_ctx_connect(vm, &why) < 0)
 		log_info("%s: %s", vm->domain, why.code ? why.text : "its gate is closed");
-}
-
-/* On shared storage the stamp must name the run that now ends, or older memory elsewhere would be
- * taken for the guest's latest. */
-static void tell_run(struct vm_ctx *vm)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int r;
-
-	if (vm->opts->gate || vm->info.run != VIRT_RUNNING ||
-	    (vm->opts->stop_mode != VM_STOP_CHECKPOINT && !vm->info.meta.nonce[0]))
-		return;
-	r = vm_ctx_load_drbd(vm, &why);
-	if (r == 0)
-		r = vm_ctx_load_shared_owner(vm, &why);
-	if (r == 0 && vm->guest.shared) {
-		owner_shared_set_caching(vm->guest.shared,
-					 true); /* until the saved memory is noted in it */
-		r = guest_register(vm->dom, &vm->guest, &why);
-	}
-	if (r == 0 && vm->guest.shared)
-		r = virt_get_info(vm->dom, &vm->info, &why);
-	if (r < 0)
-		log_warning("%s: whether its stamp is that of this run cannot be seen to: %s",
-			    vm->domain, why.text);
 }
 
 /* on_full=fail asks for a failed stop rather than the loss of memory that is to be saved. */
@@ -184,11 +157,13 @@ static void end_job(struct vm_ctx *vm)
 
 static int stop_present(struct vm_ctx *vm, struct ferry_error *err)
 {
+	const int owner_timeout_ms = storage_driver(vm->opts)->stop_owner_timeout_ms;
+
 	end_job(vm);
-	if (!vm->opts->gate)
-		vm->guest.deadline = deadline_min(vm->opts->deadline, TELL_MS);
+	if (owner_timeout_ms)
+		vm->guest.deadline = deadline_min(vm->opts->deadline, owner_timeout_ms);
 	finish_claim(vm);
-	tell_run(vm);
+	storage_register_run(vm);
 	vm->guest.deadline = vm->opts->deadline;
 	if (vm->opts->stop_mode == VM_STOP_CHECKPOINT && vm->info.meta.state == RUN_META_RUNNING &&
 	    (vm->info.run == VIRT_RUNNING || virt_paused_by_user(&vm->info)))
@@ -259,7 +234,7 @@ static int prove_gone(const struct vm_ctx *vm, struct ferry_error *err)
 
 /*
  * A dead mover's move cannot be settled yet, for example because the target does not answer:
- * vm_stop() tries again once the guest is gone. Without a gate, a guest that is paused here may
+ * vm_stop() tries again once the guest is gone. Without a handoff, a guest that is paused here may
  * have run on there, so its memory must not be saved as its latest.
  */
 static void leave_unsettled(const struct vm_ctx *vm, struct vm_opts *stopping,
@@ -268,7 +243,7 @@ static void leave_unsettled(const struct vm_ctx *vm, struct vm_opts *stopping,
 	log_warning("%s is stopped all the same: %s", vm->domain,
 		    err ? err->text : "its move is not settled");
 	error_clear(err);
-	if (!stopping->gate && vm->info.run != VIRT_RUNNING)
+	if (!storage_driver(stopping)->handoff && vm->info.run != VIRT_RUNNING)
 		stopping->stop_mode = VM_STOP_DESTROY;
 }
 
@@ -324,7 +299,7 @@ static int stop_here(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_unsettle
 	vm->grace = deadline_reserve(end, DESTROY_SHARE, DESTROY_MAX_MS);
 	if (opts->must_save)
 		return stop_by_libvirt(&stop, ret_unsettled, err);
-	vm_warn_overlays(vm);
+	storage_warn_overlays(vm);
 	*ret_unsettled = true; /* unless the child reports otherwise */
 	opts->deadline = vm->guest.deadline = by_share.at < at_least.at ? by_share : at_least;
 	r = bounded("the stop through libvirt", stop_by_libvirt, &stop, ret_unsettled,
@@ -351,7 +326,7 @@ static int stop_absent(const struct vm_ctx *vm, struct ferry_error *err)
  * an administrator has asked for? */
 static bool follows_cleanup(const struct vm_opts *opts)
 {
-	return opts->gate && history_get(opts->instance) == HISTORY_PROBED &&
+	return storage_driver(opts)->handoff && history_get(opts->instance) == HISTORY_PROBED &&
 	       !cluster_resource_disabled(opts->instance, deadline_min(opts->deadline, ASK_MS));
 }
 
@@ -370,7 +345,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	if (vm.gate[0])
 		stopping.gate = vm.guest.resource = vm.gate;
 	opts = &stopping;
-	took = handoff_was_acquired(opts);
+	took = storage_handoff_unconfirmed(opts);
 	/* A stop before Pacemaker has confirmed the move is the recovery of a failed move, too:
 	 * save the guest's memory. A rescue never fails the stop, so it does not replace a
 	 * checkpoint that was configured to. */
@@ -383,7 +358,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		/* The file is missing or wrong, and the guest is not here. Failing would fence this
 		 * node. */
 		log_warning("%s; no guest of that file is here, so nothing is stopped", why.text);
-		r = took ? handoff_undo(opts, err) : 0;
+		r = took ? storage_driver(opts)->handoff->undo(opts, err) : 0;
 		goto out;
 	}
 	if (r < 0) {
@@ -407,7 +382,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	if (r == 0)
 		r = migration_delete_record(vm.domain, err);
 	if (r == 0 && took)
-		r = handoff_undo(opts, err);
+		r = storage_driver(opts)->handoff->undo(opts, err);
 	if (r == 0)
 		trace_event("stopped", "%s", vm.domain);
 out:

@@ -4,25 +4,14 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
-#include "lib/drbd/drbd.h"
+#include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/validate.h"
-#include "lib/vm/checkpoint.h"
 #include "lib/vm/endpoint.h"
-#include "lib/vm/validate.h"
-
-static void check_parameters(const struct vm_opts *opts, struct findings *findings)
-{
-	if (opts->gate && opts->peers)
-		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
-			  "peers='%s': leave it away, because behind a gate the DRBD resource '%s' "
-			  "names the nodes",
-			  opts->peers, opts->gate);
-	vm_checkpoint_check(opts, findings);
-}
 
 /* Reads the file itself into VM, never the copy that Ferry kept. The caller frees the result. */
 static struct domxml *check_config(struct vm_ctx *vm, bool host, struct findings *findings)
@@ -75,44 +64,14 @@ static void check_defined(struct vm_ctx *vm, struct findings *findings)
 			  vm->domain, vm->domain);
 }
 
-static bool has_volume(const struct drbd_conf *conf, int volume)
-{
-	for (unsigned int i = 0; i < conf->nvolumes; i++)
-		if (conf->volumes[i] == volume)
-			return true;
-	return false;
-}
-
-/* D may be NULL. */
-static void check_storage(struct vm_ctx *vm, const struct domxml *d, struct findings *findings)
-{
-	if (vm_ctx_load_drbd(vm, findings_next(findings)) < 0)
-		return;
-	if (vm->opts->gate)
-		drbd_conf_check_local(&vm->conf, findings_next(findings));
-	vm_checkpoint_check_host(vm->opts, findings_next(findings));
-	if (!d)
-		return;
-	vm_checkpoint_check_disks(vm, vm->xml, vm->xml_len, findings_next(findings));
-	for (unsigned int i = 0; i < d->ndisks; i++) {
-		int volume = domxml_gate_volume(&d->disks[i], vm->opts->gate);
-
-		if (volume >= 0 && !has_volume(&vm->conf, volume))
-			error_set(findings_next(findings), OCF_ERR_INSTALLED, ENODEV,
-				  "domain %s, disk %s: DRBD resource '%s' has no volume %d; add "
-				  "it, "
-				  "or correct <source>",
-				  d->name, d->disks[i].target, vm->opts->gate, volume);
-	}
-}
-
 void vm_validate(const struct vm_opts *opts, int level, struct findings *findings)
 {
+	const struct storage_driver *storage = storage_driver(opts);
 	ferry_cleanup(vm_ctx_clear) struct vm_ctx vm = { .opts = opts, .guest.owner_minor = -1 };
 	ferry_autofree struct domxml *d = NULL;
 	struct endpoint here;
 
-	check_parameters(opts, findings);
+	storage->check_params(opts, findings);
 	if (opts->config)
 		d = check_config(&vm, level >= 10, findings);
 	if (level < 10)
@@ -126,10 +85,11 @@ void vm_validate(const struct vm_opts *opts, int level, struct findings *finding
 		vm.xml_len = strlen(vm.xml);
 		d = vm_xml_parse(opts, vm.xml, vm.xml_len, findings);
 	}
-	check_storage(&vm, d, findings);
+	if (storage_load(&vm, findings_next(findings)) == 0)
+		storage->check_host(&vm, d, findings);
 	keyring_check(findings_next(findings));
 	if (d)
-		vm_xml_validate_files(opts, d, !opts->gate, findings);
+		vm_xml_validate_files(opts, d, !storage->drbd_only, findings);
 	if (d && vm.conn)
 		virt_validate(vm.conn, d, vm.xml, vm.xml_len, findings);
 	if (opts->hypervisor) /* the address to which other nodes would migrate the guest */

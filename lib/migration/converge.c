@@ -54,20 +54,6 @@ int migration_converge(struct migration_worker *worker, const struct virt_progre
 	return 0;
 }
 
-int migration_adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
-			  struct ferry_error *err)
-{
-	const struct run_meta held = run_meta_held(vm->info.meta.epoch, vm->info.meta.nonce);
-	int r;
-
-	if (!record->paused || !vm->opts->gate || vm->info.run != VIRT_PAUSED_USER ||
-	    vm->info.meta.state != RUN_META_RUNNING)
-		return 0;
-	trace_event("pause-adopted", "%s", vm->domain);
-	r = virt_set_run_meta(vm->dom, &held, err);
-	return r < 0 ? r : virt_get_info(vm->dom, &vm->info, err);
-}
-
 int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct vm_opts soon = *vm->opts;

@@ -20,12 +20,6 @@ struct migration_worker;
 int migration_converge(struct migration_worker *worker, const struct virt_progress *p,
 		       struct ferry_error *why);
 
-/* Call when the migration of RECORD has failed, its job has ended, and VM was refreshed since. If
- * the guest is behind a gate and still paused by the mover, mark it "held", so that it is resumed
- * when it is confirmed here or its gate opens. */
-int migration_adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
-			  struct ferry_error *err);
-
-/* For the monitor: do the same if mover and agent were killed before they could. 0: done, or not
- * needed, and VM is up to date; -EBUSY: a mover is at work. */
+/* For the monitor: recover a guest that is still paused because worker and agent were killed. 0:
+ * done, or not needed, and VM is up to date; -EBUSY: a mover is at work. */
 int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err);

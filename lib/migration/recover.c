@@ -6,17 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/drbd/drbd.h"
-#include "lib/gate/gate.h"
-#include "lib/migration/converge.h"
-#include "lib/owner/disk.h"
+#include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/migration_file.h"
-#include "lib/vm/shared.h"
 
 #define CANCEL_RETRY_MS 100
 #define WENT_POLL_MS 100
@@ -46,62 +42,6 @@ int migration_delete_record(const char *domain, struct ferry_error *err)
 	    record.phase == MIGRATION_SENT)
 		return r;
 	return migration_advance(&record, MIGRATION_EV_CLOSED, err);
-}
-
-struct heir {
-	const struct migration_record *m;
-	const struct drbd_conf *conf;
-	const struct vm_opts *opts;
-};
-
-/* For owner_disk_update(). */
-static int name_heir(void *arg, struct owner_record *owner, struct ferry_error *err)
-{
-	const struct heir *h = arg;
-	const struct migration_record *record = h->m;
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int n = 0;
-	int r;
-
-	if (owner->seq == 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "the stamp of '%s' has gone",
-				 h->opts->gate);
-	if (owner->has_token && strcmp(owner->token.move, record->id) == 0)
-		return 0;
-	if (strcmp(owner->nonce, record->nonce) != 0 || owner->epoch != record->epoch ||
-	    strcmp(owner->uuid, record->uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "the stamp of '%s' (epoch %llu) is not that of the guest that was "
-				 "moved (epoch %llu): no certificate",
-				 h->opts->gate, (unsigned long long)owner->epoch,
-				 (unsigned long long)record->epoch);
-	r = gate_list_configured(h->conf, gates, &n, err);
-	if (r < 0)
-		return r;
-	owner->has_token = true;
-	memset(&owner->token, 0, sizeof owner->token);
-	memcpy(owner->token.move, record->id, sizeof owner->token.move);
-	memcpy(owner->token.from, record->source, sizeof owner->token.from);
-	memcpy(owner->token.to, record->target, sizeof owner->token.to);
-	owner->token.epoch = record->epoch;
-	owner->token.volumes = n;
-	for (unsigned int i = 0; i < n; i++)
-		owner->token.volume_bytes[i] = gates[i].sectors * 512;
-	snprintf(owner->node, sizeof owner->node, "%s", h->opts->node);
-	return 1;
-}
-
-int migration_write_token(const struct migration_record *record, const struct drbd_conf *conf,
-			  const struct vm_opts *opts, struct ferry_error *err)
-{
-	struct heir heir = { record, conf, opts };
-	int r = owner_disk_update(conf->minors[0], name_heir, &heir, opts->deadline, NULL, err);
-
-	if (r <= 0)
-		return r;
-	trace_event("token-written", "move %.8s epoch %llu to %s", record->id,
-		    (unsigned long long)record->epoch, record->target);
-	return 0;
 }
 
 static bool libvirt_says_went(const struct migration_record *record)
@@ -144,20 +84,10 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
  */
 static int certify_late(struct vm_ctx *vm, struct migration_record *record, struct ferry_error *err)
 {
+	const struct storage_handoff *handoff = storage_driver(vm->opts)->handoff;
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct drbd_state state;
-	int r = 0;
+	int r = handoff && record->nonce[0] ? handoff->commit_late(vm, record, &why) : 0;
 
-	if (vm->opts->gate && record->nonce[0]) {
-		r = drbd_get_state(vm->opts->gate, vm->opts->deadline, &state, &why);
-		if (r == 0 && state.role != DRBD_PRIMARY)
-			r = error_set(&why, OCF_ERR_GENERIC, ESTALE,
-				      "'%s' is not Primary here any more", vm->opts->gate);
-		if (r == 0)
-			r = vm_ctx_load_drbd(vm, &why);
-		if (r == 0)
-			r = migration_write_token(record, &vm->conf, vm->opts, &why);
-	}
 	if (r == -ESTALE) {
 		log_info("%s: the move %.8s to %s is over, and gets no certificate from here any "
 			 "more: %s",
@@ -180,8 +110,8 @@ static int settle_unseen(struct vm_ctx *vm, struct migration_record *record, boo
 
 	/* Ask only device-mapper: the record may be older than this node's last crash, and DRBD
 	 * down. */
-	*ret_went = vm->opts->gate &&
-		    (!record->nonce[0] || gate_resource_state(vm->opts->gate) == GATE_OPEN) &&
+	*ret_went = storage_driver(vm->opts)->handoff &&
+		    (!record->nonce[0] || storage_get_access(vm->opts) == STORAGE_OPEN) &&
 		    migration_has_completed(record, vm->opts->deadline);
 	if (!*ret_went)
 		return 0;
@@ -207,50 +137,21 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 	return r < 0 ? r : vm_ctx_connect(vm, err);
 }
 
-int migration_reclaim(struct vm_ctx *vm, const struct migration_record *record,
-		      struct ferry_error *err)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int gate = gate_resource_state(vm->opts->gate),
-	    r = gate == GATE_OPEN ? vm_ctx_load_drbd(vm, err) : 0;
-
-	if (gate < 0)
-		return error_set(err, OCF_ERR_GENERIC, -gate,
-				 "whether the gate of '%s' is open cannot be told: %s",
-				 vm->opts->gate, strerror(-gate));
-	/* Only when gate and disk are known: once the mark says "held", no monitor tries this
-	 * again. */
-	if (r == 0)
-		r = migration_adopt_pause(vm, record, err);
-	if (r < 0 || gate != GATE_OPEN)
-		return r;
-	r = guest_reclaim(vm->dom, &vm->guest, &why);
-	if (r == -EKEYREJECTED && !record->nonce[0]) {
-		log_info("%s: its memory is held here, as before the move: %s", vm->domain,
-			 why.text);
-		return 0;
-	}
-	return r < 0 ? error_set(err, why.code, -r, "%s", why.text) : 0;
-}
-
 /* QEMU is still here, and has no job any more: make whatever copy the mover left provably stale. */
 static int settle_here(struct vm_ctx *vm, struct migration_record *record, struct ferry_error *err)
 {
-	bool there = false;
-	int r = 0;
+	/* Now that the job is cancelled, only the user or the worker can have paused the guest. */
+	const bool user_paused = vm->info.run == VIRT_PAUSED_USER && !record->paused;
+	bool migrated = false;
+	int r = storage_driver(vm->opts)->recover_migration(vm, record, user_paused, &migrated,
+							    err);
 
-	/* Now that the job is cancelled, only its user can have paused it, or the mover. */
-	if (!vm->opts->gate)
-		r = shared_recover_migration(vm, record->target,
-					     vm->info.run == VIRT_PAUSED_USER && !record->paused,
-					     &there, err);
-	if (r == 0 && there)
-		r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
-	if (r == 0 && there)
-		return migration_advance(record, MIGRATION_EV_COMMITTED, err);
-	if (r == 0 && vm->opts->gate)
-		r = migration_reclaim(vm, record, err);
-	return r < 0 ? r : migration_advance(record, MIGRATION_EV_FAILED, err);
+	if (r < 0)
+		return r;
+	if (!migrated)
+		return migration_advance(record, MIGRATION_EV_FAILED, err);
+	r = migration_advance(record, MIGRATION_EV_SUCCEEDED, err);
+	return r < 0 ? r : migration_advance(record, MIGRATION_EV_COMMITTED, err);
 }
 
 static int settle_sending(struct vm_ctx *vm, struct migration_record *record,

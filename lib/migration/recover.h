@@ -28,18 +28,6 @@ int migration_recover(const char *domain, const struct vm_opts *opts, struct fer
  * libvirtd does not. False proves nothing. */
 bool migration_has_completed(const struct migration_record *record, struct ferry_deadline deadline);
 
-/* The guest, behind a gate, is still here after the failed move RECORD: begin a new epoch, so that
- * any copy on the target is provably stale. A guest that never ran here and was only passed on
- * stays held. Behind a closed gate the guest is held, even if it was the mover that paused it, and
- * is resumed when the gate opens. */
-int migration_reclaim(struct vm_ctx *vm, const struct migration_record *record,
-		      struct ferry_error *err);
-
-/* Write RECORD's certificate into the stamp, with a flush. Refuses unless the stamp still names the
- * copy that was moved. RECORD->phase must be MIGRATION_SENT. */
-int migration_write_token(const struct migration_record *record, const struct drbd_conf *conf,
-			  const struct vm_opts *opts, struct ferry_error *err);
-
 /* Step the record by EV and make it durable; MIGRATION_NONE removes it. */
 int migration_advance(struct migration_record *record, enum migration_event ev,
 		      struct ferry_error *err);

@@ -8,16 +8,15 @@
 
 #include "lib/cluster/cluster.h"
 #include "lib/migration/converge.h"
-#include "lib/migration/handoff.h"
 #include "lib/migration/recover.h"
 #include "lib/migration/worker.h"
 #include "lib/owner/disk.h"
+#include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
-#include "lib/vm/shared.h"
 
 #define ROLLBACK_SHARE 4 /* a quarter of the action's time, at most ... */
 #define ROLLBACK_MAX_MS \
@@ -95,6 +94,7 @@ static void on_stuck(void *arg, const struct ferry_error *cause)
 static int send_memory(struct migration_worker *worker, struct ferry_deadline until,
 		       struct ferry_error *err)
 {
+	const struct storage_driver *storage = storage_driver(worker->vm.opts);
 	struct run_meta held = { .state = RUN_META_HELD,
 				 .epoch = worker->rec.epoch,
 				 .user_paused = virt_paused_by_user(&worker->vm.info) };
@@ -103,15 +103,14 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline un
 	struct virt_migrated done;
 	struct virt_migration mig = {
 		.endpoint = &worker->endpoint,
-		.paused = worker->vm.opts->gate != NULL,
+		.paused = storage->handoff != NULL,
 		.downtime_ms = worker->vm.opts->downtime_ms,
 		.bandwidth_mib = worker->vm.opts->bandwidth_mib,
 		.parallel = worker->vm.opts->parallel,
 		.convergence = worker->vm.opts->convergence,
 		.watch = on_progress,
-		.gone = worker->vm.opts->gate && worker->watch && handoff_wanted(worker->vm.opts)
-				? on_gone
-				: NULL,
+		.gone = worker->watch && migration_hands_off_early(worker->vm.opts) ? on_gone
+										    : NULL,
 		.pid = worker->rec.qemu_pid,
 		.arg = worker,
 		.stuck = on_stuck,
@@ -120,7 +119,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline un
 
 	/* A held copy that is passed on without having run keeps its mark: its certificate names
 	 * the move in that mark. */
-	if (worker->vm.opts->gate && !worker->relay) {
+	if (storage->handoff && !worker->relay) {
 		r = virt_get_xml(worker->vm.dom, &xml, err);
 		memcpy(held.move, worker->rec.id, sizeof held.move);
 		memcpy(held.source, worker->rec.source, sizeof held.source);
@@ -171,6 +170,7 @@ static int begin(struct migration_worker *worker, struct ferry_error *err)
 static int roll_back(struct migration_worker *worker, const struct ferry_error *cause,
 		     struct ferry_error *err)
 {
+	const struct storage_driver *storage = storage_driver(worker->vm.opts);
 	struct ferry_error why = FERRY_ERROR_INIT;
 	bool was_paused, there = false;
 	int r;
@@ -178,13 +178,12 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	trace_event("precopy-failed", "%s", cause->text);
 	/* libvirtd may fail after it has recorded the success and before it has reported it to us.
 	 */
-	if (worker->vm.opts->gate &&
-	    migration_has_completed(&worker->rec, worker->vm.opts->deadline))
+	if (storage->handoff && migration_has_completed(&worker->rec, worker->vm.opts->deadline))
 		return 1;
 	if (!proc_alive(worker->rec.qemu_pid, worker->rec.qemu_start)) {
-		if (!worker->vm.opts->gate)
-			r = shared_check_migrated(worker->vm.opts, worker->vm.domain,
-						  worker->target, cause->text, err);
+		if (!storage->handoff)
+			r = storage->confirm_migration(worker->vm.opts, worker->vm.domain,
+						       worker->target, cause->text, err);
 		else if (migration_has_completed(&worker->rec,
 						 worker->vm.opts->deadline)) /* libvirt's files are
 						    complete only now that QEMU is gone */
@@ -204,10 +203,8 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	}
 	was_paused = virt_paused_by_user(&worker->vm.info);
 	r = vm_ctx_connect(&worker->vm, &why);
-	if (r == 0 && worker->vm.opts->gate)
-		r = migration_reclaim(&worker->vm, &worker->rec, &why);
-	else if (r == 0)
-		r = shared_recover_migration(&worker->vm, worker->target, was_paused, &there, &why);
+	if (r == 0)
+		r = storage->recover_migration(&worker->vm, &worker->rec, was_paused, &there, &why);
 	if (r == 0 && there)
 		return 1;
 	if (r < 0)
@@ -216,7 +213,7 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 				 "%s",
 				 cause->text, why.text);
 	trace_event("rolled-back", "%s", worker->vm.domain);
-	if (worker->vm.opts->gate && migration_destroy_target(worker, worker->rec.id, &why) < 0)
+	if (storage->handoff && migration_destroy_target(worker, worker->rec.id, &why) < 0)
 		log_warning("%s", why.text);
 	error_clear(&why);
 	r = migration_advance(&worker->rec, MIGRATION_EV_FAILED, &why);

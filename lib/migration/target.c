@@ -8,17 +8,13 @@
 #include "lib/cluster/cluster.h"
 #include "lib/migration/recover.h"
 #include "lib/migration/worker.h"
-#include "lib/owner/disk.h"
-#include "lib/owner/verdict.h"
+#include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/vm/jobs.h"
 #include "lib/vm/locate.h"
 #include "lib/vm/peer.h"
-#include "lib/vm/shared.h"
-#include "lib/vm/validate.h"
 
 #define NONE_MS 10000 /* the target's libvirt ends an incomplete copy within this time */
 #define NONE_POLL_MS 500
@@ -26,50 +22,6 @@
 #define REACH_MS \
 	30000 /* for the target's libvirtd to answer: enough to resend a lost packet a few times \
 	       */
-
-/* The guest must be the one that the stamp names, and every replica up to date. */
-static int check_disk(struct migration_worker *worker, struct ferry_error *err)
-{
-	struct drbd_state s;
-	enum owner_state state;
-	struct owner_record owner;
-	char text[200];
-	bool open = false;
-	int r = drbd_watch_open(worker->vm.opts->gate, &worker->watch, err);
-
-	if (r == 0)
-		r = drbd_watch_until(worker->watch, NULL, NULL, worker->vm.opts->deadline, &s, err);
-	if (r < 0)
-		return r;
-	if (s.role != DRBD_PRIMARY)
-		return error_set(err, OCF_ERR_GENERIC, EROFS,
-				 "DRBD resource '%s' is %s here, so the guest cannot be handed "
-				 "over with its disk",
-				 worker->vm.opts->gate, drbd_role_name(s.role));
-	if (!drbd_peers_current(&s, text, sizeof text))
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource '%s' is not up to date on its peer (%s): a move "
-				 "would leave the guest without its disk; wait for the resync or "
-				 "mend the connection",
-				 worker->vm.opts->gate, text);
-	r = vm_gate_is_open(&worker->vm, &open, err);
-	if (r == 0 && !open)
-		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
-			      "the gate of '%s' is closed under a running guest",
-			      worker->vm.opts->gate);
-	if (r == 0)
-		r = owner_disk_read(worker->vm.guest.owner_minor, worker->vm.opts->deadline, &state,
-				    &owner, text, sizeof text, err);
-	if (r < 0)
-		return r;
-	if (state != OWNER_VALID || strcmp(owner.node, worker->vm.opts->node) != 0 ||
-	    verdict_of(&worker->vm.info.meta, worker->vm.info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "'%s' runs here, but the stamp of '%s' is not its own: was it "
-				 "started outside Ferry?",
-				 worker->vm.domain, worker->vm.opts->gate);
-	return 0;
-}
 
 /* End the copy on the target, if its mark still names move ID. */
 static int end_copy(struct migration_worker *worker, const char *id, struct ferry_error *err)
@@ -117,7 +69,7 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 		return error_set(err, OCF_NOT_RUNNING, ESRCH, "'%s' does not run on this node",
 				 worker->vm.domain);
 	case VIRT_RUNNING:
-		if (worker->vm.opts->gate && i->meta.state != RUN_META_RUNNING)
+		if (storage_driver(worker->vm.opts)->handoff && i->meta.state != RUN_META_RUNNING)
 			return error_set(err, OCF_ERR_GENERIC, EINVAL,
 					 "'%s' runs here without Ferry's mark: it was let run "
 					 "outside Ferry; restart it with crm resource restart",
@@ -137,9 +89,10 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 
 int migration_check(struct migration_worker *worker, struct ferry_error *err)
 {
+	const struct storage_driver *storage = storage_driver(worker->vm.opts);
 	int r = check_guest(worker, err);
 
-	if (r == 0 && !shared_node_allowed(worker->vm.opts, worker->target))
+	if (r == 0 && !storage_node_allowed(worker->vm.opts, worker->target))
 		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
 			      "peers='%s' does not name %s: '%s' is not moved there",
 			      worker->vm.opts->peers, worker->target, worker->vm.domain);
@@ -147,14 +100,8 @@ int migration_check(struct migration_worker *worker, struct ferry_error *err)
 		r = vm_endpoint(worker->vm.opts, worker->target, &worker->endpoint, err);
 	if (r < 0)
 		return r;
-	if (worker->vm.opts->gate && !worker->relay)
-		r = vm_xml_validate_live(&worker->vm, err);
-	if (r == 0)
-		r = vm_check_replicated(&worker->vm, NULL, err);
-	if (r == 0 && worker->vm.opts->gate && !worker->relay)
-		r = check_disk(worker, err);
-	if (r == 0 && !worker->vm.opts->gate)
-		r = migration_check_dual_primary(worker, err);
+	r = storage->check_migration(&worker->vm, worker->target, worker->relay, &worker->watch,
+				     err);
 	if (r == 0)
 		r = check_target(worker, err);
 	if (r == 0)

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/migration/handoff.h"
 #include "lib/migration/recover.h"
 #include "lib/owner/disk.h"
+#include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
@@ -19,7 +19,6 @@
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
 #include "lib/vm/migration_file.h"
-#include "lib/vm/shared.h"
 
 #define CLOSE_S 5 /* for closing the connections to libvirt */
 #define CERTIFY_MS 10000 /* the least time for writing the certificate */
@@ -29,20 +28,21 @@
 static int certify(struct migration_worker *worker, const struct drbd_state **ret_state,
 		   struct ferry_error *err)
 {
-	struct vm_opts opts = *worker->vm.opts;
+	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
+	struct ferry_deadline deadline = worker->vm.opts->deadline;
 	int r = 0;
 
 	/* The mover outlives its action. Without the certificate, a crash of this node would cost
 	 * the memory. */
-	if (opts.deadline.at < deadline_in(CERTIFY_MS).at)
-		opts.deadline = deadline_in(CERTIFY_MS);
+	if (deadline.at < deadline_in(CERTIFY_MS).at)
+		deadline = deadline_in(CERTIFY_MS);
 	if (worker->rec.phase == MIGRATION_SENDING) {
 		trace_event("source-gone", "%s", worker->vm.domain);
 		r = migration_advance(&worker->rec, MIGRATION_EV_SUCCEEDED, err);
 	}
-	if (r < 0 || !worker->vm.opts->gate || worker->relay)
+	if (r < 0 || !handoff || worker->relay)
 		return r;
-	r = migration_write_token(&worker->rec, &worker->vm.conf, &opts, err);
+	r = handoff->commit(&worker->vm, &worker->rec, deadline, err);
 	if (r < 0) {
 		error_context(err, "'%s' has moved to %s, but its certificate could not be written",
 			      worker->vm.domain, worker->target);
@@ -62,6 +62,12 @@ static void finish(struct migration_worker *worker)
 	detach_exit_after(CLOSE_S);
 }
 
+bool migration_hands_off_early(const struct vm_opts *opts)
+{
+	return storage_driver(opts)->handoff && opts->early_handoff &&
+	       !storage_handoff_unconfirmed(opts);
+}
+
 /* For an early hand-off, once certified: report success now, and hand the disk over while Pacemaker
  * plans its next action. Not if that is not wanted, or if the agent has been killed: Pacemaker then
  * takes the move for failed, and nobody would take the disk over. */
@@ -69,13 +75,13 @@ static void depart(struct migration_worker *worker, const struct drbd_state *sta
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (!handoff_wanted(worker->vm.opts) || !detach_succeed(worker->self))
+	if (!migration_hands_off_early(worker->vm.opts) || !detach_succeed(worker->self))
 		return;
 	/* The answer is given, so this write delays nobody. A record left at "sent" is settled from
 	 * the disk's certificate. */
 	if (migration_advance(&worker->rec, MIGRATION_EV_COMMITTED, &why) < 0)
 		log_warning("%s", why.text);
-	handoff_release(&worker->vm, state);
+	storage_driver(worker->vm.opts)->handoff->release(&worker->vm, state);
 	finish(worker);
 }
 
@@ -96,6 +102,7 @@ void migration_finish_early(struct migration_worker *worker)
  */
 static int hand_over(struct migration_worker *worker, struct ferry_error *err)
 {
+	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
 	const struct drbd_state *state;
 	char text[160];
 	int r;
@@ -115,9 +122,9 @@ static int hand_over(struct migration_worker *worker, struct ferry_error *err)
 		return r;
 	/* If the disk here has failed, the certificate was written to the peer's disk, or not at
 	 * all. */
-	if (!worker->vm.opts->gate || worker->relay ||
-	    drbd_peers_current(state, text, sizeof text) || !drbd_all_uptodate(state)) {
-		if (worker->vm.opts->gate && worker->watch && drbd_fully_redundant(state))
+	if (!handoff || worker->relay || drbd_peers_current(state, text, sizeof text) ||
+	    !drbd_all_uptodate(state)) {
+		if (handoff && worker->watch && drbd_fully_redundant(state))
 			depart(worker, state);
 		return worker->finished
 			       ? 0
@@ -134,7 +141,7 @@ static int hand_over(struct migration_worker *worker, struct ferry_error *err)
 	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 			 "replication of '%s' was lost at the switchover (%s): the guest was "
 			 "brought back and runs here",
-			 worker->vm.opts->gate, text);
+			 worker->vm.conf.resource, text);
 }
 
 /* An earlier mover has completed exactly this move, and the action is repeated. */
@@ -161,9 +168,9 @@ static int move_locked(struct migration_worker *worker, struct ferry_error *err)
 		return r;
 	/* A gate's start that was killed after it resumed the guest has left the claim unfinished:
 	 * finish it. */
-	if (worker->vm.opts->gate && worker->vm.info.run == VIRT_RUNNING &&
+	if (storage_driver(worker->vm.opts)->handoff && worker->vm.info.run == VIRT_RUNNING &&
 	    worker->vm.info.meta.state != RUN_META_RUNNING) {
-		r = vm_resume_if_open(&worker->vm, err);
+		r = storage_resume_guest(&worker->vm, err);
 		if (r == 0)
 			r = vm_ctx_connect(&worker->vm, err);
 	}
@@ -195,7 +202,8 @@ static void give_back(const struct vm_opts *opts)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 
-	if (handoff_was_acquired(opts) && handoff_undo(opts, &why) < 0)
+	if (storage_handoff_unconfirmed(opts) &&
+	    storage_driver(opts)->handoff->undo(opts, &why) < 0)
 		log_warning("%s", why.text);
 }
 
@@ -212,7 +220,7 @@ static int mover_main(void *arg, struct detached *self, struct ferry_error *err)
 
 	worker.vm.patience = job->opts->deadline;
 	if (r == 0)
-		r = vm_ctx_load_drbd(&worker.vm, err);
+		r = storage_load(&worker.vm, err);
 	if (r == 0) /* clean up after a dead mover; wait for a live one */
 		r = migration_recover(worker.vm.domain, job->opts, err);
 	if (r == 0)
@@ -236,6 +244,7 @@ static int mover_main(void *arg, struct detached *self, struct ferry_error *err)
  */
 static int after_death(const struct vm_opts *opts, const char *target, struct ferry_error *err)
 {
+	const struct storage_driver *storage = storage_driver(opts);
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct migration_record rec;
 	struct vm_ctx vm;
@@ -261,8 +270,8 @@ static int after_death(const struct vm_opts *opts, const char *target, struct fe
 			      vm.domain, target);
 	else if (rec.phase == MIGRATION_IN_DOUBT && migration_is_lost(opts, vm.domain, target))
 		r = 0;
-	else if (rec.phase == MIGRATION_IN_DOUBT && !opts->gate)
-		r = shared_check_migrated(opts, vm.domain, target, "the mover died", err);
+	else if (rec.phase == MIGRATION_IN_DOUBT && !storage->handoff)
+		r = storage->confirm_migration(opts, vm.domain, target, "the mover died", err);
 	else if (rec.phase != MIGRATION_COMMITTED)
 		r = error_set(err, OCF_ERR_GENERIC, EIO,
 			      "the mover of '%s' died, the guest's QEMU is gone from this node and "

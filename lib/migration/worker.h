@@ -31,10 +31,6 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
  * provably not the heir. */
 int migration_check(struct migration_worker *worker, struct ferry_error *err);
 
-/* Without a gate: check that the guest's disks on DRBD devices are up to date and Primary, here and
- * on the target. */
-int migration_check_dual_primary(struct migration_worker *worker, struct ferry_error *err);
-
 /* After migration_check(): record the move and send the memory, again if the connection broke and
  * migration_retries allows it. 0: the memory is on the target, or on neither node
  * (MIGRATION_IN_DOUBT). On an error the guest's place is decided, and ERR names it. (vm_send.c) */
@@ -52,6 +48,10 @@ bool migration_target_died(const struct migration_worker *worker);
 /* End the copy on the target that has move ID in its mark. 0 also if there is none. */
 int migration_destroy_target(struct migration_worker *worker, const char *id,
 			     struct ferry_error *err);
+
+/* Whether the worker releases the disks ahead of Pacemaker. Not if this node acquired them that
+ * way: that is undone before migrate_to returns, because nobody else would do it. */
+bool migration_hands_off_early(const struct vm_opts *opts);
 
 /* The memory has moved and QEMU here has ended, but libvirt's call has not returned yet. For an
  * early hand-off the mover now writes the certificate, reports success, hands the disk over and

@@ -6,17 +6,6 @@
 #include "lib/vm/remote_checkpoint.h"
 #include "lib/vm/vm.h"
 
-/*
- * Save the guest of VM, which runs or is paused by its user, and end it. 0: its memory is in the
- * store, and the guest is gone. On an error, VM tells whether the guest is still there, and in
- * which state.
- */
-int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err);
-/* The same for a held guest (VIRT_PAUSED_USER or an I/O error, RUN_META_HELD), whatever stop_mode
- * says. Saves into a directory, because a volume may not be writable here: the first of
- * vm_checkpoint_dirs() that has room. The memory stays bound to the run that its mark names. */
-int vm_checkpoint_held(struct vm_ctx *vm, struct ferry_error *err);
-
 /* The mark in the image of MANIFEST, if MANIFEST has a nonce. */
 struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest);
 
@@ -41,16 +30,11 @@ int vm_checkpoint_name(const struct vm_opts *opts, struct store_name *ret_name,
 #define CHECKPOINT_DIRS 3
 int vm_checkpoint_dirs(const struct vm_opts *opts, struct store_name ret_names[CHECKPOINT_DIRS],
 		       struct ferry_error *err);
-/* Check that checkpoint_store fits checkpoint_peers and the gate: OCF_ERR_CONFIGURED. */
+/* Check that checkpoint_store fits checkpoint_peers: OCF_ERR_CONFIGURED. */
 void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings);
-/* Check that checkpoint_store and stop_mode fit this node's XML of the domain: OCF_ERR_INSTALLED.
+/* Check that checkpoint_store fits this node's XML of the domain: OCF_ERR_INSTALLED.
  */
 int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *d,
 			       struct ferry_error *err);
-/* Without a gate: if the stamp is on a volume, the guest needs a uuid, and its disks must be other
- * volumes of the same resource. If not, an earlier checkpoint_store must not have left a stamp on a
- * volume beside its disks. */
-int vm_checkpoint_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
-			      struct ferry_error *err);
 /* Check that this node has the volume of checkpoint_store, or can write to the directory. */
 int vm_checkpoint_check_host(const struct vm_opts *opts, struct ferry_error *err);

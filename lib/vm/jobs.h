@@ -12,11 +12,3 @@
  */
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline until,
 		  struct ferry_error *err);
-
-/* -EXDEV, naming the disk and its file, if the guest belongs on DRBD and writes elsewhere: after an
- * external snapshot, a block copy or a hot plug. S: its status, or NULL to read it. */
-int vm_check_replicated(const struct vm_ctx *vm, const struct domstatus *s,
-			struct ferry_error *err);
-
-/* Before a stop: log each file with the guest's latest writes that the next start will not use. */
-void vm_warn_overlays(const struct vm_ctx *vm);

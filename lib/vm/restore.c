@@ -66,6 +66,14 @@ static int look_in_directories(const struct vm_ctx *vm, const char *uuid, struct
 	return r;
 }
 
+struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest)
+{
+	struct run_meta run = run_meta_held(manifest->epoch, manifest->nonce);
+
+	memcpy(run.claim, manifest->claim, sizeof run.claim);
+	return run;
+}
+
 bool vm_checkpoint_exists(const struct vm_ctx *vm)
 {
 	struct found f = { .there = false };

@@ -61,7 +61,7 @@ void vm_delete_shared_owner(const struct vm_ctx *vm)
 	struct owner_record owner;
 	int r;
 
-	if (vm->opts->gate || !vm->guest.resource || vm->guest.shared || (!vm->dom && !vm->xml))
+	if (!vm->dom && !vm->xml)
 		return;
 	r = find_place(vm, &p, &why);
 	if (r == 0 && p.uuid[0])
@@ -84,8 +84,7 @@ int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 	     wanted = vm->opts->stop_mode == VM_STOP_CHECKPOINT;
 	int r;
 
-	if (vm->opts->gate || vm->guest.resource ||
-	    (!vm->dom && !vm->xml)) /* the last: a start reports that */
+	if (vm->guest.resource || (!vm->dom && !vm->xml)) /* the last: a start reports that */
 		return 0;
 	r = find_place(vm, &vm->shared, err);
 	if (r < 0)

@@ -5,8 +5,6 @@
 #include <string.h>
 
 #include "lib/drbd/drbd.h"
-#include "lib/gate/gate.h"
-#include "lib/guest/activate.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -68,44 +66,6 @@ struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts)
 	return deadline_reserve(opts->deadline, ACT_SHARE, ACT_MAX_MS);
 }
 
-/* Without a gate the guest uses its disks to the end, so its stamp is at the end of the volume that
- * keeps its checkpoints. */
-static const char *stamp_place(const struct vm_opts *opts, struct store_name *store)
-{
-	if (opts->gate)
-		return opts->gate;
-	if (!opts->store || store_name_parse(opts->store, store, NULL) < 0 || !store->is_volume)
-		return NULL;
-	return store->resource;
-}
-
-int vm_ctx_load_drbd(struct vm_ctx *vm, struct ferry_error *err)
-{
-	struct store_name store = { .volume = -1 };
-	const char *resource = stamp_place(vm->opts, &store);
-	int want = vm->opts->gate ? 0 : store.volume;
-	int r;
-
-	if (!resource || vm->guest.owner_minor >= 0)
-		return 0;
-	r = drbd_conf_load(resource, vm->opts->deadline, &vm->conf, err);
-	if (r < 0 && err && err->code == OCF_ERR_INSTALLED)
-		error_context(err, "%s='%s'", vm->opts->gate ? "gate" : "checkpoint_store",
-			      vm->opts->gate ? vm->opts->gate : vm->opts->store);
-	if (r < 0)
-		return r;
-	if (!vm->opts->gate)
-		vm->guest.resource = vm->conf.resource;
-	for (unsigned int i = 0; i < vm->conf.nvolumes; i++)
-		if (vm->conf.volumes[i] == want)
-			vm->guest.owner_minor = vm->conf.minors[i];
-	return vm->guest.owner_minor >= 0 ? 0
-					  : error_set(err, OCF_ERR_INSTALLED, EINVAL,
-						      "DRBD resource '%s' has no volume %d, which "
-						      "is where Ferry keeps its stamp",
-						      resource, want);
-}
-
 void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state)
 {
 	drbd_conf_from_state(state, &vm->conf);
@@ -151,25 +111,6 @@ void vm_ctx_clear(struct vm_ctx *vm)
 	memset(vm, 0, sizeof *vm);
 }
 
-int vm_gate_is_open(const struct vm_ctx *vm, bool *ret_open, struct ferry_error *err)
-{
-	struct gate_device gates[DRBD_MAX_VOLUMES];
-	struct gate_info info;
-	unsigned int n = 0;
-	int r;
-
-	*ret_open = true;
-	if (!vm->opts->gate)
-		return 0;
-	r = gate_list_configured(&vm->conf, gates, &n, err);
-	for (unsigned int i = 0; r == 0 && i < n; i++) {
-		r = gate_get_info(&gates[i], &info, err);
-		if (r == 0 && info.state != GATE_OPEN)
-			*ret_open = false;
-	}
-	return r;
-}
-
 void vm_write_resume_policy(const struct vm_ctx *vm)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
@@ -183,24 +124,4 @@ void vm_write_resume_policy(const struct vm_ctx *vm)
 	if (resume_policy_write(vm->domain, &plan, &why) < 0)
 		log_warning("%s: sync_time and migration_downtime are not taken over: %s",
 			    vm->domain, why.text);
-}
-
-int vm_resume_if_open(struct vm_ctx *vm, struct ferry_error *err)
-{
-	bool open = false;
-	int r = vm_gate_is_open(vm, &open, err);
-
-	if (r < 0)
-		return r;
-	if (!open) {
-		log_info("%s waits paused for its gate", vm->domain);
-		return 0;
-	}
-	/* Without a gate, libvirt may have moved the guest here running, which the stamp does not
-	 * tell: there is nothing to decide. */
-	if (!vm->opts->gate && vm->info.run == VIRT_RUNNING &&
-	    vm->info.meta.state == RUN_META_RUNNING)
-		return 0;
-	resume_policy_read(vm->domain, &vm->guest.plan);
-	return guest_activate(vm->conn, &vm->dom, &vm->guest, err);
 }

@@ -61,9 +61,9 @@ struct vm_ctx {
 	char *xml; /* from CONFIG, or from the copy that Ferry kept of it; NULL without one */
 	size_t xml_len;
 	struct ferry_error config_why; /* what is wrong with CONFIG; code 0 if nothing is */
-	struct drbd_conf conf; /* filled by vm_ctx_load_drbd(): with a gate, or with
+	struct drbd_conf conf; /* filled by storage_load(): with a gate, or with
 				  checkpoint_store on a volume */
-	struct guest_ctx guest; /* vm_ctx_load_drbd() fills its owner_minor */
+	struct guest_ctx guest; /* storage_load() fills its owner_minor */
 	struct owner_shared shared; /* valid if where.shared */
 	struct ferry_deadline patience; /* how long vm_ctx_connect() waits for a libvirtd that is
 					   down; initially not at all */
@@ -79,12 +79,9 @@ int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 /* The value of v->patience for an action that must save or end a guest once libvirt answers: it
  * leaves time for that. */
 struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts);
-/* Load the configuration of the DRBD resource that holds the guest's stamp, if there is one. */
-int vm_ctx_load_drbd(struct vm_ctx *vm, struct ferry_error *err);
-/* The same from STATE, the kernel's state of this guest's resource, which is up. Starts no process.
- */
+/* Like storage_load(), from the kernel's STATE of the gate's resource. Starts no process. */
 void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state);
-/* Call after vm_ctx_load_drbd() and vm_ctx_connect(). A guest whose stamp is not on DRBD has one in
+/* Call after storage_load() and vm_ctx_connect(). A guest whose stamp is not on DRBD has one in
  * the CIB if it is to be saved, or ever was. */
 int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
 /* Remove the guest's old stamp from the CIB once its stamp is on a DRBD volume. Otherwise old
@@ -98,10 +95,6 @@ void vm_ctx_clear(struct vm_ctx *vm);
  */
 void vm_ctx_disconnect(struct vm_ctx **vm);
 
-/* Every gate of the resource is open here (true without a gate). */
-int vm_gate_is_open(const struct vm_ctx *vm, bool *ret_open, struct ferry_error *err);
 /* Store sync_time and v->guest.downtime_ms for whoever resumes the guest on this node. A guest that
  * arrived live was started elsewhere, so no start has stored them here. */
 void vm_write_resume_policy(const struct vm_ctx *vm);
-/* Let the guest run if its gate is open; leave it as it is otherwise. */
-int vm_resume_if_open(struct vm_ctx *vm, struct ferry_error *err);

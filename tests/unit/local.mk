@@ -113,30 +113,36 @@ UNIT_TESTS += \
 	tests/unit/vm/test_migration_record \
 	tests/unit/vm/test_peer \
 	tests/unit/vm/test_remote_checkpoint \
-	tests/unit/vm/test_replicate \
-	tests/unit/vm/test_shared
+	tests/unit/vm/test_replicate
 tests_unit_vm_test_remote_checkpoint_LDFLAGS = $(call wrap, \
 	owner_disk_peek drbd_backing_disk drbd_device_limits ferryd_run_locate)
 tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
 	cluster_get_membership run_feed_open run_feed_send run_feed_last run_feed_end)
 
 UNIT_TESTS += \
-	tests/unit/migration/test_handoff \
-	tests/unit/migration/test_handoff_interrupted \
-	tests/unit/migration/test_worker
-tests_unit_migration_test_handoff_LDFLAGS = $(call wrap, \
+	tests/unit/storage/test_handoff \
+	tests/unit/storage/test_handoff_interrupted \
+	tests/unit/storage/test_peers \
+	tests/unit/storage/test_storage
+tests_unit_storage_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
 	drbd_secondary gate_list gate_get_info gate_set_state deadline_sleep \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
 	drbd_wait virt_find_process)
-tests_unit_migration_test_handoff_interrupted_LDFLAGS = $(call wrap, \
+tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major bounded_begin \
-	bounded_end quorum_query gate_resource_state vm_ctx_load_drbd vm_resume_if_open)
+	bounded_end quorum_query gate_resource_state storage_load storage_resume_guest)
+tests_unit_storage_test_peers_LDFLAGS = $(call wrap, \
+	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy \
+	vm_ctx_load_shared_owner guest_reclaim virt_state_name cluster_get_membership)
+
+UNIT_TESTS += \
+	tests/unit/migration/test_worker
 tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \
-	handoff_file_read vm_ctx_load_drbd migration_file_read migration_file_write \
+	handoff_file_read storage_load migration_file_read migration_file_write \
 	migration_file_remove migration_lock gate_resource_state guest_reclaim \
 	vm_ctx_connect virt_set_run_meta virt_get_info)
 

@@ -14,10 +14,10 @@
 
 #include "lib/disk/handoff_file.h"
 #include "lib/gate/device.h"
-#include "lib/migration/handoff.h"
 #include "lib/migration/recover.h"
 #include "lib/migration/worker.h"
 #include "lib/owner/disk.h"
+#include "lib/storage/gate_handoff.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/migration_file.h"
@@ -56,7 +56,7 @@ int __wrap_migration_file_write(const struct migration_record *m, struct ferry_e
 int __wrap_migration_file_remove(const char *domain, struct ferry_error *e);
 int __wrap_migration_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
 			  struct ferry_error *e);
-int __wrap_vm_ctx_load_drbd(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *e);
 int __wrap_gate_resource_state(const char *resource);
 int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *e);
 int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
@@ -187,7 +187,7 @@ int __wrap_migration_lock(const char *domain, struct ferry_deadline d, int *ret_
 	return 0;
 }
 
-int __wrap_vm_ctx_load_drbd(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *e)
 {
 	if (conf_is_slow)
 		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "played");

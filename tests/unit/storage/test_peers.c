@@ -10,21 +10,33 @@
 
 #include <cmocka.h>
 
+#include "lib/storage/storage_priv.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/peer.h"
-#include "lib/vm/shared.h"
 
 #define SILENT (-1)
 
+static const struct migration_record to_node2 = { .target = "node2" };
 static int there; /* enum virt_state of the guest on every other node, or SILENT */
 static enum run_meta_state there_mark;
 static char asked[100];
 static bool resumed, ended_here, ended_there;
 static bool renewed; /* a new run was begun here */
 
-int peer_query(const struct vm_opts *o, const char *node, const char *domain,
-	       struct ferry_deadline d, struct virt_info *ret_info, struct remote_checkpoint *saved,
-	       struct ferry_error *e)
+__typeof__(peer_query) __wrap_peer_query;
+__typeof__(peer_open) __wrap_peer_open;
+__typeof__(peer_close) __wrap_peer_close;
+__typeof__(virt_destroy) __wrap_virt_destroy;
+__typeof__(virt_resume) __wrap_virt_resume;
+__typeof__(guest_destroy) __wrap_guest_destroy;
+__typeof__(vm_ctx_load_shared_owner) __wrap_vm_ctx_load_shared_owner;
+__typeof__(guest_reclaim) __wrap_guest_reclaim;
+__typeof__(virt_state_name) __wrap_virt_state_name;
+__typeof__(cluster_get_membership) __wrap_cluster_get_membership;
+
+int __wrap_peer_query(const struct vm_opts *o, const char *node, const char *domain,
+		      struct ferry_deadline d, struct virt_info *ret_info,
+		      struct remote_checkpoint *saved, struct ferry_error *e)
 {
 	(void)o;
 	(void)d;
@@ -37,19 +49,19 @@ int peer_query(const struct vm_opts *o, const char *node, const char *domain,
 	return 0;
 }
 
-int peer_open(const struct vm_opts *o, const char *node, const char *domain, struct peer *ret_peer,
-	      struct ferry_error *e)
+int __wrap_peer_open(const struct vm_opts *o, const char *node, const char *domain,
+		     struct peer *ret_peer, struct ferry_error *e)
 {
 	memset(ret_peer, 0, sizeof *ret_peer);
-	return peer_query(o, node, domain, deadline_never(), &ret_peer->info, NULL, e);
+	return __wrap_peer_query(o, node, domain, deadline_never(), &ret_peer->info, NULL, e);
 }
 
-void peer_close(struct peer *p)
+void __wrap_peer_close(struct peer *p)
 {
 	(void)p;
 }
 
-int virt_destroy(struct virt_dom *d, struct ferry_error *e)
+int __wrap_virt_destroy(struct virt_dom *d, struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
@@ -57,7 +69,7 @@ int virt_destroy(struct virt_dom *d, struct ferry_error *e)
 	return 0;
 }
 
-int virt_resume(struct virt_dom *d, struct ferry_error *e)
+int __wrap_virt_resume(struct virt_dom *d, struct ferry_error *e)
 {
 	(void)d;
 	(void)e;
@@ -65,8 +77,8 @@ int virt_resume(struct virt_dom *d, struct ferry_error *e)
 	return 0;
 }
 
-int guest_destroy(struct virt_dom *dom, const struct virt_info *info, struct ferry_deadline d,
-		  struct ferry_error *e)
+int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
+			 struct ferry_deadline d, struct ferry_error *e)
 {
 	(void)dom;
 	(void)info;
@@ -76,7 +88,7 @@ int guest_destroy(struct virt_dom *dom, const struct virt_info *info, struct fer
 	return 0;
 }
 
-int vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)e;
 	v->guest.resource = v->domain;
@@ -84,7 +96,7 @@ int vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *e)
 	return 0;
 }
 
-int guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *e)
+int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *e)
 {
 	(void)dom;
 	(void)e;
@@ -93,14 +105,14 @@ int guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_
 	return 0;
 }
 
-const char *virt_state_name(enum virt_state r)
+const char *__wrap_virt_state_name(enum virt_state r)
 {
 	(void)r;
 	return "played";
 }
 
-int cluster_get_membership(struct ferry_deadline d, struct cluster_membership *ret_view,
-			   struct ferry_error *e)
+int __wrap_cluster_get_membership(struct ferry_deadline d, struct cluster_membership *ret_view,
+				  struct ferry_error *e)
 {
 	static const struct cluster_membership view = { .quorate = true,
 							.nnodes = 3,
@@ -125,7 +137,7 @@ static int start(const char *peers, const char *node, struct ferry_error *e)
 	struct vm_ctx v = { .opts = &o, .domain = "vm1" };
 
 	reset();
-	return shared_check_inactive_elsewhere(&v, o.deadline, NULL, e);
+	return storage_check_inactive_elsewhere(&v, o.deadline, e);
 }
 
 static void test_start(void **state)
@@ -161,22 +173,27 @@ static void test_reserved_there(void **state)
 	reset();
 	there = VIRT_PAUSED_USER;
 	there_mark = RUN_META_RESERVED;
-	assert_int_equal(shared_check_inactive_elsewhere(&v, o.deadline, NULL, NULL), 0);
+	assert_int_equal(storage_check_inactive_elsewhere(&v, o.deadline, NULL), 0);
 }
 
 /* Only a stamp on DRBD, which its Primary alone can read, stands in for the question. */
 static void test_stamped(void **state)
 {
-	struct vm_opts o = { .node = "node1", .deadline = deadline_in(0) };
+	struct vm_opts o = { .store = "volume:r0/1", .node = "node1", .deadline = deadline_in(0) };
 	struct vm_ctx v = { .opts = &o, .domain = "vm1", .guest.resource = "r0" };
 
 	(void)state;
 	there = VIRT_RUNNING;
 	reset();
-	assert_int_equal(shared_check_inactive_elsewhere(&v, o.deadline, NULL, NULL), 0);
+	assert_int_equal(storage_check_inactive_elsewhere(&v, o.deadline, NULL), 0);
 	assert_string_equal(asked, "");
+	o.peers = "node1 node3";
+	assert_int_equal(storage_check_inactive_elsewhere(&v, o.deadline, NULL), -EBUSY);
+	assert_string_equal(asked, " node3");
+	reset();
+	o.peers = o.store = NULL;
 	v.guest.shared = &v.shared;
-	assert_int_equal(shared_check_inactive_elsewhere(&v, o.deadline, NULL, NULL), -EBUSY);
+	assert_int_equal(storage_check_inactive_elsewhere(&v, o.deadline, NULL), -EBUSY);
 	assert_string_equal(asked, " node2");
 }
 
@@ -191,9 +208,9 @@ static void test_gated(void **state)
 	(void)state;
 	reset();
 	there = VIRT_RUNNING;
-	assert_int_equal(shared_check_inactive_elsewhere(&v, o.deadline, NULL, NULL), 0);
+	assert_int_equal(storage_check_inactive_elsewhere(&v, o.deadline, NULL), 0);
 	assert_string_equal(asked, "");
-	assert_true(shared_node_allowed(&o, "node9"));
+	assert_true(storage_node_allowed(&o, "node9"));
 }
 
 static void test_went(void **state)
@@ -207,12 +224,12 @@ static void test_went(void **state)
 			    there == VIRT_PMSUSPENDED;
 
 		reset();
-		assert_int_equal(shared_check_migrated(&o, "vm1", "node2", "played", NULL),
+		assert_int_equal(peers_confirm_migration(&o, "vm1", "node2", "played", NULL),
 				 runs ? 0 : -EIO);
 	}
 	there = SILENT;
 	reset();
-	assert_int_equal(shared_check_migrated(&o, "vm1", "node2", "played", NULL), -EAGAIN);
+	assert_int_equal(peers_confirm_migration(&o, "vm1", "node2", "played", NULL), -EAGAIN);
 	assert_false(ended_there || ended_here || resumed);
 }
 
@@ -252,8 +269,8 @@ static void test_decide(void **state)
 
 		reset();
 		there = t[i].there;
-		assert_int_equal(shared_recover_migration(&v, "node2", t[i].user_paused, &gone,
-							  NULL),
+		assert_int_equal(peers_recover_migration(&v, &to_node2, t[i].user_paused, &gone,
+							 NULL),
 				 t[i].what == REFUSE ? -EAGAIN : 0);
 		assert_int_equal(gone, t[i].what == GONE_THERE);
 		assert_int_equal(ended_here, t[i].what == GONE_THERE);
@@ -273,10 +290,10 @@ static void test_copy_left(void **state)
 	(void)state;
 	reset();
 	there = SILENT;
-	assert_int_equal(shared_recover_migration(&v, "node2", false, &gone, NULL), 0);
+	assert_int_equal(peers_recover_migration(&v, &to_node2, false, &gone, NULL), 0);
 	assert_false(renewed);
 	strcpy(v.info.meta.nonce, "11111111111111111111111111111111");
-	assert_int_equal(shared_recover_migration(&v, "node2", false, &gone, NULL), 0);
+	assert_int_equal(peers_recover_migration(&v, &to_node2, false, &gone, NULL), 0);
 	assert_true(renewed);
 }
 

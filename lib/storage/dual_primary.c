@@ -12,7 +12,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/domain/domxml.h"
 #include "lib/drbd/drbd.h"
-#include "lib/migration/worker.h"
+#include "lib/storage/storage_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
@@ -27,64 +27,69 @@ static const struct drbd_peer *peer_on(const struct drbd_state *state, const cha
 }
 
 /* So that the migration is cancelled if replication fails. One resource stands for the link. */
-static int watch_replication(struct migration_worker *worker, const char *resource,
-			     struct ferry_error *err)
+static int watch_replication(const struct vm_ctx *vm, struct drbd_watch **watch,
+			     const char *resource, struct ferry_error *err)
 {
 	struct drbd_state state;
-	int r = worker->watch ? 0 : drbd_watch_open(resource, &worker->watch, err);
+	int r = *watch ? 0 : drbd_watch_open(resource, watch, err);
 
-	return r < 0 ? r
-		     : drbd_watch_until(worker->watch, NULL, NULL, worker->vm.opts->deadline,
-					&state, err);
+	return r < 0 ? r : drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &state, err);
 }
 
-static int check_device(struct migration_worker *worker, const char *path, int minor,
-			struct ferry_error *err)
+static int check_device(const struct vm_ctx *vm, const char *target, struct drbd_watch **watch,
+			const char *path, int minor, struct ferry_error *err)
 {
 	const struct drbd_peer *peer;
 	char name[NAME_SIZE], text[160];
 	struct drbd_state state;
-	int r = drbd_resource_of(minor, worker->vm.opts->deadline, name, sizeof name, err);
+	int r = drbd_resource_of(minor, vm->opts->deadline, name, sizeof name, err);
 
 	if (r == 0)
-		r = drbd_get_state(name, worker->vm.opts->deadline, &state, err);
+		r = drbd_get_state(name, vm->opts->deadline, &state, err);
 	if (r < 0) {
-		error_context(err, "disk %s of '%s'", path, worker->vm.domain);
+		error_context(err, "disk %s of '%s'", path, vm->domain);
 		return r;
 	}
 	if (!drbd_peers_current(&state, text, sizeof text))
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 				 "DRBD resource '%s', disk %s of '%s', is not up to date on its "
 				 "peer (%s): wait for the resync or mend the connection",
-				 name, path, worker->vm.domain, text);
-	peer = peer_on(&state, worker->target, worker->vm.opts->deadline);
+				 name, path, vm->domain, text);
+	peer = peer_on(&state, target, vm->opts->deadline);
 	if (state.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
-		return watch_replication(worker, name, err);
+		return watch_replication(vm, watch, name, err);
 	return error_set(err, OCF_ERR_GENERIC, EROFS,
 			 "DRBD resource '%s', disk %s of '%s', is %s here and %s on %s: without a "
 			 "gate a guest moves between two Primaries only; set "
 			 "dual_primary=during_migration for it, and move the guest's place as in "
 			 "doc/examples/dual-primary.crm",
-			 name, path, worker->vm.domain, drbd_role_name(state.role),
-			 peer ? drbd_role_name(peer->role) : "not", worker->target);
+			 name, path, vm->domain, drbd_role_name(state.role),
+			 peer ? drbd_role_name(peer->role) : "not", target);
 }
 
-int migration_check_dual_primary(struct migration_worker *worker, struct ferry_error *err)
+int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool relay,
+				 struct drbd_watch **watch, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *d = NULL;
 	ferry_autofree char *xml = NULL;
 	struct stat st;
-	int r = virt_get_xml(worker->vm.dom, &xml, err);
+	int r = storage_check_replicated(vm, NULL, err);
 
-	if (r == 0)
-		r = domxml_new(xml, strlen(xml), &d, err);
+	(void)relay;
+	if (r < 0)
+		return r;
+	r = virt_get_xml(vm->dom, &xml, err);
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &d, err);
 	for (unsigned int i = 0; r == 0 && i < d->ndisks; i++) {
 		const struct domxml_disk *disk = &d->disks[i];
 
 		if (!disk->readonly && strcmp(disk->type, "block") == 0 &&
 		    stat(disk->source, &st) == 0 && S_ISBLK(st.st_mode) &&
 		    major(st.st_rdev) == DRBD_BLOCK_MAJOR)
-			r = check_device(worker, disk->source, (int)minor(st.st_rdev), err);
+			r = check_device(vm, target, watch, disk->source, (int)minor(st.st_rdev),
+					 err);
 	}
 	return r;
 }

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "lib/vm/shared.h"
+/*
+ * Without a handoff, no token tells which copy of a guest is the successor. Instead, every peer is
+ * asked before a start, and both nodes are examined after a failed migration.
+ */
 
 #include <errno.h>
 #include <string.h>
 
+#include "lib/storage/storage_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -14,16 +18,16 @@
 	2 /* after a failure: half of what is left for asking, the rest for acting on the answer \
 	   */
 
-static bool names_peers(const struct vm_opts *opts)
+bool peers_configured(const struct vm_opts *opts)
 {
 	return opts->peers && opts->peers[strspn(opts->peers, " ")];
 }
 
-bool shared_node_allowed(const struct vm_opts *opts, const char *node)
+bool peers_allow_node(const struct vm_opts *opts, const char *node)
 {
 	size_t len = strlen(node);
 
-	if (opts->gate || !names_peers(opts))
+	if (!peers_configured(opts))
 		return true;
 	for (const char *p = opts->peers; *p; p += strcspn(p, " ")) {
 		p += strspn(p, " ");
@@ -55,20 +59,13 @@ static int ask(struct vm_ctx *vm, const char *node, struct ferry_deadline until,
 			 info.name[0] ? info.name : vm->domain, virt_state_name(info.run), node);
 }
 
-int shared_check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline until,
-				    struct remote_checkpoint *saved, struct ferry_error *err)
+int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline until,
+			 struct remote_checkpoint *saved, struct ferry_error *err)
 {
 	struct cluster_membership view;
 	int r;
 
-	if (vm->opts->gate)
-		return 0;
-	/* Disk and stamp are on DRBD, where only the Primary can open them: if the guest ran
-	 * elsewhere, this node could not have been promoted. Only a setup with two Primaries has to
-	 * name peers. */
-	if (vm->guest.resource && !vm->guest.shared && !names_peers(vm->opts))
-		return 0;
-	if (!shared_node_allowed(vm->opts, vm->opts->node)) /* an error of this node alone: the
+	if (!peers_allow_node(vm->opts, vm->opts->node)) /* an error of this node alone: the
 						  guest may run on the others */
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "peers='%s' does not name this node, %s: name every node that may "
@@ -81,7 +78,7 @@ int shared_check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline unt
 		const char *peer = view.nodes[i];
 		struct ferry_error why = FERRY_ERROR_INIT;
 
-		if (strcmp(peer, vm->opts->node) == 0 || !shared_node_allowed(vm->opts, peer))
+		if (strcmp(peer, vm->opts->node) == 0 || !peers_allow_node(vm->opts, peer))
 			continue;
 		trace_event("locate", "%s on %s", vm->domain, peer);
 		while ((r = ask(vm, peer, until, saved, &why)) == -EAGAIN &&
@@ -122,8 +119,8 @@ static struct ferry_deadline ask_deadline(struct ferry_deadline deadline)
 		       : deadline_min(deadline, (deadline.at - now_ms()) / ASK_SHARE);
 }
 
-int shared_check_migrated(const struct vm_opts *opts, const char *domain, const char *target,
-			  const char *said, struct ferry_error *err)
+int peers_confirm_migration(const struct vm_opts *opts, const char *domain, const char *target,
+			    const char *said, struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct virt_info there;
@@ -158,9 +155,10 @@ static void disinherit_copies(struct vm_ctx *vm)
 			    vm->domain, why.text);
 }
 
-int shared_recover_migration(struct vm_ctx *vm, const char *target, bool user_paused,
-			     bool *ret_there, struct ferry_error *err)
+int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *record,
+			    bool user_paused, bool *ret_there, struct ferry_error *err)
 {
+	const char *target = record->target;
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct virt_info there;
 	bool stands = vm->info.run == VIRT_PAUSED_MIGRATING ||

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "lib/vm/checkpoint.h"
+#include "lib/agent/vm_checkpoint.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -10,9 +10,11 @@
 #include "lib/guest/checkpoint.h"
 #include "lib/guest/guest_priv.h"
 #include "lib/owner/disk.h"
+#include "lib/storage/storage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/host_info.h"
+#include "lib/vm/checkpoint.h"
 #include "lib/vm/replicate.h"
 
 #define RESUME_SHARE 4 /* a quarter of the action's time, at most ... */
@@ -63,14 +65,6 @@ static int hold(struct vm_ctx *vm, struct ferry_error *err)
 	meta.state = RUN_META_HELD;
 	meta.user_paused = true;
 	return virt_set_run_meta(vm->dom, &meta, err);
-}
-
-struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest)
-{
-	struct run_meta run = run_meta_held(manifest->epoch, manifest->nonce);
-
-	memcpy(run.claim, manifest->claim, sizeof run.claim);
-	return run;
 }
 
 struct told {
@@ -190,7 +184,7 @@ int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)
 	int r = vm_checkpoint_name(vm->opts, &name, err);
 
 	if (r == 0)
-		r = vm_ctx_load_drbd(vm, err);
+		r = storage_load(vm, err);
 	if (r == 0)
 		r = vm_ctx_load_shared_owner(vm, err);
 	if (r == 0 && vm->guest.shared && !vm->info.meta.nonce[0])
@@ -210,7 +204,7 @@ int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)
 	if (vm_ctx_connect(vm, &why) == 0)
 		held = vm->dom && vm->info.run == VIRT_PAUSED_USER &&
 		       vm->info.meta.state == RUN_META_HELD;
-	if (why.code || (held && vm_resume_if_open(vm, &why) < 0))
+	if (why.code || (held && storage_resume_guest(vm, &why) < 0))
 		log_error("%s: %s", vm->domain, why.text);
 	else
 		vm_ctx_connect(vm, NULL);
@@ -228,7 +222,7 @@ int vm_checkpoint_held(struct vm_ctx *vm, struct ferry_error *err)
 	int r;
 
 	rescue_name(vm, &name);
-	if (vm_ctx_load_drbd(vm, &why) < 0 || vm_ctx_load_shared_owner(vm, &why) < 0)
+	if (storage_load(vm, &why) < 0 || vm_ctx_load_shared_owner(vm, &why) < 0)
 		log_warning("%s: %s", vm->domain, why.text);
 	r = save(vm, &name, name.dir, "held", err);
 	if (r == 0)

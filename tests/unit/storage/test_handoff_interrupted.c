@@ -13,7 +13,7 @@
 #include "lib/disk/handoff_file.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
-#include "lib/migration/handoff.h"
+#include "lib/storage/gate_handoff.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
 
@@ -49,8 +49,8 @@ int __wrap_bounded_end(struct bounded *b, void *reply, struct ferry_deadline d,
 		       struct ferry_error *e);
 int __wrap_quorum_query(bool *ret_quorate, struct ferry_error *e);
 int __wrap_gate_resource_state(const char *resource);
-int __wrap_vm_ctx_load_drbd(struct vm_ctx *v, struct ferry_error *e);
-int __wrap_vm_resume_if_open(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_storage_resume_guest(struct vm_ctx *v, struct ferry_error *e);
 
 enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh)
 {
@@ -160,14 +160,14 @@ int __wrap_gate_resource_state(const char *resource)
 	return gate;
 }
 
-int __wrap_vm_ctx_load_drbd(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)v;
 	(void)e;
 	return 0;
 }
 
-int __wrap_vm_resume_if_open(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_storage_resume_guest(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)v;
 	return runs < 0 ? error_set(e, OCF_ERR_GENERIC, -runs, "not let run") : 0;

@@ -19,6 +19,3 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *d, b
 /* Both, for a start. */
 int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 		    struct ferry_error *err);
-/* The guest as it runs now, with what was plugged in since its start. Without a gate there is
- * nothing to check. */
-int vm_xml_validate_live(const struct vm_ctx *vm, struct ferry_error *err);

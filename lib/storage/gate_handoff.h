@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The early hand-off (parameter handoff=early). Between a guest's switchover and its resume
- * Pacemaker has to run gate stop, demote, promote and gate start. The move's own two actions do
- * that work at once instead; Pacemaker's actions follow, and find it done.
+ * The gate driver's early hand-off (parameter handoff=early). Between a guest's switchover and its
+ * resume Pacemaker has to run gate stop, demote, promote and gate start. The move's own two actions
+ * do that work at once instead; Pacemaker's actions follow, and find it done.
  *
  * It is opportunistic: whatever does not succeed at once is left to Pacemaker's own actions. Each
  * node records what it has done ahead of Pacemaker (lib/disk/handoff_file.h), for the monitors, and
@@ -12,11 +12,6 @@
 
 #include "lib/drbd/events.h"
 #include "lib/vm/vm.h"
-
-/* Shall the mover hand the disk over early? Not if gate or disk were themselves taken here ahead of
- * Pacemaker: handoff_undo() gives them back before migrate_to returns, because nobody else would.
- */
-bool handoff_wanted(const struct vm_opts *opts);
 
 /* On the source, once the guest has gone and the certificate is on both disks (STATE is DRBD's
  * state then): close the gate, demote. */

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "lib/vm/validate.h"
+#include "lib/agent/vm_xml.h"
 
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
-#include "lib/vm/checkpoint.h"
 
 static void check_there(const struct domxml *d, const char *what, const char *path,
 			struct findings *findings)
@@ -56,9 +56,7 @@ struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t 
 	if (!domain_name_valid(d->name))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "<name>%s</name>: " DOMAIN_NAME_RULE, d->name);
-	if (opts->gate)
-		domxml_check_gated(d, opts->gate, findings);
-	vm_checkpoint_check_domain(opts, d, findings_next(findings));
+	storage_driver(opts)->check_domain(opts, d, findings);
 	return d;
 }
 
@@ -72,22 +70,4 @@ int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 		vm_xml_validate_files(opts, d, false,
 				      &findings); /* a libvirt hook may yet provide disks */
 	return findings_report(&findings, err);
-}
-
-int vm_xml_validate_live(const struct vm_ctx *vm, struct ferry_error *err)
-{
-	struct findings findings = FINDINGS_INIT;
-	ferry_autofree struct domxml *d = NULL;
-	ferry_autofree char *xml = NULL;
-	int r;
-
-	if (!vm->opts->gate)
-		return 0;
-	if (virt_get_live_xml(vm->dom, &xml, findings_next(&findings)) == 0 &&
-	    domxml_new(xml, strlen(xml), &d, findings_next(&findings)) == 0)
-		domxml_check_gated(d, vm->opts->gate, &findings);
-	r = findings_report(&findings, err);
-	if (r < 0)
-		error_context(err, "the guest, as it runs now, cannot be moved");
-	return r;
 }

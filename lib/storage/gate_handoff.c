@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "lib/migration/handoff.h"
+#include "lib/storage/gate_handoff.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -13,6 +13,7 @@
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/storage/gate_start.h"
+#include "lib/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -38,11 +39,6 @@ static bool stands(enum handoff h, const char *resource)
 {
 	return handoff_file_read(HANDOFF_GATE, resource, NULL) == h ||
 	       handoff_file_read(HANDOFF_DISK, resource, NULL) == h;
-}
-
-bool handoff_wanted(const struct vm_opts *opts)
-{
-	return opts->gate && opts->early_handoff && !handoff_was_acquired(opts);
 }
 
 void handoff_release(struct vm_ctx *vm, const struct drbd_state *state)
@@ -166,9 +162,9 @@ struct handoff_acquisition *handoff_acquire_begin(const struct vm_opts *opts, co
 	static const struct taken none;
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct handoff_acquisition *t = NULL;
-	bool only_we = opts->gate && stands(HANDOFF_RELEASED, opts->gate);
+	bool only_we = stands(HANDOFF_RELEASED, opts->gate);
 
-	if (!opts->gate || (!opts->early_handoff && !only_we))
+	if (!opts->early_handoff && !only_we)
 		return NULL;
 	t = calloc(1, sizeof *t);
 	if (t) {
@@ -217,10 +213,10 @@ int handoff_acquire_end(struct handoff_acquisition *t, struct vm_ctx *vm, bool h
 		vm->guest.owner = taken.stamped ? &taken.owner : NULL;
 	} else if (was_open(vm->opts)) {
 		error_clear(&why);
-		r = vm_ctx_load_drbd(vm, &why);
+		r = storage_load(vm, &why);
 	}
 	if (r == 0)
-		r = vm_resume_if_open(vm, &why);
+		r = storage_resume_guest(vm, &why);
 	vm->guest.owner = NULL;
 	only_we |= r < 0 &&
 		   was_open(vm->opts); /* Pacemaker does not start a gate that it believes open */
@@ -236,7 +232,7 @@ int handoff_acquire_end(struct handoff_acquisition *t, struct vm_ctx *vm, bool h
 
 bool handoff_was_acquired(const struct vm_opts *opts)
 {
-	return opts->gate && stands(HANDOFF_ACQUIRED, opts->gate);
+	return stands(HANDOFF_ACQUIRED, opts->gate);
 }
 
 int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
@@ -279,8 +275,7 @@ int handoff_reacquire(const struct vm_ctx *vm, struct ferry_error *err)
 	struct drbd_state state;
 	int r;
 
-	if (!vm->opts->gate ||
-	    handoff_file_read(HANDOFF_GATE, vm->opts->gate, NULL) != HANDOFF_RELEASED)
+	if (handoff_file_read(HANDOFF_GATE, vm->opts->gate, NULL) != HANDOFF_RELEASED)
 		return 0;
 	/* If Pacemaker has demoted the disk, or never promoted it, it will promote it and then open
 	 * the gate. */

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Storage driver for a guest directly on DRBD devices, whose checkpoints are on another volume of
+ * the same resource. The guest uses its disks to the last byte, so the owner record is at the end
+ * of the checkpoint volume.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lib/storage/storage_priv.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/checkpoint.h"
+
+static void check_domain(const struct vm_opts *opts, const struct domxml *d,
+			 struct findings *findings)
+{
+	vm_checkpoint_check_domain(opts, d, findings_next(findings));
+}
+
+/* Whether PATH is the device of CONF's volume at index N. While the resource is down, as it may be
+ * for a validation, only the names that DRBD's udev rules give can tell. */
+static bool is_volume(const char *path, const struct drbd_conf *conf, unsigned int n)
+{
+	char by_minor[32], by_res[NAME_SIZE + 32];
+	struct stat st;
+
+	if (stat(path, &st) == 0)
+		return S_ISBLK(st.st_mode) && major(st.st_rdev) == DRBD_BLOCK_MAJOR &&
+		       (int)minor(st.st_rdev) == conf->minors[n];
+	snprintf(by_minor, sizeof by_minor, "/dev/drbd%d", conf->minors[n]);
+	snprintf(by_res, sizeof by_res, "/dev/drbd/by-res/%s/%d", conf->resource, conf->volumes[n]);
+	return strcmp(path, by_minor) == 0 || strcmp(path, by_res) == 0;
+}
+
+/* Memory and all of the disk must be promoted together. */
+static int check_disks(const struct vm_ctx *vm, const struct domxml *d, struct ferry_error *err)
+{
+	if (d->uuid[0] == '\0')
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "domain %s: <uuid> is missing, so it would be another guest after "
+				 "each start; give it a fixed one",
+				 d->name);
+	for (unsigned int i = 0; i < d->ndisks; i++) {
+		const struct domxml_disk *k = &d->disks[i];
+		bool own = false;
+
+		if (k->readonly || (strcmp(k->device, "floppy") == 0 && !k->source[0]))
+			continue;
+		for (unsigned int n = 0; n < vm->conf.nvolumes; n++)
+			own |= is_volume(k->source, &vm->conf, n) &&
+			       vm->conf.minors[n] != vm->guest.owner_minor;
+		if (!own)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "domain %s, disk %s (%s): checkpoint_store='%s' wants "
+					 "each disk that the guest writes to on another volume of "
+					 "the same DRBD resource",
+					 d->name, k->target, k->source, vm->opts->store);
+	}
+	return 0;
+}
+
+static int load(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct store_name store;
+	int r = vm_checkpoint_name(vm->opts, &store, err);
+
+	if (r < 0)
+		return r;
+	return storage_load_volume(vm, store.resource, store.volume, "checkpoint_store",
+				   vm->opts->store, err);
+}
+
+/*
+ * Only the Primary can open the disks and the owner record: if the guest ran elsewhere, this node
+ * could not have been promoted. Only a dual-primary setup has to name peers.
+ */
+static int check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline deadline,
+				    struct ferry_error *err)
+{
+	if (!peers_configured(vm->opts))
+		return 0;
+	return peers_check_inactive(vm, deadline, NULL, err);
+}
+
+static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *saved,
+		  struct ferry_error *err)
+{
+	int r = check_inactive_elsewhere(vm, vm->opts->deadline, err);
+
+	(void)saved;
+	*ret_fetched = false;
+	if (r < 0)
+		return r;
+	vm_delete_shared_owner(vm);
+	return 0;
+}
+
+const struct storage_driver storage_active_passive = {
+	.name = "active-passive",
+	.stop_owner_timeout_ms = STOP_OWNER_TIMEOUT_MS,
+	.check_params = vm_checkpoint_check,
+	.check_domain = check_domain,
+	.check_host = shared_check_host,
+	.locate = locate,
+	.check_migration = dual_primary_check_migration,
+	.recover_migration = peers_recover_migration,
+	.confirm_migration = peers_confirm_migration,
+	.load = load,
+	.check_disks = check_disks,
+	.node_allowed = peers_allow_node,
+	.check_inactive_elsewhere = check_inactive_elsewhere,
+	.register_run = shared_register_run,
+};

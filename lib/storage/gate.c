@@ -1,0 +1,371 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Storage driver for single-primary DRBD behind a gate. Only the Primary can open the gate, and
+ * the owner record on volume 0 decides which copy of the guest may run.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/gate/gate.h"
+#include "lib/owner/disk.h"
+#include "lib/owner/verdict.h"
+#include "lib/storage/gate_handoff.h"
+#include "lib/storage/storage_priv.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/checkpoint.h"
+#include "lib/vm/locate.h"
+
+#define GATE_RETRY_MS 100
+
+static void check_params(const struct vm_opts *opts, struct findings *findings)
+{
+	struct store_name name;
+
+	if (opts->peers)
+		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
+			  "peers='%s': leave it away, because behind a gate the DRBD resource '%s' "
+			  "names the nodes",
+			  opts->peers, opts->gate);
+	vm_checkpoint_check(opts, findings);
+	if (vm_checkpoint_name(opts, &name, NULL) == 0 && name.is_volume &&
+	    strcmp(name.resource, opts->gate) != 0)
+		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
+			  "checkpoint_store='%s': memory and disk must be promoted together: name "
+			  "a volume of '%s', the resource of the gate",
+			  opts->store, opts->gate);
+}
+
+static void check_domain(const struct vm_opts *opts, const struct domxml *d,
+			 struct findings *findings)
+{
+	domxml_check_gated(d, opts->gate, findings);
+	vm_checkpoint_check_domain(opts, d, findings_next(findings));
+}
+
+static bool has_volume(const struct drbd_conf *conf, int volume)
+{
+	for (unsigned int i = 0; i < conf->nvolumes; i++)
+		if (conf->volumes[i] == volume)
+			return true;
+	return false;
+}
+
+static void check_host(const struct vm_ctx *vm, const struct domxml *d, struct findings *findings)
+{
+	drbd_conf_check_local(&vm->conf, findings_next(findings));
+	vm_checkpoint_check_host(vm->opts, findings_next(findings));
+	if (!d)
+		return;
+	for (unsigned int i = 0; i < d->ndisks; i++) {
+		int volume = domxml_gate_volume(&d->disks[i], vm->opts->gate);
+
+		if (volume >= 0 && !has_volume(&vm->conf, volume))
+			error_set(findings_next(findings), OCF_ERR_INSTALLED, ENODEV,
+				  "domain %s, disk %s: DRBD resource '%s' has no volume %d; add "
+				  "it, "
+				  "or correct <source>",
+				  d->name, d->disks[i].target, vm->opts->gate, volume);
+	}
+}
+
+static int load(struct vm_ctx *vm, struct ferry_error *err)
+{
+	return storage_load_volume(vm, vm->opts->gate, 0, "gate", vm->opts->gate, err);
+}
+
+static bool all_present(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_info info;
+	unsigned int n = 0;
+
+	if (gate_list_configured(&vm->conf, gates, &n, err) < 0)
+		return false;
+	for (unsigned int i = 0; i < n; i++) {
+		if (gate_get_info(&gates[i], &info, err) < 0)
+			return false;
+		if (info.state == GATE_ABSENT) {
+			error_set(err, OCF_ERR_GENERIC, ENODEV, "/dev/mapper/%s does not exist",
+				  gates[i].name);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* No constraint orders the disk's start before this one, so wait for its gates. */
+static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+
+	while (!all_present(vm, &why)) {
+		if (deadline_passed(vm->opts->deadline)) {
+			error_set(err, OCF_ERR_GENERIC, ENODEV, "%s", why.text);
+			error_context(err,
+				      "the gate of '%s' is not there; is the ocf:ferry:drbd "
+				      "resource started on this node?",
+				      vm->opts->gate);
+			return -ENODEV;
+		}
+		error_clear(&why);
+		deadline_sleep(vm->opts->deadline, GATE_RETRY_MS);
+	}
+	return 0;
+}
+
+static enum storage_access get_access(const struct vm_opts *opts)
+{
+	switch (gate_resource_state(opts->gate)) {
+	case GATE_OPEN:
+		return STORAGE_OPEN;
+	case GATE_CLOSED:
+		return STORAGE_CLOSED;
+	default:
+		return STORAGE_UNKNOWN;
+	}
+}
+
+static int is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err)
+{
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_info info;
+	unsigned int n = 0;
+	int r;
+
+	*ret_writable = true;
+	r = gate_list_configured(&vm->conf, gates, &n, err);
+	for (unsigned int i = 0; r == 0 && i < n; i++) {
+		r = gate_get_info(&gates[i], &info, err);
+		if (r == 0 && info.state != GATE_OPEN)
+			*ret_writable = false;
+	}
+	return r;
+}
+
+/* Devices may have been hot-plugged since the start. */
+static int check_live_domain(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+	ferry_autofree struct domxml *d = NULL;
+	ferry_autofree char *xml = NULL;
+	int r;
+
+	if (virt_get_live_xml(vm->dom, &xml, findings_next(&findings)) == 0 &&
+	    domxml_new(xml, strlen(xml), &d, findings_next(&findings)) == 0)
+		domxml_check_gated(d, vm->opts->gate, &findings);
+	r = findings_report(&findings, err);
+	if (r < 0)
+		error_context(err, "the guest, as it runs now, cannot be moved");
+	return r;
+}
+
+/* The guest must be the one that the stamp names, and every replica up to date. */
+static int check_disk(struct vm_ctx *vm, struct drbd_watch **watch, struct ferry_error *err)
+{
+	struct drbd_state s;
+	enum owner_state state;
+	struct owner_record owner;
+	char text[200];
+	bool open = false;
+	int r = drbd_watch_open(vm->opts->gate, watch, err);
+
+	if (r == 0)
+		r = drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &s, err);
+	if (r < 0)
+		return r;
+	if (s.role != DRBD_PRIMARY)
+		return error_set(err, OCF_ERR_GENERIC, EROFS,
+				 "DRBD resource '%s' is %s here, so the guest cannot be handed "
+				 "over with its disk",
+				 vm->opts->gate, drbd_role_name(s.role));
+	if (!drbd_peers_current(&s, text, sizeof text))
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+				 "DRBD resource '%s' is not up to date on its peer (%s): a move "
+				 "would leave the guest without its disk; wait for the resync or "
+				 "mend the connection",
+				 vm->opts->gate, text);
+	r = is_writable(vm, &open, err);
+	if (r == 0 && !open)
+		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
+			      "the gate of '%s' is closed under a running guest", vm->opts->gate);
+	if (r == 0)
+		r = owner_disk_read(vm->guest.owner_minor, vm->opts->deadline, &state, &owner, text,
+				    sizeof text, err);
+	if (r < 0)
+		return r;
+	if (state != OWNER_VALID || strcmp(owner.node, vm->opts->node) != 0 ||
+	    verdict_of(&vm->info.meta, vm->info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "'%s' runs here, but the stamp of '%s' is not its own: was it "
+				 "started outside Ferry?",
+				 vm->domain, vm->opts->gate);
+	return 0;
+}
+
+static int check_migration(struct vm_ctx *vm, const char *target, bool relay,
+			   struct drbd_watch **watch, struct ferry_error *err)
+{
+	int r;
+
+	(void)target;
+	if (relay)
+		return storage_check_replicated(vm, NULL, err);
+	r = check_live_domain(vm, err);
+	if (r < 0)
+		return r;
+	r = storage_check_replicated(vm, NULL, err);
+	if (r < 0)
+		return r;
+	return check_disk(vm, watch, err);
+}
+
+/* A guest that the worker paused becomes held, so that the next claim resumes it. */
+static int adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
+		       struct ferry_error *err)
+{
+	const struct run_meta held = run_meta_held(vm->info.meta.epoch, vm->info.meta.nonce);
+	int r;
+
+	if (!record->paused || vm->info.run != VIRT_PAUSED_USER ||
+	    vm->info.meta.state != RUN_META_RUNNING)
+		return 0;
+	trace_event("pause-adopted", "%s", vm->domain);
+	r = virt_set_run_meta(vm->dom, &held, err);
+	return r < 0 ? r : virt_get_info(vm->dom, &vm->info, err);
+}
+
+/* The guest, behind a gate, is still here after the failed move RECORD: begin a new epoch, so that
+ * any copy on the target is provably stale. A guest that never ran here and was only passed on
+ * stays held. Behind a closed gate the guest is held, even if it was the mover that paused it, and
+ * is resumed when the gate opens. */
+static int recover_migration(struct vm_ctx *vm, const struct migration_record *record,
+			     bool user_paused, bool *ret_migrated, struct ferry_error *err)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	int gate = gate_resource_state(vm->opts->gate),
+	    r = gate == GATE_OPEN ? storage_load(vm, err) : 0;
+
+	(void)user_paused;
+	*ret_migrated = false;
+	if (gate < 0)
+		return error_set(err, OCF_ERR_GENERIC, -gate,
+				 "whether the gate of '%s' is open cannot be told: %s",
+				 vm->opts->gate, strerror(-gate));
+	/* Only when gate and disk are known: once the mark says "held", no monitor tries this
+	 * again. */
+	if (r == 0)
+		r = adopt_pause(vm, record, err);
+	if (r < 0 || gate != GATE_OPEN)
+		return r;
+	r = guest_reclaim(vm->dom, &vm->guest, &why);
+	if (r == -EKEYREJECTED && !record->nonce[0]) {
+		log_info("%s: its memory is held here, as before the move: %s", vm->domain,
+			 why.text);
+		return 0;
+	}
+	return r < 0 ? error_set(err, why.code, -r, "%s", why.text) : 0;
+}
+
+struct heir {
+	const struct migration_record *m;
+	const struct drbd_conf *conf;
+	const struct vm_opts *opts;
+};
+
+/* For owner_disk_update(). */
+static int name_heir(void *arg, struct owner_record *owner, struct ferry_error *err)
+{
+	const struct heir *h = arg;
+	const struct migration_record *record = h->m;
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	unsigned int n = 0;
+	int r;
+
+	if (owner->seq == 0)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "the stamp of '%s' has gone",
+				 h->opts->gate);
+	if (owner->has_token && strcmp(owner->token.move, record->id) == 0)
+		return 0;
+	if (strcmp(owner->nonce, record->nonce) != 0 || owner->epoch != record->epoch ||
+	    strcmp(owner->uuid, record->uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "the stamp of '%s' (epoch %llu) is not that of the guest that was "
+				 "moved (epoch %llu): no certificate",
+				 h->opts->gate, (unsigned long long)owner->epoch,
+				 (unsigned long long)record->epoch);
+	r = gate_list_configured(h->conf, gates, &n, err);
+	if (r < 0)
+		return r;
+	owner->has_token = true;
+	memset(&owner->token, 0, sizeof owner->token);
+	memcpy(owner->token.move, record->id, sizeof owner->token.move);
+	memcpy(owner->token.from, record->source, sizeof owner->token.from);
+	memcpy(owner->token.to, record->target, sizeof owner->token.to);
+	owner->token.epoch = record->epoch;
+	owner->token.volumes = n;
+	for (unsigned int i = 0; i < n; i++)
+		owner->token.volume_bytes[i] = gates[i].sectors * 512;
+	snprintf(owner->node, sizeof owner->node, "%s", h->opts->node);
+	return 1;
+}
+
+/* Refuses unless the owner record still names the run that was migrated. */
+static int commit(struct vm_ctx *vm, const struct migration_record *record,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct heir heir = { record, &vm->conf, vm->opts };
+	int r = owner_disk_update(vm->conf.minors[0], name_heir, &heir, deadline, NULL, err);
+
+	if (r <= 0)
+		return r;
+	trace_event("token-written", "move %.8s epoch %llu to %s", record->id,
+		    (unsigned long long)record->epoch, record->target);
+	return 0;
+}
+
+static int commit_late(struct vm_ctx *vm, const struct migration_record *record,
+		       struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(vm->opts->gate, vm->opts->deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (state.role != DRBD_PRIMARY)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "'%s' is not Primary here any more",
+				 vm->opts->gate);
+	r = storage_load(vm, err);
+	if (r < 0)
+		return r;
+	return commit(vm, record, vm->opts->deadline, err);
+}
+
+static const struct storage_handoff handoff = {
+	.commit = commit,
+	.commit_late = commit_late,
+	.release = handoff_release,
+	.acquire_begin = handoff_acquire_begin,
+	.acquire_end = handoff_acquire_end,
+	.was_acquired = handoff_was_acquired,
+	.undo = handoff_undo,
+	.reacquire = handoff_reacquire,
+};
+
+const struct storage_driver storage_gate = {
+	.name = "gate",
+	.handoff = &handoff,
+	.drbd_only = true,
+	.check_params = check_params,
+	.check_domain = check_domain,
+	.check_host = check_host,
+	.locate = vm_locate,
+	.check_migration = check_migration,
+	.recover_migration = recover_migration,
+	.load = load,
+	.wait_ready = wait_ready,
+	.get_access = get_access,
+	.is_writable = is_writable,
+};

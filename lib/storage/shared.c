@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Storage driver for disks that Ferry does not manage, and that several nodes can use at once.
+ * The guest has an owner record only if it uses checkpoints: see vm_ctx_load_shared_owner().
+ */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lib/owner/disk.h"
+#include "lib/storage/storage_priv.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/checkpoint.h"
+
+static void check_domain(const struct vm_opts *opts, const struct domxml *d,
+			 struct findings *findings)
+{
+	if (vm_checkpoint_check_domain(opts, d, findings_next(findings)) < 0)
+		return;
+	if (opts->stop_mode == VM_STOP_CHECKPOINT && !d->uuid[0])
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
+			  "stop_mode='checkpoint' wants a fixed <uuid> in the XML of domain "
+			  "%s, else it is another guest after each start",
+			  d->name);
+}
+
+void shared_check_host(const struct vm_ctx *vm, const struct domxml *d, struct findings *findings)
+{
+	vm_checkpoint_check_host(vm->opts, findings_next(findings));
+	if (d)
+		storage_check_disks(vm, vm->xml, vm->xml_len, findings_next(findings));
+}
+
+/* Fail if another volume of the disk's resource has the guest's stamp, which this start would not
+ * advance. */
+static int check_left(const struct vm_ctx *vm, const struct domxml *d, const struct drbd_conf *conf,
+		      struct ferry_error *err)
+{
+	for (unsigned int n = 0; n < conf->nvolumes; n++) {
+		enum owner_state state;
+		struct owner_record owner;
+
+		if (owner_disk_read(conf->minors[n], vm->opts->deadline, &state, &owner, NULL, 0,
+				    NULL) == 0 &&
+		    state == OWNER_VALID && strcmp(owner.uuid, d->uuid) == 0)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "'%s' has its stamp on volume %d of DRBD resource '%s', "
+					 "and would run without advancing it: set "
+					 "checkpoint_store=volume:%s/%d again, or wipe that "
+					 "volume's last MiB",
+					 vm->domain, conf->volumes[n], conf->resource,
+					 conf->resource, conf->volumes[n]);
+	}
+	return 0;
+}
+
+/* A guest without a stamp on DRBD must not have left one on another volume of its disks' resources.
+ */
+static int check_disks(const struct vm_ctx *vm, const struct domxml *d, struct ferry_error *err)
+{
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < d->ndisks; i++) {
+		struct ferry_error why = FERRY_ERROR_INIT;
+		char name[NAME_SIZE];
+		struct drbd_conf conf;
+		struct stat st;
+
+		if (d->disks[i].readonly || stat(d->disks[i].source, &st) < 0 ||
+		    !S_ISBLK(st.st_mode) || major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+			continue;
+		if (drbd_resource_of((int)minor(st.st_rdev), vm->opts->deadline, name, sizeof name,
+				     &why) < 0 ||
+		    drbd_conf_load(name, vm->opts->deadline, &conf, &why) < 0)
+			log_warning("disk %s of '%s': %s", d->disks[i].source, vm->domain,
+				    why.text);
+		else if (conf.nvolumes > 1)
+			r = check_left(vm, d, &conf, err);
+	}
+	return r;
+}
+
+static int check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline deadline,
+				    struct ferry_error *err)
+{
+	return peers_check_inactive(vm, deadline, NULL, err);
+}
+
+static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *saved,
+		  struct ferry_error *err)
+{
+	*ret_fetched = false;
+	/* Without an owner record no checkpoint can be used. */
+	return peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? saved : NULL, err);
+}
+
+void shared_register_run(struct vm_ctx *vm)
+{
+	struct ferry_error why = FERRY_ERROR_INIT;
+	int r;
+
+	if (vm->info.run != VIRT_RUNNING ||
+	    (vm->opts->stop_mode != VM_STOP_CHECKPOINT && !vm->info.meta.nonce[0]))
+		return;
+	r = storage_load(vm, &why);
+	if (r == 0)
+		r = vm_ctx_load_shared_owner(vm, &why);
+	if (r == 0 && vm->guest.shared) {
+		owner_shared_set_caching(vm->guest.shared,
+					 true); /* until the saved memory is noted in it */
+		r = guest_register(vm->dom, &vm->guest, &why);
+	}
+	if (r == 0 && vm->guest.shared)
+		r = virt_get_info(vm->dom, &vm->info, &why);
+	if (r < 0)
+		log_warning("%s: whether its stamp is that of this run cannot be seen to: %s",
+			    vm->domain, why.text);
+}
+
+const struct storage_driver storage_shared = {
+	.name = "shared",
+	.stop_owner_timeout_ms = STOP_OWNER_TIMEOUT_MS,
+	.check_params = vm_checkpoint_check,
+	.check_domain = check_domain,
+	.check_host = shared_check_host,
+	.locate = locate,
+	.check_migration = dual_primary_check_migration,
+	.recover_migration = peers_recover_migration,
+	.confirm_migration = peers_confirm_migration,
+	.check_disks = check_disks,
+	.node_allowed = peers_allow_node,
+	.check_inactive_elsewhere = check_inactive_elsewhere,
+	.register_run = shared_register_run,
+};

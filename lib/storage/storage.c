@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Selects the storage driver, and has what is common to all drivers. */
+#include "lib/storage/storage.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/guest/activate.h"
+#include "lib/guest/resume_policy_file.h"
+#include "lib/storage/storage_priv.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/store_name.h"
+#include "lib/virt/hypervisor.h"
+
+const struct storage_driver *storage_driver(const struct vm_opts *opts)
+{
+	struct store_name store;
+
+	if (opts->gate)
+		return &storage_gate;
+	if (opts->store && store_name_parse(opts->store, &store, NULL) == 0 && store.is_volume)
+		return &storage_active_passive;
+	return &storage_shared;
+}
+
+int storage_load_volume(struct vm_ctx *vm, const char *resource, int volume, const char *param,
+			const char *value, struct ferry_error *err)
+{
+	int r;
+
+	if (vm->guest.owner_minor >= 0)
+		return 0;
+	r = drbd_conf_load(resource, vm->opts->deadline, &vm->conf, err);
+	if (r < 0 && err && err->code == OCF_ERR_INSTALLED)
+		error_context(err, "%s='%s'", param, value);
+	if (r < 0)
+		return r;
+	vm->guest.resource = vm->conf.resource;
+	for (unsigned int i = 0; i < vm->conf.nvolumes; i++)
+		if (vm->conf.volumes[i] == volume)
+			vm->guest.owner_minor = vm->conf.minors[i];
+	return vm->guest.owner_minor >= 0 ? 0
+					  : error_set(err, OCF_ERR_INSTALLED, EINVAL,
+						      "DRBD resource '%s' has no volume %d, which "
+						      "is where Ferry keeps its stamp",
+						      resource, volume);
+}
+
+int storage_load(struct vm_ctx *vm, struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	return driver->load ? driver->load(vm, err) : 0;
+}
+
+int storage_wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	return driver->wait_ready ? driver->wait_ready(vm, err) : 0;
+}
+
+enum storage_access storage_get_access(const struct vm_opts *opts)
+{
+	const struct storage_driver *driver = storage_driver(opts);
+
+	return driver->get_access ? driver->get_access(opts) : STORAGE_DIRECT;
+}
+
+int storage_is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	*ret_writable = true;
+	return driver->is_writable ? driver->is_writable(vm, ret_writable, err) : 0;
+}
+
+int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
+{
+	bool open = false;
+	int r = storage_is_writable(vm, &open, err);
+
+	if (r < 0)
+		return r;
+	if (!open) {
+		log_info("%s waits paused for its gate", vm->domain);
+		return 0;
+	}
+	/* Without a handoff, libvirt may have moved the guest here running, which the stamp does
+	 * not tell: there is nothing to decide. */
+	if (!storage_driver(vm->opts)->handoff && vm->info.run == VIRT_RUNNING &&
+	    vm->info.meta.state == RUN_META_RUNNING)
+		return 0;
+	resume_policy_read(vm->domain, &vm->guest.plan);
+	return guest_activate(vm->conn, &vm->dom, &vm->guest, err);
+}
+
+int storage_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
+			struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+	ferry_autofree struct domxml *d = NULL;
+	int r;
+
+	if (!driver->check_disks)
+		return 0;
+	r = domxml_new(xml, len, &d, err);
+	return r < 0 ? r : driver->check_disks(vm, d, err);
+}
+
+bool storage_node_allowed(const struct vm_opts *opts, const char *node)
+{
+	const struct storage_driver *driver = storage_driver(opts);
+
+	return driver->node_allowed ? driver->node_allowed(opts, node) : true;
+}
+
+int storage_check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline deadline,
+				     struct ferry_error *err)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	return driver->check_inactive_elsewhere
+		       ? driver->check_inactive_elsewhere(vm, deadline, err)
+		       : 0;
+}
+
+void storage_register_run(struct vm_ctx *vm)
+{
+	const struct storage_driver *driver = storage_driver(vm->opts);
+
+	if (driver->register_run)
+		driver->register_run(vm);
+}
+
+bool storage_handoff_unconfirmed(const struct vm_opts *opts)
+{
+	const struct storage_handoff *handoff = storage_driver(opts)->handoff;
+
+	return handoff && handoff->was_acquired(opts);
+}
+
+/* The source that the next start gives the disk TARGET; "" if the XML has no such disk. */
+static const char *configured_source(const struct domxml *d, const char *target)
+{
+	for (unsigned int i = 0; i < d->ndisks; i++)
+		if (strcmp(d->disks[i].target, target) == 0)
+			return d->disks[i].source;
+	return "";
+}
+
+int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *s,
+			     struct ferry_error *err)
+{
+	ferry_autofree struct domxml *d = NULL;
+	struct domstatus now;
+
+	if (!s && !virt_status_active(vm->domain, &now))
+		return 0;
+	if (!s)
+		s = &now;
+	if (s->noff_drbd > 0 && vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &d, NULL);
+	for (unsigned int i = 0; i < s->noff_drbd; i++) {
+		const struct domstatus_disk *k = &s->off_drbd[i];
+
+		if (storage_driver(vm->opts)->drbd_only ||
+		    (d ? domstatus_is_drbd(configured_source(d, k->target)) : k->overlay))
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "'%s' writes %s to %s, not to DRBD; %s", vm->domain,
+					 k->target, k->source,
+					 k->overlay ? "merge it: virsh blockcommit --active --pivot"
+						    : "detach it, or use virsh blockcopy --pivot");
+	}
+	return 0;
+}
+
+void storage_warn_overlays(const struct vm_ctx *vm)
+{
+	ferry_autofree struct domxml *d = NULL;
+	struct domstatus s;
+
+	if (!virt_status_active(vm->domain, &s) || s.noff_drbd == 0)
+		return;
+	if (vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &d, NULL);
+	for (unsigned int i = 0; i < s.noff_drbd; i++) {
+		const struct domstatus_disk *k = &s.off_drbd[i];
+
+		if (d ? strncmp(configured_source(d, k->target), k->source, sizeof k->source - 1) !=
+				    0
+		      : storage_driver(vm->opts)->drbd_only || k->overlay)
+			log_warning("%s: the latest writes to %s are only in %s on this node, and "
+				    "the "
+				    "next start may not use them; keep that file",
+				    vm->domain, k->target, k->source);
+	}
+}

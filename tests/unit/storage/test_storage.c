@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which storage driver the parameters select, and what callers may assume of each. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "lib/storage/storage.h"
+
+static const struct {
+	struct vm_opts opts;
+	const char *driver;
+} cases[] = {
+	{ { .gate = "r0" }, "gate" },
+	{ { .gate = "r0", .store = "/srv/checkpoints" }, "gate" },
+	{ { .gate = "r0", .store = "volume:r0/1" }, "gate" },
+	{ { .gate = "r0", .peers = "node1 node2" }, "gate" },
+	{ { .store = "volume:r0/1" }, "active-passive" },
+	{ { .store = "volume:r0/1", .peers = "node1 node2" }, "active-passive" },
+	{ { .domain = "vm1" }, "shared" },
+	{ { .store = "/srv/checkpoints" }, "shared" },
+	{ { .early_handoff = true }, "shared" },
+	/* A stop must work even with invalid parameters. */
+	{ { .store = "volume:" }, "shared" },
+	{ { .store = "" }, "shared" },
+};
+
+static void test_selection(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		assert_string_equal(storage_driver(&cases[i].opts)->name, cases[i].driver);
+}
+
+static void test_required_operations(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		const struct storage_driver *driver = storage_driver(&cases[i].opts);
+
+		assert_true(driver->check_params && driver->check_domain && driver->check_host);
+		assert_true(driver->locate && driver->check_migration && driver->recover_migration);
+		assert_int_equal(driver->handoff != NULL, cases[i].opts.gate != NULL);
+		/* Something must keep a guest from running twice. */
+		if (driver->handoff)
+			assert_true(driver->get_access && driver->is_writable);
+		else
+			assert_true(driver->confirm_migration && driver->check_inactive_elsewhere);
+	}
+}
+
+static void test_defaults(void **state)
+{
+	const struct vm_opts opts = { .domain = "vm1" };
+	struct vm_ctx vm = { .opts = &opts };
+	bool writable = false;
+
+	(void)state;
+	assert_int_equal(storage_load(&vm, NULL), 0);
+	assert_int_equal(storage_wait_ready(&vm, NULL), 0);
+	assert_int_equal(storage_is_writable(&vm, &writable, NULL), 0);
+	assert_true(writable);
+	assert_int_equal(storage_get_access(&opts), STORAGE_DIRECT);
+	assert_false(storage_handoff_unconfirmed(&opts));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_selection),
+		cmocka_unit_test(test_required_operations),
+		cmocka_unit_test(test_defaults),
+	};
+
+	return cmocka_run_group_tests_name("storage", tests, NULL, NULL);
+}
