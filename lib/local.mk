@@ -105,6 +105,8 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/owner/cib.c \
 	lib/owner/cib.h \
+	lib/owner/claim.c \
+	lib/owner/claim.h \
 	lib/owner/content.c \
 	lib/owner/content.h \
 	lib/owner/content_size.c \
@@ -119,6 +121,8 @@ libferry_a_SOURCES += \
 	lib/owner/run_metadata.h \
 	lib/owner/shared.c \
 	lib/owner/shared.h \
+	lib/owner/store.c \
+	lib/owner/store.h \
 	lib/owner/verdict.c \
 	lib/owner/verdict.h
 
@@ -298,12 +302,9 @@ libferry_a_SOURCES += \
 	lib/guest/agent.h \
 	lib/guest/checkpoint.c \
 	lib/guest/checkpoint.h \
-	lib/guest/claim.c \
 	lib/guest/downtime.c \
 	lib/guest/guest.c \
 	lib/guest/guest.h \
-	lib/guest/guest_priv.h \
-	lib/guest/hold.c \
 	lib/guest/resume_policy.c \
 	lib/guest/resume_policy.h \
 	lib/guest/resume_policy_file.c \

@@ -8,7 +8,7 @@
 
 #include "lib/guest/agent.h"
 #include "lib/guest/checkpoint.h"
-#include "lib/guest/guest_priv.h"
+#include "lib/guest/guest.h"
 #include "lib/owner/disk.h"
 #include "lib/storage/storage.h"
 #include "lib/util/log.h"

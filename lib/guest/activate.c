@@ -8,7 +8,7 @@
 #include "lib/catalog/command.h"
 #include "lib/guest/agent.h"
 #include "lib/guest/checkpoint.h"
-#include "lib/guest/guest_priv.h"
+#include "lib/guest/guest.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"

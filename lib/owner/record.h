@@ -35,6 +35,7 @@
 #define OWNER_AREA (1024 * 1024) /* bytes hidden from the guest at the end of volume 0 */
 #define OWNER_SLOT 4096 /* bytes of one slot */
 #define OWNER_READ (2 * OWNER_SLOT) /* bytes that owner_decode wants */
+#define OWNER_REASON_SIZE 160
 #define OWNER_MAX_VOLUMES 32
 
 struct handoff_token {

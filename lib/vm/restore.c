@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "lib/guest/checkpoint.h"
-#include "lib/guest/guest_priv.h"
+#include "lib/guest/guest.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"

@@ -43,6 +43,7 @@ UNIT_TESTS += \
 
 UNIT_TESTS += \
 	tests/unit/owner/test_cib \
+	tests/unit/owner/test_claim \
 	tests/unit/owner/test_content \
 	tests/unit/owner/test_reconcile \
 	tests/unit/owner/test_record \

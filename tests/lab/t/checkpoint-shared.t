@@ -67,7 +67,7 @@ on "$at" "mv $OWN $OWN.away"
 nonce=$(witness_now vm3 | cut -d' ' -f1)
 ok "started on $to, while no node has its memory" started "$to"
 ok "where it boots" wait_until "another boot" 60 witness_rebooted vm3 "$nonce"
-ok "and the log says what was lost" log_contains "$to" 'its memory was saved on .* was not restored here: booting from the disk'
+ok "and the log says what was lost" log_contains "$to" 'was saved on .* was not restored; booting from the disk'
 on "$at" "rm -rf $OWN && mv $OWN.away $OWN"
 param stop_mode destroy
 ok "stopped there without saving" stopped

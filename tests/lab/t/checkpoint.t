@@ -34,7 +34,7 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 on node3 "crm resource ban vm1 $at" >/dev/null 2>&1
 ok "started on $to, while no node has it" started
 ok "where it boots" wait_until "another boot" 60 witness_rebooted r0 "$nonce"
-ok "and the log says what was lost" log_contains "$to" 'its memory was saved on .* was not restored here: booting from the disk'
+ok "and the log says what was lost" log_contains "$to" 'was saved on .* was not restored; booting from the disk'
 on node3 "crm resource clear vm1" >/dev/null 2>&1
 on "$at" "cp -a /var/lib/ferry/copied $STORE"
 witness_ticks r0 5

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "lib/guest/guest_priv.h"
+#include "lib/guest/guest.h"
 #include "lib/owner/disk.h"
 
 #define RUN "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

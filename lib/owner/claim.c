@@ -1,0 +1,433 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The ownership protocol. The order of writes in this file is what makes it safe. */
+#include "lib/owner/claim.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/owner/disk.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+/* Step 2 of a claim. */
+static int advance_epoch(const struct owner_store *store, const struct owner_guest *guest,
+			 uint64_t epoch, const char *nonce, struct ferry_error *err)
+{
+	struct owner_record owner = { .epoch = epoch };
+	int r;
+
+	g_strlcpy(owner.resource, store->resource, sizeof owner.resource);
+	g_strlcpy(owner.domain, guest->name, sizeof owner.domain);
+	g_strlcpy(owner.uuid, guest->uuid, sizeof owner.uuid);
+	g_strlcpy(owner.nonce, nonce, sizeof owner.nonce);
+	g_strlcpy(owner.node, store->node, sizeof owner.node);
+	r = store->backend->write(store, &owner, err);
+	if (r < 0)
+		return r;
+	trace_event("epoch-advanced", "epoch %" PRIu64, epoch);
+	return 0;
+}
+
+/* Steps 3 and 4. */
+static int finish_claim(const struct owner_guest *guest, uint64_t epoch, const char *nonce,
+			struct ferry_error *err)
+{
+	struct run_meta meta = { .state = RUN_META_RUNNING, .epoch = epoch };
+	int r;
+
+	/* A pause by the user survives a migration or a checkpoint. */
+	meta.user_paused =
+		guest->meta.state == RUN_META_HELD ? guest->meta.user_paused : guest->user_paused;
+	if (meta.user_paused) {
+		trace_event("left-paused", "%s", guest->name);
+	} else if (!guest->running) {
+		r = guest->ops->resume(guest, err);
+		if (r < 0)
+			return r;
+		trace_event("resumed", "%s", guest->name);
+	}
+
+	g_strlcpy(meta.nonce, nonce, sizeof meta.nonce);
+	return guest->ops->set_meta(guest, &meta, err);
+}
+
+static int claim(const struct owner_store *store, const struct owner_guest *guest,
+		 uint64_t disk_epoch, struct ferry_error *err)
+{
+	struct run_meta meta = guest->meta;
+	const uint64_t epoch = MAX(disk_epoch, meta.epoch) + 1;
+	int r;
+
+	r = nonce_generate(meta.claim, err);
+	if (r < 0)
+		return r;
+	r = guest->ops->set_meta(guest, &meta, err);
+	if (r < 0)
+		return r;
+	trace_event("claim-recorded", "%s", guest->name);
+
+	r = advance_epoch(store, guest, epoch, meta.claim, err);
+	if (r < 0)
+		return r;
+
+	return finish_claim(guest, epoch, meta.claim, err);
+}
+
+/*
+ * An interrupted claim reached the record, so this instance owns OWNER's epoch. It has been paused
+ * since, and a migration whose reply was lost may have duplicated it, claim included: claim anew.
+ */
+static int claim_again(const struct owner_store *store, const struct owner_guest *guest,
+		       const struct owner_record *owner, struct ferry_error *err)
+{
+	struct owner_guest original = *guest;
+	int r;
+
+	/* First, because a sidecar file that is two epochs behind would invalidate the instance. */
+	if (store->backend->complete_write) {
+		r = store->backend->complete_write(store, owner, err);
+		if (r < 0)
+			return r;
+	}
+
+	original.meta = run_meta_held(owner->epoch, guest->meta.claim);
+	original.meta.user_paused = guest->meta.state == RUN_META_HELD && guest->meta.user_paused;
+	return claim(store, &original, owner->epoch, err);
+}
+
+/*
+ * The state "running" is valid only on the node that wrote the record: a plain "virsh migrate"
+ * copies the nonce, and if its last reply is lost both instances have it. Suspend such an instance
+ * and revoke its nonce, so that no later hold or restore can make it the owner.
+ */
+static int check_node(const struct owner_store *store, const struct owner_guest *guest,
+		      const struct owner_record *owner, struct ferry_error *err)
+{
+	struct run_meta meta = guest->meta;
+
+	if (!store->backend->binds_node || meta.state != RUN_META_RUNNING ||
+	    strcmp(owner->node, store->node) == 0)
+		return 0;
+
+	if (guest->running)
+		guest->ops->suspend(guest, NULL);
+	meta.claim[0] = '\0';
+	if (nonce_generate(meta.nonce, NULL) == 0 && guest->ops->set_meta(guest, &meta, NULL) == 0)
+		trace_event("token-revoked", "%s", guest->name);
+	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+			 "%s (%s): migrated outside Ferry from %s, where it may have run since; "
+			 "discard this instance with: %s '%s' --yes",
+			 guest->name, guest->state_name, owner->node, guest->ops->discard_command,
+			 guest->name);
+}
+
+static int discard_and_boot(const struct owner_store *store, struct owner_guest *guest,
+			    uint64_t disk_epoch, struct ferry_error *err)
+{
+	int r;
+
+	r = guest->ops->destroy(guest, err);
+	if (r < 0)
+		return r;
+	trace_event("stale-discarded", "%s epoch %" PRIu64 ", disk epoch %" PRIu64, guest->name,
+		    guest->meta.epoch, disk_epoch);
+
+	r = guest->ops->recreate(guest, err);
+	if (r < 0)
+		return r;
+	return claim(store, guest, disk_epoch, err);
+}
+
+/* If the last epoch ended with a checkpoint, booting invalidates it: apply on_stale. */
+static int check_boot_allowed(const struct owner_guest *guest, const struct owner_policy *policy,
+			      const struct owner_record *owner, struct ferry_error *err)
+{
+	if (!owner->saved)
+		return 0;
+	if (policy->stale_fails)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "on_stale='fail': %s was saved on %s in %s (checkpoint %s) and "
+				 "was not restored; start it on that node, or set on_stale=boot",
+				 guest->name, owner->node, owner->checkpoint.store,
+				 owner->checkpoint.id);
+	log_warning("%s was saved on %s in %s (checkpoint %s) and was not restored; booting from "
+		    "the disk",
+		    guest->name, owner->node, owner->checkpoint.store, owner->checkpoint.id);
+	return 0;
+}
+
+static int handle_stale(const struct owner_store *store, struct owner_guest *guest,
+			const struct owner_policy *policy, const struct owner_record *owner,
+			struct ferry_error *err)
+{
+	int r;
+
+	if (owner->has_token)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "%s: instance from migration %.8s is not the successor, the "
+				 "handoff token names %.8s to %s; migrate that one to this node, "
+				 "or run: %s '%s' --yes",
+				 guest->name, guest->meta.move, owner->token.move, owner->token.to,
+				 guest->ops->discard_command, guest->name);
+	if (policy->restored_from && policy->stale_fails)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "on_stale='fail': %s, restored from %s (epoch %" PRIu64
+				 "), is older than its disk (epoch %" PRIu64 ") and stays paused; "
+									     "set on_stale=boot, "
+									     "or run: %s '%s' "
+									     "--checkpoint-store "
+									     "%s --yes",
+				 guest->name, policy->restored_from, guest->meta.epoch,
+				 owner->epoch, guest->ops->discard_command, guest->name,
+				 policy->restored_from);
+
+	r = check_boot_allowed(guest, policy, owner, err);
+	if (r < 0)
+		return r;
+	return discard_and_boot(store, guest, owner->epoch, err);
+}
+
+/*
+ * Same epoch but no handoff token, which only the source could have written: this instance can
+ * never run. Boot from the disk unless the original may still be on the source. That is ruled out
+ * if the source has left the cluster; or if this instance was restored, because the start searched
+ * all nodes first, and the record names no checkpoint. (A fenced source may have rejoined by then.)
+ */
+static int handle_undecided(const struct owner_store *store, struct owner_guest *guest,
+			    const struct owner_policy *policy, const struct owner_record *owner,
+			    struct ferry_error *err)
+{
+	const char *source = guest->meta.source;
+	bool original_gone = policy->restored_from && !policy->stale_fails && !owner->saved;
+
+	if (!original_gone) {
+		struct cluster_membership members;
+		int r = cluster_get_membership(store->deadline, &members, err);
+
+		if (r < 0)
+			return r;
+		original_gone = source[0] && !cluster_has_node(&members, source);
+	}
+	if (!original_gone)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "instance may be stale; to discard it: %s '%s' --yes; check for "
+				 "the guest on %s first. It stays paused: migration %.8s has no "
+				 "handoff token on this disk",
+				 guest->ops->discard_command, guest->name, source,
+				 guest->meta.move);
+
+	log_warning("%s: source %s lost the guest without writing a handoff token; booting from "
+		    "the disk",
+		    guest->name, source);
+	return discard_and_boot(store, guest, owner->epoch, err);
+}
+
+static int apply_verdict(const struct owner_store *store, struct owner_guest *guest,
+			 const struct owner_policy *policy, enum verdict verdict,
+			 const struct owner_record *owner, struct ferry_error *err)
+{
+	int r;
+
+	switch (verdict) {
+	case VERDICT_RUN_CLAIMED:
+		if (guest->running)
+			return finish_claim(guest, owner->epoch, guest->meta.claim, err);
+		return claim_again(store, guest, owner, err);
+	case VERDICT_RUN_ORIGINAL:
+	case VERDICT_RUN_SUCCESSOR:
+		return claim(store, guest, owner->epoch, err);
+	case VERDICT_BOOT:
+		r = check_boot_allowed(guest, policy, owner, err);
+		if (r < 0)
+			return r;
+		return claim(store, guest, owner->epoch, err);
+	case VERDICT_BOOT_UNCLAIMED:
+		log_warning("%s: the handoff token (migration %.8s to %s) was never claimed, and "
+			    "no node has the successor; booting from the disk",
+			    guest->name, owner->token.move, owner->token.to);
+		return claim(store, guest, owner->epoch, err);
+	case VERDICT_STALE:
+		return handle_stale(store, guest, policy, owner, err);
+	case VERDICT_UNDECIDED:
+		return handle_undecided(store, guest, policy, owner, err);
+	case VERDICT_OLD_DISK:
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "%s: the disk (epoch %" PRIu64 ") is older than the memory (epoch "
+								"%" PRIu64 "), so it stays paused; "
+									   "connect the newer "
+									   "replica of '%s'",
+				 guest->name, owner->epoch, guest->meta.epoch, store->resource);
+	case VERDICT_FOREIGN:
+		break;
+	}
+	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+			 "%s: run metadata (%s) does not match the owner record of '%s' (guest "
+			 "'%s', uuid %s); was it started outside Ferry, or is this another guest's "
+			 "disk?",
+			 guest->name, run_meta_state_name(guest->meta.state), store->resource,
+			 owner->domain[0] ? owner->domain : "none",
+			 owner->uuid[0] ? owner->uuid : "none");
+}
+
+/* *RET_OWNER is zeroed if there is no record. */
+static int get_verdict(const struct owner_store *store, const struct owner_guest *guest,
+		       enum verdict *ret_verdict, struct owner_record *ret_owner,
+		       struct ferry_error *err)
+{
+	bool found = false;
+	int r;
+
+	r = store->backend->read(store, &guest->meta, &found, ret_owner, err);
+	if (r < 0)
+		return r;
+	if (!found)
+		memset(ret_owner, 0, sizeof *ret_owner);
+	*ret_verdict = verdict_of(&guest->meta, guest->uuid, found ? ret_owner : NULL);
+	return 0;
+}
+
+static bool is_owner(enum verdict verdict)
+{
+	return verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED;
+}
+
+static bool is_held_or_reserved(const struct owner_guest *guest)
+{
+	return guest->meta.state == RUN_META_HELD || guest->meta.state == RUN_META_RESERVED;
+}
+
+int owner_resume(const struct owner_store *store, struct owner_guest *guest,
+		 const struct owner_policy *policy, enum verdict *ret_verdict,
+		 struct ferry_error *err)
+{
+	struct owner_record owner;
+	enum verdict verdict;
+	int r;
+
+	r = get_verdict(store, guest, &verdict, &owner, err);
+	if (r < 0)
+		return r;
+	if (is_owner(verdict)) {
+		r = check_node(store, guest, &owner, err);
+		if (r < 0)
+			return r;
+	}
+
+	if (guest->running && verdict == VERDICT_RUN_ORIGINAL) {
+		if (guest->meta.state == RUN_META_RUNNING)
+			return 0;
+		return finish_claim(guest, guest->meta.epoch, guest->meta.nonce, err);
+	}
+
+	trace_event("verdict", "%s: %s", guest->name, verdict_name(verdict));
+	if (guest->running && verdict != VERDICT_RUN_CLAIMED)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "%s: resumed outside Ferry, and does not own its disk (%s); "
+				 "suspend or destroy it",
+				 guest->name, verdict_name(verdict));
+	if (ret_verdict)
+		*ret_verdict = verdict;
+	return apply_verdict(store, guest, policy, verdict, &owner, err);
+}
+
+int owner_resume_untracked(const struct owner_guest *guest, struct ferry_error *err)
+{
+	return is_held_or_reserved(guest) ? finish_claim(guest, 0, "", err) : 0;
+}
+
+int owner_reclaim(const struct owner_store *store, const struct owner_guest *guest,
+		  struct ferry_error *err)
+{
+	struct owner_record owner;
+	enum verdict verdict;
+	int r;
+
+	r = get_verdict(store, guest, &verdict, &owner, err);
+	if (r < 0)
+		return r;
+	if (!is_owner(verdict))
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "%s: the owner record of '%s' does not name the local instance "
+				 "(%s)",
+				 guest->name, store->resource, verdict_name(verdict));
+
+	r = check_node(store, guest, &owner, err);
+	if (r < 0)
+		return r;
+	return claim(store, guest, owner.epoch, err);
+}
+
+int owner_register(const struct owner_store *store, const struct owner_guest *guest,
+		   struct ferry_error *err)
+{
+	struct owner_record owner;
+	enum verdict verdict;
+	char nonce[NONCE_SIZE];
+	int r;
+
+	/* A paused instance may be left over from a failed migration: never make it the owner. */
+	if (!guest->running || is_held_or_reserved(guest))
+		return 0;
+
+	r = get_verdict(store, guest, &verdict, &owner, err);
+	if (r < 0)
+		return r;
+	if (verdict == VERDICT_RUN_ORIGINAL)
+		return 0;
+
+	r = nonce_generate(nonce, err);
+	if (r < 0)
+		return r;
+	r = advance_epoch(store, guest, owner.epoch + 1, nonce, err);
+	if (r < 0)
+		return r;
+	return finish_claim(guest, owner.epoch + 1, nonce, err);
+}
+
+/*
+ * If the guest's claim is in the record, its memory belongs to the record's epoch, whatever the run
+ * metadata says: the claim was interrupted between steps 3 and 4.
+ */
+static struct run_meta held_meta(const struct owner_store *store, const struct owner_guest *guest)
+{
+	struct run_meta meta = guest->meta;
+
+	if (store && meta.claim[0]) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		struct owner_record owner;
+		bool found = false;
+
+		if (store->backend->read(store, &meta, &found, &owner, &cause) < 0)
+			log_warning("%s", cause.text);
+		else if (found && !owner.has_token && strcmp(owner.nonce, meta.claim) == 0)
+			return run_meta_held(owner.epoch, owner.nonce);
+	}
+	if (meta.state == RUN_META_RUNNING) {
+		meta.state = RUN_META_HELD;
+		meta.user_paused = false; /* the user has resumed it since */
+	}
+	return meta;
+}
+
+int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
+	       struct ferry_error *err)
+{
+	const struct run_meta meta = held_meta(store, guest);
+	int r;
+
+	if (meta.state != guest->meta.state || meta.epoch != guest->meta.epoch) {
+		r = guest->ops->set_meta(guest, &meta, err);
+		if (r < 0)
+			return r;
+	}
+	if (guest->running) {
+		r = guest->ops->suspend(guest, err);
+		if (r < 0)
+			return r;
+	}
+	trace_event("held", "%s", guest->name);
+	return 0;
+}

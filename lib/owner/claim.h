@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The ownership protocol: decide whether an instance of a guest may run on its disk, and resume it.
+ * It is independent of what kind of guest that is.
+ *
+ * Failed migrations and checkpoints can leave several instances of one guest. Before one runs, it
+ * claims a new epoch, which makes all others stale:
+ *
+ *   1. write a new nonce to its run metadata, as "claim";
+ *   2. write the owner record with that nonce and the next epoch, durably;
+ *   3. resume it;
+ *   4. set its run metadata to "running", with the new epoch and nonce.
+ *
+ * If this is interrupted at any point, calling owner_resume() again completes it.
+ *
+ * Functions return 0 or -errno. -EKEYREJECTED means that the instance must not run; its memory is
+ * kept, and ERR has a hint for the administrator.
+ */
+#pragma once
+
+#include "lib/owner/store.h"
+#include "lib/owner/verdict.h"
+
+/* A snapshot of the local instance. Take a new one for each call. */
+struct owner_guest {
+	const struct owner_guest_ops *ops;
+	void *opaque;
+	const char *name;
+	const char *uuid;
+	const char *state_name; /* for messages */
+	struct run_meta meta;
+	bool running;
+	bool user_paused; /* paused, but not by Ferry */
+};
+
+struct owner_guest_ops {
+	/* Replace the run metadata atomically. It must be saved and migrated with the memory. */
+	int (*set_meta)(const struct owner_guest *guest, const struct run_meta *meta,
+			struct ferry_error *err);
+	int (*resume)(const struct owner_guest *guest, struct ferry_error *err);
+	int (*suspend)(const struct owner_guest *guest, struct ferry_error *err);
+
+	/* Destroy a stale instance, and wait until it can no longer write. */
+	int (*destroy)(const struct owner_guest *guest, struct ferry_error *err);
+
+	/* After destroy(): create a reserved instance, and update GUEST to describe it. */
+	int (*recreate)(struct owner_guest *guest, struct ferry_error *err);
+
+	/* For hints: the command that discards an instance, up to the guest's name. */
+	const char *discard_command;
+};
+
+struct owner_policy {
+	bool stale_fails; /* on_stale=fail: do not boot instead of resuming a checkpoint */
+	const char *restored_from; /* the checkpoint store; NULL if the instance was not restored */
+};
+
+/*
+ * Act on verdict_of(): claim an epoch and resume GUEST, replace it and boot from the disk, or
+ * refuse. A pause by the user is preserved. *RET_VERDICT (optional) is set when a verdict is acted
+ * on, so not for a guest that already runs in its own epoch.
+ */
+int owner_resume(const struct owner_store *store, struct owner_guest *guest,
+		 const struct owner_policy *policy, enum verdict *ret_verdict,
+		 struct ferry_error *err);
+
+/* Resume a held or reserved guest for which no owner record is kept. */
+int owner_resume_untracked(const struct owner_guest *guest, struct ferry_error *err);
+
+/* Claim a new epoch for the current owner, so that what a failed migration left behind is stale. */
+int owner_reclaim(const struct owner_store *store, const struct owner_guest *guest,
+		  struct ferry_error *err);
+
+/*
+ * Start a new epoch for a running guest unless the record already names it: it may have been
+ * started without one, or the CIB was reset. For shared storage, where only the cluster knows which
+ * instance should run. Does nothing for a paused guest.
+ */
+int owner_register(const struct owner_store *store, const struct owner_guest *guest,
+		   struct ferry_error *err);
+
+/* Mark GUEST as held in its current epoch, and suspend it. STORE is NULL if it is unavailable. */
+int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
+	       struct ferry_error *err);
