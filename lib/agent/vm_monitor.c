@@ -291,34 +291,54 @@ static bool is_expected(const struct vm_ctx *vm)
 	       record.phase == MIGRATION_NONE;
 }
 
-/* The guest has vanished without a stop or a migration. Is it back? To revert to a snapshot,
- * libvirt replaces its QEMU. */
-static bool reappears(struct vm_ctx *vm, struct domstatus *ret_status)
+/* STATUS is NULL if libvirt's status file does not show the guest as active. */
+static int query_state(struct vm_ctx *vm, const struct domstatus *status, bool deep,
+		       struct result *res, struct ferry_error *err)
 {
-	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
-
-	if (!is_expected(vm))
-		return false;
-	bounded("libvirt", await_start, vm, NULL, 0, deadline_min(half, REVERT_MS), NULL);
-	return virt_status_active(vm->domain, ret_status);
+	if (!deep && status && by_status(vm, status, res))
+		return 0;
+	if (restore_is_locked(vm->domain)) { /* the gate's start restores it */
+		*res = (struct result){ .code = OCF_SUCCESS, .run = VIRT_PAUSED_MIGRATING };
+		return 0;
+	}
+	if (!deep && vm_find_process(vm) == 0) { /* whatever libvirt would say */
+		settle_move(vm);
+		return 0;
+	}
+	return by_libvirt(vm, res, err);
 }
 
-static int examine_once(struct vm_ctx *vm, bool deep, struct result *res, struct ferry_error *err)
+static int examine(struct vm_ctx *vm, bool deep, struct result *res, struct ferry_error *err)
 {
 	struct domstatus s;
-	const bool active = virt_status_active(vm->domain, &s) || reappears(vm, &s);
-	int r = 0;
+	bool active;
 
-	if (deep || !active || !by_status(vm, &s, res)) {
-		if (restore_is_locked(vm->domain)) /* the gate's start restores it */
-			*res = (struct result){ .code = OCF_SUCCESS, .run = VIRT_PAUSED_MIGRATING };
-		else if (!deep && vm_find_process(vm) == 0) /* whatever libvirt would say */
-			settle_move(vm);
-		else
-			r = by_libvirt(vm, res, err);
+	/*
+	 * To revert to a snapshot, libvirt replaces the guest's QEMU, perhaps in the middle of a
+	 * query. So if nothing explains an absence, wait for a start in progress, and confirm it.
+	 */
+	for (int attempt = 1;; attempt++) {
+		int r;
+
+		active = virt_status_active(vm->domain, &s);
+		if (!active && is_expected(vm)) {
+			const struct ferry_deadline half =
+				deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+
+			bounded("libvirt", await_start, vm, NULL, 0, deadline_min(half, REVERT_MS),
+				NULL);
+			active = virt_status_active(vm->domain, &s);
+		}
+		r = query_state(vm, active ? &s : NULL, deep, res, err);
+		if (r < 0)
+			return r;
+		if (res->code != OCF_NOT_RUNNING)
+			break;
+		if (attempt == REVERT_TRIES || !is_expected(vm))
+			return 0;
+		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
 	}
-	if (r < 0 || res->code == OCF_NOT_RUNNING)
-		return r;
+
 	if (active)
 		vm_identity_record(vm);
 	if (res->code == OCF_ERR_GENERIC)
@@ -329,18 +349,6 @@ static int examine_once(struct vm_ctx *vm, bool deep, struct result *res, struct
 		error_set(err, OCF_DEGRADED, 0, "%s", res->reason.text);
 	tend_history(vm->opts);
 	return 0;
-}
-
-/* A revert can also end QEMU between two steps of an examination, so confirm an absence. */
-static int examine(struct vm_ctx *vm, bool deep, struct result *res, struct ferry_error *err)
-{
-	for (int tries = REVERT_TRIES;;) {
-		int r = examine_once(vm, deep, res, err);
-
-		if (r < 0 || res->code != OCF_NOT_RUNNING || --tries == 0 || !is_expected(vm))
-			return r;
-		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
-	}
 }
 
 int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char **ret_word,

@@ -30,11 +30,8 @@ static struct domxml *check_config(struct vm_ctx *vm, bool host, struct findings
 			  "%s; put the domain's XML there on every node that may run it",
 			  strerror(-r));
 	findings_context(findings, NULL);
-	if (d && opts->domain && strcmp(opts->domain, d->name) != 0)
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "domain='%s' but config='%s' describes '%s': make them agree, or leave "
-			  "domain away",
-			  opts->domain, opts->config, d->name);
+	if (d)
+		vm_check_domain_param(opts, d->name, findings_next(findings));
 	return d;
 }
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Checks that a guest's XML allows it to be moved (lib/domain/domxml.h): as in its file, and as it
- * runs. */
+/* Checks that a guest's XML allows it to be moved (lib/domain/domxml.h). */
 #pragma once
 
 #include "lib/domain/domxml.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What administrators and backup tools do to a running guest: jobs, suspend to RAM, overlays. */
+/* What administrators and backup tools do to a running guest: jobs, suspend to RAM. */
 #pragma once
 
 #include "lib/domain/domstatus.h"

@@ -17,6 +17,16 @@
 	     ... */
 #define ACT_MAX_MS 90000 /* ... but at most this */
 
+int vm_check_domain_param(const struct vm_opts *opts, const char *name, struct ferry_error *err)
+{
+	if (!opts->domain || strcmp(opts->domain, name) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+			 "domain='%s' but config='%s' describes '%s': make them agree, or leave "
+			 "domain away",
+			 opts->domain, opts->config, name);
+}
+
 int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *d = NULL;
@@ -53,12 +63,7 @@ int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "config='%s': <name>%s</name>: " DOMAIN_NAME_RULE, opts->config,
 				 d->name);
-	if (opts->domain && strcmp(opts->domain, d->name) != 0)
-		r = error_set(err, OCF_ERR_INSTALLED, EINVAL,
-			      "domain='%s' but config='%s' describes '%s': make them agree, or "
-			      "leave domain away",
-			      opts->domain, opts->config, d->name);
-	return r;
+	return vm_check_domain_param(opts, d->name, err);
 }
 
 struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts)

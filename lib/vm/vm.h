@@ -73,6 +73,9 @@ struct vm_ctx {
 	struct virt_info info; /* VIRT_OFF without a domain */
 };
 
+/* -EINVAL if the domain parameter is set and differs from NAME, the <name> in the domain XML. */
+int vm_check_domain_param(const struct vm_opts *opts, const char *name, struct ferry_error *err);
+
 /* The guest's name, from --domain or the configuration. A configuration that this node has lost is
  * taken from the copy that Ferry kept. To act on a guest, use vm_identify() instead. */
 int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err);
@@ -85,8 +88,8 @@ void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state);
  * the CIB if it is to be saved, or ever was. */
 int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
 /* Remove the guest's old stamp from the CIB once its stamp is on a DRBD volume. Otherwise old
- * memory could later pass for the latest. Not behind a gate: the disk is another one there, and the
- * start would take longer. */
+ * memory could later pass for the latest. Only for the active-passive driver: behind a gate the
+ * disk is a different one. */
 void vm_delete_shared_owner(const struct vm_ctx *vm);
 /* Connect and look the domain up; may be called again to look anew. */
 int vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err);
