@@ -173,8 +173,6 @@ libferry_a_SOURCES += \
 	lib/checkpoint/store.h \
 	lib/checkpoint/store_dir.c \
 	lib/checkpoint/store_dir.h \
-	lib/checkpoint/store_dir_list.c \
-	lib/checkpoint/store_expire.c \
 	lib/checkpoint/store_io.c \
 	lib/checkpoint/store_io.h \
 	lib/checkpoint/store_priv.h \

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Hashing and compression of a single chunk. */
 /* Pure: no I/O, no clock. */
 #include "lib/checkpoint/chunk.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zstd.h>
@@ -11,43 +13,41 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
-#define LEVEL 1 /* the fastest: the guest is paused while it is saved */
+#define COMPRESSION_LEVEL 1 /* the fastest: the guest is paused while it is saved */
 
 struct chunk_codec {
 	const struct chunk_mac *mac;
-	ZSTD_CCtx *c;
-	ZSTD_DCtx *d;
+	ZSTD_CCtx *compressor;
+	ZSTD_DCtx *decompressor;
 };
 
 struct chunk_codec *chunk_codec_new(const struct chunk_mac *mac)
 {
-	struct chunk_codec *k = calloc(1, sizeof *k);
+	struct chunk_codec *codec = g_new0(struct chunk_codec, 1);
 
-	if (!k)
-		return NULL;
-	k->mac = mac;
-	k->c = ZSTD_createCCtx();
-	k->d = ZSTD_createDCtx();
-	if (k->c && k->d)
-		return k;
-	chunk_codec_free(k);
+	codec->mac = mac;
+	codec->compressor = ZSTD_createCCtx();
+	codec->decompressor = ZSTD_createDCtx();
+	if (codec->compressor && codec->decompressor)
+		return codec;
+	chunk_codec_free(codec);
 	return NULL;
 }
 
-void chunk_codec_free(struct chunk_codec *k)
+void chunk_codec_free(struct chunk_codec *codec)
 {
-	if (!k)
+	if (!codec)
 		return;
-	ZSTD_freeCCtx(k->c);
-	ZSTD_freeDCtx(k->d);
-	free(k);
+	ZSTD_freeCCtx(codec->compressor);
+	ZSTD_freeDCtx(codec->decompressor);
+	g_free(codec);
 }
 
-static int digest_of(const struct chunk_codec *k, const void *data, size_t len,
-		     uint64_t *ret_digest, struct ferry_error *err)
+static int compute_digest(const struct chunk_codec *codec, const void *data, size_t len,
+			  uint64_t *ret_digest, struct ferry_error *err)
 {
-	if (k->mac)
-		return k->mac->digest(k->mac, data, len, ret_digest, err);
+	if (codec->mac)
+		return codec->mac->digest(codec->mac, data, len, ret_digest, err);
 	*ret_digest = XXH3_64bits(data, len);
 	return 0;
 }
@@ -58,72 +58,71 @@ static void pad(void *data, uint32_t stored)
 }
 
 /* Length of the zstd frame in OUT; 0 if compression would not save a block. */
-static uint32_t compressed(struct chunk_codec *k, const void *in, size_t len, void *out)
+static uint32_t try_compress(struct chunk_codec *codec, const void *in, size_t len, void *out)
 {
-	size_t room = manifest_padded((uint32_t)len), n;
+	size_t padded = manifest_padded((uint32_t)len), out_len;
 
-	if (room <= STORE_BLOCK)
+	if (padded <= STORE_BLOCK)
 		return 0;
-	n = ZSTD_compressCCtx(k->c, out, room - STORE_BLOCK, in, len, LEVEL);
-	return ZSTD_isError(n) ? 0 : (uint32_t)n;
+	out_len = ZSTD_compressCCtx(codec->compressor, out, padded - STORE_BLOCK, in, len,
+				    COMPRESSION_LEVEL);
+	return ZSTD_isError(out_len) ? 0 : (uint32_t)out_len;
 }
 
-int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void *out,
+int chunk_pack(struct chunk_codec *codec, void *in, size_t len, bool compress, void *out,
 	       struct manifest_chunk *ret_chunk, const void **ret_data, struct ferry_error *err)
 {
-	uint32_t n;
+	uint32_t out_len;
 	int r;
 
 	if (len == 0 || len > CHUNK_BYTES)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "a chunk of %zu bytes cannot be packed", len);
-	r = digest_of(k, in, len, &ret_chunk->digest, err);
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid chunk size: %zu bytes",
+				 len);
+	r = compute_digest(codec, in, len, &ret_chunk->digest, err);
 	if (r < 0)
 		return r;
 	ret_chunk->stored = 0;
 	*ret_data = NULL;
 	if (bytes_are_zero(in, len))
 		return 0;
-	n = compress ? compressed(k, in, len, out) : 0;
-	*ret_data = n ? out : in;
-	ret_chunk->stored = n ? n : (uint32_t)len;
-	pad(n ? out : in, ret_chunk->stored);
+	out_len = compress ? try_compress(codec, in, len, out) : 0;
+	*ret_data = out_len ? out : in;
+	ret_chunk->stored = out_len ? out_len : (uint32_t)len;
+	pad(out_len ? out : in, ret_chunk->stored);
 	return 0;
 }
 
-int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_chunk *c, size_t len,
-		 void *out, const void **ret_data, struct ferry_error *err)
+int chunk_unpack(struct chunk_codec *codec, const void *in, const struct manifest_chunk *chunk,
+		 size_t len, void *out, const void **ret_data, struct ferry_error *err)
 {
 	const void *data = out;
 	uint64_t digest;
 	int r;
 
-	if (len == 0 || len > CHUNK_BYTES || c->stored > len)
+	if (len == 0 || len > CHUNK_BYTES || chunk->stored > len)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "a chunk of %zu bytes with %u stored cannot be unpacked", len,
-				 (unsigned int)c->stored);
-	if (c->stored == 0) {
+				 "invalid chunk size: %zu bytes, %u stored", len,
+				 (unsigned int)chunk->stored);
+	if (chunk->stored == 0) {
 		memset(out, 0, len);
-	} else if (c->stored == len) {
+	} else if (chunk->stored == len) {
 		data = in;
 	} else {
-		size_t n = ZSTD_decompressDCtx(k->d, out, len, in, c->stored);
+		size_t out_len =
+			ZSTD_decompressDCtx(codec->decompressor, out, len, in, chunk->stored);
 
-		if (ZSTD_isError(n))
+		if (ZSTD_isError(out_len))
+			return error_set(err, OCF_ERR_GENERIC, EBADMSG, "cannot decompress: %s",
+					 ZSTD_getErrorName(out_len));
+		if (out_len != len)
 			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-					 "what is stored cannot be decompressed: %s",
-					 ZSTD_getErrorName(n));
-		if (n != len)
-			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-					 "what is stored decompresses to %zu bytes, not to %zu", n,
-					 len);
+					 "decompressed to %zu bytes, expected %zu", out_len, len);
 	}
-	r = digest_of(k, data, len, &digest, err);
+	r = compute_digest(codec, data, len, &digest, err);
 	if (r < 0)
 		return r;
-	if (digest != c->digest)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "its bytes are not those that were saved: the checksums differ");
+	if (digest != chunk->digest)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "checksum mismatch");
 	*ret_data = data;
 	return 0;
 }

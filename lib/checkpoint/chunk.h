@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Packs one chunk of a checkpoint's image for the store, and unpacks it again. Pure computation
- * (xxhash, zstd). */
+/* Hashing (xxHash or a MAC) and compression (zstd) of one chunk of a checkpoint's image. */
 #pragma once
 
 #include <stdbool.h>
@@ -15,29 +14,32 @@
 /* The keyed digest of a signed checkpoint's chunks (lib/checkpoint/signature.h). Thread-safe. */
 struct chunk_mac {
 	int (*digest)(const struct chunk_mac *mac, const void *data, size_t len,
-		      uint64_t *ret_digest, struct ferry_error *e);
+		      uint64_t *ret_digest, struct ferry_error *err);
 	unsigned char hash_key[MAC_BYTES], key[MAC_BYTES];
 };
 
-/* zstd's working memory, for one thread at a time. NULL on no memory. MAC must outlive it; if MAC
- * is NULL, digests are XXH3-64. */
+/*
+ * zstd's working memory, for one thread at a time. NULL on no memory. MAC must outlive it; if MAC
+ * is NULL, digests are XXH3-64.
+ */
 struct chunk_codec;
 struct chunk_codec *chunk_codec_new(const struct chunk_mac *mac);
-void chunk_codec_free(struct chunk_codec *k); /* accepts NULL */
+
+void chunk_codec_free(struct chunk_codec *codec); /* accepts NULL */
 
 /*
- * Pack LEN (1..CHUNK_BYTES) bytes: *ret_chunk gets the hash and the stored size. *ret_data points
- * to the bytes to store, padded with zeros to STORE_BLOCK: OUT (CHUNK_BYTES) if they are
- * compressed, else IN, which must have room for the padding; NULL if the chunk is all zeros and
- * nothing is stored. Even with COMPRESS a chunk is stored as it is unless compression saves a
- * block.
+ * Pack LEN (1..CHUNK_BYTES) bytes, setting the digest and stored size in *ret_chunk. COMPRESS takes
+ * effect only if it saves at least one block.
+ *
+ * *ret_data is the data to store, zero-padded to STORE_BLOCK: OUT (CHUNK_BYTES long) if compressed,
+ * NULL for an all-zero chunk, otherwise IN, which needs space for the padding.
  */
-int chunk_pack(struct chunk_codec *k, void *in, size_t len, bool compress, void *out,
+int chunk_pack(struct chunk_codec *codec, void *in, size_t len, bool compress, void *out,
 	       struct manifest_chunk *ret_chunk, const void **ret_data, struct ferry_error *err);
+
 /*
- * Unpack: IN holds the stored bytes (unused if none were stored); LEN bytes are the result, and
- * *ret_data points to them, in IN or in OUT (CHUNK_BYTES). -EBADMSG if they are not the bytes that
- * the manifest names: then *ret_data is untouched, and the content of OUT must not be used.
+ * Unpack the stored data IN (unused for an all-zero chunk) to LEN bytes, and verify them. *ret_data
+ * points into IN or OUT (CHUNK_BYTES long). On -EBADMSG it is unchanged, and OUT must not be used.
  */
-int chunk_unpack(struct chunk_codec *k, const void *in, const struct manifest_chunk *c, size_t len,
-		 void *out, const void **ret_data, struct ferry_error *err);
+int chunk_unpack(struct chunk_codec *codec, const void *in, const struct manifest_chunk *chunk,
+		 size_t len, void *out, const void **ret_data, struct ferry_error *err);

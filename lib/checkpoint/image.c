@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Writing a memory image stream to a store. */
 #include "lib/checkpoint/image.h"
 
 #include <errno.h>
@@ -9,104 +10,110 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
-struct pack {
+struct packer {
 	const struct image_source *src;
-	const struct image_opts *how;
-	struct store_writer *n;
-	struct manifest *m;
-	/* Only the reading thread may use these until it has ended. */
-	XXH3_state_t *whole;
+	const struct image_opts *opts;
+	struct store_writer *writer;
+	struct manifest *manifest;
+	/* Private to the reading thread until it is joined. */
+	XXH3_state_t *image_hash;
 	uint64_t bytes;
-	int64_t begun;
-	bool ended;
+	int64_t start_ms;
+	bool eof;
 };
 
-/* Keep to the bandwidth limit on average since the first byte: after a slow phase it may catch up.
- */
-static void pace(const struct pack *p)
+/* Limit the average rate since the first byte, which allows catching up after a stall. */
+static void throttle(const struct packer *packer)
 {
-	int64_t due;
+	int64_t delay_ms;
 
-	if (p->how->bandwidth_mib == 0)
+	if (packer->opts->bandwidth_mib == 0)
 		return;
-	due = p->begun + (int64_t)(p->bytes * 1000 / ((uint64_t)p->how->bandwidth_mib << 20)) -
-	      now_ms();
-	if (due > 0)
-		deadline_sleep(deadline_never(), due);
+	delay_ms = packer->start_ms +
+		   (int64_t)(packer->bytes * 1000 / ((uint64_t)packer->opts->bandwidth_mib << 20)) -
+		   now_ms();
+	if (delay_ms > 0)
+		deadline_sleep(deadline_never(), delay_ms);
 }
 
-static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *err)
+static int read_chunk(void *arg, struct pipeline_slot *slot, struct ferry_error *err)
 {
-	struct pack *p = arg;
+	struct packer *packer = arg;
 
-	s->len = 0;
-	while (!p->ended && s->len < CHUNK_BYTES) {
-		ssize_t got = p->src->read(p->src->arg, s->in + s->len, CHUNK_BYTES - s->len, err);
+	slot->len = 0;
+	while (!packer->eof && slot->len < CHUNK_BYTES) {
+		ssize_t n = packer->src->read(packer->src->arg, slot->in + slot->len,
+					      CHUNK_BYTES - slot->len, err);
 
-		if (got < 0)
-			return (int)got;
-		if (got == 0)
-			p->ended = true;
-		s->len += (size_t)got;
+		if (n < 0)
+			return (int)n;
+		if (n == 0)
+			packer->eof = true;
+		slot->len += (size_t)n;
 	}
-	if (s->len == 0)
+	if (slot->len == 0)
 		return 0;
-	if (p->begun == 0)
-		p->begun = now_ms();
-	XXH3_64bits_update(p->whole, s->in, s->len);
-	p->bytes += s->len;
-	pace(p);
+	if (packer->start_ms == 0)
+		packer->start_ms = now_ms();
+	XXH3_64bits_update(packer->image_hash, slot->in, slot->len);
+	packer->bytes += slot->len;
+	throttle(packer);
 	return 1;
 }
 
-static int work(void *arg, struct chunk_codec *k, struct pipeline_slot *s, struct ferry_error *err)
+static int pack_chunk(void *arg, struct chunk_codec *codec, struct pipeline_slot *slot,
+		      struct ferry_error *err)
 {
-	const struct pack *p = arg;
+	const struct packer *packer = arg;
 
-	return chunk_pack(k, s->in, s->len, p->how->compress, s->out, &s->chunk, &s->data, err);
+	return chunk_pack(codec, slot->in, slot->len, packer->opts->compress, slot->out,
+			  &slot->chunk, &slot->data, err);
 }
 
-static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *err)
+static int write_chunk(void *arg, struct pipeline_slot *slot, struct ferry_error *err)
 {
-	struct pack *p = arg;
-	uint64_t padded = manifest_padded(s->chunk.stored);
-	int r = manifest_add(p->m, s->chunk.digest, s->chunk.stored, err);
+	struct packer *packer = arg;
+	uint64_t padded = manifest_padded(slot->chunk.stored);
+	int r = manifest_add(packer->manifest, slot->chunk.digest, slot->chunk.stored, err);
 
-	if (r == 0 && s->data)
-		r = store_put(p->n, s->data, padded, err);
-	if (r == 0)
-		p->m->stored_bytes += padded;
-	return r;
+	if (r < 0)
+		return r;
+	if (slot->data) {
+		r = store_put(packer->writer, slot->data, padded, err);
+		if (r < 0)
+			return r;
+	}
+	packer->manifest->stored_bytes += padded;
+	return 0;
 }
 
-int image_pack(const struct image_source *src, const struct image_opts *how,
+int image_pack(const struct image_source *src, const struct image_opts *opts,
 	       struct store_writer *writer, struct manifest *manifest, struct ferry_error *err)
 {
-	struct pack p = { .src = src,
-			  .how = how,
-			  .n = writer,
-			  .m = manifest,
-			  .whole = XXH3_createState() };
-	struct pipeline line = { .workers = how->threads,
-				 .fill = fill,
-				 .work = work,
-				 .drain = drain,
-				 .arg = &p,
-				 .mac = how->mac };
+	struct packer packer = { .src = src,
+				 .opts = opts,
+				 .writer = writer,
+				 .manifest = manifest,
+				 .image_hash = XXH3_createState() };
+	struct pipeline pipeline = { .workers = opts->threads,
+				     .fill = read_chunk,
+				     .work = pack_chunk,
+				     .drain = write_chunk,
+				     .arg = &packer,
+				     .mac = opts->mac };
 	int r;
 
-	if (!p.whole)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a checksum");
-	XXH3_64bits_reset(p.whole);
+	if (!packer.image_hash)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory hashing image");
+	XXH3_64bits_reset(packer.image_hash);
 	manifest->nchunks = 0;
 	manifest->stored_bytes = 0;
 	manifest->chunk_bytes = CHUNK_BYTES;
-	r = pipeline_run(&line, err);
-	if (r == 0 && p.bytes == 0)
-		r = error_set(err, OCF_ERR_GENERIC, ENODATA,
-			      "the guest's memory ended before its first byte");
-	manifest->image_bytes = p.bytes;
-	manifest->whole = XXH3_64bits_digest(p.whole);
-	XXH3_freeState(p.whole);
+	r = pipeline_run(&pipeline, err);
+	if (r == 0 && packer.bytes == 0)
+		r = error_set(err, OCF_ERR_GENERIC, ENODATA, "memory image is empty");
+	manifest->image_bytes = packer.bytes;
+	manifest->whole = XXH3_64bits_digest(packer.image_hash);
+	XXH3_freeState(packer.image_hash);
 	return r;
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Validation and comparison of checkpoint manifests. */
 /* Pure: no I/O, no clock. */
 #include "lib/checkpoint/manifest.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,30 +17,28 @@ void manifest_clear(struct manifest *manifest)
 	memset(manifest, 0, sizeof *manifest);
 }
 
-/* The array doubles when its number of chunks is a power of two, so that no capacity need be kept.
- */
+/* The array doubles whenever its length is a power of two, so it needs no capacity field. */
 int manifest_add(struct manifest *manifest, uint64_t digest, uint32_t stored,
 		 struct ferry_error *err)
 {
-	size_t n = manifest->nchunks;
+	size_t nchunks = manifest->nchunks;
 
-	if (n >= MANIFEST_CHUNKS_MAX)
+	if (nchunks >= MANIFEST_CHUNKS_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG,
-				 "the image has more than %d chunks of %d bytes: too large for a "
-				 "checkpoint",
+				 "image too large: more than %d chunks of %d bytes",
 				 MANIFEST_CHUNKS_MAX, CHUNK_BYTES);
-	if ((n & (n - 1)) == 0) {
-		struct manifest_chunk *more =
-			realloc(manifest->chunks, (n ? 2 * n : 1) * sizeof *more);
+	if ((nchunks & (nchunks - 1)) == 0) {
+		struct manifest_chunk *chunks =
+			realloc(manifest->chunks, (nchunks ? 2 * nchunks : 1) * sizeof *chunks);
 
-		if (!more)
+		if (!chunks)
 			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "no memory for the list of chunks");
-		manifest->chunks = more;
+					 "out of memory for chunk list");
+		manifest->chunks = chunks;
 	}
-	manifest->chunks[n].digest = digest;
-	manifest->chunks[n].stored = stored;
-	manifest->nchunks = n + 1;
+	manifest->chunks[nchunks].digest = digest;
+	manifest->chunks[nchunks].stored = stored;
+	manifest->nchunks = nchunks + 1;
 	return 0;
 }
 
@@ -49,13 +49,11 @@ uint64_t manifest_padded(uint32_t stored)
 
 uint32_t manifest_chunk_len(const struct manifest *manifest, size_t i)
 {
-	uint64_t at = (uint64_t)i * manifest->chunk_bytes;
+	uint64_t offset = (uint64_t)i * manifest->chunk_bytes;
 
-	if (at >= manifest->image_bytes)
+	if (offset >= manifest->image_bytes)
 		return 0;
-	return manifest->image_bytes - at < manifest->chunk_bytes
-		       ? (uint32_t)(manifest->image_bytes - at)
-		       : manifest->chunk_bytes;
+	return (uint32_t)MIN(manifest->image_bytes - offset, manifest->chunk_bytes);
 }
 
 bool manifest_newer(const struct manifest *a, const struct manifest *b)
@@ -65,35 +63,36 @@ bool manifest_newer(const struct manifest *a, const struct manifest *b)
 
 bool manifest_preferred(const struct manifest *a, const struct manifest *b, const char *uuid)
 {
-	bool own = uuid && strcmp(a->uuid, uuid) == 0;
+	bool a_matches = uuid && strcmp(a->uuid, uuid) == 0;
+	bool b_matches = uuid && strcmp(b->uuid, uuid) == 0;
 
-	return own != (uuid && strcmp(b->uuid, uuid) == 0) ? own : manifest_newer(a, b);
+	return a_matches != b_matches ? a_matches : manifest_newer(a, b);
 }
 
-static bool word_valid(const char *s)
+static bool is_printable_word(const char *word)
 {
 	size_t i;
 
-	for (i = 0; s[i] != '\0'; i++)
-		if (i >= MANIFEST_WORD - 1 || s[i] < ' ' || s[i] > '~')
+	for (i = 0; word[i] != '\0'; i++)
+		if (i >= MANIFEST_WORD - 1 || word[i] < ' ' || word[i] > '~')
 			return false;
 	return true;
 }
 
-static int bad(struct ferry_error *err, const char *member, const char *why)
+static int member_error(struct ferry_error *err, const char *member, const char *problem)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "the manifest's \"%s\" %s", member, why);
+	return error_set(err, OCF_ERR_GENERIC, EINVAL, "manifest: \"%s\" %s", member, problem);
 }
 
-static int check_size(const struct manifest *manifest, size_t n, struct ferry_error *err)
+static int check_size(const struct manifest *manifest, size_t nchunks, struct ferry_error *err)
 {
 	if (manifest->chunk_bytes != CHUNK_BYTES)
-		return bad(err, "chunk_bytes", "is of a size that this Ferry does not know");
+		return member_error(err, "chunk_bytes", "is not supported");
 	if (manifest->image_bytes == 0 ||
 	    manifest->image_bytes > (uint64_t)MANIFEST_CHUNKS_MAX * CHUNK_BYTES)
-		return bad(err, "image_bytes", "is impossible");
-	if (n != (manifest->image_bytes + CHUNK_BYTES - 1) / CHUNK_BYTES)
-		return bad(err, "chunks", "are too few or too many for its image_bytes");
+		return member_error(err, "image_bytes", "is out of range");
+	if (nchunks != (manifest->image_bytes + CHUNK_BYTES - 1) / CHUNK_BYTES)
+		return member_error(err, "chunks", "does not match image_bytes");
 	return 0;
 }
 
@@ -102,16 +101,16 @@ int manifest_check_chunk(const struct manifest *manifest, size_t i, uint32_t sto
 {
 	if (stored > manifest_chunk_len(manifest, i))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "the manifest's chunk %zu stores more bytes than it has", i);
+				 "manifest: chunk %zu stores more bytes than its length", i);
 	*sum += manifest_padded(stored);
 	return 0;
 }
 
 int manifest_check_sum(const struct manifest *manifest, uint64_t sum, struct ferry_error *err)
 {
-	return sum == manifest->stored_bytes
-		       ? 0
-		       : bad(err, "stored_bytes", "is not the sum of its chunks");
+	if (sum != manifest->stored_bytes)
+		return member_error(err, "stored_bytes", "is not the sum of the chunks");
+	return 0;
 }
 
 int manifest_check(const struct manifest *manifest, struct ferry_error *err)
@@ -119,58 +118,65 @@ int manifest_check(const struct manifest *manifest, struct ferry_error *err)
 	uint64_t sum = 0;
 	int r = manifest_check_head(manifest, manifest->nchunks, err);
 
-	for (size_t i = 0; r == 0 && i < manifest->nchunks; i++)
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < manifest->nchunks; i++) {
 		r = manifest_check_chunk(manifest, i, manifest->chunks[i].stored, &sum, err);
-	return r < 0 ? r : manifest_check_sum(manifest, sum, err);
+		if (r < 0)
+			return r;
+	}
+	return manifest_check_sum(manifest, sum, err);
 }
 
-int manifest_check_head(const struct manifest *manifest, size_t n, struct ferry_error *err)
+int manifest_check_head(const struct manifest *manifest, size_t nchunks, struct ferry_error *err)
 {
 	if (!nonce_valid(manifest->id))
-		return bad(err, "id", "is no 32 hex digits");
+		return member_error(err, "id", "is not 32 hex digits");
 	if (!domain_name_valid(manifest->domain) || !name_valid(manifest->node) ||
 	    !name_valid(manifest->how))
-		return bad(err, "domain, node or how", "is no name");
+		return member_error(err, "domain, node or how", "is not a valid name");
 	if (!uuid_valid(manifest->uuid))
-		return bad(err, "uuid", "is no UUID");
+		return member_error(err, "uuid", "is not a valid UUID");
 	if (manifest->resource[0] && !domain_name_valid(manifest->resource))
-		return bad(err, "resource", "is no name");
+		return member_error(err, "resource", "is not a valid name");
 	if (manifest->nonce[0] && !nonce_valid(manifest->nonce))
-		return bad(err, "nonce", "is no 32 hex digits");
+		return member_error(err, "nonce", "is not 32 hex digits");
 	if (manifest->claim[0] && !nonce_valid(manifest->claim))
-		return bad(err, "claim", "is no 32 hex digits");
+		return member_error(err, "claim", "is not 32 hex digits");
 	if (!manifest->resource[0] &&
 	    (manifest->epoch != 0 || manifest->nonce[0] || manifest->claim[0]))
-		return bad(err, "resource", "is missing, though an epoch is named");
+		return member_error(err, "resource", "is required with an epoch");
 	if (manifest->epoch >= UINT64_MAX - 1 || (manifest->epoch == 0 && manifest->nonce[0]))
-		return bad(err, "epoch", "is of no run");
-	if (!word_valid(manifest->machine) || !word_valid(manifest->cpu) ||
-	    !word_valid(manifest->host_cpu))
-		return bad(err, "machine, cpu or host_cpu", "is too long or not printable");
+		return member_error(err, "epoch", "is out of range");
+	if (!is_printable_word(manifest->machine) || !is_printable_word(manifest->cpu) ||
+	    !is_printable_word(manifest->host_cpu))
+		return member_error(err, "machine, cpu or host_cpu",
+				    "is too long or not printable");
 	/* An unknown version would pass every comparison with the host's. */
 	if (manifest->qemu == 0 || manifest->qemu > INT64_MAX || manifest->libvirt == 0 ||
 	    manifest->libvirt > INT64_MAX)
-		return bad(err, "qemu or libvirt", "is no version");
+		return member_error(err, "qemu or libvirt", "is not a valid version");
 	if (manifest->ram_kib == 0 || manifest->ram_kib > INT64_MAX)
-		return bad(err, "ram_kib", "is impossible");
+		return member_error(err, "ram_kib", "is out of range");
 	if (manifest->signature[0] &&
 	    (!name_valid(manifest->key) ||
 	     strspn(manifest->signature, "0123456789abcdef") != MANIFEST_SIGNATURE_LEN))
-		return bad(err, "key or signature", "is malformed");
+		return member_error(err, "key or signature", "is malformed");
 	if (manifest->made_ms < 0)
-		return bad(err, "made_ms", "is before 1970");
-	return check_size(manifest, n, err);
+		return member_error(err, "made_ms", "is before 1970");
+	return check_size(manifest, nchunks, err);
 }
 
-static int newer(struct ferry_error *err, const char *what, uint64_t saved, uint64_t here)
+#define VERSION_FORMAT "%" PRIu64 ".%" PRIu64 ".%" PRIu64
+
+static int version_error(struct ferry_error *err, const char *component, uint64_t saved,
+			 uint64_t local)
 {
 	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "the checkpoint was made by %s %" PRIu64 ".%" PRIu64 ".%" PRIu64
-			 ", here is %" PRIu64 ".%" PRIu64 ".%" PRIu64 ", which is older: upgrade "
-			 "this node, or restore on "
-			 "another",
-			 what, saved / 1000000, saved / 1000 % 1000, saved % 1000, here / 1000000,
-			 here / 1000 % 1000, here % 1000);
+			 "checkpoint needs %s " VERSION_FORMAT ", found " VERSION_FORMAT
+			 "; upgrade this node or restore on another",
+			 component, saved / 1000000, saved / 1000 % 1000, saved % 1000,
+			 local / 1000000, local / 1000 % 1000, local % 1000);
 }
 
 int manifest_check_compatible(const struct manifest *manifest, const char *domain, const char *uuid,
@@ -178,24 +184,23 @@ int manifest_check_compatible(const struct manifest *manifest, const char *domai
 {
 	if (strcmp(manifest->domain, domain) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "the checkpoint is of the guest %s, not of %s", manifest->domain,
+				 "checkpoint belongs to domain %s, not %s", manifest->domain,
 				 domain);
 	if (strcmp(manifest->uuid, uuid) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "the checkpoint is of another guest of the name %s: its uuid is "
-				 "%s, this guest's is %s",
+				 "checkpoint belongs to another domain named %s: "
+				 "UUID %s, expected %s",
 				 domain, manifest->uuid, uuid);
 	if (manifest->qemu > host->qemu)
-		return newer(err, "QEMU", manifest->qemu, host->qemu);
+		return version_error(err, "QEMU", manifest->qemu, host->qemu);
 	if (manifest->libvirt > host->libvirt)
-		return newer(err, "libvirt", manifest->libvirt, host->libvirt);
+		return version_error(err, "libvirt", manifest->libvirt, host->libvirt);
 	if (strcmp(manifest->cpu, "host-passthrough") != 0 && strcmp(manifest->cpu, "maximum") != 0)
 		return 0;
 	if (manifest->host_cpu[0] && strcmp(manifest->host_cpu, host->host_cpu) == 0)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "the guest uses its host's CPU (%s), and that was '%s' when the "
-			 "checkpoint was made, here it is '%s'",
+			 "checkpoint with CPU mode %s needs host CPU '%s', found '%s'",
 			 manifest->cpu, manifest->host_cpu[0] ? manifest->host_cpu : "unknown",
 			 host->host_cpu[0] ? host->host_cpu : "unknown");
 }

@@ -1,23 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The manifest of a checkpoint: which guest and which run of it was saved, and the checksums of the
- * saved memory. It is written last; a checkpoint without a complete, self-consistent manifest does
- * not exist. JSON, one object:
+ * A checkpoint's manifest: the guest and epoch that were saved, and the checksums of the image.
+ * It is written last; without a complete, consistent manifest the checkpoint does not exist.
+ * It is one JSON object, whose members are those of struct manifest, and:
  *
- *   "format"      2; or 1, which has no "key" and "signature" and is listed and pruned, but never
- * restored "id"          this checkpoint: 128 random bits as 32 hex digits "domain", "uuid",
- * "node", "made_ms", "how" "resource", "epoch", "nonce"          the run that the memory comes
- * from, as the disk's stamp named it when the memory froze
- *                                         ("" and 0 where no stamp exists: a guest without a gate)
- *   "claim"                               only if the next run was being claimed for this memory
- * but never began: that run's nonce "qemu", "libvirt", "machine", "cpu", "host_cpu", "ram_kib" what
- * a restore needs "image_bytes", "chunk_bytes", "whole" the image as libvirt wants it back: its
- * length and its XXH3-64 "stored_bytes"                        what it takes in the store, with
- * padding "key", "signature"                    which secret has signed it
- * (lib/checkpoint/keyring.h), and 64 hex digits "chunks"      one string: 24 hex digits for each
- * chunk, 16 of its digest and 8 of the bytes stored for it. 0: all zeros, nothing stored; the
- * chunk's own length: as it is; less: one zstd frame "check"       the last member: 16 hex digits,
- * XXH3-64 of all the text in front of its comma
+ *   format   2, or 1: unsigned, which is listed and pruned but never restored
+ *   chunks   one string; per chunk, 16 hex digits of digest and 8 of stored size
+ *   check    the last member: XXH3-64 of the text before its comma, as 16 hex digits
+ *
+ * "claim" is omitted if empty; "key" and "signature" are omitted in format 1.
  *
  * lib/checkpoint/signature.h defines the signature and the digests. In format 1 a digest is an
  * XXH3-64.
@@ -38,87 +29,109 @@
 #define MANIFEST_FORMAT 2
 #define MANIFEST_FORMAT_UNSIGNED 1
 #define MANIFEST_SIGNATURE_LEN 64
-#define MANIFEST_WORD 64 /* QEMU's machine, a CPU's model */
-#define MANIFEST_TEXT_MAX \
-	(64 * 1024 * 1024) /* bytes of its JSON: 2.7 million chunks, a guest of 2.6 TiB */
+#define MANIFEST_WORD 64 /* size of a machine type or CPU model */
+/* Size limit of the JSON: 2.7 million chunks, or 2.6 TiB of memory. */
+#define MANIFEST_TEXT_MAX (64 * 1024 * 1024)
 #define MANIFEST_CHUNKS_MAX ((MANIFEST_TEXT_MAX - 65536) / 24)
 #define CHUNK_BYTES (1024 * 1024) /* of the image; the last one may be shorter */
 #define STORE_BLOCK 4096 /* a chunk's stored bytes are padded with zeros to a multiple of this */
 
 struct manifest_chunk {
-	uint64_t digest; /* of the chunk in the image, not of its stored bytes */
-	uint32_t stored; /* bytes, without padding */
+	uint64_t digest; /* of the unpacked data */
+	/*
+	 * Bytes stored, without padding. 0: all zeros; the chunk's length: uncompressed; otherwise
+	 * one zstd frame.
+	 */
+	uint32_t stored;
 };
 
 struct manifest {
-	char id[NONCE_SIZE];
+	char id[NONCE_SIZE]; /* 128 random bits in hex */
 	char domain[NAME_SIZE], uuid[UUID_SIZE], node[NAME_SIZE];
-	char how[NAME_SIZE]; /* "stop", "held" */
-	int64_t made_ms; /* wall clock of the node, for people */
-	char resource[NAME_SIZE]; /* "": no stamp */
+	char how[NAME_SIZE]; /* reason for the save: "stop" or "held" */
+	int64_t made_ms; /* creation time, by the node's wall clock */
+
+	/* From the owner record when the guest was paused; "" and 0 if it had none. */
+	char resource[NAME_SIZE];
 	uint64_t epoch;
-	char nonce[NONCE_SIZE]; /* "": no stamp, or an arrived copy, which only its mark ties to the
-				   disk */
-	char claim[NONCE_SIZE]; /* "": no claim was interrupted */
-	uint64_t qemu, libvirt; /* versions as libvirt counts them: major * 1000000 + minor * 1000 +
-				   release */
-	char machine[MANIFEST_WORD], cpu[MANIFEST_WORD],
-		host_cpu[MANIFEST_WORD]; /* cpu: its mode in the XML, or "" */
+	/* Also "" for an incoming domain, which only its run metadata ties to the disk. */
+	char nonce[NONCE_SIZE];
+	char claim[NONCE_SIZE]; /* nonce of an interrupted claim of the next epoch, or "" */
+
+	/* Requirements for a restore */
+	uint64_t qemu, libvirt; /* major * 1000000 + minor * 1000 + release */
+	char machine[MANIFEST_WORD];
+	char cpu[MANIFEST_WORD]; /* CPU mode in the domain XML, or "" */
+	char host_cpu[MANIFEST_WORD];
 	uint64_t ram_kib;
-	uint64_t image_bytes, stored_bytes;
+
+	uint64_t image_bytes; /* size of the unpacked image */
+	uint64_t stored_bytes; /* size in the store, with padding */
 	uint32_t chunk_bytes; /* CHUNK_BYTES */
-	uint64_t whole;
-	char key[NAME_SIZE], signature[MANIFEST_SIGNATURE_LEN + 1]; /* "": not signed */
+	uint64_t whole; /* XXH3-64 of the unpacked image */
+	/* Name of the signing secret (keyring.h), and the signature in hex; "" if unsigned. */
+	char key[NAME_SIZE], signature[MANIFEST_SIGNATURE_LEN + 1];
 	size_t nchunks; /* ceil(image_bytes / chunk_bytes) */
 	struct manifest_chunk *chunks; /* owned */
 };
 
 void manifest_clear(struct manifest *manifest);
+
 /* Append a chunk; -ENOMEM, or -EFBIG beyond what MANIFEST_TEXT_MAX can hold. */
 int manifest_add(struct manifest *manifest, uint64_t digest, uint32_t stored,
 		 struct ferry_error *err);
+
 /* Bytes that a chunk takes in the store: STORED rounded up to STORE_BLOCK. */
 uint64_t manifest_padded(uint32_t stored);
+
 /* Length of chunk I of the image. */
 uint32_t manifest_chunk_len(const struct manifest *manifest, size_t i);
 
-/* Whether A is of a later run than B, or of the same run and saved later. */
+/* Whether A has a higher epoch than B, or the same epoch and a later creation time. */
 bool manifest_newer(const struct manifest *a, const struct manifest *b);
-/* Whether the guest UUID (NULL or "": any) should prefer A to B: its own before those of another
- * guest of the same name, then the newer. */
+
+/* Whether to prefer A to B: a matching UUID (may be NULL or "") wins, then the newer one. */
 bool manifest_preferred(const struct manifest *a, const struct manifest *b, const char *uuid);
 
-/* The rules for every manifest, written or read: -EINVAL names the member that breaks one. */
+/* Validate a manifest. On -EINVAL, ERR names the offending member. */
 int manifest_check(const struct manifest *manifest, struct ferry_error *err);
-/* The same for a caller that sees the chunks one by one: first all but the N chunks; then each
- * chunk, in order, beginning with *SUM 0; then the sum. */
-int manifest_check_head(const struct manifest *manifest, size_t n, struct ferry_error *err);
+
+/*
+ * manifest_check() in steps, without the chunk array: check the head, then each chunk in order,
+ * starting with *SUM = 0, then the sum.
+ */
+int manifest_check_head(const struct manifest *manifest, size_t nchunks, struct ferry_error *err);
+
 int manifest_check_chunk(const struct manifest *manifest, size_t i, uint32_t stored, uint64_t *sum,
 			 struct ferry_error *err);
+
 int manifest_check_sum(const struct manifest *manifest, uint64_t sum, struct ferry_error *err);
 
-/* Its text, with its length; caller frees. -EINVAL for what would not decode again, -ENOMEM. */
+/* Validate and serialize. The caller frees *ret_text. Returns 0, -EINVAL or -ENOMEM. */
 int manifest_to_json(const struct manifest *manifest, char **ret_text, size_t *ret_len,
 		     struct ferry_error *err);
-/* From exactly LEN bytes; the caller clears *ret_m. -EINVAL says what is wrong. Everything is
- * checked: names, the sum over the text, number and sizes of the chunks against image_bytes and
- * stored_bytes; but not the signature. -EPROTONOSUPPORT: a newer format. */
-int manifest_from_json(const char *text, size_t len, struct manifest *ret_m,
+
+/*
+ * Parse LEN bytes and validate everything but the signature. The caller clears *ret_manifest.
+ * Returns -EINVAL if malformed, -EPROTONOSUPPORT for a newer format.
+ */
+int manifest_from_json(const char *text, size_t len, struct manifest *ret_manifest,
 		       struct ferry_error *err);
-/* The same with all checks, but *ret_m gets no chunks, so it takes no more memory for a large guest
- * than for a small one. */
-int manifest_head_from_json(const char *text, size_t len, struct manifest *ret_m,
+
+/* As manifest_from_json(), but drops the chunks, so memory use is independent of guest size. */
+int manifest_head_from_json(const char *text, size_t len, struct manifest *ret_manifest,
 			    struct ferry_error *err);
 
-/* What the node offers on which the checkpoint is to be restored. */
+/* Properties of the node that is to restore a checkpoint. */
 struct manifest_host {
 	uint64_t qemu, libvirt;
 	char host_cpu[MANIFEST_WORD];
 };
 
-/* May this checkpoint be restored as the guest DOMAIN with UUID on HOST? -EINVAL names what
- * differs: another domain, the same name with another uuid, a newer QEMU or libvirt than here, or,
- * for a guest that uses the host's CPU (cpu "host-passthrough" or "maximum"), another or an unknown
- * CPU. */
+/*
+ * Check that HOST can restore the checkpoint as DOMAIN with UUID. Returns -EINVAL if name or UUID
+ * differ, if HOST's QEMU or libvirt is older, or if the CPU mode is "host-passthrough" or "maximum"
+ * and the host CPU is different or unknown.
+ */
 int manifest_check_compatible(const struct manifest *manifest, const char *domain, const char *uuid,
 			      const struct manifest_host *host, struct ferry_error *err);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A three-stage thread pipeline over a ring of chunk buffers. */
 #include "lib/checkpoint/pipeline.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -13,225 +15,229 @@
 #include "lib/checkpoint/store_io.h"
 #include "lib/util/ocf.h"
 
-#define SLOTS (PIPELINE_WORKERS + 4)
+#define SPARE_SLOTS 4 /* for filling and draining while all workers are busy */
+#define MAX_SLOTS (PIPELINE_MAX_WORKERS + SPARE_SLOTS)
 
-struct run {
-	const struct pipeline *p;
+struct pipeline_state {
+	const struct pipeline *pipeline;
 	pthread_mutex_t lock;
-	pthread_cond_t room, filled_one, done_one;
-	struct pipeline_slot slot[SLOTS];
-	bool done[SLOTS]; /* worked on */
-	unsigned int slots;
-	/* Chunks counted: filled >= taken >= drained. Chunk i is in slot i % slots. */
+	pthread_cond_t slot_free, slot_filled, slot_done;
+	struct pipeline_slot slot[MAX_SLOTS];
+	bool done[MAX_SLOTS]; /* work() has finished */
+	unsigned int nslots;
+	/* Chunk counters: filled >= taken >= drained. Chunk i is in slot i % nslots. */
 	uint64_t filled, taken, drained;
-	bool ended; /* fill() has reached its end */
-	int r; /* the first failure, after which all threads leave */
+	bool eof; /* fill() has returned 0 */
+	int result; /* the first failure, which stops all threads */
 	struct ferry_error err;
-	struct chunk_codec *codec[PIPELINE_WORKERS];
-	pthread_t thread[1 + PIPELINE_WORKERS];
-	unsigned int threads, workers;
+	struct chunk_codec *codec[PIPELINE_MAX_WORKERS];
+	pthread_t thread[1 + PIPELINE_MAX_WORKERS];
+	unsigned int nthreads, workers;
 };
 
 struct worker {
-	struct run *x;
-	struct chunk_codec *k;
+	struct pipeline_state *state;
+	struct chunk_codec *codec;
 };
 
-static void wake_all(struct run *x)
+static void wake_all(struct pipeline_state *state)
 {
-	pthread_cond_broadcast(&x->room);
-	pthread_cond_broadcast(&x->filled_one);
-	pthread_cond_broadcast(&x->done_one);
+	pthread_cond_broadcast(&state->slot_free);
+	pthread_cond_broadcast(&state->slot_filled);
+	pthread_cond_broadcast(&state->slot_done);
 }
 
-/* With the lock held. */
-static void fail(struct run *x, int r, const struct ferry_error *err)
+static void fail_locked(struct pipeline_state *state, int r, const struct ferry_error *err)
 {
-	if (x->r == 0) {
-		x->r = r;
-		x->err = *err;
+	if (state->result == 0) {
+		state->result = r;
+		state->err = *err;
 	}
-	wake_all(x);
+	wake_all(state);
 }
 
-static void *reader(void *arg)
+static void *reader_thread(void *arg)
 {
-	struct run *x = arg;
+	struct pipeline_state *state = arg;
 
-	pthread_mutex_lock(&x->lock);
+	pthread_mutex_lock(&state->lock);
 	for (;;) {
 		struct ferry_error err = FERRY_ERROR_INIT;
 		unsigned int i;
 		int r;
 
-		while (x->r == 0 && x->filled - x->drained == x->slots)
-			pthread_cond_wait(&x->room, &x->lock);
-		if (x->r != 0)
+		while (state->result == 0 && state->filled - state->drained == state->nslots)
+			pthread_cond_wait(&state->slot_free, &state->lock);
+		if (state->result != 0)
 			break;
-		i = (unsigned int)(x->filled % x->slots);
-		x->slot[i].index = (size_t)x->filled;
-		pthread_mutex_unlock(&x->lock);
-		r = x->p->fill(x->p->arg, &x->slot[i], &err);
-		pthread_mutex_lock(&x->lock);
+		i = (unsigned int)(state->filled % state->nslots);
+		state->slot[i].index = (size_t)state->filled;
+		pthread_mutex_unlock(&state->lock);
+		r = state->pipeline->fill(state->pipeline->arg, &state->slot[i], &err);
+		pthread_mutex_lock(&state->lock);
 		if (r < 0) {
-			fail(x, r, &err);
+			fail_locked(state, r, &err);
 			break;
 		}
 		if (r == 0) {
-			x->ended = true;
-			wake_all(x);
+			state->eof = true;
+			wake_all(state);
 			break;
 		}
-		x->done[i] = false;
-		x->filled++;
-		pthread_cond_signal(&x->filled_one);
+		state->done[i] = false;
+		state->filled++;
+		pthread_cond_signal(&state->slot_filled);
 	}
-	pthread_mutex_unlock(&x->lock);
+	pthread_mutex_unlock(&state->lock);
 	return NULL;
 }
 
-static void *worker(void *arg)
+static void *worker_thread(void *arg)
 {
-	struct worker *w = arg;
-	struct run *x = w->x;
+	struct worker *worker = arg;
+	struct pipeline_state *state = worker->state;
 
-	pthread_mutex_lock(&x->lock);
+	pthread_mutex_lock(&state->lock);
 	for (;;) {
 		struct ferry_error err = FERRY_ERROR_INIT;
 		unsigned int i;
 		int r;
 
-		while (x->r == 0 && x->taken == x->filled && !x->ended)
-			pthread_cond_wait(&x->filled_one, &x->lock);
-		if (x->r != 0 || x->taken == x->filled)
+		while (state->result == 0 && state->taken == state->filled && !state->eof)
+			pthread_cond_wait(&state->slot_filled, &state->lock);
+		if (state->result != 0 || state->taken == state->filled)
 			break;
-		i = (unsigned int)(x->taken++ % x->slots);
-		pthread_mutex_unlock(&x->lock);
-		r = x->p->work(x->p->arg, w->k, &x->slot[i], &err);
-		pthread_mutex_lock(&x->lock);
+		i = (unsigned int)(state->taken++ % state->nslots);
+		pthread_mutex_unlock(&state->lock);
+		r = state->pipeline->work(state->pipeline->arg, worker->codec, &state->slot[i],
+					  &err);
+		pthread_mutex_lock(&state->lock);
 		if (r < 0) {
-			fail(x, r, &err);
+			fail_locked(state, r, &err);
 			break;
 		}
-		x->done[i] = true;
-		pthread_cond_signal(&x->done_one);
+		state->done[i] = true;
+		pthread_cond_signal(&state->slot_done);
 	}
-	pthread_mutex_unlock(&x->lock);
+	pthread_mutex_unlock(&state->lock);
 	return NULL;
 }
 
-static void drain_all(struct run *x)
+static void drain_all(struct pipeline_state *state)
 {
-	pthread_mutex_lock(&x->lock);
+	pthread_mutex_lock(&state->lock);
 	for (;;) {
 		struct ferry_error err = FERRY_ERROR_INIT;
-		unsigned int i = (unsigned int)(x->drained % x->slots);
+		unsigned int i = (unsigned int)(state->drained % state->nslots);
 		int r;
 
-		while (x->r == 0 && !(x->drained < x->filled && x->done[i]) &&
-		       !(x->ended && x->drained == x->filled))
-			pthread_cond_wait(&x->done_one, &x->lock);
-		if (x->r != 0 || x->drained == x->filled)
+		while (state->result == 0 && !(state->drained < state->filled && state->done[i]) &&
+		       !(state->eof && state->drained == state->filled))
+			pthread_cond_wait(&state->slot_done, &state->lock);
+		if (state->result != 0 || state->drained == state->filled)
 			break;
-		pthread_mutex_unlock(&x->lock);
-		r = x->p->drain(x->p->arg, &x->slot[i], &err);
-		pthread_mutex_lock(&x->lock);
+		pthread_mutex_unlock(&state->lock);
+		r = state->pipeline->drain(state->pipeline->arg, &state->slot[i], &err);
+		pthread_mutex_lock(&state->lock);
 		if (r < 0) {
-			fail(x, r, &err);
+			fail_locked(state, r, &err);
 			break;
 		}
-		x->drained++;
-		pthread_cond_signal(&x->room);
+		state->drained++;
+		pthread_cond_signal(&state->slot_free);
 	}
-	pthread_mutex_unlock(&x->lock);
+	pthread_mutex_unlock(&state->lock);
 }
 
-static int prepare(struct run *x, struct ferry_error *err)
+static int alloc_buffers(struct pipeline_state *state, struct ferry_error *err)
 {
-	long cpus = x->p->workers ? (long)x->p->workers : sysconf(_SC_NPROCESSORS_ONLN);
+	long cpus = state->pipeline->workers ? (long)state->pipeline->workers
+					     : sysconf(_SC_NPROCESSORS_ONLN);
 
-	x->workers = cpus < 1 ? 1 : cpus > PIPELINE_WORKERS ? PIPELINE_WORKERS : (unsigned int)cpus;
-	x->slots = x->workers + 4;
-	for (unsigned int i = 0; i < x->slots; i++) {
-		x->slot[i].in = store_io_alloc(CHUNK_BYTES);
-		x->slot[i].out = store_io_alloc(CHUNK_BYTES);
-		if (!x->slot[i].in || !x->slot[i].out)
+	state->workers = (unsigned int)CLAMP(cpus, 1, PIPELINE_MAX_WORKERS);
+	state->nslots = state->workers + SPARE_SLOTS;
+	for (unsigned int i = 0; i < state->nslots; i++) {
+		state->slot[i].in = store_io_alloc(CHUNK_BYTES);
+		state->slot[i].out = store_io_alloc(CHUNK_BYTES);
+		if (!state->slot[i].in || !state->slot[i].out)
 			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "no memory for the chunks of an image");
+					 "out of memory for chunk buffers");
 	}
-	for (unsigned int i = 0; i < x->workers; i++) {
-		x->codec[i] = chunk_codec_new(x->p->mac);
-		if (!x->codec[i])
+	for (unsigned int i = 0; i < state->workers; i++) {
+		state->codec[i] = chunk_codec_new(state->pipeline->mac);
+		if (!state->codec[i])
 			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "no memory to compress with");
+					 "out of memory for compression");
 	}
 	return 0;
 }
 
-/* Start the reader and the workers. One worker is enough to go on: fewer than wanted only take
- * longer. Signals are for the caller's thread. */
-static int start(struct run *x, struct worker *w, struct ferry_error *err)
+/*
+ * The reader and one worker suffice; fewer workers are only slower. The threads block all signals,
+ * leaving them to the caller.
+ */
+static int start_threads(struct pipeline_state *state, struct worker *worker,
+			 struct ferry_error *err)
 {
-	sigset_t all, before;
+	sigset_t all, old_mask;
 	int r;
 
 	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	r = pthread_create(&x->thread[0], NULL, reader, x);
+	pthread_sigmask(SIG_SETMASK, &all, &old_mask);
+	r = pthread_create(&state->thread[0], NULL, reader_thread, state);
 	if (r == 0)
-		x->threads = 1;
-	for (unsigned int i = 0; r == 0 && i < x->workers; i++) {
-		w[i] = (struct worker){ x, x->codec[i] };
-		r = pthread_create(&x->thread[x->threads], NULL, worker, &w[i]);
+		state->nthreads = 1;
+	for (unsigned int i = 0; r == 0 && i < state->workers; i++) {
+		worker[i] = (struct worker){ state, state->codec[i] };
+		r = pthread_create(&state->thread[state->nthreads], NULL, worker_thread,
+				   &worker[i]);
 		if (r == 0)
-			x->threads++;
+			state->nthreads++;
 	}
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (x->threads >= 2)
+	pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+	if (state->nthreads >= 2)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, r, "a thread cannot be made: %s", strerror(r));
+	return error_set(err, OCF_ERR_GENERIC, r, "cannot create thread: %s", strerror(r));
 }
 
-int pipeline_run(const struct pipeline *p, struct ferry_error *e)
+int pipeline_run(const struct pipeline *pipeline, struct ferry_error *err)
 {
-	struct run *x = calloc(1, sizeof *x);
-	struct worker w[PIPELINE_WORKERS];
-	struct ferry_error err = FERRY_ERROR_INIT;
+	struct pipeline_state *state = g_new0(struct pipeline_state, 1);
+	struct worker worker[PIPELINE_MAX_WORKERS];
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
-	if (!x)
-		return error_set(e, OCF_ERR_GENERIC, ENOMEM,
-				 "no memory for the chunks of an image");
-	x->p = p;
-	pthread_mutex_init(&x->lock, NULL);
-	pthread_cond_init(&x->room, NULL);
-	pthread_cond_init(&x->filled_one, NULL);
-	pthread_cond_init(&x->done_one, NULL);
-	r = prepare(x, &err);
+	state->pipeline = pipeline;
+	pthread_mutex_init(&state->lock, NULL);
+	pthread_cond_init(&state->slot_free, NULL);
+	pthread_cond_init(&state->slot_filled, NULL);
+	pthread_cond_init(&state->slot_done, NULL);
+	r = alloc_buffers(state, &cause);
 	if (r == 0)
-		r = start(x, w, &err);
+		r = start_threads(state, worker, &cause);
 	if (r == 0) {
-		drain_all(x);
+		drain_all(state);
 	} else {
-		pthread_mutex_lock(&x->lock);
-		fail(x, r, &err);
-		pthread_mutex_unlock(&x->lock);
+		pthread_mutex_lock(&state->lock);
+		fail_locked(state, r, &cause);
+		pthread_mutex_unlock(&state->lock);
 	}
-	for (unsigned int i = 0; i < x->threads; i++)
-		pthread_join(x->thread[i], NULL);
-	r = x->r;
+	for (unsigned int i = 0; i < state->nthreads; i++)
+		pthread_join(state->thread[i], NULL);
+	r = state->result;
 	if (r < 0)
-		error_set(e, x->err.code ? x->err.code : OCF_ERR_GENERIC, -r, "%s", x->err.text);
-	for (unsigned int i = 0; i < SLOTS; i++) {
-		free(x->slot[i].in);
-		free(x->slot[i].out);
+		error_set(err, state->err.code ? state->err.code : OCF_ERR_GENERIC, -r, "%s",
+			  state->err.text);
+	for (unsigned int i = 0; i < MAX_SLOTS; i++) {
+		free(state->slot[i].in);
+		free(state->slot[i].out);
 	}
-	for (unsigned int i = 0; i < PIPELINE_WORKERS; i++)
-		chunk_codec_free(x->codec[i]);
-	pthread_cond_destroy(&x->room);
-	pthread_cond_destroy(&x->filled_one);
-	pthread_cond_destroy(&x->done_one);
-	pthread_mutex_destroy(&x->lock);
-	free(x);
+	for (unsigned int i = 0; i < PIPELINE_MAX_WORKERS; i++)
+		chunk_codec_free(state->codec[i]);
+	pthread_cond_destroy(&state->slot_free);
+	pthread_cond_destroy(&state->slot_filled);
+	pthread_cond_destroy(&state->slot_done);
+	pthread_mutex_destroy(&state->lock);
+	g_free(state);
 	return r;
 }

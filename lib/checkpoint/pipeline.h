@@ -2,7 +2,7 @@
 /*
  * Passes chunks through three stages in parallel: one thread fills them in order, several threads
  * work on one chunk each, and the calling thread drains them in order. The first failure of any
- * stage ends all three.
+ * stage stops all three.
  */
 #pragma once
 
@@ -12,31 +12,30 @@
 #include "lib/checkpoint/chunk.h"
 #include "lib/util/error.h"
 
-#define PIPELINE_WORKERS 8 /* at most */
+#define PIPELINE_MAX_WORKERS 8
 
 struct pipeline_slot {
 	unsigned char *in, *out; /* CHUNK_BYTES each, aligned to STORE_BLOCK */
 	size_t index; /* of the chunk in the image, set for fill() */
-	size_t len; /* its length there */
-	uint64_t off; /* set by fill() for work(): where the chunk is stored */
+	size_t len; /* unpacked length */
+	uint64_t offset; /* set by fill() for work(): where the chunk is stored */
 	struct manifest_chunk chunk;
-	const void *data; /* what work() made: IN, OUT or NULL */
+	const void *data; /* result of work(): in, out or NULL */
 };
 
 struct pipeline {
-	unsigned int workers; /* threads; 0: as many as there are processors */
-	int (*fill)(void *arg, struct pipeline_slot *s,
-		    struct ferry_error *e); /* 1 with a slot filled, 0 at the end, or -errno */
-	int (*work)(void *arg, struct chunk_codec *k, struct pipeline_slot *s,
-		    struct ferry_error *e);
-	int (*drain)(void *arg, struct pipeline_slot *s, struct ferry_error *e);
+	unsigned int workers; /* threads; 0: one per processor */
+	/* Returns 1 if it filled SLOT, 0 at the end of the input, or -errno. */
+	int (*fill)(void *arg, struct pipeline_slot *slot, struct ferry_error *err);
+	int (*work)(void *arg, struct chunk_codec *codec, struct pipeline_slot *slot,
+		    struct ferry_error *err);
+	int (*drain)(void *arg, struct pipeline_slot *slot, struct ferry_error *err);
 	void *arg;
 	const struct chunk_mac *mac; /* for chunk_codec_new() */
 };
 
 /*
- * Run until fill() has ended and everything is drained. Waits for all of its threads before it
- * returns, so a fill() that blocks must return some time. If a stage fails, its -errno and error
- * are returned; -EAGAIN if no thread can be created, -ENOMEM.
+ * Run until all input is drained. Joins its threads, so fill() must not block indefinitely. Returns
+ * 0, the first error of any stage, -ENOMEM, or -EAGAIN if threads cannot be created.
  */
-int pipeline_run(const struct pipeline *p, struct ferry_error *err);
+int pipeline_run(const struct pipeline *pipeline, struct ferry_error *err);

@@ -24,8 +24,7 @@ struct signing_key {
 int signature_derive(const void *secret, size_t len, struct signing_key *ret_key,
 		     struct ferry_error *err);
 
-/* Set MANIFEST->signature. MANIFEST is complete, and its chunks' digests were made with
- * KEY->chunks. */
+/* Sign a complete MANIFEST, whose chunk digests were computed with KEY->chunks. */
 int signature_sign(const struct signing_key *key, struct manifest *manifest,
 		   struct ferry_error *err);
 

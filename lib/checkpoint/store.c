@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Backend-independent part of the checkpoint stores. */
 #include "lib/checkpoint/store.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,156 +14,151 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-static const struct kind {
-	int (*begin)(struct store_writer *n, uint64_t reserve, struct ferry_error *e);
-	int (*prepare)(struct store_writer *n, const char *text, size_t len, struct ferry_error *e);
-	int (*commit)(struct store_writer *n, struct ferry_error *e);
-	void (*abort)(struct store_writer *n);
-	int (*scan)(const char *path, const char *domain, store_scan_fn fn, void *arg,
-		    struct ferry_error *e);
-	int (*remove)(const char *path, const char *domain, const char *id, struct ferry_error *e);
-	int (*prune)(const char *path, const char *domain, const char *keep, struct ferry_error *e);
-} kinds[] = {
-	[STORE_DIRECTORY] = { store_dir_begin, store_dir_prepare, store_dir_commit, store_dir_abort,
-			      store_dir_scan, store_dir_remove, store_dir_prune },
-	[STORE_VOLUME] = { store_volume_begin, store_volume_prepare, store_volume_commit,
-			   store_volume_abort, store_volume_scan, store_volume_remove,
-			   store_volume_prune },
-};
+/* Large enough for one write to keep several disk requests in flight. */
+#define WRITE_BUFFER_SIZE (8 * 1024 * 1024)
+
+const struct store_ops *store_get_ops(const struct store *store)
+{
+	static const struct store_ops *const backends[] = {
+		[STORE_DIRECTORY] = &store_dir_ops,
+		[STORE_VOLUME] = &store_volume_ops,
+	};
+
+	return backends[store->kind];
+}
 
 /* Check names that become part of a path, or are compared with one. */
-static int names_check(const char *domain, const char *id, struct ferry_error *err)
+static int validate_names(const char *domain, const char *id, struct ferry_error *err)
 {
 	if (domain && !domain_name_valid(domain))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "'%.*s' is no name of a guest that a checkpoint can have",
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid domain name '%.*s'",
 				 NAME_SIZE, domain);
 	if (id && !nonce_valid(id))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "'%.*s' is no checkpoint's id: 32 hex digits", NAME_SIZE, id);
+				 "invalid checkpoint id '%.*s'; expected 32 hex digits", NAME_SIZE,
+				 id);
 	return 0;
 }
 
 /* ---- writing ---- */
 
-static void new_free(struct store_writer *writer)
+static void writer_free(struct store_writer *writer)
 {
-	if (writer->fd >= 0)
-		close(writer->fd); /* which also unlocks it */
-	if (writer->dir >= 0)
-		close(writer->dir);
+	cleanup_close(&writer->fd); /* releases the lock */
+	cleanup_close(&writer->dir);
 	free(writer->buf);
-	free(writer->path);
-	free(writer);
+	g_free(writer->path);
+	g_free(writer);
 }
 
 int store_begin(const struct store *store, const char *domain, const char *id, uint64_t reserve,
-		struct store_writer **ret_n, struct ferry_error *err)
+		struct store_writer **ret_writer, struct ferry_error *err)
 {
 	struct store_writer *writer;
-	int r = names_check(domain, id, err);
+	void *buf;
+	int r = validate_names(domain, id, err);
 
 	if (r < 0)
 		return r;
 	if (reserve > INT64_MAX / 2)
-		return error_set(err, OCF_ERR_GENERIC, ENOSPC, "no store has %" PRIu64 " bytes",
-				 reserve);
-	writer = calloc(1, sizeof *writer);
-	if (!writer)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to write a checkpoint");
-	writer->kind = store->kind;
+		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
+				 "checkpoint too large: %" PRIu64 " bytes", reserve);
+	buf = store_io_alloc(WRITE_BUFFER_SIZE);
+	if (!buf)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory writing checkpoint");
+
+	writer = g_new0(struct store_writer, 1);
+	writer->ops = store_get_ops(store);
 	writer->dir = writer->fd = -1;
-	writer->path = strdup(store->path);
-	writer->buf = store_io_alloc(STORE_WRITE);
+	writer->path = g_strdup(store->path);
+	writer->buf = buf;
 	strcpy(writer->domain, domain);
 	strcpy(writer->id, id);
-	if (!writer->path || !writer->buf)
-		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to write a checkpoint");
-	if (r == 0)
-		r = kinds[writer->kind].begin(writer,
-					      (reserve + STORE_BLOCK - 1) / STORE_BLOCK *
-						      STORE_BLOCK,
-					      err);
-	if (r < 0)
-		new_free(writer);
-	else
-		*ret_n = writer;
-	return r;
+
+	r = writer->ops->begin(writer, store_align(reserve), err);
+	if (r < 0) {
+		writer_free(writer);
+		return r;
+	}
+	*ret_writer = writer;
+	return 0;
 }
 
-static int put_now(struct store_writer *writer, const void *buf, size_t len,
-		   struct ferry_error *err)
+static int write_data(struct store_writer *writer, const void *buf, size_t len,
+		      struct ferry_error *err)
 {
-	int r = 0;
+	int r = -ENOSPC;
 
-	if (len > writer->size - writer->base - writer->off)
-		r = -ENOSPC;
-	if (r == 0)
-		r = store_io_write(writer->fd, buf, len, writer->base + writer->off);
+	if (len <= writer->size - writer->base - writer->written)
+		r = store_io_write(writer->fd, buf, len, writer->base + writer->written);
 	if (r == -ENOSPC || r == -EDQUOT || r == -EFBIG)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "no room is left for the checkpoint in %s after %" PRIu64 " bytes",
-				 writer->path, writer->off);
+				 "%s: not enough space for checkpoint after %" PRIu64 " bytes",
+				 writer->path, writer->written);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "the checkpoint cannot be written to %s: %s", writer->path,
-				 strerror(-r));
-	writer->off += len;
-	if (writer->grown)
-		writer->grown(writer->grown_arg, buf, len, writer->off);
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot write checkpoint: %s",
+				 writer->path, strerror(-r));
+	writer->written += len;
+	if (writer->on_append)
+		writer->on_append(writer->on_append_arg, buf, len, writer->written);
 	return 0;
 }
 
 void store_watch(struct store_writer *writer, store_append_fn fn, void *arg)
 {
-	writer->grown = fn;
-	writer->grown_arg = arg;
+	writer->on_append = fn;
+	writer->on_append_arg = arg;
 }
 
-static int put_held(struct store_writer *writer, struct ferry_error *err)
+static int flush_buffer(struct store_writer *writer, struct ferry_error *err)
 {
-	int r = writer->held ? put_now(writer, writer->buf, writer->held, err) : 0;
+	int r = writer->buffered ? write_data(writer, writer->buf, writer->buffered, err) : 0;
 
-	writer->held = 0;
+	writer->buffered = 0;
 	return r;
 }
 
-/* Collect chunks: each write waits for the disk, or for the peer of a replicated one. */
+/* Coalesce chunks: each write waits for the disk and, if it is replicated, for the peer. */
 int store_put(struct store_writer *writer, const void *buf, size_t len, struct ferry_error *err)
 {
 	int r = 0;
 
-	if (writer->held + len > STORE_WRITE)
-		r = put_held(writer, err);
+	if (writer->buffered + len > WRITE_BUFFER_SIZE)
+		r = flush_buffer(writer, err);
 	if (r < 0)
 		return r;
-	if (writer->held == 0 && len > STORE_WRITE / 2)
-		return put_now(writer, buf, len, err);
-	memcpy(writer->buf + writer->held, buf, len);
-	writer->held += len;
+	if (writer->buffered == 0 && len > WRITE_BUFFER_SIZE / 2)
+		return write_data(writer, buf, len, err);
+	memcpy(writer->buf + writer->buffered, buf, len);
+	writer->buffered += len;
 	return 0;
 }
 
 int store_prepare(struct store_writer *writer, const struct manifest *manifest,
 		  struct ferry_error *err)
 {
-	ferry_autofree char *text = NULL;
+	ferry_autofree char *json = NULL;
 	size_t len = 0;
-	int r = put_held(writer, err);
+	int r;
 
-	if (r == 0)
-		r = manifest_to_json(manifest, &text, &len, err);
-	if (r == 0 &&
-	    (strcmp(manifest->domain, writer->domain) != 0 ||
-	     strcmp(manifest->id, writer->id) != 0 || manifest->stored_bytes != writer->off))
-		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
-			      "the manifest is not of what was written: %s with %" PRIu64
-			      " bytes, not %s with %" PRIu64,
-			      manifest->id, manifest->stored_bytes, writer->id, writer->off);
-	if (r == 0)
-		r = kinds[writer->kind].prepare(writer, text, len, err);
-	writer->prepared = r == 0;
-	return r;
+	writer->prepared = false;
+	r = flush_buffer(writer, err);
+	if (r < 0)
+		return r;
+	r = manifest_to_json(manifest, &json, &len, err);
+	if (r < 0)
+		return r;
+	if (strcmp(manifest->domain, writer->domain) != 0 ||
+	    strcmp(manifest->id, writer->id) != 0 || manifest->stored_bytes != writer->written)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "manifest %s (%" PRIu64 " bytes) does not match data %s (%" PRIu64
+				 " bytes)",
+				 manifest->id, manifest->stored_bytes, writer->id, writer->written);
+	r = writer->ops->prepare(writer, json, len, err);
+	if (r < 0)
+		return r;
+	writer->prepared = true;
+	return 0;
 }
 
 int store_commit(struct store_writer *writer, const struct manifest *manifest,
@@ -170,10 +167,10 @@ int store_commit(struct store_writer *writer, const struct manifest *manifest,
 	int r = writer->prepared ? 0 : store_prepare(writer, manifest, err);
 
 	if (r == 0)
-		r = kinds[writer->kind].commit(writer, err);
+		r = writer->ops->commit(writer, err);
 	if (r < 0)
-		kinds[writer->kind].abort(writer);
-	new_free(writer);
+		writer->ops->abort(writer);
+	writer_free(writer);
 	return r;
 }
 
@@ -181,105 +178,107 @@ void store_abort(struct store_writer *writer)
 {
 	if (!writer)
 		return;
-	kinds[writer->kind].abort(writer);
-	new_free(writer);
+	writer->ops->abort(writer);
+	writer_free(writer);
 }
 
-/* ---- looking ---- */
+/* ---- lookup ---- */
 
-struct each {
-	int (*each)(void *arg, const char *id, const struct manifest *m,
-		    const struct ferry_error *why);
+struct each_ctx {
+	store_each_fn fn;
 	void *arg;
 };
 
-static int each_one(void *arg, const char *id, struct manifest *manifest,
-		    const struct ferry_error *why)
+static int each_adapter(void *arg, const char *id, struct manifest *manifest,
+			const struct ferry_error *cause)
 {
-	const struct each *x = arg;
+	const struct each_ctx *ctx = arg;
 
-	return x->each(x->arg, id, manifest, why);
+	return ctx->fn(ctx->arg, id, manifest, cause);
 }
 
-int store_each(const struct store *store, const char *domain,
-	       int (*each)(void *arg, const char *id, const struct manifest *manifest,
-			   const struct ferry_error *why),
-	       void *arg, struct ferry_error *err)
+int store_each(const struct store *store, const char *domain, store_each_fn fn, void *arg,
+	       struct ferry_error *err)
 {
-	struct each x = { each, arg };
-	int r = names_check(domain, NULL, err);
+	struct each_ctx ctx = { fn, arg };
+	int r = validate_names(domain, NULL, err);
 
-	return r < 0 ? r : kinds[store->kind].scan(store->path, domain, each_one, &x, err);
+	if (r < 0)
+		return r;
+	return store_get_ops(store)->scan(store->path, domain, each_adapter, &ctx, err);
 }
 
-int store_pick_one(void *pick, const char *id, struct manifest *manifest,
-		   const struct ferry_error *why)
+int store_pick_one(void *arg, const char *id, struct manifest *manifest,
+		   const struct ferry_error *cause)
 {
-	struct store_pick *p = pick;
+	struct store_pick *pick = arg;
 	struct ferry_error rejected = FERRY_ERROR_INIT;
-	int r = manifest && p->filter ? p->filter->accepts(p->filter->arg, manifest, &rejected) : 0;
+	int r = manifest && pick->filter
+			? pick->filter->accepts(pick->filter->arg, manifest, &rejected)
+			: 0;
 
 	if (r < 0) {
 		log_warning("%s: %s", manifest->domain, rejected.text);
 		rejected.err = -r;
-		why = &rejected;
+		cause = &rejected;
 		manifest = NULL;
 	}
 	if (!manifest) {
-		/* A volume that holds no checkpoint gives no id. */
-		if (p->cause.code == 0 && (!p->id || !id[0] || strcmp(p->id, id) == 0))
-			p->cause = *why;
+		/* ID is empty for a volume without a valid header. */
+		if (pick->cause.code == 0 && (!pick->id || !id[0] || strcmp(pick->id, id) == 0))
+			pick->cause = *cause;
 		return 0;
 	}
-	if (p->id ? strcmp(p->id, manifest->id) != 0
-		  : p->found && !manifest_preferred(manifest, &p->best, p->uuid))
+	if (pick->id ? strcmp(pick->id, manifest->id) != 0
+		     : pick->found && !manifest_preferred(manifest, &pick->best, pick->uuid))
 		return 0;
-	manifest_clear(&p->best);
-	p->best = *manifest;
-	manifest->chunks = NULL; /* PICK has them now */
-	p->found = true;
+	manifest_clear(&pick->best);
+	pick->best = *manifest;
+	manifest->chunks = NULL; /* now owned by PICK */
+	pick->found = true;
 	return 0;
 }
 
-int store_pick_end(struct store_pick *p, int r, const char *where, const char *domain,
-		   struct manifest *ret_m, struct ferry_error *err)
+int store_pick_end(struct store_pick *pick, int scan_result, const char *path, const char *domain,
+		   struct manifest *ret_manifest, struct ferry_error *err)
 {
-	if (r < 0) {
-		manifest_clear(&p->best);
-		return r;
+	if (scan_result < 0) {
+		manifest_clear(&pick->best);
+		return scan_result;
 	}
-	if (p->found) {
-		*ret_m = p->best;
+	if (pick->found) {
+		*ret_manifest = pick->best;
 		return 0;
 	}
-	if (p->cause.code != 0)
-		return error_set(err, p->cause.code, p->cause.err, "%s", p->cause.text);
-	return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has no checkpoint%s%s of %s", where,
-			 p->id ? " " : "", p->id ? p->id : "", domain);
+	if (pick->cause.code != 0)
+		return error_set(err, pick->cause.code, pick->cause.err, "%s", pick->cause.text);
+	return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has no checkpoint%s%s of %s", path,
+			 pick->id ? " " : "", pick->id ? pick->id : "", domain);
 }
 
-static int find(const struct store *store, const char *domain, struct store_pick p,
-		struct manifest *ret_m, struct ferry_error *err)
+static int find_best(const struct store *store, const char *domain, struct store_pick pick,
+		     struct manifest *ret_manifest, struct ferry_error *err)
 {
-	int r = names_check(domain, p.id, err);
+	int r = validate_names(domain, pick.id, err);
 
-	if (r == 0)
-		r = kinds[store->kind].scan(store->path, domain, store_pick_one, &p, err);
-	return store_pick_end(&p, r, store->path, domain, ret_m, err);
+	if (r < 0)
+		return r;
+	r = store_get_ops(store)->scan(store->path, domain, store_pick_one, &pick, err);
+	return store_pick_end(&pick, r, store->path, domain, ret_manifest, err);
 }
 
 int store_find(const struct store *store, const char *domain, const char *id,
-	       struct manifest *ret_m, struct ferry_error *err)
+	       struct manifest *ret_manifest, struct ferry_error *err)
 {
-	return find(store, domain, (struct store_pick){ .id = id }, ret_m, err);
+	return find_best(store, domain, (struct store_pick){ .id = id }, ret_manifest, err);
 }
 
 int store_find_for(const struct store *store, const char *domain, const char *uuid,
-		   const struct store_filter *filter, struct manifest *ret_m,
+		   const struct store_filter *filter, struct manifest *ret_manifest,
 		   struct ferry_error *err)
 {
-	return find(store, domain, (struct store_pick){ .uuid = uuid, .filter = filter }, ret_m,
-		    err);
+	return find_best(store, domain, (struct store_pick){ .uuid = uuid, .filter = filter },
+			 ret_manifest, err);
 }
 
 /* ---- removing ---- */
@@ -287,15 +286,75 @@ int store_find_for(const struct store *store, const char *domain, const char *uu
 int store_remove(const struct store *store, const char *domain, const char *id,
 		 struct ferry_error *err)
 {
-	int r = names_check(domain, id, err);
+	int r = validate_names(domain, id, err);
 
-	return r < 0 ? r : kinds[store->kind].remove(store->path, domain, id, err);
+	if (r < 0)
+		return r;
+	return store_get_ops(store)->remove(store->path, domain, id, err);
 }
 
 int store_prune(const struct store *store, const char *domain, const char *keep,
 		struct ferry_error *err)
 {
-	int r = names_check(domain, keep, err);
+	int r = validate_names(domain, keep, err);
 
-	return r < 0 ? r : kinds[store->kind].prune(store->path, domain, keep, err);
+	if (r < 0)
+		return r;
+	return store_get_ops(store)->prune(store->path, domain, keep, err);
+}
+
+#define EXPIRE_BATCH 8 /* checkpoints are listed and removed in batches of this size */
+
+struct expire_batch {
+	const char *keep;
+	uint64_t epoch;
+	size_t count;
+	char ids[EXPIRE_BATCH][NONCE_SIZE];
+};
+
+static int collect_expired(void *arg, const char *id, const struct manifest *manifest,
+			   const struct ferry_error *cause)
+{
+	struct expire_batch *batch = arg;
+
+	/* Its epoch is unknown, so it may be the only copy of the newest checkpoint. */
+	if (!manifest) {
+		log_warning("checkpoint %s is not pruned: %s; see ferry-vm checkpoint discard", id,
+			    cause->text);
+		return 0;
+	}
+	if (manifest->epoch > batch->epoch || (batch->keep && strcmp(id, batch->keep) == 0))
+		return 0;
+	snprintf(batch->ids[batch->count++], NONCE_SIZE, "%s", id);
+	return batch->count == EXPIRE_BATCH;
+}
+
+int store_expire(const struct store *store, const char *domain, uint64_t epoch, const char *keep,
+		 size_t *removed, struct ferry_error *err)
+{
+	const struct store_ops *ops = store_get_ops(store);
+	int first_error = 0;
+
+	for (;;) {
+		struct expire_batch batch = { .keep = keep, .epoch = epoch };
+		size_t batch_removed = 0;
+		int r = store_each(store, domain, collect_expired, &batch, err);
+
+		if (r < 0)
+			return r;
+		for (size_t i = 0; i < batch.count; i++) {
+			int result = store_remove(store, domain, batch.ids[i], err);
+
+			batch_removed += result == 0;
+			if (result < 0 && first_error == 0)
+				first_error = result;
+		}
+		if (removed)
+			*removed += batch_removed;
+		if (r == 0 || batch_removed == 0)
+			break;
+	}
+	if (first_error < 0 || !ops->remove_partial)
+		return first_error;
+	return ops->remove_partial(store->path, domain, 0, err);
 }

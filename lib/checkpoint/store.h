@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Where checkpoints are kept. Two kinds:
+ * Checkpoint stores. There are two backends.
  *
- * a directory: DOMAIN.ID.ram holds the chunks, DOMAIN.ID.json the manifest, written last by rename.
- * Accessible to root alone (0700, 0600).
+ * A directory (mode 0700, files 0600) has the chunks in DOMAIN.ID.ram and the manifest in
+ * DOMAIN.ID.json, which is renamed into place last.
  *
- * a volume, a block device used raw: two header slots, written in turn with a sequence number and a
- * checksum (lib/checkpoint/volume_header.h); the data from VOLUME_DATA on, the manifest's text
- * behind it. A header gives place, length and XXH3 of the manifest, or says "empty". A volume holds
- * one checkpoint: writing a new one begins with the header "empty", which removes the old one even
- * if the new one then fails. On a Primary only. Ferry never writes to a volume whose first MiB is
- * neither zeros nor Ferry's, or that holds another domain's checkpoint, or one that is unreadable
- * or of a newer format. The last MiB is left alone: a guest without a gate has its stamp there.
+ * A volume is a raw block device (with DRBD, usable only on the Primary): a header
+ * (volume_header.h), the chunks at VOLUME_DATA, then the manifest. It holds one checkpoint.
+ * Beginning a new one marks the volume empty, so the old one is lost even if the save fails. A save
+ * never overwrites foreign data in the first MiB, another domain's checkpoint, or one that is
+ * unreadable or of a newer format. The last MiB is reserved for the owner record of a guest without
+ * a gate.
  *
- * Files are written and read past the page cache (O_DIRECT) if the file system allows it, except
- * that a restore uses what it finds in the cache. All calls may block for as long as the disk does.
- * Errors: 0 or -errno with OCF_ERR_GENERIC; -ENOSPC if there is not enough room, -EPERM for a
+ * I/O is direct where the file system allows, but a restore uses pages that are already cached. Any
+ * call may block on the disk.
+ *
+ * Functions return 0, or -errno with OCF_ERR_GENERIC: -ENOSPC if the store is full, -EPERM for a
  * directory that others can write to, -EEXIST for a volume with another domain's checkpoint, -EBUSY
- * if a running process is writing the same.
+ * if another process is writing the checkpoint.
  */
 #pragma once
 
@@ -33,81 +33,107 @@ enum store_kind { STORE_DIRECTORY, STORE_VOLUME };
 
 struct store {
 	enum store_kind kind;
-	const char *path; /* the directory (made if it is missing), or the block device */
+	const char *path; /* directory (created on demand) or block device */
 };
 
-/* ---- writing ---- */
-/* How many bytes are free in the directory DIR, which is made if it is missing; 0 if it cannot take
- * a checkpoint at all. */
+/* Free bytes in DIR, which is created if missing. Returns 0 if DIR is unusable as a store. */
 uint64_t store_dir_free_space(const char *dir);
+
 struct store_writer;
-/* Begin checkpoint ID of DOMAIN and reserve RESERVE bytes for it (fallocate; a volume: its size).
- * With -ENOSPC, ERR says how many bytes are needed and how many there are, and nothing is left
- * behind. */
+
+/*
+ * Start writing checkpoint ID of DOMAIN, reserving RESERVE bytes. On -ENOSPC nothing is left
+ * behind, and ERR gives the required and available sizes. Release *ret_writer with store_commit()
+ * or store_abort().
+ */
 int store_begin(const struct store *store, const char *domain, const char *id, uint64_t reserve,
-		struct store_writer **ret_n, struct ferry_error *err);
-/* Append LEN bytes, a multiple of STORE_BLOCK, from a buffer that is aligned to STORE_BLOCK. A
- * later call may report the failure. */
+		struct store_writer **ret_writer, struct ferry_error *err);
+
+/*
+ * Append data. BUF and LEN must be aligned to STORE_BLOCK. Writes are buffered, so a later call may
+ * report the failure.
+ */
 int store_put(struct store_writer *writer, const void *buf, size_t len, struct ferry_error *err);
-/* FN is called, by the thread that writes, each time another LEN bytes of the data, those at BUF,
- * can be read from the store; BYTES is the total so far. */
+
+/*
+ * Called in the writing thread once the LEN bytes at BUF are readable from the store. BYTES is the
+ * total so far.
+ */
 typedef void (*store_append_fn)(void *arg, const void *buf, size_t len, uint64_t bytes);
+
 void store_watch(struct store_writer *writer, store_append_fn fn, void *arg);
-/* Write data and manifest to the disk, so that they would survive a crash. The checkpoint does not
- * exist yet, and WRITER is still the caller's. */
+
+/*
+ * Make data and manifest durable, without making the checkpoint visible. The caller keeps WRITER.
+ */
 int store_prepare(struct store_writer *writer, const struct manifest *manifest,
 		  struct ferry_error *err);
-/* The last step, a rename or one header: from here on the checkpoint exists. Calls store_prepare()
- * with MANIFEST if the caller has not. Frees WRITER, also on failure, which leaves nothing behind.
+
+/*
+ * Atomically make the checkpoint visible, calling store_prepare() first if necessary. Always frees
+ * WRITER; a failure leaves nothing behind.
  */
 int store_commit(struct store_writer *writer, const struct manifest *manifest,
 		 struct ferry_error *err);
-/* Give up: remove what was written and free WRITER. Accepts NULL. */
+
+/* Remove what was written and free WRITER, which may be NULL. */
 void store_abort(struct store_writer *writer);
 
-/* ---- reading ---- */
-/* Call EACH for every checkpoint of DOMAIN (NULL: of all). For a file that should be a manifest and
- * is not, MANIFEST is NULL and WHY is filled. EACH returns 0 to go on. A directory that does not
- * exist has no checkpoints. */
-int store_each(const struct store *store, const char *domain,
-	       int (*each)(void *arg, const char *id, const struct manifest *manifest,
-			   const struct ferry_error *why),
-	       void *arg, struct ferry_error *err);
-/* The checkpoint ID (NULL: the one of the highest epoch, then the latest) of DOMAIN; the caller
- * clears *ret_m. -ENOENT if there is none. If there are only unreadable ones, another -errno says
- * why: never -ENOENT for what could not be read. */
+/* If the manifest is unreadable, MANIFEST is NULL and CAUSE is set. Return 0 to continue. */
+typedef int (*store_each_fn)(void *arg, const char *id, const struct manifest *manifest,
+			     const struct ferry_error *cause);
+
+/* Call FN for each checkpoint of DOMAIN (NULL: all domains). A missing directory is empty. */
+int store_each(const struct store *store, const char *domain, store_each_fn fn, void *arg,
+	       struct ferry_error *err);
+
+/*
+ * Find checkpoint ID of DOMAIN, or the newest (manifest_newer()) if ID is NULL. The caller clears
+ * *ret_manifest. -ENOENT means that none exists: if there are only unreadable ones, the error of
+ * the first is returned.
+ */
 int store_find(const struct store *store, const char *domain, const char *id,
-	       struct manifest *ret_m, struct ferry_error *err);
+	       struct manifest *ret_manifest, struct ferry_error *err);
+
 /* A checkpoint for which ACCEPTS returns -errno counts as unreadable, so it hides no other. */
 struct store_filter {
-	int (*accepts)(const void *arg, const struct manifest *m, struct ferry_error *e);
+	int (*accepts)(const void *arg, const struct manifest *manifest, struct ferry_error *err);
 	const void *arg;
 };
-/* The checkpoint that suits the guest UUID best (manifest_preferred()). FILTER may be NULL. */
+
+/* As store_find(), selecting by manifest_preferred() for UUID. FILTER may be NULL. */
 int store_find_for(const struct store *store, const char *domain, const char *uuid,
-		   const struct store_filter *filter, struct manifest *ret_m,
+		   const struct store_filter *filter, struct manifest *ret_manifest,
 		   struct ferry_error *err);
+
 /*
- * Read the image of MANIFEST, in order: each chunk is verified before WRITE (may be NULL) gets it,
- * and the whole at the end (before WRITE gets the last chunk). -EBADMSG names the chunk. WRITE is
- * called in the caller's thread; 0, or -errno to stop. Other threads read ahead, unpack and verify.
- * MAC comes from keyring_verify(); NULL if MANIFEST is not signed.
+ * Verify the image and pass it to WRITE in order. Each chunk is verified before delivery, and the
+ * image checksum before delivery of the last chunk; a mismatch is -EBADMSG.
+ *
+ * WRITE runs in the calling thread and returns 0 or -errno; pass NULL to verify only. MAC comes
+ * from keyring_verify(), or is NULL for an unsigned manifest.
  */
 int store_read(const struct store *store, const struct manifest *manifest,
 	       const struct chunk_mac *mac, int (*write)(void *arg, const void *buf, size_t len),
 	       void *arg, struct ferry_error *err);
-/* Remove checkpoint ID of DOMAIN, its manifest first. 0 also if it is not there; -EBUSY while it is
- * being written. */
+
+/* Remove checkpoint ID of DOMAIN if it exists. Returns -EBUSY while it is being written. */
 int store_remove(const struct store *store, const char *domain, const char *id,
 		 struct ferry_error *err);
-/* Remove the checkpoints of DOMAIN whose epoch is at most EPOCH, except KEEP (may be NULL). A
+
+/*
+ * Remove the checkpoints of DOMAIN whose epoch is at most EPOCH, except KEEP (may be NULL). A
  * checkpoint whose manifest cannot be read or parsed is kept, with a warning. Also removes data
  * without a manifest that no running process is writing. Adds the number of checkpoints removed to
- * *ret_gone (may be NULL). Continues after a failure, and returns the first. */
+ * *removed (may be NULL). Continues after a failure, and returns the first.
+ */
 int store_expire(const struct store *store, const char *domain, uint64_t epoch, const char *keep,
-		 size_t *ret_gone, struct ferry_error *err);
-/* Remove every checkpoint of DOMAIN except KEEP (NULL: all), and data without a manifest that no
- * running process is writing. */
+		 size_t *removed, struct ferry_error *err);
+
+/*
+ * Remove every checkpoint of DOMAIN except KEEP (NULL: all), and data without a manifest that no
+ * running process is writing.
+ */
 int store_prune(const struct store *store, const char *domain, const char *keep,
 		struct ferry_error *err);
 
@@ -126,10 +152,10 @@ struct store_pick {
 };
 
 /*
- * Offer a checkpoint to PICK, a struct store_pick. For an unreadable one, pass a NULL MANIFEST
+ * Offer a checkpoint to ARG, a struct store_pick. For an unreadable one, pass a NULL MANIFEST
  * and the CAUSE. May steal MANIFEST's chunks; the caller still clears it. Returns 0.
  */
-int store_pick_one(void *pick, const char *id, struct manifest *manifest,
+int store_pick_one(void *arg, const char *id, struct manifest *manifest,
 		   const struct ferry_error *cause);
 
 /* Release PICK. Returns SCAN_RESULT if that is negative, otherwise as store_find(). */

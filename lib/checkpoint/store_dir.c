@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Writes a checkpoint into a directory. */
+/* The directory backend of the checkpoint store. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,42 +15,41 @@
 #include "lib/checkpoint/store_dir.h"
 #include "lib/checkpoint/store_priv.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/deadline.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
 #define LOCK_TRIES 10
 
-int store_dir_open(const char *path, bool make, int *ret_fd, struct ferry_error *err)
+int store_dir_open(const char *path, bool create, int *ret_fd, struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
 	struct stat st;
-	int r = make ? io_make_dirs(path, 0700) : 0;
+	int r = create ? io_make_dirs(path, 0700) : 0;
 
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "the directory %s for checkpoints cannot be made: %s", path,
-				 strerror(-r));
+				 "%s: cannot create checkpoint directory: %s", path, strerror(-r));
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0 && errno == ENOENT && !make)
+	if (fd < 0 && errno == ENOENT && !create)
 		return -ENOENT;
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "the directory %s for checkpoints cannot be opened: %s", path,
-				 strerror(errno));
-	/* Whoever can write there can delete a guest's memory. */
+				 "%s: cannot open checkpoint directory: %s", path, strerror(errno));
+	/* Write access to the directory is enough to delete a checkpoint. */
 	if ((st.st_mode & (S_IWGRP | S_IWOTH)) || (st.st_uid != 0 && st.st_uid != geteuid()))
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "others than root can write to the directory %s: it is not used "
-				 "for checkpoints; chown root, chmod 0700",
+				 "%s: checkpoint directory is writable by non-root users; chown "
+				 "root, chmod 0700",
 				 path);
 	*ret_fd = take_fd(&fd);
 	return 0;
 }
 
 void store_dir_name(char out[STORE_FILENAME_SIZE], const char *domain, const char *id,
-		    const char *kind)
+		    const char *suffix)
 {
-	snprintf(out, STORE_FILENAME_SIZE, "%s.%s.%s", domain, id, kind);
+	snprintf(out, STORE_FILENAME_SIZE, "%s.%s.%s", domain, id, suffix);
 }
 
 uint64_t store_dir_free_space(const char *dir)
@@ -62,97 +63,112 @@ uint64_t store_dir_free_space(const char *dir)
 	return (uint64_t)fs.f_bavail * fs.f_frsize;
 }
 
-static int no_room(struct store_writer *writer, uint64_t want, struct ferry_error *err)
+static int no_space_error(struct store_writer *writer, uint64_t bytes, struct ferry_error *err)
 {
 	struct statvfs fs;
 
 	if (fstatvfs(writer->dir, &fs) < 0)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s has no room for a checkpoint of %" PRIu64 " bytes",
-				 writer->path, want);
+				 "%s: not enough space for checkpoint: need %" PRIu64 " bytes",
+				 writer->path, bytes);
 	return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-			 "%s has no room for a checkpoint: %" PRIu64 " bytes are wanted, %" PRIu64
-			 " are free",
-			 writer->path, want, (uint64_t)fs.f_bavail * fs.f_frsize);
+			 "%s: not enough space for checkpoint: need %" PRIu64 " bytes, have "
+									      "%" PRIu64,
+			 writer->path, bytes, (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
-static int reserve_room(struct store_writer *writer, uint64_t want, struct ferry_error *err)
+static int reserve_space(struct store_writer *writer, uint64_t bytes, struct ferry_error *err)
 {
 	struct statvfs fs;
 	int r;
 
-	/* Ask first, so that fallocate() does not fill a file system to its end before it fails. */
-	if (want == 0)
+	if (bytes == 0)
 		return 0;
-	if (fstatvfs(writer->dir, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < want)
-		return no_room(writer, want, err);
+	/* Check first: fallocate() would fill the file system before failing. */
+	if (fstatvfs(writer->dir, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < bytes)
+		return no_space_error(writer, bytes, err);
 	do
-		r = fallocate(writer->fd, 0, 0, (off_t)want) < 0 ? errno : 0;
+		r = fallocate(writer->fd, 0, 0, (off_t)bytes) < 0 ? errno : 0;
 	while (r == EINTR);
 	if (r == 0 || r == EOPNOTSUPP || r == ENOSYS)
 		return 0;
 	if (r == ENOSPC || r == EDQUOT || r == EFBIG)
-		return no_room(writer, want, err);
-	return error_set(err, OCF_ERR_GENERIC, r,
-			 "room for a checkpoint in %s cannot be reserved: %s", writer->path,
-			 strerror(r));
+		return no_space_error(writer, bytes, err);
+	return error_set(err, OCF_ERR_GENERIC, r, "%s: cannot reserve space for checkpoint: %s",
+			 writer->path, strerror(r));
 }
 
-/* Create a file and lock it. Before it is locked, a prune may take it for a leftover of a crash and
- * remove it: so check that it still has its name. */
+/*
+ * Create and lock a file. Until it is locked, a concurrent prune may remove it as an orphan, so
+ * check afterwards that it is still linked.
+ */
 static int create_locked(struct store_writer *writer, const char *name, struct ferry_error *err)
 {
-	struct stat of_fd, of_name;
+	struct stat fd_stat, name_stat;
 
 	for (int i = 0; i < LOCK_TRIES; i++) {
 		writer->fd = openat(writer->dir, name,
 				    O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 		if (writer->fd < 0)
-			return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s cannot be made: %s",
+			return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: cannot create: %s",
 					 writer->path, name, strerror(errno));
 		if (flock(writer->fd, LOCK_EX) < 0)
-			return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s cannot be locked: %s",
+			return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: cannot lock: %s",
 					 writer->path, name, strerror(errno));
-		if (fstat(writer->fd, &of_fd) == 0 &&
-		    fstatat(writer->dir, name, &of_name, AT_SYMLINK_NOFOLLOW) == 0 &&
-		    of_fd.st_dev == of_name.st_dev && of_fd.st_ino == of_name.st_ino)
+		if (fstat(writer->fd, &fd_stat) == 0 &&
+		    fstatat(writer->dir, name, &name_stat, AT_SYMLINK_NOFOLLOW) == 0 &&
+		    fd_stat.st_dev == name_stat.st_dev && fd_stat.st_ino == name_stat.st_ino)
 			return 0;
 		close(take_fd(&writer->fd));
 	}
-	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s/%s is taken away again and again",
-			 writer->path, name);
+	return error_set(err, OCF_ERR_GENERIC, EBUSY,
+			 "%s/%s: repeatedly removed by another process", writer->path, name);
 }
 
-int store_dir_begin(struct store_writer *writer, uint64_t reserve, struct ferry_error *err)
+static void dir_abort(struct store_writer *writer)
 {
-	char data[STORE_FILENAME_SIZE], text[STORE_FILENAME_SIZE];
+	static const char *const suffixes[] = { STORE_SUFFIX_MANIFEST, STORE_SUFFIX_TMP,
+						STORE_SUFFIX_DATA };
+	char name[STORE_FILENAME_SIZE];
+
+	for (size_t i = 0; i < G_N_ELEMENTS(suffixes); i++) {
+		store_dir_name(name, writer->domain, writer->id, suffixes[i]);
+		unlinkat(writer->dir, name, 0);
+	}
+	fsync(writer->dir);
+}
+
+static int dir_begin(struct store_writer *writer, uint64_t reserve, struct ferry_error *err)
+{
+	char data_name[STORE_FILENAME_SIZE], manifest_name[STORE_FILENAME_SIZE];
 	ferry_autoclose int parent = -1;
 	struct stat st;
 	int r = store_dir_open(writer->path, true, &writer->dir, err);
 
 	if (r < 0)
 		return r;
-	/* The directory may be new: flush the one above, which holds its name. */
+	/* The directory may be new: make its entry in the parent durable. */
 	parent = openat(writer->dir, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (parent >= 0)
 		fsync(parent);
-	store_dir_name(data, writer->domain, writer->id, STORE_SUFFIX_DATA);
-	store_dir_name(text, writer->domain, writer->id, STORE_SUFFIX_MANIFEST);
-	if (fstatat(writer->dir, text, &st, AT_SYMLINK_NOFOLLOW) == 0)
-		return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s/%s is there already",
-				 writer->path, text);
+	store_dir_name(data_name, writer->domain, writer->id, STORE_SUFFIX_DATA);
+	store_dir_name(manifest_name, writer->domain, writer->id, STORE_SUFFIX_MANIFEST);
+	if (fstatat(writer->dir, manifest_name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+		return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s/%s: already exists",
+				 writer->path, manifest_name);
 	writer->size = UINT64_MAX;
-	r = create_locked(writer, data, err);
+	r = create_locked(writer, data_name, err);
 	if (r == 0) {
 		store_io_direct(writer->fd);
-		r = reserve_room(writer, reserve, err);
+		r = reserve_space(writer, reserve, err);
 	}
 	if (r < 0 && writer->fd >= 0)
-		store_dir_abort(writer);
+		dir_abort(writer);
 	return r;
 }
 
-static int write_text(struct store_writer *writer, const char *name, const char *text, size_t len)
+static int write_manifest(struct store_writer *writer, const char *name, const char *json,
+			  size_t len)
 {
 	ferry_autoclose int fd = openat(writer->dir, name,
 					O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -160,52 +176,384 @@ static int write_text(struct store_writer *writer, const char *name, const char 
 
 	if (fd < 0)
 		return -errno;
-	r = io_write_all(fd, text, len);
-	if (r == 0 && fsync(fd) < 0)
-		r = -errno;
-	return r;
+	r = io_write_all(fd, json, len);
+	if (r < 0)
+		return r;
+	return fsync(fd) < 0 ? -errno : 0;
 }
 
-int store_dir_prepare(struct store_writer *writer, const char *text, size_t len,
-		      struct ferry_error *err)
+static int dir_prepare(struct store_writer *writer, const char *json, size_t len,
+		       struct ferry_error *err)
 {
-	char part[STORE_FILENAME_SIZE];
+	char tmp_name[STORE_FILENAME_SIZE];
 	int r;
 
-	store_dir_name(part, writer->domain, writer->id, STORE_SUFFIX_TMP);
-	if (ftruncate(writer->fd, (off_t)writer->off) < 0 || fsync(writer->fd) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "the checkpoint in %s cannot be flushed: %s", writer->path,
-				 strerror(errno));
-	r = write_text(writer, part, text, len);
-	return r == 0 ? 0
-		      : error_set(err, OCF_ERR_GENERIC, r == -EDQUOT || r == -EFBIG ? ENOSPC : -r,
-				  "the manifest cannot be written to %s: %s", writer->path,
-				  strerror(-r));
+	store_dir_name(tmp_name, writer->domain, writer->id, STORE_SUFFIX_TMP);
+	if (ftruncate(writer->fd, (off_t)writer->written) < 0 || fsync(writer->fd) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot sync checkpoint: %s",
+				 writer->path, strerror(errno));
+	r = write_manifest(writer, tmp_name, json, len);
+	if (r == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, r == -EDQUOT || r == -EFBIG ? ENOSPC : -r,
+			 "%s: cannot write manifest: %s", writer->path, strerror(-r));
 }
 
-int store_dir_commit(struct store_writer *writer, struct ferry_error *err)
+static int dir_commit(struct store_writer *writer, struct ferry_error *err)
 {
-	char part[STORE_FILENAME_SIZE], final[STORE_FILENAME_SIZE];
+	char tmp_name[STORE_FILENAME_SIZE], manifest_name[STORE_FILENAME_SIZE];
 
-	store_dir_name(part, writer->domain, writer->id, STORE_SUFFIX_TMP);
-	store_dir_name(final, writer->domain, writer->id, STORE_SUFFIX_MANIFEST);
-	if (renameat(writer->dir, part, writer->dir, final) < 0 || fsync(writer->dir) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "the manifest cannot be renamed in %s: %s", writer->path,
-				 strerror(errno));
+	store_dir_name(tmp_name, writer->domain, writer->id, STORE_SUFFIX_TMP);
+	store_dir_name(manifest_name, writer->domain, writer->id, STORE_SUFFIX_MANIFEST);
+	if (renameat(writer->dir, tmp_name, writer->dir, manifest_name) < 0 ||
+	    fsync(writer->dir) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot rename manifest: %s",
+				 writer->path, strerror(errno));
 	return 0;
 }
 
-void store_dir_abort(struct store_writer *writer)
+bool store_dir_parse(const char *name, char ret_domain[NAME_SIZE], char ret_id[NONCE_SIZE],
+		     const char **ret_suffix)
 {
-	static const char *const kinds[] = { STORE_SUFFIX_MANIFEST, STORE_SUFFIX_TMP,
-					     STORE_SUFFIX_DATA };
+	const char *dot = strrchr(name, '.');
+	size_t len = dot ? (size_t)(dot - name) : 0; /* of "DOMAIN.ID" */
+
+	if (len < 1 + 1 + NONCE_LEN || len - NONCE_LEN - 1 >= NAME_SIZE ||
+	    name[len - NONCE_LEN - 1] != '.')
+		return false;
+	memcpy(ret_id, dot - NONCE_LEN, NONCE_LEN);
+	ret_id[NONCE_LEN] = '\0';
+	len -= NONCE_LEN + 1;
+	memcpy(ret_domain, name, len);
+	ret_domain[len] = '\0';
+	*ret_suffix = dot + 1;
+	return nonce_valid(ret_id) && domain_name_valid(ret_domain) &&
+	       (strcmp(*ret_suffix, STORE_SUFFIX_DATA) == 0 ||
+		strcmp(*ret_suffix, STORE_SUFFIX_MANIFEST) == 0 ||
+		strcmp(*ret_suffix, STORE_SUFFIX_TMP) == 0);
+}
+
+/* Does not follow symbolic links. Returns -ENOENT without setting ERR. */
+static int open_regular(int dir, const char *path, const char *name, int *ret_fd,
+			uint64_t *ret_size, struct ferry_error *err)
+{
+	ferry_autoclose int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	struct stat st;
+
+	if (fd < 0 && errno == ENOENT)
+		return -ENOENT;
+	if (fd < 0 && errno == ELOOP)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "%s/%s: refusing to follow symbolic link", path, name);
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: cannot open: %s", path, name,
+				 strerror(errno));
+	if (!S_ISREG(st.st_mode))
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s/%s: not a regular file", path,
+				 name);
+	*ret_fd = take_fd(&fd);
+	*ret_size = (uint64_t)st.st_size;
+	return 0;
+}
+
+int store_dir_manifest(const char *path, const char *domain, const char *id, const char *json,
+		       size_t len, manifest_parse_fn parse, struct manifest *ret_manifest,
+		       struct ferry_error *err)
+{
+	struct manifest manifest;
+	int r = parse(json, len, &manifest, err);
+
+	if (r < 0) {
+		error_context(err, "%s/%s.%s.%s", path, domain, id, STORE_SUFFIX_MANIFEST);
+		return r;
+	}
+	if (strcmp(manifest.domain, domain) != 0 || strcmp(manifest.id, id) != 0) {
+		error_set(err, OCF_ERR_GENERIC, EBADMSG,
+			  "%s/%s.%s.%s: manifest belongs to %s.%s; it was renamed or copied", path,
+			  domain, id, STORE_SUFFIX_MANIFEST, manifest.domain, manifest.id);
+		manifest_clear(&manifest);
+		return -EBADMSG;
+	}
+	*ret_manifest = manifest;
+	return 0;
+}
+
+static int load_manifest(int dir, const char *path, const char *domain, const char *id,
+			 struct manifest *ret_manifest, struct ferry_error *err)
+{
+	char name[STORE_FILENAME_SIZE];
+	ferry_autofree char *json = NULL;
+	ferry_autoclose int fd = -1;
+	uint64_t size;
+	int r;
+
+	store_dir_name(name, domain, id, STORE_SUFFIX_MANIFEST);
+	r = open_regular(dir, path, name, &fd, &size, err);
+	if (r < 0)
+		return r;
+	if (size == 0 || size > MANIFEST_TEXT_MAX)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "%s/%s: invalid manifest size of %" PRIu64 " bytes", path, name,
+				 size);
+	json = malloc(size);
+	if (!json)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s/%s: out of memory", path, name);
+	r = io_pread_all(fd, json, size, 0);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s/%s: cannot read: %s", path, name,
+				 strerror(-r));
+	return store_dir_manifest(path, domain, id, json, size, manifest_from_json, ret_manifest,
+				  err);
+}
+
+/* Get the next file of DOMAIN (NULL: all domains). Returns 1, 0 at the end, or -errno. */
+static int next_file(DIR *stream, const char *domain, char file_domain[NAME_SIZE],
+		     char id[NONCE_SIZE], const char **ret_suffix)
+{
+	struct dirent *entry;
+
+	for (;;) {
+		errno = 0;
+		entry = readdir(stream);
+		if (!entry)
+			return -errno;
+		if (store_dir_parse(entry->d_name, file_domain, id, ret_suffix) &&
+		    (!domain || strcmp(file_domain, domain) == 0))
+			return 1;
+	}
+}
+
+static int open_stream(const char *path, DIR **ret_stream, struct ferry_error *err)
+{
+	ferry_autoclose int fd = -1;
+	int r = store_dir_open(path, false, &fd, err);
+
+	if (r < 0)
+		return r;
+	*ret_stream = fdopendir(fd);
+	if (!*ret_stream)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot list: %s", path,
+				 strerror(errno));
+	take_fd(&fd);
+	return 0;
+}
+
+typedef int (*file_fn)(int dir, const char *path, const char *domain, const char *id,
+		       const char *suffix, const void *arg, struct ferry_error *err);
+
+/* Call FN for each file of DOMAIN until it returns nonzero. A missing directory is empty. */
+static int each_file(const char *path, const char *domain, file_fn fn, const void *arg,
+		     struct ferry_error *err)
+{
+	ferry_autoclosedir DIR *stream = NULL;
+	char file_domain[NAME_SIZE], id[NONCE_SIZE];
+	const char *suffix;
+	int r = open_stream(path, &stream, err);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	while ((r = next_file(stream, domain, file_domain, id, &suffix)) > 0) {
+		r = fn(dirfd(stream), path, file_domain, id, suffix, arg, err);
+		if (r != 0)
+			return r;
+	}
+	if (r == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot list: %s", path, strerror(-r));
+}
+
+struct scan_ctx {
+	store_scan_fn fn;
+	void *arg;
+};
+
+static int scan_one(int dir, const char *path, const char *domain, const char *id,
+		    const char *suffix, const void *arg, struct ferry_error *err)
+{
+	const struct scan_ctx *ctx = arg;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct manifest manifest;
+	int r;
+
+	(void)err;
+	if (strcmp(suffix, STORE_SUFFIX_MANIFEST) != 0)
+		return 0;
+	memset(&manifest, 0, sizeof manifest);
+	r = load_manifest(dir, path, domain, id, &manifest, &cause);
+	/* removed concurrently */
+	if (r == -ENOENT)
+		return 0;
+	r = ctx->fn(ctx->arg, id, r == 0 ? &manifest : NULL, &cause);
+	manifest_clear(&manifest);
+	return r;
+}
+
+static int dir_scan(const char *path, const char *domain, store_scan_fn fn, void *arg,
+		    struct ferry_error *err)
+{
+	return each_file(path, domain, scan_one, &(struct scan_ctx){ fn, arg }, err);
+}
+
+static int dir_open_data(const char *path, const struct manifest *manifest, int *ret_fd,
+			 uint64_t *ret_base, struct ferry_error *err)
+{
+	char name[STORE_FILENAME_SIZE];
+	ferry_autoclose int dir = -1, fd = -1;
+	uint64_t size;
+	int r = store_dir_open(path, false, &dir, err);
+
+	store_dir_name(name, manifest->domain, manifest->id, STORE_SUFFIX_DATA);
+	if (r == 0)
+		r = open_regular(dir, path, name, &fd, &size, err);
+	if (r == -ENOENT)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s/%s: checkpoint data is missing",
+				 path, name);
+	if (r < 0)
+		return r;
+	if (size != manifest->stored_bytes)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "%s/%s: size is %" PRIu64 " bytes, manifest says %" PRIu64, path,
+				 name, size, manifest->stored_bytes);
+	store_io_direct(fd);
+	*ret_fd = take_fd(&fd);
+	*ret_base = 0;
+	return 0;
+}
+
+/* ---- removing ---- */
+
+static int unlink_file(int dir, const char *path, const char *domain, const char *id,
+		       const char *suffix, bool *ret_removed, struct ferry_error *err)
+{
 	char name[STORE_FILENAME_SIZE];
 
-	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-		store_dir_name(name, writer->domain, writer->id, kinds[i]);
-		unlinkat(writer->dir, name, 0);
+	store_dir_name(name, domain, id, suffix);
+	if (unlinkat(dir, name, 0) < 0) {
+		if (errno == ENOENT)
+			return 0;
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: cannot remove: %s", path,
+				 name, strerror(errno));
 	}
-	fsync(writer->dir);
+	if (ret_removed)
+		*ret_removed = true;
+	return 0;
 }
+
+static int unlink_uncommitted(int dir, const char *path, const char *domain, const char *id,
+			      struct ferry_error *err)
+{
+	int r = unlink_file(dir, path, domain, id, STORE_SUFFIX_TMP, NULL, err);
+
+	if (r < 0)
+		return r;
+	return unlink_file(dir, path, domain, id, STORE_SUFFIX_DATA, NULL, err);
+}
+
+/*
+ * Returns -EBUSY, without setting ERR, if the checkpoint is being written. The manifest's removal
+ * is synced before the data is removed. The latter needs no sync: if a crash undoes it, a later
+ * prune removes the orphan.
+ */
+static int remove_checkpoint(int dir, const char *path, const char *domain, const char *id,
+			     struct ferry_error *err)
+{
+	char name[STORE_FILENAME_SIZE];
+	ferry_autoclose int fd = -1;
+	bool had_manifest = false;
+	int r;
+
+	store_dir_name(name, domain, id, STORE_SUFFIX_DATA);
+	fd = openat(dir, name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)
+		return -EBUSY;
+	r = unlink_file(dir, path, domain, id, STORE_SUFFIX_MANIFEST, &had_manifest, err);
+	if (r < 0)
+		return r;
+	if (had_manifest && fsync(dir) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot sync: %s", path,
+				 strerror(errno));
+	return unlink_uncommitted(dir, path, domain, id, err);
+}
+
+static int dir_remove(const char *path, const char *domain, const char *id, struct ferry_error *err)
+{
+	ferry_autoclose int dir = -1;
+	int r = store_dir_open(path, false, &dir, err);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	r = remove_checkpoint(dir, path, domain, id, err);
+	if (r == -EBUSY)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "cannot remove checkpoint %s of %s from %s: it is being written",
+				 id, domain, path);
+	return r;
+}
+
+/*
+ * A writer or receiver keeps the data locked until the manifest exists. So data that can be locked
+ * and has no manifest is an orphan.
+ */
+static int remove_if_orphaned(int dir, const char *path, const char *domain, const char *id,
+			      int64_t age_ms, struct ferry_error *err)
+{
+	char data_name[STORE_FILENAME_SIZE], manifest_name[STORE_FILENAME_SIZE],
+		tmp_name[STORE_FILENAME_SIZE];
+	ferry_autoclose int fd = -1;
+	struct stat st;
+
+	store_dir_name(data_name, domain, id, STORE_SUFFIX_DATA);
+	store_dir_name(manifest_name, domain, id, STORE_SUFFIX_MANIFEST);
+	store_dir_name(tmp_name, domain, id, STORE_SUFFIX_TMP);
+	fd = openat(dir, data_name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0 ? errno != ENOENT : flock(fd, LOCK_EX | LOCK_NB) < 0)
+		return 0;
+	if (fstatat(dir, manifest_name, &st, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
+		return 0;
+	if ((fd < 0 ? fstatat(dir, tmp_name, &st, AT_SYMLINK_NOFOLLOW) : fstat(fd, &st)) < 0 ||
+	    wall_ms() - (int64_t)st.st_mtim.tv_sec * 1000 < age_ms)
+		return 0;
+	return unlink_uncommitted(dir, path, domain, id, err);
+}
+
+static int prune_one(int dir, const char *path, const char *domain, const char *id,
+		     const char *suffix, const void *keep, struct ferry_error *err)
+{
+	int r = keep && strcmp(id, keep) == 0 ? 0 : remove_checkpoint(dir, path, domain, id, err);
+
+	(void)suffix;
+	return r == -EBUSY ? 0 : r;
+}
+
+static int dir_prune(const char *path, const char *domain, const char *keep,
+		     struct ferry_error *err)
+{
+	return each_file(path, domain, prune_one, keep, err);
+}
+
+static int remove_partial_one(int dir, const char *path, const char *domain, const char *id,
+			      const char *suffix, const void *age_ms, struct ferry_error *err)
+{
+	if (strcmp(suffix, STORE_SUFFIX_MANIFEST) == 0)
+		return 0;
+	return remove_if_orphaned(dir, path, domain, id, *(const int64_t *)age_ms, err);
+}
+
+int store_dir_remove_partial(const char *path, const char *domain, int64_t age_ms,
+			     struct ferry_error *err)
+{
+	return each_file(path, domain, remove_partial_one, &age_ms, err);
+}
+
+const struct store_ops store_dir_ops = {
+	.begin = dir_begin,
+	.prepare = dir_prepare,
+	.commit = dir_commit,
+	.abort = dir_abort,
+	.scan = dir_scan,
+	.open_data = dir_open_data,
+	.remove = dir_remove,
+	.prune = dir_prune,
+	.remove_partial = store_dir_remove_partial,
+	.cache_coherent = true,
+};

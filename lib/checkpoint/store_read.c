@@ -1,165 +1,225 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reads a checkpoint's image from its store, and verifies it on the way. */
+/* Reading and verifying a checkpoint's image. */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "lib/checkpoint/pipeline.h"
 #include "lib/checkpoint/store_priv.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
-#define LARGE (STORE_GATHER / 2)
+#define WINDOW_SIZE (1024 * 1024)
+#define SMALL_CHUNK_MAX (WINDOW_SIZE / 2)
+
+/* A checkpoint that was just received is still cached, and can be restored without disk I/O. */
+struct page_cache {
+	int fd; /* opened without O_DIRECT, or -1 */
+	unsigned char *map; /* the whole file, for mincore(2) only */
+	uint64_t len;
+};
 
 struct image_reader {
-	const struct store *s;
-	const struct manifest *m;
+	const struct store *store;
+	const struct manifest *manifest;
 	int fd;
 	uint64_t base;
-	struct store_cached cached;
+	struct page_cache cache;
 	/* Used by the reading thread. */
 	size_t next;
-	uint64_t off; /* in the data, of chunk `next` */
-	unsigned char *window; /* STORE_GATHER bytes of the data, for the small chunks */
-	uint64_t window_off;
+	uint64_t offset; /* of the next chunk, relative to base */
+	unsigned char *window; /* read-ahead buffer for small chunks */
+	uint64_t window_offset;
 	size_t window_len;
 	/* Used by the caller's thread. */
-	XXH3_state_t *whole;
-	size_t drained;
+	XXH3_state_t *image_hash;
+	size_t delivered;
 	int (*write)(void *arg, const void *buf, size_t len);
 	void *arg;
 };
 
-static int read_at(const struct image_reader *x, void *buf, size_t len, uint64_t off, size_t chunk,
-		   struct ferry_error *err)
+/* On failure, nothing counts as cached. */
+static void page_cache_open(struct page_cache *cache, int direct_fd, uint64_t len)
 {
-	int r = store_cached_read(&x->cached, buf, len, off)
-			? 0
-			: store_io_read(x->fd, buf, len, x->base + off);
+	char path[32];
+	void *map;
 
-	return r == 0 ? 0
-		      : error_set(err, OCF_ERR_GENERIC, -r,
-				  "chunk %zu of checkpoint %s cannot be read from %s at %" PRIu64
-				  ": %s",
-				  chunk, x->m->id, x->s->path, x->base + off, strerror(-r));
+	snprintf(path, sizeof path, "/proc/self/fd/%d", direct_fd);
+	cache->fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (cache->fd < 0 || len == 0)
+		return;
+	map = mmap(NULL, len, PROT_READ, MAP_SHARED, cache->fd, 0);
+	if (map == MAP_FAILED)
+		return;
+	cache->map = map;
+	cache->len = len;
 }
 
-/* Small chunks are read here, many at a time. */
-static int read_small(struct image_reader *x, void *buf, size_t len, struct ferry_error *err)
+/* Returns false unless the whole range is cached. */
+static bool page_cache_read(const struct page_cache *cache, void *buf, size_t len, uint64_t offset)
 {
-	uint64_t left = x->m->stored_bytes - x->off;
+	const size_t page_size = (size_t)sysconf(_SC_PAGESIZE);
+	const uint64_t start = offset / page_size * page_size;
+	const uint64_t pages = (offset + len - start + page_size - 1) / page_size;
+	unsigned char resident[WINDOW_SIZE / 4096 + 2];
 
-	if (x->off < x->window_off || x->off + len > x->window_off + x->window_len) {
-		size_t want = left < STORE_GATHER ? (size_t)left : STORE_GATHER;
-		int r;
+	if (!cache->map || pages > sizeof resident ||
+	    mincore(cache->map + start, offset + len - start, resident) < 0)
+		return false;
+	for (uint64_t i = 0; i < pages; i++)
+		if (!(resident[i] & 1))
+			return false;
+	return io_pread_all(cache->fd, buf, len, (off_t)offset) == 0;
+}
 
-		x->window_len = 0;
-		r = read_at(x, x->window, want, x->off, x->next, err);
-		if (r < 0)
-			return r;
-		x->window_off = x->off;
-		x->window_len = want;
-	}
-	memcpy(buf, x->window + (x->off - x->window_off), len);
+static void image_reader_clear(struct image_reader *reader)
+{
+	if (reader->cache.map)
+		munmap(reader->cache.map, reader->cache.len);
+	cleanup_close(&reader->cache.fd);
+	cleanup_close(&reader->fd);
+	free(reader->window);
+	XXH3_freeState(reader->image_hash);
+}
+
+static int read_at(const struct image_reader *reader, void *buf, size_t len, uint64_t offset,
+		   size_t chunk, struct ferry_error *err)
+{
+	int r;
+
+	if (page_cache_read(&reader->cache, buf, len, offset))
+		return 0;
+	r = store_io_read(reader->fd, buf, len, reader->base + offset);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r,
+				 "%s: cannot read chunk %zu of checkpoint %s at offset %" PRIu64
+				 ": %s",
+				 reader->store->path, chunk, reader->manifest->id,
+				 reader->base + offset, strerror(-r));
 	return 0;
 }
 
-static int fill(void *arg, struct pipeline_slot *s, struct ferry_error *err)
+/* Small chunks are read in batches, through the window. */
+static int read_small(struct image_reader *reader, void *buf, size_t len, struct ferry_error *err)
 {
-	struct image_reader *x = arg;
+	uint64_t remaining = reader->manifest->stored_bytes - reader->offset;
+
+	if (reader->offset < reader->window_offset ||
+	    reader->offset + len > reader->window_offset + reader->window_len) {
+		size_t window_len = remaining < WINDOW_SIZE ? (size_t)remaining : WINDOW_SIZE;
+		int r;
+
+		reader->window_len = 0;
+		r = read_at(reader, reader->window, window_len, reader->offset, reader->next, err);
+		if (r < 0)
+			return r;
+		reader->window_offset = reader->offset;
+		reader->window_len = window_len;
+	}
+	memcpy(buf, reader->window + (reader->offset - reader->window_offset), len);
+	return 0;
+}
+
+static int next_chunk(void *arg, struct pipeline_slot *slot, struct ferry_error *err)
+{
+	struct image_reader *reader = arg;
 	size_t padded;
 	int r = 0;
 
-	if (x->next == x->m->nchunks)
+	if (reader->next == reader->manifest->nchunks)
 		return 0;
-	s->chunk = x->m->chunks[x->next];
-	s->len = manifest_chunk_len(x->m, x->next);
-	s->off = x->off;
-	padded = manifest_padded(s->chunk.stored);
-	if (padded > 0 && padded <= LARGE)
-		r = read_small(x, s->in, padded, err);
+	slot->chunk = reader->manifest->chunks[reader->next];
+	slot->len = manifest_chunk_len(reader->manifest, reader->next);
+	slot->offset = reader->offset;
+	padded = manifest_padded(slot->chunk.stored);
+	if (padded > 0 && padded <= SMALL_CHUNK_MAX)
+		r = read_small(reader, slot->in, padded, err);
 	if (r < 0)
 		return r;
-	x->off += padded;
-	x->next++;
+	reader->offset += padded;
+	reader->next++;
 	return 1;
 }
 
-/* Large chunks are read by the worker threads, so that the disk gets several requests at a time. */
-static int work(void *arg, struct chunk_codec *k, struct pipeline_slot *s, struct ferry_error *err)
+/* The workers read large chunks themselves, to keep several disk requests in flight. */
+static int unpack_chunk(void *arg, struct chunk_codec *codec, struct pipeline_slot *slot,
+			struct ferry_error *err)
 {
-	const struct image_reader *x = arg;
-	size_t padded = manifest_padded(s->chunk.stored);
-	int r = padded > LARGE ? read_at(x, s->in, padded, s->off, s->index, err) : 0;
+	const struct image_reader *reader = arg;
+	size_t padded = manifest_padded(slot->chunk.stored);
+	int r = padded > SMALL_CHUNK_MAX
+			? read_at(reader, slot->in, padded, slot->offset, slot->index, err)
+			: 0;
 
 	if (r < 0)
 		return r;
-	r = chunk_unpack(k, s->in, &s->chunk, s->len, s->out, &s->data, err);
+	r = chunk_unpack(codec, slot->in, &slot->chunk, slot->len, slot->out, &slot->data, err);
 	if (r < 0)
-		error_context(err, "chunk %zu of checkpoint %s in %s is damaged", s->index,
-			      x->m->id, x->s->path);
+		error_context(err, "chunk %zu of checkpoint %s in %s is damaged", slot->index,
+			      reader->manifest->id, reader->store->path);
 	return r;
 }
 
-static int drain(void *arg, struct pipeline_slot *s, struct ferry_error *err)
+static int deliver_chunk(void *arg, struct pipeline_slot *slot, struct ferry_error *err)
 {
-	struct image_reader *x = arg;
+	struct image_reader *reader = arg;
 	int r;
 
-	XXH3_64bits_update(x->whole, s->data, s->len);
-	if (++x->drained == x->m->nchunks && XXH3_64bits_digest(x->whole) != x->m->whole)
+	XXH3_64bits_update(reader->image_hash, slot->data, slot->len);
+	if (++reader->delivered == reader->manifest->nchunks &&
+	    XXH3_64bits_digest(reader->image_hash) != reader->manifest->whole)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "the whole of checkpoint %s in %s is not what was saved, though "
-				 "each of its chunks is: the checksums differ",
-				 x->m->id, x->s->path);
-	r = x->write ? x->write(x->arg, s->data, s->len) : 0;
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r,
-				 "the image of checkpoint %s cannot be handed on: %s", x->m->id,
-				 strerror(-r))
-		     : 0;
+				 "checkpoint %s in %s: image checksum mismatch, although all "
+				 "chunks are valid",
+				 reader->manifest->id, reader->store->path);
+	r = reader->write ? reader->write(reader->arg, slot->data, slot->len) : 0;
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r,
+				 "checkpoint %s: cannot deliver image: %s", reader->manifest->id,
+				 strerror(-r));
+	return 0;
 }
 
 int store_read(const struct store *store, const struct manifest *manifest,
 	       const struct chunk_mac *mac, int (*write)(void *arg, const void *buf, size_t len),
 	       void *arg, struct ferry_error *err)
 {
-	struct image_reader x = { .s = store,
-				  .m = manifest,
-				  .fd = -1,
-				  .cached = { .fd = -1 },
-				  .write = write,
-				  .arg = arg };
-	struct pipeline line = { .fill = fill,
-				 .work = work,
-				 .drain = drain,
-				 .arg = &x,
-				 .mac = mac };
-	ferry_autoclose int fd = -1;
+	const struct store_ops *ops = store_get_ops(store);
+	ferry_cleanup(image_reader_clear) struct image_reader reader = {
+		.store = store,
+		.manifest = manifest,
+		.fd = -1,
+		.cache = { .fd = -1 },
+		.write = write,
+		.arg = arg,
+	};
+	const struct pipeline pipeline = {
+		.fill = next_chunk,
+		.work = unpack_chunk,
+		.drain = deliver_chunk,
+		.arg = &reader,
+		.mac = mac,
+	};
 	int r = manifest_check(manifest, err);
 
-	if (r == 0)
-		r = (store->kind == STORE_VOLUME
-			     ? store_volume_data
-			     : store_dir_data)(store->path, manifest, &fd, &x.base, err);
 	if (r < 0)
 		return r;
-	x.fd = fd;
-	/* Without WRITE the caller only verifies, and wants to know what is on the disk, not in the
-	 * cache. */
-	if (store->kind == STORE_DIRECTORY && write)
-		store_cached_open(&x.cached, fd, manifest->stored_bytes);
-	x.window = store_io_alloc(STORE_GATHER);
-	x.whole = XXH3_createState();
-	if (x.window && x.whole) {
-		XXH3_64bits_reset(x.whole);
-		r = pipeline_run(&line, err);
-	} else {
-		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read a checkpoint");
-	}
-	store_cached_close(&x.cached);
-	free(x.window);
-	XXH3_freeState(x.whole);
-	return r;
+	r = ops->open_data(store->path, manifest, &reader.fd, &reader.base, err);
+	if (r < 0)
+		return r;
+	/* A caller that only verifies wants to know what is on the disk, not in the cache. */
+	if (ops->cache_coherent && write)
+		page_cache_open(&reader.cache, reader.fd, manifest->stored_bytes);
+
+	reader.window = store_io_alloc(WINDOW_SIZE);
+	reader.image_hash = XXH3_createState();
+	if (!reader.window || !reader.image_hash)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory reading checkpoint");
+	XXH3_64bits_reset(reader.image_hash);
+	return pipeline_run(&pipeline, err);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Encoding of a checkpoint volume's header. */
 /* Pure: no I/O, no clock. */
 #include "lib/checkpoint/volume_header.h"
 
@@ -10,97 +11,110 @@
 
 #define MAGIC "FERRYCKV"
 #define VERSION 1
-#define HASHED 80 /* bytes in front of the hash */
-#define USED 88
 
-/* NULL, or what is wrong with it. */
-static const char *slot_read(const unsigned char *slot, unsigned int index, struct volume_header *h)
+enum {
+	OFFSET_VERSION = 8,
+	OFFSET_OCCUPIED = 12,
+	OFFSET_SEQ = 16,
+	OFFSET_ID = 24,
+	OFFSET_MANIFEST = 56,
+	OFFSET_MANIFEST_LEN = 64,
+	OFFSET_MANIFEST_XXH3 = 72,
+	OFFSET_CHECKSUM = 80,
+	OFFSET_PADDING = 88,
+};
+
+/* Returns NULL if the slot is valid, otherwise the problem. */
+static const char *decode_slot(const unsigned char *slot, unsigned int index,
+			       struct volume_header *header)
 {
-	uint32_t full = bytes_get32(slot + 12);
+	uint32_t occupied = bytes_get32(slot + OFFSET_OCCUPIED);
 
-	memset(h, 0, sizeof *h);
+	memset(header, 0, sizeof *header);
 	if (bytes_are_zero(slot, STORE_BLOCK))
 		return "zeros";
 	if (memcmp(slot, MAGIC, 8) != 0)
-		return "not Ferry's";
-	if (bytes_get32(slot + 8) != VERSION)
-		return "of another layout version";
-	if (XXH3_64bits(slot, HASHED) != bytes_get64(slot + HASHED))
-		return "torn or damaged";
-	if (!bytes_are_zero(slot + USED, STORE_BLOCK - USED))
-		return "bytes behind it";
-	h->seq = bytes_get64(slot + 16);
-	if (h->seq % 2 != index || h->seq == 0 || h->seq == UINT64_MAX)
-		return "in the wrong slot";
-	if (full == 0)
-		return bytes_are_zero(slot + 24, HASHED - 24) ? NULL
-							      : "empty, yet names a checkpoint";
-	memcpy(h->id, slot + 24, NONCE_LEN);
-	h->text_off = bytes_get64(slot + 56);
-	h->text_len = bytes_get64(slot + 64);
-	h->text_xxh3 = bytes_get64(slot + 72);
-	if (full != 1 || !nonce_valid(h->id))
-		return "no id";
-	if (h->text_off < VOLUME_DATA || h->text_off % STORE_BLOCK != 0 ||
-	    h->text_off > INT64_MAX - MANIFEST_TEXT_MAX || h->text_len == 0 ||
-	    h->text_len > MANIFEST_TEXT_MAX)
-		return "an impossible place of the manifest";
-	h->full = true;
+		return "bad magic";
+	if (bytes_get32(slot + OFFSET_VERSION) != VERSION)
+		return "unsupported version";
+	if (XXH3_64bits(slot, OFFSET_CHECKSUM) != bytes_get64(slot + OFFSET_CHECKSUM))
+		return "checksum mismatch";
+	if (!bytes_are_zero(slot + OFFSET_PADDING, STORE_BLOCK - OFFSET_PADDING))
+		return "nonzero padding";
+	header->seq = bytes_get64(slot + OFFSET_SEQ);
+	if (header->seq % 2 != index || header->seq == 0 || header->seq == UINT64_MAX)
+		return "invalid sequence number";
+	if (occupied == 0)
+		return bytes_are_zero(slot + OFFSET_ID, OFFSET_CHECKSUM - OFFSET_ID)
+			       ? NULL
+			       : "nonzero fields in empty header";
+	memcpy(header->id, slot + OFFSET_ID, NONCE_LEN);
+	header->manifest_offset = bytes_get64(slot + OFFSET_MANIFEST);
+	header->manifest_len = bytes_get64(slot + OFFSET_MANIFEST_LEN);
+	header->manifest_xxh3 = bytes_get64(slot + OFFSET_MANIFEST_XXH3);
+	if (occupied != 1 || !nonce_valid(header->id))
+		return "invalid id";
+	if (header->manifest_offset < VOLUME_DATA || header->manifest_offset % STORE_BLOCK != 0 ||
+	    header->manifest_offset > INT64_MAX - MANIFEST_TEXT_MAX || header->manifest_len == 0 ||
+	    header->manifest_len > MANIFEST_TEXT_MAX)
+		return "manifest out of range";
+	header->occupied = true;
 	return NULL;
 }
 
-/* Whether a later Ferry wrote this slot: then the other one, even if we can read it, is out of
- * date. */
-static bool newer(const unsigned char *slot)
+/* If a newer version wrote one slot, the other is outdated even if it is readable. */
+static bool has_newer_layout(const unsigned char *slot)
 {
-	return memcmp(slot, MAGIC, 8) == 0 && bytes_get32(slot + 8) > VERSION;
+	return memcmp(slot, MAGIC, 8) == 0 && bytes_get32(slot + OFFSET_VERSION) > VERSION;
 }
 
-/* Whether Ferry wrote this slot, even if incompletely. */
-static bool ours(const unsigned char *slot)
+static bool is_own_or_blank(const unsigned char *slot)
 {
 	return memcmp(slot, MAGIC, 8) == 0 || bytes_are_zero(slot, STORE_BLOCK);
 }
 
-enum volume_state volume_header_decode(const void *buf, struct volume_header *ret_h, char *why,
-				       size_t why_size)
+enum volume_state volume_header_decode(const void *buf, struct volume_header *ret_header,
+				       char *detail, size_t detail_size)
 {
 	const unsigned char *slot[2] = { buf, (const unsigned char *)buf + STORE_BLOCK };
-	struct volume_header h[2];
-	const char *wrong[2];
+	struct volume_header header[2];
+	const char *problem[2];
 
 	for (unsigned int i = 0; i < 2; i++)
-		wrong[i] = slot_read(slot[i], i, &h[i]);
-	if (why && why_size > 0)
-		snprintf(why, why_size, "slot 0: %s; slot 1: %s", wrong[0] ? wrong[0] : "valid",
-			 wrong[1] ? wrong[1] : "valid");
-	memset(ret_h, 0, sizeof *ret_h);
-	if (newer(slot[0]) || newer(slot[1]))
+		problem[i] = decode_slot(slot[i], i, &header[i]);
+	if (detail && detail_size > 0)
+		snprintf(detail, detail_size, "slot 0: %s; slot 1: %s",
+			 problem[0] ? problem[0] : "valid", problem[1] ? problem[1] : "valid");
+	memset(ret_header, 0, sizeof *ret_header);
+	if (has_newer_layout(slot[0]) || has_newer_layout(slot[1]))
 		return VOLUME_FOREIGN;
-	if (!wrong[0] || !wrong[1]) {
-		*ret_h = wrong[0] || (!wrong[1] && h[1].seq > h[0].seq) ? h[1] : h[0];
+	if (!problem[0] || !problem[1]) {
+		*ret_header = problem[0] || (!problem[1] && header[1].seq > header[0].seq)
+				      ? header[1]
+				      : header[0];
 		return VOLUME_VALID;
 	}
 	if (bytes_are_zero(buf, VOLUME_HEADERS))
 		return VOLUME_ABSENT;
-	return ours(slot[0]) && ours(slot[1]) ? VOLUME_DAMAGED : VOLUME_FOREIGN;
+	return is_own_or_blank(slot[0]) && is_own_or_blank(slot[1]) ? VOLUME_DAMAGED
+								    : VOLUME_FOREIGN;
 }
 
-size_t volume_header_encode(const struct volume_header *h, void *slot)
+size_t volume_header_encode(const struct volume_header *header, void *slot)
 {
 	unsigned char *p = slot;
 
 	memset(p, 0, STORE_BLOCK);
 	memcpy(p, MAGIC, 8);
-	bytes_put32(p + 8, VERSION);
-	bytes_put64(p + 16, h->seq);
-	if (h->full) {
-		bytes_put32(p + 12, 1);
-		memcpy(p + 24, h->id, NONCE_LEN);
-		bytes_put64(p + 56, h->text_off);
-		bytes_put64(p + 64, h->text_len);
-		bytes_put64(p + 72, h->text_xxh3);
+	bytes_put32(p + OFFSET_VERSION, VERSION);
+	bytes_put64(p + OFFSET_SEQ, header->seq);
+	if (header->occupied) {
+		bytes_put32(p + OFFSET_OCCUPIED, 1);
+		memcpy(p + OFFSET_ID, header->id, NONCE_LEN);
+		bytes_put64(p + OFFSET_MANIFEST, header->manifest_offset);
+		bytes_put64(p + OFFSET_MANIFEST_LEN, header->manifest_len);
+		bytes_put64(p + OFFSET_MANIFEST_XXH3, header->manifest_xxh3);
 	}
-	bytes_put64(p + HASHED, XXH3_64bits(p, HASHED));
-	return h->seq % 2 * STORE_BLOCK;
+	bytes_put64(p + OFFSET_CHECKSUM, XXH3_64bits(p, OFFSET_CHECKSUM));
+	return header->seq % 2 * STORE_BLOCK;
 }

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The header of a volume that keeps a checkpoint without a file system (lib/checkpoint/store.h).
- * Two slots of STORE_BLOCK bytes at 0 and STORE_BLOCK are written in turn (slot = seq % 2), so a
- * torn write leaves the older one. A slot is, little endian,
+ * The header of a checkpoint volume (store.h). Two slots of STORE_BLOCK bytes at the start of the
+ * volume are written alternately (slot = seq % 2), so a torn write leaves the older one intact.
+ * Offset and size of a slot's fields, all little endian:
  *
  *   0   8  magic "FERRYCKV"
  *   8   4  layout version, 1
  *   12  4  1: it holds a checkpoint; 0: it is empty, and bytes 24..79 are zero
  *   16  8  seq
  *   24  32 the checkpoint's id, hex digits
- *   56  8  offset of the manifest's text in the volume
+ *   56  8  offset of the manifest in the volume
  *   64  8  its length
  *   72  8  its XXH3-64
  *   80  8  XXH3-64 of bytes 0..79
@@ -24,27 +24,30 @@
 #include "lib/checkpoint/manifest.h"
 #include "lib/util/ids.h"
 
-#define VOLUME_HEADERS (2 * STORE_BLOCK) /* bytes that volume_header_decode wants */
-#define VOLUME_DATA (1024 * 1024) /* where the chunks begin, the manifest's text behind them */
+#define VOLUME_HEADERS (2 * STORE_BLOCK) /* size of both slots */
+#define VOLUME_DATA (1024 * 1024) /* offset of the chunks; the manifest follows them */
 
 struct volume_header {
 	uint64_t seq;
-	bool full;
+	bool occupied;
 	char id[NONCE_SIZE];
-	uint64_t text_off, text_len, text_xxh3;
+	uint64_t manifest_offset, manifest_len, manifest_xxh3;
 };
 
 enum volume_state {
 	VOLUME_ABSENT, /* both slots are all zero */
 	VOLUME_VALID,
-	VOLUME_DAMAGED, /* Ferry's, but neither slot is whole: it holds nothing, and may be written
-			   over */
-	VOLUME_FOREIGN, /* something else, or a later Ferry's: never written over */
+	/* ours, but neither slot is valid; may be overwritten */
+	VOLUME_DAMAGED,
+	VOLUME_FOREIGN, /* unknown data or a newer layout; never overwritten */
 };
 
-/* Never fails. *ret_h is the valid slot of the higher seq, or empty with seq 0; WHY (may be NULL)
- * says what is wrong with each slot. */
-enum volume_state volume_header_decode(const void *buf, struct volume_header *ret_h, char *why,
-				       size_t why_size);
-/* Fill SLOT (STORE_BLOCK bytes); returns the offset at which it goes. */
-size_t volume_header_encode(const struct volume_header *h, void *slot);
+/*
+ * Decode VOLUME_HEADERS bytes. *ret_header is the valid slot with the higher seq, or all zeros.
+ * DETAIL, which may be NULL, receives the status of each slot.
+ */
+enum volume_state volume_header_decode(const void *buf, struct volume_header *ret_header,
+				       char *detail, size_t detail_size);
+
+/* Fill SLOT (STORE_BLOCK bytes) and return its offset in the volume. */
+size_t volume_header_encode(const struct volume_header *header, void *slot);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The manifest: any bytes, and, because a checksum keeps chance out, the same bytes with the sum
- * that belongs to them. What is accepted is in range, and is the same after another round.
+ * Fuzz the manifest parser, with the raw input and with a valid checksum appended. Accepted input
+ * must be valid and survive a round trip.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,47 +15,49 @@
 
 static void round_trip(const char *text, size_t len)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct manifest m, again, head;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct manifest manifest, reparsed, head;
 	struct manifest_host host = { .qemu = 1 };
 	ferry_autofree char *json = NULL;
-	size_t n;
-	int r = manifest_from_json(text, len, &m, &e);
+	size_t json_len;
+	int r = manifest_from_json(text, len, &manifest, &err);
 
-	must(r == 0 || (r < 0 && e.code != 0));
+	must(r == 0 || (r < 0 && err.code != 0));
 	must(manifest_head_from_json(text, len, &head, NULL) == r);
-	must(r < 0 ||
-	     (!head.chunks && head.stored_bytes == m.stored_bytes && strcmp(head.id, m.id) == 0));
+	must(r < 0 || (!head.chunks && head.stored_bytes == manifest.stored_bytes &&
+		       strcmp(head.id, manifest.id) == 0));
 	if (r < 0)
 		return;
-	must(manifest_check(&m, &e) == 0 && domain_name_valid(m.domain) && nonce_valid(m.id));
-	manifest_check_compatible(&m, "vm1", m.uuid, &host, &e);
-	error_clear(&e);
-	must(manifest_to_json(&m, &json, &n, &e) == 0);
-	must(manifest_from_json(json, n, &again, &e) == 0);
-	must(again.nchunks == m.nchunks);
-	for (size_t i = 0; i < m.nchunks; i++)
-		must(again.chunks[i].digest == m.chunks[i].digest &&
-		     again.chunks[i].stored == m.chunks[i].stored);
-	must(again.epoch == m.epoch && again.whole == m.whole &&
-	     strcmp(again.nonce, m.nonce) == 0 && strcmp(again.claim, m.claim) == 0);
-	manifest_clear(&again);
-	manifest_clear(&m);
+	must(manifest_check(&manifest, &err) == 0 && domain_name_valid(manifest.domain) &&
+	     nonce_valid(manifest.id));
+	manifest_check_compatible(&manifest, "vm1", manifest.uuid, &host, &err);
+	error_clear(&err);
+	must(manifest_to_json(&manifest, &json, &json_len, &err) == 0);
+	must(manifest_from_json(json, json_len, &reparsed, &err) == 0);
+	must(reparsed.nchunks == manifest.nchunks);
+	for (size_t i = 0; i < manifest.nchunks; i++)
+		must(reparsed.chunks[i].digest == manifest.chunks[i].digest &&
+		     reparsed.chunks[i].stored == manifest.chunks[i].stored);
+	must(reparsed.epoch == manifest.epoch && reparsed.whole == manifest.whole &&
+	     strcmp(reparsed.nonce, manifest.nonce) == 0 &&
+	     strcmp(reparsed.claim, manifest.claim) == 0);
+	manifest_clear(&reparsed);
+	manifest_clear(&manifest);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	ferry_autofree char *summed = malloc(size + 64);
+	ferry_autofree char *checksummed = malloc(size + 64);
 	size_t len = size;
 
-	must(summed);
+	must(checksummed);
 	round_trip((const char *)data, size);
-	/* A corpus file is the text in front of the sum, with or without the brace and newline of
-	 * an editor's. */
+	/* Corpus files lack the checksum, but may end in a brace and a newline. */
 	while (len > 0 && (data[len - 1] == '\n' || data[len - 1] == '}'))
 		len--;
-	memcpy(summed, data, len);
-	round_trip(summed, len + (size_t)sprintf(summed + len, ",\"check\":\"%016" PRIx64 "\"}",
-						 (uint64_t)XXH3_64bits(summed, len)));
+	memcpy(checksummed, data, len);
+	round_trip(checksummed,
+		   len + (size_t)sprintf(checksummed + len, ",\"check\":\"%016" PRIx64 "\"}",
+					 (uint64_t)XXH3_64bits(checksummed, len)));
 	return 0;
 }

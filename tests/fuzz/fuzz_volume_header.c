@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The header of a checkpoint volume: any bytes in the two slots, and, because a checksum keeps
- * chance out, the same bytes as the fields of a slot whose magic, version and sum are right. What
- * is read is in range, can be written, and reads the same.
+ * Fuzz the volume header decoder, with the raw input and with valid magic, version and checksum
+ * around it. Accepted input must be in range and survive a round trip.
  */
 #include <string.h>
 #include <xxhash.h>
@@ -10,48 +9,54 @@
 #include "lib/checkpoint/volume_header.h"
 #include "tests/fuzz/fuzz.h"
 
-#define FIELDS 12 /* where they begin: "full", seq, ... */
-#define SUM 80
+#define OFFSET_FIELDS 12 /* after magic and version */
+#define OFFSET_CHECKSUM 80
 
 static unsigned char area[VOLUME_HEADERS];
 
 static void round_trip(void)
 {
-	static unsigned char again[VOLUME_HEADERS];
+	static unsigned char encoded[VOLUME_HEADERS];
 	unsigned char slot[STORE_BLOCK];
-	struct volume_header h, g;
-	char why[160];
-	enum volume_state s = volume_header_decode(area, &h, why, sizeof why);
+	struct volume_header header, decoded;
+	char detail[160];
+	enum volume_state state = volume_header_decode(area, &header, detail, sizeof detail);
 	size_t off;
 
-	must(why[0] && (s == VOLUME_VALID || (h.seq == 0 && !h.full)));
-	if (s != VOLUME_VALID)
+	must(detail[0] && (state == VOLUME_VALID || (header.seq == 0 && !header.occupied)));
+	if (state != VOLUME_VALID)
 		return;
-	must(h.seq > 0 && h.seq < UINT64_MAX);
-	if (h.full)
-		must(nonce_valid(h.id) && h.text_len > 0 && h.text_len <= MANIFEST_TEXT_MAX &&
-		     h.text_off >= VOLUME_DATA && h.text_off + h.text_len < INT64_MAX);
-	memset(again, 0, sizeof again);
-	off = volume_header_encode(&h, slot);
-	must(off == h.seq % 2 * STORE_BLOCK);
-	memcpy(again + off, slot, sizeof slot);
-	must(volume_header_decode(again, &g, NULL, 0) == VOLUME_VALID);
-	must(g.seq == h.seq && g.full == h.full && strcmp(g.id, h.id) == 0 &&
-	     g.text_off == h.text_off && g.text_len == h.text_len && g.text_xxh3 == h.text_xxh3);
+	must(header.seq > 0 && header.seq < UINT64_MAX);
+	if (header.occupied)
+		must(nonce_valid(header.id) && header.manifest_len > 0 &&
+		     header.manifest_len <= MANIFEST_TEXT_MAX &&
+		     header.manifest_offset >= VOLUME_DATA &&
+		     header.manifest_offset + header.manifest_len < INT64_MAX);
+	memset(encoded, 0, sizeof encoded);
+	off = volume_header_encode(&header, slot);
+	must(off == header.seq % 2 * STORE_BLOCK);
+	memcpy(encoded + off, slot, sizeof slot);
+	must(volume_header_decode(encoded, &decoded, NULL, 0) == VOLUME_VALID);
+	must(decoded.seq == header.seq && decoded.occupied == header.occupied &&
+	     strcmp(decoded.id, header.id) == 0 &&
+	     decoded.manifest_offset == header.manifest_offset &&
+	     decoded.manifest_len == header.manifest_len &&
+	     decoded.manifest_xxh3 == header.manifest_xxh3);
 }
 
-/* Into slot I: the fields, and all that makes them a header. */
-static void wrap(unsigned int i, const uint8_t *data, size_t size)
+/* Fill slot I, taking its fields from DATA. */
+static void build_slot(unsigned int i, const uint8_t *data, size_t size)
 {
 	unsigned char *slot = area + i * STORE_BLOCK;
 	uint64_t sum;
 
 	memset(slot, 0, STORE_BLOCK);
-	memcpy(slot, "FERRYCKV\1\0\0\0", FIELDS);
-	memcpy(slot + FIELDS, data, size < SUM - FIELDS ? size : SUM - FIELDS);
-	sum = XXH3_64bits(slot, SUM);
+	memcpy(slot, "FERRYCKV\1\0\0\0", OFFSET_FIELDS);
+	memcpy(slot + OFFSET_FIELDS, data,
+	       size < OFFSET_CHECKSUM - OFFSET_FIELDS ? size : OFFSET_CHECKSUM - OFFSET_FIELDS);
+	sum = XXH3_64bits(slot, OFFSET_CHECKSUM);
 	for (unsigned int b = 0; b < 8; b++)
-		slot[SUM + b] = (unsigned char)(sum >> (8 * b));
+		slot[OFFSET_CHECKSUM + b] = (unsigned char)(sum >> (8 * b));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -61,11 +66,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	round_trip();
 	for (unsigned int i = 0; i < 2; i++) {
 		memset(area, 0, sizeof area);
-		wrap(i, data, size);
+		build_slot(i, data, size);
 		round_trip();
 	}
-	if (size > SUM - FIELDS) {
-		wrap(0, data + SUM - FIELDS, size - (SUM - FIELDS));
+	if (size > OFFSET_CHECKSUM - OFFSET_FIELDS) {
+		build_slot(0, data + OFFSET_CHECKSUM - OFFSET_FIELDS,
+			   size - (OFFSET_CHECKSUM - OFFSET_FIELDS));
 		round_trip();
 	}
 	return 0;

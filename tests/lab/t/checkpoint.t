@@ -107,9 +107,9 @@ ok "nor is it for a guest of another uuid" refused "uuid" "ferry-vm start --conf
 # told OF...: its manifest tells other facts of where it was made
 told() { on "$at" "cat /var/lib/ferry/good/*.json" | manifest_edit "$@" | on -i "$at" "cat >\$(ls $STORE/*.json)"; }
 told qemu=99001002
-ok "one of a newer QEMU is refused" refused "made by QEMU 99.1.2, here is .* which is older" "ferry-vm start $vm --on-stale fail"
+ok "one of a newer QEMU is refused" refused "checkpoint needs QEMU 99.1.2, found .*; upgrade this node" "ferry-vm start $vm --on-stale fail"
 told cpu=host-passthrough host_cpu=Another
-ok "and one of another CPU, where the guest uses its host's" refused "that was 'Another' when the checkpoint was made, here it is" "ferry-vm start $vm --on-stale fail"
+ok "and one of another CPU, where the guest uses its host's" refused "needs host CPU 'Another', found" "ferry-vm start $vm --on-stale fail"
 is "nothing of them is here" "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" 0
 told host_cpu=Another
 since=$(now_ms)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Stores to write checkpoints to, of both kinds, in a directory that is taken away afterwards. */
+/* Temporary checkpoint stores of both kinds. */
 #pragma once
 
 #include <dirent.h>
@@ -26,29 +26,29 @@ static inline struct store ck_directory(void)
 
 static inline void ck_empty_directory(void)
 {
-	DIR *d = opendir(ck_dir);
+	DIR *dir = opendir(ck_dir);
 	struct dirent *entry;
 
-	while (d && (entry = readdir(d))) {
-		if (unlinkat(dirfd(d), entry->d_name, 0) < 0)
-			unlinkat(dirfd(d), entry->d_name, AT_REMOVEDIR);
+	while (dir && (entry = readdir(dir))) {
+		if (unlinkat(dirfd(dir), entry->d_name, 0) < 0)
+			unlinkat(dirfd(dir), entry->d_name, AT_REMOVEDIR);
 	}
-	if (d)
-		closedir(d);
+	if (dir)
+		closedir(dir);
 	rmdir(ck_dir);
 }
 
-/* How many files are in it. */
+/* Number of files in the directory store. */
 static inline int ck_files(void)
 {
-	DIR *d = opendir(ck_dir);
+	DIR *dir = opendir(ck_dir);
 	struct dirent *entry;
 	int n = 0;
 
-	while (d && (entry = readdir(d)))
+	while (dir && (entry = readdir(dir)))
 		n += strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
-	if (d)
-		closedir(d);
+	if (dir)
+		closedir(dir);
 	return n;
 }
 
@@ -64,14 +64,14 @@ static inline struct store ck_fresh_volume(off_t size)
 }
 
 /* XOR the byte at OFF of a file. */
-static inline void ck_flip(const char *path, off_t off, unsigned char with)
+static inline void ck_flip(const char *path, off_t off, unsigned char mask)
 {
 	int fd = open(path, O_RDWR | O_CLOEXEC);
 	unsigned char c;
 
 	if (fd < 0 || io_pread_all(fd, &c, 1, off) < 0)
 		abort();
-	c ^= with;
+	c ^= mask;
 	if (io_pwrite_all(fd, &c, 1, off) < 0)
 		abort();
 	close(fd);
@@ -95,22 +95,22 @@ static inline int ck_teardown(void **state)
 	return rmdir(ck_top);
 }
 
-/* A manifest that wants only its chunks. */
+/* A manifest that is complete except for its chunks. */
 static inline struct manifest ck_manifest(const char *domain, const char *id, unsigned int epoch)
 {
-	struct manifest m;
+	struct manifest manifest;
 
-	memset(&m, 0, sizeof m);
-	strcpy(m.id, id);
-	strcpy(m.domain, domain);
-	strcpy(m.uuid, UUID_1);
-	strcpy(m.node, "node1");
-	strcpy(m.how, "stop");
-	m.made_ms = 1000;
-	strcpy(m.resource, "r0");
-	m.epoch = epoch;
-	m.qemu = m.libvirt = 7002000;
-	m.ram_kib = 1024;
-	m.chunk_bytes = CHUNK_BYTES;
-	return m;
+	memset(&manifest, 0, sizeof manifest);
+	strcpy(manifest.id, id);
+	strcpy(manifest.domain, domain);
+	strcpy(manifest.uuid, UUID_1);
+	strcpy(manifest.node, "node1");
+	strcpy(manifest.how, "stop");
+	manifest.made_ms = 1000;
+	strcpy(manifest.resource, "r0");
+	manifest.epoch = epoch;
+	manifest.qemu = manifest.libvirt = 7002000;
+	manifest.ram_kib = 1024;
+	manifest.chunk_bytes = CHUNK_BYTES;
+	return manifest;
 }

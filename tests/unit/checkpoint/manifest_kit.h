@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A manifest with everything in it, and its text. */
+/* A sample manifest, and assertions shared by the manifest tests. */
 #pragma once
 
 #include <errno.h>
@@ -26,7 +26,7 @@ static struct manifest_chunk chunks[] = {
 	{ UINT64_MAX, 77 },
 };
 
-static const struct manifest full = {
+static const struct manifest sample = {
 	.id = ID,
 	.domain = "vm1.x",
 	.uuid = UUID,
@@ -50,13 +50,13 @@ static const struct manifest full = {
 	.chunks = chunks,
 };
 
-static inline void text_of(const struct manifest *m, char **ret_text, size_t *ret_len)
+static inline void serialize(const struct manifest *manifest, char **ret_text, size_t *ret_len)
 {
-	assert_int_equal(manifest_to_json(m, ret_text, ret_len, NULL), 0);
+	assert_int_equal(manifest_to_json(manifest, ret_text, ret_len, NULL), 0);
 	assert_int_equal(strlen(*ret_text), *ret_len);
 }
 
-static inline void assert_same(const struct manifest *a, const struct manifest *b)
+static inline void assert_manifest_equal(const struct manifest *a, const struct manifest *b)
 {
 	struct manifest x = *a, y = *b;
 
@@ -69,14 +69,15 @@ static inline void assert_same(const struct manifest *a, const struct manifest *
 	assert_memory_equal(&x, &y, sizeof x);
 }
 
-static inline void refuse_text(const char *text, size_t len, const char *why)
+static inline void assert_parse_fails(const char *text, size_t len, const char *message)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct manifest m;
-	int r = manifest_from_json(text, len, &m, &e);
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct manifest manifest;
+	int r = manifest_from_json(text, len, &manifest, &err);
 
-	if (r != -EINVAL && !(r == -EPROTONOSUPPORT && strstr(e.text, "of format")))
+	if (r != -EINVAL && !(r == -EPROTONOSUPPORT && strstr(err.text, "unsupported manifest "
+									"format")))
 		fail_msg("accepted: %.*s", (int)len, text);
-	if (!strstr(e.text, why))
-		fail_msg("'%s' does not say '%s'", e.text, why);
+	if (!strstr(err.text, message))
+		fail_msg("'%s' does not say '%s'", err.text, message);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the tests of both kinds of stores do with them. */
+/* Helpers shared by the store tests. */
 #pragma once
 
 #include <errno.h>
@@ -17,97 +17,100 @@
 
 static _Alignas(STORE_BLOCK) unsigned char block[2 * CHUNK_BYTES];
 
-static inline struct store_writer *begun(const struct store *s, const char *domain, const char *id)
+static inline struct store_writer *begin_checkpoint(const struct store *store, const char *domain,
+						    const char *id)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct store_writer *n = NULL;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct store_writer *writer = NULL;
 
-	if (store_begin(s, domain, id, 1 << 20, &n, &e) < 0)
-		fail_msg("%s", e.text);
-	return n;
+	if (store_begin(store, domain, id, 1 << 20, &writer, &err) < 0)
+		fail_msg("%s", err.text);
+	return writer;
 }
 
-/* A manifest of two chunks, the first as it is, the second of 100 bytes; and their data put into N.
- */
-static inline struct manifest filled(struct store_writer *n, const char *domain, const char *id,
-				     unsigned int epoch)
+/* Write a full and a 100-byte chunk, uncompressed, and return their manifest. */
+static inline struct manifest write_chunks(struct store_writer *writer, const char *domain,
+					   const char *id, unsigned int epoch)
 {
-	struct manifest m = ck_manifest(domain, id, epoch);
+	struct manifest manifest = ck_manifest(domain, id, epoch);
 	XXH3_state_t *whole = XXH3_createState();
 
 	memset(block, (int)epoch + 1, CHUNK_BYTES);
 	memset(block + CHUNK_BYTES, 'x', 100);
 	memset(block + CHUNK_BYTES + 100, 0, STORE_BLOCK - 100);
-	assert_int_equal(manifest_add(&m, XXH3_64bits(block, CHUNK_BYTES), CHUNK_BYTES, NULL), 0);
-	assert_int_equal(manifest_add(&m, XXH3_64bits(block + CHUNK_BYTES, 100), 100, NULL), 0);
+	assert_int_equal(manifest_add(&manifest, XXH3_64bits(block, CHUNK_BYTES), CHUNK_BYTES,
+				      NULL),
+			 0);
+	assert_int_equal(manifest_add(&manifest, XXH3_64bits(block + CHUNK_BYTES, 100), 100, NULL),
+			 0);
 	XXH3_64bits_reset(whole);
 	XXH3_64bits_update(whole, block, CHUNK_BYTES + 100);
-	m.whole = XXH3_64bits_digest(whole);
+	manifest.whole = XXH3_64bits_digest(whole);
 	XXH3_freeState(whole);
-	m.image_bytes = CHUNK_BYTES + 100;
-	m.stored_bytes = CHUNK_BYTES + STORE_BLOCK;
-	if (n) {
-		assert_int_equal(store_put(n, block, CHUNK_BYTES, NULL), 0);
-		assert_int_equal(store_put(n, block + CHUNK_BYTES, STORE_BLOCK, NULL), 0);
+	manifest.image_bytes = CHUNK_BYTES + 100;
+	manifest.stored_bytes = CHUNK_BYTES + STORE_BLOCK;
+	if (writer) {
+		assert_int_equal(store_put(writer, block, CHUNK_BYTES, NULL), 0);
+		assert_int_equal(store_put(writer, block + CHUNK_BYTES, STORE_BLOCK, NULL), 0);
 	}
-	return m;
+	return manifest;
 }
 
-static inline void keep(const struct store *s, const char *domain, const char *id,
-			unsigned int epoch, int64_t made_ms)
+static inline void save_checkpoint(const struct store *store, const char *domain, const char *id,
+				   unsigned int epoch, int64_t made_ms)
 {
-	struct store_writer *n = begun(s, domain, id);
-	struct manifest m = filled(n, domain, id, epoch);
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct store_writer *writer = begin_checkpoint(store, domain, id);
+	struct manifest manifest = write_chunks(writer, domain, id, epoch);
+	struct ferry_error err = FERRY_ERROR_INIT;
 
-	m.made_ms = made_ms;
-	if (store_commit(n, &m, &e) < 0)
-		fail_msg("%s", e.text);
-	manifest_clear(&m);
+	manifest.made_ms = made_ms;
+	if (store_commit(writer, &manifest, &err) < 0)
+		fail_msg("%s", err.text);
+	manifest_clear(&manifest);
 }
 
-static inline void found(const struct store *s, const char *domain, const char *id,
-			 const char *want)
+static inline void assert_found(const struct store *store, const char *domain, const char *id,
+				const char *expected_id)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct manifest m;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct manifest manifest;
 
-	if (store_find(s, domain, id, &m, &e) < 0)
-		fail_msg("%s", e.text);
-	assert_string_equal(m.id, want);
-	assert_string_equal(m.domain, domain);
-	assert_int_equal(store_read(s, &m, NULL, NULL, NULL, &e), 0);
-	manifest_clear(&m);
+	if (store_find(store, domain, id, &manifest, &err) < 0)
+		fail_msg("%s", err.text);
+	assert_string_equal(manifest.id, expected_id);
+	assert_string_equal(manifest.domain, domain);
+	assert_int_equal(store_read(store, &manifest, NULL, NULL, NULL, &err), 0);
+	manifest_clear(&manifest);
 }
 
-static inline void not_found(const struct store *s, const char *domain, const char *id, int r,
-			     const char *why)
+static inline void assert_find_fails(const struct store *store, const char *domain, const char *id,
+				     int r, const char *message)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct manifest m;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct manifest manifest;
 
-	assert_int_equal(store_find(s, domain, id, &m, &e), r);
-	if (!strstr(e.text, why))
-		fail_msg("'%s' does not say '%s'", e.text, why);
+	assert_int_equal(store_find(store, domain, id, &manifest, &err), r);
+	if (!strstr(err.text, message))
+		fail_msg("'%s' does not say '%s'", err.text, message);
 }
 
-struct seen {
-	int good, bad;
-	char why[1024];
+struct counts {
+	int readable, unreadable;
+	char cause[1024];
 };
 
-static inline int see(void *arg, const char *id, const struct manifest *m,
-		      const struct ferry_error *why)
+static inline int count_checkpoint(void *arg, const char *id, const struct manifest *manifest,
+				   const struct ferry_error *cause)
 {
-	struct seen *s = arg;
+	struct counts *counts = arg;
 
-	assert_true(!m || strcmp(m->id, id) == 0);
-	if (m) {
-		s->good++;
+	assert_true(!manifest || strcmp(manifest->id, id) == 0);
+	if (manifest) {
+		counts->readable++;
 	} else {
-		s->bad++;
-		assert_true(why->code != 0);
-		snprintf(s->why, sizeof s->why, "%s", why->text);
+		counts->unreadable++;
+		assert_true(cause->code != 0);
+		snprintf(counts->cause, sizeof counts->cause, "%s", cause->text);
 	}
 	return 0;
 }

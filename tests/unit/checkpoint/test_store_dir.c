@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A directory of checkpoints: what it keeps and refuses, what a crash leaves in it, and that
- * nothing else is touched. */
+/* The directory store: selection, crash recovery, corruption and permissions. */
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -8,205 +7,204 @@
 
 #include "tests/unit/checkpoint/store_kit.h"
 
-static void path_of(char out[256], const char *name)
+static void store_path(char out[256], const char *name)
 {
 	snprintf(out, 256, "%s/%s", ck_dir, name);
 }
 
 static void test_directory_newest(void **state)
 {
-	struct store s = ck_directory();
-	struct seen seen = { 0, 0, "" };
+	struct store store = ck_directory();
+	struct counts counts = { 0, 0, "" };
 	struct stat st;
 	char path[256];
 
 	(void)state;
 	ck_empty_directory();
-	keep(&s, "vm1", ID_A, 2, 1000);
+	save_checkpoint(&store, "vm1", ID_A, 2, 1000);
 	assert_int_equal(stat(ck_dir, &st), 0);
 	assert_int_equal(st.st_mode & 07777, 0700);
-	path_of(path, "vm1." ID_A ".ram");
+	store_path(path, "vm1." ID_A ".ram");
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(st.st_mode & 07777, 0600);
-	assert_int_equal(st.st_size,
-			 CHUNK_BYTES + STORE_BLOCK); /* what was reserved beyond is given back */
-	path_of(path, "vm1." ID_A ".json");
+	/* Unused reserved space is released. */
+	assert_int_equal(st.st_size, CHUNK_BYTES + STORE_BLOCK);
+	store_path(path, "vm1." ID_A ".json");
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(st.st_mode & 07777, 0600);
-	keep(&s, "vm1", ID_B, 1, 9000); /* later, of an older run */
-	found(&s, "vm1", NULL, ID_A);
-	keep(&s, "vm1", ID_C, 2, 2000);
-	found(&s, "vm1", NULL, ID_C);
-	/* Names with dots are nobody else's. */
-	keep(&s, "vm1.x", ID_A, 9, 1000);
-	keep(&s, "vm1." ID_A, ID_B, 9, 1000);
-	keep(&s, "vm1." ID_A ".json", ID_B, 9, 1000);
-	found(&s, "vm1", NULL, ID_C);
-	found(&s, "vm1.x", NULL, ID_A);
-	assert_int_equal(store_each(&s, "vm1", see, &seen, NULL), 0);
-	assert_true(seen.good == 3 && seen.bad == 0);
-	assert_int_equal(store_each(&s, NULL, see, &seen, NULL), 0);
-	assert_true(seen.good == 9 && seen.bad == 0);
-	assert_int_equal(store_prune(&s, "vm1", ID_A, NULL), 0);
-	found(&s, "vm1", NULL, ID_A);
-	not_found(&s, "vm1", ID_C, -ENOENT, "");
-	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0);
+	save_checkpoint(&store, "vm1", ID_B, 1, 9000); /* saved later, but of an older epoch */
+	assert_found(&store, "vm1", NULL, ID_A);
+	save_checkpoint(&store, "vm1", ID_C, 2, 2000);
+	assert_found(&store, "vm1", NULL, ID_C);
+	/* Domain names that contain dots are not confused. */
+	save_checkpoint(&store, "vm1.x", ID_A, 9, 1000);
+	save_checkpoint(&store, "vm1." ID_A, ID_B, 9, 1000);
+	save_checkpoint(&store, "vm1." ID_A ".json", ID_B, 9, 1000);
+	assert_found(&store, "vm1", NULL, ID_C);
+	assert_found(&store, "vm1.x", NULL, ID_A);
+	assert_int_equal(store_each(&store, "vm1", count_checkpoint, &counts, NULL), 0);
+	assert_true(counts.readable == 3 && counts.unreadable == 0);
+	assert_int_equal(store_each(&store, NULL, count_checkpoint, &counts, NULL), 0);
+	assert_true(counts.readable == 9 && counts.unreadable == 0);
+	assert_int_equal(store_prune(&store, "vm1", ID_A, NULL), 0);
+	assert_found(&store, "vm1", NULL, ID_A);
+	assert_find_fails(&store, "vm1", ID_C, -ENOENT, "");
+	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
 	assert_int_equal(ck_files(), 6);
-	found(&s, "vm1.x", NULL, ID_A);
-	found(&s, "vm1." ID_A, NULL, ID_B);
-	/* The same again is refused, and the first one lives. */
-	struct store_writer *n = NULL;
-	struct ferry_error e = FERRY_ERROR_INIT;
+	assert_found(&store, "vm1.x", NULL, ID_A);
+	assert_found(&store, "vm1." ID_A, NULL, ID_B);
+	/* A duplicate id is rejected, and the original survives. */
+	struct store_writer *writer = NULL;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
-	assert_int_equal(store_begin(&s, "vm1.x", ID_A, 0, &n, &e), -EEXIST);
-	found(&s, "vm1.x", NULL, ID_A);
+	assert_int_equal(store_begin(&store, "vm1.x", ID_A, 0, &writer, &err), -EEXIST);
+	assert_found(&store, "vm1.x", NULL, ID_A);
 	ck_empty_directory();
 }
 
-/* A guest that has taken the name of an older one is rather to have its own memory, whatever that
- * one has left. */
+/* A matching UUID wins over a higher epoch of an earlier domain of the same name. */
 static void test_directory_same_name(void **state)
 {
-	struct store s = ck_directory();
-	struct store_writer *n = begun(&s, "vm1", ID_B);
-	struct manifest m = filled(n, "vm1", ID_B, 50), got;
+	struct store store = ck_directory();
+	struct store_writer *writer = begin_checkpoint(&store, "vm1", ID_B);
+	struct manifest manifest = write_chunks(writer, "vm1", ID_B, 50), found;
 	char uuid[UUID_SIZE];
 
 	(void)state;
-	keep(&s, "vm1", ID_A, 3, 1000);
-	memcpy(uuid, m.uuid, sizeof uuid);
-	m.uuid[0] = m.uuid[0] == 'f' ? 'e' : 'f';
-	assert_int_equal(store_commit(n, &m, NULL), 0);
-	assert_int_equal(store_find_for(&s, "vm1", uuid, NULL, &got, NULL), 0);
-	assert_string_equal(got.id, ID_A);
-	manifest_clear(&got);
-	assert_int_equal(store_find_for(&s, "vm1", "", NULL, &got, NULL), 0);
-	assert_string_equal(got.id, ID_B);
-	manifest_clear(&got);
-	assert_int_equal(store_remove(&s, "vm1", ID_A, NULL), 0);
-	/* The only one there is, for who looks to tell why not. */
-	assert_int_equal(store_find_for(&s, "vm1", uuid, NULL, &got, NULL), 0);
-	assert_string_equal(got.id, ID_B);
-	manifest_clear(&got);
-	manifest_clear(&m);
+	save_checkpoint(&store, "vm1", ID_A, 3, 1000);
+	memcpy(uuid, manifest.uuid, sizeof uuid);
+	manifest.uuid[0] = manifest.uuid[0] == 'f' ? 'e' : 'f';
+	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
+	assert_int_equal(store_find_for(&store, "vm1", uuid, NULL, &found, NULL), 0);
+	assert_string_equal(found.id, ID_A);
+	manifest_clear(&found);
+	assert_int_equal(store_find_for(&store, "vm1", "", NULL, &found, NULL), 0);
+	assert_string_equal(found.id, ID_B);
+	manifest_clear(&found);
+	assert_int_equal(store_remove(&store, "vm1", ID_A, NULL), 0);
+	/*
+	 * Without a match the other is returned, so that the caller can report why it is unusable.
+	 */
+	assert_int_equal(store_find_for(&store, "vm1", uuid, NULL, &found, NULL), 0);
+	assert_string_equal(found.id, ID_B);
+	manifest_clear(&found);
+	manifest_clear(&manifest);
 	ck_empty_directory();
 }
 
-/* A crash leaves data, and perhaps half a manifest: taken away by a prune, but never from under one
- * who writes. */
-static void test_directory_half(void **state)
+/* Pruning removes partial checkpoints, unless they are being written. */
+static void test_directory_partial(void **state)
 {
-	struct store s = ck_directory();
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct store_writer *n;
-	struct manifest m;
+	struct store store = ck_directory();
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct store_writer *writer;
+	struct manifest manifest;
 	char path[256];
 
 	(void)state;
-	keep(&s, "vm1", ID_A, 1, 1000);
-	path_of(path, "vm1." ID_B ".ram");
+	save_checkpoint(&store, "vm1", ID_A, 1, 1000);
+	store_path(path, "vm1." ID_B ".ram");
 	assert_int_equal(io_replace_file(path, "half", 4, 0600), 0);
-	path_of(path, "vm1." ID_B ".tmp");
+	store_path(path, "vm1." ID_B ".tmp");
 	assert_int_equal(io_replace_file(path, "{\"form", 6, 0600), 0);
-	path_of(path, "vm1.notes.txt");
+	store_path(path, "vm1.notes.txt");
 	assert_int_equal(io_replace_file(path, "mine", 4, 0600), 0);
-	found(&s, "vm1", NULL, ID_A);
-	n = begun(&s, "vm1", ID_C);
-	m = filled(n, "vm1", ID_C, 2);
-	assert_int_equal(store_prune(&s, "vm1", ID_A, &e), 0);
+	assert_found(&store, "vm1", NULL, ID_A);
+	writer = begin_checkpoint(&store, "vm1", ID_C);
+	manifest = write_chunks(writer, "vm1", ID_C, 2);
+	assert_int_equal(store_prune(&store, "vm1", ID_A, &err), 0);
 	assert_int_equal(ck_files(), 4); /* A's two, C's data, the notes */
-	assert_int_equal(store_remove(&s, "vm1", ID_C, &e), -EBUSY);
-	assert_non_null(strstr(e.text, "being written"));
-	assert_int_equal(store_commit(n, &m, NULL), 0);
-	manifest_clear(&m);
-	found(&s, "vm1", NULL, ID_C);
-	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_remove(&store, "vm1", ID_C, &err), -EBUSY);
+	assert_non_null(strstr(err.text, "being written"));
+	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
+	manifest_clear(&manifest);
+	assert_found(&store, "vm1", NULL, ID_C);
+	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
 	assert_int_equal(ck_files(), 1);
 	ck_empty_directory();
 }
 
-/* A save takes away what is not newer than itself: another node may have sent a later one
- * meanwhile, or may just be sending it. */
-static void test_directory_forget(void **state)
+/* Expiry spares higher epochs, which another node may have sent or still be sending. */
+static void test_directory_expire(void **state)
 {
-	struct store s = ck_directory();
-	struct store_writer *n;
-	struct manifest m;
+	struct store store = ck_directory();
+	struct store_writer *writer;
+	struct manifest manifest;
 	char path[256];
-	size_t gone = 0;
+	size_t removed = 0;
 
 	(void)state;
-	keep(&s, "vm1", ID_A, 1, 1000);
-	keep(&s, "vm1", ID_B, 2, 1000);
-	keep(&s, "vm2", ID_A, 1, 1000);
-	path_of(path, "vm1.0123456789abcdef0123456789abcdef.ram");
+	save_checkpoint(&store, "vm1", ID_A, 1, 1000);
+	save_checkpoint(&store, "vm1", ID_B, 2, 1000);
+	save_checkpoint(&store, "vm2", ID_A, 1, 1000);
+	store_path(path, "vm1.0123456789abcdef0123456789abcdef.ram");
 	assert_int_equal(io_replace_file(path, "half", 4, 0600), 0);
-	n = begun(&s, "vm1", ID_C);
-	m = filled(n, "vm1", ID_C, 3);
-	assert_int_equal(store_expire(&s, "vm1", 2, ID_B, &gone, NULL), 0);
-	assert_int_equal(gone, 1);
+	writer = begin_checkpoint(&store, "vm1", ID_C);
+	manifest = write_chunks(writer, "vm1", ID_C, 3);
+	assert_int_equal(store_expire(&store, "vm1", 2, ID_B, &removed, NULL), 0);
+	assert_int_equal(removed, 1);
 	assert_int_equal(ck_files(), 5); /* B, vm2's, C's data */
-	assert_int_equal(store_commit(n, &m, NULL), 0);
-	manifest_clear(&m);
-	assert_int_equal(store_expire(&s, "vm1", 2, NULL, &gone, NULL), 0);
-	assert_int_equal(gone, 2);
-	found(&s, "vm1", NULL, ID_C);
-	found(&s, "vm2", NULL, ID_A);
-	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0);
-	assert_int_equal(store_prune(&s, "vm2", NULL, NULL), 0);
+	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
+	manifest_clear(&manifest);
+	assert_int_equal(store_expire(&store, "vm1", 2, NULL, &removed, NULL), 0);
+	assert_int_equal(removed, 2);
+	assert_found(&store, "vm1", NULL, ID_C);
+	assert_found(&store, "vm2", NULL, ID_A);
+	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
+	assert_int_equal(store_prune(&store, "vm2", NULL, NULL), 0);
 	assert_int_equal(ck_files(), 0);
 	ck_empty_directory();
 }
 
-/* The same with a process that died, as far as its save had come: what was locked is free again. */
+/* The death of a writer releases its lock. */
 static void test_directory_crash(void **state)
 {
-	struct store s = ck_directory();
+	struct store store = ck_directory();
 	int status = -1;
 	pid_t pid = fork();
 
 	(void)state;
 	assert_true(pid >= 0);
 	if (pid == 0) {
-		struct store_writer *n = NULL;
+		struct store_writer *writer = NULL;
 
-		if (store_begin(&s, "vm1", ID_A, 1 << 20, &n, NULL) < 0 ||
-		    store_put(n, block, CHUNK_BYTES, NULL) < 0)
+		if (store_begin(&store, "vm1", ID_A, 1 << 20, &writer, NULL) < 0 ||
+		    store_put(writer, block, CHUNK_BYTES, NULL) < 0)
 			_exit(1);
 		_exit(0);
 	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_int_equal(status, 0);
 	assert_int_equal(ck_files(), 1);
-	not_found(&s, "vm1", NULL, -ENOENT, "");
-	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0);
+	assert_find_fails(&store, "vm1", NULL, -ENOENT, "");
+	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
 	assert_int_equal(ck_files(), 0);
 	ck_empty_directory();
 }
 
-/* Links that lie where files shall go are not written through. */
+/* Writes do not follow symbolic links. */
 static void test_directory_links(void **state)
 {
-	struct store s = ck_directory();
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct store_writer *n = NULL;
-	struct manifest m;
+	struct store store = ck_directory();
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct store_writer *writer = NULL;
+	struct manifest manifest;
 	char link[256], target[256];
 
 	(void)state;
 	snprintf(target, sizeof target, "%s/target", ck_top);
 	assert_int_equal(mkdir(ck_dir, 0700), 0);
-	path_of(link, "vm1." ID_A ".ram");
+	store_path(link, "vm1." ID_A ".ram");
 	assert_int_equal(symlink(target, link), 0);
-	assert_int_equal(store_begin(&s, "vm1", ID_A, 0, &n, NULL), -EEXIST);
+	assert_int_equal(store_begin(&store, "vm1", ID_A, 0, &writer, NULL), -EEXIST);
 	assert_int_equal(ck_files(), 1);
-	n = begun(&s, "vm1", ID_B);
-	m = filled(n, "vm1", ID_B, 1);
-	path_of(link, "vm1." ID_B ".tmp");
+	writer = begin_checkpoint(&store, "vm1", ID_B);
+	manifest = write_chunks(writer, "vm1", ID_B, 1);
+	store_path(link, "vm1." ID_B ".tmp");
 	assert_int_equal(symlink(target, link), 0);
-	assert_int_equal(store_commit(n, &m, &e), -EEXIST);
-	assert_non_null(strstr(e.text, "manifest"));
-	manifest_clear(&m);
+	assert_int_equal(store_commit(writer, &manifest, &err), -EEXIST);
+	assert_non_null(strstr(err.text, "manifest"));
+	manifest_clear(&manifest);
 	assert_int_equal(ck_files(), 1);
 	assert_true(access(target, F_OK) < 0 && errno == ENOENT);
 	ck_empty_directory();
@@ -214,137 +212,136 @@ static void test_directory_links(void **state)
 
 static void test_directory_damaged(void **state)
 {
-	struct store s = ck_directory();
-	struct seen seen = { 0, 0, "" };
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct manifest m;
-	char data[256], text[256], other[256], away[256];
+	struct store store = ck_directory();
+	struct counts counts = { 0, 0, "" };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct manifest manifest;
+	char data[256], text[256], other[256], outside[256];
 
 	(void)state;
-	path_of(data, "vm1." ID_A ".ram");
-	path_of(text, "vm1." ID_A ".json");
-	path_of(other, "vm2." ID_A ".json");
-	snprintf(away, sizeof away, "%s/away", ck_top);
-	keep(&s, "vm1", ID_A, 1, 1000);
-	assert_int_equal(store_find(&s, "vm1", NULL, &m, NULL), 0);
-	/* Data: cut off, longer, missing, a link, a bit. */
+	store_path(data, "vm1." ID_A ".ram");
+	store_path(text, "vm1." ID_A ".json");
+	store_path(other, "vm2." ID_A ".json");
+	snprintf(outside, sizeof outside, "%s/away", ck_top);
+	save_checkpoint(&store, "vm1", ID_A, 1, 1000);
+	assert_int_equal(store_find(&store, "vm1", NULL, &manifest, NULL), 0);
+	/* Data: truncated, zeroed, too long, missing, a symbolic link. */
 	assert_int_equal(truncate(data, CHUNK_BYTES), 0);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
-	assert_non_null(strstr(e.text, "1048576 bytes"));
-	assert_int_equal(truncate(data, CHUNK_BYTES + STORE_BLOCK),
-			 0); /* and zeros where the second chunk was */
-	error_clear(&e);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
-	assert_non_null(strstr(e.text, "chunk 1 "));
+	assert_int_equal(store_read(&store, &manifest, NULL, NULL, NULL, &err), -EBADMSG);
+	assert_non_null(strstr(err.text, "1048576 bytes"));
+	assert_int_equal(truncate(data, CHUNK_BYTES + STORE_BLOCK), 0);
+	error_clear(&err);
+	assert_int_equal(store_read(&store, &manifest, NULL, NULL, NULL, &err), -EBADMSG);
+	assert_non_null(strstr(err.text, "chunk 1 "));
 	assert_int_equal(truncate(data, CHUNK_BYTES + 2 * STORE_BLOCK), 0);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, NULL), -EBADMSG);
-	assert_int_equal(rename(data, away), 0);
-	error_clear(&e);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
-	assert_non_null(strstr(e.text, "not there"));
-	assert_int_equal(symlink(away, data), 0);
-	error_clear(&e);
-	assert_int_equal(store_read(&s, &m, NULL, NULL, NULL, &e), -EBADMSG);
-	assert_non_null(strstr(e.text, "symbolic link"));
-	manifest_clear(&m);
-	/* Manifests: a bit, another's name, empty, a link, a directory. */
+	assert_int_equal(store_read(&store, &manifest, NULL, NULL, NULL, NULL), -EBADMSG);
+	assert_int_equal(rename(data, outside), 0);
+	error_clear(&err);
+	assert_int_equal(store_read(&store, &manifest, NULL, NULL, NULL, &err), -EBADMSG);
+	assert_non_null(strstr(err.text, "data is missing"));
+	assert_int_equal(symlink(outside, data), 0);
+	error_clear(&err);
+	assert_int_equal(store_read(&store, &manifest, NULL, NULL, NULL, &err), -EBADMSG);
+	assert_non_null(strstr(err.text, "symbolic link"));
+	manifest_clear(&manifest);
+	/* Manifest: corrupt, renamed, a symbolic link, empty, too large, a directory. */
 	ck_flip(text, 100, 1);
-	not_found(&s, "vm1", NULL, -EINVAL, "checksum");
-	not_found(&s, "vm1", ID_A, -EINVAL, "checksum");
-	not_found(&s, "vm1", ID_B, -ENOENT, "");
+	assert_find_fails(&store, "vm1", NULL, -EINVAL, "checksum");
+	assert_find_fails(&store, "vm1", ID_A, -EINVAL, "checksum");
+	assert_find_fails(&store, "vm1", ID_B, -ENOENT, "");
 	ck_flip(text, 100, 1);
 	assert_int_equal(rename(text, other), 0);
-	not_found(&s, "vm2", NULL, -EBADMSG, "renamed or copied");
-	not_found(&s, "vm1", NULL, -ENOENT, "");
+	assert_find_fails(&store, "vm2", NULL, -EBADMSG, "renamed or copied");
+	assert_find_fails(&store, "vm1", NULL, -ENOENT, "");
 	assert_int_equal(symlink(other, text), 0);
-	not_found(&s, "vm1", NULL, -EBADMSG, "symbolic link");
-	assert_int_equal(store_each(&s, "vm1", see, &seen, NULL), 0);
-	assert_true(seen.good == 0 && seen.bad == 1);
-	/* What is told is still taken away, and what the links named is not. */
-	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), 0);
+	assert_find_fails(&store, "vm1", NULL, -EBADMSG, "symbolic link");
+	assert_int_equal(store_each(&store, "vm1", count_checkpoint, &counts, NULL), 0);
+	assert_true(counts.readable == 0 && counts.unreadable == 1);
+	/* Pruning removes the links, but not their targets. */
+	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0);
 	assert_int_equal(ck_files(), 1);
-	assert_int_equal(access(away, F_OK), 0);
+	assert_int_equal(access(outside, F_OK), 0);
 	assert_int_equal(truncate(other, 0), 0);
-	not_found(&s, "vm2", NULL, -EBADMSG, "0 bytes");
+	assert_find_fails(&store, "vm2", NULL, -EBADMSG, "0 bytes");
 	assert_int_equal(truncate(other, (off_t)MANIFEST_TEXT_MAX + 1), 0);
-	not_found(&s, "vm2", NULL, -EBADMSG, "67108865 bytes");
+	assert_find_fails(&store, "vm2", NULL, -EBADMSG, "67108865 bytes");
 	assert_int_equal(unlink(other), 0);
 	assert_int_equal(mkdir(other, 0700), 0);
-	not_found(&s, "vm2", NULL, -EBADMSG, "no regular file");
-	error_clear(&e);
-	assert_int_equal(store_prune(&s, "vm2", NULL, &e), -EISDIR);
-	unlink(away);
+	assert_find_fails(&store, "vm2", NULL, -EBADMSG, "not a regular file");
+	error_clear(&err);
+	assert_int_equal(store_prune(&store, "vm2", NULL, &err), -EISDIR);
+	unlink(outside);
 	ck_empty_directory();
 }
 
-static void test_directory_no_room(void **state)
+static void test_directory_no_space(void **state)
 {
-	struct store s = ck_directory();
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct store_writer *n = NULL;
-	struct rlimit was, small = { 10 << 20, 0 };
-	struct manifest m;
+	struct store store = ck_directory();
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct store_writer *writer = NULL;
+	struct rlimit old_limit, limit = { 10 << 20, 0 };
+	struct manifest manifest;
 	int r;
 
 	(void)state;
-	assert_int_equal(store_begin(&s, "vm1", ID_A, 1ULL << 60, &n, &e), -ENOSPC);
-	assert_null(n);
-	assert_non_null(strstr(e.text, "1152921504606846976 bytes are wanted"));
+	assert_int_equal(store_begin(&store, "vm1", ID_A, 1ULL << 60, &writer, &err), -ENOSPC);
+	assert_null(writer);
+	assert_non_null(strstr(err.text, "need 1152921504606846976 bytes"));
 	assert_int_equal(ck_files(), 0);
-	/* It becomes full while it is written; found out at the end at the latest. */
+	/* The store fills up during the write. */
 	signal(SIGXFSZ, SIG_IGN);
-	assert_int_equal(getrlimit(RLIMIT_FSIZE, &was), 0);
-	small.rlim_max = was.rlim_max;
-	assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
-	error_clear(&e);
-	n = NULL;
-	r = store_begin(&s, "vm1", ID_A, 11 << 20, &n, &e);
-	if (r == 0) { /* where room cannot be reserved */
-		store_abort(n);
+	assert_int_equal(getrlimit(RLIMIT_FSIZE, &old_limit), 0);
+	limit.rlim_max = old_limit.rlim_max;
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
+	error_clear(&err);
+	writer = NULL;
+	r = store_begin(&store, "vm1", ID_A, 11 << 20, &writer, &err);
+	if (r == 0) { /* no fallocate() */
+		store_abort(writer);
 		r = -ENOSPC;
 	}
 	assert_int_equal(r, -ENOSPC);
 	assert_int_equal(ck_files(), 0);
-	error_clear(&e);
-	n = begun(&s, "vm1", ID_A);
+	error_clear(&err);
+	writer = begin_checkpoint(&store, "vm1", ID_A);
 	for (r = 0; r == 0;)
-		r = store_put(n, block, CHUNK_BYTES, &e);
+		r = store_put(writer, block, CHUNK_BYTES, &err);
 	assert_int_equal(r, -ENOSPC);
-	assert_non_null(strstr(e.text, "after 8388608 bytes"));
-	store_abort(n);
+	assert_non_null(strstr(err.text, "after 8388608 bytes"));
+	store_abort(writer);
 	assert_int_equal(ck_files(), 0);
-	/* And the manifest alone that does not go in. */
-	small.rlim_cur = was.rlim_cur;
-	assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
-	n = begun(&s, "vm1", ID_A);
-	m = filled(n, "vm1", ID_A, 1);
-	small.rlim_cur = 64;
-	assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
-	error_clear(&e);
-	r = store_commit(n, &m, &e);
-	setrlimit(RLIMIT_FSIZE, &was);
+	/* The store fills up during the commit. */
+	limit.rlim_cur = old_limit.rlim_cur;
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
+	writer = begin_checkpoint(&store, "vm1", ID_A);
+	manifest = write_chunks(writer, "vm1", ID_A, 1);
+	limit.rlim_cur = 64;
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
+	error_clear(&err);
+	r = store_commit(writer, &manifest, &err);
+	setrlimit(RLIMIT_FSIZE, &old_limit);
 	assert_int_equal(r, -ENOSPC);
 	assert_int_equal(ck_files(), 0);
-	manifest_clear(&m);
+	manifest_clear(&manifest);
 }
 
-static void test_directory_of_others(void **state)
+static void test_directory_permissions(void **state)
 {
-	struct store s = ck_directory(), file = { STORE_DIRECTORY, ck_volume };
-	struct store_writer *n = NULL;
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct store store = ck_directory(), file = { STORE_DIRECTORY, ck_volume };
+	struct store_writer *writer = NULL;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
 	(void)state;
-	keep(&s, "vm1", ID_A, 1, 1000);
+	save_checkpoint(&store, "vm1", ID_A, 1, 1000);
 	assert_int_equal(chmod(ck_dir, 0770), 0);
-	not_found(&s, "vm1", NULL, -EPERM, "chmod");
-	assert_int_equal(store_begin(&s, "vm1", ID_B, 0, &n, NULL), -EPERM);
-	assert_int_equal(store_prune(&s, "vm1", NULL, NULL), -EPERM);
+	assert_find_fails(&store, "vm1", NULL, -EPERM, "chmod");
+	assert_int_equal(store_begin(&store, "vm1", ID_B, 0, &writer, NULL), -EPERM);
+	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), -EPERM);
 	assert_int_equal(chmod(ck_dir, 0755), 0);
-	found(&s, "vm1", NULL, ID_A);
+	assert_found(&store, "vm1", NULL, ID_A);
 	ck_fresh_volume(4096);
-	assert_int_equal(store_begin(&file, "vm1", ID_B, 0, &n, &e), -ENOTDIR);
-	assert_non_null(strstr(e.text, ck_volume));
+	assert_int_equal(store_begin(&file, "vm1", ID_B, 0, &writer, &err), -ENOTDIR);
+	assert_non_null(strstr(err.text, ck_volume));
 	ck_empty_directory();
 }
 
@@ -353,13 +350,13 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_directory_newest),
 		cmocka_unit_test(test_directory_same_name),
-		cmocka_unit_test(test_directory_half),
-		cmocka_unit_test(test_directory_forget),
+		cmocka_unit_test(test_directory_partial),
+		cmocka_unit_test(test_directory_expire),
 		cmocka_unit_test(test_directory_crash),
 		cmocka_unit_test(test_directory_links),
 		cmocka_unit_test(test_directory_damaged),
-		cmocka_unit_test(test_directory_no_room),
-		cmocka_unit_test(test_directory_of_others),
+		cmocka_unit_test(test_directory_no_space),
+		cmocka_unit_test(test_directory_permissions),
 	};
 
 	return cmocka_run_group_tests_name("store_dir", tests, ck_setup, ck_teardown);

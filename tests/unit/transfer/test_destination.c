@@ -37,7 +37,7 @@ static int half_there(const struct destination *p, uint64_t *ret_size)
 	ssize_t size;
 	int fd;
 
-	keep(&s, "vm1", ID_A, 1, 1000);
+	save_checkpoint(&s, "vm1", ID_A, 1, 1000);
 	fd = openat(p->dir, NAME ".json", O_RDONLY | O_CLOEXEC);
 	size = read(fd, text, sizeof text);
 	assert_in_range(size, 1, sizeof text - 1);
@@ -65,11 +65,11 @@ static void test_held(void **state)
 	other = openat(data.dir, data.name, O_RDWR | O_CLOEXEC);
 	assert_int_equal(flock(other, LOCK_EX | LOCK_NB), 0);
 	assert_int_equal(destination_commit(&manifest, fd, size, NULL), -EBUSY);
-	not_found(&s, "vm1", NULL, -ENOENT, "");
+	assert_find_fails(&s, "vm1", NULL, -ENOENT, "");
 	close(other);
 	assert_int_equal(destination_commit(&manifest, fd, size, NULL), 0);
 	close(fd);
-	found(&s, "vm1", NULL, ID_A);
+	assert_found(&s, "vm1", NULL, ID_A);
 	/* Now nobody begins with it again. */
 	assert_int_equal(begin(&data, &fd), -EEXIST);
 	assert_int_equal(begin(&manifest, &fd), -EEXIST);
@@ -94,7 +94,7 @@ static void test_short(void **state)
 	close(other);
 	assert_int_equal(destination_commit(&manifest, fd, size, &e), -EBADMSG);
 	assert_non_null(strstr(e.text, "send it first"));
-	not_found(&s, "vm1", NULL, -ENOENT, "");
+	assert_find_fails(&s, "vm1", NULL, -ENOENT, "");
 	close(fd);
 	destination_close(&manifest);
 }

@@ -179,7 +179,7 @@ static void put_file(const char *domain, const char *id, const char *kind, const
 /* A whole checkpoint there; DATA_LEN of its data. */
 static void put_checkpoint(const char *domain, const char *id, unsigned int epoch, size_t data_len)
 {
-	struct manifest m = filled(NULL, domain, id, epoch);
+	struct manifest m = write_chunks(NULL, domain, id, epoch);
 	char *text;
 	size_t len;
 
@@ -280,7 +280,7 @@ static void test_fetch(void **state)
 	error_clear(&e);
 	if (fetch(whole, &e) < 0)
 		fail_msg("%s", e.text);
-	found(&here, "vm1", NULL, ID_B); /* and every chunk is as it was */
+	assert_found(&here, "vm1", NULL, ID_B); /* and every chunk is as it was */
 	assert_int_equal(ck_files(), 2);
 	ck_empty_directory();
 }
