@@ -89,8 +89,8 @@ libferry_a_SOURCES += \
 	lib/drbd/sections.c \
 	lib/drbd/sections.h \
 	lib/drbd/state.c \
-	lib/drbd/watch.c \
-	lib/drbd/words.h
+	lib/drbd/state_priv.h \
+	lib/drbd/watch.c
 
 libferry_a_SOURCES += \
 	lib/fence/cib.c \

@@ -18,11 +18,10 @@ struct chunk_mac {
 	unsigned char hash_key[MAC_BYTES], key[MAC_BYTES];
 };
 
-/*
- * zstd's working memory, for one thread at a time. NULL on no memory. MAC must outlive it; if MAC
- * is NULL, digests are XXH3-64.
- */
+/* zstd contexts, for use by one thread at a time. */
 struct chunk_codec;
+
+/* MAC must outlive the codec; if it is NULL, digests are XXH3-64. NULL if out of memory. */
 struct chunk_codec *chunk_codec_new(const struct chunk_mac *mac);
 
 void chunk_codec_free(struct chunk_codec *codec); /* accepts NULL */

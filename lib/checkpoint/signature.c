@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checkpoint signatures and keyed chunk digests, with GnuTLS. */
 #include "lib/checkpoint/signature.h"
 
 #include <errno.h>
@@ -25,7 +26,7 @@ static struct {
 
 static const struct dynlib_symbol symbols[] = { FUNCTIONS(DYNLIB_SYMBOL) };
 
-static int failed(int code, struct ferry_error *err)
+static int mac_error(int code, struct ferry_error *err)
 {
 	return error_set(err, OCF_ERR_GENERIC, EPROTO, "cannot compute a MAC: GnuTLS error %d",
 			 code);
@@ -36,7 +37,7 @@ static int hmac(const void *key, size_t key_len, const void *data, size_t len,
 {
 	int r = api.gnutls_hmac_fast(GNUTLS_MAC_SHA256, key, key_len, data, len, out);
 
-	return r < 0 ? failed(r, err) : 0;
+	return r < 0 ? mac_error(r, err) : 0;
 }
 
 /* GMAC is GCM without plain text; GnuTLS accelerates this interface. */
@@ -51,12 +52,12 @@ static int chunk_digest(const struct chunk_mac *mac, const void *data, size_t le
 	int r = api.gnutls_aead_cipher_init(&gcm, GNUTLS_CIPHER_AES_256_GCM, &key);
 
 	if (r < 0)
-		return failed(r, err);
+		return mac_error(r, err);
 	r = api.gnutls_aead_cipher_encrypt(gcm, nonce, sizeof nonce, data, len, sizeof hash, "", 0,
 					   hash, &hash_len);
 	api.gnutls_aead_cipher_deinit(gcm);
 	if (r < 0)
-		return failed(r, err);
+		return mac_error(r, err);
 	r = hmac(mac->key, MAC_BYTES, hash, sizeof hash, out, err);
 	if (r < 0)
 		return r;
@@ -77,13 +78,18 @@ int signature_derive(const void *secret, size_t len, struct signing_key *ret_key
 	};
 	int r = dynlib_load(SONAME_GNUTLS, "GnuTLS", symbols, G_N_ELEMENTS(symbols), err);
 
+	if (r < 0)
+		return r;
 	ret_key->chunks.digest = chunk_digest;
-	for (size_t i = 0; r == 0 && i < sizeof keys / sizeof *keys; i++)
+	for (size_t i = 0; i < G_N_ELEMENTS(keys); i++) {
 		r = hmac(secret, len, keys[i].label, strlen(keys[i].label), keys[i].key, err);
-	return r;
+		if (r < 0)
+			return r;
+	}
+	return 0;
 }
 
-/* Signs what was parsed, not the text that was read: nothing that Ferry uses can escape it. */
+/* Sign the parsed form, not the original text, so that every value in use is covered. */
 int signature_sign(const struct signing_key *key, struct manifest *manifest,
 		   struct ferry_error *err)
 {

@@ -72,8 +72,8 @@ static int no_space_error(struct store_writer *writer, uint64_t bytes, struct fe
 				 "%s: not enough space for checkpoint: need %" PRIu64 " bytes",
 				 writer->path, bytes);
 	return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-			 "%s: not enough space for checkpoint: need %" PRIu64 " bytes, have "
-									      "%" PRIu64,
+			 "%s: not enough space for checkpoint: "
+			 "need %" PRIu64 " bytes, have %" PRIu64,
 			 writer->path, bytes, (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
@@ -380,8 +380,7 @@ static int scan_one(int dir, const char *path, const char *domain, const char *i
 		return 0;
 	memset(&manifest, 0, sizeof manifest);
 	r = load_manifest(dir, path, domain, id, &manifest, &cause);
-	/* removed concurrently */
-	if (r == -ENOENT)
+	if (r == -ENOENT) /* removed concurrently */
 		return 0;
 	r = ctx->fn(ctx->arg, id, r == 0 ? &manifest : NULL, &cause);
 	manifest_clear(&manifest);

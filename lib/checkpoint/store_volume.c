@@ -226,9 +226,8 @@ static int volume_begin(struct store_writer *writer, uint64_t reserve, struct fe
 		return foreign_data_error(writer->path, &volume, err);
 	if (needed > volume.size)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: not enough space for checkpoint: need %" PRIu64 " bytes, "
-										      "have "
-										      "%" PRIu64,
+				 "%s: not enough space for checkpoint: "
+				 "need %" PRIu64 " bytes, have %" PRIu64,
 				 writer->path, needed, volume.size);
 	r = check_overwrite(writer, &volume, err);
 	if (r < 0)

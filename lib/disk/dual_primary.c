@@ -50,7 +50,7 @@ static enum dual_event event_of(const struct disk_opts *opts, const struct drbd_
 		return idle ? DUAL_EV_TWO_IDLE : DUAL_EV_TWO_BUSY;
 	if (all_connected(state))
 		return idle ? DUAL_EV_ONE_IDLE : DUAL_EV_ONE_BUSY;
-	return lost_peer_is_member(opts, state) ? DUAL_EV_APART : DUAL_EV_ALONE;
+	return lost_peer_is_member(opts, state) ? DUAL_EV_DISCONNECTED : DUAL_EV_PEER_LOST;
 }
 
 /* A record that cannot be read is as good as none. */
@@ -81,14 +81,14 @@ static void tell_window(const struct disk_opts *opts, const struct dual_window *
 }
 
 static int apply(const struct disk_opts *opts, struct dual_window *w, enum dual_event ev,
-		 enum dual_order *ret_order, struct ferry_error *err)
+		 enum dual_action *ret_action, struct ferry_error *err)
 {
-	struct dual_step st = dual_next(w->state, ev);
+	struct dual_transition st = dual_next(w->state, ev);
 	enum dual_state old = w->state;
 	int r = 0;
 
-	*ret_order = st.order;
-	if (st.order == DUAL_ALLOW) {
+	*ret_action = st.action;
+	if (st.action == DUAL_ALLOW) {
 		/* Write the record first: after a crash in between, the kernel contradicts it, and
 		 * the kernel's word counts. */
 		if (old == DUAL_CLOSED)
@@ -100,7 +100,7 @@ static int apply(const struct disk_opts *opts, struct dual_window *w, enum dual_
 			trace_event("dual-primary-allowed", "%s", opts->resource);
 		return r;
 	}
-	if (st.order == DUAL_CLEAR) {
+	if (st.action == DUAL_CLEAR) {
 		r = drbd_two_primaries_set(opts->resource, false, opts->deadline, err);
 		if (r < 0)
 			return r;
@@ -113,7 +113,7 @@ static int apply(const struct disk_opts *opts, struct dual_window *w, enum dual_
 }
 
 /* Handle EV while the kernel allows two Primaries. */
-static int settle(const struct disk_opts *opts, enum dual_event ev, enum dual_order *ret_order,
+static int settle(const struct disk_opts *opts, enum dual_event ev, enum dual_action *ret_action,
 		  struct ferry_error *err)
 {
 	struct dual_window w;
@@ -125,7 +125,7 @@ static int settle(const struct disk_opts *opts, enum dual_event ev, enum dual_or
 		w = (struct dual_window){ DUAL_ALLOWED, now_ms() };
 		remember(opts, &w);
 	}
-	return apply(opts, &w, ev, ret_order, err);
+	return apply(opts, &w, ev, ret_action, err);
 }
 
 void disk_dual_reset(const struct disk_opts *opts)
@@ -153,7 +153,7 @@ static int look(const struct disk_opts *opts, bool *ret_allowed, struct ferry_er
 static int announced(const struct disk_opts *opts, const struct drbd_state *state,
 		     struct ferry_error *err)
 {
-	enum dual_order order;
+	enum dual_action action;
 	struct dual_window w;
 
 	if (!dual_second_primary(state, opts->promoting))
@@ -165,14 +165,14 @@ static int announced(const struct disk_opts *opts, const struct drbd_state *stat
 				 "'%s' is not connected to its peer: two Primaries are not allowed",
 				 opts->resource);
 	recall(opts, &w);
-	return apply(opts, &w, DUAL_EV_ANNOUNCED, &order, err);
+	return apply(opts, &w, DUAL_EV_PRE_PROMOTE, &action, err);
 }
 
 int disk_dual_notify(const struct disk_opts *opts, const char *type_op,
 		     const struct drbd_state *state, struct ferry_error *err)
 {
 	enum dual_event ev = DUAL_EV_ENDED;
-	enum dual_order order;
+	enum dual_action action;
 	bool allowed;
 	int r;
 
@@ -186,7 +186,7 @@ int disk_dual_notify(const struct disk_opts *opts, const char *type_op,
 	r = look(opts, &allowed, err);
 	if (r < 0 || !allowed)
 		return r;
-	return settle(opts, two_primaries(state) ? DUAL_EV_TWO_BUSY : ev, &order, err);
+	return settle(opts, two_primaries(state) ? DUAL_EV_TWO_BUSY : ev, &action, err);
 }
 
 static bool is_held(const struct drbd_state *state, char *buf, size_t size)
@@ -230,21 +230,21 @@ bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *st
 		       struct ferry_error *err)
 {
 	struct ferry_error why = FERRY_ERROR_INIT;
-	enum dual_order order = DUAL_NOTHING;
+	enum dual_action action = DUAL_NOTHING;
 	bool allowed = false, idle = false, held = false;
 	char holder[200] = "";
 	int r = look(opts, &allowed, &why);
 
 	if (r == 0 && allowed) {
 		idle = is_idle(opts);
-		r = settle(opts, event_of(opts, state, idle), &order, &why);
+		r = settle(opts, event_of(opts, state, idle), &action, &why);
 	}
 	if (r < 0)
 		log_warning("%s: %s; the next monitor tries again", opts->resource, why.text);
 	if (two_primaries(state))
 		held = is_held(state, holder, sizeof holder);
 	offer(opts, state, quality, held, idle, false);
-	if (order != DUAL_COMPLAIN)
+	if (action != DUAL_REPORT)
 		return false;
 	error_clear(err);
 	error_set(err, OCF_DEGRADED_PROMOTED, 0,

@@ -180,7 +180,7 @@ int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 	/* The guest is about to arrive, and has not opened the device yet. It must not be sent away
 	 * for that, so set the score of a node that has the guest. */
 	if (r == 0 && opts->during_migration)
-		disk_set_score(opts, DUAL_SCORE_HERE);
+		disk_set_score(opts, DUAL_SCORE_PRIMARY);
 	return r;
 }
 

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Changes a DRBD resource. Up and connect need the configuration, so they use drbdadm. The role is
- * changed inside the guest's pause, so that uses drbdsetup: measured in the lab, it takes 120 ms
- * against 200 ms for drbdadm, which reads all of the configuration first (25 and 55 ms on real
- * machines). drbdadm would add nothing: the kernel itself calls the fence-peer handler, and --force
- * is never wanted. The net options of connections differ in their syntax between 8.4 and 9: drbdadm
- * knows both. Refusals are recognised by the number in front of the kernel's words: "(-1)",
- * "(-12)".
+ * State changes of a DRBD resource.
+ *
+ * Role changes add to the guest's downtime, so they use drbdsetup, which takes about half as long
+ * as drbdadm. drbdadm would add nothing: the kernel calls the fence-peer handler itself, and
+ * --force is never used. up and connect need the configuration, and the syntax of net-options
+ * differs between 8.4 and 9, so these use drbdadm.
  */
 #include <errno.h>
 #include <limits.h>
@@ -21,24 +20,28 @@
 #include "lib/util/run.h"
 
 #define RETRY_MS 200
-#define PEER_PRIMARY_MS 5000 /* news of a peer's demotion may take this long */
-#define NO_MULTIPLE_PRIMARIES 1 /* -1 and -12 of enum drbd_state_rv, linux/drbd.h */
-#define NO_IN_USE 12
-#define NO_CLEAR_NOW 164 /* of enum drbd_ret_code there: not while both sides are Primary */
+#define PEER_DEMOTE_MS 5000 /* how long to wait for a peer's demotion to become visible */
 
-/* 0 or the kernel's error number (positive), from "... State change failed: (-12) Device is ...".
+/* Absolute values of enum drbd_state_rv and enum drbd_ret_code in linux/drbd.h */
+#define KERNEL_TWO_PRIMARIES 1
+#define KERNEL_DEVICE_IN_USE 12
+#define KERNEL_NEED_ALLOW_TWO_PRI 164
+
+/*
+ * Extract 12 from "... State change failed: (-12) Device is ...", or return 0. Errors are
+ * recognised by this code, never by their text.
  */
-static int kernel_error(const char *text)
+static int parse_kernel_code(const char *text)
 {
 	const char *p = strstr(text, ": (");
-	int no;
+	int code;
 
-	return p && sscanf(p, ": (%d)", &no) == 1 ? (no < 0 ? -no : no) : 0;
+	return p && sscanf(p, ": (%d)", &code) == 1 ? (code < 0 ? -code : code) : 0;
 }
 
-/* FILE is NULL for drbdadm's own configuration. */
-static int adm(const char *file, const char *command, const char *resource,
-	       struct ferry_deadline deadline, struct ferry_error *err)
+/* FILE is NULL for the default configuration. */
+static int run_drbdadm(const char *file, const char *command, const char *resource,
+		       struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *const plain[] = { "drbdadm", command, resource, NULL };
 	const char *const with_file[] = {
@@ -56,21 +59,22 @@ static int adm(const char *file, const char *command, const char *resource,
 	return r;
 }
 
-/* *RET_KERNEL gets the kernel's error number if it refuses. */
-static int setup(const char *role, const char *what, struct ferry_deadline deadline,
-		 int *ret_kernel, struct ferry_error *err)
+/* *ret_code is the kernel's error code, or 0. */
+static int run_drbdsetup(const char *command, const char *object, struct ferry_deadline deadline,
+			 int *ret_code, struct ferry_error *err)
 {
-	const char *const argv[] = { drbd_setup_program(), role, what, NULL };
+	const char *const argv[] = { drbd_setup_program(), command, object, NULL };
 	struct run_result res;
 	int r = run(argv, NULL, deadline, &res, err);
 
-	*ret_kernel = 0;
+	*ret_code = 0;
 	if (r < 0)
 		return r;
 	if (res.status != 0) {
-		*ret_kernel = kernel_error(res.err);
-		r = error_set(err, OCF_ERR_GENERIC, *ret_kernel == 0 ? EIO : EBUSY,
-			      "drbdsetup %s %s failed (%d): %s", role, what, res.status, res.err);
+		*ret_code = parse_kernel_code(res.err);
+		r = error_set(err, OCF_ERR_GENERIC, *ret_code == 0 ? EIO : EBUSY,
+			      "drbdsetup %s %s failed (%d): %s", command, object, res.status,
+			      res.err);
 	}
 	run_result_clear(&res);
 	return r;
@@ -78,18 +82,20 @@ static int setup(const char *role, const char *what, struct ferry_deadline deadl
 
 /* DRBD 9 has one role for the resource, 8.4 one for each volume. */
 static int set_role(const struct drbd_state *state, const char *role,
-		    struct ferry_deadline deadline, int *ret_kernel, struct ferry_error *err)
+		    struct ferry_deadline deadline, int *ret_code, struct ferry_error *err)
 {
-	char minor[16];
-	int r = 0;
-
 	if (drbd_module_major() != 8)
-		return setup(role, state->resource, deadline, ret_kernel, err);
-	for (unsigned int i = 0; r == 0 && i < state->nvolumes; i++) {
+		return run_drbdsetup(role, state->resource, deadline, ret_code, err);
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		char minor[16];
+		int r;
+
 		snprintf(minor, sizeof minor, "%d", state->volumes[i].minor);
-		r = setup(role, minor, deadline, ret_kernel, err);
+		r = run_drbdsetup(role, minor, deadline, ret_code, err);
+		if (r < 0)
+			return r;
 	}
-	return r;
+	return 0;
 }
 
 int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err)
@@ -105,14 +111,13 @@ int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err)
 		return r;
 	if (res.status != 0)
 		r = error_set(err, OCF_ERR_INSTALLED, ENODEV,
-			      "the DRBD module is not loaded, and modprobe drbd failed: %s",
-			      res.err);
+			      "cannot load the DRBD module: modprobe drbd failed: %s", res.err);
 	run_result_clear(&res);
 	return r;
 }
 
-static int up_from(const char *file, const char *resource, struct ferry_deadline deadline,
-		   struct ferry_error *err)
+static int up_or_adjust(const char *file, const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err)
 {
 	struct drbd_state state;
 	int r = drbd_get_state(resource, deadline, &state, err);
@@ -120,55 +125,53 @@ static int up_from(const char *file, const char *resource, struct ferry_deadline
 	if (r < 0)
 		return r;
 	/* An earlier start may have been killed halfway: adjust completes it. */
-	return adm(file, state.exists ? "adjust" : "up", resource, deadline, err);
+	return run_drbdadm(file, state.exists ? "adjust" : "up", resource, deadline, err);
 }
 
 int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
 
-	/* The whole configuration first: only that has the resources that resync-after names. */
-	if (up_from(NULL, resource, deadline, &why) == 0)
+	/* Prefer the full configuration: the snapshot lacks resources named in resync-after. */
+	if (up_or_adjust(NULL, resource, deadline, &cause) == 0)
 		return 0;
-	log_warning("%s; trying with the configuration of %s alone", why.text, resource);
-	return up_from(drbd_snapshot_path(resource, path), resource, deadline, err);
+	log_warning("%s; retrying with the configuration snapshot of %s", cause.text, resource);
+	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
 }
 
 int drbd_connect(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
 
-	return adm(drbd_snapshot_path(resource, path), "connect", resource, deadline, err);
+	return run_drbdadm(drbd_snapshot_path(resource, path), "connect", resource, deadline, err);
 }
 
 int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
-	struct ferry_deadline patience = deadline_min(deadline, PEER_PRIMARY_MS);
-	int r, no;
+	struct ferry_deadline retry_deadline = deadline_min(deadline, PEER_DEMOTE_MS);
+	int r, code;
 
 	for (;;) {
-		struct ferry_error why = FERRY_ERROR_INIT;
+		struct ferry_error cause = FERRY_ERROR_INIT;
 
-		r = set_role(state, "primary", deadline, &no, &why);
+		r = set_role(state, "primary", deadline, &code, &cause);
 		if (r == 0)
 			break;
-		if (no == NO_MULTIPLE_PRIMARIES && !deadline_passed(patience)) {
-			deadline_sleep(patience, RETRY_MS);
-			continue;
-		}
-		return error_set(err, why.code, no == NO_MULTIPLE_PRIMARIES ? EBUSY : EIO, "%s%s",
-				 why.text,
-				 no == NO_MULTIPLE_PRIMARIES ? "; demote it on the other node first"
-							     : "");
+		if (code != KERNEL_TWO_PRIMARIES)
+			return error_set(err, cause.code, EIO, "%s", cause.text);
+		if (deadline_passed(retry_deadline))
+			return error_set(err, cause.code, EBUSY,
+					 "%s; demote it on the other node first", cause.text);
+		deadline_sleep(retry_deadline, RETRY_MS);
 	}
 	trace_event("promoted", "%s", state->resource);
 	return 0;
 }
 
-static int net_options(const char *resource, const char *option, struct ferry_deadline deadline,
-		       int *ret_kernel, struct ferry_error *err)
+static int set_net_option(const char *resource, const char *option, struct ferry_deadline deadline,
+			  int *ret_code, struct ferry_error *err)
 {
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
 	const char *const argv[] = {
@@ -179,12 +182,13 @@ static int net_options(const char *resource, const char *option, struct ferry_de
 	struct run_result res;
 	int r = run(argv, NULL, deadline, &res, err);
 
-	*ret_kernel = 0;
+	*ret_code = 0;
 	if (r < 0)
 		return r;
 	if (res.status != 0) {
-		*ret_kernel = kernel_error(res.err);
-		r = error_set(err, OCF_ERR_GENERIC, *ret_kernel == NO_CLEAR_NOW ? EBUSY : EIO,
+		*ret_code = parse_kernel_code(res.err);
+		r = error_set(err, OCF_ERR_GENERIC,
+			      *ret_code == KERNEL_NEED_ALLOW_TWO_PRI ? EBUSY : EIO,
 			      "drbdadm net-options %s %s failed (%d): %s", option, resource,
 			      res.status, res.err);
 	}
@@ -196,19 +200,19 @@ int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_dead
 			   struct ferry_error *err)
 {
 	const char *option = allowed ? "--allow-two-primaries=yes" : "--allow-two-primaries=no";
-	struct ferry_deadline patience = deadline_min(deadline, PEER_PRIMARY_MS);
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int no, r;
+	struct ferry_deadline retry_deadline = deadline_min(deadline, PEER_DEMOTE_MS);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int code, r;
 
-	while ((r = net_options(resource, option, deadline, &no, &why)) < 0 && no == NO_CLEAR_NOW &&
-	       !deadline_passed(patience)) {
-		deadline_sleep(patience, RETRY_MS);
-		error_clear(&why);
+	while ((r = set_net_option(resource, option, deadline, &code, &cause)) < 0 &&
+	       code == KERNEL_NEED_ALLOW_TWO_PRI && !deadline_passed(retry_deadline)) {
+		deadline_sleep(retry_deadline, RETRY_MS);
+		error_clear(&cause);
 	}
-	return r < 0 ? error_set(err, why.code, -r, "%s", why.text) : 0;
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
 }
 
-/* Needed because the kernel only says "someone". */
+/* The kernel's message does not name the holder. */
 static void find_holder(const struct drbd_state *state, char *buf, size_t size)
 {
 	for (unsigned int i = 0; i < state->nvolumes; i++)
@@ -220,17 +224,18 @@ static void find_holder(const struct drbd_state *state, char *buf, size_t size)
 int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	char holder[200] = "nobody who can be seen now";
-	int no, r = set_role(state, "secondary", deadline, &no, &why);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	char holder[200] = "an unknown holder";
+	int code, r = set_role(state, "secondary", deadline, &code, &cause);
 
-	if (r < 0 && no == NO_IN_USE) {
+	if (r < 0 && code == KERNEL_DEVICE_IN_USE) {
 		find_holder(state, holder, sizeof holder);
-		return error_set(err, why.code, EBUSY, "DRBD resource '%s' is held open by %s: %s",
-				 state->resource, holder, why.text);
+		return error_set(err, cause.code, EBUSY,
+				 "DRBD resource '%s' is held open by %s: %s", state->resource,
+				 holder, cause.text);
 	}
 	if (r < 0)
-		return error_set(err, why.code, EIO, "%s", why.text);
+		return error_set(err, cause.code, EIO, "%s", cause.text);
 	trace_event("demoted", "%s", state->resource);
 	return 0;
 }
@@ -240,10 +245,10 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 {
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		char minor[16];
-		int no, r;
+		int code, r;
 
 		snprintf(minor, sizeof minor, "%d", state->volumes[i].minor);
-		r = setup("resume-io", minor, deadline, &no, err);
+		r = run_drbdsetup("resume-io", minor, deadline, &code, err);
 		if (r < 0)
 			return r;
 	}
@@ -253,27 +258,27 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const struct ferry_deadline patience = deadline_reserve(deadline, 2, INT_MAX);
-	struct ferry_error why = FERRY_ERROR_INIT;
+	const struct ferry_deadline retry_deadline = deadline_reserve(deadline, 2, INT_MAX);
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	char holder[200] = "";
 	struct drbd_state state;
-	int no, r = drbd_get_state(resource, deadline, &state, err);
+	int code, r = drbd_get_state(resource, deadline, &state, err);
 
 	if (r < 0 || !state.exists)
 		return r;
 	/* The kernel refuses while udev or LVM scans a device, or during another state change. */
-	while ((r = setup("down", resource, deadline, &no, &why)) == -EBUSY &&
-	       !deadline_passed(patience)) {
-		deadline_sleep(patience, RETRY_MS);
-		error_clear(&why);
+	while ((r = run_drbdsetup("down", resource, deadline, &code, &cause)) == -EBUSY &&
+	       !deadline_passed(retry_deadline)) {
+		deadline_sleep(retry_deadline, RETRY_MS);
+		error_clear(&cause);
 	}
 	if (r == 0)
 		return 0;
-	if (no == NO_IN_USE) {
+	if (code == KERNEL_DEVICE_IN_USE) {
 		find_holder(&state, holder, sizeof holder);
-		error_context(&why, "DRBD resource '%s' is held open by %s", resource, holder);
+		error_context(&cause, "DRBD resource '%s' is held open by %s", resource, holder);
 	}
-	return error_set(err, why.code, -r, "%s", why.text);
+	return error_set(err, cause.code, -r, "%s", cause.text);
 }
 
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,

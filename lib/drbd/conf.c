@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Parsing and validation of drbdadm's XML dump. */
 /* Pure: no I/O, no clock. */
 #include "lib/drbd/conf.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,32 +13,36 @@
 
 #define CONF_MAX (8 * 1024 * 1024) /* a node with hundreds of resources has under one MiB */
 
-static int bad_conf(struct ferry_error *err, const char *resource, const char *what)
+static int dump_error(struct ferry_error *err, const char *resource, const char *problem)
 {
 	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-			 "DRBD resource %s: %s in drbdadm's dump-xml", resource, what);
+			 "DRBD resource %s: %s in drbdadm's dump-xml", resource, problem);
 }
 
-/* Value of OPTION in SECTION directly under PARENT; the last one wins, as in drbdadm. BUF and
- * *FOUND are unchanged if there is none. "" is a flag without a value, which means yes. */
+/*
+ * Value of OPTION in SECTION directly under PARENT; the last one wins, as in drbdadm. BUF and
+ * *FOUND are unchanged if there is none. "" is a flag without a value, which means yes.
+ */
 static int read_option(const xmlNode *parent, const char *section, const char *option, char *buf,
 		       size_t size, bool *found, struct ferry_error *err)
 {
-	for (const xmlNode *s = xml_child(parent, "section"); s; s = xml_next(s, "section")) {
+	const xmlNode *sect, *opt;
+
+	for (sect = xml_child(parent, "section"); sect; sect = xml_next(sect, "section")) {
 		char name[64];
-		int r = xml_attr(s, "name", name, sizeof name, err);
+		int r = xml_attr(sect, "name", name, sizeof name, err);
 
 		if (r < 0)
 			return r;
 		if (strcmp(name, section) != 0)
 			continue;
-		for (const xmlNode *o = xml_child(s, "option"); o; o = xml_next(o, "option")) {
-			r = xml_attr(o, "name", name, sizeof name, err);
+		for (opt = xml_child(sect, "option"); opt; opt = xml_next(opt, "option")) {
+			r = xml_attr(opt, "name", name, sizeof name, err);
 			if (r < 0)
 				return r;
 			if (strcmp(name, option) != 0)
 				continue;
-			r = xml_attr(o, "value", buf, size, err);
+			r = xml_attr(opt, "value", buf, size, err);
 			if (r < 0)
 				return r;
 			*found = true;
@@ -45,134 +51,136 @@ static int read_option(const xmlNode *parent, const char *section, const char *o
 	return 0;
 }
 
-static bool is_yes(const char *value)
-{
-	return strcmp(value, "yes") == 0 || value[0] == '\0';
-}
-
-static bool is_crm_unfence(const xmlNode *n, const char *handler)
+static bool is_crm_unfence(const xmlNode *scope, const char *handler)
 {
 	char command[1024] = "";
 	bool found;
+	int r = read_option(scope, "handlers", handler, command, sizeof command, &found, NULL);
 
-	return read_option(n, "handlers", handler, command, sizeof command, &found, NULL) == 0 &&
-	       strstr(command, "crm-unfence-peer");
+	return r == 0 && strstr(command, "crm-unfence-peer");
 }
 
-/* The options that matter, at one level (common, resource, connection). */
-static int read_level(const xmlNode *n, struct drbd_conf *conf, struct ferry_error *err)
+static int read_flag(const xmlNode *scope, const char *section, const char *option, bool *flag,
+		     bool *is_set, struct ferry_error *err)
 {
 	char value[64] = "";
 	bool found = false;
-	int r = read_option(n, "net", "protocol", value, sizeof value, &found, err);
+	int r = read_option(scope, section, option, value, sizeof value, &found, err);
 
-	if (r == 0 && found) {
-		if (strlen(value) != 1 || !strchr("ABCabc", value[0]))
-			return bad_conf(err, conf->resource, "an unknown protocol");
-		conf->protocol = (char)(value[0] & ~0x20);
-	}
-	found = false;
-	if (r == 0) /* DRBD 8.4 has it in the disk section */
-		r = read_option(n, "disk", "fencing", conf->fencing, sizeof conf->fencing, &found,
-				err);
-	if (r == 0) /* DRBD 9 */
-		r = read_option(n, "net", "fencing", conf->fencing, sizeof conf->fencing, &found,
-				err);
-	found = false;
-	if (r == 0)
-		r = read_option(n, "net", "allow-two-primaries", value, sizeof value, &found, err);
-	if (r == 0 && found)
-		conf->allow_two_primaries = is_yes(value);
-	found = false;
-	if (r == 0)
-		r = read_option(n, "options", "auto-promote", value, sizeof value, &found, err);
-	if (r == 0 && found) {
-		conf->auto_promote = is_yes(value);
-		conf->auto_promote_set = true;
-	}
-	found = false;
-	if (r == 0)
-		r = read_option(n, "handlers", "fence-peer", conf->fence_peer,
-				sizeof conf->fence_peer, &found, err);
-	if (is_crm_unfence(n, "after-resync-target") || is_crm_unfence(n, "unfence-peer"))
-		conf->crm_unfence = true;
-	return r;
+	if (r < 0 || !found)
+		return r;
+	*flag = strcmp(value, "yes") == 0 || value[0] == '\0';
+	*is_set = true;
+	return 0;
 }
 
-/*
- * A connection may override the resource's net options. The weakest of all connections is what
- * counts: two primaries on one of them, the least safe protocol, fencing off.
- */
+/* Apply the options of SCOPE (common, resource or connection) on top of CONF. */
+static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry_error *err)
+{
+	char protocol[64] = "";
+	bool found = false;
+	int r = read_option(scope, "net", "protocol", protocol, sizeof protocol, &found, err);
+
+	if (r < 0)
+		return r;
+	if (found) {
+		if (strlen(protocol) != 1 || !strchr("ABCabc", protocol[0]))
+			return dump_error(err, conf->resource, "unknown protocol");
+		conf->protocol = g_ascii_toupper(protocol[0]);
+	}
+
+	/* fencing is a disk option in DRBD 8.4, and a net option in DRBD 9. */
+	r = read_option(scope, "disk", "fencing", conf->fencing, sizeof conf->fencing, &found, err);
+	if (r < 0)
+		return r;
+	r = read_option(scope, "net", "fencing", conf->fencing, sizeof conf->fencing, &found, err);
+	if (r < 0)
+		return r;
+
+	r = read_flag(scope, "net", "allow-two-primaries", &conf->allow_two_primaries, &found, err);
+	if (r < 0)
+		return r;
+	r = read_flag(scope, "options", "auto-promote", &conf->auto_promote,
+		      &conf->auto_promote_set, err);
+	if (r < 0)
+		return r;
+
+	if (is_crm_unfence(scope, "after-resync-target") || is_crm_unfence(scope, "unfence-peer"))
+		conf->crm_unfence = true;
+	return read_option(scope, "handlers", "fence-peer", conf->fence_peer,
+			   sizeof conf->fence_peer, &found, err);
+}
+
+/* A connection may override the resource's net options: keep the least safe value of each. */
 static int read_connections(const xmlNode *res, struct drbd_conf *conf, struct ferry_error *err)
 {
-	struct drbd_conf sum = *conf;
+	struct drbd_conf weakest = *conf;
+	const xmlNode *conn;
 	unsigned int n = 0;
 
-	for (const xmlNode *conn = xml_child(res, "connection"); conn; conn = xml_next(conn, "conne"
-											     "ctio"
-											     "n")) {
-		struct drbd_conf one = *conf;
-		int r = read_level(conn, &one, err);
+	for (conn = xml_child(res, "connection"); conn; conn = xml_next(conn, "connection")) {
+		struct drbd_conf current = *conf;
+		int r = read_scope(conn, &current, err);
 
 		if (r < 0)
 			return r;
 		if (n++ == 0) {
-			sum = one;
+			weakest = current;
 			continue;
 		}
-		if (one.protocol < sum.protocol)
-			sum.protocol = one.protocol;
-		if (strcmp(one.fencing, "resource-and-stonith") != 0)
-			memcpy(sum.fencing, one.fencing, sizeof sum.fencing);
-		sum.allow_two_primaries |= one.allow_two_primaries;
+		if (current.protocol < weakest.protocol)
+			weakest.protocol = current.protocol;
+		if (strcmp(current.fencing, "resource-and-stonith") != 0)
+			memcpy(weakest.fencing, current.fencing, sizeof weakest.fencing);
+		weakest.allow_two_primaries |= current.allow_two_primaries;
 	}
-	*conf = sum;
+	*conf = weakest;
 	return 0;
 }
 
-static int read_volumes(const xmlNode *host, int *volumes, int *minors, unsigned int *ret_n,
+static int read_volumes(const xmlNode *host, int *volumes, int *minors, unsigned int *ret_count,
 			const char *resource, struct ferry_error *err)
 {
 	unsigned int n = 0, i;
 
-	for (const xmlNode *v = xml_child(host, "volume"); v; v = xml_next(v, "volume")) {
+	for (const xmlNode *vol = xml_child(host, "volume"); vol; vol = xml_next(vol, "volume")) {
 		uint64_t number, minor;
-		int r = xml_attr_u64(v, "vnr", 65535, &number, err);
+		int r = xml_attr_u64(vol, "vnr", 65535, &number, err);
 
 		if (r == 0)
-			r = xml_attr_u64(xml_child(v, "device"), "minor", 1048575, &minor, err);
+			r = xml_attr_u64(xml_child(vol, "device"), "minor", 1048575, &minor, err);
 		if (r == -ENOENT)
-			return bad_conf(err, resource, "a volume without a number or a minor");
+			return dump_error(err, resource, "volume without number or minor");
 		if (r < 0)
 			return r;
 		if (n >= DRBD_MAX_VOLUMES)
-			return bad_conf(err, resource, "more volumes than Ferry keeps");
+			return dump_error(err, resource, "too many volumes");
 		for (i = n; i > 0 && volumes[i - 1] > (int)number; i--) {
 			volumes[i] = volumes[i - 1];
 			minors[i] = minors[i - 1];
 		}
 		if (i > 0 && volumes[i - 1] == (int)number)
-			return bad_conf(err, resource, "one volume twice");
+			return dump_error(err, resource, "duplicate volume");
 		volumes[i] = (int)number;
 		minors[i] = (int)minor;
 		n++;
 	}
-	*ret_n = n;
+	*ret_count = n;
 	return 0;
 }
 
-/* What differs between hosts. read_volumes() has accepted HOST, and returned MINORS. */
-static int read_this_host(const xmlNode *host, const int *minors, struct drbd_conf *conf,
-			  struct ferry_error *err)
+/* Read the per-host settings. read_volumes() has validated HOST and returned MINORS. */
+static int read_local_host(const xmlNode *host, const int *minors, struct drbd_conf *conf,
+			   struct ferry_error *err)
 {
 	memcpy(conf->minors, minors, conf->nvolumes * sizeof minors[0]);
-	for (const xmlNode *v = xml_child(host, "volume"); v; v = xml_next(v, "volume")) {
+	for (const xmlNode *vol = xml_child(host, "volume"); vol; vol = xml_next(vol, "volume")) {
 		uint64_t number;
-		int r = xml_attr_u64(v, "vnr", 65535, &number, err);
+		int r = xml_attr_u64(vol, "vnr", 65535, &number, err);
 
 		for (unsigned int i = 0; r == 0 && i < conf->nvolumes; i++)
 			if (conf->volumes[i] == (int)number)
-				r = xml_text(xml_child(v, "disk"), conf->disks[i],
+				r = xml_text(xml_child(vol, "disk"), conf->disks[i],
 					     sizeof conf->disks[i], err);
 		if (r < 0)
 			return r;
@@ -185,18 +193,19 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 {
 	bool found = false;
 
-	for (const xmlNode *h = xml_child(res, "host"); h; h = xml_next(h, "host")) {
+	for (const xmlNode *node = xml_child(res, "host"); node; node = xml_next(node, "host")) {
 		int volumes[DRBD_MAX_VOLUMES], minors[DRBD_MAX_VOLUMES];
 		unsigned int n = 0;
 		int r;
 
 		if (conf->nhosts >= DRBD_MAX_HOSTS)
-			return bad_conf(err, conf->resource, "more hosts than Ferry keeps");
-		r = xml_attr(h, "name", conf->hosts[conf->nhosts], sizeof conf->hosts[0], err);
-		if (r == 0 && !name_valid(conf->hosts[conf->nhosts]))
-			return bad_conf(err, conf->resource, "a host without a usable name");
-		if (r == 0)
-			r = read_volumes(h, volumes, minors, &n, conf->resource, err);
+			return dump_error(err, conf->resource, "too many hosts");
+		r = xml_attr(node, "name", conf->hosts[conf->nhosts], sizeof conf->hosts[0], err);
+		if (r < 0)
+			return r;
+		if (!name_valid(conf->hosts[conf->nhosts]))
+			return dump_error(err, conf->resource, "invalid host name");
+		r = read_volumes(node, volumes, minors, &n, conf->resource, err);
 		if (r < 0)
 			return r;
 		if (conf->nhosts == 0) {
@@ -204,20 +213,20 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 			memcpy(conf->volumes, volumes, n * sizeof volumes[0]);
 		} else if (n != conf->nvolumes ||
 			   memcmp(volumes, conf->volumes, n * sizeof volumes[0]) != 0) {
-			return bad_conf(err, conf->resource, "hosts with different volumes");
+			return dump_error(err, conf->resource, "hosts with different volumes");
 		}
 		if (!found && (!host || strcmp(conf->hosts[conf->nhosts], host) == 0)) {
 			found = true;
-			r = read_this_host(h, minors, conf, err);
+			r = read_local_host(node, minors, conf, err);
 			if (r < 0)
 				return r;
 		}
 		conf->nhosts++;
 	}
 	if (conf->nhosts == 0)
-		return bad_conf(err, conf->resource, "no host");
+		return dump_error(err, conf->resource, "no host");
 	if (conf->nvolumes == 0)
-		return bad_conf(err, conf->resource, "no volume");
+		return dump_error(err, conf->resource, "no volume");
 	if (host && !found)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "DRBD resource %s has no section "
@@ -229,14 +238,16 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 static int find_resource(const xmlNode *root, const char *resource, const xmlNode **ret,
 			 struct ferry_error *err)
 {
-	for (const xmlNode *n = xml_child(root, "resource"); n; n = xml_next(n, "resource")) {
+	const xmlNode *res;
+
+	for (res = xml_child(root, "resource"); res; res = xml_next(res, "resource")) {
 		char name[NAME_SIZE];
-		int r = xml_attr(n, "name", name, sizeof name, err);
+		int r = xml_attr(res, "name", name, sizeof name, err);
 
 		if (r < 0)
 			return r;
 		if (strcmp(name, resource) == 0) {
-			*ret = n;
+			*ret = res;
 			return 0;
 		}
 	}
@@ -263,21 +274,25 @@ int drbd_conf_parse(const char *xml, size_t len, const char *resource, const cha
 		return r;
 	root = xmlDocGetRootElement(doc);
 	if (!xml_is(root, "config"))
-		return bad_conf(err, resource,
-				"no <config> (ask for all resources: for one, drbdadm leaves out "
-				"the common section)");
+		return dump_error(err, resource,
+				  "no <config> (a single-resource dump lacks the common section)");
 	r = find_resource(root, resource, &res, err);
-	if (r == 0)
-		r = read_level(xml_child(root, "common"), &conf, err);
-	if (r == 0)
-		r = read_level(res, &conf, err);
-	if (r == 0)
-		r = read_connections(res, &conf, err);
-	if (r == 0)
-		r = read_hosts(res, host, &conf, err);
-	if (r == 0)
-		*ret_conf = conf;
-	return r;
+	if (r < 0)
+		return r;
+	r = read_scope(xml_child(root, "common"), &conf, err);
+	if (r < 0)
+		return r;
+	r = read_scope(res, &conf, err);
+	if (r < 0)
+		return r;
+	r = read_connections(res, &conf, err);
+	if (r < 0)
+		return r;
+	r = read_hosts(res, host, &conf, err);
+	if (r < 0)
+		return r;
+	*ret_conf = conf;
+	return 0;
 }
 
 void drbd_conf_from_state(const struct drbd_state *state, struct drbd_conf *ret_conf)
@@ -311,23 +326,23 @@ void drbd_conf_findings(const struct drbd_conf *conf, bool drbd9, struct finding
 			  conf->resource, conf->fencing, drbd9 ? "net" : "disk");
 	if (conf->fence_peer[0] == '\0')
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has no fence-peer handler: fencing would freeze its "
-			  "I/O for ever; set \"fence-peer\" in handlers as doc/examples/r0.res has "
-			  "it",
+			  "DRBD resource %s has no fence-peer handler: I/O would stay suspended; "
+			  "set \"fence-peer\" in handlers as in doc/examples/r0.res",
 			  conf->resource);
-	/* On a node that is cut off Pacemaker records its peers as "expected down", and
-	 * crm-fence-peer.sh trusts that. */
+	/*
+	 * On an isolated node, Pacemaker records the peers as "expected down", and
+	 * crm-fence-peer.sh trusts that.
+	 */
 	if (!drbd9 && strstr(conf->fence_peer, "crm-fence-peer.sh") &&
 	    !strstr(conf->fence_peer, "crm_node"))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has a fence-peer handler that does not ask for quorum: "
-			  "a Primary that is cut off would write on; set \"fence-peer\" in "
-			  "handlers as doc/examples/r0.res has it",
+			  "DRBD resource %s: fence-peer handler ignores quorum, so an isolated "
+			  "Primary would keep writing; set it as in doc/examples/r0.res",
 			  conf->resource);
 	if (conf->allow_two_primaries)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has allow-two-primaries yes: Ferry moves guests with "
-			  "one Primary; remove it from net",
+			  "DRBD resource %s has allow-two-primaries yes: Ferry migrates with one "
+			  "Primary; remove it from net",
 			  conf->resource);
 	if (drbd9 && conf->auto_promote)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
@@ -336,7 +351,7 @@ void drbd_conf_findings(const struct drbd_conf *conf, bool drbd9, struct finding
 			  conf->resource, conf->auto_promote_set ? "yes" : "unset (yes)");
 	if (conf->volumes[0] != 0)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "DRBD resource %s has no volume 0, which is where Ferry keeps its stamp",
+			  "DRBD resource %s has no volume 0, which is needed for the owner record",
 			  conf->resource);
 }
 
@@ -353,13 +368,11 @@ void drbd_conf_handler_findings(const struct drbd_conf *conf, struct findings *f
 	if (strstr(conf->fence_peer, "crm-fence-peer"))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "DRBD resource %s: crm-fence-peer can resume I/O before fencing, which "
-			  "loses "
-			  "writes on two nodes; use the handlers of ferry-fence(8)",
+			  "loses writes on two nodes; use the handlers of ferry-fence(8)",
 			  conf->resource);
 	else if (conf->crm_unfence)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "DRBD resource %s: crm-unfence-peer can remove a ban that is still "
-			  "needed; "
-			  "use only the handlers of ferry-fence(8)",
+			  "needed; use only the handlers of ferry-fence(8)",
 			  conf->resource);
 }

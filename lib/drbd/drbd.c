@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reads what a DRBD resource is: its configuration, its state, its devices. */
+/* Queries of a DRBD resource's configuration, state and devices. */
 #include "lib/drbd/drbd.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +20,7 @@
 #include "lib/util/run.h"
 
 /* "" if CONF does not have that volume. */
-static const char *disk_of(const struct drbd_conf *conf, int volume)
+static const char *volume_disk(const struct drbd_conf *conf, int volume)
 {
 	for (unsigned int i = 0; i < conf->nvolumes; i++)
 		if (conf->volumes[i] == volume)
@@ -30,7 +31,7 @@ static const char *disk_of(const struct drbd_conf *conf, int volume)
 int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct drbd_conf *ret_conf,
 		   struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_state state;
 	struct drbd_conf conf;
 	bool attached = false;
@@ -41,12 +42,12 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 	if (state.nvolumes == 0)
 		return drbd_files_read(resource, deadline, ret_conf, err);
 	if (drbd_snapshot_read(resource, &conf) < 0 &&
-	    drbd_files_read(resource, deadline, &conf, &why) < 0) {
-		log_warning("%s: its hosts are unknown: %s", resource, why.text);
+	    drbd_files_read(resource, deadline, &conf, &cause) < 0) {
+		log_warning("%s: cannot determine DRBD hosts: %s", resource, cause.text);
 		drbd_conf_from_state(&state, &conf);
 	}
 	*ret_conf = conf;
-	/* A start that is under way creates all minors before it attaches the first. */
+	/* A start in progress creates all minors before it attaches the first. */
 	for (unsigned int i = 0; i < state.nvolumes; i++)
 		attached |= state.volumes[i].disk != DRBD_DISKLESS;
 	if (!attached && state.role != DRBD_PRIMARY)
@@ -55,7 +56,7 @@ int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct 
 	for (unsigned int i = 0; i < state.nvolumes; i++) {
 		ret_conf->volumes[i] = state.volumes[i].volume;
 		ret_conf->minors[i] = state.volumes[i].minor;
-		strcpy(ret_conf->disks[i], disk_of(&conf, state.volumes[i].volume));
+		strcpy(ret_conf->disks[i], volume_disk(&conf, state.volumes[i].volume));
 	}
 	return 0;
 }
@@ -82,36 +83,41 @@ int drbd_conf_check_local(const struct drbd_conf *conf, struct ferry_error *err)
 
 const char *drbd_setup_program(void)
 {
-	static const char *const for_8_4[] = { "/usr/lib/drbd/drbdsetup-84", "/lib/drbd/"
-									     "drbdsetup-84" };
+	static const char *const paths[] = {
+		"/usr/lib/drbd/drbdsetup-84",
+		"/lib/drbd/drbdsetup-84",
+	};
 
 	if (drbd_module_major() != 8)
 		return "drbdsetup";
-	for (size_t i = 0; i < sizeof for_8_4 / sizeof *for_8_4; i++) {
-		if (access(for_8_4[i], X_OK) == 0)
-			return for_8_4[i];
+	for (size_t i = 0; i < G_N_ELEMENTS(paths); i++) {
+		if (access(paths[i], X_OK) == 0)
+			return paths[i];
 	}
 	return "drbdsetup";
 }
 
-static int feed_all(const struct run_result *res, struct drbd_state *state, struct ferry_error *err)
+static int parse_events(const struct run_result *res, struct drbd_state *state,
+			struct ferry_error *err)
 {
 	const char *line = res->out, *end = res->out + res->out_len;
-	int r = 0;
 
-	while (r == 0 && line < end) {
+	while (line < end) {
 		const char *newline = memchr(line, '\n', (size_t)(end - line));
+		int r;
 
 		if (!newline)
 			newline = end;
 		r = drbd_state_feed(state, line, (size_t)(newline - line), err);
+		if (r < 0)
+			return r;
 		line = newline + 1;
 	}
-	/* Only a whole dump proves that something is not there. */
-	if (r == 0 && !state->initial_done)
-		r = error_set(err, OCF_ERR_GENERIC, EPROTO,
-			      "drbdsetup events2 --now ended before it told all");
-	return r;
+	/* Only a complete dump proves that a resource is absent. */
+	if (!state->initial_done)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO,
+				 "drbdsetup events2 --now: truncated output");
+	return 0;
 }
 
 int drbd_get_state(const char *resource, struct ferry_deadline deadline,
@@ -123,19 +129,20 @@ int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 	int r;
 
 	drbd_state_init(ret_state, resource);
+	/* Without the module, no resource can be up. */
 	if (drbd_module_major() == -ENODEV)
-		return 0; /* no module, no resource: proved */
+		return 0;
 	r = run(argv, NULL, deadline, &res, err);
 	if (r < 0)
 		return r;
-	/* For a missing resource 8.4 dumps nothing; 9 may report it as unknown, by this number. */
+	/* For a missing resource, 8.4 prints nothing; 9 may fail with ERR_RES_NOT_KNOWN. */
 	if (res.status == 10 && strstr(res.err, "(158)"))
 		r = 0;
 	else if (res.status != 0)
 		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdsetup events2 failed (%d): %s",
 			      res.status, res.err);
 	else
-		r = feed_all(&res, ret_state, err);
+		r = parse_events(&res, ret_state, err);
 	run_result_clear(&res);
 	return r;
 }
@@ -174,8 +181,8 @@ int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resour
 	else
 		r = drbd_find_minor(res.out, minor, ret_resource, size);
 	if (r == -ENOENT || r == -ENAMETOOLONG)
-		error_set(err, OCF_ERR_GENERIC, -r, "no DRBD resource on this node has /dev/drbd%d",
-			  minor);
+		error_set(err, OCF_ERR_GENERIC, -r,
+			  "/dev/drbd%d: no local DRBD resource has this device", minor);
 	run_result_clear(&res);
 	return r;
 }
@@ -189,15 +196,15 @@ int drbd_backing_disk(const char *resource, int volume, struct ferry_deadline de
 
 	if (r < 0)
 		return r;
-	disk = disk_of(&conf, volume);
+	disk = volume_disk(&conf, volume);
 	if (disk[0] != '/' || strlen(disk) >= size)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "the backing device of %s/%d is unknown", resource, volume);
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s/%d: unknown backing device",
+				 resource, volume);
 	strcpy(ret_path, disk);
 	return 0;
 }
 
-static int read_number(int minor, const char *file, uint64_t *ret, struct ferry_error *err)
+static int read_sysfs_u64(int minor, const char *file, uint64_t *ret, struct ferry_error *err)
 {
 	ferry_autofree char *text = NULL;
 	char path[96];
@@ -207,24 +214,26 @@ static int read_number(int minor, const char *file, uint64_t *ret, struct ferry_
 	r = io_read_file(path, 64, &text, NULL);
 	if (r == 0 && sscanf(text, "%" SCNu64, ret) != 1)
 		r = -EINVAL;
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, r == -ENOENT ? ENXIO : -r, "%s: %s", path,
-				 strerror(-r))
-		     : 0;
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, r == -ENOENT ? ENXIO : -r, "%s: %s", path,
+				 strerror(-r));
+	return 0;
 }
 
 int drbd_device_limits(int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
 		       struct ferry_error *err)
 {
 	uint64_t sectors, block;
-	int r = read_number(minor, "size", &sectors, err);
+	int r = read_sysfs_u64(minor, "size", &sectors, err);
 
-	if (r == 0)
-		r = read_number(minor, "queue/logical_block_size", &block, err);
+	if (r < 0)
+		return r;
+	r = read_sysfs_u64(minor, "queue/logical_block_size", &block, err);
 	if (r < 0)
 		return r;
 	if (sectors == 0)
 		return error_set(err, OCF_ERR_GENERIC, ENXIO,
-				 "/dev/drbd%d has no size: it is not attached", minor);
+				 "/dev/drbd%d: not attached (size is 0)", minor);
 	*ret_bytes = sectors * 512;
 	*ret_logical_block = (unsigned int)block;
 	return 0;

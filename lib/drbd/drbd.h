@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * DRBD through drbd-utils: drbdadm for what needs the configuration, drbdsetup events2 for state.
- * Errors of the kernel are recognised by their number ("(-1)", "(-12)"), never by their text.
+ * Querying and controlling DRBD with drbdsetup(8) and, where the configuration is needed,
+ * drbdadm(8). Functions return 0 or -errno unless noted.
  */
 #pragma once
 
@@ -13,80 +13,114 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
-#define DRBD_BLOCK_MAJOR 147 /* LANANA's device list; DRBD has had it since 0.7 */
+#define DRBD_BLOCK_MAJOR 147 /* Linux, Documentation/admin-guide/devices.txt */
 
-/* RESOURCE on this node. If it is up, no error in a file makes this fail: volumes and minors are
- * the kernel's, and the rest is from its snapshot (drbd_files.h), else from the files, else empty.
- * If it is down, this is drbd_files_read(). */
+/*
+ * Get the local configuration of RESOURCE. If it is down, this is drbd_files_read(). If it is up,
+ * errors in the files are tolerated: volumes and minors come from the kernel, and the rest from the
+ * snapshot (files.h), else from the files, else it is empty.
+ */
 int drbd_conf_load(const char *resource, struct ferry_deadline deadline, struct drbd_conf *ret_conf,
 		   struct ferry_error *err);
-/* The running module's major version: 8 or 9. -ENODEV only when it is proved not to be loaded. */
+
+/* Major version of the loaded module, or -errno; -ENODEV only if it is certainly not loaded. */
 int drbd_module_major(void);
-/* drbd_conf_check(), for the module that runs here. */
+
+/* drbd_conf_check() for the loaded module's version. */
 int drbd_conf_check_local(const struct drbd_conf *conf, struct ferry_error *err);
-/* argv[0] for drbdsetup calls: the program that matches the running module. With module 8.4, the
- * drbdsetup of drbd-utils 9 would only start this one. */
+
+/*
+ * The drbdsetup binary for the loaded module. Saves an exec with 8.4, where drbdsetup only runs
+ * drbdsetup-84.
+ */
 const char *drbd_setup_program(void);
-/* The state now. A resource that is not up is data: exists=false. */
+
+/* Get the current state. A resource that is down is no error: its "exists" is false. */
 int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 		   struct drbd_state *ret_state, struct ferry_error *err);
-/* Follow events until DONE(state) is true: 0; -ETIMEDOUT at DEADLINE with the last state in
- * *ret_state. */
+
+/* Follow events until DONE returns true. On -ETIMEDOUT, *ret_state is the last state seen. */
 int drbd_wait(const char *resource, bool (*done)(const struct drbd_state *state, void *arg),
 	      void *arg, struct ferry_deadline deadline, struct drbd_state *ret_state,
 	      struct ferry_error *err);
-/* drbd_wait() in steps, so that no event between two waits is missed. DONE NULL: return as soon as
- * the current state is known. */
-struct drbd_watch;
-int drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *err);
-int drbd_watch_until(struct drbd_watch *w, bool (*done)(const struct drbd_state *state, void *arg),
-		     void *arg, struct ferry_deadline deadline, struct drbd_state *ret_state,
-		     struct ferry_error *err);
-/* Take in the events that have arrived, without waiting. *ret_state belongs to the watch and stays
- * valid until that is closed. */
-int drbd_watch_poll(struct drbd_watch *w, const struct drbd_state **ret_state,
-		    struct ferry_error *err);
-void drbd_watch_close(struct drbd_watch *w); /* accepts NULL */
 
-int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err); /* idempotent */
-/* Call drbd_snapshot_update() first. Works without the local address, too. */
-int drbd_up(const char *resource, struct ferry_deadline deadline,
-	    struct ferry_error *err); /* idempotent */
-/* Reads no configuration. -EBUSY, naming the holder, if a device stays open for half of DEADLINE.
+/* An event stream that stays open, so that no event is lost between waits. */
+struct drbd_watch;
+
+/* Release *ret_watch with drbd_watch_close(). */
+int drbd_watch_open(const char *resource, struct drbd_watch **ret_watch, struct ferry_error *err);
+
+/* As drbd_wait(). If DONE is NULL, wait only for the initial state. */
+int drbd_watch_until(struct drbd_watch *watch,
+		     bool (*done)(const struct drbd_state *state, void *arg), void *arg,
+		     struct ferry_deadline deadline, struct drbd_state *ret_state,
+		     struct ferry_error *err);
+
+/* Process pending events without blocking. *ret_state is valid until WATCH is closed. */
+int drbd_watch_poll(struct drbd_watch *watch, const struct drbd_state **ret_state,
+		    struct ferry_error *err);
+
+void drbd_watch_close(struct drbd_watch *watch); /* accepts NULL */
+
+/* Load the kernel module if necessary. */
+int drbd_load_module(struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * Bring RESOURCE up, even if the local address is missing. Idempotent. Call drbd_snapshot_update()
+ * first.
  */
-int drbd_down(const char *resource, struct ferry_deadline deadline,
-	      struct ferry_error *err); /* idempotent */
+int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * Take RESOURCE down, without reading the configuration. Idempotent. Returns -EBUSY, naming the
+ * holder, if a device stays open for half of the time to DEADLINE.
+ */
+int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
+
 /* Never discards data: DRBD itself refuses to connect over a split brain. */
 int drbd_connect(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
+
 /* True only if this host certainly lacks its replication address. */
 bool drbd_address_missing(const struct drbd_conf *conf);
-/* For each monitor: connect STATE if it is StandAlone because its address was missing, and that is
- * back. After a split brain or "drbdadm disconnect" it stays StandAlone. */
+
+/*
+ * Reconnect a resource that went StandAlone for lack of its local address, once that is back. Call
+ * from each monitor. Does nothing after a split brain or "drbdadm disconnect".
+ */
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);
-/* STATE provides the minors, because 8.4 has a role for each. Never forced. -EBUSY if a peer stays
- * Primary for some seconds. */
+
+/*
+ * Promote, never with --force. STATE supplies the minors, which 8.4 promotes one by one. Returns
+ * -EBUSY if a peer is still Primary after a few seconds.
+ */
 int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err);
-/* -EBUSY if something holds a device open; the error names the holder. */
+
+/* Demote. Returns -EBUSY, naming the holder, if a device is open. */
 int drbd_secondary(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);
+
 /* Make suspended I/O fail: detach all disks by force, then resume it. */
 int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err);
+
 /* Resume suspended I/O. Safe only once no disconnected peer can be promoted. */
 int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);
 
-/* DRBD's allow-two-primaries, as the kernel has it for the connections of a resource that is up.
- * Setting it changes no file. Both 8.4 and 9 pass the setting on to a connected peer. Clearing it
- * waits some seconds for news of a peer's demotion; -EBUSY if there are still two Primaries. */
+/* Whether the kernel has allow-two-primaries set on any connection of RESOURCE. */
 int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline, bool *ret_allowed,
 			   struct ferry_error *err);
+
+/*
+ * Set it at run time; both 8.4 and 9 propagate it to a connected peer. Clearing it waits a few
+ * seconds for a peer's demotion, and returns -EBUSY if there are still two Primaries.
+ */
 int drbd_two_primaries_set(const char *resource, bool allowed, struct ferry_deadline deadline,
 			   struct ferry_error *err);
 
-/* The resource that /dev/drbdMINOR belongs to, if it is up here; else -ENOENT. */
+/* Get the name of the resource that owns /dev/drbdMINOR; -ENOENT if none that is up does. */
 int drbd_resource_of(int minor, struct ferry_deadline deadline, char *ret_resource, size_t size,
 		     struct ferry_error *err);
 

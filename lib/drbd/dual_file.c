@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* State file of the dual-primary window. */
 #include "lib/drbd/dual_file.h"
 
 #include <errno.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* This node's record of a window in which two Primaries are allowed:
- * /run/ferry/drbd/RESOURCE.dual-primary. Like the permission itself, it does not survive a reboot.
+/*
+ * The local record of the dual-primary window, /run/ferry/drbd/RESOURCE.dual-primary. Like the
+ * option itself, it does not survive a reboot.
  */
 #pragma once
 
@@ -9,5 +10,6 @@
 
 /* Without a record the state is DUAL_CLOSED. An unreadable record is an error. */
 int dual_file_read(const char *resource, struct dual_window *ret_w, struct ferry_error *err);
+
 /* DUAL_CLOSED removes the record. */
 int dual_file_write(const char *resource, const struct dual_window *w, struct ferry_error *err);

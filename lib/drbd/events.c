@@ -1,104 +1,98 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Parser for the output of drbdsetup events2. */
 /* Pure: no I/O, no clock. */
-/* Reading the lines of events2 into struct drbd_state; what the state means is in drbd_state.c. */
 #include "lib/drbd/events.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/drbd/words.h"
+#include "lib/drbd/state_priv.h"
 #include "lib/util/ocf.h"
 
 #define LINE_MAX_BYTES 4096
 #define MAX_VOLUME_NUMBER 65535
+#define MAX_NODE_ID 31
 #define MAX_MINOR 1048575
 
 /* The fields of one line; NULL or -1 for those that it lacks. */
-struct line {
+struct event {
 	const char *kind, *object;
 	const char *name, *new_name, *conn_name, *connection, *replication, *suspended;
 	const char *role, *disk, *peer_disk, *peer_client, *upper_pending;
 	int64_t volume, minor, node_id;
 };
 
-static int bad_line(struct ferry_error *err, const char *what, const char *value)
+static int event_error(struct ferry_error *err, const char *problem, const char *value)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "DRBD's event line has %s \"%.60s\"", what,
+	return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid DRBD event: %s \"%.60s\"", problem,
 			 value);
 }
 
-static bool read_number(const char *s, int64_t max, int64_t *ret)
-{
-	int64_t n = 0;
-
-	if (*s == '\0')
-		return false;
-	for (; *s >= '0' && *s <= '9'; s++)
-		if (__builtin_mul_overflow(n, 10, &n) || __builtin_add_overflow(n, *s - '0', &n))
-			return false;
-	if (*s != '\0' || n > max)
-		return false;
-	*ret = n;
-	return true;
-}
-
-static int take_pair(struct line *l, const char *key, const char *value, struct ferry_error *err)
+static int parse_field(struct event *event, const char *key, const char *value,
+		       struct ferry_error *err)
 {
 	const struct {
 		const char *key;
 		const char **text;
-	} texts[] = {
-		{ "name", &l->name },
-		{ "new_name", &l->new_name },
-		{ "conn-name", &l->conn_name },
-		{ "connection", &l->connection },
-		{ "replication", &l->replication },
-		{ "suspended", &l->suspended },
-		{ "role", &l->role },
-		{ "disk", &l->disk },
-		{ "peer-disk", &l->peer_disk },
-		{ "peer-client", &l->peer_client },
-		{ "upper-pending", &l->upper_pending },
+	} strings[] = {
+		{ "name", &event->name },
+		{ "new_name", &event->new_name },
+		{ "conn-name", &event->conn_name },
+		{ "connection", &event->connection },
+		{ "replication", &event->replication },
+		{ "suspended", &event->suspended },
+		{ "role", &event->role },
+		{ "disk", &event->disk },
+		{ "peer-disk", &event->peer_disk },
+		{ "peer-client", &event->peer_client },
+		{ "upper-pending", &event->upper_pending },
 	};
 	const struct {
 		const char *key;
-		int64_t *number, max;
+		int64_t *number;
+		uint64_t max;
 	} numbers[] = {
-		{ "volume", &l->volume, MAX_VOLUME_NUMBER },
-		{ "minor", &l->minor, MAX_MINOR },
-		{ "peer-node-id", &l->node_id, 31 },
+		{ "volume", &event->volume, MAX_VOLUME_NUMBER },
+		{ "minor", &event->minor, MAX_MINOR },
+		{ "peer-node-id", &event->node_id, MAX_NODE_ID },
 	};
 
-	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-		if (strcmp(key, texts[i].key) == 0)
-			*texts[i].text = value;
-	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-		if (strcmp(key, numbers[i].key) == 0 &&
-		    !read_number(value, numbers[i].max, numbers[i].number))
-			return bad_line(err, key, value);
+	for (size_t i = 0; i < G_N_ELEMENTS(strings); i++)
+		if (strcmp(key, strings[i].key) == 0)
+			*strings[i].text = value;
+	for (size_t i = 0; i < G_N_ELEMENTS(numbers); i++) {
+		guint64 number;
+
+		if (strcmp(key, numbers[i].key) != 0)
+			continue;
+		if (!g_ascii_string_to_unsigned(value, 10, 0, numbers[i].max, &number, NULL))
+			return event_error(err, key, value);
+		*numbers[i].number = (int64_t)number;
+	}
 	return 0;
 }
 
-/* BUF is cut up in place; L points into it. */
-static int split_line(char *buf, struct line *l, struct ferry_error *err)
+/* Splits BUF in place; EVENT points into it. */
+static int parse_event(char *buf, struct event *event, struct ferry_error *err)
 {
 	char *save = NULL;
 
-	memset(l, 0, sizeof *l);
-	l->volume = l->minor = l->node_id = -1;
-	l->kind = strtok_r(buf, " ", &save);
-	l->object = strtok_r(NULL, " ", &save);
-	if (!l->kind || !l->object)
-		return bad_line(err, "no object after", l->kind ? l->kind : "");
+	memset(event, 0, sizeof *event);
+	event->volume = event->minor = event->node_id = -1;
+	event->kind = strtok_r(buf, " ", &save);
+	event->object = strtok_r(NULL, " ", &save);
+	if (!event->kind || !event->object)
+		return event_error(err, "no object after", event->kind ? event->kind : "");
 	for (char *word; (word = strtok_r(NULL, " ", &save));) {
 		char *colon = strchr(word, ':');
 		int r;
 
 		if (!colon)
-			continue; /* no key that we need looks like this */
+			continue;
 		*colon = '\0';
-		r = take_pair(l, word, colon + 1, err);
+		r = parse_field(event, word, colon + 1, err);
 		if (r < 0)
 			return r;
 	}
@@ -121,24 +115,24 @@ static struct drbd_peer *find_peer(struct drbd_state *state, int node_id)
 	return NULL;
 }
 
-static struct drbd_peer_volume *find_peer_volume(struct drbd_peer *p, int volume)
+static struct drbd_peer_volume *find_peer_volume(struct drbd_peer *peer, int volume)
 {
-	for (unsigned int i = 0; i < p->nvolumes; i++)
-		if (p->volumes[i].volume == volume)
-			return &p->volumes[i];
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (peer->volumes[i].volume == volume)
+			return &peer->volumes[i];
 	return NULL;
 }
 
-/* Remove element I of ARRAY with *N elements, in order. */
-#define remove_at(array, n, i) \
+/* Remove element I of ARRAY, which has *N elements, preserving the order. */
+#define REMOVE_AT(array, n, i) \
 	(memmove(&(array)[i], &(array)[(i) + 1], (*(n) - (i) - 1) * sizeof *(array)), --*(n))
 
-static int feed_resource(struct drbd_state *state, const struct line *l, bool gone,
+static int feed_resource(struct drbd_state *state, const struct event *event, bool destroyed,
 			 struct ferry_error *err)
 {
 	enum drbd_role role = state->role;
 
-	if (gone) {
+	if (destroyed) {
 		char name[NAME_SIZE];
 		bool done = state->initial_done;
 
@@ -147,187 +141,191 @@ static int feed_resource(struct drbd_state *state, const struct line *l, bool go
 		state->initial_done = done;
 		return 0;
 	}
-	if (l->role && drbd_role_read(l->role, &role) < 0)
-		return bad_line(err, "the unknown role", l->role);
-	if (l->suspended && strlen(l->suspended) >= sizeof state->suspended_why)
-		return bad_line(err, "too long a value of suspended", l->suspended);
+	if (event->role && drbd_role_parse(event->role, &role) < 0)
+		return event_error(err, "unknown role", event->role);
+	if (event->suspended && strlen(event->suspended) >= sizeof state->suspended_reason)
+		return event_error(err, "overlong value of suspended", event->suspended);
 	state->exists = true;
 	state->role = role;
-	if (l->suspended) {
-		state->suspended = strcmp(l->suspended, "no") != 0;
-		strcpy(state->suspended_why, state->suspended ? l->suspended : "");
+	if (event->suspended) {
+		state->suspended = strcmp(event->suspended, "no") != 0;
+		strcpy(state->suspended_reason, state->suspended ? event->suspended : "");
 	}
 	return 0;
 }
 
-static int feed_device(struct drbd_state *state, const struct line *l, bool gone,
+static int feed_device(struct drbd_state *state, const struct event *event, bool destroyed,
 		       struct ferry_error *err)
 {
-	struct drbd_volume *v;
+	struct drbd_volume *vol;
 	enum drbd_disk disk;
 	unsigned int i;
 
-	if (l->volume < 0)
-		return bad_line(err, "no volume in", l->object);
-	v = find_volume(state, (int)l->volume);
-	if (gone) {
-		if (v)
-			remove_at(state->volumes, &state->nvolumes, (size_t)(v - state->volumes));
+	if (event->volume < 0)
+		return event_error(err, "no volume in", event->object);
+	vol = find_volume(state, (int)event->volume);
+	if (destroyed) {
+		if (vol)
+			REMOVE_AT(state->volumes, &state->nvolumes, (size_t)(vol - state->volumes));
 		return 0;
 	}
-	disk = v ? v->disk : DRBD_DISK_UNKNOWN;
-	if (l->disk && drbd_disk_read(l->disk, &disk) < 0)
-		return bad_line(err, "the unknown disk state", l->disk);
-	if (!v) {
+	disk = vol ? vol->disk : DRBD_DISK_UNKNOWN;
+	if (event->disk && drbd_disk_parse(event->disk, &disk) < 0)
+		return event_error(err, "unknown disk state", event->disk);
+	if (!vol) {
 		if (state->nvolumes >= DRBD_MAX_VOLUMES)
-			return bad_line(err, "more volumes than Ferry keeps in", state->resource);
-		for (i = state->nvolumes; i > 0 && state->volumes[i - 1].volume > l->volume; i--)
+			return event_error(err, "too many volumes in", state->resource);
+		for (i = state->nvolumes; i > 0 && state->volumes[i - 1].volume > event->volume;
+		     i--)
 			state->volumes[i] = state->volumes[i - 1];
-		v = &state->volumes[i];
-		*v = (struct drbd_volume){ .volume = (int)l->volume, .minor = -1 };
+		vol = &state->volumes[i];
+		*vol = (struct drbd_volume){ .volume = (int)event->volume, .minor = -1 };
 		state->nvolumes++;
 	}
-	v->disk = disk;
-	v->drained = l->upper_pending && strcmp(l->upper_pending, "0") == 0;
-	if (l->minor >= 0)
-		v->minor = (int)l->minor;
+	vol->disk = disk;
+	vol->drained = event->upper_pending && strcmp(event->upper_pending, "0") == 0;
+	if (event->minor >= 0)
+		vol->minor = (int)event->minor;
 	return 0;
 }
 
-/* Find the peer that a line is about, or add it. */
-static int want_peer(struct drbd_state *state, const struct line *l, struct drbd_peer **ret,
-		     struct ferry_error *err)
+static int find_or_add_peer(struct drbd_state *state, const struct event *event,
+			    struct drbd_peer **ret, struct ferry_error *err)
 {
-	struct drbd_peer *p = find_peer(state, (int)l->node_id);
+	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
 
-	if (!p) {
+	if (!peer) {
 		if (state->npeers >= DRBD_MAX_PEERS)
-			return bad_line(err, "more peers than Ferry keeps in", state->resource);
-		p = &state->peers[state->npeers++];
-		memset(p, 0, sizeof *p);
-		p->node_id = (int)l->node_id;
+			return event_error(err, "too many peers in", state->resource);
+		peer = &state->peers[state->npeers++];
+		memset(peer, 0, sizeof *peer);
+		peer->node_id = (int)event->node_id;
 	}
-	if (l->conn_name)
-		strcpy(p->name, l->conn_name); /* its length was checked */
-	*ret = p;
+	/* drbd_state_feed() checked the length */
+	if (event->conn_name)
+		strcpy(peer->name, event->conn_name);
+	*ret = peer;
 	return 0;
 }
 
-static int feed_connection(struct drbd_state *state, const struct line *l, bool gone,
+static int feed_connection(struct drbd_state *state, const struct event *event, bool destroyed,
 			   struct ferry_error *err)
 {
-	struct drbd_peer *p = find_peer(state, (int)l->node_id);
-	enum drbd_role role = p ? p->role : DRBD_ROLE_UNKNOWN;
+	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
+	enum drbd_role role = peer ? peer->role : DRBD_ROLE_UNKNOWN;
 	int r;
 
-	if (gone) {
-		if (p)
-			remove_at(state->peers, &state->npeers, (size_t)(p - state->peers));
+	if (destroyed) {
+		if (peer)
+			REMOVE_AT(state->peers, &state->npeers, (size_t)(peer - state->peers));
 		return 0;
 	}
-	if (l->role && drbd_role_read(l->role, &role) < 0)
-		return bad_line(err, "the unknown role", l->role);
-	if (l->connection && strlen(l->connection) >= sizeof p->connection)
-		return bad_line(err, "too long a connection state", l->connection);
-	r = want_peer(state, l, &p, err);
+	if (event->role && drbd_role_parse(event->role, &role) < 0)
+		return event_error(err, "unknown role", event->role);
+	if (event->connection && strlen(event->connection) >= sizeof peer->connection)
+		return event_error(err, "overlong connection state", event->connection);
+	r = find_or_add_peer(state, event, &peer, err);
 	if (r < 0)
 		return r;
-	p->role = role;
-	if (l->connection) {
-		strcpy(p->connection, l->connection);
-		p->connected = strcmp(l->connection, "Connected") == 0;
+	peer->role = role;
+	if (event->connection) {
+		strcpy(peer->connection, event->connection);
+		peer->connected = strcmp(event->connection, "Connected") == 0;
 	}
 	return 0;
 }
 
-static int feed_peer_device(struct drbd_state *state, const struct line *l, bool gone,
+static int feed_peer_device(struct drbd_state *state, const struct event *event, bool destroyed,
 			    struct ferry_error *err)
 {
-	struct drbd_peer *p = find_peer(state, (int)l->node_id);
-	struct drbd_peer_volume *v =
-		p && l->volume >= 0 ? find_peer_volume(p, (int)l->volume) : NULL;
-	enum drbd_disk disk = v ? v->disk : DRBD_DISK_UNKNOWN;
+	struct drbd_peer *peer = find_peer(state, (int)event->node_id);
+	struct drbd_peer_volume *vol =
+		peer && event->volume >= 0 ? find_peer_volume(peer, (int)event->volume) : NULL;
+	enum drbd_disk disk = vol ? vol->disk : DRBD_DISK_UNKNOWN;
 	int r;
 
-	if (l->volume < 0)
-		return bad_line(err, "no volume in", l->object);
-	if (gone) {
-		if (v)
-			remove_at(p->volumes, &p->nvolumes, (size_t)(v - p->volumes));
+	if (event->volume < 0)
+		return event_error(err, "no volume in", event->object);
+	if (destroyed) {
+		if (vol)
+			REMOVE_AT(peer->volumes, &peer->nvolumes, (size_t)(vol - peer->volumes));
 		return 0;
 	}
-	if (l->peer_disk && drbd_disk_read(l->peer_disk, &disk) < 0)
-		return bad_line(err, "the unknown disk state", l->peer_disk);
-	if (l->replication && strlen(l->replication) >= sizeof v->replication)
-		return bad_line(err, "too long a replication state", l->replication);
-	if (p && !v && p->nvolumes >= DRBD_MAX_VOLUMES)
-		return bad_line(err, "more volumes than Ferry keeps in", state->resource);
-	r = want_peer(state, l, &p, err);
+	if (event->peer_disk && drbd_disk_parse(event->peer_disk, &disk) < 0)
+		return event_error(err, "unknown disk state", event->peer_disk);
+	if (event->replication && strlen(event->replication) >= sizeof vol->replication)
+		return event_error(err, "overlong replication state", event->replication);
+	if (peer && !vol && peer->nvolumes >= DRBD_MAX_VOLUMES)
+		return event_error(err, "too many volumes in", state->resource);
+	r = find_or_add_peer(state, event, &peer, err);
 	if (r < 0)
 		return r;
-	if (!v) {
-		v = &p->volumes[p->nvolumes++];
-		*v = (struct drbd_peer_volume){ .volume = (int)l->volume };
+	if (!vol) {
+		vol = &peer->volumes[peer->nvolumes++];
+		*vol = (struct drbd_peer_volume){ .volume = (int)event->volume };
 	}
-	v->disk = disk;
-	if (l->replication)
-		strcpy(v->replication, l->replication);
-	if (l->peer_client)
-		v->client = strcmp(l->peer_client, "yes") == 0;
+	vol->disk = disk;
+	if (event->replication)
+		strcpy(vol->replication, event->replication);
+	if (event->peer_client)
+		vol->client = strcmp(event->peer_client, "yes") == 0;
 	return 0;
 }
 
-static int feed_rename(struct drbd_state *state, const struct line *l, struct ferry_error *err)
+static int feed_rename(struct drbd_state *state, const struct event *event, struct ferry_error *err)
 {
-	if (strcmp(l->name, state->resource) == 0)
-		return feed_resource(state, l, true, err);
-	/* Another resource now has our name, and its state is unknown: the caller must restart the
-	 * event stream. */
-	if (l->new_name && strcmp(l->new_name, state->resource) == 0)
-		return bad_line(err, "another resource renamed to", l->new_name);
+	if (strcmp(event->name, state->resource) == 0)
+		return feed_resource(state, event, true, err);
+	/*
+	 * Another resource now has our name, and its state is unknown: the caller must restart the
+	 * event stream.
+	 */
+	if (event->new_name && strcmp(event->new_name, state->resource) == 0)
+		return event_error(err, "another resource renamed to", event->new_name);
 	return 0;
 }
 
 int drbd_state_feed(struct drbd_state *state, const char *line, size_t len, struct ferry_error *err)
 {
 	char buf[LINE_MAX_BYTES];
-	struct line l;
-	bool gone;
+	struct event event;
+	bool destroyed;
 	int r;
 
 	if (len >= sizeof buf || memchr(line, '\0', len))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "DRBD's event line is too long or not text");
+				 "invalid DRBD event: line too long or not text");
 	memcpy(buf, line, len);
 	buf[len] = '\0';
-	r = split_line(buf, &l, err);
+	r = parse_event(buf, &event, err);
 	if (r < 0)
 		return r;
-	if (strcmp(l.object, "-") == 0) {
-		if (strcmp(l.kind, "exists") == 0)
+	if (strcmp(event.object, "-") == 0) {
+		if (strcmp(event.kind, "exists") == 0)
 			state->initial_done = true;
 		return 0;
 	}
-	gone = strcmp(l.kind, "destroy") == 0;
-	if (strcmp(l.kind, "rename") == 0 && l.name)
-		return feed_rename(state, &l, err);
-	if (!gone && strcmp(l.kind, "exists") != 0 && strcmp(l.kind, "create") != 0 &&
-	    strcmp(l.kind, "change") != 0)
+	destroyed = strcmp(event.kind, "destroy") == 0;
+	if (strcmp(event.kind, "rename") == 0 && event.name)
+		return feed_rename(state, &event, err);
+	if (!destroyed && strcmp(event.kind, "exists") != 0 && strcmp(event.kind, "create") != 0 &&
+	    strcmp(event.kind, "change") != 0)
 		return 0;
-	if (!l.name)
-		return bad_line(err, "no name in", l.object);
-	if (strcmp(l.name, state->resource) != 0)
+	if (!event.name)
+		return event_error(err, "no name in", event.object);
+	if (strcmp(event.name, state->resource) != 0)
 		return 0;
-	if (strcmp(l.object, "resource") == 0)
-		return feed_resource(state, &l, gone, err);
-	if (strcmp(l.object, "device") == 0)
-		return feed_device(state, &l, gone, err);
-	if (strcmp(l.object, "connection") != 0 && strcmp(l.object, "peer-device") != 0)
+	if (strcmp(event.object, "resource") == 0)
+		return feed_resource(state, &event, destroyed, err);
+	if (strcmp(event.object, "device") == 0)
+		return feed_device(state, &event, destroyed, err);
+	if (strcmp(event.object, "connection") != 0 && strcmp(event.object, "peer-device") != 0)
 		return 0;
-	if (l.node_id < 0)
-		return bad_line(err, "no peer-node-id in", l.object);
-	if (l.conn_name && strlen(l.conn_name) >= NAME_SIZE)
-		return bad_line(err, "too long a connection name", l.conn_name);
-	return strcmp(l.object, "connection") == 0 ? feed_connection(state, &l, gone, err)
-						   : feed_peer_device(state, &l, gone, err);
+	if (event.node_id < 0)
+		return event_error(err, "no peer-node-id in", event.object);
+	if (event.conn_name && strlen(event.conn_name) >= NAME_SIZE)
+		return event_error(err, "overlong connection name", event.conn_name);
+	if (strcmp(event.object, "connection") == 0)
+		return feed_connection(state, &event, destroyed, err);
+	return feed_peer_device(state, &event, destroyed, err);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * `drbdsetup events2 --statistics RES` of drbd-utils 9.x, for the kernel modules 8.4 and 9.
- * Source: drbdsetup(8), "events2"; texts recorded in tests/fixtures/drbd.
+ * Resource state from `drbdsetup events2 --statistics RES` (drbd-utils 9.x, modules 8.4 and 9).
+ * Source: drbdsetup(8), "events2"; transcripts in tests/fixtures/drbd.
  *
- * A tracker is fed line by line and holds the resource's last state as reported by the kernel. With
+ * A struct drbd_state is fed line by line, and holds the last state reported by the kernel. With
  * 8.4 there is one peer, `peer-node-id:0 conn-name:peer`.
  */
 #pragma once
@@ -19,30 +19,31 @@
 #define DRBD_MAX_PEERS 8
 
 enum drbd_role { DRBD_ROLE_UNKNOWN, DRBD_SECONDARY, DRBD_PRIMARY };
-enum drbd_disk { /* in the kernel's order */
-		 DRBD_DISKLESS,
-		 DRBD_ATTACHING,
-		 DRBD_DETACHING,
-		 DRBD_FAILED,
-		 DRBD_NEGOTIATING,
-		 DRBD_INCONSISTENT,
-		 DRBD_OUTDATED,
-		 DRBD_DISK_UNKNOWN,
-		 DRBD_CONSISTENT,
-		 DRBD_UPTODATE,
+/* In the kernel's order. */
+enum drbd_disk {
+	DRBD_DISKLESS,
+	DRBD_ATTACHING,
+	DRBD_DETACHING,
+	DRBD_FAILED,
+	DRBD_NEGOTIATING,
+	DRBD_INCONSISTENT,
+	DRBD_OUTDATED,
+	DRBD_DISK_UNKNOWN,
+	DRBD_CONSISTENT,
+	DRBD_UPTODATE,
 };
 
 struct drbd_volume {
 	int volume; /* volume number */
 	int minor; /* /dev/drbdMINOR; -1 unknown */
 	enum drbd_disk disk;
-	bool drained; /* its latest line says that no request is in flight */
+	bool drained; /* no requests in flight (upper-pending:0) in the latest event */
 };
 
 struct drbd_peer_volume {
 	int volume;
 	enum drbd_disk disk;
-	bool client; /* diskless on purpose (9 only: a tie-breaker): no replica to wait for */
+	bool client; /* intentionally diskless (a DRBD 9 tiebreaker) */
 	char replication[24]; /* "Established", "SyncSource", "Off", ... */
 };
 
@@ -62,7 +63,7 @@ struct drbd_state {
 	bool initial_done; /* the `exists -` line that ends the initial dump */
 	enum drbd_role role;
 	bool suspended; /* I/O frozen (suspended: other than "no") */
-	char suspended_why[32]; /* DRBD 9 may name all of "user,no-data,fencing,quorum" */
+	char suspended_reason[32]; /* DRBD 9 may name all of "user,no-data,fencing,quorum" */
 	unsigned int nvolumes;
 	struct drbd_volume volumes[DRBD_MAX_VOLUMES]; /* ascending by number */
 	unsigned int npeers;
@@ -70,31 +71,46 @@ struct drbd_state {
 };
 
 void drbd_state_init(struct drbd_state *state, const char *resource);
-/* One line without its newline. Lines about other resources are ignored, as are unknown kinds and
- * unknown keys; a line that cannot be understood, or more volumes or peers than fit, is -EINVAL and
- * leaves STATE as it was. */
+
+/*
+ * Apply one line, without its newline. Other resources, and unknown events and keys, are ignored.
+ * Returns -EINVAL, leaving STATE unchanged, for a malformed line or too many volumes or peers.
+ */
 int drbd_state_feed(struct drbd_state *state, const char *line, size_t len,
 		    struct ferry_error *err);
 
 /* Every volume's local disk is UpToDate (false when there is none). */
 bool drbd_all_uptodate(const struct drbd_state *state);
-/* The state is known, I/O is not suspended, and every volume is UpToDate here and on every
- * configured peer that keeps a replica (at least one): Connected, Established, UpToDate. */
+
+/*
+ * The state is complete, I/O is not suspended, all local disks are UpToDate, and all peers with a
+ * replica (at least one) are Connected, Established and UpToDate.
+ */
 bool drbd_fully_redundant(const struct drbd_state *state);
-/* As much as a move needs: as above, but the disk here may be missing (Diskless, after an error or
- * a detach): then all that was written is on the peers. RET_WHY gets the obstacles in words, "" if
- * there are none. */
-bool drbd_peers_current(const struct drbd_state *state, char *ret_why, size_t size);
-/* What is missing for full redundancy, in words, for an exit reason; "" if nothing. */
+
+/*
+ * The precondition for migration. As drbd_fully_redundant(), but a local disk may be Diskless,
+ * since all writes are then on the peers. RET_REASON lists the problems, or is "".
+ */
+bool drbd_peers_current(const struct drbd_state *state, char *ret_reason, size_t size);
+
+/* List what prevents full redundancy, for an exit reason; "" if nothing does. */
 void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size);
-/* The same in one static word, which stays the same while DRBD retries a connection or resyncs:
- * "suspended", "standalone", "disconnected" or "out-of-sync". NULL if redundant, or not up. */
+
+/*
+ * A static keyword that is stable during connection retries and resyncs: "suspended", "standalone",
+ * "disconnected" or "out-of-sync". NULL if fully redundant or down.
+ */
 const char *drbd_degradation(const struct drbd_state *state);
-/* DRBD does not try to connect to a peer. */
+
+/* Whether any connection is StandAlone. */
 bool drbd_standalone(const struct drbd_state *state);
+
 bool drbd_any_peer_primary(const struct drbd_state *state);
+
 /* A resync to a disk of this node is running or about to start; false while it is paused. */
 bool drbd_is_sync_target(const struct drbd_state *state);
 
-const char *drbd_role_name(enum drbd_role r);
-const char *drbd_disk_name(enum drbd_disk d);
+const char *drbd_role_name(enum drbd_role role);
+
+const char *drbd_disk_name(enum drbd_disk disk);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Extraction of one resource from DRBD's configuration files, and its snapshot. */
 #include "lib/drbd/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <glob.h>
 #include <limits.h>
-#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,25 +30,25 @@
 struct extraction {
 	const char *resource;
 	FILE *out;
-	void *seen; /* tsearch(3) tree of real paths: like drbdadm, read each file once */
+	GHashTable *seen; /* real paths: like drbdadm, read each file only once */
 	bool has_global, has_resource;
 };
 
 /* The file that drbdadm reads by default. */
-static const char *main_file(void)
+static const char *default_config_file(void)
 {
 	static const char *const versioned[] = {
 		"/etc/drbd-90.conf", "/etc/drbd-84.conf", "/etc/drbd-83.conf",
 		"/etc/drbd-82.conf", "/etc/drbd-08.conf",
 	};
 
-	for (size_t i = drbd_module_major() == 8; i < sizeof versioned / sizeof *versioned; i++)
+	for (size_t i = drbd_module_major() == 8; i < G_N_ELEMENTS(versioned); i++)
 		if (access(versioned[i], R_OK) == 0)
 			return versioned[i];
 	return "/etc/drbd.conf";
 }
 
-/* How much of PATH must precede the file name NAME that occurs in it. */
+/* Length of the directory part of PATH that resolves NAME, a file name used in that file. */
 static int prefix_length(const char *path, struct drbd_span name)
 {
 	const char *slash = strrchr(path, '/');
@@ -55,48 +56,39 @@ static int prefix_length(const char *path, struct drbd_span name)
 	return *name.begin == '/' || !slash ? 0 : (int)(slash + 1 - path);
 }
 
-/* Copy S, a section of the file PATH with the content TEXT, line for line. */
-static void copy_section(struct extraction *x, const char *path, const char *text,
-			 const struct drbd_section *s)
+/* Copy SECTION from TEXT, the contents of PATH, preserving its line breaks. */
+static void copy_section(struct extraction *ctx, const char *path, const char *text,
+			 const struct drbd_section *section)
 {
-	const char *from = s->text.begin;
+	const char *from = section->text.begin;
 	unsigned int line = 1;
 
 	for (const char *p = text; p < from; p++)
 		line += *p == '\n';
-	fprintf(x->out, ORIGIN "%u of %.*s\n", line, (int)strcspn(path, "\n"), path);
-	if (s->kind == DRBD_SECTION_GLOBAL && s->body) {
-		fprintf(x->out, "%.*s" NO_IP_CHECK, (int)(s->body - from), from);
-		from = s->body;
-	} else if (s->template.begin) {
-		fprintf(x->out, "%.*s%.*s", (int)(s->template.begin - from), from,
-			prefix_length(path, s->template), path);
-		from = s->template.begin;
+	fprintf(ctx->out, ORIGIN "%u of %.*s\n", line, (int)strcspn(path, "\n"), path);
+	if (section->kind == DRBD_SECTION_GLOBAL && section->body) {
+		fprintf(ctx->out, "%.*s" NO_IP_CHECK, (int)(section->body - from), from);
+		from = section->body;
+	} else if (section->template.begin) {
+		fprintf(ctx->out, "%.*s%.*s", (int)(section->template.begin - from), from,
+			prefix_length(path, section->template), path);
+		from = section->template.begin;
 	}
-	fprintf(x->out, "%.*s\n", (int)(s->text.end - from), from);
-	x->has_global |= s->kind == DRBD_SECTION_GLOBAL;
-	x->has_resource |= s->kind == DRBD_SECTION_RESOURCE;
+	fprintf(ctx->out, "%.*s\n", (int)(section->text.end - from), from);
+	ctx->has_global |= section->kind == DRBD_SECTION_GLOBAL;
+	ctx->has_resource |= section->kind == DRBD_SECTION_RESOURCE;
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-	return strcmp(a, b);
-}
-
-static bool first_visit(struct extraction *x, const char *path)
+static bool first_visit(struct extraction *ctx, const char *path)
 {
 	char *real = realpath(path, NULL);
-	char **node = real ? tsearch(real, &x->seen, compare_paths) : NULL;
 
-	if (node && *node == real)
-		return true;
-	free(real);
-	return false;
+	return real && g_hash_table_add(ctx->seen, real);
 }
 
-static int extract_file(struct extraction *x, const char *path);
+static int extract_file(struct extraction *ctx, const char *path);
 
-static void extract_included(struct extraction *x, const char *path, struct drbd_span name)
+static void extract_included(struct extraction *ctx, const char *path, struct drbd_span name)
 {
 	char pattern[PATH_MAX];
 	glob_t files;
@@ -105,35 +97,38 @@ static void extract_included(struct extraction *x, const char *path, struct drbd
 		 (int)(name.end - name.begin), name.begin);
 	if (glob(pattern, 0, NULL, &files) != 0)
 		return;
+	/* Ignore errors: an unreadable file may belong to another resource. */
 	for (size_t i = 0; i < files.gl_pathc; i++)
-		extract_file(x, files.gl_pathv[i]); /* an unreadable one may be another's */
+		extract_file(ctx, files.gl_pathv[i]);
 	globfree(&files);
 }
 
-static int extract_file(struct extraction *x, const char *path)
+static int extract_file(struct extraction *ctx, const char *path)
 {
 	ferry_autofree char *text = NULL;
-	struct drbd_section s;
+	struct drbd_section section;
 	struct drbd_span rest;
 	size_t len;
 	int r = io_read_file(path, FILE_MAX, &text, &len);
 
-	if (r < 0 || !first_visit(x, path))
+	if (r < 0 || !first_visit(ctx, path))
 		return r;
 	rest = (struct drbd_span){ text, text + len };
-	while (drbd_section_next(&rest, &s)) {
-		if (s.kind == DRBD_SECTION_INCLUDE)
-			extract_included(x, path, s.name);
-		else if (s.kind == DRBD_SECTION_GLOBAL || s.kind == DRBD_SECTION_COMMON ||
-			 (s.kind == DRBD_SECTION_RESOURCE && drbd_span_is(s.name, x->resource)))
-			copy_section(x, path, text, &s);
+	while (drbd_section_next(&rest, &section)) {
+		if (section.kind == DRBD_SECTION_INCLUDE)
+			extract_included(ctx, path, section.name);
+		else if (section.kind == DRBD_SECTION_GLOBAL ||
+			 section.kind == DRBD_SECTION_COMMON ||
+			 (section.kind == DRBD_SECTION_RESOURCE &&
+			  drbd_span_is(section.name, ctx->resource)))
+			copy_section(ctx, path, text, &section);
 	}
 	return 0;
 }
 
-static int no_memory(struct ferry_error *err)
+static int oom_error(struct ferry_error *err)
 {
-	error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read DRBD's configuration");
+	error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory reading DRBD configuration");
 	return -ENOMEM;
 }
 
@@ -142,38 +137,36 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 {
 	ferry_autofree char *sections = NULL;
 	size_t len;
-	struct extraction x = { .resource = resource, .out = open_memstream(&sections, &len) };
-	char *text;
+	struct extraction ctx = { .resource = resource, .out = open_memstream(&sections, &len) };
 	int r;
 
-	if (!x.out)
-		return no_memory(err);
-	r = extract_file(&x, path);
-	tdestroy(x.seen, free);
-	if (fclose(x.out) != 0)
-		return no_memory(err);
+	if (!ctx.out)
+		return oom_error(err);
+	ctx.seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
+	r = extract_file(&ctx, path);
+	g_hash_table_destroy(ctx.seen);
+	if (fclose(ctx.out) != 0)
+		return oom_error(err);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s; install drbd-utils", path,
 				 strerror(-r));
-	if (!x.has_resource)
+	if (!ctx.has_resource)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "DRBD resource %s is not in "
 				 "drbdadm's configuration; see /etc/drbd.d",
 				 resource);
-	if (asprintf(&text, "%s%s", x.has_global ? "" : "global {" NO_IP_CHECK " }\n", sections) <
-	    0)
-		return no_memory(err);
-	*ret_text = text;
+	*ret_text =
+		g_strconcat(ctx.has_global ? "" : "global {" NO_IP_CHECK " }\n", sections, NULL);
 	return 0;
 }
 
-/* Print "FILE:LINE" for line WANTED of the snapshot TEXT. */
-static void print_origin(FILE *out, const char *text, unsigned long wanted)
+/* Print the original "FILE:LINE" of a line of the snapshot TEXT. */
+static void print_origin(FILE *out, const char *text, unsigned long snapshot_line)
 {
 	char file[256] = "";
 	unsigned int line = 0, first;
 
-	for (; wanted > 1 && *text; wanted--) {
+	for (; snapshot_line > 1 && *text; snapshot_line--) {
 		bool marker = strncmp(text, ORIGIN, strlen(ORIGIN)) == 0 &&
 			      sscanf(text, ORIGIN "%u of %255[^\n]", &first, file) == 2;
 
@@ -184,7 +177,7 @@ static void print_origin(FILE *out, const char *text, unsigned long wanted)
 	fprintf(out, "%s:%u", file, line);
 }
 
-/* Report drbdadm's MESSAGE about TEXT in the file TEMP, with the places in the original files. */
+/* Report MESSAGE, mapping positions in TEMP, which contains TEXT, to the original files. */
 static int drbdadm_error(char *message, const char *temp, const char *text, struct ferry_error *err)
 {
 	ferry_autofree char *translated = NULL;
@@ -192,14 +185,14 @@ static int drbdadm_error(char *message, const char *temp, const char *text, stru
 	FILE *out = open_memstream(&translated, &len);
 
 	if (!out)
-		return no_memory(err);
+		return oom_error(err);
 	for (char *p; (p = strstr(message, temp)) && p[strlen(temp)] == ':';) {
 		fprintf(out, "%.*s", (int)(p - message), message);
 		print_origin(out, text, strtoul(p + strlen(temp) + 1, &message, 10));
 	}
 	fputs(message, out);
 	if (fclose(out) != 0)
-		return no_memory(err);
+		return oom_error(err);
 	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "drbdadm: %s", translated);
 }
 
@@ -210,8 +203,9 @@ static int snapshot_error(int r, struct ferry_error *err)
 }
 
 /* Run drbdadm COMMAND [OBJECT] with TEXT as its configuration. The caller frees *RET_OUTPUT. */
-static int drbdadm_with(const char *text, const char *command, const char *object,
-			struct ferry_deadline deadline, char **ret_output, struct ferry_error *err)
+static int run_with_config(const char *text, const char *command, const char *object,
+			   struct ferry_deadline deadline, char **ret_output,
+			   struct ferry_error *err)
 {
 	char temp[] = SNAPSHOT_DIR "/.new-XXXXXX";
 	const char *const argv[] = { "drbdadm", "--config-file", temp, command, object, NULL };
@@ -235,8 +229,8 @@ static int drbdadm_with(const char *text, const char *command, const char *objec
 	return res.status == 0 ? 0 : drbdadm_error(res.err, temp, text, err);
 }
 
-static int parse_here(const char *xml, const char *resource, struct drbd_conf *ret_conf,
-		      struct ferry_error *err)
+static int parse_local(const char *xml, const char *resource, struct drbd_conf *ret_conf,
+		       struct ferry_error *err)
 {
 	struct utsname host = { .nodename = "" };
 	int r;
@@ -252,12 +246,12 @@ int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 		    struct drbd_conf *ret_conf, struct ferry_error *err)
 {
 	ferry_autofree char *text = NULL, *xml = NULL;
-	int r = drbd_files_extract(main_file(), resource, &text, err);
+	int r = drbd_files_extract(default_config_file(), resource, &text, err);
 
 	if (r < 0)
 		return r;
-	r = drbdadm_with(text, "dump-xml", NULL, deadline, &xml, err);
-	return r < 0 ? r : parse_here(xml, resource, ret_conf, err);
+	r = run_with_config(text, "dump-xml", NULL, deadline, &xml, err);
+	return r < 0 ? r : parse_local(xml, resource, ret_conf, err);
 }
 
 int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline deadline,
@@ -265,12 +259,12 @@ int drbd_files_check_metadata(const char *resource, int volume, struct ferry_dea
 {
 	ferry_autofree char *text = NULL, *state = NULL;
 	char object[NAME_SIZE + 16];
-	int r = drbd_files_extract(main_file(), resource, &text, err);
+	int r = drbd_files_extract(default_config_file(), resource, &text, err);
 
 	if (r < 0)
 		return r;
 	snprintf(object, sizeof object, "%s/%d", resource, volume);
-	r = drbdadm_with(text, "dstate", object, deadline, &state, err);
+	r = run_with_config(text, "dstate", object, deadline, &state, err);
 	if (r == -EINVAL)
 		error_context(err,
 			      "cannot read the metadata of %s (if it is new: drbdadm create-md)",
@@ -287,16 +281,16 @@ int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 {
 	ferry_autofree char *old = NULL, *text = NULL, *xml = NULL;
 	struct drbd_conf conf;
-	int r = drbd_files_extract(main_file(), resource, &text, err);
+	int r = drbd_files_extract(default_config_file(), resource, &text, err);
 
 	if (r < 0)
 		return r;
 	if (statefile_read(&conf_file, resource, &old, NULL, NULL) == 0 && strcmp(old, text) == 0)
 		return 0;
-	r = drbdadm_with(text, "dump-xml", NULL, deadline, &xml, err);
+	r = run_with_config(text, "dump-xml", NULL, deadline, &xml, err);
 	if (r < 0)
 		return r;
-	r = parse_here(xml, resource, &conf, err);
+	r = parse_local(xml, resource, &conf, err);
 	if (r == 0 && old)
 		r = drbd_conf_check_local(&conf, err);
 	if (r < 0)
@@ -307,8 +301,8 @@ int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 	return statefile_write(&conf_file, resource, text, err);
 }
 
-static int register_as(const char *kind, const char *name, const char *target,
-		       struct ferry_error *err)
+static int register_link(const char *kind, const char *name, const char *target,
+			 struct ferry_error *err)
 {
 	char link[NAME_SIZE + 64], temp[sizeof link + 8], old[DRBD_SNAPSHOT_PATH_SIZE] = "";
 
@@ -331,10 +325,10 @@ int drbd_snapshot_register(const struct drbd_state *state, struct ferry_error *e
 
 	if (!path || access(path, R_OK) < 0)
 		return 0;
-	r = register_as("resource", state->resource, path, err);
+	r = register_link("resource", state->resource, path, err);
 	for (unsigned int i = 0; r == 0 && i < state->nvolumes; i++) {
 		snprintf(minor, sizeof minor, "%d", state->volumes[i].minor);
-		r = register_as("minor", minor, path, err);
+		r = register_link("minor", minor, path, err);
 	}
 	return r;
 }
@@ -344,7 +338,7 @@ int drbd_snapshot_read(const char *resource, struct drbd_conf *ret_conf)
 	ferry_autofree char *xml = NULL;
 	int r = statefile_read(&xml_file, resource, &xml, NULL, NULL);
 
-	return r < 0 ? r : parse_here(xml, resource, ret_conf, NULL);
+	return r < 0 ? r : parse_local(xml, resource, ret_conf, NULL);
 }
 
 const char *drbd_snapshot_path(const char *resource, char buf[DRBD_SNAPSHOT_PATH_SIZE])
@@ -352,7 +346,7 @@ const char *drbd_snapshot_path(const char *resource, char buf[DRBD_SNAPSHOT_PATH
 	ferry_autofree char *path = statefile_path(&conf_file, resource, NULL);
 
 	if (!path || access(path, R_OK) < 0)
-		return main_file();
+		return default_config_file();
 	snprintf(buf, DRBD_SNAPSHOT_PATH_SIZE, "%s", path);
 	return buf;
 }

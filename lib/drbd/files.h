@@ -18,25 +18,35 @@
 
 #define DRBD_SNAPSHOT_PATH_SIZE (NAME_SIZE + 32)
 
-/* The text of a snapshot of RESOURCE, from the file PATH and those that it includes; not validated.
- * The caller frees it. -ENOENT if they do not define RESOURCE. */
+/*
+ * Build an unvalidated snapshot of RESOURCE from the file PATH and its includes. The caller frees
+ * *ret_text. Returns -ENOENT if RESOURCE is not defined.
+ */
 int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 		       struct ferry_error *err);
-/* RESOURCE on this host, as the files have it now. Its address need not be present. */
+
+/* Read RESOURCE from the configuration files. Its local address may be missing. */
 int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 		    struct drbd_conf *ret_conf, struct ferry_error *err);
+
 /* -EINVAL if VOLUME is not attached and has no valid metadata, or its disk is in use. */
 int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline deadline,
 			      struct ferry_error *err);
 
-/* Make the snapshot follow the files. Runs no program if they have not changed. An existing
- * snapshot is kept, with an error, if they are invalid or fail drbd_conf_check(). */
+/*
+ * Refresh the snapshot; runs no program if the files are unchanged. If they are invalid or fail
+ * drbd_conf_check(), an existing snapshot is kept and an error returned.
+ */
 int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err);
-/* Have drbdadm use the snapshot, if there is one, for the handlers of STATE and of its minors. */
+
+/* Make drbdadm use the snapshot, if any, for the handlers of the resource and its minors. */
 int drbd_snapshot_register(const struct drbd_state *state, struct ferry_error *err);
-/* Runs no program. -ENOENT if there is no snapshot. */
+
+/* Read the snapshot without running a program. Returns -ENOENT if there is none. */
 int drbd_snapshot_read(const char *resource, struct drbd_conf *ret_conf);
-/* The file for drbdadm's --config-file: the snapshot, written into BUF, or else drbdadm's own. */
+
+/* The argument for drbdadm --config-file: the snapshot's path (in BUF), or the default file. */
 const char *drbd_snapshot_path(const char *resource, char buf[DRBD_SNAPSHOT_PATH_SIZE]);
+
 void drbd_snapshot_remove(const char *resource);

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `drbdsetup events2 --now` of all resources: finds the resource that a device belongs to. Source
- * and texts as in drbd_events.h. */
+/* Lookups in the output of drbdsetup and in the kernel log. */
 #pragma once
 
 #include <stddef.h>
 
-/* 0 with the name of the resource whose device has MINOR; -ENOENT if none has; -ENAMETOOLONG. */
+/*
+ * Find the resource that owns MINOR in EVENTS, the output of `drbdsetup events2 --now` for all
+ * resources (see events.h). Returns 0, -ENOENT or -ENAMETOOLONG.
+ */
 int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t size);
 
 enum drbd_attempt {
-	DRBD_ATTEMPT_UNKNOWN, /* the log no longer has it */
-	DRBD_ATTEMPT_NO_ADDRESS, /* given up, because the local address was missing */
+	DRBD_ATTEMPT_UNKNOWN, /* no longer in the log */
+	DRBD_ATTEMPT_NO_ADDRESS, /* failed because the local address was missing */
 	DRBD_ATTEMPT_OTHER, /* anything else, such as a split brain or a disconnect */
 };
 
-/* What became of the last "connect" of RESOURCE, by the kernel's LOG; DRBD 8.4 tells that nowhere
- * else. Source: drbd_try_connect() and prepare_listen_socket() in Linux's drbd_receiver.c. */
+/*
+ * Outcome of RESOURCE's last connection attempt, which DRBD 8.4 reports only in the kernel LOG.
+ * Source: drbd_try_connect() and prepare_listen_socket() in Linux's drbd_receiver.c.
+ */
 enum drbd_attempt drbd_find_attempt(const char *log, const char *resource);

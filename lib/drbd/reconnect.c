@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * DRBD 8.4 goes StandAlone for good if its local address is missing when it tries to connect.
- * NetworkManager and systemd-networkd remove the address of a direct link whenever the peer is off.
+ * Reconnection after the loss of the local address.
+ *
+ * DRBD 8.4 stays StandAlone if its address is missing when it tries to connect. NetworkManager and
+ * systemd-networkd remove the address of a direct link whenever the peer is powered off.
  */
 #include <errno.h>
 #include <netdb.h>
@@ -18,7 +20,7 @@
 #include "lib/util/log.h"
 #include "lib/util/statefile.h"
 
-/* A file for each resource that waits for its address: the kernel's log may wrap meanwhile. */
+/* Exists while a resource waits for its address, because the kernel log may wrap. */
 static const struct statefile waiting_file = { STATEFILE_RUN "/drbd", ".reconnect", NULL };
 
 #define SYSLOG_ACTION_READ_ALL 3 /* syslog(2) */
@@ -28,14 +30,15 @@ bool drbd_address_missing(const struct drbd_conf *conf)
 {
 	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
 	ferry_autoclose int fd = -1;
-	struct addrinfo *a;
+	struct addrinfo *addr;
 	bool missing;
 
-	if (getaddrinfo(conf->address, NULL, &hints, &a) != 0)
+	if (getaddrinfo(conf->address, NULL, &hints, &addr) != 0)
 		return false;
-	fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	missing = fd >= 0 && bind(fd, a->ai_addr, a->ai_addrlen) < 0 && errno == EADDRNOTAVAIL;
-	freeaddrinfo(a);
+	fd = socket(addr->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	missing =
+		fd >= 0 && bind(fd, addr->ai_addr, addr->ai_addrlen) < 0 && errno == EADDRNOTAVAIL;
+	freeaddrinfo(addr);
 	return missing;
 }
 
@@ -63,7 +66,7 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 	if (!statefile_exists(&waiting_file, state->resource)) {
 		if (last == DRBD_ATTEMPT_UNKNOWN)
 			return 0;
-		log_warning("%s lost its local address; connecting when that is back",
+		log_warning("%s lost its local address; will reconnect when it returns",
 			    state->resource);
 		statefile_write(&waiting_file, state->resource, "", NULL);
 	}

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Splitting of DRBD configuration files into top-level statements. */
 /* Pure: no I/O, no clock. */
 #include "lib/drbd/sections.h"
 
+#include <glib.h>
 #include <string.h>
 
 bool drbd_span_is(struct drbd_span span, const char *word)
@@ -11,14 +13,14 @@ bool drbd_span_is(struct drbd_span span, const char *word)
 	return (size_t)(span.end - span.begin) == len && memcmp(span.begin, word, len) == 0;
 }
 
-/* Take a word, a quoted string or a punctuation mark off REST. Empty at the end. */
+/* Consume a word, quoted string or punctuation mark. Returns an empty span at the end. */
 static struct drbd_span next_token(struct drbd_span *rest)
 {
 	const char *p = rest->begin, *end = rest->end, *begin;
-	bool comment = false;
+	bool in_comment = false;
 
-	for (; p < end && (comment || strchr(" \t\r\n#", *p)); p++)
-		comment = *p == '#' || (comment && *p != '\n');
+	for (; p < end && (in_comment || strchr(" \t\r\n#", *p)); p++)
+		in_comment = *p == '#' || (in_comment && *p != '\n');
 	begin = p;
 	if (p < end && *p == '"') {
 		for (p++; p < end && *p != '"' && *p != '\n'; p++)
@@ -46,7 +48,7 @@ static struct drbd_span peek_value(struct drbd_span rest)
 }
 
 /* The statement that WORD would begin, if REST follows it. */
-static enum drbd_section_kind kind_of(struct drbd_span word, struct drbd_span rest)
+static enum drbd_section_kind statement_kind(struct drbd_span word, struct drbd_span rest)
 {
 	if (drbd_span_is(word, "skip"))
 		return DRBD_SECTION_SKIP;
@@ -72,16 +74,16 @@ static bool is_mistyped_resource(struct drbd_span word, struct drbd_span rest)
 		"on", "floating", "stacked-on-top-of", "volume", "connection", "}",
 	};
 
-	for (size_t i = 0; i < sizeof subsections / sizeof *subsections; i++)
+	for (size_t i = 0; i < G_N_ELEMENTS(subsections); i++)
 		if (drbd_span_is(word, subsections[i]))
 			return false;
 	next_token(&rest);
 	return drbd_span_is(word, "resource") || drbd_span_is(next_token(&rest), "{");
 }
 
-static bool ends_section(const struct drbd_section *s, int depth, enum drbd_section_kind next)
+static bool ends_section(const struct drbd_section *section, int depth, enum drbd_section_kind next)
 {
-	if (s->kind == DRBD_SECTION_SKIP && (!s->body || depth > 0))
+	if (section->kind == DRBD_SECTION_SKIP && (!section->body || depth > 0))
 		return false;
 	return next == DRBD_SECTION_RESOURCE || (next != DRBD_SECTION_UNKNOWN && depth <= 0);
 }
@@ -89,29 +91,30 @@ static bool ends_section(const struct drbd_section *s, int depth, enum drbd_sect
 bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 {
 	struct drbd_span token = next_token(rest);
-	struct drbd_section s = { .text = token };
+	struct drbd_section section = { .text = token };
 	int depth = 0;
 
 	if (token.begin == token.end)
 		return false;
-	s.kind = kind_of(token, *rest);
-	s.name = peek_value(*rest);
+	section.kind = statement_kind(token, *rest);
+	section.name = peek_value(*rest);
 	for (;;) {
 		token = next_token(rest);
-		if (token.begin == token.end || ends_section(&s, depth, kind_of(token, *rest)))
+		if (token.begin == token.end ||
+		    ends_section(&section, depth, statement_kind(token, *rest)))
 			break;
-		if (depth == 0 && s.text.end[-1] == '}' && is_mistyped_resource(token, *rest))
+		if (depth == 0 && section.text.end[-1] == '}' && is_mistyped_resource(token, *rest))
 			break;
-		s.text.end = token.end;
+		section.text.end = token.end;
 		depth += drbd_span_is(token, "{") - drbd_span_is(token, "}");
-		if (depth == 1 && !s.body)
-			s.body = token.end;
+		if (depth == 1 && !section.body)
+			section.body = token.end;
 		if (drbd_span_is(token, "template-file"))
-			s.template = peek_value(*rest);
+			section.template = peek_value(*rest);
 	}
-	if (s.template.begin && s.template.end > s.text.end) /* it lacks its value */
-		s.template = (struct drbd_span){ NULL, NULL };
+	if (section.template.begin && section.template.end > section.text.end) /* no value */
+		section.template = (struct drbd_span){ NULL, NULL };
 	rest->begin = token.begin;
-	*ret_section = s;
+	*ret_section = section;
 	return true;
 }

@@ -31,7 +31,7 @@ struct drbd_section {
 };
 
 /*
- * Take the next statement off REST; false at the end. Its text includes any stray words up to the
+ * Consume the next statement of REST; false at the end. Its text includes any stray words up to the
  * next statement, so a misplaced brace stays a syntax error. A missing brace does not hide the
  * resources that follow.
  */

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Predicates and descriptions of a struct drbd_state (events.h). */
 /* Pure: no I/O, no clock. */
-/* What a struct drbd_state means (declared in drbd_events.h), and DRBD's words (drbd_words.h). */
 #include <errno.h>
+#include <glib.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/drbd/events.h"
-#include "lib/drbd/words.h"
+#include "lib/drbd/state_priv.h"
 
 static const char *const role_names[] = {
 	[DRBD_ROLE_UNKNOWN] = "Unknown",
@@ -23,32 +24,32 @@ static const char *const disk_names[] = {
 	[DRBD_CONSISTENT] = "Consistent",   [DRBD_UPTODATE] = "UpToDate",
 };
 
-const char *drbd_role_name(enum drbd_role r)
+const char *drbd_role_name(enum drbd_role role)
 {
-	return (unsigned int)r <= DRBD_PRIMARY ? role_names[r] : "Unknown";
+	return (unsigned int)role <= DRBD_PRIMARY ? role_names[role] : "Unknown";
 }
 
-const char *drbd_disk_name(enum drbd_disk d)
+const char *drbd_disk_name(enum drbd_disk disk)
 {
-	return (unsigned int)d <= DRBD_UPTODATE ? disk_names[d] : "DUnknown";
+	return (unsigned int)disk <= DRBD_UPTODATE ? disk_names[disk] : "DUnknown";
 }
 
-int drbd_role_read(const char *word, enum drbd_role *ret)
+int drbd_role_parse(const char *name, enum drbd_role *ret)
 {
-	for (enum drbd_role r = DRBD_ROLE_UNKNOWN; r <= DRBD_PRIMARY; r++) {
-		if (strcmp(word, role_names[r]) == 0) {
-			*ret = r;
+	for (enum drbd_role role = DRBD_ROLE_UNKNOWN; role <= DRBD_PRIMARY; role++) {
+		if (strcmp(name, role_names[role]) == 0) {
+			*ret = role;
 			return 0;
 		}
 	}
 	return -EINVAL;
 }
 
-int drbd_disk_read(const char *word, enum drbd_disk *ret)
+int drbd_disk_parse(const char *name, enum drbd_disk *ret)
 {
-	for (enum drbd_disk d = DRBD_DISKLESS; d <= DRBD_UPTODATE; d++) {
-		if (strcmp(word, disk_names[d]) == 0) {
-			*ret = d;
+	for (enum drbd_disk disk = DRBD_DISKLESS; disk <= DRBD_UPTODATE; disk++) {
+		if (strcmp(name, disk_names[disk]) == 0) {
+			*ret = disk;
 			return 0;
 		}
 	}
@@ -79,164 +80,167 @@ bool drbd_any_peer_primary(const struct drbd_state *state)
 
 bool drbd_is_sync_target(const struct drbd_state *state)
 {
-	static const char *const words[] = { "StartingSyncT", "WFSyncUUID", "WFBitMapT",
-					     "SyncTarget" };
+	static const char *const target_states[] = {
+		"StartingSyncT", "WFSyncUUID", "WFBitMapT", "SyncTarget", NULL,
+	};
 
 	for (unsigned int i = 0; i < state->npeers; i++)
-		for (unsigned int v = 0; v < state->peers[i].nvolumes; v++)
-			for (size_t w = 0; w < sizeof words / sizeof words[0]; w++)
-				if (strcmp(state->peers[i].volumes[v].replication, words[w]) == 0)
-					return true;
+		for (unsigned int j = 0; j < state->peers[i].nvolumes; j++)
+			if (g_strv_contains(target_states, state->peers[i].volumes[j].replication))
+				return true;
 	return false;
 }
 
-static const struct drbd_peer_volume *peer_volume(const struct drbd_peer *p, int volume)
+static const struct drbd_peer_volume *peer_volume(const struct drbd_peer *peer, int volume)
 {
-	for (unsigned int i = 0; i < p->nvolumes; i++)
-		if (p->volumes[i].volume == volume)
-			return &p->volumes[i];
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (peer->volumes[i].volume == volume)
+			return &peer->volumes[i];
 	return NULL;
 }
 
-/* Whether the peer is diskless on purpose for all volumes: a tie-breaker, which keeps no replica.
- */
-static bool peer_is_client(const struct drbd_state *state, const struct drbd_peer *p)
+/* Whether all of the peer's volumes are intentionally diskless, as on a tiebreaker. */
+static bool peer_is_client(const struct drbd_state *state, const struct drbd_peer *peer)
 {
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		const struct drbd_peer_volume *v = peer_volume(p, state->volumes[i].volume);
+		const struct drbd_peer_volume *vol = peer_volume(peer, state->volumes[i].volume);
 
-		if (!v || !v->client)
+		if (!vol || !vol->client)
 			return false;
 	}
 	return true;
 }
 
-/* The faults as a list in words, cut off where BUF ends; with BUF NULL they are only counted. */
+/* A comma-separated list, truncated to SIZE. If BUF is NULL, faults are only counted. */
 struct faults {
 	char *buf;
 	size_t size;
 	unsigned int count;
 };
 
-static void __attribute__((format(printf, 2, 3))) fault(struct faults *f, const char *fmt, ...)
+static void __attribute__((format(printf, 2, 3))) add_fault(struct faults *faults, const char *fmt,
+							    ...)
 {
-	size_t used = f->buf ? strnlen(f->buf, f->size) : 0;
+	size_t used = faults->buf ? strnlen(faults->buf, faults->size) : 0;
 	va_list ap;
 
-	if (f->count++ > 0 && used + 2 < f->size) {
-		strcpy(f->buf + used, ", ");
+	if (faults->count++ > 0 && used + 2 < faults->size) {
+		strcpy(faults->buf + used, ", ");
 		used += 2;
 	}
-	if (used >= f->size)
+	if (used >= faults->size)
 		return;
 	va_start(ap, fmt);
-	vsnprintf(f->buf + used, f->size - used, fmt, ap);
+	vsnprintf(faults->buf + used, faults->size - used, fmt, ap);
 	va_end(ap);
 }
 
-static void peer_faults(const struct drbd_state *state, const struct drbd_peer *p, struct faults *f)
+static void collect_peer_faults(const struct drbd_state *state, const struct drbd_peer *peer,
+				struct faults *faults)
 {
-	char peer[NAME_SIZE + 8] = "the peer";
+	char label[NAME_SIZE + 8] = "the peer";
 
 	/* DRBD 8.4 does not know its peer's name, and calls it "peer". */
-	if (p->name[0] && strcmp(p->name, "peer") != 0)
-		snprintf(peer, sizeof peer, "peer %s", p->name);
-	if (!p->connected) {
-		fault(f, "%s is not connected (%s)", peer, p->connection);
+	if (peer->name[0] && strcmp(peer->name, "peer") != 0)
+		snprintf(label, sizeof label, "peer %s", peer->name);
+	if (!peer->connected) {
+		add_fault(faults, "%s is not connected (%s)", label, peer->connection);
 		return;
 	}
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		int volume = state->volumes[i].volume;
-		const struct drbd_peer_volume *v = peer_volume(p, volume);
+		const struct drbd_peer_volume *vol = peer_volume(peer, volume);
 
-		if (!v) {
-			fault(f, "%s does not know volume %d", peer, volume);
+		if (!vol) {
+			add_fault(faults, "%s has no volume %d", label, volume);
 			continue;
 		}
-		if (v->disk != DRBD_UPTODATE)
-			fault(f, "volume %d on %s is %s", volume, peer, drbd_disk_name(v->disk));
-		if (strcmp(v->replication, "Established") != 0)
-			fault(f, "volume %d with %s is in state %s", volume, peer, v->replication);
+		if (vol->disk != DRBD_UPTODATE)
+			add_fault(faults, "volume %d on %s is %s", volume, label,
+				  drbd_disk_name(vol->disk));
+		if (strcmp(vol->replication, "Established") != 0)
+			add_fault(faults, "volume %d with %s is in state %s", volume, label,
+				  vol->replication);
 	}
 }
 
-/* Whether volume V was just created, on this node and all peers, and nobody has chosen yet whose
- * data counts: DRBD waits for that for ever. */
-static bool is_new(const struct drbd_state *state, const struct drbd_volume *v)
+/* A new volume is Inconsistent on all nodes until an administrator picks the sync source. */
+static bool needs_initial_sync(const struct drbd_state *state, const struct drbd_volume *vol)
 {
-	unsigned int same = 0;
+	unsigned int inconsistent_peers = 0;
 
-	for (unsigned int i = 0; v->disk == DRBD_INCONSISTENT && i < state->npeers; i++) {
-		const struct drbd_peer_volume *p = peer_volume(&state->peers[i], v->volume);
+	for (unsigned int i = 0; vol->disk == DRBD_INCONSISTENT && i < state->npeers; i++) {
+		const struct drbd_peer_volume *remote = peer_volume(&state->peers[i], vol->volume);
 
-		if (!state->peers[i].connected || !p || p->disk != DRBD_INCONSISTENT ||
-		    strcmp(p->replication, "Established") != 0)
+		if (!state->peers[i].connected || !remote || remote->disk != DRBD_INCONSISTENT ||
+		    strcmp(remote->replication, "Established") != 0)
 			return false;
-		same++;
+		inconsistent_peers++;
 	}
-	return same > 0;
+	return inconsistent_peers > 0;
 }
 
-static void all_faults(const struct drbd_state *state, bool want_own_disk, struct faults *f)
+static void collect_faults(const struct drbd_state *state, bool need_local_disk,
+			   struct faults *faults)
 {
 	unsigned int replicas = 0;
 
 	if (!state->initial_done)
-		fault(f, "DRBD has not told its whole state yet");
+		add_fault(faults, "DRBD state is still incomplete");
 	if (!state->exists || state->nvolumes == 0) {
-		fault(f, "DRBD resource %s is not up", state->resource);
+		add_fault(faults, "DRBD resource %s is not up", state->resource);
 		return;
 	}
 	if (state->suspended)
-		fault(f, "I/O is suspended (%s)", state->suspended_why);
+		add_fault(faults, "I/O is suspended (%s)", state->suspended_reason);
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		enum drbd_disk disk = state->volumes[i].disk;
 
-		if (is_new(state, &state->volumes[i]))
-			fault(f,
-			      "volume %d is new, and it was never said whose disk counts: see man "
-			      "ferry-drbd, A NEW RESOURCE",
-			      state->volumes[i].volume);
-		else if (disk != DRBD_UPTODATE && (want_own_disk || disk != DRBD_DISKLESS))
-			fault(f, "volume %d here is %s", state->volumes[i].volume,
-			      drbd_disk_name(disk));
+		if (needs_initial_sync(state, &state->volumes[i]))
+			add_fault(faults,
+				  "volume %d is new and needs an initial sync; see man ferry-drbd, "
+				  "A NEW RESOURCE",
+				  state->volumes[i].volume);
+		else if (disk != DRBD_UPTODATE && (need_local_disk || disk != DRBD_DISKLESS))
+			add_fault(faults, "local volume %d is %s", state->volumes[i].volume,
+				  drbd_disk_name(disk));
 	}
 	for (unsigned int i = 0; i < state->npeers; i++) {
 		if (peer_is_client(state, &state->peers[i]))
 			continue;
 		replicas++;
-		peer_faults(state, &state->peers[i], f);
+		collect_peer_faults(state, &state->peers[i], faults);
 	}
 	if (replicas == 0)
-		fault(f, "there is no peer with a replica");
+		add_fault(faults, "no peer with a replica");
 }
 
 bool drbd_fully_redundant(const struct drbd_state *state)
 {
-	struct faults f = { NULL, 0, 0 };
+	struct faults faults = { NULL, 0, 0 };
 
-	all_faults(state, true, &f);
-	return f.count == 0;
+	collect_faults(state, true, &faults);
+	return faults.count == 0;
 }
 
-bool drbd_peers_current(const struct drbd_state *state, char *ret_why, size_t size)
+bool drbd_peers_current(const struct drbd_state *state, char *ret_reason, size_t size)
 {
-	struct faults f = { ret_why, size, 0 };
+	struct faults faults = { ret_reason, size, 0 };
 
 	if (size > 0)
-		ret_why[0] = '\0';
-	all_faults(state, false, &f);
-	return f.count == 0;
+		ret_reason[0] = '\0';
+	collect_faults(state, false, &faults);
+	return faults.count == 0;
 }
 
 void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size)
 {
-	struct faults f = { buf, size, 0 };
+	struct faults faults = { buf, size, 0 };
 
 	if (size == 0)
 		return;
 	buf[0] = '\0';
-	all_faults(state, true, &f);
+	collect_faults(state, true, &faults);
 }
 
 bool drbd_standalone(const struct drbd_state *state)

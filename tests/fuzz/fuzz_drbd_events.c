@@ -1,46 +1,45 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stream of events, fed line by line: a refused line changes nothing, and what is kept is in
- * range. */
+/* Fuzz the events2 parser. A rejected line must leave the state unchanged. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/drbd/events.h"
 #include "tests/fuzz/fuzz.h"
 
-static void check(const struct drbd_state *s)
+static void check_invariants(const struct drbd_state *state)
 {
-	char why[512];
+	char reason[512];
 
-	must(s->nvolumes <= DRBD_MAX_VOLUMES && s->npeers <= DRBD_MAX_PEERS);
-	for (unsigned int i = 1; i < s->nvolumes; i++)
-		must(s->volumes[i - 1].volume < s->volumes[i].volume);
-	for (unsigned int i = 0; i < s->npeers; i++)
-		must(s->peers[i].nvolumes <= DRBD_MAX_VOLUMES);
-	must(!drbd_fully_redundant(s) || (s->exists && drbd_all_uptodate(s)));
-	drbd_redundancy_text(s, why, sizeof why);
-	must(drbd_fully_redundant(s) == (*why == '\0'));
-	must(drbd_peers_current(s, why, sizeof why) == (*why == '\0'));
-	must(!drbd_fully_redundant(s) || drbd_peers_current(s, why, sizeof why));
+	must(state->nvolumes <= DRBD_MAX_VOLUMES && state->npeers <= DRBD_MAX_PEERS);
+	for (unsigned int i = 1; i < state->nvolumes; i++)
+		must(state->volumes[i - 1].volume < state->volumes[i].volume);
+	for (unsigned int i = 0; i < state->npeers; i++)
+		must(state->peers[i].nvolumes <= DRBD_MAX_VOLUMES);
+	must(!drbd_fully_redundant(state) || (state->exists && drbd_all_uptodate(state)));
+	drbd_redundancy_text(state, reason, sizeof reason);
+	must(drbd_fully_redundant(state) == (*reason == '\0'));
+	must(drbd_peers_current(state, reason, sizeof reason) == (*reason == '\0'));
+	must(!drbd_fully_redundant(state) || drbd_peers_current(state, reason, sizeof reason));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static struct drbd_state s, before; /* large */
+	static struct drbd_state state, before; /* large */
 	const char *p = (const char *)data, *end = p + size;
 
-	drbd_state_init(&s, "r0");
+	drbd_state_init(&state, "r0");
 	while (p < end) {
 		const char *nl = memchr(p, '\n', (size_t)(end - p));
 		size_t len = (size_t)((nl ? nl : end) - p);
-		struct ferry_error e = FERRY_ERROR_INIT;
+		struct ferry_error err = FERRY_ERROR_INIT;
 
-		memcpy(&before, &s, sizeof s);
-		if (drbd_state_feed(&s, p, len, &e) < 0) {
-			must(e.code != 0);
-			must(memcmp(&before, &s, sizeof s) == 0);
+		memcpy(&before, &state, sizeof state);
+		if (drbd_state_feed(&state, p, len, &err) < 0) {
+			must(err.code != 0);
+			must(memcmp(&before, &state, sizeof state) == 0);
 		}
 		p += len + 1;
 	}
-	check(&s);
+	check_invariants(&state);
 	return 0;
 }

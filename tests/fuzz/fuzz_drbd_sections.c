@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* DRBD's configuration files: sections follow one another, and their parts lie within them. */
+/* Fuzz the configuration splitter. Sections must not overlap, and must contain their parts. */
 #include "lib/drbd/sections.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -7,14 +7,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const char *last = (const char *)data;
 	struct drbd_span rest = { last, last + size };
-	struct drbd_section s;
+	struct drbd_section section;
 
-	while (drbd_section_next(&rest, &s)) {
-		must(last <= s.text.begin && s.text.begin < s.text.end && s.text.end <= rest.end);
-		must(s.name.begin <= s.name.end && s.name.end <= rest.end);
-		must(!s.body || (s.text.begin < s.body && s.body <= s.text.end));
-		must(!s.template.begin || s.template.end <= s.text.end);
-		last = s.text.end;
+	while (drbd_section_next(&rest, &section)) {
+		must(last <= section.text.begin && section.text.begin < section.text.end &&
+		     section.text.end <= rest.end);
+		must(section.name.begin <= section.name.end && section.name.end <= rest.end);
+		must(!section.body ||
+		     (section.text.begin < section.body && section.body <= section.text.end));
+		must(!section.template.begin || section.template.end <= section.text.end);
+		last = section.text.end;
 	}
 	return 0;
 }

@@ -21,20 +21,20 @@
 #define NOW(what) "drbd/9.3.3/now-" what ".txt"
 
 /* The state after the first LINES lines of a transcript. */
-static void replay(const char *name, unsigned int lines, struct drbd_state *s)
+static void replay(const char *name, unsigned int lines, struct drbd_state *drbd)
 {
 	ferry_autofree char *text = fixture_read(name, NULL);
 	char *rest = text;
 
-	drbd_state_init(s, "r0");
+	drbd_state_init(drbd, "r0");
 	while (lines-- > 0) {
 		const char *line = strsep(&rest, "\n");
 
 		if (line[0] == '2') /* a time stamp */
 			line += strcspn(line, " ") + 1;
-		if (s->initial_done && strncmp(line, "exists", 6) == 0) /* a reboot */
-			drbd_state_init(s, "r0");
-		assert_int_equal(drbd_state_feed(s, line, strlen(line), NULL), 0);
+		if (drbd->initial_done && strncmp(line, "exists", 6) == 0) /* a reboot */
+			drbd_state_init(drbd, "r0");
+		assert_int_equal(drbd_state_feed(drbd, line, strlen(line), NULL), 0);
 	}
 }
 
@@ -44,7 +44,7 @@ static void test_states(void **state)
 		const char *name;
 		unsigned int line;
 		const char *summary, *detail;
-	} moments[] = {
+	} cases[] = {
 		{ NODE1, 6, "Secondary Inconsistent out-of-sync", "volume 0 is new" },
 		{ NODE1, 13, "Primary UpToDate out-of-sync", "node2 is in state SyncSource" },
 		{ NODE1, 19, "Secondary UpToDate redundant", "" },
@@ -55,7 +55,7 @@ static void test_states(void **state)
 		{ NODE1, 101, "Secondary Outdated out-of-sync peer-primary target", "WFBitMapT" },
 		{ NODE1, 106, "Secondary Inconsistent out-of-sync peer-primary target",
 		  "SyncTarget" },
-		/* For a moment only, when the Primary is lost. */
+		/* Transient, after losing the Primary. */
 		{ NODE1, 114, "Secondary Consistent disconnected", "(NetworkFailure)" },
 		{ NODE1, 122, "Secondary UpToDate disconnected", "(Connecting)" },
 		{ NODE1, 137, "Primary UpToDate standalone", "(StandAlone)" },
@@ -70,43 +70,44 @@ static void test_states(void **state)
 		{ NOW("secondary-connected"), 6, "Secondary UpToDate redundant peer-primary", "" },
 		{ NOW("primary-after-split-brain"), 6, "Primary UpToDate standalone", "node2" },
 	};
-	struct drbd_state s;
+	struct drbd_state drbd;
 	char text[300];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof moments / sizeof *moments; i++) {
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		const char *degradation;
 
-		replay(moments[i].name, moments[i].line, &s);
-		degradation = drbd_degradation(&s);
-		snprintf(text, sizeof text, "%s %s %s%s%s", drbd_role_name(s.role),
-			 drbd_disk_name(s.volumes[0].disk), degradation ? degradation : "redundant",
-			 drbd_any_peer_primary(&s) ? " peer-primary" : "",
-			 drbd_is_sync_target(&s) ? " target" : "");
-		assert_string_equal(text, moments[i].summary);
-		assert_int_equal(drbd_peers_current(&s, text, sizeof text), !degradation);
-		assert_non_null(strstr(text, moments[i].detail));
+		replay(cases[i].name, cases[i].line, &drbd);
+		degradation = drbd_degradation(&drbd);
+		snprintf(text, sizeof text, "%s %s %s%s%s", drbd_role_name(drbd.role),
+			 drbd_disk_name(drbd.volumes[0].disk),
+			 degradation ? degradation : "redundant",
+			 drbd_any_peer_primary(&drbd) ? " peer-primary" : "",
+			 drbd_is_sync_target(&drbd) ? " target" : "");
+		assert_string_equal(text, cases[i].summary);
+		assert_int_equal(drbd_peers_current(&drbd, text, sizeof text), !degradation);
+		assert_non_null(strstr(text, cases[i].detail));
 	}
-	replay(NODE1, 36, &s);
-	assert_false(s.exists);
+	replay(NODE1, 36, &drbd);
+	assert_false(drbd.exists);
 }
 
 static void test_configuration(void **state)
 {
 	ferry_autofree char *dump = fixture_read("drbd/9.3.3/dump-xml.xml", NULL);
-	struct drbd_conf c;
+	struct drbd_conf conf;
 	char xml[4096];
 
 	(void)state;
 	/* The dump of a single resource lacks the common section, and is refused. */
-	assert_int_equal(drbd_conf_parse(dump, strlen(dump), "r0", "node2", &c, NULL), -EINVAL);
+	assert_int_equal(drbd_conf_parse(dump, strlen(dump), "r0", "node2", &conf, NULL), -EINVAL);
 	snprintf(xml, sizeof xml, "<config>%s</config>", dump);
-	assert_int_equal(drbd_conf_parse(xml, strlen(xml), "r0", "node2", &c, NULL), 0);
-	assert_int_equal(c.nhosts, 2);
-	assert_string_equal(c.disks[0], "/dev/vg0/vm1");
-	assert_string_equal(c.address, "192.0.2.2");
-	assert_string_equal(c.fencing, "resource-and-stonith");
-	assert_false(c.auto_promote || c.allow_two_primaries);
+	assert_int_equal(drbd_conf_parse(xml, strlen(xml), "r0", "node2", &conf, NULL), 0);
+	assert_int_equal(conf.nhosts, 2);
+	assert_string_equal(conf.disks[0], "/dev/vg0/vm1");
+	assert_string_equal(conf.address, "192.0.2.2");
+	assert_string_equal(conf.fencing, "resource-and-stonith");
+	assert_false(conf.auto_promote || conf.allow_two_primaries);
 }
 
 static void test_lookups(void **state)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Two Primaries during a move: every cell of the table, what no order of events may do, scores,
- * what drbdsetup says. */
+/* Dual-primary migration: the state table, promotion scores and drbdsetup's output. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,16 +18,16 @@
 #define C DUAL_CLOSED
 #define A DUAL_ALLOWED
 #define O DUAL_OPEN
-#define L DUAL_LINGERS
+#define L DUAL_LINGERING
 
-static void test_every_cell(void **state)
+static void test_transitions(void **state)
 {
-	/* By event, so that no slip of a column in the table is repeated here. */
+	/* Transposed, so that a slip in the real table is not repeated. */
 	static const struct {
-		enum dual_event ev;
-		struct dual_step to[DUAL_STATES]; /* from closed, allowed, open, lingers */
-	} want[] = {
-		{ DUAL_EV_ANNOUNCED,
+		enum dual_event event;
+		struct dual_transition to[DUAL_STATES]; /* from closed, allowed, open, lingers */
+	} expected[] = {
+		{ DUAL_EV_PRE_PROMOTE,
 		  { { A, DUAL_ALLOW }, { A, DUAL_ALLOW }, { O, DUAL_ALLOW }, { O, DUAL_ALLOW } } },
 		{ DUAL_EV_TWO_BUSY,
 		  { { C, DUAL_NOTHING },
@@ -39,7 +38,7 @@ static void test_every_cell(void **state)
 		  { { C, DUAL_NOTHING },
 		    { L, DUAL_NOTHING },
 		    { L, DUAL_NOTHING },
-		    { L, DUAL_COMPLAIN } } },
+		    { L, DUAL_REPORT } } },
 		{ DUAL_EV_ONE_BUSY,
 		  { { C, DUAL_NOTHING },
 		    { A, DUAL_NOTHING },
@@ -50,12 +49,12 @@ static void test_every_cell(void **state)
 		    { C, DUAL_CLEAR },
 		    { C, DUAL_CLEAR },
 		    { C, DUAL_CLEAR } } },
-		{ DUAL_EV_APART,
+		{ DUAL_EV_DISCONNECTED,
 		  { { C, DUAL_NOTHING },
 		    { A, DUAL_NOTHING },
 		    { O, DUAL_NOTHING },
 		    { L, DUAL_NOTHING } } },
-		{ DUAL_EV_ALONE,
+		{ DUAL_EV_PEER_LOST,
 		  { { C, DUAL_NOTHING },
 		    { C, DUAL_CLEAR },
 		    { C, DUAL_CLEAR },
@@ -68,40 +67,41 @@ static void test_every_cell(void **state)
 	};
 
 	(void)state;
-	assert_int_equal(sizeof want / sizeof want[0], DUAL_EVENTS);
-	for (size_t i = 0; i < sizeof want / sizeof want[0]; i++)
+	assert_int_equal(sizeof expected / sizeof expected[0], DUAL_EVENTS);
+	for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++)
 		for (enum dual_state s = DUAL_CLOSED; s < DUAL_STATES; s++) {
-			struct dual_step got = dual_next(s, want[i].ev);
+			struct dual_transition got = dual_next(s, expected[i].event);
 
-			assert_int_equal(got.next, want[i].to[s].next);
-			assert_int_equal(got.order, want[i].to[s].order);
+			assert_int_equal(got.next, expected[i].to[s].next);
+			assert_int_equal(got.action, expected[i].to[s].action);
 		}
-	assert_int_equal(dual_next(DUAL_STATES, DUAL_EV_TWO_BUSY).order, DUAL_CLEAR);
+	assert_int_equal(dual_next(DUAL_STATES, DUAL_EV_TWO_BUSY).action, DUAL_CLEAR);
 	assert_int_equal(dual_next(DUAL_ALLOWED, DUAL_EVENTS).next, DUAL_CLOSED);
 }
 
-/* Nothing but an announced promotion allows; whoever closes clears; what clears is closed. */
-static void test_what_no_order_of_events_does(void **state)
+/* Only a pre-promote notification sets the option; it is cleared exactly on closing. */
+static void test_invariants(void **state)
 {
 	(void)state;
 	for (enum dual_state s = DUAL_CLOSED; s < DUAL_STATES; s++)
-		for (enum dual_event ev = 0; ev < DUAL_EVENTS; ev++) {
-			struct dual_step got = dual_next(s, ev);
+		for (enum dual_event event = 0; event < DUAL_EVENTS; event++) {
+			struct dual_transition got = dual_next(s, event);
 
-			assert_int_equal(got.order == DUAL_ALLOW, ev == DUAL_EV_ANNOUNCED);
+			assert_int_equal(got.action == DUAL_ALLOW, event == DUAL_EV_PRE_PROMOTE);
 			if (s == DUAL_CLOSED)
-				assert_true(got.next == DUAL_CLOSED || got.order == DUAL_ALLOW);
+				assert_true(got.next == DUAL_CLOSED || got.action == DUAL_ALLOW);
 			else
-				assert_int_equal(got.next == DUAL_CLOSED, got.order == DUAL_CLEAR);
-			if (ev == DUAL_EV_TWO_BUSY || ev == DUAL_EV_TWO_IDLE)
-				assert_int_not_equal(got.order, DUAL_CLEAR);
+				assert_int_equal(got.next == DUAL_CLOSED, got.action == DUAL_CLEAR);
+			if (event == DUAL_EV_TWO_BUSY || event == DUAL_EV_TWO_IDLE)
+				assert_int_not_equal(got.action, DUAL_CLEAR);
 		}
 }
 
-/* From wherever it is, one look at a quiet cluster with one Primary ends it. */
-static void test_nothing_is_left_behind(void **state)
+/* These events close the window from any state. */
+static void test_window_always_closes(void **state)
 {
-	static const enum dual_event ends[] = { DUAL_EV_ONE_IDLE, DUAL_EV_ALONE, DUAL_EV_ENDED };
+	static const enum dual_event ends[] = { DUAL_EV_ONE_IDLE, DUAL_EV_PEER_LOST,
+						DUAL_EV_ENDED };
 
 	(void)state;
 	for (enum dual_state s = DUAL_CLOSED; s < DUAL_STATES; s++)
@@ -109,42 +109,42 @@ static void test_nothing_is_left_behind(void **state)
 			assert_int_equal(dual_next(s, ends[i]).next, DUAL_CLOSED);
 }
 
-static void test_record_and_back(void **state)
+static void test_record_round_trip(void **state)
 {
 	static const char *const bad[] = {
 		"",	     "open",	   "open\n",   "open 12",    "open x\n",
 		"open -1\n", "closed 3\n", "shut 3\n", "open 3 4\n", "lingeringlylingering 3\n"
 	};
-	struct dual_window w, back;
-	struct ferry_error e;
+	struct dual_window window, parsed;
+	struct ferry_error err;
 	char text[64];
 
 	(void)state;
 	for (enum dual_state s = DUAL_ALLOWED; s < DUAL_STATES; s++) {
-		w = (struct dual_window){ s, 1234567890123 };
-		assert_int_equal(dual_window_print(&w, text, sizeof text), 0);
-		assert_int_equal(dual_window_parse(text, &back, NULL), 0);
-		assert_int_equal(back.state, s);
-		assert_int_equal(back.since, w.since);
+		window = (struct dual_window){ s, 1234567890123 };
+		assert_int_equal(dual_window_print(&window, text, sizeof text), 0);
+		assert_int_equal(dual_window_parse(text, &parsed, NULL), 0);
+		assert_int_equal(parsed.state, s);
+		assert_int_equal(parsed.since, window.since);
 	}
-	assert_int_equal(dual_window_print(&w, text, 10), -ENOSPC);
+	assert_int_equal(dual_window_print(&window, text, 10), -ENOSPC);
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-		error_clear(&e);
-		assert_int_equal(dual_window_parse(bad[i], &back, &e), -EINVAL);
-		assert_non_null(strstr(e.text, "is no record"));
+		error_clear(&err);
+		assert_int_equal(dual_window_parse(bad[i], &parsed, &err), -EINVAL);
+		assert_non_null(strstr(err.text, "invalid dual-primary record"));
 	}
 }
 
-static void test_what_drbdsetup_says(void **state)
+static void test_parse_drbdsetup_show(void **state)
 {
 	char *no = fixture_read("drbd/show-8.4-no.txt", NULL),
 	     *yes = fixture_read("drbd/show-8.4-yes.txt", NULL);
-	char *alone = fixture_read("drbd/show-8.4-standalone.txt", NULL);
+	char *standalone = fixture_read("drbd/show-8.4-standalone.txt", NULL);
 
 	(void)state;
 	assert_false(dual_allowed_in(no));
 	assert_true(dual_allowed_in(yes));
-	assert_false(dual_allowed_in(alone));
+	assert_false(dual_allowed_in(standalone));
 	/* 9 has a net section for each connection: one of them is enough. */
 	assert_true(dual_allowed_in("net {\n allow-two-primaries no; # default\n}\nnet {\n "
 				    "allow-two-primaries\tyes;\n}\n"));
@@ -152,10 +152,10 @@ static void test_what_drbdsetup_says(void **state)
 	assert_false(dual_allowed_in("allow-two-primaries"));
 	free(no);
 	free(yes);
-	free(alone);
+	free(standalone);
 }
 
-static void test_whose_device(void **state)
+static void test_find_minor(void **state)
 {
 	static const char events[] = "exists resource name:r0 role:Primary suspended:no\n"
 				     "exists connection name:r0 peer-node-id:0 conn-name:peer "
@@ -181,19 +181,19 @@ static void test_whose_device(void **state)
 	assert_int_equal(drbd_find_minor(events, 1, name, 6), -ENAMETOOLONG);
 }
 
-static struct drbd_state pair(enum drbd_role here, enum drbd_role there, bool connected,
-			      enum drbd_disk peer_disk)
+static struct drbd_state two_node_state(enum drbd_role local, enum drbd_role remote, bool connected,
+					enum drbd_disk peer_disk)
 {
 	struct drbd_state s;
 
 	drbd_state_init(&s, "r0");
 	s.exists = s.initial_done = true;
-	s.role = here;
+	s.role = local;
 	s.nvolumes = 1;
 	s.volumes[0] = (struct drbd_volume){ .disk = DRBD_UPTODATE };
 	s.npeers = 1;
 	s.peers[0].connected = connected;
-	s.peers[0].role = connected ? there : DRBD_ROLE_UNKNOWN;
+	s.peers[0].role = connected ? remote : DRBD_ROLE_UNKNOWN;
 	s.peers[0].nvolumes = 1;
 	s.peers[0].volumes[0] =
 		(struct drbd_peer_volume){ .disk = connected ? peer_disk : DRBD_DISK_UNKNOWN };
@@ -202,83 +202,90 @@ static struct drbd_state pair(enum drbd_role here, enum drbd_role there, bool co
 
 static void test_second_primary(void **state)
 {
-	struct drbd_state none = pair(DRBD_SECONDARY, DRBD_SECONDARY, true, DRBD_UPTODATE);
-	struct drbd_state here = pair(DRBD_PRIMARY, DRBD_SECONDARY, true, DRBD_UPTODATE);
-	struct drbd_state there = pair(DRBD_SECONDARY, DRBD_PRIMARY, true, DRBD_UPTODATE);
+	struct drbd_state none =
+		two_node_state(DRBD_SECONDARY, DRBD_SECONDARY, true, DRBD_UPTODATE);
+	struct drbd_state local = two_node_state(DRBD_PRIMARY, DRBD_SECONDARY, true, DRBD_UPTODATE);
+	struct drbd_state remote =
+		two_node_state(DRBD_SECONDARY, DRBD_PRIMARY, true, DRBD_UPTODATE);
 
 	(void)state;
 	assert_false(dual_second_primary(&none, "node1"));
 	assert_false(dual_second_primary(&none, NULL));
 	assert_false(dual_second_primary(&none, " "));
 	assert_true(dual_second_primary(&none, "node1 node2"));
-	assert_true(dual_second_primary(&here, "node2"));
-	assert_true(dual_second_primary(&here, ""));
-	assert_true(dual_second_primary(&there, "node1"));
-	assert_true(dual_second_primary(&there, "  node1 "));
+	assert_true(dual_second_primary(&local, "node2"));
+	assert_true(dual_second_primary(&local, ""));
+	assert_true(dual_second_primary(&remote, "node1"));
+	assert_true(dual_second_primary(&remote, "  node1 "));
 }
 
-static void test_score_of_a_primary(void **state)
+static void test_primary_score(void **state)
 {
-	struct drbd_state two = pair(DRBD_PRIMARY, DRBD_PRIMARY, true, DRBD_UPTODATE);
-	struct drbd_state one = pair(DRBD_PRIMARY, DRBD_SECONDARY, true, DRBD_UPTODATE);
-	struct drbd_state apart = pair(DRBD_PRIMARY, DRBD_PRIMARY, false, DRBD_UPTODATE);
+	struct drbd_state two = two_node_state(DRBD_PRIMARY, DRBD_PRIMARY, true, DRBD_UPTODATE);
+	struct drbd_state one = two_node_state(DRBD_PRIMARY, DRBD_SECONDARY, true, DRBD_UPTODATE);
+	struct drbd_state disconnected =
+		two_node_state(DRBD_PRIMARY, DRBD_PRIMARY, false, DRBD_UPTODATE);
 
 	(void)state;
 	for (int n = 0; n < 8; n++) {
-		bool held = n & 1, idle = n & 2, stopped = n & 4;
+		bool in_use = n & 1, idle = n & 2, peer_stopped = n & 4;
 
-		/* The only one keeps its role whether the guest is up or not. */
-		assert_int_equal(dual_score(&one, 10000, held, idle, stopped), DUAL_SCORE_HERE);
-		assert_int_equal(dual_score(&apart, 10000, held, idle, stopped), DUAL_SCORE_HERE);
-		assert_int_equal(dual_score(&two, 10000, held, idle, stopped),
-				 held	? DUAL_SCORE_HERE
+		/* A sole Primary keeps its role whether or not the guest runs. */
+		assert_int_equal(dual_score(&one, 10000, in_use, idle, peer_stopped),
+				 DUAL_SCORE_PRIMARY);
+		assert_int_equal(dual_score(&disconnected, 10000, in_use, idle, peer_stopped),
+				 DUAL_SCORE_PRIMARY);
+		assert_int_equal(dual_score(&two, 10000, in_use, idle, peer_stopped),
+				 in_use ? DUAL_SCORE_PRIMARY
 				 : idle ? DUAL_SCORE_NONE
 					: DUAL_SCORE_KEEP);
 	}
 }
 
-static void test_score_of_a_secondary(void **state)
+static void test_secondary_score(void **state)
 {
-	struct drbd_state lone = pair(DRBD_SECONDARY, DRBD_SECONDARY, false, DRBD_UPTODATE);
+	struct drbd_state disconnected =
+		two_node_state(DRBD_SECONDARY, DRBD_SECONDARY, false, DRBD_UPTODATE);
 
 	(void)state;
 	for (int n = 0; n < 8; n++) {
-		bool held = n & 1, idle = n & 2, stopped = n & 4;
+		bool in_use = n & 1, idle = n & 2, peer_stopped = n & 4;
 
-		for (enum drbd_role there = DRBD_SECONDARY; there <= DRBD_PRIMARY; there++)
-			for (enum drbd_disk d = DRBD_DISKLESS; d <= DRBD_UPTODATE; d++) {
-				struct drbd_state s = pair(DRBD_SECONDARY, there, true, d);
+		for (enum drbd_role remote = DRBD_SECONDARY; remote <= DRBD_PRIMARY; remote++)
+			for (enum drbd_disk disk = DRBD_DISKLESS; disk <= DRBD_UPTODATE; disk++) {
+				struct drbd_state s =
+					two_node_state(DRBD_SECONDARY, remote, true, disk);
 
-				assert_int_equal(dual_score(&s, -1, held, idle, stopped),
-						 DUAL_SCORE_UNFIT);
-				assert_int_equal(dual_score(&s, 10000, held, idle, stopped),
-						 there == DRBD_PRIMARY || d == DRBD_UPTODATE
+				assert_int_equal(dual_score(&s, -1, in_use, idle, peer_stopped),
+						 DUAL_SCORE_INELIGIBLE);
+				assert_int_equal(dual_score(&s, 10000, in_use, idle, peer_stopped),
+						 remote == DRBD_PRIMARY || disk == DRBD_UPTODATE
 							 ? DUAL_SCORE_NONE
-							 : DUAL_SCORE_BETTER);
+							 : DUAL_SCORE_FALLBACK);
 				s.exists = false;
-				assert_int_equal(dual_score(&s, 10000, held, idle, stopped),
+				assert_int_equal(dual_score(&s, 10000, in_use, idle, peer_stopped),
 						 DUAL_SCORE_NONE);
 			}
-		/* It may be Primary, and the link down: only Pacemaker knows that it has been
-		 * stopped. */
-		assert_int_equal(dual_score(&lone, 10000, held, idle, stopped),
-				 stopped ? DUAL_SCORE_BETTER : DUAL_SCORE_KEEP);
-		assert_int_equal(dual_score(&lone, -1, held, idle, stopped), DUAL_SCORE_UNFIT);
+		/* A disconnected peer may be Primary, unless Pacemaker reports it stopped. */
+		assert_int_equal(dual_score(&disconnected, 10000, in_use, idle, peer_stopped),
+				 peer_stopped ? DUAL_SCORE_FALLBACK : DUAL_SCORE_KEEP);
+		assert_int_equal(dual_score(&disconnected, -1, in_use, idle, peer_stopped),
+				 DUAL_SCORE_INELIGIBLE);
 	}
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_cell),
-		cmocka_unit_test(test_what_no_order_of_events_does),
-		cmocka_unit_test(test_nothing_is_left_behind),
-		cmocka_unit_test(test_record_and_back),
-		cmocka_unit_test(test_what_drbdsetup_says),
-		cmocka_unit_test(test_whose_device),
+		cmocka_unit_test(test_transitions),
+		cmocka_unit_test(test_invariants),
+		cmocka_unit_test(test_window_always_closes),
+		cmocka_unit_test(test_record_round_trip),
+		cmocka_unit_test(test_parse_drbdsetup_show),
+		cmocka_unit_test(test_find_minor),
 		cmocka_unit_test(test_second_primary),
-		cmocka_unit_test(test_score_of_a_primary),
-		cmocka_unit_test(test_score_of_a_secondary),
+		cmocka_unit_test(test_primary_score),
+		cmocka_unit_test(test_secondary_score),
 	};
 
 	return cmocka_run_group_tests_name("dual", tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* DRBD's events as recorded in the lab (8.4) and as DRBD 9 writes them. */
+/* The events2 parser, with a transcript of DRBD 8.4 and lines in the format of DRBD 9. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,25 +13,25 @@
 #include "lib/util/cleanup.h"
 #include "tests/unit/fixture.h"
 
-static void feed(struct drbd_state *s, const char *line, size_t len)
+static void feed(struct drbd_state *drbd, const char *line, size_t len)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (drbd_state_feed(s, line, len, &e) < 0)
-		fail_msg("%.*s: %s", (int)len, line, e.text);
+	if (drbd_state_feed(drbd, line, len, &err) < 0)
+		fail_msg("%.*s: %s", (int)len, line, err.text);
 }
 
-static char *recorded; /* what is left of the fixture */
+static char *remaining; /* unread part of the fixture */
 
-/* Up to and with the first line that begins with TEXT. */
-static void feed_until(struct drbd_state *s, const char *text)
+/* Feed up to and including the first line that starts with TEXT. */
+static void feed_until(struct drbd_state *drbd, const char *text)
 {
-	while (*recorded) {
-		size_t len = strcspn(recorded, "\n");
-		bool last = strncmp(recorded, text, strlen(text)) == 0;
+	while (*remaining) {
+		size_t len = strcspn(remaining, "\n");
+		bool last = strncmp(remaining, text, strlen(text)) == 0;
 
-		feed(s, recorded, len);
-		recorded += len + (recorded[len] == '\n');
+		feed(drbd, remaining, len);
+		remaining += len + (remaining[len] == '\n');
 		if (last)
 			return;
 	}
@@ -44,73 +44,72 @@ static void feed_until(struct drbd_state *s, const char *text)
 static void test_84_recorded(void **state)
 {
 	ferry_autofree char *all = NULL;
-	struct drbd_state s;
+	struct drbd_state drbd;
 	char text[200];
 
 	(void)state;
-	all = recorded = fixture_read("drbd/events2-8.4.txt", NULL);
-	drbd_state_init(&s, "r1");
-	assert_false(s.exists);
-	feed_until(&s, "exists peer-device");
-	assert_false(s.initial_done);
-	assert_false(drbd_fully_redundant(&s));
-	feed_until(&s, "exists -");
-	assert_true(s.initial_done && s.exists);
-	assert_int_equal(s.role, DRBD_SECONDARY);
-	assert_int_equal(s.nvolumes, 1);
-	assert_int_equal(s.volumes[0].minor, 1);
-	assert_int_equal(s.npeers, 1);
-	assert_string_equal(s.peers[0].name, "peer");
-	assert_true(drbd_fully_redundant(&s));
+	all = remaining = fixture_read("drbd/events2-8.4.txt", NULL);
+	drbd_state_init(&drbd, "r1");
+	assert_false(drbd.exists);
+	feed_until(&drbd, "exists peer-device");
+	assert_false(drbd.initial_done);
+	assert_false(drbd_fully_redundant(&drbd));
+	feed_until(&drbd, "exists -");
+	assert_true(drbd.initial_done && drbd.exists);
+	assert_int_equal(drbd.role, DRBD_SECONDARY);
+	assert_int_equal(drbd.nvolumes, 1);
+	assert_int_equal(drbd.volumes[0].minor, 1);
+	assert_int_equal(drbd.npeers, 1);
+	assert_string_equal(drbd.peers[0].name, "peer");
+	assert_true(drbd_fully_redundant(&drbd));
 
-	feed_until(&s, "change resource name:r1 role:Primary");
-	assert_int_equal(s.role, DRBD_PRIMARY);
-	feed_until(&s, "change resource name:r1 role:Secondary");
-	assert_int_equal(s.role, DRBD_SECONDARY);
+	feed_until(&drbd, "change resource name:r1 role:Primary");
+	assert_int_equal(drbd.role, DRBD_PRIMARY);
+	feed_until(&drbd, "change resource name:r1 role:Secondary");
+	assert_int_equal(drbd.role, DRBD_SECONDARY);
 
-	feed_until(&s, "change connection " PEER " connection:Disconnecting");
-	assert_false(s.peers[0].connected);
-	assert_true(drbd_all_uptodate(&s));
-	assert_false(drbd_fully_redundant(&s));
-	drbd_redundancy_text(&s, text, sizeof text);
+	feed_until(&drbd, "change connection " PEER " connection:Disconnecting");
+	assert_false(drbd.peers[0].connected);
+	assert_true(drbd_all_uptodate(&drbd));
+	assert_false(drbd_fully_redundant(&drbd));
+	drbd_redundancy_text(&drbd, text, sizeof text);
 	assert_string_equal(text, "the peer is not connected (Disconnecting)");
-	feed_until(&s, "destroy connection");
-	assert_int_equal(s.npeers, 0);
-	assert_false(drbd_fully_redundant(&s)); /* no peer is no replica */
+	feed_until(&drbd, "destroy connection");
+	assert_int_equal(drbd.npeers, 0);
+	assert_false(drbd_fully_redundant(&drbd));
 
-	feed_until(&s, "change peer-device " PEER " volume:0 replication:Established");
-	assert_true(drbd_fully_redundant(&s));
-	feed_until(&s, DEVICE "Inconsistent");
-	assert_false(drbd_all_uptodate(&s));
-	feed_until(&s, "change peer-device " PEER " volume:0 replication:SyncTarget");
-	assert_string_equal(s.peers[0].volumes[0].replication, "SyncTarget");
-	assert_true(drbd_is_sync_target(&s));
-	feed_until(&s, DEVICE "Diskless");
-	assert_int_equal(s.volumes[0].disk, DRBD_DISKLESS);
-	feed_until(&s, DEVICE "UpToDate");
-	feed_until(&s, "change peer-device " PEER " volume:0 replication:Established");
-	assert_true(drbd_fully_redundant(&s));
-	assert_false(drbd_is_sync_target(&s));
+	feed_until(&drbd, "change peer-device " PEER " volume:0 replication:Established");
+	assert_true(drbd_fully_redundant(&drbd));
+	feed_until(&drbd, DEVICE "Inconsistent");
+	assert_false(drbd_all_uptodate(&drbd));
+	feed_until(&drbd, "change peer-device " PEER " volume:0 replication:SyncTarget");
+	assert_string_equal(drbd.peers[0].volumes[0].replication, "SyncTarget");
+	assert_true(drbd_is_sync_target(&drbd));
+	feed_until(&drbd, DEVICE "Diskless");
+	assert_int_equal(drbd.volumes[0].disk, DRBD_DISKLESS);
+	feed_until(&drbd, DEVICE "UpToDate");
+	feed_until(&drbd, "change peer-device " PEER " volume:0 replication:Established");
+	assert_true(drbd_fully_redundant(&drbd));
+	assert_false(drbd_is_sync_target(&drbd));
 
-	/* A disk that failed here is on the peer; one that is only behind is not enough of an
-	 * answer. */
-	s.volumes[0].disk = DRBD_DISKLESS;
-	assert_false(drbd_fully_redundant(&s));
-	assert_true(drbd_peers_current(&s, text, sizeof text));
+	/* A Diskless node may migrate; other degraded disk states may not. */
+	drbd.volumes[0].disk = DRBD_DISKLESS;
+	assert_false(drbd_fully_redundant(&drbd));
+	assert_true(drbd_peers_current(&drbd, text, sizeof text));
 	assert_string_equal(text, "");
-	s.volumes[0].disk = DRBD_FAILED;
-	assert_false(drbd_peers_current(&s, text, sizeof text));
-	assert_string_equal(text, "volume 0 here is Failed");
-	s.volumes[0].disk = DRBD_UPTODATE;
+	drbd.volumes[0].disk = DRBD_FAILED;
+	assert_false(drbd_peers_current(&drbd, text, sizeof text));
+	assert_string_equal(text, "local volume 0 is Failed");
+	drbd.volumes[0].disk = DRBD_UPTODATE;
 
-	feed_until(&s, "destroy resource");
-	assert_false(s.exists);
-	assert_int_equal(s.nvolumes, 0);
-	assert_string_equal(recorded, "");
+	feed_until(&drbd, "destroy resource");
+	assert_false(drbd.exists);
+	assert_int_equal(drbd.nvolumes, 0);
+	assert_string_equal(remaining, "");
 }
 
 /* As drbdsetup of drbd-utils 9 prints them: user/v9/drbdsetup.c, print_event(). */
-static const char *const nine[] = {
+static const char *const drbd9_events[] = {
 	"exists resource name:web role:Primary suspended:no force-io-failures:no may_promote:no "
 	"promotion_score:10102",
 	"exists connection name:web peer-node-id:1 conn-name:beta connection:Connected "
@@ -134,53 +133,53 @@ static const char *const nine[] = {
 	"exists -",
 };
 
-static void nine_init(struct drbd_state *s)
+static void init_drbd9(struct drbd_state *drbd)
 {
-	drbd_state_init(s, "web");
-	for (size_t i = 0; i < sizeof nine / sizeof *nine; i++)
-		feed(s, nine[i], strlen(nine[i]));
+	drbd_state_init(drbd, "web");
+	for (size_t i = 0; i < sizeof drbd9_events / sizeof *drbd9_events; i++)
+		feed(drbd, drbd9_events[i], strlen(drbd9_events[i]));
 }
 
-static void say(struct drbd_state *s, const char *line)
+static void feed_line(struct drbd_state *drbd, const char *line)
 {
-	feed(s, line, strlen(line));
+	feed(drbd, line, strlen(line));
 }
 
 static void test_9(void **state)
 {
-	struct drbd_state s;
+	struct drbd_state drbd;
 	char text[200];
 
 	(void)state;
-	nine_init(&s);
-	assert_int_equal(s.role, DRBD_PRIMARY);
-	assert_int_equal(s.npeers, 2);
-	assert_int_equal(s.nvolumes, 2);
-	assert_int_equal(s.volumes[1].minor, 15);
-	assert_true(drbd_fully_redundant(&s)); /* gamma is a witness */
-	assert_false(drbd_any_peer_primary(&s));
+	init_drbd9(&drbd);
+	assert_int_equal(drbd.role, DRBD_PRIMARY);
+	assert_int_equal(drbd.npeers, 2);
+	assert_int_equal(drbd.nvolumes, 2);
+	assert_int_equal(drbd.volumes[1].minor, 15);
+	assert_true(drbd_fully_redundant(&drbd)); /* gamma is a tiebreaker */
+	assert_false(drbd_any_peer_primary(&drbd));
 
-	say(&s, "change resource name:web suspended:fencing");
-	assert_true(s.suspended);
-	assert_false(drbd_fully_redundant(&s));
-	say(&s, "change resource name:web suspended:user,no-data,fencing,quorum");
-	assert_string_equal(s.suspended_why, "user,no-data,fencing,quorum");
-	say(&s, "change resource name:web suspended:no");
-	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
-		"peer-disk:Outdated");
-	drbd_redundancy_text(&s, text, sizeof text);
+	feed_line(&drbd, "change resource name:web suspended:fencing");
+	assert_true(drbd.suspended);
+	assert_false(drbd_fully_redundant(&drbd));
+	feed_line(&drbd, "change resource name:web suspended:user,no-data,fencing,quorum");
+	assert_string_equal(drbd.suspended_reason, "user,no-data,fencing,quorum");
+	feed_line(&drbd, "change resource name:web suspended:no");
+	feed_line(&drbd, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+			 "peer-disk:Outdated");
+	drbd_redundancy_text(&drbd, text, sizeof text);
 	assert_string_equal(text, "volume 5 on peer beta is Outdated");
-	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
-		"replication:PausedSyncT");
-	assert_false(drbd_is_sync_target(&s)); /* nobody knows for how long */
-	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
-		"replication:SyncSource");
-	assert_false(drbd_is_sync_target(&s));
-	say(&s, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
-		"replication:WFBitMapT");
-	assert_true(drbd_is_sync_target(&s));
-	say(&s, "change connection name:web peer-node-id:1 conn-name:beta role:Primary");
-	assert_true(drbd_any_peer_primary(&s));
+	feed_line(&drbd, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+			 "replication:PausedSyncT");
+	assert_false(drbd_is_sync_target(&drbd)); /* may stay paused indefinitely */
+	feed_line(&drbd, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+			 "replication:SyncSource");
+	assert_false(drbd_is_sync_target(&drbd));
+	feed_line(&drbd, "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+			 "replication:WFBitMapT");
+	assert_true(drbd_is_sync_target(&drbd));
+	feed_line(&drbd, "change connection name:web peer-node-id:1 conn-name:beta role:Primary");
+	assert_true(drbd_any_peer_primary(&drbd));
 }
 
 static void test_new_resource(void **state)
@@ -194,35 +193,35 @@ static void test_new_resource(void **state)
 		"replication:Established peer-disk:Inconsistent",
 		"exists -",
 	};
-	struct drbd_state s;
+	struct drbd_state drbd;
 	char text[200];
 
 	(void)state;
-	drbd_state_init(&s, "r1");
+	drbd_state_init(&drbd, "r1");
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
-		say(&s, lines[i]);
-	drbd_redundancy_text(&s, text, sizeof text);
+		feed_line(&drbd, lines[i]);
+	drbd_redundancy_text(&drbd, text, sizeof text);
 	assert_non_null(strstr(text, "A NEW RESOURCE"));
-	say(&s, "change peer-device name:r1 peer-node-id:0 conn-name:peer volume:0 "
-		"replication:SyncTarget peer-disk:UpToDate");
-	drbd_redundancy_text(&s, text, sizeof text);
+	feed_line(&drbd, "change peer-device name:r1 peer-node-id:0 conn-name:peer volume:0 "
+			 "replication:SyncTarget peer-disk:UpToDate");
+	drbd_redundancy_text(&drbd, text, sizeof text);
 	assert_null(strstr(text, "A NEW RESOURCE"));
 }
 
-static void test_others_are_ignored(void **state)
+static void test_unrelated_events(void **state)
 {
-	struct drbd_state s, before;
+	struct drbd_state drbd, before;
 
 	(void)state;
-	nine_init(&s);
-	before = s;
-	say(&s, "change resource name:web2 role:Secondary");
-	say(&s, "change something-new name:web colour:blue");
-	say(&s, "call helper name:web peer-node-id:1 conn-name:beta helper:fence-peer");
-	assert_memory_equal(&s, &before, sizeof s);
+	init_drbd9(&drbd);
+	before = drbd;
+	feed_line(&drbd, "change resource name:web2 role:Secondary");
+	feed_line(&drbd, "change something-new name:web colour:blue");
+	feed_line(&drbd, "call helper name:web peer-node-id:1 conn-name:beta helper:fence-peer");
+	assert_memory_equal(&drbd, &before, sizeof drbd);
 }
 
-static void test_what_cannot_be_understood(void **state)
+static void test_malformed_lines(void **state)
 {
 	static const char *const bad[] = {
 		"change resource name:web role:Emperor",
@@ -230,25 +229,23 @@ static void test_what_cannot_be_understood(void **state)
 		"change device name:web volume:zero disk:UpToDate",
 		"exists",
 	};
-	struct drbd_state s, before;
+	struct drbd_state drbd, before;
 
 	(void)state;
-	nine_init(&s);
-	before = s;
+	init_drbd9(&drbd);
+	before = drbd;
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-		assert_int_equal(drbd_state_feed(&s, bad[i], strlen(bad[i]), NULL), -EINVAL);
-		assert_memory_equal(&s, &before, sizeof s);
+		assert_int_equal(drbd_state_feed(&drbd, bad[i], strlen(bad[i]), NULL), -EINVAL);
+		assert_memory_equal(&drbd, &before, sizeof drbd);
 	}
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_84_recorded),
-		cmocka_unit_test(test_9),
-		cmocka_unit_test(test_new_resource),
-		cmocka_unit_test(test_others_are_ignored),
-		cmocka_unit_test(test_what_cannot_be_understood),
+		cmocka_unit_test(test_84_recorded),	cmocka_unit_test(test_9),
+		cmocka_unit_test(test_new_resource),	cmocka_unit_test(test_unrelated_events),
+		cmocka_unit_test(test_malformed_lines),
 	};
 
 	return cmocka_run_group_tests_name("drbd_events", tests, NULL, NULL);

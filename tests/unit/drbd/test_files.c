@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One resource among broken ones, as the real drbdadm reads it; and why DRBD is StandAlone. */
+/* Extraction of one resource from a broken configuration, and parsing of the kernel log. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -34,18 +34,18 @@ static void check_good(const char *version)
 				     NULL };
 	const char *const env[] = { version, "__DRBD_NODE__=b", NULL }; /* without b's address */
 	struct run_result res;
-	struct drbd_conf c;
+	struct drbd_conf conf;
 
 	assert_int_equal(run(argv, env, deadline_in(60000), &res, NULL), 0);
 	if (res.status != 0)
 		fail_msg("%s", res.err);
-	assert_int_equal(drbd_conf_parse(res.out, res.out_len, "good", "c", &c, NULL), -ENOENT);
-	assert_int_equal(drbd_conf_parse(res.out, res.out_len, "good", "b", &c, NULL), 0);
+	assert_int_equal(drbd_conf_parse(res.out, res.out_len, "good", "c", &conf, NULL), -ENOENT);
+	assert_int_equal(drbd_conf_parse(res.out, res.out_len, "good", "b", &conf, NULL), 0);
 	run_result_clear(&res);
-	assert_int_equal(c.protocol, 'B');
-	assert_int_equal(c.minors[0], 5);
-	assert_string_equal(c.disks[0], "/dev/b");
-	assert_string_equal(c.address, "192.0.2.2");
+	assert_int_equal(conf.protocol, 'B');
+	assert_int_equal(conf.minors[0], 5);
+	assert_string_equal(conf.disks[0], "/dev/b");
+	assert_string_equal(conf.address, "192.0.2.2");
 }
 
 static void test_among_broken_resources(void **state)
@@ -86,13 +86,13 @@ static void test_relative_template(void **state)
 
 static void test_unknown_resource_is_local(void **state)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	char *text = NULL;
 
 	(void)state;
-	assert_int_equal(drbd_files_extract(fixture_path("drbd/etc/drbd.conf"), "x", &text, &e),
+	assert_int_equal(drbd_files_extract(fixture_path("drbd/etc/drbd.conf"), "x", &text, &err),
 			 -ENOENT);
-	assert_int_equal(e.code, OCF_ERR_INSTALLED);
+	assert_int_equal(err.code, OCF_ERR_INSTALLED);
 }
 
 #define CONNECT "<6>[ 1.0] drbd r1: conn( StandAlone -> Unconnected ) \n"
