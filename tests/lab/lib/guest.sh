@@ -65,6 +65,7 @@ manifest_edit() {
 		gcc -std=gnu11 -O1 -Wall -Wextra -D_GNU_SOURCE "-I$manifest_top" -o "$FERRY_LAB_DIR/bin/manifest" "$FERRY_LAB/src/manifest.c" \
 			"$manifest_top/lib/checkpoint/manifest.c" "$manifest_top/lib/checkpoint/manifest_json.c" "$manifest_top/lib/util/json.c" "$manifest_top/lib/util/ids.c" \
 			"$manifest_top/lib/checkpoint/signature.c" "$manifest_top/lib/util/io.c" \
+			"$manifest_top/lib/util/dynlib.c" -DSONAME_GNUTLS='"libgnutls.so.30"' \
 			"$manifest_top/lib/util/error.c" $(pkg-config --cflags --libs glib-2.0 json-c libxxhash pacemaker) || return 1
 	"$FERRY_LAB_DIR/bin/manifest" "$FERRY_LAB_DIR/etc/authkey" "$@"
 }
