@@ -95,7 +95,7 @@ static void test_words(void **state)
 		int end, status;
 		const char *words;
 	} rows[] = {
-		{ true, true, 0, 0, "copied vm1 to node2" },
+		{ true, true, 0, 0, "replicated vm1 to node2" },
 		{ true, true, 0, 1, "saved here, but not on node2 as well: its own words" },
 		{ true, true, -ETIMEDOUT, 0,
 		  "saved here, but not on node2 as well: took too long" },
@@ -178,7 +178,7 @@ static void test_to_whom(void **state)
 		said[0] = '\0';
 		replicate_complete(c, 4096);
 		replicate_end(c, true, deadline_never());
-		assert_string_equal(said, "copied vm1 to node2");
+		assert_string_equal(said, "replicated vm1 to node2");
 	}
 }
 
