@@ -1,23 +1,25 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The lab's verbs, to be sourced by whoever wants a lab or uses one: tests, tests/demo, tests/lab/run, tests/lab/shell.
-# What each group is for stands at the head of its file in lib/. FERRY_LAB names the folder of this file and must be set, or
-# the script that sources it must lie in it.
+# The lab's shell library. Set FERRY_LAB to this directory before sourcing it, unless the calling
+# script is in it. All variables are global.
 #
-# Set by the caller, all optional:
-#   FERRY_STAGE      what 'make install DESTDIR=...' made: goes into the nodes at their first start
-#   FERRY_LAB_KIND   three-node (the default), two-node or stock: see README.md
-#   FERRY_LAB_RELEASE  the nodes run this release of Debian (trixie, testing ...), not the machine's own: see ../release
-#   FERRY_LAB_DIR    the lab's state folder; else a new one under ${TMPDIR:-/tmp}
-#   FERRY_LAB_KEEP   where the logs of failed tests go; else ${TMPDIR:-/tmp}/ferry-lab-failed
-#   FERRY_LAB_MANY   how many further DRBD resources there are, for small guests (lib/many.sh); else none
-#   FERRY_PROGRESS   1: say what is waited for also when stderr is no terminal
+# Optional environment:
+#   FERRY_STAGE          output of 'make install DESTDIR=...', installed at a node's first boot
+#   FERRY_LAB_KIND       three-node (default), two-node or stock; see README.md
+#   FERRY_LAB_RELEASE    Debian release of the nodes (trixie, testing, ...); default: the host's
+#   FERRY_LAB_DIR        state directory; default: a new one in ${TMPDIR:-/tmp}
+#   FERRY_LAB_KEEP       directory for logs of failures; default: ${TMPDIR:-/tmp}/ferry-lab-failed
+#   FERRY_LAB_MANY       number of additional DRBD resources for small guests (lib/many.sh)
+#   FERRY_PROGRESS       1: report progress even if stderr is not a terminal
+#   FERRY_WAIT_PATIENCE  factor for the timeouts of waits; default: 4
 
 FERRY_LAB=${FERRY_LAB:-$(cd "$(dirname "$0")" && pwd)}
 export FERRY_LAB
-for ferry_part in wait net power lab cluster guest many linux shared ferry checkpoint fault verify cell agent tap drbd dual fence pki capture; do
-	[ -e "$FERRY_LAB/lib/$ferry_part.sh" ] || { echo "lib.sh: set FERRY_LAB to the folder of lib.sh" >&2; exit 1; }
+for ferry_part in wait net power lab cluster guest many linux shared ferry checkpoint fault verify \
+	cell agent tap drbd dual fence pki capture; do
+	[ -e "$FERRY_LAB/lib/$ferry_part.sh" ] ||
+		{ echo "lib.sh: set FERRY_LAB to the directory of lib.sh" >&2; exit 1; }
 	# shellcheck source=/dev/null
 	. "$FERRY_LAB/lib/$ferry_part.sh"
 done

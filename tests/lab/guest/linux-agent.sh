@@ -2,13 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=sh
 #
-# What runs in the lab's Linux guest beside linux-init.c, if it was built with it: Debian's qemu-guest-agent, on the channel that the guest may
-# have; a clock, which writes the time to a file system and then to the console, so that it stands still while that is frozen; and a shell that takes
-# commands from the console.
+# Optional services of the Linux guest: qemu-guest-agent, if the domain has its channel; a shell on
+# the console; and a loop that writes the time to a file and then to the console, so that the output
+# stops while the file system is frozen.
 
 /bin/busybox mkdir -p /sbin /proc /sys /mnt /run /var /tmp
 /bin/busybox --install -s /bin
-ln -s /bin/busybox /sbin/hwclock # the agent wants it there
+ln -s /bin/busybox /sbin/hwclock # the path that qemu-ga uses
 ln -s /run /var/run
 mount -t proc proc /proc
 mount -t sysfs sys /sys

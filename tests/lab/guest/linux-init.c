@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The first process of the lab's Linux guest, and the only one unless it has company
- * (linux-agent.sh): a real kernel with real virtio, whose memory and disk watch each other.
+ * Init of the Linux guest: verifies memory and disk on a real kernel with virtio.
  *
- * Some hundred times a second it writes a block (sequence number, contents that follow from it,
- * checksum) to the next of SLOTS places on the disk, reads another place back and compares it with
- * what its memory says was written there last; and it checks a piece of PATTERN, memory that must
- * never change. Then it writes sector 1 as the witness does (witness.S): "TICK", nonce of this
- * boot, counter, errors; so the same tools follow it. Progress goes to the console. O_DIRECT: the
- * guest's page cache must not hide what the disk holds.
+ * Every few milliseconds it writes a block derived from a sequence number to the next slot on the
+ * disk, verifies another slot against the sequence number kept in memory, and verifies a piece of a
+ * constant memory pattern. It then updates sector 1 as witness.S does, so the same tools can watch
+ * it. Progress goes to the console. O_DIRECT keeps the page cache from hiding the disk's contents.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -24,7 +21,7 @@
 #include <unistd.h>
 
 #define BLOCK 16384
-#define FIRST (1 << 20) /* the slots begin here: what lies before is the witness's */
+#define SLOTS_OFFSET (1 << 20) /* past the witness's sectors */
 #define SLOTS 1024
 #define PATTERN (8 << 20)
 #define PIECE (64 << 10)
@@ -61,7 +58,7 @@ static void fill(struct block *b, uint64_t sequence, uint32_t nonce)
 	b->checksum = sum;
 }
 
-/* The modules lie in /modules, named by their order. */
+/* The files in /modules are numbered in load order. */
 static void load_modules(void)
 {
 	char path[64];
@@ -78,7 +75,7 @@ static void load_modules(void)
 	}
 }
 
-static void start_company(void)
+static void start_guest_agent(void)
 {
 	if (access("/agent/start", X_OK) == 0 && fork() == 0) {
 		execl("/agent/start", "start", NULL);
@@ -98,13 +95,13 @@ static int open_disk(void)
 	return -1;
 }
 
-static void complain(const char *what, uint64_t sequence, uint32_t *errors)
+static void report_error(const char *what, uint64_t sequence, uint32_t *errors)
 {
 	++*errors;
-	printf("WRONG %s at %llu: errors %u\n", what, (unsigned long long)sequence, *errors);
+	printf("mismatch in %s at %llu: errors %u\n", what, (unsigned long long)sequence, *errors);
 }
 
-static void work(int disk, uint32_t nonce)
+static void run_workload(int disk, uint32_t nonce)
 {
 	static uint64_t written[SLOTS];
 	struct block *b, *expected;
@@ -126,24 +123,24 @@ static void work(int disk, uint32_t nonce)
 		size_t piece = sequence % (PATTERN / PIECE) * (PIECE / 8);
 
 		fill(b, sequence, nonce);
-		if (pwrite(disk, b, BLOCK, FIRST + (off_t)slot * BLOCK) != BLOCK)
-			complain("write", sequence, &errors);
+		if (pwrite(disk, b, BLOCK, SLOTS_OFFSET + (off_t)slot * BLOCK) != BLOCK)
+			report_error("write", sequence, &errors);
 		written[slot] = sequence;
 		if (written[other]) {
 			fill(expected, written[other], nonce);
-			if (pread(disk, b, BLOCK, FIRST + (off_t)other * BLOCK) != BLOCK ||
+			if (pread(disk, b, BLOCK, SLOTS_OFFSET + (off_t)other * BLOCK) != BLOCK ||
 			    memcmp(b, expected, BLOCK) != 0)
-				complain("block on the disk", written[other], &errors);
+				report_error("block on the disk", written[other], &errors);
 		}
 		for (size_t i = piece; i < piece + PIECE / 8; i++)
 			if (pattern[i] != mix(i ^ nonce)) {
-				complain("memory", i, &errors);
+				report_error("memory", i, &errors);
 				break;
 			}
 		w->counter = (uint32_t)sequence;
 		w->errors = errors;
 		if (pwrite(disk, w, 512, 512) != 512)
-			complain("sector 1", sequence, &w->errors);
+			report_error("sector 1", sequence, &w->errors);
 		if (sequence % 100 == 1)
 			printf("at %llu, errors %u\n", (unsigned long long)sequence, errors);
 		usleep(5000);
@@ -165,13 +162,14 @@ int main(void)
 	}
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	load_modules();
-	start_company();
+	start_guest_agent();
 	disk = open_disk();
 	clock_gettime(CLOCK_REALTIME, &t);
 	if (disk < 0)
 		printf("no disk\n");
 	else
-		work(disk, (uint32_t)mix((uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec));
+		run_workload(disk,
+			     (uint32_t)mix((uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec));
 	reboot(RB_POWER_OFF);
 	return 1;
 }

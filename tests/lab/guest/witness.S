@@ -1,23 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The witness: a guest of one boot sector whose whole memory is a counter. Eighteen times a second it
- * reads LBA 1 back, checks that the disk holds what it wrote last, counts on and writes. If it has a second disk, it does
- * the same with that:
+ * The witness: a test guest in one boot sector. On each timer tick (18.2 Hz) it verifies that LBA 1
+ * holds what it last wrote, increments a counter and rewrites the sector; likewise on a second
+ * disk, if there is one. The sector has four 32-bit fields:
  *
- *   0   4  "TICK"
- *   4   4  nonce of this boot (time stamp counter): another value means that the guest was booted anew
- *   8   4  counter
- *   12  4  times that the disk did not hold what this memory had written, an access failed, or a stretch of
- *          memory was not what the boot had filled it with
+ *   0   "TICK"
+ *   4   nonce of this boot, from the TSC
+ *   8   counter
+ *   12  errors: disk mismatches, failed I/O and memory mismatches
  *
- * A counter that goes on under one nonce proves that the memory survived; errors stay zero only if
- * memory and disk belong together. FILL bytes from 1 MiB up are filled at boot, each word with its own
- * address and the nonce, so that a pre-copy has something to send; STRETCH bytes of them are looked at
- * each tick, all of them within fifteen seconds.
+ * A counter that continues under one nonce proves that the memory survived. The error count stays
+ * zero only if memory and disk belong together. To give pre-copy some work, memory from 1 MiB up is
+ * filled at boot with words derived from their address and the nonce. By default all of it is
+ * verified within 15 s.
  *
- * as --defsym FILL=BYTES (whole STRETCHes) fills more or less; --defsym SCATTER=1 with words that no compressor makes smaller;
- * --defsym CHURN=1 writes to every page of them each tick, what is there already: such a memory never comes to rest in a live move;
- * --defsym EVERY=N counts every N-th time only, where many of them share a processor; --defsym STRETCH=BYTES looks at so much each time.
+ * Options (as --defsym):
+ *   FILL=BYTES     memory to fill; a multiple of STRETCH
+ *   STRETCH=BYTES  memory to verify per tick
+ *   SCATTER=1      fill with incompressible data
+ *   CHURN=1        dirty every filled page on each tick, so that pre-copy does not converge
+ *   EVERY=N        use only every Nth timer tick, to save CPU
  */
 	.ifndef	FILL
 	.set	FILL, 16 << 20
@@ -30,7 +32,7 @@
 	.endif
 	.set	BASE, 1 << 20
 
-	.macro	word			/* EAX: what belongs at EDI */
+	.macro	word			/* EAX: the expected word at EDI */
 	mov	%edi, %eax
 	.ifdef	SCATTER
 	imul	$0x9e3779b1, %eax
@@ -57,7 +59,7 @@ _start:
 	mov	%eax, 0x8004
 	movl	$0, 0x8008
 	movl	$0, 0x800c
-	movl	$BASE, 0x604		/* where the next look begins */
+	movl	$BASE, 0x604		/* next address to verify */
 	call	flat
 	mov	$BASE, %edi
 	mov	$FILL / 4, %ecx
@@ -67,7 +69,7 @@ fill:	word
 	loopl	fill
 	jmp	write
 loop:
-	call	flat			/* the BIOS may have taken it back */
+	call	flat			/* the BIOS may have reset FS */
 	.ifdef	CHURN
 	mov	$BASE, %edi
 	mov	$FILL / 4096, %ecx
@@ -108,7 +110,7 @@ write:
 	loop	5b
 	jmp	loop
 
-flat:	/* FS reaches all of memory from 0, as far as real mode lets it keep that */
+flat:	/* unreal mode: give FS base 0 and a limit of 4 GiB */
 	cli
 	lgdt	gdt
 	mov	%cr0, %eax
@@ -123,7 +125,7 @@ flat:	/* FS reaches all of memory from 0, as far as real mode lets it keep that 
 
 disks:	/* BP is called for the boot drive and, if there is one, the next */
 	call	*%bp
-	cmpb	$1, 0x475		/* the BIOS's count of them */
+	cmpb	$1, 0x475		/* number of disks, from the BIOS */
 	jbe	1f
 	incb	0x600
 	call	*%bp
@@ -169,7 +171,7 @@ putc:	push	%ax
 	ret
 
 	.balign	8
-gdt:	.word	gdt_end - gdt - 1	/* its own first entry holds where it is */
+gdt:	.word	gdt_end - gdt - 1	/* the null entry doubles as the GDT pointer */
 	.long	gdt
 	.word	0
 	.quad	0x008f92000000ffff	/* data, base 0, 4 GiB */

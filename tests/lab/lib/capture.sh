@@ -1,20 +1,21 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Verbs that look at what crosses the lab's networks (src/capture.c): how much, and whether a guest's memory can be read in it.
+#
+# Packet capture on the lab's networks (src/capture.c): traffic volume, guest memory in plaintext.
 
-# capture_begin RESOURCE TAP...: from here on, for the witness on this resource, on these taps (net.sh)
+# capture_begin RESOURCE TAP...: search these taps (net.sh) for memory of the witness on RESOURCE
 capture_begin() {
-	[ -e "$FERRY_LAB_DIR/bin/capture" ] ||
-		gcc -std=gnu11 -O1 -Wall -Wextra -o "$FERRY_LAB_DIR/bin/capture" "$FERRY_LAB/src/capture.c" || return 1
+	[ -e "$FERRY_LAB_DIR/bin/capture" ] || lab_compile capture || return 1
 	capture_nonce=$(witness_now "$1" | cut -d' ' -f1)
 	shift
 	for tap in "$@"; do
-		ip netns exec "$NETNS" "$FERRY_LAB_DIR/bin/capture" "$tap" "$capture_nonce" </dev/null >"$FERRY_LAB_DIR/capture.$tap" &
+		ip netns exec "$NETNS" "$FERRY_LAB_DIR/bin/capture" "$tap" "$capture_nonce" \
+			</dev/null >"$FERRY_LAB_DIR/capture.$tap" &
 		echo $! >"$FERRY_LAB_DIR/capture.$tap.pid"
 	done
 }
 
-# capture_end: their counts are there
+# capture_end: stop all captures and wait for their counters
 capture_end() {
 	for pid in "$FERRY_LAB_DIR"/capture.*.pid; do
 		[ -e "$pid" ] || continue
@@ -24,12 +25,13 @@ capture_end() {
 	done
 }
 
-# captured TAP bytes|places|connections: what was seen there; -1 if nothing was looked at
+# capture_count TAP bytes|plaintext|connections: print a counter, or -1 if the capture failed
 capture_count() {
 	case $2 in
 	bytes) field=2 ;;
 	plaintext) field=3 ;;
 	connections) field=4 ;;
 	esac
-	awk -v f="$field" '{ print $f; seen = 1 } END { if (!seen) print -1 }' "$FERRY_LAB_DIR/capture.$1"
+	awk -v f="$field" '{ print $f; seen = 1 } END { if (!seen) print -1 }' \
+		"$FERRY_LAB_DIR/capture.$1"
 }

@@ -1,27 +1,32 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Oracles about DRBD: what its own event streams and its data say, not the absence of errors.
+#
+# Checks based on DRBD's own event streams and data.
 
-# drbd_events: NODE TIME EVENT of both nodes in one order: what `drbdsetup events2 --timestamps` told since their boot, recorded
-# on the host, and the moments at which the power switch had proved a node off. The nodes' clock is the host's, but may lag it.
+# drbd_events: print "NODE TIME EVENT" in time order: `drbdsetup events2 --timestamps` of both nodes
+# since boot, and each confirmed power-off. The nodes' clocks follow the host's, but can lag.
 drbd_events() {
 	{
 		for node in $DATA_NODES; do
-			tr -d '\r' <"$FERRY_LAB_DIR/nodes/$node/drbd-events.log" | grep -E '^2[0-9]{3}-' | sed "s/^/$node /"
+			tr -d '\r' <"$FERRY_LAB_DIR/nodes/$node/drbd-events.log" |
+				grep -E '^2[0-9]{3}-' | sed "s/^/$node /"
 		done
-		TZ=UTC gawk '$2 == "off" { split($1, t, "."); print $3, strftime("%Y-%m-%dT%H:%M:%S", t[1]) "." substr(t[2], 1, 6), "off" }' \
-			"$FERRY_LAB_DIR/power.log"
+		TZ=UTC gawk '$2 == "off" {
+			split($1, t, ".")
+			print $3, strftime("%Y-%m-%dT%H:%M:%S", t[1]) "." substr(t[2], 1, 6), "off"
+		}' "$FERRY_LAB_DIR/power.log"
 	} | sort -s -k2,2
 }
 
-# drbd_roles RESOURCE: NODE MS ROLE, a line for each thing that its event streams say of its role, in that order; MS of the epoch.
-# With "" for all of them, and the name behind it; else behind Primary the peer's role, as this node knew it then. "gone": taken down; "off": the node was
-# switched off
+# drbd_roles RESOURCE: print "NODE MS ROLE" for each role event. ROLE is also "gone" (resource down)
+# or "off" (node powered off). "Primary" is followed by the peer's role as NODE knew it.
+# If RESOURCE is empty, print "NODE MS ROLE RESOURCE" for all resources.
 drbd_roles() {
 	drbd_events | gawk -v res="$1" '
 	function ms(t,  p) {
 		split(t, p, /[-T:.+Z]/)
-		return mktime(p[1] " " p[2] " " p[3] " " p[4] " " p[5] " " p[6], 1) * 1000 + substr(p[7] "000000", 1, 6) / 1000
+		return mktime(p[1] " " p[2] " " p[3] " " p[4] " " p[5] " " p[6], 1) * 1000 + \
+			substr(p[7] "000000", 1, 6) / 1000
 	}
 	$3 == "off" { printf "%s %.3f off\n", $1, ms($2); next }
 	$4 != "resource" && $4 != "connection" { next }
@@ -34,17 +39,25 @@ drbd_roles() {
 		if (res != "" && name != res) next
 		if ($4 == "connection") { if (role != "") peer[$1] = role; next }
 		if ($3 == "destroy") role = "gone"
-		if (role != "") printf "%s %.3f %s%s\n", $1, ms($2), role, res == "" ? " " name : role == "Primary" ? " " peer[$1] : ""
+		if (role != "")
+			printf "%s %.3f %s%s\n", $1, ms($2), role,
+				res == "" ? " " name : role == "Primary" ? " " peer[$1] : ""
 	}'
 }
 
-# never_two_primaries RESOURCE [SINCE_MS]: two Primaries at once since then, or no promotion at all since then in the streams, is a
-# failure. A busy node's clock lags, so its stream may tell of a promotion before the other's of the demotion. Where the node that is promoted knows its peer
-# as Secondary, that one was demoted before. Two that do not see each other are judged by both clocks, and last longer than the second that is allowed.
+# never_two_primaries RESOURCE [SINCE_MS]: fail if both nodes were Primary at once, or if no
+# promotion was recorded at all.
+#
+# A busy node's clock lags, so its promotion can appear before the peer's demotion. If the promoted
+# node saw its peer as Secondary, the demotion came first. Otherwise the timestamps decide, with a
+# tolerance of one second; two disconnected Primaries last longer than that.
 never_two_primaries() {
 	drbd_roles "$1" | awk -v res="$1" -v since="$((${2:-0} / 1000 * 1000))" '
 	$3 != "Primary" {
-		if (both && $2 - both > 1000) { print "two Primaries: " told ", until " $0; bad = 1 }
+		if (both && $2 - both > 1000) {
+			print "two Primaries: " event ", until " $0
+			bad = 1
+		}
 		both = 0
 		now[$1] = ""
 		next
@@ -54,31 +67,35 @@ never_two_primaries() {
 		now[$1] = $3
 		other = $1 == "node1" ? "node2" : "node1"
 		if ($4 == "Secondary") now[other] = ""
-		if (now[other] == "Primary" && $2 >= since) { both = $2; told = $0 }
+		if (now[other] == "Primary" && $2 >= since) { both = $2; event = $0 }
 	}
 	END {
-		if (both) { print "two Primaries: " told ", to the end"; bad = 1 }
-		if (!promotions) { print "no promotion of " res " was recorded: the streams prove nothing"; bad = 1 }
+		if (both) { print "two Primaries: " event ", to the end"; bad = 1 }
+		if (!promotions) {
+			print "no promotion of " res " was recorded: the streams prove nothing"
+			bad = 1
+		}
 		if (!bad) print promotions " promotions of " res ", never two Primaries at once"
 		exit bad
 	}'
 }
 
-# degradation_is NODE RESOURCE VALUE: what the disk's monitor has published; "none" if redundant
+# degradation_is NODE RESOURCE VALUE: compare the disk monitor's attribute; "none" if redundant
 degradation_is() {
 	[ "$(on "$1" "crm_attribute -N $1 -n ferry-degraded-$2 -l reboot -G -q -d none")" = "$3" ]
 }
 
-# two_primaries_never_allowed RESOURCE: the kernel of each node says allow-two-primaries no
+# two_primaries_never_allowed RESOURCE: true if allow-two-primaries is now off in both kernels
 two_primaries_never_allowed() {
 	for node in $DATA_NODES; do
-		on "$node" "drbdsetup show --show-defaults $1" | grep allow-two-primaries | grep -q 'no;' ||
-			{ echo "$node allows two Primaries of $1, or does not tell"; return 1; }
+		on "$node" "drbdsetup show --show-defaults $1" |
+			grep allow-two-primaries | grep -q 'no;' ||
+			{ echo "$1: allow-two-primaries is on or unknown on $node"; return 1; }
 	done
-	echo "the kernels of $DATA_NODES say no"
+	echo "off on $DATA_NODES"
 }
 
-# replicas_identical RESOURCE DOMAIN: quiesced by suspending the guest behind it where it runs, then compared
+# replicas_identical RESOURCE DOMAIN: compare the replicas with the domain suspended
 replicas_identical() {
 	at=$(locate_resource "$2")
 	on "$at" "virsh -q suspend $2 && sync" || return 1
@@ -89,12 +106,15 @@ replicas_identical() {
 	return $same
 }
 
-# replicas_compare RESOURCE: byte by byte over what DRBD gives its users (without its own meta-data at the end), every volume. Also fails while a write is under way.
+# replicas_compare RESOURCE: compare the data of every volume, excluding DRBD's metadata. Also fails
+# while a write is in flight.
 replicas_compare() {
 	for image in "$1:${1#r}" "$1v1:1${1#r}"; do
 		[ -e "$FERRY_LAB_DIR/nodes/node1/${image%:*}.img" ] || continue
-		bytes=$(on node1 "echo \$((\$(</sys/block/drbd${image#*:}/size) * 512))") && [ "$bytes" -gt 0 ] &&
-			cmp -n "$bytes" "$FERRY_LAB_DIR/nodes/node1/${image%:*}.img" "$FERRY_LAB_DIR/nodes/node2/${image%:*}.img" || return 1
-		echo "$bytes bytes of ${image%:*} are compared"
+		bytes=$(on node1 "echo \$((\$(</sys/block/drbd${image#*:}/size) * 512))") &&
+			[ "$bytes" -gt 0 ] &&
+			cmp -n "$bytes" "$FERRY_LAB_DIR/nodes/node1/${image%:*}.img" \
+				"$FERRY_LAB_DIR/nodes/node2/${image%:*}.img" || return 1
+		echo "$bytes bytes of ${image%:*} compared"
 	done
 }

@@ -1,52 +1,68 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Verbs for guests: the witness (guest/witness.S) and how it is followed.
+#
+# The witness, a minimal test guest (guest/witness.S): building, installing and watching it.
 
-# Four to five ticks a second, not eighteen: each is a read and a write by the BIOS, which keeps asking for the time meanwhile. With all of them a guest
-# that rests takes a third of its node's processor.
+# Tick 4.5 times per second instead of 18. The BIOS polls the timer during disk I/O, so at the full
+# rate an idle guest takes a third of its node's CPU.
 WITNESS_DEFAULTS='--defsym EVERY=4 --defsym STRETCH=0x40000'
 
-# guest_build: the tools and the boot sector, once for each lab and $WITNESS_OPTIONS, which are as's (guest/witness.S)
+# guest_build: build the watcher and the boot sector, once per lab and $WITNESS_OPTIONS (for as(1))
 guest_build() {
 	witness_options=${WITNESS_OPTIONS-$WITNESS_DEFAULTS}
-	[ "$(cat "$FERRY_LAB_DIR/bin/witness.options" 2>/dev/null)" = "with $witness_options" ] && return
-	gcc -std=gnu11 -O1 -Wall -Wextra -o "$FERRY_LAB_DIR/bin/watch" "$FERRY_LAB/src/watch.c" &&
-		echo "$witness_options" | xargs as --32 -o "$FERRY_LAB_DIR/bin/witness.o" "$FERRY_LAB/guest/witness.S" &&
-		ld -m elf_i386 -Ttext 0x7c00 --oformat binary -o "$FERRY_LAB_DIR/bin/witness.bin" "$FERRY_LAB_DIR/bin/witness.o" &&
-		echo "with $witness_options" >"$FERRY_LAB_DIR/bin/witness.options"
+	witness_base=$FERRY_LAB_DIR/bin/witness
+	[ "$(cat "$witness_base.options" 2>/dev/null)" = "with $witness_options" ] && return
+	lab_compile watch &&
+		echo "$witness_options" |
+		xargs as --32 -o "$witness_base.o" "$FERRY_LAB/guest/witness.S" &&
+		ld -m elf_i386 -Ttext 0x7c00 --oformat binary \
+			-o "$witness_base.bin" "$witness_base.o" &&
+		echo "with $witness_options" >"$witness_base.options"
 }
 
-# guest_uuid NAME: the same at every call
-guest_uuid() { printf '%s' "$1" | md5sum | sed -E 's/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/\1-\2-4\3-8\4-\5/'; }
+# guest_uuid NAME: print a UUID derived from the name
+guest_uuid() {
+	printf '%s' "$1" | md5sum |
+		sed -E 's/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/\1-\2-4\3-8\4-\5/'
+}
 
-# guest_xml NAME RESOURCE [MIB]: its domain XML on stdout
+# guest_xml NAME RESOURCE [MIB]: print the domain XML
 guest_xml() {
 	sed "s/@NAME@/$1/; s/@UUID@/$(guest_uuid "$1")/; s/@RES@/$2/; s/@MEMORY@/${3:-32}/" \
 		"$FERRY_LAB/guest/witness.xml.in" | sed "s/@NAME@/$1/"
 }
 
-# wipe_owner_command DEVICE: a shell command that zeroes its last MiB, where a stamp is
-wipe_owner_command() { echo "dd if=/dev/zero of=$1 bs=4096 count=256 oflag=direct seek=\$((\$(blockdev --getsize64 $1) / 4096 - 256)) 2>/dev/null"; }
+# wipe_owner_command DEVICE: print a command that zeroes the owner record in its last MiB
+wipe_owner_command() {
+	echo "dd if=/dev/zero of=$1 bs=4096 count=256 oflag=direct" \
+		"seek=\$((\$(blockdev --getsize64 $1) / 4096 - 256)) 2>/dev/null"
+}
 
-# guest_prepare NAME RESOURCE [MIB]: domain XML on both nodes; the witness on the resource's disk, which is left down and without a
-# stamp; sector 1 is zeroed with it, on the second volume too, lest an earlier guest of this disk be taken for this one
+# guest_prepare NAME RESOURCE [MIB]: install the domain XML and the witness; leave the resource down
+# and without an owner record. Sector 1 of each volume is zeroed, so that a previous guest's counter
+# is not mistaken for this one's.
 guest_prepare() {
 	guest_build || return 1
 	for node in $DATA_NODES; do
-		guest_xml "$@" | on -i "$node" "mkdir -p /etc/ferry && cat >/etc/ferry/$1.xml && sync" || return 1
+		guest_xml "$@" |
+			on -i "$node" "mkdir -p /etc/ferry && cat >/etc/ferry/$1.xml && sync" ||
+			return 1
 		on "$node" "drbdadm up $2" || return 1
 	done
 	minor=$(($(echo "$2" | tr -dc 0-9)))
 	wait_until "$2 to connect" 60 on node1 "drbdadm cstate $2 | grep -q Connected" || return 1
 	on node1 "drbdadm primary $2 && $(wipe_owner_command "/dev/drbd$minor")" || return 1
-	on -i node1 "dd of=/dev/drbd$minor bs=1024 oflag=direct conv=notrunc,sync 2>/dev/null" <"$FERRY_LAB_DIR/bin/witness.bin" || return 1
+	on -i node1 "dd of=/dev/drbd$minor bs=1024 oflag=direct conv=notrunc,sync 2>/dev/null" \
+		<"$FERRY_LAB_DIR/bin/witness.bin" || return 1
 	[ ! -e "$FERRY_LAB_DIR/nodes/node1/$2v1.img" ] ||
-		on node1 "dd if=/dev/zero of=/dev/drbd1$minor bs=1024 count=1 oflag=direct 2>/dev/null" || return 1
+		on node1 "dd if=/dev/zero of=/dev/drbd1$minor bs=1024 count=1 oflag=direct \
+			2>/dev/null" || return 1
 	on node1 "drbdadm secondary $2" || return 1
 	for node in $DATA_NODES; do on "$node" "drbdadm down $2" || return 1; done
 }
 
-# volume_clear RESOURCE VOLUME: of a resource that is down, zeroed at both ends, where Ferry keeps its headers and a stamp
+# volume_clear RESOURCE VOLUME: zero the checkpoint headers and the owner record, at either end of
+# the volume. The resource must be down.
 volume_clear() {
 	clear_dev=/dev/drbd$(($2 * 10 + $(echo "$1" | tr -dc 0-9)))
 	for node in $DATA_NODES; do on "$node" "drbdadm up $1" || return 1; done
@@ -57,31 +73,42 @@ volume_clear() {
 	for node in $DATA_NODES; do on "$node" "drbdadm down $1" || return 1; done
 }
 
-# manifest_edit MEMBER=VALUE...: a checkpoint's manifest from stdin to stdout, which tells other facts and is whole again
+# manifest_edit MEMBER=VALUE...: filter that changes a checkpoint's manifest and signs it again
 manifest_edit() {
 	manifest_top=$FERRY_LAB/../..
-	# shellcheck disable=SC2046 # words
+	# shellcheck disable=SC2046 # word splitting intended
 	[ -e "$FERRY_LAB_DIR/bin/manifest" ] ||
-		gcc -std=gnu11 -O1 -Wall -Wextra -D_GNU_SOURCE "-I$manifest_top" -o "$FERRY_LAB_DIR/bin/manifest" "$FERRY_LAB/src/manifest.c" \
-			"$manifest_top/lib/checkpoint/manifest.c" "$manifest_top/lib/checkpoint/manifest_json.c" "$manifest_top/lib/util/json.c" "$manifest_top/lib/util/ids.c" \
-			"$manifest_top/lib/checkpoint/signature.c" "$manifest_top/lib/util/io.c" \
+		lab_compile manifest -D_GNU_SOURCE "-I$manifest_top" \
+			"$manifest_top/lib/checkpoint/manifest.c" \
+			"$manifest_top/lib/checkpoint/manifest_json.c" \
+			"$manifest_top/lib/util/json.c" \
+			"$manifest_top/lib/util/ids.c" \
+			"$manifest_top/lib/checkpoint/signature.c" \
+			"$manifest_top/lib/util/io.c" \
 			"$manifest_top/lib/util/dynlib.c" -DSONAME_GNUTLS='"libgnutls.so.30"' \
-			"$manifest_top/lib/util/error.c" $(pkg-config --cflags --libs glib-2.0 json-c libxxhash pacemaker) || return 1
+			"$manifest_top/lib/util/error.c" \
+			$(pkg-config --cflags --libs glib-2.0 json-c libxxhash pacemaker) ||
+		return 1
 	"$FERRY_LAB_DIR/bin/manifest" "$FERRY_LAB_DIR/etc/authkey" "$@"
 }
 
-# witness_watch RESOURCE: follow the witness on it into $FERRY_LAB_DIR/witness.RESOURCE. r2v1 is the second volume of r2, for all
-# of these verbs.
-witness_watch() { witness_follow "$1" "node1=$FERRY_LAB_DIR/nodes/node1/$1.img" "node2=$FERRY_LAB_DIR/nodes/node2/$1.img"; }
+# witness_watch RESOURCE: log the ticks on both replicas to $FERRY_LAB_DIR/witness.RESOURCE. All
+# witness_* functions accept r2v1 for the second volume of r2.
+witness_watch() {
+	witness_follow "$1" "node1=$FERRY_LAB_DIR/nodes/node1/$1.img" \
+		"node2=$FERRY_LAB_DIR/nodes/node2/$1.img"
+}
 
-# witness_follow NAME PLACE=FILE...: what these files have of a witness, into $FERRY_LAB_DIR/witness.NAME
+# witness_follow NAME LABEL=FILE...: log the ticks in these images to $FERRY_LAB_DIR/witness.NAME
 witness_follow() {
 	follow=$1
 	shift
-	# an earlier guest's on this disk must not write into the new one's account
-	[ ! -e "$FERRY_LAB_DIR/watch.$follow.pid" ] || kill "$(cat "$FERRY_LAB_DIR/watch.$follow.pid")" 2>/dev/null
+	# A previous watcher of this disk must not write to the new log.
+	[ ! -e "$FERRY_LAB_DIR/watch.$follow.pid" ] ||
+		kill "$(cat "$FERRY_LAB_DIR/watch.$follow.pid")" 2>/dev/null
 	rm -f "$FERRY_LAB_DIR/witness.$follow"
-	setsid "$FERRY_LAB_DIR/bin/watch" "$@" </dev/null >"$FERRY_LAB_DIR/witness.$follow" 2>/dev/null &
+	setsid "$FERRY_LAB_DIR/bin/watch" "$@" \
+		</dev/null >"$FERRY_LAB_DIR/witness.$follow" 2>/dev/null &
 	echo $! >"$FERRY_LAB_DIR/watch.$follow.pid"
 }
 
@@ -93,13 +120,13 @@ witness_unwatch() {
 	done
 }
 
-# witness_now RESOURCE: "NONCE COUNTER ERRORS" as last seen on either replica
+# witness_now RESOURCE: print the latest "NONCE COUNTER ERRORS" of either replica
 witness_now() { tail -n 1 "$FERRY_LAB_DIR/witness.$1" | cut -d' ' -f3-; }
 
-# witness_rebooted RESOURCE NONCE: the guest on it is another boot than the one of this nonce
+# witness_rebooted RESOURCE NONCE: true if the current boot has another nonce
 witness_rebooted() { [ "$(witness_now "$1" | cut -d' ' -f1)" != "$2" ]; }
 
-# witness_ticks RESOURCE NUMBER: the counter has gone on by NUMBER since now, or since a boot that comes meanwhile
+# witness_ticks RESOURCE COUNT [SECONDS]: wait for COUNT more ticks; a reboot restarts the count
 witness_ticks() {
 	witness_from=$(witness_now "$1" | cut -d' ' -f1,2)
 	witness_nonce=${witness_from% *} witness_from=${witness_from#* }
@@ -111,18 +138,16 @@ witness_advanced() {
 	witness_reached "$1" $((${witness_from:-0} + $2))
 }
 
-# witness_since RESOURCE MS: what was seen from this moment on (milliseconds of the epoch), judged: one line
-#   "kept NONCE from COUNTER to COUNTER, longest pause MS ms, errors N" or "lost: why". Fails if lost.
+# witness_since RESOURCE SINCE_MS: check that the guest has kept its memory. Prints
+# "kept NONCE from COUNTER to COUNTER, longest pause MS ms, errors 0", or fails with "lost: REASON".
 witness_since() {
-	awk -v since="$2" -v res="$1" '
+	awk -v since="$2" '
 	$1 < since { nonce = $3; counter = $4; last = $1; next }
 	{
 		if (from == "") from = counter == "" ? $4 : counter
-		if (nonce != "" && $3 != nonce) lost = "booted anew: nonce " nonce " became " $3
+		if (nonce != "" && $3 != nonce) lost = "rebooted: nonce " nonce " became " $3
 		nonce = $3
-		if (counter != "" && $4 < counter) back[$2]++
 		if ($4 > counter) {
-			if (counter != "" && $4 > counter + 1) skipped += $4 - counter - 1
 			if (last != "" && $1 - last > pause) pause = $1 - last
 			last = $1
 			counter = $4
@@ -130,10 +155,10 @@ witness_since() {
 		if ($5 > errors) errors = $5
 	}
 	END {
-		# the slower replica is one write behind, never more, while both are connected
-		if (lost == "" && errors > 0) lost = "its disk did not hold what its memory had written, or its memory changed, " errors " times"
-		if (lost == "" && from == "") lost = "no sign of it"
+		if (lost == "" && errors > 0) lost = errors " disk or memory verification errors"
+		if (lost == "" && from == "") lost = "no ticks"
 		if (lost != "") { print "lost: " lost; exit 1 }
-		printf "kept %s from %d to %d, longest pause %d ms, errors 0\n", nonce, from, counter, pause
+		printf "kept %s from %d to %d, longest pause %d ms, errors 0\n",
+			nonce, from, counter, pause
 	}' "$FERRY_LAB_DIR/witness.$1"
 }

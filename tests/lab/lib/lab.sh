@@ -1,13 +1,14 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# A lab's life: lab_up, lab_down, and what is in between.
+#
+# Setting up and tearing down a lab.
 
 case ${FERRY_LAB_KIND:=three-node} in
 three-node) NODES="node1 node2 node3" ;;
 two-node | stock) NODES="node1 node2" ;;
 *) echo "lab: FERRY_LAB_KIND=$FERRY_LAB_KIND: use three-node, two-node or stock" >&2; exit 2 ;;
 esac
-# shellcheck disable=SC2034 # a word for tests
+# shellcheck disable=SC2034 # used by the tests
 DATA_NODES="node1 node2"
 RESOURCES="r0 r1 r2"
 
@@ -17,17 +18,19 @@ lab_fail() {
 	return 1
 }
 
-# programs that a lab needs on the host; their Debian packages are in tests/setup
+# lab_requires: check the host's prerequisites
 lab_requires() {
-	for program in gcc ip socat taskset setsid flock pgrep mkfs.ext4 drbdadm corosync pacemakerd crm libvirtd virsh \
-		qemu-system-x86_64 dmsetup objcopy; do
-		command -v $program >/dev/null || { lab_fail "$program is missing: run tests/setup lab"; return 1; }
+	for program in gcc ip socat taskset setsid flock pgrep mkfs.ext4 drbdadm corosync \
+		pacemakerd crm libvirtd virsh qemu-system-x86_64 dmsetup objcopy; do
+		command -v $program >/dev/null ||
+			{ lab_fail "$program is missing; run tests/setup lab"; return 1; }
 	done
-	[ "$(id -u)" = 0 ] || { lab_fail "a lab needs root (network namespace, taps, a root file system for its nodes)"; return 1; }
+	[ "$(id -u)" = 0 ] ||
+		{ lab_fail "must run as root (namespace, taps, the nodes' file system)"; return 1; }
 	[ -c /dev/net/tun ] || { lab_fail "/dev/net/tun is missing"; return 1; }
 }
 
-# a state folder, or the caller's; all other names derive from it
+# lab_init_paths: create the state directory and derive the network namespace's name from it
 lab_init_paths() {
 	if [ -z "${FERRY_LAB_DIR:-}" ]; then
 		FERRY_LAB_DIR=$(mktemp -d "${TMPDIR:-/tmp}/ferry-lab.XXXXXX") || return 1
@@ -35,17 +38,23 @@ lab_init_paths() {
 		mkdir -p "$FERRY_LAB_DIR" || return 1
 	fi
 	FERRY_LAB_DIR=$(cd "$FERRY_LAB_DIR" && pwd)
-	# of the whole path: two labs may have folders of the same name, and the one that ends takes its namespace away
+	# Hash the whole path: two labs with the same base name must not share a namespace.
 	NETNS=ferry-lab-$(printf '%s' "$FERRY_LAB_DIR" | md5sum | cut -c1-16)
 	FERRY_LAB_NETNS=/run/netns/$NETNS
 	export FERRY_LAB_DIR FERRY_LAB_NETNS NETNS
 }
 
+# lab_compile NAME [GCC_ARGUMENT]...: build src/NAME.c into $FERRY_LAB_DIR/bin
+lab_compile() {
+	lab_tool=$1
+	shift
+	gcc -std=gnu11 -O1 -Wall -Wextra -o "$FERRY_LAB_DIR/bin/$lab_tool" \
+		"$FERRY_LAB/src/$lab_tool.c" "$@"
+}
+
 lab_build() {
 	mkdir -p "$FERRY_LAB_DIR/bin"
-	for tool in on agent; do
-		gcc -std=gnu11 -O1 -Wall -Wextra -o "$FERRY_LAB_DIR/bin/$tool" "$FERRY_LAB/src/$tool.c" || return 1
-	done
+	lab_compile on && lab_compile agent
 }
 
 lab_disks() {
@@ -61,42 +70,51 @@ lab_disks() {
 			truncate -s "${FERRY_LAB_DISK_MIB:-64}M" "$home/$res.img"
 		done
 		truncate -s 96M "$home/r2v1.img"
-		[ -z "${FERRY_LAB_MANY:-}" ] || truncate -s "$((FERRY_LAB_MANY * MANY_MIB))M" "$home/many.img"
+		[ -z "${FERRY_LAB_MANY:-}" ] ||
+			truncate -s "$((FERRY_LAB_MANY * MANY_MIB))M" "$home/many.img"
 	done
 }
 
-# the processors that this process may use, a line each
+# lab_cpus: print the CPUs that this process may use, one per line
 lab_cpus() {
-	awk '/^Cpus_allowed_list/ { print $2 }' /proc/self/status | tr ',' '\n' | awk -F- '{ for (i = $1; i <= (NF > 1 ? $2 : $1); i++) print i }'
+	awk '/^Cpus_allowed_list/ { print $2 }' /proc/self/status | tr ',' '\n' |
+		awk -F- '{ for (i = $1; i <= (NF > 1 ? $2 : $1); i++) print i }'
 }
 
-# words for the nodes and the power switch
+# lab_config: write the configuration of the nodes and the power switch
 lab_config() {
 	mkdir -p "$FERRY_LAB_DIR/etc" "$FERRY_LAB_DIR/uml"
-	cat >"$FERRY_LAB_DIR/config" <<-WORDS
+	cat >"$FERRY_LAB_DIR/config" <<-END
 	KERNEL='${lab_kernel% *}'
 	MODULES='${lab_kernel#* }'
 	ROOT='$lab_root'
 	NETNS='$NETNS'
 	MEMORY_MIB='${FERRY_LAB_MEMORY_MIB:-2048}'
 	CPUS='$(lab_cpus | paste -sd' ')'
-	WORDS
+	END
 	(umask 077 && dd if=/dev/urandom of="$FERRY_LAB_DIR/etc/authkey" bs=256 count=1 status=none)
 	echo "$FERRY_LAB_KIND" >"$FERRY_LAB_DIR/etc/kind"
 	admin_on "${NODES##* }"
-	[ ! -e "$(lab_capabilities)" ] || cp "$(lab_capabilities)" "$FERRY_LAB_DIR/etc/capabilities.tar"
+	[ ! -e "$(lab_capabilities)" ] ||
+		cp "$(lab_capabilities)" "$FERRY_LAB_DIR/etc/capabilities.tar"
 	many_config
 	minor=0
 	for res in $RESOURCES; do
-		# the first resource's disk is ubd1, /dev/ubdb in the node
+		# The first resource's disk is ubd1, which the node calls /dev/ubdb.
 		disk=ubd$(echo bcdefgh | cut -c$((minor + 1)))
-		sed "s/@NAME@/$res/; s/@MINOR@/$minor/; s/@DISK@/$disk/; s/@PORT@/$((7788 + minor))/" \
+		sed "s/@NAME@/$res/; s/@MINOR@/$minor/; s/@DISK@/$disk/
+			s/@PORT@/$((7788 + minor))/" \
 			"$FERRY_LAB/node/drbd.res.in" >"$FERRY_LAB_DIR/etc/$res.res"
 		minor=$((minor + 1))
 	done
-	# r2 has a second volume, minor 12, on the disk after all of those
-	awk '{ print } /^\t}/ && volume { print "\tvolume 1 {\n\t\tdevice /dev/drbd12;\n\t\tdisk /dev/ubde;\n\t\tmeta-disk internal;\n\t}"; volume = 0 }
-		/volume 0 {/ { volume = 1 }' "$FERRY_LAB_DIR/etc/r2.res" >"$FERRY_LAB_DIR/etc/r2.new" &&
+	# r2 has a second volume, minor 12, on the next disk.
+	awk '{ print }
+	/^\t}/ && volume {
+		print "\tvolume 1 {\n\t\tdevice /dev/drbd12;\n\t\tdisk /dev/ubde;"
+		print "\t\tmeta-disk internal;\n\t}"
+		volume = 0
+	}
+	/volume 0 {/ { volume = 1 }' "$FERRY_LAB_DIR/etc/r2.res" >"$FERRY_LAB_DIR/etc/r2.new" &&
 		mv "$FERRY_LAB_DIR/etc/r2.new" "$FERRY_LAB_DIR/etc/r2.res"
 }
 
@@ -112,24 +130,28 @@ power_switch_down() {
 	rm -f "$FERRY_LAB_DIR/power-switch.pid"
 }
 
-# lab_up: the nodes as one cluster, empty but for its fencing. On failure everything is taken down again.
+# lab_up: boot a cluster whose only resource is its fence device. On failure the lab is torn down,
+# unless FERRY_LAB_DEBUG is set.
 lab_up() {
 	lab_requires || return 1
 	progress "looking for a kernel for the nodes"
 	lab_kernel=$("$FERRY_LAB/kernel") || { lab_fail "no kernel"; return 1; }
 	lab_root=/
 	if [ -n "${FERRY_LAB_RELEASE:-}" ]; then
-		progress "looking for a root of Debian $FERRY_LAB_RELEASE"
-		lab_root=$("$FERRY_LAB/release" "$FERRY_LAB_RELEASE") || { lab_fail "no root of Debian $FERRY_LAB_RELEASE"; return 1; }
+		progress "preparing a root file system for Debian $FERRY_LAB_RELEASE"
+		lab_root=$("$FERRY_LAB/release" "$FERRY_LAB_RELEASE") ||
+			{ lab_fail "no root file system for Debian $FERRY_LAB_RELEASE"; return 1; }
 	fi
-	lab_init_paths || { lab_fail "cannot make the state folder"; return 1; }
+	lab_init_paths || { lab_fail "cannot create the state directory"; return 1; }
 	progress "preparing disks and networks"
-	if lab_build && lab_disks && lab_config && net_up && lab_stage && lab_power_on && wait_cluster_online && lab_wait_started; then
+	if lab_build && lab_disks && lab_config && net_up && lab_stage && lab_power_on &&
+		wait_cluster_online && lab_wait_started; then
 		progress_end
 		return 0
 	fi
 	for node in $NODES; do
-		echo "# last words of $node: $(tail -n 3 "$FERRY_LAB_DIR/nodes/$node/console.log" 2>/dev/null | tr -d '\r' | tr '\n' '|')" >&2
+		echo "# console of $node: $(tail -n 3 "$FERRY_LAB_DIR/nodes/$node/console.log" \
+			2>/dev/null | tr -d '\r' | tr '\n' '|')" >&2
 	done
 	[ -n "${FERRY_LAB_DEBUG:-}" ] || lab_down
 	lab_fail "the lab did not come up"
@@ -151,23 +173,27 @@ lab_power_on() {
 	done
 }
 
-# A node is online before its libvirtd is, which on a new disk is started twice (node/cluster): a first move would meet the one that ends.
+# A node is online before its libvirtd is ready. The first boot restarts libvirtd (node/cluster),
+# which would break an early migration.
 lab_wait_started() {
 	for node in $NODES; do
-		wait_until "the start of $node to be over" 120 on "$node" '! pgrep -f "[n]ode/cluster start"' || return 1
+		wait_until "the services on $node" 120 \
+			on "$node" '! pgrep -f "[n]ode/cluster start"' || return 1
 	done
-	# Probing QEMU is a large part of a first boot. libvirt checks whether a kept result still holds.
+	# Probing QEMU takes much of a first boot, so cache the result. libvirt validates it.
 	[ "$FERRY_LAB_KIND" = stock ] || {
 		mkdir -p "$(dirname "$(lab_capabilities)")" &&
-			on node1 'tar -C /var/cache -c libvirt/qemu/capabilities' >"$(lab_capabilities).$$" &&
+			on node1 'tar -C /var/cache -c libvirt/qemu/capabilities' \
+				>"$(lab_capabilities).$$" &&
 			mv "$(lab_capabilities).$$" "$(lab_capabilities)"
 	}
 }
+
 lab_capabilities() {
 	echo "${FERRY_CACHE:-/var/cache/ferry-lab}/qemu-capabilities-${FERRY_LAB_RELEASE:-host}.tar"
 }
 
-# lab_down: nothing is left of the lab but what was collected
+# lab_down: remove everything except collected logs
 lab_down() {
 	[ -n "${FERRY_LAB_DIR:-}" ] && [ -e "$FERRY_LAB_DIR/config" ] || return 0
 	progress "taking the lab down"
@@ -176,16 +202,17 @@ lab_down() {
 	capture_end
 	power_switch_down
 	for node in $NODES; do
-		"$FERRY_LAB/power" off "$node" >/dev/null || lab_fail "$node could not be killed" || lab_leftovers=1
+		"$FERRY_LAB/power" off "$node" >/dev/null ||
+			lab_fail "$node could not be killed" || lab_leftovers=1
 	done
 	net_down || lab_leftovers=1
-	# what could not be ended keeps its folder, which says what it is
+	# The state directory is needed to identify leftovers.
 	[ -n "${lab_leftovers:-}" ] || rm -rf "$FERRY_LAB_DIR"
 	unset FERRY_LAB_DIR FERRY_LAB_NETNS
 	progress_end
 }
 
-# lab_trap: from here on the lab goes down with this script, however it ends
+# lab_trap: call lab_down when the script exits or is interrupted
 lab_trap() {
 	trap 'trap "" HUP INT TERM; lab_down' EXIT
 	trap 'exit 129' HUP
@@ -193,7 +220,8 @@ lab_trap() {
 	trap 'exit 143' TERM
 }
 
-# take QUEUE WORD...: prints the next word of a queue that several labs work off together; who finds it missing writes these into it. Fails where none is left.
+# queue_pop FILE ITEM...: print and remove the next item of a queue that several labs share; fail if
+# it is empty. The first caller creates it from the ITEMs.
 queue_pop() {
 	(
 		flock 8

@@ -1,11 +1,10 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The lab's three networks, in a network namespace of its own. Each is a bridge; each node has a tap on each of them:
-#   mgmt     10.79.0.0/24  taps m1..m3   `on` and the power switch; never cut by a test of the cluster
-#   cluster  10.77.0.0/24  taps c1..c3   corosync; the nodes' names; libvirt's migration, unless told otherwise
-#   data     10.78.0.0/24  taps d1..d3   DRBD; names node1-data ...
-# A cut link is a tap taken off its bridge: the node still has its carrier, and hears nothing.
+# The lab's networks: three bridges in a network namespace, each with one tap per node.
+#   mgmt     10.79.0.0/24  m1..m3  `on` and the power switch; never cut
+#   cluster  10.77.0.0/24  c1..c3  corosync and, by default, migration; host names node1, ...
+#   data     10.78.0.0/24  d1..d3  DRBD; host names node1-data, ...
 
 net_up() {
 	ip netns add "$NETNS" || return 1
@@ -27,7 +26,7 @@ net_up() {
 
 net_down() { if [ -e "/run/netns/$NETNS" ]; then ip netns del "$NETNS"; fi; }
 
-# taps NODE LINK: words for ip, "tap bridge" a line
+# taps NODE cluster|data|all: print "TAP BRIDGE" for each link
 taps() {
 	case $2 in
 	cluster) echo "c${1#node} br-cluster" ;;
@@ -37,9 +36,15 @@ taps() {
 	esac
 }
 
-# cut NODE cluster|data|all: NODE neither hears nor is heard there
-cut_link() { taps "$1" "$2" | while read -r tap _; do ip -n "$NETNS" link set "$tap" nomaster; done; }
+# cut_link NODE cluster|data|all: drop all traffic in both directions. The node keeps its carrier.
+cut_link() {
+	taps "$1" "$2" | while read -r tap _; do ip -n "$NETNS" link set "$tap" nomaster; done
+}
 
-heal_link() { taps "$1" "$2" | while read -r tap bridge; do ip -n "$NETNS" link set "$tap" master "$bridge"; done; }
+heal_link() {
+	taps "$1" "$2" | while read -r tap bridge; do
+		ip -n "$NETNS" link set "$tap" master "$bridge"
+	done
+}
 
 heal_all() { for n in node1 node2 node3; do heal_link $n all; done; }

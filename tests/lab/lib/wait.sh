@@ -1,10 +1,12 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Verbs to wait with, and to say what is waited for.
+#
+# Polling and progress messages.
 
+# now_ms: print the Unix time in milliseconds, the unit of all SINCE_MS arguments
 now_ms() { date +%s%3N; }
 
-# progress TEXT: one line that the next one replaces on a terminal; elsewhere a line of its own, if FERRY_PROGRESS=1
+# progress TEXT: update the status line on a terminal; elsewhere print a line if FERRY_PROGRESS=1
 progress() {
 	if [ -t 2 ]; then
 		printf '\r\033[K%s' "$*" >&2
@@ -15,11 +17,12 @@ progress() {
 
 progress_end() { if [ -t 2 ]; then printf '\r\033[K' >&2; fi; }
 
-# How many times as long as it says a wait lasts before it gives up: a busy machine is slow, and that is no failure.
+# Timeouts are multiplied by this, so that a busy host does not fail tests.
 WAIT_FACTOR=${FERRY_WAIT_PATIENCE:-4}
 
-# wait_until WHAT SECONDS COMMAND...: until COMMAND succeeds. Returns 1, and says so, when it was given up: SECONDS are what it
-# takes on a quiet machine at most. Asked again after twice the time that the answer took: who asks all the time slows down what it waits for.
+# wait_until DESCRIPTION SECONDS COMMAND...: poll until COMMAND succeeds; return 1 on timeout.
+# SECONDS is the limit on an idle host. The interval is twice the duration of COMMAND, because
+# constant polling would slow down the nodes.
 wait_until() {
 	wait_what=$1
 	wait_begin=$(now_ms)
@@ -34,15 +37,16 @@ wait_until() {
 		[ $wait_pause -lt 2000 ] || wait_pause=2000
 		if [ "$wait_now" -ge "$wait_end" ]; then
 			progress_end
-			echo "# gave up after $(((wait_now - wait_begin) / 1000)) s: $wait_what" >&2
+			echo "# timeout after $(((wait_now - wait_begin) / 1000)) s: $wait_what" >&2
 			return 1
 		fi
-		[ ! -t 2 ] || progress "waiting for $wait_what, $(((wait_now - wait_begin) / 1000)) s"
+		[ ! -t 2 ] ||
+			progress "waiting for $wait_what, $(((wait_now - wait_begin) / 1000)) s"
 		sleep "${wait_pause}e-3"
 		wait_polled=$(now_ms)
 	done
 	progress_end
 }
 
-# wait_event NODE FILE PATTERN SECONDS: until a line of FILE there matches PATTERN (grep -E)
+# wait_event NODE FILE PATTERN SECONDS: wait until a line of FILE matches PATTERN (grep -E)
 wait_event() { wait_until "'$3' in $1:$2" "$4" on "$1" "grep -qE -- '$3' '$2'"; }

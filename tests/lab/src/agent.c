@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * PID 1 of a node: reaps orphans, and has a child that runs the shell commands which `on` sends
- * (wire.h).
+ * PID 1 of a node: reaps orphans, while a child runs the commands that `on` sends (wire.h).
  *
- * A command is a session of its own. It is over when its first process ends; daemons that it left
- * behind, even ones that still hold its output, live on. It is killed, session leader's group
- * whole, on time-out or when the client goes.
+ * Each command runs in a new session and is complete when its leader exits. Daemons that it started
+ * survive, even if they hold its output open. Its process group is killed on timeout or when the
+ * client disconnects.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -45,8 +44,8 @@ static void close_fd(int *fd)
 	*fd = -1;
 }
 
-/* Never returns: becomes the command. */
-static void become(char *text, int in, int out, int err)
+/* Does not return. */
+static void exec_command(char *text, int in, int out, int err)
 {
 	char *const environment[] = { "PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin",
 				      "HOME=/root",
@@ -73,7 +72,7 @@ static int command_start(char *text, struct command *ret)
 	if (ret->pid < 0)
 		return -1;
 	if (ret->pid == 0)
-		become(text, in[0], out[1], err[1]);
+		exec_command(text, in[0], out[1], err[1]);
 	close(in[0]);
 	close(out[1]);
 	close(err[1]);
@@ -86,8 +85,8 @@ static int command_start(char *text, struct command *ret)
 	return ret->pidfd < 0 ? -1 : 0;
 }
 
-/* Pass on what is there now. Returns -1 when the client is gone. */
-static int forward(int client, int *from, enum wire_type type)
+/* Forward the available output. Returns -1 if the client has disconnected. */
+static int forward_output(int client, int *from, enum wire_type type)
 {
 	char data[WIRE_MAX];
 
@@ -108,8 +107,8 @@ static int forward(int client, int *from, enum wire_type type)
 	return 0;
 }
 
-/* One frame of the client to the command's stdin; a command that does not read it is no error. */
-static int feed(int client, struct command *c)
+/* Forward one frame to the command's stdin. A closed stdin is not an error. */
+static int forward_input(int client, struct command *c)
 {
 	char data[WIRE_MAX];
 	uint32_t size, done = 0;
@@ -132,7 +131,8 @@ static int feed(int client, struct command *c)
 	return 0;
 }
 
-static void finish(int client, const struct command *c, int forced)
+/* Reap the command and send exit_code, or the command's own status if that is negative. */
+static void finish(int client, const struct command *c, int exit_code)
 {
 	struct pollfd p = { .fd = client, .events = POLLIN };
 	char dropped[WIRE_MAX];
@@ -141,13 +141,15 @@ static void finish(int client, const struct command *c, int forced)
 
 	while (waitpid(c->pid, &status, 0) < 0 && errno == EINTR)
 		;
-	if (forced < 0)
-		forced = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-	be = htonl((uint32_t)forced);
+	if (exit_code < 0)
+		exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	be = htonl((uint32_t)exit_code);
 	if (wire_send(client, WIRE_EXIT, &be, sizeof(be)) < 0)
 		return;
-	/* The end of its input may still be on the way: closing before it has come would reset the
-	 * connection, and take the answer along. */
+	/*
+	 * Drain the input: closing with unread data would reset the connection and could discard
+	 * the exit status.
+	 */
 	shutdown(client, SHUT_WR);
 	while (poll(&p, 1, LINGER_MS) > 0 && read(client, dropped, sizeof(dropped)) > 0)
 		;
@@ -161,7 +163,7 @@ static void run(int client, struct command *c, int64_t deadline)
 				      { .fd = c->out, .events = POLLIN },
 				      { .fd = c->err, .events = POLLIN } };
 		int64_t left = deadline - now_ms();
-		int gone = 0;
+		int disconnected = 0;
 
 		if (left <= 0) {
 			kill(-c->pid, SIGKILL);
@@ -171,12 +173,12 @@ static void run(int client, struct command *c, int64_t deadline)
 		if (poll(p, 4, left > 60000 ? 60000 : (int)left) < 0 && errno != EINTR)
 			return;
 		if (p[0].revents)
-			gone |= feed(client, c) < 0;
+			disconnected |= forward_input(client, c) < 0;
 		if (p[2].revents || p[1].revents)
-			gone |= forward(client, &c->out, WIRE_OUT) < 0;
+			disconnected |= forward_output(client, &c->out, WIRE_OUT) < 0;
 		if (p[3].revents || p[1].revents)
-			gone |= forward(client, &c->err, WIRE_ERR) < 0;
-		if (gone) {
+			disconnected |= forward_output(client, &c->err, WIRE_ERR) < 0;
+		if (disconnected) {
 			kill(-c->pid, SIGKILL);
 			return;
 		}
@@ -188,11 +190,10 @@ static void run(int client, struct command *c, int64_t deadline)
 }
 
 /*
- * A node keeps its own time from its boot on, and tests compare it with the host's. When the host's
- * clock is set, or a busy node has missed some of its time, it is behind what a command was sent
- * at: then it goes forward to that.
+ * Tests compare the nodes' timestamps with the host's. A node's clock falls behind under load or
+ * when the host's clock is set, so step it forward to the time at which the command was sent.
  */
-static void follow_clock(long long sent_ms)
+static void sync_clock(long long sent_ms)
 {
 	struct timespec t;
 
@@ -205,23 +206,23 @@ static void follow_clock(long long sent_ms)
 
 static void serve(int client)
 {
-	char head[64];
+	char header[64];
 	size_t length = 0, size;
 	long long sent_ms;
 	long timeout;
 	char *text;
 	struct command c = { .pidfd = -1, .in = -1, .out = -1, .err = -1 };
 
-	while (length < sizeof(head) - 1) {
-		if (wire_read(client, head + length, 1) < 0)
+	while (length < sizeof(header) - 1) {
+		if (wire_read(client, header + length, 1) < 0)
 			return;
-		if (head[length++] == '\n')
+		if (header[length++] == '\n')
 			break;
 	}
-	head[length] = '\0';
-	if (sscanf(head, "%ld %zu %lld", &timeout, &size, &sent_ms) != 3 || size > 1 << 20)
+	header[length] = '\0';
+	if (sscanf(header, "%ld %zu %lld", &timeout, &size, &sent_ms) != 3 || size > 1 << 20)
 		return;
-	follow_clock(sent_ms);
+	sync_clock(sent_ms);
 	text = calloc(1, size + 1);
 	if (!text || wire_read(client, text, size) < 0)
 		return;
@@ -230,7 +231,7 @@ static void serve(int client)
 	free(text);
 }
 
-static void listen_for_ever(void)
+static void accept_loop(void)
 {
 	struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(WIRE_PORT) };
 	int yes = 1;
@@ -241,7 +242,7 @@ static void listen_for_ever(void)
 		perror("agent");
 		return;
 	}
-	signal(SIGCHLD, SIG_IGN); /* handlers are nobody's business once started */
+	signal(SIGCHLD, SIG_IGN); /* reap the handlers automatically */
 	for (;;) {
 		int client = accept4(fd, NULL, NULL, SOCK_CLOEXEC);
 
@@ -262,7 +263,7 @@ int main(void)
 	signal(SIGPIPE, SIG_IGN);
 	if (fork() == 0) {
 		setsid();
-		listen_for_ever();
+		accept_loop();
 		_exit(1);
 	}
 	for (;;)

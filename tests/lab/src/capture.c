@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * capture INTERFACE NONCE: looks at every frame that passes an interface of the lab's network (it
- * is to be run there, as root) and counts what can be read in it of the memory of the witness that
- * booted with NONCE (hexadecimal): places where four words in a row are what guest/witness.S has
- * filled its memory with. And the TCP connections that were begun to the ports by which QEMU takes
- * memory in. On SIGTERM, one line:
+ * capture INTERFACE NONCE: count the traffic on an interface. Run it as root in the lab's network
+ * namespace. On SIGTERM it prints
  *
- *   FRAMES BYTES PLACES CONNECTIONS
+ *   FRAMES BYTES MATCHES CONNECTIONS
+ *
+ * A match is four consecutive plaintext words of the memory pattern of the witness with this
+ * hexadecimal NONCE (guest/witness.S). CONNECTIONS counts SYNs to QEMU's migration ports.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -29,30 +29,30 @@
 
 static volatile sig_atomic_t stopped;
 
-static void stop(int number)
+static void stop(int signo)
 {
-	(void)number;
+	(void)signo;
 	stopped = 1;
 }
 
-static uint32_t word(const unsigned char *p)
+static uint32_t get_le32(const unsigned char *p)
 {
 	return (uint32_t)p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
 }
 
 static bool is_memory(const unsigned char *p, uint32_t nonce)
 {
-	uint32_t address = word(p) ^ nonce;
+	uint32_t address = get_le32(p) ^ nonce;
 
 	if (address < BASE || address >= BASE + FILL || address % 4 != 0)
 		return false;
 	for (unsigned int i = 1; i < WORDS; i++)
-		if ((word(p + 4 * i) ^ nonce) != address + 4 * i)
+		if ((get_le32(p + 4 * i) ^ nonce) != address + 4 * i)
 			return false;
 	return true;
 }
 
-static unsigned long long places_in(const unsigned char *frame, size_t len, uint32_t nonce)
+static unsigned long long count_matches(const unsigned char *frame, size_t len, uint32_t nonce)
 {
 	unsigned long long n = 0;
 
@@ -67,8 +67,7 @@ static unsigned long long places_in(const unsigned char *frame, size_t len, uint
 	return n;
 }
 
-/* A frame that asks for a TCP connection (SYN without ACK) to a port of libvirt's migrations. No
- * options of IP are expected. */
+/* True for a SYN without ACK to a migration port. IPv6 extension headers are not handled. */
 static bool begins_migration(const unsigned char *frame, size_t len)
 {
 	size_t at = sizeof(struct ether_header);
@@ -90,10 +89,10 @@ static bool begins_migration(const unsigned char *frame, size_t len)
 
 int main(int argc, char **argv)
 {
-	struct sockaddr_ll where = { .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL) };
+	struct sockaddr_ll addr = { .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL) };
 	struct sigaction action = { .sa_handler = stop };
-	unsigned long long frames = 0, bytes = 0, places = 0, connections = 0;
-	const struct timeval turn = { 0, 100000 };
+	unsigned long long frames = 0, bytes = 0, matches = 0, connections = 0;
+	const struct timeval timeout = { 0, 100000 };
 	const int buffer = 64 << 20;
 	static unsigned char frame[128 << 10];
 	uint32_t nonce;
@@ -105,22 +104,21 @@ int main(int argc, char **argv)
 	}
 	nonce = (uint32_t)strtoul(argv[2], NULL, 16);
 	fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL));
-	where.sll_ifindex = (int)if_nametoindex(argv[1]);
-	if (fd < 0 || where.sll_ifindex == 0 ||
-	    bind(fd, (struct sockaddr *)&where, sizeof where) < 0) {
+	addr.sll_ifindex = (int)if_nametoindex(argv[1]);
+	if (fd < 0 || addr.sll_ifindex == 0 ||
+	    bind(fd, (struct sockaddr *)&addr, sizeof addr) < 0) {
 		perror(argv[1]);
 		return 1;
 	}
-	/* Frames that come while it searches wait here; what is lost all the same is missing from
-	 * BYTES too. */
+	/* Buffer frames during the search. Dropped frames are missing from BYTES too. */
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer, sizeof buffer);
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &turn, sizeof turn);
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
 	sigaction(SIGTERM, &action, NULL);
 	for (;;) {
 		ssize_t n = recv(fd, frame, sizeof frame, 0);
 
 		if (n < 0 && stopped)
-			break; /* and nothing waits any more */
+			break; /* the queue is drained */
 		if (n < 0 && errno != EAGAIN && errno != EINTR) {
 			perror(argv[1]);
 			return 1;
@@ -129,9 +127,9 @@ int main(int argc, char **argv)
 			continue;
 		frames++;
 		bytes += (unsigned long long)n;
-		places += places_in(frame, (size_t)n, nonce);
+		matches += count_matches(frame, (size_t)n, nonce);
 		connections += begins_migration(frame, (size_t)n);
 	}
-	printf("%llu %llu %llu %llu\n", frames, bytes, places, connections);
+	printf("%llu %llu %llu %llu\n", frames, bytes, matches, connections);
 	return 0;
 }

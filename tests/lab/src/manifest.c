@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * manifest AUTHKEY MEMBER=VALUE...: the manifest of a checkpoint from stdin to stdout, with other
- * facts about where it was made, and complete and signed again: by Ferry's own code,
- * lib/checkpoint/manifest.h. So a node can be given a checkpoint of a QEMU that it does not have.
+ * manifest AUTHKEY MEMBER=VALUE...: filter that changes the host information in a checkpoint's
+ * manifest and signs it again. Lets tests present a checkpoint from another QEMU version or CPU.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,14 +11,14 @@
 #include "lib/checkpoint/signature.h"
 #include "lib/util/io.h"
 
-static int set(struct manifest *m, const char *member, const char *value)
+static int set_member(struct manifest *manifest, const char *member, const char *value)
 {
 	if (strcmp(member, "qemu") == 0)
-		m->qemu = strtoull(value, NULL, 10);
+		manifest->qemu = strtoull(value, NULL, 10);
 	else if (strcmp(member, "cpu") == 0)
-		snprintf(m->cpu, sizeof m->cpu, "%s", value);
+		snprintf(manifest->cpu, sizeof manifest->cpu, "%s", value);
 	else if (strcmp(member, "host_cpu") == 0)
-		snprintf(m->host_cpu, sizeof m->host_cpu, "%s", value);
+		snprintf(manifest->host_cpu, sizeof manifest->host_cpu, "%s", value);
 	else
 		return -1;
 	return 0;
@@ -29,13 +28,13 @@ int main(int argc, char **argv)
 {
 	static char text[1024 * 1024];
 	size_t len = fread(text, 1, sizeof text, stdin);
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct manifest m;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct manifest manifest;
 	struct signing_key key;
 	char *out, *secret;
 
-	if (manifest_from_json(text, len, &m, &e) < 0) {
-		fprintf(stderr, "manifest: %s\n", e.text);
+	if (manifest_from_json(text, len, &manifest, &err) < 0) {
+		fprintf(stderr, "manifest: %s\n", err.text);
 		return 1;
 	}
 	for (int i = 2; i < argc; i++) {
@@ -43,17 +42,18 @@ int main(int argc, char **argv)
 
 		if (value)
 			*value++ = '\0';
-		if (!value || set(&m, argv[i], value) < 0) {
-			fprintf(stderr, "manifest: %s: qemu, cpu or host_cpu, and =VALUE\n",
+		if (!value || set_member(&manifest, argv[i], value) < 0) {
+			fprintf(stderr, "manifest: %s: expected qemu=, cpu= or host_cpu=\n",
 				argv[i]);
 			return 2;
 		}
 	}
 	if (argc < 2 || io_read_file(argv[1], 65536, &secret, &len) < 0)
 		return 2;
-	if (signature_derive(secret, len, &key, &e) < 0 || signature_sign(&key, &m, &e) < 0 ||
-	    manifest_to_json(&m, &out, &len, &e) < 0) {
-		fprintf(stderr, "manifest: %s\n", e.text);
+	if (signature_derive(secret, len, &key, &err) < 0 ||
+	    signature_sign(&key, &manifest, &err) < 0 ||
+	    manifest_to_json(&manifest, &out, &len, &err) < 0) {
+		fprintf(stderr, "manifest: %s\n", err.text);
 		return 1;
 	}
 	return fwrite(out, 1, len, stdout) == len && fflush(stdout) == 0 ? 0 : 1;

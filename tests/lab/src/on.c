@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * on [-i] [-t SECONDS] NODE COMMAND...: run a shell command on a node of the lab, as ssh would.
+ * on [-i] [-t SECONDS] NODE COMMAND...: run a shell command on a node, like ssh.
  *
- * The words of COMMAND are joined by blanks; -i passes stdin on. Exit: the command's own status;
- * 124 when it took longer than SECONDS (default 300); 125 when the node cannot be reached or went
- * away. The lab's network is a namespace of its own: this enters it through the file named in
- * FERRY_LAB_NETNS. A node's name ends in its number, which is the last byte of its address on the
- * management network, 10.79.0.0/24.
+ * The arguments are joined with spaces; -i forwards stdin. Exits with the command's status, with
+ * 124 after SECONDS (default 300), or with 125 if the node is unreachable or the connection is
+ * lost.
+ *
+ * FERRY_LAB_NETNS is the path of the lab's network namespace. The last digit of NODE is its host
+ * address on the management network, 10.79.0.0/24.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -22,9 +23,9 @@
 
 #define CONNECT_MS 8000
 
-static int fail(const char *node, const char *what)
+static int fail(const char *node, const char *message)
 {
-	fprintf(stderr, "on %s: %s\n", node, what);
+	fprintf(stderr, "on %s: %s\n", node, message);
 	return 125;
 }
 
@@ -42,7 +43,7 @@ static int enter_network(void)
 	return 0;
 }
 
-/* A frozen or cut node answers nothing: the connect has a time limit of its own. */
+/* A frozen or disconnected node never responds, so connecting has a separate timeout. */
 static int connect_node(unsigned int number)
 {
 	struct sockaddr_in to = { .sin_family = AF_INET,
@@ -62,7 +63,7 @@ static int connect_node(unsigned int number)
 		goto fail;
 	fcntl(fd, F_SETFL, 0);
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
-	/* a node that dies while we wait sends nothing: keepalive finds out, in 5 + 3 * 2 s */
+	/* Detect a node that dies during the command, within 5 + 3 * 2 s. */
 	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof(yes));
 	setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){ 5 }, sizeof(int));
 	setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &(int){ 2 }, sizeof(int));
@@ -89,7 +90,7 @@ static char *join(char **words)
 	return text;
 }
 
-static int pass_input(int node, int *input)
+static int forward_input(int node, int *input)
 {
 	char data[WIRE_MAX];
 	ssize_t n = read(0, data, sizeof(data));
@@ -102,7 +103,7 @@ static int pass_input(int node, int *input)
 	return wire_send(node, WIRE_INPUT_END, NULL, 0);
 }
 
-static void print(int fd, const char *data, size_t size)
+static void write_all(int fd, const char *data, size_t size)
 {
 	while (size) {
 		ssize_t n = write(fd, data, size);
@@ -116,7 +117,7 @@ static void print(int fd, const char *data, size_t size)
 	}
 }
 
-static int talk(int node, int input, const char *name)
+static int relay(int node, int input, const char *name)
 {
 	char data[WIRE_MAX];
 	uint32_t size, be;
@@ -131,18 +132,18 @@ static int talk(int node, int input, const char *name)
 				continue;
 			return fail(name, strerror(errno));
 		}
-		if (p[1].revents && pass_input(node, &input) < 0)
-			return fail(name, "the node went away");
+		if (p[1].revents && forward_input(node, &input) < 0)
+			return fail(name, "connection lost");
 		if (!p[0].revents)
 			continue;
 		type = wire_receive(node, data, &size);
 		if (type == WIRE_OUT || type == WIRE_ERR)
-			print(type == WIRE_OUT ? 1 : 2, data, size);
+			write_all(type == WIRE_OUT ? 1 : 2, data, size);
 		else if (type == WIRE_EXIT && size == sizeof(be)) {
 			memcpy(&be, data, sizeof(be));
 			return (int)(ntohl(be) & 255);
 		} else
-			return fail(name, "the node went away");
+			return fail(name, "connection lost");
 	}
 }
 
@@ -150,7 +151,7 @@ int main(int argc, char **argv)
 {
 	int option, input = -1, node;
 	double seconds = 300;
-	char *name, *text, head[64];
+	char *name, *text, header[64];
 	struct timespec now;
 	unsigned int number;
 
@@ -167,21 +168,22 @@ int main(int argc, char **argv)
 	name = argv[optind];
 	number = name[0] ? (unsigned int)(name[strlen(name) - 1] - '0') : 0;
 	if (number < 1 || number > 9)
-		return fail(name, "a node's name ends in its number");
+		return fail(name, "node name must end in a digit from 1 to 9");
 	if (enter_network() < 0)
 		return fail(name, "no lab is up (FERRY_LAB_NETNS)");
 	node = connect_node(number);
 	if (node < 0)
-		return fail(name, "does not answer");
+		return fail(name, "unreachable");
 	text = join(argv + optind + 1);
 	if (!text)
 		return fail(name, "out of memory");
 	clock_gettime(CLOCK_REALTIME, &now);
-	snprintf(head, sizeof(head), "%ld %zu %lld\n", (long)(seconds * 1000), strlen(text),
+	snprintf(header, sizeof(header), "%ld %zu %lld\n", (long)(seconds * 1000), strlen(text),
 		 (long long)now.tv_sec * 1000 + now.tv_nsec / 1000000);
-	if (wire_write(node, head, strlen(head)) < 0 || wire_write(node, text, strlen(text)) < 0)
-		return fail(name, "the node went away");
+	if (wire_write(node, header, strlen(header)) < 0 ||
+	    wire_write(node, text, strlen(text)) < 0)
+		return fail(name, "connection lost");
 	if (input < 0 && wire_send(node, WIRE_INPUT_END, NULL, 0) < 0)
-		return fail(name, "the node went away");
-	return talk(node, input, name);
+		return fail(name, "connection lost");
+	return relay(node, input, name);
 }

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * watch NAME=[BYTE:]FILE...: follow a witness guest from outside everything that is tested: its
- * sector is read from the nodes' backing files on the host, every few milliseconds, and each change
- * is one line (BYTE: where its disk begins in the file):
+ * watch NAME=[OFFSET:]FILE...: poll a witness's sector in the backing files on the host,
+ * independently of the software under test. OFFSET is the start of the disk in FILE, in bytes.
+ * Until killed, prints one line per change, with the host's CLOCK_REALTIME:
  *
  *   MILLISECONDS NAME NONCE COUNTER ERRORS
- *
- * (CLOCK_REALTIME of the host, which is the nodes' clock too). Ends by SIGTERM.
  */
 #include <fcntl.h>
 #include <stdint.h>
@@ -27,16 +25,16 @@ struct sector {
 struct file {
 	const char *name;
 	int fd;
-	off_t begins;
+	off_t offset;
 	struct sector last;
 };
 
-static void look(struct file *f)
+static void poll_file(struct file *f)
 {
 	struct sector now;
 	struct timespec ts;
 
-	if (pread(f->fd, &now, sizeof now, f->begins + 512) != (ssize_t)sizeof now ||
+	if (pread(f->fd, &now, sizeof now, f->offset + 512) != (ssize_t)sizeof now ||
 	    memcmp(now.magic, "TICK", 4) != 0 || memcmp(&now, &f->last, sizeof now) == 0)
 		return;
 	clock_gettime(CLOCK_REALTIME, &ts);
@@ -52,7 +50,7 @@ int main(int argc, char **argv)
 	int n = argc - 1;
 
 	if (n < 1 || n > MAX_FILES) {
-		fprintf(stderr, "usage: watch NAME=[BYTE:]FILE...\n");
+		fprintf(stderr, "usage: watch NAME=[OFFSET:]FILE...\n");
 		return 2;
 	}
 	setvbuf(stdout, NULL, _IOLBF, 0);
@@ -64,7 +62,7 @@ int main(int argc, char **argv)
 		*file++ = '\0';
 		files[i].name = argv[i + 1];
 		if (*file != '/' && strchr(file, ':')) {
-			files[i].begins = strtoll(file, &file, 10);
+			files[i].offset = strtoll(file, &file, 10);
 			file++;
 		}
 		files[i].fd = open(file, O_RDONLY | O_CLOEXEC);
@@ -75,7 +73,7 @@ int main(int argc, char **argv)
 	}
 	for (;;) {
 		for (int i = 0; i < n; i++)
-			look(&files[i]);
+			poll_file(&files[i]);
 		nanosleep(&period, NULL);
 	}
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The words that `on` and a node's agent speak over TCP.
+ * The TCP protocol between `on` and a node's agent.
  *
- * The client sends one header line, "TIMEOUT_MS LENGTH\n", and LENGTH bytes of shell command. After
- * that both sides send frames: one type byte, four bytes of length (big endian), that many bytes.
- * The client keeps the connection open until it has the result: its end is a client that went away,
- * and the agent then kills what it started for it.
+ * The client sends the line "TIMEOUT_MS LENGTH NOW_MS\n" and a shell command of LENGTH bytes. Then
+ * both sides send frames: a type byte, a 32-bit big-endian length, and the payload. If the client
+ * closes the connection before the result, the agent kills the command.
  */
 #pragma once
 
@@ -21,18 +20,18 @@
 
 enum wire_type {
 	WIRE_INPUT = 'I', /* client: bytes for the command's stdin */
-	WIRE_INPUT_END = 'E', /* client: no more of them */
+	WIRE_INPUT_END = 'E', /* client: end of stdin */
 	WIRE_OUT = 'O', /* agent: bytes of its stdout */
 	WIRE_ERR = 'R', /* agent: bytes of its stderr */
-	WIRE_EXIT = 'X', /* agent: four bytes, the exit status (124: time-out); the last frame */
+	WIRE_EXIT = 'X', /* agent: four bytes, the exit status (124: timeout); the last frame */
 };
 
-struct wire_head {
+struct wire_header {
 	uint8_t type;
 	uint8_t length[4];
 };
 
-/* All of it, or -1: the peer is gone. */
+/* Read exactly size bytes. Returns -1 on error or end of file. */
 static inline int wire_read(int fd, void *buffer, size_t size)
 {
 	size_t done = 0;
@@ -67,31 +66,31 @@ static inline int wire_write(int fd, const void *buffer, size_t size)
 
 static inline int wire_send(int fd, enum wire_type type, const void *data, uint32_t size)
 {
-	char frame[sizeof(struct wire_head) + WIRE_MAX];
-	struct wire_head head = { .type = (uint8_t)type };
+	char frame[sizeof(struct wire_header) + WIRE_MAX];
+	struct wire_header header = { .type = (uint8_t)type };
 	uint32_t be = htonl(size);
 
 	if (size > WIRE_MAX)
 		return -1;
-	memcpy(head.length, &be, sizeof(be));
-	memcpy(frame, &head, sizeof(head));
+	memcpy(header.length, &be, sizeof(be));
+	memcpy(frame, &header, sizeof(header));
 	if (size)
-		memcpy(frame + sizeof(head), data, size);
-	return wire_write(fd, frame, sizeof(head) + size);
+		memcpy(frame + sizeof(header), data, size);
+	return wire_write(fd, frame, sizeof(header) + size);
 }
 
-/* One frame into data, which has room for WIRE_MAX. Returns its type, or -1. */
+/* Read one frame into data, a buffer of WIRE_MAX bytes. Returns its type, or -1. */
 static inline int wire_receive(int fd, void *data, uint32_t *ret_size)
 {
-	struct wire_head head;
+	struct wire_header header;
 	uint32_t be, size;
 
-	if (wire_read(fd, &head, sizeof(head)) < 0)
+	if (wire_read(fd, &header, sizeof(header)) < 0)
 		return -1;
-	memcpy(&be, head.length, sizeof(be));
+	memcpy(&be, header.length, sizeof(be));
 	size = ntohl(be);
 	if (size > WIRE_MAX || wire_read(fd, data, size) < 0)
 		return -1;
 	*ret_size = size;
-	return head.type;
+	return header.type;
 }
