@@ -40,9 +40,6 @@ libferry_a_SOURCES += \
 	lib/util/ringbuf.h \
 	lib/util/run.c \
 	lib/util/run.h \
-	lib/util/run_feed.c \
-	lib/util/run_priv.h \
-	lib/util/run_stream.c \
 	lib/util/secret.c \
 	lib/util/secret.h \
 	lib/util/statefile.c \

@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Checks a host's address, given by the CIB or by a node's name, before it is put into a URI, and
- * formats it for that. Looks nothing up. Sources: RFC 1123 2.1 and RFC 952 (names; '_' is accepted,
- * which many sites use), RFC 3986 3.2.2 (brackets).
+ * Syntax check of host names and IP addresses from the CIB, before they go into a URI.
+ *
+ * Sources: RFC 1123 2.1 and RFC 952 (names; we also accept '_', which many sites use),
+ * RFC 3986 3.2.2 (brackets).
  */
 #pragma once
 
 #include <stddef.h>
 
-#define ADDRESS_SIZE 128 /* with the NUL: as long as a node's name may be */
+/* Includes the NUL. Any node name fits. */
+#define ADDRESS_SIZE 128
 
 enum address_kind {
-	ADDRESS_BAD, /* empty, too long, or neither a host name nor an address */
+	ADDRESS_BAD,
 	ADDRESS_NAME,
-	ADDRESS_IPV4, /* four decimal numbers; near misses (10.1, 10.0.0.256) are bad, not names */
-	ADDRESS_IPV6, /* without brackets and zone ("fe80::1%eth0" is bad: a zone is only valid on
-			 its own node) */
+	ADDRESS_IPV4, /* dotted quad; "10.1" and "10.0.0.256" are bad, not names */
+	ADDRESS_IPV6, /* no brackets, and no zone, which is valid on one node only */
 };
 
-enum address_kind address_kind(const char *s);
+enum address_kind address_kind(const char *address);
 
-/* S as the host of a URI: IPv6 in brackets, anything else as it is. 0, or -EINVAL if it is
- * ADDRESS_BAD or does not fit. */
-int address_in_uri(const char *s, char *ret_host, size_t size);
+/* Format ADDRESS as the host part of a URI. Returns -EINVAL if it is bad or does not fit. */
+int address_in_uri(const char *address, char *ret_host, size_t size);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Block device queries through sysfs and procfs. */
 #include "lib/util/blockdev.h"
 
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -44,10 +45,7 @@ int blockdev_sectors(unsigned int major, unsigned int minor, uint64_t *ret_secto
 	return sscanf(text, "%" SCNu64, ret_sectors) == 1 ? 0 : -EINVAL;
 }
 
-/* ---- who uses it ---- */
-
-/* A block device stacked on it; device-mapper ones are called by their own name. */
-static bool find_stacked(unsigned int major, unsigned int minor, char *buf, size_t size)
+static bool find_stacked_device(unsigned int major, unsigned int minor, char *buf, size_t size)
 {
 	char path[64], name_path[320];
 	ferry_autoclosedir DIR *dir = NULL;
@@ -73,21 +71,21 @@ static bool find_stacked(unsigned int major, unsigned int minor, char *buf, size
 
 static bool find_mount(dev_t dev, char *buf, size_t size)
 {
-	ferry_autofclose FILE *f = fopen("/proc/self/mountinfo", "re");
+	ferry_autofclose FILE *mountinfo = fopen("/proc/self/mountinfo", "re");
 	unsigned int major, minor;
-	char line[4096], where[1024];
+	char line[4096], mount_point[1024];
 
-	while (f && fgets(line, sizeof line, f)) {
-		if (sscanf(line, "%*d %*d %u:%u %*s %1023s", &major, &minor, where) == 3 &&
+	while (mountinfo && fgets(line, sizeof line, mountinfo)) {
+		if (sscanf(line, "%*d %*d %u:%u %*s %1023s", &major, &minor, mount_point) == 3 &&
 		    makedev(major, minor) == dev) {
-			snprintf(buf, size, "the mount %s", where);
+			snprintf(buf, size, "the mount %s", mount_point);
 			return true;
 		}
 	}
 	return false;
 }
 
-static bool process_has(const char *pid, dev_t dev)
+static bool process_has_open(const char *pid, dev_t dev)
 {
 	char path[288];
 	ferry_autoclosedir DIR *dir = NULL;
@@ -112,7 +110,7 @@ static bool find_process(dev_t dev, char *buf, size_t size)
 		ferry_autofree char *comm = NULL;
 		char path[288];
 
-		if (!isdigit((unsigned char)entry->d_name[0]) || !process_has(entry->d_name, dev))
+		if (!g_ascii_isdigit(entry->d_name[0]) || !process_has_open(entry->d_name, dev))
 			continue;
 		snprintf(path, sizeof path, "/proc/%s/comm", entry->d_name);
 		if (io_read_file(path, 64, &comm, NULL) < 0)
@@ -128,9 +126,9 @@ bool blockdev_holder(unsigned int major, unsigned int minor, char *buf, size_t s
 {
 	dev_t dev = makedev(major, minor);
 
-	if (find_stacked(major, minor, buf, size) || find_mount(dev, buf, size) ||
+	if (find_stacked_device(major, minor, buf, size) || find_mount(dev, buf, size) ||
 	    find_process(dev, buf, size))
 		return true;
-	snprintf(buf, size, "nobody who can be seen now");
+	snprintf(buf, size, "an unknown holder");
 	return false;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Little-endian numbers of an on-disk format, at any alignment; and a test for all zeros. */
+/* Unaligned little-endian integers, and zero detection. */
 #pragma once
 
 #include <endian.h>
@@ -10,40 +10,42 @@
 
 static inline uint32_t bytes_get32(const unsigned char *p)
 {
-	uint32_t v;
+	uint32_t value;
 
-	memcpy(&v, p, sizeof v);
-	return le32toh(v);
+	memcpy(&value, p, sizeof value);
+	return le32toh(value);
 }
 
 static inline uint64_t bytes_get64(const unsigned char *p)
 {
-	uint64_t v;
+	uint64_t value;
 
-	memcpy(&v, p, sizeof v);
-	return le64toh(v);
+	memcpy(&value, p, sizeof value);
+	return le64toh(value);
 }
 
-static inline void bytes_put32(unsigned char *p, uint32_t v)
+static inline void bytes_put32(unsigned char *p, uint32_t value)
 {
-	v = htole32(v);
-	memcpy(p, &v, sizeof v);
+	value = htole32(value);
+	memcpy(p, &value, sizeof value);
 }
 
-static inline void bytes_put64(unsigned char *p, uint64_t v)
+static inline void bytes_put64(unsigned char *p, uint64_t value)
 {
-	v = htole64(v);
-	memcpy(p, &v, sizeof v);
+	value = htole64(value);
+	memcpy(p, &value, sizeof value);
 }
 
-/* Most non-zero pages differ in their first bytes; for the rest, comparing the buffer with itself,
- * shifted, runs at memory speed. */
+/*
+ * Most non-zero pages are detected in their first bytes. For the others, comparing the buffer with
+ * itself at an offset runs at memory speed.
+ */
 static inline bool bytes_are_zero(const unsigned char *p, size_t len)
 {
-	static const unsigned char none[16];
+	static const unsigned char zeros[16];
 
-	if (len <= sizeof none)
-		return memcmp(p, none, len) == 0;
-	return memcmp(p, none, sizeof none) == 0 &&
-	       memcmp(p, p + sizeof none, len - sizeof none) == 0;
+	if (len <= sizeof zeros)
+		return memcmp(p, zeros, len) == 0;
+	return memcmp(p, zeros, sizeof zeros) == 0 &&
+	       memcmp(p, p + sizeof zeros, len - sizeof zeros) == 0;
 }

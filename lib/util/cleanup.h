@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Ownership by attribute: a variable declared ferry_autofree (and so on) is released when it goes
- * out of scope; take_ptr() and take_fd() hand it on. Destructors accept NULL and -1.
+ * Cleanup attributes: a variable declared with ferry_auto* is released when it goes out of scope,
+ * unless it is NULL or negative. take_ptr() and take_fd() transfer ownership.
  */
 #pragma once
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Clocks and deadlines. */
 #include "lib/util/deadline.h"
 
 #include <errno.h>
@@ -46,12 +47,12 @@ struct ferry_deadline deadline_min(struct ferry_deadline deadline, int64_t ms)
 
 struct ferry_deadline deadline_reserve(struct ferry_deadline deadline, int share, int64_t max_ms)
 {
-	int64_t keep;
+	int64_t reserve;
 
 	if (deadline.at == INT64_MAX)
 		return deadline_in(max_ms);
-	keep = (deadline.at - now_ms()) / share;
-	return (struct ferry_deadline){ deadline.at - (keep > max_ms ? max_ms : keep) };
+	reserve = (deadline.at - now_ms()) / share;
+	return (struct ferry_deadline){ deadline.at - (reserve > max_ms ? max_ms : reserve) };
 }
 
 bool deadline_passed(struct ferry_deadline deadline)
@@ -61,14 +62,14 @@ bool deadline_passed(struct ferry_deadline deadline)
 
 int deadline_poll_ms(struct ferry_deadline deadline)
 {
-	int64_t left;
+	int64_t remaining;
 
 	if (deadline.at == INT64_MAX)
 		return -1;
-	left = deadline.at - now_ms();
-	if (left < 0)
+	remaining = deadline.at - now_ms();
+	if (remaining < 0)
 		return 0;
-	return left > INT_MAX ? INT_MAX : (int)left;
+	return remaining > INT_MAX ? INT_MAX : (int)remaining;
 }
 
 void deadline_sleep(struct ferry_deadline deadline, int64_t ms)

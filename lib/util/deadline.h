@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Time: int64_t milliseconds of CLOCK_MONOTONIC. One deadline is made from the action's own
- * time-out, less a margin for reporting a failure, and is passed down; never make a second one, but
- * for an earlier bound inside the same action (deadline_min(), deadline_reserve()).
+ * Clocks and deadlines, in milliseconds.
+ *
+ * An action derives one deadline from its timeout, less a margin for reporting a failure, and
+ * passes it down. Callees only shorten it, with deadline_min() or deadline_reserve().
  */
 #pragma once
 
@@ -10,23 +11,32 @@
 #include <stdint.h>
 
 struct ferry_deadline {
-	int64_t at; /* ms of CLOCK_MONOTONIC; INT64_MAX = never */
+	int64_t at; /* CLOCK_MONOTONIC; INT64_MAX means never */
 };
 
-int64_t now_ms(void); /* CLOCK_MONOTONIC */
-int64_t wall_ms(void); /* CLOCK_REALTIME since the epoch, for records that people read */
+/* CLOCK_MONOTONIC */
+int64_t now_ms(void);
+
+/* CLOCK_REALTIME, for timestamps */
+int64_t wall_ms(void);
 
 struct ferry_deadline deadline_in(int64_t ms);
+
 struct ferry_deadline deadline_never(void);
-/* The earlier of DEADLINE and now + MS. */
+
+/* The earlier of DEADLINE and MS from now. */
 struct ferry_deadline deadline_min(struct ferry_deadline deadline, int64_t ms);
-/* DEADLINE brought forward by 1/SHARE of the time left, by MAX_MS at most: that time is kept back
- * for what must follow a failure. If DEADLINE is "never": MAX_MS from now. */
-struct ferry_deadline deadline_reserve(struct ferry_deadline deadline, int share, int64_t max_ms);
-bool deadline_passed(struct ferry_deadline deadline);
-/* Milliseconds left, at least 0, at most INT_MAX: the argument for poll(2); -1 for "never". */
-int deadline_poll_ms(struct ferry_deadline deadline);
-/* Sleep MS or until DEADLINE, whichever is earlier: only for retries where there is no event to
- * wait for.
+
+/*
+ * Shorten DEADLINE by 1/SHARE of the remaining time, at most by MAX_MS, to leave time for error
+ * recovery. If DEADLINE is never, the result is MAX_MS from now.
  */
+struct ferry_deadline deadline_reserve(struct ferry_deadline deadline, int share, int64_t max_ms);
+
+bool deadline_passed(struct ferry_deadline deadline);
+
+/* The remaining time as a poll(2) timeout: 0 to INT_MAX, or -1 for never. */
+int deadline_poll_ms(struct ferry_deadline deadline);
+
+/* Sleep for MS, but not beyond DEADLINE. Use it only if there is no event to wait for. */
 void deadline_sleep(struct ferry_deadline deadline, int64_t ms);

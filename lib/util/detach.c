@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A worker process that outlives its caller. */
 #include "lib/util/detach.h"
 
 #include <errno.h>
@@ -14,46 +15,46 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-struct answer {
+struct reply {
 	int result;
 	struct ferry_error error;
 };
 
 struct detached {
-	int fd; /* -1 once the answer is given */
-	bool delivered;
+	int fd; /* -1 once the reply is sent */
+	bool success_delivered;
 };
 
-static bool answer(struct detached *self, const struct answer *a)
+static bool send_reply(struct detached *self, const struct reply *reply)
 {
 	if (self->fd >= 0) {
-		self->delivered = io_write_all(self->fd, a, sizeof *a) == 0;
+		self->success_delivered = io_write_all(self->fd, reply, sizeof *reply) == 0;
 		close(take_fd(&self->fd));
 	}
-	return self->delivered;
+	return self->success_delivered;
 }
 
 bool detach_succeed(struct detached *self)
 {
-	const struct answer a = { 0, FERRY_ERROR_INIT };
+	const struct reply reply = { 0, FERRY_ERROR_INIT };
 
-	return answer(self, &a);
+	return send_reply(self, &reply);
 }
 
 void detach_fail(struct detached *self, const struct ferry_error *err)
 {
-	const struct answer a = { -EIO, *err };
+	const struct reply reply = { -EIO, *err };
 
-	answer(self, &a);
-	self->delivered = false; /* no "success" was delivered */
+	send_reply(self, &reply);
+	self->success_delivered = false;
 }
 
 bool detach_is_orphaned(const struct detached *self)
 {
-	struct pollfd p = { .fd = self->fd };
+	struct pollfd pfd = { .fd = self->fd };
 
-	/* The write end of a pipe reports an error once nobody has the read end open. */
-	return self->fd >= 0 && poll(&p, 1, 0) == 1 && (p.revents & POLLERR);
+	/* POLLERR on a pipe's write end means that the read end is closed. */
+	return self->fd >= 0 && poll(&pfd, 1, 0) == 1 && (pfd.revents & POLLERR);
 }
 
 void detach_exit_after(unsigned int seconds)
@@ -62,59 +63,57 @@ void detach_exit_after(unsigned int seconds)
 	alarm(seconds);
 }
 
-static void child_main(int (*fn)(void *arg, struct detached *self, struct ferry_error *err),
-		       void *arg, int fd)
+static void worker_main(detach_fn fn, void *arg, int fd)
 {
-	struct answer a = { 0, FERRY_ERROR_INIT };
+	struct reply reply = { 0, FERRY_ERROR_INIT };
 	struct detached self = { .fd = fd };
 
 	setsid();
-	signal(SIGPIPE, SIG_IGN); /* whoever waited for the answer may be gone */
+	signal(SIGPIPE, SIG_IGN); /* the caller may have died */
 	signal(SIGTERM, SIG_IGN);
 	signal(SIGHUP, SIG_IGN);
-	a.result = fn(arg, &self, &a.error);
-	answer(&self, &a);
+	reply.result = fn(arg, &self, &reply.error);
+	send_reply(&self, &reply);
 	_exit(0);
 }
 
-int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *err), void *arg,
-	       struct ferry_error *err)
+int detach_run(detach_fn fn, void *arg, struct ferry_error *err)
 {
-	ferry_autoclose int rd = -1;
-	ferry_autoclose int wr = -1;
-	struct answer a;
+	ferry_autoclose int read_end = -1;
+	ferry_autoclose int write_end = -1;
+	struct reply reply;
 	int fds[2], status;
-	size_t have = 0;
+	size_t received = 0;
 	pid_t pid;
 
 	if (pipe2(fds, O_CLOEXEC) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
-	rd = fds[0];
-	wr = fds[1];
+	read_end = fds[0];
+	write_end = fds[1];
 	pid = fork();
 	if (pid < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "fork: %s", strerror(errno));
 	if (pid == 0) {
-		close(rd);
-		child_main(fn, arg, wr);
+		close(read_end);
+		worker_main(fn, arg, write_end);
 	}
-	close(take_fd(&wr));
-	while (have < sizeof a) {
-		ssize_t n = read(rd, (char *)&a + have, sizeof a - have);
+	close(take_fd(&write_end));
+	while (received < sizeof reply) {
+		ssize_t n = read(read_end, (char *)&reply + received, sizeof reply - received);
 
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n <= 0)
 			break;
-		have += (size_t)n;
+		received += (size_t)n;
 	}
-	/* A child that has answered may have work left; when this process ends, init adopts it. */
-	while (waitpid(pid, &status, have < sizeof a ? 0 : WNOHANG) < 0 && errno == EINTR)
+	/* A worker that has replied may still be running; init will reap it. */
+	while (waitpid(pid, &status, received < sizeof reply ? 0 : WNOHANG) < 0 && errno == EINTR)
 		;
-	if (have < sizeof a)
+	if (received < sizeof reply)
 		return error_set(err, OCF_ERR_GENERIC, ECHILD,
-				 "the process that did the work died without an answer");
-	if (a.result < 0 && err && err->code == 0)
-		*err = a.error;
-	return a.result;
+				 "the worker process died without a result");
+	if (reply.result < 0 && err && err->code == 0)
+		*err = reply.error;
+	return reply.result;
 }

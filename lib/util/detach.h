@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Run a function in a child process that outlives the caller: a move that has begun must be brought
- * to a decided end even if the agent that asked for it is killed.
+ * Calling a function in a worker process that outlives its caller. A migration must be completed
+ * or rolled back even if the agent that started it is killed.
  */
 #pragma once
 
@@ -9,22 +9,29 @@
 
 #include "lib/util/error.h"
 
-struct detached; /* the child's end */
+/* The worker's connection to its caller. */
+struct detached;
 
-/* Fork, run FN(arg, self, e) in a new session (out of reach of terminal and group signals), and
- * wait for its answer. Returns that answer and its error; -ECHILD if the child died without one. If
- * this process is killed meanwhile, the child carries on to its end. Call it before any libvirt
- * connection is opened. */
-int detach_run(int (*fn)(void *arg, struct detached *self, struct ferry_error *err), void *arg,
-	       struct ferry_error *err);
+typedef int (*detach_fn)(void *arg, struct detached *self, struct ferry_error *err);
 
-/* For FN: answer "success" now, and go on with work that nobody has to wait for. False if the
- * caller has gone without this answer: then the action counts as failed. May be called again. */
+/*
+ * Run FN in a new session, which terminal and process group signals do not reach. Returns the
+ * worker's reply and error, or -ECHILD if it died without replying. Call this before opening any
+ * libvirt connection.
+ */
+int detach_run(detach_fn fn, void *arg, struct ferry_error *err);
+
+/*
+ * In the worker: reply with success now, and continue in the background. Returns false if the
+ * caller did not get this reply, so that its action has failed. May be called repeatedly.
+ */
 bool detach_succeed(struct detached *self);
-/* Likewise answer "failed with ERR" now: FN may have to tidy up for longer than the caller should
- * wait. */
+
+/* In the worker: reply with -EIO and ERR now, so that the caller need not wait for cleanup. */
 void detach_fail(struct detached *self, const struct ferry_error *err);
-/* True if the caller has gone without an answer, and so will never get one. */
+
+/* In the worker: whether the caller has died before getting a reply. */
 bool detach_is_orphaned(const struct detached *self);
-/* End the child after SECONDS at the latest, whatever it waits for then. */
+
+/* In the worker: terminate after SECONDS, even if blocked. */
 void detach_exit_after(unsigned int seconds);

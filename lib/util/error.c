@@ -1,45 +1,46 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Error reporting. */
 #include "lib/util/error.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static void one_line(char *s)
+static void replace_control_chars(char *text)
 {
-	for (; *s; s++)
-		if ((unsigned char)*s < ' ' || *s == 0x7f)
-			*s = ' ';
+	for (; *text; text++)
+		if ((unsigned char)*text < ' ' || *text == 0x7f)
+			*text = ' ';
 }
 
-int error_set(struct ferry_error *e, int code, int err, const char *fmt, ...)
+int error_set(struct ferry_error *err, int code, int errnum, const char *fmt, ...)
 {
 	va_list ap;
 
-	if (e && e->code == 0) {
-		e->code = code;
-		e->err = err;
+	if (err && err->code == 0) {
+		err->code = code;
+		err->err = errnum;
 		va_start(ap, fmt);
-		vsnprintf(e->text, sizeof e->text, fmt, ap);
+		vsnprintf(err->text, sizeof err->text, fmt, ap);
 		va_end(ap);
-		one_line(e->text);
+		replace_control_chars(err->text);
 	}
-	return -err;
+	return -errnum;
 }
 
 void error_context(struct ferry_error *err, const char *fmt, ...)
 {
-	char front[256], rest[sizeof err->text];
+	char prefix[256], cause[sizeof err->text];
 	va_list ap;
 
 	if (!err || err->code == 0)
 		return;
 	va_start(ap, fmt);
-	vsnprintf(front, sizeof front, fmt, ap);
+	vsnprintf(prefix, sizeof prefix, fmt, ap);
 	va_end(ap);
-	one_line(front);
-	memcpy(rest, err->text, sizeof rest);
-	snprintf(err->text, sizeof err->text, "%s: %.*s", front,
-		 (int)(sizeof err->text - strlen(front) - 3), rest);
+	replace_control_chars(prefix);
+	memcpy(cause, err->text, sizeof cause);
+	snprintf(err->text, sizeof err->text, "%s: %.*s", prefix,
+		 (int)(sizeof err->text - strlen(prefix) - 3), cause);
 }
 
 void error_clear(struct ferry_error *err)

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Collecting the errors of independent checks. */
 #include "lib/util/findings.h"
-
-#include "lib/util/log.h"
 
 #include <string.h>
 
-static void add(struct findings *findings, const struct ferry_error *err)
+#include "lib/util/log.h"
+
+static void findings_add(struct findings *findings, const struct ferry_error *err)
 {
 	if (err->code > findings->worst.code)
 		findings->worst = *err;
@@ -22,7 +23,7 @@ struct ferry_error *findings_next(struct findings *findings)
 	if (findings->context)
 		error_context(&findings->next, "%s", findings->context);
 	if (findings->next.code)
-		add(findings, &findings->next);
+		findings_add(findings, &findings->next);
 	error_clear(&findings->next);
 	return &findings->next;
 }

@@ -7,15 +7,15 @@
  *	check_name(name, findings_next(&f));
  *	if (!size)
  *		error_set(findings_next(&f), OCF_ERR_CONFIGURED, EINVAL, "size=0: ...");
- *	return findings_report(&f, e);
+ *	return findings_report(&f, err);
  *
- * No allocation, no ownership. Only findings_report() logs.
+ * Nothing is allocated. Only findings_report() logs.
  */
 #pragma once
 
-#include "lib/util/error.h"
-
 #include <stddef.h>
+
+#include "lib/util/error.h"
 
 #define FINDINGS_MAX 32 /* further ones are only counted */
 
@@ -27,14 +27,16 @@ struct findings { /* private: use the functions */
 
 #define FINDINGS_INIT { 0 }
 
-/* An empty error for one check to fill, or to leave empty. It is valid until the next call on
- * FINDINGS. A text that FINDINGS has already is dropped. */
+/*
+ * Returns an empty error for the next check, valid until the next call on FINDINGS. Duplicate
+ * messages are dropped.
+ */
 struct ferry_error *findings_next(struct findings *findings);
 
 /* The number of findings so far. */
 size_t findings_count(struct findings *findings);
 
-/* Put "CONTEXT: " in front of the findings that follow; NULL ends that. Not copied. */
+/* Prefix subsequent findings with "CONTEXT: ", or with nothing if NULL. CONTEXT is not copied. */
 void findings_context(struct findings *findings, const char *context);
 
 /*

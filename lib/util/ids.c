@@ -1,58 +1,47 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Syntax of identifiers. The checks never read beyond a full field that lacks its NUL. */
 /* Pure: no I/O, no clock. */
 #include "lib/util/ids.h"
 
+#include <glib.h>
 #include <string.h>
 
-/* Not ctype.h, because the bytes of a protocol must not depend on the locale. */
-static bool is_hex(char c)
+static bool is_lower_hex(char c)
 {
-	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
+	return g_ascii_isxdigit(c) && !g_ascii_isupper(c);
 }
 
-static bool is_alnum(char c)
+bool nonce_valid(const char *nonce)
 {
-	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+	for (size_t i = 0; i < NONCE_LEN; i++)
+		if (!is_lower_hex(nonce[i]))
+			return false;
+	return nonce[NONCE_LEN] == '\0';
 }
 
-bool nonce_valid(const char *s)
-{
-	size_t i = 0;
-
-	while (i < NONCE_LEN && is_hex(s[i]))
-		i++;
-	return i == NONCE_LEN && s[i] == '\0';
-}
-
-bool uuid_valid(const char *s)
+bool uuid_valid(const char *uuid)
 {
 	for (size_t i = 0; i < UUID_SIZE - 1; i++) {
 		bool dash = i == 8 || i == 13 || i == 18 || i == 23;
 
-		if (dash ? s[i] != '-' : !is_hex(s[i]))
+		if (dash ? uuid[i] != '-' : !is_lower_hex(uuid[i]))
 			return false;
 	}
-	return s[UUID_SIZE - 1] == '\0';
+	return uuid[UUID_SIZE - 1] == '\0';
 }
 
-bool name_valid(const char *s)
+bool domain_name_valid(const char *name)
 {
-	size_t i;
-
-	if (!is_alnum(s[0]) && (s[0] == '\0' || !strchr("_+", s[0])))
+	if (name[0] == '\0' || name[0] == '.' || name[0] == '-')
 		return false;
-	for (i = 0; s[i] != '\0'; i++)
-		if (i >= NAME_SIZE - 1 || (!is_alnum(s[i]) && !strchr("._+-", s[i])))
+	for (size_t i = 0; name[i] != '\0'; i++)
+		if (i >= NAME_SIZE - 1 || g_ascii_iscntrl(name[i]) || name[i] == '/')
 			return false;
 	return true;
 }
 
-bool domain_name_valid(const char *s)
+bool name_valid(const char *name)
 {
-	if (s[0] == '\0' || s[0] == '.' || s[0] == '-')
-		return false;
-	for (size_t i = 0; s[i] != '\0'; i++)
-		if (i >= NAME_SIZE - 1 || (unsigned char)s[i] < ' ' || s[i] == 0x7f || s[i] == '/')
-			return false;
-	return true;
+	return domain_name_valid(name) &&
+	       name[strspn(name, G_CSET_a_2_z G_CSET_A_2_Z G_CSET_DIGITS "._+-")] == '\0';
 }

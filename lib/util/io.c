@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* File I/O. */
 #include "lib/util/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <libgen.h>
-#include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -20,14 +21,14 @@ int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
 	if (fd < 0)
 		return -errno;
 	for (;;) {
-		char *bigger;
+		char *grown;
 
 		if (size > max + 1)
 			size = max + 1;
-		bigger = realloc(buf, size + 1);
-		if (!bigger)
+		grown = realloc(buf, size + 1);
+		if (!grown)
 			return -ENOMEM;
-		buf = bigger;
+		buf = grown;
 		n = read(fd, buf + len, size - len);
 		if (n < 0 && errno == EINTR)
 			continue;
@@ -67,10 +68,10 @@ int io_write_all(int fd, const void *buf, size_t len)
 
 ssize_t io_pread_upto(int fd, void *buf, size_t len, off_t off)
 {
-	size_t got = 0;
+	size_t done = 0;
 
-	while (got < len) {
-		ssize_t n = pread(fd, (char *)buf + got, len - got, off + (off_t)got);
+	while (done < len) {
+		ssize_t n = pread(fd, (char *)buf + done, len - done, off + (off_t)done);
 
 		if (n < 0 && errno == EINTR)
 			continue;
@@ -78,9 +79,9 @@ ssize_t io_pread_upto(int fd, void *buf, size_t len, off_t off)
 			return -errno;
 		if (n == 0)
 			break;
-		got += (size_t)n;
+		done += (size_t)n;
 	}
-	return (ssize_t)got;
+	return (ssize_t)done;
 }
 
 int io_pread_all(int fd, void *buf, size_t len, off_t off)
@@ -114,46 +115,28 @@ int io_pwrite_all(int fd, const void *buf, size_t len, off_t off)
 
 static int sync_parent(const char *path)
 {
-	char dir[PATH_MAX];
-	char *slash;
-	ferry_autoclose int fd = -1;
+	ferry_autofree char *dir = g_path_get_dirname(path);
+	ferry_autoclose int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	if (strlen(path) >= sizeof dir)
-		return -ENAMETOOLONG;
-	strcpy(dir, path);
-	slash = strrchr(dir, '/');
-	if (!slash)
-		strcpy(dir, ".");
-	else if (slash == dir)
-		dir[1] = '\0';
-	else
-		*slash = '\0';
-	fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	return fsync(fd) < 0 ? -errno : 0;
+	return fd < 0 || fsync(fd) < 0 ? -errno : 0;
 }
 
+/*
+ * g_file_set_contents_full() ignores a failed fsync of the directory, so it could report an owner
+ * record or a migration record as durable when it is not. It also hides the errno.
+ */
 int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode)
 {
-	char tmp[PATH_MAX];
-	ferry_autoclose int fd = -1;
-	int r;
+	ferry_autofree char *temp = g_strconcat(path, ".XXXXXX", NULL);
+	ferry_autoclose int fd = mkostemp(temp, O_CLOEXEC);
 
-	if ((size_t)snprintf(tmp, sizeof tmp, "%s.XXXXXX", path) >= sizeof tmp)
-		return -ENAMETOOLONG;
-	fd = mkostemp(tmp, O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
-	r = fchmod(fd, mode) < 0 ? -errno : 0;
-	if (r == 0)
-		r = io_write_all(fd, buf, len);
-	if (r == 0 && fsync(fd) < 0)
-		r = -errno;
-	if (r == 0 && rename(tmp, path) < 0)
-		r = -errno;
-	if (r < 0) {
-		unlink(tmp);
+	if (fchmod(fd, mode) < 0 || io_write_all(fd, buf, len) < 0 || fsync(fd) < 0 ||
+	    rename(temp, path) < 0) {
+		int r = -errno;
+
+		unlink(temp);
 		return r;
 	}
 	return sync_parent(path);
@@ -168,30 +151,15 @@ int io_remove_file(const char *path)
 
 int io_make_dirs(const char *path, mode_t mode)
 {
-	char part[PATH_MAX];
-	size_t len = strlen(path);
-
-	if (len == 0 || len >= sizeof part)
-		return -ENAMETOOLONG;
-	for (size_t i = 1; i <= len; i++) {
-		if (path[i] != '/' && path[i] != '\0')
-			continue;
-		memcpy(part, path, i);
-		part[i] = '\0';
-		if (mkdir(part, mode) < 0 && errno != EEXIST)
-			return -errno;
-	}
-	return 0;
+	return g_mkdir_with_parents(path, (int)mode) < 0 ? -errno : 0;
 }
 
 int io_can_make_dirs(const char *path)
 {
-	ferry_autofree char *copy = strdup(path);
+	ferry_autofree char *copy = g_strdup(path);
 	char *dir = copy;
 	struct stat st;
 
-	if (!copy)
-		return -ENOMEM;
 	while (stat(dir, &st) < 0) {
 		if (errno != ENOENT || !strchr(dir, '/'))
 			return -errno;

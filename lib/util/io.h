@@ -1,29 +1,37 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whole-file and whole-buffer input and output. All return 0 or -errno, if they do not say
- * otherwise. */
+/* File I/O that handles short transfers and EINTR. Functions return 0 or -errno unless noted. */
 #pragma once
 
 #include <stddef.h>
 #include <sys/types.h>
 
-/* Read a whole file of at most MAX bytes into a fresh NUL-terminated buffer (caller frees).
- * -EFBIG if it is longer. *ret_len (may be NULL) excludes the NUL. */
+/*
+ * Read a file into a NUL-terminated buffer, which the caller frees. *RET_LEN (optional) excludes
+ * the NUL. Returns -EFBIG if the file has more than MAX bytes.
+ */
 int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len);
 
-/* Write all of BUF to FD, over short writes and EINTR. */
 int io_write_all(int fd, const void *buf, size_t len);
-/* Read up to LEN bytes at OFF, fewer only at the end of the file. Returns how many, or -errno. */
+
+/* Returns the number of bytes read, which is less than LEN only at end of file, or -errno. */
 ssize_t io_pread_upto(int fd, void *buf, size_t len, off_t off);
-/* Read exactly LEN bytes at OFF; -EIO on a short file. */
+
+/* Returns -EIO if the file is too short. */
 int io_pread_all(int fd, void *buf, size_t len, off_t off);
+
 int io_pwrite_all(int fd, const void *buf, size_t len, off_t off);
 
-/* Replace PATH by LEN bytes of BUF: temporary file beside it, mode MODE, fsync, rename, fsync of
- * the directory. Readers see the old file or the new one, never a part. */
+/*
+ * Create or replace PATH atomically and durably. The umask does not apply to MODE. A process that
+ * is killed meanwhile may leave a file PATH.XXXXXX behind.
+ */
 int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode);
-/* Unlink PATH and fsync its directory. A file that is not there is no error. */
+
+/* Delete PATH durably, if it exists. */
 int io_remove_file(const char *path);
-/* mkdir -p with MODE for the directories that it makes. */
+
+/* Create the directory PATH and its parents, where missing, with MODE. */
 int io_make_dirs(const char *path, mode_t mode);
-/* Whether PATH is a writable directory, or could be made one. Changes nothing. */
+
+/* Check that PATH is a writable directory or can be created as one. */
 int io_can_make_dirs(const char *path);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Dispatch of log messages and trace events. */
 #include "lib/util/log.h"
 
 #include <stdarg.h>
@@ -7,8 +8,8 @@
 static struct {
 	log_sink_fn log;
 	void *log_arg;
-	trace_sink_fn step;
-	void *step_arg;
+	trace_sink_fn trace;
+	void *trace_arg;
 } sinks;
 
 void log_set_sink(log_sink_fn fn, void *arg)
@@ -19,8 +20,8 @@ void log_set_sink(log_sink_fn fn, void *arg)
 
 void trace_set_sink(trace_sink_fn fn, void *arg)
 {
-	sinks.step = fn;
-	sinks.step_arg = arg;
+	sinks.trace = fn;
+	sinks.trace_arg = arg;
 }
 
 void log_msg(enum log_level level, const char *fmt, ...)
@@ -41,10 +42,10 @@ void trace_event(const char *name, const char *fmt, ...)
 	char detail[512];
 	va_list ap;
 
-	if (!sinks.step)
+	if (!sinks.trace)
 		return;
 	va_start(ap, fmt);
 	vsnprintf(detail, sizeof detail, fmt, ap);
 	va_end(ap);
-	sinks.step(sinks.step_arg, name, detail);
+	sinks.trace(sinks.trace_arg, name, detail);
 }

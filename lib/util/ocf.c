@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* OCF exit codes. */
 /* Pure: no I/O, no clock. */
 #include "lib/util/ocf.h"
 

@@ -1,28 +1,30 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Exit codes of OCF resource agents; source: OCF Resource Agent API 1.1, section "Exit codes".
- * Ferry's helpers exit with them too, so that an agent needs no mapping. */
+/*
+ * Pacemaker's OCF exit codes, under the names that ocf-shellfuncs and "Pacemaker Administration"
+ * use. The helpers exit with them, so the agents need no mapping. Does not need libcrmcommon.
+ */
 #pragma once
 
+#include <crm/common/results.h>
 #include <stdbool.h>
 
 enum ocf_code {
-	OCF_SUCCESS = 0,
-	OCF_ERR_GENERIC = 1,
-	OCF_ERR_ARGS = 2,
-	OCF_ERR_UNIMPLEMENTED = 3,
-	OCF_ERR_PERM = 4,
-	OCF_ERR_INSTALLED = 5,
-	OCF_ERR_CONFIGURED = 6,
-	OCF_NOT_RUNNING = 7,
-	OCF_RUNNING_PROMOTED = 8,
-	OCF_FAILED_PROMOTED = 9,
-	OCF_DEGRADED = 190,
-	OCF_DEGRADED_PROMOTED = 191,
+	OCF_SUCCESS = PCMK_OCF_OK,
+	OCF_ERR_GENERIC = PCMK_OCF_UNKNOWN_ERROR,
+	OCF_ERR_ARGS = PCMK_OCF_INVALID_PARAM,
+	OCF_ERR_UNIMPLEMENTED = PCMK_OCF_UNIMPLEMENT_FEATURE,
+	OCF_ERR_PERM = PCMK_OCF_INSUFFICIENT_PRIV,
+	OCF_ERR_INSTALLED = PCMK_OCF_NOT_INSTALLED,
+	OCF_ERR_CONFIGURED = PCMK_OCF_NOT_CONFIGURED,
+	OCF_NOT_RUNNING = PCMK_OCF_NOT_RUNNING,
+	OCF_RUNNING_PROMOTED = PCMK_OCF_RUNNING_PROMOTED,
+	OCF_FAILED_PROMOTED = PCMK_OCF_FAILED_PROMOTED,
+	OCF_DEGRADED = PCMK_OCF_DEGRADED,
+	OCF_DEGRADED_PROMOTED = PCMK_OCF_DEGRADED_PROMOTED,
 };
 
-/* The resource works, but is degraded: Pacemaker treats the code as a success, and shows the
- * reason. */
+/* Pacemaker treats a degraded result as success, but shows its exit reason. */
 bool ocf_is_degraded(int code);
 
-/* "ok", "error", "not running", ...: the words crm_mon uses. */
+/* The description that crm_mon shows, such as "not running". */
 const char *ocf_code_name(int code);

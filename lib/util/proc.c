@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Watching and terminating processes. */
 #include "lib/util/proc.h"
 
 #include <errno.h>
@@ -14,40 +15,38 @@
 #include "lib/util/ocf.h"
 
 #define REAP_GRACE_MS 500 /* after SIGKILL; longer means uninterruptible sleep */
-#define TERM_MS 5000 /* between SIGTERM and SIGKILL, at most */
+#define TERM_GRACE_MS 5000 /* between SIGTERM and SIGKILL, at most */
 
 int proc_open(pid_t pid)
 {
-	int fd = (int)syscall(SYS_pidfd_open, pid, 0);
+	int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
 
-	return fd < 0 ? -errno : fd;
+	return pidfd < 0 ? -errno : pidfd;
 }
 
-/* 1 when the process behind PIDFD has ended, 0 at DEADLINE. */
-static int wait_end(int pidfd, struct ferry_deadline deadline)
+/* Returns 1 when the process has exited, 0 at DEADLINE, or -errno. */
+static int wait_for_exit(int pidfd, struct ferry_deadline deadline)
 {
-	struct pollfd p = { .fd = pidfd, .events = POLLIN };
+	struct pollfd pfd = { .fd = pidfd, .events = POLLIN };
 	int n;
 
 	do {
-		n = poll(&p, 1, deadline_poll_ms(deadline));
+		n = poll(&pfd, 1, deadline_poll_ms(deadline));
 	} while ((n < 0 && errno == EINTR) || (n == 0 && !deadline_passed(deadline)));
 	return n < 0 ? -errno : n > 0;
 }
 
 int proc_reap(pid_t child, int pidfd, struct ferry_deadline deadline, int *ret_status)
 {
-	int r = wait_end(pidfd, deadline);
-	pid_t p;
+	int r = wait_for_exit(pidfd, deadline);
+	pid_t reaped;
 
 	if (r < 0)
 		return r;
-	do {
-		p = waitpid(child, ret_status, r ? 0 : WNOHANG);
-	} while (p < 0 && errno == EINTR);
-	if (p < 0)
+	reaped = TEMP_FAILURE_RETRY(waitpid(child, ret_status, r ? 0 : WNOHANG));
+	if (reaped < 0)
 		return -errno;
-	return p == 0 ? -ETIMEDOUT : 0;
+	return reaped == 0 ? -ETIMEDOUT : 0;
 }
 
 void proc_kill(pid_t child, int pidfd, bool group)
@@ -64,19 +63,20 @@ int proc_start_time(pid_t pid, uint64_t *ret_ticks, char *ret_state)
 	char path[48], state;
 	unsigned long long start;
 	long threads;
-	char *p;
+	char *comm_end;
 	int r;
 
 	snprintf(path, sizeof path, "/proc/%ld/stat", (long)pid);
 	r = io_read_file(path, 4096, &text, NULL);
 	if (r < 0)
 		return r == -ENOENT ? -ESRCH : r;
-	/* Field 2 is a name in brackets that may hold anything: go on after its last bracket. */
-	p = strrchr(text, ')');
-	if (!p || sscanf(p + 1,
-			 " %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %ld"
-			 " %*d %llu",
-			 &state, &threads, &start) != 3)
+	/* The command name, field 2, may itself contain spaces and parentheses. */
+	comm_end = strrchr(text, ')');
+	if (!comm_end || sscanf(comm_end + 1,
+				" %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d "
+				"%*d %ld"
+				" %*d %llu",
+				&state, &threads, &start) != 3)
 		return -EPROTO;
 	*ret_ticks = start;
 	if (ret_state)
@@ -86,54 +86,53 @@ int proc_start_time(pid_t pid, uint64_t *ret_ticks, char *ret_state)
 
 bool proc_alive(pid_t pid, uint64_t start)
 {
-	uint64_t now;
+	uint64_t actual_start;
 	char state;
-	int r = proc_start_time(pid, &now, &state);
+	int r = proc_start_time(pid, &actual_start, &state);
 
-	/* Only "no such process" proves its end. */
+	/* Other errors do not prove that it has exited. */
 	if (r < 0)
 		return r != -ESRCH;
-	return now == start && state != 'Z' && state != 'X';
+	return actual_start == start && state != 'Z' && state != 'X';
 }
 
 int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 		   struct ferry_error *err)
 {
-	ferry_autoclose int fd = proc_open(pid);
+	ferry_autoclose int pidfd = proc_open(pid);
 	int r;
 
-	if (fd < 0 && fd != -ESRCH)
-		return error_set(err, OCF_ERR_GENERIC, -fd, "cannot watch process %ld: %s",
-				 (long)pid, strerror(-fd));
-	/* Check after opening: the descriptor may be that of another process that got the same pid.
-	 */
-	if (fd < 0 || !proc_alive(pid, start))
+	if (pidfd < 0 && pidfd != -ESRCH)
+		return error_set(err, OCF_ERR_GENERIC, -pidfd, "cannot watch process %ld: %s",
+				 (long)pid, strerror(-pidfd));
+	/* Check after opening the pidfd: the PID may have been reused. */
+	if (pidfd < 0 || !proc_alive(pid, start))
 		return 0;
-	r = wait_end(fd, deadline);
+	r = wait_for_exit(pidfd, deadline);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot watch process %ld: %s",
 				 (long)pid, strerror(-r));
 	if (r == 0 && proc_alive(pid, start))
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "process %ld has not ended in time", (long)pid);
+				 "process %ld did not exit in time", (long)pid);
 	return 0;
 }
 
 int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	ferry_autoclose int fd = proc_open(pid);
-	const int left_ms = deadline_poll_ms(deadline_min(deadline, 3 * TERM_MS));
+	ferry_autoclose int pidfd = proc_open(pid);
+	const int remaining_ms = deadline_poll_ms(deadline_min(deadline, 3 * TERM_GRACE_MS));
 
-	if (fd == -ESRCH)
+	if (pidfd == -ESRCH)
 		return 0;
-	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, -fd, "cannot watch process %ld: %s",
-				 (long)pid, strerror(-fd));
-	syscall(SYS_pidfd_send_signal, fd, SIGTERM, NULL, 0);
-	if (wait_end(fd, deadline_in(left_ms / 3)) > 0)
+	if (pidfd < 0)
+		return error_set(err, OCF_ERR_GENERIC, -pidfd, "cannot watch process %ld: %s",
+				 (long)pid, strerror(-pidfd));
+	syscall(SYS_pidfd_send_signal, pidfd, SIGTERM, NULL, 0);
+	if (wait_for_exit(pidfd, deadline_in(remaining_ms / 3)) > 0)
 		return 0;
-	syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
-	if (wait_end(fd, deadline) > 0)
+	syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
+	if (wait_for_exit(pidfd, deadline) > 0)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 			 "process %ld survives SIGKILL; is its storage blocked?", (long)pid);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Processes by pid and start time: a pid alone proves nothing. Source: proc(5), pidfd_open(2). */
+/*
+ * Watching and terminating processes. PIDs are reused, so a process is identified by its PID and
+ * start time, or by a pidfd. Sources: proc(5), pidfd_open(2).
+ */
 #pragma once
 
 #include <stdbool.h>
@@ -9,25 +12,28 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
-/* A descriptor for PID that poll(2) reports readable once the process has ended; -errno. */
+/* Returns a pidfd, which becomes readable when the process exits, or -errno. */
 int proc_open(pid_t pid);
-/* Reap the child CHILD (PIDFD from proc_open) when it ends before DEADLINE: 0 with its wait status,
- * or -ETIMEDOUT, and the child is still there. */
+
+/* Wait for CHILD to exit, and get its wait status. After -ETIMEDOUT it is still running. */
 int proc_reap(pid_t child, int pidfd, struct ferry_deadline deadline, int *ret_status);
-/* Kill the child (its whole process group if GROUP) and reap it. One in uninterruptible sleep
- * cannot be waited for: it is left to the kernel, which ends it when it wakes up. */
+
+/* Kill CHILD or its process GROUP, and reap it unless it is in uninterruptible sleep. */
 void proc_kill(pid_t child, int pidfd, bool group);
 
-/* Start time in clock ticks since boot (field 22 of /proc/PID/stat) and the state letter (may be
- * NULL); -ESRCH when there is no such process. The letter is 'Z' (as good as gone) only when no
- * thread is left either: a thread that sleeps in the kernel on frozen I/O outlives its leader, and
- * its write may still reach the disk. */
+/*
+ * Get the start time, in clock ticks since boot, and optionally the state letter. Returns -ESRCH
+ * if there is no such process. A zombie with remaining threads is reported as 'D': a thread that
+ * is blocked on frozen I/O outlives its leader, and its write may still reach the disk.
+ */
 int proc_start_time(pid_t pid, uint64_t *ret_ticks, char *ret_state);
-/* The process with this pid and start time still exists and is no zombie. */
+
+/* False only if the process is known to have exited. START is from proc_start_time(). */
 bool proc_alive(pid_t pid, uint64_t start);
-/* Wait until that process has ended: 0, or -ETIMEDOUT. */
+
+/* Wait for the process to exit. Returns 0, -ETIMEDOUT or another -errno. */
 int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 		   struct ferry_error *err);
-/* Send SIGTERM, then SIGKILL. 0 once the process is gone; -ETIMEDOUT if it is still there at
- * DEADLINE. */
+
+/* Send SIGTERM, then SIGKILL, and wait for the exit. Returns as proc_wait_gone() does. */
 int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);

@@ -1,146 +1,138 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A shared-memory ring buffer with one writer and lock-free readers. */
 #include "lib/util/ringbuf.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <stdatomic.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
 #define MAGIC 0x6665727279726331ULL
-#define HEAD_ROOM 4096
+#define HEADER_SIZE 4096
 
-/* Byte I of the file is at I % room. The bytes from begin to end are there. */
-struct head {
-	uint64_t magic, room;
+/* The buffer holds the file offsets [begin, end), each at data[offset % capacity]. */
+struct header {
+	uint64_t magic, capacity;
 	_Atomic uint64_t begin, end;
 };
 
 struct ringbuf {
-	int fd;
-	size_t room;
-	struct head *head;
-	unsigned char *bytes;
+	int fd; /* -1 for a reader */
+	size_t capacity;
+	struct header *header;
+	unsigned char *data;
 	char path[48];
 };
 
-static int map(int fd, size_t room, int prot, struct ringbuf **ret_r, struct ferry_error *err)
+static struct ringbuf *ringbuf_map(int fd, size_t capacity, int prot, struct ferry_error *err)
 {
-	struct ringbuf *r = calloc(1, sizeof *r);
-	void *p = r ? mmap(NULL, HEAD_ROOM + room, prot, MAP_SHARED | MAP_POPULATE, fd, 0)
-		    : MAP_FAILED;
+	void *map = mmap(NULL, HEADER_SIZE + capacity, prot, MAP_SHARED | MAP_POPULATE, fd, 0);
+	struct ringbuf *ring;
 
-	if (p == MAP_FAILED) {
-		free(r);
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-				 "no memory for the newest bytes of a file");
+	if (map == MAP_FAILED) {
+		error_set(err, OCF_ERR_GENERIC, ENOMEM, "ring buffer: out of memory");
+		return NULL;
 	}
-	*r = (struct ringbuf){ .fd = -1,
-			       .room = room,
-			       .head = p,
-			       .bytes = (unsigned char *)p + HEAD_ROOM };
-	*ret_r = r;
+	ring = g_new0(struct ringbuf, 1);
+	ring->fd = -1;
+	ring->capacity = capacity;
+	ring->header = map;
+	ring->data = (unsigned char *)map + HEADER_SIZE;
+	return ring;
+}
+
+int ringbuf_create(size_t capacity, struct ringbuf **ret_ring, struct ferry_error *err)
+{
+	ferry_autoclose int fd = memfd_create("ferry-ringbuf", MFD_CLOEXEC);
+	struct ringbuf *ring;
+
+	/* With ftruncate(), a lack of memory would raise SIGBUS in the middle of a stop. */
+	if (fd < 0 || fallocate(fd, 0, 0, (off_t)(HEADER_SIZE + capacity)) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot allocate a ring buffer: %s",
+				 strerror(errno));
+	ring = ringbuf_map(fd, capacity, PROT_READ | PROT_WRITE, err);
+	if (!ring)
+		return -ENOMEM;
+
+	ring->fd = take_fd(&fd);
+	ring->header->capacity = capacity;
+	ring->header->magic = MAGIC;
+	snprintf(ring->path, sizeof ring->path, "/proc/%d/fd/%d", (int)getpid(), ring->fd);
+	*ret_ring = ring;
 	return 0;
 }
 
-int ringbuf_create(size_t room, struct ringbuf **ret_r, struct ferry_error *e)
+const char *ringbuf_path(const struct ringbuf *ring)
 {
-	ferry_autoclose int fd = memfd_create("ferry-recent", MFD_CLOEXEC);
-	struct ringbuf *r;
-	int err;
-
-	/* Not ftruncate(): with that, a lack of memory would show only later, as a signal, in the
-	 * middle of a stop. */
-	if (fd < 0 || fallocate(fd, 0, 0, (off_t)(HEAD_ROOM + room)) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno,
-				 "no memory for the newest bytes of a file: %s", strerror(errno));
-	err = map(fd, room, PROT_READ | PROT_WRITE, &r, e);
-	if (err < 0)
-		return err;
-	r->fd = take_fd(&fd);
-	r->head->room = room;
-	r->head->magic = MAGIC;
-	snprintf(r->path, sizeof r->path, "/proc/%d/fd/%d", (int)getpid(), r->fd);
-	*ret_r = r;
-	return 0;
+	return ring ? ring->path : "";
 }
 
-const char *ringbuf_path(const struct ringbuf *r)
+void ringbuf_put(struct ringbuf *ring, const void *buf, size_t len)
 {
-	return r ? r->path : "";
-}
+	const uint64_t off = ring->header->end, end = off + len;
+	const size_t pos = off % ring->capacity;
+	const size_t before_wrap = MIN(len, ring->capacity - pos);
+	const bool fits = len <= ring->capacity;
 
-void ringbuf_put(struct ringbuf *r, const void *buf, size_t len)
-{
-	uint64_t at = r->head->end, end = at + len;
-	size_t first;
-
-	/* Move BEGIN before the old bytes are overwritten, so that readers notice. */
-	if (end > r->room && end - r->room > r->head->begin)
-		atomic_store(&r->head->begin, len > r->room ? end : end - r->room);
+	/* Advance begin before overwriting data, so that readers notice. */
+	if (end > ring->capacity && end - ring->capacity > ring->header->begin)
+		atomic_store(&ring->header->begin, fits ? end - ring->capacity : end);
 	atomic_thread_fence(memory_order_release);
-	if (len <= r->room) {
-		first = r->room - (size_t)(at % r->room);
-		if (first > len)
-			first = len;
-		memcpy(r->bytes + at % r->room, buf, first);
-		memcpy(r->bytes, (const unsigned char *)buf + first, len - first);
+	if (fits) {
+		memcpy(ring->data + pos, buf, before_wrap);
+		memcpy(ring->data, (const unsigned char *)buf + before_wrap, len - before_wrap);
 	}
-	atomic_store(&r->head->end, end);
+	atomic_store(&ring->header->end, end);
 }
 
-int ringbuf_open(const char *path, struct ringbuf **ret_r, struct ferry_error *e)
+int ringbuf_open(const char *path, struct ringbuf **ret_ring, struct ferry_error *err)
 {
 	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
-	struct ringbuf *r;
+	struct ringbuf *ring;
 	struct stat st;
-	int err;
 
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return error_set(e, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
-	if (!S_ISREG(st.st_mode) || st.st_size <= HEAD_ROOM)
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "%s has no newest bytes of a file",
-				 path);
-	err = map(fd, (size_t)st.st_size - HEAD_ROOM, PROT_READ, &r, e);
-	if (err < 0)
-		return err;
-	if (r->head->magic != MAGIC || r->head->room != r->room) {
-		ringbuf_close(r);
-		return error_set(e, OCF_ERR_GENERIC, EINVAL, "%s has no newest bytes of a file",
-				 path);
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+	if (!S_ISREG(st.st_mode) || st.st_size <= HEADER_SIZE)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: not a ring buffer", path);
+	ring = ringbuf_map(fd, (size_t)st.st_size - HEADER_SIZE, PROT_READ, err);
+	if (!ring)
+		return -ENOMEM;
+
+	if (ring->header->magic != MAGIC || ring->header->capacity != ring->capacity) {
+		ringbuf_close(ring);
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: not a ring buffer", path);
 	}
-	*ret_r = r;
+	*ret_ring = ring;
 	return 0;
 }
 
-bool ringbuf_get(const struct ringbuf *r, void *buf, size_t len, uint64_t off)
+bool ringbuf_get(const struct ringbuf *ring, void *buf, size_t len, uint64_t off)
 {
-	size_t first = r->room - (size_t)(off % r->room);
+	const size_t pos = off % ring->capacity;
+	const size_t before_wrap = MIN(len, ring->capacity - pos);
 
-	if (len > r->room || off + len > r->head->end || off < r->head->begin)
+	if (len > ring->capacity || off + len > ring->header->end || off < ring->header->begin)
 		return false;
-	if (first > len)
-		first = len;
-	memcpy(buf, r->bytes + off % r->room, first);
-	memcpy((unsigned char *)buf + first, r->bytes, len - first);
-	/* Check that nothing was overwritten while it was copied. */
+	memcpy(buf, ring->data + pos, before_wrap);
+	memcpy((unsigned char *)buf + before_wrap, ring->data, len - before_wrap);
+
+	/* The writer may have overtaken us during the copy. */
 	atomic_thread_fence(memory_order_acquire);
-	return off >= r->head->begin;
+	return off >= ring->header->begin;
 }
 
-void ringbuf_close(struct ringbuf *r)
+void ringbuf_close(struct ringbuf *ring)
 {
-	if (!r)
+	if (!ring)
 		return;
-	munmap(r->head, HEAD_ROOM + r->room);
-	if (r->fd >= 0)
-		close(r->fd);
-	free(r);
+	munmap(ring->header, HEADER_SIZE + ring->capacity);
+	cleanup_close(&ring->fd);
+	g_free(ring);
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Keeps the newest bytes of a file that is written past the page cache, in shared memory. So
- * another process that sends the file on need not read back from the disk what was just written. If
- * it is too slow, those bytes are gone, and it reads the file.
+ * A shared-memory ring buffer with the tail of a file that is being written with O_DIRECT.
+ *
+ * It spares a process that replicates the file from reading it back from disk. The writer never
+ * waits: a reader that falls behind must read the file instead.
  */
 #pragma once
 
@@ -14,17 +15,23 @@
 
 struct ringbuf;
 
-/* Make room for ROOM bytes, a multiple of the page size. The memory is allocated at once. */
-int ringbuf_create(size_t room, struct ringbuf **ret_r, struct ferry_error *err);
-/* The path by which a process of the same user can open R, for as long as R exists; "" if R is
- * NULL. */
-const char *ringbuf_path(const struct ringbuf *r);
-/* Add the next LEN bytes of the file. Only one thread may call this. */
-void ringbuf_put(struct ringbuf *r, const void *buf, size_t len);
+/* Allocate CAPACITY bytes, a multiple of the page size, for writing. Returns 0 or -errno. */
+int ringbuf_create(size_t capacity, struct ringbuf **ret_ring, struct ferry_error *err);
 
-int ringbuf_open(const char *path, struct ringbuf **ret_r, struct ferry_error *err);
-/* Copy the file's bytes [OFF, OFF + LEN) to BUF. False if they are not there yet, or no longer; BUF
- * may then hold anything. Any number of threads may call this. */
-bool ringbuf_get(const struct ringbuf *r, void *buf, size_t len, uint64_t off);
+/* The path for ringbuf_open() by the same user, valid until RING is closed; "" if RING is NULL. */
+const char *ringbuf_path(const struct ringbuf *ring);
 
-void ringbuf_close(struct ringbuf *r); /* accepts NULL */
+/* Append the next LEN bytes of the file. There may be only one writing thread. */
+void ringbuf_put(struct ringbuf *ring, const void *buf, size_t len);
+
+/* Open for reading. Returns 0 or -errno; -EINVAL if PATH is not a ring buffer. */
+int ringbuf_open(const char *path, struct ringbuf **ret_ring, struct ferry_error *err);
+
+/*
+ * Copy LEN bytes at file offset OFF. Returns false, with BUF undefined, if they are not yet or no
+ * longer in the buffer. Thread-safe.
+ */
+bool ringbuf_get(const struct ringbuf *ring, void *buf, size_t len, uint64_t off);
+
+/* Accepts NULL. */
+void ringbuf_close(struct ringbuf *ring);

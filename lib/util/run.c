@@ -1,331 +1,445 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Running external programs.
+ *
+ * g_spawn_*() is unsuitable: after ENOEXEC it passes the file to /bin/sh, so a drbdsetup that a
+ * crash has left empty would report success. posix_spawn() cannot set PR_SET_PDEATHSIG.
+ */
 #include "lib/util/run.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdbool.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
-#include "lib/util/run_priv.h"
 
-#define MAX_ENV 16
-#define CHUNK 4096
+#define SEARCH_PATH "/usr/sbin:/usr/bin:/sbin:/bin"
+#define ENV_MAX 16
+#define STREAM_LINE_MAX 65536
+#define FEED_LAST_TIMEOUT_MS 1000
 
-static const char *const search_path[] = { "/usr/sbin", "/usr/bin", "/sbin", "/bin" };
+struct child {
+	pid_t pid;
+	int pidfd; /* -1 once the child is reaped */
+	int stdout_fd; /* non-blocking */
+	int stderr_fd; /* non-blocking; -1 if discarded */
+};
 
-static int find_program(const char *name, char *buf, size_t size)
+#define CHILD_INIT { -1, -1, -1, -1 }
+
+struct output {
+	char *buf;
+	size_t len, max;
+	bool truncated;
+};
+
+struct run_stream {
+	struct child child;
+	size_t begin, end; /* the part of buf that has not been returned yet */
+	char buf[STREAM_LINE_MAX + 1];
+};
+
+struct run_feed {
+	struct child child;
+	int stdin_fd; /* a socket, for MSG_NOSIGNAL */
+	char name[64];
+};
+
+static void close_fd(int *fd)
 {
+	if (*fd >= 0)
+		close(take_fd(fd));
+}
+
+static void child_clear(struct child *child)
+{
+	if (child->pidfd >= 0)
+		proc_kill(child->pid, child->pidfd, true);
+	close_fd(&child->pidfd);
+	close_fd(&child->stdout_fd);
+	close_fd(&child->stderr_fd);
+}
+
+static int find_program(const char *name, char *path, size_t size)
+{
+	g_auto(GStrv) dirs = g_strsplit(SEARCH_PATH, ":", 0);
+
 	if (strchr(name, '/')) {
-		if ((size_t)snprintf(buf, size, "%s", name) >= size)
+		if (g_strlcpy(path, name, size) >= size)
 			return -ENAMETOOLONG;
-		return access(buf, X_OK) < 0 ? -errno : 0;
+		return access(path, X_OK) < 0 ? -errno : 0;
 	}
-	for (size_t i = 0; i < sizeof search_path / sizeof *search_path; i++) {
-		if ((size_t)snprintf(buf, size, "%s/%s", search_path[i], name) >= size)
+	for (size_t i = 0; dirs[i]; i++) {
+		if ((size_t)snprintf(path, size, "%s/%s", dirs[i], name) >= size)
 			return -ENAMETOOLONG;
-		if (access(buf, X_OK) == 0)
+		if (access(path, X_OK) == 0)
 			return 0;
 	}
 	return -ENOENT;
 }
 
-/* In the child, between fork and exec: only what signal-safety(7) allows. */
-static void __attribute__((noreturn)) become(const char *path, const char *const argv[],
-					     const char *const env[], int in, int out, int err,
-					     int report, pid_t parent)
+/* The child overwrites descriptors 0 to 2, which may be free in this process. */
+static bool move_above_stdio(int *fd)
 {
-	struct sigaction dfl = { .sa_handler = SIG_DFL };
-	sigset_t none;
-	int null;
+	if (*fd <= STDERR_FILENO) {
+		ferry_autoclose int low = *fd;
+
+		*fd = fcntl(low, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+	}
+	return *fd >= 0;
+}
+
+/* Returns false with errno set. The caller closes both ends in either case. */
+static bool open_pipe(int *read_end, int *write_end, int read_flags)
+{
+	int fds[2];
+
+	if (pipe2(fds, O_CLOEXEC) < 0)
+		return false;
+	*read_end = fds[0];
+	*write_end = fds[1];
+	return move_above_stdio(read_end) && move_above_stdio(write_end) &&
+	       fcntl(*read_end, F_SETFL, read_flags) == 0;
+}
+
+/* Runs between fork and exec; see signal-safety(7). In STDIO, -1 selects /dev/null. */
+static bool child_setup(const int stdio[3], pid_t parent)
+{
+	const struct sigaction default_action = { .sa_handler = SIG_DFL };
+	sigset_t empty;
+	int null_fd;
 
 	setpgid(0, 0);
-	/* If an agent is killed, the program that it has started must not go on. */
+	/* An orphan would race with the next action. */
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(127);
-	for (int s = 1; s < NSIG; s++)
-		sigaction(s, &dfl, NULL);
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
-	null = open("/dev/null", O_RDWR | O_CLOEXEC);
-	if (null >= 0 && dup2(in >= 0 ? in : null, 0) == 0 && dup2(out, 1) == 1 &&
-	    dup2(err >= 0 ? err : null, 2) == 2) {
-		/* All of Ferry's descriptors are close-on-exec; this is for those of libraries. */
-		close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
-		execve(path, (char *const *)(uintptr_t)argv, (char *const *)(uintptr_t)env);
-	}
-	null = errno;
-	if (write(report, &null, sizeof null) < 0)
-		_exit(126);
-	_exit(127);
+
+	for (int signum = 1; signum < NSIG; signum++)
+		sigaction(signum, &default_action, NULL);
+	sigemptyset(&empty);
+	sigprocmask(SIG_SETMASK, &empty, NULL);
+
+	null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+	if (null_fd < 0)
+		return false;
+	for (int fd = 0; fd <= STDERR_FILENO; fd++)
+		if (dup2(stdio[fd] >= 0 ? stdio[fd] : null_fd, fd) < 0)
+			return false;
+	/* Libraries may have opened descriptors without O_CLOEXEC. */
+	close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+	return true;
 }
 
-static int make_pipe(int end[2])
+static int fork_exec(const char *path, const char *const argv[], const char *const env[],
+		     int stdin_fd, bool capture_stderr, struct child *ret_child)
 {
-	if (pipe2(end, O_CLOEXEC) < 0)
+	ferry_autoclose int out_read = -1, out_write = -1, err_read = -1, err_write = -1;
+	ferry_autoclose int errno_read = -1, errno_write = -1, pidfd = -1;
+	const pid_t parent = getpid();
+	int errnum;
+	pid_t pid;
+
+	if (!open_pipe(&out_read, &out_write, O_NONBLOCK) ||
+	    (capture_stderr && !open_pipe(&err_read, &err_write, O_NONBLOCK)) ||
+	    !open_pipe(&errno_read, &errno_write, 0))
 		return -errno;
-	/* The child replaces descriptors 0 to 2 by its own, so a pipe must not be there. */
-	for (int i = 0; i < 2; i++) {
-		int high;
 
-		if (end[i] > 2)
-			continue;
-		high = fcntl(end[i], F_DUPFD_CLOEXEC, 3);
-		if (high < 0)
-			return -errno;
-		close(end[i]);
-		end[i] = high;
+	pid = fork();
+	if (pid < 0)
+		return -errno;
+	if (pid == 0) {
+		if (child_setup((const int[]){ stdin_fd, out_write, err_write }, parent))
+			execve(path, (char *const *)argv, (char *const *)env);
+		errnum = errno;
+		_exit(write(errno_write, &errnum, sizeof errnum) < 0 ? 126 : 127);
 	}
-	return fcntl(end[0], F_SETFL, O_NONBLOCK) < 0 ? -errno : 0;
-}
+	setpgid(pid, pid); /* the child may not have done it yet */
+	close_fd(&errno_write);
 
-static int start(const char *path, const char *const argv[], const char *const env[], int in,
-		 bool want_err, struct run_child *ret_child)
-{
-	ferry_autoclose int pidfd = -1;
-	int out[2] = { -1, -1 }, err[2] = { -1, -1 }, report[2] = { -1, -1 };
-	struct pollfd told;
-	pid_t pid = -1, self = getpid();
-	int r, failed = 0;
-
-	r = make_pipe(out);
-	if (r == 0 && want_err)
-		r = make_pipe(err);
-	if (r == 0)
-		r = make_pipe(report);
-	if (r == 0 && (pid = fork()) < 0)
-		r = -errno;
-	if (pid == 0)
-		become(path, argv, env, in, out[1], err[1], report[1], self);
-	if (pid > 0)
-		setpgid(pid, pid); /* the child does this too, whoever is first; failing after its
-				      exec does no harm */
-	for (int i = 0; i < 3; i++) {
-		int *end = i == 0 ? out : i == 1 ? err : report;
-
-		if (end[1] >= 0)
-			close(end[1]);
+	pidfd = proc_open(pid);
+	if (pidfd < 0)
+		errnum = -pidfd;
+	else if (TEMP_FAILURE_RETRY(read(errno_read, &errnum, sizeof errnum)) != sizeof errnum)
+		errnum = 0; /* the exec has closed the pipe */
+	if (errnum) {
+		kill(-pid, SIGKILL);
+		TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+		return -errnum;
 	}
-	if (r == 0 && (pidfd = proc_open(pid)) < 0)
-		r = pidfd;
-	if (r == 0) {
-		/* A successful exec closes the pipe; after a failed one there is an error number to
-		 * read. */
-		told = (struct pollfd){ .fd = report[0], .events = POLLIN };
-		while (poll(&told, 1, -1) < 0 && errno == EINTR)
-			;
-		if (read(report[0], &failed, sizeof failed) == sizeof failed)
-			r = -failed;
-	}
-	if (report[0] >= 0)
-		close(report[0]);
-	if (r < 0) {
-		int status;
-
-		if (pid > 0) {
-			kill(-pid, SIGKILL);
-			while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-				;
-		}
-		if (out[0] >= 0)
-			close(out[0]);
-		if (err[0] >= 0)
-			close(err[0]);
-		return r;
-	}
-	*ret_child = (struct run_child){ pid, take_fd(&pidfd), out[0], err[0] };
+	*ret_child = (struct child){ pid, take_fd(&pidfd), take_fd(&out_read), take_fd(&err_read) };
 	return 0;
 }
 
-int run_spawn(const char *const argv[], const char *const extra_env[], int in, bool want_err,
-	      struct run_child *ret_child, struct ferry_error *err)
+static int child_spawn(const char *const argv[], const char *const extra_env[], int stdin_fd,
+		       bool capture_stderr, struct child *ret_child, struct ferry_error *err)
 {
-	const char *env[MAX_ENV] = { "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "HOME=/" };
+	const char *env[ENV_MAX] = { ("PATH=" SEARCH_PATH), "LC_ALL=C", "HOME=/" };
 	char path[PATH_MAX];
-	size_t n = 3;
 	int r;
 
-	for (; extra_env && *extra_env; extra_env++) {
-		if (n == MAX_ENV - 1)
-			return error_set(err, OCF_ERR_GENERIC, E2BIG, "too many variables for %s",
-					 argv[0]);
-		env[n++] = *extra_env;
+	for (size_t i = g_strv_length((char **)env); extra_env && *extra_env; i++) {
+		if (i == ENV_MAX - 1)
+			return error_set(err, OCF_ERR_GENERIC, E2BIG,
+					 "%s: too many environment variables", argv[0]);
+		env[i] = *extra_env++;
 	}
 	r = find_program(argv[0], path, sizeof path);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s is not installed: %s", argv[0],
 				 strerror(-r));
-	r = start(path, argv, env, in, want_err, ret_child);
+	r = fork_exec(path, argv, env, stdin_fd, capture_stderr, ret_child);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot run %s: %s", path, strerror(-r));
 	return 0;
 }
 
-void run_child_clear(struct run_child *c)
+static void output_clear(struct output *output)
 {
-	if (c->pidfd >= 0)
-		proc_kill(c->pid, c->pidfd, true);
-	for (int i = 0; i < 3; i++) {
-		int fd = i == 0 ? c->pidfd : i == 1 ? c->out : c->err;
-
-		if (fd >= 0)
-			close(fd);
-	}
+	g_free(output->buf);
 }
 
-struct sink {
-	char *buf;
-	size_t len, size;
-	size_t max;
-	bool cut; /* more than MAX came: the beginning is kept, the rest was thrown away */
-};
-
-/* Read what is in the pipe: 1 = more may come, 0 = closed by the writer. */
-static int drain(int fd, struct sink *s)
+/* Drain the pipe FD. Returns 1 if it is still open, 0 at end of file, or -errno. */
+static int output_read(struct output *output, int fd)
 {
-	char chunk[CHUNK];
-
 	for (;;) {
-		ssize_t n = read(fd, chunk, sizeof chunk);
-		size_t take;
+		char chunk[4096];
+		ssize_t n = TEMP_FAILURE_RETRY(read(fd, chunk, sizeof chunk));
+		size_t keep;
 
-		if (n < 0 && errno == EINTR)
-			continue;
 		if (n < 0)
 			return errno == EAGAIN ? 1 : -errno;
 		if (n == 0)
 			return 0;
-		take = (size_t)n;
-		if (take > s->max - s->len) {
-			take = s->max - s->len;
-			s->cut = true;
-		}
-		if (s->len + take > s->size) {
-			size_t size = s->size ? s->size * 2 : CHUNK;
-			char *bigger;
-
-			while (size < s->len + take)
-				size *= 2;
-			bigger = realloc(s->buf, size + 1);
-			if (!bigger)
-				return -ENOMEM;
-			s->buf = bigger;
-			s->size = size;
-		}
-		if (take > 0)
-			memcpy(s->buf + s->len, chunk, take);
-		s->len += take;
+		keep = MIN((size_t)n, output->max - output->len);
+		output->truncated |= keep < (size_t)n;
+		if (keep == 0)
+			continue;
+		output->buf = g_realloc(output->buf, output->len + keep + 1);
+		memcpy(output->buf + output->len, chunk, keep);
+		output->len += keep;
+		output->buf[output->len] = '\0';
 	}
 }
 
-/* Read both pipes until the program has ended. The pidfd tells that, not the pipes: a process that
- * the program left in the background may hold them open for ever. */
-static int collect(struct run_child *c, struct ferry_deadline deadline, struct sink *out,
-		   struct sink *err, int *ret_status)
+static void output_join_lines(const struct output *output, char *buf, size_t size)
 {
-	struct pollfd p[3] = {
-		{ .fd = c->out, .events = POLLIN },
-		{ .fd = c->err, .events = POLLIN },
-		{ .fd = c->pidfd, .events = POLLIN },
-	};
-	struct sink *sinks[2] = { out, err };
-	bool ended = false;
-	int r;
+	size_t n = 0, len = output->len;
 
-	while (!ended) {
-		if (poll(p, 3, deadline_poll_ms(deadline)) < 0 && errno != EINTR)
-			return -errno;
-		ended = p[2].revents != 0;
-		for (int i = 0; i < 2; i++) {
-			if (p[i].fd < 0 || (!p[i].revents && !ended))
-				continue;
-			r = drain(p[i].fd, sinks[i]);
-			if (r < 0)
-				return r;
-			if (r == 0)
-				p[i].fd = -1;
-		}
-		if (out->cut)
-			return -EMSGSIZE;
-		if (!ended && deadline_passed(deadline))
-			return -ETIMEDOUT;
-	}
-	return proc_reap(c->pid, c->pidfd, deadline_never(), ret_status);
-}
-
-/* "first line; second line" */
-static void one_line(const struct sink *s, char *buf, size_t size)
-{
-	size_t n = 0, len = s->len;
-
-	while (len > 0 && (s->buf[len - 1] == '\n' || s->buf[len - 1] == ' '))
+	while (len > 0 && (output->buf[len - 1] == '\n' || output->buf[len - 1] == ' '))
 		len--;
 	for (size_t i = 0; i < len && n + 3 < size; i++) {
-		unsigned char ch = (unsigned char)s->buf[i];
+		const unsigned char c = (unsigned char)output->buf[i];
 
-		if (ch == '\n') {
+		if (c == '\n')
 			buf[n++] = ';';
-			ch = ' ';
-		}
-		buf[n++] = ch < ' ' ? ' ' : (char)ch;
+		buf[n++] = c < ' ' ? ' ' : (char)c;
 	}
 	buf[n] = '\0';
 }
 
-int run_finish(struct run_child *c, const char *name, struct ferry_deadline deadline,
-	       struct run_result *ret_result, struct ferry_error *e)
+/* Read until the child exits, not until end of file: a daemon may have inherited the pipes. */
+static int child_wait(const struct child *child, struct ferry_deadline deadline, struct output *out,
+		      struct output *errors, int *ret_status)
 {
-	struct sink out = { .max = RUN_OUTPUT_MAX }, err = { .max = sizeof ret_result->err };
-	int status = 0, r = collect(c, deadline, &out, &err, &status);
+	struct pollfd fds[] = {
+		{ .fd = child->stdout_fd, .events = POLLIN },
+		{ .fd = child->stderr_fd, .events = POLLIN },
+		{ .fd = child->pidfd, .events = POLLIN },
+	};
+	struct output *outputs[] = { out, errors };
+	bool exited = false;
 
-	if (r == 0 && !out.buf)
-		out.buf = calloc(1, 1);
-	if (r == 0 && !out.buf)
-		r = -ENOMEM;
-	if (r == 0) {
-		close(c->pidfd); /* reaped: the pid is no longer ours to kill */
-		c->pidfd = -1;
-		out.buf[out.len] = '\0';
-		ret_result->status =
-			WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
-		ret_result->out = take_ptr(out.buf);
-		ret_result->out_len = out.len;
-		one_line(&err, ret_result->err, sizeof ret_result->err);
-	} else if (r == -ETIMEDOUT) {
-		error_set(e, OCF_ERR_GENERIC, ETIMEDOUT,
-			  "%s did not come back in time and was killed", name);
-	} else if (r == -EMSGSIZE) {
-		error_set(e, OCF_ERR_GENERIC, EMSGSIZE, "%s printed more than %d bytes", name,
-			  RUN_OUTPUT_MAX);
-	} else {
-		error_set(e, OCF_ERR_GENERIC, -r, "cannot read from %s: %s", name, strerror(-r));
+	while (!exited) {
+		if (poll(fds, G_N_ELEMENTS(fds), deadline_poll_ms(deadline)) < 0 && errno != EINTR)
+			return -errno;
+		exited = fds[2].revents != 0;
+		for (size_t i = 0; i < G_N_ELEMENTS(outputs); i++) {
+			int r;
+
+			if (fds[i].fd < 0 || (!fds[i].revents && !exited))
+				continue;
+			r = output_read(outputs[i], fds[i].fd);
+			if (r < 0)
+				return r;
+			if (r == 0)
+				fds[i].fd = -1;
+		}
+		if (out->truncated)
+			return -EMSGSIZE;
+		if (!exited && deadline_passed(deadline))
+			return -ETIMEDOUT;
 	}
-	run_child_clear(c);
-	free(out.buf);
-	free(err.buf);
-	return r;
+	return proc_reap(child->pid, child->pidfd, deadline_never(), ret_status);
+}
+
+static int child_finish(struct child *child, const char *name, struct ferry_deadline deadline,
+			struct run_result *ret_result, struct ferry_error *err)
+{
+	ferry_cleanup(output_clear) struct output out = { .max = RUN_OUTPUT_MAX };
+	ferry_cleanup(output_clear) struct output errors = { .max = sizeof ret_result->err };
+	int status = 0, r = child_wait(child, deadline, &out, &errors, &status);
+
+	if (r == -ETIMEDOUT)
+		return error_set(err, OCF_ERR_GENERIC, -r,
+				 "%s did not finish in time and was killed", name);
+	if (r == -EMSGSIZE)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s printed more than %d bytes", name,
+				 RUN_OUTPUT_MAX);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read from %s: %s", name,
+				 strerror(-r));
+
+	close_fd(&child->pidfd); /* the PID may be reused now, and must not be killed */
+	ret_result->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+	ret_result->out = out.buf ? take_ptr(out.buf) : g_strdup("");
+	ret_result->out_len = out.len;
+	output_join_lines(&errors, ret_result->err, sizeof ret_result->err);
+	return 0;
 }
 
 int run(const char *const argv[], const char *const extra_env[], struct ferry_deadline deadline,
 	struct run_result *ret_result, struct ferry_error *err)
 {
-	struct run_child c = { -1, -1, -1, -1 };
-	int r = run_spawn(argv, extra_env, -1, true, &c, err);
+	ferry_cleanup(child_clear) struct child child = CHILD_INIT;
+	int r = child_spawn(argv, extra_env, -1, true, &child, err);
 
-	return r < 0 ? r : run_finish(&c, argv[0], deadline, ret_result, err);
+	if (r < 0)
+		return r;
+	return child_finish(&child, argv[0], deadline, ret_result, err);
 }
 
-void run_result_clear(struct run_result *r)
+void run_result_clear(struct run_result *result)
 {
-	free(r->out);
-	*r = (struct run_result){ 0 };
+	g_free(result->out);
+	*result = (struct run_result){ 0 };
+}
+
+int run_stream_open(const char *const argv[], struct run_stream **ret_stream,
+		    struct ferry_error *err)
+{
+	ferry_autofree struct run_stream *stream = g_new0(struct run_stream, 1);
+	int r = child_spawn(argv, NULL, -1, false, &stream->child, err);
+
+	if (r < 0)
+		return r;
+	*ret_stream = take_ptr(stream);
+	return 0;
+}
+
+static int stream_take_line(struct run_stream *stream, char *line_end, const char **ret_line,
+			    size_t *ret_len)
+{
+	*line_end = '\0';
+	*ret_line = stream->buf + stream->begin;
+	*ret_len = (size_t)(line_end - *ret_line);
+	stream->begin = MIN(stream->begin + *ret_len + 1, stream->end);
+	return 1;
+}
+
+int run_stream_line(struct run_stream *stream, struct ferry_deadline deadline,
+		    const char **ret_line, size_t *ret_len)
+{
+	struct pollfd pfd = { .fd = stream->child.stdout_fd, .events = POLLIN };
+	char *const buf = stream->buf;
+	size_t searched = stream->begin;
+
+	for (;;) {
+		char *newline = memchr(buf + searched, '\n', stream->end - searched);
+		ssize_t n;
+
+		if (newline)
+			return stream_take_line(stream, newline, ret_line, ret_len);
+		memmove(buf, buf + stream->begin, stream->end - stream->begin);
+		stream->end -= stream->begin;
+		stream->begin = 0;
+		searched = stream->end;
+		if (stream->end == STREAM_LINE_MAX)
+			return -EMSGSIZE;
+
+		n = read(pfd.fd, buf + stream->end, STREAM_LINE_MAX - stream->end);
+		if (n > 0) {
+			stream->end += (size_t)n;
+			continue;
+		}
+		if (n == 0 && stream->end == 0)
+			return 0;
+		if (n == 0) /* the last line is unterminated */
+			return stream_take_line(stream, buf + stream->end, ret_line, ret_len);
+		if (errno == EINTR)
+			continue;
+		if (errno != EAGAIN)
+			return -errno;
+		if (deadline_passed(deadline))
+			return -ETIMEDOUT;
+		if (poll(&pfd, 1, deadline_poll_ms(deadline)) < 0 && errno != EINTR)
+			return -errno;
+	}
+}
+
+void run_stream_close(struct run_stream *stream)
+{
+	if (!stream)
+		return;
+	child_clear(&stream->child);
+	g_free(stream);
+}
+
+int run_feed_open(const char *const argv[], struct run_feed **ret_feed, struct ferry_error *err)
+{
+	ferry_autofree struct run_feed *feed = g_new0(struct run_feed, 1);
+	ferry_autoclose int parent_end = -1, child_end = -1;
+	int fds[2], r;
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot create stdin: %s",
+				 argv[0], strerror(errno));
+	parent_end = fds[0];
+	child_end = fds[1];
+	r = child_spawn(argv, NULL, child_end, true, &feed->child, err);
+	if (r < 0)
+		return r;
+
+	feed->stdin_fd = take_fd(&parent_end);
+	g_strlcpy(feed->name, argv[0], sizeof feed->name);
+	*ret_feed = take_ptr(feed);
+	return 0;
+}
+
+bool run_feed_send(struct run_feed *feed, const char *line)
+{
+	const size_t len = strlen(line);
+
+	return send(feed->stdin_fd, line, len, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)len;
+}
+
+void run_feed_last(struct run_feed *feed, const char *line)
+{
+	const struct ferry_deadline deadline = deadline_in(FEED_LAST_TIMEOUT_MS);
+	struct pollfd pfd = { .fd = feed->stdin_fd, .events = POLLOUT };
+
+	while (!run_feed_send(feed, line) && errno == EAGAIN && !deadline_passed(deadline))
+		poll(&pfd, 1, deadline_poll_ms(deadline));
+	close_fd(&feed->stdin_fd);
+}
+
+int run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
+		 struct run_result *ret_result, struct ferry_error *err)
+{
+	int r;
+
+	close_fd(&feed->stdin_fd);
+	r = child_finish(&feed->child, feed->name, deadline, ret_result, err);
+	child_clear(&feed->child);
+	g_free(feed);
+	return r;
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The one way to run other programs: argv (no shell), bounded output, a deadline, a process group
- * of its own that is killed when the deadline passes, LC_ALL=C, stdin from /dev/null, no inherited
- * descriptors beyond stdout and stderr.
+ * Running external programs, without a shell.
+ *
+ * A program is looked up in /usr/sbin:/usr/bin:/sbin:/bin. It gets a fixed environment with
+ * LC_ALL=C, default signal handling, and none of the caller's descriptors. Its process group is
+ * killed at the deadline, and the program itself when the calling thread dies.
  */
 #pragma once
 
@@ -17,38 +19,49 @@
 
 struct run_result {
 	int status; /* exit status, or 128 + signal */
-	char *out; /* stdout, NUL-terminated, at most RUN_OUTPUT_MAX bytes; never NULL on success */
+	char *out; /* stdout, NUL-terminated; never NULL after success */
 	size_t out_len;
-	char err[1024]; /* the beginning of stderr, one line, newlines become "; " */
+	char err[1024]; /* the beginning of stderr, with lines joined by "; " */
 };
 
-void run_result_clear(struct run_result *r); /* frees out */
+void run_result_clear(struct run_result *result);
 
-/* Run ARGV (argv[0] looked up in a fixed PATH: /usr/sbin:/usr/bin:/sbin:/bin). EXTRA_ENV is a
- * NULL-terminated array of "NAME=value", or NULL. 0 when the program ran and ended by itself,
- * whatever its status; -ENOENT when it is not installed, -ETIMEDOUT, -EMSGSIZE (too much output).
+/*
+ * Run ARGV to completion. EXTRA_ENV is NULL or a NULL-terminated array of "NAME=value".
+ *
+ * Returns 0 whatever the exit status; the caller then clears *RET_RESULT. Errors include -ENOENT
+ * (OCF_ERR_INSTALLED), -ETIMEDOUT, and -EMSGSIZE if stdout exceeds RUN_OUTPUT_MAX bytes.
  */
 int run(const char *const argv[], const char *const extra_env[], struct ferry_deadline deadline,
 	struct run_result *ret_result, struct ferry_error *err);
 
-/* A program whose stdout is read line by line as it comes (drbdsetup events2). */
+/* A running program whose stdout is read line by line. Its stderr is discarded. */
 struct run_stream;
-int run_stream_open(const char *const argv[], struct run_stream **ret_s, struct ferry_error *err);
-/* The next line (valid until the next call), without its newline. 1 = a line, 0 = end of the
- * stream, -ETIMEDOUT, or another -errno. */
-int run_stream_line(struct run_stream *s, struct ferry_deadline deadline, const char **ret_line,
-		    size_t *ret_len);
-void run_stream_close(struct run_stream *s); /* kills and reaps; accepts NULL */
 
-/* A program that gets lines on its stdin while the caller goes on with other work. */
-struct run_feed;
-int run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferry_error *err);
-/* Send LINE, which ends with its newline. Never blocks: false if it does not fit now, or the
- * program has gone. */
-bool run_feed_send(struct run_feed *f, const char *line);
-/* Send a line that must arrive, waiting a second at most for room, and close the program's stdin.
+int run_stream_open(const char *const argv[], struct run_stream **ret_stream,
+		    struct ferry_error *err);
+
+/*
+ * Get the next line, without its newline; it is valid until the next call. Returns 1, 0 at end of
+ * file, -ETIMEDOUT, -EMSGSIZE for a line of 64 KiB or more, or another -errno.
  */
-void run_feed_last(struct run_feed *f, const char *line);
-/* Close the program's stdin, then go on as run() does. Frees F in any case. */
-int run_feed_end(struct run_feed *f, struct ferry_deadline deadline, struct run_result *ret_result,
-		 struct ferry_error *err);
+int run_stream_line(struct run_stream *stream, struct ferry_deadline deadline,
+		    const char **ret_line, size_t *ret_len);
+
+/* Kill the program and free STREAM. Accepts NULL. */
+void run_stream_close(struct run_stream *stream);
+
+/* A running program that is sent lines on its stdin. */
+struct run_feed;
+
+int run_feed_open(const char *const argv[], struct run_feed **ret_feed, struct ferry_error *err);
+
+/* Send LINE, including its newline. Returns false if that would block or the program has exited. */
+bool run_feed_send(struct run_feed *feed, const char *line);
+
+/* Send LINE, blocking for up to a second, and close the program's stdin. */
+void run_feed_last(struct run_feed *feed, const char *line);
+
+/* Close the program's stdin and wait for it; returns as run() does. Always frees FEED. */
+int run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
+		 struct run_result *ret_result, struct ferry_error *err);

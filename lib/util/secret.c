@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reading a shared secret. */
 #include "lib/util/secret.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -23,38 +25,34 @@ int secret_read(const char *path, struct secret *ret_secret, struct ferry_error 
 	if (fd < 0 && errno == ENOENT)
 		return -ENOENT;
 	if (fd < 0 || fstat(fd, &st) < 0)
-		return error_set(err, OCF_ERR_INSTALLED, errno, "the key %s cannot be opened: %s",
-				 path, strerror(errno));
+		return error_set(err, OCF_ERR_INSTALLED, errno, "key %s: cannot open: %s", path,
+				 strerror(errno));
 	if (!S_ISREG(st.st_mode))
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL, "the key %s is no regular file",
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL, "key %s: not a regular file",
 				 path);
 	if ((st.st_mode & 077) || (st.st_uid != 0 && st.st_uid != geteuid()))
 		return error_set(err, OCF_ERR_INSTALLED, EPERM,
-				 "others than root can read the key %s: it is not used; chown "
-				 "root, chmod 0400, and make a new one if it is not secret any "
-				 "more",
+				 "key %s: accessible to other users; chown root, chmod 0400, "
+				 "and replace it if it may have leaked",
 				 path);
 	if (st.st_size < SECRET_MIN || st.st_size > SECRET_MAX)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "the key %s has %lld bytes: give one of %d to %d, as "
-				 "corosync-keygen makes it",
+				 "key %s: has %lld bytes, needs %d to %d; use corosync-keygen",
 				 path, (long long)st.st_size, SECRET_MIN, SECRET_MAX);
-	secret = malloc((size_t)st.st_size);
-	if (!secret)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read the key %s",
-				 path);
+
+	secret = g_malloc((size_t)st.st_size);
 	r = io_pread_all(fd, secret, (size_t)st.st_size, 0);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "the key %s cannot be read: %s", path,
+		return error_set(err, OCF_ERR_GENERIC, -r, "key %s: cannot read: %s", path,
 				 strerror(-r));
 	ret_secret->bytes = take_ptr(secret);
 	ret_secret->len = (size_t)st.st_size;
 	return 0;
 }
 
-void secret_clear(struct secret *s)
+void secret_clear(struct secret *secret)
 {
-	if (s->bytes)
-		explicit_bzero(s->bytes, s->len);
-	free(take_ptr(s->bytes));
+	if (secret->bytes)
+		explicit_bzero(secret->bytes, secret->len);
+	free(take_ptr(secret->bytes));
 }

@@ -18,4 +18,4 @@ struct secret {
 int secret_read(const char *path, struct secret *ret_secret, struct ferry_error *err);
 
 /* Wipe and free the bytes. Accepts a zeroed struct. */
-void secret_clear(struct secret *s);
+void secret_clear(struct secret *secret);

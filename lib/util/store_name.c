@@ -1,66 +1,66 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Parser for the checkpoint_store parameter. */
 /* Pure: no I/O, no clock. */
 #include "lib/util/store_name.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
+#include <glib.h>
 #include <string.h>
 
 #include "lib/util/ocf.h"
 
-#define VOLUME "volume:"
-#define CURE \
-	"give the absolute path of a directory, or volume:RESOURCE/NUMBER for a DRBD volume that " \
-	"is used raw"
+#define VOLUME_PREFIX "volume:"
+#define VOLUME_MAX 65534 /* DRBD's limit */
+#define HINT "use the absolute path of a directory, or volume:RESOURCE/NUMBER for a raw DRBD volume"
 
-static bool path_valid(const char *p)
+static bool parse_directory(const char *path, struct store_name *name)
 {
-	if (p[0] != '/' || p[1] == '\0')
+	if (path[0] != '/' || path[1] == '\0')
 		return false;
-	for (const char *c = p; *c; c++)
-		if (iscntrl((unsigned char)*c))
+	if (strstr(path, "/../") || g_str_has_suffix(path, "/.."))
+		return false;
+	for (const char *p = path; *p; p++)
+		if (g_ascii_iscntrl(*p))
 			return false;
-	/* A path with ".." in it may lead somewhere else than it seems to. */
-	return !strstr(p, "/../") && !(strlen(p) >= 3 && strcmp(p + strlen(p) - 3, "/..") == 0);
+	g_strlcpy(name->dir, path, sizeof name->dir);
+	return true;
+}
+
+static bool parse_volume(const char *text, struct store_name *name)
+{
+	g_auto(GStrv) parts = g_strsplit(text, "/", 0);
+	guint64 volume;
+
+	if (g_strv_length(parts) != 2 || !name_valid(parts[0]))
+		return false;
+	if (parts[1][0] == '0' && parts[1][1] != '\0')
+		return false;
+	if (!g_ascii_isdigit(parts[1][0]) ||
+	    !g_ascii_string_to_unsigned(parts[1], 10, 0, VOLUME_MAX, &volume, NULL))
+		return false;
+	g_strlcpy(name->resource, parts[0], sizeof name->resource);
+	name->volume = (int)volume;
+	return true;
 }
 
 int store_name_parse(const char *text, struct store_name *ret_name, struct ferry_error *err)
 {
-	struct store_name n = { .volume = -1 };
-	const char *slash;
-	int len;
+	struct store_name name = { .volume = -1 };
 
-	if (strlen(text) >= sizeof n.dir)
+	if (strlen(text) >= sizeof name.dir)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "longer than %zu characters; " CURE, sizeof n.dir - 1);
-	if (strncmp(text, VOLUME, strlen(VOLUME)) != 0) {
-		if (!path_valid(text))
-			return error_set(err, OCF_ERR_CONFIGURED, EINVAL, CURE);
-		snprintf(n.dir, sizeof n.dir, "%s", text);
-		*ret_name = n;
-		return 0;
-	}
-	text += strlen(VOLUME);
-	slash = strrchr(text, '/');
-	len = slash ? (int)(slash - text) : 0;
-	if (slash && (size_t)len < sizeof n.resource)
-		snprintf(n.resource, sizeof n.resource, "%.*s", len, text);
-	if (!name_valid(n.resource) || strspn(slash + 1, "0123456789") != strlen(slash + 1) ||
-	    slash[1] == '\0' || strlen(slash + 1) > 5 || (slash[1] == '0' && slash[2] != '\0'))
-		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, CURE);
-	n.volume = atoi(slash + 1);
-	if (n.volume > 65534) /* DRBD's own limit */
-		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, CURE);
-	n.is_volume = true;
-	*ret_name = n;
+				 "longer than %zu characters; " HINT, sizeof name.dir - 1);
+	name.is_volume = g_str_has_prefix(text, VOLUME_PREFIX);
+	if (name.is_volume ? !parse_volume(text + strlen(VOLUME_PREFIX), &name)
+			   : !parse_directory(text, &name))
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, HINT);
+	*ret_name = name;
 	return 0;
 }
 
 bool store_name_valid(const char *text)
 {
-	struct store_name n;
+	struct store_name name;
 
-	return store_name_parse(text, &n, NULL) == 0;
+	return store_name_parse(text, &name, NULL) == 0;
 }

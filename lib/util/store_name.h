@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The value of checkpoint_store: an absolute path of a directory, or "volume:RESOURCE/NUMBER", a
- * DRBD volume that is used raw. */
+/*
+ * The value of the checkpoint_store parameter: the absolute path of a directory, or
+ * "volume:RESOURCE/NUMBER" for a raw DRBD volume.
+ */
 #pragma once
 
 #include <stdbool.h>
@@ -10,9 +12,9 @@
 
 #define STORE_NAME_SIZE 512
 #define STORE_DEFAULT "/var/lib/ferry/checkpoint"
-#define STORE_FALLBACK \
-	"/run/ferry/checkpoint" /* in the host's RAM: for the memory of a failed move, if no disk \
-				   has room for it */
+
+/* In RAM. Takes the checkpoint after a failed migration if no disk has enough free space. */
+#define STORE_FALLBACK "/run/ferry/checkpoint"
 
 struct store_name {
 	bool is_volume;
@@ -21,8 +23,7 @@ struct store_name {
 	int volume; /* -1 for a directory */
 };
 
-/* -EINVAL with the cure in ERR (OCF_ERR_CONFIGURED); the caller puts the parameter's name in front.
- */
+/* Returns 0, or -EINVAL (OCF_ERR_CONFIGURED) with a hint; the caller adds the parameter's name. */
 int store_name_parse(const char *text, struct store_name *ret_name, struct ferry_error *err);
-/* The same as a predicate, for what is read from a disk. */
+
 bool store_name_valid(const char *text);

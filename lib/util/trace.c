@@ -1,82 +1,67 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The trace file. */
 #include "lib/util/trace.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <json-c/json.h>
-#include <limits.h>
+#include <glib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/io.h"
+#include "lib/util/json.h"
 
-static void put(struct json_object *o, const char *name, const char *text)
+static void add_string(struct json_object *obj, const char *key, const char *value)
 {
-	if (text)
-		json_object_object_add(o, name, json_object_new_string(text));
+	if (value)
+		json_add(obj, key, json_object_new_string(value));
 }
 
-static struct json_object *record(const struct trace *t, const char *step, const char *detail)
+static char *format_line(const struct trace *trace, const char *event, const char *detail)
 {
-	struct json_object *o = json_object_new_object();
+	struct json_object *obj = json_object_new_object();
+	ferry_autofree char *json = NULL;
 
-	if (!o)
+	if (!obj)
 		return NULL;
-	json_object_object_add(o, "wall", json_object_new_int64(wall_ms()));
-	json_object_object_add(o, "mono", json_object_new_int64(now_ms()));
-	json_object_object_add(o, "pid", json_object_new_int64(getpid()));
-	put(o, "program", t->program);
-	put(o, "verb", t->verb);
-	put(o, "resource", t->resource);
-	put(o, "domain", t->domain);
-	put(o, "step", step);
-	put(o, "detail", *detail ? detail : NULL);
-	return o;
+	json_add(obj, "wall", json_object_new_int64(wall_ms()));
+	json_add(obj, "mono", json_object_new_int64(now_ms()));
+	json_add(obj, "pid", json_object_new_int64(getpid()));
+	add_string(obj, "program", trace->program);
+	add_string(obj, "verb", trace->verb);
+	add_string(obj, "resource", trace->resource);
+	add_string(obj, "domain", trace->domain);
+	add_string(obj, "step", event);
+	add_string(obj, "detail", *detail ? detail : NULL);
+	json = json_write_line(obj);
+	return json ? g_strconcat(json, "\n", NULL) : NULL;
 }
 
-/* Two writers may both find the file too long; the second rename then sets a short file aside,
- * which costs history and nothing else. */
 static int open_file(const char *program)
 {
-	char path[PATH_MAX], old[PATH_MAX];
+	const int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW;
+	ferry_autofree char *path = g_strconcat(TRACE_DIR "/", program, ".jsonl", NULL);
+	ferry_autofree char *rotated = g_strconcat(path, ".1", NULL);
 	struct stat st;
-	int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW;
 	int fd;
 
-	if ((size_t)snprintf(path, sizeof path, "%s/%s.jsonl", TRACE_DIR, program) >= sizeof path ||
-	    (size_t)snprintf(old, sizeof old, "%s/%s.jsonl.1", TRACE_DIR, program) >= sizeof old)
-		return -1;
+	/* If two writers rotate at once, only old events are lost. */
 	if (stat(path, &st) == 0 && st.st_size >= TRACE_MAX)
-		rename(path, old);
+		rename(path, rotated);
 	fd = open(path, flags, 0640);
 	if (fd < 0 && errno == ENOENT && io_make_dirs(TRACE_DIR, 0755) == 0)
 		fd = open(path, flags, 0640);
 	return fd;
 }
 
-void trace_append(const struct trace *t, const char *step, const char *detail)
+void trace_append(const struct trace *trace, const char *event, const char *detail)
 {
-	ferry_autoclose int fd = open_file(t->program);
-	ferry_autofree char *line = NULL;
-	struct json_object *o;
-	int len;
+	ferry_autoclose int fd = open_file(trace->program);
+	ferry_autofree char *line = fd >= 0 ? format_line(trace, event, detail) : NULL;
 
-	if (fd < 0)
-		return;
-	o = record(t, step, detail);
-	if (!o)
-		return;
-	len = asprintf(&line, "%s\n",
-		       json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN |
-								 JSON_C_TO_STRING_NOSLASHESCAPE));
-	json_object_put(o);
-	if (len < 0) {
-		line = NULL;
-		return;
-	}
-	/* One write, so that lines of several processes never mix. */
-	if (write(fd, line, (size_t)len) < 0)
+	/* A single write, so that lines from different processes do not interleave. */
+	if (line && write(fd, line, strlen(line)) < 0)
 		return;
 }

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The time line of what Ferry did on this node: one JSON object a line, appended to
- * /var/lib/ferry/trace/PROGRAM.jsonl, which is set aside as .1 when it has grown past 1 MiB.
+ * The trace file, TRACE_DIR/PROGRAM.jsonl, with one JSON object per trace event:
  *
- *   {"wall":ms,"mono":ms,"pid":n,"program":..,"verb":..,"resource":..,"domain":..,"step":..,"detail":..}
+ *	wall, mono			ms of CLOCK_REALTIME and CLOCK_MONOTONIC
+ *	pid, program, verb		the process
+ *	resource, domain		optional
+ *	step, detail			the event's name, and optional text
  *
- * Best effort: a full or read-only disk never makes an action fail.
+ * It is rotated to PROGRAM.jsonl.1 at TRACE_MAX bytes.
  */
 #pragma once
 
@@ -14,7 +16,8 @@
 
 struct trace {
 	const char *program, *verb;
-	const char *resource, *domain; /* NULL: left out */
+	const char *resource, *domain; /* may be NULL */
 };
 
-void trace_append(const struct trace *t, const char *step, const char *detail);
+/* Ignores errors: a full or read-only disk must not fail an action. */
+void trace_append(const struct trace *trace, const char *event, const char *detail);

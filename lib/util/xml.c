@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Parsing and querying XML with libxml2. */
 /* Pure: no I/O, no clock. */
 #include "lib/util/xml.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <glib.h>
 #include <libxml/parser.h>
@@ -13,9 +13,8 @@
 
 #include "lib/util/ocf.h"
 
-/* Called at "<!DOCTYPE": nothing that Ferry reads has one, and every attack by entities needs one.
- */
-static void refuse_dtd(void *arg, const xmlChar *name, const xmlChar *external,
+/* Entity expansion attacks need a DOCTYPE, and no document that we read has one. */
+static void reject_dtd(void *arg, const xmlChar *name, const xmlChar *external,
 		       const xmlChar *system)
 {
 	(void)name;
@@ -33,23 +32,24 @@ int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlD
 
 	if (len > max || len > INT_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG,
-				 "%s: %zu bytes are more than the %zu that Ferry reads", what, len,
-				 max);
+				 "%s: too large (%zu bytes, limit %zu)", what, len, max);
 	ctxt = xmlNewParserCtxt();
 	if (!ctxt)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
-	ctxt->sax->internalSubset = refuse_dtd;
+	ctxt->sax->internalSubset = reject_dtd;
 	doc = xmlCtxtReadMemory(ctxt, xml, (int)len, "memory.xml", NULL,
 				XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
 	if (ctxt->errNo == XML_ERR_USER_STOP || (doc && (doc->intSubset || doc->extSubset))) {
 		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
 			      "%s: a document type declaration is not accepted", what);
 	} else if (!doc || !xmlDocGetRootElement(doc)) {
-		const xmlError *x = xmlCtxtGetLastError(ctxt);
+		const xmlError *parse_error = xmlCtxtGetLastError(ctxt);
 
 		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
-			      "%s is not well-formed XML: line %d: %s", what, x ? x->line : 0,
-			      x && x->message ? x->message : "no root element");
+			      "%s is not well-formed XML: line %d: %s", what,
+			      parse_error ? parse_error->line : 0,
+			      parse_error && parse_error->message ? parse_error->message
+								  : "no root element");
 	}
 	xmlFreeParserCtxt(ctxt);
 	if (r < 0)
@@ -65,11 +65,11 @@ bool xml_is(const xmlNode *node, const char *name)
 	       strcmp((const char *)node->name, name) == 0;
 }
 
-static xmlNode *first_named(xmlNode *n, const char *name)
+static xmlNode *first_named(xmlNode *node, const char *name)
 {
-	while (n && !xml_is(n, name))
-		n = n->next;
-	return n;
+	while (node && !xml_is(node, name))
+		node = node->next;
+	return node;
 }
 
 xmlNode *xml_child(const xmlNode *parent, const char *name)
@@ -123,57 +123,16 @@ char *xml_xpath_string(const xmlNode *node, const char *xpath)
 	return copy;
 }
 
-static int copy_trimmed(const char *s, const xmlNode *node, const char *name, char *buf,
-			size_t size, struct ferry_error *err)
+static xmlChar *strip(xmlChar *value)
 {
-	size_t len;
-
-	while (isspace((unsigned char)*s))
-		s++;
-	len = strlen(s);
-	while (len > 0 && isspace((unsigned char)s[len - 1]))
-		len--;
-	if (len >= size)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "<%s>: %s is longer than %zu bytes",
-				 (const char *)node->name, name, size - 1);
-	memcpy(buf, s, len);
-	buf[len] = '\0';
-	return 0;
+	return value ? (xmlChar *)g_strstrip((char *)value) : NULL;
 }
 
-int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *err)
-{
-	xmlChar *v;
-	int r;
-
-	buf[0] = '\0';
-	v = node ? xmlGetNoNsProp(node, (const xmlChar *)name) : NULL;
-	if (!v)
-		return 0;
-	r = copy_trimmed((const char *)v, node, name, buf, size, err);
-	xmlFree(v);
-	return r;
-}
-
-int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *err)
-{
-	xmlChar *v;
-	int r;
-
-	buf[0] = '\0';
-	v = node ? xmlNodeGetContent(node) : NULL;
-	if (!v)
-		return 0;
-	r = copy_trimmed((const char *)v, node, "its text", buf, size, err);
-	xmlFree(v);
-	return r;
-}
-
-/* Frees VALUE, which may be NULL. */
-static int copy_exact(xmlChar *value, const xmlNode *node, const char *name, char *buf, size_t size,
+/* Frees VALUE, which may be NULL. NODE and NAME are for the error message. */
+static int copy_value(xmlChar *value, const xmlNode *node, const char *name, char *buf, size_t size,
 		      struct ferry_error *err)
 {
-	size_t len = (size_t)snprintf(buf, size, "%s", value ? (const char *)value : "");
+	size_t len = g_strlcpy(buf, value ? (const char *)value : "", size);
 
 	xmlFree(value);
 	if (len < size)
@@ -183,38 +142,24 @@ static int copy_exact(xmlChar *value, const xmlNode *node, const char *name, cha
 			 (const char *)node->name, name, size - 1);
 }
 
+int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *err)
+{
+	return copy_value(strip(xmlGetNoNsProp(node, BAD_CAST name)), node, name, buf, size, err);
+}
+
+int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *err)
+{
+	return copy_value(strip(xmlNodeGetContent(node)), node, "its text", buf, size, err);
+}
+
 int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size, struct ferry_error *err)
 {
-	buf[0] = '\0';
-	return node ? copy_exact(xmlGetProp(node, (const xmlChar *)name), node, name, buf, size,
-				 err)
-		    : 0;
+	return copy_value(xmlGetProp(node, BAD_CAST name), node, name, buf, size, err);
 }
 
 int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *err)
 {
-	buf[0] = '\0';
-	return node ? copy_exact(xmlNodeGetContent(node), node, "its text", buf, size, err) : 0;
-}
-
-/* Decimal digits and nothing else, at most MAX. */
-static bool decimal_read(const char *s, uint64_t max, uint64_t *ret)
-{
-	uint64_t n = 0;
-
-	if (*s == '\0')
-		return false;
-	for (; *s != '\0'; s++) {
-		unsigned int digit = (unsigned int)(*s - '0');
-
-		if (*s < '0' || *s > '9' || __builtin_mul_overflow(n, 10, &n) ||
-		    __builtin_add_overflow(n, digit, &n))
-			return false;
-	}
-	if (n > max)
-		return false;
-	*ret = n;
-	return true;
+	return copy_value(xmlNodeGetContent(node), node, "its text", buf, size, err);
 }
 
 int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *ret,
@@ -228,7 +173,7 @@ int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *
 	r = xml_attr(node, name, text, sizeof text, err);
 	if (r < 0)
 		return r;
-	if (!decimal_read(text, max, ret))
+	if (!g_ascii_string_to_unsigned(text, 10, 0, max, ret, NULL))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "<%s>: %s=\"%s\" is not a number in range",
 				 (const char *)node->name, name, text);

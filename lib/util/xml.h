@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The one way in which this room parses XML: from memory, no network, no DTD (a document type
- * declaration is refused as such, so there are no entities to expand), bounded length and depth.
+ * Parsing and querying XML. Documents are parsed from memory, with limited size and depth, without
+ * network access, and are rejected if they have a DTD.
  */
 #pragma once
 
@@ -12,13 +12,20 @@
 
 #include "lib/util/error.h"
 
-/* The caller frees the document. WHAT names it in the error. -EINVAL, -EFBIG over MAX, -ENOMEM. */
+/*
+ * Parse a document, which the caller frees. WHAT names it in messages. Returns 0, -EINVAL, -ENOMEM,
+ * or -EFBIG if LEN exceeds MAX.
+ */
 int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlDoc **ret_doc,
 		 struct ferry_error *err);
 
-/* First child element NAME without a namespace (the next one after PREV if that is not NULL). */
+/* The first child element NAME without a namespace, or NULL. Accepts NULL. */
 xmlNode *xml_child(const xmlNode *parent, const char *name);
+
+/* Likewise, the next sibling. */
 xmlNode *xml_next(const xmlNode *prev, const char *name);
+
+/* Whether NODE is the element NAME, without a namespace. */
 bool xml_is(const xmlNode *node, const char *name);
 
 /*
@@ -34,22 +41,29 @@ xmlNode *xml_xpath_node(const xmlNode *node, const char *xpath);
 /* The value of the first match, which the caller frees, or NULL if there is no match. */
 char *xml_xpath_string(const xmlNode *node, const char *xpath);
 
-/* Attribute NAME of NODE, or the text inside NODE, copied into BUF with white space at its ends
- * cut off; "" if NODE is NULL or has none. -EINVAL if it does not fit. */
+/*
+ * Copy an attribute or NODE's text into BUF, without surrounding white space. Gives "" if NODE is
+ * NULL or the value is missing, and -EINVAL if it does not fit.
+ */
 int xml_attr(const xmlNode *node, const char *name, char *buf, size_t size,
 	     struct ferry_error *err);
 int xml_text(const xmlNode *node, char *buf, size_t size, struct ferry_error *err);
-/* The same two as libvirt reads a domain's XML: white space is kept, and an attribute is found in
- * any namespace. */
+
+/*
+ * Likewise, with libvirt's semantics: white space is kept, and attributes match in any namespace.
+ */
 int xml_prop(const xmlNode *node, const char *name, char *buf, size_t size,
 	     struct ferry_error *err);
 int xml_string(const xmlNode *node, char *buf, size_t size, struct ferry_error *err);
-/* A decimal attribute of 0..MAX: 0, -ENOENT if there is none (ERR untouched), -EINVAL. */
+
+/* Read a decimal attribute up to MAX. Returns 0, -EINVAL, or -ENOENT with ERR untouched. */
 int xml_attr_u64(const xmlNode *node, const char *name, uint64_t max, uint64_t *ret,
 		 struct ferry_error *err);
 
-/* The root element as text, not the document: no XML declaration, whose encoding libvirt would have
- * to know. Caller frees; -ENOMEM. */
+/*
+ * Format the root element, without an XML declaration, whose encoding libvirt would have to
+ * support. The caller frees *RET_XML. Returns 0 or -ENOMEM.
+ */
 int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *err);
 
 static inline void xml_cleanup_doc(xmlDoc **doc)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The fastest XXH3 that this processor supports, because a checkpoint is hashed twice while its
- * guest is paused. The sums are the same. */
+/*
+ * XXH3 with run-time CPU dispatch, where available. Speed matters because a checkpoint is hashed
+ * twice while its guest is paused.
+ */
 #pragma once
 
 #include <xxhash.h>

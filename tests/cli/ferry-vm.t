@@ -47,7 +47,7 @@ says 2 err "${reason}unexpected \"now\" after the verb" checkpoint list now
 says 2 err "${reason}.*say --yes" checkpoint discard --domain vm1
 says 6 err "${reason}checkpoint-show wants --domain NAME" checkpoint show
 says 6 err "${reason}--id \"latest\": give the 32 hexadecimal digits" checkpoint show --domain vm1 --id latest
-says 6 err "${reason}--checkpoint-store \"srv\": give the absolute path of a directory, or volume:RESOURCE/NUMBER" checkpoint list --checkpoint-store srv
+says 6 err "${reason}--checkpoint-store \"srv\": use the absolute path of a directory, or volume:RESOURCE/NUMBER" checkpoint list --checkpoint-store srv
 says 1 err "${reason}.*vm1" checkpoint verify --domain vm1
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --json
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --gate r0 --json

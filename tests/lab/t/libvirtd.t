@@ -31,7 +31,7 @@ on "$at" 'pkill -STOP -x libvirtd'
 agent_timeout=20000
 ask_all $ASKING vm:monitor	# vm:stop would terminate QEMU: tests/virt/states.t
 answer_of vm:monitor
-agent_expect "vm:monitor while libvirtd hangs: the guest has not failed" 190 'libvirt did not come back'
+agent_expect "vm:monitor while libvirtd hangs: the guest has not failed" 190 'libvirt did not finish in time'
 for what in $ASKING; do
 	answer_of $what
 	agent_expect "$what while libvirtd hangs: an error in its time, not 7" 1 'no answer within 19 s'

@@ -100,7 +100,7 @@ static void test_what_is_below_is_gone(void **state)
 	look(v);
 	assert_string_equal(v[0].below, "a device that is not there");
 	assert_int_equal(v[0].below_sectors, 0);
-	assert_string_equal(v[0].holder, "nobody who can be seen now");
+	assert_string_equal(v[0].holder, "an unknown holder");
 }
 
 static void test_no_answer_is_no_state(void **state)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What may stand for a host in a URI. */
+/* Host names and addresses in URIs. */
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +14,7 @@
 static const struct {
 	const char *text;
 	enum address_kind kind;
-	const char *in_uri; /* NULL: refused */
+	const char *in_uri; /* NULL if rejected */
 } rows[] = {
 	{ "node2", ADDRESS_NAME, "node2" },
 	{ "node2.example.org", ADDRESS_NAME, "node2.example.org" },
@@ -75,8 +76,7 @@ static void test_kinds(void **state)
 /* Every byte inside a name: letters, digits, '-', '.', '_', and nothing else. */
 static void test_each_byte(void **state)
 {
-	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz01234567"
-				      "89-._";
+	static const char allowed[] = G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-._";
 	char text[] = "a?b";
 
 	(void)state;
@@ -102,10 +102,10 @@ static void test_lengths(void **state)
 			assert_int_equal(address_kind(text),
 					 len < ADDRESS_SIZE ? ADDRESS_NAME : ADDRESS_BAD);
 	}
-	/* no room, nothing written */
-	strcpy(host, "as it was");
+	/* A buffer that is too small is left unchanged. */
+	strcpy(host, "unchanged");
 	assert_true(address_in_uri("fd00::2", host, 9) < 0);
-	assert_string_equal(host, "as it was");
+	assert_string_equal(host, "unchanged");
 	assert_int_equal(address_in_uri("fd00::2", host, 10), 0);
 	assert_string_equal(host, "[fd00::2]");
 	assert_true(address_in_uri("node2", host, 5) < 0);

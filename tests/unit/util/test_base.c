@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Errors, time, and whole files. */
+/* Errors, deadlines and file I/O. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -21,34 +21,33 @@
 
 static void test_first_cause_wins(void **state)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	char longer[2000];
+	struct ferry_error err = FERRY_ERROR_INIT;
+	char long_text[2000];
 
 	(void)state;
-	error_context(&e, "nothing yet");
-	assert_int_equal(e.code, 0);
-	assert_string_equal(e.text, "");
-	assert_int_equal(error_set(&e, 6, EINVAL, "x='%d':\nset it", 5), -EINVAL);
-	assert_int_equal(error_set(&e, 1, EIO, "later"), -EIO);
-	assert_int_equal(e.code, 6);
-	assert_int_equal(e.err, EINVAL);
-	error_context(&e, "guest %s", "vm1");
-	assert_string_equal(e.text, "guest vm1: x='5': set it");
-	memset(longer, 'c', sizeof longer - 1);
-	longer[sizeof longer - 1] = '\0';
-	error_context(&e, "%s", longer);
-	assert_true(strlen(e.text) < sizeof e.text);
-	error_clear(&e);
-	assert_int_equal(e.code, 0);
-	/* A short context costs a long cause no more than its own length: the cure stands at the
-	 * end. */
-	longer[700] = '\0';
-	error_set(&e, 1, EIO, "%s; the cure", longer);
-	error_context(&e, "short");
-	assert_non_null(strstr(e.text, "; the cure"));
-	error_clear(&e);
-	assert_int_equal(error_set(NULL, 1, EIO, "nobody asks"), -EIO);
-	error_context(NULL, "nobody asks");
+	error_context(&err, "nothing yet");
+	assert_int_equal(err.code, 0);
+	assert_string_equal(err.text, "");
+	assert_int_equal(error_set(&err, 6, EINVAL, "x='%d':\nset it", 5), -EINVAL);
+	assert_int_equal(error_set(&err, 1, EIO, "later"), -EIO);
+	assert_int_equal(err.code, 6);
+	assert_int_equal(err.err, EINVAL);
+	error_context(&err, "guest %s", "vm1");
+	assert_string_equal(err.text, "guest vm1: x='5': set it");
+	memset(long_text, 'c', sizeof long_text - 1);
+	long_text[sizeof long_text - 1] = '\0';
+	error_context(&err, "%s", long_text);
+	assert_true(strlen(err.text) < sizeof err.text);
+	error_clear(&err);
+	assert_int_equal(err.code, 0);
+	/* A short context must not truncate the hint at the end of a long message. */
+	long_text[700] = '\0';
+	error_set(&err, 1, EIO, "%s; the hint", long_text);
+	error_context(&err, "short");
+	assert_non_null(strstr(err.text, "; the hint"));
+	error_clear(&err);
+	assert_int_equal(error_set(NULL, 1, EIO, "ignored"), -EIO);
+	error_context(NULL, "ignored");
 	error_clear(NULL);
 }
 
@@ -73,13 +72,13 @@ static void test_deadlines(void **state)
 	assert_int_equal(deadline_poll_ms(deadline_in((int64_t)INT_MAX * 4)), INT_MAX);
 	assert_true(deadline_in(INT64_MAX).at == INT64_MAX);
 	assert_true(deadline_min(never, INT64_MAX).at == INT64_MAX);
-	deadline_sleep(past, 3600000); /* comes back */
+	deadline_sleep(past, 3600000); /* returns at once */
 }
 
 static void test_files(void **state)
 {
 	char dir[] = "/tmp/ferry-test-base.XXXXXX", path[64], sub[64];
-	char *text = NULL, back[6] = "";
+	char *text = NULL, buf[6] = "";
 	struct stat st;
 	size_t len;
 	int fd;
@@ -98,14 +97,14 @@ static void test_files(void **state)
 	assert_string_equal(text, "hello");
 	free(text);
 	fd = open(path, O_RDWR | O_CLOEXEC);
-	assert_int_equal(io_pread_all(fd, back, 5, 0), 0);
-	assert_string_equal(back, "hello");
-	assert_int_equal(io_pread_all(fd, back, 5, 1), -EIO); /* short */
+	assert_int_equal(io_pread_all(fd, buf, 5, 0), 0);
+	assert_string_equal(buf, "hello");
+	assert_int_equal(io_pread_all(fd, buf, 5, 1), -EIO); /* short */
 	assert_int_equal(io_pwrite_all(fd, "LL", 2, 2), 0);
-	assert_int_equal(io_pread_all(fd, back, 5, 0), 0);
-	assert_string_equal(back, "heLLo");
+	assert_int_equal(io_pread_all(fd, buf, 5, 0), 0);
+	assert_string_equal(buf, "heLLo");
 	close(fd);
-	/* Only the file is there: no temporary one is left beside it. */
+	/* The last rmdir() fails if a temporary file was left behind. */
 	assert_int_equal(io_remove_file(path), 0);
 	assert_int_equal(io_remove_file(path), 0);
 	snprintf(sub, sizeof sub, "%s/x/y", dir);

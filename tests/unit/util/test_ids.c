@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Names that come from elsewhere: which of their bytes may go into a path or an argument. And the
- * words for OCF codes. */
+/* Syntax of identifiers, and OCF exit codes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,48 +23,48 @@ static bool one_of(int c, const char *set)
 	return c != '\0' && strchr(set, c);
 }
 
-/* Every byte at every place of TEXT: it is valid where ALLOWED says so, and nowhere else. */
-static void each_byte(const char *text, bool (*valid)(const char *),
-		      bool (*allowed)(size_t at, int c))
+/* Substitute every byte at every position of TEXT, and compare VALID with ALLOWED. */
+static void check_each_byte(const char *text, bool (*valid)(const char *),
+			    bool (*allowed)(size_t pos, int c))
 {
-	char s[NAME_SIZE];
+	char buf[NAME_SIZE];
 	size_t len = strlen(text);
 
 	assert_true(valid(text));
-	for (size_t at = 0; at < len; at++) {
+	for (size_t pos = 0; pos < len; pos++) {
 		for (int c = 1; c < 256; c++) {
-			strcpy(s, text);
-			s[at] = (char)c;
-			if (valid(s) != allowed(at, c))
-				fail_msg("byte %d at %zu of \"%s\": should %sbe valid", c, at, text,
-					 allowed(at, c) ? "" : "not ");
+			strcpy(buf, text);
+			buf[pos] = (char)c;
+			if (valid(buf) != allowed(pos, c))
+				fail_msg("byte %d at %zu of \"%s\": should %sbe valid", c, pos,
+					 text, allowed(pos, c) ? "" : "not ");
 		}
-		strcpy(s, text);
-		s[at] = '\0'; /* cut off */
-		assert_int_equal(valid(s), valid == name_valid && at > 0);
+		strcpy(buf, text);
+		buf[pos] = '\0'; /* truncated */
+		assert_int_equal(valid(buf), valid == name_valid && pos > 0);
 	}
 }
 
-static bool nonce_allows(size_t at, int c)
+static bool nonce_allows(size_t pos, int c)
 {
-	(void)at;
+	(void)pos;
 	return one_of(c, hex);
 }
 
-static bool uuid_allows(size_t at, int c)
+static bool uuid_allows(size_t pos, int c)
 {
-	return at == 8 || at == 13 || at == 18 || at == 23 ? c == '-' : one_of(c, hex);
+	return pos == 8 || pos == 13 || pos == 18 || pos == 23 ? c == '-' : one_of(c, hex);
 }
 
-static bool name_allows(size_t at, int c)
+static bool name_allows(size_t pos, int c)
 {
-	return one_of(c, letters) || one_of(c, "_+") || (at > 0 && one_of(c, ".-"));
+	return one_of(c, letters) || one_of(c, "_+") || (pos > 0 && one_of(c, ".-"));
 }
 
 static void test_nonce(void **state)
 {
 	(void)state;
-	each_byte(NONCE, nonce_valid, nonce_allows);
+	check_each_byte(NONCE, nonce_valid, nonce_allows);
 	assert_int_equal(strlen(NONCE), NONCE_LEN);
 	assert_false(nonce_valid(""));
 	assert_false(nonce_valid(NONCE "0"));
@@ -76,7 +75,7 @@ static void test_nonce(void **state)
 static void test_uuid(void **state)
 {
 	(void)state;
-	each_byte(UUID, uuid_valid, uuid_allows);
+	check_each_byte(UUID, uuid_valid, uuid_allows);
 	assert_int_equal(strlen(UUID), UUID_SIZE - 1);
 	assert_false(uuid_valid(""));
 	assert_false(uuid_valid(UUID "0"));
@@ -94,45 +93,45 @@ static void test_name(void **state)
 	static const char *const good[] = {
 		"a", "0", "_", "+", "web-1.example", "a..b", "a--b", "R0", "node_1+2",
 	};
-	char s[NAME_SIZE + 8];
+	char buf[NAME_SIZE + 8];
 
 	(void)state;
-	each_byte("vm1", name_valid, name_allows);
+	check_each_byte("vm1", name_valid, name_allows);
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		if (name_valid(bad[i]))
 			fail_msg("\"%s\" should not be valid", bad[i]);
 	for (size_t i = 0; i < sizeof good / sizeof *good; i++)
 		if (!name_valid(good[i]))
 			fail_msg("\"%s\" should be valid", good[i]);
-	memset(s, 'a', sizeof s);
+	memset(buf, 'a', sizeof buf);
 	for (size_t len = NAME_SIZE + 4; len > 0; len--) {
-		s[len] = '\0';
-		assert_int_equal(name_valid(s), len <= NAME_SIZE - 1);
+		buf[len] = '\0';
+		assert_int_equal(name_valid(buf), len <= NAME_SIZE - 1);
 	}
 }
 
-/* A field that is full has no NUL: nobody may look behind its end (the sanitizers watch). */
+/* The sanitizers detect any read beyond a full field that has no NUL. */
 static void test_no_nul(void **state)
 {
 	struct {
 		char nonce[NONCE_SIZE], uuid[UUID_SIZE], name[NAME_SIZE];
 	} full;
-	char *alone[3] = { malloc(NONCE_SIZE), malloc(UUID_SIZE), malloc(NAME_SIZE) };
+	char *heap[3] = { malloc(NONCE_SIZE), malloc(UUID_SIZE), malloc(NAME_SIZE) };
 
 	(void)state;
 	memset(&full, 'a', sizeof full);
 	memcpy(full.uuid, UUID, UUID_SIZE - 1);
-	memcpy(alone[0], full.nonce, NONCE_SIZE);
-	memcpy(alone[1], full.uuid, UUID_SIZE);
-	memcpy(alone[2], full.name, NAME_SIZE);
-	assert_false(nonce_valid(alone[0]));
-	assert_false(uuid_valid(alone[1]));
-	assert_false(name_valid(alone[2]));
+	memcpy(heap[0], full.nonce, NONCE_SIZE);
+	memcpy(heap[1], full.uuid, UUID_SIZE);
+	memcpy(heap[2], full.name, NAME_SIZE);
+	assert_false(nonce_valid(heap[0]));
+	assert_false(uuid_valid(heap[1]));
+	assert_false(name_valid(heap[2]));
 	for (int i = 0; i < 3; i++)
-		free(alone[i]);
+		free(heap[i]);
 }
 
-/* The numbers of the OCF API, and the words of crm_mon. */
+/* The values from the OCF API, and crm_mon's descriptions. */
 static void test_ocf(void **state)
 {
 	static const struct {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Process identity and liveness. */
 #include <errno.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -17,7 +18,7 @@
 #include "lib/util/proc.h"
 
 /* A child that does nothing until it is killed. */
-static pid_t sleeper(void)
+static pid_t spawn_sleeper(void)
 {
 	pid_t pid = fork();
 
@@ -30,7 +31,7 @@ static pid_t sleeper(void)
 	return pid;
 }
 
-static void end(pid_t pid)
+static void kill_and_reap(pid_t pid)
 {
 	kill(pid, SIGKILL);
 	waitpid(pid, NULL, 0);
@@ -38,66 +39,66 @@ static void end(pid_t pid)
 
 static void test_start_time(void **state)
 {
-	uint64_t t = 0, again = 0;
+	uint64_t start = 0, again = 0;
 	char letter = 0;
 
 	(void)state;
-	assert_int_equal(proc_start_time(getpid(), &t, &letter), 0);
-	assert_true(t > 0);
+	assert_int_equal(proc_start_time(getpid(), &start, &letter), 0);
+	assert_true(start > 0);
 	assert_int_equal(letter, 'R');
 	assert_int_equal(proc_start_time(getpid(), &again, NULL), 0);
-	assert_true(t == again);
-	assert_true(proc_alive(getpid(), t));
-	assert_false(proc_alive(getpid(), t + 1)); /* the pid belongs to somebody else now */
+	assert_true(start == again);
+	assert_true(proc_alive(getpid(), start));
+	assert_false(proc_alive(getpid(), start + 1)); /* as if the PID had been reused */
 }
 
-static void test_name_with_brackets(void **state)
+static void test_name_with_parentheses(void **state)
 {
-	uint64_t t = 0, renamed = 0;
+	uint64_t start = 0, renamed = 0;
 
 	(void)state;
-	assert_int_equal(proc_start_time(getpid(), &t, NULL), 0);
+	assert_int_equal(proc_start_time(getpid(), &start, NULL), 0);
 	prctl(PR_SET_NAME, "a) Z 1 (b");
 	assert_int_equal(proc_start_time(getpid(), &renamed, NULL), 0);
-	assert_true(t == renamed);
+	assert_true(start == renamed);
 }
 
 static void test_gone_and_zombie(void **state)
 {
-	pid_t pid = sleeper();
-	uint64_t t = 0;
+	pid_t pid = spawn_sleeper();
+	uint64_t start = 0;
 	char letter = 0;
 
 	(void)state;
-	assert_int_equal(proc_start_time(pid, &t, NULL), 0);
-	assert_true(proc_alive(pid, t));
+	assert_int_equal(proc_start_time(pid, &start, NULL), 0);
+	assert_true(proc_alive(pid, start));
 	kill(pid, SIGKILL);
-	assert_int_equal(proc_wait_gone(pid, t, deadline_in(20000), NULL), 0);
-	assert_int_equal(proc_start_time(pid, &t, &letter), 0); /* not reaped yet */
+	assert_int_equal(proc_wait_gone(pid, start, deadline_in(20000), NULL), 0);
+	assert_int_equal(proc_start_time(pid, &start, &letter), 0); /* not reaped yet */
 	assert_int_equal(letter, 'Z');
-	assert_false(proc_alive(pid, t));
+	assert_false(proc_alive(pid, start));
 	waitpid(pid, NULL, 0);
-	assert_int_equal(proc_start_time(pid, &t, NULL), -ESRCH);
-	assert_false(proc_alive(pid, t));
-	assert_int_equal(proc_wait_gone(pid, t, deadline_in(20000), NULL), 0);
+	assert_int_equal(proc_start_time(pid, &start, NULL), -ESRCH);
+	assert_false(proc_alive(pid, start));
+	assert_int_equal(proc_wait_gone(pid, start, deadline_in(20000), NULL), 0);
 }
 
 static void test_wait_gone(void **state)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	pid_t pid = sleeper();
-	uint64_t t = 0;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	pid_t pid = spawn_sleeper();
+	uint64_t start = 0;
 
 	(void)state;
-	assert_int_equal(proc_start_time(pid, &t, NULL), 0);
-	assert_int_equal(proc_wait_gone(pid, t, deadline_in(50), &e), -ETIMEDOUT);
-	assert_non_null(strstr(e.text, "has not ended in time"));
-	/* The pid was given to somebody else: who was meant is gone. */
-	assert_int_equal(proc_wait_gone(pid, t - 1, deadline_in(20000), NULL), 0);
-	end(pid);
+	assert_int_equal(proc_start_time(pid, &start, NULL), 0);
+	assert_int_equal(proc_wait_gone(pid, start, deadline_in(50), &err), -ETIMEDOUT);
+	assert_non_null(strstr(err.text, "did not exit in time"));
+	/* A reused PID means that the original process has exited. */
+	assert_int_equal(proc_wait_gone(pid, start - 1, deadline_in(20000), NULL), 0);
+	kill_and_reap(pid);
 }
 
-static void *sleep_for_ever(void *arg)
+static void *sleep_forever(void *arg)
 {
 	(void)arg;
 	for (;;)
@@ -105,11 +106,11 @@ static void *sleep_for_ever(void *arg)
 	return NULL;
 }
 
-/* A leader that has ended while a thread of it is still in the kernel is not gone. */
-static void test_leader_ended_thread_left(void **state)
+/* A process is alive as long as any of its threads is. */
+static void test_thread_outlives_leader(void **state)
 {
 	pid_t pid = fork();
-	uint64_t t = 0;
+	uint64_t start = 0;
 	char letter = 0;
 
 	(void)state;
@@ -117,27 +118,27 @@ static void test_leader_ended_thread_left(void **state)
 		pthread_t thread;
 
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		pthread_create(&thread, NULL, sleep_for_ever, NULL);
+		pthread_create(&thread, NULL, sleep_forever, NULL);
 		pthread_exit(NULL);
 	}
 	for (int i = 0; i < 500 && letter != 'D'; i++) {
 		usleep(10000);
-		assert_int_equal(proc_start_time(pid, &t, &letter), 0);
+		assert_int_equal(proc_start_time(pid, &start, &letter), 0);
 	}
 	assert_int_equal(letter, 'D');
-	assert_true(proc_alive(pid, t));
-	assert_int_equal(proc_wait_gone(pid, t, deadline_in(50), NULL), -ETIMEDOUT);
-	end(pid);
+	assert_true(proc_alive(pid, start));
+	assert_int_equal(proc_wait_gone(pid, start, deadline_in(50), NULL), -ETIMEDOUT);
+	kill_and_reap(pid);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_start_time),
-		cmocka_unit_test(test_name_with_brackets),
+		cmocka_unit_test(test_name_with_parentheses),
 		cmocka_unit_test(test_gone_and_zombie),
 		cmocka_unit_test(test_wait_gone),
-		cmocka_unit_test(test_leader_ended_thread_left),
+		cmocka_unit_test(test_thread_outlives_leader),
 	};
 
 	return cmocka_run_group_tests_name("proc", tests, NULL, NULL);

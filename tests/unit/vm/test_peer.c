@@ -143,7 +143,7 @@ static void test_silence(void **state)
 	(void)state;
 	played = SILENT;
 	assert_int_equal(ask(50, &info, &e), -ETIMEDOUT);
-	assert_non_null(strstr(e.text, "libvirt on node2 did not come back in time"));
+	assert_non_null(strstr(e.text, "libvirt on node2 did not finish in time"));
 }
 
 int main(void)
