@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The corosync process group of the cluster's ferryd instances. */
 #include "lib/cluster/cpg.h"
 
 #include <corosync/cpg.h>
@@ -12,205 +13,206 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-#define AGAIN_NS (1000ULL * 1000 * 1000)
+#define RECONNECT_NS (1000ULL * 1000 * 1000)
 
 struct group {
 	qb_loop_t *loop;
-	const struct group_events *ev;
+	const struct group_events *events;
 	void *arg;
 	cpg_handle_t cpg;
 	int fd; /* -1: not connected */
-	uint32_t nodeid; /* this node's */
-	bool joined, lost; /* lost: the loss of corosync was already logged */
-	qb_loop_timer_handle again;
-	size_t n;
+	uint32_t nodeid; /* of the local node */
+	bool joined;
+	bool failure_logged;
+	qb_loop_timer_handle reconnect_timer;
+	size_t nmembers;
 	struct cpg_address members[CPG_MEMBERS_MAX];
 };
 
-static void try_again(struct group *g);
+static void schedule_reconnect(struct group *group);
 
-static bool is_self(const struct group *g, uint32_t nodeid, uint32_t pid)
+static bool is_self(const struct group *group, uint32_t nodeid, uint32_t pid)
 {
-	return nodeid == g->nodeid && pid == (uint32_t)getpid();
+	return nodeid == group->nodeid && pid == (uint32_t)getpid();
 }
 
-static void tell_member(const struct group *g, const struct cpg_address *who, bool here)
+static void report_member(const struct group *group, const struct cpg_address *member, bool joined)
 {
-	if (!is_self(g, who->nodeid, who->pid))
-		g->ev->member(g->arg, who->nodeid, who->pid, here);
+	if (!is_self(group, member->nodeid, member->pid))
+		group->events->member(group->arg, member->nodeid, member->pid, joined);
 }
 
 /* Must not be called from a callback: cpg_dispatch() still uses the handle afterwards. */
-static void disconnect(struct group *g)
+static void disconnect(struct group *group)
 {
-	if (g->fd >= 0) {
-		qb_loop_poll_del(g->loop, g->fd);
-		cpg_finalize(g->cpg);
+	if (group->fd >= 0) {
+		qb_loop_poll_del(group->loop, group->fd);
+		cpg_finalize(group->cpg);
 	}
-	g->fd = -1;
-	g->joined = false;
-	while (g->n > 0) {
-		g->n--;
-		tell_member(g, &g->members[g->n], false);
+	group->fd = -1;
+	group->joined = false;
+	while (group->nmembers > 0) {
+		group->nmembers--;
+		report_member(group, &group->members[group->nmembers], false);
 	}
 }
 
-static void lost(struct group *g, const char *what, cs_error_t why)
+static void handle_failure(struct group *group, const char *problem, cs_error_t rc)
 {
-	if (!g->lost)
-		log_warning("corosync: %s (%d): this node is alone until it is back", what,
-			    (int)why);
-	g->lost = true;
-	disconnect(g);
-	try_again(g);
+	if (!group->failure_logged)
+		log_warning("corosync: %s (error %d); no peers until reconnected", problem,
+			    (int)rc);
+	group->failure_logged = true;
+	disconnect(group);
+	schedule_reconnect(group);
 }
 
 static struct group *group_of(cpg_handle_t cpg)
 {
-	void *g = NULL;
+	void *group = NULL;
 
-	return cpg_context_get(cpg, &g) == CS_OK ? g : NULL;
+	return cpg_context_get(cpg, &group) == CS_OK ? group : NULL;
 }
 
-static void on_members(cpg_handle_t cpg, const struct cpg_name *name,
-		       const struct cpg_address *members, size_t n, const struct cpg_address *gone,
-		       size_t ngone, const struct cpg_address *came, size_t ncame)
+static void on_membership_change(cpg_handle_t cpg, const struct cpg_name *name,
+				 const struct cpg_address *members, size_t nmembers,
+				 const struct cpg_address *left, size_t nleft,
+				 const struct cpg_address *joined, size_t njoined)
 {
-	struct group *g = group_of(cpg);
+	struct group *group = group_of(cpg);
 
 	(void)name;
-	if (!g)
+	if (!group)
 		return;
-	g->n = n < CPG_MEMBERS_MAX ? n : CPG_MEMBERS_MAX;
-	memcpy(g->members, members, g->n * sizeof *members);
-	for (size_t i = 0; i < ngone; i++)
-		tell_member(g, &gone[i], false);
-	/* For a process that has just joined, the earlier members are new too. */
-	if (!g->joined)
-		for (size_t i = 0; i < g->n; i++)
-			tell_member(g, &members[i], true);
+	group->nmembers = nmembers < CPG_MEMBERS_MAX ? nmembers : CPG_MEMBERS_MAX;
+	memcpy(group->members, members, group->nmembers * sizeof *members);
+	for (size_t i = 0; i < nleft; i++)
+		report_member(group, &left[i], false);
+	/* For a process that has just joined, the existing members are new too. */
+	if (!group->joined)
+		for (size_t i = 0; i < group->nmembers; i++)
+			report_member(group, &members[i], true);
 	else
-		for (size_t i = 0; i < ncame; i++)
-			tell_member(g, &came[i], true);
-	g->joined = true;
+		for (size_t i = 0; i < njoined; i++)
+			report_member(group, &joined[i], true);
+	group->joined = true;
 }
 
 static void on_message(cpg_handle_t cpg, const struct cpg_name *name, uint32_t nodeid, uint32_t pid,
 		       void *text, size_t len)
 {
-	struct group *g = group_of(cpg);
+	struct group *group = group_of(cpg);
 
 	(void)name;
-	if (g && is_self(g, nodeid, pid))
-		g->ev->message(g->arg, 0, 0, text, len);
-	else if (g)
-		g->ev->message(g->arg, nodeid, pid, text, len);
+	if (group && is_self(group, nodeid, pid))
+		group->events->message(group->arg, 0, 0, text, len);
+	else if (group)
+		group->events->message(group->arg, nodeid, pid, text, len);
 }
 
-static int32_t on_ready(int32_t fd, int32_t events, void *arg)
+static int32_t on_readable(int32_t fd, int32_t revents, void *arg)
 {
-	struct group *g = arg;
-	cs_error_t said = cpg_dispatch(g->cpg, CS_DISPATCH_ALL);
+	struct group *group = arg;
+	cs_error_t rc = cpg_dispatch(group->cpg, CS_DISPATCH_ALL);
 
 	(void)fd;
-	if ((said != CS_OK && said != CS_ERR_TRY_AGAIN) ||
-	    (events & (POLLHUP | POLLERR | POLLNVAL)))
-		lost(g, "the connection has ended", said);
+	if ((rc != CS_OK && rc != CS_ERR_TRY_AGAIN) || (revents & (POLLHUP | POLLERR | POLLNVAL)))
+		handle_failure(group, "connection lost", rc);
 	return 0;
 }
 
-static void connect_now(void *arg)
+static void connect_and_join(void *arg)
 {
 	static cpg_model_v1_data_t model = { .model = CPG_MODEL_V1,
 					     .cpg_deliver_fn = on_message,
-					     .cpg_confchg_fn = on_members };
+					     .cpg_confchg_fn = on_membership_change };
 	struct cpg_name name = { .length = sizeof GROUP_NAME - 1, .value = GROUP_NAME };
-	struct group *g = arg;
-	cs_error_t said =
-		cpg_model_initialize(&g->cpg, CPG_MODEL_V1, (cpg_model_data_t *)&model, g);
+	struct group *group = arg;
+	cs_error_t rc =
+		cpg_model_initialize(&group->cpg, CPG_MODEL_V1, (cpg_model_data_t *)&model, group);
 
-	g->again = 0;
-	if (said != CS_OK) {
-		lost(g, "no connection to its process groups", said);
+	group->reconnect_timer = 0;
+	if (rc != CS_OK) {
+		handle_failure(group, "cannot connect to CPG", rc);
 		return;
 	}
-	said = cpg_local_get(g->cpg, &g->nodeid);
-	if (said == CS_OK)
-		said = cpg_fd_get(g->cpg, &g->fd);
-	if (said != CS_OK ||
-	    qb_loop_poll_add(g->loop, QB_LOOP_MED, g->fd, POLLIN, g, on_ready) < 0) {
-		cpg_finalize(g->cpg);
-		g->fd = -1;
-		lost(g, "its process groups cannot be waited for", said);
+	rc = cpg_local_get(group->cpg, &group->nodeid);
+	if (rc == CS_OK)
+		rc = cpg_fd_get(group->cpg, &group->fd);
+	if (rc != CS_OK ||
+	    qb_loop_poll_add(group->loop, QB_LOOP_MED, group->fd, POLLIN, group, on_readable) < 0) {
+		cpg_finalize(group->cpg);
+		group->fd = -1;
+		handle_failure(group, "cannot poll the CPG connection", rc);
 		return;
 	}
-	said = cpg_join(g->cpg, &name);
-	if (said != CS_OK) {
-		lost(g, "the group " GROUP_NAME " cannot be joined", said);
+	rc = cpg_join(group->cpg, &name);
+	if (rc != CS_OK) {
+		handle_failure(group, "cannot join group " GROUP_NAME, rc);
 		return;
 	}
-	if (g->lost)
-		log_info("corosync: in the group " GROUP_NAME " again");
-	g->lost = false;
+	if (group->failure_logged)
+		log_info("corosync: rejoined group " GROUP_NAME);
+	group->failure_logged = false;
 }
 
-static void try_again(struct group *g)
+static void schedule_reconnect(struct group *group)
 {
-	if (!g->again &&
-	    qb_loop_timer_add(g->loop, QB_LOOP_LOW, AGAIN_NS, g, connect_now, &g->again) < 0)
-		log_error("corosync: no timer to try it again: this node stays alone");
+	if (!group->reconnect_timer &&
+	    qb_loop_timer_add(group->loop, QB_LOOP_LOW, RECONNECT_NS, group, connect_and_join,
+			      &group->reconnect_timer) < 0)
+		log_error("corosync: cannot schedule a reconnect; continuing without peers");
 }
 
-int group_join(qb_loop_t *loop, const struct group_events *ev, void *arg, struct group **ret_g,
-	       struct ferry_error *err)
+int group_join(qb_loop_t *loop, const struct group_events *events, void *arg,
+	       struct group **ret_group, struct ferry_error *err)
 {
-	struct group *g = calloc(1, sizeof *g);
+	struct group *group = calloc(1, sizeof *group);
 
-	if (!g)
+	if (!group)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-				 "no memory for the group " GROUP_NAME);
-	g->loop = loop;
-	g->ev = ev;
-	g->arg = arg;
-	g->fd = -1;
-	*ret_g = g;
-	connect_now(g);
+				 "group " GROUP_NAME ": out of memory");
+	group->loop = loop;
+	group->events = events;
+	group->arg = arg;
+	group->fd = -1;
+	*ret_group = group;
+	connect_and_join(group);
 	return 0;
 }
 
-bool group_joined(const struct group *g)
+bool group_joined(const struct group *group)
 {
-	return g && g->joined;
+	return group && group->joined;
 }
 
-int group_send(struct group *g, const char *text, size_t len, struct ferry_error *err)
+int group_send(struct group *group, const char *text, size_t len, struct ferry_error *err)
 {
-	struct iovec io = { (void *)text, len };
-	cs_error_t said;
+	struct iovec iov = { (void *)text, len };
+	cs_error_t rc;
 
-	if (!group_joined(g))
+	if (!group_joined(group))
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "this node is not in the group " GROUP_NAME ": is corosync "
-				 "running?");
-	said = cpg_mcast_joined(g->cpg, CPG_TYPE_AGREED, &io, 1);
-	if (said == CS_ERR_TRY_AGAIN)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "corosync takes no message at the moment: try again");
-	return said == CS_OK ? 0
-			     : error_set(err, OCF_ERR_GENERIC, EIO,
-					 "corosync does not take a message (%d)", (int)said);
+				 "not a member of group " GROUP_NAME "; is corosync running?");
+	rc = cpg_mcast_joined(group->cpg, CPG_TYPE_AGREED, &iov, 1);
+	if (rc == CS_ERR_TRY_AGAIN)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "corosync: busy; try again");
+	if (rc != CS_OK)
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "corosync: cannot send a message (error %d)", (int)rc);
+	return 0;
 }
 
-void group_leave(struct group *g)
+void group_leave(struct group *group)
 {
-	static const struct group_events none;
+	static const struct group_events no_events;
 
-	if (!g)
+	if (!group)
 		return;
-	if (g->again)
-		qb_loop_timer_del(g->loop, g->again);
-	g->ev = &none;
-	g->n = 0;
-	disconnect(g); /* leaves the group, too */
-	free(g);
+	if (group->reconnect_timer)
+		qb_loop_timer_del(group->loop, group->reconnect_timer);
+	group->events = &no_events;
+	group->nmembers = 0;
+	disconnect(group); /* leaves the group, too */
+	free(group);
 }

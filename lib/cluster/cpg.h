@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * How the ferryds of a cluster reach one another: the closed process group "ferry-transfer" of
- * corosync, on ferryd's main loop. Source: cpg_overview(3). It reports who is a member, and
- * delivers messages to all members, in the same order everywhere.
+ * The corosync closed process group of the cluster's ferryd instances, on a libqb main loop. It
+ * reports membership changes, and delivers messages to all members in the same order.
+ * Source: cpg_overview(3).
  *
- * A member that has left offers no checkpoints any more. Whether its node is alive cannot be
- * concluded from that.
+ * A member that has left no longer offers checkpoints, but its node may still be alive.
  *
- * corosync need not be running: the connection is retried every second, and members join again
- * after a restart of corosync.
+ * corosync need not be running: a failed or lost connection is retried every second.
  */
 #pragma once
 
@@ -22,22 +20,26 @@
 #define GROUP_NAME "ferry-transfer"
 
 struct group_events {
-	/* Another process has joined the group or left it. When corosync is lost, all others count
-	 * as having left. */
-	void (*member)(void *arg, uint32_t nodeid, uint32_t pid, bool here);
-	/* A message from a member. This process gets its own messages too, in their place in the
-	 * order, with nodeid 0. TEXT is not NUL-terminated. */
+	/* Another process has joined or left. If corosync is lost, all are reported as left. */
+	void (*member)(void *arg, uint32_t nodeid, uint32_t pid, bool joined);
+
+	/* Own messages are delivered too, in order, with NODEID 0. TEXT is not NUL-terminated. */
 	void (*message)(void *arg, uint32_t nodeid, uint32_t pid, const char *text, size_t len);
 };
 
 struct group;
 
-/* Joins as soon as possible. EV and ARG must stay valid until group_leave(). -ENOMEM. */
-int group_join(qb_loop_t *loop, const struct group_events *ev, void *arg, struct group **ret_g,
-	       struct ferry_error *err);
-bool group_joined(const struct group *g);
-/* Send TEXT to all members. -ENOTCONN while this process is not a member, -EAGAIN while corosync
- * accepts no messages (a new membership is being formed). */
-int group_send(struct group *g, const char *text, size_t len, struct ferry_error *err);
-/* No events come after this. Accepts NULL. */
-void group_leave(struct group *g);
+/* Join as soon as possible. EVENTS and ARG must stay valid until group_leave(). -ENOMEM. */
+int group_join(qb_loop_t *loop, const struct group_events *events, void *arg,
+	       struct group **ret_group, struct ferry_error *err);
+
+bool group_joined(const struct group *group);
+
+/*
+ * Send TEXT to all members. -ENOTCONN while this process is not a member, -EAGAIN while corosync
+ * is forming a new membership.
+ */
+int group_send(struct group *group, const char *text, size_t len, struct ferry_error *err);
+
+/* Leave and free GROUP, without further events. Accepts NULL. */
+void group_leave(struct group *group);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The decision table of the fence handlers. */
 /* Pure: no I/O, no clock. */
 #include "lib/fence/decision.h"
 
+#include <glib.h>
 #include <string.h>
 
 #define PROMOTION (FENCE_UPTODATE | FENCE_CONSISTENT)
@@ -69,25 +71,25 @@ static bool matches(unsigned int column, unsigned int fact)
 	return column == 0 || (column & fact) != 0;
 }
 
-struct fence_decision fence_decide(const struct fence_facts *f)
+struct fence_decision fence_decide(const struct fence_facts *facts)
 {
-	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-		const struct row *r = &table[i];
+	for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
+		const struct row *row = &table[i];
 
-		if (matches(r->local, f->local) && matches(r->node, f->node) &&
-		    matches(r->role, f->role) && matches(r->ban, f->ban) &&
-		    (f->flags & r->with) == r->with && (f->flags & r->without) == 0)
-			return r->then;
+		if (matches(row->local, facts->local) && matches(row->node, facts->node) &&
+		    matches(row->role, facts->role) && matches(row->ban, facts->ban) &&
+		    (facts->flags & row->with) == row->with && (facts->flags & row->without) == 0)
+			return row->then;
 	}
 	return (struct fence_decision){ FENCE_WAIT, "the peer has not confirmed the ban yet" };
 }
 
-bool fence_peer_in_sync(const struct drbd_peer *p)
+bool fence_peer_in_sync(const struct drbd_peer *peer)
 {
-	for (unsigned int i = 0; i < p->nvolumes; i++)
-		if (p->volumes[i].disk != DRBD_UPTODATE)
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (peer->volumes[i].disk != DRBD_UPTODATE)
 			return false;
-	return p->connected && p->nvolumes > 0;
+	return peer->connected && peer->nvolumes > 0;
 }
 
 enum fence_local fence_local_state(const struct drbd_state *state)

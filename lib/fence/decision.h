@@ -74,14 +74,19 @@ struct fence_decision {
 	const char *reason; /* static */
 };
 
-struct fence_decision fence_decide(const struct fence_facts *f);
+struct fence_decision fence_decide(const struct fence_facts *facts);
 
+/* The role and the worst disk state of the local node. */
 enum fence_local fence_local_state(const struct drbd_state *state);
-/* P is connected, and all its volumes are UpToDate. */
-bool fence_peer_in_sync(const struct drbd_peer *p);
-/* A Primary whose I/O is suspended for fencing, and for no other reason. */
+
+/* Whether PEER is connected, and all its volumes are UpToDate. */
+bool fence_peer_in_sync(const struct drbd_peer *peer);
+
+/* Whether this is a Primary whose I/O is suspended for fencing, and for no other reason. */
 bool fence_is_suspended(const struct drbd_state *state);
+
 /* Whether I/O that is resumed without the disks can only fail. Requests in flight could succeed. */
 bool fence_may_detach(const struct drbd_state *state);
+
 /* Whether a node that the constraint exempts, one of NEXEMPT, may remove it. */
 bool fence_may_unban(const struct drbd_state *state, unsigned int nexempt);

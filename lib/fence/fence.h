@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What ferry-fence does (ferry-fence(8), doc/fencing.md). Only that program links this. Every
- * function returns 0, or -errno with E filled.
+ * The actions of ferry-fence(8); see doc/fencing.md. Only that program links this. Every
+ * function returns 0, or -errno with ERR set.
  */
 #pragma once
 
@@ -9,9 +9,9 @@
 #include "lib/util/error.h"
 
 struct fence_opts {
-	const char *resource; /* DRBD's; name_valid() */
+	const char *resource; /* DRBD resource; name_valid() */
 	const char *host; /* uname -n */
-	const char *peer_host; /* the lost peer's; NULL: look it up */
+	const char *peer_host; /* uname -n of the lost peer; NULL: look it up */
 	int peer_node_id; /* its node-id with DRBD 9; -1: the first peer */
 	struct ferry_deadline deadline; /* does not apply to a suspended Primary */
 };
@@ -21,9 +21,12 @@ struct fence_opts {
  * is no longer needed, e.g. because the peer has reconnected.
  */
 int fence_peer(const struct fence_opts *opts, struct ferry_error *err);
+
 /* Remove this node's ban if all replicas are in sync; write it again if it has been lost. */
 int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err);
-/* Stand in for a handler that has died or was never called. */
+
+/* Do the work of a handler that has died or was never called. */
 int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err);
-/* Make this node's disk UpToDate, on the administrator's word that the absent peer is lost. */
+
+/* Make this node's disk UpToDate, after the administrator has declared the absent peer lost. */
 int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err);
