@@ -96,6 +96,8 @@ libferry_a_SOURCES += \
 	lib/fence/decision.h \
 	lib/fence/fence.c \
 	lib/fence/fence.h \
+	lib/fence/fencer.c \
+	lib/fence/fencer.h \
 	lib/fence/file.c \
 	lib/fence/file.h
 

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The keys that sign checkpoints. */
 #include "lib/checkpoint/keyring.h"
 
 #include <errno.h>
 #include <string.h>
 
+#include "lib/cluster/pacemaker.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/run.h"
 #include "lib/util/secret.h"
 #include "lib/util/xml.h"
 
@@ -19,27 +20,27 @@
 #define KEY_COROSYNC "corosync"
 #define KEY_CIB "cib"
 
-/* A template, for the reasons in cib_stamp.h. crm_report(8) masks attributes named passw*. */
+/* A template, for the reasons in lib/owner/cib.h. crm_report(8) masks attributes named passw*. */
 #define TEMPLATE "ferry-checkpoint-key"
 #define TEMPLATE_XML \
 	"<template id='" TEMPLATE "' class='ocf' provider='ferry' type='vm'>" \
 	"<meta_attributes id='" TEMPLATE "-meta'>" \
 	"<nvpair id='" TEMPLATE "-meta-password' name='password' value='%s'/>" \
-	"</meta_attributes></template>\n"
-#define CRM_EX_NOSUCH 105
-#define CRM_EX_EXISTS 108
+	"</meta_attributes></template>"
+#define SECRET_XPATH \
+	"/cib/configuration/resources/template[@id='" TEMPLATE "']//nvpair[@name='password']"
 
 /* The loaders return 1 with the key, 0 if there is none, or -errno. */
 static int load_file(const char *path, struct signing_key *ret_key, struct ferry_error *err)
 {
 	ferry_cleanup(secret_clear) struct secret secret = { NULL, 0 };
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = secret_read(path, &secret, &why);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = secret_read(path, &secret, &cause);
 
 	if (r == -ENOENT)
 		return 0;
 	if (r < 0) /* not -EINVAL or -EPERM, which would blame the checkpoint */
-		return error_set(err, why.code, ENOKEY, "%s", why.text);
+		return error_set(err, cause.code, ENOKEY, "%s", cause.text);
 	r = signature_derive(secret.bytes, secret.len, ret_key, err);
 	return r < 0 ? r : 1;
 }
@@ -47,23 +48,16 @@ static int load_file(const char *path, struct signing_key *ret_key, struct ferry
 static int load_cib(struct ferry_deadline deadline, struct signing_key *ret_key,
 		    struct ferry_error *err)
 {
-	static const char xpath[] = "/cib/configuration/resources/template[@id='" TEMPLATE
-				    "']//nvpair[@name='password']";
-	const char *const argv[] = { "cibadmin", "--query", "--xpath", xpath, NULL };
-	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	xml_autodoc xmlDoc *doc = NULL;
 	char secret[NONCE_SIZE] = "";
 	int r;
 
-	if (run(argv, NULL, deadline, &res, err) < 0)
-		return -ENOKEY;
-	if (res.status == CRM_EX_NOSUCH)
+	if (pacemaker_query(NULL, SECRET_XPATH, deadline, &doc, &cause) < 0)
+		return error_set(err, cause.code, ENOKEY, "template " TEMPLATE ": %s", cause.text);
+	if (!doc)
 		return 0;
-	if (res.status != 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOKEY,
-				 "cannot read " TEMPLATE " from the CIB: %s", res.err);
-	if (xml_read_doc(res.out, res.out_len, RUN_OUTPUT_MAX, TEMPLATE, &doc, NULL) < 0 ||
-	    xml_attr(xmlDocGetRootElement(doc), "value", secret, sizeof secret, NULL) < 0 ||
+	if (xml_attr(xmlDocGetRootElement(doc), "value", secret, sizeof secret, NULL) < 0 ||
 	    !nonce_valid(secret))
 		return error_set(err, OCF_ERR_GENERIC, ENOKEY,
 				 "template " TEMPLATE " has no valid key; restore or delete it");
@@ -71,31 +65,19 @@ static int load_cib(struct ferry_deadline deadline, struct signing_key *ret_key,
 	return r < 0 ? r : 1;
 }
 
-/* Of two nodes that do this at once, one succeeds, and both use its secret. */
+/* If two nodes race, one succeeds, and both use its secret. */
 static int create_in_cib(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	/* Through a pipe: every user can read arguments. */
-	const char *const argv[] = { "cibadmin",  "--create",	"--scope",
-				     "resources", "--xml-pipe", NULL };
-	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	char secret[NONCE_SIZE], xml[sizeof TEMPLATE_XML + NONCE_LEN];
-	struct run_feed *feed;
 	int r = nonce_generate(secret, err);
 
 	if (r < 0)
 		return r;
-	r = run_feed_open(argv, &feed, err);
-	if (r < 0)
-		return r;
 	snprintf(xml, sizeof xml, TEMPLATE_XML, secret);
-	run_feed_last(feed, xml);
-	r = run_feed_end(feed, deadline, &res, err);
-	if (r < 0)
-		return r;
-	if (res.status != 0 && res.status != CRM_EX_EXISTS)
-		return error_set(err, OCF_ERR_GENERIC, ENOKEY,
-				 "cannot create " TEMPLATE " in the CIB: cibadmin exited with %d",
-				 res.status);
+	r = pacemaker_create("resources", xml, deadline, &cause);
+	if (r < 0 && r != -ESTALE)
+		return error_set(err, cause.code, ENOKEY, "template " TEMPLATE ": %s", cause.text);
 	return 0;
 }
 
@@ -120,24 +102,24 @@ int keyring_check(struct ferry_error *err)
 
 void keyring_prepare(struct ferry_deadline deadline)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct signing_key key;
 
-	if (load_file(AUTHKEY, &key, NULL) == 0 && load_or_create_cib(deadline, &key, &why) < 0)
-		log_warning("%s", why.text);
+	if (load_file(AUTHKEY, &key, NULL) == 0 && load_or_create_cib(deadline, &key, &cause) < 0)
+		log_warning("%s", cause.text);
 }
 
 int keyring_choose(struct manifest *manifest, struct ferry_deadline deadline,
 		   struct signing_key *ret_key, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = load_file(AUTHKEY, ret_key, &why);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = load_file(AUTHKEY, ret_key, &cause);
 
 	strcpy(manifest->key, r > 0 ? KEY_COROSYNC : KEY_CIB);
 	if (r > 0)
 		return 0;
 	if (r < 0)
-		log_warning("%s; signing the checkpoint with the key in the CIB", why.text);
+		log_warning("%s; signing the checkpoint with the key in the CIB", cause.text);
 	if (load_or_create_cib(deadline, ret_key, err) > 0)
 		return 0;
 	r = error_set(err, OCF_ERR_GENERIC, ENOKEY, TEMPLATE " was removed from the CIB");
@@ -156,14 +138,14 @@ static int matches_file(const char *path, const struct manifest *manifest,
 int keyring_verify(const struct manifest *manifest, struct ferry_deadline deadline,
 		   struct signing_key *ret_key, struct ferry_error *err)
 {
-	const bool cib = strcmp(manifest->key, KEY_CIB) == 0;
+	const bool in_cib = strcmp(manifest->key, KEY_CIB) == 0;
 	int r;
 
 	if (!manifest->signature[0])
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has no signature: forged, or from an older Ferry",
 				 manifest->id);
-	if (cib) {
+	if (in_cib) {
 		r = load_cib(deadline, ret_key, err);
 		if (r > 0)
 			r = signature_matches(ret_key, manifest, err);
@@ -176,7 +158,7 @@ int keyring_verify(const struct manifest *manifest, struct ferry_deadline deadli
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has a bad signature: modified, or saved with "
 				 "another %s",
-				 manifest->id, cib ? TEMPLATE " in the CIB" : AUTHKEY);
+				 manifest->id, in_cib ? TEMPLATE " in the CIB" : AUTHKEY);
 	return r < 0 ? r : 0;
 }
 

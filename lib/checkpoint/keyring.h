@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Finds the key for a checkpoint's signature: corosync's authkey or, in a cluster that has none,
- * a random secret in the CIB (doc/checkpoints.md, "Trust model"). D limits calls of cibadmin(8).
+ * a random secret in the CIB (doc/checkpoints.md, "Trust model"). DEADLINE limits CIB access.
  */
 #pragma once
 
@@ -17,8 +17,7 @@ int keyring_check(struct ferry_error *err);
  */
 void keyring_prepare(struct ferry_deadline deadline);
 
-/* The key for the new checkpoint MANIFEST; sets MANIFEST->key. Creates the secret in the CIB if
- * necessary. */
+/* Get the key for a new checkpoint, and set MANIFEST->key. May create the secret in the CIB. */
 int keyring_choose(struct manifest *manifest, struct ferry_deadline deadline,
 		   struct signing_key *ret_key, struct ferry_error *err);
 

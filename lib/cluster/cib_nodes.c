@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Nodes and name/value pairs in CIB XML. */
 /* Pure: no I/O, no clock. */
 #include "lib/cluster/cib_nodes.h"
 
@@ -9,24 +10,27 @@
 
 const char *cib_attr(const xmlNode *node, const char *name)
 {
-	const xmlAttr *a = node ? xmlHasProp(node, BAD_CAST name) : NULL;
+	const xmlAttr *attr = node ? xmlHasProp(node, BAD_CAST name) : NULL;
 
-	return a && a->children && a->children->content ? (const char *)a->children->content : "";
+	return attr && attr->children && attr->children->content
+		       ? (const char *)attr->children->content
+		       : "";
 }
 
 const xmlNode *cib_child(const xmlNode *parent, const char *element, const char *name,
 			 const char *value)
 {
-	for (const xmlNode *n = xml_child(parent, element); n; n = xml_next(n, element))
-		if (strcmp(cib_attr(n, name), value) == 0)
-			return n;
+	for (const xmlNode *child = xml_child(parent, element); child;
+	     child = xml_next(child, element))
+		if (strcmp(cib_attr(child, name), value) == 0)
+			return child;
 	return NULL;
 }
 
 const char *cib_nvpair(const xmlNode *parent, const char *set, const char *name)
 {
-	for (const xmlNode *s = xml_child(parent, set); s; s = xml_next(s, set)) {
-		const xmlNode *pair = cib_child(s, "nvpair", "name", name);
+	for (const xmlNode *child = xml_child(parent, set); child; child = xml_next(child, set)) {
+		const xmlNode *pair = cib_child(child, "nvpair", "name", name);
 
 		if (pair)
 			return cib_attr(pair, "value");
@@ -58,13 +62,13 @@ const xmlNode *cib_node_of_host(const xmlNode *nodes, const char *host)
 
 	if (!host[0])
 		return NULL;
-	for (const xmlNode *n = xml_child(nodes, "node"); n; n = xml_next(n, "node")) {
-		enum match m = match_host(n, host);
+	for (const xmlNode *node = xml_child(nodes, "node"); node; node = xml_next(node, "node")) {
+		enum match match = match_host(node, host);
 
-		if (m < best)
+		if (match < best)
 			continue;
-		found = m > best ? n : NULL;
-		best = m;
+		found = match > best ? node : NULL;
+		best = match;
 	}
 	return found;
 }

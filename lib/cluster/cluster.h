@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * What Ferry asks the cluster, through Pacemaker's own tools and corosync: who is in this
- * partition, whether it has quorum, whether it is busy, and promotion scores. Sources: crm_node(8),
- * quorum_getquorate(3), crmadmin(8), crm_attribute(8).
- */
+/* Cluster membership, controller state, node attributes and promotion scores. */
 #pragma once
 
 #include <stdbool.h>
@@ -15,66 +11,70 @@
 
 #define CLUSTER_MAX_NODES 64
 
+/* The local partition. */
 struct cluster_membership {
 	bool quorate;
 	unsigned int nnodes;
-	char nodes[CLUSTER_MAX_NODES][NAME_SIZE]; /* members of this partition */
+	char nodes[CLUSTER_MAX_NODES][NAME_SIZE];
 };
 
-/* If the cluster cannot be asked, that is an error, never "offline". */
-int cluster_get_membership(struct ferry_deadline deadline, struct cluster_membership *ret_view,
+/* A failed query is an error, never "offline". */
+int cluster_get_membership(struct ferry_deadline deadline, struct cluster_membership *ret_members,
 			   struct ferry_error *err);
-bool cluster_has_node(const struct cluster_membership *v, const char *node);
 
-/* True if Pacemaker runs on NODE, a member of this partition: corosync may be up there without it.
- * Read from this node's CIB, so a Pacemaker that was lost a moment ago still counts. True also if
- * the CIB cannot be read. */
+bool cluster_has_node(const struct cluster_membership *members, const char *node);
+
+/*
+ * The node name of HOST, a host name from DRBD (cib_nodes.h). Returns BUF, or HOST if no other name
+ * is known. Reads the CIB unless MEMBERS, which may be NULL, has a node called HOST.
+ */
+const char *cluster_node_of_host(const struct cluster_membership *members, const char *host,
+				 struct ferry_deadline deadline, char buf[NAME_SIZE]);
+
+/* cluster_has_node() for a host name from DRBD. */
+bool cluster_has_host(const struct cluster_membership *members, const char *host,
+		      struct ferry_deadline deadline);
+
+/* Whether HOST, a host name from DRBD, is the cluster node NODE. */
+bool cluster_host_is(const char *host, const char *node, struct ferry_deadline deadline);
+
+/*
+ * Whether Pacemaker runs on the member NODE; corosync may be up without it. The local CIB is read,
+ * so a controller that was lost a moment ago still counts. True if the CIB cannot be read.
+ */
 bool cluster_controller_online(const char *node, struct ferry_deadline deadline);
 
-/* True if the resource RSC has target-role=Stopped, as `crm resource stop` and `restart` set it.
- * False also if the CIB cannot be read. */
+/*
+ * Whether the resource RSC has target-role=Stopped, as set by `crm resource stop` and `restart`.
+ * False if the CIB cannot be read.
+ */
 bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 
-/* Whether the cluster has no transition in progress: the DC's controller reports S_IDLE. No answer
- * is an error, never "idle". */
+/* Whether no transition is in progress. No reply from the DC is an error, never "idle". */
 int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);
 
-/* The value of a node attribute, permanent before transient; "" if the node has neither. The value
- * is returned as the CIB has it: the caller validates it. -EMSGSIZE if it does not fit. */
+/*
+ * Get a node attribute: the permanent value, else the transient one, else "". The caller must
+ * validate it. -EMSGSIZE if it does not fit into SIZE bytes.
+ */
 int cluster_node_attribute(const char *node, const char *name, struct ferry_deadline deadline,
 			   char *ret_value, size_t size, struct ferry_error *err);
 
-/* Set a permanent node attribute. */
-int cluster_set_node_attribute(const char *node, const char *name, const char *value,
-			       struct ferry_deadline deadline, struct ferry_error *err);
-
-/* This node's name in the cluster. */
-int cluster_local_node(struct ferry_deadline deadline, char ret_node[NAME_SIZE],
-		       struct ferry_error *err);
-/* The cluster's name for HOST, a name from DRBD (lib/cluster/cib_nodes.h); HOST itself if unknown.
- * Reads the CIB unless V (may be NULL) has a member of that name. Returns HOST or BUF. */
-const char *cluster_node_of_host(const struct cluster_membership *v, const char *host,
-				 struct ferry_deadline deadline, char buf[NAME_SIZE]);
-/* cluster_has_node() for a name from DRBD. */
-bool cluster_has_host(const struct cluster_membership *v, const char *host,
-		      struct ferry_deadline deadline);
-/* Whether HOST, a name from DRBD, is the cluster node NODE. */
-bool cluster_host_is(const char *host, const char *node, struct ferry_deadline deadline);
-
-/* Set the promotion score of the clone instance RSC on this node; SCORE -1 removes it. Calls
- * crm_attribute only if the score differs from the one last set (remembered in
- * /run/ferry/score/RSC), and once a minute to check that the cluster still has it. */
+/*
+ * Set the local promotion score of the clone instance RSC; -1 deletes it. The score is cached in
+ * /run/ferry/score/RSC, because a CIB query costs more than the rest of a monitor. An unchanged
+ * score is compared with the CIB once a minute.
+ */
 int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline deadline,
 			  struct ferry_error *err);
 
-/* Forget what was last set: Pacemaker drops transient attributes when it restarts on a node, so a
- * start and a probe set them anew. */
+/* Drop the cached score. For start and probe: transient attributes do not survive Pacemaker. */
 void cluster_invalidate_promotion(const char *rsc);
 
 /*
- * Set this node's transient attribute NAME; VALUE NULL deletes it. Does nothing if that value was
- * the last one set (remembered in /run/ferry/attribute), unless FORCE. It waits neither for the CIB
- * nor for a DC: attrd_updater(8). Returns 1 if the value has changed, 0 if not, or -errno.
+ * Set a transient attribute of the local node; a NULL VALUE deletes it. Unless FORCE is set, does
+ * nothing if VALUE equals the one cached in /run/ferry/attribute. Waits neither for the CIB nor for
+ * a DC. Returns 1 if the value has changed, 0 if not, or -errno.
  */
 int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err);

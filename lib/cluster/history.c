@@ -1,90 +1,73 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pruning of completed migrations from Pacemaker's operation history. */
 #include "lib/cluster/history.h"
 
 #include <errno.h>
-#include <stdio.h>
+#include <glib.h>
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
-#include "lib/util/cleanup.h"
-#include "lib/util/ids.h"
-#include "lib/util/io.h"
+#include "lib/cluster/pacemaker.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/run.h"
+#include "lib/util/statefile.h"
 
-#define MOVED_DIR "/run/ferry/moved"
-#define PATH_SIZE (sizeof MOVED_DIR + NAME_SIZE + 2)
+/* The entries to prune. call-id increases with each operation on a node. tests/sim reads this. */
+#define OBSOLETE_XPATH \
+	"//node_state//lrm_resource[@id='%s']/lrm_rsc_op[" \
+	"(@operation='migrate_to' or @operation='migrate_from') and " \
+	"../lrm_rsc_op[((@operation='start' or @operation='stop') and @rc-code='0') or " \
+	"(@operation='monitor' and @rc-code='7')]/@call-id>@call-id or " \
+	"(@id=concat(../@id,'_last_failure_0') and @operation='monitor' and @rc-code='0')]"
 
-static const char *const words[] = { [HISTORY_CLEAN] = "clean",
-				     [HISTORY_LEAVING] = "leaving",
-				     [HISTORY_DUE] = "due",
-				     [HISTORY_PROBED] = "probed" };
+static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
 
-static bool path_of(const char *instance, char *ret, size_t size)
+static const char *const state_names[] = {
+	[HISTORY_CLEAN] = "clean",
+	[HISTORY_LEAVING] = "leaving",
+	[HISTORY_DUE] = "due",
+	[HISTORY_PROBED] = "probed",
+};
+
+void history_set(const char *instance, enum history state)
 {
-	return instance && name_valid(instance) &&
-	       (size_t)snprintf(ret, size, MOVED_DIR "/%s", instance) < size;
-}
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
-void history_set(const char *instance, enum history h)
-{
-	char path[PATH_SIZE];
-
-	if (path_of(instance, path, sizeof path) &&
-	    (io_make_dirs(MOVED_DIR, 0700) < 0 ||
-	     io_replace_file(path, words[h], strlen(words[h]), 0600) < 0))
-		log_warning("%s cannot be written: a cleanup of %s may cost the guest its memory",
-			    path, instance);
+	if (!instance || !name_valid(instance))
+		return;
+	if (statefile_write(&history_file, instance, state_names[state], &cause) < 0)
+		log_warning("%s; a cleanup of %s may reboot the guest", cause.text, instance);
 }
 
 enum history history_get(const char *instance)
 {
-	ferry_autofree char *text = NULL;
-	char path[PATH_SIZE];
+	g_autofree char *text = NULL;
 
-	if (!path_of(instance, path, sizeof path) || io_read_file(path, 64, &text, NULL) < 0)
+	if (statefile_read(&history_file, instance, &text, NULL, NULL) < 0)
 		return HISTORY_CLEAN;
-	for (int h = HISTORY_CLEAN; h <= HISTORY_PROBED; h++)
-		if (strcmp(text, words[h]) == 0)
-			return (enum history)h;
-	return HISTORY_DUE; /* earlier releases left the file empty */
+	for (size_t i = 0; i < G_N_ELEMENTS(state_names); i++)
+		if (strcmp(text, state_names[i]) == 0)
+			return (enum history)i;
+	return HISTORY_DUE; /* pruning is always safe, and removes the invalid file */
 }
 
 int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	char path[PATH_SIZE], over[NAME_SIZE + 512];
-	const char *const argv[] = { "cibadmin", "--delete-all", "--force", "--xpath", over, NULL };
-	struct run_result res;
+	g_autofree char *xpath = NULL;
 	bool idle = false;
 	int r;
 
-	if (!path_of(instance, path, sizeof path))
-		return error_set(err, OCF_ERR_ARGS, EINVAL, "'%s' is no name of a resource",
-				 instance);
+	if (!instance || !name_valid(instance))
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid resource name '%s'",
+				 instance ? instance : "");
 	r = cluster_is_idle(deadline, &idle, err);
 	if (r < 0 || !idle)
 		return r;
-	/* call-id increases with each action of a node. */
-	snprintf(over, sizeof over,
-		 "//node_state//lrm_resource[@id='%s']/lrm_rsc_op[(@operation='migrate_to' or "
-		 "@operation='migrate_from') and "
-		 "../lrm_rsc_op[((@operation='start' or @operation='stop') and @rc-code='0') or "
-		 "(@operation='monitor' and @rc-code='7')]"
-		 "/@call-id>@call-id or "
-		 "(@id=concat(../@id,'_last_failure_0') and @operation='monitor' and "
-		 "@rc-code='0')]",
-		 instance);
-	r = run(argv, NULL, deadline, &res, err);
+	xpath = g_strdup_printf(OBSOLETE_XPATH, instance);
+	r = pacemaker_remove(xpath, deadline, err);
 	if (r < 0)
 		return r;
-	if (res.status != 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "cibadmin --delete-all failed (%d): %s",
-			      res.status, res.err);
-	run_result_clear(&res);
-	if (r < 0)
-		return r;
-	io_remove_file(path);
+	statefile_remove(&history_file, instance, NULL);
 	trace_event("migration-history-pruned", "%s", instance);
 	return 0;
 }

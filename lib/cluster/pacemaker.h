@@ -1,28 +1,52 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Pacemaker's CIB manager and fencer, through libcib and libstonithd. Only ferry-fence links this.
+ * Pacemaker's CIB manager and controller, through libcib and libcrmcommon.
  *
- * Call these functions in a short-lived child (bounded.h): the libraries can block or abort, and
- * Pacemaker 3 has no supported way to free their XML. So the connections and all returned XML last
- * until the process exits. Sources: <crm/cib.h>, <crm/stonith-ng.h>.
+ * These libraries can block or abort, and Pacemaker 3 has no supported way to free their XML. So
+ * each call loads them in a child process of its own, even after bounded_inline_nested(). Calls are
+ * synchronous, and always go to the live cluster: CIB_file, CIB_shadow and CIB_user are ignored.
+ *
+ * All functions return 0, -ETIMEDOUT at DEADLINE, -EIO if Pacemaker is unreachable or refuses, or
+ * another -errno. A write that failed with one of those two may still have been applied.
+ * Sources: <crm/cib.h>, <crm/common/ipc_controld.h>.
  */
 #pragma once
 
 #include <libxml/tree.h>
+#include <stdbool.h>
 
-#include "lib/util/error.h"
+#include "lib/cluster/cluster.h"
 
-/* This node's whole CIB. */
-int pacemaker_query(const xmlNode **ret_cib, struct ferry_error *err);
-/* SECTION of the CIB as NODE has it; fails if NODE does not answer within TIMEOUT_S seconds. */
-int pacemaker_query_from(const char *node, const char *section, int timeout_s,
-			 const xmlNode **ret_section, struct ferry_error *err);
-/* Add DOC's root to SECTION. Atomic within the partition: fails if the ID exists. */
-int pacemaker_create(const char *section, xmlDoc *doc, struct ferry_error *err);
-/* Remove the element that XPATH selects, if there is one. */
-int pacemaker_remove(const char *xpath, struct ferry_error *err);
+/*
+ * Get the element that XPATH selects (NULL: the whole CIB) from NODE's copy of the CIB (NULL: the
+ * local copy). Several matches are wrapped in <xpath-query>. The caller frees *RET_DOC, which is
+ * NULL if nothing matches.
+ */
+int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline deadline,
+		    xmlDoc **ret_doc, struct ferry_error *err);
 
-/* Add FENCE_PENDING (lib/fence/decision.h) to *FLAGS if NODE is being fenced. */
-int pacemaker_fencing_status(const char *node, unsigned int *flags, struct ferry_error *err);
-/* Request fencing unless NODE was fenced in the last TOLERANCE_S seconds. Does not wait for it. */
-int pacemaker_fence(const char *node, const char *action, int tolerance_s, struct ferry_error *err);
+/* Add the element XML to SECTION. Atomic within the partition: -ESTALE if its ID exists. */
+int pacemaker_create(const char *section, const char *xml, struct ferry_deadline deadline,
+		     struct ferry_error *err);
+
+/* Replace the match of XPATH by XML. Atomic within the partition: -ESTALE if nothing matches. */
+int pacemaker_replace(const char *xpath, const char *xml, struct ferry_deadline deadline,
+		      struct ferry_error *err);
+
+/* Remove all matches of XPATH, if there are any. */
+int pacemaker_remove(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Set a permanent node attribute. */
+int pacemaker_set_node_attribute(const char *node, const char *name, const char *value,
+				 struct ferry_deadline deadline, struct ferry_error *err);
+
+/* The local node's name in the cluster. */
+int pacemaker_local_node(struct ferry_deadline deadline, char ret_node[NAME_SIZE],
+			 struct ferry_error *err);
+
+/* The members of this partition: at least one, sorted by name. Does not query quorum. */
+int pacemaker_list_members(struct ferry_deadline deadline, struct cluster_membership *ret_members,
+			   struct ferry_error *err);
+
+/* Whether the DC's controller is in state S_IDLE. Times out if there is no DC. */
+int pacemaker_dc_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The fence handlers' view of the CIB, and their location constraint. */
 /* Pure: no I/O, no clock. */
 #include "lib/fence/cib.h"
 
 #include <errno.h>
-#include <libxml/xpath.h>
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,8 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-#define SCORE_UPTODATE 1000 /* ocf:ferry:drbd and ocf:linbit:drbd stay below it otherwise */
+/* ocf:ferry:drbd and ocf:linbit:drbd reach this score only with an UpToDate disk. */
+#define SCORE_UPTODATE 1000
 
 static bool attr_is(const xmlNode *node, const char *name, const char *value)
 {
@@ -23,23 +25,6 @@ static bool attr_is(const xmlNode *node, const char *name, const char *value)
 const xmlNode *fence_cib_section(const xmlNode *cib, const char *name)
 {
 	return xml_child(xml_child(cib, "configuration"), name);
-}
-
-/* The first element that PATH selects, relative to FROM; NULL if none. */
-static const xmlNode *select_first(const xmlNode *from, const char *path)
-{
-	xmlXPathContext *context = from ? xmlXPathNewContext(from->doc) : NULL;
-	xmlXPathObject *result;
-	const xmlNode *found = NULL;
-
-	if (!context)
-		return NULL;
-	result = xmlXPathNodeEval((xmlNode *)from, BAD_CAST path, context);
-	if (result && !xmlXPathNodeSetIsEmpty(result->nodesetval))
-		found = result->nodesetval->nodeTab[0];
-	xmlXPathFreeObject(result);
-	xmlXPathFreeContext(context);
-	return found;
 }
 
 static const xmlNode *find_primitive(const xmlNode *cib, const char *drbd_resource)
@@ -57,28 +42,27 @@ static const xmlNode *find_primitive(const xmlNode *cib, const char *drbd_resour
 		 " or @template[not(../*/nvpair[@name='drbd_resource'])]"
 		 "[. = ancestor::resources/template[*/%s]/@id]]",
 		 pair, pair, pair, pair);
-	return select_first(fence_cib_section(cib, "resources"), path);
+	return xml_xpath_node(fence_cib_section(cib, "resources"), path);
 }
 
-int fence_cib_resource(const xmlNode *cib, const char *drbd_resource, struct fence_resource *ret,
-		       struct ferry_error *err)
+int fence_cib_resource(const xmlNode *cib, const char *drbd_resource,
+		       struct fence_resource *ret_rsc, struct ferry_error *err)
 {
 	const xmlNode *primitive = find_primitive(cib, drbd_resource);
-	const xmlNode *clone = select_first(primitive, "ancestor::clone|ancestor::master");
+	const xmlNode *clone = xml_xpath_node(primitive, "ancestor::clone|ancestor::master");
 
 	if (!name_valid(cib_attr(primitive, "id")) || !name_valid(cib_attr(clone, "id")))
 		return error_set(err, OCF_ERR_GENERIC, ENOENT,
 				 "no clone in the cluster has drbd_resource=%s", drbd_resource);
-	strcpy(ret->primitive, cib_attr(primitive, "id"));
-	strcpy(ret->clone, cib_attr(clone, "id"));
-	snprintf(ret->ban_id, sizeof ret->ban_id, "drbd-fence-by-handler-%s-%s", drbd_resource,
-		 cib_attr(clone, "id"));
-	for (char *p = ret->ban_id; (p = strchr(p, '+'));)
-		*p = '_'; /* not allowed in an XML ID */
+	strcpy(ret_rsc->primitive, cib_attr(primitive, "id"));
+	strcpy(ret_rsc->clone, cib_attr(clone, "id"));
+	snprintf(ret_rsc->ban_id, sizeof ret_rsc->ban_id, "drbd-fence-by-handler-%s-%s",
+		 drbd_resource, cib_attr(clone, "id"));
+	g_strdelimit(ret_rsc->ban_id, "+", '_'); /* not allowed in an XML ID */
 	return 0;
 }
 
-static const char *property(const xmlNode *cib, const char *name)
+static const char *cluster_property(const xmlNode *cib, const char *name)
 {
 	return cib_nvpair(fence_cib_section(cib, "crm_config"), "cluster_property_set", name);
 }
@@ -86,10 +70,10 @@ static const char *property(const xmlNode *cib, const char *name)
 /* Pacemaker's booleans; also in_ccm and crmd, which since 2.1.7 are a timestamp or 0. */
 static bool is_true(const char *value)
 {
-	static const char *const words[] = { "true", "yes", "y", "on", "online" };
+	static const char *const true_values[] = { "true", "yes", "y", "on", "online" };
 
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-		if (strcasecmp(value, words[i]) == 0)
+	for (size_t i = 0; i < G_N_ELEMENTS(true_values); i++)
+		if (strcasecmp(value, true_values[i]) == 0)
 			return true;
 	return strtoll(value, NULL, 10) > 0;
 }
@@ -97,19 +81,19 @@ static bool is_true(const char *value)
 bool fence_cib_quorate(const xmlNode *cib, bool corosync_quorate)
 {
 	return (corosync_quorate && is_true(cib_attr(cib, "have-quorum"))) ||
-	       strcasecmp(property(cib, "no-quorum-policy"), "ignore") == 0;
+	       strcasecmp(cluster_property(cib, "no-quorum-policy"), "ignore") == 0;
 }
 
 const char *fence_cib_action(const xmlNode *cib)
 {
 	/* Pacemaker 3.0.2 has renamed both. */
-	const char *enabled = property(cib, "fencing-enabled");
-	const char *action = property(cib, "fencing-action");
+	const char *enabled = cluster_property(cib, "fencing-enabled");
+	const char *action = cluster_property(cib, "fencing-action");
 
 	if (!enabled[0])
-		enabled = property(cib, "stonith-enabled");
+		enabled = cluster_property(cib, "stonith-enabled");
 	if (!action[0])
-		action = property(cib, "stonith-action");
+		action = cluster_property(cib, "stonith-action");
 	if (enabled[0] && !is_true(enabled))
 		return NULL;
 	return !action[0] || strcasecmp(action, "reboot") == 0 ? "reboot" : "off";
@@ -121,7 +105,7 @@ static const xmlNode *node_state(const xmlNode *cib, const char *node)
 }
 
 /* RESOURCE_last_0 is the latest non-recurring operation, whether pending, failed or successful. */
-static enum fence_role role_on(const xmlNode *state, const char *primitive)
+static enum fence_role resource_role(const xmlNode *state, const char *primitive)
 {
 	const xmlNode *history, *op;
 	char path[2 * NAME_SIZE + 96];
@@ -129,10 +113,10 @@ static enum fence_role role_on(const xmlNode *state, const char *primitive)
 
 	snprintf(path, sizeof path, "lrm/*/lrm_resource[@id='%s' or starts-with(@id, '%s:')]",
 		 primitive, primitive);
-	history = select_first(state, path);
+	history = xml_xpath_node(state, path);
 	if (!history)
 		return FENCE_ROLE_STOPPED;
-	op = select_first(history, "lrm_rsc_op[@id = concat(../@id, '_last_0')]");
+	op = xml_xpath_node(history, "lrm_rsc_op[@id = concat(../@id, '_last_0')]");
 	if (attr_is(op, "operation", "promote") && attr_is(op, "op-status", "-1"))
 		return FENCE_ROLE_PROMOTING;
 	if (!attr_is(op, "op-status", "0"))
@@ -151,7 +135,7 @@ static enum fence_role role_on(const xmlNode *state, const char *primitive)
  * before it starts anything there. "down" alone is no proof: a new DC also writes it for a lost
  * node that it knows nothing about.
  */
-static enum fence_node classify(const xmlNode *state, enum fence_role role)
+static enum fence_node classify_node(const xmlNode *state, enum fence_role role)
 {
 	bool online = is_true(cib_attr(state, "in_ccm")) && is_true(cib_attr(state, "crmd"));
 	bool expected = !attr_is(state, "expected", "down") && !attr_is(state, "expected", "");
@@ -166,26 +150,27 @@ static enum fence_node classify(const xmlNode *state, enum fence_role role)
 }
 
 void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const char *self,
-		     const char *peer, struct fence_facts *f)
+		     const char *peer, struct fence_facts *facts)
 {
 	const xmlNode *state = node_state(cib, peer);
 	char name[NAME_SIZE + 8];
 	const char *score;
 
-	f->role = role_on(state, rsc->primitive);
-	f->node = classify(state, f->role);
-	f->ban = fence_cib_ban(fence_cib_section(cib, "constraints"), rsc, self, peer);
-	snprintf(name, sizeof name, "master-%s", rsc->primitive);
+	facts->role = resource_role(state, rsc->primitive);
+	facts->node = classify_node(state, facts->role);
+	facts->ban = fence_cib_ban(fence_cib_section(cib, "constraints"), rsc, self, peer);
+	snprintf(name, sizeof name, CIB_PROMOTION_PREFIX "%s", rsc->primitive);
 	score = cib_nvpair(xml_child(state, "transient_attributes"), "instance_attributes", name);
 	if (strtol(score, NULL, 10) >= SCORE_UPTODATE)
-		f->flags |= FENCE_PEER_UPTODATE;
+		facts->flags |= FENCE_PEER_UPTODATE;
 }
 
 bool fence_cib_migrating(const xmlNode *cib, const char *node)
 {
-	return select_first(node_state(cib, node), "lrm/*/*/"
-						   "lrm_rsc_op[@operation='migrate_to'][@op-status="
-						   "'-1']") != NULL;
+	static const char pending[] = "lrm/*/*/"
+				      "lrm_rsc_op[@operation='migrate_to'][@op-status='-1']";
+
+	return xml_xpath_node(node_state(cib, node), pending) != NULL;
 }
 
 static bool is_exempt(const xmlNode *ban, const char *node)
@@ -225,28 +210,20 @@ static const char *promoted_role(const xmlNode *cib)
 	return "Promoted";
 }
 
-xmlDoc *fence_cib_new_ban(const xmlNode *cib, const struct fence_resource *rsc,
-			  char exempt[][NAME_SIZE], unsigned int n)
+char *fence_cib_format_ban(const xmlNode *cib, const struct fence_resource *rsc,
+			   char exempt[][NAME_SIZE], unsigned int nexempt)
 {
-	xmlDoc *doc = NULL;
-	char *text = NULL;
-	size_t len = 0;
-	FILE *out = open_memstream(&text, &len);
+	GString *xml = g_string_new(NULL);
 
-	if (!out)
-		return NULL;
-	fprintf(out,
-		"<rsc_location id='%s' rsc='%s'>"
-		"<rule id='%s-rule' role='%s' score='-INFINITY'>",
-		rsc->ban_id, rsc->clone, rsc->ban_id, promoted_role(cib));
-	for (unsigned int i = 0; i < n; i++)
-		fprintf(out,
-			"<expression id='%s-expr-%u' attribute='#uname'"
-			" operation='ne' value='%s'/>",
-			rsc->ban_id, i, exempt[i]);
-	fputs("</rule></rsc_location>", out);
-	if (fclose(out) == 0)
-		xml_read_doc(text, len, len, "the ban", &doc, NULL);
-	free(text);
-	return doc;
+	g_string_append_printf(xml,
+			       "<rsc_location id='%s' rsc='%s'>"
+			       "<rule id='%s-rule' role='%s' score='-INFINITY'>",
+			       rsc->ban_id, rsc->clone, rsc->ban_id, promoted_role(cib));
+	for (unsigned int i = 0; i < nexempt; i++)
+		g_string_append_printf(xml,
+				       "<expression id='%s-expr-%u' attribute='#uname'"
+				       " operation='ne' value='%s'/>",
+				       rsc->ban_id, i, exempt[i]);
+	g_string_append(xml, "</rule></rsc_location>");
+	return g_string_free(xml, FALSE);
 }

@@ -20,27 +20,32 @@ struct fence_resource {
 };
 
 /* -ENOENT if no clone manages DRBD_RESOURCE. */
-int fence_cib_resource(const xmlNode *cib, const char *drbd_resource, struct fence_resource *ret,
-		       struct ferry_error *err);
+int fence_cib_resource(const xmlNode *cib, const char *drbd_resource,
+		       struct fence_resource *ret_rsc, struct ferry_error *err);
 
 /* A child of <configuration>, or NULL. */
 const xmlNode *fence_cib_section(const xmlNode *cib, const char *name);
-/* The cluster is quorate according to the CIB and to corosync, or ignores quorum. */
+
+/* Whether the cluster is quorate according to the CIB and to corosync, or ignores quorum. */
 bool fence_cib_quorate(const xmlNode *cib, bool corosync_quorate);
+
 /* "reboot" or "off"; NULL if fencing is disabled. */
 const char *fence_cib_action(const xmlNode *cib);
 
-/* Set F's node, role, ban and FENCE_PEER_UPTODATE. SELF and PEER are cluster node names. */
+/* Set node, role, ban and FENCE_PEER_UPTODATE in FACTS. SELF and PEER are cluster node names. */
 void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const char *self,
-		     const char *peer, struct fence_facts *f);
-/* A migrate_to is pending on NODE. */
+		     const char *peer, struct fence_facts *facts);
+
+/* Whether a migrate_to is pending on NODE. */
 bool fence_cib_migrating(const xmlNode *cib, const char *node);
 
-/* What CONSTRAINTS, a CIB's <constraints>, say. A ban of unknown form counts as FENCE_BAN_SELF. */
+/* Who is banned by a CIB's <constraints>. A ban of unknown form counts as FENCE_BAN_SELF. */
 enum fence_ban fence_cib_ban(const xmlNode *constraints, const struct fence_resource *rsc,
 			     const char *self, const char *peer);
+
 /* How many nodes the ban exempts. */
 unsigned int fence_cib_nexempt(const xmlNode *constraints, const struct fence_resource *rsc);
-/* A ban on all nodes but the N in EXEMPT, valid in CIB's schema. Caller frees; NULL: no memory. */
-xmlDoc *fence_cib_new_ban(const xmlNode *cib, const struct fence_resource *rsc,
-			  char exempt[][NAME_SIZE], unsigned int n);
+
+/* The XML of a ban on all nodes but those in EXEMPT, valid in CIB's schema. Caller frees. */
+char *fence_cib_format_ban(const xmlNode *cib, const struct fence_resource *rsc,
+			   char exempt[][NAME_SIZE], unsigned int nexempt);

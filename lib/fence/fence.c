@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The actions of ferry-fence: gather the facts, apply the decision table, repeat. */
 #include "lib/fence/fence.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
-#include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/cluster/quorum.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/cib.h"
+#include "lib/fence/fencer.h"
 #include "lib/fence/file.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/bounded.h"
@@ -18,17 +20,22 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-#define ROUND_MS 90000 /* a round that takes longer is killed and repeated */
-#define PAUSE_MS 1000 /* between rounds */
-#define RETRY_S 10 /* a call so soon after a timeout is for the same promotion */
-#define FENCE_GRACE_S 10 /* for the DC to request fencing, before the handler does */
-#define TIE_BREAK_S 25 /* more than the usual pcmk_delay_base, which could cancel it */
-#define PRECEDENCE_MS 15000 /* of two Primaries, the head start of the one with the guest */
-/* The wait for the peer's CIB manager starts short, since the peer may be dead, and grows. */
-#define ANSWER_MIN_S 2
-#define ANSWER_MAX_S 20
+/* A round that takes longer is killed and repeated. */
+#define ROUND_TIMEOUT_MS 90000
+#define ROUND_INTERVAL_MS 1000
+/* A call this soon after a timeout belongs to the same promotion. */
+#define RETRY_S 10
+/* Time for the DC to request fencing before the handler does. */
+#define FENCE_GRACE_S 10
+/* Longer than the usual pcmk_delay_base, which could otherwise cancel it out. */
+#define TIE_BREAK_S 25
+/* With two Primaries, the head start of the one that runs the guest. */
+#define PRECEDENCE_MS 15000
+/* The timeout for the peer's CIB manager starts short, since the peer may be dead, and grows. */
+#define PEER_TIMEOUT_MIN_S 2
+#define PEER_TIMEOUT_MAX_S 20
 
-/* DRBD's and the cluster's state. Exists only in a child process (pacemaker.h). */
+/* DRBD's and the cluster's state. Exists only in a bounded() child, whose exit frees it. */
 struct view {
 	const struct fence_opts *opts;
 	struct drbd_state drbd;
@@ -40,56 +47,59 @@ struct view {
 /* What one round of fence_peer() passes on to the next. */
 struct progress {
 	bool is_promotion, was_primary;
-	int answer_s;
+	int peer_timeout_s;
 	struct ferry_deadline precedence, grace;
 	struct fence_decision decision;
 };
 
 /* The lock is held until the child exits. */
-static int read_drbd(struct view *v, struct ferry_error *err)
+static int read_drbd(struct view *view, struct ferry_error *err)
 {
-	int r = fence_file_lock(v->opts->resource, FENCE_FILE_UPDATE);
+	int r = fence_file_lock(view->opts->resource, FENCE_FILE_UPDATE);
 
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot lock: %s", strerror(-r));
-	return drbd_get_state(v->opts->resource, deadline_never(), &v->drbd, err);
+	return drbd_get_state(view->opts->resource, deadline_never(), &view->drbd, err);
 }
 
-static int read_cib(struct view *v, struct ferry_error *err)
+static int read_cib(struct view *view, struct ferry_error *err)
 {
-	int r = pacemaker_query(&v->cib, err);
+	xmlDoc *doc;
+	int r = pacemaker_query(NULL, NULL, deadline_never(), &doc, err);
 
 	if (r < 0)
 		return r;
-	v->nodes = fence_cib_section(v->cib, "nodes");
-	v->constraints = fence_cib_section(v->cib, "constraints");
-	r = fence_cib_resource(v->cib, v->opts->resource, &v->rsc, err);
-	if (r < 0 || cib_node_name(v->nodes, v->opts->host, v->self))
+	view->cib = xmlDocGetRootElement(doc);
+	view->nodes = fence_cib_section(view->cib, "nodes");
+	view->constraints = fence_cib_section(view->cib, "constraints");
+	r = fence_cib_resource(view->cib, view->opts->resource, &view->rsc, err);
+	if (r < 0 || cib_node_name(view->nodes, view->opts->host, view->self))
 		return r;
-	return cluster_local_node(deadline_never(), v->self, err);
+	return pacemaker_local_node(deadline_never(), view->self, err);
 }
 
-static bool is_peer_host(struct view *v, const char *host)
+static bool is_peer_host(struct view *view, const char *host)
 {
-	return host && cib_node_name(v->nodes, host, v->peer) && strcmp(v->peer, v->self) != 0;
+	return host && cib_node_name(view->nodes, host, view->peer) &&
+	       strcmp(view->peer, view->self) != 0;
 }
 
-static int find_peer_node(struct view *v, const struct drbd_peer *p, struct ferry_error *err)
+static int find_peer_node(struct view *view, const struct drbd_peer *peer, struct ferry_error *err)
 {
-	const xmlNode *first = xml_child(v->nodes, "node");
+	const xmlNode *first = xml_child(view->nodes, "node");
 	struct drbd_conf conf;
 
-	if (is_peer_host(v, v->opts->peer_host) || (p && is_peer_host(v, p->name)))
+	if (is_peer_host(view, view->opts->peer_host) || (peer && is_peer_host(view, peer->name)))
 		return 0;
 	/* With one peer, it is the other of the cluster's two nodes, or of DRBD's two hosts. */
-	if (v->drbd.npeers <= 1) {
+	if (view->drbd.npeers <= 1) {
 		if (first && xmlChildElementCount(first->parent) == 2 &&
-		    (is_peer_host(v, cib_attr(first, "uname")) ||
-		     is_peer_host(v, cib_attr(xml_next(first, "node"), "uname"))))
+		    (is_peer_host(view, cib_attr(first, "uname")) ||
+		     is_peer_host(view, cib_attr(xml_next(first, "node"), "uname"))))
 			return 0;
-		if (drbd_conf_load(v->opts->resource, deadline_never(), &conf, NULL) == 0 &&
+		if (drbd_conf_load(view->opts->resource, deadline_never(), &conf, NULL) == 0 &&
 		    conf.nhosts == 2 &&
-		    (is_peer_host(v, conf.hosts[0]) || is_peer_host(v, conf.hosts[1])))
+		    (is_peer_host(view, conf.hosts[0]) || is_peer_host(view, conf.hosts[1])))
 			return 0;
 	}
 	return error_set(err, OCF_ERR_GENERIC, ENXIO,
@@ -106,21 +116,21 @@ static const struct drbd_peer *find_connection(const struct drbd_state *state, i
 	return NULL;
 }
 
-static bool is_diskless_client(const struct drbd_peer *p)
+static bool is_diskless_client(const struct drbd_peer *peer)
 {
-	if (!p)
+	if (!peer)
 		return false;
-	for (unsigned int i = 0; i < p->nvolumes; i++)
-		if (!p->volumes[i].client)
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (!peer->volumes[i].client)
 			return false;
-	return p->nvolumes > 0;
+	return peer->nvolumes > 0;
 }
 
-static bool is_quorate(const struct view *v)
+static bool is_quorate(const struct view *view)
 {
 	bool quorate = false;
 
-	return quorum_query(&quorate, NULL) == 0 && fence_cib_quorate(v->cib, quorate);
+	return quorum_query(&quorate, NULL) == 0 && fence_cib_quorate(view->cib, quorate);
 }
 
 static bool is_in_use(const struct drbd_state *state)
@@ -134,152 +144,162 @@ static bool is_in_use(const struct drbd_state *state)
 	return false;
 }
 
-static void ask_peer(const struct view *v, struct progress *p, struct fence_facts *f)
+static void query_peer(const struct view *view, struct progress *progress,
+		       struct fence_facts *facts)
 {
+	const char *xpath = "/cib/configuration/constraints";
+	struct ferry_deadline deadline = deadline_in(progress->peer_timeout_s * 1000LL);
+	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *constraints;
 
-	if (pacemaker_query_from(v->peer, "constraints", p->answer_s, &constraints, NULL) < 0) {
-		if (p->answer_s < ANSWER_MAX_S)
-			p->answer_s++;
+	if (pacemaker_query(view->peer, xpath, deadline, &doc, NULL) < 0 || !doc) {
+		if (progress->peer_timeout_s < PEER_TIMEOUT_MAX_S)
+			progress->peer_timeout_s++;
 		return;
 	}
-	f->flags |= FENCE_PEER_ANSWERS;
-	if (fence_cib_ban(constraints, &v->rsc, v->self, v->peer) == FENCE_BAN_PEER)
-		f->flags |= FENCE_PEER_HAS_BAN;
-	if (f->role == FENCE_ROLE_PROMOTED && !deadline_passed(p->precedence) &&
-	    (fence_cib_migrating(v->cib, v->peer) || !is_in_use(&v->drbd)))
-		f->flags |= FENCE_PEER_FIRST;
-	if (f->ban == FENCE_BAN_SELF && fence_may_detach(&v->drbd) && is_in_use(&v->drbd))
-		f->flags |= FENCE_BLOCKS_USER;
+	constraints = xmlDocGetRootElement(doc);
+	facts->flags |= FENCE_PEER_ANSWERS;
+	if (fence_cib_ban(constraints, &view->rsc, view->self, view->peer) == FENCE_BAN_PEER)
+		facts->flags |= FENCE_PEER_HAS_BAN;
+	if (facts->role == FENCE_ROLE_PROMOTED && !deadline_passed(progress->precedence) &&
+	    (fence_cib_migrating(view->cib, view->peer) || !is_in_use(&view->drbd)))
+		facts->flags |= FENCE_PEER_FIRST;
+	if (facts->ban == FENCE_BAN_SELF && fence_may_detach(&view->drbd) && is_in_use(&view->drbd))
+		facts->flags |= FENCE_BLOCKS_USER;
 }
 
 /* Two nodes may both have quorum and a suspended Primary: they must not fence each other. */
-static int64_t grace_ms(const struct view *v)
+static int64_t grace_ms(const struct view *view)
 {
-	bool yields =
-		xmlChildElementCount((xmlNode *)v->nodes) == 2 && strcmp(v->self, v->peer) > 0;
+	bool yields = xmlChildElementCount((xmlNode *)view->nodes) == 2 &&
+		      strcmp(view->self, view->peer) > 0;
 
 	return (FENCE_GRACE_S + (yields ? TIE_BREAK_S : 0)) * 1000;
 }
 
-static int gather(const struct view *v, struct progress *p, struct fence_facts *f,
-		  struct ferry_error *err)
+static int gather_facts(const struct view *view, struct progress *progress,
+			struct fence_facts *facts, struct ferry_error *err)
 {
+	bool pending = false;
 	int r = 0;
 
-	*f = (struct fence_facts){ .local = fence_local_state(&v->drbd) };
-	if (f->local == FENCE_CONSISTENT &&
-	    fence_file_is_locked(v->opts->resource, FENCE_FILE_OVERRIDE))
-		f->local = FENCE_UPTODATE;
-	fence_cib_facts(v->cib, &v->rsc, v->self, v->peer, f);
-	if (!is_quorate(v))
-		f->flags |= FENCE_NO_QUORUM;
-	if (f->node == FENCE_NODE_MEMBER)
-		ask_peer(v, p, f);
-	if (f->node == FENCE_NODE_LOST)
-		r = pacemaker_fencing_status(v->peer, &f->flags, err);
+	*facts = (struct fence_facts){ .local = fence_local_state(&view->drbd) };
+	if (facts->local == FENCE_CONSISTENT &&
+	    fence_file_is_locked(view->opts->resource, FENCE_FILE_OVERRIDE))
+		facts->local = FENCE_UPTODATE;
+	fence_cib_facts(view->cib, &view->rsc, view->self, view->peer, facts);
+	if (!is_quorate(view))
+		facts->flags |= FENCE_NO_QUORUM;
+	if (facts->node == FENCE_NODE_MEMBER)
+		query_peer(view, progress, facts);
+	if (facts->node == FENCE_NODE_LOST)
+		r = fencer_is_pending(view->peer, &pending, err);
+	if (pending)
+		facts->flags |= FENCE_PENDING;
 
-	if (f->node != FENCE_NODE_LOST || (f->flags & (FENCE_PENDING | FENCE_NO_QUORUM)))
-		p->grace = deadline_never();
+	if (facts->node != FENCE_NODE_LOST || (facts->flags & (FENCE_PENDING | FENCE_NO_QUORUM)))
+		progress->grace = deadline_never();
 	else
-		p->grace = deadline_min(p->grace, grace_ms(v));
-	if (deadline_passed(p->grace) && fence_cib_action(v->cib))
-		f->flags |= FENCE_OVERDUE;
+		progress->grace = deadline_min(progress->grace, grace_ms(view));
+	if (deadline_passed(progress->grace) && fence_cib_action(view->cib))
+		facts->flags |= FENCE_OVERDUE;
 	return r;
 }
 
-static int create_ban(const struct view *v, struct ferry_error *err)
+static int create_ban(const struct view *view, struct ferry_error *err)
 {
 	char exempt[DRBD_MAX_PEERS + 1][NAME_SIZE];
-	xml_autodoc xmlDoc *ban = NULL;
-	unsigned int n = 0;
+	g_autofree char *ban = NULL;
+	unsigned int nexempt = 0;
 
-	strcpy(exempt[n++], v->self);
-	for (unsigned int i = 0; i < v->drbd.npeers; i++)
-		if (fence_peer_in_sync(&v->drbd.peers[i]) &&
-		    cib_node_name(v->nodes, v->drbd.peers[i].name, exempt[n]))
-			n++;
-	ban = fence_cib_new_ban(v->cib, &v->rsc, exempt, n);
-	return pacemaker_create("constraints", ban, err);
+	strcpy(exempt[nexempt++], view->self);
+	for (unsigned int i = 0; i < view->drbd.npeers; i++)
+		if (fence_peer_in_sync(&view->drbd.peers[i]) &&
+		    cib_node_name(view->nodes, view->drbd.peers[i].name, exempt[nexempt]))
+			nexempt++;
+	ban = fence_cib_format_ban(view->cib, &view->rsc, exempt, nexempt);
+	return pacemaker_create("constraints", ban, deadline_never(), err);
 }
 
 /* Remove the ban, or only the exemption of NODE, provided that it still exempts HOLDER. */
-static int remove_from_ban(const struct view *v, const char *holder, const char *node,
+static int remove_from_ban(const struct view *view, const char *holder, const char *node,
 			   struct ferry_error *err)
 {
-	char xpath[FENCE_ID_SIZE + 2 * NAME_SIZE + 128];
-	size_t n = (size_t)snprintf(xpath, sizeof xpath,
-				    "//rsc_location[@id='%s'][rule/expression/@value='%s']",
-				    v->rsc.ban_id, holder);
+	g_autoptr(GString) xpath = g_string_new(NULL);
 
+	g_string_printf(xpath, "//rsc_location[@id='%s'][rule/expression/@value='%s']",
+			view->rsc.ban_id, holder);
 	if (node)
-		snprintf(xpath + n, sizeof xpath - n, "/rule/expression[@value='%s']", node);
-	return pacemaker_remove(xpath, err);
+		g_string_append_printf(xpath, "/rule/expression[@value='%s']", node);
+	return pacemaker_remove(xpath->str, deadline_never(), err);
 }
 
-static int decide_and_act(struct view *v, const struct drbd_peer *peer, struct progress *p,
-			  struct ferry_error *err)
+static int decide_and_act(struct view *view, const struct drbd_peer *peer,
+			  struct progress *progress, struct ferry_error *err)
 {
-	struct fence_facts f;
-	int r = read_cib(v, err);
+	struct fence_facts facts;
+	int r = read_cib(view, err);
 
 	if (r < 0)
 		return r;
-	r = find_peer_node(v, peer, err);
+	r = find_peer_node(view, peer, err);
 	if (r < 0)
 		return r;
-	r = gather(v, p, &f, err);
+	r = gather_facts(view, progress, &facts, err);
 	if (r < 0)
 		return r;
-	p->decision = fence_decide(&f);
-	if (p->decision.action == FENCE_DETACH)
-		return drbd_fail_io(&v->drbd, deadline_never(), err);
-	if (p->decision.action == FENCE_REQUEST) {
-		p->grace = deadline_never();
-		trace_event("fencing-requested", "%s", v->peer);
-		return pacemaker_fence(v->peer, fence_cib_action(v->cib), FENCE_GRACE_S, err);
+	progress->decision = fence_decide(&facts);
+	if (progress->decision.action == FENCE_DETACH)
+		return drbd_fail_io(&view->drbd, deadline_never(), err);
+	if (progress->decision.action == FENCE_REQUEST) {
+		progress->grace = deadline_never();
+		trace_event("fencing-requested", "%s", view->peer);
+		return fencer_request(view->peer, fence_cib_action(view->cib), FENCE_GRACE_S, err);
 	}
-	if (p->decision.action == FENCE_WRITE_BAN || p->decision.action == FENCE_RELEASE)
-		fence_file_mark(v->opts->resource, FENCE_FILE_BANNED);
-	if (p->decision.action != FENCE_WRITE_BAN)
+	if (progress->decision.action == FENCE_WRITE_BAN ||
+	    progress->decision.action == FENCE_RELEASE)
+		fence_file_mark(view->opts->resource, FENCE_FILE_BANNED);
+	if (progress->decision.action != FENCE_WRITE_BAN)
 		return 0;
-	trace_event("banning", "%s: %s", v->peer, p->decision.reason);
-	return f.ban == FENCE_BAN_NONE ? create_ban(v, err)
-				       : remove_from_ban(v, v->self, v->peer, err);
+	trace_event("banning", "%s: %s", view->peer, progress->decision.reason);
+	return facts.ban == FENCE_BAN_NONE ? create_ban(view, err)
+					   : remove_from_ban(view, view->self, view->peer, err);
 }
 
 static int fence_round(void *arg, void *reply, struct ferry_error *err)
 {
-	struct view v = { .opts = arg };
-	struct progress *p = reply;
+	struct view view = { .opts = arg };
+	struct progress *progress = reply;
 	const struct drbd_peer *peer;
-	int r = read_drbd(&v, err);
+	int r = read_drbd(&view, err);
 
 	if (r < 0)
 		return r;
-	peer = find_connection(&v.drbd, v.opts->peer_node_id);
-	if (!v.drbd.exists || (p->was_primary && v.drbd.role != DRBD_PRIMARY))
+	peer = find_connection(&view.drbd, view.opts->peer_node_id);
+	if (!view.drbd.exists || (progress->was_primary && view.drbd.role != DRBD_PRIMARY))
 		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
 				 "the resource is demoted or down");
-	p->was_primary = v.drbd.role == DRBD_PRIMARY;
-	p->is_promotion = !p->was_primary;
+	progress->was_primary = view.drbd.role == DRBD_PRIMARY;
+	progress->is_promotion = !progress->was_primary;
 	/* A promotion with DRBD 8.4 blocks the handshake, so check the peer's role too. */
 	if (peer && peer->connected && peer->role != DRBD_ROLE_UNKNOWN)
 		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "the peer is connected");
 	if (is_diskless_client(peer)) {
-		p->decision = (struct fence_decision){ FENCE_RELEASE, "the peer has no disk" };
+		progress->decision.action = FENCE_RELEASE;
+		progress->decision.reason = "the peer has no disk";
 		return 0;
 	}
-	r = decide_and_act(&v, peer, p, err);
-	if (r == 0 && p->decision.action == FENCE_WRITE_BAN)
-		r = decide_and_act(&v, peer, p, err);
-	return r;
+	r = decide_and_act(&view, peer, progress, err);
+	if (r < 0 || progress->decision.action != FENCE_WRITE_BAN)
+		return r;
+	/* The new ban may already allow this node to continue. */
+	return decide_and_act(&view, peer, progress, err);
 }
 
 int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
 {
-	struct progress p = {
-		.answer_s = ANSWER_MIN_S,
+	struct progress progress = {
+		.peer_timeout_s = PEER_TIMEOUT_MIN_S,
 		.precedence = deadline_in(PRECEDENCE_MS),
 		.grace = deadline_never(),
 	};
@@ -288,14 +308,16 @@ int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
 	char logged[sizeof err->text] = "";
 
 	for (;;) {
-		struct ferry_error why = FERRY_ERROR_INIT;
-		bool limited = !p.was_primary && !deadline_passed(opts->deadline);
-		int r = bounded("querying the cluster", fence_round, (void *)opts, &p, sizeof p,
-				limited ? opts->deadline : deadline_in(ROUND_MS), &why);
-		const char *reason = r < 0 ? why.text : p.decision.reason;
-		bool refused = r == -ENOENT || (r == 0 && p.decision.action == FENCE_REFUSE);
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		bool has_deadline = !progress.was_primary && !deadline_passed(opts->deadline);
+		int r = bounded("querying the cluster", fence_round, (void *)opts, &progress,
+				sizeof progress,
+				has_deadline ? opts->deadline : deadline_in(ROUND_TIMEOUT_MS),
+				&cause);
+		const char *reason = r < 0 ? cause.text : progress.decision.reason;
+		bool refused = r == -ENOENT || (r == 0 && progress.decision.action == FENCE_REFUSE);
 
-		if (r == 0 && p.decision.action == FENCE_RELEASE) {
+		if (r == 0 && progress.decision.action == FENCE_RELEASE) {
 			trace_event("peer-excluded", "%s", reason);
 			log_info("%s: continuing without the peer: %s", opts->resource, reason);
 			return 0;
@@ -308,11 +330,11 @@ int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
 			log_warning("%s: cannot continue without the peer: %s", opts->resource,
 				    reason);
 		}
-		if (p.is_promotion && refused)
+		if (progress.is_promotion && refused)
 			return error_set(err, OCF_ERR_GENERIC, EPERM, "promotion refused: %s",
 					 reason);
-		deadline_sleep(deadline_never(), PAUSE_MS);
-		if (p.is_promotion && (retry || deadline_passed(opts->deadline))) {
+		deadline_sleep(deadline_never(), ROUND_INTERVAL_MS);
+		if (progress.is_promotion && (retry || deadline_passed(opts->deadline))) {
 			fence_file_mark(opts->resource, FENCE_FILE_TIMEOUT);
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "promotion timed out: %s",
 					 reason);
@@ -331,65 +353,66 @@ static bool has_outdated_peer(const struct drbd_state *state)
 }
 
 /* Peers must be able to find this node by its host name, even while it is down. */
-static int publish_hostname(const struct view *v, struct ferry_error *err)
+static int publish_hostname(const struct view *view, struct ferry_error *err)
 {
-	if (cib_node_of_host(v->nodes, v->opts->host))
+	if (cib_node_of_host(view->nodes, view->opts->host))
 		return 0;
-	return cluster_set_node_attribute(v->self, CIB_HOSTNAME_ATTRIBUTE, v->opts->host,
-					  deadline_never(), err);
+	return pacemaker_set_node_attribute(view->self, CIB_HOSTNAME_ATTRIBUTE, view->opts->host,
+					    deadline_never(), err);
 }
 
 static int update_ban(void *arg, void *reply, struct ferry_error *err)
 {
-	struct view v = { .opts = arg };
-	const char *resource = v.opts->resource;
+	struct view view = { .opts = arg };
+	const char *resource = view.opts->resource;
 	enum fence_ban ban;
-	int r = read_drbd(&v, err);
+	int r = read_drbd(&view, err);
 
 	(void)reply;
 	if (r < 0)
 		return r;
-	r = read_cib(&v, err);
+	r = read_cib(&view, err);
 	if (r == -ENOENT) { /* no clone, so no ban */
 		fence_file_mark(resource, FENCE_FILE_CLEAR);
 		return 0;
 	}
 	if (r < 0)
 		return r;
-	ban = fence_cib_ban(v.constraints, &v.rsc, v.self, "");
-	if (ban == FENCE_BAN_NONE && has_outdated_peer(&v.drbd) &&
+	ban = fence_cib_ban(view.constraints, &view.rsc, view.self, "");
+	if (ban == FENCE_BAN_NONE && has_outdated_peer(&view.drbd) &&
 	    fence_file_is_marked(resource, FENCE_FILE_BANNED)) {
 		log_warning("%s: the ban on the outdated peer is missing from the CIB", resource);
-		return is_quorate(&v) ? create_ban(&v, err) : 0;
+		return is_quorate(&view) ? create_ban(&view, err) : 0;
 	}
 	if (ban == FENCE_BAN_PEER) {
 		fence_file_mark(resource, FENCE_FILE_BANNED);
-		if (!fence_may_unban(&v.drbd, fence_cib_nexempt(v.constraints, &v.rsc)))
+		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc)))
 			return 0;
-		r = remove_from_ban(&v, v.self, NULL, err);
+		r = remove_from_ban(&view, view.self, NULL, err);
 		if (r < 0)
 			return r;
-		trace_event("unbanned", "%s", v.rsc.ban_id);
-		log_info("%s: all replicas are in sync; removed %s", resource, v.rsc.ban_id);
+		trace_event("unbanned", "%s", view.rsc.ban_id);
+		log_info("%s: all replicas are in sync; removed %s", resource, view.rsc.ban_id);
 	}
-	r = publish_hostname(&v, err);
-	if (r == 0)
-		fence_file_mark(resource, FENCE_FILE_CLEAR);
-	return r;
+	r = publish_hostname(&view, err);
+	if (r < 0)
+		return r;
+	fence_file_mark(resource, FENCE_FILE_CLEAR);
+	return 0;
 }
 
 int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err)
 {
-	return bounded("updating the ban", update_ban, (void *)opts, NULL, 0, deadline_in(ROUND_MS),
-		       err);
+	return bounded("updating the ban", update_ban, (void *)opts, NULL, 0,
+		       deadline_in(ROUND_TIMEOUT_MS), err);
 }
 
 /* Call FN for each disconnected peer of STATE, until it fails. -ECANCELED if there is none. */
-static int for_lost_peers(const struct fence_opts *opts, const struct drbd_state *state,
-			  int (*fn)(const struct fence_opts *, struct ferry_error *),
-			  struct ferry_error *err)
+static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_state *state,
+			      int (*fn)(const struct fence_opts *, struct ferry_error *),
+			      struct ferry_error *err)
 {
-	struct fence_opts one = *opts;
+	struct fence_opts peer_opts = *opts;
 	bool found = false;
 
 	if (state->npeers == 0)
@@ -400,8 +423,8 @@ static int for_lost_peers(const struct fence_opts *opts, const struct drbd_state
 		if (state->peers[i].connected)
 			continue;
 		found = true;
-		one.peer_node_id = state->peers[i].node_id;
-		r = fn(&one, err);
+		peer_opts.peer_node_id = state->peers[i].node_id;
+		r = fn(&peer_opts, err);
 		if (r < 0)
 			return r;
 	}
@@ -413,17 +436,17 @@ static int resume_io(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct drbd_state *before = arg;
 	const struct fence_opts opts = { .resource = before->resource };
-	struct view v = { .opts = &opts };
-	int r = read_drbd(&v, err);
+	struct view view = { .opts = &opts };
+	int r = read_drbd(&view, err);
 
 	(void)reply;
-	if (r < 0 || !fence_is_suspended(&v.drbd) || v.drbd.npeers != before->npeers ||
+	if (r < 0 || !fence_is_suspended(&view.drbd) || view.drbd.npeers != before->npeers ||
 	    !fence_file_is_marked(opts.resource, FENCE_FILE_BANNED))
 		return r;
 	for (unsigned int i = 0; i < before->npeers; i++)
-		if (v.drbd.peers[i].connected != before->peers[i].connected)
+		if (view.drbd.peers[i].connected != before->peers[i].connected)
 			return 0;
-	return drbd_resume_io(&v.drbd, deadline_never(), err);
+	return drbd_resume_io(&view.drbd, deadline_never(), err);
 }
 
 int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
@@ -435,39 +458,41 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
 		return r;
 	if (!fence_is_suspended(&state))
 		return fence_update_ban(opts, err);
-	r = for_lost_peers(opts, &state, fence_peer, err);
+	r = for_each_lost_peer(opts, &state, fence_peer, err);
 	if (r < 0)
 		return r;
-	return bounded("resuming I/O", resume_io, &state, NULL, 0, deadline_in(ROUND_MS), err);
+	return bounded("resuming I/O", resume_io, &state, NULL, 0, deadline_in(ROUND_TIMEOUT_MS),
+		       err);
 }
 
 static int drop_ban_in_child(void *arg, void *reply, struct ferry_error *err)
 {
-	struct view v = { .opts = arg };
-	struct fence_facts f = { .flags = 0 };
+	struct view view = { .opts = arg };
+	struct fence_facts facts = { .flags = 0 };
 	const struct drbd_peer *peer;
-	int r = read_drbd(&v, err);
+	int r = read_drbd(&view, err);
 
 	(void)reply;
 	if (r < 0)
 		return r;
-	peer = find_connection(&v.drbd, v.opts->peer_node_id);
+	peer = find_connection(&view.drbd, view.opts->peer_node_id);
 	if (is_diskless_client(peer))
 		return 0;
-	r = read_cib(&v, err);
+	r = read_cib(&view, err);
 	if (r < 0)
 		return r;
-	r = find_peer_node(&v, peer, err);
+	r = find_peer_node(&view, peer, err);
 	if (r < 0)
 		return r;
-	if (!is_quorate(&v))
+	if (!is_quorate(&view))
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "this partition has no quorum; see ferry-fence(8), A LOST PEER");
-	fence_cib_facts(v.cib, &v.rsc, v.self, v.peer, &f);
-	if (f.node != FENCE_NODE_DOWN)
+	fence_cib_facts(view.cib, &view.rsc, view.self, view.peer, &facts);
+	if (facts.node != FENCE_NODE_DOWN)
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
-				 "%s is neither fenced nor shut down; see ferry-fence(8)", v.peer);
-	return f.ban == FENCE_BAN_SELF ? remove_from_ban(&v, v.peer, NULL, err) : 0;
+				 "%s is neither fenced nor shut down; see ferry-fence(8)",
+				 view.peer);
+	return facts.ban == FENCE_BAN_SELF ? remove_from_ban(&view, view.peer, NULL, err) : 0;
 }
 
 /* Check that the peer is down, and remove a ban that it has left behind. */
@@ -494,7 +519,7 @@ int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err)
 				 "not a disconnected Secondary with Consistent or UpToDate disks; "
 				 "see drbdadm status %s",
 				 opts->resource);
-	r = for_lost_peers(opts, &state, drop_ban, err);
+	r = for_each_lost_peer(opts, &state, drop_ban, err);
 	if (r < 0 || drbd_all_uptodate(&state))
 		return r;
 	/* Only a promotion makes DRBD call the handler, and record its answer. */

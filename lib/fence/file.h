@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The locks and markers of ferry-fence, /run/ferry/fence/RESOURCE.KIND. From them the disk's
- * monitor can tell, without loading Pacemaker's libraries, whether ferry-fence has work to do.
+ * The locks and markers of ferry-fence, in /run/ferry/lock and /run/ferry/fence. From them the
+ * disk's monitor can tell, without loading Pacemaker's libraries, whether ferry-fence has work to
+ * do.
  */
 #pragma once
 
@@ -20,11 +21,14 @@ enum fence_file {
 
 /* Wait for the lock. Returns a descriptor, which the caller closes to unlock, or -errno. */
 int fence_file_lock(const char *resource, enum fence_file kind);
+
 bool fence_file_is_locked(const char *resource, enum fence_file kind);
 
 /* Set a marker; CLEAR and BANNED remove each other. Best effort. */
 void fence_file_mark(const char *resource, enum fence_file kind);
+
 bool fence_file_is_marked(const char *resource, enum fence_file kind);
+
 bool fence_file_is_recent(const char *resource, enum fence_file kind, int seconds);
 
 /* Whether "ferry-fence reconcile" should run for a resource in state STATE. */

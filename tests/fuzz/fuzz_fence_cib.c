@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The CIB as ferry-fence reads it: whatever resource is found, a ban can be made for it. */
+#include <glib.h>
+#include <string.h>
+
 #include "lib/cluster/cib_nodes.h"
 #include "lib/fence/cib.h"
 #include "lib/util/xml.h"
@@ -7,9 +10,10 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct fence_facts f = { .local = FENCE_PRIMARY };
+	struct fence_facts facts = { .local = FENCE_PRIMARY };
 	xml_autodoc xmlDoc *doc = NULL;
 	xml_autodoc xmlDoc *ban = NULL;
+	g_autofree char *xml = NULL;
 	struct fence_resource rsc;
 	char self[1][NAME_SIZE];
 	const xmlNode *cib;
@@ -20,9 +24,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (fence_cib_resource(cib, "r0", &rsc, NULL) < 0 ||
 	    !cib_node_name(fence_cib_section(cib, "nodes"), "self", self[0]))
 		return 0;
-	fence_cib_facts(cib, &rsc, self[0], "peer", &f);
-	must(fence_decide(&f).action != FENCE_RELEASE || f.node == FENCE_NODE_DOWN);
-	ban = fence_cib_new_ban(cib, &rsc, self, 1);
-	must(ban != NULL);
+	fence_cib_facts(cib, &rsc, self[0], "peer", &facts);
+	must(fence_decide(&facts).action != FENCE_RELEASE || facts.node == FENCE_NODE_DOWN);
+	xml = fence_cib_format_ban(cib, &rsc, self, 1);
+	must(xml_read_doc(xml, strlen(xml), strlen(xml), "ban", &ban, NULL) == 0);
 	return 0;
 }

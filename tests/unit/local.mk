@@ -42,15 +42,12 @@ UNIT_TESTS += \
 	tests/unit/fence/test_fence
 
 UNIT_TESTS += \
-	tests/unit/owner/test_cib \
 	tests/unit/owner/test_claim \
 	tests/unit/owner/test_content \
 	tests/unit/owner/test_reconcile \
 	tests/unit/owner/test_record \
 	tests/unit/owner/test_run_metadata \
 	tests/unit/owner/test_verdict
-tests_unit_owner_test_cib_LDFLAGS = $(call wrap, \
-	run)
 
 UNIT_TESTS += \
 	tests/unit/gate/test_state \

@@ -9,3 +9,8 @@ dist_check_SCRIPTS += tests/virt/identity.t tests/virt/states.t
 
 dist_check_SCRIPTS += tests/virt/untrusted.t
 check_PROGRAMS += tests/virt/forge
+
+dist_check_SCRIPTS += tests/virt/cluster.t
+if HAVE_CMOCKA
+check_PROGRAMS += tests/virt/test_cluster
+endif

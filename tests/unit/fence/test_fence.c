@@ -15,31 +15,32 @@
 #include "lib/util/xml.h"
 #include "tests/unit/fixture.h"
 
-static void check_safety(const struct fence_facts *f)
+static void check_safety(const struct fence_facts *facts)
 {
-	enum fence_action action = fence_decide(f).action;
+	enum fence_action action = fence_decide(facts).action;
 
 	if (action == FENCE_WAIT || action == FENCE_REFUSE)
 		return;
 	if (action == FENCE_DETACH) {
-		assert_true(f->ban == FENCE_BAN_SELF && (f->flags & FENCE_BLOCKS_USER));
+		assert_true(facts->ban == FENCE_BAN_SELF && (facts->flags & FENCE_BLOCKS_USER));
 		return;
 	}
-	assert_false(f->flags & FENCE_NO_QUORUM);
-	assert_false(f->ban == FENCE_BAN_SELF || f->local == FENCE_NO_DATA);
-	if (f->local == FENCE_CONSISTENT)
-		assert_true(f->node == FENCE_NODE_MEMBER && !(f->flags & FENCE_PEER_UPTODATE));
+	assert_false(facts->flags & FENCE_NO_QUORUM);
+	assert_false(facts->ban == FENCE_BAN_SELF || facts->local == FENCE_NO_DATA);
+	if (facts->local == FENCE_CONSISTENT)
+		assert_true(facts->node == FENCE_NODE_MEMBER &&
+			    !(facts->flags & FENCE_PEER_UPTODATE));
 	if (action == FENCE_REQUEST) {
-		assert_true(f->node == FENCE_NODE_LOST);
-		assert_int_equal(f->flags & (FENCE_OVERDUE | FENCE_PENDING), FENCE_OVERDUE);
+		assert_true(facts->node == FENCE_NODE_LOST);
+		assert_int_equal(facts->flags & (FENCE_OVERDUE | FENCE_PENDING), FENCE_OVERDUE);
 		return;
 	}
-	assert_int_equal(action == FENCE_RELEASE, f->ban == FENCE_BAN_PEER);
-	if (f->node == FENCE_NODE_MEMBER) {
-		assert_true(f->flags & FENCE_PEER_ANSWERS);
-		assert_true(action == FENCE_WRITE_BAN || (f->flags & FENCE_PEER_HAS_BAN));
+	assert_int_equal(action == FENCE_RELEASE, facts->ban == FENCE_BAN_PEER);
+	if (facts->node == FENCE_NODE_MEMBER) {
+		assert_true(facts->flags & FENCE_PEER_ANSWERS);
+		assert_true(action == FENCE_WRITE_BAN || (facts->flags & FENCE_PEER_HAS_BAN));
 	} else {
-		assert_int_equal(f->node, FENCE_NODE_DOWN);
+		assert_int_equal(facts->node, FENCE_NODE_DOWN);
 	}
 }
 
@@ -47,19 +48,19 @@ static void test_every_combination(void **state)
 {
 	(void)state;
 	for (unsigned int i = 0; i < 4 * 4 * 4 * 4; i++) {
-		struct fence_facts f = {
+		struct fence_facts facts = {
 			.local = 1 << i % 4,
 			.role = 1 << i / 4 % 4,
 			.ban = 1 << i / 16 % 4,
 			.node = 1 << i / 64,
 		};
 
-		for (; f.flags < 2 * FENCE_BLOCKS_USER; f.flags++)
-			check_safety(&f);
+		for (; facts.flags < 2 * FENCE_BLOCKS_USER; facts.flags++)
+			check_safety(&facts);
 	}
 }
 
-#define DECIDES(local, node, role, ban, flags, then) \
+#define EXPECT(local, node, role, ban, flags, then) \
 	assert_int_equal(fence_decide(&(struct fence_facts){ FENCE_##local, FENCE_NODE_##node, \
 							     FENCE_ROLE_##role, FENCE_BAN_##ban, \
 							     flags }) \
@@ -71,16 +72,16 @@ static void test_decisions(void **state)
 	const unsigned int confirmed = FENCE_PEER_ANSWERS | FENCE_PEER_HAS_BAN;
 
 	(void)state;
-	DECIDES(UPTODATE, DOWN, STOPPED, PEER, FENCE_OVERDUE, RELEASE);
-	DECIDES(UPTODATE, LOST, UNPROMOTED, NONE, FENCE_OVERDUE, REQUEST);
-	DECIDES(UPTODATE, MEMBER, PROMOTED, NONE, FENCE_PEER_ANSWERS, REFUSE);
-	DECIDES(CONSISTENT, MEMBER, STOPPED, PEER, confirmed, RELEASE);
-	DECIDES(CONSISTENT, DOWN, STOPPED, PEER, 0, REFUSE);
-	DECIDES(PRIMARY, MEMBER, PROMOTING, PEER, confirmed, WAIT);
-	DECIDES(PRIMARY, MEMBER, PROMOTED, NONE, FENCE_PEER_ANSWERS | FENCE_PEER_FIRST, WAIT);
-	DECIDES(PRIMARY, MEMBER, PROMOTED, PEER, confirmed | FENCE_PEER_FIRST, RELEASE);
-	DECIDES(PRIMARY, MEMBER, UNPROMOTED, OTHERS, FENCE_PEER_ANSWERS, WRITE_BAN);
-	DECIDES(PRIMARY, LOST, UNPROMOTED, PEER, FENCE_OVERDUE, REQUEST);
+	EXPECT(UPTODATE, DOWN, STOPPED, PEER, FENCE_OVERDUE, RELEASE);
+	EXPECT(UPTODATE, LOST, UNPROMOTED, NONE, FENCE_OVERDUE, REQUEST);
+	EXPECT(UPTODATE, MEMBER, PROMOTED, NONE, FENCE_PEER_ANSWERS, REFUSE);
+	EXPECT(CONSISTENT, MEMBER, STOPPED, PEER, confirmed, RELEASE);
+	EXPECT(CONSISTENT, DOWN, STOPPED, PEER, 0, REFUSE);
+	EXPECT(PRIMARY, MEMBER, PROMOTING, PEER, confirmed, WAIT);
+	EXPECT(PRIMARY, MEMBER, PROMOTED, NONE, FENCE_PEER_ANSWERS | FENCE_PEER_FIRST, WAIT);
+	EXPECT(PRIMARY, MEMBER, PROMOTED, PEER, confirmed | FENCE_PEER_FIRST, RELEASE);
+	EXPECT(PRIMARY, MEMBER, UNPROMOTED, OTHERS, FENCE_PEER_ANSWERS, WRITE_BAN);
+	EXPECT(PRIMARY, LOST, UNPROMOTED, PEER, FENCE_OVERDUE, REQUEST);
 }
 
 static xmlDoc *parse(const char *text)
@@ -91,7 +92,7 @@ static xmlDoc *parse(const char *text)
 	return doc;
 }
 
-static xmlDoc *load(const char *version, const char *situation, struct fence_resource *rsc)
+static xmlDoc *load_fixture(const char *version, const char *situation, struct fence_resource *rsc)
 {
 	ferry_autofree char *text = NULL;
 	char name[64];
@@ -107,13 +108,13 @@ static xmlDoc *load(const char *version, const char *situation, struct fence_res
 
 static struct fence_facts facts_of(xmlDoc *doc, const struct fence_resource *rsc)
 {
-	struct fence_facts f = { .local = FENCE_PRIMARY };
+	struct fence_facts facts = { .local = FENCE_PRIMARY };
 
-	fence_cib_facts(xmlDocGetRootElement(doc), rsc, "self", "peer", &f);
-	return f;
+	fence_cib_facts(xmlDocGetRootElement(doc), rsc, "self", "peer", &facts);
+	return facts;
 }
 
-static void test_recorded(void **state)
+static void test_recorded_cibs(void **state)
 {
 	static const struct {
 		const char *situation;
@@ -128,19 +129,19 @@ static void test_recorded(void **state)
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct fence_resource rsc;
-		xml_autodoc xmlDoc *doc = load(*state, rows[i].situation, &rsc);
+		xml_autodoc xmlDoc *doc = load_fixture(*state, rows[i].situation, &rsc);
 		const xmlNode *cib = xmlDocGetRootElement(doc);
-		struct fence_facts f = facts_of(doc, &rsc);
+		struct fence_facts facts = facts_of(doc, &rsc);
 
-		assert_int_equal(f.node, rows[i].node);
-		assert_int_equal(f.role, rows[i].role);
-		assert_int_equal(f.ban, rows[i].ban);
-		assert_true(f.node != FENCE_NODE_MEMBER || (f.flags & FENCE_PEER_UPTODATE));
+		assert_int_equal(facts.node, rows[i].node);
+		assert_int_equal(facts.role, rows[i].role);
+		assert_int_equal(facts.ban, rows[i].ban);
+		assert_true(facts.node != FENCE_NODE_MEMBER || (facts.flags & FENCE_PEER_UPTODATE));
 		assert_true(fence_cib_quorate(cib, true));
 		assert_false(fence_cib_quorate(cib, false));
 		assert_string_equal(fence_cib_action(cib), "reboot");
-		fence_cib_facts(cib, &rsc, "self", "unseen", &f);
-		assert_int_equal(f.node, FENCE_NODE_LOST);
+		fence_cib_facts(cib, &rsc, "self", "unseen", &facts);
+		assert_int_equal(facts.node, FENCE_NODE_LOST);
 	}
 }
 
@@ -148,15 +149,15 @@ static void test_recorded(void **state)
 static void test_expected_down_is_no_proof(void **state)
 {
 	struct fence_resource rsc;
-	xml_autodoc xmlDoc *doc = load("3.0", "lost", &rsc);
+	xml_autodoc xmlDoc *doc = load_fixture("3.0", "lost", &rsc);
 	const xmlNode *status = xml_child(xmlDocGetRootElement(doc), "status");
-	struct fence_facts f;
+	struct fence_facts facts;
 
 	(void)state;
 	xmlSetProp((xmlNode *)cib_child(status, "node_state", "uname", "peer"), BAD_CAST "expected",
 		   BAD_CAST "down");
-	f = facts_of(doc, &rsc);
-	assert_int_equal(fence_decide(&f).action, FENCE_WAIT);
+	facts = facts_of(doc, &rsc);
+	assert_int_equal(fence_decide(&facts).action, FENCE_WAIT);
 }
 
 static void check_ban(const char *cib, const char *role)
@@ -164,7 +165,8 @@ static void check_ban(const char *cib, const char *role)
 	static const struct fence_resource rsc = { "disk", "clone", "ban" };
 	char exempt[][NAME_SIZE] = { "a", "b" };
 	xml_autodoc xmlDoc *doc = parse(cib);
-	xml_autodoc xmlDoc *ban = fence_cib_new_ban(xmlDocGetRootElement(doc), &rsc, exempt, 2);
+	ferry_autofree char *xml = fence_cib_format_ban(xmlDocGetRootElement(doc), &rsc, exempt, 2);
+	xml_autodoc xmlDoc *ban = parse(xml);
 	xmlNode *parent = xmlDocGetRootElement(doc);
 	const xmlNode *added =
 		xmlAddChild(parent, xmlDocCopyNode(xmlDocGetRootElement(ban), doc, 1));
@@ -184,30 +186,28 @@ static void test_ban(void **state)
 	check_ban("<cib validate-with='pacemaker-4.0'/>", "Promoted");
 }
 
-#define PARAMS(r) \
-	"<instance_attributes id='set-" r "'><nvpair id='pair-" r "' name='drbd_resource' " \
-	"value='" r "'/></" \
-	"instance_" \
-	"attributes>"
+/* clang-format off */
+#define PARAMS(resource) \
+	"<instance_attributes id='set-" resource "'>" \
+	"<nvpair id='pair-" resource "' name='drbd_resource' value='" resource "'/>" \
+	"</instance_attributes>"
+
+static const char indirect_cib[] =
+	"<cib><configuration><resources>"
+	"<template id='t'>" PARAMS("a") "</template>"
+	"<primitive id='gate'>" PARAMS("b") PARAMS("c") PARAMS("e") "</primitive>"
+	"<clone id='d'><primitive id='p' template='t'>" PARAMS("d") "</primitive></clone>"
+	"<clone id='a'><primitive id='p' template='t'/></clone>"
+	"<clone id='b'><primitive id='p'><instance_attributes id-ref='set-b'/></primitive></clone>"
+	"<master id='c'><group><primitive id='p'>"
+	"<instance_attributes><nvpair id-ref='pair-c'/></instance_attributes>"
+	"</primitive></group></master>"
+	"</resources></configuration></cib>";
+/* clang-format on */
 
 static void test_indirect_parameters(void **state)
 {
-	xml_autodoc xmlDoc *doc = parse("<cib><configuration><resources><template id='t'>" PARAMS(
-		"a") "</template>"
-		     "<primitive id='gate'>" PARAMS("b") PARAMS("c") PARAMS(
-			     "e") "</primitive>"
-				  "<clone id='d'><primitive id='p' template='t'>" PARAMS(
-					  "d") "</primitive></clone>"
-					       "<clone id='a'><primitive id='p' "
-					       "template='t'/></clone>"
-					       "<clone id='b'><primitive "
-					       "id='p'><instance_attributes id-ref='set-b'/>"
-					       "</primitive></clone>"
-					       "<master id='c'><group><primitive "
-					       "id='p'><instance_attributes>"
-					       "<nvpair id-ref='pair-c'/>"
-					       "</instance_attributes></primitive></group></master>"
-					       "</resources></configuration></cib>");
+	xml_autodoc xmlDoc *doc = parse(indirect_cib);
 	const xmlNode *cib = xmlDocGetRootElement(doc);
 	struct fence_resource rsc;
 
@@ -226,10 +226,10 @@ static void test_node_names(void **state)
 		{ "c", "" },  { "c.y", "c.y" },		{ "kvm4", "d" }, { "ab", "" },
 		{ "", "" },
 	};
-	xml_autodoc xmlDoc *doc = parse("<nodes><node uname='a'/><node uname='b.x'/><node "
-					"uname='c.x'/><node uname='c.y'/>"
-					"<node uname='d'><instance_attributes><nvpair "
-					"name='ferry-hostname' value='kvm4'/>"
+	xml_autodoc xmlDoc *doc = parse("<nodes><node uname='a'/><node uname='b.x'/>"
+					"<node uname='c.x'/><node uname='c.y'/>"
+					"<node uname='d'><instance_attributes>"
+					"<nvpair name='ferry-hostname' value='kvm4'/>"
 					"</instance_attributes></node></nodes>");
 
 	(void)state;
@@ -246,47 +246,48 @@ static void test_drbd9_calls(void **state)
 {
 	ferry_autofree char *text = fixture_read("drbd/9.3.3/node2-events2.txt", NULL);
 	unsigned int promotions = 0, suspensions = 0, unfences = 0;
-	struct drbd_state s;
+	struct drbd_state drbd;
 
 	(void)state;
-	drbd_state_init(&s, "r0");
+	drbd_state_init(&drbd, "r0");
 	for (const char *line = strtok(text, "\r\n"); line; line = strtok(NULL, "\r\n")) {
 		const char *event = strchr(line, ' ');
 
 		if (!event++)
 			continue;
-		drbd_state_feed(&s, event, strlen(event), NULL);
+		drbd_state_feed(&drbd, event, strlen(event), NULL);
 		if (strncmp(event, "call ", 5) != 0)
 			continue;
 		if (strstr(event, "helper:unfence-peer"))
-			unfences += fence_may_unban(&s, 1);
+			unfences += fence_may_unban(&drbd, 1);
 		if (!strstr(event, "helper:fence-peer"))
 			continue;
-		assert_false(fence_may_unban(&s, 1));
-		promotions += fence_local_state(&s) == FENCE_UPTODATE;
-		suspensions += fence_local_state(&s) == FENCE_PRIMARY && fence_is_suspended(&s);
+		assert_false(fence_may_unban(&drbd, 1));
+		promotions += fence_local_state(&drbd) == FENCE_UPTODATE;
+		suspensions +=
+			fence_local_state(&drbd) == FENCE_PRIMARY && fence_is_suspended(&drbd);
 	}
 	assert_int_equal(promotions, 1);
 	assert_int_equal(suspensions, 1);
 	assert_true(unfences > 0);
 }
 
-static void feed(struct drbd_state *s, const char *line)
+static void feed(struct drbd_state *drbd, const char *line)
 {
-	assert_int_equal(drbd_state_feed(s, line, strlen(line), NULL), 0);
+	assert_int_equal(drbd_state_feed(drbd, line, strlen(line), NULL), 0);
 }
 
 static void test_no_detach_with_requests_in_flight(void **state)
 {
-	struct drbd_state s;
+	struct drbd_state drbd;
 
 	(void)state;
-	drbd_state_init(&s, "r0");
-	feed(&s, "exists resource name:r0 role:Primary suspended:fencing");
-	feed(&s, "exists device name:r0 volume:0 minor:0 disk:UpToDate upper-pending:0");
-	assert_true(fence_may_detach(&s));
-	feed(&s, "exists device name:r0 volume:1 minor:1 disk:UpToDate upper-pending:1");
-	assert_false(fence_may_detach(&s));
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "exists resource name:r0 role:Primary suspended:fencing");
+	feed(&drbd, "exists device name:r0 volume:0 minor:0 disk:UpToDate upper-pending:0");
+	assert_true(fence_may_detach(&drbd));
+	feed(&drbd, "exists device name:r0 volume:1 minor:1 disk:UpToDate upper-pending:1");
+	assert_false(fence_may_detach(&drbd));
 }
 
 int main(void)
@@ -294,8 +295,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_combination),
 		cmocka_unit_test(test_decisions),
-		cmocka_unit_test_prestate(test_recorded, "2.1"),
-		cmocka_unit_test_prestate(test_recorded, "3.0"),
+		cmocka_unit_test_prestate(test_recorded_cibs, "2.1"),
+		cmocka_unit_test_prestate(test_recorded_cibs, "3.0"),
 		cmocka_unit_test(test_expected_down_is_no_proof),
 		cmocka_unit_test(test_ban),
 		cmocka_unit_test(test_indirect_parameters),

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pacemaker's fencer. */
+#include "lib/fence/fencer.h"
+
+#include <crm/crm.h>
+
+#include <crm/stonith-ng.h>
+#include <errno.h>
+
+#include "lib/util/ocf.h"
+
+#define CALL_TIMEOUT_S 30
+/* As in stonith_admin. A device's pcmk_*_timeout overrides it. */
+#define FENCE_TIMEOUT_S 120
+
+static stonith_t *fencer;
+
+static int check_legacy_rc(int rc, const char *action, struct ferry_error *err)
+{
+	if (rc >= 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, EIO, "cannot %s: %s", action,
+			 pcmk_rc_str(pcmk_legacy2rc(rc)));
+}
+
+static int connect_fencer(struct ferry_error *err)
+{
+	int rc = pcmk_ok;
+
+	if (!fencer)
+		fencer = stonith_api_new();
+	if (!fencer)
+		rc = -ENOMEM;
+	else if (fencer->state == stonith_disconnected)
+		rc = fencer->cmds->connect(fencer, "ferry-fence", NULL);
+	return check_legacy_rc(rc, "connect to the fencer", err);
+}
+
+int fencer_is_pending(const char *node, bool *ret_pending, struct ferry_error *err)
+{
+	stonith_history_t *history = NULL;
+	int rc, r = connect_fencer(err);
+
+	*ret_pending = false;
+	if (r < 0)
+		return r;
+	rc = fencer->cmds->history(fencer, st_opt_sync_call, node, &history, CALL_TIMEOUT_S);
+	for (const stonith_history_t *op = history; op; op = op->next)
+		if (op->state != st_done && op->state != st_failed)
+			*ret_pending = true;
+	stonith_history_free(history);
+	return check_legacy_rc(rc, "read the fencing history", err);
+}
+
+int fencer_request(const char *node, const char *action, int tolerance_s, struct ferry_error *err)
+{
+	bool pending;
+	int rc, r = connect_fencer(err);
+
+	if (r < 0)
+		return r;
+	rc = fencer->cmds->fence(fencer, st_opt_none, node, action, FENCE_TIMEOUT_S, tolerance_s);
+	if (rc < 0)
+		return check_legacy_rc(rc, "request fencing", err);
+	/* A synchronous call: the fencer drops the unread requests of a client that has exited. */
+	return fencer_is_pending(node, &pending, err);
+}

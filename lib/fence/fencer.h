@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Pacemaker's fencer, through libstonithd, which only ferry-fence links.
+ *
+ * Call these functions in a short-lived child (lib/util/bounded.h): the library can block or abort,
+ * and the connection lasts until the process exits. Both return 0 or -EIO.
+ * Source: <crm/stonith-ng.h>.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/util/error.h"
+
+/* Whether NODE is being fenced. */
+int fencer_is_pending(const char *node, bool *ret_pending, struct ferry_error *err);
+
+/* Request fencing unless NODE was fenced in the last TOLERANCE_S seconds. Does not wait for it. */
+int fencer_request(const char *node, const char *action, int tolerance_s, struct ferry_error *err);

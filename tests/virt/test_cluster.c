@@ -1,0 +1,360 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * lib/cluster and the owner record in the CIB, against real daemons. Run by cluster.t. Pacemaker's
+ * tools prepare each case, and check what was written.
+ */
+#include <errno.h>
+#include <glib.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/history.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/owner/cib.h"
+#include "lib/util/bounded.h"
+#include "lib/util/log.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
+
+#define UUID "11111111-2222-3333-4444-555555555555"
+#define TEMPLATE_ID "ferry-stamp-" UUID
+#define NONCE_A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+#define NONCE_B "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
+#define DEADLINE deadline_in(60000)
+
+#define TOOL(...) run_tool((const char *const[]){ __VA_ARGS__, NULL })
+#define CIB_HAS(xpath) (TOOL("cibadmin", "--query", "--xpath", xpath) == 0)
+#define WAIT_UNTIL(condition) \
+	for (struct ferry_deadline end = DEADLINE; !(condition); deadline_sleep(end, 100)) \
+	assert_false(deadline_passed(end))
+
+static const struct owner_record first = {
+	.seq = 1,
+	.resource = "vm1",
+	.domain = "vm1",
+	.uuid = UUID,
+	.epoch = 1,
+	.nonce = NONCE_A,
+	.node = "node1",
+	.saved = true,
+	.checkpoint = { .id = NONCE_B, .store = "/srv/a 'b' \"c\" <d> & e \u00e4\U0001f6a2" },
+};
+
+static int run_tool(const char *const argv[])
+{
+	struct run_result result;
+	int status;
+
+	assert_int_equal(run(argv, NULL, DEADLINE, &result, NULL), 0);
+	status = result.status;
+	run_result_clear(&result);
+	return status;
+}
+
+static void add_to_cib(const char *section, const char *xml)
+{
+	assert_int_equal(TOOL("cibadmin", "--create", "--scope", section, "--xml-text", xml), 0);
+}
+
+static pid_t pid_of(const char *daemon)
+{
+	const char *const argv[] = { "pidof", "-s", daemon, NULL };
+	struct run_result result;
+	pid_t pid;
+
+	assert_int_equal(run(argv, NULL, DEADLINE, &result, NULL), 0);
+	pid = atoi(result.out);
+	run_result_clear(&result);
+	assert_true(pid > 1);
+	return pid;
+}
+
+static bool is_idle(void)
+{
+	bool idle;
+
+	assert_int_equal(cluster_is_idle(DEADLINE, &idle, NULL), 0);
+	return idle;
+}
+
+/* Whether OWNER is the current record; NULL: whether there is none. */
+static bool record_is(const struct owner_record *owner)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct owner_record current;
+	bool found = false;
+
+	assert_int_equal(owner_cib_read(UUID, DEADLINE, &found, &current, &err), 0);
+	if (!found || !owner)
+		return found == (owner != NULL);
+	assert_true(owner_cib_node_has("node1", owner, DEADLINE) ==
+		    (current.seq == owner->seq && strcmp(current.nonce, owner->nonce) == 0));
+	return current.seq == owner->seq && strcmp(current.nonce, owner->nonce) == 0 &&
+	       strcmp(current.checkpoint.store, owner->checkpoint.store) == 0;
+}
+
+static int replace_record(const struct owner_record *old, const struct owner_record *owner)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int r = owner_cib_replace(old, owner, DEADLINE, &err);
+
+	assert_true(r == 0 || err.code != 0);
+	return r;
+}
+
+/* crmd is a word before Pacemaker 2.1.7, and a timestamp since. node5 has no node_state. */
+static void test_controller_online(void **state)
+{
+	(void)state;
+	add_to_cib("status", "<node_state id='2' uname='node2' crmd='offline'/>");
+	add_to_cib("status", "<node_state id='3' uname='node3' crmd='1700000000'/>");
+	add_to_cib("status", "<node_state id='4' uname='node4' crmd='0'/>");
+	add_to_cib("status", "<node_state id='6' uname='node6' crmd='online'/>");
+	assert_true(cluster_controller_online("node6", DEADLINE));
+	assert_true(cluster_controller_online("node1", DEADLINE));
+	assert_false(cluster_controller_online("node2", DEADLINE));
+	assert_true(cluster_controller_online("node3", DEADLINE));
+	assert_false(cluster_controller_online("node4", DEADLINE));
+	assert_false(cluster_controller_online("node5", DEADLINE));
+	assert_true(cluster_controller_online("node2", deadline_in(0))); /* unknown */
+}
+
+static void test_owner_record(void **state)
+{
+	static const char *const corrupt[] = { "cibadmin", "--delete", "--xpath",
+					       "//template[@id='" TEMPLATE_ID "']/meta_attributes",
+					       NULL };
+	struct owner_record second = first, third = first, other = first;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	bool found;
+
+	(void)state;
+	second.seq = 2;
+	third.seq = 3;
+	strcpy(third.nonce, NONCE_B);
+	strcpy(other.nonce, NONCE_B);
+
+	assert_true(record_is(NULL));
+	assert_int_equal(replace_record(NULL, &first), 0);
+	assert_true(record_is(&first));
+	assert_int_equal(replace_record(NULL, &other), -ESTALE); /* already exists */
+	assert_int_equal(replace_record(&other, &second), -ESTALE); /* same seq, different nonce */
+	assert_true(record_is(&first));
+	assert_int_equal(replace_record(&first, &second), 0);
+	assert_int_equal(replace_record(&first, &third), -ESTALE); /* lost the race */
+	assert_int_equal(owner_cib_remove(&first, DEADLINE, &err), 0); /* no longer current */
+	assert_false(record_is(&first));
+	assert_true(record_is(&second));
+	/* The local copy must not answer for another node. */
+	assert_false(owner_cib_node_has("node2", &second, deadline_in(1000)));
+
+	assert_int_equal(owner_cib_remove(&second, DEADLINE, &err), 0);
+	assert_true(record_is(NULL));
+	assert_int_equal(replace_record(&second, &third), -ESTALE);
+	assert_int_equal(replace_record(NULL, &third), 0);
+	assert_true(record_is(&third));
+
+	assert_int_equal(run_tool(corrupt), 0);
+	assert_int_equal(owner_cib_read(UUID, DEADLINE, &found, &other, &err), -EINVAL);
+	assert_non_null(strstr(err.text, "cibadmin --delete"));
+}
+
+static void test_membership(void **state)
+{
+	struct cluster_membership members;
+	char node[NAME_SIZE];
+
+	(void)state;
+	assert_int_equal(cluster_get_membership(DEADLINE, &members, NULL), 0);
+	assert_true(members.quorate);
+	assert_int_equal(members.nnodes, 1);
+	assert_string_equal(members.nodes[0], "node1");
+	assert_int_equal(pacemaker_local_node(DEADLINE, node, NULL), 0);
+	assert_string_equal(node, "node1");
+}
+
+static void assert_attribute(const char *node, const char *name, const char *expected)
+{
+	char value[32] = "unset";
+
+	assert_int_equal(cluster_node_attribute(node, name, DEADLINE, value, sizeof value, NULL),
+			 0);
+	assert_string_equal(value, expected);
+}
+
+static int set_permanent(const char *node, const char *name, const char *value)
+{
+	return pacemaker_set_node_attribute(node, name, value, DEADLINE, NULL);
+}
+
+static void test_node_attributes(void **state)
+{
+	char small[4];
+
+	(void)state;
+	assert_attribute("node1", "color", "");
+	assert_int_equal(cluster_set_attribute("color", "red", false, DEADLINE, NULL), 1);
+	assert_int_equal(cluster_set_attribute("color", "red", false, DEADLINE, NULL), 0);
+	WAIT_UNTIL(CIB_HAS("//status//nvpair[@name='color']"));
+	assert_attribute("node1", "color", "red");
+
+	assert_int_equal(set_permanent("node1", "color", "green"), 0);
+	assert_int_equal(set_permanent("node1", "color", "blue"), 0);
+	assert_true(CIB_HAS("//nodes//nvpair[@id='nodes-1-color'][@value='blue']"));
+	assert_attribute("NODE1", "color", "blue");
+	assert_int_equal(cluster_node_attribute("node1", "color", DEADLINE, small, sizeof small,
+						NULL),
+			 -EMSGSIZE);
+	assert_attribute("node9", "color", "");
+	assert_int_equal(set_permanent("node9", "color", "blue"), -EIO);
+
+	assert_false(cluster_host_is("kvm1", "node1", DEADLINE));
+	assert_int_equal(set_permanent("node1", "ferry-hostname", "kvm1"), 0);
+	assert_true(cluster_host_is("kvm1", "node1", DEADLINE));
+}
+
+static void count_event(void *count, const char *name G_GNUC_UNUSED,
+			const char *detail G_GNUC_UNUSED)
+{
+	++*(int *)count;
+}
+
+static void test_lost_score_is_restored(void **state)
+{
+	static const char score[] = "//status//nvpair[@name='master-disk'][@value='100']";
+	static int writes;
+
+	(void)state;
+	trace_set_sink(count_event, &writes);
+	assert_int_equal(cluster_set_promotion("disk", 100, DEADLINE, NULL), 0);
+	WAIT_UNTIL(CIB_HAS(score));
+	assert_int_equal(TOOL("touch", "--date=-1hour", "/run/ferry/score/disk"), 0);
+	assert_int_equal(cluster_set_promotion("disk", 100, DEADLINE, NULL), 0);
+	assert_int_equal(writes, 1);
+
+	assert_int_equal(TOOL("cibadmin", "--delete", "--xpath", score), 0);
+	assert_int_equal(TOOL("touch", "--date=-1hour", "/run/ferry/score/disk"), 0);
+	assert_int_equal(cluster_set_promotion("disk", 100, DEADLINE, NULL), 0);
+	WAIT_UNTIL(CIB_HAS(score));
+
+	assert_int_equal(cluster_set_promotion("disk", -1, DEADLINE, NULL), 0);
+	WAIT_UNTIL(!CIB_HAS(score));
+}
+
+static void test_history_is_pruned_when_idle(void **state)
+{
+	pid_t scheduler = pid_of("pacemaker-schedulerd");
+
+	(void)state;
+	add_to_cib("status", "<node_state id='7' uname='node7'><lrm_resource id='vm1'>"
+			     "<lrm_rsc_op id='old1' operation='migrate_from' call-id='1'/>"
+			     "<lrm_rsc_op id='old2' operation='migrate_to' call-id='2'/>"
+			     "<lrm_rsc_op id='stop' operation='stop' call-id='3' rc-code='0'/>"
+			     "<lrm_rsc_op id='new' operation='migrate_from' call-id='4'/>"
+			     "</lrm_resource></node_state>");
+	history_set("vm1", HISTORY_DUE);
+	WAIT_UNTIL(is_idle());
+
+	kill(scheduler, SIGSTOP);
+	assert_int_equal(set_permanent("node1", "busy", "yes"), 0);
+	WAIT_UNTIL(!is_idle());
+	assert_int_equal(history_prune("vm1", DEADLINE, NULL), 0);
+	kill(scheduler, SIGCONT);
+	assert_int_equal(history_get("vm1"), HISTORY_DUE);
+	assert_true(CIB_HAS("//lrm_rsc_op[@id='old1']"));
+
+	WAIT_UNTIL(history_prune("vm1", DEADLINE, NULL) == 0 &&
+		   history_get("vm1") == HISTORY_CLEAN);
+	assert_false(CIB_HAS("//lrm_rsc_op[@id='old1' or @id='old2']"));
+	assert_true(CIB_HAS("//lrm_rsc_op[@id='new']"));
+}
+
+/* Larger than Pacemaker's IPC buffer, so it is compressed in transit. */
+static void test_large_cib(void **state)
+{
+	g_autofree char *filler = g_strnfill(1024 * 1024, 'x');
+	g_autofree char *xml =
+		g_strdup_printf("<node_state id='8' uname='node8' filler='%s'/>", filler);
+	g_autofree char *value = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+
+	(void)state;
+	assert_int_equal(pacemaker_create("status", xml, DEADLINE, NULL), 0);
+	assert_int_equal(pacemaker_query(NULL, NULL, DEADLINE, &doc, NULL), 0);
+	value = xml_xpath_string(xmlDocGetRootElement(doc), "/cib/status/*/@filler");
+	assert_int_equal(g_strcmp0(value, filler), 0);
+}
+
+static void assert_queries_fail(int64_t timeout_ms, int expected)
+{
+	struct cluster_membership members;
+	struct owner_record owner;
+	char value[8];
+	bool flag;
+
+	assert_int_equal(cluster_get_membership(deadline_in(timeout_ms), &members, NULL), expected);
+	assert_int_equal(cluster_is_idle(deadline_in(timeout_ms), &flag, NULL), expected);
+	assert_int_equal(owner_cib_read(UUID, deadline_in(timeout_ms), &flag, &owner, NULL),
+			 expected);
+	assert_int_equal(owner_cib_replace(&first, &first, deadline_in(timeout_ms), NULL),
+			 expected);
+	assert_int_equal(cluster_node_attribute("node1", "color", deadline_in(timeout_ms), value,
+						sizeof value, NULL),
+			 expected);
+	assert_true(cluster_controller_online("node5", deadline_in(timeout_ms)));
+}
+
+/* Destroys the cluster, so it comes last. */
+static void test_hung_and_dead_daemons(void **state)
+{
+	const pid_t pids[] = {
+		pid_of("pacemakerd"),
+		pid_of("pacemaker-controld"),
+		pid_of("pacemaker-based"),
+	};
+
+	(void)state;
+	bounded_inline_nested(); /* must not disable the deadlines */
+	for (size_t i = 0; i < G_N_ELEMENTS(pids); i++)
+		kill(pids[i], SIGSTOP);
+	assert_queries_fail(200, -ETIMEDOUT);
+	for (size_t i = 0; i < G_N_ELEMENTS(pids); i++)
+		kill(pids[i], SIGKILL);
+	assert_queries_fail(60000, -EIO);
+}
+
+int main(void)
+{
+	static const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_membership),
+		cmocka_unit_test(test_owner_record),
+		cmocka_unit_test(test_node_attributes),
+		cmocka_unit_test(test_lost_score_is_restored),
+		cmocka_unit_test(test_history_is_pruned_when_idle),
+		cmocka_unit_test(test_controller_online),
+		cmocka_unit_test(test_large_cib),
+		cmocka_unit_test(test_hung_and_dead_daemons),
+	};
+
+	if (!getenv("FERRY_VIRT_INSIDE")) {
+		fputs("this test kills Pacemaker; run it through cluster.t\n", stderr);
+		return 1;
+	}
+	/* None of these may have an effect. */
+	setenv("CIB_file", "/nonexistent", 1);
+	setenv("CIB_shadow", "nonexistent", 1);
+	setenv("CIB_user", "nobody", 1);
+	if (TOOL("crm_attribute", "--name=enable-acl", "--update=true") != 0)
+		return 1;
+	return cmocka_run_group_tests_name("cluster", tests, NULL, NULL);
+}
