@@ -106,7 +106,7 @@ int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry
 	struct vm_ctx vm;
 	int taken, r = vm_identify(&vm, opts, err);
 
-	vm.patience = opts->deadline;
+	vm.connect_deadline = opts->deadline;
 	if (r == 0)
 		r = vm_ctx_connect(&vm, err);
 	while (r == 0 && vm.info.run == VIRT_PAUSED_MIGRATING && !deadline_passed(opts->deadline)) {

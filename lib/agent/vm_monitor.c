@@ -368,7 +368,7 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 		actual.gate = vm.guest.resource = vm.gate;
 	if (r == 0) {
 		r = examine(&vm, deep, &res, err);
-	} else if (r == -EEXIST || (vm.config_why.code && !vm.xml)) {
+	} else if (r == -EEXIST || (vm.config_error.code && !vm.xml)) {
 		log_warning("%s", why.text); /* it is not here; a start will report this */
 		r = 0;
 	} else {

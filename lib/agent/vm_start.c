@@ -57,8 +57,8 @@ static int create_reserved(struct vm_ctx *vm, struct ferry_error *err)
 	int r;
 
 	if (!vm->xml && vm->opts->config)
-		return error_set(err, vm->config_why.code, vm->config_why.err, "%s",
-				 vm->config_why.text);
+		return error_set(err, vm->config_error.code, vm->config_error.err, "%s",
+				 vm->config_error.text);
 	if (!vm->xml)
 		return start_defined(vm, err);
 	r = vm_xml_validate(vm->opts, vm->xml, vm->xml_len, err);
@@ -211,7 +211,7 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 		r = vm_identify(&vm, &starting, err);
 	}
 	starting.uuid = vm.uuid;
-	vm.patience = opts->deadline;
+	vm.connect_deadline = opts->deadline;
 	if (r == 0)
 		r = storage_load(&vm, err);
 	if (r == 0)

@@ -53,9 +53,10 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	error_clear(&why);
 	do {
 		virt_shutdown(vm->dom, &why);
-		if (proc_wait_gone(pid, start, deadline_min(vm->grace, REPEAT_MS), NULL) == 0)
+		if (proc_wait_gone(pid, start, deadline_min(vm->shutdown_deadline, REPEAT_MS),
+				   NULL) == 0)
 			return 0;
-	} while (!deadline_passed(vm->grace));
+	} while (!deadline_passed(vm->shutdown_deadline));
 	log_warning("%s did not shut down in time, and is destroyed%s%s", vm->domain,
 		    why.code ? ": " : "", why.text);
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
@@ -296,7 +297,7 @@ static int stop_here(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_unsettle
 	struct stop stop = { vm, opts };
 	int r;
 
-	vm->grace = deadline_reserve(end, DESTROY_SHARE, DESTROY_MAX_MS);
+	vm->shutdown_deadline = deadline_reserve(end, DESTROY_SHARE, DESTROY_MAX_MS);
 	if (opts->must_save)
 		return stop_by_libvirt(&stop, ret_unsettled, err);
 	storage_warn_overlays(vm);
@@ -367,7 +368,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	}
 	vm.guest.stopping = true;
 	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
-	vm.patience = vm_connect_deadline(opts);
+	vm.connect_deadline = vm_connect_deadline(opts);
 	pid = vm_find_process(&vm);
 	if (pid > 0)
 		proc_start_time(pid, &start, NULL);

@@ -56,7 +56,7 @@ static bool libvirt_says_went(const struct migration_record *record)
 
 bool migration_has_completed(const struct migration_record *record, struct ferry_deadline deadline)
 {
-	const struct ferry_deadline patience = deadline_min(deadline, GONE_MS);
+	const struct ferry_deadline connect_deadline = deadline_min(deadline, GONE_MS);
 
 	if (!libvirt_says_went(record))
 		return false;
@@ -196,7 +196,7 @@ static int settle_locked(struct vm_ctx *vm, struct ferry_error *err)
 int migration_recover(const char *domain, const struct vm_opts *opts, struct ferry_error *err)
 {
 	ferry_autoclose int lock = -1;
-	struct vm_ctx vm = { .opts = opts, .patience = vm_connect_deadline(opts) };
+	struct vm_ctx vm = { .opts = opts, .connect_deadline = vm_connect_deadline(opts) };
 	struct migration_record record;
 	int r = migration_file_read(domain, &record, err);
 

@@ -218,7 +218,7 @@ static int mover_main(void *arg, struct detached *self, struct ferry_error *err)
 	struct migration_worker worker = { .target = job->target, .self = self, .lock = -1 };
 	int r = vm_identify(&worker.vm, job->opts, err);
 
-	worker.vm.patience = job->opts->deadline;
+	worker.vm.connect_deadline = job->opts->deadline;
 	if (r == 0)
 		r = storage_load(&worker.vm, err);
 	if (r == 0) /* clean up after a dead mover; wait for a live one */

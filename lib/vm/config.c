@@ -62,7 +62,7 @@ static int load_from(struct vm_ctx *vm, const char *path, struct domxml **ret_do
  * kept: a running guest must be monitored and stopped all the same. */
 int vm_config_load(struct vm_ctx *vm, struct domxml **ret_dom, struct ferry_error *err)
 {
-	struct ferry_error *why = &vm->config_why;
+	struct ferry_error *why = &vm->config_error;
 	ferry_autofree char *key = cache_key(vm->opts->config);
 	ferry_autofree char *path = statefile_path(&cache_file, key, NULL);
 	int r;

@@ -10,7 +10,7 @@
 #include "lib/vm/vm.h"
 
 /* Load the file, or else the kept copy, into VM->xml and *RET_DOM, which the caller frees.
- * VM->config_why tells what is wrong with the file. */
+ * VM->config_error tells what is wrong with the file. */
 int vm_config_load(struct vm_ctx *vm, struct domxml **ret_dom, struct ferry_error *err);
 /* Does reading the file block, as on a dead file server? Takes a child process, and up to 5 s. */
 bool vm_config_hangs(const struct vm_opts *opts);

@@ -52,7 +52,7 @@ int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 		 * monitored and stopped. */
 		error_clear(err);
 		snprintf(vm->domain, sizeof vm->domain, "%s", opts->domain);
-		log_warning("%s; going on for '%s' without it", vm->config_why.text, vm->domain);
+		log_warning("%s; going on for '%s' without it", vm->config_error.text, vm->domain);
 		return 0;
 	}
 	if (r < 0)
@@ -95,7 +95,7 @@ int vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err)
 		return vm->dom ? virt_get_info(vm->dom, &vm->info, err) : 0;
 	}
 	trace_event("libvirt-connect", "%s", vm->opts->hypervisor);
-	r = virt_open_local(vm->opts->hypervisor, vm->patience, &vm->conn, err);
+	r = virt_open_local(vm->opts->hypervisor, vm->connect_deadline, &vm->conn, err);
 	if (r == 0)
 		r = virt_lookup(vm->conn, vm->domain, &vm->dom, err);
 	if (r == 0 && vm->dom)

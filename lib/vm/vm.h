@@ -7,6 +7,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/conf.h"
 #include "lib/guest/guest.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
@@ -60,14 +61,15 @@ struct vm_ctx {
 	char gate[NAME_SIZE]; /* vm_identify(): the gate that it really uses; "" if none is seen */
 	char *xml; /* from CONFIG, or from the copy that Ferry kept of it; NULL without one */
 	size_t xml_len;
-	struct ferry_error config_why; /* what is wrong with CONFIG; code 0 if nothing is */
+	struct ferry_error config_error; /* what is wrong with CONFIG; code 0 if nothing is */
 	struct drbd_conf conf; /* filled by storage_load(): with a gate, or with
 				  checkpoint_store on a volume */
 	struct guest_ctx guest; /* storage_load() fills its owner_minor */
 	struct owner_shared shared; /* valid if where.shared */
-	struct ferry_deadline patience; /* how long vm_ctx_connect() waits for a libvirtd that is
-					   down; initially not at all */
-	struct ferry_deadline grace; /* stop: a guest that has not shut down by then is destroyed */
+	struct ferry_deadline connect_deadline; /* how long vm_ctx_connect() waits for a libvirtd
+					   that is down; initially not at all */
+	struct ferry_deadline
+		shutdown_deadline; /* stop: a guest that has not shut down by then is destroyed */
 	struct virt_conn *conn; /* NULL until vm_ctx_connect */
 	struct virt_dom *dom; /* NULL: no such domain */
 	struct virt_info info; /* VIRT_OFF without a domain */
@@ -79,8 +81,8 @@ int vm_check_domain_param(const struct vm_opts *opts, const char *name, struct f
 /* The guest's name, from --domain or the configuration. A configuration that this node has lost is
  * taken from the copy that Ferry kept. To act on a guest, use vm_identify() instead. */
 int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err);
-/* The value of v->patience for an action that must save or end a guest once libvirt answers: it
- * leaves time for that. */
+/* The value of v->connect_deadline for an action that must save or end a guest once libvirt
+ * answers: it leaves time for that. */
 struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts);
 /* Like storage_load(), from the kernel's STATE of the gate's resource. Starts no process. */
 void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state);
@@ -94,6 +96,7 @@ void vm_delete_shared_owner(const struct vm_ctx *vm);
 /* Connect and look the domain up; may be called again to look anew. */
 int vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err);
 void vm_ctx_clear(struct vm_ctx *vm);
+#define vm_autoctx ferry_cleanup(vm_ctx_clear)
 /* For ferry_cleanup() in a child process: libvirtd logs an error for a connection that just ends.
  */
 void vm_ctx_disconnect(struct vm_ctx **vm);
