@@ -7,7 +7,7 @@
 
 #include "lib/util/xxh3.h"
 
-uint64_t domlog_from(uint64_t size)
+uint64_t domlog_tail_offset(uint64_t size)
 {
 	return size > DOMLOG_TAIL ? size - DOMLOG_TAIL : 0;
 }
@@ -17,7 +17,7 @@ struct domlog_position domlog_position(const char *text, uint64_t size)
 	if (size == 0)
 		return (struct domlog_position){ 0 };
 	return (struct domlog_position){
-		size, XXH3_64bits(text, (size_t)(size - domlog_from(size))) >> 1
+		size, XXH3_64bits(text, (size_t)(size - domlog_tail_offset(size))) >> 1
 	};
 }
 
@@ -49,7 +49,7 @@ static bool is_libvirts(const char *text, const char *at)
 bool domlog_migrated(const struct domlog_position *since, const char *text, size_t len)
 {
 	static const char gone[] = "shutting down, reason=migrated\n";
-	const size_t before = (size_t)(since->size - domlog_from(since->size));
+	const size_t before = (size_t)(since->size - domlog_tail_offset(since->size));
 	const char *begun, *ended;
 
 	if (since->size == 0 || len < before ||

@@ -25,11 +25,11 @@ struct domlog_position {
 };
 
 /* Offset of the first byte that domlog_position() needs of a log of SIZE bytes. */
-uint64_t domlog_from(uint64_t size);
-/* TEXT: the log from domlog_from(SIZE) to SIZE. */
+uint64_t domlog_tail_offset(uint64_t size);
+/* TEXT: the log from domlog_tail_offset(SIZE) to SIZE. */
 struct domlog_position domlog_position(const char *text, uint64_t size);
 
 /* Whether libvirt ended QEMU because the guest had migrated, by the only migration begun after
- * SINCE. TEXT: LEN bytes, the log from domlog_from(SINCE->size) to its end. False whenever there is
- * doubt: another log, other migrations, a later start. */
+ * SINCE. TEXT: LEN bytes, the log from domlog_tail_offset(SINCE->size) to its end. False whenever
+ * there is doubt: another log, other migrations, a later start. */
 bool domlog_migrated(const struct domlog_position *since, const char *text, size_t len);

@@ -125,14 +125,14 @@ int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
 	domain = xml_child(root, "domain");
 	if (!xml_is(root, "domstatus") || !domain || xml_next(domain, "domain"))
 		return bad_status(err, "not one <domain> in a <domstatus>");
-	r = xml_attr(root, "state", s.state, sizeof s.state, err);
+	r = xml_attr(root, "state", s.state_name, sizeof s.state_name, err);
 	if (r == 0)
-		r = xml_attr(root, "reason", s.reason, sizeof s.reason, err);
+		r = xml_attr(root, "reason", s.reason_name, sizeof s.reason_name, err);
 	if (r == 0)
 		r = xml_attr_u64(root, "pid", INT_MAX, &pid, err);
 	if (r == -ENOENT || (r == 0 && pid == 0))
 		return bad_status(err, "no pid");
-	if (r == 0 && (s.state[0] == '\0' || s.reason[0] == '\0'))
+	if (r == 0 && (s.state_name[0] == '\0' || s.reason_name[0] == '\0'))
 		return bad_status(err, "no state or no reason");
 	s.pid = (pid_t)pid;
 	s.migrated = is_moved_away(root);
@@ -146,7 +146,7 @@ int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
 		r = run_meta_from_domain(domain, &s.meta, err);
 	origin_from_domain(domain, &s.origin);
 	s.job = job_of(root);
-	s.run = domstate_from_status(s.state, s.reason, s.job);
+	s.state = domstate_from_status(s.state_name, s.reason_name, s.job);
 	for (const xmlNode *n = xml_child(xml_child(domain, "devices"), "disk"); n;
 	     n = xml_next(n, "disk"))
 		read_disk(n, &s);

@@ -28,10 +28,13 @@ struct domstatus_disk {
 };
 
 struct domstatus {
-	enum virt_state run;
+	union {
+		enum virt_state state;
+		enum virt_state run; /* former name, until all callers are converted */
+	};
 	enum virt_job job;
-	char state[24]; /* "running", "paused", ... */
-	char reason[32]; /* "booted", "migrated", "unpaused", "user", "ioerror", ... */
+	char state_name[24]; /* "running", "paused", ... */
+	char reason_name[32]; /* "booted", "migrated", "unpaused", "user", "ioerror", ... */
 	pid_t pid;
 	char name[NAME_SIZE];
 	char uuid[UUID_SIZE];

@@ -181,9 +181,9 @@ void domxml_check_gated(const struct domxml *d, const char *resource, struct fin
 			  "domain %s: <on_crash> is %s: libvirt would start it without Ferry; set "
 			  "destroy",
 			  d->name, d->on_crash);
-	for (unsigned int i = 0; i < d->host.nties; i++)
+	for (unsigned int i = 0; i < d->host.nblockers; i++)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL, "domain %s: %s",
-			  d->name, d->host.ties[i]);
+			  d->name, d->host.blockers[i]);
 	for (unsigned int i = 0; i < d->ndisks; i++)
 		gated |= check_disk(d, &d->disks[i], resource, findings);
 	if (!gated)

@@ -17,10 +17,10 @@ __attribute__((format(printf, 2, 3))) static int tie(struct domxml_host *h, cons
 {
 	va_list ap;
 
-	if (h->nties == DOMXML_MAX_TIES)
+	if (h->nblockers == DOMXML_MAX_BLOCKERS)
 		return 0;
 	va_start(ap, fmt);
-	vsnprintf(h->ties[h->nties++], sizeof h->ties[0], fmt, ap);
+	vsnprintf(h->blockers[h->nblockers++], sizeof h->blockers[0], fmt, ap);
 	va_end(ap);
 	return 0;
 }
@@ -156,7 +156,7 @@ static int read_device(const xmlNode *n, struct domxml_host *h, struct ferry_err
 {
 	static const struct {
 		const char *element, *attr, *value, *why; /* value NULL: any value */
-	} ties[] = {
+	} blockers[] = {
 		{ "hostdev", "type", NULL, "is a device of this host; remove it" },
 		{ "filesystem", "type", NULL,
 		  "is a directory of this host; put its files on a disk, or mount them over the "
@@ -186,14 +186,15 @@ static int read_device(const xmlNode *n, struct domxml_host *h, struct ferry_err
 	if (strcmp(name, "tpm") == 0)
 		return tie(h, "<tpm>: its state is kept on this host and does not follow the "
 			      "guest; remove it");
-	for (size_t i = 0; i < sizeof ties / sizeof ties[0]; i++) {
-		if (strcmp(name, ties[i].element) != 0)
+	for (size_t i = 0; i < sizeof blockers / sizeof blockers[0]; i++) {
+		if (strcmp(name, blockers[i].element) != 0)
 			continue;
-		r = xml_prop(n, ties[i].attr, kind, sizeof kind, err);
+		r = xml_prop(n, blockers[i].attr, kind, sizeof kind, err);
 		if (r < 0)
 			return r;
-		if (!ties[i].value || strcmp(kind, ties[i].value) == 0)
-			return tie(h, "<%s %s='%s'> %s", name, ties[i].attr, kind, ties[i].why);
+		if (!blockers[i].value || strcmp(kind, blockers[i].value) == 0)
+			return tie(h, "<%s %s='%s'> %s", name, blockers[i].attr, kind,
+				   blockers[i].why);
 	}
 	r = xml_prop(n, "type", kind, sizeof kind, err);
 	if (r == 0 && strcmp(name, "interface") == 0)

@@ -9,7 +9,7 @@
 #include "lib/util/xml.h"
 
 #define DOMXML_MAX_IMAGES 16
-#define DOMXML_MAX_TIES 16 /* further ones are dropped */
+#define DOMXML_MAX_BLOCKERS 16 /* further ones are dropped */
 
 struct domxml_image {
 	char element[24]; /* "kernel" */
@@ -17,8 +17,8 @@ struct domxml_image {
 };
 
 struct domxml_host {
-	unsigned int nties;
-	char ties[DOMXML_MAX_TIES][400]; /* element, why, and after "; " the cure */
+	unsigned int nblockers;
+	char blockers[DOMXML_MAX_BLOCKERS][400]; /* element, why, and after "; " the cure */
 	unsigned int nimages;
 	struct domxml_image images[DOMXML_MAX_IMAGES];
 };

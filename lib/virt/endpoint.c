@@ -67,7 +67,7 @@ int endpoint_init(const char *hypervisor, const char *transport, const char *nod
 		 (int)driver, hypervisor, transport, host, (int)path_len, path,
 		 endpoint.transport == ENDPOINT_SSH ? "?no_tty=1" : "");
 	if (endpoint.transport != ENDPOINT_SSH)
-		snprintf(endpoint.ram_uri, sizeof endpoint.ram_uri, "tcp://%s", host);
+		snprintf(endpoint.migrate_uri, sizeof endpoint.migrate_uri, "tcp://%s", host);
 	/* Not for a name: the target would resolve it by itself, perhaps to a loopback address. */
 	if (endpoint.transport != ENDPOINT_SSH && address_kind(address) != ADDRESS_NAME)
 		snprintf(endpoint.listen, sizeof endpoint.listen, "%s", address);

@@ -19,7 +19,7 @@ struct endpoint {
 	char node[NAME_SIZE];
 	char address[ADDRESS_SIZE]; /* the node's name, or its address on the migration network */
 	char libvirt_uri[2 * NAME_SIZE];
-	char ram_uri[ADDRESS_SIZE + 16]; /* "": inside libvirt's connection */
+	char migrate_uri[ADDRESS_SIZE + 16]; /* "": inside libvirt's connection */
 	char listen[ADDRESS_SIZE]; /* where the target's QEMU listens; "": on all addresses */
 };
 

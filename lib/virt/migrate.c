@@ -90,9 +90,9 @@ static int call_params(struct call *c, struct ferry_error *err)
 		c->flags |= VIR_MIGRATE_PARALLEL;
 	if (m->convergence == VIRT_CONVERGE_AUTO)
 		c->flags |= VIR_MIGRATE_AUTO_CONVERGE;
-	if (m->endpoint->ram_uri[0])
+	if (m->endpoint->migrate_uri[0])
 		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
-						VIR_MIGRATE_PARAM_URI, m->endpoint->ram_uri);
+						VIR_MIGRATE_PARAM_URI, m->endpoint->migrate_uri);
 	if (m->endpoint->listen[0])
 		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
 						VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
@@ -134,9 +134,9 @@ static int progress_of(struct virt_dom *dom, struct virt_progress *ret)
 		ret->total = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_TOTAL);
 		ret->processed = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
 		ret->remaining = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_REMAINING);
-		ret->changes = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
-			       stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
-		ret->goes = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_BPS);
+		ret->dirty_rate = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
+				  stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
+		ret->transfer_rate = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_BPS);
 		ret->iteration = (unsigned int)stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_ITERATION);
 		dom->api->virTypedParamsGetInt(p, n, VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE,
 					       &throttle);

@@ -12,8 +12,8 @@
 /* Bytes sent a second, as QEMU measures them; the average until it has. */
 static uint64_t speed(const struct virt_progress *p)
 {
-	if (p->goes > 0 || p->elapsed_ms <= 0)
-		return p->goes;
+	if (p->transfer_rate > 0 || p->elapsed_ms <= 0)
+		return p->transfer_rate;
 	return p->processed / (uint64_t)p->elapsed_ms * 1000;
 }
 
@@ -79,5 +79,5 @@ int precopy_timeout_error(const struct precopy_round *r, const struct virt_progr
 			 "the memory did not arrive in time: it changes at %.1f MiB/s and goes at "
 			 "%.1f MiB/s, and after %lld s %.1f MiB of %.1f MiB had to be sent again; "
 			 "%s migration_bandwidth, migration_downtime or migrate_to's timeout",
-			 (double)p->changes / MIB, goes, s, again, all, cure);
+			 (double)p->dirty_rate / MIB, goes, s, again, all, cure);
 }

@@ -20,8 +20,8 @@ enum virt_convergence {
 struct virt_progress {
 	int64_t elapsed_ms, left_ms; /* since it began, and until it is given up */
 	uint64_t total, processed, remaining; /* bytes of RAM */
-	uint64_t changes, goes; /* bytes a second that the guest changes, and that are sent; 0: not
-				   known yet */
+	uint64_t dirty_rate, transfer_rate; /* bytes a second that the guest changes, and that are
+				   sent; 0: not known yet */
 	unsigned int iteration; /* 1: all memory is sent for the first time; each later one sends
 				   what has changed meanwhile */
 	unsigned int throttle; /* percentage by which QEMU slows the guest's CPUs down */

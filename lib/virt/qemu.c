@@ -152,8 +152,8 @@ static bool qemu_is_alive(const struct domstatus *status)
 }
 
 /*
- * Read the log from domlog_from(POSITION) to its end; 0 stands for its current size, which is
- * returned in *RET_SIZE. NULL if it is unreadable.
+ * Read the log from domlog_tail_offset(POSITION) to its end; 0 stands for its current size, which
+ * is returned in *RET_SIZE. NULL if it is unreadable.
  */
 static char *read_log(const char *domain, uint64_t position, uint64_t *ret_size)
 {
@@ -166,7 +166,7 @@ static char *read_log(const char *domain, uint64_t position, uint64_t *ret_size)
 	if (fd < 0 || fstat(fd, &st) < 0 || st.st_size <= 0)
 		return NULL;
 	size = (uint64_t)st.st_size;
-	from = domlog_from(position ? position : size);
+	from = domlog_tail_offset(position ? position : size);
 	if (size < position || size - from > LOG_READ_MAX)
 		return NULL;
 	text = malloc((size_t)(size - from));
@@ -189,7 +189,8 @@ static bool qemu_log_migrated(const char *domain, const struct domlog_position *
 	uint64_t size = 0;
 	ferry_autofree char *text = since->size ? read_log(domain, since->size, &size) : NULL;
 
-	return text && domlog_migrated(since, text, (size_t)(size - domlog_from(since->size)));
+	return text &&
+	       domlog_migrated(since, text, (size_t)(size - domlog_tail_offset(since->size)));
 }
 
 static int qemu_finish_save_header(void *header, struct ferry_error *err)

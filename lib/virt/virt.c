@@ -147,8 +147,9 @@ void virt_dom_free(struct virt_dom *dom)
 
 bool virt_paused_by_user(const struct virt_info *i)
 {
-	return i->run == VIRT_PAUSED_USER && i->meta.state == RUN_META_RUNNING &&
-	       (domstate_from_api(i->state, i->reason) == VIRT_PAUSED_USER || i->meta.user_paused);
+	return i->state == VIRT_PAUSED_USER && i->meta.state == RUN_META_RUNNING &&
+	       (domstate_from_api(i->raw_state, i->raw_reason) == VIRT_PAUSED_USER ||
+		i->meta.user_paused);
 }
 
 static int look_mark(struct virt_dom *dom, struct run_meta *ret_run_meta, struct ferry_error *err)
@@ -179,7 +180,7 @@ static bool at_rest(struct virt_dom *dom, const struct virt_info *i)
 {
 	virDomainJobInfo job;
 
-	return i->run == VIRT_PAUSED_MIGRATING && i->reason == VIR_DOMAIN_PAUSED_MIGRATION &&
+	return i->state == VIRT_PAUSED_MIGRATING && i->raw_reason == VIR_DOMAIN_PAUSED_MIGRATION &&
 	       (i->meta.state == RUN_META_HELD || i->meta.user_paused) &&
 	       dom->api->virDomainGetJobInfo(dom->dom, &job) == 0 &&
 	       !virt_job_type_active(job.type);
@@ -187,7 +188,7 @@ static bool at_rest(struct virt_dom *dom, const struct virt_info *i)
 
 int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry_error *err)
 {
-	struct virt_info i = { .run = VIRT_OFF };
+	struct virt_info i = { .state = VIRT_OFF };
 	const char *name = dom->api->virDomainGetName(dom->dom);
 	int r;
 
@@ -197,13 +198,13 @@ int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry
 	strcpy(i.name, name);
 	if (dom->api->virDomainGetUUIDString(dom->dom, i.uuid) < 0)
 		return virt_api_error(dom->api, err, "cannot read the domain's UUID");
-	if (dom->api->virDomainGetState(dom->dom, &i.state, &i.reason, 0) < 0) {
+	if (dom->api->virDomainGetState(dom->dom, &i.raw_state, &i.raw_reason, 0) < 0) {
 		if (virt_api_errno(dom->api) != VIR_ERR_NO_DOMAIN)
 			return virt_api_error(dom->api, err, "cannot read the domain's state");
 		*ret_info = i;
 		return 0;
 	}
-	i.run = domstate_from_api(i.state, i.reason);
+	i.state = domstate_from_api(i.raw_state, i.raw_reason);
 	i.persistent = dom->api->virDomainIsPersistent(dom->dom) == 1;
 	if (i.persistent) {
 		int autostart = 0;
@@ -214,14 +215,14 @@ int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry
 		i.autostart = autostart != 0;
 		i.managed_save = dom->api->virDomainHasManagedSaveImage(dom->dom, 0) == 1;
 	}
-	if (i.run != VIRT_OFF) {
+	if (i.state != VIRT_OFF) {
 		r = look_mark(dom, &i.meta, err);
 		if (r == -ENOENT)
-			i.run = VIRT_OFF;
+			i.state = VIRT_OFF;
 		else if (r < 0)
 			return r;
 		if (at_rest(dom, &i))
-			i.run = VIRT_PAUSED_USER;
+			i.state = VIRT_PAUSED_USER;
 	}
 	*ret_info = i;
 	return 0;

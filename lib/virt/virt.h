@@ -59,8 +59,11 @@ static inline void virt_cleanup_dom(struct virt_dom **dom)
 #define virt_autodom ferry_cleanup(virt_cleanup_dom)
 
 struct virt_info {
-	enum virt_state run;
-	int state, reason; /* libvirt's numbers */
+	union {
+		enum virt_state state;
+		enum virt_state run; /* former name, until all callers are converted */
+	};
+	int raw_state, raw_reason; /* libvirt's numbers */
 	bool persistent;
 	bool autostart, managed_save; /* only of a persistent domain */
 	char name[NAME_SIZE], uuid[UUID_SIZE];

@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	size -= 2;
 	at = (size_t)(data[0] << 8 | data[1]) % (size + 1);
-	from = (size_t)domlog_from(at);
+	from = (size_t)domlog_tail_offset(at);
 	since = domlog_position(log + from, at);
 	must(since.size == at && since.sum <= INT64_MAX);
 	if (!domlog_migrated(&since, log + from, size - from))

@@ -40,7 +40,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (domxml_parse(xml, strlen(xml), &again, &e) < 0)
 		return 0;
 	must(strcmp(again.name, d.name) == 0 && again.ndisks == d.ndisks);
-	must(strcmp(again.origin.path, d.origin.path) == 0 && again.host.nties == d.host.nties);
+	must(strcmp(again.origin.path, d.origin.path) == 0 &&
+	     again.host.nblockers == d.host.nblockers);
 	must(again.meta.state == held.state && again.meta.epoch == held.epoch &&
 	     strcmp(again.meta.move, held.move) == 0 &&
 	     strcmp(again.meta.source, held.source) == 0);

@@ -27,7 +27,7 @@
 /* A move began when LOG was AT bytes long; what does NOW, the whole log as it is now, say of it? */
 static bool says(const char *log, size_t at, const char *now)
 {
-	const size_t from = (size_t)domlog_from(at), len = strlen(now);
+	const size_t from = (size_t)domlog_tail_offset(at), len = strlen(now);
 	const struct domlog_position since = domlog_position(log + from, at);
 
 	return len > from && domlog_migrated(&since, now + from, len - from);

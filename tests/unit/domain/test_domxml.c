@@ -271,8 +271,8 @@ static void test_status_files(void **state)
 
 	(void)state;
 	assert_int_equal(domstatus_parse(xml, len, &s, NULL), 0);
-	assert_string_equal(s.state, "running");
-	assert_string_equal(s.reason, "unpaused");
+	assert_string_equal(s.state_name, "running");
+	assert_string_equal(s.reason_name, "unpaused");
 	assert_string_equal(s.name, "vm1");
 	assert_string_equal(s.uuid, "a8282f87-25c0-42d0-8974-2ae778942970");
 	assert_int_equal(s.pid, 5080);
@@ -281,8 +281,8 @@ static void test_status_files(void **state)
 	free(xml);
 	xml = fixture_read("libvirt/status-9.0-arriving.xml", &len);
 	assert_int_equal(domstatus_parse(xml, len, &s, NULL), 0);
-	assert_string_equal(s.state, "paused");
-	assert_string_equal(s.reason, "migration");
+	assert_string_equal(s.state_name, "paused");
+	assert_string_equal(s.reason_name, "migration");
 	assert_int_equal(s.meta.state, RUN_META_HELD);
 	assert_string_equal(s.meta.source, "node1");
 	assert_false(s.migrated);

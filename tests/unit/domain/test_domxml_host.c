@@ -202,7 +202,7 @@ static void test_live(void **state)
 
 	(void)state;
 	assert_int_equal(domxml_parse(live, strlen(live), &dom, &e), 0);
-	assert_int_equal(dom.host.nties, 0);
+	assert_int_equal(dom.host.nblockers, 0);
 	if (check_gated(&e) < 0)
 		fail_msg("%s", e.text);
 	free(live);

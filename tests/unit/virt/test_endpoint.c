@@ -13,7 +13,7 @@
 
 static const struct {
 	const char *hypervisor, *transport, *address;
-	const char *libvirt_uri, *ram_uri, *listen;
+	const char *libvirt_uri, *migrate_uri, *listen;
 } rows[] = {
 	{ "qemu:///system", "tls", "node2", "qemu+tls://node2/system", "tcp://node2", "" },
 	{ "qemu:///system", "tcp", "10.78.0.2", "qemu+tcp://10.78.0.2/system", "tcp://10.78.0.2",
@@ -41,7 +41,7 @@ static void test_uris(void **state)
 				  "a test", &w, &e) < 0)
 			fail_msg("row %zu: %s", i, e.text);
 		assert_string_equal(w.libvirt_uri, rows[i].libvirt_uri);
-		assert_string_equal(w.ram_uri, rows[i].ram_uri);
+		assert_string_equal(w.migrate_uri, rows[i].migrate_uri);
 		assert_string_equal(w.listen, rows[i].listen);
 		assert_string_equal(w.node, "node2");
 		assert_string_equal(w.address, rows[i].address);

@@ -24,8 +24,8 @@ static struct virt_progress look(unsigned int iteration, int64_t left_ms, uint64
 				       .total = 1024 * MIB,
 				       .processed = 4096 * MIB,
 				       .remaining = remaining_mib * MIB,
-				       .changes = 150 * MIB,
-				       .goes = 100 * MIB,
+				       .dirty_rate = 150 * MIB,
+				       .transfer_rate = 100 * MIB,
 				       .iteration = iteration };
 }
 
@@ -83,7 +83,7 @@ static void test_speed_that_is_not_known(void **state)
 
 	(void)state;
 	precopy_update(&r, &p);
-	p.goes = 0; /* 4096 MiB in a minute */
+	p.transfer_rate = 0; /* 4096 MiB in a minute */
 	assert_true(precopy_pause_now(&r, &p, SPAN));
 	p.elapsed_ms = 0;
 	assert_false(precopy_pause_now(&r, &p, SPAN));
