@@ -23,8 +23,6 @@ AC_PROG_AWK
 AC_PROG_MKDIR_P
 PKG_PROG_PKG_CONFIG
 AS_IF([test -z "$PKG_CONFIG"], [FERRY_MISSING([pkg-config], [pkg-config], [pkgconf-pkg-config])])
-AC_CHECK_PROGS([XSLTPROC], [xsltproc])
-AS_IF([test -z "$XSLTPROC"], [FERRY_MISSING([xsltproc], [xsltproc], [libxslt])])
 
 FERRY_NEED([LIBVIRT], [libvirt >= 9.0], [libvirt-dev], [libvirt-devel])
 FERRY_NEED([BLKID], [blkid], [libblkid-dev], [libblkid-devel])

@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# For an agent NAME: agents/NAME.in (POSIX sh; @sbindir@ and @pkgdatadir@ are filled in here) and
-# agents/NAME.xml (its meta-data, printed by the action meta-data).
+# Every agent is agent.in with the path of its helper, which has the parameters and the meta-data.
 
 AGENTS = agents/drbd agents/gate agents/receiver agents/vm
-AGENT_XML = agents/drbd.xml agents/gate.xml agents/receiver.xml agents/vm.xml
+
+# In a pattern rule whose stem is the name of an agent
+AGENT_HELPER = $(patsubst ferry-receiver,ferryd,ferry-$*)
 
 agent_SCRIPTS = $(AGENTS)
-dist_pkgdata_DATA = $(AGENT_XML) agents/ra-api-1.1.dtd
-EXTRA_DIST += $(AGENTS:=.in)
+dist_pkgdata_DATA = agents/ra-api-1.1.dtd
+EXTRA_DIST += agents/agent.in
 CLEANFILES += $(AGENTS)
 
-$(AGENTS): %: %.in Makefile
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) -e 's|@sbindir[@]|$(sbindir)|g' \
-		-e 's|@pkgdatadir[@]|$(pkgdatadir)|g' -e 's|@VERSION[@]|$(VERSION)|g' \
+$(AGENTS): agents/%: agents/agent.in Makefile
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) 's|@helper[@]|$(sbindir)/$(AGENT_HELPER)|' \
 		$< >$@.tmp && chmod 755 $@.tmp && mv $@.tmp $@

@@ -1,20 +1,24 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Man pages: doc/man/*.8 and ferry-*.7 are plain roff; ocf_ferry_NAME.7 is made from agents/NAME.xml.
+# The helpers generate the agents' manuals, and the verbs and options in their own.
 
 MAN_PAGES = doc/man/ferry-drbd.8 doc/man/ferry-fence.8 doc/man/ferry-gate.8 \
 	doc/man/ferry-vm.8 doc/man/ferry-xfer.8 doc/man/ferryd.8
 AGENT_MAN_PAGES = doc/man/ocf_ferry_drbd.7 doc/man/ocf_ferry_gate.7 doc/man/ocf_ferry_receiver.7 \
 	doc/man/ocf_ferry_vm.7
 
-dist_man8_MANS = $(MAN_PAGES)
-dist_man7_MANS = doc/man/ferry-host.7
+man8_MANS = $(MAN_PAGES)
 man7_MANS = $(AGENT_MAN_PAGES)
-EXTRA_DIST += doc/agent-man.xsl doc/transfer-states.dot
-CLEANFILES += $(AGENT_MAN_PAGES)
+dist_man7_MANS = doc/man/ferry-host.7
+EXTRA_DIST += $(MAN_PAGES:=.in) doc/transfer-states.dot
+CLEANFILES += $(MAN_PAGES) $(AGENT_MAN_PAGES)
 
-$(AGENT_MAN_PAGES): doc/man/ocf_ferry_%.7: agents/%.xml doc/agent-man.xsl
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(XSLTPROC) --novalid --nonet --stringparam version '$(VERSION)' \
-		$(srcdir)/doc/agent-man.xsl $< >$@.tmp && mv $@.tmp $@
+$(MAN_PAGES): doc/man/%.8: doc/man/%.8.in %
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && { \
+		$(SED) '/^@VERBS_AND_OPTIONS[@]$$/,$$d' $< && ./$* --roff && \
+		$(SED) '1,/^@VERBS_AND_OPTIONS[@]$$/d' $<; } >$@.tmp && mv $@.tmp $@
+
+$(AGENT_MAN_PAGES): doc/man/ocf_ferry_%.7: $(sbin_PROGRAMS)
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && ./$(AGENT_HELPER) --roff-agent >$@.tmp && mv $@.tmp $@
 
 # Examples of one guest: what the demo loads and tests/sim puts before the scheduler, its disk and its XML.
 exampledir = $(docdir)/examples

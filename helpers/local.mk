@@ -6,11 +6,10 @@ sbin_PROGRAMS += ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
 HELPER_COMMON = \
 	helpers/common/cli.c \
 	helpers/common/cli.h \
-	helpers/common/cli_args.c \
-	helpers/common/cli_priv.h \
-	helpers/common/cli_usage.c \
-	helpers/common/cli_usage.h \
-	helpers/common/cli_value.c \
+	helpers/common/describe.c \
+	helpers/common/describe.h \
+	helpers/common/param.c \
+	helpers/common/param.h \
 	helpers/common/watchdog.c \
 	helpers/common/watchdog.h
 
@@ -27,8 +26,8 @@ ferry_vm_SOURCES = $(HELPER_COMMON) \
 	helpers/vm/checkpoints.c \
 	helpers/vm/checkpoints.h \
 	helpers/vm/main.c \
-	helpers/vm/options.c \
-	helpers/vm/options.h \
+	helpers/vm/params.c \
+	helpers/vm/params.h \
 	helpers/vm/stop_params.c \
 	helpers/vm/stop_params.h
 
@@ -42,6 +41,7 @@ ferry_xfer_SOURCES = $(HELPER_COMMON) \
 	helpers/xfer/job.c \
 	helpers/xfer/job.h \
 	helpers/xfer/main.c \
+	helpers/xfer/params.h \
 	helpers/xfer/progress.c \
 	helpers/xfer/progress.h
 

@@ -45,10 +45,11 @@ include tests/virt/local.mk
 
 TESTS += $(dist_check_SCRIPTS)
 EXTRA_DIST += \
+	tests/agents.sh \
 	tests/bench \
 	tests/check \
 	tests/cli/parameters.txt \
-	tests/cli/says.sh \
+	tests/cli/lib.sh \
 	tests/demo \
 	tests/fixtures \
 	tests/fuzz/corpus \

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The helpers' main program: command line, OCF environment, parameter values and exit code. */
 #include "helpers/common/cli.h"
 
 #include <errno.h>
+#include <getopt.h>
 #include <json-c/json.h>
 #include <signal.h>
 #include <stdio.h>
@@ -10,16 +12,556 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "helpers/common/cli_priv.h"
-#include "helpers/common/cli_usage.h"
+#include "helpers/common/describe.h"
 #include "helpers/common/watchdog.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-#define MIN_TIMEOUT_MS 500
-#define MAX_TIMEOUT_MS (7LL * 24 * 3600 * 1000)
+#define MAX_PARAMS 128
+/* Values are truncated in errors, so that the hint still fits. */
+#define SHOWN_VALUE_MAX 64
 
-static void on_log(void *arg, enum log_level level, const char *line)
+struct cli {
+	const struct cli_program *program;
+	const struct cli_verb *verb;
+	/* NULL unless called by the agent */
+	const struct cli_action *action;
+	/* Indexed like program->params; NULL if unset or empty */
+	const char *values[MAX_PARAMS];
+	const char *timeout;
+	bool help, version, json;
+	int64_t timeout_ms;
+	struct ferry_deadline deadline;
+	struct utsname host;
+	struct json_object *answer;
+	/* The first invalid value that a lenient verb has ignored */
+	struct ferry_error *ignored;
+};
+
+#define PARAM_STRUCT struct cli
+static const struct param timeout_param = {
+	.name = "timeout",
+	PARAM_INT(timeout_ms, 500, 7LL * 24 * 3600 * 1000),
+	.env = "OCF_RESKEY_CRM_meta_timeout",
+};
+
+/* Parameter values */
+
+static int find_param(const struct cli *cli, const char *name)
+{
+	for (int i = 0; cli->program->params[i].name; i++)
+		if (strcmp(cli->program->params[i].name, name) == 0)
+			return i;
+	return -1;
+}
+
+static int param_index(const struct cli *cli, const char *name)
+{
+	int i = find_param(cli, name);
+
+	if (i < 0 || i >= MAX_PARAMS)
+		abort();
+	return i;
+}
+
+const char *cli_get(const struct cli *cli, const char *name)
+{
+	int i = param_index(cli, name);
+
+	return cli->values[i] ? cli->values[i] : cli->program->params[i].default_value;
+}
+
+static const char *get_if_declared(const struct cli *cli, const char *name)
+{
+	return find_param(cli, name) < 0 ? NULL : cli_get(cli, name);
+}
+
+void cli_set(struct cli *cli, const char *name, const char *value)
+{
+	cli->values[param_index(cli, name)] = value && *value ? value : NULL;
+}
+
+/* The name by which a cluster administrator knows PARAM. */
+static const char *ocf_name(const struct param *param)
+{
+	static const char prefix[] = "OCF_RESKEY_";
+
+	if (!param->env)
+		return param->name;
+	return strncmp(param->env, prefix, strlen(prefix)) == 0 ? param->env + strlen(prefix)
+								: param->env;
+}
+
+static int refuse_value(const struct cli *cli, const struct param *param, const char *value,
+			const char *hint, struct ferry_error *err)
+{
+	const char *ellipsis = strlen(value) > SHOWN_VALUE_MAX ? "..." : "";
+	char option[PARAM_NAME_SIZE];
+
+	if (cli->action)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s=\"%.*s\"%s: %s",
+				 ocf_name(param), SHOWN_VALUE_MAX, value, ellipsis, hint);
+	return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "--%s \"%.*s\"%s: %s",
+			 param_option_name(param, option), SHOWN_VALUE_MAX, value, ellipsis, hint);
+}
+
+int cli_refuse(const struct cli *cli, const char *name, struct ferry_error *err, const char *fmt,
+	       ...)
+{
+	const struct param *param = &cli->program->params[param_index(cli, name)];
+	const char *value = cli_get(cli, name);
+	char hint[320];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(hint, sizeof hint, fmt, ap);
+	va_end(ap);
+	return refuse_value(cli, param, value ? value : "", hint, err);
+}
+
+int cli_require(const struct cli *cli, const char *name, struct ferry_error *err)
+{
+	const struct param *param = &cli->program->params[param_index(cli, name)];
+	char option[PARAM_NAME_SIZE];
+
+	if (cli_get(cli, name))
+		return 0;
+	if (cli->action)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not set: it is required",
+				 ocf_name(param));
+	return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s requires --%s %s; see %s %s --help",
+			 cli->verb->name, param_option_name(param, option), param_metavar(param),
+			 cli->program->name, cli->verb->name);
+}
+
+static int parse_value(const struct cli *cli, const struct param *param, const char *value,
+		       void *dest, struct ferry_error *err)
+{
+	struct ferry_error hint = FERRY_ERROR_INIT;
+
+	if (!value || !param->size)
+		return 0;
+	if (param->type->parse(param, value, (char *)dest + param->offset, &hint) < 0)
+		return refuse_value(cli, param, value, hint.text, err);
+	return 0;
+}
+
+static int read_param(const struct cli *cli, const struct param *param, void *dest,
+		      struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const char *fallback = param->default_value;
+
+	if (parse_value(cli, param, cli_get(cli, param->name), dest, &cause) == 0)
+		return 0;
+	if ((cli->verb->flags & VERB_LENIENT) &&
+	    (param->flags & (PARAM_LENIENT | PARAM_RELOADABLE))) {
+		if (fallback)
+			error_set(cli->ignored, OCF_DEGRADED, 0, "%s; using %s", cause.text,
+				  fallback);
+		else
+			error_set(cli->ignored, OCF_DEGRADED, 0, "%s; ignored", cause.text);
+		return parse_value(cli, param, fallback, dest, err);
+	}
+	/* Validation continues after an error, and a choice has no value that means "unset". */
+	if (param->choices)
+		parse_value(cli, param, fallback, dest, NULL);
+	return error_set(err, cause.code, cause.err, "%s", cause.text);
+}
+
+int cli_read_params(const struct cli *cli, void *dest, struct ferry_error *err)
+{
+	int r = 0;
+
+	for (const struct param *param = cli->program->params; param->name; param++)
+		if (read_param(cli, param, dest, err) < 0)
+			r = -EINVAL;
+	return r;
+}
+
+void cli_collect_params(const struct cli *cli, void *dest, struct findings *findings)
+{
+	for (const struct param *param = cli->program->params; param->name; param++)
+		read_param(cli, param, dest, findings_next(findings));
+}
+
+unsigned int cli_verb_id(const struct cli *cli)
+{
+	return cli->verb->id;
+}
+
+bool cli_is_agent(const struct cli *cli)
+{
+	return cli->action != NULL;
+}
+
+bool cli_json(const struct cli *cli)
+{
+	return cli->json;
+}
+
+struct ferry_deadline cli_deadline(const struct cli *cli)
+{
+	return cli->deadline;
+}
+
+const char *cli_node(const struct cli *cli)
+{
+	const char *node = get_if_declared(cli, "node");
+
+	return node ? node : cli->host.nodename;
+}
+
+void cli_answer(const struct cli *cli, const char *name, struct json_object *value)
+{
+	if (cli->answer)
+		json_object_object_add(cli->answer, name, value);
+	else
+		json_object_put(value);
+}
+
+/* Running a verb */
+
+/* The part of the timeout that is reserved for reporting a failure: 10%, within 0.2 to 5 s. */
+static int64_t timeout_margin(int64_t timeout_ms)
+{
+	int64_t margin = timeout_ms / 10;
+
+	return margin < 200 ? 200 : margin > 5000 ? 5000 : margin;
+}
+
+static int set_deadline(struct cli *cli, struct ferry_error *err)
+{
+	int r;
+
+	cli->timeout_ms = (cli->verb->flags & VERB_SLOW) ? CLI_SLOW_TIMEOUT_MS : CLI_TIMEOUT_MS;
+	r = parse_value(cli, &timeout_param, cli->timeout, cli, err);
+	/* Even after an error, because is_stopped() may need it. */
+	cli->deadline = deadline_in(cli->timeout_ms - timeout_margin(cli->timeout_ms));
+	return r;
+}
+
+static int check_usage(const struct cli *cli, struct ferry_error *err)
+{
+	const struct cli_verb *verb = cli->verb;
+	char option[PARAM_NAME_SIZE];
+
+	for (int i = 0; cli->program->params[i].name; i++) {
+		const struct param *param = &cli->program->params[i];
+
+		if (param_is_required(param, verb->id) && cli_require(cli, param->name, err) < 0)
+			return -EINVAL;
+		if (cli->values[i] && !param_applies(param, verb->id))
+			return error_set(err, OCF_ERR_ARGS, EINVAL,
+					 "%s takes no --%s; see %s %s --help", verb->name,
+					 param_option_name(param, option), cli->program->name,
+					 verb->name);
+	}
+	return 0;
+}
+
+static bool verb_is(const struct cli *cli, const char *name)
+{
+	return strcmp(cli->verb->name, name) == 0;
+}
+
+/*
+ * Parts of /proc and of the kernel's tables are hidden from other users, and must not be mistaken
+ * for absent. Only validation below level 10 does not examine the host.
+ */
+static int check_root(const struct cli *cli, struct ferry_error *err)
+{
+	if (geteuid() == 0 || (verb_is(cli, "validate") && atoi(cli_get(cli, "level")) < 10))
+		return 0;
+	return error_set(err, OCF_ERR_PERM, EPERM, "%s %s: must be run as root", cli->program->name,
+			 cli->verb->name);
+}
+
+static void start_watchdog(const struct cli *cli)
+{
+	const char *resource = get_if_declared(cli, "drbd_resource");
+	const struct trace trace = {
+		.program = cli->program->name,
+		.verb = cli->verb->name,
+		.resource = resource ? resource : get_if_declared(cli, "gate"),
+		.domain = get_if_declared(cli, "domain"),
+	};
+
+	watchdog_start(&trace, cli->timeout_ms - timeout_margin(cli->timeout_ms) / 2, cli->json);
+}
+
+static int run_traced(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	bool quiet = cli->verb->flags & VERB_QUIET;
+	int64_t start_ms = now_ms();
+	int r;
+
+	start_watchdog(cli);
+	if (!quiet)
+		trace_event("begin", "%s", "");
+	r = cli->verb->run(cli, ret_code, err);
+	watchdog_disarm();
+	if (r < 0) {
+		error_set(err, OCF_ERR_GENERIC, -r, "%s %s: %s", cli->program->name,
+			  cli->verb->name, strerror(-r));
+		*ret_code = err->code;
+	}
+	if (!quiet || r < 0)
+		trace_event("end", "code %d after %lld ms%s%s", *ret_code,
+			    (long long)(now_ms() - start_ms), r < 0 ? ": " : "", err->text);
+	return r;
+}
+
+/* Returns the exit code. ERR is left filled only if there is an exit reason. */
+static int run_verb(struct cli *cli, struct ferry_error *err)
+{
+	int code = OCF_SUCCESS;
+
+	if (set_deadline(cli, err) < 0 || check_usage(cli, err) < 0 || check_root(cli, err) < 0)
+		return err->code;
+	if (cli->action && cli->program->agent->prepare)
+		cli->program->agent->prepare(cli);
+	if (run_traced(cli, &code, err) < 0)
+		return code;
+
+	/* A monitor reports an ignored value as degraded, so that crm_mon shows it. */
+	if (cli->ignored->code && !verb_is(cli, "monitor")) {
+		log_warning("%s", cli->ignored->text);
+	} else if (cli->ignored->code && code == OCF_SUCCESS) {
+		code = OCF_DEGRADED;
+		*err = *cli->ignored;
+	}
+	if (!ocf_is_degraded(code))
+		error_clear(err);
+	return code;
+}
+
+/* Invocation by the resource agent */
+
+/* Replace exit codes from which Pacemaker would draw the wrong conclusion (see tests/sim). */
+static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *err)
+{
+	/* After a probe, 6 means "active, so stop it"; 2 only bans the resource from the node. */
+	if (verb_is(cli, "monitor") && code == OCF_ERR_CONFIGURED)
+		return OCF_ERR_ARGS;
+
+	/* These would ban the node, and have the disk promoted elsewhere under a running guest. */
+	if (verb_is(cli, "migrate-to") &&
+	    (code == OCF_ERR_ARGS || code == OCF_ERR_UNIMPLEMENTED || code == OCF_ERR_INSTALLED))
+		return OCF_ERR_GENERIC;
+
+	/* A refused start is followed by a stop with the same values, whose failure means fencing.
+	 */
+	if (strcmp(cli->action->name, "stop") == 0 && code == OCF_ERR_CONFIGURED &&
+	    cli->program->agent->is_stopped(cli)) {
+		log_warning("%s; the resource cannot be active, nothing to stop", err->text);
+		error_clear(err);
+		return OCF_SUCCESS;
+	}
+	return code;
+}
+
+static int run_action(struct cli *cli, const char *name, struct ferry_error *err)
+{
+	const struct cli_program *program = cli->program;
+	const struct cli_action *action = program->agent->actions;
+
+	if (strcmp(name, "meta-data") == 0) {
+		describe_metadata(program);
+		return OCF_SUCCESS;
+	}
+	while (action->name && strcmp(action->name, name) != 0)
+		action++;
+	if (!action->name) {
+		error_set(err, OCF_ERR_UNIMPLEMENTED, ENOSYS, "ocf:ferry:%s has no action '%s'",
+			  program->agent->name, name);
+		return err->code;
+	}
+	cli->action = action;
+	cli->verb = program->verbs;
+	while (cli->verb->id != action->verb)
+		cli->verb++;
+
+	cli->timeout = param_getenv(&timeout_param);
+	for (const struct param *param = program->params; param->name; param++)
+		if (param_applies(param, action->verb))
+			cli_set(cli, param->name, param_getenv(param));
+	if (action->omit)
+		cli_set(cli, action->omit, NULL);
+	return agent_exit_code(cli, run_verb(cli, err), err);
+}
+
+/* Invocation from the command line */
+
+/* OPT_PARAM + N stands for entry N of the parameter table. */
+enum { OPT_POSITIONAL = 1, OPT_HELP = 1000, OPT_VERSION, OPT_JSON, OPT_TIMEOUT, OPT_PARAM };
+
+static const struct option *long_options(const struct param *params)
+{
+	static const struct option common[] = {
+		{ "help", no_argument, NULL, OPT_HELP },
+		{ "version", no_argument, NULL, OPT_VERSION },
+		{ "json", no_argument, NULL, OPT_JSON },
+		{ "timeout", required_argument, NULL, OPT_TIMEOUT },
+		{ 0 },
+	};
+	static struct option options[MAX_PARAMS + sizeof common / sizeof *common];
+	static char names[MAX_PARAMS][PARAM_NAME_SIZE];
+	int n;
+
+	for (n = 0; params[n].name; n++) {
+		if (n == MAX_PARAMS)
+			abort();
+		options[n] = (struct option){
+			.name = param_option_name(&params[n], names[n]),
+			.has_arg = param_metavar(&params[n]) ? required_argument : no_argument,
+			.val = OPT_PARAM + n,
+		};
+	}
+	memcpy(options + n, common, sizeof common);
+	return options;
+}
+
+static const struct cli_verb *find_verb(const struct cli_program *program, const char *name)
+{
+	for (const struct cli_verb *verb = program->verbs; verb->name; verb++)
+		if (strcmp(verb->name, name) == 0)
+			return verb;
+	return NULL;
+}
+
+static int unknown_verb(const struct cli_program *program, const char *name,
+			struct ferry_error *err)
+{
+	char list[512] = "";
+	size_t len = 0;
+
+	for (const struct cli_verb *verb = program->verbs; verb->name && len < sizeof list; verb++)
+		len += (size_t)snprintf(list + len, sizeof list - len, " %s", verb->name);
+	return error_set(err, OCF_ERR_UNIMPLEMENTED, ENOSYS,
+			 "%s: unknown verb \"%s\"; expected one of:%s", program->name, name, list);
+}
+
+static int invalid_option(int opt, const char *arg, struct ferry_error *err)
+{
+	if (opt == ':')
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "%s requires a value", arg);
+	if (optopt >= OPT_HELP)
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "%s takes no value", arg);
+	return error_set(err, OCF_ERR_ARGS, EINVAL, "unknown or ambiguous option %s; see --help",
+			 arg);
+}
+
+struct positionals {
+	const char *first;
+	size_t nargs; /* after the verb */
+};
+
+/* WORD is the verb, the second word of the verb, or one of the verb's arguments. */
+static int parse_positional(struct cli *cli, struct positionals *seen, const char *word,
+			    struct ferry_error *err)
+{
+	char joined[64];
+
+	if (!seen->first) {
+		seen->first = word;
+		cli->verb = find_verb(cli->program, word);
+		return 0;
+	}
+	if (!cli->verb) {
+		if (snprintf(joined, sizeof joined, "%s-%s", seen->first, word) <
+		    (int)sizeof joined)
+			cli->verb = find_verb(cli->program, joined);
+		if (cli->verb)
+			return 0;
+	} else if (seen->nargs < CLI_MAX_ARGS && cli->verb->args[seen->nargs]) {
+		cli_set(cli, cli->verb->args[seen->nargs++], word);
+		return 0;
+	}
+	return error_set(err, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\" after the verb %s", word,
+			 cli->verb ? cli->verb->name : seen->first);
+}
+
+static int parse_command_line(struct cli *cli, int argc, char **argv, struct ferry_error *err)
+{
+	const struct param *params = cli->program->params;
+	const struct option *options = long_options(params);
+	struct positionals seen = { 0 };
+	int opt;
+
+	opterr = 0;
+	while ((opt = getopt_long(argc, argv, "-:", options, NULL)) != -1) {
+		switch (opt) {
+		case OPT_HELP:
+			cli->help = true;
+			break;
+		case OPT_VERSION:
+			cli->version = true;
+			break;
+		case OPT_JSON:
+			cli->json = true;
+			break;
+		case OPT_TIMEOUT:
+			cli->timeout = *optarg ? optarg : NULL;
+			break;
+		case OPT_POSITIONAL:
+			if (parse_positional(cli, &seen, optarg, err) < 0)
+				return -EINVAL;
+			break;
+		case '?':
+		case ':':
+			return invalid_option(opt, argv[optind - 1], err);
+		default:
+			opt -= OPT_PARAM;
+			cli_set(cli, params[opt].name, options[opt].has_arg ? optarg : "true");
+		}
+	}
+	if (optind < argc)
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "unexpected \"%s\"", argv[optind]);
+	if (seen.first && !cli->verb)
+		return unknown_verb(cli->program, seen.first, err);
+	if (!cli->verb && !cli->help && !cli->version)
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "missing verb; see %s --help",
+				 cli->program->name);
+	return 0;
+}
+
+static int run_command(struct cli *cli, int argc, char **argv, struct ferry_error *err)
+{
+	int r = parse_command_line(cli, argc, argv, err);
+
+	if (r == 0 && cli->version) {
+		printf("%s (Ferry) %s\n", cli->program->name, PACKAGE_VERSION);
+		return OCF_SUCCESS;
+	}
+	if (r == 0 && cli->help) {
+		describe_usage(cli->program, cli->verb);
+		return OCF_SUCCESS;
+	}
+	if (cli->json)
+		cli->answer = json_object_new_object();
+	return r < 0 ? err->code : run_verb(cli, err);
+}
+
+static int print_result(const struct cli *cli, int code, const struct ferry_error *err)
+{
+	if (cli->answer) {
+		cli_answer(cli, "code", json_object_new_int(code));
+		if (err->code)
+			cli_answer(cli, "reason", json_object_new_string(err->text));
+		puts(json_object_to_json_string_ext(cli->answer, JSON_C_TO_STRING_NOSLASHESCAPE));
+		json_object_put(cli->answer);
+	}
+	if ((fflush(stdout) != 0 || ferror(stdout)) && code == OCF_SUCCESS) {
+		fputs("ocf-exit-reason:cannot write to standard output\n", stderr);
+		return OCF_ERR_GENERIC;
+	}
+	if (err->code)
+		fprintf(stderr, "ocf-exit-reason:%s\n", err->text);
+	return code;
+}
+
+static void log_to_stderr(void *arg, enum log_level level, const char *line)
 {
 	static const char *const names[] = { "error", "warning", "info", "debug" };
 
@@ -28,189 +570,25 @@ static void on_log(void *arg, enum log_level level, const char *line)
 		fprintf(stderr, "%s: %s\n", names[level], line);
 }
 
-/* How much of the time-out is kept for reporting a failure: a tenth, but 0.2 to 5 seconds. */
-static int64_t margin_of(int64_t timeout_ms)
+int cli_main(const struct cli_program *program, int argc, char **argv)
 {
-	int64_t margin = timeout_ms / 10;
-
-	return margin < 200 ? 200 : margin > 5000 ? 5000 : margin;
-}
-
-static int set_times(struct cli *c, struct ferry_error *err)
-{
-	int r = cli_to_int(c, "timeout", usage_timeout(c->program, c->verb), MIN_TIMEOUT_MS,
-			   MAX_TIMEOUT_MS, &c->timeout_ms, err);
-
-	if (c->timeout)
-		r = cli_to_int(c, "timeout", c->timeout, MIN_TIMEOUT_MS, MAX_TIMEOUT_MS,
-			       &c->timeout_ms, err);
-	c->deadline = deadline_in(c->timeout_ms - margin_of(c->timeout_ms));
-	return r;
-}
-
-/* The value of the first of NAMES that the program declares and that was given; NULL if none. */
-static const char *given_of(const struct cli *c, const char *const *names)
-{
-	for (; *names; names++)
-		if (cli_place_of(c->program, *names) >= 0 && cli_get(c, *names))
-			return cli_get(c, *names);
-	return NULL;
-}
-
-/*
- * Without root parts of /proc and of the kernel's tables are hidden, and must not be taken for
- * absent. Only validate below level 10 does not look at the host.
- */
-static int not_root(const struct cli *c, struct ferry_error *err)
-{
-	if (geteuid() == 0 ||
-	    (strcmp(c->verb->name, "validate") == 0 && atoi(cli_get(c, "level")) < 10))
-		return 0;
-	return error_set(err, OCF_ERR_PERM, EPERM,
-			 "%s %s: only root can do this, or see enough to tell", c->program->name,
-			 c->verb->name);
-}
-
-static int run_verb(struct cli *c, struct cli_watch *w, int *ret_code, struct ferry_error *err)
-{
-	int64_t begun = now_ms();
+	struct ferry_error err = FERRY_ERROR_INIT, ignored = FERRY_ERROR_INIT;
+	struct cli cli = { .program = program, .ignored = &ignored };
 	int code = OCF_SUCCESS;
-	int r;
 
-	w->trace.program = c->program->name;
-	w->trace.verb = c->verb->name;
-	w->trace.resource = given_of(c, (const char *const[]){ "drbd-resource", "gate", NULL });
-	w->trace.domain = given_of(c, (const char *const[]){ "domain", NULL });
-	w->json = c->json;
-	w->after_ms = c->timeout_ms - margin_of(c->timeout_ms) / 2;
-	cli_watch_begin(w);
-	if (!c->verb->looks)
-		trace_event("begin", "%s", "");
-	r = c->verb->run(c, &code, err);
-	cli_watchdog_disarm();
-	if (r < 0) {
-		error_set(err, OCF_ERR_GENERIC, -r, "%s %s: %s", c->program->name, c->verb->name,
-			  strerror(-r));
-		code = err->code;
-	}
-	if (!c->verb->looks || r < 0)
-		trace_event("end", "code %d after %lld ms%s%s", code, (long long)(now_ms() - begun),
-			    r < 0 ? ": " : "", err->text);
-	*ret_code = code;
-	return r;
-}
+	/* A closed pipe must not abort an action halfway. */
+	signal(SIGPIPE, SIG_IGN);
+	log_set_sink(log_to_stderr, NULL);
+	uname(&cli.host);
 
-/*
- * If a probe returns 6, Pacemaker's scheduler (tested in tests/sim) takes the resource for active,
- * and stops it; 2 only keeps it off the node. If migrate_to returns 2, 3 or 5, it bans the node,
- * and promotes the disk elsewhere while the guest still runs here.
- */
-static int code_for_pacemaker(const struct cli *c, int code)
-{
-	if (!c->agent)
-		return code;
-	if (strcmp(c->verb->name, "monitor") == 0 && code == OCF_ERR_CONFIGURED)
-		return OCF_ERR_ARGS;
-	if (strcmp(c->verb->name, "migrate-to") == 0 &&
-	    (code == OCF_ERR_ARGS || code == OCF_ERR_UNIMPLEMENTED || code == OCF_ERR_INSTALLED))
-		return OCF_ERR_GENERIC;
-	return code;
-}
-
-/* Report a bad value that a forgiving verb has ignored: a monitor as "degraded", so that crm_mon
- * shows it; the others by a warning. */
-static void tell_forgiven(const struct cli *c, int *code, struct ferry_error *err)
-{
-	if (c->forgave->code == 0)
-		return;
-	if (strcmp(c->verb->name, "monitor") != 0) {
-		log_warning("%s", c->forgave->text);
-	} else if (*code == OCF_SUCCESS) {
-		*code = OCF_DEGRADED;
-		*err = *c->forgave;
-	}
-}
-
-/* After a start that was refused for a bad value, Pacemaker calls stop with the same value. If that
- * failed, the node would be fenced. */
-static bool nothing_to_stop(const struct cli *c, const struct ferry_error *err)
-{
-	if (!c->agent || err->code != OCF_ERR_CONFIGURED || !c->program->stop ||
-	    strcmp(c->verb->name, c->program->stop) != 0 || !c->program->nothing_here(c))
-		return false;
-	log_warning("%s; nothing can have been started with that, so nothing is stopped",
-		    err->text);
-	return true;
-}
-
-static int finish(struct cli *c, int code, const struct ferry_error *err)
-{
-	if (c->answer) {
-		json_object_object_add(c->answer, "code", json_object_new_int(code));
-		if (err->code)
-			json_object_object_add(c->answer, "reason",
-					       json_object_new_string(err->text));
-		puts(json_object_to_json_string_ext(c->answer,
-						    JSON_C_TO_STRING_PLAIN |
-							    JSON_C_TO_STRING_NOSLASHESCAPE));
-		json_object_put(c->answer);
-	}
-	if ((fflush(stdout) != 0 || ferror(stdout)) && code == OCF_SUCCESS) {
-		fputs("ocf-exit-reason:standard output cannot be written\n", stderr);
-		return OCF_ERR_GENERIC;
-	}
-	if (err->code)
-		fprintf(stderr, "ocf-exit-reason:%s\n", err->text);
-	return code;
-}
-
-int cli_main(const struct cli_program *p, int argc, char **argv)
-{
-	struct ferry_error err = FERRY_ERROR_INIT;
-	static struct cli_watch w; /* the step sink and the watchdog outlive this frame */
-	struct ferry_error forgave = FERRY_ERROR_INIT;
-	struct cli c = { .program = p, .forgave = &forgave };
-	struct utsname u;
-	int code = OCF_SUCCESS;
-	int r;
-
-	signal(SIGPIPE, SIG_IGN); /* a closed pipe must not end an action halfway */
-	log_set_sink(on_log, NULL);
-	if (uname(&u) == 0)
-		snprintf(c.node, sizeof c.node, "%s", u.nodename);
-
-	r = cli_parse(&c, argc, argv, &err);
-	if (r == 0 && c.version) {
-		printf("%s (Ferry) %s\n", p->name, PACKAGE_VERSION);
-		return finish(&c, code, &err);
-	}
-	if (r == 0 && c.help) {
-		usage_print(p, c.verb);
-		return finish(&c, code, &err);
-	}
-	if (c.json)
-		c.answer = json_object_new_object();
-	if (r == 0)
-		r = set_times(&c, &err);
-	if (r == 0)
-		r = cli_check_options(&c, &err);
-	if (r == 0)
-		r = not_root(&c, &err);
-	if (r == 0 && p->prepare)
-		p->prepare(&c);
-	if (r < 0)
-		code = err.code;
+	/* The --roff options are for the build (doc/local.mk). */
+	if (argc == 3 && program->agent && strcmp(argv[1], "--agent") == 0)
+		code = run_action(&cli, argv[2], &err);
+	else if (argc == 2 && program->agent && strcmp(argv[1], "--roff-agent") == 0)
+		describe_agent_roff(program);
+	else if (argc == 2 && strcmp(argv[1], "--roff") == 0)
+		describe_program_roff(program);
 	else
-		r = run_verb(&c, &w, &code, &err);
-	if (r == 0)
-		tell_forgiven(&c, &code, &err);
-	if (c.verb)
-		code = code_for_pacemaker(&c, code);
-	if (r < 0 && c.verb && nothing_to_stop(&c, &err)) {
-		code = OCF_SUCCESS;
-		r = 0;
-	}
-	if (r == 0 && !ocf_is_degraded(code))
-		error_clear(&err); /* noted on the way, and dealt with */
-	return finish(&c, code, &err);
+		code = run_command(&cli, argc, argv, &err);
+	return print_result(&cli, code, &err);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The watchdog, the trace sink, and fault injection at trace events. */
 #include "helpers/common/watchdog.h"
 
 #include <signal.h>
@@ -8,36 +9,39 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "helpers/common/cli.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-/* What the signal handler reads, so every text must be complete at any time: a step's name is
- * written into the buffer that is not in use, then `current` is switched. */
+/*
+ * Read by the signal handler, so it must be consistent at all times: an event's name is written to
+ * the unused buffer before "current" is switched.
+ */
 static struct {
-	const struct cli_watch *w;
-	char step[2][64];
+	struct trace trace;
+	int64_t timeout_ms;
+	bool json;
+	char event[2][64];
 	volatile sig_atomic_t current;
-	pid_t pid; /* of the action itself */
+	pid_t pid; /* of the main process */
 	timer_t timer;
 	bool armed;
-} watch;
+} watchdog;
 
-/* ---- watchdog: async-signal-safe from here ... ---- */
+/* Everything from here to on_timeout() must be async-signal-safe. */
 
 struct line {
 	char text[512];
 	size_t len;
 };
 
-static void add(struct line *l, const char *s)
+static void append(struct line *line, const char *s)
 {
-	while (*s && l->len < sizeof l->text)
-		l->text[l->len++] = *s++;
+	while (*s && line->len < sizeof line->text)
+		line->text[line->len++] = *s++;
 }
 
-static void add_number(struct line *l, int64_t n)
+static void append_number(struct line *line, int64_t n)
 {
 	char digits[24];
 	char *p = digits + sizeof digits - 1;
@@ -46,60 +50,57 @@ static void add_number(struct line *l, int64_t n)
 	do
 		*--p = (char)('0' + n % 10);
 	while ((n /= 10) > 0);
-	add(l, p);
+	append(line, p);
 }
 
-static void add_reason(struct line *l)
+static void append_reason(struct line *line)
 {
-	const struct cli_watch *w = watch.w;
-	const char *at = watch.step[watch.current];
+	const char *event = watchdog.event[watchdog.current];
 
-	add(l, w->trace.program);
-	add(l, " ");
-	add(l, w->trace.verb);
-	add(l, ": no answer within ");
-	if (w->after_ms < 10000) {
-		add_number(l, w->after_ms);
-		add(l, " ms");
+	append(line, watchdog.trace.program);
+	append(line, " ");
+	append(line, watchdog.trace.verb);
+	append(line, ": no answer within ");
+	if (watchdog.timeout_ms < 10000) {
+		append_number(line, watchdog.timeout_ms);
+		append(line, " ms");
 	} else {
-		add_number(l, w->after_ms / 1000);
-		add(l, " s");
+		append_number(line, watchdog.timeout_ms / 1000);
+		append(line, " s");
 	}
-	if (*at) {
-		add(l, " (since the step ");
-		add(l, at);
-		add(l, ")");
+	if (*event) {
+		append(line, " (last trace event: ");
+		append(line, event);
+		append(line, ")");
 	}
-	add(l, "; something that it asked hangs: the trace in " TRACE_DIR " tells the steps");
+	append(line, "; see " TRACE_DIR);
 }
 
-static void bark(int sig)
+static void on_timeout(int sig)
 {
-	struct line l = { "", 0 };
+	struct line line = { "", 0 };
 
 	(void)sig;
-	if (watch.w->json) {
-		add(&l, "{\"code\":1,\"reason\":\"");
-		add_reason(&l);
-		add(&l, "\"}\n");
-		(void)io_write_all(STDOUT_FILENO, l.text, l.len);
-		l.len = 0;
+	if (watchdog.json) {
+		append(&line, "{\"code\":1,\"reason\":\"");
+		append_reason(&line);
+		append(&line, "\"}\n");
+		(void)io_write_all(STDOUT_FILENO, line.text, line.len);
+		line.len = 0;
 	}
-	add(&l, "ocf-exit-reason:");
-	add_reason(&l);
-	add(&l, "\n");
-	(void)io_write_all(STDERR_FILENO, l.text, l.len);
+	append(&line, "ocf-exit-reason:");
+	append_reason(&line);
+	append(&line, "\n");
+	(void)io_write_all(STDERR_FILENO, line.text, line.len);
 	_exit(OCF_ERR_GENERIC);
 }
 
-/* ---- ... to here ---- */
-
-static void arm(int64_t after_ms)
+static void arm(int64_t timeout_ms)
 {
-	struct sigaction sa = { .sa_handler = bark };
+	struct sigaction sa = { .sa_handler = on_timeout };
 	struct sigevent ev = { .sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGALRM };
 	struct itimerspec when = {
-		.it_value = { after_ms / 1000, (after_ms % 1000) * 1000000 },
+		.it_value = { timeout_ms / 1000, (timeout_ms % 1000) * 1000000 },
 	};
 	sigset_t set;
 
@@ -108,46 +109,46 @@ static void arm(int64_t after_ms)
 	sigemptyset(&set);
 	sigaddset(&set, SIGALRM);
 	sigprocmask(SIG_UNBLOCK, &set, NULL);
-	if (timer_create(CLOCK_MONOTONIC, &ev, &watch.timer) == 0 &&
-	    timer_settime(watch.timer, 0, &when, NULL) == 0)
-		watch.armed = true;
+	if (timer_create(CLOCK_MONOTONIC, &ev, &watchdog.timer) == 0 &&
+	    timer_settime(watchdog.timer, 0, &when, NULL) == 0)
+		watchdog.armed = true;
 	else
 		log_warning("no watchdog: timer_create: %m");
 }
 
-void cli_watchdog_disarm(void)
+void watchdog_disarm(void)
 {
 	const struct itimerspec never = { { 0, 0 }, { 0, 0 } };
 
-	if (!watch.armed)
+	if (!watchdog.armed)
 		return;
-	watch.armed = false;
-	/* In a forked child there is no such timer; then this does nothing. */
-	timer_settime(watch.timer, 0, &never, NULL);
+	watchdog.armed = false;
+	/* Fails harmlessly in a forked child, which has no timer. */
+	timer_settime(watchdog.timer, 0, &never, NULL);
 }
 
 #ifdef FERRY_FAULT_INJECTION
 /*
- * Tests write "kill", "hang" or "stop" (until SIGCONT) into /run/ferry/test/PROGRAM.STEP. It fires
- * once: the file is gone before the fault happens, so that the action repeated by Pacemaker gets
- * through.
+ * Tests write "kill", "hang" or "stop" (until SIGCONT) to /run/ferry/test/PROGRAM.EVENT. The file
+ * is removed first, so the fault fires once and Pacemaker's retry succeeds.
  */
 static void inject_fault(const char *program, const char *name)
 {
 	char path[256];
-	char *what = NULL;
+	char *fault = NULL;
 	bool do_kill, do_hang, do_stop;
 
 	snprintf(path, sizeof path, "/run/ferry/test/%s.%s", program, name);
-	if (io_read_file(path, 64, &what, NULL) < 0)
+	if (io_read_file(path, 64, &fault, NULL) < 0)
 		return;
-	do_kill = strncmp(what, "kill", 4) == 0;
-	do_hang = strncmp(what, "hang", 4) == 0;
-	do_stop = strncmp(what, "stop", 4) == 0;
-	free(what);
+	do_kill = strncmp(fault, "kill", 4) == 0;
+	do_hang = strncmp(fault, "hang", 4) == 0;
+	do_stop = strncmp(fault, "stop", 4) == 0;
+	free(fault);
 	unlink(path);
-	if (do_kill && strcmp(watch.w->trace.verb, "stop") == 0) /* not only its child */
-		kill(watch.pid, SIGKILL);
+	/* A stop works in a child process; kill its parent too. */
+	if (do_kill && strcmp(watchdog.trace.verb, "stop") == 0)
+		kill(watchdog.pid, SIGKILL);
 	if (do_kill)
 		kill(getpid(), SIGKILL);
 	if (do_stop)
@@ -157,23 +158,25 @@ static void inject_fault(const char *program, const char *name)
 }
 #endif
 
-static void on_step(void *arg, const char *name, const char *detail)
+static void on_trace_event(void *arg, const char *name, const char *detail)
 {
-	const struct cli_watch *w = arg;
-	int spare = !watch.current;
+	int unused = !watchdog.current;
 
-	snprintf(watch.step[spare], sizeof watch.step[spare], "%s", name);
-	watch.current = spare;
-	trace_append(&w->trace, name, detail);
+	(void)arg;
+	snprintf(watchdog.event[unused], sizeof watchdog.event[unused], "%s", name);
+	watchdog.current = unused;
+	trace_append(&watchdog.trace, name, detail);
 #ifdef FERRY_FAULT_INJECTION
-	inject_fault(w->trace.program, name);
+	inject_fault(watchdog.trace.program, name);
 #endif
 }
 
-void cli_watch_begin(const struct cli_watch *w)
+void watchdog_start(const struct trace *trace, int64_t timeout_ms, bool json)
 {
-	watch.w = w;
-	watch.pid = getpid();
-	trace_set_sink(on_step, (void *)w);
-	arm(w->after_ms);
+	watchdog.trace = *trace;
+	watchdog.timeout_ms = timeout_ms;
+	watchdog.json = json;
+	watchdog.pid = getpid();
+	trace_set_sink(on_trace_event, NULL);
+	arm(timeout_ms);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Steps and the watchdog, which are active while a verb runs. */
+/* The watchdog, which exits with an exit reason if a verb hangs, and the trace sink that feeds it.
+ */
 #pragma once
 
 #include <stdbool.h>
@@ -7,11 +8,12 @@
 
 #include "lib/util/trace.h"
 
-struct cli_watch {
-	struct trace trace;
-	bool json; /* the watchdog's answer goes to stdout as well */
-	int64_t after_ms; /* when the watchdog fires, from now */
-};
+/*
+ * Write trace events to TRACE, whose strings must live until exit, and exit with OCF_ERR_GENERIC
+ * after TIMEOUT_MS. With JSON, the reason also goes to stdout. Forked children do not inherit the
+ * timer (fork(2)).
+ */
+void watchdog_start(const struct trace *trace, int64_t timeout_ms, bool json);
 
-/* Install the step sink and arm the watchdog; W must live until the process ends. */
-void cli_watch_begin(const struct cli_watch *w);
+/* Cancel the timer; tracing continues. For verbs that have no time limit. */
+void watchdog_disarm(void);

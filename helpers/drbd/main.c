@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry-drbd: the replicated disk, its role and its stamp. */
+/* ferry-drbd and ocf:ferry:drbd: parameters, verbs and actions. */
 #include <errno.h>
 #include <json-c/json.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "helpers/common/cli.h"
 #include "lib/disk/disk.h"
@@ -13,72 +12,173 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
-static const struct cli_option options[] = {
-	{ "drbd-resource", "NAME", NULL, "DRBD resource" },
-	{ "instance", "NAME", NULL,
-	  "the cluster's name of this resource, for its promotion score; none: no score" },
-	{ "dual-primary", "WORD", "never",
-	  "when two Primaries are allowed: never or during_migration" },
-	{ "event", "NAME", NULL, "Pacemaker's notification, such as post-promote" },
-	{ "promoting", "NODES", NULL, "with pre-promote: the nodes that are to be promoted" },
-	{ "probe", NULL, NULL,
-	  "the first look after the cluster's start: set the promotion score anew" },
-	{ "level", "N", "0", "OCF check level: 0, or 10 for a look at the host" },
-	{ "yes", NULL, NULL, "yes, write over what stands where the stamp goes" },
-	{ "data-size", "BYTES", NULL, "where the disk's data ends, if its header does not tell" },
-	{ NULL, NULL, NULL, NULL },
+/* cli_verb.id */
+enum {
+	V_START = 1 << 0,
+	V_STOP = 1 << 1,
+	V_PROMOTE = 1 << 2,
+	V_DEMOTE = 1 << 3,
+	V_MONITOR = 1 << 4,
+	V_NOTIFY = 1 << 5,
+	V_VALIDATE = 1 << 6,
+	V_OWNER_SHOW = 1 << 7,
+	V_OWNER_INIT = 1 << 8,
 };
 
-static int read_opts(const struct cli *c, struct disk_opts *opts, struct ferry_error *err)
-{
-	const char *dual;
-	int r;
+#define AGENT_VERBS (~(V_OWNER_SHOW | V_OWNER_INIT))
 
-	memset(opts, 0, sizeof *opts);
-	r = cli_get_word(c, "dual-primary", "never during_migration", &dual, err);
+struct drbd_params {
+	struct disk_opts disk;
+	const char *event;
+	int level;
+	bool yes;
+	uint64_t data_size;
+};
+
+static const char *event_from_env(void)
+{
+	const char *type = getenv("OCF_RESKEY_CRM_meta_notify_type");
+	const char *operation = getenv("OCF_RESKEY_CRM_meta_notify_operation");
+	static char event[64];
+
+	snprintf(event, sizeof event, "%s-%s", type ? type : "", operation ? operation : "");
+	return event;
+}
+
+#define PARAM_STRUCT struct drbd_params
+static const struct param param_table[] = {
+	{
+		.name = "drbd_resource",
+		PARAM_STRING(disk.resource, param_name),
+		.flags = PARAM_REQUIRED | PARAM_UNIQUE,
+		.shortdesc = "DRBD resource name",
+		.longdesc = "The name of the resource in DRBD's configuration. For a guest with a "
+			    "gate, the last MiB of volume 0 holds the owner record and is hidden "
+			    "from the guest.",
+	},
+	{
+		.name = "dual_primary",
+		PARAM_ENUM(disk.during_migration, { "never", false }, { "during_migration", true }),
+		.default_value = "never",
+		.flags = PARAM_LENIENT,
+		.verbs = AGENT_VERBS,
+		.shortdesc = "When to allow two Primaries",
+		.longdesc = "When DRBD may have two Primaries. With never, the guest usually has a "
+			    "gate. With during_migration, allow-two-primaries is set at run time "
+			    "before the target is promoted, and cleared after the source is "
+			    "demoted. The guest then has no gate and uses the DRBD device "
+			    "directly. To migrate it, move its placeholder resource, the "
+			    "ocf:pacemaker:Dummy in the example dual-primary.crm.\n"
+			    "This avoids the downtime of the disk handoff, but for some seconds "
+			    "both nodes could write to the disk. Use it only with working fencing.",
+	},
+	{
+		.name = "instance",
+		PARAM_STRING(disk.instance, param_text),
+		.flags = PARAM_OPTION,
+		.verbs = AGENT_VERBS,
+		.env = "OCF_RESOURCE_INSTANCE",
+		.shortdesc = "Pacemaker resource ID; without it no promotion score is set",
+	},
+	{
+		.name = "event",
+		PARAM_STRING(event, param_text),
+		.flags = PARAM_OPTION,
+		.verbs = V_NOTIFY,
+		.from_env = event_from_env,
+		.shortdesc = "Notification, such as post-promote",
+	},
+	{
+		.name = "promoting",
+		PARAM_STRING(disk.promoting, param_text),
+		.flags = PARAM_OPTION,
+		.verbs = V_NOTIFY,
+		.env = "OCF_RESKEY_CRM_meta_notify_promote_uname",
+		.metavar = "NODES",
+		.shortdesc = "For pre-promote: nodes to be promoted, separated by spaces",
+	},
+	{
+		PARAM_PROBE(disk.probe),
+		.verbs = V_MONITOR,
+		.longdesc = "This monitor is a probe: set the promotion score even if it appears "
+			    "to be set.",
+	},
+	{ PARAM_LEVEL(level), .verbs = V_VALIDATE },
+	{
+		.name = "yes",
+		PARAM_FLAG(yes),
+		.flags = PARAM_OPTION,
+		.verbs = V_OWNER_INIT,
+		.shortdesc = "Confirm overwriting the owner record's area",
+	},
+	{
+		.name = "data_size",
+		PARAM_INT(data_size, 1, INT64_MAX),
+		.flags = PARAM_OPTION,
+		.verbs = V_OWNER_INIT,
+		.metavar = "BYTES",
+		.shortdesc = "Size of the data on the disk, if it cannot be detected",
+	},
+	{ 0 },
+};
+
+static int read_params(const struct cli *cli, struct drbd_params *params, struct ferry_error *err)
+{
+	*params = (struct drbd_params){ .disk.deadline = cli_deadline(cli), .event = "" };
+	return cli_read_params(cli, params, err);
+}
+
+static int run_action(const struct cli *cli,
+		      int (*action)(const struct disk_opts *opts, struct ferry_error *err),
+		      struct ferry_error *err)
+{
+	struct drbd_params params;
+	int r = read_params(cli, &params, err);
+
 	if (r < 0)
 		return r;
-	opts->during_migration = strcmp(dual, "during_migration") == 0;
-	opts->instance = cli_get(c, "instance");
-	opts->probe = cli_flag(c, "probe");
-	opts->deadline = cli_deadline(c);
-	return cli_get_name(c, "drbd-resource", &opts->resource, err);
+	return action(&params.disk, err);
 }
 
-static int simple(const struct cli *c,
-		  int (*act)(const struct disk_opts *opts, struct ferry_error *err),
-		  struct ferry_error *err)
+static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct disk_opts opts;
-	int r = read_opts(c, &opts, err);
-
-	return r < 0 ? r : act(&opts, err);
+	(void)ret_code;
+	return run_action(cli, disk_start, err);
 }
 
-#define SIMPLE_VERB(name, act) \
-	static int name(const struct cli *c, int *ret_code, struct ferry_error *err) \
-	{ \
-		(void)ret_code; \
-		return simple(c, act, err); \
-	}
-SIMPLE_VERB(verb_start, disk_start)
-SIMPLE_VERB(verb_stop, disk_stop)
-SIMPLE_VERB(verb_promote, disk_promote)
-SIMPLE_VERB(verb_demote, disk_demote)
+static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	(void)ret_code;
+	return run_action(cli, disk_stop, err);
+}
+
+static int verb_promote(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	(void)ret_code;
+	return run_action(cli, disk_promote, err);
+}
+
+static int verb_demote(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	(void)ret_code;
+	return run_action(cli, disk_demote, err);
+}
 
 static json_object *volumes_json(const struct drbd_state *state)
 {
 	json_object *list = json_object_new_array();
 
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		json_object *v = json_object_new_object();
+		json_object *volume = json_object_new_object();
 
-		json_object_object_add(v, "volume", json_object_new_int(state->volumes[i].volume));
-		json_object_object_add(v, "minor", json_object_new_int(state->volumes[i].minor));
-		json_object_object_add(v, "disk",
+		json_object_object_add(volume, "volume",
+				       json_object_new_int(state->volumes[i].volume));
+		json_object_object_add(volume, "minor",
+				       json_object_new_int(state->volumes[i].minor));
+		json_object_object_add(volume, "disk",
 				       json_object_new_string(
 					       drbd_disk_name(state->volumes[i].disk)));
-		json_object_array_add(list, v);
+		json_object_array_add(list, volume);
 	}
 	return list;
 }
@@ -88,35 +188,35 @@ static json_object *peers_json(const struct drbd_state *state)
 	json_object *list = json_object_new_array();
 
 	for (unsigned int i = 0; i < state->npeers; i++) {
-		json_object *p = json_object_new_object();
+		json_object *peer = json_object_new_object();
 
-		json_object_object_add(p, "name", json_object_new_string(state->peers[i].name));
-		json_object_object_add(p, "connection",
+		json_object_object_add(peer, "name", json_object_new_string(state->peers[i].name));
+		json_object_object_add(peer, "connection",
 				       json_object_new_string(state->peers[i].connection));
-		json_object_object_add(p, "role",
+		json_object_object_add(peer, "role",
 				       json_object_new_string(
 					       drbd_role_name(state->peers[i].role)));
-		json_object_array_add(list, p);
+		json_object_array_add(list, peer);
 	}
 	return list;
 }
 
-static void print_state(const struct cli *c, const struct drbd_state *state)
+static void print_state(const struct cli *cli, const struct drbd_state *state)
 {
 	char text[200];
 
-	cli_answer(c, "resource", json_object_new_string(state->resource));
-	cli_answer(c, "up", json_object_new_boolean(state->exists));
+	cli_answer(cli, "resource", json_object_new_string(state->resource));
+	cli_answer(cli, "up", json_object_new_boolean(state->exists));
 	if (state->exists) {
-		cli_answer(c, "role", json_object_new_string(drbd_role_name(state->role)));
-		cli_answer(c, "suspended", json_object_new_boolean(state->suspended));
-		cli_answer(c, "uptodate", json_object_new_boolean(drbd_all_uptodate(state)));
-		cli_answer(c, "redundant", json_object_new_boolean(drbd_fully_redundant(state)));
-		cli_answer(c, "score", json_object_new_int(disk_score(state)));
-		cli_answer(c, "volumes", volumes_json(state));
-		cli_answer(c, "peers", peers_json(state));
+		cli_answer(cli, "role", json_object_new_string(drbd_role_name(state->role)));
+		cli_answer(cli, "suspended", json_object_new_boolean(state->suspended));
+		cli_answer(cli, "uptodate", json_object_new_boolean(drbd_all_uptodate(state)));
+		cli_answer(cli, "redundant", json_object_new_boolean(drbd_fully_redundant(state)));
+		cli_answer(cli, "score", json_object_new_int(disk_score(state)));
+		cli_answer(cli, "volumes", volumes_json(state));
+		cli_answer(cli, "peers", peers_json(state));
 	}
-	if (cli_json(c))
+	if (cli_json(cli))
 		return;
 	if (!state->exists) {
 		printf("%s: down\n", state->resource);
@@ -127,146 +227,290 @@ static void print_state(const struct cli *c, const struct drbd_state *state)
 	       disk_score(state), text[0] ? text : "redundant");
 }
 
-static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	struct drbd_params params;
 	struct drbd_state state;
-	struct disk_opts opts;
-	int r = read_opts(c, &opts, err);
+	int r = read_params(cli, &params, err);
 
-	if (r == 0)
-		r = disk_monitor(&opts, ret_code, &state, err);
-	if (r == 0)
-		print_state(c, &state);
-	return r;
+	if (r < 0)
+		return r;
+	r = disk_monitor(&params.disk, ret_code, &state, err);
+	if (r < 0)
+		return r;
+	print_state(cli, &state);
+	return 0;
 }
 
-static int verb_notify(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_notify(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct disk_opts opts;
-	int r = read_opts(c, &opts, err);
+	struct drbd_params params;
+	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	opts.promoting = cli_get(c, "promoting");
-	return r < 0 ? r : disk_notify(&opts, cli_get(c, "event") ? cli_get(c, "event") : "", err);
+	if (r < 0)
+		return r;
+	return disk_notify(&params.disk, params.event, err);
 }
 
-static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct disk_opts opts;
-	int64_t level;
-	int r = read_opts(c, &opts, err);
+	struct drbd_params params;
+	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0)
-		r = cli_get_int(c, "level", 0, 20, &level, err);
-	return r < 0 ? r : disk_validate(&opts, (int)level, err);
+	if (r < 0)
+		return r;
+	return disk_validate(&params.disk, params.level, err);
 }
 
-static int owner_minor(const struct disk_opts *opts, int *ret_minor, struct ferry_error *err)
+/* Returns the minor of the volume with the owner record, or -errno. */
+static int get_owner_minor(const struct disk_opts *opts, struct ferry_error *err)
 {
 	struct drbd_conf conf;
 	int r = drbd_conf_load(opts->resource, opts->deadline, &conf, err);
 
-	if (r == 0 && (conf.nvolumes == 0 || conf.volumes[0] != 0))
-		r = error_set(err, OCF_ERR_INSTALLED, EINVAL, "DRBD resource '%s' has no volume 0",
-			      opts->resource);
-	if (r == 0)
-		*ret_minor = conf.minors[0];
-	return r;
+	if (r < 0)
+		return r;
+	if (conf.nvolumes == 0 || conf.volumes[0] != 0)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "DRBD resource '%s' has no volume 0", opts->resource);
+	return conf.minors[0];
 }
 
-static int verb_stamp_show(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	ferry_autofree char *json = NULL;
-	enum owner_state state;
+	struct drbd_params params;
 	struct owner_record owner;
-	struct disk_opts opts;
-	char why[160];
-	int minor, r = read_opts(c, &opts, err);
+	enum owner_state state;
+	char reason[160];
+	int minor, r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0)
-		r = owner_minor(&opts, &minor, err);
-	if (r == 0)
-		r = owner_disk_read(minor, opts.deadline, &state, &owner, why, sizeof why, err);
+	if (r < 0)
+		return r;
+	minor = get_owner_minor(&params.disk, err);
+	if (minor < 0)
+		return minor;
+	r = owner_disk_read(minor, params.disk.deadline, &state, &owner, reason, sizeof reason,
+			    err);
 	if (r < 0)
 		return r;
 	if (state == OWNER_FOREIGN)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "the last MiB of volume 0 of '%s' holds something that is no "
-				 "stamp: %s",
-				 opts.resource, why);
+				 "%s: the last MiB of volume 0 is not an owner record: %s",
+				 params.disk.resource, reason);
 	if (state == OWNER_ABSENT) {
-		cli_answer(c, "stamp", NULL);
-		if (!cli_json(c))
-			puts("no stamp: the resource is fresh");
+		cli_answer(cli, "stamp", NULL);
+		if (!cli_json(cli))
+			puts("no owner record: the resource is fresh");
 		return 0;
 	}
 	json = owner_to_json(&owner);
 	if (!json)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to print a stamp");
-	cli_answer(c, "stamp", json_tokener_parse(json));
-	if (!cli_json(c))
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "owner record: out of memory");
+	cli_answer(cli, "stamp", json_tokener_parse(json));
+	if (!cli_json(cli))
 		puts(json);
 	return 0;
 }
 
-static int verb_stamp_init(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_owner_init(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct disk_opts opts;
-	int64_t data_size = 0;
-	int minor, r = read_opts(c, &opts, err);
+	struct drbd_params params;
+	int minor, r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0 && cli_get(c, "data-size"))
-		r = cli_get_int(c, "data-size", 1, INT64_MAX, &data_size, err);
-	if (r == 0 && !cli_flag(c, "yes"))
-		r = error_set(err, OCF_ERR_ARGS, EINVAL,
-			      "this writes over the first 12 KiB of the last MiB of volume 0: say "
-			      "--yes if the guest's data ends before it");
-	if (r == 0)
-		r = owner_minor(&opts, &minor, err);
-	return r < 0 ? r : owner_disk_clear(minor, (uint64_t)data_size, opts.deadline, err);
+	if (r < 0)
+		return r;
+	if (!params.yes)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "this overwrites the first 12 KiB of the last MiB of volume 0; "
+				 "confirm with --yes if the guest's data ends before that");
+	minor = get_owner_minor(&params.disk, err);
+	if (minor < 0)
+		return minor;
+	return owner_disk_clear(minor, params.data_size, params.disk.deadline, err);
 }
 
 static const struct cli_verb verbs[] = {
-	{ "start", "bring the resource up and create its closed gates", "drbd-resource",
-	  "instance dual-primary", false, verb_start },
-	{ "stop", "remove the gates and take the resource down", "drbd-resource",
-	  "instance dual-primary", false, verb_stop },
-	{ "promote", "make it Primary here; never by force", "drbd-resource",
-	  "instance dual-primary", false, verb_promote },
-	{ "demote", "make it Secondary here", "drbd-resource", "instance dual-primary", false,
-	  verb_demote },
-	{ "monitor", "0 Secondary, 8 Primary, 7 down, 1 or 9 failed", "drbd-resource",
-	  "instance dual-primary probe", true, verb_monitor },
-	{ "notify", "what a change of a peer asks for: score, two Primaries", "drbd-resource",
-	  "instance dual-primary event promoting", true, verb_notify },
-	{ "validate", "check the parameters; at level 10 DRBD's configuration too", "drbd-resource",
-	  "instance dual-primary level", true, verb_validate },
-	{ "owner-show", "print the stamp, on a Primary", "drbd-resource", "", true,
-	  verb_stamp_show },
-	{ "owner-init", "make the stamp's place empty, on a Primary", "drbd-resource",
-	  "yes data-size", false, verb_stamp_init },
-	{ NULL, NULL, NULL, NULL, false, NULL },
+	{
+		.name = "start",
+		.id = V_START,
+		.run = verb_start,
+		.shortdesc = "Bring the resource up and create its gates, closed",
+		.longdesc = "Load the kernel module if necessary, refuse an unsafe configuration "
+			    "(see validate), bring the resource up, wait for its disks to attach, "
+			    "create a closed gate /dev/mapper/ferry-NAME-VOLUME for each volume, "
+			    "and wait up to 10 seconds for the peer. An open gate stays open. With "
+			    "--dual-primary during_migration no gates are created.",
+	},
+	{
+		.name = "stop",
+		.id = V_STOP,
+		.flags = VERB_LENIENT,
+		.run = verb_stop,
+		.shortdesc = "Remove the gates and take the resource down",
+		.longdesc = "Remove the gates and take the resource down, without reading any "
+			    "configuration file. Fails if an open gate is in use, or if a DRBD "
+			    "device stays open for half of the timeout. A closed gate that a held "
+			    "domain still has open is harmless, and is left for the next stop.",
+	},
+	{
+		.name = "promote",
+		.id = V_PROMOTE,
+		.run = verb_promote,
+		.shortdesc = "Make the resource Primary",
+		.longdesc = "Make the resource Primary, never by force. Every local disk must be "
+			    "UpToDate, or Consistent with no peer connected, and no peer may be "
+			    "Primary unless two Primaries are allowed. Waits up to 30 seconds for "
+			    "a resync to this node. If a disk is not UpToDate afterwards, the "
+			    "resource is demoted again and the promotion fails.",
+	},
+	{
+		.name = "demote",
+		.id = V_DEMOTE,
+		.flags = VERB_LENIENT,
+		.run = verb_demote,
+		.shortdesc = "Make the resource Secondary",
+		.longdesc = "Make the resource Secondary. Fails while a gate is open or a device "
+			    "is otherwise in use; the message names the stacked device, mount or "
+			    "process.",
+	},
+	{
+		.name = "monitor",
+		.id = V_MONITOR,
+		.flags = VERB_QUIET,
+		.run = verb_monitor,
+		.shortdesc = "Report the resource's role and state",
+		.longdesc = "Exit with 0 for Secondary, 8 for Primary, and 7 if the resource is "
+			    "known to be down. Exit with 1 (9 on a Primary) for a failed or "
+			    "detached disk or a foreign device with a gate's name. A DRBD command "
+			    "that does not respond is a failure, never 7. Lost redundancy does not "
+			    "change the exit code. A missing gate is created, closed.\n"
+			    "With --dual-primary during_migration, also clear a leftover "
+			    "allow-two-primaries, and exit with 191 (promoted, degraded) if two "
+			    "consecutive monitors find two Primaries in an idle cluster.\n"
+			    "The output of --json has the role, disks, peers and promotion score.",
+	},
+	{
+		.name = "notify",
+		.id = V_NOTIFY,
+		.flags = VERB_QUIET,
+		.run = verb_notify,
+		.shortdesc = "Handle a clone notification",
+		.longdesc = "Update the promotion score after a peer has started or stopped. With "
+			    "--dual-primary during_migration, set allow-two-primaries before a "
+			    "second node is promoted, and clear it afterwards.",
+	},
+	{
+		.name = "validate",
+		.id = V_VALIDATE,
+		.flags = VERB_QUIET,
+		.run = verb_validate,
+		.shortdesc = "Validate the parameters and, at level 10, DRBD and the host",
+		.longdesc = "Validate the parameters. At --level 10, also require a volume 0, "
+			    "protocol C, fencing resource-and-stonith, no allow-two-primaries and, "
+			    "with DRBD 9, no auto-promote.\n"
+			    "Level 10 also checks the host as start does: the module can be "
+			    "loaded; each backing device exists, has DRBD metadata and, for a "
+			    "gate, 512-byte logical blocks and space for the owner record; the "
+			    "minors and gate names are free. Minors may differ between nodes.\n"
+			    "A fence-peer handler that is not installed, or DRBD's own handlers "
+			    "instead of ferry-fence(8), are errors. start only warns about them, "
+			    "except for DRBD 8.4's handler without a quorum check. All problems "
+			    "are reported at once. Run it on every node.",
+	},
+	{
+		.name = "owner-show",
+		.id = V_OWNER_SHOW,
+		.flags = VERB_QUIET,
+		.run = verb_owner_show,
+		.shortdesc = "Print the owner record (on a Primary)",
+		.longdesc = "Print the owner record as JSON: the epoch that the disk belongs to, "
+			    "and which instance of the guest may continue it. Works only on a "
+			    "Primary.",
+	},
+	{
+		.name = "owner-init",
+		.id = V_OWNER_INIT,
+		.run = verb_owner_init,
+		.shortdesc = "Erase the owner record (on a Primary)",
+		.longdesc = "Zero the owner record's area, at the start of the last MiB of volume "
+			    "0, to prepare a previously used volume for a guest with a gate. The "
+			    "resource then counts as new: held domains and checkpoints no longer "
+			    "match it. Works only on a Primary, requires --yes, and is refused if "
+			    "data extends into that MiB.\n"
+			    "NEVER use it if the guest uses the DRBD device directly "
+			    "(active-passive.crm, dual-primary.crm): it would destroy the guest's "
+			    "data. The owner record of such a guest, if any, is on its checkpoint "
+			    "volume; zero the last MiB of that volume instead.",
+	},
+	{ 0 },
+};
+
+static const struct cli_action actions[] = {
+	{ .name = "start", .verb = V_START, .timeout = 240 },
+	{ .name = "stop", .verb = V_STOP, .timeout = 100 },
+	{ .name = "promote", .verb = V_PROMOTE, .timeout = 90 },
+	{ .name = "demote", .verb = V_DEMOTE, .timeout = 90 },
+	{
+		.name = "monitor",
+		.verb = V_MONITOR,
+		.timeout = 20,
+		.interval = 10,
+		.role = "Promoted",
+	},
+	{
+		.name = "monitor",
+		.verb = V_MONITOR,
+		.timeout = 20,
+		.interval = 20,
+		.role = "Unpromoted",
+	},
+	{ .name = "status", .verb = V_MONITOR },
+	{ .name = "notify", .verb = V_NOTIFY, .timeout = 90 },
+	{ .name = "validate-all", .verb = V_VALIDATE, .timeout = 20 },
+	{ 0 },
 };
 
 /* No DRBD resource can have an invalid name. */
-static bool nothing_here(const struct cli *c)
+static bool is_stopped(const struct cli *cli)
 {
-	const char *resource;
+	const char *resource = cli_get(cli, "drbd_resource");
 
-	return cli_get_name(c, "drbd-resource", &resource, NULL) < 0;
+	return !resource || !name_valid(resource);
 }
 
+static const struct cli_agent agent = {
+	.name = "drbd",
+	.actions = actions,
+	.is_stopped = is_stopped,
+	.shortdesc = "Manages a guest's DRBD resource as a promotable clone",
+	.longdesc = "Manages the DRBD resource with a guest's disks as a promotable clone, and "
+		    "creates a closed gate for each volume. Only an UpToDate disk is promoted, and "
+		    "never by force. All UpToDate nodes have the same promotion score, so clearing "
+		    "a location constraint does not move the guest back.\n"
+		    "The resource must use protocol C, fencing resource-and-stonith with the "
+		    "handlers of ferry-fence(8), no allow-two-primaries and, with DRBD 9, "
+		    "auto-promote no. Its devices must have 512-byte logical blocks.\n"
+		    "A missing or outdated replica is not a failure. The monitor logs it and sets "
+		    "the node attribute ferry-degraded-RESOURCE (see crm_mon -A) until redundancy "
+		    "is restored.\n"
+		    "Use the clone options promotable=true promoted-max=1 promoted-node-max=1 "
+		    "clone-max=2 clone-node-max=1 interleave=true, as in the example "
+		    "single-primary.crm. notify=true would only add to the migration downtime. "
+		    "dual_primary=during_migration does need it, as well as promoted-max=2 and "
+		    "different constraints: see dual-primary.crm.",
+};
+
 static const struct cli_program program = {
-	.stop = "stop",
-	.nothing_here = nothing_here,
 	.name = "ferry-drbd",
-	.forgiving = "stop demote",
-	.summary = "brings a guest's DRBD resource up, switches its role, shows its stamp",
-	.options = options,
+	.shortdesc = "Manage a guest's DRBD resource and its owner record",
+	.params = param_table,
 	.verbs = verbs,
+	.agent = &agent,
 };
 
 int main(int argc, char **argv)

@@ -6,6 +6,7 @@
 #include <syslog.h>
 
 #include "helpers/common/cli.h"
+#include "helpers/common/watchdog.h"
 #include "lib/fence/fence.h"
 #include "lib/fence/file.h"
 #include "lib/util/cleanup.h"
@@ -19,11 +20,46 @@
 
 static bool peer_excluded;
 
-static const struct cli_option options[] = {
-	{ "drbd-resource", "NAME", NULL, "the DRBD resource; default: $DRBD_RESOURCE" },
-	{ "promotion-timeout", "SECONDS", "75", "how long a promotion waits for fencing" },
-	{ "yes", NULL, NULL, "accept the loss of writes that only the peer has" },
-	{ NULL, NULL, NULL, NULL },
+/* cli_verb.id */
+enum {
+	V_FENCE_PEER = 1 << 0,
+	V_UNFENCE_PEER = 1 << 1,
+	V_RECONCILE = 1 << 2,
+	V_OUTDATE_PEER = 1 << 3,
+};
+
+struct fence_params {
+	struct fence_opts fence;
+	int64_t promotion_timeout_s;
+	bool yes;
+};
+
+#define PARAM_STRUCT struct fence_params
+static const struct param param_table[] = {
+	{
+		.name = "drbd_resource",
+		PARAM_STRING(fence.resource, param_name),
+		.required_by = V_RECONCILE | V_OUTDATE_PEER,
+		.shortdesc = "DRBD resource name; the handlers default to $DRBD_RESOURCE",
+	},
+	{
+		.name = "promotion_timeout",
+		PARAM_INT(promotion_timeout_s, 1, 86400),
+		.default_value = "75",
+		.verbs = V_FENCE_PEER,
+		.metavar = "SECONDS",
+		.shortdesc = "How long a promotion waits for fencing",
+		.longdesc = "How long fence-peer lets a promotion wait for the fencing of a lost "
+			    "peer before refusing it. Keep this below the timeout of the promote "
+			    "operation.",
+	},
+	{
+		.name = "yes",
+		PARAM_FLAG(yes),
+		.verbs = V_OUTDATE_PEER,
+		.shortdesc = "Accept the loss of writes that only the peer has",
+	},
+	{ 0 },
 };
 
 static void log_to_syslog(void *arg, enum log_level level, const char *line)
@@ -34,19 +70,25 @@ static void log_to_syslog(void *arg, enum log_level level, const char *line)
 	syslog(LOG_DAEMON | priorities[level], "%s", line);
 }
 
-static int read_opts(const struct cli *c, struct fence_opts *opts, struct ferry_error *err)
+static int read_params(const struct cli *cli, struct fence_params *params, struct ferry_error *err)
 {
+	struct fence_opts *opts = &params->fence;
+	int r;
+
+	*params = (struct fence_params){ 0 };
 	*opts = (struct fence_opts){
 		.resource = getenv("DRBD_RESOURCE"),
-		.host = cli_node(c),
+		.host = cli_node(cli),
 		.peer_node_id = -1,
-		.deadline = cli_deadline(c),
+		.deadline = cli_deadline(cli),
 	};
-	if (cli_get(c, "drbd-resource"))
-		return cli_get_name(c, "drbd-resource", &opts->resource, err);
+	r = cli_read_params(cli, params, err);
+	if (r < 0)
+		return r;
 	if (!opts->resource || !name_valid(opts->resource))
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
-				 "DRBD_RESOURCE='%.60s' is no resource name; give --drbd-resource",
+				 "DRBD_RESOURCE='%.60s': invalid resource name; use "
+				 "--drbd-resource",
 				 opts->resource ? opts->resource : "");
 	return 0;
 }
@@ -80,7 +122,7 @@ static int run_handler(action_fn *action, const struct fence_opts *opts, struct 
 {
 	int r;
 
-	cli_watchdog_disarm();
+	watchdog_disarm();
 	log_set_sink(log_to_syslog, NULL);
 	r = action(opts, err);
 	if (r < 0)
@@ -107,26 +149,26 @@ static int run_job(void *arg, struct detached *self, struct ferry_error *err)
 	return run_handler(job->action, &job->opts, err);
 }
 
-static int run_in_background(action_fn *action, const struct cli *c, struct ferry_error *err)
+static int run_in_background(action_fn *action, const struct cli *cli, struct ferry_error *err)
 {
-	struct job job = { .action = action };
-	int r = read_opts(c, &job.opts, err);
+	struct fence_params params;
+	int r = read_params(cli, &params, err);
 
-	return r < 0 ? r : detach_run(run_job, &job, err);
+	if (r < 0)
+		return r;
+	return detach_run(run_job, &(struct job){ action, params.fence }, err);
 }
 
-static int verb_fence_peer(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_fence_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct fence_opts opts;
-	int64_t seconds;
+	struct fence_params params;
 	int r;
 
-	if (read_opts(c, &opts, err) < 0 || read_peer(&opts, err) < 0 ||
-	    cli_get_int(c, "promotion-timeout", 1, 86400, &seconds, err) < 0)
+	if (read_params(cli, &params, err) < 0 || read_peer(&params.fence, err) < 0)
 		return -EINVAL;
-	opts.deadline = deadline_in(seconds * 1000);
-	fence_file_lock(opts.resource, FENCE_FILE_ACTIVE); /* until exit */
-	r = run_handler(fence_peer, &opts, err);
+	params.fence.deadline = deadline_in(params.promotion_timeout_s * 1000);
+	fence_file_lock(params.fence.resource, FENCE_FILE_ACTIVE); /* until exit */
+	r = run_handler(fence_peer, &params.fence, err);
 	if (r < 0)
 		return r;
 	peer_excluded = true;
@@ -135,52 +177,82 @@ static int verb_fence_peer(const struct cli *c, int *ret_code, struct ferry_erro
 }
 
 /* DRBD calls this from its worker thread, which replicates nothing until the handler returns. */
-static int verb_unfence_peer(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_unfence_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
-	return run_in_background(fence_update_ban, c, err);
+	return run_in_background(fence_update_ban, cli, err);
 }
 
-static int verb_reconcile(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	(void)ret_code;
-	return run_in_background(fence_reconcile, c, err);
+	return run_in_background(fence_reconcile, cli, err);
 }
 
-static int verb_outdate_peer(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct fence_opts opts;
-	int r = read_opts(c, &opts, err);
+	struct fence_params params;
+	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	if (!cli_flag(c, "yes"))
+	if (!params.yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
-				 "%s: writes that only the peer has will be lost; give --yes",
-				 opts.resource);
-	r = fence_outdate_peer(&opts, err);
-	error_context(err, "%s", opts.resource);
+				 "%s: writes that only the peer has will be lost; confirm with "
+				 "--yes",
+				 params.fence.resource);
+	r = fence_outdate_peer(&params.fence, err);
+	error_context(err, "%s", params.fence.resource);
 	return r;
 }
 
 static const struct cli_verb verbs[] = {
-	{ "fence-peer", "DRBD's handler: wait until the peer cannot be promoted", "",
-	  "drbd-resource promotion-timeout", false, verb_fence_peer },
-	{ "unfence-peer", "DRBD's handler: remove the ban once the peer is in sync", "",
-	  "drbd-resource", true, verb_unfence_peer },
-	{ "reconcile", "do the work of a handler that has died or was not called", "drbd-resource",
-	  "", true, verb_reconcile },
-	{ "outdate-peer", "continue with this node's data, because the peer is lost for good",
-	  "drbd-resource", "yes", false, verb_outdate_peer },
-	{ NULL, NULL, NULL, NULL, false, NULL },
+	{
+		.name = "fence-peer",
+		.id = V_FENCE_PEER,
+		.run = verb_fence_peer,
+		.shortdesc = "DRBD handler: wait until the peer cannot be promoted",
+		.longdesc = "DRBD's fence-peer handler: wait until the peer cannot be promoted. "
+			    "Refuses a promotion if this node is banned, if the peer is promoted, "
+			    "or if the disk is only Consistent while the peer is absent or "
+			    "UpToDate. Not limited by --timeout.",
+	},
+	{
+		.name = "unfence-peer",
+		.id = V_UNFENCE_PEER,
+		.flags = VERB_QUIET,
+		.run = verb_unfence_peer,
+		.shortdesc = "DRBD handler: remove the ban once the peer is in sync",
+		.longdesc = "DRBD's unfence-peer handler: remove this node's ban on its peers if "
+			    "all replicas are in sync. Runs in the background.",
+	},
+	{
+		.name = "reconcile",
+		.id = V_RECONCILE,
+		.flags = VERB_QUIET,
+		.run = verb_reconcile,
+		.shortdesc = "Do the work of a handler that has died or was not called",
+		.longdesc = "Remove a stale ban, or restore one that has disappeared from the CIB. "
+			    "If I/O is suspended and no handler is running, do the handler's work "
+			    "and resume I/O. Started by the monitor of ocf_ferry_drbd(7) when "
+			    "needed; runs in the background.",
+	},
+	{
+		.name = "outdate-peer",
+		.id = V_OUTDATE_PEER,
+		.flags = VERB_SLOW,
+		.run = verb_outdate_peer,
+		.shortdesc = "Continue with the local data after losing the peer for good; "
+			     "requires --yes",
+	},
+	{ 0 },
 };
 
 static const struct cli_program program = {
 	.name = "ferry-fence",
-	.summary = "keeps a disconnected DRBD peer from being promoted with outdated data",
-	.patient = "outdate-peer",
-	.options = options,
+	.shortdesc = "Keep a disconnected DRBD peer from being promoted with outdated data",
+	.params = param_table,
 	.verbs = verbs,
 };
 
@@ -195,6 +267,6 @@ int main(int argc, char **argv)
 	cleanup_close(&fd);
 
 	code = cli_main(&program, argc, argv);
-	/* DRBD takes 3 to 7 for verdicts on the peer, so no error may exit with its OCF code. */
+	/* DRBD reads 3 to 7 as the peer's state, so no error may exit with its OCF code. */
 	return peer_excluded || code <= OCF_ERR_ARGS ? code : OCF_ERR_GENERIC;
 }

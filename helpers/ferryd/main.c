@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferryd: receives and sends memory dumps. Here it is started, checked and stopped; its main loop
- * is in helpers/ferryd/daemon.c. */
+/* ferryd and ocf:ferry:receiver: parameters, verbs and actions. The main loop is in daemon.c. */
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <signal.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <syslog.h>
+#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "helpers/common/cli.h"
+#include "helpers/common/watchdog.h"
 #include "helpers/ferryd/daemon.h"
 #include "helpers/ferryd/pidfile.h"
 #include "helpers/ferryd/privilege.h"
@@ -29,125 +28,190 @@
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
 
-#define ANSWER_MS 5000 /* far longer than a healthy ferryd needs */
-#define KILL_MS \
-	10000 /* part of a stop's time that is kept for killing what does not end by itself */
+/* Far longer than a healthy ferryd needs */
+#define PING_TIMEOUT_MS 5000
+/* The part of the stop timeout that is reserved for SIGKILL */
+#define KILL_RESERVE_MS 10000
 
-#define SETTINGS "port address stores files key plain max-sessions node"
-
-static const struct cli_option options[] = {
-	{ "port", "N", "7480", "TCP port to listen on" },
-	{ "address", "ADDRESS", NULL,
-	  "where to listen: an address of this node, or a network such as 10.1.0.0/24; default: "
-	  "everywhere" },
-	{ "stores", "DIRS", STORE_DEFAULT, "directories of checkpoints, separated by colons" },
-	{ "files", "DIR", TRANSFER_FILES, "directory of other files" },
-	{ "key", "FILE", TRANSFER_KEY, "the secret that all nodes share" },
-	{ "plain", "BOOL", "false",
-	  "neither encrypted nor authenticated: for a network that nobody else can reach" },
-	{ "max-sessions", "N", "32", "connections at a time" },
-	{ "node", "NAME", NULL, "this node's name in the cluster; default: uname -n" },
-	{ "level", "N", "0", "OCF check level: 0, or 10 for a look at the host" },
-	{ NULL, NULL, NULL, NULL },
+/* cli_verb.id */
+enum {
+	V_RUN = 1 << 0,
+	V_START = 1 << 1,
+	V_STOP = 1 << 2,
+	V_MONITOR = 1 << 3,
+	V_VALIDATE = 1 << 4,
 };
 
-static int read_stores(const struct cli *c, struct daemon_opts *opts, struct ferry_error *err)
+struct ferryd_params {
+	struct daemon_opts daemon;
+	int level;
+};
+
+static int parse_address(const struct param *param, const char *value, void *field,
+			 struct ferry_error *err)
 {
-	static char
-		list[DAEMON_STORES_MAX * STORE_NAME_SIZE]; /* static, because OPTS points into it */
+	(void)param;
+	return listen_parse(value, field, err);
+}
+
+static int invalid_stores(struct ferry_error *err)
+{
+	return param_invalid(err, "expected up to %d absolute paths separated by colons",
+			     DAEMON_STORES_MAX);
+}
+
+static int parse_stores(const struct param *param, const char *value, void *field,
+			struct ferry_error *err)
+{
+	/* Static, because the result points into it. */
+	static char list[DAEMON_STORES_MAX * STORE_NAME_SIZE];
+	const char **stores = field;
 	char *rest = list, *dir;
 	size_t n = 0;
 
-	if (strlen(cli_get(c, "stores")) >= sizeof list)
-		return cli_refuse(c, "stores", err,
-				  "give at most %d directories, with a colon between them",
-				  DAEMON_STORES_MAX);
-	strcpy(list, cli_get(c, "stores"));
+	(void)param;
+	if (strlen(value) >= sizeof list)
+		return invalid_stores(err);
+	strcpy(list, value);
 	while ((dir = strsep(&rest, ":"))) {
 		if (n == DAEMON_STORES_MAX || dir[0] != '/' || !store_name_valid(dir))
-			return cli_refuse(c, "stores", err,
-					  "give absolute paths of directories, at most %d, with a "
-					  "colon between them",
-					  DAEMON_STORES_MAX);
-		opts->stores[n++] = dir;
+			return invalid_stores(err);
+		stores[n++] = dir;
 	}
-	opts->stores[n] = NULL;
+	stores[n] = NULL;
 	return 0;
 }
 
-/* What is invalid is added to FINDINGS, and is 0 or NULL in OPTS. */
-static void collect_opts(const struct cli *c, struct daemon_opts *opts, struct findings *findings)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int64_t port = 0;
+static const struct param_type address_type = { "string", "ADDRESS", parse_address };
+static const struct param_type stores_type = { "string", "DIRS", parse_stores };
 
-	cli_get_int(c, "port", 1, 65535, &port, findings_next(findings));
-	*opts = (struct daemon_opts){ .port = (uint16_t)port, .node = cli_node(c) };
-	if (listen_parse(cli_get(c, "address"), &opts->where, &why) < 0)
-		cli_refuse(c, "address", findings_next(findings), "%s", why.text);
-	read_stores(c, opts, findings_next(findings));
-	cli_get_path(c, "files", &opts->files, findings_next(findings));
-	cli_get_path(c, "key", &opts->key, findings_next(findings));
-	cli_get_bool(c, "plain", &opts->plain, findings_next(findings));
-	cli_get_int(c, "max-sessions", 1, DAEMON_SESSIONS_MAX, &opts->max_sessions,
-		    findings_next(findings));
+#define PARAM_STRUCT struct ferryd_params
+static const struct param param_table[] = {
+	{
+		.name = "port",
+		PARAM_INT(daemon.port, 1, 65535),
+		.default_value = G_STRINGIFY(TRANSFER_PORT),
+		.shortdesc = "TCP port",
+		.longdesc = "The TCP port to listen on. It must be open between the nodes.",
+	},
+	{
+		.name = "address",
+		PARAM_CUSTOM(daemon.where, address_type),
+		.shortdesc = "Address or network to listen on",
+		.longdesc = "The address that ferryd listens on and announces to the other nodes: "
+			    "a local IPv4 or IPv6 address, or a network in which each node has "
+			    "one, such as 10.1.0.0/24. If unset, ferryd listens on all addresses "
+			    "and is reached by its node name.",
+	},
+	{
+		.name = "stores",
+		PARAM_CUSTOM(daemon.stores, stores_type),
+		.default_value = STORE_DEFAULT,
+		.shortdesc = "Checkpoint directories, separated by colons",
+		.longdesc = "Up to 16 checkpoint directories, separated by colons. List the "
+			    "checkpoint_store of every guest. A directory is used only if root "
+			    "owns it and nobody else can write to it.",
+	},
+	{
+		.name = "files",
+		PARAM_STRING(daemon.files, param_path),
+		.default_value = TRANSFER_FILES,
+		.flags = PARAM_OPTION,
+		.metavar = "DIR",
+		.shortdesc = "Directory for other files",
+	},
+	{
+		.name = "key",
+		PARAM_STRING(daemon.key, param_path),
+		.default_value = TRANSFER_KEY,
+		.metavar = "FILE",
+		.shortdesc = "File with the shared secret",
+		.longdesc = "File with the secret shared by all nodes: at least 32 bytes, "
+			    "accessible only to root. It encrypts and authenticates transfers, so "
+			    "anyone who has it can send checkpoints. The default is the key made "
+			    "by corosync-keygen, which Corosync itself need not use.",
+	},
+	{
+		.name = "plain",
+		PARAM_BOOL(daemon.plain),
+		.default_value = "false",
+		.shortdesc = "Disable encryption and authentication",
+		.longdesc = "Disable encryption and authentication. Use this only on an isolated "
+			    "network: anyone who can connect can read guest memory and fill the "
+			    "stores.",
+	},
+	{
+		.name = "max_sessions",
+		PARAM_INT(daemon.max_sessions, 1, DAEMON_SESSIONS_MAX),
+		.default_value = "32",
+		.shortdesc = "Maximum number of connections",
+		.longdesc = "Maximum number of concurrent connections. A transfer usually has two, "
+			    "and each uses up to 64 MiB of memory. Unauthenticated peers may use a "
+			    "quarter of them, or half if they connect from cluster nodes.",
+	},
+	{
+		PARAM_NODE,
+		.longdesc = "Cluster name of the local node, if it differs from uname -n. Peers "
+			    "must use exactly this name, or an address.",
+	},
+	{ PARAM_LEVEL(level), .verbs = V_VALIDATE },
+	{ 0 },
+};
+
+/* Invalid values are added to FINDINGS, and are 0 or NULL in PARAMS. */
+static void collect_params(const struct cli *cli, struct ferryd_params *params,
+			   struct findings *findings)
+{
+	*params = (struct ferryd_params){ .daemon.node = cli_node(cli) };
+	listen_parse(NULL, &params->daemon.where, NULL);
+	cli_collect_params(cli, params, findings);
 }
 
-static int read_opts(const struct cli *c, struct daemon_opts *opts, struct ferry_error *err)
+static int read_params(const struct cli *cli, struct ferryd_params *params, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
 
-	collect_opts(c, opts, &findings);
+	collect_params(cli, params, &findings);
 	return findings_report(&findings, err);
 }
 
-/* ---- run ---- */
-
-/* Tell systemd, if it has started this: sd_notify(3). */
-static void tell_systemd(void *arg)
+/* SOCKET_NAME is $NOTIFY_SOCKET from before ferryd cleared its environment, or NULL. */
+static void notify_systemd(void *socket_name)
 {
-	const char *path = arg;
-	struct sockaddr_un to = { .sun_family = AF_UNIX };
-	size_t len = path ? strlen(path) : 0;
-	ferry_autoclose int fd = -1;
-
-	if (len == 0 || len >= sizeof to.sun_path)
-		return;
-	memcpy(to.sun_path, path, len);
-	if (to.sun_path[0] == '@')
-		to.sun_path[0] = '\0';
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || sendto(fd, "READY=1", 7, 0, (struct sockaddr *)&to,
-			     (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len)) < 0)
-		log_warning("systemd is not told that ferryd is ready: %s", strerror(errno));
-}
-
-static int verb_run(const struct cli *c, int *ret_code, struct ferry_error *err)
-{
-	const char *socket_name = getenv("NOTIFY_SOCKET");
-	ferry_autofree char *notify = socket_name ? strdup(socket_name) : NULL;
-	struct daemon_opts opts;
-	int r = read_opts(c, &opts, err);
-
-	(void)ret_code;
-	cli_watchdog_disarm();
-	return r < 0 ? r : daemon_run(&opts, tell_systemd, notify, err);
-}
-
-/* ---- start, stop, monitor ---- */
-
-static int ping(const struct cli *c, struct ferry_error *err)
-{
-	struct json_object *question = json_object_new_object(), *answer = NULL;
 	int r;
 
-	json_object_object_add(question, "ask", json_object_new_string("ping"));
-	r = ferryd_request(question, deadline_min(cli_deadline(c), ANSWER_MS), &answer, err);
-	json_object_put(answer);
+	if (!socket_name || !*(char *)socket_name)
+		return;
+	r = setenv("NOTIFY_SOCKET", socket_name, true) < 0 ? -errno : sd_notify(true, "READY=1");
+	if (r < 0)
+		log_warning("cannot notify systemd of readiness: %s", strerror(-r));
+}
+
+static int verb_run(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	g_autofree char *socket_name = g_strdup(getenv("NOTIFY_SOCKET"));
+	struct ferryd_params params;
+	int r = read_params(cli, &params, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	watchdog_disarm();
+	return daemon_run(&params.daemon, notify_systemd, socket_name, err);
+}
+
+static int ping(const struct cli *cli, struct ferry_error *err)
+{
+	struct json_object *request = json_object_new_object(), *reply = NULL;
+	int r;
+
+	json_object_object_add(request, "ask", json_object_new_string("ping"));
+	r = ferryd_request(request, deadline_min(cli_deadline(cli), PING_TIMEOUT_MS), &reply, err);
+	json_object_put(reply);
 	return r;
 }
 
-static void to_syslog(void *arg, enum log_level level, const char *line)
+static void log_to_syslog(void *arg, enum log_level level, const char *line)
 {
 	static const int priorities[] = { LOG_ERR, LOG_WARNING, LOG_INFO, LOG_DEBUG };
 
@@ -155,94 +219,96 @@ static void to_syslog(void *arg, enum log_level level, const char *line)
 	syslog(priorities[level], "%s", line);
 }
 
-static void tell_starter(void *self)
+static void notify_parent(void *self)
 {
 	detach_succeed(self);
 }
 
-static int in_background(void *arg, struct detached *self, struct ferry_error *err)
+static int run_detached(void *arg, struct detached *self, struct ferry_error *err)
 {
 	ferry_autoclose int null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	int r;
 
-	/* Whoever started ferryd may wait until its output is closed. */
+	/* The caller may be waiting for end of file on these. */
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)
 		if (null < 0 || dup2(null, fd) < 0)
 			return error_set(err, OCF_ERR_GENERIC, errno, "/dev/null: %s",
 					 strerror(errno));
 	openlog("ferryd", LOG_PID, LOG_DAEMON);
-	log_set_sink(to_syslog, NULL);
+	log_set_sink(log_to_syslog, NULL);
 	if (chdir("/") < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "/: %s", strerror(errno));
-	r = daemon_run(arg, tell_starter, self, err);
-	log_info("ended%s%s", r < 0 ? ": " : "", r < 0 ? err->text : "");
+	r = daemon_run(arg, notify_parent, self, err);
+	log_info("exiting%s%s", r < 0 ? ": " : "", r < 0 ? err->text : "");
 	return r;
 }
 
-static int verb_start(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct daemon_opts opts;
+	struct ferryd_params params;
 	pid_t pid = 0;
-	int r = read_opts(c, &opts, err);
+	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0)
-		r = daemon_lock_look(&pid, err);
-	if (r == 0 && pid != 0)
-		return ping(c, err);
 	if (r < 0)
 		return r;
+	r = daemon_lock_look(&pid, err);
+	if (r < 0)
+		return r;
+	if (pid != 0)
+		return ping(cli, err);
 	privilege_close_files(-1, -1);
-	return detach_run(in_background, &opts, err);
+	return detach_run(run_detached, &params.daemon, err);
 }
 
-static int verb_stop(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct daemon_opts opts;
+	struct ferry_error invalid = FERRY_ERROR_INIT;
+	struct ferryd_params params;
 	pid_t pid;
 	int r = daemon_lock_look(&pid, err);
 
 	(void)ret_code;
-	/* A bad setting must not keep ferryd from being stopped. */
-	if (read_opts(c, &opts, &why) < 0)
-		log_warning("%s; a stop needs none of it", why.text);
+	/* An invalid parameter must not prevent the stop. */
+	if (read_params(cli, &params, &invalid) < 0)
+		log_warning("%s; stopping anyway", invalid.text);
 	if (r < 0 || pid == 0)
 		return r;
 	if (pid > 0)
 		kill(pid, SIGTERM);
-	if (daemon_lock_wait(deadline_reserve(cli_deadline(c), 2, KILL_MS), NULL) == 0)
+	if (daemon_lock_wait(deadline_reserve(cli_deadline(cli), 2, KILL_RESERVE_MS), NULL) == 0)
 		return 0;
 	r = daemon_lock_look(&pid, err);
 	if (r == 0 && pid > 0) {
-		log_warning("ferryd does not end: killed");
+		log_warning("ferryd did not exit in time; sending SIGKILL");
 		kill(-pid, SIGKILL);
 	}
-	return r < 0 || pid == 0 ? r : daemon_lock_wait(cli_deadline(c), err);
+	return r < 0 || pid == 0 ? r : daemon_lock_wait(cli_deadline(cli), err);
 }
 
-static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct daemon_opts opts;
+	struct ferryd_params params;
 	pid_t pid = 0;
-	int r = read_opts(c, &opts, err);
+	int r = read_params(cli, &params, err);
 
-	if (r == 0)
-		r = daemon_lock_look(&pid, err);
+	if (r < 0)
+		return r;
+	r = daemon_lock_look(&pid, err);
 	if (r < 0)
 		return r;
 	if (pid == 0) {
 		*ret_code = OCF_NOT_RUNNING;
 		return 0;
 	}
-	r = ping(c, err);
-	error_context(err, "ferryd runs, and is not well");
+	r = ping(cli, err);
+	error_context(err, "ferryd is running but unresponsive");
 	return r;
 }
 
 static void validate_host(const struct daemon_opts *opts, struct findings *findings)
 {
-	char told[ADDRESS_SIZE];
+	char announced[ADDRESS_SIZE];
 	struct transfer_key key;
 	ferry_autoclose int fd = -1;
 	pid_t pid = 0;
@@ -258,51 +324,107 @@ static void validate_host(const struct daemon_opts *opts, struct findings *findi
 	}
 	sandbox_check(findings_next(findings));
 	if (opts->port && daemon_lock_look(&pid, findings_next(findings)) == 0 && pid == 0)
-		listen_open(&opts->where, opts->port, &fd, told, findings_next(findings));
+		listen_open(&opts->where, opts->port, &fd, announced, findings_next(findings));
 }
 
-static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	struct daemon_opts opts;
-	int64_t level = 0;
+	struct ferryd_params params;
 
 	(void)ret_code;
-	collect_opts(c, &opts, &findings);
-	cli_get_int(c, "level", 0, 20, &level, findings_next(&findings));
-	if (level >= 10)
-		validate_host(&opts, &findings);
+	collect_params(cli, &params, &findings);
+	if (params.level >= 10)
+		validate_host(&params.daemon, &findings);
 	return findings_report(&findings, err);
 }
 
 static const struct cli_verb verbs[] = {
-	{ "run", "listen, until a SIGTERM comes", "", SETTINGS, false, verb_run },
-	{ "start", "the same in the background; returns when it can be reached", "", SETTINGS,
-	  false, verb_start },
-	{ "stop", "end ferryd and every session", "", SETTINGS, false, verb_stop },
-	{ "monitor", "0 if ferryd answers, 7 if nothing of it runs, 1 if it does not answer", "",
-	  SETTINGS, true, verb_monitor },
-	{ "validate", "check the parameters; at level 10 key, stores, sandbox and address too", "",
-	  SETTINGS " level", true, verb_validate },
-	{ NULL, NULL, NULL, NULL, false, NULL },
+	{
+		.name = "run",
+		.id = V_RUN,
+		.run = verb_run,
+		.shortdesc = "Run in the foreground until SIGTERM",
+		.longdesc = "Run in the foreground until SIGTERM, ignoring --timeout. Logs to "
+			    "standard error, and notifies systemd when ready.",
+	},
+	{
+		.name = "start",
+		.id = V_START,
+		.run = verb_start,
+		.shortdesc = "Start in the background",
+		.longdesc = "Start in the background, logging to syslog. Returns when ferryd "
+			    "accepts connections and local requests. Succeeds if it is already "
+			    "running.",
+	},
+	{
+		.name = "stop",
+		.id = V_STOP,
+		.run = verb_stop,
+		.shortdesc = "Stop ferryd and all sessions",
+		.longdesc = "Stop ferryd and all sessions, however it was started. Unfinished "
+			    "transfers leave partial files, from which ferry-xfer(8) resumes.",
+	},
+	{
+		.name = "monitor",
+		.id = V_MONITOR,
+		.flags = VERB_QUIET,
+		.run = verb_monitor,
+		.shortdesc = "Check whether ferryd responds",
+		.longdesc = "Exit with 0 if ferryd responds, 7 if neither ferryd nor a session is "
+			    "running, and 1 otherwise.",
+	},
+	{
+		.name = "validate",
+		.id = V_VALIDATE,
+		.flags = VERB_QUIET,
+		.run = verb_validate,
+		.shortdesc = "Validate the parameters and, at level 10, the host",
+		.longdesc = "Validate the parameters. At --level 10, also check the key, that the "
+			    "stores are writable, that the sandbox works, and that ferryd can "
+			    "listen on the address. All problems are reported, one per line.",
+	},
+	{ 0 },
 };
 
-static bool nothing_here(const struct cli *c)
+static const struct cli_action actions[] = {
+	{ .name = "start", .verb = V_START, .timeout = 20 },
+	{ .name = "stop", .verb = V_STOP, .timeout = 40 },
+	{ .name = "monitor", .verb = V_MONITOR, .timeout = 20, .interval = 30 },
+	{ .name = "status", .verb = V_MONITOR },
+	{ .name = "validate-all", .verb = V_VALIDATE, .timeout = 20 },
+	{ 0 },
+};
+
+static bool is_stopped(const struct cli *cli)
 {
 	pid_t pid;
 
-	(void)c;
+	(void)cli;
 	return daemon_lock_look(&pid, NULL) == 0 && pid == 0;
 }
 
+static const struct cli_agent agent = {
+	.name = "receiver",
+	.actions = actions,
+	.is_stopped = is_stopped,
+	.shortdesc = "Manages ferryd, which transfers checkpoints between nodes",
+	.longdesc = "Manages ferryd, which receives checkpoints from ferry-xfer(8) on other nodes "
+		    "and serves the local ones. Configure one clone for the whole cluster, as in "
+		    "the example checkpoint-peers.crm.\n"
+		    "No guest depends on it. While it is down, guests keep running and checkpoints "
+		    "stay on the node that wrote them; interrupted transfers resume when it is "
+		    "back. Use no constraints between it and a guest except the example's "
+		    "orderings, and keep on-fail=block for stop: otherwise a disk that hangs "
+		    "during a transfer would get the node fenced.",
+};
+
 static const struct cli_program program = {
 	.name = "ferryd",
-	.summary = "receives memory dumps and other files, and gives them, at the speed of the "
-		   "wire",
-	.stop = "stop",
-	.nothing_here = nothing_here,
-	.options = options,
+	.shortdesc = "Receive and serve checkpoints and other files",
+	.params = param_table,
 	.verbs = verbs,
+	.agent = &agent,
 };
 
 int main(int argc, char **argv)

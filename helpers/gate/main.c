@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry-gate: the guest's way to its disk. */
+/* ferry-gate and ocf:ferry:gate: parameters, verbs and actions. */
+#include <errno.h>
 #include <inttypes.h>
 #include <json-c/json.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "helpers/common/cli.h"
 #include "lib/agent/gate.h"
@@ -12,78 +12,107 @@
 #include "lib/util/ocf.h"
 #include "lib/virt/virt.h"
 
-#define GATE_COMMON "hypervisor node"
-
-static const struct cli_option options[] = {
-	{ "drbd-resource", "NAME", NULL,
-	  "DRBD resource; its volumes are /dev/mapper/ferry-NAME-VOLUME" },
-	{ "domain", "NAME", NULL, "the guest behind the gate" },
-	{ "hypervisor", "URI", "qemu:///system", "libvirt of this node" },
-	{ "node", "NAME", NULL, "this node's name in the cluster; default: uname -n" },
-	{ "probe", NULL, NULL,
-	  "the first look after the cluster's start or a clean-up: the truth, also in a hand-off" },
-	{ "level", "N", "0", "OCF check level: 0, or 10 for a look at the host" },
-	{ NULL, NULL, NULL, NULL },
+/* cli_verb.id */
+enum {
+	V_OPEN = 1 << 0,
+	V_CLOSE = 1 << 1,
+	V_MONITOR = 1 << 2,
+	V_STATUS = 1 << 3,
+	V_VALIDATE = 1 << 4,
 };
 
-static int read_opts(const struct cli *c, struct gate_opts *opts, struct ferry_error *err)
-{
-	int r = cli_get_name(c, "drbd-resource", &opts->resource, err);
+struct gate_params {
+	struct gate_opts gate;
+	int level;
+};
 
-	if (r == 0 && cli_get(c, "domain"))
-		r = cli_get_domain(c, "domain", &opts->domain, err);
-	if (r == 0)
-		r = cli_get_uri(c, "hypervisor", &opts->hypervisor, err);
-	opts->node = cli_node(c);
-	opts->probe = cli_flag(c, "probe");
-	opts->deadline = cli_deadline(c);
-	return r;
+#define PARAM_STRUCT struct gate_params
+static const struct param param_table[] = {
+	{
+		.name = "drbd_resource",
+		PARAM_STRING(gate.resource, param_name),
+		.flags = PARAM_REQUIRED | PARAM_UNIQUE,
+		.shortdesc = "DRBD resource name",
+		.longdesc = "The name of the resource in DRBD's configuration. The last MiB of its "
+			    "volume 0 holds the owner record and is hidden from the guest.",
+	},
+	{
+		.name = "domain",
+		PARAM_STRING(gate.domain, param_domain),
+		.flags = PARAM_REQUIRED,
+		.verbs = ~V_STATUS,
+		.required_by = V_OPEN | V_VALIDATE,
+		.shortdesc = "Name of the domain behind the gate",
+		.longdesc = "The name of the guest's libvirt domain. If a domain of another name "
+			    "uses the gate, that one is paused and resumed instead, with a "
+			    "warning.",
+	},
+	{ PARAM_HYPERVISOR(gate.hypervisor), .verbs = ~V_STATUS },
+	{ PARAM_NODE, .verbs = ~V_STATUS },
+	{
+		PARAM_PROBE(gate.probe),
+		.verbs = V_MONITOR,
+		.longdesc = "This monitor is a probe: report the actual state even during an early "
+			    "handoff.",
+	},
+	{ PARAM_LEVEL(level), .verbs = V_VALIDATE },
+	{ 0 },
+};
+
+/* PARAMS is filled even after an error; invalid values are NULL. */
+static int read_params(const struct cli *cli, struct gate_params *params, struct ferry_error *err)
+{
+	*params = (struct gate_params){
+		.gate.node = cli_node(cli),
+		.gate.deadline = cli_deadline(cli),
+	};
+	return cli_read_params(cli, params, err);
 }
 
-static int verb_open(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_open(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct gate_opts opts = { 0 };
-	int r = read_opts(c, &opts, err);
+	struct gate_params params;
+	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	gate_find_guest(&opts);
-	return gate_start(&opts, err);
+	gate_find_guest(&params.gate);
+	return gate_start(&params.gate, err);
 }
 
-static int verb_close(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct gate_opts opts = { .hypervisor = VIRT_SYSTEM_URI };
-	int r = read_opts(c, &opts, err);
+	struct gate_params params;
 
 	(void)ret_code;
-	if (r == 0 && !opts.domain)
-		r = cli_get_domain(c, "domain", &opts.domain, err); /* reports that it is missing */
-	/* A failed stop would get the node fenced, and the gate is known by its resource alone. */
-	if (r < 0 && opts.resource && cli_agent(c)) {
-		log_warning("%s; closing the gate without it", err->text);
+	if (read_params(cli, &params, err) < 0 || cli_require(cli, "domain", err) < 0) {
+		if (!params.gate.resource || !cli_is_agent(cli))
+			return -EINVAL;
+		/* A failed stop means fencing, and the resource is enough to identify the gate. */
+		log_warning("%s; closing the gate anyway", err->text);
 		error_clear(err);
-		r = 0;
 	}
-	if (r < 0)
-		return r;
-	gate_find_guest(&opts);
-	return gate_stop(&opts, err);
+	if (!params.gate.hypervisor)
+		params.gate.hypervisor = VIRT_SYSTEM_URI;
+	gate_find_guest(&params.gate);
+	return gate_stop(&params.gate, err);
 }
 
-static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct gate_opts opts = { 0 };
-	int r = read_opts(c, &opts, err);
+	struct gate_params params;
+	int r = read_params(cli, &params, err);
 
-	if (opts.resource && opts.probe)
-		gate_find_guest(&opts);
+	if (!params.gate.resource)
+		return r;
+	if (params.gate.probe)
+		gate_find_guest(&params.gate);
 	if (r == 0)
-		return gate_monitor(&opts, ret_code, err);
-	/* An invalid domain or hypervisor must not have an open gate taken for stopped. */
-	if (!opts.resource || gate_monitor(&opts, ret_code, NULL) < 0 ||
-	    *ret_code == OCF_NOT_RUNNING)
+		return gate_monitor(&params.gate, ret_code, err);
+
+	/* An invalid domain or hypervisor must not make an open gate appear stopped. */
+	if (gate_monitor(&params.gate, ret_code, NULL) < 0 || *ret_code == OCF_NOT_RUNNING)
 		return r;
 	*ret_code = OCF_DEGRADED;
 	return 0;
@@ -94,126 +123,210 @@ static json_object *text_or_null(const char *text)
 	return *text ? json_object_new_string(text) : NULL;
 }
 
-static json_object *below_json(const struct gate_volume *v)
+static json_object *backing_device_json(const struct gate_volume *vol)
 {
-	json_object *o = json_object_new_object();
+	json_object *obj = json_object_new_object();
 
-	json_object_object_add(o, "device", json_object_new_string(v->below));
-	json_object_object_add(o, "major", json_object_new_int64(v->seen.major));
-	json_object_object_add(o, "minor", json_object_new_int64(v->seen.minor));
-	json_object_object_add(o, "sectors", json_object_new_int64((int64_t)v->below_sectors));
-	return o;
+	json_object_object_add(obj, "device", json_object_new_string(vol->below));
+	json_object_object_add(obj, "major", json_object_new_int64(vol->seen.major));
+	json_object_object_add(obj, "minor", json_object_new_int64(vol->seen.minor));
+	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->below_sectors));
+	return obj;
 }
 
-static json_object *volume_json(const struct gate_volume *v)
+static json_object *volume_json(const struct gate_volume *vol)
 {
-	char device[32 + sizeof v->gate.name];
-	json_object *o = json_object_new_object();
+	char device[32 + sizeof vol->gate.name];
+	json_object *obj = json_object_new_object();
 
-	snprintf(device, sizeof device, "/dev/mapper/%s", v->gate.name);
-	json_object_object_add(o, "volume", json_object_new_int(v->gate.volume));
-	json_object_object_add(o, "device", json_object_new_string(device));
-	json_object_object_add(o, "state", json_object_new_string(gate_status_name(v->seen.state)));
-	json_object_object_add(o, "detail", text_or_null(gate_status_detail(&v->seen)));
-	json_object_object_add(o, "suspended", json_object_new_boolean(v->seen.suspended));
-	json_object_object_add(o, "loaded", json_object_new_boolean(v->seen.loaded));
-	json_object_object_add(o, "sectors", json_object_new_int64((int64_t)v->seen.sectors));
-	json_object_object_add(o, "leads_to", v->below[0] ? below_json(v) : NULL);
-	json_object_object_add(o, "openers", json_object_new_int(v->seen.open_count));
-	json_object_object_add(o, "holder", text_or_null(v->holder));
-	return o;
+	snprintf(device, sizeof device, "/dev/mapper/%s", vol->gate.name);
+	json_object_object_add(obj, "volume", json_object_new_int(vol->gate.volume));
+	json_object_object_add(obj, "device", json_object_new_string(device));
+	json_object_object_add(obj, "state",
+			       json_object_new_string(gate_status_name(vol->seen.state)));
+	json_object_object_add(obj, "detail", text_or_null(gate_status_detail(&vol->seen)));
+	json_object_object_add(obj, "suspended", json_object_new_boolean(vol->seen.suspended));
+	json_object_object_add(obj, "loaded", json_object_new_boolean(vol->seen.loaded));
+	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->seen.sectors));
+	json_object_object_add(obj, "leads_to", vol->below[0] ? backing_device_json(vol) : NULL);
+	json_object_object_add(obj, "openers", json_object_new_int(vol->seen.open_count));
+	json_object_object_add(obj, "holder", text_or_null(vol->holder));
+	return obj;
 }
 
-static void print_volume(const struct gate_volume *v)
+static void print_volume(const struct gate_volume *vol)
 {
-	const char *detail = gate_status_detail(&v->seen);
+	const char *detail = gate_status_detail(&vol->seen);
 
-	printf("/dev/mapper/%s: %s%s%s%s\n", v->gate.name, gate_status_name(v->seen.state),
+	printf("/dev/mapper/%s: %s%s%s%s\n", vol->gate.name, gate_status_name(vol->seen.state),
 	       *detail ? " (" : "", detail, *detail ? ")" : "");
-	if (v->seen.sectors > 0)
-		printf("  length     %" PRIu64 " sectors\n", v->seen.sectors);
-	if (v->below[0])
-		printf("  leads to   %s (%u:%u), %" PRIu64 " sectors\n", v->below, v->seen.major,
-		       v->seen.minor, v->below_sectors);
+	if (vol->seen.sectors > 0)
+		printf("  length     %" PRIu64 " sectors\n", vol->seen.sectors);
+	if (vol->below[0])
+		printf("  leads to   %s (%u:%u), %" PRIu64 " sectors\n", vol->below,
+		       vol->seen.major, vol->seen.minor, vol->below_sectors);
 	else
 		printf("  leads to   nothing\n");
-	printf("  suspended  %s\n", v->seen.suspended ? "yes" : "no");
-	if (v->seen.open_count > 0)
-		printf("  open       %d time%s: %s\n", v->seen.open_count,
-		       v->seen.open_count == 1 ? "" : "s", v->holder);
+	printf("  suspended  %s\n", vol->seen.suspended ? "yes" : "no");
+	if (vol->seen.open_count > 0)
+		printf("  open       %d time%s: %s\n", vol->seen.open_count,
+		       vol->seen.open_count == 1 ? "" : "s", vol->holder);
 	else
-		printf("  open       not by anybody\n");
+		printf("  open       0 times\n");
 }
 
-static int verb_status(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct gate_volume volumes[DRBD_MAX_VOLUMES];
-	struct gate_opts opts = { 0 };
+	struct gate_params params;
 	json_object *list;
 	unsigned int n = 0;
-	int r = read_opts(c, &opts, err);
+	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0)
-		r = gate_status(&opts, volumes, &n, err);
+	if (r < 0)
+		return r;
+	r = gate_status(&params.gate, volumes, &n, err);
 	if (r < 0)
 		return r;
 	list = json_object_new_array();
 	for (unsigned int i = 0; i < n; i++)
 		json_object_array_add(list, volume_json(&volumes[i]));
-	cli_answer(c, "resource", json_object_new_string(opts.resource));
-	cli_answer(c, "volumes", list);
-	if (cli_json(c))
+	cli_answer(cli, "resource", json_object_new_string(params.gate.resource));
+	cli_answer(cli, "volumes", list);
+	if (cli_json(cli))
 		return 0;
 	if (n == 0)
-		printf("%s: no gate on this node\n", opts.resource);
+		printf("%s: no gate on this node\n", params.gate.resource);
 	for (unsigned int i = 0; i < n; i++)
 		print_volume(&volumes[i]);
 	return 0;
 }
 
-static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct gate_opts opts = { 0 };
-	int64_t level;
-	int r = read_opts(c, &opts, err);
+	struct gate_params params;
+	int r = read_params(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0)
-		r = cli_get_int(c, "level", 0, 20, &level, err);
-	return r < 0 ? r : gate_validate(&opts, (int)level, err);
+	if (r < 0)
+		return r;
+	return gate_validate(&params.gate, params.level, err);
 }
 
 static const struct cli_verb verbs[] = {
-	{ "open", "open the gate on a Primary, then let the guest run if it is entitled to",
-	  "drbd-resource domain", GATE_COMMON, false, verb_open },
-	{ "close",
-	  "hold the guest if it runs here, close the gate with a flush, let DRBD's devices go",
-	  "drbd-resource", "domain " GATE_COMMON, false, verb_close },
-	{ "monitor", "0 if every volume's gate is open, 7 if closed or absent, 1 if damaged",
-	  "drbd-resource", "domain probe " GATE_COMMON, true, verb_monitor },
-	{ "status", "print how each volume's gate is, where it leads and who has it open",
-	  "drbd-resource", "", true, verb_status },
-	{ "validate", "check the parameters; at level 10 DRBD's configuration too",
-	  "drbd-resource domain", GATE_COMMON " level", true, verb_validate },
-	{ NULL, NULL, NULL, NULL, false, NULL },
+	{
+		.name = "open",
+		.id = V_OPEN,
+		.run = verb_open,
+		.shortdesc = "Open the gate, and resume the domain if it owns the disk",
+		.longdesc = "On a Primary, open the gate of every volume, drop cached data, and "
+			    "read the owner record. A local domain is resumed if the record names "
+			    "it, or if the handoff token names the migration that brought it. The "
+			    "epoch is advanced and flushed before its vCPUs start.\n"
+			    "A domain that is known to be stale is destroyed, and the guest boots. "
+			    "If that is undecidable, because the source node is online and left no "
+			    "token, the verb fails and the domain stays paused. A disk without an "
+			    "owner record is refused if the gate would truncate its data: see "
+			    "ferry-drbd(8).",
+	},
+	{
+		.name = "close",
+		.id = V_CLOSE,
+		.run = verb_close,
+		.shortdesc = "Pause the domain if it is running, then flush and close the gate",
+		.longdesc = "Pause the domain if it is running, keeping its memory for a later "
+			    "open. Then flush and close the gate of every volume, and verify that "
+			    "the DRBD devices are released. Requires --domain.\n"
+			    "The gates are closed even if libvirtd or QEMU does not respond, or "
+			    "the agent's domain or hypervisor is invalid. QEMU then pauses the "
+			    "guest at its next I/O request, and retries the request after open.",
+	},
+	{
+		.name = "monitor",
+		.id = V_MONITOR,
+		.flags = VERB_QUIET,
+		.run = verb_monitor,
+		.shortdesc = "Check whether the gate is open",
+		.longdesc = "Exit with 0 if the gates of all volumes are open, 7 if they are "
+			    "closed or absent, and 1 otherwise.\n"
+			    "A gate closed by an early handoff is reported as open until Pacemaker "
+			    "stops it, or as degraded (190) if that has not happened after a "
+			    "minute although the cluster is idle. An open gate is also degraded if "
+			    "its guest has left in a migration that then failed, because Pacemaker "
+			    "blocks the guest without showing a reason.",
+	},
+	{
+		.name = "status",
+		.id = V_STATUS,
+		.flags = VERB_QUIET,
+		.run = verb_status,
+		.shortdesc = "Show the state, backing device and holder of each gate",
+		.longdesc = "Show the state of each volume's gate: open (I/O goes to the DRBD "
+			    "device), closed (I/O fails), half (a crash left it suspended, without "
+			    "a table, or with an inactive table; open and close repair that), or "
+			    "foreign (the device is not Ferry's). Details follow in parentheses.\n"
+			    "Also show its size, the backing device and its size (one MiB more on "
+			    "volume 0), whether it is suspended, its open count, and the first "
+			    "holder found: a stacked device, mount or process. Only the kernel is "
+			    "queried, so this works even if DRBD, libvirt or the cluster hangs. "
+			    "The exit code is 0 in every state.\n"
+			    "With --json, volumes is an array of objects with volume, device, "
+			    "state, detail (or null), suspended, loaded, sectors (of 512 bytes), "
+			    "leads_to (null, or device, major, minor and sectors), openers and "
+			    "holder (or null).",
+	},
+	{
+		.name = "validate",
+		.id = V_VALIDATE,
+		.flags = VERB_QUIET,
+		.run = verb_validate,
+		.shortdesc = "Validate the parameters and, at level 10, DRBD's configuration",
+		.longdesc = "Validate the parameters. At --level 10, also check DRBD's "
+			    "configuration and, on a Primary, that the disk's data fits behind the "
+			    "gate.",
+	},
+	{ 0 },
+};
+
+static const struct cli_action actions[] = {
+	{ .name = "start", .verb = V_OPEN, .timeout = 60 },
+	{ .name = "stop", .verb = V_CLOSE, .timeout = 60 },
+	{ .name = "monitor", .verb = V_MONITOR, .timeout = 20, .interval = 10 },
+	{ .name = "status", .verb = V_MONITOR },
+	{ .name = "validate-all", .verb = V_VALIDATE, .timeout = 20 },
+	{ 0 },
 };
 
 /* No gate can have an invalid name. */
-static bool nothing_here(const struct cli *c)
+static bool is_stopped(const struct cli *cli)
 {
-	const char *resource;
+	const char *resource = cli_get(cli, "drbd_resource");
 
-	return cli_get_name(c, "drbd-resource", &resource, NULL) < 0;
+	return !resource || !name_valid(resource);
 }
 
+static const struct cli_agent agent = {
+	.name = "gate",
+	.actions = actions,
+	.is_stopped = is_stopped,
+	.shortdesc = "Controls a guest's access to its DRBD disks",
+	.longdesc = "Controls a guest's access to its DRBD disks. A gate is a device-mapper "
+		    "device, /dev/mapper/ferry-RESOURCE-VOLUME, that is either closed (all I/O "
+		    "fails) or open (mapped to the DRBD device). ocf:ferry:drbd creates one for "
+		    "each volume, closed. This agent opens them after the promotion, and resumes "
+		    "the domain if the disk's owner record shows that memory and disk match.\n"
+		    "Stop flushes and closes the gates. A running domain is paused first and keeps "
+		    "its memory. The example single-primary.crm has the necessary order and "
+		    "colocation constraints.",
+};
+
 static const struct cli_program program = {
-	.stop = "close",
-	.nothing_here = nothing_here,
 	.name = "ferry-gate",
-	.summary = "opens and closes a guest's way to its DRBD disk",
-	.options = options,
+	.shortdesc = "Open and close a guest's access to its DRBD disks",
+	.params = param_table,
 	.verbs = verbs,
+	.agent = &agent,
 };
 
 int main(int argc, char **argv)

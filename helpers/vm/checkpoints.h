@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The verbs of ferry-vm about checkpoints. */
+/* The verbs of ferry-vm that manage checkpoints; main.c describes them. */
 #pragma once
 
 #include "helpers/common/cli.h"
 
-int verb_checkpoint_save(const struct cli *c, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_restore(const struct cli *c, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_list(const struct cli *c, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_show(const struct cli *c, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_verify(const struct cli *c, int *ret_code, struct ferry_error *err);
-int verb_checkpoint_discard(const struct cli *c, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_save(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_restore(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_list(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_show(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_verify(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int verb_checkpoint_discard(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err);

@@ -1,230 +1,368 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry-vm: starts, stops and moves a guest with its memory. */
+/* ferry-vm and ocf:ferry:vm: verbs and actions. */
 #include <errno.h>
 #include <json-c/json.h>
-#include <string.h>
 
-#include "helpers/common/cli.h"
 #include "helpers/vm/checkpoints.h"
-#include "helpers/vm/options.h"
+#include "helpers/vm/params.h"
 #include "helpers/vm/stop_params.h"
 #include "lib/agent/vm.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/identity.h"
 
-static int verb_start(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct vm_opts opts;
-	int r = vm_read_opts(c, &opts, err);
-
-	(void)ret_code;
-	if (r == 0)
-		r = vm_read_way(c, &opts, err);
-	return r < 0 ? r : vm_start(&opts, err);
-}
-
-/* For verbs that must not fail for a bad value. */
-static void try_way(const struct cli *c, struct vm_opts *opts)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-
-	if (vm_read_way(c, opts, &why) < 0)
-		log_warning("%s", why.text);
-}
-
-/* An invalid name, path or URI is an error only if the guest is not here; else it is left in BAD.
- */
-static int read_for_running(const struct cli *c, struct vm_opts *opts, struct ferry_error *bad,
-			    struct ferry_error *err)
-{
-	if (vm_read_opts(c, opts, bad) < 0 && vm_is_absent(opts))
-		return error_set(err, bad->code, bad->err, "%s", bad->text);
-	if (!opts->hypervisor)
-		opts->hypervisor = VIRT_SYSTEM_URI;
-	return 0;
-}
-
-static int verb_stop(const struct cli *c, int *ret_code, struct ferry_error *err)
-{
-	struct ferry_error bad = FERRY_ERROR_INIT;
-	struct vm_opts opts;
-	int r = read_for_running(c, &opts, &bad, err);
+	struct vm_params params;
+	int r = vm_params_read(cli, &params, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	if (bad.code)
-		log_warning("%s; stopping the guest without it", bad.text);
-	try_way(c, &opts);
-	return vm_stop(&opts, err);
+	return vm_start(&params.vm, err);
 }
 
-static int verb_monitor(const struct cli *c, int *ret_code, struct ferry_error *err)
+/*
+ * An active guest must be monitored and stopped even with an invalid name, path or URI. That is an
+ * error only if the guest is absent; otherwise it is left in INVALID.
+ */
+static int read_params_if_active(const struct cli *cli, struct vm_params *params,
+				 struct ferry_error *invalid, struct ferry_error *err)
 {
-	struct ferry_error bad = FERRY_ERROR_INIT;
-	const char *word = "";
-	struct vm_opts opts;
-	int64_t level;
-	int r = read_for_running(c, &opts, &bad, err);
+	if (vm_params_read(cli, params, invalid) < 0 && vm_is_absent(&params->vm))
+		return error_set(err, invalid->code, invalid->err, "%s", invalid->text);
+	if (!params->vm.hypervisor)
+		params->vm.hypervisor = VIRT_SYSTEM_URI;
+	return 0;
+}
 
-	if (r == 0)
-		r = cli_get_int(c, "level", 0, 20, &level, err);
-	if (r == 0)
-		r = vm_monitor(&opts, level >= 10, ret_code, &word, err);
-	if (r == 0 && bad.code && *ret_code == OCF_SUCCESS) {
+static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct ferry_error invalid = FERRY_ERROR_INIT;
+	struct vm_params params;
+	int r = read_params_if_active(cli, &params, &invalid, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	if (invalid.code)
+		log_warning("%s; stopping the guest anyway", invalid.text);
+	return vm_stop(&params.vm, err);
+}
+
+static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct ferry_error invalid = FERRY_ERROR_INIT;
+	struct vm_params params;
+	const char *state = "";
+	int r = read_params_if_active(cli, &params, &invalid, err);
+
+	if (r < 0)
+		return r;
+	r = vm_monitor(&params.vm, params.level >= 10, ret_code, &state, err);
+	if (r < 0)
+		return r;
+	if (invalid.code && *ret_code == OCF_SUCCESS) {
 		*ret_code = OCF_DEGRADED;
-		error_set(err, OCF_DEGRADED, 0, "%s", bad.text);
+		error_set(err, OCF_DEGRADED, 0, "%s", invalid.text);
 	}
-	if (r == 0)
-		cli_answer(c, "state", json_object_new_string(word));
-	return r;
+	cli_answer(cli, "state", json_object_new_string(state));
+	return 0;
 }
 
-static int verb_migrate_to(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	const char *target;
-	struct vm_opts opts;
-	int r = vm_read_opts(c, &opts, err);
+	struct vm_params params;
+	int r = vm_params_read(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0)
-		r = cli_get_name(c, "target", &target, err);
-	if (r == 0)
-		r = vm_read_way(c, &opts, err);
-	return r < 0 ? r : vm_migrate_to(&opts, target, err);
+	if (r < 0)
+		return r;
+	r = vm_params_check_migration(cli, &params, err);
+	if (r < 0)
+		return r;
+	return vm_migrate_to(&params.vm, params.target, err);
 }
 
-static int verb_migrate_from(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	const char *source = NULL;
-	struct vm_opts opts;
-	int r = vm_read_opts(c, &opts, err);
+	struct vm_params params;
+	int r = vm_params_read(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0 && cli_get(c, "source"))
-		r = cli_get_name(c, "source", &source, err);
-	return r < 0 ? r : vm_migrate_from(&opts, source, err);
+	if (r < 0)
+		return r;
+	return vm_migrate_from(&params.vm, params.source, err);
 }
 
-/* Every action reads the parameters anew, so a reload only has to warn of what is wrong. It must
- * not fail for a bad word or number, because Pacemaker would restart the guest. */
-static int verb_reload(const struct cli *c, int *ret_code, struct ferry_error *err)
+/* Must not fail for a reloadable parameter: Pacemaker would restart the guest. */
+static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct vm_opts opts;
-	int r = vm_read_opts(c, &opts, err);
+	struct ferry_error conflict = FERRY_ERROR_INIT;
+	struct vm_params params;
+	int r = vm_params_read(cli, &params, err);
 
 	(void)ret_code;
-	if (r == 0)
-		try_way(c, &opts);
-	return r;
+	if (r < 0)
+		return r;
+	if (vm_params_check_migration(cli, &params, &conflict) < 0)
+		log_warning("%s", conflict.text);
+	return 0;
 }
 
-static int verb_validate(const struct cli *c, int *ret_code, struct ferry_error *err)
+static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	struct vm_opts opts;
-	int64_t level = 0;
+	struct vm_params params;
 
 	(void)ret_code;
-	if (!cli_get(c, "config") && !cli_get(c, "domain"))
+	if (!cli_get(cli, "config") && !cli_get(cli, "domain"))
 		error_set(findings_next(&findings), OCF_ERR_CONFIGURED, EINVAL,
-			  "neither config nor domain is set: give the path of the domain's XML, "
-			  "or the name of a defined domain");
-	vm_collect_opts(c, &opts, &findings);
-	vm_collect_way(c, &opts, &findings);
-	cli_get_int(c, "level", 0, 20, &level, findings_next(&findings));
-	vm_validate(&opts, (int)level, &findings);
+			  "neither config nor domain is set; give the path of the domain XML or "
+			  "the name of a defined domain");
+	vm_params_collect(cli, &params, &findings);
+	vm_params_check_migration(cli, &params, findings_next(&findings));
+	vm_validate(&params.vm, params.level, &findings);
 	return findings_report(&findings, err);
 }
 
-static int verb_discard(const struct cli *c, int *ret_code, struct ferry_error *err)
-{
-	struct vm_opts opts;
-	int r = vm_read_opts(c, &opts, err);
-
-	(void)ret_code;
-	if (r == 0 && !cli_flag(c, "yes"))
-		r = error_set(err, OCF_ERR_ARGS, EINVAL,
-			      "this gives the guest's memory up: say --yes if that is meant");
-	return r < 0 ? r : vm_discard(&opts, err);
-}
-
 static const struct cli_verb verbs[] = {
-	{ "start", "look for the guest's memory, adopt or bring it, else boot behind its gate", "",
-	  VM_COMMON VM_WAKING " instance peers migration-address-attribute", false, verb_start },
-	{ "stop", "shut the guest down, save or end it; memory that is held is saved in any case",
-	  "", VM_STOPPING, false, verb_stop },
-	{ "monitor", "tell whether the guest is here: 0, 7 or 1", "",
-	  VM_COMMON VM_MOVING VM_SAVING " instance probe stop-mode on-stale sync-time level", true,
-	  verb_monitor },
-	{ "migrate-to", "move the guest to another node, live", "target",
-	  VM_COMMON VM_MOVING " instance", false, verb_migrate_to },
-	{ "migrate-from", "check that the guest has arrived here", "",
-	  VM_STOPPING " source migration-downtime handoff sync-time", false, verb_migrate_from },
-	{ "reload", "warn of what is wrong with parameters that were changed", "",
-	  VM_COMMON VM_MOVING VM_SAVING " instance stop-mode on-stale sync-time", true,
-	  verb_reload },
-	{ "validate", "check the parameters; at level 10 the host too", "",
-	  VM_COMMON VM_MOVING VM_SAVING " stop-mode on-stale sync-time level", true,
-	  verb_validate },
-	{ "discard", "give up a copy that is held here, and the saved memory of the guest", "",
-	  VM_COMMON " checkpoint-store yes", false, verb_discard },
-	{ "checkpoint-save", "save the guest's memory and end it, or fail with the guest running",
-	  "",
-	  VM_COMMON " checkpoint-store checkpoint-peers checkpoint-compression "
-		    "checkpoint-bandwidth checkpoint-freeze peers migration-address-attribute",
-	  false, verb_checkpoint_save },
-	{ "checkpoint-restore", "as start, but fail where saved memory cannot be used", "",
-	  VM_COMMON " checkpoint-store checkpoint-peers sync-time peers "
-		    "migration-address-attribute",
-	  false, verb_checkpoint_restore },
-	{ "checkpoint-list", "the saved memory that there is, of one guest or of all", "",
-	  "domain checkpoint-store", true, verb_checkpoint_list },
-	{ "checkpoint-show", "what the manifest of a checkpoint says", "domain",
-	  "checkpoint-store id", true, verb_checkpoint_show },
-	{ "checkpoint-verify", "read a checkpoint and compare every byte with its manifest",
-	  "domain", "checkpoint-store id", true, verb_checkpoint_verify },
-	{ "checkpoint-discard", "give a checkpoint up, or all of a guest's", "domain",
-	  "checkpoint-store id yes", false, verb_checkpoint_discard },
-	{ NULL, NULL, NULL, NULL, false, NULL },
+	{
+		.name = "start",
+		.id = V_START,
+		.run = verb_start,
+		.shortdesc = "Start the domain, resuming from a checkpoint if there is a valid one",
+		.longdesc = "Start the domain, keeping its memory if possible. In order of "
+			    "preference: adopt a domain that is held on this node, migrate one "
+			    "that is held on an online peer, restore a local or remote checkpoint, "
+			    "or create the domain. Behind a closed gate it stays paused until "
+			    "ferry-gate(8) resumes it.\n"
+			    "A managed save image is not restored but renamed to "
+			    "NAME.save.set-aside-TIME. A domain with autostart is refused. The "
+			    "start fails if an online peer does not respond, because the guest may "
+			    "be there.",
+	},
+	{
+		.name = "stop",
+		.id = V_STOP,
+		.flags = VERB_LENIENT,
+		.run = verb_stop,
+		.shortdesc = "Shut down, checkpoint or destroy the domain",
+		.longdesc = "Stop the domain according to --stop-mode, and verify that its QEMU "
+			    "has exited.\n"
+			    "Before a shutdown or checkpoint, a running job is aborted (or, if it "
+			    "cannot be, given half of the timeout), and a guest that is suspended "
+			    "to RAM is woken. A domain paused by the user is saved or destroyed, "
+			    "never resumed.\n"
+			    "If QEMU or libvirtd hangs, or libvirtd stays down, QEMU is killed at "
+			    "the latest when an eighth of the timeout (3 to 15 seconds) remains. "
+			    "With --on-full fail, the stop fails instead if a healthy guest should "
+			    "be saved but cannot be.",
+	},
+	{
+		.name = "monitor",
+		.id = V_MONITOR,
+		.flags = VERB_QUIET | VERB_LENIENT,
+		.run = verb_monitor,
+		.shortdesc = "Check whether the domain is running",
+		.longdesc = "Exit with 0 if the domain is active, including during a dump, "
+			    "snapshot, backup, block job or suspend to RAM; with 7 if it is known "
+			    "to be inactive or is an incomplete incoming migration; with 1 if it "
+			    "has crashed, or is paused by an I/O error, its watchdog or a failed "
+			    "post-copy.\n"
+			    "Exit with 190 (degraded) if it is paused by the user or behind an "
+			    "open gate, writes to an overlay or another file instead of DRBD, or "
+			    "is in an unknown state.\n"
+			    "If libvirt is needed and does not respond, the result is 190 if its "
+			    "status file and /proc show a domain that has not failed, else 1, and "
+			    "never 7. At --level 10, libvirt is always queried.",
+	},
+	{
+		.name = "migrate-to",
+		.id = V_MIGRATE_TO,
+		.run = verb_migrate_to,
+		.shortdesc = "Live-migrate the domain to another node",
+		.longdesc = "Live-migrate the domain to --target; allow for its memory in "
+			    "--timeout. All preconditions are checked first, including hotplugged "
+			    "devices. A running job is given half of the timeout to finish, and a "
+			    "guest that is suspended to RAM is woken.\n"
+			    "With a gate the domain arrives paused. Once the local QEMU is known "
+			    "to have exited, this node's last write to the disk is the handoff "
+			    "token, which allows the target to resume the domain.\n"
+			    "A separate worker process does the migration. If the command is "
+			    "killed, the worker cancels the migration before the switchover and "
+			    "completes it afterwards; a repeated command waits for the worker. "
+			    "After a failure, either the guest is on this node or the message says "
+			    "where its memory is.",
+	},
+	{
+		.name = "migrate-from",
+		.id = V_MIGRATE_FROM,
+		.flags = VERB_LENIENT,
+		.run = verb_migrate_from,
+		.shortdesc = "Complete an incoming migration",
+		.longdesc = "Succeed only if the domain is running on this node, or is complete "
+			    "and held after a migration (from --source, if given). A missing XML "
+			    "file or persistent definition is recreated from the domain.\n"
+			    "When called by the cluster, this also saves the current parameters "
+			    "for the next stop, to which Pacemaker would pass those of this node's "
+			    "last start or probe.",
+	},
+	{
+		.name = "reload",
+		.id = V_RELOAD,
+		.flags = VERB_QUIET | VERB_LENIENT,
+		.run = verb_reload,
+		.shortdesc = "Warn about invalid reloadable parameters",
+		.longdesc = "Warn about invalid reloadable parameters. There is nothing to reload, "
+			    "because every verb reads the parameters again.\n"
+			    "Like stop, monitor and migrate-from, this verb replaces such a value "
+			    "by its default; monitor then exits with 190. While the domain is "
+			    "active, stop and monitor also ignore an invalid name, path or URI.",
+	},
+	{
+		.name = "validate",
+		.id = V_VALIDATE,
+		.flags = VERB_QUIET,
+		.run = verb_validate,
+		.shortdesc = "Validate the parameters and, at level 10, the host",
+		.longdesc = "Validate the parameters, and the domain XML if this node has the "
+			    "file. At --level 10, also check DRBD and its volumes, the checkpoint "
+			    "store, the guest's images, disks, networks and bridges, and whether "
+			    "libvirt accepts the definition for the local QEMU. Run it on every "
+			    "node. All problems are reported, one per line, but libvirt stops at "
+			    "its first.\n"
+			    "Nothing is defined or started, so problems that only QEMU detects, "
+			    "such as lack of memory, are not found. Host devices and TPMs are not "
+			    "checked.\n"
+			    "The XML is limited to 1 MiB, 256 disks and paths of 511 bytes, and "
+			    "must have no document type declaration. A gate must be named by its "
+			    "path in /dev/mapper, not by a link.",
+	},
+	{
+		.name = "discard",
+		.id = V_DISCARD,
+		.run = verb_discard,
+		.shortdesc = "Destroy a held domain and delete its checkpoints",
+		.longdesc = "Destroy the domain if it is held on this node, and delete its "
+			    "checkpoints in the default directories and in --checkpoint-store. The "
+			    "local ferryd(8) has the other nodes delete their replicas. The "
+			    "guest's memory is lost, so --yes is required. A running domain is "
+			    "refused.\n"
+			    "A checkpoint on a volume is not deleted: use checkpoint-discard on "
+			    "the Primary.",
+	},
+	{
+		.name = "checkpoint-save",
+		.id = V_CHECKPOINT_SAVE,
+		.flags = VERB_SLOW,
+		.run = verb_checkpoint_save,
+		.shortdesc = "Checkpoint and stop the domain; on failure it keeps running",
+	},
+	{
+		.name = "checkpoint-restore",
+		.id = V_CHECKPOINT_RESTORE,
+		.flags = VERB_SLOW,
+		.run = verb_checkpoint_restore,
+		.shortdesc = "Like start, but fail if the checkpoint is unusable",
+	},
+	{
+		.name = "checkpoint-list",
+		.id = V_CHECKPOINT_LIST,
+		.flags = VERB_QUIET,
+		.run = verb_checkpoint_list,
+		.shortdesc = "List the checkpoints in a store",
+		.longdesc = "List the checkpoints of one domain or of all: ID, domain, epoch, "
+			    "when, where and why each was taken, its image size and its stored "
+			    "size. Invalid checkpoints are listed too.",
+	},
+	{
+		.name = "checkpoint-show",
+		.id = V_CHECKPOINT_SHOW,
+		.flags = VERB_QUIET,
+		.run = verb_checkpoint_show,
+		.shortdesc = "Print the manifest of the checkpoint --id, or of the newest",
+	},
+	{
+		.name = "checkpoint-verify",
+		.id = V_CHECKPOINT_VERIFY,
+		.flags = VERB_QUIET | VERB_SLOW,
+		.run = verb_checkpoint_verify,
+		.shortdesc = "Verify the signature and all data of the checkpoint --id, or of the "
+			     "newest",
+	},
+	{
+		.name = "checkpoint-discard",
+		.id = V_CHECKPOINT_DISCARD,
+		.run = verb_checkpoint_discard,
+		.shortdesc = "Delete the checkpoint --id, or all of the domain's; requires --yes",
+	},
+	{ 0 },
 };
 
-static const struct cli_parameter parameters[] = {
-	{ "migration-transport", "migration_transport" },
-	{ "migration-address-attribute", "migration_address_attribute" },
-	{ "migration-downtime", "migration_downtime" },
-	{ "migration-bandwidth", "migration_bandwidth" },
-	{ "migration-convergence", "migration_convergence" },
-	{ "migration-parallel", "migration_parallel" },
-	{ "migration-retries", "migration_retries" },
-	{ "checkpoint-store", "checkpoint_store" },
-	{ "checkpoint-peers", "checkpoint_peers" },
-	{ "checkpoint-compression", "checkpoint_compression" },
-	{ "checkpoint-freeze", "checkpoint_freeze" },
-	{ NULL, NULL },
+static const struct cli_action actions[] = {
+	{ .name = "start", .verb = V_START, .timeout = 120 },
+	{ .name = "stop", .verb = V_STOP, .timeout = 180 },
+	{ .name = "monitor", .verb = V_MONITOR, .timeout = 30, .interval = 10 },
+	/* Pacemaker does not call this, so it must leave the resource's history alone. */
+	{ .name = "status", .verb = V_MONITOR, .omit = "instance" },
+	{ .name = "migrate_to", .verb = V_MIGRATE_TO, .timeout = 600 },
+	{ .name = "migrate_from", .verb = V_MIGRATE_FROM, .timeout = 120 },
+	{ .name = "reload-agent", .verb = V_RELOAD, .timeout = 20 },
+	{ .name = "validate-all", .verb = V_VALIDATE, .timeout = 30 },
+	{ 0 },
 };
 
-static bool nothing_here(const struct cli *c)
+static bool is_stopped(const struct cli *cli)
 {
 	struct findings ignored = FINDINGS_INIT;
-	struct vm_opts opts;
+	struct vm_params params;
 
-	vm_collect_opts(c, &opts, &ignored);
-	return vm_is_absent(&opts);
+	vm_params_collect(cli, &params, &ignored);
+	return vm_is_absent(&params.vm);
 }
 
-static const struct cli_program program = {
-	.stop = "stop",
-	.nothing_here = nothing_here,
-	.name = "ferry-vm",
+static const struct cli_agent agent = {
+	.name = "vm",
+	.actions = actions,
+	.is_stopped = is_stopped,
 	.prepare = vm_stop_params_prepare,
-	.parameters = parameters,
-	.patient = "checkpoint-save checkpoint-restore checkpoint-verify",
-	.forgiving = "stop monitor migrate-from reload",
-	.summary = "moves, starts and stops a guest without losing its memory",
-	.options = vm_options,
+	.shortdesc = "Manages a libvirt domain, with live migration and checkpoints",
+	.longdesc = "Manages a libvirt domain, and preserves its memory when Pacemaker moves it "
+		    "between nodes.\n"
+		    "With the gate parameter, the guest's disks are the volumes of one DRBD "
+		    "resource, which QEMU opens as /dev/mapper/ferry-RESOURCE-VOLUME. It then "
+		    "migrates live without allow-two-primaries: the domain arrives paused, DRBD is "
+		    "demoted and promoted, and the domain is resumed once the disk's owner record "
+		    "shows that memory and disk match.\n"
+		    "Such a guest needs three resources: a promotable clone of ocf:ferry:drbd, an "
+		    "ocf:ferry:gate, and this one with allow-migrate=true and on-fail=block for "
+		    "migrate_to. The example single-primary.crm has them with their constraints.\n"
+		    "Its XML must have a UUID, raw disks on its own gate with cache none or "
+		    "directsync and error_policy stop, and an explicit geometry for IDE and SATA "
+		    "disks. It must not use autostart, managed save, on_crash=restart, UEFI "
+		    "variables (use a stateless loader), a TPM, host devices or directories, or "
+		    "writable files outside the gate (log a pty console instead of using a file). "
+		    "Read-only images must be identical on all nodes. validate-all reports "
+		    "violations, and a migration also checks hotplugged devices.\n"
+		    "A domain that is paused by the user or behind an open gate, writes to an "
+		    "overlay instead of DRBD, or is in an unknown state is reported as degraded "
+		    "(190), which Pacemaker displays but does not recover. Dumps, snapshots, "
+		    "backups and suspend to RAM are normal operation. An active domain is "
+		    "identified by its UUID, so it is still monitored and stopped after its XML or "
+		    "these parameters have changed.\n"
+		    "Reloadable parameters can be changed while the guest runs; changing any other "
+		    "restarts it. An invalid reloadable value does not harm a running guest: the "
+		    "monitor reports it as degraded, stop uses the default, and a migration that "
+		    "needs the value is refused.",
+};
+
+static const struct cli_program program = {
+	.name = "ferry-vm",
+	.shortdesc = "Start, stop, migrate and checkpoint a libvirt domain",
+	.params = vm_param_table,
 	.verbs = verbs,
+	.agent = &agent,
 };
 
 int main(int argc, char **argv)

@@ -1,76 +1,59 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Carries the current parameters from migrate_from to stop; stop_params.h says why. */
 #include "helpers/vm/stop_params.h"
 
-#include <errno.h>
 #include <json-c/json.h>
-#include <string.h>
 
-#include "helpers/common/cli_priv.h"
-#include "helpers/common/cli_usage.h"
-#include "helpers/vm/options.h"
-#include "lib/util/cleanup.h"
-#include "lib/util/io.h"
+#include "helpers/vm/params.h"
 #include "lib/util/log.h"
+#include "lib/util/statefile.h"
 
-#define PARAMS_DIR "/run/ferry/parameters"
-#define PARAMS_MAX (1024 * 1024)
+static const struct statefile params_file = { STATEFILE_RUN "/parameters", "", name_valid };
 
-static int save(const struct cli *c, const char *path)
+/* Reads the environment, because migrate-from itself does not take all parameters of stop. */
+static void save_params(const char *instance, struct ferry_error *err)
 {
 	struct json_object *saved = json_object_new_object();
-	const char *text;
-	int r;
 
-	if (!saved)
-		return -ENOMEM;
-	for (int i = 0; vm_options[i].name; i++)
-		if (word_in(VM_STOPPING, vm_options[i].name))
-			json_object_object_add(saved, vm_options[i].name,
-					       c->given[i] ? json_object_new_string(c->given[i])
-							   : NULL);
-	text = json_object_to_json_string(saved);
-	r = text ? io_make_dirs(PARAMS_DIR, 0700) : -ENOMEM;
-	if (r == 0)
-		r = io_replace_file(path, text, strlen(text), 0600);
+	for (const struct param *param = vm_param_table; saved && param->name; param++) {
+		const char *value = param_getenv(param);
+
+		if (param_applies(param, V_STOP))
+			json_object_object_add(saved, param->name,
+					       value ? json_object_new_string(value) : NULL);
+	}
+	statefile_write_json(&params_file, instance, saved, err);
 	json_object_put(saved);
-	return r;
 }
 
-static int load(struct cli *c, const char *path)
+static void load_params(struct cli *cli, const char *instance, struct ferry_error *err)
 {
-	static struct json_object *saved; /* C points into it until the program ends */
+	/* Static, because CLI points into it until exit. */
+	static struct json_object *saved;
 	struct json_object *value;
-	ferry_autofree char *text = NULL;
-	int r = io_read_file(path, PARAMS_MAX, &text, NULL);
 
-	if (r < 0)
-		return r == -ENOENT ? 0 : r;
-	saved = json_tokener_parse(text);
-	if (!json_object_is_type(saved, json_type_object))
-		return -EBADMSG;
-	for (int i = 0; vm_options[i].name; i++)
-		if (json_object_object_get_ex(saved, vm_options[i].name, &value))
-			c->given[i] = json_object_get_string(value);
-	return 0;
+	if (statefile_read_json(&params_file, instance, &saved, err) < 0)
+		return;
+	for (const struct param *param = vm_param_table; param->name; param++)
+		if (json_object_object_get_ex(saved, param->name, &value))
+			cli_set(cli, param->name, json_object_get_string(value));
 }
 
-void vm_stop_params_prepare(struct cli *c)
+void vm_stop_params_prepare(struct cli *cli)
 {
-	const char *instance = cli_get(c, "instance"), *verb = c->verb->name;
-	char path[sizeof PARAMS_DIR + NAME_SIZE];
-	int r = 0;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	const char *instance = cli_get(cli, "instance");
+	unsigned int verb = cli_verb_id(cli);
 
-	/* Only the cluster names the node: crm_resource --force-stop means what it says. */
-	if (!c->agent || !cli_get(c, "node") || !instance || !name_valid(instance))
+	/* Only the cluster passes the node; crm_resource --force-stop uses its own parameters. */
+	if (!cli_get(cli, "node") || !instance || !name_valid(instance))
 		return;
-	snprintf(path, sizeof path, PARAMS_DIR "/%s", instance);
-	if (strcmp(verb, "migrate-from") == 0)
-		r = save(c, path);
-	else if (strcmp(verb, "stop") == 0)
-		r = load(c, path);
-	else if (word_in("start reload", verb) || cli_flag(c, "probe"))
-		r = io_remove_file(path);
-	if (r < 0)
-		log_warning("%s: %s; a stop on this node may use outdated parameters", path,
-			    strerror(-r));
+	if (verb == V_MIGRATE_FROM)
+		save_params(instance, &err);
+	else if (verb == V_STOP)
+		load_params(cli, instance, &err);
+	else if (verb == V_START || verb == V_RELOAD || cli_get(cli, "probe"))
+		statefile_remove(&params_file, instance, &err);
+	if (err.code)
+		log_warning("%s; a stop on this node may use outdated parameters", err.text);
 }

@@ -12,5 +12,5 @@
 
 #include "helpers/common/cli.h"
 
-/* For cli_program.prepare. Does nothing unless the cluster is the caller. Failures are warnings. */
-void vm_stop_params_prepare(struct cli *c);
+/* For cli_agent.prepare. Does nothing unless the cluster is the caller. Failures are warnings. */
+void vm_stop_params_prepare(struct cli *cli);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "helpers/xfer/params.h"
 #include "lib/catalog/ipc.h"
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
@@ -76,14 +77,14 @@ int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
 	static struct catalog_location found[128];
 	struct json_object *list;
-	const char *domain;
+	struct xfer_params params = { 0 };
 	size_t n = 0;
-	int r = cli_get_domain(c, "domain", &domain, err);
+	int r = cli_read_params(c, &params, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = ferryd_locate(domain, cli_deadline(c), found, sizeof found / sizeof *found, &n,
-				  err);
+		r = ferryd_locate(params.domain, cli_deadline(c), found,
+				  sizeof found / sizeof *found, &n, err);
 	if (r < 0)
 		return r;
 	list = json_object_new_array();
@@ -93,7 +94,7 @@ int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *err)
 	if (cli_json(c))
 		return 0;
 	if (n == 0)
-		printf("no node has memory of %s\n", domain);
+		printf("no node has memory of %s\n", params.domain);
 	for (size_t i = 0; i < n; i++) {
 		const struct catalog_entry *h = &found[i].entry;
 
@@ -106,23 +107,20 @@ int xfer_who(const struct cli *c, int *ret_code, struct ferry_error *err)
 
 int xfer_forget(const struct cli *c, int *ret_code, struct ferry_error *err)
 {
-	const char *domain;
+	struct xfer_params params = { 0 };
 	uint64_t told = 0;
-	int64_t epoch = 0;
-	int r = cli_get_domain(c, "domain", &domain, err);
+	int r = cli_read_params(c, &params, err);
 
 	(void)ret_code;
 	if (r == 0)
-		r = cli_get_int(c, "epoch", 0, INT64_MAX, &epoch, err);
-	if (r == 0)
-		r = ferryd_expire(domain, (uint64_t)epoch, cli_deadline(c), &told, err);
+		r = ferryd_expire(params.domain, params.epoch, cli_deadline(c), &told, err);
 	if (r < 0)
 		return r;
 	cli_answer(c, "members", json_object_new_uint64(told));
 	if (!cli_json(c))
-		printf("%" PRIu64 " node%s told to forget the memory of %s up to epoch %" PRId64
+		printf("%" PRIu64 " node%s told to forget the memory of %s up to epoch %" PRIu64
 		       "\n",
-		       told, told == 1 ? " is" : "s are", domain, epoch);
+		       told, told == 1 ? " is" : "s are", params.domain, params.epoch);
 	return 0;
 }
 

@@ -61,27 +61,27 @@ static int given(const struct cli *c, const char *option, char *buf, size_t size
 	return 0;
 }
 
-int xfer_way(const struct cli *c, const char *peer, struct xfer_way *ret_w, struct ferry_error *err)
+int xfer_way(const struct cli *c, const struct xfer_params *params, struct xfer_way *ret_w,
+	     struct ferry_error *err)
 {
 	struct xfer_way w = { .plain = false };
-	int64_t port;
-	int r = cli_get(c, "port") ? cli_get_int(c, "port", 1, 65535, &port, err) : 0;
+	const char *peer = params->xfer.node;
+	int r;
 
 	snprintf(w.address, sizeof w.address, "%s", peer);
 	snprintf(w.port, sizeof w.port, "%d", TRANSFER_PORT);
 	snprintf(w.key, sizeof w.key, "%s", TRANSFER_KEY);
 	/* A user who gives both the address and the key (or plain) may mean a ferryd outside of
 	 * this cluster. */
-	if (r == 0 && !(cli_get(c, "address") && (cli_get(c, "key") || cli_get(c, "plain"))))
+	if (!(cli_get(c, "address") && (cli_get(c, "key") || cli_get(c, "plain"))))
 		ask_ferryd(peer, cli_deadline(c), &w);
-	if (r == 0)
-		r = given(c, "address", w.address, sizeof w.address, err);
+	r = given(c, "address", w.address, sizeof w.address, err);
 	if (r == 0)
 		r = given(c, "port", w.port, sizeof w.port, err);
 	if (r == 0)
 		r = given(c, "key", w.key, sizeof w.key, err);
 	if (r == 0 && cli_get(c, "plain"))
-		r = cli_get_bool(c, "plain", &w.plain, err);
+		w.plain = params->plain;
 	if (r == 0)
 		*ret_w = w;
 	return r;

@@ -1,61 +1,211 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry-xfer: files to and from another node's ferryd. */
+/* ferry-xfer: options and verbs of the client of ferryd. */
 #include <errno.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <json-c/json.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "helpers/common/cli.h"
 #include "helpers/xfer/catalog.h"
 #include "helpers/xfer/endpoint.h"
 #include "helpers/xfer/job.h"
+#include "helpers/xfer/params.h"
 #include "lib/transfer/serve.h"
 #include "lib/util/ocf.h"
 
-#define XFER_COMMON \
-	"address port key plain streams bandwidth compress area store as progress node " \
-	"idle-timeout " \
-	"stall-timeout"
+/* cli_verb.id */
+enum {
+	V_SEND = 1 << 0,
+	V_FETCH = 1 << 1,
+	V_LOCATE = 1 << 2,
+	V_EXPIRE = 1 << 3,
+	V_CANCEL = 1 << 4,
+	V_STATUS = 1 << 5,
+};
 
-static const struct cli_option options[] = {
-	{ "peer", "NODE", NULL, "the other node" },
-	{ "file", "PATH", NULL, "what to send: a file, a block device or a directory" },
-	{ "name", "NAME", NULL,
-	  "what to fetch: a file or a directory there; cancel: what ferryd calls it, as status "
-	  "tells" },
-	{ "as", "NAME", NULL, "another name for it at the other end; fetch: a path here" },
-	{ "area", "AREA", "files", "files, or checkpoint: the two files of one" },
-	{ "store", "DIR", NULL, "area checkpoint: that directory there; default: ferryd's first" },
-	{ "follow", NULL, NULL,
-	  "the file is still being written: standard input says how far it may be read, and ends "
-	  "with \"end\"" },
-	{ "address", "ADDRESS", NULL,
-	  "where the peer's ferryd listens; default: as this node's ferryd knows it, else the "
-	  "node's name" },
-	{ "port", "N", NULL, "its TCP port; default: as this node's ferryd knows it, else 7480" },
-	{ "key", "FILE", NULL,
-	  "the secret that all nodes share; default: this node's ferryd's, else corosync's" },
-	{ "plain", "BOOL", NULL,
-	  "neither encrypted nor authenticated: for a network that nobody else can reach; default: "
-	  "as this node's ferryd" },
-	{ "streams", "N", "2", "connections at a time" },
-	{ "bandwidth", "MIB", "0", "MiB a second at most; 0: no limit" },
-	{ "compress", "HOW", "auto", "auto: if the network is the bottleneck; none; zstd: always" },
-	{ "idle-timeout", "S", "60", "close a connection after so many seconds of idle-timeout" },
-	{ "stall-timeout", "S", "0",
-	  "give up after so many seconds without progress; 0: only at the time-out" },
-	{ "max-size", "BYTES", "0",
-	  "with --follow: largest size of the file; refused if there is no room for it" },
-	{ "ring-buffer", "PATH", NULL,
-	  "with --follow: shared memory with the newest bytes of the file, to save reading them "
-	  "from the disk" },
-	{ "domain", "NAME", NULL, "the guest whose memory is meant" },
-	{ "epoch", "N", NULL, "delete memory of runs up to this one" },
-	{ "progress", NULL, NULL, "report the progress each second on standard error" },
-	{ "node", "NAME", NULL, "this node's name in the cluster; default: uname -n" },
-	{ NULL, NULL, NULL, NULL },
+#define TRANSFER_VERBS (V_SEND | V_FETCH)
+
+#define PARAM_STRUCT struct xfer_params
+static const struct param param_table[] = {
+	{
+		.name = "peer",
+		PARAM_STRING(xfer.node, param_name),
+		.flags = PARAM_REQUIRED,
+		.verbs = TRANSFER_VERBS,
+		.metavar = "NODE",
+		.shortdesc = "Remote node",
+		.longdesc = "The remote node. Nothing is transferred if a ferryd of another name "
+			    "responds. An address is also accepted; then it is only verified that "
+			    "the peer is not the local node.",
+	},
+	{
+		.name = "file",
+		PARAM_STRING(file, param_text),
+		.flags = PARAM_REQUIRED,
+		.verbs = V_SEND,
+		.metavar = "PATH",
+		.shortdesc = "File, block device or directory to send",
+	},
+	{
+		.name = "name",
+		PARAM_STRING(name, param_text),
+		.flags = PARAM_REQUIRED,
+		.verbs = V_FETCH | V_CANCEL,
+		.shortdesc = "File or directory to fetch, or transfer to cancel",
+	},
+	{
+		.name = "as",
+		PARAM_STRING(as, param_text),
+		.verbs = TRANSFER_VERBS,
+		.shortdesc = "Remote name for send; local path for fetch",
+	},
+	{
+		.name = "area",
+		PARAM_ENUM(job.area, { "files", AREA_FILES }, { "checkpoint", AREA_CHECKPOINT }),
+		.default_value = "files",
+		.verbs = TRANSFER_VERBS,
+		.shortdesc = "Kind of data to transfer",
+		.longdesc = "The kind of data to transfer. With checkpoint, name either "
+			    "DOMAIN.ID.ram or DOMAIN.ID.json; both are transferred, the manifest "
+			    "last. send puts them into a checkpoint store, where the guest's next "
+			    "start finds them; fetch into the directory given by --as.",
+	},
+	{
+		.name = "store",
+		PARAM_STRING(job.store, param_text),
+		.verbs = TRANSFER_VERBS,
+		.metavar = "DIR",
+		.shortdesc = "Remote checkpoint store, if not the first of ferryd's stores",
+	},
+	{
+		.name = "follow",
+		PARAM_FLAG(job.follow),
+		.verbs = V_SEND,
+		.shortdesc = "Send a file that is still being written",
+		.longdesc = "Send a file that is still being written. Each line of standard input "
+			    "gives the number of bytes that may be read, and the last line is "
+			    "\"end\". If the input ends without it, the transfer is cancelled.",
+	},
+	{
+		.name = "max_size",
+		PARAM_INT(job.room, 0, INT64_MAX),
+		.default_value = "0",
+		.verbs = V_SEND,
+		.metavar = "BYTES",
+		.shortdesc = "With --follow: maximum size of the file",
+		.longdesc = "With --follow: the maximum size of the file, or 0 if unknown. The "
+			    "transfer is refused at once if the peer lacks that much free space.",
+	},
+	{
+		.name = "ring_buffer",
+		PARAM_STRING(job.recent, param_text),
+		.verbs = V_SEND,
+		.metavar = "PATH",
+		.shortdesc = "With --follow: shared memory with the latest data",
+		.longdesc = "With --follow: read the latest data from this ring buffer, which "
+			    "ferry-vm(8) shares while it writes a checkpoint, and only older data "
+			    "from the file.",
+	},
+	{
+		.name = "address",
+		.type = &param_text,
+		.verbs = TRANSFER_VERBS,
+		.metavar = "ADDRESS",
+		.shortdesc = "Address of the remote ferryd",
+		.longdesc = "Address of the remote ferryd. Defaults to the one known to the local "
+			    "ferryd, else the node name.",
+	},
+	{
+		.name = "port",
+		PARAM_INT(port, 1, 65535),
+		.verbs = TRANSFER_VERBS,
+		.shortdesc = "TCP port of the remote ferryd",
+		.longdesc = "TCP port of the remote ferryd. Defaults to the one known to the local "
+			    "ferryd, else " G_STRINGIFY(TRANSFER_PORT) ".",
+	},
+	{
+		.name = "key",
+		.type = &param_text,
+		.verbs = TRANSFER_VERBS,
+		.metavar = "FILE",
+		.shortdesc = "File with the shared secret",
+		.longdesc = "File with the secret shared by all nodes, accessible only to root. "
+			    "Defaults to that of the local ferryd, else " TRANSFER_KEY ".",
+	},
+	{
+		.name = "plain",
+		PARAM_BOOL(plain),
+		.verbs = TRANSFER_VERBS,
+		.shortdesc = "Disable encryption and authentication",
+		.longdesc = "Disable encryption and authentication; only for an isolated network. "
+			    "Must match the remote ferryd. Defaults to the setting of the local "
+			    "ferryd, else false.",
+	},
+	{
+		.name = "streams",
+		PARAM_INT(xfer.streams, 1, XFER_STREAMS_MAX),
+		.default_value = "2",
+		.verbs = TRANSFER_VERBS,
+		.shortdesc = "Number of parallel connections",
+	},
+	{
+		.name = "bandwidth",
+		PARAM_INT(bandwidth_mib, 0, 1000000),
+		.default_value = "0",
+		.verbs = TRANSFER_VERBS,
+		.shortdesc = "Total bandwidth limit in MiB/s; 0 for none",
+	},
+	{
+		.name = "compress",
+		PARAM_ENUM(xfer.squeeze, { "auto", COMPRESS_AUTO }, { "none", COMPRESS_NONE },
+			   { "zstd", COMPRESS_ZSTD }),
+		.default_value = "auto",
+		.verbs = TRANSFER_VERBS,
+		.shortdesc = "Compression",
+		.longdesc = "auto compresses compressible data while the network is the "
+			    "bottleneck, zstd always, and none never. For fetch, the remote ferryd "
+			    "always uses auto.",
+	},
+	{
+		.name = "idle_timeout",
+		PARAM_INT(idle_timeout_s, 1, 3600),
+		.default_value = "60",
+		.verbs = TRANSFER_VERBS,
+		.metavar = "SECONDS",
+		.shortdesc = "Reconnect after receiving nothing for this long",
+	},
+	{
+		.name = "stall_timeout",
+		PARAM_INT(stall_timeout_s, 0, 86400),
+		.default_value = "0",
+		.verbs = TRANSFER_VERBS,
+		.metavar = "SECONDS",
+		.shortdesc = "Fail after this long without progress; 0 to disable",
+	},
+	{
+		.name = "progress",
+		PARAM_FLAG(job.progress),
+		.verbs = TRANSFER_VERBS,
+		.shortdesc = "Print progress to standard error every second",
+	},
+	{ PARAM_NODE, .verbs = TRANSFER_VERBS },
+	{
+		.name = "domain",
+		PARAM_STRING(domain, param_domain),
+		.flags = PARAM_REQUIRED,
+		.verbs = V_LOCATE | V_EXPIRE,
+		.shortdesc = "Domain name",
+	},
+	{
+		.name = "epoch",
+		PARAM_INT(epoch, 0, INT64_MAX),
+		.flags = PARAM_REQUIRED,
+		.verbs = V_EXPIRE,
+		.shortdesc = "Last epoch whose checkpoints are deleted",
+	},
+	{ 0 },
 };
 
 static volatile sig_atomic_t interrupted;
@@ -66,13 +216,13 @@ static void on_signal(int sig)
 	interrupted = 1;
 }
 
-static int stop(void *arg)
+static int check_interrupted(void *arg)
 {
 	(void)arg;
 	return interrupted ? ECANCELED : 0;
 }
 
-static void set_signals(void)
+static void catch_signals(void)
 {
 	const struct sigaction sa = { .sa_handler = on_signal };
 
@@ -81,154 +231,172 @@ static void set_signals(void)
 	sigaction(SIGHUP, &sa, NULL);
 }
 
-static enum compress_mode squeeze_of(const char *word)
+/* PARAMS points into ENDPOINT and KEY afterwards. */
+static int read_transfer_params(const struct cli *cli, struct xfer_params *params,
+				struct xfer_way *endpoint, struct transfer_key *key,
+				struct ferry_error *err)
 {
-	return strcmp(word, "none") == 0   ? COMPRESS_NONE
-	       : strcmp(word, "zstd") == 0 ? COMPRESS_ZSTD
-					   : COMPRESS_AUTO;
-}
+	struct xfer_opts *opts = &params->xfer;
+	int r = cli_read_params(cli, params, err);
 
-static int read_opts(const struct cli *c, struct xfer_opts *opts, struct job *j,
-		     struct xfer_way *endpoint, struct transfer_key *key, struct ferry_error *err)
-{
-	const char *compress = NULL, *area = NULL;
-	int64_t streams = 1, limit = 0, silence = 60, patience = 0, room = 0;
-	int r = cli_get_name(c, "peer", &opts->node, err);
-
-	if (r == 0)
-		r = cli_get_int(c, "streams", 1, XFER_STREAMS_MAX, &streams, err);
-	if (r == 0)
-		r = cli_get_int(c, "bandwidth", 0, 1000000, &limit, err);
-	if (r == 0)
-		r = cli_get_int(c, "idle-timeout", 1, 3600, &silence, err);
-	if (r == 0)
-		r = cli_get_int(c, "stall-timeout", 0, 86400, &patience, err);
-	if (r == 0 && j->follow)
-		r = cli_get_int(c, "max-size", 0, INT64_MAX, &room, err);
-	if (r == 0)
-		r = cli_get_word(c, "compress", "auto none zstd", &compress, err);
-	if (r == 0)
-		r = cli_get_word(c, "area", "files checkpoint", &area, err);
-	if (r == 0)
-		r = xfer_way(c, opts->node, endpoint, err);
-	if (r == 0 && !endpoint->plain) {
-		r = key_load(endpoint->key, key, err);
-		opts->key = key;
-	}
 	if (r < 0)
 		return r;
-	opts->self = cli_node(c);
+	r = xfer_way(cli, params, endpoint, err);
+	if (r < 0)
+		return r;
+	if (!endpoint->plain) {
+		r = key_load(endpoint->key, key, err);
+		if (r < 0)
+			return r;
+		opts->key = key;
+	}
+	opts->self = cli_node(cli);
 	opts->address = endpoint->address;
 	opts->port = endpoint->port;
-	opts->streams = (int)streams;
-	opts->rate = (uint64_t)limit << 20;
-	opts->idle_timeout_ms = silence * 1000;
-	opts->stall_timeout_ms = patience * 1000;
-	j->room = (uint64_t)room;
-	opts->squeeze = squeeze_of(compress);
-	opts->deadline = cli_deadline(c);
-	opts->stop = stop;
-	j->area = strcmp(area, "checkpoint") == 0 ? AREA_CHECKPOINT : AREA_FILES;
-	j->store = cli_get(c, "store");
-	j->recent = j->follow ? cli_get(c, "ring-buffer") : NULL;
-	j->progress = cli_flag(c, "progress");
+	opts->rate = params->bandwidth_mib << 20;
+	opts->idle_timeout_ms = params->idle_timeout_s * 1000;
+	opts->stall_timeout_ms = params->stall_timeout_s * 1000;
+	opts->deadline = cli_deadline(cli);
+	opts->stop = check_interrupted;
+	if (!params->job.follow) {
+		params->job.room = 0;
+		params->job.recent = NULL;
+	}
 	return 0;
 }
 
 static json_object *frames_json(const uint64_t *frames)
 {
-	json_object *o = json_object_new_object();
+	json_object *obj = json_object_new_object();
 
 	for (int i = 1; i < FRAME_TYPES; i++)
 		if (frames[i] > 0)
-			json_object_object_add(o, frame_name(i),
+			json_object_object_add(obj, frame_name(i),
 					       json_object_new_int64((int64_t)frames[i]));
-	return o;
+	return obj;
 }
 
-static void tell(const struct cli *c, const struct job *j, const char *what, int64_t begun_ms,
-		 int r)
+static void report_totals(const struct cli *cli, const struct job *job, const char *direction,
+			  int64_t start_ms, bool succeeded)
 {
-	double seconds = (double)(now_ms() - begun_ms) / 1000;
-	struct channel_counts n;
+	double seconds = (double)(now_ms() - start_ms) / 1000;
+	struct channel_counts counts;
 
-	xfer_counts(j->x, &n);
-	cli_answer(c, "files", json_object_new_int64((int64_t)j->files));
-	cli_answer(c, "bytes", json_object_new_int64((int64_t)j->bytes));
-	cli_answer(c, "kept", json_object_new_int64((int64_t)j->kept));
-	cli_answer(c, "broken", json_object_new_int64(j->tries));
-	cli_answer(c, "seconds", json_object_new_double(seconds));
-	cli_answer(c, "bytes_out", json_object_new_int64((int64_t)n.bytes_out));
-	cli_answer(c, "bytes_in", json_object_new_int64((int64_t)n.bytes_in));
-	cli_answer(c, "frames_out", frames_json(n.frames_out));
-	cli_answer(c, "frames_in", frames_json(n.frames_in));
-	if (r == 0 && !cli_json(c))
-		printf("%s %" PRIu64 " file%s, %.1f MiB, in %.1f s; %.1f MiB of it were there\n",
-		       what, j->files, j->files == 1 ? "" : "s", (double)j->bytes / 1048576,
-		       seconds, (double)j->kept / 1048576);
+	xfer_counts(job->x, &counts);
+	cli_answer(cli, "files", json_object_new_int64((int64_t)job->files));
+	cli_answer(cli, "bytes", json_object_new_int64((int64_t)job->bytes));
+	cli_answer(cli, "kept", json_object_new_int64((int64_t)job->kept));
+	cli_answer(cli, "broken", json_object_new_int64(job->tries));
+	cli_answer(cli, "seconds", json_object_new_double(seconds));
+	cli_answer(cli, "bytes_out", json_object_new_int64((int64_t)counts.bytes_out));
+	cli_answer(cli, "bytes_in", json_object_new_int64((int64_t)counts.bytes_in));
+	cli_answer(cli, "frames_out", frames_json(counts.frames_out));
+	cli_answer(cli, "frames_in", frames_json(counts.frames_in));
+	if (succeeded && !cli_json(cli))
+		printf("%s %" PRIu64 " file%s, %.1f MiB, in %.1f s; %.1f MiB already present\n",
+		       direction, job->files, job->files == 1 ? "" : "s",
+		       (double)job->bytes / 1048576, seconds, (double)job->kept / 1048576);
 }
 
-static int run(const struct cli *c, const char *what, const char *name,
-	       int (*fn)(struct job *j, const char *name, const char *as, struct ferry_error *err),
-	       struct ferry_error *err)
+static int verb_transfer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	struct job j = { .follow = strcmp(what, "sent") == 0 && cli_flag(c, "follow") };
-	struct xfer_opts opts = { .node = NULL };
-	struct transfer_key key;
+	bool sending = cli_verb_id(cli) == V_SEND;
+	int64_t start_ms = now_ms();
+	struct xfer_params params = { 0 };
+	struct job *job = &params.job;
 	struct xfer_way endpoint;
-	int64_t begun = now_ms();
-	int r = read_opts(c, &opts, &j, &endpoint, &key, err);
+	struct transfer_key key;
+	int r = read_transfer_params(cli, &params, &endpoint, &key, err);
 
-	if (r == 0)
-		r = xfer_open(&opts, &j.x, err);
+	(void)ret_code;
 	if (r < 0)
 		return r;
-	set_signals();
-	r = fn(&j, name, cli_get(c, "as"), err);
-	tell(c, &j, what, begun, r);
-	xfer_close(j.x);
+	r = xfer_open(&params.xfer, &job->x, err);
+	if (r < 0)
+		return r;
+	catch_signals();
+	if (sending)
+		r = job_send(job, params.file, params.as, err);
+	else
+		r = job_fetch(job, params.name, params.as, err);
+	report_totals(cli, job, sending ? "sent" : "fetched", start_ms, r == 0);
+	xfer_close(job->x);
 	return r;
 }
 
-static int verb_send(const struct cli *c, int *ret_code, struct ferry_error *err)
-{
-	(void)ret_code;
-	return run(c, "sent", cli_get(c, "file"), job_send, err);
-}
-
-static int verb_fetch(const struct cli *c, int *ret_code, struct ferry_error *err)
-{
-	(void)ret_code;
-	return run(c, "fetched", cli_get(c, "name"), job_fetch, err);
-}
-
 static const struct cli_verb verbs[] = {
-	{ "send", "send a file, a block device, a directory or a checkpoint to another node",
-	  "peer file", "follow max-size ring-buffer " XFER_COMMON, false, verb_send },
-	{ "fetch", "fetch a file, a directory or a checkpoint from another node", "peer name",
-	  XFER_COMMON, false, verb_fetch },
-	{ "locate", "which nodes have memory of a guest, the newest first", "domain", "", true,
-	  xfer_who },
-	{ "expire", "have every node take away its memory of a guest up to a run", "domain epoch",
-	  "", false, xfer_forget },
-	{ "cancel", "end a transfer that another node has begun with this one", "name", "", false,
-	  xfer_cancel },
-	{ "status", "this node's ferryd: its group, its stores, and what is under way", "", "",
-	  true, xfer_status },
-	{ NULL, NULL, NULL, NULL, false, NULL },
-};
-
-static const struct cli_words words[] = {
-	{ "send", "peer file" }, { "fetch", "peer name" },     { "cancel", "name" },
-	{ "locate", "domain" },	 { "expire", "domain epoch" }, { NULL, NULL },
+	{
+		.name = "send",
+		.id = V_SEND,
+		.flags = VERB_SLOW,
+		.args = { "peer", "file" },
+		.run = verb_transfer,
+		.shortdesc = "Send a file, block device, directory or checkpoint to another node",
+		.longdesc = "Send a file, block device or directory to the files directory of the "
+			    "remote ferryd, under its base name or --as. Directories are sent "
+			    "recursively; symbolic links and special files are skipped with a "
+			    "warning. Names may contain A-Z a-z 0-9 . _ + : @ and -, and no "
+			    "component may begin with a dot.\n"
+			    "The output of --json has files, bytes, kept (bytes already present), "
+			    "broken (failed connections), seconds, and the frames and bytes that "
+			    "crossed the network.",
+	},
+	{
+		.name = "fetch",
+		.id = V_FETCH,
+		.flags = VERB_SLOW,
+		.args = { "peer", "name" },
+		.run = verb_transfer,
+		.shortdesc = "Fetch a file, directory or checkpoint from another node",
+		.longdesc = "Fetch a file or directory from the files directory of the remote "
+			    "ferryd, into the current directory or to --as. The output is as for "
+			    "send.",
+	},
+	{
+		.name = "locate",
+		.id = V_LOCATE,
+		.flags = VERB_QUIET,
+		.args = { "domain" },
+		.run = xfer_who,
+		.shortdesc = "List the nodes that have a checkpoint of a domain",
+		.longdesc = "Query the local ferryd for the domain's checkpoints on all nodes, and "
+			    "list them newest first: node, epoch, time, size, store and ID. Nodes "
+			    "that are unreachable or run no ferryd are not included.",
+	},
+	{
+		.name = "expire",
+		.id = V_EXPIRE,
+		.args = { "domain", "epoch" },
+		.run = xfer_forget,
+		.shortdesc = "Delete a domain's checkpoints up to an epoch, on all nodes",
+		.longdesc = "Have all nodes delete the domain's checkpoints up to and including "
+			    "EPOCH. Unreachable nodes keep theirs, which is harmless: a checkpoint "
+			    "older than the disk is never restored.",
+	},
+	{
+		.name = "cancel",
+		.id = V_CANCEL,
+		.args = { "name" },
+		.run = xfer_cancel,
+		.shortdesc = "Cancel a transfer that another node has started",
+		.longdesc = "Cancel a transfer to or from this node that another node has started, "
+			    "by the name that status shows. The remote ferry-xfer is notified and "
+			    "does not retry.",
+	},
+	{
+		.name = "status",
+		.id = V_STATUS,
+		.flags = VERB_QUIET,
+		.run = xfer_status,
+		.shortdesc = "Show the local ferryd's address, group members, stores and sessions",
+	},
+	{ 0 },
 };
 
 static const struct cli_program program = {
 	.name = "ferry-xfer",
-	.summary = "sends files to other nodes, and fetches them, by their ferryd",
-	.patient = "send fetch",
-	.words = words,
-	.options = options,
+	.shortdesc = "Transfer checkpoints and other files to and from a remote ferryd",
+	.params = param_table,
 	.verbs = verbs,
 };
 

@@ -12,7 +12,7 @@ fails() {
 	shift 2
 	env -i "$@" >"$tmp/out" 2>&1
 	code=$?
-	if [ $code -ge 1 ] && [ $code -le 2 ] && grep -qE -- "$pattern|only root" "$tmp/out"; then
+	if [ $code -ge 1 ] && [ $code -le 2 ] && grep -qE -- "$pattern|must be run as root" "$tmp/out"; then
 		pass "$what"
 	else
 		fail "$what" "exit code $code: $(cat "$tmp/out")"

@@ -5,48 +5,48 @@
 set -u
 # shellcheck source=tests/tap.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/tap.sh"
-# shellcheck source=tests/cli/says.sh
-. "$srcdir/tests/cli/says.sh"
+# shellcheck source=tests/cli/lib.sh
+. "$srcdir/tests/cli/lib.sh"
 helper ferry-vm
 
 says 0 out '^Usage: ferry-vm VERB' --help
 says 0 out '^Usage: ferry-vm migrate-to' migrate-to --help
 says 0 out '^ferry-vm \(Ferry\) [0-9]' --version
-says 2 err "${reason}which verb"
-says 3 err "${reason}ferry-vm knows no verb \"migrate_to\".*migrate-to" migrate_to
+says 2 err "${reason}missing verb"
+says 3 err "${reason}ferry-vm: unknown verb \"migrate_to\".*migrate-to" migrate_to
 says 2 err "${reason}unknown or ambiguous option --force" stop --domain vm1 --force
 says 2 err "${reason}start takes no --target" start --domain vm1 --target node2
 for verb in start stop monitor migrate-from validate; do
 	says 6 err "${reason}neither config nor domain is set" $verb
 done
-says 6 err "${reason}migrate-to wants --target" migrate-to --domain vm1
+says 6 err "${reason}migrate-to requires --target" migrate-to --domain vm1
 says 6 err "${reason}--domain \"../vm1\": a name has" monitor --domain ../vm1
 says 6 err "${reason}--gate \"r/0\": a name has" start --domain vm1 --gate r/0
-says 6 err "${reason}--config \"vm1.xml\": give an absolute path" start --config vm1.xml
-says 6 err "${reason}--migration-transport \"pigeon\": give one of: tls ssh tcp" validate --domain vm1 --migration-transport pigeon
-says 6 err "${reason}--migration-convergence \"post-copy\": give one of" validate --domain vm1 --migration-convergence post-copy
-says 6 err "${reason}--migration-convergence \"post-copy\": give one of" migrate-to --domain vm1 --gate r0 --target node2 --migration-convergence post-copy
-says 6 err "${reason}--stop-mode \"later\": give one of" validate --domain vm1 --stop-mode later
+says 6 err "${reason}--config \"vm1.xml\": expected an absolute path" start --config vm1.xml
+says 6 err "${reason}--migration-transport \"pigeon\": expected one of: tls ssh tcp" validate --domain vm1 --migration-transport pigeon
+says 6 err "${reason}--migration-convergence \"post-copy\": expected one of" validate --domain vm1 --migration-convergence post-copy
+says 6 err "${reason}--migration-convergence \"post-copy\": expected one of" migrate-to --domain vm1 --gate r0 --target node2 --migration-convergence post-copy
+says 6 err "${reason}--stop-mode \"later\": expected one of" validate --domain vm1 --stop-mode later
 # A bad word must not fail what looks after a guest that is here.
-says 0 err "^warning: --stop-mode \"later\": give one of.*going on with shutdown" stop --domain ferry-cli-test --stop-mode later
+says 0 err "^warning: --stop-mode \"later\": expected one of.*using shutdown" stop --domain ferry-cli-test --stop-mode later
 says 0 err "^warning: --migration-address-attribute \"a b\": a name has" stop --domain ferry-cli-test --migration-address-attribute "a b"
 says 6 err "${reason}--migration-address-attribute \"a b\": a name has" checkpoint save --domain ferry-cli-test --migration-address-attribute "a b"
-says 6 err "${reason}--migration-downtime \"-5\": give a whole number" validate --domain vm1 --migration-downtime=-5
+says 6 err "${reason}--migration-downtime \"-5\": expected an integer" validate --domain vm1 --migration-downtime=-5
 says 6 err "${reason}--migration-address-attribute \"a b\": a name has" start --domain vm1 --migration-address-attribute "a b"
-says 6 err "${reason}--migration-parallel \"256\": give a whole number from 0 to 255" validate --domain vm1 --migration-parallel 256
-says 6 err "${reason}--migration-parallel \"2\": by ssh the RAM goes inside libvirt's one connection" validate --domain vm1 --migration-parallel 2 --migration-transport ssh
-says 0 err "^warning: --migration-parallel \"2\": by ssh" reload --domain vm1 --migration-parallel 2 --migration-transport ssh
-says 6 err "${reason}--migration-retries \"-1\": give a whole number from 0" migrate-to --domain vm1 --target node2 --migration-retries=-1
-says 2 err "${reason}.*say --yes" discard --domain vm1
+says 6 err "${reason}--migration-parallel \"256\": expected an integer from 0 to 255" validate --domain vm1 --migration-parallel 256
+says 6 err "${reason}--migration-parallel \"2\": ssh tunnels the migration through one connection" validate --domain vm1 --migration-parallel 2 --migration-transport ssh
+says 0 err "^warning: --migration-parallel \"2\": ssh tunnels" reload --domain vm1 --migration-parallel 2 --migration-transport ssh
+says 6 err "${reason}--migration-retries \"-1\": expected an integer from 0" migrate-to --domain vm1 --target node2 --migration-retries=-1
+says 2 err "${reason}.*confirm with --yes" discard --domain vm1
 
 # Checkpoints, by hand; two words are the verb with the hyphen.
 says 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint list --json
 says 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint-list --json --domain vm1
-says 3 err "${reason}ferry-vm knows no verb \"checkpoint\"" checkpoint
+says 3 err "${reason}ferry-vm: unknown verb \"checkpoint\"" checkpoint
 says 2 err "${reason}unexpected \"now\" after the verb" checkpoint list now
-says 2 err "${reason}.*say --yes" checkpoint discard --domain vm1
-says 6 err "${reason}checkpoint-show wants --domain NAME" checkpoint show
-says 6 err "${reason}--id \"latest\": give the 32 hexadecimal digits" checkpoint show --domain vm1 --id latest
+says 2 err "${reason}.*confirm with --yes" checkpoint discard --domain vm1
+says 6 err "${reason}checkpoint-show requires --domain NAME" checkpoint show
+says 6 err "${reason}--id \"latest\": expected 32 hexadecimal digits" checkpoint show --domain vm1 --id latest
 says 6 err "${reason}--checkpoint-store \"srv\": use the absolute path of a directory, or volume:RESOURCE/NUMBER" checkpoint list --checkpoint-store srv
 says 1 err "${reason}.*vm1" checkpoint verify --domain vm1
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --json
@@ -85,10 +85,12 @@ mkdir -p "$tmp/run/libvirt/qemu"
 sed "s/pid='5080'/pid='$fake'/; s/<name>vm1</<name>ferry-cli-fake</" "$srcdir/tests/fixtures/libvirt/status-9.0-running.xml" \
 	>"$tmp/run/libvirt/qemu/ferry-cli-fake.xml"
 says 0 out '^\{"state":"running","code":0\}$' monitor --domain ferry-cli-fake --json
-says 190 err "${reason}migration_transport=\"pigeon\": give one of: tls ssh tcp; going on with tls" monitor --agent \
-	--domain ferry-cli-fake --migration-transport pigeon
-says 190 err "${reason}migration_downtime=\"1s\": give a whole number" monitor --agent --domain ferry-cli-fake --migration-downtime 1s
-says 190 err "${reason}stop_mode=\"later\": give one of" monitor --agent --domain ferry-cli-fake --stop-mode later
+with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_migration_transport=pigeon" \
+	says 190 err "${reason}migration_transport=\"pigeon\": expected one of: tls ssh tcp; using tls" --agent monitor
+with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_migration_downtime=1s" \
+	says 190 err "${reason}migration_downtime=\"1s\": expected an integer" --agent monitor
+with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_stop_mode=later" \
+	says 190 err "${reason}stop_mode=\"later\": expected one of" --agent monitor
 kill $fake
 rm -rf "$tmp/run"
 
@@ -101,16 +103,24 @@ says 1 err "${reason}.*cannot reach libvirt" migrate-from --domain ferry-cli-tes
 says 1 err "${reason}.*cannot reach libvirt" start --domain ferry-cli-test --hypervisor qemu+unix:///system?socket=/nonexistent
 
 # By the names of the agent's parameters, if the agent asks.
-says 6 err "${reason}migration_transport=\"pigeon\": give one of" validate --agent --domain vm1 --migration-transport pigeon
-says 6 err "${reason}OCF_CHECK_LEVEL=\"99\": give a whole number" validate --agent --domain vm1 --level 99
-says 6 err "${reason}CRM_meta_timeout=\"soon\": give a whole number" start --agent --domain vm1 --timeout soon
-says 6 err "${reason}CRM_meta_migrate_target is not set" migrate-to --agent --domain vm1
+with_env "OCF_RESKEY_domain=vm1 OCF_RESKEY_migration_transport=pigeon" \
+	says 6 err "${reason}migration_transport=\"pigeon\": expected one of" --agent validate-all
+with_env "OCF_RESKEY_domain=vm1 OCF_CHECK_LEVEL=99" \
+	says 6 err "${reason}OCF_CHECK_LEVEL=\"99\": expected an integer" --agent validate-all
+with_env "OCF_RESKEY_domain=vm1 OCF_RESKEY_CRM_meta_timeout=soon" \
+	says 6 err "${reason}CRM_meta_timeout=\"soon\": expected an integer" --agent start
+with_env "OCF_RESKEY_domain=vm1" \
+	says 6 err "${reason}CRM_meta_migrate_target is not set" --agent migrate_to
+
+# Without --agent the environment is ignored: helpers inherit it from the agent that runs them.
+with_env "OCF_RESKEY_stop_mode=later OCF_RESKEY_CRM_meta_timeout=soon OCF_CHECK_LEVEL=99" \
+	says 0 out '"code":0' validate --domain vm1 --json
 
 as_nobody
 for verb in start stop monitor migrate-from discard; do
-	says 4 err "${reason}ferry-vm $verb: only root" $verb --domain ferry-cli-test
+	says 4 err "${reason}ferry-vm $verb: must be run as root" $verb --domain ferry-cli-test
 done
-says 4 err "${reason}ferry-vm migrate-to: only root" migrate-to --domain ferry-cli-test --target node2
-says 4 err "${reason}ferry-vm validate: only root" validate --domain ferry-cli-test --level 10
+says 4 err "${reason}ferry-vm migrate-to: must be run as root" migrate-to --domain ferry-cli-test --target node2
+says 4 err "${reason}ferry-vm validate: must be run as root" validate --domain ferry-cli-test --level 10
 says 0 out '^$|^' validate --domain ferry-cli-test --json
 tap_end

@@ -5,21 +5,21 @@
 set -u
 # shellcheck source=tests/tap.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/tap.sh"
-# shellcheck source=tests/cli/says.sh
-. "$srcdir/tests/cli/says.sh"
+# shellcheck source=tests/cli/lib.sh
+. "$srcdir/tests/cli/lib.sh"
 helper ferryd
 
 says 0 out '^Usage: ferryd VERB' --help
 says 0 out '^Usage: ferryd start' start --help
 says 0 out '^ferryd \(Ferry\) [0-9]' --version
-says 2 err "${reason}which verb"
-says 3 err "${reason}ferryd knows no verb \"restart\".*run start stop monitor validate" restart
+says 2 err "${reason}missing verb"
+says 3 err "${reason}ferryd: unknown verb \"restart\".*run start stop monitor validate" restart
 says 6 err "${reason}1 of 2 problems: --port" validate --port 0 --plain maybe
 says 5 err "^error: stores: /dev/null/x: Not a directory" validate --level 10 --key /none \
 	--stores /dev/null/x --address 127.0.0.1
-says 6 err "${reason}--port \"0\": give a whole number from 1" start --port 0
+says 6 err "${reason}--port \"0\": expected an integer from 1" start --port 0
 says 6 err "${reason}--address \"node1\": give an IPv4 or IPv6 address" start --address node1
-says 6 err "${reason}--stores \"x\": give absolute paths" start --stores x
+says 6 err "${reason}--stores \"x\": expected up to 16 absolute paths" start --stores x
 says 5 err "${reason}there is no key /nowhere/key: make one with corosync-keygen.*the agent's parameter key" start --key /nowhere/key
 says 5 err "${reason}there is no key /nowhere/key" validate --level 10 --key /nowhere/key
 one_json monitor --json
@@ -28,7 +28,7 @@ one_json monitor --json
 cat >"$tmp/life" <<'LIFE'
 ip link set lo up
 ferryd=$1
-state() { "$ferryd" monitor --agent; echo "$1: $?"; }
+state() { "$ferryd" --agent monitor; echo "$1: $?"; }
 state before
 # In a pipe that only ends when nobody has it open any more.
 said=$(timeout 120 "$ferryd" start --plain true 2>&1) || echo "start: $? $said"
@@ -62,7 +62,7 @@ fi
 
 as_nobody
 for verb in run start stop monitor; do
-	says 4 err "${reason}ferryd $verb: only root" $verb
+	says 4 err "${reason}ferryd $verb: must be run as root" $verb
 done
 says 0 out '^$|^' validate --json
 tap_end

@@ -145,7 +145,7 @@ find /usr/bin -name 'qemu-system-*' ! -name qemu-system-x86_64 -delete
 printf '%s\n' 'auth_unix_rw = "none"' 'auth_unix_ro = "none"' >/etc/libvirt/libvirtd.conf
 printf '%s\n' 'security_driver = "none"' 'remember_owner = 0' 'namespaces = []' \
 	'cgroup_controllers = []' 'stdio_handler = "file"' >/etc/libvirt/qemu.conf
-sed "s|@sbindir@|$builddir|; s|@pkgdatadir@|$srcdir/agents|" "$srcdir/agents/vm.in" >/run/agent-vm
+sed "s|@helper@|$builddir/ferry-vm|" "$srcdir/agents/agent.in" >/run/agent-vm
 
 rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/*
 cat >/etc/corosync/corosync.conf <<EOF

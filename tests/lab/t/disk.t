@@ -105,9 +105,9 @@ drbd node2 owner-show
 expect_result "on a Secondary the stamp cannot be read, which is not the same as absent" 1 ocf-exit-reason
 on node1 "dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$(((bytes - 1048576) / 4096)) oflag=direct status=none"
 drbd node1 owner-show
-expect_result "something else in the stamp's place is told" 1 'no stamp'
+expect_result "something else in the stamp's place is told" 1 'not an owner record'
 drbd node1 owner-init
-expect_result "and not written over unasked" 2 'say --yes'
+expect_result "and not written over unasked" 2 'confirm with --yes'
 drbd node1 owner-init --yes
 expect_result "but when told to" 0
 drbd node1 owner-show
@@ -126,7 +126,7 @@ on node1 "dmsetup reload $GATE --table '0 8192 error' && dmsetup resume $GATE
 	dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$((whole / 8)) oflag=direct status=none
 	dd if=/dev/zero of=/dev/drbd1 bs=4096 count=2 seek=1024 oflag=direct status=none"
 drbd node1 owner-show
-expect_result "at the end of a disk that has grown there is anything" 1 'no stamp'
+expect_result "at the end of a disk that has grown there is anything" 1 'not an owner record'
 run_on node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
 expect_result "its gate is opened" 0
 ok "with the new length" sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - "$(table node1)" "$whole"

@@ -119,7 +119,7 @@ ok "the window is open as $at dies" wait_until "the window" 120 injected "$to" f
 kill_node "$at"
 ok "the permission goes with the peer" wait_until "the permission to go" 120 no two_primaries_allowed "$to" $RES
 # what the test has stopped goes on: the migration that has lost its target fails
-on "$to" 'pkill -KILL -f "ferry-vm [m]igrate-to"'
+on "$to" 'pkill -KILL -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 node_is_on "$at" || boot_node "$at"
 wait_cluster_online
 witness_ticks $RES 5

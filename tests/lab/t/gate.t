@@ -184,7 +184,7 @@ make closed
 run_on node2 "ferry-gate open --drbd-resource r1 --domain gatetest"
 expect_result "the peer does not open while this node is Primary" 1 'promote it first'
 gate close ''
-expect_result "close without --domain" 6 'wants --domain'
+expect_result "close without --domain" 6 'requires --domain'
 gate open "--domain ../x"
 expect_result "a domain that would leave its directory" 6 'a name has'
 

@@ -37,7 +37,7 @@ mover_stopped() {
 	inject "$(locate_resource vm1)" ferry-vm precopy-done stop
 	begin_move
 	ok "$1: the memory is there" wait_until "that" 120 injected "$at" ferry-vm precopy-done
-	wait_until "the mover to stand still" 60 on "$at" 'pgrep -r T -f "[f]erry-vm migrate-to"'
+	wait_until "the mover to stand still" 60 on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 }
 
 mover_killed precopy-done
@@ -67,7 +67,7 @@ on node3 'crm_resource -r vm1 -d migration_bandwidth' >/dev/null 2>&1 && wait_cl
 
 # Nobody is left to ask: the move has failed, and the next action that Pacemaker runs here finds the proof.
 mover_stopped "mover and agent killed"
-on "$at" 'kill -KILL $(pgrep -f "[f]erry-vm migrate-to")'
+on "$at" 'kill -KILL $(pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 wait_cluster_idle 180
 clear_and_cleanup
 ok "mover and agent killed: healthy again" wait_until "a healthy cluster" 180 healthy
@@ -77,7 +77,7 @@ ok "mover and agent killed: $(witness_since r0 "$since")" witness_since r0 "$sin
 # The log is taken away while the mover stands still, and then it is killed.
 mover_stopped "no log"
 nonce=$(witness_now r0 | cut -d' ' -f1)
-on "$at" 'rm /var/log/libvirt/qemu/vm1.log && kill -KILL $(pgrep -r T -f "[f]erry-vm migrate-to")'
+on "$at" 'rm /var/log/libvirt/qemu/vm1.log && kill -KILL $(pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 ok "no log: the move fails, and it is said why" wait_until "the end" 120 \
 	traced "$since" "$at ferry-vm migrate-to end code 1.*nobody saw the move succeed"
 wait_cluster_idle 180

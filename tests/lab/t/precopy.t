@@ -14,7 +14,7 @@ by_hand() {
 	since=$(now_ms)
 	on -t 150 "$at" "ferry-vm migrate-to --config /etc/ferry/vm2.xml --gate r1 --target $to --migration-transport tcp --migration-bandwidth 8 --timeout ${2:-60000} \
 		--migration-convergence $1 2>&1; echo code \$?" >"$answer"
-	wait_until "the mover's end" 60 no on "$at" 'pgrep -f "[f]erry-vm migrate-to" >/dev/null'
+	wait_until "the mover's end" 60 no on "$at" 'pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)" >/dev/null'
 }
 runs() { [ "$(on "$1" "virsh -q domstate $2" | head -n 1)" = running ]; }
 # went_on WHAT RESOURCE
@@ -54,10 +54,10 @@ since=$(now_ms)
 by_hand pause &
 hand=$!
 ok "pause, too late: the mover stands still" wait_until "that" 120 injected "$at" ferry-vm precopy-paused
-wait_until "the mover to stand still" 60 on "$at" 'pgrep -r T -f "[f]erry-vm migrate-to"'
+wait_until "the mover to stand still" 60 on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 on "$at" 'virsh -q domjobabort vm2'
 ok "pause, too late: libvirt lets the guest run when the migration has failed" wait_until "that" 60 runs "$at" vm2
-on "$at" 'virsh -q suspend vm2; kill -KILL $(pgrep -f "[f]erry-vm migrate-to")'
+on "$at" 'virsh -q suspend vm2; kill -KILL $(pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 wait "$hand"
 ok "pause, too late: the next monitor lets it run" wait_until "that" 60 runs "$at" vm2
 ok "pause, too late: as the move's own pause" traced "$since" "$at ferry-vm monitor pause-adopted"

@@ -11,7 +11,7 @@ doc=$FERRY_LAB/../../doc
 
 # recipe NAME: runs the commands that ferry-vm(8) gives for that transport, on both nodes
 recipe() {
-	commands=$(sed -n "/ recipe: $1\$/,/^\\.fi/ { /^\\./d; s/\\\\-/-/g; p }" "$doc/man/ferry-vm.8")
+	commands=$(sed -n "/ recipe: $1\$/,/^\\.fi/ { /^\\./d; s/\\\\-/-/g; p }" "$doc/man/ferry-vm.8.in")
 	for node in $NODES; do on "$node" "set -e; $commands" || return 1; done
 	for node in $NODES; do
 		on "$node" "virsh -c qemu+$1://$(peer_of "$node")/system list" || return 1

@@ -57,3 +57,11 @@ one_json() {
 		fail "$helper $*: one JSON object" "$(cat "$tmp/out")"
 	fi
 }
+
+# with_env "NAME=VALUE..." CHECK...: run one of the above with these environment variables
+with_env() {
+	saved_as=$as as="$as env $1"
+	shift
+	"$@"
+	as=$saved_as
+}
