@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# What the host's own programs are told, so that they leave guests and their disks alone; doc/man/ferry-host.7 explains it.
+# Configuration that keeps the host's services away from guests and their disks: ferry-host(7).
 
 UDEV_RULES = agents/host/12-ferry.rules agents/host/59-ferry.rules
 
@@ -11,24 +11,27 @@ CLEANFILES += $(UDEV_RULES)
 $(UDEV_RULES): agents/host/ferry.rules
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && cp $(srcdir)/agents/host/ferry.rules $@
 
-# Each has another name in its own place.
-EXTRA_DIST += agents/host/apparmor-libvirt-qemu agents/host/ferryd.service agents/host/lvmlocal.conf agents/host/multipath.conf agents/host/pacemaker.conf
+# Installed by hand, because most are renamed.
+EXTRA_DIST += agents/host/apparmor-libvirt-qemu agents/host/ferryd.service \
+	agents/host/lvmlocal.conf agents/host/multipath.conf agents/host/pacemaker.conf
 
-pieces_apparmor = $(DESTDIR)$(sysconfdir)/apparmor.d/abstractions/libvirt-qemu.d
-pieces_multipath = $(DESTDIR)$(sysconfdir)/multipath/conf.d
-pieces_pacemaker = $(DESTDIR)$(systemdsystemunitdir)/pacemaker.service.d
-pieces_systemd = $(DESTDIR)$(systemdsystemunitdir)
-pieces_lvm = $(DESTDIR)$(pkgdatadir)/host
+dest_apparmor = $(DESTDIR)$(sysconfdir)/apparmor.d/abstractions/libvirt-qemu.d
+dest_multipath = $(DESTDIR)$(sysconfdir)/multipath/conf.d
+dest_pacemaker = $(DESTDIR)$(systemdsystemunitdir)/pacemaker.service.d
+dest_systemd = $(DESTDIR)$(systemdsystemunitdir)
+dest_lvm = $(DESTDIR)$(pkgdatadir)/host
 
 install-data-local:
-	$(MKDIR_P) "$(pieces_apparmor)" "$(pieces_multipath)" "$(pieces_pacemaker)" "$(pieces_systemd)" "$(pieces_lvm)"
+	$(MKDIR_P) "$(dest_apparmor)" "$(dest_multipath)" "$(dest_pacemaker)" \
+		"$(dest_systemd)" "$(dest_lvm)"
 	$(MKDIR_P) "$(DESTDIR)$(sysconfdir)/ferry"
-	$(INSTALL_DATA) $(srcdir)/agents/host/apparmor-libvirt-qemu "$(pieces_apparmor)/ferry"
-	$(INSTALL_DATA) $(srcdir)/agents/host/ferryd.service "$(pieces_systemd)/ferryd.service"
-	$(INSTALL_DATA) $(srcdir)/agents/host/multipath.conf "$(pieces_multipath)/ferry.conf"
-	$(INSTALL_DATA) $(srcdir)/agents/host/pacemaker.conf "$(pieces_pacemaker)/ferry.conf"
-	$(INSTALL_DATA) $(srcdir)/agents/host/lvmlocal.conf "$(pieces_lvm)/lvmlocal.conf"
+	$(INSTALL_DATA) $(srcdir)/agents/host/apparmor-libvirt-qemu "$(dest_apparmor)/ferry"
+	$(INSTALL_DATA) $(srcdir)/agents/host/ferryd.service "$(dest_systemd)/ferryd.service"
+	$(INSTALL_DATA) $(srcdir)/agents/host/multipath.conf "$(dest_multipath)/ferry.conf"
+	$(INSTALL_DATA) $(srcdir)/agents/host/pacemaker.conf "$(dest_pacemaker)/ferry.conf"
+	$(INSTALL_DATA) $(srcdir)/agents/host/lvmlocal.conf "$(dest_lvm)/lvmlocal.conf"
 
 uninstall-local:
-	rm -f "$(pieces_apparmor)/ferry" "$(pieces_multipath)/ferry.conf" "$(pieces_pacemaker)/ferry.conf" \
-		"$(pieces_systemd)/ferryd.service" "$(pieces_lvm)/lvmlocal.conf"
+	rm -f "$(dest_apparmor)/ferry" "$(dest_multipath)/ferry.conf" \
+		"$(dest_pacemaker)/ferry.conf" "$(dest_systemd)/ferryd.service" \
+		"$(dest_lvm)/lvmlocal.conf"

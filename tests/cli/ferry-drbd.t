@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# ferry-drbd's own words: usage, refusals and their exit codes, what it says where there is no DRBD. Prints TAP.
+# ferry-drbd's command line: usage, errors, exit codes, and its behaviour without DRBD.
 set -u
 # shellcheck source=tests/tap.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/tap.sh"

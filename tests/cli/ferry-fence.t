@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# DRBD takes the exit codes 3 to 7 for verdicts on the peer: no error of ferry-fence may have one.
+# DRBD reads the exit codes 3 to 7 as the peer's state, so no error of ferry-fence may use them.
 set -u
 # shellcheck source=tests/tap.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/tap.sh"

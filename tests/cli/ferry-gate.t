@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# ferry-gate's own words: usage, refusals and their exit codes. Prints TAP.
+# ferry-gate's command line: usage, errors and exit codes.
 set -u
 # shellcheck source=tests/tap.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/tap.sh"
@@ -34,7 +34,7 @@ says 0 out '^$|^' validate --drbd-resource r0 --domain vm1 --json
 one_json status --drbd-resource ferry-cli-test --json
 one_json monitor --drbd-resource ferry-cli-test --json
 one_json validate --drbd-resource r0 --domain vm1 --json
-# What cannot be looked at is never "closed".
+# A gate that cannot be queried is never reported as closed.
 as_nobody
 for verb in open close monitor; do
 	says 4 err "${reason}ferry-gate $verb: must be run as root" $verb --drbd-resource ferry-cli-test --domain vm1

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# ferry-vm's own words: usage, refusals and their exit codes, what it says of a guest that is not here. Prints TAP.
+# ferry-vm's command line: usage, errors, exit codes, and its behaviour without a guest.
 set -u
 # shellcheck source=tests/tap.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/tap.sh"
@@ -27,7 +27,7 @@ says 6 err "${reason}--migration-transport \"pigeon\": expected one of: tls ssh 
 says 6 err "${reason}--migration-convergence \"post-copy\": expected one of" validate --domain vm1 --migration-convergence post-copy
 says 6 err "${reason}--migration-convergence \"post-copy\": expected one of" migrate-to --domain vm1 --gate r0 --target node2 --migration-convergence post-copy
 says 6 err "${reason}--stop-mode \"later\": expected one of" validate --domain vm1 --stop-mode later
-# A bad word must not fail what looks after a guest that is here.
+# An invalid setting must not fail a stop.
 says 0 err "^warning: --stop-mode \"later\": expected one of.*using shutdown" stop --domain ferry-cli-test --stop-mode later
 says 0 err "^warning: --migration-address-attribute \"a b\": a name has" stop --domain ferry-cli-test --migration-address-attribute "a b"
 says 6 err "${reason}--migration-address-attribute \"a b\": a name has" checkpoint save --domain ferry-cli-test --migration-address-attribute "a b"
@@ -39,7 +39,7 @@ says 0 err "^warning: --migration-parallel \"2\": ssh tunnels" reload --domain v
 says 6 err "${reason}--migration-retries \"-1\": expected an integer from 0" migrate-to --domain vm1 --target node2 --migration-retries=-1
 says 2 err "${reason}.*confirm with --yes" discard --domain vm1
 
-# Checkpoints, by hand; two words are the verb with the hyphen.
+# Checkpoint verbs, as one word or two
 says 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint list --json
 says 0 out '^\{"checkpoints":\[\],"broken":0,"code":0\}$' checkpoint-list --json --domain vm1
 says 3 err "${reason}ferry-vm: unknown verb \"checkpoint\"" checkpoint
@@ -54,7 +54,7 @@ says 0 out '' validate --domain vm1 --stop-mode checkpoint --gate r0 --json
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --checkpoint-store volume:r0/1 --json
 says 6 err "${reason}checkpoint_store='volume:r1/1': .*name a volume of 'r0'" validate --domain vm1 --gate r0 --checkpoint-store volume:r1/1
 
-# The guest's XML is judged where the file is; a file that is not here is no fault of the parameters.
+# The domain XML is validated if this node has it; a missing file is not an invalid parameter.
 xml() { sed "s|</devices>|$2</devices>|" "$srcdir/doc/examples/vm1.xml" >"$tmp/$1.xml"; }
 xml good ""
 xml tied "<hostdev mode='subsystem' type='pci'/>"
@@ -71,11 +71,12 @@ says 6 err "^error: .*disk vdb: <driver cache=>" validate --config "$tmp/many.xm
 says 5 err "${reason}.*that volume is the guest's disk" validate --config "$tmp/good.xml" --gate r0 --checkpoint-store volume:r0/0
 says 5 err "${reason}domain='vm2' but" validate --config "$tmp/good.xml" --domain vm2
 
-# /proc proves that it is not here, whether or not there is a libvirt.
+# /proc shows that the domain is inactive, with or without libvirt.
 says 7 out '^\{"state":"off","code":7\}$' monitor --domain ferry-cli-test --json
 one_json monitor --domain ferry-cli-test --json
 one_json validate --domain ferry-cli-test --json
-# A healthy guest is told from libvirt's file and its process, here a stand-in for QEMU; a bad value makes it degraded, no more.
+# The monitor of a healthy guest needs only libvirt's status file and a process, here a fake QEMU.
+# An invalid value only makes it degraded.
 mkfifo "$tmp/fifo"
 cp /bin/sh "$tmp/qemu-system-fake"
 # shellcheck disable=SC2016 # the inner shell expands it
@@ -94,15 +95,15 @@ with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_stop_mode=later" \
 kill $fake
 rm -rf "$tmp/run"
 
-# Nor is one whose file was never here: what only looks, or stops, is not failed by that.
+# A missing XML file fails start, but not monitor or stop.
 says 7 err "^warning: config='$tmp/none.xml': No such file.*put the domain's XML there" monitor --config "$tmp/none.xml"
 says 0 err "^warning: config='$tmp/none.xml'.*no guest of that file is here, so nothing is stopped" stop --config "$tmp/none.xml"
 says 5 err "${reason}config='$tmp/none.xml': No such file.*put the domain's XML there" start --config "$tmp/none.xml"
-# A libvirt that cannot be reached is a failure, never an answer.
+# An unreachable libvirt is an error, not "not running".
 says 1 err "${reason}.*cannot reach libvirt" migrate-from --domain ferry-cli-test --hypervisor qemu+unix:///system?socket=/nonexistent
 says 1 err "${reason}.*cannot reach libvirt" start --domain ferry-cli-test --hypervisor qemu+unix:///system?socket=/nonexistent
 
-# By the names of the agent's parameters, if the agent asks.
+# With --agent, errors name parameters instead of options.
 with_env "OCF_RESKEY_domain=vm1 OCF_RESKEY_migration_transport=pigeon" \
 	says 6 err "${reason}migration_transport=\"pigeon\": expected one of" --agent validate-all
 with_env "OCF_RESKEY_domain=vm1 OCF_CHECK_LEVEL=99" \

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# ferryd's own words: usage, refusals, and its life from start to stop, with folders and a network of its own. Prints TAP.
+# ferryd's command line: usage, errors, and its life cycle from start to stop.
 set -u
 # shellcheck source=tests/tap.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/tap.sh"
@@ -24,14 +24,14 @@ says 5 err "${reason}there is no key /nowhere/key: make one with corosync-keygen
 says 5 err "${reason}there is no key /nowhere/key" validate --level 10 --key /nowhere/key
 one_json monitor --json
 
-# Its life, in one pair of folders and a network of its own.
-cat >"$tmp/life" <<'LIFE'
+# The life cycle, in one mount and network namespace
+cat >"$tmp/lifecycle" <<'SCRIPT'
 ip link set lo up
 ferryd=$1
 state() { "$ferryd" --agent monitor; echo "$1: $?"; }
 state before
-# In a pipe that only ends when nobody has it open any more.
-said=$(timeout 120 "$ferryd" start --plain true 2>&1) || echo "start: $? $said"
+# This hangs if the daemon keeps the pipe open.
+output=$(timeout 120 "$ferryd" start --plain true 2>&1) || echo "start: $? $output"
 state started
 "$ferryd" start --plain true || echo "started again: $?"
 pid=$(cat /run/ferry/ferryd.pid)
@@ -42,7 +42,7 @@ echo
 state stopped
 "$ferryd" stop || echo "stopped again: $?"
 "$ferryd" start --plain true --address 192.0.2.0/24 2>&1
-LIFE
+SCRIPT
 cat >"$tmp/expected" <<'EXPECTED'
 before: 7
 started: 0
@@ -54,10 +54,10 @@ ocf-exit-reason:this node has no address in the network 192.0.2.0/24: is its int
 EXPECTED
 if [ "$(id -u)" = 0 ] && unshare --net true 2>/dev/null && command -v ip >/dev/null; then
 	# shellcheck disable=SC2086 # words
-	unshare --net $as sh "$tmp/life" "$tmp/ferryd" >"$tmp/out" 2>&1
-	silent "it starts, has no capability, is there once, and stops whatever it is told" "$(diff "$tmp/expected" "$tmp/out")"
+	unshare --net $as sh "$tmp/lifecycle" "$tmp/ferryd" >"$tmp/out" 2>&1
+	silent "it starts, has no capability, runs only once, and stops with invalid options" "$(diff "$tmp/expected" "$tmp/out")"
 else
-	skip "its life" "needs root, a network namespace and ip"
+	skip "life cycle" "needs root, a network namespace and ip"
 fi
 
 as_nobody

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=sh
 #
-# For the tests of the helpers' own words. Source it after tests/tap.sh, which gives builddir and tmp.
+# Functions for the command-line tests. Source it after tests/tap.sh.
 
 # shellcheck disable=SC2034 # for the tests
 reason='^ocf-exit-reason:'
 
-# helper NAME: what is tried from here on, as root: with folders of its own, and what the test has put into $tmp/run in /run, where it would leave a trace (a mount namespace), or as
-# the root of a user namespace
+# helper NAME: select the helper under test. It runs as root (if necessary in a user namespace),
+# with an empty /var/lib and with a copy of $tmp/run as /run.
 helper() {
 	helper=$1
 	# shellcheck disable=SC2154 # of tests/tap.sh
@@ -19,22 +19,25 @@ helper() {
 	SHELL
 	as="unshare --mount sh $tmp/as-root"
 	[ "$(id -u)" = 0 ] || as="unshare --map-root-user --mount sh $tmp/as-root"
-	# shellcheck disable=SC2086 # words
+	# shellcheck disable=SC2086 # a command with arguments
 	if ! $as true 2>/dev/null; then
-		echo "1..0 # SKIP no mount namespace to be had here"
+		echo "1..0 # SKIP cannot create a mount namespace"
 		exit 77
 	fi
 }
+
+# Run the helper unprivileged from now on.
 as_nobody() {
 	as=
 	[ "$(id -u)" != 0 ] || as="setpriv --reuid=65534 --regid=65534 --clear-groups"
 }
 
-# says RC STREAM PATTERN ARGUMENT...: exit code, a line on out or err; the other stream is empty
+# says CODE out|err PATTERN ARGUMENT...: the helper exits with CODE, prints a matching line to that
+# stream, and nothing to the other
 says() {
 	want=$1 stream=$2 pattern=$3
 	shift 3
-	# shellcheck disable=SC2086 # words
+	# shellcheck disable=SC2086 # a command with arguments
 	$as "$tmp/$helper" "$@" >"$tmp/out" 2>"$tmp/err" </dev/null
 	rc=$?
 	other=out
@@ -47,9 +50,10 @@ out: $(cat "$tmp/out")
 err: $(cat "$tmp/err")"
 	fi
 }
+
 # one_json ARGUMENT...: exactly one line on stdout, a JSON object
 one_json() {
-	# shellcheck disable=SC2086 # words
+	# shellcheck disable=SC2086 # a command with arguments
 	$as "$tmp/$helper" "$@" >"$tmp/out" 2>"$tmp/err" </dev/null
 	if [ "$(wc -l <"$tmp/out")" = 1 ] && grep -qE '^\{.*"code":[0-9]+.*\}$' "$tmp/out"; then
 		pass "$helper $*: one JSON object"
