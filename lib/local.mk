@@ -299,7 +299,6 @@ libferry_a_SOURCES += \
 	lib/guest/agent.h \
 	lib/guest/checkpoint.c \
 	lib/guest/checkpoint.h \
-	lib/guest/downtime.c \
 	lib/guest/guest.c \
 	lib/guest/guest.h \
 	lib/guest/resume_policy.c \

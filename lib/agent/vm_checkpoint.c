@@ -145,11 +145,11 @@ static int save(struct vm_ctx *vm, const struct store_name *name, const char *te
 				     vm->opts->deadline, &k, err);
 	if (r < 0)
 		return r;
-	snprintf(id, sizeof id, "%s", k.m.id);
+	snprintf(id, sizeof id, "%s", k.manifest.id);
 	/* Before the guest is paused, because this asks the cluster. */
-	told.copies = replicate_begin(vm, &store, id, k.m.ram_kib * 1024);
+	told.copies = replicate_begin(vm, &store, id, k.manifest.ram_kib * 1024);
 	if (told.copies)
-		store_watch(k.n, replicate_append, told.copies);
+		store_watch(k.data, replicate_append, told.copies);
 	if (vm->opts->freeze && vm->info.run == VIRT_RUNNING)
 		guest_agent_freeze(vm->dom, vm->domain, vm->opts->deadline);
 	r = hold(vm, err);
@@ -170,8 +170,8 @@ static int save(struct vm_ctx *vm, const struct store_name *name, const char *te
 			      : deadline_reserve(vm->opts->deadline, COPIES_SHARE, COPIES_MAX_MS));
 	if (r < 0)
 		return r;
-	epoch = k.m.epoch;
-	manifest_clear(&k.m);
+	epoch = k.manifest.epoch;
+	manifest_clear(&k.manifest);
 	prune(vm, &store, id, epoch);
 	return 0;
 }
@@ -210,7 +210,7 @@ int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)
 		vm_ctx_connect(vm, NULL);
 	/* Otherwise the guest is shut down next, which needs the time, and thaws it as well. */
 	if (vm->dom && vm->opts->full_fails && !vm->opts->rescue)
-		guest_agent_post_resume(vm->dom, held && !vm->guest.plan.keep_clock,
+		guest_agent_post_resume(vm->dom, held && !vm->guest.policy.keep_clock,
 					vm->opts->deadline);
 	return r;
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Activation of a domain whose disk has become usable. */
 #include "lib/guest/activate.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/catalog/command.h"
 #include "lib/guest/agent.h"
@@ -17,43 +18,53 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/virt/store.h"
 
-#define FORGET_MS 5000
+#define REMOTE_DELETE_TIMEOUT_MS 5000
+
+static const char *checkpoint_location(const struct guest_ctx *ctx,
+				       const struct owner_record *owner)
+{
+	return owner->saved ? owner->checkpoint.store : ctx->policy.store;
+}
 
 /*
- * Find the checkpoint that the stamp names. On a volume of the stamp's own resource, a checkpoint
- * whose manifest names the stamp's run will do: the process that saved it died before it could
- * update the stamp. -ENOENT with ERR untouched: none is available here.
+ * Find the checkpoint that OWNER names. On a volume of the same DRBD resource, any checkpoint with
+ * OWNER's epoch and nonce will do: the save may have been killed before it updated the record.
+ * Returns -ENOENT without setting ERR if none is available locally.
  */
-static int find_saved(const struct guest_ctx *ctx, const struct virt_info *info,
-		      const struct owner_record *owner, char *path, struct store *ret_store,
-		      struct manifest *ret_m, struct ferry_error *err)
+static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
+			   const struct owner_record *owner, char *path, struct store *ret_store,
+			   struct manifest *ret_manifest, struct ferry_error *err)
 {
-	const char *text = owner->saved ? owner->checkpoint.store : ctx->plan.store,
-		   *id = owner->saved ? owner->checkpoint.id : NULL;
-	struct ferry_error none = FERRY_ERROR_INIT;
+	const char *id = owner->saved ? owner->checkpoint.id : NULL;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct store_name name;
 	int r;
 
-	if (owner->has_token || owner->epoch == 0 || store_name_parse(text, &name, NULL) < 0 ||
-	    (!name.is_volume && !owner->saved))
+	if (owner->has_token || owner->epoch == 0)
 		return -ENOENT;
-	/* Another resource may be Primary elsewhere, so its volume cannot be trusted here. */
+	if (store_name_parse(checkpoint_location(ctx, owner), &name, NULL) < 0)
+		return -ENOENT;
+	if (!name.is_volume && !owner->saved)
+		return -ENOENT;
+	/* Another resource may be Primary elsewhere, so its volume cannot be trusted. */
 	if (name.is_volume && strcmp(name.resource, ctx->resource) != 0)
 		return -ENOENT;
+
 	r = checkpoint_store(&name, ctx->deadline, path, ret_store, err);
 	if (r < 0)
 		return r;
-	r = store_find(ret_store, info->name, id, ret_m, &none);
-	if (r == 0 && ret_m->epoch == owner->epoch && strcmp(ret_m->nonce, owner->nonce) == 0)
-		return 0;
-	manifest_clear(ret_m);
-	return r == 0 || r == -ENOENT ? -ENOENT
-				      : error_set(err, none.code, none.err, "%s", none.text);
+	r = store_find(ret_store, domain, id, ret_manifest, &cause);
+	if (r == -ENOENT)
+		return r;
+	if (r < 0)
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+	if (ret_manifest->epoch != owner->epoch || strcmp(ret_manifest->nonce, owner->nonce) != 0)
+		return -ENOENT;
+	return 0;
 }
 
-/* May saved memory replace the guest here? Only if the guest never ran, or its memory is provably
- * older than the disk. */
-static bool may_go(const struct virt_info *info, const struct owner_record *owner)
+/* A checkpoint may replace only a domain that never ran, or that is provably stale. */
+static bool is_replaceable(const struct virt_info *info, const struct owner_record *owner)
 {
 	if (info->run != VIRT_PAUSED_USER)
 		return false;
@@ -62,192 +73,257 @@ static bool may_go(const struct virt_info *info, const struct owner_record *owne
 		verdict_of(&info->meta, info->uuid, owner) == VERDICT_STALE);
 }
 
-/* Replace the reserved guest with the restored one. If the restore fails, reserve the guest again.
- */
-static int exchange(struct virt_conn *conn, struct virt_dom **dom, const struct virt_info *info,
-		    const struct guest_ctx *ctx, const struct store *store,
-		    const struct manifest *manifest, struct ferry_error *err)
+/* Replace *DOM with the restored checkpoint or, if the restore fails, with a reserved domain. */
+static int replace_domain(struct virt_conn *conn, struct virt_dom **dom,
+			  const struct virt_info *info, const struct guest_ctx *ctx,
+			  const struct store *store, const struct manifest *manifest,
+			  struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	/* Keeps the monitor from reporting the domain as gone in the meantime. */
+	G_GNUC_UNUSED ferry_autoclose int lock = restore_lock(info->name);
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	ferry_autofree char *xml = NULL;
-	struct virt_dom *fresh = NULL;
-	int back, r = virt_get_xml(*dom, &xml, err);
+	struct virt_dom *replacement = NULL;
+	int r;
 
-	if (r == 0)
-		r = guest_destroy(*dom, info, ctx->deadline, err);
+	r = virt_get_xml(*dom, &xml, err);
 	if (r < 0)
 		return r;
+	r = guest_destroy(*dom, info, ctx->deadline, err);
+	if (r < 0)
+		return r;
+
 	r = checkpoint_restore(conn, store, manifest, info->name, info->uuid, ctx->deadline, err);
-	if (r == 0) {
-		r = virt_lookup(conn, info->name, &fresh, err);
-		if (r == 0 && !fresh)
-			r = error_set(err, OCF_ERR_GENERIC, ENOENT,
-				      "'%s' was restored and has gone again", info->name);
+	if (r < 0) {
+		if (guest_recreate_paused(conn, info, xml, &replacement, &cause) < 0)
+			log_error("%s", cause.text);
 	} else {
-		back = guest_recreate_paused(conn, info, xml, &fresh, &why);
-		if (back < 0)
-			log_error("%s", why.text);
+		r = virt_lookup(conn, info->name, &replacement, err);
+		if (r < 0)
+			return r;
+		if (!replacement)
+			return error_set(err, OCF_ERR_GENERIC, ENOENT,
+					 "%s: domain disappeared after the restore", info->name);
 	}
-	if (fresh) {
+
+	if (replacement) {
 		virt_dom_free(*dom);
-		*dom = fresh;
+		*dom = replacement;
 	}
 	return r;
 }
 
-static int wake(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx *ctx,
-		struct ferry_error *err)
+/* Returns 0 also if there is no checkpoint to restore. */
+static int restore_checkpoint(struct virt_conn *conn, struct virt_dom **dom,
+			      const struct virt_info *info, struct guest_ctx *ctx,
+			      const struct owner_record *owner, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	ferry_cleanup(manifest_clear) struct manifest manifest = { .chunks = NULL };
 	char path[STORE_NAME_SIZE];
-	struct manifest manifest = { .chunks = NULL };
-	struct virt_info info;
 	struct store store;
-	struct owner_record owner;
-	bool there = false;
-	int lock, r = virt_get_info(*dom, &info, err);
+	int r;
 
-	if (r < 0 || !ctx->resource ||
-	    (info.meta.state != RUN_META_RESERVED && info.meta.state != RUN_META_HELD))
-		return r;
-	r = guest_read_owner(ctx, &info.meta, &there, &owner, err);
-	if (r < 0 || !there || !may_go(&info, &owner))
-		return r;
-	r = find_saved(ctx, &info, &owner, path, &store, &manifest, &why);
-	if (r == -ENOENT && !why.code)
+	r = find_checkpoint(ctx, info->name, owner, path, &store, &manifest, err);
+	if (r == -ENOENT && !err->code)
 		return 0;
-	if (r == 0) {
-		lock = restore_lock(info.name); /* so that the monitor does not report the guest as
-						 gone meanwhile */
-		r = exchange(conn, dom, &info, ctx, &store, &manifest, &why);
-		if (lock >= 0)
-			close(lock);
-	}
-	if (r == 0) {
-		memcpy(ctx->plan.id, manifest.id, sizeof ctx->plan.id);
-		if (owner.saved)
-			snprintf(ctx->plan.store, sizeof ctx->plan.store, "%s",
-				 owner.checkpoint.store);
-	}
-	manifest_clear(&manifest);
-	if (r == 0)
-		return 0;
-	if (ctx->plan.stale_fails || !checkpoint_is_unusable(r))
-		return error_set(err, why.code, why.err,
-				 "the memory of '%s' is in %s and cannot be used: %s", info.name,
-				 owner.saved ? owner.checkpoint.store : ctx->plan.store, why.text);
-	log_warning("%s: its memory is in %s and cannot be used: %s", info.name,
-		    owner.saved ? owner.checkpoint.store : ctx->plan.store, why.text);
+	if (r < 0)
+		return r;
+	r = replace_domain(conn, dom, info, ctx, &store, &manifest, err);
+	if (r < 0)
+		return r;
+
+	memcpy(ctx->policy.id, manifest.id, sizeof ctx->policy.id);
+	if (owner->saved)
+		g_strlcpy(ctx->policy.store, owner->checkpoint.store, sizeof ctx->policy.store);
 	return 0;
 }
 
-struct original {
-	const char *domain;
-	const struct resume_policy *plan;
-};
-
-static int delete_original_in_child(void *arg, void *reply, struct ferry_error *err)
+static int restore_if_needed(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx *ctx,
+			     struct ferry_error *err)
 {
-	const struct original *t = arg;
-	struct virt_store *there = NULL;
-	struct virt_conn *conn = NULL;
-	int r = virt_open(t->plan->from, &conn, err);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct owner_record owner;
+	struct virt_info info;
+	bool found = false;
+	int r;
 
-	(void)reply;
+	r = virt_get_info(*dom, &info, err);
+	if (r < 0)
+		return r;
+	if (!ctx->resource ||
+	    (info.meta.state != RUN_META_RESERVED && info.meta.state != RUN_META_HELD))
+		return 0;
+
+	r = guest_read_owner(ctx, &info.meta, &found, &owner, err);
+	if (r < 0)
+		return r;
+	if (!found || !is_replaceable(&info, &owner))
+		return 0;
+
+	r = restore_checkpoint(conn, dom, &info, ctx, &owner, &cause);
 	if (r == 0)
-		r = virt_store_open(conn, t->plan->store, &there, err);
-	if (r == 0)
-		r = virt_store_remove(there, t->domain, t->plan->from_id, err);
-	virt_store_close(there);
-	virt_close(conn);
-	return r == -ENOENT ? 0 : r;
+		return 0;
+	if (ctx->policy.stale_fails || !checkpoint_is_unusable(r))
+		return error_set(err, cause.code, cause.err,
+				 "%s: checkpoint in %s cannot be used: %s", info.name,
+				 checkpoint_location(ctx, &owner), cause.text);
+	log_warning("%s: checkpoint in %s cannot be used: %s", info.name,
+		    checkpoint_location(ctx, &owner), cause.text);
+	return 0;
 }
 
-/* Delete a fetched checkpoint on the node that it came from. If that fails, it is merely stale. */
-static void delete_original(const char *domain, const struct resume_policy *plan,
-			    struct ferry_deadline deadline)
+static int delete_local(const char *domain, const struct guest_ctx *ctx, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct original t = { domain, plan };
-
-	if (bounded(plan->from, delete_original_in_child, &t, NULL, 0,
-		    deadline_min(deadline, FORGET_MS), &why) < 0)
-		log_info("%s: the checkpoint %s has served, but is still where it came from: %s",
-			 domain, plan->from_id, why.text);
-	else
-		trace_event("remote-checkpoint-deleted", "%s", plan->from_id);
-}
-
-static int remove_served(const char *domain, const struct guest_ctx *ctx, struct ferry_error *err)
-{
+	const struct resume_policy without_checkpoint = {
+		.stale_fails = ctx->policy.stale_fails,
+		.keep_clock = ctx->policy.keep_clock,
+	};
 	char path[STORE_NAME_SIZE];
 	struct store_name name;
 	struct store store;
-	int r = store_name_parse(ctx->plan.store, &name, err);
+	int r;
 
-	if (r == 0)
-		r = checkpoint_store(&name, ctx->deadline, path, &store, err);
-	return r < 0 ? r : store_remove(&store, domain, ctx->plan.id, err);
+	r = resume_policy_write(domain, &without_checkpoint, err);
+	if (r < 0)
+		return r;
+	if (!ctx->policy.id[0])
+		return 0;
+
+	r = store_name_parse(ctx->policy.store, &name, err);
+	if (r < 0)
+		return r;
+	r = checkpoint_store(&name, ctx->deadline, path, &store, err);
+	if (r < 0)
+		return r;
+	r = store_remove(&store, domain, ctx->policy.id, err);
+	if (r < 0)
+		return r;
+	trace_event("checkpoint-consumed", "%s", ctx->policy.id);
+	return 0;
 }
 
-/* The guest runs on from its saved memory, or that was proved stale, so it must never be restored
- * again: remove it here, where it came from, and wherever there is a copy. */
-static void served(const struct virt_info *i, const struct guest_ctx *ctx)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct resume_policy plan = { .stale_fails = ctx->plan.stale_fails,
-				      .keep_clock = ctx->plan.keep_clock };
+struct delete_request {
+	const char *domain;
+	const struct resume_policy *policy;
+};
 
-	if (resume_policy_write(i->name, &plan, &why) < 0 ||
-	    (ctx->plan.id[0] && remove_served(i->name, ctx, &why) < 0))
-		log_warning("the checkpoint %s of %s has served, but is still there: %s",
-			    ctx->plan.id, i->name, why.text);
-	else if (ctx->plan.id[0])
-		trace_event("checkpoint-consumed", "%s", ctx->plan.id);
-	if (ctx->plan.from[0])
-		delete_original(i->name, &ctx->plan, ctx->deadline);
-	error_clear(&why);
-	if (ctx->plan.copies && i->meta.epoch > 0 &&
-	    ferryd_run_expire(i->name, i->meta.epoch - 1, deadline_min(ctx->deadline, FORGET_MS),
-			      &why) < 0)
-		log_info("%s: other nodes may still have copies of its memory, which are stale: %s",
-			 i->name, why.text);
+static int delete_remote_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct delete_request *req = arg;
+	virt_autoconn struct virt_conn *conn = NULL;
+	struct virt_store *store = NULL;
+	int r;
+
+	(void)reply;
+	r = virt_open(req->policy->from, &conn, err);
+	if (r < 0)
+		return r;
+	r = virt_store_open(conn, req->policy->store, &store, err);
+	if (r < 0)
+		return r;
+	r = virt_store_remove(store, req->domain, req->policy->from_id, err);
+	virt_store_close(store);
+	return r;
+}
+
+/* Delete a fetched checkpoint on its source node. If that fails, it is merely stale. */
+static void delete_remote(const char *domain, const struct resume_policy *policy,
+			  struct ferry_deadline deadline)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct delete_request req = { domain, policy };
+	int r;
+
+	r = bounded(policy->from, delete_remote_child, &req, NULL, 0,
+		    deadline_min(deadline, REMOTE_DELETE_TIMEOUT_MS), &cause);
+	if (r < 0 && r != -ENOENT)
+		log_info("%s: cannot delete used checkpoint %s on its source node: %s", domain,
+			 policy->from_id, cause.text);
+	else
+		trace_event("remote-checkpoint-deleted", "%s", policy->from_id);
+}
+
+/* Delete a used or stale checkpoint and its replicas: it must never be restored again. */
+static void delete_checkpoint(const struct virt_info *info, const struct guest_ctx *ctx)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (delete_local(info->name, ctx, &cause) < 0)
+		log_warning("%s: cannot delete used checkpoint %s: %s", info->name, ctx->policy.id,
+			    cause.text);
+	if (ctx->policy.from[0])
+		delete_remote(info->name, &ctx->policy, ctx->deadline);
+
+	error_clear(&cause);
+	if (ctx->policy.copies && info->meta.epoch > 0 &&
+	    ferryd_run_expire(info->name, info->meta.epoch - 1,
+			      deadline_min(ctx->deadline, REMOTE_DELETE_TIMEOUT_MS), &cause) < 0)
+		log_info("%s: stale checkpoint replicas may remain on other nodes: %s", info->name,
+			 cause.text);
+}
+
+void guest_log_downtime(struct virt_dom *dom, unsigned int limit_ms)
+{
+	struct virt_info info;
+	int64_t ms;
+
+	/* A pause by the user is not downtime. */
+	if (virt_get_info(dom, &info, NULL) < 0 || info.run != VIRT_RUNNING)
+		return;
+	ms = virt_get_downtime(dom);
+	if (ms < 0)
+		return;
+	trace_event("downtime", "%s: %lld ms, migration_downtime %u ms", info.name, (long long)ms,
+		    limit_ms);
+	log_info("%s: migration downtime %lld ms (limit %u ms)", info.name, (long long)ms,
+		 limit_ms);
 }
 
 bool guest_is_activated(const char *domain, pid_t pid, const struct guest_ctx *ctx)
 {
-	struct domstatus d;
+	struct domstatus status;
 	struct owner_record owner;
-	bool there = false;
+	bool found = false;
 
-	return virt_status_read(domain, &d) == 0 && d.pid == pid && d.run == VIRT_RUNNING &&
-	       !d.frozen && d.meta.state == RUN_META_RUNNING &&
-	       guest_read_owner(ctx, &d.meta, &there, &owner, NULL) == 0 && there &&
-	       strcmp(owner.node, ctx->node) == 0 &&
-	       verdict_of(&d.meta, d.uuid, &owner) == VERDICT_RUN_ORIGINAL;
+	if (virt_status_read(domain, &status) < 0 || status.pid != pid)
+		return false;
+	if (status.run != VIRT_RUNNING || status.frozen || status.meta.state != RUN_META_RUNNING)
+		return false;
+	if (guest_read_owner(ctx, &status.meta, &found, &owner, NULL) < 0 || !found)
+		return false;
+	return strcmp(owner.node, ctx->node) == 0 &&
+	       verdict_of(&status.meta, status.uuid, &owner) == VERDICT_RUN_ORIGINAL;
 }
 
 int guest_activate(struct virt_conn *conn, struct virt_dom **dom, struct guest_ctx *ctx,
 		   struct ferry_error *err)
 {
-	enum verdict v = VERDICT_FOREIGN; /* never lets a guest run, so it stands for "nothing had
-					     to be decided" */
+	/* No guest is resumed on this verdict, so it can stand for "none was needed". */
+	enum verdict verdict = VERDICT_FOREIGN;
 	struct virt_info info;
-	int r = wake(conn, dom, ctx, err);
+	bool restored;
+	int r;
 
-	if (r == 0)
-		r = guest_resume(conn, *dom, ctx, &v, err);
-	if (r == 0 && v == VERDICT_RUN_SUCCESSOR && ctx->downtime_ms && !ctx->stopping)
-		guest_log_downtime(*dom, ctx->downtime_ms);
-	/* Before the checkpoint is removed: if this is killed in between, a repetition still knows
-	 * that the guest was restored. */
-	if (r == 0 && !ctx->stopping)
-		guest_agent_post_resume(*dom,
-					verdict_clock_behind(v, ctx->plan.id[0]) &&
-						!ctx->plan.keep_clock,
-					ctx->deadline);
-	if (r == 0 && (ctx->plan.id[0] || ctx->plan.copies) &&
-	    virt_get_info(*dom, &info, NULL) == 0 && info.meta.state == RUN_META_RUNNING)
-		served(&info, ctx);
-	return r;
+	r = restore_if_needed(conn, dom, ctx, err);
+	if (r < 0)
+		return r;
+	restored = ctx->policy.id[0] != '\0';
+
+	r = guest_resume(conn, *dom, ctx, &verdict, err);
+	if (r < 0)
+		return r;
+
+	if (!ctx->stopping) {
+		bool set_clock = verdict_clock_behind(verdict, restored) && !ctx->policy.keep_clock;
+
+		if (verdict == VERDICT_RUN_SUCCESSOR && ctx->downtime_ms)
+			guest_log_downtime(*dom, ctx->downtime_ms);
+		guest_agent_post_resume(*dom, set_clock, ctx->deadline);
+	}
+
+	/* Last, so that a retry after a kill still knows that the guest was restored. */
+	if ((restored || ctx->policy.copies) && virt_get_info(*dom, &info, NULL) == 0 &&
+	    info.meta.state == RUN_META_RUNNING)
+		delete_checkpoint(&info, ctx);
+	return 0;
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guest agent commands around a checkpoint. */
 #include "lib/guest/agent.h"
 
 #include <errno.h>
@@ -6,26 +7,37 @@
 #include "lib/util/log.h"
 #include "lib/virt/guest_agent.h"
 
-#define SHARE 4 /* a request gets a quarter of the action's time, ... */
-#define THAW_SHARE 2 /* ... a thaw half, because nothing else matters as much; ... */
-#define ANSWER_MS 15000 /* ... at most this, in case the agent hangs, ... */
-#define FREEZE_MS \
-	60000 /* ... or this for a freeze, because the guest writes its caches back first */
+/* A command gets this fraction of the remaining time. Nothing matters as much as a thaw. */
+#define COMMAND_DIVISOR 4
+#define THAW_DIVISOR 2
 
-static struct ferry_deadline bound(struct ferry_deadline deadline, int share, int64_t max_ms)
+/* Upper limits, in case the agent hangs. A freeze has to flush the guest's caches. */
+#define COMMAND_TIMEOUT_MS 15000
+#define FREEZE_TIMEOUT_MS 60000
+
+static struct ferry_deadline command_deadline(struct ferry_deadline deadline, int divisor,
+					      int64_t max_ms)
 {
-	return deadline.at == INT64_MAX
-		       ? deadline_in(max_ms)
-		       : deadline_min(deadline_in((deadline.at - now_ms()) / share), max_ms);
+	if (deadline.at == INT64_MAX)
+		return deadline_in(max_ms);
+	return deadline_min(deadline_in((deadline.at - now_ms()) / divisor), max_ms);
 }
 
-static int thaw(struct virt_dom *dom, struct ferry_deadline deadline, struct ferry_error *err)
+static int send_thaw(struct virt_dom *dom, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = virt_agent(dom, VIRT_AGENT_THAW, bound(deadline, THAW_SHARE, ANSWER_MS), err);
+	return virt_agent(dom, VIRT_AGENT_THAW,
+			  command_deadline(deadline, THAW_DIVISOR, COMMAND_TIMEOUT_MS), err);
+}
 
-	if (r == 0)
-		r = virt_set_frozen(dom, false, err);
-	return r;
+static int thaw_and_clear_flag(struct virt_dom *dom, struct ferry_deadline deadline,
+			       struct ferry_error *err)
+{
+	int r;
+
+	r = send_thaw(dom, deadline, err);
+	if (r < 0)
+		return r;
+	return virt_set_frozen(dom, false, err);
 }
 
 int guest_agent_thaw(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
@@ -35,7 +47,7 @@ int guest_agent_thaw(struct virt_dom *dom, const char *name, struct ferry_deadli
 
 	if (!virt_is_frozen(dom))
 		return 0;
-	r = thaw(dom, deadline, err);
+	r = thaw_and_clear_flag(dom, deadline, err);
 	if (r < 0)
 		return r;
 	trace_event("fs-thawed", "%s", name);
@@ -44,68 +56,84 @@ int guest_agent_thaw(struct virt_dom *dom, const char *name, struct ferry_deadli
 
 void guest_agent_set_clock(struct virt_dom *dom, const char *name, struct ferry_deadline deadline)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = virt_agent(dom, VIRT_AGENT_SET_TIME, bound(deadline, SHARE, ANSWER_MS), &why);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
 
+	r = virt_agent(dom, VIRT_AGENT_SET_TIME,
+		       command_deadline(deadline, COMMAND_DIVISOR, COMMAND_TIMEOUT_MS), &cause);
 	if (r == 0)
 		trace_event("clock-set", "%s", name);
 	else if (r != -ENOTSUP)
-		log_warning("%s: its clock stood still with it and could not be set (virsh domtime "
-			    "'%s' --now): %s",
-			    name, name, why.text);
+		log_warning("%s: guest clock is behind and could not be set (virsh domtime '%s' "
+			    "--now): %s",
+			    name, name, cause.text);
 }
 
-/* The failed freeze may have frozen some file systems. After a time-out libvirt may even start it
- * later: then keep the note, for one more thaw. */
-static int undo_freeze(struct virt_dom *dom, int r, struct ferry_deadline deadline,
-		       struct ferry_error *err)
+/*
+ * A failed freeze may have frozen some file systems. After a timeout libvirt may even start it
+ * later, so the flag is kept for another thaw.
+ */
+static void undo_freeze(struct virt_dom *dom, const char *name, bool timed_out,
+			struct ferry_deadline deadline)
 {
-	return r == -ETIMEDOUT ? virt_agent(dom, VIRT_AGENT_THAW,
-					    bound(deadline, THAW_SHARE, ANSWER_MS), err)
-			       : thaw(dom, deadline, err);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = timed_out ? send_thaw(dom, deadline, &cause)
+			  : thaw_and_clear_flag(dom, deadline, &cause);
+
+	if (r < 0)
+		log_warning("%s: file systems may be frozen, and will be thawed when the guest "
+			    "agent responds: %s",
+			    name, cause.text);
+}
+
+static int freeze(struct virt_dom *dom, const char *name, struct ferry_deadline deadline,
+		  struct ferry_error *err)
+{
+	int r;
+
+	/* Thaw first: that proves that the agent can, and cleans up after a killed save. */
+	r = thaw_and_clear_flag(dom, deadline, err);
+	if (r < 0)
+		return r;
+	r = virt_set_frozen(dom, true, err);
+	if (r < 0)
+		return r;
+	trace_event("freeze-recorded", "%s", name);
+
+	r = virt_agent(dom, VIRT_AGENT_FREEZE,
+		       command_deadline(deadline, COMMAND_DIVISOR, FREEZE_TIMEOUT_MS), err);
+	if (r < 0) {
+		undo_freeze(dom, name, r == -ETIMEDOUT, deadline);
+		return r;
+	}
+	trace_event("fs-frozen", "%s", name);
+	return 0;
 }
 
 void guest_agent_freeze(struct virt_dom *dom, const char *name, struct ferry_deadline deadline)
 {
-	struct ferry_error why = FERRY_ERROR_INIT, left = FERRY_ERROR_INIT;
-	/* Thaw first: this proves that the agent is able to, and undoes what a killed save has
-	 * left. Only then may anything be frozen. */
-	int r = thaw(dom, deadline, &why);
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (r == 0)
-		r = virt_set_frozen(dom, true, &why);
-	if (r == 0) {
-		trace_event("freeze-recorded", "%s", name);
-		r = virt_agent(dom, VIRT_AGENT_FREEZE, bound(deadline, SHARE, FREEZE_MS), &why);
-		if (r < 0 && undo_freeze(dom, r, deadline, &left) < 0)
-			log_warning("%s: its file systems may be frozen, and are thawed as soon as "
-				    "its agent answers: %s",
-				    name, left.text);
-	}
-	if (r == 0)
-		trace_event("fs-frozen", "%s", name);
-	else
-		log_warning("%s: it is saved without its file systems being frozen: %s", name,
-			    why.text);
+	if (freeze(dom, name, deadline, &cause) < 0)
+		log_warning("%s: saving without freezing the file systems: %s", name, cause.text);
 }
 
-void guest_agent_post_resume(struct virt_dom *dom, bool clock_behind,
-			     struct ferry_deadline deadline)
+void guest_agent_post_resume(struct virt_dom *dom, bool set_clock, struct ferry_deadline deadline)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct virt_info info;
-	int r = virt_get_info(dom, &info, &why);
 
-	if (r < 0 ||
-	    info.run != VIRT_RUNNING) /* its user keeps it paused; the monitor thaws it later */
+	/* If the user keeps it paused, a later monitor thaws it. */
+	if (virt_get_info(dom, &info, NULL) < 0 || info.run != VIRT_RUNNING)
 		return;
-	if (guest_agent_thaw(dom, info.name, deadline, &why) < 0) {
-		log_error("%s: its file systems were frozen when it was saved, and are not thawed "
-			  "yet: %s",
-			  info.name, why.text);
-		return; /* the agent would not set the clock either; the monitor that thaws the
-			   guest does */
+
+	if (guest_agent_thaw(dom, info.name, deadline, &cause) < 0) {
+		/* Setting the clock would fail too. The monitor that thaws the guest does it. */
+		log_error("%s: file systems were frozen for the checkpoint and are not thawed yet: "
+			  "%s",
+			  info.name, cause.text);
+		return;
 	}
-	if (clock_behind)
+	if (set_clock)
 		guest_agent_set_clock(dom, info.name, deadline);
 }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Saving a domain to a checkpoint store, and restoring it. */
 #include "lib/guest/checkpoint.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 
 #include "lib/checkpoint/image.h"
@@ -26,174 +28,219 @@ int checkpoint_store(const struct store_name *name, struct ferry_deadline deadli
 		snprintf(path, STORE_NAME_SIZE, "%s", name->dir);
 		return 0;
 	}
+
 	ret_store->kind = STORE_VOLUME;
 	r = drbd_conf_load(name->resource, deadline, &conf, err);
-	for (unsigned int i = 0; r == 0 && i < conf.nvolumes; i++)
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conf.nvolumes; i++) {
 		if (conf.volumes[i] == name->volume) {
 			snprintf(path, STORE_NAME_SIZE, "/dev/drbd%d", conf.minors[i]);
 			return 0;
 		}
-	return r < 0 ? r
-		     : error_set(err, OCF_ERR_INSTALLED, ENOENT,
-				 "DRBD resource '%s' has no volume %d to keep checkpoints on",
-				 name->resource, name->volume);
+	}
+	return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+			 "DRBD resource '%s' has no volume %d for checkpoints", name->resource,
+			 name->volume);
 }
 
-/* What a restore needs to know of guest and node. */
-static int describe(struct virt_conn *conn, struct virt_dom *dom, const char *node,
-		    struct manifest *manifest, struct ferry_error *err)
+/* Record what a restore needs to know about the domain and the host. */
+static int init_manifest(struct virt_conn *conn, struct virt_dom *dom, const char *node,
+			 struct manifest *manifest, struct ferry_error *err)
 {
+	ferry_autofree struct domxml *def = NULL;
+	ferry_autofree char *xml = NULL;
 	struct manifest_host host;
 	struct virt_info info;
-	ferry_autofree struct domxml *d = NULL;
-	ferry_autofree char *xml = NULL;
-	int r = virt_get_info(dom, &info, err);
+	int r;
 
-	if (r == 0)
-		r = virt_get_host_info(conn, &host, err);
-	if (r == 0)
-		r = virt_ram_kib(dom, &manifest->ram_kib, err);
-	if (r == 0)
-		r = virt_get_live_xml(dom, &xml, err);
-	if (r == 0)
-		r = domxml_new(xml, strlen(xml), &d, err);
-	if (r == 0)
-		r = nonce_generate(manifest->id, err);
+	r = virt_get_info(dom, &info, err);
 	if (r < 0)
 		return r;
+	r = virt_get_host_info(conn, &host, err);
+	if (r < 0)
+		return r;
+	r = virt_ram_kib(dom, &manifest->ram_kib, err);
+	if (r < 0)
+		return r;
+	r = virt_get_live_xml(dom, &xml, err);
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	r = nonce_generate(manifest->id, err);
+	if (r < 0)
+		return r;
+
 	manifest->qemu = host.qemu;
 	manifest->libvirt = host.libvirt;
-	snprintf(manifest->host_cpu, sizeof manifest->host_cpu, "%s", host.host_cpu);
-	snprintf(manifest->domain, sizeof manifest->domain, "%s", info.name);
-	snprintf(manifest->uuid, sizeof manifest->uuid, "%s", info.uuid);
-	snprintf(manifest->node, sizeof manifest->node, "%s", node);
-	snprintf(manifest->machine, sizeof manifest->machine, "%s", d->machine);
-	snprintf(manifest->cpu, sizeof manifest->cpu, "%s", d->cpu_mode);
+	g_strlcpy(manifest->host_cpu, host.host_cpu, sizeof manifest->host_cpu);
+	g_strlcpy(manifest->domain, info.name, sizeof manifest->domain);
+	g_strlcpy(manifest->uuid, info.uuid, sizeof manifest->uuid);
+	g_strlcpy(manifest->node, node, sizeof manifest->node);
+	g_strlcpy(manifest->machine, def->machine, sizeof manifest->machine);
+	g_strlcpy(manifest->cpu, def->cpu_mode, sizeof manifest->cpu);
 	return 0;
 }
 
 int checkpoint_begin(struct virt_conn *conn, struct virt_dom *dom, const struct store *store,
 		     const char *node, bool reserve, struct ferry_deadline deadline,
-		     struct checkpoint_writer *ret_new, struct ferry_error *err)
+		     struct checkpoint_writer *writer, struct ferry_error *err)
 {
+	struct manifest *manifest = &writer->manifest;
 	int r;
 
-	memset(ret_new, 0, sizeof *ret_new);
-	ret_new->s = *store;
-	r = describe(conn, dom, node, &ret_new->m, err);
-	if (r == 0)
-		r = keyring_choose(&ret_new->m, deadline, &ret_new->key, err);
-	if (r == 0)
-		r = store_begin(store, ret_new->m.domain, ret_new->m.id,
-				reserve ? ret_new->m.ram_kib * 1024 + CHECKPOINT_OVERHEAD : 0,
-				&ret_new->n, err);
+	memset(writer, 0, sizeof *writer);
+	writer->store = *store;
+
+	r = init_manifest(conn, dom, node, manifest, err);
 	if (r < 0)
-		checkpoint_abort(ret_new);
+		goto error;
+	r = keyring_choose(manifest, deadline, &writer->key, err);
+	if (r < 0)
+		goto error;
+	r = store_begin(store, manifest->domain, manifest->id,
+			reserve ? manifest->ram_kib * 1024 + CHECKPOINT_OVERHEAD : 0, &writer->data,
+			err);
+	if (r < 0)
+		goto error;
+	return 0;
+
+error:
+	checkpoint_abort(writer);
 	return r;
 }
 
-void checkpoint_abort(struct checkpoint_writer *k)
+void checkpoint_abort(struct checkpoint_writer *writer)
 {
-	store_abort(take_ptr(k->n));
-	manifest_clear(&k->m);
+	store_abort(take_ptr(writer->data));
+	manifest_clear(&writer->manifest);
 }
 
-/* Record in the manifest to which run this memory belongs, as the guest's mark tells. */
-static int bind(struct virt_dom *dom, const struct guest_ctx *ctx,
-		const struct checkpoint_opts *how, struct manifest *manifest,
-		struct virt_info *ret_info, struct ferry_error *err)
+/* Bind the checkpoint to the epoch in the domain's run metadata. */
+static int bind_to_epoch(const struct virt_info *info, const char *resource, const char *reason,
+			 struct manifest *manifest, struct ferry_error *err)
 {
-	int r = virt_get_info(dom, ret_info, err);
+	if (info->meta.state != RUN_META_HELD)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s: domain is not held, so its epoch is unknown", info->name);
+	if (!resource)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s: no DRBD resource or owner record to bind a checkpoint to",
+				 info->name);
 
-	if (r < 0)
-		return r;
-	if (ret_info->meta.state != RUN_META_HELD)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "'%s' is not held, so nothing says which run its memory is of",
-				 ret_info->name);
-	if (!ctx->resource)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "'%s' has no DRBD resource whose stamp its memory could be bound "
-				 "to",
-				 ret_info->name);
-	manifest->epoch = ret_info->meta.epoch;
+	manifest->epoch = info->meta.epoch;
 	manifest->made_ms = wall_ms();
-	snprintf(manifest->resource, sizeof manifest->resource, "%s", ctx->resource);
-	snprintf(manifest->nonce, sizeof manifest->nonce, "%s", ret_info->meta.nonce);
-	snprintf(manifest->claim, sizeof manifest->claim, "%s", ret_info->meta.claim);
-	snprintf(manifest->how, sizeof manifest->how, "%s", how->why);
+	g_strlcpy(manifest->resource, resource, sizeof manifest->resource);
+	g_strlcpy(manifest->nonce, info->meta.nonce, sizeof manifest->nonce);
+	g_strlcpy(manifest->claim, info->meta.claim, sizeof manifest->claim);
+	g_strlcpy(manifest->how, reason, sizeof manifest->how);
 	return 0;
 }
 
-/* The save's last step may have failed. If the guest is still there, remove the checkpoint; else it
- * is all that is left of the guest. */
-static int judge_end(const struct checkpoint_writer *k, pid_t pid, uint64_t start, int r,
-		     struct ferry_error *err)
+static int write_image(struct virt_save *save, const struct checkpoint_opts *opts,
+		       struct checkpoint_writer *writer, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	const struct image_opts image_opts = {
+		.compress = opts->compress,
+		.bandwidth_mib = opts->bandwidth_mib,
+		.mac = &writer->key.chunks,
+	};
+	struct image_source source = { .read = virt_save_read, .arg = save };
+	struct manifest *manifest = &writer->manifest;
+	int r;
 
-	if (r == 0 || pid == 0 || !proc_alive(pid, start))
+	r = image_pack(&source, &image_opts, writer->data, manifest, err);
+	if (r < 0)
+		return r;
+	r = signature_sign(&writer->key, manifest, err);
+	if (r < 0)
+		return r;
+	r = store_prepare(writer->data, manifest, err);
+	if (r < 0)
+		return r;
+	trace_event("checkpoint-stored", "%s", manifest->id);
+
+	/*
+	 * Commit before libvirt may destroy the domain, so that a kill always leaves a domain or a
+	 * checkpoint. If it leaves both, resuming either advances the epoch and so invalidates the
+	 * other.
+	 */
+	return store_commit(take_ptr(writer->data), manifest, err);
+}
+
+/* Let libvirt destroy the domain, whose process is PID, now that the checkpoint is committed. */
+static int finish_save(struct virt_save *save, const struct checkpoint_writer *writer, pid_t pid,
+		       uint64_t start_time, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const struct manifest *manifest = &writer->manifest;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	r = virt_save_end(save, true, err);
+	if (r == 0 && pid > 0)
+		r = proc_wait_gone(pid, start_time, deadline, err);
+
+	/* If the domain is gone despite an error, the checkpoint is all that is left: keep it. */
+	if (r == 0 || pid == 0 || !proc_alive(pid, start_time))
 		return 0;
-	if (store_remove(&k->s, k->m.domain, k->m.id, &why) < 0)
-		log_warning("the checkpoint %s is still there, though its guest is too: %s",
-			    k->m.id, why.text);
-	return r < 0 ? r
-		     : error_set(err, OCF_ERR_GENERIC, EIO,
-				 "the save ended, but the guest is still there");
+
+	if (store_remove(&writer->store, manifest->domain, manifest->id, &cause) < 0)
+		log_warning("cannot delete checkpoint %s, whose domain is still active: %s",
+			    manifest->id, cause.text);
+	return r;
+}
+
+static int save_domain(struct virt_dom *dom, const struct guest_ctx *ctx,
+		       const struct checkpoint_opts *opts, struct checkpoint_writer *writer,
+		       struct ferry_error *err)
+{
+	struct manifest *manifest = &writer->manifest;
+	struct virt_save *save = NULL;
+	struct virt_info info;
+	uint64_t start_time = 0;
+	pid_t pid;
+	int r;
+
+	r = virt_get_info(dom, &info, err);
+	if (r < 0)
+		return r;
+	r = bind_to_epoch(&info, ctx->resource, opts->reason, manifest, err);
+	if (r < 0)
+		return r;
+
+	pid = virt_find_process(info.name, info.uuid);
+	if (pid > 0 && proc_start_time(pid, &start_time, NULL) < 0)
+		pid = 0;
+
+	trace_event("checkpoint-begin", "%s %s", info.name, manifest->id);
+	r = virt_save_begin(dom, ctx->deadline, &save, err);
+	if (r < 0)
+		return r;
+	r = write_image(save, opts, writer, err);
+	if (r < 0) {
+		if (virt_save_end(save, false, err) == -ENODATA)
+			error_context(err, "%s: guest memory was lost", info.name);
+		return r;
+	}
+	trace_event("checkpoint-written", "%s %s: %llu bytes of RAM in %llu", info.name,
+		    manifest->id, (unsigned long long)manifest->image_bytes,
+		    (unsigned long long)manifest->stored_bytes);
+
+	if (opts->committed && virt_save_release(save, NULL) == 0)
+		opts->committed(opts->arg, manifest);
+	return finish_save(save, writer, pid, start_time, ctx->deadline, err);
 }
 
 int checkpoint_save(struct virt_dom *dom, const struct guest_ctx *ctx,
-		    const struct checkpoint_opts *how, struct checkpoint_writer *k,
+		    const struct checkpoint_opts *opts, struct checkpoint_writer *writer,
 		    struct ferry_error *err)
 {
-	const struct image_opts pack = { .compress = how->compress,
-					 .bandwidth_mib = how->bandwidth_mib,
-					 .mac = &k->key.chunks };
-	struct image_source src = { .read = virt_save_read };
-	struct virt_save *s = NULL;
-	struct virt_info info;
-	uint64_t start = 0;
-	pid_t pid = 0;
-	bool exists = false;
-	int end, r = bind(dom, ctx, how, &k->m, &info, err);
+	int r = save_domain(dom, ctx, opts, writer, err);
 
-	if (r == 0) {
-		pid = virt_find_process(info.name, info.uuid);
-		if (pid > 0 && proc_start_time(pid, &start, NULL) < 0)
-			pid = 0;
-		trace_event("checkpoint-begin", "%s %s", info.name, k->m.id);
-		r = virt_save_begin(dom, ctx->deadline, &s, err);
-	}
-	src.arg = s;
-	if (r == 0)
-		r = image_pack(&src, &pack, k->n, &k->m, err);
-	if (r == 0)
-		r = signature_sign(&k->key, &k->m, err);
-	if (r == 0)
-		r = store_prepare(k->n, &k->m, err);
-	if (r == 0) {
-		trace_event("checkpoint-stored", "%s", k->m.id);
-		/* Commit before libvirt may end the guest: if this process is killed from here on,
-		 * there is always a guest or a checkpoint, and the stamp decides which one counts.
-		 * A guest that is resumed advances the stamp first. */
-		r = store_commit(take_ptr(k->n), &k->m, err);
-		exists = r == 0;
-	}
-	if (exists)
-		trace_event("checkpoint-written", "%s %s: %llu bytes of RAM in %llu", info.name,
-			    k->m.id, (unsigned long long)k->m.image_bytes,
-			    (unsigned long long)k->m.stored_bytes);
-	if (exists && how->exists && virt_save_release(s, NULL) == 0)
-		how->exists(how->arg, &k->m);
-	end = virt_save_end(s, exists, err);
-	if (exists && end == 0 && pid > 0)
-		end = proc_wait_gone(pid, start, ctx->deadline, err);
-	if (exists)
-		r = judge_end(k, pid, start, end, err);
-	else if (end == -ENODATA && err)
-		error_context(err, "'%s' has lost its memory", info.name);
 	if (r < 0)
-		checkpoint_abort(k);
+		checkpoint_abort(writer);
 	return r;
 }
 
@@ -201,35 +248,42 @@ int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 		       const struct manifest *manifest, const char *domain, const char *uuid,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct virt_restore *v = NULL;
+	struct ferry_error read_err = FERRY_ERROR_INIT;
+	struct virt_restore *restore = NULL;
 	struct manifest_host host;
 	struct signing_key key;
-	int end, r = keyring_verify(manifest, deadline, &key, err);
+	int r, read_result;
 
-	if (r == 0)
-		r = virt_get_host_info(conn, &host, err);
-	if (r == 0)
-		r = manifest_check_compatible(manifest, domain, uuid, &host, err);
-	if (r == 0) {
-		trace_event("restore-begin", "%s %s", domain, manifest->id);
-		r = virt_restore_begin(conn, deadline, &v, err);
-	}
+	r = keyring_verify(manifest, deadline, &key, err);
 	if (r < 0)
 		return r;
-	r = store_read(store, manifest, &key.chunks, virt_restore_write, v, &why);
-	if (r == -EIO) /* a chunk cannot be read: treat it as damaged */
-		r = -EBADMSG;
-	end = virt_restore_end(v, r == 0, err);
-	if (r == -ECANCELED && end < 0) /* libvirt stopped reading, and ERR has its reason */
-		r = end;
-	else if (r < 0 && err)
-		*err = why; /* libvirt's own error would only be about an image that ended early */
-	else if (r == 0)
-		r = end;
-	if (r == 0)
-		trace_event("restored", "%s %s", domain, manifest->id);
-	return r;
+	r = virt_get_host_info(conn, &host, err);
+	if (r < 0)
+		return r;
+	r = manifest_check_compatible(manifest, domain, uuid, &host, err);
+	if (r < 0)
+		return r;
+
+	trace_event("restore-begin", "%s %s", domain, manifest->id);
+	r = virt_restore_begin(conn, deadline, &restore, err);
+	if (r < 0)
+		return r;
+	read_result =
+		store_read(store, manifest, &key.chunks, virt_restore_write, restore, &read_err);
+	r = virt_restore_end(restore, read_result == 0, err);
+
+	/* -ECANCELED means that libvirt stopped reading, so its error is the cause. */
+	if (r < 0 && (read_result == 0 || read_result == -ECANCELED))
+		return r;
+	if (read_result < 0) {
+		/* libvirt would only report a truncated image. */
+		if (err)
+			*err = read_err;
+		/* An unreadable chunk counts as damaged. */
+		return read_result == -EIO ? -EBADMSG : read_result;
+	}
+	trace_event("restored", "%s %s", domain, manifest->id);
+	return 0;
 }
 
 bool checkpoint_is_unusable(int r)

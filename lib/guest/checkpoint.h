@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Saves a guest's memory from QEMU to a store, and restores it. A restored guest is paused and has
- * the mark that it was saved with; guest_resume() decides by the disk's stamp whether it may run,
- * as for any other copy.
+ * Saving a domain to a checkpoint store, and restoring it. A restored domain is paused and has the
+ * run metadata that it was saved with; guest_resume() decides whether it may run.
  *
- * Why a checkpoint is restored at most once, and only with its own disk: doc/checkpoints.md.
+ * doc/checkpoints.md explains why a checkpoint is resumed at most once, and only on its own disk.
  */
 #pragma once
 
@@ -13,63 +12,66 @@
 #include "lib/guest/guest.h"
 #include "lib/util/store_name.h"
 
-#define CHECKPOINT_OVERHEAD \
-	(32 * 1024 * \
-	 1024) /* the rest of an image: device state, the domain's XML, QEMU's framing */
+/* Bytes of a save image besides the RAM: device state, domain XML and framing. */
+#define CHECKPOINT_OVERHEAD (32 * 1024 * 1024)
 
 struct checkpoint_opts {
 	bool compress;
-	unsigned int bandwidth_mib; /* 0: no limit */
-	const char *why; /* the manifest's "how" */
-	/* Called once the checkpoint exists, while libvirt ends the guest, which takes a while; may
-	 * be NULL. */
-	void (*exists)(void *arg, const struct manifest *manifest);
+	unsigned int bandwidth_mib; /* per second; 0 for no limit */
+	const char *reason; /* recorded in the manifest */
+
+	/* Optional. Called after the commit, while libvirt is still destroying the domain. */
+	void (*committed)(void *arg, const struct manifest *manifest);
 	void *arg;
 };
 
-/* Resolve NAME to a store on this node. Its path is written to PATH (STORE_NAME_SIZE bytes), which
- * *ret_store refers to. A volume is looked up in its DRBD resource's configuration. */
+struct checkpoint_writer {
+	struct store store; /* the caller owns its path */
+	struct store_writer *data;
+	struct manifest manifest;
+	struct signing_key key;
+};
+
+/*
+ * Resolve NAME to a local store, looking a volume up in DRBD's configuration. *RET_STORE refers to
+ * PATH, a buffer of STORE_NAME_SIZE bytes.
+ */
 int checkpoint_store(const struct store_name *name, struct ferry_deadline deadline, char *path,
 		     struct store *ret_store, struct ferry_error *err);
 
 /*
- * Begin a checkpoint of DOM in S, while the guest may keep running. *ret_new goes to
- * checkpoint_save() or checkpoint_abort(). RESERVE: reserve space for all of the guest's RAM;
- * -ENOSPC if it is not there, and nothing is left behind. Without RESERVE the save is tried anyway,
- * because the image may be much smaller.
+ * Prepare a checkpoint of DOM, which may keep running. On success, pass WRITER to checkpoint_save()
+ * or checkpoint_abort(); on error nothing is left behind.
+ *
+ * RESERVE: allocate space for all of the RAM, or fail with -ENOSPC. The image may be much smaller.
  */
-struct checkpoint_writer {
-	struct store s; /* its path belongs to the caller */
-	struct store_writer *n;
-	struct manifest m;
-	struct signing_key key;
-};
 int checkpoint_begin(struct virt_conn *conn, struct virt_dom *dom, const struct store *store,
 		     const char *node, bool reserve, struct ferry_deadline deadline,
-		     struct checkpoint_writer *ret_new, struct ferry_error *err);
-void checkpoint_abort(struct checkpoint_writer *k);
+		     struct checkpoint_writer *writer, struct ferry_error *err);
+
+void checkpoint_abort(struct checkpoint_writer *writer);
 
 /*
- * Save DOM, which must be paused and marked "held". 0: the checkpoint is in the store and QEMU is
- * proved gone; the caller clears K->m. On an error there is no checkpoint, the guest is unchanged
- * unless ERR says otherwise, and K is cleared.
+ * Save DOM, which must be held. On success the checkpoint is committed, the domain's process has
+ * exited, and the caller clears WRITER->manifest. On error there is no checkpoint, WRITER is
+ * cleared, and the domain is unchanged unless ERR says otherwise.
  */
 int checkpoint_save(struct virt_dom *dom, const struct guest_ctx *ctx,
-		    const struct checkpoint_opts *how, struct checkpoint_writer *k,
+		    const struct checkpoint_opts *opts, struct checkpoint_writer *writer,
 		    struct ferry_error *err);
 
 /*
- * Create the guest, paused, from checkpoint MANIFEST in STORE, if it fits DOMAIN, UUID and this
- * node. Only data that this cluster has signed reaches libvirt. -EINVAL: it does not fit; -EBADMSG:
- * its signature is bad, or its data does not match the manifest; other errors come from libvirt or
- * the node. On an error there is no guest.
+ * Create a paused domain from a checkpoint. Only data that this cluster has signed reaches libvirt.
+ * On error there is no domain. -EINVAL: incompatible with DOMAIN, UUID or this node. -EBADMSG: bad
+ * signature or damaged data.
  */
 int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 		       const struct manifest *manifest, const char *domain, const char *uuid,
 		       struct ferry_deadline deadline, struct ferry_error *err);
 
-/* True if R means that the checkpoint itself is unusable, so that a retry would fail as well:
- * -EINVAL or -EBADMSG of checkpoint_restore(), or -ESTALE (older than its disk), or
- * -EPROTONOSUPPORT (a newer format). libvirt's errors do not count, because they may be temporary:
- * no memory, a restart. */
+/*
+ * Whether the error R is the checkpoint's own, so that a retry is pointless: -EINVAL, -EBADMSG,
+ * -ESTALE (older than its disk) or -EPROTONOSUPPORT (newer format). Errors of libvirt are not,
+ * because they may be transient.
+ */
 bool checkpoint_is_unusable(int r);

@@ -191,8 +191,8 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 		.deadline = ctx->deadline,
 	};
 	const struct owner_policy policy = {
-		.stale_fails = ctx->plan.stale_fails,
-		.restored_from = ctx->plan.id[0] ? ctx->plan.store : NULL,
+		.stale_fails = ctx->policy.stale_fails,
+		.restored_from = ctx->policy.id[0] ? ctx->policy.store : NULL,
 	};
 	const struct owner_store store = get_store(ctx);
 	const struct virt_info *info = &inst.info;

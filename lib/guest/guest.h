@@ -23,7 +23,7 @@ struct guest_ctx {
 	struct ferry_deadline deadline;
 	bool stopping; /* resumed only to be stopped: leave the guest agent to the stop */
 	unsigned int downtime_ms; /* migration_downtime after a live migration, else 0 */
-	struct resume_policy plan;
+	struct resume_policy policy;
 };
 
 /* The read() and write() of CTX's backend: see lib/owner/store.h. */

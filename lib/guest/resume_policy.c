@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The JSON form of the resume policy. */
 /* Pure: no I/O, no clock. */
 #include "lib/guest/resume_policy.h"
 
@@ -8,76 +9,81 @@
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 
-static bool empty_or_store(const char *s)
+static bool empty_or_store(const char *text)
 {
-	return s[0] == '\0' || store_name_valid(s);
+	return text[0] == '\0' || store_name_valid(text);
 }
 
-static bool empty_or_nonce(const char *s)
+static bool empty_or_nonce(const char *text)
 {
-	return s[0] == '\0' || nonce_valid(s);
+	return text[0] == '\0' || nonce_valid(text);
 }
 
-static bool empty_or_uri(const char *s)
+static bool empty_or_uri(const char *text)
 {
-	return s[0] == '\0' || strstr(s, "://");
+	return text[0] == '\0' || strstr(text, "://");
 }
 
-char *resume_policy_to_json(const struct resume_policy *p)
+char *resume_policy_to_json(const struct resume_policy *policy)
 {
-	struct json_object *o = json_object_new_object();
+	struct json_object *obj = json_object_new_object();
 
-	if (o && json_add(o, "stale_fails", json_object_new_int(p->stale_fails)) &&
-	    json_add(o, "keep_clock", json_object_new_int(p->keep_clock)) &&
-	    (!p->copies || json_add(o, "copies", json_object_new_int(1))) &&
-	    (!p->downtime_ms ||
-	     json_add(o, "downtime_ms", json_object_new_int64(p->downtime_ms))) &&
-	    json_add(o, "store", json_object_new_string(p->store)) &&
-	    json_add(o, "id", json_object_new_string(p->id)) &&
-	    (!p->from[0] || (json_add(o, "from", json_object_new_string(p->from)) &&
-			     json_add(o, "from_id", json_object_new_string(p->from_id)))))
-		return json_write_line(o);
-	json_object_put(o);
+	if (obj && json_add(obj, "stale_fails", json_object_new_int(policy->stale_fails)) &&
+	    json_add(obj, "keep_clock", json_object_new_int(policy->keep_clock)) &&
+	    (!policy->copies || json_add(obj, "copies", json_object_new_int(1))) &&
+	    (!policy->downtime_ms ||
+	     json_add(obj, "downtime_ms", json_object_new_int64(policy->downtime_ms))) &&
+	    json_add(obj, "store", json_object_new_string(policy->store)) &&
+	    json_add(obj, "id", json_object_new_string(policy->id)) &&
+	    (!policy->from[0] ||
+	     (json_add(obj, "from", json_object_new_string(policy->from)) &&
+	      json_add(obj, "from_id", json_object_new_string(policy->from_id)))))
+		return json_write_line(obj);
+	json_object_put(obj);
 	return NULL;
 }
 
-int resume_policy_from_json(const char *text, size_t len, struct resume_policy *ret_plan,
+/* For members that are omitted when zero, or that an older version did not write. */
+static int read_optional(struct json_object *obj, const char *key, uint64_t max,
+			 uint64_t *ret_value, struct ferry_error *err)
+{
+	if (!json_object_object_get_ex(obj, key, NULL))
+		return 0;
+	return json_read_u64(obj, key, max, ret_value, err);
+}
+
+int resume_policy_from_json(const char *text, size_t len, struct resume_policy *ret_policy,
 			    struct ferry_error *err)
 {
-	json_auto struct json_object *o = json_read_object(text, len, err);
-	struct resume_policy p;
-	uint64_t fails, keep = 0, copies = 0, downtime = 0;
-	int r;
+	json_auto struct json_object *obj = json_read_object(text, len, err);
+	struct resume_policy policy;
+	uint64_t stale_fails, keep_clock = 0, copies = 0, downtime = 0;
 
-	if (!o)
+	if (!obj)
 		return -EINVAL;
-	memset(&p, 0, sizeof p);
-	r = json_read_u64(o, "stale_fails", 1, &fails, err);
-	/* Optional, because a guest that was started before an upgrade has a plan without it. */
-	if (r == 0 && json_object_object_get_ex(o, "keep_clock", NULL))
-		r = json_read_u64(o, "keep_clock", 1, &keep, err);
-	if (r == 0 && json_object_object_get_ex(o, "copies", NULL))
-		r = json_read_u64(o, "copies", 1, &copies, err);
-	if (r == 0 && json_object_object_get_ex(o, "downtime_ms", NULL))
-		r = json_read_u64(o, "downtime_ms", UINT32_MAX, &downtime, err);
-	if (r == 0)
-		r = json_read_string(o, "store", empty_or_store, p.store, sizeof p.store, err);
-	if (r == 0)
-		r = json_read_string(o, "id", empty_or_nonce, p.id, sizeof p.id, err);
-	if (r == 0 && json_object_object_get_ex(o, "from", NULL)) {
-		r = json_read_string(o, "from", empty_or_uri, p.from, sizeof p.from, err);
-		if (r == 0)
-			r = json_read_string(o, "from_id", nonce_valid, p.from_id, sizeof p.from_id,
-					     err);
-	}
-	if (r == 0 && p.store[0] == '\0' && p.id[0] != '\0')
-		r = error_set(err, OCF_ERR_GENERIC, EINVAL, "a checkpoint without a store");
-	if (r < 0)
-		return r;
-	p.stale_fails = fails != 0;
-	p.keep_clock = keep != 0;
-	p.copies = copies != 0;
-	p.downtime_ms = (unsigned int)downtime;
-	*ret_plan = p;
+	memset(&policy, 0, sizeof policy);
+
+	if (json_read_u64(obj, "stale_fails", 1, &stale_fails, err) < 0 ||
+	    read_optional(obj, "keep_clock", 1, &keep_clock, err) < 0 ||
+	    read_optional(obj, "copies", 1, &copies, err) < 0 ||
+	    read_optional(obj, "downtime_ms", UINT32_MAX, &downtime, err) < 0 ||
+	    json_read_string(obj, "store", empty_or_store, policy.store, sizeof policy.store, err) <
+		    0 ||
+	    json_read_string(obj, "id", empty_or_nonce, policy.id, sizeof policy.id, err) < 0)
+		return -EINVAL;
+	if (json_object_object_get_ex(obj, "from", NULL) &&
+	    (json_read_string(obj, "from", empty_or_uri, policy.from, sizeof policy.from, err) <
+		     0 ||
+	     json_read_string(obj, "from_id", nonce_valid, policy.from_id, sizeof policy.from_id,
+			      err) < 0))
+		return -EINVAL;
+	if (policy.id[0] && !policy.store[0])
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "checkpoint id without a store");
+
+	policy.stale_fails = stale_fails != 0;
+	policy.keep_clock = keep_clock != 0;
+	policy.copies = copies != 0;
+	policy.downtime_ms = (unsigned int)downtime;
+	*ret_policy = policy;
 	return 0;
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a guest's start or arrival (ocf:ferry:vm) hands over to its gate: /run/ferry/resume/DOMAIN,
- * one JSON object. Opening the gate, after the promotion, decides whether the guest continues from
- * its memory or boots from the disk. With this file the policy is set by parameters of vm alone.
+ * What the start or migrate_from of ocf:ferry:vm passes on to the gate, whose start decides whether
+ * the guest resumes or boots. This way the policy is configured on the vm resource alone.
  */
 #pragma once
 
@@ -18,18 +17,24 @@
 struct resume_policy {
 	bool stale_fails; /* on_stale=fail */
 	bool keep_clock; /* sync_time=false */
-	bool copies; /* other nodes may have saved memory of the guest, which is useless once it
-			runs */
-	unsigned int downtime_ms; /* migration_downtime, for a guest that arrived live; else 0 */
-	char store[STORE_NAME_SIZE]; /* with an id: where the restored memory came from. Without: a
-				      * volume that could not be read yet. "": no checkpoint was
-				      * restored, and there is no volume to read */
-	char id[NONCE_SIZE]; /* of the checkpoint that was restored; "" */
-	char from[RESUME_URI_SIZE]; /* if the checkpoint was fetched: URI of libvirt on the node
-				     * that has it too, in the same directory; else "" */
-	char from_id[NONCE_SIZE]; /* the checkpoint's id on that node; else "" */
+	bool copies; /* other nodes may have replicas, to be expired once the guest runs */
+	unsigned int downtime_ms; /* migration_downtime after a live migration, else 0 */
+
+	/*
+	 * The checkpoint that was restored, or empty strings. A store without an id is a volume
+	 * that cannot be read before the promotion.
+	 */
+	char store[STORE_NAME_SIZE];
+	char id[NONCE_SIZE];
+
+	/* If it was fetched: the source's libvirt URI, and its id in the same directory there. */
+	char from[RESUME_URI_SIZE];
+	char from_id[NONCE_SIZE];
 };
 
-char *resume_policy_to_json(const struct resume_policy *p); /* caller frees; NULL on no memory */
-int resume_policy_from_json(const char *text, size_t len, struct resume_policy *ret_plan,
+/* The caller frees the result. NULL if out of memory. */
+char *resume_policy_to_json(const struct resume_policy *policy);
+
+/* -EINVAL on failure, leaving *RET_POLICY unchanged. */
+int resume_policy_from_json(const char *text, size_t len, struct resume_policy *ret_policy,
 			    struct ferry_error *err);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A domain's resume policy file and restore lock. */
 #include "lib/guest/resume_policy_file.h"
 
 #include <string.h>

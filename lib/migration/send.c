@@ -121,7 +121,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline un
 	 * the move in that mark. */
 	if (storage->handoff && !worker->relay) {
 		r = virt_get_xml(worker->vm.dom, &xml, err);
-		memcpy(held.move, worker->rec.id, sizeof held.move);
+		memcpy(held.migration, worker->rec.id, sizeof held.migration);
 		memcpy(held.source, worker->rec.source, sizeof held.source);
 		if (r == 0)
 			r = domxml_with_run_meta(xml, strlen(xml), &held, &marked, err);

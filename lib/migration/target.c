@@ -29,7 +29,7 @@ static int end_copy(struct migration_worker *worker, const char *id, struct ferr
 	ferry_cleanup(peer_close) struct peer p;
 	int r = peer_open(worker->vm.opts, worker->target, worker->vm.domain, &p, err);
 
-	if (r == 0 && p.info.run != VIRT_OFF && strcmp(p.info.meta.move, id) == 0)
+	if (r == 0 && p.info.run != VIRT_OFF && strcmp(p.info.meta.migration, id) == 0)
 		r = virt_destroy(p.dom, err);
 	return r;
 }
@@ -52,8 +52,8 @@ static int check_target(struct migration_worker *worker, struct ferry_error *err
 	/* This node is Primary, runs the guest and owns the stamp: that copy can never be
 	 * certified. */
 	trace_event("leftover-discarded", "%s on %s, move %.8s", worker->vm.domain, worker->target,
-		    there.meta.move);
-	return end_copy(worker, there.meta.move, err);
+		    there.meta.migration);
+	return end_copy(worker, there.meta.migration, err);
 }
 
 static int check_guest(struct migration_worker *worker, struct ferry_error *err)

@@ -116,7 +116,7 @@ static int check_node(const struct owner_store *store, const struct owner_guest 
 		guest->ops->suspend(guest, NULL);
 	meta.claim[0] = '\0';
 	if (nonce_generate(meta.nonce, NULL) == 0 && guest->ops->set_meta(guest, &meta, NULL) == 0)
-		trace_event("token-revoked", "%s", guest->name);
+		trace_event("nonce-revoked", "%s", guest->name);
 	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 			 "%s (%s): migrated outside Ferry from %s, where it may have run since; "
 			 "discard this instance with: %s '%s' --yes",
@@ -170,16 +170,13 @@ static int handle_stale(const struct owner_store *store, struct owner_guest *gue
 				 "%s: instance from migration %.8s is not the successor, the "
 				 "handoff token names %.8s to %s; migrate that one to this node, "
 				 "or run: %s '%s' --yes",
-				 guest->name, guest->meta.move, owner->token.move, owner->token.to,
-				 guest->ops->discard_command, guest->name);
+				 guest->name, guest->meta.migration, owner->token.migration,
+				 owner->token.to, guest->ops->discard_command, guest->name);
 	if (policy->restored_from && policy->stale_fails)
 		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "on_stale='fail': %s, restored from %s (epoch %" PRIu64
-				 "), is older than its disk (epoch %" PRIu64 ") and stays paused; "
-									     "set on_stale=boot, "
-									     "or run: %s '%s' "
-									     "--checkpoint-store "
-									     "%s --yes",
+				 "on_stale='fail': %s, restored from %s (epoch %" PRIu64 "), "
+				 "is older than its disk (epoch %" PRIu64 ") and stays paused; "
+				 "set on_stale=boot, or run: %s '%s' --checkpoint-store %s --yes",
 				 guest->name, policy->restored_from, guest->meta.epoch,
 				 owner->epoch, guest->ops->discard_command, guest->name,
 				 policy->restored_from);
@@ -217,7 +214,7 @@ static int handle_undecided(const struct owner_store *store, struct owner_guest 
 				 "the guest on %s first. It stays paused: migration %.8s has no "
 				 "handoff token on this disk",
 				 guest->ops->discard_command, guest->name, source,
-				 guest->meta.move);
+				 guest->meta.migration);
 
 	log_warning("%s: source %s lost the guest without writing a handoff token; booting from "
 		    "the disk",
@@ -247,7 +244,7 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 	case VERDICT_BOOT_UNCLAIMED:
 		log_warning("%s: the handoff token (migration %.8s to %s) was never claimed, and "
 			    "no node has the successor; booting from the disk",
-			    guest->name, owner->token.move, owner->token.to);
+			    guest->name, owner->token.migration, owner->token.to);
 		return claim(store, guest, owner->epoch, err);
 	case VERDICT_STALE:
 		return handle_stale(store, guest, policy, owner, err);
@@ -255,10 +252,9 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 		return handle_undecided(store, guest, policy, owner, err);
 	case VERDICT_OLD_DISK:
 		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-				 "%s: the disk (epoch %" PRIu64 ") is older than the memory (epoch "
-								"%" PRIu64 "), so it stays paused; "
-									   "connect the newer "
-									   "replica of '%s'",
+				 "%s: the disk (epoch %" PRIu64 ") is older than the memory "
+				 "(epoch %" PRIu64 "), so it stays paused; "
+				 "connect the newer replica of '%s'",
 				 guest->name, owner->epoch, guest->meta.epoch, store->resource);
 	case VERDICT_FOREIGN:
 		break;

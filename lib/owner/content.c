@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Probing of how far existing data extends on a disk. */
 #include "lib/owner/content.h"
 
 #include <blkid.h>
@@ -13,24 +14,24 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-static void reaches(struct content *c, const char *type, uint64_t end)
+static void extend(struct content *content, const char *type, uint64_t end)
 {
-	if (end <= c->end)
+	if (end <= content->end)
 		return;
-	c->end = end;
-	snprintf(c->type, sizeof c->type, "%s", type);
+	content->end = end;
+	snprintf(content->type, sizeof content->type, "%s", type);
 }
 
-static void add_header(struct content *c, const char *type, const unsigned char *head)
+static void add_header(struct content *content, const char *type, const unsigned char *head)
 {
 	uint64_t size = content_size(type, head);
 
 	if (size == 0)
-		snprintf(c->unsized, sizeof c->unsized, "%s", type);
-	reaches(c, type, size);
+		snprintf(content->unsized, sizeof content->unsized, "%s", type);
+	extend(content, type, size);
 }
 
-static int add_signatures(struct content *c, blkid_probe probe, const unsigned char *head)
+static int add_signatures(struct content *content, blkid_probe probe, const unsigned char *head)
 {
 	const char *type, *offset;
 	int r;
@@ -39,33 +40,33 @@ static int add_signatures(struct content *c, blkid_probe probe, const unsigned c
 	blkid_probe_enable_partitions(probe, 1);
 	while ((r = blkid_do_probe(probe)) == 0) {
 		if (blkid_probe_lookup_value(probe, "TYPE", &type, NULL) == 0) {
-			add_header(c, type, head);
+			add_header(content, type, head);
 			/* RAID metadata may be at the end of the disk. */
 			if (blkid_probe_lookup_value(probe, "SBMAGIC_OFFSET", &offset, NULL) == 0)
-				reaches(c, type, strtoull(offset, NULL, 10) + 1);
+				extend(content, type, strtoull(offset, NULL, 10) + 1);
 		}
 		/* Other tables end with their last partition. */
 		if (blkid_probe_lookup_value(probe, "PTTYPE", &type, NULL) == 0 &&
 		    (strcmp(type, "gpt") == 0 || strcmp(type, "PMBR") == 0))
-			add_header(c, type, head);
+			add_header(content, type, head);
 	}
 	return r < 0 ? -EIO : 0;
 }
 
-static void add_partitions(struct content *c, blkid_probe probe)
+static void add_partitions(struct content *content, blkid_probe probe)
 {
 	blkid_partlist list = blkid_probe_get_partitions(probe);
 
 	for (int i = 0; list && i < blkid_partlist_numof_partitions(list); i++) {
-		blkid_partition p = blkid_partlist_get_partition(list, i);
-		uint64_t sectors = (uint64_t)blkid_partition_get_start(p) +
-				   (uint64_t)blkid_partition_get_size(p);
+		blkid_partition part = blkid_partlist_get_partition(list, i);
+		uint64_t sectors = (uint64_t)blkid_partition_get_start(part) +
+				   (uint64_t)blkid_partition_get_size(part);
 
-		reaches(c, "a partition", sectors * 512);
+		extend(content, "a partition", sectors * 512);
 	}
 }
 
-static int probe_fd(int fd, struct content *c)
+static int probe_fd(int fd, struct content *content)
 {
 	unsigned char head[CONTENT_HEAD];
 	blkid_probe probe;
@@ -79,9 +80,10 @@ static int probe_fd(int fd, struct content *c)
 	probe = blkid_new_probe();
 	if (!probe)
 		return -ENOMEM;
-	r = blkid_probe_set_device(probe, fd, 0, 0) == 0 ? add_signatures(c, probe, head) : -EIO;
+	r = blkid_probe_set_device(probe, fd, 0, 0) == 0 ? add_signatures(content, probe, head)
+							 : -EIO;
 	if (r == 0)
-		add_partitions(c, probe);
+		add_partitions(content, probe);
 	blkid_free_probe(probe);
 	return r;
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The owner record on a DRBD volume. */
 #include "lib/owner/disk.h"
 
 #include <errno.h>
@@ -17,249 +18,302 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-/* Behind the slots: the last MiB was found free, or the administrator has given it to Ferry. */
-static const char reserved_mark[] = "Ferry: the last MiB of this volume is reserved\n";
+/* Follows the slots once the area was found unused, or the administrator has assigned it. */
+static const char reservation[] = "Ferry: the last MiB of this volume is reserved\n";
 
+/* For the child process. With only MINOR set, it just reads the record. */
 struct request {
 	int minor;
-	const char *below; /* read here instead: the disk under a DRBD device ... */
-	uint64_t bytes; /* ... of this size */
-	int (*change)(void *arg, struct owner_record *s,
-		      struct ferry_error *e); /* NULL: only read */
+
+	/* owner_disk_peek() */
+	const char *backing_disk;
+	uint64_t drbd_bytes;
+
+	/* owner_disk_update() */
+	owner_update_fn update;
 	void *arg;
-	bool clear; /* write zeros over both slots, whatever is there */
-	uint64_t data_size; /* see owner_disk_clear() */
-	bool check, reserve; /* owner_disk_check_space() */
-	uint64_t from; /* owner_disk_relocate(): the stamp's old place */
+
+	/* owner_disk_clear() */
+	bool clear;
+	uint64_t data_size;
+
+	/* owner_disk_check_space() */
+	bool check, reserve;
+
+	/* owner_disk_relocate() */
+	uint64_t old_offset;
 };
 
-struct reply {
+struct result {
 	enum owner_state state;
 	struct owner_record owner;
-	char why[160];
+	char reason[OWNER_REASON_SIZE];
 };
 
-static int open_area(const struct request *q, int *ret_fd, off_t *ret_off, struct ferry_error *err)
+/* The last MiB of an open device. */
+struct area {
+	int fd;
+	off_t offset;
+	void *buf; /* OWNER_SLOTS bytes, aligned for O_DIRECT */
+};
+
+static void area_close(struct area *area)
 {
-	bool write = q->change || q->clear || q->reserve || q->from;
+	free(area->buf);
+	if (area->fd >= 0)
+		close(area->fd);
+}
+
+static int area_open(struct area *area, const struct request *req, struct ferry_error *err)
+{
+	const bool writable = req->update || req->clear || req->reserve || req->old_offset;
 	char device[32];
-	const char *path = q->below ? q->below : device;
-	ferry_autoclose int fd = -1;
+	const char *path = req->backing_disk ? req->backing_disk : device;
 	off_t size;
 
-	snprintf(device, sizeof device, "/dev/drbd%d", q->minor);
-	fd = open(path, (write ? O_RDWR | O_DSYNC : O_RDONLY) | O_DIRECT | O_CLOEXEC);
-	if (fd < 0)
+	snprintf(device, sizeof device, "/dev/drbd%d", req->minor);
+	area->fd = open(path, (writable ? O_RDWR | O_DSYNC : O_RDONLY) | O_DIRECT | O_CLOEXEC);
+	if (area->fd < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "the stamp on %s cannot be %s: %s; only a Primary can be opened",
-				 path, write ? "written" : "read", strerror(errno));
-	size = q->below ? (off_t)q->bytes : lseek(fd, 0, SEEK_END);
+				 "%s: cannot %s the owner record: %s; only a Primary can be opened",
+				 path, writable ? "write" : "read", strerror(errno));
+
+	size = req->backing_disk ? (off_t)req->drbd_bytes : lseek(area->fd, 0, SEEK_END);
 	if (size < 2 * OWNER_AREA)
 		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
-				 "%s has %lld bytes: too small for a guest's disk and its stamp",
+				 "%s: %lld bytes is too small for a disk and its owner record",
 				 path, (long long)size);
-	*ret_fd = take_fd(&fd);
-	*ret_off = size / 512 * 512 - OWNER_AREA;
+	area->offset = size / 512 * 512 - OWNER_AREA;
+
+	if (posix_memalign(&area->buf, OWNER_SLOT, OWNER_SLOTS) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	return 0;
 }
 
-static int read_area(int fd, off_t off, void *buf, struct reply *rep, struct ferry_error *err)
+static int record_io_error(const char *operation, int r, struct ferry_error *err)
 {
-	int r = io_pread_all(fd, buf, OWNER_READ, off);
-
-	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "the stamp cannot be read: %s",
-				 strerror(-r));
-	rep->state = owner_decode(buf, &rep->owner, rep->why, sizeof rep->why);
-	return 0;
-}
-
-static int clear_area(int fd, off_t off, void *buf, struct ferry_error *err)
-{
-	int r;
-
-	memset(buf, 0, OWNER_READ);
-	r = io_pwrite_all(fd, buf, OWNER_READ, off);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "the stamp cannot be cleared: %s",
-				 strerror(-r))
-		     : 0;
-}
-
-static int write_slot(int fd, off_t off, const struct owner_record *owner, void *buf,
-		      struct reply *rep, struct ferry_error *err)
-{
-	size_t slot_off;
-	int r = owner_encode(owner, buf, &slot_off, err);
-
-	if (r < 0)
-		return r;
-	r = io_pwrite_all(fd, buf, OWNER_SLOT, off + (off_t)slot_off);
-	if (r == 0 && fsync(fd) < 0)
-		r = -errno;
-	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "the stamp cannot be written: %s",
-				 strerror(-r));
-	r = read_area(fd, off, buf, rep, err);
-	if (r == 0 && (rep->state != OWNER_VALID || rep->owner.seq != owner->seq ||
-		       strcmp(rep->owner.nonce, owner->nonce) != 0))
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "the stamp does not read back as it was written");
+	error_set(err, OCF_ERR_GENERIC, -r, "cannot %s the owner record: %s", operation,
+		  strerror(-r));
 	return r;
 }
 
-static bool is_reserved(int fd, off_t off, void *buf)
+static int read_slots(const struct area *area, struct result *res, struct ferry_error *err)
 {
-	return io_pread_all(fd, buf, OWNER_SLOT, off + OWNER_READ) == 0 &&
-	       memcmp(buf, reserved_mark, sizeof reserved_mark) == 0;
-}
+	int r = io_pread_all(area->fd, area->buf, OWNER_SLOTS, area->offset);
 
-static int write_reserved(int fd, off_t off, void *buf, struct ferry_error *err)
-{
-	int r;
-
-	memset(buf, 0, OWNER_SLOT);
-	memcpy(buf, reserved_mark, sizeof reserved_mark);
-	r = io_pwrite_all(fd, buf, OWNER_SLOT, off + OWNER_READ);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot write the stamp: %s",
-				 strerror(-r));
+		return record_io_error("read", r, err);
+	res->state = owner_decode(area->buf, &res->owner, res->reason, sizeof res->reason);
 	return 0;
 }
 
-static int reserve_area(int fd, off_t off, void *buf, struct ferry_error *err)
+static int clear_slots(const struct area *area, struct ferry_error *err)
 {
-	int r = clear_area(fd, off, buf, err);
+	int r;
 
-	return r < 0 ? r : write_reserved(fd, off, buf, err);
+	memset(area->buf, 0, OWNER_SLOTS);
+	r = io_pwrite_all(area->fd, area->buf, OWNER_SLOTS, area->offset);
+	return r < 0 ? record_io_error("clear", r, err) : 0;
 }
 
-static int reserve_if_empty(int fd, off_t off, void *buf, struct ferry_error *err)
+/* Write OWNER, flush, and read it back into RES. */
+static int write_slot(const struct area *area, const struct owner_record *owner, struct result *res,
+		      struct ferry_error *err)
 {
-	if (io_pread_all(fd, buf, OWNER_SLOT, off + OWNER_READ) < 0 ||
-	    !bytes_are_zero(buf, OWNER_SLOT))
+	size_t slot_offset;
+	int r;
+
+	r = owner_encode(owner, area->buf, &slot_offset, err);
+	if (r < 0)
+		return r;
+	r = io_pwrite_all(area->fd, area->buf, OWNER_SLOT, area->offset + (off_t)slot_offset);
+	if (r < 0)
+		return record_io_error("write", r, err);
+	if (fsync(area->fd) < 0)
+		return record_io_error("write", -errno, err);
+
+	r = read_slots(area, res, err);
+	if (r < 0)
+		return r;
+	if (res->state != OWNER_VALID || res->owner.seq != owner->seq ||
+	    strcmp(res->owner.nonce, owner->nonce) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "owner record: verification after writing failed");
+	return 0;
+}
+
+static int read_reservation(const struct area *area)
+{
+	return io_pread_all(area->fd, area->buf, OWNER_SLOT, area->offset + OWNER_SLOTS);
+}
+
+static bool is_reserved(const struct area *area)
+{
+	return read_reservation(area) == 0 &&
+	       memcmp(area->buf, reservation, sizeof reservation) == 0;
+}
+
+static int write_reservation(const struct area *area, struct ferry_error *err)
+{
+	int r;
+
+	memset(area->buf, 0, OWNER_SLOT);
+	memcpy(area->buf, reservation, sizeof reservation);
+	r = io_pwrite_all(area->fd, area->buf, OWNER_SLOT, area->offset + OWNER_SLOTS);
+	return r < 0 ? record_io_error("write", r, err) : 0;
+}
+
+static int clear_and_reserve(const struct area *area, struct ferry_error *err)
+{
+	int r;
+
+	r = clear_slots(area, err);
+	if (r < 0)
+		return r;
+	return write_reservation(area, err);
+}
+
+static int reserve_if_empty(const struct area *area, struct ferry_error *err)
+{
+	if (read_reservation(area) < 0 || !bytes_are_zero(area->buf, OWNER_SLOT))
 		return 0;
-	return write_reserved(fd, off, buf, err);
+	return write_reservation(area, err);
 }
 
-/* Does the disk's content end by OFF? RESERVED: content of unknown size was made for that limit. */
-static int check_room(const struct request *q, off_t off, bool reserved, struct ferry_error *err)
+/* Check that no data overlaps AREA. If it is RESERVED, data of unknown size was created to fit. */
+static int check_overlap(const struct area *area, const struct request *req, bool reserved,
+			 struct ferry_error *err)
 {
-	struct content c;
+	const uint64_t limit = (uint64_t)area->offset;
+	struct content content;
 	char device[32];
 	int r;
 
-	snprintf(device, sizeof device, "/dev/drbd%d", q->minor);
-	r = content_probe(device, &c, err);
+	snprintf(device, sizeof device, "/dev/drbd%d", req->minor);
+	r = content_probe(device, &content, err);
 	if (r < 0)
 		return r;
-	if (q->data_size > c.end)
-		c = (struct content){ .end = q->data_size, .type = "its data" };
-	if (c.end > (uint64_t)off)
+	if (req->data_size > content.end)
+		content = (struct content){ .end = req->data_size, .type = "its data" };
+
+	if (content.end > limit)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: %s reaches into the last MiB, which "
-				 "Ferry needs: grow the volume by %" PRIu64 " bytes; see man "
-				 "ferry-drbd, A DISK WITH DATA",
-				 device, c.type, c.end - (uint64_t)off);
-	if (c.unsized[0] && !reserved && q->data_size == 0)
+				 "%s: %s reaches into the last MiB, which Ferry needs: "
+				 "grow the volume by %" PRIu64 " bytes; "
+				 "see man ferry-drbd, A DISK WITH DATA",
+				 device, content.type, content.end - limit);
+	if (content.unsized[0] && !reserved && req->data_size == 0)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s: %s may reach into the last MiB, which "
-				 "Ferry needs: use owner-init --data-size; see man ferry-drbd, A "
-				 "DISK "
-				 "WITH DATA",
-				 device, c.unsized);
+				 "%s: %s may reach into the last MiB, which Ferry needs: use "
+				 "owner-init --data-size; see man ferry-drbd, A DISK WITH DATA",
+				 device, content.unsized);
 	return 0;
 }
 
-static int in_child(void *arg, void *reply, struct ferry_error *err)
+static int update_record(const struct area *area, const struct request *req, struct result *res,
+			 struct ferry_error *err)
 {
-	const struct request *q = arg;
-	struct reply *rep = reply;
-	ferry_autoclose int fd = -1;
-	ferry_autofree void *buf = NULL;
-	struct owner_record owner;
-	off_t off = 0;
-	int r = open_area(q, &fd, &off, err);
+	struct owner_record owner = res->owner;
+	int r;
 
-	if (r < 0)
-		return r;
-	if (posix_memalign(&buf, OWNER_SLOT, OWNER_READ) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read a stamp");
-	r = read_area(fd, off, buf, rep, err);
-	if (r == 0 && (q->clear || ((q->check || q->change) && rep->state != OWNER_VALID)))
-		r = check_room(q, off, rep->state == OWNER_VALID || is_reserved(fd, off, buf), err);
-	if (r == 0 && q->clear)
-		r = reserve_area(fd, off, buf, err);
-	if (r == 0 && q->reserve && rep->state == OWNER_ABSENT)
-		r = reserve_if_empty(fd, off, buf, err);
-	if (r < 0 || !q->change)
-		return r;
-	if (rep->state == OWNER_FOREIGN)
+	if (res->state == OWNER_FOREIGN)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "what stands where the stamp goes is no stamp (%s): it is not "
-				 "written over",
-				 rep->why);
-	owner = rep->owner;
-	r = q->change(q->arg, &owner, err);
+				 "no valid owner record in the last MiB (%s); refusing to "
+				 "overwrite it",
+				 res->reason);
+
+	r = req->update(req->arg, &owner, err);
 	if (r <= 0)
 		return r;
-	owner.seq = rep->owner.seq + 1;
-	r = write_slot(fd, off, &owner, buf, rep, err);
+	owner.seq = res->owner.seq + 1;
+	r = write_slot(area, &owner, res, err);
 	return r < 0 ? r : 1;
 }
 
-static int read_bounded(struct request *q, struct ferry_deadline deadline,
-			enum owner_state *ret_state, struct owner_record *ret_owner, char *why,
-			size_t why_size, struct ferry_error *err)
+static int request_child(void *arg, void *reply, struct ferry_error *err)
 {
-	struct reply rep;
+	ferry_cleanup(area_close) struct area area = { .fd = -1 };
+	const struct request *req = arg;
+	struct result *res = reply;
 	int r;
 
-	memset(&rep, 0, sizeof rep);
-	r = bounded("reading the stamp", in_child, q, &rep, sizeof rep, deadline, err);
+	r = area_open(&area, req, err);
 	if (r < 0)
 		return r;
-	*ret_state = rep.state;
-	*ret_owner = rep.owner;
-	if (why)
-		snprintf(why, why_size, "%s", rep.why);
+	r = read_slots(&area, res, err);
+	if (r < 0)
+		return r;
+
+	if (req->clear || ((req->check || req->update) && res->state != OWNER_VALID)) {
+		r = check_overlap(&area, req, res->state == OWNER_VALID || is_reserved(&area), err);
+		if (r < 0)
+			return r;
+	}
+
+	if (req->clear)
+		return clear_and_reserve(&area, err);
+	if (req->reserve && res->state == OWNER_ABSENT)
+		return reserve_if_empty(&area, err);
+	if (req->update)
+		return update_record(&area, req, res, err);
 	return 0;
 }
 
+static int run_request(const char *operation, struct request *req, struct ferry_deadline deadline,
+		       struct result *res, struct ferry_error *err)
+{
+	memset(res, 0, sizeof *res);
+	return bounded(operation, request_child, req, res, sizeof *res, deadline, err);
+}
+
 int owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
-		    struct owner_record *ret_owner, char *why, size_t why_size,
+		    struct owner_record *ret_owner, char *reason, size_t reason_size,
 		    struct ferry_error *err)
 {
-	struct request q = { .minor = minor };
+	struct request req = { .minor = minor };
+	struct result res;
+	int r;
 
-	return read_bounded(&q, deadline, ret_state, ret_owner, why, why_size, err);
+	r = run_request("reading the owner record", &req, deadline, &res, err);
+	if (r < 0)
+		return r;
+	*ret_state = res.state;
+	*ret_owner = res.owner;
+	if (reason)
+		snprintf(reason, reason_size, "%s", res.reason);
+	return 0;
 }
 
 int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline deadline,
 		    enum owner_state *ret_state, struct owner_record *ret_owner,
 		    struct ferry_error *err)
 {
-	struct request q = { .below = disk, .bytes = bytes };
-
-	return read_bounded(&q, deadline, ret_state, ret_owner, NULL, 0, err);
-}
-
-int owner_disk_update(int minor,
-		      int (*change)(void *arg, struct owner_record *owner, struct ferry_error *err),
-		      void *arg, struct ferry_deadline deadline, struct owner_record *ret_owner,
-		      struct ferry_error *err)
-{
-	struct request q = { .minor = minor, .change = change, .arg = arg };
-	struct reply rep;
+	struct request req = { .backing_disk = disk, .drbd_bytes = bytes };
+	struct result res;
 	int r;
 
-	memset(&rep, 0, sizeof rep);
-	r = bounded("writing the stamp", in_child, &q, &rep, sizeof rep, deadline, err);
+	r = run_request("reading the owner record", &req, deadline, &res, err);
+	if (r < 0)
+		return r;
+	*ret_state = res.state;
+	*ret_owner = res.owner;
+	return 0;
+}
+
+int owner_disk_update(int minor, owner_update_fn update, void *arg, struct ferry_deadline deadline,
+		      struct owner_record *ret_owner, struct ferry_error *err)
+{
+	struct request req = { .minor = minor, .update = update, .arg = arg };
+	struct result res;
+	int r;
+
+	r = run_request("writing the owner record", &req, deadline, &res, err);
 	if (r >= 0 && ret_owner)
-		*ret_owner = rep.owner;
+		*ret_owner = res.owner;
 	return r;
 }
 
-static int replace(void *arg, struct owner_record *owner, struct ferry_error *err)
+static int replace_record(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
 	(void)err;
 	*owner = *(const struct owner_record *)arg;
@@ -269,7 +323,7 @@ static int replace(void *arg, struct owner_record *owner, struct ferry_error *er
 int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadline deadline,
 		     struct ferry_error *err)
 {
-	int r = owner_disk_update(minor, replace, owner, deadline, owner, err);
+	int r = owner_disk_update(minor, replace_record, owner, deadline, owner, err);
 
 	return r < 0 ? r : 0;
 }
@@ -277,72 +331,79 @@ int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadlin
 int owner_disk_check_space(int minor, bool reserve, struct ferry_deadline deadline,
 			   struct ferry_error *err)
 {
-	struct request q = { .minor = minor, .check = true, .reserve = reserve };
-	enum owner_state state;
-	struct owner_record owner;
+	struct request req = { .minor = minor, .check = true, .reserve = reserve };
+	struct result res;
 
-	return read_bounded(&q, deadline, &state, &owner, NULL, 0, err);
+	return run_request("reading the owner record", &req, deadline, &res, err);
 }
 
 int owner_disk_clear(int minor, uint64_t data_size, struct ferry_deadline deadline,
 		     struct ferry_error *err)
 {
-	struct request q = { .minor = minor, .clear = true, .data_size = data_size };
-	struct reply rep;
+	struct request req = { .minor = minor, .clear = true, .data_size = data_size };
+	struct result res;
 
-	memset(&rep, 0, sizeof rep);
-	return bounded("clearing the stamp", in_child, &q, &rep, sizeof rep, deadline, err);
+	return run_request("clearing the owner record", &req, deadline, &res, err);
 }
 
-/* Whether the stamp at the new place is the old one, already moved by a process that was then
- * killed. It is if it is of the same run and no older; else it may be an old stamp of whatever had
- * that part of the disk before. */
-static bool came_along(const struct reply *here, const struct reply *old)
+/*
+ * Whether an interrupted relocation has already written DEST. A record with another nonce or a
+ * lower seq may instead be left over from an earlier use of that part of the disk.
+ */
+static bool already_copied(const struct result *dest, const struct result *src)
 {
-	return here->state == OWNER_VALID &&
-	       (old->state != OWNER_VALID || (strcmp(here->owner.nonce, old->owner.nonce) == 0 &&
-					      here->owner.seq >= old->owner.seq));
+	if (dest->state != OWNER_VALID)
+		return false;
+	return src->state != OWNER_VALID || (strcmp(dest->owner.nonce, src->owner.nonce) == 0 &&
+					     dest->owner.seq >= src->owner.seq);
 }
 
-static int follow(void *arg, void *reply, struct ferry_error *err)
+static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 {
-	const struct request *q = arg;
-	const off_t from = (off_t)q->from;
-	ferry_autoclose int fd = -1;
-	ferry_autofree void *buf = NULL;
-	struct reply old, here;
-	off_t off = 0;
-	int r = open_area(q, &fd, &off, err);
+	ferry_cleanup(area_close) struct area area = { .fd = -1 };
+	const struct request *req = arg;
+	struct result src, dest;
+	struct area old_area;
+	int r;
 
 	(void)reply;
-	if (r == 0 && posix_memalign(&buf, OWNER_SLOT, OWNER_READ) != 0)
-		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to read a stamp");
-	if (r == 0)
-		r = read_area(fd, from, buf, &old, err);
-	if (r == 0)
-		r = read_area(fd, off, buf, &here, err);
-	if (r == 0 && !came_along(&here, &old))
-		r = check_room(q, off,
-			       old.state == OWNER_VALID || is_reserved(fd, from, buf) ||
-				       is_reserved(fd, off, buf),
-			       err);
-	if (r < 0 || old.state == OWNER_FOREIGN)
+	r = area_open(&area, req, err);
+	if (r < 0)
 		return r;
-	if (!came_along(&here, &old)) {
-		r = reserve_area(fd, off, buf, err);
-		old.owner.seq++;
-		if (r == 0 && old.state == OWNER_VALID)
-			r = write_slot(fd, off, &old.owner, buf, &here, err);
+	old_area = area;
+	old_area.offset = (off_t)req->old_offset;
+
+	r = read_slots(&old_area, &src, err);
+	if (r < 0)
+		return r;
+	r = read_slots(&area, &dest, err);
+	if (r < 0)
+		return r;
+
+	if (!already_copied(&dest, &src)) {
+		const bool reserved =
+			src.state == OWNER_VALID || is_reserved(&old_area) || is_reserved(&area);
+
+		r = check_overlap(&area, req, reserved, err);
+		if (r < 0 || src.state == OWNER_FOREIGN)
+			return r;
+		r = clear_and_reserve(&area, err);
+		if (r < 0 || src.state == OWNER_ABSENT)
+			return r;
+		src.owner.seq++;
+		r = write_slot(&area, &src.owner, &dest, err);
+		if (r < 0)
+			return r;
 	}
-	return r == 0 && old.state == OWNER_VALID ? clear_area(fd, from, buf, err) : r;
+	return src.state == OWNER_VALID ? clear_slots(&old_area, err) : 0;
 }
 
-int owner_disk_relocate(int minor, uint64_t from, struct ferry_deadline deadline,
+int owner_disk_relocate(int minor, uint64_t old_offset, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
-	struct request q = { .minor = minor, .from = from };
+	struct request req = { .minor = minor, .old_offset = old_offset };
 
-	return bounded("bringing the stamp along", follow, &q, NULL, 0, deadline, err);
+	return bounded("relocating the owner record", relocate_child, &req, NULL, 0, deadline, err);
 }
 
 int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err)
@@ -350,7 +411,7 @@ int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err)
 	unsigned char raw[NONCE_LEN / 2];
 
 	if (getrandom(raw, sizeof raw, 0) != (ssize_t)sizeof raw)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "no random numbers: %s",
+		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot generate a nonce: %s",
 				 strerror(errno));
 	for (size_t i = 0; i < sizeof raw; i++)
 		snprintf(ret_nonce + 2 * i, 3, "%02x", raw[i]);

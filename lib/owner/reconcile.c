@@ -1,62 +1,60 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reconciliation of the owner records in the CIB and in the sidecar file. */
 /* Pure: no I/O, no clock. */
 #include "lib/owner/reconcile.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static bool same_run(const struct owner_record *a, const struct owner_record *b)
+static bool same_claim(const struct owner_record *a, const struct owner_record *b)
 {
 	return a->epoch == b->epoch && strcmp(a->nonce, b->nonce) == 0 &&
 	       strcmp(a->uuid, b->uuid) == 0;
 }
 
-/* Whether the CIB's run was claimed for this memory, but the claim was interrupted before the file
- * was written, which still names the memory's own run. */
-static bool cut_short(const struct owner_record *cib, const struct owner_record *file,
-		      const struct run_meta *meta)
+/* Whether META's claim reached the CIB but not the file, which still has META's own epoch. */
+static bool claim_interrupted(const struct owner_record *cib, const struct owner_record *file,
+			      const struct run_meta *meta)
 {
 	return meta->claim[0] && strcmp(meta->claim, cib->nonce) == 0 &&
 	       meta->epoch == file->epoch && strcmp(meta->nonce, file->nonce) == 0;
 }
 
-/* How they contradict each other, in words; NULL if they do not. */
-static const char *doubt(const struct owner_record *cib, const struct owner_record *file,
-			 const struct run_meta *meta)
+/* Returns a description, or NULL if there is no conflict. */
+static const char *find_conflict(const struct owner_record *cib, const struct owner_record *file,
+				 const struct run_meta *meta)
 {
 	if (!cib && !file)
-		return meta->epoch > 0 ? "the cluster knows of no run of this guest" : NULL;
+		return meta->epoch > 0 ? "the CIB has no owner record" : NULL;
 	if (!cib)
-		return "beside its disk is the stamp of a run that the cluster does not know";
+		return "the disk has a sidecar file, but no owner record is in the CIB";
 	if (meta->epoch > cib->epoch)
-		return "the cluster knows only of runs before that of this memory: its "
-		       "configuration was set back";
+		return "the memory has a later epoch: the CIB was rolled back";
 	if (meta->epoch > 0 && meta->epoch == cib->epoch && strcmp(meta->nonce, cib->nonce) != 0)
-		return "the run of this memory was claimed twice, in a cluster that was split";
-	if (!cib->beside)
-		return file ? "beside its disk is a stamp that the cluster does not know of" : NULL;
+		return "the epoch was claimed twice, in a partitioned cluster";
+	if (!cib->has_sidecar)
+		return file ? "the disk has a sidecar file that the CIB does not expect" : NULL;
 	if (!file)
-		return "beside its disk is no stamp any more: is it another disk?";
-	if (same_run(cib, file) || cut_short(cib, file, meta))
+		return "the sidecar file is missing; is this another disk?";
+	if (same_claim(cib, file) || claim_interrupted(cib, file, meta))
 		return NULL;
-	return file->epoch > cib->epoch ? "its disk has been run later than the cluster knows: the "
-					  "cluster's configuration was set back"
-					: "the stamp beside its disk is not that of the last run: "
-					  "was the disk restored from a backup?";
+	if (file->epoch > cib->epoch)
+		return "the sidecar file has a later epoch: the CIB was rolled back";
+	return "the sidecar file is out of date; was the disk restored from a backup?";
 }
 
 bool owner_reconcile(const struct owner_record *cib, const struct owner_record *file,
 		     const struct run_meta *meta, const char *uuid, struct owner_record *ret_owner,
-		     char *why, size_t why_size)
+		     char *conflict, size_t conflict_size)
 {
-	const char *what = doubt(cib, file, meta);
+	const char *reason = find_conflict(cib, file, meta);
 	const struct owner_record *newer = !cib || (file && file->epoch > cib->epoch) ? file : cib;
 
-	snprintf(why, why_size, "%s", what ? what : "");
+	snprintf(conflict, conflict_size, "%s", reason ? reason : "");
 	memset(ret_owner, 0, sizeof *ret_owner);
 	if (newer)
-		*ret_owner = what ? *newer : *cib;
-	if (!what)
+		*ret_owner = reason ? *newer : *cib;
+	if (!reason)
 		return newer != NULL;
 	if (meta->epoch > ret_owner->epoch)
 		ret_owner->epoch = meta->epoch;
@@ -67,8 +65,8 @@ bool owner_reconcile(const struct owner_record *cib, const struct owner_record *
 	return true;
 }
 
-bool owner_may_replace(const struct owner_record *have, const struct owner_record *next)
+bool owner_may_replace(const struct owner_record *current, const struct owner_record *next)
 {
-	return !have || next->epoch > have->epoch ||
-	       (same_run(have, next) && next->saved && !have->saved);
+	return !current || next->epoch > current->epoch ||
+	       (same_claim(current, next) && next->saved && !current->saved);
 }

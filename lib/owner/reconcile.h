@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The stamp of a guest on shared storage. There is no DRBD to carry it with the disk, so it is kept
- * twice: in the cluster's configuration (the CIB), where a run is claimed, and in a file beside the
- * guest's disk, if that is a file. The CIB knows the last claim, but it can be restored from a
- * backup, or be replaced by an older one when a partitioned cluster joins again. The file goes
- * where the disk goes. Memory is trusted to match the disk only while the two agree.
+ * Reconciliation of the two owner records of a guest on shared storage.
+ *
+ * Without DRBD the record is kept in the CIB, where epochs are claimed, and in a sidecar file next
+ * to the disk image, if there is one. The CIB has the latest claim, but can be rolled back by a
+ * restore from backup or when partitions merge. The sidecar file shares the fate of the disk.
+ * Memory is trusted to match the disk only while the two agree.
  */
 #pragma once
 
@@ -15,16 +16,19 @@
 #include "lib/owner/run_metadata.h"
 
 /*
- * Combine CIB and FILE (NULL if missing) into the stamp by which verdict_of() judges the guest with
- * UUID and the mark META. False: there is no stamp. If they contradict each other or META, WHY says
- * so (else ""), and *ret_owner names a new run, later than all known ones, to which no memory
- * belongs: so all existing memory is stale, and a boot continues after that run. It still says
- * where memory was saved last.
+ * Combine CIB and FILE (NULL if missing) into the record to pass to verdict_of() with META and
+ * UUID. Returns false if there is none.
+ *
+ * CONFLICT is empty unless they contradict each other or META. In that case *RET_OWNER has no nonce
+ * and an epoch later than any known: all memory is stale, and a boot continues from there. It still
+ * names the last checkpoint.
  */
 bool owner_reconcile(const struct owner_record *cib, const struct owner_record *file,
 		     const struct run_meta *meta, const char *uuid, struct owner_record *ret_owner,
-		     char *why, size_t why_size);
+		     char *conflict, size_t conflict_size);
 
-/* May NEXT take the place of HAVE (NULL: none) in the CIB? Each run is claimed once; after that
- * only its checkpoint can be added. */
-bool owner_may_replace(const struct owner_record *have, const struct owner_record *next);
+/*
+ * Whether NEXT may replace CURRENT (NULL if absent) in the CIB. An epoch is claimed once; after
+ * that only its checkpoint may be added.
+ */
+bool owner_may_replace(const struct owner_record *current, const struct owner_record *next);

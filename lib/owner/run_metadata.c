@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Validation and XML form of the run metadata. */
 /* Pure: no I/O, no clock. */
 #include "lib/owner/run_metadata.h"
 
@@ -10,7 +11,8 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-#define MARK_MAX 4096 /* bytes of the element's text; ours have under 400 */
+/* In bytes. Ferry writes fewer than 400. */
+#define XML_SIZE_MAX 4096
 
 static const char *const state_names[] = {
 	[RUN_META_NONE] = "none",
@@ -19,36 +21,36 @@ static const char *const state_names[] = {
 	[RUN_META_RUNNING] = "running",
 };
 
-const char *run_meta_state_name(enum run_meta_state s)
+const char *run_meta_state_name(enum run_meta_state state)
 {
-	return (unsigned int)s <= RUN_META_RUNNING ? state_names[s] : "unknown";
+	return (unsigned int)state <= RUN_META_RUNNING ? state_names[state] : "unknown";
 }
 
-/* All zeros is the nonce of a disk that never ran: no copy may claim it. */
-static bool is_claim(const char *nonce)
+/* All zeros is the nonce of epoch 0, which no instance may have. */
+static bool id_valid(const char *nonce)
 {
 	return nonce_valid(nonce) && strspn(nonce, "0") != NONCE_LEN;
 }
 
 bool run_meta_valid(const struct run_meta *meta)
 {
-	bool nonce = meta->nonce[0] != '\0', move = meta->move[0] != '\0';
+	bool nonce = meta->nonce[0] != '\0', migration = meta->migration[0] != '\0';
 	bool source = meta->source[0] != '\0', claim = meta->claim[0] != '\0';
 
-	if ((nonce && !is_claim(meta->nonce)) || (move && !is_claim(meta->move)) ||
-	    (source && !name_valid(meta->source)) || (claim && !is_claim(meta->claim)) ||
+	if ((nonce && !id_valid(meta->nonce)) || (migration && !id_valid(meta->migration)) ||
+	    (source && !name_valid(meta->source)) || (claim && !id_valid(meta->claim)) ||
 	    meta->epoch >= UINT64_MAX - 1)
 		return false;
 	switch (meta->state) {
 	case RUN_META_NONE:
-		return !meta->user_paused && meta->epoch == 0 && !nonce && !move && !source &&
+		return !meta->user_paused && meta->epoch == 0 && !nonce && !migration && !source &&
 		       !claim;
 	case RUN_META_RESERVED:
-		return !meta->user_paused && meta->epoch == 0 && !nonce && !move && !source;
+		return !meta->user_paused && meta->epoch == 0 && !nonce && !migration && !source;
 	case RUN_META_HELD:
-		return move == source && nonce != move && (move || meta->epoch > 0);
+		return migration == source && nonce != migration && (migration || meta->epoch > 0);
 	case RUN_META_RUNNING:
-		return !move && !source && nonce == (meta->epoch > 0) && (nonce || !claim);
+		return !migration && !source && nonce == (meta->epoch > 0) && (nonce || !claim);
 	}
 	return false;
 }
@@ -61,133 +63,135 @@ struct run_meta run_meta_held(uint64_t epoch, const char *nonce)
 	return meta;
 }
 
-static bool mark_is_node(const xmlNode *node)
+static bool is_run_meta_element(const xmlNode *node)
 {
 	return node->type == XML_ELEMENT_NODE && strcmp((const char *)node->name, "mark") == 0 &&
 	       (!node->ns || strcmp((const char *)node->ns->href, RUN_META_URI) == 0);
 }
 
-static int state_from_name(const char *name, enum run_meta_state *ret)
+static int state_from_name(const char *name, enum run_meta_state *ret_state)
 {
-	for (enum run_meta_state s = RUN_META_RESERVED; s <= RUN_META_RUNNING; s++) {
-		if (strcmp(name, state_names[s]) == 0) {
-			*ret = s;
+	for (enum run_meta_state state = RUN_META_RESERVED; state <= RUN_META_RUNNING; state++) {
+		if (strcmp(name, state_names[state]) == 0) {
+			*ret_state = state;
 			return 0;
 		}
 	}
 	return -EINVAL;
 }
 
-int run_meta_from_node(const xmlNode *node, struct run_meta *ret_run_meta, struct ferry_error *err)
+static int parse_element(const xmlNode *node, struct run_meta *ret_meta, struct ferry_error *err)
 {
 	struct run_meta meta;
 	char state[16], paused[8];
 	int r;
 
 	memset(&meta, 0, sizeof meta);
-	if (!mark_is_node(node))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "<%s> is not Ferry's mark",
+	if (!is_run_meta_element(node))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "<%s> is not Ferry's run metadata",
 				 (const char *)node->name);
 	r = xml_attr(node, "state", state, sizeof state, err);
 	if (r < 0)
 		return r;
 	if (state_from_name(state, &meta.state) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "Ferry's mark has the unknown state \"%s\"", state);
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "run metadata: unknown state \"%s\"",
+				 state);
 	r = xml_attr_u64(node, "epoch", UINT64_MAX - 2, &meta.epoch, err);
 	if (r == -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "Ferry's mark has no epoch");
-	if (r == 0)
-		r = xml_attr(node, "nonce", meta.nonce, sizeof meta.nonce, err);
-	if (r == 0)
-		r = xml_attr(node, "move", meta.move, sizeof meta.move, err);
-	if (r == 0)
-		r = xml_attr(node, "source", meta.source, sizeof meta.source, err);
-	if (r == 0)
-		r = xml_attr(node, "claim", meta.claim, sizeof meta.claim, err);
-	if (r == 0)
-		r = xml_attr(node, "paused", paused, sizeof paused, err);
-	if (r == 0 && paused[0] && strcmp(paused, "user") != 0)
-		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
-			      "Ferry's mark says that it was paused by \"%s\"", paused);
-	meta.user_paused = r == 0 && paused[0];
-	if (r == 0 && !run_meta_valid(&meta))
-		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
-			      "Ferry's mark \"%s\" contradicts itself", state);
-	if (r == 0)
-		*ret_run_meta = meta;
-	return r;
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "run metadata: missing epoch");
+	if (r < 0)
+		return r;
+
+	if (xml_attr(node, "nonce", meta.nonce, sizeof meta.nonce, err) < 0 ||
+	    xml_attr(node, "move", meta.migration, sizeof meta.migration, err) < 0 ||
+	    xml_attr(node, "source", meta.source, sizeof meta.source, err) < 0 ||
+	    xml_attr(node, "claim", meta.claim, sizeof meta.claim, err) < 0 ||
+	    xml_attr(node, "paused", paused, sizeof paused, err) < 0)
+		return -EINVAL;
+	if (paused[0] && strcmp(paused, "user") != 0)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "run metadata: invalid value paused=\"%s\"", paused);
+	meta.user_paused = paused[0] != '\0';
+
+	if (!run_meta_valid(&meta))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "run metadata: inconsistent attributes for state \"%s\"", state);
+	*ret_meta = meta;
+	return 0;
 }
 
-int run_meta_from_xml(const char *xml, struct run_meta *ret_run_meta, struct ferry_error *err)
+int run_meta_from_xml(const char *xml, struct run_meta *ret_meta, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
-	int r = xml_read_doc(xml, strlen(xml), MARK_MAX, "Ferry's mark", &doc, err);
+	int r = xml_read_doc(xml, strlen(xml), XML_SIZE_MAX, "run metadata", &doc, err);
 
-	return r < 0 ? r : run_meta_from_node(xmlDocGetRootElement(doc), ret_run_meta, err);
+	if (r < 0)
+		return r;
+	return parse_element(xmlDocGetRootElement(doc), ret_meta, err);
 }
 
-int run_meta_from_domain(const xmlNode *domain, struct run_meta *ret_run_meta,
-			 struct ferry_error *err)
+int run_meta_from_domain(const xmlNode *domain, struct run_meta *ret_meta, struct ferry_error *err)
 {
 	struct run_meta meta;
 	bool found = false;
 
 	memset(&meta, 0, sizeof meta);
-	for (const xmlNode *md = xml_child(domain, "metadata"); md; md = xml_next(md, "metadata")) {
-		for (const xmlNode *n = md->children; n; n = n->next) {
+	for (const xmlNode *metadata = xml_child(domain, "metadata"); metadata;
+	     metadata = xml_next(metadata, "metadata")) {
+		for (const xmlNode *node = metadata->children; node; node = node->next) {
 			int r;
 
 			/* Any element in our namespace must be one that we understand. */
-			if (n->type != XML_ELEMENT_NODE || !n->ns ||
-			    strcmp((const char *)n->ns->href, RUN_META_URI) != 0)
+			if (node->type != XML_ELEMENT_NODE || !node->ns ||
+			    strcmp((const char *)node->ns->href, RUN_META_URI) != 0)
 				continue;
 			if (found)
 				return error_set(err, OCF_ERR_GENERIC, EINVAL,
-						 "the domain has two of Ferry's marks");
-			r = run_meta_from_node(n, &meta, err);
+						 "domain has duplicate run metadata");
+			r = parse_element(node, &meta, err);
 			if (r < 0)
 				return r;
 			found = true;
 		}
 	}
-	*ret_run_meta = meta;
+	*ret_meta = meta;
 	return 0;
 }
 
-static bool add_prop(xmlNode *n, const char *name, const char *value)
+static bool add_prop(xmlNode *node, const char *name, const char *value)
 {
-	return value[0] == '\0' || xmlNewProp(n, (const xmlChar *)name, (const xmlChar *)value);
+	return value[0] == '\0' || xmlNewProp(node, (const xmlChar *)name, (const xmlChar *)value);
 }
 
 xmlNode *run_meta_to_node(const struct run_meta *meta)
 {
 	char epoch[24];
-	xmlNode *n;
+	xmlNode *node;
 
 	if (meta->state == RUN_META_NONE || !run_meta_valid(meta))
 		return NULL;
-	n = xmlNewNode(NULL, (const xmlChar *)"mark");
+	node = xmlNewNode(NULL, (const xmlChar *)"mark");
 	snprintf(epoch, sizeof epoch, "%" PRIu64, meta->epoch);
-	if (n && add_prop(n, "state", state_names[meta->state]) && add_prop(n, "epoch", epoch) &&
-	    add_prop(n, "nonce", meta->nonce) && add_prop(n, "move", meta->move) &&
-	    add_prop(n, "source", meta->source) && add_prop(n, "claim", meta->claim) &&
-	    add_prop(n, "paused", meta->user_paused ? "user" : ""))
-		return n;
-	xmlFreeNode(n);
+	if (node && add_prop(node, "state", state_names[meta->state]) &&
+	    add_prop(node, "epoch", epoch) && add_prop(node, "nonce", meta->nonce) &&
+	    add_prop(node, "move", meta->migration) && add_prop(node, "source", meta->source) &&
+	    add_prop(node, "claim", meta->claim) &&
+	    add_prop(node, "paused", meta->user_paused ? "user" : ""))
+		return node;
+	xmlFreeNode(node);
 	return NULL;
 }
 
 char *run_meta_to_xml(const struct run_meta *meta)
 {
-	xmlNode *n = run_meta_to_node(meta);
-	xmlBuffer *buf = n ? xmlBufferCreate() : NULL;
-	char *copy = NULL;
+	xmlNode *node = run_meta_to_node(meta);
+	xmlBuffer *buf = node ? xmlBufferCreate() : NULL;
+	char *xml = NULL;
 
-	if (buf && xmlNodeDump(buf, NULL, n, 0, 0) >= 0)
-		copy = strdup((const char *)xmlBufferContent(buf));
+	if (buf && xmlNodeDump(buf, NULL, node, 0, 0) >= 0)
+		xml = strdup((const char *)xmlBufferContent(buf));
 	if (buf)
 		xmlBufferFree(buf);
-	xmlFreeNode(n);
-	return copy;
+	xmlFreeNode(node);
+	return xml;
 }

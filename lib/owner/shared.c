@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The owner record on shared storage: the CIB and a sidecar file. */
 #include "lib/owner/shared.h"
 
 #include <errno.h>
-#include <stdio.h>
+#include <glib.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,291 +16,338 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-#define KNOWN_MS \
-	20000 /* until every node has the stamp; one that is about to leave the cluster does not \
-		 answer */
-#define ANSWER_MS 5000 /* for one node's answer: it may have left meanwhile */
-#define RETRY_MS 200
+/* For all nodes to confirm a write, and for one reply. A node that is leaving never replies. */
+#define CONFIRM_TIMEOUT_MS 20000
+#define REPLY_TIMEOUT_MS 5000
+#define RETRY_INTERVAL_MS 200
 
-struct file_reply {
-	bool there, writable;
+struct sidecar {
+	bool found, writable;
 	struct owner_record owner;
 };
 
-/* NFS reports ESTALE for a file that was replaced. Callers would take that for another node's
- * claim. */
-static int not_stale(int r)
+/* File I/O runs in a child process, because the file server may hang. */
+struct sidecar_request {
+	const char *path;
+	const struct owner_record *owner; /* to be written */
+};
+
+struct node_query {
+	const char *node;
+	const struct owner_record *owner;
+	struct ferry_deadline deadline;
+};
+
+/* NFS returns ESTALE for a replaced file, which callers would mistake for another node's claim. */
+static int mask_estale(int r)
 {
 	return r == -ESTALE ? -EIO : r;
 }
 
-/* These two functions run in a child, because a file server's directory may hang. */
-static int file_read(void *arg, void *reply, struct ferry_error *err)
+static int sidecar_read_child(void *arg, void *reply, struct ferry_error *err)
 {
-	const struct owner_shared *p = arg;
-	struct file_reply *rep = reply;
+	const struct sidecar_request *req = arg;
+	struct sidecar *sidecar = reply;
+	ferry_autofree char *dir = g_path_get_dirname(req->path);
 	ferry_autofree char *text = NULL;
-	char dir[sizeof p->file];
 	size_t len;
-	int r = not_stale(io_read_file(p->file, OWNER_SLOT, &text, &len));
+	int r;
 
-	snprintf(dir, sizeof dir, "%.*s/", (int)(strrchr(p->file, '/') - p->file), p->file);
-	rep->writable = access(dir, W_OK | X_OK) == 0;
-	if (r == -ENOENT || (r == -EACCES && !rep->writable)) /* root may not even look there */
+	r = mask_estale(io_read_file(req->path, OWNER_SLOT, &text, &len));
+	sidecar->writable = access(dir, W_OK | X_OK) == 0;
+	/* With root squashing, the directory may not even be searchable. */
+	if (r == -ENOENT || (r == -EACCES && !sidecar->writable))
 		return 0;
-	if (r == 0)
-		r = owner_from_json(text, len, &rep->owner, err);
-	else
-		error_set(err, OCF_ERR_GENERIC, -r, "%s", strerror(-r));
-	rep->there = r == 0;
+
 	if (r < 0)
+		error_set(err, OCF_ERR_GENERIC, -r, "%s", strerror(-r));
+	else
+		r = owner_from_json(text, len, &sidecar->owner, err);
+	if (r < 0) {
 		error_context(err,
-			      "%s is no stamp that can be read; if no memory of this guest is "
-			      "saved, or it may be lost, remove it",
-			      p->file);
-	return r;
+			      "%s: unreadable owner record; remove it if the guest has no "
+			      "checkpoint worth keeping",
+			      req->path);
+		return r;
+	}
+	sidecar->found = true;
+	return 0;
 }
 
-struct file_job {
-	const char *path;
-	const struct owner_record *s;
-};
-
-static int file_write(void *arg, void *reply, struct ferry_error *err)
+static int sidecar_write_child(void *arg, void *reply, struct ferry_error *err)
 {
-	const struct file_job *j = arg;
-	ferry_autofree char *text = owner_to_json(j->s);
-	int r = text ? not_stale(io_replace_file(j->path, text, strlen(text), 0600)) : -ENOMEM;
+	const struct sidecar_request *req = arg;
+	ferry_autofree char *text = owner_to_json(req->owner);
+	int r = text ? mask_estale(io_replace_file(req->path, text, strlen(text), 0600)) : -ENOMEM;
 
 	(void)reply;
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", j->path, strerror(-r)) : 0;
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", req->path, strerror(-r));
+	return 0;
 }
 
-static int look_beside(const struct owner_shared *p, struct ferry_deadline deadline,
-		       struct file_reply *ret, struct ferry_error *err)
+static int sidecar_read(const char *path, struct ferry_deadline deadline,
+			struct sidecar *ret_sidecar, struct ferry_error *err)
 {
-	struct owner_shared copy = *p;
+	struct sidecar_request req = { .path = path };
 
-	memset(ret, 0, sizeof *ret);
-	return p->file[0] ? bounded("reading the stamp beside the disk", file_read, &copy, ret,
-				    sizeof *ret, deadline, err)
-			  : 0;
-}
-
-void owner_shared_set_caching(struct owner_shared *p, bool keep)
-{
-	p->keep = keep;
-	p->kept = false;
-}
-
-/* Read both places into P->seen, unless they are kept there. */
-static int look(struct owner_shared *p, struct ferry_deadline deadline, struct ferry_error *err)
-{
-	struct owner_shared_records *s = &p->seen;
-	struct file_reply file;
-	int r = 0;
-
-	if (p->kept)
+	memset(ret_sidecar, 0, sizeof *ret_sidecar);
+	if (!path[0])
 		return 0;
-	r = owner_cib_read(p->uuid, deadline, &s->in_cib, &s->cib, err);
-	if (r == 0)
-		r = look_beside(p, deadline, &file, err);
-	if (r < 0)
-		return r;
-	s->in_file = file.there;
-	s->writable = file.writable;
-	s->file = file.owner;
-	p->kept = p->keep;
-	return 0;
+	return bounded("reading the owner record's sidecar file", sidecar_read_child, &req,
+		       ret_sidecar, sizeof *ret_sidecar, deadline, err);
 }
 
-int owner_shared_read(struct owner_shared *p, const struct run_meta *meta,
-		      struct ferry_deadline deadline, bool *ret_there,
-		      struct owner_record *ret_owner, char *why, size_t why_size,
-		      struct ferry_error *err)
-{
-	const struct owner_shared_records *s = &p->seen;
-	int r = look(p, deadline, err);
-
-	if (r < 0)
-		return r;
-	*ret_there = owner_reconcile(s->in_cib ? &s->cib : NULL, s->in_file ? &s->file : NULL, meta,
-				     p->uuid, ret_owner, why, why_size);
-	return 0;
-}
-
-int owner_shared_exists(const struct owner_shared *p, struct ferry_deadline deadline,
-			bool *ret_known, struct ferry_error *err)
-{
-	struct file_reply file = { .there = false };
-	struct owner_record cib;
-	bool there = false;
-	int r = owner_cib_read(p->uuid, deadline, &there, &cib, err);
-
-	if (r == 0 && !there)
-		r = look_beside(p, deadline, &file, err);
-	if (r == 0)
-		*ret_known = there || file.there;
-	return r;
-}
-
-/* The file lags behind if a claim was cut short. */
-int owner_shared_sync_file(const struct owner_shared *p, const struct owner_record *owner,
+int owner_shared_sync_file(const struct owner_shared *shared, const struct owner_record *owner,
 			   struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct file_job job = { p->file, owner };
+	struct sidecar_request req = { .path = shared->file, .owner = owner };
 
-	return owner->beside ? bounded("writing the stamp beside the disk", file_write, &job, NULL,
-				       0, deadline, err)
-			     : 0;
+	if (!owner->has_sidecar)
+		return 0;
+	return bounded("writing the owner record's sidecar file", sidecar_write_child, &req, NULL,
+		       0, deadline, err);
 }
 
-static int need_quorum(bool quorate, struct ferry_error *err)
+void owner_shared_set_caching(struct owner_shared *shared, bool enable)
 {
-	return quorate ? 0
-		       : error_set(err, OCF_ERR_GENERIC, ENOLINK,
-				   "this partition of the cluster has no quorum, and may not know "
-				   "the guest's last run");
+	shared->caching = enable;
+	shared->cache_valid = false;
+}
+
+static int fill_cache(struct owner_shared *shared, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	struct owner_shared_records *cache = &shared->cache;
+	struct sidecar sidecar;
+	int r;
+
+	if (shared->cache_valid)
+		return 0;
+
+	r = owner_cib_read(shared->uuid, deadline, &cache->in_cib, &cache->cib, err);
+	if (r < 0)
+		return r;
+	r = sidecar_read(shared->file, deadline, &sidecar, err);
+	if (r < 0)
+		return r;
+
+	cache->in_file = sidecar.found;
+	cache->writable = sidecar.writable;
+	cache->file = sidecar.owner;
+	shared->cache_valid = shared->caching;
+	return 0;
+}
+
+int owner_shared_read(struct owner_shared *shared, const struct run_meta *meta,
+		      struct ferry_deadline deadline, bool *ret_found,
+		      struct owner_record *ret_owner, char *conflict, size_t conflict_size,
+		      struct ferry_error *err)
+{
+	const struct owner_shared_records *cache = &shared->cache;
+	int r;
+
+	r = fill_cache(shared, deadline, err);
+	if (r < 0)
+		return r;
+	*ret_found = owner_reconcile(cache->in_cib ? &cache->cib : NULL,
+				     cache->in_file ? &cache->file : NULL, meta, shared->uuid,
+				     ret_owner, conflict, conflict_size);
+	return 0;
+}
+
+int owner_shared_exists(const struct owner_shared *shared, struct ferry_deadline deadline,
+			bool *ret_found, struct ferry_error *err)
+{
+	struct sidecar sidecar = { .found = false };
+	struct owner_record owner;
+	bool in_cib = false;
+	int r;
+
+	r = owner_cib_read(shared->uuid, deadline, &in_cib, &owner, err);
+	if (r < 0)
+		return r;
+	if (!in_cib) {
+		r = sidecar_read(shared->file, deadline, &sidecar, err);
+		if (r < 0)
+			return r;
+	}
+	*ret_found = in_cib || sidecar.found;
+	return 0;
+}
+
+static int no_quorum_error(struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, ENOLINK,
+			 "this partition has no quorum, so its owner record may be out of date");
 }
 
 int owner_shared_check_quorum(struct ferry_error *err)
 {
 	bool quorate = false;
-	int r = quorum_query(&quorate, err);
+	int r;
 
-	return r < 0 ? r : need_quorum(quorate, err);
+	r = quorum_query(&quorate, err);
+	if (r < 0)
+		return r;
+	return quorate ? 0 : no_quorum_error(err);
 }
 
-static bool none_new(const struct cluster_membership *now, const struct cluster_membership *asked)
+static bool has_new_member(const struct cluster_membership *current,
+			   const struct cluster_membership *previous)
 {
-	unsigned int i = 0;
-
-	while (i < now->nnodes && cluster_has_node(asked, now->nodes[i]))
-		i++;
-	return i == now->nnodes;
+	for (unsigned int i = 0; i < current->nnodes; i++)
+		if (!cluster_has_node(previous, current->nodes[i]))
+			return true;
+	return false;
 }
 
-struct question {
-	const char *node;
-	const struct owner_record *s;
-	struct ferry_deadline d;
-};
-
-/* A node where Pacemaker is down has no CIB to ask, and cannot start a guest either. */
-static int ask_node(void *arg, void *reply, struct ferry_error *err)
+static bool node_confirms(const char *node, const struct owner_record *owner,
+			  struct ferry_deadline deadline)
 {
-	const struct question *q = arg;
+	return owner_cib_node_has(node, owner, deadline_min(deadline, REPLY_TIMEOUT_MS));
+}
+
+static int query_node_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct node_query *query = arg;
 
 	(void)reply;
 	(void)err;
-	return !cluster_controller_online(q->node, q->d) ||
-			       owner_cib_node_has(q->node, q->s, deadline_min(q->d, ANSWER_MS))
-		       ? 0
-		       : -EAGAIN;
+	/* A node without Pacemaker has no CIB to query, but cannot start a guest either. */
+	if (!cluster_controller_online(query->node, query->deadline))
+		return 0;
+	return node_confirms(query->node, query->owner, query->deadline) ? 0 : -EAGAIN;
 }
 
-/* Ask all nodes at once. Returns a node of V that does not confirm OWNER; NULL if all have it. */
-static const char *who_lacks(const struct owner_record *owner, const struct cluster_membership *v,
-			     struct ferry_deadline deadline)
+/* Query MEMBERS in parallel. Returns one that does not confirm OWNER, or NULL if all do. */
+static const char *find_unconfirmed(const struct owner_record *owner,
+				    const struct cluster_membership *members,
+				    struct ferry_deadline deadline)
 {
-	struct bounded *asked[CLUSTER_MAX_NODES] = { NULL };
-	const char *lacks = NULL;
+	struct bounded *children[CLUSTER_MAX_NODES] = { NULL };
+	const char *unconfirmed = NULL;
 
-	for (unsigned int i = 0; i < v->nnodes; i++) {
-		struct question q = { v->nodes[i], owner, deadline };
+	for (unsigned int i = 0; i < members->nnodes; i++) {
+		struct node_query query = { members->nodes[i], owner, deadline };
 
-		if (strcmp(q.node, owner->node) != 0 &&
-		    bounded_begin(q.node, ask_node, &q, NULL, 0, &asked[i], NULL) < 0)
-			lacks = q.node;
+		if (strcmp(query.node, owner->node) == 0)
+			continue;
+		if (bounded_begin(query.node, query_node_child, &query, NULL, 0, &children[i],
+				  NULL) < 0)
+			unconfirmed = query.node;
 	}
-	/* Pacemaker runs here, because it has just accepted OWNER. */
-	if (cluster_has_node(v, owner->node) &&
-	    !owner_cib_node_has(owner->node, owner, deadline_min(deadline, ANSWER_MS)))
-		lacks = owner->node;
-	for (unsigned int i = 0; i < v->nnodes; i++)
-		if (asked[i] && bounded_end(asked[i], NULL, deadline, NULL) < 0)
-			lacks = v->nodes[i];
-	return lacks;
+
+	/* The local Pacemaker is up: it has just accepted OWNER. */
+	if (cluster_has_node(members, owner->node) && !node_confirms(owner->node, owner, deadline))
+		unconfirmed = owner->node;
+
+	for (unsigned int i = 0; i < members->nnodes; i++)
+		if (children[i] && bounded_end(children[i], NULL, deadline, NULL) < 0)
+			unconfirmed = members->nodes[i];
+	return unconfirmed;
 }
 
-/* Wait until all nodes have OWNER. This node may have been cut off a moment ago without knowing it
- * yet: then nobody else has OWNER. V: the partition as it was before; on return, as it is. */
-static int known_to_all(const struct owner_record *owner, struct cluster_membership *v,
-			struct ferry_deadline deadline, struct ferry_error *err)
+/*
+ * Wait until every node has OWNER, updating MEMBERS on the way. The local node may have been
+ * partitioned off without knowing it yet, in which case the write has reached nobody else.
+ */
+static int wait_confirmed(const struct owner_record *owner, struct cluster_membership *members,
+			  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct ferry_deadline until = deadline_min(deadline, KNOWN_MS);
+	const struct ferry_deadline confirm_by = deadline_min(deadline, CONFIRM_TIMEOUT_MS);
 
 	for (;;) {
-		const char *lacks = who_lacks(owner, v, until);
-		struct cluster_membership now;
-		bool all;
-		int r = cluster_get_membership(deadline, &now, err);
+		const char *unconfirmed = find_unconfirmed(owner, members, confirm_by);
+		struct cluster_membership current;
+		bool done;
+		int r;
 
-		if (r == 0)
-			r = need_quorum(now.quorate, err);
+		r = cluster_get_membership(deadline, &current, err);
 		if (r < 0)
 			return r;
-		if (lacks && deadline_passed(until))
+		if (!current.quorate)
+			return no_quorum_error(err);
+		if (unconfirmed && deadline_passed(confirm_by))
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "node %s does not confirm the guest's new run", lacks);
-		all = !lacks && none_new(&now, v);
-		*v = now;
-		if (all)
+					 "node %s does not confirm the new owner record",
+					 unconfirmed);
+
+		done = !unconfirmed && !has_new_member(&current, members);
+		*members = current;
+		if (done)
 			return 0;
-		if (lacks)
-			deadline_sleep(until, RETRY_MS);
+		if (unconfirmed)
+			deadline_sleep(confirm_by, RETRY_INTERVAL_MS);
 	}
 }
 
-/* Report whose claim was found in place of OWNER. */
-static int slower(const struct owner_record *have, const struct owner_record *owner,
-		  struct ferry_error *err)
+static int lost_race_error(const struct owner_record *winner, const char *local_node,
+			   struct ferry_error *err)
 {
 	error_clear(err);
-	if (strcmp(have->node, owner->node) ==
-	    0) /* perhaps the same guest, which a caller that gets -ESTALE would end */
+	/* The winner may be this very instance, which the caller would destroy on -ESTALE. */
+	if (strcmp(winner->node, local_node) == 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "run %llu of the guest was claimed on this node by another start "
-				 "of it",
-				 (unsigned long long)have->epoch);
-	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "node %s was faster: it has claimed run %llu of the guest", have->node,
-			 (unsigned long long)have->epoch);
+				 "epoch %llu was claimed by a concurrent start on this node",
+				 (unsigned long long)winner->epoch);
+	return error_set(err, OCF_ERR_GENERIC, ESTALE, "node %s has already claimed epoch %llu",
+			 winner->node, (unsigned long long)winner->epoch);
 }
 
-int owner_shared_write(struct owner_shared *p, struct owner_record *owner,
+static int prepare_write(struct owner_shared *shared, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	int r;
+
+	r = owner_shared_check_quorum(err);
+	if (r < 0)
+		return r;
+	if (shared->members.nnodes == 0) {
+		r = cluster_get_membership(deadline, &shared->members, err);
+		if (r < 0)
+			return r;
+	}
+	return fill_cache(shared, deadline, err);
+}
+
+int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct owner_shared_records *was = &p->seen;
-	struct owner_record have;
-	bool there = false;
-	int r = owner_shared_check_quorum(err);
+	struct owner_shared_records *cache = &shared->cache;
+	const struct owner_record *old;
+	struct owner_record winner;
+	bool found = false;
+	int r;
 
-	if (r == 0 && p->view.nnodes == 0)
-		r = cluster_get_membership(deadline, &p->view, err);
-	if (r == 0)
-		r = look(p, deadline, err);
-	p->kept = false;
+	r = prepare_write(shared, deadline, err);
+	shared->cache_valid = false;
 	if (r < 0)
 		return r;
-	if (!owner_may_replace(was->in_cib ? &was->cib : NULL, owner))
-		return slower(&was->cib, owner, err);
-	owner->seq = was->in_cib ? was->cib.seq + 1 : 1;
-	/* If root may not write beside the disk (a file server that squashes it), the stamp in the
-	 * CIB says so and stands alone. */
-	owner->beside = was->writable;
-	r = owner_cib_replace(was->in_cib ? &was->cib : NULL, owner, deadline, err);
-	if (r == -ESTALE && owner_cib_read(p->uuid, deadline, &there, &have, NULL) == 0 && there)
-		r = slower(&have, owner, err);
-	if (r == 0)
-		r = known_to_all(owner, &p->view, deadline, err);
-	if (r == 0)
-		r = owner_shared_sync_file(p, owner, deadline, err);
+
+	old = cache->in_cib ? &cache->cib : NULL;
+	if (!owner_may_replace(old, owner))
+		return lost_race_error(&cache->cib, owner->node, err);
+	owner->seq = old ? old->seq + 1 : 1;
+	/* If root is squashed there can be no sidecar file, and the CIB's record says so. */
+	owner->has_sidecar = cache->writable;
+
+	r = owner_cib_replace(old, owner, deadline, err);
+	if (r == -ESTALE && owner_cib_read(shared->uuid, deadline, &found, &winner, NULL) == 0 &&
+	    found)
+		return lost_race_error(&winner, owner->node, err);
 	if (r < 0)
 		return r;
-	was->in_cib = true;
-	was->in_file = owner->beside;
-	was->cib = was->file = *owner;
-	p->kept = p->keep;
+	r = wait_confirmed(owner, &shared->members, deadline, err);
+	if (r < 0)
+		return r;
+	r = owner_shared_sync_file(shared, owner, deadline, err);
+	if (r < 0)
+		return r;
+
+	cache->in_cib = true;
+	cache->in_file = owner->has_sidecar;
+	cache->cib = cache->file = *owner;
+	shared->cache_valid = shared->caching;
 	return 0;
 }

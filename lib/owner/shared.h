@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The stamp of a guest on shared storage, in its two places (lib/owner/reconcile.h): read as one,
- * and advanced in such a way that only one of several nodes that try at the same time succeeds. Why
- * this is weaker than a stamp on DRBD: doc/checkpoints.md.
+ * The owner record of a guest on shared storage: an entry in the CIB and a sidecar file
+ * (reconcile.h). Of several nodes that claim an epoch concurrently, only one succeeds.
+ * doc/checkpoints.md explains why this is weaker than a record on DRBD.
  */
 #pragma once
 
@@ -15,58 +15,57 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
-#define OWNER_FILE_SUFFIX \
-	".ferry-stamp" /* appended to the name of the first disk that the guest writes to \
-			*/
+/* The sidecar file is named after the guest's first writable disk, with this suffix. */
+#define OWNER_FILE_SUFFIX ".ferry-stamp"
 
-/* Both places, as read together. */
 struct owner_shared_records {
-	bool in_cib, in_file, writable; /* writable: root may write beside the disk */
+	bool in_cib, in_file;
+	bool writable; /* root can create the sidecar file */
 	struct owner_record cib, file;
 };
 
 struct owner_shared {
 	char uuid[UUID_SIZE];
-	char file[512 + sizeof OWNER_FILE_SUFFIX]; /* the stamp file beside the disk; "": the disk
-					   is no file, and the stamp is in the CIB alone */
-	bool keep, kept; /* keep: see owner_shared_set_caching(); kept: reads return SEEN */
-	struct owner_shared_records seen;
-	struct cluster_membership view; /* the partition as last seen: a write asks its nodes first;
-				     no nodes: not known yet */
+	char file[512 + sizeof OWNER_FILE_SUFFIX]; /* the sidecar; "" if the disk is not a file */
+	struct cluster_membership members; /* as last seen; empty if not queried yet */
+
+	/* Private */
+	bool caching, cache_valid;
+	struct owner_shared_records cache;
 };
 
-/* 0 if this partition has quorum, and so knows every claim; else an error. */
+/* -ENOLINK if the local partition has no quorum, and so may have missed a claim. */
 int owner_shared_check_quorum(struct ferry_error *err);
 
 /*
- * KEEP true: the next read serves all later reads too, and a write relies on it, and fails if the
- * stamp has changed since. Each question to the cluster costs a process, and a guest is paused
- * meanwhile. KEEP false: forget what was read; every read asks again.
+ * Enable or disable the cache, and empty it. Cluster queries add to the downtime, so with caching
+ * one read serves later reads and writes; a write fails if the record has changed since.
  */
-void owner_shared_set_caching(struct owner_shared *p, bool keep);
+void owner_shared_set_caching(struct owner_shared *shared, bool enable);
 
-/* The stamp by which to judge a guest with the mark META. *ret_there false: no run of the guest is
- * known. WHY: why none of its saved memory can be trusted, else "". */
-int owner_shared_read(struct owner_shared *p, const struct run_meta *meta,
-		      struct ferry_deadline deadline, bool *ret_there,
-		      struct owner_record *ret_owner, char *why, size_t why_size,
+/* Read both records and combine them with owner_reconcile(). */
+int owner_shared_read(struct owner_shared *shared, const struct run_meta *meta,
+		      struct ferry_deadline deadline, bool *ret_found,
+		      struct owner_record *ret_owner, char *conflict, size_t conflict_size,
 		      struct ferry_error *err);
 
-/* Whether the guest has a stamp in either place. */
-int owner_shared_exists(const struct owner_shared *p, struct ferry_deadline deadline,
-			bool *ret_known, struct ferry_error *err);
+/* Whether either record exists. */
+int owner_shared_exists(const struct owner_shared *shared, struct ferry_deadline deadline,
+			bool *ret_found, struct ferry_error *err);
 
-/* Write OWNER, the CIB's stamp, into the file beside the disk. Only for memory for which that run
- * was claimed: otherwise this would hide that the disk was rolled back. */
-int owner_shared_sync_file(const struct owner_shared *p, const struct owner_record *owner,
+/*
+ * Copy OWNER, the CIB's record, to the sidecar file. Only for the instance that claimed its epoch:
+ * otherwise this would conceal a rollback of the disk.
+ */
+int owner_shared_sync_file(const struct owner_shared *shared, const struct owner_record *owner,
 			   struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * Make OWNER the guest's stamp: for a new run, or to note that a run's memory was saved. 0 only if
- * this partition has quorum before and after, and every node in it that runs Pacemaker has OWNER: a
- * run whose claim is not known everywhere might be claimed again. -ESTALE: another node has claimed
- * this run or a later one; -EBUSY: another process on this node has. Sets the seq of *OWNER. May be
- * repeated.
+ * Write OWNER, to claim an epoch or to record its checkpoint, and set its seq. May be retried.
+ *
+ * Succeeds only if the partition has quorum before and after, and each of its nodes that runs
+ * Pacemaker has OWNER: a node that missed the claim could claim the epoch again. -ESTALE: another
+ * node has claimed this epoch or a later one. -EBUSY: another local process has.
  */
-int owner_shared_write(struct owner_shared *p, struct owner_record *owner,
+int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 		       struct ferry_deadline deadline, struct ferry_error *err);

@@ -17,7 +17,8 @@
 static bool is_current(const struct owner_record *prefetched, const struct run_meta *meta)
 {
 	return prefetched && prefetched->has_token && meta->state == RUN_META_HELD &&
-	       !meta->claim[0] && meta->move[0] && strcmp(prefetched->token.move, meta->move) == 0;
+	       !meta->claim[0] && meta->migration[0] &&
+	       strcmp(prefetched->token.migration, meta->migration) == 0;
 }
 
 static int drbd_read(const struct owner_store *store, const struct run_meta *meta, bool *ret_found,

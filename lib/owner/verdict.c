@@ -1,56 +1,60 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The decision table of the ownership protocol. */
 /* Pure: no I/O, no clock. */
 #include "lib/owner/verdict.h"
 
 #include <string.h>
 
-/* An empty string is the absence of an identity, so it equals nothing. */
+/* An empty id is unset, and matches nothing. */
 static bool same_id(const char *a, const char *b)
 {
 	return a[0] != '\0' && strcmp(a, b) == 0;
 }
 
-static bool certificate_names(const struct owner_record *owner, const struct run_meta *meta)
+static bool is_successor(const struct owner_record *owner, const struct run_meta *meta)
 {
 	return owner->has_token && meta->state == RUN_META_HELD &&
 	       owner->token.epoch == owner->epoch && owner->token.epoch == meta->epoch &&
-	       same_id(meta->move, owner->token.move);
+	       same_id(meta->migration, owner->token.migration);
 }
 
-/* The copy has never run, so it has no memory to judge. */
+/* A reserved instance has no memory that could be stale. */
 static enum verdict verdict_reserved(const struct run_meta *meta, const struct owner_record *owner)
 {
 	if (!owner)
 		return VERDICT_BOOT;
 	if (owner->has_token)
 		return VERDICT_BOOT_UNCLAIMED;
-	/* If Ferry died right after it resumed the guest, the mark is unchanged, but the guest may
-	 * have run. */
+	/* A claim was interrupted, possibly after the resume: the guest may have run. */
 	if (owner->epoch > 0 && same_id(meta->claim, owner->nonce))
 		return VERDICT_RUN_CLAIMED;
 	return VERDICT_BOOT;
 }
 
-/* The copy holds memory: it is HELD or RUNNING. */
-static enum verdict verdict_memory(const struct run_meta *meta, const struct owner_record *owner)
+/* For a held or running instance. */
+static enum verdict verdict_with_memory(const struct run_meta *meta,
+					const struct owner_record *owner)
 {
 	if (!owner || owner->epoch == 0 || meta->epoch == 0)
 		return VERDICT_OLD_DISK;
-	if (certificate_names(owner, meta))
+	if (is_successor(owner, meta))
 		return VERDICT_RUN_SUCCESSOR;
 	if (same_id(meta->claim, owner->nonce)) {
 		if (owner->epoch != meta->epoch + 1)
 			return VERDICT_OLD_DISK;
-		/* The claimed run has ended with a move, which is certified only once the copy that
-		 * ran is proved gone: this one is a leftover. */
+		/*
+		 * A token is written only once the instance that ran in the claimed epoch is
+		 * provably gone, so this one would be a leftover.
+		 */
 		return owner->has_token ? VERDICT_STALE : VERDICT_RUN_CLAIMED;
 	}
-	/* An arrived copy's nonce, should it have one, is not its own. */
-	if (meta->move[0] == '\0' && same_id(meta->nonce, owner->nonce)) {
+	/* A migrated instance never qualifies by nonce. */
+	if (meta->migration[0] == '\0' && same_id(meta->nonce, owner->nonce)) {
 		if (owner->epoch != meta->epoch)
 			return VERDICT_OLD_DISK;
-		/* A certificate says that the copy which ran is gone. A copy that was held when it
-		 * was sent on has not run since, so its memory is what the certificate hands over.
+		/*
+		 * A token means that the running instance is gone. One that was held during the
+		 * migration has not run since, so it has the memory that was handed off.
 		 */
 		if (owner->has_token && meta->state == RUN_META_RUNNING)
 			return VERDICT_STALE;
@@ -58,10 +62,11 @@ static enum verdict verdict_memory(const struct run_meta *meta, const struct own
 	}
 	if (meta->epoch != owner->epoch)
 		return meta->epoch < owner->epoch ? VERDICT_STALE : VERDICT_OLD_DISK;
-	/* An original of the same epoch with another nonce has another history, which this
-	 * certificate says nothing about. Of the arrived copies of one run, the certificate names
-	 * the only one that may run. */
-	if (meta->move[0] == '\0')
+	/*
+	 * An original with the same epoch but another nonce has diverged, and the token says
+	 * nothing about it. Of an epoch's migrated instances, only the successor may run.
+	 */
+	if (meta->migration[0] == '\0')
 		return VERDICT_OLD_DISK;
 	return owner->has_token ? VERDICT_STALE : VERDICT_UNDECIDED;
 }
@@ -73,18 +78,18 @@ enum verdict verdict_of(const struct run_meta *meta, const char *uuid,
 	    (owner && !same_id(owner->uuid, uuid)))
 		return VERDICT_FOREIGN;
 	return meta->state == RUN_META_RESERVED ? verdict_reserved(meta, owner)
-						: verdict_memory(meta, owner);
+						: verdict_with_memory(meta, owner);
 }
 
-const char *verdict_name(enum verdict v)
+const char *verdict_name(enum verdict verdict)
 {
-	switch (v) {
+	switch (verdict) {
 	case VERDICT_RUN_CLAIMED:
 		return "run-claimed";
 	case VERDICT_RUN_ORIGINAL:
 		return "run-original";
 	case VERDICT_RUN_SUCCESSOR:
-		return "run-certified";
+		return "run-successor";
 	case VERDICT_BOOT:
 		return "boot";
 	case VERDICT_BOOT_UNCLAIMED:
@@ -101,13 +106,13 @@ const char *verdict_name(enum verdict v)
 	return "unknown";
 }
 
-bool verdict_clock_behind(enum verdict v, bool restored)
+bool verdict_clock_behind(enum verdict verdict, bool restored)
 {
-	switch (v) {
+	switch (verdict) {
 	case VERDICT_RUN_CLAIMED:
 	case VERDICT_RUN_ORIGINAL:
 		return true;
-	case VERDICT_RUN_SUCCESSOR: /* it arrived live, unless it was saved before it ran */
+	case VERDICT_RUN_SUCCESSOR: /* migrated live, unless it was saved before it ran */
 	case VERDICT_FOREIGN:
 		return restored;
 	default:

@@ -287,7 +287,7 @@ static int name_heir(void *arg, struct owner_record *owner, struct ferry_error *
 	if (owner->seq == 0)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "the stamp of '%s' has gone",
 				 h->opts->gate);
-	if (owner->has_token && strcmp(owner->token.move, record->id) == 0)
+	if (owner->has_token && strcmp(owner->token.migration, record->id) == 0)
 		return 0;
 	if (strcmp(owner->nonce, record->nonce) != 0 || owner->epoch != record->epoch ||
 	    strcmp(owner->uuid, record->uuid) != 0)
@@ -301,7 +301,7 @@ static int name_heir(void *arg, struct owner_record *owner, struct ferry_error *
 		return r;
 	owner->has_token = true;
 	memset(&owner->token, 0, sizeof owner->token);
-	memcpy(owner->token.move, record->id, sizeof owner->token.move);
+	memcpy(owner->token.migration, record->id, sizeof owner->token.migration);
 	memcpy(owner->token.from, record->source, sizeof owner->token.from);
 	memcpy(owner->token.to, record->target, sizeof owner->token.to);
 	owner->token.epoch = record->epoch;

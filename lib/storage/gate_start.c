@@ -41,8 +41,8 @@ static int release_guest(const struct gate_opts *opts, int owner_minor, struct f
 	if (handoff_file_read(HANDOFF_GATE, opts->resource, NULL) == HANDOFF_ACQUIRED &&
 	    guest_is_activated(opts->domain, pid, &ctx))
 		return 0;
-	resume_policy_read(opts->domain, &ctx.plan);
-	ctx.downtime_ms = ctx.plan.downtime_ms;
+	resume_policy_read(opts->domain, &ctx.policy);
+	ctx.downtime_ms = ctx.policy.downtime_ms;
 	r = virt_open_local(opts->hypervisor, opts->deadline, &conn, err);
 	if (r == 0)
 		r = virt_lookup(conn, opts->domain, &dom, err);

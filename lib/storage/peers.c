@@ -73,7 +73,7 @@ int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline until,
 				 vm->opts->peers, vm->opts->node, vm->domain);
 	r = cluster_get_membership(until, &view, err);
 	if (r == 0 && vm->guest.shared)
-		vm->guest.shared->view = view;
+		vm->guest.shared->members = view;
 	for (unsigned int i = 0; r == 0 && i < view.nnodes; i++) {
 		const char *peer = view.nodes[i];
 		struct ferry_error why = FERRY_ERROR_INIT;

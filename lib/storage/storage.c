@@ -93,7 +93,7 @@ int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
 	if (!storage_driver(vm->opts)->handoff && vm->info.run == VIRT_RUNNING &&
 	    vm->info.meta.state == RUN_META_RUNNING)
 		return 0;
-	resume_policy_read(vm->domain, &vm->guest.plan);
+	resume_policy_read(vm->domain, &vm->guest.policy);
 	return guest_activate(vm->conn, &vm->dom, &vm->guest, err);
 }
 

@@ -121,7 +121,8 @@ static struct run_meta mark_in(const struct manifest *manifest, const struct own
 	struct run_meta k = vm_checkpoint_run_meta(manifest);
 
 	if (!manifest->nonce[0]) {
-		memcpy(k.move, owner->has_token ? owner->token.move : manifest->id, sizeof k.move);
+		memcpy(k.migration, owner->has_token ? owner->token.migration : manifest->id,
+		       sizeof k.migration);
 		memcpy(k.source, manifest->node, sizeof k.source);
 	}
 	return k;

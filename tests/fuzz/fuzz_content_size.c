@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest writes its disk's headers: none may lead a read astray. */
+/* The guest controls the headers on its disk: none may cause an out-of-bounds read. */
 #include <string.h>
 
 #include "lib/owner/content_size.h"

@@ -13,7 +13,7 @@
 static const struct run_meta held = {
 	.state = RUN_META_HELD,
 	.epoch = 7,
-	.move = "0123456789abcdef0123456789abcdef",
+	.migration = "0123456789abcdef0123456789abcdef",
 	.source = "node1",
 };
 
@@ -43,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(strcmp(again.origin.path, d.origin.path) == 0 &&
 	     again.host.nblockers == d.host.nblockers);
 	must(again.meta.state == held.state && again.meta.epoch == held.epoch &&
-	     strcmp(again.meta.move, held.move) == 0 &&
+	     strcmp(again.meta.migration, held.migration) == 0 &&
 	     strcmp(again.meta.source, held.source) == 0);
 	must(domxml_plain(xml, strlen(xml), &plain, &e) == 0 &&
 	     domxml_parse(plain, strlen(plain), &again, &e) == 0);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The stamp: any bytes in the two slots, and, because a checksum keeps chance out, the same bytes
- * as the payload of a slot whose header and checksum are right. What is read can be written, and
- * reads the same.
+ * The owner record. The input is used as raw slots and, to get past the checksum, as the payload of
+ * a well-formed slot. Whatever decodes must survive a round trip.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -11,64 +10,66 @@
 #include "lib/owner/record.h"
 #include "tests/fuzz/fuzz.h"
 
-static unsigned char area[OWNER_READ];
+static unsigned char area[OWNER_SLOTS];
 
-static void le(unsigned char *p, uint64_t v, unsigned int bytes)
+static void put_le(unsigned char *p, uint64_t value, unsigned int bytes)
 {
 	for (unsigned int i = 0; i < bytes; i++)
-		p[i] = (unsigned char)(v >> (8 * i));
+		p[i] = (unsigned char)(value >> (8 * i));
 }
 
-static void wrap(const uint8_t *payload, size_t len, uint64_t seq)
+static void make_slot(const uint8_t *payload, size_t len, uint64_t seq)
 {
 	unsigned char *slot = area + (seq % 2) * OWNER_SLOT;
-	unsigned char sum[OWNER_SLOT];
+	unsigned char hashed[OWNER_SLOT];
 
 	if (len > OWNER_SLOT - 32)
 		len = OWNER_SLOT - 32;
 	memset(area, 0, sizeof area);
 	memcpy(slot, "FERRYSTP", 8);
-	le(slot + 8, 1, 4);
-	le(slot + 12, len, 4);
-	le(slot + 16, seq, 8);
+	put_le(slot + 8, 1, 4);
+	put_le(slot + 12, len, 4);
+	put_le(slot + 16, seq, 8);
 	memcpy(slot + 32, payload, len);
-	memcpy(sum, slot, 24);
-	memcpy(sum + 24, payload, len);
-	le(slot + 24, XXH3_64bits(sum, 24 + len), 8);
+	memcpy(hashed, slot, 24);
+	memcpy(hashed + 24, payload, len);
+	put_le(slot + 24, XXH3_64bits(hashed, 24 + len), 8);
 }
 
 static void round_trip(void)
 {
-	static unsigned char again[OWNER_READ];
-	struct owner_record s, t;
-	struct ferry_error e = FERRY_ERROR_INIT;
-	size_t off;
-	char why[256];
+	static unsigned char encoded[OWNER_SLOTS];
+	struct owner_record owner, decoded;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	size_t offset;
+	char reason[256];
 
-	if (owner_decode(area, &s, why, sizeof why) != OWNER_VALID)
+	if (owner_decode(area, &owner, reason, sizeof reason) != OWNER_VALID)
 		return;
-	memset(again, 0, sizeof again);
+	memset(encoded, 0, sizeof encoded);
 	unsigned char slot[OWNER_SLOT];
-	must(owner_encode(&s, slot, &off, &e) == 0);
-	must(off == (s.seq % 2) * OWNER_SLOT);
-	memcpy(again + off, slot, sizeof slot);
-	must(owner_decode(again, &t, NULL, 0) == OWNER_VALID);
-	must(t.seq == s.seq && t.epoch == s.epoch && strcmp(t.nonce, s.nonce) == 0 &&
-	     t.has_token == s.has_token && t.saved == s.saved);
-	free(owner_to_json(&s));
+	must(owner_encode(&owner, slot, &offset, &err) == 0);
+	must(offset == (owner.seq % 2) * OWNER_SLOT);
+	memcpy(encoded + offset, slot, sizeof slot);
+	must(owner_decode(encoded, &decoded, NULL, 0) == OWNER_VALID);
+	must(decoded.seq == owner.seq && decoded.epoch == owner.epoch &&
+	     strcmp(decoded.nonce, owner.nonce) == 0 && decoded.has_token == owner.has_token &&
+	     decoded.saved == owner.saved);
+	free(owner_to_json(&owner));
 }
 
-/* As text, which is how the CIB has it. */
+/* The JSON form, as stored in the CIB. */
 static void round_trip_text(const uint8_t *data, size_t size)
 {
-	struct owner_record s, t;
+	struct owner_record owner, decoded;
 	char *text;
 
-	if (owner_from_json((const char *)data, size, &s, NULL) < 0)
+	if (owner_from_json((const char *)data, size, &owner, NULL) < 0)
 		return;
-	text = owner_to_json(&s);
-	must(text && owner_from_json(text, strlen(text), &t, NULL) == 0);
-	must(t.seq == s.seq && t.epoch == s.epoch && t.beside == s.beside);
+	text = owner_to_json(&owner);
+	must(text && owner_from_json(text, strlen(text), &decoded, NULL) == 0);
+	must(decoded.seq == owner.seq && decoded.epoch == owner.epoch &&
+	     decoded.has_sidecar == owner.has_sidecar);
 	free(text);
 }
 
@@ -78,9 +79,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	memset(area, 0, sizeof area);
 	memcpy(area, data, size < sizeof area ? size : sizeof area);
 	round_trip();
-	wrap(data, size, 6);
+	make_slot(data, size, 6);
 	round_trip();
-	wrap(data, size, 7);
+	make_slot(data, size, 7);
 	round_trip();
 	return 0;
 }

@@ -33,7 +33,7 @@ ok "with its memory: $(went_on "$since")" witness_since r0 "$since"
 ok "which was brought there" traced "$since" "$to ferry-vm start fetched"
 is "and has served there" "$(checkpoint_count "$to")" 0
 # To take it away where it came from is tried for five seconds, and what stays is told: a slow node's libvirt may need longer.
-if pacemaker_log "$to" "$since" | grep -q 'has served, but is still where it came from'; then
+if pacemaker_log "$to" "$since" | grep -q 'cannot delete used checkpoint .* on its source node'; then
 	diag "it is left on $at"
 else
 	is "and on $at" "$(checkpoint_count "$at")" 0

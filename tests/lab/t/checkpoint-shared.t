@@ -114,7 +114,7 @@ done
 wait $racers
 is "two nodes start it at once: one wins" "$(cat "$FERRY_LAB_DIR"/race.node? | grep -c '^code 0')" 1
 won=$(grep -l '^code 0' "$FERRY_LAB_DIR"/race.node? | sed 's/.*\.//')
-ok "the other is told so" grep -q "^ocf-exit-reason:.*faster" "$FERRY_LAB_DIR/race.$(peer_of "$won")"
+ok "the other is told so" grep -q "^ocf-exit-reason:.*has already claimed epoch" "$FERRY_LAB_DIR/race.$(peer_of "$won")"
 ok "and keeps nothing of it" shared_runs_on "$won"
 ok "its memory has gone on once: $(went_on "$since")" witness_since vm3 "$since"
 at=$won
@@ -185,9 +185,9 @@ last=$(entry)
 back first
 ok "an old one, copied back: refused" refused "$at" "older than the disk"
 set_entry "$old"
-ok "and with the cluster's configuration of that time" refused "$at" "configuration was set back"
+ok "and with the cluster's configuration of that time" refused "$at" "CIB was rolled back"
 no_entry
-ok "and with none" refused "$at" "the cluster does not know"
+ok "and with none" refused "$at" "sidecar file, but no owner record is in the CIB"
 back second
 set_entry "$last"
 on "$at" 'mv /srv/shared/vm3.img.ferry-stamp /srv/shared/kept; cp -a /srv/shared/vm3.old.ferry-stamp /srv/shared/vm3.img.ferry-stamp'

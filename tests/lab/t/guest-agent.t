@@ -84,10 +84,10 @@ ok "with sync_time=false it has the time that it had" is_behind
 # --- its agent hangs: it is saved, and wakes, with a line in the log for each
 ok "its agent hangs" linux_run "$at" vm2 "killall -STOP qemu-ga"
 ok "it is held all the same" killed held
-ok "not frozen, as the log says" grep -q '^warning: vm2: it is saved without its file systems being frozen: ' "$SAID"
+ok "not frozen, as the log says" grep -q '^warning: vm2: saving without freezing the file systems: ' "$SAID"
 wake >"$SAID"
 is "and wakes" $? 0
-is "one line tells of its clock" "$(grep -c '^warning: vm2: its clock stood still .*virsh domtime .vm2. --now' "$SAID")" 1
+is "one line tells of its clock" "$(grep -c '^warning: vm2: guest clock is behind .*virsh domtime .vm2. --now' "$SAID")" 1
 ok "it writes" writes
 
 # --- without a channel for an agent nobody can help it, and nothing is said of it

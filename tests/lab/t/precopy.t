@@ -88,7 +88,7 @@ since=$(now_ms)
 ok "shared: it arrives" by_node node1 migrate-to --target node2 --migration-bandwidth 8 --migration-convergence pause
 ok "shared: it was paused for that" traced "$since" "node1 ferry-vm migrate-to precopy-paused"
 ok "shared: and runs there" runs node2 vm3
-ok "shared: it is told how long it stood still" matches "$(by_node node2 migrate-from --source node1)" 'vm3 stood still for [0-9]+ ms until all of its memory was here'
+ok "shared: it is told how long it stood still" matches "$(by_node node2 migrate-from --source node1)" 'vm3: migration downtime [0-9]+ ms .limit'
 went_on "shared: with its memory" vm3
 
 # --- slowed down, the default. How much is enough depends on the machine (tests/bench/precopy): so after two steps a longer pause is allowed.

@@ -120,7 +120,7 @@ static void test_mark_is_put_in(void **state)
 {
 	const struct run_meta held = { .state = RUN_META_HELD,
 				       .epoch = 31,
-				       .move = "11111111111111111111111111111111",
+				       .migration = "11111111111111111111111111111111",
 				       .source = "node1" };
 	const struct run_meta none = { .state = RUN_META_NONE };
 	char *once = NULL, *twice = NULL, *away = NULL;
@@ -130,7 +130,7 @@ static void test_mark_is_put_in(void **state)
 	assert_int_equal(domxml_with_run_meta(recorded, strlen(recorded), &held, &once, NULL), 0);
 	assert_int_equal(domxml_parse(once, strlen(once), &dom, NULL), 0);
 	assert_int_equal(dom.meta.state, RUN_META_HELD);
-	assert_string_equal(dom.meta.move, held.move);
+	assert_string_equal(dom.meta.migration, held.migration);
 	assert_int_equal(dom.ndisks, 1);
 	assert_null(strstr(once, "running")); /* the older mark is replaced */
 	assert_int_equal(domxml_with_run_meta(once, strlen(once), &held, &twice, NULL), 0);
@@ -168,7 +168,7 @@ static void test_origin(void **state)
 	};
 	const struct run_meta held = { .state = RUN_META_HELD,
 				       .epoch = 1,
-				       .move = "11111111111111111111111111111111",
+				       .migration = "11111111111111111111111111111111",
 				       .source = "node1" };
 	struct origin o, other;
 	char *with_it = NULL, *marked = NULL, *plain = NULL, longest[600];

@@ -291,7 +291,7 @@ static void test_the_order(void **state)
 	assert_true(it_has_gone());
 	assert_string_equal(seen, "sent certificate answer certified given");
 	assert_true(disk.has_token);
-	assert_string_equal(disk.token.move, MOVE);
+	assert_string_equal(disk.token.migration, MOVE);
 	assert_string_equal(disk.token.to, "node2");
 	assert_int_equal(disk.token.volumes, 1);
 	assert_int_equal(disk.token.volume_bytes[0], 4096 * 512);

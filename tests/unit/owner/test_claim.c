@@ -30,7 +30,7 @@ static const struct run_meta held = { .state = RUN_META_HELD, .epoch = EPOCH, .n
 static const struct run_meta incoming = {
 	.state = RUN_META_HELD,
 	.epoch = EPOCH,
-	.move = MIGRATION,
+	.migration = MIGRATION,
 	.source = "node1",
 };
 
@@ -116,7 +116,7 @@ static int pair_complete_write(const struct owner_store *store G_GNUC_UNUSED,
 static int pair_write(const struct owner_store *store, struct owner_record *owner,
 		      struct ferry_error *err)
 {
-	owner->beside = true;
+	owner->has_sidecar = true;
 	if (single_write(store, owner, err) < 0)
 		return -EINTR;
 	return pair_complete_write(store, owner, err);
@@ -203,9 +203,9 @@ static void reset(const struct owner_backend *backend, struct run_meta meta)
 		.epoch = EPOCH,
 		.nonce = NONCE,
 		.node = "node1",
-		.has_token = meta.move[0] != '\0',
-		.token = { .move = MIGRATION, .epoch = EPOCH },
-		.beside = backend == &pair,
+		.has_token = meta.migration[0] != '\0',
+		.token = { .migration = MIGRATION, .epoch = EPOCH },
+		.has_sidecar = backend == &pair,
 	};
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where the content of a disk ends: libblkid over headers that the real tools wrote. */
+/* content_probe() on headers that the real tools wrote. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +16,7 @@
 #include "tests/unit/fixture.h"
 
 #define MIB (1024 * 1024)
-#define DISK (320 * MIB)
+#define DISK_SIZE (320 * MIB)
 
 /* Probe a sparse disk of BYTES that begins with the fixture NAME. */
 static struct content probe(const char *name, off_t bytes)
@@ -24,7 +24,7 @@ static struct content probe(const char *name, off_t bytes)
 	const char *const argv[] = { "gzip", "-dc", fixture_path(name), NULL };
 	ferry_autofclose FILE *disk = tmpfile();
 	struct run_result head;
-	struct content c;
+	struct content content;
 	char path[32];
 
 	assert_non_null(disk);
@@ -34,8 +34,8 @@ static struct content probe(const char *name, off_t bytes)
 	run_result_clear(&head);
 	assert_int_equal(ftruncate(fileno(disk), bytes), 0);
 	snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(disk));
-	assert_int_equal(content_probe(path, &c, NULL), 0);
-	return c;
+	assert_int_equal(content_probe(path, &content, NULL), 0);
+	return content;
 }
 
 static void test_known_sizes(void **state)
@@ -44,45 +44,47 @@ static void test_known_sizes(void **state)
 		const char *fixture, *type;
 		uint64_t end;
 	} disks[] = {
-		{ "content/ext4.gz", "ext4", DISK },
-		{ "content/xfs.gz", "xfs", DISK },
-		{ "content/btrfs.gz", "btrfs", DISK },
-		{ "content/vfat.gz", "vfat", DISK / (63 * 512) * (63 * 512) }, /* whole tracks */
-		{ "content/swap.gz", "swap", DISK },
-		{ "content/pv.gz", "LVM2_member", DISK },
+		{ "content/ext4.gz", "ext4", DISK_SIZE },
+		{ "content/xfs.gz", "xfs", DISK_SIZE },
+		{ "content/btrfs.gz", "btrfs", DISK_SIZE },
+		{ "content/vfat.gz", "vfat",
+		  DISK_SIZE / (63 * 512) * (63 * 512) }, /* whole tracks */
+		{ "content/swap.gz", "swap", DISK_SIZE },
+		{ "content/pv.gz", "LVM2_member", DISK_SIZE },
 		{ "content/iso.gz", "iso9660", 356352 },
-		{ "content/dos.gz", "a partition", DISK },
-		{ "content/gpt.gz", "gpt", DISK },
+		{ "content/dos.gz", "a partition", DISK_SIZE },
+		{ "content/gpt.gz", "gpt", DISK_SIZE },
 	};
 
 	(void)state;
-	/* Also on a disk that was grown for the stamp, or is too small for its image. */
+	/* Also on a disk that was grown for the owner record, or is too small for its image. */
 	for (size_t i = 0; i < sizeof disks / sizeof *disks; i++) {
-		for (off_t bytes = DISK - 4 * MIB; bytes <= DISK + 4 * MIB; bytes += 4 * MIB) {
-			struct content c = probe(disks[i].fixture, bytes);
+		for (off_t bytes = DISK_SIZE - 4 * MIB; bytes <= DISK_SIZE + 4 * MIB;
+		     bytes += 4 * MIB) {
+			struct content content = probe(disks[i].fixture, bytes);
 
-			if (bytes >= DISK)
-				assert_string_equal(c.type, disks[i].type);
-			assert_int_equal(c.end, disks[i].end);
-			assert_string_equal(c.unsized, "");
+			if (bytes >= DISK_SIZE)
+				assert_string_equal(content.type, disks[i].type);
+			assert_int_equal(content.end, disks[i].end);
+			assert_string_equal(content.unsized, "");
 		}
 	}
 }
 
 static void test_unknown_size(void **state)
 {
-	struct content c = probe("content/luks.gz", DISK);
+	struct content content = probe("content/luks.gz", DISK_SIZE);
 
 	(void)state;
-	assert_string_equal(c.unsized, "crypto_LUKS");
+	assert_string_equal(content.unsized, "crypto_LUKS");
 }
 
 static void test_unreadable_is_not_empty(void **state)
 {
-	struct content c;
+	struct content content;
 
 	(void)state;
-	assert_int_equal(content_probe("/dev/null", &c, NULL), -EIO);
+	assert_int_equal(content_probe("/dev/null", &content, NULL), -EIO);
 }
 
 int main(void)

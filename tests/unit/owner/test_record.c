@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The stamp: whatever tears or rots, the newest whole slot is read, or nothing is taken for a
- * stamp. */
+/* The owner record: after any corruption, either the newest intact slot is read or none. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,8 +13,8 @@
 
 #include "lib/owner/record.h"
 
-#define A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
-#define M "11111111111111111111111111111111"
+#define NONCE "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+#define ID "11111111111111111111111111111111"
 #define ZERO "00000000000000000000000000000000"
 
 static const struct owner_record plain = {
@@ -24,19 +23,19 @@ static const struct owner_record plain = {
 	.domain = "vm1",
 	.uuid = "11111111-2222-3333-4444-555555555555",
 	.epoch = 5,
-	.nonce = A,
+	.nonce = NONCE,
 	.node = "node1",
 };
-static const struct owner_record has_token = {
+static const struct owner_record with_token = {
 	.seq = 5,
 	.resource = "r0",
 	.domain = "vm1",
 	.uuid = "11111111-2222-3333-4444-555555555555",
 	.epoch = 5,
-	.nonce = A,
+	.nonce = NONCE,
 	.node = "node1",
 	.has_token = true,
-	.token = { .move = M,
+	.token = { .migration = ID,
 		   .epoch = 5,
 		   .from = "node1",
 		   .to = "node2",
@@ -49,25 +48,25 @@ static const struct owner_record saved = {
 	.domain = "vm1",
 	.uuid = "11111111-2222-3333-4444-555555555555",
 	.epoch = 5,
-	.nonce = A,
+	.nonce = NONCE,
 	.node = "node1",
 	.saved = true,
-	.checkpoint = { .id = M, .store = "volume:r0/1" },
+	.checkpoint = { .id = ID, .store = "volume:r0/1" },
 };
 
-static unsigned char area[OWNER_READ];
+static unsigned char area[OWNER_SLOTS];
 
-static void put(const struct owner_record *s)
+static void write_slot(const struct owner_record *owner)
 {
 	unsigned char slot[OWNER_SLOT];
 	size_t offset;
 
-	assert_int_equal(owner_encode(s, slot, &offset, NULL), 0);
-	assert_int_equal(offset, s->seq % 2 * OWNER_SLOT);
+	assert_int_equal(owner_encode(owner, slot, &offset, NULL), 0);
+	assert_int_equal(offset, owner->seq % 2 * OWNER_SLOT);
 	memcpy(area + offset, slot, sizeof slot);
 }
 
-static void assert_same(const struct owner_record *a, const struct owner_record *b)
+static void assert_records_equal(const struct owner_record *a, const struct owner_record *b)
 {
 	assert_true(a->seq == b->seq && a->epoch == b->epoch && a->has_token == b->has_token);
 	assert_string_equal(a->resource, b->resource);
@@ -75,14 +74,14 @@ static void assert_same(const struct owner_record *a, const struct owner_record 
 	assert_string_equal(a->uuid, b->uuid);
 	assert_string_equal(a->nonce, b->nonce);
 	assert_string_equal(a->node, b->node);
-	assert_true(a->saved == b->saved && a->beside == b->beside);
+	assert_true(a->saved == b->saved && a->has_sidecar == b->has_sidecar);
 	if (a->saved) {
 		assert_string_equal(a->checkpoint.id, b->checkpoint.id);
 		assert_string_equal(a->checkpoint.store, b->checkpoint.store);
 	}
 	if (!a->has_token)
 		return;
-	assert_string_equal(a->token.move, b->token.move);
+	assert_string_equal(a->token.migration, b->token.migration);
 	assert_string_equal(a->token.from, b->token.from);
 	assert_string_equal(a->token.to, b->token.to);
 	assert_true(a->token.epoch == b->token.epoch);
@@ -93,204 +92,208 @@ static void assert_same(const struct owner_record *a, const struct owner_record 
 
 static void test_newest_wins(void **state)
 {
-	struct owner_record s, third = plain;
+	struct owner_record owner, third = plain;
 
 	(void)state;
 	memset(area, 0, sizeof area);
-	assert_int_equal(owner_decode(area, &s, NULL, 0), OWNER_ABSENT);
-	put(&plain);
-	assert_int_equal(owner_decode(area, &s, NULL, 0), OWNER_VALID);
-	assert_same(&s, &plain);
-	put(&has_token);
-	assert_int_equal(owner_decode(area, &s, NULL, 0), OWNER_VALID);
-	assert_same(&s, &has_token);
+	assert_int_equal(owner_decode(area, &owner, NULL, 0), OWNER_ABSENT);
+	write_slot(&plain);
+	assert_int_equal(owner_decode(area, &owner, NULL, 0), OWNER_VALID);
+	assert_records_equal(&owner, &plain);
+	write_slot(&with_token);
+	assert_int_equal(owner_decode(area, &owner, NULL, 0), OWNER_VALID);
+	assert_records_equal(&owner, &with_token);
 	third.seq = 6;
 	third.epoch = 6;
-	put(&third);
-	assert_int_equal(owner_decode(area, &s, NULL, 0), OWNER_VALID);
-	assert_same(&s, &third);
-	put(&saved);
-	assert_int_equal(owner_decode(area, &s, NULL, 0), OWNER_VALID);
-	assert_same(&s, &saved);
+	write_slot(&third);
+	assert_int_equal(owner_decode(area, &owner, NULL, 0), OWNER_VALID);
+	assert_records_equal(&owner, &third);
+	write_slot(&saved);
+	assert_int_equal(owner_decode(area, &owner, NULL, 0), OWNER_VALID);
+	assert_records_equal(&owner, &saved);
 }
 
-/* Every byte of the newer slot flipped in turn: the older one is read, never a mixture. Only a
- * version that a later Ferry may have written is refused: what we could read is then out of date.
+/*
+ * Corrupt each byte of the newer slot: the older one is read, never a mixture. The exception is a
+ * higher layout version, which means that the readable slot is out of date.
  */
 static void test_torn(void **state)
 {
-	struct owner_record s;
-	char why[160];
+	struct owner_record owner;
+	char reason[160];
 
 	(void)state;
 	memset(area, 0, sizeof area);
-	put(&plain);
-	put(&has_token);
-	for (size_t i = OWNER_SLOT; i < OWNER_READ; i++) {
-		bool later = i >= OWNER_SLOT + 8 && i < OWNER_SLOT + 12;
+	write_slot(&plain);
+	write_slot(&with_token);
+	for (size_t i = OWNER_SLOT; i < OWNER_SLOTS; i++) {
+		bool in_version = i >= OWNER_SLOT + 8 && i < OWNER_SLOT + 12;
 
 		area[i] ^= 0x40;
-		assert_int_equal(owner_decode(area, &s, NULL, 0),
-				 later ? OWNER_FOREIGN : OWNER_VALID);
-		if (!later)
-			assert_same(&s, &plain);
+		assert_int_equal(owner_decode(area, &owner, NULL, 0),
+				 in_version ? OWNER_FOREIGN : OWNER_VALID);
+		if (!in_version)
+			assert_records_equal(&owner, &plain);
 		area[i] ^= 0x40;
 	}
-	/* Torn at each sector: the rest is what was there before. */
-	for (size_t whole = 0; whole < OWNER_SLOT; whole += 512) {
-		unsigned char keep[OWNER_SLOT];
+	/* A write that is torn at each sector boundary. */
+	for (size_t written = 0; written < OWNER_SLOT; written += 512) {
+		unsigned char backup[OWNER_SLOT];
 
-		memcpy(keep, area + OWNER_SLOT, sizeof keep);
-		memset(area + OWNER_SLOT + whole, 0xee, OWNER_SLOT - whole);
-		assert_int_equal(owner_decode(area, &s, NULL, 0), OWNER_VALID);
-		assert_same(&s, &plain);
-		memcpy(area + OWNER_SLOT, keep, sizeof keep);
+		memcpy(backup, area + OWNER_SLOT, sizeof backup);
+		memset(area + OWNER_SLOT + written, 0xee, OWNER_SLOT - written);
+		assert_int_equal(owner_decode(area, &owner, NULL, 0), OWNER_VALID);
+		assert_records_equal(&owner, &plain);
+		memcpy(area + OWNER_SLOT, backup, sizeof backup);
 	}
 	area[100] ^= 1;
 	area[OWNER_SLOT + 100] ^= 1;
-	assert_int_equal(owner_decode(area, &s, why, sizeof why), OWNER_FOREIGN);
-	assert_non_null(strstr(why, "checksum"));
+	assert_int_equal(owner_decode(area, &owner, reason, sizeof reason), OWNER_FOREIGN);
+	assert_non_null(strstr(reason, "checksum"));
 }
 
-static void test_not_a_stamp(void **state)
+static void test_foreign_data(void **state)
 {
-	struct owner_record s;
-	char why[160];
+	struct owner_record owner;
+	char reason[160];
 
 	(void)state;
 	memset(area, 0, sizeof area);
-	area[OWNER_READ - 1] = 1; /* one byte of somebody's data */
-	assert_int_equal(owner_decode(area, &s, why, sizeof why), OWNER_FOREIGN);
+	area[OWNER_SLOTS - 1] = 1; /* a single byte of foreign data */
+	assert_int_equal(owner_decode(area, &owner, reason, sizeof reason), OWNER_FOREIGN);
 	memset(area, 0xff, sizeof area);
-	assert_int_equal(owner_decode(area, &s, why, sizeof why), OWNER_FOREIGN);
-	assert_non_null(strstr(why, "no magic"));
+	assert_int_equal(owner_decode(area, &owner, reason, sizeof reason), OWNER_FOREIGN);
+	assert_non_null(strstr(reason, "no magic"));
 	memset(area, 0, sizeof area);
-	put(&plain);
+	write_slot(&plain);
 	area[8] = 2;
-	assert_int_equal(owner_decode(area, &s, why, sizeof why), OWNER_FOREIGN);
-	assert_non_null(strstr(why, "version 2"));
-	/* The right bytes in the other slot, as a copy with an offset would put them. */
+	assert_int_equal(owner_decode(area, &owner, reason, sizeof reason), OWNER_FOREIGN);
+	assert_non_null(strstr(reason, "version 2"));
+	/* A valid slot at the wrong offset, as after a shifted copy of the disk. */
 	memset(area, 0, sizeof area);
-	put(&plain);
+	write_slot(&plain);
 	memmove(area + OWNER_SLOT, area, OWNER_SLOT);
 	memset(area, 0, OWNER_SLOT);
-	assert_int_equal(owner_decode(area, &s, why, sizeof why), OWNER_FOREIGN);
-	assert_non_null(strstr(why, "wrong slot"));
+	assert_int_equal(owner_decode(area, &owner, reason, sizeof reason), OWNER_FOREIGN);
+	assert_non_null(strstr(reason, "wrong slot"));
 }
 
-static void refuse(const struct owner_record *s, const char *text)
+static void assert_rejected(const struct owner_record *owner, const char *text)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	unsigned char slot[OWNER_SLOT];
 	size_t offset;
 
-	assert_true(owner_encode(s, slot, &offset, &e) < 0);
-	if (!strstr(e.text, text))
-		fail_msg("'%s' does not say '%s'", e.text, text);
+	assert_true(owner_encode(owner, slot, &offset, &err) < 0);
+	if (!strstr(err.text, text))
+		fail_msg("'%s' does not contain '%s'", err.text, text);
 }
 
-static void test_what_is_never_written(void **state)
+static void test_invalid_is_not_encoded(void **state)
 {
-	struct owner_record s;
+	struct owner_record owner;
 
 	(void)state;
-#define WITH(of, change, text) \
+#define REJECTS(base, change, text) \
 	do { \
-		s = of; \
+		owner = base; \
 		change; \
-		refuse(&s, text); \
+		assert_rejected(&owner, text); \
 	} while (0)
-	WITH(plain, s.seq = UINT64_MAX, "at its end");
-	WITH(plain, s.epoch = UINT64_MAX - 1, "at its end");
-	WITH(plain, strcpy(s.resource, "a/b"), "malformed");
-	WITH(plain, strcpy(s.domain, ""), "malformed");
-	WITH(plain, strcpy(s.node, "-n"), "malformed");
-	WITH(plain, s.uuid[8] = '_', "malformed");
-	WITH(plain, s.nonce[31] = 'g', "malformed");
-	WITH(plain, strcpy(s.nonce, ZERO), "disagree");
-	WITH(plain, s.epoch = 0, "disagree");
-	WITH(saved, s.checkpoint.id[0] = 'g', "checkpoint is malformed");
-	WITH(saved, strcpy(s.checkpoint.store, "srv"), "checkpoint is malformed");
-	WITH(saved, (s.epoch = 0, strcpy(s.nonce, ZERO)), "of no run");
-	WITH(has_token, s.token.epoch = 4, "another run");
-	WITH(has_token, s.token.move[0] = '\0', "malformed");
-	WITH(has_token, s.token.volumes = 0, "no volume");
-	WITH(has_token, s.token.volumes = OWNER_MAX_VOLUMES + 1, "too many");
-	WITH(has_token, s.token.volume_bytes[1] = 0, "impossible size");
-#undef WITH
+	REJECTS(plain, owner.seq = UINT64_MAX, "would overflow");
+	REJECTS(plain, owner.epoch = UINT64_MAX - 1, "would overflow");
+	REJECTS(plain, strcpy(owner.resource, "a/b"), "malformed");
+	REJECTS(plain, strcpy(owner.domain, ""), "malformed");
+	REJECTS(plain, strcpy(owner.node, "-n"), "malformed");
+	REJECTS(plain, owner.uuid[8] = '_', "malformed");
+	REJECTS(plain, owner.nonce[31] = 'g', "malformed");
+	REJECTS(plain, strcpy(owner.nonce, ZERO), "disagree");
+	REJECTS(plain, owner.epoch = 0, "disagree");
+	REJECTS(saved, owner.checkpoint.id[0] = 'g', "checkpoint is malformed");
+	REJECTS(saved, strcpy(owner.checkpoint.store, "srv"), "checkpoint is malformed");
+	REJECTS(saved, (owner.epoch = 0, strcpy(owner.nonce, ZERO)), "in epoch 0");
+	REJECTS(with_token, owner.token.epoch = 4, "another epoch");
+	REJECTS(with_token, owner.token.migration[0] = '\0', "malformed");
+	REJECTS(with_token, owner.token.volumes = 0, "no volume");
+	REJECTS(with_token, owner.token.volumes = OWNER_MAX_VOLUMES + 1, "too many");
+	REJECTS(with_token, owner.token.volume_bytes[1] = 0, "invalid volume size");
+#undef REJECTS
 }
 
-/* The longest names and the most volumes still fit into a slot, and come back. */
+/* The largest possible record fits into a slot. */
 static void test_largest(void **state)
 {
-	struct owner_record s = has_token, back;
+	struct owner_record owner = with_token, decoded;
 
 	(void)state;
-	memset(s.resource, 'r', NAME_SIZE - 1);
-	memset(s.domain, 'd', NAME_SIZE - 1);
-	memset(s.node, 'n', NAME_SIZE - 1);
-	memset(s.token.from, 'f', NAME_SIZE - 1);
-	memset(s.token.to, 't', NAME_SIZE - 1);
-	s.seq = UINT64_MAX - 1;
-	s.epoch = s.token.epoch = UINT64_MAX - 2;
-	s.token.volumes = OWNER_MAX_VOLUMES;
+	memset(owner.resource, 'r', NAME_SIZE - 1);
+	memset(owner.domain, 'd', NAME_SIZE - 1);
+	memset(owner.node, 'n', NAME_SIZE - 1);
+	memset(owner.token.from, 'f', NAME_SIZE - 1);
+	memset(owner.token.to, 't', NAME_SIZE - 1);
+	owner.seq = UINT64_MAX - 1;
+	owner.epoch = owner.token.epoch = UINT64_MAX - 2;
+	owner.token.volumes = OWNER_MAX_VOLUMES;
 	for (unsigned int i = 0; i < OWNER_MAX_VOLUMES; i++)
-		s.token.volume_bytes[i] = INT64_MAX;
-	s.saved = true;
-	strcpy(s.checkpoint.id, M);
-	memset(s.checkpoint.store, '/', STORE_NAME_SIZE - 1);
-	s.checkpoint.store[STORE_NAME_SIZE - 2] = 's';
+		owner.token.volume_bytes[i] = INT64_MAX;
+	owner.saved = true;
+	strcpy(owner.checkpoint.id, ID);
+	memset(owner.checkpoint.store, '/', STORE_NAME_SIZE - 1);
+	owner.checkpoint.store[STORE_NAME_SIZE - 2] = 's';
 	memset(area, 0, sizeof area);
-	put(&s);
-	assert_int_equal(owner_decode(area, &back, NULL, 0), OWNER_VALID);
-	assert_same(&back, &s);
+	write_slot(&owner);
+	assert_int_equal(owner_decode(area, &decoded, NULL, 0), OWNER_VALID);
+	assert_records_equal(&decoded, &owner);
 }
 
-static void test_for_people(void **state)
+static void test_to_json(void **state)
 {
-	char *json = owner_to_json(&has_token);
+	char *json = owner_to_json(&with_token);
 
 	(void)state;
 	assert_non_null(json);
 	assert_non_null(strstr(json, "\"epoch\":5"));
 	assert_non_null(strstr(json, "\"seq\":5"));
-	assert_non_null(strstr(json, M));
+	assert_non_null(strstr(json, ID));
 	assert_null(strchr(json, '\n'));
 	free(json);
 }
 
-static void test_as_text(void **state)
+static void test_json_round_trip(void **state)
 {
-	const struct owner_record *all[] = { &plain, &has_token, &saved };
-	struct owner_record s, beside = saved;
+	const struct owner_record *all[] = { &plain, &with_token, &saved };
+	struct owner_record owner, with_sidecar = saved;
 	char *text;
 
 	(void)state;
 	for (size_t i = 0; i < 3; i++) {
 		text = owner_to_json(all[i]);
-		assert_int_equal(owner_from_json(text, strlen(text), &s, NULL), 0);
-		assert_same(&s, all[i]);
-		assert_int_equal(owner_from_json(text, strlen(text) - 1, &s, NULL), -EINVAL);
+		assert_int_equal(owner_from_json(text, strlen(text), &owner, NULL), 0);
+		assert_records_equal(&owner, all[i]);
+		assert_int_equal(owner_from_json(text, strlen(text) - 1, &owner, NULL), -EINVAL);
 		free(text);
 	}
-	beside.beside = true;
-	text = owner_to_json(&beside);
-	assert_int_equal(owner_from_json(text, strlen(text), &s, NULL), 0);
-	assert_same(&s, &beside);
+	with_sidecar.has_sidecar = true;
+	text = owner_to_json(&with_sidecar);
+	assert_int_equal(owner_from_json(text, strlen(text), &owner, NULL), 0);
+	assert_records_equal(&owner, &with_sidecar);
 	*strchr(strstr(text, "nonce"), 'a') = 'z';
-	assert_int_equal(owner_from_json(text, strlen(text), &s, NULL), -EINVAL);
+	assert_int_equal(owner_from_json(text, strlen(text), &owner, NULL), -EINVAL);
 	free(text);
-	assert_int_equal(owner_from_json("{}", 2, &s, NULL), -EINVAL);
+	assert_int_equal(owner_from_json("{}", 2, &owner, NULL), -EINVAL);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_newest_wins), cmocka_unit_test(test_torn),
-		cmocka_unit_test(test_not_a_stamp), cmocka_unit_test(test_what_is_never_written),
-		cmocka_unit_test(test_largest),	    cmocka_unit_test(test_for_people),
-		cmocka_unit_test(test_as_text),
+		cmocka_unit_test(test_newest_wins),
+		cmocka_unit_test(test_torn),
+		cmocka_unit_test(test_foreign_data),
+		cmocka_unit_test(test_invalid_is_not_encoded),
+		cmocka_unit_test(test_largest),
+		cmocka_unit_test(test_to_json),
+		cmocka_unit_test(test_json_round_trip),
 	};
 
-	return cmocka_run_group_tests_name("stamp", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("owner_record", tests, NULL, NULL);
 }

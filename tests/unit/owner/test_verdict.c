@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * May this copy run on this disk? Every combination of mark and stamp, against what must never
- * happen, said in other words than the table's; and the cells that matter most, by name.
+ * verdict_of(): every combination of run metadata and owner record against independently stated
+ * invariants, and the main scenarios by name.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,197 +14,204 @@
 
 #include "lib/owner/verdict.h"
 
-#define A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" /* the stamp's nonce */
+#define A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" /* the record's nonce */
 #define B "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
-#define M "11111111111111111111111111111111" /* a move */
+#define M "11111111111111111111111111111111" /* migration ids */
 #define N "22222222222222222222222222222222"
 #define ZERO "00000000000000000000000000000000"
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define OTHER_UUID "11111111-2222-3333-4444-666666666666"
 
-static struct run_meta meta(enum run_meta_state s, uint64_t epoch, const char *nonce,
-			    const char *claim, const char *move)
+static struct run_meta make_meta(enum run_meta_state state, uint64_t epoch, const char *nonce,
+				 const char *claim, const char *migration)
 {
-	struct run_meta m = { .state = s, .epoch = epoch };
+	struct run_meta meta = { .state = state, .epoch = epoch };
 
-	strcpy(m.nonce, nonce);
-	strcpy(m.claim, claim);
-	strcpy(m.move, move);
-	strcpy(m.source, move[0] ? "node1" : "");
-	return m;
+	strcpy(meta.nonce, nonce);
+	strcpy(meta.claim, claim);
+	strcpy(meta.migration, migration);
+	strcpy(meta.source, migration[0] ? "node1" : "");
+	return meta;
 }
 
-static struct owner_record owner(uint64_t epoch, const char *token)
+static struct owner_record make_record(uint64_t epoch, const char *token)
 {
-	struct owner_record s = { .seq = 1,
-				  .resource = "r0",
-				  .domain = "vm1",
-				  .uuid = UUID,
-				  .epoch = epoch,
-				  .node = "node1" };
+	struct owner_record owner = { .seq = 1,
+				      .resource = "r0",
+				      .domain = "vm1",
+				      .uuid = UUID,
+				      .epoch = epoch,
+				      .node = "node1" };
 
-	strcpy(s.nonce, epoch ? A : ZERO);
-	s.has_token = token[0] != '\0';
-	s.token.epoch = s.has_token ? epoch : 0;
-	strcpy(s.token.move, token);
-	return s;
+	strcpy(owner.nonce, epoch ? A : ZERO);
+	owner.has_token = token[0] != '\0';
+	owner.token.epoch = owner.has_token ? epoch : 0;
+	strcpy(owner.token.migration, token);
+	return owner;
 }
 
-static bool runs(enum verdict v)
+static bool resumes(enum verdict verdict)
 {
-	return v == VERDICT_RUN_CLAIMED || v == VERDICT_RUN_ORIGINAL || v == VERDICT_RUN_SUCCESSOR;
+	return verdict == VERDICT_RUN_CLAIMED || verdict == VERDICT_RUN_ORIGINAL ||
+	       verdict == VERDICT_RUN_SUCCESSOR;
 }
 
-static void check_reserved(const struct run_meta *m, const struct owner_record *s, enum verdict v)
+static void check_reserved(const struct run_meta *meta, const struct owner_record *owner,
+			   enum verdict verdict)
 {
-	bool claimed = s && s->epoch > 0 && strcmp(m->claim, s->nonce) == 0;
+	bool claimed = owner && owner->epoch > 0 && strcmp(meta->claim, owner->nonce) == 0;
 
-	assert_true(v == VERDICT_BOOT || v == VERDICT_BOOT_UNCLAIMED || v == VERDICT_RUN_CLAIMED);
-	/* A certified memory is somewhere: it must be looked for, and not be written over unseen.
-	 */
-	assert_int_equal(v == VERDICT_BOOT_UNCLAIMED, s && s->has_token);
-	assert_int_equal(v == VERDICT_RUN_CLAIMED, claimed && !s->has_token);
+	assert_true(verdict == VERDICT_BOOT || verdict == VERDICT_BOOT_UNCLAIMED ||
+		    verdict == VERDICT_RUN_CLAIMED);
+	/* A successor exists somewhere, and must not be invalidated unnoticed. */
+	assert_int_equal(verdict == VERDICT_BOOT_UNCLAIMED, owner && owner->has_token);
+	assert_int_equal(verdict == VERDICT_RUN_CLAIMED, claimed && !owner->has_token);
 }
 
-static void check_memory(const struct run_meta *m, const struct owner_record *s, enum verdict v)
+static void check_memory(const struct run_meta *meta, const struct owner_record *owner,
+			 enum verdict verdict)
 {
-	bool own, claimed, heir;
+	bool own, claimed, successor;
 
-	assert_true(v != VERDICT_BOOT && v != VERDICT_BOOT_UNCLAIMED && v != VERDICT_FOREIGN);
-	if (!s || s->epoch == 0) { /* memory, and a disk that never ran it */
-		assert_int_equal(v, VERDICT_OLD_DISK);
+	assert_true(verdict != VERDICT_BOOT && verdict != VERDICT_BOOT_UNCLAIMED &&
+		    verdict != VERDICT_FOREIGN);
+	if (!owner || owner->epoch == 0) { /* the disk has never been used */
+		assert_int_equal(verdict, VERDICT_OLD_DISK);
 		return;
 	}
-	own = m->move[0] == '\0' && strcmp(m->nonce, s->nonce) == 0 && m->epoch == s->epoch;
-	claimed = strcmp(m->claim, s->nonce) == 0 && m->epoch + 1 == s->epoch;
-	heir = s->has_token && m->state == RUN_META_HELD && strcmp(m->move, s->token.move) == 0 &&
-	       m->epoch == s->epoch;
-	if (runs(v))
-		assert_true(own || claimed || heir);
-	if (heir)
-		assert_int_equal(v, VERDICT_RUN_SUCCESSOR);
-	/* Newer than the disk: neither run nor thrown away. */
-	if (m->epoch > s->epoch)
-		assert_int_equal(v, VERDICT_OLD_DISK);
-	/* The run has ended with a move. What ran is not run again; what stood still since may be.
-	 */
-	if (s->has_token && runs(v) && !heir)
-		assert_true(own && m->state == RUN_META_HELD);
-	/* Thrown away: only if the disk has gone on since, or its heir is another. */
-	if (v == VERDICT_STALE)
-		assert_true((m->epoch < s->epoch || s->has_token) && !heir);
-	/* (Epoch 0 is memory that never ran behind this disk: kept, for somebody to look at.) */
-	if (m->epoch > 0 && m->epoch < s->epoch && strcmp(m->claim, s->nonce) != 0 &&
-	    strcmp(m->nonce, s->nonce) != 0)
-		assert_int_equal(v, VERDICT_STALE);
-	if (v == VERDICT_UNDECIDED)
-		assert_true(m->move[0] && m->epoch == s->epoch && !s->has_token);
+	own = meta->migration[0] == '\0' && strcmp(meta->nonce, owner->nonce) == 0 &&
+	      meta->epoch == owner->epoch;
+	claimed = strcmp(meta->claim, owner->nonce) == 0 && meta->epoch + 1 == owner->epoch;
+	successor = owner->has_token && meta->state == RUN_META_HELD &&
+		    strcmp(meta->migration, owner->token.migration) == 0 &&
+		    meta->epoch == owner->epoch;
+	if (resumes(verdict))
+		assert_true(own || claimed || successor);
+	if (successor)
+		assert_int_equal(verdict, VERDICT_RUN_SUCCESSOR);
+	/* Memory that is newer than the disk is neither resumed nor discarded. */
+	if (meta->epoch > owner->epoch)
+		assert_int_equal(verdict, VERDICT_OLD_DISK);
+	/* After a handoff the original may resume only if it has been held ever since. */
+	if (owner->has_token && resumes(verdict) && !successor)
+		assert_true(own && meta->state == RUN_META_HELD);
+	/* Discarded only if the disk has a later epoch, or another successor. */
+	if (verdict == VERDICT_STALE)
+		assert_true((meta->epoch < owner->epoch || owner->has_token) && !successor);
+	/* Memory of epoch 0 never ran on this disk, and is kept for the administrator. */
+	if (meta->epoch > 0 && meta->epoch < owner->epoch &&
+	    strcmp(meta->claim, owner->nonce) != 0 && strcmp(meta->nonce, owner->nonce) != 0)
+		assert_int_equal(verdict, VERDICT_STALE);
+	if (verdict == VERDICT_UNDECIDED)
+		assert_true(meta->migration[0] && meta->epoch == owner->epoch && !owner->has_token);
 }
 
-static void check(const struct run_meta *m, const struct owner_record *s, const char *uuid)
+static void check(const struct run_meta *meta, const struct owner_record *owner, const char *uuid)
 {
-	enum verdict v = verdict_of(m, uuid, s);
+	enum verdict verdict = verdict_of(meta, uuid, owner);
 
-	assert_string_not_equal(verdict_name(v), "unknown");
-	if (m->state == RUN_META_NONE || !run_meta_valid(m) || (s && strcmp(s->uuid, uuid) != 0))
-		assert_int_equal(v, VERDICT_FOREIGN);
-	else if (m->state == RUN_META_RESERVED)
-		check_reserved(m, s, v);
+	assert_string_not_equal(verdict_name(verdict), "unknown");
+	if (meta->state == RUN_META_NONE || !run_meta_valid(meta) ||
+	    (owner && strcmp(owner->uuid, uuid) != 0))
+		assert_int_equal(verdict, VERDICT_FOREIGN);
+	else if (meta->state == RUN_META_RESERVED)
+		check_reserved(meta, owner, verdict);
 	else
-		check_memory(m, s, v);
+		check_memory(meta, owner, verdict);
 }
 
 static void test_every_combination(void **state)
 {
-	static const char *const nonces[] = { "", A, B }, *const moves[] = { "", M, N };
+	static const char *const nonces[] = { "", A, B }, *const migrations[] = { "", M, N };
 	static const uint64_t epochs[] = { 0, 4, 5, 6, 7 };
-	unsigned int n = 0;
+	unsigned int nvalid = 0;
 
 	(void)state;
-	for (enum run_meta_state st = RUN_META_NONE; st <= RUN_META_RUNNING; st++)
+	for (enum run_meta_state run_state = RUN_META_NONE; run_state <= RUN_META_RUNNING;
+	     run_state++)
 		for (size_t i = 0; i < 3 * 3 * 3 * 5; i++) {
-			struct run_meta m = meta(st, epochs[i / 27], nonces[i % 3],
-						 nonces[i / 3 % 3], moves[i / 9 % 3]);
+			struct run_meta meta = make_meta(run_state, epochs[i / 27], nonces[i % 3],
+							 nonces[i / 3 % 3], migrations[i / 9 % 3]);
 
-			check(&m, NULL, UUID);
-			for (size_t c = 0; c < 3; c++) {
-				struct owner_record ran = owner(5, moves[c]), fresh = owner(0, "");
+			check(&meta, NULL, UUID);
+			for (size_t token = 0; token < 3; token++) {
+				struct owner_record ran = make_record(5, migrations[token]),
+						    fresh = make_record(0, "");
 
-				check(&m, &ran, UUID);
-				check(&m, &ran, OTHER_UUID);
-				check(&m, &fresh, UUID);
-				ran.token.epoch =
-					4; /* damaged: a certificate of another run names nobody */
-				if (c > 0)
-					assert_int_not_equal(verdict_of(&m, UUID, &ran),
+				check(&meta, &ran, UUID);
+				check(&meta, &ran, OTHER_UUID);
+				check(&meta, &fresh, UUID);
+				/* A token of another epoch names no successor. */
+				ran.token.epoch = 4;
+				if (token > 0)
+					assert_int_not_equal(verdict_of(&meta, UUID, &ran),
 							     VERDICT_RUN_SUCCESSOR);
-				n += run_meta_valid(&m);
+				nvalid += run_meta_valid(&meta);
 			}
 		}
-	assert_true(n > 100); /* enough of them are marks that exist */
+	assert_true(nvalid > 100); /* the test is not vacuous */
 }
 
-static void test_named_cells(void **state)
+static void test_scenarios(void **state)
 {
 	static const struct {
-		const char *what;
-		enum run_meta_state st;
+		const char *name;
+		enum run_meta_state run_state;
 		uint64_t epoch;
-		const char *nonce, *claim, *move, *token;
-		enum verdict want;
-	} cells[] = {
-		{ "a move that went well", RUN_META_HELD, 5, "", "", M, M, VERDICT_RUN_SUCCESSOR },
-		{ "a copy without its certificate", RUN_META_HELD, 5, "", "", M, "",
-		  VERDICT_UNDECIDED },
-		{ "a copy whose source ran on", RUN_META_HELD, 4, "", "", M, "", VERDICT_STALE },
-		{ "a copy of another move", RUN_META_HELD, 5, "", "", N, M, VERDICT_STALE },
-		{ "it runs", RUN_META_RUNNING, 5, A, "", "", "", VERDICT_RUN_ORIGINAL },
-		{ "it was moved away, and a twin is left", RUN_META_RUNNING, 5, A, "", "", M,
+		const char *nonce, *claim, *migration, *token;
+		enum verdict expected;
+	} cases[] = {
+		{ "successful migration", RUN_META_HELD, 5, "", "", M, M, VERDICT_RUN_SUCCESSOR },
+		{ "migrated, no token", RUN_META_HELD, 5, "", "", M, "", VERDICT_UNDECIDED },
+		{ "migrated, source resumed", RUN_META_HELD, 4, "", "", M, "", VERDICT_STALE },
+		{ "token of another migration", RUN_META_HELD, 5, "", "", N, M, VERDICT_STALE },
+		{ "running", RUN_META_RUNNING, 5, A, "", "", "", VERDICT_RUN_ORIGINAL },
+		{ "duplicate left after a migration", RUN_META_RUNNING, 5, A, "", "", M,
 		  VERDICT_STALE },
-		{ "held by its gate's stop", RUN_META_HELD, 5, A, "", "", "",
+		{ "held by the gate's stop", RUN_META_HELD, 5, A, "", "", "",
 		  VERDICT_RUN_ORIGINAL },
-		{ "held, passed on and sent back", RUN_META_HELD, 5, A, "", "", M,
+		{ "held, migrated and returned", RUN_META_HELD, 5, A, "", "", M,
 		  VERDICT_RUN_ORIGINAL },
-		{ "killed between stamp and resume", RUN_META_HELD, 4, "", A, M, "",
+		{ "killed between record and resume", RUN_META_HELD, 4, "", A, M, "",
 		  VERDICT_RUN_CLAIMED },
-		{ "the same, and moved on since", RUN_META_HELD, 4, "", A, M, N, VERDICT_STALE },
-		{ "killed before the stamp", RUN_META_HELD, 5, "", B, M, M, VERDICT_RUN_SUCCESSOR },
-		{ "a stray of another line", RUN_META_RUNNING, 5, B, "", "", "", VERDICT_OLD_DISK },
-		{ "the same, on a disk that was handed over", RUN_META_HELD, 5, B, "", "", M,
-		  VERDICT_OLD_DISK },
-		{ "a replica that was left behind", RUN_META_HELD, 7, "", "", M, "",
-		  VERDICT_OLD_DISK },
-		{ "a boot", RUN_META_RESERVED, 0, "", "", "", "", VERDICT_BOOT },
-		{ "a boot that was killed after its resume", RUN_META_RESERVED, 0, "", A, "", "",
+		{ "the same, migrated since", RUN_META_HELD, 4, "", A, M, N, VERDICT_STALE },
+		{ "killed before the record", RUN_META_HELD, 5, "", B, M, M,
+		  VERDICT_RUN_SUCCESSOR },
+		{ "diverged", RUN_META_RUNNING, 5, B, "", "", "", VERDICT_OLD_DISK },
+		{ "diverged, with a token", RUN_META_HELD, 5, B, "", "", M, VERDICT_OLD_DISK },
+		{ "outdated DRBD replica", RUN_META_HELD, 7, "", "", M, "", VERDICT_OLD_DISK },
+		{ "boot", RUN_META_RESERVED, 0, "", "", "", "", VERDICT_BOOT },
+		{ "boot, killed after the resume", RUN_META_RESERVED, 0, "", A, "", "",
 		  VERDICT_RUN_CLAIMED },
-		{ "a boot over a copy that nobody claimed", RUN_META_RESERVED, 0, "", "", "", M,
+		{ "boot with an unclaimed token", RUN_META_RESERVED, 0, "", "", "", M,
 		  VERDICT_BOOT_UNCLAIMED },
-		{ "not ours", RUN_META_NONE, 0, "", "", "", "", VERDICT_FOREIGN },
+		{ "not started by Ferry", RUN_META_NONE, 0, "", "", "", "", VERDICT_FOREIGN },
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof cells / sizeof cells[0]; i++) {
-		struct run_meta m = meta(cells[i].st, cells[i].epoch, cells[i].nonce,
-					 cells[i].claim, cells[i].move);
-		struct owner_record s = owner(5, cells[i].token);
-		enum verdict v = verdict_of(&m, UUID, &s);
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct run_meta meta = make_meta(cases[i].run_state, cases[i].epoch, cases[i].nonce,
+						 cases[i].claim, cases[i].migration);
+		struct owner_record owner = make_record(5, cases[i].token);
+		enum verdict verdict = verdict_of(&meta, UUID, &owner);
 
-		if (v != cells[i].want)
-			fail_msg("%s: %s, expected %s", cells[i].what, verdict_name(v),
-				 verdict_name(cells[i].want));
+		if (verdict != cases[i].expected)
+			fail_msg("%s: %s, expected %s", cases[i].name, verdict_name(verdict),
+				 verdict_name(cases[i].expected));
 	}
 }
 
-static void test_whose_clock_is_behind(void **state)
+static void test_clock_behind(void **state)
 {
 	(void)state;
-	for (enum verdict v = 0; v < VERDICTS; v++) {
-		/* Its own run, which was held or saved. */
-		bool own = v == VERDICT_RUN_CLAIMED || v == VERDICT_RUN_ORIGINAL;
+	for (enum verdict verdict = 0; verdict < VERDICT_COUNT; verdict++) {
+		/* The original, after a hold or a checkpoint. */
+		bool own = verdict == VERDICT_RUN_CLAIMED || verdict == VERDICT_RUN_ORIGINAL;
 
-		assert_int_equal(verdict_clock_behind(v, false), own);
-		assert_int_equal(verdict_clock_behind(v, true),
-				 own || v == VERDICT_RUN_SUCCESSOR || v == VERDICT_FOREIGN);
+		assert_int_equal(verdict_clock_behind(verdict, false), own);
+		assert_int_equal(verdict_clock_behind(verdict, true),
+				 own || verdict == VERDICT_RUN_SUCCESSOR ||
+					 verdict == VERDICT_FOREIGN);
 	}
 }
 
@@ -212,8 +219,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_combination),
-		cmocka_unit_test(test_named_cells),
-		cmocka_unit_test(test_whose_clock_is_behind),
+		cmocka_unit_test(test_scenarios),
+		cmocka_unit_test(test_clock_behind),
 	};
 
 	return cmocka_run_group_tests_name("verdict", tests, NULL, NULL);

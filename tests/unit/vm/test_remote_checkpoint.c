@@ -126,7 +126,7 @@ static void test_of_a_move(void **state)
 	state_on_disk = OWNER_VALID;
 	assert_int_equal(judge(5, "", ""), -ESTALE);
 	on_disk.has_token = true;
-	on_disk.token = (struct handoff_token){ .move = RUN, .epoch = 5 };
+	on_disk.token = (struct handoff_token){ .migration = RUN, .epoch = 5 };
 	assert_int_equal(judge(5, "", ""), 0);
 	assert_int_equal(judge(4, "", ""), -ESTALE);
 }
