@@ -66,7 +66,7 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 		 * QEMU, but logs another reason. */
 		if (!libvirt_says_went(record) && proc_alive(record->qemu_pid, record->qemu_start))
 			return false;
-		if (!deadline_passed(patience))
+		if (!deadline_passed(connect_deadline))
 			continue;
 		/* libvirtd died while it was ending QEMU, and is not back. */
 		trace_event("source-qemu-killed", "%s process %d", record->domain,
