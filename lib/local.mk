@@ -128,10 +128,8 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/gate/device.c \
 	lib/gate/device.h \
-	lib/gate/device_priv.h \
-	lib/gate/dm_swap.c \
-	lib/gate/dm_task.c \
-	lib/gate/dm_task.h \
+	lib/gate/devmapper.c \
+	lib/gate/devmapper.h \
 	lib/gate/gate.c \
 	lib/gate/gate.h \
 	lib/gate/geometry.c \
@@ -145,8 +143,8 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/disk/disk.c \
 	lib/disk/disk.h \
+	lib/disk/disk_priv.h \
 	lib/disk/dual_primary.c \
-	lib/disk/dual_primary.h \
 	lib/disk/handoff_file.c \
 	lib/disk/handoff_file.h \
 	lib/disk/monitor.c \

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * The actions of ocf:ferry:drbd. Each returns 0 or -errno with the OCF code in E, and is
- * idempotent.
- */
+/* The actions of ocf:ferry:drbd. They are idempotent, and return 0 or -errno. */
 #pragma once
 
 #include <stdbool.h>
@@ -14,74 +11,72 @@
 
 struct disk_opts {
 	const char *resource;
-	const char *instance; /* the cluster's name of this resource, for the promotion score; NULL:
-				 set none */
-	bool during_migration; /* dual_primary=during_migration: see disk_dual.h */
-	const char *promoting; /* notify: the nodes that are about to be promoted, blank-separated;
-				  NULL: not told */
-	bool probe; /* Pacemaker's probe: report the true role, and set the score again */
+	const char *instance; /* Pacemaker's resource ID; NULL outside the cluster */
+	bool during_migration; /* dual_primary=during_migration */
+	const char *promoting; /* notify: the nodes to be promoted, space-separated, or NULL */
+	bool probe; /* the monitor is a probe */
 	struct ferry_deadline deadline;
 };
 
-/* Bring the resource up, create closed gates once its disks are attached, wait a little for the
- * peers and for a short resync, and set the promotion score. */
+/*
+ * Bring the resource up, create closed gates, wait briefly for the peers and for a resync, and set
+ * the promotion score.
+ */
 int disk_start(const struct disk_opts *opts, struct ferry_error *err);
-/* Remove the gates, take the resource down, remove the score. Fails if an open gate is in use. A
- * closed gate that a held guest still has open stays: it leads nowhere. */
+
+/*
+ * Remove the gates, take the resource down, and delete the score. Fails if an open gate is in use.
+ * A closed gate that is in use by a held guest remains.
+ */
 int disk_stop(const struct disk_opts *opts, struct ferry_error *err);
-/* Waits up to half a minute for a running resync to this disk, and refuses it if it is still
- * Inconsistent or Outdated, before asking the kernel. Afterwards checks that the role is Primary
- * and every local disk UpToDate; if not, demotes again and fails. Never uses --force. */
+
+/*
+ * Promote, never by force. Waits up to 30 s for an incoming resync, and refuses an Inconsistent or
+ * Outdated disk. Demotes again and fails unless every local disk ends up UpToDate.
+ */
 int disk_promote(const struct disk_opts *opts, struct ferry_error *err);
-/* Promote for an early hand-off (handoff.h), ahead of Pacemaker: only if the peer is connected,
- * Secondary and as up to date as this disk. *ret_state: the resource before its promotion. */
+
+/*
+ * Promote for an early handoff (handoff_file.h). The peer must be connected, Secondary and
+ * UpToDate. *RET_STATE is the state before the promotion.
+ */
 int disk_promote_early(const struct disk_opts *opts, struct drbd_state *ret_state,
 		       struct ferry_error *err);
-/* Demote. Fails, naming the gate, if one is still open. */
+
+/* Fails with -EBUSY if a gate is open. */
 int disk_demote(const struct disk_opts *opts, struct ferry_error *err);
-/* Demote a disk that was promoted ahead of Pacemaker and that Pacemaker has not confirmed since:
- * nobody else would demote it. */
+
+/* Undo an early promotion that Pacemaker has not confirmed, and so would never undo itself. */
 int disk_demote_unconfirmed(const struct disk_opts *opts, struct ferry_error *err);
-/* *ret_code: 0 Secondary, 8 Primary, 7 not up, whatever the state of the peer. 190 and 191 instead
- * of 0 and 8, with the reason in ERR, only in an idle cluster: Pacemaker has not confirmed an early
- * hand-off, or two nodes stay Primary. 1 (9 on a Primary): a gate device is foreign, or a disk has
- * failed or was detached. Creates missing gates; updates the promotion score and node attribute. */
+
+/*
+ * Set *RET_CODE to OCF_SUCCESS, OCF_RUNNING_PROMOTED or OCF_NOT_RUNNING, regardless of the peer.
+ * If an idle cluster has an unconfirmed handoff or two Primaries, the code is a degraded one, with
+ * the reason in ERR. A foreign gate and a failed or detached disk are errors (OCF_FAILED_PROMOTED
+ * on a Primary).
+ *
+ * Also creates missing gates, and updates the promotion score and the redundancy attribute.
+ */
 int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state *ret_state,
 		 struct ferry_error *err);
-/* LEVEL 0: parameters alone; 10: configuration and host as well. */
+
+/* LEVEL is OCF_CHECK_LEVEL. DRBD's configuration and the host are checked from 10 on. */
 int disk_validate(const struct disk_opts *opts, int level, struct ferry_error *err);
-/* Pacemaker's notification of a peer's change: set the score again; with DURING_MOVE, also allow or
- * forbid two Primaries. TYPE_OP is "post-promote" and so on. */
-int disk_notify(const struct disk_opts *opts, const char *type_op, struct ferry_error *err);
 
-/* Promotion score by disk state: DISK_SCORE_UPTODATE if every local disk is UpToDate;
- * DISK_SCORE_CONSISTENT if one is only Consistent and no peer is connected (offered only while the
- * peer's node is a member of the cluster); else none (-1). All UpToDate nodes get the same score,
- * or the guest would be pulled back when a move's constraint is cleared.
- * doc/examples/single-primary.crm relies on the value 10000, and gives the guest a greater
- * stickiness. */
+/* Handle a NOTIFICATION such as "post-promote": update the score and allow-two-primaries. */
+int disk_notify(const struct disk_opts *opts, const char *notification, struct ferry_error *err);
+
+/*
+ * Every local disk is UpToDate. The role must not matter, or clearing the constraint of "crm
+ * resource move" would pull the guest back. The guest's stickiness in
+ * doc/examples/single-primary.crm must exceed this value.
+ */
 #define DISK_SCORE_UPTODATE 10000
+
+/* A disk is only Consistent, and no peer is connected. */
 #define DISK_SCORE_CONSISTENT 10
+
+#define DISK_SCORE_NONE (-1)
+
+/* The promotion score by disk states alone. */
 int disk_score(const struct drbd_state *state);
-
-/* ---- internal to the disk's actions ---- */
-
-/* All that would keep the resource CONF from starting on this node. Loads DRBD's module. */
-int disk_check_host(const struct disk_opts *opts, const struct drbd_conf *conf,
-		    struct ferry_error *err);
-/* A score that cannot be set now is set by the next monitor: no reason to fail an action. */
-void disk_set_score(const struct disk_opts *opts, int score);
-/* Is another node of the resource's configuration a member of the cluster? True if that is not
- * known. */
-bool disk_peer_is_member(const struct disk_opts *opts, const struct drbd_conf *conf);
-/* disk_score(), but none (-1), with a log message, if an absent peer may have newer data and DRBD's
- * fencing would refuse the promotion. */
-int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state);
-/* Set the score that STATE deserves. TYPE_OP as in disk_notify(), "" for no notification. */
-void disk_update_score(const struct disk_opts *opts, const struct drbd_state *state,
-		       const char *type_op);
-/* Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log its changes.
- * STATE is NULL for a resource that is down. */
-void disk_report_redundancy(const struct disk_opts *opts, const struct drbd_state *state);
-/* A disk that has failed or was detached is an error. */
-int disk_check(const struct drbd_state *state, struct ferry_error *err);

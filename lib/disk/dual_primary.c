@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "lib/disk/dual_primary.h"
-
+/*
+ * dual_primary=during_migration: sets DRBD's allow-two-primaries for the duration of a migration.
+ * The state machine is in lib/drbd/dual.h.
+ */
 #include <errno.h>
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
+#include "lib/disk/disk_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
 #include "lib/drbd/dual_file.h"
@@ -12,7 +15,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-static bool two_primaries(const struct drbd_state *state)
+static bool has_two_primaries(const struct drbd_state *state)
 {
 	return state->role == DRBD_PRIMARY && drbd_any_peer_primary(state);
 }
@@ -25,123 +28,126 @@ static bool all_connected(const struct drbd_state *state)
 	return state->npeers > 0;
 }
 
-/* Is the node of a disconnected peer a member? DRBD 8.4 does not name its peers: then any other
- * node of the resource counts. */
+/*
+ * Whether a disconnected peer is a cluster member. DRBD 8.4 does not name its peers, so there any
+ * other node of the resource counts.
+ */
 static bool lost_peer_is_member(const struct disk_opts *opts, const struct drbd_state *state)
 {
-	struct cluster_membership view;
+	struct cluster_membership membership;
 	struct drbd_conf conf;
 
 	if (drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) < 0)
 		return true;
-	if (drbd_module_major() == 8 || cluster_get_membership(opts->deadline, &view, NULL) < 0)
+	if (drbd_module_major() == 8 ||
+	    cluster_get_membership(opts->deadline, &membership, NULL) < 0)
 		return disk_peer_is_member(opts, &conf);
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (!state->peers[i].connected &&
-		    cluster_has_host(&view, state->peers[i].name, opts->deadline))
+		    cluster_has_host(&membership, state->peers[i].name, opts->deadline))
 			return true;
 	return false;
 }
 
-static enum dual_event event_of(const struct disk_opts *opts, const struct drbd_state *state,
-				bool idle)
+static enum dual_event monitor_event(const struct disk_opts *opts, const struct drbd_state *state,
+				     bool idle)
 {
-	if (two_primaries(state))
+	if (has_two_primaries(state))
 		return idle ? DUAL_EV_TWO_IDLE : DUAL_EV_TWO_BUSY;
 	if (all_connected(state))
 		return idle ? DUAL_EV_ONE_IDLE : DUAL_EV_ONE_BUSY;
 	return lost_peer_is_member(opts, state) ? DUAL_EV_DISCONNECTED : DUAL_EV_PEER_LOST;
 }
 
-/* A record that cannot be read is as good as none. */
-static void recall(const struct disk_opts *opts, struct dual_window *w)
+/* An unreadable record counts as none. */
+static void window_load(const struct disk_opts *opts, struct dual_window *window)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (dual_file_read(opts->resource, w, &why) == 0)
+	if (dual_file_read(opts->resource, window, &cause) == 0)
 		return;
-	log_warning("%s", why.text);
-	*w = (struct dual_window){ .state = DUAL_CLOSED };
+	log_warning("%s", cause.text);
+	*window = (struct dual_window){ .state = DUAL_CLOSED };
 }
 
-static void remember(const struct disk_opts *opts, const struct dual_window *w)
+static void window_save(const struct disk_opts *opts, const struct dual_window *window)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (dual_file_write(opts->resource, w, &why) < 0)
-		log_warning("%s", why.text);
+	if (dual_file_write(opts->resource, window, &cause) < 0)
+		log_warning("%s", cause.text);
 }
 
-static void tell_window(const struct disk_opts *opts, const struct dual_window *w, const char *how)
+static void log_window_closed(const struct disk_opts *opts, const struct dual_window *window,
+			      const char *reason)
 {
-	long long ms = (long long)(now_ms() - w->since);
+	long long ms = (long long)(now_ms() - window->since);
 
-	trace_event("dual-primary-cleared", "%s after %lld ms, %s", opts->resource, ms, how);
-	log_info("%s: two Primaries were allowed here for %lld ms (%s)", opts->resource, ms, how);
+	trace_event("dual-primary-cleared", "%s after %lld ms, %s", opts->resource, ms, reason);
+	log_info("%s: two Primaries were allowed for %lld ms (%s)", opts->resource, ms, reason);
 }
 
-static int apply(const struct disk_opts *opts, struct dual_window *w, enum dual_event ev,
-		 enum dual_action *ret_action, struct ferry_error *err)
+static int apply_event(const struct disk_opts *opts, struct dual_window *window,
+		       enum dual_event event, enum dual_action *ret_action, struct ferry_error *err)
 {
-	struct dual_transition st = dual_next(w->state, ev);
-	enum dual_state old = w->state;
-	int r = 0;
+	struct dual_transition transition = dual_next(window->state, event);
+	enum dual_state old = window->state;
+	int r;
 
-	*ret_action = st.action;
-	if (st.action == DUAL_ALLOW) {
-		/* Write the record first: after a crash in between, the kernel contradicts it, and
-		 * the kernel's word counts. */
+	*ret_action = transition.action;
+	if (transition.action == DUAL_ALLOW) {
+		/* Record first. After a crash in between, the kernel's state overrides it. */
 		if (old == DUAL_CLOSED)
-			w->since = now_ms();
-		w->state = st.next;
-		remember(opts, w);
+			window->since = now_ms();
+		window->state = transition.next;
+		window_save(opts, window);
 		r = drbd_two_primaries_set(opts->resource, true, opts->deadline, err);
-		if (r == 0)
-			trace_event("dual-primary-allowed", "%s", opts->resource);
-		return r;
+		if (r < 0)
+			return r;
+		trace_event("dual-primary-allowed", "%s", opts->resource);
+		return 0;
 	}
-	if (st.action == DUAL_CLEAR) {
+	if (transition.action == DUAL_CLEAR) {
 		r = drbd_two_primaries_set(opts->resource, false, opts->deadline, err);
 		if (r < 0)
 			return r;
-		tell_window(opts, w, "cleared here");
+		log_window_closed(opts, window, "cleared locally");
 	}
-	w->state = st.next;
-	if (w->state != old)
-		remember(opts, w);
+	window->state = transition.next;
+	if (window->state != old)
+		window_save(opts, window);
 	return 0;
 }
 
-/* Handle EV while the kernel allows two Primaries. */
-static int settle(const struct disk_opts *opts, enum dual_event ev, enum dual_action *ret_action,
-		  struct ferry_error *err)
+/* Handle EVENT while the kernel allows two Primaries. */
+static int handle_event(const struct disk_opts *opts, enum dual_event event,
+			enum dual_action *ret_action, struct ferry_error *err)
 {
-	struct dual_window w;
+	struct dual_window window;
 
-	recall(opts, &w);
-	if (w.state == DUAL_CLOSED) {
-		/* Allowed by the peer's notification a moment ago, or by hand: count the time from
-		 * now. */
-		w = (struct dual_window){ DUAL_ALLOWED, now_ms() };
-		remember(opts, &w);
+	window_load(opts, &window);
+	if (window.state == DUAL_CLOSED) {
+		/* Just set by the peer's notification, or manually: the window starts now. */
+		window = (struct dual_window){ DUAL_ALLOWED, now_ms() };
+		window_save(opts, &window);
 	}
-	return apply(opts, &w, ev, ret_action, err);
+	return apply_event(opts, &window, event, ret_action, err);
 }
 
 void disk_dual_reset(const struct disk_opts *opts)
 {
-	struct dual_window w;
+	struct dual_window window;
 
-	recall(opts, &w);
-	if (w.state == DUAL_CLOSED)
+	window_load(opts, &window);
+	if (window.state == DUAL_CLOSED)
 		return;
-	tell_window(opts, &w, "by the peer, or with the connection");
-	w.state = DUAL_CLOSED;
-	remember(opts, &w);
+	log_window_closed(opts, &window, "cleared by the peer or with the connection");
+	window.state = DUAL_CLOSED;
+	window_save(opts, &window);
 }
 
-/* Does the kernel allow two Primaries? If not, close the record. */
-static int look(const struct disk_opts *opts, bool *ret_allowed, struct ferry_error *err)
+/* Query allow-two-primaries, and close the recorded window if it is not set. */
+static int query_allowed(const struct disk_opts *opts, bool *ret_allowed, struct ferry_error *err)
 {
 	int r = drbd_two_primaries_get(opts->resource, opts->deadline, ret_allowed, err);
 
@@ -150,46 +156,49 @@ static int look(const struct disk_opts *opts, bool *ret_allowed, struct ferry_er
 	return r;
 }
 
-static int announced(const struct disk_opts *opts, const struct drbd_state *state,
-		     struct ferry_error *err)
+static int handle_pre_promote(const struct disk_opts *opts, const struct drbd_state *state,
+			      struct ferry_error *err)
 {
 	enum dual_action action;
-	struct dual_window w;
+	struct dual_window window;
 
 	if (!dual_second_primary(state, opts->promoting))
 		return 0;
-	/* If only one end allowed two Primaries, DRBD would not connect again; and disconnected
-	 * Primaries would diverge. */
+	/*
+	 * DRBD does not reconnect if the nodes disagree about the option, and disconnected
+	 * Primaries would diverge.
+	 */
 	if (!all_connected(state))
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "'%s' is not connected to its peer: two Primaries are not allowed",
+				 "%s: not connected to its peer; cannot allow two Primaries",
 				 opts->resource);
-	recall(opts, &w);
-	return apply(opts, &w, DUAL_EV_PRE_PROMOTE, &action, err);
+	window_load(opts, &window);
+	return apply_event(opts, &window, DUAL_EV_PRE_PROMOTE, &action, err);
 }
 
-int disk_dual_notify(const struct disk_opts *opts, const char *type_op,
+int disk_dual_notify(const struct disk_opts *opts, const char *notification,
 		     const struct drbd_state *state, struct ferry_error *err)
 {
-	enum dual_event ev = DUAL_EV_ENDED;
+	enum dual_event event = DUAL_EV_ENDED;
 	enum dual_action action;
 	bool allowed;
 	int r;
 
-	if (strcmp(type_op, "pre-promote") == 0)
-		return announced(opts, state, err);
-	if (strcmp(type_op, "post-promote") == 0)
-		ev = DUAL_EV_ONE_BUSY;
-	else if (strcmp(type_op, "post-demote") != 0 && strcmp(type_op, "post-stop") != 0 &&
-		 strcmp(type_op, "pre-start") != 0)
+	if (strcmp(notification, "pre-promote") == 0)
+		return handle_pre_promote(opts, state, err);
+	if (strcmp(notification, "post-promote") == 0)
+		event = DUAL_EV_ONE_BUSY;
+	else if (strcmp(notification, "post-demote") != 0 &&
+		 strcmp(notification, "post-stop") != 0 && strcmp(notification, "pre-start") != 0)
 		return 0;
-	r = look(opts, &allowed, err);
+	r = query_allowed(opts, &allowed, err);
 	if (r < 0 || !allowed)
 		return r;
-	return settle(opts, two_primaries(state) ? DUAL_EV_TWO_BUSY : ev, &action, err);
+	return handle_event(opts, has_two_primaries(state) ? DUAL_EV_TWO_BUSY : event, &action,
+			    err);
 }
 
-static bool is_held(const struct drbd_state *state, char *buf, size_t size)
+static bool find_holder(const struct drbd_state *state, char *buf, size_t size)
 {
 	for (unsigned int i = 0; i < state->nvolumes; i++)
 		if (blockdev_holder(DRBD_BLOCK_MAJOR, (unsigned int)state->volumes[i].minor, buf,
@@ -198,60 +207,43 @@ static bool is_held(const struct drbd_state *state, char *buf, size_t size)
 	return false;
 }
 
-static void offer(const struct disk_opts *opts, const struct drbd_state *state, int quality,
-		  bool held, bool idle, bool stopped)
+/* This contacts the DC, so call it only while two Primaries are allowed. */
+static bool query_idle(const struct disk_opts *opts)
 {
-	int score = dual_score(state, quality, held, idle, stopped);
-
-	if (score != DUAL_SCORE_KEEP)
-		disk_set_score(opts, score);
-}
-
-void disk_dual_update_score(const struct disk_opts *opts, const struct drbd_state *state,
-			    int quality, const char *type_op)
-{
-	offer(opts, state, quality, false, false, strcmp(type_op, "post-stop") == 0);
-}
-
-/* Asks the cluster's controller, so call it only if two Primaries are still allowed. */
-static bool is_idle(const struct disk_opts *opts)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	bool idle = false;
 
-	if (cluster_is_idle(opts->deadline, &idle, &why) < 0)
-		log_warning("%s: nobody says whether a move is under way, so two Primaries stay "
-			    "allowed for now: %s",
-			    opts->resource, why.text);
+	if (cluster_is_idle(opts->deadline, &idle, &cause) < 0)
+		log_warning("%s: cluster state unknown, so two Primaries remain allowed: %s",
+			    opts->resource, cause.text);
 	return idle;
 }
 
-bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *state, int quality,
+bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *state, int base_score,
 		       struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	enum dual_action action = DUAL_NOTHING;
-	bool allowed = false, idle = false, held = false;
+	bool allowed = false, idle = false, in_use = false;
 	char holder[200] = "";
-	int r = look(opts, &allowed, &why);
+	int r = query_allowed(opts, &allowed, &cause);
 
 	if (r == 0 && allowed) {
-		idle = is_idle(opts);
-		r = settle(opts, event_of(opts, state, idle), &action, &why);
+		idle = query_idle(opts);
+		r = handle_event(opts, monitor_event(opts, state, idle), &action, &cause);
 	}
 	if (r < 0)
-		log_warning("%s: %s; the next monitor tries again", opts->resource, why.text);
-	if (two_primaries(state))
-		held = is_held(state, holder, sizeof holder);
-	offer(opts, state, quality, held, idle, false);
+		log_warning("%s: %s; the next monitor tries again", opts->resource, cause.text);
+	if (has_two_primaries(state))
+		in_use = find_holder(state, holder, sizeof holder);
+	disk_set_score(opts, dual_score(state, base_score, in_use, idle, false));
 	if (action != DUAL_REPORT)
 		return false;
 	error_clear(err);
 	error_set(err, OCF_DEGRADED_PROMOTED, 0,
-		  "'%s' is Primary on two nodes though no move is under way (here held open by "
-		  "%s): a migration has failed, or something else has the device open on the node "
-		  "that the guest has left; see crm_mon, and man ferry-drbd, TWO PRIMARIES DURING "
-		  "A MOVE",
-		  opts->resource, held ? holder : "nobody");
+		  "%s: Primary on two nodes outside a migration (local holder: %s); "
+		  "a migration failed, or the device is still open on its source; "
+		  "see crm_mon and ferry-drbd(8), DUAL-PRIMARY MIGRATION",
+		  opts->resource, in_use ? holder : "none");
 	return true;
 }

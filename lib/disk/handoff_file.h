@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The record of what an early hand-off has done on this node ahead of Pacemaker:
- * /run/ferry/drbd/RESOURCE.{disk,gate}-handoff. Like DRBD's roles and the gate's tables, it does
- * not survive a reboot.
+ * Records of what an early handoff has changed on this node before Pacemaker's own action:
+ * /run/ferry/drbd/RESOURCE.{disk,gate}-handoff. Like DRBD roles and gates, they are lost at reboot.
  *
- * While a record exists, Pacemaker still believes in the state before the hand-off: its own action
- * has yet to confirm the change. Until then a recurring monitor reports what Pacemaker believes,
- * because the real state would count as a failure. If HANDOFF_FRESH_MS have passed, the cluster is
- * idle, and the change is still not confirmed, the monitor reports "degraded". A busy cluster may
- * take long to confirm: a new transition waits for all actions in progress, such as another guest's
- * move. A probe reports the real state, and Pacemaker accepts that.
+ * While a record exists, a recurring monitor reports the state that Pacemaker expects, because the
+ * actual state would count as a failure. A probe reports the actual state.
  *
- * A move that is turned back undoes the change before Pacemaker has learned of it. Then Pacemaker's
- * belief is true again, and the record is removed, never replaced by its opposite.
+ * The monitor reports "degraded" if the record is older than HANDOFF_FRESH_MS and the cluster is
+ * idle. A busy cluster may take much longer to confirm the change, since a new transition waits for
+ * all pending actions, such as another guest's migration.
+ *
+ * A reversed migration restores the state that Pacemaker expects. It therefore deletes the record
+ * instead of recording the opposite change.
  */
 #pragma once
 
@@ -21,31 +20,35 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
-#define HANDOFF_FRESH_MS \
-	60000 /* Pacemaker usually confirms a hand-off within a second: until this age of the \
-		 record the cluster is not asked */
+/* Pacemaker usually confirms a handoff within a second. */
+#define HANDOFF_FRESH_MS 60000
 
 enum handoff_object { HANDOFF_DISK, HANDOFF_GATE };
+
 enum handoff {
-	HANDOFF_NONE, /* Pacemaker's belief is true */
-	HANDOFF_RELEASED, /* demoted or closed, while Pacemaker believes it promoted or open */
-	HANDOFF_ACQUIRED, /* promoted or opened, while Pacemaker believes it is not */
+	HANDOFF_NONE,
+	HANDOFF_RELEASED, /* demoted or closed */
+	HANDOFF_ACQUIRED, /* promoted or opened */
 };
 
-/* *ret_fresh (may be NULL): Pacemaker may still confirm the change, so a monitor need not report
- * it. An unreadable record counts as none. */
-enum handoff handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh);
-/* Call this before doing H ahead of Pacemaker: it records H, unless the opposite is recorded. */
-int handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
-		       struct ferry_error *err);
-/* Call this after H was done: if H has undone the recorded opposite, Pacemaker's belief is true
- * again, and the record is removed. */
-void handoff_file_done(enum handoff_object of, const char *resource, enum handoff h);
-/* Remove the record: Pacemaker has confirmed the change, or knows the real state. */
-void handoff_file_end(enum handoff_object of, const char *resource);
+/*
+ * Returns the unconfirmed change; an unreadable record counts as none. *RET_FRESH (optional) is
+ * true if Pacemaker can still be expected to confirm it. Finding that out may take seconds.
+ */
+enum handoff handoff_file_read(enum handoff_object object, const char *resource, bool *ret_fresh);
 
-/* Pacemaker may promote a disk at the very moment in which the guest's own action promotes or
- * demotes it. The second of them must see what the first has done, or a record would outlive its
- * time. The lock is held while the returned descriptor is open; -errno if it cannot be had by
- * DEADLINE. */
+/* Call before making CHANGE. Records it, unless its opposite is recorded. Returns 0 or -errno. */
+int handoff_file_begin(enum handoff_object object, const char *resource, enum handoff change,
+		       struct ferry_error *err);
+
+/* Call after making CHANGE. Deletes a record of its opposite. */
+void handoff_file_done(enum handoff_object object, const char *resource, enum handoff change);
+
+/* Delete the record, because Pacemaker knows the actual state now. */
+void handoff_file_end(enum handoff_object object, const char *resource);
+
+/*
+ * Serialize Pacemaker's promote action with role changes by the guest's actions; a race would leave
+ * a stale record. Returns a descriptor that holds the lock, -ETIMEDOUT, or another -errno.
+ */
 int handoff_file_lock(const char *resource, struct ferry_deadline deadline);

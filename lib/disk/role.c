@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Promote and demote. The guest is paused meanwhile, so no process is started without need. */
-#include "lib/disk/disk.h"
-
+/* The promote and demote actions. They add to migration downtime, so they avoid forking. */
 #include <errno.h>
 
+#include "lib/disk/disk_priv.h"
 #include "lib/disk/handoff_file.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
@@ -12,23 +11,27 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-/* How long DRBD's own events may take to report a successful promotion. */
-#define PROVED_MS 5000
-/* How long a promotion waits for a resync to this disk. */
-#define RESYNC_MS 30000
-/* While waiting for a Primary peer, keep half of the action's time in reserve, at most this. */
-#define PEER_SHARE 2
-#define PEER_MAX_MS 15000
-/* How long the news of the source's demotion may take to arrive. */
-#define LEFT_MS 2000
+/* For the DRBD event that confirms a promotion. */
+#define CONFIRM_TIMEOUT_MS 5000
 
-static int need_up(const struct disk_opts *opts, const struct drbd_state *state,
-		   struct ferry_error *err)
+/* For the DRBD event that reports the demotion of a migration's source. */
+#define RELEASE_TIMEOUT_MS 2000
+
+#define RESYNC_TIMEOUT_MS 30000
+
+/* Time left for the promotion after waiting for a peer or the lock; see deadline_reserve(). */
+#define RESERVE_SHARE 2
+#define RESERVE_MAX_MS 15000
+
+static int not_up_error(const struct disk_opts *opts, struct ferry_error *err)
 {
-	return state && state->exists
-		       ? 0
-		       : error_set(err, OCF_NOT_RUNNING, ENOENT,
-				   "DRBD resource '%s' is not up on this node", opts->resource);
+	return error_set(err, OCF_NOT_RUNNING, ENOENT, "DRBD resource '%s' is not up on this node",
+			 opts->resource);
+}
+
+static void watch_cleanup(struct drbd_watch **watch)
+{
+	drbd_watch_close(*watch);
 }
 
 static bool is_promoted(const struct drbd_state *state, void *arg)
@@ -37,7 +40,7 @@ static bool is_promoted(const struct drbd_state *state, void *arg)
 	return !state->exists || (state->role == DRBD_PRIMARY && drbd_all_uptodate(state));
 }
 
-static bool resync_over(const struct drbd_state *state, void *arg)
+static bool resync_done(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
 	return !state->exists || disk_score(state) >= 0 || !drbd_is_sync_target(state);
@@ -48,54 +51,61 @@ static bool resync_over(const struct drbd_state *state, void *arg)
  * resyncs its last writes to this disk. Refusing the promotion meanwhile would count as a failure,
  * and ban this disk until an administrator cleans up.
  */
-static void await_resync(const struct disk_opts *opts, struct drbd_watch *w,
-			 struct drbd_state *state)
+static void wait_for_resync(const struct disk_opts *opts, struct drbd_watch *watch,
+			    struct drbd_state *state)
 {
-	if (resync_over(state, NULL))
+	if (resync_done(state, NULL))
 		return;
 	trace_event("resync-awaited", "%s", opts->resource);
-	drbd_watch_until(w, resync_over, NULL, deadline_min(opts->deadline, RESYNC_MS), state,
-			 NULL);
+	drbd_watch_until(watch, resync_done, NULL, deadline_min(opts->deadline, RESYNC_TIMEOUT_MS),
+			 state, NULL);
 }
 
-static bool peer_let_go(const struct drbd_state *state, void *arg)
+static bool no_peer_is_primary(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
 	return !state->exists || !drbd_any_peer_primary(state);
 }
 
 /*
- * The early hand-off of a move that was then turned back may have left the peer Primary. The peer
- * demotes its disk once the guest has left it again.
+ * A reversed migration may have left the peer Primary after an early handoff. The peer demotes
+ * itself once the guest has left it.
  */
-static void await_peer(const struct disk_opts *opts, struct drbd_watch *w, struct drbd_state *state)
+static void wait_for_peer_demotion(const struct disk_opts *opts, struct drbd_watch *watch,
+				   struct drbd_state *state)
 {
-	if (opts->during_migration || peer_let_go(state, NULL))
+	if (opts->during_migration || no_peer_is_primary(state, NULL))
 		return;
 	trace_event("peer-awaited", "%s", opts->resource);
-	drbd_watch_until(w, peer_let_go, NULL,
-			 deadline_reserve(opts->deadline, PEER_SHARE, PEER_MAX_MS), state, NULL);
+	drbd_watch_until(watch, no_peer_is_primary, NULL,
+			 deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS), state,
+			 NULL);
 }
 
-static int promote(const struct disk_opts *opts, struct drbd_watch *w, struct ferry_error *err)
+static int promote(const struct disk_opts *opts, struct drbd_watch *watch, struct ferry_error *err)
 {
 	struct drbd_state state;
 	char text[200];
-	int r = drbd_watch_until(w, NULL, NULL, opts->deadline, &state, err);
+	int r = drbd_watch_until(watch, NULL, NULL, opts->deadline, &state, err);
 
-	if (r == 0)
-		r = need_up(opts, &state, err);
-	/* DRBD 8.4 reports the highest role of all volumes. With several, an earlier promotion may
-	 * have been killed half-way, so go on. */
-	if (r < 0 || (is_promoted(&state, NULL) && state.nvolumes == 1))
+	if (r < 0)
 		return r;
-	await_resync(opts, w, &state);
-	await_peer(opts, w, &state);
+	if (!state.exists)
+		return not_up_error(opts, err);
+	/*
+	 * DRBD 8.4 reports the highest role of all volumes. With several volumes, an interrupted
+	 * promotion may have left some Secondary.
+	 */
+	if (is_promoted(&state, NULL) && state.nvolumes == 1)
+		return 0;
+
+	wait_for_resync(opts, watch, &state);
+	wait_for_peer_demotion(opts, watch, &state);
 	if (disk_score(&state) < 0) {
 		drbd_redundancy_text(&state, text, sizeof text);
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "DRBD resource '%s' is not promoted here: its disk is not up to "
-				 "date (%s); wait for the resync, or promote the other node",
+				 "%s: cannot promote: disk is not up to date (%s); "
+				 "wait for the resync, or promote the other node",
 				 opts->resource, text);
 	}
 	r = drbd_primary(&state, opts->deadline, err);
@@ -106,121 +116,139 @@ static int promote(const struct disk_opts *opts, struct drbd_watch *w, struct fe
 		return r;
 	}
 	/* The kernel's success is not enough: it also promotes a SyncTarget. */
-	r = drbd_watch_until(w, is_promoted, NULL, deadline_min(opts->deadline, PROVED_MS), &state,
-			     NULL);
+	r = drbd_watch_until(watch, is_promoted, NULL,
+			     deadline_min(opts->deadline, CONFIRM_TIMEOUT_MS), &state, NULL);
 	if (r == 0 && state.exists)
 		return 0;
 	r = error_set(err, OCF_ERR_GENERIC, EIO,
-		      "DRBD resource '%s' was promoted, but is %s with a disk that is not up to "
-		      "date: demoted again",
+		      "%s: disk is not up to date after promotion (role %s); demoted again",
 		      opts->resource, drbd_role_name(state.role));
 	drbd_secondary(&state, opts->deadline, NULL);
 	return r;
 }
 
-/* Has the source handed its disk over, or is nothing left to wait for? */
-static bool is_left(const struct drbd_state *state, void *arg)
+/* Also true if there is nothing to wait for. */
+static bool source_has_released(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
 	return !state->exists || state->role == DRBD_PRIMARY ||
 	       (drbd_fully_redundant(state) && !drbd_any_peer_primary(state));
 }
 
-/* If the lock cannot be had, the action goes on without it. */
-static int lock(const struct disk_opts *opts)
+/* Callers continue without the lock if this fails. */
+static int lock_role(const struct disk_opts *opts)
 {
 	return handoff_file_lock(opts->resource,
-				 deadline_reserve(opts->deadline, PEER_SHARE, PEER_MAX_MS));
+				 deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS));
 }
 
 int disk_promote_early(const struct disk_opts *opts, struct drbd_state *ret_state,
 		       struct ferry_error *err)
 {
-	ferry_autoclose int locked = lock(opts);
-	struct drbd_watch *w = NULL;
+	ferry_autoclose int lock_fd = lock_role(opts);
+	ferry_cleanup(watch_cleanup) struct drbd_watch *watch = NULL;
 	char text[200];
-	bool ahead;
-	int r = drbd_watch_open(opts->resource, &w, err);
+	int r = drbd_watch_open(opts->resource, &watch, err);
 
-	(void)locked; /* held until this function returns */
-	if (r == 0)
-		r = drbd_watch_until(w, is_left, NULL, deadline_min(opts->deadline, LEFT_MS),
-				     ret_state, err);
+	(void)lock_fd;
+	if (r < 0)
+		return r;
+	r = drbd_watch_until(watch, source_has_released, NULL,
+			     deadline_min(opts->deadline, RELEASE_TIMEOUT_MS), ret_state, err);
 	if (r == -ETIMEDOUT) {
 		drbd_redundancy_text(ret_state, text, sizeof text);
 		error_context(err, "%s", text[0] ? text : "the peer is still Primary");
 	}
-	/* No record for a disk that is Primary already: Pacemaker believes it to be. */
-	ahead = r == 0 && ret_state->role != DRBD_PRIMARY;
-	if (ahead)
-		r = handoff_file_begin(HANDOFF_DISK, opts->resource, HANDOFF_ACQUIRED, err);
-	if (r == 0)
-		r = promote(opts, w, err);
-	if (r == 0 && ahead)
-		handoff_file_done(HANDOFF_DISK, opts->resource, HANDOFF_ACQUIRED);
-	drbd_watch_close(w);
-	return r;
+	if (r < 0)
+		return r;
+
+	/* The role does not change, so there is nothing to record. */
+	if (ret_state->role == DRBD_PRIMARY)
+		return promote(opts, watch, err);
+
+	r = handoff_file_begin(HANDOFF_DISK, opts->resource, HANDOFF_ACQUIRED, err);
+	if (r < 0)
+		return r;
+	r = promote(opts, watch, err);
+	if (r < 0)
+		return r;
+	handoff_file_done(HANDOFF_DISK, opts->resource, HANDOFF_ACQUIRED);
+	return 0;
 }
 
 int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 {
-	ferry_autoclose int locked = lock(opts);
-	struct drbd_watch *w = NULL;
+	ferry_autoclose int lock_fd = lock_role(opts);
+	struct drbd_watch *watch = NULL;
 	int r;
 
-	(void)locked;
+	(void)lock_fd;
 	if (drbd_module_major() == -ENODEV)
-		return need_up(opts, NULL, err);
-	r = drbd_watch_open(opts->resource, &w, err);
-	if (r == 0)
-		r = promote(opts, w, err);
-	drbd_watch_close(w);
-	if (r == 0)
-		handoff_file_end(HANDOFF_DISK, opts->resource);
-	/* The guest is about to arrive, and has not opened the device yet. It must not be sent away
-	 * for that, so set the score of a node that has the guest. */
-	if (r == 0 && opts->during_migration)
+		return not_up_error(opts, err);
+	r = drbd_watch_open(opts->resource, &watch, err);
+	if (r < 0)
+		return r;
+	r = promote(opts, watch, err);
+	drbd_watch_close(watch);
+	if (r < 0)
+		return r;
+
+	handoff_file_end(HANDOFF_DISK, opts->resource);
+	/* The node must keep its role although the incoming guest has not opened the device yet. */
+	if (opts->during_migration)
 		disk_set_score(opts, DUAL_SCORE_PRIMARY);
-	return r;
+	return 0;
+}
+
+static int check_gates_closed(const char *resource, struct ferry_error *err)
+{
+	struct gate_device gates[DRBD_MAX_VOLUMES];
+	struct gate_info info;
+	unsigned int count = 0;
+	int r = gate_list(resource, gates, DRBD_MAX_VOLUMES, &count, err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < count; i++) {
+		r = gate_get_info(&gates[i], &info, err);
+		if (r < 0)
+			return r;
+		if (info.major != 0)
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "%s: cannot demote: gate %s is open; first run "
+					 "ferry-gate close --drbd-resource %s --domain GUEST",
+					 resource, gates[i].name, resource);
+	}
+	return 0;
 }
 
 int disk_demote(const struct disk_opts *opts, struct ferry_error *err)
 {
-	struct gate_device gates[DRBD_MAX_VOLUMES];
 	struct drbd_state state;
-	struct gate_info info;
-	unsigned int n = 0;
 	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
 
-	if (r == 0)
-		r = need_up(opts, &state, err);
-	if (r == 0 && state.role == DRBD_SECONDARY)
-		handoff_file_end(HANDOFF_DISK, opts->resource);
-	if (r < 0 || state.role == DRBD_SECONDARY)
+	if (r < 0)
 		return r;
-	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &n, err);
-	for (unsigned int i = 0; r == 0 && i < n; i++) {
-		r = gate_get_info(&gates[i], &info, err);
-		if (r == 0 && info.major != 0)
-			r = error_set(err, OCF_ERR_GENERIC, EBUSY,
-				      "DRBD resource '%s' is not demoted: its gate %s is open; "
-				      "close it first: ferry-gate close --drbd-resource %s "
-				      "--domain GUEST",
-				      opts->resource, gates[i].name, opts->resource);
-	}
-	if (r == 0)
+	if (!state.exists)
+		return not_up_error(opts, err);
+	if (state.role != DRBD_SECONDARY) {
+		r = check_gates_closed(opts->resource, err);
+		if (r < 0)
+			return r;
 		r = drbd_secondary(&state, opts->deadline, err);
-	if (r == 0)
-		handoff_file_end(HANDOFF_DISK, opts->resource);
-	return r;
+		if (r < 0)
+			return r;
+	}
+	handoff_file_end(HANDOFF_DISK, opts->resource);
+	return 0;
 }
 
 int disk_demote_unconfirmed(const struct disk_opts *opts, struct ferry_error *err)
 {
-	ferry_autoclose int locked = lock(opts);
+	ferry_autoclose int lock_fd = lock_role(opts);
 
-	(void)locked;
-	return handoff_file_read(HANDOFF_DISK, opts->resource, NULL) == HANDOFF_ACQUIRED
-		       ? disk_demote(opts, err)
-		       : 0;
+	(void)lock_fd;
+	if (handoff_file_read(HANDOFF_DISK, opts->resource, NULL) != HANDOFF_ACQUIRED)
+		return 0;
+	return disk_demote(opts, err);
 }

@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The promotion score: how fit this node's disk is to be Primary. */
+/* The promotion score of ocf:ferry:drbd. */
+#include <string.h>
+
 #include "lib/cluster/cluster.h"
-#include "lib/disk/dual_primary.h"
+#include "lib/disk/disk_priv.h"
 #include "lib/drbd/drbd.h"
+#include "lib/drbd/dual.h"
 #include "lib/util/log.h"
 
-#define IDLE_MS 8000 /* for the DC's answer */
+#define CONTROLLER_TIMEOUT_MS 8000
 
 int disk_score(const struct drbd_state *state)
 {
 	bool consistent = state->nvolumes > 0;
 
 	if (!state->exists)
-		return -1;
+		return DISK_SCORE_NONE;
 	if (drbd_all_uptodate(state))
 		return DISK_SCORE_UPTODATE;
 	for (unsigned int i = 0; i < state->nvolumes; i++)
@@ -21,29 +24,30 @@ int disk_score(const struct drbd_state *state)
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (state->peers[i].connected)
 			consistent = false;
-	return consistent ? DISK_SCORE_CONSISTENT : -1;
+	return consistent ? DISK_SCORE_CONSISTENT : DISK_SCORE_NONE;
 }
 
 void disk_set_score(const struct disk_opts *opts, int score)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (opts->instance &&
-	    cluster_set_promotion(opts->instance, score, opts->deadline, &why) < 0)
-		log_warning("%s", why.text);
+	if (!opts->instance || score == DUAL_SCORE_KEEP)
+		return;
+	if (cluster_set_promotion(opts->instance, score, opts->deadline, &cause) < 0)
+		log_warning("%s", cause.text);
 }
 
 bool disk_peer_is_member(const struct disk_opts *opts, const struct drbd_conf *conf)
 {
-	struct cluster_membership view;
-	unsigned int n = 0;
+	struct cluster_membership membership;
+	unsigned int members = 0;
 
 	if (!opts->instance || conf->nhosts == 0 ||
-	    cluster_get_membership(opts->deadline, &view, NULL) < 0)
-		return true; /* not known: then wait, and let the kernel refuse */
+	    cluster_get_membership(opts->deadline, &membership, NULL) < 0)
+		return true; /* safe: a start waits, and the kernel can still refuse to promote */
 	for (unsigned int i = 0; i < conf->nhosts; i++)
-		n += cluster_has_host(&view, conf->hosts[i], opts->deadline);
-	return n > 1;
+		members += cluster_has_host(&membership, conf->hosts[i], opts->deadline);
+	return members > 1;
 }
 
 /*
@@ -60,12 +64,12 @@ int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state
 	if (opts->instance && score == DISK_SCORE_CONSISTENT &&
 	    drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) == 0 &&
 	    !disk_peer_is_member(opts, &conf)) {
-		log_warning("%s: the disk here is Consistent, but its peer is neither connected "
-			    "nor a member of the cluster, and may have newer data: not offered for "
-			    "promotion; start the peer's node, or if it is lost for good, see man "
-			    "ferry-drbd, A NODE THAT COMES UP ALONE",
+		log_warning("%s: not promotable: the disk is only Consistent, and the peer is "
+			    "offline and may have newer data; start the peer, or if it is lost, "
+			    "see "
+			    "ferry-drbd(8), A NODE THAT COMES UP ALONE",
 			    opts->resource);
-		score = -1;
+		score = DISK_SCORE_NONE;
 	}
 	return score;
 }
@@ -80,16 +84,19 @@ static bool peer_may_start(const struct disk_opts *opts)
 	bool idle = false;
 
 	return opts->instance &&
-	       (cluster_is_idle(deadline_min(opts->deadline, IDLE_MS), &idle, NULL) < 0 || !idle);
+	       (cluster_is_idle(deadline_min(opts->deadline, CONTROLLER_TIMEOUT_MS), &idle, NULL) <
+			0 ||
+		!idle);
 }
 
 void disk_update_score(const struct disk_opts *opts, const struct drbd_state *state,
-		       const char *type_op)
+		       const char *notification)
 {
+	const bool peer_stopped = strcmp(notification, "post-stop") == 0;
 	int score = disk_base_score(opts, state);
 
 	if (opts->during_migration)
-		disk_dual_update_score(opts, state, score, type_op);
+		disk_set_score(opts, dual_score(state, score, false, false, peer_stopped));
 	else if (score != DISK_SCORE_CONSISTENT || !peer_may_start(opts))
 		disk_set_score(opts, score);
 }

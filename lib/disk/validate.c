@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a start of the disk needs of this node. Start and validate share these checks. */
+/* The host checks of ocf:ferry:drbd, shared by start and validate-all. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "lib/disk/disk.h"
+#include "lib/disk/disk_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/gate/gate.h"
@@ -30,7 +30,7 @@ static int check_gate_name(const char *resource, int volume, struct ferry_error 
 	if (r < 0 || info.state != GATE_FOREIGN)
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, EEXIST,
-			 "/dev/mapper/%s is not Ferry's (%s): remove or rename it", gate.name,
+			 "/dev/mapper/%s: not a Ferry gate (%s); remove or rename it", gate.name,
 			 info.why);
 }
 
@@ -44,52 +44,51 @@ static int check_minor(const struct disk_opts *opts, int minor, struct ferry_err
 	    strcmp(owner, opts->resource) == 0)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
-			 "/dev/drbd%d belongs to DRBD resource %s: "
-			 "give %s another minor",
-			 minor, owner, opts->resource);
+			 "/dev/drbd%d belongs to DRBD resource %s; give %s another minor", minor,
+			 owner, opts->resource);
 }
 
 static void check_backing_device(const struct disk_opts *opts, const char *disk, int volume,
-				 bool metadata, struct findings *findings)
+				 bool check_metadata, struct findings *findings)
 {
 	ferry_autoclose int fd = open(disk, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	uint64_t bytes;
-	int block;
+	int block_size;
 
-	if (fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0 || ioctl(fd, BLKSSZGET, &block) < 0) {
-		int err = errno == ENOTTY ? ENOTBLK : errno;
+	if (fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0 ||
+	    ioctl(fd, BLKSSZGET, &block_size) < 0) {
+		int errnum = errno == ENOTTY ? ENOTBLK : errno;
 
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, err,
-			  "disk '%s' of %s/%d: %s; create "
-			  "or activate it",
-			  disk, opts->resource, volume, strerror(err));
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, errnum,
+			  "disk '%s' of %s/%d: %s; create or activate it", disk, opts->resource,
+			  volume, strerror(errnum));
 		return;
 	}
 	if (!opts->during_migration)
-		gate_check_limits(disk, volume, bytes, (unsigned int)block,
+		gate_check_limits(disk, volume, bytes, (unsigned int)block_size,
 				  findings_next(findings));
-	if (metadata)
+	if (check_metadata)
 		drbd_files_check_metadata(opts->resource, volume, opts->deadline,
 					  findings_next(findings));
 }
 
 /* A start only warns: a cluster that is being upgraded must still be able to run its guests. */
-static void check_handlers(const struct drbd_conf *conf, bool validating, struct findings *all)
+static void check_handlers(const struct drbd_conf *conf, bool validating, struct findings *errors)
 {
-	struct findings warnings = FINDINGS_INIT, *f = validating ? all : &warnings;
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct findings warnings = FINDINGS_INIT, *findings = validating ? errors : &warnings;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	char program[sizeof conf->fence_peer];
 
 	snprintf(program, sizeof program, "%.*s", (int)strcspn(conf->fence_peer, " \t;&|<>"),
 		 conf->fence_peer);
 	if (program[0] == '/' && access(program, X_OK) < 0)
-		error_set(findings_next(f), OCF_ERR_INSTALLED, ENOENT,
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENOENT,
 			  "DRBD resource %s: fence-peer handler %s is not installed; "
 			  "use " FERRY_SBINDIR "/ferry-fence",
 			  conf->resource, program);
-	drbd_conf_handler_findings(conf, f);
-	if (findings_report(&warnings, &why) < 0)
-		log_warning("%s", why.text);
+	drbd_conf_handler_findings(conf, findings);
+	if (findings_report(&warnings, &cause) < 0)
+		log_warning("%s", cause.text);
 }
 
 static int check_host(const struct disk_opts *opts, const struct drbd_conf *conf, bool validating,
@@ -97,8 +96,8 @@ static int check_host(const struct disk_opts *opts, const struct drbd_conf *conf
 {
 	struct findings findings = FINDINGS_INIT;
 
-	drbd_load_module(opts->deadline,
-			 findings_next(&findings)); /* the rules depend on its version */
+	/* The rules depend on the module's version. */
+	drbd_load_module(opts->deadline, findings_next(&findings));
 	drbd_conf_findings(conf, drbd_module_major() >= 9, &findings);
 	check_handlers(conf, validating, &findings);
 	for (unsigned int i = 0; i < conf->nvolumes; i++) {
@@ -108,7 +107,7 @@ static int check_host(const struct disk_opts *opts, const struct drbd_conf *conf
 			check_gate_name(opts->resource, conf->volumes[i], findings_next(&findings));
 	}
 	if (drbd_address_missing(conf))
-		log_warning("%s: this node lacks the address %s: no replication until it is there",
+		log_warning("%s: this node lacks the address %s; no replication until it is added",
 			    opts->resource, conf->address);
 	return findings_report(&findings, err);
 }

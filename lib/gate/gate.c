@@ -7,30 +7,44 @@
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
 
-static int bring_open(const struct drbd_conf *conf, struct ferry_deadline deadline,
-		      struct ferry_error *err)
+static int set_all(const struct gate_set *gates, enum gate_goal goal,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < gates->n; i++) {
+		int r = gate_set_state(&gates->g[i], goal, deadline, err);
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+static int open_all(const struct drbd_conf *conf, struct ferry_deadline deadline,
+		    struct ferry_error *err)
 {
 	struct gate_set gates = { .n = 0 };
 	int r = gate_list_configured(conf, gates.g, &gates.n, err);
 
-	for (unsigned int i = 0; r == 0 && i < gates.n; i++)
-		r = gate_set_state(&gates.g[i], GATE_WANT_OPEN, deadline, err);
-	return r;
+	if (r < 0)
+		return r;
+	return set_all(&gates, GATE_WANT_OPEN, deadline, err);
 }
 
 int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	int r = bring_open(conf, deadline, err);
+	int r = open_all(conf, deadline, err);
 
 	if (r == -ERANGE) {
 		error_clear(err);
 		r = gate_resize(conf, true, deadline, err);
-		if (r == 0)
-			r = bring_open(conf, deadline, err);
+		if (r < 0)
+			return r;
+		r = open_all(conf, deadline, err);
 	}
-	if (r == 0)
-		trace_event("gate-opened", "%s", conf->resource);
-	return r;
+	if (r < 0)
+		return r;
+	trace_event("gate-opened", "%s", conf->resource);
+	return 0;
 }
 
 int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_deadline deadline,
@@ -50,12 +64,12 @@ int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_de
 	return owner_disk_check_space(conf->minors[0], reserve, deadline, err);
 }
 
-int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_left,
+int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_interrupted,
 		       struct ferry_error *err)
 {
 	struct gate_info info;
 
-	*ret_open = *ret_left = false;
+	*ret_open = *ret_interrupted = false;
 	for (unsigned int i = 0; i < gates->n; i++) {
 		int r = gate_get_info(&gates->g[i], &info, err);
 
@@ -64,7 +78,7 @@ int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_l
 		if (info.major != 0)
 			*ret_open = true;
 		else if (info.state == GATE_CLOSED_LOADED || info.state == GATE_CLOSED_SUSPENDED)
-			*ret_left = true;
+			*ret_interrupted = true;
 	}
 	return 0;
 }
@@ -72,16 +86,17 @@ int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_l
 int gate_close(const struct gate_opts *opts, struct ferry_error *err)
 {
 	struct gate_set gates = { .n = 0 };
-	bool open = false, left = false;
+	bool open = false, interrupted = false;
 	int r = gate_list(opts->resource, gates.g, DRBD_MAX_VOLUMES, &gates.n, err);
 
-	if (r == 0)
-		r = gate_find_unclosed(&gates, &open, &left, err);
-	if (r < 0 || (!open && !left))
+	if (r < 0)
 		return r;
-	for (unsigned int i = 0; r == 0 && i < gates.n; i++)
-		r = gate_set_state(&gates.g[i], GATE_WANT_CLOSED, opts->deadline, err);
-	if (r == 0)
-		trace_event("gate-closed", "%s", opts->resource);
-	return r;
+	r = gate_find_unclosed(&gates, &open, &interrupted, err);
+	if (r < 0 || (!open && !interrupted))
+		return r;
+	r = set_all(&gates, GATE_WANT_CLOSED, opts->deadline, err);
+	if (r < 0)
+		return r;
+	trace_event("gate-closed", "%s", opts->resource);
+	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* All gates of a DRBD resource together, without regard to the guest behind them. */
+/* Operations on all gates of a DRBD resource. They ignore the guest, and return 0 or -errno. */
 #pragma once
 
 #include <stdbool.h>
@@ -14,25 +14,29 @@ struct gate_set {
 
 struct gate_opts {
 	const char *resource;
-	const char *domain; /* the guest behind it; NULL: none is known */
+	const char *domain; /* the guest that uses the gates; NULL if unknown */
 	char found[NAME_SIZE]; /* storage for DOMAIN, see gate_find_guest() */
 	const char *hypervisor; /* libvirt URI */
 	const char *node; /* this node's name in the cluster */
-	bool probe; /* monitor: Pacemaker's probe, whose answer it will believe */
+	bool probe; /* the monitor is a probe */
 	struct ferry_deadline deadline;
 };
 
-/* Can VOLUME have a gate, if DEVICE (its DRBD or backing device) has these limits, in bytes? Else
- * OCF_ERR_INSTALLED: logical blocks other than 512, or no room for the stamp. */
+/*
+ * Check that DEVICE, the DRBD or backing device of VOLUME, has 512-byte logical blocks and space
+ * for the owner record. Fails with OCF_ERR_INSTALLED.
+ */
 int gate_check_limits(const char *device, int volume, uint64_t bytes, unsigned int logical_block,
 		      struct ferry_error *err);
 
-/* The gates of a resource: volumes, minors, sizes filled from configuration and sysfs; sizes less
- * the stamp's MiB on volume 0. Refuses what gate_check_limits() does. */
+/*
+ * Compute the gates that CONF needs, up to DRBD_MAX_VOLUMES, subject to gate_check_limits(). The
+ * gate of volume 0 excludes the owner record's area.
+ */
 int gate_list_configured(const struct drbd_conf *conf, struct gate_device *ret_gates,
-			 unsigned int *ret_n, struct ferry_error *err);
+			 unsigned int *ret_count, struct ferry_error *err);
 
-/* Open all gates of a resource that is Primary here. CONF: its volumes and minors. */
+/* Open all gates, resizing them if necessary. The resource must be Primary. */
 int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline,
 	      struct ferry_error *err);
 
@@ -40,25 +44,26 @@ int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline,
 int gate_close(const struct gate_opts *opts, struct ferry_error *err);
 
 /*
- * What gate_close() would have to do. *RET_OPEN: writes can still pass. *RET_LEFT: a closed device
- * is suspended, or has the table of an interrupted start loaded, which also holds DRBD's device.
+ * Find work for gate_close(). *RET_OPEN: writes can still pass. *RET_INTERRUPTED: a closed gate is
+ * suspended or has an inactive table, which may hold the DRBD device open.
  */
-int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_left,
+int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_interrupted,
 		       struct ferry_error *err);
 
-/* Fail if opening the gate of volume 0 would truncate the disk's content. For RESERVE, see
- * owner_disk_check_space(). */
+/*
+ * Fail if the gate of volume 0 would truncate the disk's content. For RESERVE, see
+ * owner_disk_check_space().
+ */
 int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_deadline deadline,
 		     struct ferry_error *err);
 
-/* The volume below this open gate has grown beyond it. */
+/* Whether the gate is open and its DRBD volume has grown. */
 bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *info);
 
 /*
- * Adapt stamp and gates to volumes that have grown. On the PRIMARY, move the stamp to the new end
- * of volume 0 and lengthen each gate that is too short, even under a running guest. On a Secondary,
- * lengthen closed gates that nobody has open, once the Primary has moved the stamp, so that an
- * arriving guest finds the right length.
+ * Extend the gates of volumes that have grown. The PRIMARY relocates the owner record first, and
+ * works under a running guest. Once it has done so, a Secondary extends its unused closed gates, so
+ * that an incoming guest sees the right size.
  */
 int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadline deadline,
 		struct ferry_error *err);

@@ -1,73 +1,368 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Brings a gate to its goal step by step: gate_next() chooses the step, this file takes it. */
+/* Changing a gate's state: the device-mapper operations that gate_next() selects. */
 #include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
 #include <inttypes.h>
-#include <stdio.h>
+#include <linux/fs.h>
 #include <string.h>
+#include <sys/ioctl.h>
 
-#include "lib/gate/device_priv.h"
+#include "lib/gate/device.h"
+#include "lib/gate/devmapper.h"
 #include "lib/util/blockdev.h"
+#include "lib/util/bounded.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-/* The kernel would accept a table that is longer than its device. */
-static int check_below(const struct gate_device *gate, struct ferry_error *err)
+/* No transition needs more than six operations, unless another process interferes. */
+#define OPERATIONS_MAX 10
+
+struct swap_args {
+	const struct gate_device *gate;
+	const struct gate_info *old;
+	enum gate_goal goal;
+};
+
+static int flush_device(const char *path, struct ferry_error *err)
 {
-	uint64_t below = 0;
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 || fsync(fd) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno,
+				 "cannot flush %s: %s; the guest's last writes may not be on disk",
+				 path, strerror(errno));
+	return 0;
+}
+
+/* Flush the gate at PATH, then its DRBD device. */
+static int flush_open_gate(const char *path, const struct gate_info *info, struct ferry_error *err)
+{
+	char lower[NAME_SIZE];
+
+	/* fsync() would block on a suspended gate. Its queued writes were never acknowledged. */
+	if (!info->suspended) {
+		int r = flush_device(path, err);
+
+		if (r < 0)
+			return r;
+	}
+	if (blockdev_path(info->major, info->minor, lower, sizeof lower) < 0)
+		return error_set(err, OCF_ERR_GENERIC, ENODEV,
+				 "%s: no device name in /sys/dev/block/%u:%u/uevent", path,
+				 info->major, info->minor);
+	return flush_device(lower, err);
+}
+
+/* Pages that were cached before the gate opened may be stale. */
+static int drop_caches(const char *path, struct ferry_error *err)
+{
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 || ioctl(fd, BLKFLSBUF, 0) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot drop the caches of %s: %s",
+				 path, strerror(errno));
+	return 0;
+}
+
+/* Runs under bounded(), because every call can block on I/O that DRBD has frozen. */
+static int swap_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct swap_args *args = arg;
+	const char *name = args->gate->name;
+	ferry_autofree char *path = g_strconcat("/dev/mapper/", name, NULL);
+	int r;
+
+	(void)reply;
+	if (args->goal != GATE_WANT_OPEN && args->old->major != 0) {
+		r = flush_open_gate(path, args->old, err);
+		if (r < 0)
+			return r;
+	}
+	/* This must be a flushing suspend, so that writes in flight complete. */
+	if (!args->old->suspended && args->old->sectors > 0) {
+		r = devmapper_suspend(name, err);
+		if (r < 0)
+			return r;
+	}
+	r = devmapper_resume(name, err);
+	if (r < 0)
+		return r;
+	return args->goal == GATE_WANT_OPEN ? drop_caches(path, err) : 0;
+}
+
+static int load_table(const struct gate_device *gate, const struct devmapper_table *table,
+		      struct ferry_error *err)
+{
+	int r = devmapper_load(gate->name, table, err);
+
+	if (r < 0)
+		return r;
+	trace_event("gate-loaded", "%s: %s %s, %" PRIu64 " sectors", gate->name, table->target,
+		    table->params, table->sectors);
+	return 0;
+}
+
+static int load_error_table(const struct gate_device *gate, uint64_t sectors,
+			    struct ferry_error *err)
+{
+	const struct devmapper_table table = { "error", "", sectors };
+
+	return load_table(gate, &table, err);
+}
+
+/* ERR already has the cause of the failure; add the state in which the gate is left. */
+static void recover_failed_swap(const struct gate_device *gate, struct ferry_deadline deadline,
+				struct ferry_error *err)
+{
+	struct gate_info info;
+	struct swap_args args = { gate, &info, GATE_WANT_CLOSED };
+
+	if (deadline_passed(deadline)) {
+		error_context(err, "%s may be left suspended until the next attempt", gate->name);
+		return;
+	}
+	if (gate_get_info(gate, &info, NULL) < 0 || info.state == GATE_FOREIGN || info.sectors == 0)
+		return;
+
+	/* The old table is still in service. */
+	if (!info.suspended) {
+		if (info.loaded)
+			devmapper_clear(gate->name, NULL);
+		return;
+	}
+
+	info.major = 0; /* skips the flush, which cannot pass a suspended device */
+	if (load_error_table(gate, info.sectors, NULL) < 0 ||
+	    bounded("closing the gate", swap_in_child, &args, NULL, 0, deadline, NULL) < 0)
+		error_context(err, "%s is left suspended", gate->name);
+	else
+		error_context(err, "%s was closed again", gate->name);
+}
+
+/* Activate the inactive table, or just resume if there is none. OLD predates its loading. */
+static int swap_tables(const struct gate_device *gate, const struct gate_info *old,
+		       enum gate_goal goal, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *verb = goal == GATE_WANT_OPEN ? "opening" : "closing";
+	ferry_autofree char *what = g_strdup_printf("%s the gate %s", verb, gate->name);
+	struct swap_args args = { gate, old, goal };
+	int r = bounded(what, swap_in_child, &args, NULL, 0, deadline, err);
+
+	if (r < 0) {
+		recover_failed_swap(gate, deadline, err);
+		return r;
+	}
+	trace_event("gate-swapped", "%s", gate->name);
+	return 0;
+}
+
+static int verify_released(const struct gate_device *gate, const struct gate_info *old,
+			   struct ferry_error *err)
+{
+	char path[96];
+
+	if (old->major == 0)
+		return 0;
+	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/holders/dm-%u", old->major, old->minor,
+		 old->own_minor);
+	if (access(path, F_OK) == 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: closed, but still holds device %u:%u", gate->name, old->major,
+				 old->minor);
+	return 0;
+}
+
+static int switch_to_linear(const struct gate_device *gate, const struct gate_info *info,
+			    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct devmapper_table table = { "linear", "", gate->sectors };
+	int r;
+
+	snprintf(table.params, sizeof table.params, "%u:%u 0", gate->major, gate->minor);
+	r = load_table(gate, &table, err);
+	if (r < 0)
+		return r;
+	return swap_tables(gate, info, GATE_WANT_OPEN, deadline, err);
+}
+
+static int switch_to_error(const struct gate_device *gate, const struct gate_info *info,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	/* A gate that was open keeps the size that QEMU has seen. */
+	int r = load_error_table(gate, info->major != 0 ? info->sectors : gate->sectors, err);
+
+	if (r < 0)
+		return r;
+	r = swap_tables(gate, info, GATE_WANT_CLOSED, deadline, err);
+	if (r < 0)
+		return r;
+	return verify_released(gate, info, err);
+}
+
+/* The kernel would accept a table that is larger than the DRBD device. */
+static int check_lower_device(const struct gate_device *gate, struct ferry_error *err)
+{
+	uint64_t sectors = 0;
 	int r;
 
 	if (gate->major == 0 || gate->sectors == 0)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s: opened without a device or a length", gate->name);
-	r = blockdev_sectors(gate->major, gate->minor, &below);
+				 "%s: cannot open without a device and a size", gate->name);
+	r = blockdev_sectors(gate->major, gate->minor, &sectors);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "%s: cannot read the size of the device %u:%u below: %s",
-				 gate->name, gate->major, gate->minor, strerror(-r));
-	return below >= gate->sectors
-		       ? 0
-		       : error_set(err, OCF_ERR_GENERIC, EINVAL,
-				   "%s: the device %u:%u below has %" PRIu64 " sectors,"
-				   " too few "
-				   "for "
-				   "%" PRIu64,
-				   gate->name, gate->major, gate->minor, below, gate->sectors);
+				 "%s: cannot read the size of device %u:%u: %s", gate->name,
+				 gate->major, gate->minor, strerror(-r));
+	if (sectors < gate->sectors)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s: device %u:%u has only %" PRIu64 " of %" PRIu64 " sectors",
+				 gate->name, gate->major, gate->minor, sectors, gate->sectors);
+	return 0;
 }
 
-/* The kernel does not know which length QEMU has seen: so compare the lengths while the old table
- * is still live. */
-static int check_length(const struct gate_device *gate, const struct gate_info *l,
-			struct ferry_error *err)
+/* The live table is the only record of the size that QEMU has seen, so check before replacing it.
+ */
+static int check_size(const struct gate_device *gate, const struct gate_info *info,
+		      struct ferry_error *err)
 {
-	if (l->sectors == gate->sectors)
+	if (info->sectors == gate->sectors)
 		return 0;
-	if (l->sectors < gate->sectors && (l->major != 0 || l->open_count == 0))
+	if (info->sectors < gate->sectors && (info->major != 0 || info->open_count == 0))
 		return error_set(err, OCF_ERR_GENERIC, ERANGE,
-				 "%s has %" PRIu64 " sectors, and its DRBD volume has grown to "
-				 "%" PRIu64,
-				 gate->name, l->sectors, gate->sectors);
+				 "%s: the volume has grown from %" PRIu64 " to %" PRIu64 " sectors",
+				 gate->name, info->sectors, gate->sectors);
 	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "%s has %" PRIu64 " sectors, its DRBD volume offers %" PRIu64
-			 ": the volume was resized; stop the guest, then restart its disk resource "
-			 "on "
-			 "this node, which makes the gate anew",
-			 gate->name, l->sectors, gate->sectors);
+			 "%s: the volume was resized from %" PRIu64 " to %" PRIu64 " sectors; "
+			 "stop the guest, then restart its disk resource on this node",
+			 gate->name, info->sectors, gate->sectors);
+}
+
+static int open_device(const struct gate_device *gate, const struct gate_info *info,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r = check_lower_device(gate, err);
+
+	if (r < 0)
+		return r;
+	r = check_size(gate, info, err);
+	if (r < 0)
+		return r;
+	return switch_to_linear(gate, info, deadline, err);
 }
 
 static int create_closed(const struct gate_device *gate, struct ferry_error *err)
 {
-	const struct dm_table table = { "error", "", gate->sectors };
-	char uuid[sizeof gate->name];
+	const struct devmapper_table table = { "error", "", gate->sectors };
+	ferry_autofree char *uuid = gate_device_uuid(gate);
 	int r;
 
 	if (gate->sectors == 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: created without a length",
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: cannot create without a size",
 				 gate->name);
-	dm_uuid_of(gate->name, uuid, sizeof uuid);
-	r = dm_change(DM_DEVICE_CREATE, gate->name, uuid, &table, err);
-	if (r == 0)
-		trace_event("gate-created", "%s: %" PRIu64 " sectors", gate->name, gate->sectors);
-	return r;
+	r = devmapper_create(gate->name, uuid, &table, err);
+	if (r < 0)
+		return r;
+	trace_event("gate-created", "%s: %" PRIu64 " sectors", gate->name, gate->sectors);
+	return 0;
+}
+
+static int resume_closed(const struct gate_device *gate, const struct gate_info *info,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	/* An interrupted creation has left no table to resume. */
+	if (info->sectors == 0) {
+		int r;
+
+		if (gate->sectors == 0)
+			return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s has no table",
+					 gate->name);
+		r = load_error_table(gate, gate->sectors, err);
+		if (r < 0)
+			return r;
+	}
+	return swap_tables(gate, info, GATE_WANT_CLOSED, deadline, err);
+}
+
+static int resize_closed(const struct gate_device *gate, const struct gate_info *info,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	if (info->open_count > 0)
+		return check_size(gate, info, err);
+	return switch_to_error(gate, info, deadline, err);
+}
+
+static int remove_device(const struct gate_device *gate, const struct gate_info *info,
+			 struct ferry_error *err)
+{
+	int r;
+
+	if (info->open_count > 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: closed, but in use (open count %d); "
+				 "stop the guest, see fuser -v /dev/mapper/%s",
+				 gate->name, info->open_count, gate->name);
+	r = devmapper_remove(gate->name, err);
+	if (r < 0)
+		return r;
+	trace_event("gate-removed", "%s", gate->name);
+	return 0;
+}
+
+/* Do one operation towards GOAL and return 0, or return 1 if the gate has reached it, or -errno. */
+static int advance(const struct gate_device *gate, enum gate_goal goal,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct gate_info info;
+	int r = gate_get_info(gate, &info, err);
+
+	if (r < 0)
+		return r;
+	if (goal == GATE_WANT_CLOSED) {
+		if (info.state == GATE_CLOSED && gate->sectors > 0 && info.sectors != gate->sectors)
+			return resize_closed(gate, &info, deadline, err);
+		/* No table, and no size to make one from: the device passes no I/O as it is. */
+		if (info.state == GATE_CLOSED_SUSPENDED && info.sectors == 0 && gate->sectors == 0)
+			return 1;
+	}
+
+	switch (gate_next(info.state, goal)) {
+	case GATE_DONE:
+		if (goal == GATE_WANT_OPEN && info.sectors < gate->sectors)
+			return check_size(gate, &info, err);
+		return 1;
+	case GATE_CREATE_CLOSED:
+		return create_closed(gate, err);
+	case GATE_LOAD_LINEAR:
+		return open_device(gate, &info, deadline, err);
+	case GATE_LOAD_ERROR:
+		return switch_to_error(gate, &info, deadline, err);
+	case GATE_CLEAR:
+		return devmapper_clear(gate->name, err);
+	case GATE_RESUME:
+		return resume_closed(gate, &info, deadline, err);
+	case GATE_REMOVE:
+		return remove_device(gate, &info, err);
+	case GATE_REFUSE:
+		break;
+	}
+	return error_set(err, OCF_ERR_GENERIC, EEXIST,
+			 "%s: not a Ferry gate (%s); see dmsetup table %s, and remove it if unused",
+			 gate->name, info.why, gate->name);
+}
+
+int gate_set_state(const struct gate_device *gate, enum gate_goal goal,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	for (int i = 0; i < OPERATIONS_MAX; i++) {
+		int r = advance(gate, goal, deadline, err);
+
+		if (r != 0)
+			return r < 0 ? r : 0;
+	}
+	return error_set(err, OCF_ERR_GENERIC, EBUSY,
+			 "%s: modified concurrently; is dmsetup being run on it?", gate->name);
 }
 
 int gate_create(const struct gate_device *gate, struct ferry_error *err)
@@ -75,152 +370,23 @@ int gate_create(const struct gate_device *gate, struct ferry_error *err)
 	struct gate_info info;
 	int r = gate_get_info(gate, &info, err);
 
-	return r < 0 || info.state != GATE_ABSENT ? r : create_closed(gate, err);
-}
-
-static int load_and_swap(const struct gate_device *gate, const struct gate_info *l,
-			 enum gate_goal goal, struct ferry_deadline deadline,
-			 struct ferry_error *err)
-{
-	char params[48];
-	const struct dm_table linear = { "linear", params, gate->sectors };
-	int r;
-
-	snprintf(params, sizeof params, "%u:%u 0", gate->major, gate->minor);
-	if (goal == GATE_WANT_OPEN)
-		r = dm_load(gate, &linear, err);
-	else /* an open gate keeps the length that QEMU knows */
-		r = dm_load_error(gate, l->major != 0 ? l->sectors : gate->sectors, err);
-	if (r == 0)
-		r = dm_swap(gate, l, goal, deadline, err);
-	if (r == 0 && goal != GATE_WANT_OPEN)
-		r = dm_verify_released(gate, l, err);
-	return r;
-}
-
-/* A device that a crash left without any live table gets its error table first. */
-static int resume_closed(const struct gate_device *gate, const struct gate_info *l,
-			 struct ferry_deadline deadline, struct ferry_error *err)
-{
-	int r = 0;
-
-	if (l->sectors == 0)
-		r = gate->sectors > 0 ? dm_load_error(gate, gate->sectors, err)
-				      : error_set(err, OCF_ERR_GENERIC, EINVAL, "%s has no table",
-						  gate->name);
-	return r < 0 ? r : dm_swap(gate, l, GATE_WANT_CLOSED, deadline, err);
-}
-
-static int refuse(const struct gate_device *gate, const struct gate_info *l,
-		  struct ferry_error *err)
-{
-	return error_set(err, OCF_ERR_GENERIC, EEXIST,
-			 "the device-mapper name %s is in use by something that "
-			 "is not as Ferry makes it (%s): dmsetup table %s; remove it if it is "
-			 "nobody's",
-			 gate->name, l->why, gate->name);
-}
-
-static int remove_device(const struct gate_device *gate, const struct gate_info *l,
-			 struct ferry_error *err)
-{
-	int r;
-
-	if (l->open_count > 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s is closed but %d still have it open; stop the "
-				 "guest: fuser -v /dev/mapper/%s",
-				 gate->name, l->open_count, gate->name);
-	r = dm_change(DM_DEVICE_REMOVE, gate->name, NULL, NULL, err);
-	if (r == 0)
-		trace_event("gate-removed", "%s", gate->name);
-	return r;
-}
-
-/* Give a closed gate another length; refused if anybody has it open. */
-static int refit(const struct gate_device *gate, const struct gate_info *l,
-		 struct ferry_deadline deadline, struct ferry_error *err)
-{
-	if (l->open_count > 0)
-		return check_length(gate, l, err);
-	return load_and_swap(gate, l, GATE_WANT_CLOSED, deadline, err);
+	if (r < 0 || info.state != GATE_ABSENT)
+		return r;
+	return create_closed(gate, err);
 }
 
 int gate_extend(const struct gate_device *gate, struct ferry_deadline deadline,
 		struct ferry_error *err)
 {
-	struct gate_info l;
-	int r = gate_get_info(gate, &l, err);
+	struct gate_info info;
+	int r = gate_get_info(gate, &info, err);
 
-	if (r < 0 || l.state == GATE_ABSENT || l.sectors >= gate->sectors)
+	if (r < 0 || info.state == GATE_ABSENT || info.sectors >= gate->sectors)
 		return r;
-	if (l.state != GATE_OPEN)
+	if (info.state != GATE_OPEN)
 		return gate_set_state(gate, GATE_WANT_CLOSED, deadline, err);
-	r = check_below(gate, err);
-	return r < 0 ? r : load_and_swap(gate, &l, GATE_WANT_OPEN, deadline, err);
-}
-
-int gate_set_state(const struct gate_device *gate, enum gate_goal goal,
-		   struct ferry_deadline deadline, struct ferry_error *err)
-{
-	/* The longest way has six steps; more rounds mean that somebody else is changing the gate.
-	 */
-	for (int round = 0; round < 10; round++) {
-		struct gate_info l;
-		int r = gate_get_info(gate, &l, err);
-
-		if (r < 0)
-			return r;
-		if (goal == GATE_WANT_CLOSED && l.state == GATE_CLOSED && gate->sectors > 0 &&
-		    l.sectors != gate->sectors) {
-			r = refit(gate, &l, deadline, err);
-			if (r < 0)
-				return r;
-			continue;
-		}
-		/* A device without a table and of unknown length counts as closed. */
-		if (goal == GATE_WANT_CLOSED && l.state == GATE_CLOSED_SUSPENDED &&
-		    l.sectors == 0 && gate->sectors == 0)
-			return 0;
-		switch (gate_next(l.state, goal)) {
-		case GATE_DONE:
-			return goal == GATE_WANT_OPEN && l.sectors < gate->sectors
-				       ? check_length(gate, &l, err)
-				       : 0;
-		case GATE_CREATE_CLOSED:
-			r = create_closed(gate, err);
-			break;
-		case GATE_LOAD_LINEAR:
-			r = check_below(gate, err);
-			if (r == 0)
-				r = check_length(gate, &l, err);
-			if (r == 0)
-				r = load_and_swap(gate, &l, goal, deadline, err);
-			break;
-		case GATE_LOAD_ERROR:
-			r = load_and_swap(gate, &l, goal, deadline, err);
-			break;
-		case GATE_CLEAR:
-			r = dm_change(DM_DEVICE_CLEAR, gate->name, NULL, NULL, err);
-			break;
-		case GATE_SWAP:
-			r = dm_swap(gate, &l, goal, deadline, err);
-			break;
-		case GATE_RESUME:
-			r = resume_closed(gate, &l, deadline, err);
-			break;
-		case GATE_REMOVE:
-			r = remove_device(gate, &l, err);
-			break;
-		case GATE_REFUSE:
-			r = refuse(gate, &l, err);
-			break;
-		}
-		if (r < 0)
-			return r;
-	}
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s changes while it is being changed; is somebody using "
-			 "dmsetup on it?",
-			 gate->name);
+	r = check_lower_device(gate, err);
+	if (r < 0)
+		return r;
+	return switch_to_linear(gate, &info, deadline, err);
 }

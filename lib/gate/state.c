@@ -1,24 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The state machine of a gate device. */
 /* Pure: no I/O, no clock. */
 #include "lib/gate/state.h"
 
 #include "lib/util/ocf.h"
 
 /*
- * One row per state, one column per goal. Why the less obvious cells are as they are:
+ * The columns are the goals: open, closed, absent.
  *
- * - A suspended closed device may be resumed as it is: its `error` table lets nothing through.
- * - A suspended *open* device is never resumed on the way to closed: the writes queued in it would
- *   pass. An `error` table is loaded and swapped in, and fails them.
- * - On the way to open, a suspended open device gets a fresh `linear` table (which the caller
- * checks against the role and the size) instead of a resume: nobody knows how old its table is.
- * - A loaded inactive table is dropped before anything else, in every column: it would become live
- *   at the next resume, and it is not known to be the one that is wanted. That includes removal.
- * - Removal goes through closed, so that a device that cannot be removed (held open) is left
- * closed.
+ * - A suspended closed gate can be resumed, because its error table passes no I/O.
+ * - A suspended open gate is never simply resumed. When closing, that would let its queued writes
+ *   through; an error table fails them instead. When opening, its table may be outdated.
+ * - An inactive table is always dropped first: its content is unknown, and the next resume would
+ *   activate it.
+ * - A gate is closed before removal, so that it stays closed if it is in use and cannot be removed.
  */
-static const enum gate_step steps[GATE_STATES][3] = {
-	/*                          WANT_OPEN           WANT_CLOSED        WANT_ABSENT */
+static const enum gate_operation operations[GATE_STATES][3] = {
 	[GATE_ABSENT] = { GATE_CREATE_CLOSED, GATE_CREATE_CLOSED, GATE_DONE },
 	[GATE_CLOSED] = { GATE_LOAD_LINEAR, GATE_DONE, GATE_REMOVE },
 	[GATE_OPEN] = { GATE_DONE, GATE_LOAD_ERROR, GATE_LOAD_ERROR },
@@ -29,14 +26,14 @@ static const enum gate_step steps[GATE_STATES][3] = {
 	[GATE_FOREIGN] = { GATE_REFUSE, GATE_REFUSE, GATE_REFUSE },
 };
 
-enum gate_step gate_next(enum gate_state s, enum gate_goal goal)
+enum gate_operation gate_next(enum gate_state state, enum gate_goal goal)
 {
-	if ((unsigned int)s >= GATE_STATES || (unsigned int)goal > GATE_WANT_ABSENT)
+	if ((unsigned int)state >= GATE_STATES || (unsigned int)goal > GATE_WANT_ABSENT)
 		return GATE_REFUSE;
-	return steps[s][goal];
+	return operations[state][goal];
 }
 
-const char *gate_state_name(enum gate_state s)
+const char *gate_state_name(enum gate_state state)
 {
 	static const char *const names[GATE_STATES] = {
 		[GATE_ABSENT] = "absent",
@@ -49,12 +46,12 @@ const char *gate_state_name(enum gate_state s)
 		[GATE_FOREIGN] = "foreign",
 	};
 
-	return (unsigned int)s < GATE_STATES ? names[s] : "unknown";
+	return (unsigned int)state < GATE_STATES ? names[state] : "unknown";
 }
 
-int gate_monitor_code(enum gate_state s)
+int gate_monitor_code(enum gate_state state)
 {
-	switch (s) {
+	switch (state) {
 	case GATE_OPEN:
 		return OCF_SUCCESS;
 	case GATE_ABSENT:
@@ -62,7 +59,7 @@ int gate_monitor_code(enum gate_state s)
 	case GATE_CLOSED_SUSPENDED:
 	case GATE_CLOSED_LOADED:
 		return OCF_NOT_RUNNING;
-	/* Not 7, because writes pass; not 0, because the next resume changes its table. */
+	/* Neither stopped, since writes can pass, nor healthy, since a resume is pending. */
 	case GATE_OPEN_LOADED:
 	case GATE_OPEN_SUSPENDED:
 	case GATE_FOREIGN:

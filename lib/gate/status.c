@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The status of a resource's gates, for display. */
 #include "lib/gate/status.h"
 
 #include <stdio.h>
@@ -6,14 +7,14 @@
 
 #include "lib/util/blockdev.h"
 
-const char *gate_status_name(enum gate_state s)
+const char *gate_status_name(enum gate_state state)
 {
-	switch (s) {
+	switch (state) {
 	case GATE_ABSENT:
 	case GATE_CLOSED:
 	case GATE_OPEN:
 	case GATE_FOREIGN:
-		return gate_state_name(s);
+		return gate_state_name(state);
 	case GATE_CLOSED_SUSPENDED:
 	case GATE_OPEN_SUSPENDED:
 	case GATE_CLOSED_LOADED:
@@ -28,45 +29,47 @@ const char *gate_status_detail(const struct gate_info *info)
 {
 	if (info->state == GATE_FOREIGN)
 		return info->why;
-	/* A device without a table counts as closed, because nothing passes, and as suspended,
-	 * because it needs a table and a resume. */
 	if (info->state == GATE_CLOSED_SUSPENDED && info->sectors == 0)
 		return "closed, without a table";
 	return strcmp(gate_status_name(info->state), "half") == 0 ? gate_state_name(info->state)
 								  : "";
 }
 
-static int look(struct gate_volume *v, struct ferry_error *err)
+static int query_volume(struct gate_volume *volume, struct ferry_error *err)
 {
-	int r = gate_get_info(&v->gate, &v->seen, err);
+	int r = gate_get_info(&volume->gate, &volume->seen, err);
 
 	if (r < 0)
 		return r;
-	if (v->seen.major != 0) {
-		if (blockdev_path(v->seen.major, v->seen.minor, v->below, sizeof v->below) < 0)
-			snprintf(v->below, sizeof v->below, "a device that is not there");
-		if (blockdev_sectors(v->seen.major, v->seen.minor, &v->below_sectors) < 0)
-			v->below_sectors = 0;
+	if (volume->seen.major != 0) {
+		if (blockdev_path(volume->seen.major, volume->seen.minor, volume->below,
+				  sizeof volume->below) < 0)
+			snprintf(volume->below, sizeof volume->below, "a missing device");
+		if (blockdev_sectors(volume->seen.major, volume->seen.minor,
+				     &volume->below_sectors) < 0)
+			volume->below_sectors = 0;
 	}
-	if (v->seen.open_count > 0)
-		blockdev_holder(v->seen.own_major, v->seen.own_minor, v->holder, sizeof v->holder);
+	if (volume->seen.open_count > 0)
+		blockdev_holder(volume->seen.own_major, volume->seen.own_minor, volume->holder,
+				sizeof volume->holder);
 	return 0;
 }
 
-int gate_status(const struct gate_opts *opts, struct gate_volume *ret_volumes, unsigned int *ret_n,
-		struct ferry_error *err)
+int gate_status(const struct gate_opts *opts, struct gate_volume *ret_volumes,
+		unsigned int *ret_count, struct ferry_error *err)
 {
 	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int n = 0;
-	int r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &n, err);
+	unsigned int count = 0;
+	int r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, err);
 
-	for (unsigned int i = 0; r == 0 && i < n; i++) {
-		struct gate_volume v = { .gate = gates[i] };
-
-		r = look(&v, err);
-		ret_volumes[i] = v;
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < count; i++) {
+		ret_volumes[i] = (struct gate_volume){ .gate = gates[i] };
+		r = query_volume(&ret_volumes[i], err);
+		if (r < 0)
+			return r;
 	}
-	if (r == 0)
-		*ret_n = n;
-	return r;
+	*ret_count = count;
+	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The state of a resource's gates on this node, for display. Changes nothing. */
+/* The status of a resource's gates, for display. */
 #pragma once
 
 #include "lib/drbd/events.h"
@@ -8,16 +8,20 @@
 struct gate_volume {
 	struct gate_device gate; /* only name and volume are set */
 	struct gate_info seen;
-	char below[64]; /* path of the device that it leads to; "" if it leads nowhere */
-	uint64_t below_sectors; /* 0 if the kernel does not say */
-	char holder[200]; /* who has it open, as text; "" if nobody has */
+	char below[64]; /* path of the mapped device; "" if there is none */
+	uint64_t below_sectors; /* its size; 0 if unknown */
+	char holder[200]; /* description of a user; "" if the gate is not in use */
 };
 
-/* List the existing gates by volume number; there may be none. Does not ask DRBD. RET_VOLUMES has
- * room for DRBD_MAX_VOLUMES. */
-int gate_status(const struct gate_opts *opts, struct gate_volume *ret_volumes, unsigned int *ret_n,
-		struct ferry_error *err);
-/* One word: "open", "closed", "half", "foreign" or "absent". */
-const char *gate_status_name(enum gate_state s);
-/* Details of the word: which half, or why the gate is foreign; "" if there are none. */
+/*
+ * Query the existing gates, up to DRBD_MAX_VOLUMES, sorted by volume. Does not need DRBD. Returns 0
+ * or -errno.
+ */
+int gate_status(const struct gate_opts *opts, struct gate_volume *ret_volumes,
+		unsigned int *ret_count, struct ferry_error *err);
+
+/* Returns "open", "closed", "half" (an interrupted change), "foreign" or "absent". */
+const char *gate_status_name(enum gate_state state);
+
+/* Explains "half" and "foreign"; "" for the other states. */
 const char *gate_status_detail(const struct gate_info *info);

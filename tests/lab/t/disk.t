@@ -92,9 +92,9 @@ on node1 'umount /run/ferry-test'
 
 on node1 "dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) linear /dev/drbd1 0' && dmsetup resume $GATE"
 drbd node1 demote
-expect_result "so is a gate that is open" 1 "its gate $GATE is open"
+expect_result "so is a gate that is open" 1 "cannot demote: gate $GATE is open"
 run_on node1 "ferry-drbd stop --drbd-resource r1 3</dev/mapper/$GATE"
-expect_result "stop is refused while the gate is open and in use" 1 "the gate $GATE is open and in use"
+expect_result "stop is refused while the gate is open and in use" 1 "gate $GATE is open and in use"
 drbd node1 start
 expect_result "a start in place" 0
 ok "leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - "$(table node1)"
@@ -144,12 +144,12 @@ on node2 'drbdadm pause-sync r1 && drbdadm invalidate r1'
 drbd node2 monitor
 expect_result "an Inconsistent disk has no score" 0 'score -1'
 drbd node2 promote
-expect_result "and is not promoted" 1 'not promoted here: .*Inconsistent'
+expect_result "and is not promoted" 1 'cannot promote: .*Inconsistent'
 on node2 'drbdadm resume-sync r1'
 wait_until "r1 in sync" 60 in_sync node2
 on node2 'drbdadm disconnect r1; drbdadm outdate r1'
 drbd node2 promote
-expect_result "nor is an Outdated one" 1 'not promoted here: .*Outdated'
+expect_result "nor is an Outdated one" 1 'cannot promote: .*Outdated'
 drbd node2 monitor
 expect_result "which has no score either" 0 'score -1'
 both 'drbdadm connect r1'
@@ -183,7 +183,7 @@ drbd node2 start
 expect_result "a gate left suspended by a crash" 0
 is "is resumed" "$(on node2 "dmsetup info -c --noheadings -o suspended $GATE")" Active
 run_on node2 "sleep 600 </dev/mapper/$GATE >/dev/null 2>&1 & echo \$! >/run/ferry-test.pids; sleep 0.3; ferry-drbd stop --drbd-resource r1"
-expect_result "a held guest that has the closed gate open does not make the stop fail" 0 'stays, closed'
+expect_result "a held guest that has the closed gate open does not make the stop fail" 0 'leaving it closed'
 drbd node2 monitor
 expect_result "the disk is down" 7
 ok "its closed gate is there still" sh -c 'case $1 in *error*) ;; *) false ;; esac' - "$(table node2)"

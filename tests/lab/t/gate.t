@@ -168,12 +168,12 @@ expect_result "somebody else's device of this name: monitor says 1" 1 SOMEBODY
 gate status ''
 expect_result "status tells whose it seems to be" 0 'foreign .*SOMEBODY'
 gate open
-expect_result "it is not opened" 1 'in use by something'
+expect_result "it is not opened" 1 'not a Ferry gate'
 is "and left alone" "$(live)" closed
 dm remove $GATE
 dm create $GATE -u FERRY-r1-0 --table "'0 $sectors zero'" 2>/dev/null && {
 	gate open
-	expect_result "a target that Ferry never makes is not opened" 1 'in use by something'
+	expect_result "a target that Ferry never makes is not opened" 1 'not a Ferry gate'
 	dm remove $GATE
 }
 dm create $GATE -u FERRY-r1-0 --table "'0 $((sectors + 2048)) error'"

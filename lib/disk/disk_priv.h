@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Internals of lib/disk. NOTIFICATION is as in disk_notify(), or "" in other actions. */
+#pragma once
+
+#include "lib/disk/disk.h"
+
+/* validate.c */
+
+/* Report everything that would keep the resource from starting here. Loads the DRBD module. */
+int disk_check_host(const struct disk_opts *opts, const struct drbd_conf *conf,
+		    struct ferry_error *err);
+
+/* score.c */
+
+/* Whether another node of the resource is a cluster member; true if unknown. */
+bool disk_peer_is_member(const struct disk_opts *opts, const struct drbd_conf *conf);
+
+/* disk_score(), or DISK_SCORE_NONE with a warning if DRBD's fencing would refuse the promotion. */
+int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state);
+
+/* Ignores DUAL_SCORE_KEEP. Errors are only logged, because the next monitor retries. */
+void disk_set_score(const struct disk_opts *opts, int score);
+
+/* Set the score for STATE. With two Primaries, only disk_dual_monitor() removes a score. */
+void disk_update_score(const struct disk_opts *opts, const struct drbd_state *state,
+		       const char *notification);
+
+/* dual_primary.c */
+
+/*
+ * Allow two Primaries before a second node is promoted. Disallow them after a demotion or a stop,
+ * and before a peer starts.
+ */
+int disk_dual_notify(const struct disk_opts *opts, const char *notification,
+		     const struct drbd_state *state, struct ferry_error *err);
+
+/*
+ * Clear a leftover allow-two-primaries, and set the score. Returns true, with the reason in ERR, if
+ * two consecutive monitors have found two Primaries in an idle cluster.
+ */
+bool disk_dual_monitor(const struct disk_opts *opts, const struct drbd_state *state, int base_score,
+		       struct ferry_error *err);
+
+/* Record that allow-two-primaries is no longer set, as after a start or a stop. */
+void disk_dual_reset(const struct disk_opts *opts);
+
+/* monitor.c */
+
+/* Returns -EIO if a backing device has failed or was detached. */
+int disk_check_attached(const struct drbd_state *state, struct ferry_error *err);
+
+/*
+ * Publish drbd_degradation() as the node attribute ferry-degraded-RESOURCE, and log changes.
+ * STATE is NULL if the resource is down.
+ */
+void disk_report_redundancy(const struct disk_opts *opts, const struct drbd_state *state);
