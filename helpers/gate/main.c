@@ -127,10 +127,10 @@ static json_object *backing_device_json(const struct gate_volume *vol)
 {
 	json_object *obj = json_object_new_object();
 
-	json_object_object_add(obj, "device", json_object_new_string(vol->below));
-	json_object_object_add(obj, "major", json_object_new_int64(vol->seen.major));
-	json_object_object_add(obj, "minor", json_object_new_int64(vol->seen.minor));
-	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->below_sectors));
+	json_object_object_add(obj, "device", json_object_new_string(vol->lower));
+	json_object_object_add(obj, "major", json_object_new_int64(vol->info.major));
+	json_object_object_add(obj, "minor", json_object_new_int64(vol->info.minor));
+	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->lower_sectors));
 	return obj;
 }
 
@@ -143,34 +143,34 @@ static json_object *volume_json(const struct gate_volume *vol)
 	json_object_object_add(obj, "volume", json_object_new_int(vol->gate.volume));
 	json_object_object_add(obj, "device", json_object_new_string(device));
 	json_object_object_add(obj, "state",
-			       json_object_new_string(gate_status_name(vol->seen.state)));
-	json_object_object_add(obj, "detail", text_or_null(gate_status_detail(&vol->seen)));
-	json_object_object_add(obj, "suspended", json_object_new_boolean(vol->seen.suspended));
-	json_object_object_add(obj, "loaded", json_object_new_boolean(vol->seen.loaded));
-	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->seen.sectors));
-	json_object_object_add(obj, "leads_to", vol->below[0] ? backing_device_json(vol) : NULL);
-	json_object_object_add(obj, "openers", json_object_new_int(vol->seen.open_count));
+			       json_object_new_string(gate_status_name(vol->info.state)));
+	json_object_object_add(obj, "detail", text_or_null(gate_status_detail(&vol->info)));
+	json_object_object_add(obj, "suspended", json_object_new_boolean(vol->info.suspended));
+	json_object_object_add(obj, "loaded", json_object_new_boolean(vol->info.loaded));
+	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->info.sectors));
+	json_object_object_add(obj, "leads_to", vol->lower[0] ? backing_device_json(vol) : NULL);
+	json_object_object_add(obj, "openers", json_object_new_int(vol->info.open_count));
 	json_object_object_add(obj, "holder", text_or_null(vol->holder));
 	return obj;
 }
 
 static void print_volume(const struct gate_volume *vol)
 {
-	const char *detail = gate_status_detail(&vol->seen);
+	const char *detail = gate_status_detail(&vol->info);
 
-	printf("/dev/mapper/%s: %s%s%s%s\n", vol->gate.name, gate_status_name(vol->seen.state),
+	printf("/dev/mapper/%s: %s%s%s%s\n", vol->gate.name, gate_status_name(vol->info.state),
 	       *detail ? " (" : "", detail, *detail ? ")" : "");
-	if (vol->seen.sectors > 0)
-		printf("  length     %" PRIu64 " sectors\n", vol->seen.sectors);
-	if (vol->below[0])
-		printf("  leads to   %s (%u:%u), %" PRIu64 " sectors\n", vol->below,
-		       vol->seen.major, vol->seen.minor, vol->below_sectors);
+	if (vol->info.sectors > 0)
+		printf("  length     %" PRIu64 " sectors\n", vol->info.sectors);
+	if (vol->lower[0])
+		printf("  leads to   %s (%u:%u), %" PRIu64 " sectors\n", vol->lower,
+		       vol->info.major, vol->info.minor, vol->lower_sectors);
 	else
 		printf("  leads to   nothing\n");
-	printf("  suspended  %s\n", vol->seen.suspended ? "yes" : "no");
-	if (vol->seen.open_count > 0)
-		printf("  open       %d time%s: %s\n", vol->seen.open_count,
-		       vol->seen.open_count == 1 ? "" : "s", vol->holder);
+	printf("  suspended  %s\n", vol->info.suspended ? "yes" : "no");
+	if (vol->info.open_count > 0)
+		printf("  open       %d time%s: %s\n", vol->info.open_count,
+		       vol->info.open_count == 1 ? "" : "s", vol->holder);
 	else
 		printf("  open       0 times\n");
 }

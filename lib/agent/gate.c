@@ -114,9 +114,9 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 				    .deadline = opts->deadline };
 	const struct disk_opts disk = { .resource = opts->resource, .deadline = opts->deadline };
 	struct ferry_error why = FERRY_ERROR_INIT;
-	struct gate_set gates = { .n = 0 };
+	struct gate_set gates = { .count = 0 };
 	bool open = false, left = false;
-	int r = gate_list(opts->resource, gates.g, DRBD_MAX_VOLUMES, &gates.n, &why);
+	int r = gate_list(opts->resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, &why);
 
 	/* A kernel without device-mapper has no gate. */
 	if (r < 0)

@@ -46,7 +46,7 @@ static int look_at_tables(const struct gate_opts *opts, int *ret_code, bool *ret
 		if (code == OCF_ERR_GENERIC)
 			return error_set(err, OCF_ERR_GENERIC, EIO, "the gate %s is %s%s%s",
 					 gates[i].name, gate_state_name(info.state),
-					 info.why[0] ? ": " : "", info.why);
+					 info.reason[0] ? ": " : "", info.reason);
 		open += code == OCF_SUCCESS;
 		*ret_outgrown |= gate_needs_resize(&gates[i], &info);
 		if (code == OCF_NOT_RUNNING)

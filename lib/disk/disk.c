@@ -191,7 +191,7 @@ static int remove_gate(const struct disk_opts *opts, const struct gate_device *g
 				 "ferry-gate close --drbd-resource %s --domain GUEST",
 				 gate->name, opts->resource);
 	if (info.state == GATE_FOREIGN) {
-		log_warning("%s: not a Ferry gate (%s); not removed", gate->name, info.why);
+		log_warning("%s: not a Ferry gate (%s); not removed", gate->name, info.reason);
 		return 0;
 	}
 	if (info.state != GATE_ABSENT && info.open_count > 0) {

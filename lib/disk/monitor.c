@@ -114,7 +114,7 @@ static int check_health(const struct disk_opts *opts, const struct drbd_state *s
 			return r;
 		if (info.state == GATE_FOREIGN)
 			return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s: not a Ferry gate (%s)",
-					 gates[i].name, info.why);
+					 gates[i].name, info.reason);
 	}
 	return 0;
 }

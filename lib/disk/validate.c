@@ -31,7 +31,7 @@ static int check_gate_name(const char *resource, int volume, struct ferry_error 
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, EEXIST,
 			 "/dev/mapper/%s: not a Ferry gate (%s); remove or rename it", gate.name,
-			 info.why);
+			 info.reason);
 }
 
 static int check_minor(const struct disk_opts *opts, int minor, struct ferry_error *err)

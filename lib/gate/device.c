@@ -37,7 +37,7 @@ static enum gate_state foreign(struct gate_info *info, const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	vsnprintf(info->why, sizeof info->why, fmt, ap);
+	vsnprintf(info->reason, sizeof info->reason, fmt, ap);
 	va_end(ap);
 	return GATE_FOREIGN;
 }

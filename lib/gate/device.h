@@ -35,7 +35,7 @@ struct gate_info {
 	bool suspended;
 	bool loaded; /* it has an inactive table */
 	unsigned int own_major, own_minor; /* of the gate itself */
-	char why[128]; /* explains GATE_FOREIGN */
+	char reason[128]; /* explains GATE_FOREIGN */
 };
 
 /* Returns -ENAMETOOLONG if the name exceeds SIZE or device-mapper's limit. */

@@ -10,8 +10,8 @@
 static int set_all(const struct gate_set *gates, enum gate_goal goal,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < gates->n; i++) {
-		int r = gate_set_state(&gates->g[i], goal, deadline, err);
+	for (unsigned int i = 0; i < gates->count; i++) {
+		int r = gate_set_state(&gates->devices[i], goal, deadline, err);
 
 		if (r < 0)
 			return r;
@@ -22,8 +22,8 @@ static int set_all(const struct gate_set *gates, enum gate_goal goal,
 static int open_all(const struct drbd_conf *conf, struct ferry_deadline deadline,
 		    struct ferry_error *err)
 {
-	struct gate_set gates = { .n = 0 };
-	int r = gate_list_configured(conf, gates.g, &gates.n, err);
+	struct gate_set gates = { .count = 0 };
+	int r = gate_list_configured(conf, gates.devices, &gates.count, err);
 
 	if (r < 0)
 		return r;
@@ -50,16 +50,16 @@ int gate_open(const struct drbd_conf *conf, struct ferry_deadline deadline, stru
 int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_deadline deadline,
 		     struct ferry_error *err)
 {
-	struct gate_set gates = { .n = 0 };
+	struct gate_set gates = { .count = 0 };
 	struct gate_info info;
-	int r = gate_list_configured(conf, gates.g, &gates.n, err);
+	int r = gate_list_configured(conf, gates.devices, &gates.count, err);
 
 	if (r < 0)
 		return r;
-	r = gate_get_info(&gates.g[0], &info, err);
+	r = gate_get_info(&gates.devices[0], &info, err);
 	if (r < 0 || info.state == GATE_OPEN)
 		return r;
-	if (info.sectors > 0 && info.sectors < gates.g[0].sectors)
+	if (info.sectors > 0 && info.sectors < gates.devices[0].sectors)
 		return 0; /* it has grown: owner_disk_relocate() checks that */
 	return owner_disk_check_space(conf->minors[0], reserve, deadline, err);
 }
@@ -70,8 +70,8 @@ int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_i
 	struct gate_info info;
 
 	*ret_open = *ret_interrupted = false;
-	for (unsigned int i = 0; i < gates->n; i++) {
-		int r = gate_get_info(&gates->g[i], &info, err);
+	for (unsigned int i = 0; i < gates->count; i++) {
+		int r = gate_get_info(&gates->devices[i], &info, err);
 
 		if (r < 0)
 			return r;
@@ -85,9 +85,9 @@ int gate_find_unclosed(const struct gate_set *gates, bool *ret_open, bool *ret_i
 
 int gate_close(const struct gate_opts *opts, struct ferry_error *err)
 {
-	struct gate_set gates = { .n = 0 };
+	struct gate_set gates = { .count = 0 };
 	bool open = false, interrupted = false;
-	int r = gate_list(opts->resource, gates.g, DRBD_MAX_VOLUMES, &gates.n, err);
+	int r = gate_list(opts->resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, err);
 
 	if (r < 0)
 		return r;

@@ -8,8 +8,8 @@
 #include "lib/gate/device.h"
 
 struct gate_set {
-	struct gate_device g[DRBD_MAX_VOLUMES];
-	unsigned int n;
+	struct gate_device devices[DRBD_MAX_VOLUMES];
+	unsigned int count;
 };
 
 struct gate_opts {

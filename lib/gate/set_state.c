@@ -349,7 +349,7 @@ static int advance(const struct gate_device *gate, enum gate_goal goal,
 	}
 	return error_set(err, OCF_ERR_GENERIC, EEXIST,
 			 "%s: not a Ferry gate (%s); see dmsetup table %s, and remove it if unused",
-			 gate->name, info.why, gate->name);
+			 gate->name, info.reason, gate->name);
 }
 
 int gate_set_state(const struct gate_device *gate, enum gate_goal goal,

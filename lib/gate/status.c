@@ -28,7 +28,7 @@ const char *gate_status_name(enum gate_state state)
 const char *gate_status_detail(const struct gate_info *info)
 {
 	if (info->state == GATE_FOREIGN)
-		return info->why;
+		return info->reason;
 	if (info->state == GATE_CLOSED_SUSPENDED && info->sectors == 0)
 		return "closed, without a table";
 	return strcmp(gate_status_name(info->state), "half") == 0 ? gate_state_name(info->state)
@@ -37,20 +37,20 @@ const char *gate_status_detail(const struct gate_info *info)
 
 static int query_volume(struct gate_volume *volume, struct ferry_error *err)
 {
-	int r = gate_get_info(&volume->gate, &volume->seen, err);
+	int r = gate_get_info(&volume->gate, &volume->info, err);
 
 	if (r < 0)
 		return r;
-	if (volume->seen.major != 0) {
-		if (blockdev_path(volume->seen.major, volume->seen.minor, volume->below,
-				  sizeof volume->below) < 0)
-			snprintf(volume->below, sizeof volume->below, "a missing device");
-		if (blockdev_sectors(volume->seen.major, volume->seen.minor,
-				     &volume->below_sectors) < 0)
-			volume->below_sectors = 0;
+	if (volume->info.major != 0) {
+		if (blockdev_path(volume->info.major, volume->info.minor, volume->lower,
+				  sizeof volume->lower) < 0)
+			snprintf(volume->lower, sizeof volume->lower, "a missing device");
+		if (blockdev_sectors(volume->info.major, volume->info.minor,
+				     &volume->lower_sectors) < 0)
+			volume->lower_sectors = 0;
 	}
-	if (volume->seen.open_count > 0)
-		blockdev_holder(volume->seen.own_major, volume->seen.own_minor, volume->holder,
+	if (volume->info.open_count > 0)
+		blockdev_holder(volume->info.own_major, volume->info.own_minor, volume->holder,
 				sizeof volume->holder);
 	return 0;
 }

@@ -7,9 +7,9 @@
 
 struct gate_volume {
 	struct gate_device gate; /* only name and volume are set */
-	struct gate_info seen;
-	char below[64]; /* path of the mapped device; "" if there is none */
-	uint64_t below_sectors; /* its size; 0 if unknown */
+	struct gate_info info;
+	char lower[64]; /* path of the mapped device; "" if there is none */
+	uint64_t lower_sectors; /* its size; 0 if unknown */
 	char holder[200]; /* description of a user; "" if the gate is not in use */
 };
 

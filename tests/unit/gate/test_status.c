@@ -51,7 +51,7 @@ static void get_status(struct gate_volume *ret_volumes)
 static void test_every_state(void **state)
 {
 	static const struct {
-		struct gate_info seen;
+		struct gate_info info;
 		const char *name, *detail;
 	} cases[] = {
 		{ { .state = GATE_ABSENT }, "absent", "" },
@@ -66,19 +66,19 @@ static void test_every_state(void **state)
 		{ { .state = GATE_OPEN_LOADED, .sectors = 8 },
 		  "half",
 		  "open, another table loaded" },
-		{ { .state = GATE_FOREIGN, .why = "no UUID" }, "foreign", "no UUID" },
+		{ { .state = GATE_FOREIGN, .reason = "no UUID" }, "foreign", "no UUID" },
 	};
 	struct gate_volume volumes[DRBD_MAX_VOLUMES];
 	unsigned int covered = 0;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		fake_info = cases[i].seen;
+		fake_info = cases[i].info;
 		covered |= 1U << fake_info.state;
 		get_status(volumes);
-		assert_string_equal(gate_status_name(volumes[0].seen.state), cases[i].name);
-		assert_string_equal(gate_status_detail(&volumes[0].seen), cases[i].detail);
-		assert_string_equal(volumes[0].below, "");
+		assert_string_equal(gate_status_name(volumes[0].info.state), cases[i].name);
+		assert_string_equal(gate_status_detail(&volumes[0].info), cases[i].detail);
+		assert_string_equal(volumes[0].lower, "");
 		assert_string_equal(volumes[0].holder, "");
 	}
 	assert_int_equal(covered, (1U << GATE_STATES) - 1);
@@ -98,8 +98,8 @@ static void test_missing_lower_device(void **state)
 					.own_major = 255,
 					.own_minor = 1048574 };
 	get_status(volumes);
-	assert_string_equal(volumes[0].below, "a missing device");
-	assert_int_equal(volumes[0].below_sectors, 0);
+	assert_string_equal(volumes[0].lower, "a missing device");
+	assert_int_equal(volumes[0].lower_sectors, 0);
 	assert_string_equal(volumes[0].holder, "an unknown holder");
 }
 
