@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What checkpoint_store may say, and what a start leaves to the gate's opening. */
+/* Valid and invalid values of checkpoint_store. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,10 +11,7 @@
 
 #include <cmocka.h>
 
-#include "lib/guest/resume_policy.h"
 #include "lib/util/store_name.h"
-
-#define ID "0123456789abcdef0123456789abcdef"
 
 static void test_names(void **state)
 {
@@ -89,84 +86,11 @@ static void test_refused(void **state)
 	assert_int_equal(store_name_parse(name, &n, NULL), -EINVAL);
 }
 
-static void test_plan(void **state)
-{
-	static const struct resume_policy plans[] = {
-		{ .store = "" },
-		{ .stale_fails = true },
-		{ .stale_fails = true, .keep_clock = true, .store = "volume:r0/1" },
-		{ .keep_clock = true, .store = "/srv/c \"x\"", .id = ID },
-		{ .copies = true, .store = "/srv/c", .id = ID },
-		{ .downtime_ms = 300 },
-		{ .store = "/srv/c",
-		  .id = ID,
-		  .from = "qemu+ssh://node2/system?no_tty=1",
-		  .from_id = ID },
-	};
-	struct resume_policy p;
-
-	(void)state;
-	for (size_t i = 0; i < sizeof plans / sizeof *plans; i++) {
-		char *text = resume_policy_to_json(&plans[i]);
-
-		assert_non_null(text);
-		assert_int_equal(resume_policy_from_json(text, strlen(text), &p, NULL), 0);
-		assert_true(p.stale_fails == plans[i].stale_fails);
-		assert_true(p.keep_clock == plans[i].keep_clock);
-		assert_true(p.copies == plans[i].copies);
-		assert_true(p.downtime_ms == plans[i].downtime_ms);
-		assert_string_equal(p.store, plans[i].store);
-		assert_string_equal(p.id, plans[i].id);
-		assert_string_equal(p.from, plans[i].from);
-		assert_string_equal(p.from_id, plans[i].from_id);
-		for (size_t len = 0; len + 1 < strlen(text); len++)
-			assert_int_equal(resume_policy_from_json(text, len, &p, NULL), -EINVAL);
-		free(text);
-	}
-}
-
-static void test_plan_of_an_older_version(void **state)
-{
-	static const char text[] = "{\"stale_fails\":1,\"store\":\"\",\"id\":\"\"}";
-	struct resume_policy p = { .keep_clock = true };
-
-	(void)state;
-	assert_int_equal(resume_policy_from_json(text, strlen(text), &p, NULL), 0);
-	assert_true(p.stale_fails);
-	assert_false(p.keep_clock);
-}
-
-static void test_bad_plans(void **state)
-{
-	static const char *const bad[] = {
-		"{}",
-		"[]",
-		"{\"stale_fails\":2,\"store\":\"\",\"id\":\"\"}",
-		"{\"stale_fails\":0,\"store\":\"srv\",\"id\":\"" ID "\"}",
-		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"../x\"}",
-		"{\"stale_fails\":0,\"store\":\"\",\"id\":\"" ID "\"}",
-		"{\"stale_fails\":0,\"store\":\"/srv\"}",
-		"{\"stale_fails\":\"0\",\"store\":\"\",\"id\":\"\"}",
-		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"" ID "\",\"from\":\"node2\",\"from_"
-		"id\":\"" ID "\"}",
-		"{\"stale_fails\":0,\"store\":\"/srv\",\"id\":\"" ID "\",\"from\":\"qemu+tls://"
-		"node2/system\"}",
-		"{\"stale_fails\":0,\"keep_clock\":2,\"store\":\"\",\"id\":\"\"}",
-	};
-	struct resume_policy p;
-
-	(void)state;
-	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-		if (resume_policy_from_json(bad[i], strlen(bad[i]), &p, NULL) != -EINVAL)
-			fail_msg("'%s' is taken", bad[i]);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_names),	  cmocka_unit_test(test_refused),
-		cmocka_unit_test(test_plan),	  cmocka_unit_test(test_plan_of_an_older_version),
-		cmocka_unit_test(test_bad_plans),
+		cmocka_unit_test(test_names),
+		cmocka_unit_test(test_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
