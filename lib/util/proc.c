@@ -73,9 +73,8 @@ int proc_start_time(pid_t pid, uint64_t *ret_ticks, char *ret_state)
 	/* The command name, field 2, may itself contain spaces and parentheses. */
 	comm_end = strrchr(text, ')');
 	if (!comm_end || sscanf(comm_end + 1,
-				" %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d "
-				"%*d %ld"
-				" %*d %llu",
+				" %c %*d %*d %*d %*d %*d %*u %*u %*u %*u "
+				"%*u %*u %*u %*d %*d %*d %*d %ld %*d %llu",
 				&state, &threads, &start) != 3)
 		return -EPROTO;
 	*ret_ticks = start;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Valid and invalid values of checkpoint_store. */
+/* Parsing the checkpoint_store parameter. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,27 +13,27 @@
 
 #include "lib/util/store_name.h"
 
-static void test_names(void **state)
+static void test_valid(void **state)
 {
-	struct store_name n;
+	struct store_name store;
 
 	(void)state;
-	assert_int_equal(store_name_parse("/srv/ferry", &n, NULL), 0);
-	assert_false(n.is_volume);
-	assert_string_equal(n.dir, "/srv/ferry");
-	assert_string_equal(n.resource, "");
-	assert_int_equal(n.volume, -1);
-	assert_int_equal(store_name_parse("volume:r0.x/65534", &n, NULL), 0);
-	assert_true(n.is_volume);
-	assert_string_equal(n.dir, "");
-	assert_string_equal(n.resource, "r0.x");
-	assert_int_equal(n.volume, 65534);
-	assert_int_equal(store_name_parse("volume:r0/0", &n, NULL), 0);
+	assert_int_equal(store_name_parse("/srv/ferry", &store, NULL), 0);
+	assert_false(store.is_volume);
+	assert_string_equal(store.dir, "/srv/ferry");
+	assert_string_equal(store.resource, "");
+	assert_int_equal(store.volume, -1);
+	assert_int_equal(store_name_parse("volume:r0.x/65534", &store, NULL), 0);
+	assert_true(store.is_volume);
+	assert_string_equal(store.dir, "");
+	assert_string_equal(store.resource, "r0.x");
+	assert_int_equal(store.volume, 65534);
+	assert_int_equal(store_name_parse("volume:r0/0", &store, NULL), 0);
 	assert_true(store_name_valid(STORE_DEFAULT));
 	assert_true(store_name_valid("/a..b/..c"));
 }
 
-static void test_refused(void **state)
+static void test_invalid(void **state)
 {
 	static const char *const bad[] = {
 		"",
@@ -62,35 +62,35 @@ static void test_refused(void **state)
 		"volume:.r/1",
 		"Volume:r0/1",
 	};
-	struct store_name n = { .volume = 7 };
-	char longer[STORE_NAME_SIZE + 1], name[NAME_SIZE + 16];
+	struct store_name store = { .volume = 7 };
+	char long_path[STORE_NAME_SIZE + 1], name[NAME_SIZE + 16];
 
 	(void)state;
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-		struct ferry_error e = FERRY_ERROR_INIT;
+		struct ferry_error err = FERRY_ERROR_INIT;
 
-		if (store_name_parse(bad[i], &n, &e) != -EINVAL)
-			fail_msg("'%s' is taken", bad[i]);
-		assert_int_equal(e.code, 6);
-		assert_non_null(strstr(e.text, "volume:RESOURCE/NUMBER"));
-		assert_int_equal(n.volume, 7);
+		if (store_name_parse(bad[i], &store, &err) != -EINVAL)
+			fail_msg("'%s' was accepted", bad[i]);
+		assert_int_equal(err.code, 6);
+		assert_non_null(strstr(err.text, "volume:RESOURCE/NUMBER"));
+		assert_int_equal(store.volume, 7);
 	}
-	memset(longer, 'a', sizeof longer);
-	longer[0] = '/';
-	longer[STORE_NAME_SIZE - 1] = '\0';
-	assert_int_equal(store_name_parse(longer, &n, NULL), 0);
-	longer[STORE_NAME_SIZE - 1] = 'a';
-	longer[STORE_NAME_SIZE] = '\0';
-	assert_int_equal(store_name_parse(longer, &n, NULL), -EINVAL);
+	memset(long_path, 'a', sizeof long_path);
+	long_path[0] = '/';
+	long_path[STORE_NAME_SIZE - 1] = '\0';
+	assert_int_equal(store_name_parse(long_path, &store, NULL), 0);
+	long_path[STORE_NAME_SIZE - 1] = 'a';
+	long_path[STORE_NAME_SIZE] = '\0';
+	assert_int_equal(store_name_parse(long_path, &store, NULL), -EINVAL);
 	snprintf(name, sizeof name, "volume:%0*d/1", NAME_SIZE, 0);
-	assert_int_equal(store_name_parse(name, &n, NULL), -EINVAL);
+	assert_int_equal(store_name_parse(name, &store, NULL), -EINVAL);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_names),
-		cmocka_unit_test(test_refused),
+		cmocka_unit_test(test_valid),
+		cmocka_unit_test(test_invalid),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
