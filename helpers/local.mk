@@ -50,7 +50,6 @@ ferryd_SOURCES = $(HELPER_COMMON) \
 	helpers/ferryd/admit.h \
 	helpers/ferryd/daemon.c \
 	helpers/ferryd/daemon.h \
-	helpers/ferryd/daemon_priv.h \
 	helpers/ferryd/listen.c \
 	helpers/ferryd/listen.h \
 	helpers/ferryd/main.c \
@@ -58,7 +57,6 @@ ferryd_SOURCES = $(HELPER_COMMON) \
 	helpers/ferryd/pidfile.h \
 	helpers/ferryd/privilege.c \
 	helpers/ferryd/privilege.h \
-	helpers/ferryd/requests.c \
 	helpers/ferryd/sandbox.c \
 	helpers/ferryd/sandbox.h \
 	helpers/ferryd/sessions.c \

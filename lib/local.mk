@@ -205,7 +205,6 @@ libferry_a_SOURCES += \
 	lib/transfer/connect.h \
 	lib/transfer/destination.c \
 	lib/transfer/destination.h \
-	lib/transfer/destination_file.c \
 	lib/transfer/frame.c \
 	lib/transfer/frame.h \
 	lib/transfer/keepalive.c \
@@ -221,9 +220,6 @@ libferry_a_SOURCES += \
 	lib/transfer/send.h \
 	lib/transfer/serve.c \
 	lib/transfer/serve.h \
-	lib/transfer/serve_get.c \
-	lib/transfer/serve_priv.h \
-	lib/transfer/serve_put.c \
 	lib/transfer/sink.c \
 	lib/transfer/sink.h \
 	lib/transfer/source.c \

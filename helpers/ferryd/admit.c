@@ -1,77 +1,81 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Admission control for unauthenticated peers. */
 /* Pure: no I/O, no clock. */
 #include "helpers/ferryd/admit.h"
 
 #include <string.h>
 
-static bool is_stranger(const struct admit_session *s, bool own)
+static bool is_pending(const struct admit_session *session, bool cluster)
 {
-	return s->there && !s->proved && s->own == own;
+	return session->active && !session->authenticated && session->cluster == cluster;
 }
 
-/* Whoever has one IPv6 address usually has the whole /64, so that counts as one source. Cluster
- * nodes, whose addresses are known, may share a /64. */
+/*
+ * An IPv6 host usually controls a whole /64, so that counts as one source. Cluster nodes have known
+ * addresses and may share a /64.
+ */
 static bool same_source(const struct admit_session *a, const struct admit_session *b)
 {
-	static const unsigned char ipv4[12] = { [10] = 0xff, [11] = 0xff };
-	bool whole = a->own || memcmp(a->from, ipv4, sizeof ipv4) == 0;
+	static const unsigned char v4_mapped[12] = { [10] = 0xff, [11] = 0xff };
+	bool exact = a->cluster || memcmp(a->address, v4_mapped, sizeof v4_mapped) == 0;
 
-	return memcmp(a->from, b->from, whole ? 16 : 8) == 0;
+	return memcmp(a->address, b->address, exact ? 16 : 8) == 0;
 }
 
-static size_t from_where(const struct admit_session *v, size_t n, const struct admit_session *who,
-			 bool own)
+static size_t count_from_source(const struct admit_session *slots, size_t n,
+				const struct admit_session *peer, bool cluster)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < n; i++)
-		count += is_stranger(&v[i], own) && same_source(&v[i], who);
+		count += is_pending(&slots[i], cluster) && same_source(&slots[i], peer);
 	return count;
 }
 
-/* The oldest stranger of the address that has the most of them; -1: there is none. */
-static int worst(const struct admit_session *v, size_t n, bool own, size_t *ret_count)
+/* The oldest unauthenticated session of the source that has the most, or -1. */
+static int find_victim(const struct admit_session *slots, size_t n, bool cluster, size_t *ret_count)
 {
-	int at = -1;
+	int victim = -1;
 
 	*ret_count = 0;
 	for (size_t i = 0; i < n; i++) {
-		size_t count = is_stranger(&v[i], own) ? from_where(v, n, &v[i], own) : 0;
+		size_t count = is_pending(&slots[i], cluster)
+				       ? count_from_source(slots, n, &slots[i], cluster)
+				       : 0;
 
 		if (count == 0 || count < *ret_count ||
-		    (count == *ret_count && v[i].since_ms >= v[at].since_ms))
+		    (count == *ret_count && slots[i].start_ms >= slots[victim].start_ms))
 			continue;
 		*ret_count = count;
-		at = (int)i;
+		victim = (int)i;
 	}
-	return at;
+	return victim;
 }
 
-int admit(const struct admit_session *v, size_t n, size_t max, const struct admit_session *who)
+int admit(const struct admit_session *slots, size_t n, size_t max, const struct admit_session *peer)
 {
-	size_t all = 0, strangers = 0, most = max / (who->own ? 2 : 4), count;
+	size_t active = 0, pending = 0, quota = max / (peer->cluster ? 2 : 4), count;
 	int victim;
 
-	if (most == 0)
-		most = 1;
+	if (quota == 0)
+		quota = 1;
 	for (size_t i = 0; i < n; i++) {
-		all += v[i].there;
-		strangers += is_stranger(&v[i], who->own);
+		active += slots[i].active;
+		pending += is_pending(&slots[i], peer->cluster);
 	}
-	if (all < max && strangers < most)
+	if (active < max && pending < quota)
 		return ADMIT_YES;
-	if (who->own && strangers < most) {
-		victim = worst(v, n, false, &count);
+	if (peer->cluster && pending < quota) {
+		victim = find_victim(slots, n, false, &count);
 		if (victim >= 0)
 			return victim;
 	}
-	victim = worst(v, n, who->own, &count);
+	victim = find_victim(slots, n, peer->cluster, &count);
 	if (victim < 0)
 		return ADMIT_NO;
-	/* A peer with fewer connections than the victim's address need not wait until the victim is
-	 * old. */
-	if (count > from_where(v, n, who, who->own) + 1 ||
-	    who->since_ms - v[victim].since_ms >= ADMIT_YOUNG_MS)
+	/* No grace period applies if the victim's source has more sessions than the peer's. */
+	if (count > count_from_source(slots, n, peer, peer->cluster) + 1 ||
+	    peer->start_ms - slots[victim].start_ms >= ADMIT_GRACE_MS)
 		return victim;
 	return ADMIT_NO;
 }

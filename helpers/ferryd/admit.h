@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which connections ferryd serves when there are more than it has places for. A stranger is a peer
- * that has not yet proved that it has the key. Each one costs a process, so strangers from the
- * cluster's own nodes get at most half of the places, and those from elsewhere a quarter. When
- * these, or all places, are taken, a new stranger may displace the oldest one of the address that
- * has the most strangers. So nobody keeps others out by connecting often, and no outsider keeps out
- * a node of the cluster. Pure: ferryd keeps the list.
+ * Admission control. Every connection costs a process before it is authenticated. Unauthenticated
+ * peers therefore have a quota: half of the sessions for cluster nodes, and a quarter for others.
+ *
+ * At a quota or at the session limit, a new peer may evict the oldest unauthenticated session of
+ * the source that has the most. Thus connecting often does not lock others out, and an outsider
+ * cannot lock out a cluster node.
  */
 #pragma once
 
@@ -13,20 +13,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define ADMIT_YOUNG_MS \
-	500 /* a younger stranger may be about to prove itself; this also limits how many \
-	       processes a flood can start */
+/* Time to authenticate before being evicted. Also limits the fork rate during a flood. */
+#define ADMIT_GRACE_MS 500
 
 struct admit_session {
-	bool there, proved;
-	bool own; /* connects from a node of the cluster */
-	unsigned char from[16]; /* IPv6, or IPv4 mapped into IPv6 */
-	int64_t since_ms;
+	bool active, authenticated;
+	bool cluster; /* the peer is a cluster node */
+	unsigned char address[16]; /* IPv6, or IPv4-mapped */
+	int64_t start_ms;
 };
 
 #define ADMIT_YES (-1)
 #define ADMIT_NO (-2)
 
-/* May the new stranger WHO be served, when at most MAX sessions are? V has N places. Returns
- * ADMIT_YES, ADMIT_NO, or the index in V of the session to end for it. */
-int admit(const struct admit_session *v, size_t n, size_t max, const struct admit_session *who);
+/*
+ * Decide on a new PEER, given N SLOTS of which MAX may be active. Returns ADMIT_YES, ADMIT_NO, or
+ * the index of the session to evict for it.
+ */
+int admit(const struct admit_session *slots, size_t n, size_t max,
+	  const struct admit_session *peer);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferryd's main loop: catalog messages, IPC requests, connections and signals. */
 #include "helpers/ferryd/daemon.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <poll.h>
 #include <qb/qbloop.h>
 #include <signal.h>
@@ -10,318 +12,531 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "helpers/ferryd/daemon_priv.h"
 #include "helpers/ferryd/pidfile.h"
 #include "helpers/ferryd/privilege.h"
 #include "helpers/ferryd/sandbox.h"
+#include "helpers/ferryd/sessions.h"
+#include "helpers/ferryd/stores.h"
+#include "lib/catalog/ipc.h"
+#include "lib/cluster/cpg.h"
+#include "lib/transfer/frame.h"
+#include "lib/transfer/key.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-#define MS (1000ULL * 1000)
-#define TELL_NS (20 * MS) /* so that members that join together get one message */
-#define TELL_AGAIN_NS (500 * MS)
-#define END_NS (3000 * MS) /* for sessions to end, before they are killed */
-#define AT_ONCE 64 /* connections accepted in a row before anything else has its turn */
-#define FILES_OF_ITS_OWN 128 /* descriptors: IPC, the group, the stores */
+#define NS_PER_MS (1000ULL * 1000)
+#define ANNOUNCE_DELAY_NS (20 * NS_PER_MS) /* members that join together share one announcement */
+#define ANNOUNCE_RETRY_NS (500 * NS_PER_MS)
+#define STOP_GRACE_NS (3000 * NS_PER_MS) /* from SIGTERM to SIGKILL for sessions */
+#define ACCEPT_BATCH 64 /* connections per loop iteration */
+#define RESERVED_FDS 128 /* for IPC, CPG and the stores */
+#define LOCATE_MAX 128 /* checkpoints per reply */
 
-/* ---- the group ---- */
+struct daemon {
+	const struct daemon_opts *opts;
+	struct serve_opts serve;
+	struct transfer_key key;
+	int pidfile_fd, listen_fd;
+	int64_t start_ms;
+	bool stopping;
+	qb_loop_t *loop;
+	qb_loop_timer_handle announce_timer;
+	struct sessions sessions;
+	struct stores *stores;
+	struct ferryd_ipc *ipc;
+	struct group *group;
+	struct catalog catalog; /* member 0 is this process, with node id 0, even without CPG */
+	struct catalog_message self; /* template for announcements */
+};
 
-static int tell(struct daemon *d, struct catalog_message *m)
+/* Catalog */
+
+static int broadcast(struct daemon *daemon, struct catalog_message *msg)
 {
 	ferry_autofree char *text = NULL;
 	struct ferry_error err = FERRY_ERROR_INIT;
-	int r = catalog_to_json(m, &text, &err);
+	int r = catalog_to_json(msg, &text, &err);
 
 	if (r == 0)
-		r = group_send(d->group, text, strlen(text), &err);
+		r = group_send(daemon->group, text, strlen(text), &err);
 	if (r < 0 && r != -ENOTCONN && r != -EAGAIN)
-		log_warning("the group is not told: %s", err.text);
+		log_warning("cannot announce checkpoints: %s", err.text);
 	return r;
 }
 
-static void tell_soon(struct daemon *d, uint64_t ns);
+static void schedule_announce(struct daemon *daemon, uint64_t delay_ns);
 
-/* The message about this node's checkpoints HELD, N in all, from number AT on. */
-static struct catalog_message part(const struct daemon *d, const struct catalog_entry *held,
-				   size_t n, size_t at)
+/* Build one announcement, starting at OFFSET of the N local ENTRIES. */
+static struct catalog_message build_announce(const struct daemon *daemon,
+					     const struct catalog_entry *entries, size_t n,
+					     size_t offset)
 {
-	struct catalog_message m = d->self;
+	struct catalog_message msg = daemon->self;
 
-	m.first = at == 0;
-	if (m.first)
-		listen_own(&m.from);
-	m.n = n - at < CATALOG_PART ? n - at : CATALOG_PART;
-	for (size_t i = 0; i < m.n; i++)
-		m.held[i] = held[at + i];
-	return m;
+	msg.first = offset == 0;
+	if (msg.first)
+		listen_local_addresses(&msg.sources);
+	msg.n = MIN(n - offset, CATALOG_MESSAGE_ENTRIES);
+	for (size_t i = 0; i < msg.n; i++)
+		msg.entries[i] = entries[offset + i];
+	return msg;
 }
 
-/* Announce all of this node's checkpoints, in as many messages as it takes. */
-static void tell_all(void *arg)
+/* Announce all local checkpoints, in as many messages as necessary. */
+static void announce(void *arg)
 {
-	struct daemon *d = arg;
-	const struct catalog_member *own = &d->table.members[0];
-	size_t at = 0;
+	struct daemon *daemon = arg;
+	const struct catalog_member *local = &daemon->catalog.members[0];
+	size_t offset = 0;
 	int r = 0;
 
-	d->telling = 0;
+	daemon->announce_timer = 0;
 	do {
-		struct catalog_message m = part(d, own->held, own->n, at);
+		struct catalog_message msg =
+			build_announce(daemon, local->entries, local->n, offset);
 
-		r = tell(d, &m);
-		at += m.n;
-	} while (r == 0 && at < own->n);
+		r = broadcast(daemon, &msg);
+		offset += msg.n;
+	} while (r == 0 && offset < local->n);
 	if (r == -EAGAIN)
-		tell_soon(d, TELL_AGAIN_NS);
+		schedule_announce(daemon, ANNOUNCE_RETRY_NS);
 }
 
-static void tell_soon(struct daemon *d, uint64_t ns)
+static void schedule_announce(struct daemon *daemon, uint64_t delay_ns)
 {
-	if (!d->telling)
-		qb_loop_timer_add(d->loop, QB_LOOP_MED, ns, d, tell_all, &d->telling);
+	if (!daemon->announce_timer)
+		qb_loop_timer_add(daemon->loop, QB_LOOP_MED, delay_ns, daemon, announce,
+				  &daemon->announce_timer);
 }
 
-static void next(struct daemon *d, enum catalog_what what, uint32_t nodeid, uint32_t pid,
-		 const struct catalog_message *m)
+static void update_catalog(struct daemon *daemon, enum catalog_event_type type, uint32_t nodeid,
+			   uint32_t pid, const struct catalog_message *msg)
 {
-	const struct catalog_event ev = { what, nodeid, pid, m };
+	const struct catalog_event event = { type, nodeid, pid, msg };
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (catalog_apply(&d->table, &ev, &err) < 0)
+	if (catalog_apply(&daemon->catalog, &event, &err) < 0)
 		log_warning("%s", err.text);
 }
 
-static void on_member(void *arg, uint32_t nodeid, uint32_t pid, bool here)
+static void on_member(void *arg, uint32_t nodeid, uint32_t pid, bool joined)
 {
-	struct daemon *d = arg;
+	struct daemon *daemon = arg;
 
-	next(d, here ? CATALOG_JOIN : CATALOG_LEAVE, nodeid, pid, NULL);
-	if (here)
-		tell_soon(d, TELL_NS);
+	update_catalog(daemon, joined ? CATALOG_JOIN : CATALOG_LEAVE, nodeid, pid, NULL);
+	if (joined)
+		schedule_announce(daemon, ANNOUNCE_DELAY_NS);
 }
 
-void daemon_heard(struct daemon *d, uint32_t nodeid, uint32_t pid, const struct catalog_message *m)
+/* NODEID is 0 for this process. */
+static void handle_message(struct daemon *daemon, uint32_t nodeid, uint32_t pid,
+			   const struct catalog_message *msg)
 {
-	/* This process knows its own checkpoints first-hand. */
-	if (nodeid != 0 || m->kind != CATALOG_ANNOUNCE)
-		next(d, CATALOG_MESSAGE, nodeid, pid, m);
-	if (m->kind == CATALOG_EXPIRE)
-		stores_forget(d->stores, m->domain, m->epoch);
+	/* Our own entries come directly from on_stores_changed(). */
+	if (nodeid != 0 || msg->kind != CATALOG_ANNOUNCE)
+		update_catalog(daemon, CATALOG_MESSAGE, nodeid, pid, msg);
+	if (msg->kind == CATALOG_EXPIRE)
+		stores_expire(daemon->stores, msg->domain, msg->epoch);
 }
 
 static void on_message(void *arg, uint32_t nodeid, uint32_t pid, const char *text, size_t len)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
-	struct catalog_message m;
-	int r = catalog_from_json(text, len, &m, &err);
+	struct catalog_message msg;
+	int r = catalog_from_json(text, len, &msg, &err);
 
 	if (r == 0)
-		daemon_heard(arg, nodeid, pid, &m);
-	else if (r != -ENOTSUP) /* a newer Ferry may send more kinds */
-		log_warning("a message of node %u is not understood: %s", nodeid, err.text);
+		handle_message(arg, nodeid, pid, &msg);
+	else if (r != -ENOTSUP) /* a newer version may send unknown kinds */
+		log_warning("invalid catalog message from node %u: %s", nodeid, err.text);
 }
 
-static void on_held(void *arg, const struct catalog_entry *held, size_t n)
+static void on_stores_changed(void *arg, const struct catalog_entry *entries, size_t n)
 {
-	struct daemon *d = arg;
-	size_t at = 0;
+	struct daemon *daemon = arg;
+	size_t offset = 0;
 
 	do {
-		struct catalog_message m = part(d, held, n, at);
+		struct catalog_message msg = build_announce(daemon, entries, n, offset);
 
-		next(d, CATALOG_MESSAGE, 0, 0, &m);
-		at += m.n;
-	} while (at < n);
-	tell_soon(d, TELL_NS);
+		update_catalog(daemon, CATALOG_MESSAGE, 0, 0, &msg);
+		offset += msg.n;
+	} while (offset < n);
+	schedule_announce(daemon, ANNOUNCE_DELAY_NS);
 }
 
-/* ---- signals ---- */
+/* IPC requests */
 
-static bool is_own(void *arg, const char *address)
+static const char *member_address(const struct catalog_member *member)
 {
-	const struct daemon *d = arg;
+	return member->address[0] ? member->address : member->node;
+}
 
-	return catalog_has_address(&d->table, address);
+static struct json_object *handle_locate(struct daemon *daemon, struct json_object *request)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct catalog_match matches[LOCATE_MAX];
+	struct json_object *reply, *list;
+	char domain[NAME_SIZE];
+	size_t n;
+
+	if (json_read_string(request, "domain", domain_name_valid, domain, sizeof domain, &err) < 0)
+		return ferryd_error_reply(err.text);
+
+	n = catalog_locate(&daemon->catalog, domain, matches, LOCATE_MAX);
+	list = json_object_new_array();
+	for (size_t i = 0; i < n; i++) {
+		const struct catalog_member *member = matches[i].member;
+
+		json_object_array_add(list,
+				      catalog_location_to_json(member->node, member_address(member),
+							       member->port, matches[i].entry));
+	}
+	reply = json_object_new_object();
+	json_object_object_add(reply, "held", list);
+	return reply;
+}
+
+/* CPG delivers the message to its sender too. Without CPG, handle it directly. */
+static struct json_object *handle_expire(struct daemon *daemon, struct json_object *request)
+{
+	struct catalog_message msg = { .kind = CATALOG_EXPIRE };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	ferry_autofree char *text = NULL;
+	struct json_object *obj;
+
+	if (json_read_string(request, "domain", domain_name_valid, msg.domain, sizeof msg.domain,
+			     &err) < 0 ||
+	    json_read_u64(request, "epoch", UINT64_MAX, &msg.epoch, &err) < 0)
+		return ferryd_error_reply(err.text);
+	if (!group_joined(daemon->group))
+		handle_message(daemon, 0, 0, &msg);
+	else if (catalog_to_json(&msg, &text, &err) < 0 ||
+		 group_send(daemon->group, text, strlen(text), &err) < 0)
+		return ferryd_error_reply(err.text);
+	obj = json_object_new_object();
+	json_object_object_add(obj, "members", json_object_new_int64((int64_t)daemon->catalog.n));
+	return obj;
+}
+
+static struct json_object *handle_cancel(struct daemon *daemon, struct json_object *request)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	char name[FRAME_NAME_SIZE];
+	struct json_object *obj;
+
+	if (json_read_string(request, "name", frame_path_valid, name, sizeof name, &err) < 0)
+		return ferryd_error_reply(err.text);
+	obj = json_object_new_object();
+	json_object_object_add(obj, "sessions",
+			       json_object_new_uint64(sessions_cancel(&daemon->sessions, name)));
+	return obj;
+}
+
+static struct json_object *members_json(const struct daemon *daemon)
+{
+	struct json_object *list = json_object_new_array();
+
+	for (size_t i = 0; i < daemon->catalog.n; i++) {
+		const struct catalog_member *member = &daemon->catalog.members[i];
+		struct json_object *obj = json_object_new_object();
+
+		json_object_object_add(obj, "node", json_object_new_string(member->node));
+		json_object_object_add(obj, "address",
+				       json_object_new_string(member_address(member)));
+		json_object_object_add(obj, "port", json_object_new_int(member->port));
+		json_object_object_add(obj, "checkpoints",
+				       json_object_new_int64((int64_t)member->n));
+		json_object_array_add(list, obj);
+	}
+	return list;
+}
+
+static struct json_object *stores_json(const struct daemon *daemon)
+{
+	const struct catalog_member *local = &daemon->catalog.members[0];
+	struct json_object *list = json_object_new_array();
+
+	for (const char *const *dir = daemon->opts->stores; *dir; dir++) {
+		struct json_object *obj = json_object_new_object();
+		uint64_t n = 0, bytes = 0;
+
+		for (size_t i = 0; i < local->n; i++) {
+			if (strcmp(local->entries[i].store, *dir) != 0)
+				continue;
+			n++;
+			bytes += local->entries[i].bytes;
+		}
+		json_object_object_add(obj, "store", json_object_new_string(*dir));
+		json_object_object_add(obj, "checkpoints", json_object_new_uint64(n));
+		json_object_object_add(obj, "bytes", json_object_new_uint64(bytes));
+		json_object_array_add(list, obj);
+	}
+	return list;
+}
+
+static struct json_object *handle_status(struct daemon *daemon)
+{
+	struct json_object *obj = json_object_new_object();
+
+	json_object_object_add(obj, "version", json_object_new_string(PACKAGE_VERSION));
+	json_object_object_add(obj, "pid", json_object_new_int(getpid()));
+	json_object_object_add(obj, "node", json_object_new_string(daemon->self.node));
+	json_object_object_add(obj, "address", json_object_new_string(daemon->self.address));
+	json_object_object_add(obj, "port", json_object_new_int(daemon->self.port));
+	json_object_object_add(obj, "key", json_object_new_string(daemon->opts->key));
+	json_object_object_add(obj, "plain", json_object_new_boolean(daemon->serve.plain));
+	json_object_object_add(obj, "landlock",
+			       json_object_new_boolean(sandbox_landlock_abi() > 0));
+	json_object_object_add(obj, "seconds",
+			       json_object_new_int64((now_ms() - daemon->start_ms) / 1000));
+	json_object_object_add(obj, "group", json_object_new_boolean(group_joined(daemon->group)));
+	json_object_object_add(obj, "members", members_json(daemon));
+	json_object_object_add(obj, "max_sessions",
+			       json_object_new_int64((int64_t)daemon->sessions.max));
+	json_object_object_add(obj, "served", json_object_new_uint64(daemon->sessions.served));
+	json_object_object_add(obj, "refused", json_object_new_uint64(daemon->sessions.refused));
+	json_object_object_add(obj, "sessions", sessions_json(&daemon->sessions));
+	json_object_object_add(obj, "stores", stores_json(daemon));
+	return obj;
+}
+
+static struct json_object *on_request(void *arg, const char *op, struct json_object *request)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct daemon *daemon = arg;
+
+	if (strcmp(op, "ping") == 0)
+		return json_object_new_object();
+	if (strcmp(op, "who") == 0)
+		return handle_locate(daemon, request);
+	if (strcmp(op, "forget") == 0)
+		return handle_expire(daemon, request);
+	if (strcmp(op, "cancel") == 0)
+		return handle_cancel(daemon, request);
+	if (strcmp(op, "status") == 0)
+		return handle_status(daemon);
+	error_set(&err, OCF_ERR_GENERIC, ENOTSUP,
+		  "unknown request \"%s\"; ferryd is older than its client", op);
+	return ferryd_error_reply(err.text);
+}
+
+/* Connections and signals */
+
+static bool is_cluster_address(void *arg, const char *address)
+{
+	const struct daemon *daemon = arg;
+
+	return catalog_has_address(&daemon->catalog, address);
 }
 
 static int32_t on_connection(int32_t fd, int32_t events, void *arg)
 {
-	struct daemon *d = arg;
+	struct daemon *daemon = arg;
 
 	(void)events;
-	for (int i = 0; i < AT_ONCE && sessions_accept(&d->sessions, fd, &d->serve, is_own, d); i++)
+	for (int i = 0; i < ACCEPT_BATCH && sessions_accept(&daemon->sessions, fd, &daemon->serve,
+							    is_cluster_address, daemon);
+	     i++)
 		;
 	return 0;
 }
 
 static int32_t on_child(int32_t sig, void *arg)
 {
-	struct daemon *d = arg;
+	struct daemon *daemon = arg;
 	int status;
 	pid_t pid;
 
 	(void)sig;
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
-		if (!sessions_ended(&d->sessions, pid, status))
-			stores_ended(d->stores, pid);
-	if (d->ending && d->sessions.n == 0)
-		qb_loop_stop(d->loop);
+		if (!sessions_child_exited(&daemon->sessions, pid, status))
+			stores_child_exited(daemon->stores, pid);
+	if (daemon->stopping && daemon->sessions.n == 0)
+		qb_loop_stop(daemon->loop);
 	return 0;
 }
 
 static void kill_sessions(void *arg)
 {
-	struct daemon *d = arg;
+	struct daemon *daemon = arg;
 
-	log_warning("%zu sessions do not end: killed", d->sessions.n);
-	sessions_signal(&d->sessions, SIGKILL);
-	qb_loop_stop(d->loop);
+	log_warning("killing %zu sessions that did not exit", daemon->sessions.n);
+	sessions_signal(&daemon->sessions, SIGKILL);
+	qb_loop_stop(daemon->loop);
 }
 
-/* First leave the group, so that nobody tries to fetch from here any more; then end the sessions,
- * whose transfers can be resumed. */
-static int32_t on_end(int32_t sig, void *arg)
+/*
+ * Leave the group first, so that no node tries to fetch from this one. Then terminate the sessions;
+ * their transfers can be resumed.
+ */
+static int32_t on_terminate(int32_t sig, void *arg)
 {
-	struct daemon *d = arg;
+	struct daemon *daemon = arg;
 	qb_loop_timer_handle timer;
 
 	(void)sig;
-	if (d->ending)
+	if (daemon->stopping)
 		return 0;
-	d->ending = true;
-	qb_loop_poll_del(d->loop, d->listening);
-	close(take_fd(&d->listening));
-	group_leave(take_ptr(d->group));
-	sessions_signal(&d->sessions, SIGTERM);
-	if (d->sessions.n == 0 ||
-	    qb_loop_timer_add(d->loop, QB_LOOP_HIGH, END_NS, d, kill_sessions, &timer) < 0)
-		qb_loop_stop(d->loop);
+	daemon->stopping = true;
+	qb_loop_poll_del(daemon->loop, daemon->listen_fd);
+	close(take_fd(&daemon->listen_fd));
+	group_leave(take_ptr(daemon->group));
+	sessions_signal(&daemon->sessions, SIGTERM);
+	if (daemon->sessions.n == 0 || qb_loop_timer_add(daemon->loop, QB_LOOP_HIGH, STOP_GRACE_NS,
+							 daemon, kill_sessions, &timer) < 0)
+		qb_loop_stop(daemon->loop);
 	return 0;
 }
 
-/* The key may have been changed. Sessions that are under way keep theirs. */
-static int32_t on_hangup(int32_t sig, void *arg)
+/* Reload the key. Running sessions keep the old one. */
+static int32_t on_reload(int32_t sig, void *arg)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
-	struct daemon *d = arg;
+	struct daemon *daemon = arg;
 	struct transfer_key key;
 
 	(void)sig;
-	if (d->serve.plain)
+	if (daemon->serve.plain)
 		return 0;
-	if (key_load(d->opts->key, &key, &err) < 0) {
-		log_error("%s; going on with the key that was there before", err.text);
+	if (key_load(daemon->opts->key, &key, &err) < 0) {
+		log_error("%s; keeping the previous key", err.text);
 		return 0;
 	}
-	d->key = key;
-	log_info("the key %s has been read again", d->opts->key);
+	daemon->key = key;
+	log_info("reloaded key %s", daemon->opts->key);
 	return 0;
 }
 
-/* ---- life ---- */
+/* Startup and shutdown */
 
-static int set_up_loop(struct daemon *d, struct ferry_error *err)
+static int add_loop_sources(struct daemon *daemon)
 {
-	static const struct group_events events = { on_member, on_message };
 	static const struct {
 		int sig;
 		qb_loop_signal_dispatch_fn fn;
-	} signals[] = { { SIGCHLD, on_child },
-			{ SIGTERM, on_end },
-			{ SIGINT, on_end },
-			{ SIGHUP, on_hangup } };
-	qb_loop_signal_handle handle;
-	int r = 0;
+	} signals[] = {
+		{ SIGCHLD, on_child },
+		{ SIGTERM, on_terminate },
+		{ SIGINT, on_terminate },
+		{ SIGHUP, on_reload },
+	};
 
-	d->loop = qb_loop_create();
-	if (!d->loop)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a main loop");
-	for (size_t i = 0; r == 0 && i < sizeof signals / sizeof *signals; i++)
-		r = qb_loop_signal_add(d->loop, QB_LOOP_HIGH, signals[i].sig, d, signals[i].fn,
-				       &handle);
-	if (r == 0)
-		r = qb_loop_poll_add(d->loop, QB_LOOP_MED, d->listening, POLLIN, d, on_connection);
+	for (size_t i = 0; i < G_N_ELEMENTS(signals); i++) {
+		qb_loop_signal_handle handle;
+		int r = qb_loop_signal_add(daemon->loop, QB_LOOP_HIGH, signals[i].sig, daemon,
+					   signals[i].fn, &handle);
+
+		if (r < 0)
+			return r;
+	}
+	return qb_loop_poll_add(daemon->loop, QB_LOOP_MED, daemon->listen_fd, POLLIN, daemon,
+				on_connection);
+}
+
+static int init_loop(struct daemon *daemon, struct ferry_error *err)
+{
+	static const struct group_events events = { on_member, on_message };
+	int r;
+
+	daemon->loop = qb_loop_create();
+	r = daemon->loop ? add_loop_sources(daemon) : -ENOMEM;
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "the main loop cannot be set up: %s",
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot set up the main loop: %s",
 				 strerror(-r));
-	next(d, CATALOG_JOIN, 0, 0, NULL);
-	r = stores_open(d->loop, &d->serve, on_held, d, &d->stores, err);
-	if (r == 0)
-		r = ferryd_ipc_open(d->loop, daemon_answer, d, &d->ipc, err);
-	if (r == 0)
-		r = group_join(d->loop, &events, d, &d->group, err);
-	return r;
+
+	update_catalog(daemon, CATALOG_JOIN, 0, 0, NULL);
+	r = stores_open(daemon->loop, &daemon->serve, on_stores_changed, daemon, &daemon->stores,
+			err);
+	if (r < 0)
+		return r;
+	r = ferryd_ipc_open(daemon->loop, on_request, daemon, &daemon->ipc, err);
+	if (r < 0)
+		return r;
+	return group_join(daemon->loop, &events, daemon, &daemon->group, err);
 }
 
-static int set_up(struct daemon *d, struct ferry_error *err)
+static int daemon_init(struct daemon *daemon, struct ferry_error *err)
 {
-	const struct daemon_opts *opts = d->opts;
-	int r = opts->plain ? 0 : key_load(opts->key, &d->key, err);
+	const struct daemon_opts *opts = daemon->opts;
+	int r;
 
-	d->serve = (struct serve_opts){ .node = opts->node,
-					.stores = opts->stores,
-					.files = opts->files,
-					.run = TRANSFER_RUN,
-					.plain = opts->plain,
-					.key = opts->plain ? NULL : &d->key };
-	if (r == 0)
-		r = sandbox_check(err);
-	if (r == 0)
-		r = daemon_lock_take(&d->lock, err);
-	if (r == 0)
-		r = listen_open(&opts->where, opts->port, &d->listening, d->self.address, err);
-	d->self.port = opts->port;
-	memcpy(d->self.node, opts->node, strnlen(opts->node, sizeof d->self.node - 1));
-	if (r == 0)
-		r = privilege_drop((size_t)opts->max_sessions + FILES_OF_ITS_OWN, err);
-	if (r == 0)
-		r = sessions_open(&d->sessions, (size_t)opts->max_sessions, d->lock, err);
-	return r < 0 ? r : set_up_loop(d, err);
+	daemon->serve = (struct serve_opts){
+		.node = opts->node,
+		.stores = opts->stores,
+		.files = opts->files,
+		.run = TRANSFER_RUN,
+		.plain = opts->plain,
+		.key = opts->plain ? NULL : &daemon->key,
+	};
+	daemon->self.port = opts->port;
+	g_strlcpy(daemon->self.node, opts->node, sizeof daemon->self.node);
+
+	if (!opts->plain) {
+		r = key_load(opts->key, &daemon->key, err);
+		if (r < 0)
+			return r;
+	}
+	r = sandbox_check(err);
+	if (r < 0)
+		return r;
+	r = pidfile_lock(&daemon->pidfile_fd, err);
+	if (r < 0)
+		return r;
+	r = listen_open(&opts->listen, opts->port, &daemon->listen_fd, daemon->self.address, err);
+	if (r < 0)
+		return r;
+
+	r = privilege_drop((size_t)opts->max_sessions + RESERVED_FDS, err);
+	if (r < 0)
+		return r;
+	r = sessions_open(&daemon->sessions, (size_t)opts->max_sessions, daemon->pidfile_fd, err);
+	if (r < 0)
+		return r;
+	return init_loop(daemon, err);
 }
 
-static void tear_down(struct daemon *d)
+static void daemon_free(struct daemon *daemon)
 {
-	group_leave(d->group);
-	ferryd_ipc_close(d->ipc);
-	stores_close(d->stores);
-	if (d->telling)
-		qb_loop_timer_del(d->loop, d->telling);
-	if (d->loop)
-		qb_loop_destroy(d->loop);
-	sessions_close(&d->sessions);
-	catalog_clear(&d->table);
-	if (d->listening >= 0)
-		close(d->listening);
-	if (d->lock >= 0)
-		close(d->lock);
-	free(d);
+	group_leave(daemon->group);
+	ferryd_ipc_close(daemon->ipc);
+	stores_close(daemon->stores);
+	if (daemon->announce_timer)
+		qb_loop_timer_del(daemon->loop, daemon->announce_timer);
+	if (daemon->loop)
+		qb_loop_destroy(daemon->loop);
+	sessions_close(&daemon->sessions);
+	catalog_clear(&daemon->catalog);
+	if (daemon->listen_fd >= 0)
+		close(daemon->listen_fd);
+	if (daemon->pidfile_fd >= 0)
+		close(daemon->pidfile_fd);
+	g_free(daemon);
 }
 
 int daemon_run(const struct daemon_opts *opts, void (*ready)(void *arg), void *arg,
 	       struct ferry_error *err)
 {
-	struct daemon *d = calloc(1, sizeof *d); /* it contains a message: too large for a stack */
+	struct daemon *daemon = g_new0(struct daemon, 1);
 	int r;
 
-	if (!d)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for ferryd");
-	d->opts = opts;
-	d->listening = d->lock = -1;
-	d->begun_ms = now_ms();
-	/* Lead a process group, so that a stop can kill the sessions even if ferryd has died before
-	 * them. */
+	daemon->opts = opts;
+	daemon->listen_fd = daemon->pidfile_fd = -1;
+	daemon->start_ms = now_ms();
+	/* Lead a process group, so that a stop can kill sessions that outlive ferryd. */
 	if (getpgrp() != getpid())
 		setpgid(0, 0);
-	r = set_up(d, err);
+
+	r = daemon_init(daemon, err);
 	if (r == 0) {
-		log_info("listening on port %u, for %s", opts->port,
-			 opts->plain ? "everybody: neither encrypted nor authenticated"
-				     : "who has the key");
+		log_info("listening on port %u, %s", opts->port,
+			 opts->plain ? "without encryption or authentication" : "with TLS");
 		ready(arg);
-		qb_loop_run(d->loop);
+		qb_loop_run(daemon->loop);
 	}
-	tear_down(d);
+	daemon_free(daemon);
 	return r;
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferryd's main process: a loop that accepts connections, starts sessions, and knows which node
- * holds which checkpoint. */
+/* ferryd's main process: it accepts connections, forks sessions and maintains the catalog. */
 #pragma once
 
 #include <stdbool.h>
@@ -13,15 +12,17 @@
 #define DAEMON_SESSIONS_MAX 256
 
 struct daemon_opts {
-	struct listen_where where;
+	struct listen_spec listen;
 	uint16_t port;
-	const char *stores[DAEMON_STORES_MAX + 1]; /* ends with NULL */
+	const char *stores[DAEMON_STORES_MAX + 1]; /* NULL-terminated */
 	const char *files, *key, *node;
 	bool plain;
 	int64_t max_sessions;
 };
 
-/* Run until SIGTERM. READY is called as soon as the port and the IPC answer; the caller must report
- * a failure before that. -EBUSY if a ferryd runs already. */
+/*
+ * Run until SIGTERM. READY is called once the port and IPC are available. The caller must report
+ * earlier failures, such as -EBUSY if ferryd is already running.
+ */
 int daemon_run(const struct daemon_opts *opts, void (*ready)(void *arg), void *arg,
 	       struct ferry_error *err);

@@ -96,7 +96,7 @@ static const struct param param_table[] = {
 	},
 	{
 		.name = "address",
-		PARAM_CUSTOM(daemon.where, address_type),
+		PARAM_CUSTOM(daemon.listen, address_type),
 		.shortdesc = "Address or network to listen on",
 		.longdesc = "The address that ferryd listens on and announces to the other nodes: "
 			    "a local IPv4 or IPv6 address, or a network in which each node has "
@@ -163,7 +163,7 @@ static void collect_params(const struct cli *cli, struct ferryd_params *params,
 			   struct findings *findings)
 {
 	*params = (struct ferryd_params){ .daemon.node = cli_node(cli) };
-	listen_parse(NULL, &params->daemon.where, NULL);
+	listen_parse(NULL, &params->daemon.listen, NULL);
 	cli_collect_params(cli, params, findings);
 }
 
@@ -202,10 +202,9 @@ static int verb_run(const struct cli *cli, int *ret_code, struct ferry_error *er
 
 static int ping(const struct cli *cli, struct ferry_error *err)
 {
-	struct json_object *request = json_object_new_object(), *reply = NULL;
+	struct json_object *request = ferryd_request_new("ping"), *reply = NULL;
 	int r;
 
-	json_object_object_add(request, "ask", json_object_new_string("ping"));
 	r = ferryd_request(request, deadline_min(cli_deadline(cli), PING_TIMEOUT_MS), &reply, err);
 	json_object_put(reply);
 	return r;
@@ -252,7 +251,7 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = daemon_lock_look(&pid, err);
+	r = pidfile_query(&pid, err);
 	if (r < 0)
 		return r;
 	if (pid != 0)
@@ -266,7 +265,7 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 	struct ferry_error invalid = FERRY_ERROR_INIT;
 	struct ferryd_params params;
 	pid_t pid;
-	int r = daemon_lock_look(&pid, err);
+	int r = pidfile_query(&pid, err);
 
 	(void)ret_code;
 	/* An invalid parameter must not prevent the stop. */
@@ -276,14 +275,14 @@ static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *e
 		return r;
 	if (pid > 0)
 		kill(pid, SIGTERM);
-	if (daemon_lock_wait(deadline_reserve(cli_deadline(cli), 2, KILL_RESERVE_MS), NULL) == 0)
+	if (pidfile_wait(deadline_reserve(cli_deadline(cli), 2, KILL_RESERVE_MS), NULL) == 0)
 		return 0;
-	r = daemon_lock_look(&pid, err);
+	r = pidfile_query(&pid, err);
 	if (r == 0 && pid > 0) {
 		log_warning("ferryd did not exit in time; sending SIGKILL");
 		kill(-pid, SIGKILL);
 	}
-	return r < 0 || pid == 0 ? r : daemon_lock_wait(cli_deadline(cli), err);
+	return r < 0 || pid == 0 ? r : pidfile_wait(cli_deadline(cli), err);
 }
 
 static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -294,7 +293,7 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 
 	if (r < 0)
 		return r;
-	r = daemon_lock_look(&pid, err);
+	r = pidfile_query(&pid, err);
 	if (r < 0)
 		return r;
 	if (pid == 0) {
@@ -323,8 +322,8 @@ static void validate_host(const struct daemon_opts *opts, struct findings *findi
 				  "stores: %s: %s; give a writable directory", *dir, strerror(-r));
 	}
 	sandbox_check(findings_next(findings));
-	if (opts->port && daemon_lock_look(&pid, findings_next(findings)) == 0 && pid == 0)
-		listen_open(&opts->where, opts->port, &fd, announced, findings_next(findings));
+	if (opts->port && pidfile_query(&pid, findings_next(findings)) == 0 && pid == 0)
+		listen_open(&opts->listen, opts->port, &fd, announced, findings_next(findings));
 }
 
 static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -401,7 +400,7 @@ static bool is_stopped(const struct cli *cli)
 	pid_t pid;
 
 	(void)cli;
-	return daemon_lock_look(&pid, NULL) == 0 && pid == 0;
+	return pidfile_query(&pid, NULL) == 0 && pid == 0;
 }
 
 static const struct cli_agent agent = {

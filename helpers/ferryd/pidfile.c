@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferryd's pid file and its lock. */
 #include "helpers/ferryd/pidfile.h"
 
 #include <errno.h>
@@ -13,41 +14,50 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
-/* The lock belongs to the open file, not to the process (fcntl(2), "Open file description locks"):
- * a session inherits it, and others can test it without taking it. */
-static const struct flock whole = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
+/*
+ * An open file description lock (fcntl(2)): sessions inherit it, and others can test it without
+ * acquiring it.
+ */
+static const struct flock whole_file = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
 
-int daemon_lock_take(int *ret_fd, struct ferry_error *err)
+/* Returns the locked descriptor or -errno. */
+static int create_pidfile(void)
 {
 	ferry_autoclose int fd = -1;
-	struct flock lock = whole;
+	struct flock lock = whole_file;
 	char text[24];
 	int r = io_make_dirs("/run/ferry", 0700);
 
-	if (r == 0) {
-		fd = open(DAEMON_LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-		r = fd < 0 ? -errno : 0;
-	}
-	if (r == 0 && fcntl(fd, F_OFD_SETLK, &lock) < 0)
-		r = -errno;
-	if (r == -EAGAIN || r == -EACCES)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "a ferryd runs already on this node: ferry-xfer status tells of "
-				 "it, ferryd stop ends it");
-	snprintf(text, sizeof text, "%d\n", (int)getpid());
-	if (r == 0)
-		r = ftruncate(fd, 0) < 0 ? -errno : io_pwrite_all(fd, text, strlen(text), 0);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, DAEMON_LOCK " cannot be written: %s",
-				 strerror(-r));
-	*ret_fd = take_fd(&fd);
+		return r;
+	fd = open(PIDFILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0 || fcntl(fd, F_OFD_SETLK, &lock) < 0 || ftruncate(fd, 0) < 0)
+		return -errno;
+
+	snprintf(text, sizeof text, "%d\n", (int)getpid());
+	r = io_pwrite_all(fd, text, strlen(text), 0);
+	return r < 0 ? r : take_fd(&fd);
+}
+
+int pidfile_lock(int *ret_fd, struct ferry_error *err)
+{
+	int fd = create_pidfile();
+
+	if (fd == -EAGAIN || fd == -EACCES)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "ferryd is already running; see \"ferry-xfer status\" or \"ferryd "
+				 "stop\"");
+	if (fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, -fd, PIDFILE ": cannot write: %s",
+				 strerror(-fd));
+	*ret_fd = fd;
 	return 0;
 }
 
-int daemon_lock_look(pid_t *ret_pid, struct ferry_error *err)
+int pidfile_query(pid_t *ret_pid, struct ferry_error *err)
 {
-	ferry_autoclose int fd = open(DAEMON_LOCK, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
-	struct flock lock = whole;
+	ferry_autoclose int fd = open(PIDFILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	struct flock lock = whole_file;
 	char text[24] = "";
 	long pid;
 
@@ -57,7 +67,7 @@ int daemon_lock_look(pid_t *ret_pid, struct ferry_error *err)
 	}
 	if (fd < 0 || fcntl(fd, F_OFD_GETLK, &lock) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno,
-				 DAEMON_LOCK " does not tell whether ferryd runs: %s",
+				 PIDFILE ": cannot test whether ferryd is running: %s",
 				 strerror(errno));
 	if (lock.l_type == F_UNLCK) {
 		*ret_pid = 0;
@@ -68,22 +78,22 @@ int daemon_lock_look(pid_t *ret_pid, struct ferry_error *err)
 	return 0;
 }
 
-static int wait_now(void *arg, void *reply, struct ferry_error *err)
+static int wait_for_lock(void *arg, void *reply, struct ferry_error *err)
 {
-	ferry_autoclose int fd = open(DAEMON_LOCK, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
-	struct flock lock = whole;
+	ferry_autoclose int fd = open(PIDFILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	struct flock lock = whole_file;
 
 	(void)arg;
 	(void)reply;
 	if (fd < 0 && errno == ENOENT)
 		return 0;
 	if (fd < 0 || fcntl(fd, F_OFD_SETLKW, &lock) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 DAEMON_LOCK " cannot be waited for: %s", strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, errno, PIDFILE ": cannot wait for lock: %s",
+				 strerror(errno));
 	return 0;
 }
 
-int daemon_lock_wait(struct ferry_deadline deadline, struct ferry_error *err)
+int pidfile_wait(struct ferry_deadline deadline, struct ferry_error *err)
 {
-	return bounded("the end of ferryd", wait_now, NULL, NULL, 0, deadline, err);
+	return bounded("ferryd's shutdown", wait_for_lock, NULL, NULL, 0, deadline, err);
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* landlock(7) restricts which files can be opened, and seccomp(2) the system calls that landlock
- * does not cover. */
+/* The session sandbox: landlock(7) for file access, and seccomp(2) for everything else. */
 #include "helpers/ferryd/sandbox.h"
 
 #include <errno.h>
@@ -20,15 +19,15 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-/* Defined here, because the headers that this is built with may be older. */
+/* Missing from older kernel headers. */
 #define FS_TRUNCATE (1ULL << 14)
-#define FS_MAY \
+#define FS_ALLOWED \
 	(LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR | \
 	 LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG | \
 	 LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_REMOVE_FILE | FS_TRUNCATE)
-#define FS_ALL (2 * LANDLOCK_ACCESS_FS_MAKE_SYM - 1) /* of the first version */
-#define NET_ALL 3 /* to listen, and to connect, with TCP */
-#define SCOPE_ALL 3 /* abstract sockets of other processes, and signals to them */
+#define FS_ALL (2 * LANDLOCK_ACCESS_FS_MAKE_SYM - 1) /* in ABI version 1 */
+#define NET_ALL 3 /* TCP bind and connect */
+#define SCOPE_ALL 3 /* abstract sockets and signals */
 
 #ifdef __s390__
 #define CLONE_FLAGS_ARG 1 /* clone(2), "C library/kernel differences" */
@@ -37,7 +36,7 @@
 #endif
 
 struct ruleset {
-	uint64_t fs, net, scope; /* a kernel that does not know the last ones wants them to be 0 */
+	uint64_t fs, net, scope; /* fields that the kernel does not support must be 0 */
 };
 
 /*
@@ -134,14 +133,14 @@ static const char *const allowed[] = {
 /* Calls that are allowed with certain arguments only. */
 static const struct {
 	const char *name;
-	struct scmp_arg_cmp only;
+	struct scmp_arg_cmp condition;
 } allowed_if[] = {
 	/* Threads, but no process: it would outlive ferryd. glibc falls back from clone3. */
 	{ "clone", { CLONE_FLAGS_ARG, SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD } },
 	{ "mmap", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
 	{ "mmap2", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
 	{ "mprotect", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },
-	/* Not F_SETOWN, which has signals sent, nor F_DUPFD: see sendmsg in restrict_calls(). */
+	/* Not F_SETOWN, which can send signals, or F_DUPFD: see sendmsg in load_filter(). */
 	{ "fcntl", { 1, SCMP_CMP_EQ, F_GETFL, 0 } },
 	{ "fcntl", { 1, SCMP_CMP_EQ, F_SETFL, 0 } },
 	{ "fcntl", { 1, SCMP_CMP_EQ, F_SETFD, 0 } },
@@ -152,12 +151,12 @@ static const struct {
 	{ "sendto", { 4, SCMP_CMP_EQ, 0, 0 } },
 };
 
-static int failed(const char *what, int err, struct ferry_error *e)
+static int setup_error(const char *call, int errnum, struct ferry_error *err)
 {
-	return error_set(e, OCF_ERR_INSTALLED, err,
+	return error_set(err, OCF_ERR_INSTALLED, errnum,
 			 "cannot set up the session sandbox: %s: %s; the kernel, and any filter "
 			 "around ferryd, must allow it",
-			 what, strerror(err));
+			 call, strerror(errnum));
 }
 
 int sandbox_landlock_abi(void)
@@ -168,15 +167,16 @@ int sandbox_landlock_abi(void)
 }
 
 /* A directory that fails stays inaccessible; the session can still use the others. */
-static void allow_directory(int rules, const char *dir, uint64_t what)
+static void allow_directory(int rules, const char *dir, uint64_t rights)
 {
-	struct landlock_path_beneath_attr a = { .allowed_access = what };
+	struct landlock_path_beneath_attr attr = { .allowed_access = rights };
 	ferry_autoclose int fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd < 0 && errno == ENOENT && io_make_dirs(dir, 0700) == 0)
 		fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	a.parent_fd = fd;
-	if (fd < 0 || syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &a, 0) < 0)
+	attr.parent_fd = fd;
+	if (fd < 0 ||
+	    syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &attr, 0) < 0)
 		log_warning("%s is not accessible to this session: %s", dir, strerror(errno));
 }
 
@@ -194,45 +194,60 @@ static int restrict_files(const struct serve_opts *opts, struct ferry_error *err
 		return 0;
 	rules = (int)syscall(SYS_landlock_create_ruleset, &all, sizeof all, 0);
 	if (rules < 0)
-		return failed("landlock_create_ruleset", errno, err);
+		return setup_error("landlock_create_ruleset", errno, err);
 	for (const char *const *dir = opts->stores; *dir; dir++)
-		allow_directory(rules, *dir, FS_MAY & all.fs);
+		allow_directory(rules, *dir, FS_ALLOWED & all.fs);
 	if (opts->files)
-		allow_directory(rules, opts->files, FS_MAY & all.fs);
+		allow_directory(rules, opts->files, FS_ALLOWED & all.fs);
 	if (opts->run)
-		allow_directory(rules, opts->run, FS_MAY & all.fs);
+		allow_directory(rules, opts->run, FS_ALLOWED & all.fs);
 	if (syscall(SYS_landlock_restrict_self, rules, 0) < 0)
-		return failed("landlock_restrict_self", errno, err);
+		return setup_error("landlock_restrict_self", errno, err);
 	return 0;
 }
 
-static int allow_call(scmp_filter_ctx filter, const char *name, const struct scmp_arg_cmp *only)
+static int allow_call(scmp_filter_ctx filter, const char *name,
+		      const struct scmp_arg_cmp *condition)
 {
 	return seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, seccomp_syscall_resolve_name(name),
-				      only ? 1 : 0, only);
+				      condition ? 1 : 0, condition);
+}
+
+static int load_filter(scmp_filter_ctx filter, int connection)
+{
+	const struct scmp_arg_cmp on_connection = { 0, SCMP_CMP_EQ, (scmp_datum_t)connection, 0 };
+	int r = seccomp_attr_set(filter, SCMP_FLTATR_API_SYSRAWRC, 1);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++) {
+		r = allow_call(filter, allowed[i], NULL);
+		if (r < 0)
+			return r;
+	}
+	for (size_t i = 0; i < sizeof allowed_if / sizeof *allowed_if; i++) {
+		r = allow_call(filter, allowed_if[i].name, &allowed_if[i].condition);
+		if (r < 0)
+			return r;
+	}
+	/* A filter cannot inspect the address in a msghdr, but TCP ignores it. */
+	r = allow_call(filter, "sendmsg", &on_connection);
+	if (r < 0)
+		return r;
+	return seccomp_load(filter);
 }
 
 static int restrict_calls(int connection, struct ferry_error *err)
 {
-	const struct scmp_arg_cmp on_connection = { 0, SCMP_CMP_EQ, (scmp_datum_t)connection, 0 };
 	/* ENOSYS makes a newer glibc fall back to the older call that is on the list. */
 	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
 	int r;
 
 	if (!filter)
-		return failed("seccomp", ENOMEM, err);
-	r = seccomp_attr_set(filter, SCMP_FLTATR_API_SYSRAWRC, 1);
-	for (size_t i = 0; r == 0 && i < sizeof allowed / sizeof *allowed; i++)
-		r = allow_call(filter, allowed[i], NULL);
-	for (size_t i = 0; r == 0 && i < sizeof allowed_if / sizeof *allowed_if; i++)
-		r = allow_call(filter, allowed_if[i].name, &allowed_if[i].only);
-	/* A filter cannot see the address in a message; TCP ignores it. */
-	if (r == 0)
-		r = allow_call(filter, "sendmsg", &on_connection);
-	if (r == 0)
-		r = seccomp_load(filter);
+		return setup_error("seccomp", ENOMEM, err);
+	r = load_filter(filter, connection);
 	seccomp_release(filter);
-	return r < 0 ? failed("seccomp", -r, err) : 0;
+	return r < 0 ? setup_error("seccomp", -r, err) : 0;
 }
 
 int sandbox_enter(const struct serve_opts *opts, int connection, struct ferry_error *err)
@@ -240,7 +255,7 @@ int sandbox_enter(const struct serve_opts *opts, int connection, struct ferry_er
 	int r;
 
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
-		return failed("PR_SET_NO_NEW_PRIVS", errno, err);
+		return setup_error("PR_SET_NO_NEW_PRIVS", errno, err);
 	r = restrict_files(opts, err);
 	return r < 0 ? r : restrict_calls(connection, err);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Restricts a session of ferryd, which runs as root, before it reads the first byte from a
- * stranger. doc/transfer.md lists the restrictions. */
+/*
+ * Confines a session, which has root's uid, before it reads from an unauthenticated peer.
+ * doc/transfer.md lists the restrictions.
+ */
 #pragma once
 
 #include "lib/transfer/serve.h"

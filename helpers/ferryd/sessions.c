@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Forking, tracking and signalling session processes. */
 #include "helpers/ferryd/sessions.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,63 +24,62 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-#define SESSION_DATA (64ULL << 20)
+#define SESSION_DATA_LIMIT (64ULL << 20)
 
 #if defined(__SANITIZE_ADDRESS__)
-#define SANITIZED 1 /* its shadow memory counts as data */
+#define SANITIZED 1 /* ASan's shadow memory counts against RLIMIT_DATA */
 #elif defined(__has_feature)
 #if __has_feature(address_sanitizer)
 #define SANITIZED 1
 #endif
 #endif
 
-int sessions_open(struct sessions *s, size_t max, int lock, struct ferry_error *err)
+int sessions_open(struct sessions *sessions, size_t max, int pidfile_fd, struct ferry_error *err)
 {
-	size_t places = 2 * max;
-	void *notes = mmap(NULL, places * sizeof *s->notes, PROT_READ | PROT_WRITE,
-			   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	size_t slots = 2 * max;
+	struct session_status *status = mmap(NULL, slots * sizeof *status, PROT_READ | PROT_WRITE,
+					     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-	*s = (struct sessions){ .max = max,
-				.places = places,
-				.pids = calloc(places, sizeof *s->pids),
-				.who = calloc(places, sizeof *s->who),
-				.lock = lock };
-	if (notes == MAP_FAILED || !s->pids || !s->who) {
-		free(take_ptr(s->pids));
-		free(take_ptr(s->who));
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for %zu sessions", max);
-	}
-	s->notes = notes;
+	if (status == MAP_FAILED)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate %zu sessions", max);
+	*sessions = (struct sessions){
+		.max = max,
+		.slots = slots,
+		.pids = g_new0(pid_t, slots),
+		.peers = g_new0(struct admit_session, slots),
+		.status = status,
+		.pidfile_fd = pidfile_fd,
+	};
 	return 0;
 }
 
-void sessions_close(struct sessions *s)
+void sessions_close(struct sessions *sessions)
 {
-	if (s->notes)
-		munmap(s->notes, s->places * sizeof *s->notes);
-	free(s->pids);
-	free(s->who);
-	*s = (struct sessions){ .max = 0 };
+	if (sessions->status)
+		munmap(sessions->status, sessions->slots * sizeof *sessions->status);
+	g_free(sessions->pids);
+	g_free(sessions->peers);
+	*sessions = (struct sessions){ .max = 0 };
 }
 
-static void __attribute__((noreturn)) session(const struct sessions *s, int fd,
-					      const struct serve_opts *opts, pid_t parent)
+static void __attribute__((noreturn)) session_main(const struct sessions *sessions, int fd,
+						   const struct serve_opts *opts, pid_t parent)
 {
-	static const int ours[] = { SIGTERM, SIGHUP, SIGINT, SIGCHLD, SIGALRM };
+	static const int handled[] = { SIGTERM, SIGHUP, SIGINT, SIGCHLD, SIGALRM };
 	struct ferry_error err = FERRY_ERROR_INIT;
 	int r;
 
 	/* A session must not outlive ferryd; what it has received can be resumed. */
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	for (size_t i = 0; i < sizeof ours / sizeof *ours; i++)
-		signal(ours[i], SIG_DFL);
+	for (size_t i = 0; i < sizeof handled / sizeof *handled; i++)
+		signal(handled[i], SIG_DFL);
 	if (getppid() != parent)
 		_exit(1);
 	closelog(); /* its socket is closed next, and the sandbox allows no new one */
-	privilege_close_files(fd, s->lock);
+	privilege_close_files(fd, sessions->pidfile_fd);
 	openlog("ferryd", LOG_PID | LOG_NDELAY, LOG_DAEMON);
 #ifndef SANITIZED
-	setrlimit(RLIMIT_DATA, &(struct rlimit){ SESSION_DATA, SESSION_DATA });
+	setrlimit(RLIMIT_DATA, &(struct rlimit){ SESSION_DATA_LIMIT, SESSION_DATA_LIMIT });
 #endif
 	if (sandbox_enter(opts, fd, &err) < 0) {
 		log_error("connection closed: %s", err.text);
@@ -90,145 +91,154 @@ static void __attribute__((noreturn)) session(const struct sessions *s, int fd,
 	_exit(r < 0 ? 1 : 0);
 }
 
-/* A place for WHO, or -1 with the reason in the log. */
-static int place_for(struct sessions *s, const struct admit_session *who)
+/* Find a slot for PEER, evicting another session if necessary. Returns -1 if refused. */
+static int assign_slot(struct sessions *sessions, const struct admit_session *peer)
 {
-	int place = -1, said;
+	int slot = -1, verdict;
 
-	for (size_t i = 0; i < s->places; i++) {
-		s->who[i].proved = s->notes[i].proved != 0;
-		if (s->pids[i] == 0)
-			place = (int)i;
+	for (size_t i = 0; i < sessions->slots; i++) {
+		sessions->peers[i].authenticated = sessions->status[i].authenticated != 0;
+		if (sessions->pids[i] == 0)
+			slot = (int)i;
 	}
-	said = place < 0 ? ADMIT_NO : admit(s->who, s->places, s->max, who);
-	if (said >= 0) {
-		kill(s->pids[said], SIGKILL);
-		s->who[said].there = false;
+	verdict =
+		slot < 0 ? ADMIT_NO : admit(sessions->peers, sessions->slots, sessions->max, peer);
+	if (verdict >= 0) {
+		kill(sessions->pids[verdict], SIGKILL);
+		sessions->peers[verdict].active = false;
 	}
-	if (said != ADMIT_NO)
-		return place;
+	if (verdict != ADMIT_NO)
+		return slot;
 	/* In a flood, log only every 1000th refusal. */
-	if (s->refused++ % 1000 == 0)
-		log_warning("%zu sessions are under way: another connection is turned away", s->n);
+	if (sessions->refused++ % 1000 == 0)
+		log_warning("connection refused: %zu sessions are running", sessions->n);
 	return -1;
 }
 
-bool sessions_accept(struct sessions *s, int listening, const struct serve_opts *o,
-		     bool (*own)(void *arg, const char *address), void *arg)
+bool sessions_accept(struct sessions *sessions, int listen_fd, const struct serve_opts *opts,
+		     bool (*is_cluster_address)(void *arg, const char *address), void *arg)
 {
 	struct sockaddr_storage from = { .ss_family = AF_UNSPEC };
 	socklen_t len = sizeof from;
-	ferry_autoclose int fd = accept4(listening, (struct sockaddr *)&from, &len, SOCK_CLOEXEC);
-	struct admit_session who = { .there = true, .since_ms = now_ms() };
-	struct serve_opts opts = *o;
+	ferry_autoclose int fd = accept4(listen_fd, (struct sockaddr *)&from, &len, SOCK_CLOEXEC);
+	struct admit_session peer = { .active = true, .start_ms = now_ms() };
+	struct serve_opts session_opts = *opts;
 	pid_t parent = getpid(), pid;
 	char address[INET6_ADDRSTRLEN];
-	int place;
+	int slot;
 
 	if (fd < 0)
 		return false;
-	listen_source(&from, who.from, address);
-	/* A node's users, and guests behind its NAT, have the node's address, too, but not root's
-	 * ports. IPv4 has the port at the same place. */
-	who.own = ntohs(((struct sockaddr_in *)&from)->sin_port) < IPPORT_RESERVED &&
-		  own(arg, address);
-	place = place_for(s, &who);
-	if (place < 0)
+	listen_format_address(&from, peer.address, address);
+	/*
+	 * A node's users, and guests behind its NAT, share its address but cannot use privileged
+	 * ports. The port is at the same offset for IPv4 and IPv6.
+	 */
+	peer.cluster = ntohs(((struct sockaddr_in *)&from)->sin_port) < IPPORT_RESERVED &&
+		       is_cluster_address(arg, address);
+	slot = assign_slot(sessions, &peer);
+	if (slot < 0)
 		return true;
-	memset(&s->notes[place], 0, sizeof s->notes[place]);
-	opts.note = &s->notes[place];
+	memset(&sessions->status[slot], 0, sizeof sessions->status[slot]);
+	session_opts.status = &sessions->status[slot];
 	pid = fork();
 	if (pid == 0)
-		session(s, fd, &opts, parent);
+		session_main(sessions, fd, &session_opts, parent);
 	if (pid < 0) {
-		log_error("no process for a session: %s", strerror(errno));
+		log_error("cannot fork a session: %s", strerror(errno));
 		return true;
 	}
-	s->pids[place] = pid;
-	s->who[place] = who;
-	s->n++;
-	s->served++;
+	sessions->pids[slot] = pid;
+	sessions->peers[slot] = peer;
+	sessions->n++;
+	sessions->served++;
 	return true;
 }
 
-bool sessions_ended(struct sessions *s, pid_t pid, int status)
+bool sessions_child_exited(struct sessions *sessions, pid_t pid, int status)
 {
-	for (size_t i = 0; i < s->places; i++) {
-		if (s->pids[i] != pid)
+	for (size_t i = 0; i < sessions->slots; i++) {
+		if (sessions->pids[i] != pid)
 			continue;
-		if (WIFSIGNALED(status) && WTERMSIG(status) != SIGTERM && s->notes[i].proved)
-			log_warning("the session with %.*s was ended by signal %d",
-				    (int)sizeof s->notes[i].node, s->notes[i].node,
+		if (WIFSIGNALED(status) && WTERMSIG(status) != SIGTERM &&
+		    sessions->status[i].authenticated)
+			log_warning("session with %.*s killed by signal %d",
+				    (int)sizeof sessions->status[i].node, sessions->status[i].node,
 				    WTERMSIG(status));
-		s->pids[i] = 0;
-		s->who[i].there = false;
-		s->n--;
+		sessions->pids[i] = 0;
+		sessions->peers[i].active = false;
+		sessions->n--;
 		return true;
 	}
 	return false;
 }
 
-void sessions_signal(const struct sessions *s, int sig)
+void sessions_signal(const struct sessions *sessions, int sig)
 {
-	for (size_t i = 0; i < s->places; i++)
-		if (s->pids[i] > 0)
-			kill(s->pids[i], sig);
+	for (size_t i = 0; i < sessions->slots; i++)
+		if (sessions->pids[i] > 0)
+			kill(sessions->pids[i], sig);
 }
 
-size_t sessions_cancel(const struct sessions *s, const char *name)
+size_t sessions_cancel(const struct sessions *sessions, const char *name)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < s->places; i++) {
-		if (!s->who[i].there ||
-		    strncmp(s->notes[i].name, name, sizeof s->notes[i].name - 1) != 0)
+	for (size_t i = 0; i < sessions->slots; i++) {
+		if (!sessions->peers[i].active || strncmp(sessions->status[i].name, name,
+							  sizeof sessions->status[i].name - 1) != 0)
 			continue;
-		kill(s->pids[i], SIGUSR1);
+		kill(sessions->pids[i], SIGUSR1);
 		n++;
 	}
 	return n;
 }
 
-/* A session's text may be half changed, and comes from the peer: limit its length, and replace what
- * could break JSON or a terminal. */
-static struct json_object *text_of(const char *p, size_t size)
+/*
+ * Status strings come from the peer and may be torn. Bound their length, and replace characters
+ * that could break JSON or a terminal.
+ */
+static struct json_object *sanitized_string(const char *text, size_t size)
 {
 	char buf[256];
 	size_t n = 0;
 
-	for (; n + 1 < sizeof buf && n < size && p[n]; n++)
-		buf[n] = p[n] > ' ' && p[n] < 0x7f ? p[n] : '?';
+	for (; n + 1 < sizeof buf && n < size && text[n]; n++)
+		buf[n] = text[n] > ' ' && text[n] < 0x7f ? text[n] : '?';
 	buf[n] = '\0';
 	return json_object_new_string(buf);
 }
 
-struct json_object *sessions_json(const struct sessions *s)
+static const char *direction_name(const struct session_status *status)
+{
+	if (!status->name[0])
+		return "idle";
+	return status->sending ? "sends" : "receives";
+}
+
+static struct json_object *session_json(const struct sessions *sessions, size_t slot)
+{
+	const struct session_status *status = &sessions->status[slot];
+	int64_t start_ms = status->start_ms ? status->start_ms : sessions->peers[slot].start_ms;
+	struct json_object *obj = json_object_new_object();
+
+	json_object_object_add(obj, "pid", json_object_new_int(sessions->pids[slot]));
+	json_object_object_add(obj, "proved", json_object_new_boolean(status->authenticated != 0));
+	json_object_object_add(obj, "node", sanitized_string(status->node, sizeof status->node));
+	json_object_object_add(obj, "way", json_object_new_string(direction_name(status)));
+	json_object_object_add(obj, "name", sanitized_string(status->name, sizeof status->name));
+	json_object_object_add(obj, "size", json_object_new_uint64(status->size));
+	json_object_object_add(obj, "done", json_object_new_uint64(status->done));
+	json_object_object_add(obj, "seconds", json_object_new_int64((now_ms() - start_ms) / 1000));
+	return obj;
+}
+
+struct json_object *sessions_json(const struct sessions *sessions)
 {
 	struct json_object *list = json_object_new_array();
 
-	for (size_t i = 0; i < s->places; i++) {
-		const struct serve_note *n = &s->notes[i];
-		struct json_object *o;
-
-		if (!s->who[i].there)
-			continue;
-		o = json_object_new_object();
-		json_object_object_add(o, "pid", json_object_new_int(s->pids[i]));
-		json_object_object_add(o, "proved", json_object_new_boolean(n->proved != 0));
-		json_object_object_add(o, "node", text_of(n->node, sizeof n->node));
-		json_object_object_add(o, "way",
-				       json_object_new_string(!n->name[0]  ? "idle"
-							      : n->sending ? "sends"
-									   : "receives"));
-		json_object_object_add(o, "name", text_of(n->name, sizeof n->name));
-		json_object_object_add(o, "size", json_object_new_uint64(n->size));
-		json_object_object_add(o, "done", json_object_new_uint64(n->done));
-		json_object_object_add(o, "seconds",
-				       json_object_new_int64(
-					       (now_ms() -
-						(n->begun_ms ? n->begun_ms : s->who[i].since_ms)) /
-					       1000));
-		json_object_array_add(list, o);
-	}
+	for (size_t i = 0; i < sessions->slots; i++)
+		if (sessions->peers[i].active)
+			json_object_array_add(list, session_json(sessions, i));
 	return list;
 }

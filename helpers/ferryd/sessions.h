@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferryd's sessions: a process for each connection, how many there may be, and what they are doing.
- */
+/* The session processes, one per connection. */
 #pragma once
 
 #include <json-c/json.h>
@@ -13,26 +12,35 @@
 #include "lib/util/error.h"
 
 struct sessions {
-	size_t max, places, n; /* there are more places than sessions: a killed session keeps its
-				  place until it is reaped */
-	pid_t *pids; /* one for each place; 0: free */
-	struct admit_session *who; /* the same; not "there" if it was killed */
-	struct serve_note *notes; /* the same, in memory shared with the sessions */
-	uint64_t served, refused; /* since the start */
-	int lock; /* ferryd's: its sessions keep it, so that a stop waits for them, too */
+	size_t n, max;
+	size_t slots; /* more than max: an evicted session keeps its slot until it is reaped */
+
+	/* Indexed by slot */
+	pid_t *pids; /* 0: free */
+	struct admit_session *peers; /* inactive once evicted */
+	struct session_status *status; /* shared with the sessions */
+
+	uint64_t served, refused; /* connections since startup */
+	int pidfile_fd; /* inherited by sessions, so that a stop waits for them too */
 };
 
-int sessions_open(struct sessions *s, size_t max, int lock, struct ferry_error *err);
-void sessions_close(struct sessions *s);
-/* Accept the next connection at LISTENING, if helpers/ferryd/admit.h admits it; OWN tells whether
- * an address is a cluster node's. False: none is waiting, or none can be accepted now. */
-bool sessions_accept(struct sessions *s, int listening, const struct serve_opts *opts,
-		     bool (*own)(void *arg, const char *address), void *arg);
-/* PID has ended. False if it was no session. */
-bool sessions_ended(struct sessions *s, pid_t pid, int status);
-void sessions_signal(const struct sessions *s, int sig);
-/* Cancel the transfer of NAME from this node: the peer is told, and does not try again. Returns how
- * many connections it had. */
-size_t sessions_cancel(const struct sessions *s, const char *name);
-/* The list that `status` prints. */
-struct json_object *sessions_json(const struct sessions *s);
+int sessions_open(struct sessions *sessions, size_t max, int pidfile_fd, struct ferry_error *err);
+void sessions_close(struct sessions *sessions);
+
+/*
+ * Accept one connection, and fork a session for it if admit() allows. Returns false if no
+ * connection could be accepted.
+ */
+bool sessions_accept(struct sessions *sessions, int listen_fd, const struct serve_opts *opts,
+		     bool (*is_cluster_address)(void *arg, const char *address), void *arg);
+
+/* Release the slot of a reaped child. Returns false if PID was not a session. */
+bool sessions_child_exited(struct sessions *sessions, pid_t pid, int status);
+
+void sessions_signal(const struct sessions *sessions, int sig);
+
+/* Cancel the transfer of NAME; the peer will not retry. Returns the number of its sessions. */
+size_t sessions_cancel(const struct sessions *sessions, const char *name);
+
+/* The "sessions" array of the status reply. The caller owns it. */
+struct json_object *sessions_json(const struct sessions *sessions);

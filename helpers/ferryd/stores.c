@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Watching and scanning the checkpoint stores. */
 #include "helpers/ferryd/stores.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -19,268 +21,273 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-#define MS (1000ULL * 1000)
-#define SETTLE_NS (50 * MS) /* an arriving checkpoint causes several events */
-#define MINUTE_NS (60ULL * 1000 * MS)
+#define NS_PER_MS (1000ULL * 1000)
+#define DEBOUNCE_NS (50 * NS_PER_MS) /* an arriving checkpoint causes several events */
+#define MINUTE_NS (60ULL * 1000 * NS_PER_MS)
 #define PRUNE_MINUTES 60
-#define OLD_MS (24LL * 3600 * 1000)
-#define FORGET_MAX 32 /* guests whose checkpoints wait to be deleted */
-#define MANIFESTS \
+#define PRUNE_AGE_MS (24LL * 3600 * 1000)
+#define EXPIRIES_MAX 32 /* domains with a pending expiry */
+#define WATCH_MASK \
 	(IN_CREATE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF | \
 	 IN_ONLYDIR)
 
-struct forget {
+struct expiry {
 	char domain[NAME_SIZE];
 	uint64_t epoch;
 };
 
-/* What the child process is to do, and its result: in memory that both processes share. */
-struct look {
+/* Input and result of the scan process, in shared memory. */
+struct scan {
 	bool prune, done;
-	size_t nforget, n;
-	struct forget forget[FORGET_MAX];
+	size_t n_expiries, n;
+	struct expiry expiries[EXPIRIES_MAX];
 	struct ferry_error error;
-	struct catalog_entry held[CATALOG_EACH_MAX];
+	struct catalog_entry entries[CATALOG_MEMBER_ENTRIES];
 };
 
 struct stores {
 	qb_loop_t *loop;
 	const struct serve_opts *opts;
-	stores_changed_fn fn;
+	stores_changed_fn on_change;
 	void *arg;
-	int inotify, mounts;
-	pid_t pid; /* the child process; 0: none */
-	bool prune, again; /* again: something has changed since the child began */
+	int inotify_fd, mounts_fd;
+	pid_t pid; /* of the scan process; 0: none */
+	bool prune, rescan; /* requests for the next scan */
 	bool unwatched; /* a directory was missing, or may have been replaced */
 	unsigned int minutes;
-	size_t nforget;
-	struct forget forget[FORGET_MAX];
-	struct look *look;
-	qb_loop_timer_handle soon, minute;
+	size_t n_expiries;
+	struct expiry expiries[EXPIRIES_MAX];
+	struct scan *scan;
+	qb_loop_timer_handle scan_timer, minute_timer;
 };
 
-static void __attribute__((noreturn)) look_now(const struct stores *s, pid_t parent)
+static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid_t parent)
 {
-	struct look *l = s->look;
-	size_t gone = 0;
+	struct scan *scan = stores->scan;
+	size_t deleted = 0;
 
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	signal(SIGTERM, SIG_DFL);
 	if (getppid() != parent)
 		_exit(1);
-	/* With the mode that a save would give them. */
-	for (const char *const *dir = s->opts->stores; *dir; dir++)
+	/* Use the same mode as when saving a checkpoint. */
+	for (const char *const *dir = stores->opts->stores; *dir; dir++)
 		io_make_dirs(*dir, 0700);
-	if (l->prune)
-		transfer_prune(s->opts, OLD_MS, &l->error);
-	for (size_t i = 0; i < l->nforget; i++)
-		catalog_expire_local(s->opts->stores, l->forget[i].domain, l->forget[i].epoch,
-				     &gone, &l->error);
-	catalog_list_local(s->opts->stores, l->held, CATALOG_EACH_MAX, &l->n, &l->error);
-	l->done = true;
+	if (scan->prune)
+		transfer_prune(stores->opts, PRUNE_AGE_MS, &scan->error);
+	for (size_t i = 0; i < scan->n_expiries; i++)
+		catalog_expire_local(stores->opts->stores, scan->expiries[i].domain,
+				     scan->expiries[i].epoch, &deleted, &scan->error);
+	catalog_list_local(stores->opts->stores, scan->entries, CATALOG_MEMBER_ENTRIES, &scan->n,
+			   &scan->error);
+	scan->done = true;
 	_exit(0);
 }
 
-static void begin(void *arg)
+static void start_scan(void *arg)
 {
-	struct stores *s = arg;
+	struct stores *stores = arg;
 	pid_t parent = getpid();
 
-	s->soon = 0;
-	if (s->pid != 0) {
-		s->again = true;
+	stores->scan_timer = 0;
+	if (stores->pid != 0) {
+		stores->rescan = true;
 		return;
 	}
-	s->again = false;
-	s->look->prune = s->prune;
-	s->look->nforget = s->nforget;
-	memcpy(s->look->forget, s->forget, s->nforget * sizeof *s->forget);
-	s->look->n = 0;
-	s->look->done = false;
-	error_clear(&s->look->error);
-	s->pid = fork();
-	if (s->pid == 0)
-		look_now(s, parent);
-	if (s->pid < 0) {
-		log_error("no process to look into the directories of checkpoints: %s",
-			  strerror(errno));
-		s->pid = 0;
-		s->unwatched = true; /* tried again in a minute */
+	stores->rescan = false;
+	stores->scan->prune = stores->prune;
+	stores->scan->n_expiries = stores->n_expiries;
+	memcpy(stores->scan->expiries, stores->expiries,
+	       stores->n_expiries * sizeof *stores->expiries);
+	stores->scan->n = 0;
+	stores->scan->done = false;
+	error_clear(&stores->scan->error);
+	stores->pid = fork();
+	if (stores->pid == 0)
+		scan_main(stores, parent);
+	if (stores->pid < 0) {
+		log_error("cannot fork store scan: %s", strerror(errno));
+		stores->pid = 0;
+		stores->unwatched = true; /* retry in a minute */
 		return;
 	}
-	s->prune = false;
-	s->nforget = 0;
+	stores->prune = false;
+	stores->n_expiries = 0;
 }
 
-static void look_soon(struct stores *s)
+static void schedule_scan(struct stores *stores)
 {
-	if (!s->soon)
-		qb_loop_timer_add(s->loop, QB_LOOP_LOW, SETTLE_NS, s, begin, &s->soon);
+	if (!stores->scan_timer)
+		qb_loop_timer_add(stores->loop, QB_LOOP_LOW, DEBOUNCE_NS, stores, start_scan,
+				  &stores->scan_timer);
 }
 
-static void watch(struct stores *s)
+static void add_watches(struct stores *stores)
 {
-	s->unwatched = false;
-	for (const char *const *dir = s->opts->stores; *dir; dir++) {
-		if (inotify_add_watch(s->inotify, *dir, MANIFESTS) >= 0)
+	stores->unwatched = false;
+	for (const char *const *dir = stores->opts->stores; *dir; dir++) {
+		if (inotify_add_watch(stores->inotify_fd, *dir, WATCH_MASK) >= 0)
 			continue;
-		s->unwatched = true;
+		stores->unwatched = true;
 		if (errno != ENOENT)
-			log_warning("%s cannot be watched: %s", *dir, strerror(errno));
+			log_warning("cannot watch %s: %s", *dir, strerror(errno));
 	}
 }
 
-bool stores_ended(struct stores *s, pid_t pid)
+bool stores_child_exited(struct stores *stores, pid_t pid)
 {
-	if (!s || pid != s->pid)
+	if (!stores || pid != stores->pid)
 		return false;
-	s->pid = 0;
-	if (s->look->error.code)
-		log_warning("%s", s->look->error.text);
-	if (s->look->done) {
-		s->fn(s->arg, s->look->held, s->look->n);
+	stores->pid = 0;
+	if (stores->scan->error.code)
+		log_warning("%s", stores->scan->error.text);
+	if (stores->scan->done) {
+		stores->on_change(stores->arg, stores->scan->entries, stores->scan->n);
 	} else {
-		log_warning("who looked into the directories of checkpoints was killed: tried "
-			    "again in a minute");
-		s->unwatched = true;
+		log_warning("store scan was killed; retrying in a minute");
+		stores->unwatched = true;
 	}
-	/* Only after the child has succeeded, because a disk that hangs would block this process,
-	 * too. Another child then finds what has changed meanwhile. */
-	if (s->look->done && s->unwatched) {
-		watch(s);
-		s->again |= !s->unwatched;
+	/*
+	 * Add watches only after a successful scan, because a hung disk would block this process
+	 * too. Then rescan for changes made in between.
+	 */
+	if (stores->scan->done && stores->unwatched) {
+		add_watches(stores);
+		stores->rescan |= !stores->unwatched;
 	}
-	if (s->again)
-		look_soon(s);
+	if (stores->rescan)
+		schedule_scan(stores);
 	return true;
 }
 
 static int32_t on_inotify(int32_t fd, int32_t events, void *arg)
 {
 	char buf[4096] __attribute__((aligned(__alignof__(struct inotify_event))));
-	struct stores *s = arg;
+	struct stores *stores = arg;
 	bool changed = false;
 	ssize_t n;
 
 	(void)events;
 	while ((n = read(fd, buf, sizeof buf)) > 0) {
-		for (ssize_t at = 0; at < n;) {
-			const struct inotify_event *ev = (const struct inotify_event *)(buf + at);
-			const char *dot = ev->len ? strrchr(ev->name, '.') : NULL;
+		for (ssize_t offset = 0; offset < n;) {
+			const struct inotify_event *event =
+				(const struct inotify_event *)(buf + offset);
+			const char *dot = event->len ? strrchr(event->name, '.') : NULL;
 
 			/* Data files are ignored: only a manifest makes a checkpoint. */
-			changed |= ev->len == 0 || (dot && strcmp(dot, ".json") == 0);
-			s->unwatched |= ev->len == 0;
-			at += (ssize_t)(sizeof *ev + ev->len);
+			changed |= event->len == 0 || (dot && strcmp(dot, ".json") == 0);
+			stores->unwatched |= event->len == 0;
+			offset += (ssize_t)(sizeof *event + event->len);
 		}
 	}
 	if (changed)
-		look_soon(s);
+		schedule_scan(stores);
 	return 0;
 }
 
-/* A file system was mounted or unmounted: the directory that is watched may no longer be the one at
- * that path. */
+/* After a mount or unmount, a store's path may no longer lead to the watched directory. */
 static int32_t on_mounts(int32_t fd, int32_t events, void *arg)
 {
-	struct stores *s = arg;
+	struct stores *stores = arg;
 
 	(void)fd;
 	(void)events;
-	s->unwatched = true;
-	look_soon(s);
+	stores->unwatched = true;
+	schedule_scan(stores);
 	return 0;
 }
 
-static void each_minute(void *arg)
+static void on_minute(void *arg)
 {
-	struct stores *s = arg;
-	bool look = s->unwatched;
+	struct stores *stores = arg;
+	bool due = stores->unwatched;
 
-	qb_loop_timer_add(s->loop, QB_LOOP_LOW, MINUTE_NS, s, each_minute, &s->minute);
-	if (s->minutes++ % PRUNE_MINUTES == 0)
-		look = s->prune = s->unwatched = true;
-	if (look)
-		look_soon(s);
+	qb_loop_timer_add(stores->loop, QB_LOOP_LOW, MINUTE_NS, stores, on_minute,
+			  &stores->minute_timer);
+	if (stores->minutes++ % PRUNE_MINUTES == 0)
+		due = stores->prune = stores->unwatched = true;
+	if (due)
+		schedule_scan(stores);
 }
 
-void stores_forget(struct stores *s, const char *domain, uint64_t epoch)
+void stores_expire(struct stores *stores, const char *domain, uint64_t epoch)
 {
 	size_t i = 0;
 
-	while (i < s->nforget && strcmp(s->forget[i].domain, domain) != 0)
+	while (i < stores->n_expiries && strcmp(stores->expiries[i].domain, domain) != 0)
 		i++;
-	if (i == FORGET_MAX) {
-		log_warning("too much is to be forgotten at once: the memory of %s stays until its "
-			    "next save",
+	if (i == EXPIRIES_MAX) {
+		log_warning("%s: too many pending expiries; its checkpoints remain until the next "
+			    "save",
 			    domain);
 		return;
 	}
-	if (i == s->nforget) {
-		s->forget[s->nforget++] = (struct forget){ .epoch = epoch };
-		snprintf(s->forget[i].domain, sizeof s->forget[i].domain, "%s", domain);
-	} else if (s->forget[i].epoch < epoch) {
-		s->forget[i].epoch = epoch;
+	if (i == stores->n_expiries) {
+		stores->expiries[stores->n_expiries++] = (struct expiry){ .epoch = epoch };
+		snprintf(stores->expiries[i].domain, sizeof stores->expiries[i].domain, "%s",
+			 domain);
+	} else if (stores->expiries[i].epoch < epoch) {
+		stores->expiries[i].epoch = epoch;
 	}
-	look_soon(s);
+	schedule_scan(stores);
 }
 
-int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_fn fn, void *arg,
-		struct stores **ret_s, struct ferry_error *err)
+int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_fn on_change,
+		void *arg, struct stores **ret_stores, struct ferry_error *err)
 {
-	struct stores *s = calloc(1, sizeof *s);
-	void *look = mmap(NULL, sizeof *s->look, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
-			  -1, 0);
+	struct stores *stores;
+	void *scan = mmap(NULL, sizeof *stores->scan, PROT_READ | PROT_WRITE,
+			  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-	if (!s || look == MAP_FAILED) {
-		free(s);
+	if (scan == MAP_FAILED)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-				 "no memory to look into the directories of checkpoints");
-	}
-	*s = (struct stores){ .loop = loop,
-			      .opts = opts,
-			      .fn = fn,
-			      .arg = arg,
-			      .look = look,
-			      .mounts = -1 };
-	s->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (s->inotify < 0 ||
-	    qb_loop_poll_add(loop, QB_LOOP_LOW, s->inotify, POLLIN, s, on_inotify) < 0) {
+				 "cannot allocate memory for store scans");
+	stores = g_new(struct stores, 1);
+	*stores = (struct stores){
+		.loop = loop,
+		.opts = opts,
+		.on_change = on_change,
+		.arg = arg,
+		.scan = scan,
+		.mounts_fd = -1,
+	};
+	stores->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	if (stores->inotify_fd < 0 || qb_loop_poll_add(loop, QB_LOOP_LOW, stores->inotify_fd,
+						       POLLIN, stores, on_inotify) < 0) {
 		int r = error_set(err, OCF_ERR_GENERIC, errno,
-				  "the directories of checkpoints cannot be watched: %s",
-				  strerror(errno));
+				  "cannot watch the checkpoint stores: %s", strerror(errno));
 
-		stores_close(s);
+		stores_close(stores);
 		return r;
 	}
-	/* Without it, mounts are noticed by the hourly look. */
-	s->mounts = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
-	if (s->mounts >= 0)
-		qb_loop_poll_add(loop, QB_LOOP_LOW, s->mounts, POLLPRI, s, on_mounts);
-	s->unwatched = true;
-	each_minute(s);
-	*ret_s = s;
+	/* If this fails, the hourly scan still detects mounts. */
+	stores->mounts_fd = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
+	if (stores->mounts_fd >= 0)
+		qb_loop_poll_add(loop, QB_LOOP_LOW, stores->mounts_fd, POLLPRI, stores, on_mounts);
+	stores->unwatched = true;
+	on_minute(stores);
+	*ret_stores = stores;
 	return 0;
 }
 
-void stores_close(struct stores *s)
+void stores_close(struct stores *stores)
 {
-	if (!s)
+	if (!stores)
 		return;
-	if (s->soon)
-		qb_loop_timer_del(s->loop, s->soon);
-	if (s->minute)
-		qb_loop_timer_del(s->loop, s->minute);
-	if (s->inotify >= 0) {
-		qb_loop_poll_del(s->loop, s->inotify);
-		close(s->inotify);
+	if (stores->scan_timer)
+		qb_loop_timer_del(stores->loop, stores->scan_timer);
+	if (stores->minute_timer)
+		qb_loop_timer_del(stores->loop, stores->minute_timer);
+	if (stores->inotify_fd >= 0) {
+		qb_loop_poll_del(stores->loop, stores->inotify_fd);
+		close(stores->inotify_fd);
 	}
-	if (s->mounts >= 0) {
-		qb_loop_poll_del(s->loop, s->mounts);
-		close(s->mounts);
+	if (stores->mounts_fd >= 0) {
+		qb_loop_poll_del(stores->loop, stores->mounts_fd);
+		close(stores->mounts_fd);
 	}
-	if (s->pid > 0)
-		kill(s->pid, SIGKILL);
-	munmap(s->look, sizeof *s->look);
-	free(s);
+	if (stores->pid > 0)
+		kill(stores->pid, SIGKILL);
+	munmap(stores->scan, sizeof *stores->scan);
+	g_free(stores);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * ferryd's own work on its disks: it lists the checkpoints again whenever a manifest appears or
- * disappears, deletes outdated checkpoints, and prunes unfinished files. One child process at a
- * time does this, because a disk that hangs must not keep ferryd from answering.
+ * Store maintenance: rescan when a manifest appears or disappears, delete expired checkpoints, and
+ * prune partial files. The work runs in one child process at a time, so that ferryd stays
+ * responsive if a disk hangs.
  */
 #pragma once
 
@@ -16,14 +16,17 @@
 #include "lib/util/error.h"
 
 struct stores;
-typedef void (*stores_changed_fn)(void *arg, const struct catalog_entry *held, size_t n);
+typedef void (*stores_changed_fn)(void *arg, const struct catalog_entry *entries, size_t n);
 
-/* FN gets the list of checkpoints, as soon as it is known and after every change. OPTS must live as
- * long as *ret_s. */
-int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_fn fn, void *arg,
-		struct stores **ret_s, struct ferry_error *err);
-/* Delete this node's checkpoints of DOMAIN up to EPOCH, and tell FN what is left. */
-void stores_forget(struct stores *s, const char *domain, uint64_t epoch);
-/* PID has ended. False if it was not a child of this module. */
-bool stores_ended(struct stores *s, pid_t pid);
-void stores_close(struct stores *s); /* accepts NULL */
+/* ON_CHANGE receives the list of checkpoints after every scan. OPTS must outlive *ret_stores. */
+int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_fn on_change,
+		void *arg, struct stores **ret_stores, struct ferry_error *err);
+
+/* Schedule the deletion of DOMAIN's checkpoints up to and including EPOCH, and a rescan. */
+void stores_expire(struct stores *stores, const char *domain, uint64_t epoch);
+
+/* Process the result of a reaped child. Returns false if PID was not the scan process. */
+bool stores_child_exited(struct stores *stores, pid_t pid);
+
+/* Accepts NULL. */
+void stores_close(struct stores *stores);

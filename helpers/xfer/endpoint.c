@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Determines how to connect to the peer's ferryd. */
 #include "helpers/xfer/endpoint.h"
 
 #include <errno.h>
@@ -11,78 +12,81 @@
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 
-#define ASK_MS 2000
+#define QUERY_TIMEOUT_MS 2000
 
-static void take(struct json_object *o, const char *key, char *buf, size_t size)
+static void copy_member(struct json_object *obj, const char *key, char *buf, size_t size)
 {
-	struct json_object *v;
+	struct json_object *value;
 
-	if (json_object_object_get_ex(o, key, &v) && strlen(json_object_get_string(v)) > 0 &&
-	    strlen(json_object_get_string(v)) < size)
-		strcpy(buf, json_object_get_string(v));
+	if (json_object_object_get_ex(obj, key, &value) &&
+	    strlen(json_object_get_string(value)) > 0 &&
+	    strlen(json_object_get_string(value)) < size)
+		strcpy(buf, json_object_get_string(value));
 }
 
-/* This node's settings are valid for the peer, too: one cluster resource configures every ferryd.
- */
-static void ask_ferryd(const char *peer, struct ferry_deadline deadline, struct xfer_way *w)
+/* The local settings apply to the peer too: one cluster resource configures every ferryd. */
+static void query_local_ferryd(const char *peer, struct ferry_deadline deadline,
+			       struct xfer_endpoint *endpoint)
 {
-	struct json_object *question = json_object_new_object(), *list = NULL, *v;
-	json_auto struct json_object *o = NULL;
+	struct json_object *request = ferryd_request_new("status"), *list = NULL, *value;
+	json_auto struct json_object *obj = NULL;
 
-	json_object_object_add(question, "ask", json_object_new_string("status"));
-	if (ferryd_request(question, deadline_min(deadline, ASK_MS), &o, NULL) < 0)
+	if (ferryd_request(request, deadline_min(deadline, QUERY_TIMEOUT_MS), &obj, NULL) < 0)
 		return;
-	take(o, "port", w->port, sizeof w->port);
-	take(o, "key", w->key, sizeof w->key);
-	w->plain = json_object_object_get_ex(o, "plain", &v) && json_object_get_boolean(v);
-	if (!json_object_object_get_ex(o, "members", &list) ||
+	copy_member(obj, "port", endpoint->port, sizeof endpoint->port);
+	copy_member(obj, "key", endpoint->key, sizeof endpoint->key);
+	endpoint->plain =
+		json_object_object_get_ex(obj, "plain", &value) && json_object_get_boolean(value);
+	if (!json_object_object_get_ex(obj, "members", &list) ||
 	    !json_object_is_type(list, json_type_array))
 		return;
 	for (size_t i = 0; i < json_object_array_length(list); i++) {
-		struct json_object *m = json_object_array_get_idx(list, i);
+		struct json_object *member = json_object_array_get_idx(list, i);
 
-		if (!json_object_object_get_ex(m, "node", &v) ||
-		    strcmp(json_object_get_string(v), peer) != 0)
+		if (!json_object_object_get_ex(member, "node", &value) ||
+		    strcmp(json_object_get_string(value), peer) != 0)
 			continue;
-		take(m, "address", w->address, sizeof w->address);
-		take(m, "port", w->port, sizeof w->port);
+		copy_member(member, "address", endpoint->address, sizeof endpoint->address);
+		copy_member(member, "port", endpoint->port, sizeof endpoint->port);
 	}
 }
 
-static int given(const struct cli *c, const char *option, char *buf, size_t size,
-		 struct ferry_error *err)
+static int apply_option(const struct cli *cli, const char *option, char *buf, size_t size,
+			struct ferry_error *err)
 {
-	const char *value = cli_get(c, option);
+	const char *value = cli_get(cli, option);
 
 	if (value && strlen(value) >= size)
-		return cli_refuse(c, option, err, "it is too long");
+		return cli_refuse(cli, option, err, "value too long");
 	if (value)
 		strcpy(buf, value);
 	return 0;
 }
 
-int xfer_way(const struct cli *c, const struct xfer_params *params, struct xfer_way *ret_w,
-	     struct ferry_error *err)
+int xfer_endpoint_resolve(const struct cli *cli, const struct xfer_params *params,
+			  struct xfer_endpoint *ret_endpoint, struct ferry_error *err)
 {
-	struct xfer_way w = { .plain = false };
+	struct xfer_endpoint endpoint = { .plain = false };
 	const char *peer = params->xfer.node;
 	int r;
 
-	snprintf(w.address, sizeof w.address, "%s", peer);
-	snprintf(w.port, sizeof w.port, "%d", TRANSFER_PORT);
-	snprintf(w.key, sizeof w.key, "%s", TRANSFER_KEY);
-	/* A user who gives both the address and the key (or plain) may mean a ferryd outside of
-	 * this cluster. */
-	if (!(cli_get(c, "address") && (cli_get(c, "key") || cli_get(c, "plain"))))
-		ask_ferryd(peer, cli_deadline(c), &w);
-	r = given(c, "address", w.address, sizeof w.address, err);
-	if (r == 0)
-		r = given(c, "port", w.port, sizeof w.port, err);
-	if (r == 0)
-		r = given(c, "key", w.key, sizeof w.key, err);
-	if (r == 0 && cli_get(c, "plain"))
-		w.plain = params->plain;
-	if (r == 0)
-		*ret_w = w;
-	return r;
+	snprintf(endpoint.address, sizeof endpoint.address, "%s", peer);
+	snprintf(endpoint.port, sizeof endpoint.port, "%d", TRANSFER_PORT);
+	snprintf(endpoint.key, sizeof endpoint.key, "%s", TRANSFER_KEY);
+	/* With both an address and credentials given, the peer may be outside this cluster. */
+	if (!(cli_get(cli, "address") && (cli_get(cli, "key") || cli_get(cli, "plain"))))
+		query_local_ferryd(peer, cli_deadline(cli), &endpoint);
+	r = apply_option(cli, "address", endpoint.address, sizeof endpoint.address, err);
+	if (r < 0)
+		return r;
+	r = apply_option(cli, "port", endpoint.port, sizeof endpoint.port, err);
+	if (r < 0)
+		return r;
+	r = apply_option(cli, "key", endpoint.key, sizeof endpoint.key, err);
+	if (r < 0)
+		return r;
+	if (cli_get(cli, "plain"))
+		endpoint.plain = params->plain;
+	*ret_endpoint = endpoint;
+	return 0;
 }

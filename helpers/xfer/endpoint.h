@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* How the peer's ferryd is reached. */
+/* The address and credentials for connecting to the peer's ferryd. */
 #pragma once
 
 #include <stdbool.h>
@@ -7,12 +7,14 @@
 #include "helpers/common/cli.h"
 #include "helpers/xfer/params.h"
 
-struct xfer_way {
+struct xfer_endpoint {
 	char address[256], port[8], key[256];
 	bool plain;
 };
 
-/* Settings come from the options; else from this node's ferryd, from what it knows of PEER and uses
- * itself; else, if none answers, they are PEER's name and ferryd's defaults. */
-int xfer_way(const struct cli *c, const struct xfer_params *params, struct xfer_way *ret_w,
-	     struct ferry_error *err);
+/*
+ * Each setting comes from its option, else from the local ferryd, else from the peer's name and the
+ * built-in defaults.
+ */
+int xfer_endpoint_resolve(const struct cli *cli, const struct xfer_params *params,
+			  struct xfer_endpoint *ret_endpoint, struct ferry_error *err);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads the progress of a growing file from standard input. */
 #include "helpers/xfer/follow.h"
 
 #include <errno.h>
@@ -8,33 +9,33 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-/* False if no more lines are to be read. */
-static bool on_line(struct source *s, const char *line)
+/* Returns false after the last line. */
+static bool handle_line(struct source *source, const char *line)
 {
-	uint64_t ready = 0;
+	uint64_t readable = 0;
 
 	if (strcmp(line, "end") == 0) {
-		source_end(s, true);
+		source_end(source, true);
 		return false;
 	}
 	for (const char *p = line; *p; p++) {
-		if (*p < '0' || *p > '9' || ready > UINT64_MAX / 10 - 1) {
-			log_warning("standard input says \"%.40s\": with --follow it is a number "
-				    "of bytes a line, and \"end\" at last",
+		if (*p < '0' || *p > '9' || readable > UINT64_MAX / 10 - 1) {
+			log_warning("--follow: invalid input \"%.40s\"; expected a byte count or "
+				    "\"end\" on each line",
 				    line);
-			source_end(s, false);
+			source_end(source, false);
 			return false;
 		}
-		ready = ready * 10 + (uint64_t)(*p - '0');
+		readable = readable * 10 + (uint64_t)(*p - '0');
 	}
-	source_grow(s, ready);
+	source_grow(source, readable);
 	return true;
 }
 
 /* No stdio: the thread may be cancelled while it reads. */
-static void *follow(void *arg)
+static void *follow_thread(void *arg)
 {
-	struct source *s = arg;
+	struct source *source = arg;
 	char line[64];
 	size_t len = 0;
 
@@ -44,7 +45,7 @@ static void *follow(void *arg)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n <= 0 || (line[len] != '\n' && len + 1 == sizeof line)) {
-			source_end(s, false);
+			source_end(source, false);
 			return NULL;
 		}
 		if (line[len] != '\n') {
@@ -52,19 +53,19 @@ static void *follow(void *arg)
 			continue;
 		}
 		line[len] = '\0';
-		if (len > 0 && !on_line(s, line))
+		if (len > 0 && !handle_line(source, line))
 			return NULL;
 		len = 0;
 	}
 }
 
-int follow_begin(struct source *s, pthread_t *ret_thread, struct ferry_error *err)
+int follow_begin(struct source *source, pthread_t *ret_thread, struct ferry_error *err)
 {
-	int r = pthread_create(ret_thread, NULL, follow, s);
+	int r = pthread_create(ret_thread, NULL, follow_thread, source);
 
 	return r == 0 ? 0
-		      : error_set(err, OCF_ERR_GENERIC, r, "no thread to read standard input: %s",
-				  strerror(r));
+		      : error_set(err, OCF_ERR_GENERIC, r,
+				  "cannot create a thread for --follow: %s", strerror(r));
 }
 
 void follow_end(pthread_t thread)

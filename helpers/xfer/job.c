@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Splits a send or fetch command into transfers of single files. */
 #include "helpers/xfer/job.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <glib.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,293 +17,307 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-static const char *last_part(const char *path)
+static const char *base_name(const char *path)
 {
 	const char *slash = strrchr(path, '/');
 
 	return slash ? slash + 1 : path;
 }
 
-static int want(const struct job *j, const char *name, struct frame_request *ret_w,
-		struct ferry_error *err)
+static int make_request(const struct job *job, const char *name, struct frame_request *ret_request,
+			struct ferry_error *err)
 {
-	*ret_w = (struct frame_request){ .area = j->area, .shares = 1 };
+	*ret_request = (struct frame_request){ .area = job->area, .stripes = 1 };
 	if (!frame_path_valid(name))
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
-				 "\"%.200s\" is no name that ferryd takes: the characters A-Z a-z "
-				 "0-9 . _ + : @ -, no part beginning with a dot; give another with "
-				 "--as",
+				 "invalid name \"%.200s\"; use --as with A-Z a-z 0-9 . _ + : @ - "
+				 "and no leading dots",
 				 name);
-	snprintf(ret_w->name, sizeof ret_w->name, "%s", name);
-	if (j->store)
-		snprintf(ret_w->store, sizeof ret_w->store, "%s", j->store);
+	snprintf(ret_request->name, sizeof ret_request->name, "%s", name);
+	if (job->store)
+		snprintf(ret_request->store, sizeof ret_request->store, "%s", job->store);
 	return 0;
 }
 
-/* Transfer one file with FN, show its progress, and add it to the totals. */
-static int one(struct job *j, const char *name,
-	       int (*fn)(struct job *j, void *arg, struct xfer_progress *p,
-			 struct ferry_error *err),
-	       void *arg, struct ferry_error *err)
+/* Send SOURCE or, if that is NULL, fetch to DEST. Shows progress and updates the totals. */
+static int transfer_file(struct job *job, const struct frame_request *request,
+			 struct source *source, const struct destination *dest,
+			 struct ferry_error *err)
 {
-	struct xfer_progress p = { .size = 0 };
-	struct show show;
-	bool shown = j->progress && show_begin(&show, name, &p);
-	int r = fn(j, arg, &p, err);
+	struct xfer_progress progress = { .size = 0 };
+	struct progress_meter meter;
+	bool has_meter = job->progress && progress_begin(&meter, request->name, &progress);
+	int r;
 
-	if (shown)
-		show_end(&show);
-	j->tries += p.tries;
+	if (source)
+		r = xfer_put(job->xfer, source, request, &progress, err);
+	else
+		r = xfer_get(job->xfer, request, dest, &progress, err);
+	if (has_meter)
+		progress_end(&meter);
+	job->retries += progress.retries;
 	if (r < 0)
 		return r;
-	j->files++;
-	j->bytes += p.size;
-	j->kept += p.kept;
+
+	job->files++;
+	job->bytes += progress.size;
+	job->kept += progress.kept;
 	return 0;
 }
 
-/* ---- sending ---- */
-
-struct sending {
-	struct source source;
-	struct frame_request want;
-};
-
-static int put(struct job *j, void *arg, struct xfer_progress *p, struct ferry_error *err)
+static int send_growing(struct job *job, const struct frame_request *request, struct source *source,
+			struct ferry_error *err)
 {
-	struct sending *s = arg;
-
-	return xfer_put(j->x, &s->source, &s->want, p, err);
-}
-
-static int send_file(struct job *j, const char *path, const char *name, bool follow,
-		     struct ferry_error *err)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct ringbuf *recent = NULL;
-	struct sending s;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct ringbuf *ringbuf = NULL;
 	pthread_t thread;
-	int r = want(j, name, &s.want, err);
+	int r;
 
-	if (r == 0)
-		r = source_open(path, follow, &s.source, err);
-	if (r < 0)
-		return r;
-	s.source.expected = j->room;
-	if (follow && j->recent && ringbuf_open(j->recent, &recent, &why) < 0)
-		log_info("%s; it is read from the disk", why.text);
-	if (recent)
-		source_use_ringbuf(&s.source, recent);
-	if (follow)
-		r = follow_begin(&s.source, &thread, err);
+	source->max_size = job->max_size;
+	if (job->ringbuf_path && ringbuf_open(job->ringbuf_path, &ringbuf, &cause) < 0)
+		log_info("%s; reading from disk instead", cause.text);
+	if (ringbuf)
+		source_use_ringbuf(source, ringbuf);
+
+	r = follow_begin(source, &thread, err);
 	if (r == 0) {
-		r = one(j, name, put, &s, err);
-		if (follow)
-			follow_end(thread);
+		r = transfer_file(job, request, source, NULL, err);
+		follow_end(thread);
 	}
-	source_close(&s.source);
-	ringbuf_close(recent);
+	ringbuf_close(ringbuf);
 	return r;
 }
 
-static int send_directory(struct job *j, const char *path, const char *name,
+static int send_file(struct job *job, const char *path, const char *name, bool follow,
+		     struct ferry_error *err)
+{
+	struct frame_request request;
+	struct source source;
+	int r = make_request(job, name, &request, err);
+
+	if (r < 0)
+		return r;
+	r = source_open(path, follow, &source, err);
+	if (r < 0)
+		return r;
+	if (follow)
+		r = send_growing(job, &request, &source, err);
+	else
+		r = transfer_file(job, &request, &source, NULL, err);
+	source_close(&source);
+	return r;
+}
+
+static int send_directory(struct job *job, const char *path, const char *name,
 			  struct ferry_error *err)
 {
-	ferry_autoclosedir DIR *d = opendir(path);
-	struct dirent *entry;
-	int r = 0;
+	ferry_autoclosedir DIR *dir = opendir(path);
+	const struct dirent *entry;
 
-	if (!d)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be listed: %s", path,
+	if (!dir)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", path,
 				 strerror(errno));
-	while (r == 0 && (entry = readdir(d))) {
-		char below[PATH_MAX], as[FRAME_NAME_SIZE];
+	while ((entry = readdir(dir))) {
+		ferry_autofree char *child = g_strdup_printf("%s/%s", path, entry->d_name);
+		ferry_autofree char *target = g_strdup_printf("%s/%s", name, entry->d_name);
 		struct stat st;
+		int r = 0;
 
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
-		if ((size_t)snprintf(below, sizeof below, "%s/%s", path, entry->d_name) >=
-			    sizeof below ||
-		    (size_t)snprintf(as, sizeof as, "%s/%s", name, entry->d_name) >= sizeof as)
-			return error_set(err, OCF_ERR_GENERIC, ENAMETOOLONG,
-					 "%s/%s has too long a name", path, entry->d_name);
-		if (lstat(below, &st) < 0)
-			return error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be looked at: %s",
-					 below, strerror(errno));
+		if (strlen(child) >= PATH_MAX || strlen(target) >= FRAME_NAME_SIZE)
+			return error_set(err, OCF_ERR_GENERIC, ENAMETOOLONG, "%s: name too long",
+					 child);
+		if (lstat(child, &st) < 0)
+			return error_set(err, OCF_ERR_GENERIC, errno, "cannot stat %s: %s", child,
+					 strerror(errno));
+
 		if (S_ISDIR(st.st_mode))
-			r = send_directory(j, below, as, err);
+			r = send_directory(job, child, target, err);
 		else if (S_ISREG(st.st_mode))
-			r = send_file(j, below, as, false, err);
+			r = send_file(job, child, target, false, err);
 		else
-			log_warning("%s is no regular file: it is left out", below);
+			log_warning("%s is not a regular file; skipped", child);
+		if (r < 0)
+			return r;
 	}
-	return r;
-}
-
-/* PATH without .ram or .json. */
-static int checkpoint_stem(const char *path, char stem[PATH_MAX], struct ferry_error *err)
-{
-	size_t len = strlen(path);
-
-	if (len > 4 && strcmp(path + len - 4, ".ram") == 0)
-		len -= 4;
-	else if (len > 5 && strcmp(path + len - 5, ".json") == 0)
-		len -= 5;
-	if (len >= PATH_MAX - 5)
-		return error_set(err, OCF_ERR_ARGS, ENAMETOOLONG,
-				 "the name of the checkpoint is too long");
-	memcpy(stem, path, len);
-	stem[len] = '\0';
 	return 0;
 }
 
-/* The data first, because a checkpoint is complete once it has its manifest. */
-static int send_checkpoint(struct job *j, const char *path, struct ferry_error *err)
+/* Derive the names of a checkpoint's two files from PATH, whose suffix is optional. */
+static int checkpoint_paths(const char *path, char **ret_data, char **ret_manifest,
+			    struct ferry_error *err)
 {
-	static const char *const kinds[] = { "ram", "json" };
-	char stem[PATH_MAX], full[PATH_MAX + 8];
-	int r = checkpoint_stem(path, stem, err);
+	size_t len = strlen(path);
 
-	for (int i = 0; r == 0 && i < 2; i++) {
-		snprintf(full, sizeof full, "%s.%s", stem, kinds[i]);
-		r = send_file(j, full, last_part(full), i == 0 && j->follow, err);
+	if (len > 4 && g_str_has_suffix(path, ".ram"))
+		len -= 4;
+	else if (len > 5 && g_str_has_suffix(path, ".json"))
+		len -= 5;
+	if (len >= PATH_MAX - 5) {
+		error_set(err, OCF_ERR_ARGS, ENAMETOOLONG, "checkpoint name too long");
+		return -ENAMETOOLONG;
 	}
-	return r;
+	*ret_data = g_strdup_printf("%.*s.ram", (int)len, path);
+	*ret_manifest = g_strdup_printf("%.*s.json", (int)len, path);
+	return 0;
 }
 
-int job_send(struct job *j, const char *path, const char *as, struct ferry_error *err)
+/* The manifest goes last, because it marks the checkpoint as complete. */
+static int send_checkpoint(struct job *job, const char *path, struct ferry_error *err)
+{
+	ferry_autofree char *data = NULL, *manifest = NULL;
+	int r = checkpoint_paths(path, &data, &manifest, err);
+
+	if (r < 0)
+		return r;
+	r = send_file(job, data, base_name(data), job->follow, err);
+	if (r < 0)
+		return r;
+	return send_file(job, manifest, base_name(manifest), false, err);
+}
+
+int job_send(struct job *job, const char *path, const char *target, struct ferry_error *err)
 {
 	struct stat st;
 
-	if (j->area == AREA_CHECKPOINT)
-		return send_checkpoint(j, path, err);
+	if (job->area == AREA_CHECKPOINT)
+		return send_checkpoint(job, path, err);
 	if (stat(path, &st) < 0)
 		return error_set(err, OCF_ERR_ARGS, errno, "%s: %s", path, strerror(errno));
 	if (!S_ISDIR(st.st_mode))
-		return send_file(j, path, as ? as : last_part(path), j->follow, err);
-	if (j->follow)
+		return send_file(job, path, target ? target : base_name(path), job->follow, err);
+	if (job->follow)
 		return error_set(err, OCF_ERR_ARGS, EISDIR,
-				 "%s is a directory: only a file can be followed", path);
-	return send_directory(j, path, as ? as : last_part(path), err);
+				 "%s is a directory; --follow needs a file", path);
+	return send_directory(job, path, target ? target : base_name(path), err);
 }
 
-/* ---- fetching ---- */
-
-struct fetching {
-	struct frame_request want;
-	struct destination to;
-};
-
-static int get(struct job *j, void *arg, struct xfer_progress *p, struct ferry_error *err)
+static int fetch_file(struct job *job, const char *name, const char *path, struct ferry_error *err)
 {
-	struct fetching *f = arg;
+	ferry_cleanup(destination_close) struct destination dest = { .dir = -1 };
+	struct frame_request request;
+	int r = make_request(job, name, &request, err);
 
-	return xfer_get(j->x, &f->want, &f->to, p, err);
+	if (r < 0)
+		return r;
+	r = destination_local(path, &dest, err);
+	if (r < 0)
+		return r;
+	return transfer_file(job, &request, NULL, &dest, err);
 }
 
-static int fetch_file(struct job *j, const char *name, const char *path, struct ferry_error *err)
+/* Fetch one file of a checkpoint. Unless RET_LOCK_FD is NULL, keep it locked. */
+static int fetch_to_store(struct job *job, const char *name, const char *store, int *ret_lock_fd,
+			  struct ferry_error *err)
 {
-	struct fetching f = { .to = { .dir = -1 } };
-	int r = want(j, name, &f.want, err);
+	ferry_cleanup(destination_close) struct destination dest = { .dir = -1 };
+	const char *const stores[] = { store, NULL };
+	const struct destination_roots roots = { .stores = stores };
+	struct frame_request remote, local;
+	int r = make_request(job, name, &remote, err);
 
-	if (r == 0)
-		r = destination_local(path, &f.to, err);
-	if (r == 0)
-		r = one(j, name, get, &f, err);
-	destination_close(&f.to);
-	return r;
+	if (r < 0)
+		return r;
+	local = remote;
+	local.store[0] = '\0';
+	r = destination_find(&roots, &local, true, &dest, err);
+	if (r < 0)
+		return r;
+	r = transfer_file(job, &remote, NULL, &dest, err);
+	if (r < 0 || !ret_lock_fd)
+		return r;
+	return destination_join(&dest, ret_lock_fd, err);
 }
 
-static int fetch_checkpoint(struct job *j, const char *name, const char *store,
+static int fetch_checkpoint(struct job *job, const char *name, const char *store,
 			    struct ferry_error *err)
 {
-	static const char *const kinds[] = { "ram", "json" };
-	const char *const stores[] = { store, NULL };
-	const struct destination_roots here = { stores, NULL };
-	char stem[PATH_MAX], full[PATH_MAX + 8];
-	ferry_autoclose int held = -1;
-	int r = checkpoint_stem(name, stem, err);
+	ferry_autofree char *data = NULL, *manifest = NULL;
+	ferry_autoclose int lock_fd = -1;
+	int r = checkpoint_paths(name, &data, &manifest, err);
 
-	for (int i = 0; r == 0 && i < 2; i++) {
-		struct fetching f = { .to = { .dir = -1 } };
-		struct frame_request local;
-
-		snprintf(full, sizeof full, "%s.%s", stem, kinds[i]);
-		r = want(j, full, &f.want, err);
-		local = f.want;
-		local.store[0] = '\0';
-		if (r == 0)
-			r = destination_find(&here, &local, true, &f.to, err);
-		if (r == 0)
-			r = one(j, full, get, &f, err);
-		/* Keep the data locked until its manifest is here: else this node's ferryd may
-		 * prune it as a leftover. */
-		if (r == 0 && f.to.kind == DESTINATION_RAM)
-			r = destination_join(&f.to, &held, err);
-		destination_close(&f.to);
-	}
-	return r;
+	if (r < 0)
+		return r;
+	/* Lock the data until its manifest has arrived, or the local ferryd may prune it. */
+	r = fetch_to_store(job, data, store, &lock_fd, err);
+	if (r < 0)
+		return r;
+	return fetch_to_store(job, manifest, store, NULL, err);
 }
 
-/* The peer's directory is listed before anything is fetched, because a connection does one thing at
- * a time. */
-struct names {
+/* The peer controls the length of this list, so allocations are checked. */
+struct name_list {
 	char **names;
 	size_t n;
 };
 
-static int note(void *arg, const char *name, uint64_t size, struct ferry_error *err)
+static void name_list_clear(struct name_list *list)
 {
-	struct names *l = arg;
-	char **more = l->n % 64 == 0 ? realloc(l->names, (l->n + 64) * sizeof *more) : l->names;
+	for (size_t i = 0; i < list->n; i++)
+		free(list->names[i]);
+	free(list->names);
+}
+
+static int name_list_add(void *arg, const char *name, uint64_t size, struct ferry_error *err)
+{
+	struct name_list *list = arg;
+	char **names = list->names;
 
 	(void)size;
-	if (more)
-		l->names = more;
-	if (!more || !(l->names[l->n] = strdup(name)))
+	if (list->n % 64 == 0)
+		names = realloc(names, (list->n + 64) * sizeof *names);
+	if (names)
+		list->names = names;
+	if (!names || !(names[list->n] = strdup(name)))
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-				 "no memory for the names of %zu files", l->n);
-	l->n++;
+				 "cannot allocate a list of %zu files", list->n);
+	list->n++;
 	return 0;
 }
 
-int job_fetch(struct job *j, const char *name, const char *as, struct ferry_error *err)
+/* Fetch ENTRY, which the peer listed for NAME, to the corresponding path at or below TARGET. */
+static int fetch_entry(struct job *job, const char *entry, const char *name, const char *target,
+		       struct ferry_error *err)
 {
-	struct names l = { NULL, 0 };
-	struct frame_request w;
+	const char *subpath = g_str_has_prefix(entry, name) ? entry + strlen(name) : NULL;
+	char path[PATH_MAX];
+
+	if (!subpath || (*subpath && *subpath != '/') ||
+	    (size_t)snprintf(path, sizeof path, "%s%s", target, subpath) >= sizeof path)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "peer listed %.200s, which was not requested", entry);
+	if (*subpath) {
+		ferry_autofree char *dir = g_path_get_dirname(path);
+		int r = io_make_dirs(dir, 0700);
+
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot create directory %s: %s",
+					 dir, strerror(-r));
+	}
+	return fetch_file(job, entry, path, err);
+}
+
+int job_fetch(struct job *job, const char *name, const char *target, struct ferry_error *err)
+{
+	ferry_cleanup(name_list_clear) struct name_list list = { NULL, 0 };
+	struct frame_request request;
 	int r;
 
-	if (j->area == AREA_CHECKPOINT)
-		return fetch_checkpoint(j, name, as ? as : ".", err);
-	if (!as)
-		as = last_part(name);
-	r = want(j, name, &w, err);
-	if (r == 0)
-		r = xfer_list(j->x, &w, note, &l, err);
-	for (size_t i = 0; r == 0 && i < l.n; i++) {
-		char path[PATH_MAX];
-		const char *rest =
-			l.names[i] + strlen(name); /* "" for the file itself, else "/..." */
+	if (job->area == AREA_CHECKPOINT)
+		return fetch_checkpoint(job, name, target ? target : ".", err);
 
-		if (strncmp(l.names[i], name, strlen(name)) != 0 || (*rest && *rest != '/') ||
-		    (size_t)snprintf(path, sizeof path, "%s%s", as, rest) >= sizeof path) {
-			r = error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				      "%.200s is not what was asked for", l.names[i]);
-			break;
-		}
-		if (*rest) {
-			char *slash = strrchr(path, '/');
-
-			*slash = '\0';
-			r = io_make_dirs(path, 0700);
-			*slash = '/';
-		}
-		r = r < 0 ? error_set(err, OCF_ERR_GENERIC, -r,
-				      "the directory of %s cannot be made: %s", path, strerror(-r))
-			  : fetch_file(j, l.names[i], path, err);
+	/* List everything first: a connection handles one request at a time. */
+	r = make_request(job, name, &request, err);
+	if (r < 0)
+		return r;
+	r = xfer_list(job->xfer, &request, name_list_add, &list, err);
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < list.n; i++) {
+		r = fetch_entry(job, list.names[i], name, target ? target : base_name(name), err);
+		if (r < 0)
+			return r;
 	}
-	for (size_t i = 0; i < l.n; i++)
-		free(l.names[i]);
-	free(l.names);
-	return r;
+	return 0;
 }

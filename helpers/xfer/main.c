@@ -90,7 +90,7 @@ static const struct param param_table[] = {
 	},
 	{
 		.name = "max_size",
-		PARAM_INT(job.room, 0, INT64_MAX),
+		PARAM_INT(job.max_size, 0, INT64_MAX),
 		.default_value = "0",
 		.verbs = V_SEND,
 		.metavar = "BYTES",
@@ -100,7 +100,7 @@ static const struct param param_table[] = {
 	},
 	{
 		.name = "ring_buffer",
-		PARAM_STRING(job.recent, param_text),
+		PARAM_STRING(job.ringbuf_path, param_text),
 		.verbs = V_SEND,
 		.metavar = "PATH",
 		.shortdesc = "With --follow: shared memory with the latest data",
@@ -159,7 +159,7 @@ static const struct param param_table[] = {
 	},
 	{
 		.name = "compress",
-		PARAM_ENUM(xfer.squeeze, { "auto", COMPRESS_AUTO }, { "none", COMPRESS_NONE },
+		PARAM_ENUM(xfer.compress, { "auto", COMPRESS_AUTO }, { "none", COMPRESS_NONE },
 			   { "zstd", COMPRESS_ZSTD }),
 		.default_value = "auto",
 		.verbs = TRANSFER_VERBS,
@@ -233,7 +233,7 @@ static void catch_signals(void)
 
 /* PARAMS points into ENDPOINT and KEY afterwards. */
 static int read_transfer_params(const struct cli *cli, struct xfer_params *params,
-				struct xfer_way *endpoint, struct transfer_key *key,
+				struct xfer_endpoint *endpoint, struct transfer_key *key,
 				struct ferry_error *err)
 {
 	struct xfer_opts *opts = &params->xfer;
@@ -241,7 +241,7 @@ static int read_transfer_params(const struct cli *cli, struct xfer_params *param
 
 	if (r < 0)
 		return r;
-	r = xfer_way(cli, params, endpoint, err);
+	r = xfer_endpoint_resolve(cli, params, endpoint, err);
 	if (r < 0)
 		return r;
 	if (!endpoint->plain) {
@@ -259,8 +259,8 @@ static int read_transfer_params(const struct cli *cli, struct xfer_params *param
 	opts->deadline = cli_deadline(cli);
 	opts->stop = check_interrupted;
 	if (!params->job.follow) {
-		params->job.room = 0;
-		params->job.recent = NULL;
+		params->job.max_size = 0;
+		params->job.ringbuf_path = NULL;
 	}
 	return 0;
 }
@@ -282,11 +282,11 @@ static void report_totals(const struct cli *cli, const struct job *job, const ch
 	double seconds = (double)(now_ms() - start_ms) / 1000;
 	struct channel_counts counts;
 
-	xfer_counts(job->x, &counts);
+	xfer_counts(job->xfer, &counts);
 	cli_answer(cli, "files", json_object_new_int64((int64_t)job->files));
 	cli_answer(cli, "bytes", json_object_new_int64((int64_t)job->bytes));
 	cli_answer(cli, "kept", json_object_new_int64((int64_t)job->kept));
-	cli_answer(cli, "broken", json_object_new_int64(job->tries));
+	cli_answer(cli, "broken", json_object_new_int64(job->retries));
 	cli_answer(cli, "seconds", json_object_new_double(seconds));
 	cli_answer(cli, "bytes_out", json_object_new_int64((int64_t)counts.bytes_out));
 	cli_answer(cli, "bytes_in", json_object_new_int64((int64_t)counts.bytes_in));
@@ -304,23 +304,21 @@ static int verb_transfer(const struct cli *cli, int *ret_code, struct ferry_erro
 	int64_t start_ms = now_ms();
 	struct xfer_params params = { 0 };
 	struct job *job = &params.job;
-	struct xfer_way endpoint;
+	struct xfer_endpoint endpoint;
 	struct transfer_key key;
 	int r = read_transfer_params(cli, &params, &endpoint, &key, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = xfer_open(&params.xfer, &job->x, err);
-	if (r < 0)
-		return r;
+	job->xfer = xfer_new(&params.xfer);
 	catch_signals();
 	if (sending)
 		r = job_send(job, params.file, params.as, err);
 	else
 		r = job_fetch(job, params.name, params.as, err);
 	report_totals(cli, job, sending ? "sent" : "fetched", start_ms, r == 0);
-	xfer_close(job->x);
+	xfer_close(job->xfer);
 	return r;
 }
 
@@ -357,7 +355,7 @@ static const struct cli_verb verbs[] = {
 		.id = V_LOCATE,
 		.flags = VERB_QUIET,
 		.args = { "domain" },
-		.run = xfer_who,
+		.run = verb_locate,
 		.shortdesc = "List the nodes that have a checkpoint of a domain",
 		.longdesc = "Query the local ferryd for the domain's checkpoints on all nodes, and "
 			    "list them newest first: node, epoch, time, size, store and ID. Nodes "
@@ -367,7 +365,7 @@ static const struct cli_verb verbs[] = {
 		.name = "expire",
 		.id = V_EXPIRE,
 		.args = { "domain", "epoch" },
-		.run = xfer_forget,
+		.run = verb_expire,
 		.shortdesc = "Delete a domain's checkpoints up to an epoch, on all nodes",
 		.longdesc = "Have all nodes delete the domain's checkpoints up to and including "
 			    "EPOCH. Unreachable nodes keep theirs, which is harmless: a checkpoint "
@@ -377,7 +375,7 @@ static const struct cli_verb verbs[] = {
 		.name = "cancel",
 		.id = V_CANCEL,
 		.args = { "name" },
-		.run = xfer_cancel,
+		.run = verb_cancel,
 		.shortdesc = "Cancel a transfer that another node has started",
 		.longdesc = "Cancel a transfer to or from this node that another node has started, "
 			    "by the name that status shows. The remote ferry-xfer is notified and "
@@ -387,7 +385,7 @@ static const struct cli_verb verbs[] = {
 		.name = "status",
 		.id = V_STATUS,
 		.flags = VERB_QUIET,
-		.run = xfer_status,
+		.run = verb_status,
 		.shortdesc = "Show the local ferryd's address, group members, stores and sessions",
 	},
 	{ 0 },

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The progress meter for --progress. */
 #include "helpers/xfer/progress.h"
 
 #include <errno.h>
@@ -10,18 +11,19 @@
 
 #define MIB (1024.0 * 1024.0)
 
-static void print(const struct show *s)
+static void print_progress(const struct progress_meter *meter)
 {
-	uint64_t size = s->progress->size, done = s->progress->done, kept = s->progress->kept;
-	double seconds = (double)(now_ms() - s->begun_ms) / 1000,
-	       rate = seconds > 0 ? (double)(done - kept) / seconds : 0;
+	uint64_t size = meter->progress->size, done = meter->progress->done,
+		 kept = meter->progress->kept;
+	double seconds = (double)(now_ms() - meter->start_ms) / 1000;
+	double rate = seconds > 0 ? (double)(done - kept) / seconds : 0;
 
 	if (size == FRAME_SIZE_UNKNOWN || size == 0) {
-		fprintf(stderr, "%s: %.0f MiB, %.1f MiB/s\n", s->name, (double)done / MIB,
+		fprintf(stderr, "%s: %.0f MiB, %.1f MiB/s\n", meter->name, (double)done / MIB,
 			rate / MIB);
 		return;
 	}
-	fprintf(stderr, "%s: %.0f%%, %.0f of %.0f MiB, %.1f MiB/s", s->name,
+	fprintf(stderr, "%s: %.0f%%, %.0f of %.0f MiB, %.1f MiB/s", meter->name,
 		100.0 * (double)done / (double)size, (double)done / MIB, (double)size / MIB,
 		rate / MIB);
 	if (rate > 0 && done < size)
@@ -29,39 +31,40 @@ static void print(const struct show *s)
 	fputc('\n', stderr);
 }
 
-static void *show(void *arg)
+static void *meter_thread(void *arg)
 {
-	struct show *s = arg;
-	struct timespec until;
+	struct progress_meter *meter = arg;
+	struct timespec next_tick;
 
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	pthread_mutex_lock(&s->lock);
-	while (!s->over) {
-		until.tv_sec++;
-		while (!s->over && pthread_cond_clockwait(&s->change, &s->lock, CLOCK_MONOTONIC,
-							  &until) != ETIMEDOUT)
+	clock_gettime(CLOCK_MONOTONIC, &next_tick);
+	pthread_mutex_lock(&meter->lock);
+	while (!meter->finished) {
+		next_tick.tv_sec++;
+		while (!meter->finished &&
+		       pthread_cond_clockwait(&meter->changed, &meter->lock, CLOCK_MONOTONIC,
+					      &next_tick) != ETIMEDOUT)
 			;
-		print(s);
+		print_progress(meter);
 	}
-	pthread_mutex_unlock(&s->lock);
+	pthread_mutex_unlock(&meter->lock);
 	return NULL;
 }
 
-bool show_begin(struct show *s, const char *name, struct xfer_progress *p)
+bool progress_begin(struct progress_meter *meter, const char *name, struct xfer_progress *progress)
 {
-	*s = (struct show){ .progress = p,
-			    .begun_ms = now_ms(),
-			    .lock = PTHREAD_MUTEX_INITIALIZER,
-			    .change = PTHREAD_COND_INITIALIZER };
-	snprintf(s->name, sizeof s->name, "%s", name);
-	return pthread_create(&s->thread, NULL, show, s) == 0;
+	*meter = (struct progress_meter){ .progress = progress,
+					  .start_ms = now_ms(),
+					  .lock = PTHREAD_MUTEX_INITIALIZER,
+					  .changed = PTHREAD_COND_INITIALIZER };
+	snprintf(meter->name, sizeof meter->name, "%s", name);
+	return pthread_create(&meter->thread, NULL, meter_thread, meter) == 0;
 }
 
-void show_end(struct show *s)
+void progress_end(struct progress_meter *meter)
 {
-	pthread_mutex_lock(&s->lock);
-	s->over = true;
-	pthread_cond_signal(&s->change);
-	pthread_mutex_unlock(&s->lock);
-	pthread_join(s->thread, NULL);
+	pthread_mutex_lock(&meter->lock);
+	meter->finished = true;
+	pthread_cond_signal(&meter->changed);
+	pthread_mutex_unlock(&meter->lock);
+	pthread_join(meter->thread, NULL);
 }

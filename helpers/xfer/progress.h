@@ -7,17 +7,19 @@
 
 #include "lib/transfer/xfer.h"
 
-struct show {
+struct progress_meter {
 	struct xfer_progress *progress;
 	char name[80];
-	int64_t begun_ms;
-	_Atomic bool over;
+	int64_t start_ms;
+	_Atomic bool finished;
 	pthread_t thread;
 	pthread_mutex_t lock;
-	pthread_cond_t change;
+	pthread_cond_t changed;
 };
 
-/* S must stay where it is until show_end(). False if there is no thread for it: then the transfer
- * runs without progress. */
-bool show_begin(struct show *s, const char *name, struct xfer_progress *p);
-void show_end(struct show *s);
+/*
+ * METER must stay valid until progress_end(). Returns false if the thread cannot be created; the
+ * transfer then runs without a meter.
+ */
+bool progress_begin(struct progress_meter *meter, const char *name, struct xfer_progress *progress);
+void progress_end(struct progress_meter *meter);

@@ -1,157 +1,160 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The catalog: which node has which checkpoint. */
 /* Pure: no I/O, no clock. */
-/* The table of which node holds which checkpoint. */
 #include "lib/catalog/catalog.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/util/ocf.h"
 
-static struct catalog_member *member_of(struct catalog *t, uint32_t nodeid, uint32_t pid)
+static struct catalog_member *find_member(struct catalog *catalog, uint32_t nodeid, uint32_t pid)
 {
-	for (size_t i = 0; i < t->n; i++)
-		if (t->members[i].nodeid == nodeid && t->members[i].pid == pid)
-			return &t->members[i];
+	for (size_t i = 0; i < catalog->n; i++)
+		if (catalog->members[i].nodeid == nodeid && catalog->members[i].pid == pid)
+			return &catalog->members[i];
 	return NULL;
 }
 
-static int joined(struct catalog *t, const struct catalog_event *ev, struct ferry_error *err)
+static int add_member(struct catalog *catalog, const struct catalog_event *event,
+		      struct ferry_error *err)
 {
-	if (member_of(t, ev->nodeid, ev->pid))
+	if (find_member(catalog, event->nodeid, event->pid))
 		return 0;
-	if (t->n == CATALOG_MEMBERS_MAX)
+	if (catalog->n == CATALOG_MEMBERS_MAX)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "more than %d members: what the others hold is not seen",
+				 "catalog: more than %d members; ignoring the rest",
 				 CATALOG_MEMBERS_MAX);
-	t->members[t->n++] = (struct catalog_member){ .nodeid = ev->nodeid, .pid = ev->pid };
+	catalog->members[catalog->n++] =
+		(struct catalog_member){ .nodeid = event->nodeid, .pid = event->pid };
 	return 0;
 }
 
-static void left(struct catalog *t, const struct catalog_event *ev)
+static void remove_member(struct catalog *catalog, const struct catalog_event *event)
 {
-	struct catalog_member *m = member_of(t, ev->nodeid, ev->pid);
+	struct catalog_member *member = find_member(catalog, event->nodeid, event->pid);
 
-	if (!m)
+	if (!member)
 		return;
-	free(m->held);
-	*m = t->members[--t->n];
-	t->members[t->n] = (struct catalog_member){ .held = NULL };
+	free(member->entries);
+	*member = catalog->members[--catalog->n];
+	catalog->members[catalog->n] = (struct catalog_member){ .entries = NULL };
 }
 
-static int holds(struct catalog_member *m, const struct catalog_message *msg,
-		 struct ferry_error *err)
+static int apply_announce(struct catalog_member *member, const struct catalog_message *msg,
+			  struct ferry_error *err)
 {
-	size_t n = msg->first ? 0 : m->n;
-	size_t room = CATALOG_EACH_MAX - n, more = msg->n < room ? msg->n : room;
-	struct catalog_entry *held = m->held;
+	size_t n = msg->first ? 0 : member->n;
+	size_t added = MIN(msg->n, CATALOG_MEMBER_ENTRIES - n);
+	struct catalog_entry *entries = member->entries;
 
-	if (n + more > 0) {
-		held = realloc(held, (n + more) * sizeof *held);
-		if (!held)
+	if (n + added > 0) {
+		entries = realloc(entries, (n + added) * sizeof *entries);
+		if (!entries)
 			return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-					 "no memory for what %s holds", msg->node);
-		memcpy(held + n, msg->held, more * sizeof *held);
+					 "cannot allocate catalog entries for %s", msg->node);
+		memcpy(entries + n, msg->entries, added * sizeof *entries);
 	}
-	m->held = held;
-	m->n = n + more;
-	memcpy(m->node, msg->node, sizeof m->node);
-	memcpy(m->address, msg->address, sizeof m->address);
-	m->port = msg->port;
+	member->entries = entries;
+	member->n = n + added;
+	memcpy(member->node, msg->node, sizeof member->node);
+	memcpy(member->address, msg->address, sizeof member->address);
+	member->port = msg->port;
 	if (msg->first)
-		m->from = msg->from;
-	if (more < msg->n)
+		member->sources = msg->sources;
+	if (added < msg->n)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
-				 "%s holds more than %d checkpoints: the others are not seen",
-				 msg->node, CATALOG_EACH_MAX);
+				 "catalog: %s has more than %d checkpoints; ignoring the rest",
+				 msg->node, CATALOG_MEMBER_ENTRIES);
 	return 0;
 }
 
-/* Every member deletes these checkpoints; one that could not do so announces them again. */
-static void forget(struct catalog *t, const struct catalog_message *msg)
+/* Every member deletes these checkpoints. One that fails to will announce them again. */
+static void apply_expire(struct catalog *catalog, const struct catalog_message *msg)
 {
-	for (size_t i = 0; i < t->n; i++) {
-		struct catalog_member *m = &t->members[i];
+	for (size_t i = 0; i < catalog->n; i++) {
+		struct catalog_member *member = &catalog->members[i];
 		size_t kept = 0;
 
-		for (size_t k = 0; k < m->n; k++)
-			if (strcmp(m->held[k].domain, msg->domain) != 0 ||
-			    m->held[k].epoch > msg->epoch)
-				m->held[kept++] = m->held[k];
-		m->n = kept;
+		for (size_t k = 0; k < member->n; k++)
+			if (strcmp(member->entries[k].domain, msg->domain) != 0 ||
+			    member->entries[k].epoch > msg->epoch)
+				member->entries[kept++] = member->entries[k];
+		member->n = kept;
 	}
 }
 
-int catalog_apply(struct catalog *t, const struct catalog_event *ev, struct ferry_error *err)
+int catalog_apply(struct catalog *catalog, const struct catalog_event *event,
+		  struct ferry_error *err)
 {
-	struct catalog_member *m;
+	struct catalog_member *member;
 
-	if (ev->what == CATALOG_JOIN)
-		return joined(t, ev, err);
-	if (ev->what == CATALOG_LEAVE) {
-		left(t, ev);
+	if (event->type == CATALOG_JOIN)
+		return add_member(catalog, event, err);
+	if (event->type == CATALOG_LEAVE) {
+		remove_member(catalog, event);
 		return 0;
 	}
-	m = member_of(t, ev->nodeid, ev->pid);
-	if (!m)
+	member = find_member(catalog, event->nodeid, event->pid);
+	if (!member)
 		return error_set(err, OCF_ERR_GENERIC, ENOENT,
-				 "a message of process %u on node %u, which is no member", ev->pid,
-				 ev->nodeid);
-	if (ev->message->kind == CATALOG_ANNOUNCE)
-		return holds(m, ev->message, err);
-	forget(t, ev->message);
+				 "catalog: message from non-member (pid %u on node %u)", event->pid,
+				 event->nodeid);
+	if (event->message->kind == CATALOG_ANNOUNCE)
+		return apply_announce(member, event->message, err);
+	apply_expire(catalog, event->message);
 	return 0;
 }
 
-void catalog_clear(struct catalog *t)
+void catalog_clear(struct catalog *catalog)
 {
-	for (size_t i = 0; i < t->n; i++)
-		free(t->members[i].held);
-	memset(t, 0, sizeof *t);
+	for (size_t i = 0; i < catalog->n; i++)
+		free(catalog->members[i].entries);
+	memset(catalog, 0, sizeof *catalog);
 }
 
-bool catalog_has_address(const struct catalog *t, const char *address)
+bool catalog_has_address(const struct catalog *catalog, const char *address)
 {
-	for (size_t i = 0; i < t->n; i++) {
-		const struct catalog_member *m = &t->members[i];
+	for (size_t i = 0; i < catalog->n; i++) {
+		const struct catalog_member *member = &catalog->members[i];
 
-		/* A node also connects from the address that it listens on, which may be missing
-		 * from the list if it has very many. */
-		if (address[0] && strcmp(m->address, address) == 0)
+		/* The listen address is a source too, and may not have fit into the list. */
+		if (address[0] && strcmp(member->address, address) == 0)
 			return true;
-		for (size_t k = 0; k < m->from.n; k++)
-			if (strcmp(m->from.address[k], address) == 0)
+		for (size_t k = 0; k < member->sources.n; k++)
+			if (strcmp(member->sources.address[k], address) == 0)
 				return true;
 	}
 	return false;
 }
 
-static bool better(const struct catalog_entry *a, const struct catalog_entry *b)
+static bool is_newer(const struct catalog_entry *a, const struct catalog_entry *b)
 {
 	return a->epoch != b->epoch ? a->epoch > b->epoch : a->made_ms > b->made_ms;
 }
 
-size_t catalog_locate(const struct catalog *t, const char *domain, struct catalog_found *ret,
+size_t catalog_locate(const struct catalog *catalog, const char *domain, struct catalog_match *ret,
 		      size_t max)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < t->n; i++) {
-		for (size_t k = 0; k < t->members[i].n; k++) {
-			const struct catalog_entry *h = &t->members[i].held[k];
-			size_t at = n;
+	for (size_t i = 0; i < catalog->n; i++) {
+		for (size_t k = 0; k < catalog->members[i].n; k++) {
+			const struct catalog_entry *entry = &catalog->members[i].entries[k];
+			size_t pos = n;
 
-			if (strcmp(h->domain, domain) != 0)
+			if (strcmp(entry->domain, domain) != 0)
 				continue;
-			while (at > 0 && better(h, ret[at - 1].held))
-				at--;
-			if (at == max)
+			while (pos > 0 && is_newer(entry, ret[pos - 1].entry))
+				pos--;
+			if (pos == max)
 				continue;
 			if (n < max)
 				n++;
-			memmove(ret + at + 1, ret + at, (n - 1 - at) * sizeof *ret);
-			ret[at] = (struct catalog_found){ &t->members[i], h };
+			memmove(ret + pos + 1, ret + pos, (n - 1 - pos) * sizeof *ret);
+			ret[pos] = (struct catalog_match){ &catalog->members[i], entry };
 		}
 	}
 	return n;

@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which node holds which checkpoint: the messages that the ferryds of a cluster exchange (through
- * lib/cluster/cpg.h), and the table that each builds from them. A message is one JSON object:
+ * The catalog records which node has which checkpoint. Every ferryd builds its own from the
+ * messages exchanged over CPG (lib/cluster/cpg.h). A message is one JSON object.
  *
- *   "kind"    "holds": the checkpoints that the sender has
- *   "node", "address", "port"    the sender, and where its ferryd listens ("address" "": at the
- * node's name) "first"   true: replaces the sender's earlier messages; false: continues them "from"
- * optional, only with "first": at most CATALOG_FROM_MAX numeric addresses that the sender's
- * connections may come from "held"    at most CATALOG_PART of {"domain", "id", "epoch", "made_ms",
- * "bytes", "store"}, and optionally "uuid"
+ * "kind": "holds" announces the sender's checkpoints:
+ *   "node"             the sender
+ *   "address", "port"  where its ferryd listens; an empty address means the node name
+ *   "first"            true replaces its earlier announcements, false extends them
+ *   "from"             optional, only with "first": its numeric source addresses
+ *   "held"             [{"domain", "id", "epoch", "made_ms", "bytes", "store", optional "uuid"}]
  *
- *   "kind"    "forget": the guest runs again, so its saved memory of these runs is useless
- *   "domain", "epoch"            every checkpoint of this guest whose epoch is at most this one
+ * "kind": "forget" expires checkpoints, because the guest is running again:
+ *   "domain", "epoch"  all checkpoints of this domain up to and including this epoch
  *
- * Unknown members are ignored, missing ones and bad values are errors, and an unknown kind is
- * -ENOTSUP: a newer Ferry may send more kinds.
+ * Unknown keys are ignored. Missing keys and invalid values are errors.
  */
 #pragma once
 
@@ -27,84 +26,99 @@
 #include "lib/util/ids.h"
 #include "lib/util/store_name.h"
 
-#define CATALOG_PART 32 /* checkpoints in one message */
-#define CATALOG_TEXT_MAX 65536 /* bytes of one message */
-#define CATALOG_MEMBERS_MAX 128 /* corosync's own bound */
-#define CATALOG_FROM_MAX 16 /* addresses of one node */
-#define CATALOG_EACH_MAX 512 /* checkpoints remembered of one member; further ones are ignored */
+#define CATALOG_TEXT_MAX 65536 /* bytes per message */
+#define CATALOG_MESSAGE_ENTRIES 32 /* checkpoints per message */
+#define CATALOG_MEMBER_ENTRIES 512 /* checkpoints per member; any more are ignored */
+#define CATALOG_MEMBERS_MAX 128 /* corosync's limit */
+#define CATALOG_SOURCES_MAX 16 /* addresses per member */
 
 struct catalog_entry {
 	char domain[NAME_SIZE], id[NONCE_SIZE];
-	char uuid[UUID_SIZE]; /* "": an older ferryd does not tell */
+	char uuid[UUID_SIZE]; /* "" if announced by an older ferryd */
 	uint64_t epoch, bytes;
-	int64_t made_ms;
-	char store[STORE_NAME_SIZE]; /* its directory */
+	int64_t made_ms; /* creation time, as from wall_ms() */
+	char store[STORE_NAME_SIZE]; /* a directory */
 };
 
-struct catalog_from {
+/* The addresses that a node may connect from. */
+struct catalog_sources {
 	size_t n;
-	char address[CATALOG_FROM_MAX][48]; /* as inet_ntop(3) writes them */
+	char address[CATALOG_SOURCES_MAX][48]; /* formatted by inet_ntop(3) */
 };
 
 enum catalog_kind { CATALOG_ANNOUNCE, CATALOG_EXPIRE };
 
 struct catalog_message {
 	enum catalog_kind kind;
-	char node[NAME_SIZE], address[ADDRESS_SIZE]; /* holds */
+
+	/* CATALOG_ANNOUNCE */
+	char node[NAME_SIZE], address[ADDRESS_SIZE];
 	uint16_t port;
 	bool first;
-	struct catalog_from from;
+	struct catalog_sources sources;
 	size_t n;
-	struct catalog_entry held[CATALOG_PART];
-	char domain[NAME_SIZE]; /* forget */
+	struct catalog_entry entries[CATALOG_MESSAGE_ENTRIES];
+
+	/* CATALOG_EXPIRE */
+	char domain[NAME_SIZE];
 	uint64_t epoch;
 };
 
-/* Its text; caller frees. -EINVAL for what would not decode again, -ENOMEM. */
-int catalog_to_json(const struct catalog_message *m, char **ret_text, struct ferry_error *err);
-/* From exactly LEN bytes. *ret_m is untouched on failure. */
-int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_m,
+/* The caller frees *ret_text. Fails with -EINVAL if the result would not parse, or -ENOMEM. */
+int catalog_to_json(const struct catalog_message *msg, char **ret_text, struct ferry_error *err);
+
+/*
+ * Parse exactly LEN bytes. Fails with -ENOTSUP for an unknown kind, which a newer version may send,
+ * otherwise -EINVAL. *ret_msg is unchanged on failure.
+ */
+int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_msg,
 		      struct ferry_error *err);
 
-/* ---- the table ---- */
-
-/* One ferryd, as corosync names it. */
+/* A ferryd in the process group. */
 struct catalog_member {
 	uint32_t nodeid, pid;
-	char node[NAME_SIZE], address[ADDRESS_SIZE]; /* "" until its first message */
+	char node[NAME_SIZE], address[ADDRESS_SIZE]; /* "" until its first announcement */
 	uint16_t port;
-	struct catalog_from from;
+	struct catalog_sources sources;
 	size_t n;
-	struct catalog_entry *held;
+	struct catalog_entry *entries;
 };
 
+/* A zeroed struct is an empty catalog. */
 struct catalog {
 	size_t n;
 	struct catalog_member members[CATALOG_MEMBERS_MAX];
 };
 
-enum catalog_what { CATALOG_JOIN, CATALOG_LEAVE, CATALOG_MESSAGE };
+enum catalog_event_type { CATALOG_JOIN, CATALOG_LEAVE, CATALOG_MESSAGE };
 
 struct catalog_event {
-	enum catalog_what what;
-	uint32_t nodeid, pid; /* whose */
-	const struct catalog_message *message; /* of CATALOG_MESSAGE */
+	enum catalog_event_type type;
+	uint32_t nodeid, pid;
+	const struct catalog_message *message; /* for CATALOG_MESSAGE */
 };
 
-/* All zeros is an empty table. The checkpoints of a member that left are dropped, because they
- * cannot be fetched; its node is not assumed dead. -ENOENT for a message from a process that is no
- * member, -ENOSPC for more members or checkpoints than are remembered, -ENOMEM; the table is
- * consistent after each of them. */
-int catalog_apply(struct catalog *t, const struct catalog_event *ev, struct ferry_error *err);
-void catalog_clear(struct catalog *t);
+/*
+ * Update the catalog. When a member leaves, its entries are dropped because they cannot be
+ * fetched; this does not imply that its node is down.
+ *
+ * Fails with -ENOENT for a message from a non-member, -ENOSPC if a limit is exceeded, or -ENOMEM.
+ * The catalog stays consistent in every case.
+ */
+int catalog_apply(struct catalog *catalog, const struct catalog_event *event,
+		  struct ferry_error *err);
 
-struct catalog_found {
+void catalog_clear(struct catalog *catalog);
+
+/* Points into the catalog, and is valid until that changes. */
+struct catalog_match {
 	const struct catalog_member *member;
-	const struct catalog_entry *held;
+	const struct catalog_entry *entry;
 };
-/* The checkpoints of DOMAIN, best first: by the highest epoch, then the latest. At most MAX;
- * returns how many. */
-size_t catalog_locate(const struct catalog *t, const char *domain, struct catalog_found *ret,
+
+/* Find the MAX newest checkpoints of DOMAIN, by epoch and then time. Returns their number. */
+size_t catalog_locate(const struct catalog *catalog, const char *domain, struct catalog_match *ret,
 		      size_t max);
-/* Whether a member has announced ADDRESS as one that its connections may come from. */
-bool catalog_has_address(const struct catalog *t, const char *address);
+
+/* Whether ADDRESS is a source address of any member. */
+bool catalog_has_address(const struct catalog *catalog, const char *address);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Catalog requests through ferry-xfer. */
 #include "lib/catalog/command.h"
 
 #include <errno.h>
@@ -9,16 +10,16 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
-/* Helpers give the reason on the last line of stderr. */
-static int ask(const char *const argv[], struct ferry_deadline deadline, struct run_result *res,
-	       struct ferry_error *err)
+/* On failure, the last line of stderr has the reason. */
+static int run_xfer(const char *const argv[], struct ferry_deadline deadline,
+		    struct run_result *result, struct ferry_error *err)
 {
-	int r = run(argv, NULL, deadline, res, err);
+	int r = run(argv, NULL, deadline, result, err);
 
-	if (r < 0 || res->status == 0)
+	if (r < 0 || result->status == 0)
 		return r;
-	r = error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s", res->err);
-	run_result_clear(res);
+	r = error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s", result->err);
+	run_result_clear(result);
 	return r;
 }
 
@@ -27,29 +28,30 @@ int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
 	const char *const argv[] = { "ferry-xfer", "locate", "--domain", domain, "--json", NULL };
-	json_auto struct json_object *o = NULL;
-	struct run_result res;
-	int r = ask(argv, deadline, &res, err);
+	json_auto struct json_object *reply = NULL;
+	struct run_result result;
+	int r = run_xfer(argv, deadline, &result, err);
 
 	if (r < 0)
 		return r;
-	o = json_read_object(res.out, res.out_len, err);
-	run_result_clear(&res);
-	return o ? catalog_locations_read(o, ret, max, ret_n, err) : -EINVAL;
+	reply = json_read_object(result.out, result.out_len, err);
+	run_result_clear(&result);
+	return reply ? catalog_locations_read(reply, ret, max, ret_n, err) : -EINVAL;
 }
 
 int ferryd_run_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
-	char text[24];
-	const char *const argv[] = { "ferry-xfer", "expire", "--domain", domain,
-				     "--epoch",	   text,     NULL };
-	struct run_result res;
+	char epoch_text[24];
+	const char *const argv[] = { "ferry-xfer", "expire",   "--domain", domain,
+				     "--epoch",	   epoch_text, NULL };
+	struct run_result result;
 	int r;
 
-	snprintf(text, sizeof text, "%" PRIu64, epoch);
-	r = ask(argv, deadline, &res, err);
-	if (r == 0)
-		run_result_clear(&res);
-	return r;
+	snprintf(epoch_text, sizeof epoch_text, "%" PRIu64, epoch);
+	r = run_xfer(argv, deadline, &result, err);
+	if (r < 0)
+		return r;
+	run_result_clear(&result);
+	return 0;
 }

@@ -3,6 +3,7 @@
 #include "lib/catalog/ipc.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <qb/qbipcs.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,160 +14,160 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-#define ASKERS_MAX 16 /* at a time: each has buffers */
+#define CLIENTS_MAX 16 /* each client costs buffers */
 
 struct ferryd_ipc {
 	qb_ipcs_service_t *service;
 	ferryd_request_fn fn;
 	void *arg;
-	int askers;
+	int clients;
 };
 
-static qb_loop_t *loop_of_ipc;
+static qb_loop_t *ipc_loop;
 
-static int32_t add_job(enum qb_loop_priority p, void *data, qb_loop_job_dispatch_fn fn)
+static int32_t add_job(enum qb_loop_priority priority, void *data, qb_loop_job_dispatch_fn fn)
 {
-	return qb_loop_job_add(loop_of_ipc, p, data, fn);
+	return qb_loop_job_add(ipc_loop, priority, data, fn);
 }
 
-static int32_t add_fd(enum qb_loop_priority p, int32_t fd, int32_t events, void *data,
+static int32_t add_fd(enum qb_loop_priority priority, int32_t fd, int32_t events, void *data,
 		      qb_ipcs_dispatch_fn_t fn)
 {
-	return qb_loop_poll_add(loop_of_ipc, p, fd, events, data, fn);
+	return qb_loop_poll_add(ipc_loop, priority, fd, events, data, fn);
 }
 
-static int32_t mod_fd(enum qb_loop_priority p, int32_t fd, int32_t events, void *data,
+static int32_t mod_fd(enum qb_loop_priority priority, int32_t fd, int32_t events, void *data,
 		      qb_ipcs_dispatch_fn_t fn)
 {
-	return qb_loop_poll_mod(loop_of_ipc, p, fd, events, data, fn);
+	return qb_loop_poll_mod(ipc_loop, priority, fd, events, data, fn);
 }
 
 static int32_t del_fd(int32_t fd)
 {
-	return qb_loop_poll_del(loop_of_ipc, fd);
+	return qb_loop_poll_del(ipc_loop, fd);
 }
 
-static int32_t on_accept(qb_ipcs_connection_t *c, uid_t uid, gid_t gid)
+static int32_t on_accept(qb_ipcs_connection_t *conn, uid_t uid, gid_t gid)
 {
-	const struct ferryd_ipc *s = qb_ipcs_connection_service_context_get(c);
+	const struct ferryd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
 
 	(void)gid;
 	if (uid != 0 && uid != geteuid())
 		return -EACCES;
-	return s->askers < ASKERS_MAX ? 0 : -EAGAIN;
+	return ipc->clients < CLIENTS_MAX ? 0 : -EAGAIN;
 }
 
-static void on_created(qb_ipcs_connection_t *c)
+static void on_created(qb_ipcs_connection_t *conn)
 {
-	struct ferryd_ipc *s = qb_ipcs_connection_service_context_get(c);
+	struct ferryd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
 
-	s->askers++;
+	ipc->clients++;
 }
 
-static int32_t on_closed(qb_ipcs_connection_t *c)
+static int32_t on_closed(qb_ipcs_connection_t *conn)
 {
-	struct ferryd_ipc *s = qb_ipcs_connection_service_context_get(c);
+	struct ferryd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
 
-	s->askers--;
+	ipc->clients--;
 	return 0;
 }
 
-static void on_destroyed(qb_ipcs_connection_t *c)
+static void on_destroyed(qb_ipcs_connection_t *conn)
 {
-	(void)c;
+	(void)conn;
 }
 
-static bool any_word(const char *s)
+static bool op_valid(const char *op)
 {
-	return strlen(s) < 16;
+	return strlen(op) < 16;
 }
 
-static struct json_object *refusal(const char *why)
+struct json_object *ferryd_error_reply(const char *message)
 {
-	struct json_object *o = json_object_new_object();
+	struct json_object *reply = json_object_new_object();
 
-	json_add(o, "error", json_object_new_string(why));
-	return o;
+	json_add(reply, "error", json_object_new_string(message));
+	return reply;
 }
 
-static struct json_object *answer(const struct ferryd_ipc *s, const char *text, size_t len)
+static struct json_object *dispatch(const struct ferryd_ipc *ipc, const char *text, size_t len)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
-	json_auto struct json_object *question = json_read_object(text, len, &err);
-	char ask[16];
+	json_auto struct json_object *request = json_read_object(text, len, &err);
+	char op[16];
 
-	if (!question || json_read_string(question, "ask", any_word, ask, sizeof ask, &err) < 0)
-		return refusal(err.text);
-	return s->fn(s->arg, ask, question);
+	if (!request || json_read_string(request, "ask", op_valid, op, sizeof op, &err) < 0)
+		return ferryd_error_reply(err.text);
+	return ipc->fn(ipc->arg, op, request);
 }
 
-static int32_t on_question(qb_ipcs_connection_t *c, void *data, size_t size)
+static void send_reply(qb_ipcs_connection_t *conn, struct json_object *reply)
 {
-	const struct ferryd_ipc *s = qb_ipcs_connection_service_context_get(c);
-	const struct qb_ipc_request_header *q = data;
-	struct qb_ipc_response_header head = { .id = 0 };
-	json_auto struct json_object *o = NULL;
-	const char *text = NULL;
+	const int flags = JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE;
+	struct qb_ipc_response_header header = { .id = 0 };
+	struct iovec iov[2] = { { &header, sizeof header } };
 	size_t len = 0;
+	const char *text = json_object_to_json_string_length(reply, flags, &len);
 
-	if (size < sizeof *q || q->size < (int32_t)sizeof *q || (size_t)q->size > size)
-		return -EINVAL;
-	o = answer(s, (const char *)data + sizeof *q, (size_t)q->size - sizeof *q);
-	text = json_object_to_json_string_length(o,
-						 JSON_C_TO_STRING_PLAIN |
-							 JSON_C_TO_STRING_NOSLASHESCAPE,
-						 &len);
-	if (!o || !text || len + sizeof head > FERRYD_IPC_MAX) {
-		text = "{\"error\":\"the answer does not fit\"}";
+	if (!reply || !text || len + sizeof header > FERRYD_IPC_MAX) {
+		text = "{\"error\":\"reply too large\"}";
 		len = strlen(text);
 	}
-	head.size = (int32_t)(sizeof head + len);
-	{
-		const struct iovec io[] = { { &head, sizeof head }, { (void *)text, len } };
+	header.size = (int32_t)(sizeof header + len);
+	iov[1] = (struct iovec){ (void *)text, len };
+	if (qb_ipcs_response_sendv(conn, iov, 2) < 0)
+		log_warning("cannot send IPC reply: client disconnected");
+}
 
-		if (qb_ipcs_response_sendv(c, io, 2) < 0)
-			log_warning("an answer could not be given: who asked has gone");
-	}
+static int32_t on_request(qb_ipcs_connection_t *conn, void *data, size_t size)
+{
+	const struct ferryd_ipc *ipc = qb_ipcs_connection_service_context_get(conn);
+	const struct qb_ipc_request_header *header = data;
+	json_auto struct json_object *reply = NULL;
+
+	if (size < sizeof *header || header->size < (int32_t)sizeof *header ||
+	    (size_t)header->size > size)
+		return -EINVAL;
+	reply = dispatch(ipc, (const char *)(header + 1), (size_t)header->size - sizeof *header);
+	send_reply(conn, reply);
 	return 0;
 }
 
-int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferryd_ipc **ret_s,
+int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferryd_ipc **ret_ipc,
 		    struct ferry_error *err)
 {
-	static struct qb_ipcs_service_handlers handlers = { on_accept, on_created, on_question,
+	static struct qb_ipcs_service_handlers handlers = { on_accept, on_created, on_request,
 							    on_closed, on_destroyed };
 	static struct qb_ipcs_poll_handlers poll_handlers = { add_job, add_fd, mod_fd, del_fd };
-	struct ferryd_ipc *s = calloc(1, sizeof *s);
+	struct ferryd_ipc *ipc = g_new0(struct ferryd_ipc, 1);
 	int r;
 
-	if (!s)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for IPC");
-	s->fn = fn;
-	s->arg = arg;
-	loop_of_ipc = loop;
-	s->service = qb_ipcs_create(FERRYD_IPC_NAME, 0, QB_IPC_NATIVE, &handlers);
-	if (!s->service) {
-		free(s);
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for IPC");
+	ipc->fn = fn;
+	ipc->arg = arg;
+	ipc_loop = loop;
+	ipc->service = qb_ipcs_create(FERRYD_IPC_NAME, 0, QB_IPC_NATIVE, &handlers);
+	if (!ipc->service) {
+		g_free(ipc);
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate IPC service");
 	}
-	qb_ipcs_service_context_set(s->service, s);
-	qb_ipcs_poll_handlers_set(s->service, &poll_handlers);
-	qb_ipcs_enforce_buffer_size(s->service, FERRYD_IPC_MAX);
-	r = qb_ipcs_run(s->service); /* frees the service if it fails */
+	qb_ipcs_service_context_set(ipc->service, ipc);
+	qb_ipcs_poll_handlers_set(ipc->service, &poll_handlers);
+	qb_ipcs_enforce_buffer_size(ipc->service, FERRYD_IPC_MAX);
+	r = qb_ipcs_run(ipc->service); /* frees the service if it fails */
 	if (r < 0) {
-		free(s);
+		g_free(ipc);
 		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "the IPC \"" FERRYD_IPC_NAME "\" cannot be offered: %s",
+				 "cannot start IPC service \"" FERRYD_IPC_NAME "\": %s",
 				 strerror(-r));
 	}
-	*ret_s = s;
+	*ret_ipc = ipc;
 	return 0;
 }
 
-void ferryd_ipc_close(struct ferryd_ipc *s)
+void ferryd_ipc_close(struct ferryd_ipc *ipc)
 {
-	if (!s)
+	if (!ipc)
 		return;
-	qb_ipcs_destroy(s->service);
-	free(s);
+	qb_ipcs_destroy(ipc->service);
+	g_free(ipc);
 }

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Requests to the ferryd of the same node, over libqb's IPC, for root alone. A question is a JSON
- * object with the member "ask", the answer another JSON object; if the request failed, it has the
- * member "error".
+ * Requests to the local ferryd over libqb IPC, restricted to root. Requests and replies are JSON
+ * objects. The key "ask" selects the operation; the reply to a failed request has the key "error".
  *
- *   "ping"                           {}
- *   "who", "domain"                  "held": [{"node", "address", "port", "domain", "uuid", "id",
- * "epoch", "made_ms", "bytes", "store"}], the one to fetch first comes first "forget", "domain",
- * "epoch"      "members": how many were told; each removes its checkpoints of that guest up to that
- * epoch "cancel", "name"                 "sessions": how many connections the transfer of that name
- * had; they are ended "status"                         what `ferry-xfer status` prints
+ *   "ask"     Arguments          Reply
+ *   "ping"                       {}
+ *   "who"     "domain"           "held": locations (lib/catalog/location.h), newest first
+ *   "forget"  "domain", "epoch"  "members": number of nodes notified of the expiry
+ *   "cancel"  "name"             "sessions": number of sessions cancelled
+ *   "status"                     as printed by `ferry-xfer status --json`
  */
 #pragma once
 
@@ -23,31 +22,45 @@
 #include "lib/util/error.h"
 
 #define FERRYD_IPC_NAME "ferryd"
-#define FERRYD_IPC_MAX (256 * 1024) /* bytes of a question or an answer */
+#define FERRYD_IPC_MAX (256 * 1024) /* bytes per request or reply */
 
-/* ---- ferryd ---- */
+/* Server */
 
-/* Returns the answer, which the IPC frees; NULL if out of memory. Must not block. */
-typedef struct json_object *(*ferryd_request_fn)(void *arg, const char *ask,
-						 struct json_object *question);
+/* Returns the reply, which the server frees, or NULL if out of memory. Must not block. */
+typedef struct json_object *(*ferryd_request_fn)(void *arg, const char *op,
+						 struct json_object *request);
 
 struct ferryd_ipc;
-/* Only one per process: libqb's handlers take no argument. */
-int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferryd_ipc **ret_s,
+
+/* At most one per process, because libqb's poll handlers have no context argument. */
+int ferryd_ipc_open(qb_loop_t *loop, ferryd_request_fn fn, void *arg, struct ferryd_ipc **ret_ipc,
 		    struct ferry_error *err);
-void ferryd_ipc_close(struct ferryd_ipc *s); /* accepts NULL */
 
-/* ---- clients ---- */
+/* Accepts NULL. */
+void ferryd_ipc_close(struct ferryd_ipc *ipc);
 
-/* Frees QUESTION; the caller frees *ret_answer. -ENOTCONN if no ferryd answers, -ETIMEDOUT if it
- * does not answer in time, -EIO with ferryd's own message if the request failed. */
-int ferryd_request(struct json_object *question, struct ferry_deadline deadline,
-		   struct json_object **ret_answer, struct ferry_error *err);
+/* Create the reply to a failed request. */
+struct json_object *ferryd_error_reply(const char *message);
 
-/* Who has checkpoints of DOMAIN, at most MAX; the one to fetch first comes first. */
+/* Client */
+
+/* Create a request for OP. Returns NULL if out of memory, which ferryd_request() reports. */
+struct json_object *ferryd_request_new(const char *op);
+
+/*
+ * Send and free REQUEST. The caller frees *ret_reply. Fails with -ENOTCONN if ferryd is not
+ * running, -ETIMEDOUT if it hangs, or -EIO with ferryd's message if the request failed.
+ */
+int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
+		   struct json_object **ret_reply, struct ferry_error *err);
+
+/* Get up to MAX locations of DOMAIN's checkpoints, newest first. */
 int ferryd_locate(const char *domain, struct ferry_deadline deadline, struct catalog_location *ret,
 		  size_t max, size_t *ret_n, struct ferry_error *err);
-/* DOMAIN runs again: tell all members to remove their checkpoints of it up to EPOCH. *ret_told (may
- * be NULL): how many were told. */
+
+/*
+ * Have all members delete DOMAIN's checkpoints up to and including EPOCH. RET_MEMBERS, if not NULL,
+ * receives the number of members notified.
+ */
 int ferryd_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
-		  uint64_t *ret_told, struct ferry_error *err);
+		  uint64_t *ret_members, struct ferry_error *err);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The client side of ferryd's IPC. libqb waits for ever for a ferryd that is stopped, so a child
- * does the waiting. */
+/*
+ * The client side of ferryd's IPC. libqb blocks indefinitely if ferryd hangs, so the exchange runs
+ * in a child process.
+ */
 #include <errno.h>
 #include <qb/qbipcc.h>
 #include <stdlib.h>
@@ -15,113 +17,127 @@
 #include "lib/util/ocf.h"
 
 /* A response as libqb lays it out: the header, then the text. */
-struct said {
-	struct qb_ipc_response_header head;
+struct response {
+	struct qb_ipc_response_header header;
 	char text[FERRYD_IPC_MAX - sizeof(struct qb_ipc_response_header)];
 };
 
-static int ask_now(void *arg, void *reply, struct ferry_error *err)
+static int exchange(void *arg, void *result, struct ferry_error *err)
 {
 	char *text = arg;
-	struct said *said = reply;
-	struct qb_ipc_request_header head = { .id = 0,
-					      .size = (int32_t)(sizeof head + strlen(text)) };
-	struct iovec io[] = { { &head, sizeof head }, { text, strlen(text) } };
-	qb_ipcc_connection_t *c = qb_ipcc_connect(FERRYD_IPC_NAME, FERRYD_IPC_MAX);
+	struct response *response = result;
+	struct qb_ipc_request_header header = { .id = 0,
+						.size = (int32_t)(sizeof header + strlen(text)) };
+	struct iovec iov[] = { { &header, sizeof header }, { text, strlen(text) } };
+	qb_ipcc_connection_t *conn = qb_ipcc_connect(FERRYD_IPC_NAME, FERRYD_IPC_MAX);
 	pid_t pid = 0;
 	uid_t uid = (uid_t)-1;
 	gid_t gid;
 	ssize_t n;
 
-	if (!c && (errno == EACCES || errno == EPERM))
-		return error_set(err, OCF_ERR_PERM, EPERM, "ferryd answers root alone");
-	if (!c && errno == EAGAIN)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "ferryd is asked by too many at the same time: try again");
-	if (!c)
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "no ferryd answers on this node: start it, as a rule by its "
-				 "resource ocf:ferry:receiver");
-	/* While ferryd is down, any user can take its IPC name, and could then have a guest's
-	 * memory sent to himself. */
-	if (qb_ipcc_auth_get(c, &pid, &uid, &gid) != 0 || (uid != 0 && uid != geteuid())) {
-		qb_ipcc_disconnect(c);
+	if (!conn && (errno == EACCES || errno == EPERM))
 		return error_set(err, OCF_ERR_PERM, EPERM,
-				 "what answers as ferryd on this node is not root's: process %d of "
-				 "user %d",
+				 "ferryd only accepts requests from root");
+	if (!conn && errno == EAGAIN)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "ferryd has too many clients; try again");
+	if (!conn)
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+				 "ferryd is not running on this node; start it (normally as "
+				 "ocf:ferry:receiver)");
+	/*
+	 * While ferryd is down, any user could bind its IPC name and redirect a checkpoint to an
+	 * address of their choice.
+	 */
+	if (qb_ipcc_auth_get(conn, &pid, &uid, &gid) != 0 || (uid != 0 && uid != geteuid())) {
+		qb_ipcc_disconnect(conn);
+		return error_set(err, OCF_ERR_PERM, EPERM,
+				 "ferryd's IPC socket is not owned by root (pid %d, uid %d)",
 				 (int)pid, (int)uid);
 	}
-	n = qb_ipcc_sendv_recv(c, io, 2, said, sizeof *said, -1);
-	qb_ipcc_disconnect(c);
-	if (n < (ssize_t)sizeof said->head || said->head.size != n)
+	n = qb_ipcc_sendv_recv(conn, iov, 2, response, sizeof *response, -1);
+	qb_ipcc_disconnect(conn);
+	if (n < (ssize_t)sizeof response->header || response->header.size != n)
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "ferryd has ended without an answer");
+				 "ferryd disconnected without a reply");
 	return 0;
 }
 
-int ferryd_request(struct json_object *question, struct ferry_deadline deadline,
-		   struct json_object **ret_answer, struct ferry_error *err)
+int ferryd_request(struct json_object *request, struct ferry_deadline deadline,
+		   struct json_object **ret_reply, struct ferry_error *err)
 {
-	ferry_autofree char *text = question ? json_write_line(question) : NULL;
-	ferry_autofree struct said *said = calloc(1, sizeof *said);
-	struct json_object *o, *why;
+	ferry_autofree char *text = request ? json_write_line(request) : NULL;
+	ferry_autofree struct response *response = calloc(1, sizeof *response);
+	struct json_object *reply, *message;
 	int r;
 
-	if (!text || !said)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to ask ferryd");
-	r = bounded("ferryd's answer", ask_now, text, said, sizeof *said, deadline, err);
+	if (!text || !response)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate IPC request");
+	r = bounded("request to ferryd", exchange, text, response, sizeof *response, deadline, err);
 	if (r < 0)
 		return r;
-	o = json_read_object(said->text, (size_t)said->head.size - sizeof said->head, err);
-	if (!o)
+	reply = json_read_object(response->text,
+				 (size_t)response->header.size - sizeof response->header, err);
+	if (!reply)
 		return -EINVAL;
-	if (json_object_object_get_ex(o, "error", &why)) {
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "ferryd: %s", json_object_get_string(why));
-		json_object_put(o);
+	if (json_object_object_get_ex(reply, "error", &message)) {
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "ferryd: %s",
+			      json_object_get_string(message));
+		json_object_put(reply);
 		return r;
 	}
-	*ret_answer = o;
+	*ret_reply = reply;
 	return 0;
 }
 
-static struct json_object *question_of(const char *ask, const char *domain)
+struct json_object *ferryd_request_new(const char *op)
 {
-	struct json_object *o = json_object_new_object();
+	json_auto struct json_object *request = json_object_new_object();
 
-	if (o && json_add(o, "ask", json_object_new_string(ask)) &&
-	    json_add(o, "domain", json_object_new_string(domain)))
-		return o;
-	json_object_put(o);
-	return NULL;
+	if (!request || !json_add(request, "ask", json_object_new_string(op)))
+		return NULL;
+	return take_ptr(request);
+}
+
+static struct json_object *domain_request_new(const char *op, const char *domain)
+{
+	json_auto struct json_object *request = ferryd_request_new(op);
+
+	if (!request || !json_add(request, "domain", json_object_new_string(domain)))
+		return NULL;
+	return take_ptr(request);
 }
 
 int ferryd_locate(const char *domain, struct ferry_deadline deadline, struct catalog_location *ret,
 		  size_t max, size_t *ret_n, struct ferry_error *err)
 {
-	json_auto struct json_object *o = NULL;
-	int r = ferryd_request(question_of("who", domain), deadline, &o, err);
+	json_auto struct json_object *reply = NULL;
+	int r = ferryd_request(domain_request_new("who", domain), deadline, &reply, err);
 
 	if (r < 0)
 		return r;
-	return catalog_locations_read(o, ret, max, ret_n, err);
+	return catalog_locations_read(reply, ret, max, ret_n, err);
 }
 
 int ferryd_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
-		  uint64_t *ret_told, struct ferry_error *err)
+		  uint64_t *ret_members, struct ferry_error *err)
 {
-	struct json_object *question = question_of("forget", domain);
-	json_auto struct json_object *o = NULL;
-	uint64_t told;
+	struct json_object *request = domain_request_new("forget", domain);
+	json_auto struct json_object *reply = NULL;
+	uint64_t members;
 	int r;
 
-	if (question && !json_add(question, "epoch", json_object_new_uint64(epoch))) {
-		json_object_put(question);
-		question = NULL;
+	if (request && !json_add(request, "epoch", json_object_new_uint64(epoch))) {
+		json_object_put(request);
+		request = NULL;
 	}
-	r = ferryd_request(question, deadline, &o, err);
-	if (r == 0)
-		r = json_read_u64(o, "members", UINT32_MAX, &told, err);
-	if (r == 0 && ret_told)
-		*ret_told = told;
-	return r;
+	r = ferryd_request(request, deadline, &reply, err);
+	if (r < 0)
+		return r;
+	r = json_read_u64(reply, "members", UINT32_MAX, &members, err);
+	if (r < 0)
+		return r;
+	if (ret_members)
+		*ret_members = members;
+	return 0;
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Listing and expiry of local checkpoints. */
 #include "lib/catalog/local.h"
 
 #include <stdio.h>
@@ -6,64 +7,64 @@
 
 #include "lib/checkpoint/store.h"
 
-struct list {
+struct entry_list {
 	const char *store;
-	struct catalog_entry *held;
+	struct catalog_entry *entries;
 	size_t n, max;
 };
 
-static int add(void *arg, const char *id, const struct manifest *manifest,
-	       const struct ferry_error *why)
+static int add_entry(void *arg, const char *id, const struct manifest *manifest,
+		     const struct ferry_error *cause)
 {
-	struct list *l = arg;
-	struct catalog_entry *h = &l->held[l->n];
+	struct entry_list *list = arg;
+	struct catalog_entry *entry = &list->entries[list->n];
 
-	(void)why;
+	(void)cause;
 	if (!manifest)
 		return 0;
-	if (l->n == l->max)
+	if (list->n == list->max)
 		return 1;
-	*h = (struct catalog_entry){ .epoch = manifest->epoch,
-				     .bytes = manifest->stored_bytes,
-				     .made_ms = manifest->made_ms };
-	snprintf(h->domain, sizeof h->domain, "%s", manifest->domain);
-	snprintf(h->uuid, sizeof h->uuid, "%s", manifest->uuid);
-	snprintf(h->id, sizeof h->id, "%s", id);
-	snprintf(h->store, sizeof h->store, "%s", l->store);
-	l->n++;
+	*entry = (struct catalog_entry){ .epoch = manifest->epoch,
+					 .bytes = manifest->stored_bytes,
+					 .made_ms = manifest->made_ms };
+	snprintf(entry->domain, sizeof entry->domain, "%s", manifest->domain);
+	snprintf(entry->uuid, sizeof entry->uuid, "%s", manifest->uuid);
+	snprintf(entry->id, sizeof entry->id, "%s", id);
+	snprintf(entry->store, sizeof entry->store, "%s", list->store);
+	list->n++;
 	return 0;
 }
 
 int catalog_list_local(const char *const *stores, struct catalog_entry *ret, size_t max,
 		       size_t *ret_n, struct ferry_error *err)
 {
-	struct list l = { .held = ret, .max = max };
-	int first = 0;
+	struct entry_list list = { .entries = ret, .max = max };
+	int first_error = 0;
 
 	for (; *stores; stores++) {
 		const struct store store = { STORE_DIRECTORY, *stores };
 		int r;
 
-		l.store = *stores;
-		r = store_each(&store, NULL, add, &l, err);
-		if (r < 0 && first == 0)
-			first = r;
+		list.store = *stores;
+		r = store_each(&store, NULL, add_entry, &list, err);
+		if (r < 0 && first_error == 0)
+			first_error = r;
 	}
-	*ret_n = l.n;
-	return first;
+	*ret_n = list.n;
+	return first_error;
 }
 
 int catalog_expire_local(const char *const *stores, const char *domain, uint64_t epoch,
-			 size_t *ret_gone, struct ferry_error *err)
+			 size_t *ret_deleted, struct ferry_error *err)
 {
-	int first = 0;
+	int first_error = 0;
 
 	for (; *stores; stores++) {
 		const struct store store = { STORE_DIRECTORY, *stores };
-		int r = store_expire(&store, domain, epoch, NULL, ret_gone, err);
+		int r = store_expire(&store, domain, epoch, NULL, ret_deleted, err);
 
-		if (r < 0 && first == 0)
-			first = r;
+		if (r < 0 && first_error == 0)
+			first_error = r;
 	}
-	return first;
+	return first_error;
 }

@@ -1,64 +1,88 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The JSON form of checkpoint locations. */
 /* Pure: no I/O, no clock. */
 #include "lib/catalog/location.h"
 
 #include <errno.h>
+#include <glib.h>
 
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 
-static bool address_good(const char *s)
+static bool address_valid(const char *address)
 {
-	return address_kind(s) != ADDRESS_BAD;
+	return address_kind(address) != ADDRESS_BAD;
 }
 
-/* An entry of the answer's "held" is one of a group message, with the node that holds it. */
-static int holder_read(struct json_object *o, struct catalog_location *h, struct ferry_error *err)
+static int parse_entry(struct json_object *obj, struct catalog_entry *entry,
+		       struct ferry_error *err)
 {
-	uint64_t port = 0;
-	int r = json_read_string(o, "node", name_valid, h->node, sizeof h->node, err);
-
-	if (r == 0)
-		r = json_read_string(o, "domain", domain_name_valid, h->entry.domain,
-				     sizeof h->entry.domain, err);
-	h->entry.uuid[0] = '\0';
-	if (r == 0 && json_object_object_get_ex(o, "uuid", NULL))
-		r = json_read_string(o, "uuid", uuid_valid, h->entry.uuid, sizeof h->entry.uuid,
-				     err);
-	if (r == 0)
-		r = json_read_string(o, "id", nonce_valid, h->entry.id, sizeof h->entry.id, err);
-	if (r == 0)
-		r = json_read_string(o, "store", store_name_valid, h->entry.store,
-				     sizeof h->entry.store, err);
-	if (r == 0)
-		r = json_read_u64(o, "epoch", UINT64_MAX, &h->entry.epoch, err);
-	if (r == 0)
-		r = json_read_u64(o, "bytes", UINT64_MAX, &h->entry.bytes, err);
-	if (r == 0)
-		r = json_read_i64(o, "made_ms", &h->entry.made_ms, err);
-	if (r == 0)
-		r = json_read_u64(o, "port", UINT16_MAX, &port, err);
-	h->port = (uint16_t)port;
-	if (r == 0)
-		r = json_read_string(o, "address", address_good, h->address, sizeof h->address,
-				     err);
-	return r;
+	entry->uuid[0] = '\0';
+	if (json_read_string(obj, "domain", domain_name_valid, entry->domain, sizeof entry->domain,
+			     err) < 0)
+		return -EINVAL;
+	if (json_object_object_get_ex(obj, "uuid", NULL) &&
+	    json_read_string(obj, "uuid", uuid_valid, entry->uuid, sizeof entry->uuid, err) < 0)
+		return -EINVAL;
+	if (json_read_string(obj, "id", nonce_valid, entry->id, sizeof entry->id, err) < 0 ||
+	    json_read_string(obj, "store", store_name_valid, entry->store, sizeof entry->store,
+			     err) < 0 ||
+	    json_read_u64(obj, "epoch", UINT64_MAX, &entry->epoch, err) < 0 ||
+	    json_read_u64(obj, "bytes", UINT64_MAX, &entry->bytes, err) < 0)
+		return -EINVAL;
+	return json_read_i64(obj, "made_ms", &entry->made_ms, err);
 }
 
-int catalog_locations_read(struct json_object *answer, struct catalog_location *ret, size_t max,
+static int parse_location(struct json_object *obj, struct catalog_location *loc,
+			  struct ferry_error *err)
+{
+	uint64_t port;
+
+	if (json_read_string(obj, "node", name_valid, loc->node, sizeof loc->node, err) < 0 ||
+	    parse_entry(obj, &loc->entry, err) < 0 ||
+	    json_read_u64(obj, "port", UINT16_MAX, &port, err) < 0)
+		return -EINVAL;
+	loc->port = (uint16_t)port;
+	return json_read_string(obj, "address", address_valid, loc->address, sizeof loc->address,
+				err);
+}
+
+int catalog_locations_read(struct json_object *reply, struct catalog_location *ret, size_t max,
 			   size_t *ret_n, struct ferry_error *err)
 {
 	struct json_object *list;
 	size_t n;
-	int r = 0;
 
-	if (!json_object_object_get_ex(answer, "held", &list) ||
+	if (!json_object_object_get_ex(reply, "held", &list) ||
 	    !json_object_is_type(list, json_type_array))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "ferryd's answer has no list");
-	n = json_object_array_length(list) < max ? json_object_array_length(list) : max;
-	for (size_t i = 0; r == 0 && i < n; i++)
-		r = holder_read(json_object_array_get_idx(list, i), &ret[i], err);
-	if (r == 0)
-		*ret_n = n;
-	return r;
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "ferryd's reply has no checkpoint list");
+	n = MIN(json_object_array_length(list), max);
+	for (size_t i = 0; i < n; i++) {
+		int r = parse_location(json_object_array_get_idx(list, i), &ret[i], err);
+
+		if (r < 0)
+			return r;
+	}
+	*ret_n = n;
+	return 0;
+}
+
+struct json_object *catalog_location_to_json(const char *node, const char *address, uint16_t port,
+					     const struct catalog_entry *entry)
+{
+	struct json_object *obj = json_object_new_object();
+
+	json_object_object_add(obj, "node", json_object_new_string(node));
+	json_object_object_add(obj, "address", json_object_new_string(address));
+	json_object_object_add(obj, "port", json_object_new_int(port));
+	json_object_object_add(obj, "domain", json_object_new_string(entry->domain));
+	if (entry->uuid[0])
+		json_object_object_add(obj, "uuid", json_object_new_string(entry->uuid));
+	json_object_object_add(obj, "id", json_object_new_string(entry->id));
+	json_object_object_add(obj, "epoch", json_object_new_uint64(entry->epoch));
+	json_object_object_add(obj, "made_ms", json_object_new_int64(entry->made_ms));
+	json_object_object_add(obj, "bytes", json_object_new_uint64(entry->bytes));
+	json_object_object_add(obj, "store", json_object_new_string(entry->store));
+	return obj;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The JSON form of catalog messages. They come from cluster nodes, but are not trusted. */
 /* Pure: no I/O, no clock. */
-/* The messages' text. It comes from the cluster's own nodes; it is still checked as if it came from
- * anybody. */
 #include <errno.h>
 #include <string.h>
 
@@ -10,224 +9,222 @@
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 
-static bool kind_valid(const char *s)
+static bool kind_valid(const char *text)
 {
-	return strlen(s) < 16;
+	return strlen(text) < 16;
 }
 
-static bool address_valid(const char *s)
+static bool address_valid(const char *text)
 {
-	return !*s || address_kind(s) != ADDRESS_BAD;
+	return !*text || address_kind(text) != ADDRESS_BAD;
 }
 
-static bool directory_valid(const char *s)
+static bool directory_valid(const char *text)
 {
-	return s[0] == '/' && store_name_valid(s);
+	return text[0] == '/' && store_name_valid(text);
 }
 
-/* ---- writing ---- */
-
-static struct json_object *held_make(const struct catalog_entry *h)
+static struct json_object *entry_to_json(const struct catalog_entry *entry)
 {
-	struct json_object *o = json_object_new_object();
+	struct json_object *obj = json_object_new_object();
 
-	if (o && json_add(o, "domain", json_object_new_string(h->domain)) &&
-	    json_add(o, "id", json_object_new_string(h->id)) &&
-	    (!h->uuid[0] || json_add(o, "uuid", json_object_new_string(h->uuid))) &&
-	    json_add(o, "epoch", json_object_new_uint64(h->epoch)) &&
-	    json_add(o, "made_ms", json_object_new_int64(h->made_ms)) &&
-	    json_add(o, "bytes", json_object_new_uint64(h->bytes)) &&
-	    json_add(o, "store", json_object_new_string(h->store)))
-		return o;
-	json_object_put(o);
+	if (obj && json_add(obj, "domain", json_object_new_string(entry->domain)) &&
+	    json_add(obj, "id", json_object_new_string(entry->id)) &&
+	    (!entry->uuid[0] || json_add(obj, "uuid", json_object_new_string(entry->uuid))) &&
+	    json_add(obj, "epoch", json_object_new_uint64(entry->epoch)) &&
+	    json_add(obj, "made_ms", json_object_new_int64(entry->made_ms)) &&
+	    json_add(obj, "bytes", json_object_new_uint64(entry->bytes)) &&
+	    json_add(obj, "store", json_object_new_string(entry->store)))
+		return obj;
+	json_object_put(obj);
 	return NULL;
 }
 
-static bool from_make(struct json_object *o, const struct catalog_from *from)
+static bool add_sources(struct json_object *obj, const struct catalog_sources *sources)
 {
 	struct json_object *list;
 
-	if (from->n == 0)
+	if (sources->n == 0)
 		return true;
 	list = json_object_new_array();
-	for (size_t i = 0; list && i < from->n; i++)
-		json_object_array_add(list, json_object_new_string(from->address[i]));
-	return json_add(o, "from", list);
+	for (size_t i = 0; list && i < sources->n; i++)
+		json_object_array_add(list, json_object_new_string(sources->address[i]));
+	return json_add(obj, "from", list);
 }
 
-static bool holds_make(struct json_object *o, const struct catalog_message *m)
+static bool add_announce(struct json_object *obj, const struct catalog_message *msg)
 {
 	struct json_object *list = json_object_new_array();
 
-	if (!json_add(o, "kind", json_object_new_string("holds")) ||
-	    !json_add(o, "node", json_object_new_string(m->node)) ||
-	    !json_add(o, "address", json_object_new_string(m->address)) ||
-	    !json_add(o, "port", json_object_new_int(m->port)) ||
-	    !json_add(o, "first", json_object_new_boolean(m->first))) {
+	if (!json_add(obj, "kind", json_object_new_string("holds")) ||
+	    !json_add(obj, "node", json_object_new_string(msg->node)) ||
+	    !json_add(obj, "address", json_object_new_string(msg->address)) ||
+	    !json_add(obj, "port", json_object_new_int(msg->port)) ||
+	    !json_add(obj, "first", json_object_new_boolean(msg->first))) {
 		json_object_put(list);
 		return false;
 	}
-	if (!json_add(o, "held", list) || !from_make(o, &m->from))
+	if (!json_add(obj, "held", list) || !add_sources(obj, &msg->sources))
 		return false;
-	for (size_t i = 0; i < m->n; i++) {
-		struct json_object *one = held_make(&m->held[i]);
+	for (size_t i = 0; i < msg->n; i++) {
+		struct json_object *item = entry_to_json(&msg->entries[i]);
 
-		if (!one || json_object_array_add(list, one) < 0) {
-			json_object_put(one);
+		if (!item || json_object_array_add(list, item) < 0) {
+			json_object_put(item);
 			return false;
 		}
 	}
 	return true;
 }
 
-int catalog_to_json(const struct catalog_message *m, char **ret_text, struct ferry_error *err)
+static bool add_expire(struct json_object *obj, const struct catalog_message *msg)
 {
-	struct json_object *o = json_object_new_object();
-	struct catalog_message again;
+	return json_add(obj, "kind", json_object_new_string("forget")) &&
+	       json_add(obj, "domain", json_object_new_string(msg->domain)) &&
+	       json_add(obj, "epoch", json_object_new_uint64(msg->epoch));
+}
+
+int catalog_to_json(const struct catalog_message *msg, char **ret_text, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = json_object_new_object();
 	ferry_autofree char *text = NULL;
-	bool whole =
-		o && (m->kind == CATALOG_ANNOUNCE
-			      ? holds_make(o, m)
-			      : json_add(o, "kind", json_object_new_string("forget")) &&
-					json_add(o, "domain", json_object_new_string(m->domain)) &&
-					json_add(o, "epoch", json_object_new_uint64(m->epoch)));
+	struct catalog_message parsed;
 	int r;
 
-	if (whole)
-		text = json_write_line(o);
-	else
-		json_object_put(o);
+	if (obj && (msg->kind == CATALOG_ANNOUNCE ? add_announce(obj, msg) : add_expire(obj, msg)))
+		text = json_write_line(take_ptr(obj));
 	if (!text)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-				 "no memory for a message to the group");
-	r = catalog_from_json(text, strlen(text), &again, err);
-	if (r == 0)
-		*ret_text = take_ptr(text);
-	return r;
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate catalog message");
+
+	r = catalog_from_json(text, strlen(text), &parsed, err);
+	if (r < 0)
+		return r;
+	*ret_text = take_ptr(text);
+	return 0;
 }
 
-/* ---- reading ---- */
-
-static int held_read(struct json_object *o, struct catalog_entry *h, struct ferry_error *err)
+static int parse_entry(struct json_object *obj, struct catalog_entry *entry,
+		       struct ferry_error *err)
 {
-	int r = json_object_is_type(o, json_type_object) ? 0
-							 : error_set(err, OCF_ERR_GENERIC, EINVAL,
-								     "\"held\" has a member that "
-								     "is no object");
-
-	if (r == 0)
-		r = json_read_string(o, "domain", domain_name_valid, h->domain, sizeof h->domain,
-				     err);
-	if (r == 0 && json_object_object_get_ex(o, "uuid", NULL))
-		r = json_read_string(o, "uuid", uuid_valid, h->uuid, sizeof h->uuid, err);
-	if (r == 0)
-		r = json_read_string(o, "id", nonce_valid, h->id, sizeof h->id, err);
-	if (r == 0)
-		r = json_read_u64(o, "epoch", UINT64_MAX, &h->epoch, err);
-	if (r == 0)
-		r = json_read_u64(o, "bytes", UINT64_MAX, &h->bytes, err);
-	if (r == 0)
-		r = json_read_i64(o, "made_ms", &h->made_ms, err);
-	if (r == 0)
-		r = json_read_string(o, "store", directory_valid, h->store, sizeof h->store, err);
-	return r;
+	if (!json_object_is_type(obj, json_type_object))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "element of \"held\" is not an object");
+	if (json_read_string(obj, "domain", domain_name_valid, entry->domain, sizeof entry->domain,
+			     err) < 0)
+		return -EINVAL;
+	if (json_object_object_get_ex(obj, "uuid", NULL) &&
+	    json_read_string(obj, "uuid", uuid_valid, entry->uuid, sizeof entry->uuid, err) < 0)
+		return -EINVAL;
+	if (json_read_string(obj, "id", nonce_valid, entry->id, sizeof entry->id, err) < 0 ||
+	    json_read_u64(obj, "epoch", UINT64_MAX, &entry->epoch, err) < 0 ||
+	    json_read_u64(obj, "bytes", UINT64_MAX, &entry->bytes, err) < 0 ||
+	    json_read_i64(obj, "made_ms", &entry->made_ms, err) < 0)
+		return -EINVAL;
+	return json_read_string(obj, "store", directory_valid, entry->store, sizeof entry->store,
+				err);
 }
 
-static int from_read(struct json_object *o, struct catalog_from *from, struct ferry_error *err)
+static int parse_sources(struct json_object *obj, struct catalog_sources *sources,
+			 struct ferry_error *err)
 {
 	struct json_object *list;
 
-	if (!json_object_object_get_ex(o, "from", &list))
+	if (!json_object_object_get_ex(obj, "from", &list))
 		return 0;
 	if (!json_object_is_type(list, json_type_array))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "member \"from\" has a bad value");
-	/* A later Ferry may list more addresses: that is no reason to ignore what the node holds.
-	 */
-	from->n = json_object_array_length(list);
-	if (from->n > CATALOG_FROM_MAX)
-		from->n = CATALOG_FROM_MAX;
-	for (size_t i = 0; i < from->n; i++) {
-		struct json_object *one = json_object_array_get_idx(list, i);
-		const char *text = json_object_is_type(one, json_type_string)
-					   ? json_object_get_string(one)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "member \"from\" is not an array");
+	/* A newer version may list more addresses. The rest of its message is still useful. */
+	sources->n = json_object_array_length(list);
+	if (sources->n > CATALOG_SOURCES_MAX)
+		sources->n = CATALOG_SOURCES_MAX;
+	for (size_t i = 0; i < sources->n; i++) {
+		struct json_object *item = json_object_array_get_idx(list, i);
+		const char *text = json_object_is_type(item, json_type_string)
+					   ? json_object_get_string(item)
 					   : "";
 		enum address_kind kind = address_kind(text);
 
 		if ((kind != ADDRESS_IPV4 && kind != ADDRESS_IPV6) ||
-		    strlen(text) != (size_t)json_object_get_string_len(one) ||
-		    strlen(text) >= sizeof from->address[i])
+		    strlen(text) != (size_t)json_object_get_string_len(item) ||
+		    strlen(text) >= sizeof sources->address[i])
 			return error_set(err, OCF_ERR_GENERIC, EINVAL,
-					 "member \"from\" has what is no address");
-		strcpy(from->address[i], text);
+					 "invalid address in member \"from\"");
+		strcpy(sources->address[i], text);
 	}
 	return 0;
 }
 
-static int holds_read(struct json_object *o, struct catalog_message *m, struct ferry_error *err)
+static int parse_announce(struct json_object *obj, struct catalog_message *msg,
+			  struct ferry_error *err)
 {
 	struct json_object *first, *list;
 	uint64_t port = 0;
-	int r = json_read_string(o, "node", name_valid, m->node, sizeof m->node, err);
+	int r = json_read_string(obj, "node", name_valid, msg->node, sizeof msg->node, err);
 
-	if (r == 0)
-		r = json_read_string(o, "address", address_valid, m->address, sizeof m->address,
-				     err);
-	if (r == 0)
-		r = json_read_u64(o, "port", UINT16_MAX, &port, err);
 	if (r < 0)
 		return r;
-	m->port = (uint16_t)port;
-	if (!json_object_object_get_ex(o, "first", &first) ||
+	r = json_read_string(obj, "address", address_valid, msg->address, sizeof msg->address, err);
+	if (r < 0)
+		return r;
+	r = json_read_u64(obj, "port", UINT16_MAX, &port, err);
+	if (r < 0)
+		return r;
+	msg->port = (uint16_t)port;
+	if (!json_object_object_get_ex(obj, "first", &first) ||
 	    !json_object_is_type(first, json_type_boolean))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"first\" is missing or has a bad value");
-	m->first = json_object_get_boolean(first);
-	r = from_read(o, &m->from, err);
+				 "member \"first\" is missing or invalid");
+	msg->first = json_object_get_boolean(first);
+	r = parse_sources(obj, &msg->sources, err);
 	if (r < 0)
 		return r;
-	if (!json_object_object_get_ex(o, "held", &list) ||
+	if (!json_object_object_get_ex(obj, "held", &list) ||
 	    !json_object_is_type(list, json_type_array) ||
-	    json_object_array_length(list) > CATALOG_PART)
+	    json_object_array_length(list) > CATALOG_MESSAGE_ENTRIES)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "member \"held\" is missing or has a bad value");
-	m->n = json_object_array_length(list);
-	for (size_t i = 0; r == 0 && i < m->n; i++)
-		r = held_read(json_object_array_get_idx(list, i), &m->held[i], err);
-	return r;
+				 "member \"held\" is missing or invalid");
+	msg->n = json_object_array_length(list);
+	for (size_t i = 0; i < msg->n; i++) {
+		r = parse_entry(json_object_array_get_idx(list, i), &msg->entries[i], err);
+		if (r < 0)
+			return r;
+	}
+	return 0;
 }
 
-int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_m,
+int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_msg,
 		      struct ferry_error *err)
 {
-	json_auto struct json_object *o = NULL;
-	struct catalog_message m;
+	json_auto struct json_object *obj = NULL;
+	struct catalog_message msg;
 	char kind[16] = "";
 	int r;
 
 	if (len > CATALOG_TEXT_MAX)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "a message of more than %d bytes",
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "message exceeds %d bytes",
 				 CATALOG_TEXT_MAX);
-	o = json_read_object(text, len, err);
-	if (!o)
+	obj = json_read_object(text, len, err);
+	if (!obj)
 		return -EINVAL;
-	memset(&m, 0, sizeof m);
-	r = json_read_string(o, "kind", kind_valid, kind, sizeof kind, err);
+	memset(&msg, 0, sizeof msg);
+	r = json_read_string(obj, "kind", kind_valid, kind, sizeof kind, err);
 	if (r < 0)
 		return r;
 	if (strcmp(kind, "holds") == 0) {
-		m.kind = CATALOG_ANNOUNCE;
-		r = holds_read(o, &m, err);
+		msg.kind = CATALOG_ANNOUNCE;
+		r = parse_announce(obj, &msg, err);
 	} else if (strcmp(kind, "forget") == 0) {
-		m.kind = CATALOG_EXPIRE;
-		r = json_read_string(o, "domain", domain_name_valid, m.domain, sizeof m.domain,
-				     err);
-		if (r == 0)
-			r = json_read_u64(o, "epoch", UINT64_MAX, &m.epoch, err);
+		msg.kind = CATALOG_EXPIRE;
+		r = json_read_string(obj, "domain", domain_name_valid, msg.domain,
+				     sizeof msg.domain, err);
+		if (r < 0)
+			return r;
+		r = json_read_u64(obj, "epoch", UINT64_MAX, &msg.epoch, err);
 	} else {
-		r = error_set(err, OCF_ERR_GENERIC, ENOTSUP, "a message of the unknown kind \"%s\"",
-			      kind);
+		r = error_set(err, OCF_ERR_GENERIC, ENOTSUP, "unknown message kind \"%s\"", kind);
 	}
-	if (r == 0)
-		*ret_m = m;
-	return r;
+	if (r < 0)
+		return r;
+	*ret_msg = msg;
+	return 0;
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Chunk buffers and zstd contexts. */
 #include "lib/transfer/buffer.h"
 
 #include <errno.h>
@@ -8,62 +9,62 @@
 #include "lib/transfer/frame.h"
 #include "lib/util/ocf.h"
 
-#define BEFORE \
-	SPARSE_PAGE /* the heads, FRAME_HEAD + FRAME_DATA_HEAD, end where the chunk begins \
-		     */
+/* Space for the frame and DATA headers; a whole page keeps the chunk aligned. */
+#define HEADROOM SPARSE_PAGE
 
-static unsigned char *make(struct ferry_error *err)
+static unsigned char *alloc_chunk(struct ferry_error *err)
 {
 	void *p = NULL;
 
-	if (posix_memalign(&p, SPARSE_PAGE, BEFORE + SPARSE_BUFFER_SIZE) != 0) {
-		error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a chunk");
+	if (posix_memalign(&p, SPARSE_PAGE, HEADROOM + SPARSE_BUFFER_SIZE) != 0) {
+		error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot allocate a chunk buffer");
 		return NULL;
 	}
-	memset(p, 0, BEFORE);
-	return (unsigned char *)p + BEFORE;
+	memset(p, 0, HEADROOM);
+	return (unsigned char *)p + HEADROOM;
 }
 
-int buffer_init(struct buffer *r, struct ferry_error *err)
+int buffer_init(struct buffer *buffer, struct ferry_error *err)
 {
-	*r = (struct buffer){ .chunk = make(err) };
-	return r->chunk ? 0 : -ENOMEM;
+	*buffer = (struct buffer){ .chunk = alloc_chunk(err) };
+	return buffer->chunk ? 0 : -ENOMEM;
 }
 
-int buffer_alloc_compressed(struct buffer *r, struct ferry_error *err)
+int buffer_alloc_compressed(struct buffer *buffer, struct ferry_error *err)
 {
-	if (!r->packed)
-		r->packed = make(err);
-	return r->packed ? 0 : -ENOMEM;
+	if (!buffer->compressed)
+		buffer->compressed = alloc_chunk(err);
+	return buffer->compressed ? 0 : -ENOMEM;
 }
 
-void buffer_free(struct buffer *r)
+void buffer_free(struct buffer *buffer)
 {
-	if (r->chunk)
-		free(r->chunk - BEFORE);
-	if (r->packed)
-		free(r->packed - BEFORE);
-	ZSTD_freeCCtx(r->pack);
-	ZSTD_freeDCtx(r->unpack);
-	*r = (struct buffer){ .chunk = NULL };
+	if (buffer->chunk)
+		free(buffer->chunk - HEADROOM);
+	if (buffer->compressed)
+		free(buffer->compressed - HEADROOM);
+	ZSTD_freeCCtx(buffer->cctx);
+	ZSTD_freeDCtx(buffer->dctx);
+	*buffer = (struct buffer){ .chunk = NULL };
 }
 
-size_t buffer_compress(struct buffer *r, size_t len, int level)
+size_t buffer_compress(struct buffer *buffer, size_t len, int level)
 {
 	size_t n;
 
-	if (buffer_alloc_compressed(r, NULL) < 0 || (!r->pack && !(r->pack = ZSTD_createCCtx())))
+	if (buffer_alloc_compressed(buffer, NULL) < 0 ||
+	    (!buffer->cctx && !(buffer->cctx = ZSTD_createCCtx())))
 		return 0;
-	n = ZSTD_compressCCtx(r->pack, r->packed, len - 1, r->chunk, len, level);
+	n = ZSTD_compressCCtx(buffer->cctx, buffer->compressed, len - 1, buffer->chunk, len, level);
 	return ZSTD_isError(n) ? 0 : n;
 }
 
-size_t buffer_decompress(struct buffer *r, size_t len, size_t want)
+size_t buffer_decompress(struct buffer *buffer, size_t len, size_t expected)
 {
 	size_t n;
 
-	if (!r->unpack && !(r->unpack = ZSTD_createDCtx()))
+	if (!buffer->dctx && !(buffer->dctx = ZSTD_createDCtx()))
 		return 0;
-	n = ZSTD_decompressDCtx(r->unpack, r->chunk, want, r->packed, len);
-	return ZSTD_isError(n) || n != want ? 0 : n;
+	n = ZSTD_decompressDCtx(buffer->dctx, buffer->chunk, expected, buffer->compressed, len);
+	return ZSTD_isError(n) || n != expected ? 0 : n;
 }

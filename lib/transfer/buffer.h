@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One connection's buffers, allocated once: an aligned chunk, with room for its frame's heads
- * before it; a second one for packed data; and zstd's contexts. */
+/* Chunk buffers and zstd contexts of one connection, allocated once. */
 #pragma once
 
 #include <stddef.h>
@@ -8,17 +7,32 @@
 
 #include "lib/util/error.h"
 
+/*
+ * Both buffers are page-aligned and SPARSE_BUFFER_SIZE bytes long. They have headroom for the
+ * headers of a DATA frame, so that a frame can be sent without copying.
+ */
 struct buffer {
-	unsigned char *chunk; /* SPARSE_BUFFER_SIZE bytes, aligned to a page */
-	unsigned char *packed; /* the same; NULL until buffer_alloc_compressed() */
-	ZSTD_CCtx *pack;
-	ZSTD_DCtx *unpack;
+	unsigned char *chunk;
+	unsigned char *compressed; /* NULL until buffer_alloc_compressed() */
+	ZSTD_CCtx *cctx;
+	ZSTD_DCtx *dctx;
 };
 
-int buffer_init(struct buffer *r, struct ferry_error *err);
-void buffer_free(struct buffer *r);
-/* Both return a length, or 0 on failure (too long, no memory, not zstd). PACK: chunk -> packed,
- * LEVEL of zstd; UNPACK: packed -> chunk, of exactly WANT bytes. */
-size_t buffer_compress(struct buffer *r, size_t len, int level);
-size_t buffer_decompress(struct buffer *r, size_t len, size_t want);
-int buffer_alloc_compressed(struct buffer *r, struct ferry_error *err);
+/* These fail with -ENOMEM. */
+int buffer_init(struct buffer *buffer, struct ferry_error *err);
+int buffer_alloc_compressed(struct buffer *buffer, struct ferry_error *err);
+
+/* Accepts a zeroed struct. */
+void buffer_free(struct buffer *buffer);
+
+/*
+ * Compress LEN bytes of ->chunk into ->compressed at zstd's LEVEL. Returns the new length, or 0 on
+ * failure or if the data does not shrink.
+ */
+size_t buffer_compress(struct buffer *buffer, size_t len, int level);
+
+/*
+ * Decompress LEN bytes of ->compressed into ->chunk. Returns EXPECTED if that is the length of the
+ * result, otherwise 0.
+ */
+size_t buffer_decompress(struct buffer *buffer, size_t len, size_t expected);

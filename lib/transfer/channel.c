@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Frame I/O on a socket, with timeouts and cancellation. */
 #include "lib/transfer/channel.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -15,115 +17,119 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
-#define SILENCE_MS 60000
+#define DEFAULT_IDLE_TIMEOUT_MS 60000
 #define DRAIN_MS 2000
+#define MAX_SKIPPED_FRAMES 16
 
 struct channel {
 	int fd;
 	struct tls *tls;
 	struct channel_opts opts;
-	struct ferry_deadline frame; /* deadline of the present frame */
+	struct ferry_deadline frame_deadline;
 	struct channel_counts counts;
-	bool said;
-	const unsigned char
-		*rest; /* unsent rest of a frame that was cut short, in the caller's buffer */
-	size_t rest_len;
-	unsigned char small[FRAME_HEAD + FRAME_SMALL_MAX];
+	bool remote_error;
+	const unsigned char *unsent; /* remainder of an interrupted frame, in the caller's buffer */
+	size_t unsent_len;
+	unsigned char control[FRAME_HEADER_SIZE + FRAME_CONTROL_MAX];
 };
 
-/* Called whenever nothing was received or sent for a while. */
-static int look(void *arg, struct ferry_error *err)
+/* Check for cancellation and timeouts. Called whenever a blocking call returns early. */
+static int check_interrupt(void *arg, struct ferry_error *err)
 {
 	const struct channel *channel = arg;
-	int stop = channel->opts.stop ? channel->opts.stop(channel->opts.arg) : 0;
+	int reason = channel->opts.stop ? channel->opts.stop(channel->opts.arg) : 0;
 
-	if (stop)
-		return error_set(err, OCF_ERR_GENERIC, stop, "%s",
-				 stop == ESHUTDOWN	? "ferryd is being stopped"
-				 : stop == ECONNABORTED ? "another connection of the transfer has "
-							  "failed"
-							: "the transfer was cancelled");
+	if (reason == ESHUTDOWN)
+		return error_set(err, OCF_ERR_GENERIC, reason, "ferryd is shutting down");
+	if (reason == ECONNABORTED)
+		return error_set(err, OCF_ERR_GENERIC, reason,
+				 "another connection of the transfer failed");
+	if (reason)
+		return error_set(err, OCF_ERR_GENERIC, reason, "transfer cancelled");
 	if (deadline_passed(channel->opts.deadline))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the time is up");
-	if (deadline_passed(channel->frame))
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out");
+	if (deadline_passed(channel->frame_deadline))
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "the peer has been silent, or too slow, for %lld s",
+				 "peer idle or too slow for %lld s",
 				 (long long)channel->opts.idle_timeout_ms / 1000);
 	return 0;
 }
 
-static void wait_anew(struct channel *channel)
+static void restart_idle_timer(struct channel *channel)
 {
-	channel->frame = deadline_in(channel->opts.idle_timeout_ms);
+	channel->frame_deadline = deadline_in(channel->opts.idle_timeout_ms);
 }
 
 int channel_check_cancelled(struct channel *channel, struct ferry_error *err)
 {
-	wait_anew(channel);
-	return look(channel, err);
+	restart_idle_timer(channel);
+	return check_interrupt(channel, err);
 }
 
-static void set_socket(int fd, int64_t idle_timeout_ms)
+static void set_socket_options(int fd, int64_t idle_timeout_ms)
 {
-	const struct timeval every = {
-		LOOK_S, 0
-	}; /* a blocked call returns this often, to check the deadline and stop() */
-	/* Notice a dead peer soon: as long as its old session has the file, the sender cannot
-	 * continue with it on a new connection. */
+	/* Blocking calls return this often, so that check_interrupt() runs. */
+	const struct timeval poll_interval = { TLS_POLL_INTERVAL_S, 0 };
+	/*
+	 * Detect a dead peer early: the sender cannot resume on a new connection while its old
+	 * session has the file locked.
+	 */
 	const int on = 1, idle = 5, interval = 5, probes = 12;
-	const unsigned int user_ms = (unsigned int)idle_timeout_ms;
+	const unsigned int user_timeout_ms = (unsigned int)idle_timeout_ms;
 
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &every, sizeof every);
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &every, sizeof every);
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &poll_interval, sizeof poll_interval);
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &poll_interval, sizeof poll_interval);
 	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
 	setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
 	setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
 	setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
-	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &user_ms, sizeof user_ms);
+	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &user_timeout_ms, sizeof user_timeout_ms);
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
-/* Read and drop what is under way from the peer: closing with unread data would reset the
- * connection, and the peer would lose our last message. */
-static void drain(int fd, struct ferry_deadline until)
+/*
+ * Discard input that is in flight. Closing with unread data would reset the connection, and the
+ * peer would lose our last frame.
+ */
+static void drain(int fd, struct ferry_deadline deadline)
 {
-	char dropped[4096];
+	char discarded[4096];
 
 	shutdown(fd, SHUT_WR);
-	while (!deadline_passed(until)) {
-		struct pollfd p = { .fd = fd, .events = POLLIN };
+	while (!deadline_passed(deadline)) {
+		struct pollfd pfd = { .fd = fd, .events = POLLIN };
 
-		if (poll(&p, 1, deadline_poll_ms(until)) <= 0 ||
-		    recv(fd, dropped, sizeof dropped, MSG_DONTWAIT) <= 0)
+		if (poll(&pfd, 1, deadline_poll_ms(deadline)) <= 0 ||
+		    recv(fd, discarded, sizeof discarded, MSG_DONTWAIT) <= 0)
 			return;
 	}
 }
 
-int channel_open(int fd, const struct channel_opts *opts, struct channel **ret_c,
+int channel_open(int fd, const struct channel_opts *opts, struct channel **ret_channel,
 		 struct ferry_error *err)
 {
-	struct channel *channel = calloc(1, sizeof *channel);
-	int r = 0;
+	struct channel *channel = g_new0(struct channel, 1);
 
-	if (!channel) {
-		close(fd);
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a connection");
-	}
 	channel->fd = fd;
 	channel->opts = *opts;
 	if (channel->opts.idle_timeout_ms == 0)
-		channel->opts.idle_timeout_ms = SILENCE_MS;
-	set_socket(fd, channel->opts.idle_timeout_ms);
-	wait_anew(channel);
-	if (opts->key)
-		r = tls_open(fd, opts->key, opts->server, look, channel, &channel->tls, err);
-	if (r == -EPROTO || r == -EACCES)
-		drain(fd, deadline_in(DRAIN_MS));
-	if (r < 0)
-		channel_close(channel);
-	else
-		*ret_c = channel;
-	return r;
+		channel->opts.idle_timeout_ms = DEFAULT_IDLE_TIMEOUT_MS;
+	set_socket_options(fd, channel->opts.idle_timeout_ms);
+	restart_idle_timer(channel);
+
+	if (opts->key) {
+		int r = tls_open(fd, opts->key, opts->server, check_interrupt, channel,
+				 &channel->tls, err);
+
+		if (r == -EPROTO || r == -EACCES)
+			drain(fd, deadline_in(DRAIN_MS));
+		if (r < 0) {
+			channel_close(channel);
+			return r;
+		}
+	}
+	*ret_channel = channel;
+	return 0;
 }
 
 void channel_close(struct channel *channel)
@@ -132,7 +138,7 @@ void channel_close(struct channel *channel)
 		return;
 	tls_close(channel->tls);
 	close(channel->fd);
-	free(channel);
+	g_free(channel);
 }
 
 void channel_set_deadline(struct channel *channel, struct ferry_deadline deadline)
@@ -147,21 +153,17 @@ struct ferry_deadline channel_stall_deadline(const struct channel *channel)
 		       : channel->opts.deadline;
 }
 
-/* ---- bytes ---- */
-
-/* After a call that failed: 0 to try again. */
-static int failed(struct channel *channel, struct ferry_error *err)
+/* Interpret errno after a failed send or receive. Returns 0 if the call should be retried. */
+static int handle_io_error(struct channel *channel, struct ferry_error *err)
 {
 	if (errno == EAGAIN || errno == EINTR)
-		return look(channel, err);
+		return check_interrupt(channel, err);
 	if (errno == EPROTO)
 		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "the peer sent what is no TLS, or it was changed on its way");
+				 "invalid or corrupted TLS record from peer");
 	if (errno == ETIMEDOUT)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "the peer does not answer any more");
-	return error_set(err, OCF_ERR_GENERIC, ECONNRESET, "the connection broke: %s",
-			 strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "peer stopped responding");
+	return error_set(err, OCF_ERR_GENERIC, ECONNRESET, "connection lost: %s", strerror(errno));
 }
 
 static int send_all(struct channel *channel, const unsigned char *buf, size_t len,
@@ -172,19 +174,19 @@ static int send_all(struct channel *channel, const unsigned char *buf, size_t le
 					 : send(channel->fd, buf, len, MSG_NOSIGNAL);
 
 		if (n < 0) {
-			int r = failed(channel, err);
+			int r = handle_io_error(channel, err);
 
 			if (r < 0) {
-				channel->rest = buf;
-				channel->rest_len = len;
+				channel->unsent = buf;
+				channel->unsent_len = len;
 				return r;
 			}
 			continue;
 		}
-		/* GnuTLS does this when a call is repeated with other data than it began with. */
+		/* GnuTLS does this if an interrupted call is retried with different data. */
 		if ((size_t)n > len)
 			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "more was sent than was to be");
+					 "sent more bytes than requested");
 		buf += n;
 		len -= (size_t)n;
 		channel->counts.bytes_out += (uint64_t)n;
@@ -202,56 +204,55 @@ static int recv_all(struct channel *channel, unsigned char *buf, size_t len,
 					 : recv(channel->fd, buf, len, MSG_WAITALL);
 
 		if (n < 0) {
-			r = failed(channel, err);
+			r = handle_io_error(channel, err);
 			if (r < 0)
 				return r;
 			continue;
 		}
 		if (n == 0)
 			return error_set(err, OCF_ERR_GENERIC, ECONNRESET,
-					 "the peer has ended the connection");
+					 "connection closed by peer");
 		buf += n;
 		len -= (size_t)n;
 		channel->counts.bytes_in += (uint64_t)n;
-		/* A peer that only sends a byte now and then must time out, too. */
-		if (len > 0 && (r = look(channel, err)) < 0)
+		/* A peer that trickles bytes must time out too. */
+		if (len > 0 && (r = check_interrupt(channel, err)) < 0)
 			return r;
 	}
 	return 0;
 }
 
-/* ---- frames ---- */
-
-/* The connection broke while we were sending: the peer may have sent the reason before. */
-static int last_word(struct channel *channel, int r, struct ferry_error *err)
+/* Sending failed with R. If the peer reported an error before it disconnected, prefer that. */
+static int recover_remote_error(struct channel *channel, int r, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct frame_head h;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct frame_header header;
 
-	if (r != -ECONNRESET || channel->said)
+	if (r != -ECONNRESET || channel->remote_error)
 		return r;
-	for (int i = 0; i < 16 && !channel->said && channel_has_input(channel) &&
-			channel_next(channel, &h, &why) == 0 && h.len <= FRAME_SMALL_MAX &&
-			channel_body(channel, channel->small, h.len, &why) == 0;
-	     i++)
-		;
-	if (!channel->said)
+	for (int i = 0; i < MAX_SKIPPED_FRAMES && channel_has_input(channel); i++) {
+		if (channel_recv_header(channel, &header, &cause) != 0 ||
+		    header.len > FRAME_CONTROL_MAX ||
+		    channel_recv_body(channel, channel->control, header.len, &cause) != 0)
+			break;
+	}
+	if (!channel->remote_error)
 		return r;
 	error_clear(err);
-	return error_set(err, why.code, why.err, "%s", why.text);
+	return error_set(err, cause.code, cause.err, "%s", cause.text);
 }
 
-int channel_send_whole(struct channel *channel, const unsigned char *frame, size_t len,
+int channel_send_frame(struct channel *channel, const unsigned char *frame, size_t len,
 		       struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
-	wait_anew(channel);
-	r = send_all(channel, frame, len, &why);
+	restart_idle_timer(channel);
+	r = send_all(channel, frame, len, &cause);
 	if (r < 0) {
-		r = last_word(channel, r, &why);
-		return error_set(err, why.code, -r, "%s", why.text);
+		r = recover_remote_error(channel, r, &cause);
+		return error_set(err, cause.code, -r, "%s", cause.text);
 	}
 	channel->counts.frames_out[frame[5] < FRAME_TYPES ? frame[5] : 0]++;
 	return 0;
@@ -260,89 +261,94 @@ int channel_send_whole(struct channel *channel, const unsigned char *frame, size
 int channel_send(struct channel *channel, int type, uint64_t arg, const void *body, size_t len,
 		 struct ferry_error *err)
 {
-	if (len > FRAME_SMALL_MAX)
+	if (len > FRAME_CONTROL_MAX)
 		abort();
-	frame_put_head(channel->small, type, arg, len);
+	frame_encode_header(channel->control, type, arg, len);
 	if (len > 0)
-		memcpy(channel->small + FRAME_HEAD, body, len);
-	return channel_send_whole(channel, channel->small, FRAME_HEAD + len, err);
+		memcpy(channel->control + FRAME_HEADER_SIZE, body, len);
+	return channel_send_frame(channel, channel->control, FRAME_HEADER_SIZE + len, err);
 }
 
-/* The cause is the error that the peer has sent; an impossible errno becomes EPROTO. */
-static int told(struct channel *channel, const struct frame_head *h, struct ferry_error *e)
+/* Convert REFUSED or CANCEL to an error. An errno that is out of range becomes EPROTO. */
+static int recv_remote_error(struct channel *channel, const struct frame_header *header,
+			     struct ferry_error *err)
 {
 	char text[FRAME_TEXT_MAX + 1];
-	int err = h->arg > 0 && h->arg < 4096 ? (int)h->arg : EPROTO;
-	int r = channel_body(channel, channel->small, h->len, e);
+	int errnum = header->arg > 0 && header->arg < 4096 ? (int)header->arg : EPROTO;
+	int r = channel_recv_body(channel, channel->control, header->len, err);
 
 	if (r < 0)
 		return r;
-	frame_get_text(channel->small, h->len, text);
-	channel->said = true;
-	return error_set(e, OCF_ERR_GENERIC, err, "the peer %s: %s",
-			 h->type == FRAME_REFUSED ? "refuses" : "has cancelled it",
-			 text[0] ? text : strerror(err));
+	frame_decode_text(channel->control, header->len, text);
+	channel->remote_error = true;
+	return error_set(err, OCF_ERR_GENERIC, errnum, "%s by peer: %s",
+			 header->type == FRAME_REFUSED ? "refused" : "aborted",
+			 text[0] ? text : strerror(errnum));
 }
 
-int channel_next(struct channel *channel, struct frame_head *ret_h, struct ferry_error *err)
+int channel_recv_header(struct channel *channel, struct frame_header *ret_header,
+			struct ferry_error *err)
 {
-	unsigned char head[FRAME_HEAD] = { 0 };
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct frame_head h;
+	unsigned char raw[FRAME_HEADER_SIZE] = { 0 };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct frame_header header;
 	int r;
 
-	wait_anew(channel);
-	r = recv_all(channel, head, sizeof head, &why);
-	/* An alert of TLS, shorter than a head. */
-	if (r < 0 && !channel->tls && head[0] == 21 && head[1] == 3)
+	restart_idle_timer(channel);
+	r = recv_all(channel, raw, sizeof raw, &cause);
+	/* A TLS alert record (RFC 8446, 5.1) is shorter than a frame header. */
+	if (r < 0 && !channel->tls && raw[0] == 21 && raw[1] == 3)
 		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "the peer wants TLS: give --plain at both ends or at none");
+				 "peer requires TLS; use --plain on both ends or neither");
 	if (r < 0)
-		return error_set(err, why.code, -r, "%s", why.text);
-	r = frame_get_head(head, &h, err);
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	r = frame_decode_header(raw, &header, err);
 	if (r < 0)
 		return r;
-	channel->counts.frames_in[h.type]++;
-	if (h.type == FRAME_REFUSED || h.type == FRAME_CANCEL)
-		return told(channel, &h, err);
-	*ret_h = h;
+	channel->counts.frames_in[header.type]++;
+	if (header.type == FRAME_REFUSED || header.type == FRAME_CANCEL)
+		return recv_remote_error(channel, &header, err);
+	*ret_header = header;
 	return 0;
 }
 
-int channel_body(struct channel *channel, void *buf, size_t len, struct ferry_error *err)
+int channel_recv_body(struct channel *channel, void *buf, size_t len, struct ferry_error *err)
 {
 	return recv_all(channel, buf, len, err);
 }
 
 bool channel_has_input(struct channel *channel)
 {
-	struct pollfd p = { .fd = channel->fd, .events = POLLIN };
+	struct pollfd pfd = { .fd = channel->fd, .events = POLLIN };
 
-	return (channel->tls && tls_pending(channel->tls)) || poll(&p, 1, 0) > 0;
+	return (channel->tls && tls_pending(channel->tls)) || poll(&pfd, 1, 0) > 0;
 }
 
 bool channel_error_is_remote(const struct channel *channel)
 {
-	return channel->said;
+	return channel->remote_error;
 }
 
-void channel_abort(struct channel *channel, int type, const struct ferry_error *why)
+void channel_abort(struct channel *channel, int type, const struct ferry_error *cause)
 {
-	struct ferry_deadline until = deadline_in(DRAIN_MS);
+	struct ferry_deadline deadline = deadline_in(DRAIN_MS);
 	unsigned char body[FRAME_TEXT_MAX];
-	size_t len = frame_put_text(body, why->text);
+	size_t len = frame_encode_text(body, cause->text);
 
 	channel->opts.stop = NULL;
-	channel->opts.deadline = until;
-	wait_anew(channel);
-	/* First the rest of the frame that was cut short: the peer would take anything else for it,
-	 * and GnuTLS may have begun a record of it. */
-	if (send_all(channel, channel->rest, channel->rest_len, NULL) < 0 ||
-	    channel_send(channel, type, (uint64_t)(why->err ? why->err : EIO), body, len, NULL) < 0)
+	channel->opts.deadline = deadline;
+	restart_idle_timer(channel);
+	/*
+	 * Complete an interrupted frame first: the peer would read anything else as its remainder,
+	 * and GnuTLS may have started a record for it.
+	 */
+	if (send_all(channel, channel->unsent, channel->unsent_len, NULL) < 0 ||
+	    channel_send(channel, type, (uint64_t)(cause->err ? cause->err : EIO), body, len,
+			 NULL) < 0)
 		return;
 	if (channel->tls)
 		tls_bye(channel->tls);
-	drain(channel->fd, until);
+	drain(channel->fd, deadline);
 }
 
 const struct channel_counts *channel_counts(const struct channel *channel)

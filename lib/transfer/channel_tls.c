@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* TLS with a pre-shared key, using GnuTLS. */
 #include "lib/transfer/channel_tls.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -10,12 +12,11 @@
 #include "lib/util/ocf.h"
 
 #define IDENTITY "ferry"
-/* AES-128 first: it is the fastest with hardware support, and ChaCha20 without. */
+/* AES-128 is the fastest with hardware support, ChaCha20 without. */
 #define PRIORITY \
-	"NONE:+VERS-TLS1.3:+ECDHE-PSK:+DHE-PSK:+AES-128-GCM:+CHACHA20-POLY1305:+AES-256-GCM:+" \
-	"AEAD:+SIGN-ALL:" \
-	"+GROUP-X25519:+GROUP-SECP256R1"
-#define RECORD 16384
+	"NONE:+VERS-TLS1.3:+ECDHE-PSK:+DHE-PSK:+AES-128-GCM:+CHACHA20-POLY1305:+AES-256-GCM:" \
+	"+AEAD:+SIGN-ALL:+GROUP-X25519:+GROUP-SECP256R1"
+#define RECORD_SIZE 16384
 
 struct tls {
 	gnutls_session_t session;
@@ -23,154 +24,166 @@ struct tls {
 	gnutls_psk_client_credentials_t client;
 	struct transfer_key key;
 	int fd;
-	struct ferry_deadline look; /* by when a reading call must return */
-	bool more; /* another record follows at once: let the kernel put them together */
+	struct ferry_deadline read_deadline;
+	bool more; /* another record follows: let the kernel coalesce them */
 };
 
-static int give_key(gnutls_session_t session, const char *user, gnutls_datum_t *ret_key)
+static int lookup_psk(gnutls_session_t session, const char *identity, gnutls_datum_t *ret_key)
 {
-	const struct tls *t = gnutls_session_get_ptr(session);
+	const struct tls *tls = gnutls_session_get_ptr(session);
 
-	if (strcmp(user, IDENTITY) != 0)
+	if (strcmp(identity, IDENTITY) != 0)
 		return -1;
 	ret_key->data = gnutls_malloc(KEY_BYTES);
 	if (!ret_key->data)
 		return -1;
-	memcpy(ret_key->data, t->key.bytes, KEY_BYTES);
+	memcpy(ret_key->data, tls->key.bytes, KEY_BYTES);
 	ret_key->size = KEY_BYTES;
 	return 0;
 }
 
 static ssize_t push(gnutls_transport_ptr_t arg, const giovec_t *iov, int n)
 {
-	const struct tls *t = arg;
-	const struct msghdr m = { .msg_iov = (struct iovec *)iov, .msg_iovlen = (size_t)n };
+	const struct tls *tls = arg;
+	const struct msghdr msg = { .msg_iov = (struct iovec *)iov, .msg_iovlen = (size_t)n };
 
-	return sendmsg(t->fd, &m, MSG_NOSIGNAL | (t->more ? MSG_MORE : 0));
+	return sendmsg(tls->fd, &msg, MSG_NOSIGNAL | (tls->more ? MSG_MORE : 0));
 }
 
-/* GnuTLS reads until a record is complete, and each byte restarts the socket's time-out: so the
- * time is limited here. */
+/*
+ * GnuTLS reads until a record is complete, and every byte restarts the socket timeout, so the
+ * deadline must be enforced here.
+ */
 static ssize_t pull(gnutls_transport_ptr_t arg, void *buf, size_t len)
 {
-	const struct tls *t = arg;
+	const struct tls *tls = arg;
 
-	if (deadline_passed(t->look)) {
+	if (deadline_passed(tls->read_deadline)) {
 		errno = EAGAIN;
 		return -1;
 	}
-	return recv(t->fd, buf, len, 0);
+	return recv(tls->fd, buf, len, 0);
 }
 
-static int set_key(struct tls *t, bool server)
+static int set_credentials(struct tls *tls, bool server)
 {
-	const gnutls_datum_t key = { t->key.bytes, KEY_BYTES };
+	const gnutls_datum_t key = { tls->key.bytes, KEY_BYTES };
 	int r;
 
 	if (!server) {
-		r = gnutls_psk_allocate_client_credentials(&t->client);
+		r = gnutls_psk_allocate_client_credentials(&tls->client);
 		if (r >= 0)
-			r = gnutls_psk_set_client_credentials(t->client, IDENTITY, &key,
+			r = gnutls_psk_set_client_credentials(tls->client, IDENTITY, &key,
 							      GNUTLS_PSK_KEY_RAW);
-		return r < 0 ? r : gnutls_credentials_set(t->session, GNUTLS_CRD_PSK, t->client);
+		return r < 0 ? r
+			     : gnutls_credentials_set(tls->session, GNUTLS_CRD_PSK, tls->client);
 	}
-	r = gnutls_psk_allocate_server_credentials(&t->server);
+	r = gnutls_psk_allocate_server_credentials(&tls->server);
 	if (r < 0)
 		return r;
-	gnutls_psk_set_server_credentials_function(t->server, give_key);
-	return gnutls_credentials_set(t->session, GNUTLS_CRD_PSK, t->server);
+	gnutls_psk_set_server_credentials_function(tls->server, lookup_psk);
+	return gnutls_credentials_set(tls->session, GNUTLS_CRD_PSK, tls->server);
 }
 
-static int set_up(struct tls *t, bool server)
+static int init_session(struct tls *tls, bool server)
 {
-	int r = gnutls_init(&t->session, server ? GNUTLS_SERVER | GNUTLS_NO_TICKETS
-						: GNUTLS_CLIENT | GNUTLS_NO_TICKETS);
+	int r = gnutls_init(&tls->session, server ? GNUTLS_SERVER | GNUTLS_NO_TICKETS
+						  : GNUTLS_CLIENT | GNUTLS_NO_TICKETS);
 
 	if (r < 0)
 		return r;
-	gnutls_session_set_ptr(t->session, t);
-	gnutls_transport_set_ptr(t->session, t);
-	gnutls_transport_set_vec_push_function(t->session, push);
-	gnutls_transport_set_pull_function(t->session, pull);
-	gnutls_handshake_set_timeout(t->session, 0); /* the caller's AGAIN bounds it */
-	r = gnutls_priority_set_direct(t->session, PRIORITY, NULL);
-	return r < 0 ? r : set_key(t, server);
+	gnutls_session_set_ptr(tls->session, tls);
+	gnutls_transport_set_ptr(tls->session, tls);
+	gnutls_transport_set_vec_push_function(tls->session, push);
+	gnutls_transport_set_pull_function(tls->session, pull);
+	gnutls_handshake_set_timeout(tls->session, 0); /* on_timeout() enforces the limit */
+	r = gnutls_priority_set_direct(tls->session, PRIORITY, NULL);
+	return r < 0 ? r : set_credentials(tls, server);
 }
 
-/* Name the likely cause. */
-static int handshake_failed(struct tls *t, int r, struct ferry_error *err)
+/* Report the likely cause of the GnuTLS error R. */
+static int handshake_error(struct tls *tls, int r, struct ferry_error *err)
 {
-	int alert = r == GNUTLS_E_FATAL_ALERT_RECEIVED ? (int)gnutls_alert_get(t->session) : -1;
+	int alert = r == GNUTLS_E_FATAL_ALERT_RECEIVED ? (int)gnutls_alert_get(tls->session) : -1;
 
 	if (r == GNUTLS_E_PREMATURE_TERMINATION || r == GNUTLS_E_PUSH_ERROR ||
 	    r == GNUTLS_E_PULL_ERROR)
 		return error_set(err, OCF_ERR_GENERIC, ECONNRESET,
-				 "the connection ended before the peer had proved who it is");
+				 "connection closed before authentication");
 	if (r == GNUTLS_E_UNEXPECTED_PACKET_LENGTH || r == GNUTLS_E_UNEXPECTED_PACKET ||
 	    r == GNUTLS_E_UNSUPPORTED_VERSION_PACKET || r == GNUTLS_E_RECORD_OVERFLOW)
 		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "the peer does not speak TLS: give --plain at both ends or at "
-				 "none");
+				 "peer does not use TLS; use --plain on both ends or neither");
 	if (r == GNUTLS_E_DECRYPTION_FAILED || r == GNUTLS_E_RECEIVED_ILLEGAL_PARAMETER ||
 	    alert == GNUTLS_A_DECRYPT_ERROR || alert == GNUTLS_A_UNKNOWN_PSK_IDENTITY ||
 	    alert == GNUTLS_A_ILLEGAL_PARAMETER || alert == GNUTLS_A_BAD_RECORD_MAC ||
 	    alert == GNUTLS_A_ACCESS_DENIED || alert == GNUTLS_A_HANDSHAKE_FAILURE)
 		return error_set(err, OCF_ERR_GENERIC, EACCES,
-				 "the peer has another key: copy the same one to every node");
-	return error_set(err, OCF_ERR_GENERIC, EPROTO, "no TLS with the peer: %s%s%s",
+				 "peer has a different key; copy the same key to every node");
+	return error_set(err, OCF_ERR_GENERIC, EPROTO, "TLS handshake failed: %s%s%s",
 			 gnutls_strerror(r), alert >= 0 ? ": " : "",
 			 alert >= 0 ? gnutls_alert_get_name((gnutls_alert_description_t)alert)
 				    : "");
 }
 
-int tls_open(int fd, const struct transfer_key *key, bool server,
-	     int (*again)(void *arg, struct ferry_error *err), void *arg, struct tls **ret_t,
-	     struct ferry_error *err)
+static int handshake(struct tls *tls, int (*on_timeout)(void *arg, struct ferry_error *err),
+		     void *arg, struct ferry_error *err)
 {
-	struct tls *t = calloc(1, sizeof *t);
-	int r = 0;
+	for (;;) {
+		int status, r;
 
-	if (!t)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for TLS");
-	t->fd = fd;
-	t->key = *key;
-	if (set_up(t, server) < 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "TLS cannot be set up");
-	while (r == 0) {
-		int said;
-
-		t->look = deadline_in(LOOK_S * 1000);
-		said = gnutls_handshake(t->session);
-		if (said >= 0) {
-			*ret_t = t;
+		tls->read_deadline = deadline_in(TLS_POLL_INTERVAL_S * 1000);
+		status = gnutls_handshake(tls->session);
+		if (status >= 0)
 			return 0;
-		}
-		if (said == GNUTLS_E_AGAIN || said == GNUTLS_E_INTERRUPTED) {
-			r = again(arg, err);
-		} else if (gnutls_error_is_fatal(said)) {
-			r = handshake_failed(t, said, err);
-			gnutls_alert_send_appropriate(t->session, said);
+		if (status == GNUTLS_E_AGAIN || status == GNUTLS_E_INTERRUPTED) {
+			r = on_timeout(arg, err);
+			if (r < 0)
+				return r;
+		} else if (gnutls_error_is_fatal(status)) {
+			r = handshake_error(tls, status, err);
+			gnutls_alert_send_appropriate(tls->session, status);
+			return r;
 		}
 	}
-	tls_close(t);
-	return r;
 }
 
-void tls_close(struct tls *t)
+int tls_open(int fd, const struct transfer_key *key, bool server,
+	     int (*on_timeout)(void *arg, struct ferry_error *err), void *arg, struct tls **ret_tls,
+	     struct ferry_error *err)
 {
-	if (!t)
-		return;
-	if (t->session)
-		gnutls_deinit(t->session);
-	if (t->server)
-		gnutls_psk_free_server_credentials(t->server);
-	if (t->client)
-		gnutls_psk_free_client_credentials(t->client);
-	gnutls_memset(&t->key, 0, sizeof t->key);
-	free(t);
+	struct tls *tls = g_new0(struct tls, 1);
+	int r;
+
+	tls->fd = fd;
+	tls->key = *key;
+	if (init_session(tls, server) < 0)
+		r = error_set(err, OCF_ERR_GENERIC, EIO, "cannot initialize TLS");
+	else
+		r = handshake(tls, on_timeout, arg, err);
+	if (r < 0) {
+		tls_close(tls);
+		return r;
+	}
+	*ret_tls = tls;
+	return 0;
 }
 
-static ssize_t said(ssize_t r)
+void tls_close(struct tls *tls)
+{
+	if (!tls)
+		return;
+	if (tls->session)
+		gnutls_deinit(tls->session);
+	if (tls->server)
+		gnutls_psk_free_server_credentials(tls->server);
+	if (tls->client)
+		gnutls_psk_free_client_credentials(tls->client);
+	gnutls_memset(&tls->key, 0, sizeof tls->key);
+	g_free(tls);
+}
+
+static ssize_t map_result(ssize_t r)
 {
 	if (r >= 0)
 		return r;
@@ -193,24 +206,24 @@ static ssize_t said(ssize_t r)
 	return -1;
 }
 
-ssize_t tls_send(struct tls *t, const void *buf, size_t len)
+ssize_t tls_send(struct tls *tls, const void *buf, size_t len)
 {
-	t->more = len > RECORD;
-	return said(gnutls_record_send(t->session, buf, len > RECORD ? RECORD : len));
+	tls->more = len > RECORD_SIZE;
+	return map_result(gnutls_record_send(tls->session, buf, MIN(len, RECORD_SIZE)));
 }
 
-ssize_t tls_recv(struct tls *t, void *buf, size_t len)
+ssize_t tls_recv(struct tls *tls, void *buf, size_t len)
 {
-	t->look = deadline_in(LOOK_S * 1000);
-	return said(gnutls_record_recv(t->session, buf, len));
+	tls->read_deadline = deadline_in(TLS_POLL_INTERVAL_S * 1000);
+	return map_result(gnutls_record_recv(tls->session, buf, len));
 }
 
-bool tls_pending(struct tls *t)
+bool tls_pending(struct tls *tls)
 {
-	return gnutls_record_check_pending(t->session) > 0;
+	return gnutls_record_check_pending(tls->session) > 0;
 }
 
-void tls_bye(struct tls *t)
+void tls_bye(struct tls *tls)
 {
-	gnutls_bye(t->session, GNUTLS_SHUT_WR);
+	gnutls_bye(tls->session, GNUTLS_SHUT_WR);
 }

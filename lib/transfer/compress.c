@@ -1,62 +1,57 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The policy for adaptive compression. */
 /* Pure: no I/O, no clock. */
 #include "lib/transfer/compress.h"
 
-#define MEMORY \
-	0.125 /* the newest value's weight in an average: about the last eight chunks count */
-#define FADE 0.01
-#define FIRST_COST 2.0 /* as COMPRESS_INIT has them */
-#define FIRST_LEFT 0.5
-#define SKIP_MAX \
-	8 /* compressible and random data lie side by side in a guest's memory, so try again soon \
-	   */
-#define WORTH 1.3 /* the receiver has to unpack it, too */
+#define SAMPLE_WEIGHT 0.125 /* average over about eight chunks */
+#define DECAY 0.01
+#define MAX_RATIO 0.9 /* a chunk that shrinks less is sent uncompressed */
+#define SKIP_MAX 8 /* guest memory mixes compressible and random data, so retry soon */
+#define COST_FACTOR 1.3 /* allows for decompression by the receiver */
 
-static void blend(double *what, double now)
+static void update_average(double *average, double sample)
 {
-	*what += (now - *what) * MEMORY;
+	*average += (sample - *average) * SAMPLE_WEIGHT;
 }
 
-bool compress_wants(struct compressor *s)
+bool compress_should_try(struct compressor *comp)
 {
-	if (s->mode != COMPRESS_AUTO)
-		return s->mode == COMPRESS_ZSTD;
-	if (s->wire * (1 - s->left) <= s->cost * WORTH) {
-		/* Nothing is measured while nothing is tried, so let the old values fade to their
-		 * defaults. */
-		s->cost += (FIRST_COST - s->cost) * FADE;
-		s->left += (FIRST_LEFT - s->left) * FADE;
+	if (comp->mode != COMPRESS_AUTO)
+		return comp->mode == COMPRESS_ZSTD;
+	if (comp->send_cost * (1 - comp->ratio) <= comp->cpu_cost * COST_FACTOR) {
+		/* No samples are taken while compression is off: decay to the initial values. */
+		comp->cpu_cost += (COMPRESS_INITIAL_COST - comp->cpu_cost) * DECAY;
+		comp->ratio += (COMPRESS_INITIAL_RATIO - comp->ratio) * DECAY;
 		return false;
 	}
-	if (s->skip == 0)
+	if (comp->skip == 0)
 		return true;
-	s->skip--;
+	comp->skip--;
 	return false;
 }
 
-void compress_sent(struct compressor *s, size_t len, int64_t ns)
+void compress_record_send(struct compressor *comp, size_t len, int64_t ns)
 {
 	if (len == 0)
 		return;
-	if (s->wire <= 0)
-		s->wire = (double)ns / (double)len;
+	if (comp->send_cost <= 0)
+		comp->send_cost = (double)ns / (double)len;
 	else
-		blend(&s->wire, (double)ns / (double)len);
+		update_average(&comp->send_cost, (double)ns / (double)len);
 }
 
-bool compress_tried(struct compressor *s, size_t len, size_t out, int64_t ns)
+bool compress_record_result(struct compressor *comp, size_t len, size_t out_len, int64_t ns)
 {
-	bool good = out > 0 && (double)out < (double)len * COMPRESS_LEAVE;
+	bool shrunk = out_len > 0 && (double)out_len < (double)len * MAX_RATIO;
 
-	if (good) {
-		/* Only chunks that shrink are averaged: the others get skipped, and say nothing
-		 * about the rest. */
-		blend(&s->cost, (double)ns / (double)len);
-		blend(&s->left, (double)out / (double)len);
-		s->vain = 0;
+	if (shrunk) {
+		/* Incompressible chunks are not averaged: they predict nothing about others. */
+		update_average(&comp->cpu_cost, (double)ns / (double)len);
+		update_average(&comp->ratio, (double)out_len / (double)len);
+		comp->misses = 0;
 		return true;
 	}
-	s->vain++;
-	s->skip = s->vain >= 4 ? SKIP_MAX : s->vain / 2;
+	comp->misses++;
+	comp->skip = comp->misses >= 4 ? SKIP_MAX : comp->misses / 2;
 	return false;
 }

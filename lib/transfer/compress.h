@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Decides whether to compress a chunk. That pays when the network is the bottleneck: when sending
- * the saved bytes would take longer than compressing does. Pure: the caller measures, this
- * remembers and decides. One for each connection.
+ * Adaptive compression, per connection. Compressing a chunk pays off if it takes less time than
+ * sending the bytes that it saves. The caller measures; this module averages and decides.
  */
 #pragma once
 
@@ -14,22 +13,28 @@ enum compress_mode { COMPRESS_AUTO, COMPRESS_NONE, COMPRESS_ZSTD };
 
 struct compressor {
 	enum compress_mode mode;
-	double wire; /* ns a byte, as the last sends took; 0: nothing was sent yet */
-	double cost; /* ns a byte, of compressing */
-	double left; /* compressed size divided by the original size */
-	unsigned int vain, skip; /* chunks in a row that did not shrink; chunks still to skip
-				    because of that */
+	double send_cost; /* ns per byte; 0: nothing sent yet */
+	double cpu_cost; /* ns per byte compressed */
+	double ratio; /* compressed size / original size */
+	unsigned int misses; /* consecutive chunks that did not shrink */
+	unsigned int skip; /* chunks to skip before the next attempt */
 };
 
-#define COMPRESS_INIT(mode_) ((struct compressor){ .mode = (mode_), .cost = 2.0, .left = 0.5 })
-#define COMPRESS_LEAVE \
-	0.9 /* a chunk that keeps more than this share of its size is sent as it is \
-	     */
+#define COMPRESS_INITIAL_COST 2.0
+#define COMPRESS_INITIAL_RATIO 0.5
+#define COMPRESS_INIT(mode_) \
+	((struct compressor){ .mode = (mode_), \
+			      .cpu_cost = COMPRESS_INITIAL_COST, \
+			      .ratio = COMPRESS_INITIAL_RATIO })
 
-/* Should the caller try to compress the next chunk? */
-bool compress_wants(struct compressor *s);
-/* LEN bytes were sent, and the call took NS. */
-void compress_sent(struct compressor *s, size_t len, int64_t ns);
-/* A chunk of LEN bytes became OUT bytes in NS of processor time. Returns whether to send it
- * compressed. */
-bool compress_tried(struct compressor *s, size_t len, size_t out, int64_t ns);
+/* Whether to try compressing the next chunk. */
+bool compress_should_try(struct compressor *comp);
+
+/* Record that sending LEN bytes took NS nanoseconds. */
+void compress_record_send(struct compressor *comp, size_t len, int64_t ns);
+
+/*
+ * Record that LEN bytes were compressed to OUT_LEN (0: failed) in NS nanoseconds of CPU time.
+ * Returns whether to send the compressed form.
+ */
+bool compress_record_result(struct compressor *comp, size_t len, size_t out_len, int64_t ns);

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Where a file that a peer names is stored, and how it is completed. An incomplete file has a name
- *that cannot be taken for a complete one's:
+ * Maps the name in a request to a local file, and completes that file atomically. A partial file
+ * can never be mistaken for a complete one:
  *
- *	files		.NAME.part, renamed to NAME at the end
- *	checkpoint	DOMAIN.ID.ram, which is no checkpoint without its manifest; DOMAIN.ID.tmp,
- *renamed to DOMAIN.ID.json when it was checked
+ *   ordinary file     .NAME.part, renamed to NAME
+ *   checkpoint data   DOMAIN.ID.ram, which is not a checkpoint without its manifest
+ *   manifest          DOMAIN.ID.tmp, renamed to DOMAIN.ID.json after validation
  *
- * Whoever writes to a partial file holds a shared flock on it; a new transfer must first get an
- *exclusive one.
+ * Every writer holds a shared flock on the partial file. A new transfer must first obtain an
+ * exclusive one.
  */
 #pragma once
 
@@ -19,43 +19,60 @@
 #include "lib/util/error.h"
 
 struct destination_roots {
-	const char *const *stores; /* ends with NULL */
-	const char *files;
+	const char *const *stores; /* NULL-terminated; the first is the default */
+	const char *files; /* NULL: checkpoints only */
 };
 
 enum destination_kind { DESTINATION_FILE, DESTINATION_RAM, DESTINATION_MANIFEST };
 
 struct destination {
 	enum destination_kind kind;
-	int dir; /* -1: none */
-	char part[256], name[256]; /* names in DIR; for DESTINATION_RAM they are the same */
-	char shown[FRAME_NAME_SIZE]; /* of its directory, for messages */
+	int dir; /* -1: not open */
+	char part[256], name[256]; /* partial and final name in dir; equal for DESTINATION_RAM */
+	char dir_path[FRAME_NAME_SIZE]; /* for messages */
 };
 
-/* Find the place for W; MAKE: create its directories. A name cannot lead outside of them: symbolic
- * links in it are not followed. */
-int destination_find(const struct destination_roots *p, const struct frame_request *w, bool make,
-		     struct destination *ret_p, struct ferry_error *err);
-/* The place of a file on this node that the user names. */
-int destination_local(const char *path, struct destination *ret_p, struct ferry_error *err);
-void destination_close(struct destination *p);
+/*
+ * Resolve REQUEST, creating directories if CREATE is set. The name cannot escape from ROOTS:
+ * symbolic links in it are not followed. Release with destination_close().
+ */
+int destination_find(const struct destination_roots *roots, const struct frame_request *request,
+		     bool create, struct destination *ret_dest, struct ferry_error *err);
 
-/* Begin the partial file, or with RESUME continue it, and reserve AMOUNT bytes for a file of SIZE,
- * or for one that may grow to AMOUNT. *ret_had: bytes that are already there. *ret_full: space is
- * allocated for every byte. -EBUSY while others write to it, -EEXIST for a checkpoint that is
- * already there. */
-int destination_begin(const struct destination *p, bool resume, uint64_t amount, uint64_t size,
-		      int *ret_fd, uint64_t *ret_had, bool *ret_full, struct ferry_error *err);
-/* Length of the partial file that an earlier try has left; 0: there is none. */
-uint64_t destination_partial(const struct destination *p);
-/* The partial file that another session of the same transfer has begun. */
-int destination_join(const struct destination *p, int *ret_fd, struct ferry_error *err);
-/* Complete the file FD, of SIZE bytes: make it durable and give it its final name. A manifest is
- * checked first. */
-int destination_commit(const struct destination *p, int fd, uint64_t size, struct ferry_error *err);
-void destination_drop(const struct destination *p); /* remove the partial file */
-/* The transfer has failed with R: keep the part that the next one can continue from, but free the
- * space reserved for the rest. */
-void destination_leave(const struct destination *p, int fd, int r);
-/* Open the file for reading. */
-int destination_read(const struct destination *p, int *ret_fd, struct ferry_error *err);
+/* Resolve a PATH given by the local user. */
+int destination_local(const char *path, struct destination *ret_dest, struct ferry_error *err);
+
+void destination_close(struct destination *dest);
+
+/*
+ * Open and lock the partial file, keeping its content if RESUME is set, and reserve AMOUNT bytes.
+ * SIZE is the file's size, or FRAME_SIZE_UNKNOWN if it may grow to AMOUNT. *ret_existing is the
+ * length kept; *ret_preallocated says whether the whole file was allocated.
+ *
+ * Fails with -EBUSY while another transfer writes the file, -EEXIST if the checkpoint is already
+ * complete, or -ENOSPC.
+ */
+int destination_begin(const struct destination *dest, bool resume, uint64_t amount, uint64_t size,
+		      int *ret_fd, uint64_t *ret_existing, bool *ret_preallocated,
+		      struct ferry_error *err);
+
+/* Length in bytes of the partial file from an earlier attempt, or 0. */
+uint64_t destination_partial_size(const struct destination *dest);
+
+/* Open and lock the partial file that another session of the same transfer created. */
+int destination_join(const struct destination *dest, int *ret_fd, struct ferry_error *err);
+
+/* Truncate FD to SIZE, sync it and give it its final name. A manifest is validated first. */
+int destination_commit(const struct destination *dest, int fd, uint64_t size,
+		       struct ferry_error *err);
+
+void destination_remove_partial(const struct destination *dest);
+
+/*
+ * Clean up after a transfer failed with RESULT (-errno): keep what can be resumed, and release the
+ * rest of the reserved space. Does not close FD.
+ */
+void destination_abort(const struct destination *dest, int fd, int result);
+
+/* Open the complete file for reading. */
+int destination_open_read(const struct destination *dest, int *ret_fd, struct ferry_error *err);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Encoding, decoding and validation of frames. */
 /* Pure: no I/O, no clock. */
 #include "lib/transfer/frame.h"
 
@@ -13,68 +14,64 @@
 #define COMPONENT_MAX 200
 #define HELLO_MIN (sizeof FRAME_MAGIC - 1 + 4 + 2)
 
-/* ---- numbers and strings ---- */
-
-static void put(unsigned char *out, uint64_t v, int bytes)
+static void put_be(unsigned char *out, uint64_t value, int bytes)
 {
 	while (bytes-- > 0) {
-		out[bytes] = (unsigned char)v;
-		v >>= 8;
+		out[bytes] = (unsigned char)value;
+		value >>= 8;
 	}
 }
 
-static uint64_t get(const unsigned char *in, int bytes)
+static uint64_t get_be(const unsigned char *in, int bytes)
 {
-	uint64_t v = 0;
+	uint64_t value = 0;
 
 	while (bytes-- > 0)
-		v = v << 8 | *in++;
-	return v;
+		value = value << 8 | *in++;
+	return value;
 }
 
-uint64_t frame_u64(const unsigned char *in)
+uint64_t frame_decode_u64(const unsigned char *in)
 {
-	return get(in, 8);
+	return get_be(in, 8);
 }
 
-void frame_put_u64(unsigned char *out, uint64_t v)
+void frame_encode_u64(unsigned char *out, uint64_t value)
 {
-	put(out, v, 8);
+	put_be(out, value, 8);
 }
 
 static size_t put_string(unsigned char *out, const char *s)
 {
 	size_t len = strlen(s);
 
-	put(out, len, 2);
+	put_be(out, len, 2);
 	memcpy(out + 2, s, len);
 	return len + 2;
 }
 
-/* From *IN, of which *LEFT bytes are left, into OUT of SIZE bytes. */
-static bool get_string(const unsigned char **in, size_t *left, char *out, size_t size)
+/* Decode a string into OUT, of SIZE bytes, and advance *in and *remaining. */
+static bool get_string(const unsigned char **in, size_t *remaining, char *out, size_t size)
 {
 	size_t len;
 
-	if (*left < 2)
+	if (*remaining < 2)
 		return false;
-	len = get(*in, 2);
-	if (len > *left - 2 || len >= size || memchr(*in + 2, 0, len))
+	len = get_be(*in, 2);
+	if (len > *remaining - 2 || len >= size || memchr(*in + 2, 0, len))
 		return false;
 	memcpy(out, *in + 2, len);
 	out[len] = '\0';
 	*in += len + 2;
-	*left -= len + 2;
+	*remaining -= len + 2;
 	return true;
 }
 
-static int bad(const char *what, size_t len, struct ferry_error *err)
+static int malformed(const char *kind, size_t len, struct ferry_error *err)
 {
-	return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-			 "the peer sent a %s of %zu bytes that is none", what, len);
+	return error_set(err, OCF_ERR_GENERIC, EBADMSG, "malformed %s of %zu bytes from peer", kind,
+			 len);
 }
-
-/* ---- the head ---- */
 
 const char *frame_name(int type)
 {
@@ -91,152 +88,151 @@ const char *frame_name(int type)
 	return type > 0 && type < FRAME_TYPES ? names[type] : "?";
 }
 
-void frame_put_head(unsigned char out[FRAME_HEAD], int type, uint64_t arg, size_t len)
+void frame_encode_header(unsigned char out[FRAME_HEADER_SIZE], int type, uint64_t arg, size_t len)
 {
-	put(out, len + FRAME_HEAD - 4, 4);
-	put(out + 4, (uint64_t)type, 2);
-	put(out + 6, 0, 2);
-	put(out + 8, arg, 8);
+	put_be(out, len + FRAME_HEADER_SIZE - 4, 4);
+	put_be(out + 4, (uint64_t)type, 2);
+	put_be(out + 6, 0, 2);
+	put_be(out + 8, arg, 8);
 }
 
-int frame_get_head(const unsigned char in[FRAME_HEAD], struct frame_head *ret_h,
-		   struct ferry_error *err)
+int frame_decode_header(const unsigned char in[FRAME_HEADER_SIZE], struct frame_header *ret_header,
+			struct ferry_error *err)
 {
-	uint64_t len = get(in, 4), type = get(in + 4, 2), flags = get(in + 6, 2);
-	size_t max = type == FRAME_DATA ? FRAME_BODY_MAX : FRAME_SMALL_MAX;
+	uint64_t len = get_be(in, 4), type = get_be(in + 4, 2), flags = get_be(in + 6, 2);
+	size_t max = type == FRAME_DATA ? FRAME_BODY_MAX : FRAME_CONTROL_MAX;
 
-	if (len < FRAME_HEAD - 4 || len - (FRAME_HEAD - 4) > max || type == 0 ||
+	if (len < FRAME_HEADER_SIZE - 4 || len - (FRAME_HEADER_SIZE - 4) > max || type == 0 ||
 	    type >= FRAME_TYPES || flags != 0)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "the peer sent what is no frame (length %" PRIu64 ", type %" PRIu64
-				 "): is it ferryd, and is TLS on at both ends or at none?",
+				 "invalid frame header (length %" PRIu64 ", type %" PRIu64
+				 "); is the peer ferryd, with the same --plain setting?",
 				 len, type);
-	*ret_h = (struct frame_head){ (int)type, (uint32_t)len - (FRAME_HEAD - 4), get(in + 8, 8) };
+	*ret_header = (struct frame_header){ (int)type, (uint32_t)len - (FRAME_HEADER_SIZE - 4),
+					     get_be(in + 8, 8) };
 	return 0;
 }
 
-/* ---- bodies ---- */
-
-size_t frame_put_hello(unsigned char *out, const struct frame_hello *h)
+size_t frame_encode_hello(unsigned char *out, const struct frame_hello *hello)
 {
-	size_t at = sizeof FRAME_MAGIC - 1;
+	size_t offset = sizeof FRAME_MAGIC - 1;
 
-	memcpy(out, FRAME_MAGIC, at);
-	put(out + at, h->lowest, 2);
-	put(out + at + 2, h->highest, 2);
-	return at + 4 + put_string(out + at + 4, h->node);
+	memcpy(out, FRAME_MAGIC, offset);
+	put_be(out + offset, hello->lowest, 2);
+	put_be(out + offset + 2, hello->highest, 2);
+	return offset + 4 + put_string(out + offset + 4, hello->node);
 }
 
-int frame_get_hello(const unsigned char *in, size_t len, struct frame_hello *ret_h,
-		    struct ferry_error *err)
+int frame_decode_hello(const unsigned char *in, size_t len, struct frame_hello *ret_hello,
+		       struct ferry_error *err)
 {
 	const unsigned char *p = in + sizeof FRAME_MAGIC - 1 + 4;
-	size_t left = len - (sizeof FRAME_MAGIC - 1 + 4);
-	struct frame_hello h;
+	size_t remaining = len - (sizeof FRAME_MAGIC - 1 + 4);
+	struct frame_hello hello;
 
 	if (len < HELLO_MIN || memcmp(in, FRAME_MAGIC, sizeof FRAME_MAGIC - 1) != 0)
-		return bad("hello", len, err);
-	h.lowest = (uint16_t)get(in + sizeof FRAME_MAGIC - 1, 2);
-	h.highest = (uint16_t)get(in + sizeof FRAME_MAGIC + 1, 2);
-	/* A newer version may say more: what follows is ignored. */
-	if (h.lowest == 0 || h.lowest > h.highest ||
-	    !get_string(&p, &left, h.node, sizeof h.node) || !name_valid(h.node))
-		return bad("hello", len, err);
-	*ret_h = h;
+		return malformed("HELLO", len, err);
+	hello.lowest = (uint16_t)get_be(in + sizeof FRAME_MAGIC - 1, 2);
+	hello.highest = (uint16_t)get_be(in + sizeof FRAME_MAGIC + 1, 2);
+	/* Trailing bytes are ignored, so that later versions can add fields. */
+	if (hello.lowest == 0 || hello.lowest > hello.highest ||
+	    !get_string(&p, &remaining, hello.node, sizeof hello.node) || !name_valid(hello.node))
+		return malformed("HELLO", len, err);
+	*ret_hello = hello;
 	return 0;
 }
 
-size_t frame_put_welcome(unsigned char *out, const char *node)
+size_t frame_encode_welcome(unsigned char *out, const char *node)
 {
-	put(out, FRAME_CHUNK, 4);
+	put_be(out, FRAME_CHUNK, 4);
 	return 4 + put_string(out + 4, node);
 }
 
-int frame_get_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_NODE_SIZE],
-		      struct ferry_error *err)
+int frame_decode_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_NODE_SIZE],
+			 struct ferry_error *err)
 {
 	const unsigned char *p = in + 4;
-	size_t left = len - 4;
+	size_t remaining = len - 4;
 	char node[FRAME_NODE_SIZE];
 
-	if (len < 4 || get(in, 4) != FRAME_CHUNK || !get_string(&p, &left, node, sizeof node) ||
-	    !name_valid(node))
-		return bad("welcome", len, err);
+	if (len < 4 || get_be(in, 4) != FRAME_CHUNK ||
+	    !get_string(&p, &remaining, node, sizeof node) || !name_valid(node))
+		return malformed("WELCOME", len, err);
 	strcpy(ret_node, node);
 	return 0;
 }
 
-size_t frame_put_request(unsigned char *out, const struct frame_request *w)
+size_t frame_encode_request(unsigned char *out, const struct frame_request *request)
 {
-	size_t at = 12;
+	size_t offset = 12;
 
-	out[0] = (unsigned char)w->area;
-	out[1] = w->resume;
-	out[2] = w->share;
-	out[3] = w->shares;
-	put(out + 4, w->amount, 8);
-	at += put_string(out + at, w->name);
-	return at + put_string(out + at, w->store);
+	out[0] = (unsigned char)request->area;
+	out[1] = request->resume;
+	out[2] = request->stripe;
+	out[3] = request->stripes;
+	put_be(out + 4, request->amount, 8);
+	offset += put_string(out + offset, request->name);
+	return offset + put_string(out + offset, request->store);
 }
 
-int frame_get_request(const unsigned char *in, size_t len, struct frame_request *ret_w,
-		      struct ferry_error *err)
+int frame_decode_request(const unsigned char *in, size_t len, struct frame_request *ret_request,
+			 struct ferry_error *err)
 {
 	const unsigned char *p = in + 12;
-	size_t left = len - 12;
-	struct frame_request w;
+	size_t remaining = len - 12;
+	struct frame_request request;
 
 	if (len < 12 || in[0] >= AREAS || in[1] > 1 || in[3] == 0 || in[2] >= in[3])
-		return bad("request", len, err);
-	w.area = (enum frame_area)in[0];
-	w.resume = in[1];
-	w.share = in[2];
-	w.shares = in[3];
-	w.amount = get(in + 4, 8);
-	if (!get_string(&p, &left, w.name, sizeof w.name) ||
-	    !get_string(&p, &left, w.store, sizeof w.store) || left != 0)
-		return bad("request", len, err);
-	if (w.name[0] && !frame_path_valid(w.name))
+		return malformed("request", len, err);
+	request.area = (enum frame_area)in[0];
+	request.resume = in[1];
+	request.stripe = in[2];
+	request.stripes = in[3];
+	request.amount = get_be(in + 4, 8);
+	if (!get_string(&p, &remaining, request.name, sizeof request.name) ||
+	    !get_string(&p, &remaining, request.store, sizeof request.store) || remaining != 0)
+		return malformed("request", len, err);
+	if (request.name[0] && !frame_path_valid(request.name))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "\"%.100s\" is no name that is taken from a peer: at most %d "
-				 "parts of the characters A-Z a-z 0-9 . _ + : @ -, none beginning "
-				 "with a dot",
-				 w.name, FRAME_DEPTH_MAX);
-	*ret_w = w;
+				 "invalid name \"%.100s\"; use at most %d components of A-Z a-z "
+				 "0-9 . _ + : @ - without a leading dot",
+				 request.name, FRAME_DEPTH_MAX);
+	*ret_request = request;
 	return 0;
 }
 
-void frame_put_data(unsigned char out[FRAME_DATA_HEAD], const struct frame_data *d)
+void frame_encode_data(unsigned char out[FRAME_DATA_HEADER_SIZE], const struct frame_data *data)
 {
-	put(out, d->digest, 8);
-	put(out + 8, d->packed, 4);
-	put(out + 12, d->extent, 4);
-	memcpy(out + 16, d->mask, SPARSE_MASK);
+	put_be(out, data->digest, 8);
+	put_be(out + 8, data->compressed, 4);
+	put_be(out + 12, data->extent, 4);
+	memcpy(out + 16, data->mask, SPARSE_MASK);
 }
 
-int frame_get_data(const unsigned char in[FRAME_DATA_HEAD], size_t len, struct frame_data *ret_d,
-		   struct ferry_error *err)
+int frame_decode_data(const unsigned char in[FRAME_DATA_HEADER_SIZE], size_t len,
+		      struct frame_data *ret_data, struct ferry_error *err)
 {
-	struct frame_data d;
-	size_t folded;
+	struct frame_data data;
+	size_t packed_len;
 
-	if (len <= FRAME_DATA_HEAD || get(in + 8, 4) > 1)
-		return bad("chunk", len, err);
-	d.digest = get(in, 8);
-	d.packed = get(in + 8, 4);
-	d.extent = (uint32_t)get(in + 12, 4);
-	memcpy(d.mask, in + 16, SPARSE_MASK);
-	if (d.extent == 0 || d.extent > FRAME_CHUNK || d.digest <= DIGEST_ZEROS)
-		return bad("chunk", len, err);
-	folded = sparse_length(d.mask, d.extent);
-	len -= FRAME_DATA_HEAD;
-	if (folded == 0 || folded == SIZE_MAX || (d.packed ? len >= folded : len != folded))
-		return bad("chunk", len, err);
-	*ret_d = d;
+	if (len <= FRAME_DATA_HEADER_SIZE || get_be(in + 8, 4) > 1)
+		return malformed("chunk", len, err);
+	data.digest = get_be(in, 8);
+	data.compressed = get_be(in + 8, 4);
+	data.extent = (uint32_t)get_be(in + 12, 4);
+	memcpy(data.mask, in + 16, SPARSE_MASK);
+	if (data.extent == 0 || data.extent > FRAME_CHUNK || data.digest <= DIGEST_ZEROS)
+		return malformed("chunk", len, err);
+	packed_len = sparse_length(data.mask, data.extent);
+	len -= FRAME_DATA_HEADER_SIZE;
+	if (packed_len == 0 || packed_len == SIZE_MAX ||
+	    (data.compressed ? len >= packed_len : len != packed_len))
+		return malformed("chunk", len, err);
+	*ret_data = data;
 	return 0;
 }
 
-size_t frame_put_text(unsigned char *out, const char *text)
+size_t frame_encode_text(unsigned char *out, const char *text)
 {
 	size_t len = strnlen(text, FRAME_TEXT_MAX);
 
@@ -244,7 +240,7 @@ size_t frame_put_text(unsigned char *out, const char *text)
 	return len;
 }
 
-void frame_get_text(const unsigned char *in, size_t len, char ret_text[FRAME_TEXT_MAX + 1])
+void frame_decode_text(const unsigned char *in, size_t len, char ret_text[FRAME_TEXT_MAX + 1])
 {
 	if (len > FRAME_TEXT_MAX)
 		len = FRAME_TEXT_MAX;
@@ -252,8 +248,6 @@ void frame_get_text(const unsigned char *in, size_t len, char ret_text[FRAME_TEX
 		ret_text[i] = in[i] >= ' ' && in[i] < 0x7f ? (char)in[i] : '?';
 	ret_text[len] = '\0';
 }
-
-/* ---- what becomes part of a path ---- */
 
 bool frame_token_valid(const unsigned char *in, size_t len)
 {
@@ -266,7 +260,7 @@ bool frame_token_valid(const unsigned char *in, size_t len)
 }
 
 /* DOMAIN.ID, with or without an extension. */
-static bool names_checkpoint(const char *path)
+static bool is_checkpoint_name(const char *path)
 {
 	char name[FRAME_NAME_SIZE], *dot;
 
@@ -284,15 +278,15 @@ static bool names_checkpoint(const char *path)
 
 bool frame_path_valid(const char *path)
 {
-	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz01234567"
-				      "89._+:@-";
+	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+				      "0123456789._+:@-";
 
 	if (strlen(path) >= FRAME_NAME_SIZE)
 		return false;
-	if (names_checkpoint(path))
+	if (is_checkpoint_name(path))
 		return true;
 	for (int depth = 1;; depth++) {
-		size_t len = strspn(path, letters);
+		size_t len = strspn(path, allowed);
 
 		if (len == 0 || len > COMPONENT_MAX || *path == '.' || depth > FRAME_DEPTH_MAX)
 			return false;

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The frames of a transfer, bytes <-> structs; doc/wire-format.md specifies them. Every number is
- * big-endian. A frame is a head of FRAME_HEAD bytes and a body of at most FRAME_BODY_MAX. The
- * decoders take a body and its length, and refuse (-EBADMSG) one that is too short or too long, or
- * has an impossible value. What they accept, names included, is safe to use, except for what
- * depends on the receiver's disk.
+ * Frame encoding, as specified in doc/wire-format.md. Body encoders write at most FRAME_CONTROL_MAX
+ * bytes to OUT and return the length. Decoders fail with -EBADMSG on a wrong length or an invalid
+ * value. Whatever they accept, including names, is safe to use, apart from checks that depend on
+ * the receiver's disk.
  */
 #pragma once
 
@@ -15,24 +14,23 @@
 #include "lib/transfer/sparse.h"
 #include "lib/util/error.h"
 
-#define FRAME_MAGIC "ferry-transfer\n" /* 15 bytes, without a NUL */
+#define FRAME_MAGIC "ferry-transfer\n" /* sent without the NUL */
 #define FRAME_VERSION 1
-#define FRAME_HEAD 16
+
+/* Sizes in bytes */
+#define FRAME_HEADER_SIZE 16
+#define FRAME_DATA_HEADER_SIZE 32 /* precedes the pages in a DATA body */
 #define FRAME_CHUNK SPARSE_MAX
 #define FRAME_BODY_MAX (FRAME_CHUNK + 64)
-#define FRAME_SMALL_MAX \
-	8192 /* of every body but DATA's; the longest is ASK's, 8 * FRAME_ASK_MAX \
-	      */
-#define FRAME_DATA_HEAD 32 /* before the bytes of DATA */
-#define FRAME_ASK_MAX 1024
-#define FRAME_SIZE_MAX \
-	(1ULL << 42) /* of a file: 4 TiB. Its table, 8 bytes a chunk, then takes 64 MiB */
+#define FRAME_CONTROL_MAX 8192 /* any body except DATA; fits the longest ASK */
+#define FRAME_SIZE_MAX (1ULL << 42) /* a file of 4 TiB needs a digest table of 64 MiB */
 #define FRAME_SIZE_UNKNOWN UINT64_MAX
-
 #define FRAME_NODE_SIZE 64
 #define FRAME_NAME_SIZE 1024
-#define FRAME_DEPTH_MAX 16
 #define FRAME_TEXT_MAX 500
+
+#define FRAME_ASK_MAX 1024 /* digests per ASK */
+#define FRAME_DEPTH_MAX 16 /* path components */
 #define FRAME_TOKEN_LEN 32 /* hex digits */
 
 enum frame_type {
@@ -58,66 +56,75 @@ enum frame_type {
 	FRAME_ENTRY,
 	FRAME_TYPES
 };
-const char *frame_name(int type); /* "HELLO"; "?" for none */
 
-struct frame_head {
+/* For example "HELLO"; "?" if TYPE is invalid. */
+const char *frame_name(int type);
+
+struct frame_header {
 	int type;
 	uint32_t len; /* of the body */
 	uint64_t arg;
 };
-void frame_put_head(unsigned char out[FRAME_HEAD], int type, uint64_t arg, size_t len);
-int frame_get_head(const unsigned char in[FRAME_HEAD], struct frame_head *ret_h,
-		   struct ferry_error *err);
+
+void frame_encode_header(unsigned char out[FRAME_HEADER_SIZE], int type, uint64_t arg, size_t len);
+int frame_decode_header(const unsigned char in[FRAME_HEADER_SIZE], struct frame_header *ret_header,
+			struct ferry_error *err);
 
 struct frame_hello {
 	uint16_t lowest, highest; /* versions */
 	char node[FRAME_NODE_SIZE];
 };
-/* The encoders return the length of what they wrote into OUT, of FRAME_SMALL_MAX bytes. */
-size_t frame_put_hello(unsigned char *out, const struct frame_hello *h);
-int frame_get_hello(const unsigned char *in, size_t len, struct frame_hello *ret_h,
-		    struct ferry_error *err);
 
-size_t frame_put_welcome(unsigned char *out, const char *node);
-int frame_get_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_NODE_SIZE],
-		      struct ferry_error *err);
+size_t frame_encode_hello(unsigned char *out, const struct frame_hello *hello);
+int frame_decode_hello(const unsigned char *in, size_t len, struct frame_hello *ret_hello,
+		       struct ferry_error *err);
+
+size_t frame_encode_welcome(unsigned char *out, const char *node);
+int frame_decode_welcome(const unsigned char *in, size_t len, char ret_node[FRAME_NODE_SIZE],
+			 struct ferry_error *err);
 
 enum frame_area { AREA_FILES, AREA_CHECKPOINT, AREAS };
 
-/* Body of PUT and GET, and of LIST, where the name is a directory's. */
+/* Body of PUT, GET and LIST. The decoder fails with -EINVAL if the name is invalid. */
 struct frame_request {
 	enum frame_area area;
-	bool resume; /* ask what the receiver already has before sending */
-	uint8_t share, shares; /* GET: this connection's part */
-	uint64_t amount; /* PUT: bytes to reserve; GET: bytes a second at most, 0: no limit */
+	bool resume; /* skip the chunks that the receiver already has */
+	uint8_t stripe, stripes; /* GET: index of this connection, and number of connections */
+	uint64_t amount; /* PUT: bytes to reserve; GET: bytes per second, 0 for no limit */
 	char name[FRAME_NAME_SIZE];
-	char store[FRAME_NAME_SIZE]; /* area checkpoint: the directory; "": the default one */
+	char store[FRAME_NAME_SIZE]; /* directory for AREA_CHECKPOINT; "" for the default */
 };
-size_t frame_put_request(unsigned char *out, const struct frame_request *w);
-int frame_get_request(const unsigned char *in, size_t len, struct frame_request *ret_w,
-		      struct ferry_error *err);
+
+size_t frame_encode_request(unsigned char *out, const struct frame_request *request);
+int frame_decode_request(const unsigned char *in, size_t len, struct frame_request *ret_request,
+			 struct ferry_error *err);
 
 struct frame_data {
 	uint64_t digest;
-	bool packed; /* zstd */
-	uint32_t extent; /* bytes of the file that it covers, zero pages included */
-	unsigned char mask[SPARSE_MASK]; /* which of its pages are in the body */
+	bool compressed; /* zstd */
+	uint32_t extent; /* length in the file, including zero pages */
+	unsigned char mask[SPARSE_MASK]; /* pages present in the body */
 };
-void frame_put_data(unsigned char out[FRAME_DATA_HEAD], const struct frame_data *d);
-/* LEN: of the whole body, with the bytes that follow. */
-int frame_get_data(const unsigned char in[FRAME_DATA_HEAD], size_t len, struct frame_data *ret_d,
-		   struct ferry_error *err);
 
-/* REFUSED and CANCEL: an errno as Linux numbers them, and a line of text. */
-size_t frame_put_text(unsigned char *out, const char *text);
-void frame_get_text(const unsigned char *in, size_t len, char ret_text[FRAME_TEXT_MAX + 1]);
+void frame_encode_data(unsigned char out[FRAME_DATA_HEADER_SIZE], const struct frame_data *data);
 
-bool frame_token_valid(const unsigned char *in,
-		       size_t len); /* FRAME_TOKEN_LEN hex digits in lower case */
-/* A relative path: at most FRAME_DEPTH_MAX components of [A-Za-z0-9._+:@-], none empty or beginning
- * with a dot, each at most 200 bytes. Or the name of a checkpoint, DOMAIN.ID[.ram|.json], with any
- * domain_name_valid() DOMAIN. */
+/* LEN is the length of the whole body, including the pages. */
+int frame_decode_data(const unsigned char in[FRAME_DATA_HEADER_SIZE], size_t len,
+		      struct frame_data *ret_data, struct ferry_error *err);
+
+/* Body of REFUSED and CANCEL. Long text is truncated; unprintable bytes decode as '?'. */
+size_t frame_encode_text(unsigned char *out, const char *text);
+void frame_decode_text(const unsigned char *in, size_t len, char ret_text[FRAME_TEXT_MAX + 1]);
+
+/* Whether IN consists of FRAME_TOKEN_LEN lower-case hex digits. */
+bool frame_token_valid(const unsigned char *in, size_t len);
+
+/*
+ * Accepts a relative path of at most FRAME_DEPTH_MAX components, each 1 to 200 characters from
+ * [A-Za-z0-9._+:@-] and without a leading dot. Also accepts DOMAIN.ID[.ram|.json] for any DOMAIN
+ * that satisfies domain_name_valid().
+ */
 bool frame_path_valid(const char *path);
 
-uint64_t frame_u64(const unsigned char *in);
-void frame_put_u64(unsigned char *out, uint64_t v);
+uint64_t frame_decode_u64(const unsigned char *in);
+void frame_encode_u64(unsigned char *out, uint64_t value);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Sends ALIVE while a thread waits for the disk. */
 #include "lib/transfer/keepalive.h"
 
 #include <errno.h>
@@ -6,78 +7,79 @@
 #include <stdbool.h>
 #include <time.h>
 
-#define EVERY_S \
-	2 /* the sender of a checkpoint whose guest is being stopped gives up after 5 s of \
-	     silence: lib/vm/replicate.c */
-#define STACK (256 * 1024) /* it counts against the memory that a session may have */
+/* Replication during a stop has an idle timeout of 5 s (lib/vm/replicate.c). */
+#define INTERVAL_S 2
+/* The stack counts against the session's memory limit. */
+#define STACK_SIZE (256 * 1024)
 
-struct busy {
-	int (*fn)(void *arg, struct ferry_error *e);
+struct task {
+	int (*fn)(void *arg, struct ferry_error *err);
 	void *arg;
-	struct ferry_error *e;
+	struct ferry_error *err;
 	pthread_mutex_t lock;
-	pthread_cond_t over;
+	pthread_cond_t finished;
 	bool done;
-	int r;
+	int result;
 };
 
-static void *work(void *arg)
+static void *task_thread(void *arg)
 {
-	struct busy *b = arg;
-	int r = b->fn(b->arg, b->e);
+	struct task *task = arg;
+	int r = task->fn(task->arg, task->err);
 
-	pthread_mutex_lock(&b->lock);
-	b->r = r;
-	b->done = true;
-	pthread_cond_signal(&b->over);
-	pthread_mutex_unlock(&b->lock);
+	pthread_mutex_lock(&task->lock);
+	task->result = r;
+	task->done = true;
+	pthread_cond_signal(&task->finished);
+	pthread_mutex_unlock(&task->lock);
 	return NULL;
 }
 
-static int wait(struct busy *b, struct channel *channel, struct ferry_error *why)
+static int wait_for_task(struct task *task, struct channel *channel, struct ferry_error *err)
 {
-	struct timespec until;
+	struct timespec next_alive;
 	int r = 0;
 
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	pthread_mutex_lock(&b->lock);
-	while (!b->done) {
-		until.tv_sec += EVERY_S;
-		while (!b->done && pthread_cond_clockwait(&b->over, &b->lock, CLOCK_MONOTONIC,
-							  &until) != ETIMEDOUT)
+	clock_gettime(CLOCK_MONOTONIC, &next_alive);
+	pthread_mutex_lock(&task->lock);
+	while (!task->done) {
+		next_alive.tv_sec += INTERVAL_S;
+		while (!task->done &&
+		       pthread_cond_clockwait(&task->finished, &task->lock, CLOCK_MONOTONIC,
+					      &next_alive) != ETIMEDOUT)
 			;
-		if (b->done || r < 0)
+		if (task->done || r < 0)
 			continue;
-		pthread_mutex_unlock(&b->lock);
-		r = channel_send(channel, FRAME_ALIVE, 0, NULL, 0, why);
-		pthread_mutex_lock(&b->lock);
+		pthread_mutex_unlock(&task->lock);
+		r = channel_send(channel, FRAME_ALIVE, 0, NULL, 0, err);
+		pthread_mutex_lock(&task->lock);
 	}
-	pthread_mutex_unlock(&b->lock);
+	pthread_mutex_unlock(&task->lock);
 	return r;
 }
 
 int keepalive_run(struct channel *channel, int (*fn)(void *arg, struct ferry_error *err), void *arg,
 		  struct ferry_error *err)
 {
-	struct busy b = { .fn = fn,
-			  .arg = arg,
-			  .e = err,
-			  .lock = PTHREAD_MUTEX_INITIALIZER,
-			  .over = PTHREAD_COND_INITIALIZER };
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct task task = { .fn = fn,
+			     .arg = arg,
+			     .err = err,
+			     .lock = PTHREAD_MUTEX_INITIALIZER,
+			     .finished = PTHREAD_COND_INITIALIZER };
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	pthread_attr_t attr;
 	pthread_t thread;
 	int r;
 
 	pthread_attr_init(&attr);
-	pthread_attr_setstacksize(&attr, STACK);
-	r = pthread_create(&thread, &attr, work, &b);
+	pthread_attr_setstacksize(&attr, STACK_SIZE);
+	r = pthread_create(&thread, &attr, task_thread, &task);
 	pthread_attr_destroy(&attr);
 	if (r != 0)
 		return fn(arg, err);
-	r = wait(&b, channel, &why);
+	r = wait_for_task(&task, channel, &cause);
 	pthread_join(thread, NULL);
-	if (b.r < 0)
-		return b.r;
-	return r < 0 ? error_set(err, why.code, why.err, "%s", why.text) : 0;
+	if (task.result < 0)
+		return task.result;
+	return r < 0 ? error_set(err, cause.code, cause.err, "%s", cause.text) : 0;
 }

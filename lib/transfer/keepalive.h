@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Runs work that may take the disk a long time, and meanwhile tells the peer that this end is
- * alive. */
+/* Keeps a connection alive during slow disk operations. */
 #pragma once
 
 #include "lib/transfer/channel.h"
 #include "lib/util/error.h"
 
-/* Run FN in a thread of its own; returns its result. An error of the channel is returned only after
- * FN has ended. */
+/*
+ * Run FN in a thread, sending ALIVE until it returns. Returns FN's error, otherwise the channel's.
+ * Always waits for FN, even if the channel fails.
+ */
 int keepalive_run(struct channel *channel, int (*fn)(void *arg, struct ferry_error *err), void *arg,
 		  struct ferry_error *err);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The key that both ends of a transfer have: HKDF-SHA256 (RFC 5869) of the cluster's own secret,
- * without salt, for "ferry transfer 1". So a leaked transfer key does not admit anybody to the
- * cluster, and transfers need no key of their own to be distributed.
+ * The pre-shared key, derived from the cluster secret with HKDF-SHA256 (RFC 5869, no salt). No
+ * separate key needs distributing, and a leaked transfer key does not grant cluster membership.
  */
 #pragma once
 
@@ -15,6 +14,8 @@ struct transfer_key {
 	unsigned char bytes[KEY_BYTES];
 };
 
-/* Derive the key from the file PATH: a regular file of at least 32 bytes, owned by root or this
- * user, that others can neither read nor write. Else an error with the cure. */
-int key_load(const char *path, struct transfer_key *ret_k, struct ferry_error *err);
+/*
+ * Derive the key from PATH, which must be a regular file of at least 32 bytes, owned by root or the
+ * current user, and neither readable nor writable by others.
+ */
+int key_load(const char *path, struct transfer_key *ret_key, struct ferry_error *err);

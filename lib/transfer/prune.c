@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Removes what unfinished transfers have left. Files that are still being written are locked, and
- * stay. */
+/* Removes the leftovers of unfinished transfers. Files in use are locked, and are skipped. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -17,10 +16,10 @@
 #include "lib/util/deadline.h"
 #include "lib/util/ocf.h"
 
-/* Whether a file of this name may be removed when it is old. */
-typedef bool (*left_fn)(const char *name);
+/* Selects the files that may be removed once they are old enough. */
+typedef bool (*name_filter_fn)(const char *name);
 
-static bool is_part(const char *name)
+static bool is_partial_file(const char *name)
 {
 	size_t len = strlen(name);
 
@@ -32,7 +31,7 @@ static bool is_table(const char *name)
 	return frame_token_valid((const unsigned char *)name, strlen(name));
 }
 
-static int prune_one(int dir, const char *name, int64_t age_ms)
+static int prune_file(int dir, const char *name, int64_t age_ms)
 {
 	ferry_autoclose int fd = openat(dir, name, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct stat st;
@@ -46,52 +45,51 @@ static int prune_one(int dir, const char *name, int64_t age_ms)
 }
 
 /* Takes ownership of DIR. Returns the first failure. */
-static int prune_below(int dir, left_fn left, int64_t age_ms, int depth)
+static int prune_tree(int dir, name_filter_fn matches, int64_t age_ms, int depth)
 {
-	ferry_autoclosedir DIR *d = fdopendir(dir);
+	ferry_autoclosedir DIR *listing = fdopendir(dir);
 	struct dirent *entry;
-	int first = 0;
+	int first_error = 0;
 
-	if (!d) {
+	if (!listing) {
 		close(dir);
 		return -errno;
 	}
-	while ((entry = readdir(d))) {
-		int r = 0, below;
+	while ((entry = readdir(listing))) {
+		int r = 0, subdir;
 
-		if (left(entry->d_name)) {
-			r = prune_one(dirfd(d), entry->d_name, age_ms);
+		if (matches(entry->d_name)) {
+			r = prune_file(dirfd(listing), entry->d_name, age_ms);
 		} else if (depth > 1 && entry->d_name[0] != '.') {
-			below = openat(dirfd(d), entry->d_name,
-				       O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-			r = below < 0 ? 0 : prune_below(below, left, age_ms, depth - 1);
+			subdir = openat(dirfd(listing), entry->d_name,
+					O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+			r = subdir < 0 ? 0 : prune_tree(subdir, matches, age_ms, depth - 1);
 		}
-		if (first == 0)
-			first = r;
+		if (first_error == 0)
+			first_error = r;
 	}
-	return first;
+	return first_error;
 }
 
-static void prune(const char *path, left_fn left, int64_t age_ms, int depth,
+static void prune(const char *path, name_filter_fn matches, int64_t age_ms, int depth,
 		  struct ferry_error *err)
 {
 	int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int r = dir < 0 ? (errno == ENOENT ? 0 : -errno) : prune_below(dir, left, age_ms, depth);
+	int r = dir < 0 ? (errno == ENOENT ? 0 : -errno) : prune_tree(dir, matches, age_ms, depth);
 
 	if (r < 0)
-		error_set(err, OCF_ERR_GENERIC, -r,
-			  "what old transfers have left in %s cannot be taken away: %s", path,
-			  strerror(-r));
+		error_set(err, OCF_ERR_GENERIC, -r, "cannot prune unfinished transfers in %s: %s",
+			  path, strerror(-r));
 }
 
 int transfer_prune(const struct serve_opts *opts, int64_t age_ms, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (opts->files)
-		prune(opts->files, is_part, age_ms, FRAME_DEPTH_MAX, &why);
-	for (const char *const *s = opts->stores; *s; s++)
-		store_dir_remove_partial(*s, NULL, age_ms, &why);
-	prune(opts->run, is_table, 0, 1, &why);
-	return why.code ? error_set(err, why.code, why.err, "%s", why.text) : 0;
+		prune(opts->files, is_partial_file, age_ms, FRAME_DEPTH_MAX, &cause);
+	for (const char *const *store = opts->stores; *store; store++)
+		store_dir_remove_partial(*store, NULL, age_ms, &cause);
+	prune(opts->run, is_table, 0, 1, &cause);
+	return cause.code ? error_set(err, cause.code, cause.err, "%s", cause.text) : 0;
 }

@@ -1,28 +1,30 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Lock-free bandwidth limiting. */
 #include "lib/transfer/ratelimit.h"
 
 #include <errno.h>
 #include <time.h>
 
-#define BURST_US 100000 /* how much unused time may be made up for */
+#define BURST_US 100000 /* idle time that may be made up for with a burst */
 
-void ratelimit_wait(struct ratelimit *p, size_t len)
+void ratelimit_wait(struct ratelimit *limit, size_t len)
 {
 	struct timespec ts;
-	int64_t now, at, mine;
+	int64_t now, next, start;
 
-	if (p->rate == 0)
+	if (limit->rate == 0)
 		return;
 	clock_gettime(CLOCK_MONOTONIC, &ts);
 	now = (int64_t)ts.tv_sec * 1000000 + ts.tv_nsec / 1000;
-	at = p->next_us;
+	next = limit->next_us;
 	do
-		mine = at < now - BURST_US ? now - BURST_US : at;
-	while (!atomic_compare_exchange_weak(&p->next_us, &at,
-					     mine + (int64_t)(len * 1000000.0 / (double)p->rate)));
-	if (mine <= now)
+		start = next < now - BURST_US ? now - BURST_US : next;
+	while (!atomic_compare_exchange_weak(&limit->next_us, &next,
+					     start + (int64_t)(len * 1000000.0 /
+							       (double)limit->rate)));
+	if (start <= now)
 		return;
-	ts = (struct timespec){ mine / 1000000, mine % 1000000 * 1000 };
+	ts = (struct timespec){ start / 1000000, start % 1000000 * 1000 };
 	while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &ts, NULL) == EINTR)
 		;
 }

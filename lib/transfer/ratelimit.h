@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A limit of bytes a second, for all connections of a transfer together. */
+/* A bandwidth limit shared by all connections of a transfer. */
 #pragma once
 
 #include <stdatomic.h>
@@ -7,10 +7,9 @@
 #include <stdint.h>
 
 struct ratelimit {
-	uint64_t rate; /* bytes a second; 0: no limit */
-	_Atomic int64_t next_us; /* when the next bytes may be sent, CLOCK_MONOTONIC; 0 at first */
+	uint64_t rate; /* bytes per second; 0: no limit */
+	_Atomic int64_t next_us; /* earliest time of the next send (CLOCK_MONOTONIC); initially 0 */
 };
 
-/* Wait until LEN more bytes may be sent: at most for as long as those before them take at that
- * rate. */
-void ratelimit_wait(struct ratelimit *p, size_t len);
+/* Sleep until earlier sends are within the rate, and account for LEN more bytes. Thread-safe. */
+void ratelimit_wait(struct ratelimit *limit, size_t len);

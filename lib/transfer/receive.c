@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The receiving side of a connection. */
 #include "lib/transfer/receive.h"
 
 #include <errno.h>
@@ -7,157 +8,202 @@
 #include "lib/transfer/state.h"
 #include "lib/util/ocf.h"
 
-int receive_next(struct channel *channel, int *state, struct frame_head *ret_h,
+/* The payload of ASK, and the reply to it. */
+struct chunk_query {
+	const struct sink *sink;
+	struct buffer *buffer;
+	uint64_t first;
+	size_t count;
+	unsigned char digests[8 * FRAME_ASK_MAX];
+	unsigned char bitmap[FRAME_ASK_MAX / 8];
+};
+
+static int length_error(const struct frame_header *header, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, EBADMSG, "malformed %s of %u bytes from peer",
+			 frame_name(header->type), header->len);
+}
+
+int receive_next(struct channel *channel, int *state, struct frame_header *ret_header,
 		 struct ferry_error *err)
 {
 	do {
-		/* If the peer sends faster than this end writes, no read ever waits, so stop() must
-		 * be asked here. */
-		int r = channel_check_cancelled(channel, err), next;
+		int next, r;
 
-		if (r == 0)
-			r = channel_next(channel, ret_h, err);
+		/* Reads never block if the peer outpaces our disk, so check explicitly. */
+		r = channel_check_cancelled(channel, err);
 		if (r < 0)
 			return r;
-		next = receiver_next(*state, ret_h->type);
+		r = channel_recv_header(channel, ret_header, err);
+		if (r < 0)
+			return r;
+
+		next = receiver_next(*state, ret_header->type);
 		if (next < 0)
 			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "the peer sent %s in the state \"%s\"",
-					 frame_name(ret_h->type), receiver_name(*state));
+					 "unexpected %s in receiver state \"%s\"",
+					 frame_name(ret_header->type), receiver_name(*state));
 		*state = next;
-		if (ret_h->type == FRAME_ALIVE && ret_h->len != 0)
-			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-					 "the peer sent an ALIVE with a body");
-	} while (ret_h->type == FRAME_ALIVE);
+		if (ret_header->type == FRAME_ALIVE && ret_header->len != 0)
+			return length_error(ret_header, err);
+	} while (ret_header->type == FRAME_ALIVE);
 	return 0;
 }
 
-static int take_data(struct channel *channel, const struct frame_head *h, const struct sink *s,
-		     struct buffer *room, uint64_t *ret_len, struct ferry_error *err)
-{
-	unsigned char head[FRAME_DATA_HEAD];
-	struct frame_data d = { .extent = 0 };
-	size_t folded, len = h->len - FRAME_DATA_HEAD;
-	int r = h->len <= FRAME_DATA_HEAD
-			? error_set(err, OCF_ERR_GENERIC, EBADMSG, "the peer sent an empty chunk")
-			: 0;
-
-	if (r == 0)
-		r = channel_body(channel, head, sizeof head, err);
-	if (r == 0)
-		r = frame_get_data(head, h->len, &d, err);
-	if (r == 0 && d.packed)
-		r = buffer_alloc_compressed(room, err);
-	if (r == 0)
-		r = channel_body(channel, d.packed ? room->packed : room->chunk, len, err);
-	if (r < 0)
-		return r;
-	folded = sparse_length(d.mask, d.extent);
-	if (d.packed && buffer_decompress(room, len, folded) != folded)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "the chunk at %llu cannot be unpacked",
-				 (unsigned long long)h->arg);
-	*ret_len = d.extent;
-	return sink_data(s, h->arg, &d, room->chunk, err);
-}
-
-static int take_zeros(struct channel *channel, const struct frame_head *h, const struct sink *s,
-		      uint64_t *ret_len, struct ferry_error *err)
+static int receive_u64_body(struct channel *channel, const struct frame_header *header,
+			    uint64_t *ret_value, struct ferry_error *err)
 {
 	unsigned char body[8];
-	int r = h->len == sizeof body ? channel_body(channel, body, sizeof body, err)
-				      : error_set(err, OCF_ERR_GENERIC, EBADMSG,
-						  "the peer sent a ZERO that is none");
+	int r;
+
+	if (header->len != sizeof body)
+		return length_error(header, err);
+	r = channel_recv_body(channel, body, sizeof body, err);
+	if (r < 0)
+		return r;
+	*ret_value = frame_decode_u64(body);
+	return 0;
+}
+
+static int handle_data(struct channel *channel, const struct frame_header *header,
+		       const struct sink *sink, struct buffer *buffer, uint64_t *ret_len,
+		       struct ferry_error *err)
+{
+	unsigned char raw[FRAME_DATA_HEADER_SIZE];
+	struct frame_data data;
+	size_t packed_len, len;
+	int r;
+
+	if (header->len <= sizeof raw)
+		return length_error(header, err);
+	len = header->len - sizeof raw;
+	r = channel_recv_body(channel, raw, sizeof raw, err);
+	if (r < 0)
+		return r;
+	r = frame_decode_data(raw, header->len, &data, err);
+	if (r < 0)
+		return r;
+
+	if (data.compressed) {
+		r = buffer_alloc_compressed(buffer, err);
+		if (r < 0)
+			return r;
+	}
+	r = channel_recv_body(channel, data.compressed ? buffer->compressed : buffer->chunk, len,
+			      err);
+	if (r < 0)
+		return r;
+	packed_len = sparse_length(data.mask, data.extent);
+	if (data.compressed && buffer_decompress(buffer, len, packed_len) != packed_len)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "cannot decompress chunk at offset %llu",
+				 (unsigned long long)header->arg);
+
+	*ret_len = data.extent;
+	return sink_write_data(sink, header->arg, &data, buffer->chunk, err);
+}
+
+static int handle_zero(struct channel *channel, const struct frame_header *header,
+		       const struct sink *sink, uint64_t *ret_len, struct ferry_error *err)
+{
+	int r = receive_u64_body(channel, header, ret_len, err);
 
 	if (r < 0)
 		return r;
-	*ret_len = frame_u64(body);
-	return sink_zeros(s, h->arg, *ret_len, err);
+	return sink_write_zeros(sink, header->arg, *ret_len, err);
 }
 
-struct have {
-	const struct sink *sink;
-	struct buffer *room;
-	uint64_t first;
-	size_t n;
-	unsigned char asked[8 * FRAME_ASK_MAX], bits[FRAME_ASK_MAX / 8];
-};
-
-static int look_up(void *arg, struct ferry_error *err)
+static int match_chunks(void *arg, struct ferry_error *err)
 {
-	struct have *x = arg;
+	struct chunk_query *query = arg;
 
-	return sink_have(x->sink, x->first, x->n, x->asked, x->room->chunk, x->bits, err);
+	return sink_match_chunks(query->sink, query->first, query->count, query->digests,
+				 query->buffer->chunk, query->bitmap, err);
 }
 
-static int answer(struct channel *channel, const struct frame_head *h, const struct sink *s,
-		  struct buffer *room, uint64_t *ret_len, struct ferry_error *err)
+static int handle_ask(struct channel *channel, const struct frame_header *header,
+		      const struct sink *sink, struct buffer *buffer, uint64_t *ret_len,
+		      struct ferry_error *err)
 {
-	struct have x = { .sink = s, .room = room, .first = h->arg, .n = h->len / 8 };
-	int r = h->len % 8 == 0 && x.n > 0 && x.n <= FRAME_ASK_MAX
-			? channel_body(channel, x.asked, h->len, err)
-			: error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				    "the peer sent an ASK that is none");
-
-	if (r == 0)
-		r = keepalive_run(channel, look_up, &x, err);
-	for (size_t i = 0; r == 0 && i < x.n; i++)
-		if (x.bits[i / 8] & (0x80 >> i % 8))
-			*ret_len += FRAME_CHUNK;
-	return r < 0 ? r : channel_send(channel, FRAME_HAVE, x.first, x.bits, (x.n + 7) / 8, err);
-}
-
-static int flush(void *arg, struct ferry_error *err)
-{
-	return sink_flush(arg, err);
-}
-
-int receive_part(struct channel *channel, int *state, const struct sink *s, struct buffer *room,
-		 _Atomic uint64_t *done, struct ferry_error *err)
-{
-	struct frame_head h;
+	struct chunk_query query = {
+		.sink = sink,
+		.buffer = buffer,
+		.first = header->arg,
+		.count = header->len / 8,
+	};
 	int r;
 
-	for (;;) {
-		uint64_t len = 0;
+	if (header->len % 8 != 0 || query.count == 0 || query.count > FRAME_ASK_MAX)
+		return length_error(header, err);
+	r = channel_recv_body(channel, query.digests, header->len, err);
+	if (r < 0)
+		return r;
+	r = keepalive_run(channel, match_chunks, &query, err);
+	if (r < 0)
+		return r;
 
-		r = receive_next(channel, state, &h, err);
+	for (size_t i = 0; i < query.count; i++)
+		if (query.bitmap[i / 8] & (0x80 >> i % 8))
+			*ret_len += FRAME_CHUNK;
+	return channel_send(channel, FRAME_HAVE, query.first, query.bitmap, (query.count + 7) / 8,
+			    err);
+}
+
+static int flush_sink(void *sink, struct ferry_error *err)
+{
+	return sink_flush(sink, err);
+}
+
+static int handle_flush(struct channel *channel, const struct frame_header *header,
+			const struct sink *sink, struct ferry_error *err)
+{
+	int r;
+
+	if (header->len != 0)
+		return length_error(header, err);
+	r = keepalive_run(channel, flush_sink, (void *)sink, err);
+	if (r < 0)
+		return r;
+	return channel_send(channel, FRAME_FLUSHED, 0, NULL, 0, err);
+}
+
+int receive_chunks(struct channel *channel, int *state, const struct sink *sink,
+		   struct buffer *buffer, _Atomic uint64_t *done, struct ferry_error *err)
+{
+	for (;;) {
+		struct frame_header header;
+		uint64_t len = 0;
+		int r = receive_next(channel, state, &header, err);
+
 		if (r < 0)
 			return r;
-		if (h.type == FRAME_FLUSH)
-			break;
-		if (h.type == FRAME_DATA)
-			r = take_data(channel, &h, s, room, &len, err);
-		else if (h.type == FRAME_ZERO)
-			r = take_zeros(channel, &h, s, &len, err);
+		if (header.type == FRAME_FLUSH)
+			return handle_flush(channel, &header, sink, err);
+
+		if (header.type == FRAME_DATA)
+			r = handle_data(channel, &header, sink, buffer, &len, err);
+		else if (header.type == FRAME_ZERO)
+			r = handle_zero(channel, &header, sink, &len, err);
 		else
-			r = answer(channel, &h, s, room, &len, err);
+			r = handle_ask(channel, &header, sink, buffer, &len, err);
 		if (r < 0)
 			return r;
 		if (done)
 			*done += len;
 	}
-	if (h.len != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "the peer sent a FLUSH with a body");
-	r = keepalive_run(channel, flush, (void *)s, err);
-	return r < 0 ? r : channel_send(channel, FRAME_FLUSHED, 0, NULL, 0, err);
 }
 
 int receive_finish(struct channel *channel, int *state, uint64_t *ret_size, uint64_t *ret_digest,
 		   struct ferry_error *err)
 {
-	unsigned char body[8];
-	struct frame_head h;
-	int r = receive_next(channel, state, &h, err);
+	struct frame_header header;
+	int r = receive_next(channel, state, &header, err);
 
-	if (r == 0)
-		r = h.len == sizeof body ? channel_body(channel, body, sizeof body, err)
-					 : error_set(err, OCF_ERR_GENERIC, EBADMSG,
-						     "the peer sent a FINISH that is none");
 	if (r < 0)
 		return r;
-	*ret_size = h.arg;
-	*ret_digest = frame_u64(body);
+	r = receive_u64_body(channel, &header, ret_digest, err);
+	if (r < 0)
+		return r;
+	*ret_size = header.arg;
 	return 0;
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The sending side of a connection. */
 #include "lib/transfer/send.h"
 
 #include <errno.h>
@@ -8,19 +9,18 @@
 #include "lib/transfer/state.h"
 #include "lib/util/ocf.h"
 
-#define LEVEL 1 /* of zstd */
-#define ALIVE_MS 10000
-#define WAIT_MS 1000
+#define ZSTD_LEVEL 1
+#define ALIVE_INTERVAL_MS 10000
+#define POLL_INTERVAL_MS 1000
 
-/* The state of one connection. */
-struct sending {
-	struct channel *c;
+struct sender {
+	struct channel *channel;
 	int *state;
-	struct work *w;
-	struct buffer *room;
-	struct compressor squeeze;
-	uint64_t zeros_at, zeros; /* a run of zeros that was not sent yet */
-	unsigned char have[TABLE_RUN / 8];
+	struct send_job *job;
+	struct buffer *buffer;
+	struct compressor compressor;
+	uint64_t zero_offset, zero_len; /* pending ZERO frame */
+	unsigned char have[TABLE_BATCH / 8]; /* HAVE bitmap of the current batch */
 };
 
 static int advance_state(int *state, int type, struct ferry_error *err)
@@ -28,54 +28,60 @@ static int advance_state(int *state, int type, struct ferry_error *err)
 	int next = sender_next(*state, type);
 
 	if (next < 0)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "%s in the state \"%s\" of a sender",
-				 frame_name(type), sender_name(*state));
+		return error_set(err, OCF_ERR_GENERIC, EPROTO,
+				 "unexpected %s in sender state \"%s\"", frame_name(type),
+				 sender_name(*state));
 	*state = next;
 	return 0;
 }
 
-int send_step(struct channel *channel, int *state, int type, uint64_t arg, const void *body,
-	      size_t len, struct ferry_error *err)
+int send_frame(struct channel *channel, int *state, int type, uint64_t arg, const void *body,
+	       size_t len, struct ferry_error *err)
 {
 	int r = advance_state(state, type, err);
 
 	return r < 0 ? r : channel_send(channel, type, arg, body, len, err);
 }
 
-int send_await(struct channel *channel, int *state, int type, struct frame_head *ret_h,
+int send_await(struct channel *channel, int *state, int type, struct frame_header *ret_header,
 	       struct ferry_error *err)
 {
-	const struct ferry_deadline until = channel_stall_deadline(channel);
+	const struct ferry_deadline deadline = channel_stall_deadline(channel);
 
 	for (;;) {
-		int r = channel_next(channel, ret_h, err);
+		int r = channel_recv_header(channel, ret_header, err);
 
-		if (r == 0)
-			r = advance_state(state, ret_h->type, err);
-		if (r == 0 && ret_h->type != type && ret_h->type != FRAME_ALIVE)
-			r = error_set(err, OCF_ERR_GENERIC, EPROTO, "the peer sent %s, not %s",
-				      frame_name(ret_h->type), frame_name(type));
-		if (r == 0 && ret_h->type == FRAME_ALIVE && deadline_passed(until))
-			r = error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				      "the peer is alive, but does not get on");
-		if (r < 0 || ret_h->type == type)
+		if (r < 0)
 			return r;
+		r = advance_state(state, ret_header->type, err);
+		if (r < 0)
+			return r;
+		if (ret_header->type == type)
+			return 0;
+		if (ret_header->type != FRAME_ALIVE)
+			return error_set(err, OCF_ERR_GENERIC, EPROTO, "peer sent %s instead of %s",
+					 frame_name(ret_header->type), frame_name(type));
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "peer is alive but makes no progress");
 	}
 }
 
-/* While we send, the peer sends nothing but errors and ALIVE. */
-static int hear(struct sending *s, struct ferry_error *err)
+/* Process pending input. While it receives chunks, the peer may only send errors and ALIVE. */
+static int poll_peer(struct sender *sender, struct ferry_error *err)
 {
-	struct frame_head h;
-	int r = 0;
+	while (channel_has_input(sender->channel)) {
+		struct frame_header header;
+		int r = channel_recv_header(sender->channel, &header, err);
 
-	while (r == 0 && channel_has_input(s->c)) {
-		r = channel_next(s->c, &h, err);
-		if (r == 0 && h.type != FRAME_ALIVE)
-			r = error_set(err, OCF_ERR_GENERIC, EPROTO,
-				      "the peer sent %s while it was sent to", frame_name(h.type));
+		if (r < 0)
+			return r;
+		if (header.type != FRAME_ALIVE)
+			return error_set(err, OCF_ERR_GENERIC, EPROTO,
+					 "unexpected %s from peer while sending",
+					 frame_name(header.type));
 	}
-	return r < 0 ? r : channel_check_cancelled(s->c, err);
+	return channel_check_cancelled(sender->channel, err);
 }
 
 static int64_t clock_ns(clockid_t id)
@@ -91,228 +97,272 @@ static int64_t now_ns(void)
 	return clock_ns(CLOCK_MONOTONIC);
 }
 
-static int tell_zeros(struct sending *s, struct ferry_error *err)
+static int send_pending_zeros(struct sender *sender, struct ferry_error *err)
 {
 	unsigned char body[8];
-	uint64_t len = s->zeros;
+	uint64_t len = sender->zero_len;
 
 	if (len == 0)
 		return 0;
-	s->zeros = 0;
-	frame_put_u64(body, len);
-	return send_step(s->c, s->state, FRAME_ZERO, s->zeros_at, body, sizeof body, err);
+	sender->zero_len = 0;
+	frame_encode_u64(body, len);
+	return send_frame(sender->channel, sender->state, FRAME_ZERO, sender->zero_offset, body,
+			  sizeof body, err);
 }
 
-static int send_data(struct sending *s, uint64_t off, struct frame_data *d, size_t len,
+static int send_data(struct sender *sender, uint64_t offset, struct frame_data *data, size_t len,
 		     struct ferry_error *err)
 {
-	unsigned char *bytes = s->room->chunk, *frame;
-	int64_t before;
-	int r = advance_state(s->state, FRAME_DATA, err);
+	unsigned char *payload = sender->buffer->chunk, *frame;
+	int64_t send_start;
+	int r = advance_state(sender->state, FRAME_DATA, err);
 
-	if (compress_wants(&s->squeeze)) {
-		/* This thread's CPU time, so that other load on the processor does not count. */
-		int64_t begun = clock_ns(CLOCK_THREAD_CPUTIME_ID);
-		size_t out = buffer_compress(s->room, len, LEVEL);
+	if (r < 0)
+		return r;
+	if (compress_should_try(&sender->compressor)) {
+		/* Use thread CPU time, so that other load does not distort the cost. */
+		int64_t cpu_start = clock_ns(CLOCK_THREAD_CPUTIME_ID);
+		size_t compressed_len = buffer_compress(sender->buffer, len, ZSTD_LEVEL);
 
-		if (compress_tried(&s->squeeze, len, out,
-				   clock_ns(CLOCK_THREAD_CPUTIME_ID) - begun)) {
-			d->packed = true;
-			bytes = s->room->packed;
-			len = out;
+		if (compress_record_result(&sender->compressor, len, compressed_len,
+					   clock_ns(CLOCK_THREAD_CPUTIME_ID) - cpu_start)) {
+			data->compressed = true;
+			payload = sender->buffer->compressed;
+			len = compressed_len;
 		}
 	}
-	frame = bytes - FRAME_DATA_HEAD - FRAME_HEAD;
-	frame_put_head(frame, FRAME_DATA, off, FRAME_DATA_HEAD + len);
-	frame_put_data(frame + FRAME_HEAD, d);
-	if (s->w->pace && s->w->pace->rate > 0)
-		ratelimit_wait(s->w->pace, len);
-	before = now_ns();
-	if (r == 0)
-		r = channel_send_whole(s->c, frame, FRAME_HEAD + FRAME_DATA_HEAD + len, err);
-	compress_sent(&s->squeeze, len, now_ns() - before);
+	frame = payload - FRAME_DATA_HEADER_SIZE - FRAME_HEADER_SIZE;
+	frame_encode_header(frame, FRAME_DATA, offset, FRAME_DATA_HEADER_SIZE + len);
+	frame_encode_data(frame + FRAME_HEADER_SIZE, data);
+	if (sender->job->ratelimit && sender->job->ratelimit->rate > 0)
+		ratelimit_wait(sender->job->ratelimit, len);
+	send_start = now_ns();
+	r = channel_send_frame(sender->channel, frame,
+			       FRAME_HEADER_SIZE + FRAME_DATA_HEADER_SIZE + len, err);
+	compress_record_send(&sender->compressor, len, now_ns() - send_start);
 	return r;
 }
 
-/* Read chunk I, of LEN bytes, and note its digest. *ret_folded is 0 for zeros. */
-static int look_at(struct sending *s, uint64_t i, size_t len, struct frame_data *ret_d,
-		   size_t *ret_folded, struct ferry_error *err)
+/* Read and pack a chunk of LEN bytes, and record its digest. *ret_packed_len is 0 for zeros. */
+static int read_chunk(struct sender *sender, uint64_t index, size_t len,
+		      struct frame_data *ret_data, size_t *ret_packed_len, struct ferry_error *err)
 {
-	uint64_t off = i * FRAME_CHUNK;
-	int r;
+	const struct send_job *job = sender->job;
+	unsigned char *chunk = sender->buffer->chunk;
+	uint64_t offset = index * FRAME_CHUNK;
 
-	if (i >= s->w->table->chunks)
-		return error_set(err, OCF_ERR_GENERIC, EFBIG,
-				 "%s has grown beyond what can be sent, 4 TiB", s->w->source->path);
-	*ret_folded = 0;
-	*ret_d = (struct frame_data){ .extent = (uint32_t)len, .digest = DIGEST_ZEROS };
-	if (!source_hole(s->w->source, off, len)) {
-		r = source_read(s->w->source, s->room->chunk, len, off, err);
+	*ret_packed_len = 0;
+	*ret_data = (struct frame_data){ .extent = (uint32_t)len, .digest = DIGEST_ZEROS };
+	if (index >= job->table->chunks)
+		return error_set(err, OCF_ERR_GENERIC, EFBIG, "%s grew beyond the limit of 4 TiB",
+				 job->source->path);
+
+	if (!source_is_hole(job->source, offset, len)) {
+		int r = source_read(job->source, chunk, len, offset, err);
+
 		if (r < 0)
 			return r;
-		*ret_folded = sparse_pack(s->room->chunk, len, ret_d->mask);
-		ret_d->digest = sparse_digest(s->room->chunk, *ret_folded, ret_d->mask);
+		*ret_packed_len = sparse_pack(chunk, len, ret_data->mask);
+		ret_data->digest = sparse_digest(chunk, *ret_packed_len, ret_data->mask);
 	}
-	s->w->table->digests[i] = ret_d->digest;
+	job->table->digests[index] = ret_data->digest;
 	return 0;
 }
 
-static int send_chunk(struct sending *s, uint64_t i, size_t len, struct ferry_error *err)
+static int send_chunk(struct sender *sender, uint64_t index, size_t len, struct ferry_error *err)
 {
-	struct frame_data d;
-	size_t folded;
-	int r = hear(s, err);
+	uint64_t offset = index * FRAME_CHUNK;
+	struct frame_data data;
+	size_t packed_len;
+	int r = poll_peer(sender, err);
 
-	if (r == 0)
-		r = look_at(s, i, len, &d, &folded, err);
 	if (r < 0)
 		return r;
-	if (folded > 0) {
-		r = tell_zeros(s, err);
-		return r < 0 ? r : send_data(s, i * FRAME_CHUNK, &d, folded, err);
+	r = read_chunk(sender, index, len, &data, &packed_len, err);
+	if (r < 0)
+		return r;
+
+	/* Adjacent chunks of zeros are coalesced into one frame. */
+	if (packed_len > 0 || sender->zero_offset + sender->zero_len != offset) {
+		r = send_pending_zeros(sender, err);
+		if (r < 0)
+			return r;
 	}
-	if (s->zeros > 0 && s->zeros_at + s->zeros != i * FRAME_CHUNK)
-		r = tell_zeros(s, err);
-	if (s->zeros == 0)
-		s->zeros_at = i * FRAME_CHUNK;
-	s->zeros += len;
-	return r;
+	if (packed_len > 0)
+		return send_data(sender, offset, &data, packed_len, err);
+	if (sender->zero_len == 0)
+		sender->zero_offset = offset;
+	sender->zero_len += len;
+	return 0;
 }
 
-/* Length of chunk I; waits for it if the file is growing. 0: the file ended before it. */
-static int64_t wait_for(struct sending *s, uint64_t i, struct ferry_error *err)
+/* Wait until a chunk is readable. Returns its length, 0 beyond the end of the file, or -errno. */
+static int64_t wait_for_chunk(struct sender *sender, uint64_t index, struct ferry_error *err)
 {
-	int64_t told = now_ns();
+	struct source *source = sender->job->source;
+	int64_t last_alive = now_ns();
 
 	for (;;) {
-		int64_t there = source_ready(s->w->source, i * FRAME_CHUNK, FRAME_CHUNK, WAIT_MS);
-		int r = 0;
+		int64_t len =
+			source_wait(source, index * FRAME_CHUNK, FRAME_CHUNK, POLL_INTERVAL_MS);
+		int r;
 
-		if (there == -ECANCELED)
+		if (len == -ECANCELED)
 			return error_set(err, OCF_ERR_GENERIC, ECANCELED,
-					 "%s was given up by who writes it", s->w->source->path);
-		if (there != -EAGAIN)
-			return there;
-		r = tell_zeros(s, err);
-		if (r == 0 && now_ns() - told > ALIVE_MS * 1000000LL) {
-			r = send_step(s->c, s->state, FRAME_ALIVE, 0, NULL, 0, err);
-			told = now_ns();
+					 "%s: aborted by its writer", source->path);
+		if (len != -EAGAIN)
+			return len;
+
+		r = send_pending_zeros(sender, err);
+		if (r < 0)
+			return r;
+		if (now_ns() - last_alive > ALIVE_INTERVAL_MS * 1000000LL) {
+			r = send_frame(sender->channel, sender->state, FRAME_ALIVE, 0, NULL, 0,
+				       err);
+			if (r < 0)
+				return r;
+			last_alive = now_ns();
 		}
-		if (r == 0)
-			r = hear(s, err);
+		r = poll_peer(sender, err);
 		if (r < 0)
 			return r;
 	}
 }
 
-/* Ask the receiver which of N chunks from FIRST on it already has. */
-static int ask(struct sending *s, uint64_t first, unsigned int n, struct ferry_error *err)
+/* Wait for COUNT chunks starting at FIRST. Returns how many of them exist, or -errno. */
+static int wait_for_batch(struct sender *sender, uint64_t first, unsigned int count,
+			  struct ferry_error *err)
 {
-	unsigned char body[8 * TABLE_RUN];
-	struct frame_head h;
-	int r = tell_zeros(s, err);
-
-	for (unsigned int i = 0; r == 0 && i < n; i++) {
-		int64_t len = wait_for(s, first + i,
-				       err); /* it is there, unless the writer has just given up */
-		struct frame_data d;
-		size_t folded;
+	for (unsigned int i = 0; i < count; i++) {
+		int64_t len = wait_for_chunk(sender, first + i, err);
 
 		if (len < 0)
 			return (int)len;
-		r = look_at(s, first + i, (size_t)len, &d, &folded, err);
-		frame_put_u64(body + 8 * i, s->w->table->digests[first + i]);
+		if (len < FRAME_CHUNK)
+			return (int)i + (len > 0);
 	}
-	if (r == 0)
-		r = send_step(s->c, s->state, FRAME_ASK, first, body, 8 * n, err);
-	if (r == 0)
-		r = send_await(s->c, s->state, FRAME_HAVE, &h, err);
-	if (r == 0 && (h.arg != first || h.len != (n + 7) / 8))
-		r = error_set(err, OCF_ERR_GENERIC, EBADMSG,
-			      "the peer answered what was not asked");
-	return r < 0 ? r : channel_body(s->c, s->have, h.len, err);
+	return (int)count;
 }
 
-/* *ret_end: the file ends in this run. */
-static int send_run(struct sending *s, uint64_t first, unsigned int n, bool *ret_end,
-		    struct ferry_error *err)
+/* Find out which chunks of a batch the receiver already has, and fill sender->have. */
+static int query_batch(struct sender *sender, uint64_t first, unsigned int count,
+		       struct ferry_error *err)
 {
-	int r = 0;
+	unsigned char body[8 * TABLE_BATCH];
+	struct frame_header header;
+	int r;
 
-	if (s->w->ask) {
-		unsigned int there = 0;
+	memset(sender->have, 0, sizeof sender->have);
+	r = wait_for_batch(sender, first, count, err);
+	if (r <= 0)
+		return r;
+	count = (unsigned int)r;
+	r = send_pending_zeros(sender, err);
+	if (r < 0)
+		return r;
 
-		while (there < n) {
-			int64_t len = wait_for(s, first + there, err);
-
-			if (len < 0)
-				return (int)len;
-			if (len > 0)
-				there++;
-			if (len < FRAME_CHUNK)
-				break;
-		}
-		memset(s->have, 0, sizeof s->have);
-		if (there > 0)
-			r = ask(s, first, there, err);
-	}
-	for (unsigned int i = 0; r == 0 && i < n; i++) {
-		int64_t len = wait_for(s, first + i, err);
+	for (unsigned int i = 0; i < count; i++) {
+		/* Does not block, but fails if the writer has aborted in the meantime. */
+		int64_t len = wait_for_chunk(sender, first + i, err);
+		struct frame_data data;
+		size_t packed_len;
 
 		if (len < 0)
 			return (int)len;
-		*ret_end = len < FRAME_CHUNK;
+		r = read_chunk(sender, first + i, (size_t)len, &data, &packed_len, err);
+		if (r < 0)
+			return r;
+		frame_encode_u64(body + 8 * i, data.digest);
+	}
+
+	r = send_frame(sender->channel, sender->state, FRAME_ASK, first, body, 8 * count, err);
+	if (r < 0)
+		return r;
+	r = send_await(sender->channel, sender->state, FRAME_HAVE, &header, err);
+	if (r < 0)
+		return r;
+	if (header.arg != first || header.len != (count + 7) / 8)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer's HAVE does not match ASK");
+	return channel_recv_body(sender->channel, sender->have, header.len, err);
+}
+
+/* Sets *ret_eof if the file ends within this batch. */
+static int send_batch(struct sender *sender, uint64_t first, unsigned int count, bool *ret_eof,
+		      struct ferry_error *err)
+{
+	const struct send_job *job = sender->job;
+	int r = job->resume ? query_batch(sender, first, count, err) : 0;
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < count; i++) {
+		int64_t len = wait_for_chunk(sender, first + i, err);
+
+		if (len < 0)
+			return (int)len;
+		*ret_eof = len < FRAME_CHUNK;
 		if (len == 0)
 			break;
-		if (s->w->ask && (s->have[i / 8] & (0x80 >> i % 8)))
-			*s->w->kept += (uint64_t)len;
+		if (job->resume && (sender->have[i / 8] & (0x80 >> i % 8)))
+			*job->kept += (uint64_t)len;
 		else
-			r = send_chunk(s, first + i, (size_t)len, err);
-		*s->w->done += (uint64_t)len;
-		if (*ret_end)
-			break;
+			r = send_chunk(sender, first + i, (size_t)len, err);
+		*job->done += (uint64_t)len;
+		if (r < 0 || *ret_eof)
+			return r;
 	}
-	return r;
+	return 0;
 }
 
-int send_part(struct channel *channel, int *state, struct work *w, struct buffer *room,
-	      struct ferry_error *err)
+int send_chunks(struct channel *channel, int *state, struct send_job *job, struct buffer *buffer,
+		struct ferry_error *err)
 {
-	/* The connections take a growing file chunk by chunk: with whole runs, one would wait for
-	 * the end of its run, and the others for the beginning of theirs. */
-	unsigned int n = w->source->grows && !w->ask ? 1 : TABLE_RUN;
-	struct sending s = { .c = channel,
-			     .state = state,
-			     .w = w,
-			     .room = room,
-			     .squeeze = COMPRESS_INIT(w->squeeze) };
-	struct frame_head h;
-	bool end = false;
-	int r = 0;
+	/*
+	 * Distribute a growing file chunk by chunk. With batches, one connection would wait for the
+	 * end of its batch while the others wait for the start of theirs.
+	 */
+	unsigned int count = job->source->growing && !job->resume ? 1 : TABLE_BATCH;
+	struct sender sender = {
+		.channel = channel,
+		.state = state,
+		.job = job,
+		.buffer = buffer,
+		.compressor = COMPRESS_INIT(job->compress),
+	};
+	struct frame_header header;
+	bool eof = false;
+	int r;
 
-	while (r == 0 && !end) {
-		uint64_t first = atomic_fetch_add(&w->next, (uint64_t)n * w->shares);
+	while (!eof) {
+		uint64_t first = atomic_fetch_add(&job->next, (uint64_t)count * job->stripes);
 
-		if (first + n > w->table->chunks + TABLE_RUN ||
-		    (!w->source->grows && source_ready(w->source, first * FRAME_CHUNK, 1, 0) == 0))
+		if (first + count > job->table->chunks + TABLE_BATCH)
 			break;
-		r = send_run(&s, first, n, &end, err);
+		if (!job->source->growing &&
+		    source_wait(job->source, first * FRAME_CHUNK, 1, 0) == 0)
+			break;
+		r = send_batch(&sender, first, count, &eof, err);
+		if (r < 0)
+			return r;
 	}
-	if (r == 0)
-		r = tell_zeros(&s, err);
-	if (r == 0)
-		r = send_step(channel, state, FRAME_FLUSH, 0, NULL, 0, err);
-	return r < 0 ? r : send_await(channel, state, FRAME_FLUSHED, &h, err);
+
+	r = send_pending_zeros(&sender, err);
+	if (r < 0)
+		return r;
+	r = send_frame(channel, state, FRAME_FLUSH, 0, NULL, 0, err);
+	if (r < 0)
+		return r;
+	return send_await(channel, state, FRAME_FLUSHED, &header, err);
 }
 
 int send_finish(struct channel *channel, int *state, uint64_t size, uint64_t digest,
 		struct ferry_error *err)
 {
 	unsigned char body[8];
-	struct frame_head h;
+	struct frame_header header;
 	int r;
 
-	frame_put_u64(body, digest);
-	r = send_step(channel, state, FRAME_FINISH, size, body, sizeof body, err);
-	return r < 0 ? r : send_await(channel, state, FRAME_DONE, &h, err);
+	frame_encode_u64(body, digest);
+	r = send_frame(channel, state, FRAME_FINISH, size, body, sizeof body, err);
+	return r < 0 ? r : send_await(channel, state, FRAME_DONE, &header, err);
 }

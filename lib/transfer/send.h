@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Sends one connection's part of a file: in ferry-xfer after PUT or JOIN, in ferryd after FILE. */
+/*
+ * The sending side of a connection: ferry-xfer after PUT or JOIN, ferryd after GET. All functions
+ * advance *state (enum sender_state), and fail with -EPROTO on a frame that it does not allow.
+ */
 #pragma once
 
 #include <stdatomic.h>
@@ -12,30 +15,31 @@
 #include "lib/transfer/table.h"
 #include "lib/util/error.h"
 
-/* What all connections of one file share. */
-struct work {
+/* State shared by all connections that send one file. */
+struct send_job {
 	struct source *source;
 	const struct table *table;
-	_Atomic uint64_t next; /* the first chunk that no connection has taken yet; starts at
-				  TABLE_RUN * the number of this share */
-	unsigned int shares;
-	bool ask; /* the receiver already has a part of the file: ask which chunks */
-	enum compress_mode squeeze;
-	struct ratelimit *pace;
-	_Atomic uint64_t *done, *kept; /* bytes of the file: dealt with; of these, not sent because
-					  the receiver had them */
+	_Atomic uint64_t next; /* first unassigned chunk; initially TABLE_BATCH * stripe */
+	unsigned int stripes;
+	bool resume; /* the receiver has a partial file: query it with ASK */
+	enum compress_mode compress;
+	struct ratelimit *ratelimit;
+	_Atomic uint64_t *done; /* bytes of the file processed */
+	_Atomic uint64_t *kept; /* of those, bytes that the receiver already had */
 };
 
-/* Wait for a frame of TYPE, which STATE must allow; ALIVE is skipped. send_step() sends a frame and
- * advances STATE. */
-int send_await(struct channel *channel, int *state, int type, struct frame_head *ret_h,
+/* Wait for a frame of TYPE, skipping ALIVE until the stall timeout. */
+int send_await(struct channel *channel, int *state, int type, struct frame_header *ret_header,
 	       struct ferry_error *err);
-int send_step(struct channel *channel, int *state, int type, uint64_t arg, const void *body,
-	      size_t len, struct ferry_error *err);
 
-/* Send chunks until none is left, then have them flushed. */
-int send_part(struct channel *channel, int *state, struct work *w, struct buffer *room,
-	      struct ferry_error *err);
-/* FINISH, and wait for DONE. */
+/* Send a control frame. */
+int send_frame(struct channel *channel, int *state, int type, uint64_t arg, const void *body,
+	       size_t len, struct ferry_error *err);
+
+/* Send chunks until JOB has none left, then send FLUSH and wait for FLUSHED. */
+int send_chunks(struct channel *channel, int *state, struct send_job *job, struct buffer *buffer,
+		struct ferry_error *err);
+
+/* Send FINISH and wait for DONE. */
 int send_finish(struct channel *channel, int *state, uint64_t size, uint64_t digest,
 		struct ferry_error *err);

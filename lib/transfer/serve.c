@@ -1,158 +1,525 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A ferryd session: the handshake, and the requests PUT, JOIN, GET and LIST. */
 #include "lib/transfer/serve.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/transfer/destination.h"
+#include "lib/transfer/keepalive.h"
 #include "lib/transfer/receive.h"
-#include "lib/transfer/serve_priv.h"
+#include "lib/transfer/send.h"
 #include "lib/transfer/state.h"
-#include "lib/util/log.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
-#define HELLO_MS 10000
+#define DEFAULT_HANDSHAKE_TIMEOUT_MS 10000
 
-static volatile sig_atomic_t
-	told_to_end; /* an errno; global, because a signal handler has no other way to tell */
+struct session {
+	const struct serve_opts *opts;
+	struct destination_roots roots;
+	struct channel *channel;
+	struct buffer buffer;
+	int state; /* enum receiver_state */
+	int data_lock_fd; /* checkpoint data, locked until its manifest arrives; or -1 */
+	char peer[FRAME_NODE_SIZE];
+	struct session_status *status; /* never NULL */
+};
+
+/* The file of a PUT request. */
+struct upload {
+	struct session *session;
+	struct frame_request request;
+	struct destination dest;
+	struct table table;
+	struct sink sink;
+	uint64_t size;
+	uint64_t existing; /* length of the partial file that is resumed */
+	char token[FRAME_TOKEN_LEN + 1];
+};
+
+static volatile sig_atomic_t stop_errno;
 
 static void on_signal(int sig)
 {
-	told_to_end = sig == SIGUSR1 ? ECANCELED : ESHUTDOWN;
+	stop_errno = sig == SIGUSR1 ? ECANCELED : ESHUTDOWN;
 }
 
-static int stop(void *arg)
+static int stop_reason(void *arg)
 {
 	(void)arg;
-	return told_to_end;
+	return stop_errno;
 }
 
-static void set_signals(void)
+static void install_signal_handlers(void)
 {
-	struct sigaction end = { .sa_handler = on_signal }, ignore = { .sa_handler = SIG_IGN };
+	const struct sigaction stop = { .sa_handler = on_signal };
+	const struct sigaction ignore = { .sa_handler = SIG_IGN };
 
-	told_to_end = 0;
-	sigaction(SIGTERM, &end, NULL);
-	sigaction(SIGUSR1, &end, NULL);
+	stop_errno = 0;
+	sigaction(SIGTERM, &stop, NULL);
+	sigaction(SIGUSR1, &stop, NULL);
 	sigaction(SIGPIPE, &ignore, NULL);
 }
 
-int session_want(struct session *s, const struct frame_head *h, struct frame_request *ret_w,
-		 struct ferry_error *err)
+/* Receive the body of PUT, GET or LIST. */
+static int read_request(struct session *session, const struct frame_header *header,
+			struct frame_request *ret_request, struct ferry_error *err)
 {
-	unsigned char body[FRAME_SMALL_MAX];
-	int r = channel_body(s->c, body, h->len, err);
+	unsigned char body[FRAME_CONTROL_MAX];
+	int r = channel_recv_body(session->channel, body, header->len, err);
 
-	return r < 0 ? r : frame_get_request(body, h->len, ret_w, err);
+	if (r < 0)
+		return r;
+	return frame_decode_request(body, header->len, ret_request, err);
 }
 
-void session_note(struct session *s, const char *name, uint64_t size, bool sending)
+static void status_begin_file(struct session_status *status, const char *name, uint64_t size,
+			      bool sending)
 {
-	s->note->size = size == FRAME_SIZE_UNKNOWN ? 0 : size;
-	s->note->done = 0;
-	s->note->sending = sending;
-	s->note->begun_ms = now_ms();
-	snprintf(s->note->name, sizeof s->note->name, "%.255s", name);
+	status->size = size == FRAME_SIZE_UNKNOWN ? 0 : size;
+	status->done = 0;
+	status->sending = sending;
+	status->start_ms = now_ms();
+	snprintf(status->name, sizeof status->name, "%.255s", name);
 }
 
-static int greet(struct session *s, struct ferry_error *err)
+static void release_data_lock(struct session *session)
 {
-	unsigned char body[FRAME_SMALL_MAX];
+	if (session->data_lock_fd >= 0)
+		close(take_fd(&session->data_lock_fd));
+}
+
+/* Runs under keepalive_run(): reserving space can take as long as writing the file. */
+static int upload_begin(void *arg, struct ferry_error *err)
+{
+	struct upload *upload = arg;
+	struct session *session = upload->session;
+	const struct frame_request *request = &upload->request;
+	bool preallocated = false;
+	int r = destination_find(&session->roots, request, true, &upload->dest, err);
+
+	if (r < 0)
+		return r;
+	/* If the same checkpoint data is sent again, our own lock would conflict. */
+	if (upload->dest.kind == DESTINATION_RAM)
+		release_data_lock(session);
+	r = destination_begin(&upload->dest, request->resume, request->amount, upload->size,
+			      &upload->sink.fd, &upload->existing, &preallocated, err);
+	if (r < 0)
+		return r;
+
+	r = table_create(session->opts->run, request, upload->size, &upload->table, upload->token,
+			 err);
+	if (r < 0)
+		return r;
+	upload->sink.table = &upload->table;
+	upload->table.header->was_empty = upload->existing == 0;
+	upload->table.header->preallocated = preallocated;
+	return 0;
+}
+
+static int upload_commit(void *arg, struct ferry_error *err)
+{
+	const struct upload *upload = arg;
+
+	return destination_commit(&upload->dest, upload->sink.fd, upload->size, err);
+}
+
+static int upload_run(struct upload *upload, struct ferry_error *err)
+{
+	struct session *session = upload->session;
+	struct channel *channel = session->channel;
+	uint64_t digest;
+	int r = keepalive_run(channel, upload_begin, upload, err);
+
+	if (r < 0)
+		return r;
+	r = channel_send(channel, FRAME_READY, upload->existing, upload->token, FRAME_TOKEN_LEN,
+			 err);
+	if (r < 0)
+		return r;
+	r = receive_chunks(channel, &session->state, &upload->sink, &session->buffer,
+			   &session->status->done, err);
+	if (r < 0)
+		return r;
+	r = receive_finish(channel, &session->state, &upload->size, &digest, err);
+	if (r < 0)
+		return r;
+	r = sink_verify(&upload->sink, upload->size, digest, 0, 1, err);
+	if (r < 0)
+		return r;
+	return keepalive_run(channel, upload_commit, upload, err);
+}
+
+static void upload_close(struct upload *upload, int result)
+{
+	if (result < 0 && upload->sink.fd >= 0)
+		destination_abort(&upload->dest, upload->sink.fd, result);
+	table_remove(&upload->table);
+	if (result == 0 && upload->dest.kind == DESTINATION_RAM)
+		upload->session->data_lock_fd = take_fd(&upload->sink.fd);
+	if (result == 0 && upload->dest.kind == DESTINATION_MANIFEST)
+		release_data_lock(upload->session);
+	sink_close(&upload->sink);
+	destination_close(&upload->dest);
+}
+
+static int handle_put(struct session *session, const struct frame_header *header,
+		      struct ferry_error *err)
+{
+	struct upload upload = {
+		.session = session,
+		.dest = { .dir = -1 },
+		.sink = { .fd = -1 },
+		.size = header->arg,
+	};
+	int r = read_request(session, header, &upload.request, err);
+
+	if (r < 0)
+		return r;
+	if (upload.size != FRAME_SIZE_UNKNOWN && upload.size > FRAME_SIZE_MAX)
+		return error_set(err, OCF_ERR_GENERIC, EFBIG, "file exceeds the limit of 4 TiB");
+
+	status_begin_file(session->status, upload.request.name, upload.size, false);
+	r = upload_run(&upload, err);
+	upload_close(&upload, r);
+	if (r < 0)
+		return r;
+	return channel_send(session->channel, FRAME_DONE, upload.size, NULL, 0, err);
+}
+
+static int handle_join(struct session *session, const struct frame_header *header,
+		       struct ferry_error *err)
+{
+	ferry_cleanup(destination_close) struct destination dest = { .dir = -1 };
+	ferry_cleanup(table_close) struct table table = { .header = NULL };
+	ferry_cleanup(sink_close) struct sink sink = { .fd = -1, .table = &table };
+	char token[FRAME_TOKEN_LEN + 1] = "";
+	int r;
+
+	if (header->len != FRAME_TOKEN_LEN)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer sent JOIN without a token");
+	r = channel_recv_body(session->channel, token, FRAME_TOKEN_LEN, err);
+	if (r < 0)
+		return r;
+	if (!frame_token_valid((const unsigned char *)token, FRAME_TOKEN_LEN))
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer sent an invalid JOIN token");
+
+	r = table_open(session->opts->run, token, &table, err);
+	if (r < 0)
+		return r;
+	r = destination_find(&session->roots, &table.header->request, false, &dest, err);
+	if (r < 0)
+		return r;
+	r = destination_join(&dest, &sink.fd, err);
+	if (r < 0)
+		return r;
+
+	status_begin_file(session->status, table.header->request.name, table.header->size, false);
+	r = channel_send(session->channel, FRAME_READY, 0, NULL, 0, err);
+	if (r == 0)
+		r = receive_chunks(session->channel, &session->state, &sink, &session->buffer,
+				   &session->status->done, err);
+	/*
+	 * Normally the first session cleans up when the sender reports a failure. But that report
+	 * may never arrive, and its own sync may not see this I/O error.
+	 */
+	if (r == -EIO)
+		destination_abort(&dest, sink.fd, r);
+	return r;
+}
+
+static int send_stripe(struct session *session, const struct frame_request *request,
+		       struct source *source, struct ferry_error *err)
+{
+	ferry_cleanup(table_close) struct table table = { .header = NULL };
+	struct ratelimit ratelimit = { .rate = request->amount / request->stripes };
+	_Atomic uint64_t kept = 0;
+	struct send_job job = {
+		.source = source,
+		.table = &table,
+		.next = (uint64_t)request->stripe * TABLE_BATCH,
+		.stripes = request->stripes,
+		.resume = request->resume,
+		.compress = COMPRESS_AUTO,
+		.ratelimit = &ratelimit,
+		.done = &session->status->done,
+		.kept = &kept,
+	};
+	uint64_t size = source_size(source), digest;
+	unsigned char body[8];
+	int state = SENDER_IDLE;
+	int r = table_create(NULL, request, size, &table, NULL, err);
+
+	if (r < 0)
+		return r;
+	status_begin_file(session->status, request->name, size, true);
+
+	frame_encode_u64(body, source_identity(source));
+	r = send_frame(session->channel, &state, FRAME_FILE, size, body, sizeof body, err);
+	if (r < 0)
+		return r;
+	r = send_chunks(session->channel, &state, &job, &session->buffer, err);
+	if (r < 0)
+		return r;
+	r = source_check_unchanged(source, err);
+	if (r < 0)
+		return r;
+	if (table_digest(&table, size, request->stripe, request->stripes, &digest) < 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: some chunks were not sent",
+				 request->name);
+	return send_finish(session->channel, &state, size, digest, err);
+}
+
+static int handle_get(struct session *session, const struct frame_header *header,
+		      struct ferry_error *err)
+{
+	ferry_cleanup(destination_close) struct destination dest = { .dir = -1 };
+	struct frame_request request;
+	struct source source;
+	int fd = -1;
+	int r = read_request(session, header, &request, err);
+
+	if (r < 0)
+		return r;
+	r = destination_find(&session->roots, &request, false, &dest, err);
+	if (r < 0)
+		return r;
+	r = destination_open_read(&dest, &fd, err);
+	if (r < 0)
+		return r;
+	r = source_from_fd(fd, request.name, false, &source, err);
+	if (r < 0)
+		return r;
+
+	r = send_stripe(session, &request, &source, err);
+	source_close(&source);
+	if (r < 0)
+		return r;
+	session->state = receiver_next(session->state, FRAME_DONE);
+	return 0;
+}
+
+static int send_entry(struct session *session, const char *name, off_t size, uint64_t *count,
+		      struct ferry_error *err)
+{
+	++*count;
+	return channel_send(session->channel, FRAME_ENTRY, (uint64_t)size, name, strlen(name), err);
+}
+
+static int open_subdir(int parent, const char *name)
+{
+	return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+/*
+ * Send an ENTRY for every file below the directory FD, whose path is NAME. Skips names that a peer
+ * could not request. Takes ownership of FD.
+ */
+static int list_tree(struct session *session, int fd, const char *name, int depth, uint64_t *count,
+		     struct ferry_error *err)
+{
+	ferry_autoclosedir DIR *dir = fdopendir(fd);
+	const struct dirent *entry;
+
+	if (!dir) {
+		close(fd);
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot list %s: %s", name,
+				 strerror(errno));
+	}
+	while ((entry = readdir(dir))) {
+		char path[FRAME_NAME_SIZE];
+		int len = snprintf(path, sizeof path, "%s%s%s", name, *name ? "/" : "",
+				   entry->d_name);
+		struct stat st;
+		int r = 0;
+
+		if ((size_t)len >= sizeof path || !frame_path_valid(path) ||
+		    fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+			continue;
+		if (S_ISREG(st.st_mode)) {
+			r = send_entry(session, path, st.st_size, count, err);
+		} else if (S_ISDIR(st.st_mode) && depth < FRAME_DEPTH_MAX) {
+			int subdir = open_subdir(dirfd(dir), entry->d_name);
+
+			if (subdir >= 0)
+				r = list_tree(session, subdir, path, depth + 1, count, err);
+		}
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+static int send_entries(struct session *session, const struct frame_request *request,
+			uint64_t *count, struct ferry_error *err)
+{
+	ferry_cleanup(destination_close) struct destination dest = { .dir = -1 };
+	struct stat st;
+	int fd;
+	int r = destination_find(&session->roots, request, false, &dest, err);
+
+	if (r < 0)
+		return r;
+	if (fstatat(dest.dir, dest.name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: %s", dest.dir_path, dest.name,
+				 strerror(errno));
+	if (S_ISREG(st.st_mode))
+		return send_entry(session, request->name, st.st_size, count, err);
+	if (!S_ISDIR(st.st_mode) || request->area != AREA_FILES)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s is not a regular file",
+				 request->name);
+
+	fd = open_subdir(dest.dir, dest.name);
+	if (fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot open %s: %s", request->name,
+				 strerror(errno));
+	return list_tree(session, fd, request->name, 1, count, err);
+}
+
+static int handle_list(struct session *session, const struct frame_header *header,
+		       struct ferry_error *err)
+{
+	struct frame_request request;
+	uint64_t count = 0;
+	int r = read_request(session, header, &request, err);
+
+	if (r < 0)
+		return r;
+	r = send_entries(session, &request, &count, err);
+	if (r < 0)
+		return r;
+	return channel_send(session->channel, FRAME_DONE, count, NULL, 0, err);
+}
+
+/* On success the connection is idle again. */
+static int dispatch_request(struct session *session, const struct frame_header *header,
+			    struct ferry_error *err)
+{
+	switch (header->type) {
+	case FRAME_PUT:
+		return handle_put(session, header, err);
+	case FRAME_JOIN:
+		return handle_join(session, header, err);
+	case FRAME_GET:
+		return handle_get(session, header, err);
+	case FRAME_LIST:
+		return handle_list(session, header, err);
+	default:
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s from a client",
+				 frame_name(header->type));
+	}
+}
+
+static int handshake(struct session *session, struct ferry_error *err)
+{
+	unsigned char body[FRAME_CONTROL_MAX];
+	struct frame_header header;
 	struct frame_hello hello;
-	struct frame_head h;
-	int r = receive_next(s->c, &s->state, &h, err);
+	int r = receive_next(session->channel, &session->state, &header, err);
 
-	if (r == 0)
-		r = channel_body(s->c, body, h.len, err);
-	if (r == 0)
-		r = frame_get_hello(body, h.len, &hello, err);
+	if (r < 0)
+		return r;
+	r = channel_recv_body(session->channel, body, header.len, err);
+	if (r < 0)
+		return r;
+	r = frame_decode_hello(body, header.len, &hello, err);
 	if (r < 0)
 		return r;
 	if (hello.lowest > FRAME_VERSION || hello.highest < FRAME_VERSION)
 		return error_set(err, OCF_ERR_GENERIC, EPROTONOSUPPORT,
-				 "%s speaks the versions %u to %u, and %s only %u: upgrade the "
+				 "%s supports protocol versions %u to %u, %s only %u; upgrade the "
 				 "older one",
-				 hello.node, hello.lowest, hello.highest, s->opts->node,
+				 hello.node, hello.lowest, hello.highest, session->opts->node,
 				 FRAME_VERSION);
-	strcpy(s->peer, hello.node);
-	snprintf(s->note->node, sizeof s->note->node, "%s", hello.node);
-	s->note->proved = 1;
-	channel_set_deadline(s->c, deadline_never());
-	return channel_send(s->c, FRAME_WELCOME, FRAME_VERSION, body,
-			    frame_put_welcome(body, s->opts->node), err);
+
+	strcpy(session->peer, hello.node);
+	snprintf(session->status->node, sizeof session->status->node, "%s", hello.node);
+	session->status->authenticated = 1;
+	channel_set_deadline(session->channel, deadline_never());
+	return channel_send(session->channel, FRAME_WELCOME, FRAME_VERSION, body,
+			    frame_encode_welcome(body, session->opts->node), err);
 }
 
-/* One request after the other, until the peer disconnects between two. */
-static int attend(struct session *s, struct ferry_error *err)
+/* Serve requests until one fails or the peer disconnects between two. */
+static int session_run(struct session *session, struct ferry_error *err)
 {
-	struct frame_head h;
-	int r;
+	int r = buffer_init(&session->buffer, err);
 
-	do {
-		struct ferry_error why = FERRY_ERROR_INIT;
+	if (r < 0)
+		return r;
+	r = handshake(session, err);
+	if (r < 0)
+		return r;
 
-		r = receive_next(s->c, &s->state, &h, &why);
+	for (;;) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		struct frame_header header;
+
+		r = receive_next(session->channel, &session->state, &header, &cause);
 		if (r == -ECONNRESET)
 			return 0;
 		if (r < 0)
-			return error_set(err, why.code, -r, "%s", why.text);
-		if (h.type == FRAME_PUT)
-			r = session_put(s, &h, err);
-		else if (h.type == FRAME_JOIN)
-			r = session_join(s, &h, err);
-		else if (h.type == FRAME_GET)
-			r = session_get(s, &h, err);
-		else if (h.type == FRAME_LIST)
-			r = session_list(s, &h, err);
-		else
-			r = error_set(err, OCF_ERR_GENERIC, EPROTO,
-				      "the peer sent %s, which only ferryd may",
-				      frame_name(h.type));
-		s->note->name[0] = '\0';
-	} while (r == 0);
-	return r;
+			return error_set(err, cause.code, -r, "%s", cause.text);
+		r = dispatch_request(session, &header, err);
+		session->status->name[0] = '\0';
+		if (r < 0)
+			return r;
+	}
+}
+
+static void session_close(struct session *session)
+{
+	channel_close(session->channel);
+	buffer_free(&session->buffer);
+	release_data_lock(session);
 }
 
 int transfer_serve(int fd, const struct serve_opts *opts, struct ferry_error *err)
 {
-	const struct channel_opts co = { .key = opts->plain ? NULL : opts->key,
-					 .server = true,
-					 .idle_timeout_ms = opts->idle_timeout_ms,
-					 .deadline = deadline_in(opts->hello_ms ? opts->hello_ms
-										: HELLO_MS),
-					 .stop = stop };
-	struct serve_note note = { .proved = 0 };
-	struct session s = { .opts = opts,
-			     .places = { opts->stores, opts->files },
-			     .state = RECEIVER_NEW,
-			     .held = -1,
-			     .note = opts->note ? opts->note : &note };
-	struct ferry_error why = FERRY_ERROR_INIT;
+	const struct channel_opts channel_opts = {
+		.key = opts->plain ? NULL : opts->key,
+		.server = true,
+		.idle_timeout_ms = opts->idle_timeout_ms,
+		.deadline = deadline_in(opts->handshake_timeout_ms ? opts->handshake_timeout_ms
+								   : DEFAULT_HANDSHAKE_TIMEOUT_MS),
+		.stop = stop_reason,
+	};
+	struct session_status private_status = { 0 };
+	ferry_cleanup(session_close) struct session session = {
+		.opts = opts,
+		.roots = { opts->stores, opts->files },
+		.state = RECEIVER_NEW,
+		.data_lock_fd = -1,
+		.status = opts->status ? opts->status : &private_status,
+	};
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
-	set_signals();
+	install_signal_handlers();
 	if (!opts->plain && !opts->key) {
 		close(fd);
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "a session wants a key, or to be plain");
+				 "a session needs a key unless it is plain");
 	}
-	r = channel_open(fd, &co, &s.c, &why);
+	r = channel_open(fd, &channel_opts, &session.channel, err);
+	if (r < 0)
+		return r;
+	r = session_run(&session, &cause);
 	if (r == 0)
-		r = buffer_init(&s.room, &why);
-	if (r == 0)
-		r = greet(&s, &why);
-	if (r == 0)
-		r = attend(&s, &why);
-	/* Do not send the peer its own error, nor anything over a broken connection. */
-	if (r < 0 && s.c && r != -ECONNRESET && !channel_error_is_remote(s.c))
-		channel_abort(s.c, told_to_end ? FRAME_CANCEL : FRAME_REFUSED, &why);
-	if (r < 0 && s.peer[0])
-		error_context(&why, "%s", s.peer);
-	channel_close(s.c);
-	buffer_free(&s.room);
-	if (s.held >= 0)
-		close(s.held);
-	return r < 0 ? error_set(err, why.code, -r, "%s", why.text) : 0;
+		return 0;
+
+	/* Do not echo the peer's own error, or write to a lost connection. */
+	if (r != -ECONNRESET && !channel_error_is_remote(session.channel))
+		channel_abort(session.channel, stop_errno ? FRAME_CANCEL : FRAME_REFUSED, &cause);
+	if (session.peer[0])
+		error_context(&cause, "%s", session.peer);
+	return error_set(err, cause.code, -r, "%s", cause.text);
 }

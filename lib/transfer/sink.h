@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where an arriving file is written: a partial file and its table. Each connection has its own
- * sink; the sinks of one file share both. */
+/*
+ * Writes received chunks to a partial file and records them in its digest table. All connections of
+ * a transfer share the file and the table. Invalid input from the peer fails with -EBADMSG.
+ */
 #pragma once
 
 #include <stddef.h>
@@ -15,17 +17,28 @@ struct sink {
 	const struct table *table;
 };
 
-/* Compare the folded bytes of the chunk at OFF, in BUF (SPARSE_BUFFER_SIZE), with their digest,
- * write them and enter them in the table. -EBADMSG if they do not fit the file, or were changed. */
-int sink_data(const struct sink *s, uint64_t off, const struct frame_data *d, unsigned char *buf,
-	      struct ferry_error *err);
-/* Write LEN bytes of zeros at OFF: whole chunks, or up to the end of the file. */
-int sink_zeros(const struct sink *s, uint64_t off, uint64_t len, struct ferry_error *err);
-/* Find out which of N chunks from FIRST on are already here, with the digests ASKED (big-endian).
- * Each chunk is read into BUF. RET_BITS: one bit for each, the first is the highest. */
-int sink_have(const struct sink *s, uint64_t first, size_t n, const unsigned char *asked,
-	      unsigned char *buf, unsigned char *ret_bits, struct ferry_error *err);
-int sink_flush(const struct sink *s, struct ferry_error *err);
-/* Check that everything in SHARE of SHARES has arrived, and matches DIGEST. */
-int sink_check(const struct sink *s, uint64_t size, uint64_t digest, unsigned int share,
-	       unsigned int shares, struct ferry_error *err);
+/* Verify the packed chunk in BUF (SPARSE_BUFFER_SIZE bytes) and write it at OFFSET. */
+int sink_write_data(const struct sink *sink, uint64_t offset, const struct frame_data *data,
+		    unsigned char *buf, struct ferry_error *err);
+
+/* Zero LEN bytes at OFFSET. The range must end at a chunk boundary or the end of the file. */
+int sink_write_zeros(const struct sink *sink, uint64_t offset, uint64_t len,
+		     struct ferry_error *err);
+
+/*
+ * Compare COUNT chunks of the partial file, starting at FIRST, with the big-endian DIGESTS. Sets a
+ * bit in RET_BITMAP for each match, most significant first. BUF is scratch space for one chunk.
+ */
+int sink_match_chunks(const struct sink *sink, uint64_t first, size_t count,
+		      const unsigned char *digests, unsigned char *buf, unsigned char *ret_bitmap,
+		      struct ferry_error *err);
+
+/* Close the file, if it is open. The table stays the caller's. */
+void sink_close(struct sink *sink);
+
+/* Sync the data written so far. */
+int sink_flush(const struct sink *sink, struct ferry_error *err);
+
+/* Check that all chunks of STRIPE (out of STRIPES) have arrived and match DIGEST. */
+int sink_verify(const struct sink *sink, uint64_t size, uint64_t digest, unsigned int stripe,
+		unsigned int stripes, struct ferry_error *err);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reading the file or block device to send. */
 #include "lib/transfer/source.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -15,171 +17,179 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
-int source_open(const char *path, bool grows, struct source *ret_s, struct ferry_error *err)
+int source_open(const char *path, bool growing, struct source *ret_source, struct ferry_error *err)
 {
 	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 
 	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be opened: %s", path,
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot open %s: %s", path,
 				 strerror(errno));
-	return source_take(fd, path, grows, ret_s, err);
+	return source_from_fd(fd, path, growing, ret_source, err);
 }
 
-int source_take(int fd, const char *path, bool grows, struct source *ret_s, struct ferry_error *err)
+int source_from_fd(int fd, const char *path, bool growing, struct source *ret_source,
+		   struct ferry_error *err)
 {
-	ferry_autoclose int own = fd;
+	ferry_autoclose int owned_fd = fd;
 	struct stat st;
 	off_t size;
 
 	if (fstat(fd, &st) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s cannot be looked at: %s", path,
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot stat %s: %s", path,
 				 strerror(errno));
 	if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "%s is neither a file nor a block device", path);
+				 "%s is not a regular file or block device", path);
 	size = lseek(fd, 0, SEEK_END);
 	if (size < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: its size cannot be told: %s",
-				 path, strerror(errno));
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot get the size of %s: %s", path,
+				 strerror(errno));
 	if ((uint64_t)size > FRAME_SIZE_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG,
-				 "%s is larger than 4 TiB: send it in parts", path);
-	memset(ret_s, 0, sizeof *ret_s);
-	snprintf(ret_s->path, sizeof ret_s->path, "%s", path);
-	ret_s->st = st;
-	ret_s->grows = grows;
-	ret_s->sparse =
-		!grows && S_ISREG(st.st_mode) && (uint64_t)st.st_blocks * 512 < (uint64_t)size;
-	ret_s->ready = grows ? 0 : (uint64_t)size;
-	ret_s->whole = !grows;
+				 "%s exceeds the limit of 4 TiB; send it in parts", path);
+	memset(ret_source, 0, sizeof *ret_source);
+	snprintf(ret_source->path, sizeof ret_source->path, "%s", path);
+	ret_source->st = st;
+	ret_source->growing = growing;
+	ret_source->sparse =
+		!growing && S_ISREG(st.st_mode) && (uint64_t)st.st_blocks * 512 < (uint64_t)size;
+	ret_source->readable = growing ? 0 : (uint64_t)size;
+	ret_source->complete = !growing;
 	posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL);
-	pthread_mutex_init(&ret_s->lock, NULL);
-	pthread_cond_init(&ret_s->grown, NULL);
-	ret_s->fd = take_fd(&own);
+	pthread_mutex_init(&ret_source->lock, NULL);
+	pthread_cond_init(&ret_source->changed, NULL);
+	ret_source->fd = take_fd(&owned_fd);
 	return 0;
 }
 
-void source_use_ringbuf(struct source *s, const struct ringbuf *r)
+void source_use_ringbuf(struct source *source, const struct ringbuf *ringbuf)
 {
-	s->recent = r;
-	store_io_direct(s->fd);
+	source->ringbuf = ringbuf;
+	store_io_direct(source->fd);
 }
 
-void source_close(struct source *s)
+void source_close(struct source *source)
 {
-	close(s->fd);
-	pthread_cond_destroy(&s->grown);
-	pthread_mutex_destroy(&s->lock);
+	close(source->fd);
+	pthread_cond_destroy(&source->changed);
+	pthread_mutex_destroy(&source->lock);
 }
 
-uint64_t source_size(struct source *s)
+uint64_t source_size(struct source *source)
 {
 	uint64_t size;
 
-	pthread_mutex_lock(&s->lock);
-	size = s->whole ? s->ready : FRAME_SIZE_UNKNOWN;
-	pthread_mutex_unlock(&s->lock);
+	pthread_mutex_lock(&source->lock);
+	size = source->complete ? source->readable : FRAME_SIZE_UNKNOWN;
+	pthread_mutex_unlock(&source->lock);
 	return size;
 }
 
-uint64_t source_amount(struct source *s)
+uint64_t source_space_needed(struct source *source)
 {
-	uint64_t size = source_size(s);
+	uint64_t size = source_size(source);
 
 	if (size == FRAME_SIZE_UNKNOWN)
-		return s->expected;
-	return s->sparse ? (uint64_t)s->st.st_blocks * 512 : size;
+		return source->max_size;
+	return source->sparse ? (uint64_t)source->st.st_blocks * 512 : size;
 }
 
-uint64_t source_identity(const struct source *s)
+uint64_t source_identity(const struct source *source)
 {
-	const uint64_t parts[] = { (uint64_t)s->st.st_dev, (uint64_t)s->st.st_ino,
-				   (uint64_t)s->st.st_size, (uint64_t)s->st.st_mtim.tv_sec,
-				   (uint64_t)s->st.st_mtim.tv_nsec };
+	const uint64_t fields[] = { (uint64_t)source->st.st_dev, (uint64_t)source->st.st_ino,
+				    (uint64_t)source->st.st_size,
+				    (uint64_t)source->st.st_mtim.tv_sec,
+				    (uint64_t)source->st.st_mtim.tv_nsec };
 
-	return XXH3_64bits(parts, sizeof parts);
+	return XXH3_64bits(fields, sizeof fields);
 }
 
-void source_grow(struct source *s, uint64_t ready)
+void source_grow(struct source *source, uint64_t readable)
 {
-	pthread_mutex_lock(&s->lock);
-	if (ready > s->ready)
-		s->ready = ready;
-	pthread_cond_broadcast(&s->grown);
-	pthread_mutex_unlock(&s->lock);
+	pthread_mutex_lock(&source->lock);
+	if (readable > source->readable)
+		source->readable = readable;
+	pthread_cond_broadcast(&source->changed);
+	pthread_mutex_unlock(&source->lock);
 }
 
-void source_end(struct source *s, bool whole)
+void source_end(struct source *source, bool complete)
 {
-	pthread_mutex_lock(&s->lock);
-	s->whole = whole;
-	s->given_up = !whole;
-	pthread_cond_broadcast(&s->grown);
-	pthread_mutex_unlock(&s->lock);
+	pthread_mutex_lock(&source->lock);
+	source->complete = complete;
+	source->aborted = !complete;
+	pthread_cond_broadcast(&source->changed);
+	pthread_mutex_unlock(&source->lock);
 }
 
-int64_t source_ready(struct source *s, uint64_t off, size_t len, int64_t wait_ms)
+static int64_t readable_length(const struct source *source, uint64_t offset, size_t len)
 {
-	struct timespec until;
-	int64_t there;
+	if (source->readable <= offset)
+		return 0;
+	return (int64_t)MIN(source->readable - offset, len);
+}
 
-	if (!s->grows)
-		return s->ready <= off	      ? 0
-		       : s->ready - off < len ? (int64_t)(s->ready - off)
-					      : (int64_t)len;
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += wait_ms / 1000;
-	pthread_mutex_lock(&s->lock);
-	while (s->ready < off + len && !s->whole && !s->given_up)
-		if (pthread_cond_clockwait(&s->grown, &s->lock, CLOCK_MONOTONIC, &until) ==
-		    ETIMEDOUT)
+int64_t source_wait(struct source *source, uint64_t offset, size_t len, int64_t wait_ms)
+{
+	struct timespec deadline;
+	int64_t result;
+
+	if (!source->growing)
+		return readable_length(source, offset, len);
+
+	clock_gettime(CLOCK_MONOTONIC, &deadline);
+	deadline.tv_sec += wait_ms / 1000;
+	pthread_mutex_lock(&source->lock);
+	while (source->readable < offset + len && !source->complete && !source->aborted)
+		if (pthread_cond_clockwait(&source->changed, &source->lock, CLOCK_MONOTONIC,
+					   &deadline) == ETIMEDOUT)
 			break;
-	there = s->ready <= off	       ? 0
-		: s->ready - off < len ? (int64_t)(s->ready - off)
-				       : (int64_t)len;
-	if (s->given_up)
-		there = -ECANCELED;
-	else if (there < (int64_t)len && !s->whole)
-		there = -EAGAIN;
-	pthread_mutex_unlock(&s->lock);
-	return there;
+	result = readable_length(source, offset, len);
+	if (source->aborted)
+		result = -ECANCELED;
+	else if (result < (int64_t)len && !source->complete)
+		result = -EAGAIN;
+	pthread_mutex_unlock(&source->lock);
+	return result;
 }
 
-int source_read(struct source *s, void *buf, size_t len, uint64_t off, struct ferry_error *err)
+int source_read(struct source *source, void *buf, size_t len, uint64_t offset,
+		struct ferry_error *err)
 {
-	int r = s->recent && ringbuf_get(s->recent, buf, len, off)
-			? 0
-			: store_io_read(s->fd, buf, len, off);
+	int r;
 
+	if (source->ringbuf && ringbuf_get(source->ringbuf, buf, len, offset))
+		return 0;
+	r = store_io_read(source->fd, buf, len, offset);
 	if (r == 0)
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, -r, "%s cannot be read at %llu: %s", s->path,
-			 (unsigned long long)off,
-			 r == -EIO ? "it is shorter than it was, or its disk fails" : strerror(-r));
+	return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s at offset %llu: %s",
+			 source->path, (unsigned long long)offset,
+			 r == -EIO ? "file truncated, or I/O error" : strerror(-r));
 }
 
-bool source_hole(struct source *s, uint64_t off, size_t len)
+bool source_is_hole(struct source *source, uint64_t offset, size_t len)
 {
 	off_t data;
 
-	if (!s->sparse)
+	if (!source->sparse)
 		return false;
-	data = lseek(s->fd, (off_t)off, SEEK_DATA);
-	return data < 0 ? errno == ENXIO : (uint64_t)data >= off + len;
+	data = lseek(source->fd, (off_t)offset, SEEK_DATA);
+	return data < 0 ? errno == ENXIO : (uint64_t)data >= offset + len;
 }
 
-int source_unchanged(struct source *s, struct ferry_error *err)
+int source_check_unchanged(struct source *source, struct ferry_error *err)
 {
 	struct stat st;
 
-	if (s->grows || !S_ISREG(s->st.st_mode))
+	if (source->growing || !S_ISREG(source->st.st_mode))
 		return 0;
-	if (fstat(s->fd, &st) == 0 && st.st_size == s->st.st_size &&
-	    st.st_mtim.tv_sec == s->st.st_mtim.tv_sec &&
-	    st.st_mtim.tv_nsec == s->st.st_mtim.tv_nsec)
+	if (fstat(source->fd, &st) == 0 && st.st_size == source->st.st_size &&
+	    st.st_mtim.tv_sec == source->st.st_mtim.tv_sec &&
+	    st.st_mtim.tv_nsec == source->st.st_mtim.tv_nsec)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "%s was changed while it was sent: send it again when nobody writes to "
-			 "it, or use --follow",
-			 s->path);
+			 "%s changed during the transfer; retry when it is not being written, or "
+			 "use --follow",
+			 source->path);
 }

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * What to send: a file, a block device, or a file that is still growing. Several threads may read
- * it at once.
- */
+/* The data to send: a file, a block device or a growing file. Threads may read concurrently. */
 #pragma once
 
 #include <pthread.h>
@@ -17,46 +14,59 @@
 struct source {
 	int fd;
 	char path[256]; /* for messages */
-	struct stat st; /* as it was opened */
-	bool sparse, grows;
-	const struct ringbuf *recent; /* may be NULL */
+	struct stat st; /* at the time of opening */
+	bool sparse, growing;
+	const struct ringbuf *ringbuf; /* may be NULL */
 	pthread_mutex_t lock; /* protects the members below */
-	pthread_cond_t grown;
-	uint64_t expected; /* set by the caller: how long a growing file may become; 0: not known */
-	uint64_t ready; /* bytes that may be read */
-	bool whole; /* the file is complete: no more bytes will follow */
-	bool given_up; /* its writer stopped before the end */
+	pthread_cond_t changed;
+	uint64_t max_size; /* of a growing file, set by the caller; 0: unknown */
+	uint64_t readable; /* bytes that may be read */
+	bool complete; /* no more bytes will follow */
+	bool aborted; /* the writer stopped before the end */
 };
 
-/* Open PATH; with GROWS nothing may be read before source_grow() says so. */
-int source_open(const char *path, bool grows, struct source *ret_s, struct ferry_error *err);
-/* The same for an open FD; takes ownership of it, also on failure. */
-int source_take(int fd, const char *path, bool grows, struct source *ret_s,
+/* Open PATH. If GROWING is set, nothing is readable until source_grow() is called. */
+int source_open(const char *path, bool growing, struct source *ret_source, struct ferry_error *err);
+
+/* Like source_open(). Takes ownership of FD, even on failure. */
+int source_from_fd(int fd, const char *path, bool growing, struct source *ret_source,
+		   struct ferry_error *err);
+
+/*
+ * Read recent data from RINGBUF, which stays the caller's, and the rest with direct I/O, because
+ * the writer bypasses the page cache too.
+ */
+void source_use_ringbuf(struct source *source, const struct ringbuf *ringbuf);
+
+void source_close(struct source *source);
+
+/* Size in bytes, or FRAME_SIZE_UNKNOWN while the file grows. */
+uint64_t source_size(struct source *source);
+
+/* Size in bytes without holes, or max_size while the file grows. */
+uint64_t source_space_needed(struct source *source);
+
+/* A hash of device, inode, size and mtime, to detect that the file was replaced. */
+uint64_t source_identity(const struct source *source);
+
+/* Declare the first READABLE bytes valid. A smaller value than before is ignored. */
+void source_grow(struct source *source, uint64_t readable);
+
+/* Declare the file COMPLETE, or else aborted. */
+void source_end(struct source *source, bool complete);
+
+/*
+ * Wait up to WAIT_MS (rounded down to seconds) for LEN bytes at OFFSET. Returns LEN, less at the
+ * end of the file, -EAGAIN on timeout, or -ECANCELED if the writer aborted.
+ */
+int64_t source_wait(struct source *source, uint64_t offset, size_t len, int64_t wait_ms);
+
+/* Read exactly LEN bytes. */
+int source_read(struct source *source, void *buf, size_t len, uint64_t offset,
 		struct ferry_error *err);
-/* R, which is the caller's, has the newest bytes before the disk does. Such a file is written past
- * the page cache, so it is read past the cache, too. */
-void source_use_ringbuf(struct source *s, const struct ringbuf *r);
-void source_close(struct source *s);
 
-/* Its size, or FRAME_SIZE_UNKNOWN while it grows; and how many bytes it has without its holes
- * (while it grows: as many as expected). */
-uint64_t source_size(struct source *s);
-uint64_t source_amount(struct source *s);
-/* A number that identifies this file in its present state. */
-uint64_t source_identity(const struct source *s);
+/* Whether the whole range is a hole. False if that cannot be determined cheaply. */
+bool source_is_hole(struct source *source, uint64_t offset, size_t len);
 
-void source_grow(struct source *s,
-		 uint64_t ready); /* READY bytes may be read; never fewer than before */
-void source_end(struct source *s,
-		bool whole); /* the file is complete, or (not WHOLE) never will be */
-
-/* How many bytes of [OFF, OFF + LEN) there are, after waiting up to WAIT_MS for all of them: LEN,
- * or less at the end of the file. -EAGAIN if there may be more later, -ECANCELED if it was given
- * up. */
-int64_t source_ready(struct source *s, uint64_t off, size_t len, int64_t wait_ms);
-int source_read(struct source *s, void *buf, size_t len, uint64_t off, struct ferry_error *err);
-/* Whether the whole range is a hole; false where that is not cheap to find out. */
-bool source_hole(struct source *s, uint64_t off, size_t len);
-/* An error if somebody has written to it since it was opened: then what was sent is a mixture of
- * old and new. */
-int source_unchanged(struct source *s, struct ferry_error *err);
+/* Fail with -ESTALE if the file was modified since it was opened: the copy is inconsistent. */
+int source_check_unchanged(struct source *source, struct ferry_error *err);

@@ -1,81 +1,85 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* State tables of the transfer protocol. */
 /* Pure: no I/O, no clock. */
 #include "lib/transfer/state.h"
 
+#include <glib.h>
 #include <stdio.h>
 
-/* FRAME leads from FROM to TO. CANCEL and REFUSED may come at any time, and end the connection;
- * ALIVE may come after the handshake, and changes nothing. */
-struct step {
+/*
+ * Not listed: CANCEL and REFUSED close the connection in any state, and ALIVE is ignored in any
+ * state after the handshake.
+ */
+struct transition {
 	int from, frame, to;
 };
 
-static const struct step receiver[] = {
+static const struct transition receiver[] = {
 	{ RECEIVER_NEW, FRAME_HELLO, RECEIVER_IDLE },
-	{ RECEIVER_IDLE, FRAME_PUT, RECEIVER_TAKING },
-	{ RECEIVER_IDLE, FRAME_FILE, RECEIVER_TAKING },
-	{ RECEIVER_IDLE, FRAME_JOIN, RECEIVER_SHARING },
-	{ RECEIVER_IDLE, FRAME_GET, RECEIVER_GIVING },
+	{ RECEIVER_IDLE, FRAME_PUT, RECEIVER_RECEIVING },
+	{ RECEIVER_IDLE, FRAME_FILE, RECEIVER_RECEIVING },
+	{ RECEIVER_IDLE, FRAME_JOIN, RECEIVER_JOINED },
+	{ RECEIVER_IDLE, FRAME_GET, RECEIVER_SENDING },
 	{ RECEIVER_IDLE, FRAME_LIST, RECEIVER_IDLE },
-	{ RECEIVER_TAKING, FRAME_ASK, RECEIVER_TAKING },
-	{ RECEIVER_TAKING, FRAME_DATA, RECEIVER_TAKING },
-	{ RECEIVER_TAKING, FRAME_ZERO, RECEIVER_TAKING },
-	{ RECEIVER_TAKING, FRAME_FLUSH, RECEIVER_FLUSHED },
-	{ RECEIVER_SHARING, FRAME_ASK, RECEIVER_SHARING },
-	{ RECEIVER_SHARING, FRAME_DATA, RECEIVER_SHARING },
-	{ RECEIVER_SHARING, FRAME_ZERO, RECEIVER_SHARING },
-	{ RECEIVER_SHARING, FRAME_FLUSH, RECEIVER_IDLE },
+	{ RECEIVER_RECEIVING, FRAME_ASK, RECEIVER_RECEIVING },
+	{ RECEIVER_RECEIVING, FRAME_DATA, RECEIVER_RECEIVING },
+	{ RECEIVER_RECEIVING, FRAME_ZERO, RECEIVER_RECEIVING },
+	{ RECEIVER_RECEIVING, FRAME_FLUSH, RECEIVER_FLUSHED },
+	{ RECEIVER_JOINED, FRAME_ASK, RECEIVER_JOINED },
+	{ RECEIVER_JOINED, FRAME_DATA, RECEIVER_JOINED },
+	{ RECEIVER_JOINED, FRAME_ZERO, RECEIVER_JOINED },
+	{ RECEIVER_JOINED, FRAME_FLUSH, RECEIVER_IDLE },
 	{ RECEIVER_FLUSHED, FRAME_FINISH, RECEIVER_IDLE },
-	{ RECEIVER_GIVING, FRAME_DONE, RECEIVER_IDLE },
+	{ RECEIVER_SENDING, FRAME_DONE, RECEIVER_IDLE },
 };
 
-static const struct step sender[] = {
+static const struct transition sender[] = {
 	{ SENDER_IDLE, FRAME_PUT, SENDER_OFFERED },
 	{ SENDER_IDLE, FRAME_JOIN, SENDER_OFFERED },
 	{ SENDER_IDLE, FRAME_FILE, SENDER_SENDING },
 	{ SENDER_OFFERED, FRAME_READY, SENDER_SENDING },
-	{ SENDER_SENDING, FRAME_ASK, SENDER_ASKING },
+	{ SENDER_SENDING, FRAME_ASK, SENDER_QUERYING },
 	{ SENDER_SENDING, FRAME_DATA, SENDER_SENDING },
 	{ SENDER_SENDING, FRAME_ZERO, SENDER_SENDING },
 	{ SENDER_SENDING, FRAME_FLUSH, SENDER_FLUSHING },
-	{ SENDER_ASKING, FRAME_HAVE, SENDER_SENDING },
+	{ SENDER_QUERYING, FRAME_HAVE, SENDER_SENDING },
 	{ SENDER_FLUSHING, FRAME_FLUSHED, SENDER_FLUSHED },
 	{ SENDER_FLUSHED, FRAME_FINISH, SENDER_FINISHING },
 	{ SENDER_FLUSHED, FRAME_JOIN, SENDER_OFFERED },
 	{ SENDER_FINISHING, FRAME_DONE, SENDER_IDLE },
 };
 
-#define COUNT(a) (sizeof(a) / sizeof *(a))
-
-static int next(const struct step *s, size_t n, int state, int type, int first, int over)
+static int next_state(const struct transition *row, size_t n, int state, int type, int idle,
+		      int closed)
 {
-	if (state < 0 || state >= over)
+	if (state < 0 || state >= closed)
 		return -1;
 	if (type == FRAME_CANCEL || type == FRAME_REFUSED)
-		return over;
-	if (type == FRAME_ALIVE && state >= first)
+		return closed;
+	if (type == FRAME_ALIVE && state >= idle)
 		return state;
-	for (; n > 0; n--, s++)
-		if (s->from == state && s->frame == type)
-			return s->to;
+	for (; n > 0; n--, row++)
+		if (row->from == state && row->frame == type)
+			return row->to;
 	return -1;
 }
 
 int receiver_next(int state, int type)
 {
-	return next(receiver, COUNT(receiver), state, type, RECEIVER_IDLE, RECEIVER_OVER);
+	return next_state(receiver, G_N_ELEMENTS(receiver), state, type, RECEIVER_IDLE,
+			  RECEIVER_CLOSED);
 }
 
 int sender_next(int state, int type)
 {
-	return next(sender, COUNT(sender), state, type, SENDER_IDLE, SENDER_OVER);
+	return next_state(sender, G_N_ELEMENTS(sender), state, type, SENDER_IDLE, SENDER_CLOSED);
 }
 
 const char *receiver_name(int state)
 {
-	static const char *const names[RECEIVER_STATES] = { "new",     "idle",	  "taking",
-							    "sharing", "flushed", "giving",
-							    "over" };
+	static const char *const names[RECEIVER_STATES] = { "new",    "idle",	 "receiving",
+							    "joined", "flushed", "sending",
+							    "closed" };
 
 	return state >= 0 && state < RECEIVER_STATES ? names[state] : "?";
 }
@@ -83,50 +87,48 @@ const char *receiver_name(int state)
 const char *sender_name(int state)
 {
 	static const char *const names[SENDER_STATES] = { "idle",      "offered",  "sending",
-							  "asking",    "flushing", "flushed",
-							  "finishing", "over" };
+							  "querying",  "flushing", "flushed",
+							  "finishing", "closed" };
 
 	return state >= 0 && state < SENDER_STATES ? names[state] : "?";
 }
-
-/* ---- the graph ---- */
 
 struct text {
 	char *buf;
 	size_t size, len;
 };
 
-static void __attribute__((format(printf, 2, 3))) add(struct text *t, const char *fmt, ...)
+static void __attribute__((format(printf, 2, 3))) append(struct text *text, const char *fmt, ...)
 {
 	va_list ap;
 	int n;
 
 	va_start(ap, fmt);
-	n = vsnprintf(t->len < t->size ? t->buf + t->len : NULL,
-		      t->len < t->size ? t->size - t->len : 0, fmt, ap);
+	n = vsnprintf(text->len < text->size ? text->buf + text->len : NULL,
+		      text->len < text->size ? text->size - text->len : 0, fmt, ap);
 	va_end(ap);
-	t->len += n > 0 ? (size_t)n : 0;
+	text->len += n > 0 ? (size_t)n : 0;
 }
 
-static void graph(struct text *t, const char *who, const struct step *s, size_t n,
-		  const char *(*name)(int))
+static void append_graph(struct text *text, const char *role, const struct transition *row,
+			 size_t n, const char *(*name)(int))
 {
-	add(t, "\tsubgraph cluster_%s {\n\t\tlabel = \"%s\";\n", who, who);
-	for (; n > 0; n--, s++)
-		add(t, "\t\t%s_%s -> %s_%s [label = \"%s\"];\n", who, name(s->from), who,
-		    name(s->to), frame_name(s->frame));
-	add(t, "\t}\n");
+	append(text, "\tsubgraph cluster_%s {\n\t\tlabel = \"%s\";\n", role, role);
+	for (; n > 0; n--, row++)
+		append(text, "\t\t%s_%s -> %s_%s [label = \"%s\"];\n", role, name(row->from), role,
+		       name(row->to), frame_name(row->frame));
+	append(text, "\t}\n");
 }
 
 size_t transfer_states_dot(char *buf, size_t size)
 {
-	struct text t = { buf, size, 0 };
+	struct text text = { buf, size, 0 };
 
-	add(&t, "// Printed from lib/transfer/state.c, which a test compares with this. "
-		"CANCEL and REFUSED end every state.\n");
-	add(&t, "digraph transfer {\n");
-	graph(&t, "receiver", receiver, COUNT(receiver), receiver_name);
-	graph(&t, "sender", sender, COUNT(sender), sender_name);
-	add(&t, "}\n");
-	return t.len;
+	append(&text, "// Generated from lib/transfer/state.c. CANCEL and REFUSED end every "
+		      "state.\n");
+	append(&text, "digraph transfer {\n");
+	append_graph(&text, "receiver", receiver, G_N_ELEMENTS(receiver), receiver_name);
+	append_graph(&text, "sender", sender, G_N_ELEMENTS(sender), sender_name);
+	append(&text, "}\n");
+	return text.len;
 }

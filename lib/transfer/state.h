@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which frame may come when on one connection of a transfer: two state tables, for the receiver and
- * for the sender. The events are the frames, whichever end sends them. doc/transfer-states.dot is
- * printed from them.
+ * The receiver's and the sender's state machine for one connection. The events are frames, in
+ * either direction. doc/transfer-states.dot is generated from the tables.
  */
 #pragma once
 
@@ -11,13 +10,13 @@
 #include "lib/transfer/frame.h"
 
 enum receiver_state {
-	RECEIVER_NEW, /* nothing was sent yet */
-	RECEIVER_IDLE, /* the handshake is done */
-	RECEIVER_TAKING, /* a file arrives: after PUT, or after FILE in answer to GET */
-	RECEIVER_SHARING, /* a part arrives of a file whose PUT was on another connection */
-	RECEIVER_FLUSHED, /* everything from this connection is on the disk */
-	RECEIVER_GIVING, /* the roles are swapped: see the sender's states */
-	RECEIVER_OVER,
+	RECEIVER_NEW, /* before the handshake */
+	RECEIVER_IDLE, /* between requests */
+	RECEIVER_RECEIVING, /* after PUT, or after FILE in reply to GET */
+	RECEIVER_JOINED, /* receiving chunks for another connection's PUT */
+	RECEIVER_FLUSHED, /* this connection's chunks are on disk */
+	RECEIVER_SENDING, /* serving GET: see enum sender_state */
+	RECEIVER_CLOSED,
 	RECEIVER_STATES
 };
 
@@ -25,11 +24,11 @@ enum sender_state {
 	SENDER_IDLE,
 	SENDER_OFFERED, /* PUT or JOIN was sent */
 	SENDER_SENDING,
-	SENDER_ASKING, /* waits to hear what the receiver already has */
+	SENDER_QUERYING, /* waiting for HAVE */
 	SENDER_FLUSHING,
 	SENDER_FLUSHED,
 	SENDER_FINISHING,
-	SENDER_OVER,
+	SENDER_CLOSED,
 	SENDER_STATES
 };
 
@@ -40,5 +39,5 @@ int sender_next(int state, int type);
 const char *receiver_name(int state);
 const char *sender_name(int state);
 
-/* Both as a graph for dot(1), with a NUL; returns its length, as snprintf() does. */
+/* Format both tables for dot(1). Truncates and returns the length like snprintf(). */
 size_t transfer_states_dot(char *buf, size_t size);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Digest tables in shared memory. */
 #include "lib/transfer/table.h"
 
 #include <errno.h>
@@ -17,158 +18,182 @@
 #include "lib/util/xxh3.h"
 
 #define MAGIC 0x6665727279746231ULL
-#define HEAD_ROOM 4096
+#define HEADER_SIZE 4096
 
-_Static_assert(sizeof(struct table_head) <= HEAD_ROOM, "the head of a table has one page");
+_Static_assert(sizeof(struct table_header) <= HEADER_SIZE, "the header must fit in one page");
 
-static uint64_t chunks_of(uint64_t size)
+static uint64_t capacity_for(uint64_t size)
 {
 	return (size == FRAME_SIZE_UNKNOWN ? FRAME_SIZE_MAX : size) / FRAME_CHUNK + 1;
 }
 
-static int map(struct table *t, int fd, uint64_t chunks, struct ferry_error *err)
+static int map_table(struct table *table, int fd, uint64_t chunks, struct ferry_error *err)
 {
-	size_t length = HEAD_ROOM + (size_t)chunks * sizeof *t->digests;
-	void *p = mmap(NULL, length, PROT_READ | PROT_WRITE,
-		       MAP_SHARED | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
+	size_t length = HEADER_SIZE + (size_t)chunks * sizeof *table->digests;
+	void *mapping = mmap(NULL, length, PROT_READ | PROT_WRITE,
+			     MAP_SHARED | MAP_NORESERVE | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
 
-	if (p == MAP_FAILED)
-		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "no memory for the table of a transfer: %s", strerror(errno));
-	t->head = p;
-	t->digests = (_Atomic uint64_t *)((unsigned char *)p + HEAD_ROOM);
-	t->chunks = chunks;
-	t->length = length;
+	if (mapping == MAP_FAILED)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot map digest table: %s",
+				 strerror(errno));
+	table->header = mapping;
+	table->digests = (_Atomic uint64_t *)((unsigned char *)mapping + HEADER_SIZE);
+	table->chunks = chunks;
+	table->length = length;
 	return 0;
 }
 
-static int make_token(char token[FRAME_TOKEN_LEN + 1], struct ferry_error *err)
+static int generate_token(char token[FRAME_TOKEN_LEN + 1], struct ferry_error *err)
 {
 	unsigned char random[FRAME_TOKEN_LEN / 2];
 
 	if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "no random numbers");
+		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot generate a random token");
 	for (size_t i = 0; i < sizeof random; i++)
 		snprintf(token + 2 * i, 3, "%02x", random[i]);
 	return 0;
 }
 
-/* If the size is known, space is allocated at once: on a full tmpfs a signal would kill whoever
- * writes to the mapping. */
-static int make_file(struct table *t, const char *run, const char *token, uint64_t size,
-		     int *ret_fd, struct ferry_error *err)
+/*
+ * Lock and size a new table file. If SIZE is known, allocate all of it now: writing to the mapping
+ * would raise SIGBUS on a full tmpfs.
+ */
+static int init_file(int fd, uint64_t size)
 {
-	ferry_autoclose int fd = -1;
-	off_t length = HEAD_ROOM + (off_t)(chunks_of(size) * sizeof *t->digests);
-	int r = io_make_dirs(run, 0700);
+	off_t length = HEADER_SIZE + (off_t)(capacity_for(size) * sizeof(uint64_t));
 
-	if (r == 0) {
-		snprintf(t->path, sizeof t->path, "%s/%s", run, token);
-		fd = open(t->path, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-		r = fd < 0 || flock(fd, LOCK_SH) < 0 ? -errno : 0;
-	}
-	if (r == 0 && ftruncate(fd, length) < 0)
-		r = -errno;
-	if (r == 0)
-		r = -posix_fallocate(fd, 0, size == FRAME_SIZE_UNKNOWN ? HEAD_ROOM : length);
-	if (r < 0) {
-		if (fd >= 0)
-			unlink(t->path);
-		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "no table of a transfer can be made in %s: %s", run, strerror(-r));
-	}
-	*ret_fd = take_fd(&fd);
-	return 0;
+	if (flock(fd, LOCK_SH) < 0 || ftruncate(fd, length) < 0)
+		return -errno;
+	return -posix_fallocate(fd, 0, size == FRAME_SIZE_UNKNOWN ? HEADER_SIZE : length);
 }
 
-int table_create(const char *run, const struct frame_request *w, uint64_t size, struct table *ret_t,
-		 char ret_token[FRAME_TOKEN_LEN + 1], struct ferry_error *err)
+/* Returns a descriptor or -errno. */
+static int create_file(const char *run_dir, const char *path, uint64_t size)
 {
 	ferry_autoclose int fd = -1;
-	struct table t = { .head = NULL };
-	int r = run ? make_token(ret_token, err) : 0;
+	int r = io_make_dirs(run_dir, 0700);
 
-	if (r == 0 && run)
-		r = make_file(&t, run, ret_token, size, &fd, err);
-	if (r == 0)
-		r = map(&t, fd, chunks_of(size), err);
+	if (r < 0)
+		return r;
+	fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return -errno;
+	r = init_file(fd, size);
 	if (r < 0) {
-		if (fd >= 0)
-			unlink(t.path);
+		unlink(path);
 		return r;
 	}
-	t.fd = take_fd(&fd);
-	t.head->size = size;
-	t.head->end = FRAME_SIZE_UNKNOWN;
-	t.head->want = *w;
-	t.head->magic = MAGIC;
-	*ret_t = t;
+	return take_fd(&fd);
+}
+
+int table_create(const char *run_dir, const struct frame_request *request, uint64_t size,
+		 struct table *ret_table, char ret_token[FRAME_TOKEN_LEN + 1],
+		 struct ferry_error *err)
+{
+	ferry_autoclose int fd = -1;
+	struct table table = { .header = NULL };
+	int r;
+
+	if (run_dir) {
+		r = generate_token(ret_token, err);
+		if (r < 0)
+			return r;
+		snprintf(table.path, sizeof table.path, "%s/%s", run_dir, ret_token);
+		fd = create_file(run_dir, table.path, size);
+		if (fd < 0)
+			return error_set(err, OCF_ERR_GENERIC, -fd,
+					 "cannot create digest table in %s: %s", run_dir,
+					 strerror(-fd));
+	}
+	r = map_table(&table, fd, capacity_for(size), err);
+	if (r < 0) {
+		if (fd >= 0)
+			unlink(table.path);
+		return r;
+	}
+
+	table.fd = take_fd(&fd);
+	table.header->size = size;
+	table.header->end = FRAME_SIZE_UNKNOWN;
+	table.header->request = *request;
+	table.header->magic = MAGIC;
+	*ret_table = table;
 	return 0;
 }
 
-int table_open(const char *run, const char *token, struct table *ret_t, struct ferry_error *err)
+int table_open(const char *run_dir, const char *token, struct table *ret_table,
+	       struct ferry_error *err)
 {
 	ferry_autoclose int fd = -1;
-	struct table t = { .head = NULL };
+	struct table table = { .header = NULL };
 	struct stat st;
 	int r;
 
-	snprintf(t.path, sizeof t.path, "%s/%s", run, token);
-	fd = open(t.path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	snprintf(table.path, sizeof table.path, "%s/%s", run_dir, token);
+	fd = open(table.path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) < 0 || fstat(fd, &st) < 0 ||
-	    st.st_size <= HEAD_ROOM)
-		return error_set(err, OCF_ERR_GENERIC, ENOENT,
-				 "the transfer that this connection belongs to is over");
-	r = map(&t, fd, (uint64_t)(st.st_size - HEAD_ROOM) / sizeof *t.digests, err);
-	t.fd = take_fd(&fd);
+	    st.st_size <= HEADER_SIZE)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT, "cannot join: transfer has ended");
+	r = map_table(&table, fd, (uint64_t)(st.st_size - HEADER_SIZE) / sizeof *table.digests,
+		      err);
 	if (r < 0)
-		close(t.fd);
-	if (r == 0 && t.head->magic != MAGIC) {
-		table_close(&t, false);
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s is no table of a transfer",
-				 t.path);
+		return r;
+
+	table.fd = take_fd(&fd);
+	if (table.header->magic != MAGIC) {
+		table_close(&table);
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "%s is not a digest table",
+				 table.path);
 	}
-	if (r == 0)
-		*ret_t = t;
-	return r;
+	*ret_table = table;
+	return 0;
 }
 
-void table_close(struct table *t, bool gone)
+void table_close(struct table *table)
 {
-	if (!t->head)
+	if (!table->header)
 		return;
-	if (gone && t->path[0])
-		unlink(t->path);
-	munmap(t->head, t->length);
-	if (t->fd >= 0)
-		close(t->fd);
-	t->head = NULL;
+	munmap(table->header, table->length);
+	if (table->fd >= 0)
+		close(table->fd);
+	table->header = NULL;
 }
 
-int table_digest(const struct table *t, uint64_t size, unsigned int share, unsigned int shares,
-		 uint64_t *ret_digest)
+void table_remove(struct table *table)
 {
+	if (table->header && table->path[0])
+		unlink(table->path);
+	table_close(table);
+}
+
+static void free_hash_state(XXH3_state_t **state)
+{
+	XXH3_freeState(*state);
+}
+
+int table_digest(const struct table *table, uint64_t size, unsigned int stripe,
+		 unsigned int stripes, uint64_t *ret_digest)
+{
+	ferry_cleanup(free_hash_state) XXH3_state_t *state = XXH3_createState();
 	uint64_t chunks = (size + FRAME_CHUNK - 1) / FRAME_CHUNK;
-	XXH3_state_t *state = XXH3_createState();
-	int r = state ? 0 : -ENOMEM;
 
-	if (r == 0)
-		XXH3_64bits_reset(state);
-	if (chunks > t->chunks)
-		r = -ENODATA;
-	for (uint64_t i = 0; r == 0 && i < chunks; i++) {
-		uint64_t digest = t->digests[i];
-		unsigned char out[8];
+	if (chunks > table->chunks)
+		return -ENODATA;
+	if (!state)
+		return -ENOMEM;
 
-		if (i / TABLE_RUN % shares != share)
+	XXH3_64bits_reset(state);
+	for (uint64_t i = 0; i < chunks; i++) {
+		uint64_t digest = table->digests[i];
+		unsigned char encoded[8];
+
+		if (i / TABLE_BATCH % stripes != stripe)
 			continue;
 		if (digest == DIGEST_MISSING)
-			r = -ENODATA;
-		frame_put_u64(out, digest);
-		XXH3_64bits_update(state, out, sizeof out);
+			return -ENODATA;
+		frame_encode_u64(encoded, digest);
+		XXH3_64bits_update(state, encoded, sizeof encoded);
 	}
-	if (r == 0)
-		*ret_digest = XXH3_64bits_digest(state);
-	XXH3_freeState(state);
-	return r;
+	*ret_digest = XXH3_64bits_digest(state);
+	return 0;
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which chunks of a file have arrived, or were sent: 8 bytes for each (lib/transfer/sparse.h: 0
- * missing, 1 all zeros, else its digest). The sessions of ferryd that receive one file share its
- * table: a file on tmpfs, named by a token that only the sender of that file is told. All of them
- * may write to it at the same time.
+ * The digests of the chunks that were received or sent (lib/transfer/sparse.h). Sessions that
+ * receive the same file share one table and update it concurrently. It is a file on tmpfs, named
+ * by a random token that only the sender learns.
  */
 #pragma once
 
@@ -15,38 +14,48 @@
 #include "lib/transfer/frame.h"
 #include "lib/util/error.h"
 
-#define TABLE_RUN \
-	16 /* chunks that are handed out together: a GET's connections take such runs in turn */
+/* Chunks assigned to a connection at a time. The stripes of a GET take batches in turn. */
+#define TABLE_BATCH 16
 
-struct table_head {
+struct table_header {
 	uint64_t magic;
-	uint64_t size; /* of the file, or FRAME_SIZE_UNKNOWN */
-	_Atomic uint64_t end; /* the file's end, as a short chunk has shown it; FRAME_SIZE_UNKNOWN:
-				 none came yet */
-	uint32_t fresh; /* nothing was there before: what is not written reads as zeros */
-	uint32_t full; /* space was allocated for the whole file: zeros must be punched out again */
-	struct frame_request want;
+	uint64_t size; /* announced file size, or FRAME_SIZE_UNKNOWN */
+	_Atomic uint64_t end; /* file size implied by a short chunk, or FRAME_SIZE_UNKNOWN */
+	uint32_t was_empty; /* unwritten ranges read as zeros */
+	uint32_t preallocated; /* zero ranges must be punched to release their space */
+	struct frame_request request;
 };
 
 struct table {
-	struct table_head *head;
+	struct table_header *header; /* NULL: not open */
 	_Atomic uint64_t *digests;
-	uint64_t chunks; /* how many digests there is room for */
+	uint64_t chunks; /* capacity of digests */
 	size_t length; /* of the mapping */
-	int fd; /* every user holds a shared flock on it: an unlocked file was left by a crash. -1:
-		   none */
-	char path[256]; /* "": private to this process */
+	int fd; /* holds a shared flock, so an unlocked file is stale; -1 if private */
+	char path[256]; /* "" if private */
 };
 
-/* For a file of SIZE bytes (FRAME_SIZE_UNKNOWN: up to the largest). RUN: the directory that the
- * sessions share, and *ret_token is filled; NULL: private to this process. */
-int table_create(const char *run, const struct frame_request *w, uint64_t size, struct table *ret_t,
-		 char ret_token[FRAME_TOKEN_LEN + 1], struct ferry_error *err);
-int table_open(const char *run, const char *token, struct table *ret_t, struct ferry_error *err);
-/* GONE: remove its file, so that nobody can open it any more. Accepts a table of zeros. */
-void table_close(struct table *t, bool gone);
+/*
+ * Create a table for a file of SIZE bytes, which may be FRAME_SIZE_UNKNOWN. It is stored in RUN_DIR
+ * under RET_TOKEN, or is private to this process if RUN_DIR is NULL.
+ */
+int table_create(const char *run_dir, const struct frame_request *request, uint64_t size,
+		 struct table *ret_table, char ret_token[FRAME_TOKEN_LEN + 1],
+		 struct ferry_error *err);
 
-/* Digest over the digests of a file of SIZE bytes, as big-endian numbers, in the runs that SHARE of
- * SHARES has. -ENODATA if one is missing. */
-int table_digest(const struct table *t, uint64_t size, unsigned int share, unsigned int shares,
-		 uint64_t *ret_digest);
+/* Open a shared table. Fails with -ENOENT if its transfer has ended. */
+int table_open(const char *run_dir, const char *token, struct table *ret_table,
+	       struct ferry_error *err);
+
+/* Accepts a table that is not open. */
+void table_close(struct table *table);
+
+/* Like table_close(), but also unlink the file, so that no further session can join. */
+void table_remove(struct table *table);
+
+/*
+ * Compute the file digest (doc/wire-format.md) over STRIPE, out of STRIPES, of a file of SIZE
+ * bytes. Fails with -ENODATA if a chunk is missing, or -ENOMEM.
+ */
+int table_digest(const struct table *table, uint64_t size, unsigned int stripe,
+		 unsigned int stripes, uint64_t *ret_digest);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The transfer client: parallel streams and retries. */
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,209 +12,227 @@
 #include "lib/util/address.h"
 #include "lib/util/ocf.h"
 
-#define CONNECT_MS 10000
-#define FIRST_MS 5000 /* how long to try if ferryd has never answered */
-#define WORTH (8ULL << 20) /* bytes for which one more connection is opened */
-#define PAUSE_MS 200
-#define PAUSE_MAX_MS 3000
+#define CONNECT_TIMEOUT_MS 10000
+#define FIRST_CONTACT_MS 5000 /* how long to retry if ferryd has never responded */
+#define BYTES_PER_STREAM (8ULL << 20)
+#define BACKOFF_MIN_MS 200
+#define BACKOFF_MAX_MS 3000
 
-static int stop(void *arg)
+static int caller_stop_reason(const struct xfer *xfer)
 {
-	const struct xfer *x = arg;
-	int user = x->opts.stop ? x->opts.stop(x->opts.arg) : 0;
-
-	return user ? user : x->failed ? ECONNABORTED : 0;
+	return xfer->opts.stop ? xfer->opts.stop(xfer->opts.arg) : 0;
 }
 
-int xfer_open(const struct xfer_opts *opts, struct xfer **ret_x, struct ferry_error *err)
+static int stop_reason(void *arg)
 {
-	struct xfer *x = calloc(1, sizeof *x);
+	const struct xfer *xfer = arg;
+	int reason = caller_stop_reason(xfer);
 
-	if (!x)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a transfer");
-	x->opts = *opts;
+	if (reason)
+		return reason;
+	return xfer->failed ? ECONNABORTED : 0;
+}
+
+struct xfer *xfer_new(const struct xfer_opts *opts)
+{
+	struct xfer *xfer = g_new0(struct xfer, 1);
+
+	xfer->opts = *opts;
 	for (int i = 0; i < XFER_STREAMS_MAX; i++)
-		x->lines[i].x = x;
-	*ret_x = x;
-	return 0;
+		xfer->streams[i].xfer = xfer;
+	return xfer;
 }
 
-static void add(struct channel_counts *sum, const struct channel_counts *n)
+static void add_counts(struct channel_counts *sum, const struct channel_counts *counts)
 {
 	for (int i = 0; i < FRAME_TYPES; i++) {
-		sum->frames_in[i] += n->frames_in[i];
-		sum->frames_out[i] += n->frames_out[i];
+		sum->frames_in[i] += counts->frames_in[i];
+		sum->frames_out[i] += counts->frames_out[i];
 	}
-	sum->bytes_in += n->bytes_in;
-	sum->bytes_out += n->bytes_out;
+	sum->bytes_in += counts->bytes_in;
+	sum->bytes_out += counts->bytes_out;
 }
 
-void line_drop(struct line *l)
+void stream_disconnect(struct stream *stream)
 {
-	if (!l->c)
+	if (!stream->channel)
 		return;
-	add(&l->gone, channel_counts(l->c));
-	channel_close(l->c);
-	l->c = NULL;
+	add_counts(&stream->closed_counts, channel_counts(stream->channel));
+	channel_close(stream->channel);
+	stream->channel = NULL;
 }
 
-static void hang_up(struct xfer *x)
+static void disconnect_all(struct xfer *xfer)
 {
 	for (int i = 0; i < XFER_STREAMS_MAX; i++)
-		line_drop(&x->lines[i]);
+		stream_disconnect(&xfer->streams[i]);
 }
 
-void xfer_close(struct xfer *x)
+void xfer_close(struct xfer *xfer)
 {
-	if (!x)
+	if (!xfer)
 		return;
-	hang_up(x);
+	disconnect_all(xfer);
 	for (int i = 0; i < XFER_STREAMS_MAX; i++)
-		buffer_free(&x->lines[i].room);
-	free(x);
+		buffer_free(&xfer->streams[i].buffer);
+	g_free(xfer);
 }
 
-void xfer_counts(const struct xfer *x, struct channel_counts *ret_sum)
+void xfer_counts(const struct xfer *xfer, struct channel_counts *ret_sum)
 {
 	*ret_sum = (struct channel_counts){ .bytes_in = 0 };
 	for (int i = 0; i < XFER_STREAMS_MAX; i++) {
-		add(ret_sum, &x->lines[i].gone);
-		if (x->lines[i].c)
-			add(ret_sum, channel_counts(x->lines[i].c));
+		add_counts(ret_sum, &xfer->streams[i].closed_counts);
+		if (xfer->streams[i].channel)
+			add_counts(ret_sum, channel_counts(xfer->streams[i].channel));
 	}
 }
 
-/* All nodes have the same key, so it proves that one of them answers, but not which. This node
- * itself is refused: a copy on the same node is no copy. */
-static int check_node(const struct xfer_opts *opts, const char *node, struct ferry_error *err)
+/*
+ * The shared key proves that the peer is a cluster node, but not which one. Above all, a file on
+ * the local node must not pass for a replica.
+ */
+static int check_peer_name(const struct xfer_opts *opts, const char *node, struct ferry_error *err)
 {
-	bool named = address_kind(opts->node) !=
-		     ADDRESS_IPV4; /* ferry-xfer accepts no other kind of address as a node */
-
-	if (named ? strcmp(node, opts->node) == 0 : strcmp(node, opts->self) != 0)
-		return 0;
-	if (!named)
+	/* IPv4 is the only kind of address that ferry-xfer accepts as a node name. */
+	if (address_kind(opts->node) == ADDRESS_IPV4) {
+		if (strcmp(node, opts->self) != 0)
+			return 0;
 		return error_set(err, OCF_ERR_GENERIC, ENXIO,
-				 "that is %s, this node: give the other one's address", node);
+				 "address belongs to the local node %s; use the peer's address",
+				 node);
+	}
+	if (strcmp(node, opts->node) == 0)
+		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ENXIO,
-			 "%s answers at %s, not %s: if it is the one that you mean, call it so, "
-			 "and give --address; else correct the address",
-			 node, opts->address, opts->node);
+			 "peer at %s is %s, not %s; correct the address, or use that name with "
+			 "--address",
+			 opts->address, node, opts->node);
 }
 
-static int greet(struct line *l, struct ferry_error *err)
+static int handshake(struct channel *channel, const struct xfer_opts *opts, struct ferry_error *err)
 {
 	struct frame_hello hello = { .lowest = FRAME_VERSION, .highest = FRAME_VERSION };
-	unsigned char body[FRAME_SMALL_MAX];
+	unsigned char body[FRAME_CONTROL_MAX];
 	char node[FRAME_NODE_SIZE];
-	struct frame_head h;
+	struct frame_header header;
 	int r;
 
-	snprintf(hello.node, sizeof hello.node, "%.63s", l->x->opts.self);
-	r = channel_send(l->c, FRAME_HELLO, 0, body, frame_put_hello(body, &hello), err);
-	if (r == 0)
-		r = channel_next(l->c, &h, err);
-	if (r == 0 && (h.type != FRAME_WELCOME || h.arg != FRAME_VERSION))
-		r = error_set(err, OCF_ERR_GENERIC, EPROTO, "the peer answered a hello with %s",
-			      frame_name(h.type));
-	if (r == 0)
-		r = channel_body(l->c, body, h.len, err);
-	if (r == 0)
-		r = frame_get_welcome(body, h.len, node, err);
-	return r < 0 ? r : check_node(&l->x->opts, node, err);
-}
-
-int line_open(struct line *l, struct ferry_error *err)
-{
-	const struct xfer_opts *opts = &l->x->opts;
-	const struct channel_opts co = { .key = opts->key,
-					 .idle_timeout_ms = opts->idle_timeout_ms,
-					 .stall_timeout_ms = opts->stall_timeout_ms,
-					 .deadline = opts->deadline,
-					 .stop = stop,
-					 .arg = l->x };
-	int fd = -1, r = l->room.chunk ? 0 : buffer_init(&l->room, err);
-
-	if (r < 0 || l->c)
-		return r;
-	r = connect_to(opts->address, opts->port, CONNECT_MS, opts->deadline, &fd, err);
+	g_strlcpy(hello.node, opts->self, sizeof hello.node);
+	r = channel_send(channel, FRAME_HELLO, 0, body, frame_encode_hello(body, &hello), err);
 	if (r < 0)
 		return r;
-	r = channel_open(fd, &co, &l->c, err);
+
+	r = channel_recv_header(channel, &header, err);
+	if (r < 0)
+		return r;
+	if (header.type != FRAME_WELCOME || header.arg != FRAME_VERSION)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s in reply to HELLO",
+				 frame_name(header.type));
+	r = channel_recv_body(channel, body, header.len, err);
+	if (r < 0)
+		return r;
+	r = frame_decode_welcome(body, header.len, node, err);
+	if (r < 0)
+		return r;
+	return check_peer_name(opts, node, err);
+}
+
+int stream_connect(struct stream *stream, struct ferry_error *err)
+{
+	const struct xfer_opts *opts = &stream->xfer->opts;
+	const struct channel_opts channel_opts = {
+		.key = opts->key,
+		.idle_timeout_ms = opts->idle_timeout_ms,
+		.stall_timeout_ms = opts->stall_timeout_ms,
+		.deadline = opts->deadline,
+		.stop = stop_reason,
+		.arg = stream->xfer,
+	};
+	int fd = -1;
+	int r = stream->buffer.chunk ? 0 : buffer_init(&stream->buffer, err);
+
+	if (r < 0 || stream->channel)
+		return r;
+	r = connect_to(opts->address, opts->port, CONNECT_TIMEOUT_MS, opts->deadline, &fd, err);
+	if (r < 0)
+		return r;
+	r = channel_open(fd, &channel_opts, &stream->channel, err);
 	if (r == 0)
-		r = greet(l, err);
-	l->turned_away = r == -ECONNRESET;
+		r = handshake(stream->channel, opts, err);
+	stream->rejected = r == -ECONNRESET;
 	return r;
 }
 
-/* ---- several at once ---- */
-
-struct part {
-	struct line *line;
-	int i;
-	int (*fn)(struct line *l, int i, void *arg, struct ferry_error *e);
+struct stream_task {
+	struct stream *stream;
+	int index;
+	stream_fn fn;
 	void *arg;
 };
 
-static void *run_part(void *arg)
+static void *run_task(void *arg)
 {
-	struct part *p = arg;
+	const struct stream_task *task = arg;
+	struct stream *stream = task->stream;
 
-	error_clear(&p->line->e);
-	p->line->r = p->fn(p->line, p->i, p->arg, &p->line->e);
-	if (p->line->r < 0)
-		p->line->x->failed = true;
+	error_clear(&stream->error);
+	stream->result = task->fn(stream, task->index, task->arg, &stream->error);
+	if (stream->result < 0)
+		stream->xfer->failed = true;
 	return NULL;
 }
 
-int lines_for(const struct xfer *x, uint64_t size)
+int streams_for_size(const struct xfer *xfer, uint64_t size)
 {
-	uint64_t worth = size == FRAME_SIZE_UNKNOWN ? XFER_STREAMS_MAX : size / WORTH + 1;
-
-	return worth < (uint64_t)x->opts.streams ? (int)worth : x->opts.streams;
+	if (size == FRAME_SIZE_UNKNOWN)
+		return xfer->opts.streams;
+	return (int)MIN(size / BYTES_PER_STREAM + 1, (uint64_t)xfer->opts.streams);
 }
 
-int lines_run(struct xfer *x, int n,
-	      int (*fn)(struct line *l, int i, void *arg, struct ferry_error *err), void *arg,
-	      struct ferry_error *err)
+int streams_run(struct xfer *xfer, int count, stream_fn fn, void *arg, struct ferry_error *err)
 {
-	struct part parts[XFER_STREAMS_MAX];
-	const struct line *cause = NULL;
+	struct stream_task tasks[XFER_STREAMS_MAX];
+	struct stream *streams = xfer->streams;
+	const struct stream *failed = NULL;
 	int started = 1;
 
-	x->failed = false;
-	for (int i = 0; i < n; i++)
-		parts[i] = (struct part){ &x->lines[i], i, fn, arg };
-	for (; started < n; started++)
-		if (pthread_create(&x->lines[started].thread, NULL, run_part, &parts[started]) != 0)
+	xfer->failed = false;
+	for (int i = 0; i < count; i++)
+		tasks[i] = (struct stream_task){ &streams[i], i, fn, arg };
+	for (; started < count; started++)
+		if (pthread_create(&streams[started].thread, NULL, run_task, &tasks[started]) != 0)
 			break;
-	if (started < n) {
-		x->failed = true;
-		x->lines[0].r = error_set(&x->lines[0].e, OCF_ERR_GENERIC, EAGAIN,
-					  "no thread for another connection");
+	if (started < count) {
+		xfer->failed = true;
+		streams[0].result = error_set(&streams[0].error, OCF_ERR_GENERIC, EAGAIN,
+					      "cannot create a thread for another stream");
 	} else {
-		run_part(&parts[0]);
+		run_task(&tasks[0]);
 	}
 	for (int i = 1; i < started; i++)
-		pthread_join(x->lines[i].thread, NULL);
-	/* A connection that was stopped because another one failed (ECONNABORTED) does not know the
-	 * cause. */
+		pthread_join(streams[i].thread, NULL);
+
+	/* ECONNABORTED is only a consequence of another stream's failure. */
 	for (int i = 0; i < started; i++)
-		if (x->lines[i].r < 0 && (!cause || cause->r == -ECONNABORTED))
-			cause = &x->lines[i];
-	return cause ? error_set(err, cause->e.code, -cause->r, "%s", cause->e.text) : 0;
+		if (streams[i].result < 0 && (!failed || failed->result == -ECONNABORTED))
+			failed = &streams[i];
+	if (!failed)
+		return 0;
+	return error_set(err, failed->error.code, -failed->result, "%s", failed->error.text);
 }
 
-/* ---- trying again ---- */
-
-/* Whether trying again makes sense: a broken connection or a restarted ferryd may come back. An
- * error that the peer has sent is final, unless it means "later". */
-static bool may_pass(const struct xfer *x, int r)
+/*
+ * Network errors and restarts of ferryd are transient. An error reported by the peer is final,
+ * unless it means "try later".
+ */
+static bool is_transient(const struct xfer *xfer, int r)
 {
-	bool said = false;
+	bool remote = false;
 
 	for (int i = 0; i < XFER_STREAMS_MAX; i++)
-		said = said || (x->lines[i].c && channel_error_is_remote(x->lines[i].c));
+		remote = remote || (xfer->streams[i].channel &&
+				    channel_error_is_remote(xfer->streams[i].channel));
 	switch (-r) {
 	case EBUSY:
 	case ESHUTDOWN:
@@ -227,51 +247,78 @@ static bool may_pass(const struct xfer *x, int r)
 	case ENETDOWN:
 	case EHOSTDOWN:
 	case EPIPE:
-		return !said;
+		return !remote;
 	default:
 		return false;
 	}
 }
 
-int xfer_try(struct xfer *x, int (*try)(struct xfer *x, void *arg, struct ferry_error *err),
-	     void *arg, struct xfer_progress *p, struct ferry_error *err)
+static void update_peer_seen(struct xfer *xfer)
 {
-	struct ferry_deadline first = deadline_min(x->opts.deadline, FIRST_MS),
-			      idle = x->opts.deadline;
-	uint64_t far = 0;
+	for (int i = 0; i < XFER_STREAMS_MAX; i++) {
+		const struct stream *stream = &xfer->streams[i];
 
-	if (x->opts.stall_timeout_ms)
-		idle = deadline_min(x->opts.deadline, x->opts.stall_timeout_ms);
-	for (int64_t pause = PAUSE_MS;;
-	     pause = pause * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause * 2) {
-		struct ferry_error why = FERRY_ERROR_INIT;
-		int r, user;
+		if (stream->rejected ||
+		    (stream->channel &&
+		     channel_counts(stream->channel)->frames_in[FRAME_WELCOME] > 0))
+			xfer->peer_seen = true;
+	}
+}
 
-		x->failed = false;
-		r = try(x, arg, &why);
+/* Notify the sessions that are still waiting for data. */
+static void cancel_all(struct xfer *xfer, const struct ferry_error *cause)
+{
+	for (int i = 0; i < XFER_STREAMS_MAX; i++) {
+		struct channel *channel = xfer->streams[i].channel;
+
+		if (channel && !channel_error_is_remote(channel))
+			channel_abort(channel, FRAME_CANCEL, cause);
+	}
+}
+
+static struct ferry_deadline stall_deadline(const struct xfer_opts *opts)
+{
+	if (!opts->stall_timeout_ms)
+		return opts->deadline;
+	return deadline_min(opts->deadline, opts->stall_timeout_ms);
+}
+
+int xfer_retry(struct xfer *xfer, xfer_attempt_fn attempt, void *arg,
+	       struct xfer_progress *progress, struct ferry_error *err)
+{
+	const struct xfer_opts *opts = &xfer->opts;
+	const struct ferry_deadline first_contact = deadline_min(opts->deadline, FIRST_CONTACT_MS);
+	struct ferry_deadline stall = stall_deadline(opts);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int64_t backoff_ms = BACKOFF_MIN_MS;
+	uint64_t max_done = 0;
+	int r;
+
+	for (;;) {
+		xfer->failed = false;
+		r = attempt(xfer, arg, &cause);
 		if (r == 0)
 			return 0;
-		for (int i = 0; i < XFER_STREAMS_MAX; i++)
-			x->met = x->met || x->lines[i].turned_away ||
-				 (x->lines[i].c &&
-				  channel_counts(x->lines[i].c)->frames_in[FRAME_WELCOME] > 0);
-		user = x->opts.stop ? x->opts.stop(x->opts.arg) : 0;
-		if (x->opts.stall_timeout_ms && p->done > far) {
-			far = p->done;
-			idle = deadline_min(x->opts.deadline, x->opts.stall_timeout_ms);
+
+		update_peer_seen(xfer);
+		if (progress->done > max_done) {
+			max_done = progress->done;
+			stall = stall_deadline(opts);
 		}
-		if (user || !may_pass(x, r) || deadline_passed(x->met ? idle : first)) {
-			/* Tell the peers that wait for more that none will come. */
-			for (int i = 0; i < XFER_STREAMS_MAX; i++)
-				if (x->lines[i].c && r != -ECONNRESET &&
-				    !channel_error_is_remote(x->lines[i].c))
-					channel_abort(x->lines[i].c, FRAME_CANCEL, &why);
-			hang_up(x);
-			error_context(&why, "%s", x->opts.node);
-			return error_set(err, why.code, -r, "%s", why.text);
-		}
-		hang_up(x);
-		p->tries++;
-		deadline_sleep(x->opts.deadline, pause);
+		if (caller_stop_reason(xfer) || !is_transient(xfer, r) ||
+		    deadline_passed(xfer->peer_seen ? stall : first_contact))
+			break;
+
+		disconnect_all(xfer);
+		error_clear(&cause);
+		progress->retries++;
+		deadline_sleep(opts->deadline, backoff_ms);
+		backoff_ms = MIN(2 * backoff_ms, BACKOFF_MAX_MS);
 	}
+
+	if (r != -ECONNRESET)
+		cancel_all(xfer, &cause);
+	disconnect_all(xfer);
+	error_context(&cause, "%s", opts->node);
+	return error_set(err, cause.code, -r, "%s", cause.text);
 }

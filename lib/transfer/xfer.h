@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The client of ferryd: sends files to a node, and fetches them. It uses several connections at
- * once, which stay open from one file to the next. After a failure it tries again until the
- * deadline, and continues from what the receiver already has.
+ * The client side of doc/wire-format.md. It uses parallel connections (streams), which stay open
+ * between files. After a transient failure it reconnects and resumes, until the deadline.
  */
 #pragma once
 
@@ -18,44 +17,51 @@
 #define XFER_STREAMS_MAX 16
 
 struct xfer_opts {
-	const char *self; /* this node's name */
-	const char *node; /* the peer's name: any other node that answers is refused. With an
-			   * address, any node but this one may answer */
-	const char *address, *port; /* where its ferryd listens */
-	const struct transfer_key *key; /* NULL: plain */
+	const char *self; /* local node name */
+	const char *node; /* expected peer name; an IPv4 address accepts any node but self */
+	const char *address, *port; /* of the peer's ferryd */
+	const struct transfer_key *key; /* NULL: no TLS */
 	int streams; /* 1 to XFER_STREAMS_MAX */
-	uint64_t rate; /* bytes a second; 0: no limit */
-	enum compress_mode squeeze;
+	uint64_t rate; /* bytes per second; 0: no limit */
+	enum compress_mode compress;
 	int64_t idle_timeout_ms; /* 0: 60 s */
-	int64_t stall_timeout_ms; /* give up after this long without progress, however often it was
-				tried; 0: at the deadline */
+	int64_t stall_timeout_ms; /* time without progress, across retries; 0: no limit */
 	struct ferry_deadline deadline;
-	int (*stop)(void *arg); /* an errno when the user wants it to end, else 0 */
+	int (*stop)(void *arg); /* optional; returns a positive errno to cancel, or 0 */
 	void *arg;
 };
 
-/* Progress, for display: written by the transfer's threads. */
+/* Updated by the transfer's threads, for display. */
 struct xfer_progress {
 	_Atomic uint64_t size; /* of the file; FRAME_SIZE_UNKNOWN while it grows */
-	_Atomic uint64_t done; /* bytes of it that are done, sent or not */
-	_Atomic uint64_t kept; /* bytes that the receiver had already */
-	_Atomic unsigned int tries; /* connections that broke */
+	_Atomic uint64_t done; /* bytes processed, whether sent or skipped */
+	_Atomic uint64_t kept; /* bytes that the receiver already had */
+	_Atomic unsigned int retries;
 };
 
 struct xfer;
-int xfer_open(const struct xfer_opts *opts, struct xfer **ret_x, struct ferry_error *err);
-void xfer_close(struct xfer *x); /* accepts NULL */
 
-/* Send S as W says (area, name, store; the rest is filled here). A checkpoint that the peer already
- * has counts as sent, because its id identifies it. */
-int xfer_put(struct xfer *x, struct source *s, const struct frame_request *w,
-	     struct xfer_progress *p, struct ferry_error *err);
-/* Fetch what W names to the place TO. */
-int xfer_get(struct xfer *x, const struct frame_request *w, const struct destination *to,
-	     struct xfer_progress *p, struct ferry_error *err);
-/* Call EACH for every file that W names: itself, or those below a directory. */
-int xfer_list(struct xfer *x, const struct frame_request *w,
-	      int (*each)(void *arg, const char *name, uint64_t size, struct ferry_error *err),
+/* Does not connect yet. Copies OPTS, but not the strings and the key that it points to. */
+struct xfer *xfer_new(const struct xfer_opts *opts);
+
+/* Accepts NULL. */
+void xfer_close(struct xfer *xfer);
+
+/*
+ * Send SOURCE to the area, name and store in REQUEST. Succeeds if the peer already has the
+ * checkpoint, because its id identifies its content.
+ */
+int xfer_put(struct xfer *xfer, struct source *source, const struct frame_request *request,
+	     struct xfer_progress *progress, struct ferry_error *err);
+
+/* Fetch the file named in REQUEST to DEST. */
+int xfer_get(struct xfer *xfer, const struct frame_request *request, const struct destination *dest,
+	     struct xfer_progress *progress, struct ferry_error *err);
+
+/* Invoke CALLBACK for the file named in REQUEST, or for every file below that directory. */
+int xfer_list(struct xfer *xfer, const struct frame_request *request,
+	      int (*callback)(void *arg, const char *name, uint64_t size, struct ferry_error *err),
 	      void *arg, struct ferry_error *err);
-/* Of all connections so far. */
-void xfer_counts(const struct xfer *x, struct channel_counts *ret_sum);
+
+/* Totals over all connections, including closed ones. */
+void xfer_counts(const struct xfer *xfer, struct channel_counts *ret_sum);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Fetches one file, and lists files. */
+/* The client side of GET and LIST. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,162 +9,219 @@
 #include "lib/transfer/xfer_priv.h"
 #include "lib/util/ocf.h"
 
-struct getting {
-	struct frame_request want;
-	const struct destination *to;
+/* The content of a FILE frame. */
+struct remote_file {
+	uint64_t size, identity;
+};
+
+struct download {
+	struct frame_request request;
+	const struct destination *dest;
 	struct xfer_progress *progress;
 	struct table table;
 	struct sink sink;
-	uint64_t size, identity; /* as the first connection was told */
-	int shares, state; /* the state is the first connection's */
-	_Atomic bool alone; /* ferryd accepted no other connection */
+	struct remote_file file; /* as reported on the first stream */
+	int state; /* of the first stream */
+	int stripes;
+	_Atomic bool single_stream; /* an additional connection has failed */
 };
 
-/* Ask for a share, and get the size and identity of the file that it belongs to. */
-static int ask_for(struct line *l, const struct getting *g, int i, int *state, uint64_t *ret_size,
-		   uint64_t *ret_identity, struct ferry_error *err)
-{
-	struct frame_request w = g->want;
-	unsigned char body[FRAME_SMALL_MAX];
-	struct frame_head h;
-	int r = line_open(l, err);
-
-	w.share = (uint8_t)i;
-	w.shares = (uint8_t)g->shares;
-	w.amount = l->x->opts.rate;
-	*state = RECEIVER_IDLE;
-	if (r == 0)
-		r = channel_send(l->c, FRAME_GET, 0, body, frame_put_request(body, &w), err);
-	if (r == 0)
-		r = receive_next(l->c, state, &h, err);
-	if (r == 0 && (h.type != FRAME_FILE || h.len != 8 || h.arg > FRAME_SIZE_MAX))
-		r = error_set(err, OCF_ERR_GENERIC, EPROTO, "the peer answered GET with %s",
-			      frame_name(h.type));
-	if (r == 0)
-		r = channel_body(l->c, body, 8, err);
-	if (r < 0)
-		return r;
-	*ret_size = h.arg;
-	*ret_identity = frame_u64(body);
-	return 0;
-}
-
-static int get_part(struct line *l, int i, void *arg, struct ferry_error *err)
-{
-	struct getting *g = arg;
-	uint64_t size = g->size, identity = g->identity, digest;
-	int state = g->state;
-	int r = i == 0 ? 0 : line_open(l, err);
-
-	/* ferryd may have no free session. The other connections cannot take over this share, so
-	 * the next try uses only one. */
-	if (r < 0 && r != -ECONNABORTED)
-		g->alone = true;
-	if (r == 0 && i > 0)
-		r = ask_for(l, g, i, &state, &size, &identity, err);
-	if (r == 0 && (size != g->size || identity != g->identity))
-		r = error_set(err, OCF_ERR_GENERIC, ESTALE,
-			      "%s was replaced while it was fetched: try again", g->want.name);
-	if (r == 0)
-		r = receive_part(l->c, &state, &g->sink, &l->room, &g->progress->done, err);
-	if (r == 0)
-		r = receive_finish(l->c, &state, &size, &digest, err);
-	if (r == 0)
-		r = sink_check(&g->sink, size, digest, (unsigned int)i, (unsigned int)g->shares,
-			       err);
-	return r < 0 ? r : channel_send(l->c, FRAME_DONE, size, NULL, 0, err);
-}
-
-static int get_once(struct xfer *x, void *arg, struct ferry_error *err)
-{
-	struct getting *g = arg;
-	uint64_t had = 0;
-	bool full = false;
-	int r;
-
-	g->progress->done = 0;
-	g->want.resume = destination_partial(g->to) > 0;
-	g->shares = g->alone ? 1 : x->opts.streams;
-	r = ask_for(&x->lines[0], g, 0, &g->state, &g->size, &g->identity, err);
-	if (r == 0)
-		r = destination_begin(g->to, g->want.resume, g->size, g->size, &g->sink.fd, &had,
-				      &full, err);
-	if (r == 0)
-		r = table_create(NULL, &g->want, g->size, &g->table, NULL, err);
-	if (r == 0) {
-		g->progress->size = g->size;
-		g->table.head->fresh = had == 0;
-		g->table.head->full = full;
-		r = lines_run(x, g->shares, get_part, g, err);
-	}
-	if (r == 0)
-		r = destination_commit(g->to, g->sink.fd, g->size, err);
-	table_close(&g->table, false);
-	if (r < 0 && g->sink.fd >= 0)
-		destination_leave(g->to, g->sink.fd, r);
-	if (g->sink.fd >= 0)
-		close(g->sink.fd);
-	g->sink.fd = -1;
-	return r;
-}
-
-int xfer_get(struct xfer *x, const struct frame_request *w, const struct destination *to,
-	     struct xfer_progress *p, struct ferry_error *err)
-{
-	struct getting g = { .want = *w, .to = to, .progress = p, .sink = { .fd = -1 } };
-
-	g.sink.table = &g.table;
-	return xfer_try(x, get_once, &g, p, err);
-}
-
-/* ---- what there is ---- */
-
 struct listing {
-	const struct frame_request *want;
-	int (*each)(void *arg, const char *name, uint64_t size, struct ferry_error *e);
+	const struct frame_request *request;
+	int (*callback)(void *arg, const char *name, uint64_t size, struct ferry_error *err);
 	void *arg;
 };
 
-static int list_once(struct xfer *x, void *arg, struct ferry_error *err)
+static int request_stripe(struct stream *stream, const struct download *download, int stripe,
+			  int *state, struct remote_file *ret_file, struct ferry_error *err)
 {
-	const struct listing *a = arg;
-	unsigned char body[FRAME_SMALL_MAX];
-	struct channel *channel;
-	int r = line_open(&x->lines[0], err);
+	struct frame_request request = download->request;
+	struct channel *channel = stream->channel;
+	unsigned char body[FRAME_CONTROL_MAX];
+	struct frame_header header;
+	int r;
 
+	request.stripe = (uint8_t)stripe;
+	request.stripes = (uint8_t)download->stripes;
+	request.amount = stream->xfer->opts.rate;
+	r = channel_send(channel, FRAME_GET, 0, body, frame_encode_request(body, &request), err);
 	if (r < 0)
 		return r;
-	channel = x->lines[0].c;
-	r = channel_send(channel, FRAME_LIST, 0, body, frame_put_request(body, a->want), err);
-	while (r == 0) {
-		struct frame_head h;
 
-		r = channel_next(channel, &h, err);
-		if (r == 0 && h.type == FRAME_DONE)
-			return 0;
-		if (r == 0 && (h.type != FRAME_ENTRY || h.len >= FRAME_NAME_SIZE))
-			r = error_set(err, OCF_ERR_GENERIC, EPROTO,
-				      "the peer answered LIST with %s", frame_name(h.type));
-		if (r == 0)
-			r = channel_body(channel, body, h.len, err);
+	*state = RECEIVER_IDLE;
+	r = receive_next(channel, state, &header, err);
+	if (r < 0)
+		return r;
+	if (header.type != FRAME_FILE || header.len != 8 || header.arg > FRAME_SIZE_MAX)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s in reply to GET",
+				 frame_name(header.type));
+	r = channel_recv_body(channel, body, 8, err);
+	if (r < 0)
+		return r;
+	*ret_file = (struct remote_file){ header.arg, frame_decode_u64(body) };
+	return 0;
+}
+
+static int start_extra_stream(struct stream *stream, struct download *download, int stripe,
+			      int *state, struct ferry_error *err)
+{
+	struct remote_file file = { 0 };
+	int r = stream_connect(stream, err);
+
+	if (r < 0) {
+		/*
+		 * ferryd may be at its session limit. Other streams cannot take over this stripe,
+		 * so use only one in the next attempt.
+		 */
+		if (r != -ECONNABORTED)
+			download->single_stream = true;
+		return r;
+	}
+	r = request_stripe(stream, download, stripe, state, &file, err);
+	if (r < 0)
+		return r;
+	if (file.size != download->file.size || file.identity != download->file.identity)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s was replaced during the transfer; try again",
+				 download->request.name);
+	return 0;
+}
+
+static int receive_stripe(struct stream *stream, int stripe, void *arg, struct ferry_error *err)
+{
+	struct download *download = arg;
+	int state = download->state;
+	uint64_t size, digest;
+	int r;
+
+	if (stripe > 0) {
+		r = start_extra_stream(stream, download, stripe, &state, err);
 		if (r < 0)
 			return r;
-		body[h.len] = '\0';
-		/* The name becomes part of a path here. */
-		if (strlen((char *)body) != h.len || !frame_path_valid((char *)body))
-			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-					 "the peer told a name that is none");
-		r = a->each(a->arg, (char *)body, h.arg, err);
 	}
+	r = receive_chunks(stream->channel, &state, &download->sink, &stream->buffer,
+			   &download->progress->done, err);
+	if (r < 0)
+		return r;
+	r = receive_finish(stream->channel, &state, &size, &digest, err);
+	if (r < 0)
+		return r;
+	r = sink_verify(&download->sink, size, digest, (unsigned int)stripe,
+			(unsigned int)download->stripes, err);
+	if (r < 0)
+		return r;
+	return channel_send(stream->channel, FRAME_DONE, size, NULL, 0, err);
+}
+
+static int receive_file(struct xfer *xfer, struct download *download, struct ferry_error *err)
+{
+	uint64_t size = download->file.size, existing = 0;
+	bool preallocated = false;
+	int r;
+
+	r = destination_begin(download->dest, download->request.resume, size, size,
+			      &download->sink.fd, &existing, &preallocated, err);
+	if (r < 0)
+		return r;
+	r = table_create(NULL, &download->request, size, &download->table, NULL, err);
+	if (r < 0)
+		return r;
+	download->progress->size = size;
+	download->table.header->was_empty = existing == 0;
+	download->table.header->preallocated = preallocated;
+
+	r = streams_run(xfer, download->stripes, receive_stripe, download, err);
+	if (r < 0)
+		return r;
+	return destination_commit(download->dest, download->sink.fd, size, err);
+}
+
+static int attempt_get(struct xfer *xfer, void *arg, struct ferry_error *err)
+{
+	struct download *download = arg;
+	int r;
+
+	download->progress->done = 0;
+	download->request.resume = destination_partial_size(download->dest) > 0;
+	download->stripes = download->single_stream ? 1 : xfer->opts.streams;
+	r = stream_connect(&xfer->streams[0], err);
+	if (r < 0)
+		return r;
+	r = request_stripe(&xfer->streams[0], download, 0, &download->state, &download->file, err);
+	if (r < 0)
+		return r;
+
+	r = receive_file(xfer, download, err);
+	table_close(&download->table);
+	if (r < 0 && download->sink.fd >= 0)
+		destination_abort(download->dest, download->sink.fd, r);
+	sink_close(&download->sink);
 	return r;
 }
 
-int xfer_list(struct xfer *x, const struct frame_request *w,
-	      int (*each)(void *arg, const char *name, uint64_t size, struct ferry_error *err),
+int xfer_get(struct xfer *xfer, const struct frame_request *request, const struct destination *dest,
+	     struct xfer_progress *progress, struct ferry_error *err)
+{
+	struct download download = { .request = *request, .dest = dest, .progress = progress };
+
+	download.sink = (struct sink){ .fd = -1, .table = &download.table };
+	return xfer_retry(xfer, attempt_get, &download, progress, err);
+}
+
+static int handle_entry(struct channel *channel, const struct frame_header *header,
+			const struct listing *listing, struct ferry_error *err)
+{
+	char name[FRAME_NAME_SIZE];
+	int r;
+
+	if (header->type != FRAME_ENTRY || header->len >= sizeof name)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "unexpected %s in reply to LIST",
+				 frame_name(header->type));
+	r = channel_recv_body(channel, name, header->len, err);
+	if (r < 0)
+		return r;
+	name[header->len] = '\0';
+
+	/* The name becomes part of a local path. */
+	if (strlen(name) != header->len || !frame_path_valid(name))
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer listed an invalid name");
+	return listing->callback(listing->arg, name, header->arg, err);
+}
+
+static int attempt_list(struct xfer *xfer, void *arg, struct ferry_error *err)
+{
+	const struct listing *listing = arg;
+	struct stream *stream = &xfer->streams[0];
+	unsigned char body[FRAME_CONTROL_MAX];
+	int r = stream_connect(stream, err);
+
+	if (r < 0)
+		return r;
+	r = channel_send(stream->channel, FRAME_LIST, 0, body,
+			 frame_encode_request(body, listing->request), err);
+	if (r < 0)
+		return r;
+
+	for (;;) {
+		struct frame_header header;
+
+		r = channel_recv_header(stream->channel, &header, err);
+		if (r < 0)
+			return r;
+		if (header.type == FRAME_DONE)
+			return 0;
+		r = handle_entry(stream->channel, &header, listing, err);
+		if (r != 0)
+			return r;
+	}
+}
+
+int xfer_list(struct xfer *xfer, const struct frame_request *request,
+	      int (*callback)(void *arg, const char *name, uint64_t size, struct ferry_error *err),
 	      void *arg, struct ferry_error *err)
 {
-	struct listing a = { w, each, arg };
-	struct xfer_progress p = { .size = 0 };
+	struct listing listing = { request, callback, arg };
+	struct xfer_progress progress = { .size = 0 };
 
-	return xfer_try(x, list_once, &a, &p, err);
+	return xfer_retry(xfer, attempt_list, &listing, &progress, err);
 }

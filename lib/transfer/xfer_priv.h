@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What xfer.c (connections, trying again), xfer_put.c and xfer_get.c share. */
+/* Streams and retries (xfer.c), for use by xfer_put.c and xfer_get.c. */
 #pragma once
 
 #include <pthread.h>
@@ -7,36 +7,42 @@
 #include "lib/transfer/buffer.h"
 #include "lib/transfer/xfer.h"
 
-/* One connection; used by one thread at a time. */
-struct line {
-	struct xfer *x;
-	struct channel *c; /* NULL: not connected */
-	struct channel_counts gone; /* totals of its earlier connections */
-	struct buffer room;
+/* One of the parallel connections. Only one thread may use it at a time. */
+struct stream {
+	struct xfer *xfer;
+	struct channel *channel; /* NULL: not connected */
+	struct channel_counts closed_counts; /* totals of earlier channels */
+	struct buffer buffer;
 	pthread_t thread;
-	struct ferry_error e; /* of its part of the file */
-	int r;
-	bool turned_away; /* the peer accepted the connection and closed it at once, as ferryd does
-			     when it has no free session */
+	int result; /* of the last stream_fn */
+	struct ferry_error error;
+	bool rejected; /* closed during the handshake, as by a ferryd at its session limit */
 };
 
 struct xfer {
 	struct xfer_opts opts;
-	struct line lines[XFER_STREAMS_MAX];
-	_Atomic bool failed; /* a connection has failed: the others stop */
-	bool met; /* ferryd has answered, or turned us away, once */
+	struct stream streams[XFER_STREAMS_MAX];
+	_Atomic bool failed; /* one stream failed, so the others must stop */
+	bool peer_seen; /* ferryd has accepted or rejected at least one connection */
 };
 
-/* Allocate the buffers, connect and greet, unless that is done already. */
-int line_open(struct line *l, struct ferry_error *err);
-void line_drop(struct line *l);
-/* Run FN for N lines at once, the first in this thread, each with ARG. If one fails, the others
- * stop, and the cause is returned; xfer_try() closes the lines. */
-int lines_run(struct xfer *x, int n,
-	      int (*fn)(struct line *l, int i, void *arg, struct ferry_error *err), void *arg,
-	      struct ferry_error *err);
-/* How many connections pay off for SIZE bytes. */
-int lines_for(const struct xfer *x, uint64_t size);
-/* Repeat TRY as long as its failure may be temporary. */
-int xfer_try(struct xfer *x, int (*try)(struct xfer *x, void *arg, struct ferry_error *err),
-	     void *arg, struct xfer_progress *p, struct ferry_error *err);
+typedef int (*stream_fn)(struct stream *stream, int index, void *arg, struct ferry_error *err);
+typedef int (*xfer_attempt_fn)(struct xfer *xfer, void *arg, struct ferry_error *err);
+
+/* Allocate buffers, connect and perform the handshake, unless already connected. */
+int stream_connect(struct stream *stream, struct ferry_error *err);
+
+void stream_disconnect(struct stream *stream);
+
+/*
+ * Run FN on COUNT streams in parallel, the first in the calling thread. If one fails, stop the
+ * others and return its error. Disconnecting is left to xfer_retry().
+ */
+int streams_run(struct xfer *xfer, int count, stream_fn fn, void *arg, struct ferry_error *err);
+
+/* The number of streams worth opening for SIZE bytes. */
+int streams_for_size(const struct xfer *xfer, uint64_t size);
+
+/* Repeat ATTEMPT, with exponential backoff, while it fails with a transient error. */
+int xfer_retry(struct xfer *xfer, xfer_attempt_fn attempt, void *arg,
+	       struct xfer_progress *progress, struct ferry_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Send one file. */
+/* The client side of PUT and JOIN. */
 #include <errno.h>
 #include <string.h>
 
@@ -8,114 +8,125 @@
 #include "lib/transfer/xfer_priv.h"
 #include "lib/util/ocf.h"
 
-struct putting {
+struct upload {
 	struct source *source;
-	struct frame_request want;
+	struct frame_request request;
 	struct xfer_progress *progress;
 	struct table table;
-	struct ratelimit pace;
-	struct work work;
-	int state; /* of the first connection */
+	struct ratelimit ratelimit;
+	struct send_job job;
+	int state; /* of the first stream */
 	char token[FRAME_TOKEN_LEN];
 };
 
-static int offer(struct xfer *x, struct putting *p, struct ferry_error *err)
+static int send_put(struct xfer *xfer, struct upload *upload, struct ferry_error *err)
 {
-	unsigned char body[FRAME_SMALL_MAX];
-	struct channel *channel;
-	struct frame_head h;
-	int r = line_open(&x->lines[0], err);
+	struct stream *stream = &xfer->streams[0];
+	unsigned char body[FRAME_CONTROL_MAX];
+	struct frame_header header;
+	int r = stream_connect(stream, err);
 
 	if (r < 0)
 		return r;
-	channel = x->lines[0].c;
-	p->state = SENDER_IDLE;
-	r = send_step(channel, &p->state, FRAME_PUT, source_size(p->source), body,
-		      frame_put_request(body, &p->want), err);
-	if (r == 0)
-		r = send_await(channel, &p->state, FRAME_READY, &h, err);
-	if (r == 0 && h.len != sizeof p->token)
-		r = error_set(err, OCF_ERR_GENERIC, EBADMSG,
-			      "the peer is ready, but gave no token");
+	upload->state = SENDER_IDLE;
+	r = send_frame(stream->channel, &upload->state, FRAME_PUT, source_size(upload->source),
+		       body, frame_encode_request(body, &upload->request), err);
 	if (r < 0)
 		return r;
-	p->work.ask = h.arg > 0;
-	return channel_body(channel, p->token, sizeof p->token, err);
+
+	r = send_await(stream->channel, &upload->state, FRAME_READY, &header, err);
+	if (r < 0)
+		return r;
+	if (header.len != sizeof upload->token)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "peer sent READY without a token");
+	upload->job.resume = header.arg > 0;
+	return channel_recv_body(stream->channel, upload->token, sizeof upload->token, err);
 }
 
-static int put_part(struct line *l, int i, void *arg, struct ferry_error *err)
+static int send_join(struct stream *stream, const char *token, int *state)
 {
-	struct putting *p = arg;
-	struct ferry_error none = FERRY_ERROR_INIT;
+	struct frame_header header;
+	int r = stream_connect(stream, NULL);
+
+	if (r < 0)
+		return r;
+	r = send_frame(stream->channel, state, FRAME_JOIN, 0, token, FRAME_TOKEN_LEN, NULL);
+	if (r < 0)
+		return r;
+	return send_await(stream->channel, state, FRAME_READY, &header, NULL);
+}
+
+static int send_on_stream(struct stream *stream, int index, void *arg, struct ferry_error *err)
+{
+	struct upload *upload = arg;
 	int state = SENDER_IDLE;
-	struct frame_head h;
-	int r;
 
-	if (i == 0)
-		return send_part(l->c, &p->state, &p->work, &l->room, err);
-	r = line_open(l, &none);
-	if (r == 0)
-		r = send_step(l->c, &state, FRAME_JOIN, 0, p->token, sizeof p->token, &none);
-	if (r == 0)
-		r = send_await(l->c, &state, FRAME_READY, &h, &none);
-	if (r == 0)
-		return send_part(l->c, &state, &p->work, &l->room, err);
-	/* ferryd may have no free session: then the other connections send this one's part. */
-	line_drop(l);
-	return 0;
+	if (index > 0 && send_join(stream, upload->token, &state) < 0) {
+		/* ferryd may be at its session limit. The other streams send all chunks. */
+		stream_disconnect(stream);
+		return 0;
+	}
+	return send_chunks(stream->channel, index == 0 ? &upload->state : &state, &upload->job,
+			   &stream->buffer, err);
 }
 
-static int put_once(struct xfer *x, void *arg, struct ferry_error *err)
+static int attempt_put(struct xfer *xfer, void *arg, struct ferry_error *err)
 {
-	struct putting *p = arg;
-	uint64_t size = source_size(p->source), digest;
+	struct upload *upload = arg;
+	uint64_t size = source_size(upload->source), digest;
 	int r;
 
-	p->work = (struct work){ .source = p->source,
-				 .table = &p->table,
-				 .shares = 1,
-				 .squeeze = x->opts.squeeze,
-				 .pace = &p->pace,
-				 .done = &p->progress->done,
-				 .kept = &p->progress->kept };
-	p->progress->done = 0;
-	p->progress->kept = 0;
-	r = offer(x, p, err);
-	if (r == 0)
-		r = lines_run(x, lines_for(x, size), put_part, p, err);
-	if (r == 0)
-		r = source_unchanged(p->source, err);
+	upload->job = (struct send_job){
+		.source = upload->source,
+		.table = &upload->table,
+		.stripes = 1,
+		.compress = xfer->opts.compress,
+		.ratelimit = &upload->ratelimit,
+		.done = &upload->progress->done,
+		.kept = &upload->progress->kept,
+	};
+	upload->progress->done = 0;
+	upload->progress->kept = 0;
+	r = send_put(xfer, upload, err);
 	if (r < 0)
 		return r;
-	size = source_size(p->source);
-	p->progress->size = size;
-	if (table_digest(&p->table, size, 0, 1, &digest) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "a part of %s was forgotten",
-				 p->source->path);
-	return send_finish(x->lines[0].c, &p->state, size, digest, err);
+	r = streams_run(xfer, streams_for_size(xfer, size), send_on_stream, upload, err);
+	if (r < 0)
+		return r;
+	r = source_check_unchanged(upload->source, err);
+	if (r < 0)
+		return r;
+	size = source_size(upload->source);
+	upload->progress->size = size;
+	if (table_digest(&upload->table, size, 0, 1, &digest) < 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: some chunks were not sent",
+				 upload->source->path);
+	return send_finish(xfer->streams[0].channel, &upload->state, size, digest, err);
 }
 
-int xfer_put(struct xfer *x, struct source *s, const struct frame_request *w,
+int xfer_put(struct xfer *xfer, struct source *source, const struct frame_request *request,
 	     struct xfer_progress *progress, struct ferry_error *err)
 {
-	struct putting p = { .source = s,
-			     .want = *w,
-			     .progress = progress,
-			     .pace = { .rate = x->opts.rate } };
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct upload upload = {
+		.source = source,
+		.request = *request,
+		.progress = progress,
+		.ratelimit = { .rate = xfer->opts.rate },
+	};
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
-	p.want.resume = true;
-	p.want.share = 0;
-	p.want.shares = 1;
-	p.want.amount = source_amount(s);
-	progress->size = source_size(s);
-	r = table_create(NULL, &p.want, source_size(s), &p.table, NULL, err);
+	upload.request.resume = true;
+	upload.request.stripe = 0;
+	upload.request.stripes = 1;
+	upload.request.amount = source_space_needed(source);
+	progress->size = source_size(source);
+	r = table_create(NULL, &upload.request, source_size(source), &upload.table, NULL, err);
 	if (r < 0)
 		return r;
-	r = xfer_try(x, put_once, &p, progress, &why);
-	table_close(&p.table, false);
-	if (r == -EEXIST && w->area == AREA_CHECKPOINT)
+	r = xfer_retry(xfer, attempt_put, &upload, progress, &cause);
+	table_close(&upload.table);
+	if (r == -EEXIST && request->area == AREA_CHECKPOINT)
 		return 0;
-	return r < 0 ? error_set(err, why.code, -r, "%s", why.text) : 0;
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
 }

@@ -20,8 +20,8 @@ says 5 err "^error: stores: /dev/null/x: Not a directory" validate --level 10 --
 says 6 err "${reason}--port \"0\": expected an integer from 1" start --port 0
 says 6 err "${reason}--address \"node1\": give an IPv4 or IPv6 address" start --address node1
 says 6 err "${reason}--stores \"x\": expected up to 16 absolute paths" start --stores x
-says 5 err "${reason}there is no key /nowhere/key: make one with corosync-keygen.*the agent's parameter key" start --key /nowhere/key
-says 5 err "${reason}there is no key /nowhere/key" validate --level 10 --key /nowhere/key
+says 5 err "${reason}key /nowhere/key not found; .*corosync-keygen.*the key parameter" start --key /nowhere/key
+says 5 err "${reason}key /nowhere/key not found" validate --level 10 --key /nowhere/key
 one_json monitor --json
 
 # The life cycle, in one mount and network namespace
@@ -50,7 +50,7 @@ Groups: CapPrm: 0000000000000000 CapEff: 0000000000000000 CapBnd: 00000000000000
 ocf-exit-reason
 warning
 stopped: 7
-ocf-exit-reason:this node has no address in the network 192.0.2.0/24: is its interface up?
+ocf-exit-reason:no local address in network 192.0.2.0/24; is the interface up?
 EXPECTED
 if [ "$(id -u)" = 0 ] && unshare --net true 2>/dev/null && command -v ip >/dev/null; then
 	# shellcheck disable=SC2086 # words

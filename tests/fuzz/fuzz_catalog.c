@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a member tells the group: any bytes. What is accepted is the same after another round, and
- * leaves a table that can be asked. */
+/* Catalog messages: accepted input survives a round trip and yields a usable catalog. */
 #include <string.h>
 
 #include "lib/catalog/catalog.h"
@@ -9,28 +8,30 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	const struct catalog_event join = { .what = CATALOG_JOIN, .nodeid = 1 };
-	struct catalog_event told = { .what = CATALOG_MESSAGE, .nodeid = 1 };
-	struct catalog_message m, again;
-	struct catalog_found found[4];
-	struct catalog t = { 0 };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	const struct catalog_event join = { .type = CATALOG_JOIN, .nodeid = 1 };
+	struct catalog_event event = { .type = CATALOG_MESSAGE, .nodeid = 1 };
+	struct catalog_message msg, parsed;
+	struct catalog_match found[4];
+	struct catalog catalog = { 0 };
 	ferry_autofree char *text = NULL;
-	int r = catalog_from_json((const char *)data, size, &m, &e);
+	int r = catalog_from_json((const char *)data, size, &msg, &err);
 
-	must(r == 0 || (r < 0 && e.code != 0));
+	must(r == 0 || (r < 0 && err.code != 0));
 	if (r < 0)
 		return 0;
-	/* Written with escapes it may be longer than a message can be, and is refused then. */
-	if (catalog_to_json(&m, &text, &e) == 0) {
-		must(catalog_from_json(text, strlen(text), &again, &e) == 0);
-		must(memcmp(&m, &again, sizeof m) == 0);
+	/* Escaping can make the text exceed the size limit, in which case it is rejected. */
+	if (catalog_to_json(&msg, &text, &err) == 0) {
+		must(catalog_from_json(text, strlen(text), &parsed, &err) == 0);
+		must(memcmp(&msg, &parsed, sizeof msg) == 0);
 	}
-	told.message = &m;
-	must(catalog_apply(&t, &join, &e) == 0);
-	must(catalog_apply(&t, &told, &e) == 0 && catalog_apply(&t, &told, &e) == 0);
-	must(t.members[0].n <= 2 * CATALOG_PART);
-	must(catalog_locate(&t, m.n ? m.held[0].domain : "vm1", found, 4) >= (m.n > 0));
-	catalog_clear(&t);
+	event.message = &msg;
+	must(catalog_apply(&catalog, &join, &err) == 0);
+	must(catalog_apply(&catalog, &event, &err) == 0 &&
+	     catalog_apply(&catalog, &event, &err) == 0);
+	must(catalog.members[0].n <= 2 * CATALOG_MESSAGE_ENTRIES);
+	must(catalog_locate(&catalog, msg.n ? msg.entries[0].domain : "vm1", found, 4) >=
+	     (msg.n > 0));
+	catalog_clear(&catalog);
 	return 0;
 }

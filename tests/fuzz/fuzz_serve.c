@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A whole session of ferryd with a peer that may say anything. Nothing is written but below the
- * directories that it was told. */
+/* A ferryd session with arbitrary input. It must only write below its own directories. */
 #include <dirent.h>
 #include <ftw.h>
 #include <sys/socket.h>
@@ -11,73 +10,73 @@
 #include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 
-#define INPUT_MAX 100000 /* what a socket holds, so that one thread is enough */
+#define INPUT_MAX 100000 /* fits in the socket buffer, so no second thread is needed */
 
-static char top[] = "/dev/shm/ferry-fuzz.XXXXXX", files[64], store[64], run[64];
+static char tmpdir[] = "/dev/shm/ferry-fuzz.XXXXXX", files[64], store[64], run[64];
 
-static int take_away(const char *path, const struct stat *st, int type, struct FTW *at)
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *ftw)
 {
 	(void)st;
 	(void)type;
-	if (at->level > 0)
+	if (ftw->level > 0)
 		remove(path);
 	return 0;
 }
 
-static void empty(void)
+static void clear_tmpdir(void)
 {
-	nftw(top, take_away, 16, FTW_DEPTH | FTW_PHYS);
+	nftw(tmpdir, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
 }
 
-static void leave(void)
+static void teardown(void)
 {
-	empty();
-	rmdir(top);
+	clear_tmpdir();
+	rmdir(tmpdir);
 }
 
-static void begin(void)
+static void setup(void)
 {
-	must(mkdtemp(top));
-	atexit(leave);
-	snprintf(files, sizeof files, "%s/files", top);
-	snprintf(store, sizeof store, "%s/store", top);
-	snprintf(run, sizeof run, "%s/run", top);
+	must(mkdtemp(tmpdir));
+	atexit(teardown);
+	snprintf(files, sizeof files, "%s/files", tmpdir);
+	snprintf(store, sizeof store, "%s/store", tmpdir);
+	snprintf(run, sizeof run, "%s/run", tmpdir);
 }
 
-/* Of the three directories none is there before it is wanted. */
-static void look_around(void)
+/* The three directories are created on demand; nothing else may appear. */
+static void check_no_stray_files(void)
 {
-	ferry_autoclosedir DIR *d = opendir(top);
+	ferry_autoclosedir DIR *dir = opendir(tmpdir);
 	const struct dirent *entry;
 
-	while (d && (entry = readdir(d)))
+	while (dir && (entry = readdir(dir)))
 		must(strstr(". .. files store run", entry->d_name));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const char *const stores[] = { store, NULL };
-	const struct serve_opts o = { .node = "node1",
-				      .stores = stores,
-				      .files = files,
-				      .run = run,
-				      .plain = true,
-				      .hello_ms = 1000,
-				      .idle_timeout_ms = 1000 };
-	struct ferry_error e = FERRY_ERROR_INIT;
-	int ends[2], r;
+	const struct serve_opts opts = { .node = "node1",
+					 .stores = stores,
+					 .files = files,
+					 .run = run,
+					 .plain = true,
+					 .handshake_timeout_ms = 1000,
+					 .idle_timeout_ms = 1000 };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int fds[2], r;
 
 	if (size > INPUT_MAX)
 		return 0;
 	if (!files[0])
-		begin();
-	must(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 &&
-	     write(ends[0], data, size) == (ssize_t)size);
-	shutdown(ends[0], SHUT_WR);
-	r = transfer_serve(ends[1], &o, &e);
-	must(r == 0 || (r < 0 && e.code != 0));
-	close(ends[0]);
-	look_around();
-	empty();
+		setup();
+	must(socketpair(AF_UNIX, SOCK_STREAM, 0, fds) == 0 &&
+	     write(fds[0], data, size) == (ssize_t)size);
+	shutdown(fds[0], SHUT_WR);
+	r = transfer_serve(fds[1], &opts, &err);
+	must(r == 0 || (r < 0 && err.code != 0));
+	close(fds[0]);
+	check_no_stray_files();
+	clear_tmpdir();
 	return 0;
 }

@@ -1,65 +1,68 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# A disk that loses what it was given: that is told, and what the page cache still has of the file is not taken for what the disk has when it is sent or
-# fetched again. The disk is a file in another one: as long as that is immutable, no write to it succeeds.
+# Writeback errors must be reported, and a retry must not mistake the page cache for data on disk.
+# The disk is a loop device, whose writes fail while its backing file is immutable.
 set -u
 # shellcheck source=tests/net/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/net/lib.sh"
 
 # shellcheck disable=SC2317 # called by the trap
-lost_leave() {
+cleanup() {
 	[ -z "$net_daemon" ] || daemon_kill
-	chattr -i "$tmp/below/disk" 2>/dev/null
-	umount "$tmp/full" "$tmp/below" 2>/dev/null
-	net_leave
+	chattr -i "$tmp/backing/disk" 2>/dev/null
+	umount "$tmp/mnt" "$tmp/backing" 2>/dev/null
+	net_cleanup
 }
-trap lost_leave EXIT
-mkdir "$tmp/full" "$tmp/below"
+trap cleanup EXIT
+mkdir "$tmp/mnt" "$tmp/backing"
 truncate -s 128M "$tmp/disk"
-# Without a journal, which would end the whole file system at the first write that fails.
-if ! { mkfs.ext4 -q "$tmp/disk" && mount -o loop "$tmp/disk" "$tmp/below" && truncate -s 64M "$tmp/below/disk" &&
-	mkfs.ext4 -q -O ^has_journal "$tmp/below/disk" && mount -o loop "$tmp/below/disk" "$tmp/full"; } 2>"$tmp/why"; then
-	net_skip "no disk in a file: $(head -n 1 "$tmp/why")"
+# No journal, because the first failed write would abort it and the file system with it.
+if ! { mkfs.ext4 -q "$tmp/disk" && mount -o loop "$tmp/disk" "$tmp/backing" &&
+	truncate -s 64M "$tmp/backing/disk" &&
+	mkfs.ext4 -q -O ^has_journal "$tmp/backing/disk" &&
+	mount -o loop "$tmp/backing/disk" "$tmp/mnt"; } 2>"$tmp/error"; then
+	net_skip "no loop device: $(head -n 1 "$tmp/error")"
 fi
-loses() {
-	sync -f "$tmp/full"
-	chattr +i "$tmp/below/disk"
+fail_writes() {
+	sync -f "$tmp/mnt"
+	chattr +i "$tmp/backing/disk"
 }
-keeps() { chattr -i "$tmp/below/disk"; }
+allow_writes() { chattr -i "$tmp/backing/disk"; }
 head -c 8M /dev/urandom >"$tmp/dump"
 
-# lost WHAT FILE: the last xfer has failed, and nothing is left of it
-lost() {
-	holds "$1: it fails" "$rc" = 1
-	tells "and why is told" "$tmp/said" "the file cannot be written to at" "Input/output error"
+# check_write_error DESCRIPTION FILE: the last transfer failed and left no partial file
+check_write_error() {
+	check "$1: it fails" "$rc" = 1
+	check_contains "the I/O error is reported" \
+		"$tmp/stderr" "write failed at offset" "Input/output error"
 	until_true 60 no_sessions
-	silent "and nothing of it stays" "$(find "$tmp/full" -name "*$2*")"
+	silent "the partial file is deleted" "$(find "$tmp/mnt" -name "*$2*")"
 }
-# on_disk WHAT FILE: as it is read when nothing of it is in memory
-on_disk() {
+# check_on_disk DESCRIPTION FILE: compare after a remount, which drops the page cache
+check_on_disk() {
 	until_true 60 no_sessions
 	daemon_stop
-	umount "$tmp/full"
-	mount -o loop "$tmp/below/disk" "$tmp/full"
-	arrives "$1" "$tmp/dump" "$tmp/full/$2"
+	umount "$tmp/mnt"
+	mount -o loop "$tmp/backing/disk" "$tmp/mnt"
+	check_copy "$1" "$tmp/dump" "$tmp/mnt/$2"
 }
 
-daemon --files "$tmp/full"
-loses
+daemon_start --files "$tmp/mnt"
+fail_writes
 xfer send "$tmp/dump"; rc=$?
-lost "a disk loses what is sent" dump
-keeps
+check_write_error "write error during send" dump
+allow_writes
 xfer send "$tmp/dump"; rc=$?
-on_disk "sent again, it is on the disk" dump
+check_on_disk "a second send reaches the disk" dump
 
 cp "$tmp/dump" "$tmp/files/dump"
-daemon
-loses
-xfer fetch dump --as "$tmp/full/back"; rc=$?
-lost "a disk loses what is fetched" back
-keeps
-xfer fetch dump --as "$tmp/full/back"; rc=$?
-on_disk "fetched again, it is on the disk" back
-silent "no finding of a sanitizer" "$(grep -E 'ERROR|runtime error' "$tmp/log")"
+daemon_start
+fail_writes
+xfer fetch dump --as "$tmp/mnt/back"; rc=$?
+check_write_error "write error during fetch" back
+allow_writes
+xfer fetch dump --as "$tmp/mnt/back"; rc=$?
+check_on_disk "a second fetch reaches the disk" back
+silent "no sanitizer errors" "$(grep -E 'ERROR|runtime error' "$tmp/log")"
 tap_end

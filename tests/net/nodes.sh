@@ -1,30 +1,34 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=sh
 #
-# Three nodes, each in namespaces of its own (mounts, network, host name), with corosync between them: what a ferryd sees of a cluster, on one machine and
-# without touching it. Source it after tests/tap.sh:
-#	in_namespaces "$@"	runs the test again as root of its own mounts, processes and network
+# A three-node corosync cluster on one host, which is not modified. Each node has its own mount,
+# network and UTS namespaces. Source this after tests/tap.sh:
+#	in_namespaces "$@"	re-execute the test in new mount, PID and network namespaces
 #	nodes_up		node1 to node3, 10.9.0.1 to 10.9.0.3
-#	on node2 COMMAND...	there
-#	cluster node2 		starts corosync there
+#	on node2 COMMAND...	run a command on a node
+#	corosync_start node2	start corosync on a node
 
-# cannot WHAT WHY: this machine has not what the whole test needs: a skip, or where all must be there a failure
-cannot() {
+# unsupported DESCRIPTION REASON: skip the whole test, or fail with FERRY_ALL_TOOLS=1
+unsupported() {
 	if [ "${FERRY_ALL_TOOLS:-0}" = 1 ]; then fail "$1" "$2"; else skip "$1" "$2"; fi
 	tap_end
 }
 
-# in_namespaces ARGUMENT...: comes back in the new ones
+# in_namespaces ARGUMENT...: returns only inside the new namespaces
 in_namespaces() {
 	[ "${1:-}" != --inside ] || return 0
-	for tool in corosync ip jq nsenter python3 unshare; do needs $tool "nodes in namespaces" || tap_end; done
-	if [ "$(id -u)" != 0 ] || ! unshare --mount --net --pid --uts --fork true 2>/dev/null || ! [ -d /etc/corosync ]; then
-		cannot "namespaces" "needs root, and namespaces"
+	for tool in corosync ip jq nsenter python3 unshare; do
+		needs $tool "nodes in namespaces" || tap_end
+	done
+	if [ "$(id -u)" != 0 ] || ! unshare --mount --net --pid --uts --fork true 2>/dev/null ||
+		! [ -d /etc/corosync ]; then
+		unsupported "namespaces" "needs root, and namespaces"
 	fi
-	# The temporary directory is that of the test inside.
+	# The re-executed test creates its own temporary directory.
 	# shellcheck disable=SC2154 # of tests/tap.sh
 	rm -rf "$tmp"
-	exec unshare --mount --propagation private --net --pid --fork --kill-child=KILL --mount-proc "$0" --inside
+	exec unshare --mount --propagation private --net --pid --fork --kill-child=KILL \
+		--mount-proc "$0" --inside
 }
 
 corosync_conf() {
@@ -38,7 +42,9 @@ corosync_conf() {
 		crypto_hash: none
 	}
 	nodelist {
-	$(for n in 1 2 3; do printf '\tnode {\n\t\tring0_addr: 10.9.0.%s\n\t\tname: node%s\n\t\tnodeid: %s\n\t}\n' $n $n $n; done)
+	$(for n in 1 2 3; do
+		printf 'node {\nring0_addr: 10.9.0.%s\nname: node%s\nnodeid: %s\n}\n' $n $n $n
+	done)
 	}
 	quorum {
 		provider: corosync_votequorum
@@ -58,10 +64,13 @@ nodes_up() {
 	for n in 1 2 3; do
 		cat >"$tmp/node$n" <<-NODE
 		hostname node$n
-		for dir in /run /var/lib /dev/shm /etc/corosync; do mount -t tmpfs none \$dir || exit 1; done
+		for dir in /run /var/lib /dev/shm /etc/corosync; do
+			mount -t tmpfs none \$dir || exit 1
+		done
 		mkdir -p /var/lib/corosync /run/lock
 		install -m 400 "$tmp/authkey" "$tmp/corosync.conf" /etc/corosync/
-		printf '127.0.0.1 localhost\n10.9.0.1 node1\n10.9.0.2 node2\n10.9.0.3 node3\n' >"$tmp/hosts$n"
+		printf '127.0.0.1 localhost\n10.9.0.1 node1\n10.9.0.2 node2\n10.9.0.3 node3\n' \
+			>"$tmp/hosts$n"
 		mount --bind "$tmp/hosts$n" /etc/hosts
 		ip link set lo up
 		: >"$tmp/ready$n"
@@ -70,28 +79,35 @@ nodes_up() {
 		setsid unshare --mount --net --uts sh "$tmp/node$n" </dev/null >"$tmp/log$n" 2>&1 &
 		echo $! >"$tmp/pid$n"
 		eventually test -e "$tmp/ready$n" || return 1
-		ip link add "to$n" type veth peer name eth0 netns "$(cat "$tmp/pid$n")" && ip link set "to$n" master lan up || return 1
-		on "node$n" ip addr add "10.9.0.$n/24" dev eth0 && on "node$n" ip link set eth0 up || return 1
+		ip link add "to$n" type veth peer name eth0 netns "$(cat "$tmp/pid$n")" &&
+			ip link set "to$n" master lan up || return 1
+		on "node$n" ip addr add "10.9.0.$n/24" dev eth0 &&
+			on "node$n" ip link set eth0 up || return 1
 	done
 }
 
 on() {
-	where=$(cat "$tmp/pid${1#node}")
+	node_pid=$(cat "$tmp/pid${1#node}")
 	shift
-	nsenter --target "$where" --mount --net --uts --wd=/ "$@"
+	nsenter --target "$node_pid" --mount --net --uts --wd=/ "$@"
 }
 
-cluster() {
-	# shellcheck disable=SC2016 # expanded there
-	on "$1" sh -c 'corosync -f >"$1" 2>&1 </dev/null & echo $! >/run/corosync.number' - "$tmp/corosync-$1"
+corosync_start() {
+	# shellcheck disable=SC2016 # expanded by the inner shell
+	on "$1" sh -c 'corosync -f >"$1" 2>&1 </dev/null & echo $! >/run/corosync-test.pid' - \
+		"$tmp/corosync-$1"
 }
 
-# eventually COMMAND...: within a minute, which is only reached where something is wrong
+# eventually COMMAND...: retry for up to a minute
 eventually() { until_true 60 "$@" >/dev/null 2>&1; }
 
-# is WHAT COMMAND...: it succeeds at last; else the test's logs() tells more
-is() {
-	what=$1
+# check_eventually DESCRIPTION COMMAND...: on failure, prints the test's logs()
+check_eventually() {
+	description=$1
 	shift
-	if eventually "$@"; then pass "$what"; else fail "$what" "$("$@" 2>&1; logs)"; fi
+	if eventually "$@"; then
+		pass "$description"
+	else
+		fail "$description" "$("$@" 2>&1; logs)"
+	fi
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A peer of ferryd that does not keep to the rules; plain. It sends a whole session at once, hangs
- *up its half, and prints each frame that it gets as "NAME ARGUMENT TEXT", at last "closed".
+ * A misbehaving client for a ferryd without TLS. It sends a whole session at once, half-closes the
+ * connection, prints each reply as "NAME ARGUMENT TEXT", and finally prints "closed".
  *
- *	peer ADDRESS PORT SCENARIO		one of the table below
- *	peer ADDRESS PORT mutate N SEED		N sessions that were good before they were changed
- *at random; prints how many got which end
+ *   peer ADDRESS PORT SCENARIO        run one scenario from the table below
+ *   peer ADDRESS PORT mutate N SEED   run N randomly mutated scenarios and count the outcomes
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -20,238 +19,258 @@
 #include "lib/transfer/frame.h"
 #include "lib/util/xxh3.h"
 
-#define PATIENCE_MS 60000 /* only reached where ferryd does not answer at all */
+#define REPLY_TIMEOUT_MS 60000 /* only reached if ferryd hangs */
 #define MIB (1024 * 1024)
 
 struct session {
-	unsigned char *at;
+	unsigned char *pos;
 	unsigned char bytes[4 * MIB];
 };
 
-static void frame(struct session *s, int type, uint64_t arg, const void *body, size_t len)
+static void add_frame(struct session *session, int type, uint64_t arg, const void *body, size_t len)
 {
-	frame_put_head(s->at, type, arg, len);
+	frame_encode_header(session->pos, type, arg, len);
 	if (len > 0)
-		memcpy(s->at + FRAME_HEAD, body, len);
-	s->at += FRAME_HEAD + len;
+		memcpy(session->pos + FRAME_HEADER_SIZE, body, len);
+	session->pos += FRAME_HEADER_SIZE + len;
 }
 
-static void hello(struct session *s, uint16_t lowest, uint16_t highest)
+static void add_hello(struct session *session, uint16_t lowest, uint16_t highest)
 {
-	const struct frame_hello h = { lowest, highest, "stranger" };
-	unsigned char body[FRAME_SMALL_MAX];
+	const struct frame_hello hello = { lowest, highest, "outsider" };
+	unsigned char body[FRAME_CONTROL_MAX];
 
-	frame(s, FRAME_HELLO, 0, body, frame_put_hello(body, &h));
+	add_frame(session, FRAME_HELLO, 0, body, frame_encode_hello(body, &hello));
 }
 
-static void put(struct session *s, const char *name, uint64_t size, uint64_t amount)
+static void add_put(struct session *session, const char *name, uint64_t size, uint64_t amount)
 {
-	struct frame_request w = { .area = AREA_FILES,
-				   .resume = true,
-				   .shares = 1,
-				   .amount = amount };
-	unsigned char body[FRAME_SMALL_MAX];
+	struct frame_request request = { .area = AREA_FILES,
+					 .resume = true,
+					 .stripes = 1,
+					 .amount = amount };
+	unsigned char body[FRAME_CONTROL_MAX];
 
-	snprintf(w.name, sizeof w.name, "%s", name);
-	frame(s, FRAME_PUT, size, body, frame_put_request(body, &w));
+	snprintf(request.name, sizeof request.name, "%s", name);
+	add_frame(session, FRAME_PUT, size, body, frame_encode_request(body, &request));
 }
 
-/* LEN bytes of 'x' at OFF; with BAD another digest than theirs. Returns the digest. */
-static uint64_t data(struct session *s, uint64_t off, size_t len, bool bad)
+/* Add LEN bytes of 'x' at OFFSET, with a wrong digest if CORRUPT. Returns the digest. */
+static uint64_t add_data(struct session *session, uint64_t offset, size_t len, bool corrupt)
 {
-	static unsigned char body[FRAME_DATA_HEAD + SPARSE_BUFFER_SIZE];
-	struct frame_data d = { .extent = (uint32_t)len };
-	size_t folded;
+	static unsigned char body[FRAME_DATA_HEADER_SIZE + SPARSE_BUFFER_SIZE];
+	struct frame_data data = { .extent = (uint32_t)len };
+	size_t packed_len;
 
-	memset(body + FRAME_DATA_HEAD, 'x', len);
-	folded = sparse_pack(body + FRAME_DATA_HEAD, len, d.mask);
-	d.digest = sparse_digest(body + FRAME_DATA_HEAD, folded, d.mask) + bad;
-	frame_put_data(body, &d);
-	frame(s, FRAME_DATA, off, body, FRAME_DATA_HEAD + folded);
-	return d.digest;
+	memset(body + FRAME_DATA_HEADER_SIZE, 'x', len);
+	packed_len = sparse_pack(body + FRAME_DATA_HEADER_SIZE, len, data.mask);
+	data.digest = sparse_digest(body + FRAME_DATA_HEADER_SIZE, packed_len, data.mask) + corrupt;
+	frame_encode_data(body, &data);
+	add_frame(session, FRAME_DATA, offset, body, FRAME_DATA_HEADER_SIZE + packed_len);
+	return data.digest;
 }
 
-static void number(struct session *s, int type, uint64_t arg, uint64_t value)
+static void add_u64_frame(struct session *session, int type, uint64_t arg, uint64_t value)
 {
 	unsigned char body[8];
 
-	frame_put_u64(body, value);
-	frame(s, type, arg, body, sizeof body);
+	frame_encode_u64(body, value);
+	add_frame(session, type, arg, body, sizeof body);
 }
 
-/* ---- scenarios ---- */
+/* Scenarios */
 
-static void newer(struct session *s)
+static void newer_version(struct session *session)
 {
-	hello(s, FRAME_VERSION + 1, FRAME_VERSION + 2);
-}
-static void both(struct session *s)
-{
-	hello(s, FRAME_VERSION, FRAME_VERSION + 9);
-}
-static void silent(struct session *s)
-{
-	(void)s;
+	add_hello(session, FRAME_VERSION + 1, FRAME_VERSION + 2);
 }
 
-static void name(struct session *s, const char *path)
+static void version_range(struct session *session)
 {
-	hello(s, 1, 1);
-	put(s, path, 5, 5);
-	data(s, 0, 5, false);
+	add_hello(session, FRAME_VERSION, FRAME_VERSION + 9);
 }
 
-static void above(struct session *s)
+static void idle(struct session *session)
 {
-	name(s, "../outside");
-}
-static void inside(struct session *s)
-{
-	name(s, "a/../../outside");
-}
-static void absolute(struct session *s)
-{
-	name(s, "/outside");
-}
-static void hidden(struct session *s)
-{
-	name(s, ".outside");
-}
-static void linked(struct session *s)
-{
-	name(s, "link/outside");
+	(void)session;
 }
 
-static void beyond(struct session *s)
+static void put_path(struct session *session, const char *path)
 {
-	hello(s, 1, 1);
-	put(s, "lie", 1000, 1000);
-	data(s, FRAME_CHUNK, 1000, false);
+	add_hello(session, 1, 1);
+	add_put(session, path, 5, 5);
+	add_data(session, 0, 5, false);
 }
 
-static void longer(struct session *s)
+static void parent_path(struct session *session)
 {
-	hello(s, 1, 1);
-	put(s, "lie", 1000, 1000);
-	data(s, 0, 2000, false);
+	put_path(session, "../outside");
 }
 
-static void missing(struct session *s)
+static void nested_parent_path(struct session *session)
 {
-	hello(s, 1, 1);
-	put(s, "lie", 3 * FRAME_CHUNK, 0);
-	data(s, 0, FRAME_CHUNK, false);
-	frame(s, FRAME_FLUSH, 0, NULL, 0);
-	number(s, FRAME_FINISH, 3 * FRAME_CHUNK, 1);
+	put_path(session, "a/../../outside");
 }
 
-static void changed(struct session *s)
+static void absolute_path(struct session *session)
 {
-	hello(s, 1, 1);
-	put(s, "lie", 1000, 1000);
-	data(s, 0, 1000, true);
+	put_path(session, "/outside");
 }
 
-static void digest(struct session *s)
+static void dot_file(struct session *session)
 {
-	hello(s, 1, 1);
-	put(s, "lie", 1000, 1000);
-	data(s, 0, 1000, false);
-	frame(s, FRAME_FLUSH, 0, NULL, 0);
-	number(s, FRAME_FINISH, 1000, 12345);
+	put_path(session, ".outside");
 }
 
-static void enormous(struct session *s)
+static void symlink_path(struct session *session)
 {
-	hello(s, 1, 1);
-	put(s, "lie", FRAME_SIZE_MAX, FRAME_SIZE_MAX);
+	put_path(session, "link/outside");
 }
 
-static void order(struct session *s)
+static void chunk_beyond_eof(struct session *session)
 {
-	hello(s, 1, 1);
-	data(s, 0, 1000, false);
+	add_hello(session, 1, 1);
+	add_put(session, "bad", 1000, 1000);
+	add_data(session, FRAME_CHUNK, 1000, false);
 }
 
-static void web(struct session *s)
+static void chunk_too_long(struct session *session)
+{
+	add_hello(session, 1, 1);
+	add_put(session, "bad", 1000, 1000);
+	add_data(session, 0, 2000, false);
+}
+
+static void missing_chunks(struct session *session)
+{
+	add_hello(session, 1, 1);
+	add_put(session, "bad", 3 * FRAME_CHUNK, 0);
+	add_data(session, 0, FRAME_CHUNK, false);
+	add_frame(session, FRAME_FLUSH, 0, NULL, 0);
+	add_u64_frame(session, FRAME_FINISH, 3 * FRAME_CHUNK, 1);
+}
+
+static void corrupt_chunk(struct session *session)
+{
+	add_hello(session, 1, 1);
+	add_put(session, "bad", 1000, 1000);
+	add_data(session, 0, 1000, true);
+}
+
+static void wrong_file_digest(struct session *session)
+{
+	add_hello(session, 1, 1);
+	add_put(session, "bad", 1000, 1000);
+	add_data(session, 0, 1000, false);
+	add_frame(session, FRAME_FLUSH, 0, NULL, 0);
+	add_u64_frame(session, FRAME_FINISH, 1000, 12345);
+}
+
+static void huge_file(struct session *session)
+{
+	add_hello(session, 1, 1);
+	add_put(session, "bad", FRAME_SIZE_MAX, FRAME_SIZE_MAX);
+}
+
+static void data_before_put(struct session *session)
+{
+	add_hello(session, 1, 1);
+	add_data(session, 0, 1000, false);
+}
+
+static void http_request(struct session *session)
 {
 	static const char get[] = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
-	memcpy(s->at, get, sizeof get - 1);
-	s->at += sizeof get - 1;
+	memcpy(session->pos, get, sizeof get - 1);
+	session->pos += sizeof get - 1;
 }
 
-/* What each kind of request looks like when it is right: the ground of all mutations. */
-static void good(struct session *s)
+/* A well-formed instance of every request, as a basis for mutation. */
+static void all_requests(struct session *session)
 {
-	struct frame_request w = { .area = AREA_FILES, .shares = 1, .name = "good" };
-	unsigned char body[FRAME_SMALL_MAX], table[32];
+	struct frame_request request = { .area = AREA_FILES, .stripes = 1, .name = "good" };
+	unsigned char body[FRAME_CONTROL_MAX], table[32];
 	uint64_t last;
 
-	hello(s, 1, 1);
-	put(s, "good", 3 * FRAME_CHUNK + 77, 0);
-	number(s, FRAME_ASK, 0, 5);
-	last = data(s, 3 * FRAME_CHUNK, 77, false);
-	number(s, FRAME_ZERO, 0, 3 * FRAME_CHUNK);
-	frame(s, FRAME_ALIVE, 0, NULL, 0);
-	frame(s, FRAME_FLUSH, 0, NULL, 0);
+	add_hello(session, 1, 1);
+	add_put(session, "good", 3 * FRAME_CHUNK + 77, 0);
+	add_u64_frame(session, FRAME_ASK, 0, 5);
+	last = add_data(session, 3 * FRAME_CHUNK, 77, false);
+	add_u64_frame(session, FRAME_ZERO, 0, 3 * FRAME_CHUNK);
+	add_frame(session, FRAME_ALIVE, 0, NULL, 0);
+	add_frame(session, FRAME_FLUSH, 0, NULL, 0);
 	for (int i = 0; i < 4; i++)
-		frame_put_u64(table + 8 * i, i < 3 ? DIGEST_ZEROS : last);
-	number(s, FRAME_FINISH, 3 * FRAME_CHUNK + 77, XXH3_64bits(table, sizeof table));
-	frame(s, FRAME_LIST, 0, body, frame_put_request(body, &w));
-	frame(s, FRAME_JOIN, 0, "0123456789abcdef0123456789abcdef", 32);
-	frame(s, FRAME_GET, 0, body, frame_put_request(body, &w));
+		frame_encode_u64(table + 8 * i, i < 3 ? DIGEST_ZEROS : last);
+	add_u64_frame(session, FRAME_FINISH, 3 * FRAME_CHUNK + 77,
+		      XXH3_64bits(table, sizeof table));
+	add_frame(session, FRAME_LIST, 0, body, frame_encode_request(body, &request));
+	add_frame(session, FRAME_JOIN, 0, "0123456789abcdef0123456789abcdef", 32);
+	add_frame(session, FRAME_GET, 0, body, frame_encode_request(body, &request));
 }
 
-static void small(struct session *s)
+static void put_before_finish(struct session *session)
 {
-	struct frame_request w = { .area = AREA_CHECKPOINT,
-				   .shares = 1,
-				   .name = "vm1.0123456789abcdef0123456789abcdef.json" };
-	unsigned char body[FRAME_SMALL_MAX];
+	struct frame_request request = { .area = AREA_CHECKPOINT,
+					 .stripes = 1,
+					 .name = "vm1.0123456789abcdef0123456789abcdef.json" };
+	unsigned char body[FRAME_CONTROL_MAX];
 
-	hello(s, 1, 1);
-	put(s, "small/file", 100, 100);
-	data(s, 0, 100, false);
-	frame(s, FRAME_FLUSH, 0, NULL, 0);
-	frame(s, FRAME_PUT, 100, body, frame_put_request(body, &w));
+	add_hello(session, 1, 1);
+	add_put(session, "small/file", 100, 100);
+	add_data(session, 0, 100, false);
+	add_frame(session, FRAME_FLUSH, 0, NULL, 0);
+	add_frame(session, FRAME_PUT, 100, body, frame_encode_request(body, &request));
 }
 
 static const struct scenario {
 	const char *name;
-	void (*make)(struct session *s);
+	void (*build)(struct session *session);
 } scenarios[] = {
-	{ "newer", newer },   { "both", both },		{ "silent", silent },
-	{ "above", above },   { "inside", inside },	{ "absolute", absolute },
-	{ "hidden", hidden }, { "linked", linked },	{ "beyond", beyond },
-	{ "longer", longer }, { "missing", missing },	{ "changed", changed },
-	{ "digest", digest }, { "enormous", enormous }, { "order", order },
-	{ "web", web },	      { "good", good },		{ "small", small },
+	{ "newer_version", newer_version },
+	{ "version_range", version_range },
+	{ "idle", idle },
+	{ "parent_path", parent_path },
+	{ "nested_parent_path", nested_parent_path },
+	{ "absolute_path", absolute_path },
+	{ "dot_file", dot_file },
+	{ "symlink_path", symlink_path },
+	{ "chunk_beyond_eof", chunk_beyond_eof },
+	{ "chunk_too_long", chunk_too_long },
+	{ "missing_chunks", missing_chunks },
+	{ "corrupt_chunk", corrupt_chunk },
+	{ "wrong_file_digest", wrong_file_digest },
+	{ "huge_file", huge_file },
+	{ "data_before_put", data_before_put },
+	{ "http_request", http_request },
+	{ "all_requests", all_requests },
+	{ "put_before_finish", put_before_finish },
 };
 
-/* ---- the connection ---- */
+/* The connection */
 
-static int dial(const char *address, const char *port)
+static int connect_or_exit(const char *address, const char *port)
 {
-	struct sockaddr_in a = { .sin_family = AF_INET, .sin_port = htons((uint16_t)atoi(port)) };
+	struct sockaddr_in addr = { .sin_family = AF_INET,
+				    .sin_port = htons((uint16_t)atoi(port)) };
 	int fd = socket(AF_INET, SOCK_STREAM, 0);
 
-	if (inet_pton(AF_INET, address, &a.sin_addr) != 1 ||
-	    connect(fd, (struct sockaddr *)&a, sizeof a) < 0) {
+	if (inet_pton(AF_INET, address, &addr.sin_addr) != 1 ||
+	    connect(fd, (struct sockaddr *)&addr, sizeof addr) < 0) {
 		perror(address);
 		exit(2);
 	}
 	return fd;
 }
 
-static bool take(int fd, void *buf, size_t len)
+static bool recv_all(int fd, void *buf, size_t len)
 {
 	for (unsigned char *p = buf; len > 0;) {
 		struct pollfd in = { .fd = fd, .events = POLLIN };
-		ssize_t n = poll(&in, 1, PATIENCE_MS) > 0 ? recv(fd, p, len, 0) : -2;
+		ssize_t n = poll(&in, 1, REPLY_TIMEOUT_MS) > 0 ? recv(fd, p, len, 0) : -2;
 
 		if (n == -2) {
-			puts("no answer");
+			puts("no reply");
 			exit(1);
 		}
 		if (n <= 0)
@@ -262,14 +281,14 @@ static bool take(int fd, void *buf, size_t len)
 	return true;
 }
 
-/* Send it, and read to the end; returns the type of the last frame. */
-static int play(const char *address, const char *port, const unsigned char *bytes, size_t len,
-		bool hang_up, bool print)
+/* Send BYTES and read until EOF. Returns the type of the last frame. */
+static int run_session(const char *address, const char *port, const unsigned char *bytes,
+		       size_t len, bool half_close, bool print)
 {
 	static unsigned char body[FRAME_BODY_MAX];
-	unsigned char head[FRAME_HEAD];
-	struct frame_head h = { .type = 0 };
-	int fd = dial(address, port);
+	unsigned char raw[FRAME_HEADER_SIZE];
+	struct frame_header header = { .type = 0 };
+	int fd = connect_or_exit(address, port);
 
 	while (len > 0) {
 		ssize_t n = send(fd, bytes, len, MSG_NOSIGNAL);
@@ -279,103 +298,107 @@ static int play(const char *address, const char *port, const unsigned char *byte
 		bytes += n;
 		len -= (size_t)n;
 	}
-	if (hang_up)
+	if (half_close)
 		shutdown(fd, SHUT_WR);
-	while (take(fd, head, sizeof head) && frame_get_head(head, &h, NULL) == 0 &&
-	       take(fd, body, h.len)) {
+	while (recv_all(fd, raw, sizeof raw) && frame_decode_header(raw, &header, NULL) == 0 &&
+	       recv_all(fd, body, header.len)) {
 		char text[FRAME_TEXT_MAX + 1] = "";
 
-		if (h.type == FRAME_REFUSED || h.type == FRAME_CANCEL)
-			frame_get_text(body, h.len, text);
+		if (header.type == FRAME_REFUSED || header.type == FRAME_CANCEL)
+			frame_decode_text(body, header.len, text);
 		if (print)
-			printf("%s %" PRIu64 " %s\n", frame_name(h.type), h.arg, text);
+			printf("%s %" PRIu64 " %s\n", frame_name(header.type), header.arg, text);
 	}
 	if (print)
 		puts("closed");
 	close(fd);
-	return h.type;
+	return header.type;
 }
 
-/* ---- mutations ---- */
+/* Mutations */
 
 static uint64_t seed;
 
-static uint64_t roll(uint64_t below)
+static uint64_t random_below(uint64_t limit)
 {
 	seed ^= seed << 13;
 	seed ^= seed >> 7;
 	seed ^= seed << 17;
-	return seed % below;
+	return seed % limit;
 }
 
-static size_t mutate(unsigned char *b, size_t len)
+static size_t mutate(unsigned char *bytes, size_t len)
 {
-	for (uint64_t n = 1 + roll(4); n > 0 && len > 1; n--) {
-		/* Most of the bytes are data: heads are where it hurts. */
-		size_t at = roll(3) ? roll(len < 400 ? len : 400) : roll(len), more;
+	for (uint64_t n = 1 + random_below(4); n > 0 && len > 1; n--) {
+		/* Most bytes are payload, so favor the headers at the start. */
+		size_t pos = random_below(3) ? random_below(len < 400 ? len : 400)
+					     : random_below(len),
+		       count;
 
-		switch (roll(6)) {
+		switch (random_below(6)) {
 		case 0:
-			b[at] ^= (unsigned char)(1 << roll(8));
+			bytes[pos] ^= (unsigned char)(1 << random_below(8));
 			break;
 		case 1:
-			b[at] = (unsigned char)roll(256);
+			bytes[pos] = (unsigned char)random_below(256);
 			break;
 		case 2:
-			b[at] = roll(2) ? 0xff : 0;
+			bytes[pos] = random_below(2) ? 0xff : 0;
 			break;
 		case 3:
-			len = at + 1;
+			len = pos + 1;
 			break;
 		case 4:
-			more = 1 + roll(len - at);
-			memmove(b + at, b + at + more - 1, len - at - more + 1);
-			len -= more - 1;
+			count = 1 + random_below(len - pos);
+			memmove(bytes + pos, bytes + pos + count - 1, len - pos - count + 1);
+			len -= count - 1;
 			break;
 		default:
-			more = roll(64);
-			memmove(b + at + more, b + at, len - at);
-			len += more;
+			count = random_below(64);
+			memmove(bytes + pos + count, bytes + pos, len - pos);
+			len += count;
 		}
 	}
 	return len;
 }
 
-static int many(const char *address, const char *port, long n)
+static int run_mutations(const char *address, const char *port, long n)
 {
-	static struct session s;
-	long ends[FRAME_TYPES] = { 0 };
+	static struct session session;
+	long outcomes[FRAME_TYPES] = { 0 };
 
 	for (long i = 0; i < n; i++) {
 		const struct scenario *base =
-			&scenarios[3 + roll(sizeof scenarios / sizeof *scenarios - 3)];
+			&scenarios[3 + random_below(sizeof scenarios / sizeof *scenarios - 3)];
 
-		s.at = s.bytes;
-		base->make(&s);
-		ends[play(address, port, s.bytes, mutate(s.bytes, (size_t)(s.at - s.bytes)), true,
-			  false)]++;
+		session.pos = session.bytes;
+		base->build(&session);
+		outcomes[run_session(address, port, session.bytes,
+				     mutate(session.bytes, (size_t)(session.pos - session.bytes)),
+				     true, false)]++;
 	}
 	for (int type = 0; type < FRAME_TYPES; type++)
-		if (ends[type] > 0)
-			printf("%s %ld\n", type ? frame_name(type) : "nothing", ends[type]);
+		if (outcomes[type] > 0)
+			printf("%s %ld\n", type ? frame_name(type) : "nothing", outcomes[type]);
 	return 0;
 }
 
 int main(int argc, char **argv)
 {
-	static struct session s;
+	static struct session session;
 
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	if (argc == 6 && strcmp(argv[3], "mutate") == 0) {
 		seed = strtoull(argv[5], NULL, 10) * 2654435761 + 88172645463325252ULL;
-		return many(argv[1], argv[2], atol(argv[4]));
+		return run_mutations(argv[1], argv[2], atol(argv[4]));
 	}
 	for (size_t i = 0; argc == 4 && i < sizeof scenarios / sizeof *scenarios; i++)
 		if (strcmp(scenarios[i].name, argv[3]) == 0) {
-			s.at = s.bytes;
-			scenarios[i].make(&s);
-			play(argv[1], argv[2], s.bytes, (size_t)(s.at - s.bytes),
-			     scenarios[i].make != silent, true);
+			session.pos = session.bytes;
+			scenarios[i].build(&session);
+			run_session(argv[1], argv[2], session.bytes,
+				    (size_t)(session.pos - session.bytes),
+				    scenarios[i].build != idle, true);
 			return 0;
 		}
 	fprintf(stderr, "usage: peer ADDRESS PORT SCENARIO | mutate N SEED\n");

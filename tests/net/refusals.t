@@ -1,169 +1,175 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# What is refused, cancelled or runs out of room, and that both ends say why. Peers that lie.
+# Authentication failures, cancellation, misbehaving peers and full disks, and their messages.
 set -u
 # shellcheck source=tests/net/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/net/lib.sh"
 
 head -c 32M /dev/urandom >"$tmp/dump"
-# refused WHAT TEXT: the last xfer failed, and said so
-refused() {
-	if [ "$rc" != 0 ]; then tells "$1" "$tmp/said" "$2"; else fail "$1" "it went well"; fi
+# check_fails DESCRIPTION TEXT: the last transfer failed with TEXT
+check_fails() {
+	if [ "$rc" != 0 ]; then
+		check_contains "$1" "$tmp/stderr" "$2"
+	else
+		fail "$1" "it succeeded"
+	fi
 }
 
-daemon
+daemon_start
 head -c 128 /dev/urandom >"$tmp/other"
 chmod 400 "$tmp/other"
 xfer send "$tmp/dump" --key "$tmp/other"; rc=$?
-refused "another key" "the peer has another key"
-tells "ferryd tells the same" "$tmp/log" "the peer has another key"
+check_fails "a different key is refused" "peer has a different key"
+check_contains "ferryd logs the key mismatch" "$tmp/log" "peer has a different key"
 xfer send "$tmp/dump" --key "$tmp/none"; rc=$?
-refused "no key" "make one with corosync-keygen"
+check_fails "a missing key is reported" "create it with corosync-keygen"
 chmod 444 "$tmp/other"
 xfer send "$tmp/dump" --key "$tmp/other"; rc=$?
-refused "a key that others can read" "chmod 0400"
+check_fails "a world-readable key is refused" "chmod 0400"
 xfer send "$tmp/dump" --plain true; rc=$?
-refused "plain to a ferryd that wants TLS" "the peer wants TLS"
-holds "nothing has arrived from any of them" ! -e "$tmp/files/dump"
+check_fails "plain client, TLS server" "peer requires TLS"
+check "no refused client has stored a file" ! -e "$tmp/files/dump"
 
-# slowly OPTION...: in the background, until a part has arrived
-slowly() {
+# start_slow_send OPTION...: returns once some data has arrived
+start_slow_send() {
 	rm -f "$tmp/files/.dump.part"
-	sending "$tmp/dump" --bandwidth 4 "$@" &
+	exec_send "$tmp/dump" --bandwidth 4 "$@" &
 	sender=$!
-	until_true 120 test -s "$tmp/files/.dump.part" || give_up "a part arrives" "$(said)"
+	until_true 120 test -s "$tmp/files/.dump.part" || bail_out "the transfer starts" "$(logs)"
 }
-slowly
+start_slow_send
 kill -TERM $sender
 wait $sender; rc=$?
-refused "cancelled by the sender" "cancelled"
+check_fails "cancelled by the sender" "cancelled"
 until_true 60 no_sessions
-tells "ferryd is told" "$tmp/log" "has cancelled it"
-holds "nothing has the name" ! -e "$tmp/files/dump"
-slowly
-inside "$builddir/ferry-xfer" cancel dum >"$tmp/told" 2>&1
-tells "the receiver cancels what is not there" "$tmp/told" 'nothing called "dum" is under way'
-inside "$builddir/ferry-xfer" cancel dump >"$tmp/told" 2>&1
-tells "and what is" "$tmp/told" "dump is cancelled"
+check_contains "ferryd logs the cancellation" "$tmp/log" "aborted by peer"
+check "a cancelled file does not get its final name" ! -e "$tmp/files/dump"
+start_slow_send
+on_server "$builddir/ferry-xfer" cancel dum >"$tmp/cancel" 2>&1
+check_contains "cancel rejects an unknown name" "$tmp/cancel" 'no transfer of "dum" in progress'
+on_server "$builddir/ferry-xfer" cancel dump >"$tmp/cancel" 2>&1
+check_contains "cancel accepts a running transfer" "$tmp/cancel" "cancelled dump"
 wait $sender; rc=$?
-refused "cancelled by the receiver" "the peer has cancelled it"
+check_fails "cancelled by the receiver" "aborted by peer"
 until_true 60 no_sessions
 
-what="a session at full speed has less than 64 MiB"
+description="a busy session uses less than 64 MiB"
 if [ "$sanitized" != 0 ]; then
-	skip "$what" "the sanitizers have more themselves"
+	skip "$description" "the sanitizers need more"
 else
-	slowly --compress zstd
-	silent "$what" "$(for pid in $(sessions); do awk '$1 == "VmHWM:" && $2 > 65536' "/proc/$pid/status"; done)"
+	start_slow_send --compress zstd
+	silent "$description" "$(for pid in $(sessions); do
+		awk '$1 == "VmHWM:" && $2 > 65536' "/proc/$pid/status"
+	done)"
 	kill -TERM $sender
 	wait $sender
 	until_true 60 no_sessions
 fi
 daemon_stop
 
-# Another directory is put in the place of the one that a session was let into.
+# Replace the directory that the session's sandbox allows.
 # shellcheck disable=SC2317 # called by until_true
-begun() { ls "$tmp"/files/tree/.*.part >/dev/null 2>&1; }
-what="a session opens nothing but what is below its directories"
+tree_started() { ls "$tmp"/files/tree/.*.part >/dev/null 2>&1; }
+description="a session is confined to its directories"
 if python3 -c 'import ctypes, sys; sys.exit(ctypes.CDLL(None).syscall(444, None, 0, 1) < 1)'; then
-	daemon
+	daemon_start
 	mkdir "$tmp/tree"
 	head -c 8M "$tmp/dump" | tee "$tmp/tree/one" >"$tmp/tree/two"
-	sending "$tmp/tree" --bandwidth 4 --streams 1 &
+	exec_send "$tmp/tree" --bandwidth 4 --streams 1 &
 	sender=$!
-	until_true 60 begun
+	until_true 60 tree_started
 	mv "$tmp/files" "$tmp/moved"
 	mkdir -m 700 "$tmp/files"
 	wait $sender; rc=$?
-	refused "$what" "Permission denied"
-	silent "and writes nothing there" "$(ls -A "$tmp/files")"
+	check_fails "$description" "Permission denied"
+	silent "nothing is written to the new directory" "$(ls -A "$tmp/files")"
 	until_true 60 no_sessions
 	daemon_stop
 	rmdir "$tmp/files"
 	mv "$tmp/moved" "$tmp/files"
 else
-	skip "$what" "this kernel has no Landlock, or it is not switched on"
+	skip "$description" "Landlock is unavailable"
 fi
 
-# The sender's own ferryd answers: the memory that it has already would pass for a copy on another node.
+# If the sender reached its own ferryd, the local checkpoint would pass for a replica.
 id=$("$builddir/tests/net/put_checkpoint" "$tmp/store" vm1 7 1)
-daemon --node here
+daemon_start --node client
 xfer send "$tmp/store/vm1.$id.ram" --area checkpoint; rc=$?
-refused "another node's answer" "here answers at $address, not there"
+check_fails "a peer with the wrong name is refused" "peer at $address is client, not server"
 node=$address
 xfer send "$tmp/store/vm1.$id.ram" --area checkpoint; rc=$?
-refused "this node's, where only an address was given" "that is here, this node"
+check_fails "the local node is refused by address" "belongs to the local node client"
 until_true 60 no_sessions
 daemon_stop
-daemon
+daemon_start
 xfer send "$tmp/store/vm1.$id.ram" --area checkpoint; rc=$?
-holds "any other one's will do there" $rc = 0
-node=there
+check "any other node is accepted by address" $rc = 0
+node=server
 until_true 60 no_sessions
 daemon_stop
 
-daemon --plain true
+daemon_start --plain true
 xfer send "$tmp/dump"; rc=$?
-refused "TLS to a ferryd that is plain" "does not speak TLS"
+check_fails "TLS client, plain server" "does not use TLS"
 
-# peer SCENARIO TEXT...: what ferryd answers
-peer() {
-	ip netns exec "$here" "$builddir/tests/net/peer" $address 7480 "$1" >"$tmp/answer" 2>&1
+# check_scenario SCENARIO TEXT...: ferryd's replies contain every TEXT
+check_scenario() {
+	ip netns exec "$client_ns" "$builddir/tests/net/peer" $address 7480 "$1" >"$tmp/answer" 2>&1
 	scenario=$1
 	shift
-	tells "a peer: $scenario" "$tmp/answer" "$@" closed
+	check_contains "scenario $scenario" "$tmp/answer" "$@" closed
 }
 ln -s "$tmp" "$tmp/files/link"
-peer newer "REFUSED 93 " "upgrade the older one"
-peer both "WELCOME 1"
-peer above "REFUSED 22 "
-peer inside "REFUSED 22 "
-peer absolute "REFUSED 22 "
-peer hidden "REFUSED 22 "
-peer linked "REFUSED 20 "
+check_scenario newer_version "REFUSED 93 " "upgrade the older one"
+check_scenario version_range "WELCOME 1"
+check_scenario parent_path "REFUSED 22 "
+check_scenario nested_parent_path "REFUSED 22 "
+check_scenario absolute_path "REFUSED 22 "
+check_scenario dot_file "REFUSED 22 "
+check_scenario symlink_path "REFUSED 20 "
 silent "nothing was written outside" "$(find "$tmp" -name '*outside*')"
-peer beyond "REFUSED 74 "
-peer longer "REFUSED 74 "
-peer missing "REFUSED 74 " "parts are missing"
-peer changed "REFUSED 74 " "changed on its way"
-peer digest "REFUSED 74 " "its digest differs"
-peer enormous "REFUSED 28 " "bytes are wanted"
-peer order "REFUSED 71 "
-peer web "REFUSED 74 "
-holds "no lie has become a file" ! -e "$tmp/files/lie"
-peer silent "REFUSED 110 "
+check_scenario chunk_beyond_eof "REFUSED 74 "
+check_scenario chunk_too_long "REFUSED 74 "
+check_scenario missing_chunks "REFUSED 74 " "chunks are missing"
+check_scenario corrupt_chunk "REFUSED 74 " "corrupted in transit"
+check_scenario wrong_file_digest "REFUSED 74 " "file digest mismatch"
+check_scenario huge_file "REFUSED 28 " "bytes needed"
+check_scenario data_before_put "REFUSED 71 "
+check_scenario http_request "REFUSED 74 "
+check "no invalid transfer was committed" ! -e "$tmp/files/bad"
+check_scenario idle "REFUSED 110 "
 until_true 60 no_sessions
 daemon_stop
 
-mkdir "$tmp/full"
-if mount -t tmpfs -o size=8m tmpfs "$tmp/full" 2>/dev/null; then
-	daemon --files "$tmp/full"
+mkdir "$tmp/mnt"
+if mount -t tmpfs -o size=8m tmpfs "$tmp/mnt" 2>/dev/null; then
+	daemon_start --files "$tmp/mnt"
 	xfer send "$tmp/dump"; rc=$?
-	refused "no room: told before anything is sent" "bytes are wanted"
-	holds "and nothing was sent" "$(field DATA)" = 0
+	check_fails "a file that does not fit is refused" "bytes needed"
+	check "the refusal precedes any data" "$(field DATA)" = 0
 	{
 		echo 1048576
-		until_true 60 test -s "$tmp/full/.dump.part"
+		until_true 60 test -s "$tmp/mnt/.dump.part"
 		echo 33554432
 		echo end
 	} | xfer send "$tmp/dump" --follow; rc=$?
-	refused "a file that grows beyond the room" "no room is left"
+	check_fails "a growing file fills the disk" "no space left after"
 	until_true 60 no_sessions
-	silent "what there was of it is gone, so that there is room again" "$(ls -A "$tmp/full")"
+	silent "its partial file is deleted" "$(ls -A "$tmp/mnt")"
 	head -c 4M "$tmp/dump" >"$tmp/small"
 	xfer send "$tmp/small"; rc=$?
-	arrives "and something smaller fits" "$tmp/small" "$tmp/full/small"
+	check_copy "a smaller file then fits" "$tmp/small" "$tmp/mnt/small"
 	daemon_stop
 	cp "$tmp/dump" "$tmp/files/large"
-	daemon
-	xfer fetch large --as "$tmp/full/large"; rc=$?
-	refused "no room for what is fetched: told before anything is" "bytes are wanted"
-	holds "and nothing of it stays" "$(ls -A "$tmp/full")" = small
+	daemon_start
+	xfer fetch large --as "$tmp/mnt/large"; rc=$?
+	check_fails "a fetch that does not fit is refused" "bytes needed"
+	check "the fetch leaves no partial file" "$(ls -A "$tmp/mnt")" = small
 	daemon_stop
-	umount "$tmp/full"
+	umount "$tmp/mnt"
 else
 	skip "a full disk" "no tmpfs can be mounted here"
 fi
-silent "no finding of a sanitizer" "$(grep -E 'ERROR|runtime error' "$tmp/log")"
+silent "no sanitizer errors" "$(grep -E 'ERROR|runtime error' "$tmp/log")"
 tap_end

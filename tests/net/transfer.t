@@ -1,12 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# What is sent and fetched arrives as it was: files, holes, devices, directories, what still grows, checkpoints. Counted by the frames themselves, not by time.
+# Sending and fetching files, holes, block devices, directories, growing files and checkpoints. The
+# checks use frame counts rather than timing.
 set -u
 # shellcheck source=tests/net/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/net/lib.sh"
 
-# 40 MiB: noise, text, zeros that are written, a hole, and an end that is no whole page
+# 40 MiB: random data, text, allocated zeros, a hole, and a partial last page.
 {
 	head -c 8M /dev/urandom
 	seq 1500000 | head -c 8M
@@ -15,44 +16,46 @@ set -u
 truncate -s 40M "$tmp/mixed"
 seq 1000 >>"$tmp/mixed"
 
-daemon
+daemon_start
 xfer send "$tmp/mixed"; rc=$?
-arrives "a file" "$tmp/mixed" "$tmp/files/mixed"
-holds "its zeros are not sent" "$(field bytes_out)" -lt 18000000
-holds "and take no room" "$(du -k "$tmp/files/mixed" | cut -f1)" -lt 18000
-holds "several connections were used" "$(field JOIN)" = 1
-holds "nobody else may read it" "$(stat -c %a "$tmp/files/mixed")" = 600
+check_copy "a file" "$tmp/mixed" "$tmp/files/mixed"
+check "its zeros are not sent" "$(field bytes_out)" -lt 18000000
+check "its zeros are not allocated" "$(du -k "$tmp/files/mixed" | cut -f1)" -lt 18000
+check "several connections were used" "$(field JOIN)" = 1
+check "its mode is 600" "$(stat -c %a "$tmp/files/mixed")" = 600
 
-xfer send "$tmp/mixed" --as deep/er/packed --compress zstd --streams 5; rc=$?
-arrives "compressed, over five connections, to a directory that was not there" "$tmp/mixed" "$tmp/files/deep/er/packed"
-holds "it was compressed" "$(field bytes_out)" -lt 13000000
+xfer send "$tmp/mixed" --as deep/er/compressed --compress zstd --streams 5; rc=$?
+check_copy "compressed, with five streams, to a new directory" \
+	"$tmp/mixed" "$tmp/files/deep/er/compressed"
+check "it was compressed" "$(field bytes_out)" -lt 13000000
 
-# 16 MiB of it are not zeros: 8 a second take two seconds, but for what a burst may have.
-xfer send "$tmp/mixed" --as paced --bandwidth 8 --compress none --progress; rc=$?
-arrives "with a limit" "$tmp/mixed" "$tmp/files/paced"
-holds "which it keeps to" "$(field seconds)" -ge 1
-holds "telling how far it is, how fast, and how long it will take" \
-	"$(grep -cE '^paced: [0-9]+%, [0-9]+ of 40 MiB, [0-9.]+ MiB/s, [0-9]+ s left$' "$tmp/said")" -ge 1
+# 16 MiB are not zeros, which takes two seconds at 8 MiB/s, less the initial burst.
+xfer send "$tmp/mixed" --as limited --bandwidth 8 --compress none --progress; rc=$?
+check_copy "with a bandwidth limit" "$tmp/mixed" "$tmp/files/limited"
+check "the limit is observed" "$(field seconds)" -ge 1
+check "--progress shows percentage, rate and remaining time" \
+	"$(grep -cE '^limited: [0-9]+%, [0-9]+ of 40 MiB, [0-9.]+ MiB/s, [0-9]+ s left$' \
+		"$tmp/stderr")" -ge 1
 
-xfer fetch mixed --as "$tmp/mine/back" --streams 3; rc=$?
-arrives "fetched" "$tmp/mixed" "$tmp/mine/back"
-holds "its zeros are not sent either" "$(field bytes_in)" -lt 18000000
+xfer fetch mixed --as "$tmp/local/back" --streams 3; rc=$?
+check_copy "fetched" "$tmp/mixed" "$tmp/local/back"
+check "its zeros are not sent either" "$(field bytes_in)" -lt 18000000
 
 : >"$tmp/empty"
 xfer send "$tmp/empty"; rc=$?
-arrives "an empty file" "$tmp/empty" "$tmp/files/empty"
-xfer fetch empty --as "$tmp/mine/empty"; rc=$?
-arrives "an empty file, fetched" "$tmp/empty" "$tmp/mine/empty"
+check_copy "an empty file" "$tmp/empty" "$tmp/files/empty"
+xfer fetch empty --as "$tmp/local/empty"; rc=$?
+check_copy "an empty file, fetched" "$tmp/empty" "$tmp/local/empty"
 
-what="a block device"
+description="a block device"
 if device=$(losetup --find --show --read-only "$tmp/mixed" 2>/dev/null); then
 	xfer send "$device" --as device; rc=$?
 	head -c "$(blockdev --getsize64 "$device")" "$tmp/mixed" >"$tmp/part"
 	losetup -d "$device"
-	arrives "$what" "$tmp/part" "$tmp/files/device"
+	check_copy "$description" "$tmp/part" "$tmp/files/device"
 	rm -f "$tmp/part"
 else
-	skip "$what" "no loop device can be had here"
+	skip "$description" "no loop device available"
 fi
 
 mkdir -p "$tmp/tree/a/b"
@@ -61,14 +64,15 @@ cp "$tmp/mixed" "$tmp/tree/a/b/large"
 : >"$tmp/tree/none"
 ln -s /etc/passwd "$tmp/tree/link"
 xfer send "$tmp/tree"
-holds "a directory: its files" "$(field files)" = 7
+check "a directory: its files" "$(field files)" = 7
 rm "$tmp/tree/link"
-silent "as they were" "$(diff -r "$tmp/tree" "$tmp/files/tree" 2>&1)"
-tells "a symbolic link is left out, and told" "$tmp/said" "tree/link is no regular file"
-xfer fetch tree --as "$tmp/mine/tree"
-silent "a directory, fetched" "$(diff -r "$tmp/tree" "$tmp/mine/tree" 2>&1)"
+silent "the directory's copy is identical" "$(diff -r "$tmp/tree" "$tmp/files/tree" 2>&1)"
+check_contains "a symbolic link is skipped with a warning" \
+	"$tmp/stderr" "tree/link is not a regular file"
+xfer fetch tree --as "$tmp/local/tree"
+silent "a directory, fetched" "$(diff -r "$tmp/tree" "$tmp/local/tree" 2>&1)"
 
-# Who writes it says how far it is; the copy must not have more than what was told.
+# The writer reports its progress; the sender must not read beyond that.
 head -c 3M "$tmp/mixed" >"$tmp/grows"
 {
 	echo 1000000
@@ -78,72 +82,75 @@ head -c 3M "$tmp/mixed" >"$tmp/grows"
 	echo 20971520
 	echo end
 } | xfer send "$tmp/grows" --follow; rc=$?
-arrives "a file that grows" "$tmp/grows" "$tmp/files/grows"
-echo 1000000 | xfer send "$tmp/grows" --follow --as given-up; rc=$?
-holds "a writer that goes without \"end\" cancels it" $rc = 1
-holds "and nothing appears" ! -e "$tmp/files/given-up"
+check_copy "a file that grows" "$tmp/grows" "$tmp/files/grows"
+echo 1000000 | xfer send "$tmp/grows" --follow --as aborted; rc=$?
+check "EOF without \"end\" aborts the transfer" $rc = 1
+check "the aborted file is not committed" ! -e "$tmp/files/aborted"
 
-# whole WHAT DIR: the checkpoint of vm1 there is one, byte for byte
-whole() {
-	if ip netns exec "$here" sh -c "$alone" sh "$builddir/tests/net/put_checkpoint" --verify "$2" vm1 >"$tmp/out" 2>"$tmp/said"; then
+# check_checkpoint DESCRIPTION DIR: DIR has an intact checkpoint of vm1
+check_checkpoint() {
+	if ip netns exec "$client_ns" sh -c "$isolated" sh "$builddir/tests/net/put_checkpoint" \
+		--verify "$2" vm1 >"$tmp/out" 2>"$tmp/stderr"; then
 		pass "$1"
 	else
-		fail "$1" "$(said)"
+		fail "$1" "$(logs)"
 	fi
 }
-id=$("$builddir/tests/net/put_checkpoint" "$tmp/mine" vm1 7 5) || give_up "a checkpoint is made" "it is not"
-xfer send "$tmp/mine/vm1.$id.ram" --area checkpoint; rc=$?
-holds "a checkpoint" "$rc/$(field files)" = 0/2
-whole "is whole there" "$tmp/store"
-xfer send "$tmp/mine/vm1.$id.ram" --area checkpoint; rc=$?
-holds "sent again: it is there" "$rc/$(field DATA)" = 0/0
-mkdir -m 700 "$tmp/mine/store"
-xfer fetch "vm1.$id" --area checkpoint --as "$tmp/mine/store"
-whole "a checkpoint, fetched" "$tmp/mine/store"
+id=$("$builddir/tests/net/put_checkpoint" "$tmp/local" vm1 7 5) ||
+	bail_out "a checkpoint is created" "put_checkpoint failed"
+xfer send "$tmp/local/vm1.$id.ram" --area checkpoint; rc=$?
+check "a checkpoint" "$rc/$(field files)" = 0/2
+check_checkpoint "the replica is intact" "$tmp/store"
+xfer send "$tmp/local/vm1.$id.ram" --area checkpoint; rc=$?
+check "an existing checkpoint is not sent again" "$rc/$(field DATA)" = 0/0
+mkdir -m 700 "$tmp/local/store"
+xfer fetch "vm1.$id" --area checkpoint --as "$tmp/local/store"
+check_checkpoint "a checkpoint, fetched" "$tmp/local/store"
 
-id=$("$builddir/tests/net/put_checkpoint" "$tmp/mine" vm3 7 1 2700000) || give_up "a large checkpoint is made" "it is not"
-xfer send "$tmp/mine/vm3.$id.ram" --area checkpoint; rc=$?
-holds "one of a guest of 2.5 TiB" "$rc/$(field files)" = 0/2
+id=$("$builddir/tests/net/put_checkpoint" "$tmp/local" vm3 7 1 2700000) ||
+	bail_out "a large checkpoint is created" "put_checkpoint failed"
+xfer send "$tmp/local/vm3.$id.ram" --area checkpoint; rc=$?
+check "a checkpoint of a 2.5 TiB guest" "$rc/$(field files)" = 0/2
 rm "$tmp"/*/vm3.*
 
-id=$("$builddir/tests/net/put_checkpoint" "$tmp/mine" "File Server" 7 1)
-xfer send "$tmp/mine/File Server.$id.ram" --area checkpoint; rc=$?
-holds "one of a guest with a space in its name" "$rc/$(field files)" = 0/2
+id=$("$builddir/tests/net/put_checkpoint" "$tmp/local" "File Server" 7 1)
+xfer send "$tmp/local/File Server.$id.ram" --area checkpoint; rc=$?
+check "a domain name with a space" "$rc/$(field files)" = 0/2
 rm "$tmp"/*/File*
 
-id=$("$builddir/tests/net/put_checkpoint" "$tmp/mine" vm2 7 2)
-truncate -s 1M "$tmp/mine/vm2.$id.ram"
-xfer send "$tmp/mine/vm2.$id.ram" --area checkpoint; rc=$?
-holds "data that is not what the manifest says" $rc = 1
-holds "is no checkpoint" ! -e "$tmp/store/vm2.$id.json"
+id=$("$builddir/tests/net/put_checkpoint" "$tmp/local" vm2 7 2)
+truncate -s 1M "$tmp/local/vm2.$id.ram"
+xfer send "$tmp/local/vm2.$id.ram" --area checkpoint; rc=$?
+check "data that does not match its manifest is refused" $rc = 1
+check "its manifest is not committed" ! -e "$tmp/store/vm2.$id.json"
 
 until_true 60 no_sessions
 daemon_stop
-daemon --plain true
+daemon_start --plain true
 xfer send "$tmp/mixed" --as plain --plain true; rc=$?
-arrives "a file, plain" "$tmp/mixed" "$tmp/files/plain"
+check_copy "a file, plain" "$tmp/mixed" "$tmp/files/plain"
 until_true 60 no_sessions
 daemon_stop
-daemon --max-sessions 1
+daemon_start --max-sessions 1
 xfer send "$tmp/mixed" --as one --streams 4; rc=$?
-arrives "to a ferryd that takes one connection at a time" "$tmp/mixed" "$tmp/files/one"
-holds "which was tried once" "$(field broken)" = 0
+check_copy "send with a session limit of one" "$tmp/mixed" "$tmp/files/one"
+check "the send needs no retry" "$(field broken)" = 0
 until_true 60 no_sessions
-xfer fetch one --as "$tmp/mine/one" --streams 4; rc=$?
-arrives "and from it" "$tmp/mixed" "$tmp/mine/one"
+xfer fetch one --as "$tmp/local/one" --streams 4; rc=$?
+check_copy "fetch with a session limit of one" "$tmp/mixed" "$tmp/local/one"
 until_true 60 no_sessions
 {
 	echo 1000000
-	sleep 8		# longer than a ferryd is waited for that does not answer at all
+	sleep 8		# longer than the client retries a ferryd that never responds
 	echo end
-} | sending "$tmp/mixed" --follow --as first &
-until_true 60 test -s "$tmp/files/.first.part" || give_up "a part arrives" "$(said)"
+} | exec_send "$tmp/mixed" --follow --as first &
+until_true 60 test -s "$tmp/files/.first.part" || bail_out "the transfer starts" "$(logs)"
 xfer send "$tmp/mixed" --as second; rc=$?
-arrives "who is turned away tries again until there is a place" "$tmp/mixed" "$tmp/files/second"
-holds "as he was" "$(field broken)" -ge 1
+check_copy "a refused client retries until a session is free" "$tmp/mixed" "$tmp/files/second"
+check "the client was refused at first" "$(field broken)" -ge 1
 wait $!
 until_true 60 no_sessions
 daemon_stop
-silent "nothing incomplete stays" "$(find "$tmp/files" -name '.*.part' ! -name '.given-up.part')"
-silent "no finding of a sanitizer" "$(grep -E 'ERROR|runtime error' "$tmp/log")"
+silent "no partial files remain" "$(find "$tmp/files" -name '.*.part' ! -name '.aborted.part')"
+silent "no sanitizer errors" "$(grep -E 'ERROR|runtime error' "$tmp/log")"
 tap_end

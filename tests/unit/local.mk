@@ -82,7 +82,7 @@ UNIT_TESTS += \
 	tests/unit/transfer/test_session \
 	tests/unit/transfer/test_state
 tests_unit_transfer_test_send_LDFLAGS = $(call wrap, \
-	source_ready)
+	source_wait)
 
 UNIT_TESTS += \
 	tests/unit/domain/test_domlog \

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a session can still reach, as far as this kernel lets that be decided. */
+/* What a sandboxed session can access, as far as the running kernel can enforce it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/landlock.h>
@@ -27,7 +27,7 @@
 
 #include "helpers/ferryd/sandbox.h"
 
-static char top[] = "/tmp/ferry-test-sandbox.XXXXXX";
+static char tmpdir[] = "/tmp/ferry-test-sandbox.XXXXXX";
 
 static int write_to(const char *path)
 {
@@ -36,41 +36,41 @@ static int write_to(const char *path)
 	return fd < 0 ? errno : close(fd);
 }
 
-/* In a process of its own: 0, or the number of the first line that is not as it should be. */
-#define WANT(what) \
+/* For the child process: exit with the line number of the first failed check. */
+#define EXPECT(condition) \
 	do { \
-		if (!(what)) \
+		if (!(condition)) \
 			_exit(__LINE__ % 256); \
 	} while (0)
 
-static void look_at_files(long version)
+static void check_file_access(long abi)
 {
 	struct stat st;
 
-	WANT(write_to("store/new") == 0 &&
-	     renameat(AT_FDCWD, "store/new", AT_FDCWD, "store/newer") == 0 &&
-	     unlink("store/newer") == 0);
-	WANT(mkdir("files/new", 0700) == 0 && write_to("files/new/er") == 0 &&
-	     open("files/new", O_RDONLY | O_DIRECTORY) >= 0);
-	WANT(write_to("run/new") == 0);
-	WANT(write_to("new") == EACCES && write_to("other") == EACCES);
-	WANT(open("other", O_RDONLY) < 0 && errno == EACCES);
-	WANT(mkdir("newer", 0700) < 0 && errno == EACCES);
-	WANT(unlink("other") < 0 && errno == EACCES);
-	WANT(renameat(AT_FDCWD, "run/new", AT_FDCWD, "store/new") < 0 && errno == EXDEV);
-	WANT(version < 3 || (open("other", O_RDONLY | O_TRUNC) < 0 && errno == EACCES));
-	/* That much can be known of anything. */
-	WANT(stat("other", &st) == 0);
+	EXPECT(write_to("store/new") == 0 &&
+	       renameat(AT_FDCWD, "store/new", AT_FDCWD, "store/newer") == 0 &&
+	       unlink("store/newer") == 0);
+	EXPECT(mkdir("files/new", 0700) == 0 && write_to("files/new/er") == 0 &&
+	       open("files/new", O_RDONLY | O_DIRECTORY) >= 0);
+	EXPECT(write_to("run/new") == 0);
+	EXPECT(write_to("new") == EACCES && write_to("other") == EACCES);
+	EXPECT(open("other", O_RDONLY) < 0 && errno == EACCES);
+	EXPECT(mkdir("newer", 0700) < 0 && errno == EACCES);
+	EXPECT(unlink("other") < 0 && errno == EACCES);
+	EXPECT(renameat(AT_FDCWD, "run/new", AT_FDCWD, "store/new") < 0 && errno == EXDEV);
+	EXPECT(abi < 3 || (open("other", O_RDONLY | O_TRUNC) < 0 && errno == EACCES));
+	/* Landlock does not restrict stat(). */
+	EXPECT(stat("other", &st) == 0);
 }
 
-#define DENIED(call) WANT((call) < 0 && errno == ENOSYS)
+#define DENIED(call) EXPECT((call) < 0 && errno == ENOSYS)
 
 static void *thread_main(void *arg)
 {
 	return arg;
 }
 
-static void look_at_calls(int file, int log)
+static void check_system_calls(int file, int log)
 {
 	const struct sockaddr_un service = { AF_UNIX, "service" };
 	const struct msghdr message = { .msg_name = NULL };
@@ -94,34 +94,32 @@ static void look_at_calls(int file, int log)
 	DENIED(fcntl(log, F_SETOWN, getpid()));
 	DENIED(fork());
 	DENIED(execl("/bin/false", "false", NULL));
-	WANT(mmap(NULL, 1, PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) == MAP_FAILED);
-	WANT(pthread_create(&thread, NULL, thread_main, NULL) == 0);
-	WANT(pthread_join(thread, NULL) == 0);
+	EXPECT(mmap(NULL, 1, PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) == MAP_FAILED);
+	EXPECT(pthread_create(&thread, NULL, thread_main, NULL) == 0);
+	EXPECT(pthread_join(thread, NULL) == 0);
 }
 
 static void test_reach(void **state)
 {
 	static const char *const stores[] = { "store", NULL };
-	const struct serve_opts o = { .stores = stores, .files = "files", .run = "run" };
-	long version =
-		syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
+	const struct serve_opts opts = { .stores = stores, .files = "files", .run = "run" };
+	long abi = syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
 	int status;
 	pid_t pid;
 
 	(void)state;
-	if (version <= 0)
-		print_message("files are not looked at: this kernel has no Landlock, or it is not "
-			      "switched on: %s\n",
+	if (abi <= 0)
+		print_message("file access not tested: Landlock is unavailable: %s\n",
 			      strerror(errno));
 	assert_int_equal(write_to("other"), 0);
 	pid = fork();
 	if (pid == 0) {
 		int file = open("other", O_RDWR), log = socket(AF_UNIX, SOCK_DGRAM, 0);
 
-		WANT(file >= 0 && log >= 0 && sandbox_enter(&o, -1, NULL) == 0);
-		if (version > 0)
-			look_at_files(version);
-		look_at_calls(file, log);
+		EXPECT(file >= 0 && log >= 0 && sandbox_enter(&opts, -1, NULL) == 0);
+		if (abi > 0)
+			check_file_access(abi);
+		check_system_calls(file, log);
 		_exit(0);
 	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -138,13 +136,13 @@ static void check_reports(const char *call)
 
 	if (pid == 0) {
 		scmp_filter_ctx outer = seccomp_init(SCMP_ACT_ALLOW);
-		struct ferry_error e = FERRY_ERROR_INIT;
+		struct ferry_error err = FERRY_ERROR_INIT;
 
-		WANT(sandbox_check(&e) == 0);
-		WANT(seccomp_rule_add(outer, SCMP_ACT_ERRNO(EPERM),
-				      seccomp_syscall_resolve_name(call), 0) == 0);
-		WANT(seccomp_load(outer) == 0);
-		WANT(sandbox_check(&e) < 0 && strstr(e.text, call));
+		EXPECT(sandbox_check(&err) == 0);
+		EXPECT(seccomp_rule_add(outer, SCMP_ACT_ERRNO(EPERM),
+					seccomp_syscall_resolve_name(call), 0) == 0);
+		EXPECT(seccomp_load(outer) == 0);
+		EXPECT(sandbox_check(&err) < 0 && strstr(err.text, call));
 		_exit(0);
 	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -162,21 +160,20 @@ static void test_failure_is_reported(void **state)
 static int setup(void **state)
 {
 	(void)state;
-	return mkdtemp(top) && chdir(top) == 0 ? 0 : -1;
+	return mkdtemp(tmpdir) && chdir(tmpdir) == 0 ? 0 : -1;
 }
 
 static int teardown(void **state)
 {
-	static const char *const files[] = { "other", "files/new/er", "run/new" }, *const dirs[] = {
-		"files/new", "files", "run", "store"
-	};
+	static const char *const files[] = { "other", "files/new/er", "run/new" };
+	static const char *const dirs[] = { "files/new", "files", "run", "store" };
 
 	(void)state;
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++)
 		unlink(files[i]);
 	for (size_t i = 0; i < sizeof dirs / sizeof *dirs; i++)
 		rmdir(dirs[i]);
-	return rmdir(top);
+	return rmdir(tmpdir);
 }
 
 int main(void)

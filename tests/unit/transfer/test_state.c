@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Both tables of a transfer, cell by cell, against the same said once more as a grid; and the
- * drawing in doc/. */
+/* Compares both state tables with an independent grid, and with doc/transfer-states.dot. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,43 +12,45 @@
 
 #include "lib/transfer/state.h"
 
-/* Columns: HELLO WELCOME REFUSED CANCEL, ALIVE PUT READY JOIN, ASK HAVE DATA ZERO, FLUSH FLUSHED
- * FINISH DONE, GET FILE LIST ENTRY. */
+/*
+ * Columns: HELLO WELCOME REFUSED CANCEL, ALIVE PUT READY JOIN, ASK HAVE DATA ZERO, FLUSH FLUSHED
+ * FINISH DONE, GET FILE LIST ENTRY.
+ */
 static const char *const receiver[RECEIVER_STATES] = {
-	[RECEIVER_NEW] = "i.oo .... .... .... ....",
-	[RECEIVER_IDLE] = "..oo it.s .... .... gti.",
-	[RECEIVER_TAKING] = "..oo t... t.tt f... ....",
-	[RECEIVER_SHARING] = "..oo s... s.ss i... ....",
-	[RECEIVER_FLUSHED] = "..oo f... .... ..i. ....",
-	[RECEIVER_GIVING] = "..oo g... .... ...i ....",
-	[RECEIVER_OVER] = ".... .... .... .... ....",
+	[RECEIVER_NEW] = "i.xx .... .... .... ....",
+	[RECEIVER_IDLE] = "..xx ir.j .... .... sri.",
+	[RECEIVER_RECEIVING] = "..xx r... r.rr f... ....",
+	[RECEIVER_JOINED] = "..xx j... j.jj i... ....",
+	[RECEIVER_FLUSHED] = "..xx f... .... ..i. ....",
+	[RECEIVER_SENDING] = "..xx s... .... ...i ....",
+	[RECEIVER_CLOSED] = ".... .... .... .... ....",
 };
-static const char receiver_letters[] = "nitsfgo";
+static const char receiver_letters[] = "nirjfsx";
 
 static const char *const sender[SENDER_STATES] = {
 	[SENDER_IDLE] = "..xx io.o .... .... .s..",
 	[SENDER_OFFERED] = "..xx o.s. .... .... ....",
-	[SENDER_SENDING] = "..xx s... a.ss f... ....",
-	[SENDER_ASKING] = "..xx a... .s.. .... ....",
+	[SENDER_SENDING] = "..xx s... q.ss f... ....",
+	[SENDER_QUERYING] = "..xx q... .s.. .... ....",
 	[SENDER_FLUSHING] = "..xx f... .... .F.. ....",
 	[SENDER_FLUSHED] = "..xx F..o .... ..n. ....",
 	[SENDER_FINISHING] = "..xx n... .... ...i ....",
-	[SENDER_OVER] = ".... .... .... .... ....",
+	[SENDER_CLOSED] = ".... .... .... .... ....",
 };
-static const char sender_letters[] = "iosafFnx";
+static const char sender_letters[] = "iosqfFnx";
 
-static void walk(const char *const *grid, int states, const char *letters, int (*next)(int, int),
-		 const char *(*name)(int))
+static void assert_matches_grid(const char *const *grid, int states, const char *letters,
+				int (*next)(int, int), const char *(*name)(int))
 {
 	for (int state = 0; state < states; state++)
 		for (int type = 1; type < FRAME_TYPES; type++) {
 			int column = type - 1, to = next(state, type);
-			char want = grid[state][column + column / 4],
+			char expected = grid[state][column + column / 4],
 			     got = to < 0 ? '.' : letters[to];
 
-			if (got != want)
+			if (got != expected)
 				fail_msg("%s in \"%s\" leads to '%c', not '%c'", frame_name(type),
-					 name(state), got, want);
+					 name(state), got, expected);
 		}
 	for (int type = -1; type <= FRAME_TYPES; type += FRAME_TYPES + 1)
 		for (int state = -1; state <= states; state++)
@@ -61,39 +62,40 @@ static void walk(const char *const *grid, int states, const char *letters, int (
 static void test_receiver(void **state)
 {
 	(void)state;
-	walk(receiver, RECEIVER_STATES, receiver_letters, receiver_next, receiver_name);
+	assert_matches_grid(receiver, RECEIVER_STATES, receiver_letters, receiver_next,
+			    receiver_name);
 }
 
 static void test_sender(void **state)
 {
 	(void)state;
-	walk(sender, SENDER_STATES, sender_letters, sender_next, sender_name);
+	assert_matches_grid(sender, SENDER_STATES, sender_letters, sender_next, sender_name);
 }
 
-/* FERRY_WRITE_DOT=1 writes it anew. */
-static void test_drawing(void **state)
+/* Set FERRY_WRITE_DOT=1 to regenerate the file. */
+static void test_dot_file(void **state)
 {
-	char path[4096], now[8192], there[8192] = "";
-	size_t len = transfer_states_dot(now, sizeof now), got;
+	char path[4096], generated[8192], committed[8192] = "";
+	size_t len = transfer_states_dot(generated, sizeof generated), got;
 	FILE *f;
 
 	(void)state;
-	assert_true(len < sizeof now);
-	assert_true(transfer_states_dot(there, 10) == len);
+	assert_true(len < sizeof generated);
+	assert_true(transfer_states_dot(committed, 10) == len);
 	snprintf(path, sizeof path, "%s/doc/transfer-states.dot",
 		 getenv("FERRY_SRCDIR") ? getenv("FERRY_SRCDIR") : ".");
 	if (getenv("FERRY_WRITE_DOT")) {
 		f = fopen(path, "w");
 		assert_non_null(f);
-		fputs(now, f);
+		fputs(generated, f);
 		fclose(f);
 	}
 	f = fopen(path, "r");
 	assert_non_null(f);
-	got = fread(there, 1, sizeof there - 1, f);
-	there[got] = '\0';
+	got = fread(committed, 1, sizeof committed - 1, f);
+	committed[got] = '\0';
 	fclose(f);
-	assert_string_equal(there, now);
+	assert_string_equal(committed, generated);
 }
 
 int main(void)
@@ -101,7 +103,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_receiver),
 		cmocka_unit_test(test_sender),
-		cmocka_unit_test(test_drawing),
+		cmocka_unit_test(test_dot_file),
 	};
 
 	return cmocka_run_group_tests_name("transfer_state", tests, NULL, NULL);
