@@ -136,7 +136,8 @@ def fetch(address, port, name, path):
         mask, pages = int.from_bytes(body[16:32], "big"), body[32:]
         if compressed:
             buffer = ctypes.create_string_buffer(CHUNK)
-            pages = buffer.raw[:zstd.ZSTD_decompress(buffer, CHUNK, pages, len(pages))]
+            decompressed = zstd.ZSTD_decompress(buffer, CHUNK, pages, len(pages))
+            pages = buffer.raw[:decompressed]
         for i in range(0, -(-length // PAGE)):
             if mask >> 127 - i & 1:
                 page = min(PAGE, length - i * PAGE)
