@@ -246,18 +246,14 @@ libferry_a_SOURCES += \
 	lib/domain/domxml.c \
 	lib/domain/domxml.h \
 	lib/domain/domxml_check.c \
-	lib/domain/domxml_edit.c \
 	lib/domain/domxml_host.c \
 	lib/domain/domxml_host.h \
-	lib/domain/frozen.c \
-	lib/domain/frozen.h \
-	lib/domain/origin.c \
-	lib/domain/origin.h
+	lib/domain/metadata.c \
+	lib/domain/metadata.h
 
 libferry_a_SOURCES += \
 	lib/virt/api.c \
 	lib/virt/api.h \
-	lib/virt/downtime.c \
 	lib/virt/endpoint.c \
 	lib/virt/endpoint.h \
 	lib/virt/fifo.c \

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pure: no I/O, no clock. */
+/* Parser of libvirt's domain log. No I/O. */
 #include "lib/domain/domlog.h"
 
 #include <ctype.h>
@@ -21,48 +21,50 @@ struct domlog_position domlog_position(const char *text, uint64_t size)
 	};
 }
 
-/* Where WHAT occurs in the text, if it does exactly once; else NULL. */
-static const char *once(const char *text, size_t len, const char *what)
+/* Returns NULL unless NEEDLE occurs exactly once. */
+static const char *find_unique(const char *text, size_t len, const char *needle)
 {
-	const size_t n = strlen(what);
-	const char *at = memmem(text, len, what, n);
+	const size_t n = strlen(needle);
+	const char *match = memmem(text, len, needle, n);
 
-	return at && !memmem(at + n, len - (size_t)(at + n - text), what, n) ? at : NULL;
+	return match && !memmem(match + n, len - (size_t)(match + n - text), needle, n) ? match
+											: NULL;
 }
 
-/* Whether AT is on a line of libvirt's own, right behind the time: "2026-12-17 10:15:00.123+0000:
- * ". */
-static bool is_libvirts(const char *text, const char *at)
+/* libvirt's own lines start with "2026-12-17 10:15:00.123+0000: "; QEMU's do not. */
+static bool follows_timestamp(const char *text, const char *match)
 {
-	static const char form[] = "\n0000-00-00 00:00:00.000+0000: ";
-	const size_t n = sizeof form - 1;
+	static const char pattern[] = "\n0000-00-00 00:00:00.000+0000: ";
+	const size_t n = sizeof pattern - 1;
 
-	if ((size_t)(at - text) < n)
+	if ((size_t)(match - text) < n)
 		return false;
-	at -= n;
+	match -= n;
 	for (size_t i = 0; i < n; i++)
-		if (form[i] == '0' ? !isdigit((unsigned char)at[i]) : at[i] != form[i])
+		if (pattern[i] == '0' ? !isdigit((unsigned char)match[i]) : match[i] != pattern[i])
 			return false;
 	return true;
 }
 
 bool domlog_migrated(const struct domlog_position *since, const char *text, size_t len)
 {
-	static const char gone[] = "shutting down, reason=migrated\n";
-	const size_t before = (size_t)(since->size - domlog_tail_offset(since->size));
-	const char *begun, *ended;
+	static const char success[] = "shutting down, reason=migrated\n";
+	const size_t tail_len = (size_t)(since->size - domlog_tail_offset(since->size));
+	const char *migration, *shutdown;
 
-	if (since->size == 0 || len < before ||
+	if (since->size == 0 || len < tail_len ||
 	    domlog_position(text, since->size).sum != since->sum)
 		return false;
-	text += before;
-	len -= before;
-	/* The line about the end is the proof, so it must be libvirt's own; evidence against a
-	 * migration counts anywhere. */
-	begun = once(text, len, "initiating migration");
-	ended = once(text, len, "shutting down");
-	return begun && ended && begun < ended && is_libvirts(text, ended) &&
+	text += tail_len;
+	len -= tail_len;
+	/*
+	 * The shutdown line is the proof, so it must come from libvirt itself. Evidence against a
+	 * migration counts wherever it appears.
+	 */
+	migration = find_unique(text, len, "initiating migration");
+	shutdown = find_unique(text, len, "shutting down");
+	return migration && shutdown && migration < shutdown && follows_timestamp(text, shutdown) &&
 	       !memmem(text, len, "starting up", 11) &&
-	       len - (size_t)(ended - text) >= sizeof gone - 1 &&
-	       memcmp(ended, gone, sizeof gone - 1) == 0;
+	       len - (size_t)(shutdown - text) >= sizeof success - 1 &&
+	       memcmp(shutdown, success, sizeof success - 1) == 0;
 }

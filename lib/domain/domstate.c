@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pure: no I/O, no clock. */
+/* Tables of libvirt's domain states and jobs. No I/O. */
 #include "lib/domain/domstate.h"
 
+#include <glib.h>
 #include <string.h>
 
 #include "lib/util/ocf.h"
 
-#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
+#define COUNT(array) ((int)G_N_ELEMENTS(array))
 #define STATE_PAUSED 3
 
-struct row {
-	const char *word;
-	enum virt_state run;
+struct state_map {
+	const char *name;
+	enum virt_state state;
 };
 
 /*
@@ -19,7 +20,7 @@ struct row {
  * about. That includes "running (crashed)", which is writing a kdump, and "running (post-copy
  * failed)", whose migration can be resumed.
  */
-static const struct row states[] = {
+static const struct state_map states[] = {
 	[0] = { "nostate", VIRT_UNKNOWN },
 	[1] = { "running", VIRT_RUNNING },
 	[2] = { "blocked", VIRT_RUNNING },
@@ -31,7 +32,7 @@ static const struct row states[] = {
 };
 
 /* By virDomainPausedReason. */
-static const struct row paused[] = {
+static const struct state_map paused_reasons[] = {
 	[0] = { "unknown", VIRT_UNKNOWN },
 	[1] = { "user", VIRT_PAUSED_USER },
 	[2] = { "migration", VIRT_PAUSED_MIGRATING },
@@ -51,13 +52,13 @@ static const struct row paused[] = {
 
 static const struct {
 	const char *name;
-	int monitor;
+	int monitor_code;
 	bool leave_alone;
-} runs[] = {
+} state_info[] = {
 	[VIRT_OFF] = { "off", OCF_NOT_RUNNING, false },
 	[VIRT_RUNNING] = { "running", OCF_SUCCESS, false },
 	[VIRT_PAUSED_USER] = { "paused", OCF_DEGRADED, true },
-	/* An incoming guest belongs to its source until all of it has arrived. */
+	/* An incoming domain belongs to the source until the migration completes. */
 	[VIRT_PAUSED_MIGRATING] = { "paused (start or migration under way)", OCF_NOT_RUNNING,
 				    false },
 	[VIRT_PAUSED_JOB] = { "paused for a libvirt job", OCF_SUCCESS, true },
@@ -69,8 +70,8 @@ static const struct {
 	[VIRT_UNKNOWN] = { "in an unexplained state", OCF_DEGRADED, true },
 };
 
-/* RUN: what a guest is that is paused during this job, unless by its user or by a failure. */
-static const struct row jobs[] = {
+/* The state of a domain that is paused during each job, unless by the user or a failure. */
+static const struct state_map jobs[] = {
 	[VIRT_JOB_NONE] = { "none", VIRT_UNKNOWN },
 	[VIRT_JOB_START] = { "start", VIRT_PAUSED_JOB },
 	[VIRT_JOB_MIGRATION_IN] = { "migration in", VIRT_PAUSED_MIGRATING },
@@ -82,9 +83,8 @@ static const struct row jobs[] = {
 	[VIRT_JOB_UNKNOWN] = { "unknown", VIRT_PAUSED_JOB },
 };
 
-/* QEMU's RunState. libvirt shows a KVM internal error only as "paused (unknown)", and so it does
- * with any event that it has missed. */
-static const struct row qemu_states[] = {
+/* QEMU's RunState. libvirt reports KVM internal errors and missed events as "paused (unknown)". */
+static const struct state_map qemu_states[] = {
 	{ "running", VIRT_RUNNING },	    { "paused", VIRT_PAUSED_USER },
 	{ "suspended", VIRT_PMSUSPENDED },  { "internal-error", VIRT_CRASHED },
 	{ "guest-panicked", VIRT_CRASHED }, { "io-error", VIRT_PAUSED_IOERROR },
@@ -94,71 +94,73 @@ static const struct row qemu_states[] = {
 /* By virDomainJobType: none, bounded, unbounded, completed, failed, cancelled. */
 static const bool job_type_active[] = { false, true, true, false, false, false };
 
-static int index_of(const struct row *rows, int count, const char *word)
+static int index_of(const struct state_map *map, int count, const char *name)
 {
 	for (int i = 0; i < count; i++)
-		if (strcmp(rows[i].word, word) == 0)
+		if (strcmp(map[i].name, name) == 0)
 			return i;
 	return -1;
 }
 
 enum virt_state domstate_from_api(int state, int reason)
 {
-	if (state == STATE_PAUSED && reason >= 0 && reason < COUNT(paused))
-		return paused[reason].run;
-	return state >= 0 && state < COUNT(states) ? states[state].run : VIRT_UNKNOWN;
+	if (state == STATE_PAUSED && reason >= 0 && reason < COUNT(paused_reasons))
+		return paused_reasons[reason].state;
+	return state >= 0 && state < COUNT(states) ? states[state].state : VIRT_UNKNOWN;
 }
 
-enum virt_state domstate_from_status(const char *state, const char *reason, enum virt_job job)
+enum virt_state domstate_from_status(const char *state_name, const char *reason, enum virt_job job)
 {
-	const int number = index_of(states, COUNT(states), state);
-	enum virt_state run = domstate_from_api(number, index_of(paused, COUNT(paused), reason));
+	const int raw_state = index_of(states, COUNT(states), state_name);
+	enum virt_state state =
+		domstate_from_api(raw_state,
+				  index_of(paused_reasons, COUNT(paused_reasons), reason));
 
 	/* <watchdog action='dump'/> and <on_crash>coredump-*: recovery would cut the dump short. */
-	if (job == VIRT_JOB_DUMP && (run == VIRT_PAUSED_BROKEN || run == VIRT_CRASHED))
+	if (job == VIRT_JOB_DUMP && (state == VIRT_PAUSED_BROKEN || state == VIRT_CRASHED))
 		return VIRT_PAUSED_JOB;
 	/* A guest that was restored paused keeps the reason "migration". */
-	if (job == VIRT_JOB_NONE && run == VIRT_PAUSED_MIGRATING)
+	if (job == VIRT_JOB_NONE && state == VIRT_PAUSED_MIGRATING)
 		return VIRT_PAUSED_USER;
 	/* At the end of a live dump or snapshot QEMU pauses by itself: the reason is "unknown". */
-	if (number == STATE_PAUSED &&
-	    (run == VIRT_PAUSED_MIGRATING || run == VIRT_PAUSED_JOB || run == VIRT_UNKNOWN))
-		return jobs[job].run;
-	return run;
+	if (raw_state == STATE_PAUSED &&
+	    (state == VIRT_PAUSED_MIGRATING || state == VIRT_PAUSED_JOB || state == VIRT_UNKNOWN))
+		return jobs[job].state;
+	return state;
 }
 
 enum virt_state domstate_from_qemu(const char *status)
 {
 	int i = index_of(qemu_states, COUNT(qemu_states), status);
 
-	return i < 0 ? VIRT_UNKNOWN : qemu_states[i].run;
+	return i < 0 ? VIRT_UNKNOWN : qemu_states[i].state;
 }
 
-int domstate_monitor_code(enum virt_state run)
+int domstate_monitor_code(enum virt_state state)
 {
-	return runs[run].monitor;
+	return state_info[state].monitor_code;
 }
 
-bool domstate_leave_alone(enum virt_state run)
+bool domstate_leave_alone(enum virt_state state)
 {
-	return runs[run].leave_alone;
+	return state_info[state].leave_alone;
 }
 
-const char *virt_state_name(enum virt_state run)
+const char *virt_state_name(enum virt_state state)
 {
-	return runs[run].name;
+	return state_info[state].name;
 }
 
-enum virt_job virt_job_from_status(const char *word)
+enum virt_job virt_job_from_status(const char *name)
 {
-	int i = word[0] ? index_of(jobs, COUNT(jobs), word) : VIRT_JOB_NONE;
+	int i = name[0] ? index_of(jobs, COUNT(jobs), name) : VIRT_JOB_NONE;
 
 	return i < 0 ? VIRT_JOB_UNKNOWN : (enum virt_job)i;
 }
 
 const char *virt_job_name(enum virt_job job)
 {
-	return jobs[job].word;
+	return jobs[job].name;
 }
 
 bool virt_job_type_active(int type)

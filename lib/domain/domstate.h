@@ -2,7 +2,7 @@
 /*
  * What libvirt's domain states, reasons and jobs mean to Ferry. No other code interprets them.
  * Source: virDomainState, virDomain*Reason and virDomainJobType in libvirt-domain.h, up to libvirt
- * 11; the words are those of libvirt's status files (domstatus.h).
+ * 11; the strings are those of libvirt's status files (domstatus.h).
  */
 #pragma once
 
@@ -11,8 +11,8 @@
 enum virt_state {
 	VIRT_OFF, /* shut off; also "no such domain" */
 	VIRT_RUNNING,
-	VIRT_PAUSED_USER, /* also migrated or restored paused; its mark tells which */
-	VIRT_PAUSED_MIGRATING, /* QEMU is starting, memory is arriving, or it is switching over */
+	VIRT_PAUSED_USER, /* or migrated or restored paused: see the run metadata */
+	VIRT_PAUSED_MIGRATING, /* starting up, migrating in, or switching over */
 	VIRT_PAUSED_JOB, /* for a save, dump or snapshot; libvirt resumes it */
 	VIRT_PAUSED_IOERROR,
 	VIRT_PAUSED_BROKEN, /* by its watchdog, or post-copy has failed */
@@ -37,20 +37,28 @@ enum virt_job {
 
 /* From the numbers of virDomainGetState(). */
 enum virt_state domstate_from_api(int state, int reason);
-/* From the words of a status file. The job tells a pause that will end from one that will not, so
- * VIRT_PAUSED_MIGRATING is left only for an incoming migration. */
-enum virt_state domstate_from_status(const char *state, const char *reason, enum virt_job job);
+
+/*
+ * From the strings in a status file. The job distinguishes temporary from indefinite pauses, so
+ * VIRT_PAUSED_MIGRATING is returned for incoming migrations only.
+ */
+enum virt_state domstate_from_status(const char *state_name, const char *reason, enum virt_job job);
+
 /* From the RunState of QMP's query-status, where libvirt has no explanation. */
 enum virt_state domstate_from_qemu(const char *status);
-/* The OCF code of a monitor, unless the guest's mark or its gate explains the state. */
-int domstate_monitor_code(enum virt_state run);
+
+/* The OCF code of a monitor, unless the run metadata or the gate explains the state. */
+int domstate_monitor_code(enum virt_state state);
+
 /* The guest is not running, but has not failed, and resuming it is up to libvirt or its user. */
-bool domstate_leave_alone(enum virt_state run);
+bool domstate_leave_alone(enum virt_state state);
+
 /* A static text that follows "the guest is". */
-const char *virt_state_name(enum virt_state run);
+const char *virt_state_name(enum virt_state state);
 
 /* From the attribute async of a status file's <job>; "" is VIRT_JOB_NONE. */
-enum virt_job virt_job_from_status(const char *word);
+enum virt_job virt_job_from_status(const char *name);
 const char *virt_job_name(enum virt_job job); /* static */
+
 /* Does a job of this virDomainJobType still run? True for an unknown type. */
 bool virt_job_type_active(int type);

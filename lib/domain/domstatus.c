@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pure: no I/O, no clock. */
+/*
+ * Parser of libvirt's status file. No I/O. Every monitor runs this, so it walks the tree instead of
+ * setting up XPath contexts.
+ */
 #include "lib/domain/domstatus.h"
 
 #include <errno.h>
@@ -14,13 +17,13 @@
 #define STATUS_MAX (2 * 1024 * 1024)
 #define GATE_PREFIX "/dev/mapper/ferry-"
 
-static int bad_status(struct ferry_error *err, const char *what)
+static int parse_error(struct ferry_error *err, const char *problem)
 {
-	return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt's status file: %s", what);
+	return error_set(err, OCF_ERR_GENERIC, EINVAL, "libvirt's status file: %s", problem);
 }
 
 /* After a failed migration the phase is "confirm3_cancelled", and libvirt resumes the guest. */
-static bool is_moved_away(const xmlNode *root)
+static bool migration_confirmed(const xmlNode *root)
 {
 	const xmlNode *job = xml_child(root, "job");
 	char async[24], phase[24];
@@ -31,7 +34,7 @@ static bool is_moved_away(const xmlNode *root)
 	       strcmp(phase, "confirm3") == 0;
 }
 
-static enum virt_job job_of(const xmlNode *root)
+static enum virt_job parse_job(const xmlNode *root)
 {
 	char async[32];
 
@@ -45,8 +48,8 @@ bool domstatus_is_drbd(const char *path)
 	return strncmp(path, "/dev/drbd", strlen("/dev/drbd")) == 0;
 }
 
-/* Is PATH named like a gate? The first one's resource is noted in S. */
-static bool note_gate(const char *path, struct domstatus *s)
+/* Returns whether PATH is a gate. Records the DRBD resource of the first one. */
+static bool record_gate(const char *path, struct domstatus *status)
 {
 	const char *name, *dash;
 
@@ -56,13 +59,13 @@ static bool note_gate(const char *path, struct domstatus *s)
 	dash = strrchr(name, '-');
 	if (!dash || !dash[1] || dash[1 + strspn(dash + 1, "0123456789")])
 		return false;
-	if (!s->gate[0])
-		snprintf(s->gate, sizeof s->gate, "%.*s", (int)(dash - name), name);
+	if (!status->gate[0])
+		snprintf(status->gate, sizeof status->gate, "%.*s", (int)(dash - name), name);
 	return true;
 }
 
 /* LAYER is a <disk> or a <backingStore>. False for an empty drive, and at the end of a chain. */
-static bool source_of(const xmlNode *layer, char ret_path[PATH_MAX])
+static bool get_source(const xmlNode *layer, char ret_path[PATH_MAX])
 {
 	static const char *const attrs[] = { "dev", "file", "name", "volume" };
 
@@ -73,40 +76,80 @@ static bool source_of(const xmlNode *layer, char ret_path[PATH_MAX])
 	return false;
 }
 
-static void note_sources(const xmlNode *layer, struct domstatus *s)
+static void record_sources(const xmlNode *layer, struct domstatus *status)
 {
 	char path[PATH_MAX];
 
-	for (; layer && source_of(layer, path); layer = xml_child(layer, "backingStore"))
-		if (s->nsources < sizeof s->sources / sizeof *s->sources)
-			s->sources[s->nsources++] = XXH3_64bits(path, strlen(path));
+	for (; layer && get_source(layer, path); layer = xml_child(layer, "backingStore"))
+		if (status->nsources < sizeof status->sources / sizeof *status->sources)
+			status->sources[status->nsources++] = XXH3_64bits(path, strlen(path));
 }
 
-bool domstatus_uses(const struct domstatus *s, const char *source)
+bool domstatus_uses(const struct domstatus *status, const char *source)
 {
 	const uint64_t hash = XXH3_64bits(source, strlen(source));
 
-	for (unsigned int i = 0; i < s->nsources; i++)
-		if (s->sources[i] == hash)
+	for (unsigned int i = 0; i < status->nsources; i++)
+		if (status->sources[i] == hash)
 			return true;
 	return false;
 }
 
-static void read_disk(const xmlNode *disk, struct domstatus *s)
+static void parse_disk(const xmlNode *disk, struct domstatus *status)
 {
-	struct domstatus_disk d = { .overlay = false };
+	struct domstatus_disk entry = { .overlay = false };
 	const xmlNode *layer = disk;
 	char path[PATH_MAX];
 
-	note_sources(disk, s);
-	if (!source_of(disk, path) || note_gate(path, s) || domstatus_is_drbd(path))
+	record_sources(disk, status);
+	if (!get_source(disk, path) || record_gate(path, status) || domstatus_is_drbd(path))
 		return;
-	snprintf(d.source, sizeof d.source, "%.*s", (int)sizeof d.source - 1, path);
-	xml_attr(xml_child(disk, "target"), "dev", d.target, sizeof d.target, NULL);
-	while ((layer = xml_child(layer, "backingStore")) && source_of(layer, path))
-		d.overlay |= note_gate(path, s) || domstatus_is_drbd(path);
-	if (!xml_child(disk, "readonly") && s->noff_drbd < DOMSTATUS_DISKS)
-		s->off_drbd[s->noff_drbd++] = d;
+	snprintf(entry.source, sizeof entry.source, "%.*s", (int)sizeof entry.source - 1, path);
+	xml_attr(xml_child(disk, "target"), "dev", entry.target, sizeof entry.target, NULL);
+	while ((layer = xml_child(layer, "backingStore")) && get_source(layer, path))
+		entry.overlay |= record_gate(path, status) || domstatus_is_drbd(path);
+	if (!xml_child(disk, "readonly") && status->noff_drbd < DOMSTATUS_DISKS)
+		status->off_drbd[status->noff_drbd++] = entry;
+}
+
+static int parse_process(const xmlNode *root, struct domstatus *status, struct ferry_error *err)
+{
+	uint64_t pid = 0;
+	int r;
+
+	if (xml_attr(root, "state", status->state_name, sizeof status->state_name, err) < 0 ||
+	    xml_attr(root, "reason", status->reason_name, sizeof status->reason_name, err) < 0)
+		return -EINVAL;
+	r = xml_attr_u64(root, "pid", INT_MAX, &pid, err);
+	if (r < 0 && r != -ENOENT)
+		return r;
+	if (pid == 0)
+		return parse_error(err, "missing pid");
+	if (!status->state_name[0] || !status->reason_name[0])
+		return parse_error(err, "missing state or reason");
+
+	status->pid = (pid_t)pid;
+	status->migrated = migration_confirmed(root);
+	status->job = parse_job(root);
+	status->state = domstate_from_status(status->state_name, status->reason_name, status->job);
+	return 0;
+}
+
+static int parse_domain(const xmlNode *domain, struct domstatus *status, struct ferry_error *err)
+{
+	const xmlNode *devices = xml_child(domain, "devices");
+
+	if (xml_text(xml_child(domain, "name"), status->name, sizeof status->name, err) < 0 ||
+	    xml_text(xml_child(domain, "uuid"), status->uuid, sizeof status->uuid, err) < 0)
+		return -EINVAL;
+	if (!status->name[0] || !uuid_valid(status->uuid))
+		return parse_error(err, "missing name or UUID");
+
+	for (const xmlNode *disk = xml_child(devices, "disk"); disk; disk = xml_next(disk, "disk"))
+		parse_disk(disk, status);
+	origin_from_domain(domain, &status->origin);
+	status->frozen = frozen_in_domain(domain);
+	return run_meta_from_domain(domain, &status->meta, err);
 }
 
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
@@ -114,44 +157,23 @@ int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	const xmlNode *root, *domain;
-	struct domstatus s;
-	uint64_t pid = 0;
+	struct domstatus status;
 	int r = xml_read_doc(xml, len, STATUS_MAX, "libvirt's status file", &doc, err);
 
 	if (r < 0)
 		return r;
-	memset(&s, 0, sizeof s);
+	memset(&status, 0, sizeof status);
 	root = xmlDocGetRootElement(doc);
 	domain = xml_child(root, "domain");
 	if (!xml_is(root, "domstatus") || !domain || xml_next(domain, "domain"))
-		return bad_status(err, "not one <domain> in a <domstatus>");
-	r = xml_attr(root, "state", s.state_name, sizeof s.state_name, err);
-	if (r == 0)
-		r = xml_attr(root, "reason", s.reason_name, sizeof s.reason_name, err);
-	if (r == 0)
-		r = xml_attr_u64(root, "pid", INT_MAX, &pid, err);
-	if (r == -ENOENT || (r == 0 && pid == 0))
-		return bad_status(err, "no pid");
-	if (r == 0 && (s.state_name[0] == '\0' || s.reason_name[0] == '\0'))
-		return bad_status(err, "no state or no reason");
-	s.pid = (pid_t)pid;
-	s.migrated = is_moved_away(root);
-	if (r == 0)
-		r = xml_text(xml_child(domain, "name"), s.name, sizeof s.name, err);
-	if (r == 0)
-		r = xml_text(xml_child(domain, "uuid"), s.uuid, sizeof s.uuid, err);
-	if (r == 0 && (s.name[0] == '\0' || !uuid_valid(s.uuid)))
-		return bad_status(err, "no name or no uuid");
-	if (r == 0)
-		r = run_meta_from_domain(domain, &s.meta, err);
-	origin_from_domain(domain, &s.origin);
-	s.job = job_of(root);
-	s.state = domstate_from_status(s.state_name, s.reason_name, s.job);
-	for (const xmlNode *n = xml_child(xml_child(domain, "devices"), "disk"); n;
-	     n = xml_next(n, "disk"))
-		read_disk(n, &s);
-	s.frozen = frozen_in_domain(domain);
-	if (r == 0)
-		*ret_status = s;
-	return r;
+		return parse_error(err, "expected <domstatus> with exactly one <domain>");
+	r = parse_process(root, &status, err);
+	if (r < 0)
+		return r;
+	r = parse_domain(domain, &status, err);
+	if (r < 0)
+		return r;
+
+	*ret_status = status;
+	return 0;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt's own status file of a running QEMU domain, /run/libvirt/qemu/NAME.xml
- * (<domstatus state= reason= pid=> around the <domain>). It is private to libvirt, so it is trusted
- * only to show that all is well: anything unexpected is -EINVAL, and the caller asks libvirt
- * instead. Recorded fixtures: tests/fixtures/libvirt.
+ * libvirt's own status file of a running QEMU domain, /run/libvirt/qemu/NAME.xml (<domstatus state=
+ * reason= pid=> around the <domain>). It is private to libvirt, so it is trusted only to show that
+ * all is well: anything unexpected is -EINVAL, and the caller queries libvirt instead. Recorded
+ * fixtures: tests/fixtures/libvirt.
  */
 #pragma once
 
@@ -13,8 +13,7 @@
 #include <sys/types.h>
 
 #include "lib/domain/domstate.h"
-#include "lib/domain/frozen.h"
-#include "lib/domain/origin.h"
+#include "lib/domain/metadata.h"
 #include "lib/owner/run_metadata.h"
 #include "lib/util/error.h"
 
@@ -23,7 +22,7 @@
 /* A writable disk whose active layer is neither a gate nor a DRBD device. */
 struct domstatus_disk {
 	char target[32]; /* vda */
-	char source[160]; /* for messages: cut short if it is longer */
+	char source[160]; /* for messages only; may be truncated */
 	bool overlay; /* its backing chain contains a gate or a DRBD device */
 };
 
@@ -38,11 +37,10 @@ struct domstatus {
 	pid_t pid;
 	char name[NAME_SIZE];
 	char uuid[UUID_SIZE];
-	bool migrated; /* a migration from here has succeeded: libvirt will end this QEMU, and
-			    never resume it */
+	bool migrated; /* migrated away: libvirt will kill this QEMU and never resume it */
 	struct run_meta meta;
 	struct origin origin;
-	bool frozen; /* its file systems were frozen for a save (frozen.h) */
+	bool frozen; /* its file systems were frozen for a save (metadata.h) */
 	char gate[NAME_SIZE]; /* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
 	unsigned int nsources;
 	uint64_t sources[4 * DOMSTATUS_DISKS]; /* hashes, for domstatus_uses() */
@@ -50,9 +48,12 @@ struct domstatus {
 	struct domstatus_disk off_drbd[DOMSTATUS_DISKS];
 };
 
+/* Returns 0 or -errno. *RET_STATUS is unchanged on error. */
 int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
 		    struct ferry_error *err);
+
 /* Is SOURCE (as in struct domxml_disk) a disk of the guest, or in the backing chain of one? */
-bool domstatus_uses(const struct domstatus *s, const char *source);
+bool domstatus_uses(const struct domstatus *status, const char *source);
+
 /* Is PATH the name of a DRBD device: /dev/drbdN, /dev/drbd_NAME or /dev/drbd/by-res/...? */
 bool domstatus_is_drbd(const char *path);

@@ -1,131 +1,119 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pure: no I/O, no clock. */
+/* Parsing domain XML, and editing Ferry's elements in its <metadata>. No I/O. */
 #include "lib/domain/domxml.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <glib.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-/* Each type of disk names its source in another attribute; libvirt ignores the others. */
-static int read_source(const xmlNode *disk, struct domxml_disk *d, struct ferry_error *err)
+/* The disk type determines which attribute is the source; libvirt ignores the others. */
+static int parse_disk_source(const xmlNode *node, struct domxml_disk *disk, struct ferry_error *err)
 {
 	static const char *const attrs[][2] = {
 		{ "file", "file" },	{ "block", "dev" }, { "network", "name" },
 		{ "volume", "volume" }, { "dir", "dir" },   { "vhostvdpa", "dev" },
 	};
 
-	if (d->type[0] == '\0')
-		strcpy(d->type, "file");
-	for (size_t i = 0; i < sizeof attrs / sizeof *attrs; i++)
-		if (strcmp(d->type, attrs[i][0]) == 0)
-			return xml_prop(xml_child(disk, "source"), attrs[i][1], d->source,
-					sizeof d->source, err);
+	if (disk->type[0] == '\0')
+		strcpy(disk->type, "file");
+	for (size_t i = 0; i < G_N_ELEMENTS(attrs); i++)
+		if (strcmp(disk->type, attrs[i][0]) == 0)
+			return xml_prop(xml_child(node, "source"), attrs[i][1], disk->source,
+					sizeof disk->source, err);
 	return 0;
 }
 
-/* libvirt writes an empty <backingStore/> to say that the chain ends here. */
-static bool has_backing(const xmlNode *disk)
-{
-	for (const xmlNode *b = xml_child(disk, "backingStore"); b; b = xml_next(b, "backingStore"))
-		if (xml_child(b, "source") || xml_child(b, "format"))
-			return true;
-	return false;
-}
-
 /* If <target> names no bus, libvirt derives it from the device's name. */
-static int read_target(const xmlNode *target, struct domxml_disk *d, struct ferry_error *err)
+static int parse_disk_target(const xmlNode *target, struct domxml_disk *disk,
+			     struct ferry_error *err)
 {
 	static const char *const buses[][2] = {
 		{ "hd", "ide" }, { "vd", "virtio" }, { "sd", "scsi" },
 		{ "fd", "fdc" }, { "xvd", "xen" },
 	};
-	int r = xml_prop(target, "dev", d->target, sizeof d->target, err);
 
-	if (r == 0)
-		r = xml_prop(target, "bus", d->bus, sizeof d->bus, err);
-	for (size_t i = 0; r == 0 && d->bus[0] == '\0' && i < sizeof buses / sizeof buses[0]; i++)
-		if (strncmp(d->target, buses[i][0], strlen(buses[i][0])) == 0)
-			strcpy(d->bus, buses[i][1]);
-	return r;
-}
-
-static void read_flags(const xmlNode *n, struct domxml_disk *d)
-{
-	const xmlNode *geometry = xml_child(n, "geometry");
-	char policy[24];
-
-	d->readonly = xml_child(n, "readonly") || strcmp(d->device, "cdrom") == 0;
-	d->shareable = xml_child(n, "shareable");
-	d->transient = xml_child(n, "transient");
-	d->mirror = xml_child(n, "mirror");
-	d->encrypted = xml_child(n, "encryption") || xml_child(xml_child(n, "source"), "encryptio"
-										       "n");
-	d->backing = has_backing(n);
-	d->geometry = geometry && xmlHasProp(geometry, (const xmlChar *)"cyls") &&
-		      xmlHasProp(geometry, (const xmlChar *)"heads") &&
-		      xmlHasProp(geometry, (const xmlChar *)"secs");
-	d->optional = xml_prop(xml_child(n, "source"), "startupPolicy", policy, sizeof policy,
-			       NULL) == 0 &&
-		      strcmp(policy, "optional") == 0;
-}
-
-static int read_disk(const xmlNode *n, struct domxml_disk *d, struct ferry_error *err)
-{
-	const xmlNode *driver = xml_child(n, "driver");
-	char block[32];
-	int r;
-
-	memset(d, 0, sizeof *d);
-	r = xml_prop(n, "device", d->device, sizeof d->device, err);
-	if (r == 0 && d->device[0] == '\0')
-		strcpy(d->device, "disk"); /* formatdomain's default */
-	if (r == 0)
-		r = xml_prop(n, "type", d->type, sizeof d->type, err);
-	if (r == 0)
-		r = read_source(n, d, err);
-	if (r == 0)
-		r = read_target(xml_child(n, "target"), d, err);
-	if (r == 0)
-		r = xml_prop(driver, "type", d->format, sizeof d->format, err);
-	if (r == 0)
-		r = xml_prop(driver, "cache", d->cache, sizeof d->cache, err);
-	if (r == 0)
-		r = xml_prop(driver, "error_policy", d->error_policy, sizeof d->error_policy, err);
-	if (r == 0)
-		r = xml_prop(driver, "rerror_policy", d->rerror_policy, sizeof d->rerror_policy,
-			     err);
-	if (r == 0)
-		r = xml_prop(xml_child(n, "blockio"), "logical_block_size", block, sizeof block,
-			     err);
-	if (r < 0)
-		return r;
-	if (d->format[0] == '\0')
-		strcpy(d->format, "raw");
-	d->logical_block_size = (unsigned int)strtoul(block, NULL, 10);
-	read_flags(n, d);
+	if (xml_prop(target, "dev", disk->target, sizeof disk->target, err) < 0 ||
+	    xml_prop(target, "bus", disk->bus, sizeof disk->bus, err) < 0)
+		return -EINVAL;
+	for (size_t i = 0; disk->bus[0] == '\0' && i < G_N_ELEMENTS(buses); i++)
+		if (strncmp(disk->target, buses[i][0], strlen(buses[i][0])) == 0)
+			strcpy(disk->bus, buses[i][1]);
 	return 0;
 }
 
-static int read_devices(const xmlNode *domain, struct domxml *dom, struct ferry_error *err)
+static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
+{
+	const xmlNode *geometry = xml_child(node, "geometry");
+	char policy[24];
+
+	disk->readonly = xml_child(node, "readonly") || strcmp(disk->device, "cdrom") == 0;
+	disk->shareable = xml_child(node, "shareable");
+	disk->transient = xml_child(node, "transient");
+	disk->mirror = xml_child(node, "mirror");
+	disk->encrypted = xml_xpath_node(node, "encryption | source[1]/encryption");
+	/* An empty <backingStore/> terminates the chain. */
+	disk->backing = xml_xpath_node(node, "backingStore[source or format]");
+	disk->geometry = geometry && xmlHasProp(geometry, (const xmlChar *)"cyls") &&
+			 xmlHasProp(geometry, (const xmlChar *)"heads") &&
+			 xmlHasProp(geometry, (const xmlChar *)"secs");
+	disk->optional = xml_prop(xml_child(node, "source"), "startupPolicy", policy, sizeof policy,
+				  NULL) == 0 &&
+			 strcmp(policy, "optional") == 0;
+}
+
+static int parse_disk(const xmlNode *node, struct domxml_disk *disk, struct ferry_error *err)
+{
+	const xmlNode *driver = xml_child(node, "driver");
+	const xmlNode *blockio = xml_child(node, "blockio");
+	char block_size[32];
+
+	memset(disk, 0, sizeof *disk);
+	if (xml_prop(node, "device", disk->device, sizeof disk->device, err) < 0 ||
+	    xml_prop(node, "type", disk->type, sizeof disk->type, err) < 0 ||
+	    parse_disk_source(node, disk, err) < 0 ||
+	    parse_disk_target(xml_child(node, "target"), disk, err) < 0 ||
+	    xml_prop(driver, "type", disk->format, sizeof disk->format, err) < 0 ||
+	    xml_prop(driver, "cache", disk->cache, sizeof disk->cache, err) < 0 ||
+	    xml_prop(driver, "error_policy", disk->error_policy, sizeof disk->error_policy, err) <
+		    0 ||
+	    xml_prop(driver, "rerror_policy", disk->rerror_policy, sizeof disk->rerror_policy,
+		     err) < 0 ||
+	    xml_prop(blockio, "logical_block_size", block_size, sizeof block_size, err) < 0)
+		return -EINVAL;
+
+	/* libvirt's defaults */
+	if (disk->device[0] == '\0')
+		strcpy(disk->device, "disk");
+	if (disk->format[0] == '\0')
+		strcpy(disk->format, "raw");
+	disk->logical_block_size = (unsigned int)strtoul(block_size, NULL, 10);
+	parse_disk_flags(node, disk);
+	return 0;
+}
+
+static int parse_disks(const xmlNode *domain, struct domxml *def, struct ferry_error *err)
 {
 	const xmlNode *devices = xml_child(domain, "devices");
 
-	for (const xmlNode *n = xml_child(devices, "disk"); n; n = xml_next(n, "disk")) {
+	for (const xmlNode *node = xml_child(devices, "disk"); node; node = xml_next(node, "dis"
+											   "k")) {
 		int r;
 
-		if (dom->ndisks >= DOMXML_MAX_DISKS)
+		if (def->ndisks >= DOMXML_MAX_DISKS)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-					 "domain %s has more than %d disks", dom->name,
+					 "domain %s has more than %d disks", def->name,
 					 DOMXML_MAX_DISKS);
-		r = read_disk(n, &dom->disks[dom->ndisks], err);
+		r = parse_disk(node, &def->disks[def->ndisks], err);
 		if (r < 0)
 			return r;
-		dom->ndisks++;
+		def->ndisks++;
 	}
 	return 0;
 }
@@ -147,64 +135,48 @@ static bool canonical_uuid(const char *text, char ret_uuid[UUID_SIZE])
 	return *text == '\0';
 }
 
-/* Without <uuid>, libvirt takes the one for SMBIOS. */
+/* Without <uuid>, libvirt uses the SMBIOS UUID. It ignores the namespace of attributes. */
 static const xmlNode *smbios_uuid(const xmlNode *domain)
 {
-	char name[8];
-
-	for (const xmlNode *s = xml_child(domain, "sysinfo"); s; s = xml_next(s, "sysinfo")) {
-		const xmlNode *n = xml_child(xml_child(s, "system"), "entry");
-
-		for (; n; n = xml_next(n, "entry"))
-			if (xml_prop(n, "name", name, sizeof name, NULL) == 0 && !strcmp(name, "uui"
-											       "d"))
-				return n;
-	}
-	return NULL;
+	return xml_xpath_node(domain, "sysinfo/system[1]/entry[@*[local-name()='name'][1]='uuid']");
 }
 
-static int read_uuid(const xmlNode *domain, struct domxml *dom, struct ferry_error *err)
+static int parse_uuid(const xmlNode *domain, struct domxml *def, struct ferry_error *err)
 {
 	char text[128];
 	int r = xml_text(xml_child(domain, "uuid"), text, sizeof text, err);
 
 	if (r == 0 && text[0] == '\0')
 		r = xml_text(smbios_uuid(domain), text, sizeof text, err);
-	if (r < 0 || text[0] == '\0' || canonical_uuid(text, dom->uuid))
+	if (r < 0 || text[0] == '\0' || canonical_uuid(text, def->uuid))
 		return r;
 	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-			 "domain %s: <uuid>%s</uuid> is not 32 hexadecimal digits; make one with "
-			 "uuidgen",
-			 dom->name, text);
+			 "domain %s: <uuid>%s</uuid> is not 32 hexadecimal digits; generate one "
+			 "with uuidgen",
+			 def->name, text);
 }
 
-static int read_domain(const xmlNode *domain, struct domxml *dom, struct ferry_error *err)
+static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_error *err)
 {
-	int r = xml_string(xml_child(domain, "name"), dom->name, sizeof dom->name, err);
+	const xmlNode *os_type = xml_child(xml_child(domain, "os"), "type");
+	const xmlNode *on_crash = xml_child(domain, "on_crash");
+	const xmlNode *cpu = xml_child(domain, "cpu");
 
-	if (r == 0 && dom->name[0] == '\0')
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL, "the domain's XML has no <name>");
-	if (r == 0)
-		r = read_uuid(domain, dom, err);
-	if (r == 0)
-		r = xml_prop(domain, "type", dom->domain_type, sizeof dom->domain_type, err);
-	if (r == 0)
-		r = xml_string(xml_child(domain, "on_crash"), dom->on_crash, sizeof dom->on_crash,
-			       err);
-	if (r == 0)
-		r = xml_prop(xml_child(xml_child(domain, "os"), "type"), "machine", dom->machine,
-			     sizeof dom->machine, err);
-	if (r == 0)
-		r = xml_prop(xml_child(domain, "cpu"), "mode", dom->cpu_mode, sizeof dom->cpu_mode,
-			     err);
-	if (r == 0)
-		r = domxml_read_host(domain, &dom->host, err);
-	if (r == 0)
-		r = read_devices(domain, dom, err);
-	if (r == 0)
-		r = run_meta_from_domain(domain, &dom->meta, err);
-	origin_from_domain(domain, &dom->origin);
-	return r;
+	if (xml_string(xml_child(domain, "name"), def->name, sizeof def->name, err) < 0)
+		return -EINVAL;
+	if (def->name[0] == '\0')
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL, "domain XML has no <name>");
+
+	if (parse_uuid(domain, def, err) < 0 ||
+	    xml_prop(domain, "type", def->domain_type, sizeof def->domain_type, err) < 0 ||
+	    xml_string(on_crash, def->on_crash, sizeof def->on_crash, err) < 0 ||
+	    xml_prop(os_type, "machine", def->machine, sizeof def->machine, err) < 0 ||
+	    xml_prop(cpu, "mode", def->cpu_mode, sizeof def->cpu_mode, err) < 0 ||
+	    domxml_read_host(domain, &def->host, err) < 0 || parse_disks(domain, def, err) < 0)
+		return -EINVAL;
+
+	origin_from_domain(domain, &def->origin);
+	return run_meta_from_domain(domain, &def->meta, err);
 }
 
 /* libvirt selects by XPath, such as ./devices/disk, so it also reads a second <devices>. */
@@ -212,10 +184,10 @@ static void merge_repeated(xmlNode *domain, const char *name)
 {
 	xmlNode *first = xml_child(domain, name);
 
-	for (xmlNode *more = xml_next(first, name); more; more = xml_next(more, name)) {
+	for (xmlNode *extra = xml_next(first, name); extra; extra = xml_next(extra, name)) {
 		xmlNode *child;
 
-		while ((child = xmlFirstElementChild(more))) {
+		while ((child = xmlFirstElementChild(extra))) {
 			xmlUnlinkNode(child);
 			xmlAddChild(first, child);
 			xmlReconciliateNs(domain->doc, child);
@@ -225,43 +197,136 @@ static void merge_repeated(xmlNode *domain, const char *name)
 
 int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_error *err)
 {
-	int r = xml_read_doc(xml, len, DOMXML_MAX, "the domain's XML", ret_doc, err);
+	xmlNode *root;
+	int r = xml_read_doc(xml, len, DOMXML_MAX, "domain XML", ret_doc, err);
 
-	if (r == 0 && !xml_is(xmlDocGetRootElement(*ret_doc), "domain"))
-		r = error_set(err, OCF_ERR_INSTALLED, EINVAL,
-			      "the domain's XML begins with <%s>, not <domain>",
-			      (const char *)xmlDocGetRootElement(*ret_doc)->name);
 	if (r < 0)
 		return r;
-	merge_repeated(xmlDocGetRootElement(*ret_doc), "devices");
-	merge_repeated(xmlDocGetRootElement(*ret_doc), "os");
+	root = xmlDocGetRootElement(*ret_doc);
+	if (!xml_is(root, "domain"))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "domain XML: root element is <%s>, not <domain>",
+				 (const char *)root->name);
+	merge_repeated(root, "devices");
+	merge_repeated(root, "os");
 	return 0;
 }
 
-int domxml_parse(const char *xml, size_t len, struct domxml *ret_dom, struct ferry_error *err)
+int domxml_parse(const char *xml, size_t len, struct domxml *ret_def, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
-	struct domxml dom;
+	struct domxml def;
 	int r = domxml_read_doc(xml, len, &doc, err);
 
-	memset(&dom, 0, sizeof dom);
-	if (r == 0)
-		r = read_domain(xmlDocGetRootElement(doc), &dom, err);
-	if (r == 0)
-		*ret_dom = dom;
-	return r;
+	if (r < 0)
+		return r;
+	memset(&def, 0, sizeof def);
+	r = parse_domain(xmlDocGetRootElement(doc), &def, err);
+	if (r < 0)
+		return r;
+	*ret_def = def;
+	return 0;
 }
 
-int domxml_new(const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *err)
+int domxml_new(const char *xml, size_t len, struct domxml **ret_def, struct ferry_error *err)
 {
-	struct domxml *d = malloc(sizeof *d);
-	int r = d ? domxml_parse(xml, len, d, err)
-		  : error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for a domain's XML");
+	ferry_autofree struct domxml *def = malloc(sizeof *def);
+	int r;
 
-	if (r < 0) {
-		free(d);
-		d = NULL;
+	*ret_def = NULL;
+	if (!def)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	r = domxml_parse(xml, len, def, err);
+	if (r < 0)
+		return r;
+	*ret_def = take_ptr(def);
+	return 0;
+}
+
+static void remove_metadata(xmlNode *domain, const char *uri)
+{
+	ferry_autofree char *xpath = g_strdup_printf("metadata/*[namespace-uri()='%s']", uri);
+	ferry_autofree xmlNode **nodes = xml_xpath_nodes(domain, xpath);
+
+	for (size_t i = 0; nodes[i]; i++) {
+		xmlUnlinkNode(nodes[i]);
+		xmlFreeNode(nodes[i]);
 	}
-	*ret_dom = d;
-	return r;
+}
+
+/* Takes ownership of NODE. libvirt requires the element to declare its own namespace. */
+static bool add_metadata(xmlNode *domain, xmlNode *node, const char *key, const char *uri)
+{
+	xmlNode *metadata = xml_child(domain, "metadata");
+	xmlNs *ns;
+
+	if (node && !metadata)
+		metadata = xmlNewChild(domain, NULL, (const xmlChar *)"metadata", NULL);
+	if (!node || !metadata) {
+		xmlFreeNode(node);
+		return false;
+	}
+	xmlAddChild(metadata, node);
+	ns = xmlNewNs(node, (const xmlChar *)uri, (const xmlChar *)key);
+	if (ns)
+		xmlSetNs(node, ns);
+	return ns;
+}
+
+static int report_oom(struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+}
+
+int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *meta, char **ret_xml,
+			 struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	xmlNode *domain;
+	int r = domxml_read_doc(xml, len, &doc, err);
+
+	if (r < 0)
+		return r;
+	if (meta->state != RUN_META_NONE && !run_meta_valid(meta))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "refusing to write inconsistent run metadata");
+	domain = xmlDocGetRootElement(doc);
+	remove_metadata(domain, RUN_META_URI);
+	/* A reserved domain boots afresh, so nothing in it is frozen. */
+	if (meta->state == RUN_META_RESERVED)
+		remove_metadata(domain, FROZEN_URI);
+	if (meta->state != RUN_META_NONE &&
+	    !add_metadata(domain, run_meta_to_node(meta), RUN_META_KEY, RUN_META_URI))
+		return report_oom(err);
+	return xml_print(doc, ret_xml, err);
+}
+
+int domxml_with_origin(const char *xml, size_t len, const struct origin *origin, char **ret_xml,
+		       struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	xmlNode *domain;
+	int r = domxml_read_doc(xml, len, &doc, err);
+
+	if (r < 0)
+		return r;
+	domain = xmlDocGetRootElement(doc);
+	remove_metadata(domain, ORIGIN_URI);
+	if (origin->path[0] &&
+	    !add_metadata(domain, origin_to_node(origin), ORIGIN_KEY, ORIGIN_URI))
+		return report_oom(err);
+	return xml_print(doc, ret_xml, err);
+}
+
+int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = domxml_read_doc(xml, len, &doc, err);
+
+	if (r < 0)
+		return r;
+	remove_metadata(xmlDocGetRootElement(doc), RUN_META_URI);
+	remove_metadata(xmlDocGetRootElement(doc), ORIGIN_URI);
+	remove_metadata(xmlDocGetRootElement(doc), FROZEN_URI);
+	return xml_print(doc, ret_xml, err);
 }

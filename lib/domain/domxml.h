@@ -10,7 +10,7 @@
 #include <stddef.h>
 
 #include "lib/domain/domxml_host.h"
-#include "lib/domain/origin.h"
+#include "lib/domain/metadata.h"
 #include "lib/owner/run_metadata.h"
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
@@ -28,7 +28,7 @@ struct domxml_disk {
 	char cache[24], error_policy[16], rerror_policy[16];
 	unsigned int logical_block_size; /* <blockio>; 0 if not given */
 	bool readonly, shareable, backing; /* backing: a <backingStore> with content */
-	bool transient, mirror; /* mirror: a block job is under way */
+	bool transient, mirror; /* mirror: a block job is active */
 	bool encrypted;
 	bool geometry; /* cyls, heads and secs are given */
 	bool optional; /* libvirt may start the guest without its image (startupPolicy) */
@@ -36,7 +36,7 @@ struct domxml_disk {
 
 struct domxml {
 	char name[NAME_SIZE];
-	char uuid[UUID_SIZE]; /* "" if the XML has none: libvirt would make one up */
+	char uuid[UUID_SIZE]; /* "" if the XML has none: libvirt would generate one */
 	char domain_type[16]; /* qemu, kvm, lxc, ... */
 	char on_crash[24]; /* "" if not given (libvirt: destroy) */
 	char machine[64]; /* QEMU's, "" if not given */
@@ -48,34 +48,40 @@ struct domxml {
 	struct origin origin; /* path "" if it has none */
 };
 
-int domxml_parse(const char *xml, size_t len, struct domxml *ret_dom, struct ferry_error *err);
-/* The same into allocated memory, because the struct is large for a stack; the caller frees it.
- * NULL on an error. */
-int domxml_new(const char *xml, size_t len, struct domxml **ret_dom, struct ferry_error *err);
+/* Returns 0, -EINVAL, -EFBIG above DOMXML_MAX, or -ENOMEM. *RET_DEF is unchanged on error. */
+int domxml_parse(const char *xml, size_t len, struct domxml *ret_def, struct ferry_error *err);
 
-/* The <domain> element of the same document with the mark put into <metadata>, replacing an older
- * one (RUN_META_NONE: only removes it); caller frees. */
+/* Like domxml_parse(), but allocates the (large) result. The caller frees it; NULL on error. */
+int domxml_new(const char *xml, size_t len, struct domxml **ret_def, struct ferry_error *err);
+
+/* Copy XML, replacing its run metadata; RUN_META_NONE removes it. The caller frees *RET_XML. */
 int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *meta, char **ret_xml,
 			 struct ferry_error *err);
-/* The same with the origin (path "": only removes an older one). */
-int domxml_with_origin(const char *xml, size_t len, const struct origin *o, char **ret_xml,
+
+/* Likewise for the origin; an empty path removes it. */
+int domxml_with_origin(const char *xml, size_t len, const struct origin *origin, char **ret_xml,
 		       struct ferry_error *err);
-/* The same without anything that Ferry has added. */
+
+/* Likewise, removing all of Ferry's metadata. */
 int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err);
 
-/* The document of a <domain>; the caller frees. */
+/* Parse XML into a tree with root <domain>. The caller frees *RET_DOC, also on error. */
 int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_error *err);
 
 /*
- * What a gated guest must look like (doc/architecture.md): every writable disk raw on
- * /dev/mapper/ferry-RESOURCE-VOLUME, no encryption, no backing chain, cache none or directsync,
- * error_policy stop (for reads too), logical blocks of 512 bytes (or not given: the device decides,
- * and its size is compared when the gate is created), the geometry of an IDE or SATA disk pinned
- * (QEMU guesses it from the first sector, which a closed gate does not show), no on_crash=restart,
- * a uuid, nothing that ties it to this host (domxml_host.h). Read-only image files are allowed.
- * Adds each fault to FINDINGS (OCF_ERR_INSTALLED): the element, its value and the cure. Never looks
- * at the host.
+ * Check the requirements for a domain behind a gate:
+ *
+ * - Writable disks are raw, on /dev/mapper/ferry-RESOURCE-VOLUME, without encryption or backing
+ *   chain, with cache none or directsync and error policy stop (also for reads).
+ * - The logical block size is 512 or unset. (The device's is checked when the gate is created.)
+ * - IDE and SATA disks have an explicit geometry: QEMU would guess it from the first sector,
+ *   which a closed gate hides.
+ * - There is a UUID, no on_crash=restart, and no migration blocker (domxml_host.h).
+ *
+ * Read-only images are allowed. Adds each violation to FINDINGS as OCF_ERR_INSTALLED, with element,
+ * value and hint. Does not access the host.
  */
-void domxml_check_gated(const struct domxml *d, const char *resource, struct findings *findings);
+void domxml_check_gated(const struct domxml *def, const char *resource, struct findings *findings);
+
 /* The volume of RESOURCE (may be NULL) whose gate is the disk's source; -1 if there is none. */
-int domxml_gate_volume(const struct domxml_disk *k, const char *resource);
+int domxml_gate_volume(const struct domxml_disk *disk, const char *resource);

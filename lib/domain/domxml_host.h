@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What ties a guest to its host: devices of the host, and files on it that the guest writes to.
- * Such a guest cannot follow its disk to another node. Also the files that the guest only reads,
- * which every node must have. Source: libvirt's formatdomain. Disks are checked by domxml_check.c.
+ * A domain's dependencies on its host. Host devices and writable local files are migration
+ * blockers. Read-only images are allowed, but must exist on every node. Disks are checked in
+ * domxml_check.c. Source: libvirt's formatdomain.
  */
 #pragma once
 
@@ -18,10 +18,10 @@ struct domxml_image {
 
 struct domxml_host {
 	unsigned int nblockers;
-	char blockers[DOMXML_MAX_BLOCKERS][400]; /* element, why, and after "; " the cure */
+	char blockers[DOMXML_MAX_BLOCKERS][400]; /* "<element> problem; hint" */
 	unsigned int nimages;
 	struct domxml_image images[DOMXML_MAX_IMAGES];
 };
 
-/* Fill *H (zeroed by the caller) from a <domain>, read from a file or from libvirt. */
-int domxml_read_host(const xmlNode *domain, struct domxml_host *h, struct ferry_error *err);
+/* Fill *HOST, which the caller has zeroed, from a <domain>. Returns 0 or -EINVAL. */
+int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct ferry_error *err);

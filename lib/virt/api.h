@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt's functions, looked up at run time: loading libvirt costs ten times what the healthy
- * path of a monitor does, so it is loaded when the first call needs it and not before. Types come
- * from libvirt's own headers; names that are missing make the load fail with OCF_ERR_INSTALLED.
+ * libvirt's functions, resolved on first use: loading the library costs ten times as much as a
+ * healthy monitor. A missing symbol fails with OCF_ERR_INSTALLED.
  */
 #pragma once
 
@@ -12,37 +11,83 @@
 
 #include "lib/util/error.h"
 
+/* clang-format off */
 #define VIRT_API_CORE(X) \
-	X(virInitialize) \
-	X(virSetErrorFunc) \
+	X(virConnectClose) \
+	X(virConnectDomainXMLToNative) \
+	X(virConnectGetCapabilities) \
+	X(virConnectGetDomainCapabilities) \
+	X(virConnectGetLibVersion) \
+	X(virConnectGetURI) \
+	X(virConnectGetVersion) \
+	X(virConnectListAllDomains) \
+	X(virConnectOpen) \
+	X(virDomainAbortJob) \
+	X(virDomainAgentSetResponseTimeout) \
+	X(virDomainCreateWithFlags) \
+	X(virDomainCreateXML) \
+	X(virDomainDefineXML) \
+	X(virDomainDestroyFlags) \
+	X(virDomainFSFreeze) \
+	X(virDomainFSThaw) \
+	X(virDomainFree) \
+	X(virDomainGetAutostart) \
+	X(virDomainGetConnect) \
+	X(virDomainGetID) \
+	X(virDomainGetInfo) \
+	X(virDomainGetJobInfo) \
+	X(virDomainGetJobStats) \
+	X(virDomainGetMetadata) \
+	X(virDomainGetName) \
+	X(virDomainGetState) \
+	X(virDomainGetTime) \
+	X(virDomainGetUUIDString) \
+	X(virDomainGetXMLDesc) \
+	X(virDomainHasManagedSaveImage) \
+	X(virDomainIsPersistent) \
+	X(virDomainLookupByName) \
+	X(virDomainLookupByUUIDString) \
+	X(virDomainManagedSaveRemove) \
+	X(virDomainMigrateSetMaxDowntime) \
+	X(virDomainMigrateToURI3) \
+	X(virDomainPMWakeup) \
+	X(virDomainRestoreFlags) \
+	X(virDomainResume) \
+	X(virDomainSaveFlags) \
+	X(virDomainSaveParams) \
+	X(virDomainSetMetadata) \
+	X(virDomainSetTime) \
+	X(virDomainShutdownFlags) \
+	X(virDomainSuspend) \
 	X(virGetLastError) \
-	X(virConnectOpen) X(virConnectClose) X(virConnectGetVersion) X(virConnectGetLibVersion) X(virConnectGetCapabilities) X( \
-		virDomainGetInfo) X(virDomainGetConnect) X(virConnectGetURI) X(virDomainLookupByName) X(virDomainFree) \
-		X(virDomainGetID) X(virDomainGetName) X(virDomainGetUUIDString) X(virDomainGetState) X(virDomainIsPersistent) X( \
-			virDomainGetAutostart) X(virDomainHasManagedSaveImage) X(virDomainManagedSaveRemove) X(virDomainGetXMLDesc) \
-			X(virDomainGetMetadata) X(virDomainSetMetadata) X(virDomainDefineXML) X(virDomainCreateXML) X( \
-				virDomainCreateWithFlags) X(virDomainSuspend) X(virDomainResume) X(virConnectListAllDomains) \
-				X(virDomainPMWakeup) X(virDomainShutdownFlags) X(virDomainDestroyFlags) X(virDomainSaveFlags) X( \
-					virDomainSaveParams) X(virDomainRestoreFlags) X(virDomainMigrateToURI3) X(virDomainMigrateSetMaxDowntime) \
-					X(virDomainGetJobStats) X(virDomainGetJobInfo) X(virDomainAbortJob) X( \
-						virDomainAgentSetResponseTimeout) X(virDomainFSFreeze) X(virDomainFSThaw) \
-						X(virDomainGetTime) X(virDomainSetTime) X(virStoragePoolCreateXML) X( \
-							virStoragePoolDestroy) X(virStoragePoolFree) X(virStoragePoolListAllVolumes) \
-							X(virStorageVolLookupByName) X(virStorageVolGetName) X( \
-								virStorageVolDownload) X(virStorageVolDelete) X(virStorageVolFree) \
-								X(virConnectDomainXMLToNative) X(virConnectGetDomainCapabilities) X( \
-									virNetworkLookupByName) X(virNetworkIsActive) \
-									X(virNetworkFree) X(virNWFilterLookupByName) X( \
-										virNWFilterFree) X(virDomainLookupByUUIDString) \
-										X(virStreamNew) X(virStreamRecv) X( \
-											virStreamFinish) X(virStreamAbort) \
-											X(virStreamFree) X( \
-												virTypedParamsAddString) \
-												X(virTypedParamsAddULLong) X( \
-													virTypedParamsAddInt) \
-													X(virTypedParamsGetULLong) \
-														X(virTypedParamsGetInt) \
-															X(virTypedParamsFree)
+	X(virInitialize) \
+	X(virNWFilterFree) \
+	X(virNWFilterLookupByName) \
+	X(virNetworkFree) \
+	X(virNetworkIsActive) \
+	X(virNetworkLookupByName) \
+	X(virSetErrorFunc) \
+	X(virStoragePoolCreateXML) \
+	X(virStoragePoolDestroy) \
+	X(virStoragePoolFree) \
+	X(virStoragePoolListAllVolumes) \
+	X(virStorageVolDelete) \
+	X(virStorageVolDownload) \
+	X(virStorageVolFree) \
+	X(virStorageVolGetName) \
+	X(virStorageVolLookupByName) \
+	X(virStreamAbort) \
+	X(virStreamFinish) \
+	X(virStreamFree) \
+	X(virStreamNew) \
+	X(virStreamRecv) \
+	X(virTypedParamsAddInt) \
+	X(virTypedParamsAddString) \
+	X(virTypedParamsAddULLong) \
+	X(virTypedParamsFree) \
+	X(virTypedParamsGetInt) \
+	X(virTypedParamsGetULLong)
+/* clang-format on */
 
 #define VIRT_API_QEMU(X) X(virDomainQemuMonitorCommand)
 
@@ -56,8 +101,11 @@ struct virt_api {
 /* Load once; the table lives as long as the process. */
 int virt_api_get(const struct virt_api **ret_api, struct ferry_error *err);
 
-/* Fill ERR from libvirt's last error of this thread: "WHAT: libvirt's words". Returns -EIO, or
- * -ENOENT for VIR_ERR_NO_DOMAIN, which callers treat as an answer. */
-int virt_api_error(const struct virt_api *a, struct ferry_error *err, const char *what);
-/* libvirt's last error number of this thread, 0 if none. */
-int virt_api_errno(const struct virt_api *a);
+/*
+ * Set ERR to "CONTEXT: message" from this thread's last libvirt error. Returns -ENOENT for
+ * VIR_ERR_NO_DOMAIN, otherwise -EIO.
+ */
+int virt_api_error(const struct virt_api *libvirt, struct ferry_error *err, const char *context);
+
+/* The virErrorNumber of this thread's last error, or 0. */
+int virt_api_errno(const struct virt_api *libvirt);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pure: no I/O, no clock. */
+/* Migration URIs and troubleshooting hints for each transport. No I/O. */
 #include "lib/virt/endpoint.h"
 
 #include <errno.h>
@@ -10,19 +10,25 @@
 #include "lib/util/ocf.h"
 
 #define LOWER "abcdefghijklmnopqrstuvwxyz"
-#define PATH_BYTES LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
+#define PATH_CHARS LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
 
-static const char *const
-	transports[] = { [ENDPOINT_TLS] = "tls", [ENDPOINT_SSH] = "ssh", [ENDPOINT_TCP] = "tcp" };
+static const char *const transports[] = {
+	[ENDPOINT_TLS] = "tls",
+	[ENDPOINT_SSH] = "ssh",
+	[ENDPOINT_TCP] = "tcp",
+};
 
-/* DRIVER[+TRANSPORT]://[/PATH][?...]: the lengths of driver and path, and where the path begins. A
- * URI with a host is refused, because Ferry looks at the processes of its own node. */
-static bool local_uri(const char *uri, size_t *driver, const char **path, size_t *path_len)
+/*
+ * Parse DRIVER[+TRANSPORT]:///[PATH][?...]. A URI with a host is rejected, because Ferry inspects
+ * local processes.
+ */
+static bool parse_local_uri(const char *uri, size_t *driver_len, const char **path,
+			    size_t *path_len)
 {
 	const char *p = uri + strspn(uri, LOWER);
 
-	*driver = (size_t)(p - uri);
-	if (*driver == 0 || *driver > 16)
+	*driver_len = (size_t)(p - uri);
+	if (*driver_len == 0 || *driver_len > 16)
 		return false;
 	if (*p == '+') {
 		p++;
@@ -31,40 +37,40 @@ static bool local_uri(const char *uri, size_t *driver, const char **path, size_t
 	if (strncmp(p, "://", 3) != 0)
 		return false;
 	*path = p + 3;
-	*path_len = strspn(*path, PATH_BYTES);
+	*path_len = strspn(*path, PATH_CHARS);
 	return (*path)[0] == '/' && *path_len <= 64 &&
 	       ((*path)[*path_len] == '\0' || (*path)[*path_len] == '?');
 }
 
 int endpoint_init(const char *hypervisor, const char *transport, const char *node,
-		  const char *address, const char *whence, struct endpoint *ret_endpoint,
+		  const char *address, const char *address_source, struct endpoint *ret_endpoint,
 		  struct ferry_error *err)
 {
 	struct endpoint endpoint = { .transport = ENDPOINT_TLS };
 	char host[ADDRESS_SIZE + 2];
-	size_t driver, path_len;
+	size_t driver_len, path_len;
 	const char *path;
 
 	while (strcmp(transports[endpoint.transport], transport) != 0)
 		if (endpoint.transport++ == ENDPOINT_TCP)
 			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-					 "migration_transport='%s': give tls, ssh or tcp",
+					 "migration_transport='%s': use tls, ssh or tcp",
 					 transport);
-	if (!local_uri(hypervisor, &driver, &path, &path_len))
+	if (!parse_local_uri(hypervisor, &driver_len, &path, &path_len))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "hypervisor='%s' is no URI of a libvirt on its own node, such as "
-				 "qemu:///system: the way to node %s cannot be told from it",
+				 "hypervisor='%s' is not a local URI such as qemu:///system; "
+				 "cannot derive the URI of node %s",
 				 hypervisor, node);
 	if (address_in_uri(address, host, sizeof host) < 0)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "'%.130s' (%s) is not the name or address of a host: give a host "
-				 "name, or an IPv4 or IPv6 address without brackets, port or zone",
-				 address, whence);
+				 "'%.130s' (%s) is not a valid host address; use a host name, or "
+				 "an IPv4 or IPv6 address without brackets, port or zone",
+				 address, address_source);
 	snprintf(endpoint.node, sizeof endpoint.node, "%s", node);
 	snprintf(endpoint.address, sizeof endpoint.address, "%s", address);
 	/* no_tty: ssh never prompts (BatchMode); it fails instead. */
 	snprintf(endpoint.libvirt_uri, sizeof endpoint.libvirt_uri, "%.*s+%s://%s%.*s%s",
-		 (int)driver, hypervisor, transport, host, (int)path_len, path,
+		 (int)driver_len, hypervisor, transport, host, (int)path_len, path,
 		 endpoint.transport == ENDPOINT_SSH ? "?no_tty=1" : "");
 	if (endpoint.transport != ENDPOINT_SSH)
 		snprintf(endpoint.migrate_uri, sizeof endpoint.migrate_uri, "tcp://%s", host);
@@ -82,21 +88,20 @@ void endpoint_hint(const struct endpoint *endpoint, char *ret_text, size_t size)
 		snprintf(ret_text, size,
 			 "libvirtd on %s must listen for tls (port 16514), its certificate "
 			 "/etc/pki/libvirt/servercert.pem must name '%s' and be valid now, and "
-			 "each end's /etc/pki/CA/cacert.pem must be the CA of the other's "
-			 "certificate (the client's: /etc/pki/libvirt/clientcert.pem)",
+			 "/etc/pki/CA/cacert.pem on each node must be the issuer of the peer's "
+			 "certificate (client: /etc/pki/libvirt/clientcert.pem)",
 			 endpoint->node, endpoint->address);
 		break;
 	case ENDPOINT_SSH:
 		snprintf(ret_text, size,
-			 "root here must get into %s without a question: ssh -o BatchMode=yes "
-			 "root@%s true",
+			 "root needs non-interactive ssh access to %s; test with: ssh -o "
+			 "BatchMode=yes root@%s true",
 			 endpoint->node, endpoint->address);
 		break;
 	case ENDPOINT_TCP:
 		snprintf(ret_text, size,
 			 "libvirtd on %s must listen for tcp (libvirtd-tcp.socket: see "
-			 "ferry-vm(8), TRANSPORTS) at '%s', and no firewall may keep port 16509 "
-			 "shut",
+			 "ferry-vm(8), TRANSPORTS) at '%s', and port 16509 must be open",
 			 endpoint->node, endpoint->address);
 		break;
 	}
@@ -107,9 +112,9 @@ void endpoint_migration_hint(const struct endpoint *endpoint, char *ret_text, si
 	switch (endpoint->transport) {
 	case ENDPOINT_TLS:
 		snprintf(ret_text, size,
-			 "no memory was sent; QEMU has certificates of its own: "
-			 "/etc/pki/qemu/server-cert.pem on %s must name '%s', its ca-cert.pem must "
-			 "be the same CA's on both nodes, and ports 49152 to 49215 there must be "
+			 "no memory was sent; QEMU uses separate certificates: "
+			 "/etc/pki/qemu/server-cert.pem on %s must name '%s', ca-cert.pem must be "
+			 "the same CA on both nodes, and the target's ports 49152 to 49215 must be "
 			 "open",
 			 endpoint->node, endpoint->address);
 		break;

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The way to another node: how its libvirtd is reached, and where QEMU sends the RAM. What is
- * encrypted: tls	both connections; the RAM by QEMU's own TLS (VIR_MIGRATE_TLS), with QEMU's
- * own certificates ssh	both: the RAM goes inside libvirt's connection (VIR_MIGRATE_TUNNELLED), the
- * only one tcp	neither None falls back to another. Sources: libvirt's URI, remote and migration
- * documents.
+ * A migration endpoint: the URIs of another node's libvirtd and of the migration stream.
+ *
+ *   tls  Both are encrypted; the stream by QEMU, with its own certificates (VIR_MIGRATE_TLS).
+ *   ssh  The stream is tunnelled through libvirt's connection (VIR_MIGRATE_TUNNELLED).
+ *   tcp  Neither is encrypted.
+ *
+ * There is no fallback between transports. Source: libvirt's uri, remote and migration pages.
  */
 #pragma once
 
@@ -19,21 +21,21 @@ struct endpoint {
 	char node[NAME_SIZE];
 	char address[ADDRESS_SIZE]; /* the node's name, or its address on the migration network */
 	char libvirt_uri[2 * NAME_SIZE];
-	char migrate_uri[ADDRESS_SIZE + 16]; /* "": inside libvirt's connection */
+	char migrate_uri[ADDRESS_SIZE + 16]; /* "" if tunnelled */
 	char listen[ADDRESS_SIZE]; /* where the target's QEMU listens; "": on all addresses */
 };
 
 /*
- * TRANSPORT is "tls", "ssh" or "tcp"; HYPERVISOR the local libvirt's URI, whose driver and path are
- * used for the peer as well; ADDRESS that of NODE, and WHENCE says, for the error, where it came
- * from. Errors: OCF_ERR_CONFIGURED for HYPERVISOR, OCF_ERR_GENERIC for ADDRESS.
+ * TRANSPORT is "tls", "ssh" or "tcp". HYPERVISOR is the local URI, whose driver and path also apply
+ * to NODE. ADDRESS_SOURCE names the origin of ADDRESS in error messages. Returns 0 or -EINVAL, with
+ * OCF_ERR_GENERIC for a bad address and OCF_ERR_CONFIGURED otherwise.
  */
 int endpoint_init(const char *hypervisor, const char *transport, const char *node,
-		  const char *address, const char *whence, struct endpoint *ret_endpoint,
+		  const char *address, const char *address_source, struct endpoint *ret_endpoint,
 		  struct ferry_error *err);
 
-/* What to check when the peer's libvirtd could not be reached, and when QEMU's own connection
- * failed before any memory was sent
- * ("" if there is nothing to say). */
+/* Format a hint for a failed connection to the remote libvirtd. */
 void endpoint_hint(const struct endpoint *endpoint, char *ret_text, size_t size);
+
+/* Format a hint for a migration that failed before sending any memory; may be "". */
 void endpoint_migration_hint(const struct endpoint *endpoint, char *ret_text, size_t size);

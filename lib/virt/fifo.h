@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A libvirt call in a thread of its own, with a FIFO beside it: what virt_save.c and virt_restore.c
- * share; nobody else includes it. */
+/* Runs a blocking libvirt call in a thread, with a FIFO for its data. For save.c and restore.c. */
 #pragma once
 
 #include <pthread.h>
@@ -14,34 +13,44 @@ struct virt_fifo {
 	virConnectPtr conn; /* restore */
 	struct ferry_deadline deadline;
 	char path[128]; /* of the FIFO, "" if there is none */
-	int guard_fd; /* the guard waits while this is open and nothing was written to it */
+	int guard_fd; /* pipe to the guard: a byte dismisses it, EOF triggers it */
 	pid_t guard;
 	int done_fd; /* readable once the call has returned */
+	int (*call)(struct virt_fifo *fifo);
 	pthread_t thread;
-	bool begun, over; /* begun: the thread was started; over: fifo_join() has joined it */
+	bool started, joined; /* state of the thread */
 	int result;
 	struct ferry_error error;
 };
 
 /*
- * Create a FIFO for root alone, and its guard: a process that acts only if this one dies. libvirt
- * might then wait for ever at the FIFO for a reader or a writer, holding the domain; the guard
- * releases it.
+ * Create a root-only FIFO and fork a guard process. If we die, libvirt could block forever opening
+ * the FIFO, with the domain locked; the guard unblocks it. Call fifo_clear() also on error.
  */
-int fifo_init(struct virt_fifo *f, struct ferry_deadline deadline, struct ferry_error *err);
-/* Create another FIFO beside it, at RET_TMP (of the size of f->path). */
-int fifo_create_sibling(const struct virt_fifo *f, char *ret_tmp, struct ferry_error *err);
-/* Put a directory in the FIFO's place: opening the path for writing then fails at once. */
-void fifo_block(struct virt_fifo *f);
-/* Start a thread that runs CALL(f), which returns libvirt's int. */
-int fifo_begin(struct virt_fifo *f, int (*call)(struct virt_fifo *f), struct ferry_error *err);
-/* Enlarge the FIFO's buffer, so that neither end has to wait until the other is scheduled. If that
- * is not allowed, the FIFO stays as it is. */
+int fifo_init(struct virt_fifo *fifo, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Create a second FIFO and return its path in RET_TMP, which is as large as fifo->path. */
+int fifo_create_sibling(const struct virt_fifo *fifo, char *ret_tmp, struct ferry_error *err);
+
+/* Replace the FIFO with a directory, so that opening the path for writing fails immediately. */
+void fifo_block(struct virt_fifo *fifo);
+
+/* Run CALL in a new thread. It returns a negative value on a libvirt error. */
+int fifo_begin(struct virt_fifo *fifo, int (*call)(struct virt_fifo *fifo),
+	       struct ferry_error *err);
+
+/* Enlarge the pipe buffer, if permitted, so that neither end waits for the other's time slice. */
 void fifo_enlarge(int fd);
-/* Wait until FD is ready for EVENTS (poll(2)): 1; 0 if the call has returned instead; -ETIMEDOUT,
- * -errno. Once FD is ready this waits a moment longer, so that data gathers: page by page, each
- * transfer would cost two context switches. */
-int fifo_wait(const struct virt_fifo *f, int fd, short events);
+
+/*
+ * Poll FD for EVENTS. Returns 1 if it is ready, 0 if the libvirt call has returned, -ETIMEDOUT or
+ * another -errno. Sleeps briefly before returning 1 to batch the data; otherwise every page would
+ * cost two context switches.
+ */
+int fifo_wait(const struct virt_fifo *fifo, int fd, short events);
+
 /* Wait for the call to return. 0, or -errno with libvirt's message. */
-int fifo_join(struct virt_fifo *f, struct ferry_error *err);
-void fifo_clear(struct virt_fifo *f);
+int fifo_join(struct virt_fifo *fifo, struct ferry_error *err);
+
+/* Dismiss the guard and remove the FIFO. */
+void fifo_clear(struct virt_fifo *fifo);

@@ -1,46 +1,48 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* QEMU guest agent commands. */
 #include "lib/virt/guest_agent.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/domain/domxml.h"
-#include "lib/domain/frozen.h"
+#include "lib/domain/metadata.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/virt_priv.h"
 
-#define CONNECT_MS \
-	3000 /* after the guest was resumed, QEMU tells libvirt within this time that the agent is \
-		there */
-#define AT_ONCE_MS \
-	1000 /* an error within this time means that no agent is connected: for a silent one \
-		libvirt waits longer */
-#define RETRY_MS 100
-#define GREETING_S \
-	5 /* libvirt greets the agent first, and waits for that answer as long as for the other \
-	     one, but at most this long */
-#define GIVE_BACK_MS 1000
-#define AGENT_COMMAND_TIMEOUT \
-	112 /* VIR_ERR_AGENT_COMMAND_TIMEOUT of newer libvirts: the agent answered only the \
-	       greeting */
+/* How long after a resume QEMU may take to report the agent as connected. */
+#define CONNECT_MS 3000
+/* A faster error means that no agent is connected; libvirt waits longer for a hung one. */
+#define IMMEDIATE_ERROR_MS 1000
 
-struct question {
+/* libvirt first sends guest-sync, with the command's timeout but at most this. */
+#define SYNC_TIMEOUT_S 5
+
+#define RETRY_MS 100
+#define RESET_TIMEOUT_MS 1000
+#define AGENT_TARGET_XPATH "devices/channel/target[@name='org.qemu.guest_agent.0']"
+
+/* VIR_ERR_AGENT_COMMAND_TIMEOUT in newer libvirt: only guest-sync was answered. */
+#define AGENT_COMMAND_TIMEOUT 112
+
+struct agent_request {
 	const char *uri, *name;
-	enum virt_agent_command what;
-	bool unasked; /* ask nothing, only reset libvirt's time-out */
+	enum virt_agent_command command;
+	bool reset_only; /* send no command, only restore the default timeout */
 	struct ferry_deadline deadline;
 };
 
-static int ask(const struct virt_dom *dom, enum virt_agent_command what)
+static int send_command(const struct virt_dom *dom, enum virt_agent_command command)
 {
 	unsigned int ns;
-	long long s;
+	long long seconds;
 	int64_t now;
 
-	switch (what) {
+	switch (command) {
 	case VIRT_AGENT_FREEZE:
 		return dom->api->virDomainFSFreeze(dom->dom, NULL, 0, 0);
 	case VIRT_AGENT_THAW:
@@ -48,12 +50,16 @@ static int ask(const struct virt_dom *dom, enum virt_agent_command what)
 	case VIRT_AGENT_SET_TIME:
 		break;
 	}
-	/* libvirt may wait long for an agent that is starting or busy, and would then set a time
-	 * that has passed. So first ask for something else, and read the clock after that. */
-	if (dom->api->virDomainGetTime(dom->dom, &s, &ns, 0) < 0)
+	/*
+	 * A starting or busy agent would receive an outdated time. Wait for it with a harmless
+	 * command before reading the clock.
+	 */
+	if (dom->api->virDomainGetTime(dom->dom, &seconds, &ns, 0) < 0)
 		return -1;
-	/* Give the time itself: VIR_DOMAIN_TIME_SYNC would read the guest's RTC, which stood still
-	 * too if its <timer> says track='guest'. */
+	/*
+	 * Do not use VIR_DOMAIN_TIME_SYNC: it reads the guest's RTC, which was also stopped if its
+	 * <timer> has track='guest'.
+	 */
 	now = wall_ms();
 	return dom->api->virDomainSetTime(dom->dom, now / 1000,
 					  (unsigned int)(now % 1000) * 1000000, 0);
@@ -63,122 +69,123 @@ int virt_agent_wait_s(int left_ms)
 {
 	int left = left_ms / 1000, half = left / 2;
 
-	return half > left - GREETING_S ? half : left - GREETING_S;
+	return half > left - SYNC_TIMEOUT_S ? half : left - SYNC_TIMEOUT_S;
 }
 
-/* 0 if an agent has opened its channel, or if that cannot be told; else -ENOTCONN, or -ENOTSUP
- * without a channel. Asking the agent would tell too, but libvirtd logs an error each time. */
+/*
+ * Returns 0 if the agent is connected or its state is unknown, -ENOTCONN, or -ENOTSUP without a
+ * channel. Pinging the agent instead would make libvirtd log an error each time.
+ */
 static int channel_state(const struct virt_dom *dom)
 {
 	ferry_autofree char *xml = dom->api->virDomainGetXMLDesc(dom->dom, 0);
 	xml_autodoc xmlDoc *doc = NULL;
-	const xmlNode *devices;
-	char text[32];
+	ferry_autofree char *state = NULL;
+	const xmlNode *target;
 
 	if (!xml || domxml_read_doc(xml, strlen(xml), &doc, NULL) < 0)
 		return 0;
-	devices = xml_child(xmlDocGetRootElement(doc), "devices");
-	for (const xmlNode *n = xml_child(devices, "channel"); n; n = xml_next(n, "channel")) {
-		xml_attr(xml_child(n, "target"), "name", text, sizeof text, NULL);
-		if (strcmp(text, "org.qemu.guest_agent.0") != 0)
-			continue;
-		xml_attr(xml_child(n, "target"), "state", text, sizeof text, NULL);
-		return strcmp(text, "disconnected") == 0 ? -ENOTCONN : 0;
-	}
-	return -ENOTSUP;
+	target = xml_xpath_node(xmlDocGetRootElement(doc), AGENT_TARGET_XPATH);
+	if (!target)
+		return -ENOTSUP;
+	state = xml_xpath_string(target, "@state");
+	return g_strcmp0(state, "disconnected") == 0 ? -ENOTCONN : 0;
 }
 
-static int await_channel(const struct virt_dom *dom, struct ferry_deadline until,
-			 struct ferry_error *err)
+static int wait_for_channel(const struct virt_dom *dom, struct ferry_deadline deadline,
+			    struct ferry_error *err)
 {
 	int r;
 
-	while ((r = channel_state(dom)) == -ENOTCONN && !deadline_passed(until))
-		deadline_sleep(until, RETRY_MS);
+	while ((r = channel_state(dom)) == -ENOTCONN && !deadline_passed(deadline))
+		deadline_sleep(deadline, RETRY_MS);
 	if (r == -ENOTCONN)
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "the guest's agent is not connected");
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "guest agent is not connected");
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, ENOTSUP,
-				 "the guest has no channel for an agent");
+				 "no guest agent channel is configured");
 	return 0;
 }
 
 /*
- * A guest that has just woken is slow to answer, so ask again until the deadline. If no agent is
- * connected, libvirt says so at once, with the same error number; most such guests never had an
- * agent, so they are not waited for as long. If libvirt has waited for a freeze, that may still be
- * in progress, and is not started again.
+ * A freshly resumed guest responds slowly, so retry until the deadline. Without a connected agent
+ * libvirt fails immediately, with the same error code; most such guests have none, so give up
+ * sooner. Never repeat a freeze that timed out: it may still be in progress.
  */
-static int ask_until_there(const struct virt_dom *dom, const struct question *q,
+static int send_with_retry(const struct virt_dom *dom, const struct agent_request *request,
 			   struct ferry_error *err)
 {
-	struct ferry_deadline connected = deadline_min(q->deadline, CONNECT_MS);
-	int seconds, r = await_channel(dom, connected, err);
+	struct ferry_deadline connect_deadline = deadline_min(request->deadline, CONNECT_MS);
+	int seconds, r = wait_for_channel(dom, connect_deadline, err);
 
 	if (r < 0)
 		return r;
-	while ((seconds = virt_agent_wait_s(deadline_poll_ms(q->deadline))) > 0) {
-		int64_t began = now_ms();
+	while ((seconds = virt_agent_wait_s(deadline_poll_ms(request->deadline))) > 0) {
+		int64_t start = now_ms();
 		bool waited;
-		int no;
+		int code;
 
 		dom->api->virDomainAgentSetResponseTimeout(dom->dom, seconds, 0);
-		if (ask(dom, q->what) >= 0)
+		if (send_command(dom, request->command) >= 0)
 			return 0;
-		no = virt_api_errno(dom->api);
-		waited = now_ms() - began >= AT_ONCE_MS;
-		if ((no != VIR_ERR_AGENT_UNRESPONSIVE && no != AGENT_COMMAND_TIMEOUT) ||
-		    (waited ? q->what == VIRT_AGENT_FREEZE : deadline_passed(connected)))
-			return virt_api_error(dom->api, err, "the guest's agent");
-		deadline_sleep(q->deadline, RETRY_MS);
+		code = virt_api_errno(dom->api);
+		waited = now_ms() - start >= IMMEDIATE_ERROR_MS;
+		if ((code != VIR_ERR_AGENT_UNRESPONSIVE && code != AGENT_COMMAND_TIMEOUT) ||
+		    (waited ? request->command == VIRT_AGENT_FREEZE
+			    : deadline_passed(connect_deadline)))
+			return virt_api_error(dom->api, err, "guest agent");
+		deadline_sleep(request->deadline, RETRY_MS);
 	}
-	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-			 "the guest's agent did not answer in the time that there was");
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "guest agent did not respond in time");
 }
 
-static int in_child(void *arg, void *reply, struct ferry_error *err)
+static int agent_child(void *arg, void *reply, struct ferry_error *err)
 {
-	const struct question *q = arg;
-	struct virt_conn *conn = NULL;
-	struct virt_dom *dom = NULL;
-	int r = virt_open(q->uri, &conn, err);
+	const struct agent_request *request = arg;
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	int r = virt_open(request->uri, &conn, err);
 
 	(void)reply;
-	if (r == 0)
-		r = virt_lookup(conn, q->name, &dom, err);
-	if (r == 0 && !dom)
-		r = error_set(err, OCF_ERR_GENERIC, ENOENT, "'%s' has gone", q->name);
-	if (r == 0 && !q->unasked)
-		r = ask_until_there(dom, q, err);
-	/* The time-out is a property of the domain, and would apply to whoever asks next. libvirt
-	 * does not tell the old value; its default is to wait for ever. */
-	if (dom)
-		dom->api->virDomainAgentSetResponseTimeout(dom->dom,
-							   VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK,
-							   0);
-	virt_dom_free(dom);
-	virt_close(conn);
+	if (r < 0)
+		return r;
+	r = virt_lookup(conn, request->name, &dom, err);
+	if (r < 0)
+		return r;
+	if (!dom)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s: domain not found",
+				 request->name);
+
+	if (!request->reset_only)
+		r = send_with_retry(dom, request, err);
+	/*
+	 * The timeout is per domain and would affect other clients. The previous value cannot be
+	 * queried, so restore the default.
+	 */
+	dom->api->virDomainAgentSetResponseTimeout(dom->dom,
+						   VIR_DOMAIN_AGENT_RESPONSE_TIMEOUT_BLOCK, 0);
 	return r;
 }
 
-int virt_agent(struct virt_dom *dom, enum virt_agent_command what, struct ferry_deadline deadline,
-	       struct ferry_error *err)
+int virt_agent(struct virt_dom *dom, enum virt_agent_command command,
+	       struct ferry_deadline deadline, struct ferry_error *err)
 {
 	ferry_autofree char *uri =
 		dom->api->virConnectGetURI(dom->api->virDomainGetConnect(dom->dom));
-	struct question q = { .uri = uri,
-			      .name = dom->api->virDomainGetName(dom->dom),
-			      .what = what,
-			      .deadline = deadline };
+	struct agent_request request = { .uri = uri,
+					 .name = dom->api->virDomainGetName(dom->dom),
+					 .command = command,
+					 .deadline = deadline };
 	int r;
 
-	if (!q.uri || !q.name)
-		return virt_api_error(dom->api, err, "cannot ask libvirt a second time");
-	r = bounded("libvirt, asked for the guest's agent,", in_child, &q, NULL, 0, deadline, err);
-	if (r == -ETIMEDOUT) { /* the child may have been killed before it reset the time-out */
-		q.unasked = true;
-		bounded("libvirt", in_child, &q, NULL, 0, deadline_in(GIVE_BACK_MS), NULL);
+	if (!request.uri || !request.name)
+		return virt_api_error(dom->api, err,
+				      "cannot get the connection URI or domain name");
+	r = bounded("guest agent command", agent_child, &request, NULL, 0, deadline, err);
+	if (r == -ETIMEDOUT) { /* the child may have been killed before it reset the timeout */
+		request.reset_only = true;
+		bounded("libvirt", agent_child, &request, NULL, 0, deadline_in(RESET_TIMEOUT_MS),
+			NULL);
 	}
 	return r;
 }
@@ -198,7 +205,6 @@ int virt_set_frozen(struct virt_dom *dom, bool frozen, struct ferry_error *err)
 					   frozen ? FROZEN_XML : NULL, FROZEN_KEY, FROZEN_URI,
 					   VIR_DOMAIN_AFFECT_LIVE) < 0)
 		return virt_api_error(dom->api, err,
-				      "cannot note in the domain whether its file systems are "
-				      "frozen");
+				      "cannot update the frozen flag in the domain metadata");
 	return 0;
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Host and domain properties for checkpoint manifests. */
 #include "lib/virt/host_info.h"
 
 #include <stdlib.h>
@@ -11,18 +12,15 @@
 
 #define CAPABILITIES_MAX (4 * 1024 * 1024)
 
-/* <capabilities><host><cpu><model> */
-static int host_cpu(const char *xml, char *ret_model, size_t size, struct ferry_error *err)
+static int parse_cpu_model(const char *xml, char *ret_model, size_t size, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
-	int r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "libvirt's account of this node",
-			     &doc, err);
+	int r = xml_read_doc(xml, strlen(xml), CAPABILITIES_MAX, "host capabilities", &doc, err);
 
 	if (r < 0)
 		return r;
-	return xml_text(xml_child(xml_child(xml_child(xmlDocGetRootElement(doc), "host"), "cpu"),
-				  "model"),
-			ret_model, size, err);
+	return xml_text(xml_xpath_node(xmlDocGetRootElement(doc), "host/cpu/model"), ret_model,
+			size, err);
 }
 
 int virt_get_host_info(struct virt_conn *conn, struct manifest_host *ret_host,
@@ -34,14 +32,13 @@ int virt_get_host_info(struct virt_conn *conn, struct manifest_host *ret_host,
 	memset(ret_host, 0, sizeof *ret_host);
 	if (conn->api->virConnectGetVersion(conn->conn, &qemu) < 0 ||
 	    conn->api->virConnectGetLibVersion(conn->conn, &libvirt) < 0)
-		return virt_api_error(conn->api, err,
-				      "cannot ask for the versions of QEMU and libvirt");
+		return virt_api_error(conn->api, err, "cannot get the QEMU and libvirt versions");
 	xml = conn->api->virConnectGetCapabilities(conn->conn);
 	if (!xml)
-		return virt_api_error(conn->api, err, "cannot ask for the node's CPU");
+		return virt_api_error(conn->api, err, "cannot get the host capabilities");
 	ret_host->qemu = qemu;
 	ret_host->libvirt = libvirt;
-	return host_cpu(xml, ret_host->host_cpu, sizeof ret_host->host_cpu, err);
+	return parse_cpu_model(xml, ret_host->host_cpu, sizeof ret_host->host_cpu, err);
 }
 
 int virt_ram_kib(struct virt_dom *dom, uint64_t *ret_kib, struct ferry_error *err)
@@ -49,7 +46,7 @@ int virt_ram_kib(struct virt_dom *dom, uint64_t *ret_kib, struct ferry_error *er
 	virDomainInfo info;
 
 	if (dom->api->virDomainGetInfo(dom->dom, &info) < 0)
-		return virt_api_error(dom->api, err, "cannot ask for the guest's RAM");
+		return virt_api_error(dom->api, err, "cannot get the domain's memory size");
 	*ret_kib = info.maxMem;
 	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What Ferry does to a domain, short of migrating it. */
+/* Domain lifecycle and metadata operations. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,44 +13,43 @@ int virt_set_run_meta(struct virt_dom *dom, const struct run_meta *meta, struct 
 	ferry_autofree char *xml = run_meta_to_xml(meta);
 
 	if (!xml)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for the guest's mark");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot format the run metadata");
 	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, RUN_META_KEY,
 					   RUN_META_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
-		return virt_api_error(dom->api, err, "cannot write Ferry's mark into the domain");
+		return virt_api_error(dom->api, err, "cannot set the run metadata");
 	return 0;
 }
 
-int virt_set_origin(struct virt_dom *dom, const struct origin *o, struct ferry_error *err)
+int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct ferry_error *err)
 {
-	ferry_autofree char *xml = origin_to_xml(o);
+	ferry_autofree char *xml = origin_to_xml(origin);
 
 	if (!xml)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory for the guest's origin");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
 	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, ORIGIN_KEY,
 					   ORIGIN_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
-		return virt_api_error(dom->api, err,
-				      "cannot write the guest's origin into the domain");
+		return virt_api_error(dom->api, err, "cannot set the origin metadata");
 	return 0;
 }
 
 int virt_wake_up(struct virt_dom *dom, struct ferry_error *err)
 {
 	if (dom->api->virDomainPMWakeup(dom->dom, 0) < 0)
-		return virt_api_error(dom->api, err, "cannot wake the guest up");
+		return virt_api_error(dom->api, err, "cannot wake up the domain");
 	return 0;
 }
 
 int virt_suspend(struct virt_dom *dom, struct ferry_error *err)
 {
 	if (dom->api->virDomainSuspend(dom->dom) < 0)
-		return virt_api_error(dom->api, err, "cannot pause the guest");
+		return virt_api_error(dom->api, err, "cannot pause the domain");
 	return 0;
 }
 
 int virt_resume(struct virt_dom *dom, struct ferry_error *err)
 {
 	if (dom->api->virDomainResume(dom->dom) < 0)
-		return virt_api_error(dom->api, err, "cannot let the guest run");
+		return virt_api_error(dom->api, err, "cannot resume the domain");
 	return 0;
 }
 
@@ -60,7 +59,7 @@ static int get_xml(struct virt_dom *dom, unsigned int flags, char **ret_xml,
 	char *xml = dom->api->virDomainGetXMLDesc(dom->dom, flags);
 
 	if (!xml)
-		return virt_api_error(dom->api, err, "cannot read the domain's XML");
+		return virt_api_error(dom->api, err, "cannot get the domain XML");
 	*ret_xml = xml;
 	return 0;
 }
@@ -81,22 +80,23 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 	virDomainPtr dom = conn->api->virDomainCreateXML(conn->conn, xml, VIR_DOMAIN_START_PAUSED);
 
 	if (!dom)
-		return virt_api_error(conn->api, err, "cannot create the guest");
-	return virt_dom_wrap(conn->api, dom, ret_dom, err);
+		return virt_api_error(conn->api, err, "cannot create the domain");
+	*ret_dom = virt_dom_wrap(conn->api, dom);
+	return 0;
 }
 
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 {
 	if (dom->api->virDomainCreateWithFlags(dom->dom, VIR_DOMAIN_START_PAUSED |
 								 VIR_DOMAIN_START_FORCE_BOOT) < 0)
-		return virt_api_error(dom->api, err, "cannot start the defined guest");
+		return virt_api_error(dom->api, err, "cannot start the persistent domain");
 	return 0;
 }
 
 int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err)
 {
 	if (dom->api->virDomainManagedSaveRemove(dom->dom, 0) < 0)
-		return virt_api_error(dom->api, err, "cannot remove the guest's managed save");
+		return virt_api_error(dom->api, err, "cannot remove the managed save image");
 	return 0;
 }
 
@@ -110,8 +110,9 @@ int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err
 	return 0;
 }
 
-/* A domain that has gone meanwhile is what was asked for: success. */
-static int end(struct virt_dom *dom, int r, const char *what, struct ferry_error *err)
+/* Stopping a domain that is already inactive or undefined succeeds. */
+static int check_stop_result(struct virt_dom *dom, int r, const char *context,
+			     struct ferry_error *err)
 {
 	if (r == 0)
 		return 0;
@@ -120,17 +121,18 @@ static int end(struct virt_dom *dom, int r, const char *what, struct ferry_error
 	case VIR_ERR_OPERATION_INVALID:
 		return 0;
 	}
-	return virt_api_error(dom->api, err, what);
+	return virt_api_error(dom->api, err, context);
 }
 
 int virt_shutdown(struct virt_dom *dom, struct ferry_error *err)
 {
-	return end(dom, dom->api->virDomainShutdownFlags(dom->dom, 0),
-		   "cannot ask the guest to shut down", err);
+	return check_stop_result(dom, dom->api->virDomainShutdownFlags(dom->dom, 0),
+				 "cannot shut down the domain", err);
 }
 
 int virt_destroy(struct virt_dom *dom, struct ferry_error *err)
 {
 	/* Flags 0: SIGTERM, then SIGKILL after libvirt's own wait. */
-	return end(dom, dom->api->virDomainDestroyFlags(dom->dom, 0), "cannot end the guest", err);
+	return check_stop_result(dom, dom->api->virDomainDestroyFlags(dom->dom, 0),
+				 "cannot destroy the domain", err);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Makes the migrate call and watches it. libvirt's call blocks until the guest is there or the job
- * failed, so it runs in a thread of its own while the caller's thread asks for progress and may
- * cancel.
+ * Live migration. libvirt's call blocks until the job finishes, so it runs in a separate thread
+ * while the caller's thread monitors progress and may abort it.
  */
 #include <errno.h>
 #include <poll.h>
@@ -19,224 +18,237 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/virt/virt_priv.h"
 
-#define LIBVIRT_SAID 320 /* bytes of libvirt's message, if a cure follows */
-#define STUCK_MS 5000
-#define WATCH_MS 200 /* between two looks at the progress of the job */
+#define LIBVIRT_MESSAGE_MAX 320 /* bytes of libvirt's message, if a hint follows */
+#define ABORT_TIMEOUT_MS 5000
+#define POLL_INTERVAL_MS 200
 
-struct call {
-	struct virt_dom *d;
-	virConnectPtr conn; /* used by the thread that makes the call */
-	virDomainPtr dom;
-	const struct virt_migration *m;
+struct migration_job {
+	struct virt_dom *dom;
+	virConnectPtr thread_conn; /* see job_connect() */
+	virDomainPtr thread_dom;
+	const struct virt_migration *migration;
 	virTypedParameterPtr params;
 	int nparams;
 	unsigned int flags;
 	int done_fd;
-	int result, number; /* libvirt's error number */
-	bool sent; /* some memory went */
+	int result, error_code; /* of libvirt's call */
+	bool sent; /* some memory has been transferred */
 	struct ferry_error error;
-	bool waits; /* the job was cancelled, and WAITER reports if it does not end soon: */
-	pthread_t waiter;
-	const struct ferry_error *why;
+	bool watchdog_started; /* after an abort, to report a job that does not stop */
+	pthread_t watchdog;
+	const struct ferry_error *cause;
 };
 
-static void *call_main(void *arg)
+static void *migrate_thread(void *arg)
 {
-	struct call *c = arg;
+	struct migration_job *job = arg;
 	const uint64_t one = 1;
 
-	c->result =
-		c->d->api->virDomainMigrateToURI3(c->dom, c->m->endpoint->libvirt_uri, c->params,
-						  (unsigned int)c->nparams, c->flags);
-	if (c->result < 0) { /* libvirt keeps its last error per thread */
-		c->number = virt_api_errno(c->d->api);
-		virt_api_error(c->d->api, &c->error, "migration");
+	job->result = job->dom->api->virDomainMigrateToURI3(job->thread_dom,
+							    job->migration->endpoint->libvirt_uri,
+							    job->params, (unsigned int)job->nparams,
+							    job->flags);
+	if (job->result < 0) { /* libvirt keeps its last error per thread */
+		job->error_code = virt_api_errno(job->dom->api);
+		virt_api_error(job->dom->api, &job->error, "migration");
 	}
-	if (write(c->done_fd, &one, sizeof one) < 0)
-		abort(); /* an eventfd takes a one at any time */
+	if (write(job->done_fd, &one, sizeof one) < 0)
+		abort(); /* cannot happen with an eventfd */
 	return NULL;
 }
 
 /*
- * The call that blocks has a connection of its own. When two threads shared one, libvirt 9.0 was
- * seen to let the other thread wait for an answer for ever, and that is the thread which must watch
- * the migration and end it in time.
+ * The blocking call gets its own connection. On a shared one, libvirt 9.0 was seen to block the
+ * monitoring thread forever, which then could not enforce the deadline.
  */
-static int call_connect(struct call *c, struct ferry_error *err)
+static int job_connect(struct migration_job *job, struct ferry_error *err)
 {
-	const struct virt_api *a = c->d->api;
-	char *uri = a->virConnectGetURI(a->virDomainGetConnect(c->d->dom));
+	const struct virt_api *api = job->dom->api;
+	char *uri = api->virConnectGetURI(api->virDomainGetConnect(job->dom->dom));
 
-	c->conn = uri ? a->virConnectOpen(uri) : NULL;
+	job->thread_conn = uri ? api->virConnectOpen(uri) : NULL;
 	free(uri);
-	c->dom = c->conn ? a->virDomainLookupByName(c->conn, a->virDomainGetName(c->d->dom)) : NULL;
-	return c->dom ? 0 : virt_api_error(a, err, "cannot connect for the migration");
+	job->thread_dom = job->thread_conn
+				  ? api->virDomainLookupByName(job->thread_conn,
+							       api->virDomainGetName(job->dom->dom))
+				  : NULL;
+	return job->thread_dom ? 0 : virt_api_error(api, err, "cannot connect for the migration");
 }
 
-static int call_params(struct call *c, struct ferry_error *err)
+static int job_build_params(struct migration_job *job, struct ferry_error *err)
 {
-	const struct virt_api *a = c->d->api;
-	const struct virt_migration *m = c->m;
+	const struct virt_api *api = job->dom->api;
+	const struct virt_migration *migration = job->migration;
 	int max = 0, r = 0;
 
-	c->flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER | VIR_MIGRATE_ABORT_ON_ERROR;
-	if (m->paused)
-		c->flags |= VIR_MIGRATE_PAUSED;
-	if (m->endpoint->transport == ENDPOINT_TLS)
-		c->flags |= VIR_MIGRATE_TLS;
-	if (m->endpoint->transport == ENDPOINT_SSH)
-		c->flags |= VIR_MIGRATE_TUNNELLED;
-	if (m->parallel)
-		c->flags |= VIR_MIGRATE_PARALLEL;
-	if (m->convergence == VIRT_CONVERGE_AUTO)
-		c->flags |= VIR_MIGRATE_AUTO_CONVERGE;
-	if (m->endpoint->migrate_uri[0])
-		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
-						VIR_MIGRATE_PARAM_URI, m->endpoint->migrate_uri);
-	if (m->endpoint->listen[0])
-		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
-						VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
-						m->endpoint->listen);
-	if (m->parallel)
-		r |= a->virTypedParamsAddInt(&c->params, &c->nparams, &max,
-					     VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
-					     (int)m->parallel);
-	if (m->dest_xml)
-		r |= a->virTypedParamsAddString(&c->params, &c->nparams, &max,
-						VIR_MIGRATE_PARAM_DEST_XML, m->dest_xml);
-	if (m->bandwidth_mib)
-		r |= a->virTypedParamsAddULLong(&c->params, &c->nparams, &max,
-						VIR_MIGRATE_PARAM_BANDWIDTH, m->bandwidth_mib);
+	job->flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER | VIR_MIGRATE_ABORT_ON_ERROR;
+	if (migration->paused)
+		job->flags |= VIR_MIGRATE_PAUSED;
+	if (migration->endpoint->transport == ENDPOINT_TLS)
+		job->flags |= VIR_MIGRATE_TLS;
+	if (migration->endpoint->transport == ENDPOINT_SSH)
+		job->flags |= VIR_MIGRATE_TUNNELLED;
+	if (migration->parallel)
+		job->flags |= VIR_MIGRATE_PARALLEL;
+	if (migration->convergence == VIRT_CONVERGE_AUTO)
+		job->flags |= VIR_MIGRATE_AUTO_CONVERGE;
+	if (migration->endpoint->migrate_uri[0])
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_URI,
+						  migration->endpoint->migrate_uri);
+	if (migration->endpoint->listen[0])
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
+						  migration->endpoint->listen);
+	if (migration->parallel)
+		r |= api->virTypedParamsAddInt(&job->params, &job->nparams, &max,
+					       VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
+					       (int)migration->parallel);
+	if (migration->dest_xml)
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_DEST_XML, migration->dest_xml);
+	if (migration->bandwidth_mib)
+		r |= api->virTypedParamsAddULLong(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_BANDWIDTH,
+						  migration->bandwidth_mib);
 	if (r < 0)
-		return virt_api_error(a, err, "migration parameters");
+		return virt_api_error(api, err, "migration parameters");
 	return 0;
 }
 
-static uint64_t stat_of(struct virt_dom *dom, virTypedParameterPtr p, int n, const char *name)
+static uint64_t get_stat(struct virt_dom *dom, virTypedParameterPtr params, int nparams,
+			 const char *name)
 {
-	unsigned long long v = 0;
+	unsigned long long value = 0;
 
-	dom->api->virTypedParamsGetULLong(p, n, name, &v);
-	return v;
+	dom->api->virTypedParamsGetULLong(params, nparams, name, &value);
+	return value;
 }
 
-/* 1: a migration job is active and *ret is filled, 0: none, -errno. */
-static int progress_of(struct virt_dom *dom, struct virt_progress *ret)
+/* Returns 1 and fills *RET if a job is active, 0 if not, or -errno. */
+static int get_progress(struct virt_dom *dom, struct virt_progress *ret)
 {
-	virTypedParameterPtr p = NULL;
-	int n = 0, type = VIR_DOMAIN_JOB_NONE, throttle = 0;
+	virTypedParameterPtr params = NULL;
+	int nparams = 0, type = VIR_DOMAIN_JOB_NONE, throttle = 0;
 
-	if (dom->api->virDomainGetJobStats(dom->dom, &type, &p, &n, 0) < 0)
+	if (dom->api->virDomainGetJobStats(dom->dom, &type, &params, &nparams, 0) < 0)
 		return -EIO;
 	if (type != VIR_DOMAIN_JOB_NONE) {
 		memset(ret, 0, sizeof *ret);
-		ret->elapsed_ms = (int64_t)stat_of(dom, p, n, VIR_DOMAIN_JOB_TIME_ELAPSED);
-		ret->total = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_TOTAL);
-		ret->processed = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
-		ret->remaining = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_REMAINING);
-		ret->dirty_rate = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
-				  stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
-		ret->transfer_rate = stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_BPS);
-		ret->iteration = (unsigned int)stat_of(dom, p, n, VIR_DOMAIN_JOB_MEMORY_ITERATION);
-		dom->api->virTypedParamsGetInt(p, n, VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE,
-					       &throttle);
+		ret->elapsed_ms =
+			(int64_t)get_stat(dom, params, nparams, VIR_DOMAIN_JOB_TIME_ELAPSED);
+		ret->total = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_TOTAL);
+		ret->processed = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_PROCESSED);
+		ret->remaining = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_REMAINING);
+		ret->dirty_rate = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE) *
+				  get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE);
+		ret->transfer_rate = get_stat(dom, params, nparams, VIR_DOMAIN_JOB_MEMORY_BPS);
+		ret->iteration = (unsigned int)get_stat(dom, params, nparams,
+							VIR_DOMAIN_JOB_MEMORY_ITERATION);
+		dom->api->virTypedParamsGetInt(params, nparams,
+					       VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE, &throttle);
 		ret->throttle = throttle > 0 ? (unsigned int)throttle : 0;
 	}
-	dom->api->virTypedParamsFree(p, n);
+	dom->api->virTypedParamsFree(params, nparams);
 	return type != VIR_DOMAIN_JOB_NONE;
 }
 
-/* Whether libvirt has recorded that the migration succeeded. Then it ends QEMU here; after a
- * failure it would resume QEMU. It removes the status file only after it has noticed the end of the
- * process. */
-static bool has_moved(const struct call *c)
+/*
+ * Whether libvirt has recorded success, and so will kill the source QEMU rather than resume it. The
+ * status file remains until libvirt has noticed the process exit.
+ */
+static bool migration_confirmed(const struct migration_job *job)
 {
-	const char *name = c->d->api->virDomainGetName(c->d->dom);
-	struct domstatus s;
+	const char *name = job->dom->api->virDomainGetName(job->dom->dom);
+	struct domstatus status;
 
-	return name && virt_status_read(name, &s) == 0 && s.pid == c->m->pid && s.migrated;
+	return name && virt_status_read(name, &status) == 0 && status.pid == job->migration->pid &&
+	       status.migrated;
 }
 
-/* Runs in a thread of its own, because libvirt may block the one that cancels the job, too. */
-static void *wait_main(void *arg)
+/* A separate thread, because libvirt may also block the one that aborts the job. */
+static void *watchdog_thread(void *arg)
 {
-	struct call *c = arg;
-	struct pollfd p = { .fd = c->done_fd, .events = POLLIN };
+	struct migration_job *job = arg;
+	struct pollfd done = { .fd = job->done_fd, .events = POLLIN };
 
-	if (poll(&p, 1, STUCK_MS) == 0)
-		c->m->stuck(c->m->arg, c->why);
+	if (poll(&done, 1, ABORT_TIMEOUT_MS) == 0)
+		job->migration->stuck(job->migration->arg, job->cause);
 	return NULL;
 }
 
-/* Watch the job until the call is done; cancel it at the deadline or when the watcher says so. */
-static void watch(struct call *c, struct ferry_deadline deadline, struct virt_progress *last,
-		  struct ferry_error *why)
+/* Monitor the job until the call returns. Abort it at the deadline or on the callback's error. */
+static void monitor_job(struct migration_job *job, struct ferry_deadline deadline,
+			struct virt_progress *last, struct ferry_error *cause)
 {
-	ferry_autoclose int end_fd = c->m->gone ? proc_open(c->m->pid) : -1;
-	struct pollfd p[] = { { .fd = c->done_fd, .events = POLLIN },
-			      { .fd = end_fd, .events = POLLIN } };
-	bool cancelled = false, set_downtime = false;
+	ferry_autoclose int pidfd = job->migration->gone ? proc_open(job->migration->pid) : -1;
+	struct pollfd fds[] = { { .fd = job->done_fd, .events = POLLIN },
+				{ .fd = pidfd, .events = POLLIN } };
+	bool cancelled = false, downtime_set = false;
 
-	while (poll(p, 2, WATCH_MS) <= 0 || !p[0].revents) {
-		struct virt_progress now;
+	while (poll(fds, 2, POLL_INTERVAL_MS) <= 0 || !fds[0].revents) {
+		struct virt_progress progress;
 		int active;
 
-		if (p[1].revents) {
-			if (has_moved(c) && c->m->gone(c->m->arg, last))
+		if (fds[1].revents) {
+			if (migration_confirmed(job) &&
+			    job->migration->gone(job->migration->arg, last))
 				return;
-			p[1] = (struct pollfd){ .fd = -1 };
+			fds[1] = (struct pollfd){ .fd = -1 };
 			continue;
 		}
-		/* While libvirt ends QEMU it answers no question about the guest. Asking would
-		 * block, and this thread would notice the end too late. Nor can anything be
-		 * cancelled any more. */
-		if (p[1].fd >= 0 && !deadline_passed(deadline) && has_moved(c))
+		/*
+		 * Queries block while libvirt kills QEMU, which would delay noticing the exit. It
+		 * is also too late to abort.
+		 */
+		if (fds[1].fd >= 0 && !deadline_passed(deadline) && migration_confirmed(job))
 			continue;
-		active = progress_of(c->d, &now);
+		active = get_progress(job->dom, &progress);
 
 		if (active == 1)
-			*last = now;
-		if (active == 1 && !c->sent && now.processed > 0) {
-			c->sent = true;
+			*last = progress;
+		if (active == 1 && !job->sent && progress.processed > 0) {
+			job->sent = true;
 			trace_event("precopy-running", "%llu MiB to send",
-				    (unsigned long long)(now.total >> 20));
+				    (unsigned long long)(progress.total >> 20));
 		}
-		if (active == 1 && !set_downtime && c->m->downtime_ms) {
-			/* QEMU accepts this while the job runs; if it refuses, its default holds.
-			 */
-			if (c->d->api->virDomainMigrateSetMaxDowntime(c->d->dom, c->m->downtime_ms,
-								      0) < 0)
-				log_warning("the downtime limit could not be set: QEMU's default "
-					    "holds");
-			set_downtime = true;
+		if (active == 1 && !downtime_set && job->migration->downtime_ms) {
+			/* The limit can be changed while the job is running. */
+			if (job->dom->api
+				    ->virDomainMigrateSetMaxDowntime(job->dom->dom,
+								     job->migration->downtime_ms,
+								     0) < 0)
+				log_warning("cannot set the maximum downtime; using QEMU's "
+					    "default");
+			downtime_set = true;
 		}
 		last->left_ms = deadline.at - now_ms();
-		if (!cancelled && c->m->watch)
-			c->m->watch(c->m->arg, last, why);
-		if (!cancelled &&
-		    last->left_ms <= 0) /* the watcher may have given a better reason */
+		if (!cancelled && job->migration->watch)
+			job->migration->watch(job->migration->arg, last, cause);
+		/* An error set by the callback takes precedence. */
+		if (!cancelled && last->left_ms <= 0)
 			precopy_timeout_error(&(struct precopy_round){ 0, 0 }, last,
-					      c->m->convergence, false, why);
-		if (!cancelled && why->code) {
-			trace_event("precopy-cancel", "%s", why->text);
+					      job->migration->convergence, false, cause);
+		if (!cancelled && cause->code) {
+			trace_event("precopy-cancel", "%s", cause->text);
 			cancelled = true;
-			c->why = why;
-			c->waits =
-				c->m->stuck && pthread_create(&c->waiter, NULL, wait_main, c) == 0;
+			job->cause = cause;
+			job->watchdog_started =
+				job->migration->stuck &&
+				pthread_create(&job->watchdog, NULL, watchdog_thread, job) == 0;
 		}
-		if (cancelled) /* again and again: the job may not have begun yet */
-			c->d->api->virDomainAbortJob(c->d->dom);
+		if (cancelled) /* repeatedly: the job may not have started yet */
+			job->dom->api->virDomainAbortJob(job->dom->dom);
 	}
 }
 
 /*
- * Whether this error number may mean that a connection or a process broke: libvirt has no number of
- * its own for that. Refusals (of the configuration, the CPU, the arguments, a certificate) have
- * theirs, and so has a job that somebody else cancelled.
+ * libvirt has no specific code for a lost connection or process, so accept the generic ones.
+ * Rejections (configuration, CPU, arguments, certificates) and aborts by others have their own.
  */
-static bool may_have_broken(int number)
+static bool is_connection_error(int error_code)
 {
-	switch (number) {
+	switch (error_code) {
 	case VIR_ERR_OPERATION_FAILED:
 	case VIR_ERR_OPERATION_TIMEOUT:
 	case VIR_ERR_INTERNAL_ERROR:
@@ -249,65 +261,73 @@ static bool may_have_broken(int number)
 	}
 }
 
-static int failed(const struct call *c, const struct ferry_error *why, struct ferry_error *err)
+static int report_failure(const struct migration_job *job, const struct ferry_error *cause,
+			  struct ferry_error *err)
 {
-	char cure[600] = "";
+	char hint[600] = "";
 
-	if (why->code) /* this says more than libvirt's "operation aborted" */
-		return error_set(err, why->code, why->err, "%s", why->text);
-	if (!c->sent && may_have_broken(c->number))
-		endpoint_migration_hint(c->m->endpoint, cure, sizeof cure);
-	/* libvirt may pass on all that QEMU has printed: cut it, so that the cure fits on the line.
-	 */
-	return error_set(err, c->error.code, may_have_broken(c->number) ? ECONNRESET : c->error.err,
-			 "%.*s%s%s", cure[0] ? LIBVIRT_SAID : (int)sizeof c->error.text,
-			 c->error.text, cure[0] ? "; " : "", cure);
+	if (cause->code) /* more specific than libvirt's "operation aborted" */
+		return error_set(err, cause->code, cause->err, "%s", cause->text);
+	if (!job->sent && is_connection_error(job->error_code))
+		endpoint_migration_hint(job->migration->endpoint, hint, sizeof hint);
+	/* The message may include all of QEMU's output; truncate it so that the hint fits. */
+	return error_set(err, job->error.code,
+			 is_connection_error(job->error_code) ? ECONNRESET : job->error.err,
+			 "%.*s%s%s", hint[0] ? LIBVIRT_MESSAGE_MAX : (int)sizeof job->error.text,
+			 job->error.text, hint[0] ? "; " : "", hint);
 }
 
-int virt_migrate(struct virt_dom *dom, const struct virt_migration *m,
-		 struct ferry_deadline deadline, struct virt_migrated *ret_done,
+static void job_clear(struct migration_job *job)
+{
+	const struct virt_api *api = job->dom->api;
+
+	if (job->done_fd >= 0)
+		close(job->done_fd);
+	api->virTypedParamsFree(job->params, job->nparams);
+	if (job->thread_dom)
+		api->virDomainFree(job->thread_dom);
+	if (job->thread_conn)
+		api->virConnectClose(job->thread_conn);
+}
+
+int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
+		 struct ferry_deadline deadline, struct virt_migrated *ret_result,
 		 struct ferry_error *err)
 {
-	struct call c = { .d = dom, .m = m, .done_fd = -1, .error = FERRY_ERROR_INIT };
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct virt_migrated done = { .last = { .left_ms = 0 } };
+	ferry_cleanup(job_clear) struct migration_job job = {
+		.dom = dom,
+		.migration = migration,
+		.done_fd = -1,
+	};
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_progress last = { 0 };
 	pthread_t thread;
 	int r;
 
-	r = call_connect(&c, err);
-	if (r == 0)
-		r = call_params(&c, err);
-	if (r == 0) {
-		c.done_fd = eventfd(0, EFD_CLOEXEC);
-		if (c.done_fd < 0)
-			r = error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
-	}
-	if (r == 0 && m->downtime_ms)
-		dom->api->virDomainMigrateSetMaxDowntime(dom->dom, m->downtime_ms, 0);
-	if (r == 0) {
-		r = -pthread_create(&thread, NULL, call_main, &c);
-		if (r < 0)
-			error_set(err, OCF_ERR_GENERIC, -r, "cannot start a thread: %s",
-				  strerror(-r));
-	}
-	if (r == 0) {
-		watch(&c, deadline, &done.last, &why);
-		pthread_join(thread, NULL);
-		if (c.waits)
-			pthread_join(c.waiter, NULL);
-		if (c.result < 0)
-			r = failed(&c, &why, err);
-		else
-			*ret_done = done;
-	}
-	if (c.done_fd >= 0)
-		close(c.done_fd);
-	dom->api->virTypedParamsFree(c.params, c.nparams);
-	if (c.dom)
-		dom->api->virDomainFree(c.dom);
-	if (c.conn)
-		dom->api->virConnectClose(c.conn);
-	return r;
+	r = job_connect(&job, err);
+	if (r < 0)
+		return r;
+	r = job_build_params(&job, err);
+	if (r < 0)
+		return r;
+	job.done_fd = eventfd(0, EFD_CLOEXEC);
+	if (job.done_fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
+	if (migration->downtime_ms)
+		dom->api->virDomainMigrateSetMaxDowntime(dom->dom, migration->downtime_ms, 0);
+
+	r = pthread_create(&thread, NULL, migrate_thread, &job);
+	if (r != 0)
+		return error_set(err, OCF_ERR_GENERIC, r, "cannot start a thread: %s", strerror(r));
+	monitor_job(&job, deadline, &last, &cause);
+	pthread_join(thread, NULL);
+	if (job.watchdog_started)
+		pthread_join(job.watchdog, NULL);
+	if (job.result < 0)
+		return report_failure(&job, &cause, err);
+
+	ret_result->last = last;
+	return 0;
 }
 
 int virt_job_active(struct virt_dom *dom, struct ferry_error *err)
@@ -318,7 +338,7 @@ int virt_job_active(struct virt_dom *dom, struct ferry_error *err)
 		if (virt_api_errno(dom->api) == VIR_ERR_NO_DOMAIN ||
 		    virt_api_errno(dom->api) == VIR_ERR_OPERATION_INVALID)
 			return 0;
-		return virt_api_error(dom->api, err, "cannot ask for the domain's job");
+		return virt_api_error(dom->api, err, "cannot query the domain's job");
 	}
 	return virt_job_type_active(info.type);
 }
@@ -331,6 +351,28 @@ int virt_abort_job(struct virt_dom *dom, struct ferry_error *err)
 		return active;
 	if (dom->api->virDomainAbortJob(dom->dom) < 0 &&
 	    virt_api_errno(dom->api) != VIR_ERR_OPERATION_INVALID)
-		return virt_api_error(dom->api, err, "cannot cancel the domain's job");
+		return virt_api_error(dom->api, err, "cannot abort the domain's job");
 	return 0;
+}
+
+int64_t virt_get_downtime(struct virt_dom *dom)
+{
+	const struct virt_api *api = dom->api;
+	virTypedParameterPtr params = NULL;
+	unsigned long long ms = 0;
+	int nparams = 0, type = VIR_DOMAIN_JOB_NONE;
+	bool found;
+
+	/* The source has sent these statistics. Keep them for virsh domjobinfo --completed. */
+	if (api->virDomainGetJobStats(dom->dom, &type, &params, &nparams,
+				      VIR_DOMAIN_JOB_STATS_COMPLETED |
+					      VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0)
+		return -1;
+	/* Prefer the net downtime, which does not depend on the nodes' clocks agreeing. */
+	found = type == VIR_DOMAIN_JOB_COMPLETED &&
+		(api->virTypedParamsGetULLong(params, nparams, VIR_DOMAIN_JOB_DOWNTIME_NET, &ms) ==
+			 1 ||
+		 api->virTypedParamsGetULLong(params, nparams, VIR_DOMAIN_JOB_DOWNTIME, &ms) == 1);
+	api->virTypedParamsFree(params, nparams);
+	return found ? (int64_t)ms : -1;
 }

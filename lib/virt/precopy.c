@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Pure: no I/O, no clock. */
+/* Convergence policy for pre-copy migration. No I/O. */
 #include "lib/virt/precopy.h"
 
 #include <errno.h>
@@ -9,75 +9,76 @@
 
 #define MIB (1024.0 * 1024.0)
 
-/* Bytes sent a second, as QEMU measures them; the average until it has. */
-static uint64_t speed(const struct virt_progress *p)
+/* Bytes/s as measured by QEMU, or the overall average until it reports a rate. */
+static uint64_t transfer_rate(const struct virt_progress *progress)
 {
-	if (p->transfer_rate > 0 || p->elapsed_ms <= 0)
-		return p->transfer_rate;
-	return p->processed / (uint64_t)p->elapsed_ms * 1000;
+	if (progress->transfer_rate > 0 || progress->elapsed_ms <= 0)
+		return progress->transfer_rate;
+	return progress->processed / (uint64_t)progress->elapsed_ms * 1000;
 }
 
-void precopy_update(struct precopy_round *r, const struct virt_progress *p)
+void precopy_update(struct precopy_round *round, const struct virt_progress *progress)
 {
-	if (p->iteration != r->iteration)
-		*r = (struct precopy_round){ p->iteration, p->remaining };
+	if (progress->iteration != round->iteration)
+		*round = (struct precopy_round){ progress->iteration, progress->remaining };
 }
 
-bool precopy_pause_now(const struct precopy_round *r, const struct virt_progress *p,
-		       int64_t span_ms)
+bool precopy_pause_now(const struct precopy_round *round, const struct virt_progress *progress,
+		       int64_t timeout_ms)
 {
-	if (p->iteration < 2 || p->left_ms <= 0 || p->left_ms > span_ms / PRECOPY_PAUSE_SHARE)
+	if (progress->iteration < 2 || progress->left_ms <= 0 ||
+	    progress->left_ms > timeout_ms / PRECOPY_PAUSE_SHARE)
 		return false;
-	return (double)(p->remaining + r->bytes) <= (double)speed(p) * (double)p->left_ms / 1000;
+	return (double)(progress->remaining + round->bytes) <=
+	       (double)transfer_rate(progress) * (double)progress->left_ms / 1000;
 }
 
-int precopy_timeout_error(const struct precopy_round *r, const struct virt_progress *p,
-			  enum virt_convergence c, bool paused, struct ferry_error *err)
+int precopy_timeout_error(const struct precopy_round *round, const struct virt_progress *progress,
+			  enum virt_convergence convergence, bool paused, struct ferry_error *err)
 {
-	const double left = (double)p->remaining / MIB, all = (double)p->total / MIB,
-		     goes = (double)speed(p) / MIB;
-	const double again = r->bytes > p->remaining ? (double)r->bytes / MIB : left;
-	const long long s = p->elapsed_ms / 1000;
-	char cure[240];
+	const double remaining = (double)progress->remaining / MIB,
+		     total = (double)progress->total / MIB,
+		     rate = (double)transfer_rate(progress) / MIB;
+	const double dirty =
+		round->bytes > progress->remaining ? (double)round->bytes / MIB : remaining;
+	const long long seconds = progress->elapsed_ms / 1000;
+	char hint[240];
 
-	if (p->total == 0)
+	if (progress->total == 0)
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "the memory did not arrive in time: libvirt had not begun to send "
-				 "it; look at its log on the target, or raise migrate_to's "
-				 "timeout");
-	if (p->iteration < 2)
+				 "migration timed out: the transfer never started; check libvirt's "
+				 "log on the target, or raise migrate_to's timeout");
+	if (progress->iteration < 2)
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "the memory did not arrive in time: after %lld s %.1f MiB of %.1f "
-				 "MiB had not been sent once, at %.1f MiB/s; raise migrate_to's "
-				 "timeout, or migration_bandwidth if that holds it back",
-				 s, left, all, goes);
+				 "migration timed out: after %lld s %.1f MiB of %.1f MiB remained "
+				 "in the first iteration, at %.1f MiB/s; raise migrate_to's "
+				 "timeout, or migration_bandwidth if that is the limit",
+				 seconds, remaining, total, rate);
 	if (paused)
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "the memory did not arrive in time, although the guest was paused "
-				 "for the rest: after %lld s %.1f MiB of %.1f MiB were left, at "
-				 "%.1f MiB/s; raise migrate_to's timeout or migration_bandwidth",
-				 s, left, all, goes);
-	switch (c) {
+				 "migration timed out, although the domain was paused: after %lld "
+				 "s %.1f MiB of %.1f MiB were left, at %.1f MiB/s; raise "
+				 "migrate_to's timeout or migration_bandwidth",
+				 seconds, remaining, total, rate);
+	switch (convergence) {
 	case VIRT_CONVERGE_AUTO:
-		snprintf(cure, sizeof cure,
-			 "slowing its CPUs down by %u %% was not enough; "
-			 "migration_convergence=pause would pause it for the rest; or raise",
-			 p->throttle);
+		snprintf(hint, sizeof hint,
+			 "throttling vCPUs by %u%% was not enough; migration_convergence=pause "
+			 "would pause the domain; or raise",
+			 progress->throttle);
 		break;
 	case VIRT_CONVERGE_PAUSE:
-		snprintf(cure, sizeof cure,
-			 "it was not paused for the rest, which would not have gone in time "
-			 "either; raise");
+		snprintf(hint, sizeof hint, "not paused, as it would still have timed out; raise");
 		break;
 	default:
-		snprintf(cure, sizeof cure,
-			 "migration_convergence=auto-converge would slow the guest down, pause "
-			 "would pause it for the rest; or raise");
+		snprintf(hint, sizeof hint,
+			 "migration_convergence=auto-converge would throttle the vCPUs, pause "
+			 "would pause the domain; or raise");
 		break;
 	}
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-			 "the memory did not arrive in time: it changes at %.1f MiB/s and goes at "
-			 "%.1f MiB/s, and after %lld s %.1f MiB of %.1f MiB had to be sent again; "
-			 "%s migration_bandwidth, migration_downtime or migrate_to's timeout",
-			 (double)p->dirty_rate / MIB, goes, s, again, all, cure);
+			 "migration timed out: dirty rate %.1f MiB/s, transfer rate %.1f MiB/s; "
+			 "after %lld s %.1f MiB of %.1f MiB were dirty; %s migration_bandwidth, "
+			 "migration_downtime or migrate_to's timeout",
+			 (double)progress->dirty_rate / MIB, rate, seconds, dirty, total, hint);
 }

@@ -31,10 +31,10 @@
 #define SAVE_MAGIC_COMPLETE "LibvirtQemudSave"
 
 /* In QEMU's options a comma ends a value, and two commas stand for one (qemu(1)). */
-static bool option_value_is(const char *value, const char *want)
+static bool option_value_is(const char *value, const char *expected)
 {
-	for (; *want; want++)
-		if (*value++ != *want || (*want == ',' && *value++ != ','))
+	for (; *expected; expected++)
+		if (*value++ != *expected || (*expected == ',' && *value++ != ','))
 			return false;
 	return value[0] == '\0' || (value[0] == ',' && value[1] != ',');
 }
@@ -47,8 +47,10 @@ static bool option_names_domain(const char *option, const char *value, const cha
 	return uuid && strcmp(option, "-uuid") == 0 && strcasecmp(value, uuid) == 0;
 }
 
-/* 1 or 0, or -errno if it cannot be told; a process that ended meanwhile is 0. -ENODATA: it is
- * exiting, and has no arguments any more. */
+/*
+ * Returns 1 on a match; 0 if there is none or the process has exited; -ENODATA if it is exiting and
+ * its arguments are gone; or another -errno.
+ */
 static int cmdline_matches(pid_t pid, const char *domain, const char *uuid)
 {
 	ferry_autofree char *text = NULL;
@@ -60,7 +62,7 @@ static int cmdline_matches(pid_t pid, const char *domain, const char *uuid)
 	r = io_read_file(path, CMDLINE_MAX, &text, &len);
 	if (r == -ENOENT || r == -ESRCH)
 		return 0;
-	if (r == -EFBIG) /* no QEMU has so long a command line */
+	if (r == -EFBIG) /* too long to be QEMU */
 		return 0;
 	if (r < 0)
 		return r;
@@ -76,8 +78,10 @@ static int cmdline_matches(pid_t pid, const char *domain, const char *uuid)
 	return 0;
 }
 
-/* The process that holds the write lock on the domain's pid file, or 0. libvirt takes that lock for
- * QEMU before it drops root's privileges (virCommandSetPidFile), so nobody else can have it. */
+/*
+ * The process that holds the write lock on the domain's pid file, or 0. libvirt takes that lock for
+ * QEMU before it drops root's privileges (virCommandSetPidFile), so nobody else can have it.
+ */
 static pid_t pid_file_holder(const char *domain)
 {
 	struct flock lock = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
@@ -93,8 +97,10 @@ static pid_t pid_file_holder(const char *domain)
 	return lock.l_pid;
 }
 
-/* Could this node's libvirt have started PID? Arguments alone prove nothing, nor does the user
- * alone: anybody can pass any arguments to a set-user-ID program. */
+/*
+ * Could this node's libvirt have started PID? Arguments alone prove nothing, nor does the user
+ * alone: anybody can pass any arguments to a set-user-ID program.
+ */
 static bool is_system_qemu(pid_t pid)
 {
 	char path[48], exe[PATH_MAX] = "";
@@ -127,7 +133,7 @@ static pid_t qemu_find_process(const char *domain, const char *uuid)
 	pid_t pid = pid_file_holder(domain);
 	struct dirent *entry;
 
-	/* Also one that is exiting: while it has files open, a write may still reach the disk. */
+	/* An exiting process counts: while it has files open, a write may still reach the disk. */
 	if (pid > 0 && cmdline_matches(pid, domain, uuid) != 0)
 		return pid;
 	dir = opendir("/proc");
@@ -197,9 +203,7 @@ static int qemu_finish_save_header(void *header, struct ferry_error *err)
 {
 	if (memcmp(header, SAVE_MAGIC_PARTIAL, SAVE_MAGIC_SIZE) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EPROTO,
-				 "libvirt's image begins with '%.16s': a format that this Ferry "
-				 "does not know",
-				 (const char *)header);
+				 "save image: unsupported format '%.16s'", (const char *)header);
 	memcpy(header, SAVE_MAGIC_COMPLETE, SAVE_MAGIC_SIZE);
 	return 0;
 }

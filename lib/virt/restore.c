@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Streams a guest's memory into libvirt. */
+/* Streaming a save image into libvirt. */
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,100 +14,105 @@
 #include "lib/virt/fifo.h"
 #include "lib/virt/save.h"
 
-#define MEET_MS 2 /* polling interval for things that cause no event */
-#define KEPT_MAX (1024 * 1024)
+#define POLL_INTERVAL_MS 2 /* for conditions that raise no event */
+#define REPLAY_MAX (1024 * 1024)
 
 /*
- * Newer libvirts open the image twice: they read its header and XML, close it, and start again. So
- * each open of the path gets a FIFO of its own, and the beginning of the image is kept until the
- * reader has read more than it would before closing. Until then the FIFO keeps its default size.
+ * Newer libvirt opens the image twice, the first time only for the header and XML. So each open()
+ * gets a new FIFO, and the start of the image is buffered for replay until the reader is well past
+ * the XML. Until then the FIFO keeps its default size.
  */
 struct virt_restore {
-	struct virt_fifo flow;
-	int fd; /* the write end; -1 until libvirt has opened the other, because a FIFO that nobody
-		   has open keeps no data */
-	char *kept; /* KEPT_MAX bytes; NULL once nobody will need them again */
-	size_t nkept;
+	struct virt_fifo fifo;
+	int fd; /* write end; -1 until libvirt opens the FIFO, or data would be lost */
+	char *replay; /* REPLAY_MAX bytes; NULL once no longer needed */
+	size_t replay_len;
 };
 
-static int restore_call(struct virt_fifo *f)
+static int restore_call(struct virt_fifo *fifo)
 {
-	return f->api->virDomainRestoreFlags(f->conn, f->path, NULL, VIR_DOMAIN_SAVE_PAUSED);
+	return fifo->api->virDomainRestoreFlags(fifo->conn, fifo->path, NULL,
+						VIR_DOMAIN_SAVE_PAUSED);
+}
+
+static int start_restore(struct virt_restore *restore, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	int r = fifo_init(&restore->fifo, deadline, err);
+
+	if (r < 0)
+		return r;
+	restore->replay = malloc(REPLAY_MAX);
+	if (!restore->replay)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	return fifo_begin(&restore->fifo, restore_call, err);
 }
 
 int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
-		       struct virt_restore **ret_r, struct ferry_error *err)
+		       struct virt_restore **ret_restore, struct ferry_error *err)
 {
-	struct virt_restore *v = calloc(1, sizeof *v);
+	struct virt_restore *restore = g_new0(struct virt_restore, 1);
 	int r;
 
-	if (!v)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to restore a guest");
-	v->fd = -1;
-	v->flow.api = conn->api;
-	v->flow.conn = conn->conn;
-	r = fifo_init(&v->flow, deadline, err);
-	v->kept = malloc(KEPT_MAX);
-	if (r == 0 && !v->kept)
-		r = error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to restore a guest");
-	if (r == 0)
-		r = fifo_begin(&v->flow, restore_call, err);
+	restore->fd = -1;
+	restore->fifo.api = conn->api;
+	restore->fifo.conn = conn->conn;
+	r = start_restore(restore, deadline, err);
 	if (r < 0) {
-		virt_restore_end(v, false, NULL);
+		virt_restore_end(restore, false, NULL);
 		return r;
 	}
-	*ret_r = v;
+	*ret_restore = restore;
 	return 0;
 }
 
 /* Put a new FIFO at the path, for the next open. */
-static int next_fifo(struct virt_restore *v)
+static int replace_fifo(struct virt_restore *restore)
 {
-	char tmp[sizeof v->flow.path];
-	int r = fifo_create_sibling(&v->flow, tmp, NULL);
+	char tmfds[sizeof restore->fifo.path];
+	int r = fifo_create_sibling(&restore->fifo, tmp, NULL);
 
-	if (r == 0 && rename(tmp, v->flow.path) < 0) {
+	if (r == 0 && rename(tmp, restore->fifo.path) < 0) {
 		r = -errno;
 		unlink(tmp);
 	}
 	return r;
 }
 
-/* libvirt's open waits for a writer: open the other end. 0 once both are open; -ETIMEDOUT at
- * DEADLINE. */
-static int meet(struct virt_restore *v, struct ferry_deadline deadline)
+/* Open the write end as soon as libvirt opens the read end; -ETIMEDOUT at DEADLINE. */
+static int wait_for_reader(struct virt_restore *restore, struct ferry_deadline deadline)
 {
-	if (v->fd >= 0)
-		close(v->fd);
+	if (restore->fd >= 0)
+		close(restore->fd);
 	for (;;) {
-		struct pollfd done = { .fd = v->flow.done_fd, .events = POLLIN };
+		struct pollfd done = { .fd = restore->fifo.done_fd, .events = POLLIN };
 
-		v->fd = open(v->flow.path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-		if (v->fd >= 0)
-			return next_fifo(v);
+		restore->fd = open(restore->fifo.path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+		if (restore->fd >= 0)
+			return replace_fifo(restore);
 		if (errno != ENXIO && errno != EINTR)
 			return -errno;
-		if (poll(&done, 1, MEET_MS) > 0)
-			return -ECANCELED; /* the call has returned: it has failed */
+		if (poll(&done, 1, POLL_INTERVAL_MS) > 0)
+			return -ECANCELED; /* the libvirt call has failed */
 		if (deadline_passed(deadline))
 			return -ETIMEDOUT;
 	}
 }
 
-/* Write to the reader that has the FIFO open. -EPIPE: it has closed it. */
-static int push(struct virt_restore *v, const char *p, size_t len)
+/* Returns -EPIPE if the reader has closed the FIFO. */
+static int write_fifo(struct virt_restore *restore, const char *data, size_t len)
 {
 	while (len > 0) {
-		ssize_t n = write(v->fd, p, len);
+		ssize_t n = write(restore->fd, data, len);
 		int r = 1;
 
 		if (n > 0) {
-			p += n;
+			data += n;
 			len -= (size_t)n;
 			continue;
 		}
 		if (errno == EAGAIN)
-			r = fifo_wait(&v->flow, v->fd, POLLOUT);
+			r = fifo_wait(&restore->fifo, restore->fd, POLLOUT);
 		else if (errno != EINTR)
 			r = -errno;
 		if (r == 0) /* the call has returned */
@@ -117,90 +123,100 @@ static int push(struct virt_restore *v, const char *p, size_t len)
 	return 0;
 }
 
-/* The reader has closed the FIFO: give the next one all of the image so far. */
-static int again(struct virt_restore *v)
+/* Send everything written so far to the next reader. */
+static int replay_image(struct virt_restore *restore)
 {
 	int r;
 
 	do {
-		r = meet(v, v->flow.deadline);
-		if (r == 0)
-			r = push(v, v->kept, v->nkept);
+		r = wait_for_reader(restore, restore->fifo.deadline);
+		if (r < 0)
+			return r;
+		r = write_fifo(restore, restore->replay, restore->replay_len);
 	} while (r == -EPIPE);
 	return r;
 }
 
-static int write_kept(struct virt_restore *v, const char *p, size_t len)
+static int write_buffered(struct virt_restore *restore, const char *data, size_t len)
 {
 	int r;
 
-	memcpy(v->kept + v->nkept, p, len);
-	v->nkept += len;
-	r = push(v, p, len);
+	memcpy(restore->replay + restore->replay_len, data, len);
+	restore->replay_len += len;
+	r = write_fifo(restore, data, len);
 	if (r == -EPIPE)
-		r = again(v);
-	if (r == 0 && v->nkept == KEPT_MAX) {
-		free(v->kept);
-		v->kept = NULL;
-		fifo_enlarge(v->fd);
+		r = replay_image(restore);
+	if (r == 0 && restore->replay_len == REPLAY_MAX) {
+		free(restore->replay);
+		restore->replay = NULL;
+		fifo_enlarge(restore->fd);
 	}
 	return r;
 }
 
 int virt_restore_write(void *arg, const void *buf, size_t len)
 {
-	struct virt_restore *v = arg;
+	struct virt_restore *restore = arg;
 	size_t n = 0;
-	int r = v->fd < 0 ? meet(v, v->flow.deadline) : 0;
+	int r = restore->fd < 0 ? wait_for_reader(restore, restore->fifo.deadline) : 0;
 
-	if (r == 0 && v->kept) {
-		n = len < KEPT_MAX - v->nkept ? len : KEPT_MAX - v->nkept;
-		r = write_kept(v, buf, n);
+	if (r < 0)
+		return r;
+	if (restore->replay) {
+		n = MIN(len, REPLAY_MAX - restore->replay_len);
+		r = write_buffered(restore, buf, n);
+		if (r < 0)
+			return r;
 	}
-	if (r == 0)
-		r = push(v, (const char *)buf + n, len - n);
-	return r == -EPIPE ? -ECANCELED : r; /* libvirt did not want all of it: an error, which
-						virt_restore_end() reports */
+	r = write_fifo(restore, (const char *)buf + n, len - n);
+
+	/* If libvirt stopped reading, virt_restore_end() reports its error. */
+	return r == -EPIPE ? -ECANCELED : r;
 }
 
-/* A small image may still be in the FIFO, and its reader may yet close it and start again: wait
- * until all was read, or the call has returned. */
-static void deliver(struct virt_restore *v)
+/*
+ * A small image may still be in the FIFO, and its reader may yet close it and start again: wait
+ * until all was read, or the call has returned.
+ */
+static void wait_until_drained(struct virt_restore *restore)
 {
-	struct pollfd p[2] = { { .fd = v->fd }, { .fd = v->flow.done_fd, .events = POLLIN } };
-	int left;
+	struct pollfd fds[2] = { { .fd = restore->fd },
+				 { .fd = restore->fifo.done_fd, .events = POLLIN } };
+	int unread;
 
-	while (!p[1].revents && !deadline_passed(v->flow.deadline)) {
-		poll(p, 2, MEET_MS);
-		if (ioctl(v->fd, FIONREAD, &left) < 0 || left == 0 ||
-		    (p[0].revents && again(v) < 0))
+	while (!fds[1].revents && !deadline_passed(restore->fifo.deadline)) {
+		poll(fds, 2, POLL_INTERVAL_MS);
+		if (ioctl(restore->fd, FIONREAD, &unread) < 0 || unread == 0 ||
+		    (fds[0].revents && replay_image(restore) < 0))
 			break;
-		p[0] = (struct pollfd){ .fd = v->fd };
+		fds[0] = (struct pollfd){ .fd = restore->fd };
 	}
 }
 
-int virt_restore_end(struct virt_restore *v, bool whole, struct ferry_error *err)
+int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_error *err)
 {
 	int r = 0;
 
-	if (!v)
+	if (!restore)
 		return 0;
-	if (whole && v->kept && v->fd >= 0)
-		deliver(v);
-	/* Close the FIFO, again and again until the call has returned: an incomplete image then
-	 * ends too early for QEMU, and whoever opens the path again finds nothing. */
-	if (v->flow.begun && (!whole || v->kept)) {
-		while (meet(v, deadline_never()) == 0)
+	if (complete && restore->replay && restore->fd >= 0)
+		wait_until_drained(restore);
+	/*
+	 * Keep closing the FIFO until the call returns, so that QEMU sees an incomplete image as
+	 * truncated, and any further reader gets EOF.
+	 */
+	if (restore->fifo.started && (!complete || restore->replay)) {
+		while (wait_for_reader(restore, deadline_never()) == 0)
 			;
 	}
-	if (v->fd >= 0)
-		close(v->fd);
-	if (v->flow.begun)
-		r = fifo_join(&v->flow, err);
-	if (r == 0 && !whole)
-		r = error_set(err, OCF_ERR_GENERIC, ECANCELED, "the restore was given up");
-	fifo_clear(&v->flow);
-	free(v->kept);
-	free(v);
+	if (restore->fd >= 0)
+		close(restore->fd);
+	if (restore->fifo.started)
+		r = fifo_join(&restore->fifo, err);
+	if (r == 0 && !complete)
+		r = error_set(err, OCF_ERR_GENERIC, ECANCELED, "restore aborted");
+	fifo_clear(&restore->fifo);
+	free(restore->replay);
+	free(restore);
 	return r;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Streams a guest's memory out of libvirt. */
+/* Streaming a save image out of libvirt. */
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,261 +16,265 @@
 #define IMAGE_FORMAT "image_format" /* VIR_DOMAIN_SAVE_PARAM_IMAGE_FORMAT, since libvirt 11.2 */
 
 struct virt_save {
-	struct virt_fifo flow;
+	struct virt_fifo fifo;
 	int stream_fd; /* read end of the first FIFO */
-	int latch_fd; /* both ends of the second FIFO, which is full; -1 until the stream flows */
-	size_t latch_bytes; /* the bytes that fill it */
+	int latch_fd; /* the second FIFO, opened read-write; -1 until data arrives */
+	size_t latch_bytes; /* padding still in the latch */
 	unsigned char header[HYPERVISOR_SAVE_HEADER_MAX];
 	size_t header_size;
-	size_t nheader, given; /* header bytes read from libvirt, and returned to the caller */
-	bool ended;
+	size_t header_read, header_returned; /* bytes from libvirt, bytes to the caller */
+	bool eof;
 };
 
 /*
- * Ask for the format "raw", whatever save_image_format in qemu.conf says: "sparse" needs a file to
- * seek in, and a compressed image would be compressed twice. A libvirt that does not know this
- * parameter refuses before it does anything.
+ * Override save_image_format in qemu.conf: "sparse" needs a seekable file, and a compressed image
+ * would be compressed twice. Older libvirt rejects the parameter without side effects.
  */
-static int save_call(struct virt_fifo *f)
+static int save_call(struct virt_fifo *fifo)
 {
-	virTypedParameterPtr p = NULL;
+	virTypedParameterPtr params = NULL;
 	int n = 0, size = 0, r = -1;
 
-	if (f->api->virTypedParamsAddString(&p, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE, f->path) ==
-		    0 &&
-	    f->api->virTypedParamsAddString(&p, &n, &size, IMAGE_FORMAT, "raw") == 0)
-		r = f->api->virDomainSaveParams(f->dom, p, n, VIR_DOMAIN_SAVE_PAUSED);
-	f->api->virTypedParamsFree(p, n);
-	if (r < 0 && virt_api_errno(f->api) == VIR_ERR_ARGUMENT_UNSUPPORTED)
-		r = f->api->virDomainSaveFlags(f->dom, f->path, NULL, VIR_DOMAIN_SAVE_PAUSED);
+	if (fifo->api->virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE,
+					       fifo->path) == 0 &&
+	    fifo->api->virTypedParamsAddString(&params, &n, &size, IMAGE_FORMAT, "raw") == 0)
+		r = fifo->api->virDomainSaveParams(fifo->dom, params, n, VIR_DOMAIN_SAVE_PAUSED);
+	fifo->api->virTypedParamsFree(params, n);
+	if (r < 0 && virt_api_errno(fifo->api) == VIR_ERR_ARGUMENT_UNSUPPORTED)
+		r = fifo->api->virDomainSaveFlags(fifo->dom, fifo->path, NULL,
+						  VIR_DOMAIN_SAVE_PAUSED);
 	return r;
 }
 
-int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline, struct virt_save **ret_s,
-		    struct ferry_error *err)
+static int start_save(struct virt_save *save, struct ferry_deadline deadline,
+		      struct ferry_error *err)
 {
-	struct virt_save *s = calloc(1, sizeof *s);
+	int r = fifo_init(&save->fifo, deadline, err);
+
+	if (r < 0)
+		return r;
+	/* Open our end first, or libvirt would block in open() with the domain locked. */
+	save->stream_fd = open(save->fifo.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	if (save->stream_fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", save->fifo.path,
+				 strerror(errno));
+	return fifo_begin(&save->fifo, save_call, err);
+}
+
+int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
+		    struct virt_save **ret_save, struct ferry_error *err)
+{
+	struct virt_save *save = g_new0(struct virt_save, 1);
 	int r;
 
-	if (!s)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "no memory to save a guest");
-	s->stream_fd = s->latch_fd = -1;
-	s->header_size = hypervisor_get()->save_header_size;
-	s->flow.api = dom->api;
-	s->flow.dom = dom->dom;
-	r = fifo_init(&s->flow, deadline, err);
-	if (r == 0) {
-		/* open this end first: else libvirt's open would wait for it, holding the domain */
-		s->stream_fd = open(s->flow.path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-		if (s->stream_fd < 0)
-			r = error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path,
-				      strerror(errno));
-	}
-	if (r == 0) {
-		r = fifo_begin(&s->flow, save_call, err);
-	}
+	save->stream_fd = save->latch_fd = -1;
+	save->header_size = hypervisor_get()->save_header_size;
+	save->fifo.api = dom->api;
+	save->fifo.dom = dom->dom;
+	r = start_save(save, deadline, err);
 	if (r < 0) {
-		virt_save_end(s, false, NULL);
+		virt_save_end(save, false, NULL);
 		return r;
 	}
-	*ret_s = s;
+	*ret_save = save;
 	return 0;
 }
 
-/* Fill the FIFO to the last byte, so that the next write to it waits. */
-static int fill(struct virt_save *s, int fd)
+/* Fill the FIFO completely, so that the next write blocks. */
+static int fill_latch(struct virt_save *save, int fd)
 {
 	static const char zeros[4096];
 	ssize_t n;
 
 	fcntl(fd, F_SETPIPE_SZ, (int)sizeof zeros);
 	while ((n = write(fd, zeros, sizeof zeros)) > 0 || (n < 0 && errno == EINTR))
-		s->latch_bytes += n > 0 ? (size_t)n : 0;
+		save->latch_bytes += n > 0 ? (size_t)n : 0;
 	while (write(fd, zeros, 1) == 1)
-		s->latch_bytes++;
+		save->latch_bytes++;
 	return errno == EAGAIN ? 0 : -errno;
 }
 
-/* libvirt has opened the path and writes: put the latch there for its next open. */
-static int set_latch(struct virt_save *s, struct ferry_error *err)
+/* libvirt has the first FIFO open; install the latch for its next open(). */
+static int set_latch(struct virt_save *save, struct ferry_error *err)
 {
-	char tmp[sizeof s->flow.path];
-	int fd, r = fifo_create_sibling(&s->flow, tmp, err);
+	char tmp[sizeof save->fifo.path];
+	ferry_autoclose int fd = -1;
+	int r = fifo_create_sibling(&save->fifo, tmp, err);
 
 	if (r < 0)
 		return r;
 	fd = open(tmp, O_RDWR | O_NONBLOCK | O_CLOEXEC);
-	if (fd < 0)
-		r = -errno;
-	if (r == 0)
-		r = fill(s, fd);
-	if (r == 0 && rename(tmp, s->flow.path) < 0)
+	r = fd < 0 ? -errno : fill_latch(save, fd);
+	if (r == 0 && rename(tmp, save->fifo.path) < 0)
 		r = -errno;
 	if (r < 0) {
-		if (fd >= 0)
-			close(fd);
 		unlink(tmp);
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", tmp, strerror(-r));
 	}
-	s->latch_fd = fd;
-	/* Only now: if the whole image fitted into the first FIFO, the save could complete without
-	 * the latch. */
-	fifo_enlarge(s->stream_fd);
+	save->latch_fd = take_fd(&fd);
+	/*
+	 * Only now: if the whole image fitted into the first FIFO, the save could complete without
+	 * the latch.
+	 */
+	fifo_enlarge(save->stream_fd);
 	return 0;
 }
 
 /* Read bytes of the stream; 0 at its end. */
-static ssize_t next(struct virt_save *s, void *buf, size_t len, struct ferry_error *err)
+static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct ferry_error *err)
 {
 	for (;;) {
-		/* Check the deadline here too: if the store is slower than QEMU, there is always
-		 * something to read, and fifo_wait() is never called. */
-		bool late = deadline_passed(s->flow.deadline);
-		ssize_t n = late ? -1 : read(s->stream_fd, buf, len);
+		/*
+		 * Check the deadline here too: if the store is slower than QEMU, there is always
+		 * something to read, and fifo_wait() is never called.
+		 */
+		bool expired = deadline_passed(save->fifo.deadline);
+		ssize_t n = expired ? -1 : read(save->stream_fd, buf, len);
 		int r;
 
-		if (late)
+		if (expired)
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-					 "the guest's memory could not be saved within the "
-					 "action's time; give op stop a longer timeout, or the "
-					 "store a faster disk");
-		if (n > 0 || (n == 0 && s->latch_fd >= 0))
+					 "save timed out; raise the stop timeout, or use a faster "
+					 "checkpoint store");
+		if (n > 0 || (n == 0 && save->latch_fd >= 0))
 			return n;
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
-			return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", s->flow.path,
+			return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", save->fifo.path,
 					 strerror(errno));
-		r = fifo_wait(&s->flow, s->stream_fd, POLLIN);
+		r = fifo_wait(&save->fifo, save->stream_fd, POLLIN);
 		if (r == 1)
 			continue;
-		if (r == 0) { /* the call has returned before its stream ended: it says why */
-			r = fifo_join(&s->flow, err);
-			return r < 0 ? r
-				     : error_set(err, OCF_ERR_GENERIC, EPROTO,
-						 "libvirt says that it has saved the guest, but "
-						 "gave no image");
+		if (r == 0) { /* the call returned before the end of the stream */
+			r = fifo_join(&save->fifo, err);
+			if (r < 0)
+				return r;
+			return error_set(err, OCF_ERR_GENERIC, EPROTO,
+					 "libvirt reported a successful save but wrote no image");
 		}
 		if (r != -ETIMEDOUT)
-			return error_set(err, OCF_ERR_GENERIC, -r, "the guest's memory: %s",
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot read the save image: %s",
 					 strerror(-r));
 	}
 }
 
-static int read_header(struct virt_save *s, struct ferry_error *err)
+static int read_header(struct virt_save *save, struct ferry_error *err)
 {
-	while (s->nheader < s->header_size) {
-		ssize_t n = next(s, s->header + s->nheader, s->header_size - s->nheader, err);
+	while (save->header_read < save->header_size) {
+		ssize_t n = read_stream(save, save->header + save->header_read,
+					save->header_size - save->header_read, err);
 		int r = 0;
 
 		if (n < 0)
 			return (int)n;
-		if (n > 0 && s->latch_fd < 0)
-			r = set_latch(s, err);
+		if (n > 0 && save->latch_fd < 0)
+			r = set_latch(save, err);
 		if (r < 0)
 			return r;
 		if (n == 0)
 			return error_set(err, OCF_ERR_GENERIC, EPROTO,
-					 "libvirt's image ends within its header");
-		s->nheader += (size_t)n;
+					 "save image: truncated header");
+		save->header_read += (size_t)n;
 	}
-	return hypervisor_get()->finish_save_header(s->header, err);
+	return hypervisor_get()->finish_save_header(save->header, err);
 }
 
 ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err)
 {
-	struct virt_save *s = arg;
+	struct virt_save *save = arg;
 	ssize_t n;
-	int r = s->nheader < s->header_size ? read_header(s, err) : 0;
+	int r = save->header_read < save->header_size ? read_header(save, err) : 0;
 
 	if (r < 0)
 		return r;
-	if (s->given < s->header_size) {
-		n = (ssize_t)(s->header_size - s->given < len ? s->header_size - s->given : len);
-		memcpy(buf, s->header + s->given, (size_t)n);
-		s->given += (size_t)n;
+	if (save->header_returned < save->header_size) {
+		n = (ssize_t)MIN(save->header_size - save->header_returned, len);
+		memcpy(buf, save->header + save->header_returned, (size_t)n);
+		save->header_returned += (size_t)n;
 		return n;
 	}
-	n = next(s, buf, len, err);
-	s->ended = n == 0;
+	n = read_stream(save, buf, len, err);
+	save->eof = n == 0;
 	return n;
 }
 
-/* Let libvirt write its header: then it ends the guest, and there is no way back. */
-int virt_save_release(struct virt_save *s, struct ferry_error *err)
+/* Point of no return: once libvirt has rewritten the header, it destroys the domain. */
+int virt_save_release(struct virt_save *save, struct ferry_error *err)
 {
-	unsigned char junk[4096] = { 0 };
-	int r = 1;
+	unsigned char discard[4096] = { 0 };
 
-	if (!s->ended)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "the image was not read to its end");
-	if (s->latch_bytes > 0 && deadline_passed(s->flow.deadline))
+	if (!save->eof)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO,
+				 "save image was not read completely");
+	if (save->latch_bytes > 0 && deadline_passed(save->fifo.deadline))
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-				 "no time is left to end the save");
-	while (s->latch_bytes > 0 && r == 1) {
-		ssize_t n = read(s->latch_fd, junk,
-				 s->latch_bytes < sizeof junk ? s->latch_bytes : sizeof junk);
+				 "save timed out before it could be committed");
+	while (save->latch_bytes > 0) {
+		ssize_t n = read(save->latch_fd, discard, MIN(save->latch_bytes, sizeof discard));
 
 		if (n > 0)
-			s->latch_bytes -= (size_t)n;
-		else
-			r = errno == EINTR ? 1 : -errno;
+			save->latch_bytes -= (size_t)n;
+		else if (errno != EINTR)
+			return error_set(err, OCF_ERR_GENERIC, errno,
+					 "cannot drain the save FIFO: %s", strerror(errno));
 	}
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "the save's latch: %s", strerror(-r))
-		     : 0;
+	return 0;
 }
 
-/* Give the save up: close the stream, and make libvirt's last write fail. */
-static void give_up(struct virt_save *s)
+/* Close the stream, and make libvirt's final write fail. */
+static void abort_save(struct virt_save *save)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error ignored = FERRY_ERROR_INIT;
 	char buf[4096];
 
-	if (s->latch_fd < 0 && s->stream_fd >= 0) {
-		/* No byte was read yet, and libvirt may be about to open the path: it must find a
-		 * reader. Once it has written, set the latch, without which the save cannot
-		 * complete. */
-		while (s->latch_fd < 0) {
-			ssize_t n = next(s, buf, sizeof buf, &why);
+	if (save->latch_fd < 0 && save->stream_fd >= 0) {
+		/*
+		 * libvirt may be about to open the path, and must find a reader. Wait for its first
+		 * write, then install the latch so that the save cannot complete.
+		 */
+		while (save->latch_fd < 0) {
+			ssize_t n = read_stream(save, buf, sizeof buf, &ignored);
 
-			if (n <= 0 || set_latch(s, &why) < 0)
+			if (n <= 0 || set_latch(save, &ignored) < 0)
 				break;
 		}
 	}
-	/* From here on there is no FIFO at the path, where libvirt would wait for a reader, and
-	 * libvirt cannot create a file there. */
-	fifo_block(&s->flow);
-	if (s->stream_fd >= 0)
-		close(s->stream_fd);
-	if (s->latch_fd >= 0)
-		close(s->latch_fd);
-	s->stream_fd = s->latch_fd = -1;
-	/* Only now: during its last write, to the latch, libvirt holds the lock that this call
-	 * needs. */
-	if (!s->ended)
-		s->flow.api->virDomainAbortJob(s->flow.dom);
+	/* Now libvirt can neither block on a FIFO at the path nor create a file there. */
+	fifo_block(&save->fifo);
+	if (save->stream_fd >= 0)
+		close(save->stream_fd);
+	if (save->latch_fd >= 0)
+		close(save->latch_fd);
+	save->stream_fd = save->latch_fd = -1;
+	/*
+	 * Only now: during its last write, to the latch, libvirt holds the lock that this call
+	 * needs.
+	 */
+	if (!save->eof)
+		save->fifo.api->virDomainAbortJob(save->fifo.dom);
 }
 
-int virt_save_end(struct virt_save *s, bool safe, struct ferry_error *err)
+int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error ignored = FERRY_ERROR_INIT;
 	int r;
 
-	if (!s)
+	if (!save)
 		return 0;
-	r = safe ? virt_save_release(s, err) : -ECANCELED;
+	r = durable ? virt_save_release(save, err) : -ECANCELED;
 	if (r == 0)
-		r = fifo_join(&s->flow, err);
-	if (r < 0 && s->flow.begun && !s->flow.over) {
-		give_up(s);
-		if (fifo_join(&s->flow, &why) == 0)
+		r = fifo_join(&save->fifo, err);
+	if (r < 0 && save->fifo.started && !save->fifo.joined) {
+		abort_save(save);
+		if (fifo_join(&save->fifo, &ignored) == 0)
 			r = error_set(err, OCF_ERR_GENERIC, ENODATA,
-				      "libvirt has saved the guest and ended it, but the image was "
-				      "not kept");
+				      "libvirt saved and destroyed the domain, but the image was "
+				      "not stored");
 	}
-	if (s->stream_fd >= 0)
-		close(s->stream_fd);
-	if (s->latch_fd >= 0)
-		close(s->latch_fd);
-	fifo_clear(&s->flow);
-	free(s);
+	if (save->stream_fd >= 0)
+		close(save->stream_fd);
+	if (save->latch_fd >= 0)
+		close(save->latch_fd);
+	fifo_clear(&save->fifo);
+	free(save);
 	return r;
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Streams a guest's memory out of libvirt and back, through a FIFO in a directory for root alone,
- * while another thread is in libvirt's call. What is read is libvirt's save image as
- * virDomainRestoreFlags wants it, from the first byte to the last.
+ * Streams a save image out of libvirt and back in through a root-only FIFO, while another thread
+ * runs the libvirt call. The stream is a complete image, as virDomainRestoreFlags() expects it.
  *
- * libvirt writes the image's header (92 bytes) with an unfinished magic, the domain's XML and
- * QEMU's stream; then it opens the path once more and writes the header with the finished magic,
- * and after that it ends the domain. So the first FIFO is for the stream. As soon as data flows, a
- * second FIFO takes its place at the path, already full: libvirt blocks in that last write.
- * virt_save_end() either lets it write, because all of the stream is safe, or removes the FIFO, and
- * then the guest is still there. Source: libvirt 9.0, src/qemu/qemu_saveimage.c
- * (qemuSaveImageCreate, struct _virQEMUSaveHeader).
+ * libvirt writes a header with a "partial" magic, the domain XML and QEMU's stream. It then reopens
+ * the path, rewrites the header with the final magic, and destroys the domain. As soon as data
+ * arrives, we replace the FIFO with a second, full one, the latch, so that this last write blocks.
+ * virt_save_end() drains the latch once the image is durable, or removes it, in which case the
+ * domain survives. Source: qemuSaveImageCreate() in libvirt 9.0.
  */
 #pragma once
 
@@ -21,31 +18,41 @@
 struct virt_save;
 struct virt_restore;
 
-/* Begin to save DOM, and pause it if it runs. After a restore it will be paused. */
-int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline, struct virt_save **ret_s,
-		    struct ferry_error *err);
-/* The next bytes, at least one; 0 at the end of the image; -errno. ARG is the struct virt_save. */
-ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err);
-/* Everything was read, to the end, and would survive a crash of this node: let libvirt end the
- * guest, while the caller goes on. virt_save_end() must follow, with SAFE true, and waits for that.
- */
-int virt_save_release(struct virt_save *s, struct ferry_error *err);
-/*
- * Finish the save. SAFE: everything was read, to the end, and would survive a crash of this node.
- * 0: libvirt says that the save is complete, and the domain is gone. On an error (-ECANCELED, ERR
- * untouched, if not SAFE) the domain is still there, paused, or running again if it ran before:
- * look. The exception is -ENODATA: libvirt had finished the save and ended the guest, although the
- * image was not kept; only possible if not even its first byte was read. Frees S in any case;
- * accepts NULL.
- */
-int virt_save_end(struct virt_save *s, bool safe, struct ferry_error *err);
+/* Start saving DOM, which pauses it. The image will restore to the paused state. */
+int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
+		    struct virt_save **ret_save, struct ferry_error *err);
 
-/* Begin to restore: the domain will be created, paused, from what is written. */
+/* Returns the number of bytes read, 0 at the end, or -errno. ARG is the struct virt_save. */
+ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err);
+
+/*
+ * Allow libvirt to destroy the domain, without waiting. The entire image must have been read and be
+ * crash-safe. Follow with virt_save_end(), with DURABLE true.
+ */
+int virt_save_release(struct virt_save *save, struct ferry_error *err);
+
+/*
+ * Finish the save and free SAVE, which may be NULL. DURABLE: the entire image was read and is
+ * crash-safe; otherwise the save is aborted with -ECANCELED and ERR is not set.
+ *
+ * On success the domain is destroyed. On error it still exists, paused or, if it ran before,
+ * possibly running. The exception is -ENODATA: libvirt destroyed it although the image was not
+ * stored. That is only possible if nothing was read at all.
+ */
+int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err);
+
+/* Start restoring a domain, paused, from the data passed to virt_restore_write(). */
 int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
-		       struct virt_restore **ret_r, struct ferry_error *err);
-/* Write LEN bytes of the image. 0 or -errno; virt_restore_end() gives libvirt's own error. ARG is
- * the struct virt_restore. */
+		       struct virt_restore **ret_restore, struct ferry_error *err);
+
+/*
+ * Write LEN bytes of the image. 0 or -errno; virt_restore_end() gives libvirt's own error. ARG is
+ * the struct virt_restore.
+ */
 int virt_restore_write(void *arg, const void *buf, size_t len);
-/* WHOLE: all of the image was written. If not, libvirt gets a truncated image and creates nothing.
- * 0: the domain is here, paused. Frees R in any case; accepts NULL. */
-int virt_restore_end(struct virt_restore *r, bool whole, struct ferry_error *err);
+
+/*
+ * Finish the restore and free RESTORE, which may be NULL. Unless COMPLETE, libvirt sees a truncated
+ * image and creates no domain. On success the domain is paused.
+ */
+int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_error *err);

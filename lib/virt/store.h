@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A directory of checkpoints (store.h) on another node, read through the libvirt there, over the
- * connection that the guest's moves use: so nodes need no other access to each other's checkpoints.
- * libvirt only reads files of a storage pool, so a pool of type "dir" exists while the directory is
- * open here; it changes nothing in the directory. Calls block for as long as libvirt does: use them
- * in a bounded() child.
+ * Access to another node's checkpoint directory through its libvirtd, so that nodes need no
+ * connection beyond the one for migration. libvirt only serves files in storage pools, so a
+ * transient "dir" pool exists while the store is open; it does not modify the directory. Calls may
+ * block indefinitely: make them in a bounded() child.
  */
 #pragma once
 
@@ -13,26 +12,33 @@
 
 struct virt_store;
 
-/* -ENOENT, ERR untouched, if there is no such directory. -EOPNOTSUPP: the libvirt there has no
- * storage driver. CONN must outlive *ret_s. */
-int virt_store_open(struct virt_conn *conn, const char *dir, struct virt_store **ret_s,
+/*
+ * Returns -ENOENT, without setting ERR, if DIR does not exist, and -EOPNOTSUPP if the remote
+ * libvirt has no storage driver. CONN must outlive *RET_STORE.
+ */
+int virt_store_open(struct virt_conn *conn, const char *dir, struct virt_store **ret_store,
 		    struct ferry_error *err);
-void virt_store_close(struct virt_store *s); /* accepts NULL */
+void virt_store_close(struct virt_store *store); /* accepts NULL */
 
 /* As store_find(). */
-int virt_store_find(struct virt_store *s, const char *domain, const char *id,
-		    struct manifest *ret_m, struct ferry_error *err);
+int virt_store_find(struct virt_store *store, const char *domain, const char *id,
+		    struct manifest *ret_manifest, struct ferry_error *err);
+
 /* As store_find_for(). */
-int virt_store_find_for(struct virt_store *s, const char *domain, const char *uuid,
-			const struct store_filter *filter, struct manifest *ret_m,
+int virt_store_find_for(struct virt_store *store, const char *domain, const char *uuid,
+			const struct store_filter *filter, struct manifest *ret_manifest,
 			struct ferry_error *err);
-/* Copy MANIFEST into the store TO, after reserving room: either the whole checkpoint exists there,
- * or nothing is left. The copy gets a new ID, because TO may turn out to be the same directory.
- * Each chunk is verified with MAC (see store_read()) before it is written. -EBADMSG: the data is
- * not what MANIFEST says. Errors of TO: see store.h. */
-int virt_store_fetch(struct virt_store *s, const struct manifest *manifest,
-		     const struct chunk_mac *mac, const char *id, const struct store *to,
+
+/*
+ * Reserve space in DEST and copy a checkpoint there, atomically. The copy gets a new ID, because
+ * DEST may be the same directory. Each chunk is verified with MAC (see store_read()) before it is
+ * written. Returns -EBADMSG if the data does not match MANIFEST, or an error from DEST
+ * (lib/checkpoint/store.h).
+ */
+int virt_store_fetch(struct virt_store *store, const struct manifest *manifest,
+		     const struct chunk_mac *mac, const char *id, const struct store *dest,
 		     struct ferry_error *err);
+
 /* As store_remove(), but only for a checkpoint that nobody is writing. */
-int virt_store_remove(struct virt_store *s, const char *domain, const char *id,
+int virt_store_remove(struct virt_store *store, const char *domain, const char *id,
 		      struct ferry_error *err);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Validation of a domain definition against the local host and libvirt. */
 #include "lib/virt/validate.h"
 
 #include <errno.h>
@@ -16,8 +17,7 @@
 
 #define VALUE_SIZE 256
 
-/* Adds libvirt's last error. */
-static void refused(const struct virt_conn *conn, struct findings *findings)
+static void add_libvirt_error(const struct virt_conn *conn, struct findings *findings)
 {
 	struct ferry_error *err = findings_next(findings);
 
@@ -26,31 +26,32 @@ static void refused(const struct virt_conn *conn, struct findings *findings)
 }
 
 /* The attribute's value in BUF; NULL if there is none. */
-static const char *attribute(const xmlNode *node, const char *name, char buf[VALUE_SIZE])
+static const char *get_attr(const xmlNode *node, const char *name, char buf[VALUE_SIZE])
 {
 	return xml_prop(node, name, buf, VALUE_SIZE, NULL) == 0 && buf[0] ? buf : NULL;
 }
 
-static void check_identity(const struct virt_conn *conn, const struct domxml *d,
+static void check_identity(const struct virt_conn *conn, const struct domxml *def,
 			   struct findings *findings)
 {
-	const struct virt_api *a = conn->api;
-	virDomainPtr dom = a->virDomainLookupByName(conn->conn, d->name);
+	const struct virt_api *api = conn->api;
+	virDomainPtr dom = api->virDomainLookupByName(conn->conn, def->name);
 	char uuid[VIR_UUID_STRING_BUFLEN];
 	bool same_uuid;
 
-	if (!dom && d->uuid[0])
-		dom = a->virDomainLookupByUUIDString(conn->conn, d->uuid);
+	if (!dom && def->uuid[0])
+		dom = api->virDomainLookupByUUIDString(conn->conn, def->uuid);
 	if (!dom)
 		return;
-	a->virDomainGetUUIDString(dom, uuid);
+	api->virDomainGetUUIDString(dom, uuid);
 	/* XML without a UUID gets a new one at each start, which no definition has. */
-	same_uuid = d->uuid[0] ? strcmp(uuid, d->uuid) == 0 : a->virDomainIsPersistent(dom) == 0;
-	if (!same_uuid || strcmp(a->virDomainGetName(dom), d->name) != 0)
+	same_uuid =
+		def->uuid[0] ? strcmp(uuid, def->uuid) == 0 : api->virDomainIsPersistent(dom) == 0;
+	if (!same_uuid || strcmp(api->virDomainGetName(dom), def->name) != 0)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EEXIST,
 			  "libvirt already has '%s' with UUID %s; use both or neither",
-			  a->virDomainGetName(dom), uuid);
-	a->virDomainFree(dom);
+			  api->virDomainGetName(dom), uuid);
+	api->virDomainFree(dom);
 }
 
 static void check_network(const struct virt_conn *conn, const char *name, struct findings *findings)
@@ -58,7 +59,7 @@ static void check_network(const struct virt_conn *conn, const char *name, struct
 	virNetworkPtr network = conn->api->virNetworkLookupByName(conn->conn, name);
 
 	if (!network) {
-		refused(conn, findings);
+		add_libvirt_error(conn, findings);
 		return;
 	}
 	if (conn->api->virNetworkIsActive(network) != 1)
@@ -75,37 +76,37 @@ static void check_filter(const struct virt_conn *conn, const char *name, struct 
 	if (filter)
 		conn->api->virNWFilterFree(filter);
 	else
-		refused(conn, findings);
+		add_libvirt_error(conn, findings);
 }
 
-static void check_interface(const struct virt_conn *conn, const xmlNode *n,
+static void check_interface(const struct virt_conn *conn, const xmlNode *node,
 			    struct findings *findings)
 {
-	const xmlNode *source = xml_child(n, "source");
+	const xmlNode *source = xml_child(node, "source");
 	char type[VALUE_SIZE], name[VALUE_SIZE];
 	const char *link = NULL;
 
-	if (attribute(xml_child(n, "filterref"), "filter", name))
+	if (get_attr(xml_child(node, "filterref"), "filter", name))
 		check_filter(conn, name, findings);
-	if (!attribute(n, "type", type))
+	if (!get_attr(node, "type", type))
 		return;
-	if (strcmp(type, "network") == 0 && attribute(source, "network", name))
+	if (strcmp(type, "network") == 0 && get_attr(source, "network", name))
 		check_network(conn, name, findings);
 	else if (strcmp(type, "bridge") == 0)
-		link = attribute(source, "bridge", name);
+		link = get_attr(source, "bridge", name);
 	else if (strcmp(type, "direct") == 0)
-		link = attribute(source, "dev", name);
+		link = get_attr(source, "dev", name);
 	if (link && if_nametoindex(link) == 0)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENODEV,
 			  "<interface type='%s'>: this node has no '%s'; create it on every node",
 			  type, link);
 }
 
-/* libvirt creates the file that attribute NAME of NODE names, but not its directory. */
-static void check_output(const xmlNode *node, const char *name, struct findings *findings)
+/* libvirt creates the output file in attribute NAME, but not its directory. */
+static void check_parent_directory(const xmlNode *node, const char *name, struct findings *findings)
 {
 	char path[VALUE_SIZE];
-	const char *dir = attribute(node, name, path) ? dirname(path) : NULL;
+	const char *dir = get_attr(node, name, path) ? dirname(path) : NULL;
 
 	if (dir && access(dir, F_OK) < 0)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENOENT,
@@ -119,71 +120,71 @@ static void check_listen(const xmlNode *node, const char *name, struct findings 
 	const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
 	ferry_autoclose int fd = -1;
 	char address[VALUE_SIZE];
-	struct addrinfo *a;
+	struct addrinfo *ai;
 
-	if (!attribute(node, name, address) || getaddrinfo(address, NULL, &hints, &a) != 0)
+	if (!get_attr(node, name, address) || getaddrinfo(address, NULL, &hints, &ai) != 0)
 		return;
-	fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd >= 0 && bind(fd, a->ai_addr, a->ai_addrlen) < 0)
+	fd = socket(ai->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd >= 0 && bind(fd, ai->ai_addr, ai->ai_addrlen) < 0)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EADDRNOTAVAIL,
 			  "<graphics>: this node cannot listen on %s; set the address in qemu.conf",
 			  address);
-	freeaddrinfo(a);
+	freeaddrinfo(ai);
 }
 
 /* QEMU has one driver for files and one for devices. libvirt corrects the choice for CD-ROMs. */
-static void check_disk_type(const struct domxml_disk *k, struct findings *findings)
+static void check_disk_type(const struct domxml_disk *disk, struct findings *findings)
 {
 	struct stat st;
 
-	if (strcmp(k->device, "cdrom") == 0 || stat(k->source, &st) < 0)
+	if (strcmp(disk->device, "cdrom") == 0 || stat(disk->source, &st) < 0)
 		return;
-	if ((strcmp(k->type, "block") == 0 && S_ISREG(st.st_mode)) ||
-	    (strcmp(k->type, "file") == 0 && !S_ISREG(st.st_mode)))
+	if ((strcmp(disk->type, "block") == 0 && S_ISREG(st.st_mode)) ||
+	    (strcmp(disk->type, "file") == 0 && !S_ISREG(st.st_mode)))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "disk %s: type='%s' does not fit %s; use file for an image, block for a "
-			  "device",
-			  k->target, k->type, k->source);
+			  "disk %s: type='%s' does not match %s; use file for an image, block for "
+			  "a device",
+			  disk->target, disk->type, disk->source);
 }
 
-static void check_device(const struct virt_conn *conn, const xmlNode *n, struct findings *findings)
+static void check_device(const struct virt_conn *conn, const xmlNode *node,
+			 struct findings *findings)
 {
 	char type[VALUE_SIZE];
 
-	if (xml_is(n, "interface"))
-		check_interface(conn, n, findings);
-	if (xml_is(n, "graphics")) {
-		check_listen(n, "listen", findings);
-		check_listen(xml_child(n, "listen"), "address", findings);
+	if (xml_is(node, "interface"))
+		check_interface(conn, node, findings);
+	if (xml_is(node, "graphics")) {
+		check_listen(node, "listen", findings);
+		check_listen(xml_child(node, "listen"), "address", findings);
 	}
-	check_output(xml_child(n, "log"), "file", findings);
-	if (attribute(n, "type", type) && strcmp(type, "file") == 0)
-		check_output(xml_child(n, "source"), "path", findings);
+	check_parent_directory(xml_child(node, "log"), "file", findings);
+	if (get_attr(node, "type", type) && strcmp(type, "file") == 0)
+		check_parent_directory(xml_child(node, "source"), "path", findings);
 }
 
 static bool check_machine(const struct virt_conn *conn, const xmlNode *domain,
 			  struct findings *findings)
 {
 	char emulator[PATH_MAX], arch[VALUE_SIZE], machine[VALUE_SIZE], type[VALUE_SIZE];
-	const xmlNode *os_type = xml_child(xml_child(domain, "os"), "type");
+	const xmlNode *os_type = xml_xpath_node(domain, "os/type");
 	ferry_autofree char *capabilities = NULL;
 
-	xml_string(xml_child(xml_child(domain, "devices"), "emulator"), emulator, sizeof emulator,
-		   NULL);
+	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
 	capabilities =
 		conn->api->virConnectGetDomainCapabilities(conn->conn,
 							   emulator[0] ? emulator : NULL,
-							   attribute(os_type, "arch", arch),
-							   attribute(os_type, "machine", machine),
-							   attribute(domain, "type", type), 0);
+							   get_attr(os_type, "arch", arch),
+							   get_attr(os_type, "machine", machine),
+							   get_attr(domain, "type", type), 0);
 	if (!capabilities)
-		refused(conn, findings);
+		add_libvirt_error(conn, findings);
 	return capabilities != NULL;
 }
 
-static bool is_one_of(const xmlNode *n, const char *const *names)
+static bool is_one_of(const xmlNode *node, const char *const *names)
 {
-	while (*names && !xml_is(n, *names))
+	while (*names && !xml_is(node, *names))
 		names++;
 	return *names != NULL;
 }
@@ -191,27 +192,29 @@ static bool is_one_of(const xmlNode *n, const char *const *names)
 /* Removes the child elements that are among NAMES if LISTED, else the others. */
 static void remove_children(xmlNode *parent, const char *const *names, bool listed)
 {
-	for (xmlNode *n = xmlFirstElementChild(parent), *next; n; n = next) {
-		next = xmlNextElementSibling(n);
-		if (is_one_of(n, names) != listed)
+	for (xmlNode *node = xmlFirstElementChild(parent), *next; node; node = next) {
+		next = xmlNextElementSibling(node);
+		if (is_one_of(node, names) != listed)
 			continue;
-		xmlUnlinkNode(n);
-		xmlFreeNode(n);
+		xmlUnlinkNode(node);
+		xmlFreeNode(node);
 	}
 }
 
-/* Even for a command line that it only prints, libvirt creates tap devices, whose names a running
- * guest may be using. So it gets to see only the guest's side of each interface, and none of the
- * devices for which a real start first prepares the host. */
+/*
+ * virConnectDomainXMLToNative() creates tap devices, whose names a running domain may be using. So
+ * keep only the frontend of each interface, and drop devices that need host preparation.
+ */
 static void detach_from_host(xmlNode *devices)
 {
-	static const char *const prepared[] = { "hostdev", "filesystem", "tpm", "vsock", NULL };
+	static const char *const host_backed[] = { "hostdev", "filesystem", "tpm", "vsock", NULL };
 	static const char *const frontend[] = { "mac", "model", "address", "boot", "rom", NULL };
 
-	remove_children(devices, prepared, true);
-	for (xmlNode *n = xml_child(devices, "interface"); n; n = xml_next(n, "interface")) {
-		xmlSetProp(n, (const xmlChar *)"type", (const xmlChar *)"user");
-		remove_children(n, frontend, false);
+	remove_children(devices, host_backed, true);
+	for (xmlNode *node = xml_child(devices, "interface"); node; node = xml_next(node, "interfac"
+											  "e")) {
+		xmlSetProp(node, (const xmlChar *)"type", (const xmlChar *)"user");
+		remove_children(node, frontend, false);
 	}
 }
 
@@ -224,10 +227,10 @@ static void check_command_line(const struct virt_conn *conn, xmlDoc *doc, struct
 	argv = conn->api->virConnectDomainXMLToNative(conn->conn, hypervisor_get()->native_format,
 						      xml, 0);
 	if (!argv)
-		refused(conn, findings);
+		add_libvirt_error(conn, findings);
 }
 
-void virt_validate(struct virt_conn *conn, const struct domxml *d, const char *xml, size_t len,
+void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
 		   struct findings *findings)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -239,13 +242,14 @@ void virt_validate(struct virt_conn *conn, const struct domxml *d, const char *x
 	domain = xmlDocGetRootElement(doc);
 	devices = xml_child(domain, "devices");
 
-	snprintf(context, sizeof context, "domain %s", d->name);
+	snprintf(context, sizeof context, "domain %s", def->name);
 	findings_context(findings, context);
-	check_identity(conn, d, findings);
-	for (unsigned int i = 0; i < d->ndisks; i++)
-		check_disk_type(&d->disks[i], findings);
-	for (xmlNode *n = xmlFirstElementChild(devices); n; n = xmlNextElementSibling(n))
-		check_device(conn, n, findings);
+	check_identity(conn, def, findings);
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		check_disk_type(&def->disks[i], findings);
+	for (xmlNode *node = xmlFirstElementChild(devices); node;
+	     node = xmlNextElementSibling(node))
+		check_device(conn, node, findings);
 	detach_from_host(devices);
 	if (check_machine(conn, domain, findings))
 		check_command_line(conn, doc, findings);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Asks this node's libvirt whether it could start a domain, without defining or starting it.
- * Source: libvirt's virConnectGetDomainCapabilities and virConnectDomainXMLToNative.
+ * Checks whether the local libvirt could start a domain, without defining or starting it. Source:
+ * libvirt's virConnectGetDomainCapabilities and virConnectDomainXMLToNative.
  */
 #pragma once
 
@@ -10,11 +10,11 @@
 #include "lib/virt/virt.h"
 
 /*
- * D is parsed from the LEN bytes of XML. Adds to FINDINGS, as OCF_ERR_INSTALLED: another domain
+ * DEF is parsed from the LEN bytes of XML. Adds to FINDINGS, as OCF_ERR_INSTALLED: another domain
  * with the same name or UUID; each missing network, bridge, host interface, filter and log
  * directory; an emulator, architecture, domain type or machine type that this node lacks; and the
  * first thing that libvirt refuses while it builds QEMU's command line. Not checked: passed-through
  * devices, TPM, and what only QEMU notices, such as too little free memory.
  */
-void virt_validate(struct virt_conn *conn, const struct domxml *d, const char *xml, size_t len,
+void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
 		   struct findings *findings);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt, by its API, loaded when first needed (virt_api.h). The helper's watchdog
- * (helpers/common/cli.h) bounds calls on which libvirt can block for ever. Answers such as "no such
- * domain" are data; errors are recognised by their number.
+ * Wrappers for the libvirt API, which is loaded on demand (api.h). Calls may block indefinitely;
+ * the helper's watchdog (helpers/common/cli.h) bounds them. Functions return 0 or -errno unless
+ * noted. "No such domain" is a result, not an error.
  */
 #pragma once
 
@@ -26,20 +26,28 @@
 struct virt_conn;
 struct virt_dom;
 
-/* Open URI ("qemu:///system", "qemu+tls://node2/system"). Errors: OCF_ERR_GENERIC (unreachable),
- * OCF_ERR_INSTALLED (no libvirt library). */
+/*
+ * Open URI ("qemu:///system", "qemu+tls://node2/system"). Errors: OCF_ERR_GENERIC (unreachable),
+ * OCF_ERR_INSTALLED (no libvirt library).
+ */
 int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *err);
-/* Same for this node's own libvirtd, which may just be restarting, after an upgrade or a crash:
- * tries again until shortly before UNTIL, but for half a minute at most. */
-int virt_open_local(const char *uri, struct ferry_deadline until, struct virt_conn **ret_conn,
+
+/*
+ * Like virt_open(), for the local libvirtd, which may be restarting. Retries until shortly before
+ * DEADLINE, for at most 30 seconds.
+ */
+int virt_open_local(const char *uri, struct ferry_deadline deadline, struct virt_conn **ret_conn,
 		    struct ferry_error *err);
 void virt_close(struct virt_conn *conn); /* accepts NULL */
 
-/* *ret_dom is NULL if there is no such domain: that is an answer, not an error. */
+/* Succeeds with *RET_DOM NULL if there is no such domain. The caller frees it. */
 int virt_lookup(struct virt_conn *conn, const char *name, struct virt_dom **ret_dom,
 		struct ferry_error *err);
-/* An active domain that has this UUID (may be "") or was started from the file CONFIG (may be NULL;
- * origin.h). *ret_dom is NULL if there is none; the caller frees it. */
+
+/*
+ * An active domain that has this UUID (may be "") or was started from the file CONFIG (may be NULL;
+ * lib/domain/metadata.h). *ret_dom is NULL if there is none; the caller frees it.
+ */
 int virt_lookup_active(struct virt_conn *conn, const char *uuid, const char *config,
 		       struct virt_dom **ret_dom, struct ferry_error *err);
 void virt_dom_free(struct virt_dom *dom); /* accepts NULL */
@@ -63,69 +71,81 @@ struct virt_info {
 		enum virt_state state;
 		enum virt_state run; /* former name, until all callers are converted */
 	};
-	int raw_state, raw_reason; /* libvirt's numbers */
+	int raw_state, raw_reason; /* from virDomainGetState() */
 	bool persistent;
 	bool autostart, managed_save; /* only of a persistent domain */
 	char name[NAME_SIZE], uuid[UUID_SIZE];
-	struct run_meta meta; /* RUN_META_NONE when off or unmarked */
+	struct run_meta meta; /* RUN_META_NONE if the domain is inactive or has none */
 };
 
-/* State, reason and mark of a domain handle. A domain that vanished meanwhile is VIRT_OFF. */
+/* Get the state and run metadata. A domain that has disappeared is VIRT_OFF. */
 int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry_error *err);
-/* Paused by its user, not by Ferry: here, or before a move that kept it paused. */
-bool virt_paused_by_user(const struct virt_info *i);
 
+/* Whether the user rather than Ferry paused the domain, possibly before a migration. */
+bool virt_paused_by_user(const struct virt_info *info);
+
+/* Replace an element in the live domain's <metadata>. */
 int virt_set_run_meta(struct virt_dom *dom, const struct run_meta *meta, struct ferry_error *err);
-int virt_set_origin(struct virt_dom *dom, const struct origin *o, struct ferry_error *err);
-/* Ask a guest that is VIRT_PMSUSPENDED to wake up; it runs a moment later. */
+int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct ferry_error *err);
+
+/* Wake up a domain from VIRT_PMSUSPENDED. Asynchronous. */
 int virt_wake_up(struct virt_dom *dom, struct ferry_error *err);
+
+/* Pause or resume the vCPUs. */
 int virt_suspend(struct virt_dom *dom, struct ferry_error *err);
 int virt_resume(struct virt_dom *dom, struct ferry_error *err);
+
 /* The XML in migratable form, with secrets; caller frees. */
 int virt_get_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
-/* The domain's present XML, with devices that were plugged in since its start; caller frees. */
+
+/* The live XML, including hot-plugged devices; caller frees. */
 int virt_get_live_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
 
-/* Create a transient domain from XML, or start a defined one, paused, with force-boot (a managed
- * save is never silently restored). */
+/*
+ * Create a transient domain from XML, or start a defined one, paused, with force-boot (a managed
+ * save is never silently restored).
+ */
 int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom **ret_dom,
 		       struct ferry_error *err);
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err);
+
 /* Delete the managed save image that libvirt keeps for a defined domain. */
 int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err);
+
 /* Define a domain, or make a running transient one persistent. */
 int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err);
 
-/* Ask the guest's operating system to power off. */
+/* Request a graceful shutdown. Asynchronous. */
 int virt_shutdown(struct virt_dom *dom, struct ferry_error *err);
-/* End it now. 0 also if it had already gone. */
+
+/* Forcibly stop the domain. Succeeds if it is already inactive. */
 int virt_destroy(struct virt_dom *dom, struct ferry_error *err);
 
-/* ---- migration (virt_migrate.c) ---- */
 struct virt_migration {
 	const struct endpoint *endpoint; /* how the source's libvirtd reaches the target's */
-	const char *dest_xml; /* the guest's XML on the target, with the mark that it is to have
-				 there */
+	const char *dest_xml; /* domain XML for the target, including its run metadata */
 	bool paused; /* leave it paused on the target */
-	unsigned int downtime_ms; /* QEMU switches over when it expects to send the last changes in
-				     that time; 0: its default */
-	unsigned int bandwidth_mib; /* 0: unlimited */
-	unsigned int parallel; /* number of connections for the RAM; 0: QEMU's usual one */
+	unsigned int downtime_ms; /* maximum downtime; 0: QEMU's default */
+	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
+	unsigned int parallel; /* number of parallel connections; 0: a single stream */
 	enum virt_convergence convergence;
-	/* Called from the calling thread, a few times a second while the migration runs, and when
-	 * its time is over. Filling WHY cancels the job, and becomes the error of virt_migrate();
-	 * the return value is ignored. NULL: none. */
-	int (*watch)(void *arg, const struct virt_progress *p, struct ferry_error *why);
-	/* Called once, from the calling thread, when libvirt has recorded that the migration
-	 * succeeded and QEMU here, process PID, has ended. libvirt's own call returns only a fifth
-	 * of a second later. May never be called. NULL: none. If it returns true, the job is no
-	 * longer watched or cancelled. */
+	/*
+	 * Optional. Called in the caller's thread several times a second, and at the deadline.
+	 * Setting CAUSE aborts the job with that error. The return value is ignored.
+	 */
+	int (*watch)(void *arg, const struct virt_progress *progress, struct ferry_error *cause);
+	/*
+	 * Optional. Called at most once, in the caller's thread, when libvirt has recorded success
+	 * and the source QEMU has exited; that is about 200 ms before libvirt's call returns. If it
+	 * returns true, the job is no longer monitored or aborted.
+	 */
 	bool (*gone)(void *arg, const struct virt_progress *last);
-	/* Called once, from another thread, if a migration has not ended some seconds after it was
-	 * cancelled for the reason WHY: libvirt may wait for minutes for a target that has died.
-	 * NULL: none. */
-	void (*stuck)(void *arg, const struct ferry_error *why);
-	pid_t pid;
+	/*
+	 * Optional. Called once, in another thread, if the job is still active some seconds after
+	 * it was aborted for CAUSE: libvirt may wait minutes for a dead target.
+	 */
+	void (*stuck)(void *arg, const struct ferry_error *cause);
+	pid_t pid; /* of the source QEMU */
 	void *arg;
 };
 
@@ -134,18 +154,20 @@ struct virt_migrated {
 };
 
 /*
- * Live, peer to peer, abort on error. 0: libvirt says that it succeeded (the caller still proves
- * that the source's QEMU is gone). An error says nothing about where the guest is: look.
- * -ECONNRESET: a connection or the other end broke, and another try may succeed; any other error is
- * final (refused, cancelled, out of time).
+ * Run a live, peer-to-peer migration that aborts on I/O errors. Returns 0 if libvirt reports
+ * success; the caller must still verify that the source QEMU has exited. After an error the domain
+ * may be on either node. -ECONNRESET means that the connection or the target failed and a retry may
+ * succeed; other errors (rejected, aborted, timed out) are final.
  */
-int virt_migrate(struct virt_dom *dom, const struct virt_migration *m,
-		 struct ferry_deadline deadline, struct virt_migrated *ret_done,
+int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
+		 struct ferry_deadline deadline, struct virt_migrated *ret_result,
 		 struct ferry_error *err);
-/* Cancel whatever job DOM has; 0 also if it has none. */
+
+/* Abort the domain's job, if it has one. */
 int virt_abort_job(struct virt_dom *dom, struct ferry_error *err);
-/* 1 a job is active, 0 none, -errno. */
+
+/* Returns 1 if a job is active, 0 if not, or -errno. */
 int virt_job_active(struct virt_dom *dom, struct ferry_error *err);
-/* On the target of a live migration: for how many milliseconds the guest was paused until all of it
- * had arrived, as measured by libvirt; -1 if libvirt does not say. (virt_arrived.c) */
+
+/* On the target: the downtime of the completed migration in ms, or -1 if libvirt has none. */
 int64_t virt_get_downtime(struct virt_dom *dom);

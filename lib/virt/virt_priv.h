@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the files of the libvirt edge share among themselves; nobody else includes it. */
+/* Definitions private to lib/virt. */
 #pragma once
 
 #include "lib/virt/api.h"
@@ -15,6 +15,5 @@ struct virt_dom {
 	virDomainPtr dom;
 };
 
-/* Wrap DOM (owned from now on, also on failure). */
-int virt_dom_wrap(const struct virt_api *api, virDomainPtr dom, struct virt_dom **ret_dom,
-		  struct ferry_error *err);
+/* Takes ownership of DOM. Free the result with virt_dom_free(). */
+struct virt_dom *virt_dom_wrap(const struct virt_api *api, virDomainPtr dom);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt's status file: whatever is in it, what is accepted is in range. */
+/* libvirt's status file: any accepted input yields valid fields. */
 #include <stdlib.h>
 
 #include "lib/domain/domstatus.h"
@@ -7,12 +7,13 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct domstatus s;
-	struct ferry_error e = FERRY_ERROR_INIT;
-	int r = domstatus_parse((const char *)data, size, &s, &e);
+	struct domstatus status;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int r = domstatus_parse((const char *)data, size, &status, &err);
 
-	must(r == 0 || (r < 0 && e.code != 0));
+	must(r == 0 || (r < 0 && err.code != 0));
 	if (r == 0)
-		must(s.pid > 0 && s.name[0] && uuid_valid(s.uuid) && run_meta_valid(&s.meta));
+		must(status.pid > 0 && status.name[0] && uuid_valid(status.uuid) &&
+		     run_meta_valid(&status.meta));
 	return 0;
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A domain as libvirt 9.0 has printed it, and the same with something else in it. After cmocka.h.
- */
+/* Domain XML recorded from libvirt 9.0, and variations of it. Include after cmocka.h. */
 #pragma once
 
 #include <string.h>
@@ -25,24 +24,24 @@ static int teardown(void **state)
 	return 0;
 }
 
-/* The recorded domain with FROM replaced by TO. */
-static void with(const char *from, const char *to)
+/* Parse the recorded XML into dom, with FROM replaced by TO. */
+static void parse_modified(const char *from, const char *to)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	const char *at = strstr(recorded, from);
+	struct ferry_error err = FERRY_ERROR_INIT;
+	const char *match = strstr(recorded, from);
 	char text[8192];
 
-	assert_non_null(at);
-	assert_true(snprintf(text, sizeof text, "%.*s%s%s", (int)(at - recorded), recorded, to,
-			     at + strlen(from)) < (int)sizeof text);
-	if (domxml_parse(text, strlen(text), &dom, &e) < 0)
-		fail_msg("%s: %s", to, e.text);
+	assert_non_null(match);
+	assert_true(snprintf(text, sizeof text, "%.*s%s%s", (int)(match - recorded), recorded, to,
+			     match + strlen(from)) < (int)sizeof text);
+	if (domxml_parse(text, strlen(text), &dom, &err) < 0)
+		fail_msg("%s: %s", to, err.text);
 }
 
-static inline int check_gated(struct ferry_error *e)
+static inline int check_gated(struct ferry_error *err)
 {
-	struct findings f = FINDINGS_INIT;
+	struct findings findings = FINDINGS_INIT;
 
-	domxml_check_gated(&dom, "r0", &f);
-	return findings_report(&f, e);
+	domxml_check_gated(&dom, "r0", &findings);
+	return findings_report(&findings, err);
 }

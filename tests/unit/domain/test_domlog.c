@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt's log as a witness of a migration: recorded ones, and what must not be taken for one that
- * has succeeded. */
+/* libvirt's domain log as proof of a successful migration. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,9 +13,9 @@
 #include "lib/domain/domlog.h"
 #include "tests/unit/fixture.h"
 
-#define BEGUN "2026-12-17 10:13:57.606+0000: initiating migration\n"
-#define MOVED "2026-12-17 10:13:58.263+0000: shutting down, reason=migrated\n"
-#define ENDED \
+#define INITIATED "2026-12-17 10:13:57.606+0000: initiating migration\n"
+#define MIGRATED "2026-12-17 10:13:58.263+0000: shutting down, reason=migrated\n"
+#define TERMINATED \
 	"2026-12-17T10:13:58.265494Z qemu-system-x86_64: terminating on signal 15 from pid 924 " \
 	"(libvirtd)\n"
 #define KILLED "2026-12-17 10:13:58.263+0000: shutting down, reason=crashed\n"
@@ -24,120 +23,125 @@
 	"2026-12-17 10:14:12.077+0000: starting up libvirt version: 9.0.0, package: " \
 	"9.0.0-4+deb12u2 (Debian)\n"
 
-/* A move began when LOG was AT bytes long; what does NOW, the whole log as it is now, say of it? */
-static bool says(const char *log, size_t at, const char *now)
+/* Whether CURRENT proves a migration that started when LOG was OFFSET bytes long. */
+static bool proves_migration(const char *log, size_t offset, const char *current)
 {
-	const size_t from = (size_t)domlog_tail_offset(at), len = strlen(now);
-	const struct domlog_position since = domlog_position(log + from, at);
+	const size_t from = (size_t)domlog_tail_offset(offset), len = strlen(current);
+	const struct domlog_position since = domlog_position(log + from, offset);
 
-	return len > from && domlog_migrated(&since, now + from, len - from);
+	return len > from && domlog_migrated(&since, current + from, len - from);
 }
 
-static size_t before_last(const char *log, const char *what)
+static size_t last_line_with(const char *log, const char *needle)
 {
-	const char *at = NULL;
+	const char *offset = NULL;
 
-	for (const char *p = log; (p = strstr(p, what)); p++)
-		at = p;
-	assert_non_null(at);
-	while (at > log && at[-1] != '\n')
-		at--;
-	return (size_t)(at - log);
+	for (const char *p = log; (p = strstr(p, needle)); p++)
+		offset = p;
+	assert_non_null(offset);
+	while (offset > log && offset[-1] != '\n')
+		offset--;
+	return (size_t)(offset - log);
 }
 
 static void test_recorded(void **state)
 {
 	char *log = fixture_read("libvirt/log-9.0-moved.txt", NULL);
-	const size_t at = before_last(log, "initiating"), line = before_last(log, "shutting down");
-	const size_t end = line + strlen(MOVED);
+	const size_t offset = last_line_with(log, "initiating"), line = last_line_with(log, "shutti"
+											    "ng "
+											    "down");
+	const size_t end = line + strlen(MIGRATED);
 
 	(void)state;
-	assert_true(says(log, at, log));
-	assert_true(says(log, at - 40, log)); /* QEMU was in the middle of a line */
-	assert_false(says(log, strlen(log), log)); /* a later move, and nothing was written since */
-	/* Cut off anywhere: the whole line must be there. */
+	assert_true(proves_migration(log, offset, log));
+	assert_true(proves_migration(log, offset - 40, log)); /* QEMU was in the middle of a line */
+	assert_false(proves_migration(log, strlen(log), log)); /* nothing logged since */
+	/* Truncate at every offset: only the complete line counts. */
 	for (size_t len = strlen(log); len > 0; len--) {
 		log[len] = '\0';
-		assert_true(says(log, at, log) == (len >= end));
+		assert_true(proves_migration(log, offset, log) == (len >= end));
 	}
 	free(log);
-	/* Cancelled, so QEMU went on; then it was killed. */
+	/* The migration was aborted, and QEMU killed later. */
 	log = fixture_read("libvirt/log-9.0-killed.txt", NULL);
-	assert_non_null(strstr(log + before_last(log, "initiating"), "shutting down, "
-								     "reason=crashed"));
-	assert_false(says(log, before_last(log, "initiating"), log));
+	assert_non_null(strstr(log + last_line_with(log, "initiating"), "shutting down, "
+									"reason=crashed"));
+	assert_false(proves_migration(log, last_line_with(log, "initiating"), log));
 	free(log);
 }
 
-static void test_what_was_written_since(void **state)
+static void test_appended_lines(void **state)
 {
-	static const char old[] = STARTED BEGUN MOVED ENDED STARTED;
+	static const char old[] = STARTED INITIATED MIGRATED TERMINATED STARTED;
 	static const struct {
 		const char *since;
-		bool moved;
+		bool migrated;
 	} cases[] = {
-		{ BEGUN MOVED ENDED, true },
-		{ "virtio: odd guest\n" BEGUN "still odd\n" MOVED, true },
+		{ INITIATED MIGRATED TERMINATED, true },
+		{ "virtio: odd guest\n" INITIATED "still odd\n" MIGRATED, true },
 		{ "", false },
-		{ BEGUN, false },
-		{ MOVED, false },
-		{ MOVED BEGUN, false },
-		{ BEGUN KILLED, false },
-		{ BEGUN "2026-12-17 10:13:58.263+0000: shutting down, reason=destroyed\n", false },
-		{ BEGUN "2026-12-17 10:13:58.263+0000: shutting down, reason=migrated-not\n",
+		{ INITIATED, false },
+		{ MIGRATED, false },
+		{ MIGRATED INITIATED, false },
+		{ INITIATED KILLED, false },
+		{ INITIATED "2026-12-17 10:13:58.263+0000: shutting down, reason=destroyed\n",
 		  false },
-		/* failed, and moved by hand later: not this move's copy is the newest */
-		{ BEGUN BEGUN MOVED, false },
-		{ BEGUN MOVED BEGUN, false },
-		/* it was here again since, and may have written */
-		{ BEGUN MOVED STARTED, false },
-		{ BEGUN MOVED STARTED KILLED, false },
-		{ BEGUN KILLED MOVED, false },
-		/* not said by libvirt */
-		{ BEGUN "shutting down, reason=migrated\n", false },
-		{ BEGUN "qemu-system-x86_64: shutting down, reason=migrated\n", false },
-		{ BEGUN "guest says 2026-12-17 10:13:58.263+0000: shutting down, reason=migrated\n",
+		{ INITIATED "2026-12-17 10:13:58.263+0000: shutting down, reason=migrated-not\n",
+		  false },
+		/* failed, then migrated manually: our target is not the latest instance */
+		{ INITIATED INITIATED MIGRATED, false },
+		{ INITIATED MIGRATED INITIATED, false },
+		/* restarted locally, so it may have written to the disk */
+		{ INITIATED MIGRATED STARTED, false },
+		{ INITIATED MIGRATED STARTED KILLED, false },
+		{ INITIATED KILLED MIGRATED, false },
+		/* not written by libvirt */
+		{ INITIATED "shutting down, reason=migrated\n", false },
+		{ INITIATED "qemu-system-x86_64: shutting down, reason=migrated\n", false },
+		{ INITIATED "guest says 2026-12-17 10:13:58.263+0000: shutting down, "
+			    "reason=migrated\n",
 		  false },
 	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-		char now[2048];
+		char current[2048];
 
-		snprintf(now, sizeof now, "%s%s", old, cases[i].since);
-		if (says(old, strlen(old), now) != cases[i].moved)
-			fail_msg("taken for the opposite: %s", cases[i].since);
+		snprintf(current, sizeof current, "%s%s", old, cases[i].since);
+		if (proves_migration(old, strlen(old), current) != cases[i].migrated)
+			fail_msg("wrong result for: %s", cases[i].since);
 	}
 }
 
-/* A place that cannot be found again proves nothing. */
-static void test_another_log(void **state)
+/* A position that cannot be found again proves nothing. */
+static void test_rotated_log(void **state)
 {
-	static const char old[] = STARTED BEGUN MOVED ENDED STARTED, since[] = BEGUN MOVED;
-	char now[4096];
+	static const char old[] = STARTED INITIATED MIGRATED TERMINATED STARTED,
+			  since[] = INITIATED MIGRATED;
+	char current[4096];
 
 	(void)state;
-	snprintf(now, sizeof now, "%s%s", old, since);
-	assert_true(says(old, strlen(old), now));
-	assert_false(says(old, 0, since)); /* there was no log, or an empty one */
-	assert_false(says(old, strlen(old), since)); /* rotated, and shorter */
-	assert_false(says(old, strlen(old), ""));
-	/* cut short in its place, and grown past the old end since */
-	snprintf(now, sizeof now, "%s%s%s%s%s", STARTED, STARTED, STARTED, STARTED, since);
-	assert_true(strlen(now) - strlen(since) >= strlen(old) - strlen(since));
-	assert_false(says(old, strlen(old), now));
-	/* one byte of it is another */
-	snprintf(now, sizeof now, "%s%s", old, since);
-	now[strlen(old) - 2]++;
-	assert_false(says(old, strlen(old), now));
+	snprintf(current, sizeof current, "%s%s", old, since);
+	assert_true(proves_migration(old, strlen(old), current));
+	assert_false(proves_migration(old, 0, since)); /* there was no log, or an empty one */
+	assert_false(proves_migration(old, strlen(old), since)); /* rotated, and shorter */
+	assert_false(proves_migration(old, strlen(old), ""));
+	/* truncated in place, then grown past the old size */
+	snprintf(current, sizeof current, "%s%s%s%s%s", STARTED, STARTED, STARTED, STARTED, since);
+	assert_true(strlen(current) - strlen(since) >= strlen(old) - strlen(since));
+	assert_false(proves_migration(old, strlen(old), current));
+	/* one byte differs */
+	snprintf(current, sizeof current, "%s%s", old, since);
+	current[strlen(old) - 2]++;
+	assert_false(proves_migration(old, strlen(old), current));
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_recorded),
-		cmocka_unit_test(test_what_was_written_since),
-		cmocka_unit_test(test_another_log),
+		cmocka_unit_test(test_appended_lines),
+		cmocka_unit_test(test_rotated_log),
 	};
 
 	return cmocka_run_group_tests_name("domlog", tests, NULL, NULL);

@@ -16,7 +16,7 @@
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define FUTURE 64 /* beyond any state, reason or job type of today */
 
-static int monitor(const char *state, const char *reason, const char *job)
+static int monitor_code(const char *state, const char *reason, const char *job)
 {
 	return domstate_monitor_code(
 		domstate_from_status(state, reason, virt_job_from_status(job)));
@@ -26,8 +26,8 @@ static void test_states(void **state)
 {
 	static const struct {
 		int state;
-		const char *word;
-		enum virt_state run;
+		const char *name;
+		enum virt_state expected;
 		int code;
 	} rows[] = {
 		{ VIR_DOMAIN_NOSTATE, "nostate", VIRT_UNKNOWN, 190 },
@@ -44,9 +44,10 @@ static void test_states(void **state)
 	(void)state;
 	for (size_t i = 0; i < COUNT(rows); i++) {
 		for (int reason = -1; reason <= FUTURE; reason++)
-			assert_int_equal(domstate_from_api(rows[i].state, reason), rows[i].run);
-		assert_int_equal(monitor(rows[i].word, "unknown", ""), rows[i].code);
-		assert_int_equal(monitor(rows[i].word, "ioerror", "backup"), rows[i].code);
+			assert_int_equal(domstate_from_api(rows[i].state, reason),
+					 rows[i].expected);
+		assert_int_equal(monitor_code(rows[i].name, "unknown", ""), rows[i].code);
+		assert_int_equal(monitor_code(rows[i].name, "ioerror", "backup"), rows[i].code);
 	}
 }
 
@@ -58,13 +59,13 @@ static void test_paused(void **state)
 	/* The monitor's code without a job, during one of JOBS, a dump, an incoming migration. */
 	static const struct {
 		int reason;
-		const char *word;
-		enum virt_state run;
+		const char *name;
+		enum virt_state expected;
 		int code[4];
 	} rows[] = {
-#define ROW(reason, word, run, ...) \
+#define ROW(reason, name, expected, ...) \
 	{ \
-		VIR_DOMAIN_PAUSED_##reason, word, run, \
+		VIR_DOMAIN_PAUSED_##reason, name, expected, \
 		{ \
 			__VA_ARGS__ \
 		} \
@@ -89,25 +90,28 @@ static void test_paused(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(rows); i++) {
-		assert_int_equal(domstate_from_api(VIR_DOMAIN_PAUSED, rows[i].reason), rows[i].run);
-		assert_int_equal(monitor("paused", rows[i].word, "none"), rows[i].code[0]);
+		assert_int_equal(domstate_from_api(VIR_DOMAIN_PAUSED, rows[i].reason),
+				 rows[i].expected);
+		assert_int_equal(monitor_code("paused", rows[i].name, "none"), rows[i].code[0]);
 		for (size_t j = 0; j < COUNT(jobs); j++)
-			assert_int_equal(monitor("paused", rows[i].word, jobs[j]), rows[i].code[1]);
-		assert_int_equal(monitor("paused", rows[i].word, "dump"), rows[i].code[2]);
-		assert_int_equal(monitor("paused", rows[i].word, "migration in"), rows[i].code[3]);
+			assert_int_equal(monitor_code("paused", rows[i].name, jobs[j]),
+					 rows[i].code[1]);
+		assert_int_equal(monitor_code("paused", rows[i].name, "dump"), rows[i].code[2]);
+		assert_int_equal(monitor_code("paused", rows[i].name, "migration in"),
+				 rows[i].code[3]);
 	}
 }
 
-/* What the monitor accepts, a start must not fail for. */
+/* A start must not fail in a state that the monitor accepts. */
 static void test_left_alone(void **state)
 {
 	(void)state;
-	for (enum virt_state run = VIRT_OFF; run <= VIRT_UNKNOWN; run++) {
-		int code = domstate_monitor_code(run);
+	for (enum virt_state value = VIRT_OFF; value <= VIRT_UNKNOWN; value++) {
+		int code = domstate_monitor_code(value);
 
-		assert_non_null(virt_state_name(run));
-		assert_int_equal(domstate_leave_alone(run),
-				 run != VIRT_RUNNING &&
+		assert_non_null(virt_state_name(value));
+		assert_int_equal(domstate_leave_alone(value),
+				 value != VIRT_RUNNING &&
 					 (code == OCF_SUCCESS || code == OCF_DEGRADED));
 	}
 }
@@ -135,10 +139,10 @@ static void test_job_types(void **state)
 
 static void test_disks(void **state)
 {
-#define OVER(lower) "<source file='/o'/><backingStore>" lower "</backingStore>"
+#define OVERLAY(lower) "<source file='/o'/><backingStore>" lower "</backingStore>"
 	static const struct {
 		const char *disk, *gate;
-		unsigned int off;
+		unsigned int unreplicated;
 		bool overlay;
 	} rows[] = {
 		{ "<source dev='/dev/mapper/ferry-a-1-0'/><backingStore/>", "a-1", 0, false },
@@ -146,14 +150,14 @@ static void test_disks(void **state)
 		{ "<source file='/cd.iso'/><readonly/>", "", 0, false },
 		{ "", "", 0, false },
 		{ "<source dev='/dev/mapper/ferry-root'/>", "", 1, false },
-		{ OVER("<source file='/base'/>"), "", 1, false },
-		{ OVER("<source dev='/dev/drbd0'/>"), "", 1, true },
-		{ OVER(OVER("<source dev='/dev/mapper/ferry-r0-0'/>")), "r0", 1, true },
+		{ OVERLAY("<source file='/base'/>"), "", 1, false },
+		{ OVERLAY("<source dev='/dev/drbd0'/>"), "", 1, true },
+		{ OVERLAY(OVERLAY("<source dev='/dev/mapper/ferry-r0-0'/>")), "r0", 1, true },
 	};
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(rows); i++) {
-		struct domstatus s;
+		struct domstatus status;
 		char xml[1024];
 
 		snprintf(xml, sizeof xml,
@@ -161,10 +165,10 @@ static void test_disks(void **state)
 			 "<uuid>0b1c2d3e-4f50-4617-8829-3a4b5c6d7e8f</uuid>"
 			 "<devices><disk>%s</disk></devices></domain></domstatus>",
 			 rows[i].disk);
-		assert_int_equal(domstatus_parse(xml, strlen(xml), &s, NULL), 0);
-		assert_string_equal(s.gate, rows[i].gate);
-		assert_int_equal(s.noff_drbd, rows[i].off);
-		assert_int_equal(s.off_drbd[0].overlay, rows[i].overlay);
+		assert_int_equal(domstatus_parse(xml, strlen(xml), &status, NULL), 0);
+		assert_string_equal(status.gate, rows[i].gate);
+		assert_int_equal(status.noff_drbd, rows[i].unreplicated);
+		assert_int_equal(status.off_drbd[0].overlay, rows[i].overlay);
 	}
 }
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The guest's XML as libvirt prints it: what is read, what a gated guest may not have, the mark put
- * in; and the status file that a healthy monitor reads. */
+/* Domain XML: parsing, requirements behind a gate, metadata editing, and status files. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -36,7 +35,7 @@ static void test_read(void **state)
 static void test_refusals(void **state)
 {
 	static const char *const cases[][3] = {
-		/* what is changed, into what, what the refusal must name: value and cure */
+		/* original, replacement, expected message */
 		{ "<uuid>a8282f87-25c0-42d0-8974-2ae778942970</uuid>", "", "no <uuid>" },
 		{ "<on_crash>destroy", "<on_crash>restart",
 		  "restart: libvirt would start it without Ferry; set destroy" },
@@ -72,23 +71,23 @@ static void test_refusals(void **state)
 		  "error_policy='stop' "
 		  "rerror_policy='stop'/><source dev='/dev/mapper/ferry-r0-0'/><target "
 		  "dev='vdb'/></disk>",
-		  "another disk's too" },
+		  "another disk has the same source" },
 	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-		struct ferry_error e = FERRY_ERROR_INIT;
+		struct ferry_error err = FERRY_ERROR_INIT;
 
-		with(cases[i][0], cases[i][1]);
-		if (check_gated(&e) == 0)
+		parse_modified(cases[i][0], cases[i][1]);
+		if (check_gated(&err) == 0)
 			fail_msg("accepted: %s", cases[i][1]);
-		assert_int_equal(e.code, OCF_ERR_INSTALLED);
-		if (!strstr(e.text, cases[i][2]) || !strstr(e.text, "vm1"))
-			fail_msg("'%s' does not say '%s'", e.text, cases[i][2]);
+		assert_int_equal(err.code, OCF_ERR_INSTALLED);
+		if (!strstr(err.text, cases[i][2]) || !strstr(err.text, "vm1"))
+			fail_msg("'%s' does not contain '%s'", err.text, cases[i][2]);
 	}
-	with("<memballoon model='none'/>", "<disk type='file' device='cdrom'><driver "
-					   "type='raw'/><target dev='sda'/>"
-					   "<readonly/></disk>");
+	parse_modified("<memballoon model='none'/>", "<disk type='file' device='cdrom'><driver "
+						     "type='raw'/><target dev='sda'/>"
+						     "<readonly/></disk>");
 	assert_int_equal(check_gated(NULL), 0);
 }
 
@@ -106,43 +105,43 @@ static void test_malformed(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-		struct ferry_error e = FERRY_ERROR_INIT;
-		struct domxml *d = &dom;
+		struct ferry_error err = FERRY_ERROR_INIT;
+		struct domxml *def = &dom;
 
-		if (domxml_new(texts[i], strlen(texts[i]), &d, &e) == 0)
+		if (domxml_new(texts[i], strlen(texts[i]), &def, &err) == 0)
 			fail_msg("accepted: %s", texts[i]);
-		assert_null(d);
-		assert_int_not_equal(e.code, 0);
+		assert_null(def);
+		assert_int_not_equal(err.code, 0);
 	}
 }
 
-static void test_mark_is_put_in(void **state)
+static void test_set_run_metadata(void **state)
 {
 	const struct run_meta held = { .state = RUN_META_HELD,
 				       .epoch = 31,
 				       .migration = "11111111111111111111111111111111",
 				       .source = "node1" };
 	const struct run_meta none = { .state = RUN_META_NONE };
-	char *once = NULL, *twice = NULL, *away = NULL;
+	char *once = NULL, *twice = NULL, *removed = NULL;
 
 	(void)state;
-	with("<metadata>", "<metadata><app:a xmlns:app='urn:app'>kept</app:a>");
+	parse_modified("<metadata>", "<metadata><app:a xmlns:app='urn:app'>kept</app:a>");
 	assert_int_equal(domxml_with_run_meta(recorded, strlen(recorded), &held, &once, NULL), 0);
 	assert_int_equal(domxml_parse(once, strlen(once), &dom, NULL), 0);
 	assert_int_equal(dom.meta.state, RUN_META_HELD);
 	assert_string_equal(dom.meta.migration, held.migration);
 	assert_int_equal(dom.ndisks, 1);
-	assert_null(strstr(once, "running")); /* the older mark is replaced */
+	assert_null(strstr(once, "running")); /* the old metadata is replaced */
 	assert_int_equal(domxml_with_run_meta(once, strlen(once), &held, &twice, NULL), 0);
 	assert_string_equal(once, twice);
-	assert_int_equal(domxml_with_run_meta(once, strlen(once), &none, &away, NULL), 0);
-	assert_null(strstr(away, "ferry:mark"));
+	assert_int_equal(domxml_with_run_meta(once, strlen(once), &none, &removed, NULL), 0);
+	assert_null(strstr(removed, "ferry:mark"));
 	free(once);
 	free(twice);
-	free(away);
+	free(removed);
 }
 
-static void test_foreign_metadata_stays(void **state)
+static void test_foreign_metadata_preserved(void **state)
 {
 	static const char xml[] = "<domain type='qemu'><name>a</name><metadata><x:y "
 				  "xmlns:x='urn:x'>kept</x:y></metadata></domain>";
@@ -170,30 +169,36 @@ static void test_origin(void **state)
 				       .epoch = 1,
 				       .migration = "11111111111111111111111111111111",
 				       .source = "node1" };
-	struct origin o, other;
-	char *with_it = NULL, *marked = NULL, *plain = NULL, longest[600];
+	struct origin origin, other;
+	char *with_origin = NULL, *with_meta = NULL, *plain = NULL, too_long[600];
 
 	(void)state;
-	assert_int_equal(origin_of("/etc/ferry/a \"<&>'.xml", "content", 7, &o), 0);
-	assert_int_equal(strlen(o.hash), 16);
+	assert_int_equal(origin_of("/etc/ferry/a \"<&>'.xml", "content", 7, &origin), 0);
+	assert_int_equal(strlen(origin.hash), 16);
 	assert_int_equal(origin_of("/etc/ferry/a \"<&>'.xml", "contents", 8, &other), 0);
-	assert_string_not_equal(o.hash, other.hash);
-	memset(longest, 'a', sizeof longest);
-	longest[0] = '/';
-	longest[sizeof longest - 1] = '\0';
-	assert_true(origin_of(longest, "", 0, &other) < 0);
-	/* It stays where the mark is changed, and an older one goes. */
-	assert_int_equal(domxml_with_origin(recorded, strlen(recorded), &o, &with_it, NULL), 0);
-	assert_int_equal(domxml_with_run_meta(with_it, strlen(with_it), &held, &marked, NULL), 0);
-	assert_int_equal(domxml_parse(marked, strlen(marked), &dom, NULL), 0);
-	assert_string_equal(dom.origin.path, o.path);
-	assert_string_equal(dom.origin.hash, o.hash);
+	assert_string_not_equal(origin.hash, other.hash);
+	memset(too_long, 'a', sizeof too_long);
+	too_long[0] = '/';
+	too_long[sizeof too_long - 1] = '\0';
+	assert_true(origin_of(too_long, "", 0, &other) < 0);
+	/* The origin survives a change of run metadata, and replaces an older origin. */
+	assert_int_equal(domxml_with_origin(recorded, strlen(recorded), &origin, &with_origin,
+					    NULL),
+			 0);
+	assert_int_equal(domxml_with_run_meta(with_origin, strlen(with_origin), &held, &with_meta,
+					      NULL),
+			 0);
+	assert_int_equal(domxml_parse(with_meta, strlen(with_meta), &dom, NULL), 0);
+	assert_string_equal(dom.origin.path, origin.path);
+	assert_string_equal(dom.origin.hash, origin.hash);
 	assert_int_equal(dom.meta.state, RUN_META_HELD);
-	free(with_it);
-	strcpy(o.path, "/b");
-	assert_int_equal(domxml_with_origin(marked, strlen(marked), &o, &with_it, NULL), 0);
-	assert_null(strstr(with_it, "/etc/ferry/a"));
-	assert_int_equal(domxml_plain(with_it, strlen(with_it), &plain, NULL), 0);
+	free(with_origin);
+	strcpy(origin.path, "/b");
+	assert_int_equal(domxml_with_origin(with_meta, strlen(with_meta), &origin, &with_origin,
+					    NULL),
+			 0);
+	assert_null(strstr(with_origin, "/etc/ferry/a"));
+	assert_int_equal(domxml_plain(with_origin, strlen(with_origin), &plain, NULL), 0);
 	assert_null(strstr(plain, "ferry:"));
 	assert_null(strstr(plain, "urn:"));
 	assert_int_equal(domxml_parse(plain, strlen(plain), &dom, NULL), 0);
@@ -204,11 +209,11 @@ static void test_origin(void **state)
 		char text[200];
 
 		snprintf(text, sizeof text, "<metadata>%s", bad[i]);
-		with("<metadata>", text);
+		parse_modified("<metadata>", text);
 		assert_string_equal(dom.origin.path, "");
 	}
-	free(with_it);
-	free(marked);
+	free(with_origin);
+	free(with_meta);
 	free(plain);
 }
 
@@ -221,8 +226,7 @@ static char *with_phase_cancelled(const char *xml)
 	return text;
 }
 
-/* The note of a freeze goes with the memory: into an image, along in a move; not into a guest that
- * begins without any. */
+/* The frozen flag stays with the guest's memory, so a reserved domain drops it. */
 static void test_frozen(void **state)
 {
 	static const char xml[] = "<domstatus state='running' reason='booted' pid='7'><domain "
@@ -240,14 +244,14 @@ static void test_frozen(void **state)
 	};
 	const struct run_meta held = run_meta_held(3, "11111111111111111111111111111111"),
 			      reserved = { .state = RUN_META_RESERVED };
-	struct domstatus s;
+	struct domstatus status;
 	char text[400], *out = NULL;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		snprintf(text, sizeof text, xml, cases[i].metadata);
-		assert_int_equal(domstatus_parse(text, strlen(text), &s, NULL), 0);
-		assert_true(s.frozen == cases[i].frozen);
+		assert_int_equal(domstatus_parse(text, strlen(text), &status, NULL), 0);
+		assert_true(status.frozen == cases[i].frozen);
 	}
 	snprintf(text, sizeof text,
 		 "<domain type='qemu'><name>a</name><metadata>%s</metadata></domain>",
@@ -265,39 +269,39 @@ static void test_frozen(void **state)
 
 static void test_status_files(void **state)
 {
-	struct domstatus s;
+	struct domstatus status;
 	size_t len;
 	char *cancelled, *xml = fixture_read("libvirt/status-9.0-running.xml", &len);
 
 	(void)state;
-	assert_int_equal(domstatus_parse(xml, len, &s, NULL), 0);
-	assert_string_equal(s.state_name, "running");
-	assert_string_equal(s.reason_name, "unpaused");
-	assert_string_equal(s.name, "vm1");
-	assert_string_equal(s.uuid, "a8282f87-25c0-42d0-8974-2ae778942970");
-	assert_int_equal(s.pid, 5080);
-	assert_int_equal(s.meta.state, RUN_META_RUNNING);
-	assert_true(domstatus_parse(xml, len / 2, &s, NULL) < 0); /* half written */
+	assert_int_equal(domstatus_parse(xml, len, &status, NULL), 0);
+	assert_string_equal(status.state_name, "running");
+	assert_string_equal(status.reason_name, "unpaused");
+	assert_string_equal(status.name, "vm1");
+	assert_string_equal(status.uuid, "a8282f87-25c0-42d0-8974-2ae778942970");
+	assert_int_equal(status.pid, 5080);
+	assert_int_equal(status.meta.state, RUN_META_RUNNING);
+	assert_true(domstatus_parse(xml, len / 2, &status, NULL) < 0); /* half written */
 	free(xml);
 	xml = fixture_read("libvirt/status-9.0-arriving.xml", &len);
-	assert_int_equal(domstatus_parse(xml, len, &s, NULL), 0);
-	assert_string_equal(s.state_name, "paused");
-	assert_string_equal(s.reason_name, "migration");
-	assert_int_equal(s.meta.state, RUN_META_HELD);
-	assert_string_equal(s.meta.source, "node1");
-	assert_false(s.migrated);
+	assert_int_equal(domstatus_parse(xml, len, &status, NULL), 0);
+	assert_string_equal(status.state_name, "paused");
+	assert_string_equal(status.reason_name, "migration");
+	assert_int_equal(status.meta.state, RUN_META_HELD);
+	assert_string_equal(status.meta.source, "node1");
+	assert_false(status.migrated);
 	free(xml);
 	xml = fixture_read("libvirt/status-9.0-leaving.xml", &len);
-	assert_int_equal(domstatus_parse(xml, len, &s, NULL), 0);
-	assert_true(s.migrated);
-	/* One that failed is told by another phase: the guest is resumed. */
+	assert_int_equal(domstatus_parse(xml, len, &status, NULL), 0);
+	assert_true(status.migrated);
+	/* A failed migration has a different phase, and the domain is resumed. */
 	cancelled = with_phase_cancelled(xml);
-	assert_int_equal(domstatus_parse(cancelled, strlen(cancelled), &s, NULL), 0);
-	assert_false(s.migrated);
+	assert_int_equal(domstatus_parse(cancelled, strlen(cancelled), &status, NULL), 0);
+	assert_false(status.migrated);
 	free(cancelled);
 	free(xml);
-	assert_true(domstatus_parse("<domstatus/>", 12, &s, NULL) < 0);
-	assert_true(domstatus_parse(recorded, strlen(recorded), &s, NULL) < 0);
+	assert_true(domstatus_parse("<domstatus/>", 12, &status, NULL) < 0);
+	assert_true(domstatus_parse(recorded, strlen(recorded), &status, NULL) < 0);
 }
 
 int main(void)
@@ -306,8 +310,8 @@ int main(void)
 		cmocka_unit_test(test_read),
 		cmocka_unit_test(test_refusals),
 		cmocka_unit_test(test_malformed),
-		cmocka_unit_test(test_mark_is_put_in),
-		cmocka_unit_test(test_foreign_metadata_stays),
+		cmocka_unit_test(test_set_run_metadata),
+		cmocka_unit_test(test_foreign_metadata_preserved),
 		cmocka_unit_test(test_origin),
 		cmocka_unit_test(test_frozen),
 		cmocka_unit_test(test_status_files),

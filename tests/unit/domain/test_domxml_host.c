@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What ties a guest to its host, element by element: refused with its cure; and what is only read:
- * let pass, and listed. */
+/* Migration blockers are rejected with a hint; read-only images are accepted and listed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,18 +21,18 @@
 static void test_refused(void **state)
 {
 	static const char *const cases[][3] = {
-		/* what is changed, into what, what the refusal must say */
+		/* original, replacement, expected message */
 		{ OS, "<nvram>/var/lib/v.fd</nvram>", "<nvram> is a file that UEFI writes to" },
 		{ OS, "<nvram type='file'><source file='/v.fd'/></nvram>",
 		  "use <loader stateless='yes'/>, or BIOS" },
 		{ OS, "<nvram/>", "<nvram>" },
 		{ OS, "<nvram template='/t.fd'/>", "<nvram>" },
 		{ OS, "<varstore path='/v.json'/>", "<varstore>" },
-		{ "<os>", "<os firmware='efi'>", "<os firmware='efi'>: libvirt adds a file" },
+		{ "<os>", "<os firmware='efi'>", "<os firmware='efi'>: libvirt adds a local file" },
 		{ "<os>", "<os firmware='efi'><loader secure='yes'/>", "<os firmware='efi'>" },
 		{ "<os>", "<os firmware='efi'><loader stateless='no'/>", "<os firmware='efi'>" },
 		{ OS, "<loader readonly='yes' type='pflash'>/O.fd</loader>",
-		  "<loader type='pflash'>: libvirt adds a file" },
+		  "<loader type='pflash'>: libvirt adds a local file" },
 		{ OS, "<loader type='pflash' stateless='yes'>/O.fd</loader>",
 		  "may write to; set readonly='yes'" },
 		{ OS, "<loader readonly='no' type='rom'>/O.fd</loader>",
@@ -41,21 +40,21 @@ static void test_refused(void **state)
 		{ DEV, "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>",
 		  "<tpm>: its state" },
 		{ DEV, "<tpm model='tpm-tis'><backend type='passthrough'/></tpm>",
-		  "does not follow the guest; remove it" },
+		  "is not migrated; remove it" },
 		{ DEV, "<hostdev mode='subsystem' type='pci'><source/></hostdev>",
-		  "<hostdev type='pci'> is a device of this host; remove it" },
+		  "<hostdev type='pci'> is a host device; remove it" },
 		{ DEV, "<hostdev mode='subsystem' type='usb'/>", "<hostdev type='usb'>" },
 		{ DEV, "<interface type='hostdev' managed='yes'/>",
-		  "<interface type='hostdev'> is a device of this host; use type='bridge'" },
+		  "<interface type='hostdev'> is a host device; use type='bridge'" },
 		{ DEV, "<interface type='vdpa'><source dev='/dev/vhost-vdpa-0'/></interface>",
 		  "<interface type='vdpa'>" },
 		{ DEV,
 		  "<filesystem type='mount'><source dir='/srv'/><target dir='s'/></filesystem>",
-		  "is a directory of this host; put its files" },
+		  "is a host directory; put its files" },
 		{ DEV, "<shmem name='s'/>", "<shmem name='s'>" },
 		{ DEV, "<pstore backend='acpi-erst'><path>/p</path></pstore>", "<pstore" },
 		{ DEV, "<memory model='nvdimm'><source><path>/n</path></source></memory>",
-		  "<memory model='nvdimm'> keeps its content in a file on this host" },
+		  "<memory model='nvdimm'> keeps its content in a local file" },
 		{ DEV, "<memory model='virtio-pmem'/>", "<memory model='virtio-pmem'>" },
 		{ DEV, "<memory model='sgx-epc'/>", "<memory model='sgx-epc'>" },
 		{ DEV, "<input type='evdev'><source dev='/dev/input/event1'/></input>",
@@ -63,9 +62,9 @@ static void test_refused(void **state)
 		{ DEV, "<input type='passthrough' bus='virtio'/>", "<input type='passthrough'>" },
 		{ DEV, "<smartcard mode='host'/>", "<smartcard mode='host'>" },
 		{ DEV, "<audio id='1' type='file' path='/a.wav'/>",
-		  "<audio type='file'> writes to a file" },
+		  "<audio type='file'> writes to a local file" },
 		{ DEV, "<serial type='file'><source path='/s'/></serial>",
-		  "<serial type='file'> writes to a file on this host; use type='pty' with <log" },
+		  "<serial type='file'> writes to a local file; use type='pty' with <log" },
 		{ DEV, "<parallel type='dev'><source path='/dev/parport0'/></parallel>",
 		  "<parallel type='dev'>" },
 		{ DEV, "<channel type='pipe'><source path='/p'/></channel>",
@@ -83,7 +82,7 @@ static void test_refused(void **state)
 		{ DEV,
 		  "<disk type='block' device='cdrom'><source dev='/dev/sr0'/><target "
 		  "dev='sda'/></disk>",
-		  "disk sda: <source> is /dev/sr0, a drive of this host" },
+		  "disk sda: <source> is /dev/sr0, a host drive" },
 		{ DEV,
 		  "<disk type='dir' device='floppy'><source dir='/d'/><target "
 		  "dev='fda'/><readonly/></disk>",
@@ -94,34 +93,35 @@ static void test_refused(void **state)
 		  "disk vdb: type is nvme" },
 		{ DEV,
 		  "<disk type='file' device='floppy'><source file='/f'/><target dev='fda'/></disk>",
-		  "disk fda: device is a floppy that can be written to; add <readonly/>" },
+		  "disk fda: device is a writable floppy; add <readonly/>" },
 		{ DEV,
 		  "<disk type='block' device='lun'><source dev='/dev/sdb'/><target "
 		  "dev='sda'/><readonly/></disk>",
 		  "disk sda: device is lun" },
 		{ "<backingStore/>", "<transient/>", "<transient/> is set; remove it" },
 		{ "<backingStore/>", "<mirror type='file' job='copy'/>",
-		  "end the block job first" },
-		{ "dev='vda' bus='virtio'", "dev='hda' bus='ide'", "<geometry> is not given" },
-		{ "dev='vda' bus='virtio'", "dev='hda'", "<geometry> is not given" },
+		  "finish or abort the block job first" },
+		{ "dev='vda' bus='virtio'", "dev='hda' bus='ide'", "<geometry> is not set" },
+		{ "dev='vda' bus='virtio'", "dev='hda'", "<geometry> is not set" },
 		{ "dev='vda' bus='virtio'", "dev='sda' bus='sata'",
 		  "use <target bus='virtio'/>, which needs none, or add <geometry" },
 		{ "<target dev='vda' bus='virtio'/>",
 		  "<target dev='hda' bus='ide'/><geometry cyls='130' heads='16'/>",
-		  "<geometry> is not given" },
+		  "<geometry> is not set" },
 	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-		struct ferry_error e = FERRY_ERROR_INIT;
+		struct ferry_error err = FERRY_ERROR_INIT;
 
-		with(cases[i][0], cases[i][1]);
-		if (check_gated(&e) == 0)
+		parse_modified(cases[i][0], cases[i][1]);
+		if (check_gated(&err) == 0)
 			fail_msg("accepted: %s", cases[i][1]);
-		assert_int_equal(e.code, OCF_ERR_INSTALLED);
-		if (!strstr(e.text, cases[i][2]) || !strstr(e.text, "domain vm1"))
-			fail_msg("%s: '%s' does not say '%s'", cases[i][1], e.text, cases[i][2]);
-		assert_true(strlen(e.text) < sizeof e.text - 1);
+		assert_int_equal(err.code, OCF_ERR_INSTALLED);
+		if (!strstr(err.text, cases[i][2]) || !strstr(err.text, "domain vm1"))
+			fail_msg("%s: '%s' does not contain '%s'", cases[i][1], err.text,
+				 cases[i][2]);
+		assert_true(strlen(err.text) < sizeof err.text - 1);
 	}
 }
 
@@ -164,47 +164,48 @@ static void test_accepted(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-		struct ferry_error e = FERRY_ERROR_INIT;
+		struct ferry_error err = FERRY_ERROR_INIT;
 
-		with(cases[i][0], cases[i][1]);
-		if (check_gated(&e) < 0)
-			fail_msg("refused: %s: %s", cases[i][1], e.text);
+		parse_modified(cases[i][0], cases[i][1]);
+		if (check_gated(&err) < 0)
+			fail_msg("refused: %s: %s", cases[i][1], err.text);
 	}
 }
 
 static void test_images(void **state)
 {
 	(void)state;
-	with(OS, "<loader readonly='yes' type='rom'>/bios</loader><kernel>/k</kernel><initrd> /i "
-		 "</initrd><dtb>/d</dtb>"
-		 "<acpi><table type='slic'>/s</table></acpi>");
+	parse_modified(OS, "<loader readonly='yes' "
+			   "type='rom'>/bios</loader><kernel>/k</kernel><initrd> /i "
+			   "</initrd><dtb>/d</dtb>"
+			   "<acpi><table type='slic'>/s</table></acpi>");
 	assert_int_equal(dom.host.nimages, 5);
 	assert_string_equal(dom.host.images[0].element, "loader");
 	assert_string_equal(dom.host.images[1].path, "/k");
 	assert_string_equal(dom.host.images[2].path, " /i "); /* as libvirt does */
 	assert_string_equal(dom.host.images[4].element, "table");
-	with(TOP, "<sysinfo type='fwcfg'><entry name='opt/a' file='/f'/><entry "
-		  "name='opt/b'>text</entry></sysinfo>");
+	parse_modified(TOP, "<sysinfo type='fwcfg'><entry name='opt/a' file='/f'/><entry "
+			    "name='opt/b'>text</entry></sysinfo>");
 	assert_int_equal(dom.host.nimages, 1);
 	assert_string_equal(dom.host.images[0].path, "/f");
-	with(DEV, "<disk type='file' device='cdrom'><source file='/a.iso' "
-		  "startupPolicy='optional'/><target dev='sda'/></disk>");
+	parse_modified(DEV, "<disk type='file' device='cdrom'><source file='/a.iso' "
+			    "startupPolicy='optional'/><target dev='sda'/></disk>");
 	assert_int_equal(dom.host.nimages, 0);
 	assert_true(dom.disks[1].optional && dom.disks[1].readonly);
 	assert_false(dom.disks[0].optional);
 }
 
-/* With aliases, ports, devices of the host and all that libvirt adds while it runs. */
+/* Live XML, with the aliases, ports and host devices that libvirt adds. */
 static void test_live(void **state)
 {
 	char *live = fixture_read("libvirt/live-9.0.xml", NULL);
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
 	(void)state;
-	assert_int_equal(domxml_parse(live, strlen(live), &dom, &e), 0);
+	assert_int_equal(domxml_parse(live, strlen(live), &dom, &err), 0);
 	assert_int_equal(dom.host.nblockers, 0);
-	if (check_gated(&e) < 0)
-		fail_msg("%s", e.text);
+	if (check_gated(&err) < 0)
+		fail_msg("%s", err.text);
 	free(live);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The URIs of the way to another node, for each transport. */
+/* Migration URIs and hints for each transport. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -31,36 +31,36 @@ static const struct {
 
 static void test_uris(void **state)
 {
-	struct endpoint w;
+	struct endpoint endpoint;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		struct ferry_error e = FERRY_ERROR_INIT;
+		struct ferry_error err = FERRY_ERROR_INIT;
 
 		if (endpoint_init(rows[i].hypervisor, rows[i].transport, "node2", rows[i].address,
-				  "a test", &w, &e) < 0)
-			fail_msg("row %zu: %s", i, e.text);
-		assert_string_equal(w.libvirt_uri, rows[i].libvirt_uri);
-		assert_string_equal(w.migrate_uri, rows[i].migrate_uri);
-		assert_string_equal(w.listen, rows[i].listen);
-		assert_string_equal(w.node, "node2");
-		assert_string_equal(w.address, rows[i].address);
+				  "a test", &endpoint, &err) < 0)
+			fail_msg("row %zu: %s", i, err.text);
+		assert_string_equal(endpoint.libvirt_uri, rows[i].libvirt_uri);
+		assert_string_equal(endpoint.migrate_uri, rows[i].migrate_uri);
+		assert_string_equal(endpoint.listen, rows[i].listen);
+		assert_string_equal(endpoint.node, "node2");
+		assert_string_equal(endpoint.address, rows[i].address);
 	}
 }
 
-/* CODE, and the text has WORD; the struct is as it was. */
-static void refused(const char *hypervisor, const char *transport, const char *address, int code,
-		    const char *word)
+/* Expect error CODE with MESSAGE in its text, and the result left unchanged. */
+static void assert_rejected(const char *hypervisor, const char *transport, const char *address,
+			    int code, const char *message)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct endpoint w = { .transport = ENDPOINT_TCP, .node = "as it was" };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct endpoint endpoint = { .transport = ENDPOINT_TCP, .node = "unchanged" };
 
 	assert_true(endpoint_init(hypervisor, transport, "node2", address,
-				  "attribute net of node node2", &w, &e) < 0);
-	assert_int_equal(e.code, code);
-	if (!strstr(e.text, word))
-		fail_msg("\"%s\" does not say \"%s\"", e.text, word);
-	assert_string_equal(w.node, "as it was");
+				  "attribute net of node node2", &endpoint, &err) < 0);
+	assert_int_equal(err.code, code);
+	if (!strstr(err.text, message))
+		fail_msg("\"%s\" does not contain \"%s\"", err.text, message);
+	assert_string_equal(endpoint.node, "unchanged");
 }
 
 static void test_refused(void **state)
@@ -84,44 +84,49 @@ static void test_refused(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof uris / sizeof *uris; i++)
-		refused(uris[i], "tls", "node2", OCF_ERR_CONFIGURED, "hypervisor='");
-	refused("qemu:///system", "udp", "node2", OCF_ERR_CONFIGURED, "migration_transport='udp'");
-	refused("qemu:///system", "", "node2", OCF_ERR_CONFIGURED, "migration_transport=''");
-	refused("qemu:///system", "tls", "10.0.0.1/24", OCF_ERR_GENERIC,
-		"'10.0.0.1/24' (attribute net of node node2)");
-	refused("qemu:///system", "tls", "", OCF_ERR_GENERIC, "''");
+		assert_rejected(uris[i], "tls", "node2", OCF_ERR_CONFIGURED, "hypervisor='");
+	assert_rejected("qemu:///system", "udp", "node2", OCF_ERR_CONFIGURED,
+			"migration_transport='udp'");
+	assert_rejected("qemu:///system", "", "node2", OCF_ERR_CONFIGURED,
+			"migration_transport=''");
+	assert_rejected("qemu:///system", "tls", "10.0.0.1/24", OCF_ERR_GENERIC,
+			"'10.0.0.1/24' (attribute net of node node2)");
+	assert_rejected("qemu:///system", "tls", "", OCF_ERR_GENERIC, "''");
 }
 
-/* Whoever reads the cure finds the name that was expected, the node and the file. */
-static void test_cures(void **state)
+/* Hints name the expected address, the node and the relevant file. */
+static void test_hints(void **state)
 {
 	static const char *const transports[] = { "tls", "ssh", "tcp" };
-	static const char *const words[] = { "servercert.pem",
-					     "ssh -o BatchMode=yes root@10.78.0.2", "16509" };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	static const char *const expected[] = { "servercert.pem",
+						"ssh -o BatchMode=yes root@10.78.0.2", "16509" };
+	struct ferry_error err = FERRY_ERROR_INIT;
 	char text[400];
-	struct endpoint w;
+	struct endpoint endpoint;
 
 	(void)state;
 	for (size_t i = 0; i < 3; i++) {
 		assert_int_equal(endpoint_init("qemu:///system", transports[i], "node2",
-					       "10.78.0.2", "a test", &w, &e),
+					       "10.78.0.2", "a test", &endpoint, &err),
 				 0);
-		endpoint_hint(&w, text, sizeof text);
-		assert_non_null(strstr(text, words[i]));
+		endpoint_hint(&endpoint, text, sizeof text);
+		assert_non_null(strstr(text, expected[i]));
 		assert_non_null(strstr(text, "10.78.0.2"));
 		assert_non_null(strstr(text, "node2"));
 		assert_true(strlen(text) < sizeof text - 1);
-		endpoint_migration_hint(&w, text, sizeof text);
+		endpoint_migration_hint(&endpoint, text, sizeof text);
 		assert_int_equal(text[0] == '\0', i == 1);
 	}
-	/* the longest names fit what holds them */
+	/* Names of maximum length are not truncated. */
 	memset(text, 'a', 127);
 	text[127] = '\0';
 	text[60] = text[120] = '.';
-	assert_int_equal(endpoint_init("qemu:///system", "ssh", text, text, "a test", &w, &e), 0);
-	assert_string_equal(w.address, text);
-	assert_string_equal(w.libvirt_uri + strlen(w.libvirt_uri) - strlen("/system?no_tty=1"),
+	assert_int_equal(endpoint_init("qemu:///system", "ssh", text, text, "a test", &endpoint,
+				       &err),
+			 0);
+	assert_string_equal(endpoint.address, text);
+	assert_string_equal(endpoint.libvirt_uri + strlen(endpoint.libvirt_uri) -
+				    strlen("/system?no_tty=1"),
 			    "/system?no_tty=1");
 }
 
@@ -130,8 +135,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_uris),
 		cmocka_unit_test(test_refused),
-		cmocka_unit_test(test_cures),
+		cmocka_unit_test(test_hints),
 	};
 
-	return cmocka_run_group_tests_name("way", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("endpoint", tests, NULL, NULL);
 }

@@ -40,13 +40,13 @@ static pid_t fake_qemu(const char *name, const char *uuid)
 	return pid;
 }
 
-static void end(pid_t pid)
+static void kill_and_reap(pid_t pid)
 {
 	kill(pid, SIGKILL);
 	waitpid(pid, NULL, 0);
 }
 
-static bool becomes_qemu(pid_t pid, const char *domain, const char *uuid)
+static bool wait_for_match(pid_t pid, const char *domain, const char *uuid)
 {
 	for (int i = 0; i < 500; i++) {
 		if (qemu_process_matches(pid, domain, uuid))
@@ -61,7 +61,7 @@ static void test_qemu(void **state)
 	pid_t pid = fake_qemu("guest=ferry-test-vm1,debug-threads=on", UUID);
 
 	(void)state;
-	assert_true(becomes_qemu(pid, "ferry-test-vm1", NULL));
+	assert_true(wait_for_match(pid, "ferry-test-vm1", NULL));
 	assert_true(qemu_process_matches(pid, NULL, UUID));
 	assert_true(qemu_process_matches(pid, NULL, "6E2FA1A2-0B5E-4C6A-9A53-2F8F0C2B7C11"));
 	assert_true(qemu_process_matches(pid, "renamed", UUID));
@@ -72,20 +72,20 @@ static void test_qemu(void **state)
 	assert_int_equal(virt_find_process("ferry-test-vm1", NULL), pid);
 	assert_int_equal(virt_find_process(NULL, UUID), pid);
 	assert_int_equal(virt_find_process("ferry-test-vm2", NULL), 0);
-	end(pid);
+	kill_and_reap(pid);
 	assert_false(qemu_process_matches(pid, "ferry-test-vm1", UUID));
 	assert_int_equal(virt_find_process("ferry-test-vm1", UUID), 0);
 }
 
-/* As "find / -name vm1" has it. */
+/* A command line like "find / -name vm1" must not match. */
 static void test_other_program(void **state)
 {
 	pid_t pid = fake_qemu("ferry-test-vm3", UUID);
 
 	(void)state;
-	assert_true(becomes_qemu(pid, NULL, UUID));
+	assert_true(wait_for_match(pid, NULL, UUID));
 	assert_false(qemu_process_matches(pid, "ferry-test-vm3", NULL));
-	end(pid);
+	kill_and_reap(pid);
 }
 
 static void test_select(void **state)

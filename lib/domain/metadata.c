@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The origin and the frozen flag in a domain's <metadata>. No I/O, and no XPath: every monitor runs
+ * this.
+ */
+#include "lib/domain/metadata.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <xxhash.h>
+
+#include "lib/util/xml.h"
+
+#define ORIGIN_MAX 4096 /* bytes of XML */
+
+int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin)
+{
+	struct origin origin;
+
+	if (strlen(path) >= sizeof origin.path)
+		return -ENAMETOOLONG;
+	strcpy(origin.path, path);
+	snprintf(origin.hash, sizeof origin.hash, "%016" PRIx64,
+		 (uint64_t)XXH3_64bits(content, len));
+	*ret_origin = origin;
+	return 0;
+}
+
+static bool parse_origin(const xmlNode *node, struct origin *origin)
+{
+	return xml_attr(node, "path", origin->path, sizeof origin->path, NULL) == 0 &&
+	       origin->path[0] == '/' &&
+	       xml_attr(node, "hash", origin->hash, sizeof origin->hash, NULL) == 0 &&
+	       strspn(origin->hash, "0123456789abcdef") == ORIGIN_HASH - 1;
+}
+
+bool origin_from_xml(const char *xml, struct origin *ret_origin)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+
+	return xml_read_doc(xml, strlen(xml), ORIGIN_MAX, "the origin", &doc, NULL) == 0 &&
+	       parse_origin(xmlDocGetRootElement(doc), ret_origin);
+}
+
+static bool in_namespace(const xmlNode *node, const char *uri)
+{
+	return node->type == XML_ELEMENT_NODE && node->ns &&
+	       strcmp((const char *)node->ns->href, uri) == 0;
+}
+
+bool frozen_in_domain(const xmlNode *domain)
+{
+	for (const xmlNode *md = xml_child(domain, "metadata"); md; md = xml_next(md, "metadata"))
+		for (const xmlNode *node = md->children; node; node = node->next)
+			if (in_namespace(node, FROZEN_URI))
+				return true;
+	return false;
+}
+
+void origin_from_domain(const xmlNode *domain, struct origin *ret_origin)
+{
+	struct origin origin;
+
+	memset(ret_origin, 0, sizeof *ret_origin);
+	for (const xmlNode *md = xml_child(domain, "metadata"); md; md = xml_next(md, "metadata"))
+		for (const xmlNode *node = md->children; node; node = node->next)
+			if (in_namespace(node, ORIGIN_URI) && parse_origin(node, &origin))
+				*ret_origin = origin;
+}
+
+xmlNode *origin_to_node(const struct origin *origin)
+{
+	xmlNode *node = xmlNewNode(NULL, (const xmlChar *)"file");
+
+	if (node && xmlNewProp(node, (const xmlChar *)"path", (const xmlChar *)origin->path) &&
+	    xmlNewProp(node, (const xmlChar *)"hash", (const xmlChar *)origin->hash))
+		return node;
+	xmlFreeNode(node);
+	return NULL;
+}
+
+char *origin_to_xml(const struct origin *origin)
+{
+	xml_autodoc xmlDoc *doc = xmlNewDoc(NULL);
+	xmlNode *node = doc ? origin_to_node(origin) : NULL;
+	char *xml = NULL;
+
+	if (!node)
+		return NULL;
+	xmlDocSetRootElement(doc, node);
+	return xml_print(doc, &xml, NULL) == 0 ? xml : NULL;
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Ferry's elements in a domain's <metadata>, other than the run metadata. Both are preserved by
+ * migration and in save images.
+ *
+ * The origin is the path and hash of the XML file that the domain was started from. With it, a node
+ * that lacks the file can still identify the domain, and others can detect that theirs differs:
+ *
+ *   <ferry-origin:file xmlns:ferry-origin="urn:ferry:origin:1" path="..." hash="16 hex digits"/>
+ *
+ * The frozen flag is set before the guest's file systems are frozen for a save, and cleared after
+ * the thaw, so whichever node resumes the domain knows that it must thaw them. It is a separate
+ * element so that thawing never rewrites the run metadata:
+ *
+ *   <ferry-frozen:files xmlns:ferry-frozen="urn:ferry:frozen:1"/>
+ */
+#pragma once
+
+#include <libxml/tree.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/util/error.h"
+
+#define ORIGIN_URI "urn:ferry:origin:1"
+#define ORIGIN_KEY "ferry-origin"
+#define ORIGIN_HASH 17
+
+#define FROZEN_URI "urn:ferry:frozen:1"
+#define FROZEN_KEY "ferry-frozen"
+#define FROZEN_XML "<files/>" /* for virDomainSetMetadata() */
+
+struct origin {
+	char path[512]; /* "" if not started from a file */
+	char hash[ORIGIN_HASH]; /* XXH3 of the file's bytes */
+};
+
+/* The origin for the file PATH with this content. -ENAMETOOLONG. */
+int origin_of(const char *path, const void *content, size_t len, struct origin *ret_origin);
+
+/* The origin in the <metadata> of a <domain>; path "" if there is none, or no valid one. */
+void origin_from_domain(const xmlNode *domain, struct origin *ret_origin);
+
+/* Returns a new element without namespace, owned by the caller; NULL if out of memory. */
+xmlNode *origin_to_node(const struct origin *origin);
+
+/* Parse the result of virDomainGetMetadata(). Returns false if it is invalid. */
+bool origin_from_xml(const char *xml, struct origin *ret_origin);
+
+/* Format for virDomainSetMetadata(). The caller frees the result; NULL if out of memory. */
+char *origin_to_xml(const struct origin *origin);
+
+/* Whether a <domain> has the frozen flag. */
+bool frozen_in_domain(const xmlNode *domain);
