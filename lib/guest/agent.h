@@ -4,7 +4,7 @@
  * timeout, and none decides whether a guest runs or an action succeeds.
  *
  * A guest whose file systems stay frozen is unusable. So a flag in its metadata
- * (lib/domain/frozen.h) is set before the freeze, saved with the memory, and cleared after the
+ * (lib/domain/metadata.h) is set before the freeze, saved with the memory, and cleared after the
  * thaw. A running guest with that flag is thawed after a resume, before a shutdown, and by every
  * monitor.
  */

@@ -16,6 +16,7 @@
 
 /* How long after a resume QEMU may take to report the agent as connected. */
 #define CONNECT_MS 3000
+
 /* A faster error means that no agent is connected; libvirt waits longer for a hung one. */
 #define IMMEDIATE_ERROR_MS 1000
 

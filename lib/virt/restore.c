@@ -69,7 +69,7 @@ int virt_restore_begin(struct virt_conn *conn, struct ferry_deadline deadline,
 /* Put a new FIFO at the path, for the next open. */
 static int replace_fifo(struct virt_restore *restore)
 {
-	char tmfds[sizeof restore->fifo.path];
+	char tmp[sizeof restore->fifo.path];
 	int r = fifo_create_sibling(&restore->fifo, tmp, NULL);
 
 	if (r == 0 && rename(tmp, restore->fifo.path) < 0) {

@@ -62,7 +62,7 @@ echo '<domain' >"$tmp/broken.xml"
 says 0 out '' validate --config "$tmp/good.xml" --gate r0 --json
 says 0 out '' validate --config "$tmp/none.xml" --gate r0 --json
 says 0 out '' validate --config "$tmp/tied.xml" --json
-says 5 err "${reason}config='$tmp/tied.xml': domain vm1: <hostdev type='pci'> is a device of this host; remove it" validate --config "$tmp/tied.xml" --gate r0
+says 5 err "${reason}config='$tmp/tied.xml': domain vm1: <hostdev type='pci'> is a host device; remove it" validate --config "$tmp/tied.xml" --gate r0
 says 5 err "${reason}config='$tmp/good.xml'.*/dev/mapper/ferry-r0-0.*outside the gate" validate --config "$tmp/good.xml" --gate r1
 says 5 err "${reason}config='$tmp/broken.xml'.*not well-formed" validate --config "$tmp/broken.xml" --gate r0
 xml many "<tpm/><hostdev type='usb'/><disk><driver type='qcow2'/><source file='/b'/><target dev='vdb'/></disk>"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A boot sector that powers off when the ACPI power button has been pressed PRESSES times. The ports
+/* A boot sector that powers off when the ACPI power button was pressed PRESSES times. The ports
  * are the PM1 registers (ACPI specification, 4.8.3), where SeaBIOS puts them. */
 	.code16
 	mov	$0x602, %dx	/* enable: PWRBTN_EN */

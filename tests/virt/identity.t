@@ -1,24 +1,28 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Which QEMU is the resource's guest.
+# How the agent identifies the domain and QEMU process of its resource.
 
 # shellcheck source=tests/virt/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
 
 xml=$tmp/vm1.xml
-# fresh [virsh]: vm1 runs from an unedited file, started by the agent or by virsh
-fresh() {
+# start_fresh [virsh]: vm1 runs from an unedited file, started by the agent or by virsh
+start_fresh() {
 	virsh destroy vm1 >/dev/null 2>&1
 	rm -rf /run/ferry/guest /var/lib/ferry/config
 	domain_xml vm1 >"$xml"
-	if [ $# = 0 ]; then agent start config="$xml"; else virsh create "$xml" >"$tmp/said"; fi ||
-		give_up "vm1 starts" "$(cat "$tmp/said")"
+	if [ $# = 0 ]; then
+		agent start config="$xml"
+	else
+		virsh create "$xml" >"$tmp/output"
+	fi ||
+		bail_out "vm1 starts" "$(cat "$tmp/output")"
 }
-rename() { sed -i 's,<name>vm1<,<name>web<,' "$xml"; }
+rename_domain() { sed -i 's,<name>vm1<,<name>web<,' "$xml"; }
 new_uuid() { sed -i 's,<uuid>0,<uuid>1,' "$xml"; }
-# stops WHAT PARAMETER...
-stops() {
+# expect_stopped WHAT PARAMETER...
+expect_stopped() {
 	title=$1
 	shift
 	returns "$title: stop" 0 stop stop_mode=destroy "$@"
@@ -39,56 +43,57 @@ returns "impostors: stop" 0 stop config="$xml"
 check "impostors: they are left alone" kill -KILL "$session" "$other"
 wait "$session" "$other" 2>/dev/null
 
-fresh
+start_fresh
 check "QEMU is unprivileged" [ "$(stat -c %u "/proc/$(qemu_pid vm1)/")" != 0 ]
 returns "monitor" 0 monitor config="$xml"
 (export LD_DEBUG=files && agent monitor config="$xml")
-check "it does not load libvirt" not grep libvirt.so "$tmp/said"
+check "it does not load libvirt" not grep libvirt.so "$tmp/output"
 
 instance=vm2
-for forgotten in 's,<name>vm1,<name>vm2,' 's,<uuid>0,<uuid>1,' 's,>16<,>32<,'; do
-	sed "$forgotten" "$xml" >"$tmp/vm2.xml"
-	returns "a copy with only $forgotten: probe" 7 probe config="$tmp/vm2.xml"
+for change in 's,<name>vm1,<name>vm2,' 's,<uuid>0,<uuid>1,' 's,>16<,>32<,'; do
+	sed "$change" "$xml" >"$tmp/vm2.xml"
+	returns "a copy with only $change: probe" 7 probe config="$tmp/vm2.xml"
 	returns "start" 5 start config="$tmp/vm2.xml"
 	returns "stop" 0 stop config="$tmp/vm2.xml" stop_mode=destroy
 	check "the original is left alone" qemu_pid vm1
 done
 instance=vm1
 
-qemu_pid vm1 >/dev/null || fresh
+qemu_pid vm1 >/dev/null || start_fresh
 for bad in gate=r/0 hypervisor=qemu:/system hypervisor=xen:///system config=vm1.xml domain=a/b; do
 	returns "$bad: monitor" 190 monitor config="$xml" "$bad"
 done
 returns "another domain: monitor" 0 monitor config="$xml" domain=web
 returns "another file: monitor" 0 monitor config=/nonexistent.xml
-stops "all parameters wrong" config=vm1.xml gate=r/0 hypervisor=qemu:/system
+expect_stopped "all parameters wrong" config=vm1.xml gate=r/0 hypervisor=qemu:/system
 
-fresh
-rename
+start_fresh
+rename_domain
 new_uuid
 returns "new name and UUID: monitor" 0 monitor config="$xml"
-returns "also by hand" 0 monitor config="$xml" OCF_RESOURCE_INSTANCE=
+returns "manual monitor" 0 monitor config="$xml" OCF_RESOURCE_INSTANCE=
 returns "start" 0 start config="$xml"
-check "has not created a second guest" not qemu_pid web
-returns "no checkpoint that cannot be restored" 1 stop config="$xml" stop_mode=checkpoint on_full=fail
-said "it says why" "was changed in $xml"
-stops "by hand, with a bad gate" config="$xml" gate=r/0 OCF_RESOURCE_INSTANCE=
+check "no second domain was created" not qemu_pid web
+returns "an unrestorable checkpoint is refused" 1 stop config="$xml" \
+	stop_mode=checkpoint on_full=fail
+expect_output "the reason is reported" "was changed in $xml"
+expect_stopped "manually, with a bad gate" config="$xml" gate=r/0 OCF_RESOURCE_INSTANCE=
 returns "the next start" 0 start config="$xml"
 check "uses the new name" virsh destroy web
 
-fresh
+start_fresh
 rm "$xml"
 mkfifo "$xml"
 returns "reading the file hangs: monitor" 0 monitor config="$xml" CRM_meta_timeout=5000
-stops "reading the file hangs" config="$xml" CRM_meta_timeout=6000
+expect_stopped "reading the file hangs" config="$xml" CRM_meta_timeout=6000
 rm "$xml"
 
-fresh virsh
+start_fresh virsh
 domain_xml vm1 "<disk type='file'><source file='/vm2.img'/><target dev='vda'/></disk>" |
 	sed 's,<name>vm1,<name>vm2,' >"$tmp/vm2.xml"
 returns "a copy of an unmanaged guest's XML, with another disk: probe" 7 probe \
 	config="$tmp/vm2.xml" OCF_RESOURCE_INSTANCE=vm2
-rename
+rename_domain
 returns "started by virsh, then renamed: probe" 0 probe config="$xml"
 new_uuid
 returns "then a new UUID: monitor" 0 monitor config="$xml"
@@ -99,14 +104,14 @@ libvirtd_kill
 rm /run/libvirt/qemu/vm1.*
 libvirtd_start
 returns "then libvirt loses track of it: monitor" 1 monitor config="$xml"
-stops "lost" config="$xml"
+expect_stopped "unknown to libvirt" config="$xml"
 
 ids=+4711:+$(stat -c %g /var/lib/libvirt/qemu)
 label="<seclabel type='static' model='dac' relabel='yes'><label>$ids</label></seclabel>"
 domain_xml vm1 | sed "s,</domain>,$label&," >"$xml"
-returns "a guest with a user of its own: start" 0 start config="$xml"
+returns "dedicated QEMU user: start" 0 start config="$xml"
 returns "monitor" 0 monitor config="$xml"
-stops "its own user" config="$xml"
+expect_stopped "dedicated QEMU user" config="$xml"
 
 name="File Server, Jörg's (2)"
 domain_xml "$name" >"$xml"
@@ -119,7 +124,7 @@ returns "stop by name" 0 stop domain="$name" stop_mode=destroy
 check "QEMU is gone" not pgrep -f 'guest=.*,'
 
 domain_xml .hidden >"$xml"
-returns "a name that cannot be used: validate" 5 validate-all config="$xml"
+returns "invalid name: validate" 5 validate-all config="$xml"
 returns "start" 5 start config="$xml"
 returns "stop" 0 stop config="$xml"
 

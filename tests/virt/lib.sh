@@ -7,23 +7,24 @@
 #	. "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
 # The test is then run again in private namespaces, as host "node1", on a copy-on-write root
 # (tests/own_root.sh). It may change any file outside the source and build trees and signal any
-# process that it sees: all is gone when it ends. QEMU runs as the distribution's unprivileged user.
-# Where this is not possible, the whole test is one skip.
+# process that it sees: nothing persists. QEMU runs as the distribution's unprivileged user.
+# Where this is not possible, the test is skipped.
 
 # shellcheck source=tests/tap.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/tap.sh"
 export PATH="$PATH:/usr/sbin:/sbin" LIBVIRT_DEFAULT_URI=qemu:///system
 
-# give_up WHAT WHY: a failure after which no other result would mean anything
-give_up() {
+# bail_out WHAT REASON: fail and end the test
+bail_out() {
 	fail "$1" "$2"
 	tap_end
 }
 
 if [ -z "${FERRY_VIRT_INSIDE:-}" ]; then
 	what="ocf:ferry:vm with a real libvirtd"
-	[ -x "$builddir/ferry-vm" ] || give_up "$what" "no ferry-vm in $builddir"
-	set -- unshare --mount --propagation private --net --ipc --uts --pid --fork --kill-child=KILL
+	[ -x "$builddir/ferry-vm" ] || bail_out "$what" "no ferry-vm in $builddir"
+	set -- unshare --mount --propagation private --net --ipc --uts \
+		--pid --fork --kill-child=KILL
 	if [ "$(id -u)" != 0 ] || ! "$@" true 2>/dev/null; then
 		skip "$what" "needs root and the right to create namespaces"
 		tap_end
@@ -44,14 +45,14 @@ libvirtd_start() {
 	libvirtd </dev/null >>/var/log/libvirtd.log 2>&1 &
 	libvirtd=$!
 	until_true 120 virsh version >/dev/null 2>&1 ||
-		give_up "libvirtd starts" "$(cat /var/log/libvirtd.log)"
+		bail_out "libvirtd starts" "$(cat /var/log/libvirtd.log)"
 }
 libvirtd_kill() {
 	kill -KILL "$libvirtd"
 	wait "$libvirtd" 2>/dev/null
 }
 
-# domain_xml NAME [DEVICES]: prints a small domain without a system; its UUID follows from NAME
+# domain_xml NAME [DEVICES]: prints a small domain without an OS; its UUID is derived from NAME
 domain_xml() {
 	cat <<EOF
 <domain type='qemu'>
@@ -70,12 +71,12 @@ EOF
 }
 domain_uuid() { echo "0b1c2d3e-4f50-4617-8829-$(printf %s "$1" | md5sum | cut -c1-12)"; }
 
-# qemu_pid NAME: prints the pid of the domain's QEMU, without asking libvirtd; fails if there is none
+# qemu_pid NAME: prints the pid of the domain's QEMU, bypassing libvirtd; fails if there is none
 qemu_pid() { pgrep -f "^[^ ]*qemu-system[^ ]* -name guest=$1,"; }
 
 # agent ACTION [PARAMETER=VALUE]...: runs the agent as Pacemaker would, for the resource $instance,
-# and returns its exit code; its output is in $tmp/said. "probe" is a monitor with interval 0.
-# Names that begin with OCF_ or FERRY_ are exported as they are, the others after OCF_RESKEY_.
+# and returns its exit code; its output is in $tmp/output. "probe" is a monitor with interval 0.
+# Names that begin with OCF_ or FERRY_ are exported as they are, others with prefix OCF_RESKEY_.
 instance=vm1
 agent() (
 	action=$1
@@ -92,36 +93,40 @@ agent() (
 		*) export "OCF_RESKEY_$setting" ;;
 		esac
 	done
-	exec sh /run/agent-vm "$action" >"$tmp/said" 2>&1
+	exec sh /run/agent-vm "$action" >"$tmp/output" 2>&1
 )
 
-# returns WHAT CODE ACTION [PARAMETER=VALUE]...: one result: the agent exits with CODE
+# returns WHAT CODE ACTION [PARAMETER=VALUE]...: asserts that the agent exits with CODE
 returns() {
 	what=$1 expected=$2
 	shift 2
 	agent "$@"
 	rc=$?
 	[ $rc != "$expected" ] || { pass "$what"; return; }
-	fail "$what" "$*: exit code $rc, expected $expected; $(cat "$tmp/said")"
+	fail "$what" "$*: exit code $rc, expected $expected; $(cat "$tmp/output")"
 }
 
-# said WHAT TEXT...: one result: the output of the last action contains each TEXT
-said() {
+# expect_output WHAT TEXT...: asserts that the output of the last action contains each TEXT
+expect_output() {
 	what=$1
 	shift
 	for text; do
-		grep -qF -- "$text" "$tmp/said" && continue
-		fail "$what" "no '$text' in: $(cat "$tmp/said")"
+		grep -qF -- "$text" "$tmp/output" && continue
+		fail "$what" "no '$text' in: $(cat "$tmp/output")"
 		return
 	done
 	pass "$what"
 }
 
-# check WHAT COMMAND...: one result: COMMAND succeeds
+# check WHAT COMMAND...: asserts that COMMAND succeeds
 check() {
 	what=$1
 	shift
-	if "$@" >"$tmp/check" 2>&1; then pass "$what"; else fail "$what" "$*: $(cat "$tmp/check")"; fi
+	if "$@" >"$tmp/check" 2>&1; then
+		pass "$what"
+	else
+		fail "$what" "$*: $(cat "$tmp/check")"
+	fi
 }
 not() { ! "$@"; }
 
@@ -138,7 +143,7 @@ hostname node1
 ip link set lo up
 echo '127.0.0.1 localhost node1' >/etc/hosts
 
-# Nothing of the host's own guests. And libvirt probes each QEMU that it finds, which takes seconds.
+# Hide the host's domains, and unused emulators: libvirt takes seconds to probe each one.
 rm -rf /etc/libvirt/qemu /etc/libvirt/nwfilter /etc/libvirt/storage /etc/libvirt/hooks \
 	/var/lib/libvirt/qemu/save /var/log/libvirt /var/lib/ferry
 find /usr/bin -name 'qemu-system-*' ! -name qemu-system-x86_64 -delete
@@ -175,4 +180,4 @@ chown hacluster: /var/lib/pacemaker/cib/cib.xml
 } </dev/null >/var/log/cluster.log 2>&1 &
 libvirtd_start
 until_true 120 cibadmin --query --xpath '//node_state[@join="member"]' >/dev/null 2>&1 ||
-	give_up "the cluster starts" "$(cat /var/log/cluster.log)"
+	bail_out "the cluster starts" "$(cat /var/log/cluster.log)"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# What administrators do to a guest does not get it recovered, and a stop succeeds in any state.
+# Administrative operations on a domain do not trigger recovery, and stop succeeds in any state.
 # shellcheck disable=SC2317 # functions are called by until_true and check
 
 # shellcheck source=tests/virt/lib.sh
@@ -12,46 +12,47 @@ xml=$tmp/vm1.xml
 hmp() { virsh qemu-monitor-command vm1 --hmp "$1"; }
 booted() { hmp 'i/h 0x602' | grep -q '= 0x0100'; }
 state_is() { virsh domstate --reason vm1 | grep -qF "$1"; }
-reaches() { check "the guest is $1" until_true 30 state_is "$1"; }
-# fresh [PRESSES]: vm1 runs, and powers off after so many shutdown requests
-fresh() {
+expect_state() { check "the guest is $1" until_true 30 state_is "$1"; }
+# start_fresh [PRESSES]: vm1 runs, and powers off after PRESSES shutdown requests
+start_fresh() {
 	virsh destroy vm1 >/dev/null 2>&1
-	x86_64-linux-gnu-as --32 --defsym PRESSES="${1:-1}" -o "$tmp/o" "$srcdir/tests/virt/button.S"
+	x86_64-linux-gnu-as --32 --defsym PRESSES="${1:-1}" -o "$tmp/o" \
+		"$srcdir/tests/virt/button.S"
 	x86_64-linux-gnu-objcopy -O binary -j .text "$tmp/o" "$tmp/disk"
 	truncate -s 1M "$tmp/disk"
 	domain_xml vm1 "<disk type='file'><source file='$tmp/disk'/><target dev='vda'/></disk>
 		<panic model='isa'/>" | sed 's,<devices>,<on_crash>preserve</on_crash>&,' >"$xml"
 	agent start config="$xml" && until_true 60 booted && return
-	give_up "vm1 boots" "$(cat "$tmp/said")"
+	bail_out "vm1 boots" "$(cat "$tmp/output")"
 }
-# monitors WHAT CODE
-monitors() {
+# expect_monitor WHAT CODE
+expect_monitor() {
 	returns "$1: monitor" "$2" monitor config="$xml"
 	returns "$1: monitor at level 10" "$2" monitor config="$xml" OCF_CHECK_LEVEL=10
 }
 powered_off() {
-	! grep -E 'signal|destroyed' "$tmp/said" && until_true 30 not virsh domid vm1 &&
+	! grep -E 'signal|destroyed' "$tmp/output" && until_true 30 not virsh domid vm1 &&
 		tail -n 1 /var/log/libvirt/qemu/vm1.log | grep reason=shutdown
 }
-# shuts_down WHAT PARAMETER...
-shuts_down() {
+# expect_shutdown WHAT PARAMETER...
+expect_shutdown() {
 	title=$1
 	shift
 	returns "$title: stop" 0 stop config="$xml" "$@"
 	check "$title: the guest has powered off by itself" powered_off
 }
-keeps() {
-	returns "$1: with on_full=fail the memory is not given up" 1 stop config="$xml" \
+expect_memory_kept() {
+	returns "$1: with on_full=fail the memory is not discarded" 1 stop config="$xml" \
 		stop_mode=checkpoint on_full=fail CRM_meta_timeout=3000
 }
-# dump: begins one that lasts until dump_end
+# dump: starts a core dump that blocks until dump_end
 dump() {
 	rm -f "$tmp/core"
 	mkfifo "$tmp/core"
 	exec 3<>"$tmp/core"
 	virsh dump vm1 "$tmp/core" --memory-only >/dev/null 2>&1 3<&- &
 	dumping=$!
-	reaches "paused (dumping)"
+	expect_state "paused (dumping)"
 }
 dump_end() {
 	cat <&3 >/dev/null &
@@ -59,65 +60,67 @@ dump_end() {
 	kill $!
 }
 
-fresh
+start_fresh
 dump
-monitors "dump" 0
+expect_monitor "dump" 0
 returns "dump: start" 0 start config="$xml"
 returns "dump: migrate_to" 1 migrate_to config="$xml" CRM_meta_migrate_target=node2 \
 	CRM_meta_timeout=4000
-said "it names the job" "busy with a dump job"
-keeps "dump"
+expect_output "it names the job" "busy with a dump job"
+expect_memory_kept "dump"
 : >/var/lib/ferry/trace/ferry-vm.jsonl
 agent stop config="$xml" &
-stopping=$!
+stop_pid=$!
 check "dump: a stop waits" until_true 30 grep -q job-awaited /var/lib/ferry/trace/ferry-vm.jsonl
 dump_end
-check "and succeeds" wait $stopping
+check "and succeeds" wait $stop_pid
 check "the guest has powered off by itself" powered_off
 
-fresh
+start_fresh
 virsh -q suspend vm1 >/dev/null
-monitors "suspend" 190
+expect_monitor "suspend" 190
 libvirtd_kill
-monitors "suspend, libvirtd is dead" 190
-keeps "libvirtd is dead"
+expect_monitor "suspend, libvirtd is dead" 190
+expect_memory_kept "libvirtd is dead"
 libvirtd_start
 virsh -q resume vm1 >/dev/null
 hmp stop >/dev/null
-reaches "paused (unknown)"
-monitors "paused behind libvirt's back" 190
-said "QEMU was asked" "paused by its user"
+expect_state "paused (unknown)"
+expect_monitor "paused behind libvirt's back" 190
+expect_output "QEMU was queried" "paused by its user"
 virsh -q resume vm1 >/dev/null
 kill -STOP "$libvirtd"
 returns "libvirtd hangs: monitor at level 10" 190 monitor config="$xml" OCF_CHECK_LEVEL=10 \
 	CRM_meta_timeout=3000
 kill -CONT "$libvirtd"
 check "a block copy begins" virsh blockcopy vm1 vda "$tmp/copy" --wait
-monitors "block copy" 0
+expect_monitor "block copy" 0
 virsh -q blockjob vm1 vda --abort >/dev/null
-echo "<domainbackup mode='pull'><server name='localhost' port='10809'/></domainbackup>" >"$tmp/backup"
+echo "<domainbackup mode='pull'><server name='localhost' port='10809'/></domainbackup>" \
+	>"$tmp/backup"
 check "a backup begins" virsh backup-begin vm1 "$tmp/backup"
-monitors "backup" 0
+expect_monitor "backup" 0
 returns "backup: checkpoint" 0 stop config="$xml" stop_mode=checkpoint on_full=fail
 
-fresh
+start_fresh
 hmp 'o/h 0x604 0x2400' >/dev/null	# ACPI S3
-reaches pmsuspended
-monitors "pmsuspend" 0
+expect_state pmsuspended
+expect_monitor "pmsuspend" 0
 returns "pmsuspend: start" 0 start config="$xml"
-shuts_down "pmsuspend"
+expect_shutdown "pmsuspend"
 
-fresh 2
+start_fresh 2
 check "an external snapshot" virsh snapshot-create-as vm1 --disk-only --no-metadata \
 	--diskspec "vda,file=$tmp/overlay"
-monitors "overlay, without DRBD" 0
-shuts_down "first request ignored, wrong socket" "hypervisor=qemu:///system?socket=/nonexistent"
-said "the stop names the overlay" "only in $tmp/overlay"
+expect_monitor "overlay, without DRBD" 0
+expect_shutdown "first request ignored, wrong socket" \
+	"hypervisor=qemu:///system?socket=/nonexistent"
+expect_output "the stop names the overlay" "only in $tmp/overlay"
 
-fresh
+start_fresh
 hmp 'o/b 0x505 1' >/dev/null	# pvpanic
-reaches crashed
-monitors "panic" 1
+expect_state crashed
+expect_monitor "panic" 1
 returns "panic: stop" 0 stop config="$xml"
 
 qemu-img create -q -f qcow2 "$tmp/disk" 1M
@@ -129,17 +132,19 @@ agent start config="$xml"
 	echo $? >"$tmp/done"
 } >/dev/null &
 silent "an internal snapshot is made and reverted to: no monitor fails" "$(
-	until [ -s "$tmp/done" ]; do agent monitor config="$xml"; echo $?; done | grep -vxE '0|190')"
+	until [ -s "$tmp/done" ]; do agent monitor config="$xml"; echo $?; done |
+		grep -vxE '0|190')"
 check "and virsh has succeeded" grep -x 0 "$tmp/done"
 kill -KILL "$(qemu_pid vm1)"
 until_true 30 not virsh domid vm1 >/dev/null 2>&1
-monitors "QEMU was killed" 7
+expect_monitor "QEMU was killed" 7
 
 # stop_all WHAT COMMAND: three guests, then COMMAND, then a stop in each mode, all at the same time
 stop_all() {
 	for instance in shutdown checkpoint destroy; do
 		domain_xml $instance >"$tmp/$instance.xml"
-		agent start config="$tmp/$instance.xml" || give_up "$1: start" "$(cat "$tmp/said")"
+		agent start config="$tmp/$instance.xml" ||
+			bail_out "$1: start" "$(cat "$tmp/output")"
 	done
 	$2
 	stops=

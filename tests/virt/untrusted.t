@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Whoever can write to a checkpoint store cannot choose what libvirt starts. Pruning keeps what it
-# cannot read.
+# Write access to a checkpoint store gives no control over what libvirt starts. Pruning keeps what
+# it cannot read.
 # shellcheck disable=SC2317 # functions are called by check()
 
 # shellcheck source=tests/virt/lib.sh
@@ -25,7 +25,7 @@ new_authkey() { head -c 256 /dev/urandom | install -m 400 /dev/stdin $authkey; }
 resumed() { virsh dumpxml vm1 | grep -q '<rng' && [ "$(virsh -q domstate vm1)" = running ]; }
 genuine() { rm -f $store/* /tmp/owned && cp "$tmp"/genuine/* $store; }
 
-# The attacker's emulator. Its path is as long as QEMU's, so the image's header stays right.
+# The attacker's emulator. Its path is as long as QEMU's, so the image's header stays valid.
 evil=/tmp/bin/qemu-system-x86_64
 mkdir -m 755 /tmp/bin
 printf '#!/bin/sh\nid >/tmp/owned\nexit 1\n' | install -m 755 /dev/stdin $evil
@@ -33,10 +33,10 @@ evil_image() { LC_ALL=C sed "s,/usr/bin/qemu-system-x86_64,$evil," "$tmp"/genuin
 forge() { evil_image | "$builddir/tests/virt/forge" $store vm1 "$@"; }
 only_forged() { genuine && forge "$@" && find $store -type f ! -name 'vm1.ffffffff*' -delete; }
 
-# refused WHAT REASON
-refused() {
+# expect_rejected WHAT REASON
+expect_rejected() {
 	vm "$1: start fails" 1 start
-	said "$1: with the reason" "$2"
+	expect_output "$1: with the reason" "$2"
 	check "$1: the attacker's program has not run" not cat /tmp/owned
 	check "$1: checkpoint verify fails" not verify
 }
@@ -46,26 +46,26 @@ vm "start" 0 start
 echo "<rng model='virtio'><backend model='builtin'/></rng>" >"$tmp/rng.xml"
 check "hot-plug a device" virsh attach-device vm1 "$tmp/rng.xml"
 vm "stop saves a checkpoint" 0 stop
-check "which verifies" verify
+check "the checkpoint verifies" verify
 cp -a $store "$tmp/genuine"
 
 only_forged
-refused "unsigned" "has no signature"
+expect_rejected "unsigned" "has no signature"
 only_forged guessed
-refused "signed with another key" "has a bad signature"
+expect_rejected "signed with another key" "has a bad signature"
 genuine
 evil_image >"$(echo $store/*.ram)"
-refused "other data for the genuine manifest" "chunk 0"
+expect_rejected "other data for the genuine manifest" "chunk 0"
 
 genuine
 chmod 644 $authkey
 vm "validation reports an authkey that others can read" 5 validate-all OCF_CHECK_LEVEL=10
-said "by its name" $authkey
+expect_output "the message names the file" $authkey
 vm "the guest does not boot over a checkpoint that cannot be verified" 5 start on_stale=boot
 chmod 400 $authkey
 
 mkdir -p /etc/ferry && mv $authkey "$tmp/authkey" && new_authkey
-refused "authkey replaced" "another $authkey"
+expect_rejected "authkey replaced" "another $authkey"
 mv "$tmp/authkey" /etc/ferry/authkey.old
 check "the previous authkey can be kept for it" verify
 
@@ -87,13 +87,13 @@ check "creates the key in the CIB" cibadmin -Q -A "//template[@id='ferry-checkpo
 vm "stop in a cluster without an authkey" 0 stop
 check "pruning keeps a checkpoint of a newer format" ls $newer.json $newer.ram
 check "and an unreadable one" ls $unreadable.json $unreadable.ram
-said "and warns" "is not pruned"
+expect_output "and warns" "is not pruned"
 check "but removes an older one" not ls $store/vm1.ffffffff*
 rm -r $newer.* $unreadable.* "$tmp/genuine"
 cp -a $store "$tmp/genuine"
 
 only_forged guessed
-refused "without an authkey" "has a bad signature"
+expect_rejected "without an authkey" "has a bad signature"
 genuine
 new_authkey
 vm "start with the key in the CIB, after an authkey was added" 0 start

@@ -12,36 +12,42 @@ uuid=$(domain_uuid vm1)
 edit() { domain_xml vm1 | LC_ALL=C sed "$1" >"$xml"; }
 device() { echo "s|</devices>|$1&|"; }
 validate() { agent validate-all OCF_CHECK_LEVEL=10 "$@"; }
-exits() { code=$1; shift; "$@"; [ $? = "$code" ] || echo "$*: not $code: $(cat "$tmp/said")"; }
+expect_exit() {
+	code=$1
+	shift
+	"$@"
+	[ $? = "$code" ] || echo "$*: expected exit code $code: $(cat "$tmp/output")"
+}
 host_state() { ip -o link | cut -d: -f1,2; find /run /var/lib/libvirt -type s -printf '%i %p\n'; }
 
 # accepted WHAT [SED]: it is valid, starts, and is recognized
 accepted() {
 	[ $# = 1 ] || edit "$2"
-	rm -rf /var/lib/ferry/config	# or the copy of an earlier file would do
+	rm -rf /var/lib/ferry/config	# prevent fallback to a cached copy
 	silent "accepted: $1" "$(
-		exits 0 validate config="$xml"
-		exits 0 agent start config="$xml"
+		expect_exit 0 validate config="$xml"
+		expect_exit 0 agent start config="$xml"
 		[ "$(virsh -q domuuid vm1)" = "$uuid" ] || echo "libvirt reads another UUID"
-		exits 0 agent monitor config="$xml"
+		expect_exit 0 agent monitor config="$xml"
 		before=$(host_state)
-		exits 0 validate config="$xml" stop_mode=checkpoint
+		expect_exit 0 validate config="$xml" stop_mode=checkpoint
 		[ "$(host_state)" = "$before" ] || echo "validation has changed the host"
-		exits 0 agent stop config="$xml" stop_mode=destroy)"
+		expect_exit 0 agent stop config="$xml" stop_mode=destroy)"
 }
-# refused WORDS SED: libvirt does not start it, and validation says why, as a fault of this node
+# refused PATTERN SED: libvirt does not start it, and validation reports it as a fault of this node
 refused() {
 	edit "$2"
 	silent "refused: $1" "$(
-		exits 5 validate config="$xml"
-		grep -q "^ocf-exit-reason:.*$1" "$tmp/said" || cat "$tmp/said"
+		expect_exit 5 validate config="$xml"
+		grep -q "^ocf-exit-reason:.*$1" "$tmp/output" || cat "$tmp/output"
 		if virsh create --paused "$xml" >/dev/null 2>&1; then virsh destroy vm1; fi)"
 }
 
 [ -e /dev/net/tun ] || { mkdir -p /dev/net && mknod /dev/net/tun c 10 200; }
 ip link add br0 type bridge
 for network in default down; do
-	echo "<network><name>$network</name><forward mode='bridge'/><bridge name='br0'/></network>" |
+	echo "<network><name>$network</name><forward mode='bridge'/>
+		<bridge name='br0'/></network>" |
 		virsh -q net-define /dev/stdin
 done
 virsh -q net-start default
@@ -59,7 +65,8 @@ accepted "Latin-1, CDATA, references, comments, units, no machine type" \
 	"1s/^/<?xml version='1.0' encoding='ISO-8859-1'?>/; s/ arch=.*'pc'//; s/'MiB'>16/'kb'>17000/
 	s|vm1</name>|<![CDATA[v]]>\&#109;<!-- one -->1</name><title>\xe4</title>|"
 accepted "a disk with defaults, behind a symbolic link, in a second <devices>" \
-	"$(device "</devices><devices><disk><source file='/srv/images/link'/><target dev='vda'/></disk>")"
+	"$(device "</devices><devices>\
+<disk><source file='/srv/images/link'/><target dev='vda'/></disk>")"
 accepted "a pool's volume, an empty drive, a missing optional image" "$(device "\
 <disk type='volume'><source pool='images' volume='vm1.img'/><target dev='vda'/></disk>\
 <disk device='cdrom'><source dev='/ignored'/><target dev='hda'/></disk>\
@@ -88,7 +95,7 @@ refused "'sieve'" "$(device "<interface type='bridge'><source bridge='br0'/>\
 refused /no/disk "$(device "<disk><source file='/no/disk'/><target dev='vda'/></disk>")"
 refused no.img "$(device "<disk type='volume'><source pool='images' volume='no.img'/>\
 <target dev='vda'/></disk>")"
-refused "does not fit" "$(device "<disk type='block'><source dev='/srv/images/link'/>\
+refused "does not match" "$(device "<disk type='block'><source dev='/srv/images/link'/>\
 <target dev='vda'/></disk>")"
 refused 192.0.2.1 "$(device "<graphics type='vnc' listen='192.0.2.1'/>")"
 refused /no/dir "$(device "<serial type='pty'><log file='/no/dir/log'/></serial>")"
@@ -98,7 +105,7 @@ edit "s/>vm1</>other</"
 virsh -q define "$xml"
 refused "already has 'other'" ""
 virsh -q autostart other
-silent "autostart is a fault of this node" "$(exits 5 validate domain=other)"
+silent "autostart is a fault of this node" "$(expect_exit 5 validate domain=other)"
 virsh -q undefine other
 
 # A name in this node's file must neither keep the guest off other nodes nor get this one fenced.
@@ -106,30 +113,34 @@ for name in other:domain=vm1 a/b:domain=; do
 	edit "s|>vm1<|>${name%:*}<|"
 	set -- config="$xml" "${name#*:}"
 	silent "a wrong <name> is a local fault: $name" "$(
-		exits 5 validate "$@"
-		exits 5 agent start "$@"
-		exits 0 agent stop "$@")"
+		expect_exit 5 validate "$@"
+		expect_exit 5 agent start "$@"
+		expect_exit 0 agent stop "$@")"
 done
 
-# What Ferry takes for libvirt's defaults behind a gate is what QEMU is told.
+# The libvirt defaults that Ferry assumes for gated disks match QEMU's command line.
 edit "$(device "<disk type='block'><driver cache='none' error_policy='stop'/>\
 <source dev='/dev/mapper/ferry-r0-0'/><target dev='vda'/></disk>")"
 returns "a gated disk needs neither a format nor rerror_policy" 0 validate-all config="$xml" gate=r0
-virsh domxml-to-native qemu-argv "$xml" >"$tmp/said" 2>&1
-said "because libvirt applies error_policy to reads" '"rerror":"stop"'
+virsh domxml-to-native qemu-argv "$xml" >"$tmp/output" 2>&1
+expect_output "because libvirt applies error_policy to reads" '"rerror":"stop"'
 validate config="$xml" gate=r0
-check "a gate need not exist yet" not grep 'ferry-r0-0\|libvirt' "$tmp/said"
+check "a gate need not exist yet" not grep 'ferry-r0-0\|libvirt' "$tmp/output"
 
 edit "s/'pc'/'pc-q35-99'/; $(device "<interface type='bridge'><source bridge='br9'/></interface>")"
 silent "with a bad parameter among the findings, the code is 6" "$(
-	exits 6 validate config="$xml" stop_mode=later migration_retries=x checkpoint_store="$xml/dir")"
-said "all findings are reported at once" 'error: stop_mode="later"' 'error: migration_retries="x"' \
+	expect_exit 6 validate config="$xml" stop_mode=later migration_retries=x \
+		checkpoint_store="$xml/dir")"
+expect_output "all findings are reported at once" \
+	'error: stop_mode="later"' 'error: migration_retries="x"' \
 	"Not a directory" pc-q35-99 br9 "ocf-exit-reason:1 of 5 problems: migration_retries"
 echo '<domain' >"$xml"
-silent "the copy that Ferry kept does not make a broken file valid" "$(exits 5 validate config="$xml")"
+silent "the cached copy does not make a broken file valid" "$(
+	expect_exit 5 validate config="$xml")"
 
 # Pacemaker calls stop with outdated parameters after a migration (tests/lab/t/parameters.t).
-edit "$(device "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>")"
+edit "$(device "<channel type='unix'>\
+<target type='virtio' name='org.qemu.guest_agent.0'/></channel>")"
 set -- config="$xml" stop_mode=checkpoint checkpoint_store=/srv/new
 agent start "$@"
 returns "migrate_from finds the guest" 0 migrate_from "$@"
@@ -137,7 +148,7 @@ returns "a stop with outdated parameters" 0 stop config=/old.xml stop_mode=destr
 check "uses those of migrate_from" ls /srv/new/*.json
 agent stop "$@"
 returns "the guest is restored" 0 start "$@"
-said "its missing agent is reported" "agent is not connected"
+expect_output "its missing agent is reported" "agent is not connected"
 check "but not by libvirtd" not grep "agent is not responding" /var/log/libvirtd.log
 agent migrate_from "$@"
 agent reload-agent config="$xml" stop_mode=destroy

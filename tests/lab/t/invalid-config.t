@@ -41,7 +41,7 @@ done <<ROWS
 5 vm:config=$TRY/cut.xml,gate=r1 config='$TRY/cut.xml': .*not well-formed
 5 vm:config=$TRY/text.xml,gate=r1 config='$TRY/text.xml': .*not well-formed
 5 vm:config=$TRY/empty.xml,gate=r1 config='$TRY/empty.xml': .*not well-formed
-5 vm:config=$TRY/network.xml,gate=r1 config='$TRY/network.xml': .*begins with <network>, not <domain>
+5 vm:config=$TRY/network.xml,gate=r1 config='$TRY/network.xml': .*root element is <network>, not <domain>
 5 vm:config=$TRY/noname.xml,gate=r1 config='$TRY/noname.xml': .*has no <name>
 5 vm:config=$TRY/outside.xml,gate=r1 config='$TRY/outside.xml': .*"/dev/drbd1", outside the gate; use .*/dev/mapper/ferry-r1-VOLUME
 5 vm:config=$TRY/others.xml,gate=r1 config='$TRY/others.xml': .*"/dev/mapper/ferry-r0-0", outside the gate

@@ -37,7 +37,7 @@ to=$(peer_of "$at")
 # --- left alone
 by_hand none 40000
 ok "none: the move fails, and tells the facts and the cures" matches "$(cat "$answer")" \
-	'changes at [0-9.]+ MiB/s and goes at [0-9.]+ MiB/s, and after [0-9]+ s [0-9.]+ MiB of .* had to be sent again; .*pause would pause it.*(the guest runs on here|the move is undone)'
+	'dirty rate [0-9.]+ MiB/s, transfer rate [0-9.]+ MiB/s; after [0-9]+ s [0-9.]+ MiB of .* were dirty; .*pause would pause the domain.*(the guest runs on here|the move is undone)'
 ok "none: with code 1" matches "$(cat "$answer")" '^code 1$'
 ok "none: it was not paused" no traced "$since" "$at ferry-vm migrate-to precopy-paused"
 went_on "none: it runs on" r1

@@ -29,7 +29,7 @@ attribute --delete
 refuses "no attribute" "migration_address_attribute='ferry-migration', but node $to has no such attribute.*crm node attribute $to set" \
 	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --update "10.78.0.2/24"
-refuses "an attribute that is no address" "'10.78.0.2/24' \(attribute ferry-migration of node $to\) is not the name or address" \
+refuses "an attribute that is no address" "'10.78.0.2/24' \(attribute ferry-migration of node $to\) is not a valid host address" \
 	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --delete
 
@@ -39,7 +39,7 @@ pki_sign old "DNS:$at" -1
 pki_sign stranger "DNS:$to" 30 stranger-ca
 # with_certificate NAME [CA]: libvirtd on the target shows this one
 with_certificate() { pki_install "$to" libvirt "$@" && on "$to" 'virt-admin server-update-tls libvirtd' >/dev/null; }
-named="qemu\+tls://$to/system.*verify.*/etc/pki/libvirt/servercert.pem must name '$to' and be valid now.*cacert.pem must be the CA"
+named="qemu\+tls://$to/system.*verify.*/etc/pki/libvirt/servercert.pem must name '$to' and be valid now.*cacert.pem on each node must be the issuer"
 ok "the target's certificate is of another name" with_certificate elsewhere
 refuses "another name" "$named" --migration-transport tls
 ok "the target's certificate is of another CA" with_certificate stranger stranger-ca
