@@ -133,7 +133,7 @@ silent "with a bad parameter among the findings, the code is 6" "$(
 		checkpoint_store="$xml/dir")"
 expect_output "all findings are reported at once" \
 	'error: stop_mode="later"' 'error: migration_retries="x"' \
-	"Not a directory" pc-q35-99 br9 "ocf-exit-reason:1 of 5 problems: migration_retries"
+	"Not a directory" pc-q35-99 br9 "ocf-exit-reason:1 of 5 problems: stop_mode"
 echo '<domain' >"$xml"
 silent "the cached copy does not make a broken file valid" "$(
 	expect_exit 5 validate config="$xml")"
