@@ -12,8 +12,8 @@ helper_of() { if [ "$1" = receiver ]; then echo ferryd; else echo "ferry-$1"; fi
 install_agents() (
 	mkdir -p "$1" || exit
 	for name in $AGENTS; do
-		sed "s|@helper@|$2/$(helper_of "$name")|" "${srcdir:?}/agents/agent.in" >"$1/$name" &&
-			chmod 755 "$1/$name" || exit
+		sed "s|@helper@|$2/$(helper_of "$name")|" "${srcdir:?}/agents/agent.in" \
+			>"$1/$name" && chmod 755 "$1/$name" || exit
 	done
 )
 

@@ -25,7 +25,8 @@ done
 says 6 err "${reason}start requires --drbd-resource" start --drbd-resource=
 says 6 err "${reason}--drbd-resource \"../r0\": a name has" start --drbd-resource ../r0
 says 6 err "${reason}--level \"99\": expected an integer" validate --drbd-resource r0 --level 99
-says 6 err "${reason}--timeout \"soon\": expected an integer" monitor --drbd-resource r0 --timeout soon
+says 6 err "${reason}--timeout \"soon\": expected an integer" \
+	monitor --drbd-resource r0 --timeout soon
 says 2 err "${reason}.*confirm with --yes" owner-init --drbd-resource r0
 says 0 out '^$|^' validate --drbd-resource r0 --level 0 --json
 
@@ -33,18 +34,22 @@ if [ -e /sys/module/drbd ] || [ ! -e /sys/module ]; then
 	skip "without the module everything is down" "the DRBD module is loaded here"
 else
 	says 7 out '^ferry-cli-test: down$' monitor --drbd-resource ferry-cli-test
-	says 7 out '^\{"resource":"ferry-cli-test","up":false,"code":7\}$' monitor --drbd-resource ferry-cli-test --json
+	says 7 out '^\{"resource":"ferry-cli-test","up":false,"code":7\}$' \
+		monitor --drbd-resource ferry-cli-test --json
 	says 7 err "$reason.*is not up on this node" promote --drbd-resource ferry-cli-test
 fi
 if command -v drbdadm >/dev/null; then
-	says 5 err "$reason.*ferry-cli-test.*/etc/drbd.d" validate --drbd-resource ferry-cli-test --level 10
+	says 5 err "$reason.*ferry-cli-test.*/etc/drbd.d" \
+		validate --drbd-resource ferry-cli-test --level 10
 else
 	says 5 err "$reason.*install drbd-utils" validate --drbd-resource ferry-cli-test --level 10
 fi
 as_nobody
 for verb in start stop promote demote monitor notify owner-show owner-init; do
-	says 4 err "${reason}ferry-drbd $verb: must be run as root" $verb --drbd-resource ferry-cli-test
+	says 4 err "${reason}ferry-drbd $verb: must be run as root" \
+		$verb --drbd-resource ferry-cli-test
 done
-says 4 err "${reason}ferry-drbd validate: must be run as root" validate --drbd-resource ferry-cli-test --level 10
+says 4 err "${reason}ferry-drbd validate: must be run as root" \
+	validate --drbd-resource ferry-cli-test --level 10
 says 0 out '^$|^' validate --drbd-resource ferry-cli-test --json
 tap_end

@@ -12,7 +12,8 @@ fails() {
 	shift 2
 	env -i "$@" >"$tmp/out" 2>&1
 	code=$?
-	if [ $code -ge 1 ] && [ $code -le 2 ] && grep -qE -- "$pattern|must be run as root" "$tmp/out"; then
+	if [ $code -ge 1 ] && [ $code -le 2 ] && grep -qE -- "$pattern|must be run as root" \
+		"$tmp/out"; then
 		pass "$what"
 	else
 		fail "$what" "exit code $code: $(cat "$tmp/out")"
@@ -25,7 +26,8 @@ fails "an option of DRBD's handler" dc-timeout "$fence" fence-peer --dc-timeout 
 fails "a timeout out of range" timeout "$fence" fence-peer --timeout 30
 fails "no resource" DRBD_RESOURCE "$fence" fence-peer
 fails "an invalid resource" r/0 "$fence" fence-peer --drbd-resource r/0
-fails "an invalid node-id" DRBD_PEER_NODE_ID DRBD_RESOURCE=r0 DRBD_PEER_NODE_ID=x "$fence" fence-peer
+fails "an invalid node-id" DRBD_PEER_NODE_ID DRBD_RESOURCE=r0 DRBD_PEER_NODE_ID=x "$fence" \
+	fence-peer
 fails "outdate-peer needs confirmation" --yes "$fence" outdate-peer --drbd-resource r0
 silent "no monitor loads Pacemaker's libraries" \
 	"$(cd "$builddir" && ldd ./ferry-drbd ./ferry-gate ./ferry-vm ./ferryd | grep libcrmcommon)"

@@ -23,20 +23,32 @@ says 6 err "${reason}migrate-to requires --target" migrate-to --domain vm1
 says 6 err "${reason}--domain \"../vm1\": a name has" monitor --domain ../vm1
 says 6 err "${reason}--gate \"r/0\": a name has" start --domain vm1 --gate r/0
 says 6 err "${reason}--config \"vm1.xml\": expected an absolute path" start --config vm1.xml
-says 6 err "${reason}--migration-transport \"pigeon\": expected one of: tls ssh tcp" validate --domain vm1 --migration-transport pigeon
-says 6 err "${reason}--migration-convergence \"post-copy\": expected one of" validate --domain vm1 --migration-convergence post-copy
-says 6 err "${reason}--migration-convergence \"post-copy\": expected one of" migrate-to --domain vm1 --gate r0 --target node2 --migration-convergence post-copy
+says 6 err "${reason}--migration-transport \"pigeon\": expected one of: tls ssh tcp" \
+	validate --domain vm1 --migration-transport pigeon
+says 6 err "${reason}--migration-convergence \"post-copy\": expected one of" \
+	validate --domain vm1 --migration-convergence post-copy
+says 6 err "${reason}--migration-convergence \"post-copy\": expected one of" \
+	migrate-to --domain vm1 --gate r0 --target node2 --migration-convergence post-copy
 says 6 err "${reason}--stop-mode \"later\": expected one of" validate --domain vm1 --stop-mode later
 # An invalid setting must not fail a stop.
-says 0 err "^warning: --stop-mode \"later\": expected one of.*using shutdown" stop --domain ferry-cli-test --stop-mode later
-says 0 err "^warning: --migration-address-attribute \"a b\": a name has" stop --domain ferry-cli-test --migration-address-attribute "a b"
-says 6 err "${reason}--migration-address-attribute \"a b\": a name has" checkpoint save --domain ferry-cli-test --migration-address-attribute "a b"
-says 6 err "${reason}--migration-downtime \"-5\": expected an integer" validate --domain vm1 --migration-downtime=-5
-says 6 err "${reason}--migration-address-attribute \"a b\": a name has" start --domain vm1 --migration-address-attribute "a b"
-says 6 err "${reason}--migration-parallel \"256\": expected an integer from 0 to 255" validate --domain vm1 --migration-parallel 256
-says 6 err "${reason}--migration-parallel \"2\": ssh tunnels the migration through one connection" validate --domain vm1 --migration-parallel 2 --migration-transport ssh
-says 0 err "^warning: --migration-parallel \"2\": ssh tunnels" reload --domain vm1 --migration-parallel 2 --migration-transport ssh
-says 6 err "${reason}--migration-retries \"-1\": expected an integer from 0" migrate-to --domain vm1 --target node2 --migration-retries=-1
+says 0 err "^warning: --stop-mode \"later\": expected one of.*using shutdown" \
+	stop --domain ferry-cli-test --stop-mode later
+says 0 err "^warning: --migration-address-attribute \"a b\": a name has" \
+	stop --domain ferry-cli-test --migration-address-attribute "a b"
+says 6 err "${reason}--migration-address-attribute \"a b\": a name has" \
+	checkpoint save --domain ferry-cli-test --migration-address-attribute "a b"
+says 6 err "${reason}--migration-downtime \"-5\": expected an integer" \
+	validate --domain vm1 --migration-downtime=-5
+says 6 err "${reason}--migration-address-attribute \"a b\": a name has" \
+	start --domain vm1 --migration-address-attribute "a b"
+says 6 err "${reason}--migration-parallel \"256\": expected an integer from 0 to 255" \
+	validate --domain vm1 --migration-parallel 256
+says 6 err "${reason}--migration-parallel \"2\": ssh tunnels the migration through one connection" \
+	validate --domain vm1 --migration-parallel 2 --migration-transport ssh
+says 0 err "^warning: --migration-parallel \"2\": ssh tunnels" \
+	reload --domain vm1 --migration-parallel 2 --migration-transport ssh
+says 6 err "${reason}--migration-retries \"-1\": expected an integer from 0" \
+	migrate-to --domain vm1 --target node2 --migration-retries=-1
 says 2 err "${reason}.*confirm with --yes" discard --domain vm1
 
 # Checkpoint verbs, as one word or two
@@ -46,13 +58,18 @@ says 3 err "${reason}ferry-vm: unknown verb \"checkpoint\"" checkpoint
 says 2 err "${reason}unexpected \"now\" after the verb" checkpoint list now
 says 2 err "${reason}.*confirm with --yes" checkpoint discard --domain vm1
 says 6 err "${reason}checkpoint-show requires --domain NAME" checkpoint show
-says 6 err "${reason}--id \"latest\": expected 32 hexadecimal digits" checkpoint show --domain vm1 --id latest
-says 6 err "${reason}--checkpoint-store \"srv\": use the absolute path of a directory, or volume:RESOURCE/NUMBER" checkpoint list --checkpoint-store srv
+says 6 err "${reason}--id \"latest\": expected 32 hexadecimal digits" \
+	checkpoint show --domain vm1 --id latest
+says 6 err \
+	"${reason}--checkpoint-store \"srv\": use the absolute path of a directory, \
+or volume:RESOURCE/NUMBER" \
+	checkpoint list --checkpoint-store srv
 says 1 err "${reason}.*vm1" checkpoint verify --domain vm1
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --json
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --gate r0 --json
 says 0 out '' validate --domain vm1 --stop-mode checkpoint --checkpoint-store volume:r0/1 --json
-says 6 err "${reason}checkpoint_store='volume:r1/1': .*name a volume of 'r0'" validate --domain vm1 --gate r0 --checkpoint-store volume:r1/1
+says 6 err "${reason}checkpoint_store='volume:r1/1': .*name a volume of 'r0'" \
+	validate --domain vm1 --gate r0 --checkpoint-store volume:r1/1
 
 # The domain XML is validated if this node has it; a missing file is not an invalid parameter.
 xml() { sed "s|</devices>|$2</devices>|" "$srcdir/doc/examples/vm1.xml" >"$tmp/$1.xml"; }
@@ -62,13 +79,22 @@ echo '<domain' >"$tmp/broken.xml"
 says 0 out '' validate --config "$tmp/good.xml" --gate r0 --json
 says 0 out '' validate --config "$tmp/none.xml" --gate r0 --json
 says 0 out '' validate --config "$tmp/tied.xml" --json
-says 5 err "${reason}config='$tmp/tied.xml': domain vm1: <hostdev type='pci'> is a host device; remove it" validate --config "$tmp/tied.xml" --gate r0
-says 5 err "${reason}config='$tmp/good.xml'.*/dev/mapper/ferry-r0-0.*outside the gate" validate --config "$tmp/good.xml" --gate r1
-says 5 err "${reason}config='$tmp/broken.xml'.*not well-formed" validate --config "$tmp/broken.xml" --gate r0
-xml many "<tpm/><hostdev type='usb'/><disk><driver type='qcow2'/><source file='/b'/><target dev='vdb'/></disk>"
+says 5 err \
+	"${reason}config='$tmp/tied.xml': domain vm1: <hostdev type='pci'> is a host device; \
+remove it" \
+	validate --config "$tmp/tied.xml" --gate r0
+says 5 err "${reason}config='$tmp/good.xml'.*/dev/mapper/ferry-r0-0.*outside the gate" \
+	validate --config "$tmp/good.xml" --gate r1
+says 5 err "${reason}config='$tmp/broken.xml'.*not well-formed" \
+	validate --config "$tmp/broken.xml" --gate r0
+xml many \
+	"<tpm/><hostdev type='usb'/><disk><driver type='qcow2'/>\
+<source file='/b'/><target dev='vdb'/></disk>"
 says 5 err "${reason}1 of 6 problems: .*<tpm>" validate --config "$tmp/many.xml" --gate r0
-says 6 err "^error: .*disk vdb: <driver cache=>" validate --config "$tmp/many.xml" --gate r0 --migration-retries x
-says 5 err "${reason}.*that volume is the guest's disk" validate --config "$tmp/good.xml" --gate r0 --checkpoint-store volume:r0/0
+says 6 err "^error: .*disk vdb: <driver cache=>" \
+	validate --config "$tmp/many.xml" --gate r0 --migration-retries x
+says 5 err "${reason}.*that volume is the guest's disk" \
+	validate --config "$tmp/good.xml" --gate r0 --checkpoint-store volume:r0/0
 says 5 err "${reason}domain='vm2' but" validate --config "$tmp/good.xml" --domain vm2
 
 # /proc shows that the domain is inactive, with or without libvirt.
@@ -80,14 +106,18 @@ one_json validate --domain ferry-cli-test --json
 mkfifo "$tmp/fifo"
 cp /bin/sh "$tmp/qemu-system-fake"
 # shellcheck disable=SC2016 # the inner shell expands it
-"$tmp/qemu-system-fake" -c 'read -r _ <"$0"' "$tmp/fifo" -name guest=ferry-cli-fake -uuid a8282f87-25c0-42d0-8974-2ae778942970 >/dev/null 2>&1 &
+"$tmp/qemu-system-fake" -c 'read -r _ <"$0"' "$tmp/fifo" -name guest=ferry-cli-fake -uuid \
+	a8282f87-25c0-42d0-8974-2ae778942970 >/dev/null 2>&1 &
 fake=$!
 mkdir -p "$tmp/run/libvirt/qemu"
-sed "s/pid='5080'/pid='$fake'/; s/<name>vm1</<name>ferry-cli-fake</" "$srcdir/tests/fixtures/libvirt/status-9.0-running.xml" \
+sed "s/pid='5080'/pid='$fake'/; s/<name>vm1</<name>ferry-cli-fake</" \
+	"$srcdir/tests/fixtures/libvirt/status-9.0-running.xml" \
 	>"$tmp/run/libvirt/qemu/ferry-cli-fake.xml"
 says 0 out '^\{"state":"running","code":0\}$' monitor --domain ferry-cli-fake --json
 with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_migration_transport=pigeon" \
-	says 190 err "${reason}migration_transport=\"pigeon\": expected one of: tls ssh tcp; using tls" --agent monitor
+	says 190 err \
+		"${reason}migration_transport=\"pigeon\": expected one of: tls ssh tcp; using tls" \
+		--agent monitor
 with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_migration_downtime=1s" \
 	says 190 err "${reason}migration_downtime=\"1s\": expected an integer" --agent monitor
 with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_stop_mode=later" \
@@ -96,12 +126,18 @@ kill $fake
 rm -rf "$tmp/run"
 
 # A missing XML file fails start, but not monitor or stop.
-says 7 err "^warning: config='$tmp/none.xml': No such file.*put the domain's XML there" monitor --config "$tmp/none.xml"
-says 0 err "^warning: config='$tmp/none.xml'.*no guest of that file is here, so nothing is stopped" stop --config "$tmp/none.xml"
-says 5 err "${reason}config='$tmp/none.xml': No such file.*put the domain's XML there" start --config "$tmp/none.xml"
+says 7 err "^warning: config='$tmp/none.xml': No such file.*put the domain's XML there" \
+	monitor --config "$tmp/none.xml"
+says 0 err \
+	"^warning: config='$tmp/none.xml'.*no guest of that file is here, so nothing is stopped" \
+	stop --config "$tmp/none.xml"
+says 5 err "${reason}config='$tmp/none.xml': No such file.*put the domain's XML there" \
+	start --config "$tmp/none.xml"
 # An unreachable libvirt is an error, not "not running".
-says 1 err "${reason}.*cannot reach libvirt" migrate-from --domain ferry-cli-test --hypervisor qemu+unix:///system?socket=/nonexistent
-says 1 err "${reason}.*cannot reach libvirt" start --domain ferry-cli-test --hypervisor qemu+unix:///system?socket=/nonexistent
+says 1 err "${reason}.*cannot reach libvirt" \
+	migrate-from --domain ferry-cli-test --hypervisor qemu+unix:///system?socket=/nonexistent
+says 1 err "${reason}.*cannot reach libvirt" \
+	start --domain ferry-cli-test --hypervisor qemu+unix:///system?socket=/nonexistent
 
 # With --agent, errors name parameters instead of options.
 with_env "OCF_RESKEY_domain=vm1 OCF_RESKEY_migration_transport=pigeon" \
@@ -121,7 +157,9 @@ as_nobody
 for verb in start stop monitor migrate-from discard; do
 	says 4 err "${reason}ferry-vm $verb: must be run as root" $verb --domain ferry-cli-test
 done
-says 4 err "${reason}ferry-vm migrate-to: must be run as root" migrate-to --domain ferry-cli-test --target node2
-says 4 err "${reason}ferry-vm validate: must be run as root" validate --domain ferry-cli-test --level 10
+says 4 err "${reason}ferry-vm migrate-to: must be run as root" \
+	migrate-to --domain ferry-cli-test --target node2
+says 4 err "${reason}ferry-vm validate: must be run as root" \
+	validate --domain ferry-cli-test --level 10
 says 0 out '^$|^' validate --domain ferry-cli-test --json
 tap_end

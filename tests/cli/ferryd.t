@@ -20,7 +20,8 @@ says 5 err "^error: stores: /dev/null/x: Not a directory" validate --level 10 --
 says 6 err "${reason}--port \"0\": expected an integer from 1" start --port 0
 says 6 err "${reason}--address \"node1\": give an IPv4 or IPv6 address" start --address node1
 says 6 err "${reason}--stores \"x\": expected up to 16 absolute paths" start --stores x
-says 5 err "${reason}key /nowhere/key not found; .*corosync-keygen.*the key parameter" start --key /nowhere/key
+says 5 err "${reason}key /nowhere/key not found; .*corosync-keygen.*the key parameter" \
+	start --key /nowhere/key
 says 5 err "${reason}key /nowhere/key not found" validate --level 10 --key /nowhere/key
 one_json monitor --json
 
@@ -55,7 +56,8 @@ EXPECTED
 if [ "$(id -u)" = 0 ] && unshare --net true 2>/dev/null && command -v ip >/dev/null; then
 	# shellcheck disable=SC2086 # words
 	unshare --net $as sh "$tmp/lifecycle" "$tmp/ferryd" >"$tmp/out" 2>&1
-	silent "it starts, has no capability, runs only once, and stops with invalid options" "$(diff "$tmp/expected" "$tmp/out")"
+	silent "it starts, has no capability, runs only once, and stops with invalid options" \
+		"$(diff "$tmp/expected" "$tmp/out")"
 else
 	skip "life cycle" "needs root, a network namespace and ip"
 fi

@@ -42,7 +42,8 @@ says() {
 	rc=$?
 	other=out
 	[ "$stream" = err ] || other=err
-	if [ "$rc" = "$want" ] && grep -qE -- "$pattern" "$tmp/$stream" && [ ! -s "$tmp/$other" ]; then
+	if [ "$rc" = "$want" ] && grep -qE -- "$pattern" "$tmp/$stream" &&
+		[ ! -s "$tmp/$other" ]; then
 		pass "$helper $*: $want"
 	else
 		fail "$helper $*: $want" "exit code $rc

@@ -85,7 +85,8 @@ check_not_started() {
 	[ -z "$3" ] || check_result 2 "$2" "$5" | sed 's/^/monitor: /'
 	agent "$1" stop "$2=$3"
 	# This stop queries device-mapper, which a container may not do; see t/invalid-config.t.
-	if [ "$1" = gate ] && [ "$2" != drbd_resource ] && [ -e /sys/class/misc/device-mapper ]; then
+	if [ "$1" = gate ] && [ "$2" != drbd_resource ] &&
+		[ -e /sys/class/misc/device-mapper ]; then
 		return
 	fi
 	{ [ "$rc" = 0 ] && grep -qF "warning: $2" "$tmp/err"; } ||
