@@ -29,11 +29,14 @@ expect_result "and one that is not installed" 5 '/opt/ferry-fence is not install
 for node in $DATA_NODES; do
 	on "$node" "hostname host${node#node}.example.org
 		sed -i -E 's/on node([12]) /on host\\1.example.org /' /etc/drbd.d/*.res"
-	expire_markers "$node"
 done
+# A reconcile that began under the old name may renew the marker, so expire it on every attempt.
+hostname_published() {
+	expire_markers "$1"
+	admin "crm_attribute --query --node $1 --name ferry-hostname"
+}
 for node in $DATA_NODES; do
-	ok "$node publishes its host name" wait_until "the attribute" 60 \
-		admin "crm_attribute --query --node $node --name ferry-hostname"
+	ok "$node publishes its host name" wait_until "the attribute" 60 hostname_published "$node"
 done
 cut_link "$peer" data
 ok "the ban has the cluster's name" ban_becomes r0 "$at"
