@@ -173,20 +173,18 @@ static struct chunk_list find_chunk_list(const char *text, size_t len)
 }
 
 /* Parse TEXT as if its chunk list were an empty string. */
-static struct json_object *parse_without_chunks(const char *text, size_t len,
-						const struct chunk_list *list,
-						struct ferry_error *err)
+static int parse_without_chunks(const char *text, size_t len, const struct chunk_list *list,
+				struct json_object **ret_obj, struct ferry_error *err)
 {
 	size_t before = list->hex ? (size_t)(list->hex - text) : len, rest = len - list->len;
 	ferry_autofree char *copy = malloc(rest + 1);
 
-	if (!copy) {
-		error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory reading manifest");
-		return NULL;
-	}
+	if (!copy)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory reading manifest");
 	memcpy(copy, text, before);
 	memcpy(copy + before, text + before + list->len, rest - before);
-	return json_read_object(copy, rest, err);
+	*ret_obj = json_read_object(copy, rest, err);
+	return *ret_obj ? 0 : -EINVAL;
 }
 
 static int read_chunks(struct json_object *obj, const struct chunk_list *list, bool keep_chunks,
@@ -353,9 +351,9 @@ static int parse_manifest(const char *text, size_t len, bool keep_chunks,
 	if (r < 0)
 		return r;
 	list = find_chunk_list(text, len);
-	obj = parse_without_chunks(text, len, &list, err);
-	if (!obj)
-		return -EINVAL;
+	r = parse_without_chunks(text, len, &list, &obj, err);
+	if (r < 0)
+		return r;
 	memset(&manifest, 0, sizeof manifest);
 	r = read_strings(obj, &manifest, err);
 	if (r < 0)
