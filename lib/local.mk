@@ -298,7 +298,7 @@ libferry_a_SOURCES += \
 
 libferry_a_SOURCES += \
 	lib/vm/checkpoint.h \
-	lib/vm/checkpoint_validate.c \
+	lib/vm/checkpoint.c \
 	lib/vm/config.c \
 	lib/vm/config.h \
 	lib/vm/endpoint.c \
@@ -319,7 +319,6 @@ libferry_a_SOURCES += \
 	lib/vm/peer.h \
 	lib/vm/remote_checkpoint.c \
 	lib/vm/remote_checkpoint.h \
-	lib/vm/remote_checkpoint_fetch.c \
 	lib/vm/replicate.c \
 	lib/vm/replicate.h \
 	lib/vm/restore.c \

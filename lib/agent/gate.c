@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The stop and validate-all actions of ocf:ferry:gate. */
 #include "lib/agent/gate.h"
 
 #include <errno.h>
@@ -18,133 +19,149 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/vm.h"
 
-#define CLOSE_MAX_MS 30000 /* a stop keeps half of its time for closing, at most this */
+/* Half of a stop's time, up to a limit, is reserved for closing the gate. */
+#define CLOSE_SHARE 2
+#define CLOSE_MAX_MS 30000
 
 void gate_find_guest(struct gate_opts *opts)
 {
 	ferry_autoclosedir DIR *dir = NULL;
-	struct domstatus s;
+	struct domstatus status;
 
-	if (opts->domain && virt_status_active(opts->domain, &s)) {
-		if (strcmp(s.gate, opts->resource) == 0)
+	if (opts->domain && virt_status_active(opts->domain, &status)) {
+		if (strcmp(status.gate, opts->resource) == 0)
 			return;
-		log_warning("domain='%s' does not use the gate of '%s', and is left alone",
-			    opts->domain, opts->resource);
+		log_warning("domain='%s' does not use the gate of '%s'; ignoring it", opts->domain,
+			    opts->resource);
 		opts->domain = NULL;
 	}
-	while (virt_status_next(&dir, &s)) {
-		if (strcmp(s.gate, opts->resource) != 0)
+	while (virt_status_next(&dir, &status)) {
+		if (strcmp(status.gate, opts->resource) != 0)
 			continue;
-		log_warning("the guest behind the gate of '%s' is '%s': set domain to that",
-			    opts->resource, s.name);
-		memcpy(opts->found, s.name, sizeof opts->found);
+		log_warning("%s: gate is used by guest '%s'; set domain accordingly",
+			    opts->resource, status.name);
+		memcpy(opts->found, status.name, sizeof opts->found);
 		opts->domain = opts->found;
 		return;
 	}
 }
 
-/* Pause a guest that could still write, and keep its memory, so that the gate can close under it.
- */
+/* Pause the guest, keeping its memory, so that the gate can be closed. */
 static int hold_guest(const struct gate_opts *opts, struct ferry_error *err)
 {
 	struct guest_ctx ctx = { .resource = opts->resource,
 				 .owner_minor = -1,
 				 .node = opts->node,
 				 .deadline = opts->deadline };
-	struct virt_conn *conn = NULL;
-	struct virt_dom *dom = NULL;
-	pid_t pid = virt_find_process(opts->domain, NULL);
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
 	struct drbd_conf conf;
-	int r;
+	int r = virt_open_local(opts->hypervisor, opts->deadline, &conn, err);
 
-	if (pid == 0)
-		return 0;
-	if (pid < 0)
-		return error_set(err, OCF_ERR_GENERIC, -pid,
-				 "/proc cannot be searched for QEMU: %s", strerror(-pid));
-	r = virt_open_local(opts->hypervisor, opts->deadline, &conn, err);
-	if (r == 0)
-		r = virt_lookup(conn, opts->domain, &dom, err);
-	if (r == 0 && !dom)
-		r = error_set(err, OCF_ERR_GENERIC, EBUSY, "libvirt does not know it");
-	if (r == 0 && drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) == 0 &&
-	    conf.nvolumes > 0)
-		ctx.owner_minor = conf.minors[0];
-	if (r == 0)
-		r = guest_hold(dom, &ctx, err);
 	if (r < 0)
-		error_context(err,
-			      "QEMU process %d of '%s' can still write through the gate of '%s'",
-			      (int)pid, opts->domain, opts->resource);
-	virt_dom_free(dom);
-	virt_close(conn);
-	return r;
+		return r;
+	r = virt_lookup(conn, opts->domain, &dom, err);
+	if (r < 0)
+		return r;
+	if (!dom)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "domain is unknown to libvirt");
+	if (drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) == 0 && conf.nvolumes > 0)
+		ctx.owner_minor = conf.minors[0];
+	return guest_hold(dom, &ctx, err);
 }
 
 static int hold_in_child(void *arg, void *reply, struct ferry_error *err)
 {
+	const struct gate_opts *opts = arg;
+	const pid_t pid = virt_find_process(opts->domain, NULL);
+	int r;
+
 	(void)reply;
-	return hold_guest(arg, err);
+	if (pid == 0)
+		return 0;
+	if (pid < 0)
+		return error_set(err, OCF_ERR_GENERIC, -pid, "cannot search /proc for QEMU: %s",
+				 strerror(-pid));
+	r = hold_guest(opts, err);
+	if (r < 0)
+		error_context(err, "%s: cannot pause QEMU process %d", opts->domain, (int)pid);
+	return r;
 }
 
 /*
- * If libvirtd or QEMU does not answer, the gate is closed all the same, since a failed stop would
- * get the node fenced. No write is lost: QEMU pauses at the first error (error_policy='stop'), and
- * repeats the request when the gate's start resumes it.
+ * The gate is closed even if libvirtd or QEMU does not answer, since a failed stop gets the node
+ * fenced. No write is lost: QEMU pauses at the first error (error_policy='stop'), and repeats the
+ * request when the gate's start resumes it.
  */
 static void try_hold_guest(const struct gate_opts *opts)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct gate_opts hold = *opts;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct gate_opts child_opts = *opts;
 
 	if (virt_find_process(opts->domain, NULL) == 0)
 		return;
-	hold.deadline = deadline_reserve(opts->deadline, 2, CLOSE_MAX_MS);
-	if (bounded("pausing the guest", hold_in_child, &hold, NULL, 0, hold.deadline, &why) < 0)
-		log_warning("%s; closing the gate of '%s' anyway", why.text, opts->resource);
+	child_opts.deadline = deadline_reserve(opts->deadline, CLOSE_SHARE, CLOSE_MAX_MS);
+	if (bounded("pausing the guest", hold_in_child, &child_opts, NULL, 0, child_opts.deadline,
+		    &err) < 0)
+		log_warning("%s; closing the gate of '%s' anyway", err.text, opts->resource);
+}
+
+/* The last chance to write the handoff token for a migration worker that has died. */
+static int recover_migration(const struct gate_opts *opts, struct ferry_error *err)
+{
+	const struct vm_opts vm_opts = { .domain = opts->domain,
+					 .gate = opts->resource,
+					 .hypervisor = opts->hypervisor,
+					 .node = opts->node,
+					 .transport = "tls",
+					 .deadline = opts->deadline };
+
+	return migration_recover(opts->domain, &vm_opts, err);
 }
 
 int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 {
-	const struct vm_opts vm = { .domain = opts->domain,
-				    .gate = opts->resource,
-				    .hypervisor = opts->hypervisor,
-				    .node = opts->node,
-				    .transport = "tls",
-				    .deadline = opts->deadline };
 	const struct disk_opts disk = { .resource = opts->resource, .deadline = opts->deadline };
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_set gates = { .count = 0 };
-	bool open = false, left = false;
-	int r = gate_list(opts->resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, &why);
+	bool open = false, leftover = false;
+	int r = gate_list(opts->resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, &cause);
 
-	/* A kernel without device-mapper has no gate. */
+	if (r < 0 && cause.code == OCF_ERR_INSTALLED)
+		return 0; /* a kernel without device-mapper has no gates */
 	if (r < 0)
-		return why.code == OCF_ERR_INSTALLED ? 0
-						     : error_set(err, why.code, -r, "%s", why.text);
-	r = gate_find_unclosed(&gates, &open, &left, err);
-	/* This is the last moment at which this node can write the certificate that a dead mover
-	 * left unwritten. A guest that is still here needs none. */
-	if (r == 0 && open && opts->domain)
-		r = migration_recover(opts->domain, &vm, err);
-	if (r < 0 && r != -EBUSY && open && opts->domain &&
-	    virt_find_process(opts->domain, NULL) > 0) {
-		log_warning("the gate of '%s' is closed all the same: %s", opts->resource,
-			    err ? err->text : "a move is not settled");
-		error_clear(err);
-		r = 0;
-	}
-	if (r == 0 && open && opts->domain)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+
+	r = gate_find_unclosed(&gates, &open, &leftover, err);
+	if (open && opts->domain) {
+		if (r == 0)
+			r = recover_migration(opts, err);
+		if (r < 0) {
+			/* A guest that is still on this node needs no token. */
+			if (r == -EBUSY || virt_find_process(opts->domain, NULL) <= 0)
+				return r;
+			log_warning("%s; closing the gate of '%s' anyway",
+				    err ? err->text : "migration recovery failed", opts->resource);
+			error_clear(err);
+		}
 		try_hold_guest(opts);
-	if (r == 0 && (open || left))
+	} else if (r < 0) {
+		return r;
+	}
+
+	if (open || leftover) {
 		r = gate_close(opts, err);
-	if (r == 0)
-		handoff_file_end(HANDOFF_GATE, opts->resource);
-	/* Pacemaker may have found the gate open after the hand-off, without knowing that the disk
-	 * was promoted for it: nobody else would demote the disk. */
-	if (r == 0 && disk_demote_unconfirmed(&disk, &why) < 0)
-		log_warning("%s", why.text);
-	return r;
+		if (r < 0)
+			return r;
+	}
+	handoff_file_end(HANDOFF_GATE, opts->resource);
+	/*
+	 * Pacemaker may have found the gate open after an early handoff, without knowing that the
+	 * disk was promoted for it. Then nothing else would demote the disk.
+	 */
+	if (disk_demote_unconfirmed(&disk, &cause) < 0)
+		log_warning("%s", cause.text);
+	return 0;
 }
 
 int gate_validate(const struct gate_opts *opts, int level, struct ferry_error *err)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The gate's monitor (declared in gate_action.h). Only the tables decide whether the gate runs; all
- * else can at most make it "degraded". */
+/*
+ * The monitor action of ocf:ferry:gate. The device-mapper tables decide whether the gate is
+ * running; other problems only make it degraded.
+ */
 #include <errno.h>
 
 #include "lib/agent/gate.h"
@@ -12,11 +14,13 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/migration_file.h"
 
-#define ASK_MS 5000 /* for the controller's answer */
+#define CONTROLLER_TIMEOUT_MS 5000
 
-/* Has Pacemaker promoted the disk again, after a probe told it of the demotion? It still believes
- * this gate open, so only a monitor that reports the gate closed gets it opened again. */
-static bool promoted_since(const struct gate_opts *opts)
+/*
+ * Whether Pacemaker has promoted the disk again after a probe found it demoted. It still considers
+ * the gate started, and reopens it only if a monitor reports it closed.
+ */
+static bool disk_was_repromoted(const struct gate_opts *opts)
 {
 	struct drbd_state state;
 
@@ -25,18 +29,19 @@ static bool promoted_since(const struct gate_opts *opts)
 	       state.role == DRBD_PRIMARY;
 }
 
-/* *ret_code: what the tables say. *ret_outgrown: a volume has grown beyond its open gate. */
-static int look_at_tables(const struct gate_opts *opts, int *ret_code, bool *ret_outgrown,
-			  struct ferry_error *err)
+static int query_tables(const struct gate_opts *opts, int *ret_code, bool *ret_needs_resize,
+			struct ferry_error *err)
 {
 	struct gate_device gates[DRBD_MAX_VOLUMES];
-	unsigned int n = 0, open = 0;
-	struct gate_info info;
+	unsigned int n = 0, nopen = 0;
 	int r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &n, err);
 
 	*ret_code = n == 0 ? OCF_NOT_RUNNING : OCF_SUCCESS;
-	*ret_outgrown = false;
-	for (unsigned int i = 0; r == 0 && i < n; i++) {
+	*ret_needs_resize = false;
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < n; i++) {
+		struct gate_info info;
 		int code;
 
 		r = gate_get_info(&gates[i], &info, err);
@@ -47,104 +52,123 @@ static int look_at_tables(const struct gate_opts *opts, int *ret_code, bool *ret
 			return error_set(err, OCF_ERR_GENERIC, EIO, "the gate %s is %s%s%s",
 					 gates[i].name, gate_state_name(info.state),
 					 info.reason[0] ? ": " : "", info.reason);
-		open += code == OCF_SUCCESS;
-		*ret_outgrown |= gate_needs_resize(&gates[i], &info);
+		nopen += code == OCF_SUCCESS;
+		*ret_needs_resize |= gate_needs_resize(&gates[i], &info);
 		if (code == OCF_NOT_RUNNING)
 			*ret_code = code;
 	}
-	if (r == 0 && open > 0 && open < n)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "only %u of the %u gates of '%s' are open", open, n,
-				 opts->resource);
-	return r;
+	if (nopen > 0 && nopen < n)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: only %u of %u gates are open",
+				 opts->resource, nopen, n);
+	return 0;
 }
 
-/* Pacemaker believes a probe's answer, so the record of the hand-off ends. But a gate that was
- * opened ahead of Pacemaker for a guest that is here is reported as stopped: the guest may still be
- * waiting for the gate's start to resume it. */
-static void tell_probe(const struct gate_opts *opts, int *ret_code)
+/*
+ * Pacemaker accepts a probe's result, which confirms an early handoff. But a gate opened early for
+ * a local guest is reported as stopped: the guest may still need the gate's start to resume it.
+ */
+static void finish_probe(const struct gate_opts *opts, int *ret_code)
 {
-	enum handoff h = handoff_file_read(HANDOFF_GATE, opts->resource, NULL);
+	enum handoff handoff = handoff_file_read(HANDOFF_GATE, opts->resource, NULL);
 
-	if (h == HANDOFF_ACQUIRED && *ret_code == OCF_SUCCESS &&
+	if (handoff == HANDOFF_ACQUIRED && *ret_code == OCF_SUCCESS &&
 	    virt_find_process(opts->domain, NULL) > 0)
 		*ret_code = OCF_NOT_RUNNING;
-	else if (h == (*ret_code == OCF_SUCCESS ? HANDOFF_ACQUIRED : HANDOFF_RELEASED))
+	else if (handoff == (*ret_code == OCF_SUCCESS ? HANDOFF_ACQUIRED : HANDOFF_RELEASED))
 		handoff_file_end(HANDOFF_GATE, opts->resource);
 }
 
-/* An administrator has resized the volumes. The guest would run on without this, but could not be
- * moved. */
-static void follow_size(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
+/* The volumes have grown. Without a resize the guest keeps running, but cannot migrate. */
+static void resize_gates(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_state state;
 	struct drbd_conf conf;
-	int r = drbd_get_state(opts->resource, opts->deadline, &state, &why);
+	int r = drbd_get_state(opts->resource, opts->deadline, &state, &cause);
 
 	if (r == 0) {
 		drbd_conf_from_state(&state, &conf);
-		r = gate_resize(&conf, true, opts->deadline, &why);
+		r = gate_resize(&conf, true, opts->deadline, &cause);
 	}
 	if (r == 0)
 		return;
 	*ret_code = OCF_DEGRADED;
 	error_set(err, OCF_DEGRADED, 0,
-		  "the volumes of '%s' have grown, and stamp and gates cannot follow: %s",
-		  opts->resource, why.text);
+		  "%s: volumes have grown; cannot relocate the owner record and resize the gates: "
+		  "%s",
+		  opts->resource, cause.text);
+}
+
+static bool has_migration_record(const char *domain, struct migration_record *ret_record)
+{
+	return migration_file_read(domain, ret_record, NULL) == 0 &&
+	       ret_record->phase != MIGRATION_NONE;
 }
 
 /*
- * The guest has left, but its migrate_to has failed, so Pacemaker has blocked it and it stays
- * paused. Only this monitor can say so: Pacemaker keeps no exit reason of a migrate_to, and has
- * cancelled the guest's own monitor. It shows 128 characters of a reason.
+ * If migrate_to fails after the guest has left, Pacemaker blocks the resource and the guest stays
+ * paused. Only this monitor can report that: Pacemaker keeps no exit reason of a migrate_to, and
+ * has cancelled the guest's monitor. It shows 128 characters of a reason.
  */
-static void tell_stranded(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
+static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
+				    struct ferry_error *err)
 {
-	bool idle = false;
 	struct migration_record record;
+	bool idle = false;
 
-	if (migration_file_read(opts->domain, &record, NULL) < 0 ||
-	    record.phase == MIGRATION_NONE || virt_find_process(opts->domain, NULL) != 0 ||
-	    cluster_is_idle(deadline_min(opts->deadline, ASK_MS), &idle, NULL) < 0 || !idle)
+	if (!has_migration_record(opts->domain, &record) ||
+	    virt_find_process(opts->domain, NULL) != 0)
 		return;
-	if (migration_file_read(opts->domain, &record, NULL) < 0 ||
-	    record.phase == MIGRATION_NONE) /* the move has just ended well */
+	if (cluster_is_idle(deadline_min(opts->deadline, CONTROLLER_TIMEOUT_MS), &idle, NULL) < 0 ||
+	    !idle)
 		return;
+	if (!has_migration_record(opts->domain, &record))
+		return; /* the migration has just completed */
 	*ret_code = OCF_DEGRADED;
 	error_set(err, OCF_DEGRADED, 0,
-		  "'%s' does not run: its move to %s failed after it left; to go on: crm resource "
-		  "clear, then refresh, of its resource",
+		  "%s: not running, migration to %s failed after switchover; run crm resource "
+		  "clear, then refresh, on its resource",
 		  opts->domain, record.target);
+}
+
+static bool was_released(const struct gate_opts *opts, bool *ret_recent)
+{
+	return handoff_file_read(HANDOFF_GATE, opts->resource, ret_recent) == HANDOFF_RELEASED;
 }
 
 int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
 {
-	bool outgrown, fresh,
-		gave = handoff_file_read(HANDOFF_GATE, opts->resource, &fresh) == HANDOFF_RELEASED;
-	int r = look_at_tables(opts, ret_code, &outgrown, err);
+	bool needs_resize, recent;
+	const bool released = was_released(opts, &recent);
+	int r = query_tables(opts, ret_code, &needs_resize, err);
 
-	if (r == 0 && opts->probe)
-		tell_probe(opts, ret_code);
-	if (r == 0 && !opts->probe && *ret_code == OCF_SUCCESS && outgrown && !gave)
-		follow_size(opts, ret_code, err);
-	if (r == 0 && !opts->probe && opts->domain && *ret_code == OCF_SUCCESS)
-		tell_stranded(opts, ret_code, err);
-	if (opts->probe || (r == 0 && *ret_code != OCF_NOT_RUNNING))
+	if (opts->probe) {
+		if (r == 0)
+			finish_probe(opts, ret_code);
 		return r;
-	/* Until Pacemaker's own stop arrives, a gate that was closed ahead of it is reported as
-	 * running. The record may have come or gone while the tables were read, so either reading
-	 * of it counts. */
-	if (!gave)
-		gave = handoff_file_read(HANDOFF_GATE, opts->resource, &fresh) == HANDOFF_RELEASED;
-	if (!gave || (!fresh && promoted_since(opts)))
+	}
+	if (r == 0 && *ret_code == OCF_SUCCESS) {
+		if (needs_resize && !released)
+			resize_gates(opts, ret_code, err);
+		if (opts->domain && *ret_code == OCF_SUCCESS)
+			check_blocked_migration(opts, ret_code, err);
+		return 0;
+	}
+
+	/*
+	 * A gate closed by an early handoff is reported as running until Pacemaker stops it. The
+	 * record may have appeared or vanished while the tables were read, so either read counts.
+	 */
+	if (!released && !was_released(opts, &recent))
 		return r;
-	*ret_code = fresh ? OCF_SUCCESS : OCF_DEGRADED;
+	if (!recent && disk_was_repromoted(opts))
+		return r;
+	*ret_code = recent ? OCF_SUCCESS : OCF_DEGRADED;
 	error_clear(err);
-	if (!fresh)
+	if (!recent)
 		error_set(err, OCF_DEGRADED, 0,
-			  "the gate of '%s' was closed for a move, and Pacemaker has not confirmed "
-			  "that yet",
+			  "%s: gate was closed for a migration that Pacemaker has not confirmed "
+			  "yet",
 			  opts->resource);
 	return 0;
 }

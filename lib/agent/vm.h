@@ -1,38 +1,51 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The actions of ocf:ferry:vm. Each is idempotent, and returns 0 or -errno with the OCF code in
- * ERR. */
+/*
+ * The actions of ocf:ferry:vm.
+ * Each is idempotent, and returns 0 or -errno with the OCF code in ERR.
+ */
 #pragma once
 
 #include "lib/vm/vm.h"
 
-/* Look for the guest's memory (here, then on every online peer), adopt or bring it; else create the
- * guest paused as a reservation. Behind an open gate (or without one) it is let run. */
+/*
+ * Start the domain, from a held guest or a valid checkpoint if any online node has one. The domain
+ * stays paused until its disks are writable; if its gate is closed, the gate's start resumes it.
+ */
 int vm_start(const struct vm_opts *opts, struct ferry_error *err);
 
-/* Stop the guest as stop_mode says; 0: proved gone. Held memory is saved in any mode; if that fails
- * it is given up, unless on_full=fail. */
+/*
+ * Stop the guest according to stop_mode; success proves that its QEMU is gone. A held guest is
+ * saved in any mode. If that fails it is destroyed, unless on_full=fail.
+ */
 int vm_stop(const struct vm_opts *opts, struct ferry_error *err);
 
-/* *ret_code: 0; 7 (no QEMU of it is here, or only a copy that is still arriving); 1; or 190 with
- * the reason in ERR: the guest is paused, by its user, by a failed move or behind an open gate, its
- * file systems are frozen, it writes past DRBD, or libvirt does not answer. DEEP: always ask
- * libvirt. WORD (may be NULL) gets a static word for the state. */
-int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char **ret_word,
+/*
+ * *RET_CODE gets OCF_SUCCESS, OCF_ERR_GENERIC, or:
+ *
+ *   OCF_NOT_RUNNING  there is no QEMU, or only that of an incoming migration
+ *   OCF_DEGRADED     the guest is paused (by its user, after a failed migration, or despite an open
+ *                    gate), its file systems are frozen, its writes bypass DRBD, or libvirt does
+ *                    not answer; ERR has the reason
+ *
+ * DEEP always queries libvirt. RET_STATE, if not NULL, gets a static name of the domain state.
+ */
+int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char **ret_state,
 	       struct ferry_error *err);
 
-/* Move the running (or held) guest to node TARGET. On failure the guest is here again, or ERR says
- * where its memory is. The work is done by a detached mover. */
+/*
+ * Migrate the running or held guest to TARGET, in a detached worker. On failure the guest is on
+ * this node, or ERR says where it is.
+ */
 int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
-/* 0 only if the guest is here: held and complete, or running. SOURCE: the node that it comes from;
- * NULL: not known. */
+/* Succeeds only if the guest has arrived completely, held or running. SOURCE may be NULL. */
 int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry_error *err);
 
-/* Add to FINDINGS all that is wrong. LEVEL 0: parameters, and the text of the domain XML if this
- * node has it; 10: the host, libvirt and DRBD as well. Skips what depends on a parameter that is
- * NULL. */
+/*
+ * Add every problem to FINDINGS. LEVEL 0 checks the parameters and, if present, the domain XML;
+ * 10 also the host, libvirt and DRBD. Checks that depend on a NULL parameter are skipped.
+ */
 void vm_validate(const struct vm_opts *opts, int level, struct findings *findings);
 
-/* Give up a held copy and all saved memory of the guest, by an operator's decision. Refuses a guest
- * that runs. */
+/* For operators: destroy a held guest and delete its checkpoints. -EBUSY if it is running. */
 int vm_discard(const struct vm_opts *opts, struct ferry_error *err);

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Saves a guest that is being stopped. */
+/* Saving a guest to a checkpoint when it is stopped. */
 #pragma once
 
 #include "lib/vm/vm.h"
 
 /*
- * Save the guest of VM, which runs or is paused by its user, and end it. 0: its memory is in the
- * store, and the guest is gone. On an error, VM tells whether the guest is still there, and in
- * which state.
+ * Save a guest that is running or paused by its user. On success the domain is gone. On error the
+ * guest is resumed if possible, and VM->info has its state.
  */
 int vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err);
 
-/* The same for a held guest (VIRT_PAUSED_USER or an I/O error, RUN_META_HELD), whatever stop_mode
- * says. Saves into a directory, because a volume may not be writable here: the first of
- * vm_checkpoint_dirs() that has room. The memory stays bound to the run that its mark names. */
+/*
+ * Save a held guest under the epoch of its run metadata, regardless of stop_mode. A volume may not
+ * be writable on this node, so this uses the first of vm_checkpoint_dirs() with enough free space.
+ */
 int vm_checkpoint_held(struct vm_ctx *vm, struct ferry_error *err);

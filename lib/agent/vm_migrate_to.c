@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* vm migrate_to. */
+/* The migrate_to action of ocf:ferry:vm. */
 #include <errno.h>
 #include <string.h>
 
@@ -11,7 +11,8 @@
 int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err)
 {
 	if (strcmp(target, opts->node) == 0)
-		return error_set(err, OCF_ERR_ARGS, EINVAL, "the target '%s' is this node", target);
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "migration target '%s' is this node",
+				 target);
 	history_set(opts->instance, HISTORY_LEAVING);
 	return migration_run(opts, target, err);
 }

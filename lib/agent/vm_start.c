@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* vm start: memory is looked for before anything boots. */
+/* The start action of ocf:ferry:vm. It boots only if it finds no held guest or valid checkpoint. */
 #include <errno.h>
 #include <string.h>
 
@@ -18,66 +18,76 @@
 #include "lib/vm/identity.h"
 #include "lib/vm/managed_save.h"
 
-#define ARRIVE_RETRY_MS 200
+#define POLL_MS 200
 
-/* Start a domain that is defined in libvirt: nothing else may start it behind the cluster's back,
- * or bring old memory to its disk. */
-static int start_defined(struct vm_ctx *vm, struct ferry_error *err)
+static const struct run_meta reserved_meta = { .state = RUN_META_RESERVED };
+
+/* libvirt must neither autostart a persistent domain nor restore it from a managed save. */
+static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
 {
-	static const struct run_meta reserved = { .state = RUN_META_RESERVED };
 	ferry_autofree char *xml = NULL;
 	int r;
 
 	if (!vm->dom)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
-				 "domain='%s' is not defined in libvirt on this node: define it, "
+				 "domain='%s' is not defined in libvirt on this node; define it, "
 				 "or set config to the path of its XML",
 				 vm->domain);
 	if (vm->info.autostart)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "'%s' is set to autostart on this node, which would start it "
-				 "behind the cluster's back: virsh autostart --disable '%s'",
+				 "%s: autostart would bypass the cluster; run: virsh autostart "
+				 "--disable '%s'",
 				 vm->domain, vm->domain);
 	r = virt_get_xml(vm->dom, &xml, err);
-	if (r == 0)
-		r = vm_xml_validate(vm->opts, xml, strlen(xml), err);
-	if (r == 0)
-		r = storage_check_disks(vm, xml, strlen(xml), err);
-	if (r == 0)
-		r = vm_managed_save_rename(vm, err);
-	if (r == 0)
-		r = virt_start_defined_paused(vm->dom, err);
-	return r < 0 ? r : virt_set_run_meta(vm->dom, &reserved, err);
+	if (r < 0)
+		return r;
+	r = vm_xml_validate(vm->opts, xml, strlen(xml), err);
+	if (r < 0)
+		return r;
+	r = storage_check_disks(vm, xml, strlen(xml), err);
+	if (r < 0)
+		return r;
+
+	r = vm_managed_save_rename(vm, err);
+	if (r < 0)
+		return r;
+	r = virt_start_defined_paused(vm->dom, err);
+	if (r < 0)
+		return r;
+	return virt_set_run_meta(vm->dom, &reserved_meta, err);
 }
 
-static int create_reserved(struct vm_ctx *vm, struct ferry_error *err)
+static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 {
-	static const struct run_meta reserved = { .state = RUN_META_RESERVED };
-	ferry_autofree char *xml = NULL, *full = NULL;
+	ferry_autofree char *with_origin = NULL, *xml = NULL;
 	int r;
 
-	if (!vm->xml && vm->opts->config)
+	if (!vm->xml)
 		return error_set(err, vm->config_error.code, vm->config_error.err, "%s",
 				 vm->config_error.text);
-	if (!vm->xml)
-		return start_defined(vm, err);
 	r = vm_xml_validate(vm->opts, vm->xml, vm->xml_len, err);
-	if (r < 0)
+	if (r < 0) {
 		error_context(err, "config='%s'", vm->opts->config);
-	if (r == 0)
-		r = storage_check_disks(vm, vm->xml, vm->xml_len, err);
-	if (r == 0)
-		r = vm_config_with_origin(vm, &full, err);
-	if (r == 0)
-		r = domxml_with_run_meta(full, strlen(full), &reserved, &xml, err);
-	virt_dom_free(take_ptr(vm->dom)); /* libvirt may know an inactive domain of this name */
-	return r < 0 ? r : virt_create_paused(vm->conn, xml, &vm->dom, err);
+		return r;
+	}
+	r = storage_check_disks(vm, vm->xml, vm->xml_len, err);
+	if (r < 0)
+		return r;
+
+	r = vm_config_with_origin(vm, &with_origin, err);
+	if (r < 0)
+		return r;
+	r = domxml_with_run_meta(with_origin, strlen(with_origin), &reserved_meta, &xml, err);
+	if (r < 0)
+		return r;
+	virt_dom_free(take_ptr(vm->dom)); /* libvirt may have an inactive domain of this name */
+	return virt_create_paused(vm->conn, xml, &vm->dom, err);
 }
 
-/* "" where neither libvirt nor the configuration tells. */
-static int uuid_of(const struct vm_ctx *vm, char ret_uuid[UUID_SIZE], struct ferry_error *err)
+/* From libvirt, else from the XML, else "". */
+static int get_uuid(const struct vm_ctx *vm, char ret_uuid[UUID_SIZE], struct ferry_error *err)
 {
-	ferry_autofree struct domxml *d = NULL;
+	ferry_autofree struct domxml *def = NULL;
 	int r;
 
 	ret_uuid[0] = '\0';
@@ -85,45 +95,61 @@ static int uuid_of(const struct vm_ctx *vm, char ret_uuid[UUID_SIZE], struct fer
 		memcpy(ret_uuid, vm->info.uuid, UUID_SIZE);
 	if (vm->dom || !vm->xml)
 		return 0;
-	r = domxml_new(vm->xml, vm->xml_len, &d, err);
+	r = domxml_new(vm->xml, vm->xml_len, &def, err);
 	if (r == 0)
-		memcpy(ret_uuid, d->uuid, UUID_SIZE);
+		memcpy(ret_uuid, def->uuid, UUID_SIZE);
 	return r;
 }
 
-/* Nothing of the guest is known to libvirt here. */
-static int start_absent(struct vm_ctx *vm, struct ferry_error *err)
+/* Fetch a held guest from a peer, or else restore a checkpoint. Either leaves a paused domain. */
+static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_error *err)
 {
-	struct resume_policy plan = { .stale_fails = vm->opts->stale_fails };
-	struct remote_checkpoint saved = { .there = false };
-	bool brought = false;
-	pid_t pid = vm_find_process(vm);
+	struct resume_policy policy = { .stale_fails = vm->opts->stale_fails };
+	struct remote_checkpoint remote = { .found = false };
+	int r = get_uuid(vm, remote.uuid, err);
+
+	if (r < 0)
+		return r;
+	r = storage_driver(vm->opts)->locate(vm, ret_created, &remote, err);
+	if (r < 0)
+		return r;
+	/* Without an owner record, no checkpoint can be proven to match the disk. */
+	if (!vm->guest.resource)
+		return 0;
+
+	if (!*ret_created) {
+		if (vm->opts->copies)
+			remote_checkpoint_locate(vm, &remote);
+		r = vm_checkpoint_start(vm, &remote, ret_created, &policy, err);
+		if (r < 0)
+			return r;
+	}
+	/* For guest_activate(), which makes the final decision. */
+	policy.keep_clock = vm->opts->keep_clock;
+	policy.copies = vm->opts->copies != NULL;
+	return resume_policy_write(vm->domain, &policy, err);
+}
+
+/* Create the domain, held or reserved. */
+static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
+{
+	const pid_t pid = vm_find_process(vm);
+	bool created = false;
 	int r;
 
 	if (pid < 0)
-		return error_set(err, OCF_ERR_GENERIC, -pid,
-				 "/proc cannot be searched for QEMU: %s", strerror(-pid));
+		return error_set(err, OCF_ERR_GENERIC, -pid, "cannot search /proc for QEMU: %s",
+				 strerror(-pid));
 	if (pid > 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "QEMU process %d of '%s' runs here, but libvirt does not know it: "
-				 "restart libvirtd, or end that process",
-				 (int)pid, vm->domain);
-	r = uuid_of(vm, saved.uuid, err);
-	if (r == 0)
-		r = storage_driver(vm->opts)->locate(vm, &brought, &saved, err);
-	if (r == 0 && !brought && vm->guest.resource && vm->opts->copies)
-		remote_checkpoint_locate(vm, &saved);
-	/* Without a stamp no saved memory can be proved to belong to the disk. */
-	if (r == 0 && !brought && vm->guest.resource)
-		r = vm_checkpoint_start(vm, &saved, &brought, &plan, err);
-	plan.keep_clock = vm->opts->keep_clock;
-	plan.copies = vm->opts->copies != NULL;
-	if (r == 0 && vm->guest.resource) /* for guest_activate(), which decides */
-		r = resume_policy_write(vm->domain, &plan, err);
+				 "%s: QEMU process %d is unknown to libvirt; restart libvirtd, or "
+				 "kill the process",
+				 vm->domain, (int)pid);
+	r = fetch_or_restore(vm, &created, err);
 	if (r < 0)
 		return r;
-	if (!brought) {
-		r = create_reserved(vm, err);
+	if (!created) {
+		r = vm->opts->config ? reserve_from_config(vm, err) : reserve_persistent(vm, err);
 		if (r < 0)
 			return r;
 		trace_event("reserved", "%s", vm->domain);
@@ -136,9 +162,9 @@ static int adopt(struct vm_ctx *vm, struct ferry_error *err)
 	const enum virt_state run = vm->info.run;
 
 	if (run != VIRT_RUNNING && run != VIRT_PAUSED_IOERROR && !domstate_leave_alone(run))
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "'%s' is here but %s", vm->domain,
-				 virt_state_name(run));
-	trace_event("adopt", "%s: %s, mark %s", vm->domain, virt_state_name(run),
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: cannot start: domain is %s",
+				 vm->domain, virt_state_name(run));
+	trace_event("adopt", "%s: %s, run metadata %s", vm->domain, virt_state_name(run),
 		    run_meta_state_name(vm->info.meta.state));
 	return storage_resume_guest(vm, err);
 }
@@ -150,104 +176,143 @@ static bool in_transition(const struct vm_ctx *vm)
 	if (run == VIRT_PAUSED_MIGRATING || run == VIRT_SHUTTING_DOWN ||
 	    (run == VIRT_PAUSED_JOB && vm->info.meta.state == RUN_META_HELD))
 		return true;
-	return run != VIRT_OFF && vm_find_process(vm) == 0; /* libvirt has yet to notice its end */
-}
-
-/* A guest that is arriving, starting or ending is neither here nor absent, so wait for the outcome.
- * If its source has died, libvirt ends the copy when it notices. */
-static int await_arrival(struct vm_ctx *vm, struct ferry_error *err)
-{
-	int r = 0;
-
-	if (vm->info.run == VIRT_PAUSED_MIGRATING)
-		trace_event("arriving", "%s", vm->domain);
-	while (r == 0 && in_transition(vm)) {
-		if (deadline_passed(vm->opts->deadline))
-			return error_set(err, OCF_ERR_GENERIC, EBUSY, "'%s' is here but %s",
-					 vm->domain,
-					 vm_find_process(vm) ? virt_state_name(vm->info.run)
-							     : "has no QEMU");
-		deadline_sleep(vm->opts->deadline, ARRIVE_RETRY_MS);
-		r = vm_ctx_connect(vm, err);
-	}
-	return r;
+	return run != VIRT_OFF && vm_find_process(vm) == 0; /* libvirt has yet to notice the exit */
 }
 
 /*
- * An earlier start here may have been killed or refused before the guest ran. On shared storage it
- * may have been started elsewhere since, so ask the peers first. If two nodes start it at the same
- * time, the stamp refuses the slower one, which then ends its copy.
+ * Connect, and wait for the outcome if the guest is arriving, starting or shutting down. If the
+ * source of an incoming migration has died, libvirt destroys the domain once it notices.
  */
-static int adopt_or_end(struct vm_ctx *vm, bool asked, struct ferry_error *err)
+static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
 {
-	bool waits =
-		vm->info.run == VIRT_PAUSED_USER &&
-		(vm->info.meta.state == RUN_META_RESERVED || vm->info.meta.state == RUN_META_HELD);
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = waits && !asked ? storage_check_inactive_elsewhere(vm, vm->opts->deadline, err) : 0;
+	int r = vm_ctx_connect(vm, err);
 
+	if (r < 0)
+		return r;
+	if (vm->info.run == VIRT_PAUSED_MIGRATING)
+		trace_event("arriving", "%s", vm->domain);
+	while (in_transition(vm)) {
+		if (deadline_passed(vm->opts->deadline))
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "%s: cannot start: domain is still %s", vm->domain,
+					 vm_find_process(vm) ? virt_state_name(vm->info.run)
+							     : "active without a QEMU");
+		deadline_sleep(vm->opts->deadline, POLL_MS);
+		r = vm_ctx_connect(vm, err);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+/*
+ * An earlier start may have been killed or refused before it resumed the guest. On shared storage
+ * the guest may have been started elsewhere since, so query the peers first. If two nodes start it
+ * at once, the slower one's claim fails, and it destroys its domain.
+ */
+static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_error *err)
+{
+	const enum run_meta_state state = vm->info.meta.state;
+	const bool waiting = vm->info.run == VIRT_PAUSED_USER &&
+			     (state == RUN_META_RESERVED || state == RUN_META_HELD);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = 0;
+
+	if (waiting && !peers_checked)
+		r = storage_check_inactive_elsewhere(vm, vm->opts->deadline, err);
 	if (r == 0)
 		r = adopt(vm, err);
-	if (r == -ESTALE && waits && vm->guest.shared &&
-	    (vm_ctx_connect(vm, &why) < 0 ||
-	     guest_destroy(vm->dom, &vm->info, vm->opts->deadline, &why) < 0))
-		log_warning("%s: the copy that was not let run is still here: %s", vm->domain,
-			    why.text);
+	if (r != -ESTALE || !waiting || !vm->guest.shared)
+		return r;
+
+	if (vm_ctx_connect(vm, &cause) < 0 ||
+	    guest_destroy(vm->dom, &vm->info, vm->opts->deadline, &cause) < 0)
+		log_warning("%s: cannot destroy the stale paused domain: %s", vm->domain,
+			    cause.text);
 	return r;
+}
+
+/* Like vm_identify(), but a new domain does not inherit the identity of a guest that has left. */
+static int identify_for_start(struct vm_ctx *vm, const struct vm_opts *opts,
+			      struct ferry_error *err)
+{
+	int r = vm_identify(vm, opts, err);
+
+	if (r < 0 || vm_find_process(vm) != 0)
+		return r;
+	vm_identity_delete(opts);
+	vm_ctx_clear(vm);
+	return vm_identify(vm, opts, err);
+}
+
+/* Create the domain unless it is active, and resume it if its disks are writable. */
+static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
+{
+	bool inactive;
+	int r = await_stable_state(vm, err);
+
+	if (r < 0)
+		return r;
+	/* A running guest is left as it is. */
+	if (vm->info.run != VIRT_RUNNING || vm->info.meta.state != RUN_META_RUNNING) {
+		r = vm_ctx_load_shared_owner(vm, err);
+		if (r < 0)
+			return r;
+	}
+	if (vm->guest.shared)
+		owner_shared_set_caching(vm->guest.shared, true);
+	if (vm->dom && !vm->uuid[0])
+		memcpy(vm->uuid, vm->info.uuid, sizeof vm->uuid);
+
+	inactive = vm->info.run == VIRT_OFF;
+	if (inactive) {
+		r = create_domain(vm, err);
+		if (r < 0)
+			return r;
+	}
+	vm_identity_record(vm);
+	vm_write_resume_policy(vm);
+	return adopt_or_destroy(vm, inactive, err);
 }
 
 int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 {
 	const struct storage_handoff *handoff = storage_driver(opts)->handoff;
-	struct vm_ctx vm;
-	bool absent = false;
-	struct vm_opts starting = *opts;
-	int r = vm_identify(&vm, &starting, err);
+	struct vm_opts effective = *opts;
+	vm_autoctx struct vm_ctx vm = { 0 };
+	int r = identify_for_start(&vm, &effective, err);
 
-	/* The record of a guest that has left must not name the one that is created now. */
-	if (r == 0 && vm_find_process(&vm) == 0) {
-		vm_identity_delete(opts);
-		vm_ctx_clear(&vm);
-		r = vm_identify(&vm, &starting, err);
-	}
-	starting.uuid = vm.uuid;
+	if (r < 0)
+		return r;
+	effective.uuid = vm.uuid;
 	vm.connect_deadline = opts->deadline;
-	if (r == 0)
-		r = storage_load(&vm, err);
-	if (r == 0)
-		r = storage_wait_ready(&vm, err);
-	if (r == 0)
-		r = migration_recover(vm.domain, opts, err);
-	if (r == 0) /* the record survives a crash of this node, and could pass for the next move's
-		       if that one's mover died early */
-		r = migration_delete_record(vm.domain, err);
-	if (r == 0)
-		r = vm_ctx_connect(&vm, err);
-	if (r == 0)
-		r = await_arrival(&vm, err);
-	if (r == 0 &&
-	    !(vm.info.run == VIRT_RUNNING &&
-	      vm.info.meta.state == RUN_META_RUNNING)) /* a running guest is left as it is */
-		r = vm_ctx_load_shared_owner(&vm, err);
-	if (r == 0 && vm.guest.shared)
-		owner_shared_set_caching(vm.guest.shared, true);
-	if (vm.dom && !vm.uuid[0])
-		memcpy(vm.uuid, vm.info.uuid, sizeof vm.uuid);
-	absent = vm.info.run == VIRT_OFF;
-	if (r == 0 && absent)
-		r = start_absent(&vm, err);
-	if (r == 0) {
-		vm_identity_record(&vm);
-		vm_write_resume_policy(&vm);
-		r = adopt_or_end(&vm, absent, err);
-	}
-	if (r == 0 && handoff)
+
+	r = storage_load(&vm, err);
+	if (r < 0)
+		return r;
+	r = storage_wait_ready(&vm, err);
+	if (r < 0)
+		return r;
+
+	r = migration_recover(vm.domain, opts, err);
+	if (r < 0)
+		return r;
+	/* A record left by a crash would pass for the next migration's if its worker died early. */
+	r = migration_delete_record(vm.domain, err);
+	if (r < 0)
+		return r;
+
+	r = start_domain(&vm, err);
+	if (r < 0)
+		return r;
+	if (handoff) {
 		r = handoff->reacquire(&vm, err);
-	if (r == 0) {
-		vm_config_recreate(&vm);
-		history_set(opts->instance, HISTORY_DUE);
-		keyring_prepare(vm_connect_deadline(opts));
+		if (r < 0)
+			return r;
 	}
-	vm_ctx_clear(&vm);
-	return r;
+
+	vm_config_recreate(&vm);
+	history_set(opts->instance, HISTORY_DUE);
+	keyring_prepare(vm_connect_deadline(opts));
+	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* vm validate: everything that a start would refuse, found without changing anything. */
+/* The validate-all action of ocf:ferry:vm: find what a start would reject, changing nothing. */
 #include <errno.h>
 #include <string.h>
 
@@ -13,26 +13,26 @@
 #include "lib/virt/validate.h"
 #include "lib/vm/endpoint.h"
 
-/* Reads the file itself into VM, never the copy that Ferry kept. The caller frees the result. */
-static struct domxml *check_config(struct vm_ctx *vm, bool host, struct findings *findings)
+/* Reads the file itself into VM, never the cached copy. The caller frees the result. */
+static struct domxml *check_config(struct vm_ctx *vm, bool must_exist, struct findings *findings)
 {
 	const struct vm_opts *opts = vm->opts;
-	struct domxml *d = NULL;
+	struct domxml *def = NULL;
 	char context[300];
 	int r = io_read_file(opts->config, DOMXML_MAX, &vm->xml, &vm->xml_len);
 
 	snprintf(context, sizeof context, "config='%s'", opts->config);
 	findings_context(findings, context);
 	if (r == 0)
-		d = vm_xml_parse(opts, vm->xml, vm->xml_len, findings);
-	else if (host)
+		def = vm_xml_parse(opts, vm->xml, vm->xml_len, findings);
+	else if (must_exist)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, -r,
 			  "%s; put the domain's XML there on every node that may run it",
 			  strerror(-r));
 	findings_context(findings, NULL);
-	if (d)
-		vm_check_domain_param(opts, d->name, findings_next(findings));
-	return d;
+	if (def)
+		vm_check_domain_param(opts, def->name, findings_next(findings));
+	return def;
 }
 
 /* Connects VM to libvirt, and checks the domain of this name if libvirt has one. */
@@ -51,44 +51,44 @@ static void check_defined(struct vm_ctx *vm, struct findings *findings)
 		return;
 	if (vm->info.autostart)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "'%s' is set to autostart, which would start it behind the cluster's "
-			  "back: virsh autostart --disable '%s'",
+			  "%s: autostart would bypass the cluster; run: virsh autostart --disable "
+			  "'%s'",
 			  vm->domain, vm->domain);
 	if (vm->info.managed_save)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "'%s' has a managed save, which may be older than its disk: "
-			  "virsh managedsave-remove '%s'",
+			  "%s: has a managed save, which may be stale; run: virsh "
+			  "managedsave-remove '%s'",
 			  vm->domain, vm->domain);
 }
 
 void vm_validate(const struct vm_opts *opts, int level, struct findings *findings)
 {
 	const struct storage_driver *storage = storage_driver(opts);
-	ferry_cleanup(vm_ctx_clear) struct vm_ctx vm = { .opts = opts, .guest.owner_minor = -1 };
-	ferry_autofree struct domxml *d = NULL;
-	struct endpoint here;
+	vm_autoctx struct vm_ctx vm = { .opts = opts, .guest.owner_minor = -1 };
+	ferry_autofree struct domxml *def = NULL;
+	struct endpoint local;
 
 	storage->check_params(opts, findings);
 	if (opts->config)
-		d = check_config(&vm, level >= 10, findings);
+		def = check_config(&vm, level >= 10, findings);
 	if (level < 10)
 		return;
 
-	if (d || opts->domain)
-		snprintf(vm.domain, sizeof vm.domain, "%s", d ? d->name : opts->domain);
+	if (def || opts->domain)
+		snprintf(vm.domain, sizeof vm.domain, "%s", def ? def->name : opts->domain);
 	check_defined(&vm, findings);
 	if (!opts->config && vm.dom &&
 	    virt_get_xml(vm.dom, &vm.xml, findings_next(findings)) == 0) {
 		vm.xml_len = strlen(vm.xml);
-		d = vm_xml_parse(opts, vm.xml, vm.xml_len, findings);
+		def = vm_xml_parse(opts, vm.xml, vm.xml_len, findings);
 	}
 	if (storage_load(&vm, findings_next(findings)) == 0)
-		storage->check_host(&vm, d, findings);
+		storage->check_host(&vm, def, findings);
 	keyring_check(findings_next(findings));
-	if (d)
-		vm_xml_validate_files(opts, d, !storage->drbd_only, findings);
-	if (d && vm.conn)
-		virt_validate(vm.conn, d, vm.xml, vm.xml_len, findings);
+	if (def)
+		vm_xml_validate_files(opts, def, !storage->drbd_only, findings);
+	if (def && vm.conn)
+		virt_validate(vm.conn, def, vm.xml, vm.xml_len, findings);
 	if (opts->hypervisor) /* the address to which other nodes would migrate the guest */
-		vm_endpoint(opts, opts->node, &here, findings_next(findings));
+		vm_endpoint(opts, opts->node, &local, findings_next(findings));
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Validation of the domain XML against the parameters and this node. */
 #include "lib/agent/vm_xml.h"
 
 #include <errno.h>
@@ -9,8 +10,8 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
-static void check_there(const struct domxml *d, const char *what, const char *path,
-			struct findings *findings)
+static void check_readable(const struct domxml *def, const char *device, const char *path,
+			   struct findings *findings)
 {
 	struct ferry_error *err = findings_next(findings);
 
@@ -18,28 +19,29 @@ static void check_there(const struct domxml *d, const char *what, const char *pa
 		error_set(err, OCF_ERR_INSTALLED, errno,
 			  "domain %s, %s: %s is not on this node (%s); put it on every node that "
 			  "may run the guest, or remove it",
-			  d->name, what, path, strerror(errno));
+			  def->name, device, path, strerror(errno));
 }
 
-void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *d, bool writable,
+void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def, bool writable,
 			   struct findings *findings)
 {
-	for (unsigned int i = 0; i < d->host.nimages; i++)
-		check_there(d, d->host.images[i].element, d->host.images[i].path, findings);
-	for (unsigned int i = 0; i < d->ndisks; i++) {
-		const struct domxml_disk *k = &d->disks[i];
+	for (unsigned int i = 0; i < def->host.nimages; i++)
+		check_readable(def, def->host.images[i].element, def->host.images[i].path,
+			       findings);
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		const struct domxml_disk *disk = &def->disks[i];
 
-		if (k->optional || !k->source[0] || !strcmp(k->type, "network") ||
-		    !strcmp(k->type, "volume"))
+		if (disk->optional || !disk->source[0] || !strcmp(disk->type, "network") ||
+		    !strcmp(disk->type, "volume"))
 			continue;
-		if (!k->readonly && !writable)
+		if (!disk->readonly && !writable)
 			continue;
-		/* Gates and DRBD devices exist only while the cluster has started their resource.
-		 */
-		if (domxml_gate_volume(k, opts->gate) >= 0)
+		/* Gates and DRBD devices exist only while their resource is started. */
+		if (domxml_gate_volume(disk, opts->gate) >= 0)
 			continue;
-		if (strncmp(k->source, "/dev/drbd", strlen("/dev/drbd")) != 0)
-			check_there(d, k->target[0] ? k->target : "disk", k->source, findings);
+		if (strncmp(disk->source, "/dev/drbd", strlen("/dev/drbd")) != 0)
+			check_readable(def, disk->target[0] ? disk->target : "disk", disk->source,
+				       findings);
 	}
 }
 
@@ -47,27 +49,27 @@ struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t 
 			    struct findings *findings)
 {
 	struct ferry_error *err = findings_next(findings);
-	struct domxml *d;
+	struct domxml *def;
 
-	if (domxml_new(xml, len, &d, err) < 0) {
+	if (domxml_new(xml, len, &def, err) < 0) {
 		err->code = OCF_ERR_INSTALLED;
 		return NULL;
 	}
-	if (!domain_name_valid(d->name))
+	if (!domain_name_valid(def->name))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "<name>%s</name>: " DOMAIN_NAME_RULE, d->name);
-	storage_driver(opts)->check_domain(opts, d, findings);
-	return d;
+			  "<name>%s</name>: " DOMAIN_NAME_RULE, def->name);
+	storage_driver(opts)->check_domain(opts, def, findings);
+	return def;
 }
 
 int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 		    struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	ferry_autofree struct domxml *d = vm_xml_parse(opts, xml, len, &findings);
+	ferry_autofree struct domxml *def = vm_xml_parse(opts, xml, len, &findings);
 
-	if (d)
-		vm_xml_validate_files(opts, d, false,
-				      &findings); /* a libvirt hook may yet provide disks */
+	/* Skip writable disks: a libvirt hook may yet provide them. */
+	if (def)
+		vm_xml_validate_files(opts, def, false, &findings);
 	return findings_report(&findings, err);
 }

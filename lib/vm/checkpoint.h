@@ -1,40 +1,47 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Checkpoints as the actions of vm use them (stop_mode=checkpoint, checkpoint_store, on_stale,
- * on_full). */
+/* A guest's checkpoints: where they are stored, and how a start restores one. */
 #pragma once
 
 #include "lib/vm/remote_checkpoint.h"
 #include "lib/vm/vm.h"
 
-/* The mark in the image of MANIFEST, if MANIFEST has a nonce. */
-struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest);
+#define CHECKPOINT_DIRS 3
 
-/*
- * Create the guest, paused, from its newest checkpoint in a directory of this node, or of the node
- * that SAVED names, from which it is fetched first. *ret_there: it was created. A checkpoint on a
- * volume, which may not be readable yet, is left to guest_activate(), for which PLAN is filled. A
- * checkpoint that cannot be used is an error with on_stale=fail; otherwise it is logged and stays
- * where it is.
- */
-int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *saved, bool *ret_there,
-			struct resume_policy *plan, struct ferry_error *err);
-
-/* Does a directory of this node hold anything that claims to be a checkpoint of the guest? */
-bool vm_checkpoint_exists(const struct vm_ctx *vm);
-
-/* ---- vm_checkpoint_check.c ---- */
+/* Parse checkpoint_store, or its default. */
 int vm_checkpoint_name(const struct vm_opts *opts, struct store_name *ret_name,
 		       struct ferry_error *err);
-/* The directories in which a guest's memory may have been saved, the best first: checkpoint_store
- * if that is a directory, STORE_DEFAULT, STORE_FALLBACK. Returns their number, or -errno. */
-#define CHECKPOINT_DIRS 3
+
+/*
+ * The directories that may contain a checkpoint, in order of preference: checkpoint_store unless it
+ * is a volume, STORE_DEFAULT, STORE_FALLBACK. Returns their number, or -errno.
+ */
 int vm_checkpoint_dirs(const struct vm_opts *opts, struct store_name ret_names[CHECKPOINT_DIRS],
 		       struct ferry_error *err);
-/* Check that checkpoint_store fits checkpoint_peers: OCF_ERR_CONFIGURED. */
+
+/* The run metadata in the checkpoint's image. Complete only if MANIFEST has a nonce. */
+struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest);
+
+/* Validate checkpoint_store against checkpoint_peers (OCF_ERR_CONFIGURED). */
 void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings);
-/* Check that checkpoint_store fits this node's XML of the domain: OCF_ERR_INSTALLED.
- */
-int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *d,
+
+/* Validate checkpoint_store against this node's domain XML (OCF_ERR_INSTALLED). */
+int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *def,
 			       struct ferry_error *err);
+
 /* Check that this node has the volume of checkpoint_store, or can write to the directory. */
 int vm_checkpoint_check_host(const struct vm_opts *opts, struct ferry_error *err);
+
+/* restore.c */
+
+/*
+ * Restore the guest, paused, from the newest checkpoint in a local directory. REMOTE is fetched
+ * first if it is newer. A volume may not be readable yet, so its checkpoint is left to
+ * guest_activate(), for which POLICY is filled.
+ *
+ * An unusable checkpoint is an error with on_stale=fail; otherwise it is logged and kept.
+ */
+int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			bool *ret_restored, struct resume_policy *policy, struct ferry_error *err);
+
+/* Whether a local directory has a checkpoint of the guest. True also if the search fails. */
+bool vm_checkpoint_exists(const struct vm_ctx *vm);

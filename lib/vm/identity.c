@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which local domain is the resource's guest. */
 #include "lib/vm/identity.h"
 
 #include <errno.h>
@@ -14,13 +15,13 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/migration_file.h"
 
-/* A file for each resource, with the line "UUID NAME". Like the guest, it ends with a reboot. */
+/* One file per resource, containing "UUID NAME". Like the guest, it does not survive a reboot. */
 static const struct statefile record_file = { STATEFILE_RUN "/guest", "", name_valid };
 
-/* The clues, by their weight. */
+/* Match criteria. A greater bit mask is a better match. */
 enum { BY_NAME = 1, BY_UUID = 2, BY_ORIGIN = 4 };
 
-struct record {
+struct identity {
 	char uuid[UUID_SIZE], name[NAME_SIZE];
 };
 
@@ -29,7 +30,7 @@ static bool has_instance(const struct vm_opts *opts)
 	return opts->instance && name_valid(opts->instance);
 }
 
-static bool record_read(const char *instance, struct record *ret)
+static bool record_read(const char *instance, struct identity *ret)
 {
 	ferry_autofree char *text = NULL;
 
@@ -42,7 +43,7 @@ void vm_identity_record(const struct vm_ctx *vm)
 	const char *uuid = vm->info.run != VIRT_OFF ? vm->info.uuid : vm->uuid;
 	struct ferry_error err = FERRY_ERROR_INIT;
 	char line[UUID_SIZE + NAME_SIZE + 1];
-	struct record old;
+	struct identity old;
 
 	if (!uuid[0] || !has_instance(vm->opts))
 		return;
@@ -64,30 +65,30 @@ void vm_identity_delete(const struct vm_opts *opts)
 
 bool vm_identity_recorded(const struct vm_opts *opts)
 {
-	struct record rec;
+	struct identity identity;
 
-	return record_read(opts->instance, &rec);
+	return record_read(opts->instance, &identity);
 }
 
 void vm_identity_label(const struct vm_ctx *vm)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct domstatus s;
-	struct origin o;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct domstatus status;
+	struct origin origin;
 
-	if (!vm->opts->config || virt_status_read(vm->domain, &s) < 0 ||
-	    strcmp(s.origin.path, vm->opts->config) == 0 ||
-	    origin_of(vm->opts->config, vm->xml, vm->xml_len, &o) < 0)
+	if (!vm->opts->config || virt_status_read(vm->domain, &status) < 0 ||
+	    strcmp(status.origin.path, vm->opts->config) == 0 ||
+	    origin_of(vm->opts->config, vm->xml, vm->xml_len, &origin) < 0)
 		return;
-	if (virt_set_origin(vm->dom, &o, &why) < 0)
-		log_warning("%s: %s", vm->domain, why.text);
+	if (virt_set_origin(vm->dom, &origin, &err) < 0)
+		log_warning("%s: %s", vm->domain, err.text);
 }
 
-static bool recorded_for_another(const char *instance, const char *uuid)
+static bool belongs_to_other_resource(const char *instance, const char *uuid)
 {
 	ferry_autoclosedir DIR *dir = instance ? opendir(record_file.dir) : NULL;
 	const struct dirent *entry;
-	struct record other;
+	struct identity other;
 
 	while (dir && (entry = readdir(dir)))
 		if (strcmp(entry->d_name, instance) != 0 && record_read(entry->d_name, &other) &&
@@ -96,152 +97,158 @@ static bool recorded_for_another(const char *instance, const char *uuid)
 	return false;
 }
 
-static int clues_known(const struct vm_ctx *vm)
+static int available_criteria(const struct vm_ctx *vm)
 {
 	return (vm->domain[0] ? BY_NAME : 0) | (vm->uuid[0] ? BY_UUID : 0) |
 	       (vm->opts->config ? BY_ORIGIN : 0);
 }
 
-static int clues_matching(const struct vm_ctx *vm, const struct domstatus *s)
+static int matching_criteria(const struct vm_ctx *vm, const struct domstatus *status)
 {
-	int clues = 0;
+	int match = 0;
 
-	if (strcmp(s->name, vm->domain) == 0 ||
-	    (vm->opts->domain && strcmp(s->name, vm->opts->domain) == 0))
-		clues |= BY_NAME;
-	if (strcmp(s->uuid, vm->uuid) == 0)
-		clues |= BY_UUID;
-	if (vm->opts->config && strcmp(s->origin.path, vm->opts->config) == 0)
-		clues |= BY_ORIGIN;
-	return clues;
+	if (strcmp(status->name, vm->domain) == 0 ||
+	    (vm->opts->domain && strcmp(status->name, vm->opts->domain) == 0))
+		match |= BY_NAME;
+	if (strcmp(status->uuid, vm->uuid) == 0)
+		match |= BY_UUID;
+	if (vm->opts->config && strcmp(status->origin.path, vm->opts->config) == 0)
+		match |= BY_ORIGIN;
+	return match;
 }
 
-/* The XML has writable disks, and S uses none of them. */
-static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *s)
+/* Whether the XML has writable disks, and the domain uses none of them. */
+static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *status)
 {
-	ferry_autofree struct domxml *d = NULL;
-	bool any = false;
+	ferry_autofree struct domxml *def = NULL;
+	bool has_writable = false;
 
-	if (domxml_new(vm->xml, vm->xml_len, &d, NULL) < 0)
+	if (domxml_new(vm->xml, vm->xml_len, &def, NULL) < 0)
 		return false;
-	for (unsigned int i = 0; i < d->ndisks; i++) {
-		if (d->disks[i].readonly || !d->disks[i].source[0])
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		if (def->disks[i].readonly || !def->disks[i].source[0])
 			continue;
-		if (domstatus_uses(s, d->disks[i].source))
+		if (domstatus_uses(status, def->disks[i].source))
 			return false;
-		any = true;
+		has_writable = true;
 	}
-	return any;
+	return has_writable;
 }
 
-/* CLUES, at least one, match S. Is it another guest all the same? */
-static bool is_foreign(const struct vm_ctx *vm, const struct domstatus *s, int clues)
+/* Whether the domain is another guest, even though the criteria in MATCH apply to it. */
+static bool is_foreign(const struct vm_ctx *vm, const struct domstatus *status, int match)
 {
-	const bool several = clues & (clues - 1);
+	const bool multiple = match & (match - 1);
 	bool other_file, other_resource;
 
-	if (!vm->xml) /* nothing contradicts */
+	if (!vm->xml) /* no evidence against it */
 		return false;
-	other_file = !(clues & BY_ORIGIN) && s->origin.path[0] && access(s->origin.path, F_OK) == 0;
-	other_resource = recorded_for_another(vm->opts->instance, s->uuid);
-	if (several)
+	other_file = !(match & BY_ORIGIN) && status->origin.path[0] &&
+		     access(status->origin.path, F_OK) == 0;
+	other_resource = belongs_to_other_resource(vm->opts->instance, status->uuid);
+	if (multiple)
 		return other_file && other_resource;
 	return other_file || other_resource ||
-	       (clues != BY_ORIGIN && vm->uuid[0] && has_other_disks(vm, s));
+	       (match != BY_ORIGIN && vm->uuid[0] && has_other_disks(vm, status));
 }
 
-/* 1: found, in *RET. 0: none. -EEXIST: none, and the guest in *RET has its name or UUID. */
-static int search(const struct vm_ctx *vm, struct domstatus *ret)
+/* Returns 1 if the guest is in *RET, -EEXIST if only another with its name or UUID is, else 0. */
+static int find_best_match(const struct vm_ctx *vm, struct domstatus *ret)
 {
 	ferry_autoclosedir DIR *dir = NULL;
-	struct domstatus s;
+	struct domstatus status;
 	int best = 0, r = 0;
 
 	if (domain_name_valid(vm->domain) && virt_status_active(vm->domain, ret) &&
-	    clues_matching(vm, ret) == clues_known(vm))
+	    matching_criteria(vm, ret) == available_criteria(vm))
 		return 1;
-	while (virt_status_next(&dir, &s)) {
-		const int clues = clues_matching(vm, &s);
+	while (virt_status_next(&dir, &status)) {
+		const int match = matching_criteria(vm, &status);
 
-		if (clues <= best)
+		if (match <= best)
 			continue;
-		if (!is_foreign(vm, &s, clues)) {
-			best = clues;
-			*ret = s;
+		if (!is_foreign(vm, &status, match)) {
+			best = match;
+			*ret = status;
 			r = 1;
-		} else if (r == 0 && clues != BY_ORIGIN) {
-			*ret = s;
+		} else if (r == 0 && match != BY_ORIGIN) {
+			*ret = status;
 			r = -EEXIST;
 		}
 	}
 	return r;
 }
 
-static int take_status(struct vm_ctx *vm, const struct domstatus *s)
+static int identify_from_status(struct vm_ctx *vm, const struct domstatus *status)
 {
 	int state = GATE_OPEN;
 
-	memcpy(vm->domain, s->name, sizeof vm->domain);
-	memcpy(vm->uuid, s->uuid, sizeof vm->uuid);
+	memcpy(vm->domain, status->name, sizeof vm->domain);
+	memcpy(vm->uuid, status->uuid, sizeof vm->uuid);
 	/* The name alone could also be that of a logical volume. */
-	if (s->gate[0] && (!vm->opts->gate || strcmp(vm->opts->gate, s->gate) != 0))
-		state = name_valid(s->gate) ? gate_resource_state(s->gate) : GATE_ABSENT;
+	if (status->gate[0] && (!vm->opts->gate || strcmp(vm->opts->gate, status->gate) != 0))
+		state = name_valid(status->gate) ? gate_resource_state(status->gate) : GATE_ABSENT;
 	if (state == GATE_OPEN || state == GATE_CLOSED)
-		memcpy(vm->gate, s->gate, sizeof vm->gate);
+		memcpy(vm->gate, status->gate, sizeof vm->gate);
 	return 0;
 }
 
-/* The recorded guest has no usable status file. It still matters if libvirt has lost track of its
- * QEMU, while it is being restored, and until its migration from here is confirmed. */
-static bool lingers(const struct record *rec)
+/*
+ * A recorded guest without a usable status file still counts if libvirt has lost track of its QEMU,
+ * while it is being restored, and until its outgoing migration is confirmed.
+ */
+static bool identity_in_use(const struct identity *identity)
 {
 	struct migration_record record;
 
-	return virt_find_process(rec->name, rec->uuid) != 0 || restore_is_locked(rec->name) ||
-	       (migration_file_read(rec->name, &record, NULL) == 0 &&
+	return virt_find_process(identity->name, identity->uuid) != 0 ||
+	       restore_is_locked(identity->name) ||
+	       (migration_file_read(identity->name, &record, NULL) == 0 &&
 		record.phase != MIGRATION_NONE);
 }
 
 int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct domstatus s;
-	struct record rec;
-	bool recorded = record_read(opts->instance, &rec);
-	int found, r = vm_ctx_init(vm, opts, &why);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct domstatus status;
+	struct identity identity;
+	bool recorded = record_read(opts->instance, &identity);
+	int found, r = vm_ctx_init(vm, opts, &cause);
 
-	if (recorded && virt_status_active(rec.name, &s)) {
-		if (strcmp(s.uuid, rec.uuid) == 0)
-			return take_status(vm, &s);
+	if (recorded && virt_status_active(identity.name, &status)) {
+		if (strcmp(status.uuid, identity.uuid) == 0)
+			return identify_from_status(vm, &status);
 		recorded = false;
 	}
-	found = search(vm, &s);
+	found = find_best_match(vm, &status);
 	if (found > 0)
-		return take_status(vm, &s);
-	if (recorded && lingers(&rec)) {
-		memcpy(vm->domain, rec.name, sizeof vm->domain);
-		memcpy(vm->uuid, rec.uuid, sizeof vm->uuid);
+		return identify_from_status(vm, &status);
+	if (recorded && identity_in_use(&identity)) {
+		memcpy(vm->domain, identity.name, sizeof vm->domain);
+		memcpy(vm->uuid, identity.uuid, sizeof vm->uuid);
 		return 0;
 	}
 	if (r < 0 && (found < 0 || !vm->domain[0] || vm_find_process(vm) == 0))
-		return error_set(err, why.code, -r, "%s", why.text);
+		return error_set(err, cause.code, -r, "%s", cause.text);
 	if (found < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
-				 "config='%s': its <%s> is that of another guest, '%s'; change it",
-				 opts->config, strcmp(s.uuid, vm->uuid) == 0 ? "uuid" : "name",
-				 s.name);
+				 "config='%s': <%s> is already used by guest '%s'; change it",
+				 opts->config, strcmp(status.uuid, vm->uuid) == 0 ? "uuid" : "name",
+				 status.name);
 	return 0;
 }
 
 int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	ferry_autofree struct domxml *d = NULL;
+	ferry_autofree struct domxml *def = NULL;
 
-	if (!vm->xml || domxml_new(vm->xml, vm->xml_len, &d, NULL) < 0 ||
-	    (strcmp(d->name, vm->domain) == 0 && (!d->uuid[0] || strcmp(d->uuid, vm->uuid) == 0)))
+	if (!vm->xml || domxml_new(vm->xml, vm->xml_len, &def, NULL) < 0 ||
+	    (strcmp(def->name, vm->domain) == 0 &&
+	     (!def->uuid[0] || strcmp(def->uuid, vm->uuid) == 0)))
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "<name> or <uuid> of '%s' was changed in %s, so no start could restore it",
+			 "%s: <name> or <uuid> was changed in %s, so a checkpoint could not be "
+			 "restored",
 			 vm->domain, vm->opts->config);
 }
 
@@ -252,9 +259,7 @@ pid_t vm_find_process(const struct vm_ctx *vm)
 
 bool vm_is_absent(const struct vm_opts *opts)
 {
-	struct vm_ctx vm;
-	bool absent = vm_identify(&vm, opts, NULL) < 0 || vm_find_process(&vm) == 0;
+	vm_autoctx struct vm_ctx vm = { 0 };
 
-	vm_ctx_clear(&vm);
-	return absent;
+	return vm_identify(&vm, opts, NULL) < 0 || vm_find_process(&vm) == 0;
 }

@@ -1,36 +1,42 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Which domain on this node is the resource's guest. Parameters and XML can be edited while it
- * runs, so they are only clues. In this order:
+ * Which local domain is the resource's guest.
  *
- * 1. The UUID that was recorded for the resource when the guest started, arrived or was found.
- * 2. The active domain that best matches the XML's path (origin.h), the UUID and the name. But a
- *    copied XML must not get the original stopped. So a domain is left alone if it belongs to
- * another file and another resource; and, if only one clue matches, if it belongs to either or has
- * none of the XML's disks.
+ * Parameters and XML can be edited while the guest runs, so they are not authoritative. The guest
+ * is, in this order:
  *
- * Only files are read; libvirtd is not needed.
+ * 1. The UUID recorded for the resource when the guest started, arrived or was found.
+ * 2. The active domain that best matches the XML's path (origin.h), UUID and name. A copied XML
+ *    must not get the original stopped, so a domain is skipped if it belongs to both another file
+ *    and another resource. If only one criterion matches, it is skipped if it belongs to either,
+ *    or uses none of the XML's disks.
+ *
+ * Identification reads only files and works without libvirtd.
  */
 #pragma once
 
 #include "lib/vm/vm.h"
 
 /*
- * vm_ctx_init(), and if the guest is here, VM gets its real name, UUID and gate. An error implies
- * that it is not here: that of vm_ctx_init(), or -EEXIST if another guest has its name or UUID. The
- * caller clears VM in any case.
+ * Like vm_ctx_init(), but if the guest is on this node, VM gets its actual name, UUID and gate.
+ * Any error implies that it is not: one from vm_ctx_init(), or -EEXIST if another guest has its
+ * name or UUID. The caller clears VM in any case.
  */
 int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err);
-/* -ESTALE if the XML now gives the guest another name or UUID than it runs with. */
+
+/* -ESTALE if the name or UUID in the XML differs from that of the running guest. */
 int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err);
-/* virt_find_process() for VM's guest. */
+
+/* The pid of the guest's QEMU, 0 if there is none, or -errno. */
 pid_t vm_find_process(const struct vm_ctx *vm);
+
 /* True only if no QEMU on this node can be the guest of OPTS. */
 bool vm_is_absent(const struct vm_opts *opts);
 
-/* Record VM's guest as that of its resource, or remove the record. Failures are logged. */
+/* Write, delete or test the record of the resource's guest. Failures to change it are logged. */
 void vm_identity_record(const struct vm_ctx *vm);
 void vm_identity_delete(const struct vm_opts *opts);
 bool vm_identity_recorded(const struct vm_opts *opts);
-/* Before a migration: give a guest that was started outside Ferry an origin, for the target. */
+
+/* Add origin metadata to a guest started outside Ferry, so a migration target can identify it. */
 void vm_identity_label(const struct vm_ctx *vm);

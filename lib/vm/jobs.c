@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Waiting for a guest's libvirt jobs. */
 #include "lib/vm/jobs.h"
 
 #include <errno.h>
@@ -11,23 +12,22 @@
 
 #define POLL_MS 200
 
-/* From the status file: libvirt's own answer would wait for QEMU, which may be busy with the job.
- */
-static enum virt_job job_of(const struct vm_ctx *vm)
+/* Reads the status file: libvirt's API would wait for QEMU, which may be busy with the job. */
+static enum virt_job current_job(const struct vm_ctx *vm)
 {
-	struct domstatus s;
+	struct domstatus status;
 
-	if (!virt_status_active(vm->domain, &s) || s.job == VIRT_JOB_START ||
-	    s.job == VIRT_JOB_MIGRATION_IN)
+	if (!virt_status_active(vm->domain, &status) || status.job == VIRT_JOB_START ||
+	    status.job == VIRT_JOB_MIGRATION_IN)
 		return VIRT_JOB_NONE;
-	return s.job;
+	return status.job;
 }
 
-int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline until,
+int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
 		  struct ferry_error *err)
 {
-	enum virt_job job = job_of(vm);
-	bool asleep = vm->info.run == VIRT_PMSUSPENDED;
+	enum virt_job job = current_job(vm);
+	bool suspended = vm->info.run == VIRT_PMSUSPENDED;
 
 	if (job != VIRT_JOB_NONE) {
 		trace_event("job-awaited", "%s: %s", vm->domain, virt_job_name(job));
@@ -35,25 +35,26 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline until,
 			 virt_job_name(job));
 		if (cancel && vm->dom)
 			virt_abort_job(vm->dom, NULL);
-	} else if (!asleep) {
-		/* A job may have ended since VM was filled. */
+	} else if (!suspended) {
+		/* A job may have finished since VM->info was read. */
 		return vm->info.run == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err) : 0;
 	}
-	while (!deadline_passed(until)) {
+	while (!deadline_passed(deadline)) {
 		int r;
 
-		if (asleep && job == VIRT_JOB_NONE)
+		if (suspended && job == VIRT_JOB_NONE)
 			virt_wake_up(vm->dom, NULL);
-		deadline_sleep(until, POLL_MS);
-		job = job_of(vm);
+		deadline_sleep(deadline, POLL_MS);
+		job = current_job(vm);
 		r = vm_ctx_connect(vm, err);
-		asleep = vm->info.run == VIRT_PMSUSPENDED;
-		if (r < 0 || (job == VIRT_JOB_NONE && !asleep))
+		suspended = vm->info.run == VIRT_PMSUSPENDED;
+		if (r < 0 || (job == VIRT_JOB_NONE && !suspended))
 			return r;
 	}
 	if (job == VIRT_JOB_NONE)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "'%s' does not wake up", vm->domain);
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: timed out waking it from suspend to RAM", vm->domain);
 	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "'%s' is busy with a %s job; wait for it, or use virsh domjobabort",
-			 vm->domain, virt_job_name(job));
+			 "%s: busy with a %s job; wait, or run virsh domjobabort", vm->domain,
+			 virt_job_name(job));
 }

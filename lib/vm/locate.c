@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Locating a guest on the DRBD peers before it is started. */
 #include "lib/vm/locate.h"
 
 #include <errno.h>
@@ -11,151 +12,157 @@
 #include "lib/vm/peer.h"
 
 #define RETRY_MS 500
-#define REACH_MS \
-	20000 /* for an answer over the migration network, before the node's name is tried */
+
+/* For an answer over the migration network, before the node name is tried. */
+#define MIGRATION_NETWORK_TIMEOUT_MS 20000
 
 int vm_migrate_held(struct virt_dom *dom, const struct endpoint *endpoint,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct virt_migration m = { .endpoint = endpoint, .paused = true };
-	struct virt_migrated done;
+	struct virt_migration params = { .endpoint = endpoint, .paused = true };
+	struct virt_migrated result;
 	int r = virt_activate_blocks(dom, err);
 
 	if (r < 0)
 		return r;
 	trace_event("relay-begin", "to %s", endpoint->node);
-	r = virt_migrate(dom, &m, deadline, &done, err);
+	r = virt_migrate(dom, &params, deadline, &result, err);
 	if (r == 0)
 		trace_event("relay-done", "to %s", endpoint->node);
 	return r;
 }
 
-static int bring(struct vm_ctx *vm, const char *peer, struct virt_dom *dom, struct ferry_error *err)
+/* Migrate the held guest from NODE to this node. PEER_OPTS selects NODE's address. */
+static int fetch_held(const struct vm_ctx *vm, const struct vm_opts *peer_opts, const char *node,
+		      struct ferry_error *err)
 {
-	struct endpoint here;
-	int r = vm_endpoint(vm->opts, vm->opts->node, &here, err);
+	ferry_cleanup(peer_close) struct peer peer = { 0 };
+	struct endpoint local;
+	int r = peer_open(peer_opts, node, vm->domain, &peer, err);
 
 	if (r < 0)
 		return r;
-	log_info("%s: its memory waits on %s and is brought here", vm->domain, peer);
-	r = vm_migrate_held(dom, &here, vm->opts->deadline, err);
+	if (peer.info.run != VIRT_PAUSED_USER || peer.info.meta.state != RUN_META_HELD)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "%s: now %s on %s", vm->domain,
+				 virt_state_name(peer.info.run), node);
+	r = vm_endpoint(vm->opts, vm->opts->node, &local, err);
 	if (r < 0)
-		error_context(err,
-			      "the memory of '%s' waits paused on %s and could not be brought here",
-			      vm->domain, peer);
+		return r;
+
+	log_info("%s: held on %s; migrating it to this node", vm->domain, node);
+	r = vm_migrate_held(peer.dom, &local, vm->opts->deadline, err);
+	if (r < 0)
+		error_context(err, "%s: cannot migrate the held guest from %s", vm->domain, node);
 	return r;
 }
 
-/* OPTS: the options that select the peer's address. */
-static int fetch(struct vm_ctx *vm, const struct vm_opts *opts, const char *node,
-		 struct ferry_error *err)
+/* Returns 1 if the guest was fetched, 0 if NODE does not have it, -EAGAIN to retry, or -errno. */
+static int locate_once(const struct vm_ctx *vm, const struct vm_opts *peer_opts, const char *node,
+		       struct remote_checkpoint *remote, struct ferry_error *err)
 {
-	ferry_cleanup(peer_close) struct peer p;
-	int r = peer_open(opts, node, vm->domain, &p, err);
-
-	if (r == 0 && (p.info.run != VIRT_PAUSED_USER || p.info.meta.state != RUN_META_HELD))
-		r = error_set(err, OCF_ERR_GENERIC, EAGAIN, "'%s' is %s on %s now", vm->domain,
-			      virt_state_name(p.info.run), node);
-	return r < 0 ? r : bring(vm, node, p.dom, err);
-}
-
-/* 1: brought here, 0: nothing there, -EAGAIN: no answer, other -errno: final. OPTS: as fetch(). */
-static int ask(struct vm_ctx *vm, const struct vm_opts *opts, const char *node,
-	       struct remote_checkpoint *saved, struct ferry_error *err)
-{
+	struct ferry_deadline deadline = peer_opts->deadline;
 	struct virt_info info;
 	int r;
 
-	if (peer_query(opts, node, vm->domain,
-		       opts->address_attribute ? deadline_min(opts->deadline, REACH_MS)
-					       : opts->deadline,
-		       &info, saved, err) < 0)
+	if (peer_opts->address_attribute)
+		deadline = deadline_min(deadline, MIGRATION_NETWORK_TIMEOUT_MS);
+	if (peer_query(peer_opts, node, vm->domain, deadline, &info, remote, err) < 0)
 		return -EAGAIN;
+
 	switch (info.run) {
 	case VIRT_OFF:
 		return 0;
 	case VIRT_PAUSED_USER:
-		/* Under another name it is resumed only where it is: it may be another guest. */
+		/* Do not fetch a domain with another name: it may be another guest. */
 		if (info.meta.state == RUN_META_HELD && strcmp(info.name, vm->domain) == 0) {
-			r = fetch(vm, opts, node, err);
+			r = fetch_held(vm, peer_opts, node, err);
 			return r < 0 ? r : 1;
 		}
 		if (info.meta.state == RUN_META_RESERVED)
 			return 0; /* never ran: no memory worth keeping */
 		break;
 	case VIRT_PAUSED_MIGRATING:
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "'%s' is being moved to or from %s",
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "%s: migrating to or from %s",
 				 vm->domain, node);
 	case VIRT_PAUSED_JOB:
 		if (info.meta.state == RUN_META_HELD)
-			return error_set(err, OCF_ERR_GENERIC, EAGAIN, "'%s' is being saved on %s",
+			return error_set(err, OCF_ERR_GENERIC, EAGAIN, "%s: being saved on %s",
 					 vm->domain, node);
 		break;
 	default:
 		break;
 	}
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "'%s' is %s on %s: it is not started a second time; stop it there first",
+	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: already %s on %s; stop it there first",
 			 info.name, virt_state_name(info.run), node);
 }
 
-/* A failed migration network must not keep a guest from being started: if there is no answer, ask
- * the peer by its node name whether it has the memory. The memory itself is sent over the migration
- * network alone. */
-static int ask_either_way(struct vm_ctx *vm, const char *peer, struct remote_checkpoint *saved,
-			  struct ferry_error *err)
+/*
+ * A failed migration network must not prevent a start, so fall back to querying the peer by its
+ * node name. Guest memory still travels only over the migration network.
+ */
+static int locate_with_fallback(struct vm_ctx *vm, const char *node,
+				struct remote_checkpoint *remote, struct ferry_error *err)
 {
 	struct vm_opts by_name = *vm->opts;
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int r = ask(vm, vm->opts, peer, saved, &why);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = locate_once(vm, vm->opts, node, remote, &cause);
 
 	if (r == -EAGAIN && vm->opts->address_attribute) {
-		log_info("%s: %s; asking %s by its name", vm->domain, why.text, peer);
-		error_clear(&why);
+		log_info("%s: %s; querying %s by its node name", vm->domain, cause.text, node);
+		error_clear(&cause);
 		by_name.address_attribute = NULL;
-		r = ask(vm, &by_name, peer, saved, &why);
+		r = locate_once(vm, &by_name, node, remote, &cause);
 	}
 	if (r < 0)
-		error_set(err, why.code, -r, "%s", why.text);
+		error_set(err, cause.code, -r, "%s", cause.text);
 	return r;
 }
 
-int vm_locate(struct vm_ctx *vm, bool *ret_brought, struct remote_checkpoint *saved,
+/* Like locate_once(), but retries until the deadline. */
+static int locate_on_node(struct vm_ctx *vm, const char *node, struct remote_checkpoint *remote,
+			  struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	trace_event("locate", "%s on %s", vm->domain, node);
+	while ((r = locate_with_fallback(vm, node, remote, &cause)) == -EAGAIN &&
+	       !deadline_passed(vm->opts->deadline)) {
+		error_clear(&cause);
+		deadline_sleep(vm->opts->deadline, RETRY_MS);
+	}
+	if (r < 0)
+		error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
+	if (r == -EAGAIN)
+		error_context(err,
+			      "%s: not started, its state on online node %s is unknown; repair "
+			      "libvirtd there, or fence the node",
+			      vm->domain, node);
+	return r;
+}
+
+int vm_locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *remote,
 	      struct ferry_error *err)
 {
-	struct cluster_membership view;
-	int r = cluster_get_membership(vm->opts->deadline, &view, err);
+	struct cluster_membership members;
+	int r = cluster_get_membership(vm->opts->deadline, &members, err);
 
-	*ret_brought = false;
+	*ret_fetched = false;
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < vm->conf.nhosts; i++) {
-		char name[NAME_SIZE];
-		const char *peer =
-			cluster_node_of_host(&view, vm->conf.hosts[i], vm->opts->deadline, name);
-		struct ferry_error why = FERRY_ERROR_INIT;
+		char buf[NAME_SIZE];
+		const char *node =
+			cluster_node_of_host(&members, vm->conf.hosts[i], vm->opts->deadline, buf);
 
-		if (strcmp(peer, vm->opts->node) == 0 || !cluster_has_node(&view, peer))
+		if (strcmp(node, vm->opts->node) == 0 || !cluster_has_node(&members, node))
 			continue;
-		trace_event("locate", "%s on %s", vm->domain, peer);
-		while ((r = ask_either_way(vm, peer, saved, &why)) == -EAGAIN &&
-		       !deadline_passed(vm->opts->deadline)) {
-			error_clear(&why);
-			deadline_sleep(vm->opts->deadline, RETRY_MS);
-		}
-		if (r < 0) {
-			error_set(err, OCF_ERR_GENERIC, -r, "%s", why.text);
-			if (r == -EAGAIN)
-				error_context(err,
-					      "node %s is online but does not tell whether it "
-					      "holds the memory of '%s', so nothing is booted; "
-					      "mend libvirtd there, or fence the node",
-					      peer, vm->domain);
+		r = locate_on_node(vm, node, remote, err);
+		if (r < 0)
 			return r;
-		}
-		if (r == 1) {
-			*ret_brought = true;
-			return 0;
+		if (r > 0) {
+			*ret_fetched = true;
+			break;
 		}
 	}
 	return 0;

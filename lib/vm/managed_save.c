@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* libvirt's managed save images. */
 #include "lib/vm/managed_save.h"
 
 #include <errno.h>
@@ -12,26 +13,24 @@
 
 int vm_managed_save_rename(struct vm_ctx *vm, struct ferry_error *err)
 {
-	ferry_autofree char *path = NULL, *aside = NULL;
+	ferry_autofree char *path = NULL, *backup = NULL;
 	int r;
 
 	if (!vm->info.managed_save)
 		return 0;
 	path = virt_managed_save_path(vm->domain);
-	aside = g_strdup_printf("%s.set-aside-%lld", path, (long long)wall_ms());
-	/* Link it to a second name first, because libvirt deletes the one that it knows. */
-	if (link(path, aside) < 0)
+	backup = g_strdup_printf("%s.set-aside-%lld", path, (long long)wall_ms());
+	/* Make a hard link first, because libvirt unlinks the original. */
+	if (link(path, backup) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno,
-				 "'%s' has a managed save, which may be older than its disk, and "
-				 "%s cannot be set aside (%s): keep a copy of it if you need it, "
-				 "then: virsh managedsave-remove '%s'",
+				 "%s: cannot rename possibly stale managed save %s: %s; back it up "
+				 "if needed, then run: virsh managedsave-remove '%s'",
 				 vm->domain, path, strerror(errno), vm->domain);
 	r = virt_remove_managed_save(vm->dom, err);
 	if (r < 0)
 		return r;
-	trace_event("managed-save-renamed", "%s", aside);
-	log_warning("%s had a managed save, which may be older than its disk: it is not restored, "
-		    "and is kept as %s",
-		    vm->domain, aside);
+	trace_event("managed-save-renamed", "%s", backup);
+	log_warning("%s: not restoring a possibly stale managed save; renamed it to %s", vm->domain,
+		    backup);
 	return 0;
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt's managed save of a defined guest, which knows nothing of the stamp. */
+/* libvirt's managed save images, which the owner record does not cover. */
 #pragma once
 
 #include "lib/vm/vm.h"
 
-/* libvirt's managed save of the guest of VM may be older than its disk, so it is never restored:
- * keep it under another name, and log that name. Does nothing if there is none. */
+/* Rename the guest's image, if any, so that it is not restored: it may be older than the disk. */
 int vm_managed_save_rename(struct vm_ctx *vm, struct ferry_error *err);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The record and lock files of an outgoing migration. */
 #include "lib/vm/migration_file.h"
 
 #include <errno.h>

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * The record of a move on its source, /var/lib/ferry/move/DOMAIN (JSON, replaced by rename): the
- * durable half of the move marker. Also the move's state machine.
- */
+/* The record that the source keeps of a migration, and its state machine. */
 #pragma once
 
 #include <stdbool.h>
@@ -14,34 +11,38 @@
 #include "lib/util/ids.h"
 
 enum migration_phase {
-	MIGRATION_NONE, /* no record */
-	MIGRATION_SENDING, /* RAM is being sent; the guest runs here, unless the switchover happened
-			 unnoticed */
-	MIGRATION_SENT, /* the migration succeeded and the source's QEMU is proved gone: may be
-			 * certified
-			 */
-	MIGRATION_COMMITTED, /* the certificate is on the disk: it entitles the target's copy to run
-			      */
-	MIGRATION_ROLLING_BACK, /* sent, but the disk could not follow: the copy is being brought
-				   back */
-	MIGRATION_IN_DOUBT, /* nobody saw how SENDING ended, the guest is not here and nothing
-			    proves that it has moved: never certify */
+	/* No record. */
+	MIGRATION_NONE,
+	/* RAM is being sent. The guest runs on the source, unless the switchover went unnoticed. */
+	MIGRATION_SENDING,
+	/* Success, and the source's QEMU is proven gone: the handoff token may be written. */
+	MIGRATION_SENT,
+	/* The token is on disk, and entitles the target's copy to run. */
+	MIGRATION_COMMITTED,
+	/* Sent, but the disk could not follow: the copy is being migrated back. */
+	MIGRATION_ROLLING_BACK,
+	/* The guest is gone, but nothing proves that it has migrated: never write a token. */
+	MIGRATION_IN_DOUBT,
 	MIGRATION_STATES,
 };
 
 enum migration_event {
-	MIGRATION_EV_BEGIN, /* all checks that can refuse the move have passed */
-	MIGRATION_EV_FAILED, /* the migrate call failed or was cancelled and the guest is proved
-				here */
-	MIGRATION_EV_SUCCEEDED, /* the migrate call succeeded, or libvirt's files prove that it
-			      would have; and the source's QEMU is proved gone */
-	MIGRATION_EV_COMMITTED, /* certificate written and flushed, or none is needed */
-	MIGRATION_EV_NO_REPLICA, /* certificate written here, but the peer's disk did not follow */
-	MIGRATION_EV_ROLLED_BACK, /* the copy is back here and runs or is held here */
-	MIGRATION_EV_WORKER_DIED, /* found: a record without a mover, or one whose mover does not
-			       know where the guest went */
-	MIGRATION_EV_CLOSED, /* nothing of the guest is left here, or it is back; or it is too late
-			    for a certificate */
+	/* All preconditions are met. */
+	MIGRATION_EV_BEGIN,
+	/* The migration failed or was cancelled, and the guest is proven to be on the source. */
+	MIGRATION_EV_FAILED,
+	/* libvirt reported success, or its files prove it, and the source's QEMU is proven gone. */
+	MIGRATION_EV_SUCCEEDED,
+	/* The token is written and flushed, or none is needed. */
+	MIGRATION_EV_COMMITTED,
+	/* The token is written locally, but did not reach the peer's disk. */
+	MIGRATION_EV_NO_REPLICA,
+	/* The guest is back on the source, running or held. */
+	MIGRATION_EV_ROLLED_BACK,
+	/* The record has no worker, or the worker does not know where the guest is. */
+	MIGRATION_EV_WORKER_DIED,
+	/* The guest has left completely or has returned, or it is too late for a token. */
+	MIGRATION_EV_CLOSED,
 	MIGRATION_EVENTS,
 };
 
@@ -51,24 +52,26 @@ struct migration_record {
 	char domain[NAME_SIZE];
 	char uuid[UUID_SIZE];
 	char source[NAME_SIZE], target[NAME_SIZE];
-	uint64_t epoch; /* the run that is being moved */
-	char nonce[NONCE_SIZE]; /* of the source's copy; "": nothing to certify (no gate, or the
-				   copy was passed on without having run) */
-	pid_t qemu_pid; /* the source's QEMU and its start time in clock ticks since boot */
-	uint64_t qemu_start;
-	int64_t begun_ms; /* wall clock, for people */
-	bool paused; /* the mover paused the guest, or was about to, to send the rest of its memory:
-			the pause is not the user's */
-	struct domlog_position log; /* where libvirt's log ended when the move began: later lines
-				    are about this move */
+	uint64_t epoch;
+	/* Of the source's copy. "" if no token is needed: no gate, or a held guest is relayed. */
+	char nonce[NONCE_SIZE];
+	pid_t qemu_pid; /* on the source */
+	uint64_t qemu_start; /* its start time, in clock ticks since boot */
+	int64_t begun_ms; /* wall clock; informational */
+	/* The worker, not the user, paused the guest to force convergence, or was about to. */
+	bool paused;
+	struct domlog_position log; /* the end of libvirt's domain log when the migration began */
 };
 
-/* The next phase, or MIGRATION_STATES where the event is impossible in this phase (a bug, or a
- * record that was tampered with): the caller refuses. */
-enum migration_phase migration_next(enum migration_phase p, enum migration_event ev);
-const char *migration_phase_name(enum migration_phase p);
+/* The next phase, or MIGRATION_STATES if EVENT is invalid in PHASE (a bug or an edited record). */
+enum migration_phase migration_next(enum migration_phase phase, enum migration_event event);
 
-char *migration_to_json(
-	const struct migration_record *record); /* caller frees; NULL on no memory */
-int migration_from_json(const char *text, size_t len, struct migration_record *ret_migration,
+/* The name under which PHASE is stored. */
+const char *migration_phase_name(enum migration_phase phase);
+
+/* Returns one line, which the caller frees, or NULL if out of memory. */
+char *migration_to_json(const struct migration_record *record);
+
+/* Leaves *RET_RECORD untouched on error. */
+int migration_from_json(const char *text, size_t len, struct migration_record *ret_record,
 			struct ferry_error *err);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Querying libvirt on another node. */
 #include "lib/vm/peer.h"
 
 #include <string.h>
@@ -8,91 +9,102 @@
 #include "lib/util/log.h"
 #include "lib/vm/endpoint.h"
 
-#define SAVED_S \
-	5 /* for the search for saved memory: its directory may be on a file server that hangs */
+/* The checkpoint directory may be on a file server that hangs. */
+#define SCAN_TIMEOUT_S 5
 
-struct question {
+struct query {
 	const struct vm_opts *opts;
 	const char *node, *domain;
-	bool saved;
+	bool scan;
 };
 
-struct answer {
+struct query_result {
 	struct virt_info info;
-	struct remote_checkpoint saved;
-	bool looked;
+	struct remote_checkpoint remote;
+	bool scanned;
 };
 
-void peer_close(struct peer *p)
+void peer_close(struct peer *peer)
 {
-	virt_dom_free(p->dom);
-	virt_close(p->conn);
-	memset(p, 0, sizeof *p);
+	virt_dom_free(peer->dom);
+	virt_close(peer->conn);
+	memset(peer, 0, sizeof *peer);
+}
+
+static int get_info(struct peer *peer, struct ferry_error *err)
+{
+	return peer->dom ? virt_get_info(peer->dom, &peer->info, err) : 0;
 }
 
 int peer_open(const struct vm_opts *opts, const char *node, const char *domain,
 	      struct peer *ret_peer, struct ferry_error *err)
 {
-	struct peer p = { .info.run = VIRT_OFF };
 	struct endpoint endpoint;
-	int r = vm_endpoint(opts, node, &endpoint, err);
+	int r;
 
-	if (r == 0)
-		r = vm_endpoint_open(&endpoint, &p.conn, err);
-	if (r == 0)
-		r = virt_lookup(p.conn, domain, &p.dom, err);
-	if (r == 0 && p.dom)
-		r = virt_get_info(p.dom, &p.info, err);
-	if (r == 0 && p.info.run == VIRT_OFF && opts->uuid) {
-		virt_dom_free(p.dom);
-		r = virt_lookup_active(p.conn, opts->uuid, opts->config, &p.dom, err);
-		if (r == 0 && p.dom)
-			r = virt_get_info(p.dom, &p.info, err);
-	}
-	*ret_peer = p;
-	return r;
+	*ret_peer = (struct peer){ .info.run = VIRT_OFF };
+	r = vm_endpoint(opts, node, &endpoint, err);
+	if (r < 0)
+		return r;
+	r = vm_endpoint_open(&endpoint, &ret_peer->conn, err);
+	if (r < 0)
+		return r;
+	r = virt_lookup(ret_peer->conn, domain, &ret_peer->dom, err);
+	if (r < 0)
+		return r;
+	r = get_info(ret_peer, err);
+	if (r < 0 || ret_peer->info.run != VIRT_OFF || !opts->uuid)
+		return r;
+
+	/* The guest may be active under another name. */
+	virt_dom_free(take_ptr(ret_peer->dom));
+	r = virt_lookup_active(ret_peer->conn, opts->uuid, opts->config, &ret_peer->dom, err);
+	if (r < 0)
+		return r;
+	return get_info(ret_peer, err);
 }
 
-static int ask(void *arg, void *reply, struct ferry_error *err)
+static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 {
-	const struct question *q = arg;
-	struct answer *a = reply;
-	struct remote_checkpoint remote = a->saved;
-	ferry_cleanup(peer_close) struct peer p;
-	int r = peer_open(q->opts, q->node, q->domain, &p, err);
+	const struct query *query = arg;
+	struct query_result *result = reply;
+	struct remote_checkpoint remote = result->remote;
+	ferry_cleanup(peer_close) struct peer peer = { 0 };
+	int r = peer_open(query->opts, query->node, query->domain, &peer, err);
 
-	a->info = p.info;
-	if (r < 0 || !q->saved || p.info.run != VIRT_OFF)
+	result->info = peer.info;
+	if (r < 0 || !query->scan || peer.info.run != VIRT_OFF)
 		return r;
-	bounded_exit_after(SAVED_S);
-	remote_checkpoint_scan(p.conn, q->opts, q->node, q->domain, &remote);
+
+	bounded_exit_after(SCAN_TIMEOUT_S);
+	remote_checkpoint_scan(peer.conn, query->opts, query->node, query->domain, &remote);
 	bounded_exit_after(0);
-	a->saved = remote;
-	a->looked = true;
+	result->remote = remote;
+	result->scanned = true;
 	return 0;
 }
 
 int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 	       struct ferry_deadline deadline, struct virt_info *ret_info,
-	       struct remote_checkpoint *saved, struct ferry_error *err)
+	       struct remote_checkpoint *remote, struct ferry_error *err)
 {
-	struct question q = { opts, node, domain, saved };
-	struct answer a = { .info.run = VIRT_OFF };
-	char what[NAME_SIZE + 24];
+	struct query query = { opts, node, domain, remote != NULL };
+	struct query_result result = { .info.run = VIRT_OFF };
+	char label[NAME_SIZE + 24];
 	int r;
 
-	if (saved)
-		a.saved = *saved;
-	snprintf(what, sizeof what, "libvirt on %s", node);
-	r = bounded(what, ask, &q, &a, sizeof a, deadline, err);
+	if (remote)
+		result.remote = *remote;
+	snprintf(label, sizeof label, "libvirt on %s", node);
+	r = bounded(label, query_in_child, &query, &result, sizeof result, deadline, err);
 	if (r < 0)
 		return r;
-	*ret_info = a.info;
-	if (saved && a.looked)
-		*saved = a.saved;
-	else if (saved && a.info.run == VIRT_OFF)
-		log_warning("whether memory of %s was saved on %s is not known: its directory "
-			    "there does not answer",
+
+	*ret_info = result.info;
+	if (remote && result.scanned)
+		*remote = result.remote;
+	else if (remote && result.info.run == VIRT_OFF)
+		log_warning("%s: cannot search %s for checkpoints: directory access timed out",
 			    domain, node);
 	return 0;
 }

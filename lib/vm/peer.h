@@ -1,23 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * The libvirt of another node, as this guest's actions need it.
- */
+/* Querying libvirt on another node. */
 #pragma once
 
 #include "lib/vm/remote_checkpoint.h"
 #include "lib/vm/vm.h"
 
 /*
- * Ask NODE's libvirt for the state of DOMAIN; VIRT_OFF if there is no such domain. A child process
- * asks, so a libvirtd that accepts the connection and never answers cannot block this one:
- * -ETIMEDOUT at DEADLINE. On any error the state is not known. With OPTS->uuid, the guest is also
- * found under another name, which *ret_info then tells. SAVED (may be NULL): if the guest is off
- * there, also look for memory that was saved there, over the same connection
- * (remote_checkpoint_scan()), for a few seconds at most.
+ * Get the state of DOMAIN on NODE; VIRT_OFF if there is no such domain. With OPTS->uuid the guest
+ * is also found under another name, which *RET_INFO reports. After an error the state is unknown.
+ *
+ * The query runs in a child process, since libvirtd may accept the connection and never answer:
+ * -ETIMEDOUT at DEADLINE.
+ *
+ * If REMOTE is not NULL and the guest is off, also run remote_checkpoint_scan(), for up to 5 s.
  */
 int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 	       struct ferry_deadline deadline, struct virt_info *ret_info,
-	       struct remote_checkpoint *saved, struct ferry_error *err);
+	       struct remote_checkpoint *remote, struct ferry_error *err);
 
 struct peer {
 	struct virt_conn *conn;
@@ -25,8 +24,11 @@ struct peer {
 	struct virt_info info;
 };
 
-/* Connect to NODE's libvirt and stay connected. Has no timeout, so use it only for a node that has
- * answered peer_query(). Call peer_close() in any case, also after an error. */
+/*
+ * Connect to NODE and look DOMAIN up. Has no timeout, so use it only after peer_query() has
+ * succeeded. Call peer_close() even after an error.
+ */
 int peer_open(const struct vm_opts *opts, const char *node, const char *domain,
 	      struct peer *ret_peer, struct ferry_error *err);
-void peer_close(struct peer *p);
+
+void peer_close(struct peer *peer);

@@ -1,30 +1,51 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Locating, checking and fetching checkpoints on other nodes. */
 #include "lib/vm/remote_checkpoint.h"
 
 #include <errno.h>
+#include <glib.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lib/catalog/command.h"
 #include "lib/checkpoint/keyring.h"
+#include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
+#include "lib/guest/checkpoint.h"
 #include "lib/owner/disk.h"
+#include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/virt/host_info.h"
 #include "lib/virt/store.h"
 #include "lib/vm/checkpoint.h"
+#include "lib/vm/endpoint.h"
 
-static int look_in(struct virt_conn *conn, const char *dir, const char *domain, const char *uuid,
-		   struct ferry_deadline deadline, struct manifest *ret_m, struct ferry_error *err)
+#define CATALOG_TIMEOUT_MS 5000
+#define LOCATIONS_MAX 16
+#define RETRY_MS 1000
+
+/* How long to retry through ferryd. An interrupted transfer may lock the local file this long. */
+#define FERRYD_RETRY_TIMEOUT_MS 60000
+
+/* A third of the start's time, up to a limit, is reserved for what follows a failed fetch. */
+#define FALLBACK_SHARE 3
+#define FALLBACK_MAX_MS 60000
+
+static int scan_directory(struct virt_conn *conn, const char *dir, const char *domain,
+			  const char *uuid, struct ferry_deadline deadline,
+			  struct manifest *ret_manifest, struct ferry_error *err)
 {
 	const struct store_filter authentic = { keyring_accepts, &deadline };
-	struct virt_store *s;
-	int r = virt_store_open(conn, dir, &s, err);
+	struct virt_store *store;
+	int r = virt_store_open(conn, dir, &store, err);
 
 	if (r < 0)
 		return r;
-	r = virt_store_find_for(s, domain, uuid, &authentic, ret_m, err);
-	virt_store_close(s);
+	r = virt_store_find_for(store, domain, uuid, &authentic, ret_manifest, err);
+	virt_store_close(store);
 	return r;
 }
 
@@ -35,97 +56,115 @@ void remote_checkpoint_scan(struct virt_conn *conn, const struct vm_opts *opts, 
 	int n = vm_checkpoint_dirs(opts, dirs, NULL);
 
 	for (int i = 0; i < n; i++) {
-		struct ferry_error why = FERRY_ERROR_INIT;
-		struct manifest manifest = { .chunks = NULL };
-		int r = look_in(conn, dirs[i].dir, domain, remote->uuid, opts->deadline, &manifest,
-				&why);
+		struct ferry_error err = FERRY_ERROR_INIT;
+		ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+		int r = scan_directory(conn, dirs[i].dir, domain, remote->uuid, opts->deadline,
+				       &manifest, &err);
 
 		if (r < 0 && r != -ENOENT)
-			log_warning("whether memory of %s was saved on %s is not known: %s", domain,
-				    node, why.text);
-		if (r == 0 &&
-		    (!remote->there || manifest_preferred(&manifest, &remote->m, remote->uuid))) {
-			remote->there = true;
-			remote->m = manifest;
-			remote->m.chunks = NULL;
-			snprintf(remote->node, sizeof remote->node, "%s", node);
-			snprintf(remote->dir, sizeof remote->dir, "%s", dirs[i].dir);
-		}
-		manifest_clear(&manifest);
+			log_warning("%s: cannot search %s for checkpoints: %s", domain, node,
+				    err.text);
+		if (r < 0)
+			continue;
+		if (remote->found &&
+		    !manifest_preferred(&manifest, &remote->manifest, remote->uuid))
+			continue;
+		remote->found = true;
+		remote->manifest = manifest;
+		remote->manifest.chunks = NULL;
+		g_strlcpy(remote->node, node, sizeof remote->node);
+		g_strlcpy(remote->dir, dirs[i].dir, sizeof remote->dir);
 	}
+}
+
+/* The caller frees *RET_LOCATIONS, even after an error. */
+static int query_catalog(const struct vm_ctx *vm, struct catalog_location **ret_locations,
+			 size_t *ret_n, struct ferry_error *err)
+{
+	*ret_locations = g_new0(struct catalog_location, LOCATIONS_MAX);
+	*ret_n = 0;
+	return ferryd_run_locate(vm->domain, deadline_min(vm->opts->deadline, CATALOG_TIMEOUT_MS),
+				 *ret_locations, LOCATIONS_MAX, ret_n, err);
+}
+
+static void merge_location(struct remote_checkpoint *remote,
+			   const struct catalog_location *location)
+{
+	const struct catalog_entry *entry = &location->entry;
+	struct manifest manifest = { .epoch = entry->epoch, .made_ms = entry->made_ms };
+
+	if (entry->uuid[0] && strcmp(entry->uuid, remote->uuid) != 0)
+		return; /* another guest of the same name */
+	memcpy(manifest.uuid, remote->uuid, sizeof manifest.uuid);
+
+	if (remote->found && strcmp(remote->node, location->node) == 0) {
+		if (strcmp(remote->manifest.id, entry->id) == 0)
+			remote->via_ferryd = true;
+		/* Prefer what the scan found on that node: ferryd cannot verify signatures. */
+		if (!remote->catalog_only)
+			return;
+	}
+	if (remote->found && !manifest_preferred(&manifest, &remote->manifest, remote->uuid))
+		return;
+
+	memcpy(manifest.domain, entry->domain, sizeof manifest.domain);
+	memcpy(manifest.id, entry->id, sizeof manifest.id);
+	remote->manifest = manifest;
+	remote->found = remote->catalog_only = remote->via_ferryd = true;
+	g_strlcpy(remote->node, location->node, sizeof remote->node);
+	g_strlcpy(remote->dir, entry->store, sizeof remote->dir);
 }
 
 void remote_checkpoint_locate(const struct vm_ctx *vm, struct remote_checkpoint *remote)
 {
-	struct catalog_location *all = calloc(LOCATIONS_MAX, sizeof *all);
-	struct ferry_error why = FERRY_ERROR_INIT;
-	size_t n = 0;
+	ferry_autofree struct catalog_location *locations = NULL;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	size_t n;
 
-	if (!all ||
-	    ferryd_run_locate(vm->domain, deadline_min(vm->opts->deadline, LOCATE_TIMEOUT_MS), all,
-			      LOCATIONS_MAX, &n, &why) < 0)
-		log_info("%s: which nodes have copies of its memory is not known: %s", vm->domain,
-			 all ? why.text : "out of memory");
-	for (size_t i = 0; i < n; i++) {
-		const struct catalog_entry *h = &all[i].entry;
-		struct manifest manifest = { .epoch = h->epoch, .made_ms = h->made_ms };
-
-		if (strcmp(all[i].node, vm->opts->node) == 0)
-			continue;
-		if (h->uuid[0] &&
-		    strcmp(h->uuid, remote->uuid) != 0) /* another guest of this name */
-			continue;
-		memcpy(manifest.uuid, remote->uuid, sizeof manifest.uuid);
-		if (remote->there && strcmp(remote->node, all[i].node) == 0 &&
-		    strcmp(remote->m.id, h->id) == 0)
-			remote->by_ferryd = true;
-		/* Prefer what libvirt has found on that node: its signature was checked, which a
-		 * ferryd cannot do. */
-		if (remote->there && ((!remote->told && strcmp(remote->node, all[i].node) == 0) ||
-				      !manifest_preferred(&manifest, &remote->m, remote->uuid)))
-			continue;
-		remote->there = remote->told = remote->by_ferryd = true;
-		remote->m = manifest;
-		snprintf(remote->node, sizeof remote->node, "%s", all[i].node);
-		snprintf(remote->dir, sizeof remote->dir, "%s", h->store);
-		memcpy(remote->m.domain, h->domain, sizeof remote->m.domain);
-		memcpy(remote->m.id, h->id, sizeof remote->m.id);
-	}
-	free(all);
+	if (query_catalog(vm, &locations, &n, &err) < 0)
+		log_info("%s: cannot locate checkpoint replicas: %s", vm->domain, err.text);
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(locations[i].node, vm->opts->node) != 0)
+			merge_location(remote, &locations[i]);
 }
 
-/* ---- is it worth fetching? ---- */
-
-static int peek(const struct vm_ctx *vm, enum owner_state *ret_state,
-		struct owner_record *ret_owner, struct ferry_error *err)
+/* Read the owner record from DRBD's backing device, which works on a Secondary too. */
+static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
+		      struct owner_record *ret_owner, struct ferry_error *err)
 {
 	char disk[STORE_NAME_SIZE];
-	unsigned int block;
+	unsigned int block_size;
 	uint64_t bytes;
-	int volume = 0, r = drbd_device_limits(vm->guest.owner_minor, &bytes, &block, err);
+	int volume = 0;
+	int r = drbd_device_limits(vm->guest.owner_minor, &bytes, &block_size, err);
 
+	if (r < 0)
+		return r;
 	for (unsigned int i = 0; i < vm->conf.nvolumes; i++)
 		if (vm->conf.minors[i] == vm->guest.owner_minor)
 			volume = vm->conf.volumes[i];
-	if (r == 0)
-		r = drbd_backing_disk(vm->conf.resource, volume, vm->opts->deadline, disk,
-				      sizeof disk, err);
-	return r < 0 ? r
-		     : owner_disk_peek(disk, bytes, vm->opts->deadline, ret_state, ret_owner, err);
+	r = drbd_backing_disk(vm->conf.resource, volume, vm->opts->deadline, disk, sizeof disk,
+			      err);
+	if (r < 0)
+		return r;
+	return owner_disk_peek(disk, bytes, vm->opts->deadline, ret_state, ret_owner, err);
 }
 
-/* The mark that the guest would have once restored. If it had arrived by a move before it was
- * saved, the manifest does not name that move: assume the certified one. */
-static struct run_meta mark_in(const struct manifest *manifest, const struct owner_record *owner)
+/*
+ * The verdict that the guest would get once restored. If it was saved right after an incoming
+ * migration, the manifest does not name that migration: assume the one in the handoff token.
+ */
+static enum verdict predict_verdict(const struct manifest *manifest, const char *uuid,
+				    const struct owner_record *owner)
 {
-	struct run_meta k = vm_checkpoint_run_meta(manifest);
+	struct run_meta meta = vm_checkpoint_run_meta(manifest);
 
 	if (!manifest->nonce[0]) {
-		memcpy(k.migration, owner->has_token ? owner->token.migration : manifest->id,
-		       sizeof k.migration);
-		memcpy(k.source, manifest->node, sizeof k.source);
+		memcpy(meta.move, owner->has_token ? owner->token.move : manifest->id,
+		       sizeof meta.move);
+		memcpy(meta.source, manifest->node, sizeof meta.source);
 	}
-	return k;
+	return verdict_of(&meta, uuid, owner);
 }
 
 int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *manifest,
@@ -133,12 +172,10 @@ int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *ma
 {
 	enum owner_state state;
 	struct owner_record owner;
-	struct run_meta k;
 
-	if (peek(vm, &state, &owner, NULL) < 0 || state != OWNER_VALID)
+	if (peek_owner(vm, &state, &owner, NULL) < 0 || state != OWNER_VALID)
 		return 0;
-	k = mark_in(manifest, &owner);
-	if (verdict_of(&k, manifest->uuid, &owner) != VERDICT_STALE)
+	if (predict_verdict(manifest, manifest->uuid, &owner) != VERDICT_STALE)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "it is older than its disk (epoch %llu, not %llu); see ferry-vm discard",
@@ -148,29 +185,278 @@ int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *ma
 int remote_checkpoint_check(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
 			    struct ferry_error *err)
 {
+	const uint64_t epoch = remote->manifest.epoch;
 	enum owner_state state;
 	struct owner_record owner;
-	struct run_meta k;
-	int r = peek(vm, &state, &owner, err);
+	enum verdict verdict;
+	int r = peek_owner(vm, &state, &owner, err);
 
 	if (r < 0 || state != OWNER_VALID)
 		return r;
-	k = mark_in(&remote->m, &owner);
-	/* If only the ferryds know of it, judge by the epoch alone; the rest is checked once it is
-	 * here. */
-	switch (!remote->told			? verdict_of(&k, remote->uuid, &owner)
-		: owner.epoch > remote->m.epoch ? VERDICT_STALE
-						: VERDICT_RUN_ORIGINAL) {
-	case VERDICT_STALE:
+	/* The catalog gives only the epoch; the rest is checked after the fetch. */
+	if (remote->catalog_only)
+		verdict = owner.epoch > epoch ? VERDICT_STALE : VERDICT_RUN_ORIGINAL;
+	else
+		verdict = predict_verdict(&remote->manifest, remote->uuid, &owner);
+
+	if (verdict == VERDICT_STALE)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "it is of run %llu, and the disk of run %llu",
-				 (unsigned long long)remote->m.epoch,
-				 (unsigned long long)owner.epoch);
-	case VERDICT_UNDECIDED:
+				 "it has epoch %" PRIu64 ", the disk has epoch %" PRIu64, epoch,
+				 owner.epoch);
+	if (verdict == VERDICT_UNDECIDED)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "it arrived there in a move without a hand-over certificate, so "
-				 "it may be older than the disk");
-	default:
+				 "it may be stale: the guest migrated there without a handoff "
+				 "token");
+	return 0;
+}
+
+bool remote_checkpoint_is_unusable(int r)
+{
+	return checkpoint_is_unusable(r) || r == -ENOSPC || r == -EPERM || r == -EACCES ||
+	       r == -EROFS;
+}
+
+static bool node_has_left(const char *node, struct ferry_deadline deadline)
+{
+	struct cluster_membership members;
+
+	return cluster_get_membership(deadline, &members, NULL) == 0 &&
+	       !cluster_has_node(&members, node);
+}
+
+static struct ferry_deadline ferryd_deadline(const struct vm_ctx *vm)
+{
+	return deadline_reserve(vm->opts->deadline, FALLBACK_SHARE, FALLBACK_MAX_MS);
+}
+
+static int run_xfer_fetch(const struct vm_ctx *vm, const struct catalog_location *location,
+			  const char *dir, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = ferryd_deadline(vm);
+	char name[NAME_SIZE + NONCE_SIZE], timeout[24];
+	/* clang-format off */
+	const char *const argv[] = {
+		"ferry-xfer", "fetch",
+		"--peer", location->node,
+		"--name", name,
+		"--area", "checkpoint",
+		"--store", location->entry.store,
+		"--as", dir,
+		"--idle-timeout", "5",
+		"--stall-timeout", "10",
+		"--timeout", timeout,
+		NULL
+	};
+	/* clang-format on */
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r;
+
+	snprintf(name, sizeof name, "%s.%s", location->entry.domain, location->entry.id);
+	snprintf(timeout, sizeof timeout, "%d", deadline_poll_ms(deadline));
+	r = run(argv, NULL, deadline, &result, err);
+	if (r < 0)
+		return r;
+	if (result.status != 0)
+		return error_set(err, OCF_ERR_GENERIC, EREMOTEIO, "%s", result.err);
+	return 0;
+}
+
+int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct ferry_error *err)
+{
+	ferry_autofree struct catalog_location *locations = NULL;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct store_name dirs[CHECKPOINT_DIRS];
+	size_t n;
+	int r = vm_checkpoint_dirs(vm->opts, dirs, err);
+
+	if (r < 0)
+		return r;
+	r = query_catalog(vm, &locations, &n, err);
+	if (r < 0)
+		return r;
+
+	r = -ENOENT;
+	for (size_t i = 0; i < n; i++) {
+		const struct store local = { STORE_DIRECTORY, dirs[0].dir };
+		const char *node = locations[i].node;
+		struct manifest existing = { 0 };
+
+		if (strcmp(node, vm->opts->node) == 0 || strcmp(locations[i].entry.id, id) != 0)
+			continue;
+		/*
+		 * A complete local copy must be damaged, or no replica would be needed: delete it.
+		 * A partial one is resumed. One that is only unreadable or too new is kept.
+		 */
+		error_clear(&cause);
+		r = store_find(&local, vm->domain, id, &existing, &cause);
+		manifest_clear(&existing);
+		if (r < 0 && r != -ENOENT && r != -EINVAL && r != -EBADMSG)
+			break;
+		error_clear(&cause);
+		r = r == -ENOENT ? 0 : store_remove(&local, vm->domain, id, &cause);
+		if (r == 0)
+			r = run_xfer_fetch(vm, &locations[i], local.path, &cause);
+		if (r == 0) {
+			trace_event("fetched", "%s %s by ferryd from %s", vm->domain, id, node);
+			return 0;
+		}
+		log_warning("%s: cannot fetch checkpoint from %s: %s", vm->domain, node,
+			    cause.text);
+	}
+	if (r == -ENOENT)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT, "no other node has the checkpoint");
+	return error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
+}
+
+/* ferryd is the only source, so retry: its restart or a broken connection must not cause a boot. */
+static int fetch_via_ferryd(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			    struct ferry_error *err)
+{
+	const struct ferry_deadline deadline =
+		deadline_min(ferryd_deadline(vm), FERRYD_RETRY_TIMEOUT_MS);
+
+	while (remote_checkpoint_fetch_id(vm, remote->manifest.id, err) < 0) {
+		if (deadline_passed(deadline) || node_has_left(remote->node, deadline))
+			return -EBADMSG; /* ERR has the cause */
+		trace_event("fetch-retry", "%s from %s", vm->domain, remote->node);
+		error_clear(err);
+		deadline_sleep(deadline, RETRY_MS);
+	}
+	return 0;
+}
+
+struct download {
+	const struct remote_checkpoint *remote;
+	const struct endpoint *endpoint;
+	struct ferry_deadline deadline;
+	char local_id[NONCE_SIZE];
+};
+
+/* A checkpoint that has vanished from its source is a permanent error. */
+static int source_error(const struct remote_checkpoint *remote, int r, struct ferry_error *err)
+{
+	if (r != -ENOENT)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EBADMSG, "it is no longer in %s", remote->dir);
+}
+
+static int download_from_store(struct virt_store *source, const struct download *job,
+			       struct ferry_error *err)
+{
+	const struct remote_checkpoint *remote = job->remote;
+	const struct store local = { STORE_DIRECTORY, remote->dir };
+	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+	struct signing_key key;
+	int r = virt_store_find(source, remote->manifest.domain, remote->manifest.id, &manifest,
+				err);
+
+	if (r < 0)
+		return source_error(remote, r, err);
+	r = keyring_verify(&manifest, job->deadline, &key, err);
+	if (r < 0)
+		return r;
+	return virt_store_fetch(source, &manifest, &key.chunks, job->local_id, &local, err);
+}
+
+static int download_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct download *job = arg;
+	virt_autoconn struct virt_conn *conn = NULL;
+	struct virt_store *source;
+	int r = vm_endpoint_open(job->endpoint, &conn, err);
+
+	(void)reply;
+	if (r < 0)
+		return source_error(job->remote, r, err);
+	r = virt_store_open(conn, job->remote->dir, &source, err);
+	if (r < 0)
+		return source_error(job->remote, r, err);
+	r = download_from_store(source, job, err);
+	virt_store_close(source);
+	return r;
+}
+
+static int download(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
+		    const struct endpoint *endpoint, struct ferry_error *err)
+{
+	const struct store local = { STORE_DIRECTORY, remote->dir };
+	struct ferry_error cleanup_err = FERRY_ERROR_INIT;
+	struct download job = { remote, endpoint, vm->opts->deadline, "" };
+	int r = nonce_generate(job.local_id, err);
+
+	if (r < 0)
+		return r;
+	r = bounded("fetching the checkpoint", download_in_child, &job, NULL, 0, job.deadline, err);
+	/* A child that was killed could not clean up. */
+	if (r < 0 && store_remove(&local, remote->manifest.domain, job.local_id, &cleanup_err) < 0)
+		log_warning("%s: cannot delete partial checkpoint: %s", vm->domain,
+			    cleanup_err.text);
+	return r;
+}
+
+static int fetch_via_libvirt(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			     bool *ret_fetched, struct resume_policy *policy,
+			     struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct endpoint endpoint;
+	bool logged = false;
+	int r = vm_endpoint(vm->opts, remote->node, &endpoint, err);
+
+	if (r < 0)
+		return r;
+	while ((r = download(vm, remote, &endpoint, &cause)) < 0) {
+		if (node_has_left(remote->node, vm->opts->deadline)) {
+			log_warning("%s: cannot fetch checkpoint: %s has left the cluster",
+				    vm->domain, remote->node);
+			return 0;
+		}
+		/* -EIO stands for any libvirt error, such as a broken connection. */
+		if (r != -EIO || deadline_passed(vm->opts->deadline))
+			return error_set(err, cause.code, -r, "%s", cause.text);
+		if (!logged) {
+			log_info("%s: %s; retrying", vm->domain, cause.text);
+			trace_event("fetch-retry", "%s from %s", vm->domain, remote->node);
+			logged = true;
+		}
+		error_clear(&cause);
+		deadline_sleep(vm->opts->deadline, RETRY_MS);
+	}
+	trace_event("fetched", "%s %s", vm->domain, remote->manifest.id);
+	*ret_fetched = true;
+	g_strlcpy(policy->from, endpoint.libvirt_uri, sizeof policy->from);
+	memcpy(policy->from_id, remote->manifest.id, sizeof policy->from_id);
+	return 0;
+}
+
+int remote_checkpoint_fetch(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			    bool *ret_fetched, struct resume_policy *policy,
+			    struct ferry_error *err)
+{
+	const struct manifest *manifest = &remote->manifest;
+	struct ferry_error ignored = FERRY_ERROR_INIT;
+	struct manifest_host host;
+	int r = virt_get_host_info(vm->conn, &host, err);
+
+	*ret_fetched = false;
+	if (r < 0)
+		return r;
+	if (!remote->catalog_only) {
+		r = manifest_check_compatible(manifest, vm->domain, remote->uuid, &host, err);
+		if (r < 0)
+			return r;
+	}
+
+	log_info("%s: fetching checkpoint from %s:%s", vm->domain, remote->node, remote->dir);
+	trace_event("fetch-begin", "%s %s from %s", vm->domain, manifest->id, remote->node);
+	if (remote->catalog_only) {
+		r = fetch_via_ferryd(vm, remote, err);
+		*ret_fetched = r == 0;
+		return r;
+	}
+	if (remote->via_ferryd && remote_checkpoint_fetch_id(vm, manifest->id, &ignored) == 0) {
+		*ret_fetched = true;
 		return 0;
 	}
+	return fetch_via_libvirt(vm, remote, ret_fetched, policy, err);
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies of saved memory on other nodes (checkpoint_peers), so that it is already there when the
- * guest starts there next. One ferry-xfer(8) per node reads the checkpoint's file while it is being
- * written, so a failing network or peer cannot harm the save. A failed copy is only logged.
+ * Replicating a checkpoint to other nodes (checkpoint_peers), so that a start need not fetch it.
+ *
+ * One ferry-xfer(8) per node follows the file while it is written, so a failing network or peer
+ * cannot harm the save. Failures are only logged.
  */
 #pragma once
 
@@ -13,16 +14,21 @@
 
 struct replication;
 
-/* Start copying checkpoint ID, which store_begin() has begun in the directory STORE. Each copy may
- * need up to ROOM bytes on its node. NULL: no copies are made. */
+/*
+ * Start replicating checkpoint ID, after store_begin(). A replica may need up to MAX_SIZE bytes.
+ * Returns NULL if there is no replication.
+ */
 struct replication *replicate_begin(const struct vm_ctx *vm, const struct store *store,
-				    const char *id, uint64_t room);
-/* For store_watch(). */
-void replicate_append(void *copies, const void *buf, size_t len, uint64_t bytes);
-/* The checkpoint is complete, with BYTES of data. The rest is sent while the caller goes on.
- * Accepts NULL. */
-void replicate_complete(struct replication *c, uint64_t bytes);
-/* SAVED: the guest is gone and its memory is stored here, so wait for the copies until DEADLINE;
- * one that is incomplete by then is not usable. If not SAVED, abandon the copies at once. Accepts
- * NULL. */
-void replicate_end(struct replication *c, bool saved, struct ferry_deadline deadline);
+				    const char *id, uint64_t max_size);
+
+/* Callback for store_watch(); ARG is the replication. */
+void replicate_append(void *arg, const void *buf, size_t len, uint64_t bytes);
+
+/* Announce the checkpoint's final size, without waiting for the senders. Accepts NULL. */
+void replicate_complete(struct replication *repl, uint64_t bytes);
+
+/*
+ * If the guest was SAVED and is gone, wait for the senders until DEADLINE; replicas that are still
+ * incomplete are unusable. Otherwise stop them at once. Frees REPL, which may be NULL.
+ */
+void replicate_end(struct replication *repl, bool saved, struct ferry_deadline deadline);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A start that goes on from saved memory (declared in vm_checkpoint.h). */
+/* Selecting and restoring a checkpoint when a guest is started. */
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,230 +12,243 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
 
-struct found {
-	struct manifest m;
-	struct store store;
+/* The best local checkpoint so far. */
+struct candidate {
+	bool found;
+	struct manifest manifest;
+	struct store store; /* points to PATH */
 	char path[STORE_NAME_SIZE];
-	char name[STORE_NAME_SIZE]; /* the store, as the parameter names it */
-	bool there;
+	char store_name[STORE_NAME_SIZE]; /* as in checkpoint_store */
 };
 
-/* Look for a checkpoint in the directory NAME, and put it into *F if it suits the guest UUID better
- * than the one there. */
-static int look_in(const struct vm_ctx *vm, const struct store_name *name, const char *uuid,
-		   struct found *f, struct ferry_error *err)
+static void candidate_clear(struct candidate *candidate)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	char path[STORE_NAME_SIZE];
-	struct manifest manifest = { .chunks = NULL };
+	manifest_clear(&candidate->manifest);
+}
+
+static int scan_directory(const struct vm_ctx *vm, const struct store_name *name, const char *uuid,
+			  struct candidate *best, struct ferry_error *err)
+{
 	const struct store_filter authentic = { keyring_accepts, &vm->opts->deadline };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct manifest manifest = { 0 };
+	char path[STORE_NAME_SIZE];
 	struct store store;
 	int r = checkpoint_store(name, vm->opts->deadline, path, &store, err);
 
-	if (r == 0)
-		r = store_find_for(&store, vm->domain, uuid, &authentic, &manifest, &why);
+	if (r < 0)
+		return r;
+	r = store_find_for(&store, vm->domain, uuid, &authentic, &manifest, &cause);
 	if (r == -ENOENT)
 		return 0;
-	if (checkpoint_is_unusable(r) &&
-	    !vm->opts->stale_fails) { /* what is there is no checkpoint */
-		log_warning("%s: %s", vm->domain, why.text);
+	if (checkpoint_is_unusable(r) && !vm->opts->stale_fails) {
+		log_warning("%s: %s", vm->domain, cause.text);
 		return 0;
 	}
 	if (r < 0)
-		return error_set(err, why.code, why.err, "%s", why.text);
-	if (f->there && !manifest_preferred(&manifest, &f->m, uuid)) {
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+	if (best->found && !manifest_preferred(&manifest, &best->manifest, uuid)) {
 		manifest_clear(&manifest);
 		return 0;
 	}
-	manifest_clear(&f->m);
-	f->m = manifest;
-	memcpy(f->path, path, sizeof f->path);
-	f->store = (struct store){ store.kind, f->path };
-	snprintf(f->name, sizeof f->name, "%s", name->dir);
-	f->there = true;
+
+	candidate_clear(best);
+	best->found = true;
+	best->manifest = manifest;
+	memcpy(best->path, path, sizeof best->path);
+	best->store = (struct store){ store.kind, best->path };
+	g_strlcpy(best->store_name, name->dir, sizeof best->store_name);
 	return 0;
 }
 
-static int look_in_directories(const struct vm_ctx *vm, const char *uuid, struct found *f,
-			       struct ferry_error *err)
+/* Update BEST from the local checkpoint directories. */
+static int scan_directories(const struct vm_ctx *vm, const char *uuid, struct candidate *best,
+			    struct ferry_error *err)
 {
 	struct store_name dirs[CHECKPOINT_DIRS];
-	int n = vm_checkpoint_dirs(vm->opts, dirs, err), r = n < 0 ? n : 0;
+	int n = vm_checkpoint_dirs(vm->opts, dirs, err);
 
-	for (int i = 0; r == 0 && i < n; i++)
-		r = look_in(vm, &dirs[i], uuid, f, err);
-	return r;
-}
+	if (n < 0)
+		return n;
+	for (int i = 0; i < n; i++) {
+		int r = scan_directory(vm, &dirs[i], uuid, best, err);
 
-struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest)
-{
-	struct run_meta run = run_meta_held(manifest->epoch, manifest->nonce);
-
-	memcpy(run.claim, manifest->claim, sizeof run.claim);
-	return run;
+		if (r < 0)
+			return r;
+	}
+	return 0;
 }
 
 bool vm_checkpoint_exists(const struct vm_ctx *vm)
 {
-	struct found f = { .there = false };
-	int r = look_in_directories(vm, NULL, &f, NULL);
+	ferry_cleanup(candidate_clear) struct candidate best = { 0 };
 
-	manifest_clear(&f.m);
-	return r < 0 || f.there;
+	return scan_directories(vm, NULL, &best, NULL) < 0 || best.found;
 }
 
 /*
- * On shared storage the stamp can be read before anything is restored: -ESTALE if the disk no
- * longer belongs to this memory. That only one node claims the memory is ensured when the guest is
- * resumed.
+ * On shared storage: -ESTALE if the owner record rules the checkpoint out. This is only an early
+ * check; the claim, when the guest is resumed, ensures that a single node uses it.
  */
-static int judge(const struct vm_ctx *vm, const struct manifest *manifest, const char *uuid,
-		 bool told, struct ferry_error *err)
+static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *manifest,
+			      const char *uuid, bool epoch_only, struct ferry_error *err)
 {
-	const struct run_meta run = vm_checkpoint_run_meta(manifest);
-	enum verdict judged = VERDICT_STALE;
-	bool there = false;
+	const struct run_meta meta = vm_checkpoint_run_meta(manifest);
 	struct owner_record owner;
-	char why[160];
-	int r;
+	enum verdict verdict;
+	bool found = false;
+	char reason[160];
+	int r = owner_shared_check_quorum(err);
 
-	r = owner_shared_check_quorum(err);
-	if (r == 0)
-		r = owner_shared_read(vm->guest.shared, &run, vm->opts->deadline, &there, &owner,
-				      why, sizeof why, err);
-	if (r == 0 && told &&
-	    !(there && owner.epoch > manifest->epoch)) /* the ferryds tell only its epoch */
-		return 0;
-	if (r == 0 && there)
-		judged = verdict_of(&run, uuid, &owner);
-	if (r < 0 || judged == VERDICT_RUN_ORIGINAL || judged == VERDICT_RUN_CLAIMED)
+	if (r < 0)
 		return r;
-	if (why[0])
-		return error_set(err, OCF_ERR_GENERIC, ESTALE, "%s", why);
+	r = owner_shared_read(vm->guest.shared, &meta, vm->opts->deadline, &found, &owner, reason,
+			      sizeof reason, err);
+	if (r < 0)
+		return r;
+	if (epoch_only && (!found || owner.epoch <= manifest->epoch))
+		return 0;
+
+	verdict = found ? verdict_of(&meta, uuid, &owner) : VERDICT_STALE;
+	if (verdict == VERDICT_RUN_ORIGINAL || verdict == VERDICT_RUN_CLAIMED)
+		return 0;
+	if (reason[0])
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "%s", reason);
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "it is older than the disk: it is of run %llu, and run %llu was begun on "
-			 "%s",
+			 "older than the disk: it has epoch %llu, and epoch %llu began on %s",
 			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch,
 			 owner.node);
 }
 
-/* Fetch a peer's saved memory if it is newer than *F and not known to be stale. */
-static int bring_newer(struct vm_ctx *vm, const struct remote_checkpoint *remote, struct found *f,
-		       struct resume_policy *plan, struct ferry_error *err)
+/* Fetch REMOTE if it is newer than BEST and not known to be stale, and update BEST. */
+static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			  struct candidate *best, struct resume_policy *policy,
+			  struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	bool here = false;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	bool fetched = false;
 	int r;
 
-	if (!remote->there || (f->there && !manifest_preferred(&remote->m, &f->m, remote->uuid)))
+	if (!remote->found)
 		return 0;
-	r = vm->guest.shared ? judge(vm, &remote->m, remote->uuid, remote->told, &why)
-			     : remote_checkpoint_check(vm, remote, &why);
+	if (best->found && !manifest_preferred(&remote->manifest, &best->manifest, remote->uuid))
+		return 0;
+
+	if (vm->guest.shared)
+		r = check_shared_owner(vm, &remote->manifest, remote->uuid, remote->catalog_only,
+				       &cause);
+	else
+		r = remote_checkpoint_check(vm, remote, &cause);
 	if (r == -ESTALE) {
-		log_info("%s: memory that was saved on %s is left there: %s", vm->domain,
-			 remote->node, why.text);
+		log_info("%s: not fetching the checkpoint on %s: %s", vm->domain, remote->node,
+			 cause.text);
 		return 0;
 	}
 	if (r < 0 && vm->guest.shared)
-		return error_set(err, why.code, why.err, "%s", why.text);
-	error_clear(&why);
-	r = remote_checkpoint_fetch(vm, remote, &here, plan, &why);
+		return error_set(err, cause.code, cause.err, "%s", cause.text);
+
+	error_clear(&cause);
+	r = remote_checkpoint_fetch(vm, remote, &fetched, policy, &cause);
 	if (r == 0)
-		return here ? look_in_directories(vm, remote->uuid, f, err) : 0;
+		return fetched ? scan_directories(vm, remote->uuid, best, err) : 0;
 	if (!remote_checkpoint_is_unusable(r) || vm->opts->stale_fails)
-		return error_set(err, why.code, why.err,
-				 "the memory of '%s' was saved on %s in %s and cannot be brought "
-				 "here: %s; start it there",
-				 vm->domain, remote->node, remote->dir, why.text);
-	log_warning("%s: its memory was saved on %s in %s and cannot be used here: %s", vm->domain,
-		    remote->node, remote->dir, why.text);
+		return error_set(err, cause.code, cause.err,
+				 "%s: cannot fetch checkpoint from %s:%s: %s; start the guest "
+				 "there",
+				 vm->domain, remote->node, remote->dir, cause.text);
+	log_warning("%s: checkpoint in %s:%s cannot be used on this node: %s", vm->domain,
+		    remote->node, remote->dir, cause.text);
 	return 0;
 }
 
-/* Restore F unless the stamp proves it stale: it would bring back the domain XML of its time. */
-static int restore_current(struct vm_ctx *vm, const struct found *f, const char *uuid,
-			   struct ferry_error *err)
+/* A stale checkpoint must not even be restored paused: it would bring back an old domain XML. */
+static int restore_unless_stale(struct vm_ctx *vm, const struct candidate *best, const char *uuid,
+				struct ferry_error *err)
 {
-	int r = vm->guest.shared ? judge(vm, &f->m, uuid, false, err)
-				 : vm_checkpoint_check_epoch(vm, &f->m, err);
-
-	if (r == -ESTALE)
-		trace_event("checkpoint-refused", "%s %s", vm->domain, f->m.id);
-	if (r < 0)
-		return r;
-	return checkpoint_restore(vm->conn, &f->store, &f->m, vm->domain, uuid, vm->opts->deadline,
-				  err);
-}
-
-/* The checkpoint here is damaged, so try its copies on other nodes. They are not newer, so nobody
- * has looked for them yet. */
-static int restore_copy(struct vm_ctx *vm, struct found *f, const char *uuid,
-			struct ferry_error *err)
-{
-	struct ferry_error why = FERRY_ERROR_INIT, none = FERRY_ERROR_INIT;
-	char id[NONCE_SIZE];
 	int r;
 
-	memcpy(id, f->m.id, sizeof id);
-	log_warning("%s: %s; a copy is looked for", vm->domain, err->text);
-	r = remote_checkpoint_fetch_id(vm, id, &none);
-	if (r < 0) {
-		log_info("%s: %s", vm->domain, none.text);
-		return -EBADMSG; /* ERR says why */
-	}
-	f->there = false;
-	r = look_in_directories(vm, uuid, f, &why);
-	if (r == 0 && !f->there)
-		return -EBADMSG;
-	if (r == 0)
-		r = restore_current(vm, f, uuid, &why);
-	error_clear(err);
-	return r < 0 ? error_set(err, why.code, -r, "%s", why.text) : 0;
+	if (vm->guest.shared)
+		r = check_shared_owner(vm, &best->manifest, uuid, false, err);
+	else
+		r = vm_checkpoint_check_epoch(vm, &best->manifest, err);
+	if (r == -ESTALE)
+		trace_event("checkpoint-refused", "%s %s", vm->domain, best->manifest.id);
+	if (r < 0)
+		return r;
+	return checkpoint_restore(vm->conn, &best->store, &best->manifest, vm->domain, uuid,
+				  vm->opts->deadline, err);
 }
 
-int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *saved, bool *ret_there,
-			struct resume_policy *plan, struct ferry_error *err)
+/*
+ * BEST is damaged, as ERR says: try a replica, which fetch_if_newer() had no reason to fetch.
+ * If there is none, returns -EBADMSG and leaves ERR unchanged.
+ */
+static int restore_replica(struct vm_ctx *vm, struct candidate *best, const char *uuid,
+			   struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct found f = { .there = false };
-	struct store_name own;
-	const char *uuid = saved->uuid;
-	int r = vm_checkpoint_name(vm->opts, &own, err);
+	struct ferry_error cause = FERRY_ERROR_INIT, fetch_err = FERRY_ERROR_INIT;
+	int r;
 
-	memset(plan, 0, sizeof *plan);
-	plan->stale_fails = vm->opts->stale_fails;
-	*ret_there = false;
-	if (r == 0 && own.is_volume)
-		snprintf(plan->store, sizeof plan->store, "%s", vm->opts->store);
-	if (r == 0)
-		r = look_in_directories(vm, uuid, &f, err);
-	if (r == 0)
-		r = bring_newer(vm, saved, &f, plan, err);
-	if (r < 0 || !f.there) {
-		manifest_clear(&f.m);
-		return r;
+	log_warning("%s: %s; trying a replica", vm->domain, err->text);
+	if (remote_checkpoint_fetch_id(vm, best->manifest.id, &fetch_err) < 0) {
+		log_info("%s: %s", vm->domain, fetch_err.text);
+		return -EBADMSG;
 	}
-	r = restore_current(vm, &f, uuid, &why);
-	if (r == -EBADMSG && vm->opts->copies)
-		r = restore_copy(vm, &f, uuid, &why);
-	*ret_there = r == 0;
+	best->found = false;
+	r = scan_directories(vm, uuid, best, &cause);
+	if (r == 0 && !best->found)
+		return -EBADMSG;
+	if (r == 0)
+		r = restore_unless_stale(vm, best, uuid, &cause);
+	error_clear(err);
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+}
+
+int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			bool *ret_restored, struct resume_policy *policy, struct ferry_error *err)
+{
+	ferry_cleanup(candidate_clear) struct candidate best = { 0 };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct store_name configured;
+	int r;
+
+	*ret_restored = false;
+	*policy = (struct resume_policy){ .stale_fails = vm->opts->stale_fails };
+	r = vm_checkpoint_name(vm->opts, &configured, err);
 	if (r < 0)
-		plan->from[0] = '\0';
-	if (r == 0 || r == -ESTALE) { /* of no more use, once the guest runs */
-		snprintf(plan->store, sizeof plan->store, "%s", f.name);
-		memcpy(plan->id, f.m.id, sizeof plan->id);
+		return r;
+	if (configured.is_volume)
+		g_strlcpy(policy->store, vm->opts->store, sizeof policy->store);
+
+	r = scan_directories(vm, remote->uuid, &best, err);
+	if (r < 0)
+		return r;
+	r = fetch_if_newer(vm, remote, &best, policy, err);
+	if (r < 0 || !best.found)
+		return r;
+
+	r = restore_unless_stale(vm, &best, remote->uuid, &cause);
+	if (r == -EBADMSG && vm->opts->copies)
+		r = restore_replica(vm, &best, remote->uuid, &cause);
+	if (r == 0 || r == -ESTALE) {
+		/* Have it deleted once the guest runs. */
+		g_strlcpy(policy->store, best.store_name, sizeof policy->store);
+		memcpy(policy->id, best.manifest.id, sizeof policy->id);
 	}
-	/* Beside a stale checkpoint in a directory, the volume may have the current one. */
+	if (r == 0) {
+		*ret_restored = true;
+		return 0;
+	}
+
+	policy->from[0] = '\0';
+	/* If a directory has a stale checkpoint, the volume may still have the current one. */
 	if ((checkpoint_is_unusable(r) && !vm->opts->stale_fails) ||
-	    (r == -ESTALE && own.is_volume)) {
-		log_warning("%s: its memory in %s (checkpoint %s) cannot be used: %s", vm->domain,
-			    f.name, f.m.id, why.text);
-		r = 0;
-	} else if (r < 0) {
-		error_set(err, why.code, why.err,
-			  "the memory of '%s' in %s (checkpoint %s) cannot be used: %s", vm->domain,
-			  f.name, f.m.id, why.text);
+	    (r == -ESTALE && configured.is_volume)) {
+		log_warning("%s: checkpoint %s in %s cannot be used: %s", vm->domain,
+			    best.manifest.id, best.store_name, cause.text);
+		return 0;
 	}
-	manifest_clear(&f.m);
+	error_set(err, cause.code, cause.err, "%s: checkpoint %s in %s cannot be used: %s",
+		  vm->domain, best.manifest.id, best.store_name, cause.text);
 	return r;
 }

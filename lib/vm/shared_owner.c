@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where the stamp of a guest on shared storage is, and whether it has one. */
+/* Whether a guest on shared storage has an owner record, and where. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,96 +12,114 @@
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/vm.h"
 
-/* The stamp's file is beside the first disk that the guest writes to. */
-static void find_file(const struct domxml *d, struct owner_shared *p)
+/* The record's file is next to the first writable disk, if that is a file. */
+static void set_record_path(const struct domxml *def, struct owner_shared *shared)
 {
 	unsigned int i = 0;
 
-	p->file[0] = '\0';
-	while (i < d->ndisks && (d->disks[i].readonly || d->disks[i].source[0] == '\0'))
+	shared->file[0] = '\0';
+	while (i < def->ndisks && (def->disks[i].readonly || def->disks[i].source[0] == '\0'))
 		i++;
-	if (i < d->ndisks && strcmp(d->disks[i].type, "file") == 0 && d->disks[i].source[0] == '/')
-		snprintf(p->file, sizeof p->file, "%s" OWNER_FILE_SUFFIX, d->disks[i].source);
+	if (i < def->ndisks && strcmp(def->disks[i].type, "file") == 0 &&
+	    def->disks[i].source[0] == '/')
+		snprintf(shared->file, sizeof shared->file, "%s" OWNER_FILE_SUFFIX,
+			 def->disks[i].source);
 }
 
-/* Take the uuid from the configuration, because libvirt invents one if that has none; take the disk
- * from the running guest. A guest whose mark names a run had a uuid when that run was claimed, so
- * its live one is right. */
-static int find_place(const struct vm_ctx *vm, struct owner_shared *ret_place,
-		      struct ferry_error *err)
+/*
+ * The UUID comes from the config file, because libvirt generates one if that has none. But a guest
+ * that has claimed an epoch did so with its live UUID. The disk comes from the live domain, if any.
+ */
+static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_shared,
+			 struct ferry_error *err)
 {
-	ferry_autofree struct domxml *file = NULL, *live = NULL;
-	ferry_autofree char *text = NULL;
-	bool own = !vm->xml || vm->info.meta.nonce[0] != '\0';
-	int r = own ? 0 : domxml_new(vm->xml, vm->xml_len, &file, err);
+	const bool use_live_uuid = !vm->xml || vm->info.meta.nonce[0] != '\0';
+	ferry_autofree struct domxml *config = NULL, *live = NULL;
+	ferry_autofree char *live_xml = NULL;
+	int r;
 
-	memset(ret_place, 0, sizeof *ret_place);
-	if (r == 0 && !own) {
-		memcpy(ret_place->uuid, file->uuid, sizeof ret_place->uuid);
-		find_file(file, ret_place);
+	memset(ret_shared, 0, sizeof *ret_shared);
+	if (!use_live_uuid) {
+		r = domxml_new(vm->xml, vm->xml_len, &config, err);
+		if (r < 0)
+			return r;
+		memcpy(ret_shared->uuid, config->uuid, sizeof ret_shared->uuid);
+		set_record_path(config, ret_shared);
+		if (vm->info.run == VIRT_OFF)
+			return 0;
 	}
-	if (r < 0 || (!own && vm->info.run == VIRT_OFF))
-		return r;
-	r = virt_get_live_xml(vm->dom, &text, err);
-	if (r == 0)
-		r = domxml_new(text, strlen(text), &live, err);
+
+	r = virt_get_live_xml(vm->dom, &live_xml, err);
 	if (r < 0)
 		return r;
-	if (own)
-		memcpy(ret_place->uuid, live->uuid, sizeof ret_place->uuid);
-	find_file(live, ret_place);
+	r = domxml_new(live_xml, strlen(live_xml), &live, err);
+	if (r < 0)
+		return r;
+	if (use_live_uuid)
+		memcpy(ret_shared->uuid, live->uuid, sizeof ret_shared->uuid);
+	set_record_path(live, ret_shared);
+	return 0;
+}
+
+static int delete_record(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct owner_shared shared;
+	struct owner_record owner;
+	bool found = false;
+	int r = locate_record(vm, &shared, err);
+
+	if (r < 0 || !shared.uuid[0])
+		return r;
+	r = owner_cib_read(shared.uuid, vm->opts->deadline, &found, &owner, err);
+	if (r < 0 || !found)
+		return r;
+	r = owner_cib_remove(&owner, vm->opts->deadline, err);
+	if (r < 0)
+		return r;
+	trace_event("shared-owner-removed", "%s", vm->domain);
 	return 0;
 }
 
 void vm_delete_shared_owner(const struct vm_ctx *vm)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct owner_shared p;
-	bool there = false;
-	struct owner_record owner;
-	int r;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (!vm->dom && !vm->xml)
-		return;
-	r = find_place(vm, &p, &why);
-	if (r == 0 && p.uuid[0])
-		r = owner_cib_read(p.uuid, vm->opts->deadline, &there, &owner, &why);
-	if (r == 0 && there)
-		r = owner_cib_remove(&owner, vm->opts->deadline, &why);
-	if (r < 0)
-		log_warning("%s: whether it has a stamp from shared storage, which must go, cannot "
-			    "be seen to: %s",
-			    vm->domain, why.text);
-	else if (there)
-		trace_event("shared-owner-removed", "%s", vm->domain);
+	if ((vm->dom || vm->xml) && delete_record(vm, &err) < 0)
+		log_warning("%s: an obsolete owner record may remain in the CIB: %s", vm->domain,
+			    err.text);
 }
 
 int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 {
-	/* A guest whose mark names a run has a stamp, even if the cluster does not know of it or
-	 * cannot say. */
-	bool known = vm->info.meta.nonce[0] != '\0',
-	     wanted = vm->opts->stop_mode == VM_STOP_CHECKPOINT;
+	const bool checkpointing = vm->opts->stop_mode == VM_STOP_CHECKPOINT;
+	/* A guest that has claimed an epoch has a record, whatever the CIB says. */
+	bool exists = vm->info.meta.nonce[0] != '\0';
 	int r;
 
-	if (vm->guest.resource || (!vm->dom && !vm->xml)) /* the last: a start reports that */
+	if (vm->guest.resource)
 		return 0;
-	r = find_place(vm, &vm->shared, err);
+	if (!vm->dom && !vm->xml)
+		return 0; /* a start reports this */
+	r = locate_record(vm, &vm->shared, err);
 	if (r < 0)
 		return r;
-	if (!vm->shared.uuid[0]) /* it is another guest after each start, and cannot have a stamp */
-		return !wanted ? 0
-			       : error_set(err, OCF_ERR_INSTALLED, EINVAL,
-					   "domain %s: stop_mode='checkpoint' wants a fixed "
-					   "<uuid>, so that saved memory can be told to be its own",
-					   vm->domain);
-	wanted = wanted || vm_checkpoint_exists(vm);
-	if (!wanted && !known) /* it may have had a stamp: then each run must be recorded, or older
-				  saved memory would pass for its latest */
-		r = owner_shared_exists(&vm->shared, vm->guest.deadline, &known, err);
-	if (r == 0 && (wanted || known)) {
-		vm->guest.resource = vm->domain; /* what messages call it */
-		vm->guest.shared = &vm->shared;
+
+	/* Without a fixed UUID each start creates a new guest, which cannot have a record. */
+	if (!vm->shared.uuid[0] && checkpointing)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s: stop_mode='checkpoint' needs a fixed <uuid> to identify "
+				 "checkpoints; add one to the domain XML",
+				 vm->domain);
+	if (!vm->shared.uuid[0])
+		return 0;
+
+	/* An existing record must track every epoch, or it would validate a stale checkpoint. */
+	if (!checkpointing && !vm_checkpoint_exists(vm) && !exists) {
+		r = owner_shared_exists(&vm->shared, vm->guest.deadline, &exists, err);
+		if (r < 0 || !exists)
+			return r;
 	}
-	return r;
+	vm->guest.resource = vm->domain; /* for messages */
+	vm->guest.shared = &vm->shared;
+	return 0;
 }

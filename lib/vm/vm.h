@@ -57,20 +57,22 @@ struct vm_opts {
 struct vm_ctx {
 	const struct vm_opts *opts;
 	char domain[NAME_SIZE];
-	char uuid[UUID_SIZE]; /* of the guest that is here, else from CONFIG; "" if not known */
-	char gate[NAME_SIZE]; /* vm_identify(): the gate that it really uses; "" if none is seen */
-	char *xml; /* from CONFIG, or from the copy that Ferry kept of it; NULL without one */
+	char uuid[UUID_SIZE]; /* of the local guest, else from the XML; "" if unknown */
+	char gate[NAME_SIZE]; /* the gate that vm_identify() found in use, or "" */
+
+	char *xml; /* the config file or its cached copy; NULL if there is neither */
 	size_t xml_len;
-	struct ferry_error config_error; /* what is wrong with CONFIG; code 0 if nothing is */
-	struct drbd_conf conf; /* filled by storage_load(): with a gate, or with
-				  checkpoint_store on a volume */
-	struct guest_ctx guest; /* storage_load() fills its owner_minor */
-	struct owner_shared shared; /* valid if where.shared */
-	struct ferry_deadline connect_deadline; /* how long vm_ctx_connect() waits for a libvirtd
-					   that is down; initially not at all */
-	struct ferry_deadline
-		shutdown_deadline; /* stop: a guest that has not shut down by then is destroyed */
-	struct virt_conn *conn; /* NULL until vm_ctx_connect */
+	struct ferry_error config_error; /* why the file itself was not used; else empty */
+
+	struct drbd_conf conf; /* set by storage_load() if the owner record is on DRBD */
+	struct guest_ctx guest; /* storage_load() sets its owner_minor */
+	struct owner_shared shared; /* valid if guest.shared is set */
+
+	struct ferry_deadline connect_deadline; /* for libvirtd to come up; default: no wait */
+	struct ferry_deadline shutdown_deadline; /* after this, a stop destroys the guest */
+
+	/* Set by vm_ctx_connect(). */
+	struct virt_conn *conn;
 	struct virt_dom *dom; /* NULL: no such domain */
 	struct virt_info info; /* VIRT_OFF without a domain */
 };
@@ -78,29 +80,41 @@ struct vm_ctx {
 /* -EINVAL if the domain parameter is set and differs from NAME, the <name> in the domain XML. */
 int vm_check_domain_param(const struct vm_opts *opts, const char *name, struct ferry_error *err);
 
-/* The guest's name, from --domain or the configuration. A configuration that this node has lost is
- * taken from the copy that Ferry kept. To act on a guest, use vm_identify() instead. */
+/*
+ * Initialise VM from OPTS, which must outlive it, and the domain XML. The caller clears VM even
+ * after an error. To act on a guest, use vm_identify() instead.
+ */
 int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err);
-/* The value of v->connect_deadline for an action that must save or end a guest once libvirt
- * answers: it leaves time for that. */
-struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts);
-/* Like storage_load(), from the kernel's STATE of the gate's resource. Starts no process. */
-void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state);
-/* Call after storage_load() and vm_ctx_connect(). A guest whose stamp is not on DRBD has one in
- * the CIB if it is to be saved, or ever was. */
-int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
-/* Remove the guest's old stamp from the CIB once its stamp is on a DRBD volume. Otherwise old
- * memory could later pass for the latest. Only for the active-passive driver: behind a gate the
- * disk is a different one. */
-void vm_delete_shared_owner(const struct vm_ctx *vm);
-/* Connect and look the domain up; may be called again to look anew. */
-int vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err);
+
 void vm_ctx_clear(struct vm_ctx *vm);
 #define vm_autoctx ferry_cleanup(vm_ctx_clear)
-/* For ferry_cleanup() in a child process: libvirtd logs an error for a connection that just ends.
- */
+
+/* Connect to libvirt if necessary, and refresh VM->dom and VM->info. */
+int vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err);
+
+/* For ferry_cleanup() in a child process: libvirtd logs an error if a client just exits. */
 void vm_ctx_disconnect(struct vm_ctx **vm);
 
-/* Store sync_time and v->guest.downtime_ms for whoever resumes the guest on this node. A guest that
- * arrived live was started elsewhere, so no start has stored them here. */
+/* A connect_deadline that leaves time to save or destroy the guest afterwards. */
+struct ferry_deadline vm_connect_deadline(const struct vm_opts *opts);
+
+/* Like storage_load(), from the kernel's STATE of the gate's resource. Starts no process. */
+void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state);
+
+/*
+ * Set VM->guest.shared if the owner record belongs in the CIB: it is not on DRBD, and the guest
+ * uses or has ever used checkpoints. Call after storage_load() and vm_ctx_connect().
+ */
+int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
+
+/*
+ * Delete the owner record from the CIB once there is one on DRBD; it could later validate a stale
+ * checkpoint. Only for the active-passive driver: a gate is a different disk. Failures are logged.
+ */
+void vm_delete_shared_owner(const struct vm_ctx *vm);
+
+/*
+ * Store sync_time and VM->guest.downtime_ms for the action that resumes the guest on this node.
+ * After a live migration no local start has stored them. Failures are logged.
+ */
 void vm_write_resume_policy(const struct vm_ctx *vm);

@@ -129,7 +129,7 @@ rm -rf "$tmp/run"
 says 7 err "^warning: config='$tmp/none.xml': No such file.*put the domain's XML there" \
 	monitor --config "$tmp/none.xml"
 says 0 err \
-	"^warning: config='$tmp/none.xml'.*no guest of that file is here, so nothing is stopped" \
+	"^warning: config='$tmp/none.xml'.*its guest is not on this node, nothing to stop" \
 	stop --config "$tmp/none.xml"
 says 5 err "${reason}config='$tmp/none.xml': No such file.*put the domain's XML there" \
 	start --config "$tmp/none.xml"

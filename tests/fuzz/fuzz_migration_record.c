@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record of a move: what is accepted is in range, and is the same after another round. */
+/* Migration record parser: accepted input is in range and survives a round trip. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,21 +10,22 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	ferry_autofree char *json = NULL;
-	struct migration_record m, again;
-	struct ferry_error e = FERRY_ERROR_INIT;
-	int r = migration_from_json((const char *)data, size, &m, &e);
+	struct migration_record record, reparsed;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int r = migration_from_json((const char *)data, size, &record, &err);
 
-	must(r == 0 || (r < 0 && e.code != 0));
+	must(r == 0 || (r < 0 && err.code != 0));
 	if (r < 0)
 		return 0;
-	must(m.phase < MIGRATION_STATES && nonce_valid(m.id) && domain_name_valid(m.domain) &&
-	     name_valid(m.target));
-	for (int ev = 0; ev < MIGRATION_EVENTS; ev++)
-		must(migration_next(m.phase, (enum migration_event)ev) <= MIGRATION_STATES);
-	json = migration_to_json(&m);
-	must(json && migration_from_json(json, strlen(json), &again, &e) == 0);
-	must(again.phase == m.phase && again.epoch == m.epoch && strcmp(again.id, m.id) == 0 &&
-	     again.qemu_pid == m.qemu_pid && again.qemu_start == m.qemu_start &&
-	     again.log.size == m.log.size && again.log.sum == m.log.sum);
+	must(record.phase < MIGRATION_STATES && nonce_valid(record.id) &&
+	     domain_name_valid(record.domain) && name_valid(record.target));
+	for (int event = 0; event < MIGRATION_EVENTS; event++)
+		must(migration_next(record.phase, (enum migration_event)event) <= MIGRATION_STATES);
+	json = migration_to_json(&record);
+	must(json && migration_from_json(json, strlen(json), &reparsed, &err) == 0);
+	must(reparsed.phase == record.phase && reparsed.epoch == record.epoch &&
+	     strcmp(reparsed.id, record.id) == 0 && reparsed.qemu_pid == record.qemu_pid &&
+	     reparsed.qemu_start == record.qemu_start && reparsed.log.size == record.log.size &&
+	     reparsed.log.sum == record.log.sum);
 	return 0;
 }

@@ -130,7 +130,7 @@ fault_store_full() {
 		fault_killed
 }
 check_store_full() {
-	pacemaker_log "$target" "$fault_time" | grep -q 'goes to /run/ferry/checkpoint instead'
+	pacemaker_log "$target" "$fault_time" | grep -q 'saving to /run/ferry/checkpoint instead'
 }
 
 # --- Nodes and networks

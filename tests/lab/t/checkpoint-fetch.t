@@ -50,7 +50,7 @@ start_on "$to"
 ok "started on $to again" started "$to"
 ok "where it boots" wait_until "another boot" 60 witness_rebooted r0 "$nonce"
 ok "the old memory was not even fetched" no traced "$since" "ferry-vm start fetch"
-ok "for the disk tells that it is older" on "$to" "grep -q 'memory that was saved on $at is left there: it is of run' /var/log/pacemaker/pacemaker.log"
+ok "for the disk tells that it is older" on "$to" "grep -q 'not fetching the checkpoint on $at: it has epoch' /var/log/pacemaker/pacemaker.log"
 on node3 "crm resource clear vm1" >/dev/null 2>&1
 
 # --- a move that is turned back while its source is done with it: Pacemaker starts the guest on the source, and may stop the copy on the target

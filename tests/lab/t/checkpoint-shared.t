@@ -75,7 +75,7 @@ nonce=$(witness_now vm3 | cut -d' ' -f1)
 since=$(now_ms)
 ok "started on $at, with the old one" started "$at"
 ok "it boots" wait_until "another boot" 60 witness_rebooted vm3 "$nonce"
-ok "and the log says why" log_contains "$at" "cannot be used: it is older than the disk: it is of run .* was begun on $to"
+ok "and the log says why" log_contains "$at" "cannot be used: older than the disk: it has epoch .* began on $to"
 ok "none of it was restored" no traced "$since" "$at ferry-vm start restore-begin"
 is "it is gone" "$(on "$at" "ls $OWN")" ""
 

@@ -74,7 +74,7 @@ sum=$(on "$at" "md5sum <$FILE")
 lines=$(log_lines "$at")
 ok "it moves back to $at, whose file is another now" migrate_vm "$at"
 is "which is left as it is" "$(on "$at" "md5sum <$FILE")" "$sum"
-ok "and the log tells" wait_until "the warning" 30 logged "$at" "$lines" "$FILE on this node is not the file that the guest vm1 was started from"
+ok "and the log tells" wait_until "the warning" 30 logged "$at" "$lines" "vm1: $FILE differs from the XML that the guest was started from"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 for node in $DATA_NODES; do guest_xml vm1 r0 | on -i "$node" "cat >$FILE"; done
 wait_cluster_idle 60

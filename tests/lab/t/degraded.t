@@ -33,7 +33,7 @@ ok "the report ends by itself" wait_until "it" 60 degradation_is "$at" r0 none
 # --- the guest: paused by its user, and not by Ferry
 on "$at" 'virsh -q suspend vm1'
 ok "a guest that its user has paused tells 190, and how to let it go on" \
-	wait_until "it" 60 told vm1_monitor_ "$at" 190 'paused by its user; to let it go on: virsh resume .vm1.'
+	wait_until "it" 60 told vm1_monitor_ "$at" 190 'paused by its user; run: virsh resume .vm1.'
 is "no failure is counted for that either" "$(counted)" ""
 is "it is still paused" "$(on "$at" 'virsh domstate vm1' | head -n 1)" paused
 on node3 "crm resource migrate vm1 $peer" >/dev/null 2>&1

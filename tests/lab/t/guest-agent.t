@@ -57,7 +57,7 @@ ok "it runs, and cannot write" stands
 ok "then its agent hangs" linux_run "$at" vm2 "killall -STOP qemu-ga"
 monitor 15000 >"$SAID"
 is "its monitor says that it is not well" $? 190
-ok "and why" grep -q "^ocf-exit-reason:the file systems of 'vm2' were frozen.*virsh domfsthaw 'vm2'" "$SAID"
+ok "and why" grep -q "^ocf-exit-reason:vm2: file systems are still frozen.*virsh domfsthaw 'vm2'" "$SAID"
 ok "its agent goes on" linux_run "$at" vm2 "killall -CONT qemu-ga"
 ok "the next monitor thaws it" monitor
 ok "and sets its clock" wait_until "the guest's clock" 60 is_right

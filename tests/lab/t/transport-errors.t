@@ -26,7 +26,7 @@ matches() { printf '%s\n' "$1" | grep -E -- "$2" || { printf '%s\n' "$1"; return
 attribute() { on "$at" "crm_attribute --node $to --name ferry-migration $*" >/dev/null 2>&1; }
 
 attribute --delete
-refuses "no attribute" "migration_address_attribute='ferry-migration', but node $to has no such attribute.*crm node attribute $to set" \
+refuses "no attribute" "migration_address_attribute='ferry-migration': not set on node $to.*crm node attribute $to set" \
 	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --update "10.78.0.2/24"
 refuses "an attribute that is no address" "'10.78.0.2/24' \(attribute ferry-migration of node $to\) is not a valid host address" \

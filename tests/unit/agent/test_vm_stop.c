@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stop that fails costs the node: what a dead mover has left fails it only where the guest, or a
- * certificate, is at stake. And a stop that nobody has asked for does not cost the memory. */
+/*
+ * vm_stop(). A failed stop gets the node fenced, so a dead worker's migration may fail it only if
+ * the guest or a handoff token is at stake. A stop caused by a cleanup must save the guest.
+ */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,69 +22,71 @@
 #include "lib/vm/checkpoint.h"
 
 static enum virt_state run;
-static bool here;
-static int settled,
-	settled_after; /* what migration_recover() says, with the guest and without it */
-static char seen[100];
+static bool qemu_exists;
+/* The result of migration_recover() before and after QEMU has exited. */
+static int recover_before, recover_after;
+static char calls[100];
 static enum history history;
 static bool disabled;
 
 pid_t __wrap_virt_find_process(const char *name, const char *uuid);
-int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e);
-int __wrap_migration_recover(const char *domain, const struct vm_opts *o, struct ferry_error *e);
-int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
+int __wrap_migration_recover(const char *domain, const struct vm_opts *opts,
+			     struct ferry_error *err);
+int __wrap_vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err);
 void __wrap_virt_dom_free(struct virt_dom *dom);
-int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *e);
-int __wrap_vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e);
+int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
+int __wrap_vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err);
 int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
-			 struct ferry_deadline d, struct ferry_error *e);
-int __wrap_migration_delete_record(const char *domain, struct ferry_error *e);
+			 struct ferry_deadline deadline, struct ferry_error *err);
+int __wrap_migration_delete_record(const char *domain, struct ferry_error *err);
 enum history __wrap_history_get(const char *instance);
-bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline d);
+bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 
-static void note(const char *what)
+static void record_call(const char *name)
 {
-	size_t len = strlen(seen);
+	size_t len = strlen(calls);
 
-	snprintf(seen + len, sizeof seen - len, "%s%s", len ? " " : "", what);
+	snprintf(calls + len, sizeof calls - len, "%s%s", len ? " " : "", name);
 }
 
 pid_t __wrap_virt_find_process(const char *name, const char *uuid)
 {
 	(void)name;
 	(void)uuid;
-	return here ? INT32_MAX : 0; /* no real process */
+	return qemu_exists ? INT32_MAX : 0; /* no real process */
 }
 
-int __wrap_migration_recover(const char *domain, const struct vm_opts *o, struct ferry_error *e)
+int __wrap_migration_recover(const char *domain, const struct vm_opts *opts,
+			     struct ferry_error *err)
 {
-	int r = here ? settled : settled_after;
+	int r = qemu_exists ? recover_before : recover_after;
 
 	(void)domain;
-	(void)o;
-	note("settle");
-	return r < 0 ? error_set(e, OCF_ERR_GENERIC, -r, "played") : 0;
+	(void)opts;
+	record_call("recover");
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "mock") : 0;
 }
 
-int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err)
 {
 	static char dom;
 
-	(void)e;
-	v->dom = (struct virt_dom *)&dom;
-	v->info = (struct virt_info){ .run = run,
-				      .meta = { .state = RUN_META_RUNNING,
-						.user_paused = run == VIRT_PAUSED_USER } };
+	(void)err;
+	vm->dom = (struct virt_dom *)&dom;
+	vm->info = (struct virt_info){ .run = run,
+				       .meta = { .state = RUN_META_RUNNING,
+						 .user_paused = run == VIRT_PAUSED_USER } };
 	return 0;
 }
 
-int __wrap_proc_terminate(pid_t pid, struct ferry_deadline d, struct ferry_error *e)
+int __wrap_proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	(void)pid;
-	(void)d;
-	(void)e;
-	note("signalled");
-	here = false;
+	(void)deadline;
+	(void)err;
+	record_call("signalled");
+	qemu_exists = false;
 	return 0;
 }
 
@@ -91,38 +95,38 @@ void __wrap_virt_dom_free(struct virt_dom *dom)
 	(void)dom;
 }
 
-int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 {
-	(void)v;
-	(void)e;
+	(void)vm;
+	(void)err;
 	return 0;
 }
 
-int __wrap_vm_checkpoint_stop(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_vm_checkpoint_stop(struct vm_ctx *vm, struct ferry_error *err)
 {
-	(void)v;
-	(void)e;
-	note("saved");
-	here = false;
+	(void)vm;
+	(void)err;
+	record_call("saved");
+	qemu_exists = false;
 	return 0;
 }
 
 int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
-			 struct ferry_deadline d, struct ferry_error *e)
+			 struct ferry_deadline deadline, struct ferry_error *err)
 {
 	(void)dom;
 	(void)info;
-	(void)d;
-	(void)e;
-	note("ended");
-	here = false;
+	(void)deadline;
+	(void)err;
+	record_call("destroyed");
+	qemu_exists = false;
 	return 0;
 }
 
-int __wrap_migration_delete_record(const char *domain, struct ferry_error *e)
+int __wrap_migration_delete_record(const char *domain, struct ferry_error *err)
 {
 	(void)domain;
-	(void)e;
+	(void)err;
 	return 0;
 }
 
@@ -132,109 +136,109 @@ enum history __wrap_history_get(const char *instance)
 	return history;
 }
 
-bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline d)
+bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline)
 {
 	(void)rsc;
-	(void)d;
+	(void)deadline;
 	return disabled;
 }
 
-static int stop(int with_it, int without_it, enum virt_state as, bool by_hand)
+static int stop(int before, int after, enum virt_state domain_state, bool must_save)
 {
-	const struct vm_opts o = { .domain = "vm1",
-				   .node = "node1",
-				   .stop_mode = VM_STOP_CHECKPOINT,
-				   .must_save = by_hand,
-				   .deadline = { INT64_MAX } };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .stop_mode = VM_STOP_CHECKPOINT,
+				      .must_save = must_save,
+				      .deadline = { INT64_MAX } };
+	struct ferry_error err = FERRY_ERROR_INIT;
 	int r;
 
-	here = true;
-	settled = with_it;
-	settled_after = without_it;
-	run = as;
-	seen[0] = '\0';
-	r = vm_stop(&o, &e);
-	assert_int_equal(e.err, -r);
+	qemu_exists = true;
+	recover_before = before;
+	recover_after = after;
+	run = domain_state;
+	calls[0] = '\0';
+	r = vm_stop(&opts, &err);
+	assert_int_equal(err.err, -r);
 	return r;
 }
 
-static void test_settled(void **state)
+static void test_recovered(void **state)
 {
 	(void)state;
 	assert_int_equal(stop(0, 0, VIRT_RUNNING, false), 0);
-	assert_string_equal(seen, "settle saved");
+	assert_string_equal(calls, "recover saved");
 	assert_int_equal(stop(0, 0, VIRT_PAUSED_USER, false), 0);
-	assert_string_equal(seen, "settle saved");
+	assert_string_equal(calls, "recover saved");
 }
 
-static void test_unsettled(void **state)
+static void test_recovery_deferred(void **state)
 {
 	(void)state;
 	assert_int_equal(stop(-EAGAIN, 0, VIRT_RUNNING, false), 0);
-	assert_string_equal(seen, "settle saved settle");
-	/* It may have run on elsewhere. */
+	assert_string_equal(calls, "recover saved recover");
+	/* It may have run on the target. */
 	assert_int_equal(stop(-EAGAIN, 0, VIRT_PAUSED_USER, false), 0);
-	assert_string_equal(seen, "settle ended settle");
+	assert_string_equal(calls, "recover destroyed recover");
 }
 
-static void test_what_fails(void **state)
+static void test_recovery_fails(void **state)
 {
 	(void)state;
-	/* A mover hangs. It may end with its QEMU; if not, it may owe a certificate. */
+	/* A hung worker may exit with its QEMU; if not, a token may be missing. */
 	assert_int_equal(stop(-EBUSY, 0, VIRT_RUNNING, false), 0);
-	assert_string_equal(seen, "settle signalled settle");
+	assert_string_equal(calls, "recover signalled recover");
 	assert_int_equal(stop(-EBUSY, -EBUSY, VIRT_RUNNING, false), -EBUSY);
-	/* Saving is what was asked for. */
+	/* An explicit save. */
 	assert_int_equal(stop(-EAGAIN, 0, VIRT_RUNNING, true), -EAGAIN);
-	assert_string_equal(seen, "settle");
-	/* A certificate is owed. */
+	assert_string_equal(calls, "recover");
+	/* The token cannot be written. */
 	assert_int_equal(stop(-EIO, -EIO, VIRT_RUNNING, false), -EIO);
-	assert_string_equal(seen, "settle saved settle");
+	assert_string_equal(calls, "recover saved recover");
 }
 
-static void test_after_a_cleanup(void **state)
+static void test_after_cleanup(void **state)
 {
 	static const struct {
 		enum history history;
 		bool disabled;
-		const char *seen;
+		const char *calls;
 	} cases[] = {
-		{ HISTORY_CLEAN, false, "settle ended" },
-		{ HISTORY_LEAVING, false, "settle ended" },
-		{ HISTORY_DUE, false, "settle ended" },
-		{ HISTORY_PROBED, false, "settle saved" },
-		{ HISTORY_PROBED, true, "settle ended" }, /* crm resource stop */
+		{ HISTORY_CLEAN, false, "recover destroyed" },
+		{ HISTORY_LEAVING, false, "recover destroyed" },
+		{ HISTORY_DUE, false, "recover destroyed" },
+		{ HISTORY_PROBED, false, "recover saved" },
+		{ HISTORY_PROBED, true, "recover destroyed" }, /* crm resource stop */
 	};
-	const struct vm_opts o = { .domain = "vm1",
-				   .node = "node1",
-				   .instance = "test-vm-stop",
-				   .gate = "test-vm-stop",
-				   .stop_mode = VM_STOP_DESTROY,
-				   .deadline = { INT64_MAX } };
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .instance = "test-vm-stop",
+				      .gate = "test-vm-stop",
+				      .stop_mode = VM_STOP_DESTROY,
+				      .deadline = { INT64_MAX } };
 
 	(void)state;
-	settled = settled_after = 0;
+	recover_before = recover_after = 0;
 	run = VIRT_RUNNING;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		history = cases[i].history;
 		disabled = cases[i].disabled;
-		here = true;
-		seen[0] = '\0';
-		assert_int_equal(vm_stop(&o, NULL), 0);
-		assert_string_equal(seen, cases[i].seen);
+		qemu_exists = true;
+		calls[0] = '\0';
+		assert_int_equal(vm_stop(&opts, NULL), 0);
+		assert_string_equal(calls, cases[i].calls);
 	}
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_settled),
-		cmocka_unit_test(test_unsettled),
-		cmocka_unit_test(test_what_fails),
-		cmocka_unit_test(test_after_a_cleanup),
+		cmocka_unit_test(test_recovered),
+		cmocka_unit_test(test_recovery_deferred),
+		cmocka_unit_test(test_recovery_fails),
+		cmocka_unit_test(test_after_cleanup),
 	};
 
-	bounded_inline_nested(); /* no child process: its calls are to be seen here */
+	bounded_inline_nested(); /* do not fork, so that calls are recorded */
 	return cmocka_run_group_tests_name("vm_stop", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record of a move: every cell of its table, and its JSON. */
+/* The migration record: state table and JSON format. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,14 +15,13 @@
 
 #define NO MIGRATION_STATES
 
-static void test_every_cell(void **state)
+static void test_transitions(void **state)
 {
-	/* By event, so that no slip of a column in the table is repeated here. */
+	/* Transposed, so that a misplaced column in the table is not repeated here. */
 	static const struct {
-		enum migration_event ev;
-		enum migration_phase to[MIGRATION_STATES]; /* from none, sending, sent, certified,
-						    returning, lost-sight */
-	} want[] = {
+		enum migration_event event;
+		enum migration_phase to[MIGRATION_STATES]; /* indexed by the current phase */
+	} expected[] = {
 		{ MIGRATION_EV_BEGIN, { MIGRATION_SENDING, NO, NO, NO, NO, NO } },
 		{ MIGRATION_EV_FAILED, { NO, MIGRATION_NONE, NO, NO, NO, NO } },
 		{ MIGRATION_EV_SUCCEEDED, { NO, MIGRATION_SENT, NO, NO, NO, NO } },
@@ -40,36 +39,36 @@ static void test_every_cell(void **state)
 	};
 
 	(void)state;
-	assert_int_equal(sizeof want / sizeof want[0], MIGRATION_EVENTS);
-	for (size_t i = 0; i < sizeof want / sizeof want[0]; i++)
-		for (enum migration_phase p = MIGRATION_NONE; p < MIGRATION_STATES; p++)
-			assert_int_equal(migration_next(p, want[i].ev), want[i].to[p]);
+	assert_int_equal(sizeof expected / sizeof expected[0], MIGRATION_EVENTS);
+	for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++)
+		for (enum migration_phase phase = MIGRATION_NONE; phase < MIGRATION_STATES; phase++)
+			assert_int_equal(migration_next(phase, expected[i].event),
+					 expected[i].to[phase]);
 	assert_int_equal(migration_next(MIGRATION_STATES, MIGRATION_EV_BEGIN), MIGRATION_STATES);
 	assert_int_equal(migration_next(MIGRATION_NONE, MIGRATION_EVENTS), MIGRATION_STATES);
 	assert_int_equal(migration_next((enum migration_phase) - 1, MIGRATION_EV_CLOSED),
 			 MIGRATION_STATES);
 }
 
-/* However the events come: certified only by way of sent, and nothing that lost sight is ever
- * certified. */
-static void test_what_can_be_certified(void **state)
+/* COMMITTED is reachable only through SENT, and never from IN_DOUBT. */
+static void test_commit_requires_sent(void **state)
 {
 	bool reached[MIGRATION_STATES] = { [MIGRATION_IN_DOUBT] = true };
 
 	(void)state;
 	for (int round = 0; round < MIGRATION_STATES; round++)
-		for (enum migration_phase p = MIGRATION_NONE; p < MIGRATION_STATES; p++)
-			for (enum migration_event ev = 0; ev < MIGRATION_EVENTS; ev++) {
-				enum migration_phase to = migration_next(p, ev);
+		for (enum migration_phase phase = MIGRATION_NONE; phase < MIGRATION_STATES; phase++)
+			for (enum migration_event event = 0; event < MIGRATION_EVENTS; event++) {
+				enum migration_phase to = migration_next(phase, event);
 
-				/* A new move has a new id: what was lost sight of ended there. */
-				if (reached[p] && to != NO && ev != MIGRATION_EV_BEGIN)
+				/* BEGIN starts another migration, with a new id. */
+				if (reached[phase] && to != NO && event != MIGRATION_EV_BEGIN)
 					reached[to] = true;
-				if (to == MIGRATION_COMMITTED && p != MIGRATION_COMMITTED)
-					assert_int_equal(p, MIGRATION_SENT);
-				if (to == MIGRATION_SENT && p != MIGRATION_SENT)
-					assert_true(p == MIGRATION_SENDING &&
-						    ev == MIGRATION_EV_SUCCEEDED);
+				if (to == MIGRATION_COMMITTED && phase != MIGRATION_COMMITTED)
+					assert_int_equal(phase, MIGRATION_SENT);
+				if (to == MIGRATION_SENT && phase != MIGRATION_SENT)
+					assert_true(phase == MIGRATION_SENDING &&
+						    event == MIGRATION_EV_SUCCEEDED);
 			}
 	assert_false(reached[MIGRATION_SENT] || reached[MIGRATION_COMMITTED]);
 }
@@ -89,38 +88,38 @@ static const struct migration_record sample = {
 	.log = { 5120, INT64_MAX },
 };
 
-static void test_json_and_back(void **state)
+static void test_json_round_trip(void **state)
 {
 	(void)state;
-	for (enum migration_phase p = MIGRATION_SENDING; p < MIGRATION_STATES; p++) {
-		struct migration_record m = sample, back;
+	for (enum migration_phase phase = MIGRATION_SENDING; phase < MIGRATION_STATES; phase++) {
+		struct migration_record record = sample, parsed;
 		char *json;
 
-		m.phase = p;
-		m.paused = p == MIGRATION_SENT;
-		json = migration_to_json(&m);
+		record.phase = phase;
+		record.paused = phase == MIGRATION_SENT;
+		json = migration_to_json(&record);
 		assert_non_null(json);
-		assert_int_equal(migration_from_json(json, strlen(json), &back, NULL), 0);
-		assert_int_equal(back.phase, p);
-		assert_string_equal(back.id, m.id);
-		assert_string_equal(back.domain, m.domain);
-		assert_string_equal(back.uuid, m.uuid);
-		assert_string_equal(back.source, m.source);
-		assert_string_equal(back.target, m.target);
-		assert_string_equal(back.nonce, m.nonce);
-		assert_true(back.epoch == 7 && back.qemu_pid == 4711 &&
-			    back.qemu_start == m.qemu_start);
-		assert_true(back.begun_ms == m.begun_ms);
-		assert_true(back.paused == m.paused);
-		assert_true(back.log.size == m.log.size && back.log.sum == m.log.sum);
+		assert_int_equal(migration_from_json(json, strlen(json), &parsed, NULL), 0);
+		assert_int_equal(parsed.phase, phase);
+		assert_string_equal(parsed.id, record.id);
+		assert_string_equal(parsed.domain, record.domain);
+		assert_string_equal(parsed.uuid, record.uuid);
+		assert_string_equal(parsed.source, record.source);
+		assert_string_equal(parsed.target, record.target);
+		assert_string_equal(parsed.nonce, record.nonce);
+		assert_true(parsed.epoch == 7 && parsed.qemu_pid == 4711 &&
+			    parsed.qemu_start == record.qemu_start);
+		assert_true(parsed.begun_ms == record.begun_ms);
+		assert_true(parsed.paused == record.paused);
+		assert_true(parsed.log.size == record.log.size && parsed.log.sum == record.log.sum);
 		free(json);
 	}
 }
 
-/* Each change to a good record must be refused, and leave the answer untouched. */
-static void test_refused(void **state)
+/* Each edit of a valid record must be rejected, leaving the output untouched. */
+static void test_invalid_json(void **state)
 {
-	static const char *const change[][2] = {
+	static const char *const edits[][2] = {
 		{ "\"sending\"", "\"done\"" },
 		{ "\"sending\"", "1" },
 		{ "\"version\"", "\"Version\"" },
@@ -143,19 +142,19 @@ static void test_refused(void **state)
 
 	(void)state;
 	assert_non_null(json);
-	for (size_t i = 0; i < sizeof change / sizeof change[0]; i++) {
-		const char *at = strstr(json, change[i][0]);
-		struct ferry_error e = FERRY_ERROR_INIT;
-		struct migration_record back = { .epoch = 99 };
+	for (size_t i = 0; i < sizeof edits / sizeof edits[0]; i++) {
+		const char *pos = strstr(json, edits[i][0]);
+		struct ferry_error err = FERRY_ERROR_INIT;
+		struct migration_record parsed = { .epoch = 99 };
 		char text[2048];
 
-		assert_non_null(at);
-		snprintf(text, sizeof text, "%.*s%s%s", (int)(at - json), json, change[i][1],
-			 at + strlen(change[i][0]));
-		if (migration_from_json(text, strlen(text), &back, &e) == 0)
+		assert_non_null(pos);
+		snprintf(text, sizeof text, "%.*s%s%s", (int)(pos - json), json, edits[i][1],
+			 pos + strlen(edits[i][0]));
+		if (migration_from_json(text, strlen(text), &parsed, &err) == 0)
 			fail_msg("accepted: %s", text);
-		assert_int_not_equal(e.code, 0);
-		assert_true(back.epoch == 99);
+		assert_int_not_equal(err.code, 0);
+		assert_true(parsed.epoch == 99);
 	}
 	assert_true(migration_from_json(json, strlen(json) / 2, &(struct migration_record){ 0 },
 					NULL) < 0);
@@ -163,28 +162,29 @@ static void test_refused(void **state)
 	free(json);
 }
 
-/* Written before there was a place in the log: nothing can be proved by it, and it is still a
- * record. */
-static void test_without_log(void **state)
+/* An old record without a log position is still valid. */
+static void test_missing_log_position(void **state)
 {
-	char *json = migration_to_json(&sample), *at = strstr(json, ",\"log_size\"");
-	struct migration_record back;
+	char *json = migration_to_json(&sample), *pos = strstr(json, ",\"log_size\"");
+	struct migration_record parsed;
 
 	(void)state;
-	assert_non_null(at);
-	strcpy(at, "}");
-	assert_int_equal(migration_from_json(json, strlen(json), &back, NULL), 0);
-	assert_true(back.log.size == 0 && back.begun_ms == sample.begun_ms);
+	assert_non_null(pos);
+	strcpy(pos, "}");
+	assert_int_equal(migration_from_json(json, strlen(json), &parsed, NULL), 0);
+	assert_true(parsed.log.size == 0 && parsed.begun_ms == sample.begun_ms);
 	free(json);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_cell),    cmocka_unit_test(test_what_can_be_certified),
-		cmocka_unit_test(test_json_and_back), cmocka_unit_test(test_refused),
-		cmocka_unit_test(test_without_log),
+		cmocka_unit_test(test_transitions),
+		cmocka_unit_test(test_commit_requires_sent),
+		cmocka_unit_test(test_json_round_trip),
+		cmocka_unit_test(test_invalid_json),
+		cmocka_unit_test(test_missing_log_position),
 	};
 
-	return cmocka_run_group_tests_name("move", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("migration_record", tests, NULL, NULL);
 }

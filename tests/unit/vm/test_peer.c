@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Another node's libvirt is asked, answers, refuses, and says nothing at all; libvirt is played
- * here. */
+/* peer_query() against a mock libvirt that answers, refuses or hangs. */
 #include <errno.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -16,142 +15,148 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/peer.h"
 
-static enum { ANSWERS, NO_DOMAIN, REFUSES, SILENT } played;
+static enum { ANSWERS, NO_DOMAIN, REFUSES, HANGS } peer_mode;
 
-int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *e)
+int virt_open(const char *uri, struct virt_conn **ret_conn, struct ferry_error *err)
 {
 	assert_string_equal(uri, "qemu+tcp://node2/system");
-	if (played == SILENT)
+	if (peer_mode == HANGS)
 		pause();
-	if (played == REFUSES)
-		return error_set(e, OCF_ERR_GENERIC, ECONNREFUSED, "played: refused");
-	*ret_conn = (struct virt_conn *)&played;
+	if (peer_mode == REFUSES)
+		return error_set(err, OCF_ERR_GENERIC, ECONNREFUSED, "mock: refused");
+	*ret_conn = (struct virt_conn *)&peer_mode;
 	return 0;
 }
 
-int virt_lookup(struct virt_conn *c, const char *name, struct virt_dom **ret_dom,
-		struct ferry_error *e)
+int virt_lookup(struct virt_conn *conn, const char *name, struct virt_dom **ret_dom,
+		struct ferry_error *err)
 {
-	(void)e;
-	assert_ptr_equal(c, &played);
+	(void)err;
+	assert_ptr_equal(conn, &peer_mode);
 	assert_string_equal(name, "vm1");
-	*ret_dom = played == NO_DOMAIN ? NULL : (struct virt_dom *)&played;
+	*ret_dom = peer_mode == NO_DOMAIN ? NULL : (struct virt_dom *)&peer_mode;
 	return 0;
 }
 
-int virt_lookup_active(struct virt_conn *c, const char *uuid, const char *config,
-		       struct virt_dom **ret_dom, struct ferry_error *e)
+int virt_lookup_active(struct virt_conn *conn, const char *uuid, const char *config,
+		       struct virt_dom **ret_dom, struct ferry_error *err)
 {
-	(void)c;
+	(void)conn;
 	(void)uuid;
 	(void)config;
-	(void)e;
+	(void)err;
 	*ret_dom = NULL;
 	return 0;
 }
 
-int virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
+int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry_error *err)
 {
-	(void)d;
-	(void)e;
+	(void)dom;
+	(void)err;
 	*ret_info = (struct virt_info){ .run = VIRT_PAUSED_USER,
 					.meta.state = RUN_META_HELD,
 					.meta.epoch = 7 };
 	return 0;
 }
 
-void virt_dom_free(struct virt_dom *d)
+void virt_dom_free(struct virt_dom *dom)
 {
-	(void)d;
+	(void)dom;
 }
 
-void virt_close(struct virt_conn *c)
+void virt_close(struct virt_conn *conn)
 {
-	(void)c;
+	(void)conn;
 }
 
-/* Its directory hangs: what ends the child then comes at once. */
+/* Simulated by raising the timeout signal at once. */
 static bool directory_hangs;
 
-void remote_checkpoint_scan(struct virt_conn *c, const struct vm_opts *o, const char *node,
-			    const char *domain, struct remote_checkpoint *s)
+void remote_checkpoint_scan(struct virt_conn *conn, const struct vm_opts *opts, const char *node,
+			    const char *domain, struct remote_checkpoint *remote)
 {
-	(void)o;
-	assert_ptr_equal(c, &played);
+	(void)opts;
+	assert_ptr_equal(conn, &peer_mode);
 	assert_string_equal(domain, "vm1");
-	s->there = true;
-	snprintf(s->node, sizeof s->node, "%s", node);
+	remote->found = true;
+	snprintf(remote->node, sizeof remote->node, "%s", node);
 	if (directory_hangs)
 		raise(SIGALRM);
 }
 
-static int ask(int64_t ms, struct virt_info *ret_info, struct ferry_error *e)
+static int query(int64_t timeout_ms, struct virt_info *ret_info, struct ferry_error *err)
 {
-	static const struct vm_opts o = { .transport = "tcp", .hypervisor = "qemu:///system" };
+	static const struct vm_opts opts = { .transport = "tcp", .hypervisor = "qemu:///system" };
 
-	return peer_query(&o, "node2", "vm1", deadline_in(ms), ret_info, NULL, e);
+	return peer_query(&opts, "node2", "vm1", deadline_in(timeout_ms), ret_info, NULL, err);
 }
 
-static void test_ask(void **state)
+static void test_query(void **state)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	struct virt_info info;
 
 	(void)state;
-	played = ANSWERS;
-	assert_int_equal(ask(60000, &info, &e), 0);
+	peer_mode = ANSWERS;
+	assert_int_equal(query(60000, &info, &err), 0);
 	assert_int_equal(info.run, VIRT_PAUSED_USER);
 	assert_int_equal(info.meta.state, RUN_META_HELD);
 	assert_int_equal(info.meta.epoch, 7);
-	played = NO_DOMAIN;
-	assert_int_equal(ask(60000, &info, &e), 0);
+	peer_mode = NO_DOMAIN;
+	assert_int_equal(query(60000, &info, &err), 0);
 	assert_int_equal(info.run, VIRT_OFF);
 	info.run = VIRT_CRASHED;
-	played = REFUSES;
-	assert_int_equal(ask(60000, &info, &e), -ECONNREFUSED);
+	peer_mode = REFUSES;
+	assert_int_equal(query(60000, &info, &err), -ECONNREFUSED);
 	assert_int_equal(info.run, VIRT_CRASHED); /* untouched: there was no answer */
-	assert_non_null(strstr(e.text, "played: refused; ")); /* and the cure of that transport */
+	assert_non_null(strstr(err.text, "mock: refused; ")); /* followed by a hint */
 }
 
-static void test_saved(void **state)
+static void test_checkpoint_scan(void **state)
 {
-	static const struct vm_opts o = { .transport = "tcp", .hypervisor = "qemu:///system" };
-	struct ferry_error e = FERRY_ERROR_INIT;
-	struct remote_checkpoint s = { .there = false };
+	static const struct vm_opts opts = { .transport = "tcp", .hypervisor = "qemu:///system" };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct remote_checkpoint remote = { .found = false };
 	struct virt_info info;
 
 	(void)state;
-	played = ANSWERS; /* the guest is there, so its memory is no saved one */
-	assert_int_equal(peer_query(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
-	assert_false(s.there);
-	played = NO_DOMAIN;
+	peer_mode = ANSWERS; /* no scan if the guest is active */
+	assert_int_equal(peer_query(&opts, "node2", "vm1", deadline_in(60000), &info, &remote,
+				    &err),
+			 0);
+	assert_false(remote.found);
+	peer_mode = NO_DOMAIN;
 	directory_hangs = true;
-	assert_int_equal(peer_query(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
-	assert_int_equal(info.run, VIRT_OFF); /* this answer is not lost to it */
-	assert_false(s.there);
+	assert_int_equal(peer_query(&opts, "node2", "vm1", deadline_in(60000), &info, &remote,
+				    &err),
+			 0);
+	assert_int_equal(info.run, VIRT_OFF); /* the state is still reported */
+	assert_false(remote.found);
 	directory_hangs = false;
-	assert_int_equal(peer_query(&o, "node2", "vm1", deadline_in(60000), &info, &s, &e), 0);
-	assert_true(s.there);
-	assert_string_equal(s.node, "node2");
+	assert_int_equal(peer_query(&opts, "node2", "vm1", deadline_in(60000), &info, &remote,
+				    &err),
+			 0);
+	assert_true(remote.found);
+	assert_string_equal(remote.node, "node2");
 }
 
-static void test_silence(void **state)
+static void test_timeout(void **state)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	struct virt_info info;
 
 	(void)state;
-	played = SILENT;
-	assert_int_equal(ask(50, &info, &e), -ETIMEDOUT);
-	assert_non_null(strstr(e.text, "libvirt on node2 did not finish in time"));
+	peer_mode = HANGS;
+	assert_int_equal(query(50, &info, &err), -ETIMEDOUT);
+	assert_non_null(strstr(err.text, "libvirt on node2 did not finish in time"));
 }
 
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_ask),
-		cmocka_unit_test(test_saved),
-		cmocka_unit_test(test_silence),
+		cmocka_unit_test(test_query),
+		cmocka_unit_test(test_checkpoint_scan),
+		cmocka_unit_test(test_timeout),
 	};
 
 	return cmocka_run_group_tests_name("peer", tests, NULL, NULL);

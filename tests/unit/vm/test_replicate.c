@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the log says of the copies of saved memory, however the save and the sender end. The senders
- * are played. */
+/* Checkpoint replication with mock senders: target nodes, and the log for each outcome. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,135 +15,134 @@
 #include "lib/util/run.h"
 #include "lib/vm/replicate.h"
 
-int __wrap_cluster_get_membership(struct ferry_deadline d, struct cluster_membership *ret_view,
-				  struct ferry_error *e);
-int __wrap_run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferry_error *e);
-bool __wrap_run_feed_send(struct run_feed *f, const char *line);
-void __wrap_run_feed_last(struct run_feed *f, const char *line);
-int __wrap_run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result,
-			struct ferry_error *e);
+int __wrap_cluster_get_membership(struct ferry_deadline deadline,
+				  struct cluster_membership *ret_members, struct ferry_error *err);
+int __wrap_run_feed_open(const char *const argv[], struct run_feed **ret_feed,
+			 struct ferry_error *err);
+bool __wrap_run_feed_send(struct run_feed *feed, const char *line);
+void __wrap_run_feed_last(struct run_feed *feed, const char *line);
+int __wrap_run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
+			struct run_result *ret_result, struct ferry_error *err);
 
-static char said[1024], told[64];
-static int end, status;
+static char logged[1024], last_lines[64];
+static int end_result, status;
 static bool waited;
-static struct ringbuf *shared; /* as the sender has it */
+static struct ringbuf *sender_ringbuf;
 
-static void note(void *arg, enum log_level level, const char *line)
+static void capture_log(void *arg, enum log_level level, const char *line)
 {
 	(void)arg;
 	(void)level;
-	strcat(said, line);
+	strcat(logged, line);
 }
 
-static void note_step(void *arg, const char *name, const char *detail)
+static void capture_trace(void *arg, const char *name, const char *detail)
 {
 	(void)arg;
-	strcat(said, name);
-	strcat(said, " ");
-	strcat(said, detail);
+	strcat(logged, name);
+	strcat(logged, " ");
+	strcat(logged, detail);
 }
 
-int __wrap_cluster_get_membership(struct ferry_deadline d, struct cluster_membership *ret_view,
-				  struct ferry_error *e)
+int __wrap_cluster_get_membership(struct ferry_deadline deadline,
+				  struct cluster_membership *ret_members, struct ferry_error *err)
 {
-	(void)d;
-	(void)e;
-	*ret_view = (struct cluster_membership){ .quorate = true,
-						 .nnodes = 2,
-						 .nodes = { "node1", "node2" } };
+	(void)deadline;
+	(void)err;
+	*ret_members = (struct cluster_membership){ .quorate = true,
+						    .nnodes = 2,
+						    .nodes = { "node1", "node2" } };
 	return 0;
 }
 
-int __wrap_run_feed_open(const char *const argv[], struct run_feed **ret_f, struct ferry_error *e)
+int __wrap_run_feed_open(const char *const argv[], struct run_feed **ret_feed,
+			 struct ferry_error *err)
 {
-	(void)e;
+	(void)err;
 	assert_string_equal(argv[0], "ferry-xfer");
 	while (strcmp(*argv, "--ring-buffer") != 0)
 		argv++;
-	assert_int_equal(ringbuf_open(argv[1], &shared, NULL), 0);
-	*ret_f = NULL;
+	assert_int_equal(ringbuf_open(argv[1], &sender_ringbuf, NULL), 0);
+	*ret_feed = NULL;
 	return 0;
 }
 
-bool __wrap_run_feed_send(struct run_feed *f, const char *line)
+bool __wrap_run_feed_send(struct run_feed *feed, const char *line)
 {
-	(void)f;
+	(void)feed;
 	(void)line;
 	return true;
 }
 
-void __wrap_run_feed_last(struct run_feed *f, const char *line)
+void __wrap_run_feed_last(struct run_feed *feed, const char *line)
 {
-	(void)f;
-	strcpy(told, line);
+	(void)feed;
+	strcpy(last_lines, line);
 }
 
-int __wrap_run_feed_end(struct run_feed *f, struct ferry_deadline d, struct run_result *ret_result,
-			struct ferry_error *e)
+int __wrap_run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
+			struct run_result *ret_result, struct ferry_error *err)
 {
-	(void)f;
-	waited = d.at == INT64_MAX;
-	*ret_result = (struct run_result){ .status = status, .err = "its own words" };
-	return end < 0 ? error_set(e, OCF_ERR_GENERIC, -end, "took too long") : 0;
+	(void)feed;
+	waited = deadline.at == INT64_MAX;
+	*ret_result = (struct run_result){ .status = status, .err = "sender error" };
+	return end_result < 0 ? error_set(err, OCF_ERR_GENERIC, -end_result, "took too long") : 0;
 }
 
-static void test_words(void **state)
+static void test_outcome_messages(void **state)
 {
 	static const struct {
-		bool exists, saved;
-		int end, status;
-		const char *words;
+		bool complete, saved;
+		int end_result, status;
+		const char *message;
 	} rows[] = {
 		{ true, true, 0, 0, "replicated vm1 to node2" },
-		{ true, true, 0, 1, "saved here, but not on node2 as well: its own words" },
-		{ true, true, -ETIMEDOUT, 0,
-		  "saved here, but not on node2 as well: took too long" },
-		/* It existed, and then libvirt did not end the guest: it was taken away again. */
-		{ true, false, -ETIMEDOUT, 0,
-		  "could not be saved here, so no copy of it is made on node2" },
-		{ true, false, 0, 0, "could not be saved here, but there is a copy on node2" },
-		{ false, false, -ETIMEDOUT, 0, "could not be saved here, so no copy" },
-		{ false, false, 0, 1, "could not be saved here, so no copy" },
+		{ true, true, 0, 1, "saved, but not replicated to node2: sender error" },
+		{ true, true, -ETIMEDOUT, 0, "saved, but not replicated to node2: took too long" },
+		/* The checkpoint was complete, but was deleted because the domain survived. */
+		{ true, false, -ETIMEDOUT, 0, "save failed; cancelled replication to node2" },
+		{ true, false, 0, 0, "save failed, but there is a replica on node2" },
+		{ false, false, -ETIMEDOUT, 0, "save failed; cancelled replication" },
+		{ false, false, 0, 1, "save failed; cancelled replication" },
 	};
-	static const struct vm_opts o = { .node = "node1",
-					  .copies = "node2 node3",
-					  .deadline = { INT64_MAX } };
-	static const struct vm_ctx v = { .opts = &o, .domain = "vm1" };
-	const struct store s = { STORE_DIRECTORY, "/srv/memory" };
+	static const struct vm_opts opts = { .node = "node1",
+					     .copies = "node2 node3",
+					     .deadline = { INT64_MAX } };
+	static const struct vm_ctx vm = { .opts = &opts, .domain = "vm1" };
+	const struct store store = { STORE_DIRECTORY, "/srv/memory" };
 	static const char data[4096] = "the memory of a guest";
 	char got[4090];
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		struct replication *c;
+		struct replication *repl;
 
-		said[0] = told[0] = '\0';
-		end = rows[i].end;
+		logged[0] = last_lines[0] = '\0';
+		end_result = rows[i].end_result;
 		status = rows[i].status;
-		c = replicate_begin(&v, &s, "0123456789abcdef0123456789abcdef", 1 << 20);
-		assert_non_null(c);
-		assert_non_null(strstr(said, "node3, which is not in the cluster"));
-		said[0] = '\0';
-		replicate_append(c, data, sizeof data, sizeof data);
-		assert_true(ringbuf_get(shared, got, sizeof got, sizeof data - sizeof got));
+		repl = replicate_begin(&vm, &store, "0123456789abcdef0123456789abcdef", 1 << 20);
+		assert_non_null(repl);
+		assert_non_null(strstr(logged, "node3, which is not in the cluster"));
+		logged[0] = '\0';
+		replicate_append(repl, data, sizeof data, sizeof data);
+		assert_true(ringbuf_get(sender_ringbuf, got, sizeof got, sizeof data - sizeof got));
 		assert_memory_equal(got, data + sizeof data - sizeof got, sizeof got);
-		ringbuf_close(shared);
-		if (rows[i].exists)
-			replicate_complete(c, 4096);
-		replicate_end(c, rows[i].saved, deadline_never());
-		assert_string_equal(told, rows[i].exists ? "4096\nend\n" : "");
-		if (!strstr(said, rows[i].words))
-			fail_msg("row %zu: \"%s\", not \"%s\"", i, said, rows[i].words);
+		ringbuf_close(sender_ringbuf);
+		if (rows[i].complete)
+			replicate_complete(repl, 4096);
+		replicate_end(repl, rows[i].saved, deadline_never());
+		assert_string_equal(last_lines, rows[i].complete ? "4096\nend\n" : "");
+		if (!strstr(logged, rows[i].message))
+			fail_msg("row %zu: \"%s\", not \"%s\"", i, logged, rows[i].message);
 		/* A guest that could not be saved is not kept waiting. */
 		assert_int_equal(waited, rows[i].saved);
 	}
 }
 
-static void test_to_whom(void **state)
+static void test_target_nodes(void **state)
 {
 	static const struct {
-		const char *copies, *peers,
-			*away; /* node2 is in the cluster, so that one has its copy */
+		const char *copies, *peers, *offline;
 		unsigned int nhosts;
 	} rows[] = {
 		{ " node2  node5 ", "node4", "node5", 3 },
@@ -152,42 +150,42 @@ static void test_to_whom(void **state)
 		{ REPLICATE_ALL, "node1 node2 node4", "node4", 0 },
 		{ REPLICATE_ALL, NULL, NULL, 0 },
 	};
-	const struct store s = { STORE_DIRECTORY, "/srv/memory" };
+	const struct store store = { STORE_DIRECTORY, "/srv/memory" };
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		const struct vm_opts o = { .node = "node1",
-					   .copies = rows[i].copies,
-					   .peers = rows[i].peers,
-					   .deadline = { INT64_MAX } };
-		const struct vm_ctx v = { .opts = &o,
-					  .domain = "vm1",
-					  .conf = { .nhosts = rows[i].nhosts,
-						    .hosts = { "node1", "node2", "node3" } } };
-		struct replication *c;
+		const struct vm_opts opts = { .node = "node1",
+					      .copies = rows[i].copies,
+					      .peers = rows[i].peers,
+					      .deadline = { INT64_MAX } };
+		const struct vm_ctx vm = { .opts = &opts,
+					   .domain = "vm1",
+					   .conf = { .nhosts = rows[i].nhosts,
+						     .hosts = { "node1", "node2", "node3" } } };
+		struct replication *repl;
 
-		said[0] = '\0';
-		end = status = 0;
-		c = replicate_begin(&v, &s, "0123456789abcdef0123456789abcdef", 1 << 20);
-		assert_non_null(c);
-		ringbuf_close(shared);
-		if (rows[i].away)
-			assert_non_null(strstr(said, rows[i].away));
+		logged[0] = '\0';
+		end_result = status = 0;
+		repl = replicate_begin(&vm, &store, "0123456789abcdef0123456789abcdef", 1 << 20);
+		assert_non_null(repl);
+		ringbuf_close(sender_ringbuf);
+		if (rows[i].offline)
+			assert_non_null(strstr(logged, rows[i].offline));
 		else
-			assert_string_equal(said, "");
-		said[0] = '\0';
-		replicate_complete(c, 4096);
-		replicate_end(c, true, deadline_never());
-		assert_string_equal(said, "replicated vm1 to node2");
+			assert_string_equal(logged, "");
+		logged[0] = '\0';
+		replicate_complete(repl, 4096);
+		replicate_end(repl, true, deadline_never());
+		assert_string_equal(logged, "replicated vm1 to node2");
 	}
 }
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(test_words),
-					    cmocka_unit_test(test_to_whom) };
+	const struct CMUnitTest tests[] = { cmocka_unit_test(test_outcome_messages),
+					    cmocka_unit_test(test_target_nodes) };
 
-	log_set_sink(note, NULL);
-	trace_set_sink(note_step, NULL);
-	return cmocka_run_group_tests_name("copies", tests, NULL, NULL);
+	log_set_sink(capture_log, NULL);
+	trace_set_sink(capture_trace, NULL);
+	return cmocka_run_group_tests_name("replicate", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Checks that the checkpoint parameters, the guest's disks and this node fit together. */
+/* A guest's checkpoint stores, and validation of the checkpoint parameters. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -23,7 +23,7 @@ int vm_checkpoint_name(const struct vm_opts *opts, struct store_name *ret_name,
 int vm_checkpoint_dirs(const struct vm_opts *opts, struct store_name ret_names[CHECKPOINT_DIRS],
 		       struct ferry_error *err)
 {
-	static const char *const always[CHECKPOINT_DIRS - 1] = { STORE_DEFAULT, STORE_FALLBACK };
+	static const char *const builtin[CHECKPOINT_DIRS - 1] = { STORE_DEFAULT, STORE_FALLBACK };
 	int n = 0, r = vm_checkpoint_name(opts, &ret_names[0], err);
 
 	if (r < 0)
@@ -31,9 +31,17 @@ int vm_checkpoint_dirs(const struct vm_opts *opts, struct store_name ret_names[C
 	if (!ret_names[0].is_volume)
 		n++;
 	for (int i = 0; i < CHECKPOINT_DIRS - 1; i++)
-		if (strcmp(ret_names[0].dir, always[i]) != 0)
-			store_name_parse(always[i], &ret_names[n++], NULL);
+		if (strcmp(ret_names[0].dir, builtin[i]) != 0)
+			store_name_parse(builtin[i], &ret_names[n++], NULL);
 	return n;
+}
+
+struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest)
+{
+	struct run_meta meta = run_meta_held(manifest->epoch, manifest->nonce);
+
+	memcpy(meta.claim, manifest->claim, sizeof meta.claim);
+	return meta;
 }
 
 void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings)
@@ -44,13 +52,12 @@ void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings)
 		return;
 	if (opts->copies)
 		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
-			  "checkpoint_peers='%s': leave it away, because DRBD carries "
-			  "checkpoint_store='%s' to the nodes of '%s'; or give checkpoint_store a "
-			  "directory",
-			  opts->copies, opts->store, name.resource);
+			  "checkpoint_peers='%s': DRBD already replicates checkpoint_store='%s'; "
+			  "unset it, or use a directory as the store",
+			  opts->copies, opts->store);
 }
 
-int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *d,
+int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *def,
 			       struct ferry_error *err)
 {
 	struct store_name name;
@@ -58,12 +65,14 @@ int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; name.is_volume && i < d->ndisks; i++)
-		if (domxml_gate_volume(&d->disks[i], name.resource) == name.volume)
+	if (!name.is_volume)
+		return 0;
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (domxml_gate_volume(&def->disks[i], name.resource) == name.volume)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "checkpoint_store='%s': that volume is the guest's disk "
-					 "%s; give checkpoints one of their own",
-					 opts->store, d->disks[i].target);
+					 "%s; use a separate volume",
+					 opts->store, def->disks[i].target);
 	return 0;
 }
 
@@ -76,15 +85,16 @@ int vm_checkpoint_check_host(const struct vm_opts *opts, struct ferry_error *err
 
 	if (r < 0)
 		return r;
-	if (!name.is_volume) {
-		r = io_can_make_dirs(name.dir);
-		return r == 0 ? 0
-			      : error_set(err, OCF_ERR_INSTALLED, -r,
-					  "checkpoint_store='%s': %s; give a writable directory",
-					  name.dir, strerror(-r));
+	if (name.is_volume) {
+		r = checkpoint_store(&name, opts->deadline, path, &store, err);
+		if (r < 0)
+			error_context(err, "checkpoint_store='%s'", opts->store);
+		return r;
 	}
-	r = checkpoint_store(&name, opts->deadline, path, &store, err);
+	r = io_can_make_dirs(name.dir);
 	if (r < 0)
-		error_context(err, "checkpoint_store='%s'", opts->store);
-	return r;
+		return error_set(err, OCF_ERR_INSTALLED, -r,
+				 "checkpoint_store='%s': %s; use a writable directory", name.dir,
+				 strerror(-r));
+	return 0;
 }
