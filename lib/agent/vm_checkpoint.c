@@ -160,7 +160,7 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	if (r < 0)
 		return r;
 	/* QEMU cannot save a guest whose block nodes are still inactive after a migration. */
-	if (vm->info.run == VIRT_PAUSED_USER) {
+	if (vm->info.state == VIRT_PAUSED_USER) {
 		r = virt_activate_blocks(vm->dom, err);
 		if (r < 0)
 			return r;
@@ -175,7 +175,7 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	job.replication = replicate_begin(vm, &store, id, writer.manifest.ram_kib * 1024);
 	if (job.replication)
 		store_watch(writer.data, replicate_append, job.replication);
-	if (opts->freeze && vm->info.run == VIRT_RUNNING)
+	if (opts->freeze && vm->info.state == VIRT_RUNNING)
 		guest_agent_freeze(vm->dom, vm->domain, opts->deadline);
 	r = hold_guest(vm, err);
 	if (r < 0) {
@@ -227,7 +227,7 @@ static void resume_after_failure(struct vm_ctx *vm)
 	if (vm->guest.shared)
 		owner_shared_set_caching(vm->guest.shared, false);
 	if (vm_ctx_connect(vm, &err) == 0)
-		held = vm->dom && vm->info.run == VIRT_PAUSED_USER &&
+		held = vm->dom && vm->info.state == VIRT_PAUSED_USER &&
 		       vm->info.meta.state == RUN_META_HELD;
 	if (err.code || (held && storage_resume_guest(vm, &err) < 0))
 		log_error("%s: %s", vm->domain, err.text);
@@ -236,7 +236,7 @@ static void resume_after_failure(struct vm_ctx *vm)
 
 	/* Only if the guest keeps running: a shutdown needs the time, and thaws it anyway. */
 	if (vm->dom && vm->opts->full_fails && !vm->opts->rescue)
-		guest_agent_post_resume(vm->dom, held && !vm->guest.plan.keep_clock,
+		guest_agent_post_resume(vm->dom, held && !vm->guest.policy.keep_clock,
 					vm->opts->deadline);
 }
 

@@ -22,15 +22,15 @@ static int check_arrived(const struct vm_ctx *vm, const char *source, struct fer
 {
 	const struct virt_info *info = &vm->info;
 
-	if (info->run == VIRT_RUNNING ||
-	    (!storage_driver(vm->opts)->handoff && domstate_leave_alone(info->run)))
+	if (info->state == VIRT_RUNNING ||
+	    (!storage_driver(vm->opts)->handoff && domstate_leave_alone(info->state)))
 		return 0;
-	if (info->run == VIRT_OFF)
+	if (info->state == VIRT_OFF)
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s: has not arrived on this node",
 				 vm->domain);
-	if (info->run != VIRT_PAUSED_USER)
+	if (info->state != VIRT_PAUSED_USER)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s: %s after migration", vm->domain,
-				 virt_state_name(info->run));
+				 virt_state_name(info->state));
 	if (info->meta.state != RUN_META_HELD && info->meta.state != RUN_META_RESERVED)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: paused, but neither held nor reserved; not migrated by Ferry",
@@ -50,7 +50,7 @@ static int resume_if_gate_open(struct vm_ctx *vm, struct ferry_error *err)
 {
 	int r;
 
-	if (vm->info.run != VIRT_PAUSED_USER || storage_get_access(vm->opts) != STORAGE_OPEN)
+	if (vm->info.state != VIRT_PAUSED_USER || storage_get_access(vm->opts) != STORAGE_OPEN)
 		return 0;
 	trace_event("gate-open-already", "%s", vm->domain);
 	r = storage_load(vm, err);
@@ -91,7 +91,7 @@ static int await_guest(struct vm_ctx *vm, const char *source, struct ferry_error
 		r = vm_ctx_connect(vm, err);
 		if (r < 0)
 			return r;
-		if (vm->info.run != VIRT_PAUSED_MIGRATING || deadline_passed(deadline))
+		if (vm->info.state != VIRT_PAUSED_MIGRATING || deadline_passed(deadline))
 			break;
 		deadline_sleep(deadline, POLL_MS);
 	}

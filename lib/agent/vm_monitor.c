@@ -45,7 +45,7 @@
 
 struct monitor_result {
 	int code;
-	enum virt_state run;
+	enum virt_state state;
 	struct ferry_error reason;
 };
 
@@ -62,7 +62,7 @@ static bool awaits_resume(const struct vm_ctx *vm)
 
 	return storage_get_access(vm->opts) == STORAGE_OPEN && !restore_is_locked(vm->domain) &&
 	       virt_status_active(vm->domain, &status) &&
-	       is_paused_by_ferry(status.run, &status.meta);
+	       is_paused_by_ferry(status.state, &status.meta);
 }
 
 /*
@@ -172,7 +172,7 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 	int r = vm_ctx_connect(vm, err);
 
 	/* A gate that was just opened resumes its guest within a moment: not a failure yet. */
-	for (int i = 0; r == 0 && vm->info.run == VIRT_PAUSED_IOERROR && i < RESUME_TRIES; i++) {
+	for (int i = 0; r == 0 && vm->info.state == VIRT_PAUSED_IOERROR && i < RESUME_TRIES; i++) {
 		const enum storage_access state = storage_get_access(vm->opts);
 
 		if (state == STORAGE_DIRECT || state == STORAGE_CLOSED)
@@ -182,21 +182,21 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 	}
 	if (r < 0)
 		return r;
-	result->run = vm->info.run;
+	result->state = vm->info.state;
 	if (still_paused_for_migration(vm, &result->code, &result->reason))
 		return 0;
-	result->run = vm->info.run;
-	if (result->run == VIRT_RUNNING) {
+	result->state = vm->info.state;
+	if (result->state == VIRT_RUNNING) {
 		result->code = thaw_guest(vm, &result->reason);
 		return 0;
 	}
 	/* The status file also shows the job, but libvirt does not write every failure to it. */
-	if (result->run != VIRT_OFF && virt_status_active(vm->domain, &status) &&
-	    (result->run == VIRT_PAUSED_MIGRATING || status.run != VIRT_RUNNING))
-		result->run = status.run;
-	if (result->run == VIRT_UNKNOWN)
-		result->run = virt_query_hypervisor(vm->dom);
-	result->code = state_to_ocf(vm, result->run, &vm->info.meta, &result->reason);
+	if (result->state != VIRT_OFF && virt_status_active(vm->domain, &status) &&
+	    (result->state == VIRT_PAUSED_MIGRATING || status.state != VIRT_RUNNING))
+		result->state = status.state;
+	if (result->state == VIRT_UNKNOWN)
+		result->state = virt_query_hypervisor(vm->dom);
+	result->code = state_to_ocf(vm, result->state, &vm->info.meta, &result->reason);
 	return 0;
 }
 
@@ -212,14 +212,14 @@ static int query_libvirt(struct vm_ctx *vm, struct monitor_result *result, struc
 		return 0;
 	if (!virt_status_active(vm->domain, &status))
 		return error_set(err, cause.code, -r, "%s", cause.text);
-	result->run = status.run;
-	result->code = state_to_ocf(vm, status.run, &status.meta, &result->reason);
+	result->state = status.state;
+	result->code = state_to_ocf(vm, status.state, &status.meta, &result->reason);
 	if (result->code == OCF_NOT_RUNNING)
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	if (result->code == OCF_SUCCESS) {
 		result->code = OCF_DEGRADED;
 		error_set(&result->reason, OCF_DEGRADED, 0, "%s: %s, but: %s", vm->domain,
-			  virt_state_name(status.run), cause.text);
+			  virt_state_name(status.state), cause.text);
 	}
 	return 0;
 }
@@ -228,12 +228,12 @@ static int query_libvirt(struct vm_ctx *vm, struct monitor_result *result, struc
 static bool result_from_status(const struct vm_ctx *vm, const struct domstatus *status,
 			       struct monitor_result *result)
 {
-	const bool held = is_paused_by_ferry(status->run, &status->meta);
+	const bool held = is_paused_by_ferry(status->state, &status->meta);
 
-	if ((!held && domstate_monitor_code(status->run) != OCF_SUCCESS) ||
-	    (status->run == VIRT_RUNNING && status->frozen))
+	if ((!held && domstate_monitor_code(status->state) != OCF_SUCCESS) ||
+	    (status->state == VIRT_RUNNING && status->frozen))
 		return false;
-	result->run = held ? VIRT_RUNNING : status->run;
+	result->state = held ? VIRT_RUNNING : status->state;
 	result->code = OCF_SUCCESS;
 	if (held && resume_was_missed(vm)) {
 		result->code = OCF_DEGRADED;
@@ -280,7 +280,7 @@ static int await_start_in_child(void *arg, void *reply, struct ferry_error *err)
 	int r;
 
 	(void)reply;
-	while ((r = vm_ctx_connect(vm, err)) == 0 && vm->info.run == VIRT_PAUSED_MIGRATING)
+	while ((r = vm_ctx_connect(vm, err)) == 0 && vm->info.state == VIRT_PAUSED_MIGRATING)
 		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
 	return r;
 }
@@ -303,7 +303,7 @@ static int query_state(struct vm_ctx *vm, const struct domstatus *status, bool d
 		return 0;
 	if (restore_is_locked(vm->domain)) { /* the gate's start restores it */
 		*result = (struct monitor_result){ .code = OCF_SUCCESS,
-						   .run = VIRT_PAUSED_MIGRATING };
+						   .state = VIRT_PAUSED_MIGRATING };
 		return 0;
 	}
 	if (!deep && vm_find_process(vm) == 0) { /* no need to query libvirt */
@@ -360,7 +360,7 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char **ret_state,
 	       struct ferry_error *err)
 {
-	struct monitor_result result = { .code = OCF_NOT_RUNNING, .run = VIRT_OFF };
+	struct monitor_result result = { .code = OCF_NOT_RUNNING, .state = VIRT_OFF };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };
@@ -382,6 +382,6 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 	}
 	*ret_code = result.code;
 	if (ret_state)
-		*ret_state = virt_state_name(result.run);
+		*ret_state = virt_state_name(result.state);
 	return r;
 }

@@ -159,7 +159,7 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 
 static int adopt(struct vm_ctx *vm, struct ferry_error *err)
 {
-	const enum virt_state run = vm->info.run;
+	const enum virt_state run = vm->info.state;
 
 	if (run != VIRT_RUNNING && run != VIRT_PAUSED_IOERROR && !domstate_leave_alone(run))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: cannot start: domain is %s",
@@ -171,7 +171,7 @@ static int adopt(struct vm_ctx *vm, struct ferry_error *err)
 
 static bool in_transition(const struct vm_ctx *vm)
 {
-	const enum virt_state run = vm->info.run;
+	const enum virt_state run = vm->info.state;
 
 	if (run == VIRT_PAUSED_MIGRATING || run == VIRT_SHUTTING_DOWN ||
 	    (run == VIRT_PAUSED_JOB && vm->info.meta.state == RUN_META_HELD))
@@ -189,13 +189,13 @@ static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	if (vm->info.run == VIRT_PAUSED_MIGRATING)
+	if (vm->info.state == VIRT_PAUSED_MIGRATING)
 		trace_event("arriving", "%s", vm->domain);
 	while (in_transition(vm)) {
 		if (deadline_passed(vm->opts->deadline))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "%s: cannot start: domain is still %s", vm->domain,
-					 vm_find_process(vm) ? virt_state_name(vm->info.run)
+					 vm_find_process(vm) ? virt_state_name(vm->info.state)
 							     : "active without a QEMU");
 		deadline_sleep(vm->opts->deadline, POLL_MS);
 		r = vm_ctx_connect(vm, err);
@@ -213,7 +213,7 @@ static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
 static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_error *err)
 {
 	const enum run_meta_state state = vm->info.meta.state;
-	const bool waiting = vm->info.run == VIRT_PAUSED_USER &&
+	const bool waiting = vm->info.state == VIRT_PAUSED_USER &&
 			     (state == RUN_META_RESERVED || state == RUN_META_HELD);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = 0;
@@ -254,7 +254,7 @@ static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	/* A running guest is left as it is. */
-	if (vm->info.run != VIRT_RUNNING || vm->info.meta.state != RUN_META_RUNNING) {
+	if (vm->info.state != VIRT_RUNNING || vm->info.meta.state != RUN_META_RUNNING) {
 		r = vm_ctx_load_shared_owner(vm, err);
 		if (r < 0)
 			return r;
@@ -264,7 +264,7 @@ static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
 	if (vm->dom && !vm->uuid[0])
 		memcpy(vm->uuid, vm->info.uuid, sizeof vm->uuid);
 
-	inactive = vm->info.run == VIRT_OFF;
+	inactive = vm->info.state == VIRT_OFF;
 	if (inactive) {
 		r = create_domain(vm, err);
 		if (r < 0)

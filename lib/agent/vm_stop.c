@@ -104,9 +104,9 @@ static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 				 "no checkpoint saved (on_full='fail'): %s", cause.text);
 
 	log_warning("%s: no checkpoint saved, shutting down instead: %s", vm->domain, cause.text);
-	if (!vm->dom || vm->info.run == VIRT_OFF)
+	if (!vm->dom || vm->info.state == VIRT_OFF)
 		return 0;
-	if (vm->info.run == VIRT_RUNNING)
+	if (vm->info.state == VIRT_RUNNING)
 		return shut_down(vm, err);
 	/* The guest could not even be resumed after the failed save. */
 	if (vm->info.meta.state == RUN_META_HELD)
@@ -123,7 +123,7 @@ static bool try_resume(struct vm_ctx *vm, struct ferry_error *err)
 	if (storage_load(vm, err) < 0 || vm_ctx_load_shared_owner(vm, err) < 0 ||
 	    !vm->guest.resource)
 		return false;
-	if (vm->guest.shared && vm->info.run != VIRT_RUNNING) {
+	if (vm->guest.shared && vm->info.state != VIRT_RUNNING) {
 		struct ferry_deadline deadline = deadline_min(vm->opts->deadline, QUERY_TIMEOUT_MS);
 
 		if (storage_check_inactive_elsewhere(vm, deadline, err) < 0)
@@ -147,7 +147,8 @@ static void finish_claim(struct vm_ctx *vm)
 		return;
 	if (meta->state != RUN_META_HELD && meta->state != RUN_META_RESERVED)
 		return;
-	if (vm->info.run != VIRT_RUNNING && !(vm->info.run == VIRT_PAUSED_USER && meta->nonce[0]))
+	if (vm->info.state != VIRT_RUNNING &&
+	    !(vm->info.state == VIRT_PAUSED_USER && meta->nonce[0]))
 		return;
 	if (!try_resume(vm, &err))
 		log_info("%s: %s", vm->domain, err.code ? err.text : "its gate is closed");
@@ -161,10 +162,10 @@ static bool must_keep_memory(const struct vm_ctx *vm)
 
 	if (!vm->opts->full_fails || !virt_status_active(vm->domain, &status))
 		return false;
-	if (status.meta.state == RUN_META_HELD && status.run == VIRT_PAUSED_IOERROR)
+	if (status.meta.state == RUN_META_HELD && status.state == VIRT_PAUSED_IOERROR)
 		return true;
-	if (status.run == VIRT_SHUTTING_DOWN ||
-	    (status.run != VIRT_RUNNING && !domstate_leave_alone(status.run)))
+	if (status.state == VIRT_SHUTTING_DOWN ||
+	    (status.state != VIRT_RUNNING && !domstate_leave_alone(status.state)))
 		return false;
 	return status.meta.state == RUN_META_HELD ||
 	       (saving && status.meta.state != RUN_META_RESERVED);
@@ -192,15 +193,15 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 	storage_register_run(vm);
 	vm->guest.deadline = vm->opts->deadline;
 	if (vm->opts->stop_mode == VM_STOP_CHECKPOINT && vm->info.meta.state == RUN_META_RUNNING &&
-	    (vm->info.run == VIRT_RUNNING || virt_paused_by_user(&vm->info)))
+	    (vm->info.state == VIRT_RUNNING || virt_paused_by_user(&vm->info)))
 		return save_or_shut_down(vm, err);
 	if (vm->opts->must_save && vm->info.meta.state != RUN_META_HELD)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "%s: cannot save while %s with run metadata '%s'; it must have "
 				 "been started by Ferry",
-				 vm->domain, virt_state_name(vm->info.run),
+				 vm->domain, virt_state_name(vm->info.state),
 				 run_meta_state_name(vm->info.meta.state));
-	switch (vm->info.run) {
+	switch (vm->info.state) {
 	case VIRT_OFF:
 		return 0;
 	case VIRT_PAUSED_USER:
@@ -213,10 +214,10 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 			return shut_down(vm, err);
 		break;
 	default:
-		if (domstate_leave_alone(vm->info.run) && must_keep_memory(vm))
+		if (domstate_leave_alone(vm->info.state) && must_keep_memory(vm))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "%s: cannot save while %s (on_full='fail')", vm->domain,
-					 virt_state_name(vm->info.run));
+					 virt_state_name(vm->info.state));
 		break;
 	}
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
@@ -266,7 +267,7 @@ static void defer_recovery(const struct vm_ctx *vm, struct vm_opts *opts, struct
 	log_warning("%s: stopping anyway: %s", vm->domain,
 		    err ? err->text : "migration recovery failed");
 	error_clear(err);
-	if (!storage_driver(opts)->handoff && vm->info.run != VIRT_RUNNING)
+	if (!storage_driver(opts)->handoff && vm->info.state != VIRT_RUNNING)
 		opts->stop_mode = VM_STOP_DESTROY;
 }
 
@@ -493,15 +494,15 @@ int vm_discard(const struct vm_opts *opts, struct ferry_error *err)
 	r = vm_ctx_connect(&vm, err);
 	if (r < 0)
 		return r;
-	if (vm.info.run == VIRT_RUNNING ||
-	    (vm.info.run != VIRT_PAUSED_USER && vm.info.meta.state != RUN_META_HELD &&
-	     domstate_leave_alone(vm.info.run)))
+	if (vm.info.state == VIRT_RUNNING ||
+	    (vm.info.state != VIRT_PAUSED_USER && vm.info.meta.state != RUN_META_HELD &&
+	     domstate_leave_alone(vm.info.state)))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s: running, and only a held guest can be discarded; use crm "
 				 "resource stop",
 				 vm.domain);
 
-	if (vm.info.run != VIRT_OFF) {
+	if (vm.info.state != VIRT_OFF) {
 		log_warning("%s: discarding the held guest (epoch %llu) on request", vm.domain,
 			    (unsigned long long)vm.info.meta.epoch);
 		r = guest_destroy(vm.dom, &vm.info, opts->deadline, err);

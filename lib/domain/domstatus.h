@@ -27,10 +27,7 @@ struct domstatus_disk {
 };
 
 struct domstatus {
-	union {
-		enum virt_state state;
-		enum virt_state run; /* former name, until all callers are converted */
-	};
+	enum virt_state state;
 	enum virt_job job;
 	char state_name[24]; /* "running", "paused", ... */
 	char reason_name[32]; /* "booted", "migrated", "unpaused", "user", "ioerror", ... */

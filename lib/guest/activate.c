@@ -66,7 +66,7 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 /* A checkpoint may replace only a domain that never ran, or that is provably stale. */
 static bool is_replaceable(const struct virt_info *info, const struct owner_record *owner)
 {
-	if (info->run != VIRT_PAUSED_USER)
+	if (info->state != VIRT_PAUSED_USER)
 		return false;
 	return info->meta.state == RUN_META_RESERVED ||
 	       (info->meta.state == RUN_META_HELD &&
@@ -268,7 +268,7 @@ void guest_log_downtime(struct virt_dom *dom, unsigned int limit_ms)
 	int64_t ms;
 
 	/* A pause by the user is not downtime. */
-	if (virt_get_info(dom, &info, NULL) < 0 || info.run != VIRT_RUNNING)
+	if (virt_get_info(dom, &info, NULL) < 0 || info.state != VIRT_RUNNING)
 		return;
 	ms = virt_get_downtime(dom);
 	if (ms < 0)
@@ -287,7 +287,7 @@ bool guest_is_activated(const char *domain, pid_t pid, const struct guest_ctx *c
 
 	if (virt_status_read(domain, &status) < 0 || status.pid != pid)
 		return false;
-	if (status.run != VIRT_RUNNING || status.frozen || status.meta.state != RUN_META_RUNNING)
+	if (status.state != VIRT_RUNNING || status.frozen || status.meta.state != RUN_META_RUNNING)
 		return false;
 	if (guest_read_owner(ctx, &status.meta, &found, &owner, NULL) < 0 || !found)
 		return false;

@@ -124,7 +124,7 @@ void guest_agent_post_resume(struct virt_dom *dom, bool set_clock, struct ferry_
 	struct virt_info info;
 
 	/* If the user keeps it paused, a later monitor thaws it. */
-	if (virt_get_info(dom, &info, NULL) < 0 || info.run != VIRT_RUNNING)
+	if (virt_get_info(dom, &info, NULL) < 0 || info.state != VIRT_RUNNING)
 		return;
 
 	if (guest_agent_thaw(dom, info.name, deadline, &cause) < 0) {

@@ -140,9 +140,9 @@ static int instance_load(struct instance *inst, struct virt_dom *dom, struct fer
 		.opaque = inst,
 		.name = inst->info.name,
 		.uuid = inst->info.uuid,
-		.state_name = virt_state_name(inst->info.run),
+		.state_name = virt_state_name(inst->info.state),
 		.meta = inst->info.meta,
-		.running = inst->info.run == VIRT_RUNNING,
+		.running = inst->info.state == VIRT_RUNNING,
 		.user_paused = virt_paused_by_user(&inst->info),
 	};
 	return 0;
@@ -202,17 +202,17 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 	if (r < 0)
 		return r;
 
-	if (domstate_leave_alone(info->run) &&
+	if (domstate_leave_alone(info->state) &&
 	    (info->meta.state == RUN_META_RUNNING ||
 	     (info->meta.state == RUN_META_NONE && !ctx->resource))) {
-		log_info("%s is %s; not resuming it", info->name, virt_state_name(info->run));
+		log_info("%s is %s; not resuming it", info->name, virt_state_name(info->state));
 		return 0;
 	}
-	if (info->run != VIRT_RUNNING && info->run != VIRT_PAUSED_IOERROR &&
-	    info->run != VIRT_PAUSED_USER)
+	if (info->state != VIRT_RUNNING && info->state != VIRT_PAUSED_IOERROR &&
+	    info->state != VIRT_PAUSED_USER)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "%s: cannot resume a domain that is %s", info->name,
-				 virt_state_name(info->run));
+				 virt_state_name(info->state));
 
 	if (!ctx->resource)
 		return owner_resume_untracked(&inst.guest, err);
@@ -254,7 +254,7 @@ int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_e
 		return r;
 	if (inst.info.meta.state == RUN_META_NONE)
 		return 0;
-	if (inst.info.run != VIRT_RUNNING && inst.info.run != VIRT_PAUSED_IOERROR)
+	if (inst.info.state != VIRT_RUNNING && inst.info.state != VIRT_PAUSED_IOERROR)
 		return 0;
 	return owner_hold(ctx->shared || ctx->owner_minor >= 0 ? &store : NULL, &inst.guest, err);
 }

@@ -48,7 +48,7 @@ int migration_converge(struct migration_worker *worker, const struct virt_progre
 		return precopy_timeout_error(&worker->round, p, c, worker->rec.paused, why);
 	/* A guest that is paused already, by its user or as held, does not change its memory. */
 	if (c == VIRT_CONVERGE_PAUSE && !worker->rec.paused &&
-	    worker->vm.info.run == VIRT_RUNNING &&
+	    worker->vm.info.state == VIRT_RUNNING &&
 	    precopy_pause_now(&worker->round, p, worker->span_ms))
 		pause_guest(worker, p);
 	return 0;
@@ -60,7 +60,7 @@ int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err)
 	struct migration_record record;
 	int r;
 
-	if (vm->info.run != VIRT_PAUSED_USER || vm->info.meta.state == RUN_META_HELD ||
+	if (vm->info.state != VIRT_PAUSED_USER || vm->info.meta.state == RUN_META_HELD ||
 	    vm->info.meta.state == RUN_META_RESERVED ||
 	    migration_file_read(vm->domain, &record, NULL) < 0 ||
 	    record.phase != MIGRATION_SENDING || !record.paused)

@@ -141,7 +141,7 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 static int settle_here(struct vm_ctx *vm, struct migration_record *record, struct ferry_error *err)
 {
 	/* Now that the job is cancelled, only the user or the worker can have paused the guest. */
-	const bool user_paused = vm->info.run == VIRT_PAUSED_USER && !record->paused;
+	const bool user_paused = vm->info.state == VIRT_PAUSED_USER && !record->paused;
 	bool migrated = false;
 	int r = storage_driver(vm->opts)->recover_migration(vm, record, user_paused, &migrated,
 							    err);

@@ -247,7 +247,7 @@ static int ready_again(struct migration_worker *worker, struct ferry_deadline un
 		r = vm_ctx_connect(&worker->vm, &why);
 		if (r == 0)
 			r = migration_check(worker, &why);
-	} while (r < 0 && worker->vm.info.run == VIRT_RUNNING && !deadline_passed(until));
+	} while (r < 0 && worker->vm.info.state == VIRT_RUNNING && !deadline_passed(until));
 	if ((r == 0 && deadline_passed(until)) ||
 	    (r == -ETIMEDOUT && deadline_passed(worker->vm.opts->deadline)))
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the time is over");

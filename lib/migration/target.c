@@ -29,7 +29,7 @@ static int end_copy(struct migration_worker *worker, const char *id, struct ferr
 	ferry_cleanup(peer_close) struct peer p;
 	int r = peer_open(worker->vm.opts, worker->target, worker->vm.domain, &p, err);
 
-	if (r == 0 && p.info.run != VIRT_OFF && strcmp(p.info.meta.migration, id) == 0)
+	if (r == 0 && p.info.state != VIRT_OFF && strcmp(p.info.meta.migration, id) == 0)
 		r = virt_destroy(p.dom, err);
 	return r;
 }
@@ -41,14 +41,14 @@ static int check_target(struct migration_worker *worker, struct ferry_error *err
 	int r = peer_query(worker->vm.opts, worker->target, worker->vm.domain,
 			   deadline_min(worker->vm.opts->deadline, REACH_MS), &there, NULL, err);
 
-	if (r < 0 || there.run == VIRT_OFF)
+	if (r < 0 || there.state == VIRT_OFF)
 		return r;
-	if (there.run != VIRT_PAUSED_USER ||
+	if (there.state != VIRT_PAUSED_USER ||
 	    (there.meta.state != RUN_META_HELD && there.meta.state != RUN_META_RESERVED) ||
 	    worker->relay)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "'%s' is already on %s, %s: it is not moved there",
-				 worker->vm.domain, worker->target, virt_state_name(there.run));
+				 worker->vm.domain, worker->target, virt_state_name(there.state));
 	/* This node is Primary, runs the guest and owns the stamp: that copy can never be
 	 * certified. */
 	trace_event("leftover-discarded", "%s on %s, move %.8s", worker->vm.domain, worker->target,
@@ -64,7 +64,7 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,
 				 "'%s' runs behind a gate: set gate=%s", worker->vm.domain,
 				 worker->vm.gate);
-	switch (i->run) {
+	switch (i->state) {
 	case VIRT_OFF:
 		return error_set(err, OCF_NOT_RUNNING, ESRCH, "'%s' does not run on this node",
 				 worker->vm.domain);
@@ -83,7 +83,7 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 		return 0;
 	default:
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "'%s' cannot be moved: it is %s",
-				 worker->vm.domain, virt_state_name(i->run));
+				 worker->vm.domain, virt_state_name(i->state));
 	}
 }
 
@@ -120,14 +120,14 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 	do {
 		bool told = peer_query(opts, target, domain, deadline, &there, NULL, NULL) == 0;
 
-		if (told && there.run == VIRT_OFF) {
+		if (told && there.state == VIRT_OFF) {
 			log_error("%s: its QEMU has ended before it had moved, and its memory is "
 				  "on neither node: it boots from its disk",
 				  domain);
 			trace_event("memory-lost", "%s", domain);
 			return true;
 		}
-		if (told && there.run != VIRT_PAUSED_MIGRATING)
+		if (told && there.state != VIRT_PAUSED_MIGRATING)
 			return false;
 		deadline_sleep(deadline, NONE_POLL_MS);
 	} while (!deadline_passed(deadline));
@@ -164,7 +164,7 @@ int migration_destroy_target(struct migration_worker *worker, const char *id,
 	int r = peer_query(worker->vm.opts, worker->target, worker->vm.domain,
 			   deadline_min(worker->vm.opts->deadline, REACH_MS), &there, NULL, err);
 
-	if (r == 0 && there.run != VIRT_OFF)
+	if (r == 0 && there.state != VIRT_OFF)
 		r = end_copy(worker, id, err);
 	if (r < 0)
 		error_context(err,

@@ -147,7 +147,7 @@ static int hand_over(struct migration_worker *worker, struct ferry_error *err)
 /* An earlier mover has completed exactly this move, and the action is repeated. */
 static bool done_already(struct migration_worker *worker)
 {
-	return worker->vm.info.run == VIRT_OFF && worker->rec.phase == MIGRATION_COMMITTED &&
+	return worker->vm.info.state == VIRT_OFF && worker->rec.phase == MIGRATION_COMMITTED &&
 	       strcmp(worker->rec.target, worker->target) == 0;
 }
 
@@ -168,7 +168,7 @@ static int move_locked(struct migration_worker *worker, struct ferry_error *err)
 		return r;
 	/* A gate's start that was killed after it resumed the guest has left the claim unfinished:
 	 * finish it. */
-	if (storage_driver(worker->vm.opts)->handoff && worker->vm.info.run == VIRT_RUNNING &&
+	if (storage_driver(worker->vm.opts)->handoff && worker->vm.info.state == VIRT_RUNNING &&
 	    worker->vm.info.meta.state != RUN_META_RUNNING) {
 		r = storage_resume_guest(&worker->vm, err);
 		if (r == 0)

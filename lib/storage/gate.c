@@ -229,7 +229,7 @@ static int adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
 	const struct run_meta held = run_meta_held(vm->info.meta.epoch, vm->info.meta.nonce);
 	int r;
 
-	if (!record->paused || vm->info.run != VIRT_PAUSED_USER ||
+	if (!record->paused || vm->info.state != VIRT_PAUSED_USER ||
 	    vm->info.meta.state != RUN_META_RUNNING)
 		return 0;
 	trace_event("pause-adopted", "%s", vm->domain);

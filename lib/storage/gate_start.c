@@ -48,7 +48,7 @@ static int release_guest(const struct gate_opts *opts, int owner_minor, struct f
 		r = virt_lookup(conn, opts->domain, &dom, err);
 	if (r == 0 && dom)
 		r = virt_get_info(dom, &info, err);
-	if (r == 0 && dom && info.run != VIRT_OFF)
+	if (r == 0 && dom && info.state != VIRT_OFF)
 		r = guest_activate(conn, &dom, &ctx, err);
 	virt_dom_free(dom);
 	virt_close(conn);

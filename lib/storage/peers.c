@@ -51,12 +51,12 @@ static int ask(struct vm_ctx *vm, const char *node, struct ferry_deadline until,
 
 	if (peer_query(vm->opts, node, vm->domain, until, &info, saved, err) < 0)
 		return -EAGAIN;
-	if (info.run == VIRT_OFF ||
-	    (info.run == VIRT_PAUSED_USER && info.meta.state == RUN_META_RESERVED))
+	if (info.state == VIRT_OFF ||
+	    (info.state == VIRT_PAUSED_USER && info.meta.state == RUN_META_RESERVED))
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EBUSY,
 			 "'%s' is %s on %s: it is not started a second time; stop it there first",
-			 info.name[0] ? info.name : vm->domain, virt_state_name(info.run), node);
+			 info.name[0] ? info.name : vm->domain, virt_state_name(info.state), node);
 }
 
 int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline until,
@@ -105,7 +105,7 @@ static int end_there(struct vm_ctx *vm, const char *target, struct ferry_error *
 	ferry_cleanup(peer_close) struct peer p;
 	int r = peer_open(vm->opts, target, vm->domain, &p, err);
 
-	if (r == 0 && p.info.run != VIRT_OFF)
+	if (r == 0 && p.info.state != VIRT_OFF)
 		r = virt_destroy(p.dom, err);
 	if (r == 0)
 		trace_event("target-destroyed", "%s on %s", vm->domain, target);
@@ -130,12 +130,12 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 				 "%s; the guest's QEMU is gone from this node, and %s does not "
 				 "tell whether it runs there (%s)",
 				 said, target, why.text);
-	if (!ran(there.run))
+	if (!ran(there.state))
 		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "%s; the guest's QEMU is gone from this node, and on %s it is %s: "
 				 "its memory is lost; crm resource refresh %s lets the cluster "
 				 "start it from its disk",
-				 said, target, virt_state_name(there.run), domain);
+				 said, target, virt_state_name(there.state), domain);
 	log_warning("%s runs on %s, though its move was not seen to succeed: %s", domain, target,
 		    said);
 	return 0;
@@ -161,8 +161,8 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 	const char *target = record->target;
 	struct ferry_error why = FERRY_ERROR_INIT;
 	struct virt_info there;
-	bool stands = vm->info.run == VIRT_PAUSED_MIGRATING ||
-		      (vm->info.run == VIRT_PAUSED_USER && !user_paused);
+	bool stands = vm->info.state == VIRT_PAUSED_MIGRATING ||
+		      (vm->info.state == VIRT_PAUSED_USER && !user_paused);
 	int r = peer_query(vm->opts, target, vm->domain, ask_deadline(vm->opts->deadline), &there,
 			   NULL, &why);
 
@@ -180,16 +180,16 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 				 "here: virsh resume '%s'",
 				 vm->domain, target, why.text, vm->domain);
 	trace_event("state-queried", "%s here: %s; on %s: %s", vm->domain,
-		    virt_state_name(vm->info.run), target, virt_state_name(there.run));
-	if (ran(there.run) && stands) {
+		    virt_state_name(vm->info.state), target, virt_state_name(there.state));
+	if (ran(there.state) && stands) {
 		*ret_there = true;
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	}
-	if (ran(there.run))
+	if (ran(there.state))
 		log_error("%s ran here and on %s at the same time; the copy there is ended: check "
 			  "its disk",
 			  vm->domain, target);
-	if (there.run != VIRT_OFF)
+	if (there.state != VIRT_OFF)
 		r = end_there(vm, target, err);
 	if (r == 0 && stands)
 		r = virt_resume(vm->dom, err);

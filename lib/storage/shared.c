@@ -101,7 +101,7 @@ void shared_register_run(struct vm_ctx *vm)
 	struct ferry_error why = FERRY_ERROR_INIT;
 	int r;
 
-	if (vm->info.run != VIRT_RUNNING ||
+	if (vm->info.state != VIRT_RUNNING ||
 	    (vm->opts->stop_mode != VM_STOP_CHECKPOINT && !vm->info.meta.nonce[0]))
 		return;
 	r = storage_load(vm, &why);

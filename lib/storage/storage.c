@@ -90,7 +90,7 @@ int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
 	}
 	/* Without a handoff, libvirt may have moved the guest here running, which the stamp does
 	 * not tell: there is nothing to decide. */
-	if (!storage_driver(vm->opts)->handoff && vm->info.run == VIRT_RUNNING &&
+	if (!storage_driver(vm->opts)->handoff && vm->info.state == VIRT_RUNNING &&
 	    vm->info.meta.state == RUN_META_RUNNING)
 		return 0;
 	resume_policy_read(vm->domain, &vm->guest.policy);

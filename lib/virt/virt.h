@@ -67,10 +67,7 @@ static inline void virt_cleanup_dom(struct virt_dom **dom)
 #define virt_autodom ferry_cleanup(virt_cleanup_dom)
 
 struct virt_info {
-	union {
-		enum virt_state state;
-		enum virt_state run; /* former name, until all callers are converted */
-	};
+	enum virt_state state;
 	int raw_state, raw_reason; /* from virDomainGetState() */
 	bool persistent;
 	bool autostart, managed_save; /* only of a persistent domain */

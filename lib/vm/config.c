@@ -226,7 +226,7 @@ void vm_config_recreate(struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (!vm->dom || vm->info.run == VIRT_OFF || (!vm->opts->config && vm->info.persistent))
+	if (!vm->dom || vm->info.state == VIRT_OFF || (!vm->opts->config && vm->info.persistent))
 		return;
 	if (recreate_if_missing(vm, &err) < 0)
 		log_warning("%s: cannot recreate %s: %s", vm->domain,

@@ -40,7 +40,7 @@ static bool record_read(const char *instance, struct identity *ret)
 
 void vm_identity_record(const struct vm_ctx *vm)
 {
-	const char *uuid = vm->info.run != VIRT_OFF ? vm->info.uuid : vm->uuid;
+	const char *uuid = vm->info.state != VIRT_OFF ? vm->info.uuid : vm->uuid;
 	struct ferry_error err = FERRY_ERROR_INIT;
 	char line[UUID_SIZE + NAME_SIZE + 1];
 	struct identity old;

@@ -6,7 +6,7 @@
  * is, in this order:
  *
  * 1. The UUID recorded for the resource when the guest started, arrived or was found.
- * 2. The active domain that best matches the XML's path (origin.h), UUID and name. A copied XML
+ * 2. The active domain that best matches the XML's path (metadata.h), UUID and name. A copied XML
  *    must not get the original stopped, so a domain is skipped if it belongs to both another file
  *    and another resource. If only one criterion matches, it is skipped if it belongs to either,
  *    or uses none of the XML's disks.

@@ -27,7 +27,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		  struct ferry_error *err)
 {
 	enum virt_job job = current_job(vm);
-	bool suspended = vm->info.run == VIRT_PMSUSPENDED;
+	bool suspended = vm->info.state == VIRT_PMSUSPENDED;
 
 	if (job != VIRT_JOB_NONE) {
 		trace_event("job-awaited", "%s: %s", vm->domain, virt_job_name(job));
@@ -37,7 +37,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 			virt_abort_job(vm->dom, NULL);
 	} else if (!suspended) {
 		/* A job may have finished since VM->info was read. */
-		return vm->info.run == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err) : 0;
+		return vm->info.state == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err) : 0;
 	}
 	while (!deadline_passed(deadline)) {
 		int r;
@@ -47,7 +47,7 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		deadline_sleep(deadline, POLL_MS);
 		job = current_job(vm);
 		r = vm_ctx_connect(vm, err);
-		suspended = vm->info.run == VIRT_PMSUSPENDED;
+		suspended = vm->info.state == VIRT_PMSUSPENDED;
 		if (r < 0 || (job == VIRT_JOB_NONE && !suspended))
 			return r;
 	}

@@ -42,9 +42,9 @@ static int fetch_held(const struct vm_ctx *vm, const struct vm_opts *peer_opts, 
 
 	if (r < 0)
 		return r;
-	if (peer.info.run != VIRT_PAUSED_USER || peer.info.meta.state != RUN_META_HELD)
+	if (peer.info.state != VIRT_PAUSED_USER || peer.info.meta.state != RUN_META_HELD)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "%s: now %s on %s", vm->domain,
-				 virt_state_name(peer.info.run), node);
+				 virt_state_name(peer.info.state), node);
 	r = vm_endpoint(vm->opts, vm->opts->node, &local, err);
 	if (r < 0)
 		return r;
@@ -69,7 +69,7 @@ static int locate_once(const struct vm_ctx *vm, const struct vm_opts *peer_opts,
 	if (peer_query(peer_opts, node, vm->domain, deadline, &info, remote, err) < 0)
 		return -EAGAIN;
 
-	switch (info.run) {
+	switch (info.state) {
 	case VIRT_OFF:
 		return 0;
 	case VIRT_PAUSED_USER:
@@ -93,7 +93,7 @@ static int locate_once(const struct vm_ctx *vm, const struct vm_opts *peer_opts,
 		break;
 	}
 	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: already %s on %s; stop it there first",
-			 info.name, virt_state_name(info.run), node);
+			 info.name, virt_state_name(info.state), node);
 }
 
 /*

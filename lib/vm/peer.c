@@ -42,7 +42,7 @@ int peer_open(const struct vm_opts *opts, const char *node, const char *domain,
 	struct endpoint endpoint;
 	int r;
 
-	*ret_peer = (struct peer){ .info.run = VIRT_OFF };
+	*ret_peer = (struct peer){ .info.state = VIRT_OFF };
 	r = vm_endpoint(opts, node, &endpoint, err);
 	if (r < 0)
 		return r;
@@ -53,7 +53,7 @@ int peer_open(const struct vm_opts *opts, const char *node, const char *domain,
 	if (r < 0)
 		return r;
 	r = get_info(ret_peer, err);
-	if (r < 0 || ret_peer->info.run != VIRT_OFF || !opts->uuid)
+	if (r < 0 || ret_peer->info.state != VIRT_OFF || !opts->uuid)
 		return r;
 
 	/* The guest may be active under another name. */
@@ -73,7 +73,7 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 	int r = peer_open(query->opts, query->node, query->domain, &peer, err);
 
 	result->info = peer.info;
-	if (r < 0 || !query->scan || peer.info.run != VIRT_OFF)
+	if (r < 0 || !query->scan || peer.info.state != VIRT_OFF)
 		return r;
 
 	bounded_exit_after(SCAN_TIMEOUT_S);
@@ -89,7 +89,7 @@ int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 	       struct remote_checkpoint *remote, struct ferry_error *err)
 {
 	struct query query = { opts, node, domain, remote != NULL };
-	struct query_result result = { .info.run = VIRT_OFF };
+	struct query_result result = { .info.state = VIRT_OFF };
 	char label[NAME_SIZE + 24];
 	int r;
 
@@ -103,7 +103,7 @@ int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 	*ret_info = result.info;
 	if (remote && result.scanned)
 		*remote = result.remote;
-	else if (remote && result.info.run == VIRT_OFF)
+	else if (remote && result.info.state == VIRT_OFF)
 		log_warning("%s: cannot search %s for checkpoints: directory access timed out",
 			    domain, node);
 	return 0;

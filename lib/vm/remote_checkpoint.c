@@ -160,8 +160,8 @@ static enum verdict predict_verdict(const struct manifest *manifest, const char 
 	struct run_meta meta = vm_checkpoint_run_meta(manifest);
 
 	if (!manifest->nonce[0]) {
-		memcpy(meta.move, owner->has_token ? owner->token.move : manifest->id,
-		       sizeof meta.move);
+		memcpy(meta.migration, owner->has_token ? owner->token.migration : manifest->id,
+		       sizeof meta.migration);
 		memcpy(meta.source, manifest->node, sizeof meta.source);
 	}
 	return verdict_of(&meta, uuid, owner);

@@ -45,7 +45,7 @@ static int locate_record(const struct vm_ctx *vm, struct owner_shared *ret_share
 			return r;
 		memcpy(ret_shared->uuid, config->uuid, sizeof ret_shared->uuid);
 		set_record_path(config, ret_shared);
-		if (vm->info.run == VIRT_OFF)
+		if (vm->info.state == VIRT_OFF)
 			return 0;
 	}
 

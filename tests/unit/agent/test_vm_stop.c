@@ -74,7 +74,7 @@ int __wrap_vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err)
 
 	(void)err;
 	vm->dom = (struct virt_dom *)&dom;
-	vm->info = (struct virt_info){ .run = run,
+	vm->info = (struct virt_info){ .state = run,
 				       .meta = { .state = RUN_META_RUNNING,
 						 .user_paused = run == VIRT_PAUSED_USER } };
 	return 0;

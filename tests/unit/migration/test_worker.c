@@ -214,7 +214,7 @@ int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
 {
 	(void)e;
 	v->info = (struct virt_info){
-		.run = VIRT_PAUSED_USER,
+		.state = VIRT_PAUSED_USER,
 		.meta = { .state = RUN_META_RUNNING, .epoch = 5, .nonce = RUN }
 	};
 	return 0;

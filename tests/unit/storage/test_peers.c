@@ -45,7 +45,7 @@ int __wrap_peer_query(const struct vm_opts *o, const char *node, const char *dom
 	strcat(strcat(asked, " "), node);
 	if (there == SILENT)
 		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "played");
-	*ret_info = (struct virt_info){ .run = (enum virt_state)there, .meta.state = there_mark };
+	*ret_info = (struct virt_info){ .state = (enum virt_state)there, .meta.state = there_mark };
 	return 0;
 }
 
@@ -264,7 +264,7 @@ static void test_decide(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof t / sizeof *t; i++) {
 		struct vm_opts o = { .node = "node1", .deadline = deadline_never() };
-		struct vm_ctx v = { .opts = &o, .domain = "vm1", .info.run = t[i].here };
+		struct vm_ctx v = { .opts = &o, .domain = "vm1", .info.state = t[i].here };
 		bool gone = false;
 
 		reset();
@@ -284,7 +284,7 @@ static void test_decide(void **state)
 static void test_copy_left(void **state)
 {
 	struct vm_opts o = { .node = "node1", .deadline = deadline_never() };
-	struct vm_ctx v = { .opts = &o, .domain = "vm1", .info.run = VIRT_RUNNING };
+	struct vm_ctx v = { .opts = &o, .domain = "vm1", .info.state = VIRT_RUNNING };
 	bool gone = false;
 
 	(void)state;

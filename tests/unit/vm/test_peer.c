@@ -53,7 +53,7 @@ int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry
 {
 	(void)dom;
 	(void)err;
-	*ret_info = (struct virt_info){ .run = VIRT_PAUSED_USER,
+	*ret_info = (struct virt_info){ .state = VIRT_PAUSED_USER,
 					.meta.state = RUN_META_HELD,
 					.meta.epoch = 7 };
 	return 0;
@@ -99,16 +99,16 @@ static void test_query(void **state)
 	(void)state;
 	peer_mode = ANSWERS;
 	assert_int_equal(query(60000, &info, &err), 0);
-	assert_int_equal(info.run, VIRT_PAUSED_USER);
+	assert_int_equal(info.state, VIRT_PAUSED_USER);
 	assert_int_equal(info.meta.state, RUN_META_HELD);
 	assert_int_equal(info.meta.epoch, 7);
 	peer_mode = NO_DOMAIN;
 	assert_int_equal(query(60000, &info, &err), 0);
-	assert_int_equal(info.run, VIRT_OFF);
-	info.run = VIRT_CRASHED;
+	assert_int_equal(info.state, VIRT_OFF);
+	info.state = VIRT_CRASHED;
 	peer_mode = REFUSES;
 	assert_int_equal(query(60000, &info, &err), -ECONNREFUSED);
-	assert_int_equal(info.run, VIRT_CRASHED); /* untouched: there was no answer */
+	assert_int_equal(info.state, VIRT_CRASHED); /* untouched: there was no answer */
 	assert_non_null(strstr(err.text, "mock: refused; ")); /* followed by a hint */
 }
 
@@ -130,7 +130,7 @@ static void test_checkpoint_scan(void **state)
 	assert_int_equal(peer_query(&opts, "node2", "vm1", deadline_in(60000), &info, &remote,
 				    &err),
 			 0);
-	assert_int_equal(info.run, VIRT_OFF); /* the state is still reported */
+	assert_int_equal(info.state, VIRT_OFF); /* the state is still reported */
 	assert_false(remote.found);
 	directory_hangs = false;
 	assert_int_equal(peer_query(&opts, "node2", "vm1", deadline_in(60000), &info, &remote,

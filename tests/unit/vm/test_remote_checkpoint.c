@@ -127,7 +127,7 @@ static void test_check_after_migration(void **state)
 	state_on_disk = OWNER_VALID;
 	assert_int_equal(check_remote(5, "", ""), -ESTALE);
 	on_disk.has_token = true;
-	on_disk.token = (struct handoff_token){ .move = RUN, .epoch = 5 };
+	on_disk.token = (struct handoff_token){ .migration = RUN, .epoch = 5 };
 	assert_int_equal(check_remote(5, "", ""), 0);
 	assert_int_equal(check_remote(4, "", ""), -ESTALE);
 }
