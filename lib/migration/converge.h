@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Moves that do not converge, because the guest changes its memory faster than it is sent: does
- * what migration_convergence says.
+ * Migrations that do not converge, because the guest dirties memory faster than it is sent.
  *
- * With "pause" the guest is paused while the rest is sent. libvirt resumes it where the migration
- * ends: on the target or, if it fails, here. But a pause that comes a moment after that end looks
- * like a user's, and nobody would end it. So the move's record notes beforehand that the pause is
- * Ferry's.
+ * With migration_convergence=pause, the guest is paused while the rest is sent, and libvirt resumes
+ * it wherever the migration ends. But a pause just after that end would look like the user's, and
+ * last for ever. So the migration record says beforehand that the pause is Ferry's.
  */
 #pragma once
 
@@ -15,11 +13,12 @@
 
 struct migration_worker;
 
-/* Call for each progress report of a running migration. Non-zero: its time is up, and WHY tells the
- * facts and the cures. */
-int migration_converge(struct migration_worker *worker, const struct virt_progress *p,
-		       struct ferry_error *why);
+/* Call for each progress report. Returns 0, or -ETIMEDOUT with figures and hints in ERR. */
+int migration_converge(struct migration_worker *worker, const struct virt_progress *progress,
+		       struct ferry_error *err);
 
-/* For the monitor: recover a guest that is still paused because worker and agent were killed. 0:
- * done, or not needed, and VM is up to date; -EBUSY: a mover is at work. */
+/*
+ * For the monitor: recover a guest that is still paused because worker and agent were killed.
+ * Returns 0 with VM up to date, -EBUSY while a worker is running, or another -errno.
+ */
 int migration_recover_pause(struct vm_ctx *vm, struct ferry_error *err);

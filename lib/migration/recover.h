@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * A move's end on its source: the certificate, and what becomes of a record whose mover died.
- */
+/* Recovery of a migration on its source. Functions that take ERR return 0 or -errno. */
 #pragma once
 
 #include <stdbool.h>
@@ -9,28 +7,32 @@
 #include "lib/vm/migration_record.h"
 #include "lib/vm/vm.h"
 
-#define GONE_MS 10000 /* how long QEMU may take to exit after libvirt has reported success */
+/* How long QEMU may take to exit after libvirt has reported success. */
+#define QEMU_EXIT_TIMEOUT_MS 10000
 
 /*
- * Bring an unfinished move of DOMAIN on this node to a known end; nothing to do without a record.
- * A live mover is waited for. After a dead one:
- * - its QEMU is still here: the job is cancelled and the epoch advanced (the guest runs on here);
- * - QEMU gone and known to have been sent: the certificate is written (this node is still Primary);
- * - nobody saw the end, but libvirt has written that the migration succeeded: the same;
- * - QEMU gone and nothing proves that: never certified; the record says so.
- * Called before the gate closes, before a stop and a start, when the guest comes back, and by a
- * monitor that finds it gone. OPTS's gate, hypervisor, node, transport and deadline are used.
+ * Bring an unfinished migration of DOMAIN from this node to a known end. Does nothing without a
+ * record, and waits for a running worker. If the worker has died:
+ *
+ *   QEMU still exists                     cancel the job and claim a new epoch
+ *   the record or libvirt proves success  write the handoff token, if still Primary
+ *   neither                               record it as in doubt; no token is ever written
+ *
+ * Call before the gate closes, before a stop or start, when the guest returns, and when a monitor
+ * finds it gone. OPTS needs only gate, hypervisor, node, transport and deadline.
  */
 int migration_recover(const char *domain, const struct vm_opts *opts, struct ferry_error *err);
 
-/* True if libvirt's own files prove that this migration succeeded and that QEMU here has not run
- * since, even if nobody was told, or libvirtd is down. Waits for QEMU to end, and kills it if
- * libvirtd does not. False proves nothing. */
+/*
+ * Whether libvirt's files prove that this migration succeeded and that the source has not run
+ * since. Needs no libvirtd. Waits for QEMU to exit, and kills it if libvirtd does not. False proves
+ * nothing.
+ */
 bool migration_has_completed(const struct migration_record *record, struct ferry_deadline deadline);
 
-/* Step the record by EV and make it durable; MIGRATION_NONE removes it. */
-int migration_advance(struct migration_record *record, enum migration_event ev,
+/* Apply EVENT and write the record durably. Reaching MIGRATION_NONE deletes it. */
+int migration_advance(struct migration_record *record, enum migration_event event,
 		      struct ferry_error *err);
-/* Call after migration_recover(), when nothing of the guest is left here or it is started again:
- * remove the record of how it left, which nobody needs any more. */
+
+/* After migration_recover(), once the guest is stopped or starts again: delete the record. */
 int migration_delete_record(const char *domain, struct ferry_error *err);

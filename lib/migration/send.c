@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* vm migrate_to: the memory is sent, and where that fails the move is undone, and tried anew if
- * that may help. */
+/* Sends the memory. A failed attempt is rolled back, and retried if that may help. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,11 +17,12 @@
 #include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
 
-#define ROLLBACK_SHARE 4 /* a quarter of the action's time, at most ... */
-#define ROLLBACK_MAX_MS \
-	60000 /* ... this, is reserved for deciding where the guest runs after a failure */
-#define ANEW_MAX_MS 60000 /* how long to wait until the target is ready for another try */
-#define ANEW_POLL_MS 500
+/* A quarter of the action's time, up to a minute, is reserved for a rollback. */
+#define ROLLBACK_SHARE 4
+#define ROLLBACK_MAX_MS 60000
+/* How long to wait until the target is ready for a retry. */
+#define RETRY_WAIT_MS 60000
+#define RETRY_POLL_MS 500
 
 static struct ferry_deadline precopy_deadline(struct ferry_deadline deadline)
 {
@@ -36,70 +36,71 @@ static struct ferry_deadline precopy_deadline(struct ferry_deadline deadline)
 	return (struct ferry_deadline){ deadline.at - keep };
 }
 
-static void sent(const struct virt_progress *last)
+static void trace_precopy_done(const struct virt_progress *last)
 {
 	trace_event("precopy-done", "%llu MiB in %lld ms",
 		    (unsigned long long)(last->processed >> 20), (long long)last->elapsed_ms);
 }
 
-static int on_progress(void *arg, const struct virt_progress *p, struct ferry_error *why)
+static int on_progress(void *arg, const struct virt_progress *progress, struct ferry_error *err)
 {
 	struct migration_worker *worker = arg;
 	const struct drbd_state *state;
 	char text[160];
 	int r;
 
-	/* Pacemaker takes the move for failed, and expects the guest here. */
+	/* Pacemaker considers the migration failed, and expects the guest on the source. */
 	if (detach_is_orphaned(worker->self))
-		return error_set(why, OCF_ERR_GENERIC, ECANCELED,
-				 "the action that asked for the move was killed: the guest stays "
-				 "here");
-	r = migration_converge(worker, p, why);
+		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
+				 "migration cancelled: migrate_to was killed");
+	r = migration_converge(worker, progress, err);
 	if (r < 0 || !worker->watch)
 		return r;
-	r = drbd_watch_poll(worker->watch, &state, why);
+	r = drbd_watch_poll(worker->watch, &state, err);
 	if (r < 0)
 		return r;
 	if (drbd_peers_current(state, text, sizeof text))
 		return 0;
-	return error_set(why, OCF_ERR_GENERIC, ENOTCONN,
-			 "replication of '%s' was lost during the move (%s): the guest stays here",
-			 state->resource, text);
+	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+			 "replication of '%s' was lost during the migration (%s)", state->resource,
+			 text);
 }
 
 static bool on_gone(void *arg, const struct virt_progress *last)
 {
 	struct migration_worker *worker = arg;
 
-	sent(last);
+	trace_precopy_done(last);
 	migration_finish_early(worker);
 	return worker->finished;
 }
 
-/* Answer now: Pacemaker fences a dead target only after migrate_to returns, and DRBD freezes this
- * Primary until then. */
+/*
+ * Reply now: Pacemaker fences a dead target only after migrate_to returns, and DRBD freezes this
+ * Primary until then.
+ */
 static void on_stuck(void *arg, const struct ferry_error *cause)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error problem = FERRY_ERROR_INIT;
 	struct migration_worker *worker = arg;
 
 	trace_event("early-reply", "%s", worker->vm.domain);
-	error_set(&why, OCF_ERR_GENERIC, EIO,
-		  "%.700s; libvirt still waits for the target, and the move is undone as soon as "
+	error_set(&problem, OCF_ERR_GENERIC, EIO,
+		  "%.700s; libvirt is still waiting for the target, and the rollback follows when "
 		  "it gives up",
 		  cause->text);
-	detach_fail(worker->self, &why);
+	detach_fail(worker->self, &problem);
 }
 
-static int send_memory(struct migration_worker *worker, struct ferry_deadline until,
+static int send_memory(struct migration_worker *worker, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
 	const struct storage_driver *storage = storage_driver(worker->vm.opts);
 	struct run_meta held = { .state = RUN_META_HELD,
-				 .epoch = worker->rec.epoch,
+				 .epoch = worker->record.epoch,
 				 .user_paused = virt_paused_by_user(&worker->vm.info) };
 	ferry_autofree char *xml = NULL;
-	ferry_autofree char *marked = NULL;
+	ferry_autofree char *dest_xml = NULL;
 	struct virt_migrated done;
 	struct virt_migration mig = {
 		.endpoint = &worker->endpoint,
@@ -111,115 +112,126 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline un
 		.watch = on_progress,
 		.gone = worker->watch && migration_hands_off_early(worker->vm.opts) ? on_gone
 										    : NULL,
-		.pid = worker->rec.qemu_pid,
+		.pid = worker->record.qemu_pid,
 		.arg = worker,
 		.stuck = on_stuck,
 	};
 	int r;
 
-	/* A held copy that is passed on without having run keeps its mark: its certificate names
-	 * the move in that mark. */
+	/* A relayed guest keeps its run metadata, which names the migration in its token. */
 	if (storage->handoff && !worker->relay) {
 		r = virt_get_xml(worker->vm.dom, &xml, err);
-		memcpy(held.migration, worker->rec.id, sizeof held.migration);
-		memcpy(held.source, worker->rec.source, sizeof held.source);
-		if (r == 0)
-			r = domxml_with_run_meta(xml, strlen(xml), &held, &marked, err);
 		if (r < 0)
 			return r;
-		mig.dest_xml = marked;
+		memcpy(held.migration, worker->record.id, sizeof held.migration);
+		memcpy(held.source, worker->record.source, sizeof held.source);
+		r = domxml_with_run_meta(xml, strlen(xml), &held, &dest_xml, err);
+		if (r < 0)
+			return r;
+		mig.dest_xml = dest_xml;
 	}
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
-	r = virt_migrate(worker->vm.dom, &mig, until, &done, err);
+	r = virt_migrate(worker->vm.dom, &mig, deadline, &done, err);
 	if (r == 0 && !worker->finished)
-		sent(&done.last);
+		trace_precopy_done(&done.last);
 	return r;
 }
 
-static int begin(struct migration_worker *worker, struct ferry_error *err)
+static int begin_record(struct migration_worker *worker, struct ferry_error *err)
 {
-	struct migration_record *rec = &worker->rec;
+	struct migration_record *record = &worker->record;
 	int r;
 
-	memset(rec, 0, sizeof *rec);
-	r = nonce_generate(rec->id, err);
+	memset(record, 0, sizeof *record);
+	r = nonce_generate(record->id, err);
 	if (r < 0)
 		return r;
-	memcpy(rec->domain, worker->vm.domain, sizeof rec->domain);
-	memcpy(rec->uuid, worker->vm.info.uuid, sizeof rec->uuid);
-	snprintf(rec->source, sizeof rec->source, "%s", worker->vm.opts->node);
-	snprintf(rec->target, sizeof rec->target, "%s", worker->target);
-	/* A copy that is passed on without having run has its certificate already, or none: there
-	 * is nothing to certify. */
+	memcpy(record->domain, worker->vm.domain, sizeof record->domain);
+	memcpy(record->uuid, worker->vm.info.uuid, sizeof record->uuid);
+	snprintf(record->source, sizeof record->source, "%s", worker->vm.opts->node);
+	snprintf(record->target, sizeof record->target, "%s", worker->target);
+	/* A relayed guest has not run, so it needs no new token. */
 	if (!worker->relay)
-		memcpy(rec->nonce, worker->vm.info.meta.nonce, sizeof rec->nonce);
-	rec->epoch = worker->vm.info.meta.epoch;
-	rec->begun_ms = wall_ms();
-	rec->log = virt_log_position(worker->vm.domain);
-	rec->qemu_pid = virt_find_process(worker->vm.domain, worker->vm.info.uuid);
-	if (rec->qemu_pid <= 0 || proc_start_time(rec->qemu_pid, &rec->qemu_start, NULL) < 0)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH,
-				 "the QEMU process of '%s' cannot be found in /proc",
+		memcpy(record->nonce, worker->vm.info.meta.nonce, sizeof record->nonce);
+	record->epoch = worker->vm.info.meta.epoch;
+	record->begun_ms = wall_ms();
+	record->log = virt_log_position(worker->vm.domain);
+	record->qemu_pid = virt_find_process(worker->vm.domain, worker->vm.info.uuid);
+	if (record->qemu_pid <= 0 ||
+	    proc_start_time(record->qemu_pid, &record->qemu_start, NULL) < 0)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s: cannot find its QEMU process",
 				 worker->vm.domain);
-	return migration_advance(rec, MIGRATION_EV_BEGIN, err);
+	return migration_advance(record, MIGRATION_EV_BEGIN, err);
 }
 
-/* The migrate call has failed: find out where the guest is, and settle the move. 0: it runs on
- * here, and the move is undone. 1: it is on the target after all (and runs there, without a gate),
- * or on neither node, which the record then says. On an error, ERR tells the situation. */
+/* The migrate call has failed and the source QEMU is gone. Returns as roll_back() does. */
+static int handle_source_gone(struct migration_worker *worker, const struct ferry_error *cause,
+			      struct ferry_error *err)
+{
+	const struct vm_opts *opts = worker->vm.opts;
+	const struct storage_driver *storage = storage_driver(opts);
+	int r = 0;
+
+	/* libvirt's files are complete only now that QEMU is gone. */
+	if (!storage->handoff)
+		r = storage->confirm_migration(opts, worker->vm.domain, worker->target, cause->text,
+					       err);
+	else if (!migration_has_completed(&worker->record, opts->deadline))
+		r = error_set(err, OCF_ERR_GENERIC, EIO,
+			      "%s; the source QEMU is gone and the migration is in doubt: an "
+			      "instance on %s will not be resumed",
+			      cause->text, worker->target);
+	if (r == 0)
+		return 1;
+
+	migration_advance(&worker->record, MIGRATION_EV_WORKER_DIED, NULL);
+	if (!migration_is_lost(opts, worker->vm.domain, worker->target))
+		return r;
+	error_clear(err);
+	return 1;
+}
+
+/*
+ * The migrate call has failed: find out where the guest is. Returns 0 if it continues on the
+ * source; 1 if it is on the target after all, or on neither node, as the record then says; or
+ * -errno.
+ */
 static int roll_back(struct migration_worker *worker, const struct ferry_error *cause,
 		     struct ferry_error *err)
 {
 	const struct storage_driver *storage = storage_driver(worker->vm.opts);
-	struct ferry_error why = FERRY_ERROR_INIT;
-	bool was_paused, there = false;
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	bool was_paused, migrated = false;
 	int r;
 
 	trace_event("precopy-failed", "%s", cause->text);
-	/* libvirtd may fail after it has recorded the success and before it has reported it to us.
-	 */
-	if (storage->handoff && migration_has_completed(&worker->rec, worker->vm.opts->deadline))
+	/* libvirtd may fail between recording the success and reporting it. */
+	if (storage->handoff && migration_has_completed(&worker->record, worker->vm.opts->deadline))
 		return 1;
-	if (!proc_alive(worker->rec.qemu_pid, worker->rec.qemu_start)) {
-		if (!storage->handoff)
-			r = storage->confirm_migration(worker->vm.opts, worker->vm.domain,
-						       worker->target, cause->text, err);
-		else if (migration_has_completed(&worker->rec,
-						 worker->vm.opts->deadline)) /* libvirt's files are
-						    complete only now that QEMU is gone */
-			r = 0;
-		else
-			r = error_set(err, OCF_ERR_GENERIC, EIO,
-				      "%s; the guest's QEMU is gone from this node and nobody saw "
-				      "the move succeed: a copy that waits on %s is not let run",
-				      cause->text, worker->target);
-		if (r == 0)
-			return 1;
-		migration_advance(&worker->rec, MIGRATION_EV_WORKER_DIED, &why);
-		if (!migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target))
-			return r;
-		error_clear(err);
-		return 1;
-	}
+	if (!proc_alive(worker->record.qemu_pid, worker->record.qemu_start))
+		return handle_source_gone(worker, cause, err);
+
 	was_paused = virt_paused_by_user(&worker->vm.info);
-	r = vm_ctx_connect(&worker->vm, &why);
+	r = vm_ctx_connect(&worker->vm, &problem);
 	if (r == 0)
-		r = storage->recover_migration(&worker->vm, &worker->rec, was_paused, &there, &why);
-	if (r == 0 && there)
-		return 1;
+		r = storage->recover_migration(&worker->vm, &worker->record, was_paused, &migrated,
+					       &problem);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r,
-				 "%s; the guest is still on this node, but could not be let run: "
-				 "%s",
-				 cause->text, why.text);
+				 "%s; the guest is still on the source, but cannot be resumed: %s",
+				 cause->text, problem.text);
+	if (migrated)
+		return 1;
+
 	trace_event("rolled-back", "%s", worker->vm.domain);
-	if (storage->handoff && migration_destroy_target(worker, worker->rec.id, &why) < 0)
-		log_warning("%s", why.text);
-	error_clear(&why);
-	r = migration_advance(&worker->rec, MIGRATION_EV_FAILED, &why);
+	if (storage->handoff && migration_destroy_target(worker, worker->record.id, &problem) < 0)
+		log_warning("%s", problem.text);
+	error_clear(&problem);
+	r = migration_advance(&worker->record, MIGRATION_EV_FAILED, &problem);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s; the guest runs on here; %s",
-				 cause->text, why.text);
+		return error_set(err, OCF_ERR_GENERIC, -r,
+				 "%s; the guest continues on the source; %s", cause->text,
+				 problem.text);
 	return 0;
 }
 
@@ -228,76 +240,81 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
  * repeat all checks until they pass. Do not wait for a target that has left the cluster: Pacemaker
  * recovers what ran there only when this action has ended.
  */
-static int ready_again(struct migration_worker *worker, struct ferry_deadline until,
-		       struct ferry_error *err)
+static int wait_for_retry(struct migration_worker *worker, struct ferry_deadline deadline,
+			  struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct cluster_membership view;
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	struct cluster_membership members;
 	int r;
 
 	do {
-		error_clear(&why);
-		deadline_sleep(until, ANEW_POLL_MS);
-		if (cluster_get_membership(until, &view, NULL) == 0 &&
-		    !cluster_has_node(&view, worker->target))
+		error_clear(&problem);
+		deadline_sleep(deadline, RETRY_POLL_MS);
+		if (cluster_get_membership(deadline, &members, NULL) == 0 &&
+		    !cluster_has_node(&members, worker->target))
 			return error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "%s has left the cluster",
 					 worker->target);
 		drbd_watch_close(worker->watch);
 		worker->watch = NULL;
-		r = vm_ctx_connect(&worker->vm, &why);
+		r = vm_ctx_connect(&worker->vm, &problem);
 		if (r == 0)
-			r = migration_check(worker, &why);
-	} while (r < 0 && worker->vm.info.state == VIRT_RUNNING && !deadline_passed(until));
-	if ((r == 0 && deadline_passed(until)) ||
+			r = migration_check(worker, &problem);
+	} while (r < 0 && worker->vm.info.state == VIRT_RUNNING && !deadline_passed(deadline));
+	if ((r == 0 && deadline_passed(deadline)) ||
 	    (r == -ETIMEDOUT && deadline_passed(worker->vm.opts->deadline)))
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the time is over");
-	return r < 0 ? error_set(err, why.code, -r, "%s", why.text) : 0;
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "timed out");
+	return r < 0 ? error_set(err, problem.code, -r, "%s", problem.text) : 0;
 }
 
-/* One try. 1: sent; 0: it failed, the guest runs on here, CAUSE says why and *ret_anew whether
- * another may help; -errno: final. */
-static int try_once(struct migration_worker *worker, struct ferry_deadline until, bool *ret_anew,
-		    struct ferry_error *cause, struct ferry_error *err)
+/*
+ * One attempt. Returns 1 if the memory was sent; 0 after a rollback, with CAUSE and whether a retry
+ * may help; or -errno, which is final.
+ */
+static int try_once(struct migration_worker *worker, struct ferry_deadline deadline,
+		    bool *ret_retry, struct ferry_error *cause, struct ferry_error *err)
 {
-	int r = begin(worker, err);
+	int r = begin_record(worker, err);
 
 	if (r < 0)
 		return r;
 	if (worker->relay)
 		r = virt_activate_blocks(worker->vm.dom, cause);
 	if (r == 0)
-		r = send_memory(worker, until, cause);
-	/* The call may fail after libvirt has recorded its success, and after
-	 * migration_finish_early() has seen that. */
-	if (r == 0 || worker->finished || worker->rec.phase == MIGRATION_SENT)
+		r = send_memory(worker, deadline, cause);
+	/*
+	 * The call may fail after libvirt has recorded its success, and after
+	 * migration_finish_early() has seen that.
+	 */
+	if (r == 0 || worker->finished || worker->record.phase == MIGRATION_SENT)
 		return 1;
-	*ret_anew = r == -ECONNRESET && !worker->relay;
+	*ret_retry = r == -ECONNRESET && !worker->relay;
 	return roll_back(worker, cause, err);
 }
 
 int migration_send(struct migration_worker *worker, struct ferry_error *err)
 {
-	struct ferry_deadline until = precopy_deadline(worker->vm.opts->deadline);
+	struct ferry_deadline deadline = precopy_deadline(worker->vm.opts->deadline);
 
-	worker->span_ms = until.at - now_ms();
+	worker->span_ms = deadline.at - now_ms();
 	for (unsigned int left = worker->vm.opts->retries;; left--) {
-		struct ferry_error cause = FERRY_ERROR_INIT, why = FERRY_ERROR_INIT;
-		bool anew = false;
-		int r = try_once(worker, until, &anew, &cause, err);
+		struct ferry_error cause = FERRY_ERROR_INIT, problem = FERRY_ERROR_INIT;
+		bool retry = false;
+		int r = try_once(worker, deadline, &retry, &cause, err);
 
 		if (r != 0)
 			return r < 0 ? r : 0;
-		if (!anew || left == 0)
+		if (!retry || left == 0)
 			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "%.700s; the guest runs on here", cause.text);
-		log_warning("%s: %s; trying again", worker->vm.domain, cause.text);
-		r = ready_again(worker, deadline_min(until, ANEW_MAX_MS), &why);
-		if (r == -ESRCH) /* the guest has crashed meanwhile: move_locked() handles that */
-			return error_set(err, why.code, ESRCH, "%s", why.text);
+					 "%.700s; the guest continues on the source", cause.text);
+		log_warning("%s: %s; retrying", worker->vm.domain, cause.text);
+		r = wait_for_retry(worker, deadline_min(deadline, RETRY_WAIT_MS), &problem);
+		if (r == -ESRCH) /* the guest has crashed meanwhile: see migrate_locked() */
+			return error_set(err, problem.code, ESRCH, "%s", problem.text);
 		if (r < 0)
 			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "%.450s; the guest runs on here; not tried again: %s",
-					 cause.text, why.text);
+					 "%.450s; the guest continues on the source; not retried: "
+					 "%s",
+					 cause.text, problem.text);
 		trace_event("precopy-retry", "%s to %s, %u more", worker->vm.domain, worker->target,
 			    left - 1);
 	}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* vm migrate_to: the mover. */
+/* The migration worker: a detached process on the source that sees a migration through. */
 #include "lib/migration/worker.h"
 
 #include <errno.h>
@@ -21,38 +21,38 @@
 #include "lib/vm/migration_file.h"
 
 #define CLOSE_S 5 /* for closing the connections to libvirt */
-#define CERTIFY_MS 10000 /* the least time for writing the certificate */
+#define COMMIT_MIN_MS 10000 /* for writing the handoff token */
 
-/* QEMU here is gone: record that, then write the certificate that makes the copy the heir.
- * *ret_state: DRBD's state after that. */
-static int certify(struct migration_worker *worker, const struct drbd_state **ret_state,
-		   struct ferry_error *err)
+/* The source QEMU is gone: record that and write the token. *RET_STATE is DRBD's state then. */
+static int commit(struct migration_worker *worker, const struct drbd_state **ret_state,
+		  struct ferry_error *err)
 {
 	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
 	struct ferry_deadline deadline = worker->vm.opts->deadline;
 	int r = 0;
 
-	/* The mover outlives its action. Without the certificate, a crash of this node would cost
-	 * the memory. */
-	if (deadline.at < deadline_in(CERTIFY_MS).at)
-		deadline = deadline_in(CERTIFY_MS);
-	if (worker->rec.phase == MIGRATION_SENDING) {
+	/* The worker outlives its action: without the token, a crash would cost the memory. */
+	if (deadline.at < deadline_in(COMMIT_MIN_MS).at)
+		deadline = deadline_in(COMMIT_MIN_MS);
+	if (worker->record.phase == MIGRATION_SENDING) {
 		trace_event("source-gone", "%s", worker->vm.domain);
-		r = migration_advance(&worker->rec, MIGRATION_EV_SUCCEEDED, err);
+		r = migration_advance(&worker->record, MIGRATION_EV_SUCCEEDED, err);
 	}
 	if (r < 0 || !handoff || worker->relay)
 		return r;
-	r = handoff->commit(&worker->vm, &worker->rec, deadline, err);
+	r = handoff->commit(&worker->vm, &worker->record, deadline, err);
 	if (r < 0) {
-		error_context(err, "'%s' has moved to %s, but its certificate could not be written",
+		error_context(err, "%s: migrated to %s, but cannot write the handoff token",
 			      worker->vm.domain, worker->target);
 		return r;
 	}
 	return drbd_watch_poll(worker->watch, ret_state, err);
 }
 
-/* The migration is decided, and only libvirt's connections are left to close. Nobody must wait for
- * that, and a libvirtd that hangs must not keep this process. */
+/*
+ * The migration is decided, and only libvirt's connections are left to close. Nobody must wait for
+ * that, and a libvirtd that hangs must not keep this process.
+ */
 static void finish(struct migration_worker *worker)
 {
 	worker->finished = true;
@@ -68,143 +68,156 @@ bool migration_hands_off_early(const struct vm_opts *opts)
 	       !storage_handoff_unconfirmed(opts);
 }
 
-/* For an early hand-off, once certified: report success now, and hand the disk over while Pacemaker
- * plans its next action. Not if that is not wanted, or if the agent has been killed: Pacemaker then
- * takes the move for failed, and nobody would take the disk over. */
-static void depart(struct migration_worker *worker, const struct drbd_state *state)
+/*
+ * The early handoff: report success now, and release the disk while Pacemaker schedules its next
+ * action. Not if the agent was killed: Pacemaker then considers the migration failed, and nothing
+ * would acquire the disk.
+ */
+static void release_early(struct migration_worker *worker, const struct drbd_state *state)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error problem = FERRY_ERROR_INIT;
 
 	if (!migration_hands_off_early(worker->vm.opts) || !detach_succeed(worker->self))
 		return;
-	/* The answer is given, so this write delays nobody. A record left at "sent" is settled from
-	 * the disk's certificate. */
-	if (migration_advance(&worker->rec, MIGRATION_EV_COMMITTED, &why) < 0)
-		log_warning("%s", why.text);
+	/*
+	 * After the reply this adds no downtime. A record left at "sent" is recovered from the
+	 * token on the disk.
+	 */
+	if (migration_advance(&worker->record, MIGRATION_EV_COMMITTED, &problem) < 0)
+		log_warning("%s", problem.text);
 	storage_driver(worker->vm.opts)->handoff->release(&worker->vm, state);
 	finish(worker);
 }
 
 void migration_finish_early(struct migration_worker *worker)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error problem = FERRY_ERROR_INIT;
 	const struct drbd_state *state;
 
-	if (certify(worker, &state, &why) == 0 && drbd_fully_redundant(state))
-		depart(worker, state);
+	if (commit(worker, &state, &problem) == 0 && drbd_fully_redundant(state))
+		release_early(worker, state);
 	if (worker->finished)
 		return;
-	log_info("%s: its disk is not given away at once: %s", worker->vm.domain,
-		 why.code ? why.text : "its replica is behind");
+	log_info("%s: no early handoff: %s", worker->vm.domain,
+		 problem.code ? problem.text : "a replica is out of date");
 }
 
-/* The migration has succeeded: nobody here runs the guest any more, and the copy becomes the heir.
- */
-static int hand_over(struct migration_worker *worker, struct ferry_error *err)
+/* The memory has been sent: make the target's instance the successor, or roll back. */
+static int complete_migration(struct migration_worker *worker, struct ferry_error *err)
 {
 	const struct storage_handoff *handoff = storage_driver(worker->vm.opts)->handoff;
 	const struct drbd_state *state;
 	char text[160];
 	int r;
 
-	if (worker->finished ||
-	    worker->rec.phase == MIGRATION_IN_DOUBT) /* there is nothing to hand over */
+	if (worker->finished || worker->record.phase == MIGRATION_IN_DOUBT)
 		return 0;
-	r = proc_wait_gone(worker->rec.qemu_pid, worker->rec.qemu_start,
-			   deadline_min(worker->vm.opts->deadline, GONE_MS), err);
+	r = proc_wait_gone(worker->record.qemu_pid, worker->record.qemu_start,
+			   deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS), err);
 	if (r < 0) {
-		error_context(err, "libvirt says that '%s' has moved, but its QEMU is still here",
+		error_context(err, "%s: libvirt reports success, but the source QEMU still exists",
 			      worker->vm.domain);
 		return r;
 	}
-	r = certify(worker, &state, err);
+	r = commit(worker, &state, err);
 	if (r < 0)
 		return r;
-	/* If the disk here has failed, the certificate was written to the peer's disk, or not at
-	 * all. */
+	/* If the local disk has failed, the token was written to the peer's, or not at all. */
 	if (!handoff || worker->relay || drbd_peers_current(state, text, sizeof text) ||
 	    !drbd_all_uptodate(state)) {
 		if (handoff && worker->watch && drbd_fully_redundant(state))
-			depart(worker, state);
+			release_early(worker, state);
 		return worker->finished
 			       ? 0
-			       : migration_advance(&worker->rec, MIGRATION_EV_COMMITTED, err);
+			       : migration_advance(&worker->record, MIGRATION_EV_COMMITTED, err);
 	}
 	trace_event("replica-behind", "%s", text);
-	r = migration_advance(&worker->rec, MIGRATION_EV_NO_REPLICA, err);
-	if (r == 0 && migration_target_died(worker))
-		return 0;
-	if (r == 0)
-		r = migration_roll_back(worker, err);
+	r = migration_advance(&worker->record, MIGRATION_EV_NO_REPLICA, err);
+	if (r < 0 || migration_target_died(worker))
+		return r;
+	r = migration_roll_back(worker, err);
 	if (r < 0)
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-			 "replication of '%s' was lost at the switchover (%s): the guest was "
-			 "brought back and runs here",
+			 "replication of '%s' was lost at the switchover (%s); the guest was "
+			 "migrated back to the source",
 			 worker->vm.conf.resource, text);
 }
 
-/* An earlier mover has completed exactly this move, and the action is repeated. */
-static bool done_already(struct migration_worker *worker)
+/* An earlier worker has completed exactly this migration. */
+static bool is_repeated(struct migration_worker *worker)
 {
-	return worker->vm.info.state == VIRT_OFF && worker->rec.phase == MIGRATION_COMMITTED &&
-	       strcmp(worker->rec.target, worker->target) == 0;
+	return worker->vm.info.state == VIRT_OFF && worker->record.phase == MIGRATION_COMMITTED &&
+	       strcmp(worker->record.target, worker->target) == 0;
 }
 
-static int move_locked(struct migration_worker *worker, struct ferry_error *err)
+static int check_and_send(struct migration_worker *worker, struct ferry_error *err)
 {
-	int r = migration_file_read(worker->vm.domain, &worker->rec, err);
+	struct vm_ctx *vm = &worker->vm;
+	int r;
 
-	if (r == 0)
-		r = vm_ctx_connect(&worker->vm, err);
+	/* Complete the claim of a gate start that was killed after resuming the guest. */
+	if (storage_driver(vm->opts)->handoff && vm->info.state == VIRT_RUNNING &&
+	    vm->info.meta.state != RUN_META_RUNNING) {
+		r = storage_resume_guest(vm, err);
+		if (r < 0)
+			return r;
+		r = vm_ctx_connect(vm, err);
+		if (r < 0)
+			return r;
+	}
+	r = migration_check(worker, err);
 	if (r < 0)
 		return r;
-	if (done_already(worker))
+	vm_identity_label(vm);
+
+	/* If a check hung, the action may have timed out, and nothing waits for the result. */
+	if (deadline_passed(vm->opts->deadline))
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "%s: migration not started: the checks took all of the action's "
+				 "time",
+				 vm->domain);
+	return migration_send(worker, err);
+}
+
+static int migrate_locked(struct migration_worker *worker, struct ferry_error *err)
+{
+	int r = migration_file_read(worker->vm.domain, &worker->record, err);
+
+	if (r < 0)
+		return r;
+	r = vm_ctx_connect(&worker->vm, err);
+	if (r < 0)
+		return r;
+	if (is_repeated(worker))
 		return 0;
 	/* libvirt runs one job at a time. Half of the time is kept for the migration. */
 	r = vm_await_idle(&worker->vm, false,
 			  deadline_reserve(worker->vm.opts->deadline, 2, INT32_MAX), err);
 	if (r < 0)
 		return r;
-	/* A gate's start that was killed after it resumed the guest has left the claim unfinished:
-	 * finish it. */
-	if (storage_driver(worker->vm.opts)->handoff && worker->vm.info.state == VIRT_RUNNING &&
-	    worker->vm.info.meta.state != RUN_META_RUNNING) {
-		r = storage_resume_guest(&worker->vm, err);
-		if (r == 0)
-			r = vm_ctx_connect(&worker->vm, err);
-	}
-	if (r == 0)
-		r = migration_check(worker, err);
-	if (r == 0)
-		vm_identity_label(&worker->vm);
-	/* If a check hung, the action may have timed out meanwhile, and nobody waits for the move
-	 * any more. */
-	if (r == 0 && deadline_passed(worker->vm.opts->deadline))
-		r = error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
-			      "the checks before the move of '%s' took all of the action's time: "
-			      "nothing was moved",
-			      worker->vm.domain);
-	if (r == 0)
-		r = migration_send(worker, err);
+
+	r = check_and_send(worker, err);
 	/* The guest has crashed, and no monitor has noticed yet. */
-	if (r == -ESRCH && worker->rec.phase == MIGRATION_NONE &&
+	if (r == -ESRCH && worker->record.phase == MIGRATION_NONE &&
 	    migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target)) {
 		error_clear(err);
 		return 0;
 	}
-	return r < 0 ? r : hand_over(worker, err);
+	return r < 0 ? r : complete_migration(worker, err);
 }
 
-/* The guest has been moved back, or passed on without having run. If this node took its disk ahead
- * of Pacemaker, Pacemaker would never demote that disk, and the guest's new node waits for it. */
-static void give_back(const struct vm_opts *opts)
+/*
+ * The guest has migrated back, or was relayed. If this node acquired the disk ahead of Pacemaker,
+ * Pacemaker would never demote it, and the guest's new node is waiting for that.
+ */
+static void undo_handoff(const struct vm_opts *opts)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error problem = FERRY_ERROR_INIT;
 
 	if (storage_handoff_unconfirmed(opts) &&
-	    storage_driver(opts)->handoff->undo(opts, &why) < 0)
-		log_warning("%s", why.text);
+	    storage_driver(opts)->handoff->undo(opts, &problem) < 0)
+		log_warning("%s", problem.text);
 }
 
 struct job {
@@ -212,23 +225,38 @@ struct job {
 	const char *target;
 };
 
-static int mover_main(void *arg, struct detached *self, struct ferry_error *err)
+static int run_worker(struct migration_worker *worker, const struct vm_opts *opts,
+		      struct ferry_error *err)
 {
-	struct job *job = arg;
-	struct migration_worker worker = { .target = job->target, .self = self, .lock = -1 };
-	int r = vm_identify(&worker.vm, job->opts, err);
+	int r = vm_identify(&worker->vm, opts, err);
 
-	worker.vm.connect_deadline = job->opts->deadline;
-	if (r == 0)
-		r = storage_load(&worker.vm, err);
-	if (r == 0) /* clean up after a dead mover; wait for a live one */
-		r = migration_recover(worker.vm.domain, job->opts, err);
-	if (r == 0)
-		r = migration_lock(worker.vm.domain, job->opts->deadline, &worker.lock, err);
-	if (r == 0)
-		r = move_locked(&worker, err);
-	if (r == 0 && !worker.finished)
-		give_back(job->opts);
+	if (r < 0)
+		return r;
+	worker->vm.connect_deadline = opts->deadline;
+	r = storage_load(&worker->vm, err);
+	if (r < 0)
+		return r;
+	/* Clean up after a dead worker, or wait for a running one. */
+	r = migration_recover(worker->vm.domain, opts, err);
+	if (r < 0)
+		return r;
+	r = migration_lock(worker->vm.domain, opts->deadline, &worker->lock, err);
+	if (r < 0)
+		return r;
+	r = migrate_locked(worker, err);
+	if (r < 0)
+		return r;
+	if (!worker->finished)
+		undo_handoff(opts);
+	return 0;
+}
+
+static int worker_main(void *arg, struct detached *self, struct ferry_error *err)
+{
+	const struct job *job = arg;
+	struct migration_worker worker = { .target = job->target, .self = self, .lock = -1 };
+	int r = run_worker(&worker, job->opts, err);
+
 	finish(&worker);
 	if (r < 0)
 		detach_fail(self, err);
@@ -239,59 +267,68 @@ static int mover_main(void *arg, struct detached *self, struct ferry_error *err)
 }
 
 /*
- * The mover was killed. libvirt's job does not notice that and would go on, to a copy that nobody
- * can certify: so settle the move at once, not in whichever action comes next.
+ * libvirt's job does not notice that the worker was killed, and would go on to create an instance
+ * that never gets a token. So recover now, not in whichever action comes next.
  */
-static int after_death(const struct vm_opts *opts, const char *target, struct ferry_error *err)
+static int recover_from_dead_worker(const struct vm_opts *opts, const char *target,
+				    struct ferry_error *err)
 {
 	const struct storage_driver *storage = storage_driver(opts);
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct migration_record rec;
-	struct vm_ctx vm;
-	int r = vm_identify(&vm, opts, &why);
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	struct migration_record record;
+	vm_autoctx struct vm_ctx vm = { 0 };
+	int r = vm_identify(&vm, opts, &problem);
 
 	trace_event("worker-died", "%s", vm.domain);
 	if (r == 0)
-		r = migration_recover(vm.domain, opts, &why);
+		r = migration_recover(vm.domain, opts, &problem);
 	if (r == 0)
-		r = migration_file_read(vm.domain, &rec, &why);
+		r = migration_file_read(vm.domain, &record, &problem);
 	if (r < 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "the mover of '%s' died, and what it left could not be settled: %s",
-			      vm.domain, why.text);
-	else if (rec.phase == MIGRATION_NONE)
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "the mover of '%s' died: the guest runs on here", vm.domain);
-	else if (rec.phase == MIGRATION_ROLLING_BACK)
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "the mover of '%s' died while it brought the guest back from %s, "
-			      "because replication was lost: its memory is there or here, paused, "
-			      "and is the heir; the next start here takes it up",
-			      vm.domain, target);
-	else if (rec.phase == MIGRATION_IN_DOUBT && migration_is_lost(opts, vm.domain, target))
-		r = 0;
-	else if (rec.phase == MIGRATION_IN_DOUBT && !storage->handoff)
-		r = storage->confirm_migration(opts, vm.domain, target, "the mover died", err);
-	else if (rec.phase != MIGRATION_COMMITTED)
-		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "the mover of '%s' died, the guest's QEMU is gone from this node and "
-			      "nobody saw the move succeed: a copy that waits on %s is not let run",
-			      vm.domain, target);
-	vm_ctx_clear(&vm);
-	return r;
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s: the migration worker died, and recovery failed: %s",
+				 vm.domain, problem.text);
+
+	switch (record.phase) {
+	case MIGRATION_COMMITTED:
+		return 0;
+	case MIGRATION_NONE:
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s: the migration worker died; the guest continues on the source",
+				 vm.domain);
+	case MIGRATION_ROLLING_BACK:
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s: the migration worker died while rolling back from %s, after "
+				 "replication was lost; the guest is held on either node, and the "
+				 "next start on this one resumes it",
+				 vm.domain, target);
+	case MIGRATION_IN_DOUBT:
+		if (migration_is_lost(opts, vm.domain, target))
+			return 0;
+		if (!storage->handoff)
+			return storage->confirm_migration(opts, vm.domain, target,
+							  "the migration worker died", err);
+		break;
+	default:
+		break;
+	}
+	return error_set(err, OCF_ERR_GENERIC, EIO,
+			 "%s: the migration worker died; the source QEMU is gone and the migration "
+			 "is in doubt: an instance on %s will not be resumed",
+			 vm.domain, target);
 }
 
 int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err)
 {
 	struct job job = { opts, target };
-	int r;
+	int r = detach_run(worker_main, &job, err);
 
-	r = detach_run(mover_main, &job, err);
-	if (r == -ECHILD) {
-		error_clear(err);
-		r = after_death(opts, target, err);
-		if (r == 0)
-			give_back(opts);
-	}
-	return r;
+	if (r != -ECHILD)
+		return r;
+	error_clear(err);
+	r = recover_from_dead_worker(opts, target, err);
+	if (r < 0)
+		return r;
+	undo_handoff(opts);
+	return 0;
 }

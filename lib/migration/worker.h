@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The parts of a move on its source: checks, what is done to the target, the way back. */
+/*
+ * A live migration on its source. Other directories need only migration_run(). Functions that take
+ * ERR return 0 or -errno.
+ */
 #pragma once
 
 #include "lib/drbd/drbd.h"
@@ -11,52 +14,59 @@ struct migration_worker {
 	struct vm_ctx vm;
 	const char *target;
 	struct endpoint endpoint; /* to TARGET */
-	struct drbd_watch *watch; /* of the guest's disk; NULL without DRBD, or when this node is
-				     not Primary */
-	struct migration_record rec;
+	struct drbd_watch *watch; /* NULL without DRBD, or unless this node is Primary */
+	struct migration_record record;
 	struct detached *self;
 	int lock; /* migration_lock(); -1: not held */
-	bool finished; /* the lock is released: change nothing any more */
-	bool relay; /* a held guest, which never ran here, is passed on */
-	int64_t span_ms; /* for the pre-copy, however many tries it takes */
-	struct precopy_round round; /* vm_pause.h */
+	bool finished; /* the lock is released: nothing may be changed */
+	bool relay; /* passing on a held or reserved guest that has not run on this node */
+	int64_t span_ms; /* for the pre-copy, including retries */
+	struct precopy_round round;
 	unsigned int throttle; /* the highest that was logged so far */
 };
 
 /* Migrate the guest to TARGET in a detached worker, and recover at once if that is killed. */
 int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
-/* Check everything that can prevent the move, before the first byte is sent: state of guest, gate,
- * replicas and stamp. A copy on the target that an earlier move has left is removed if it is
- * provably not the heir. */
+/*
+ * Check the guest, its storage and the target before anything is sent. An instance that an earlier
+ * migration has left on the target is destroyed, if it is provably not the successor.
+ */
 int migration_check(struct migration_worker *worker, struct ferry_error *err);
 
-/* After migration_check(): record the move and send the memory, again if the connection broke and
- * migration_retries allows it. 0: the memory is on the target, or on neither node
- * (MIGRATION_IN_DOUBT). On an error the guest's place is decided, and ERR names it. (vm_send.c) */
+/*
+ * After migration_check(): write the record and send the memory, retrying as migration_retries
+ * allows. On success the memory is on the target, or on neither node (MIGRATION_IN_DOUBT). On an
+ * error, ERR says where the guest is.
+ */
 int migration_send(struct migration_worker *worker, struct ferry_error *err);
 
-/* True if no QEMU of the guest is left here or on TARGET, so its memory is lost. Then migrate_to
- * must succeed: migrate_from fails, and Pacemaker boots the guest. If migrate_to failed, the guest
- * would stay down until an administrator steps in. */
+/*
+ * Whether the guest has no QEMU on either node, so that its memory is lost. Then migrate_to must
+ * succeed: migrate_from fails, and Pacemaker boots the guest. If migrate_to failed, the guest would
+ * stay down until an administrator steps in.
+ */
 bool migration_is_lost(const struct vm_opts *opts, const char *domain, const char *target);
 
-/* True if the target has left the cluster after the copy arrived there, so the memory is lost.
- * Waits until the target answers or has left, for half a minute at most. */
+/* Whether the target has left the cluster with the guest. Waits up to 30 s to find out. */
 bool migration_target_died(const struct migration_worker *worker);
 
-/* End the copy on the target that has move ID in its mark. 0 also if there is none. */
+/* Destroy the instance that migration ID has left on the target, if there is one. */
 int migration_destroy_target(struct migration_worker *worker, const char *id,
 			     struct ferry_error *err);
 
-/* Whether the worker releases the disks ahead of Pacemaker. Not if this node acquired them that
- * way: that is undone before migrate_to returns, because nobody else would do it. */
+/*
+ * Whether the worker releases the disks ahead of Pacemaker. Not if this node acquired them that
+ * way: that is undone before migrate_to returns, because nobody else would do it.
+ */
 bool migration_hands_off_early(const struct vm_opts *opts);
 
-/* The memory has moved and QEMU here has ended, but libvirt's call has not returned yet. For an
- * early hand-off the mover now writes the certificate, reports success, hands the disk over and
- * sets WORKER->finished. If that is not wanted or fails, the move continues in the normal way. */
+/*
+ * The source QEMU has exited, but libvirt's call has not returned yet. For an early handoff, write
+ * the token, report success, release the disk and set WORKER->finished. If that is not wanted or
+ * fails, the migration continues normally.
+ */
 void migration_finish_early(struct migration_worker *worker);
 
-/* The copy has arrived, but its disk cannot follow: bring it back here and let it run. */
+/* The guest has arrived, but its disk cannot follow: migrate it back and resume it. */
 int migration_roll_back(struct migration_worker *worker, struct ferry_error *err);

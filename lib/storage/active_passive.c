@@ -14,14 +14,13 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
 
-static void check_domain(const struct vm_opts *opts, const struct domxml *d,
+static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			 struct findings *findings)
 {
-	vm_checkpoint_check_domain(opts, d, findings_next(findings));
+	vm_checkpoint_check_domain(opts, def, findings_next(findings));
 }
 
-/* Whether PATH is the device of CONF's volume at index N. While the resource is down, as it may be
- * for a validation, only the names that DRBD's udev rules give can tell. */
+/* Whether PATH is CONF's volume at index N. If the resource is down, go by DRBD's udev names. */
 static bool is_volume(const char *path, const struct drbd_conf *conf, unsigned int n)
 {
 	char by_minor[32], by_res[NAME_SIZE + 32];
@@ -35,29 +34,29 @@ static bool is_volume(const char *path, const struct drbd_conf *conf, unsigned i
 	return strcmp(path, by_minor) == 0 || strcmp(path, by_res) == 0;
 }
 
-/* Memory and all of the disk must be promoted together. */
-static int check_disks(const struct vm_ctx *vm, const struct domxml *d, struct ferry_error *err)
+/* The checkpoint and all disks must be promoted together. */
+static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct ferry_error *err)
 {
-	if (d->uuid[0] == '\0')
+	if (def->uuid[0] == '\0')
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "domain %s: <uuid> is missing, so it would be another guest after "
-				 "each start; give it a fixed one",
-				 d->name);
-	for (unsigned int i = 0; i < d->ndisks; i++) {
-		const struct domxml_disk *k = &d->disks[i];
+				 "domain %s: <uuid> is missing, so it would change at each start; "
+				 "set a fixed one",
+				 def->name);
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		const struct domxml_disk *disk = &def->disks[i];
 		bool own = false;
 
-		if (k->readonly || (strcmp(k->device, "floppy") == 0 && !k->source[0]))
+		if (disk->readonly || (strcmp(disk->device, "floppy") == 0 && !disk->source[0]))
 			continue;
 		for (unsigned int n = 0; n < vm->conf.nvolumes; n++)
-			own |= is_volume(k->source, &vm->conf, n) &&
+			own |= is_volume(disk->source, &vm->conf, n) &&
 			       vm->conf.minors[n] != vm->guest.owner_minor;
 		if (!own)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-					 "domain %s, disk %s (%s): checkpoint_store='%s' wants "
-					 "each disk that the guest writes to on another volume of "
-					 "the same DRBD resource",
-					 d->name, k->target, k->source, vm->opts->store);
+					 "domain %s, disk %s (%s): checkpoint_store='%s' requires "
+					 "each writable disk to be on another volume of the same "
+					 "DRBD resource",
+					 def->name, disk->target, disk->source, vm->opts->store);
 	}
 	return 0;
 }
@@ -85,12 +84,12 @@ static int check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline dea
 	return peers_check_inactive(vm, deadline, NULL, err);
 }
 
-static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *saved,
+static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *remote,
 		  struct ferry_error *err)
 {
 	int r = check_inactive_elsewhere(vm, vm->opts->deadline, err);
 
-	(void)saved;
+	(void)remote;
 	*ret_fetched = false;
 	if (r < 0)
 		return r;

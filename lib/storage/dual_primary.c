@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * vm migrate_to without a gate, of a guest whose disks are DRBD's own devices: both QEMUs have them
- * open during the move, so both nodes must be Primary before it begins. The DRBD resources are
- * found by the devices' numbers.
+ * Live migration of a guest whose disks are DRBD devices. Both QEMUs have them open meanwhile, so
+ * both nodes must be Primary beforehand. The DRBD resources are found by their minor numbers.
  */
 #include <errno.h>
 #include <string.h>
@@ -16,9 +15,9 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
-/* The peer on TARGET; 8.4 does not tell its name. */
-static const struct drbd_peer *peer_on(const struct drbd_state *state, const char *target,
-				       struct ferry_deadline deadline)
+/* The peer on TARGET. DRBD 8.4 has only one, and does not report its name. */
+static const struct drbd_peer *find_peer(const struct drbd_state *state, const char *target,
+					 struct ferry_deadline deadline)
 {
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (state->npeers == 1 || cluster_host_is(state->peers[i].name, target, deadline))
@@ -53,24 +52,24 @@ static int check_device(const struct vm_ctx *vm, const char *target, struct drbd
 	if (!drbd_peers_current(&state, text, sizeof text))
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
 				 "DRBD resource '%s', disk %s of '%s', is not up to date on its "
-				 "peer (%s): wait for the resync or mend the connection",
+				 "peer (%s); wait for the resync or repair the connection",
 				 name, path, vm->domain, text);
-	peer = peer_on(&state, target, vm->opts->deadline);
+	peer = find_peer(&state, target, vm->opts->deadline);
 	if (state.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
 		return watch_replication(vm, watch, name, err);
 	return error_set(err, OCF_ERR_GENERIC, EROFS,
-			 "DRBD resource '%s', disk %s of '%s', is %s here and %s on %s: without a "
-			 "gate a guest moves between two Primaries only; set "
-			 "dual_primary=during_migration for it, and move the guest's place as in "
+			 "DRBD resource '%s', disk %s of '%s', is %s locally and %s on %s; "
+			 "migration without a gate needs two Primaries: set "
+			 "dual_primary=during_migration, and move the placeholder resource as in "
 			 "doc/examples/dual-primary.crm",
 			 name, path, vm->domain, drbd_role_name(state.role),
-			 peer ? drbd_role_name(peer->role) : "not", target);
+			 peer ? drbd_role_name(peer->role) : "absent", target);
 }
 
 int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool relay,
 				 struct drbd_watch **watch, struct ferry_error *err)
 {
-	ferry_autofree struct domxml *d = NULL;
+	ferry_autofree struct domxml *def = NULL;
 	ferry_autofree char *xml = NULL;
 	struct stat st;
 	int r = storage_check_replicated(vm, NULL, err);
@@ -81,15 +80,19 @@ int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool rel
 	r = virt_get_xml(vm->dom, &xml, err);
 	if (r < 0)
 		return r;
-	r = domxml_new(xml, strlen(xml), &d, err);
-	for (unsigned int i = 0; r == 0 && i < d->ndisks; i++) {
-		const struct domxml_disk *disk = &d->disks[i];
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		const struct domxml_disk *disk = &def->disks[i];
 
-		if (!disk->readonly && strcmp(disk->type, "block") == 0 &&
-		    stat(disk->source, &st) == 0 && S_ISBLK(st.st_mode) &&
-		    major(st.st_rdev) == DRBD_BLOCK_MAJOR)
-			r = check_device(vm, target, watch, disk->source, (int)minor(st.st_rdev),
-					 err);
+		if (disk->readonly || strcmp(disk->type, "block") != 0 ||
+		    stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
+		    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+			continue;
+		r = check_device(vm, target, watch, disk->source, (int)minor(st.st_rdev), err);
+		if (r < 0)
+			return r;
 	}
-	return r;
+	return 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Storage driver for single-primary DRBD behind a gate. Only the Primary can open the gate, and
- * the owner record on volume 0 decides which copy of the guest may run.
+ * the owner record on volume 0 decides which instance of the guest may run.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -26,23 +26,23 @@ static void check_params(const struct vm_opts *opts, struct findings *findings)
 
 	if (opts->peers)
 		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
-			  "peers='%s': leave it away, because behind a gate the DRBD resource '%s' "
-			  "names the nodes",
+			  "peers='%s': not allowed with a gate, where DRBD resource '%s' names the "
+			  "nodes; remove it",
 			  opts->peers, opts->gate);
 	vm_checkpoint_check(opts, findings);
 	if (vm_checkpoint_name(opts, &name, NULL) == 0 && name.is_volume &&
 	    strcmp(name.resource, opts->gate) != 0)
 		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
-			  "checkpoint_store='%s': memory and disk must be promoted together: name "
-			  "a volume of '%s', the resource of the gate",
+			  "checkpoint_store='%s': checkpoint and disk must be promoted together; "
+			  "name a volume of '%s', the resource of the gate",
 			  opts->store, opts->gate);
 }
 
-static void check_domain(const struct vm_opts *opts, const struct domxml *d,
+static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			 struct findings *findings)
 {
-	domxml_check_gated(d, opts->gate, findings);
-	vm_checkpoint_check_domain(opts, d, findings_next(findings));
+	domxml_check_gated(def, opts->gate, findings);
+	vm_checkpoint_check_domain(opts, def, findings_next(findings));
 }
 
 static bool has_volume(const struct drbd_conf *conf, int volume)
@@ -53,21 +53,20 @@ static bool has_volume(const struct drbd_conf *conf, int volume)
 	return false;
 }
 
-static void check_host(const struct vm_ctx *vm, const struct domxml *d, struct findings *findings)
+static void check_host(const struct vm_ctx *vm, const struct domxml *def, struct findings *findings)
 {
 	drbd_conf_check_local(&vm->conf, findings_next(findings));
 	vm_checkpoint_check_host(vm->opts, findings_next(findings));
-	if (!d)
+	if (!def)
 		return;
-	for (unsigned int i = 0; i < d->ndisks; i++) {
-		int volume = domxml_gate_volume(&d->disks[i], vm->opts->gate);
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		int volume = domxml_gate_volume(&def->disks[i], vm->opts->gate);
 
 		if (volume >= 0 && !has_volume(&vm->conf, volume))
 			error_set(findings_next(findings), OCF_ERR_INSTALLED, ENODEV,
 				  "domain %s, disk %s: DRBD resource '%s' has no volume %d; add "
-				  "it, "
-				  "or correct <source>",
-				  d->name, d->disks[i].target, vm->opts->gate, volume);
+				  "it, or correct <source>",
+				  def->name, def->disks[i].target, vm->opts->gate, volume);
 	}
 }
 
@@ -76,7 +75,7 @@ static int load(struct vm_ctx *vm, struct ferry_error *err)
 	return storage_load_volume(vm, vm->opts->gate, 0, "gate", vm->opts->gate, err);
 }
 
-static bool all_present(const struct vm_ctx *vm, struct ferry_error *err)
+static bool all_gates_exist(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct gate_device gates[DRBD_MAX_VOLUMES];
 	struct gate_info info;
@@ -99,18 +98,18 @@ static bool all_present(const struct vm_ctx *vm, struct ferry_error *err)
 /* No constraint orders the disk's start before this one, so wait for its gates. */
 static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	while (!all_present(vm, &why)) {
+	while (!all_gates_exist(vm, &cause)) {
 		if (deadline_passed(vm->opts->deadline)) {
-			error_set(err, OCF_ERR_GENERIC, ENODEV, "%s", why.text);
+			error_set(err, OCF_ERR_GENERIC, ENODEV, "%s", cause.text);
 			error_context(err,
-				      "the gate of '%s' is not there; is the ocf:ferry:drbd "
-				      "resource started on this node?",
+				      "the gate of '%s' is missing; is the ocf:ferry:drbd resource "
+				      "started on this node?",
 				      vm->opts->gate);
 			return -ENODEV;
 		}
-		error_clear(&why);
+		error_clear(&cause);
 		deadline_sleep(vm->opts->deadline, GATE_RETRY_MS);
 	}
 	return 0;
@@ -137,70 +136,77 @@ static int is_writable(const struct vm_ctx *vm, bool *ret_writable, struct ferry
 
 	*ret_writable = true;
 	r = gate_list_configured(&vm->conf, gates, &n, err);
-	for (unsigned int i = 0; r == 0 && i < n; i++) {
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < n; i++) {
 		r = gate_get_info(&gates[i], &info, err);
-		if (r == 0 && info.state != GATE_OPEN)
+		if (r < 0)
+			return r;
+		if (info.state != GATE_OPEN)
 			*ret_writable = false;
 	}
-	return r;
+	return 0;
 }
 
 /* Devices may have been hot-plugged since the start. */
 static int check_live_domain(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct findings findings = FINDINGS_INIT;
-	ferry_autofree struct domxml *d = NULL;
+	ferry_autofree struct domxml *def = NULL;
 	ferry_autofree char *xml = NULL;
 	int r;
 
 	if (virt_get_live_xml(vm->dom, &xml, findings_next(&findings)) == 0 &&
-	    domxml_new(xml, strlen(xml), &d, findings_next(&findings)) == 0)
-		domxml_check_gated(d, vm->opts->gate, &findings);
+	    domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0)
+		domxml_check_gated(def, vm->opts->gate, &findings);
 	r = findings_report(&findings, err);
 	if (r < 0)
-		error_context(err, "the guest, as it runs now, cannot be moved");
+		error_context(err, "the live domain cannot be migrated");
 	return r;
 }
 
-/* The guest must be the one that the stamp names, and every replica up to date. */
+/* The owner record must name this instance, and every replica must be up to date. */
 static int check_disk(struct vm_ctx *vm, struct drbd_watch **watch, struct ferry_error *err)
 {
-	struct drbd_state s;
+	struct drbd_state drbd;
 	enum owner_state state;
 	struct owner_record owner;
 	char text[200];
 	bool open = false;
 	int r = drbd_watch_open(vm->opts->gate, watch, err);
 
-	if (r == 0)
-		r = drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &s, err);
 	if (r < 0)
 		return r;
-	if (s.role != DRBD_PRIMARY)
+	r = drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &drbd, err);
+	if (r < 0)
+		return r;
+	if (drbd.role != DRBD_PRIMARY)
 		return error_set(err, OCF_ERR_GENERIC, EROFS,
-				 "DRBD resource '%s' is %s here, so the guest cannot be handed "
-				 "over with its disk",
-				 vm->opts->gate, drbd_role_name(s.role));
-	if (!drbd_peers_current(&s, text, sizeof text))
+				 "cannot migrate: DRBD resource '%s' is %s on the source",
+				 vm->opts->gate, drbd_role_name(drbd.role));
+	if (!drbd_peers_current(&drbd, text, sizeof text))
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource '%s' is not up to date on its peer (%s): a move "
-				 "would leave the guest without its disk; wait for the resync or "
-				 "mend the connection",
+				 "DRBD resource '%s' is not up to date on its peer (%s); wait for "
+				 "the resync or repair the connection",
 				 vm->opts->gate, text);
+
 	r = is_writable(vm, &open, err);
-	if (r == 0 && !open)
-		r = error_set(err, OCF_ERR_GENERIC, EINVAL,
-			      "the gate of '%s' is closed under a running guest", vm->opts->gate);
-	if (r == 0)
-		r = owner_disk_read(vm->guest.owner_minor, vm->opts->deadline, &state, &owner, text,
-				    sizeof text, err);
+	if (r < 0)
+		return r;
+	if (!open)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "the gate of '%s' is closed under a running guest",
+				 vm->opts->gate);
+
+	r = owner_disk_read(vm->guest.owner_minor, vm->opts->deadline, &state, &owner, text,
+			    sizeof text, err);
 	if (r < 0)
 		return r;
 	if (state != OWNER_VALID || strcmp(owner.node, vm->opts->node) != 0 ||
 	    verdict_of(&vm->info.meta, vm->info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "'%s' runs here, but the stamp of '%s' is not its own: was it "
-				 "started outside Ferry?",
+				 "%s: running, but the owner record of '%s' does not name it; was "
+				 "it started outside Ferry?",
 				 vm->domain, vm->opts->gate);
 	return 0;
 }
@@ -237,66 +243,69 @@ static int adopt_pause(struct vm_ctx *vm, const struct migration_record *record,
 	return r < 0 ? r : virt_get_info(vm->dom, &vm->info, err);
 }
 
-/* The guest, behind a gate, is still here after the failed move RECORD: begin a new epoch, so that
- * any copy on the target is provably stale. A guest that never ran here and was only passed on
- * stays held. Behind a closed gate the guest is held, even if it was the mover that paused it, and
- * is resumed when the gate opens. */
+/*
+ * Claim a new epoch, so that any instance on the target is provably stale. A guest that was only
+ * being relayed stays held. Behind a closed gate it is held until the gate opens, even if the
+ * worker paused it.
+ */
 static int recover_migration(struct vm_ctx *vm, const struct migration_record *record,
 			     bool user_paused, bool *ret_migrated, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int gate = gate_resource_state(vm->opts->gate),
-	    r = gate == GATE_OPEN ? storage_load(vm, err) : 0;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int gate = gate_resource_state(vm->opts->gate);
+	int r;
 
 	(void)user_paused;
 	*ret_migrated = false;
 	if (gate < 0)
-		return error_set(err, OCF_ERR_GENERIC, -gate,
-				 "whether the gate of '%s' is open cannot be told: %s",
+		return error_set(err, OCF_ERR_GENERIC, -gate, "cannot query the gate of '%s': %s",
 				 vm->opts->gate, strerror(-gate));
-	/* Only when gate and disk are known: once the mark says "held", no monitor tries this
-	 * again. */
-	if (r == 0)
-		r = adopt_pause(vm, record, err);
+	if (gate == GATE_OPEN) {
+		r = storage_load(vm, err);
+		if (r < 0)
+			return r;
+	}
+	/* Not any earlier: once the guest is marked as held, no monitor retries this. */
+	r = adopt_pause(vm, record, err);
 	if (r < 0 || gate != GATE_OPEN)
 		return r;
-	r = guest_reclaim(vm->dom, &vm->guest, &why);
+	r = guest_reclaim(vm->dom, &vm->guest, &cause);
 	if (r == -EKEYREJECTED && !record->nonce[0]) {
-		log_info("%s: its memory is held here, as before the move: %s", vm->domain,
-			 why.text);
+		log_info("%s: still held on this node, as before the migration: %s", vm->domain,
+			 cause.text);
 		return 0;
 	}
-	return r < 0 ? error_set(err, why.code, -r, "%s", why.text) : 0;
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
 }
 
-struct heir {
-	const struct migration_record *m;
+struct token_request {
+	const struct migration_record *record;
 	const struct drbd_conf *conf;
 	const struct vm_opts *opts;
 };
 
 /* For owner_disk_update(). */
-static int name_heir(void *arg, struct owner_record *owner, struct ferry_error *err)
+static int add_token(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
-	const struct heir *h = arg;
-	const struct migration_record *record = h->m;
+	const struct token_request *request = arg;
+	const struct migration_record *record = request->record;
 	struct gate_device gates[DRBD_MAX_VOLUMES];
 	unsigned int n = 0;
 	int r;
 
 	if (owner->seq == 0)
-		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "the stamp of '%s' has gone",
-				 h->opts->gate);
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "the owner record of '%s' is missing", request->opts->gate);
 	if (owner->has_token && strcmp(owner->token.migration, record->id) == 0)
 		return 0;
 	if (strcmp(owner->nonce, record->nonce) != 0 || owner->epoch != record->epoch ||
 	    strcmp(owner->uuid, record->uuid) != 0)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "the stamp of '%s' (epoch %llu) is not that of the guest that was "
-				 "moved (epoch %llu): no certificate",
-				 h->opts->gate, (unsigned long long)owner->epoch,
+				 "the owner record of '%s' (epoch %llu) does not name the migrated "
+				 "guest (epoch %llu)",
+				 request->opts->gate, (unsigned long long)owner->epoch,
 				 (unsigned long long)record->epoch);
-	r = gate_list_configured(h->conf, gates, &n, err);
+	r = gate_list_configured(request->conf, gates, &n, err);
 	if (r < 0)
 		return r;
 	owner->has_token = true;
@@ -308,20 +317,20 @@ static int name_heir(void *arg, struct owner_record *owner, struct ferry_error *
 	owner->token.volumes = n;
 	for (unsigned int i = 0; i < n; i++)
 		owner->token.volume_bytes[i] = gates[i].sectors * 512;
-	snprintf(owner->node, sizeof owner->node, "%s", h->opts->node);
+	snprintf(owner->node, sizeof owner->node, "%s", request->opts->node);
 	return 1;
 }
 
-/* Refuses unless the owner record still names the run that was migrated. */
+/* Refuses unless the owner record still has the epoch that was migrated. */
 static int commit(struct vm_ctx *vm, const struct migration_record *record,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	struct heir heir = { record, &vm->conf, vm->opts };
-	int r = owner_disk_update(vm->conf.minors[0], name_heir, &heir, deadline, NULL, err);
+	struct token_request request = { record, &vm->conf, vm->opts };
+	int r = owner_disk_update(vm->conf.minors[0], add_token, &request, deadline, NULL, err);
 
 	if (r <= 0)
 		return r;
-	trace_event("token-written", "move %.8s epoch %llu to %s", record->id,
+	trace_event("token-written", "migration %.8s epoch %llu to %s", record->id,
 		    (unsigned long long)record->epoch, record->target);
 	return 0;
 }
@@ -335,7 +344,7 @@ static int commit_late(struct vm_ctx *vm, const struct migration_record *record,
 	if (r < 0)
 		return r;
 	if (state.role != DRBD_PRIMARY)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE, "'%s' is not Primary here any more",
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "'%s' is no longer Primary",
 				 vm->opts->gate);
 	r = storage_load(vm, err);
 	if (r < 0)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The early handoff: demote and promote DRBD ahead of Pacemaker. */
 #include "lib/storage/gate_handoff.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
+#include <glib.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/quorum.h"
@@ -18,15 +18,14 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 
-#define GIVE_MS \
-	10000 /* the guest is paused: what takes longer is left to Pacemaker and its time-outs */
-#define TAKE_MS 20000
-#define BUSY_MS 100
+/* This is downtime: whatever takes longer is left to Pacemaker's own actions. */
+#define RELEASE_TIMEOUT_MS 10000
+#define ACQUIRE_TIMEOUT_MS 20000
+#define BUSY_RETRY_MS 100
 
-static struct gate_opts gate_of(const struct vm_opts *opts, const char *domain,
-				struct ferry_deadline deadline)
+static struct gate_opts make_gate_opts(const struct vm_opts *opts, const char *domain,
+				       struct ferry_deadline deadline)
 {
 	return (struct gate_opts){ .resource = opts->gate,
 				   .domain = domain,
@@ -35,43 +34,57 @@ static struct gate_opts gate_of(const struct vm_opts *opts, const char *domain,
 				   .deadline = deadline };
 }
 
-static bool stands(enum handoff h, const char *resource)
+static bool handoff_in_state(enum handoff state, const char *resource)
 {
-	return handoff_file_read(HANDOFF_GATE, resource, NULL) == h ||
-	       handoff_file_read(HANDOFF_DISK, resource, NULL) == h;
+	return handoff_file_read(HANDOFF_GATE, resource, NULL) == state ||
+	       handoff_file_read(HANDOFF_DISK, resource, NULL) == state;
+}
+
+static int release_disk(const struct gate_opts *gate, const struct drbd_state *state,
+			struct ferry_error *err)
+{
+	/* Write the records first: a monitor may run at any moment. */
+	int r = handoff_file_begin(HANDOFF_GATE, gate->resource, HANDOFF_RELEASED, err);
+
+	if (r < 0)
+		return r;
+	r = handoff_file_begin(HANDOFF_DISK, gate->resource, HANDOFF_RELEASED, err);
+	if (r < 0)
+		return r;
+
+	r = gate_close(gate, err);
+	if (r < 0)
+		return r;
+	handoff_file_done(HANDOFF_GATE, gate->resource, HANDOFF_RELEASED);
+
+	r = drbd_secondary(state, gate->deadline, err);
+	if (r < 0) {
+		/* DRBD 8.4 demotes volume by volume, and a guest that returns needs them all. */
+		if (state->nvolumes > 1)
+			drbd_primary(state, gate->deadline, NULL);
+		return r;
+	}
+	handoff_file_done(HANDOFF_DISK, gate->resource, HANDOFF_RELEASED);
+	return 0;
 }
 
 void handoff_release(struct vm_ctx *vm, const struct drbd_state *state)
 {
-	const char *resource = vm->opts->gate;
-	struct gate_opts g =
-		gate_of(vm->opts, vm->domain, deadline_min(vm->opts->deadline, GIVE_MS));
-	struct ferry_error why = FERRY_ERROR_INIT;
-	/* The records first: a monitor may look at any moment. */
-	int r = handoff_file_begin(HANDOFF_GATE, resource, HANDOFF_RELEASED, &why);
+	const struct gate_opts gate =
+		make_gate_opts(vm->opts, vm->domain,
+			       deadline_min(vm->opts->deadline, RELEASE_TIMEOUT_MS));
+	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (r == 0)
-		r = handoff_file_begin(HANDOFF_DISK, resource, HANDOFF_RELEASED, &why);
-	if (r == 0)
-		r = gate_close(&g, &why);
-	if (r == 0)
-		handoff_file_done(HANDOFF_GATE, resource, HANDOFF_RELEASED);
-	if (r == 0) {
-		r = drbd_secondary(state, g.deadline, &why);
-		/* DRBD 8.4 demotes volume by volume. Do not leave some of them demoted: a guest
-		 * that comes back could not write to all of its disks. */
-		if (r < 0 && state->nvolumes > 1)
-			drbd_primary(state, g.deadline, NULL);
-	}
-	if (r == 0)
-		handoff_file_done(HANDOFF_DISK, resource, HANDOFF_RELEASED);
-	trace_event(r == 0 ? "handoff-released" : "handoff-deferred", "%s%s%s", resource,
-		    r == 0 ? "" : ": ", r == 0 ? "" : why.text);
+	if (release_disk(&gate, state, &err) < 0)
+		trace_event("handoff-deferred", "%s: %s", gate.resource, err.text);
+	else
+		trace_event("handoff-released", "%s", gate.resource);
 }
 
-struct taken {
+/* The reply of the child that promotes. */
+struct acquired {
 	struct drbd_state disk; /* before its promotion */
-	bool stamped;
+	bool has_owner;
 	struct owner_record owner;
 };
 
@@ -79,191 +92,204 @@ struct handoff_acquisition {
 	struct bounded *child;
 	struct disk_opts disk;
 	const char *source;
-	bool only_we; /* Pacemaker believes disk and gate active here, so only we can activate them
-		       */
+	/*
+	 * Pacemaker believes that disk and gate are active on this node, and will not start them.
+	 */
+	bool must_promote;
 };
 
-/* Can the node BY still give the disk back? If it is gone, only Pacemaker can recover the disk, and
- * it waits for this action to end. */
-static bool is_had(const struct drbd_state *state, const char *by, struct ferry_deadline deadline)
+/*
+ * Whether SOURCE can still release the disk; assumed until DRBD has reported its state. If that
+ * node is gone, only Pacemaker can recover the disk, and it waits for this action to end.
+ */
+static bool peer_is_connected(const struct drbd_state *state, const char *source,
+			      struct ferry_deadline deadline)
 {
-	for (unsigned int i = 0; i < state->npeers;
-	     i++) /* 8.4 has one peer, and may not know its name */
-		if (state->peers[i].connected &&
-		    (state->npeers == 1 ||
-		     (by && cluster_host_is(state->peers[i].name, by, deadline))))
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		if (!state->peers[i].connected)
+			continue;
+		/* DRBD 8.4 has only one peer, and does not report its name. */
+		if (state->npeers == 1 ||
+		    (source && cluster_host_is(state->peers[i].name, source, deadline)))
 			return true;
-	return drbd_any_peer_primary(state) ||
-	       !state->initial_done; /* the last: DRBD has not reported its state yet */
+	}
+	return drbd_any_peer_primary(state) || !state->initial_done;
 }
 
-/* Promote the disk here, once the node that has it has given it back. *ret_state: the state before
- * the promotion. */
-static int await_disk(const struct handoff_acquisition *t, struct drbd_state *ret_state,
-		      struct ferry_error *err)
+/* Promote once the peer has demoted. *RET_STATE is the state before the promotion. */
+static int promote_when_released(const struct handoff_acquisition *acquisition,
+				 struct drbd_state *ret_state, struct ferry_error *err)
 {
 	for (;;) {
-		int r = disk_promote_early(&t->disk, ret_state, err);
+		int r = disk_promote_early(&acquisition->disk, ret_state, err);
 
-		if (r != -ETIMEDOUT || !t->only_we ||
-		    !is_had(ret_state, t->source, t->disk.deadline) ||
-		    deadline_passed(t->disk.deadline))
+		if (r != -ETIMEDOUT || !acquisition->must_promote ||
+		    !peer_is_connected(ret_state, acquisition->source,
+				       acquisition->disk.deadline) ||
+		    deadline_passed(acquisition->disk.deadline))
 			return r;
 		error_clear(err);
 		if (!ret_state->initial_done || !drbd_all_uptodate(ret_state) ||
 		    drbd_any_peer_primary(ret_state))
 			continue;
-		/* The peer has given the disk back, but its replica has failed: this disk has all
-		 * that was written. */
-		r = disk_promote(&t->disk, err);
+		/* The peer has demoted, but its disk has failed. Ours has all writes. */
+		r = disk_promote(&acquisition->disk, err);
 		if (r < 0)
 			return r;
 	}
 }
 
-/* Runs in the child process, and starts no further one. REPLY: struct taken. */
-static int take_disk(void *arg, void *reply, struct ferry_error *err)
+/* Runs in the child, and forks no other. REPLY is a struct acquired. */
+static int acquire_disk(void *arg, void *reply, struct ferry_error *err)
 {
-	const struct handoff_acquisition *t = arg;
-	const char *resource = t->disk.resource;
-	struct taken *taken = reply;
-	struct drbd_state *s = &taken->disk;
+	const struct handoff_acquisition *acquisition = arg;
+	const char *resource = acquisition->disk.resource;
+	struct acquired *acquired = reply;
 	enum owner_state state;
 	struct drbd_conf conf;
 	bool quorate = false;
 	int r = quorum_query(&quorate, err);
 
 	bounded_inline_nested();
-	if (r == 0 && !quorate)
-		r = error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "this partition has no quorum");
-	if (r == 0)
-		r = await_disk(t, s, err);
-	/* Record only a gate that we open. Pacemaker would never confirm a record for one already
-	 * open, and the next stop would undo it. */
-	if (r == 0 && gate_resource_state(resource) != GATE_OPEN)
+	if (r < 0)
+		return r;
+	if (!quorate)
+		return error_set(err, OCF_ERR_GENERIC, EHOSTDOWN, "this partition has no quorum");
+	r = promote_when_released(acquisition, &acquired->disk, err);
+	if (r < 0)
+		return r;
+
+	/*
+	 * Record only a gate that we open. Pacemaker would never confirm the record of one that is
+	 * already open, and the next stop would close it.
+	 */
+	if (gate_resource_state(resource) != GATE_OPEN) {
 		r = handoff_file_begin(HANDOFF_GATE, resource, HANDOFF_ACQUIRED, err);
-	if (r == 0) {
-		drbd_conf_from_state(s, &conf);
-		r = gate_open(&conf, t->disk.deadline, err);
+		if (r < 0)
+			return r;
 	}
+	drbd_conf_from_state(&acquired->disk, &conf);
+	r = gate_open(&conf, acquisition->disk.deadline, err);
 	if (r < 0)
 		return r;
 	handoff_file_done(HANDOFF_GATE, resource, HANDOFF_ACQUIRED);
-	/* Read the stamp here, because the parent would need another child for it. If that fails,
-	 * the parent's own read reports the reason. */
-	taken->stamped = owner_disk_read(conf.minors[0], t->disk.deadline, &state, &taken->owner,
-					 NULL, 0, NULL) == 0 &&
-			 state == OWNER_VALID;
+
+	/* This saves the parent another child. If it fails, the parent's own read reports why. */
+	acquired->has_owner = owner_disk_read(conf.minors[0], acquisition->disk.deadline, &state,
+					      &acquired->owner, NULL, 0, NULL) == 0 &&
+			      state == OWNER_VALID;
 	return 0;
 }
 
 struct handoff_acquisition *handoff_acquire_begin(const struct vm_opts *opts, const char *source)
 {
-	static const struct taken none;
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct handoff_acquisition *t = NULL;
-	bool only_we = stands(HANDOFF_RELEASED, opts->gate);
+	static const struct acquired none;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	ferry_autofree struct handoff_acquisition *acquisition = NULL;
+	bool must_promote = handoff_in_state(HANDOFF_RELEASED, opts->gate);
 
-	if (!opts->early_handoff && !only_we)
+	if (!opts->early_handoff && !must_promote)
 		return NULL;
-	t = calloc(1, sizeof *t);
-	if (t) {
-		t->source = source;
-		t->only_we = only_we;
-		t->disk = (struct disk_opts){
-			.resource = opts->gate,
-			.deadline = only_we ? opts->deadline : deadline_min(opts->deadline, TAKE_MS)
-		};
+	acquisition = g_new0(struct handoff_acquisition, 1);
+	acquisition->source = source;
+	acquisition->must_promote = must_promote;
+	acquisition->disk.resource = opts->gate;
+	acquisition->disk.deadline =
+		must_promote ? opts->deadline : deadline_min(opts->deadline, ACQUIRE_TIMEOUT_MS);
+	if (bounded_begin("early promotion", acquire_disk, acquisition, &none, sizeof none,
+			  &acquisition->child, &cause) < 0) {
+		log_warning("%s: no early handoff: %s", opts->gate, cause.text);
+		return NULL;
 	}
-	if (!t || bounded_begin("taking the disk over", take_disk, t, &none, sizeof none, &t->child,
-				&why) < 0) {
-		log_warning("%s: no early hand-off: %s", opts->gate, t ? why.text : "no memory");
-		free(take_ptr(t));
-	}
-	return t;
+	return take_ptr(acquisition);
 }
 
-/* Is the gate open with Pacemaker's knowledge, because a move was turned back? Then nothing had to
- * be taken. */
-static bool was_open(const struct vm_opts *opts)
+/* Whether Pacemaker knows that the gate is open, as after a reversed migration. */
+static bool gate_open_confirmed(const struct vm_opts *opts)
 {
 	return gate_resource_state(opts->gate) == GATE_OPEN &&
 	       handoff_file_read(HANDOFF_GATE, opts->gate, NULL) != HANDOFF_ACQUIRED;
 }
 
-int handoff_acquire_end(struct handoff_acquisition *t, struct vm_ctx *vm, bool here,
+int handoff_acquire_end(struct handoff_acquisition *acquisition, struct vm_ctx *vm, bool arrived,
 			struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct taken taken = { .stamped = false };
-	bool only_we;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct acquired acquired = { .has_owner = false };
+	bool must_promote;
 	int r;
 
-	if (!t)
+	if (!acquisition)
 		return 0;
-	only_we = t->only_we;
-	r = bounded_end(t->child, &taken, t->disk.deadline, &why);
-	free(t);
-	if (!here) /* if QEMU is here the gate stays open, whatever is wrong with the guest */
-		return handoff_was_acquired(vm->opts) && virt_find_process(vm->domain, NULL) == 0
-			       ? handoff_undo(vm->opts, err)
-			       : 0;
+	must_promote = acquisition->must_promote;
+	r = bounded_end(acquisition->child, &acquired, acquisition->disk.deadline, &cause);
+	free(acquisition);
+	if (!arrived) {
+		/* While QEMU exists the gate stays open, whatever is wrong with the guest. */
+		if (!handoff_was_acquired(vm->opts) || virt_find_process(vm->domain, NULL) != 0)
+			return 0;
+		return handoff_undo(vm->opts, err);
+	}
+
 	if (r == 0) {
-		vm_ctx_set_drbd(vm, &taken.disk);
-		vm->guest.owner = taken.stamped ? &taken.owner : NULL;
-	} else if (was_open(vm->opts)) {
-		error_clear(&why);
-		r = storage_load(vm, &why);
+		vm_ctx_set_drbd(vm, &acquired.disk);
+		vm->guest.owner = acquired.has_owner ? &acquired.owner : NULL;
+	} else if (gate_open_confirmed(vm->opts)) {
+		error_clear(&cause);
+		r = storage_load(vm, &cause);
 	}
 	if (r == 0)
-		r = storage_resume_guest(vm, &why);
+		r = storage_resume_guest(vm, &cause);
 	vm->guest.owner = NULL;
-	only_we |= r < 0 &&
-		   was_open(vm->opts); /* Pacemaker does not start a gate that it believes open */
-	trace_event(r == 0 ? "handoff-acquired" : "handoff-deferred", "%s%s%s", vm->opts->gate,
-		    r == 0 ? "" : ": ", r == 0 ? "" : why.text);
-	return r == 0 || !only_we ? 0
-				  : error_set(err, why.code, -r,
-					      "'%s' has come back and cannot be let run, which "
-					      "Pacemaker would not do either, for it believes disk "
-					      "and gate here as they were: %s",
-					      vm->domain, why.text);
+	if (r == 0) {
+		trace_event("handoff-acquired", "%s", vm->opts->gate);
+		return 0;
+	}
+
+	/* Pacemaker does not start a gate that it believes open. */
+	must_promote |= gate_open_confirmed(vm->opts);
+	trace_event("handoff-deferred", "%s: %s", vm->opts->gate, cause.text);
+	if (!must_promote)
+		return 0;
+	return error_set(err, cause.code, -r, "%s: cannot resume after a reversed migration: %s",
+			 vm->domain, cause.text);
 }
 
 bool handoff_was_acquired(const struct vm_opts *opts)
 {
-	return stands(HANDOFF_ACQUIRED, opts->gate);
+	return handoff_in_state(HANDOFF_ACQUIRED, opts->gate);
 }
 
 int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
 {
-	const struct ferry_deadline until = deadline_min(opts->deadline, GIVE_MS);
+	const struct ferry_deadline deadline = deadline_min(opts->deadline, RELEASE_TIMEOUT_MS);
 	const struct disk_opts disk = { .resource = opts->gate, .deadline = opts->deadline };
-	const struct gate_opts g = gate_of(opts, opts->domain, opts->deadline);
-	struct ferry_error why = FERRY_ERROR_INIT;
+	const struct gate_opts gate = make_gate_opts(opts, opts->domain, opts->deadline);
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = 0;
 
 	if (handoff_file_read(HANDOFF_GATE, opts->gate, NULL) == HANDOFF_ACQUIRED) {
-		r = gate_close(&g, err);
+		r = gate_close(&gate, err);
 		if (r < 0)
 			return r;
 		handoff_file_end(HANDOFF_GATE, opts->gate);
 	}
-	/* If DRBD is busy although the gate is closed, some program is only looking at its device
-	 * for a moment. */
-	while ((r = disk_demote_unconfirmed(&disk, &why)) == -EBUSY &&
+	/* If DRBD is busy although the gate is closed, some program is briefly probing it. */
+	while ((r = disk_demote_unconfirmed(&disk, &cause)) == -EBUSY &&
 	       gate_resource_state(opts->gate) != GATE_OPEN) {
-		if (deadline_passed(until)) {
-			log_warning("%s", why.text);
+		if (deadline_passed(deadline)) {
+			log_warning("%s", cause.text);
 			break;
 		}
-		error_clear(&why);
-		deadline_sleep(until, BUSY_MS);
+		error_clear(&cause);
+		deadline_sleep(deadline, BUSY_RETRY_MS);
 	}
-	/* Two errors are harmless. -EBUSY: Pacemaker knows of the open gate, and the gate's own
-	 * stop demotes the disk as well. -ENOENT: the disk has been stopped. */
+	/*
+	 * Two errors are harmless. -EBUSY: Pacemaker knows of the open gate, and the gate's own
+	 * stop demotes the disk as well. -ENOENT: the disk has been stopped.
+	 */
 	if (r < 0 && r != -EBUSY && r != -ENOENT)
-		return error_set(err, why.code, -r, "%s", why.text);
+		return error_set(err, cause.code, -r, "%s", cause.text);
 	if (r == 0)
 		trace_event("handoff-returned", "%s", opts->gate);
 	return 0;
@@ -271,18 +297,20 @@ int handoff_undo(const struct vm_opts *opts, struct ferry_error *err)
 
 int handoff_reacquire(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	const struct gate_opts g = gate_of(vm->opts, vm->domain, vm->opts->deadline);
+	const struct gate_opts gate = make_gate_opts(vm->opts, vm->domain, vm->opts->deadline);
 	struct drbd_state state;
 	int r;
 
 	if (handoff_file_read(HANDOFF_GATE, vm->opts->gate, NULL) != HANDOFF_RELEASED)
 		return 0;
-	/* If Pacemaker has demoted the disk, or never promoted it, it will promote it and then open
-	 * the gate. */
+	/*
+	 * If Pacemaker has demoted the disk, or never promoted it, it will promote it and then open
+	 * the gate.
+	 */
 	r = drbd_get_state(vm->opts->gate, vm->opts->deadline, &state, err);
 	if (r < 0 || (state.role != DRBD_PRIMARY &&
 		      handoff_file_read(HANDOFF_DISK, vm->opts->gate, NULL) != HANDOFF_RELEASED))
 		return r;
 	trace_event("handoff-reversed", "%s", vm->opts->gate);
-	return gate_start(&g, err);
+	return gate_start(&gate, err);
 }

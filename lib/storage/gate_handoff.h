@@ -1,46 +1,51 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The gate driver's early hand-off (parameter handoff=early). Between a guest's switchover and its
- * resume Pacemaker has to run gate stop, demote, promote and gate start. The move's own two actions
- * do that work at once instead; Pacemaker's actions follow, and find it done.
+ * The gate driver's early handoff (handoff=early). Between the switchover and the resume, Pacemaker
+ * has to stop the gate, demote, promote and start the gate. migrate_to and migrate_from do that
+ * work themselves instead; Pacemaker's actions follow, and find it done.
  *
- * It is opportunistic: whatever does not succeed at once is left to Pacemaker's own actions. Each
- * node records what it has done ahead of Pacemaker (lib/disk/handoff_file.h), for the monitors, and
- * for a move that is turned back.
+ * It is opportunistic: whatever does not succeed at once is left to Pacemaker. Each node records
+ * what it has done ahead of Pacemaker (lib/disk/handoff_file.h), for the monitors and in case the
+ * migration is reversed. Functions that take ERR return 0 or -errno.
  */
 #pragma once
 
 #include "lib/drbd/events.h"
 #include "lib/vm/vm.h"
 
-/* On the source, once the guest has gone and the certificate is on both disks (STATE is DRBD's
- * state then): close the gate, demote. */
+/* On the source, once QEMU is gone and the token is on both disks: close the gate and demote. */
 void handoff_release(struct vm_ctx *vm, const struct drbd_state *state);
 
-/*
- * On the target. The guest is paused meanwhile, so handoff_acquire_begin() comes first: while the
- * caller looks for the guest, a child process waits for the source's demotion, promotes, opens the
- * gate and reads the stamp. It needs quorum and a peer (SOURCE; NULL: not known) that is connected,
- * Secondary and up to date. NULL: there is nothing to take.
- *
- * handoff_acquire_end() must follow. HERE: the guest is on this node and V is connected; resume the
- * guest if it is held and the stamp entitles it to run. If no QEMU of it is here, give back what
- * was taken. Fails only if Pacemaker would not do the work instead, because it still believes disk
- * and gate active here after a move that was turned back.
- */
 struct handoff_acquisition;
+
+/*
+ * On the target: start a child that waits for the source's demotion, promotes, opens the gate and
+ * reads the owner record, while the caller looks the guest up. It needs quorum, and a peer (SOURCE,
+ * or NULL if unknown) that is connected, Secondary and UpToDate. Returns NULL if there is no early
+ * handoff. handoff_acquire_end() must follow.
+ */
 struct handoff_acquisition *handoff_acquire_begin(const struct vm_opts *opts, const char *source);
-int handoff_acquire_end(struct handoff_acquisition *t, struct vm_ctx *vm, bool here,
+
+/*
+ * Wait for the child and free ACQUISITION. If the guest has ARRIVED (VM is connected), resume it,
+ * provided that the owner record allows that. If it has no QEMU on this node, undo the handoff. A
+ * failed handoff is an error only after a reversed migration, when Pacemaker believes that disk and
+ * gate are active and would not do the work instead.
+ */
+int handoff_acquire_end(struct handoff_acquisition *acquisition, struct vm_ctx *vm, bool arrived,
 			struct ferry_error *err);
 
-/* Was this node's disk promoted or its gate opened ahead of Pacemaker? Then Pacemaker may not know
- * yet that the guest runs here, and would stop it if the move failed: its memory must be saved. */
+/*
+ * Whether the disk was promoted or the gate opened ahead of Pacemaker. Pacemaker may then not know
+ * that the guest runs on this node, so a stop must save a checkpoint.
+ */
 bool handoff_was_acquired(const struct vm_opts *opts);
-/* The guest has been stopped or has left: close the gate and demote the disk if that was opened and
- * promoted ahead of Pacemaker, which does not know of it. */
+
+/* The guest has stopped or left: close and demote what was acquired ahead of Pacemaker. */
 int handoff_undo(const struct vm_opts *opts, struct ferry_error *err);
 
-/* The guest is started here again after this node gave its disk away early. Pacemaker still
- * believes disk and gate active here and would not start them, so promote and open them now.
- * Otherwise does nothing. */
+/*
+ * For a start after this node has released its disk early: promote and open the gate, which
+ * Pacemaker still believes active. Otherwise does nothing.
+ */
 int handoff_reacquire(const struct vm_ctx *vm, struct ferry_error *err);

@@ -12,59 +12,57 @@
 #include "lib/guest/resume_policy_file.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
 
-/* Let the guest behind the gate run, if there is one here. */
-static int release_guest(const struct gate_opts *opts, int owner_minor, struct ferry_error *err)
+/* Resume the guest behind the gate, if it is on this node. */
+static int resume_guest(const struct gate_opts *opts, int owner_minor, struct ferry_error *err)
 {
 	struct guest_ctx ctx = { .resource = opts->resource,
 				 .owner_minor = owner_minor,
 				 .node = opts->node,
 				 .deadline = opts->deadline };
-	struct virt_conn *conn = NULL;
-	struct virt_dom *dom = NULL;
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
 	struct virt_info info;
 	pid_t pid = virt_find_process(opts->domain, NULL);
 	int r;
 
 	if (pid < 0)
-		return error_set(err, OCF_ERR_GENERIC, -pid,
-				 "/proc cannot be searched for QEMU: %s", strerror(-pid));
+		return error_set(err, OCF_ERR_GENERIC, -pid, "cannot search /proc for QEMU: %s",
+				 strerror(-pid));
 	if (pid == 0) {
-		log_info("%s: no guest here", opts->resource);
+		log_info("%s: no guest on this node", opts->resource);
 		return 0;
 	}
-	/* The move's own action has already resumed the guest, and this start only confirms that.
-	 * It must not fail because libvirtd is being restarted, or Pacemaker would move the guest
-	 * back. */
+	/*
+	 * After an early handoff this start only confirms that the guest runs. It must not fail
+	 * because libvirtd is restarting, or Pacemaker would migrate the guest back.
+	 */
 	if (handoff_file_read(HANDOFF_GATE, opts->resource, NULL) == HANDOFF_ACQUIRED &&
 	    guest_is_activated(opts->domain, pid, &ctx))
 		return 0;
 	resume_policy_read(opts->domain, &ctx.policy);
 	ctx.downtime_ms = ctx.policy.downtime_ms;
 	r = virt_open_local(opts->hypervisor, opts->deadline, &conn, err);
-	if (r == 0)
-		r = virt_lookup(conn, opts->domain, &dom, err);
-	if (r == 0 && dom)
-		r = virt_get_info(dom, &info, err);
-	if (r == 0 && dom && info.state != VIRT_OFF)
-		r = guest_activate(conn, &dom, &ctx, err);
-	virt_dom_free(dom);
-	virt_close(conn);
-	return r;
+	if (r < 0)
+		return r;
+	r = virt_lookup(conn, opts->domain, &dom, err);
+	if (r < 0 || !dom)
+		return r;
+	r = virt_get_info(dom, &info, err);
+	if (r < 0 || info.state == VIRT_OFF)
+		return r;
+	return guest_activate(conn, &dom, &ctx, err);
 }
 
-/* This node was demoted ahead of Pacemaker, for a move that was then turned back. Pacemaker still
- * believes it promoted, and will not promote it. */
+/* After an early demotion and a reversed migration, Pacemaker still believes this node promoted. */
 static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 			 struct ferry_error *err)
 {
 	const struct disk_opts disk = { .resource = opts->resource, .deadline = opts->deadline };
 	int r;
 
-	/* With several volumes, the hand-off may have been killed after it had demoted some of
-	 * them. */
+	/* The handoff may have been killed after demoting only some of the volumes. */
 	if ((state->role != DRBD_SECONDARY && state->nvolumes == 1) ||
 	    handoff_file_read(HANDOFF_DISK, opts->resource, NULL) != HANDOFF_RELEASED)
 		return 0;
@@ -78,30 +76,35 @@ int gate_start(const struct gate_opts *opts, struct ferry_error *err)
 	struct drbd_conf conf;
 	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
 
-	/* If the resource is up, its configuration is not needed, and reading it would lengthen the
-	 * guest's pause. */
-	if (r == 0 && !state.exists)
-		r = drbd_conf_load(opts->resource, opts->deadline, &conf, err);
-	if (r == 0)
-		r = promote_again(opts, &state, err);
 	if (r < 0)
 		return r;
-	/* Check the role first: DRBD 9 with auto-promote would promote itself when its device is
-	 * opened. */
+	/* For a resource that is up, reading the configuration would only add downtime. */
+	if (!state.exists) {
+		r = drbd_conf_load(opts->resource, opts->deadline, &conf, err);
+		if (r < 0)
+			return r;
+	}
+	r = promote_again(opts, &state, err);
+	if (r < 0)
+		return r;
+
+	/* Check the role first: with auto-promote, opening the device would promote DRBD 9. */
 	if (state.role != DRBD_PRIMARY || !drbd_all_uptodate(&state))
 		return error_set(err, OCF_ERR_GENERIC, EROFS,
-				 "the gate of '%s' stays closed: DRBD is %s%s here; promote it "
-				 "first",
+				 "the gate of '%s' stays closed: DRBD is %s%s; promote it first",
 				 opts->resource, drbd_role_name(state.role),
 				 state.role == DRBD_PRIMARY ? " with a disk that is not UpToDate"
 							    : "");
 	drbd_conf_from_state(&state, &conf);
 	r = gate_check_space(&conf, true, opts->deadline, err);
-	if (r == 0)
-		r = gate_open(&conf, opts->deadline, err);
-	if (r == 0)
-		r = release_guest(opts, conf.minors[0], err);
-	if (r == 0)
-		handoff_file_end(HANDOFF_GATE, opts->resource);
-	return r;
+	if (r < 0)
+		return r;
+	r = gate_open(&conf, opts->deadline, err);
+	if (r < 0)
+		return r;
+	r = resume_guest(opts, conf.minors[0], err);
+	if (r < 0)
+		return r;
+	handoff_file_end(HANDOFF_GATE, opts->resource);
+	return 0;
 }

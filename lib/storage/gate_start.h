@@ -4,7 +4,8 @@
 
 #include "lib/gate/gate.h"
 
-/* Open every volume's gate (role Primary and sizes checked first), drop caches, then resume the
- * guest if Ferry holds it here and the stamp entitles it to run (guest_resume). Without a guest
- * here, only open. */
+/*
+ * Check role and sizes, open every volume's gate, and resume a guest that is held or reserved on
+ * this node if the owner record allows it. Idempotent. Returns 0 or -errno.
+ */
 int gate_start(const struct gate_opts *opts, struct ferry_error *err);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Without a handoff, no token tells which copy of a guest is the successor. Instead, every peer is
- * asked before a start, and both nodes are examined after a failed migration.
+ * Without a handoff, no token says which instance of a guest is the successor. Instead, every peer
+ * is queried before a start, and both nodes are examined after a failed migration.
  */
-
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 
 #include "lib/storage/storage_priv.h"
@@ -14,9 +14,8 @@
 #include "lib/vm/peer.h"
 
 #define RETRY_MS 500
-#define ASK_SHARE \
-	2 /* after a failure: half of what is left for asking, the rest for acting on the answer \
-	   */
+/* After a failure, half of the remaining time is for the query and half for acting on it. */
+#define QUERY_SHARE 2
 
 bool peers_configured(const struct vm_opts *opts)
 {
@@ -25,173 +24,174 @@ bool peers_configured(const struct vm_opts *opts)
 
 bool peers_allow_node(const struct vm_opts *opts, const char *node)
 {
-	size_t len = strlen(node);
+	g_auto(GStrv) peers = NULL;
 
 	if (!peers_configured(opts))
 		return true;
-	for (const char *p = opts->peers; *p; p += strcspn(p, " ")) {
-		p += strspn(p, " ");
-		if (strncmp(p, node, len) == 0 && (p[len] == ' ' || p[len] == '\0'))
-			return true;
-	}
-	return false;
+	peers = g_strsplit(opts->peers, " ", -1);
+	return g_strv_contains((const char *const *)peers, node);
 }
 
-static bool ran(enum virt_state run)
+static bool has_run(enum virt_state state)
 {
-	return run == VIRT_RUNNING || run == VIRT_PAUSED_IOERROR || run == VIRT_SHUTTING_DOWN ||
-	       run == VIRT_PAUSED_JOB || run == VIRT_PMSUSPENDED;
+	return state == VIRT_RUNNING || state == VIRT_PAUSED_IOERROR ||
+	       state == VIRT_SHUTTING_DOWN || state == VIRT_PAUSED_JOB || state == VIRT_PMSUSPENDED;
 }
 
-/* 0: not there, -EAGAIN: no answer, other -errno: it is there. */
-static int ask(struct vm_ctx *vm, const char *node, struct ferry_deadline until,
-	       struct remote_checkpoint *saved, struct ferry_error *err)
+/* Returns 0 if the guest is inactive on NODE, -EBUSY if it is active, -EAGAIN without a reply. */
+static int check_peer(struct vm_ctx *vm, const char *node, struct ferry_deadline deadline,
+		      struct remote_checkpoint *remote, struct ferry_error *err)
 {
 	struct virt_info info;
 
-	if (peer_query(vm->opts, node, vm->domain, until, &info, saved, err) < 0)
+	if (peer_query(vm->opts, node, vm->domain, deadline, &info, remote, err) < 0)
 		return -EAGAIN;
 	if (info.state == VIRT_OFF ||
 	    (info.state == VIRT_PAUSED_USER && info.meta.state == RUN_META_RESERVED))
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "'%s' is %s on %s: it is not started a second time; stop it there first",
+			 "'%s' is %s on %s and is not started a second time; stop it there first",
 			 info.name[0] ? info.name : vm->domain, virt_state_name(info.state), node);
 }
 
-int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline until,
-			 struct remote_checkpoint *saved, struct ferry_error *err)
+int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
+			 struct remote_checkpoint *remote, struct ferry_error *err)
 {
-	struct cluster_membership view;
+	struct cluster_membership members;
 	int r;
 
-	if (!peers_allow_node(vm->opts, vm->opts->node)) /* an error of this node alone: the
-						  guest may run on the others */
+	/* An error of this node alone: the guest may run on the others. */
+	if (!peers_allow_node(vm->opts, vm->opts->node))
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "peers='%s' does not name this node, %s: name every node that may "
-				 "run '%s', and keep it from the others with a location constraint",
+				 "peers='%s' does not name this node, %s; name every node that may "
+				 "run '%s', and ban it from the others with a location constraint",
 				 vm->opts->peers, vm->opts->node, vm->domain);
-	r = cluster_get_membership(until, &view, err);
-	if (r == 0 && vm->guest.shared)
-		vm->guest.shared->members = view;
-	for (unsigned int i = 0; r == 0 && i < view.nnodes; i++) {
-		const char *peer = view.nodes[i];
-		struct ferry_error why = FERRY_ERROR_INIT;
+	r = cluster_get_membership(deadline, &members, err);
+	if (r < 0)
+		return r;
+	if (vm->guest.shared)
+		vm->guest.shared->members = members;
+	for (unsigned int i = 0; i < members.nnodes; i++) {
+		const char *peer = members.nodes[i];
+		struct ferry_error cause = FERRY_ERROR_INIT;
 
 		if (strcmp(peer, vm->opts->node) == 0 || !peers_allow_node(vm->opts, peer))
 			continue;
 		trace_event("locate", "%s on %s", vm->domain, peer);
-		while ((r = ask(vm, peer, until, saved, &why)) == -EAGAIN &&
-		       !deadline_passed(until)) {
-			error_clear(&why);
-			deadline_sleep(until, RETRY_MS);
+		while ((r = check_peer(vm, peer, deadline, remote, &cause)) == -EAGAIN &&
+		       !deadline_passed(deadline)) {
+			error_clear(&cause);
+			deadline_sleep(deadline, RETRY_MS);
 		}
 		if (r == 0)
 			continue;
-		error_set(err, OCF_ERR_GENERIC, -r, "%s", why.text);
+		error_set(err, OCF_ERR_GENERIC, -r, "%s", cause.text);
 		if (r == -EAGAIN)
 			error_context(err,
-				      "node %s is online but does not tell whether '%s' runs "
-				      "there, so nothing is booted; mend libvirtd there, fence the "
-				      "node, or, if it can never run the guest, leave it out of "
-				      "peers",
+				      "node %s is online but does not report whether '%s' is "
+				      "active; repair its libvirtd, fence it, or leave it out of "
+				      "peers if it can never run the guest",
 				      peer, vm->domain);
+		return r;
 	}
-	return r;
-}
-
-static int end_there(struct vm_ctx *vm, const char *target, struct ferry_error *err)
-{
-	ferry_cleanup(peer_close) struct peer p;
-	int r = peer_open(vm->opts, target, vm->domain, &p, err);
-
-	if (r == 0 && p.info.state != VIRT_OFF)
-		r = virt_destroy(p.dom, err);
-	if (r == 0)
-		trace_event("target-destroyed", "%s on %s", vm->domain, target);
-	return r;
-}
-
-static struct ferry_deadline ask_deadline(struct ferry_deadline deadline)
-{
-	return deadline.at == INT64_MAX
-		       ? deadline
-		       : deadline_min(deadline, (deadline.at - now_ms()) / ASK_SHARE);
-}
-
-int peers_confirm_migration(const struct vm_opts *opts, const char *domain, const char *target,
-			    const char *said, struct ferry_error *err)
-{
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct virt_info there;
-
-	if (peer_query(opts, target, domain, ask_deadline(opts->deadline), &there, NULL, &why) < 0)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "%s; the guest's QEMU is gone from this node, and %s does not "
-				 "tell whether it runs there (%s)",
-				 said, target, why.text);
-	if (!ran(there.state))
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s; the guest's QEMU is gone from this node, and on %s it is %s: "
-				 "its memory is lost; crm resource refresh %s lets the cluster "
-				 "start it from its disk",
-				 said, target, virt_state_name(there.state), domain);
-	log_warning("%s runs on %s, though its move was not seen to succeed: %s", domain, target,
-		    said);
 	return 0;
 }
 
-/* Begin a new run, so that a copy which may be left elsewhere cannot be saved there as the guest's
- * latest memory. */
-static void disinherit_copies(struct vm_ctx *vm)
+static int destroy_on_target(struct vm_ctx *vm, const char *target, struct ferry_error *err)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
+	ferry_cleanup(peer_close) struct peer peer;
+	int r = peer_open(vm->opts, target, vm->domain, &peer, err);
+
+	if (r < 0)
+		return r;
+	if (peer.info.state != VIRT_OFF) {
+		r = virt_destroy(peer.dom, err);
+		if (r < 0)
+			return r;
+	}
+	trace_event("target-destroyed", "%s on %s", vm->domain, target);
+	return 0;
+}
+
+static struct ferry_deadline query_deadline(struct ferry_deadline deadline)
+{
+	return deadline.at == INT64_MAX
+		       ? deadline
+		       : deadline_min(deadline, (deadline.at - now_ms()) / QUERY_SHARE);
+}
+
+int peers_confirm_migration(const struct vm_opts *opts, const char *domain, const char *target,
+			    const char *failure, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_info target_info;
+
+	if (peer_query(opts, target, domain, query_deadline(opts->deadline), &target_info, NULL,
+		       &cause) < 0)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "%s; the source QEMU is gone, and the guest's state on %s is "
+				 "unknown (%s)",
+				 failure, target, cause.text);
+	if (!has_run(target_info.state))
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s; the source QEMU is gone, and on %s the guest is %s: its "
+				 "memory is lost; crm resource refresh %s boots it from its disk",
+				 failure, target, virt_state_name(target_info.state), domain);
+	log_warning("%s: running on %s, although the migration reported a failure: %s", domain,
+		    target, failure);
+	return 0;
+}
+
+/* Claim a new epoch, so that a checkpoint of a leftover instance cannot pass for the latest. */
+static void invalidate_other_instances(struct vm_ctx *vm)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (vm->info.meta.nonce[0] &&
-	    (vm_ctx_load_shared_owner(vm, &why) < 0 ||
-	     (vm->guest.shared && guest_reclaim(vm->dom, &vm->guest, &why) < 0)))
-		log_warning("%s: no new run could be begun, so do not let a copy of it be saved "
-			    "elsewhere: %s",
-			    vm->domain, why.text);
+	    (vm_ctx_load_shared_owner(vm, &cause) < 0 ||
+	     (vm->guest.shared && guest_reclaim(vm->dom, &vm->guest, &cause) < 0)))
+		log_warning("%s: cannot claim a new epoch; do not save a leftover instance on "
+			    "another node: %s",
+			    vm->domain, cause.text);
 }
 
 int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *record,
-			    bool user_paused, bool *ret_there, struct ferry_error *err)
+			    bool user_paused, bool *ret_migrated, struct ferry_error *err)
 {
 	const char *target = record->target;
-	struct ferry_error why = FERRY_ERROR_INIT;
-	struct virt_info there;
-	bool stands = vm->info.state == VIRT_PAUSED_MIGRATING ||
-		      (vm->info.state == VIRT_PAUSED_USER && !user_paused);
-	int r = peer_query(vm->opts, target, vm->domain, ask_deadline(vm->opts->deadline), &there,
-			   NULL, &why);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_info target_info;
+	bool switching_over = vm->info.state == VIRT_PAUSED_MIGRATING ||
+			      (vm->info.state == VIRT_PAUSED_USER && !user_paused);
+	int r = peer_query(vm->opts, target, vm->domain, query_deadline(vm->opts->deadline),
+			   &target_info, NULL, &cause);
 
-	*ret_there = false;
-	if (r < 0 && !stands) {
-		log_warning("%s runs on here; whether a copy of it is left on %s is not known: %s",
-			    vm->domain, target, why.text);
-		disinherit_copies(vm);
+	*ret_migrated = false;
+	if (r < 0 && !switching_over) {
+		log_warning("%s: still running on the source; an instance may be left on %s: %s",
+			    vm->domain, target, cause.text);
+		invalidate_other_instances(vm);
 		return 0;
 	}
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "'%s' stands still here, and %s does not tell whether it runs "
-				 "there (%s): it is not let run; if it does not run there, say "
-				 "here: virsh resume '%s'",
-				 vm->domain, target, why.text, vm->domain);
-	trace_event("state-queried", "%s here: %s; on %s: %s", vm->domain,
-		    virt_state_name(vm->info.state), target, virt_state_name(there.state));
-	if (ran(there.state) && stands) {
-		*ret_there = true;
+				 "%s: left paused, because its state on %s is unknown (%s); if it "
+				 "is not running there, use: virsh resume '%s'",
+				 vm->domain, target, cause.text, vm->domain);
+	trace_event("state-queried", "%s on the source: %s; on %s: %s", vm->domain,
+		    virt_state_name(vm->info.state), target, virt_state_name(target_info.state));
+	if (has_run(target_info.state) && switching_over) {
+		*ret_migrated = true;
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	}
-	if (ran(there.state))
-		log_error("%s ran here and on %s at the same time; the copy there is ended: check "
-			  "its disk",
+	if (has_run(target_info.state))
+		log_error("%s: ran on the source and on %s at the same time; destroying it on the "
+			  "target; check its disk",
 			  vm->domain, target);
-	if (there.state != VIRT_OFF)
-		r = end_there(vm, target, err);
-	if (r == 0 && stands)
-		r = virt_resume(vm->dom, err);
-	return r;
+	if (target_info.state != VIRT_OFF) {
+		r = destroy_on_target(vm, target, err);
+		if (r < 0)
+			return r;
+	}
+	return switching_over ? virt_resume(vm->dom, err) : 0;
 }

@@ -14,29 +14,27 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
 
-static void check_domain(const struct vm_opts *opts, const struct domxml *d,
+static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			 struct findings *findings)
 {
-	if (vm_checkpoint_check_domain(opts, d, findings_next(findings)) < 0)
+	if (vm_checkpoint_check_domain(opts, def, findings_next(findings)) < 0)
 		return;
-	if (opts->stop_mode == VM_STOP_CHECKPOINT && !d->uuid[0])
+	if (opts->stop_mode == VM_STOP_CHECKPOINT && !def->uuid[0])
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "stop_mode='checkpoint' wants a fixed <uuid> in the XML of domain "
-			  "%s, else it is another guest after each start",
-			  d->name);
+			  "stop_mode='checkpoint' requires a fixed <uuid> in the XML of domain %s",
+			  def->name);
 }
 
-void shared_check_host(const struct vm_ctx *vm, const struct domxml *d, struct findings *findings)
+void shared_check_host(const struct vm_ctx *vm, const struct domxml *def, struct findings *findings)
 {
 	vm_checkpoint_check_host(vm->opts, findings_next(findings));
-	if (d)
+	if (def)
 		storage_check_disks(vm, vm->xml, vm->xml_len, findings_next(findings));
 }
 
-/* Fail if another volume of the disk's resource has the guest's stamp, which this start would not
- * advance. */
-static int check_left(const struct vm_ctx *vm, const struct domxml *d, const struct drbd_conf *conf,
-		      struct ferry_error *err)
+/* Fail if a volume of CONF has the guest's owner record, which this start would not advance. */
+static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *def,
+				 const struct drbd_conf *conf, struct ferry_error *err)
 {
 	for (unsigned int n = 0; n < conf->nvolumes; n++) {
 		enum owner_state state;
@@ -44,10 +42,10 @@ static int check_left(const struct vm_ctx *vm, const struct domxml *d, const str
 
 		if (owner_disk_read(conf->minors[n], vm->opts->deadline, &state, &owner, NULL, 0,
 				    NULL) == 0 &&
-		    state == OWNER_VALID && strcmp(owner.uuid, d->uuid) == 0)
+		    state == OWNER_VALID && strcmp(owner.uuid, def->uuid) == 0)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-					 "'%s' has its stamp on volume %d of DRBD resource '%s', "
-					 "and would run without advancing it: set "
+					 "'%s' has its owner record on volume %d of DRBD resource "
+					 "'%s', and would run without advancing it; set "
 					 "checkpoint_store=volume:%s/%d again, or wipe that "
 					 "volume's last MiB",
 					 vm->domain, conf->volumes[n], conf->resource,
@@ -56,28 +54,27 @@ static int check_left(const struct vm_ctx *vm, const struct domxml *d, const str
 	return 0;
 }
 
-/* A guest without a stamp on DRBD must not have left one on another volume of its disks' resources.
- */
-static int check_disks(const struct vm_ctx *vm, const struct domxml *d, struct ferry_error *err)
+/* An earlier checkpoint_store must not have left an owner record beside the guest's disks. */
+static int check_disks(const struct vm_ctx *vm, const struct domxml *def, struct ferry_error *err)
 {
 	int r = 0;
 
-	for (unsigned int i = 0; r == 0 && i < d->ndisks; i++) {
-		struct ferry_error why = FERRY_ERROR_INIT;
+	for (unsigned int i = 0; r == 0 && i < def->ndisks; i++) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
 		char name[NAME_SIZE];
 		struct drbd_conf conf;
 		struct stat st;
 
-		if (d->disks[i].readonly || stat(d->disks[i].source, &st) < 0 ||
+		if (def->disks[i].readonly || stat(def->disks[i].source, &st) < 0 ||
 		    !S_ISBLK(st.st_mode) || major(st.st_rdev) != DRBD_BLOCK_MAJOR)
 			continue;
 		if (drbd_resource_of((int)minor(st.st_rdev), vm->opts->deadline, name, sizeof name,
-				     &why) < 0 ||
-		    drbd_conf_load(name, vm->opts->deadline, &conf, &why) < 0)
-			log_warning("disk %s of '%s': %s", d->disks[i].source, vm->domain,
-				    why.text);
+				     &cause) < 0 ||
+		    drbd_conf_load(name, vm->opts->deadline, &conf, &cause) < 0)
+			log_warning("disk %s of '%s': %s", def->disks[i].source, vm->domain,
+				    cause.text);
 		else if (conf.nvolumes > 1)
-			r = check_left(vm, d, &conf, err);
+			r = check_no_owner_record(vm, def, &conf, err);
 	}
 	return r;
 }
@@ -88,35 +85,40 @@ static int check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline dea
 	return peers_check_inactive(vm, deadline, NULL, err);
 }
 
-static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *saved,
+static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *remote,
 		  struct ferry_error *err)
 {
 	*ret_fetched = false;
 	/* Without an owner record no checkpoint can be used. */
-	return peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? saved : NULL, err);
+	return peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? remote : NULL, err);
+}
+
+static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r = storage_load(vm, err);
+
+	if (r < 0)
+		return r;
+	r = vm_ctx_load_shared_owner(vm, err);
+	if (r < 0 || !vm->guest.shared)
+		return r;
+	/* Cached until the checkpoint has been added to it. */
+	owner_shared_set_caching(vm->guest.shared, true);
+	r = guest_register(vm->dom, &vm->guest, err);
+	if (r < 0)
+		return r;
+	return virt_get_info(vm->dom, &vm->info, err);
 }
 
 void shared_register_run(struct vm_ctx *vm)
 {
-	struct ferry_error why = FERRY_ERROR_INIT;
-	int r;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (vm->info.state != VIRT_RUNNING ||
 	    (vm->opts->stop_mode != VM_STOP_CHECKPOINT && !vm->info.meta.nonce[0]))
 		return;
-	r = storage_load(vm, &why);
-	if (r == 0)
-		r = vm_ctx_load_shared_owner(vm, &why);
-	if (r == 0 && vm->guest.shared) {
-		owner_shared_set_caching(vm->guest.shared,
-					 true); /* until the saved memory is noted in it */
-		r = guest_register(vm->dom, &vm->guest, &why);
-	}
-	if (r == 0 && vm->guest.shared)
-		r = virt_get_info(vm->dom, &vm->info, &why);
-	if (r < 0)
-		log_warning("%s: whether its stamp is that of this run cannot be seen to: %s",
-			    vm->domain, why.text);
+	if (register_epoch(vm, &err) < 0)
+		log_warning("%s: cannot update the owner record: %s", vm->domain, err.text);
 }
 
 const struct storage_driver storage_shared = {

@@ -41,11 +41,11 @@ int storage_load_volume(struct vm_ctx *vm, const char *resource, int volume, con
 	for (unsigned int i = 0; i < vm->conf.nvolumes; i++)
 		if (vm->conf.volumes[i] == volume)
 			vm->guest.owner_minor = vm->conf.minors[i];
-	return vm->guest.owner_minor >= 0 ? 0
-					  : error_set(err, OCF_ERR_INSTALLED, EINVAL,
-						      "DRBD resource '%s' has no volume %d, which "
-						      "is where Ferry keeps its stamp",
-						      resource, volume);
+	if (vm->guest.owner_minor < 0)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "DRBD resource '%s' has no volume %d for the owner record",
+				 resource, volume);
+	return 0;
 }
 
 int storage_load(struct vm_ctx *vm, struct ferry_error *err)
@@ -85,11 +85,10 @@ int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!open) {
-		log_info("%s waits paused for its gate", vm->domain);
+		log_info("%s: paused until its gate opens", vm->domain);
 		return 0;
 	}
-	/* Without a handoff, libvirt may have moved the guest here running, which the stamp does
-	 * not tell: there is nothing to decide. */
+	/* Without a handoff the guest may have arrived running: there is nothing to decide. */
 	if (!storage_driver(vm->opts)->handoff && vm->info.state == VIRT_RUNNING &&
 	    vm->info.meta.state == RUN_META_RUNNING)
 		return 0;
@@ -101,13 +100,13 @@ int storage_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
 			struct ferry_error *err)
 {
 	const struct storage_driver *driver = storage_driver(vm->opts);
-	ferry_autofree struct domxml *d = NULL;
+	ferry_autofree struct domxml *def = NULL;
 	int r;
 
 	if (!driver->check_disks)
 		return 0;
-	r = domxml_new(xml, len, &d, err);
-	return r < 0 ? r : driver->check_disks(vm, d, err);
+	r = domxml_new(xml, len, &def, err);
+	return r < 0 ? r : driver->check_disks(vm, def, err);
 }
 
 bool storage_node_allowed(const struct vm_opts *opts, const char *node)
@@ -143,58 +142,62 @@ bool storage_handoff_unconfirmed(const struct vm_opts *opts)
 }
 
 /* The source that the next start gives the disk TARGET; "" if the XML has no such disk. */
-static const char *configured_source(const struct domxml *d, const char *target)
+static const char *configured_source(const struct domxml *def, const char *target)
 {
-	for (unsigned int i = 0; i < d->ndisks; i++)
-		if (strcmp(d->disks[i].target, target) == 0)
-			return d->disks[i].source;
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (strcmp(def->disks[i].target, target) == 0)
+			return def->disks[i].source;
 	return "";
 }
 
-int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *s,
+int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *status,
 			     struct ferry_error *err)
 {
-	ferry_autofree struct domxml *d = NULL;
-	struct domstatus now;
+	ferry_autofree struct domxml *def = NULL;
+	struct domstatus current;
 
-	if (!s && !virt_status_active(vm->domain, &now))
-		return 0;
-	if (!s)
-		s = &now;
-	if (s->noff_drbd > 0 && vm->xml)
-		domxml_new(vm->xml, vm->xml_len, &d, NULL);
-	for (unsigned int i = 0; i < s->noff_drbd; i++) {
-		const struct domstatus_disk *k = &s->off_drbd[i];
+	if (!status) {
+		if (!virt_status_active(vm->domain, &current))
+			return 0;
+		status = &current;
+	}
+	if (status->noff_drbd > 0 && vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &def, NULL);
+	for (unsigned int i = 0; i < status->noff_drbd; i++) {
+		const struct domstatus_disk *disk = &status->off_drbd[i];
 
 		if (storage_driver(vm->opts)->drbd_only ||
-		    (d ? domstatus_is_drbd(configured_source(d, k->target)) : k->overlay))
+		    (def ? domstatus_is_drbd(configured_source(def, disk->target)) : disk->overlay))
 			return error_set(err, OCF_ERR_GENERIC, EXDEV,
 					 "'%s' writes %s to %s, not to DRBD; %s", vm->domain,
-					 k->target, k->source,
-					 k->overlay ? "merge it: virsh blockcommit --active --pivot"
-						    : "detach it, or use virsh blockcopy --pivot");
+					 disk->target, disk->source,
+					 disk->overlay ? "merge it: virsh blockcommit --active "
+							 "--pivot"
+						       : "detach it, or use virsh blockcopy "
+							 "--pivot");
 	}
 	return 0;
 }
 
 void storage_warn_overlays(const struct vm_ctx *vm)
 {
-	ferry_autofree struct domxml *d = NULL;
-	struct domstatus s;
+	ferry_autofree struct domxml *def = NULL;
+	struct domstatus status;
 
-	if (!virt_status_active(vm->domain, &s) || s.noff_drbd == 0)
+	if (!virt_status_active(vm->domain, &status) || status.noff_drbd == 0)
 		return;
 	if (vm->xml)
-		domxml_new(vm->xml, vm->xml_len, &d, NULL);
-	for (unsigned int i = 0; i < s.noff_drbd; i++) {
-		const struct domstatus_disk *k = &s.off_drbd[i];
+		domxml_new(vm->xml, vm->xml_len, &def, NULL);
+	for (unsigned int i = 0; i < status.noff_drbd; i++) {
+		const struct domstatus_disk *disk = &status.off_drbd[i];
+		bool diverted = storage_driver(vm->opts)->drbd_only || disk->overlay;
 
-		if (d ? strncmp(configured_source(d, k->target), k->source, sizeof k->source - 1) !=
-				    0
-		      : storage_driver(vm->opts)->drbd_only || k->overlay)
+		if (def)
+			diverted = strncmp(configured_source(def, disk->target), disk->source,
+					   sizeof disk->source - 1) != 0;
+		if (diverted)
 			log_warning("%s: the latest writes to %s are only in %s on this node, and "
-				    "the "
-				    "next start may not use them; keep that file",
-				    vm->domain, k->target, k->source);
+				    "the next start may not use them; keep that file",
+				    vm->domain, disk->target, disk->source);
 	}
 }

@@ -70,19 +70,18 @@ struct storage_driver {
 	/* How long a stop may wait for the owner record. 0: until the action's deadline. */
 	int stop_owner_timeout_ms;
 
-	/* Validate the parameters alone, the domain XML against them, and this node (D may be
-	 * NULL). */
+	/* Validate the parameters, the domain XML against them, and this node (DEF is optional). */
 	void (*check_params)(const struct vm_opts *opts, struct findings *findings);
-	void (*check_domain)(const struct vm_opts *opts, const struct domxml *d,
+	void (*check_domain)(const struct vm_opts *opts, const struct domxml *def,
 			     struct findings *findings);
-	void (*check_host)(const struct vm_ctx *vm, const struct domxml *d,
+	void (*check_host)(const struct vm_ctx *vm, const struct domxml *def,
 			   struct findings *findings);
 
 	/*
 	 * Before the domain is created: fail if the guest is active on another node. *RET_FETCHED:
-	 * it was held there, and is on this node now. SAVED gets the peers' newest checkpoint.
+	 * it was held there, and is on this node now. REMOTE gets the peers' newest checkpoint.
 	 */
-	int (*locate)(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *saved,
+	int (*locate)(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint *remote,
 		      struct ferry_error *err);
 
 	/*
@@ -111,7 +110,7 @@ struct storage_driver {
 	int (*wait_ready)(const struct vm_ctx *vm, struct ferry_error *err);
 	enum storage_access (*get_access)(const struct vm_opts *opts);
 	int (*is_writable)(const struct vm_ctx *vm, bool *ret_writable, struct ferry_error *err);
-	int (*check_disks)(const struct vm_ctx *vm, const struct domxml *d,
+	int (*check_disks)(const struct vm_ctx *vm, const struct domxml *def,
 			   struct ferry_error *err);
 	bool (*node_allowed)(const struct vm_opts *opts, const char *node);
 	int (*check_inactive_elsewhere)(struct vm_ctx *vm, struct ferry_deadline deadline,
@@ -147,21 +146,27 @@ int storage_check_disks(const struct vm_ctx *vm, const char *xml, size_t len,
 /* Whether the parameters allow the guest on NODE. */
 bool storage_node_allowed(const struct vm_opts *opts, const char *node);
 
-/* Before a paused guest is resumed: fail if it may be active on another node. Peers are asked only
- * if the storage does not rule that out. */
+/*
+ * Before a paused guest is resumed: fail if it may be active on another node. Peers are asked only
+ * if the storage does not rule that out.
+ */
 int storage_check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline deadline,
 				     struct ferry_error *err);
 
-/* Before a stop: make the owner record name the run that ends, or an older checkpoint would pass
- * for the latest. Failures are logged. */
+/*
+ * Before a stop: record the ending epoch, or an older checkpoint would pass for the latest.
+ * Failures are logged.
+ */
 void storage_register_run(struct vm_ctx *vm);
 
 /* Whether this node took the disks over ahead of Pacemaker, which has not confirmed that yet. */
 bool storage_handoff_unconfirmed(const struct vm_opts *opts);
 
-/* -EXDEV, naming the disk and its file, if the guest belongs on DRBD and writes elsewhere: after an
- * external snapshot, a block copy or a hot plug. S: its status, or NULL to read it. */
-int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *s,
+/*
+ * -EXDEV, naming the disk and its file, if the guest belongs on DRBD and writes elsewhere: after an
+ * external snapshot, a block copy or a hot plug. If STATUS is NULL, it is read.
+ */
+int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *status,
 			     struct ferry_error *err);
 
 /* Before a stop: log each file with the guest's latest writes that the next start will not use. */

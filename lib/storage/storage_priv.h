@@ -19,7 +19,8 @@ int storage_load_volume(struct vm_ctx *vm, const char *resource, int volume, con
 int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool relay,
 				 struct drbd_watch **watch, struct ferry_error *err);
 
-void shared_check_host(const struct vm_ctx *vm, const struct domxml *d, struct findings *findings);
+void shared_check_host(const struct vm_ctx *vm, const struct domxml *def,
+		       struct findings *findings);
 
 void shared_register_run(struct vm_ctx *vm);
 
@@ -29,26 +30,22 @@ bool peers_configured(const struct vm_opts *opts);
 /* NODE may run this guest: peers names it, or names nobody. */
 bool peers_allow_node(const struct vm_opts *opts, const char *node);
 
-/* 0: the guest is on no other node. Asks every peer in this partition; one outside is ignored,
- * because Pacemaker starts nothing before it is fenced. A peer that has not answered by UNTIL is an
- * error. SAVED (may be
- * NULL): as for peer_query(). */
-int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline until,
-			 struct remote_checkpoint *saved, struct ferry_error *err);
+/*
+ * Fail unless the guest is inactive on every peer in this partition. A peer outside it is ignored,
+ * because Pacemaker starts nothing before it is fenced. No reply by DEADLINE is an error. REMOTE is
+ * optional, as for peer_query().
+ */
+int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
+			 struct remote_checkpoint *remote, struct ferry_error *err);
 
 /*
- * The migration of RECORD failed, or its mover died, and the guest's QEMU is still here (VM is
- * connected). Keep one copy and end the other:
- * - It has run there and is paused here: keep that one (*ret_there). Otherwise keep this one, and
- * let it run.
- * - The target does not answer: a guest that runs here runs on; one that is paused here stays
- * paused, and that is an error. USER_PAUSED: its user had paused it before the move.
+ * recover_migration: keep the target's instance if it has run and the source's is paused; otherwise
+ * destroy it and resume the source's. If the target does not reply, a running source continues, and
+ * a paused one stays paused, which is an error.
  */
 int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *record,
-			    bool user_paused, bool *ret_there, struct ferry_error *err);
+			    bool user_paused, bool *ret_migrated, struct ferry_error *err);
 
-/* The guest's QEMU is gone from here, and the move to TARGET was not seen to succeed (SAID: why).
- * 0: the guest runs, or has run, there. Otherwise ERR says that its memory is lost, or that this is
- * not known. */
+/* confirm_migration: on an error, ERR says whether the memory is lost or its fate is unknown. */
 int peers_confirm_migration(const struct vm_opts *opts, const char *domain, const char *target,
-			    const char *said, struct ferry_error *err);
+			    const char *failure, struct ferry_error *err);

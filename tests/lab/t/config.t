@@ -32,12 +32,12 @@ log_lines() { on "$1" 'wc -l </var/log/pacemaker/pacemaker.log'; }
 enter_maintenance
 
 ok "an image that is only read is plugged in" plugged vdw /root/image '<readonly/>'
-ok "it is not on $to: the move fails, and says so" refused "/root/image.*the guest runs on here" "ferry-vm migrate-to $here --target $to"
+ok "it is not on $to: the move fails, and says so" refused "/root/image.*the guest continues on the source" "ferry-vm migrate-to $here --target $to"
 is "it runs here" "$(on "$at" 'virsh -q domstate vm1')" running
 
 before=$(stamp)
 ok "a disk that is a file of $at is plugged in" plugged vdx /root/disk
-ok "the guest is not moved, and it is said why" refused 'as it runs now.*vdx.*"/root/disk", outside the gate; use' \
+ok "the guest is not moved, and it is said why" refused 'live domain cannot be migrated.*vdx.*"/root/disk", outside the gate; use' \
 	"ferry-vm migrate-to $here --target $to"
 is "its run is the same" "$(stamp)" "$before"
 ok "no move was begun" on "$at" 'test ! -e /var/lib/ferry/move/vm1'

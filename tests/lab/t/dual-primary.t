@@ -54,7 +54,7 @@ ok "a bad value is refused, by name" sh -c 'case $1 in *ocf-exit-reason:*dual_pr
 	"$(announce "$at" OCF_RESKEY_dual_primary=sometimes)"
 ok "and nothing is allowed" allowed_nowhere
 refused=$(on -t 60 "$at" "ferry-vm migrate-to --config /etc/ferry/$VM.xml --migration-transport tcp --target $(peer_of "$at")" 2>&1)
-ok "the guest is not sent to a node that is not Primary" sh -c 'case $1 in *"between two Primaries only"*) ;; *) echo "$1"; false ;; esac' - "$refused"
+ok "the guest is not sent to a node that is not Primary" sh -c 'case $1 in *"without a gate needs two Primaries"*) ;; *) echo "$1"; false ;; esac' - "$refused"
 
 # --- moves ---
 begun=$(now_ms)

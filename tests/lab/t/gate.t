@@ -43,7 +43,7 @@ linear="0 $sectors linear 147:1 0"
 gate monitor ''
 expect_result "a closed gate: monitor says 7" 7
 gate open
-expect_result "it is not opened on a Secondary" 1 'Secondary here; promote it first'
+expect_result "it is not opened on a Secondary" 1 'Secondary; promote it first'
 is "and nothing was changed" "$(live)" closed
 run_on node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=512 count=1 iflag=direct"
 expect_result "a read through a closed gate" 1 'Input/output error'

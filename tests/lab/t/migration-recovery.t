@@ -79,7 +79,7 @@ mover_stopped "no log"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on "$at" 'rm /var/log/libvirt/qemu/vm1.log && kill -KILL $(pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 ok "no log: the move fails, and it is said why" wait_until "the end" 120 \
-	traced "$since" "$at ferry-vm migrate-to end code 1.*nobody saw the move succeed"
+	traced "$since" "$at ferry-vm migrate-to end code 1.*the migration is in doubt"
 wait_cluster_idle 180
 is "no log: the copy waits, with its memory" "$(on "$to" 'virsh -q domstate vm1' | head -n 1)" paused
 ok "no log: it was not let run" no traced "$since" "$to ferry-[a-z]* [a-z-]* resumed"

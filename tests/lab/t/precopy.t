@@ -37,7 +37,7 @@ to=$(peer_of "$at")
 # --- left alone
 by_hand none 40000
 ok "none: the move fails, and tells the facts and the cures" matches "$(cat "$answer")" \
-	'dirty rate [0-9.]+ MiB/s, transfer rate [0-9.]+ MiB/s; after [0-9]+ s [0-9.]+ MiB of .* were dirty; .*pause would pause the domain.*(the guest runs on here|the move is undone)'
+	'dirty rate [0-9.]+ MiB/s, transfer rate [0-9.]+ MiB/s; after [0-9]+ s [0-9.]+ MiB of .* were dirty; .*pause would pause the domain.*(the guest continues on the source|the rollback follows)'
 ok "none: with code 1" matches "$(cat "$answer")" '^code 1$'
 ok "none: it was not paused" no traced "$since" "$at ferry-vm migrate-to precopy-paused"
 went_on "none: it runs on" r1
@@ -45,7 +45,7 @@ went_on "none: it runs on" r1
 # --- killed after the pause
 inject "$at" ferry-vm precopy-paused
 by_hand pause
-ok "pause, mover killed after it: its agent says where the guest is" matches "$(cat "$answer")" 'the mover of .vm2. died: the guest runs on here'
+ok "pause, mover killed after it: its agent says where the guest is" matches "$(cat "$answer")" 'vm2: the migration worker died; the guest continues on the source'
 went_on "pause, mover killed after it: it runs on" r1
 
 # The migration has ended a moment before the pause, so libvirt takes it for a user's; and nobody is left to know better.
@@ -95,7 +95,7 @@ went_on "shared: with its memory" vm3
 since=$(now_ms)
 by_node node2 migrate-to --target node1 --migration-bandwidth 8 >"$answer" &
 hand=$!
-ok "auto-converge: it is slowed down, step by step" wait_until "that" 60 grep -q 'its CPUs are slowed down by [3-9]0 %' "$answer"
+ok "auto-converge: it is slowed down, step by step" wait_until "that" 60 grep -q 'throttling vCPUs by [3-9]0%' "$answer"
 on node2 'virsh -q migrate-setmaxdowntime vm3 60000'
 wait "$hand"
 is "auto-converge: it arrives" $? 0

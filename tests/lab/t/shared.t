@@ -77,7 +77,7 @@ ok "and that of a node that is not in peers" \
 libvirtd=$(on "$at" 'pgrep -o libvirtd')
 on "$at" "kill -STOP $libvirtd"
 ok "a node that is online and silent stops the start" \
-	sh -c "printf '%s' \"\$1\" | grep -q 'node $at is online but does not tell'" - "$(by_hand "$peer" start --peers "'node1 node2'" --timeout 20000)"
+	sh -c "printf '%s' \"\$1\" | grep -q 'node $at is online but does not report'" - "$(by_hand "$peer" start --peers "'node1 node2'" --timeout 20000)"
 on "$at" "kill -CONT $libvirtd"
 ok "it runs on $at and nowhere else" shared_runs_on "$at"
 

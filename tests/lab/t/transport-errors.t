@@ -53,7 +53,7 @@ ok "a valid one again" pki_install "$at" libvirt
 pki_install "$to" qemu elsewhere
 by_hand --migration-transport tls --migration-retries 0
 is "QEMU's certificate of another name: code 1" $? 1
-ok "it says so, and where the guest is" matches "$output" "no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*the guest runs on here"
+ok "it says so, and where the guest is" matches "$output" "no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*the guest continues on the source"
 pki_install "$to" qemu
 
 # breaks: the QEMU on the target dies in the middle, as soon as memory is being sent
@@ -70,7 +70,7 @@ by_hand_broken() {
 by_hand_broken &
 ok "migration_retries=0: the migration breaks" breaks
 wait $!
-ok "and has failed" matches "$(cat "$FERRY_LAB_DIR/by-hand")" '^1 .*the guest runs on here'
+ok "and has failed" matches "$(cat "$FERRY_LAB_DIR/by-hand")" '^1 .*the guest continues on the source'
 ok "without another try" no traced "$since" 'precopy-retry'
 
 since=$(now_ms)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest has moved: in which order its source says so and gives the disk away, and what a mover
- * leaves that is killed in between. */
+/* The order of the source's steps after the switchover, and recovery from a dead worker. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,7 +24,7 @@
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define RUN "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define OTHER "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
-#define MOVE "11111111111111111111111111111111"
+#define MIGRATION_ID "11111111111111111111111111111111"
 
 static struct owner_record disk;
 static enum drbd_role role;
@@ -33,17 +32,19 @@ static struct migration_record record;
 static struct drbd_state drbd;
 static bool agent_killed, record_refused, conf_is_slow;
 static int gate;
-static char seen[200]; /* what was done, in its order */
+static char calls[200]; /* what was done, in its order */
 
-int __wrap_owner_disk_update(
-	int minor, int (*change)(void *arg, struct owner_record *s, struct ferry_error *e),
-	void *arg, struct ferry_deadline d, struct owner_record *ret_owner, struct ferry_error *e);
+int __wrap_owner_disk_update(int minor,
+			     int (*change)(void *arg, struct owner_record *s,
+					   struct ferry_error *err),
+			     void *arg, struct ferry_deadline d, struct owner_record *ret_owner,
+			     struct ferry_error *err);
 int __wrap_gate_list_configured(const struct drbd_conf *c, struct gate_device *ret_gates,
-				unsigned int *ret_n, struct ferry_error *e);
+				unsigned int *ret_n, struct ferry_error *err);
 int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
-			  struct drbd_state *ret_state, struct ferry_error *e);
+			  struct drbd_state *ret_state, struct ferry_error *err);
 int __wrap_drbd_watch_poll(struct drbd_watch *w, const struct drbd_state **ret_state,
-			   struct ferry_error *e);
+			   struct ferry_error *err);
 void __wrap_drbd_watch_close(struct drbd_watch *w);
 bool __wrap_detach_succeed(struct detached *self);
 void __wrap_detach_exit_after(unsigned int seconds);
@@ -51,31 +52,31 @@ void __wrap_handoff_release(struct vm_ctx *v, const struct drbd_state *s);
 enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource,
 				      bool *ret_fresh);
 int __wrap_migration_file_read(const char *domain, struct migration_record *ret_migration,
-			       struct ferry_error *e);
-int __wrap_migration_file_write(const struct migration_record *m, struct ferry_error *e);
-int __wrap_migration_file_remove(const char *domain, struct ferry_error *e);
+			       struct ferry_error *err);
+int __wrap_migration_file_write(const struct migration_record *m, struct ferry_error *err);
+int __wrap_migration_file_remove(const char *domain, struct ferry_error *err);
 int __wrap_migration_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
-			  struct ferry_error *e);
-int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *e);
+			  struct ferry_error *err);
+int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *err);
 int __wrap_gate_resource_state(const char *resource);
-int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *e);
-int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e);
-int __wrap_virt_set_run_meta(struct virt_dom *d, const struct run_meta *m, struct ferry_error *e);
-int __wrap_virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e);
+int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *err);
+int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *err);
+int __wrap_virt_set_run_meta(struct virt_dom *d, const struct run_meta *m, struct ferry_error *err);
+int __wrap_virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *err);
 
 static void note(const char *what)
 {
-	size_t len = strlen(seen);
+	size_t len = strlen(calls);
 
-	snprintf(seen + len, sizeof seen - len, "%s%s", len ? " " : "", what);
+	snprintf(calls + len, sizeof calls - len, "%s%s", len ? " " : "", what);
 }
 
 int __wrap_owner_disk_update(
-	int minor, int (*change)(void *arg, struct owner_record *s, struct ferry_error *e),
-	void *arg, struct ferry_deadline d, struct owner_record *ret_owner, struct ferry_error *e)
+	int minor, int (*change)(void *arg, struct owner_record *s, struct ferry_error *err),
+	void *arg, struct ferry_deadline d, struct owner_record *ret_owner, struct ferry_error *err)
 {
 	struct owner_record s = disk;
-	int r = change(arg, &s, e);
+	int r = change(arg, &s, err);
 
 	(void)d;
 	assert_int_equal(minor, 3);
@@ -83,36 +84,36 @@ int __wrap_owner_disk_update(
 	assert_int_equal(role, DRBD_PRIMARY);
 	if (r == 1) {
 		disk = s;
-		note("certificate");
+		note("token");
 	}
 	return r;
 }
 
 int __wrap_gate_list_configured(const struct drbd_conf *c, struct gate_device *ret_gates,
-				unsigned int *ret_n, struct ferry_error *e)
+				unsigned int *ret_n, struct ferry_error *err)
 {
 	(void)c;
-	(void)e;
+	(void)err;
 	ret_gates[0] = (struct gate_device){ .sectors = 4096 };
 	*ret_n = 1;
 	return 0;
 }
 
 int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
-			  struct drbd_state *ret_state, struct ferry_error *e)
+			  struct drbd_state *ret_state, struct ferry_error *err)
 {
 	(void)d;
-	(void)e;
+	(void)err;
 	drbd_state_init(ret_state, resource);
 	ret_state->role = role;
 	return 0;
 }
 
 int __wrap_drbd_watch_poll(struct drbd_watch *w, const struct drbd_state **ret_state,
-			   struct ferry_error *e)
+			   struct ferry_error *err)
 {
 	(void)w;
-	(void)e;
+	(void)err;
 	*ret_state = &drbd;
 	return 0;
 }
@@ -126,7 +127,7 @@ bool __wrap_detach_succeed(struct detached *self)
 {
 	(void)self;
 	if (!agent_killed)
-		note("answer");
+		note("reply");
 	return !agent_killed;
 }
 
@@ -139,7 +140,7 @@ void __wrap_handoff_release(struct vm_ctx *v, const struct drbd_state *s)
 {
 	(void)v;
 	assert_ptr_equal(s, &drbd);
-	note("given");
+	note("released");
 	role = DRBD_SECONDARY;
 }
 
@@ -152,45 +153,45 @@ enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resour
 }
 
 int __wrap_migration_file_read(const char *domain, struct migration_record *ret_migration,
-			       struct ferry_error *e)
+			       struct ferry_error *err)
 {
 	(void)domain;
-	(void)e;
+	(void)err;
 	*ret_migration = record;
 	return 0;
 }
 
-int __wrap_migration_file_write(const struct migration_record *m, struct ferry_error *e)
+int __wrap_migration_file_write(const struct migration_record *m, struct ferry_error *err)
 {
 	if (record_refused && m->phase == MIGRATION_COMMITTED)
-		return error_set(e, OCF_ERR_GENERIC, ENOSPC, "played");
+		return error_set(err, OCF_ERR_GENERIC, ENOSPC, "played");
 	record = *m;
 	note(migration_phase_name(m->phase));
 	return 0;
 }
 
-int __wrap_migration_file_remove(const char *domain, struct ferry_error *e)
+int __wrap_migration_file_remove(const char *domain, struct ferry_error *err)
 {
 	(void)domain;
-	(void)e;
+	(void)err;
 	record.phase = MIGRATION_NONE;
 	return 0;
 }
 
 int __wrap_migration_lock(const char *domain, struct ferry_deadline d, int *ret_fd,
-			  struct ferry_error *e)
+			  struct ferry_error *err)
 {
 	(void)domain;
 	(void)d;
-	(void)e;
+	(void)err;
 	*ret_fd = -1;
 	return 0;
 }
 
-int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *e)
+int __wrap_storage_load(struct vm_ctx *v, struct ferry_error *err)
 {
 	if (conf_is_slow)
-		return error_set(e, OCF_ERR_GENERIC, ETIMEDOUT, "played");
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "played");
 	v->conf.minors[0] = 3;
 	return 0;
 }
@@ -200,19 +201,19 @@ int __wrap_gate_resource_state(const char *resource)
 	return resource ? gate : GATE_ABSENT;
 }
 
-int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *e)
+int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct ferry_error *err)
 {
 	(void)dom;
 	(void)w;
-	(void)e;
+	(void)err;
 	note("confirmed");
 	return 0;
 }
 
-/* The mover had paused it. */
-int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
+/* The worker had paused it. */
+int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *err)
 {
-	(void)e;
+	(void)err;
 	v->info = (struct virt_info){
 		.state = VIRT_PAUSED_USER,
 		.meta = { .state = RUN_META_RUNNING, .epoch = 5, .nonce = RUN }
@@ -220,19 +221,19 @@ int __wrap_vm_ctx_connect(struct vm_ctx *v, struct ferry_error *e)
 	return 0;
 }
 
-int __wrap_virt_set_run_meta(struct virt_dom *d, const struct run_meta *m, struct ferry_error *e)
+int __wrap_virt_set_run_meta(struct virt_dom *d, const struct run_meta *m, struct ferry_error *err)
 {
 	(void)d;
-	(void)e;
+	(void)err;
 	note(run_meta_state_name(m->state));
 	return 0;
 }
 
-int __wrap_virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *e)
+int __wrap_virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct ferry_error *err)
 {
 	(void)d;
 	(void)ret_info;
-	(void)e;
+	(void)err;
 	return 0;
 }
 
@@ -241,7 +242,7 @@ static const struct vm_opts opts = { .gate = "r0",
 				     .early_handoff = true,
 				     .deadline = { INT64_MAX } };
 
-static void given_a_move(void)
+static void given_a_migration(void)
 {
 	disk = (struct owner_record){ .seq = 4,
 				      .epoch = 5,
@@ -249,7 +250,7 @@ static void given_a_move(void)
 				      .nonce = RUN,
 				      .node = "node1" };
 	record = (struct migration_record){ .phase = MIGRATION_SENDING,
-					    .id = MOVE,
+					    .id = MIGRATION_ID,
 					    .domain = "vm1",
 					    .uuid = UUID,
 					    .source = "node1",
@@ -267,16 +268,16 @@ static void given_a_move(void)
 		(struct drbd_peer_volume){ .disk = DRBD_UPTODATE, .replication = "Established" };
 	agent_killed = record_refused = conf_is_slow = false;
 	gate = GATE_OPEN;
-	seen[0] = '\0';
+	calls[0] = '\0';
 }
 
-/* False: it came back, for the usual way. */
-static bool it_has_gone(void)
+/* False if the worker continues without an early handoff. */
+static bool finish_early(void)
 {
 	struct migration_worker m = {
 		.vm = { .opts = &opts, .domain = "vm1", .conf.minors = { 3 } },
 		.target = "node2",
-		.rec = record
+		.record = record
 	};
 
 	m.lock = -1;
@@ -287,76 +288,75 @@ static bool it_has_gone(void)
 static void test_the_order(void **state)
 {
 	(void)state;
-	given_a_move();
-	assert_true(it_has_gone());
-	assert_string_equal(seen, "sent certificate answer certified given");
+	given_a_migration();
+	assert_true(finish_early());
+	assert_string_equal(calls, "sent token reply certified released");
 	assert_true(disk.has_token);
-	assert_string_equal(disk.token.migration, MOVE);
+	assert_string_equal(disk.token.migration, MIGRATION_ID);
 	assert_string_equal(disk.token.to, "node2");
 	assert_int_equal(disk.token.volumes, 1);
 	assert_int_equal(disk.token.volume_bytes[0], 4096 * 512);
 }
 
-static void test_nothing_is_given(void **state)
+static void test_no_early_release(void **state)
 {
 	(void)state;
-	given_a_move();
+	given_a_migration();
 	agent_killed = true;
-	assert_false(it_has_gone());
-	assert_string_equal(seen, "sent certificate");
-	given_a_move();
+	assert_false(finish_early());
+	assert_string_equal(calls, "sent token");
+	given_a_migration();
 	drbd.peers[0].connected = false;
-	assert_false(it_has_gone());
-	assert_string_equal(seen, "sent certificate");
-	given_a_move();
+	assert_false(finish_early());
+	assert_string_equal(calls, "sent token");
+	given_a_migration();
 	strcpy(disk.nonce, OTHER);
-	assert_false(it_has_gone());
-	assert_string_equal(seen, "sent");
+	assert_false(finish_early());
+	assert_string_equal(calls, "sent");
 	assert_false(disk.has_token);
-	given_a_move();
+	given_a_migration();
 	memset(&disk, 0, sizeof disk);
-	assert_false(it_has_gone());
-	assert_string_equal(seen, "sent");
+	assert_false(finish_early());
+	assert_string_equal(calls, "sent");
 }
 
 /* Whoever comes next: the guest's stop, the gate's, a start. */
-static void settle(enum migration_phase expected)
+static void recover(enum migration_phase expected)
 {
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
-	seen[0] = '\0';
-	assert_int_equal(migration_recover("vm1", &opts, &e), 0);
+	calls[0] = '\0';
+	assert_int_equal(migration_recover("vm1", &opts, &err), 0);
 	assert_int_equal(record.phase, expected);
-	assert_null(strstr(seen, "certificate"));
+	assert_null(strstr(calls, "token"));
 	assert_true(disk.has_token);
 }
 
-static void test_killed_after_the_answer(void **state)
+static void test_killed_after_the_reply(void **state)
 {
 	(void)state;
-	given_a_move();
+	given_a_migration();
 	agent_killed = true; /* as far as the record and the disk go, that is the same */
-	assert_false(it_has_gone());
+	assert_false(finish_early());
 	assert_int_equal(record.phase, MIGRATION_SENT);
-	settle(MIGRATION_COMMITTED);
+	recover(MIGRATION_COMMITTED);
 	/* The guest is stopped, or started here again. */
 	assert_int_equal(migration_delete_record("vm1", NULL), 0);
 	assert_int_equal(record.phase, MIGRATION_NONE);
 	/* The record could not be written, and the disk is the peer's. */
-	given_a_move();
+	given_a_migration();
 	record_refused = true;
-	assert_true(it_has_gone());
-	assert_string_equal(seen, "sent certificate answer given");
-	settle(MIGRATION_NONE);
+	assert_true(finish_early());
+	assert_string_equal(calls, "sent token reply released");
+	recover(MIGRATION_NONE);
 }
 
-/* Behind a closed gate it must not be let run; and once its mark says "held", no monitor tries
- * again what has failed. */
-static void test_paused_by_a_dead_mover(void **state)
+/* It must not resume behind a closed gate; and once it is held, no monitor retries. */
+static void test_paused_by_a_dead_worker(void **state)
 {
 	static const struct {
 		int gate, r;
-		const char *seen;
+		const char *calls;
 	} rows[] = {
 		{ GATE_OPEN, 0, "held confirmed" },
 		{ GATE_CLOSED, 0, "held" },
@@ -366,14 +366,14 @@ static void test_paused_by_a_dead_mover(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		given_a_move();
+		given_a_migration();
 		record.paused = true;
 		record.qemu_pid = getpid();
 		assert_int_equal(proc_start_time(record.qemu_pid, &record.qemu_start, NULL), 0);
 		gate = rows[i].gate;
 		conf_is_slow = rows[i].r == -ETIMEDOUT;
 		assert_int_equal(migration_recover("vm1", &opts, NULL), rows[i].r);
-		assert_string_equal(seen, rows[i].seen);
+		assert_string_equal(calls, rows[i].calls);
 		assert_int_equal(record.phase, rows[i].r == 0 ? MIGRATION_NONE : MIGRATION_SENDING);
 	}
 }
@@ -382,9 +382,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_order),
-		cmocka_unit_test(test_nothing_is_given),
-		cmocka_unit_test(test_killed_after_the_answer),
-		cmocka_unit_test(test_paused_by_a_dead_mover),
+		cmocka_unit_test(test_no_early_release),
+		cmocka_unit_test(test_killed_after_the_reply),
+		cmocka_unit_test(test_paused_by_a_dead_worker),
 	};
 
 	return cmocka_run_group_tests_name("hand_over", tests, NULL, NULL);

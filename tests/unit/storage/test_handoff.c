@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the actions of disk and gate do while an early hand-off is ahead of Pacemaker, and while its
- * record comes or goes under their eyes. */
+/* The actions of disk and gate during an early handoff, also while its record is changing. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,24 +16,24 @@
 #include "lib/gate/device.h"
 #include "lib/util/ocf.h"
 
-/* The node, as these see it. */
+/* The simulated node. */
 static struct node {
 	enum handoff record[2];
 	bool fresh, down, guest;
 	enum drbd_role role;
 	enum gate_state gate;
-	int naps, waits;
+	int sleeps, waits;
 } node;
 
-static void (*meanwhile)(void); /* happens once, as soon as role or table have been looked at, or
-				   the lock was waited for */
-static void is_secondary(void);
+/* Runs once, in the middle of the action under test. */
+static void (*interleaved)(void);
+static void become_secondary(void);
 
-static void happens(void)
+static void run_interleaved(void)
 {
-	void (*what)(void) = meanwhile;
+	void (*what)(void) = interleaved;
 
-	meanwhile = NULL;
+	interleaved = NULL;
 	if (what)
 		what();
 }
@@ -43,29 +42,30 @@ enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resour
 				      bool *ret_fresh);
 void __wrap_handoff_file_end(enum handoff_object of, const char *resource);
 int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
-			  struct drbd_state *ret_state, struct ferry_error *e);
-int __wrap_drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *e);
+			  struct drbd_state *ret_state, struct ferry_error *err);
+int __wrap_drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *err);
 int __wrap_drbd_secondary(const struct drbd_state *s, struct ferry_deadline d,
-			  struct ferry_error *e);
+			  struct ferry_error *err);
 int __wrap_gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
-		     unsigned int *ret_n, struct ferry_error *e);
+		     unsigned int *ret_n, struct ferry_error *err);
 int __wrap_gate_get_info(const struct gate_device *g, struct gate_info *ret_seen,
-			 struct ferry_error *e);
+			 struct ferry_error *err);
 int __wrap_gate_set_state(const struct gate_device *g, enum gate_goal goal, struct ferry_deadline d,
-			  struct ferry_error *e);
+			  struct ferry_error *err);
 void __wrap_deadline_sleep(struct ferry_deadline d, int64_t ms);
 int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d);
 int __wrap_handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
-			      struct ferry_error *e);
-int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e);
+			      struct ferry_error *err);
+int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w,
+			   struct ferry_error *err);
 pid_t __wrap_virt_find_process(const char *domain, const char *uuid);
 int __wrap_drbd_watch_until(struct drbd_watch *w,
 			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
 			    struct ferry_deadline d, struct drbd_state *ret_state,
-			    struct ferry_error *e);
+			    struct ferry_error *err);
 int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state *s, void *arg),
 		     void *arg, struct ferry_deadline d, struct drbd_state *ret_state,
-		     struct ferry_error *e);
+		     struct ferry_error *err);
 
 enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh)
 {
@@ -82,10 +82,10 @@ void __wrap_handoff_file_end(enum handoff_object of, const char *resource)
 }
 
 int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
-			  struct drbd_state *ret_state, struct ferry_error *e)
+			  struct drbd_state *ret_state, struct ferry_error *err)
 {
 	(void)d;
-	(void)e;
+	(void)err;
 	drbd_state_init(ret_state, resource);
 	ret_state->exists = !node.down;
 	ret_state->initial_done = true;
@@ -96,57 +96,57 @@ int __wrap_drbd_get_state(const char *resource, struct ferry_deadline d,
 		(struct drbd_peer){ .connected = true, .nvolumes = 1, .role = DRBD_SECONDARY };
 	ret_state->peers[0].volumes[0] =
 		(struct drbd_peer_volume){ .disk = DRBD_UPTODATE, .replication = "Established" };
-	happens();
+	run_interleaved();
 	return 0;
 }
 
-int __wrap_drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *e)
+int __wrap_drbd_down(const char *resource, struct ferry_deadline d, struct ferry_error *err)
 {
 	(void)resource;
 	(void)d;
-	(void)e;
+	(void)err;
 	node.down = true;
 	return 0;
 }
 
 int __wrap_drbd_secondary(const struct drbd_state *s, struct ferry_deadline d,
-			  struct ferry_error *e)
+			  struct ferry_error *err)
 {
 	(void)s;
 	(void)d;
-	(void)e;
+	(void)err;
 	node.role = DRBD_SECONDARY;
 	return 0;
 }
 
 int __wrap_gate_list(const char *resource, struct gate_device *ret_gates, unsigned int max,
-		     unsigned int *ret_n, struct ferry_error *e)
+		     unsigned int *ret_n, struct ferry_error *err)
 {
 	(void)max;
-	(void)e;
+	(void)err;
 	memset(ret_gates, 0, sizeof *ret_gates);
 	*ret_n = node.gate != GATE_ABSENT;
 	return gate_device_name(resource, 0, ret_gates->name, sizeof ret_gates->name);
 }
 
 int __wrap_gate_get_info(const struct gate_device *g, struct gate_info *ret_seen,
-			 struct ferry_error *e)
+			 struct ferry_error *err)
 {
 	(void)g;
-	(void)e;
+	(void)err;
 	*ret_seen = (struct gate_info){ .state = node.gate,
 					.major = node.gate == GATE_OPEN ? DRBD_BLOCK_MAJOR : 0 };
 	ret_seen->open_count = node.gate == GATE_OPEN;
-	happens();
+	run_interleaved();
 	return 0;
 }
 
 int __wrap_gate_set_state(const struct gate_device *g, enum gate_goal goal, struct ferry_deadline d,
-			  struct ferry_error *e)
+			  struct ferry_error *err)
 {
 	(void)g;
 	(void)d;
-	(void)e;
+	(void)err;
 	node.gate = goal == GATE_WANT_OPEN     ? GATE_OPEN
 		    : goal == GATE_WANT_CLOSED ? GATE_CLOSED
 					       : GATE_ABSENT;
@@ -157,31 +157,31 @@ void __wrap_deadline_sleep(struct ferry_deadline d, int64_t ms)
 {
 	(void)d;
 	(void)ms;
-	if (++node.naps == 3) /* the guest leaves */
-		is_secondary();
+	if (++node.sleeps == 3) /* the guest leaves */
+		become_secondary();
 }
 
 int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d)
 {
 	(void)resource;
 	(void)d;
-	happens();
+	run_interleaved();
 	return -ENOENT;
 }
 
 int __wrap_handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
-			      struct ferry_error *e)
+			      struct ferry_error *err)
 {
 	(void)resource;
-	(void)e;
+	(void)err;
 	node.record[of] = h;
 	return 0;
 }
 
-int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *e)
+int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, struct ferry_error *err)
 {
 	(void)resource;
-	(void)e;
+	(void)err;
 	*ret_w = NULL;
 	return 0;
 }
@@ -189,19 +189,19 @@ int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w, stru
 int __wrap_drbd_watch_until(struct drbd_watch *w,
 			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
 			    struct ferry_deadline d, struct drbd_state *ret_state,
-			    struct ferry_error *e)
+			    struct ferry_error *err)
 {
 	(void)w;
-	__wrap_drbd_get_state("r0", d, ret_state, e);
+	__wrap_drbd_get_state("r0", d, ret_state, err);
 	return !done || done(ret_state, arg) ? 0 : -ETIMEDOUT;
 }
 
 int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state *s, void *arg),
 		     void *arg, struct ferry_deadline d, struct drbd_state *ret_state,
-		     struct ferry_error *e)
+		     struct ferry_error *err)
 {
 	node.waits++;
-	__wrap_drbd_get_state(resource, d, ret_state, e);
+	__wrap_drbd_get_state(resource, d, ret_state, err);
 	assert_false(done(ret_state, arg));
 	ret_state->peers[0].role = DRBD_PRIMARY;
 	assert_true(done(ret_state, arg));
@@ -215,7 +215,7 @@ pid_t __wrap_virt_find_process(const char *domain, const char *uuid)
 	return node.guest;
 }
 
-/* RECORD of both, and what is so by then. */
+/* RECORD applies to both disk and gate. */
 static void given_node(enum handoff record, enum drbd_role role, enum gate_state gate, bool fresh)
 {
 	node = (struct node){ .record = { record, record },
@@ -224,54 +224,56 @@ static void given_node(enum handoff record, enum drbd_role role, enum gate_state
 			      .gate = gate };
 }
 
-static void gives(void)
+static void release_disk(void)
 {
 	given_node(HANDOFF_RELEASED, DRBD_SECONDARY, GATE_CLOSED, true);
 }
-static void takes(void)
+static void acquire_disk(void)
 {
 	given_node(HANDOFF_ACQUIRED, DRBD_PRIMARY, GATE_OPEN, true);
 }
-static void is_primary(void)
+static void become_primary(void)
 {
 	given_node(HANDOFF_NONE, DRBD_PRIMARY, GATE_OPEN, true);
 }
-static void is_secondary(void)
+static void become_secondary(void)
 {
 	given_node(HANDOFF_NONE, DRBD_SECONDARY, GATE_CLOSED, true);
 }
 
-static int disk_says(bool probe)
+static int disk_monitor_code(bool probe)
 {
 	const struct disk_opts o = { .resource = "r0",
 				     .probe = probe,
 				     .deadline = deadline_in(1000) };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	struct drbd_state s;
 	int code = -1;
 
-	assert_int_equal(disk_monitor(&o, &code, &s, &e), 0);
+	assert_int_equal(disk_monitor(&o, &code, &s, &err), 0);
 	return code;
 }
 
-static int gate_says(bool probe)
+static int gate_status_code(bool probe)
 {
 	const struct gate_opts o = { .resource = "r0",
 				     .domain = "no-such-guest",
 				     .probe = probe,
 				     .deadline = deadline_in(1000) };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	int code = -1;
 
-	assert_int_equal(gate_monitor(&o, &code, &e), 0);
+	assert_int_equal(gate_monitor(&o, &code, &err), 0);
 	return code;
 }
 
 /* Before, after, and in between: as Pacemaker believes. */
-static void test_monitors_meet_a_change(void **state)
+static void test_monitors_during_handoff(void **state)
 {
-	static void (*const from[])(void) = { is_primary, gives, is_secondary, takes };
-	static void (*const to[])(void) = { gives, is_primary, takes, is_secondary };
+	static void (*const from[])(void) = { become_primary, release_disk, become_secondary,
+					      acquire_disk };
+	static void (*const to[])(void) = { release_disk, become_primary, acquire_disk,
+					    become_secondary };
 
 	(void)state;
 	for (int i = 0; i < 4; i++) {
@@ -279,14 +281,14 @@ static void test_monitors_meet_a_change(void **state)
 
 		for (int changes = 0; changes < 2; changes++) {
 			from[i]();
-			meanwhile = changes ? to[i] : NULL;
-			assert_int_equal(disk_says(false),
+			interleaved = changes ? to[i] : NULL;
+			assert_int_equal(disk_monitor_code(false),
 					 believed ? OCF_RUNNING_PROMOTED : OCF_SUCCESS);
 			if (!believed) /* Pacemaker has no monitor for a gate that does not run */
 				continue;
 			from[i]();
-			meanwhile = changes ? to[i] : NULL;
-			assert_int_equal(gate_says(false), OCF_SUCCESS);
+			interleaved = changes ? to[i] : NULL;
+			assert_int_equal(gate_status_code(false), OCF_SUCCESS);
 		}
 	}
 }
@@ -295,106 +297,105 @@ static void test_pacemaker_does_not_confirm(void **state)
 {
 	(void)state;
 	given_node(HANDOFF_RELEASED, DRBD_SECONDARY, GATE_CLOSED, false);
-	assert_int_equal(disk_says(false), OCF_DEGRADED_PROMOTED);
-	assert_int_equal(gate_says(false), OCF_DEGRADED);
+	assert_int_equal(disk_monitor_code(false), OCF_DEGRADED_PROMOTED);
+	assert_int_equal(gate_status_code(false), OCF_DEGRADED);
 	given_node(HANDOFF_RELEASED, DRBD_PRIMARY, GATE_OPEN, false);
-	assert_int_equal(gate_says(false), OCF_SUCCESS);
+	assert_int_equal(gate_status_code(false), OCF_SUCCESS);
 }
 
-/* Only the disk was looked at anew, and promoted here again: the guest waits behind a gate that
- * Pacemaker believes open. */
-static void test_a_gate_that_nobody_would_open(void **state)
+/* Only the disk was probed and promoted again. Pacemaker believes the closed gate open. */
+static void test_closed_gate_believed_open(void **state)
 {
 	(void)state;
 	given_node(HANDOFF_RELEASED, DRBD_SECONDARY, GATE_CLOSED, true);
-	assert_int_equal(disk_says(true), OCF_SUCCESS);
+	assert_int_equal(disk_monitor_code(true), OCF_SUCCESS);
 	node.role = DRBD_PRIMARY;
-	assert_int_equal(gate_says(false), OCF_SUCCESS); /* the guest's start may be about to */
+	assert_int_equal(gate_status_code(false),
+			 OCF_SUCCESS); /* the guest's start may be about to */
 	node.fresh = false;
-	assert_int_equal(gate_says(false), OCF_NOT_RUNNING);
+	assert_int_equal(gate_status_code(false), OCF_NOT_RUNNING);
 }
 
-static void test_a_probe_ends_it(void **state)
+static void test_probe_deletes_record(void **state)
 {
 	(void)state;
-	takes();
-	assert_int_equal(disk_says(true), OCF_RUNNING_PROMOTED);
-	assert_int_equal(gate_says(true), OCF_SUCCESS);
+	acquire_disk();
+	assert_int_equal(disk_monitor_code(true), OCF_RUNNING_PROMOTED);
+	assert_int_equal(gate_status_code(true), OCF_SUCCESS);
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
 	assert_int_equal(node.record[HANDOFF_GATE], HANDOFF_NONE);
-	takes();
+	acquire_disk();
 	node.guest = true; /* it may still wait for the gate's start */
-	assert_int_equal(gate_says(true), OCF_NOT_RUNNING);
+	assert_int_equal(gate_status_code(true), OCF_NOT_RUNNING);
 	assert_int_equal(node.record[HANDOFF_GATE], HANDOFF_ACQUIRED);
-	gives();
+	release_disk();
 	node.down = true;
-	assert_int_equal(disk_says(false), OCF_NOT_RUNNING);
+	assert_int_equal(disk_monitor_code(false), OCF_NOT_RUNNING);
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
 }
 
 static void test_a_stop_waits_for_the_guest_to_leave(void **state)
 {
 	const struct disk_opts o = { .resource = "r0", .deadline = deadline_in(60000) };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
 	(void)state;
-	takes();
-	assert_int_equal(disk_stop(&o, &e), 0);
+	acquire_disk();
+	assert_int_equal(disk_stop(&o, &err), 0);
 	assert_true(node.down);
-	assert_int_equal(node.waits, 1); /* for who has it next */
-	/* What Pacemaker itself has promoted is not its to stop with an open gate. */
-	is_primary();
-	assert_int_equal(disk_stop(&o, &e), -EBUSY);
+	assert_int_equal(node.waits, 1); /* for the next Primary */
+	/* A disk that Pacemaker promoted cannot be stopped under an open gate. */
+	become_primary();
+	assert_int_equal(disk_stop(&o, &err), -EBUSY);
 	assert_false(node.down);
 }
 
-static void test_a_gate_that_was_found_open(void **state)
+static void test_gate_probed_open(void **state)
 {
 	const struct gate_opts o = { .resource = "r0",
 				     .domain = "no-such-guest",
 				     .deadline = deadline_in(1000) };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 
 	(void)state;
-	takes();
-	assert_int_equal(gate_says(true), OCF_SUCCESS);
-	assert_int_equal(gate_stop(&o, &e), 0);
+	acquire_disk();
+	assert_int_equal(gate_status_code(true), OCF_SUCCESS);
+	assert_int_equal(gate_stop(&o, &err), 0);
 	assert_int_equal(node.role, DRBD_SECONDARY);
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
 	/* The usual one leaves the role to Pacemaker. */
-	is_primary();
-	assert_int_equal(gate_stop(&o, &e), 0);
+	become_primary();
+	assert_int_equal(gate_stop(&o, &err), 0);
 	assert_int_equal(node.role, DRBD_PRIMARY);
 }
 
-/* A move that is turned back: Pacemaker promotes the disk at the moment in which the guest's
- * arrival takes it, or its stop gives it back. */
+/* A reversed migration: Pacemaker promotes just as the guest's action promotes or demotes. */
 static void test_pacemaker_comes_first(void **state)
 {
 	const struct disk_opts o = { .resource = "r0", .deadline = deadline_in(1000) };
-	struct ferry_error e = FERRY_ERROR_INIT;
+	struct ferry_error err = FERRY_ERROR_INIT;
 	struct drbd_state s;
 
 	(void)state;
-	is_secondary();
-	meanwhile = is_primary;
-	assert_int_equal(disk_promote_early(&o, &s, &e), 0);
+	become_secondary();
+	interleaved = become_primary;
+	assert_int_equal(disk_promote_early(&o, &s, &err), 0);
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
-	takes();
-	meanwhile = is_primary;
-	assert_int_equal(disk_demote_unconfirmed(&o, &e), 0);
+	acquire_disk();
+	interleaved = become_primary;
+	assert_int_equal(disk_demote_unconfirmed(&o, &err), 0);
 	assert_int_equal(node.role, DRBD_PRIMARY);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_monitors_meet_a_change),
+		cmocka_unit_test(test_monitors_during_handoff),
 		cmocka_unit_test(test_pacemaker_does_not_confirm),
-		cmocka_unit_test(test_a_gate_that_nobody_would_open),
-		cmocka_unit_test(test_a_probe_ends_it),
+		cmocka_unit_test(test_closed_gate_believed_open),
+		cmocka_unit_test(test_probe_deletes_record),
 		cmocka_unit_test(test_a_stop_waits_for_the_guest_to_leave),
-		cmocka_unit_test(test_a_gate_that_was_found_open),
+		cmocka_unit_test(test_gate_probed_open),
 		cmocka_unit_test(test_pacemaker_comes_first),
 	};
 
