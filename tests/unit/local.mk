@@ -132,7 +132,7 @@ tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major bounded_begin \
 	bounded_end quorum_query gate_resource_state storage_load storage_resume_guest)
-tests_unit_storage_test_peers_LDFLAGS = $(call wrap, \
+tests_unit_storage_test_peers_LDFLAGS = $(call wrap, drbd_conf_load \
 	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy \
 	vm_ctx_load_shared_owner guest_reclaim virt_state_name cluster_get_membership)
 

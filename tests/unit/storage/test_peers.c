@@ -26,6 +26,7 @@ static bool resumed, source_destroyed, target_destroyed;
 static bool reclaimed; /* the source claimed a new epoch */
 
 __typeof__(peer_query) __wrap_peer_query;
+__typeof__(drbd_conf_load) __wrap_drbd_conf_load;
 __typeof__(peer_open) __wrap_peer_open;
 __typeof__(peer_close) __wrap_peer_close;
 __typeof__(virt_destroy) __wrap_virt_destroy;
@@ -46,9 +47,19 @@ int __wrap_peer_query(const struct vm_opts *o, const char *node, const char *dom
 	assert_string_equal(domain, "vm1");
 	strcat(strcat(queried, " "), node);
 	if (peer_state == SILENT)
-		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "played");
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "simulated");
 	*ret_info =
 		(struct virt_info){ .state = (enum virt_state)peer_state, .meta.state = peer_meta };
+	return 0;
+}
+
+int __wrap_drbd_conf_load(const char *resource, struct ferry_deadline deadline,
+			  struct drbd_conf *ret_conf, struct ferry_error *err)
+{
+	(void)deadline;
+	(void)err;
+	*ret_conf = (struct drbd_conf){ .nvolumes = 2, .volumes = { 0, 1 }, .minors = { 0, 1 } };
+	strcpy(ret_conf->resource, resource);
 	return 0;
 }
 
@@ -94,6 +105,8 @@ int __wrap_guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 int __wrap_vm_ctx_load_shared_owner(struct vm_ctx *v, struct ferry_error *err)
 {
 	(void)err;
+	if (v->guest.resource)
+		return 0;
 	v->guest.resource = v->domain;
 	v->guest.shared = &v->shared;
 	return 0;
@@ -111,7 +124,7 @@ int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct
 const char *__wrap_virt_state_name(enum virt_state r)
 {
 	(void)r;
-	return "played";
+	return "simulated";
 }
 
 int __wrap_cluster_get_membership(struct ferry_deadline d, struct cluster_membership *ret_view,
@@ -228,18 +241,18 @@ static void test_confirm_migration(void **state)
 			peer_state == VIRT_PMSUSPENDED;
 
 		reset();
-		assert_int_equal(peers_confirm_migration(&o, "vm1", "node2", "played", NULL),
+		assert_int_equal(peers_confirm_migration(&o, "vm1", "node2", "simulated", NULL),
 				 resume_result ? 0 : -EIO);
 	}
 	peer_state = SILENT;
 	reset();
-	assert_int_equal(peers_confirm_migration(&o, "vm1", "node2", "played", NULL), -EAGAIN);
+	assert_int_equal(peers_confirm_migration(&o, "vm1", "node2", "simulated", NULL), -EAGAIN);
 	assert_false(target_destroyed || source_destroyed || resumed);
 }
 
 static void test_recover_migration(void **state)
 {
-	enum { NOTHING, RESUME, END_THERE, BOTH, GONE_THERE, REFUSE };
+	enum { NOTHING, RESUME, DESTROY_TARGET, BOTH, MIGRATED, REFUSE };
 	static const struct {
 		enum virt_state here;
 		bool user_paused;
@@ -248,20 +261,20 @@ static void test_recover_migration(void **state)
 	} t[] = {
 		{ VIRT_RUNNING, false, VIRT_OFF, NOTHING },
 		{ VIRT_RUNNING, false, SILENT, NOTHING },
-		{ VIRT_RUNNING, false, VIRT_RUNNING, END_THERE },
-		{ VIRT_RUNNING, false, VIRT_PAUSED_MIGRATING, END_THERE },
-		{ VIRT_RUNNING, false, VIRT_PAUSED_USER, END_THERE },
+		{ VIRT_RUNNING, false, VIRT_RUNNING, DESTROY_TARGET },
+		{ VIRT_RUNNING, false, VIRT_PAUSED_MIGRATING, DESTROY_TARGET },
+		{ VIRT_RUNNING, false, VIRT_PAUSED_USER, DESTROY_TARGET },
 		{ VIRT_PAUSED_USER, true, VIRT_OFF, NOTHING },
 		{ VIRT_PAUSED_USER, true, SILENT, NOTHING },
-		{ VIRT_PAUSED_USER, true, VIRT_PAUSED_USER, END_THERE },
+		{ VIRT_PAUSED_USER, true, VIRT_PAUSED_USER, DESTROY_TARGET },
 		{ VIRT_PAUSED_USER, false, VIRT_OFF, RESUME },
 		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_MIGRATING, BOTH },
-		{ VIRT_PAUSED_USER, false, VIRT_RUNNING, GONE_THERE },
-		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_IOERROR, GONE_THERE },
-		{ VIRT_PAUSED_USER, false, VIRT_SHUTTING_DOWN, GONE_THERE },
+		{ VIRT_PAUSED_USER, false, VIRT_RUNNING, MIGRATED },
+		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_IOERROR, MIGRATED },
+		{ VIRT_PAUSED_USER, false, VIRT_SHUTTING_DOWN, MIGRATED },
 		{ VIRT_PAUSED_USER, false, SILENT, REFUSE },
 		{ VIRT_PAUSED_MIGRATING, true, VIRT_OFF, RESUME },
-		{ VIRT_PAUSED_MIGRATING, false, VIRT_RUNNING, GONE_THERE },
+		{ VIRT_PAUSED_MIGRATING, false, VIRT_RUNNING, MIGRATED },
 		{ VIRT_PAUSED_MIGRATING, false, SILENT, REFUSE },
 	};
 
@@ -276,10 +289,11 @@ static void test_recover_migration(void **state)
 		assert_int_equal(peers_recover_migration(&v, &to_node2, t[i].user_paused, &gone,
 							 NULL),
 				 t[i].what == REFUSE ? -EAGAIN : 0);
-		assert_int_equal(gone, t[i].what == GONE_THERE);
-		assert_int_equal(source_destroyed, t[i].what == GONE_THERE);
+		assert_int_equal(gone, t[i].what == MIGRATED);
+		assert_int_equal(source_destroyed, t[i].what == MIGRATED);
 		assert_int_equal(resumed, t[i].what == RESUME || t[i].what == BOTH);
-		assert_int_equal(target_destroyed, t[i].what == END_THERE || t[i].what == BOTH);
+		assert_int_equal(target_destroyed,
+				 t[i].what == DESTROY_TARGET || t[i].what == BOTH);
 	}
 }
 
@@ -300,6 +314,27 @@ static void test_leftover_instance(void **state)
 	assert_true(reclaimed);
 }
 
+/* An epoch claimed in the CIB would not match the owner record on the checkpoint volume. */
+static void test_no_cib_claim_with_volume_store(void **state)
+{
+	struct vm_opts opts = { .node = "node1",
+				.store = "volume:r0/1",
+				.deadline = deadline_never() };
+	struct vm_ctx vm = { .opts = &opts,
+			     .domain = "vm1",
+			     .info.state = VIRT_RUNNING,
+			     .guest.owner_minor = -1 };
+	bool migrated = false;
+
+	(void)state;
+	reset();
+	peer_state = SILENT;
+	strcpy(vm.info.meta.nonce, "11111111111111111111111111111111");
+	assert_int_equal(peers_recover_migration(&vm, &to_node2, false, &migrated, NULL), 0);
+	assert_null(vm.guest.shared);
+	assert_false(reclaimed);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -310,6 +345,7 @@ int main(void)
 		cmocka_unit_test(test_confirm_migration),
 		cmocka_unit_test(test_recover_migration),
 		cmocka_unit_test(test_leftover_instance),
+		cmocka_unit_test(test_no_cib_claim_with_volume_store),
 	};
 
 	return cmocka_run_group_tests_name("shared", tests, NULL, NULL);
