@@ -55,6 +55,7 @@ ok "another snapshot" snapshot "$to" /var/tmp/second
 agent_run "$to" vm stop config=$XML gate=r/0 stop_mode=checkpoint on_full=fail
 agent_expect "no checkpoint is made over it" 1 "no checkpoint.*/var/tmp/second"
 vm "$to" stop gate=r/0 stop_mode=destroy
-expect_result "a stop with an invalid gate succeeds, and names the overlay" 0 "only in /var/tmp/second"
+expect_result "a stop with an invalid gate succeeds, and names the overlay" 0 \
+	"only in /var/tmp/second"
 ok "QEMU is gone" on "$to" '! pgrep -f "[g]uest=vm1,"'
 test_end

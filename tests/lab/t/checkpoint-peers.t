@@ -1,38 +1,52 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
-# checkpoint_peers: memory that a stop saves is on other nodes too when the stop has ended, and outlives the node that saved it. No directory is shared, no
-# volume holds it. Over a network of its own, which is cut; to a node without a ferryd; and with one node alone that has it.
+# checkpoint_peers: a checkpoint is replicated by the end of the stop, and outlives the node that
+# saved it. Also with a dedicated network that fails, without ferryd, and with a single replica.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin checkpoint-peers
 
-forgotten() { [ "$(checkpoint_count "$1")" = 0 ]; }
-all_kept() { echo "$(checkpoint_count node1) $(checkpoint_count node2) $(checkpoint_count node3)"; }
-none_kept() { [ "$(all_kept)" = "0 0 0" ]; }
-peers() { on node3 "crm_resource -r vm1 -p checkpoint_peers -v '$1'" >/dev/null && wait_cluster_idle 60; }
-started() { on node3 "crm resource start vm1" >/dev/null 2>&1; wait_until "vm1 to run" 240 runs && wait_cluster_idle 120; }
-runs() { [ -n "$(locate_resource vm1)" ] && [ -n "$(locate_resource gate-vm1)" ]; }
-went_on() { witness_ticks r0 5 && witness_since r0 "$1"; }
+no_checkpoints_on() { [ "$(checkpoint_count "$1")" = 0 ]; }
+checkpoint_counts() {
+	echo "$(checkpoint_count node1) $(checkpoint_count node2) $(checkpoint_count node3)"
+}
+no_checkpoints() { [ "$(checkpoint_counts)" = "0 0 0" ]; }
+set_checkpoint_peers() {
+	on node3 "crm_resource -r vm1 -p checkpoint_peers -v '$1'" >/dev/null &&
+		wait_cluster_idle 60
+}
+start_guest() {
+	on node3 "crm resource start vm1" >/dev/null 2>&1; wait_until "vm1 to run" 240 is_running &&
+		wait_cluster_idle 120
+}
+is_running() { [ -n "$(locate_resource vm1)" ] && [ -n "$(locate_resource gate-vm1)" ]; }
+memory_kept() { witness_ticks r0 5 && witness_since r0 "$1"; }
 # members: as node1's ferryd sees them
-members() { on node1 'ferry-xfer status --json' | jq -r '.members | map("\(.node) \(.address)") | sort | join(",")'; }
+members() {
+	on node1 'ferry-xfer status --json' |
+		jq -r '.members | map("\(.node) \(.address)") | sort | join(",")'
+}
 joined() { [ "$(members)" = "$1" ]; }
 
-sed 's/primitive receiver ocf:ferry:receiver/& params address=10.79.0.0\/24/' "$FERRY_LAB/../../doc/examples/checkpoint-peers.crm" >"$FERRY_LAB_DIR/peers.crm"
+sed 's/primitive receiver ocf:ferry:receiver/& params address=10.79.0.0\/24/' \
+	"$FERRY_LAB/../../doc/examples/checkpoint-peers.crm" >"$FERRY_LAB_DIR/peers.crm"
 ok "the example is loaded" crm_load "$FERRY_LAB_DIR/peers.crm"
-ok "three ferryds find one another, in a network of their own" wait_until "the group" 120 joined "node1 10.79.0.1,node2 10.79.0.2,node3 10.79.0.3"
+ok "three ferryds find one another, in a network of their own" wait_until "the group" 120 \
+	joined "node1 10.79.0.1,node2 10.79.0.2,node3 10.79.0.3"
 on node3 'crm_resource -r vm1 -p stop_mode -v checkpoint' >/dev/null
 
 # --- the peer has a stale checkpoint, as after a failed migration
 ok "stopped without copies" stop_vm
 for node in $DATA_NODES; do
-	[ "$(checkpoint_count "$node")" = 0 ] || on "$node" "tar -cC $STORE ." >"$FERRY_LAB_DIR/stale.tar"
+	[ "$(checkpoint_count "$node")" = 0 ] ||
+		on "$node" "tar -cC $STORE ." >"$FERRY_LAB_DIR/stale.tar"
 done
-ok "and started again" started
+ok "and started again" start_guest
 to=$(peer_of "$(locate_resource vm1)")
 on -i "$to" "tar -xC $STORE" <"$FERRY_LAB_DIR/stale.tar"
-is "$to has a checkpoint of the earlier run" "$(checkpoint_count "$to")" 1
+is "$to has a checkpoint of the earlier epoch" "$(checkpoint_count "$to")" 1
 stale=$(on "$to" "ls $STORE/*.json")
-peers all
+set_checkpoint_peers all
 
 # --- the node that saved it dies right after the stop
 at=$(locate_resource vm1)
@@ -40,30 +54,31 @@ to=$(peer_of "$at")
 since=$(now_ms)
 ok "stopped on $at" stop_vm
 ok "which prunes the stale one" wait_until "that" 30 on "$to" "test ! -e $stale"
-is "its memory is there and on $to" "$(checkpoint_count "$at") $(checkpoint_count "$to") $(checkpoint_count node3)" "1 1 0"
+is "its memory is there and on $to" \
+	"$(checkpoint_count "$at") $(checkpoint_count "$to") $(checkpoint_count node3)" "1 1 0"
 ok "every byte of it" on "$to" 'ferry-vm checkpoint-verify --domain vm1'
 lose_power "$at"
 wait_offline "$at"
-ok "started, while $at is off" started
+ok "started, while $at is off" start_guest
 is "on $to" "$(locate_resource vm1)" "$to"
-ok "with its memory: $(went_on "$since")" witness_since r0 "$since"
-is "which has served" "$(checkpoint_count "$to") $(checkpoint_count node3)" "0 0"
+ok "with its memory: $(memory_kept "$since")" witness_since r0 "$since"
+is "which was consumed" "$(checkpoint_count "$to") $(checkpoint_count node3)" "0 0"
 rejoin "$at"
 wait_until "the disk to be redundant" 120 redundant r0
 ok "healthy" wait_until "a healthy cluster" 180 healthy
 
 # --- one node alone has it, which cannot run the guest
-peers node3
+set_checkpoint_peers node3
 at=$(locate_resource vm1)
 since=$(now_ms)
 ok "stopped on $at again" stop_vm
 is "node3 has a copy" "$(checkpoint_count node3)" 1
 lose_power "$at"
 wait_offline "$at"
-ok "started without $at" started
-ok "from there: $(went_on "$since")" witness_since r0 "$since"
+ok "started without $at" start_guest
+ok "from there: $(memory_kept "$since")" witness_since r0 "$since"
 ok "by ferryd" traced "$since" "$(peer_of "$at") ferry-vm start fetched .* by ferryd"
-ok "whose copy has served" wait_until "it to be forgotten" 30 forgotten node3
+ok "whose copy was consumed" wait_until "it to be forgotten" 30 no_checkpoints_on node3
 rejoin "$at"
 wait_until "the disk to be redundant" 120 redundant r0
 ok "healthy again" wait_until "a healthy cluster" 180 healthy
@@ -71,35 +86,36 @@ ok "healthy again" wait_until "a healthy cluster" 180 healthy
 # --- a bit of what was saved has changed: a copy of it is as good as it was
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
-peers "$to"
+set_checkpoint_peers "$to"
 since=$(now_ms)
 ok "stopped once more" stop_vm
 on "$at" "f=\$(ls $STORE/*.ram) && printf x | dd of=\$f bs=1 seek=1000000 conv=notrunc status=none"
 on node3 "crm_resource --ban -r vm1 -N $to -Q"
-ok "started on $at, where it is damaged" started
+ok "started on $at, where it is damaged" start_guest
 on node3 'crm_resource --clear -r vm1 -Q'
-ok "with its memory, from the copy: $(went_on "$since")" witness_since r0 "$since"
+ok "with its memory, from the copy: $(memory_kept "$since")" witness_since r0 "$since"
 ok "which was fetched" traced "$since" "$at ferry-vm start fetched .* by ferryd from $to"
 
-# --- the network for it is cut, and later there is no ferryd at all: the stop succeeds, and the guest goes on from what is on its own node
+# --- the network for it is cut, and later there is no ferryd at all: the stop succeeds, and the
+# guest continues from what is on its own node
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
-peers "$to"
+set_checkpoint_peers "$to"
 since=$(now_ms)
 on "$at" "ip route add blackhole 10.79.0.${to#node}/32"
 ok "stopped, though nothing gets to $to" stop_vm
 saved=$(on "$at" "ls $STORE/*.json")
 ok "its memory is on $at alone" no on "$to" "test -e '${saved:-/}'"
 on "$at" "ip route del blackhole 10.79.0.${to#node}/32"
-ok "started" started
-ok "with its memory once more: $(went_on "$since")" witness_since r0 "$since"
+ok "started" start_guest
+ok "with its memory once more: $(memory_kept "$since")" witness_since r0 "$since"
 on node3 'crm resource stop c-receiver' >/dev/null 2>&1
 wait_cluster_idle 60
 since=$(now_ms)
 ok "stopped without any ferryd" stop_vm
-ok "and started" started
-ok "with its memory, as without checkpoint_peers: $(went_on "$since")" witness_since r0 "$since"
-ok "nothing is left of it" wait_until "it" 30 none_kept
+ok "and started" start_guest
+ok "with its memory, as without checkpoint_peers: $(memory_kept "$since")" witness_since r0 "$since"
+ok "nothing is left of it" wait_until "it" 30 no_checkpoints
 is "nothing has failed" "$(failures)" ""
 
 on node3 'crm -F configure delete vm1-stop-then-receiver receiver-then-vm1 c-receiver receiver

@@ -1,117 +1,132 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
 # wants: faults
-# Checkpoints on a volume of the guest's own DRBD resource: memory and disk are promoted together, on either node, also when the
-# one that saved them is lost.
+# Checkpoints on a volume of the guest's own DRBD resource: memory and disk are promoted together,
+# on either node, also when the one that saved them is lost.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin checkpoint-volume
 
-there() { is_on vm3 "$1" && is_on gate-vm3 "$1" && promoted_on c-disk-vm3 "$1"; }
-well() { there "$1" && redundant r2; }
-go() { on node3 "crm resource start vm3" >/dev/null 2>&1; }
-up_on() { wait_until "vm3 on $1" 240 well "$1" && wait_cluster_idle 120; }
-went_on() { witness_ticks r2 5 120; witness_since r2 "$1"; }
+active_on() { is_on vm3 "$1" && is_on gate-vm3 "$1" && promoted_on c-disk-vm3 "$1"; }
+healthy_on() { active_on "$1" && redundant r2; }
+request_start() { on node3 "crm resource start vm3" >/dev/null 2>&1; }
+wait_healthy_on() { wait_until "vm3 on $1" 240 healthy_on "$1" && wait_cluster_idle 120; }
+memory_kept() { witness_ticks r2 5 120; witness_since r2 "$1"; }
 
 ok "a guest with a volume for checkpoints boots" volume_store_up vm3
 at=$(locate_resource vm3)
 to=$(peer_of "$at")
-ok "and is well" up_on "$at"
+ok "and is healthy" wait_healthy_on "$at"
 
 since=$(now_ms)
 on -t 1200 node3 "crm resource restart vm3" >/dev/null 2>&1
 wait_cluster_idle 240
-ok "crm resource restart: it is back" up_on "$at"
-ok "with its memory: $(went_on "$since")" went_on "$since"
-ok "restored at the gate, in place of the reservation" traced "$since" "$at ferry-gate open restored"
+ok "crm resource restart: it is back" wait_healthy_on "$at"
+ok "with its memory: $(memory_kept "$since")" memory_kept "$since"
+ok "restored at the gate, in place of the reservation" \
+	traced "$since" "$at ferry-gate open restored"
 
-# --- both nodes in standby, one after the other: moved live, then saved. The first one's disk is too old to come back alone.
+# --- both nodes in standby, one after the other: migrated live, then saved. The first one's disk is
+# too old to come back alone.
 since=$(now_ms)
 on node3 "crm node standby $at" >/dev/null 2>&1
-ok "standby of $at: it is moved, live" wait_until "vm3 on $to" 240 there "$to"
+ok "standby of $at: it is migrated, live" wait_until "vm3 on $to" 240 active_on "$to"
 wait_cluster_idle 120
 on node3 "crm node standby $to" >/dev/null 2>&1
 wait_cluster_idle 240
 ok "standby of $to too: it is stopped" is_on vm3 ""
 on node3 "crm node online $at; crm node online $to" >/dev/null 2>&1
-either() { well "$at" || well "$to"; }
-ok "both come back, and the guest with them" wait_until "vm3 somewhere" 240 either
+healthy_on_either() { healthy_on "$at" || healthy_on "$to"; }
+ok "both come back, and the guest with them" wait_until "vm3 somewhere" 240 healthy_on_either
 wait_cluster_idle 120
-ok "with its memory: $(went_on "$since")" went_on "$since"
+ok "with its memory: $(memory_kept "$since")" memory_kept "$since"
 at=$(locate_resource vm3)
 to=$(peer_of "$at")
 
-# --- the node that saves it loses its power: the checkpoint exists, the guest is not ended yet
+# --- the node that saves it loses its power: the checkpoint exists, the guest is not destroyed yet
 since=$(now_ms)
 inject "$at" ferry-vm checkpoint-written hang
 on node3 "crm resource stop vm3" >/dev/null 2>&1
 ok "$at has saved it" wait_until "the save" 240 injected "$at" ferry-vm checkpoint-written
 lose_power "$at"
-go
-ok "and loses its power before the stop is over: the guest wakes on $to" wait_until "vm3 on $to" 240 there "$to"
+request_start
+ok "and loses its power before the stop is over: the guest is restored on $to" \
+	wait_until "vm3 on $to" 240 active_on "$to"
 wait_cluster_idle 180
-ok "with its memory: $(went_on "$since")" went_on "$since"
+ok "with its memory: $(memory_kept "$since")" memory_kept "$since"
 rejoin "$at"
-ok "$at joins again" up_on "$to"
+ok "$at joins again" wait_healthy_on "$to"
 
-# --- the node that wakes it loses its power: the claim is on the disk, and nobody knows whether the guest has run
+# --- the node that restores it loses its power: the claim is on the disk, and nobody knows whether
+# the guest has run
 ok "stopped" stop_vm vm3
 nonce=$(witness_now r2 | cut -d' ' -f1)
 since=$(now_ms)
 inject "$to" ferry-gate epoch-advanced hang
-go
+request_start
 ok "$to has claimed it" wait_until "the claim" 240 injected "$to" ferry-gate epoch-advanced
 lose_power "$to"
-ok "and dies before it runs: it boots anew on $at" wait_until "another boot" 240 witness_rebooted r2 "$nonce"
+ok "and dies before it runs: it boots again on $at" wait_until "another boot" 240 \
+	witness_rebooted r2 "$nonce"
 wait_cluster_idle 180
-ok "its memory was not restored a second time" no traced "$since" "$at ferry-gate open restore-begin"
+ok "its memory was not restored a second time" \
+	no traced "$since" "$at ferry-gate open restore-begin"
 rejoin "$to"
-ok "all is well" up_on "$at"
+ok "everything is healthy" wait_healthy_on "$at"
 
-# --- the node that wakes it is cut off: both parts of the cluster want the guest, and both can read its memory
+# --- the node that restores it is cut off: both parts of the cluster want the guest, and both can
+# read its memory
 ok "stopped again" stop_vm vm3
 since=$(now_ms)
 inject "$at" ferry-gate restored hang
-go
+request_start
 ok "$at, Primary, has restored it" wait_until "the restore" 240 injected "$at" ferry-gate restored
 fencing_fails on
 cut_link "$at" all
 ok "it is cut off, and the others cannot fence it" wait_offline "$at"
-on "$at" 'pkill -STOP -x pacemaker-execd; pkill -KILL -x ferry-gate' # what is tried now is tried by hand
-stuck() { ! on -t 60 "$at" "ferry-gate open --drbd-resource r2 --domain vm3 --node $at --timeout 10000"; }
-ok "it cannot let it run: its disk is frozen" stuck
-is "nor do the others: it runs nowhere" "$(for node in $DATA_NODES; do on "$node" 'virsh -q list --state-running --name'; done | grep -c vm3)" 0
+# what is tried now is tried by hand
+on "$at" 'pkill -STOP -x pacemaker-execd; pkill -KILL -x ferry-gate'
+gate_open_fails() {
+	! on -t 60 "$at" \
+		"ferry-gate open --drbd-resource r2 --domain vm3 --node $at --timeout 10000"
+}
+ok "it cannot resume it: its disk is frozen" gate_open_fails
+is "nor do the others: it runs nowhere" \
+	"$(for node in $DATA_NODES; do on "$node" 'virsh -q list --state-running --name'; done |
+	grep -c vm3)" 0
 fencing_fails off
-ok "fenced: it wakes on $to" wait_until "vm3 on $to" 240 there "$to"
-ok "with its memory: $(went_on "$since")" went_on "$since"
+ok "fenced: it is restored on $to" wait_until "vm3 on $to" 240 active_on "$to"
+ok "with its memory: $(memory_kept "$since")" memory_kept "$since"
 heal_link "$at" all
 wait_cluster_online
 wait_cluster_idle 240
 at=$to
-ok "the cluster is whole again, and it is well: on $at" up_on "$at"
-ok "still with its memory: $(went_on "$since")" went_on "$since"
+ok "the cluster is whole again, and it is healthy: on $at" wait_healthy_on "$at"
+ok "still with its memory: $(memory_kept "$since")" memory_kept "$since"
 
-# --- saving and waking, killed between two steps; by the helpers, with the cluster looking away
+# --- saving and restoring, killed between two steps; by the helpers, in maintenance mode
 enter_maintenance
 vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --migration-transport tcp --checkpoint-store volume:r2/1 --timeout 120000"
 gate="--drbd-resource r2 --domain vm3 --node $at --timeout 120000"
-off() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm3,"')" = 0 ]; }
-wake() { on -t 200 "$at" "ferry-vm start $vm && ferry-gate open $gate"; }
+qemu_gone() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm3,"')" = 0 ]; }
+restore() { on -t 200 "$at" "ferry-vm start $vm && ferry-gate open $gate"; }
 for point in checkpoint-begin checkpoint-written $(full_only checkpoint-stored); do
 	since=$(now_ms)
 	inject "$at" ferry-vm "$point"
 	on -t 200 "$at" "ferry-vm checkpoint save $vm" >/dev/null 2>&1
 	ok "saving, killed at $point" injected "$at" ferry-vm "$point"
-	ok "the guest is still there, or again" wait_until "it" 120 on "$at" 'virsh -q domstate vm3 | grep -qE "paused|running"'
-	ok "a start lets it go on" wait_until "it" 120 on -t 100 "$at" "ferry-vm start $vm"
-	ok "with its memory: $(went_on "$since")" went_on "$since"
+	ok "the guest is still there, or again" wait_until "it" 120 \
+		on "$at" 'virsh -q domstate vm3 | grep -qE "paused|running"'
+	ok "a start resumes it" wait_until "it" 120 on -t 100 "$at" "ferry-vm start $vm"
+	ok "with its memory: $(memory_kept "$since")" memory_kept "$since"
 	inject "$at" ferry-vm "$point"
 	on -t 200 "$at" "ferry-vm checkpoint save $vm" >/dev/null 2>&1
-	ok "killed there again, and the stop repeated: it is saved" wait_until "it" 120 on -t 100 "$at" "ferry-vm checkpoint save $vm"
-	ok "and gone" off
+	ok "killed there again, and the stop repeated: it is saved" wait_until "it" 120 \
+		on -t 100 "$at" "ferry-vm checkpoint save $vm"
+	ok "and gone" qemu_gone
 	on "$at" "ferry-gate close $gate"
-	ok "and wakes" wake
-	ok "with its memory: $(went_on "$since")" went_on "$since"
+	ok "and is restored" restore
+	ok "with its memory: $(memory_kept "$since")" memory_kept "$since"
 done
 for point in restored epoch-advanced $(full_only restore-begin claim-recorded resumed); do
 	on -t 200 "$at" "ferry-vm checkpoint save $vm && ferry-gate close $gate"
@@ -119,20 +134,22 @@ for point in restored epoch-advanced $(full_only restore-begin claim-recorded re
 	on -t 200 "$at" "ferry-vm start $vm"
 	inject "$at" ferry-gate "$point"
 	on -t 200 "$at" "ferry-gate open $gate" >/dev/null 2>&1
-	ok "waking, killed at $point" injected "$at" ferry-gate "$point"
-	wait_until "libvirt to have settled" 120 on "$at" 'virsh -q domstate vm3 2>/dev/null | grep -vq "in shutdown"; true'
+	ok "restoring, killed at $point" injected "$at" ferry-gate "$point"
+	wait_until "libvirt to have settled" 120 \
+		on "$at" 'virsh -q domstate vm3 2>/dev/null | grep -vq "in shutdown"; true'
 	on -t 200 "$at" "ferry-gate close $gate" >/dev/null 2>&1
-	ok "repeated" wait_until "it to run" 200 wake
-	ok "its memory went on: $(went_on "$since")" went_on "$since"
+	ok "repeated" wait_until "it to run" 200 restore
+	ok "its memory was kept: $(memory_kept "$since")" memory_kept "$since"
 done
-# cleaned while it looks away: what is being probed anew counts as stopped, and the guest would be moved for it
+# cleaned in maintenance mode: what is being probed again counts as stopped, and the guest would be
+# migrated for it
 on node3 'crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 60
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 wait_cluster_idle 120
-ok "the cluster finds it well" wait_until "vm3 somewhere" 240 either
+ok "the cluster finds it healthy" wait_until "vm3 somewhere" 240 healthy_on_either
 is "nothing has failed" "$(failures)" ""
 ok "$(never_two_primaries r2 "$test_start")" never_two_primaries r2 "$test_start"
 ok "both replicas of both volumes are identical" replicas_identical r2 vm3
-ok "vm3 can be taken away" volume_store_down vm3
+ok "vm3 can be deleted" volume_store_down vm3
 test_end

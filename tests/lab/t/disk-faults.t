@@ -2,7 +2,7 @@
 # set: fixed
 # What is wrong with one node's files, addresses or disks stays local, and validation reports it.
 # By hand, on a resource of this test's own, r7, whose minor differs between the nodes.
-# shellcheck shell=sh disable=SC2016 # commands for nodes are quoted here, expanded there
+# shellcheck shell=sh disable=SC2016 # expanded on the nodes
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab disk-faults
@@ -40,7 +40,8 @@ both "cp /run/r7.res $RES; drbdadm create-md --force r7"
 # --- from here on, node2 has a typo in another resource; and at first it lacks its address
 on node2 'echo "resource other { protocoll C;" >/etc/drbd.d/other.res'
 drbd node2 'validate --level 10'
-expect_result "neither another resource's typo nor a missing address fails validation" 0 'lacks the address'
+expect_result "neither another resource's typo nor a missing address fails validation" 0 \
+	'lacks the address'
 both 'ferry-drbd start --drbd-resource r7 --instance disk-r7'
 drbd node2 'monitor --instance disk-r7'
 expect_result "it starts, and a missing peer is no failure" 0 Secondary
@@ -50,7 +51,8 @@ drbd node2 monitor
 ok "the monitor connects it when the address is back" becomes cs:Connected
 on node1 'drbdadm new-current-uuid --clear-bitmap r7/0'
 becomes UpToDate/UpToDate
-on node2 "dmsetup remove ferry-r7-0; sed -i 's,handlers {,& split-brain \"touch /run/r7.split\";,' $RES"
+on node2 \
+	"dmsetup remove ferry-r7-0; sed -i 's,handlers {,& split-brain \"touch /run/r7.split\";,' $RES"
 drbd node2 'monitor --instance disk-r7'
 expect_result "a gate that was removed is no failure" 0 redundant
 ok "it is created again" on node2 'dmsetup table ferry-r7-0 | grep -q error'
@@ -60,17 +62,20 @@ ok "the attribute is removed" wait_until "it" 30 degradation_is node2 r7 none
 on node2 "echo '}' >>$RES"
 drbd node2 promote
 drbd node2 monitor
-expect_result "with a typo in its own file, it is promoted and monitored" 8 'last valid configuration'
+expect_result "with a typo in its own file, it is promoted and monitored" 8 \
+	'last valid configuration'
 
 # --- data that reaches the disk's end
 on node2 "printf 'label: gpt\n,2M\n' | sfdisk -q --no-reread --no-tell-kernel /dev/drbd8"
 gate 'validate --level 10'
-expect_result "validation reports a GPT that the gate would cut short" 1 'gpt reaches into the last MiB'
+expect_result "validation reports a GPT that the gate would cut short" 1 \
+	'gpt reaches into the last MiB'
 gate open
 expect_result "the gate is not opened" 1 'gpt reaches into the last MiB'
 sum=$(on node2 'wipefs -qaf /dev/drbd8; mke2fs -qF -t ext4 /dev/drbd8; md5sum /dev/drbd8')
 drbd node2 'owner-init --yes'
-expect_result "owner-init refuses a file system that fills the disk" 1 'ext4 reaches into the last MiB'
+expect_result "owner-init refuses a file system that fills the disk" 1 \
+	'ext4 reaches into the last MiB'
 is "and writes nothing" "$(on node2 'md5sum /dev/drbd8')" "$sum"
 on node2 'dmsetup reload ferry-r7-0 --table "0 8192 error"; dmsetup resume ferry-r7-0'
 gate open
@@ -106,7 +111,8 @@ drbd node2 monitor
 ok "after a split brain the monitor does not connect" no traced "$since" 'reconnected r7'
 
 gate open
-run_on node2 'exec 3</dev/drbd8; sleep 2 & exec ferry-drbd stop --drbd-resource r7 --instance disk-r7 3<&-'
+run_on node2 \
+	'exec 3</dev/drbd8; sleep 2 & exec ferry-drbd stop --drbd-resource r7 --instance disk-r7 3<&-'
 expect_result "stop succeeds despite the typos, an unused open gate and a passing reader" 0
 drbd node2 monitor
 expect_result "and it is down" 7

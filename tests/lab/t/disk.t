@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # set: fixed
 # takes: long
-# The replicated disk, by hand and through its agent: what ferry-drbd does with real DRBD, and what it refuses.
-# shellcheck shell=sh disable=SC1091,SC2016 # commands for nodes are quoted here, expanded there
-# On r1, which no cluster resource uses; the guest on r0 goes on meanwhile.
+# The replicated disk, by hand and through its agent: what ferry-drbd does with real DRBD, and what
+# it refuses.
+# shellcheck shell=sh disable=SC1091,SC2016 # expanded on the nodes
+# On r1, which no cluster resource uses; the guest on r0 continues meanwhile.
 
 . "${FERRY_LAB:?}/lib.sh"
 [ -n "${FERRY_TEST_ALONE:-}" ] || test_begin disk
@@ -19,7 +20,8 @@ drbd() {
 agent() {
 	agent_node=$1 agent_action=$2
 	shift 2
-	run_on "$agent_node" "env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESOURCE_INSTANCE=disk-test \
+	run_on "$agent_node" \
+		"env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESOURCE_INSTANCE=disk-test \
 		OCF_RESKEY_CRM_meta_timeout=60000 OCF_RESKEY_CRM_meta_interval=10000 $* \
 		/usr/lib/ocf/resource.d/ferry/drbd $agent_action"
 }
@@ -31,12 +33,18 @@ both() {
 }
 table() { on "$1" "dmsetup table $GATE 2>/dev/null"; }
 in_sync() { on "$1" 'drbdadm dstate r1' | grep -q '^UpToDate/UpToDate'; }
-# scored NODE SCORE: Pacemaker writes a score into the CIB when it gets round to it, after the agent has answered
-scored() { wait_until "a score of $2 for $1" 10 score_is "$@"; }
-score_is() { [ "$(on node1 "crm_attribute -N $1 -n master-disk-test -l reboot -G -q -d none 2>/dev/null")" = "$2" ]; }
+# wait_score NODE SCORE: Pacemaker writes a score into the CIB when it gets round to it, after the
+# agent has answered
+wait_score() { wait_until "a score of $2 for $1" 10 score_is "$@"; }
+score_is() {
+	[ "$(on node1 \
+		"crm_attribute -N $1 -n master-disk-test -l reboot -G -q -d none 2>/dev/null")" = \
+		"$2" ]
+}
 # edit SED-SCRIPT: the resource's configuration on node1; edit alone: as it was
 edit() {
-	on node1 "[ -e /root/r1.res ] || cp /etc/drbd.d/r1.res /root/r1.res; sed '${1:-}' /root/r1.res >/etc/drbd.d/r1.res"
+	on node1 \
+		"[ -e /root/r1.res ] || cp /etc/drbd.d/r1.res /root/r1.res; sed '${1:-}' /root/r1.res >/etc/drbd.d/r1.res"
 }
 
 both 'for p in $(cat /run/ferry-test.pids 2>/dev/null); do kill $p; done; rm -f /run/ferry-test.pids
@@ -57,11 +65,13 @@ drbd node1 start
 expect_result "a second start succeeds" 0
 wait_until "r1 in sync" 60 in_sync node1
 bytes=$(($(on node1 'cat /sys/block/drbd1/size') * 512))
-is "the gate is closed, and ends before the stamp" "$(table node1)" "0 $(((bytes - 1048576) / 512)) error "
+is "the gate is closed, and ends before the owner record" \
+	"$(table node1)" "0 $(((bytes - 1048576) / 512)) error "
 drbd node1 monitor
 expect_result "Secondary is 0" 0 'Secondary, score 10000, redundant'
 drbd node1 monitor --json
-ok "--json tells the same" sh -c 'printf "%s\n" "$1" | jq -e ".code == 0 and .up and .role == \"Secondary\" and .redundant and
+ok "--json reports the same" \
+	sh -c 'printf "%s\n" "$1" | jq -e ".code == 0 and .up and .role == \"Secondary\" and .redundant and
 	.score == 10000 and .volumes[0].minor == 1 and .volumes[0].disk == \"UpToDate\" and .peers[0].connection == \"Connected\""' - "$output"
 
 # --- promote and demote ---
@@ -74,12 +84,15 @@ expect_result "again" 0
 drbd node1 monitor
 expect_result "Primary is 8" 8 Primary
 drbd node2 promote
-expect_result "promotion is refused while the peer is Primary" 1 'ocf-exit-reason:.*\(-1\).*demote it on the other node'
+expect_result "promotion is refused while the peer is Primary" 1 \
+	'ocf-exit-reason:.*\(-1\).*demote it on the other node'
 drbd node2 monitor
 expect_result "and leaves a Secondary" 0
 
-run_on node1 'sleep 600 </dev/drbd1 >/dev/null 2>&1 & echo $! >/run/ferry-test.pids; sleep 0.3; ferry-drbd demote --drbd-resource r1'
-expect_result "a process that holds the device is named" 1 "held open by process $(on node1 'cat /run/ferry-test.pids') \(sleep\)"
+run_on node1 \
+	'sleep 600 </dev/drbd1 >/dev/null 2>&1 & echo $! >/run/ferry-test.pids; sleep 0.3; ferry-drbd demote --drbd-resource r1'
+expect_result "a process that holds the device is named" 1 \
+	"held open by process $(on node1 'cat /run/ferry-test.pids') \(sleep\)"
 on node1 'kill $(cat /run/ferry-test.pids); sleep 0.2
 	dmsetup create ferrytest --table "0 8 linear /dev/drbd1 0"'
 drbd node1 demote
@@ -90,28 +103,33 @@ drbd node1 demote
 expect_result "so is a mount" 1 'held open by the mount /run/ferry-test'
 on node1 'umount /run/ferry-test'
 
-on node1 "dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) linear /dev/drbd1 0' && dmsetup resume $GATE"
+on node1 \
+	"dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) linear /dev/drbd1 0' && dmsetup resume $GATE"
 drbd node1 demote
 expect_result "so is a gate that is open" 1 "cannot demote: gate $GATE is open"
 run_on node1 "ferry-drbd stop --drbd-resource r1 3</dev/mapper/$GATE"
 expect_result "stop is refused while the gate is open and in use" 1 "gate $GATE is open and in use"
 drbd node1 start
 expect_result "a start in place" 0
-ok "leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - "$(table node1)"
-on node1 "dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) error' && dmsetup resume $GATE"
+ok "leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - \
+	"$(table node1)"
+on node1 \
+	"dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) error' && dmsetup resume $GATE"
 
-# --- the stamp's place ---
+# --- the owner record's area ---
 drbd node2 owner-show
-expect_result "on a Secondary the stamp cannot be read, which is not the same as absent" 1 ocf-exit-reason
-on node1 "dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$(((bytes - 1048576) / 4096)) oflag=direct status=none"
+expect_result "on a Secondary the owner record cannot be read, which is not the same as absent" 1 \
+	ocf-exit-reason
+on node1 \
+	"dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$(((bytes - 1048576) / 4096)) oflag=direct status=none"
 drbd node1 owner-show
-expect_result "something else in the stamp's place is told" 1 'not an owner record'
+expect_result "something else in the owner record's area is reported" 1 'not an owner record'
 drbd node1 owner-init
 expect_result "and not written over unasked" 2 'confirm with --yes'
 drbd node1 owner-init --yes
 expect_result "but when told to" 0
 drbd node1 owner-show
-expect_result "then there is no stamp" 0 'the resource is fresh'
+expect_result "then there is no owner record" 0 'the resource is fresh'
 # --- sizes ---
 whole=$(((bytes - 1048576) / 512))
 drbd node1 start
@@ -120,8 +138,8 @@ run_on node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
 expect_result "a gate that is longer than its disk is not opened" 1 'was resized'
 drbd node1 start
 expect_result "a start" 0
-is "makes it anew" "$(table node1)" "0 $whole error "
-# As after "drbdadm resize": the stamp stands where the gate ends.
+is "makes it again" "$(table node1)" "0 $whole error "
+# As after "drbdadm resize": the owner record stands where the gate ends.
 on node1 "dmsetup reload $GATE --table '0 8192 error' && dmsetup resume $GATE
 	dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$((whole / 8)) oflag=direct status=none
 	dd if=/dev/zero of=/dev/drbd1 bs=4096 count=2 seek=1024 oflag=direct status=none"
@@ -129,9 +147,10 @@ drbd node1 owner-show
 expect_result "at the end of a disk that has grown there is anything" 1 'not an owner record'
 run_on node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
 expect_result "its gate is opened" 0
-ok "with the new length" sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - "$(table node1)" "$whole"
+ok "with the new length" sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - \
+	"$(table node1)" "$whole"
 drbd node1 owner-show
-expect_result "and the stamp has come along" 0 'the resource is fresh'
+expect_result "and the owner record has come along" 0 'the resource is fresh'
 run_on node1 'ferry-gate close --drbd-resource r1 --domain ferry-test-nosuch'
 expect_result "closed again" 0
 drbd node1 demote
@@ -157,7 +176,9 @@ wait_until "r1 in sync" 60 in_sync node2
 since=$(now_ms)
 on node2 'drbdsetup disk-options 1 --c-plan-ahead=0 --resync-rate=1M && drbdadm invalidate r1'
 # slow until the promotion has met it, then fast: it is waited for half a minute at most
-{ wait_until "it to be waited for" 60 traced "$since" 'node2 ferry-drbd promote resync-awaited'; on node2 'drbdsetup disk-options 1 --resync-rate=200M'; } &
+{ wait_until "it to be waited for" 60 \
+	traced "$since" 'node2 ferry-drbd promote resync-awaited'; on node2 \
+	'drbdsetup disk-options 1 --resync-rate=200M'; } &
 hurry=$!
 drbd node2 promote --timeout 80000
 wait $hurry
@@ -182,11 +203,14 @@ on node2 "dmsetup suspend $GATE"
 drbd node2 start
 expect_result "a gate left suspended by a crash" 0
 is "is resumed" "$(on node2 "dmsetup info -c --noheadings -o suspended $GATE")" Active
-run_on node2 "sleep 600 </dev/mapper/$GATE >/dev/null 2>&1 & echo \$! >/run/ferry-test.pids; sleep 0.3; ferry-drbd stop --drbd-resource r1"
-expect_result "a held guest that has the closed gate open does not make the stop fail" 0 'leaving it closed'
+run_on node2 \
+	"sleep 600 </dev/mapper/$GATE >/dev/null 2>&1 & echo \$! >/run/ferry-test.pids; sleep 0.3; ferry-drbd stop --drbd-resource r1"
+expect_result "a held guest that has the closed gate open does not make the stop fail" 0 \
+	'leaving it closed'
 drbd node2 monitor
 expect_result "the disk is down" 7
-ok "its closed gate is there still" sh -c 'case $1 in *error*) ;; *) false ;; esac' - "$(table node2)"
+ok "its closed gate is there still" sh -c 'case $1 in *error*) ;; *) false ;; esac' - \
+	"$(table node2)"
 drbd node2 start
 expect_result "the next start takes it over" 0
 on node2 'kill $(cat /run/ferry-test.pids); rm -f /run/ferry-test.pids; sleep 0.2'
@@ -197,7 +221,8 @@ drbd node2 stop
 expect_result "again" 0
 on node2 "dmsetup create $GATE --uuid SOMEBODY-ELSE --table '0 8 error'"
 drbd node2 start
-expect_result "a device of somebody else's with the gate's name is told" 1 "$GATE.*SOMEBODY-ELSE"
+expect_result "a device of somebody else's with the gate's name is reported" 1 \
+	"$GATE.*SOMEBODY-ELSE"
 drbd node2 stop
 expect_result "and does not make a stop fail" 0
 on node2 "dmsetup remove $GATE"
@@ -220,7 +245,7 @@ edit
 drbd node1 validate --level 10
 expect_result "the lab's own configuration is fine" 0
 run_on node1 'ferry-drbd validate --drbd-resource nosuch --level 10'
-expect_result "an unknown resource is told by name" 5 nosuch
+expect_result "an unknown resource is reported by name" 5 nosuch
 drbd node1 monitor
 expect_result "nothing was started" 7
 
@@ -231,7 +256,8 @@ on node1 'modprobe loop; truncate -s 32M /root/4k.img; losetup -b 4096 /dev/loop
 is "a device with blocks of 4096 bytes" "$(on node1 'blockdev --getss /dev/loop7')" 4096
 run_on node1 'ferry-drbd start --drbd-resource r4k'
 expect_result "is refused" 5 'logical blocks of 4096'
-run_on node1 'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7; rm -f /etc/drbd.d/r4k.res /root/4k.img'
+run_on node1 \
+	'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7; rm -f /etc/drbd.d/r4k.res /root/4k.img'
 expect_result "and stopped" 0
 
 # --- the agent ---
@@ -248,13 +274,13 @@ agent node1 monitor
 expect_result "agent: Secondary" 0
 agent node2 notify OCF_RESKEY_CRM_meta_notify_type=post OCF_RESKEY_CRM_meta_notify_operation=start
 expect_result "agent: notify" 0
-ok "a score on one node" scored node1 10000
-ok "and the same on the other" scored node2 10000
+ok "a score on one node" wait_score node1 10000
+ok "and the same on the other" wait_score node2 10000
 agent node2 promote
 expect_result "agent: promote" 0
 agent node2 monitor
 expect_result "agent: Primary" 8
-ok "the score is no other for it" scored node2 10000
+ok "the score is no other for it" wait_score node2 10000
 agent node2 validate-all OCF_CHECK_LEVEL=10
 expect_result "agent: validate-all" 0
 agent node2 demote
@@ -262,15 +288,16 @@ expect_result "agent: demote" 0
 for how in monitor notify; do
 	on node2 'drbdadm disconnect r1; drbdadm outdate r1'
 	agent node2 monitor
-	ok "no score for an Outdated disk" scored node2 none
+	ok "no score for an Outdated disk" wait_score node2 none
 	both 'drbdadm connect r1'
 	wait_until "r1 in sync" 60 in_sync node2
-	agent node2 $how OCF_RESKEY_CRM_meta_notify_type=post OCF_RESKEY_CRM_meta_notify_operation=start
-	ok "a $how brings it back" scored node2 10000
+	agent node2 $how OCF_RESKEY_CRM_meta_notify_type=post \
+		OCF_RESKEY_CRM_meta_notify_operation=start
+	ok "a $how brings it back" wait_score node2 10000
 done
 agent node1 stop
 expect_result "agent: stop" 0
-ok "takes the score away" scored node1 none
+ok "removes the score" wait_score node1 none
 agent node2 stop
 run_on node1 '/usr/lib/ocf/resource.d/ferry/drbd nonsense'
 expect_result "agent: an unknown action" 3
@@ -284,18 +311,21 @@ wait_until "r1 connected" 60 connected
 drbd node1 start
 expect_result "a resource that is new is started" 0
 drbd node1 monitor
-expect_result "and told to be one, with the cure" 0 'A NEW RESOURCE'
-run_on node1 'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes && drbdadm secondary r1'
+expect_result "and told to be one, with the hint" 0 'A NEW RESOURCE'
+run_on node1 \
+	'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes && drbdadm secondary r1'
 expect_result "it is said whose disk counts" 0
 drbd node1 monitor
-ok "which has its score at once" sh -c 'case $1 in *"score 10000"*) ;; *) echo "$1"; false ;; esac' - "$output"
+ok "which has its score at once" \
+	sh -c 'case $1 in *"score 10000"*) ;; *) echo "$1"; false ;; esac' - "$output"
 wait_until "r1 in sync" 60 in_sync node1
 both 'ferry-drbd stop --drbd-resource r1; cp /etc/drbd.d/r1.res /root/r1.one; modprobe loop
 	truncate -s 32M /root/more.img; losetup /dev/loop7 /root/more.img
 	sed "s,^\(.*\)volume 0 {,\1volume 1 { device /dev/drbd7 minor 7; disk /dev/loop7; meta-disk internal; }\n&," /root/r1.one >/etc/drbd.d/r1.res
 	drbdadm create-md --force r1/1 && drbdadm up r1'
 wait_until "r1 connected" 60 connected
-run_on node1 'drbdadm primary --force r1/1 && dd if=/dev/zero of=/dev/drbd7 bs=1M count=1 oflag=direct && drbdadm secondary r1'
+run_on node1 \
+	'drbdadm primary --force r1/1 && dd if=/dev/zero of=/dev/drbd7 bs=1M count=1 oflag=direct && drbdadm secondary r1'
 expect_result "a volume more" 0
 both 'ferry-drbd start --drbd-resource r1'
 two_in_sync() { [ "$(on node1 'drbdadm dstate r1' | grep -c '^UpToDate/UpToDate')" = 2 ]; }

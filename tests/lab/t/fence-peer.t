@@ -88,7 +88,8 @@ on "$source" 'drbdadm pause-sync r2/1
 heal_all
 ok "one volume is in sync" wait_until "the resync" 60 \
 	on "$source" 'drbdadm dstate r2/0 | grep -qx UpToDate/UpToDate'
-on "$source" 'ferry-fence unfence-peer --drbd-resource r2; flock /run/ferry/lock/r2.fence-active true'
+on "$source" \
+	'ferry-fence unfence-peer --drbd-resource r2; flock /run/ferry/lock/r2.fence-active true'
 ok "which does not remove the ban" ban_exempts node3 r2 "$source"
 on "$source" 'drbdadm resume-sync r2/1'
 ok "the second volume does" ban_becomes r2 ""

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # set: fixed
-# The gate on real device-mapper and real DRBD: every state that a crash can leave, made by hand and brought to each goal, and what is
-# refused before anything is changed.
-# shellcheck shell=sh disable=SC1091,SC2016 # commands for nodes are quoted here, expanded there
-# On r1, which no cluster resource uses; the guest on r0 goes on meanwhile.
+# The gate on real device-mapper and real DRBD: every state that a crash can leave, made by hand and
+# brought to each goal, and what is refused before anything is changed.
+# shellcheck shell=sh disable=SC1091,SC2016 # expanded on the nodes
+# On r1, which no cluster resource uses; the guest on r0 continues meanwhile.
 
 . "${FERRY_LAB:?}/lib.sh"
 [ -n "${FERRY_TEST_ALONE:-}" ] || test_begin gate
@@ -14,8 +14,8 @@ gate() { run_on node1 "ferry-gate $1 --drbd-resource r1 ${2---domain gatetest} -
 # dm COMMAND...: dmsetup by hand on node1, where no udev runs
 dm() { on node1 "DM_DISABLE_UDEV=1 dmsetup $*"; }
 table() { on node1 "dmsetup table $GATE 2>/dev/null"; }
-# live: "open", "closed" and so on, with what else is wrong; from dmsetup, not from Ferry
-live() {
+# gate_state: "open", "closed" and so on, with what else is wrong; from dmsetup, not from Ferry
+gate_state() {
 	on node1 "t=\$(dmsetup table $GATE 2>/dev/null) || { echo absent; exit; }
 		set -- \$t; case \$3 in linear) s=open ;; error) s=closed ;; *) s=\${3:-none} ;; esac
 		dmsetup info -c --noheadings -o suspended $GATE | grep -q Suspended && s=\$s,suspended
@@ -26,7 +26,8 @@ in_sync() { on node1 'drbdadm dstate r1' | grep -q '^UpToDate/UpToDate'; }
 holders() { on node1 'ls /sys/block/drbd1/holders'; }
 
 for node in node1 node2; do
-	on -t 60 $node "dmsetup remove $GATE 2>/dev/null; ferry-drbd stop --drbd-resource r1 --timeout 60000" >/dev/null 2>&1
+	on -t 60 $node \
+		"dmsetup remove $GATE 2>/dev/null; ferry-drbd stop --drbd-resource r1 --timeout 60000" >/dev/null 2>&1
 done
 for node in node1 node2; do
 	on -t 90 $node 'ferry-drbd start --drbd-resource r1 --timeout 60000' >/dev/null 2>&1 &
@@ -44,26 +45,27 @@ gate monitor ''
 expect_result "a closed gate: monitor says 7" 7
 gate open
 expect_result "it is not opened on a Secondary" 1 'Secondary; promote it first'
-is "and nothing was changed" "$(live)" closed
+is "and nothing was changed" "$(gate_state)" closed
 run_on node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=512 count=1 iflag=direct"
 expect_result "a read through a closed gate" 1 'Input/output error'
 run_on node1 "dd if=/dev/zero of=/dev/mapper/$GATE bs=512 count=1 oflag=direct"
 expect_result "a write through a closed gate" 1 'Input/output error'
 
-# told FILTER: what the last status said of volume 0
+# status_field FILTER: what the last status said of volume 0
 status() { gate 'status --json' ''; }
-told() { printf '%s\n' "$output" | jq -r ".volumes[0] | $1"; }
+status_field() { printf '%s\n' "$output" | jq -r ".volumes[0] | $1"; }
 status
 expect_result "status of a closed gate" 0
-is "it is closed and leads nowhere, nobody has it open" "$(told '"\(.state) \(.leads_to) \(.openers) \(.holder)"')" "closed null 0 null"
-is "its length" "$(told .sectors)" "$sectors"
+is "it is closed and leads nowhere, nobody has it open" \
+	"$(status_field '"\(.state) \(.leads_to) \(.openers) \(.holder)"')" "closed null 0 null"
+is "its length" "$(status_field .sectors)" "$sectors"
 
 # --- open, close, again and again ---
 disk node1 promote
 expect_result "promoted" 0
 gate open
 expect_result "open" 0
-is "a linear table onto DRBD, without the stamp's MiB" "$(table)" "$linear"
+is "a linear table onto DRBD, without the owner record's MiB" "$(table)" "$linear"
 gate open
 expect_result "opening it again" 0
 gate monitor ''
@@ -71,7 +73,8 @@ expect_result "monitor says 0" 0
 status
 expect_result "status of an open gate" 0
 is "it is open onto DRBD's device, with that one's length" \
-	"$(told '"\(.state) \(.suspended) \(.leads_to.device) \(.leads_to.major):\(.leads_to.minor) \(.leads_to.sectors)"')" \
+	"$(status_field \
+	'"\(.state) \(.suspended) \(.leads_to.device) \(.leads_to.major):\(.leads_to.minor) \(.leads_to.sectors)"')" \
 	"open false /dev/drbd1 147:1 $((sectors + 2048))"
 run_on node1 "exec 9</dev/mapper/$GATE; ferry-gate status --drbd-resource r1"
 expect_result "status names a process that has it open" 0 '^  open       1 time: process [0-9]+ '
@@ -79,14 +82,17 @@ is "its UUID is Ferry's" "$(dm info -c --noheadings -o uuid $GATE)" FERRY-r1-0
 disk node1 demote
 expect_result "DRBD cannot be demoted below an open gate" 1 "$GATE"
 
-# --- the stamp's place ---
-on node1 "dd if=/dev/urandom of=/tmp/stamp bs=1M count=1 status=none
-	dd if=/tmp/stamp of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M status=none"
-run_on node1 "dd if=/dev/zero of=/dev/mapper/$GATE oflag=seek_bytes,direct seek=$((sectors * 512)) bs=4096 count=1"
+# --- the owner record's area ---
+on node1 "dd if=/dev/urandom of=/tmp/owner bs=1M count=1 status=none
+	dd if=/tmp/owner of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M status=none"
+run_on node1 \
+	"dd if=/dev/zero of=/dev/mapper/$GATE oflag=seek_bytes,direct seek=$((sectors * 512)) bs=4096 count=1"
 expect_result "the guest cannot write behind the end of its gate" 1 'No space left'
-run_on node1 "dd if=/dev/drbd1 iflag=skip_bytes,direct skip=$((sectors * 512)) bs=1M count=1 status=none | cmp - /tmp/stamp"
-expect_result "the stamp's MiB is as it was" 0
-on node1 "dd if=/dev/zero of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M count=1 status=none"
+run_on node1 \
+	"dd if=/dev/drbd1 iflag=skip_bytes,direct skip=$((sectors * 512)) bs=1M count=1 status=none | cmp - /tmp/owner"
+expect_result "the owner record's MiB is as it was" 0
+on node1 \
+	"dd if=/dev/zero of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M count=1 status=none"
 
 # --- closing flushes ---
 on node1 "dd if=/dev/urandom of=/tmp/data bs=1M count=8 status=none
@@ -103,8 +109,8 @@ run_on node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=4096 count=1"
 expect_result "its own cache does not serve a page either" 1 'Input/output error'
 
 # --- every state, to each goal ---
-# make STATE: the gate as a crash may leave it
-make() {
+# set_gate_state STATE: the gate as a crash may leave it
+set_gate_state() {
 	on node1 "DM_DISABLE_UDEV=1; export DM_DISABLE_UDEV
 		dmsetup resume $GATE 2>/dev/null; dmsetup clear $GATE 2>/dev/null; dmsetup remove $GATE 2>/dev/null
 		new() { dmsetup create $GATE -u FERRY-r1-0 --table \"\$1\"; }
@@ -123,8 +129,8 @@ make() {
 }
 for state in absent closed open closed,suspended open,suspended closed,loaded open,loaded closed,suspended,loaded \
 	open,suspended,loaded; do
-	make $state
-	is "made by hand: $state" "$(live)" $state
+	set_gate_state $state
+	is "made by hand: $state" "$(gate_state)" $state
 	case $state in
 	open) code=0 ;;
 	open,*) code=1 ;;
@@ -134,42 +140,42 @@ for state in absent closed open closed,suspended open,suspended closed,loaded op
 	expect_result "$state: monitor says $code" $code
 	gate open
 	expect_result "$state: opens" 0
-	is "$state: is open" "$(live)" open
-	make $state
+	is "$state: is open" "$(gate_state)" open
+	set_gate_state $state
 	case $state in absent) word=null ;; *,*) word=half ;; *) word=$state ;; esac
 	status
-	is "$state: status says $word" "$rc $(told .state)" "0 $word"
-	is "$state: and leaves it as it is" "$(live)" "$state"
+	is "$state: status says $word" "$rc $(status_field .state)" "0 $word"
+	is "$state: and leaves it as it is" "$(gate_state)" "$state"
 	gate close
 	expect_result "$state: closes" 0
 	case $state in
-	absent) is "$state: stays absent" "$(live)" absent ;;
-	*) is "$state: is closed" "$(live)" closed ;;
+	absent) is "$state: stays absent" "$(gate_state)" absent ;;
+	*) is "$state: is closed" "$(gate_state)" closed ;;
 	esac
-	is "$state: DRBD is let go" "$(holders)" ""
+	is "$state: DRBD is released" "$(holders)" ""
 done
-make none
+set_gate_state none
 gate monitor ''
 expect_result "a device without a table: monitor says 7" 7
 gate close
 expect_result "it closes" 0
 gate open
 expect_result "it opens" 0
-make none
+set_gate_state none
 disk node1 demote
 expect_result "and DRBD can be demoted below it" 0
 disk node1 promote
 
 # --- refused ---
-make absent
+set_gate_state absent
 dm create $GATE -u SOMEBODY --table "'$error'"
 gate monitor ''
 expect_result "somebody else's device of this name: monitor says 1" 1 SOMEBODY
 gate status ''
-expect_result "status tells whose it seems to be" 0 'foreign .*SOMEBODY'
+expect_result "status reports whose it seems to be" 0 'foreign .*SOMEBODY'
 gate open
 expect_result "it is not opened" 1 'not a Ferry gate'
-is "and left alone" "$(live)" closed
+is "and left alone" "$(gate_state)" closed
 dm remove $GATE
 dm create $GATE -u FERRY-r1-0 --table "'0 $sectors zero'" 2>/dev/null && {
 	gate open
@@ -179,8 +185,8 @@ dm create $GATE -u FERRY-r1-0 --table "'0 $sectors zero'" 2>/dev/null && {
 dm create $GATE -u FERRY-r1-0 --table "'0 $((sectors + 2048)) error'"
 gate open
 expect_result "a gate that is too long is not opened, though the kernel would" 1 'resized'
-is "it is still closed, not suspended, nothing loaded" "$(live)" closed
-make closed
+is "it is still closed, not suspended, nothing loaded" "$(gate_state)" closed
+set_gate_state closed
 run_on node2 "ferry-gate open --drbd-resource r1 --domain gatetest"
 expect_result "the peer does not open while this node is Primary" 1 'promote it first'
 gate close ''
@@ -191,20 +197,23 @@ expect_result "a domain that would leave its directory" 6 'a name has'
 # --- frozen I/O: the stop comes back in its time, and the next one ends the matter ---
 gate open
 on node1 'drbdadm suspend-io r1'
-run_on node1 "dd if=/dev/zero of=/dev/mapper/$GATE bs=4096 count=1 conv=notrunc status=none & sleep 0.2
+run_on node1 \
+	"dd if=/dev/zero of=/dev/mapper/$GATE bs=4096 count=1 conv=notrunc status=none & sleep 0.2
 	ferry-gate close --drbd-resource r1 --domain gatetest --timeout 4000"
-expect_result "while DRBD freezes its I/O, close gives up in its time" 1 'closing the gate.*in time|no answer within'
-no_suspend=$(live)
+expect_result "while DRBD freezes its I/O, close gives up in its time" 1 \
+	'closing the gate.*in time|no answer within'
+no_suspend=$(gate_state)
 on node1 'drbdadm resume-io r1'
 is "the gate was not left suspended" "${no_suspend%%,suspended*}" "$no_suspend"
 gate close
 expect_result "afterwards it closes" 0
-is "and is closed" "$(live)" closed
-is "DRBD is let go" "$(holders)" ""
+is "and is closed" "$(gate_state)" closed
+is "DRBD is released" "$(holders)" ""
 
 # --- the agent ---
 agent() {
-	run_on node1 "env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESKEY_domain=gatetest \
+	run_on node1 \
+		"env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESKEY_domain=gatetest \
 		OCF_RESKEY_CRM_meta_timeout=20000 /usr/lib/ocf/resource.d/ferry/gate $1"
 }
 agent monitor
@@ -225,6 +234,6 @@ agent promote
 expect_result "agent: an action that it has not" 3
 
 for node in node1 node2; do disk $node stop; done
-is "the disk's stop takes the gate away" "$(live)" absent
+is "the disk's stop removes the gate" "$(gate_state)" absent
 [ -n "${FERRY_TEST_ALONE:-}" ] || is "nothing has failed" "$(failures)" ""
 test_end

@@ -1,104 +1,122 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
 # wants: faults
-# A guest with Debian's qemu-guest-agent: its clock is right again when it wakes, what was frozen for a save is thawed whoever was killed, and an agent
-# that hangs or is not there costs its bound and a line in the log. That it slept for years is made by setting its clock back.
+# With qemu-guest-agent, the clock is set after a restore, and frozen file systems are thawed
+# whichever helper was killed. An agent that hangs costs only its timeout and a log line. A long
+# suspension is simulated by setting the guest's clock back.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin guest-agent
 
-SAID=$FERRY_LAB_DIR/said
+OUTPUT=$FERRY_LAB_DIR/output
 set_param() { on node3 "crm_resource -r vm2 -p $1 -v $2" >/dev/null; }
-sleeps_for_years() { linux_run "$at" vm2 "date -s @1000000000" && wait_until "the guest's clock to be old" 60 is_behind; }
-is_behind() { [ "$(linux_clock_lag "$at" vm2)" -gt 100000000 ]; }
-is_right() { behind=$(linux_clock_lag "$at" vm2); [ "$behind" -gt -60 ] && [ "$behind" -lt 60 ]; }
-answers() { on "$at" "virsh -q qemu-agent-command vm2 '{\"execute\":\"guest-ping\"}'"; }
+set_clock_back() {
+	linux_run "$at" vm2 "date -s @1000000000" && wait_until "the guest's clock to be old" 60 \
+		clock_is_behind
+}
+clock_is_behind() { [ "$(linux_clock_lag "$at" vm2)" -gt 100000000 ]; }
+clock_is_right() {
+	behind=$(linux_clock_lag "$at" vm2); [ "$behind" -gt -60 ] && [ "$behind" -lt 60 ]
+}
+agent_responds() { on "$at" "virsh -q qemu-agent-command vm2 '{\"execute\":\"guest-ping\"}'"; }
 # its clock writes to its file system all the time; a line may have been on its way to the console
 lines() { on "$at" "grep -ac '^clock' /var/log/vm2.console"; }
 wrote_since() { [ "$(lines)" -gt $(($1 + 1)) ]; }
 writes() { wait_until "the guest to write to its files" 60 wrote_since "$(lines)"; }
-stands() { before=$(lines) && linux_run "$at" vm2 "sleep 2" && no wrote_since "$before"; }
+writes_blocked() { before=$(lines) && linux_run "$at" vm2 "sleep 2" && no wrote_since "$before"; }
 
 for node in $DATA_NODES; do on "$node" 'rm -f /var/log/vm2.console'; done
 linux_agent_build || { echo "Bail out! no guest with an agent"; exit 1; }
 ok "a Linux guest with its agent, vm2, boots on r1" linux_up vm2 r1 linux_agent_xml
 at=$(locate_resource vm2)
-ok "its agent answers" wait_until "the agent" 180 answers
+ok "its agent answers" wait_until "the agent" 180 agent_responds
 set_param stop_mode checkpoint
 set_param checkpoint_freeze true
 wait_cluster_idle 120
 
-# --- stopped and started with its memory; frozen for the save, and thawed by a start that was not told to
+# --- stopped and started with its memory; frozen for the save, and thawed by a start that was not
+# told to
 since=$(now_ms)
-ok "it sleeps for years" sleeps_for_years
+ok "it sleeps for years" set_clock_back
 on node3 "crm resource stop vm2" >/dev/null 2>&1
 wait_cluster_idle 300
-ok "with checkpoint_freeze=true its file systems are frozen when it is stopped" traced "$since" "$at ferry-vm stop fs-frozen vm2"
+ok "with checkpoint_freeze=true its file systems are frozen when it is stopped" \
+	traced "$since" "$at ferry-vm stop fs-frozen vm2"
 set_param checkpoint_freeze false
 on node3 "crm resource start vm2" >/dev/null 2>&1
 wait_until "vm2 on $at" 240 is_on vm2 "$at"
 wait_cluster_idle 240
 ok "and thawed when it runs" traced "$since" "$at ferry-gate open fs-thawed vm2"
-ok "its clock is right again" wait_until "the guest's clock" 60 is_right
+ok "its clock is right again" wait_until "the guest's clock" 60 clock_is_right
 ok "set when it ran" traced "$since" "$at ferry-gate open clock-set vm2"
 
-# --- by hand, with the cluster looking away. A save that is killed when it holds the guest, and a start that lets it go on, are a sleep without the
-# writing and reading of its memory.
+# --- by hand, in maintenance mode. A save that is killed when it holds the guest, and a start that
+# resumes it, are a sleep without the writing and reading of its memory.
 enter_maintenance
 vm="--config /etc/ferry/vm2.xml --gate r1 --node $at --migration-transport tcp"
-save() { on -t 300 "$at" "ferry-vm checkpoint save $vm --timeout 240000 --checkpoint-freeze true $*" 2>&1; }
-wake() { on -t 300 "$at" "ferry-vm start $vm --timeout 240000" 2>&1; }
+save() {
+	on -t 300 "$at" \
+		"ferry-vm checkpoint save $vm --timeout 240000 --checkpoint-freeze true $*" 2>&1
+}
+restore() { on -t 300 "$at" "ferry-vm start $vm --timeout 240000" 2>&1; }
 monitor() { on -t 100 "$at" "ferry-vm monitor --domain vm2 --timeout ${1:-60000}" 2>&1; }
-killed() { inject "$at" ferry-vm "$1"; save >"$SAID"; injected "$at" ferry-vm "$1"; }
+kill_save_at() { inject "$at" ferry-vm "$1"; save >"$OUTPUT"; injected "$at" ferry-vm "$1"; }
 
-ok "it sleeps for years again" sleeps_for_years
-ok "killed after the freeze" killed fs-frozen
-ok "it runs, and cannot write" stands
+ok "it sleeps for years again" set_clock_back
+ok "killed after the freeze" kill_save_at fs-frozen
+ok "it runs, and cannot write" writes_blocked
 ok "then its agent hangs" linux_run "$at" vm2 "killall -STOP qemu-ga"
-monitor 15000 >"$SAID"
-is "its monitor says that it is not well" $? 190
-ok "and why" grep -q "^ocf-exit-reason:vm2: file systems are still frozen.*virsh domfsthaw 'vm2'" "$SAID"
-ok "its agent goes on" linux_run "$at" vm2 "killall -CONT qemu-ga"
+monitor 15000 >"$OUTPUT"
+is "its monitor says that it is degraded" $? 190
+ok "and why" grep -q "^ocf-exit-reason:vm2: file systems are still frozen.*virsh domfsthaw 'vm2'" \
+	"$OUTPUT"
+ok "its agent continues" linux_run "$at" vm2 "killall -CONT qemu-ga"
 ok "the next monitor thaws it" monitor
-ok "and sets its clock" wait_until "the guest's clock" 60 is_right
+ok "and sets its clock" wait_until "the guest's clock" 60 clock_is_right
 
 # --- a save that fails leaves it running, and thawed
 test_start=$(now_ms)
-save --checkpoint-bandwidth 1 >"$SAID" &
+save --checkpoint-bandwidth 1 >"$OUTPUT" &
 saving=$!
-wait_until "the save to be under way" 120 traced "$test_start" "$at ferry-vm checkpoint-save checkpoint-begin"
+wait_until "the save to be under way" 120 \
+	traced "$test_start" "$at ferry-vm checkpoint-save checkpoint-begin"
 wait_until "its job to be aborted" 60 on "$at" "virsh -q domjobabort vm2"
 wait $saving
 is "a save that is aborted fails" $? 1
-ok "after its file systems were frozen" traced "$test_start" "$at ferry-vm checkpoint-save fs-frozen"
+ok "after its file systems were frozen" \
+	traced "$test_start" "$at ferry-vm checkpoint-save fs-frozen"
 ok "which it has thawed" traced "$test_start" "$at ferry-vm checkpoint-save fs-thawed"
 
 # --- a guest that came live: what sync_time says goes with it
-ok "it sleeps for years once more" sleeps_for_years
-ok "a move's last action is told sync_time=false" on "$at" "ferry-vm migrate-from $vm --timeout 60000 --sync-time false"
-ok "killed when it is held, frozen" killed held
-ok "its gate lets it run" on -t 300 "$at" "ferry-gate open --drbd-resource r1 --domain vm2 --node $at --timeout 240000"
+ok "it sleeps for years once more" set_clock_back
+ok "a migration's last action is told sync_time=false" \
+	on "$at" "ferry-vm migrate-from $vm --timeout 60000 --sync-time false"
+ok "killed when it is held, frozen" kill_save_at held
+ok "its gate resumes it" on -t 300 "$at" \
+	"ferry-gate open --drbd-resource r1 --domain vm2 --node $at --timeout 240000"
 ok "and thawed it" writes
-ok "with sync_time=false it has the time that it had" is_behind
+ok "with sync_time=false it has the time that it had" clock_is_behind
 
-# --- its agent hangs: it is saved, and wakes, with a line in the log for each
+# --- its agent hangs: it is saved, and is restored, with a line in the log for each
 ok "its agent hangs" linux_run "$at" vm2 "killall -STOP qemu-ga"
-ok "it is held all the same" killed held
-ok "not frozen, as the log says" grep -q '^warning: vm2: saving without freezing the file systems: ' "$SAID"
-wake >"$SAID"
-is "and wakes" $? 0
-is "one line tells of its clock" "$(grep -c '^warning: vm2: guest clock is behind .*virsh domtime .vm2. --now' "$SAID")" 1
+ok "it is held all the same" kill_save_at held
+ok "not frozen, as the log says" \
+	grep -q '^warning: vm2: saving without freezing the file systems: ' "$OUTPUT"
+restore >"$OUTPUT"
+is "and is restored" $? 0
+is "one line reports of its clock" \
+	"$(grep -c '^warning: vm2: guest clock is behind .*virsh domtime .vm2. --now' "$OUTPUT")" 1
 ok "it writes" writes
 
 # --- without a channel for an agent nobody can help it, and nothing is said of it
 has_channel() { on "$at" "virsh dumpxml vm2 | grep -q guest_agent"; }
 on "$at" "virsh -q detach-device-alias vm2 channel0 --live" >/dev/null 2>&1
 ok "its channel is taken out" wait_until "the channel to go" 60 no has_channel
-ok "it is held once more" killed held
-wake >"$SAID"
-is "it wakes" "$? $(cat "$SAID")" "0 "
+ok "it is held once more" kill_save_at held
+restore >"$OUTPUT"
+is "it is restored" "$? $(cat "$OUTPUT")" "0 "
 ok "it writes" writes
-ok "with the old time" is_behind
+ok "with the old time" clock_is_behind
 witness_ticks r1 5 120
 ok "all of it with one memory: $(witness_since r1 "$since")" witness_since r1 "$since"
 
@@ -108,8 +126,8 @@ on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 wait_cluster_idle 60
 is "nothing has failed" "$(failures)" ""
 set_param stop_mode destroy
-ok "vm2 can be taken away" ferry_down vm2
-rm -f "$FERRY_LAB_DIR/vm2.crm" "$SAID"
+ok "vm2 can be deleted" ferry_down vm2
+rm -f "$FERRY_LAB_DIR/vm2.crm" "$OUTPUT"
 witness_unwatch
 witness_watch r0
 test_end

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # set: fixed
-# Both ways in which the disk follows a guest that moves: taken along by the move's own two actions (early, the default), or by Pacemaker's, one after the
-# other (ordered). Monitors every second are quiet about either. (What breaks them: the fault matrix, tests/lab/faults.)
+# handoff=early and handoff=ordered. Monitors that run every second report no failure in either.
+# Faults during a handoff are in the matrix, tests/lab/faults.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin handoff
@@ -19,14 +19,16 @@ for how in early ordered; do
 	for i in 1 2; do
 		since=$(now_ms)
 		to=$(peer_of "$(locate_resource vm1)")
-		ok "$how move $i, to $to" migrate_vm "$to"
-		is "$how move $i: what came first, the guest that runs or Pacemaker's promotion" \
-			"$(timeline "$since" | grep -oE " $to ferry-(vm migrate-from resumed|drbd promote begin)" | head -n 1)" " $to ferry-$first"
+		ok "$how migration $i, to $to" migrate_vm "$to"
+		is "$how migration $i: what came first, the guest that runs or Pacemaker's promotion" \
+			"$(timeline "$since" |
+			grep -oE " $to ferry-(vm migrate-from resumed|drbd promote begin)" |
+			head -n 1)" " $to ferry-$first"
 	done
 done
 unset FERRY_HANDOFF
 for node in $DATA_NODES; do
-	is "$node: the monitors have told nothing else than ok and promoted" \
+	is "$node: the monitors have reported nothing but ok and promoted" \
 		"$(monitor_results "$node" "$quiet" | grep -vE ': (ok|promoted)$')" ""
 done
 witness_ticks r0 5

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # wants: faults
-# A gate's opening that is killed between the resume and the mark, and a gate that is to be closed next: the guest runs, whatever its mark says,
-# and must be paused before its disk goes away. (Helpers that are killed in a move: the fault matrix, tests/lab/faults.)
+# A gate's opening that is killed between the resume and the run metadata, and a gate that is to be
+# closed next: the guest runs, whatever its run metadata says, and must be paused before its disk
+# goes away. (Helpers that are killed in a migration: the fault matrix, tests/lab/faults.)
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin interrupted-claim
@@ -15,7 +16,7 @@ gate close
 ok "a gate closed by hand holds its guest" paused
 inject "$at" ferry-gate resumed
 gate open
-ok "its opening is killed between the resume and the mark" no paused
+ok "its opening is killed between the resume and the run metadata" no paused
 ok "the gate closes all the same" gate close
 held() { timeline "$since" | grep -cE "^[0-9]+ $at ferry-gate close held"; }
 is "the guest was held first, as the first time" "$(held)" 2
@@ -23,10 +24,10 @@ ok "it is opened again" gate open
 ok "and the guest runs" no paused
 on node3 'crm_attribute -n maintenance-mode -D -q' && wait_cluster_idle 60
 witness_ticks r0 5
-ok "its memory went on: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "its memory was kept: $(witness_since r0 "$since")" witness_since r0 "$since"
 
 since=$(now_ms)
-ok "the next move works" migrate_vm "$(peer_of "$(locate_resource vm1)")"
+ok "the next migration works" migrate_vm "$(peer_of "$(locate_resource vm1)")"
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 ok "$(never_two_primaries r0)" never_two_primaries r0

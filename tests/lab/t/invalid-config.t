@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Configurations that are not there, or not what they should be, given to each agent on a real node: one exit reason and its code from
-# validate-all and start, no failure of a stop, for which a node would be fenced, and nothing changed. What needs no node is in
-# tests/cli/parameters.t; names in use, sizes that differ and gates half-swapped in gate.t and disk.t.
-# shellcheck shell=sh disable=SC1091,SC2016,SC2046,SC2086 # commands for nodes are quoted here, expanded there; words
+# Configurations that are not there, or not what they should be, given to each agent on a real node:
+# one exit reason and its code from validate-all and start, no failure of a stop, for which a node
+# would be fenced, and nothing changed. What needs no node is in tests/cli/parameters.t; names in
+# use, sizes that differ and gates half-swapped in gate.t and disk.t.
+# shellcheck shell=sh disable=SC1091,SC2016,SC2046,SC2086 # expanded on the nodes; words
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin invalid-config
@@ -18,7 +19,8 @@ for node in $DATA_NODES; do
 done
 wait $starting
 wait_until "r1 in sync" 60 redundant r1
-guest_xml bad1 r1 | on -i "$at" "mkdir -p $TRY/folder.xml && cd $TRY && cat >good.xml && head -n 5 good.xml >cut.xml
+guest_xml bad1 r1 | on -i "$at" \
+	"mkdir -p $TRY/folder.xml && cd $TRY && cat >good.xml && head -n 5 good.xml >cut.xml
 	echo hello >text.xml; : >empty.xml; echo '<network><name>bad1</name></network>' >network.xml; sed '/<name>/d' good.xml >noname.xml
 	sed 's,/dev/mapper/ferry-r1-0,/dev/drbd1,' good.xml >outside.xml; sed 's,ferry-r1-0,ferry-r0-0,' good.xml >others.xml
 	sed 's,ferry-r1-0,ferry-nosuch-0,' good.xml >nosuch.xml"
@@ -26,7 +28,8 @@ enter_maintenance
 witness_ticks r0 5
 before=$(state_snapshot)
 
-# CODE AGENT:PARAMETERS PATTERN. validate-all and start say the same, a stop finds that nothing can be here.
+# CODE AGENT:PARAMETERS PATTERN. validate-all and start say the same, a stop finds that nothing can
+# be here.
 while read -r code what pattern; do
 	for action in validate-all start; do
 		agent_run "$at" "${what%%:*}" $action $(echo "${what#*:}" | tr , ' ')
@@ -55,31 +58,36 @@ GOOD="config=$TRY/good.xml gate=r1"
 agent_run "$at" vm validate-all $GOOD
 agent_expect "validate-all: what those were made of is right" 0
 agent_run "$at" vm validate-all $GOOD hypervisor=nosuch:///system
-agent_expect "validate-all: a hypervisor that libvirt has no driver for" 6 'hypervisor="nosuch:///system": this driver is not supported'
+agent_expect "validate-all: a hypervisor that libvirt has no driver for" 6 \
+	'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD hypervisor=nosuch:///system
 agent_expect "start: the same" 6 'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD "hypervisor=qemu+unix:///system?socket=/nonexistent"
-agent_expect "start: a libvirt that is not there" 1 "hypervisor='qemu.unix:///system.socket=/nonexistent': cannot reach libvirt"
+agent_expect "start: a libvirt that is not there" 1 \
+	"hypervisor='qemu.unix:///system.socket=/nonexistent': cannot reach libvirt"
 agent_run "$at" vm migrate_to config=$TRY/none.xml gate=r1 CRM_meta_migrate_target="$peer"
-agent_expect "migrate_to: 5 would bar the node and have the disk promoted elsewhere" 1 "config='$TRY/none.xml': No such file"
+agent_expect "migrate_to: 5 would bar the node and have the disk promoted elsewhere" 1 \
+	"config='$TRY/none.xml': No such file"
 on "$at" 'mount --bind /dev/null /usr/sbin/drbdadm'
 agent_run "$at" drbd validate-all drbd_resource=r1
 on "$at" 'umount /usr/sbin/drbdadm'
 agent_expect "validate-all: drbd-utils are not installed" 5 "install drbd-utils"
 
-# A name that is none cannot have been started either; but what is here is not taken for stopped (t/administration.t stops it).
+# A name that is none cannot have been started either; but what is here is not taken for stopped
+# (t/administration.t stops it).
 agent_run "$at" gate stop drbd_resource=r1 domain=../x
-agent_expect "stop: a bad name, and the gate is shut" 0
+agent_expect "stop: a bad name, and the gate is closed" 0
 agent_run "$at" gate monitor drbd_resource=r0 domain=../x
 agent_expect "monitor: a bad name, and the gate is open" 190 'domain="../x"'
 agent_run "$at" vm monitor config=/etc/ferry/vm1.xml domain=vm1 gate=r/0
 agent_expect "monitor: a bad value, and the guest is here" 190 'gate="r/0"'
 is "none of this has changed anything" "$(state_snapshot)" "$before"
 witness_ticks r0 5
-ok "the guest on r0 went on: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
+ok "the guest on r0 continued: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 
 for node in $DATA_NODES; do
-	on -t 120 "$node" "ferry-drbd stop --drbd-resource r1; rm -rf $TRY /var/lib/ferry/config/*%try%*" >/dev/null 2>&1
+	on -t 120 "$node" \
+		"ferry-drbd stop --drbd-resource r1; rm -rf $TRY /var/lib/ferry/config/*%try%*" >/dev/null 2>&1
 done
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 wait_cluster_idle 60

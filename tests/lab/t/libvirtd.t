@@ -1,58 +1,64 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# A libvirtd that hangs, then none: what asks it is an error in its time, never "not running", and changes nothing; what can be told
-# without it is. Then through Pacemaker: resources that cannot be started.
-# shellcheck shell=sh disable=SC1091,SC2016,SC2086 # commands for nodes are quoted here, expanded there; words
+# While libvirtd hangs or is down, actions that need it fail within their timeout, never report "not
+# running", and change nothing. Then, under Pacemaker: resources that cannot be started.
+# shellcheck shell=sh disable=SC1091,SC2016,SC2086 # expanded on the nodes; words
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin libvirtd
 at=$(locate_resource vm1)
-ASKING="vm:migrate_to vm:migrate_from vm:validate-all vm:start"	# gate:stop succeeds: disk-failover.t
-VM1="config=/etc/ferry/vm1.xml gate=r0 domain=vm1 CRM_meta_migrate_target=$(peer_of "$at") CRM_meta_migrate_source=$(peer_of "$at")"
-ask() { agent_run "$at" "${1%:*}" "${1#*:}" $VM1; }
+# gate:stop succeeds: disk-failover.t
+ASKING="vm:migrate_to vm:migrate_from vm:validate-all vm:start"
+VM1="config=/etc/ferry/vm1.xml gate=r0 domain=vm1 CRM_meta_migrate_target=$(peer_of \
+	"$at") CRM_meta_migrate_source=$(peer_of "$at")"
+run_action() { agent_run "$at" "${1%:*}" "${1#*:}" $VM1; }
 power() { grep -v 'asks: status' "$FERRY_LAB_DIR/power.log"; }
 switched=$(power)
 enter_maintenance
 before=$(state_snapshot)
 unchanged() { [ "$(state_snapshot)" = "$before" ]; }
 
-# ask_all WHAT...: all ask at once, each for its own time
-ask_all() {
+# run_actions WHAT...: all ask at once, each for its own time
+run_actions() {
 	pids=
 	for what; do
-		(ask $what; printf '%s\n' "$rc" "$output" >"$FERRY_LAB_DIR/said.$what") &
+		(run_action $what; printf '%s\n' "$rc" "$output" >"$FERRY_LAB_DIR/output.$what") &
 		pids="$pids $!"
 	done
 	wait $pids
 }
-answer_of() { rc=$(head -n 1 "$FERRY_LAB_DIR/said.$1") output=$(sed 1d "$FERRY_LAB_DIR/said.$1"); }
+load_result() {
+	rc=$(head -n 1 "$FERRY_LAB_DIR/output.$1") output=$(sed 1d "$FERRY_LAB_DIR/output.$1")
+}
 
 # --- it hangs
 on "$at" 'pkill -STOP -x libvirtd'
 agent_timeout=20000
-ask_all $ASKING vm:monitor	# vm:stop would terminate QEMU: tests/virt/states.t
-answer_of vm:monitor
-agent_expect "vm:monitor while libvirtd hangs: the guest has not failed" 190 'libvirt did not finish in time'
+run_actions $ASKING vm:monitor	# vm:stop would terminate QEMU: tests/virt/states.t
+load_result vm:monitor
+agent_expect "vm:monitor while libvirtd hangs: the guest has not failed" 190 \
+	'libvirt did not finish in time'
 for what in $ASKING; do
-	answer_of $what
-	agent_expect "$what while libvirtd hangs: an error in its time, not 7" 1 'no answer within 19 s'
+	load_result $what
+	agent_expect "$what while libvirtd hangs: an error in its time, not 7" 1 \
+		'no answer within 19 s'
 done
 agent_timeout=120000
 agent_run "$at" vm stop domain=nosuch gate=r0
 agent_expect "a stop of what is not here needs no answer" 0
 on "$at" 'pkill -CONT -x libvirtd'
 wait_until "libvirtd to answer" 120 on "$at" 'virsh -q domstate vm1'
-wait_until "the mover to end" 120 on "$at" '! pgrep "^ferry-"'
+wait_until "the worker to end" 120 on "$at" '! pgrep "^ferry-"'
 is "nothing was done then, nor when it answers again" "$(state_snapshot)" "$before"
 
 # --- it is gone, and does not come back
 libvirtd_kill "$at"
 agent_timeout=20000
-ask_all $ASKING vm:monitor
-answer_of vm:monitor
+run_actions $ASKING vm:monitor
+load_result vm:monitor
 agent_expect "vm:monitor without libvirtd: the guest has not failed" 190 'cannot reach libvirt'
 agent_timeout=120000
 for what in $ASKING; do
-	answer_of $what
+	load_result $what
 	agent_expect "$what without libvirtd" 1 "hypervisor='qemu:///system': cannot reach libvirt"
 done
 agent_run "$at" vm monitor domain=nosuch gate=r0
@@ -63,17 +69,20 @@ agent_expect "at level 0 /proc proves that it is not" 7
 libvirtd_start "$at"
 ok "nothing was done then either" wait_until "what was before" 60 unchanged
 witness_ticks r0 5
-ok "the guest went on through all of it: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
+ok "the guest continued through all of it: $(witness_since r0 "$test_start")" \
+	witness_since r0 "$test_start"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 libvirtd_kill "$at"
-on -t 100 "$at" "ferry-vm checkpoint save --config /etc/ferry/vm1.xml --gate r0 --node $at --timeout 20000" >/dev/null 2>&1
+on -t 100 "$at" \
+	"ferry-vm checkpoint save --config /etc/ferry/vm1.xml --gate r0 --node $at --timeout 20000" >/dev/null 2>&1
 is "a save without libvirtd is an error" $? 1
 ok "and the guest runs on" witness_ticks r0 5
-ask vm:stop
-agent_expect "vm:stop, after a while without libvirtd, ends QEMU by signal, for else its node would be fenced" 0
+run_action vm:stop
+agent_expect \
+	"vm:stop, after a while without libvirtd, destroys QEMU by signal, for else its node would be fenced" 0
 ok "it is gone" on "$at" '! pgrep -f "[g]uest=vm1,"'
 libvirtd_start "$at"
-ask vm:start
+run_action vm:start
 agent_expect "and with libvirtd it is started again" 0
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 ok "which the cluster has not noticed" wait_until "a healthy cluster" 120 healthy
@@ -87,9 +96,11 @@ crm_load /dev/stdin >/dev/null 2>&1 <<-BAD
 	primitive bad2 ocf:ferry:drbd params drbd_resource=r/1
 	primitive bad3 ocf:ferry:vm params config=/etc/ferry/none.xml
 BAD
-ok "a guest with a bad name is refused by its probe" wait_until "it" 60 shown 'bad1.*Stopped.*invalid parameter'
+ok "a guest with a bad name is refused by its probe" \
+	wait_until "it" 60 shown 'bad1.*Stopped.*invalid parameter'
 ok "so is a disk" wait_until "it" 60 shown 'bad2.*Stopped.*invalid parameter'
-ok "a guest without its file is not here, and not started" wait_until "it" 60 shown "bad3.*start .*not installed.*none.xml.*: No such file"
+ok "a guest without its file is not here, and not started" \
+	wait_until "it" 60 shown "bad3.*start .*not installed.*none.xml.*: No such file"
 wait_cluster_idle 120
 on node3 'crm -F configure delete bad1 bad2 bad3; crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 120

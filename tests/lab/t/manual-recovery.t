@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# What README tells an operator to do after a failure, done: a guest that is blocked by a failed move, a disk that its
-# migration-threshold keeps from a node.
+# The procedures of doc/howto/recover.md: a guest that a failed migration has blocked, and a disk
+# that has reached its migration-threshold.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin manual-recovery
@@ -28,7 +28,7 @@ ok "clear, then refresh: healthy" wait_until "a healthy cluster" 120 healthy
 is "where it was" "$(locate_resource vm1)" "$at"
 witness_ticks r0 5
 ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
-ok "and the move works" migrate_vm "$to"
+ok "and the migration works" migrate_vm "$to"
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 wait_cluster_idle 120
@@ -38,12 +38,15 @@ at=$(locate_resource vm1)
 to=$(peer_of "$at")
 since=$(now_ms)
 on "$to" 'drbdadm down r0'
-banned() { on node3 "crm_mon -1 --output-as=xml --include=none,failcounts" | grep -q 'id="disk-vm1".*fail-count='; }
+banned() {
+	on node3 "crm_mon -1 --output-as=xml --include=none,failcounts" |
+		grep -q 'id="disk-vm1".*fail-count='
+}
 ok "a disk that went down on $to is counted" wait_until "it" 120 banned
 wait_cluster_idle 120
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 wait_cluster_idle 120
-is "no move goes there" "$(locate_resource vm1)" "$at"
+is "no migration goes there" "$(locate_resource vm1)" "$at"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 on node3 'crm resource cleanup c-disk-vm1' >/dev/null 2>&1
 ok "cleanup of the disk: redundant again" wait_until "a healthy cluster" 180 healthy

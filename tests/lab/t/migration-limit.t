@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Three guests leave their node by a standby, one of them slowly. With the shipped configuration none is paused while another one is copied.
-# doc/performance.md tells why that needs migration-limit=1.
+# Three guests leave their node by a standby, one of them slowly. With the shipped configuration
+# none is paused while another one is copied. doc/performance.md reports why that needs
+# migration-limit=1.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin migration-limit
 
 all_on() { is_on gate-vm1 "$1" && is_on gate-vm2 "$1" && is_on gate-vm3 "$1"; }
 all_redundant() { redundant r0 && redundant r1 && redundant r2; }
-# waits SINCE_MS: who was still paused when the copying of whom ended; then how many were paused and let run again
+# waits SINCE_MS: who was still paused when the copying of whom ended; then how many were paused and
+# resumed
 waits() {
 	timeline "$1" | awk '
 	$5 == "source-gone" { for (vm in paused) print vm, "waits for", $6; paused[$6] }
@@ -45,7 +47,7 @@ is "nothing has failed" "$(failures)" ""
 
 on node3 "crm_resource -r vm1 -d migration_bandwidth; crm_standby -N $a -D -q" >/dev/null
 ok "$a has good replicas again" wait_until "good replicas" 120 all_redundant
-for vm in vm2 vm3; do ok "$vm can be taken away" ferry_down $vm; done
+for vm in vm2 vm3; do ok "$vm can be deleted" ferry_down $vm; done
 witness_unwatch
 witness_watch r0
 test_end

@@ -1,21 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
 # wants: faults
-# The guest's memory has gone, and whoever should record that is killed. libvirt has written it down, so the move comes to its end by
-# itself. Where nothing proves it, the copy stays paused until a person decides.
+# The worker or libvirtd is killed after the switchover. libvirt's files prove the success, so the
+# migration completes by itself. Without that proof the guest stays paused for the administrator.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin migration-recovery
 
-# begin_move: vm1 to the other node
-begin_move() {
+# start_migration: vm1 to the other node
+start_migration() {
 	at=$(locate_resource vm1)
 	to=$(peer_of "$at")
 	since=$(now_ms)
 	on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 }
-# gone_on WHAT: the guest is on the target, with its memory; nothing has failed, and nobody has cleaned anything up
-gone_on() {
+# check_completed WHAT: the guest is on the target, with its memory; nothing has failed, and nobody
+# has cleaned anything up
+check_completed() {
 	ok "$1: the guest is on $to" wait_until "vm1 on $to" 240 is_on vm1 "$to"
 	wait_cluster_idle 180
 	ok "$1: healthy, without any cleaning up" wait_until "a healthy cluster" 60 healthy
@@ -23,69 +24,79 @@ gone_on() {
 	ok "$1: $(witness_since r0 "$since")" witness_since r0 "$since"
 	on node3 'crm resource clear vm1' >/dev/null 2>&1
 }
-# mover_killed STEP
-mover_killed() {
+# worker_killed STEP
+worker_killed() {
 	inject "$(locate_resource vm1)" ferry-vm "$1"
-	begin_move
-	what="mover killed at $1${FERRY_HANDOFF:+, $FERRY_HANDOFF hand-off}"
+	start_migration
+	what="worker killed at $1${FERRY_HANDOFF:+, $FERRY_HANDOFF handoff}"
 	ok "$what: it was" wait_until "the kill" 120 injected "$at" ferry-vm "$1"
-	gone_on "$what"
-	ok "$what: its agent has found the proof" traced "$since" "$at ferry-vm migrate-to migration-completed"
+	check_completed "$what"
+	ok "$what: its agent has found the proof" \
+		traced "$since" "$at ferry-vm migrate-to migration-completed"
 }
-# mover_stopped WHAT: a move whose mover stands still when the memory has gone
-mover_stopped() {
+# worker_stopped WHAT: a migration whose worker is paused when the memory has gone
+worker_stopped() {
 	inject "$(locate_resource vm1)" ferry-vm precopy-done stop
-	begin_move
+	start_migration
 	ok "$1: the memory is there" wait_until "that" 120 injected "$at" ferry-vm precopy-done
-	wait_until "the mover to stand still" 60 on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
+	wait_until "the worker to stop" 60 \
+		on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 }
 
-mover_killed precopy-done
-for point in $(full_only source-gone); do mover_killed "$point"; done
+worker_killed precopy-done
+for point in $(full_only source-gone); do worker_killed "$point"; done
 
 FERRY_HANDOFF=ordered
 ferry_config vm1 r0 >"$FERRY_LAB_DIR/ordered.crm"
 crm_load "$FERRY_LAB_DIR/ordered.crm"
 wait_cluster_idle 120
-for point in $(full_only precopy-done) source-gone; do mover_killed "$point"; done
+for point in $(full_only precopy-done) source-gone; do worker_killed "$point"; done
 unset FERRY_HANDOFF
 crm_load "$FERRY_LAB_DIR/vm1.crm"
 wait_cluster_idle 120
 
-# libvirtd knows that the guest has moved and cannot write it into its log, for which it waits before it ends QEMU. There it is killed.
+# libvirtd knows that the guest has migrated and cannot write it into its log, for which it waits
+# before it destroys QEMU. There it is killed.
 on node3 'crm_resource -r vm1 -p migration_bandwidth -v 2' >/dev/null 2>&1 && wait_cluster_idle 60
-begin_move
+start_migration
 wait_until "the pre-copy" 120 traced "$since" "$at ferry-vm migrate-to precopy-running"
 on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log vm1.log.old && mkfifo vm1.log'
-ok "libvirtd killed: it had the target's answer" wait_until "that" 120 on "$at" "grep -q \"phase='confirm3'\" /run/libvirt/qemu/vm1.xml"
+ok "libvirtd killed: it had the target's answer" wait_until "that" 120 \
+	on "$at" "grep -q \"phase='confirm3'\" /run/libvirt/qemu/vm1.xml"
 libvirtd_kill "$at"
-gone_on "libvirtd killed"
-ok "libvirtd killed: its QEMU was ended without it" traced "$since" "$at ferry-vm migrate-to source-qemu-killed"
+check_completed "libvirtd killed"
+ok "libvirtd killed: its QEMU was destroyed without it" \
+	traced "$since" "$at ferry-vm migrate-to source-qemu-killed"
 on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log.old vm1.log'
 libvirtd_start "$at"
 on node3 'crm_resource -r vm1 -d migration_bandwidth' >/dev/null 2>&1 && wait_cluster_idle 60
 
-# Nobody is left to ask: the move has failed, and the next action that Pacemaker runs here finds the proof.
-mover_stopped "mover and agent killed"
+# Nobody is left to ask: the migration has failed, and the next action that Pacemaker runs here
+# finds the proof.
+worker_stopped "worker and agent killed"
 on "$at" 'kill -KILL $(pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 wait_cluster_idle 180
 clear_and_cleanup
-ok "mover and agent killed: healthy again" wait_until "a healthy cluster" 180 healthy
+ok "worker and agent killed: healthy again" wait_until "a healthy cluster" 180 healthy
 witness_ticks r0 5
-ok "mover and agent killed: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "worker and agent killed: $(witness_since r0 "$since")" witness_since r0 "$since"
 
-# The log is taken away while the mover stands still, and then it is killed.
-mover_stopped "no log"
+# The log is deleted while the worker is paused, and then it is killed.
+worker_stopped "no log"
 nonce=$(witness_now r0 | cut -d' ' -f1)
-on "$at" 'rm /var/log/libvirt/qemu/vm1.log && kill -KILL $(pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
-ok "no log: the move fails, and it is said why" wait_until "the end" 120 \
+on "$at" \
+	'rm /var/log/libvirt/qemu/vm1.log && kill -KILL $(pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
+ok "no log: the migration fails, with the reason" wait_until "the end" 120 \
 	traced "$since" "$at ferry-vm migrate-to end code 1.*the migration is in doubt"
 wait_cluster_idle 180
-is "no log: the copy waits, with its memory" "$(on "$to" 'virsh -q domstate vm1' | head -n 1)" paused
-ok "no log: it was not let run" no traced "$since" "$to ferry-[a-z]* [a-z-]* resumed"
-ok "no log: a person gives it up" on "$to" 'ferry-vm discard --config /etc/ferry/vm1.xml --gate r0 --yes'
+is "no log: the copy waits, with its memory" "$(on "$to" 'virsh -q domstate vm1' | head -n 1)" \
+	paused
+ok "no log: it was not resumed" no traced "$since" "$to ferry-[a-z]* [a-z-]* resumed"
+ok "no log: the administrator gives it up" \
+	on "$to" 'ferry-vm discard --config /etc/ferry/vm1.xml --gate r0 --yes'
 clear_and_cleanup
-ok "no log: then the guest boots from its disk" wait_until "vm1 to boot" 180 witness_rebooted r0 "$nonce"
+ok "no log: then the guest boots from its disk" wait_until "vm1 to boot" 180 \
+	witness_rebooted r0 "$nonce"
 ok "no log: healthy again" wait_until "a healthy cluster" 180 healthy
 
 ok "$(never_two_primaries r0)" never_two_primaries r0

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
-# Monitors every second: quiet over moves and while libvirtd hangs; each real failure is told by the resource that has it,
-# and mended without losing the guest's memory where there is one to lose.
+# Monitors every second: quiet over migrations and while libvirtd hangs; each real failure is
+# reported by the resource that has it, and repaired without losing the guest's memory where there
+# is one to lose.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin monitors
@@ -14,12 +15,14 @@ failed() { failures | grep -q "resource=\"$1\|op_key=\"$1"; }
 
 # --- quiet
 since=$(now_ms)
-for i in 1 2; do ok "move $i with monitors every second" migrate_vm "$(peer_of "$(locate_resource vm1)")"; done
+for i in 1 2; do ok "migration $i with monitors every second" \
+	migrate_vm "$(peer_of "$(locate_resource vm1)")"; done
 at=$(locate_resource vm1)
 for node in $DATA_NODES; do
 	output=$(monitor_results "$node" "$test_start")
-	ok "$node: the monitors of all three ran" test "$(echo "$output" | grep -cE ' (disk-vm1|gate-vm1|vm1): (ok|promoted)')" -ge 3
-	is "$node: and told nothing else" "$(echo "$output" | grep -vE ': (ok|promoted)$')" ""
+	ok "$node: the monitors of all three ran" \
+		test "$(echo "$output" | grep -cE ' (disk-vm1|gate-vm1|vm1): (ok|promoted)')" -ge 3
+	is "$node: and reported nothing else" "$(echo "$output" | grep -vE ': (ok|promoted)$')" ""
 done
 libvirtd=$(on "$at" 'pgrep -o libvirtd')
 on "$at" "kill -STOP $libvirtd"
@@ -32,10 +35,11 @@ ok "all of it live: $(witness_since r0 "$since")" witness_since r0 "$since"
 since=$(now_ms)
 on "$at" 'dmsetup table ferry-r0-0 >/tmp/table && read -r start length rest </tmp/table &&
 	dmsetup suspend ferry-r0-0 && dmsetup load ferry-r0-0 --table "$start $length error" && dmsetup resume ferry-r0-0'
-ok "a gate that was shut by hand is a failure of the gate" wait_until "the failure" 60 failed gate-vm1
+ok "a gate that was closed by hand is a failure of the gate" wait_until "the failure" 60 \
+	failed gate-vm1
 is "not of the guest" "$(failed vm1 && echo failed)" ""
 wait_until "the gate to be open again" 60 on "$at" 'dmsetup table ferry-r0-0 | grep -q linear'
-ok "it is opened again and the guest goes on" witness_ticks r0 5
+ok "it is opened again and the guest continues" witness_ticks r0 5
 ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 clear_and_cleanup
 ok "clean afterwards" wait_until "a healthy cluster" 60 healthy
@@ -54,17 +58,21 @@ ok "clean afterwards" wait_until "a healthy cluster" 60 healthy
 since=$(now_ms)
 peer=$(peer_of "$at")
 on "$peer" 'drbdadm down r0'
-ok "a replica that was taken down is a failure of its disk" wait_until "the failure" 60 failed disk-vm1
+ok "a replica that was taken down is a failure of its disk" wait_until "the failure" 60 \
+	failed disk-vm1
 wait_cluster_idle 120
-ok "the guest does not mind: $(witness_ticks r0 5; witness_since r0 "$since")" witness_since r0 "$since"
+ok "the guest does not mind: $(witness_ticks r0 5; witness_since r0 "$since")" \
+	witness_since r0 "$since"
 clear_and_cleanup
 ok "clean-up brings the replica back" wait_until "a healthy cluster" 120 healthy
 
-# --- the disk of the Primary: DRBD goes on with the peer's
+# --- the disk of the Primary: DRBD continues with the peer's
 since=$(now_ms)
 on "$at" 'drbdadm detach --force r0'
-ok "a disk that fell off the Primary is a failure of its disk" wait_until "the failure" 60 failed disk-vm1
-ok "the guest leaves for the node whose disk is good" wait_until "vm1 on $peer" 180 is_on vm1 "$peer"
+ok "a disk that fell off the Primary is a failure of its disk" wait_until "the failure" 60 \
+	failed disk-vm1
+ok "the guest leaves for the node whose disk is good" wait_until "vm1 on $peer" 180 \
+	is_on vm1 "$peer"
 ok "behind its gate" wait_until "gate-vm1 on $peer" 120 is_on gate-vm1 "$peer"
 witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"

@@ -12,7 +12,7 @@ LOG=/var/log/libvirt/libvirtd.log
 for node in $DATA_NODES; do on "$node" ": >$LOG"; done
 
 # After a probe that has found the guest, Pacemaker would restart it instead of reloading.
-wait_until "the first monitor at rest" 60 traced 0 'monitor migration-history-pruned'
+wait_until "the first monitor in an idle cluster" 60 traced 0 'monitor migration-history-pruned'
 since=$(now_ms)
 admin 'crm_resource --refresh -r vm1' >/dev/null
 ok "a monitor prunes the history after a refresh" \

@@ -1,24 +1,27 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
 # wants: faults
-# A guest that changes its memory faster than it goes. Left alone it is not moved, and it is said why; paused for the rest of it, it arrives, behind a gate and
-# on shared storage. Whoever is killed after the pause, the guest runs again.
+# A migration that does not converge: each value of migration_convergence, behind a gate and on
+# shared storage. Whichever process is killed after the pause, the guest is resumed.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin precopy
 
 matches() { printf '%s\n' "$1" | grep -qE -- "$2" || { printf '%s\n' "$1"; return 1; }; }
-# by_hand CONVERGENCE [MS]: vm2 to the other node, without the cluster; its exit code and what it said are in $answer
+# migrate_directly CONVERGENCE [MS]: vm2 to the other node, without the cluster; its exit code and
+# what it said are in $answer
 answer=$FERRY_LAB_DIR/by-hand
-by_hand() {
+migrate_directly() {
 	since=$(now_ms)
-	on -t 150 "$at" "ferry-vm migrate-to --config /etc/ferry/vm2.xml --gate r1 --target $to --migration-transport tcp --migration-bandwidth 8 --timeout ${2:-60000} \
+	on -t 150 "$at" \
+		"ferry-vm migrate-to --config /etc/ferry/vm2.xml --gate r1 --target $to --migration-transport tcp --migration-bandwidth 8 --timeout ${2:-60000} \
 		--migration-convergence $1 2>&1; echo code \$?" >"$answer"
-	wait_until "the mover's end" 60 no on "$at" 'pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)" >/dev/null'
+	wait_until "the worker's end" 60 no \
+		on "$at" 'pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)" >/dev/null'
 }
-runs() { [ "$(on "$1" "virsh -q domstate $2" | head -n 1)" = running ]; }
-# went_on WHAT RESOURCE
-went_on() {
+is_running() { [ "$(on "$1" "virsh -q domstate $2" | head -n 1)" = running ]; }
+# check_memory_kept WHAT RESOURCE
+check_memory_kept() {
 	witness_ticks "$2" 5
 	ok "$1: $(witness_since "$2" "$since")" witness_since "$2" "$since"
 }
@@ -26,7 +29,8 @@ went_on() {
 WITNESS_OPTIONS='--defsym CHURN=1'
 guest_prepare vm2 r1
 witness_watch r1
-ferry_config vm2 r1 | sed 's/migration_transport=tcp/& migration_bandwidth=8 migration_convergence=pause/
+ferry_config vm2 r1 |
+	sed 's/migration_transport=tcp/& migration_bandwidth=8 migration_convergence=pause/
 	s/op migrate_to interval=0 timeout=600s/op migrate_to interval=0 timeout=60s/' >"$FERRY_LAB_DIR/vm2.crm"
 crm_load "$FERRY_LAB_DIR/vm2.crm"
 ok "a busy guest, vm2, runs" witness_ticks r1 5 120
@@ -35,33 +39,39 @@ at=$(locate_resource vm2)
 to=$(peer_of "$at")
 
 # --- left alone
-by_hand none 40000
-ok "none: the move fails, and tells the facts and the cures" matches "$(cat "$answer")" \
+migrate_directly none 40000
+ok "none: the migration fails, and reports figures and hints" matches "$(cat "$answer")" \
 	'dirty rate [0-9.]+ MiB/s, transfer rate [0-9.]+ MiB/s; after [0-9]+ s [0-9.]+ MiB of .* were dirty; .*pause would pause the domain.*(the guest continues on the source|the rollback follows)'
 ok "none: with code 1" matches "$(cat "$answer")" '^code 1$'
 ok "none: it was not paused" no traced "$since" "$at ferry-vm migrate-to precopy-paused"
-went_on "none: it runs on" r1
+check_memory_kept "none: it runs on" r1
 
 # --- killed after the pause
 inject "$at" ferry-vm precopy-paused
-by_hand pause
-ok "pause, mover killed after it: its agent says where the guest is" matches "$(cat "$answer")" 'vm2: the migration worker died; the guest continues on the source'
-went_on "pause, mover killed after it: it runs on" r1
+migrate_directly pause
+ok "pause, worker killed after it: its agent says where the guest is" matches "$(cat "$answer")" \
+	'vm2: the migration worker died; the guest continues on the source'
+check_memory_kept "pause, worker killed after it: it runs on" r1
 
-# The migration has ended a moment before the pause, so libvirt takes it for a user's; and nobody is left to know better.
+# The migration has ended a moment before the pause, so libvirt takes it for a user's; and nobody is
+# left to know better.
 inject "$at" ferry-vm precopy-paused stop
 since=$(now_ms)
-by_hand pause &
+migrate_directly pause &
 hand=$!
-ok "pause, too late: the mover stands still" wait_until "that" 120 injected "$at" ferry-vm precopy-paused
-wait_until "the mover to stand still" 60 on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
+ok "pause, too late: the worker is paused" wait_until "that" 120 \
+	injected "$at" ferry-vm precopy-paused
+wait_until "the worker to stop" 60 \
+	on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 on "$at" 'virsh -q domjobabort vm2'
-ok "pause, too late: libvirt lets the guest run when the migration has failed" wait_until "that" 60 runs "$at" vm2
+ok "pause, too late: libvirt resumes the guest when the migration has failed" wait_until "that" 60 \
+	is_running "$at" vm2
 on "$at" 'virsh -q suspend vm2; kill -KILL $(pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 wait "$hand"
-ok "pause, too late: the next monitor lets it run" wait_until "that" 60 runs "$at" vm2
-ok "pause, too late: as the move's own pause" traced "$since" "$at ferry-vm monitor pause-adopted"
-went_on "pause, too late: it runs on" r1
+ok "pause, too late: the next monitor resumes it" wait_until "that" 60 is_running "$at" vm2
+ok "pause, too late: as the migration's own pause" \
+	traced "$since" "$at ferry-vm monitor pause-adopted"
+check_memory_kept "pause, too late: it runs on" r1
 
 # --- paused, and it arrives
 since=$(now_ms)
@@ -69,39 +79,45 @@ on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
 ok "pause: it arrives" wait_until "vm2 on $to" 180 is_on vm2 "$to"
 wait_cluster_idle 120
 ok "pause: it was paused for that" traced "$since" "$at ferry-vm migrate-to precopy-paused"
-went_on "pause: with its memory" r1
-ok "pause: how long it stood still is told, beside the limit" traced "$since" "$to ferry-[a-z]* [a-z-]* downtime vm2: [0-9]+ ms, migration_downtime 300 ms"
+check_memory_kept "pause: with its memory" r1
+ok "pause: the downtime is logged, beside the limit" traced "$since" \
+	"$to ferry-[a-z]* [a-z-]* downtime vm2: [0-9]+ ms, migration_downtime 300 ms"
 ok "$(never_two_primaries r1 "$test_start")" never_two_primaries r1 "$test_start"
-ok "vm2 can be taken away" ferry_down vm2
+ok "vm2 can be deleted" ferry_down vm2
 rm -f "$FERRY_LAB_DIR/vm2.crm"
 
-# --- without a gate, where libvirt alone lets it run on the target
+# --- without a gate, where libvirt alone resumes it on the target
 shared_up vm3
-by_node() { # NODE VERB OPTION...: as the agent would call it
+run_helper() { # NODE VERB OPTION...: as the agent would call it
 	node=$1 verb=$2
 	shift 2
-	on -t 150 "$node" "ferry-vm $verb --config /etc/ferry/vm3.xml --migration-transport tcp --node $node --timeout 60000 $* 2>&1"
+	on -t 150 "$node" \
+		"ferry-vm $verb --config /etc/ferry/vm3.xml --migration-transport tcp --node $node --timeout 60000 $* 2>&1"
 }
-ok "a busy guest on shared storage runs" by_node node1 start --peers "'node1 node2'"
+ok "a busy guest on shared storage runs" run_helper node1 start --peers "'node1 node2'"
 witness_ticks vm3 5 60
 since=$(now_ms)
-ok "shared: it arrives" by_node node1 migrate-to --target node2 --migration-bandwidth 8 --migration-convergence pause
+ok "shared: it arrives" run_helper node1 migrate-to --target node2 --migration-bandwidth 8 \
+	--migration-convergence pause
 ok "shared: it was paused for that" traced "$since" "node1 ferry-vm migrate-to precopy-paused"
-ok "shared: and runs there" runs node2 vm3
-ok "shared: it is told how long it stood still" matches "$(by_node node2 migrate-from --source node1)" 'vm3: migration downtime [0-9]+ ms .limit'
-went_on "shared: with its memory" vm3
+ok "shared: and runs there" is_running node2 vm3
+ok "shared: the downtime is logged" matches "$(run_helper node2 migrate-from --source node1)" \
+	'vm3: migration downtime [0-9]+ ms .limit'
+check_memory_kept "shared: with its memory" vm3
 
-# --- slowed down, the default. How much is enough depends on the machine (tests/bench/precopy): so after two steps a longer pause is allowed.
+# --- slowed down, the default. How much is enough depends on the machine (tests/bench/precopy): so
+# after two steps a longer pause is allowed.
 since=$(now_ms)
-by_node node2 migrate-to --target node1 --migration-bandwidth 8 >"$answer" &
+run_helper node2 migrate-to --target node1 --migration-bandwidth 8 >"$answer" &
 hand=$!
-ok "auto-converge: it is slowed down, step by step" wait_until "that" 60 grep -q 'throttling vCPUs by [3-9]0%' "$answer"
+ok "auto-converge: it is slowed down, step by step" wait_until "that" 60 \
+	grep -q 'throttling vCPUs by [3-9]0%' "$answer"
 on node2 'virsh -q migrate-setmaxdowntime vm3 60000'
 wait "$hand"
 is "auto-converge: it arrives" $? 0
-ok "auto-converge: and runs there" runs node1 vm3
-went_on "auto-converge: with its memory" vm3
-ok "shared: it can be stopped" by_node node1 stop --stop-mode destroy
+ok "auto-converge: and runs there" is_running node1 vm3
+check_memory_kept "auto-converge: with its memory" vm3
+ok "shared: it can be stopped" run_helper node1 stop --stop-mode destroy
 shared_down
 unset WITNESS_OPTIONS
 witness_unwatch

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# DRBD's volume grows under a running guest: stamp and gates follow by themselves, and the guest can leave as before.
-# shellcheck shell=sh disable=SC2016 # commands for nodes are quoted here, expanded there
+# DRBD's volume grows under a running guest: owner record and gates follow by themselves, and the
+# guest can leave as before.
+# shellcheck shell=sh disable=SC2016 # expanded on the nodes
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin resize
@@ -8,8 +9,14 @@ test_begin resize
 both() { for node in $DATA_NODES; do on -t 60 "$node" "$1" || return 1; done; }
 gate_sectors() { on "$1" 'dmsetup table ferry-r1-0' | awk '{ print $2 }'; }
 gates_have() { [ "$(gate_sectors node1) $(gate_sectors node2)" = "$1 $1" ]; }
-stamped() { on "$(locate_resource vm2)" 'ferry-drbd owner-show --drbd-resource r1' | jq -c '[.epoch, .nonce, .domain]'; }
-vm2_well() { is_on vm2 "$1" && is_on gate-vm2 "$1" && promoted_on c-disk-vm2 "$1" && redundant r1 && [ -z "$(failures)" ]; }
+owner_summary() {
+	on "$(locate_resource vm2)" 'ferry-drbd owner-show --drbd-resource r1' |
+		jq -c '[.epoch, .nonce, .domain]'
+}
+vm2_healthy() {
+	is_on vm2 "$1" && is_on gate-vm2 "$1" && promoted_on c-disk-vm2 "$1" && redundant r1 &&
+		[ -z "$(failures)" ]
+}
 
 # At first r1 has half of its disk. Behind that is what somebody has left there.
 both 'drbdadm up r1'
@@ -22,33 +29,34 @@ ok "it works" witness_ticks r1 5 120
 ok "the cluster is idle" wait_cluster_idle 120
 at=$(locate_resource vm2)
 small=$((32 * 2048 - 2048))
-ok "its gates have 32 MiB, less the stamp's" wait_until "both gates" 60 gates_have $small
+ok "its gates have 32 MiB, less the owner record's" wait_until "both gates" 60 gates_have $small
 
 both 'mv /root/r1.whole /etc/drbd.d/r1.res'
-before=$(stamped)
+before=$(owner_summary)
 since=$(now_ms)
 run_on "$at" 'drbdadm resize r1'
 expect_result "DRBD is resized" 0
 large=$(($(on "$at" 'cat /sys/block/drbd1/size') - 2048))
 ok "and has grown" test "$large" -gt "$small"
 ok "both gates follow" wait_until "longer gates" 60 gates_have "$large"
-is "and so does the stamp" "$(stamped)" "$before"
+is "and so does the owner record" "$(owner_summary)" "$before"
 ok "the guest has seen nothing of it: $(witness_since r1 "$since")" witness_since r1 "$since"
-ok "all is well on $at" wait_until "a healthy vm2" 60 vm2_well "$at"
-run_on "$at" 'virsh blockresize vm2 /dev/mapper/ferry-r1-0 $(blockdev --getsize64 /dev/mapper/ferry-r1-0)B &&
+ok "everything is healthy on $at" wait_until "a healthy vm2" 60 vm2_healthy "$at"
+run_on "$at" \
+	'virsh blockresize vm2 /dev/mapper/ferry-r1-0 $(blockdev --getsize64 /dev/mapper/ferry-r1-0)B &&
 	virsh domblkinfo vm2 vda | grep -E "^(Capacity|Physical)"'
 expect_result "QEMU is told its new size" 0 "Physical: *$((large * 512))"
 
 to=$(peer_of "$at")
 since=$(now_ms)
 on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
-ok "it moves to $to" wait_until "vm2 on $to" 180 vm2_well "$to"
+ok "it migrates to $to" wait_until "vm2 on $to" 180 vm2_healthy "$to"
 witness_ticks r1 5
 ok "live: $(witness_since r1 "$since")" witness_since r1 "$since"
 ok "both replicas are identical" replicas_identical r1 vm2
 on node3 'crm resource clear vm2' >/dev/null 2>&1
 
-ok "vm2 can be taken away" ferry_down vm2
+ok "vm2 can be deleted" ferry_down vm2
 is "nothing has failed" "$(failures)" ""
 witness_unwatch
 witness_watch r0

@@ -1,19 +1,21 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
-# A guest without a gate on a disk that both nodes reach: taken over from ocf:heartbeat:VirtualDomain while it runs, moved live,
-# never started twice, started anew where its node has died.
+# A guest without a gate on a disk that both nodes reach: taken over from
+# ocf:heartbeat:VirtualDomain while it runs, migrated live, never started twice, started again where
+# its node has died.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin shared
 
-there() { wait_until "vm3 on $1" 180 is_on vm3 "$1" && wait_cluster_idle 180; }
-by_hand() { # NODE VERB...: as the agent would call it
+wait_active_on() { wait_until "vm3 on $1" 180 is_on vm3 "$1" && wait_cluster_idle 180; }
+run_helper() { # NODE VERB...: as the agent would call it
 	by_node=$1
 	shift
-	on -t 120 "$by_node" "ferry-vm $* --config /etc/ferry/vm3.xml --migration-transport tcp --node $by_node 2>&1"
+	on -t 120 "$by_node" \
+		"ferry-vm $* --config /etc/ferry/vm3.xml --migration-transport tcp --node $by_node 2>&1"
 }
 
-# --- taken over from VirtualDomain, as README tells, without a stop
+# --- adopted from VirtualDomain without a stop, as in doc/howto/storage.md
 shared_up vm3
 cat >"$FERRY_LAB_DIR/vm3.old" <<-END
 	primitive vm3 ocf:heartbeat:VirtualDomain \\
@@ -41,12 +43,12 @@ ok "it is Ferry's now, on $at" is_on vm3 "$at"
 ok "and was not stopped: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 is "nothing has failed" "$(failures)" ""
 
-# --- moved live, there and back, and by standby
+# --- migrated live, there and back, and by standby
 for round in there back; do
 	to=$(peer_of "$(locate_resource vm3)")
 	since=$(now_ms)
 	on node3 "crm resource migrate vm3 $to" >/dev/null 2>&1
-	ok "moved $round, to $to" there "$to"
+	ok "migrated $round, to $to" wait_active_on "$to"
 	witness_ticks vm3 5
 	ok "live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 	ok "it runs there and nowhere else" shared_runs_on "$to"
@@ -57,7 +59,7 @@ at=$(locate_resource vm3)
 to=$(peer_of "$at")
 since=$(now_ms)
 on node3 "crm node standby $at" >/dev/null 2>&1
-ok "standby of $at" there "$to"
+ok "standby of $at" wait_active_on "$to"
 witness_ticks vm3 5
 ok "live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 on node3 "crm node online $at" >/dev/null 2>&1
@@ -71,23 +73,26 @@ at=$(locate_resource vm3)
 peer=$(peer_of "$at")
 since=$(now_ms)
 ok "a start on $peer is refused, and says where the guest is" \
-	sh -c "printf '%s' \"\$1\" | grep -q 'running on $at: it is not started a second time'" - "$(by_hand "$peer" start --peers "'node1 node2'")"
+	sh -c "printf '%s' \"\$1\" | grep -q 'running on $at and is not started a second time'" - \
+	"$(run_helper "$peer" start --peers "'node1 node2'")"
 ok "and that of a node that is not in peers" \
-	sh -c "printf '%s' \"\$1\" | grep -q 'does not name this node'" - "$(by_hand "$peer" start --peers "$at")"
+	sh -c "printf '%s' \"\$1\" | grep -q 'does not name this node'" - \
+	"$(run_helper "$peer" start --peers "$at")"
 libvirtd=$(on "$at" 'pgrep -o libvirtd')
 on "$at" "kill -STOP $libvirtd"
 ok "a node that is online and silent stops the start" \
-	sh -c "printf '%s' \"\$1\" | grep -q 'node $at is online but does not report'" - "$(by_hand "$peer" start --peers "'node1 node2'" --timeout 20000)"
+	sh -c "printf '%s' \"\$1\" | grep -q 'node $at is online but does not report'" - \
+	"$(run_helper "$peer" start --peers "'node1 node2'" --timeout 20000)"
 on "$at" "kill -CONT $libvirtd"
 ok "it runs on $at and nowhere else" shared_runs_on "$at"
 
-# --- a move that fails leaves it where it is, and can be repeated once the reason is gone
+# --- a migration that fails leaves it where it is, and can be repeated once the reason is gone
 libvirtd=$(on "$peer" 'pgrep -o libvirtd')
 on "$peer" "kill -TERM $libvirtd"
 wait_until "libvirtd on $peer to end" 60 no on "$peer" "kill -0 $libvirtd"
 on node3 "crm resource migrate vm3 $peer" >/dev/null 2>&1
-failed_move() { failures | grep -q 'op_key="vm3_migrate_to_0"'; }
-ok "a target without libvirtd makes migrate_to fail" wait_until "it" 180 failed_move
+migration_failed() { failures | grep -q 'op_key="vm3_migrate_to_0"'; }
+ok "a target without libvirtd makes migrate_to fail" wait_until "it" 180 migration_failed
 witness_ticks vm3 5
 ok "the guest runs on: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 ok "on $at" shared_runs_on "$at"
@@ -97,7 +102,7 @@ on node3 'crm resource clear vm3; crm resource refresh vm3' >/dev/null 2>&1
 wait_cluster_idle 120
 ok "clear and refresh: it is where it was" wait_until "vm3 on $at" 120 is_on vm3 "$at"
 on node3 "crm resource migrate vm3 $peer" >/dev/null 2>&1
-ok "and the move works now" there "$peer"
+ok "and the migration works now" wait_active_on "$peer"
 witness_ticks vm3 5
 ok "live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 on node3 'crm resource clear vm3' >/dev/null 2>&1
@@ -108,7 +113,8 @@ at=$(locate_resource vm3)
 to=$(peer_of "$at")
 nonce=$(witness_now vm3 | cut -d' ' -f1)
 lose_power "$at"
-ok "$at dies: the guest is started on $to" wait_until "vm3 to boot on $to" 180 witness_rebooted vm3 "$nonce"
+ok "$at dies: the guest is started on $to" wait_until "vm3 to boot on $to" 180 \
+	witness_rebooted vm3 "$nonce"
 ok "after the fence" grep -q "off $at" "$FERRY_LAB_DIR/power.log"
 wait_cluster_idle 180
 is "the cluster says so too" "$(locate_resource vm3)" "$to"

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
 # wants: faults
-# Eight moves in a row of one guest, a fault in every fourth: what one leaves behind is the next one's beginning. FERRY_LAB_SEED draws the
-# faults, so the same ones come again with it.
+# Eight migrations in a row of one guest, a fault in every fourth: what one leaves behind is the
+# next one's beginning. FERRY_LAB_SEED draws the faults, so the same ones come again with it.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin soak

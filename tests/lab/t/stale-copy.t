@@ -1,21 +1,27 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
-# A whole copy of the guest's memory that a broken move has left on the other node never runs once the guest has gone on: a new move removes it,
-# and after a crash it is proved stale. (Moves that break: the fault matrix, tests/lab/faults.)
+# A whole copy of the guest's memory that a broken migration has left on the other node never runs
+# once the guest has advanced: a new migration removes it, and after a crash it is proved stale.
+# (Moves that break: the fault matrix, tests/lab/faults.)
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin stale-copy
 
-copy_waits() { [ "$(on "$to" 'virsh -q domstate vm1' 2>/dev/null)" = paused ]; }
+paused_on_target() { [ "$(on "$to" 'virsh -q domstate vm1' 2>/dev/null)" = paused ]; }
 
-# stale_copy: on the other node, paused, what a move whose last reply was lost leaves there: the whole memory as it was, while
-# here it has gone on. (Saved and let go on here, restored there with the mark of a move.)
+# stale_copy: on the other node, paused, what a migration whose last reply was lost leaves there:
+# the whole memory as it was, while here it has advanced. (Saved and resumed here, restored there
+# with the run metadata of a migration.)
 stale_copy() {
-	on node3 'crm_resource -r vm1 --meta -p maintenance -v true' >/dev/null 2>&1 && wait_cluster_idle 60 || return 1
+	on node3 'crm_resource -r vm1 --meta -p maintenance -v true' >/dev/null 2>&1 &&
+		wait_cluster_idle 60 || return 1
 	on "$at" 'virsh -q save vm1 /tmp/copy && virsh -q restore /tmp/copy' || return 1
-	on node3 'crm_resource -r vm1 --meta -d maintenance' >/dev/null 2>&1 && wait_cluster_idle 60 || return 1
-	get "$at" /tmp/copy "$FERRY_LAB_DIR/copy" && put "$to" "$FERRY_LAB_DIR/copy" /tmp/copy && rm -f "$FERRY_LAB_DIR/copy"
-	on "$to" "virsh -q save-image-dumpxml /tmp/copy | sed -E '/<ferry:mark/s/state=.running.(.*)nonce=.[0-9a-f]{32}./state=\"held\" \\1 \
+	on node3 'crm_resource -r vm1 --meta -d maintenance' >/dev/null 2>&1 &&
+		wait_cluster_idle 60 || return 1
+	get "$at" /tmp/copy "$FERRY_LAB_DIR/copy" && put "$to" "$FERRY_LAB_DIR/copy" /tmp/copy &&
+		rm -f "$FERRY_LAB_DIR/copy"
+	on "$to" \
+		"virsh -q save-image-dumpxml /tmp/copy | sed -E '/<ferry:mark/s/state=.running.(.*)nonce=.[0-9a-f]{32}./state=\"held\" \\1 \
 		move=\"0123456789abcdef0123456789abcdef\" source=\"$at\"/' >/tmp/copy.xml && grep -q 'state=\"held\"' /tmp/copy.xml &&
 		virsh -q save-image-define /tmp/copy /tmp/copy.xml --paused && virsh -q restore /tmp/copy --paused"
 }
@@ -23,35 +29,41 @@ stale_copy() {
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
 ok "stale copy: it is on the other node" stale_copy
-ok "and waits there" copy_waits
+ok "and waits there" paused_on_target
 since=$(now_ms)
 witness_ticks r0 5
-ok "a new move finds it in its way, and removes it" migrate_vm "$to"
+ok "a new migration finds it in its way, and removes it" migrate_vm "$to"
 ok "as what it is" traced "$since" "$at ferry-vm migrate-to leftover-discarded"
 witness_ticks r0 5
-ok "the memory that was moved is the newer: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the memory that was migrated is the newer: $(witness_since r0 "$since")" \
+	witness_since r0 "$since"
 
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
 ok "stale copy: again" stale_copy
-on node3 'crm_resource --restart -r gate-vm1' >/dev/null 2>&1 # advances the epoch, as a move that was rolled back does
+# advances the epoch, as a move that was rolled back does
+on node3 'crm_resource --restart -r gate-vm1' >/dev/null 2>&1
 wait_cluster_idle 120
 witness_ticks r0 5
-ok "and waits there while the guest runs on" copy_waits
+ok "and waits there while the guest runs on" paused_on_target
 nonce=$(witness_now r0 | cut -d' ' -f1)
 since=$(now_ms)
 kill_node "$at"
-ok "then $at crashes: $to boots the guest from its disk" wait_until "another boot" 240 witness_rebooted r0 "$nonce"
-ok "because the copy is proved stale" traced "$since" "$to ferry-(gate open|vm start) (stale-discarded|checkpoint-refused)"
+ok "then $at crashes: $to boots the guest from its disk" wait_until "another boot" 240 \
+	witness_rebooted r0 "$nonce"
+ok "because the copy is proved stale" \
+	traced "$since" "$to ferry-(gate open|vm start) (stale-discarded|checkpoint-refused)"
 since=$(now_ms)
 witness_ticks r0 5
 ok "disk and memory belong together: $(witness_since r0 "$since")" witness_since r0 "$since"
-# The move's constraint is still there, and calls the guest back as soon as its node has returned: live.
+# The migration's constraint is still there, and calls the guest back as soon as its node has
+# returned: live.
 wait_cluster_online
 wait_cluster_idle 180
 wait_until "vm1 on $at" 120 is_on vm1 "$at"
 clear_and_cleanup
 ok "healthy again" wait_until "a healthy cluster" 180 healthy
-ok "$at's return has not cost the guest its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "$at's return has not cost the guest its memory: $(witness_since r0 "$since")" \
+	witness_since r0 "$since"
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

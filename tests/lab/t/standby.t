@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # set: fixed
-# Standby of each node, ban and clear: the guest moves live and comes to no harm.
+# Standby of each node, ban and clear: the guest migrates live and comes to no harm.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin standby

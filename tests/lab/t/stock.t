@@ -11,7 +11,8 @@ doc=$FERRY_LAB/../../doc
 
 # recipe NAME: runs the commands that ferry-vm(8) gives for that transport, on both nodes
 recipe() {
-	commands=$(sed -n "/ recipe: $1\$/,/^\\.fi/ { /^\\./d; s/\\\\-/-/g; p }" "$doc/man/ferry-vm.8.in")
+	commands=$(sed -n "/ recipe: $1\$/,/^\\.fi/ { /^\\./d; s/\\\\-/-/g; p }" \
+		"$doc/man/ferry-vm.8.in")
 	for node in $NODES; do on "$node" "set -e; $commands" || return 1; done
 	for node in $NODES; do
 		on "$node" "virsh -c qemu+$1://$(peer_of "$node")/system list" || return 1
@@ -42,14 +43,17 @@ last_write() {
 
 # failed_over WHAT: $at is fenced, the guest boots on $to, and $at comes back as a replica
 failed_over() {
-	ok "$1: the guest boots again" wait_until "the guest to boot" 120 witness_rebooted r0 "$nonce"
+	ok "$1: the guest boots again" wait_until "the guest to boot" 120 \
+		witness_rebooted r0 "$nonce"
 	# the guest waits for each write, so one may be on one disk only
-	ok "$1: no acknowledged write is lost" test "$(last_write "$at")" -le $(($(last_write "$to") + 1))
+	ok "$1: no acknowledged write is lost" \
+		test "$(last_write "$at")" -le $(($(last_write "$to") + 1))
 	heal_all
 	ok "$1: $at rejoins and resynchronises" lab_wait_healthy
 	is "$1: the guest is on $to" "$(locate_resource vm1)" "$to"
 	is "$1: one node was fenced, once" "$(awk -v since=$((since / 1000)) \
-		'$1 >= since && /fencing asks: (reboot|off)/ { print $NF }' "$FERRY_LAB_DIR/power.log")" "$at"
+		'$1 >= since && /fencing asks: (reboot|off)/ { print $NF }' \
+		"$FERRY_LAB_DIR/power.log")" "$at"
 	is "$1: no failed action" "$(failed_actions)" ""
 }
 
@@ -104,8 +108,8 @@ admin 'crm_resource -r vm1 -p stop_mode -v checkpoint
 	crm_resource -r vm1 -p checkpoint_peers -v all' >/dev/null && wait_cluster_idle
 admin 'crm_resource -r vm1 --meta -p allow-migrate -v false' >/dev/null && wait_cluster_idle
 admin "crm resource move vm1 $to" >/dev/null 2>&1
-ok "move by checkpoint: the memory is kept" kept_on "$to"
-ok "move by checkpoint: it was restored" traced "$since" "$to ferry-vm start restored"
+ok "migration by checkpoint: the memory is kept" kept_on "$to"
+ok "migration by checkpoint: it was restored" traced "$since" "$to ferry-vm start restored"
 admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v true' >/dev/null 2>&1
 
 scenario
@@ -128,7 +132,8 @@ is "power loss: fencing did not wait for a lost action" "$(journals | grep 'did 
 # Fencing is slow, and the active node loses the race: it has quorum, but must not write.
 scenario
 admin "crm_attribute -n stonith-timeout -v 600s; crm_attribute -n priority-fencing-delay -v 0
-	crm_resource -r fencing -p pcmk_delay_base -v '$at:50s;$to:400s'" >/dev/null && wait_cluster_idle
+	crm_resource -r fencing -p pcmk_delay_base -v '$at:50s;$to:400s'" >/dev/null &&
+		wait_cluster_idle
 on "$at" sync
 cut_link "$at" all
 failed_over partition

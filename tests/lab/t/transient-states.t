@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # wants: faults
-# A guest that is neither here nor absent: the copy whose QEMU is still starting, as on a busy machine, and the one that ends while it is being stopped.
-# Taken for running the first would be "active on two nodes" after a refresh, and Pacemaker would stop both; a stop that fails costs the node.
-# shellcheck shell=sh disable=SC1091,SC2016,SC2086 # commands for nodes are quoted here, expanded there; words
+# A guest that is neither here nor absent: the copy whose QEMU is still starting, as on a busy
+# machine, and the one that ends while it is being stopped. Taken for running the first would be
+# "active on two nodes" after a refresh, and Pacemaker would stop both; a stop that fails costs the
+# node.
+# shellcheck shell=sh disable=SC1091,SC2016,SC2086 # expanded on the nodes; words
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin transient-states
@@ -11,18 +13,19 @@ at=$(locate_resource vm1)
 to=$(peer_of "$at")
 GUEST="config=/etc/ferry/vm1.xml gate=r0"
 QEMU=/usr/bin/qemu-system-x86_64
-copy_begins() { on "$to" 'pgrep -f "[g]uest=vm1,"'; }
+target_qemu_exists() { on "$to" 'pgrep -f "[g]uest=vm1,"'; }
 
 # a QEMU that takes its time, for this guest alone and only while the file is there
-on "$to" "mv $QEMU $QEMU.real && printf '%s\n' '#!/bin/sh' 'case \"\$*\" in *guest=vm1,*) while [ -e /run/slow ]; do sleep 0.1; done ;; esac' \
+on "$to" \
+	"mv $QEMU $QEMU.real && printf '%s\n' '#!/bin/sh' 'case \"\$*\" in *guest=vm1,*) while [ -e /run/slow ]; do sleep 0.1; done ;; esac' \
 	'exec $QEMU.real \"\$@\"' >/run/qemu && install -m 755 /run/qemu $QEMU && virsh -q domcapabilities >/dev/null && touch /run/slow"
 since=$(now_ms)
 on node3 "crm_resource --move -r vm1 -N $to -Q"
-ok "the copy's QEMU is started on $to" wait_until "the copy on $to" 60 copy_begins
+ok "the copy's QEMU is started on $to" wait_until "the copy on $to" 60 target_qemu_exists
 agent_run "$to" vm monitor $GUEST CRM_meta_interval=0
 agent_expect "a probe there finds nothing that runs" 7
 on "$to" 'rm /run/slow'
-ok "and the move goes on" wait_until "vm1 on $to" 180 is_on vm1 "$to"
+ok "and the migration continues" wait_until "vm1 on $to" 180 is_on vm1 "$to"
 wait_cluster_idle 120
 ok "healthy" wait_until "a healthy cluster" 60 healthy
 witness_ticks r0 5
@@ -30,14 +33,16 @@ ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 on "$to" "mv $QEMU.real $QEMU"
 on node3 'crm_resource --clear -r vm1 -Q'
 
-# --- the one that ends while it is being stopped: held memory, whose QEMU is killed before it can be saved
+# --- the one that ends while it is being stopped: held memory, whose QEMU is killed before it can
+# be saved
 at=$(locate_resource vm1)
 enter_maintenance
 on "$at" "ferry-gate close --drbd-resource r0 --domain vm1 --node $at"
 inject "$at" ferry-vm blocks-activate stop
 { agent_run "$at" vm stop $GUEST && echo $rc; } >"$FERRY_LAB_DIR/stopped" &
 stopping=$!
-ok "a stop begins to save held memory" wait_until "the stop" 60 injected "$at" ferry-vm blocks-activate
+ok "a stop begins to save held memory" wait_until "the stop" 60 \
+	injected "$at" ferry-vm blocks-activate
 on "$at" 'pkill -KILL -f "[g]uest=vm1,"'
 continue_helper "$at" ferry-vm
 wait $stopping

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Ways that cannot be gone: certificates that do not fit, a node without its address. The move is refused before anything changes, the
-# reason names the cause, and the guest runs on. And migrations that break on their way: tried again as often as is allowed.
+# With a bad certificate or a missing address the migration is refused, with the cause, and the
+# guest keeps running. A migration that breaks is retried as often as migration_retries allows.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin transport-errors
@@ -9,15 +9,16 @@ at=$(locate_resource vm1)
 to=$(peer_of "$at")
 test_start=$(now_ms)
 
-# by_hand OPTION...: vm1 to the other node, without the cluster; what it said is in $output
-by_hand() {
-	output=$(on -t 150 "$at" "ferry-vm migrate-to --config /etc/ferry/vm1.xml --gate r0 --target $to --timeout 120000 $*" 2>&1)
+# migrate_directly OPTION...: vm1 to the other node, without the cluster; what it said is in $output
+migrate_directly() {
+	output=$(on -t 150 "$at" \
+		"ferry-vm migrate-to --config /etc/ferry/vm1.xml --gate r0 --target $to --timeout 120000 $*" 2>&1)
 }
 # refuses WHAT PATTERN OPTION...: code 1, that reason, and nothing was begun
 refuses() {
 	what=$1 pattern=$2 since=$(now_ms)
 	shift 2
-	by_hand "$@"
+	migrate_directly "$@"
 	is "$what: code 1" $? 1
 	ok "$what: the reason says so" matches "$output" "ocf-exit-reason:.*$pattern"
 	ok "$what: nothing was begun" no traced "$since" "$at ferry-vm migrate-to migration-phase"
@@ -26,10 +27,12 @@ matches() { printf '%s\n' "$1" | grep -E -- "$2" || { printf '%s\n' "$1"; return
 attribute() { on "$at" "crm_attribute --node $to --name ferry-migration $*" >/dev/null 2>&1; }
 
 attribute --delete
-refuses "no attribute" "migration_address_attribute='ferry-migration': not set on node $to.*crm node attribute $to set" \
+refuses "no attribute" \
+	"migration_address_attribute='ferry-migration': not set on node $to.*crm node attribute $to set" \
 	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --update "10.78.0.2/24"
-refuses "an attribute that is no address" "'10.78.0.2/24' \(attribute ferry-migration of node $to\) is not a valid host address" \
+refuses "an attribute that is no address" \
+	"'10.78.0.2/24' \(attribute ferry-migration of node $to\) is not a valid host address" \
 	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --delete
 
@@ -38,7 +41,10 @@ pki_sign elsewhere DNS:elsewhere
 pki_sign old "DNS:$at" -1
 pki_sign stranger "DNS:$to" 30 stranger-ca
 # with_certificate NAME [CA]: libvirtd on the target shows this one
-with_certificate() { pki_install "$to" libvirt "$@" && on "$to" 'virt-admin server-update-tls libvirtd' >/dev/null; }
+with_certificate() {
+	pki_install "$to" libvirt "$@" &&
+		on "$to" 'virt-admin server-update-tls libvirtd' >/dev/null
+}
 named="qemu\+tls://$to/system.*verify.*/etc/pki/libvirt/servercert.pem must name '$to' and be valid now.*cacert.pem on each node must be the issuer"
 ok "the target's certificate is of another name" with_certificate elsewhere
 refuses "another name" "$named" --migration-transport tls
@@ -46,39 +52,44 @@ ok "the target's certificate is of another CA" with_certificate stranger strange
 refuses "another CA" "$named" --migration-transport tls
 ok "the target's own certificate again" with_certificate "$to"
 ok "the certificate of $at has expired" pki_install "$at" libvirt old
-refuses "expired" "qemu\+tls://$to/system.*/etc/pki/libvirt/clientcert.pem has expired" --migration-transport tls
+refuses "expired" "qemu\+tls://$to/system.*/etc/pki/libvirt/clientcert.pem has expired" \
+	--migration-transport tls
 ok "a valid one again" pki_install "$at" libvirt
 
-# libvirt's connection is well, QEMU's is not
+# libvirt's connection is healthy, QEMU's is not
 pki_install "$to" qemu elsewhere
-by_hand --migration-transport tls --migration-retries 0
+migrate_directly --migration-transport tls --migration-retries 0
 is "QEMU's certificate of another name: code 1" $? 1
-ok "it says so, and where the guest is" matches "$output" "no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*the guest continues on the source"
+ok "it says so, and where the guest is" \
+	matches "$output" \
+	"no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*the guest continues on the source"
 pki_install "$to" qemu
 
-# breaks: the QEMU on the target dies in the middle, as soon as memory is being sent
-breaks() {
+# kill_target_qemu: the QEMU on the target dies in the middle, as soon as memory is being sent
+kill_target_qemu() {
 	wait_until "the pre-copy" 120 traced "$since" "$at ferry-vm migrate-to precopy-running" &&
 		on "$to" 'kill -9 $(pgrep -f "[q]emu-system.*guest=vm1,")'
 }
 
 since=$(now_ms)
-by_hand_broken() {
-	by_hand --migration-transport tcp --migration-bandwidth 1 --migration-retries 0
+migrate_without_retry() {
+	migrate_directly --migration-transport tcp --migration-bandwidth 1 --migration-retries 0
 	echo "$? $output" >"$FERRY_LAB_DIR/by-hand"
 }
-by_hand_broken &
-ok "migration_retries=0: the migration breaks" breaks
+migrate_without_retry &
+ok "migration_retries=0: the migration breaks" kill_target_qemu
 wait $!
-ok "and has failed" matches "$(cat "$FERRY_LAB_DIR/by-hand")" '^1 .*the guest continues on the source'
+ok "and has failed" \
+	matches "$(cat "$FERRY_LAB_DIR/by-hand")" '^1 .*the guest continues on the source'
 ok "without another try" no traced "$since" 'precopy-retry'
 
 since=$(now_ms)
 on "$at" 'virsh -q migrate-setspeed vm1 1'
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
-ok "migration_retries=1: the migration breaks" breaks
+ok "migration_retries=1: the migration breaks" kill_target_qemu
 on "$at" 'virsh -q migrate-setspeed vm1 1000'
-ok "it is tried again" wait_until "another try" 120 traced "$since" "$at ferry-vm migrate-to precopy-retry"
+ok "it is tried again" wait_until "another try" 120 \
+	traced "$since" "$at ferry-vm migrate-to precopy-retry"
 ok "and succeeds, in the same action" wait_until "vm1 on $to" 240 is_on vm1 "$to"
 ok "the cluster has seen no failure" wait_until "a healthy cluster" 180 healthy
 witness_ticks r0 5

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The Secondary of two nodes is fenced and comes back alone, with old data and a CIB without the ban.
-# It is not promoted until the administrator follows ferry-fence(8), A LOST PEER.
+# The Secondary of two nodes is fenced and comes back alone, with old data and a CIB without the
+# ban. It is not promoted until the administrator follows ferry-fence(8), A LOST PEER.
 # lab: two-node
 
 . "${FERRY_LAB:?}/lib.sh"

@@ -1,21 +1,26 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# A defined domain with two disks on the two volumes of one resource: it moves live, its definition with it; a managed save
-# of it is never restored; and it fails over. The witness ticks on both disks.
+# A defined domain with two disks on the two volumes of one resource: it migrates live, its
+# definition with it; a managed save of it is never restored; and it fails over. The witness ticks
+# on both disks.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin volumes
 
-well() { is_on vm3 "$1" && is_on gate-vm3 "$1" && promoted_on c-disk-vm3 "$1" && redundant r2; }
-# where the cluster has put it in the meantime: a node that comes back before the other's promotion may be chosen instead
-well_somewhere() { now=$(locate_resource vm3) && [ -n "$now" ] && well "$now"; }
+healthy_on() {
+	is_on vm3 "$1" && is_on gate-vm3 "$1" && promoted_on c-disk-vm3 "$1" && redundant r2
+}
+# where the cluster has put it in the meantime: a node that comes back before the other's promotion
+# may be chosen instead
+healthy_anywhere() { now=$(locate_resource vm3) && [ -n "$now" ] && healthy_on "$now"; }
 persistent() { on "$1" 'virsh dominfo vm3' | grep -q '^Persistent:  *yes'; }
-both_went_on() { witness_since r2 "$1" && witness_since r2v1 "$1"; }
-both_anew() { witness_rebooted r2 "$nonce" && witness_rebooted r2v1 "$nonce"; }
+memory_kept() { witness_since r2 "$1" && witness_since r2v1 "$1"; }
+both_rebooted() { witness_rebooted r2 "$nonce" && witness_rebooted r2v1 "$nonce"; }
 both_tick() { witness_ticks r2 "$1" 120 && witness_ticks r2v1 "$1"; }
-# to NODE: by the stock command
-to() {
+# migrate_to NODE: by the stock command
+migrate_to() {
 	on node3 "crm resource migrate vm3 $1" >/dev/null 2>&1
-	wait_until "vm3 on $1" 240 is_on vm3 "$1" && wait_cluster_idle 180 && wait_until "all of vm3" 60 well "$1"
+	wait_until "vm3 on $1" 240 is_on vm3 "$1" && wait_cluster_idle 180 &&
+		wait_until "all of vm3" 60 healthy_on "$1"
 }
 
 guest_prepare vm3 r2
@@ -31,7 +36,8 @@ witness_watch r2
 witness_watch r2v1
 ferry_config vm3 r2 | sed 's|config="/etc/ferry/vm3.xml"|domain=vm3|' >"$FERRY_LAB_DIR/vm3.crm"
 crm_load "$FERRY_LAB_DIR/vm3.crm"
-ok "a defined guest with two disks boots" wait_until "the guest vm3 to run" 180 test -s "$FERRY_LAB_DIR/witness.r2v1"
+ok "a defined guest with two disks boots" wait_until "the guest vm3 to run" 180 \
+	test -s "$FERRY_LAB_DIR/witness.r2v1"
 ok "both disks work" both_tick 5
 wait_cluster_idle 120
 
@@ -39,15 +45,15 @@ at=$(locate_resource vm3)
 b=$(peer_of "$at")
 on "$b" 'virsh -q undefine vm3'
 since=$(now_ms)
-ok "it moves to $b, which has lost its definition" to "$b"
+ok "it migrates to $b, which has lost its definition" migrate_to "$b"
 ok "both disks work" both_tick 5
-ok "live, both disks: $(both_went_on "$since" | paste -sd' ')" both_went_on "$since"
+ok "live, both disks: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
 ok "and is defined there again" persistent "$b"
 ok "as it is still on $at" persistent "$at"
 since=$(now_ms)
-ok "it moves back to $at" to "$at"
+ok "it migrates back to $at" migrate_to "$at"
 both_tick 5
-ok "live, both disks: $(both_went_on "$since" | paste -sd' ')" both_went_on "$since"
+ok "live, both disks: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
 on node3 "crm resource clear vm3" >/dev/null 2>&1
 wait_cluster_idle 60
 
@@ -61,37 +67,39 @@ refused() {
 	printf '%s\n' "$output" | grep -q "^ocf-exit-reason:.*$2"
 }
 ok "somebody saves it by virsh managedsave" on -t 240 "$at" 'virsh -q managedsave vm3'
-ok "validate tells of it" refused validate "has a managed save" "--level 10"
+ok "validate reports of it" refused validate "has a managed save" "--level 10"
 on "$at" 'virsh -q autostart vm3'
 ok "while it is set to autostart it is not started" refused start "virsh autostart --disable .vm3."
 on "$at" 'virsh -q autostart --disable vm3'
 ok "it is started" on -t 240 "$at" "ferry-vm start $vm"
-ok "not from the managed save" wait_until "another boot" 60 both_anew
+ok "not from the managed save" wait_until "another boot" 60 both_rebooted
 ok "which is set aside" on "$at" 'test -s /var/lib/libvirt/qemu/save/vm3.save.set-aside-*'
-ok "and no longer where libvirt would find it" on "$at" 'test ! -e /var/lib/libvirt/qemu/save/vm3.save && virsh dominfo vm3 | grep -q "^Managed save:  *no"'
+ok "and no longer where libvirt would find it" \
+	on "$at" \
+	'test ! -e /var/lib/libvirt/qemu/save/vm3.save && virsh dominfo vm3 | grep -q "^Managed save:  *no"'
 since=$(now_ms)
 both_tick 5
-ok "disks and memory belong together: $(both_went_on "$since" | paste -sd' ')" both_went_on "$since"
+ok "disks and memory belong together: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
 on "$at" 'rm -f /var/lib/libvirt/qemu/save/vm3.save.set-aside-*'
 on node3 'crm_attribute -n maintenance-mode -D; crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 60
-ok "the cluster finds it well" wait_until "all of vm3" 60 well "$at"
+ok "the cluster finds it healthy" wait_until "all of vm3" 60 healthy_on "$at"
 
 nonce=$(witness_now r2 | cut -d' ' -f1)
 kill_node "$at"
-ok "$at is killed: it boots anew" wait_until "another boot" 180 both_anew
+ok "$at is killed: it boots again" wait_until "another boot" 180 both_rebooted
 since=$(now_ms)
 ok "both disks work" both_tick 10
-ok "with what belongs to them: $(both_went_on "$since" | paste -sd' ')" both_went_on "$since"
+ok "with what belongs to them: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
 # Fencing's reboot finds it off already, and switches it on again: it rejoins by itself.
 wait_cluster_idle 180
 wait_cluster_online
-ok "both replicas come together again" wait_until "all of vm3" 180 well_somewhere
+ok "both replicas come together again" wait_until "all of vm3" 180 healthy_anywhere
 wait_cluster_idle 120
 ok "$(never_two_primaries r2)" never_two_primaries r2
 ok "both replicas of both volumes are identical" replicas_identical r2 vm3
 on node3 "crm resource clear vm3" >/dev/null 2>&1
-ok "vm3 can be taken away" ferry_down vm3
+ok "vm3 can be deleted" ferry_down vm3
 for node in $DATA_NODES; do on "$node" 'virsh -q undefine vm3; sync'; done
 rm -f "$FERRY_LAB_DIR/vm3.crm"
 witness_unwatch
