@@ -31,7 +31,7 @@ check_PROGRAMS =
 TESTS =
 BUILT_SOURCES =
 CLEANFILES =
-EXTRA_DIST = HACKING.md .ci/run .clang-format .gitignore
+EXTRA_DIST = .ci/run .clang-format .gitignore
 
 include lib/local.mk
 include helpers/local.mk

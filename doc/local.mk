@@ -9,7 +9,7 @@ AGENT_MAN_PAGES = doc/man/ocf_ferry_drbd.7 doc/man/ocf_ferry_gate.7 doc/man/ocf_
 man8_MANS = $(MAN_PAGES)
 man7_MANS = $(AGENT_MAN_PAGES)
 dist_man7_MANS = doc/man/ferry-host.7
-EXTRA_DIST += $(MAN_PAGES:=.in) doc/transfer-states.dot
+EXTRA_DIST += $(MAN_PAGES:=.in)
 CLEANFILES += $(MAN_PAGES) $(AGENT_MAN_PAGES)
 
 $(MAN_PAGES): doc/man/%.8: doc/man/%.8.in %
@@ -20,18 +20,41 @@ $(MAN_PAGES): doc/man/%.8: doc/man/%.8.in %
 $(AGENT_MAN_PAGES): doc/man/ocf_ferry_%.7: $(sbin_PROGRAMS)
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && ./$(AGENT_HELPER) --roff-agent >$@.tmp && mv $@.tmp $@
 
-# Examples of one guest: what the demo loads and tests/sim puts before the scheduler, its disk and its XML.
-exampledir = $(docdir)/examples
-dist_example_DATA = doc/examples/active-passive.crm doc/examples/active-passive.pcs \
-	doc/examples/checkpoint-peers.crm doc/examples/checkpoint-peers.pcs \
-	doc/examples/dual-primary.crm doc/examples/dual-primary.pcs doc/examples/r0.res \
-	doc/examples/shared-storage.crm doc/examples/shared-storage.pcs doc/examples/shared-storage.xml \
-	doc/examples/single-primary.crm doc/examples/single-primary.pcs doc/examples/vm1.xml
-
-# What the README and the man pages send an administrator to.
-dist_doc_DATA = README doc/checkpoints.md doc/failure-model.md doc/fencing.md \
-	doc/operations.md doc/performance.md doc/transfer.md
-
-# Texts for readers of the source.
-dist-hook:
-	for f in $(srcdir)/doc/*.md; do if [ -f "$$f" ]; then cp "$$f" $(distdir)/doc/ || exit 1; fi; done
+# Installed with their paths, so that the links between them work.
+nobase_dist_doc_DATA = \
+	README \
+	HACKING.md \
+	doc/architecture.md \
+	doc/index.md \
+	doc/design/checkpoints.md \
+	doc/design/failure-model.md \
+	doc/design/fencing.md \
+	doc/design/storage.md \
+	doc/design/transfer.md \
+	doc/examples/active-passive.crm \
+	doc/examples/active-passive.pcs \
+	doc/examples/checkpoint-peers.crm \
+	doc/examples/checkpoint-peers.pcs \
+	doc/examples/dual-primary.crm \
+	doc/examples/dual-primary.pcs \
+	doc/examples/r0.res \
+	doc/examples/shared-storage.crm \
+	doc/examples/shared-storage.pcs \
+	doc/examples/shared-storage.xml \
+	doc/examples/single-primary.crm \
+	doc/examples/single-primary.pcs \
+	doc/examples/vm1.xml \
+	doc/howto/backup.md \
+	doc/howto/checkpoints.md \
+	doc/howto/guests.md \
+	doc/howto/migrate.md \
+	doc/howto/recover.md \
+	doc/howto/storage.md \
+	doc/howto/upgrade.md \
+	doc/reference/contract.md \
+	doc/reference/files.md \
+	doc/reference/glossary.md \
+	doc/reference/limitations.md \
+	doc/reference/performance.md \
+	doc/reference/transfer-states.dot \
+	doc/reference/wire-format.md

@@ -23,6 +23,7 @@ dist_check_SCRIPTS = \
 	tests/doc/examples \
 	tests/doc/help \
 	tests/doc/host \
+	tests/doc/links \
 	tests/doc/pcs \
 	tests/doc/tools \
 	tests/format \

@@ -1,21 +1,23 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The disk of one guest, r0: one volume, two replicas. Install the same file on both nodes as /etc/drbd.d/r0.res, and run
-# "drbdadm create-md r0 && drbdadm up r0" on each. Then run the commands of man ferry-drbd, A NEW RESOURCE, once, on the node
-# whose disk counts: Ferry promotes and demotes a resource, but does not choose between two disks that are both new. One of
-# these commands, owner-init, is only for a guest behind a gate: a guest whose disk is /dev/drbd0 itself would lose data.
+# The disk of one guest, r0: one volume, two replicas. Install the same file on both nodes as
+# /etc/drbd.d/r0.res, and run "drbdadm create-md r0 && drbdadm up r0" on each. Then run the commands
+# in README once, on the node with the valid data: Ferry promotes and demotes a resource, but does
+# not choose between two disks that are both new. One of these commands, owner-init, is only for a
+# guest behind a gate: a guest whose disk is /dev/drbd0 itself would lose data.
 #
 # As it stands it is for DRBD 8.4. DRBD 9 has the fencing policy in another section, and two
 # options more; this makes the file for it (drbd-utils 9 reads both):
 #	sed -e '/# 8\.4$/d' -e 's/\t# DRBD 9: /\t/' r0.res >/etc/drbd.d/r0.res
 #
-# "ferry-drbd validate --drbd-resource r0 --level 10" says what makes a resource unfit for a guest behind a gate.
+# "ferry-drbd validate --drbd-resource r0 --level 10" says what makes a resource unfit for a guest
+# behind a gate.
 
 resource r0 {
 	handlers {
 		# A Primary that loses its peer suspends I/O until the peer is fenced or banned from
-		# promotion: see ferry-fence(8). DRBD's own crm-fence-peer scripts can resume I/O before
-		# that, which loses writes.
+		# promotion: see ferry-fence(8). DRBD's own crm-fence-peer scripts can resume I/O
+		# before that, which loses writes.
 		fence-peer "/usr/sbin/ferry-fence fence-peer";
 		unfence-peer "/usr/sbin/ferry-fence unfence-peer";
 	}
@@ -26,7 +28,7 @@ resource r0 {
 		# DRBD 9: fencing resource-and-stonith;
 		# A write is complete when both disks have it.
 		protocol C;
-		# No allow-two-primaries: there are never two Primaries, also during a move.
+		# No allow-two-primaries: there are never two Primaries, also during a migration.
 
 		# After a split brain, a person must choose between the two disks.
 		after-sb-0pri disconnect;
@@ -34,15 +36,15 @@ resource r0 {
 		after-sb-2pri disconnect;
 	}
 	# DRBD 9: options {
-		# The default is yes: whatever opens the device would promote it, behind Pacemaker's back.
+		# By default, opening the device would promote it behind Pacemaker's back.
 		# DRBD 9: auto-promote no;
-		# Pacemaker has the quorum, and fencing. A quorum of DRBD's own could disagree with it.
+		# Pacemaker has the quorum. DRBD's own could disagree with it.
 		# DRBD 9: quorum off;
 	# DRBD 9: }
 	volume 0 {
 		device /dev/drbd0;
-		# Must have logical blocks of 512 bytes on both nodes (blockdev --getss), and must be new or have its last MiB free:
-		# the stamp goes there.
+		# Must have logical blocks of 512 bytes on both nodes (blockdev --getss), and must
+		# be new or have its last MiB free: the owner record goes there.
 		disk /dev/vg0/vm1;
 		meta-disk internal;
 	}

@@ -1,7 +1,7 @@
 <!-- SPDX-License-Identifier: GPL-2.0-or-later -->
-<!-- A guest that Ferry can move: the same file on both nodes, /etc/ferry/vm1.xml. Do not define it in
-     libvirt ("virsh define") or set autostart: Ferry creates the guest on the node that Pacemaker chooses.
-     To check such a file, use "ferry-vm validate": see README, CONFIGURATION. -->
+<!-- A guest that Ferry can migrate: the same file on both nodes, /etc/ferry/vm1.xml. Do not define
+     it in libvirt ("virsh define") or set autostart: Ferry creates the guest on the node that
+     Pacemaker chooses. To check such a file, use "ferry-vm validate": see README. -->
 <domain type='kvm'>
   <name>vm1</name>
   <!-- Fixed: without it libvirt makes up another one on each node. Make your own with uuidgen. -->
@@ -9,7 +9,8 @@
   <memory unit='GiB'>2</memory>
   <vcpu>2</vcpu>
   <os>
-    <!-- A machine type with its version, which both QEMUs must have. No <nvram>: that is a host file, which is not replicated. -->
+    <!-- A machine type with its version, which both QEMUs must have. No <nvram>: that is a host
+         file, which is not replicated. -->
     <type arch='x86_64' machine='pc-q35-7.2'>hvm</type>
     <boot dev='hd'/>
   </os>
@@ -17,16 +18,18 @@
     <acpi/>
     <apic/>
   </features>
-  <!-- A model that both nodes have; with host-passthrough the guest can move between equal processors only. -->
+  <!-- A model that both nodes have; with host-passthrough the guest can migrate between equal
+       processors only. -->
   <cpu mode='custom' match='exact' check='partial'>
     <model fallback='forbid'>Nehalem</model>
   </cpu>
   <!-- Never restart: libvirt would start it again without Ferry. -->
   <on_crash>destroy</on_crash>
   <devices>
-    <!-- One for each volume of the DRBD resource. While the gate is closed every access fails. So the format is raw, because
-         QEMU would read the header of any other one when it opens the disk; and the policies pause the guest instead of
-         reporting an error to it. No host cache, because that does not move with the guest. -->
+    <!-- One for each volume of the DRBD resource. While the gate is closed every access fails. So
+         the format is raw, because QEMU would read the header of any other one when it opens the
+         disk; and the policies pause the guest instead of reporting an error to it. No host cache,
+         because that does not move with the guest. -->
     <disk type='block' device='disk'>
       <driver name='qemu' type='raw' cache='none' io='native' error_policy='stop' rerror_policy='stop'/>
       <source dev='/dev/mapper/ferry-r0-0'/>

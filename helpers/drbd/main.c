@@ -302,7 +302,7 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 				 "%s: the last MiB of volume 0 is not an owner record: %s",
 				 params.disk.resource, reason);
 	if (state == OWNER_ABSENT) {
-		cli_answer(cli, "stamp", NULL);
+		cli_answer(cli, "owner", NULL);
 		if (!cli_json(cli))
 			puts("no owner record: the resource is fresh");
 		return 0;
@@ -310,7 +310,7 @@ static int verb_owner_show(const struct cli *cli, int *ret_code, struct ferry_er
 	json = owner_to_json(&owner);
 	if (!json)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "owner record: out of memory");
-	cli_answer(cli, "stamp", json_tokener_parse(json));
+	cli_answer(cli, "owner", json_tokener_parse(json));
 	if (!cli_json(cli))
 		puts(json);
 	return 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Dropping privileges. doc/transfer.md lists those that remain, and why. */
+/* Dropping privileges. doc/design/transfer.md lists those that remain, and why. */
 #pragma once
 
 #include <stddef.h>

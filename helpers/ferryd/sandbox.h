@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Confines a session, which has root's uid, before it reads from an unauthenticated peer.
- * doc/transfer.md lists the restrictions.
+ * doc/design/transfer.md lists the restrictions.
  */
 #pragma once
 

@@ -148,7 +148,7 @@ static json_object *volume_json(const struct gate_volume *vol)
 	json_object_object_add(obj, "suspended", json_object_new_boolean(vol->info.suspended));
 	json_object_object_add(obj, "loaded", json_object_new_boolean(vol->info.loaded));
 	json_object_object_add(obj, "sectors", json_object_new_int64((int64_t)vol->info.sectors));
-	json_object_object_add(obj, "leads_to", vol->lower[0] ? backing_device_json(vol) : NULL);
+	json_object_object_add(obj, "maps_to", vol->lower[0] ? backing_device_json(vol) : NULL);
 	json_object_object_add(obj, "openers", json_object_new_int(vol->info.open_count));
 	json_object_object_add(obj, "holder", text_or_null(vol->holder));
 	return obj;
@@ -163,10 +163,10 @@ static void print_volume(const struct gate_volume *vol)
 	if (vol->info.sectors > 0)
 		printf("  length     %" PRIu64 " sectors\n", vol->info.sectors);
 	if (vol->lower[0])
-		printf("  leads to   %s (%u:%u), %" PRIu64 " sectors\n", vol->lower,
+		printf("  maps to    %s (%u:%u), %" PRIu64 " sectors\n", vol->lower,
 		       vol->info.major, vol->info.minor, vol->lower_sectors);
 	else
-		printf("  leads to   nothing\n");
+		printf("  maps to    nothing\n");
 	printf("  suspended  %s\n", vol->info.suspended ? "yes" : "no");
 	if (vol->info.open_count > 0)
 		printf("  open       %d time%s: %s\n", vol->info.open_count,
@@ -273,7 +273,7 @@ static const struct cli_verb verbs[] = {
 			    "The exit code is 0 in every state.\n"
 			    "With --json, volumes is an array of objects with volume, device, "
 			    "state, detail (or null), suspended, loaded, sectors (of 512 bytes), "
-			    "leads_to (null, or device, major, minor and sectors), openers and "
+			    "maps_to (null, or device, major, minor and sectors), openers and "
 			    "holder (or null).",
 	},
 	{

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Finds the key for a checkpoint's signature: corosync's authkey or, in a cluster that has none,
- * a random secret in the CIB (doc/checkpoints.md, "Trust model"). DEADLINE limits CIB access.
+ * a random secret in the CIB (doc/design/checkpoints.md, "Trust model"). DEADLINE limits CIB
+ * access.
  */
 #pragma once
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Authenticates checkpoints (doc/checkpoints.md, "Trust model"). HMAC is HMAC-SHA256 (RFC 2104),
- * GMAC is AES-256-GMAC (NIST SP 800-38D).
+ * Authenticates checkpoints (doc/design/checkpoints.md, "Trust model"). HMAC is HMAC-SHA256 (RFC
+ * 2104), GMAC is AES-256-GMAC (NIST SP 800-38D).
  *
  *   a key            HMAC(secret, "ferry checkpoint 1 " followed by "manifest", "hash" or "chunk")
  *   a chunk's digest the first 8 bytes, little endian, of HMAC(chunk key, GMAC(hash key, chunk))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Policy for dual_primary=during_migration of ocf:ferry:drbd: when to set and clear DRBD's
- * allow-two-primaries, and which node gets a promotion score. See doc/architecture.md.
+ * allow-two-primaries, and which node gets a promotion score. See doc/design/storage.md.
  *
  * The window is the period during which the option is set. The option is never in a configuration
  * file, so "drbdadm down" or a reboot clears it. The kernel is authoritative: if the option is off,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The decisions of DRBD's fence-peer and unfence-peer handlers, without I/O. doc/fencing.md
+ * The decisions of DRBD's fence-peer and unfence-peer handlers, without I/O. doc/design/fencing.md
  * explains why they are safe.
  */
 #pragma once

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The actions of ferry-fence(8); see doc/fencing.md. Only that program links this. Every
+ * The actions of ferry-fence(8); see doc/design/fencing.md. Only that program links this. Every
  * function returns 0, or -errno with ERR set.
  */
 #pragma once

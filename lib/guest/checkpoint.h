@@ -3,7 +3,8 @@
  * Saving a domain to a checkpoint store, and restoring it. A restored domain is paused and has the
  * run metadata that it was saved with; guest_resume() decides whether it may run.
  *
- * doc/checkpoints.md explains why a checkpoint is resumed at most once, and only on its own disk.
+ * doc/design/checkpoints.md explains why a checkpoint is resumed at most once, and only on its own
+ * disk.
  */
 #pragma once
 

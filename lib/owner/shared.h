@@ -2,7 +2,7 @@
 /*
  * The owner record of a guest on shared storage: an entry in the CIB and a sidecar file
  * (reconcile.h). Of several nodes that claim an epoch concurrently, only one succeeds.
- * doc/checkpoints.md explains why this is weaker than a record on DRBD.
+ * doc/design/checkpoints.md explains why this is weaker than a record on DRBD.
  */
 #pragma once
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Frame encoding, as specified in doc/wire-format.md. Body encoders write at most FRAME_CONTROL_MAX
- * bytes to OUT and return the length. Decoders fail with -EBADMSG on a wrong length or an invalid
- * value. Whatever they accept, including names, is safe to use, apart from checks that depend on
- * the receiver's disk.
+ * Frame encoding, as specified in doc/reference/wire-format.md. Body encoders write at most
+ * FRAME_CONTROL_MAX bytes to OUT and return the length. Decoders fail with -EBADMSG on a wrong
+ * length or an invalid value. Whatever they accept, including names, is safe to use, apart from
+ * checks that depend on the receiver's disk.
  */
 #pragma once
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The server side of doc/wire-format.md. ferryd forks a session process for each connection. I/O is
- * blocking, and every wait for the peer has a timeout.
+ * The server side of doc/reference/wire-format.md. ferryd forks a session process for each
+ * connection. I/O is blocking, and every wait for the peer has a timeout.
  */
 #pragma once
 

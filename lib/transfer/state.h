@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The receiver's and the sender's state machine for one connection. The events are frames, in
- * either direction. doc/transfer-states.dot is generated from the tables.
+ * either direction. doc/reference/transfer-states.dot is generated from the tables.
  */
 #pragma once
 

@@ -54,8 +54,8 @@ void table_close(struct table *table);
 void table_remove(struct table *table);
 
 /*
- * Compute the file digest (doc/wire-format.md) over STRIPE, out of STRIPES, of a file of SIZE
- * bytes. Fails with -ENODATA if a chunk is missing, or -ENOMEM.
+ * Compute the file digest (doc/reference/wire-format.md) over STRIPE, out of STRIPES, of a file of
+ * SIZE bytes. Fails with -ENODATA if a chunk is missing, or -ENOMEM.
  */
 int table_digest(const struct table *table, uint64_t size, unsigned int stripe,
 		 unsigned int stripes, uint64_t *ret_digest);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The client side of doc/wire-format.md. It uses parallel connections (streams), which stay open
- * between files. After a transient failure it reconnects and resumes, until the deadline.
+ * The client side of doc/reference/wire-format.md. It uses parallel connections (streams), which
+ * stay open between files. After a transient failure it reconnects and resumes, until the deadline.
  */
 #pragma once
 

@@ -112,7 +112,7 @@ int vm_config_with_origin(const struct vm_ctx *vm, char **ret_xml, struct ferry_
 /* The first line of a recreated file. A stored format: differs_from_origin() recognises it. */
 static char *format_header(const struct vm_ctx *vm, const struct origin *origin)
 {
-	return g_strdup_printf("<!-- Given back by Ferry: the guest %s as it ran, for %s (%s). "
+	return g_strdup_printf("<!-- Recreated by Ferry from the running domain %s, for %s (%s). "
 			       "-->\n",
 			       vm->domain, vm->opts->config, origin->hash);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Checkpoints in directories of other nodes (doc/checkpoints.md).
+ * Checkpoints in directories of other nodes (doc/design/checkpoints.md).
  *
  * A start locates the newest one, and fetches it unless it is known to be stale. Whether it may be
  * resumed is decided later, as for a local checkpoint.

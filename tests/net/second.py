@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""An independent implementation of doc/wire-format.md, written from that page alone.
+"""An independent implementation of doc/reference/wire-format.md, written from that page alone.
 
 If it does not interoperate with ferryd, the page is wrong or incomplete.
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Interoperability with an independent implementation of doc/wire-format.md, and with a peer that
+# Interoperability with an independent implementation of doc/reference/wire-format.md, and with a peer that
 # only supports a later version.
 set -u
 # shellcheck source=tests/net/lib.sh

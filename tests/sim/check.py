@@ -4,7 +4,7 @@
 Each action begins and ends; it may begin when all that it waits for has ended. For one guest (memory, gate,
 disk) few actions matter, so every interleaving of their begins and ends is really visited.
 
-What is assumed of the agents is their contract (doc/architecture.md, section 2):
+What is assumed of the agents is their contract (doc/reference/contract.md):
 - a guest can run on a node where its memory is and its gate is open, and nowhere else;
 - while an action that opens or promotes is under way, it counts as done; one that closes, demotes or ends
   something counts as not done;

@@ -71,7 +71,7 @@ witness_ticks r0 5
 ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
 is "and has the file back, accessible only to root" "$(on "$to" "stat -c '%a %U' $FILE")" "600 root"
 ok "which says where it is from" \
-	on "$to" "head -n 1 $FILE | grep -q 'Given back by Ferry: the guest vm1'"
+	on "$to" "head -n 1 $FILE | grep -q 'Recreated by Ferry from the running domain vm1'"
 ok "and is good" \
 	on -t 240 "$to" "ferry-vm validate --config $FILE --gate r0 --level 10 --timeout 180000"
 

@@ -57,7 +57,7 @@ status_field() { printf '%s\n' "$output" | jq -r ".volumes[0] | $1"; }
 status
 expect_result "status of a closed gate" 0
 is "it is closed and leads nowhere, nobody has it open" \
-	"$(status_field '"\(.state) \(.leads_to) \(.openers) \(.holder)"')" "closed null 0 null"
+	"$(status_field '"\(.state) \(.maps_to) \(.openers) \(.holder)"')" "closed null 0 null"
 is "its length" "$(status_field .sectors)" "$sectors"
 
 # --- open, close, again and again ---
@@ -74,7 +74,7 @@ status
 expect_result "status of an open gate" 0
 is "it is open onto DRBD's device, with that one's length" \
 	"$(status_field \
-	'"\(.state) \(.suspended) \(.leads_to.device) \(.leads_to.major):\(.leads_to.minor) \(.leads_to.sectors)"')" \
+	'"\(.state) \(.suspended) \(.maps_to.device) \(.maps_to.major):\(.maps_to.minor) \(.maps_to.sectors)"')" \
 	"open false /dev/drbd1 147:1 $((sectors + 2048))"
 run_on node1 "exec 9</dev/mapper/$GATE; ferry-gate status --drbd-resource r1"
 expect_result "status names a process that has it open" 0 '^  open       1 time: process [0-9]+ '

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Three guests leave their node by a standby, one of them slowly. With the shipped configuration
-# none is paused while another one is copied. doc/performance.md reports why that needs
+# none is paused while another one is copied. doc/reference/performance.md reports why that needs
 # migration-limit=1.
 
 . "${FERRY_LAB:?}/lib.sh"

@@ -14,7 +14,7 @@
 
 static void test_header(void **state)
 {
-	/* From doc/wire-format.md. */
+	/* From doc/reference/wire-format.md. */
 	static const unsigned char flush[FRAME_HEADER_SIZE] = { 0, 0, 0, 12, 0, 13, 0, 0,
 								0, 0, 0, 0,  0, 0,  0, 0 };
 	unsigned char raw[FRAME_HEADER_SIZE];

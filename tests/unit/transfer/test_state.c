@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Compares both state tables with an independent grid, and with doc/transfer-states.dot. */
+/* Compares both state tables with an independent grid, and with doc/reference/transfer-states.dot.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -82,7 +83,7 @@ static void test_dot_file(void **state)
 	(void)state;
 	assert_true(len < sizeof generated);
 	assert_true(transfer_states_dot(committed, 10) == len);
-	snprintf(path, sizeof path, "%s/doc/transfer-states.dot",
+	snprintf(path, sizeof path, "%s/doc/reference/transfer-states.dot",
 		 getenv("FERRY_SRCDIR") ? getenv("FERRY_SRCDIR") : ".");
 	if (getenv("FERRY_WRITE_DOT")) {
 		f = fopen(path, "w");
