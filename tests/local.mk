@@ -33,7 +33,7 @@ dist_check_SCRIPTS = \
 	tests/sim/active-passive \
 	tests/sim/checkpoint-peers \
 	tests/sim/dual-primary \
-	tests/sim/forgotten \
+	tests/sim/history \
 	tests/sim/recovery \
 	tests/sim/shared-storage \
 	tests/sim/single-primary \

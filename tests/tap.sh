@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=sh
 #
-# For the shell tests of `make check`: where things are, a temporary directory, and TAP. Source it as
+# For the shell tests of `make check`: where things are, a temporary directory, and TAP. Source it
+# as
 #	. "${FERRY_SRCDIR:-$(dirname "$0")/...}/tests/tap.sh"
 # and end with tap_end.
 
@@ -44,7 +45,8 @@ skip() {
 silent() {
 	if [ -z "$2" ]; then pass "$1"; else fail "$1" "$2"; fi
 }
-# needs TOOL WHAT: false, with a skip (with FERRY_ALL_TOOLS=1, as in tests/check: a failure), if TOOL is missing
+# needs TOOL WHAT: false, with a skip (with FERRY_ALL_TOOLS=1, as in tests/check: a failure), if
+# TOOL is missing
 needs() {
 	command -v "$1" >/dev/null 2>&1 && return 0
 	if [ "${FERRY_ALL_TOOLS:-0}" = 1 ]; then

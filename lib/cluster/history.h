@@ -11,7 +11,7 @@
  * the digest that allows a reload. With that entry, any parameter change restarts the guest.
  *
  * These entries are deleted once the guest runs and the cluster is idle: earlier, the change would
- * abort the transition. tests/sim/forgotten shows the problems and the effect of pruning.
+ * abort the transition. tests/sim/history shows the problems and the effect of pruning.
  *
  * Until then, a cleanup or refresh may still restart a healthy guest. So does one after a failed
  * migration that left a domain on the target, because the probes find the guest active twice. Such

@@ -1,8 +1,8 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Two ends of a transfer: network namespaces with a wire between them, $tmp in memory for both, and programs that are timed there. To be sourced after
-# lib.sh, and used after bench_build.
+# Two ends of a transfer: network namespaces with a wire between them, $tmp in memory for both, and
+# programs that are timed there. To be sourced after lib.sh, and used after bench_build.
 # shellcheck disable=SC2034,SC2154 # some are the benchmark's, and for it
 
 here=fbench$$a there=fbench$$b
@@ -25,10 +25,14 @@ ends_up() {
 	trap wire_leave EXIT
 	mkdir "$tmp"
 	mount -t tmpfs -o size="$1"m,mode=700 tmpfs "$tmp" || bench_fail "no tmpfs for the dump"
-	{ ip netns add "$here" && ip netns add "$there" && ip link add "$here" netns "$here" type veth peer name "$there" netns "$there" &&
-		ip -n "$here" addr add 10.213.78.1/24 dev "$here" && ip -n "$there" addr add $address/24 dev "$there" &&
-		ip -n "$here" link set "$here" up && ip -n "$there" link set "$there" up; } || bench_fail "no network namespaces"
-	gcc -std=gnu11 -O2 -Wall -D_GNU_SOURCE -o "$bench_work/wire" "$bench_top/tests/bench/wire.c" || bench_fail "wire.c"
+	{ ip netns add "$here" && ip netns add "$there" &&
+		ip link add "$here" netns "$here" type veth peer name "$there" netns "$there" &&
+		ip -n "$here" addr add 10.213.78.1/24 dev "$here" &&
+		ip -n "$there" addr add $address/24 dev "$there" &&
+		ip -n "$here" link set "$here" up && ip -n "$there" link set "$there" up; } ||
+		bench_fail "no network namespaces"
+	gcc -std=gnu11 -O2 -Wall -D_GNU_SOURCE -o "$bench_work/wire" \
+		"$bench_top/tests/bench/wire.c" || bench_fail "wire.c"
 	wire=$bench_work/wire
 	mkdir -m 700 "$tmp/in" "$tmp/store"
 	head -c 128 /dev/urandom >"$tmp/key"
@@ -47,7 +51,7 @@ side() {
 	side_out=$1 side_ns=$2
 	shift 2
 	rm -f "$side_out"
-	ip netns exec "$side_ns" sh -c "$alone" sh "$wire" spent "$side_out" "$@" >"$tmp/said" 2>&1
+	ip netns exec "$side_ns" sh -c "$alone" sh "$wire" spent "$side_out" "$@" >"$tmp/log" 2>&1
 }
 # serve PORT COMMAND...: the other end, in the background, until it listens
 serve() {
@@ -58,7 +62,7 @@ serve() {
 	n=0
 	until ip netns exec "$there" ss -ltn | grep -q ":$port "; do
 		n=$((n + 1))
-		[ $n -lt 300 ] || bench_fail "$1 does not listen: $(cat "$tmp/said")"
+		[ $n -lt 300 ] || bench_fail "$1 does not listen: $(cat "$tmp/log")"
 		sleep 0.1
 	done
 }
@@ -77,7 +81,8 @@ served() {
 ours() {
 	if [ "$1" = plain ]; then set -- --plain true; else set -- --key "$tmp/key"; fi
 	serve 7480 "$sbin/ferryd" run --files "$tmp/in" --stores "$tmp/store" --node there "$@"
-	side "$tmp/here" "$here" "$sbin/ferry-xfer" send there "$tmp/dump" --node here --address $address "$@"
+	side "$tmp/here" "$here" "$sbin/ferry-xfer" send there "$tmp/dump" --node here --address \
+		$address "$@"
 	rc=$?
 	served TERM
 }

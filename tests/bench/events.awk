@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# `virsh event --all --loop --timestamp` of one node: "MS NODE libvirt event WORD" for what a move's pause is made of. "sent": the end of what QEMU calls its
-# downtime, which the source tells, as a length, when all is over.
+# `virsh event --all --loop --timestamp` of one node: "MS NODE libvirt event WORD" for what a
+# migration's pause is made of. "sent": the end of what QEMU calls its downtime, which the source
+# reports, as a length, when all is over.
 function ms(day, time,  d, t) {
 	split(day, d, "-")
 	split(time, t, /[:.+]/)

@@ -1,8 +1,7 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# What every benchmark does around its measuring: set-up, build, a lab, and the line that it prints for a figure. To be sourced.
-# A peer that did not run is a failure, said loudly, also by the exit code; an aim that is missed is a figure like any other.
+# Set-up and output for all benchmarks. A peer that did not run is a failure; a missed aim is not.
 
 bench_top=$(cd "$(dirname "$0")/../.." && pwd) || exit 1
 FERRY_LAB=$bench_top/tests/lab
@@ -17,7 +16,8 @@ bench_began=$(date +%s)
 # shellcheck disable=SC2317 # called by the trap
 bench_leave() {
 	trap '' INT TERM HUP	# whoever is impatient must not leave half of a lab behind
-	if [ -n "${bench_alone:-}" ]; then	# its first process takes all the others along before it is gone itself
+	# its first process takes all the others along before it is gone itself
+	if [ -n "${bench_alone:-}" ]; then
 		pkill -KILL -P "$bench_alone"
 		wait "$bench_alone" 2>/dev/null
 	fi
@@ -26,8 +26,9 @@ bench_leave() {
 	[ -z "${bench_missing:-}" ] || exit 1
 }
 
-# bench_folder NAME: installs what is missing; $bench_work is gone at the end, with all that was begun
-bench_folder() {
+# bench_workdir NAME: installs what is missing; $bench_work is gone at the end, with all that was
+# begun
+bench_workdir() {
 	bench_name=$1
 	"$bench_top/tests/setup" lab || exit 1
 	bench_work=$(mktemp -d "${TMPDIR:-/tmp}/ferry-bench.XXXXXX") || exit 1
@@ -36,10 +37,10 @@ bench_folder() {
 	trap 'exit 143' TERM HUP
 }
 
-# bench_build NAME: the same, and builds this tree into $bench_work/stage. FERRY_STAGE, if it is set, is taken for what was built. A lab's
-# state folder has its name, and is not there yet.
+# bench_build NAME: the same, and builds this tree into $bench_work/stage. FERRY_STAGE, if it is
+# set, is taken for what was built. A lab's state directory has its name, and is not there yet.
 bench_build() {
-	bench_folder "$1"
+	bench_workdir "$1"
 	if [ -z "${FERRY_STAGE:-}" ]; then
 		progress "building Ferry"
 		"$bench_top/tests/stage" "$bench_work" || exit 1
@@ -57,11 +58,12 @@ bench_begin() {
 	echo "# $bench_name, $(nproc) cores, load $(cut -d' ' -f1 /proc/loadavg) before the lab"
 }
 
-# bench_alone NODES COMMAND...: beside a cluster of one or two nodes on this machine itself (alone), instead of a lab
+# bench_alone NODES COMMAND...: beside a cluster of one or two nodes on this machine itself (alone),
+# instead of a lab
 bench_alone() {
 	if [ ! -d "$FERRY_LAB_DIR/stage" ]; then
 		mkdir -p "$FERRY_LAB_DIR"
-		lab_stage || bench_fail "no room for what was built"
+		lab_stage || bench_fail "no space for what was built"
 	fi
 	"$bench_top/tests/bench/alone" "$FERRY_LAB_DIR" "$@" &
 	bench_alone=$!
@@ -90,7 +92,8 @@ bench_left() { echo $((bench_began + ${FERRY_BENCH_MINUTES:-10000} * 60 - $(date
 
 # median FILE: of its lines, one number each; fails if there is none
 median() {
-	sort -n "$1" | awk '{ v[NR] = $1 } END { if (!NR) exit 1; m = int((NR + 1) / 2); print NR % 2 ? v[m] : (v[m] + v[m + 1]) / 2 }'
+	sort -n "$1" |
+		awk '{ v[NR] = $1 } END { if (!NR) exit 1; m = int((NR + 1) / 2); print NR % 2 ? v[m] : (v[m] + v[m + 1]) / 2 }'
 }
 
 # bench_line FIGURE OURS PEER UNIT AIM: the line, and whether the aim ("<=0.5", ">=2") was met

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a command costs, for the benchmarks. Its output goes nowhere; an end other than exit code 0
- *is a failure.
+ * Measures a command, whose output is discarded.
  *
- *	measure cpu RUNS COMMAND...	runs it RUNS times: "CPU_US WALL_US RUNS", user and system
- *time of it and of all that it waited for, from wait4(2), summed over the runs measure processes
- *COMMAND...	runs it once, traced: how many processes it was, itself included; threads are none
- *	measure answer SECONDS COMMAND...	runs it once: "CODE WALL_US", or "none WALL_US" if
- *it is still there then
+ * measure cpu RUNS COMMAND...
+ *     Print "CPU_US WALL_US RUNS", summed over all runs and children. It must exit with 0.
+ * measure processes COMMAND...
+ *     Print the number of processes, including its own. It must exit with 0.
+ * measure answer SECONDS COMMAND...
+ *     Print "CODE WALL_US", or "none WALL_US" on a timeout.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -61,7 +61,7 @@ static pid_t start(char **command, int traced)
 	return pid;
 }
 
-static void judge(int status)
+static void require_success(int status)
 {
 	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
 		return;
@@ -82,7 +82,7 @@ static void cpu(long runs, char **command)
 
 		if (wait4(pid, &status, 0, &used) != pid)
 			die("wait4");
-		judge(status);
+		require_success(status);
 		cpu_us += us(&used.ru_utime) + us(&used.ru_stime);
 	}
 	printf("%lld %lld %ld\n", cpu_us, now_us() - begin, runs);
@@ -110,7 +110,7 @@ static void processes(char **command)
 	const long options =
 		PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACECLONE | PTRACE_O_EXITKILL;
 	pid_t first = start(command, 1), pid;
-	int status, count = 1, judged = 0;
+	int status, count = 1, exited = 0;
 
 	if (waitpid(first, &status, 0) != first || !WIFSTOPPED(status) ||
 	    ptrace(PTRACE_SETOPTIONS, first, NULL, (void *)options) < 0 ||
@@ -121,8 +121,8 @@ static void processes(char **command)
 
 		if (!WIFSTOPPED(status)) {
 			if (pid == first) {
-				judge(status);
-				judged = 1;
+				require_success(status);
+				exited = 1;
 			}
 			continue;
 		}
@@ -137,7 +137,7 @@ static void processes(char **command)
 		}
 		ptrace(PTRACE_CONT, pid, NULL, (void *)(long)sig);
 	}
-	if (!judged)
+	if (!exited)
 		die("the command's end was not seen");
 	printf("%d\n", count);
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Of some pauses, a line each as pause.awk writes them, part by part: the one that is nearest to MEDIAN, and the median of each part. Last, what would be left of
-# them if Ferry's programs took no time at all, to start or to work.
+# Of some pauses, a line each as pause.awk writes them, part by part: the one that is nearest to
+# MEDIAN, and the median of each part. Last, what would be left of them if Ferry's programs took no
+# time at all, to start or to work.
 function middle(what,  v, i, j, ms) {
 	for (i = 1; i <= NR; i++) {
 		ms = took[i, what] + 0
@@ -19,7 +20,7 @@ BEGIN { left = "all but Ferry's own parts" }
 		if (!(part[i] in seen)) seen[order[++parts] = part[i]]
 		took[NR, part[i]] = ms
 		sum += ms
-		if (part[i] !~ /^(ferry-|certificate|start of the agent)/) took[NR, left] += ms
+		if (part[i] !~ /^(ferry-|token|start of the agent)/) took[NR, left] += ms
 	}
 	off = sum > median ? sum - median : median - sum
 	if (NR == 1 || off < best) { best = off; one = NR }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Where the time of one pause went: from "MS NODE PROGRAM VERB STEP DETAIL" in order, to one line "MS WHAT; MS WHAT; ...". Between the last tick and the next one every
-# moment belongs to the action that is under way on either node, or to nobody: then it is Pacemaker's.
+# Where the time of one pause went: from "MS NODE PROGRAM VERB STEP DETAIL" in order, to one line
+# "MS WHAT; MS WHAT; ...". Between the last tick and the next one every moment belongs to the action
+# that is under mode on either node, or to nobody: then it is Pacemaker's.
 function spend(now, next_what) {
 	if (on) { if (!(what in sum)) order[++n] = what; sum[what] += now - last }
 	last = now
@@ -16,7 +17,7 @@ $3 == "libvirt" && $5 == "suspended" { spend($1, "QEMU's downtime"); next }
 $3 == "libvirt" && $5 == "sent" { spend($1, "libvirt's finish"); next }
 $3 == "libvirt" && $5 == "resumed" { spend($1, "the first tick"); next }
 $3 == "pacemaker" { spend($1, "start of the agent"); next }
-$5 == "source-gone" { spend($1, "certificate"); next }
+$5 == "source-gone" { spend($1, "token"); next }
 $4 == "migrate-from" && $5 == "promoted" { spend($1, "ferry-vm migrate-from, once promoted"); next }
 $4 == "migrate-from" && $5 == "verdict" { spend($1, "ferry-vm migrate-from, claim and resume"); next }
 $5 == "resumed" { spend($1, "the first tick"); next }

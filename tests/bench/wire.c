@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What the benchmark of transfers needs beside the programs that it compares:
+ * Tools for the transfer benchmarks.
  *
- *	wire data FILE MIB		a dump: half zeros, a quarter noise, a quarter text, in runs
- *of 256 KiB wire spent OUT COMMAND...	run it; OUT gets "WALL-SECONDS CPU-SECONDS PEAK-KIB", its
- *children included wire take PORT FILE		one connection's bytes into FILE wire give ADDRESS
- *PORT FILE	FILE by sendfile(2)
+ *   wire data FILE MIB           write a dump: half zeros, a quarter noise, a quarter text
+ *   wire spent OUT COMMAND...    write "WALL-SECONDS CPU-SECONDS PEAK-KIB" of COMMAND to OUT
+ *   wire take PORT FILE          receive one connection into FILE
+ *   wire give ADDRESS PORT FILE  send FILE with sendfile(2)
  */
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Walks every order in which a plan can be carried out, and looks for what must never be possible.
 
-Each action begins and ends; it may begin when all that it waits for has ended. For one guest (memory, gate,
-disk) few actions matter, so every interleaving of their begins and ends is really visited.
+Each action begins and ends; it may begin when all that it waits for has ended. For one guest
+(memory, gate, disk) few actions matter, so every interleaving of their begins and ends is really
+visited.
 
 What is assumed of the agents is their contract (doc/reference/contract.md):
 - a guest can run on a node where its memory is and its gate is open, and nowhere else;
-- while an action that opens or promotes is under way, it counts as done; one that closes, demotes or ends
-  something counts as not done;
-- after migrate_to the source's memory is gone; a fenced node has nothing.
-"""
+- while an action that opens or promotes is under way, it counts as done; one that closes, demotes
+  or ends something counts as not done;
+- after migrate_to the source's memory is gone; a fenced node has nothing."""
 import re
 
 PROMOTED, GATE, MEMORY = "Promoted", "open gate", "memory"
@@ -58,7 +58,11 @@ class Guest:
         """Facts once ACTION has ended."""
         gone = ENDS.get(action.task, ())
         if action.task == "stop":
-            gone = {self.disk: (PROMOTED,), self.gate: (GATE,), self.memory: (MEMORY,)}[action.resource]
+            gone = {
+                self.disk: (PROMOTED,),
+                self.gate: (GATE,),
+                self.memory: (MEMORY,)
+            }[action.resource]
         return frozenset(f for f in facts if f[1] != action.node or f[0] not in gone)
 
     @staticmethod
@@ -75,7 +79,8 @@ class Guest:
 
 
 class SharedGuest(Guest):
-    """A guest without a gate: it runs where its memory is. libvirt lets it run on the target as migrate_to ends."""
+    """A guest without a gate: it runs where its memory is. libvirt resumes it on the target as
+    migrate_to ends."""
 
     def __init__(self, name):
         super().__init__(name)
@@ -99,7 +104,8 @@ class SharedGuest(Guest):
 
 
 class PlainGuest(Guest):
-    """A guest on its DRBD device itself, never live: it runs where its memory is, and is promoted before that."""
+    """A guest on its DRBD device itself, never live: it runs where its memory is, and is promoted
+    before that."""
 
     def __init__(self, name):
         super().__init__(name)
@@ -117,8 +123,8 @@ class PlainGuest(Guest):
 
 
 def faults_of(guest, action, facts, running, done, mine, plan):
-    """What is wrong if ACTION begins here and now. FACTS: just before it begins; RUNNING: actions under
-    way; DONE: those that have ended; MINE: all of this guest."""
+    """What is wrong if ACTION begins here and now. FACTS: just before it begins; RUNNING: actions
+    under way; DONE: those that have ended; MINE: all of this guest."""
     on = action.node
     if not guest.gate and action.resource == guest.memory and action.task == "start":
         for node in guest.runs_on(facts):
@@ -134,16 +140,20 @@ def faults_of(guest, action, facts, running, done, mine, plan):
         # The gate's start is what lets the guest run: a guest that comes later would find it open.
         for i in mine:
             a = plan.actions[i]
-            if i not in done and a.resource == guest.memory and on == {"start": a.node, "migrate_from": a.node,
-                                                                       "migrate_to": a.target}.get(a.task):
+            if i not in done and a.resource == guest.memory and on == {
+                    "start": a.node,
+                    "migrate_from": a.node,
+                    "migrate_to": a.target
+            }.get(a.task):
                 yield f"{action} {'while' if i in running else 'before'} {a}"
-    if action.resource == guest.disk and action.task in ("demote", "stop") and (PROMOTED, on) in facts:
+    if action.resource == guest.disk and action.task in ("demote", "stop") and (PROMOTED,
+                                                                                on) in facts:
         if on in guest.runs_on(facts):
             yield f"{action} while {guest.memory} may run there"
         elif (GATE, on) in facts:
             yield f"{action} while {guest.gate} is open there"
         elif (MEMORY, on) in facts:
-            # Held behind a closed gate: whoever moves it from here still has a certificate to write.
+            # Held behind a closed gate: whoever moves it from here still has a token to write.
             yield f"{action} while {guest.memory} is held there"
     if action.resource == guest.gate and action.task == "stop":
         for a in (plan.actions[o] for o in running):
@@ -161,7 +171,8 @@ def faults_in(guest, facts):
     if len(promoted) > guest.primaries:
         yield f"{guest.disk} Promoted on {' and '.join(promoted)} at once"
     where = guest.runs_on(facts)
-    # Without a gate Pacemaker's belief is all there is; after a failed migrate_from it believes in both ends.
+    # Without a gate Pacemaker's belief is all there is; after a failed migrate_from it believes in
+    # both ends.
     if len(where) > 1 and guest.gate:
         yield f"{guest.memory} may run on {' and '.join(where)} at once"
     for node in where:
@@ -171,8 +182,8 @@ def faults_in(guest, facts):
 
 
 def check(plan, state, guests, failed_demotes=()):
-    """All faults of a plan that starts from STATE, sorted; none: the plan is safe. The scheduler counts a disk
-    whose demotion failed as Unpromoted; here it is still Promoted."""
+    """All faults of a plan that starts from STATE, sorted; none: the plan is safe. The scheduler
+    counts a disk whose demotion failed as Unpromoted; here it is still Promoted."""
     found = set()
     if plan.stuck:
         found.add("never begins: " + ", ".join(plan.stuck))

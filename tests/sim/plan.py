@@ -8,7 +8,8 @@ import heapq
 import xml.etree.ElementTree as ET
 
 # What changes something. Monitors, notifies and pseudo actions only carry order.
-TASKS = ("start", "stop", "promote", "demote", "migrate_to", "migrate_from", "stonith", "do_shutdown")
+TASKS = ("start", "stop", "promote", "demote", "migrate_to", "migrate_from", "stonith",
+         "do_shutdown")
 
 
 class Action:
@@ -57,8 +58,8 @@ class Plan:
                 self.of.setdefault(key, []).append(i)
 
     def _close(self, direct):
-        """Transitive closure. An action that waits for itself, or for one that is not planned, never begins:
-        it is left out, and told in self.stuck."""
+        """Transitive closure. An action that waits for itself, or for one that is not planned,
+        never begins: it is left out, and told in self.stuck."""
         before = {}
         left = dict(direct)
         while left:
@@ -72,8 +73,8 @@ class Plan:
         return before
 
     def steps(self, only=None):
-        """The actions that matter (of ONLY these), each after all that it waits for, in an order that only
-        depends on the plan's meaning: the ids are the scheduler's own affair."""
+        """The actions that matter (of ONLY these), each after all that it waits for, in an order
+        that only depends on the plan's meaning: the ids are the scheduler's own affair."""
         todo = {a for a in (self.before if only is None else only) if self.actions[a].matters()}
         left = {a: self.before[a] & todo for a in todo}
         after = {}
@@ -93,7 +94,8 @@ class Plan:
         return out
 
     def text(self, only=None, renamed=str):
-        """One line an action (of ONLY these), with the numbers of those that it directly waits for."""
+        """One line an action (of ONLY these), with the numbers of those that it directly waits
+        for."""
         steps = self.steps(only)
         number = {a: i + 1 for i, a in enumerate(steps)}
         lines = []
@@ -109,8 +111,9 @@ class Plan:
 
 
 def by_guest(plan, guests):
-    """A plan of many guests, told once for all that are treated alike: the actions of one of them, with the
-    numbers of those that each waits for. Whatever else there is, and whatever waits for another guest, follows."""
+    """A plan of many guests, told once for all that are treated alike: the actions of one of them,
+    with the numbers of those that each waits for. Whatever else there is, and whatever waits for
+    another guest, follows."""
     alike, whose, out = {}, {}, []
     for g in guests:
         mine = g.actions(plan)
@@ -118,9 +121,13 @@ def by_guest(plan, guests):
         alike.setdefault(lines, []).append(g)
         whose.update((i, g) for i in mine if plan.actions[i].resource)
     for lines, which in alike.items():
-        out += [f"  {len(which):3} guests{':' if lines else ': nothing'}"] + [f"    {line}" for line in lines]
+        out += [f"  {len(which):3} guests{':' if lines else ': nothing'}"
+                ] + [f"    {line}" for line in lines]
     out += [f"  {plan.actions[a]}" for a in plan.steps() if a not in whose]
-    waiting = {g.memory for i, g in whose.items() for w in plan.before[i] if whose.get(w, g) is not g}
+    waiting = {
+        g.memory
+        for i, g in whose.items() for w in plan.before[i] if whose.get(w, g) is not g
+    }
     if waiting:
         out.append(f"  {len(waiting)} guests wait for an action of another guest")
     return out

@@ -13,9 +13,9 @@ from scheduler import Cluster
 
 here = os.path.dirname(os.path.abspath(__file__))
 NODES_UP = ("--node-up=node1", "--node-up=node2", "--node-up=node3")
-MOST_PLANS = 9      # a cluster that still has something to do then does not settle
+MAX_PLANS = 9      # a cluster that still has something to do then does not settle
 MANY = 10           # so many guests are not told one by one
-TOO_MANY = 100      # so many are planned, and not played: crm_simulate takes minutes to play what it plans in a second
+TOO_MANY = 100  # so many are planned, and not played: crm_simulate takes minutes to play what it plans in a second
 
 
 class Sim:
@@ -31,7 +31,8 @@ class Sim:
         """A fresh cluster with these configurations; crmsh's words."""
         cib = os.path.join(self.work, f"{name}.xml")
         shutil.copy(os.path.join(here, self.cluster), cib)
-        done = subprocess.run([os.path.join(here, "load"), cib, *crm], capture_output=True, text=True, check=False)
+        done = subprocess.run([os.path.join(here, "load"), cib, *crm], capture_output=True,
+                              text=True, check=False)
         self.ends[name] = cib
         self.fresh.add(name)
         return done
@@ -43,14 +44,14 @@ class Sim:
         return path
 
     def many(self, count):
-        """The case "COUNT-running": that many guests, all on node1. Each is a copy of the one that runs in "running",
-        its history too: the guest's name is replaced everywhere."""
+        """The case "COUNT-running": that many guests, all on node1. Each is a copy of the one that
+        runs in "running", its history too: the guest's name is replaced everywhere."""
         tree = ET.parse(self.ends["running"])
 
         def copies(parent):
             for child in list(parent):
                 if "vm1" in child.get("id", ""):
-                    parent.extend(self.twin(child, n) for n in range(2, count + 1))
+                    parent.extend(self.clone_for_guest(child, n) for n in range(2, count + 1))
                 else:
                     copies(child)
 
@@ -59,7 +60,7 @@ class Sim:
         self.ends[name] = os.path.join(self.work, f"{name}.xml")
         tree.write(self.ends[name])
 
-    def twin(self, element, n):
+    def clone_for_guest(self, element, n):
         out = copy.deepcopy(element)
         for e in out.iter():
             for key, value in e.attrib.items():
@@ -83,8 +84,11 @@ class Sim:
         while True:
             if len(guests) >= TOO_MANY:
                 plan, before = cluster.look(told)
-                text += self.told_of(count + 1, plan, before, guests)
-                faults += [*check(plan, before, guests), *(not_live(plan, before, guests) if case.live else ())]
+                text += self.format_plan(count + 1, plan, before, guests)
+                faults += [
+                    *check(plan, before, guests), *(not_live(plan, before, guests) if case.live else
+                                                    ())
+                ]
                 after = before.then(plan)
                 break
             plan, before, after, trouble = cluster.step(told, fails)
@@ -93,26 +97,28 @@ class Sim:
             count += 1
             found = check(plan, before, guests, assumed)
             if case.stuck and plan.stuck:
-                text += self.told_of(count, plan, before, guests)
+                text += self.format_plan(count, plan, before, guests)
                 faults += [f"plan {count}: {f}" for f in found if not f.startswith("never begins")]
                 break
             faults += [f"plan {count}: {f}" for f in trouble + found]
             if not plan.steps() and not plan.stuck:
                 faults += ["wanted to be stuck, and is not"] if case.stuck else []
                 break
-            text += self.told_of(count, plan, before, guests)
+            text += self.format_plan(count, plan, before, guests)
             came = cluster.came(plan, fails)
             if case.cut and came:
-                cluster.cut_short(came[0], pending=case.dies and came[0].split("=")[0].endswith(case.dies))
+                cluster.abort_transition(
+                    came[0], pending=case.dies and came[0].split("=")[0].endswith(case.dies))
                 told = (f"--node-fail={case.dies}",) if case.dies else ()
-                text.append(f"   ! given up at {case.cut}{f' as {case.dies} dies' if case.dies else ''}")
+                text.append(
+                    f"   ! aborted at {case.cut}{f' as {case.dies} dies' if case.dies else ''}")
             else:
                 text += [f"   ! {f.split('=')[0]} fails" for f in came]
             assumed = tuple(f for f in came if "_demote_" in f)
             fails = [f for f in fails if f not in came]
             if count == 1 and case.live:
                 faults += not_live(plan, before, guests)
-            if trouble or count == MOST_PLANS:
+            if trouble or count == MAX_PLANS:
                 faults.append(f"does not settle: {count} plans")
                 break
         faults += [f"{f} did not come up" for f in fails]
@@ -120,10 +126,12 @@ class Sim:
         self.ends[case.name] = cluster.cib
         return text, faults, after
 
-    def told_of(self, count, plan, before, guests):
+    def format_plan(self, count, plan, before, guests):
         """A plan as it is kept."""
-        told = [i for i, a in plan.actions.items() if i in plan.before and a.resource not in self.aside and
-                a.task != "do_shutdown"] if self.aside else None
+        told = [
+            i for i, a in plan.actions.items()
+            if i in plan.before and a.resource not in self.aside and a.task != "do_shutdown"
+        ] if self.aside else None
         steps = by_guest(plan, guests) if len(guests) >= MANY else plan.text(told)
         return self.state_of(f"plan {count}, from ", before, guests) + steps
 
@@ -133,7 +141,8 @@ class Sim:
         alike = {}
         for g in guests:
             alike.setdefault(state.text(g.resources, g.anonymous), []).append(g)
-        return [head.rstrip(", ")] + [f"  {len(which):3} guests: {words}" for words, which in alike.items()]
+        return [head.rstrip(", ")
+                ] + [f"  {len(which):3} guests: {words}" for words, which in alike.items()]
 
 
 def not_live(plan, before, guests):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A cluster in a file: the real crm_simulate plans and plays the transitions, the real crm_resource and
-crm_standby change the configuration, and what the agents themselves would write (the promotion scores) is
-written here."""
+"""A cluster in a file: the real crm_simulate plans and plays the transitions, the real crm_resource
+and crm_standby change the configuration, and what the agents themselves would write (the promotion
+scores) is written here."""
 import copy
 import os
 import re
@@ -13,11 +13,17 @@ from plan import Plan
 
 
 # What a resource is after the action.
-ROLES = {"start": "Started", "migrate_from": "Started", "promote": "Promoted", "demote": "Unpromoted"}
+ROLES = {
+    "start": "Started",
+    "migrate_from": "Started",
+    "promote": "Promoted",
+    "demote": "Unpromoted"
+}
 
 
 class State:
-    """Where Pacemaker believes what to be: {resource: {node: role}}, nodes online, nodes unclean."""
+    """Where Pacemaker believes what to be: {resource: {node: role}}, nodes online, nodes
+    unclean."""
 
     def __init__(self, element):
         self.roles = {}
@@ -43,8 +49,10 @@ class State:
         out = []
         for name in sorted(self.roles if only is None else only):
             places = self.roles.get(name, {})
-            where = " ".join(n if places[n] == "Started" else f"{n}:{places[n]}" for n in sorted(places))
-            out.append(f"{renamed(name)} {where or '-'}{' (blocked)' if name in self.blocked else ''}")
+            where = " ".join(n if places[n] == "Started" else f"{n}:{places[n]}"
+                             for n in sorted(places))
+            out.append(
+                f"{renamed(name)} {where or '-'}{' (blocked)' if name in self.blocked else ''}")
         return "; ".join(out)
 
 
@@ -66,13 +74,14 @@ class State:
         return out
 
 
-def fit_score(state, disk, node):
-    """The promotion score of disks that are fit: the same wherever one is up (DISK_SCORE_UPTODATE of lib/disk/disk.h)."""
+def uptodate_score(state, disk, node):
+    """The promotion score of disks that are fit: the same wherever one is up (DISK_SCORE_UPTODATE
+    of lib/disk/disk.h)."""
     return "10000" if node in state.roles[disk] and node in state.online else None
 
 
 class Cluster:
-    def __init__(self, cib, work, score=fit_score):
+    def __init__(self, cib, work, score=uptodate_score):
         self.score = score
         self.cib = os.path.join(work, "cib.xml")
         if cib != self.cib:
@@ -86,16 +95,19 @@ class Cluster:
 
     def _simulate(self, *options):
         out = os.path.join(self.work, "out.xml")
-        done = subprocess.run(["crm_simulate", "--xml-file", self.cib, "--simulate", "--output-as=xml",
-                               "--save-output", out, *options], capture_output=True, text=True, check=False)
+        done = subprocess.run([
+            "crm_simulate", "--xml-file", self.cib, "--simulate", "--output-as=xml",
+            "--save-output", out, *options
+        ], capture_output=True, text=True, check=False)
         if not done.stdout.startswith("<"):
             raise RuntimeError(f"crm_simulate {' '.join(options)}: {done.stdout}{done.stderr}")
         os.replace(out, self.cib)
         return done
 
     def step(self, options=(), fail=()):
-        """Plan one transition and play it. OPTIONS: what happens to the cluster before it; FAIL: actions
-        of it that fail. Returns the plan, the states before and after, and what was complained about."""
+        """Plan one transition and play it. OPTIONS: what happens to the cluster before it; FAIL:
+        actions of it that fail. Returns the plan, the states before and after, and what was
+        complained about."""
         graph = os.path.join(self.work, "graph.xml")
         self.before = os.path.join(self.work, "before.xml")
         # What happens first is put into the CIB in a step of its own: the state that the plan
@@ -107,7 +119,9 @@ class Cluster:
         shutil.copy(self.cib, self.before)
         done = self._simulate("--save-graph", graph, *(f"--op-fail={f}" for f in fail))
         root = ET.fromstring(done.stdout[:done.stdout.rindex(">") + 1])
-        trouble = [line for line in (done.stdout + done.stderr).splitlines() if "nvalid transition" in line]
+        trouble = [
+            line for line in (done.stdout + done.stderr).splitlines() if "nvalid transition" in line
+        ]
         plan = Plan(graph)
         after = root.find("revised_cluster_status")
         before = State(root.find("cluster_status"))
@@ -116,7 +130,8 @@ class Cluster:
         return plan, before, State(after) if after is not None else before, trouble
 
     def settle(self, options=(), fail=()):
-        """Plans and plays until nothing is left to do, each of FAIL failing once. Returns the last state."""
+        """Plans and plays until nothing is left to do, each of FAIL failing once. Returns the last
+        state."""
         after, fails = None, list(fail)
         for _ in range(9):
             plan, _, after, _ = self.step(options, fails)
@@ -133,8 +148,9 @@ class Cluster:
         return Plan(graph), State(ET.fromstring(done.stdout).find("cluster_status"))
 
     def _plan_only(self, *options):
-        return subprocess.run(["crm_simulate", "--xml-file", self.cib, "--run", "--output-as=xml", *options],
-                              capture_output=True, text=True, check=True)
+        return subprocess.run(
+            ["crm_simulate", "--xml-file", self.cib, "--run", "--output-as=xml", *options],
+            capture_output=True, text=True, check=True)
 
     @staticmethod
     def came(plan, fail):
@@ -143,10 +159,11 @@ class Cluster:
         return [f for f in fail if f.split("=")[0] in keys]
 
     def _fail_counts(self, failed):
-        """crm_simulate adds one to the fail count for whatever fails. The controller (update_failcount() in
-        controld_te_events.c) does so for promote, demote and recurring monitors, makes it INFINITY for start
-        and stop, as the graph's failed-start-offset and failed-stop-offset say, and leaves it alone for
-        migrate_to and migrate_from. What comes next depends on it."""
+        """crm_simulate adds one to the fail count for whatever fails. The controller
+        (update_failcount() in controld_te_events.c) does so for promote, demote and recurring
+        monitors, makes it INFINITY for start and stop, as the graph's failed-start-offset and
+        failed-stop-offset say, and leaves it alone for migrate_to and migrate_from. What comes next
+        depends on it."""
         for spec in failed:
             resource, task, node = parse_spec(spec)
             name = f"fail-count-{resource}#{task}_0"
@@ -155,9 +172,10 @@ class Cluster:
             elif task.startswith("migrate"):
                 self.attribute(node, name, None)
 
-    def cut_short(self, spec, pending):
-        """The action that failed in the last step did not: the transition was given up while it was under way
-        (PENDING, as the executor records it) or before it began. What came before it has happened."""
+    def abort_transition(self, spec, pending):
+        """The action that failed in the last step did not: the transition was given up while it was
+        under way (PENDING, as the executor records it) or before it began. What came before it has
+        happened."""
         resource, task, node = parse_spec(spec)
         history = f"status/node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']"
         old = ET.parse(self.before).getroot().find(history)
@@ -172,13 +190,15 @@ class Cluster:
                 record.set("rc-code", "193")
                 new.append(record)
                 continue
-            new.extend([r for r in (old if old is not None else ()) if r.get("id") == record.get("id")])
+            new.extend(
+                [r for r in (old if old is not None else ()) if r.get("id") == record.get("id")])
         tree.write(self.cib)
         for name in ("fail-count", "last-failure"):
             self.attribute(node, f"{name}-{resource}#{task}_0", None)
 
     def _scores(self, state):
-        """What ocf:ferry:drbd does, as the shape says: the promotion score of each disk on each node."""
+        """What ocf:ferry:drbd does, as the shape says: the promotion score of each disk on each
+        node."""
         tree = ET.parse(self.cib)
         for node_state in tree.getroot().findall("status/node_state"):
             node = node_state.get("uname")

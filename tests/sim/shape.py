@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A storage shape: its example, its guests, its cases, and the test of them, which prints TAP.
 
-For each case every plan must be safe in each order that it allows (check.py), the guests must end where the case
-says, and the plans must be those kept in plans/SHAPE/ (--update rewrites them; --show prints them). The checker is
-tried on sets of constraints that are known to be bad.
-"""
+For each case every plan must be safe in each order that it allows (check.py), the guests must end
+where the case says, and the plans must be those kept in plans/SHAPE/ (--update rewrites them;
+--show prints them). The checker is tried on sets of constraints that are known to be bad."""
 import os
 import re
 import shutil
@@ -17,7 +16,7 @@ from typing import Callable
 
 from case import Case
 from play import Sim, here
-from scheduler import fit_score
+from scheduler import uptodate_score
 
 
 class Tap:
@@ -50,11 +49,11 @@ class Shape:
     name: str               # doc/examples/NAME.crm, plans/NAME/
     cases: list
     guest: Callable         # its name -> a Guest (check.py)
-    wrong_end: Callable     # a case and the last State -> what is wrong with it
-    bad_sets: tuple         # what is done to the example, how, and the complaint that must come of it
+    check_final_state: Callable     # a case and the last State -> what is wrong with it
+    bad_configs: tuple  # what is done to the example, how, and the complaint that must come of it
     bad_cases: tuple        # what is played on those
     names: dict             # what is replaced for guest N, by what: {"vm1": lambda n: f"vm{n}"}
-    score: Callable = fit_score     # State, disk, node -> the promotion score that its agent sets there, or None
+    score: Callable = uptodate_score  # State, disk, node -> the promotion score that its agent sets there, or None
     sizes: tuple = (10, 100)
     place: str = ""         # what is moved is not the guest vm1 but PLACE + "vm1"
 
@@ -91,24 +90,24 @@ def golden(tap, shape, name, text, update, version):
 
 def without(*ids):
     """Takes these constraints out of a CIB."""
-    def spoil(root):
+    def mutate(root):
         constraints = root.find("configuration/constraints")
         for c in [c for c in constraints if c.get("id") in ids]:
             constraints.remove(c)
-    return spoil
+    return mutate
 
 
-def bad_sets(sim, tap):
+def bad_configs(sim, tap):
     """The checker must see what is wrong with sets that are known to be bad."""
-    for what, spoil, complaint in sim.shape.bad_sets:
+    for what, mutate, complaint in sim.shape.bad_configs:
         tree = ET.parse(sim.ends["empty"])
-        spoil(tree.getroot())
+        mutate(tree.getroot())
         sim.ends["bad"] = os.path.join(sim.work, "bad.xml")
         tree.write(sim.ends["bad"])
         faults = []
         for case in sim.shape.bad_cases:
             _, found, end = sim.play(case, sim.guests(1))
-            faults += [*found, *sim.shape.wrong_end(case, end)]
+            faults += [*found, *sim.shape.check_final_state(case, end)]
         seen = any(re.search(complaint, f) for f in faults)
         tap.result(f"the checker sees what is wrong with: {what}",
                    [] if seen else [f"wanted: {complaint}", "saw:", *faults])
@@ -119,8 +118,9 @@ def ids_of(cib):
 
 
 def prepare(sim, tap):
-    """Clusters to start from: "empty" and "running" with one guest, "two-running" with one on each node,
-    "10-running" and so on with that many, all on node1. False: there is nothing to plan with."""
+    """Clusters to start from: "empty" and "running" with one guest, "two-running" with one on each
+    node, "10-running" and so on with that many, all on node1. False: there is nothing to plan
+    with."""
     shape = sim.shape
     done = sim.load("empty", shape.example)
     if done.returncode == 77:
@@ -131,20 +131,23 @@ def prepare(sim, tap):
     if done.returncode != 0:
         return False
     sim.play(Case("running", "node1", after="empty"), sim.guests(1))
-    verify = subprocess.run(["crm_verify", "--xml-file", sim.ends["running"], "-V"], capture_output=True, text=True,
-                            check=False)
+    verify = subprocess.run(["crm_verify", "--xml-file", sim.ends["running"], "-V"],
+                            capture_output=True, text=True, check=False)
     tap.result("crm_verify has nothing to say about it", verify.stderr.splitlines())
     with open(shape.example, encoding="utf-8") as f:
         done = sim.load("two", shape.example, sim.file("vm2.crm", shape.renamed(f.read(), 2)))
-    tap.result("a second guest loads beside it", [] if done.returncode == 0 else done.stderr.splitlines())
+    tap.result("a second guest loads beside it",
+               [] if done.returncode == 0 else done.stderr.splitlines())
     loaded = ids_of(sim.ends["two"])
     for size in (2, *shape.sizes):
         sim.many(size)
     copied = ids_of(sim.ends["2-running"])
-    tap.result("a guest that is copied is one that is loaded", [f"{i} is in one of them alone" for i in
-                                                              sorted(loaded ^ copied)])
-    sim.play(Case("two-running", "node1", after="2-running", does=(
-        ("run", "crm_resource", "--move", "-r", f"{shape.place}vm2", "-N", "node2"),)), sim.guests(2))
+    tap.result("a guest that is copied is one that is loaded",
+               [f"{i} is in one of them alone" for i in sorted(loaded ^ copied)])
+    sim.play(
+        Case("two-running", "node1", after="2-running",
+             does=(("run", "crm_resource", "--move", "-r", f"{shape.place}vm2", "-N", "node2"),)),
+        sim.guests(2))
     return True
 
 
@@ -160,13 +163,14 @@ def play_all(sim, tap, wanted, version):
         text, faults, end = sim.play(case, sim.guests(case.guests))
         if wanted and case.name not in wanted:
             continue
-        faults += shape.wrong_end(case, end)
+        faults += shape.check_final_state(case, end)
         if show:
             print("\n".join(f"# {t}" for t in text))
-        tap.result(f"{case.name}: safe in every order, and " +
-                   (f"STUCK until a person cleans up: {case.stuck}" if case.stuck else
-                    f"the guest ends {case.end}" if case.guests == 1 else f"{case.guests} guests end {case.end}"),
-                   faults and faults + text)
+        tap.result(
+            f"{case.name}: safe in every order, and " +
+            (f"STUCK until a person cleans up: {case.stuck}"
+             if case.stuck else f"the guest ends {case.end}" if case.guests == 1 else
+             f"{case.guests} guests end {case.end}"), faults and faults + text)
         golden(tap, shape, case.name, text, update, version)
 
 
@@ -185,10 +189,14 @@ def main(shape):
             return 1
         play_all(sim, tap, wanted, version)
         if not wanted:
-            bad_sets(sim, tap)
+            bad_configs(sim, tap)
             cases = shape.cases
-            for what, names in (("end with a plan that can never be carried out", [c.name for c in cases if c.stuck]),
-                                ("end with a guest that is blocked", [c.name for c in cases if c.end == "blocked"])):
-                print(f"# {len(names)} of {len(cases)} cases {what}, until a person cleans up: {', '.join(names)}")
+            for what, names in (("end with a plan that can never be carried out",
+                                 [c.name for c in cases
+                                  if c.stuck]), ("end with a guest that is blocked",
+                                                 [c.name for c in cases if c.end == "blocked"])):
+                print(
+                    f"# {len(names)} of {len(cases)} cases {what}, until a person cleans up: {', '.join(names)}"
+                )
     print(f"1..{tap.count}")
     return 1 if tap.failed else 0

@@ -1,7 +1,8 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""crowd.py DIR RUNS GUESTS...: the time that the scheduler needs for clusters of so many guests, all on node1, as tests/sim makes
-them. A line for each figure: "CASE-GUESTS OURS PEER", medians of RUNS runs, milliseconds of processor time in crm_simulate itself."""
+"""scheduler_time.py DIR RUNS GUESTS...: crm_simulate's CPU time with that many guests on node1.
+
+Prints "CASE-GUESTS OURS PEER" for each figure: medians of RUNS runs, in milliseconds."""
 import os
 import resource
 import statistics
@@ -20,7 +21,10 @@ from shape import Shape
 
 def clusters(work, example, sizes):
     """One guest is loaded and played until it runs, the others are its copies."""
-    shape = Shape("single-primary", [], Guest, None, (), (), {"vm1": lambda n: f"vm{n}", "r0": lambda n: f"r{n - 1}"})
+    shape = Shape("single-primary", [], Guest, None, (), (), {
+        "vm1": lambda n: f"vm{n}",
+        "r0": lambda n: f"r{n - 1}"
+    })
     shape.example = example
     os.makedirs(work)
     sim = Sim(shape, work)
@@ -36,7 +40,8 @@ def clusters(work, example, sizes):
         out["idle", size] = sim.ends[f"{size}-running"]
         out["standby", size] = os.path.join(work, f"{size}-standby.xml")
         tree = ET.parse(out["idle", size])
-        node = ET.SubElement(tree.getroot().find("configuration/nodes/node[@uname='node1']"), "instance_attributes", id="away")
+        node = ET.SubElement(tree.getroot().find("configuration/nodes/node[@uname='node1']"),
+                             "instance_attributes", id="away")
         ET.SubElement(node, "nvpair", id="away-standby", name="standby", value="on")
         tree.write(out["standby", size])
     return out
@@ -44,17 +49,20 @@ def clusters(work, example, sizes):
 
 def cost(cib):
     before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
-    subprocess.run(["crm_simulate", "--xml-file", cib, "--run", "--quiet"], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["crm_simulate", "--xml-file", cib, "--run", "--quiet"], check=True,
+                   stdout=subprocess.DEVNULL)
     return (resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - before) * 1000
 
 
 def main(work, runs, sizes):
-    ours = clusters(os.path.join(work, "ours"), os.path.join(here, "../../doc/examples/single-primary.crm"), sizes)
+    ours = clusters(os.path.join(work, "ours"),
+                    os.path.join(here, "../../doc/examples/single-primary.crm"), sizes)
     peer = clusters(os.path.join(work, "peer"), os.path.join(here, "peer.crm"), sizes)
     for (case, size), cib in ours.items():
         # in turns: whatever else the machine does meets both
         pairs = [(cost(cib), cost(peer[case, size])) for _ in range(runs)]
-        print(f"{case}-{size}", *(f"{statistics.median(side):.0f}" for side in zip(*pairs)), flush=True)
+        print(f"{case}-{size}", *(f"{statistics.median(side):.0f}" for side in zip(*pairs)),
+              flush=True)
 
 
 main(sys.argv[1], int(sys.argv[2]), [int(size) for size in sys.argv[3:]])
