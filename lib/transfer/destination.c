@@ -70,7 +70,7 @@ static int open_parent(const char *root, const char *name, bool create, int *ret
 static int find_file(const struct destination_roots *roots, const struct frame_request *request,
 		     bool create, struct destination *dest, struct ferry_error *err)
 {
-	const char *leaf;
+	const char *leaf = request->name;
 	int r;
 
 	if (!roots->files)
@@ -82,7 +82,7 @@ static int find_file(const struct destination_roots *roots, const struct frame_r
 	if (r < 0)
 		return r;
 	snprintf(dest->dir_path, sizeof dest->dir_path, "%s", roots->files);
-	snprintf(dest->name, sizeof dest->name, "%s", leaf);
+	snprintf(dest->name, sizeof dest->name, "%.240s", leaf);
 	snprintf(dest->part, sizeof dest->part, ".%.240s.part", leaf);
 	return 0;
 }
