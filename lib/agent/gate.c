@@ -127,7 +127,7 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 	bool open = false, leftover = false;
 	int r = gate_list(opts->resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, &cause);
 
-	if (r < 0 && cause.code == OCF_ERR_INSTALLED)
+	if (r == -ENODEV && cause.code == OCF_ERR_INSTALLED)
 		return 0; /* a kernel without device-mapper has no gates */
 	if (r < 0)
 		return error_set(err, cause.code, -r, "%s", cause.text);

@@ -255,7 +255,7 @@ int disk_stop(const struct disk_opts *opts, struct ferry_error *err)
 	wait_for_guest_release(opts);
 	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, &cause);
 	/* A kernel without device-mapper has no gate. */
-	if (r < 0 && cause.code != OCF_ERR_INSTALLED)
+	if (r < 0 && !(r == -ENODEV && cause.code == OCF_ERR_INSTALLED))
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	for (unsigned int i = 0; i < count; i++) {
 		r = remove_gate(opts, &gates[i], err);

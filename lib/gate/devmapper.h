@@ -3,7 +3,8 @@
  * The device-mapper operations that gates need. Source: libdevmapper.h.
  *
  * Functions return 0 or -errno. The OCF code is OCF_ERR_PERM for users other than root, and
- * OCF_ERR_INSTALLED if the kernel module or the library is missing. Not thread-safe.
+ * OCF_ERR_INSTALLED if the kernel module (-ENODEV) or the library (-ELIBACC) is missing.
+ * Not thread-safe.
  */
 #pragma once
 

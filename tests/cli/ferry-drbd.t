@@ -44,6 +44,8 @@ if command -v drbdadm >/dev/null; then
 else
 	says 5 err "$reason.*install drbd-utils" validate --drbd-resource ferry-cli-test --level 10
 fi
+without_libdevmapper says 5 err "${reason}cannot load libdevmapper" \
+	stop --drbd-resource ferry-cli-test
 as_nobody
 for verb in start stop promote demote monitor notify owner-show owner-init; do
 	says 4 err "${reason}ferry-drbd $verb: must be run as root" \

@@ -37,6 +37,8 @@ one_json status --drbd-resource ferry-cli-test --json
 one_json monitor --drbd-resource ferry-cli-test --json
 one_json validate --drbd-resource r0 --domain vm1 --json
 # A gate that cannot be queried is never reported as closed.
+without_libdevmapper says 5 err "${reason}cannot load libdevmapper" \
+	close --drbd-resource ferry-cli-test --domain vm1
 as_nobody
 for verb in open close monitor; do
 	says 4 err "${reason}ferry-gate $verb: must be run as root" \

@@ -70,3 +70,10 @@ with_env() {
 	"$@"
 	as=$saved_as
 }
+
+# without_libdevmapper CHECK...: run one of the above with an empty file in place of that library
+without_libdevmapper() {
+	mkdir -p "$tmp/lib"
+	: >"$tmp/lib/$(grep -ao 'libdevmapper\.so[.0-9]*' "$tmp/$helper" | head -n 1)"
+	with_env "LD_LIBRARY_PATH=$tmp/lib" "$@"
+}
