@@ -49,9 +49,9 @@ struct monitor_result {
 	struct ferry_error reason;
 };
 
-static bool is_paused_by_ferry(enum virt_state run, const struct run_meta *meta)
+static bool is_paused_by_ferry(enum virt_state state, const struct run_meta *meta)
 {
-	return run == VIRT_PAUSED_USER &&
+	return state == VIRT_PAUSED_USER &&
 	       (meta->state == RUN_META_HELD || meta->state == RUN_META_RESERVED);
 }
 
@@ -127,39 +127,39 @@ static bool still_paused_for_migration(struct vm_ctx *vm, int *ret_code, struct 
 }
 
 /* The OCF code for this state. ERR gets the reason for OCF_ERR_GENERIC and OCF_DEGRADED. */
-static int state_to_ocf(const struct vm_ctx *vm, enum virt_state run, const struct run_meta *meta,
+static int state_to_ocf(const struct vm_ctx *vm, enum virt_state state, const struct run_meta *meta,
 			struct ferry_error *err)
 {
-	const int code = domstate_monitor_code(run);
+	const int code = domstate_monitor_code(state);
 	struct migration_record record;
 
-	if (is_paused_by_ferry(run, meta))
+	if (is_paused_by_ferry(state, meta))
 		return OCF_SUCCESS;
 	/*
 	 * The gate's monitor reports a closed gate, and its start resumes the guest. Failing here
 	 * too would restart the guest and lose its memory.
 	 */
-	if (run == VIRT_PAUSED_IOERROR && storage_get_access(vm->opts) == STORAGE_CLOSED) {
+	if (state == VIRT_PAUSED_IOERROR && storage_get_access(vm->opts) == STORAGE_CLOSED) {
 		log_warning("%s: paused until its gate is opened", vm->domain);
 		return OCF_SUCCESS;
 	}
 	/* The source of a migration counts as running. */
-	if (run == VIRT_PAUSED_MIGRATING && migration_file_read(vm->domain, &record, NULL) == 0 &&
+	if (state == VIRT_PAUSED_MIGRATING && migration_file_read(vm->domain, &record, NULL) == 0 &&
 	    record.phase != MIGRATION_NONE && proc_alive(record.qemu_pid, record.qemu_start))
 		return OCF_SUCCESS;
-	if (run == VIRT_OFF && vm_find_process(vm) != 0) {
+	if (state == VIRT_OFF && vm_find_process(vm) != 0) {
 		error_set(err, OCF_ERR_GENERIC, EIO,
 			  "%s: QEMU process is unknown to libvirt; restart libvirtd, or kill the "
 			  "process",
 			  vm->domain);
 		return OCF_ERR_GENERIC;
 	}
-	if (run == VIRT_PAUSED_USER)
+	if (state == VIRT_PAUSED_USER)
 		error_set(err, code, 0, "%s: paused by its user; run: virsh resume '%s'",
 			  vm->domain, vm->domain);
 	else if (code == OCF_DEGRADED || code == OCF_ERR_GENERIC)
 		error_set(err, code, EIO, "%s: %s; see virsh domstate --reason", vm->domain,
-			  virt_state_name(run));
+			  virt_state_name(state));
 	return code;
 }
 
@@ -173,9 +173,9 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 
 	/* A gate that was just opened resumes its guest within a moment: not a failure yet. */
 	for (int i = 0; r == 0 && vm->info.state == VIRT_PAUSED_IOERROR && i < RESUME_TRIES; i++) {
-		const enum storage_access state = storage_get_access(vm->opts);
+		const enum storage_access access = storage_get_access(vm->opts);
 
-		if (state == STORAGE_DIRECT || state == STORAGE_CLOSED)
+		if (access == STORAGE_DIRECT || access == STORAGE_CLOSED)
 			break;
 		deadline_sleep(vm->opts->deadline, RESUME_POLL_MS);
 		r = vm_ctx_connect(vm, err);

@@ -159,24 +159,24 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 
 static int adopt(struct vm_ctx *vm, struct ferry_error *err)
 {
-	const enum virt_state run = vm->info.state;
+	const enum virt_state state = vm->info.state;
 
-	if (run != VIRT_RUNNING && run != VIRT_PAUSED_IOERROR && !domstate_leave_alone(run))
+	if (state != VIRT_RUNNING && state != VIRT_PAUSED_IOERROR && !domstate_leave_alone(state))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: cannot start: domain is %s",
-				 vm->domain, virt_state_name(run));
-	trace_event("adopt", "%s: %s, run metadata %s", vm->domain, virt_state_name(run),
+				 vm->domain, virt_state_name(state));
+	trace_event("adopt", "%s: %s, run metadata %s", vm->domain, virt_state_name(state),
 		    run_meta_state_name(vm->info.meta.state));
 	return storage_resume_guest(vm, err);
 }
 
 static bool in_transition(const struct vm_ctx *vm)
 {
-	const enum virt_state run = vm->info.state;
+	const enum virt_state state = vm->info.state;
 
-	if (run == VIRT_PAUSED_MIGRATING || run == VIRT_SHUTTING_DOWN ||
-	    (run == VIRT_PAUSED_JOB && vm->info.meta.state == RUN_META_HELD))
+	if (state == VIRT_PAUSED_MIGRATING || state == VIRT_SHUTTING_DOWN ||
+	    (state == VIRT_PAUSED_JOB && vm->info.meta.state == RUN_META_HELD))
 		return true;
-	return run != VIRT_OFF && vm_find_process(vm) == 0; /* libvirt has yet to notice the exit */
+	return state != VIRT_OFF && vm_find_process(vm) == 0; /* not yet noticed by libvirt */
 }
 
 /*
@@ -212,9 +212,9 @@ static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
  */
 static int adopt_or_destroy(struct vm_ctx *vm, bool peers_checked, struct ferry_error *err)
 {
-	const enum run_meta_state state = vm->info.meta.state;
+	const enum run_meta_state meta_state = vm->info.meta.state;
 	const bool waiting = vm->info.state == VIRT_PAUSED_USER &&
-			     (state == RUN_META_RESERVED || state == RUN_META_HELD);
+			     (meta_state == RUN_META_RESERVED || meta_state == RUN_META_HELD);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = 0;
 

@@ -114,8 +114,7 @@ static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 
-/* Returns false on error, or with ERR empty if the disks are not writable or have no owner record.
- */
+/* False on error, or with ERR empty if the disks are not writable or have no owner record. */
 static bool try_resume(struct vm_ctx *vm, struct ferry_error *err)
 {
 	bool writable = false;

@@ -183,8 +183,7 @@ static int recreate_definition(const struct vm_ctx *vm, const char *live_xml,
 	return 0;
 }
 
-/* Whether TEXT is neither the file that the guest was started from, nor recreated from the guest.
- */
+/* Whether TEXT is neither the guest's original file nor one recreated from the guest. */
 static bool differs_from_origin(const struct vm_ctx *vm, const char *text, size_t len,
 				const struct origin *origin)
 {

@@ -18,39 +18,32 @@ enum vm_stop_mode { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT, VM_STOP_DESTROY };
 struct vm_opts {
 	const char *domain; /* name of the domain; NULL: read from CONFIG */
 	const char *config; /* path of its XML; NULL: the domain is defined in libvirt */
-	bool kept_config; /* do not touch CONFIG: use the copy that Ferry kept of it */
-	const char
-		*uuid; /* set by start: peers are searched by it (may be "") and by CONFIG, too */
+	bool kept_config; /* do not read CONFIG: use the cached copy */
+	const char *uuid; /* set by start (may be ""): search peers by it and by CONFIG too */
 	const char *gate; /* DRBD resource of its gate; NULL: its storage needs none */
 	const char *hypervisor; /* libvirt URI of this node */
 	const char *node; /* this node's name */
-	const char *instance; /* the cluster's name of this resource, for lib/cluster/history.h;
-				 NULL: by hand */
+	const char *instance; /* Pacemaker's resource id; NULL if run by hand */
 	bool probe; /* this monitor is Pacemaker's first, after its start or a cleanup */
 	const char *peers; /* without a gate: nodes that may run it, blank-separated; NULL: any */
 	const char *transport; /* tls, ssh, tcp: how libvirtds reach each other */
-	const char *address_attribute; /* node attribute with the address that others move to; NULL:
-					  the node's name */
+	const char *address_attribute; /* node attribute with the migration address, or NULL */
 	unsigned int downtime_ms, bandwidth_mib;
-	unsigned int parallel; /* connections for the RAM; 0: the usual one */
-	unsigned int retries; /* of a migration that broke */
+	unsigned int parallel; /* migration connections; 0: a single one */
+	unsigned int retries; /* of an interrupted migration */
 	enum virt_convergence convergence;
-	bool early_handoff; /* of the disk: by the move's own actions (handoff.h) */
+	bool early_handoff; /* see lib/storage/gate_handoff.h */
 	enum vm_stop_mode stop_mode;
-	const char *copies; /* nodes to which a checkpoint is copied as it is written,
-			       blank-separated, or REPLICATE_ALL; NULL: none */
-	const char *store; /* where checkpoints are kept (lib/util/store_name.h); NULL:
-			      STORE_DEFAULT */
+	const char *copies; /* checkpoint_peers: blank-separated nodes, REPLICATE_ALL or NULL */
+	const char *store; /* checkpoint_store (lib/util/store_name.h); NULL: STORE_DEFAULT */
 	bool compress; /* checkpoints */
 	unsigned int checkpoint_bandwidth_mib; /* 0: unlimited */
 	bool freeze; /* the guest's file systems, before its memory is saved */
-	bool keep_clock; /* do not set the guest's clock when it continues from saved or held memory
-			  */
+	bool keep_clock; /* do not set the clock of a restored or held guest */
 	bool stale_fails; /* a checkpoint that cannot be used is an error; else the guest boots */
-	bool full_fails; /* a checkpoint that cannot be written fails the stop; else the guest is
-			    shut down */
-	bool rescue; /* stopped because a move has failed: save its memory if at all possible */
-	bool must_save; /* saving was requested: fail if the guest cannot be saved or is not here */
+	bool full_fails; /* a failed save fails the stop; else the guest is shut down */
+	bool rescue; /* stop after a failed migration: save the guest if at all possible */
+	bool must_save; /* explicit save: fail if the guest is absent or cannot be saved */
 	struct ferry_deadline deadline;
 };
 
