@@ -106,7 +106,7 @@ int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	cli_answer(cli, "members", json_object_new_uint64(members));
 	if (!cli_json(cli))
 		printf("%" PRIu64 " node%s notified to delete checkpoints of %s up to epoch "
-				  "%" PRIu64 "\n",
+		       "%" PRIu64 "\n",
 		       members, members == 1 ? "" : "s", params.domain, params.epoch);
 	return 0;
 }

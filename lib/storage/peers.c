@@ -49,8 +49,7 @@ static int check_peer(struct vm_ctx *vm, const char *node, struct ferry_deadline
 	if (info.state == VIRT_OFF ||
 	    (info.state == VIRT_PAUSED_USER && info.meta.state == RUN_META_RESERVED))
 		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "'%s' is %s on %s and is not started a second time; stop it there first",
+	return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s: already %s on %s; stop it there first",
 			 info.name[0] ? info.name : vm->domain, virt_state_name(info.state), node);
 }
 

@@ -365,7 +365,7 @@ static int lock_data_file(const struct destination *dest, const struct manifest 
 	    (uint64_t)st.st_size != manifest->stored_bytes)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "%s/%s does not match its manifest (%" PRIu64 " bytes); send it "
-									       "first",
+				 "first",
 				 dest->dir_path, name, manifest->stored_bytes);
 	*ret_fd = take_fd(&fd);
 	return 0;

@@ -31,10 +31,10 @@ wait_cluster_idle 60
 edit 's,<name>vm1<,<name>web<,'
 on "$to" "cp $XML /etc/ferry/web.xml"
 vm "$to" start gate=r0 config=/etc/ferry/web.xml
-agent_expect "renamed: the peer is asked by UUID" 1 "'vm1' is running on $at"
+agent_expect "renamed: the peer is asked by UUID" 1 "vm1: already running on $at"
 edit 's,<uuid>.\{8\},<uuid>00000000,'
 vm "$to" start
-agent_expect "with a new UUID too: by its file" 1 "'vm1' is running on $at"
+agent_expect "with a new UUID too: by its file" 1 "vm1: already running on $at"
 witness_ticks r0 2
 ok "it is made to look as if virsh had started it" \
 	on "$at" 'virsh metadata vm1 urn:ferry:origin:1 --live --remove'

@@ -112,7 +112,7 @@ ok "a truncated one too" refused "" "ferry-vm start $vm --on-stale fail"
 on "$at" "cp /var/lib/ferry/good/*.ram $STORE/"
 on "$at" "sed 's,<uuid>....,<uuid>ffff,' /etc/ferry/vm1.xml >/etc/ferry/other.xml"
 ok "nor is it for a guest of another uuid" \
-	refused "uuid" \
+	refused "UUID" \
 	"ferry-vm start --config /etc/ferry/other.xml --gate r0 --migration-transport tcp --timeout 60000 --on-stale fail"
 
 # --- made elsewhere
@@ -150,7 +150,8 @@ on "$at" \
 	"modprobe loop && mkdir -p /run/thin && mount -t tmpfs -o size=12m none /run/small && truncate -s 128M /run/small/disk &&
 	mkfs.ext4 -q -m 0 -O ^has_journal /run/small/disk && mount -o loop,errors=continue /run/small/disk /run/thin && rmdir /run/thin/lost+found"
 since=$(now_ms)
-ok "a store that runs full half-way is reported" refused "on_full='fail'.*/run/thin after [1-9]" \
+ok "a store that runs full half-way is reported" \
+	refused "on_full='fail'.*/run/thin: not enough space .* after [1-9]" \
 	"ferry-vm stop $vm --stop-mode checkpoint --on-full fail --checkpoint-store /run/thin"
 is "the guest runs" "$(on "$at" 'virsh -q domstate vm1')" running
 is "and no half of it is left" "$(on "$at" 'ls /run/thin')" ""

@@ -73,7 +73,7 @@ at=$(locate_resource vm3)
 peer=$(peer_of "$at")
 since=$(now_ms)
 ok "a start on $peer is refused, and says where the guest is" \
-	sh -c "printf '%s' \"\$1\" | grep -q 'running on $at and is not started a second time'" - \
+	sh -c "printf '%s' \"\$1\" | grep -q 'already running on $at; stop it there first'" - \
 	"$(run_helper "$peer" start --peers "'node1 node2'")"
 ok "and that of a node that is not in peers" \
 	sh -c "printf '%s' \"\$1\" | grep -q 'does not name this node'" - \
