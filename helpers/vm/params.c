@@ -125,7 +125,7 @@ const struct param vm_param_table[] = {
 	},
 	{
 		.name = "checkpoint_peers",
-		PARAM_STRING(vm.copies, param_name_list),
+		PARAM_STRING(vm.checkpoint_peers, param_name_list),
 		.flags = PARAM_RELOADABLE,
 		.verbs = SAVE_VERBS | V_START | V_CHECKPOINT_RESTORE,
 		.metavar = "NODES",

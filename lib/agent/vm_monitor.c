@@ -145,7 +145,8 @@ static int state_to_ocf(const struct vm_ctx *vm, enum virt_state state, const st
 	}
 	/* The source of a migration counts as running. */
 	if (state == VIRT_PAUSED_MIGRATING && migration_file_read(vm->domain, &record, NULL) == 0 &&
-	    record.phase != MIGRATION_NONE && proc_alive(record.qemu_pid, record.qemu_start))
+	    record.phase != MIGRATION_NONE &&
+	    proc_alive(record.source_pid, record.source_start_time))
 		return OCF_SUCCESS;
 	if (state == VIRT_OFF && vm_find_process(vm) != 0) {
 		error_set(err, OCF_ERR_GENERIC, EIO,
@@ -367,7 +368,7 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 	int r;
 
 	/* Once the guest is recorded, the cluster's monitors do not depend on the file. */
-	effective.kept_config =
+	effective.use_cached_config =
 		opts->instance && (vm_identity_recorded(opts) || vm_config_hangs(opts));
 	r = vm_identify(&vm, &effective, &cause);
 	if (vm.gate[0])

@@ -118,7 +118,7 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 		return 0;
 
 	if (!*ret_created) {
-		if (vm->opts->copies)
+		if (vm->opts->checkpoint_peers)
 			remote_checkpoint_locate(vm, &remote);
 		r = vm_checkpoint_start(vm, &remote, ret_created, &policy, err);
 		if (r < 0)
@@ -126,7 +126,7 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 	}
 	/* For guest_activate(), which makes the final decision. */
 	policy.keep_clock = vm->opts->keep_clock;
-	policy.copies = vm->opts->copies != NULL;
+	policy.replicated = vm->opts->checkpoint_peers != NULL;
 	return resume_policy_write(vm->domain, &policy, err);
 }
 

@@ -255,7 +255,7 @@ static void delete_checkpoint(const struct virt_info *info, const struct guest_c
 		delete_remote(info->name, &ctx->policy, ctx->deadline);
 
 	error_clear(&cause);
-	if (ctx->policy.copies && info->meta.epoch > 0 &&
+	if (ctx->policy.replicated && info->meta.epoch > 0 &&
 	    ferryd_run_expire(info->name, info->meta.epoch - 1,
 			      deadline_min(ctx->deadline, REMOTE_DELETE_TIMEOUT_MS), &cause) < 0)
 		log_info("%s: stale checkpoint replicas may remain on other nodes: %s", info->name,
@@ -322,7 +322,7 @@ int guest_activate(struct virt_conn *conn, struct virt_dom **dom, struct guest_c
 	}
 
 	/* Last, so that a retry after a kill still knows that the guest was restored. */
-	if ((restored || ctx->policy.copies) && virt_get_info(*dom, &info, NULL) == 0 &&
+	if ((restored || ctx->policy.replicated) && virt_get_info(*dom, &info, NULL) == 0 &&
 	    info.meta.state == RUN_META_RUNNING)
 		delete_checkpoint(&info, ctx);
 	return 0;

@@ -30,7 +30,7 @@ char *resume_policy_to_json(const struct resume_policy *policy)
 
 	if (obj && json_add(obj, "stale_fails", json_object_new_int(policy->stale_fails)) &&
 	    json_add(obj, "keep_clock", json_object_new_int(policy->keep_clock)) &&
-	    (!policy->copies || json_add(obj, "copies", json_object_new_int(1))) &&
+	    (!policy->replicated || json_add(obj, "copies", json_object_new_int(1))) &&
 	    (!policy->downtime_ms ||
 	     json_add(obj, "downtime_ms", json_object_new_int64(policy->downtime_ms))) &&
 	    json_add(obj, "store", json_object_new_string(policy->store)) &&
@@ -57,7 +57,7 @@ int resume_policy_from_json(const char *text, size_t len, struct resume_policy *
 {
 	json_auto struct json_object *obj = json_read_object(text, len, err);
 	struct resume_policy policy;
-	uint64_t stale_fails, keep_clock = 0, copies = 0, downtime = 0;
+	uint64_t stale_fails, keep_clock = 0, replicated = 0, downtime = 0;
 
 	if (!obj)
 		return -EINVAL;
@@ -65,7 +65,7 @@ int resume_policy_from_json(const char *text, size_t len, struct resume_policy *
 
 	if (json_read_u64(obj, "stale_fails", 1, &stale_fails, err) < 0 ||
 	    read_optional(obj, "keep_clock", 1, &keep_clock, err) < 0 ||
-	    read_optional(obj, "copies", 1, &copies, err) < 0 ||
+	    read_optional(obj, "copies", 1, &replicated, err) < 0 ||
 	    read_optional(obj, "downtime_ms", UINT32_MAX, &downtime, err) < 0 ||
 	    json_read_string(obj, "store", empty_or_store, policy.store, sizeof policy.store, err) <
 		    0 ||
@@ -82,7 +82,7 @@ int resume_policy_from_json(const char *text, size_t len, struct resume_policy *
 
 	policy.stale_fails = stale_fails != 0;
 	policy.keep_clock = keep_clock != 0;
-	policy.copies = copies != 0;
+	policy.replicated = replicated != 0;
 	policy.downtime_ms = (unsigned int)downtime;
 	*ret_policy = policy;
 	return 0;

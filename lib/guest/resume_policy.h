@@ -17,7 +17,7 @@
 struct resume_policy {
 	bool stale_fails; /* on_stale=fail */
 	bool keep_clock; /* sync_time=false */
-	bool copies; /* other nodes may have replicas, to be expired once the guest runs */
+	bool replicated; /* other nodes may have replicas, to be expired once the guest runs */
 	unsigned int downtime_ms; /* migration_downtime after a live migration, else 0 */
 
 	/*

@@ -49,8 +49,8 @@ static bool libvirt_recorded_success(const struct migration_record *record)
 	struct domstatus status;
 
 	/* In this order: libvirt writes into the log before it removes the file. */
-	return (virt_status_read(record->domain, &status) == 0 && status.pid == record->qemu_pid &&
-		status.migrated) ||
+	return (virt_status_read(record->domain, &status) == 0 &&
+		status.pid == record->source_pid && status.migrated) ||
 	       virt_log_migrated(record->domain, &record->log);
 }
 
@@ -60,22 +60,23 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 
 	if (!libvirt_recorded_success(record))
 		return false;
-	while (proc_wait_gone(record->qemu_pid, record->qemu_start,
+	while (proc_wait_gone(record->source_pid, record->source_start_time,
 			      deadline_min(deadline, EXIT_POLL_MS), NULL) < 0) {
 		/*
 		 * What libvirt recorded while QEMU was alive counts: a restarted libvirtd also
 		 * destroys QEMU, but logs another reason.
 		 */
 		if (!libvirt_recorded_success(record) &&
-		    proc_alive(record->qemu_pid, record->qemu_start))
+		    proc_alive(record->source_pid, record->source_start_time))
 			return false;
 		if (!deadline_passed(grace))
 			continue;
 		/* libvirtd died while it was destroying QEMU, and is not back. */
 		trace_event("source-qemu-killed", "%s process %d", record->domain,
-			    (int)record->qemu_pid);
-		kill(record->qemu_pid, SIGKILL);
-		return proc_wait_gone(record->qemu_pid, record->qemu_start, deadline, NULL) == 0;
+			    (int)record->source_pid);
+		kill(record->source_pid, SIGKILL);
+		return proc_wait_gone(record->source_pid, record->source_start_time, deadline,
+				      NULL) == 0;
 	}
 	return true;
 }
@@ -163,7 +164,7 @@ static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 
 	if (r < 0 || completed)
 		return r;
-	if (proc_alive(record->qemu_pid, record->qemu_start)) {
+	if (proc_alive(record->source_pid, record->source_start_time)) {
 		r = cancel_job(vm, err);
 		if (r < 0)
 			return r;
@@ -172,7 +173,7 @@ static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 		if (r < 0 || completed)
 			return r;
 	}
-	if (proc_alive(record->qemu_pid, record->qemu_start))
+	if (proc_alive(record->source_pid, record->source_start_time))
 		return recover_on_source(vm, record, err);
 	/* QEMU may have exited since the last check: libvirt's files are complete only now. */
 	r = commit_if_completed(vm, record, &completed, err);

@@ -112,7 +112,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 		.watch = on_progress,
 		.gone = worker->watch && migration_hands_off_early(worker->vm.opts) ? on_gone
 										    : NULL,
-		.pid = worker->record.qemu_pid,
+		.pid = worker->record.source_pid,
 		.arg = worker,
 		.stuck = on_stuck,
 	};
@@ -156,9 +156,9 @@ static int begin_record(struct migration_worker *worker, struct ferry_error *err
 	record->epoch = worker->vm.info.meta.epoch;
 	record->begun_ms = wall_ms();
 	record->log = virt_log_position(worker->vm.domain);
-	record->qemu_pid = virt_find_process(worker->vm.domain, worker->vm.info.uuid);
-	if (record->qemu_pid <= 0 ||
-	    proc_start_time(record->qemu_pid, &record->qemu_start, NULL) < 0)
+	record->source_pid = virt_find_process(worker->vm.domain, worker->vm.info.uuid);
+	if (record->source_pid <= 0 ||
+	    proc_start_time(record->source_pid, &record->source_start_time, NULL) < 0)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s: cannot find its QEMU process",
 				 worker->vm.domain);
 	return migration_advance(record, MIGRATION_EV_BEGIN, err);
@@ -208,7 +208,7 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	/* libvirtd may fail between recording the success and reporting it. */
 	if (storage->handoff && migration_has_completed(&worker->record, worker->vm.opts->deadline))
 		return 1;
-	if (!proc_alive(worker->record.qemu_pid, worker->record.qemu_start))
+	if (!proc_alive(worker->record.source_pid, worker->record.source_start_time))
 		return handle_source_gone(worker, cause, err);
 
 	was_paused = virt_paused_by_user(&worker->vm.info);

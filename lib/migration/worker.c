@@ -112,7 +112,7 @@ static int complete_migration(struct migration_worker *worker, struct ferry_erro
 
 	if (worker->finished || worker->record.phase == MIGRATION_IN_DOUBT)
 		return 0;
-	r = proc_wait_gone(worker->record.qemu_pid, worker->record.qemu_start,
+	r = proc_wait_gone(worker->record.source_pid, worker->record.source_start_time,
 			   deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS), err);
 	if (r < 0) {
 		error_context(err, "%s: libvirt reports success, but the source QEMU still exists",

@@ -50,11 +50,11 @@ void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings)
 
 	if (vm_checkpoint_name(opts, &name, findings_next(findings)) < 0 || !name.is_volume)
 		return;
-	if (opts->copies)
+	if (opts->checkpoint_peers)
 		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
 			  "checkpoint_peers='%s': DRBD already replicates checkpoint_store='%s'; "
 			  "unset it, or use a directory as the store",
-			  opts->copies, opts->store);
+			  opts->checkpoint_peers, opts->store);
 }
 
 int vm_checkpoint_check_domain(const struct vm_opts *opts, const struct domxml *def,

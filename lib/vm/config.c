@@ -64,7 +64,7 @@ int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_erro
 	ferry_autofree char *key = cache_key(config);
 	ferry_autofree char *cache_path = statefile_path(&cache_file, key, NULL);
 
-	if (vm->opts->kept_config) {
+	if (vm->opts->use_cached_config) {
 		error_set(cause, OCF_ERR_INSTALLED, EAGAIN, "config='%s': not read", config);
 	} else if (load_file(vm, config, ret_def, cause) == 0) {
 		cache_update(config, vm->xml, vm->xml_len);
@@ -73,7 +73,7 @@ int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_erro
 
 	if (!cache_path || load_file(vm, cache_path, ret_def, NULL) < 0)
 		return error_set(err, cause->code, cause->err, "%s", cause->text);
-	if (!vm->opts->kept_config)
+	if (!vm->opts->use_cached_config)
 		log_warning("%s; using the cached copy", cause->text);
 	return 0;
 }

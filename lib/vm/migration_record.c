@@ -67,8 +67,8 @@ char *migration_to_json(const struct migration_record *record)
 	    json_add(obj, "target", json_object_new_string(record->target)) &&
 	    json_add(obj, "epoch", json_object_new_uint64(record->epoch)) &&
 	    json_add(obj, "nonce", json_object_new_string(record->nonce)) &&
-	    json_add(obj, "qemu_pid", json_object_new_int64(record->qemu_pid)) &&
-	    json_add(obj, "qemu_start", json_object_new_uint64(record->qemu_start)) &&
+	    json_add(obj, "qemu_pid", json_object_new_int64(record->source_pid)) &&
+	    json_add(obj, "qemu_start", json_object_new_uint64(record->source_start_time)) &&
 	    json_add(obj, "begun_ms", json_object_new_int64(record->begun_ms)) &&
 	    (!record->paused || json_add(obj, "paused", json_object_new_int(1))) &&
 	    json_add(obj, "log_size", json_object_new_uint64(record->log.size)) &&
@@ -146,7 +146,7 @@ static int parse_record(struct json_object *obj, struct migration_record *record
 	r = json_read_u64(obj, "qemu_pid", INT_MAX, &pid, err);
 	if (r < 0)
 		return r;
-	r = json_read_u64(obj, "qemu_start", UINT64_MAX, &record->qemu_start, err);
+	r = json_read_u64(obj, "qemu_start", UINT64_MAX, &record->source_start_time, err);
 	if (r < 0)
 		return r;
 	r = json_read_i64(obj, "begun_ms", &record->begun_ms, err);
@@ -160,7 +160,7 @@ static int parse_record(struct json_object *obj, struct migration_record *record
 	r = parse_log_position(obj, &record->log, err);
 	if (r < 0)
 		return r;
-	record->qemu_pid = (pid_t)pid;
+	record->source_pid = (pid_t)pid;
 	record->paused = paused != 0;
 	while (strcmp(phase, phase_names[record->phase]) != 0)
 		record->phase++;

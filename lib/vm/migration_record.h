@@ -55,8 +55,8 @@ struct migration_record {
 	uint64_t epoch;
 	/* Of the source's copy. "" if no token is needed: no gate, or a held guest is relayed. */
 	char nonce[NONCE_SIZE];
-	pid_t qemu_pid; /* on the source */
-	uint64_t qemu_start; /* its start time, in clock ticks since boot */
+	pid_t source_pid; /* the process that runs the domain on the source; JSON: "qemu_pid" */
+	uint64_t source_start_time; /* in clock ticks since boot; JSON: "qemu_start" */
 	int64_t begun_ms; /* wall clock; informational */
 	/* The worker, not the user, paused the guest to force convergence, or was about to. */
 	bool paused;

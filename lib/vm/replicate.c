@@ -82,8 +82,8 @@ static char **target_nodes(const struct vm_ctx *vm, const struct cluster_members
 	const unsigned int n = on_drbd ? vm->conf.nhosts : members->nnodes;
 	char **nodes;
 
-	if (strcmp(vm->opts->copies, REPLICATE_ALL) != 0)
-		return g_strsplit(vm->opts->copies, " ", 0);
+	if (strcmp(vm->opts->checkpoint_peers, REPLICATE_ALL) != 0)
+		return g_strsplit(vm->opts->checkpoint_peers, " ", 0);
 	if (!on_drbd && vm->opts->peers)
 		return g_strsplit(vm->opts->peers, " ", 0);
 	nodes = g_new0(char *, n + 1);
@@ -117,7 +117,7 @@ struct replication *replicate_begin(const struct vm_ctx *vm, const struct store 
 	struct cluster_membership members;
 	struct replication *repl;
 
-	if (!vm->opts->copies || store->kind != STORE_DIRECTORY)
+	if (!vm->opts->checkpoint_peers || store->kind != STORE_DIRECTORY)
 		return NULL;
 	if (cluster_get_membership(deadline, &members, &err) < 0) {
 		log_warning("%s: cannot replicate the checkpoint: %s", vm->domain, err.text);

@@ -228,7 +228,7 @@ int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *remot
 		return r;
 
 	r = restore_unless_stale(vm, &best, remote->uuid, &cause);
-	if (r == -EBADMSG && vm->opts->copies)
+	if (r == -EBADMSG && vm->opts->checkpoint_peers)
 		r = restore_replica(vm, &best, remote->uuid, &cause);
 	if (r == 0 || r == -ESTALE) {
 		/* Have it deleted once the guest runs. */

@@ -18,7 +18,7 @@ enum vm_stop_mode { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT, VM_STOP_DESTROY };
 struct vm_opts {
 	const char *domain; /* name of the domain; NULL: read from CONFIG */
 	const char *config; /* path of its XML; NULL: the domain is defined in libvirt */
-	bool kept_config; /* do not read CONFIG: use the cached copy */
+	bool use_cached_config; /* do not read CONFIG: use the cached copy */
 	const char *uuid; /* set by start (may be ""): search peers by it and by CONFIG too */
 	const char *gate; /* DRBD resource of its gate; NULL: its storage needs none */
 	const char *hypervisor; /* libvirt URI of this node */
@@ -34,7 +34,7 @@ struct vm_opts {
 	enum virt_convergence convergence;
 	bool early_handoff; /* see lib/storage/gate_handoff.h */
 	enum vm_stop_mode stop_mode;
-	const char *copies; /* checkpoint_peers: blank-separated nodes, REPLICATE_ALL or NULL */
+	const char *checkpoint_peers; /* blank-separated nodes, REPLICATE_ALL or NULL */
 	const char *store; /* checkpoint_store (lib/util/store_name.h); NULL: STORE_DEFAULT */
 	bool compress; /* checkpoints */
 	unsigned int checkpoint_bandwidth_mib; /* 0: unlimited */

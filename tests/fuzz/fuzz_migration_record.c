@@ -24,8 +24,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	json = migration_to_json(&record);
 	must(json && migration_from_json(json, strlen(json), &reparsed, &err) == 0);
 	must(reparsed.phase == record.phase && reparsed.epoch == record.epoch &&
-	     strcmp(reparsed.id, record.id) == 0 && reparsed.qemu_pid == record.qemu_pid &&
-	     reparsed.qemu_start == record.qemu_start && reparsed.log.size == record.log.size &&
-	     reparsed.log.sum == record.log.sum);
+	     strcmp(reparsed.id, record.id) == 0 && reparsed.source_pid == record.source_pid &&
+	     reparsed.source_start_time == record.source_start_time &&
+	     reparsed.log.size == record.log.size && reparsed.log.sum == record.log.sum);
 	return 0;
 }

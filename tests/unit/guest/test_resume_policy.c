@@ -22,7 +22,7 @@ static void test_round_trip(void **state)
 		{ .stale_fails = true },
 		{ .stale_fails = true, .keep_clock = true, .store = "volume:r0/1" },
 		{ .keep_clock = true, .store = "/srv/c \"x\"", .id = ID },
-		{ .copies = true, .store = "/srv/c", .id = ID },
+		{ .replicated = true, .store = "/srv/c", .id = ID },
 		{ .downtime_ms = 300 },
 		{ .store = "/srv/c",
 		  .id = ID,
@@ -39,7 +39,7 @@ static void test_round_trip(void **state)
 		assert_int_equal(resume_policy_from_json(text, strlen(text), &policy, NULL), 0);
 		assert_true(policy.stale_fails == cases[i].stale_fails);
 		assert_true(policy.keep_clock == cases[i].keep_clock);
-		assert_true(policy.copies == cases[i].copies);
+		assert_true(policy.replicated == cases[i].replicated);
 		assert_true(policy.downtime_ms == cases[i].downtime_ms);
 		assert_string_equal(policy.store, cases[i].store);
 		assert_string_equal(policy.id, cases[i].id);

@@ -368,8 +368,10 @@ static void test_paused_by_a_dead_worker(void **state)
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		given_a_migration();
 		record.paused = true;
-		record.qemu_pid = getpid();
-		assert_int_equal(proc_start_time(record.qemu_pid, &record.qemu_start, NULL), 0);
+		record.source_pid = getpid();
+		assert_int_equal(proc_start_time(record.source_pid, &record.source_start_time,
+						 NULL),
+				 0);
 		gate = rows[i].gate;
 		conf_is_slow = rows[i].r == -ETIMEDOUT;
 		assert_int_equal(migration_recover("vm1", &opts, NULL), rows[i].r);

@@ -29,7 +29,7 @@ static int (*child)(void *arg, void *reply, struct ferry_error *err);
 static void *child_arg;
 static union { /* the child's reply begins with what it knows of the disk */
 	struct drbd_state disk;
-	max_align_t room[1024];
+	max_align_t buffer[1024];
 } child_reply;
 
 enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource,

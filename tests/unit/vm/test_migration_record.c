@@ -82,8 +82,8 @@ static const struct migration_record sample = {
 	.target = "node2",
 	.epoch = 7,
 	.nonce = "fedcba9876543210fedcba9876543210",
-	.qemu_pid = 4711,
-	.qemu_start = 123456789012345,
+	.source_pid = 4711,
+	.source_start_time = 123456789012345,
 	.begun_ms = 1795236703703,
 	.log = { 5120, INT64_MAX },
 };
@@ -107,8 +107,8 @@ static void test_json_round_trip(void **state)
 		assert_string_equal(parsed.source, record.source);
 		assert_string_equal(parsed.target, record.target);
 		assert_string_equal(parsed.nonce, record.nonce);
-		assert_true(parsed.epoch == 7 && parsed.qemu_pid == 4711 &&
-			    parsed.qemu_start == record.qemu_start);
+		assert_true(parsed.epoch == 7 && parsed.source_pid == 4711 &&
+			    parsed.source_start_time == record.source_start_time);
 		assert_true(parsed.begun_ms == record.begun_ms);
 		assert_true(parsed.paused == record.paused);
 		assert_true(parsed.log.size == record.log.size && parsed.log.sum == record.log.sum);

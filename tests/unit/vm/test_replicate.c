@@ -106,7 +106,7 @@ static void test_outcome_messages(void **state)
 		{ false, false, 0, 1, "save failed; cancelled replication" },
 	};
 	static const struct vm_opts opts = { .node = "node1",
-					     .copies = "node2 node3",
+					     .checkpoint_peers = "node2 node3",
 					     .deadline = { INT64_MAX } };
 	static const struct vm_ctx vm = { .opts = &opts, .domain = "vm1" };
 	const struct store store = { STORE_DIRECTORY, "/srv/memory" };
@@ -142,7 +142,7 @@ static void test_outcome_messages(void **state)
 static void test_target_nodes(void **state)
 {
 	static const struct {
-		const char *copies, *peers, *offline;
+		const char *checkpoint_peers, *peers, *offline;
 		unsigned int nhosts;
 	} rows[] = {
 		{ " node2  node5 ", "node4", "node5", 3 },
@@ -155,7 +155,7 @@ static void test_target_nodes(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		const struct vm_opts opts = { .node = "node1",
-					      .copies = rows[i].copies,
+					      .checkpoint_peers = rows[i].checkpoint_peers,
 					      .peers = rows[i].peers,
 					      .deadline = { INT64_MAX } };
 		const struct vm_ctx vm = { .opts = &opts,
