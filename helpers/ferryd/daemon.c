@@ -313,7 +313,7 @@ static struct json_object *on_request(void *arg, const char *op, struct json_obj
 		return json_object_new_object();
 	if (strcmp(op, "who") == 0)
 		return handle_locate(daemon, request);
-	if (strcmp(op, "forget") == 0)
+	if (strcmp(op, "expire") == 0)
 		return handle_expire(daemon, request);
 	if (strcmp(op, "cancel") == 0)
 		return handle_cancel(daemon, request);

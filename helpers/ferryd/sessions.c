@@ -225,7 +225,7 @@ static struct json_object *session_json(const struct sessions *sessions, size_t 
 	json_object_object_add(obj, "pid", json_object_new_int(sessions->pids[slot]));
 	json_object_object_add(obj, "proved", json_object_new_boolean(status->authenticated != 0));
 	json_object_object_add(obj, "node", sanitized_string(status->node, sizeof status->node));
-	json_object_object_add(obj, "way", json_object_new_string(direction_name(status)));
+	json_object_object_add(obj, "direction", json_object_new_string(direction_name(status)));
 	json_object_object_add(obj, "name", sanitized_string(status->name, sizeof status->name));
 	json_object_object_add(obj, "size", json_object_new_uint64(status->size));
 	json_object_object_add(obj, "done", json_object_new_uint64(status->done));

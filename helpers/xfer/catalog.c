@@ -139,7 +139,7 @@ static void print_session(struct json_object *session)
 	double size = (double)get_u64(session, "size"), done = (double)get_u64(session, "done");
 	uint64_t seconds = get_u64(session, "seconds");
 
-	printf("  %s  %s", get_string(session, "node"), get_string(session, "way"));
+	printf("  %s  %s", get_string(session, "node"), get_string(session, "direction"));
 	if (*name) {
 		printf("  %s  %.0f", name, done / MIB);
 		if (size > 0)

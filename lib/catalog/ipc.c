@@ -96,7 +96,7 @@ static struct json_object *dispatch(const struct ferryd_ipc *ipc, const char *te
 	json_auto struct json_object *request = json_read_object(text, len, &err);
 	char op[16];
 
-	if (!request || json_read_string(request, "ask", op_valid, op, sizeof op, &err) < 0)
+	if (!request || json_read_string(request, "op", op_valid, op, sizeof op, &err) < 0)
 		return ferryd_error_reply(err.text);
 	return ipc->fn(ipc->arg, op, request);
 }

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Requests to the local ferryd over libqb IPC, restricted to root. Requests and replies are JSON
- * objects. The key "ask" selects the operation; the reply to a failed request has the key "error".
+ * objects. The key "op" selects the operation; the reply to a failed request has the key "error".
  *
- *   "ask"     Arguments          Reply
+ *   "op"      Arguments          Reply
  *   "ping"                       {}
  *   "who"     "domain"           "held": locations (lib/catalog/location.h), newest first
- *   "forget"  "domain", "epoch"  "members": number of nodes notified of the expiry
+ *   "expire"  "domain", "epoch"  "members": number of nodes notified of the expiry
  *   "cancel"  "name"             "sessions": number of sessions cancelled
  *   "status"                     as printed by `ferry-xfer status --json`
  */

@@ -94,7 +94,7 @@ struct json_object *ferryd_request_new(const char *op)
 {
 	json_auto struct json_object *request = json_object_new_object();
 
-	if (!request || !json_add(request, "ask", json_object_new_string(op)))
+	if (!request || !json_add(request, "op", json_object_new_string(op)))
 		return NULL;
 	return take_ptr(request);
 }
@@ -122,7 +122,7 @@ int ferryd_locate(const char *domain, struct ferry_deadline deadline, struct cat
 int ferryd_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
 		  uint64_t *ret_members, struct ferry_error *err)
 {
-	struct json_object *request = domain_request_new("forget", domain);
+	struct json_object *request = domain_request_new("expire", domain);
 	json_auto struct json_object *reply = NULL;
 	uint64_t members;
 	int r;
