@@ -23,6 +23,7 @@
 #include <stdint.h>
 
 #include "lib/util/error.h"
+#include "lib/virt/hypervisor.h"
 
 #define PARAM_NAME_SIZE 64
 
@@ -122,7 +123,7 @@ extern const struct param_type param_hypervisor; /* a local URI; calls hyperviso
 #define PARAM_HYPERVISOR(member) \
 	.name = "hypervisor", \
 	PARAM_STRING(member, param_hypervisor), \
-	.default_value = "qemu:///system", \
+	.default_value = QEMU_SYSTEM_URI, \
 	.shortdesc = "Hypervisor URI", \
 	.longdesc = "The URI with which each node connects to its local libvirt. Only the system " \
 		    "instance of the QEMU driver is supported, optionally with a transport and " \

@@ -10,7 +10,7 @@
 #include "lib/gate/status.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/virt/virt.h"
+#include "lib/virt/hypervisor.h"
 
 /* cli_verb.id */
 enum {
@@ -94,7 +94,7 @@ static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *
 		error_clear(err);
 	}
 	if (!params.gate.hypervisor)
-		params.gate.hypervisor = VIRT_SYSTEM_URI;
+		params.gate.hypervisor = hypervisor_get()->system_uri;
 	gate_find_guest(&params.gate);
 	return gate_stop(&params.gate, err);
 }

@@ -32,7 +32,7 @@ static int read_params_if_active(const struct cli *cli, struct vm_params *params
 	if (vm_params_read(cli, params, invalid) < 0 && vm_is_absent(&params->vm))
 		return error_set(err, invalid->code, invalid->err, "%s", invalid->text);
 	if (!params->vm.hypervisor)
-		params->vm.hypervisor = VIRT_SYSTEM_URI;
+		params->vm.hypervisor = hypervisor_get()->system_uri;
 	return 0;
 }
 

@@ -80,8 +80,7 @@ static int hold_in_child(void *arg, void *reply, struct ferry_error *err)
 	if (pid == 0)
 		return 0;
 	if (pid < 0)
-		return error_set(err, OCF_ERR_GENERIC, -pid, "cannot search /proc for QEMU: %s",
-				 strerror(-pid));
+		return virt_find_process_error(pid, err);
 	r = hold_guest(opts, err);
 	if (r < 0)
 		error_context(err, "%s: cannot pause QEMU process %d", opts->domain, (int)pid);

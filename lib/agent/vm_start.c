@@ -138,8 +138,7 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 	int r;
 
 	if (pid < 0)
-		return error_set(err, OCF_ERR_GENERIC, -pid, "cannot search /proc for QEMU: %s",
-				 strerror(-pid));
+		return virt_find_process_error(pid, err);
 	if (pid > 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s: QEMU process %d is unknown to libvirt; restart libvirtd, or "

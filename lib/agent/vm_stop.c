@@ -251,8 +251,7 @@ static int kill_qemu(const struct vm_ctx *vm, struct ferry_error *err)
 		}
 	}
 	if (pid < 0)
-		return error_set(err, OCF_ERR_GENERIC, -pid, "cannot search /proc for QEMU: %s",
-				 strerror(-pid));
+		return virt_find_process_error(pid, err);
 	return 0;
 }
 

@@ -28,8 +28,7 @@ static int resume_guest(const struct gate_opts *opts, int owner_minor, struct fe
 	int r;
 
 	if (pid < 0)
-		return error_set(err, OCF_ERR_GENERIC, -pid, "cannot search /proc for QEMU: %s",
-				 strerror(-pid));
+		return virt_find_process_error(pid, err);
 	if (pid == 0) {
 		log_info("%s: no guest on this node", opts->resource);
 		return 0;

@@ -10,6 +10,7 @@
 #include "lib/domain/domxml.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/ocf.h"
 #include "lib/virt/qemu_priv.h"
 
 static const struct hypervisor_driver *const drivers[] = { &qemu_driver };
@@ -41,6 +42,12 @@ const struct hypervisor_driver *hypervisor_get(void)
 pid_t virt_find_process(const char *domain, const char *uuid)
 {
 	return driver->find_process(domain, uuid);
+}
+
+int virt_find_process_error(int r, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, -r, "cannot search /proc for QEMU: %s",
+			 strerror(-r));
 }
 
 int virt_status_read(const char *domain, struct domstatus *ret_status)

@@ -14,6 +14,9 @@
 #include "lib/domain/domstatus.h"
 #include "lib/util/error.h"
 
+/* Also the default of the parameter "hypervisor". */
+#define QEMU_SYSTEM_URI "qemu:///system"
+
 #define HYPERVISOR_SAVE_HEADER_MAX 128
 
 struct virt_dom;
@@ -56,6 +59,9 @@ const struct hypervisor_driver *hypervisor_get(void);
  * proves that the domain is not running on this node; or -errno if that is unknown.
  */
 pid_t virt_find_process(const char *domain, const char *uuid);
+
+/* Fill ERR for R, a negative result of virt_find_process(). Returns R. */
+int virt_find_process_error(int r, struct ferry_error *err);
 
 /* Read libvirt's status file. On any error, including unexpected content, query libvirtd. */
 int virt_status_read(const char *domain, struct domstatus *ret_status);

@@ -210,7 +210,7 @@ static int qemu_finish_save_header(void *header, struct ferry_error *err)
 
 const struct hypervisor_driver qemu_driver = {
 	.scheme = "qemu",
-	.system_uri = "qemu:///system",
+	.system_uri = QEMU_SYSTEM_URI,
 	.status_dir = QEMU_STATUS_DIR,
 	.managed_save_dir = QEMU_LIB_DIR "/save",
 	.native_format = "qemu-argv",

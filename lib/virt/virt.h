@@ -20,9 +20,6 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/virt/precopy.h"
 
-/* The default of the parameter "hypervisor". */
-#define VIRT_SYSTEM_URI "qemu:///system"
-
 struct virt_conn;
 struct virt_dom;
 
