@@ -370,9 +370,7 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 	/* Once the guest is recorded, the cluster's monitors do not depend on the file. */
 	effective.use_cached_config =
 		opts->instance && (vm_identity_recorded(opts) || vm_config_hangs(opts));
-	r = vm_identify(&vm, &effective, &cause);
-	if (vm.gate[0])
-		effective.gate = vm.guest.resource = vm.gate;
+	r = vm_identify_effective(&vm, &effective, &cause);
 	if (r == 0) {
 		r = monitor_guest(&vm, deep, &result, err);
 	} else if (r == -EEXIST || (vm.config_error.code && !vm.xml)) {

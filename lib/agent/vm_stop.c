@@ -405,9 +405,7 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	int r;
 
 	effective.use_cached_config = vm_config_hangs(opts);
-	identified = vm_identify(&vm, &effective, &cause) == 0;
-	if (vm.gate[0])
-		effective.gate = vm.guest.resource = vm.gate;
+	identified = vm_identify_effective(&vm, &effective, &cause) == 0;
 	opts = &effective;
 
 	/*

@@ -212,10 +212,7 @@ int migration_recover(const char *domain, const struct vm_opts *opts, struct fer
 	if (r < 0)
 		return r;
 	snprintf(vm.domain, sizeof vm.domain, "%s", domain);
-	vm.guest = (struct guest_ctx){ .resource = opts->gate,
-				       .owner_minor = -1,
-				       .node = opts->node,
-				       .deadline = opts->deadline };
+	vm.guest = vm_guest_ctx(opts);
 	r = recover_locked(&vm, err);
 	vm_ctx_clear(&vm);
 	return r;

@@ -238,6 +238,15 @@ int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 	return 0;
 }
 
+int vm_identify_effective(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err)
+{
+	int r = vm_identify(vm, opts, err);
+
+	if (vm->gate[0])
+		opts->gate = vm->guest.resource = vm->gate;
+	return r;
+}
+
 int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;

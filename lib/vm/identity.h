@@ -24,6 +24,12 @@
  */
 int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err);
 
+/*
+ * Likewise, and replace OPTS->gate with the gate that the guest really uses, which VM owns. Stop
+ * and monitor must work after the parameter was edited.
+ */
+int vm_identify_effective(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err);
+
 /* -ESTALE if the name or UUID in the XML differs from that of the running guest. */
 int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err);
 

@@ -25,6 +25,14 @@ int vm_check_domain_param(const struct vm_opts *opts, const char *name, struct f
 			 opts->domain, opts->config, name);
 }
 
+struct guest_ctx vm_guest_ctx(const struct vm_opts *opts)
+{
+	return (struct guest_ctx){ .resource = opts->gate,
+				   .owner_minor = -1,
+				   .node = opts->node,
+				   .deadline = opts->deadline };
+}
+
 int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err)
 {
 	ferry_autofree struct domxml *def = NULL;
@@ -32,10 +40,7 @@ int vm_ctx_init(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 
 	memset(vm, 0, sizeof *vm);
 	vm->opts = opts;
-	vm->guest = (struct guest_ctx){ .resource = opts->gate,
-					.owner_minor = -1,
-					.node = opts->node,
-					.deadline = opts->deadline };
+	vm->guest = vm_guest_ctx(opts);
 	if (!opts->config) {
 		if (!opts->domain)
 			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,

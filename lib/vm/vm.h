@@ -73,6 +73,9 @@ struct vm_ctx {
 /* -EINVAL if the domain parameter is set and differs from NAME, the <name> in the domain XML. */
 int vm_check_domain_param(const struct vm_opts *opts, const char *name, struct ferry_error *err);
 
+/* The initial value of vm_ctx.guest: the owner record has not been located yet. */
+struct guest_ctx vm_guest_ctx(const struct vm_opts *opts);
+
 /*
  * Initialise VM from OPTS, which must outlive it, and the domain XML. The caller clears VM even
  * after an error. To act on a guest, use vm_identify() instead.
