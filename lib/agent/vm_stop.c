@@ -265,7 +265,7 @@ static void defer_recovery(const struct vm_ctx *vm, struct vm_opts *opts, struct
 	log_warning("%s: stopping anyway: %s", vm->domain,
 		    err ? err->text : "migration recovery failed");
 	error_clear(err);
-	if (!storage_driver(opts)->handoff && vm->info.state != VIRT_RUNNING)
+	if (!storage_has_handoff(opts) && vm->info.state != VIRT_RUNNING)
 		opts->stop_mode = VM_STOP_DESTROY;
 }
 
@@ -391,7 +391,7 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 /* Whether the stop is only a side effect of a cleanup after a migration (lib/cluster/history.h). */
 static bool follows_cleanup(const struct vm_opts *opts)
 {
-	return storage_driver(opts)->handoff && history_get(opts->instance) == HISTORY_PROBED &&
+	return storage_has_handoff(opts) && history_get(opts->instance) == HISTORY_PROBED &&
 	       !cluster_resource_disabled(opts->instance,
 					  deadline_min(opts->deadline, QUERY_TIMEOUT_MS));
 }

@@ -95,7 +95,6 @@ static void on_stuck(void *arg, const struct ferry_error *cause)
 static int send_memory(struct migration_worker *worker, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
-	const struct storage_driver *storage = storage_driver(worker->vm.opts);
 	struct run_meta held = { .state = RUN_META_HELD,
 				 .epoch = worker->record.epoch,
 				 .user_paused = virt_paused_by_user(&worker->vm.info) };
@@ -104,7 +103,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	struct virt_migrated done;
 	struct virt_migration mig = {
 		.endpoint = &worker->endpoint,
-		.paused = storage->handoff != NULL,
+		.paused = storage_has_handoff(worker->vm.opts),
 		.downtime_ms = worker->vm.opts->downtime_ms,
 		.bandwidth_mib = worker->vm.opts->bandwidth_mib,
 		.parallel = worker->vm.opts->parallel,
@@ -119,7 +118,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	int r;
 
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
-	if (storage->handoff && !worker->relay) {
+	if (storage_has_handoff(worker->vm.opts) && !worker->relay) {
 		r = virt_get_xml(worker->vm.dom, &xml, err);
 		if (r < 0)
 			return r;
@@ -173,7 +172,7 @@ static int handle_source_gone(struct migration_worker *worker, const struct ferr
 	int r = 0;
 
 	/* libvirt's files are complete only now that QEMU is gone. */
-	if (!storage->handoff)
+	if (!storage_has_handoff(opts))
 		r = storage->confirm_migration(opts, worker->vm.domain, worker->target, cause->text,
 					       err);
 	else if (!migration_has_completed(&worker->record, opts->deadline))
@@ -206,7 +205,8 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 
 	trace_event("precopy-failed", "%s", cause->text);
 	/* libvirtd may fail between recording the success and reporting it. */
-	if (storage->handoff && migration_has_completed(&worker->record, worker->vm.opts->deadline))
+	if (storage_has_handoff(worker->vm.opts) &&
+	    migration_has_completed(&worker->record, worker->vm.opts->deadline))
 		return 1;
 	if (!proc_alive(worker->record.source_pid, worker->record.source_start_time))
 		return handle_source_gone(worker, cause, err);
@@ -224,7 +224,8 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 		return 1;
 
 	trace_event("rolled-back", "%s", worker->vm.domain);
-	if (storage->handoff && migration_destroy_target(worker, worker->record.id, &problem) < 0)
+	if (storage_has_handoff(worker->vm.opts) &&
+	    migration_destroy_target(worker, worker->record.id, &problem) < 0)
 		log_warning("%s", problem.text);
 	error_clear(&problem);
 	r = migration_advance(&worker->record, MIGRATION_EV_FAILED, &problem);

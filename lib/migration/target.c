@@ -72,8 +72,7 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 		return error_set(err, OCF_NOT_RUNNING, ESRCH, "'%s' is not running on this node",
 				 worker->vm.domain);
 	case VIRT_RUNNING:
-		if (storage_driver(worker->vm.opts)->handoff &&
-		    info->meta.state != RUN_META_RUNNING)
+		if (storage_has_handoff(worker->vm.opts) && info->meta.state != RUN_META_RUNNING)
 			return error_set(err, OCF_ERR_GENERIC, EINVAL,
 					 "%s: was resumed outside Ferry, according to its run "
 					 "metadata; use crm resource restart",

@@ -64,7 +64,7 @@ static void finish(struct migration_worker *worker)
 
 bool migration_hands_off_early(const struct vm_opts *opts)
 {
-	return storage_driver(opts)->handoff && opts->early_handoff &&
+	return storage_has_handoff(opts) && opts->early_handoff &&
 	       !storage_handoff_unconfirmed(opts);
 }
 
@@ -157,7 +157,7 @@ static int check_and_send(struct migration_worker *worker, struct ferry_error *e
 	int r;
 
 	/* Complete the claim of a gate start that was killed after resuming the guest. */
-	if (storage_driver(vm->opts)->handoff && vm->info.state == VIRT_RUNNING &&
+	if (storage_has_handoff(vm->opts) && vm->info.state == VIRT_RUNNING &&
 	    vm->info.meta.state != RUN_META_RUNNING) {
 		r = storage_resume_guest(vm, err);
 		if (r < 0)
@@ -305,7 +305,7 @@ static int recover_from_dead_worker(const struct vm_opts *opts, const char *targ
 	case MIGRATION_IN_DOUBT:
 		if (migration_is_lost(opts, vm.domain, target))
 			return 0;
-		if (!storage->handoff)
+		if (!storage_has_handoff(opts))
 			return storage->confirm_migration(opts, vm.domain, target,
 							  "the migration worker died", err);
 		break;

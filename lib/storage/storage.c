@@ -25,6 +25,11 @@ const struct storage_driver *storage_driver(const struct vm_opts *opts)
 	return &storage_shared;
 }
 
+bool storage_has_handoff(const struct vm_opts *opts)
+{
+	return storage_driver(opts)->handoff != NULL;
+}
+
 int storage_load_volume(struct vm_ctx *vm, const char *resource, int volume, const char *param,
 			const char *value, struct ferry_error *err)
 {
@@ -89,7 +94,7 @@ int storage_resume_guest(struct vm_ctx *vm, struct ferry_error *err)
 		return 0;
 	}
 	/* Without a handoff the guest may have arrived running: there is nothing to decide. */
-	if (!storage_driver(vm->opts)->handoff && vm->info.state == VIRT_RUNNING &&
+	if (!storage_has_handoff(vm->opts) && vm->info.state == VIRT_RUNNING &&
 	    vm->info.meta.state == RUN_META_RUNNING)
 		return 0;
 	resume_policy_read(vm->domain, &vm->guest.policy);

@@ -124,6 +124,12 @@ struct storage_driver {
  */
 const struct storage_driver *storage_driver(const struct vm_opts *opts);
 
+/*
+ * Whether only one node can write during a migration, so that the guest arrives held and the disks
+ * must be handed off. Otherwise libvirt resumes it on the target. Does no I/O.
+ */
+bool storage_has_handoff(const struct vm_opts *opts);
+
 /* If the owner record is on DRBD, fill VM->conf and tell VM->guest where it is. Idempotent. */
 int storage_load(struct vm_ctx *vm, struct ferry_error *err);
 
