@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Everything that depends on the hypervisor behind libvirt: its processes, the private files of
- * its libvirt driver, and its monitor. Code outside lib/virt calls the virt_*() functions below,
- * which dispatch to the selected driver.
+ * What libvirt's API does not cover: the hypervisor's processes and monitor, and the private files
+ * of its libvirt driver. The virt_*() functions below dispatch to the selected driver.
+ *
+ * QEMU's is the only driver, and more depends on it: callers prove that a domain is gone by its
+ * process, and migrate.c, save.c and the parsers in lib/domain follow libvirt's QEMU driver.
  */
 #pragma once
 
