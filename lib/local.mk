@@ -289,6 +289,8 @@ libferry_a_SOURCES += \
 	lib/guest/agent.h \
 	lib/guest/checkpoint.c \
 	lib/guest/checkpoint.h \
+	lib/guest/compat.c \
+	lib/guest/compat.h \
 	lib/guest/guest.c \
 	lib/guest/guest.h \
 	lib/guest/resume_policy.c \

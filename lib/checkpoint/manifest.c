@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <glib.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -152,9 +151,7 @@ int manifest_check_head(const struct manifest *manifest, size_t nchunks, struct 
 	    !is_printable_word(manifest->host_cpu))
 		return member_error(err, "machine, cpu or host_cpu",
 				    "is too long or not printable");
-	/* An unknown version would pass every comparison with the host's. */
-	if (manifest->qemu == 0 || manifest->qemu > INT64_MAX || manifest->libvirt == 0 ||
-	    manifest->libvirt > INT64_MAX)
+	if (manifest->qemu > INT64_MAX || manifest->libvirt > INT64_MAX)
 		return member_error(err, "qemu or libvirt", "is not a valid version");
 	if (manifest->ram_kib == 0 || manifest->ram_kib > INT64_MAX)
 		return member_error(err, "ram_kib", "is out of range");
@@ -165,42 +162,4 @@ int manifest_check_head(const struct manifest *manifest, size_t nchunks, struct 
 	if (manifest->made_ms < 0)
 		return member_error(err, "made_ms", "is before 1970");
 	return check_size(manifest, nchunks, err);
-}
-
-#define VERSION_FORMAT "%" PRIu64 ".%" PRIu64 ".%" PRIu64
-
-static int version_error(struct ferry_error *err, const char *component, uint64_t saved,
-			 uint64_t local)
-{
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "checkpoint needs %s " VERSION_FORMAT ", found " VERSION_FORMAT
-			 "; upgrade this node or restore on another",
-			 component, saved / 1000000, saved / 1000 % 1000, saved % 1000,
-			 local / 1000000, local / 1000 % 1000, local % 1000);
-}
-
-int manifest_check_compatible(const struct manifest *manifest, const char *domain, const char *uuid,
-			      const struct manifest_host *host, struct ferry_error *err)
-{
-	if (strcmp(manifest->domain, domain) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "checkpoint belongs to domain %s, not %s", manifest->domain,
-				 domain);
-	if (strcmp(manifest->uuid, uuid) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
-				 "checkpoint belongs to another domain named %s: "
-				 "UUID %s, expected %s",
-				 domain, manifest->uuid, uuid);
-	if (manifest->qemu > host->qemu)
-		return version_error(err, "QEMU", manifest->qemu, host->qemu);
-	if (manifest->libvirt > host->libvirt)
-		return version_error(err, "libvirt", manifest->libvirt, host->libvirt);
-	if (strcmp(manifest->cpu, "host-passthrough") != 0 && strcmp(manifest->cpu, "maximum") != 0)
-		return 0;
-	if (manifest->host_cpu[0] && strcmp(manifest->host_cpu, host->host_cpu) == 0)
-		return 0;
-	return error_set(err, OCF_ERR_GENERIC, EINVAL,
-			 "checkpoint with CPU mode %s needs host CPU '%s', found '%s'",
-			 manifest->cpu, manifest->host_cpu[0] ? manifest->host_cpu : "unknown",
-			 host->host_cpu[0] ? host->host_cpu : "unknown");
 }

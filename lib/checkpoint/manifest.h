@@ -58,8 +58,8 @@ struct manifest {
 	char nonce[NONCE_SIZE];
 	char claim[NONCE_SIZE]; /* nonce of an interrupted claim of the next epoch, or "" */
 
-	/* Requirements for a restore */
-	uint64_t qemu, libvirt; /* major * 1000000 + minor * 1000 + release */
+	/* Requirements for a restore. The stores do not interpret them; lib/guest/compat.h does. */
+	uint64_t qemu, libvirt; /* major * 1000000 + minor * 1000 + release; 0 if not a VM */
 	char machine[MANIFEST_WORD];
 	char cpu[MANIFEST_WORD]; /* CPU mode in the domain XML, or "" */
 	char host_cpu[MANIFEST_WORD];
@@ -121,17 +121,3 @@ int manifest_from_json(const char *text, size_t len, struct manifest *ret_manife
 /* As manifest_from_json(), but drops the chunks, so memory use is independent of guest size. */
 int manifest_head_from_json(const char *text, size_t len, struct manifest *ret_manifest,
 			    struct ferry_error *err);
-
-/* Properties of the node that is to restore a checkpoint. */
-struct manifest_host {
-	uint64_t qemu, libvirt;
-	char host_cpu[MANIFEST_WORD];
-};
-
-/*
- * Check that HOST can restore the checkpoint as DOMAIN with UUID. Returns -EINVAL if name or UUID
- * differ, if HOST's QEMU or libvirt is older, or if the CPU mode is "host-passthrough" or "maximum"
- * and the host CPU is different or unknown.
- */
-int manifest_check_compatible(const struct manifest *manifest, const char *domain, const char *uuid,
-			      const struct manifest_host *host, struct ferry_error *err);

@@ -8,6 +8,7 @@
 
 #include "lib/checkpoint/image.h"
 #include "lib/drbd/drbd.h"
+#include "lib/guest/compat.h"
 #include "lib/owner/disk.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -50,7 +51,7 @@ static int init_manifest(struct virt_conn *conn, struct virt_dom *dom, const cha
 {
 	ferry_autofree struct domxml *def = NULL;
 	ferry_autofree char *xml = NULL;
-	struct manifest_host host;
+	struct virt_host_info host;
 	struct virt_info info;
 	int r;
 
@@ -81,7 +82,7 @@ static int init_manifest(struct virt_conn *conn, struct virt_dom *dom, const cha
 	g_strlcpy(manifest->node, node, sizeof manifest->node);
 	g_strlcpy(manifest->machine, def->machine, sizeof manifest->machine);
 	g_strlcpy(manifest->cpu, def->cpu_mode, sizeof manifest->cpu);
-	return 0;
+	return checkpoint_check_versions(manifest, err);
 }
 
 int checkpoint_begin(struct virt_conn *conn, struct virt_dom *dom, const struct store *store,
@@ -250,7 +251,7 @@ int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 {
 	struct ferry_error read_err = FERRY_ERROR_INIT;
 	struct virt_restore *restore = NULL;
-	struct manifest_host host;
+	struct virt_host_info host;
 	struct signing_key key;
 	int r, read_result;
 
@@ -260,7 +261,7 @@ int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 	r = virt_get_host_info(conn, &host, err);
 	if (r < 0)
 		return r;
-	r = manifest_check_compatible(manifest, domain, uuid, &host, err);
+	r = checkpoint_check_compatible(manifest, domain, uuid, &host, err);
 	if (r < 0)
 		return r;
 

@@ -23,7 +23,7 @@ static int parse_cpu_model(const char *xml, char *ret_model, size_t size, struct
 			size, err);
 }
 
-int virt_get_host_info(struct virt_conn *conn, struct manifest_host *ret_host,
+int virt_get_host_info(struct virt_conn *conn, struct virt_host_info *ret_host,
 		       struct ferry_error *err)
 {
 	ferry_autofree char *xml = NULL;

@@ -5,8 +5,13 @@
 #include "lib/checkpoint/manifest.h"
 #include "lib/virt/virt.h"
 
+struct virt_host_info {
+	uint64_t qemu, libvirt; /* major * 1000000 + minor * 1000 + release */
+	char host_cpu[MANIFEST_WORD];
+};
+
 /* Versions of QEMU and libvirt, and the model of the node's CPU ("" where libvirt knows none). */
-int virt_get_host_info(struct virt_conn *conn, struct manifest_host *ret_host,
+int virt_get_host_info(struct virt_conn *conn, struct virt_host_info *ret_host,
 		       struct ferry_error *err);
 
 /* The domain's maximum memory in KiB. */

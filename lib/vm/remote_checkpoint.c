@@ -13,6 +13,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
 #include "lib/guest/checkpoint.h"
+#include "lib/guest/compat.h"
 #include "lib/owner/disk.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
@@ -435,14 +436,14 @@ int remote_checkpoint_fetch(struct vm_ctx *vm, const struct remote_checkpoint *r
 {
 	const struct manifest *manifest = &remote->manifest;
 	struct ferry_error ignored = FERRY_ERROR_INIT;
-	struct manifest_host host;
+	struct virt_host_info host;
 	int r = virt_get_host_info(vm->conn, &host, err);
 
 	*ret_fetched = false;
 	if (r < 0)
 		return r;
 	if (!remote->catalog_only) {
-		r = manifest_check_compatible(manifest, vm->domain, remote->uuid, &host, err);
+		r = checkpoint_check_compatible(manifest, vm->domain, remote->uuid, &host, err);
 		if (r < 0)
 			return r;
 	}

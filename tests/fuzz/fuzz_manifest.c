@@ -10,6 +10,7 @@
 #include <xxhash.h>
 
 #include "lib/checkpoint/manifest.h"
+#include "lib/guest/compat.h"
 #include "lib/util/cleanup.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -17,7 +18,7 @@ static void round_trip(const char *text, size_t len)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct manifest manifest, reparsed, head;
-	struct manifest_host host = { .qemu = 1 };
+	struct virt_host_info host = { .qemu = 1 };
 	ferry_autofree char *json = NULL;
 	size_t json_len;
 	int r = manifest_from_json(text, len, &manifest, &err);
@@ -30,7 +31,7 @@ static void round_trip(const char *text, size_t len)
 		return;
 	must(manifest_check(&manifest, &err) == 0 && domain_name_valid(manifest.domain) &&
 	     nonce_valid(manifest.id));
-	manifest_check_compatible(&manifest, "vm1", manifest.uuid, &host, &err);
+	checkpoint_check_compatible(&manifest, "vm1", manifest.uuid, &host, &err);
 	error_clear(&err);
 	must(manifest_to_json(&manifest, &json, &json_len, &err) == 0);
 	must(manifest_from_json(json, json_len, &reparsed, &err) == 0);

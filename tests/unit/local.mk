@@ -103,6 +103,7 @@ tests_unit_virt_test_migrate_LDFLAGS = $(call wrap, \
 	virt_status_read)
 
 UNIT_TESTS += \
+	tests/unit/guest/test_compat \
 	tests/unit/guest/test_owner \
 	tests/unit/guest/test_resume_policy
 tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Manifests: round trips, corruption, limits and host compatibility. */
+/* Manifests: round trips, corruption and limits. */
 #include "tests/unit/checkpoint/manifest_kit.h"
 
 static void test_round_trip(void **state)
@@ -107,7 +107,7 @@ static void test_invalid_not_serialized(void **state)
 	ASSERT_INVALID(manifest.chunk_bytes = 4096, "chunk_bytes");
 	ASSERT_INVALID(memset(manifest.cpu, 'c', sizeof manifest.cpu), "cpu");
 	ASSERT_INVALID(strcpy(manifest.host_cpu, "\x7f"), "cpu");
-	ASSERT_INVALID(manifest.libvirt = 0, "libvirt");
+	ASSERT_INVALID(manifest.libvirt = UINT64_MAX, "libvirt");
 #undef ASSERT_INVALID
 }
 
@@ -158,45 +158,6 @@ static void test_largest(void **state)
 	manifest_clear(&parsed);
 }
 
-static void test_compatibility(void **state)
-{
-	static const struct {
-		const char *domain, *uuid, *cpu, *saved_cpu, *local_cpu;
-		uint64_t qemu, libvirt;
-		const char *message;
-	} rows[] = {
-		{ "vm1.x", UUID, "host-passthrough", "Xeon", "Xeon", 7002022, 9000000, NULL },
-		{ "vm1.x", UUID, "host-passthrough", "Xeon", "Xeon", 8000000, 10000000, NULL },
-		{ "vm1", UUID, "", "", "", 7002022, 9000000, "domain vm1.x, not vm1" },
-		{ "vm1.x", "11111111-2222-3333-4444-555555555556", "", "", "", 7002022, 9000000,
-		  "another domain named" },
-		{ "vm1.x", UUID, "", "", "", 7002021, 9000000, "QEMU 7.2.22, found 7.2.21" },
-		{ "vm1.x", UUID, "", "", "", 7002022, 8999999, "libvirt 9.0.0, found 8.999.999" },
-		{ "vm1.x", UUID, "host-passthrough", "Xeon", "EPYC", 7002022, 9000000, "'Xeon'" },
-		{ "vm1.x", UUID, "maximum", "Xeon", "EPYC", 7002022, 9000000, "'EPYC'" },
-		{ "vm1.x", UUID, "host-passthrough", "", "", 7002022, 9000000, "unknown" },
-		{ "vm1.x", UUID, "host-passthrough", "Xeon", "", 7002022, 9000000, "unknown" },
-		{ "vm1.x", UUID, "custom", "Xeon", "EPYC", 7002022, 9000000, NULL },
-		{ "vm1.x", UUID, "", "Xeon", "EPYC", 7002022, 9000000, NULL },
-	};
-
-	(void)state;
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-		struct manifest manifest = sample;
-		struct manifest_host host = { .qemu = rows[i].qemu, .libvirt = rows[i].libvirt };
-		struct ferry_error err = FERRY_ERROR_INIT;
-
-		strcpy(manifest.cpu, rows[i].cpu);
-		strcpy(manifest.host_cpu, rows[i].saved_cpu);
-		strcpy(host.host_cpu, rows[i].local_cpu);
-		assert_int_equal(manifest_check_compatible(&manifest, rows[i].domain, rows[i].uuid,
-							   &host, &err),
-				 rows[i].message ? -EINVAL : 0);
-		if (rows[i].message && !strstr(err.text, rows[i].message))
-			fail_msg("row %zu: '%s' does not say '%s'", i, err.text, rows[i].message);
-	}
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -205,7 +166,6 @@ int main(void)
 		cmocka_unit_test(test_invalid_not_serialized),
 		cmocka_unit_test(test_sizes),
 		cmocka_unit_test(test_largest),
-		cmocka_unit_test(test_compatibility),
 	};
 
 	return cmocka_run_group_tests_name("manifest", tests, NULL, NULL);

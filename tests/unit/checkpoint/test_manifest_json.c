@@ -87,7 +87,7 @@ static void test_bad_members(void **state)
 	check_edit("\"epoch\":7", "\"epoch\":-7", "epoch");
 	check_edit("\"epoch\":7", "\"epoch\":7.0", "epoch");
 	check_edit("\"epoch\":7", "\"epoch\":18446744073709551614", "epoch");
-	check_edit("\"qemu\":7002022", "\"qemu\":0", "qemu");
+	check_edit("\"qemu\":7002022", "\"qemu\":9223372036854775808", "qemu");
 	check_edit("pc-q35", "pc\\n-q35", "machine");
 	check_edit("pc-q35", "pc\xc3\xa9-q35", "machine");
 	check_edit("pc-q35", "pc-----------------------------------------------------------q35",
