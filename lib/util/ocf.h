@@ -25,6 +25,3 @@ enum ocf_code {
 
 /* Pacemaker treats a degraded result as success, but shows its exit reason. */
 bool ocf_is_degraded(int code);
-
-/* The description that crm_mon shows, such as "not running". */
-const char *ocf_code_name(int code);

@@ -136,31 +136,16 @@ static void test_ocf(void **state)
 {
 	static const struct {
 		int code, number;
-		const char *name;
 	} rows[] = {
-		{ OCF_SUCCESS, 0, "ok" },
-		{ OCF_ERR_GENERIC, 1, "error" },
-		{ OCF_ERR_ARGS, 2, "invalid parameter" },
-		{ OCF_ERR_UNIMPLEMENTED, 3, "unimplemented feature" },
-		{ OCF_ERR_PERM, 4, "insufficient privileges" },
-		{ OCF_ERR_INSTALLED, 5, "not installed" },
-		{ OCF_ERR_CONFIGURED, 6, "not configured" },
-		{ OCF_NOT_RUNNING, 7, "not running" },
-		{ OCF_RUNNING_PROMOTED, 8, "promoted" },
-		{ OCF_FAILED_PROMOTED, 9, "promoted (failed)" },
-		{ OCF_DEGRADED, 190, "OCF_DEGRADED" },
-		{ OCF_DEGRADED_PROMOTED, 191, "OCF_DEGRADED_PROMOTED" },
+		{ OCF_SUCCESS, 0 },	     { OCF_ERR_GENERIC, 1 },
+		{ OCF_ERR_ARGS, 2 },	     { OCF_ERR_UNIMPLEMENTED, 3 },
+		{ OCF_ERR_PERM, 4 },	     { OCF_ERR_INSTALLED, 5 },
+		{ OCF_ERR_CONFIGURED, 6 },   { OCF_NOT_RUNNING, 7 },
+		{ OCF_RUNNING_PROMOTED, 8 }, { OCF_FAILED_PROMOTED, 9 },
+		{ OCF_DEGRADED, 190 },	     { OCF_DEGRADED_PROMOTED, 191 },
 	};
 
 	(void)state;
-	for (int code = -2; code < 260; code++) {
-		const char *name = "unknown exit status";
-
-		for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-			if (rows[i].number == code)
-				name = rows[i].name;
-		assert_string_equal(ocf_code_name(code), name);
-	}
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		assert_int_equal(rows[i].code, rows[i].number);
 }
