@@ -44,30 +44,20 @@ bool origin_from_xml(const char *xml, struct origin *ret_origin)
 	       parse_origin(xmlDocGetRootElement(doc), ret_origin);
 }
 
-static bool in_namespace(const xmlNode *node, const char *uri)
-{
-	return node->type == XML_ELEMENT_NODE && node->ns &&
-	       strcmp((const char *)node->ns->href, uri) == 0;
-}
-
 bool frozen_in_domain(const xmlNode *domain)
 {
-	for (const xmlNode *md = xml_child(domain, "metadata"); md; md = xml_next(md, "metadata"))
-		for (const xmlNode *node = md->children; node; node = node->next)
-			if (in_namespace(node, FROZEN_URI))
-				return true;
-	return false;
+	return xml_metadata_next(domain, NULL, FROZEN_URI) != NULL;
 }
 
 void origin_from_domain(const xmlNode *domain, struct origin *ret_origin)
 {
+	const xmlNode *node = NULL;
 	struct origin origin;
 
 	memset(ret_origin, 0, sizeof *ret_origin);
-	for (const xmlNode *md = xml_child(domain, "metadata"); md; md = xml_next(md, "metadata"))
-		for (const xmlNode *node = md->children; node; node = node->next)
-			if (in_namespace(node, ORIGIN_URI) && parse_origin(node, &origin))
-				*ret_origin = origin;
+	while ((node = xml_metadata_next(domain, node, ORIGIN_URI)))
+		if (parse_origin(node, &origin))
+			*ret_origin = origin;
 }
 
 xmlNode *origin_to_node(const struct origin *origin)

@@ -132,27 +132,19 @@ int run_meta_from_xml(const char *xml, struct run_meta *ret_meta, struct ferry_e
 
 int run_meta_from_domain(const xmlNode *domain, struct run_meta *ret_meta, struct ferry_error *err)
 {
+	const xmlNode *node = xml_metadata_next(domain, NULL, RUN_META_URI);
 	struct run_meta meta;
-	bool found = false;
 
 	memset(&meta, 0, sizeof meta);
-	for (const xmlNode *metadata = xml_child(domain, "metadata"); metadata;
-	     metadata = xml_next(metadata, "metadata")) {
-		for (const xmlNode *node = metadata->children; node; node = node->next) {
-			int r;
+	if (node) {
+		/* Any element in our namespace must be one that we understand. */
+		int r = parse_element(node, &meta, err);
 
-			/* Any element in our namespace must be one that we understand. */
-			if (node->type != XML_ELEMENT_NODE || !node->ns ||
-			    strcmp((const char *)node->ns->href, RUN_META_URI) != 0)
-				continue;
-			if (found)
-				return error_set(err, OCF_ERR_GENERIC, EINVAL,
-						 "domain has duplicate run metadata");
-			r = parse_element(node, &meta, err);
-			if (r < 0)
-				return r;
-			found = true;
-		}
+		if (r < 0)
+			return r;
+		if (xml_metadata_next(domain, node, RUN_META_URI))
+			return error_set(err, OCF_ERR_GENERIC, EINVAL,
+					 "domain has duplicate run metadata");
 	}
 	*ret_meta = meta;
 	return 0;

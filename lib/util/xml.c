@@ -82,6 +82,19 @@ xmlNode *xml_next(const xmlNode *prev, const char *name)
 	return prev ? first_named(prev->next, name) : NULL;
 }
 
+xmlNode *xml_metadata_next(const xmlNode *root, const xmlNode *prev, const char *uri)
+{
+	const xmlNode *metadata = prev ? prev->parent : xml_child(root, "metadata");
+
+	for (; metadata; metadata = xml_next(metadata, "metadata"), prev = NULL)
+		for (xmlNode *node = prev ? prev->next : metadata->children; node;
+		     node = node->next)
+			if (node->type == XML_ELEMENT_NODE && node->ns &&
+			    strcmp((const char *)node->ns->href, uri) == 0)
+				return node;
+	return NULL;
+}
+
 xmlNode **xml_xpath_nodes(const xmlNode *node, const char *xpath)
 {
 	xmlXPathContext *ctxt;

@@ -29,6 +29,12 @@ xmlNode *xml_next(const xmlNode *prev, const char *name);
 bool xml_is(const xmlNode *node, const char *name);
 
 /*
+ * The element in namespace URI that follows PREV (NULL: the first) among the children of all of
+ * ROOT's <metadata> elements, or NULL. That is where libvirt keeps an application's data.
+ */
+xmlNode *xml_metadata_next(const xmlNode *root, const xmlNode *prev, const char *uri);
+
+/*
  * The elements or attributes that XPATH selects, relative to NODE, in document order. Returns a
  * NULL-terminated array, which is empty if NODE is NULL. The caller frees the array only.
  * Aborts if XPATH is invalid, so never put unvalidated input into it.
