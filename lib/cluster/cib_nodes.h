@@ -13,7 +13,11 @@
 /* The permanent node attribute that holds `uname -n`, where that is not the node's name. */
 #define CIB_HOSTNAME_ATTRIBUTE "ferry-hostname"
 
-/* A promotion score is the transient node attribute with this prefix and the resource's ID. */
+/*
+ * A promotion score is the transient node attribute with this prefix and the resource's ID.
+ * pcmk_promotion_score_name() gives the same, but is in libcrmcommon, which is loaded only in child
+ * processes (pacemaker.h).
+ */
 #define CIB_PROMOTION_PREFIX "master-"
 
 /*
