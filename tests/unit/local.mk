@@ -17,9 +17,11 @@ UNIT_TESTS =
 if HAVE_CMOCKA
 UNIT_TESTS += \
 	tests/unit/util/test_address \
-	tests/unit/util/test_base \
 	tests/unit/util/test_bounded \
+	tests/unit/util/test_deadline \
+	tests/unit/util/test_error \
 	tests/unit/util/test_ids \
+	tests/unit/util/test_io \
 	tests/unit/util/test_proc \
 	tests/unit/util/test_ringbuf \
 	tests/unit/util/test_run \

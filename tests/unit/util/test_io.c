@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reading, replacing and removing files. */
+#include <errno.h>
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/util/io.h"
+
+static void test_files(void **state)
+{
+	char dir[] = "/tmp/ferry-test-io.XXXXXX", path[64], sub[64];
+	char *text = NULL, buf[6] = "";
+	struct stat st;
+	size_t len;
+	int fd;
+
+	(void)state;
+	assert_non_null(mkdtemp(dir));
+	snprintf(path, sizeof path, "%s/a", dir);
+	assert_int_equal(io_read_file(path, 100, &text, &len), -ENOENT);
+	assert_int_equal(io_replace_file(path, "first", 5, 0600), 0);
+	assert_int_equal(io_replace_file(path, "hello", 5, 0640), 0);
+	assert_int_equal(stat(path, &st), 0);
+	assert_int_equal(st.st_mode & 07777, 0640);
+	assert_int_equal(io_read_file(path, 4, &text, &len), -EFBIG);
+	assert_int_equal(io_read_file(path, 5, &text, &len), 0);
+	assert_int_equal(len, 5);
+	assert_string_equal(text, "hello");
+	free(text);
+	fd = open(path, O_RDWR | O_CLOEXEC);
+	assert_int_equal(io_pread_all(fd, buf, 5, 0), 0);
+	assert_string_equal(buf, "hello");
+	assert_int_equal(io_pread_all(fd, buf, 5, 1), -EIO); /* short */
+	assert_int_equal(io_pwrite_all(fd, "LL", 2, 2), 0);
+	assert_int_equal(io_pread_all(fd, buf, 5, 0), 0);
+	assert_string_equal(buf, "heLLo");
+	close(fd);
+	/* The last rmdir() fails if a temporary file was left behind. */
+	assert_int_equal(io_remove_file(path), 0);
+	assert_int_equal(io_remove_file(path), 0);
+	snprintf(sub, sizeof sub, "%s/x/y", dir);
+	assert_int_equal(io_make_dirs(sub, 0700), 0);
+	assert_int_equal(io_make_dirs(sub, 0700), 0);
+	assert_int_equal(rmdir(sub), 0);
+	snprintf(sub, sizeof sub, "%s/x", dir);
+	assert_int_equal(rmdir(sub), 0);
+	assert_int_equal(rmdir(dir), 0);
+	assert_int_equal(io_replace_file("/nonexistent-ferry/a", "x", 1, 0600), -ENOENT);
+	assert_int_equal(io_read_file("/", 100, &text, NULL), -EISDIR);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_files),
+	};
+
+	return cmocka_run_group_tests_name("io", tests, NULL, NULL);
+}
