@@ -37,7 +37,7 @@ def clusters(work, example, sizes):
     out = {}
     for size in sizes:
         sim.many(size)
-        out["idle", size] = sim.ends[f"{size}-running"]
+        out["idle", size] = sim.cibs[f"{size}-running"]
         out["standby", size] = os.path.join(work, f"{size}-standby.xml")
         tree = ET.parse(out["idle", size])
         node = ET.SubElement(tree.getroot().find("configuration/nodes/node[@uname='node1']"),

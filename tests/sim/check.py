@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Walks every order in which a plan can be carried out, and looks for what must never be possible.
+"""Checks the safety invariants in every order in which a transition's actions can be executed.
 
 Each action begins and ends; it may begin when all that it waits for has ended. For one guest
 (memory, gate, disk) few actions matter, so every interleaving of their begins and ends is really
@@ -21,12 +21,12 @@ class Guest:
     primaries = 1       # at most so many at once
 
     def __init__(self, name):
-        self.disk, self.gate, self.memory = f"disk-{name}", f"gate-{name}", name
-        self.resources = (self.disk, self.gate, self.memory)
+        self.disk, self.gate, self.vm = f"disk-{name}", f"gate-{name}", name
+        self.resources = (self.disk, self.gate, self.vm)
 
     def anonymous(self, text):
-        """Without the guest's own name: what guests that are treated alike have in common."""
-        return re.sub(rf"\b{self.memory}\b", "VM", text)
+        """TEXT without the guest's name, so that guests with equal plans can be grouped."""
+        return re.sub(rf"\b{self.vm}\b", "VM", text)
 
     def actions(self, plan):
         return [i for key in ("stonith", *self.resources) for i in plan.of.get(key, ())]
@@ -37,7 +37,7 @@ class Guest:
         for node, role in state.roles.get(self.disk, {}).items():
             if role == "Promoted":
                 out.add((PROMOTED, node))
-        for what, resource in ((GATE, self.gate), (MEMORY, self.memory)):
+        for what, resource in ((GATE, self.gate), (MEMORY, self.vm)):
             out.update((what, node) for node in state.roles.get(resource, {}))
         return frozenset(out)
 
@@ -48,9 +48,9 @@ class Guest:
             return facts | {(PROMOTED, on)}
         if action.resource == self.gate and action.task == "start":
             return facts | {(GATE, on)}
-        if action.resource == self.memory and action.task == "start":
+        if action.resource == self.vm and action.task == "start":
             return facts | {(MEMORY, on)}
-        if action.resource == self.memory and action.task == "migrate_to":
+        if action.resource == self.vm and action.task == "migrate_to":
             return facts | {(MEMORY, action.target)}
         return facts
 
@@ -58,11 +58,8 @@ class Guest:
         """Facts once ACTION has ended."""
         gone = ENDS.get(action.task, ())
         if action.task == "stop":
-            gone = {
-                self.disk: (PROMOTED,),
-                self.gate: (GATE,),
-                self.memory: (MEMORY,)
-            }[action.resource]
+            provides = {self.disk: PROMOTED, self.gate: GATE, self.vm: MEMORY}
+            gone = (provides[action.resource],)
         return frozenset(f for f in facts if f[1] != action.node or f[0] not in gone)
 
     @staticmethod
@@ -74,7 +71,7 @@ class Guest:
         return (PROMOTED, node) in facts
 
     def faults(self, facts):
-        """What else is wrong with a situation in this shape."""
+        """Violations of the invariants that are specific to this shape."""
         return ()
 
 
@@ -119,17 +116,17 @@ class PlainGuest(Guest):
     def faults(self, facts):
         where = self.runs_on(facts)
         if len(where) > 1:
-            yield f"{self.memory} may run on {' and '.join(where)} at once"
+            yield f"{self.vm} may run on {' and '.join(where)} at once"
 
 
 def faults_of(guest, action, facts, running, done, mine, plan):
     """What is wrong if ACTION begins here and now. FACTS: just before it begins; RUNNING: actions
     under way; DONE: those that have ended; MINE: all of this guest."""
     on = action.node
-    if not guest.gate and action.resource == guest.memory and action.task == "start":
+    if not guest.gate and action.resource == guest.vm and action.task == "start":
         for node in guest.runs_on(facts):
             if node != on:
-                yield f"{action} while {guest.memory} may run on {node}"
+                yield f"{action} while {guest.vm} may run on {node}"
     if action.resource == guest.gate and action.task == "start":
         if (PROMOTED, on) not in facts:
             yield f"{action} before the disk is Promoted there"
@@ -137,47 +134,44 @@ def faults_of(guest, action, facts, running, done, mine, plan):
             a = plan.actions[other]
             if a.resource == guest.disk and a.task in ("promote", "demote") and a.node == on:
                 yield f"{action} while {a}"
-        # The gate's start is what lets the guest run: a guest that comes later would find it open.
+        # Starting the gate resumes the guest, so the guest must be there first.
         for i in mine:
             a = plan.actions[i]
-            if i not in done and a.resource == guest.memory and on == {
-                    "start": a.node,
-                    "migrate_from": a.node,
-                    "migrate_to": a.target
-            }.get(a.task):
+            destination = {"start": a.node, "migrate_from": a.node, "migrate_to": a.target}
+            if i not in done and a.resource == guest.vm and on == destination.get(a.task):
                 yield f"{action} {'while' if i in running else 'before'} {a}"
-    if action.resource == guest.disk and action.task in ("demote", "stop") and (PROMOTED,
-                                                                                on) in facts:
+    demotes = action.resource == guest.disk and action.task in ("demote", "stop")
+    if demotes and (PROMOTED, on) in facts:
         if on in guest.runs_on(facts):
-            yield f"{action} while {guest.memory} may run there"
+            yield f"{action} while {guest.vm} may run there"
         elif (GATE, on) in facts:
             yield f"{action} while {guest.gate} is open there"
         elif (MEMORY, on) in facts:
-            # Held behind a closed gate: whoever moves it from here still has a token to write.
-            yield f"{action} while {guest.memory} is held there"
+            # Held behind a closed gate: a migration from here has yet to write its handoff token.
+            yield f"{action} while {guest.vm} is held there"
     if action.resource == guest.gate and action.task == "stop":
         for a in (plan.actions[o] for o in running):
             if a.task == "migrate_to" and a.node == on:
                 yield f"{action} during {a}"
         to = [i for i in mine if plan.actions[i].task == "migrate_to" and
-              plan.actions[i].resource == guest.memory and plan.actions[i].node == on]
+              plan.actions[i].resource == guest.vm and plan.actions[i].node == on]
         if any(i not in done and i not in running for i in to):
             yield f"{action} before migrate_to"
 
 
 def faults_in(guest, facts):
-    """What is wrong with a situation, whatever led to it."""
+    """Violations of the invariants that must hold in every state."""
     promoted = sorted(n for what, n in facts if what == PROMOTED)
     if len(promoted) > guest.primaries:
         yield f"{guest.disk} Promoted on {' and '.join(promoted)} at once"
     where = guest.runs_on(facts)
-    # Without a gate Pacemaker's belief is all there is; after a failed migrate_from it believes in
-    # both ends.
+    # Without a gate there is only Pacemaker's view, in which a guest is active on both nodes after
+    # a failed migrate_from.
     if len(where) > 1 and guest.gate:
-        yield f"{guest.memory} may run on {' and '.join(where)} at once"
+        yield f"{guest.vm} may run on {' and '.join(where)} at once"
     for node in where:
         if not guest.has_disk(facts, node):
-            yield f"{guest.memory} may run on {node} without its disk"
+            yield f"{guest.vm} may run on {node} without its disk"
     yield from guest.faults(facts)
 
 

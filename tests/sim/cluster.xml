@@ -1,7 +1,8 @@
 <?xml version="1.0"?>
 <!-- SPDX-License-Identifier: GPL-2.0-or-later -->
 <!-- Three nodes and fencing, before the example is loaded. -->
-<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.7" epoch="1" num_updates="0" admin_epoch="1" have-quorum="1">
+<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.7" epoch="1" num_updates="0"
+     admin_epoch="1" have-quorum="1">
   <configuration>
     <crm_config>
       <cluster_property_set id="cib-bootstrap-options">

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A plan of the scheduler, read from the transition graph it saves (crm_simulate -G).
+"""A plan: the transition graph that the scheduler saves (crm_simulate -G).
 
 An action may begin when all actions it waits for have ended: the graph is a partial order, and what
 crm_simulate prints is only one way to walk it. Here the order itself is kept.
@@ -59,7 +59,7 @@ class Plan:
 
     def _close(self, direct):
         """Transitive closure. An action that waits for itself, or for one that is not planned,
-        never begins: it is left out, and told in self.stuck."""
+        never begins: it is left out, and listed in self.stuck."""
         before = {}
         left = dict(direct)
         while left:
@@ -74,7 +74,7 @@ class Plan:
 
     def steps(self, only=None):
         """The actions that matter (of ONLY these), each after all that it waits for, in an order
-        that only depends on the plan's meaning: the ids are the scheduler's own affair."""
+        that only depends on the plan's meaning: action IDs are arbitrary."""
         todo = {a for a in (self.before if only is None else only) if self.actions[a].matters()}
         left = {a: self.before[a] & todo for a in todo}
         after = {}
@@ -111,9 +111,8 @@ class Plan:
 
 
 def by_guest(plan, guests):
-    """A plan of many guests, told once for all that are treated alike: the actions of one of them,
-    with the numbers of those that each waits for. Whatever else there is, and whatever waits for
-    another guest, follows."""
+    """Formats a plan for many guests, once for each group of guests with equal actions. Other
+    actions, and the number of guests that wait for another guest, follow."""
     alike, whose, out = {}, {}, []
     for g in guests:
         mine = g.actions(plan)
@@ -121,13 +120,11 @@ def by_guest(plan, guests):
         alike.setdefault(lines, []).append(g)
         whose.update((i, g) for i in mine if plan.actions[i].resource)
     for lines, which in alike.items():
-        out += [f"  {len(which):3} guests{':' if lines else ': nothing'}"
-                ] + [f"    {line}" for line in lines]
+        out.append(f"  {len(which):3} guests{':' if lines else ': nothing'}")
+        out += [f"    {line}" for line in lines]
     out += [f"  {plan.actions[a]}" for a in plan.steps() if a not in whose]
-    waiting = {
-        g.memory
-        for i, g in whose.items() for w in plan.before[i] if whose.get(w, g) is not g
-    }
+    waiting = {g.vm for i, g in whose.items() for w in plan.before[i]
+               if whose.get(w, g) is not g}
     if waiting:
         out.append(f"  {len(waiting)} guests wait for an action of another guest")
     return out

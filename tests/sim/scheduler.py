@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A cluster in a file: the real crm_simulate plans and plays the transitions, the real crm_resource
-and crm_standby change the configuration, and what the agents themselves would write (the promotion
-scores) is written here."""
+"""A cluster in a file: the real crm_simulate schedules and simulates transitions, the real
+crm_resource and crm_standby change the configuration, and this module sets the promotion scores in
+place of the agents."""
 import copy
 import os
 import re
@@ -12,7 +12,7 @@ import xml.etree.ElementTree as ET
 from plan import Plan
 
 
-# What a resource is after the action.
+# A resource's role after each action.
 ROLES = {
     "start": "Started",
     "migrate_from": "Started",
@@ -22,8 +22,7 @@ ROLES = {
 
 
 class State:
-    """Where Pacemaker believes what to be: {resource: {node: role}}, nodes online, nodes
-    unclean."""
+    """The cluster status: roles as {resource: {node: role}}, and the online and unclean nodes."""
 
     def __init__(self, element):
         self.roles = {}
@@ -48,23 +47,22 @@ class State:
     def text(self, only=None, renamed=str):
         out = []
         for name in sorted(self.roles if only is None else only):
-            places = self.roles.get(name, {})
-            where = " ".join(n if places[n] == "Started" else f"{n}:{places[n]}"
-                             for n in sorted(places))
-            out.append(
-                f"{renamed(name)} {where or '-'}{' (blocked)' if name in self.blocked else ''}")
+            roles = self.roles.get(name, {})
+            where = " ".join(n if roles[n] == "Started" else f"{n}:{roles[n]}"
+                             for n in sorted(roles))
+            blocked = " (blocked)" if name in self.blocked else ""
+            out.append(f"{renamed(name)} {where or '-'}{blocked}")
         return "; ".join(out)
 
-
-    def then(self, plan):
-        """Where everything is once PLAN has been carried out."""
+    def after(self, plan):
+        """The state once PLAN has been executed."""
         out = copy.copy(self)
-        out.roles = {name: dict(places) for name, places in self.roles.items()}
+        out.roles = {name: dict(roles) for name, roles in self.roles.items()}
         for a in (plan.actions[i] for i in plan.steps()):
             if a.task == "stonith":
                 out.online = out.online - {a.node}
-                for places in out.roles.values():
-                    places.pop(a.node, None)
+                for roles in out.roles.values():
+                    roles.pop(a.node, None)
             elif a.resource:
                 role = ROLES.get(a.task)
                 if role:
@@ -75,8 +73,7 @@ class State:
 
 
 def uptodate_score(state, disk, node):
-    """The promotion score of disks that are fit: the same wherever one is up (DISK_SCORE_UPTODATE
-    of lib/disk/disk.h)."""
+    """The promotion score of an UpToDate disk (DISK_SCORE_UPTODATE in lib/disk/disk.h)."""
     return "10000" if node in state.roles[disk] and node in state.online else None
 
 
@@ -95,23 +92,21 @@ class Cluster:
 
     def _simulate(self, *options):
         out = os.path.join(self.work, "out.xml")
-        done = subprocess.run([
-            "crm_simulate", "--xml-file", self.cib, "--simulate", "--output-as=xml",
-            "--save-output", out, *options
-        ], capture_output=True, text=True, check=False)
+        argv = ["crm_simulate", "--xml-file", self.cib, "--simulate", "--output-as=xml",
+                "--save-output", out, *options]
+        done = subprocess.run(argv, capture_output=True, text=True, check=False)
         if not done.stdout.startswith("<"):
             raise RuntimeError(f"crm_simulate {' '.join(options)}: {done.stdout}{done.stderr}")
         os.replace(out, self.cib)
         return done
 
     def step(self, options=(), fail=()):
-        """Plan one transition and play it. OPTIONS: what happens to the cluster before it; FAIL:
-        actions of it that fail. Returns the plan, the states before and after, and what was
-        complained about."""
+        """Schedules and simulates one transition. OPTIONS: events to inject before it; FAIL: its
+        actions that fail. Returns the plan, the states before and after, and any "invalid
+        transition" errors."""
         graph = os.path.join(self.work, "graph.xml")
         self.before = os.path.join(self.work, "before.xml")
-        # What happens first is put into the CIB in a step of its own: the state that the plan
-        # starts from must be seen with it.
+        # Inject the events in a separate run, so that the initial state includes them.
         if options:
             before = os.path.join(self.work, "in.xml")
             self._plan_only("--save-input", before, *options)
@@ -119,30 +114,28 @@ class Cluster:
         shutil.copy(self.cib, self.before)
         done = self._simulate("--save-graph", graph, *(f"--op-fail={f}" for f in fail))
         root = ET.fromstring(done.stdout[:done.stdout.rindex(">") + 1])
-        trouble = [
-            line for line in (done.stdout + done.stderr).splitlines() if "nvalid transition" in line
-        ]
+        output = done.stdout + done.stderr
+        errors = [line for line in output.splitlines() if "nvalid transition" in line]
         plan = Plan(graph)
         after = root.find("revised_cluster_status")
         before = State(root.find("cluster_status"))
-        self._fail_counts(self.came(plan, fail))
+        self._fail_counts(self.scheduled_failures(plan, fail))
         self._scores(State(after) if after is not None else before)
-        return plan, before, State(after) if after is not None else before, trouble
+        return plan, before, State(after) if after is not None else before, errors
 
     def settle(self, options=(), fail=()):
-        """Plans and plays until nothing is left to do, each of FAIL failing once. Returns the last
-        state."""
+        """Runs transitions until idle; each of FAIL fails once. Returns the final state."""
         after, fails = None, list(fail)
         for _ in range(9):
             plan, _, after, _ = self.step(options, fails)
             if not plan.steps():
                 break
-            came = self.came(plan, fails)
-            options, fails = (), [f for f in fails if f not in came]
+            failed = self.scheduled_failures(plan, fails)
+            options, fails = (), [f for f in fails if f not in failed]
         return after
 
-    def look(self, options=()):
-        """The plan and the state that it starts from; nothing is played."""
+    def schedule(self, options=()):
+        """The plan and the state that it starts from; nothing is executed."""
         graph = os.path.join(self.work, "graph.xml")
         done = self._plan_only("--save-graph", graph, *options)
         return Plan(graph), State(ET.fromstring(done.stdout).find("cluster_status"))
@@ -153,7 +146,7 @@ class Cluster:
             capture_output=True, text=True, check=True)
 
     @staticmethod
-    def came(plan, fail):
+    def scheduled_failures(plan, fail):
         """Those of the failing actions that are in the plan."""
         keys = {f"{a.resource}_{a.task}_0@{a.node}" for a in plan.actions.values()}
         return [f for f in fail if f.split("=")[0] in keys]
@@ -173,11 +166,11 @@ class Cluster:
                 self.attribute(node, name, None)
 
     def abort_transition(self, spec, pending):
-        """The action that failed in the last step did not: the transition was given up while it was
-        under way (PENDING, as the executor records it) or before it began. What came before it has
-        happened."""
+        """Turns the failure of an action in the last step into an abort of the transition, either
+        while the action was PENDING or before it began. Earlier actions remain completed."""
         resource, task, node = parse_spec(spec)
-        history = f"status/node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']"
+        history = (f"status/node_state[@uname='{node}']"
+                   f"/lrm/lrm_resources/lrm_resource[@id='{resource}']")
         old = ET.parse(self.before).getroot().find(history)
         tree = ET.parse(self.cib)
         new = tree.getroot().find(history)
@@ -197,8 +190,7 @@ class Cluster:
             self.attribute(node, f"{name}-{resource}#{task}_0", None)
 
     def _scores(self, state):
-        """What ocf:ferry:drbd does, as the shape says: the promotion score of each disk on each
-        node."""
+        """Sets each disk's promotion score on each node, as ocf:ferry:drbd would."""
         tree = ET.parse(self.cib)
         for node_state in tree.getroot().findall("status/node_state"):
             node = node_state.get("uname")

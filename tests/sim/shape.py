@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A storage shape: its example, its guests, its cases, and the test of them, which prints TAP.
+"""Tests a shape: a storage configuration with its example, guests and cases. Prints TAP.
 
-For each case every plan must be safe in each order that it allows (check.py), the guests must end
-where the case says, and the plans must be those kept in plans/SHAPE/ (--update rewrites them;
---show prints them). The checker is tried on sets of constraints that are known to be bad."""
+In each case, every transition must be safe in every order that it allows (check.py), the guests
+must end up where expected, and the plans must match the golden plans in plans/SHAPE/ (--update
+rewrites them; --show prints them). The checker itself is tested on known bad configurations."""
 import os
 import re
 import shutil
@@ -14,7 +14,7 @@ import xml.etree.ElementTree as ET
 from dataclasses import dataclass
 from typing import Callable
 
-from case import Case
+from case import Case, move
 from play import Sim, here
 from scheduler import uptodate_score
 
@@ -22,11 +22,11 @@ from scheduler import uptodate_score
 class Tap:
     count, failed = 0, False
 
-    def result(self, what, trouble):
+    def result(self, what, problems):
         Tap.count += 1
-        Tap.failed |= bool(trouble)
-        print(f"{'not ok' if trouble else 'ok'} {Tap.count} - {what}", flush=True)
-        for line in trouble:
+        Tap.failed |= bool(problems)
+        print(f"{'not ok' if problems else 'ok'} {Tap.count} - {what}", flush=True)
+        for line in problems:
             print(f"# {line}")
 
     def skip(self, what, why):
@@ -34,8 +34,8 @@ class Tap:
         print(f"ok {Tap.count} - {what} # SKIP {why}", flush=True)
 
 
-def cannot(why):
-    """The whole test cannot run: a skip, but a failure where everything is said to be there."""
+def skip_all(why):
+    """Skips the whole test, or fails it with FERRY_ALL_TOOLS=1. Returns the exit code."""
     if os.environ.get("FERRY_ALL_TOOLS") == "1":
         print(f"1..1\nnot ok 1 - the scheduler over the example\n# {why}")
         return 1
@@ -45,17 +45,17 @@ def cannot(why):
 
 @dataclass
 class Shape:
-    """What is particular to one way of storing a guest's disk."""
-    name: str               # doc/examples/NAME.crm, plans/NAME/
+    """What is specific to one storage configuration."""
+    name: str                       # doc/examples/NAME.crm, plans/NAME/
     cases: list
-    guest: Callable         # its name -> a Guest (check.py)
-    check_final_state: Callable     # a case and the last State -> what is wrong with it
-    bad_configs: tuple  # what is done to the example, how, and the complaint that must come of it
-    bad_cases: tuple        # what is played on those
-    names: dict             # what is replaced for guest N, by what: {"vm1": lambda n: f"vm{n}"}
-    score: Callable = uptodate_score  # State, disk, node -> the promotion score that its agent sets there, or None
+    guest: Callable                 # name -> Guest (check.py)
+    check_final_state: Callable     # Case, final State -> problems
+    bad_configs: tuple              # (description, change to the CIB, expected fault)
+    bad_cases: tuple                # the cases to run on those
+    names: dict                     # substitutions for guest N: {"vm1": lambda n: f"vm{n}"}
+    score: Callable = uptodate_score    # State, disk, node -> promotion score or None
     sizes: tuple = (10, 100)
-    place: str = ""         # what is moved is not the guest vm1 but PLACE + "vm1"
+    placeholder_prefix: str = ""    # to move vm1, move the resource with this prefix
 
     def __post_init__(self):
         self.example = os.path.join(here, f"../../doc/examples/{self.name}.crm")
@@ -76,16 +76,16 @@ def golden(tap, shape, name, text, update, version):
             f.write(text)
         return
     with open(os.path.join(shape.plans, "VERSION"), encoding="utf-8") as f:
-        kept = f.read().strip()
-    if kept != version:
-        tap.skip(f"{name}: the plans that are kept", f"they are those of {kept}, this is {version}")
+        recorded = f.read().strip()
+    if recorded != version:
+        tap.skip(f"{name}: golden plans", f"recorded with {recorded}, this is {version}")
         return
     old = ""
     if os.path.exists(path):
         with open(path, encoding="utf-8") as f:
             old = f.read()
-    trouble = [] if old == text else ["kept:", *old.splitlines(), "now:", *text.splitlines()]
-    tap.result(f"{name}: the plans that are kept", trouble)
+    problems = [] if old == text else ["expected:", *old.splitlines(), "got:", *text.splitlines()]
+    tap.result(f"{name}: golden plans", problems)
 
 
 def without(*ids):
@@ -98,19 +98,19 @@ def without(*ids):
 
 
 def bad_configs(sim, tap):
-    """The checker must see what is wrong with sets that are known to be bad."""
-    for what, mutate, complaint in sim.shape.bad_configs:
-        tree = ET.parse(sim.ends["empty"])
+    """The checker must detect each known bad configuration."""
+    for what, mutate, expected in sim.shape.bad_configs:
+        tree = ET.parse(sim.cibs["empty"])
         mutate(tree.getroot())
-        sim.ends["bad"] = os.path.join(sim.work, "bad.xml")
-        tree.write(sim.ends["bad"])
+        sim.cibs["bad"] = os.path.join(sim.work, "bad.xml")
+        tree.write(sim.cibs["bad"])
         faults = []
         for case in sim.shape.bad_cases:
             _, found, end = sim.play(case, sim.guests(1))
             faults += [*found, *sim.shape.check_final_state(case, end)]
-        seen = any(re.search(complaint, f) for f in faults)
-        tap.result(f"the checker sees what is wrong with: {what}",
-                   [] if seen else [f"wanted: {complaint}", "saw:", *faults])
+        seen = any(re.search(expected, f) for f in faults)
+        tap.result(f"the checker detects: {what}",
+                   [] if seen else [f"expected: {expected}", "got:", *faults])
 
 
 def ids_of(cib):
@@ -119,35 +119,33 @@ def ids_of(cib):
 
 def prepare(sim, tap):
     """Clusters to start from: "empty" and "running" with one guest, "two-running" with one on each
-    node, "10-running" and so on with that many, all on node1. False: there is nothing to plan
-    with."""
+    node, "10-running" and so on with that many, all on node1. Returns False if the example
+    does not load."""
     shape = sim.shape
     done = sim.load("empty", shape.example)
     if done.returncode == 77:
-        sys.exit(cannot("needs root and a mount namespace, to show crmsh the agents"))
-    words = [w for w in done.stderr.splitlines() if "fence_sim" not in w]
-    tap.result("the example loads, and crmsh has nothing to say about it",
-               words if done.returncode == 0 else words + [f"exit code {done.returncode}"])
+        sys.exit(skip_all("needs root and a mount namespace, to show crmsh the agents"))
+    warnings = [w for w in done.stderr.splitlines() if "fence_sim" not in w]
+    tap.result("crmsh loads the example without warnings",
+               warnings if done.returncode == 0 else warnings + [f"exit code {done.returncode}"])
     if done.returncode != 0:
         return False
     sim.play(Case("running", "node1", after="empty"), sim.guests(1))
-    verify = subprocess.run(["crm_verify", "--xml-file", sim.ends["running"], "-V"],
+    verify = subprocess.run(["crm_verify", "--xml-file", sim.cibs["running"], "-V"],
                             capture_output=True, text=True, check=False)
-    tap.result("crm_verify has nothing to say about it", verify.stderr.splitlines())
+    tap.result("crm_verify has no warnings", verify.stderr.splitlines())
     with open(shape.example, encoding="utf-8") as f:
         done = sim.load("two", shape.example, sim.file("vm2.crm", shape.renamed(f.read(), 2)))
     tap.result("a second guest loads beside it",
                [] if done.returncode == 0 else done.stderr.splitlines())
-    loaded = ids_of(sim.ends["two"])
+    loaded = ids_of(sim.cibs["two"])
     for size in (2, *shape.sizes):
         sim.many(size)
-    copied = ids_of(sim.ends["2-running"])
-    tap.result("a guest that is copied is one that is loaded",
-               [f"{i} is in one of them alone" for i in sorted(loaded ^ copied)])
-    sim.play(
-        Case("two-running", "node1", after="2-running",
-             does=(("run", "crm_resource", "--move", "-r", f"{shape.place}vm2", "-N", "node2"),)),
-        sim.guests(2))
+    copied = ids_of(sim.cibs["2-running"])
+    tap.result("a copied guest has the same IDs as a loaded one",
+               [f"{i} is in only one of them" for i in sorted(loaded ^ copied)])
+    move_vm2 = move(f"{shape.placeholder_prefix}vm2", "node2")
+    sim.play(Case("two-running", "node1", move_vm2, after="2-running"), sim.guests(2))
     return True
 
 
@@ -166,11 +164,13 @@ def play_all(sim, tap, wanted, version):
         faults += shape.check_final_state(case, end)
         if show:
             print("\n".join(f"# {t}" for t in text))
-        tap.result(
-            f"{case.name}: safe in every order, and " +
-            (f"STUCK until a person cleans up: {case.stuck}"
-             if case.stuck else f"the guest ends {case.end}" if case.guests == 1 else
-             f"{case.guests} guests end {case.end}"), faults and faults + text)
+        if case.stuck:
+            outcome = f"STUCK until a manual cleanup: {case.stuck}"
+        elif case.guests == 1:
+            outcome = f"the guest ends {case.end}"
+        else:
+            outcome = f"{case.guests} guests end {case.end}"
+        tap.result(f"{case.name}: safe in every order, and {outcome}", faults and faults + text)
         golden(tap, shape, case.name, text, update, version)
 
 
@@ -178,25 +178,23 @@ def main(shape):
     wanted = [a for a in sys.argv[1:] if not a.startswith("--")]
     for tool in ("crm", "crm_simulate", "crm_verify", "unshare"):
         if not shutil.which(tool):
-            return cannot(f"{tool} is not installed")
+            return skip_all(f"{tool} is not installed")
     version = subprocess.run(["crm_simulate", "--version"], capture_output=True, text=True,
                              check=True).stdout.splitlines()[0]
     tap = Tap()
     with tempfile.TemporaryDirectory() as work:
         sim = Sim(shape, work)
         if not prepare(sim, tap):
-            print("Bail out! there is nothing to plan with")
+            print("Bail out! the example does not load")
             return 1
         play_all(sim, tap, wanted, version)
         if not wanted:
             bad_configs(sim, tap)
-            cases = shape.cases
-            for what, names in (("end with a plan that can never be carried out",
-                                 [c.name for c in cases
-                                  if c.stuck]), ("end with a guest that is blocked",
-                                                 [c.name for c in cases if c.end == "blocked"])):
-                print(
-                    f"# {len(names)} of {len(cases)} cases {what}, until a person cleans up: {', '.join(names)}"
-                )
+            stuck = [c.name for c in shape.cases if c.stuck]
+            blocked = [c.name for c in shape.cases if c.end == "blocked"]
+            for what, names in (("a transition that cannot complete", stuck),
+                                ("a blocked guest", blocked)):
+                print(f"# {len(names)} of {len(shape.cases)} cases end with {what}, "
+                      f"until a manual cleanup: {', '.join(names)}")
     print(f"1..{tap.count}")
     return 1 if tap.failed else 0
