@@ -10,48 +10,48 @@ set -u
 . "$srcdir/tests/cli/lib.sh"
 helper ferry-drbd
 
-says 0 out '^Usage: ferry-drbd VERB' --help
-says 0 out '^Usage: ferry-drbd promote' promote --help
-says 0 out '^Usage: ferry-drbd promote' --help promote
-says 0 out '^ferry-drbd \(Ferry\) [0-9]' --version
-says 2 err "${reason}missing verb"
-says 3 err "${reason}ferry-drbd: unknown verb \"make-it-so\".*start stop promote demote" make-it-so
-says 2 err "${reason}unknown or ambiguous option --force" promote --drbd-resource r0 --force
-says 2 err "${reason}promote takes no --yes" promote --drbd-resource r0 --yes
-says 2 err "${reason}unexpected \"r1\"" monitor --drbd-resource r0 r1
+expect 0 out '^Usage: ferry-drbd VERB' --help
+expect 0 out '^Usage: ferry-drbd promote' promote --help
+expect 0 out '^Usage: ferry-drbd promote' --help promote
+expect 0 out '^ferry-drbd \(Ferry\) [0-9]' --version
+expect 2 err "${reason}missing verb"
+expect 3 err "${reason}ferry-drbd: unknown verb \"make-it-so\".*start stop promote demote" make-it-so
+expect 2 err "${reason}unknown or ambiguous option --force" promote --drbd-resource r0 --force
+expect 2 err "${reason}promote takes no --yes" promote --drbd-resource r0 --yes
+expect 2 err "${reason}unexpected \"r1\"" monitor --drbd-resource r0 r1
 for verb in start stop promote demote monitor notify validate owner-show owner-init; do
-	says 6 err "${reason}$verb requires --drbd-resource" $verb
+	expect 6 err "${reason}$verb requires --drbd-resource" $verb
 done
-says 6 err "${reason}start requires --drbd-resource" start --drbd-resource=
-says 6 err "${reason}--drbd-resource \"../r0\": a name has" start --drbd-resource ../r0
-says 6 err "${reason}--level \"99\": expected an integer" validate --drbd-resource r0 --level 99
-says 6 err "${reason}--timeout \"soon\": expected an integer" \
+expect 6 err "${reason}start requires --drbd-resource" start --drbd-resource=
+expect 6 err "${reason}--drbd-resource \"../r0\": a name has" start --drbd-resource ../r0
+expect 6 err "${reason}--level \"99\": expected an integer" validate --drbd-resource r0 --level 99
+expect 6 err "${reason}--timeout \"soon\": expected an integer" \
 	monitor --drbd-resource r0 --timeout soon
-says 2 err "${reason}.*confirm with --yes" owner-init --drbd-resource r0
-says 0 out '^$|^' validate --drbd-resource r0 --level 0 --json
+expect 2 err "${reason}.*confirm with --yes" owner-init --drbd-resource r0
+expect 0 out '^$|^' validate --drbd-resource r0 --level 0 --json
 
 if [ -e /sys/module/drbd ] || [ ! -e /sys/module ]; then
 	skip "without the module everything is down" "the DRBD module is loaded here"
 else
-	says 7 out '^ferry-cli-test: down$' monitor --drbd-resource ferry-cli-test
-	says 7 out '^\{"resource":"ferry-cli-test","up":false,"code":7\}$' \
+	expect 7 out '^ferry-cli-test: down$' monitor --drbd-resource ferry-cli-test
+	expect 7 out '^\{"resource":"ferry-cli-test","up":false,"code":7\}$' \
 		monitor --drbd-resource ferry-cli-test --json
-	says 7 err "$reason.*is not up on this node" promote --drbd-resource ferry-cli-test
+	expect 7 err "$reason.*is not up on this node" promote --drbd-resource ferry-cli-test
 fi
 if command -v drbdadm >/dev/null; then
-	says 5 err "$reason.*ferry-cli-test.*/etc/drbd.d" \
+	expect 5 err "$reason.*ferry-cli-test.*/etc/drbd.d" \
 		validate --drbd-resource ferry-cli-test --level 10
 else
-	says 5 err "$reason.*install drbd-utils" validate --drbd-resource ferry-cli-test --level 10
+	expect 5 err "$reason.*install drbd-utils" validate --drbd-resource ferry-cli-test --level 10
 fi
-without_libdevmapper says 5 err "${reason}cannot load libdevmapper" \
+without_libdevmapper expect 5 err "${reason}cannot load libdevmapper" \
 	stop --drbd-resource ferry-cli-test
 as_nobody
 for verb in start stop promote demote monitor notify owner-show owner-init; do
-	says 4 err "${reason}ferry-drbd $verb: must be run as root" \
+	expect 4 err "${reason}ferry-drbd $verb: must be run as root" \
 		$verb --drbd-resource ferry-cli-test
 done
-says 4 err "${reason}ferry-drbd validate: must be run as root" \
+expect 4 err "${reason}ferry-drbd validate: must be run as root" \
 	validate --drbd-resource ferry-cli-test --level 10
-says 0 out '^$|^' validate --drbd-resource ferry-cli-test --json
+expect 0 out '^$|^' validate --drbd-resource ferry-cli-test --json
 tap_end

@@ -9,20 +9,20 @@ set -u
 . "$srcdir/tests/cli/lib.sh"
 helper ferryd
 
-says 0 out '^Usage: ferryd VERB' --help
-says 0 out '^Usage: ferryd start' start --help
-says 0 out '^ferryd \(Ferry\) [0-9]' --version
-says 2 err "${reason}missing verb"
-says 3 err "${reason}ferryd: unknown verb \"restart\".*run start stop monitor validate" restart
-says 6 err "${reason}1 of 2 problems: --port" validate --port 0 --plain maybe
-says 5 err "^error: stores: /dev/null/x: Not a directory" validate --level 10 --key /none \
+expect 0 out '^Usage: ferryd VERB' --help
+expect 0 out '^Usage: ferryd start' start --help
+expect 0 out '^ferryd \(Ferry\) [0-9]' --version
+expect 2 err "${reason}missing verb"
+expect 3 err "${reason}ferryd: unknown verb \"restart\".*run start stop monitor validate" restart
+expect 6 err "${reason}1 of 2 problems: --port" validate --port 0 --plain maybe
+expect 5 err "^error: stores: /dev/null/x: Not a directory" validate --level 10 --key /none \
 	--stores /dev/null/x --address 127.0.0.1
-says 6 err "${reason}--port \"0\": expected an integer from 1" start --port 0
-says 6 err "${reason}--address \"node1\": give an IPv4 or IPv6 address" start --address node1
-says 6 err "${reason}--stores \"x\": expected up to 16 absolute paths" start --stores x
-says 5 err "${reason}key /nowhere/key not found; .*corosync-keygen.*the key parameter" \
+expect 6 err "${reason}--port \"0\": expected an integer from 1" start --port 0
+expect 6 err "${reason}--address \"node1\": give an IPv4 or IPv6 address" start --address node1
+expect 6 err "${reason}--stores \"x\": expected up to 16 absolute paths" start --stores x
+expect 5 err "${reason}key /nowhere/key not found; .*corosync-keygen.*the key parameter" \
 	start --key /nowhere/key
-says 5 err "${reason}key /nowhere/key not found" validate --level 10 --key /nowhere/key
+expect 5 err "${reason}key /nowhere/key not found" validate --level 10 --key /nowhere/key
 one_json monitor --json
 
 # The life cycle, in one mount and network namespace
@@ -64,7 +64,7 @@ fi
 
 as_nobody
 for verb in run start stop monitor; do
-	says 4 err "${reason}ferryd $verb: must be run as root" $verb
+	expect 4 err "${reason}ferryd $verb: must be run as root" $verb
 done
-says 0 out '^$|^' validate --json
+expect 0 out '^$|^' validate --json
 tap_end

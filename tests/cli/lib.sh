@@ -32,9 +32,9 @@ as_nobody() {
 	[ "$(id -u)" != 0 ] || as="setpriv --reuid=65534 --regid=65534 --clear-groups"
 }
 
-# says CODE out|err PATTERN ARGUMENT...: the helper exits with CODE, prints a matching line to that
+# expect CODE out|err PATTERN ARGUMENT...: the helper exits with CODE, prints a matching line to that
 # stream, and nothing to the other
-says() {
+expect() {
 	want=$1 stream=$2 pattern=$3
 	shift 3
 	# shellcheck disable=SC2086 # a command with arguments

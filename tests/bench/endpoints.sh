@@ -1,16 +1,16 @@
 # shellcheck shell=sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Two ends of a transfer: network namespaces with a wire between them, $tmp in memory for both, and
-# programs that are timed there. To be sourced after lib.sh, and used after bench_build.
-# shellcheck disable=SC2034,SC2154 # some are the benchmark's, and for it
+# The two endpoints of a transfer: network namespaces joined by a veth pair, with a shared tmpfs in
+# $tmp. Source it after lib.sh, and use it after bench_build.
+# shellcheck disable=SC2034,SC2154 # variables shared with the benchmark
 
 here=fbench$$a there=fbench$$b
 address=10.213.78.2
 daemon=
 
 # shellcheck disable=SC2317 # called by the trap
-wire_leave() {
+endpoints_down() {
 	for ns in "$here" "$there"; do
 		ip netns pids "$ns" 2>/dev/null | xargs -r kill -KILL
 		ip netns del "$ns" 2>/dev/null
@@ -19,10 +19,10 @@ wire_leave() {
 	bench_leave
 }
 
-# ends_up MIB: all of that, with room for MIB; "$wire" is wire.c
-ends_up() {
+# endpoints_up MIB: create them, with a tmpfs of MIB; build wire.c as "$wire"
+endpoints_up() {
 	tmp=$bench_work/memory	# of this benchmark alone
-	trap wire_leave EXIT
+	trap endpoints_down EXIT
 	mkdir "$tmp"
 	mount -t tmpfs -o size="$1"m,mode=700 tmpfs "$tmp" || bench_fail "no tmpfs for the dump"
 	{ ip netns add "$here" && ip netns add "$there" &&
@@ -43,21 +43,23 @@ ends_up() {
 
 # Each program has a /run and a /var/lib of its own.
 # shellcheck disable=SC2016 # for the inner shell
-alone='mount -t tmpfs tmpfs /run && mkdir -p /run/sshd && mount -t tmpfs tmpfs /var/lib && exec "$@"'
+isolate='mount -t tmpfs tmpfs /run && mkdir -p /run/sshd &&
+	mount -t tmpfs tmpfs /var/lib && exec "$@"'
 
-# side OUT NAMESPACE COMMAND...: what it took goes to OUT
-side() {
+# run_timed OUT NAMESPACE COMMAND...: write its time and resource usage to OUT
+run_timed() {
 	begun=$(date +%s%N)
-	side_out=$1 side_ns=$2
+	timed_file=$1 timed_ns=$2
 	shift 2
-	rm -f "$side_out"
-	ip netns exec "$side_ns" sh -c "$alone" sh "$wire" spent "$side_out" "$@" >"$tmp/log" 2>&1
+	rm -f "$timed_file"
+	ip netns exec "$timed_ns" sh -c "$isolate" sh "$wire" spent "$timed_file" "$@" \
+		>"$tmp/log" 2>&1
 }
-# serve PORT COMMAND...: the other end, in the background, until it listens
+# serve PORT COMMAND...: start the server in the background, and wait until it listens
 serve() {
 	port=$1
 	shift
-	side "$tmp/there" "$there" "$@" &
+	run_timed "$tmp/there" "$there" "$@" &
 	daemon=$!
 	n=0
 	until ip netns exec "$there" ss -ltn | grep -q ":$port "; do
@@ -66,8 +68,8 @@ serve() {
 		sleep 0.1
 	done
 }
-# served [SIGNAL]: the other end is over, or is ended: by the process that "wire spent" has begun
-served() {
+# server_wait [SIGNAL]: wait for the server, after sending SIGNAL to the child of "wire spent"
+server_wait() {
 	if [ -n "${1:-}" ]; then
 		# shellcheck disable=SC2046 # process ids
 		kill "-$1" $(pgrep -P "$(pgrep -P "$daemon" -x wire || echo "$daemon")") 2>/dev/null
@@ -81,8 +83,8 @@ served() {
 ours() {
 	if [ "$1" = plain ]; then set -- --plain true; else set -- --key "$tmp/key"; fi
 	serve 7480 "$sbin/ferryd" run --files "$tmp/in" --stores "$tmp/store" --node there "$@"
-	side "$tmp/here" "$here" "$sbin/ferry-xfer" send there "$tmp/dump" --node here --address \
-		$address "$@"
+	run_timed "$tmp/here" "$here" "$sbin/ferry-xfer" send there "$tmp/dump" --node here \
+		--address $address "$@"
 	rc=$?
-	served TERM
+	server_wait TERM
 }
