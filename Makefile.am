@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# One non-recursive build. Each directory lists its files in its own local.mk; paths there start at the
-# top of the tree, as #include lines do.
+# One non-recursive build. Each directory lists its files in its own local.mk; paths there start at
+# the top of the tree, as #include lines do.
 
 ACLOCAL_AMFLAGS = -I m4
 

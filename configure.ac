@@ -5,7 +5,8 @@ AC_CONFIG_SRCDIR([lib/util/error.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])
 AC_REQUIRE_AUX_FILE([tap-driver.sh])
-AM_INIT_AUTOMAKE([1.16 foreign subdir-objects no-define dist-xz no-dist-gzip -Wall -Wno-portability])
+AM_INIT_AUTOMAKE([1.16 foreign subdir-objects no-define dist-xz no-dist-gzip
+  -Wall -Wno-portability])
 AM_SILENT_RULES([yes])
 
 # What is missing is collected, and told once, with the packages to install.
@@ -29,7 +30,8 @@ FERRY_NEED([BLKID], [blkid], [libblkid-dev], [libblkid-devel])
 FERRY_NEED([DEVMAPPER], [devmapper], [libdevmapper-dev], [device-mapper-devel])
 FERRY_NEED([LIBXML], [libxml-2.0], [libxml2-dev], [libxml2-devel])
 FERRY_NEED([QUORUM], [libquorum], [libquorum-dev], [corosynclib-devel])
-FERRY_NEED([PACEMAKER], [pacemaker-cib >= 2.1 pacemaker-fencing], [pacemaker-dev], [pacemaker-libs-devel])
+FERRY_NEED([PACEMAKER], [pacemaker-cib >= 2.1 pacemaker-fencing],
+  [pacemaker-dev], [pacemaker-libs-devel])
 # Its headers do not compile with our warnings.
 PACEMAKER_CFLAGS=$(AS_ECHO([" $PACEMAKER_CFLAGS"]) | $SED 's/ -I/ -isystem /g')
 FERRY_NEED([GLIB], [glib-2.0 >= 2.68], [libglib2.0-dev], [glib2-devel])
@@ -44,7 +46,8 @@ FERRY_NEED([CPG], [libcpg], [libcpg-dev], [corosynclib-devel])
 FERRY_NEED([QB], [libqb >= 1.9], [libqb-dev], [libqb-devel])
 
 AC_ARG_ENABLE([unit-tests],
-  [AS_HELP_STRING([--enable-unit-tests], [build the unit tests; needs cmocka (default: if it is there)])],
+  [AS_HELP_STRING([--enable-unit-tests],
+    [build the unit tests; needs cmocka (default: if it is there)])],
   [], [enable_unit_tests=auto])
 ferry_have_cmocka=no
 AS_CASE([$enable_unit_tests],
@@ -52,7 +55,8 @@ AS_CASE([$enable_unit_tests],
   [yes], [FERRY_NEED([CMOCKA], [cmocka], [libcmocka-dev], [libcmocka-devel])
           ferry_have_cmocka=yes],
   [PKG_CHECK_MODULES([CMOCKA], [cmocka], [ferry_have_cmocka=yes],
-    [AC_MSG_WARN([cmocka is missing, so the unit tests will not be built. Debian: libcmocka-dev. Fedora: libcmocka-devel.])])])
+    [AC_MSG_WARN([cmocka is missing, so the unit tests will not be built.
+    Debian: libcmocka-dev. Fedora: libcmocka-devel.])])])
 AM_CONDITIONAL([HAVE_CMOCKA], [test "$ferry_have_cmocka" = yes])
 
 # Large libraries are loaded on first use (lib/util/dynlib.h).
@@ -62,8 +66,10 @@ AS_CASE([$ac_cv_search_dlopen], [-l*], [DL_LIBS=$ac_cv_search_dlopen], [DL_LIBS=
 LIBS=$ferry_save_LIBS
 AC_SUBST([DL_LIBS])
 
-AC_SEARCH_LIBS([pthread_create], [pthread], [], [FERRY_MISSING([pthread_create()], [libc6-dev], [glibc-devel])])
-AS_CASE([$ac_cv_search_pthread_create], [-l*], [THREAD_LIBS=$ac_cv_search_pthread_create], [THREAD_LIBS=])
+AC_SEARCH_LIBS([pthread_create], [pthread], [],
+  [FERRY_MISSING([pthread_create()], [libc6-dev], [glibc-devel])])
+AS_CASE([$ac_cv_search_pthread_create], [-l*],
+  [THREAD_LIBS=$ac_cv_search_pthread_create], [THREAD_LIBS=])
 LIBS=$ferry_save_LIBS
 AC_SUBST([THREAD_LIBS])
 
@@ -91,18 +97,20 @@ CPPFLAGS=$ferry_save_CPPFLAGS
 LIBS=$ferry_save_LIBS
 
 AC_ARG_WITH([ocfdir],
-  [AS_HELP_STRING([--with-ocfdir=DIR], [OCF root; agents go to DIR/resource.d/ferry @<:@/usr/lib/ocf@:>@])],
+  [AS_HELP_STRING([--with-ocfdir=DIR],
+    [OCF root; agents go to DIR/resource.d/ferry @<:@/usr/lib/ocf@:>@])],
   [], [with_ocfdir=/usr/lib/ocf])
 AS_CASE([$with_ocfdir], [/*|'${'*], [], [AC_MSG_ERROR([--with-ocfdir wants an absolute path])])
 AC_SUBST([ocfdir], [$with_ocfdir])
 AC_SUBST([agentdir], ['$(ocfdir)/resource.d/ferry'])
 
-# Under the prefix, not where pkg-config says, so that an installation elsewhere (distcheck) stays there.
+# Default to the prefix, not to pkg-config's paths, so that distcheck installs nothing outside it.
 AC_ARG_WITH([udevdir],
   [AS_HELP_STRING([--with-udevdir=DIR], [udev's rules go to DIR/rules.d @<:@PREFIX/lib/udev@:>@])],
   [], [with_udevdir='${prefix}/lib/udev'])
 AC_ARG_WITH([systemdsystemunitdir],
-  [AS_HELP_STRING([--with-systemdsystemunitdir=DIR], [systemd's units @<:@PREFIX/lib/systemd/system@:>@])],
+  [AS_HELP_STRING([--with-systemdsystemunitdir=DIR],
+    [systemd's units @<:@PREFIX/lib/systemd/system@:>@])],
   [], [with_systemdsystemunitdir='${prefix}/lib/systemd/system'])
 AS_CASE([$with_udevdir], [/*|'${'*], [], [AC_MSG_ERROR([--with-udevdir wants an absolute path])])
 AS_CASE([$with_systemdsystemunitdir], [/*|'${'*], [],
@@ -111,20 +119,24 @@ AC_SUBST([udevdir], [$with_udevdir])
 AC_SUBST([systemdsystemunitdir], [$with_systemdsystemunitdir])
 
 # --- Kinds of build -------------------------------------------------------------------------------
-FERRY_FLAGS([WARN_CFLAGS], [-Wall -Wextra -Wshadow -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Wundef])
+FERRY_FLAGS([WARN_CFLAGS],
+  [-Wall -Wextra -Wshadow -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Wundef])
 
 AC_ARG_ENABLE([werror],
   [AS_HELP_STRING([--enable-werror], [warnings are errors])], [], [enable_werror=no])
 AS_IF([test "$enable_werror" = yes], [WARN_CFLAGS="$WARN_CFLAGS -Werror"])
 
 AC_ARG_ENABLE([sanitizers],
-  [AS_HELP_STRING([--enable-sanitizers], [build with ASan, LSan and UBSan; every finding ends the program])],
+  [AS_HELP_STRING([--enable-sanitizers],
+    [build with ASan, LSan and UBSan; every finding ends the program])],
   [], [enable_sanitizers=no])
 SANITIZE_FLAGS=
 AS_IF([test "$enable_sanitizers" = yes],
   [SANITIZE_FLAGS="-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer"
    FERRY_TRY_LINK([$SANITIZE_FLAGS], [],
-     [AC_MSG_ERROR([$CC cannot link with $SANITIZE_FLAGS. Debian: libgcc-12-dev (gcc) or libclang-rt-14-dev (clang). Fedora: libasan and libubsan (gcc) or compiler-rt (clang).])])])
+     [AC_MSG_ERROR([$CC cannot link with $SANITIZE_FLAGS.
+    Debian: libgcc-12-dev (gcc) or libclang-rt-14-dev (clang).
+    Fedora: libasan and libubsan (gcc) or compiler-rt (clang).])])])
 
 # ASan intercepts xdr_*() and looks the real functions up at startup. If libtirpc is loaded only
 # later, with libvirt, the first call to libvirtd jumps to address 0.
@@ -134,12 +146,17 @@ AS_IF([test "$enable_sanitizers" = yes],
 AC_SUBST([SANITIZE_LIBS])
 
 AC_ARG_ENABLE([fuzzers],
-  [AS_HELP_STRING([--enable-fuzzers], [link tests/fuzz/* with libFuzzer (clang) instead of the corpus replayer])],
+  [AS_HELP_STRING([--enable-fuzzers],
+    [link tests/fuzz/* with libFuzzer (clang) instead of the corpus replayer])],
   [], [enable_fuzzers=no])
 FUZZER_LINK=
 AS_IF([test "$enable_fuzzers" = yes],
-  [FERRY_TRY_LINK([-fsanitize=fuzzer], [int LLVMFuzzerTestOneInput(const unsigned char *d, unsigned long n); int LLVMFuzzerTestOneInput(const unsigned char *d, unsigned long n) { return d && n == 1 ? 0 : 0; }],
-     [AC_MSG_ERROR([$CC cannot link with -fsanitize=fuzzer: use CC=clang. Debian: clang libclang-rt-14-dev. Fedora: clang compiler-rt.])])
+  [FERRY_TRY_LINK([-fsanitize=fuzzer],
+     [int LLVMFuzzerTestOneInput(const unsigned char *d, unsigned long n);
+      int LLVMFuzzerTestOneInput(const unsigned char *d, unsigned long n)
+      { return d && n == 1 ? 0 : 0; }],
+     [AC_MSG_ERROR([$CC cannot link with -fsanitize=fuzzer: use CC=clang.
+    Debian: clang libclang-rt-14-dev. Fedora: clang compiler-rt.])])
    SANITIZE_FLAGS="$SANITIZE_FLAGS -fsanitize=fuzzer-no-link"
    FUZZER_LINK="-fsanitize=fuzzer"])
 AC_SUBST([SANITIZE_FLAGS])
@@ -147,7 +164,8 @@ AC_SUBST([FUZZER_LINK])
 AM_CONDITIONAL([FUZZERS], [test "$enable_fuzzers" = yes])
 
 AC_ARG_ENABLE([fault-injection],
-  [AS_HELP_STRING([--enable-fault-injection], [let tests stop or kill a helper at its named steps; never for production])],
+  [AS_HELP_STRING([--enable-fault-injection],
+    [let tests stop or kill a helper at its named steps; never for production])],
   [], [enable_fault_injection=no])
 AS_IF([test "$enable_fault_injection" = yes],
   [AC_DEFINE([FERRY_FAULT_INJECTION], [1], [Tests may inject faults at named steps.])])

@@ -6,7 +6,8 @@ AC_DEFUN([FERRY_MISSING],
 ferry_missing_debian="$ferry_missing_debian $2"
 ferry_missing_fedora="$ferry_missing_fedora $3"])
 
-dnl FERRY_NEED(PREFIX, PKG-CONFIG-MODULE, DEBIAN-PACKAGE, FEDORA-PACKAGE): sets PREFIX_CFLAGS, PREFIX_LIBS.
+dnl FERRY_NEED(PREFIX, PKG-CONFIG-MODULE, DEBIAN-PACKAGE, FEDORA-PACKAGE): sets PREFIX_CFLAGS and
+dnl PREFIX_LIBS.
 AC_DEFUN([FERRY_NEED],
 [PKG_CHECK_MODULES([$1], [$2], [], [FERRY_MISSING([$2], [$3], [$4])])])
 

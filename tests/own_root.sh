@@ -3,7 +3,8 @@
 #
 # A root file system of one's own that is this machine's to look at, for who wants to run its
 # daemons and not touch it. Source it in new namespaces of mounts and processes:
-#	own_root PATH...	from here on all that is written is in memory and gone with the namespaces, but for what is below each PATH
+#	own_root PATH...	from here on all that is written is in memory and gone with the
+#				namespaces, but for what is below each PATH
 
 own_root() {
 	mount -t tmpfs -o mode=755 layer /mnt && mkdir /mnt/upper /mnt/work /mnt/root &&

@@ -31,7 +31,8 @@
          disk; and the policies pause the guest instead of reporting an error to it. No host cache,
          because that does not move with the guest. -->
     <disk type='block' device='disk'>
-      <driver name='qemu' type='raw' cache='none' io='native' error_policy='stop' rerror_policy='stop'/>
+      <driver name='qemu' type='raw' cache='none' io='native'
+              error_policy='stop' rerror_policy='stop'/>
       <source dev='/dev/mapper/ferry-r0-0'/>
       <target dev='vda' bus='virtio'/>
     </disk>

@@ -7,6 +7,12 @@ function ms(day, time,  d, t) {
 	split(time, t, /[:.+]/)
 	return mktime(d[1] " " d[2] " " d[3] " " t[1] " " t[2] " " t[3], 1) * 1000 + t[4]
 }
-/event 'lifecycle'.*: Suspended Migrated/ { stopped = ms($1, $2); printf "%d %s libvirt event suspended\n", stopped, node }
+/event 'lifecycle'.*: Suspended Migrated/ {
+	stopped = ms($1, $2)
+	printf "%d %s libvirt event suspended\n", stopped, node
+}
 /event 'lifecycle'.*: Resumed/ { printf "%d %s libvirt event resumed\n", ms($1, $2), node }
-$1 == "downtime:" && stopped { printf "%d %s libvirt event sent %d\n", stopped + $2, node, $2; stopped = 0 }
+$1 == "downtime:" && stopped {
+	printf "%d %s libvirt event sent %d\n", stopped + $2, node, $2
+	stopped = 0
+}

@@ -16,8 +16,8 @@ guest_filled() {
 # guest_here MIB: its disk, a file in $dir, and $dir/vm1.xml; its counter is followed from now on
 guest_here() {
 	guest_xml vm1 disk "$1" |
-		sed -e \
-		"s/<disk type='block'/<disk type='file'/; s,<source dev=.*,<source file='$dir/disk'/>," >"$dir/vm1.xml"
+		sed -e "s/<disk type='block'/<disk type='file'/" \
+			-e "s,<source dev=.*,<source file='$dir/disk'/>," >"$dir/vm1.xml"
 	truncate -s 8M "$dir/disk" &&
 		dd if="$dir/bin/witness.bin" of="$dir/disk" conv=notrunc 2>/dev/null || return 1
 	"$dir/bin/watch" "disk=$dir/disk" >"$dir/witness.disk" &

@@ -93,7 +93,12 @@ bench_left() { echo $((bench_began + ${FERRY_BENCH_MINUTES:-10000} * 60 - $(date
 # median FILE: of its lines, one number each; fails if there is none
 median() {
 	sort -n "$1" |
-		awk '{ v[NR] = $1 } END { if (!NR) exit 1; m = int((NR + 1) / 2); print NR % 2 ? v[m] : (v[m] + v[m + 1]) / 2 }'
+		awk '{ v[NR] = $1 }
+		END {
+			if (!NR) exit 1
+			m = int((NR + 1) / 2)
+			print NR % 2 ? v[m] : (v[m] + v[m + 1]) / 2
+		}'
 }
 
 # bench_line FIGURE OURS PEER UNIT AIM: the line, and whether the aim ("<=0.5", ">=2") was met
@@ -106,6 +111,7 @@ bench_line() {
 		ratio = ours / peer
 		limit = substr(aim, 3) + 0
 		met = substr(aim, 1, 2) == "<=" ? ratio <= limit : ratio >= limit
-		printf "bench %s: ours=%g peer=%g unit=%s ratio=%.3g aim=%s%s\n", name, ours, peer, unit, ratio, aim, met ? "" : " MISSED"
+		printf "bench %s: ours=%g peer=%g unit=%s ratio=%.3g aim=%s%s\n",
+			name, ours, peer, unit, ratio, aim, met ? "" : " MISSED"
 	}'
 }

@@ -15,7 +15,8 @@ expect 0 out '^Usage: ferry-drbd promote' promote --help
 expect 0 out '^Usage: ferry-drbd promote' --help promote
 expect 0 out '^ferry-drbd \(Ferry\) [0-9]' --version
 expect 2 err "${reason}missing verb"
-expect 3 err "${reason}ferry-drbd: unknown verb \"make-it-so\".*start stop promote demote" make-it-so
+expect 3 err "${reason}ferry-drbd: unknown verb \"make-it-so\".*start stop promote demote" \
+	make-it-so
 expect 2 err "${reason}unknown or ambiguous option --force" promote --drbd-resource r0 --force
 expect 2 err "${reason}promote takes no --yes" promote --drbd-resource r0 --yes
 expect 2 err "${reason}unexpected \"r1\"" monitor --drbd-resource r0 r1
@@ -42,7 +43,8 @@ if command -v drbdadm >/dev/null; then
 	expect 5 err "$reason.*ferry-cli-test.*/etc/drbd.d" \
 		validate --drbd-resource ferry-cli-test --level 10
 else
-	expect 5 err "$reason.*install drbd-utils" validate --drbd-resource ferry-cli-test --level 10
+	expect 5 err "$reason.*install drbd-utils" \
+		validate --drbd-resource ferry-cli-test --level 10
 fi
 without_libdevmapper expect 5 err "${reason}cannot load libdevmapper" \
 	stop --drbd-resource ferry-cli-test

@@ -29,7 +29,8 @@ expect 6 err "${reason}--migration-convergence \"post-copy\": expected one of" \
 	validate --domain vm1 --migration-convergence post-copy
 expect 6 err "${reason}--migration-convergence \"post-copy\": expected one of" \
 	migrate-to --domain vm1 --gate r0 --target node2 --migration-convergence post-copy
-expect 6 err "${reason}--stop-mode \"later\": expected one of" validate --domain vm1 --stop-mode later
+expect 6 err "${reason}--stop-mode \"later\": expected one of" \
+	validate --domain vm1 --stop-mode later
 # An invalid setting must not fail a stop.
 expect 0 err "^warning: --stop-mode \"later\": expected one of.*using shutdown" \
 	stop --domain ferry-cli-test --stop-mode later
@@ -43,7 +44,8 @@ expect 6 err "${reason}--migration-address-attribute \"a b\": a name has" \
 	start --domain vm1 --migration-address-attribute "a b"
 expect 6 err "${reason}--migration-parallel \"256\": expected an integer from 0 to 255" \
 	validate --domain vm1 --migration-parallel 256
-expect 6 err "${reason}--migration-parallel \"2\": ssh tunnels the migration through one connection" \
+expect 6 err \
+	"${reason}--migration-parallel \"2\": ssh tunnels the migration through one connection" \
 	validate --domain vm1 --migration-parallel 2 --migration-transport ssh
 expect 0 err "^warning: --migration-parallel \"2\": ssh tunnels" \
 	reload --domain vm1 --migration-parallel 2 --migration-transport ssh

@@ -44,10 +44,11 @@ state stopped
 "$ferryd" stop || echo "stopped again: $?"
 "$ferryd" start --plain true --address 192.0.2.0/24 2>&1
 SCRIPT
-cat >"$tmp/expected" <<'EXPECTED'
+none=0000000000000000
+cat >"$tmp/expected" <<EXPECTED
 before: 7
 started: 0
-Groups: CapPrm: 0000000000000000 CapEff: 0000000000000000 CapBnd: 0000000000000000 CapAmb: 0000000000000000 NoNewPrivs: 1 
+Groups: CapPrm: $none CapEff: $none CapBnd: $none CapAmb: $none NoNewPrivs: 1 
 ocf-exit-reason
 warning
 stopped: 7

@@ -32,8 +32,8 @@ as_nobody() {
 	[ "$(id -u)" != 0 ] || as="setpriv --reuid=65534 --regid=65534 --clear-groups"
 }
 
-# expect CODE out|err PATTERN ARGUMENT...: the helper exits with CODE, prints a matching line to that
-# stream, and nothing to the other
+# expect CODE out|err PATTERN ARGUMENT...: the helper exits with CODE, prints a matching line to
+# that stream, and nothing to the other
 expect() {
 	want=$1 stream=$2 pattern=$3
 	shift 3

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# For tests/fuzz/fuzz_NAME.c (an LLVMFuzzerTestOneInput), with its corpus in tests/fuzz/corpus/NAME/:
+# For tests/fuzz/fuzz_NAME.c (an LLVMFuzzerTestOneInput), with a corpus in tests/fuzz/corpus/NAME/:
 #	FUZZ_TARGETS += tests/fuzz/fuzz_NAME
 #	tests_fuzz_fuzz_NAME_SOURCES = tests/fuzz/fuzz_NAME.c $(FUZZ_MAIN)
 #	tests_fuzz_fuzz_NAME_LDFLAGS = $(FUZZ_LINK)

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Interoperability with an independent implementation of doc/reference/wire-format.md, and with a peer that
-# only supports a later version.
+# Interoperability with an independent implementation of doc/reference/wire-format.md, and with a
+# peer that only supports a later version.
 set -u
 # shellcheck source=tests/net/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/net/lib.sh"

@@ -152,8 +152,8 @@ UNIT_TESTS += \
 	tests/unit/agent/test_vm_stop
 tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	virt_find_process migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
-	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get cluster_resource_disabled \
-	proc_terminate)
+	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
+	cluster_resource_disabled proc_terminate)
 
 UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \
