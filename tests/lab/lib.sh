@@ -12,7 +12,7 @@
 #   FERRY_LAB_KEEP       directory for logs of failures; default: ${TMPDIR:-/tmp}/ferry-lab-failed
 #   FERRY_LAB_MANY       number of additional DRBD resources for small guests (lib/many.sh)
 #   FERRY_PROGRESS       1: report progress even if stderr is not a terminal
-#   FERRY_WAIT_PATIENCE  factor for the timeouts of waits; default: 4
+#   FERRY_WAIT_FACTOR    factor for the timeouts of waits; default: 4
 
 FERRY_LAB=${FERRY_LAB:-$(cd "$(dirname "$0")" && pwd)}
 export FERRY_LAB

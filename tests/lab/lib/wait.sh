@@ -18,7 +18,7 @@ progress() {
 progress_end() { if [ -t 2 ]; then printf '\r\033[K' >&2; fi; }
 
 # Timeouts are multiplied by this, so that a busy host does not fail tests.
-WAIT_FACTOR=${FERRY_WAIT_PATIENCE:-4}
+WAIT_FACTOR=${FERRY_WAIT_FACTOR:-4}
 
 # wait_until DESCRIPTION SECONDS COMMAND...: poll until COMMAND succeeds; return 1 on timeout.
 # SECONDS is the limit on an idle host. The interval is twice the duration of COMMAND, because

@@ -17,7 +17,7 @@ snapshot() {
 }
 state() { on "$1" 'virsh -q domstate vm1'; }
 
-ok "an external snapshot" snapshot "$at" /var/tmp/first
+ok "an external snapshot is created" snapshot "$at" /var/tmp/first
 vm "$at" monitor
 agent_expect "the monitor names the overlay" 190 "vda to /var/tmp/first, not to DRBD"
 vm "$at" migrate_to CRM_meta_migrate_target="$to"
@@ -31,29 +31,29 @@ wait_cluster_idle 60
 edit 's,<name>vm1<,<name>web<,'
 on "$to" "cp $XML /etc/ferry/web.xml"
 vm "$to" start gate=r0 config=/etc/ferry/web.xml
-agent_expect "renamed: the peer is asked by UUID" 1 "vm1: already running on $at"
+agent_expect "a renamed guest is found on the peer by its UUID" 1 "vm1: already running on $at"
 edit 's,<uuid>.\{8\},<uuid>00000000,'
 vm "$to" start
-agent_expect "with a new UUID too: by its file" 1 "vm1: already running on $at"
+agent_expect "a guest with a new name and UUID is found by its XML file" 1 "vm1: already running on $at"
 witness_ticks r0 2
-ok "it is made to look as if virsh had started it" \
+ok "Ferry's origin metadata is removed from the domain" \
 	on "$at" 'virsh metadata vm1 urn:ferry:origin:1 --live --remove'
 since=$(now_ms)
-ok "the cluster migrates it all the same" migrate_vm "$to"
+ok "the guest migrates without origin metadata" migrate_vm "$to"
 witness_ticks r0 2
-ok "live" witness_since r0 "$since"
-ok "nothing is left of that on $at" on "$at" '! ls /var/lib/ferry/move/* && ! ls /run/ferry/guest/*'
+ok "the migration was live" witness_since r0 "$since"
+ok "no migration or guest state files remain on $at" on "$at" '! ls /var/lib/ferry/move/* && ! ls /run/ferry/guest/*'
 
 enter_maintenance
 agent_run "$to" gate stop drbd_resource=r0 domain=../x hypervisor=xen:///system
 agent_expect "a gate with invalid parameters is stopped" 0
-is "and has paused its guest" "$(state "$to")" paused
+is "the gate's stop has paused the guest" "$(state "$to")" paused
 agent_run "$to" gate start drbd_resource=r0 domain=web
-is "and resumes it, whatever its name" "$rc $(state "$to")" "0 running"
+is "the gate's start resumes the renamed guest" "$rc $(state "$to")" "0 running"
 
-ok "another snapshot" snapshot "$to" /var/tmp/second
+ok "a second external snapshot is created" snapshot "$to" /var/tmp/second
 agent_run "$to" vm stop config=$XML gate=r/0 stop_mode=checkpoint on_full=fail
-agent_expect "no checkpoint is made over it" 1 "no checkpoint.*/var/tmp/second"
+agent_expect "no checkpoint is saved while an overlay is active" 1 "no checkpoint.*/var/tmp/second"
 vm "$to" stop gate=r/0 stop_mode=destroy
 expect_result "a stop with an invalid gate succeeds, and names the overlay" 0 \
 	"only in /var/tmp/second"

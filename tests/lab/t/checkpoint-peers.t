@@ -31,17 +31,17 @@ joined() { [ "$(members)" = "$1" ]; }
 sed 's/primitive receiver ocf:ferry:receiver/& params address=10.79.0.0\/24/' \
 	"$FERRY_LAB/../../doc/examples/checkpoint-peers.crm" >"$FERRY_LAB_DIR/peers.crm"
 ok "the example is loaded" crm_load "$FERRY_LAB_DIR/peers.crm"
-ok "three ferryds find one another, in a network of their own" wait_until "the group" 120 \
+ok "three ferryds form a group on a dedicated network" wait_until "the group" 120 \
 	joined "node1 10.79.0.1,node2 10.79.0.2,node3 10.79.0.3"
 on node3 'crm_resource -r vm1 -p stop_mode -v checkpoint' >/dev/null
 
 # --- the peer has a stale checkpoint, as after a failed migration
-ok "stopped without copies" stop_vm
+ok "the guest stops without checkpoint_peers" stop_vm
 for node in $DATA_NODES; do
 	[ "$(checkpoint_count "$node")" = 0 ] ||
 		on "$node" "tar -cC $STORE ." >"$FERRY_LAB_DIR/stale.tar"
 done
-ok "and started again" start_guest
+ok "the guest starts without checkpoint_peers" start_guest
 to=$(peer_of "$(locate_resource vm1)")
 on -i "$to" "tar -xC $STORE" <"$FERRY_LAB_DIR/stale.tar"
 is "$to has a checkpoint of the earlier epoch" "$(checkpoint_count "$to")" 1
@@ -52,70 +52,70 @@ set_checkpoint_peers all
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
 since=$(now_ms)
-ok "stopped on $at" stop_vm
-ok "which prunes the stale one" wait_until "that" 30 on "$to" "test ! -e $stale"
-is "its memory is there and on $to" \
+ok "the guest stops on $at" stop_vm
+ok "the stop prunes the peer's stale checkpoint" wait_until "the stale checkpoint's removal" 30 on "$to" "test ! -e $stale"
+is "the checkpoint is on the source and on $to" \
 	"$(checkpoint_count "$at") $(checkpoint_count "$to") $(checkpoint_count node3)" "1 1 0"
-ok "every byte of it" on "$to" 'ferry-vm checkpoint-verify --domain vm1'
+ok "the replicated checkpoint passes verification" on "$to" 'ferry-vm checkpoint-verify --domain vm1'
 lose_power "$at"
 wait_offline "$at"
-ok "started, while $at is off" start_guest
-is "on $to" "$(locate_resource vm1)" "$to"
-ok "with its memory: $(memory_kept "$since")" witness_since r0 "$since"
-is "which was consumed" "$(checkpoint_count "$to") $(checkpoint_count node3)" "0 0"
+ok "the guest starts while $at is off" start_guest
+is "the guest runs on $to" "$(locate_resource vm1)" "$to"
+ok "the guest kept its memory: $(memory_kept "$since")" witness_since r0 "$since"
+is "the replicated checkpoint was consumed" "$(checkpoint_count "$to") $(checkpoint_count node3)" "0 0"
 rejoin "$at"
 wait_until "the disk to be redundant" 120 redundant r0
-ok "healthy" wait_until "a healthy cluster" 180 healthy
+ok "the cluster is healthy" wait_until "a healthy cluster" 180 healthy
 
-# --- one node alone has it, which cannot run the guest
+# --- the only replica is on a node that cannot run the guest
 set_checkpoint_peers node3
 at=$(locate_resource vm1)
 since=$(now_ms)
-ok "stopped on $at again" stop_vm
+ok "the guest stops on $at again" stop_vm
 is "node3 has a copy" "$(checkpoint_count node3)" 1
 lose_power "$at"
 wait_offline "$at"
-ok "started without $at" start_guest
-ok "from there: $(memory_kept "$since")" witness_since r0 "$since"
-ok "by ferryd" traced "$since" "$(peer_of "$at") ferry-vm start fetched .* by ferryd"
-ok "whose copy was consumed" wait_until "it to be forgotten" 30 no_checkpoints_on node3
+ok "the guest starts without $at" start_guest
+ok "the guest kept its memory, restored from node3: $(memory_kept "$since")" witness_since r0 "$since"
+ok "the checkpoint was fetched by ferryd" traced "$since" "$(peer_of "$at") ferry-vm start fetched .* by ferryd"
+ok "node3's replica was consumed" wait_until "the replica's removal" 30 no_checkpoints_on node3
 rejoin "$at"
 wait_until "the disk to be redundant" 120 redundant r0
-ok "healthy again" wait_until "a healthy cluster" 180 healthy
+ok "the cluster is healthy again" wait_until "a healthy cluster" 180 healthy
 
-# --- a bit of what was saved has changed: a copy of it is as good as it was
+# --- the local checkpoint is corrupt: a replica is used instead
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
 set_checkpoint_peers "$to"
 since=$(now_ms)
-ok "stopped once more" stop_vm
+ok "the guest stops with a replica on its peer" stop_vm
 on "$at" "f=\$(ls $STORE/*.ram) && printf x | dd of=\$f bs=1 seek=1000000 conv=notrunc status=none"
 on node3 "crm_resource --ban -r vm1 -N $to -Q"
-ok "started on $at, where it is damaged" start_guest
+ok "the guest starts on $at, whose checkpoint is corrupt" start_guest
 on node3 'crm_resource --clear -r vm1 -Q'
-ok "with its memory, from the copy: $(memory_kept "$since")" witness_since r0 "$since"
-ok "which was fetched" traced "$since" "$at ferry-vm start fetched .* by ferryd from $to"
+ok "the guest kept its memory, restored from the replica: $(memory_kept "$since")" witness_since r0 "$since"
+ok "the intact replica was fetched" traced "$since" "$at ferry-vm start fetched .* by ferryd from $to"
 
-# --- the network for it is cut, and later there is no ferryd at all: the stop succeeds, and the
-# guest continues from what is on its own node
+# --- ferryd's network is cut, and later ferryd is stopped: the stop succeeds, and the
+# guest is restored from the local checkpoint
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
 set_checkpoint_peers "$to"
 since=$(now_ms)
 on "$at" "ip route add blackhole 10.79.0.${to#node}/32"
-ok "stopped, though nothing gets to $to" stop_vm
+ok "the guest stops although $to is unreachable" stop_vm
 saved=$(on "$at" "ls $STORE/*.json")
-ok "its memory is on $at alone" no on "$to" "test -e '${saved:-/}'"
+ok "the checkpoint is only on $at" no on "$to" "test -e '${saved:-/}'"
 on "$at" "ip route del blackhole 10.79.0.${to#node}/32"
-ok "started" start_guest
-ok "with its memory once more: $(memory_kept "$since")" witness_since r0 "$since"
+ok "the guest starts from the local checkpoint" start_guest
+ok "the guest kept its memory, restored locally: $(memory_kept "$since")" witness_since r0 "$since"
 on node3 'crm resource stop c-receiver' >/dev/null 2>&1
 wait_cluster_idle 60
 since=$(now_ms)
-ok "stopped without any ferryd" stop_vm
-ok "and started" start_guest
-ok "with its memory, as without checkpoint_peers: $(memory_kept "$since")" witness_since r0 "$since"
-ok "nothing is left of it" wait_until "it" 30 no_checkpoints
+ok "the guest stops without any ferryd" stop_vm
+ok "the guest starts without any ferryd" start_guest
+ok "the guest kept its memory without ferryd: $(memory_kept "$since")" witness_since r0 "$since"
+ok "no checkpoint remains on any node" wait_until "the checkpoints' removal" 30 no_checkpoints
 is "nothing has failed" "$(failures)" ""
 
 on node3 'crm -F configure delete vm1-stop-then-receiver receiver-then-vm1 c-receiver receiver

@@ -21,7 +21,7 @@ memory_kept() { witness_ticks vm3 10 120 && witness_since vm3 "$1"; }
 stop_guest() {
 	on node3 "crm resource stop vm3" >/dev/null 2>&1; wait_cluster_idle 240; shared_runs_on ""
 }
-# start_guest [NODE]: and on that one
+# start_guest [NODE]: start vm3, on NODE if given
 start_guest() {
 	on node3 "crm resource clear vm3${1:+; crm resource ban vm3 $(peer_of \
 		"$1")}; crm resource start vm3" >/dev/null 2>&1
@@ -34,10 +34,10 @@ shared_up vm3
 shared_config vm3 |
 	sed "s,stop_mode=destroy,stop_mode=checkpoint checkpoint_store=$ALL," >"$FERRY_LAB_DIR/vm3.crm"
 crm_load "$FERRY_LAB_DIR/vm3.crm"
-ok "a guest on shared storage boots" wait_until "it" 180 test -s "$FERRY_LAB_DIR/witness.vm3"
+ok "a guest on shared storage boots" wait_until "vm3 to boot" 180 test -s "$FERRY_LAB_DIR/witness.vm3"
 wait_cluster_idle 120
 
-# --- its memory in a directory that all nodes have
+# --- the checkpoint store is a shared directory
 at=$(locate_resource vm3)
 to=$(peer_of "$at")
 since=$(now_ms)
@@ -51,43 +51,43 @@ at=$(locate_resource vm3)
 to=$(peer_of "$at")
 since=$(now_ms)
 on node3 "crm resource migrate vm3 $to" >/dev/null 2>&1
-ok "it still migrates live, to $to" wait_until "vm3 on $to" 180 is_on vm3 "$to"
+ok "the guest still migrates live, to $to" wait_until "vm3 on $to" 180 is_on vm3 "$to"
 wait_cluster_idle 120
-is "for which nothing is claimed" "$(owner_record)" "$had"
-ok "stopped there" stop_guest
-ok "started on $at" start_guest "$at"
-ok "its memory has gone both ways: $(memory_kept "$since")" witness_since vm3 "$since"
-is "what was saved was consumed" "$(on "$at" "ls $ALL")" ""
+is "a live migration claims no new epoch" "$(owner_record)" "$had"
+ok "the guest stops on the migration target" stop_guest
+ok "the guest starts on $at" start_guest "$at"
+ok "the guest kept its memory across migration and restore: $(memory_kept "$since")" witness_since vm3 "$since"
+is "the checkpoint was consumed" "$(on "$at" "ls $ALL")" ""
 is "nothing has failed" "$(failures)" ""
 
-# --- its memory in a directory of one node: a start on the other fetches it
+# --- the checkpoint store is local: a start on the other node fetches the checkpoint
 set_param checkpoint_store $OWN
 since=$(now_ms)
-ok "stopped" stop_guest
-ok "started on $to, which has not its memory" start_guest "$to"
-ok "and gets it: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "the guest stops" stop_guest
+ok "the guest starts on $to, which has no checkpoint" start_guest "$to"
+ok "the guest kept its memory, from the fetched checkpoint: $(memory_kept "$since")" witness_since vm3 "$since"
 restart_on_first() { stop_guest && start_guest "$at"; }
-ok "and back" restart_on_first
+ok "the guest restarts on the first node" restart_on_first
 
-# --- it is not to be had, so the guest boots elsewhere in between
-ok "stopped" stop_guest
+# --- the checkpoint is unavailable, so the guest boots on the other node
+ok "the guest stops" stop_guest
 on "$at" "mv $OWN $OWN.away"
 nonce=$(witness_now vm3 | cut -d' ' -f1)
-ok "started on $to, while no node has its memory" start_guest "$to"
-ok "where it boots" wait_until "another boot" 60 witness_rebooted vm3 "$nonce"
-ok "and the log says what was lost" \
+ok "the guest starts on $to while the checkpoint is unavailable" start_guest "$to"
+ok "the guest boots from its disk" wait_until "a reboot" 60 witness_rebooted vm3 "$nonce"
+ok "the log reports the checkpoint that was not restored" \
 	log_contains "$to" 'was saved on .* was not restored; booting from the disk'
 on "$at" "rm -rf $OWN && mv $OWN.away $OWN"
 set_param stop_mode destroy
-ok "stopped there without saving" stop_guest
+ok "the guest stops without a checkpoint" stop_guest
 nonce=$(witness_now vm3 | cut -d' ' -f1)
 since=$(now_ms)
-ok "started on $at, with the old one" start_guest "$at"
-ok "it boots" wait_until "another boot" 60 witness_rebooted vm3 "$nonce"
-ok "and the log says why" \
+ok "the guest starts on $at, which has a stale checkpoint" start_guest "$at"
+ok "the guest boots from its disk" wait_until "a reboot" 60 witness_rebooted vm3 "$nonce"
+ok "the log reports that the checkpoint is older than the disk" \
 	log_contains "$at" "cannot be used: older than the disk: it has epoch .* began on $to"
-ok "none of it was restored" no traced "$since" "$at ferry-vm start restore-begin"
-is "it is gone" "$(on "$at" "ls $OWN")" ""
+ok "the stale checkpoint was not restored" no traced "$since" "$at ferry-vm start restore-begin"
+is "the stale checkpoint was deleted" "$(on "$at" "ls $OWN")" ""
 
 # --- by the helpers, in maintenance mode. vm1 is paused meanwhile: on its node it would leave the
 # other guest's QEMU too little of the one processor to read its memory in time.
@@ -99,7 +99,7 @@ vm() {
 }
 save() { on -t 300 "$1" "ferry-vm checkpoint save $(vm "$1")"; }
 start() { on -t 300 "$1" "ferry-vm start $(vm "$1") --on-stale ${2:-fail}"; }
-# refused NODE WORDS: a start that wants the memory fails with them, and leaves no guest
+# refused NODE PATTERN: a start with on_stale=fail fails with that exit reason, and leaves no guest
 refused() {
 	output=$(start "$1" 2>&1) && { echo "it was started"; return 1; }
 	printf '%s\n' "$output" | grep -q -- "^ocf-exit-reason:.*$2" && shared_runs_on "" ||
@@ -108,9 +108,9 @@ refused() {
 backup_store() { on "$at" "rm -rf /srv/shared/$1 && cp -a $ALL /srv/shared/$1"; }
 restore_store() { on "$at" "rm -rf $ALL && cp -a /srv/shared/$1 $ALL"; }
 
-# both have found nobody and the same memory before either claims it
+# Both nodes find no running instance and the same checkpoint, before either claims it.
 since=$(now_ms)
-ok "saved" save "$at"
+ok "a checkpoint is saved" save "$at"
 for point in restore-begin claim-recorded; do
 	for node in $DATA_NODES; do inject "$node" ferry-vm $point stop; done
 done
@@ -127,12 +127,12 @@ for point in restore-begin claim-recorded; do
 done
 # shellcheck disable=SC2086 # words; not for all: the guest's disk server is a child too
 wait $racers
-is "two nodes start it at once: one wins" "$(cat "$FERRY_LAB_DIR"/race.node? | grep -c '^code 0')" 1
+is "exactly one of two concurrent starts succeeds" "$(cat "$FERRY_LAB_DIR"/race.node? | grep -c '^code 0')" 1
 won=$(grep -l '^code 0' "$FERRY_LAB_DIR"/race.node? | sed 's/.*\.//')
-ok "the other gets that error" grep -q "^ocf-exit-reason:.*has already claimed epoch" \
+ok "the losing start reports that the epoch is already claimed" grep -q "^ocf-exit-reason:.*has already claimed epoch" \
 	"$FERRY_LAB_DIR/race.$(peer_of "$won")"
-ok "and keeps nothing of it" shared_runs_on "$won"
-ok "its memory was resumed once: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "only the winning node has a QEMU process" shared_runs_on "$won"
+ok "the checkpoint was restored once: $(memory_kept "$since")" witness_since vm3 "$since"
 at=$won
 to=$(peer_of "$at")
 
@@ -141,9 +141,9 @@ for point in checkpoint-written $(full_only checkpoint-begin checkpoint-stored);
 	inject "$at" ferry-vm $point
 	save "$at" >/dev/null 2>&1
 	ok "saving, killed at $point" injected "$at" ferry-vm $point
-	ok "and repeated" wait_until "it to be saved" 120 save "$at"
+	ok "the repeated save succeeds" wait_until "the save to succeed" 120 save "$at"
 	start "$at" >/dev/null 2>&1
-	ok "its memory is kept: $(memory_kept "$since")" witness_since vm3 "$since"
+	ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 done
 for point in claim-recorded epoch-advanced $(full_only restore-begin restored resumed); do
 	since=$(now_ms)
@@ -151,20 +151,20 @@ for point in claim-recorded epoch-advanced $(full_only restore-begin restored re
 	inject "$at" ferry-vm $point
 	start "$at" >/dev/null 2>&1
 	ok "restoring, killed at $point" injected "$at" ferry-vm $point
-	ok "and repeated" wait_until "it to run" 120 start "$at"
-	ok "its memory is kept: $(memory_kept "$since")" witness_since vm3 "$since"
+	ok "the repeated start succeeds" wait_until "the start to succeed" 120 start "$at"
+	ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 done
 
-# --- corosync alone is a member too, with nothing to confirm a run by
+# --- a node that runs only corosync is a member too, but cannot confirm a claim
 since=$(now_ms)
 save "$at"
 on node3 'pkill -TERM -x pacemakerd; while pgrep -x pacemakerd; do sleep 0.1; done' >/dev/null
-ok "it is restored while Pacemaker is down on a node: $(start "$at" 2>&1)" shared_runs_on "$at"
-ok "its memory is kept: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "the guest is restored while Pacemaker is down on a node: $(start "$at" 2>&1)" shared_runs_on "$at"
+ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 on node3 "$FERRY_LAB/node/cluster start"
 wait_cluster_online
 
-# --- a node that the others have lost
+# --- a node outside the quorate partition
 save "$at"
 fencing_fails on
 cut_link "$at" cluster
@@ -177,55 +177,55 @@ node_is_on "$at" || boot_node "$at"
 wait_cluster_online
 for node in $DATA_NODES; do shared_mount "$node"; done
 since=$(now_ms)
-ok "the others restore it" start "$to"
-ok "its memory is kept: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "the quorate partition restores the guest" start "$to"
+ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 at=$to
 to=$(peer_of "$at")
 
-# --- its disk is a file: its sidecar file reports when the CIB was set back, or the disk
+# --- the disk is a file: its sidecar file reveals a rollback of the CIB or of the disk
 on "$at" "ferry-vm stop $(vm "$at") --stop-mode destroy"
 shared_file vm3
 nonce=$(witness_now vm3 | cut -d' ' -f1)
-ok "with its disk in a file it is started" start "$at" boot
-ok "and boots" wait_until "another boot" 120 witness_rebooted vm3 "$nonce"
-ok "saved" save "$at"
+ok "the guest starts with a file as its disk" start "$at" boot
+ok "the guest boots from the file" wait_until "a reboot" 120 witness_rebooted vm3 "$nonce"
+ok "a checkpoint is saved" save "$at"
 backup_store first
 on "$at" \
 	'cp -a /srv/shared/vm3.img /srv/shared/vm3.old; cp -a /srv/shared/vm3.img.ferry-stamp /srv/shared/vm3.old.ferry-stamp'
 old=$(owner_record)
 since=$(now_ms)
-ok "restored on $to" start "$to"
-ok "its memory is kept: $(memory_kept "$since")" witness_since vm3 "$since"
-ok "saved there" save "$to"
+ok "the guest is restored on $to" start "$to"
+ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "a second checkpoint is saved on the other node" save "$to"
 backup_store second
 last=$(owner_record)
 restore_store first
-ok "an old one, copied back: refused" refused "$at" "older than the disk"
+ok "a stale checkpoint that was copied back is refused" refused "$at" "older than the disk"
 set_owner_record "$old"
-ok "and with the CIB of that time" refused "$at" "CIB was rolled back"
+ok "a stale checkpoint is refused with a rolled-back CIB" refused "$at" "CIB was rolled back"
 delete_owner_record
-ok "and with none" refused "$at" "sidecar file, but no owner record is in the CIB"
+ok "a stale checkpoint is refused without an owner record in the CIB" refused "$at" "sidecar file, but no owner record is in the CIB"
 restore_store second
 set_owner_record "$last"
 on "$at" \
 	'mv /srv/shared/vm3.img.ferry-stamp /srv/shared/kept; cp -a /srv/shared/vm3.old.ferry-stamp /srv/shared/vm3.img.ferry-stamp'
-ok "the newest with an older disk: refused" refused "$at" "restored from a backup"
+ok "the newest checkpoint is refused with an older disk" refused "$at" "restored from a backup"
 on "$at" 'mv /srv/shared/kept /srv/shared/vm3.img.ferry-stamp'
 since=$(now_ms)
-ok "all as it was: restored" start "$at"
-ok "its memory is kept: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "the checkpoint is restored once CIB and sidecar file match" start "$at"
+ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 
-# --- a claim that comes as far as the CIB, twice, and a stop that comes no further
+# --- two claims that reach the CIB but not the sidecar file, then a stop
 since=$(now_ms)
 save "$at"
-# which cannot be replaced now
+# A mount point cannot be replaced by rename().
 on "$at" 'cd /srv/shared && mount --bind vm3.img.ferry-stamp vm3.img.ferry-stamp'
-ok "the sidecar file cannot be written: refused" no start "$at"
-ok "and once more" no start "$at"
-ok "a stop saves what is held" on -t 200 "$at" "ferry-vm stop $(vm "$at") --stop-mode destroy"
+ok "a start fails if the sidecar file cannot be written" no start "$at"
+ok "a second start fails while the sidecar file cannot be written" no start "$at"
+ok "a stop saves the held guest" on -t 200 "$at" "ferry-vm stop $(vm "$at") --stop-mode destroy"
 on "$at" 'umount /srv/shared/vm3.img.ferry-stamp'
-ok "when it can: restored" start "$at"
-ok "its memory is kept: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "the guest is restored once the sidecar file is writable" start "$at"
+ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 
 on "$at" "ferry-vm stop $(vm "$at") --stop-mode destroy"
 delete_owner_record
@@ -236,5 +236,5 @@ on "$vm1_at" 'virsh -q resume vm1'
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 for node in $DATA_NODES; do on "$node" \
 	"umount /srv/shared; rm -rf $OWN /etc/ferry/vm3.xml; sync"; done
-ok "the lab is as it was" lab_reset
+ok "the lab is reset" lab_reset
 test_end

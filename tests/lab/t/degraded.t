@@ -27,44 +27,44 @@ fail_counts() {
 		grep -o 'fail-count="[^"]*"'
 }
 
-# --- the disk: a Secondary that hangs up by itself is outdated, and nobody is fenced for it
+# --- the disk: a Secondary that disconnects is outdated, and no node is fenced
 on "$peer" 'drbdadm disconnect r0'
-ok "the Primary reports its lost peer" wait_until "it" 60 degradation_is "$at" r0 disconnected
-ok "so does the Secondary" wait_until "it" 60 degradation_is "$peer" r0 standalone
-is "neither as a failed action" "$(failed_actions)" ""
+ok "the Primary reports its lost peer" wait_until "the Primary's attribute" 60 degradation_is "$at" r0 disconnected
+ok "the Secondary reports that it is StandAlone" wait_until "the Secondary's attribute" 60 degradation_is "$peer" r0 standalone
+is "the disconnection causes no failed action" "$(failed_actions)" ""
 is "no failure is counted" "$(fail_counts)" ""
-ok "the guest is where it was" is_on vm1 "$at"
-ok "the Secondary is not offered for promotion any more" wait_until "its score to go" 60 no \
+ok "the guest is still on the same node" is_on vm1 "$at"
+ok "the disconnected Secondary loses its promotion score" wait_until "the score's removal" 60 no \
 	promotable "$peer"
 on "$peer" 'drbdadm connect r0'
 wait_until "r0 to be redundant" 60 redundant r0
-ok "but is, once it is in sync again: no notification is needed for that" \
-	wait_until "its score" 60 promotable "$peer"
-ok "the report ends by itself" wait_until "it" 60 degradation_is "$at" r0 none
+ok "the Secondary regains its promotion score after the resync, without a notification" \
+	wait_until "the promotion score" 60 promotable "$peer"
+ok "the degradation attribute is cleared automatically" wait_until "the attribute's removal" 60 degradation_is "$at" r0 none
 
 # --- the guest: paused by its user, and not by Ferry
 on "$at" 'virsh -q suspend vm1'
 ok "a guest that its user has paused reports 190, and how to resume it" \
-	wait_until "it" 60 reported vm1_monitor_ "$at" 190 \
+	wait_until "the degraded result" 60 reported vm1_monitor_ "$at" 190 \
 	'paused by its user; run: virsh resume [^ ]*vm1'
-is "no failure is counted for that either" "$(fail_counts)" ""
-is "it is still paused" "$(on "$at" 'virsh domstate vm1' | head -n 1)" paused
+is "the paused guest has no fail count" "$(fail_counts)" ""
+is "the monitor leaves the guest paused" "$(on "$at" 'virsh domstate vm1' | head -n 1)" paused
 on node3 "crm resource migrate vm1 $peer" >/dev/null 2>&1
-ok "it can be migrated" wait_until "vm1 on $peer" 180 is_on gate-vm1 "$peer"
+ok "the paused guest migrates" wait_until "vm1 on $peer" 180 is_on gate-vm1 "$peer"
 wait_cluster_idle 120
-ok "and waits for its user there too" wait_until "it" 60 reported vm1_monitor_ "$peer" 190 \
+ok "the target's monitor reports the paused guest too" wait_until "the degraded result" 60 reported vm1_monitor_ "$peer" 190 \
 	'paused by its user'
-is "paused, as it was" "$(on "$peer" 'virsh domstate vm1' | head -n 1)" paused
+is "the guest is still paused after the migration" "$(on "$peer" 'virsh domstate vm1' | head -n 1)" paused
 on "$peer" 'virsh -q resume vm1'
-ok "resumed, it runs" witness_ticks r0 5
-ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the guest runs after virsh resume" witness_ticks r0 5
+ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 
 is "nothing has failed" "$(failures)" ""
 on node3 'crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 120
 none_degraded() { [ -z "$(degraded_actions)" ]; }
-ok "a clean-up removes the entries" wait_until "none of them" 60 none_degraded
+ok "a cleanup removes the degraded results" wait_until "the results' removal" 60 none_degraded
 crm_load "$FERRY_LAB_DIR/vm1.crm"
 wait_cluster_idle 120
-ok "healthy" wait_until "a healthy cluster" 60 healthy
+ok "the cluster is healthy" wait_until "a healthy cluster" 60 healthy
 test_end

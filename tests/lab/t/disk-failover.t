@@ -16,17 +16,17 @@ ok "the guest migrates despite the typo" wait_until "vm1 on $victim" 120 is_on g
 admin 'crm_resource --clear -r vm1 -Q'
 wait_cluster_idle 120
 witness_ticks r0 5
-ok "live" witness_since r0 "$test_start"
+ok "the migration was live" witness_since r0 "$test_start"
 
 nonce=$(witness_now r0 | cut -d' ' -f1)
 address=$(on "$survivor" 'ip -o -4 address show to 10.78.0.0/24' | awk '{ print $4, "dev", $2 }')
 lose_power "$victim"
 on "$survivor" "ip address del $address"
-ok "it fails over without the address" wait_until "another boot" 180 witness_rebooted r0 "$nonce"
-ok "DRBD has given up connecting" wait_until "it" 60 degradation_is "$survivor" r0 standalone
+ok "the guest fails over without the address" wait_until "a reboot" 180 witness_rebooted r0 "$nonce"
+ok "DRBD is StandAlone without its address" wait_until "StandAlone" 60 degradation_is "$survivor" r0 standalone
 on "$survivor" "ip address add $address"
 rejoin "$victim"
-ok "it connects when address and peer are back" wait_until "r0 in sync" 120 in_sync "$survivor"
+ok "DRBD reconnects when address and peer are back" wait_until "r0 in sync" 120 in_sync "$survivor"
 for node in $DATA_NODES; do on "$node" 'rm /etc/drbd.d/other.res; sync'; done
 wait_cluster_idle 120
 is "no action has failed" "$(failed_actions)" ""
@@ -39,10 +39,10 @@ on "$survivor" 'pkill -STOP -x libvirtd'
 agent_timeout=20000 agent_run "$survivor" gate stop drbd_resource=r0 domain=vm1
 agent_expect "the gate's stop succeeds while libvirtd hangs" 0
 on "$survivor" 'pkill -CONT -x libvirtd'
-ok "QEMU pauses the guest" wait_until "it" 30 on "$survivor" 'virsh domstate vm1 | grep -q paused'
+ok "QEMU pauses the guest" wait_until "the domain to pause" 30 on "$survivor" 'virsh domstate vm1 | grep -q paused'
 agent_run "$survivor" gate start drbd_resource=r0 domain=vm1
-ok "the gate's start resumes it" witness_ticks r0 5
-ok "with its memory, and without an I/O error" witness_since r0 "$since"
+ok "the gate's start resumes the guest" witness_ticks r0 5
+ok "the guest kept its memory and saw no I/O error" witness_since r0 "$since"
 admin 'crm_attribute -n maintenance-mode -D -q'
 wait_cluster_idle 60
 
@@ -53,10 +53,10 @@ since=$(now_ms)
 nonce=$(witness_now r0 | cut -d' ' -f1)
 admin 'crm_resource -r c-disk-vm1 --meta -p ordered -v true -Q
 	crm_resource -r c-disk-vm1 --meta -d target-role -Q' >/dev/null
-ok "the guest boots" wait_until "another boot" 180 witness_rebooted r0 "$nonce"
-ok "the first disk was not offered while alone" no traced "$since" 'promotion-score disk-vm1 10$'
+ok "the guest boots" wait_until "a reboot" 180 witness_rebooted r0 "$nonce"
+ok "the first disk had no promotion score while alone" no traced "$since" 'promotion-score disk-vm1 10$'
 ok "nothing was migrated" no traced "$since" 'ferry-vm migrate-to'
 admin 'crm_resource -r c-disk-vm1 --meta -d ordered -Q' >/dev/null
 wait_cluster_idle 120
-ok "healthy" wait_until "a healthy cluster" 120 healthy
+ok "the cluster is healthy" wait_until "a healthy cluster" 120 healthy
 test_end

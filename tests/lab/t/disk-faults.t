@@ -21,7 +21,8 @@ address() { on node2 "ip address $1 10.78.0.72/32 dev lo"; }
 
 both "modprobe loop; truncate -s 8M /run/r7.img; losetup /dev/loop7 /run/r7.img
 	sed 's/r1/r7/; /device /d; s,disk /dev.*,disk /dev/loop7;,; s/:7789/:7797/; s/0\.2:/0.72:/
-		s/on node1 {/& volume 0 { device minor 7; }/; s/on node2 {/& volume 0 { device minor 8; }/
+		s/on node1 {/& volume 0 { device minor 7; }/
+		s/on node2 {/& volume 0 { device minor 8; }/
 		' /etc/drbd.d/r1.res | tee /run/r7.res >$RES"
 
 # --- validation
@@ -44,19 +45,19 @@ expect_result "neither another resource's typo nor a missing address fails valid
 	'lacks the address'
 both 'ferry-drbd start --drbd-resource r7 --instance disk-r7'
 drbd node2 'monitor --instance disk-r7'
-expect_result "it starts, and a missing peer is no failure" 0 Secondary
-ok "but a node attribute" wait_until "it" 30 degradation_is node2 r7 standalone
+expect_result "the disk starts, and a missing peer is no failure" 0 Secondary
+ok "a node attribute reports the missing peer" wait_until "the attribute" 30 degradation_is node2 r7 standalone
 address add
 drbd node2 monitor
-ok "the monitor connects it when the address is back" becomes cs:Connected
+ok "the monitor reconnects DRBD when the address is back" becomes cs:Connected
 on node1 'drbdadm new-current-uuid --clear-bitmap r7/0'
 becomes UpToDate/UpToDate
 on node2 \
 	"dmsetup remove ferry-r7-0; sed -i 's,handlers {,& split-brain \"touch /run/r7.split\";,' $RES"
 drbd node2 'monitor --instance disk-r7'
 expect_result "a gate that was removed is no failure" 0 redundant
-ok "it is created again" on node2 'dmsetup table ferry-r7-0 | grep -q error'
-ok "the attribute is removed" wait_until "it" 30 degradation_is node2 r7 none
+ok "the monitor has recreated the gate" on node2 'dmsetup table ferry-r7-0 | grep -q error'
+ok "the attribute is removed" wait_until "the attribute's removal" 30 degradation_is node2 r7 none
 
 # --- from here on, its own file has a typo too
 on node2 "echo '}' >>$RES"
@@ -76,21 +77,21 @@ sum=$(on node2 'wipefs -qaf /dev/drbd8; mke2fs -qF -t ext4 /dev/drbd8; md5sum /d
 drbd node2 'owner-init --yes'
 expect_result "owner-init refuses a file system that fills the disk" 1 \
 	'ext4 reaches into the last MiB'
-is "and writes nothing" "$(on node2 'md5sum /dev/drbd8')" "$sum"
+is "the refused owner-init writes nothing" "$(on node2 'md5sum /dev/drbd8')" "$sum"
 on node2 'dmsetup reload ferry-r7-0 --table "0 8192 error"; dmsetup resume ferry-r7-0'
 gate open
-expect_result "so does a gate that follows a growth" 1 'ext4 reaches into the last MiB'
+expect_result "a growing gate refuses a file system that fills the disk" 1 'ext4 reaches into the last MiB'
 on node2 'dmsetup remove ferry-r7-0; dd if=/dev/zero of=/dev/drbd8 bs=1M count=1 status=none
 	printf "LUKS\272\276\0\1" | dd of=/dev/drbd8 conv=fsync status=none'
 drbd node2 'owner-init --yes'
 expect_result "data of unknown size is refused" 1 'crypto_LUKS may reach'
 drbd node2 'owner-init --yes --data-size 4194304'
 gate open
-expect_result "until the administrator has told its size" 0
+expect_result "the gate opens after owner-init --data-size" 0
 agent_run node2 gate stop drbd_resource=r7 domain=../x hypervisor=typo
 agent_expect "the gate's stop succeeds with invalid parameters" 0
 gate monitor
-expect_result "and has closed it" 7
+expect_result "the stop with invalid parameters has closed the gate" 7
 
 # --- a split brain while the address is missing
 on node1 'drbdsetup disk-options 7 --fencing=dont-care'
@@ -115,7 +116,7 @@ run_on node2 \
 	'exec 3</dev/drbd8; sleep 2 & exec ferry-drbd stop --drbd-resource r7 --instance disk-r7 3<&-'
 expect_result "stop succeeds despite the typos, an unused open gate and a passing reader" 0
 drbd node2 monitor
-expect_result "and it is down" 7
+expect_result "the disk is down after the stop" 7
 
 both "rm -f /etc/drbd.d/other.res; cp /run/r7.res $RES; dmsetup remove ferry-r7-0
 	ferry-drbd stop --drbd-resource r7 --instance disk-r7

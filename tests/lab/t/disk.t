@@ -33,15 +33,15 @@ both() {
 }
 table() { on "$1" "dmsetup table $GATE 2>/dev/null"; }
 in_sync() { on "$1" 'drbdadm dstate r1' | grep -q '^UpToDate/UpToDate'; }
-# wait_score NODE SCORE: Pacemaker writes a score into the CIB when it gets round to it, after the
-# agent has answered
+# wait_score NODE SCORE: Pacemaker writes a score to the CIB asynchronously, after the
+# agent has returned
 wait_score() { wait_until "a score of $2 for $1" 10 score_is "$@"; }
 score_is() {
 	[ "$(on node1 \
 		"crm_attribute -N $1 -n master-disk-test -l reboot -G -q -d none 2>/dev/null")" = \
 		"$2" ]
 }
-# edit SED-SCRIPT: the resource's configuration on node1; edit alone: as it was
+# edit [SED-SCRIPT]: edit the resource's configuration on node1; without a script, restore it
 edit() {
 	on node1 \
 		"[ -e /root/r1.res ] || cp /etc/drbd.d/r1.res /root/r1.res; sed '${1:-}' /root/r1.res >/etc/drbd.d/r1.res"
@@ -59,7 +59,7 @@ done
 run_on node3 'test ! -e /sys/module/drbd && ferry-drbd monitor --drbd-resource r1'
 expect_result "node3, where the module is not loaded: 7" 7
 drbd node3 stop
-expect_result "and a stop there succeeds" 0
+expect_result "a stop succeeds without the DRBD module" 0
 both 'ferry-drbd start --drbd-resource r1 --timeout 60000'
 drbd node1 start
 expect_result "a second start succeeds" 0
@@ -71,23 +71,24 @@ drbd node1 monitor
 expect_result "Secondary is 0" 0 'Secondary, score 10000, redundant'
 drbd node1 monitor --json
 ok "--json reports the same" \
-	sh -c 'printf "%s\n" "$1" | jq -e ".code == 0 and .up and .role == \"Secondary\" and .redundant and
-	.score == 10000 and .volumes[0].minor == 1 and .volumes[0].disk == \"UpToDate\" and .peers[0].connection == \"Connected\""' - "$output"
+	sh -c 'printf "%s\n" "$1" | jq -e ".code == 0 and .up and .role == \"Secondary\" and
+	.redundant and .score == 10000 and .volumes[0].minor == 1 and
+	.volumes[0].disk == \"UpToDate\" and .peers[0].connection == \"Connected\""' - "$output"
 
 # --- promote and demote ---
 drbd node1 demote
-expect_result "a Secondary is demoted already" 0
+expect_result "demoting a Secondary succeeds" 0
 drbd node1 promote
-expect_result "promote" 0
+expect_result "promote succeeds" 0
 drbd node1 promote
-expect_result "again" 0
+expect_result "a second promote succeeds" 0
 drbd node1 monitor
 expect_result "Primary is 8" 8 Primary
 drbd node2 promote
 expect_result "promotion is refused while the peer is Primary" 1 \
 	'ocf-exit-reason:.*\(-1\).*demote it on the other node'
 drbd node2 monitor
-expect_result "and leaves a Secondary" 0
+expect_result "the refused promotion leaves the node Secondary" 0
 
 run_on node1 \
 	'sleep 600 </dev/drbd1 >/dev/null 2>&1 & echo $! >/run/ferry-test.pids; sleep 0.3; ferry-drbd demote --drbd-resource r1'
@@ -96,22 +97,22 @@ expect_result "a process that holds the device is named" 1 \
 on node1 'kill $(cat /run/ferry-test.pids); sleep 0.2
 	dmsetup create ferrytest --table "0 8 linear /dev/drbd1 0"'
 drbd node1 demote
-expect_result "so is a device upon it" 1 'held open by the device /dev/mapper/ferrytest'
+expect_result "a device-mapper device that holds the device is named" 1 'held open by the device /dev/mapper/ferrytest'
 on node1 'dmsetup remove ferrytest
 	mke2fs -q -F /dev/drbd1 8192; mkdir -p /run/ferry-test; mount /dev/drbd1 /run/ferry-test'
 drbd node1 demote
-expect_result "so is a mount" 1 'held open by the mount /run/ferry-test'
+expect_result "a mount that holds the device is named" 1 'held open by the mount /run/ferry-test'
 on node1 'umount /run/ferry-test'
 
 on node1 \
 	"dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) linear /dev/drbd1 0' && dmsetup resume $GATE"
 drbd node1 demote
-expect_result "so is a gate that is open" 1 "cannot demote: gate $GATE is open"
+expect_result "an open gate that holds the device is named" 1 "cannot demote: gate $GATE is open"
 run_on node1 "ferry-drbd stop --drbd-resource r1 3</dev/mapper/$GATE"
 expect_result "stop is refused while the gate is open and in use" 1 "gate $GATE is open and in use"
 drbd node1 start
-expect_result "a start in place" 0
-ok "leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - \
+expect_result "a start succeeds while the gate is open" 0
+ok "the start leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - \
 	"$(table node1)"
 on node1 \
 	"dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) error' && dmsetup resume $GATE"
@@ -123,13 +124,13 @@ expect_result "on a Secondary the owner record cannot be read, which is not the 
 on node1 \
 	"dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$(((bytes - 1048576) / 4096)) oflag=direct status=none"
 drbd node1 owner-show
-expect_result "something else in the owner record's area is reported" 1 'not an owner record'
+expect_result "foreign data in the owner record's area is reported" 1 'not an owner record'
 drbd node1 owner-init
-expect_result "and not written over unasked" 2 'confirm with --yes'
+expect_result "owner-init does not overwrite foreign data without --yes" 2 'confirm with --yes'
 drbd node1 owner-init --yes
-expect_result "but when told to" 0
+expect_result "owner-init --yes overwrites foreign data" 0
 drbd node1 owner-show
-expect_result "then there is no owner record" 0 'the resource is fresh'
+expect_result "the resource is fresh after owner-init" 0 'the resource is fresh'
 # --- sizes ---
 whole=$(((bytes - 1048576) / 512))
 drbd node1 start
@@ -137,94 +138,94 @@ on node1 "dmsetup reload $GATE --table '0 $((bytes / 512)) error' && dmsetup res
 run_on node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
 expect_result "a gate that is longer than its disk is not opened" 1 'was resized'
 drbd node1 start
-expect_result "a start" 0
-is "makes it again" "$(table node1)" "0 $whole error "
+expect_result "a start succeeds with an oversized gate" 0
+is "the start recreates the gate with the right size" "$(table node1)" "0 $whole error "
 # As after "drbdadm resize": the owner record stands where the gate ends.
 on node1 "dmsetup reload $GATE --table '0 8192 error' && dmsetup resume $GATE
 	dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$((whole / 8)) oflag=direct status=none
 	dd if=/dev/zero of=/dev/drbd1 bs=4096 count=2 seek=1024 oflag=direct status=none"
 drbd node1 owner-show
-expect_result "at the end of a disk that has grown there is anything" 1 'not an owner record'
+expect_result "the end of a grown disk has no owner record yet" 1 'not an owner record'
 run_on node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
-expect_result "its gate is opened" 0
-ok "with the new length" sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - \
+expect_result "the gate of a grown disk is opened" 0
+ok "the opened gate has the new length" sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - \
 	"$(table node1)" "$whole"
 drbd node1 owner-show
-expect_result "and the owner record has come along" 0 'the resource is fresh'
+expect_result "the owner record has moved to the new end of the disk" 0 'the resource is fresh'
 run_on node1 'ferry-gate close --drbd-resource r1 --domain ferry-test-nosuch'
-expect_result "closed again" 0
+expect_result "the grown gate is closed" 0
 drbd node1 demote
-expect_result "demote" 0
+expect_result "demote succeeds" 0
 drbd node1 demote
-expect_result "again" 0
+expect_result "a second demote succeeds" 0
 
 # --- disks that must not be promoted ---
 on node2 'drbdadm pause-sync r1 && drbdadm invalidate r1'
 drbd node2 monitor
 expect_result "an Inconsistent disk has no score" 0 'score -1'
 drbd node2 promote
-expect_result "and is not promoted" 1 'cannot promote: .*Inconsistent'
+expect_result "an Inconsistent disk is not promoted" 1 'cannot promote: .*Inconsistent'
 on node2 'drbdadm resume-sync r1'
 wait_until "r1 in sync" 60 in_sync node2
 on node2 'drbdadm disconnect r1; drbdadm outdate r1'
 drbd node2 promote
-expect_result "nor is an Outdated one" 1 'cannot promote: .*Outdated'
+expect_result "an Outdated disk is not promoted" 1 'cannot promote: .*Outdated'
 drbd node2 monitor
-expect_result "which has no score either" 0 'score -1'
+expect_result "an Outdated disk has no score" 0 'score -1'
 both 'drbdadm connect r1'
 wait_until "r1 in sync" 60 in_sync node2
 since=$(now_ms)
 on node2 'drbdsetup disk-options 1 --c-plan-ahead=0 --resync-rate=1M && drbdadm invalidate r1'
-# slow until the promotion has met it, then fast: it is waited for half a minute at most
-{ wait_until "it to be waited for" 60 \
+# Resync slowly until the promotion waits for it, then fast: the promotion waits at most 30 s.
+{ wait_until "promote to await the resync" 60 \
 	traced "$since" 'node2 ferry-drbd promote resync-awaited'; on node2 \
 	'drbdsetup disk-options 1 --resync-rate=200M'; } &
 hurry=$!
 drbd node2 promote --timeout 80000
 wait $hurry
-expect_result "but one that is being brought up to date is, when that is done" 0
-ok "it was waited for" traced "$since" 'node2 ferry-drbd promote resync-awaited'
+expect_result "a SyncTarget is promoted once its resync has finished" 0
+ok "the promotion waited for the resync" traced "$since" 'node2 ferry-drbd promote resync-awaited'
 drbd node2 monitor
-expect_result "up to date, and Primary" 8 'Primary, .*redundant'
+expect_result "the resynchronized disk is UpToDate and Primary" 8 'Primary, .*redundant'
 drbd node2 demote
-expect_result "and demoted again" 0
+expect_result "the resynchronized disk is demoted" 0
 on node2 'drbdadm adjust r1; drbdadm detach r1'
 drbd node2 monitor
 expect_result "a detached disk is a failure" 1 'volume 0 of .r1. is Diskless.*drbdadm attach'
 on node2 'drbdadm attach r1'
 wait_until "r1 in sync" 60 in_sync node2
 
-# --- gates that are missing, in use, somebody else's ---
+# --- gates that are missing, in use or foreign ---
 on node2 "dmsetup remove $GATE"
 drbd node2 monitor
 expect_result "a missing gate is no failure" 0 'created the missing gate'
-is "it is there again, closed" "$(table node2)" "0 $whole error "
+is "the missing gate is recreated, closed" "$(table node2)" "0 $whole error "
 on node2 "dmsetup suspend $GATE"
 drbd node2 start
-expect_result "a gate left suspended by a crash" 0
-is "is resumed" "$(on node2 "dmsetup info -c --noheadings -o suspended $GATE")" Active
+expect_result "a start succeeds with a gate left suspended by a crash" 0
+is "the start resumes the suspended gate" "$(on node2 "dmsetup info -c --noheadings -o suspended $GATE")" Active
 run_on node2 \
 	"sleep 600 </dev/mapper/$GATE >/dev/null 2>&1 & echo \$! >/run/ferry-test.pids; sleep 0.3; ferry-drbd stop --drbd-resource r1"
 expect_result "a held guest that has the closed gate open does not make the stop fail" 0 \
 	'leaving it closed'
 drbd node2 monitor
 expect_result "the disk is down" 7
-ok "its closed gate is there still" sh -c 'case $1 in *error*) ;; *) false ;; esac' - \
+ok "the closed gate remains while it is in use" sh -c 'case $1 in *error*) ;; *) false ;; esac' - \
 	"$(table node2)"
 drbd node2 start
-expect_result "the next start takes it over" 0
+expect_result "the next start reuses the closed gate" 0
 on node2 'kill $(cat /run/ferry-test.pids); rm -f /run/ferry-test.pids; sleep 0.2'
 drbd node2 stop
-expect_result "stop" 0
-is "removes the gate" "$(table node2)" ""
+expect_result "stop succeeds" 0
+is "the stop removes the gate" "$(table node2)" ""
 drbd node2 stop
-expect_result "again" 0
+expect_result "a second stop succeeds" 0
 on node2 "dmsetup create $GATE --uuid SOMEBODY-ELSE --table '0 8 error'"
 drbd node2 start
-expect_result "a device of somebody else's with the gate's name is reported" 1 \
+expect_result "a foreign device with the gate's name is reported" 1 \
 	"$GATE.*SOMEBODY-ELSE"
 drbd node2 stop
-expect_result "and does not make a stop fail" 0
+expect_result "a foreign device does not make a stop fail" 0
 on node2 "dmsetup remove $GATE"
 
 # --- configurations that are not safe ---
@@ -237,7 +238,7 @@ for case in 's/protocol C/protocol A/|protocol' \
 	drbd node1 validate --level 10
 	expect_result "validate refuses ${case%|*}" 5 "ocf-exit-reason:.*${case#*|}"
 	drbd node1 start
-	expect_result "and so does start" 5 "${case#*|}"
+	expect_result "start refuses the unsafe configuration" 5 "${case#*|}"
 	drbd node1 validate --level 0
 	expect_result "level 0 does not look at the host" 0
 done
@@ -253,12 +254,12 @@ expect_result "nothing was started" 7
 on node1 'modprobe loop; truncate -s 32M /root/4k.img; losetup -b 4096 /dev/loop7 /root/4k.img
 	sed "s/r1/r4k/; s/drbd1/drbd7/; s/disk .dev.*/disk \/dev\/loop7;/; s/:7789/:7799/" /root/r1.res >/etc/drbd.d/r4k.res
 	drbdadm create-md --force r4k' >/dev/null 2>&1
-is "a device with blocks of 4096 bytes" "$(on node1 'blockdev --getss /dev/loop7')" 4096
+is "the loop device has 4096-byte blocks" "$(on node1 'blockdev --getss /dev/loop7')" 4096
 run_on node1 'ferry-drbd start --drbd-resource r4k'
-expect_result "is refused" 5 'logical blocks of 4096'
+expect_result "a start refuses a device with 4096-byte blocks" 5 'logical blocks of 4096'
 run_on node1 \
 	'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7; rm -f /etc/drbd.d/r4k.res /root/4k.img'
-expect_result "and stopped" 0
+expect_result "a stop succeeds after the refused start" 0
 
 # --- the agent ---
 agent node1 monitor
@@ -274,13 +275,13 @@ agent node1 monitor
 expect_result "agent: Secondary" 0
 agent node2 notify OCF_RESKEY_CRM_meta_notify_type=post OCF_RESKEY_CRM_meta_notify_operation=start
 expect_result "agent: notify" 0
-ok "a score on one node" wait_score node1 10000
-ok "and the same on the other" wait_score node2 10000
+ok "node1 has the full promotion score" wait_score node1 10000
+ok "node2 has the same promotion score" wait_score node2 10000
 agent node2 promote
 expect_result "agent: promote" 0
 agent node2 monitor
 expect_result "agent: Primary" 8
-ok "the score is no other for it" wait_score node2 10000
+ok "the promotion does not change the score" wait_score node2 10000
 agent node2 validate-all OCF_CHECK_LEVEL=10
 expect_result "agent: validate-all" 0
 agent node2 demote
@@ -293,45 +294,46 @@ for how in monitor notify; do
 	wait_until "r1 in sync" 60 in_sync node2
 	agent node2 $how OCF_RESKEY_CRM_meta_notify_type=post \
 		OCF_RESKEY_CRM_meta_notify_operation=start
-	ok "a $how brings it back" wait_score node2 10000
+	ok "a $how restores the promotion score" wait_score node2 10000
 done
 agent node1 stop
 expect_result "agent: stop" 0
-ok "removes the score" wait_score node1 none
+ok "the agent's stop removes the promotion score" wait_score node1 none
 agent node2 stop
 run_on node1 '/usr/lib/ocf/resource.d/ferry/drbd nonsense'
 expect_result "agent: an unknown action" 3
 run_on node1 '/usr/lib/ocf/resource.d/ferry/drbd meta-data'
 expect_result "agent: meta-data" 0 '<resource-agent name="drbd"'
 
-# --- A NEW RESOURCE, and a volume more, in the manual's words ---
+# --- A NEW RESOURCE, and an added volume, following the manual ---
 connected() { on node1 'drbdadm cstate r1' | grep -qx Connected; }
 both 'drbdadm create-md --force r1 && drbdadm up r1'
 wait_until "r1 connected" 60 connected
 drbd node1 start
-expect_result "a resource that is new is started" 0
+expect_result "a new resource is started" 0
 drbd node1 monitor
-expect_result "and told to be one, with the hint" 0 'A NEW RESOURCE'
+expect_result "the monitor reports a new resource, with a hint" 0 'A NEW RESOURCE'
 run_on node1 \
 	'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes && drbdadm secondary r1'
-expect_result "it is said whose disk counts" 0
+expect_result "the manual's commands select the sync source" 0
 drbd node1 monitor
-ok "which has its score at once" \
+ok "the sync source has its promotion score at once" \
 	sh -c 'case $1 in *"score 10000"*) ;; *) echo "$1"; false ;; esac' - "$output"
 wait_until "r1 in sync" 60 in_sync node1
 both 'ferry-drbd stop --drbd-resource r1; cp /etc/drbd.d/r1.res /root/r1.one; modprobe loop
 	truncate -s 32M /root/more.img; losetup /dev/loop7 /root/more.img
-	sed "s,^\(.*\)volume 0 {,\1volume 1 { device /dev/drbd7 minor 7; disk /dev/loop7; meta-disk internal; }\n&," /root/r1.one >/etc/drbd.d/r1.res
+	sed "s,^\(.*\)volume 0 {,\1volume 1 { device /dev/drbd7 minor 7; \
+disk /dev/loop7; meta-disk internal; }\n&," /root/r1.one >/etc/drbd.d/r1.res
 	drbdadm create-md --force r1/1 && drbdadm up r1'
 wait_until "r1 connected" 60 connected
 run_on node1 \
 	'drbdadm primary --force r1/1 && dd if=/dev/zero of=/dev/drbd7 bs=1M count=1 oflag=direct && drbdadm secondary r1'
-expect_result "a volume more" 0
+expect_result "a second volume is added" 0
 both 'ferry-drbd start --drbd-resource r1'
 two_in_sync() { [ "$(on node1 'drbdadm dstate r1' | grep -c '^UpToDate/UpToDate')" = 2 ]; }
-ok "both are in sync" wait_until "r1 in sync" 60 two_in_sync
+ok "both volumes are in sync" wait_until "r1 in sync" 60 two_in_sync
 drbd node1 monitor
-expect_result "and have their gates" 0 'score 10000, redundant'
+expect_result "the resource with two volumes is redundant and has its score" 0 'score 10000, redundant'
 both 'ferry-drbd stop --drbd-resource r1; cp /root/r1.one /etc/drbd.d/r1.res; losetup -d /dev/loop7; rm -f /root/more.img /root/r1.one'
 
 [ -n "${FERRY_TEST_ALONE:-}" ] || is "nothing has failed" "$(failures)" ""

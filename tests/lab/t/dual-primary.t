@@ -11,9 +11,9 @@ test_begin dual-primary
 VM=vm2
 RES=r1
 moves=
-# the migration that began at $since is over
+# record_window [?]: record the time since $since as a window for two Primaries
 record_window() { moves="$moves $since-$(now_ms)${1:-}"; }
-# move_placeholder NODE: its placeholder is migrated there, and there it runs and is settled
+# move_placeholder NODE: move the placeholder resource there, and wait for the guest to follow
 move_placeholder() {
 	since=$(now_ms)
 	on node3 "crm resource migrate at-$VM $1" >/dev/null 2>&1
@@ -24,7 +24,7 @@ wait_migrated() {
 		wait_cluster_idle 120
 	record_window "${2:-}"
 }
-# also where the resource is stopped
+# allowed_nowhere: allow-two-primaries is off on both nodes; also works if the resource is down
 allowed_nowhere() {
 	for node in $DATA_NODES; do
 		[ "$(on "$node" \
@@ -53,13 +53,14 @@ ok "one Primary, and no second one allowed" wait_until "$VM settled on $at" 120 
 	dual_single_primary $VM $RES "$at"
 wait_cluster_idle 120
 
-# --- who may ask for it ---
+# --- the dual_primary parameter ---
 notify_promote "$at" >/dev/null
-ok "dual_primary is never by default: nothing is allowed" allowed_nowhere
+ok "by default allow-two-primaries stays off" allowed_nowhere
 ok "a bad value is refused, by name" \
-	sh -c 'case $1 in *ocf-exit-reason:*dual_primary*during_migration*) ;; *) echo "$1"; false ;; esac' - \
+	sh -c 'case $1 in *ocf-exit-reason:*dual_primary*during_migration*) ;;
+		*) echo "$1"; false ;; esac' - \
 	"$(notify_promote "$at" OCF_RESKEY_dual_primary=sometimes)"
-ok "and nothing is allowed" allowed_nowhere
+ok "an invalid dual_primary leaves allow-two-primaries off" allowed_nowhere
 refused=$(on -t 60 "$at" \
 	"ferry-vm migrate-to --config /etc/ferry/$VM.xml --migration-transport tcp --target $(peer_of "$at")" 2>&1)
 ok "the guest is not sent to a node that is not Primary" \
@@ -72,13 +73,13 @@ to=$(peer_of "$at")
 move_placeholder "$to"
 ok "migrated to $to: one Primary, no second one allowed" dual_single_primary $VM $RES "$to"
 witness_ticks $RES 5
-ok "live: $(witness_since $RES "$begun")" witness_since $RES "$begun"
+ok "the migration was live: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 for node in $DATA_NODES; do
 	ok "$node reports how long two Primaries were allowed" \
 		traced "$begun" "$node ferry-drbd .* dual-primary-cleared $RES after [0-9]+ ms"
 done
 move_placeholder "$at"
-ok "and back to $at" dual_single_primary $VM $RES "$at"
+ok "the guest migrates back to $at" dual_single_primary $VM $RES "$at"
 on node3 "crm resource clear at-$VM" >/dev/null 2>&1
 
 since=$(now_ms)
@@ -88,23 +89,23 @@ on node3 "crm node standby $at" >/dev/null 2>&1
 wait_cluster_idle 180
 ok "evacuated from $at, which is in standby" is_on $VM "$to"
 on node3 "crm node online $at; crm node attribute $at delete evacuate" >/dev/null 2>&1
-ok "and is back: in sync, no second Primary allowed" wait_until "$VM settled on $to" 180 \
+ok "the evacuated node is back in sync, with allow-two-primaries off" wait_until "$VM settled on $to" 180 \
 	dual_single_primary $VM $RES "$to"
 wait_cluster_idle 180
 witness_ticks $RES 5
-ok "live, all of it: $(witness_since $RES "$begun")" witness_since $RES "$begun"
+ok "the guest kept its memory through all migrations: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 
-# --- left behind: a migration that was given up after the permission, nothing else is planned ---
+# --- a migration is aborted after allow-two-primaries was set, and no other action follows ---
 at=$to
 to=$(peer_of "$at")
 for node in $DATA_NODES; do
 	notify_promote "$node" OCF_RESKEY_dual_primary=during_migration >/dev/null
-	ok "a permission that $node was asked for is there, or gone again by a monitor" \
-		wait_until "the permission to go" 60 allowed_nowhere
+	ok "a monitor clears the allow-two-primaries that $node set" \
+		wait_until "allow-two-primaries=no" 60 allowed_nowhere
 done
-ok "it was given" traced "$begun" "ferry-drbd notify dual-primary-allowed"
+ok "the notification had set allow-two-primaries" traced "$begun" "ferry-drbd notify dual-primary-allowed"
 
-# --- killed after the permission, and in the promotion ---
+# --- killed after setting allow-two-primaries, and in the promotion ---
 since=$(now_ms)
 inject "$at" ferry-drbd dual-primary-allowed
 inject "$to" ferry-drbd promoted
@@ -113,44 +114,44 @@ ok "the notification was killed on $at" wait_until "the kill" 120 injected "$at"
 	dual-primary-allowed
 ok "the promotion was killed on $to" wait_until "the kill" 120 injected "$to" ferry-drbd promoted
 wait_cluster_idle 240
-ok "no second Primary is allowed" wait_until "the permission to go" 60 allowed_nowhere
+ok "no second Primary is allowed" wait_until "allow-two-primaries=no" 60 allowed_nowhere
 record_window "?"
-is "the guest has stayed" "$(locate_resource $VM)" "$at"
+is "the guest is still on the same node" "$(locate_resource $VM)" "$at"
 witness_ticks $RES 5
-ok "with its memory: $(witness_since $RES "$begun")" witness_since $RES "$begun"
+ok "the guest kept its memory: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 since=$(now_ms)
 on node3 "crm resource cleanup c-disk-$VM" >/dev/null 2>&1
 wait_migrated "$to"
-ok "after a cleanup it goes where its placeholder is" dual_single_primary $VM $RES "$to"
+ok "after a cleanup the guest follows its placeholder" dual_single_primary $VM $RES "$to"
 witness_ticks $RES 5
-ok "live: $(witness_since $RES "$begun")" witness_since $RES "$begun"
+ok "the migration was live: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 
 # --- the target dies in the window ---
 since=$(now_ms)
 inject "$to" ferry-vm checked hang
 on node3 "crm resource migrate at-$VM $at" >/dev/null 2>&1
-ok "the window is open as $at dies" wait_until "the window" 120 injected "$to" ferry-vm checked
+ok "the migration to $at hangs while there are two Primaries" wait_until "two Primaries" 120 injected "$to" ferry-vm checked
 kill_node "$at"
-ok "the permission goes with the peer" wait_until "the permission to go" 120 no \
+ok "allow-two-primaries is cleared when the peer dies" wait_until "allow-two-primaries=no" 120 no \
 	two_primaries_allowed "$to" $RES
-# what the test has stopped continues: the migration that has lost its target fails
+# End the hung helper: the migration that has lost its target fails.
 on "$to" 'pkill -KILL -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 node_is_on "$at" || boot_node "$at"
 wait_cluster_online
 witness_ticks $RES 5
-is "the guest is where it was" "$(locate_resource $VM)" "$to"
-ok "with its memory: $(witness_since $RES "$begun")" witness_since $RES "$begun"
+is "the guest is still on the same node" "$(locate_resource $VM)" "$to"
+ok "the guest kept its memory: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 
-# Pacemaker was told that the migration failed, and keeps its hands off the guest until somebody
-# lets it look again.
+# After the failed migration the guest is blocked, until the administrator
+# refreshes it.
 on node3 "crm resource clear at-$VM; crm resource refresh $VM" >/dev/null 2>&1
 with_placeholder() { dual_single_primary $VM $RES "$(locate_resource at-$VM)"; }
-ok "with its peer back the guest is looked after again" wait_until "$VM settled" 240 \
+ok "the guest is managed again after the peer's return and a refresh" wait_until "$VM settled" 240 \
 	with_placeholder
 wait_cluster_idle 120
 record_window "?"
 witness_ticks $RES 5
-ok "and has kept its memory: $(witness_since $RES "$begun")" witness_since $RES "$begun"
+ok "the guest kept its memory: $(witness_since $RES "$begun")" witness_since $RES "$begun"
 
 ok "$VM is deleted" dual_down $VM $RES
 # shellcheck disable=SC2086 # words

@@ -21,9 +21,9 @@ validate_with() {
 validate_with 's,/usr/sbin/ferry-fence fence-peer,/usr/lib/drbd/crm-fence-peer.9.sh,'
 expect_result "validation reports DRBD's own handler" 5 'loses writes'
 validate_with 's,/usr/sbin/ferry-fence unfence-peer,/usr/lib/drbd/crm-unfence-peer.sh,'
-expect_result "and its unfence handler" 5 crm-unfence-peer
+expect_result "validation reports DRBD's own unfence handler" 5 crm-unfence-peer
 validate_with 's,/usr/sbin/,/opt/,'
-expect_result "and one that is not installed" 5 '/opt/ferry-fence is not installed'
+expect_result "validation reports a handler that is not installed" 5 '/opt/ferry-fence is not installed'
 
 # --- host names that have nothing in common with the node names
 for node in $DATA_NODES; do
@@ -39,19 +39,19 @@ for node in $DATA_NODES; do
 	ok "$node publishes its host name" wait_until "the attribute" 60 hostname_published "$node"
 done
 cut_link "$peer" data
-ok "the ban has the cluster's name" ban_becomes r0 "$at"
+ok "the ban uses the cluster's node name" ban_becomes r0 "$at"
 ok "I/O resumes" witness_ticks r0 5
 
 # --- the CIB is replaced
 admin 'cibadmin --query --xpath "//rsc_location[starts-with(@id, \"drbd-fence\")]" >/tmp/ban.xml'
 ok "the ban is lost" admin 'cibadmin --delete --scope constraints --xml-file /tmp/ban.xml'
 expire_markers "$at"
-ok "and written again" ban_becomes r0 "$at"
+ok "the lost ban is recreated" ban_becomes r0 "$at"
 heal_all
-ok "the resync removes it" ban_becomes r0 ""
+ok "the resync removes the recreated ban" ban_becomes r0 ""
 ok "a stale ban appears" admin 'cibadmin --create --scope constraints --xml-file /tmp/ban.xml'
 expire_markers "$at"
-ok "and is removed" ban_becomes r0 ""
+ok "the stale ban is removed" ban_becomes r0 ""
 
 # --- the handler is killed
 since=$(now_ms)
@@ -59,25 +59,25 @@ inject "$at" ferry-fence begin kill
 cut_link "$peer" data
 ok "the monitor stands in for the handler" wait_until "resume-io" 60 \
 	traced "$since" "$at ferry-fence reconcile io-resumed"
-ok "with a ban" ban_exempts "$peer" r0 "$at"
+ok "the monitor has banned the peer" ban_exempts "$peer" r0 "$at"
 ok "I/O resumes" witness_ticks r0 5
 heal_all
 ok "the resync removes the ban" ban_becomes r0 ""
 ok "the replicas are identical" replicas_identical r0 vm1
 
 # --- two Primaries, of a resource with two volumes; the guest must be on the side that wins
-ok "a guest for two Primaries" dual_up vm3 r2
+ok "a dual-primary guest starts" dual_up vm3 r2
 wait_dc_idle 60
 source=$(locate_resource vm3)
 target=$(peer_of "$source")
 since=$(now_ms)
 inject "$source" ferry-vm precopy-begin stop
 admin "crm_resource --move --resource at-vm3 --node $target" >/dev/null
-ok "its migration begins" wait_until "the pre-copy" 120 injected "$source" ferry-vm precopy-begin
+ok "the dual-primary migration begins" wait_until "the pre-copy" 120 injected "$source" ferry-vm precopy-begin
 cut_link "$target" data
 ok "the source bans the target" ban_becomes r2 "$source"
-ok "and resumes I/O" witness_ticks r2 5
-ok "the target does not" io_suspended "$target" r2
+ok "the source resumes I/O" witness_ticks r2 5
+ok "the target's I/O stays suspended" io_suspended "$target" r2
 continue_helper "$source" ferry-vm
 ok "the target's disk is stopped" wait_until "the stop" 60 is_on c-disk-vm3 "$source"
 wait_dc_idle 60
@@ -90,9 +90,9 @@ ok "one volume is in sync" wait_until "the resync" 60 \
 	on "$source" 'drbdadm dstate r2/0 | grep -qx UpToDate/UpToDate'
 on "$source" \
 	'ferry-fence unfence-peer --drbd-resource r2; flock /run/ferry/lock/r2.fence-active true'
-ok "which does not remove the ban" ban_exempts node3 r2 "$source"
+ok "the ban remains while only one volume is in sync" ban_exempts node3 r2 "$source"
 on "$source" 'drbdadm resume-sync r2/1'
-ok "the second volume does" ban_becomes r2 ""
+ok "the ban is removed when the second volume is in sync" ban_becomes r2 ""
 ok "the guest has kept running: $(witness_since r2 "$since")" witness_since r2 "$since"
 is "nobody was fenced so far" "$(power_count "$test_start" 'asks: (reboot|off)')" 0
 
@@ -103,7 +103,7 @@ since=$(now_ms)
 lose_power "$peer"
 ok "the handler has the lost peer fenced" ban_becomes r0 "$at"
 ok "I/O resumes" witness_ticks r0 5
-is "it was fenced once" "$(power_count "$since" "asks: reboot $peer")" 1
+is "the lost peer was fenced once" "$(power_count "$since" "asks: reboot $peer")" 1
 ok "vm1 has kept running: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 ok "no split brain" no_split_brain
 test_end

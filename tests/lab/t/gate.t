@@ -44,41 +44,42 @@ linear="0 $sectors linear 147:1 0"
 gate monitor ''
 expect_result "a closed gate: monitor says 7" 7
 gate open
-expect_result "it is not opened on a Secondary" 1 'Secondary; promote it first'
-is "and nothing was changed" "$(gate_state)" closed
+expect_result "the gate is not opened on a Secondary" 1 'Secondary; promote it first'
+is "the refused open leaves the gate closed" "$(gate_state)" closed
 run_on node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=512 count=1 iflag=direct"
-expect_result "a read through a closed gate" 1 'Input/output error'
+expect_result "a read through a closed gate fails" 1 'Input/output error'
 run_on node1 "dd if=/dev/zero of=/dev/mapper/$GATE bs=512 count=1 oflag=direct"
-expect_result "a write through a closed gate" 1 'Input/output error'
+expect_result "a write through a closed gate fails" 1 'Input/output error'
 
 # status_field FILTER: what the last status said of volume 0
 status() { gate 'status --json' ''; }
 status_field() { printf '%s\n' "$output" | jq -r ".volumes[0] | $1"; }
 status
 expect_result "status of a closed gate" 0
-is "it is closed and leads nowhere, nobody has it open" \
+is "status shows a closed gate without a device or openers" \
 	"$(status_field '"\(.state) \(.maps_to) \(.openers) \(.holder)"')" "closed null 0 null"
-is "its length" "$(status_field .sectors)" "$sectors"
+is "status shows the gate's length" "$(status_field .sectors)" "$sectors"
 
 # --- open, close, again and again ---
 disk node1 promote
-expect_result "promoted" 0
+expect_result "the disk is promoted" 0
 gate open
-expect_result "open" 0
+expect_result "open succeeds" 0
 is "a linear table onto DRBD, without the owner record's MiB" "$(table)" "$linear"
 gate open
-expect_result "opening it again" 0
+expect_result "a second open succeeds" 0
 gate monitor ''
 expect_result "monitor says 0" 0
 status
 expect_result "status of an open gate" 0
-is "it is open onto DRBD's device, with that one's length" \
+is "status shows an open gate, with the DRBD device and its length" \
 	"$(status_field \
-	'"\(.state) \(.suspended) \(.maps_to.device) \(.maps_to.major):\(.maps_to.minor) \(.maps_to.sectors)"')" \
+	'"\(.state) \(.suspended) \(.maps_to.device) '\
+'\(.maps_to.major):\(.maps_to.minor) \(.maps_to.sectors)"')" \
 	"open false /dev/drbd1 147:1 $((sectors + 2048))"
 run_on node1 "exec 9</dev/mapper/$GATE; ferry-gate status --drbd-resource r1"
 expect_result "status names a process that has it open" 0 '^  open       1 time: process [0-9]+ '
-is "its UUID is Ferry's" "$(dm info -c --noheadings -o uuid $GATE)" FERRY-r1-0
+is "the gate has Ferry's UUID" "$(dm info -c --noheadings -o uuid $GATE)" FERRY-r1-0
 disk node1 demote
 expect_result "DRBD cannot be demoted below an open gate" 1 "$GATE"
 
@@ -90,7 +91,7 @@ run_on node1 \
 expect_result "the guest cannot write behind the end of its gate" 1 'No space left'
 run_on node1 \
 	"dd if=/dev/drbd1 iflag=skip_bytes,direct skip=$((sectors * 512)) bs=1M count=1 status=none | cmp - /tmp/owner"
-expect_result "the owner record's MiB is as it was" 0
+expect_result "the owner record's MiB is unchanged" 0
 on node1 \
 	"dd if=/dev/zero of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M count=1 status=none"
 
@@ -99,14 +100,14 @@ on node1 "dd if=/dev/urandom of=/tmp/data bs=1M count=8 status=none
 	dd if=/tmp/data of=/dev/mapper/$GATE bs=1M status=none"
 gate close
 expect_result "close, with dirty pages in the cache of the gate" 0
-is "an error table of the same length" "$(table | sed 's/ *$//')" "$error"
+is "the closed gate has an error table of the same length" "$(table | sed 's/ *$//')" "$error"
 is "nobody holds the DRBD device" "$(holders)" ""
 run_on node1 'dd if=/dev/drbd1 iflag=direct bs=1M count=8 status=none | cmp - /tmp/data'
 expect_result "what was written is on the disk" 0
 gate close
-expect_result "closing it again" 0
+expect_result "a second close succeeds" 0
 run_on node1 "dd if=/dev/mapper/$GATE of=/dev/null bs=4096 count=1"
-expect_result "its own cache does not serve a page either" 1 'Input/output error'
+expect_result "a buffered read through a closed gate fails" 1 'Input/output error'
 
 # --- every state, to each goal ---
 # set_gate_state STATE: the gate as a crash may leave it
@@ -145,7 +146,7 @@ for state in absent closed open closed,suspended open,suspended closed,loaded op
 	case $state in absent) word=null ;; *,*) word=half ;; *) word=$state ;; esac
 	status
 	is "$state: status says $word" "$rc $(status_field .state)" "0 $word"
-	is "$state: and leaves it as it is" "$(gate_state)" "$state"
+	is "$state: status does not change the gate" "$(gate_state)" "$state"
 	gate close
 	expect_result "$state: closes" 0
 	case $state in
@@ -158,24 +159,24 @@ set_gate_state none
 gate monitor ''
 expect_result "a device without a table: monitor says 7" 7
 gate close
-expect_result "it closes" 0
+expect_result "a device without a table: close succeeds" 0
 gate open
-expect_result "it opens" 0
+expect_result "a device without a table: open succeeds" 0
 set_gate_state none
 disk node1 demote
-expect_result "and DRBD can be demoted below it" 0
+expect_result "a device without a table: DRBD can be demoted" 0
 disk node1 promote
 
 # --- refused ---
 set_gate_state absent
 dm create $GATE -u SOMEBODY --table "'$error'"
 gate monitor ''
-expect_result "somebody else's device of this name: monitor says 1" 1 SOMEBODY
+expect_result "a foreign device with the gate's name: monitor says 1" 1 SOMEBODY
 gate status ''
-expect_result "status reports whose it seems to be" 0 'foreign .*SOMEBODY'
+expect_result "status reports the foreign device's UUID" 0 'foreign .*SOMEBODY'
 gate open
-expect_result "it is not opened" 1 'not a Ferry gate'
-is "and left alone" "$(gate_state)" closed
+expect_result "the foreign device is not opened" 1 'not a Ferry gate'
+is "the foreign device is unchanged" "$(gate_state)" closed
 dm remove $GATE
 dm create $GATE -u FERRY-r1-0 --table "'0 $sectors zero'" 2>/dev/null && {
 	gate open
@@ -184,30 +185,30 @@ dm create $GATE -u FERRY-r1-0 --table "'0 $sectors zero'" 2>/dev/null && {
 }
 dm create $GATE -u FERRY-r1-0 --table "'0 $((sectors + 2048)) error'"
 gate open
-expect_result "a gate that is too long is not opened, though the kernel would" 1 'resized'
-is "it is still closed, not suspended, nothing loaded" "$(gate_state)" closed
+expect_result "an oversized gate is not opened, although the kernel would allow it" 1 'resized'
+is "the oversized gate is still closed, not suspended, with no inactive table" "$(gate_state)" closed
 set_gate_state closed
 run_on node2 "ferry-gate open --drbd-resource r1 --domain gatetest"
 expect_result "the peer does not open while this node is Primary" 1 'promote it first'
 gate close ''
-expect_result "close without --domain" 6 'requires --domain'
+expect_result "close requires --domain" 6 'requires --domain'
 gate open "--domain ../x"
-expect_result "a domain that would leave its directory" 6 'a name has'
+expect_result "a domain name with ../ is refused" 6 'a name has'
 
-# --- frozen I/O: the stop comes back in its time, and the next one ends the matter ---
+# --- suspended I/O: close fails within its timeout, and the next one succeeds ---
 gate open
 on node1 'drbdadm suspend-io r1'
 run_on node1 \
 	"dd if=/dev/zero of=/dev/mapper/$GATE bs=4096 count=1 conv=notrunc status=none & sleep 0.2
 	ferry-gate close --drbd-resource r1 --domain gatetest --timeout 4000"
-expect_result "while DRBD freezes its I/O, close gives up in its time" 1 \
+expect_result "while DRBD's I/O is suspended, close fails within its timeout" 1 \
 	'closing the gate.*in time|no answer within'
 no_suspend=$(gate_state)
 on node1 'drbdadm resume-io r1'
 is "the gate was not left suspended" "${no_suspend%%,suspended*}" "$no_suspend"
 gate close
-expect_result "afterwards it closes" 0
-is "and is closed" "$(gate_state)" closed
+expect_result "close succeeds after I/O has resumed" 0
+is "the gate is closed after I/O has resumed" "$(gate_state)" closed
 is "DRBD is released" "$(holders)" ""
 
 # --- the agent ---
@@ -231,7 +232,7 @@ expect_result "agent: validate-all" 0
 agent meta-data
 expect_result "agent: meta-data" 0 '<resource-agent name="gate"'
 agent promote
-expect_result "agent: an action that it has not" 3
+expect_result "agent: an unimplemented action returns 3" 3
 
 for node in node1 node2; do disk $node stop; done
 is "the disk's stop removes the gate" "$(gate_state)" absent

@@ -29,7 +29,7 @@ for node in $DATA_NODES; do on "$node" 'rm -f /var/log/vm2.console'; done
 linux_agent_build || { echo "Bail out! no guest with an agent"; exit 1; }
 ok "a Linux guest with its agent, vm2, boots on r1" linux_up vm2 r1 linux_agent_xml
 at=$(locate_resource vm2)
-ok "its agent answers" wait_until "the agent" 180 agent_responds
+ok "the guest agent responds" wait_until "the agent" 180 agent_responds
 set_param stop_mode checkpoint
 set_param checkpoint_freeze true
 wait_cluster_idle 120
@@ -37,18 +37,18 @@ wait_cluster_idle 120
 # --- stopped and started with its memory; frozen for the save, and thawed by a start that was not
 # told to
 since=$(now_ms)
-ok "it sleeps for years" set_clock_back
+ok "the guest's clock is set back" set_clock_back
 on node3 "crm resource stop vm2" >/dev/null 2>&1
 wait_cluster_idle 300
-ok "with checkpoint_freeze=true its file systems are frozen when it is stopped" \
+ok "with checkpoint_freeze=true a stop freezes the file systems" \
 	traced "$since" "$at ferry-vm stop fs-frozen vm2"
 set_param checkpoint_freeze false
 on node3 "crm resource start vm2" >/dev/null 2>&1
 wait_until "vm2 on $at" 240 is_on vm2 "$at"
 wait_cluster_idle 240
-ok "and thawed when it runs" traced "$since" "$at ferry-gate open fs-thawed vm2"
-ok "its clock is right again" wait_until "the guest's clock" 60 clock_is_right
-ok "set when it ran" traced "$since" "$at ferry-gate open clock-set vm2"
+ok "the file systems are thawed when the guest resumes" traced "$since" "$at ferry-gate open fs-thawed vm2"
+ok "the guest's clock is correct after the restore" wait_until "the guest's clock" 60 clock_is_right
+ok "the clock was set when the gate opened" traced "$since" "$at ferry-gate open clock-set vm2"
 
 # --- by hand, in maintenance mode. A save that is killed when it holds the guest, and a start that
 # resumes it, are a sleep without the writing and reading of its memory.
@@ -62,17 +62,17 @@ restore() { on -t 300 "$at" "ferry-vm start $vm --timeout 240000" 2>&1; }
 monitor() { on -t 100 "$at" "ferry-vm monitor --domain vm2 --timeout ${1:-60000}" 2>&1; }
 kill_save_at() { inject "$at" ferry-vm "$1"; save >"$OUTPUT"; injected "$at" ferry-vm "$1"; }
 
-ok "it sleeps for years again" set_clock_back
-ok "killed after the freeze" kill_save_at fs-frozen
-ok "it runs, and cannot write" writes_blocked
-ok "then its agent hangs" linux_run "$at" vm2 "killall -STOP qemu-ga"
+ok "the guest's clock is set back before the killed save" set_clock_back
+ok "the save is killed after the freeze" kill_save_at fs-frozen
+ok "the frozen guest runs but cannot write" writes_blocked
+ok "the guest agent is stopped while the file systems are frozen" linux_run "$at" vm2 "killall -STOP qemu-ga"
 monitor 15000 >"$OUTPUT"
-is "its monitor says that it is degraded" $? 190
-ok "and why" grep -q "^ocf-exit-reason:vm2: file systems are still frozen.*virsh domfsthaw 'vm2'" \
+is "the monitor reports the frozen guest as degraded" $? 190
+ok "the exit reason names the frozen file systems" grep -q "^ocf-exit-reason:vm2: file systems are still frozen.*virsh domfsthaw 'vm2'" \
 	"$OUTPUT"
-ok "its agent continues" linux_run "$at" vm2 "killall -CONT qemu-ga"
-ok "the next monitor thaws it" monitor
-ok "and sets its clock" wait_until "the guest's clock" 60 clock_is_right
+ok "the guest agent is continued" linux_run "$at" vm2 "killall -CONT qemu-ga"
+ok "the next monitor thaws the file systems" monitor
+ok "the monitor sets the guest's clock" wait_until "the guest's clock" 60 clock_is_right
 
 # --- a save that fails leaves it running, and thawed
 test_start=$(now_ms)
@@ -83,42 +83,42 @@ wait_until "the save to be under way" 120 \
 wait_until "its job to be aborted" 60 on "$at" "virsh -q domjobabort vm2"
 wait $saving
 is "a save that is aborted fails" $? 1
-ok "after its file systems were frozen" \
+ok "the aborted save had frozen the file systems" \
 	traced "$test_start" "$at ferry-vm checkpoint-save fs-frozen"
-ok "which it has thawed" traced "$test_start" "$at ferry-vm checkpoint-save fs-thawed"
+ok "the aborted save has thawed the file systems" traced "$test_start" "$at ferry-vm checkpoint-save fs-thawed"
 
-# --- a guest that came live: what sync_time says goes with it
-ok "it sleeps for years once more" set_clock_back
-ok "a migration's last action is told sync_time=false" \
+# --- a live migration passes sync_time on to the target
+ok "the guest's clock is set back before migrate-from" set_clock_back
+ok "migrate-from succeeds with sync_time=false" \
 	on "$at" "ferry-vm migrate-from $vm --timeout 60000 --sync-time false"
-ok "killed when it is held, frozen" kill_save_at held
-ok "its gate resumes it" on -t 300 "$at" \
+ok "the save is killed while the guest is held and frozen" kill_save_at held
+ok "opening the gate resumes the guest" on -t 300 "$at" \
 	"ferry-gate open --drbd-resource r1 --domain vm2 --node $at --timeout 240000"
-ok "and thawed it" writes
-ok "with sync_time=false it has the time that it had" clock_is_behind
+ok "opening the gate has thawed the file systems" writes
+ok "with sync_time=false the clock is not set" clock_is_behind
 
-# --- its agent hangs: it is saved, and is restored, with a line in the log for each
-ok "its agent hangs" linux_run "$at" vm2 "killall -STOP qemu-ga"
-ok "it is held all the same" kill_save_at held
-ok "not frozen, as the log says" \
+# --- the guest agent hangs: save and restore succeed, and each logs a warning
+ok "the guest agent is stopped before a save" linux_run "$at" vm2 "killall -STOP qemu-ga"
+ok "the guest is held although its agent hangs" kill_save_at held
+ok "the log reports that the file systems were not frozen" \
 	grep -q '^warning: vm2: saving without freezing the file systems: ' "$OUTPUT"
 restore >"$OUTPUT"
-is "and is restored" $? 0
-is "one line reports of its clock" \
+is "the guest is restored although its agent hangs" $? 0
+is "one warning reports that the guest's clock is behind" \
 	"$(grep -c '^warning: vm2: guest clock is behind .*virsh domtime .vm2. --now' "$OUTPUT")" 1
-ok "it writes" writes
+ok "the guest writes although its agent hangs" writes
 
-# --- without a channel for an agent nobody can help it, and nothing is said of it
+# --- without a guest agent channel, the clock is not set and nothing is logged
 has_channel() { on "$at" "virsh dumpxml vm2 | grep -q guest_agent"; }
 on "$at" "virsh -q detach-device-alias vm2 channel0 --live" >/dev/null 2>&1
-ok "its channel is taken out" wait_until "the channel to go" 60 no has_channel
-ok "it is held once more" kill_save_at held
+ok "the guest agent channel is detached" wait_until "the channel's removal" 60 no has_channel
+ok "the guest is held without an agent channel" kill_save_at held
 restore >"$OUTPUT"
-is "it is restored" "$? $(cat "$OUTPUT")" "0 "
-ok "it writes" writes
-ok "with the old time" clock_is_behind
+is "the guest is restored silently without an agent channel" "$? $(cat "$OUTPUT")" "0 "
+ok "the guest writes without an agent channel" writes
+ok "the clock is not set without an agent channel" clock_is_behind
 witness_ticks r1 5 120
-ok "all of it with one memory: $(witness_since r1 "$since")" witness_since r1 "$since"
+ok "the guest kept its memory throughout: $(witness_since r1 "$since")" witness_since r1 "$since"
 
 on node3 'crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 60

@@ -9,7 +9,7 @@
 
 GATE=ferry-r1-0
 RULES=/usr/lib/udev/rules.d
-# node COMMAND: where the disk is now, as the administrator there would have it: with udev
+# node COMMAND: run it on $at, with udev synchronization enabled
 at=node1
 node() { on -t 120 "$at" "unset DM_DISABLE_UDEV; $1"; }
 gate() { node "ferry-gate $1 --drbd-resource r1 --domain gatetest --timeout 60000"; }
@@ -20,7 +20,7 @@ udev_properties() { node "udevadm info --query=property --name=/dev/$1"; }
 kernel_name() { node "readlink -f /dev/mapper/$GATE | sed 's|/dev/||'"; }
 active() { node 'dmsetup ls' | grep -q '^guestvg-root'; }
 assembled() { node 'cat /proc/mdstat' | grep -q "$(kernel_name)\["; }
-# LVM activates what it has seen only once in the life of a node: it is made to forget.
+# LVM autoactivates a volume group only once per boot, so clear its state.
 clear_lvm_state() { node 'rm -rf /run/lvm/pvs_online /run/lvm/vgs_online /run/lvm/pvs_lookup'; }
 # resume_without_flags: a resume without Ferry's udev flags
 resume_without_flags() {
@@ -54,20 +54,20 @@ hidden() {
 # check_never_scanned WHAT: nothing that happens to an open gate makes the host look into it
 check_never_scanned() {
 	resume_without_flags
-	ok "$at, $1: not after a resume by hand" hidden
+	ok "$at, $1: not scanned after a manual resume" hidden
 	clear_lvm_state
 	node "udevadm trigger --settle --action=change /dev/mapper/$GATE"
-	ok "$at, $1: not after a change that is triggered" hidden
+	ok "$at, $1: not scanned after a change event" hidden
 	clear_lvm_state
 	node "udevadm trigger --settle --action=add /dev/mapper/$GATE"
-	ok "$at, $1: not after an addition that is triggered" hidden
+	ok "$at, $1: not scanned after an add event" hidden
 	gate close
 	resume_without_flags
-	ok "$at, $1: not while it is closed" hidden
+	ok "$at, $1: not scanned while the gate is closed" hidden
 	gate open
-	ok "$at, $1: not after it was opened again" hidden
+	ok "$at, $1: not scanned after the gate is reopened" hidden
 	node "exec 9<>/dev/mapper/$GATE"
-	ok "$at, $1: not after somebody who could write has closed it" hidden
+	ok "$at, $1: not scanned after a writer closes the device" hidden
 }
 stop_udev() {
 	for end_node in $DATA_NODES; do
@@ -75,7 +75,7 @@ stop_udev() {
 		node 'vgchange -an guestvg; mdadm --stop --scan' >/dev/null 2>&1
 		rules on
 		node 'if [ -e /root/udevd.pid ]; then kill $(cat /root/udevd.pid); rm -f /root/udevd.pid; fi'
-		wait_until "the end of $at's udevd" 60 no on "$at" 'pgrep -x systemd-udevd'
+		wait_until "udevd on $at to exit" 60 no on "$at" 'pgrep -x systemd-udevd'
 		node 'rm -rf /run/udev'
 		disk stop
 	done
@@ -99,9 +99,9 @@ wait $starting
 in_sync() { on node1 'drbdadm dstate r1' | grep -q '^UpToDate/UpToDate'; }
 wait_until "r1 in sync" 90 in_sync
 at=node1
-ok "promoted" disk promote
-ok "a gate opens where udev makes the nodes" gate open
-ok "its node is a link of udev's" node "test -L /dev/mapper/$GATE"
+ok "the disk is promoted" disk promote
+ok "a gate opens on a node that runs udev" gate open
+ok "the gate's device node is a udev symlink" node "test -L /dev/mapper/$GATE"
 ok "a fresh gate is hidden" hidden
 
 # --- a volume group of the guest's ---
@@ -114,51 +114,51 @@ rules off
 gate close
 gate open
 udev_settle
-ok "without the rules: Ferry's own changes are not looked into" \
+ok "without the rules: Ferry's own table changes cause no scan" \
 	sh -c 'printf "%s\n" "$1"; ! printf "%s\n" "$1" | grep -q ^ID_FS_' - \
 	"$(udev_properties "mapper/$GATE")"
 no_vg=$(active && echo active)
-is "and nothing was activated" "$no_vg" ""
+is "without the rules: Ferry's own table changes activate nothing" "$no_vg" ""
 resume_without_flags
-ok "without the rules: after a resume by hand the host has the guest's volume group active: control case" \
-	wait_until "the host to take the guest's volume group" 90 active
-is "and has the gate open" "$(node "dmsetup info -c --noheadings -o open $GATE")" 1
+ok "control, without the rules: a manual resume activates the guest's volume group" \
+	wait_until "the volume group's activation" 90 active
+is "without the rules: the host's LVM holds the gate open" "$(node "dmsetup info -c --noheadings -o open $GATE")" 1
 rules on
-ok "the rules are heeded again" wait_until "udev to heed them" 60 rules_reloaded
+ok "udev applies the rules again" wait_until "udev to reload its rules" 60 rules_reloaded
 node "vgchange -an $only guestvg"
-ok "and the volume group is released" wait_until "that" 60 no active
+ok "the volume group is deactivated" wait_until "the deactivation" 60 no active
 check_never_scanned "a volume group"
 
 # --- LVM's own commands ---
 lvm_finds_on() { node 'pvs --noheadings -o pv_name -S vg_name=guestvg 2>/dev/null' | tr -d ' '; }
 lvm_finds() { node 'vgs --noheadings -o vg_name 2>/dev/null' | grep -q guestvg; }
-ok "without a filter LVM, called by hand, finds it: control case" lvm_finds
+ok "control, without a filter: LVM finds the guest's volume group" lvm_finds
 node 'cp -a /etc/lvm/lvmlocal.conf /root/ && cat /usr/share/ferry/host/lvmlocal.conf >>/etc/lvm/lvmlocal.conf'
-ok "with the shipped one neither on the gate nor on DRBD" \
+ok "with the shipped filter LVM scans neither the gate nor DRBD" \
 	no sh -c 'printf "%s\n" "$1" | grep -E "ferry|drbd"' - "$(lvm_finds_on)"
-is "but on the disk that DRBD stores on, which nobody but the administrator knows" \
+is "with the shipped filter LVM still scans DRBD's backing device" \
 	"$(lvm_finds_on)" /dev/ubdc
 node "sed -i 's#\"r|^/dev/drbd|\"#&, \"r|^/dev/ubdc\$|\"#' /etc/lvm/lvmlocal.conf"
-ok "with that one added LVM does not find it" no lvm_finds
+ok "with the backing device filtered too, LVM finds no volume group" no lvm_finds
 node 'vgchange -ay' >/dev/null 2>&1
-ok "nor does it activate anything" no active
+ok "with the backing device filtered too, vgchange activates nothing" no active
 node 'mv /root/lvmlocal.conf /etc/lvm/lvmlocal.conf'
 
-# --- DRBD's device, and what it stores on ---
+# --- the DRBD device and its backing device ---
 node 'udevadm trigger --settle --action=add /dev/drbd1'
 is "udev does not look into the DRBD device" \
 	"$(udev_properties drbd1 | grep -E '^(ID_FS_|SYSTEMD_READY=1)')" ""
 node 'udevadm trigger --settle --action=add /dev/ubdc'
-is "and takes what DRBD stores on for a replica, not for what is inside" \
+is "udev identifies the backing device as DRBD, not by its content" \
 	"$(udev_properties ubdc | grep '^ID_FS_TYPE=')" "ID_FS_TYPE=drbd"
 
 # --- a RAID member, on the other node ---
 gate close
-ok "demoted" disk demote
+ok "the disk is demoted" disk demote
 at=node2
-ok "promoted on the other node" disk promote
+ok "the disk is promoted on the other node" disk promote
 gate open
-ok "it is hidden there" hidden
+ok "the gate is hidden on the other node" hidden
 check_never_scanned "a volume group"
 empty
 ok "the guest makes a RAID" \
@@ -166,17 +166,17 @@ ok "the guest makes a RAID" \
 	mdadm --stop /dev/md77"
 rules off
 resume_without_flags
-ok "without the rules: after a resume by hand the host has assembled it: control case" \
-	wait_until "the host to take the guest's RAID" 90 assembled
+ok "control, without the rules: a manual resume assembles the guest's RAID" \
+	wait_until "the RAID's assembly" 90 assembled
 rules on
-ok "the rules are heeded again there" wait_until "udev to heed them" 60 rules_reloaded
+ok "udev applies the rules again on the other node" wait_until "udev to reload its rules" 60 rules_reloaded
 node 'mdadm --stop --scan'
-ok "and the RAID is released" wait_until "that" 60 no assembled
+ok "the RAID is stopped" wait_until "the RAID to stop" 60 no assembled
 check_never_scanned "a RAID"
 
 empty
 gate close
-ok "all can be released" disk demote
+ok "the disk can be demoted after all scans" disk demote
 stop_udev
 [ -n "${FERRY_TEST_ALONE:-}" ] || witness_ticks r0 5
 [ -n "${FERRY_TEST_ALONE:-}" ] || is "nothing has failed" "$(failures)" ""

@@ -16,19 +16,19 @@ gate close
 ok "a gate closed by hand holds its guest" paused
 inject "$at" ferry-gate resumed
 gate open
-ok "its opening is killed between the resume and the run metadata" no paused
-ok "the gate closes all the same" gate close
+ok "open is killed between the resume and the run metadata update" no paused
+ok "the gate closes after the interrupted open" gate close
 held() { timeline "$since" | grep -cE "^[0-9]+ $at ferry-gate close held"; }
-is "the guest was held first, as the first time" "$(held)" 2
-ok "it is opened again" gate open
-ok "and the guest runs" no paused
+is "both closes held the guest first" "$(held)" 2
+ok "the gate opens again" gate open
+ok "the guest runs after the gate is reopened" no paused
 on node3 'crm_attribute -n maintenance-mode -D -q' && wait_cluster_idle 60
 witness_ticks r0 5
-ok "its memory was kept: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 
 since=$(now_ms)
 ok "the next migration works" migrate_vm "$(peer_of "$(locate_resource vm1)")"
 witness_ticks r0 5
-ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the migration was live: $(witness_since r0 "$since")" witness_since r0 "$since"
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

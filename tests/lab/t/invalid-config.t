@@ -44,44 +44,49 @@ done <<ROWS
 5 vm:config=$TRY/cut.xml,gate=r1 config='$TRY/cut.xml': .*not well-formed
 5 vm:config=$TRY/text.xml,gate=r1 config='$TRY/text.xml': .*not well-formed
 5 vm:config=$TRY/empty.xml,gate=r1 config='$TRY/empty.xml': .*not well-formed
-5 vm:config=$TRY/network.xml,gate=r1 config='$TRY/network.xml': .*root element is <network>, not <domain>
+5 vm:config=$TRY/network.xml,gate=r1 \
+    config='$TRY/network.xml': .*root element is <network>, not <domain>
 5 vm:config=$TRY/noname.xml,gate=r1 config='$TRY/noname.xml': .*has no <name>
-5 vm:config=$TRY/outside.xml,gate=r1 config='$TRY/outside.xml': .*"/dev/drbd1", outside the gate; use .*/dev/mapper/ferry-r1-VOLUME
-5 vm:config=$TRY/others.xml,gate=r1 config='$TRY/others.xml': .*"/dev/mapper/ferry-r0-0", outside the gate
+5 vm:config=$TRY/outside.xml,gate=r1 \
+    config='$TRY/outside.xml': .*"/dev/drbd1", outside the gate; use .*/dev/mapper/ferry-r1-VOLUME
+5 vm:config=$TRY/others.xml,gate=r1 \
+    config='$TRY/others.xml': .*"/dev/mapper/ferry-r0-0", outside the gate
 5 vm:config=$TRY/good.xml,domain=other,gate=r1 domain='other' but .* describes 'bad1'
-5 vm:config=$TRY/nosuch.xml,gate=nosuch gate='nosuch': .*not in drbdadm's configuration; see /etc/drbd.d
-5 gate:drbd_resource=nosuch,domain=bad1 DRBD resource nosuch is not in drbdadm's configuration; see /etc/drbd.d
+5 vm:config=$TRY/nosuch.xml,gate=nosuch \
+    gate='nosuch': .*not in drbdadm's configuration; see /etc/drbd.d
+5 gate:drbd_resource=nosuch,domain=bad1 \
+    DRBD resource nosuch is not in drbdadm's configuration; see /etc/drbd.d
 5 drbd:drbd_resource=nosuch DRBD resource nosuch is not in drbdadm's configuration; see /etc/drbd.d
 ROWS
 
 GOOD="config=$TRY/good.xml gate=r1"
 agent_run "$at" vm validate-all $GOOD
-agent_expect "validate-all: what those were made of is right" 0
+agent_expect "validate-all: the unmodified XML is valid" 0
 agent_run "$at" vm validate-all $GOOD hypervisor=nosuch:///system
 agent_expect "validate-all: a hypervisor that libvirt has no driver for" 6 \
 	'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD hypervisor=nosuch:///system
-agent_expect "start: the same" 6 'hypervisor="nosuch:///system": this driver is not supported'
+agent_expect "start: a hypervisor that libvirt has no driver for" 6 'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD "hypervisor=qemu+unix:///system?socket=/nonexistent"
-agent_expect "start: a libvirt that is not there" 1 \
+agent_expect "start: an unreachable libvirtd" 1 \
 	"hypervisor='qemu.unix:///system.socket=/nonexistent': cannot reach libvirt"
 agent_run "$at" vm migrate_to config=$TRY/none.xml gate=r1 CRM_meta_migrate_target="$peer"
-agent_expect "migrate_to: 5 would bar the node and have the disk promoted elsewhere" 1 \
+agent_expect "migrate_to: returns 1, as 5 would ban the node and promote the peer" 1 \
 	"config='$TRY/none.xml': No such file"
 on "$at" 'mount --bind /dev/null /usr/sbin/drbdadm'
 agent_run "$at" drbd validate-all drbd_resource=r1
 on "$at" 'umount /usr/sbin/drbdadm'
 agent_expect "validate-all: drbd-utils are not installed" 5 "install drbd-utils"
 
-# A name that is none cannot have been started either; but what is here is not taken for stopped
-# (t/administration.t stops it).
+# A resource with an invalid name cannot have been started. But an active one is not reported as
+# stopped (t/administration.t stops it).
 agent_run "$at" gate stop drbd_resource=r1 domain=../x
 agent_expect "stop: a bad name, and the gate is closed" 0
 agent_run "$at" gate monitor drbd_resource=r0 domain=../x
 agent_expect "monitor: a bad name, and the gate is open" 190 'domain="../x"'
 agent_run "$at" vm monitor config=/etc/ferry/vm1.xml domain=vm1 gate=r/0
-agent_expect "monitor: a bad value, and the guest is here" 190 'gate="r/0"'
-is "none of this has changed anything" "$(state_snapshot)" "$before"
+agent_expect "monitor: an invalid value while the guest is active" 190 'gate="r/0"'
+is "the refused actions have changed nothing" "$(state_snapshot)" "$before"
 witness_ticks r0 5
 ok "the guest on r0 continued: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 

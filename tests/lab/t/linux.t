@@ -23,7 +23,7 @@ healthy_on() {
 
 for node in $DATA_NODES; do on "$node" 'rm -f /var/log/vm2.console'; done
 ok "a Linux guest, vm2, boots on r1" linux_up vm2 r1
-ok "it works" witness_ticks r1 5 180
+ok "the guest writes to its disk" witness_ticks r1 5 180
 wait_cluster_idle 120
 for round in 1 2; do
 	at=$(locate_resource vm2)
@@ -33,7 +33,7 @@ for round in 1 2; do
 	on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
 	wait_until "vm2 on $to" 240 is_on vm2 "$to"
 	wait_cluster_idle 180
-	ok "migration $round: vm2 on $to" wait_until "all of vm2" 60 healthy_on "$to"
+	ok "migration $round: vm2 on $to" wait_until "a healthy vm2" 60 healthy_on "$to"
 	on "$to" 'virsh -q resume vm2'
 	witness_ticks r1 100 120
 	ok "migration $round: $(witness_since r1 "$since")" witness_since r1 "$since"

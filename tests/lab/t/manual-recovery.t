@@ -15,9 +15,9 @@ on "$to" "kill -TERM $libvirtd"
 wait_until "libvirtd on $to to end" 60 no on "$to" "kill -0 $libvirtd"
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 blocked() { on node3 'crm_mon -1' | grep -q 'vm1.*blocked'; }
-ok "a failed migrate_to blocks the guest" wait_until "it" 180 blocked
+ok "a failed migrate_to blocks the guest" wait_until "vm1 to be blocked" 180 blocked
 witness_ticks r0 5
-ok "which runs on: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the blocked guest keeps running: $(witness_since r0 "$since")" witness_since r0 "$since"
 on "$to" 'setsid libvirtd --listen </dev/null >>/var/log/libvirtd.out 2>&1 & sleep 0'
 wait_until "libvirtd on $to" 60 on "$to" 'virsh -c qemu:///system list >/dev/null 2>&1'
 on node3 'crm resource clear vm1' >/dev/null 2>&1
@@ -25,11 +25,11 @@ wait_cluster_idle 120
 on node3 'crm resource refresh vm1' >/dev/null 2>&1
 wait_cluster_idle 120
 ok "clear, then refresh: healthy" wait_until "a healthy cluster" 120 healthy
-is "where it was" "$(locate_resource vm1)" "$at"
+is "the guest is still on the same node" "$(locate_resource vm1)" "$at"
 witness_ticks r0 5
-ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
-ok "and the migration works" migrate_vm "$to"
-ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the migration succeeds after the refresh" migrate_vm "$to"
+ok "the migration was live: $(witness_since r0 "$since")" witness_since r0 "$since"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 wait_cluster_idle 120
 
@@ -42,18 +42,18 @@ banned() {
 	on node3 "crm_mon -1 --output-as=xml --include=none,failcounts" |
 		grep -q 'id="disk-vm1".*fail-count='
 }
-ok "a disk that went down on $to is counted" wait_until "it" 120 banned
+ok "a disk that went down on $to gets a fail count" wait_until "the fail count" 120 banned
 wait_cluster_idle 120
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 wait_cluster_idle 120
-is "no migration goes there" "$(locate_resource vm1)" "$at"
+is "the guest does not migrate to the node with the failed disk" "$(locate_resource vm1)" "$at"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 on node3 'crm resource cleanup c-disk-vm1' >/dev/null 2>&1
 ok "cleanup of the disk: redundant again" wait_until "a healthy cluster" 180 healthy
 wait_cluster_idle 120
 witness_ticks r0 5
-ok "the guest took no notice: $(witness_since r0 "$since")" witness_since r0 "$since"
-ok "and can go there" migrate_vm "$to"
-ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the guest migrates after the cleanup" migrate_vm "$to"
+ok "the migration was live: $(witness_since r0 "$since")" witness_since r0 "$since"
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

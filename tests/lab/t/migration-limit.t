@@ -21,7 +21,7 @@ a=$(locate_resource vm1)
 b=$(peer_of "$a")
 ok "vm2 boots on r1" ferry_up vm2 r1
 ok "vm3 boots on r2" ferry_up vm3 r2
-wait_until "good replicas" 120 all_redundant
+wait_until "UpToDate replicas" 120 all_redundant
 for vm in vm2 vm3; do
 	wait_cluster_idle 120
 	is_on $vm "$a" || on node3 "crm_resource --move -r $vm -N $a -Q" >/dev/null
@@ -29,15 +29,15 @@ for vm in vm2 vm3; do
 	wait_cluster_idle 120
 	on node3 "crm_resource --clear -r $vm -Q" >/dev/null
 done
-ok "vm1 is to be copied slowly" on node3 'crm_resource -r vm1 -p migration_bandwidth -v 1'
+ok "vm1's migration bandwidth is limited" on node3 'crm_resource -r vm1 -p migration_bandwidth -v 1'
 wait_cluster_idle 120
-ok "all three are on $a" wait_until "all on $a" 120 all_on "$a"
+ok "all three guests are on $a" wait_until "all on $a" 120 all_on "$a"
 
 since=$(now_ms)
 on node3 "crm_standby -N $a -v on -q"
-ok "they leave for $b" wait_until "all on $b" 300 all_on "$b"
+ok "all three guests migrate to $b" wait_until "all on $b" 300 all_on "$b"
 wait_cluster_idle 120
-is "none has waited for another" "$(waits "$since")" "3 moved"
+is "no guest was paused during another's pre-copy" "$(waits "$since")" "3 moved"
 for res in r0 r1 r2; do
 	witness_ticks $res 5
 	ok "$res: $(witness_since $res "$since")" witness_since $res "$since"
@@ -46,7 +46,7 @@ done
 is "nothing has failed" "$(failures)" ""
 
 on node3 "crm_resource -r vm1 -d migration_bandwidth; crm_standby -N $a -D -q" >/dev/null
-ok "$a has good replicas again" wait_until "good replicas" 120 all_redundant
+ok "$a has good replicas again" wait_until "UpToDate replicas" 120 all_redundant
 for vm in vm2 vm3; do ok "$vm can be deleted" ferry_down $vm; done
 witness_unwatch
 witness_watch r0

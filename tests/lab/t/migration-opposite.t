@@ -11,7 +11,7 @@ both_healthy() { # where vm1 and vm2 are, all of their parts are
 }
 
 ok "a second guest, vm2, boots on r1" ferry_up vm2 r1
-ok "it works" witness_ticks r1 5 120
+ok "the guest writes to its disk" witness_ticks r1 5 120
 ok "the cluster is idle" wait_cluster_idle 120
 a=$(locate_resource vm1)
 b=$(peer_of "$a")
@@ -23,7 +23,7 @@ fi
 ok "vm1 is on $a, vm2 on $b" wait_until "both guests" 60 both_healthy "$a" "$b"
 
 limit=$(on node3 'crm_attribute -n migration-limit -G -q')
-ok "two may migrate at a time" on node3 'crm_attribute -n migration-limit -v 2'
+ok "migration-limit is set to 2" on node3 'crm_attribute -n migration-limit -v 2'
 for round in 1 2; do
 	since=$(now_ms)
 	on node3 "crm resource migrate vm1 $b; crm resource migrate vm2 $a" >/dev/null 2>&1

@@ -19,7 +19,7 @@ start_migration() {
 check_completed() {
 	ok "$1: the guest is on $to" wait_until "vm1 on $to" 240 is_on vm1 "$to"
 	wait_cluster_idle 180
-	ok "$1: healthy, without any cleaning up" wait_until "a healthy cluster" 60 healthy
+	ok "$1: the cluster is healthy without a cleanup" wait_until "a healthy cluster" 60 healthy
 	witness_ticks r0 5
 	ok "$1: $(witness_since r0 "$since")" witness_since r0 "$since"
 	on node3 'crm resource clear vm1' >/dev/null 2>&1
@@ -29,16 +29,16 @@ worker_killed() {
 	inject "$(locate_resource vm1)" ferry-vm "$1"
 	start_migration
 	what="worker killed at $1${FERRY_HANDOFF:+, $FERRY_HANDOFF handoff}"
-	ok "$what: it was" wait_until "the kill" 120 injected "$at" ferry-vm "$1"
+	ok "$what: the fault has fired" wait_until "the kill" 120 injected "$at" ferry-vm "$1"
 	check_completed "$what"
-	ok "$what: its agent has found the proof" \
+	ok "$what: the agent has found proof of completion" \
 		traced "$since" "$at ferry-vm migrate-to migration-completed"
 }
 # worker_stopped WHAT: a migration whose worker is paused when the memory has gone
 worker_stopped() {
 	inject "$(locate_resource vm1)" ferry-vm precopy-done stop
 	start_migration
-	ok "$1: the memory is there" wait_until "that" 120 injected "$at" ferry-vm precopy-done
+	ok "$1: the pre-copy has finished" wait_until "the pre-copy to finish" 120 injected "$at" ferry-vm precopy-done
 	wait_until "the worker to stop" 60 \
 		on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 }
@@ -61,17 +61,17 @@ on node3 'crm_resource -r vm1 -p migration_bandwidth -v 2' >/dev/null 2>&1 && wa
 start_migration
 wait_until "the pre-copy" 120 traced "$since" "$at ferry-vm migrate-to precopy-running"
 on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log vm1.log.old && mkfifo vm1.log'
-ok "libvirtd killed: it had the target's answer" wait_until "that" 120 \
+ok "libvirtd killed: the migration had reached the confirm phase" wait_until "the confirm phase" 120 \
 	on "$at" "grep -q \"phase='confirm3'\" /run/libvirt/qemu/vm1.xml"
 libvirtd_kill "$at"
 check_completed "libvirtd killed"
-ok "libvirtd killed: its QEMU was destroyed without it" \
+ok "libvirtd killed: the source QEMU was killed by signal" \
 	traced "$since" "$at ferry-vm migrate-to source-qemu-killed"
 on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log.old vm1.log'
 libvirtd_start "$at"
 on node3 'crm_resource -r vm1 -d migration_bandwidth' >/dev/null 2>&1 && wait_cluster_idle 60
 
-# Nobody is left to ask: the migration has failed, and the next action that Pacemaker runs here
+# No process is left to check the result: the migration fails, and Pacemaker's next action here
 # finds the proof.
 worker_stopped "worker and agent killed"
 on "$at" 'kill -KILL $(pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
@@ -86,13 +86,13 @@ worker_stopped "no log"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on "$at" \
 	'rm /var/log/libvirt/qemu/vm1.log && kill -KILL $(pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
-ok "no log: the migration fails, with the reason" wait_until "the end" 120 \
+ok "no log: the migration fails, with the reason" wait_until "migrate_to to fail" 120 \
 	traced "$since" "$at ferry-vm migrate-to end code 1.*the migration is in doubt"
 wait_cluster_idle 180
-is "no log: the copy waits, with its memory" "$(on "$to" 'virsh -q domstate vm1' | head -n 1)" \
+is "no log: the target's domain stays paused" "$(on "$to" 'virsh -q domstate vm1' | head -n 1)" \
 	paused
-ok "no log: it was not resumed" no traced "$since" "$to ferry-[a-z]* [a-z-]* resumed"
-ok "no log: the administrator gives it up" \
+ok "no log: the target's domain was not resumed" no traced "$since" "$to ferry-[a-z]* [a-z-]* resumed"
+ok "no log: the administrator discards the target's domain" \
 	on "$to" 'ferry-vm discard --config /etc/ferry/vm1.xml --gate r0 --yes'
 clear_and_cleanup
 ok "no log: then the guest boots from its disk" wait_until "vm1 to boot" 180 \

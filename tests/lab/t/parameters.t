@@ -16,21 +16,21 @@ wait_until "the first monitor in an idle cluster" 60 traced 0 'monitor migration
 since=$(now_ms)
 admin 'crm_resource --refresh -r vm1' >/dev/null
 ok "a monitor prunes the history after a refresh" \
-	wait_until "it" 30 traced "$since" 'monitor migration-history-pruned'
+	wait_until "the history to be pruned" 30 traced "$since" 'monitor migration-history-pruned'
 
 admin "crm_resource -r vm1 -p checkpoint_store -v $STORE" >/dev/null
 ok "stop_mode and checkpoint_store are changed" set_stop_mode checkpoint
-ok "without a restart" no traced "$since" 'ferry-vm stop'
+ok "the parameter change does not restart the guest" no traced "$since" 'ferry-vm stop'
 ok "the guest migrates" migrate_vm "$to"
-ok "and is stopped" stop_vm
+ok "the guest stops on the target" stop_vm
 is "the stop has used the changed parameters" "$(checkpoint_count "$to")" 1
 admin "crm resource start vm1" >/dev/null 2>&1
-ok "it starts again" lab_wait_healthy
-ok "with its memory: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
+ok "the guest starts again" lab_wait_healthy
+ok "the guest kept its memory: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 
 unclosed() { on "$1" "grep -ac 'End of file while reading data' $LOG"; }
 is "connections to the target's libvirtd were closed" "$(unclosed "$to")" 0
 # The source sometimes logs this for its own connection to the target, also with "virsh migrate
 # --p2p". Ferry has two connections there.
-ok "and those to the source's" test "$(unclosed "$(peer_of "$to")")" -le 1
+ok "connections to the source's libvirtd were closed" test "$(unclosed "$(peer_of "$to")")" -le 1
 test_end

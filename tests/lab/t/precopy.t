@@ -38,48 +38,50 @@ wait_cluster_idle 120
 at=$(locate_resource vm2)
 to=$(peer_of "$at")
 
-# --- left alone
+# --- migration_convergence=none
 migrate_directly none 40000
 ok "none: the migration fails, and reports figures and hints" matches "$(cat "$answer")" \
-	'dirty rate [0-9.]+ MiB/s, transfer rate [0-9.]+ MiB/s; after [0-9]+ s [0-9.]+ MiB of .* were dirty; .*pause would pause the domain.*(the guest continues on the source|the rollback follows)'
-ok "none: with code 1" matches "$(cat "$answer")" '^code 1$'
-ok "none: it was not paused" no traced "$since" "$at ferry-vm migrate-to precopy-paused"
-check_memory_kept "none: it runs on" r1
+	'dirty rate [0-9.]+ MiB/s, transfer rate [0-9.]+ MiB/s; '\
+'after [0-9]+ s [0-9.]+ MiB of .* were dirty; .*pause would pause the domain.*'\
+'(the guest continues on the source|the rollback follows)'
+ok "none: the exit code is 1" matches "$(cat "$answer")" '^code 1$'
+ok "none: the guest was not paused" no traced "$since" "$at ferry-vm migrate-to precopy-paused"
+check_memory_kept "none: the guest keeps running" r1
 
 # --- killed after the pause
 inject "$at" ferry-vm precopy-paused
 migrate_directly pause
-ok "pause, worker killed after it: its agent says where the guest is" matches "$(cat "$answer")" \
+ok "pause, worker killed: the agent reports where the guest is" matches "$(cat "$answer")" \
 	'vm2: the migration worker died; the guest continues on the source'
-check_memory_kept "pause, worker killed after it: it runs on" r1
+check_memory_kept "pause, worker killed: the guest keeps running" r1
 
-# The migration has ended a moment before the pause, so libvirt takes it for a user's; and nobody is
-# left to know better.
+# The migration ends just before the pause, so libvirt records a pause by the user, and no helper
+# survives to undo it.
 inject "$at" ferry-vm precopy-paused stop
 since=$(now_ms)
 migrate_directly pause &
 hand=$!
-ok "pause, too late: the worker is paused" wait_until "that" 120 \
+ok "pause, too late: the worker is paused" wait_until "the worker to pause the guest" 120 \
 	injected "$at" ferry-vm precopy-paused
 wait_until "the worker to stop" 60 \
 	on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 on "$at" 'virsh -q domjobabort vm2'
-ok "pause, too late: libvirt resumes the guest when the migration has failed" wait_until "that" 60 \
+ok "pause, too late: libvirt resumes the guest when the migration has failed" wait_until "vm2 to resume" 60 \
 	is_running "$at" vm2
 on "$at" 'virsh -q suspend vm2; kill -KILL $(pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 wait "$hand"
-ok "pause, too late: the next monitor resumes it" wait_until "that" 60 is_running "$at" vm2
-ok "pause, too late: as the migration's own pause" \
+ok "pause, too late: the next monitor resumes the guest" wait_until "vm2 to resume" 60 is_running "$at" vm2
+ok "pause, too late: the monitor attributes the pause to the migration" \
 	traced "$since" "$at ferry-vm monitor pause-adopted"
-check_memory_kept "pause, too late: it runs on" r1
+check_memory_kept "pause, too late: the guest keeps running" r1
 
-# --- paused, and it arrives
+# --- migration_convergence=pause
 since=$(now_ms)
 on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
-ok "pause: it arrives" wait_until "vm2 on $to" 180 is_on vm2 "$to"
+ok "pause: the migration completes" wait_until "vm2 on $to" 180 is_on vm2 "$to"
 wait_cluster_idle 120
-ok "pause: it was paused for that" traced "$since" "$at ferry-vm migrate-to precopy-paused"
-check_memory_kept "pause: with its memory" r1
+ok "pause: the guest was paused for the migration" traced "$since" "$at ferry-vm migrate-to precopy-paused"
+check_memory_kept "pause: the guest kept its memory" r1
 ok "pause: the downtime is logged, beside the limit" traced "$since" \
 	"$to ferry-[a-z]* [a-z-]* downtime vm2: [0-9]+ ms, migration_downtime 300 ms"
 ok "$(never_two_primaries r1 "$test_start")" never_two_primaries r1 "$test_start"
@@ -97,27 +99,27 @@ run_helper() { # NODE VERB OPTION...: as the agent would call it
 ok "a busy guest on shared storage runs" run_helper node1 start --peers "'node1 node2'"
 witness_ticks vm3 5 60
 since=$(now_ms)
-ok "shared: it arrives" run_helper node1 migrate-to --target node2 --migration-bandwidth 8 \
+ok "shared: the migration completes" run_helper node1 migrate-to --target node2 --migration-bandwidth 8 \
 	--migration-convergence pause
-ok "shared: it was paused for that" traced "$since" "node1 ferry-vm migrate-to precopy-paused"
-ok "shared: and runs there" is_running node2 vm3
+ok "shared: the guest was paused for the migration" traced "$since" "node1 ferry-vm migrate-to precopy-paused"
+ok "shared: the guest runs on the target" is_running node2 vm3
 ok "shared: the downtime is logged" matches "$(run_helper node2 migrate-from --source node1)" \
 	'vm3: migration downtime [0-9]+ ms .limit'
-check_memory_kept "shared: with its memory" vm3
+check_memory_kept "shared: the guest kept its memory" vm3
 
-# --- slowed down, the default. How much is enough depends on the machine (tests/bench/precopy): so
-# after two steps a longer pause is allowed.
+# --- auto-converge, the default. The throttling needed depends on the host
+# (tests/bench/precopy), so after two steps a longer pause is allowed.
 since=$(now_ms)
 run_helper node2 migrate-to --target node1 --migration-bandwidth 8 >"$answer" &
 hand=$!
-ok "auto-converge: it is slowed down, step by step" wait_until "that" 60 \
+ok "auto-converge: the vCPUs are throttled in steps" wait_until "the throttling" 60 \
 	grep -q 'throttling vCPUs by [3-9]0%' "$answer"
 on node2 'virsh -q migrate-setmaxdowntime vm3 60000'
 wait "$hand"
-is "auto-converge: it arrives" $? 0
-ok "auto-converge: and runs there" is_running node1 vm3
-check_memory_kept "auto-converge: with its memory" vm3
-ok "shared: it can be stopped" run_helper node1 stop --stop-mode destroy
+is "auto-converge: the migration completes" $? 0
+ok "auto-converge: the guest runs on the target" is_running node1 vm3
+check_memory_kept "auto-converge: the guest kept its memory" vm3
+ok "shared: the guest can be stopped" run_helper node1 stop --stop-mode destroy
 shared_down
 unset WITNESS_OPTIONS
 witness_unwatch

@@ -18,18 +18,18 @@ vm2_healthy() {
 		[ -z "$(failures)" ]
 }
 
-# At first r1 has half of its disk. Behind that is what somebody has left there.
+# At first r1 uses half of its backing device. The rest has leftover data.
 both 'drbdadm up r1'
 ok "r1 is in sync" wait_until "r1 to be redundant" 60 redundant r1
 on node1 'drbdadm primary r1 && dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=256 oflag=direct \
 	seek=$(($(blockdev --getsize64 /dev/drbd1) / 4096 - 256)); drbdadm secondary r1' 2>/dev/null
 both 'drbdadm down r1; cp /etc/drbd.d/r1.res /root/r1.whole; sed "s/^.disk {/&\n\t\tsize 32M;/" /root/r1.whole >/etc/drbd.d/r1.res'
 ok "a guest, vm2, boots on r1" ferry_up vm2 r1
-ok "it works" witness_ticks r1 5 120
+ok "the guest writes to its disk" witness_ticks r1 5 120
 ok "the cluster is idle" wait_cluster_idle 120
 at=$(locate_resource vm2)
 small=$((32 * 2048 - 2048))
-ok "its gates have 32 MiB, less the owner record's" wait_until "both gates" 60 gates_have $small
+ok "the gates have 32 MiB, less the owner record" wait_until "both gates" 60 gates_have $small
 
 both 'mv /root/r1.whole /etc/drbd.d/r1.res'
 before=$(owner_summary)
@@ -37,10 +37,10 @@ since=$(now_ms)
 run_on "$at" 'drbdadm resize r1'
 expect_result "DRBD is resized" 0
 large=$(($(on "$at" 'cat /sys/block/drbd1/size') - 2048))
-ok "and has grown" test "$large" -gt "$small"
-ok "both gates follow" wait_until "longer gates" 60 gates_have "$large"
-is "and so does the owner record" "$(owner_summary)" "$before"
-ok "the guest has seen nothing of it: $(witness_since r1 "$since")" witness_since r1 "$since"
+ok "the DRBD device has grown" test "$large" -gt "$small"
+ok "both gates grow with the device" wait_until "longer gates" 60 gates_have "$large"
+is "the owner record is preserved by the resize" "$(owner_summary)" "$before"
+ok "the guest is unaffected by the resize: $(witness_since r1 "$since")" witness_since r1 "$since"
 ok "everything is healthy on $at" wait_until "a healthy vm2" 60 vm2_healthy "$at"
 run_on "$at" \
 	'virsh blockresize vm2 /dev/mapper/ferry-r1-0 $(blockdev --getsize64 /dev/mapper/ferry-r1-0)B &&
@@ -50,9 +50,9 @@ expect_result "QEMU is told its new size" 0 "Physical: *$((large * 512))"
 to=$(peer_of "$at")
 since=$(now_ms)
 on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
-ok "it migrates to $to" wait_until "vm2 on $to" 180 vm2_healthy "$to"
+ok "the guest migrates to $to" wait_until "vm2 on $to" 180 vm2_healthy "$to"
 witness_ticks r1 5
-ok "live: $(witness_since r1 "$since")" witness_since r1 "$since"
+ok "the migration was live: $(witness_since r1 "$since")" witness_since r1 "$since"
 ok "both replicas are identical" replicas_identical r1 vm2
 on node3 'crm resource clear vm2' >/dev/null 2>&1
 

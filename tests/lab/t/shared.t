@@ -19,9 +19,11 @@ run_helper() { # NODE VERB...: as the agent would call it
 shared_up vm3
 cat >"$FERRY_LAB_DIR/vm3.old" <<-END
 	primitive vm3 ocf:heartbeat:VirtualDomain \\
-		params config="/etc/ferry/vm3.xml" hypervisor="qemu:///system" migration_transport=tcp force_stop=true \\
+		params config="/etc/ferry/vm3.xml" hypervisor="qemu:///system" \\
+		migration_transport=tcp force_stop=true \\
 		meta allow-migrate=true resource-stickiness=1000 \\
-		op start interval=0 timeout=120s op stop interval=0 timeout=120s op monitor interval=10s timeout=60s
+		op start interval=0 timeout=120s op stop interval=0 timeout=120s \\
+		op monitor interval=10s timeout=60s
 	location vm3-not-node3 vm3 -inf: node3
 END
 crm_load "$FERRY_LAB_DIR/vm3.old"
@@ -35,12 +37,12 @@ on node3 'crm_resource --refresh --force --resource vm3' >/dev/null 2>&1
 wait_cluster_idle 120
 shared_config vm3 >"$FERRY_LAB_DIR/vm3.crm"
 ok "the new primitive loads" crm_load "$FERRY_LAB_DIR/vm3.crm"
-ok "its probe finds the guest that runs" wait_until "vm3 on $at" 120 is_on vm3 "$at"
+ok "the probe finds the running guest" wait_until "vm3 on $at" 120 is_on vm3 "$at"
 on node3 'crm configure property maintenance-mode=false' >/dev/null 2>&1
 wait_cluster_idle 120
 witness_ticks vm3 10
-ok "it is Ferry's now, on $at" is_on vm3 "$at"
-ok "and was not stopped: $(witness_since vm3 "$since")" witness_since vm3 "$since"
+ok "ocf:ferry:vm manages the guest on $at" is_on vm3 "$at"
+ok "the adoption did not stop the guest: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 is "nothing has failed" "$(failures)" ""
 
 # --- migrated live, there and back, and by standby
@@ -50,8 +52,8 @@ for round in there back; do
 	on node3 "crm resource migrate vm3 $to" >/dev/null 2>&1
 	ok "migrated $round, to $to" wait_active_on "$to"
 	witness_ticks vm3 5
-	ok "live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
-	ok "it runs there and nowhere else" shared_runs_on "$to"
+	ok "the migration was live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
+	ok "the guest runs only on the target" shared_runs_on "$to"
 done
 on node3 'crm resource clear vm3' >/dev/null 2>&1
 wait_cluster_idle 120
@@ -59,32 +61,32 @@ at=$(locate_resource vm3)
 to=$(peer_of "$at")
 since=$(now_ms)
 on node3 "crm node standby $at" >/dev/null 2>&1
-ok "standby of $at" wait_active_on "$to"
+ok "the guest migrates on standby of $at" wait_active_on "$to"
 witness_ticks vm3 5
-ok "live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
+ok "the migration was live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 on node3 "crm node online $at" >/dev/null 2>&1
 wait_until "a healthy cluster" 180 healthy
 wait_cluster_idle 120
-is "it stays on $to" "$(locate_resource vm3)" "$to"
+is "the guest stays on $to" "$(locate_resource vm3)" "$to"
 is "nothing has failed" "$(failures)" ""
 
-# --- never twice
+# --- the guest is never started twice
 at=$(locate_resource vm3)
 peer=$(peer_of "$at")
 since=$(now_ms)
 ok "a start on $peer is refused, and says where the guest is" \
 	sh -c "printf '%s' \"\$1\" | grep -q 'already running on $at; stop it there first'" - \
 	"$(run_helper "$peer" start --peers "'node1 node2'")"
-ok "and that of a node that is not in peers" \
+ok "a start is refused on a node that is not in peers" \
 	sh -c "printf '%s' \"\$1\" | grep -q 'does not name this node'" - \
 	"$(run_helper "$peer" start --peers "$at")"
 libvirtd=$(on "$at" 'pgrep -o libvirtd')
 on "$at" "kill -STOP $libvirtd"
-ok "a node that is online and silent stops the start" \
+ok "a start is refused if an online peer does not respond" \
 	sh -c "printf '%s' \"\$1\" | grep -q 'node $at is online but does not report'" - \
 	"$(run_helper "$peer" start --peers "'node1 node2'" --timeout 20000)"
 on "$at" "kill -CONT $libvirtd"
-ok "it runs on $at and nowhere else" shared_runs_on "$at"
+ok "the guest runs on $at and nowhere else" shared_runs_on "$at"
 
 # --- a migration that fails leaves it where it is, and can be repeated once the reason is gone
 libvirtd=$(on "$peer" 'pgrep -o libvirtd')
@@ -92,19 +94,19 @@ on "$peer" "kill -TERM $libvirtd"
 wait_until "libvirtd on $peer to end" 60 no on "$peer" "kill -0 $libvirtd"
 on node3 "crm resource migrate vm3 $peer" >/dev/null 2>&1
 migration_failed() { failures | grep -q 'op_key="vm3_migrate_to_0"'; }
-ok "a target without libvirtd makes migrate_to fail" wait_until "it" 180 migration_failed
+ok "a target without libvirtd makes migrate_to fail" wait_until "migrate_to to fail" 180 migration_failed
 witness_ticks vm3 5
 ok "the guest runs on: $(witness_since vm3 "$since")" witness_since vm3 "$since"
-ok "on $at" shared_runs_on "$at"
+ok "the guest runs only on $at after the failed migration" shared_runs_on "$at"
 on "$peer" 'setsid libvirtd --listen </dev/null >>/var/log/libvirtd.out 2>&1 & sleep 0'
 wait_until "libvirtd on $peer" 60 on "$peer" 'virsh -c qemu:///system list >/dev/null 2>&1'
 on node3 'crm resource clear vm3; crm resource refresh vm3' >/dev/null 2>&1
 wait_cluster_idle 120
-ok "clear and refresh: it is where it was" wait_until "vm3 on $at" 120 is_on vm3 "$at"
+ok "after clear and refresh the guest is still on the source" wait_until "vm3 on $at" 120 is_on vm3 "$at"
 on node3 "crm resource migrate vm3 $peer" >/dev/null 2>&1
-ok "and the migration works now" wait_active_on "$peer"
+ok "the migration succeeds once libvirtd is back" wait_active_on "$peer"
 witness_ticks vm3 5
-ok "live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
+ok "the migration was live: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 on node3 'crm resource clear vm3' >/dev/null 2>&1
 wait_cluster_idle 120
 
@@ -115,14 +117,14 @@ nonce=$(witness_now vm3 | cut -d' ' -f1)
 lose_power "$at"
 ok "$at dies: the guest is started on $to" wait_until "vm3 to boot on $to" 180 \
 	witness_rebooted vm3 "$nonce"
-ok "after the fence" grep -q "off $at" "$FERRY_LAB_DIR/power.log"
+ok "the dead node was fenced" grep -q "off $at" "$FERRY_LAB_DIR/power.log"
 wait_cluster_idle 180
-is "the cluster says so too" "$(locate_resource vm3)" "$to"
+is "Pacemaker locates the guest on the surviving node" "$(locate_resource vm3)" "$to"
 rejoin "$at"
 
 on node3 'crm resource stop vm3' >/dev/null 2>&1
-ok "stopped, it is nowhere" wait_until "vm3 to be off" 120 shared_runs_on ""
+ok "the stopped guest runs on no node" wait_until "vm3 to be off" 120 shared_runs_on ""
 wait_cluster_idle 120
 on node3 'crm configure delete vm3' >/dev/null 2>&1
-ok "the lab is as it was" lab_reset
+ok "the lab is reset" lab_reset
 test_end

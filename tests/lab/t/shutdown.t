@@ -16,7 +16,7 @@ shut_down() {
 		"rm -r $CIB && cp -a $old_cib $CIB" || return 1; done
 	for node in $NODES; do on "$node" sync && kill_node "$node"; done
 }
-# keep_offline NODE: it stays out of the cluster, though fencing starts it again; back NODE
+# keep_offline NODE: keep it out of the cluster, even if fencing reboots it, until bring_online
 keep_offline() { autostart "$1" off; }
 bring_online() {
 	node_is_on "$1" || boot_node "$1"
@@ -45,7 +45,7 @@ bytes=$(on "$at" 'blockdev --getsize64 /dev/drbd0') # without DRBD's own meta-da
 on node3 'crm_attribute -n stop-all-resources -v true'
 wait_cluster_idle 180
 ok "an ordered stop ends the guests on both nodes" all_stopped
-is "without a failure" "$(failures)" ""
+is "the ordered stop has no failed action" "$(failures)" ""
 for node in $DATA_NODES; do
 	is "$node: no gate is left" "$(on "$node" 'dmsetup ls | grep -c ferry')" 0
 	ok "$node: DRBD is down" on "$node" '! grep -q "cs:" /proc/drbd'
@@ -62,18 +62,18 @@ boot_node "$to"
 boot_node node3
 ok "$to comes back first" wait_until "its disk to be up" 180 is_on c-disk-vm1 "$to"
 wait_cluster_idle 180
-is "and starts nothing: its disk may be the older one" \
+is "the first node back starts no guest: its disk may be outdated" \
 	"$(locate_resource vm1)$(locate_resource vm3)" ""
 ok "$at, which had vm1, comes back" bring_online "$at"
-ok "all is healthy" wait_until "a healthy cluster" 180 healthy
+ok "the cluster is healthy" wait_until "a healthy cluster" 180 healthy
 memory_kept() { witness_ticks "$1" 5 180; witness_since "$1" "$since"; }
 ok "vm1's memory was kept, from a directory: $(memory_kept r0)" memory_kept r0
-ok "vm3's too, from a volume: $(memory_kept r2)" memory_kept r2
+ok "vm3's memory was kept, from a volume: $(memory_kept r2)" memory_kept r2
 is "nothing has failed" "$(failures)" ""
 on node3 'crm -F configure delete vm1-home; crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null
 ok "vm3 is deleted" volume_store_down vm3
 
-# --- the node that had it stays away: the other's disk is Consistent, and nobody knows whether it
+# --- the guest's last node stays off: the other's disk is Consistent, and it is unknown whether it
 # is the newest
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
@@ -86,23 +86,23 @@ ok "two nodes are a quorum" wait_until "two nodes online" 180 online "$to" node3
 on node3 'crm_attribute -n stop-all-resources -D' >/dev/null
 wait_cluster_idle 180
 ok "the disk is up on $to" is_on c-disk-vm1 "$to"
-is "and not promoted" "$(on "$to" 'drbdadm role r0')" Secondary/Unknown
-is "nor is the guest booted" "$(locate_resource vm1)" ""
-is "without a failure that somebody would have to clean up" "$(failures)" ""
+is "the Consistent disk is not promoted" "$(on "$to" 'drbdadm role r0')" Secondary/Unknown
+is "the guest is not started on a Consistent disk" "$(locate_resource vm1)" ""
+is "no failed action needs a cleanup" "$(failures)" ""
 # $at is lost, says the administrator
 ok "the manual's procedure works" on "$to" 'ferry-fence outdate-peer --drbd-resource r0 --yes'
-ok "and boots it" wait_until "another boot" 120 witness_rebooted r0 "$nonce"
-is "on $to" "$(locate_resource vm1)" "$to"
+ok "the guest boots after outdate-peer" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
+is "the guest runs on $to" "$(locate_resource vm1)" "$to"
 since=$(now_ms)
 witness_ticks r0 5
-ok "one guest, one memory: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the rebooted guest runs consistently: $(witness_since r0 "$since")" witness_since r0 "$since"
 bring_online "$at"
 ok "$at joins later and is brought up to date" wait_until "a healthy cluster" 180 healthy
-is "the guest has stayed" "$(locate_resource vm1)" "$to"
-ok "with its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
+is "the guest is still on the same node" "$(locate_resource vm1)" "$to"
+ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 since=$(now_ms)
-ok "and the next migration works" migrate_vm "$at"
+ok "the next migration works" migrate_vm "$at"
 witness_ticks r0 5
-ok "live: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the migration was live: $(witness_since r0 "$since")" witness_since r0 "$since"
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

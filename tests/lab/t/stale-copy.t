@@ -20,49 +20,49 @@ stale_copy() {
 		wait_cluster_idle 60 || return 1
 	get "$at" /tmp/copy "$FERRY_LAB_DIR/copy" && put "$to" "$FERRY_LAB_DIR/copy" /tmp/copy &&
 		rm -f "$FERRY_LAB_DIR/copy"
-	on "$to" \
-		"virsh -q save-image-dumpxml /tmp/copy | sed -E '/<ferry:mark/s/state=.running.(.*)nonce=.[0-9a-f]{32}./state=\"held\" \\1 \
+	on "$to" "virsh -q save-image-dumpxml /tmp/copy | sed -E \
+		'/<ferry:mark/s/state=.running.(.*)nonce=.[0-9a-f]{32}./state=\"held\" \\1 \
 		move=\"0123456789abcdef0123456789abcdef\" source=\"$at\"/' >/tmp/copy.xml && grep -q 'state=\"held\"' /tmp/copy.xml &&
 		virsh -q save-image-define /tmp/copy /tmp/copy.xml --paused && virsh -q restore /tmp/copy --paused"
 }
 
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
-ok "stale copy: it is on the other node" stale_copy
-ok "and waits there" paused_on_target
+ok "a stale copy is created on the other node" stale_copy
+ok "the stale copy is paused" paused_on_target
 since=$(now_ms)
 witness_ticks r0 5
-ok "a new migration finds it in its way, and removes it" migrate_vm "$to"
-ok "as what it is" traced "$since" "$at ferry-vm migrate-to leftover-discarded"
+ok "a migration succeeds despite the stale copy on its target" migrate_vm "$to"
+ok "the migration has discarded the stale copy" traced "$since" "$at ferry-vm migrate-to leftover-discarded"
 witness_ticks r0 5
 ok "the memory that was migrated is the newer: $(witness_since r0 "$since")" \
 	witness_since r0 "$since"
 
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
-ok "stale copy: again" stale_copy
+ok "a second stale copy is created" stale_copy
 # advances the epoch, as a move that was rolled back does
 on node3 'crm_resource --restart -r gate-vm1' >/dev/null 2>&1
 wait_cluster_idle 120
 witness_ticks r0 5
-ok "and waits there while the guest runs on" paused_on_target
+ok "the stale copy stays paused while the guest runs" paused_on_target
 nonce=$(witness_now r0 | cut -d' ' -f1)
 since=$(now_ms)
 kill_node "$at"
-ok "then $at crashes: $to boots the guest from its disk" wait_until "another boot" 240 \
+ok "after $at crashes, $to boots the guest from its disk" wait_until "a reboot" 240 \
 	witness_rebooted r0 "$nonce"
-ok "because the copy is proved stale" \
+ok "the copy was proved stale and discarded" \
 	traced "$since" "$to ferry-(gate open|vm start) (stale-discarded|checkpoint-refused)"
 since=$(now_ms)
 witness_ticks r0 5
-ok "disk and memory belong together: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the rebooted guest runs consistently: $(witness_since r0 "$since")" witness_since r0 "$since"
 # The migration's constraint is still there, and calls the guest back as soon as its node has
 # returned: live.
 wait_cluster_online
 wait_cluster_idle 180
 wait_until "vm1 on $at" 120 is_on vm1 "$at"
 clear_and_cleanup
-ok "healthy again" wait_until "a healthy cluster" 180 healthy
+ok "the cluster is healthy again" wait_until "a healthy cluster" 180 healthy
 ok "$at's return has not cost the guest its memory: $(witness_since r0 "$since")" \
 	witness_since r0 "$since"
 ok "$(never_two_primaries r0)" never_two_primaries r0

@@ -15,12 +15,12 @@ for round in 1 2; do
 	wait_cluster_idle 120
 	witness_ticks r0 5
 	ok "standby of $at ($round): $(witness_since r0 "$since")" witness_since r0 "$since"
-	ok "$to reports the lost redundancy" wait_until "it" 60 degradation_is $to r0 disconnected
-	is "but no failed action" "$(failed_actions)" ""
+	ok "$to reports the lost redundancy" wait_until "the degradation attribute" 60 degradation_is $to r0 disconnected
+	is "the standby causes no failed action" "$(failed_actions)" ""
 	on node3 "crm node online $at" >/dev/null 2>&1
 	ok "$at online again: healthy and redundant" wait_until "a healthy cluster" 120 healthy
 	wait_cluster_idle 120
-	is "and the guest stays on $to" "$(locate_resource vm1)" "$to"
+	is "the guest stays on $to" "$(locate_resource vm1)" "$to"
 done
 
 at=$(locate_resource vm1)
@@ -34,7 +34,7 @@ witness_ticks r0 5
 ok "ban from $at: $(witness_since r0 "$since")" witness_since r0 "$since"
 on node3 "crm resource clear vm1" >/dev/null 2>&1
 wait_cluster_idle 60
-is "clear leaves it there" "$(locate_resource vm1)" "$to"
+is "crm resource clear leaves the guest in place" "$(locate_resource vm1)" "$to"
 is "nothing has failed" "$(failures)" ""
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

@@ -20,15 +20,16 @@ refuses() {
 	shift 2
 	migrate_directly "$@"
 	is "$what: code 1" $? 1
-	ok "$what: the reason says so" matches "$output" "ocf-exit-reason:.*$pattern"
-	ok "$what: nothing was begun" no traced "$since" "$at ferry-vm migrate-to migration-phase"
+	ok "$what: the exit reason names the cause" matches "$output" "ocf-exit-reason:.*$pattern"
+	ok "$what: no migration was begun" no traced "$since" "$at ferry-vm migrate-to migration-phase"
 }
 matches() { printf '%s\n' "$1" | grep -E -- "$2" || { printf '%s\n' "$1"; return 1; }; }
 attribute() { on "$at" "crm_attribute --node $to --name ferry-migration $*" >/dev/null 2>&1; }
 
 attribute --delete
 refuses "no attribute" \
-	"migration_address_attribute='ferry-migration': not set on node $to.*crm node attribute $to set" \
+	"migration_address_attribute='ferry-migration': not set on node $to.*\
+crm node attribute $to set" \
 	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --update "10.78.0.2/24"
 refuses "an attribute that is no address" \
@@ -36,33 +37,35 @@ refuses "an attribute that is no address" \
 	--migration-transport tcp --migration-address-attribute ferry-migration
 attribute --delete
 
-ok "certificates, and libvirtd listens for tls" tls_up
+ok "certificates are installed and libvirtd listens for TLS" tls_up
 pki_sign elsewhere DNS:elsewhere
 pki_sign old "DNS:$at" -1
-pki_sign stranger "DNS:$to" 30 stranger-ca
+pki_sign untrusted "DNS:$to" 30 untrusted-ca
 # with_certificate NAME [CA]: libvirtd on the target shows this one
 with_certificate() {
 	pki_install "$to" libvirt "$@" &&
 		on "$to" 'virt-admin server-update-tls libvirtd' >/dev/null
 }
-named="qemu\+tls://$to/system.*verify.*/etc/pki/libvirt/servercert.pem must name '$to' and be valid now.*cacert.pem on each node must be the issuer"
-ok "the target's certificate is of another name" with_certificate elsewhere
+named="qemu\+tls://$to/system.*verify.*/etc/pki/libvirt/servercert.pem must name '$to' \
+and be valid now.*cacert.pem on each node must be the issuer"
+ok "the target gets a certificate for another name" with_certificate elsewhere
 refuses "another name" "$named" --migration-transport tls
-ok "the target's certificate is of another CA" with_certificate stranger stranger-ca
+ok "the target gets a certificate from another CA" with_certificate untrusted untrusted-ca
 refuses "another CA" "$named" --migration-transport tls
-ok "the target's own certificate again" with_certificate "$to"
+ok "the target's own certificate is reinstalled" with_certificate "$to"
 ok "the certificate of $at has expired" pki_install "$at" libvirt old
 refuses "expired" "qemu\+tls://$to/system.*/etc/pki/libvirt/clientcert.pem has expired" \
 	--migration-transport tls
-ok "a valid one again" pki_install "$at" libvirt
+ok "the source's valid certificate is reinstalled" pki_install "$at" libvirt
 
 # libvirt's connection is healthy, QEMU's is not
 pki_install "$to" qemu elsewhere
 migrate_directly --migration-transport tls --migration-retries 0
 is "QEMU's certificate of another name: code 1" $? 1
-ok "it says so, and where the guest is" \
+ok "the error names QEMU's certificate, and where the guest is" \
 	matches "$output" \
-	"no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*the guest continues on the source"
+	"no memory was sent.*/etc/pki/qemu/server-cert.pem on $to must name '$to'.*\
+the guest continues on the source"
 pki_install "$to" qemu
 
 # kill_target_qemu: the QEMU on the target dies in the middle, as soon as memory is being sent
@@ -79,21 +82,21 @@ migrate_without_retry() {
 migrate_without_retry &
 ok "migration_retries=0: the migration breaks" kill_target_qemu
 wait $!
-ok "and has failed" \
+ok "migration_retries=0: the migration fails" \
 	matches "$(cat "$FERRY_LAB_DIR/by-hand")" '^1 .*the guest continues on the source'
-ok "without another try" no traced "$since" 'precopy-retry'
+ok "migration_retries=0: the migration is not retried" no traced "$since" 'precopy-retry'
 
 since=$(now_ms)
 on "$at" 'virsh -q migrate-setspeed vm1 1'
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 ok "migration_retries=1: the migration breaks" kill_target_qemu
 on "$at" 'virsh -q migrate-setspeed vm1 1000'
-ok "it is tried again" wait_until "another try" 120 \
+ok "migration_retries=1: the migration is retried" wait_until "the retry" 120 \
 	traced "$since" "$at ferry-vm migrate-to precopy-retry"
-ok "and succeeds, in the same action" wait_until "vm1 on $to" 240 is_on vm1 "$to"
+ok "migration_retries=1: the retry succeeds in the same action" wait_until "vm1 on $to" 240 is_on vm1 "$to"
 ok "the cluster has seen no failure" wait_until "a healthy cluster" 180 healthy
 witness_ticks r0 5
-ok "through all of this: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
+ok "the guest kept its memory throughout: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

@@ -19,13 +19,13 @@ capture_migration() {
 	cluster=c${to#node} data=d${to#node}
 	since=$(now_ms)
 	capture_begin r0 "$cluster" "$data"
-	ok "$1: a migration" migrate_vm "$to"
+	ok "$1: the guest migrates" migrate_vm "$to"
 	witness_ticks r0 5
 	capture_end
 	ok "$1: $(witness_since r0 "$since")" witness_since r0 "$since"
 	ok "$1: the memory went over the data network ($(capture_count "$data" bytes) bytes)" \
 		test "$(capture_count "$data" bytes)" -gt 16000000
-	is "$1: nothing of it over the cluster's" \
+	is "$1: no memory went over the cluster network" \
 		"$(capture_count "$cluster" plaintext) $(capture_count "$cluster" connections)" \
 		"0 0"
 }
@@ -38,11 +38,11 @@ done
 ok "tcp with the attribute of an address" \
 	vm1_with migration_transport=tcp migration_address_attribute=ferry-migration
 capture_migration tcp
-ok "tcp: it could be read there, in $(capture_count "$data" plaintext) places" \
+ok "tcp: guest memory is readable on the wire, in $(capture_count "$data" plaintext) places" \
 	test "$(capture_count "$data" plaintext)" -gt 1000
-is "tcp: by one connection" "$(capture_count "$data" connections)" 1
+is "tcp: QEMU uses one connection" "$(capture_count "$data" connections)" 1
 
-ok "certificates, and libvirtd listens for tls" tls_up
+ok "certificates are installed and libvirtd listens for TLS" tls_up
 for node in $DATA_NODES; do
 	on node3 \
 		"crm node attribute $node set ferry-migration fd00:78::${node#node}" >/dev/null 2>&1
@@ -51,18 +51,18 @@ ok "tls with two connections in parallel, IPv6" \
 	vm1_with migration_transport=tls migration_parallel=2 \
 	migration_address_attribute=ferry-migration
 capture_migration tls
-is "tls: nothing of it can be read there" "$(capture_count "$data" plaintext)" 0
-is "tls: by two connections beside the usual one" "$(capture_count "$data" connections)" 3
+is "tls: no guest memory is readable on the wire" "$(capture_count "$data" plaintext)" 0
+is "tls: QEMU uses two parallel connections beside the main one" "$(capture_count "$data" connections)" 3
 
-ok "sshd runs, root gets through" ssh_up
+ok "sshd runs and accepts root" ssh_up
 for node in $DATA_NODES; do
 	on node3 "crm node attribute $node set ferry-migration $node-data" >/dev/null 2>&1
 done
 ok "ssh, to a host name" \
 	vm1_with migration_transport=ssh migration_address_attribute=ferry-migration
 capture_migration ssh
-is "ssh: nothing of it can be read there" "$(capture_count "$data" plaintext)" 0
-is "ssh: by no connection of QEMU's own" "$(capture_count "$data" connections)" 0
+is "ssh: no guest memory is readable on the wire" "$(capture_count "$data" plaintext)" 0
+is "ssh: QEMU opens no connection of its own" "$(capture_count "$data" connections)" 0
 
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 ok "tcp to the node's name again" vm1_with migration_transport=tcp

@@ -12,20 +12,20 @@ peer=$(peer_of "$at")
 nonce=$(witness_now r0 | cut -d' ' -f1)
 lose_power "$peer"
 ok "the Primary bans its fenced peer" wait_until "the ban" 60 ban_exempts "$at" r0 "$at"
-ok "and writes alone" witness_ticks r0 5
+ok "the Primary continues to write alone" witness_ticks r0 5
 lose_power "$at"
 
 admin_on "$peer"
 boot_node "$peer"
 on -t 300 "$peer" "$FERRY_LAB/node/cluster start"
 ok "the peer gets quorum alone" admin 'corosync-cmapctl -s quorum.cancel_wait_for_all u8 1'
-ok "and starts its disk" wait_until "the disk" 120 is_on c-disk-vm1 "$peer"
+ok "the peer starts its disk" wait_until "the disk" 120 is_on c-disk-vm1 "$peer"
 wait_dc_idle 60
-ok "its CIB has no ban" ban_exempts "$peer" r0 ""
-is "yet the guest does not start" "$(locate_resource vm1)" ""
-ok "nor can the disk be promoted by hand" no admin 'drbdadm primary r0'
-ok "the administrator gives up the newer data" \
+ok "the peer's CIB has no ban" ban_exempts "$peer" r0 ""
+is "the guest does not start on the stale peer" "$(locate_resource vm1)" ""
+ok "the stale disk cannot be promoted manually" no admin 'drbdadm primary r0'
+ok "the administrator discards the newer data with outdate-peer" \
 	admin 'ferry-fence outdate-peer --drbd-resource r0 --yes'
-ok "the guest boots" wait_until "a new boot" 120 witness_rebooted r0 "$nonce"
+ok "the guest boots" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
 is "nothing has failed" "$(failures)" ""
 test_end

@@ -26,7 +26,7 @@ recovers() {
 }
 
 fails_over() {
-	ok "the guest boots on $peer" wait_until "a new boot" 120 witness_rebooted r0 "$nonce"
+	ok "the guest boots on $peer" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
 	ok "no write is lost: $(no_write_lost r0 "$nonce" "$peer")" \
 		no_write_lost r0 "$nonce" "$peer"
 	ok "the promotion did not wait" no traced "$since" "$peer ferry-fence fence-peer waiting"
@@ -74,14 +74,14 @@ cut_link "$peer" cluster
 ok "fencing begins" wait_until "a request" 60 power_logged "$since" "asks: reboot $peer" 1
 ok "I/O continues while it is replicated" witness_ticks r0 5
 cut_link "$peer" data
-ok "and is suspended when it is not" wait_until "suspension" 60 io_suspended "$at" r0
+ok "I/O is suspended when replication fails" wait_until "suspension" 60 io_suspended "$at" r0
 heal_link "$peer" data
-ok "it resumes when the link returns" witness_ticks r0 5
+ok "I/O resumes when the link returns" witness_ticks r0 5
 cut_link "$peer" data
-ok "is suspended again" wait_until "suspension" 60 io_suspended "$at" r0
+ok "I/O is suspended when replication fails again" wait_until "suspension" 60 io_suspended "$at" r0
 fencing_fails off "$peer"
-ok "and resumes when fencing succeeds" witness_ticks r0 5
-is "not before" "$(power_count "$since" "killing $peer")" 1
+ok "I/O resumes when fencing succeeds" witness_ticks r0 5
+is "the peer was fenced before I/O resumed" "$(power_count "$since" "killing $peer")" 1
 heal_all
 recovers "$at"
 ok "the guest has kept running: $(witness_since r0 "$since")" witness_since r0 "$since"
@@ -91,7 +91,7 @@ scenario "the active node shuts down"
 admin_on "$peer"
 on -t 600 "$at" "$FERRY_LAB/node/cluster stop"
 ok "the guest migrates" wait_until "vm1 on $peer" 120 is_on gate-vm1 "$peer"
-ok "and writes" witness_ticks r0 5
+ok "the guest writes after the migration" witness_ticks r0 5
 run_on "$peer" 'ferry-fence fence-peer --drbd-resource r0'
 expect_result "the handler accepts a peer that has shut down" 4
 is "nobody was fenced" "$(power_count "$since" 'asks: (reboot|off)')" 0

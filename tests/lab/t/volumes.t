@@ -16,19 +16,21 @@ persistent() { on "$1" 'virsh dominfo vm3' | grep -q '^Persistent:  *yes'; }
 memory_kept() { witness_since r2 "$1" && witness_since r2v1 "$1"; }
 both_rebooted() { witness_rebooted r2 "$nonce" && witness_rebooted r2v1 "$nonce"; }
 both_tick() { witness_ticks r2 "$1" 120 && witness_ticks r2v1 "$1"; }
-# migrate_to NODE: by the stock command
+# migrate_to NODE: with crmsh
 migrate_to() {
 	on node3 "crm resource migrate vm3 $1" >/dev/null 2>&1
 	wait_until "vm3 on $1" 240 is_on vm3 "$1" && wait_cluster_idle 180 &&
-		wait_until "all of vm3" 60 healthy_on "$1"
+		wait_until "a healthy vm3" 60 healthy_on "$1"
 }
 
 guest_prepare vm3 r2
 for node in $DATA_NODES; do
 	# the BIOS shows only disks that have a place in the boot order
 	guest_xml vm3 r2 | awk '/<boot dev/ { next } /<disk / { copy = "" }
-		{ sub("<target dev=.vda. bus=.virtio./>", "&<boot order=\"1\"/>"); copy = copy $0 "\n"; print }
-		/<\/disk>/ { sub("ferry-r2-0", "ferry-r2-1", copy); sub("vda", "vdb", copy); sub("order=\"1\"", "order=\"2\"", copy)
+		{ sub("<target dev=.vda. bus=.virtio./>", "&<boot order=\"1\"/>")
+			copy = copy $0 "\n"; print }
+		/<\/disk>/ { sub("ferry-r2-0", "ferry-r2-1", copy); sub("vda", "vdb", copy)
+			sub("order=\"1\"", "order=\"2\"", copy)
 			printf "%s", copy }' |
 		on -i "$node" 'rm -f /etc/ferry/vm3.xml; virsh -q define /dev/stdin && sync'
 done
@@ -45,13 +47,13 @@ at=$(locate_resource vm3)
 b=$(peer_of "$at")
 on "$b" 'virsh -q undefine vm3'
 since=$(now_ms)
-ok "it migrates to $b, which has lost its definition" migrate_to "$b"
+ok "the guest migrates to $b, which has lost its definition" migrate_to "$b"
 ok "both disks work" both_tick 5
 ok "live, both disks: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
-ok "and is defined there again" persistent "$b"
-ok "as it is still on $at" persistent "$at"
+ok "the domain is defined on the target again" persistent "$b"
+ok "the domain is still defined on $at" persistent "$at"
 since=$(now_ms)
-ok "it migrates back to $at" migrate_to "$at"
+ok "the guest migrates back to $at" migrate_to "$at"
 both_tick 5
 ok "live, both disks: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
 on node3 "crm resource clear vm3" >/dev/null 2>&1
@@ -66,35 +68,35 @@ refused() {
 	printf '%s\n' "$output"
 	printf '%s\n' "$output" | grep -q "^ocf-exit-reason:.*$2"
 }
-ok "somebody saves it by virsh managedsave" on -t 240 "$at" 'virsh -q managedsave vm3'
-ok "validate reports of it" refused validate "has a managed save" "--level 10"
+ok "virsh managedsave saves the guest" on -t 240 "$at" 'virsh -q managedsave vm3'
+ok "validate reports the managed save" refused validate "has a managed save" "--level 10"
 on "$at" 'virsh -q autostart vm3'
-ok "while it is set to autostart it is not started" refused start "virsh autostart --disable .vm3."
+ok "a domain that is set to autostart is not started" refused start "virsh autostart --disable .vm3."
 on "$at" 'virsh -q autostart --disable vm3'
-ok "it is started" on -t 240 "$at" "ferry-vm start $vm"
-ok "not from the managed save" wait_until "another boot" 60 both_rebooted
-ok "which is set aside" on "$at" 'test -s /var/lib/libvirt/qemu/save/vm3.save.set-aside-*'
-ok "and no longer where libvirt would find it" \
+ok "the guest is started" on -t 240 "$at" "ferry-vm start $vm"
+ok "the guest boots instead of restoring the managed save" wait_until "a reboot" 60 both_rebooted
+ok "the managed save is renamed" on "$at" 'test -s /var/lib/libvirt/qemu/save/vm3.save.set-aside-*'
+ok "libvirt no longer sees a managed save" \
 	on "$at" \
 	'test ! -e /var/lib/libvirt/qemu/save/vm3.save && virsh dominfo vm3 | grep -q "^Managed save:  *no"'
 since=$(now_ms)
 both_tick 5
-ok "disks and memory belong together: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
+ok "the rebooted guest runs consistently: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
 on "$at" 'rm -f /var/lib/libvirt/qemu/save/vm3.save.set-aside-*'
 on node3 'crm_attribute -n maintenance-mode -D; crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 60
-ok "the cluster finds it healthy" wait_until "all of vm3" 60 healthy_on "$at"
+ok "the guest is healthy after maintenance mode" wait_until "a healthy vm3" 60 healthy_on "$at"
 
 nonce=$(witness_now r2 | cut -d' ' -f1)
 kill_node "$at"
-ok "$at is killed: it boots again" wait_until "another boot" 180 both_rebooted
+ok "the guest reboots after $at is killed" wait_until "a reboot" 180 both_rebooted
 since=$(now_ms)
 ok "both disks work" both_tick 10
-ok "with what belongs to them: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
+ok "the rebooted guest is consistent with both disks: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
 # Fencing's reboot finds it off already, and switches it on again: it rejoins by itself.
 wait_cluster_idle 180
 wait_cluster_online
-ok "both replicas come together again" wait_until "all of vm3" 180 healthy_anywhere
+ok "the replicas resynchronize after the failover" wait_until "a healthy vm3" 180 healthy_anywhere
 wait_cluster_idle 120
 ok "$(never_two_primaries r2)" never_two_primaries r2
 ok "both replicas of both volumes are identical" replicas_identical r2 vm3
