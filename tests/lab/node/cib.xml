@@ -1,4 +1,5 @@
-<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.7" epoch="1" num_updates="0" admin_epoch="1">
+<cib crm_feature_set="3.0.14" validate-with="pacemaker-3.7"
+     epoch="1" num_updates="0" admin_epoch="1">
   <configuration>
     <crm_config>
       <cluster_property_set id="cib-bootstrap-options">

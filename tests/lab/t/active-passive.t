@@ -11,7 +11,8 @@ healthy_on() { is_on vm4 "$1" && promoted_on c-disk-vm4 "$1" && redundant r2; }
 # volume_checkpoints NODE: print the number of vm4's checkpoints on the volume; NODE is Primary
 volume_checkpoints() {
 	on "$1" \
-		'ferry-vm checkpoint list --checkpoint-store volume:r2/1 >/run/vm4.list 2>&1 || { cat /run/vm4.list; exit 1; }
+		'ferry-vm checkpoint list --checkpoint-store volume:r2/1 >/run/vm4.list 2>&1 ||
+		{ cat /run/vm4.list; exit 1; }
 		grep -c " vm4 epoch " /run/vm4.list; true'
 }
 volume_has() { [ "$(volume_checkpoints "$1")" = "$2" ]; }
@@ -22,7 +23,9 @@ migrate_to() {
 	wait_until "vm4 on $1" 240 is_on vm4 "$1" && wait_cluster_idle 180 &&
 		wait_until "a healthy vm4" 60 healthy_on "$1"
 }
-rejoins() { rejoin "$1" && wait_until "a healthy vm4" 180 healthy_on "$2" && wait_cluster_idle 120; }
+rejoins() {
+	rejoin "$1" && wait_until "a healthy vm4" 180 healthy_on "$2" && wait_cluster_idle 120
+}
 
 ok "the checkpoint volume is empty" volume_clear r2 1
 ok "the guest boots from its DRBD device" active_passive_up vm4
@@ -51,10 +54,11 @@ is "nothing has failed" "$(failures)" ""
 # --- power loss right after the stop
 since=$(now_ms)
 on node3 "crm resource stop vm4" >/dev/null 2>&1
-ok "the guest is stopped" wait_until "the stop to end" 240 traced "$since" "$at ferry-vm stop stopped vm4"
+ok "the guest is stopped" \
+	wait_until "the stop to end" 240 traced "$since" "$at ferry-vm stop stopped vm4"
 lose_power "$at"
-ok "$b is promoted after $at, which saved the checkpoint, loses power" wait_until "the promotion" 240 \
-	promoted_on c-disk-vm4 "$b"
+ok "$b is promoted after $at, which saved the checkpoint, loses power" \
+	wait_until "the promotion" 240 promoted_on c-disk-vm4 "$b"
 ok "the new Primary has the checkpoint" wait_until "the checkpoint on $b" 60 volume_has "$b" 1
 on node3 "crm resource start vm4" >/dev/null 2>&1
 ok "the guest starts on the new Primary" wait_until "vm4 on $b" 240 is_on vm4 "$b"

@@ -34,7 +34,8 @@ vm "$to" start gate=r0 config=/etc/ferry/web.xml
 agent_expect "a renamed guest is found on the peer by its UUID" 1 "vm1: already running on $at"
 edit 's,<uuid>.\{8\},<uuid>00000000,'
 vm "$to" start
-agent_expect "a guest with a new name and UUID is found by its XML file" 1 "vm1: already running on $at"
+agent_expect "a guest with a new name and UUID is found by its XML file" 1 \
+	"vm1: already running on $at"
 witness_ticks r0 2
 ok "Ferry's origin metadata is removed from the domain" \
 	on "$at" 'virsh metadata vm1 urn:ferry:origin:1 --live --remove'
@@ -42,7 +43,8 @@ since=$(now_ms)
 ok "the guest migrates without origin metadata" migrate_vm "$to"
 witness_ticks r0 2
 ok "the migration was live" witness_since r0 "$since"
-ok "no migration or guest state files remain on $at" on "$at" '! ls /var/lib/ferry/move/* && ! ls /run/ferry/guest/*'
+ok "no migration or guest state files remain on $at" \
+	on "$at" '! ls /var/lib/ferry/move/* && ! ls /run/ferry/guest/*'
 
 enter_maintenance
 agent_run "$to" gate stop drbd_resource=r0 domain=../x hypervisor=xen:///system

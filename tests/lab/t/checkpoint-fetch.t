@@ -25,11 +25,13 @@ to=$(peer_of "$at")
 set_stop_mode checkpoint
 since=$(now_ms)
 ok "the guest stops on $at" stop_vm
-is "the checkpoint is on the source only" "$(checkpoint_count "$at") $(checkpoint_count "$to")" "1 0"
+is "the checkpoint is on the source only" \
+	"$(checkpoint_count "$at") $(checkpoint_count "$to")" "1 0"
 on "$at" "cp -a $STORE /var/lib/ferry/old"
 inject "$to" ferry-vm fetch-begin stop
 start_on "$to"
-ok "a start on $to finds the checkpoint" wait_until "the fetch to begin" 120 injected "$to" ferry-vm fetch-begin
+ok "a start on $to finds the checkpoint" \
+	wait_until "the fetch to begin" 120 injected "$to" ferry-vm fetch-begin
 libvirtd_kill "$at"
 continue_helper "$to" ferry-vm
 ok "the fetch is retried while libvirtd on $at is down" \
@@ -60,7 +62,8 @@ ok "the guest boots from its disk" wait_until "a reboot" 60 witness_rebooted r0 
 ok "the stale checkpoint was not fetched" no traced "$since" "ferry-vm start fetch"
 ok "the log reports the checkpoint's older epoch" \
 	on "$to" \
-	"grep -q 'not fetching the checkpoint on $at: it has epoch' /var/log/pacemaker/pacemaker.log"
+	"grep -q 'not fetching the checkpoint on $at: it has epoch' \
+	/var/log/pacemaker/pacemaker.log"
 on node3 "crm resource clear vm1" >/dev/null 2>&1
 
 # --- a migration is reversed after the source has finished: Pacemaker starts the guest on
@@ -70,7 +73,8 @@ to=$(peer_of "$at")
 since=$(now_ms)
 inject "$at" ferry-vm token-written stop
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
-ok "the source $at has written the handoff token" wait_until "the handoff token" 120 injected "$at" ferry-vm token-written
+ok "the source $at has written the handoff token" \
+	wait_until "the handoff token" 120 injected "$at" ferry-vm token-written
 on node3 "crm_resource --clear -r vm1 -Q; crm_resource --ban -r vm1 -N $to -Q" >/dev/null 2>&1
 continue_helper "$at" ferry-vm
 wait_cluster_idle 240

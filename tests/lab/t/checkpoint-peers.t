@@ -53,16 +53,19 @@ at=$(locate_resource vm1)
 to=$(peer_of "$at")
 since=$(now_ms)
 ok "the guest stops on $at" stop_vm
-ok "the stop prunes the peer's stale checkpoint" wait_until "the stale checkpoint's removal" 30 on "$to" "test ! -e $stale"
+ok "the stop prunes the peer's stale checkpoint" \
+	wait_until "the stale checkpoint's removal" 30 on "$to" "test ! -e $stale"
 is "the checkpoint is on the source and on $to" \
 	"$(checkpoint_count "$at") $(checkpoint_count "$to") $(checkpoint_count node3)" "1 1 0"
-ok "the replicated checkpoint passes verification" on "$to" 'ferry-vm checkpoint-verify --domain vm1'
+ok "the replicated checkpoint passes verification" \
+	on "$to" 'ferry-vm checkpoint-verify --domain vm1'
 lose_power "$at"
 wait_offline "$at"
 ok "the guest starts while $at is off" start_guest
 is "the guest runs on $to" "$(locate_resource vm1)" "$to"
 ok "the guest kept its memory: $(memory_kept "$since")" witness_since r0 "$since"
-is "the replicated checkpoint was consumed" "$(checkpoint_count "$to") $(checkpoint_count node3)" "0 0"
+is "the replicated checkpoint was consumed" \
+	"$(checkpoint_count "$to") $(checkpoint_count node3)" "0 0"
 rejoin "$at"
 wait_until "the disk to be redundant" 120 redundant r0
 ok "the cluster is healthy" wait_until "a healthy cluster" 180 healthy
@@ -76,8 +79,10 @@ is "node3 has a copy" "$(checkpoint_count node3)" 1
 lose_power "$at"
 wait_offline "$at"
 ok "the guest starts without $at" start_guest
-ok "the guest kept its memory, restored from node3: $(memory_kept "$since")" witness_since r0 "$since"
-ok "the checkpoint was fetched by ferryd" traced "$since" "$(peer_of "$at") ferry-vm start fetched .* by ferryd"
+ok "the guest kept its memory, restored from node3: $(memory_kept "$since")" \
+	witness_since r0 "$since"
+ok "the checkpoint was fetched by ferryd" \
+	traced "$since" "$(peer_of "$at") ferry-vm start fetched .* by ferryd"
 ok "node3's replica was consumed" wait_until "the replica's removal" 30 no_checkpoints_on node3
 rejoin "$at"
 wait_until "the disk to be redundant" 120 redundant r0
@@ -93,8 +98,10 @@ on "$at" "f=\$(ls $STORE/*.ram) && printf x | dd of=\$f bs=1 seek=1000000 conv=n
 on node3 "crm_resource --ban -r vm1 -N $to -Q"
 ok "the guest starts on $at, whose checkpoint is corrupt" start_guest
 on node3 'crm_resource --clear -r vm1 -Q'
-ok "the guest kept its memory, restored from the replica: $(memory_kept "$since")" witness_since r0 "$since"
-ok "the intact replica was fetched" traced "$since" "$at ferry-vm start fetched .* by ferryd from $to"
+ok "the guest kept its memory, restored from the replica: $(memory_kept "$since")" \
+	witness_since r0 "$since"
+ok "the intact replica was fetched" \
+	traced "$since" "$at ferry-vm start fetched .* by ferryd from $to"
 
 # --- ferryd's network is cut, and later ferryd is stopped: the stop succeeds, and the
 # guest is restored from the local checkpoint
@@ -119,7 +126,8 @@ ok "no checkpoint remains on any node" wait_until "the checkpoints' removal" 30 
 is "nothing has failed" "$(failures)" ""
 
 on node3 'crm -F configure delete vm1-stop-then-receiver receiver-then-vm1 c-receiver receiver
-	crm_resource -r vm1 -d checkpoint_peers; crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null 2>&1
+	crm_resource -r vm1 -d checkpoint_peers; crm_resource -r vm1 -p stop_mode -v destroy' \
+	>/dev/null 2>&1
 wait_cluster_idle 60
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

@@ -32,9 +32,11 @@ start_guest() {
 for node in $DATA_NODES; do shared_mount "$node"; done
 shared_up vm3
 shared_config vm3 |
-	sed "s,stop_mode=destroy,stop_mode=checkpoint checkpoint_store=$ALL," >"$FERRY_LAB_DIR/vm3.crm"
+	sed "s,stop_mode=destroy,stop_mode=checkpoint checkpoint_store=$ALL," \
+	>"$FERRY_LAB_DIR/vm3.crm"
 crm_load "$FERRY_LAB_DIR/vm3.crm"
-ok "a guest on shared storage boots" wait_until "vm3 to boot" 180 test -s "$FERRY_LAB_DIR/witness.vm3"
+ok "a guest on shared storage boots" \
+	wait_until "vm3 to boot" 180 test -s "$FERRY_LAB_DIR/witness.vm3"
 wait_cluster_idle 120
 
 # --- the checkpoint store is a shared directory
@@ -46,7 +48,8 @@ wait_cluster_idle 240
 ok "crm resource restart keeps its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 had=$(owner_record)
 ok "the epoch is claimed in the CIB" \
-	sh -c 'echo "$1" | sed "s/&quot;//g" | grep "epoch:2,.*node:$2," || { echo "$1"; exit 1; }' - "$had" "$(locate_resource vm3)"
+	sh -c 'echo "$1" | sed "s/&quot;//g" | grep "epoch:2,.*node:$2," ||
+		{ echo "$1"; exit 1; }' - "$had" "$(locate_resource vm3)"
 at=$(locate_resource vm3)
 to=$(peer_of "$at")
 since=$(now_ms)
@@ -56,7 +59,8 @@ wait_cluster_idle 120
 is "a live migration claims no new epoch" "$(owner_record)" "$had"
 ok "the guest stops on the migration target" stop_guest
 ok "the guest starts on $at" start_guest "$at"
-ok "the guest kept its memory across migration and restore: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "the guest kept its memory across migration and restore: $(memory_kept "$since")" \
+	witness_since vm3 "$since"
 is "the checkpoint was consumed" "$(on "$at" "ls $ALL")" ""
 is "nothing has failed" "$(failures)" ""
 
@@ -65,7 +69,8 @@ set_param checkpoint_store $OWN
 since=$(now_ms)
 ok "the guest stops" stop_guest
 ok "the guest starts on $to, which has no checkpoint" start_guest "$to"
-ok "the guest kept its memory, from the fetched checkpoint: $(memory_kept "$since")" witness_since vm3 "$since"
+ok "the guest kept its memory, from the fetched checkpoint: $(memory_kept "$since")" \
+	witness_since vm3 "$since"
 restart_on_first() { stop_guest && start_guest "$at"; }
 ok "the guest restarts on the first node" restart_on_first
 
@@ -95,7 +100,8 @@ enter_maintenance
 vm1_at=$(locate_resource vm1)
 on "$vm1_at" 'virsh -q suspend vm1'
 vm() {
-	echo "--config /etc/ferry/vm3.xml --node $1 --peers 'node1 node2' --migration-transport tcp --checkpoint-store $ALL --timeout 240000"
+	echo "--config /etc/ferry/vm3.xml --node $1 --peers 'node1 node2' \
+		--migration-transport tcp --checkpoint-store $ALL --timeout 240000"
 }
 save() { on -t 300 "$1" "ferry-vm checkpoint save $(vm "$1")"; }
 start() { on -t 300 "$1" "ferry-vm start $(vm "$1") --on-stale ${2:-fail}"; }
@@ -127,9 +133,11 @@ for point in restore-begin claim-recorded; do
 done
 # shellcheck disable=SC2086 # words; not for all: the guest's disk server is a child too
 wait $racers
-is "exactly one of two concurrent starts succeeds" "$(cat "$FERRY_LAB_DIR"/race.node? | grep -c '^code 0')" 1
+is "exactly one of two concurrent starts succeeds" \
+	"$(cat "$FERRY_LAB_DIR"/race.node? | grep -c '^code 0')" 1
 won=$(grep -l '^code 0' "$FERRY_LAB_DIR"/race.node? | sed 's/.*\.//')
-ok "the losing start reports that the epoch is already claimed" grep -q "^ocf-exit-reason:.*has already claimed epoch" \
+ok "the losing start reports that the epoch is already claimed" \
+	grep -q "^ocf-exit-reason:.*has already claimed epoch" \
 	"$FERRY_LAB_DIR/race.$(peer_of "$won")"
 ok "only the winning node has a QEMU process" shared_runs_on "$won"
 ok "the checkpoint was restored once: $(memory_kept "$since")" witness_since vm3 "$since"
@@ -159,7 +167,8 @@ done
 since=$(now_ms)
 save "$at"
 on node3 'pkill -TERM -x pacemakerd; while pgrep -x pacemakerd; do sleep 0.1; done' >/dev/null
-ok "the guest is restored while Pacemaker is down on a node: $(start "$at" 2>&1)" shared_runs_on "$at"
+ok "the guest is restored while Pacemaker is down on a node: $(start "$at" 2>&1)" \
+	shared_runs_on "$at"
 ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 on node3 "$FERRY_LAB/node/cluster start"
 wait_cluster_online
@@ -191,7 +200,8 @@ ok "the guest boots from the file" wait_until "a reboot" 120 witness_rebooted vm
 ok "a checkpoint is saved" save "$at"
 backup_store first
 on "$at" \
-	'cp -a /srv/shared/vm3.img /srv/shared/vm3.old; cp -a /srv/shared/vm3.img.ferry-stamp /srv/shared/vm3.old.ferry-stamp'
+	'cp -a /srv/shared/vm3.img /srv/shared/vm3.old
+	cp -a /srv/shared/vm3.img.ferry-stamp /srv/shared/vm3.old.ferry-stamp'
 old=$(owner_record)
 since=$(now_ms)
 ok "the guest is restored on $to" start "$to"
@@ -204,11 +214,13 @@ ok "a stale checkpoint that was copied back is refused" refused "$at" "older tha
 set_owner_record "$old"
 ok "a stale checkpoint is refused with a rolled-back CIB" refused "$at" "CIB was rolled back"
 delete_owner_record
-ok "a stale checkpoint is refused without an owner record in the CIB" refused "$at" "sidecar file, but no owner record is in the CIB"
+ok "a stale checkpoint is refused without an owner record in the CIB" \
+	refused "$at" "sidecar file, but no owner record is in the CIB"
 restore_store second
 set_owner_record "$last"
 on "$at" \
-	'mv /srv/shared/vm3.img.ferry-stamp /srv/shared/kept; cp -a /srv/shared/vm3.old.ferry-stamp /srv/shared/vm3.img.ferry-stamp'
+	'mv /srv/shared/vm3.img.ferry-stamp /srv/shared/kept
+	cp -a /srv/shared/vm3.old.ferry-stamp /srv/shared/vm3.img.ferry-stamp'
 ok "the newest checkpoint is refused with an older disk" refused "$at" "restored from a backup"
 on "$at" 'mv /srv/shared/kept /srv/shared/vm3.img.ferry-stamp'
 since=$(now_ms)

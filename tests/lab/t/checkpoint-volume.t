@@ -47,7 +47,8 @@ to=$(peer_of "$at")
 since=$(now_ms)
 inject "$at" ferry-vm checkpoint-written hang
 on node3 "crm resource stop vm3" >/dev/null 2>&1
-ok "$at has saved the checkpoint" wait_until "the save" 240 injected "$at" ferry-vm checkpoint-written
+ok "$at has saved the checkpoint" \
+	wait_until "the save" 240 injected "$at" ferry-vm checkpoint-written
 lose_power "$at"
 request_start
 ok "the guest is restored on $to after a power loss during its stop" \
@@ -64,7 +65,8 @@ nonce=$(witness_now r2 | cut -d' ' -f1)
 since=$(now_ms)
 inject "$to" ferry-gate epoch-advanced hang
 request_start
-ok "$to has claimed the checkpoint" wait_until "the claim" 240 injected "$to" ferry-gate epoch-advanced
+ok "$to has claimed the checkpoint" \
+	wait_until "the claim" 240 injected "$to" ferry-gate epoch-advanced
 lose_power "$to"
 ok "the guest boots on $at after a power loss during its restore" wait_until "a reboot" 240 \
 	witness_rebooted r2 "$nonce"
@@ -80,7 +82,8 @@ ok "the guest stops again" stop_vm vm3
 since=$(now_ms)
 inject "$at" ferry-gate restored hang
 request_start
-ok "the Primary, $at, has restored the checkpoint" wait_until "the restore" 240 injected "$at" ferry-gate restored
+ok "the Primary, $at, has restored the checkpoint" \
+	wait_until "the restore" 240 injected "$at" ferry-gate restored
 fencing_fails on
 cut_link "$at" all
 ok "the Primary is isolated while fencing fails" wait_offline "$at"
@@ -102,11 +105,13 @@ wait_cluster_online
 wait_cluster_idle 240
 at=$to
 ok "the guest is healthy on $at after the partition ends" wait_healthy_on "$at"
-ok "the guest kept its memory after the partition ended: $(memory_kept "$since")" memory_kept "$since"
+ok "the guest kept its memory after the partition ended: $(memory_kept "$since")" \
+	memory_kept "$since"
 
 # --- saving and restoring, killed between two steps; by the helpers, in maintenance mode
 enter_maintenance
-vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --migration-transport tcp --checkpoint-store volume:r2/1 --timeout 120000"
+vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --migration-transport tcp \
+	--checkpoint-store volume:r2/1 --timeout 120000"
 gate="--drbd-resource r2 --domain vm3 --node $at --timeout 120000"
 qemu_gone() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm3,"')" = 0 ]; }
 restore() { on -t 200 "$at" "ferry-vm start $vm && ferry-gate open $gate"; }
@@ -115,14 +120,16 @@ for point in checkpoint-begin checkpoint-written $(full_only checkpoint-stored);
 	inject "$at" ferry-vm "$point"
 	on -t 200 "$at" "ferry-vm checkpoint save $vm" >/dev/null 2>&1
 	ok "saving, killed at $point" injected "$at" ferry-vm "$point"
-	ok "the domain is paused or running after the killed save" wait_until "the domain's state" 120 \
+	ok "the domain is paused or running after the killed save" \
+		wait_until "the domain's state" 120 \
 		on "$at" 'virsh -q domstate vm3 | grep -qE "paused|running"'
-	ok "a start resumes the guest" wait_until "the start to succeed" 120 on -t 100 "$at" "ferry-vm start $vm"
+	ok "a start resumes the guest" \
+		wait_until "the start to succeed" 120 on -t 100 "$at" "ferry-vm start $vm"
 	ok "the guest kept its memory: $(memory_kept "$since")" memory_kept "$since"
 	inject "$at" ferry-vm "$point"
 	on -t 200 "$at" "ferry-vm checkpoint save $vm" >/dev/null 2>&1
-	ok "the save succeeds after it was killed a second time" wait_until "the save to succeed" 120 \
-		on -t 100 "$at" "ferry-vm checkpoint save $vm"
+	ok "the save succeeds after it was killed a second time" \
+		wait_until "the save to succeed" 120 on -t 100 "$at" "ferry-vm checkpoint save $vm"
 	ok "QEMU has exited after the save" qemu_gone
 	on "$at" "ferry-gate close $gate"
 	ok "the guest is restored after the repeated save" restore
@@ -147,7 +154,8 @@ on node3 'crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 60
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 wait_cluster_idle 120
-ok "the guest is healthy after maintenance mode" wait_until "vm3 on either node" 240 healthy_on_either
+ok "the guest is healthy after maintenance mode" \
+	wait_until "vm3 on either node" 240 healthy_on_either
 is "nothing has failed" "$(failures)" ""
 ok "$(never_two_primaries r2 "$test_start")" never_two_primaries r2 "$test_start"
 ok "both replicas of both volumes are identical" replicas_identical r2 vm3

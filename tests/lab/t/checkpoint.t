@@ -22,7 +22,8 @@ ok "crm resource restart: everything is healthy" wait_until "a healthy cluster" 
 witness_ticks r0 5
 ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 ok "the guest was restored from a checkpoint" traced "$since" "$at ferry-vm start restored"
-ok "the checkpoint matched the disk's owner record" traced "$since" "$at ferry-gate open verdict vm1: run-original"
+ok "the checkpoint matched the disk's owner record" \
+	traced "$since" "$at ferry-gate open verdict vm1: run-original"
 is "the checkpoint was consumed" "$(checkpoint_count "$at")" 0
 is "the guest is still on the same node" "$(locate_resource vm1)" "$at"
 
@@ -30,9 +31,11 @@ is "the guest is still on the same node" "$(locate_resource vm1)" "$at"
 since=$(now_ms)
 ok "the guest stops" stop_vm
 is "the stop has saved one checkpoint" "$(checkpoint_count "$at")" 1
-is "the checkpoint is accessible only to root" "$(on "$at" "stat -c '%a %U' $STORE $STORE/*" | sort -u |
+is "the checkpoint is accessible only to root" \
+	"$(on "$at" "stat -c '%a %U' $STORE $STORE/*" | sort -u |
 	paste -sd,)" "600 root,700 root"
-ok "checkpoint list shows the checkpoint" on "$at" "ferry-vm checkpoint list | grep -q ' vm1 epoch .* on $at (stop)'"
+ok "checkpoint list shows the checkpoint" \
+	on "$at" "ferry-vm checkpoint list | grep -q ' vm1 epoch .* on $at (stop)'"
 ok "the checkpoint matches its manifest" on "$at" "ferry-vm checkpoint verify --domain vm1"
 on "$at" "mv $STORE /var/lib/ferry/copied"
 nonce=$(witness_now r0 | cut -d' ' -f1)
@@ -104,8 +107,11 @@ ok "the guest has rebooted after the discard" wait_until "a reboot" 60 witness_r
 witness_ticks r0 5
 save
 on "$at" "cp -a $STORE /var/lib/ferry/good
-	f=\$(ls $STORE/*.ram); b=\$(od -An -tu1 -j100000 -N1 \$f); printf \"\\\\\$(printf %o \$((b ^ 1)))\" | dd of=\$f bs=1 seek=100000 conv=notrunc 2>/dev/null"
-ok "checkpoint verify detects a flipped bit" refused "chunk" "ferry-vm checkpoint verify --domain vm1"
+	f=\$(ls $STORE/*.ram); b=\$(od -An -tu1 -j100000 -N1 \$f)
+	printf \"\\\\\$(printf %o \$((b ^ 1)))\" |
+	dd of=\$f bs=1 seek=100000 conv=notrunc 2>/dev/null"
+ok "checkpoint verify detects a flipped bit" \
+	refused "chunk" "ferry-vm checkpoint verify --domain vm1"
 ok "a start detects a flipped bit" refused "chunk" "ferry-vm start $vm --on-stale fail"
 ok "the failed start leaves no QEMU process" qemu_gone
 on "$at" "cp /var/lib/ferry/good/*.ram $STORE/ && truncate -s -4096 \$(ls $STORE/*.ram)"
@@ -114,7 +120,8 @@ on "$at" "cp /var/lib/ferry/good/*.ram $STORE/"
 on "$at" "sed 's,<uuid>....,<uuid>ffff,' /etc/ferry/vm1.xml >/etc/ferry/other.xml"
 ok "a checkpoint is refused for a domain with another UUID" \
 	refused "UUID" \
-	"ferry-vm start --config /etc/ferry/other.xml --gate r0 --migration-transport tcp --timeout 60000 --on-stale fail"
+	"ferry-vm start --config /etc/ferry/other.xml --gate r0 --migration-transport tcp \
+	--timeout 60000 --on-stale fail"
 
 # --- a checkpoint from a different host
 # edit_manifest MEMBER=VALUE...: install the intact manifest with these changes
@@ -148,8 +155,10 @@ ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$
 
 # --- a thin-provisioned store: the file system has space, but its device fills up during the save
 on "$at" \
-	"modprobe loop && mkdir -p /run/thin && mount -t tmpfs -o size=12m none /run/small && truncate -s 128M /run/small/disk &&
-	mkfs.ext4 -q -m 0 -O ^has_journal /run/small/disk && mount -o loop,errors=continue /run/small/disk /run/thin && rmdir /run/thin/lost+found"
+	"modprobe loop && mkdir -p /run/thin && mount -t tmpfs -o size=12m none /run/small &&
+	truncate -s 128M /run/small/disk &&
+	mkfs.ext4 -q -m 0 -O ^has_journal /run/small/disk &&
+	mount -o loop,errors=continue /run/small/disk /run/thin && rmdir /run/thin/lost+found"
 since=$(now_ms)
 ok "a store that runs full half-way is reported" \
 	refused "on_full='fail'.*/run/thin: not enough space .* after [1-9]" \

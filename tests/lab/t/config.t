@@ -50,12 +50,14 @@ delete_config "$at"
 run_on "$at" "ferry-vm monitor $here"
 expect_result "the guest is monitored without its XML file or the cached copy" 190 \
 	"vdx to /root/disk, not to DRBD"
-ok "the guest is stopped without its XML file" on -t 240 "$at" "ferry-vm stop $here --stop-mode destroy"
+ok "the guest is stopped without its XML file" \
+	on -t 240 "$at" "ferry-vm stop $here --stop-mode destroy"
 is "no QEMU is left" "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" 0
 ok "a second stop succeeds" on -t 240 "$at" "ferry-vm stop $here"
 is "the monitor returns 7 for the stopped guest" \
 	"$(on -t 240 "$at" "ferry-vm monitor $here" 2>/dev/null; echo $?)" 7
-ok "a start without any XML fails" refused "No such file.*put the domain's XML there" "ferry-vm start $here"
+ok "a start without any XML fails" \
+	refused "No such file.*put the domain's XML there" "ferry-vm start $here"
 on "$to" "cat $FILE" | on -i "$at" "cat >$KEPT"
 ok "a start from the cached XML succeeds" on -t 240 "$at" "ferry-vm start $here"
 is "the XML file is recreated with its original content" \
@@ -70,7 +72,8 @@ since=$(now_ms)
 ok "the guest migrates to $to, which has no file" migrate_vm "$to"
 witness_ticks r0 5
 ok "the migration was live: $(witness_since r0 "$since")" witness_since r0 "$since"
-is "the target has recreated the XML file, accessible only to root" "$(on "$to" "stat -c '%a %U' $FILE")" "600 root"
+is "the target has recreated the XML file, accessible only to root" \
+	"$(on "$to" "stat -c '%a %U' $FILE")" "600 root"
 ok "the recreated XML file names its origin" \
 	on "$to" "head -n 1 $FILE | grep -q 'Recreated by Ferry from the running domain vm1'"
 ok "the recreated XML file passes validation" \

@@ -25,9 +25,11 @@ on -t 90 node1 'ferry-drbd stop --drbd-resource r1'
 ok "ocf:ferry:drbd" tester drbd drbd_resource=r1
 ok "the disk is started and promoted for the gate's test" \
 	on -t 90 node1 \
-	'ferry-drbd start --drbd-resource r1 --timeout 60000 && ferry-drbd promote --drbd-resource r1'
+	'ferry-drbd start --drbd-resource r1 --timeout 60000 &&
+	ferry-drbd promote --drbd-resource r1'
 ok "ocf:ferry:gate" tester gate drbd_resource=r1 domain=try1
-ok "the gate is opened for the vm agent's test" on node1 'ferry-gate open --drbd-resource r1 --domain try1'
+ok "the gate is opened for the vm agent's test" \
+	on node1 'ferry-gate open --drbd-resource r1 --domain try1'
 ok "ocf:ferry:vm, defined by its XML" tester vm config=/etc/ferry/try1.xml gate=r1 \
 	stop_mode=destroy migration_transport=tcp
 on node1 'ferry-gate close --drbd-resource r1 --domain try1; ferry-drbd demote --drbd-resource r1'

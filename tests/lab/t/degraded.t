@@ -29,8 +29,10 @@ fail_counts() {
 
 # --- the disk: a Secondary that disconnects is outdated, and no node is fenced
 on "$peer" 'drbdadm disconnect r0'
-ok "the Primary reports its lost peer" wait_until "the Primary's attribute" 60 degradation_is "$at" r0 disconnected
-ok "the Secondary reports that it is StandAlone" wait_until "the Secondary's attribute" 60 degradation_is "$peer" r0 standalone
+ok "the Primary reports its lost peer" \
+	wait_until "the Primary's attribute" 60 degradation_is "$at" r0 disconnected
+ok "the Secondary reports that it is StandAlone" \
+	wait_until "the Secondary's attribute" 60 degradation_is "$peer" r0 standalone
 is "the disconnection causes no failed action" "$(failed_actions)" ""
 is "no failure is counted" "$(fail_counts)" ""
 ok "the guest is still on the same node" is_on vm1 "$at"
@@ -40,7 +42,8 @@ on "$peer" 'drbdadm connect r0'
 wait_until "r0 to be redundant" 60 redundant r0
 ok "the Secondary regains its promotion score after the resync, without a notification" \
 	wait_until "the promotion score" 60 promotable "$peer"
-ok "the degradation attribute is cleared automatically" wait_until "the attribute's removal" 60 degradation_is "$at" r0 none
+ok "the degradation attribute is cleared automatically" \
+	wait_until "the attribute's removal" 60 degradation_is "$at" r0 none
 
 # --- the guest: paused by its user, and not by Ferry
 on "$at" 'virsh -q suspend vm1'
@@ -52,9 +55,11 @@ is "the monitor leaves the guest paused" "$(on "$at" 'virsh domstate vm1' | head
 on node3 "crm resource migrate vm1 $peer" >/dev/null 2>&1
 ok "the paused guest migrates" wait_until "vm1 on $peer" 180 is_on gate-vm1 "$peer"
 wait_cluster_idle 120
-ok "the target's monitor reports the paused guest too" wait_until "the degraded result" 60 reported vm1_monitor_ "$peer" 190 \
+ok "the target's monitor reports the paused guest too" \
+	wait_until "the degraded result" 60 reported vm1_monitor_ "$peer" 190 \
 	'paused by its user'
-is "the guest is still paused after the migration" "$(on "$peer" 'virsh domstate vm1' | head -n 1)" paused
+is "the guest is still paused after the migration" \
+	"$(on "$peer" 'virsh domstate vm1' | head -n 1)" paused
 on "$peer" 'virsh -q resume vm1'
 ok "the guest runs after virsh resume" witness_ticks r0 5
 ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"

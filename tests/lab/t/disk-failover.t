@@ -23,7 +23,8 @@ address=$(on "$survivor" 'ip -o -4 address show to 10.78.0.0/24' | awk '{ print 
 lose_power "$victim"
 on "$survivor" "ip address del $address"
 ok "the guest fails over without the address" wait_until "a reboot" 180 witness_rebooted r0 "$nonce"
-ok "DRBD is StandAlone without its address" wait_until "StandAlone" 60 degradation_is "$survivor" r0 standalone
+ok "DRBD is StandAlone without its address" \
+	wait_until "StandAlone" 60 degradation_is "$survivor" r0 standalone
 on "$survivor" "ip address add $address"
 rejoin "$victim"
 ok "DRBD reconnects when address and peer are back" wait_until "r0 in sync" 120 in_sync "$survivor"
@@ -39,7 +40,8 @@ on "$survivor" 'pkill -STOP -x libvirtd'
 agent_timeout=20000 agent_run "$survivor" gate stop drbd_resource=r0 domain=vm1
 agent_expect "the gate's stop succeeds while libvirtd hangs" 0
 on "$survivor" 'pkill -CONT -x libvirtd'
-ok "QEMU pauses the guest" wait_until "the domain to pause" 30 on "$survivor" 'virsh domstate vm1 | grep -q paused'
+ok "QEMU pauses the guest" \
+	wait_until "the domain to pause" 30 on "$survivor" 'virsh domstate vm1 | grep -q paused'
 agent_run "$survivor" gate start drbd_resource=r0 domain=vm1
 ok "the gate's start resumes the guest" witness_ticks r0 5
 ok "the guest kept its memory and saw no I/O error" witness_since r0 "$since"
@@ -54,7 +56,8 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 admin 'crm_resource -r c-disk-vm1 --meta -p ordered -v true -Q
 	crm_resource -r c-disk-vm1 --meta -d target-role -Q' >/dev/null
 ok "the guest boots" wait_until "a reboot" 180 witness_rebooted r0 "$nonce"
-ok "the first disk had no promotion score while alone" no traced "$since" 'promotion-score disk-vm1 10$'
+ok "the first disk had no promotion score while alone" \
+	no traced "$since" 'promotion-score disk-vm1 10$'
 ok "nothing was migrated" no traced "$since" 'ferry-vm migrate-to'
 admin 'crm_resource -r c-disk-vm1 --meta -d ordered -Q' >/dev/null
 wait_cluster_idle 120

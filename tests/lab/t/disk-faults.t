@@ -46,14 +46,16 @@ expect_result "neither another resource's typo nor a missing address fails valid
 both 'ferry-drbd start --drbd-resource r7 --instance disk-r7'
 drbd node2 'monitor --instance disk-r7'
 expect_result "the disk starts, and a missing peer is no failure" 0 Secondary
-ok "a node attribute reports the missing peer" wait_until "the attribute" 30 degradation_is node2 r7 standalone
+ok "a node attribute reports the missing peer" \
+	wait_until "the attribute" 30 degradation_is node2 r7 standalone
 address add
 drbd node2 monitor
 ok "the monitor reconnects DRBD when the address is back" becomes cs:Connected
 on node1 'drbdadm new-current-uuid --clear-bitmap r7/0'
 becomes UpToDate/UpToDate
 on node2 \
-	"dmsetup remove ferry-r7-0; sed -i 's,handlers {,& split-brain \"touch /run/r7.split\";,' $RES"
+	"dmsetup remove ferry-r7-0
+	sed -i 's,handlers {,& split-brain \"touch /run/r7.split\";,' $RES"
 drbd node2 'monitor --instance disk-r7'
 expect_result "a gate that was removed is no failure" 0 redundant
 ok "the monitor has recreated the gate" on node2 'dmsetup table ferry-r7-0 | grep -q error'
@@ -80,7 +82,8 @@ expect_result "owner-init refuses a file system that fills the disk" 1 \
 is "the refused owner-init writes nothing" "$(on node2 'md5sum /dev/drbd8')" "$sum"
 on node2 'dmsetup reload ferry-r7-0 --table "0 8192 error"; dmsetup resume ferry-r7-0'
 gate open
-expect_result "a growing gate refuses a file system that fills the disk" 1 'ext4 reaches into the last MiB'
+expect_result "a growing gate refuses a file system that fills the disk" 1 \
+	'ext4 reaches into the last MiB'
 on node2 'dmsetup remove ferry-r7-0; dd if=/dev/zero of=/dev/drbd8 bs=1M count=1 status=none
 	printf "LUKS\272\276\0\1" | dd of=/dev/drbd8 conv=fsync status=none'
 drbd node2 'owner-init --yes'
@@ -113,7 +116,8 @@ ok "after a split brain the monitor does not connect" no traced "$since" 'reconn
 
 gate open
 run_on node2 \
-	'exec 3</dev/drbd8; sleep 2 & exec ferry-drbd stop --drbd-resource r7 --instance disk-r7 3<&-'
+	'exec 3</dev/drbd8
+	sleep 2 & exec ferry-drbd stop --drbd-resource r7 --instance disk-r7 3<&-'
 expect_result "stop succeeds despite the typos, an unused open gate and a passing reader" 0
 drbd node2 monitor
 expect_result "the disk is down after the stop" 7

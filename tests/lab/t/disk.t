@@ -21,7 +21,8 @@ agent() {
 	agent_node=$1 agent_action=$2
 	shift 2
 	run_on "$agent_node" \
-		"env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 OCF_RESOURCE_INSTANCE=disk-test \
+		"env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r1 \
+		OCF_RESOURCE_INSTANCE=disk-test \
 		OCF_RESKEY_CRM_meta_timeout=60000 OCF_RESKEY_CRM_meta_interval=10000 $* \
 		/usr/lib/ocf/resource.d/ferry/drbd $agent_action"
 }
@@ -44,7 +45,8 @@ score_is() {
 # edit [SED-SCRIPT]: edit the resource's configuration on node1; without a script, restore it
 edit() {
 	on node1 \
-		"[ -e /root/r1.res ] || cp /etc/drbd.d/r1.res /root/r1.res; sed '${1:-}' /root/r1.res >/etc/drbd.d/r1.res"
+		"[ -e /root/r1.res ] || cp /etc/drbd.d/r1.res /root/r1.res
+		sed '${1:-}' /root/r1.res >/etc/drbd.d/r1.res"
 }
 
 both 'for p in $(cat /run/ferry-test.pids 2>/dev/null); do kill $p; done; rm -f /run/ferry-test.pids
@@ -91,13 +93,15 @@ drbd node2 monitor
 expect_result "the refused promotion leaves the node Secondary" 0
 
 run_on node1 \
-	'sleep 600 </dev/drbd1 >/dev/null 2>&1 & echo $! >/run/ferry-test.pids; sleep 0.3; ferry-drbd demote --drbd-resource r1'
+	'sleep 600 </dev/drbd1 >/dev/null 2>&1 & echo $! >/run/ferry-test.pids; sleep 0.3
+	ferry-drbd demote --drbd-resource r1'
 expect_result "a process that holds the device is named" 1 \
 	"held open by process $(on node1 'cat /run/ferry-test.pids') \(sleep\)"
 on node1 'kill $(cat /run/ferry-test.pids); sleep 0.2
 	dmsetup create ferrytest --table "0 8 linear /dev/drbd1 0"'
 drbd node1 demote
-expect_result "a device-mapper device that holds the device is named" 1 'held open by the device /dev/mapper/ferrytest'
+expect_result "a device-mapper device that holds the device is named" 1 \
+	'held open by the device /dev/mapper/ferrytest'
 on node1 'dmsetup remove ferrytest
 	mke2fs -q -F /dev/drbd1 8192; mkdir -p /run/ferry-test; mount /dev/drbd1 /run/ferry-test'
 drbd node1 demote
@@ -105,24 +109,28 @@ expect_result "a mount that holds the device is named" 1 'held open by the mount
 on node1 'umount /run/ferry-test'
 
 on node1 \
-	"dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) linear /dev/drbd1 0' && dmsetup resume $GATE"
+	"dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) linear /dev/drbd1 0' &&
+	dmsetup resume $GATE"
 drbd node1 demote
 expect_result "an open gate that holds the device is named" 1 "cannot demote: gate $GATE is open"
 run_on node1 "ferry-drbd stop --drbd-resource r1 3</dev/mapper/$GATE"
 expect_result "stop is refused while the gate is open and in use" 1 "gate $GATE is open and in use"
 drbd node1 start
 expect_result "a start succeeds while the gate is open" 0
-ok "the start leaves the open gate open" sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - \
+ok "the start leaves the open gate open" \
+	sh -c 'case $1 in *linear*) ;; *) echo "$1"; false ;; esac' - \
 	"$(table node1)"
 on node1 \
-	"dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) error' && dmsetup resume $GATE"
+	"dmsetup reload $GATE --table '0 $(((bytes - 1048576) / 512)) error' &&
+	dmsetup resume $GATE"
 
 # --- the owner record's area ---
 drbd node2 owner-show
 expect_result "on a Secondary the owner record cannot be read, which is not the same as absent" 1 \
 	ocf-exit-reason
 on node1 \
-	"dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$(((bytes - 1048576) / 4096)) oflag=direct status=none"
+	"dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 \
+		seek=$(((bytes - 1048576) / 4096)) oflag=direct status=none"
 drbd node1 owner-show
 expect_result "foreign data in the owner record's area is reported" 1 'not an owner record'
 drbd node1 owner-init
@@ -142,13 +150,15 @@ expect_result "a start succeeds with an oversized gate" 0
 is "the start recreates the gate with the right size" "$(table node1)" "0 $whole error "
 # As after "drbdadm resize": the owner record stands where the gate ends.
 on node1 "dmsetup reload $GATE --table '0 8192 error' && dmsetup resume $GATE
-	dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 seek=$((whole / 8)) oflag=direct status=none
+	dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=2 \
+		seek=$((whole / 8)) oflag=direct status=none
 	dd if=/dev/zero of=/dev/drbd1 bs=4096 count=2 seek=1024 oflag=direct status=none"
 drbd node1 owner-show
 expect_result "the end of a grown disk has no owner record yet" 1 'not an owner record'
 run_on node1 'ferry-gate open --drbd-resource r1 --domain ferry-test-nosuch'
 expect_result "the gate of a grown disk is opened" 0
-ok "the opened gate has the new length" sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - \
+ok "the opened gate has the new length" \
+	sh -c 'case $1 in "0 $2 linear "*) ;; *) echo "$1"; false ;; esac' - \
 	"$(table node1)" "$whole"
 drbd node1 owner-show
 expect_result "the owner record has moved to the new end of the disk" 0 'the resource is fresh'
@@ -203,9 +213,11 @@ is "the missing gate is recreated, closed" "$(table node2)" "0 $whole error "
 on node2 "dmsetup suspend $GATE"
 drbd node2 start
 expect_result "a start succeeds with a gate left suspended by a crash" 0
-is "the start resumes the suspended gate" "$(on node2 "dmsetup info -c --noheadings -o suspended $GATE")" Active
+is "the start resumes the suspended gate" \
+	"$(on node2 "dmsetup info -c --noheadings -o suspended $GATE")" Active
 run_on node2 \
-	"sleep 600 </dev/mapper/$GATE >/dev/null 2>&1 & echo \$! >/run/ferry-test.pids; sleep 0.3; ferry-drbd stop --drbd-resource r1"
+	"sleep 600 </dev/mapper/$GATE >/dev/null 2>&1 & echo \$! >/run/ferry-test.pids; sleep 0.3
+	ferry-drbd stop --drbd-resource r1"
 expect_result "a held guest that has the closed gate open does not make the stop fail" 0 \
 	'leaving it closed'
 drbd node2 monitor
@@ -252,13 +264,15 @@ expect_result "nothing was started" 7
 
 # A guest that learned 512 from a closed gate cannot write to a disk of 4096.
 on node1 'modprobe loop; truncate -s 32M /root/4k.img; losetup -b 4096 /dev/loop7 /root/4k.img
-	sed "s/r1/r4k/; s/drbd1/drbd7/; s/disk .dev.*/disk \/dev\/loop7;/; s/:7789/:7799/" /root/r1.res >/etc/drbd.d/r4k.res
+	sed "s/r1/r4k/; s/drbd1/drbd7/; s/disk .dev.*/disk \/dev\/loop7;/; s/:7789/:7799/" \
+	/root/r1.res >/etc/drbd.d/r4k.res
 	drbdadm create-md --force r4k' >/dev/null 2>&1
 is "the loop device has 4096-byte blocks" "$(on node1 'blockdev --getss /dev/loop7')" 4096
 run_on node1 'ferry-drbd start --drbd-resource r4k'
 expect_result "a start refuses a device with 4096-byte blocks" 5 'logical blocks of 4096'
 run_on node1 \
-	'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7; rm -f /etc/drbd.d/r4k.res /root/4k.img'
+	'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7
+	rm -f /etc/drbd.d/r4k.res /root/4k.img'
 expect_result "a stop succeeds after the refused start" 0
 
 # --- the agent ---
@@ -314,7 +328,8 @@ expect_result "a new resource is started" 0
 drbd node1 monitor
 expect_result "the monitor reports a new resource, with a hint" 0 'A NEW RESOURCE'
 run_on node1 \
-	'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes && drbdadm secondary r1'
+	'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes &&
+	drbdadm secondary r1'
 expect_result "the manual's commands select the sync source" 0
 drbd node1 monitor
 ok "the sync source has its promotion score at once" \
@@ -327,14 +342,17 @@ disk /dev/loop7; meta-disk internal; }\n&," /root/r1.one >/etc/drbd.d/r1.res
 	drbdadm create-md --force r1/1 && drbdadm up r1'
 wait_until "r1 connected" 60 connected
 run_on node1 \
-	'drbdadm primary --force r1/1 && dd if=/dev/zero of=/dev/drbd7 bs=1M count=1 oflag=direct && drbdadm secondary r1'
+	'drbdadm primary --force r1/1 && dd if=/dev/zero of=/dev/drbd7 bs=1M count=1 oflag=direct &&
+	drbdadm secondary r1'
 expect_result "a second volume is added" 0
 both 'ferry-drbd start --drbd-resource r1'
 two_in_sync() { [ "$(on node1 'drbdadm dstate r1' | grep -c '^UpToDate/UpToDate')" = 2 ]; }
 ok "both volumes are in sync" wait_until "r1 in sync" 60 two_in_sync
 drbd node1 monitor
-expect_result "the resource with two volumes is redundant and has its score" 0 'score 10000, redundant'
-both 'ferry-drbd stop --drbd-resource r1; cp /root/r1.one /etc/drbd.d/r1.res; losetup -d /dev/loop7; rm -f /root/more.img /root/r1.one'
+expect_result "the resource with two volumes is redundant and has its score" 0 \
+	'score 10000, redundant'
+both 'ferry-drbd stop --drbd-resource r1; cp /root/r1.one /etc/drbd.d/r1.res; losetup -d /dev/loop7
+	rm -f /root/more.img /root/r1.one'
 
 [ -n "${FERRY_TEST_ALONE:-}" ] || is "nothing has failed" "$(failures)" ""
 test_end

@@ -28,15 +28,18 @@ wait_migrated() {
 allowed_nowhere() {
 	for node in $DATA_NODES; do
 		[ "$(on "$node" \
-			"drbdsetup show --show-defaults $RES 2>/dev/null | grep -c 'allow-two-primaries.*yes;'")" = 0 ] || return 1
+			"drbdsetup show --show-defaults $RES 2>/dev/null |
+			grep -c 'allow-two-primaries.*yes;'")" = 0 ] || return 1
 	done
 }
 agent() { # NODE ACTION VARIABLE=VALUE...
 	agent_node=$1 agent_action=$2
 	shift 2
 	on -t 90 "$agent_node" \
-		"env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=$RES OCF_RESKEY_CRM_meta_timeout=60000 \
-		OCF_RESKEY_CRM_meta_interval=10000 $* /usr/lib/ocf/resource.d/ferry/drbd $agent_action" 2>&1
+		"env OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=$RES \
+		OCF_RESKEY_CRM_meta_timeout=60000 \
+		OCF_RESKEY_CRM_meta_interval=10000 $* \
+		/usr/lib/ocf/resource.d/ferry/drbd $agent_action" 2>&1
 }
 # NODE PARAMETER...: a promotion of the other node is announced to the agent there
 notify_promote() {
@@ -62,7 +65,8 @@ ok "a bad value is refused, by name" \
 	"$(notify_promote "$at" OCF_RESKEY_dual_primary=sometimes)"
 ok "an invalid dual_primary leaves allow-two-primaries off" allowed_nowhere
 refused=$(on -t 60 "$at" \
-	"ferry-vm migrate-to --config /etc/ferry/$VM.xml --migration-transport tcp --target $(peer_of "$at")" 2>&1)
+	"ferry-vm migrate-to --config /etc/ferry/$VM.xml --migration-transport tcp \
+	--target $(peer_of "$at")" 2>&1)
 ok "the guest is not sent to a node that is not Primary" \
 	sh -c 'case $1 in *"without a gate needs two Primaries"*) ;; *) echo "$1"; false ;; esac' \
 	- "$refused"
@@ -89,11 +93,12 @@ on node3 "crm node standby $at" >/dev/null 2>&1
 wait_cluster_idle 180
 ok "evacuated from $at, which is in standby" is_on $VM "$to"
 on node3 "crm node online $at; crm node attribute $at delete evacuate" >/dev/null 2>&1
-ok "the evacuated node is back in sync, with allow-two-primaries off" wait_until "$VM settled on $to" 180 \
-	dual_single_primary $VM $RES "$to"
+ok "the evacuated node is back in sync, with allow-two-primaries off" \
+	wait_until "$VM settled on $to" 180 dual_single_primary $VM $RES "$to"
 wait_cluster_idle 180
 witness_ticks $RES 5
-ok "the guest kept its memory through all migrations: $(witness_since $RES "$begun")" witness_since $RES "$begun"
+ok "the guest kept its memory through all migrations: $(witness_since $RES "$begun")" \
+	witness_since $RES "$begun"
 
 # --- a migration is aborted after allow-two-primaries was set, and no other action follows ---
 at=$to
@@ -103,7 +108,8 @@ for node in $DATA_NODES; do
 	ok "a monitor clears the allow-two-primaries that $node set" \
 		wait_until "allow-two-primaries=no" 60 allowed_nowhere
 done
-ok "the notification had set allow-two-primaries" traced "$begun" "ferry-drbd notify dual-primary-allowed"
+ok "the notification had set allow-two-primaries" \
+	traced "$begun" "ferry-drbd notify dual-primary-allowed"
 
 # --- killed after setting allow-two-primaries, and in the promotion ---
 since=$(now_ms)
@@ -130,7 +136,8 @@ ok "the migration was live: $(witness_since $RES "$begun")" witness_since $RES "
 since=$(now_ms)
 inject "$to" ferry-vm checked hang
 on node3 "crm resource migrate at-$VM $at" >/dev/null 2>&1
-ok "the migration to $at hangs while there are two Primaries" wait_until "two Primaries" 120 injected "$to" ferry-vm checked
+ok "the migration to $at hangs while there are two Primaries" \
+	wait_until "two Primaries" 120 injected "$to" ferry-vm checked
 kill_node "$at"
 ok "allow-two-primaries is cleared when the peer dies" wait_until "allow-two-primaries=no" 120 no \
 	two_primaries_allowed "$to" $RES

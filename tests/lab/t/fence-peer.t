@@ -23,7 +23,8 @@ expect_result "validation reports DRBD's own handler" 5 'loses writes'
 validate_with 's,/usr/sbin/ferry-fence unfence-peer,/usr/lib/drbd/crm-unfence-peer.sh,'
 expect_result "validation reports DRBD's own unfence handler" 5 crm-unfence-peer
 validate_with 's,/usr/sbin/,/opt/,'
-expect_result "validation reports a handler that is not installed" 5 '/opt/ferry-fence is not installed'
+expect_result "validation reports a handler that is not installed" 5 \
+	'/opt/ferry-fence is not installed'
 
 # --- host names that have nothing in common with the node names
 for node in $DATA_NODES; do
@@ -73,7 +74,8 @@ target=$(peer_of "$source")
 since=$(now_ms)
 inject "$source" ferry-vm precopy-begin stop
 admin "crm_resource --move --resource at-vm3 --node $target" >/dev/null
-ok "the dual-primary migration begins" wait_until "the pre-copy" 120 injected "$source" ferry-vm precopy-begin
+ok "the dual-primary migration begins" \
+	wait_until "the pre-copy" 120 injected "$source" ferry-vm precopy-begin
 cut_link "$target" data
 ok "the source bans the target" ban_becomes r2 "$source"
 ok "the source resumes I/O" witness_ticks r2 5

@@ -17,8 +17,10 @@ table() { on node1 "dmsetup table $GATE 2>/dev/null"; }
 # gate_state: "open", "closed" and so on, with what else is wrong; from dmsetup, not from Ferry
 gate_state() {
 	on node1 "t=\$(dmsetup table $GATE 2>/dev/null) || { echo absent; exit; }
-		set -- \$t; case \$3 in linear) s=open ;; error) s=closed ;; *) s=\${3:-none} ;; esac
-		dmsetup info -c --noheadings -o suspended $GATE | grep -q Suspended && s=\$s,suspended
+		set -- \$t
+		case \$3 in linear) s=open ;; error) s=closed ;; *) s=\${3:-none} ;; esac
+		dmsetup info -c --noheadings -o suspended $GATE | grep -q Suspended &&
+			s=\$s,suspended
 		dmsetup info $GATE | grep -q 'Tables present:.*INACTIVE' && s=\$s,loaded
 		echo \$s"
 }
@@ -27,7 +29,8 @@ holders() { on node1 'ls /sys/block/drbd1/holders'; }
 
 for node in node1 node2; do
 	on -t 60 $node \
-		"dmsetup remove $GATE 2>/dev/null; ferry-drbd stop --drbd-resource r1 --timeout 60000" >/dev/null 2>&1
+		"dmsetup remove $GATE 2>/dev/null
+		ferry-drbd stop --drbd-resource r1 --timeout 60000" >/dev/null 2>&1
 done
 for node in node1 node2; do
 	on -t 90 $node 'ferry-drbd start --drbd-resource r1 --timeout 60000' >/dev/null 2>&1 &
@@ -85,15 +88,19 @@ expect_result "DRBD cannot be demoted below an open gate" 1 "$GATE"
 
 # --- the owner record's area ---
 on node1 "dd if=/dev/urandom of=/tmp/owner bs=1M count=1 status=none
-	dd if=/tmp/owner of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M status=none"
+	dd if=/tmp/owner of=/dev/drbd1 oflag=seek_bytes,direct \
+		seek=$((sectors * 512)) bs=1M status=none"
 run_on node1 \
-	"dd if=/dev/zero of=/dev/mapper/$GATE oflag=seek_bytes,direct seek=$((sectors * 512)) bs=4096 count=1"
+	"dd if=/dev/zero of=/dev/mapper/$GATE oflag=seek_bytes,direct \
+		seek=$((sectors * 512)) bs=4096 count=1"
 expect_result "the guest cannot write behind the end of its gate" 1 'No space left'
 run_on node1 \
-	"dd if=/dev/drbd1 iflag=skip_bytes,direct skip=$((sectors * 512)) bs=1M count=1 status=none | cmp - /tmp/owner"
+	"dd if=/dev/drbd1 iflag=skip_bytes,direct \
+		skip=$((sectors * 512)) bs=1M count=1 status=none | cmp - /tmp/owner"
 expect_result "the owner record's MiB is unchanged" 0
 on node1 \
-	"dd if=/dev/zero of=/dev/drbd1 oflag=seek_bytes,direct seek=$((sectors * 512)) bs=1M count=1 status=none"
+	"dd if=/dev/zero of=/dev/drbd1 oflag=seek_bytes,direct \
+		seek=$((sectors * 512)) bs=1M count=1 status=none"
 
 # --- closing flushes ---
 on node1 "dd if=/dev/urandom of=/tmp/data bs=1M count=8 status=none
@@ -113,7 +120,8 @@ expect_result "a buffered read through a closed gate fails" 1 'Input/output erro
 # set_gate_state STATE: the gate as a crash may leave it
 set_gate_state() {
 	on node1 "DM_DISABLE_UDEV=1; export DM_DISABLE_UDEV
-		dmsetup resume $GATE 2>/dev/null; dmsetup clear $GATE 2>/dev/null; dmsetup remove $GATE 2>/dev/null
+		dmsetup resume $GATE 2>/dev/null; dmsetup clear $GATE 2>/dev/null
+		dmsetup remove $GATE 2>/dev/null
 		new() { dmsetup create $GATE -u FERRY-r1-0 --table \"\$1\"; }
 		case $1 in
 		absent) ;;
@@ -123,13 +131,15 @@ set_gate_state() {
 		open,suspended) new '$linear'; dmsetup suspend $GATE ;;
 		closed,loaded) new '$error'; dmsetup load $GATE --table '$linear' ;;
 		open,loaded) new '$linear'; dmsetup load $GATE --table '$error' ;;
-		closed,suspended,loaded) new '$error'; dmsetup load $GATE --table '$linear'; dmsetup suspend $GATE ;;
-		open,suspended,loaded) new '$linear'; dmsetup load $GATE --table '$error'; dmsetup suspend $GATE ;;
+		closed,suspended,loaded) new '$error'; dmsetup load $GATE --table '$linear'
+			dmsetup suspend $GATE ;;
+		open,suspended,loaded) new '$linear'; dmsetup load $GATE --table '$error'
+			dmsetup suspend $GATE ;;
 		none) dmsetup create $GATE -u FERRY-r1-0 --notable ;;
 		esac"
 }
-for state in absent closed open closed,suspended open,suspended closed,loaded open,loaded closed,suspended,loaded \
-	open,suspended,loaded; do
+for state in absent closed open closed,suspended open,suspended closed,loaded open,loaded \
+	closed,suspended,loaded open,suspended,loaded; do
 	set_gate_state $state
 	is "made by hand: $state" "$(gate_state)" $state
 	case $state in
@@ -186,7 +196,8 @@ dm create $GATE -u FERRY-r1-0 --table "'0 $sectors zero'" 2>/dev/null && {
 dm create $GATE -u FERRY-r1-0 --table "'0 $((sectors + 2048)) error'"
 gate open
 expect_result "an oversized gate is not opened, although the kernel would allow it" 1 'resized'
-is "the oversized gate is still closed, not suspended, with no inactive table" "$(gate_state)" closed
+is "the oversized gate is still closed, not suspended, with no inactive table" \
+	"$(gate_state)" closed
 set_gate_state closed
 run_on node2 "ferry-gate open --drbd-resource r1 --domain gatetest"
 expect_result "the peer does not open while this node is Primary" 1 'promote it first'

@@ -46,7 +46,8 @@ set_param checkpoint_freeze false
 on node3 "crm resource start vm2" >/dev/null 2>&1
 wait_until "vm2 on $at" 240 is_on vm2 "$at"
 wait_cluster_idle 240
-ok "the file systems are thawed when the guest resumes" traced "$since" "$at ferry-gate open fs-thawed vm2"
+ok "the file systems are thawed when the guest resumes" \
+	traced "$since" "$at ferry-gate open fs-thawed vm2"
 ok "the guest's clock is correct after the restore" wait_until "the guest's clock" 60 clock_is_right
 ok "the clock was set when the gate opened" traced "$since" "$at ferry-gate open clock-set vm2"
 
@@ -65,10 +66,12 @@ kill_save_at() { inject "$at" ferry-vm "$1"; save >"$OUTPUT"; injected "$at" fer
 ok "the guest's clock is set back before the killed save" set_clock_back
 ok "the save is killed after the freeze" kill_save_at fs-frozen
 ok "the frozen guest runs but cannot write" writes_blocked
-ok "the guest agent is stopped while the file systems are frozen" linux_run "$at" vm2 "killall -STOP qemu-ga"
+ok "the guest agent is stopped while the file systems are frozen" \
+	linux_run "$at" vm2 "killall -STOP qemu-ga"
 monitor 15000 >"$OUTPUT"
 is "the monitor reports the frozen guest as degraded" $? 190
-ok "the exit reason names the frozen file systems" grep -q "^ocf-exit-reason:vm2: file systems are still frozen.*virsh domfsthaw 'vm2'" \
+ok "the exit reason names the frozen file systems" \
+	grep -q "^ocf-exit-reason:vm2: file systems are still frozen.*virsh domfsthaw 'vm2'" \
 	"$OUTPUT"
 ok "the guest agent is continued" linux_run "$at" vm2 "killall -CONT qemu-ga"
 ok "the next monitor thaws the file systems" monitor
@@ -85,7 +88,8 @@ wait $saving
 is "a save that is aborted fails" $? 1
 ok "the aborted save had frozen the file systems" \
 	traced "$test_start" "$at ferry-vm checkpoint-save fs-frozen"
-ok "the aborted save has thawed the file systems" traced "$test_start" "$at ferry-vm checkpoint-save fs-thawed"
+ok "the aborted save has thawed the file systems" \
+	traced "$test_start" "$at ferry-vm checkpoint-save fs-thawed"
 
 # --- a live migration passes sync_time on to the target
 ok "the guest's clock is set back before migrate-from" set_clock_back

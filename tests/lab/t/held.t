@@ -18,7 +18,8 @@ ok "the gate closes under the running guest" on "$at" "ferry-gate close $gate"
 is "closing the gate has paused the guest" "$(on "$at" 'virsh -q domstate vm1')" paused
 ok "the held guest is stopped" on "$at" "ferry-vm stop $vm"
 ok "the stop has saved the held guest's checkpoint" has_checkpoint
-is "the checkpoint is accessible only to root" "$(on "$at" "stat -c '%a %U' $STORE $STORE/*" | sort -u |
+is "the checkpoint is accessible only to root" \
+	"$(on "$at" "stat -c '%a %U' $STORE $STORE/*" | sort -u |
 	paste -sd,)" "600 root,700 root"
 ok "no QEMU is left after the stop" qemu_gone
 ok "a second stop succeeds" on "$at" "ferry-vm stop $vm"
@@ -39,7 +40,8 @@ on "$at" "ferry-vm start $vm && ferry-gate open $gate"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 witness_ticks r0 5
 on "$at" \
-	"ferry-gate close $gate && ferry-vm stop $vm && rm -f $STORE/* && cp -a /var/lib/ferry/old/* $STORE/ && rm -r /var/lib/ferry/old"
+	"ferry-gate close $gate && ferry-vm stop $vm && rm -f $STORE/* &&
+	cp -a /var/lib/ferry/old/* $STORE/ && rm -r /var/lib/ferry/old"
 on "$at" "ferry-vm start $vm && ferry-gate open $gate"
 ok "the guest boots if its checkpoint is older than the disk" wait_until "a reboot" 60 \
 	witness_rebooted r0 "$nonce"

@@ -30,14 +30,17 @@ resume_without_flags() {
 empty() { node "dd if=/dev/zero of=/dev/mapper/$GATE bs=1M count=4 oflag=direct status=none"; }
 rules() { # on|off
 	if [ "$1" = off ]; then
-		node "mkdir -p /root/rules && mv $RULES/*-ferry.rules /root/rules && udevadm control --reload"
+		node "mkdir -p /root/rules && mv $RULES/*-ferry.rules /root/rules &&
+			udevadm control --reload"
 	else
-		node "if [ -e /root/rules ]; then mv /root/rules/* $RULES/; rmdir /root/rules; fi; udevadm control --reload"
+		node "if [ -e /root/rules ]; then mv /root/rules/* $RULES/; rmdir /root/rules; fi
+			udevadm control --reload"
 	fi
 }
 # rules_reloaded: udevd reloads its rules only if their directory is newer than before
 rules_reloaded() {
-	node "touch $RULES && udevadm control --reload && udevadm trigger --settle --action=change /dev/mapper/$GATE"
+	node "touch $RULES && udevadm control --reload &&
+		udevadm trigger --settle --action=change /dev/mapper/$GATE"
 	udev_properties "mapper/$GATE" | grep -q '^SYSTEMD_READY=0$'
 }
 # hidden: the last event was treated by the rules, and nothing of what is inside is known
@@ -74,7 +77,8 @@ stop_udev() {
 		at=$end_node
 		node 'vgchange -an guestvg; mdadm --stop --scan' >/dev/null 2>&1
 		rules on
-		node 'if [ -e /root/udevd.pid ]; then kill $(cat /root/udevd.pid); rm -f /root/udevd.pid; fi'
+		node 'if [ -e /root/udevd.pid ]; then kill $(cat /root/udevd.pid)
+			rm -f /root/udevd.pid; fi'
 		wait_until "udevd on $at to exit" 60 no on "$at" 'pgrep -x systemd-udevd'
 		node 'rm -rf /run/udev'
 		disk stop
@@ -83,7 +87,8 @@ stop_udev() {
 
 for at in node1 node2; do
 	disk stop >/dev/null 2>&1
-	node 'modprobe -a raid1 && /lib/systemd/systemd-udevd --daemon && pgrep -x systemd-udevd >/root/udevd.pid' ||
+	node 'modprobe -a raid1 &&
+		/lib/systemd/systemd-udevd --daemon && pgrep -x systemd-udevd >/root/udevd.pid' ||
 		diag "udevd does not start on $at"
 	node 'udevadm trigger --settle --subsystem-match=block'
 done
@@ -91,7 +96,8 @@ ok "udevd runs on both nodes" sh -c 'test -n "$1" -a -n "$2"' - \
 	"$(on node1 'cat /root/udevd.pid')" "$(on node2 'cat /root/udevd.pid')"
 for node in $DATA_NODES; do
 	on -t 120 "$node" \
-		'unset DM_DISABLE_UDEV; ferry-drbd start --drbd-resource r1 --timeout 60000' >/dev/null 2>&1 &
+		'unset DM_DISABLE_UDEV; ferry-drbd start --drbd-resource r1 --timeout 60000' \
+		>/dev/null 2>&1 &
 	starting="${starting:-} $!"
 done
 # shellcheck disable=SC2086 # words
@@ -122,7 +128,8 @@ is "without the rules: Ferry's own table changes activate nothing" "$no_vg" ""
 resume_without_flags
 ok "control, without the rules: a manual resume activates the guest's volume group" \
 	wait_until "the volume group's activation" 90 active
-is "without the rules: the host's LVM holds the gate open" "$(node "dmsetup info -c --noheadings -o open $GATE")" 1
+is "without the rules: the host's LVM holds the gate open" \
+	"$(node "dmsetup info -c --noheadings -o open $GATE")" 1
 rules on
 ok "udev applies the rules again" wait_until "udev to reload its rules" 60 rules_reloaded
 node "vgchange -an $only guestvg"
@@ -133,7 +140,8 @@ check_never_scanned "a volume group"
 lvm_finds_on() { node 'pvs --noheadings -o pv_name -S vg_name=guestvg 2>/dev/null' | tr -d ' '; }
 lvm_finds() { node 'vgs --noheadings -o vg_name 2>/dev/null' | grep -q guestvg; }
 ok "control, without a filter: LVM finds the guest's volume group" lvm_finds
-node 'cp -a /etc/lvm/lvmlocal.conf /root/ && cat /usr/share/ferry/host/lvmlocal.conf >>/etc/lvm/lvmlocal.conf'
+node 'cp -a /etc/lvm/lvmlocal.conf /root/ &&
+	cat /usr/share/ferry/host/lvmlocal.conf >>/etc/lvm/lvmlocal.conf'
 ok "with the shipped filter LVM scans neither the gate nor DRBD" \
 	no sh -c 'printf "%s\n" "$1" | grep -E "ferry|drbd"' - "$(lvm_finds_on)"
 is "with the shipped filter LVM still scans DRBD's backing device" \
@@ -162,14 +170,16 @@ ok "the gate is hidden on the other node" hidden
 check_never_scanned "a volume group"
 empty
 ok "the guest makes a RAID" \
-	node "mdadm --create /dev/md77 --run --force --metadata=1.2 --level=1 --raid-devices=1 /dev/mapper/$GATE &&
+	node "mdadm --create /dev/md77 --run --force --metadata=1.2 --level=1 --raid-devices=1 \
+	/dev/mapper/$GATE &&
 	mdadm --stop /dev/md77"
 rules off
 resume_without_flags
 ok "control, without the rules: a manual resume assembles the guest's RAID" \
 	wait_until "the RAID's assembly" 90 assembled
 rules on
-ok "udev applies the rules again on the other node" wait_until "udev to reload its rules" 60 rules_reloaded
+ok "udev applies the rules again on the other node" \
+	wait_until "udev to reload its rules" 60 rules_reloaded
 node 'mdadm --stop --scan'
 ok "the RAID is stopped" wait_until "the RAID to stop" 60 no assembled
 check_never_scanned "a RAID"

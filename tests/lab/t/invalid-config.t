@@ -21,8 +21,10 @@ wait $starting
 wait_until "r1 in sync" 60 redundant r1
 guest_xml bad1 r1 | on -i "$at" \
 	"mkdir -p $TRY/folder.xml && cd $TRY && cat >good.xml && head -n 5 good.xml >cut.xml
-	echo hello >text.xml; : >empty.xml; echo '<network><name>bad1</name></network>' >network.xml; sed '/<name>/d' good.xml >noname.xml
-	sed 's,/dev/mapper/ferry-r1-0,/dev/drbd1,' good.xml >outside.xml; sed 's,ferry-r1-0,ferry-r0-0,' good.xml >others.xml
+	echo hello >text.xml; : >empty.xml; echo '<network><name>bad1</name></network>' >network.xml
+	sed '/<name>/d' good.xml >noname.xml
+	sed 's,/dev/mapper/ferry-r1-0,/dev/drbd1,' good.xml >outside.xml
+	sed 's,ferry-r1-0,ferry-r0-0,' good.xml >others.xml
 	sed 's,ferry-r1-0,ferry-nosuch-0,' good.xml >nosuch.xml"
 enter_maintenance
 witness_ticks r0 5
@@ -66,7 +68,8 @@ agent_run "$at" vm validate-all $GOOD hypervisor=nosuch:///system
 agent_expect "validate-all: a hypervisor that libvirt has no driver for" 6 \
 	'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD hypervisor=nosuch:///system
-agent_expect "start: a hypervisor that libvirt has no driver for" 6 'hypervisor="nosuch:///system": this driver is not supported'
+agent_expect "start: a hypervisor that libvirt has no driver for" 6 \
+	'hypervisor="nosuch:///system": this driver is not supported'
 agent_run "$at" vm start $GOOD "hypervisor=qemu+unix:///system?socket=/nonexistent"
 agent_expect "start: an unreachable libvirtd" 1 \
 	"hypervisor='qemu.unix:///system.socket=/nonexistent': cannot reach libvirt"
@@ -92,7 +95,8 @@ ok "the guest on r0 continued: $(witness_since r0 "$test_start")" witness_since 
 
 for node in $DATA_NODES; do
 	on -t 120 "$node" \
-		"ferry-drbd stop --drbd-resource r1; rm -rf $TRY /var/lib/ferry/config/*%try%*" >/dev/null 2>&1
+		"ferry-drbd stop --drbd-resource r1; rm -rf $TRY /var/lib/ferry/config/*%try%*" \
+		>/dev/null 2>&1
 done
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 wait_cluster_idle 60

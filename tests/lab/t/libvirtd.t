@@ -62,7 +62,8 @@ for what in $ASKING; do
 	agent_expect "$what without libvirtd" 1 "hypervisor='qemu:///system': cannot reach libvirt"
 done
 agent_run "$at" vm monitor domain=nosuch gate=r0
-agent_expect "without libvirtd, a level 10 monitor of an inactive domain fails" 1 "cannot reach libvirt"
+agent_expect "without libvirtd, a level 10 monitor of an inactive domain fails" 1 \
+	"cannot reach libvirt"
 agent_level=0
 agent_run "$at" vm monitor domain=nosuch gate=r0
 agent_expect "at level 0, /proc proves that the domain is inactive" 7
@@ -74,7 +75,8 @@ ok "the guest continued through all of it: $(witness_since r0 "$test_start")" \
 nonce=$(witness_now r0 | cut -d' ' -f1)
 libvirtd_kill "$at"
 on -t 100 "$at" \
-	"ferry-vm checkpoint save --config /etc/ferry/vm1.xml --gate r0 --node $at --timeout 20000" >/dev/null 2>&1
+	"ferry-vm checkpoint save --config /etc/ferry/vm1.xml --gate r0 --node $at \
+	--timeout 20000" >/dev/null 2>&1
 is "a save without libvirtd is an error" $? 1
 ok "the guest keeps running after the failed save" witness_ticks r0 5
 run_action vm:stop
@@ -98,12 +100,15 @@ crm_load /dev/stdin >/dev/null 2>&1 <<-BAD
 BAD
 ok "a guest with a bad name is refused by its probe" \
 	wait_until "the probe of bad1" 60 shown 'bad1.*Stopped.*invalid parameter'
-ok "a disk with a bad name is refused by its probe" wait_until "the probe of bad2" 60 shown 'bad2.*Stopped.*invalid parameter'
+ok "a disk with a bad name is refused by its probe" \
+	wait_until "the probe of bad2" 60 shown 'bad2.*Stopped.*invalid parameter'
 ok "a guest without its XML file fails to start with code 5" \
-	wait_until "the start of bad3" 60 shown "bad3.*start .*not installed.*none.xml.*: No such file"
+	wait_until "the start of bad3" 60 \
+	shown "bad3.*start .*not installed.*none.xml.*: No such file"
 wait_cluster_idle 120
 on node3 'crm -F configure delete bad1 bad2 bad3; crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 120
-ok "the cluster is healthy after deleting the invalid resources" wait_until "a healthy cluster" 60 healthy
+ok "the cluster is healthy after deleting the invalid resources" \
+	wait_until "a healthy cluster" 60 healthy
 is "no node was fenced" "$(power)" "$switched"
 test_end

@@ -39,7 +39,8 @@ for round in 1 2; do
 done
 
 on node3 \
-	"crm resource clear vm1; crm resource clear vm2; crm_attribute -n migration-limit -v $limit" >/dev/null 2>&1
+	"crm resource clear vm1; crm resource clear vm2
+	crm_attribute -n migration-limit -v $limit" >/dev/null 2>&1
 wait_cluster_idle 120
 ok "clearing both migrations leaves the guests where they are" both_at "$a" "$b"
 is "nothing has failed" "$(failures)" ""

@@ -38,7 +38,8 @@ worker_killed() {
 worker_stopped() {
 	inject "$(locate_resource vm1)" ferry-vm precopy-done stop
 	start_migration
-	ok "$1: the pre-copy has finished" wait_until "the pre-copy to finish" 120 injected "$at" ferry-vm precopy-done
+	ok "$1: the pre-copy has finished" \
+		wait_until "the pre-copy to finish" 120 injected "$at" ferry-vm precopy-done
 	wait_until "the worker to stop" 60 \
 		on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 }
@@ -61,7 +62,8 @@ on node3 'crm_resource -r vm1 -p migration_bandwidth -v 2' >/dev/null 2>&1 && wa
 start_migration
 wait_until "the pre-copy" 120 traced "$since" "$at ferry-vm migrate-to precopy-running"
 on "$at" 'cd /var/log/libvirt/qemu && mv vm1.log vm1.log.old && mkfifo vm1.log'
-ok "libvirtd killed: the migration had reached the confirm phase" wait_until "the confirm phase" 120 \
+ok "libvirtd killed: the migration had reached the confirm phase" \
+	wait_until "the confirm phase" 120 \
 	on "$at" "grep -q \"phase='confirm3'\" /run/libvirt/qemu/vm1.xml"
 libvirtd_kill "$at"
 check_completed "libvirtd killed"
@@ -85,13 +87,15 @@ ok "worker and agent killed: $(witness_since r0 "$since")" witness_since r0 "$si
 worker_stopped "no log"
 nonce=$(witness_now r0 | cut -d' ' -f1)
 on "$at" \
-	'rm /var/log/libvirt/qemu/vm1.log && kill -KILL $(pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
+	'rm /var/log/libvirt/qemu/vm1.log &&
+	kill -KILL $(pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 ok "no log: the migration fails, with the reason" wait_until "migrate_to to fail" 120 \
 	traced "$since" "$at ferry-vm migrate-to end code 1.*the migration is in doubt"
 wait_cluster_idle 180
 is "no log: the target's domain stays paused" "$(on "$to" 'virsh -q domstate vm1' | head -n 1)" \
 	paused
-ok "no log: the target's domain was not resumed" no traced "$since" "$to ferry-[a-z]* [a-z-]* resumed"
+ok "no log: the target's domain was not resumed" \
+	no traced "$since" "$to ferry-[a-z]* [a-z-]* resumed"
 ok "no log: the administrator discards the target's domain" \
 	on "$to" 'ferry-vm discard --config /etc/ferry/vm1.xml --gate r0 --yes'
 clear_and_cleanup

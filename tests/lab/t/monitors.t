@@ -22,7 +22,8 @@ for node in $DATA_NODES; do
 	output=$(monitor_results "$node" "$test_start")
 	ok "$node: the monitors of disk, gate and guest ran" \
 		test "$(echo "$output" | grep -cE ' (disk-vm1|gate-vm1|vm1): (ok|promoted)')" -ge 3
-	is "$node: the monitors reported only ok and promoted" "$(echo "$output" | grep -vE ': (ok|promoted)$')" ""
+	is "$node: the monitors reported only ok and promoted" \
+		"$(echo "$output" | grep -vE ': (ok|promoted)$')" ""
 done
 libvirtd=$(on "$at" 'pgrep -o libvirtd')
 on "$at" "kill -STOP $libvirtd"
@@ -34,7 +35,8 @@ ok "the guest kept its memory throughout: $(witness_since r0 "$since")" witness_
 # --- the gate
 since=$(now_ms)
 on "$at" 'dmsetup table ferry-r0-0 >/tmp/table && read -r start length rest </tmp/table &&
-	dmsetup suspend ferry-r0-0 && dmsetup load ferry-r0-0 --table "$start $length error" && dmsetup resume ferry-r0-0'
+	dmsetup suspend ferry-r0-0 && dmsetup load ferry-r0-0 --table "$start $length error" &&
+	dmsetup resume ferry-r0-0'
 ok "a gate that was closed by hand is a failure of the gate" wait_until "the failure" 60 \
 	failed gate-vm1
 is "a manually closed gate is not a failure of the guest" "$(failed vm1 && echo failed)" ""
@@ -61,7 +63,7 @@ on "$peer" 'drbdadm down r0'
 ok "a replica that was taken down is a failure of its disk" wait_until "the failure" 60 \
 	failed disk-vm1
 wait_cluster_idle 120
-ok "the guest is unaffected by the Secondary's failure: $(witness_ticks r0 5; witness_since r0 "$since")" \
+ok "the guest is unaffected: $(witness_ticks r0 5; witness_since r0 "$since")" \
 	witness_since r0 "$since"
 clear_and_cleanup
 ok "clean-up brings the replica back" wait_until "a healthy cluster" 120 healthy

@@ -14,7 +14,8 @@ answer=$FERRY_LAB_DIR/by-hand
 migrate_directly() {
 	since=$(now_ms)
 	on -t 150 "$at" \
-		"ferry-vm migrate-to --config /etc/ferry/vm2.xml --gate r1 --target $to --migration-transport tcp --migration-bandwidth 8 --timeout ${2:-60000} \
+		"ferry-vm migrate-to --config /etc/ferry/vm2.xml --gate r1 --target $to \
+		--migration-transport tcp --migration-bandwidth 8 --timeout ${2:-60000} \
 		--migration-convergence $1 2>&1; echo code \$?" >"$answer"
 	wait_until "the worker's end" 60 no \
 		on "$at" 'pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)" >/dev/null'
@@ -31,7 +32,8 @@ guest_prepare vm2 r1
 witness_watch r1
 ferry_config vm2 r1 |
 	sed 's/migration_transport=tcp/& migration_bandwidth=8 migration_convergence=pause/
-	s/op migrate_to interval=0 timeout=600s/op migrate_to interval=0 timeout=60s/' >"$FERRY_LAB_DIR/vm2.crm"
+	s/op migrate_to interval=0 timeout=600s/op migrate_to interval=0 timeout=60s/' \
+	>"$FERRY_LAB_DIR/vm2.crm"
 crm_load "$FERRY_LAB_DIR/vm2.crm"
 ok "a busy guest, vm2, runs" witness_ticks r1 5 120
 wait_cluster_idle 120
@@ -66,11 +68,12 @@ ok "pause, too late: the worker is paused" wait_until "the worker to pause the g
 wait_until "the worker to stop" 60 \
 	on "$at" 'pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)"'
 on "$at" 'virsh -q domjobabort vm2'
-ok "pause, too late: libvirt resumes the guest when the migration has failed" wait_until "vm2 to resume" 60 \
-	is_running "$at" vm2
+ok "pause, too late: libvirt resumes the guest when the migration has failed" \
+	wait_until "vm2 to resume" 60 is_running "$at" vm2
 on "$at" 'virsh -q suspend vm2; kill -KILL $(pgrep -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 wait "$hand"
-ok "pause, too late: the next monitor resumes the guest" wait_until "vm2 to resume" 60 is_running "$at" vm2
+ok "pause, too late: the next monitor resumes the guest" \
+	wait_until "vm2 to resume" 60 is_running "$at" vm2
 ok "pause, too late: the monitor attributes the pause to the migration" \
 	traced "$since" "$at ferry-vm monitor pause-adopted"
 check_memory_kept "pause, too late: the guest keeps running" r1
@@ -80,7 +83,8 @@ since=$(now_ms)
 on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
 ok "pause: the migration completes" wait_until "vm2 on $to" 180 is_on vm2 "$to"
 wait_cluster_idle 120
-ok "pause: the guest was paused for the migration" traced "$since" "$at ferry-vm migrate-to precopy-paused"
+ok "pause: the guest was paused for the migration" \
+	traced "$since" "$at ferry-vm migrate-to precopy-paused"
 check_memory_kept "pause: the guest kept its memory" r1
 ok "pause: the downtime is logged, beside the limit" traced "$since" \
 	"$to ferry-[a-z]* [a-z-]* downtime vm2: [0-9]+ ms, migration_downtime 300 ms"
@@ -94,14 +98,17 @@ run_helper() { # NODE VERB OPTION...: as the agent would call it
 	node=$1 verb=$2
 	shift 2
 	on -t 150 "$node" \
-		"ferry-vm $verb --config /etc/ferry/vm3.xml --migration-transport tcp --node $node --timeout 60000 $* 2>&1"
+		"ferry-vm $verb --config /etc/ferry/vm3.xml --migration-transport tcp --node $node \
+		--timeout 60000 $* 2>&1"
 }
 ok "a busy guest on shared storage runs" run_helper node1 start --peers "'node1 node2'"
 witness_ticks vm3 5 60
 since=$(now_ms)
-ok "shared: the migration completes" run_helper node1 migrate-to --target node2 --migration-bandwidth 8 \
+ok "shared: the migration completes" \
+	run_helper node1 migrate-to --target node2 --migration-bandwidth 8 \
 	--migration-convergence pause
-ok "shared: the guest was paused for the migration" traced "$since" "node1 ferry-vm migrate-to precopy-paused"
+ok "shared: the guest was paused for the migration" \
+	traced "$since" "node1 ferry-vm migrate-to precopy-paused"
 ok "shared: the guest runs on the target" is_running node2 vm3
 ok "shared: the downtime is logged" matches "$(run_helper node2 migrate-from --source node1)" \
 	'vm3: migration downtime [0-9]+ ms .limit'

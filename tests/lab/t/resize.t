@@ -23,7 +23,8 @@ both 'drbdadm up r1'
 ok "r1 is in sync" wait_until "r1 to be redundant" 60 redundant r1
 on node1 'drbdadm primary r1 && dd if=/dev/urandom of=/dev/drbd1 bs=4096 count=256 oflag=direct \
 	seek=$(($(blockdev --getsize64 /dev/drbd1) / 4096 - 256)); drbdadm secondary r1' 2>/dev/null
-both 'drbdadm down r1; cp /etc/drbd.d/r1.res /root/r1.whole; sed "s/^.disk {/&\n\t\tsize 32M;/" /root/r1.whole >/etc/drbd.d/r1.res'
+both 'drbdadm down r1; cp /etc/drbd.d/r1.res /root/r1.whole
+	sed "s/^.disk {/&\n\t\tsize 32M;/" /root/r1.whole >/etc/drbd.d/r1.res'
 ok "a guest, vm2, boots on r1" ferry_up vm2 r1
 ok "the guest writes to its disk" witness_ticks r1 5 120
 ok "the cluster is idle" wait_cluster_idle 120
@@ -43,7 +44,8 @@ is "the owner record is preserved by the resize" "$(owner_summary)" "$before"
 ok "the guest is unaffected by the resize: $(witness_since r1 "$since")" witness_since r1 "$since"
 ok "everything is healthy on $at" wait_until "a healthy vm2" 60 vm2_healthy "$at"
 run_on "$at" \
-	'virsh blockresize vm2 /dev/mapper/ferry-r1-0 $(blockdev --getsize64 /dev/mapper/ferry-r1-0)B &&
+	'virsh blockresize vm2 /dev/mapper/ferry-r1-0 \
+		$(blockdev --getsize64 /dev/mapper/ferry-r1-0)B &&
 	virsh domblkinfo vm2 vda | grep -E "^(Capacity|Physical)"'
 expect_result "QEMU is told its new size" 0 "Physical: *$((large * 512))"
 

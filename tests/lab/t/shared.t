@@ -12,7 +12,8 @@ run_helper() { # NODE VERB...: as the agent would call it
 	by_node=$1
 	shift
 	on -t 120 "$by_node" \
-		"ferry-vm $* --config /etc/ferry/vm3.xml --migration-transport tcp --node $by_node 2>&1"
+		"ferry-vm $* --config /etc/ferry/vm3.xml --migration-transport tcp \
+		--node $by_node 2>&1"
 }
 
 # --- adopted from VirtualDomain without a stop, as in doc/howto/storage.md
@@ -94,7 +95,8 @@ on "$peer" "kill -TERM $libvirtd"
 wait_until "libvirtd on $peer to end" 60 no on "$peer" "kill -0 $libvirtd"
 on node3 "crm resource migrate vm3 $peer" >/dev/null 2>&1
 migration_failed() { failures | grep -q 'op_key="vm3_migrate_to_0"'; }
-ok "a target without libvirtd makes migrate_to fail" wait_until "migrate_to to fail" 180 migration_failed
+ok "a target without libvirtd makes migrate_to fail" \
+	wait_until "migrate_to to fail" 180 migration_failed
 witness_ticks vm3 5
 ok "the guest runs on: $(witness_since vm3 "$since")" witness_since vm3 "$since"
 ok "the guest runs only on $at after the failed migration" shared_runs_on "$at"
@@ -102,7 +104,8 @@ on "$peer" 'setsid libvirtd --listen </dev/null >>/var/log/libvirtd.out 2>&1 & s
 wait_until "libvirtd on $peer" 60 on "$peer" 'virsh -c qemu:///system list >/dev/null 2>&1'
 on node3 'crm resource clear vm3; crm resource refresh vm3' >/dev/null 2>&1
 wait_cluster_idle 120
-ok "after clear and refresh the guest is still on the source" wait_until "vm3 on $at" 120 is_on vm3 "$at"
+ok "after clear and refresh the guest is still on the source" \
+	wait_until "vm3 on $at" 120 is_on vm3 "$at"
 on node3 "crm resource migrate vm3 $peer" >/dev/null 2>&1
 ok "the migration succeeds once libvirtd is back" wait_active_on "$peer"
 witness_ticks vm3 5

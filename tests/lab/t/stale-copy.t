@@ -22,8 +22,10 @@ stale_copy() {
 		rm -f "$FERRY_LAB_DIR/copy"
 	on "$to" "virsh -q save-image-dumpxml /tmp/copy | sed -E \
 		'/<ferry:mark/s/state=.running.(.*)nonce=.[0-9a-f]{32}./state=\"held\" \\1 \
-		move=\"0123456789abcdef0123456789abcdef\" source=\"$at\"/' >/tmp/copy.xml && grep -q 'state=\"held\"' /tmp/copy.xml &&
-		virsh -q save-image-define /tmp/copy /tmp/copy.xml --paused && virsh -q restore /tmp/copy --paused"
+		move=\"0123456789abcdef0123456789abcdef\" source=\"$at\"/' >/tmp/copy.xml &&
+		grep -q 'state=\"held\"' /tmp/copy.xml &&
+		virsh -q save-image-define /tmp/copy /tmp/copy.xml --paused &&
+		virsh -q restore /tmp/copy --paused"
 }
 
 at=$(locate_resource vm1)
@@ -33,7 +35,8 @@ ok "the stale copy is paused" paused_on_target
 since=$(now_ms)
 witness_ticks r0 5
 ok "a migration succeeds despite the stale copy on its target" migrate_vm "$to"
-ok "the migration has discarded the stale copy" traced "$since" "$at ferry-vm migrate-to leftover-discarded"
+ok "the migration has discarded the stale copy" \
+	traced "$since" "$at ferry-vm migrate-to leftover-discarded"
 witness_ticks r0 5
 ok "the memory that was migrated is the newer: $(witness_since r0 "$since")" \
 	witness_since r0 "$since"

@@ -15,7 +15,8 @@ for round in 1 2; do
 	wait_cluster_idle 120
 	witness_ticks r0 5
 	ok "standby of $at ($round): $(witness_since r0 "$since")" witness_since r0 "$since"
-	ok "$to reports the lost redundancy" wait_until "the degradation attribute" 60 degradation_is $to r0 disconnected
+	ok "$to reports the lost redundancy" \
+		wait_until "the degradation attribute" 60 degradation_is $to r0 disconnected
 	is "the standby causes no failed action" "$(failed_actions)" ""
 	on node3 "crm node online $at" >/dev/null 2>&1
 	ok "$at online again: healthy and redundant" wait_until "a healthy cluster" 120 healthy

@@ -109,7 +109,8 @@ admin 'crm_resource -r vm1 -p stop_mode -v checkpoint
 admin 'crm_resource -r vm1 --meta -p allow-migrate -v false' >/dev/null && wait_cluster_idle
 admin "crm resource move vm1 $to" >/dev/null 2>&1
 ok "migration by checkpoint: the memory is kept" kept_on "$to"
-ok "migration by checkpoint: the checkpoint was restored" traced "$since" "$to ferry-vm start restored"
+ok "migration by checkpoint: the checkpoint was restored" \
+	traced "$since" "$to ferry-vm start restored"
 admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v true' >/dev/null 2>&1
 
 scenario

@@ -45,13 +45,15 @@ for node in $NODES; do
 		on "$node" 'ferry-vm checkpoint verify --domain vm3'
 done
 admin "crm_resource --move -r vm3 -N $at; crm_resource -r vm3 --meta -d target-role" >/dev/null 2>&1
-ok "checkpoint_peers: the guest starts on the other node" wait_until "vm3 on $at" 120 is_on vm3 "$at"
+ok "checkpoint_peers: the guest starts on the other node" \
+	wait_until "vm3 on $at" 120 is_on vm3 "$at"
 ok "checkpoint_peers: the guest runs" witness_ticks vm3 5
 ok "checkpoint_peers: the guest kept its memory" witness_since vm3 "$since"
 
 active_passive_up vm4 || bail_out "vm4 does not start"
 check_migration active-passive vm4 r2 vm4
-ok "active-passive: the guest was restored from a checkpoint" traced "$since" "$to ferry-vm start restored vm4"
+ok "active-passive: the guest was restored from a checkpoint" \
+	traced "$since" "$to ferry-vm start restored vm4"
 
 is "no failed action" "$(failed_actions)" ""
 test_end

@@ -17,8 +17,10 @@ target_qemu_exists() { on "$to" 'pgrep -f "[g]uest=vm1,"'; }
 
 # a QEMU that takes its time, for this guest alone and only while the file is there
 on "$to" \
-	"mv $QEMU $QEMU.real && printf '%s\n' '#!/bin/sh' 'case \"\$*\" in *guest=vm1,*) while [ -e /run/slow ]; do sleep 0.1; done ;; esac' \
-	'exec $QEMU.real \"\$@\"' >/run/qemu && install -m 755 /run/qemu $QEMU && virsh -q domcapabilities >/dev/null && touch /run/slow"
+	"mv $QEMU $QEMU.real && printf '%s\n' '#!/bin/sh' \
+	'case \"\$*\" in *guest=vm1,*) while [ -e /run/slow ]; do sleep 0.1; done ;; esac' \
+	'exec $QEMU.real \"\$@\"' >/run/qemu && install -m 755 /run/qemu $QEMU &&
+	virsh -q domcapabilities >/dev/null && touch /run/slow"
 since=$(now_ms)
 on node3 "crm_resource --move -r vm1 -N $to -Q"
 ok "the incoming QEMU is started on $to" wait_until "QEMU on $to" 60 target_qemu_exists

@@ -12,7 +12,8 @@ test_start=$(now_ms)
 # migrate_directly OPTION...: vm1 to the other node, without the cluster; what it said is in $output
 migrate_directly() {
 	output=$(on -t 150 "$at" \
-		"ferry-vm migrate-to --config /etc/ferry/vm1.xml --gate r0 --target $to --timeout 120000 $*" 2>&1)
+		"ferry-vm migrate-to --config /etc/ferry/vm1.xml --gate r0 --target $to \
+		--timeout 120000 $*" 2>&1)
 }
 # refuses WHAT PATTERN OPTION...: code 1, that reason, and nothing was begun
 refuses() {
@@ -21,7 +22,8 @@ refuses() {
 	migrate_directly "$@"
 	is "$what: code 1" $? 1
 	ok "$what: the exit reason names the cause" matches "$output" "ocf-exit-reason:.*$pattern"
-	ok "$what: no migration was begun" no traced "$since" "$at ferry-vm migrate-to migration-phase"
+	ok "$what: no migration was begun" \
+		no traced "$since" "$at ferry-vm migrate-to migration-phase"
 }
 matches() { printf '%s\n' "$1" | grep -E -- "$2" || { printf '%s\n' "$1"; return 1; }; }
 attribute() { on "$at" "crm_attribute --node $to --name ferry-migration $*" >/dev/null 2>&1; }
@@ -93,10 +95,12 @@ ok "migration_retries=1: the migration breaks" kill_target_qemu
 on "$at" 'virsh -q migrate-setspeed vm1 1000'
 ok "migration_retries=1: the migration is retried" wait_until "the retry" 120 \
 	traced "$since" "$at ferry-vm migrate-to precopy-retry"
-ok "migration_retries=1: the retry succeeds in the same action" wait_until "vm1 on $to" 240 is_on vm1 "$to"
+ok "migration_retries=1: the retry succeeds in the same action" \
+	wait_until "vm1 on $to" 240 is_on vm1 "$to"
 ok "the cluster has seen no failure" wait_until "a healthy cluster" 180 healthy
 witness_ticks r0 5
-ok "the guest kept its memory throughout: $(witness_since r0 "$test_start")" witness_since r0 "$test_start"
+ok "the guest kept its memory throughout: $(witness_since r0 "$test_start")" \
+	witness_since r0 "$test_start"
 on node3 'crm resource clear vm1' >/dev/null 2>&1
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

@@ -52,7 +52,8 @@ ok "tls with two connections in parallel, IPv6" \
 	migration_address_attribute=ferry-migration
 capture_migration tls
 is "tls: no guest memory is readable on the wire" "$(capture_count "$data" plaintext)" 0
-is "tls: QEMU uses two parallel connections beside the main one" "$(capture_count "$data" connections)" 3
+is "tls: QEMU uses two parallel connections beside the main one" \
+	"$(capture_count "$data" connections)" 3
 
 ok "sshd runs and accepts root" ssh_up
 for node in $DATA_NODES; do
@@ -69,7 +70,8 @@ ok "tcp to the node's name again" vm1_with migration_transport=tcp
 for node in $DATA_NODES; do
 	on node3 "crm node attribute $node delete ferry-migration" >/dev/null 2>&1
 	on "$node" \
-		'busybox killall sshd; rm -rf /root/.ssh; ip -6 address flush dev vec2 scope global' >/dev/null 2>&1
+		'busybox killall sshd; rm -rf /root/.ssh
+		ip -6 address flush dev vec2 scope global' >/dev/null 2>&1
 done
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

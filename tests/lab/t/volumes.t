@@ -71,17 +71,20 @@ refused() {
 ok "virsh managedsave saves the guest" on -t 240 "$at" 'virsh -q managedsave vm3'
 ok "validate reports the managed save" refused validate "has a managed save" "--level 10"
 on "$at" 'virsh -q autostart vm3'
-ok "a domain that is set to autostart is not started" refused start "virsh autostart --disable .vm3."
+ok "a domain that is set to autostart is not started" \
+	refused start "virsh autostart --disable .vm3."
 on "$at" 'virsh -q autostart --disable vm3'
 ok "the guest is started" on -t 240 "$at" "ferry-vm start $vm"
 ok "the guest boots instead of restoring the managed save" wait_until "a reboot" 60 both_rebooted
 ok "the managed save is renamed" on "$at" 'test -s /var/lib/libvirt/qemu/save/vm3.save.set-aside-*'
 ok "libvirt no longer sees a managed save" \
 	on "$at" \
-	'test ! -e /var/lib/libvirt/qemu/save/vm3.save && virsh dominfo vm3 | grep -q "^Managed save:  *no"'
+	'test ! -e /var/lib/libvirt/qemu/save/vm3.save &&
+	virsh dominfo vm3 | grep -q "^Managed save:  *no"'
 since=$(now_ms)
 both_tick 5
-ok "the rebooted guest runs consistently: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
+ok "the rebooted guest runs consistently: $(memory_kept "$since" | paste -sd' ')" \
+	memory_kept "$since"
 on "$at" 'rm -f /var/lib/libvirt/qemu/save/vm3.save.set-aside-*'
 on node3 'crm_attribute -n maintenance-mode -D; crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 60
@@ -92,7 +95,8 @@ kill_node "$at"
 ok "the guest reboots after $at is killed" wait_until "a reboot" 180 both_rebooted
 since=$(now_ms)
 ok "both disks work" both_tick 10
-ok "the rebooted guest is consistent with both disks: $(memory_kept "$since" | paste -sd' ')" memory_kept "$since"
+ok "the rebooted guest is consistent with both disks: $(memory_kept "$since" | paste -sd' ')" \
+	memory_kept "$since"
 # Fencing's reboot finds it off already, and switches it on again: it rejoins by itself.
 wait_cluster_idle 180
 wait_cluster_online
