@@ -54,7 +54,7 @@ expect_result "a read through a closed gate fails" 1 'Input/output error'
 run_on node1 "dd if=/dev/zero of=/dev/mapper/$GATE bs=512 count=1 oflag=direct"
 expect_result "a write through a closed gate fails" 1 'Input/output error'
 
-# status_field FILTER: what the last status said of volume 0
+# status_field FILTER: apply a jq filter to volume 0 of the last status
 status() { gate 'status --json' ''; }
 status_field() { printf '%s\n' "$output" | jq -r ".volumes[0] | $1"; }
 status

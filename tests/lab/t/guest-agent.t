@@ -34,8 +34,8 @@ set_param stop_mode checkpoint
 set_param checkpoint_freeze true
 wait_cluster_idle 120
 
-# --- stopped and started with its memory; frozen for the save, and thawed by a start that was not
-# told to
+# --- checkpoint and restore: the file systems are frozen for the save, and thawed even by a start
+# with checkpoint_freeze=false
 since=$(now_ms)
 ok "the guest's clock is set back" set_clock_back
 on node3 "crm resource stop vm2" >/dev/null 2>&1
@@ -51,8 +51,8 @@ ok "the file systems are thawed when the guest resumes" \
 ok "the guest's clock is correct after the restore" wait_until "the guest's clock" 60 clock_is_right
 ok "the clock was set when the gate opened" traced "$since" "$at ferry-gate open clock-set vm2"
 
-# --- by hand, in maintenance mode. A save that is killed when it holds the guest, and a start that
-# resumes it, are a sleep without the writing and reading of its memory.
+# --- by the helpers, in maintenance mode. A save that is killed while the guest is held, followed
+# by a start, simulates a suspension without writing and reading the memory.
 enter_maintenance
 vm="--config /etc/ferry/vm2.xml --gate r1 --node $at --migration-transport tcp"
 save() {

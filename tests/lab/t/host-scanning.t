@@ -43,7 +43,7 @@ rules_reloaded() {
 		udevadm trigger --settle --action=change /dev/mapper/$GATE"
 	udev_properties "mapper/$GATE" | grep -q '^SYSTEMD_READY=0$'
 }
-# hidden: the last event was treated by the rules, and nothing of what is inside is known
+# hidden: Ferry's rules handled the last event, and udev knows nothing of the disk's content
 hidden() {
 	udev_settle
 	known=$(udev_properties "mapper/$GATE")

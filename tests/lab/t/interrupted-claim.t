@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # wants: faults
-# A gate's opening that is killed between the resume and the run metadata, and a gate that is to be
-# closed next: the guest runs, whatever its run metadata says, and must be paused before its disk
-# goes away. (Helpers that are killed in a migration: the fault matrix, tests/lab/faults.)
+# ferry-gate open is killed between the resume and the run metadata update, and the gate is then
+# closed. The guest runs, whatever its run metadata says, and must be paused before it loses its
+# disk. Helpers that are killed in a migration are in the fault matrix, tests/lab/faults.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin interrupted-claim

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Configurations that are not there, or not what they should be, given to each agent on a real node:
-# one exit reason and its code from validate-all and start, no failure of a stop, for which a node
-# would be fenced, and nothing changed. What needs no node is in tests/cli/parameters.t; names in
-# use, sizes that differ and gates half-swapped in gate.t and disk.t.
+# Missing and invalid configurations, given to each agent on a real node. validate-all and start
+# return one exit reason and its code, stop succeeds (a failure would cause fencing), and nothing
+# changes. Cases that need no node are in tests/cli/parameters.t; name conflicts, size mismatches
+# and half-switched gates are in gate.t and disk.t.
 # shellcheck shell=sh disable=SC1091,SC2016,SC2046,SC2086 # expanded on the nodes; words
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -30,8 +30,8 @@ enter_maintenance
 witness_ticks r0 5
 before=$(state_snapshot)
 
-# CODE AGENT:PARAMETERS PATTERN. validate-all and start say the same, a stop finds that nothing can
-# be here.
+# CODE AGENT:PARAMETERS PATTERN. validate-all and start fail alike; stop succeeds, because the
+# resource cannot be active.
 while read -r code what pattern; do
 	for action in validate-all start; do
 		agent_run "$at" "${what%%:*}" $action $(echo "${what#*:}" | tr , ' ')

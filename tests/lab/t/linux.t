@@ -12,7 +12,7 @@ before=$(now_ms)
 linux_console() {
 	for node in $DATA_NODES; do on "$node" "cat /var/log/vm2.console 2>/dev/null"; done
 }
-# a kernel that is degraded says so
+# linux_healthy: the console shows no kernel error
 linux_healthy() {
 	linux_console | grep -aq 'errors 0' && ! linux_console | tr -d '\r' |
 		grep -aE 'panic|Oops|BUG:|Call Trace|Corrupt|I/O error'

@@ -14,8 +14,8 @@ start_migration() {
 	since=$(now_ms)
 	on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
 }
-# check_completed WHAT: the guest is on the target, with its memory; nothing has failed, and nobody
-# has cleaned anything up
+# check_completed WHAT: the guest is on the target and kept its memory, without a failed action or a
+# cleanup
 check_completed() {
 	ok "$1: the guest is on $to" wait_until "vm1 on $to" 240 is_on vm1 "$to"
 	wait_cluster_idle 180
@@ -34,7 +34,7 @@ worker_killed() {
 	ok "$what: the agent has found proof of completion" \
 		traced "$since" "$at ferry-vm migrate-to migration-completed"
 }
-# worker_stopped WHAT: a migration whose worker is paused when the memory has gone
+# worker_stopped WHAT: start a migration whose worker is stopped after the pre-copy
 worker_stopped() {
 	inject "$(locate_resource vm1)" ferry-vm precopy-done stop
 	start_migration

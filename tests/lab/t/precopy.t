@@ -8,8 +8,8 @@
 test_begin precopy
 
 matches() { printf '%s\n' "$1" | grep -qE -- "$2" || { printf '%s\n' "$1"; return 1; }; }
-# migrate_directly CONVERGENCE [MS]: vm2 to the other node, without the cluster; its exit code and
-# what it said are in $answer
+# migrate_directly CONVERGENCE [MS]: migrate vm2 without Pacemaker; the output and exit code are in
+# the file $answer
 answer=$FERRY_LAB_DIR/by-hand
 migrate_directly() {
 	since=$(now_ms)

@@ -89,7 +89,7 @@ ok "the disk is up on $to" is_on c-disk-vm1 "$to"
 is "the Consistent disk is not promoted" "$(on "$to" 'drbdadm role r0')" Secondary/Unknown
 is "the guest is not started on a Consistent disk" "$(locate_resource vm1)" ""
 is "no failed action needs a cleanup" "$(failures)" ""
-# $at is lost, says the administrator
+# The administrator declares $at lost.
 ok "the manual's procedure works" on "$to" 'ferry-fence outdate-peer --drbd-resource r0 --yes'
 ok "the guest boots after outdate-peer" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
 is "the guest runs on $to" "$(locate_resource vm1)" "$to"

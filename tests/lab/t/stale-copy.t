@@ -1,17 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # takes: long
-# A whole copy of the guest's memory that a broken migration has left on the other node never runs
-# once the guest has advanced: a new migration removes it, and after a crash it is proved stale.
-# (Moves that break: the fault matrix, tests/lab/faults.)
+# A paused instance that a failed migration has left on the other node never runs once the guest has
+# advanced: a new migration discards it, and after a crash it is proved stale. Failing migrations
+# are in the fault matrix, tests/lab/faults.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin stale-copy
 
 paused_on_target() { [ "$(on "$to" 'virsh -q domstate vm1' 2>/dev/null)" = paused ]; }
 
-# stale_copy: on the other node, paused, what a migration whose last reply was lost leaves there:
-# the whole memory as it was, while here it has advanced. (Saved and resumed here, restored there
-# with the run metadata of a migration.)
+# stale_copy: leave a paused instance on the other node, like a migration whose last reply was lost.
+# The guest is saved and resumed here, and restored there with a migration's run metadata.
 stale_copy() {
 	on node3 'crm_resource -r vm1 --meta -p maintenance -v true' >/dev/null 2>&1 &&
 		wait_cluster_idle 60 || return 1

@@ -15,7 +15,7 @@ GUEST="config=/etc/ferry/vm1.xml gate=r0"
 QEMU=/usr/bin/qemu-system-x86_64
 target_qemu_exists() { on "$to" 'pgrep -f "[g]uest=vm1,"'; }
 
-# a QEMU that takes its time, for this guest alone and only while the file is there
+# Delay the start of vm1's QEMU while /run/slow exists.
 on "$to" \
 	"mv $QEMU $QEMU.real && printf '%s\n' '#!/bin/sh' \
 	'case \"\$*\" in *guest=vm1,*) while [ -e /run/slow ]; do sleep 0.1; done ;; esac' \
@@ -35,8 +35,7 @@ ok "the migration was live: $(witness_since r0 "$since")" witness_since r0 "$sin
 on "$to" "mv $QEMU.real $QEMU"
 on node3 'crm_resource --clear -r vm1 -Q'
 
-# --- the one that ends while it is being stopped: held memory, whose QEMU is killed before it can
-# be saved
+# --- a held guest's QEMU is killed during the stop, before it can be saved
 at=$(locate_resource vm1)
 enter_maintenance
 on "$at" "ferry-gate close --drbd-resource r0 --domain vm1 --node $at"

@@ -9,7 +9,7 @@ at=$(locate_resource vm1)
 to=$(peer_of "$at")
 test_start=$(now_ms)
 
-# migrate_directly OPTION...: vm1 to the other node, without the cluster; what it said is in $output
+# migrate_directly OPTION...: migrate vm1 without Pacemaker; sets $output
 migrate_directly() {
 	output=$(on -t 150 "$at" \
 		"ferry-vm migrate-to --config /etc/ferry/vm1.xml --gate r0 --target $to \

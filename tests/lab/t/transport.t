@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Migrations over tcp, tls and ssh, on a network for migrations that a node attribute names. What is
-# judged is what crosses the wires: which of them carried the memory, and whether it can be read
-# there.
+# Migrations over tcp, tls and ssh, on a migration network that a node attribute names. Packet
+# captures show which network carried the memory, and whether it was readable.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin transport
@@ -12,8 +11,8 @@ vm1_with() {
 	crm_load "$FERRY_LAB_DIR/transport.crm" && wait_cluster_idle 120 &&
 		wait_until "a healthy cluster" 120 healthy && witness_ticks r0 5
 }
-# capture_migration WHAT: vm1 to its other node, with an eye on the cluster and the data network;
-# its memory is 16 MiB and more
+# capture_migration WHAT: migrate vm1 while capturing the cluster and data networks; it has at least
+# 16 MiB of memory
 capture_migration() {
 	to=$(peer_of "$(locate_resource vm1)")
 	cluster=c${to#node} data=d${to#node}
