@@ -122,6 +122,8 @@ static int get_attribute(const char *node, const char *name, enum lifetime lifet
 	g_autofree char *match = NULL;
 	g_autofree char *xpath = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
+	const xmlNode *root;
+	unsigned int matches = 0;
 	int r;
 
 	if (!name_valid(node)) {
@@ -138,7 +140,17 @@ static int get_attribute(const char *node, const char *name, enum lifetime lifet
 	r = pacemaker_query(NULL, xpath, deadline, &doc, err);
 	if (r < 0)
 		return r;
-	*ret_value = g_strdup(cib_nvpair(xmlDocGetRootElement(doc), "instance_attributes", name));
+	root = xmlDocGetRootElement(doc);
+	/* Like crm_attribute, do not choose between sets: that needs their scores and rules. */
+	for (const xmlNode *set = xml_child(root, "instance_attributes"); set;
+	     set = xml_next(set, "instance_attributes"))
+		matches += cib_child(set, "nvpair", "name", name) != NULL;
+	if (matches > 1) {
+		error_set(err, OCF_ERR_GENERIC, ENOTUNIQ, "set %u times; delete all but one",
+			  matches);
+		return -ENOTUNIQ;
+	}
+	*ret_value = g_strdup(cib_nvpair(root, "instance_attributes", name));
 	return 0;
 }
 

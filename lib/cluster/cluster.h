@@ -55,7 +55,7 @@ int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry
 
 /*
  * Get a node attribute: the permanent value, else the transient one, else "". The caller must
- * validate it. -EMSGSIZE if it does not fit into SIZE bytes.
+ * validate it. -EMSGSIZE if it does not fit into SIZE bytes, -ENOTUNIQ if several sets have it.
  */
 int cluster_node_attribute(const char *node, const char *name, struct ferry_deadline deadline,
 			   char *ret_value, size_t size, struct ferry_error *err);
