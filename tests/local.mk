@@ -29,6 +29,7 @@ dist_check_SCRIPTS = \
 	tests/format \
 	tests/fuzz/replay \
 	tests/layout \
+	tests/model/run \
 	tests/selection \
 	tests/sim/active-passive \
 	tests/sim/checkpoint-peers \
@@ -56,6 +57,7 @@ EXTRA_DIST += \
 	tests/fuzz/corpus \
 	tests/fuzz/hunt \
 	tests/lab \
+	tests/model/handoff.pml \
 	tests/own_root.sh \
 	tests/setup \
 	tests/sim/case.py \
