@@ -22,6 +22,13 @@
 #define ABORT_TIMEOUT_MS 5000
 #define POLL_INTERVAL_MS 200
 
+/*
+ * A query blocks while QEMU flushes its disks for the switchover, and is answered just before QEMU
+ * enters "pre-switchover". If the migration is cancelled in between, QEMU 7.2 remains "cancelling"
+ * and paused for ever. DRBD suspends that flush whenever replication fails, so let QEMU go first.
+ */
+#define ABORT_DELAY_MS 20
+
 struct migration_job {
 	struct virt_dom *dom;
 	virConnectPtr thread_conn; /* see job_connect() */
@@ -236,6 +243,7 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 			job->watchdog_started =
 				job->migration->stuck &&
 				pthread_create(&job->watchdog, NULL, watchdog_thread, job) == 0;
+			deadline_sleep(deadline_never(), ABORT_DELAY_MS);
 		}
 		if (cancelled) /* repeatedly: the job may not have started yet */
 			job->dom->api->virDomainAbortJob(job->dom->dom);

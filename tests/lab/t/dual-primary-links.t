@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# takes: long
+# wants: faults
+# doc/examples/dual-primary.crm: each link is cut while there are two Primaries, before and after
+# the guest has changed nodes. No acknowledged write may be lost.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab dual-primary-links
+
+VM=vm2 RES=r1
+two_primaries() { on "$source" "drbdadm role $RES" | grep -qx Primary/Primary; }
+settled() { dual_single_primary $VM $RES "$(locate_resource at-$VM)" && [ -z "$(failures)" ]; }
+
+# scenario EVENT source|target LINK: cut that node's link while the source is stopped at EVENT
+scenario() {
+	what="$3 of the $2 cut at '$1'"
+	source=$(locate_resource $VM)
+	target=$(peer_of "$source") cut=$source
+	[ "$2" = source ] || cut=$target
+	nonce=$(witness_now $RES | cut -d' ' -f1)
+	fault_time=$(now_ms)
+	inject "$source" ferry-vm "$1" stop
+	admin "crm_resource --move -r at-$VM -N $target -Q" >/dev/null 2>&1
+	wait_until "the helper to stop" 120 injected "$source" ferry-vm "$1"
+	ok "$what: there are two Primaries" two_primaries
+
+	cut_link "$cut" "$3"
+	continue_helper "$source" ferry-vm
+	if [ "$3" = data ]; then
+		wait_until "the ban" 60 no ban_exempts node3 $RES ""
+	else
+		wait_fenced "$cut"
+	fi
+	wait_dc_idle 180
+	ok "$what: the guest writes again" witness_ticks $RES 10 120
+	survivor=$(tail -n 1 "$FERRY_LAB_DIR/witness.$RES" | cut -d' ' -f2)
+	ok "$what: $(no_write_lost $RES "$nonce" "$survivor")" \
+		no_write_lost $RES "$nonce" "$survivor"
+	witness_rebooted $RES "$nonce" ||
+		ok "$what: $(witness_since $RES "$fault_time")" witness_since $RES "$fault_time"
+
+	restore_nodes
+	admin "crm_resource --clear -r at-$VM -Q" >/dev/null 2>&1
+	wait_dc_idle 120
+	[ -z "$(failures)" ] || admin 'crm_resource --refresh' >/dev/null 2>&1
+	ok "$what: one Primary, and redundant again" wait_until "$VM to settle" 120 settled
+	ok "$what: no split brain" no_split_brain
+	wait_dc_idle 120
+	[ "$tap_failed" = 0 ] || test_end
+}
+
+ok "the guest starts" dual_up $VM $RES
+wait_until "$VM to settle" 120 settled
+wait_cluster_idle 120
+for event in checked stopped; do
+	scenario $event target data
+	for side in source target; do
+		scenario $event $side cluster
+		scenario $event $side all
+	done
+done
+test_end
