@@ -16,6 +16,7 @@ class Case:
     after: str = "running"  # the case whose final CIB this one starts from
     abort_at: str = ""      # the first transition is aborted at this action,
     dies: str = ""          # because this node fails (empty: no node does)
+    then: tuple = ()        # calls of Cluster methods, made after that abort
     stuck: str = ""         # the last transition is known not to complete: the guest's state then
     guests: int = 1         # vm1, vm2 ...
     overrides: dict = field(default_factory=dict)   # {guest: node}, where it differs from END

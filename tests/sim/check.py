@@ -149,6 +149,11 @@ def faults_of(guest, action, facts, running, done, mine, plan):
         elif (MEMORY, on) in facts:
             # Held behind a closed gate: a migration from here has yet to write its handoff token.
             yield f"{action} while {guest.vm} is held there"
+    if guest.gate and action.resource == guest.disk:
+        # Either would wait for the guest to leave that node, and could time out.
+        for node in sorted(n for what, n in facts if what == MEMORY):
+            if action.task == ("stop" if node == on else "promote"):
+                yield f"{action} while a takeover may have promoted {node}"
     if action.resource == guest.gate and action.task == "stop":
         for a in (plan.actions[o] for o in running):
             if a.task == "migrate_to" and a.node == on:

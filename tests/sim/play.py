@@ -75,8 +75,7 @@ class Sim:
         """Plays a case. Returns its plans as text, the faults found, and the last state."""
         directory = tempfile.mkdtemp(dir=self.work)
         cluster = Cluster(self.cibs[case.after], directory, self.shape.score)
-        for method, *args in case.commands:
-            getattr(cluster, method)(*args)
+        cluster.call(case.commands)
         inject = case.inject or (NODES_UP if case.after in self.fresh else ())
         text, faults, fails, count = [], [], list(case.fails), 0
         fails += [f"{case.abort_at}=1"] if case.abort_at else []
@@ -111,6 +110,7 @@ class Sim:
                 inject = (f"--node-fail={case.dies}",) if case.dies else ()
                 cause = f" as {case.dies} dies" if case.dies else ""
                 text.append(f"   ! aborted at {case.abort_at}{cause}")
+                cluster.call(case.then)
             else:
                 text += [f"   ! {f.split('=')[0]} fails" for f in failed]
             assumed = tuple(f for f in failed if "_demote_" in f)

@@ -90,6 +90,11 @@ class Cluster:
         subprocess.run(argv, env={**os.environ, "CIB_file": self.cib}, check=True,
                        stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
 
+    def call(self, commands):
+        """Makes the calls of a Case."""
+        for method, *args in commands:
+            getattr(self, method)(*args)
+
     def _simulate(self, *options):
         out = os.path.join(self.work, "out.xml")
         argv = ["crm_simulate", "--xml-file", self.cib, "--simulate", "--output-as=xml",
@@ -185,6 +190,9 @@ class Cluster:
                 continue
             new.extend(
                 [r for r in (old if old is not None else ()) if r.get("id") == record.get("id")])
+        # The scheduler orders actions on different nodes by this time, which is in seconds.
+        for record in tree.getroot().iterfind(".//lrm_rsc_op[@last-rc-change]"):
+            record.set("last-rc-change", str(int(record.get("last-rc-change")) - 1))
         tree.write(self.cib)
         for name in ("fail-count", "last-failure"):
             self.attribute(node, f"{name}-{resource}#{task}_0", None)
