@@ -4,6 +4,8 @@
 sbin_PROGRAMS += ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
 
 HELPER_COMMON = \
+	helpers/common/background.c \
+	helpers/common/background.h \
 	helpers/common/cli.c \
 	helpers/common/cli.h \
 	helpers/common/describe.c \

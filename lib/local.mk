@@ -150,6 +150,8 @@ libferry_a_SOURCES += \
 	lib/disk/monitor.c \
 	lib/disk/role.c \
 	lib/disk/score.c \
+	lib/disk/takeover_lock.c \
+	lib/disk/takeover_lock.h \
 	lib/disk/validate.c
 
 libferry_a_SOURCES += \
@@ -340,7 +342,9 @@ libferry_a_SOURCES += \
 	lib/storage/shared.c \
 	lib/storage/storage.c \
 	lib/storage/storage.h \
-	lib/storage/storage_priv.h
+	lib/storage/storage_priv.h \
+	lib/storage/takeover.c \
+	lib/storage/takeover.h
 
 libferry_a_SOURCES += \
 	lib/migration/converge.c \

@@ -11,6 +11,14 @@ CLEANFILES += $(UDEV_RULES)
 $(UDEV_RULES): agents/host/ferry.rules
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && cp $(srcdir)/agents/host/ferry.rules $@
 
+libvirthookdir = $(sysconfdir)/libvirt/hooks/qemu.d
+libvirthook_SCRIPTS = agents/host/ferry
+EXTRA_DIST += agents/host/libvirt-hook.in
+CLEANFILES += $(libvirthook_SCRIPTS)
+
+agents/host/ferry: agents/host/libvirt-hook.in Makefile
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) 's|@sbindir[@]|$(sbindir)|' $< >$@
+
 # Installed by hand, because most are renamed.
 EXTRA_DIST += agents/host/apparmor-libvirt-qemu agents/host/ferryd.service \
 	agents/host/lvmlocal.conf agents/host/multipath.conf agents/host/pacemaker.conf

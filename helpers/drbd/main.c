@@ -355,7 +355,9 @@ static const struct cli_verb verbs[] = {
 		.longdesc = "Remove the gates and take the resource down, without reading any "
 			    "configuration file. Fails if an open gate is in use, or if a DRBD "
 			    "device stays open for half of the timeout. A closed gate that a held "
-			    "domain still has open is harmless, and is left for the next stop.",
+			    "domain still has open is harmless, and is left for the next stop. A "
+			    "gate that a takeover has opened, without Pacemaker's confirmation so "
+			    "far, is closed first, which pauses its domain.",
 	},
 	{
 		.name = "promote",

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <syslog.h>
 
+#include "helpers/common/background.h"
 #include "helpers/common/cli.h"
 #include "helpers/common/watchdog.h"
 #include "lib/fence/fence.h"
@@ -61,14 +61,6 @@ static const struct param param_table[] = {
 	},
 	{ 0 },
 };
-
-static void log_to_syslog(void *arg, enum log_level level, const char *line)
-{
-	static const int priorities[] = { LOG_ERR, LOG_WARNING, LOG_NOTICE, LOG_DEBUG };
-
-	(void)arg;
-	syslog(LOG_DAEMON | priorities[level], "%s", line);
-}
 
 static int read_params(const struct cli *cli, struct fence_params *params, struct ferry_error *err)
 {
@@ -139,10 +131,10 @@ struct job {
 static int run_job(void *arg, struct detached *self, struct ferry_error *err)
 {
 	const struct job *job = arg;
+	int r = background_redirect(err);
 
-	/* The caller may be reading these until they are closed. */
-	if (!freopen("/dev/null", "w", stdout) || !freopen("/dev/null", "w", stderr))
-		return -errno;
+	if (r < 0)
+		return r;
 	signal(SIGTERM, SIG_DFL);
 	fence_file_lock(job->opts.resource, FENCE_FILE_ACTIVE); /* until exit */
 	detach_succeed(self);

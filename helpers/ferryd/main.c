@@ -11,6 +11,7 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
+#include "helpers/common/background.h"
 #include "helpers/common/cli.h"
 #include "helpers/common/watchdog.h"
 #include "helpers/ferryd/daemon.h"
@@ -210,14 +211,6 @@ static int ping(const struct cli *cli, struct ferry_error *err)
 	return r;
 }
 
-static void log_to_syslog(void *arg, enum log_level level, const char *line)
-{
-	static const int priorities[] = { LOG_ERR, LOG_WARNING, LOG_INFO, LOG_DEBUG };
-
-	(void)arg;
-	syslog(priorities[level], "%s", line);
-}
-
 static void notify_parent(void *self)
 {
 	detach_succeed(self);
@@ -225,16 +218,11 @@ static void notify_parent(void *self)
 
 static int run_detached(void *arg, struct detached *self, struct ferry_error *err)
 {
-	ferry_autoclose int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-	int r;
+	int r = background_redirect(err);
 
-	/* The caller may be waiting for end of file on these. */
-	for (int fd = 0; fd <= STDERR_FILENO; fd++)
-		if (null < 0 || dup2(null, fd) < 0)
-			return error_set(err, OCF_ERR_GENERIC, errno, "/dev/null: %s",
-					 strerror(errno));
+	if (r < 0)
+		return r;
 	openlog("ferryd", LOG_PID, LOG_DAEMON);
-	log_set_sink(log_to_syslog, NULL);
 	if (chdir("/") < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "/: %s", strerror(errno));
 	r = daemon_run(arg, notify_parent, self, err);

@@ -86,7 +86,7 @@ static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *
 	struct gate_params params;
 
 	(void)ret_code;
-	if (read_params(cli, &params, err) < 0 || cli_require(cli, "domain", err) < 0) {
+	if (read_params(cli, &params, err) < 0) {
 		if (!params.gate.resource || !cli_is_agent(cli))
 			return -EINVAL;
 		/* A failed stop means fencing, and the resource is enough to identify the gate. */
@@ -237,7 +237,8 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "Pause the domain if it is running, then flush and close the gate",
 		.longdesc = "Pause the domain if it is running, keeping its memory for a later "
 			    "open. Then flush and close the gate of every volume, and verify that "
-			    "the DRBD devices are released. Requires --domain.\n"
+			    "the DRBD devices are released. Without --domain, it is the one that "
+			    "uses the gate.\n"
 			    "The gates are closed even if libvirtd or QEMU does not respond, or "
 			    "the agent's domain or hypervisor is invalid. QEMU then pauses the "
 			    "guest at its next I/O request, and retries the request after open.",

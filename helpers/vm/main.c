@@ -2,11 +2,16 @@
 /* ferry-vm and ocf:ferry:vm: verbs and actions. */
 #include <errno.h>
 #include <json-c/json.h>
+#include <string.h>
+#include <unistd.h>
 
+#include "helpers/common/background.h"
 #include "helpers/vm/checkpoints.h"
 #include "helpers/vm/params.h"
 #include "helpers/vm/stop_params.h"
 #include "lib/agent/vm.h"
+#include "lib/storage/takeover.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/identity.h"
@@ -93,6 +98,23 @@ static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_
 	if (r < 0)
 		return r;
 	return vm_migrate_from(&params.vm, params.source, err);
+}
+
+static int verb_takeover(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	struct vm_params params;
+	size_t len;
+	int r = vm_params_read(cli, &params, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	r = io_read_fd(STDIN_FILENO, DOMXML_MAX, &xml, &len);
+	if (r < 0)
+		return error_set(err, OCF_ERR_ARGS, -r, "cannot read the domain XML from stdin: %s",
+				 strerror(-r));
+	return takeover_start(&params.vm, xml, len, background_redirect, err);
 }
 
 /* Must not fail for a reloadable parameter: Pacemaker would restart the guest. */
@@ -207,6 +229,20 @@ static const struct cli_verb verbs[] = {
 			    "When called by the cluster, this also saves the current parameters "
 			    "for the next stop, to which Pacemaker would pass those of this node's "
 			    "last start or probe.",
+	},
+	{
+		.name = "takeover",
+		.id = V_TAKEOVER,
+		.flags = VERB_QUIET,
+		.run = verb_takeover,
+		.shortdesc = "Resume an incoming domain once the source has demoted",
+		.longdesc = "For Ferry's libvirt hook; see ferry-host(7). Read the XML of an "
+			    "incoming domain from standard input. If the source has requested an "
+			    "early handoff, start a background process that waits for it to "
+			    "demote, "
+			    "then promotes, verifies the handoff token, opens the gate and resumes "
+			    "the domain. That process logs to syslog, and exits when the migration "
+			    "fails or times out.",
 	},
 	{
 		.name = "reload",

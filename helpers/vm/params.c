@@ -112,7 +112,7 @@ const struct param vm_param_table[] = {
 		PARAM_STRING(vm.store, param_store),
 		.default_value = STORE_DEFAULT,
 		.flags = PARAM_RELOADABLE,
-		.verbs = ~V_MIGRATE_TO,
+		.verbs = ~(V_MIGRATE_TO | V_TAKEOVER),
 		.shortdesc = "Directory or volume:RESOURCE/NUMBER for checkpoints",
 		.longdesc = "Where checkpoints are stored: the absolute path of a directory, or "
 			    "volume:RESOURCE/NUMBER. A directory may be shared or local; from a "
@@ -320,12 +320,14 @@ const struct param vm_param_table[] = {
 		.verbs = MIGRATION_VERBS | V_MIGRATE_FROM,
 		.shortdesc = "Disk handoff mode",
 		.longdesc = "How the disk is handed over while a migrating guest with a gate is "
-			    "paused. With early, migrate_to closes the gate and demotes, and "
-			    "migrate_from promotes and opens the gate; Pacemaker's own actions "
-			    "then confirm this, or complete whatever did not succeed at once. With "
-			    "ordered, Pacemaker's actions do it all in sequence, which makes the "
-			    "downtime much longer. Neither mode ever has two Primaries. Source and "
-			    "target must use the same mode.",
+			    "paused. With early, the source closes the gate and demotes, and the "
+			    "target promotes and resumes the guest, without waiting for Pacemaker. "
+			    "Pacemaker's own actions confirm this later, or complete whatever did "
+			    "not succeed. It needs Ferry's libvirt hook: see ferry-host(7). With "
+			    "ordered, Pacemaker's actions do it all in sequence, so the downtime "
+			    "is "
+			    "longer, and includes any wait for other resources' actions. Neither "
+			    "mode ever has two Primaries.",
 	},
 
 	{ PARAM_NODE, .verbs = DOMAIN_VERBS },

@@ -21,6 +21,7 @@ enum {
 	V_CHECKPOINT_SHOW = 1 << 11,
 	V_CHECKPOINT_VERIFY = 1 << 12,
 	V_CHECKPOINT_DISCARD = 1 << 13,
+	V_TAKEOVER = 1 << 14,
 };
 
 struct vm_params {

@@ -8,6 +8,7 @@
 
 #include "lib/disk/disk.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
 #include "lib/migration/recover.h"
@@ -120,6 +121,7 @@ static int recover_migration(const struct gate_opts *opts, struct ferry_error *e
 
 int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 {
+	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	const struct disk_opts disk = { .resource = opts->resource, .deadline = opts->deadline };
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_set gates = { .count = 0 };

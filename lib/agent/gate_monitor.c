@@ -8,6 +8,7 @@
 #include "lib/agent/gate.h"
 #include "lib/cluster/cluster.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
 #include "lib/util/ocf.h"
@@ -138,6 +139,7 @@ static bool was_released(const struct gate_opts *opts, bool *ret_recent)
 
 int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
 {
+	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
 	bool needs_resize, recent;
 	const bool released = was_released(opts, &recent);
 	int r = query_tables(opts, ret_code, &needs_resize, err);

@@ -6,6 +6,7 @@
 
 #include "lib/agent/vm.h"
 #include "lib/cluster/history.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/guest/activate.h"
 #include "lib/migration/recover.h"
 #include "lib/storage/storage.h"
@@ -18,12 +19,22 @@
 
 #define POLL_MS 50
 
+/* This is downtime if the source could not release the disk, and the takeover waits in vain. */
+#define TAKEOVER_WAIT_MS 5000
+
+static bool has_been_resumed(const struct vm_ctx *vm)
+{
+	return !storage_has_handoff(vm->opts) || (vm->info.meta.state == RUN_META_RUNNING &&
+						  storage_get_access(vm->opts) == STORAGE_OPEN);
+}
+
 static int check_arrived(const struct vm_ctx *vm, const char *source, struct ferry_error *err)
 {
 	const struct virt_info *info = &vm->info;
 
+	/* The guest may have been running here for minutes, and be paused for any reason. */
 	if (info->state == VIRT_RUNNING ||
-	    (!storage_driver(vm->opts)->handoff && domstate_leave_alone(info->state)))
+	    (domstate_leave_alone(info->state) && has_been_resumed(vm)))
 		return 0;
 	if (info->state == VIRT_OFF)
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s: has not arrived on this node",
@@ -43,15 +54,21 @@ static int check_arrived(const struct vm_ctx *vm, const char *source, struct fer
 }
 
 /*
- * Normally the gate is still closed. But if a migration is reversed before the local gate was
- * closed or the disk demoted, Pacemaker schedules no gate start that would resume the guest.
+ * Normally the takeover has resumed the guest, or the gate's start will. But after a reversed
+ * migration, Pacemaker may believe that the gate was never closed, and schedules no such start.
  */
-static int resume_if_gate_open(struct vm_ctx *vm, struct ferry_error *err)
+static int resume_if_reversed(struct vm_ctx *vm, struct ferry_error *err)
 {
 	int r;
 
-	if (vm->info.state != VIRT_PAUSED_USER || storage_get_access(vm->opts) != STORAGE_OPEN)
+	if (!storage_has_handoff(vm->opts))
 		return 0;
+	r = storage_driver(vm->opts)->handoff->reacquire(vm, err);
+	if (r == 0 && vm->info.meta.state != RUN_META_RUNNING)
+		r = vm_ctx_connect(vm, err); /* that may have resumed it */
+	if (r < 0 || vm->info.meta.state == RUN_META_RUNNING ||
+	    storage_get_access(vm->opts) != STORAGE_OPEN || storage_handoff_unconfirmed(vm->opts))
+		return r;
 	trace_event("gate-open-already", "%s", vm->domain);
 	r = storage_load(vm, err);
 	return r < 0 ? r : storage_resume_guest(vm, err);
@@ -103,45 +120,49 @@ static int await_guest(struct vm_ctx *vm, const char *source, struct ferry_error
 		return r;
 
 	trace_event("arrived", "%s from %s", vm->domain, source ? source : "?");
-	if (was_live_migrated(vm, source))
-		vm->guest.downtime_ms = vm->opts->downtime_ms;
+	if (!was_live_migrated(vm, source))
+		return 0;
+	vm->guest.downtime_ms = vm->opts->downtime_ms;
+	if (vm->opts->early_handoff)
+		log_warning("%s: no takeover has resumed it; if that happens every time, libvirt "
+			    "has not loaded Ferry's hook: see ferry-host(7)",
+			    vm->domain);
 	return 0;
 }
 
-/* Bookkeeping comes last, so that it does not add to the downtime of an early handoff. */
 static void record_arrival(struct vm_ctx *vm)
 {
 	vm_identity_record(vm);
 	vm_write_resume_policy(vm);
-	if (!storage_driver(vm->opts)->handoff)
+	/* For a guest that is still held, the action that resumes it does this. */
+	if (vm->info.meta.state != RUN_META_HELD)
 		guest_log_downtime(vm->dom, vm->opts->downtime_ms);
 	vm_config_recreate(vm);
 	history_set(vm->opts->instance, HISTORY_DUE);
 }
 
-int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry_error *err)
+static int complete_arrival(const struct vm_opts *opts, const char *source, struct ferry_error *err)
 {
-	const struct storage_handoff *handoff = storage_driver(opts)->handoff;
-	struct handoff_acquisition *early = handoff ? handoff->acquire_begin(opts, source) : NULL;
-	struct ferry_error cause = FERRY_ERROR_INIT;
+	TAKEOVER_EXCLUDE(opts->gate, opts->deadline);
 	vm_autoctx struct vm_ctx vm = { 0 };
 	int r = vm_identify(&vm, opts, err);
 
-	vm.connect_deadline = opts->deadline;
-	if (r == 0)
-		r = await_guest(&vm, source, err);
-	if (r < 0) {
-		if (early && handoff->acquire_end(early, &vm, false, &cause) < 0)
-			log_warning("%s: cannot undo the early handoff: %s", vm.domain, cause.text);
+	if (r < 0)
 		return r;
-	}
-
-	if (!early)
-		r = resume_if_gate_open(&vm, err);
-	else if (handoff->acquire_end(early, &vm, true, &cause) < 0) /* resumes the guest */
-		r = error_set(err, cause.code, cause.err, "%s", cause.text);
+	vm.connect_deadline = opts->deadline;
+	r = await_guest(&vm, source, err);
+	if (r < 0)
+		return r;
+	r = resume_if_reversed(&vm, err);
 	if (r < 0)
 		return r;
 	record_arrival(&vm);
 	return 0;
+}
+
+int vm_migrate_from(const struct vm_opts *opts, const char *source, struct ferry_error *err)
+{
+	/* In an idle cluster this action starts before the source has demoted. */
+	takeover_wait(opts->gate, deadline_min(opts->deadline, TAKEOVER_WAIT_MS));
+	return complete_arrival(opts, source, err);
 }

@@ -7,6 +7,7 @@
 #include "lib/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/migration/recover.h"
 #include "lib/storage/storage.h"
@@ -276,6 +277,7 @@ static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
 
 int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 {
+	TAKEOVER_EXCLUDE(opts->gate, opts->deadline);
 	const struct storage_handoff *handoff = storage_driver(opts)->handoff;
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };

@@ -14,6 +14,7 @@
 #include "lib/catalog/command.h"
 #include "lib/checkpoint/store.h"
 #include "lib/cluster/history.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/guest/agent.h"
 #include "lib/migration/recover.h"
 #include "lib/storage/storage.h"
@@ -398,6 +399,7 @@ static bool follows_cleanup(const struct vm_opts *opts)
 
 int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 {
+	TAKEOVER_EXCLUDE(opts->gate, opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
 	vm_autoctx struct vm_ctx vm = { 0 };

@@ -8,18 +8,28 @@
 
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/util/xml.h"
 
 /* The entries to prune. call-id increases with each operation on a node. tests/sim reads this. */
-#define OBSOLETE_XPATH \
-	"//node_state//lrm_resource[@id='%s']/lrm_rsc_op[" \
+#define OBSOLETE_ENTRIES \
+	"lrm_rsc_op[" \
 	"(@operation='migrate_to' or @operation='migrate_from') and " \
 	"../lrm_rsc_op[((@operation='start' or @operation='stop') and @rc-code='0') or " \
 	"(@operation='monitor' and @rc-code='7')]/@call-id>@call-id or " \
 	"(@id=concat(../@id,'_last_failure_0') and @operation='monitor' and @rc-code='0')]"
 
+#define OBSOLETE_XPATH "//node_state//lrm_resource[@id='%s']/" OBSOLETE_ENTRIES
+#define NODE_XPATH "/cib/status/node_state[@uname='%s']"
+#define RESOURCE_XPATH NODE_XPATH "//lrm_resource[@id='%s']"
+#define OBSOLETE_ARRIVALS_XPATH \
+	NODE_XPATH "//lrm_resource[@provider='ferry']/" OBSOLETE_ENTRIES "[@operation='migrate_" \
+		   "from']"
+
+static const struct statefile lock_file = { STATEFILE_LOCK, "", NULL };
 static const struct statefile history_file = { STATEFILE_RUN "/history", "", name_valid };
 
 static const char *const state_names[] = {
@@ -70,4 +80,38 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	statefile_remove(&history_file, instance, NULL);
 	trace_event("migration-history-pruned", "%s", instance);
 	return 0;
+}
+
+int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,
+			   struct ferry_error *err)
+{
+	g_autofree char *later =
+		g_strdup_printf("lrm_rsc_op[@last-rc-change>%lld]", (long long)(wall_ms() / 1000));
+	g_autofree char *resource = NULL, *obsolete = NULL;
+	G_GNUC_UNUSED ferry_autoclose int lock = -1;
+	xml_autodoc xmlDoc *doc = NULL;
+	int r;
+
+	if (!instance)
+		return 0;
+	if (!name_valid(instance) || !name_valid(target))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid resource or node name");
+	/*
+	 * In a standby, all guests get here at once, and Pacemaker 2.1.5 kills a CIB manager that
+	 * is busy for 30 s. Each removal costs it a copy of the CIB, even if nothing matches. So
+	 * take turns, read first, and remove the entries of all guests together.
+	 */
+	lock = statefile_lock(&lock_file, "history", LOCK_EX,
+			      deadline_reserve(deadline, 4, INT32_MAX), NULL);
+	resource = g_strdup_printf(RESOURCE_XPATH, target, instance);
+	r = pacemaker_query(NULL, resource, deadline, &doc, err);
+	if (r < 0 || !doc)
+		return r;
+	if (xml_xpath_node(xmlDocGetRootElement(doc), later))
+		return error_set(err, OCF_ERR_GENERIC, ETIME,
+				 "the clock of %s is ahead; synchronize the nodes' clocks", target);
+	if (!xml_xpath_node(xmlDocGetRootElement(doc), "lrm_rsc_op[@operation='migrate_from']"))
+		return 0;
+	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
+	return pacemaker_remove(obsolete, deadline, err);
 }

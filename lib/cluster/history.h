@@ -45,3 +45,14 @@ enum history history_get(const char *instance);
  * If the cluster is not idle, returns 0 and leaves pruning due.
  */
 int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * Before a migration with a takeover: make sure that Pacemaker will consider the guest active on
+ * TARGET once migrate_to has succeeded. If not, it might start the guest on the source.
+ *
+ * An obsolete migrate_from there would prevent that, and is deleted at once, though that aborts the
+ * transition. So would an entry that seems later than migrate_to, because Pacemaker compares the
+ * two nodes' clocks: that gives -ETIME.
+ */
+int history_prepare_target(const char *instance, const char *target, struct ferry_deadline deadline,
+			   struct ferry_error *err);

@@ -9,11 +9,13 @@
 #include "lib/cluster/cluster.h"
 #include "lib/disk/disk_priv.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/gate/gate.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 
 /* If the peer connects during the start, DRBD needs no fencing and both nodes get equal scores. */
 #define CONNECT_TIMEOUT_MS 10000
@@ -21,11 +23,9 @@
 /* Long enough for the short resync after a reboot. */
 #define RESYNC_TIMEOUT_MS 10000
 
-/* For wait_for_guest_release(); see deadline_reserve(). */
-#define STOP_RESERVE_SHARE 5
-#define STOP_RESERVE_MAX_MS 15000
-#define RELEASE_POLL_MS 200
-#define PEER_PROMOTE_TIMEOUT_MS 5000
+/* The gate's stop gets half of the disk's time, and no less than ferry-gate accepts. */
+#define GATE_STOP_MIN_MS 1000
+#define GATE_STOP_MAX_MS 60000
 
 /* Every disk has finished attaching. */
 static bool is_attached(const struct drbd_state *state, void *arg)
@@ -204,55 +204,44 @@ static int remove_gate(const struct disk_opts *opts, const struct gate_device *g
 	return 0;
 }
 
-static bool peer_promoted_or_gone(const struct drbd_state *state, void *arg)
-{
-	bool connected = false;
-
-	(void)arg;
-	for (unsigned int i = 0; i < state->npeers; i++)
-		connected |= state->peers[i].connected;
-	return !state->exists || !connected || drbd_any_peer_primary(state);
-}
-
 /*
- * Pacemaker may not know yet that an early handoff has promoted this disk. If the node enters
- * standby at that moment, the disk is stopped while the guest is still stopping or migrating. Wait
- * until the guest's actions have closed the gate and demoted the disk: a failed stop would get the
- * node fenced and lose the guest's memory.
+ * Pacemaker does not know that a takeover has opened the gate. It stops the guest first, which
+ * closes the gate again, but not if the guest is unmanaged or blocked. Then close it here,
+ * which holds the guest with its memory: a failure of this stop would get the node fenced.
  */
-static void wait_for_guest_release(const struct disk_opts *opts)
+static void stop_unconfirmed_gate(const struct disk_opts *opts)
 {
-	struct ferry_deadline deadline =
-		deadline_reserve(opts->deadline, STOP_RESERVE_SHARE, STOP_RESERVE_MAX_MS);
-	struct drbd_state state;
-	bool waited = false;
+	static const char program[] = FERRY_SBINDIR "/ferry-gate";
+	const int64_t timeout_ms =
+		CLAMP((opts->deadline.at - now_ms()) / 2, GATE_STOP_MIN_MS, GATE_STOP_MAX_MS);
+	g_autofree char *timeout = g_strdup_printf("--timeout=%d", (int)timeout_ms);
+	const char *const argv[] = { program,	     "close", "--drbd-resource",
+				     opts->resource, timeout, NULL };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct run_result result;
 
-	while (handoff_file_read(HANDOFF_DISK, opts->resource, NULL) == HANDOFF_ACQUIRED &&
-	       !deadline_passed(deadline) &&
-	       drbd_get_state(opts->resource, deadline, &state, NULL) == 0 &&
-	       state.role == DRBD_PRIMARY) {
-		if (!waited)
-			trace_event("guest-release-awaited", "%s", opts->resource);
-		waited = true;
-		deadline_sleep(deadline, RELEASE_POLL_MS);
+	if (handoff_file_read(HANDOFF_GATE, opts->resource, NULL) != HANDOFF_ACQUIRED)
+		return;
+	log_warning("%s: stopping before Pacemaker has confirmed a handoff; pausing the guest",
+		    opts->resource);
+	if (run(argv, NULL, opts->deadline, &result, &cause) < 0) {
+		log_warning("%s", cause.text);
+		return;
 	}
-	/*
-	 * A guest that has migrated back stays paused until the peer is Primary, and an early
-	 * promotion there needs this node to be connected.
-	 */
-	if (waited)
-		drbd_wait(opts->resource, peer_promoted_or_gone, NULL,
-			  deadline_min(deadline, PEER_PROMOTE_TIMEOUT_MS), &state, NULL);
+	if (result.status != 0)
+		log_warning("cannot close the gate (%d): %s", result.status, result.err);
+	run_result_clear(&result);
 }
 
 int disk_stop(const struct disk_opts *opts, struct ferry_error *err)
 {
+	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct gate_device gates[DRBD_MAX_VOLUMES];
 	unsigned int count = 0;
 	int r;
 
-	wait_for_guest_release(opts);
+	stop_unconfirmed_gate(opts);
 	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, &cause);
 	/* A kernel without device-mapper has no gate. */
 	if (r < 0 && !(r == -ENODEV && cause.code == OCF_ERR_INSTALLED))

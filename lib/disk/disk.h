@@ -4,8 +4,7 @@
 
 #include <stdbool.h>
 
-#include "lib/drbd/conf.h"
-#include "lib/drbd/events.h"
+#include "lib/drbd/drbd.h"
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
@@ -26,7 +25,8 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err);
 
 /*
  * Remove the gates, take the resource down, and delete the score. Fails if an open gate is in use.
- * A closed gate that is in use by a held guest remains.
+ * One that a takeover has opened ahead of Pacemaker is closed first, and its guest held. A closed
+ * gate that is in use by a held guest remains.
  */
 int disk_stop(const struct disk_opts *opts, struct ferry_error *err);
 
@@ -36,12 +36,15 @@ int disk_stop(const struct disk_opts *opts, struct ferry_error *err);
  */
 int disk_promote(const struct disk_opts *opts, struct ferry_error *err);
 
+/* Whether the peer is connected, Secondary and UpToDate; or this node is Primary already. */
+bool disk_peer_released(const struct drbd_state *state);
+
 /*
- * Promote for an early handoff (handoff_file.h). The peer must be connected, Secondary and
- * UpToDate. *RET_STATE is the state before the promotion.
+ * Promote for the takeover, which holds its lock, and record that (handoff_file.h). -EBUSY unless
+ * disk_peer_released(). WATCH follows the resource; *RET_STATE is the state before the promotion.
  */
-int disk_promote_early(const struct disk_opts *opts, struct drbd_state *ret_state,
-		       struct ferry_error *err);
+int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
+		       struct drbd_state *ret_state, struct ferry_error *err);
 
 /* Fails with -EBUSY if a gate is open. */
 int disk_demote(const struct disk_opts *opts, struct ferry_error *err);

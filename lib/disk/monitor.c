@@ -6,6 +6,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/disk/disk_priv.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
 #include "lib/fence/file.h"
@@ -197,6 +198,7 @@ static void reconcile_fencing(const struct disk_opts *opts, const struct drbd_st
 int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state *ret_state,
 		 struct ferry_error *err)
 {
+	TAKEOVER_EXCLUDE(opts->probe ? opts->resource : NULL, opts->deadline);
 	const struct handoff_record before = read_handoff(opts);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	bool primary, overdue, lingering = false;

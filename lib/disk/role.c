@@ -4,6 +4,7 @@
 
 #include "lib/disk/disk_priv.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
 #include "lib/gate/device.h"
@@ -13,9 +14,6 @@
 
 /* For the DRBD event that confirms a promotion. */
 #define CONFIRM_TIMEOUT_MS 5000
-
-/* For the DRBD event that reports the demotion of a migration's source. */
-#define RELEASE_TIMEOUT_MS 2000
 
 #define RESYNC_TIMEOUT_MS 30000
 
@@ -27,11 +25,6 @@ static int not_up_error(const struct disk_opts *opts, struct ferry_error *err)
 {
 	return error_set(err, OCF_NOT_RUNNING, ENOENT, "DRBD resource '%s' is not up on this node",
 			 opts->resource);
-}
-
-static void watch_cleanup(struct drbd_watch **watch)
-{
-	drbd_watch_close(*watch);
 }
 
 static bool is_promoted(const struct drbd_state *state, void *arg)
@@ -127,12 +120,10 @@ static int promote(const struct disk_opts *opts, struct drbd_watch *watch, struc
 	return r;
 }
 
-/* Also true if there is nothing to wait for. */
-static bool source_has_released(const struct drbd_state *state, void *arg)
+bool disk_peer_released(const struct drbd_state *state)
 {
-	(void)arg;
-	return !state->exists || state->role == DRBD_PRIMARY ||
-	       (drbd_fully_redundant(state) && !drbd_any_peer_primary(state));
+	return state->exists && (state->role == DRBD_PRIMARY ||
+				 (drbd_fully_redundant(state) && !drbd_any_peer_primary(state)));
 }
 
 /* Callers continue without the lock if this fails. */
@@ -142,25 +133,19 @@ static int lock_role(const struct disk_opts *opts)
 				 deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS));
 }
 
-int disk_promote_early(const struct disk_opts *opts, struct drbd_state *ret_state,
-		       struct ferry_error *err)
+int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
+		       struct drbd_state *ret_state, struct ferry_error *err)
 {
-	ferry_autoclose int lock_fd = lock_role(opts);
-	ferry_cleanup(watch_cleanup) struct drbd_watch *watch = NULL;
-	char text[200];
-	int r = drbd_watch_open(opts->resource, &watch, err);
+	const struct drbd_state *state;
+	int r = drbd_watch_poll(watch, &state, err);
 
-	(void)lock_fd;
 	if (r < 0)
 		return r;
-	r = drbd_watch_until(watch, source_has_released, NULL,
-			     deadline_min(opts->deadline, RELEASE_TIMEOUT_MS), ret_state, err);
-	if (r == -ETIMEDOUT) {
-		drbd_redundancy_text(ret_state, text, sizeof text);
-		error_context(err, "%s", text[0] ? text : "the peer is still Primary");
-	}
-	if (r < 0)
-		return r;
+	if (!disk_peer_released(state))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: the peer is Primary, disconnected or out of date",
+				 opts->resource);
+	*ret_state = *state;
 
 	/* The role does not change, so there is nothing to record. */
 	if (ret_state->role == DRBD_PRIMARY)
@@ -178,6 +163,7 @@ int disk_promote_early(const struct disk_opts *opts, struct drbd_state *ret_stat
 
 int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 {
+	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	ferry_autoclose int lock_fd = lock_role(opts);
 	struct drbd_watch *watch = NULL;
 	int r;
@@ -185,6 +171,7 @@ int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 	(void)lock_fd;
 	if (drbd_module_major() == -ENODEV)
 		return not_up_error(opts, err);
+	takeover_cancel(opts->resource);
 	r = drbd_watch_open(opts->resource, &watch, err);
 	if (r < 0)
 		return r;
@@ -222,7 +209,7 @@ static int check_gates_closed(const char *resource, struct ferry_error *err)
 	return 0;
 }
 
-int disk_demote(const struct disk_opts *opts, struct ferry_error *err)
+static int demote(const struct disk_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
 	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
@@ -243,6 +230,13 @@ int disk_demote(const struct disk_opts *opts, struct ferry_error *err)
 	return 0;
 }
 
+int disk_demote(const struct disk_opts *opts, struct ferry_error *err)
+{
+	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
+
+	return demote(opts, err);
+}
+
 int disk_demote_unconfirmed(const struct disk_opts *opts, struct ferry_error *err)
 {
 	ferry_autoclose int lock_fd = lock_role(opts);
@@ -250,5 +244,5 @@ int disk_demote_unconfirmed(const struct disk_opts *opts, struct ferry_error *er
 	(void)lock_fd;
 	if (handoff_file_read(HANDOFF_DISK, opts->resource, NULL) != HANDOFF_ACQUIRED)
 		return 0;
-	return disk_demote(opts, err);
+	return demote(opts, err);
 }

@@ -176,6 +176,7 @@ static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_
 		return -EINVAL;
 
 	origin_from_domain(domain, &def->origin);
+	takeover_request_from_domain(domain, &def->takeover);
 	return run_meta_from_domain(domain, &def->meta, err);
 }
 
@@ -318,6 +319,23 @@ int domxml_with_origin(const char *xml, size_t len, const struct origin *origin,
 	return xml_print(doc, ret_xml, err);
 }
 
+int domxml_with_takeover(const char *xml, size_t len, const struct takeover_request *request,
+			 char **ret_xml, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	xmlNode *domain;
+	int r = domxml_read_doc(xml, len, &doc, err);
+
+	if (r < 0)
+		return r;
+	domain = xmlDocGetRootElement(doc);
+	remove_metadata(domain, TAKEOVER_URI);
+	if (request->gate[0] &&
+	    !add_metadata(domain, takeover_request_to_node(request), TAKEOVER_KEY, TAKEOVER_URI))
+		return report_oom(err);
+	return xml_print(doc, ret_xml, err);
+}
+
 int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -328,5 +346,6 @@ int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error
 	remove_metadata(xmlDocGetRootElement(doc), RUN_META_URI);
 	remove_metadata(xmlDocGetRootElement(doc), ORIGIN_URI);
 	remove_metadata(xmlDocGetRootElement(doc), FROZEN_URI);
+	remove_metadata(xmlDocGetRootElement(doc), TAKEOVER_URI);
 	return xml_print(doc, ret_xml, err);
 }

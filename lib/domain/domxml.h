@@ -46,6 +46,7 @@ struct domxml {
 	struct domxml_disk disks[DOMXML_MAX_DISKS];
 	struct run_meta meta; /* RUN_META_NONE if it has none */
 	struct origin origin; /* path "" if it has none */
+	struct takeover_request takeover; /* gate "" if it has none */
 };
 
 /* Returns 0, -EINVAL, -EFBIG above DOMXML_MAX, or -ENOMEM. *RET_DEF is unchanged on error. */
@@ -61,6 +62,10 @@ int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *met
 /* Likewise for the origin; an empty path removes it. */
 int domxml_with_origin(const char *xml, size_t len, const struct origin *origin, char **ret_xml,
 		       struct ferry_error *err);
+
+/* Likewise for the takeover request; an empty gate removes it. */
+int domxml_with_takeover(const char *xml, size_t len, const struct takeover_request *request,
+			 char **ret_xml, struct ferry_error *err);
 
 /* Likewise, removing all of Ferry's metadata. */
 int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err);

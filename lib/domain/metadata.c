@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The origin and the frozen flag in a domain's <metadata>. No I/O, and no XPath: every monitor runs
- * this.
+ * The origin, the frozen flag and the takeover request in a domain's <metadata>. No I/O, and no
+ * XPath: every monitor runs this.
  */
 #include "lib/domain/metadata.h"
 
@@ -81,4 +81,34 @@ char *origin_to_xml(const struct origin *origin)
 		return NULL;
 	xmlDocSetRootElement(doc, node);
 	return xml_print(doc, &xml, NULL) == 0 ? xml : NULL;
+}
+
+void takeover_request_from_domain(const xmlNode *domain, struct takeover_request *ret_request)
+{
+	const xmlNode *node = xml_metadata_next(domain, NULL, TAKEOVER_URI);
+	struct takeover_request request;
+	uint64_t timeout_s;
+
+	memset(ret_request, 0, sizeof *ret_request);
+	if (!node || xml_attr(node, "node", request.node, sizeof request.node, NULL) < 0 ||
+	    xml_attr(node, "gate", request.gate, sizeof request.gate, NULL) < 0 ||
+	    xml_attr_u64(node, "timeout", TAKEOVER_TIMEOUT_MAX, &timeout_s, NULL) < 0 ||
+	    !name_valid(request.node) || !name_valid(request.gate))
+		return;
+	request.timeout_s = (unsigned int)timeout_s;
+	*ret_request = request;
+}
+
+xmlNode *takeover_request_to_node(const struct takeover_request *request)
+{
+	xmlNode *node = xmlNewNode(NULL, (const xmlChar *)"request");
+	char timeout[16];
+
+	snprintf(timeout, sizeof timeout, "%u", request->timeout_s);
+	if (node && xmlNewProp(node, (const xmlChar *)"node", (const xmlChar *)request->node) &&
+	    xmlNewProp(node, (const xmlChar *)"gate", (const xmlChar *)request->gate) &&
+	    xmlNewProp(node, (const xmlChar *)"timeout", (const xmlChar *)timeout))
+		return node;
+	xmlFreeNode(node);
+	return NULL;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Ferry's elements in a domain's <metadata>, other than the run metadata. Both are preserved by
+ * Ferry's elements in a domain's <metadata>, other than the run metadata. All are preserved by
  * migration and in save images.
  *
  * The origin is the path and hash of the XML file that the domain was started from. With it, a node
@@ -13,6 +13,12 @@
  * element so that thawing never rewrites the run metadata:
  *
  *   <ferry-frozen:files xmlns:ferry-frozen="urn:ferry:frozen:1"/>
+ *
+ * With the takeover request, the source of a migration asks the target to promote the disk and
+ * resume the guest (lib/storage/takeover.h). Each migration replaces or removes it:
+ *
+ *   <ferry-takeover:request xmlns:ferry-takeover="urn:ferry:takeover:1" node="node2" gate="r0"
+ *                           timeout="595"/>
  */
 #pragma once
 
@@ -21,6 +27,7 @@
 #include <stddef.h>
 
 #include "lib/util/error.h"
+#include "lib/util/ids.h"
 
 #define ORIGIN_URI "urn:ferry:origin:1"
 #define ORIGIN_KEY "ferry-origin"
@@ -29,6 +36,16 @@
 #define FROZEN_URI "urn:ferry:frozen:1"
 #define FROZEN_KEY "ferry-frozen"
 #define FROZEN_XML "<files/>" /* for virDomainSetMetadata() */
+
+#define TAKEOVER_URI "urn:ferry:takeover:1"
+#define TAKEOVER_KEY "ferry-takeover"
+#define TAKEOVER_TIMEOUT_MAX (7 * 24 * 3600)
+
+struct takeover_request {
+	char node[NAME_SIZE]; /* the target's name in the cluster */
+	char gate[NAME_SIZE]; /* the DRBD resource; "" if there is no request */
+	unsigned int timeout_s; /* what is left of the migration's time, up to the maximum */
+};
 
 struct origin {
 	char path[512]; /* "" if not started from a file */
@@ -52,3 +69,9 @@ char *origin_to_xml(const struct origin *origin);
 
 /* Whether a <domain> has the frozen flag. */
 bool frozen_in_domain(const xmlNode *domain);
+
+/* The request in the <metadata> of a <domain>; gate "" if there is none, or no valid one. */
+void takeover_request_from_domain(const xmlNode *domain, struct takeover_request *ret_request);
+
+/* Returns a new element without namespace, owned by the caller; NULL if out of memory. */
+xmlNode *takeover_request_to_node(const struct takeover_request *request);

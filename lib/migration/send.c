@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Sends the memory. A failed attempt is rolled back, and retried if that may help. */
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -92,13 +93,45 @@ static void on_stuck(void *arg, const struct ferry_error *cause)
 	detach_fail(worker->self, &problem);
 }
 
-static int send_memory(struct migration_worker *worker, struct ferry_deadline deadline,
-		       struct ferry_error *err)
+/* The target's domain XML: held for this migration, with or without a takeover request. */
+static int make_dest_xml(const struct migration_worker *worker, char **ret_xml,
+			 struct ferry_error *err)
 {
+	const struct vm_opts *opts = worker->vm.opts;
 	struct run_meta held = { .state = RUN_META_HELD,
 				 .epoch = worker->record.epoch,
 				 .user_paused = virt_paused_by_user(&worker->vm.info) };
+	struct takeover_request request = {
+		.timeout_s = (unsigned int)CLAMP((opts->deadline.at - now_ms()) / 1000, 0,
+						 TAKEOVER_TIMEOUT_MAX),
+	};
 	ferry_autofree char *xml = NULL;
+	ferry_autofree char *held_xml = NULL;
+	const struct drbd_state *state;
+	int r = virt_get_xml(worker->vm.dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	memcpy(held.migration, worker->record.id, sizeof held.migration);
+	memcpy(held.source, worker->record.source, sizeof held.source);
+	r = domxml_with_run_meta(xml, strlen(xml), &held, &held_xml, err);
+	if (r < 0)
+		return r;
+	r = drbd_watch_poll(worker->watch, &state, err);
+	if (r < 0)
+		return r;
+	/* With a failed disk the source does not release it, and migrate_from would wait in vain.
+	 */
+	if (opts->early_handoff && drbd_fully_redundant(state)) {
+		g_strlcpy(request.node, worker->target, sizeof request.node);
+		g_strlcpy(request.gate, opts->gate, sizeof request.gate);
+	}
+	return domxml_with_takeover(held_xml, strlen(held_xml), &request, ret_xml, err);
+}
+
+static int send_memory(struct migration_worker *worker, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
 	ferry_autofree char *dest_xml = NULL;
 	struct virt_migrated done;
 	struct virt_migration mig = {
@@ -119,12 +152,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
 	if (storage_has_handoff(worker->vm.opts) && !worker->relay) {
-		r = virt_get_xml(worker->vm.dom, &xml, err);
-		if (r < 0)
-			return r;
-		memcpy(held.migration, worker->record.id, sizeof held.migration);
-		memcpy(held.source, worker->record.source, sizeof held.source);
-		r = domxml_with_run_meta(xml, strlen(xml), &held, &dest_xml, err);
+		r = make_dest_xml(worker, &dest_xml, err);
 		if (r < 0)
 			return r;
 		mig.dest_xml = dest_xml;

@@ -7,6 +7,7 @@
 
 #include "lib/disk/disk.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/guest/activate.h"
 #include "lib/guest/resume_policy_file.h"
@@ -71,6 +72,7 @@ static int promote_again(const struct gate_opts *opts, struct drbd_state *state,
 
 int gate_start(const struct gate_opts *opts, struct ferry_error *err)
 {
+	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	struct drbd_state state;
 	struct drbd_conf conf;
 	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);

@@ -31,8 +31,6 @@ enum storage_access {
 	STORAGE_UNKNOWN, /* the devices are missing, or cannot be queried */
 };
 
-struct handoff_acquisition;
-
 /* Passes write access from the source of a live migration to its target. */
 struct storage_handoff {
 	/* The source's QEMU is gone: write and flush the token that names its successor. */
@@ -45,10 +43,6 @@ struct storage_handoff {
 
 	/* The early handoff, ahead of Pacemaker's own actions. See gate_handoff.h. */
 	void (*release)(struct vm_ctx *vm, const struct drbd_state *state);
-	struct handoff_acquisition *(*acquire_begin)(const struct vm_opts *opts,
-						     const char *source);
-	int (*acquire_end)(struct handoff_acquisition *acquisition, struct vm_ctx *vm, bool arrived,
-			   struct ferry_error *err);
 	bool (*was_acquired)(const struct vm_opts *opts);
 	int (*undo)(const struct vm_opts *opts, struct ferry_error *err);
 	int (*reacquire)(const struct vm_ctx *vm, struct ferry_error *err);

@@ -11,15 +11,12 @@
 
 #include "lib/util/cleanup.h"
 
-int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
+int io_read_fd(int fd, size_t max, char **ret_buf, size_t *ret_len)
 {
-	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
 	ferry_autofree char *buf = NULL;
 	size_t len = 0, size = 4096;
 	ssize_t n;
 
-	if (fd < 0)
-		return -errno;
 	for (;;) {
 		char *grown;
 
@@ -47,6 +44,13 @@ int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
 		*ret_len = len;
 	*ret_buf = take_ptr(buf);
 	return 0;
+}
+
+int io_read_file(const char *path, size_t max, char **ret_buf, size_t *ret_len)
+{
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	return fd < 0 ? -errno : io_read_fd(fd, max, ret_buf, ret_len);
 }
 
 int io_write_all(int fd, const void *buf, size_t len)

@@ -22,7 +22,7 @@ expect 2 err "${reason}open takes no --level" open --drbd-resource r0 --domain v
 for verb in open close monitor status validate; do
 	expect 6 err "${reason}$verb requires --drbd-resource" $verb
 done
-for verb in open close validate; do
+for verb in open validate; do
 	expect 6 err "${reason}$verb requires --domain" $verb --drbd-resource r0
 done
 expect 6 err "${reason}--drbd-resource \"../r0\": a name has" monitor --drbd-resource ../r0

@@ -99,6 +99,12 @@ expect 5 err "${reason}.*that volume is the guest's disk" \
 	validate --config "$tmp/good.xml" --gate r0 --checkpoint-store volume:r0/0
 expect 5 err "${reason}domain='vm2' but" validate --config "$tmp/good.xml" --domain vm2
 
+# takeover reads the domain XML from stdin. Without a request it has nothing to do.
+expect 1 err "${reason}.*not well-formed.*empty" takeover --domain vm1
+with_input "$tmp/broken.xml" expect 1 err "${reason}.*not well-formed" takeover --domain vm1
+with_input /dev/zero expect 2 err "${reason}cannot read the domain XML" takeover --domain vm1
+with_input "$tmp/good.xml" expect 0 out '^\{"code":0\}$' takeover --domain vm1 --json
+
 # /proc shows that the domain is inactive, with or without libvirt.
 expect 7 out '^\{"state":"off","code":7\}$' monitor --domain ferry-cli-test --json
 one_json monitor --domain ferry-cli-test --json
@@ -156,7 +162,7 @@ with_env "OCF_RESKEY_stop_mode=later OCF_RESKEY_CRM_meta_timeout=soon OCF_CHECK_
 	expect 0 out '"code":0' validate --domain vm1 --json
 
 as_nobody
-for verb in start stop monitor migrate-from discard; do
+for verb in start stop monitor migrate-from takeover discard; do
 	expect 4 err "${reason}ferry-vm $verb: must be run as root" $verb --domain ferry-cli-test
 done
 expect 4 err "${reason}ferry-vm migrate-to: must be run as root" \

@@ -5,6 +5,7 @@
 
 # shellcheck disable=SC2034 # for the tests
 reason='^ocf-exit-reason:'
+input=
 
 # helper NAME: select the helper under test. It runs as root (if necessary in a user namespace),
 # with an empty /var/lib and with a copy of $tmp/run as /run.
@@ -38,7 +39,7 @@ expect() {
 	want=$1 stream=$2 pattern=$3
 	shift 3
 	# shellcheck disable=SC2086 # a command with arguments
-	$as "$tmp/$helper" "$@" >"$tmp/out" 2>"$tmp/err" </dev/null
+	$as "$tmp/$helper" "$@" >"$tmp/out" 2>"$tmp/err" <"${input:-/dev/null}"
 	rc=$?
 	other=out
 	[ "$stream" = err ] || other=err
@@ -69,6 +70,14 @@ with_env() {
 	shift
 	"$@"
 	as=$saved_as
+}
+
+# with_input FILE expect...: with FILE as the helper's standard input
+with_input() {
+	input=$1
+	shift
+	"$@"
+	input=
 }
 
 # without_libdevmapper CHECK...: run one of the above with an empty file in place of that library

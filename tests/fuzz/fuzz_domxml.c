@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Domain XML: accepted input can be validated, and round-trips with new run metadata. */
+/* Domain XML: accepted input can be validated, and round-trips with new metadata. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +13,24 @@ static const struct run_meta held = {
 	.migration = "0123456789abcdef0123456789abcdef",
 	.source = "node1",
 };
+static const struct takeover_request new_request = { "node3", "r1", 60 }, no_request;
+
+static bool same_request(const struct takeover_request *a, const struct takeover_request *b)
+{
+	return strcmp(a->node, b->node) == 0 && strcmp(a->gate, b->gate) == 0 &&
+	       a->timeout_s == b->timeout_s;
+}
+
+/* REQUEST replaces whatever requests XML has, valid or not. */
+static void check_takeover(const char *xml, const struct takeover_request *request)
+{
+	static struct domxml def; /* large */
+	ferry_autofree char *changed = NULL;
+
+	if (domxml_with_takeover(xml, strlen(xml), request, &changed, NULL) == 0 &&
+	    domxml_parse(changed, strlen(changed), &def, NULL) == 0)
+		must(same_request(&def.takeover, request) && def.meta.state == held.state);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -26,6 +44,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (r < 0)
 		return 0;
 	must(def.name[0] && def.ndisks <= DOMXML_MAX_DISKS && run_meta_valid(&def.meta));
+	must(same_request(&def.takeover, &no_request) ||
+	     (name_valid(def.takeover.node) && name_valid(def.takeover.gate) &&
+	      def.takeover.timeout_s <= TAKEOVER_TIMEOUT_MAX));
 	error_clear(&err);
 	domxml_check_gated(&def, "r0", &findings);
 	r = findings_report(&findings, &err);
@@ -42,8 +63,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	must(reparsed.meta.state == held.state && reparsed.meta.epoch == held.epoch &&
 	     strcmp(reparsed.meta.migration, held.migration) == 0 &&
 	     strcmp(reparsed.meta.source, held.source) == 0);
+	must(same_request(&reparsed.takeover, &def.takeover));
+	check_takeover(xml, &new_request);
+	check_takeover(xml, &no_request);
 	must(domxml_plain(xml, strlen(xml), &plain, &err) == 0 &&
 	     domxml_parse(plain, strlen(plain), &reparsed, &err) == 0);
-	must(reparsed.meta.state == RUN_META_NONE && reparsed.origin.path[0] == '\0');
+	must(reparsed.meta.state == RUN_META_NONE && reparsed.origin.path[0] == '\0' &&
+	     same_request(&reparsed.takeover, &no_request));
 	return 0;
 }

@@ -10,7 +10,9 @@ EXTRA_DIST += \
 	tests/unit/checkpoint/manifest_kit.h \
 	tests/unit/checkpoint/store_kit.h \
 	tests/unit/domain/domxml_kit.h \
-	tests/unit/fixture.h
+	tests/unit/fixture.h \
+	tests/unit/run_kit.h \
+	tests/unit/wrap.h
 
 UNIT_TESTS =
 
@@ -57,10 +59,14 @@ UNIT_TESTS += \
 
 UNIT_TESTS += \
 	tests/unit/disk/test_handoff_file \
-	tests/unit/disk/test_score
+	tests/unit/disk/test_score \
+	tests/unit/disk/test_takeover_lock
 tests_unit_disk_test_handoff_file_LDFLAGS = $(call wrap, \
 	io_read_file io_replace_file io_remove_file io_make_dirs now_ms \
 	cluster_is_idle)
+tests_unit_disk_test_takeover_lock_LDFLAGS = $(call wrap, \
+	statefile_read_json statefile_write_json statefile_remove statefile_lock \
+	clock_gettime deadline_sleep)
 
 UNIT_TESTS += \
 	tests/unit/checkpoint/test_chunk \
@@ -125,19 +131,27 @@ UNIT_TESTS += \
 	tests/unit/storage/test_handoff \
 	tests/unit/storage/test_handoff_interrupted \
 	tests/unit/storage/test_peers \
-	tests/unit/storage/test_storage
+	tests/unit/storage/test_storage \
+	tests/unit/storage/test_takeover
 tests_unit_storage_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
-	drbd_secondary gate_list gate_get_info gate_set_state deadline_sleep \
+	drbd_secondary gate_list gate_get_info gate_set_state run \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
-	drbd_wait virt_find_process)
+	drbd_watch_poll virt_find_process takeover_exclude)
 tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
-	drbd_watch_until drbd_primary drbd_module_major bounded_begin \
-	bounded_end quorum_query gate_resource_state storage_load storage_resume_guest)
+	drbd_watch_until drbd_primary drbd_module_major drbd_get_state \
+	gate_check_space gate_open virt_find_process takeover_exclude takeover_cancel)
 tests_unit_storage_test_peers_LDFLAGS = $(call wrap, drbd_conf_load \
 	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy \
 	vm_ctx_load_shared_owner guest_reclaim virt_state_name cluster_get_membership)
+tests_unit_storage_test_takeover_LDFLAGS = $(call wrap, \
+	statefile_read_json statefile_write_json statefile_remove statefile_lock \
+	clock_gettime deadline_sleep drbd_watch_open drbd_watch_until drbd_watch_poll \
+	drbd_get_state drbd_primary drbd_secondary quorum_query owner_disk_read gate_list \
+	gate_resource_state gate_open virt_status_active vm_ctx_connect virt_dom_free \
+	guest_resume pacemaker_local_node detach_run detach_succeed \
+	detach_exit_after)
 
 UNIT_TESTS += \
 	tests/unit/migration/test_worker
@@ -149,11 +163,17 @@ tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 	vm_ctx_connect virt_set_run_meta virt_get_info)
 
 UNIT_TESTS += \
+	tests/unit/agent/test_vm_migrate_from \
 	tests/unit/agent/test_vm_stop
+tests_unit_agent_test_vm_migrate_from_LDFLAGS = $(call wrap, \
+	takeover_wait takeover_exclude vm_identify vm_ctx_connect migration_recover \
+	migration_file_read handoff_file_read drbd_get_state gate_resource_state gate_start \
+	storage_load storage_resume_guest vm_identity_record vm_write_resume_policy \
+	vm_config_recreate guest_log_downtime)
 tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	virt_find_process migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
-	cluster_resource_disabled proc_terminate)
+	cluster_resource_disabled proc_terminate takeover_exclude)
 
 UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \

@@ -215,6 +215,15 @@ static void test_node_attributes(void **state)
 	assert_int_equal(cluster_node_attribute("node1", "color", DEADLINE, small, sizeof small,
 						NULL),
 			 -EMSGSIZE);
+	add_to_cib("nodes", "<node id='4' uname='node4'>"
+			    "<instance_attributes id='a'><nvpair id='a1' name='color' value='1'/>"
+			    "</instance_attributes>"
+			    "<instance_attributes id='b'><nvpair id='b1' name='color' value='2'/>"
+			    "</instance_attributes></node>");
+	assert_int_equal(cluster_node_attribute("node4", "color", DEADLINE, small, sizeof small,
+						NULL),
+			 -ENOTUNIQ);
+	assert_int_equal(TOOL("cibadmin", "--delete", "--xpath", "//node[@id='4']"), 0);
 	assert_attribute("node9", "color", "");
 	assert_int_equal(set_permanent("node9", "color", "blue"), -EIO);
 
@@ -277,6 +286,43 @@ static void test_history_is_pruned_when_idle(void **state)
 		   history_get("vm1") == HISTORY_CLEAN);
 	assert_false(CIB_HAS("//lrm_rsc_op[@id='old1' or @id='old2']"));
 	assert_true(CIB_HAS("//lrm_rsc_op[@id='new']"));
+}
+
+static void test_old_arrival_is_deleted_before_a_migration(void **state)
+{
+	(void)state;
+	add_to_cib("status", "<node_state id='5' uname='node5'>"
+			     "<lrm_resource id='vm2' provider='ferry'>"
+			     "<lrm_rsc_op id='from5' operation='migrate_from' call-id='1'/>"
+			     "<lrm_rsc_op id='to5' operation='migrate_to' call-id='2'/>"
+			     "<lrm_rsc_op id='stop5' operation='stop' call-id='3' rc-code='0'/>"
+			     "</lrm_resource></node_state>");
+	assert_int_equal(history_prepare_target("vm2", "node6", DEADLINE, NULL), 0);
+	assert_true(CIB_HAS("//lrm_rsc_op[@id='from5']"));
+
+	assert_int_equal(history_prepare_target("vm2", "node5", DEADLINE, NULL), 0);
+	assert_false(CIB_HAS("//lrm_rsc_op[@id='from5']"));
+	assert_true(CIB_HAS("//lrm_rsc_op[@id='to5']"));
+}
+
+static void test_clock_of_the_target_is_ahead(void **state)
+{
+	g_autofree char *xml =
+		g_strdup_printf("<node_state id='12' uname='node12'>"
+				"<lrm_resource id='vm3'>"
+				"<lrm_rsc_op id='a' "
+				"last-rc-change='%lld'/></lrm_resource>"
+				"<lrm_resource id='vm4'>"
+				"<lrm_rsc_op id='b' "
+				"last-rc-change='%lld'/></lrm_resource>"
+				"</node_state>",
+				(long long)wall_ms() / 1000, (long long)wall_ms() / 1000 + 3600);
+
+	(void)state;
+	add_to_cib("status", xml);
+	assert_int_equal(history_prepare_target("vm3", "node12", DEADLINE, NULL), 0);
+	assert_int_equal(history_prepare_target("vm4", "node5", DEADLINE, NULL), 0);
+	assert_int_equal(history_prepare_target("vm4", "node12", DEADLINE, NULL), -ETIME);
 }
 
 /* Larger than Pacemaker's IPC buffer, so it is compressed in transit. */
@@ -342,6 +388,8 @@ int main(void)
 		cmocka_unit_test(test_lost_score_is_restored),
 		cmocka_unit_test(test_history_is_pruned_when_idle),
 		cmocka_unit_test(test_controller_online),
+		cmocka_unit_test(test_old_arrival_is_deleted_before_a_migration),
+		cmocka_unit_test(test_clock_of_the_target_is_ahead),
 		cmocka_unit_test(test_large_cib),
 		cmocka_unit_test(test_hung_and_dead_daemons),
 	};

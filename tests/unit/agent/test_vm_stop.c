@@ -15,11 +15,13 @@
 
 #include "lib/agent/vm.h"
 #include "lib/cluster/history.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/migration/recover.h"
 #include "lib/util/bounded.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/vm/checkpoint.h"
+#include "tests/unit/wrap.h"
 
 static enum virt_state run;
 static bool qemu_exists;
@@ -141,6 +143,11 @@ bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline dea
 	(void)rsc;
 	(void)deadline;
 	return disabled;
+}
+
+WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline)
+{
+	return -ENOENT;
 }
 
 static int stop(int before, int after, enum virt_state domain_state, bool must_save)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Domain XML: parsing, requirements behind a gate, metadata editing, and status files. */
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,6 +13,7 @@
 
 #include "lib/domain/domstatus.h"
 #include "lib/domain/domxml.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 #include "tests/unit/domain/domxml_kit.h"
 
@@ -99,8 +101,8 @@ static void test_malformed(void **state)
 		"<domain/>",
 		"<domain type='qemu'><name></name></domain>",
 		"<network/>",
-		"<!DOCTYPE d [<!ENTITY x SYSTEM 'file:///etc/passwd'>]><domain "
-		"type='qemu'><name>&x;</name></domain>",
+		("<!DOCTYPE d [<!ENTITY x SYSTEM 'file:///etc/passwd'>]>"
+		 "<domain type='qemu'><name>&x;</name></domain>"),
 	};
 
 	(void)state;
@@ -217,6 +219,74 @@ static void test_origin(void **state)
 	free(plain);
 }
 
+/* Returns XML with REQUEST, which the caller frees, and parses that into dom. */
+static char *with_takeover(const char *xml, struct takeover_request request)
+{
+	char *result = NULL;
+
+	assert_int_equal(domxml_with_takeover(xml, strlen(xml), &request, &result, NULL), 0);
+	assert_int_equal(domxml_parse(result, strlen(result), &dom, NULL), 0);
+	assert_string_equal(dom.takeover.node, request.node);
+	assert_string_equal(dom.takeover.gate, request.gate);
+	assert_int_equal(dom.takeover.timeout_s, request.timeout_s);
+	return result;
+}
+
+static void test_takeover_request(void **state)
+{
+	const struct takeover_request first = { "first.example.org", "r0", TAKEOVER_TIMEOUT_MAX };
+	const struct takeover_request second = { "node3", "r1", 0 }, none = { "", "", 0 };
+	ferry_autofree char *original = with_takeover(recorded, none);
+	ferry_autofree char *added = with_takeover(recorded, first);
+	ferry_autofree char *replaced = with_takeover(added, second);
+	ferry_autofree char *removed = with_takeover(replaced, none);
+	ferry_autofree char *plain = NULL;
+
+	(void)state;
+	assert_null(strstr(replaced, first.node));
+	assert_non_null(strstr(removed, RUN_META_URI));
+	assert_string_equal(removed, original);
+	assert_int_equal(domxml_plain(added, strlen(added), &plain, NULL), 0);
+	assert_null(strstr(plain, "takeover"));
+}
+
+static void parse_request(const char *attributes)
+{
+	g_autofree char *text = g_strdup_printf("<metadata><t:request "
+						"xmlns:t='urn:ferry:takeover:1' %s/>",
+						attributes);
+
+	parse_modified("<metadata>", text);
+}
+
+/* It is ignored: the domain is still valid. */
+static void test_invalid_takeover_request(void **state)
+{
+	static const char *const bad[] = {
+		"gate='r0' timeout='595'",
+		"node='' gate='r0' timeout='595'",
+		"node='node 2' gate='r0' timeout='595'",
+		"node='node2' timeout='595'",
+		"node='node2' gate='../r0' timeout='595'",
+		"node='node2' gate='r0'",
+		"node='node2' gate='r0' timeout='-1'",
+		"node='node2' gate='r0' timeout='595s'",
+		"node='node2' gate='r0' timeout='604801'",
+	};
+	g_autofree char *too_long =
+		g_strdup_printf("node='node2' gate='%0*d' timeout='595'", NAME_SIZE, 0);
+
+	(void)state;
+	parse_request("node='node2' gate='r0' timeout='595'");
+	assert_string_equal(dom.takeover.gate, "r0");
+	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+		parse_request(bad[i]);
+		assert_string_equal(dom.takeover.gate, "");
+	}
+	parse_request(too_long);
+	assert_string_equal(dom.takeover.gate, "");
+}
+
 static char *with_phase_cancelled(const char *xml)
 {
 	const char *end = strstr(xml, "phase='confirm3") + strlen("phase='confirm3");
@@ -313,6 +383,8 @@ int main(void)
 		cmocka_unit_test(test_set_run_metadata),
 		cmocka_unit_test(test_foreign_metadata_preserved),
 		cmocka_unit_test(test_origin),
+		cmocka_unit_test(test_takeover_request),
+		cmocka_unit_test(test_invalid_takeover_request),
 		cmocka_unit_test(test_frozen),
 		cmocka_unit_test(test_status_files),
 	};

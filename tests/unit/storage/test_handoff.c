@@ -12,9 +12,12 @@
 #include "lib/agent/gate.h"
 #include "lib/disk/disk.h"
 #include "lib/disk/handoff_file.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "tests/unit/wrap.h"
 
 /* The simulated node. */
 static struct node {
@@ -22,7 +25,6 @@ static struct node {
 	bool fresh, down, guest;
 	enum drbd_role role;
 	enum gate_state gate;
-	int sleeps, waits;
 } node;
 
 /* Runs once, in the middle of the action under test. */
@@ -52,7 +54,6 @@ int __wrap_gate_get_info(const struct gate_device *g, struct gate_info *ret_seen
 			 struct ferry_error *err);
 int __wrap_gate_set_state(const struct gate_device *g, enum gate_goal goal, struct ferry_deadline d,
 			  struct ferry_error *err);
-void __wrap_deadline_sleep(struct ferry_deadline d, int64_t ms);
 int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d);
 int __wrap_handoff_file_begin(enum handoff_object of, const char *resource, enum handoff h,
 			      struct ferry_error *err);
@@ -63,9 +64,6 @@ int __wrap_drbd_watch_until(struct drbd_watch *w,
 			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
 			    struct ferry_deadline d, struct drbd_state *ret_state,
 			    struct ferry_error *err);
-int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state *s, void *arg),
-		     void *arg, struct ferry_deadline d, struct drbd_state *ret_state,
-		     struct ferry_error *err);
 
 enum handoff __wrap_handoff_file_read(enum handoff_object of, const char *resource, bool *ret_fresh)
 {
@@ -153,14 +151,6 @@ int __wrap_gate_set_state(const struct gate_device *g, enum gate_goal goal, stru
 	return 0;
 }
 
-void __wrap_deadline_sleep(struct ferry_deadline d, int64_t ms)
-{
-	(void)d;
-	(void)ms;
-	if (++node.sleeps == 3) /* the guest leaves */
-		become_secondary();
-}
-
 int __wrap_handoff_file_lock(const char *resource, struct ferry_deadline d)
 {
 	(void)resource;
@@ -196,23 +186,37 @@ int __wrap_drbd_watch_until(struct drbd_watch *w,
 	return !done || done(ret_state, arg) ? 0 : -ETIMEDOUT;
 }
 
-int __wrap_drbd_wait(const char *resource, bool (*done)(const struct drbd_state *s, void *arg),
-		     void *arg, struct ferry_deadline d, struct drbd_state *ret_state,
-		     struct ferry_error *err)
-{
-	node.waits++;
-	__wrap_drbd_get_state(resource, d, ret_state, err);
-	assert_false(done(ret_state, arg));
-	ret_state->peers[0].role = DRBD_PRIMARY;
-	assert_true(done(ret_state, arg));
-	return 0;
-}
-
 pid_t __wrap_virt_find_process(const char *domain, const char *uuid)
 {
 	(void)domain;
 	(void)uuid;
 	return node.guest;
+}
+
+/* Only ferry-gate close is run. */
+WRAP(int, run, const char *const argv[], const char *const extra_env[],
+     struct ferry_deadline deadline, struct run_result *ret_result, struct ferry_error *err)
+{
+	assert_string_equal(argv[1], "close");
+	assert_string_equal(argv[3], "r0");
+	*ret_result = (struct run_result){ .status = 0 };
+	become_secondary();
+	return 0;
+}
+
+WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline)
+{
+	return -ENOENT;
+}
+
+WRAP(int, drbd_watch_poll, struct drbd_watch *watch, const struct drbd_state **ret_state,
+     struct ferry_error *err)
+{
+	static struct drbd_state state;
+
+	*ret_state = &state;
+	run_interleaved();
+	return __wrap_drbd_get_state("r0", deadline_never(), &state, err);
 }
 
 /* RECORD applies to both disk and gate. */
@@ -334,7 +338,7 @@ static void test_probe_deletes_record(void **state)
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
 }
 
-static void test_a_stop_waits_for_the_guest_to_leave(void **state)
+static void test_a_stop_closes_an_unconfirmed_gate(void **state)
 {
 	const struct disk_opts o = { .resource = "r0", .deadline = deadline_in(60000) };
 	struct ferry_error err = FERRY_ERROR_INIT;
@@ -343,7 +347,6 @@ static void test_a_stop_waits_for_the_guest_to_leave(void **state)
 	acquire_disk();
 	assert_int_equal(disk_stop(&o, &err), 0);
 	assert_true(node.down);
-	assert_int_equal(node.waits, 1); /* for the next Primary */
 	/* A disk that Pacemaker promoted cannot be stopped under an open gate. */
 	become_primary();
 	assert_int_equal(disk_stop(&o, &err), -EBUSY);
@@ -369,7 +372,7 @@ static void test_gate_probed_open(void **state)
 	assert_int_equal(node.role, DRBD_PRIMARY);
 }
 
-/* A reversed migration: Pacemaker promotes just as the guest's action promotes or demotes. */
+/* A reversed migration: Pacemaker promotes just before the takeover does, or a stop demotes. */
 static void test_pacemaker_comes_first(void **state)
 {
 	const struct disk_opts o = { .resource = "r0", .deadline = deadline_in(1000) };
@@ -379,7 +382,7 @@ static void test_pacemaker_comes_first(void **state)
 	(void)state;
 	become_secondary();
 	interleaved = become_primary;
-	assert_int_equal(disk_promote_early(&o, &s, &err), 0);
+	assert_int_equal(disk_promote_early(&o, NULL, &s, &err), 0);
 	assert_int_equal(node.record[HANDOFF_DISK], HANDOFF_NONE);
 	acquire_disk();
 	interleaved = become_primary;
@@ -394,7 +397,7 @@ int main(void)
 		cmocka_unit_test(test_pacemaker_does_not_confirm),
 		cmocka_unit_test(test_closed_gate_believed_open),
 		cmocka_unit_test(test_probe_deletes_record),
-		cmocka_unit_test(test_a_stop_waits_for_the_guest_to_leave),
+		cmocka_unit_test(test_a_stop_closes_an_unconfirmed_gate),
 		cmocka_unit_test(test_gate_probed_open),
 		cmocka_unit_test(test_pacemaker_comes_first),
 	};
