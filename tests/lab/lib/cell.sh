@@ -35,7 +35,11 @@ cell_start_migration() {
 	# At 2 MiB/s the pre-copy takes several seconds.
 	[ "$event" != precopy-running ] || on "$source" 'virsh -q migrate-setspeed vm1 2'
 	[ "$program" = - ] || inject "$node" "$program" "$event" stop
-	admin "crm_resource --move -r vm1 -N $target -Q" >/dev/null 2>&1
+	if [ "${advance:-}" = unconfirmed ]; then
+		busy_up && busy_move "$target"
+	else
+		admin "crm_resource --move -r vm1 -N $target -Q"
+	fi >/dev/null 2>&1
 	wait_until "$program at $event" 90 cell_point_reached || return 1
 	[ "$program" != - ] || return 0
 	injected "$node" "$program" "$event" || { on "$node" 'rm -rf /run/ferry/test'; return 1; }
@@ -111,7 +115,7 @@ cell_init() { outcome=- memory=- downtime=0 recovery=0 reason="" fault_time=0; }
 # are needed, since the next full cell runs into whatever this one leaves behind.
 cell_run_plain() {
 	cell_init
-	program=- event=-
+	program=- event=- advance=
 	cell_start_migration target || { reason="the migration did not complete"; return 1; }
 	admin 'crm_resource --clear -r vm1 -Q' >/dev/null 2>&1
 	witness_ticks r0 2 || { reason="the guest is not running"; return 1; }

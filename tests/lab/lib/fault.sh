@@ -37,6 +37,14 @@ reach_switchover() {
 }
 leave_switchover() { unblock_ports "$target"; }
 
+# The takeover has resumed the guest, and Pacemaker waits for an unrelated action (busy.sh).
+reach_unconfirmed() {
+	fault_attribute && cell_continue &&
+		wait_until "the takeover" 60 traced "$since" " $target ferry-vm takeover resumed" &&
+		no traced "$since" " $target ferry-vm (migrate-from|start) begin"
+}
+leave_unconfirmed() { busy_end; }
+
 # fail_migration FAULT: make the migration fail, and wait for the cluster's reaction
 fail_migration() { "fault_$1" && { cell_continue; wait_dc_idle 120; } && [ -n "$(failures)" ]; }
 reach_killed() { fail_migration killed; }
@@ -54,6 +62,20 @@ check_agent_killed() {
 	[ "$event$advance" != precopy-running ] ||
 		{ traced "$since" "$source ferry-vm migrate-to rolled-back" && witness_ticks r0 5; }
 }
+
+# Only the takeover, not a migrate_from that is waiting for it. A stopped one is not continued.
+TAKEOVER='"[f]erry-vm takeover"'
+takeover_waits() { traced "$since" " $target ferry-vm takeover takeover-waiting"; }
+signal_takeover() {
+	wait_until "the takeover" 30 takeover_waits && on "$target" "pkill -$1 -f $TAKEOVER"
+}
+fault_takeover_killed() { signal_takeover KILL; }
+fault_takeover_hangs() { signal_takeover STOP && { [ "$node" != "$target" ] || program=-; }; }
+
+# Pacemaker's actions must complete the migration, and none may fail.
+migrated_cleanly() { is_on vm1 "$target" && healthy && witness_ticks r0 3; }
+check_takeover_killed() { migrated_cleanly; }
+check_takeover_hangs() { migrated_cleanly; }
 
 # The helper continues only after the action's timeout, unless it was killed or its node fenced.
 fault_hung() { wait_until "$program on $node to time out" 60 action_timed_out "$node"; }
@@ -201,6 +223,9 @@ fault_restart() {
 	admin -t 20 'setsid crm_resource --restart -r vm1 --timeout=60s >/dev/null 2>&1 &'
 }
 fault_unmanage() { admin 'crm_resource --meta -r vm1 -p is-managed -v false'; }
+# Pacemaker stops the target's disk, but not the guest. That must not cost the node.
+fault_unmanage_standby() { fault_unmanage && fault_standby_target; }
+check_unmanage_standby() { no was_powered_off "$target" && [ -z "$(failures)" ]; }
 fault_maintenance() { admin 'crm_attribute -n maintenance-mode -v true -q'; }
 fault_standby_source() { admin "crm_standby -N $source -v on -q"; }
 fault_standby_target() { admin "crm_standby -N $target -v on -q"; }

@@ -202,7 +202,7 @@ set_gate_state closed
 run_on node2 "ferry-gate open --drbd-resource r1 --domain gatetest"
 expect_result "the peer does not open while this node is Primary" 1 'promote it first'
 gate close ''
-expect_result "close requires --domain" 6 'requires --domain'
+expect_result "close needs no --domain" 0
 gate open "--domain ../x"
 expect_result "a domain name with ../ is refused" 6 'a name has'
 

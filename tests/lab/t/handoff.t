@@ -13,16 +13,16 @@ for how in early ordered; do
 	crm_load "$FERRY_LAB_DIR/$how.crm"
 	wait_cluster_idle 120
 	case $how in
-	early) first="vm migrate-from resumed" ;;
+	early) first="vm takeover resumed" ;;
 	ordered) first="drbd promote begin" ;;
 	esac
 	for i in 1 2; do
 		since=$(now_ms)
 		to=$(peer_of "$(locate_resource vm1)")
 		ok "$how migration $i, to $to" migrate_vm "$to"
-		is "$how migration $i: what came first, the guest that runs or Pacemaker's promotion" \
+		is "$how migration $i: the order of the resume and Pacemaker's promote action" \
 			"$(timeline "$since" |
-			grep -oE " $to ferry-(vm migrate-from resumed|drbd promote begin)" |
+			grep -oE " $to ferry-(vm takeover resumed|drbd promote begin)" |
 			head -n 1)" " $to ferry-$first"
 	done
 done

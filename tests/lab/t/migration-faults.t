@@ -8,4 +8,4 @@
 test_begin migration-faults
 
 "$FERRY_LAB/faults" --tap --cell promotion-refused@arrived reversed@token killed@claimed \
-	replication-cut@qemu-exit source-dies@arrived
+	replication-cut@qemu-exit source-dies@arrived takeover-killed@early-promoted

@@ -22,8 +22,6 @@ if [ "$(locate_resource vm2)" != "$b" ]; then
 fi
 ok "vm1 is on $a, vm2 on $b" wait_until "both guests" 60 both_healthy "$a" "$b"
 
-limit=$(on node3 'crm_attribute -n migration-limit -G -q')
-ok "migration-limit is set to 2" on node3 'crm_attribute -n migration-limit -v 2'
 for round in 1 2; do
 	since=$(now_ms)
 	on node3 "crm resource migrate vm1 $b; crm resource migrate vm2 $a" >/dev/null 2>&1
@@ -38,9 +36,7 @@ for round in 1 2; do
 	c=$a a=$b b=$c
 done
 
-on node3 \
-	"crm resource clear vm1; crm resource clear vm2
-	crm_attribute -n migration-limit -v $limit" >/dev/null 2>&1
+on node3 "crm resource clear vm1; crm resource clear vm2" >/dev/null 2>&1
 wait_cluster_idle 120
 ok "clearing both migrations leaves the guests where they are" both_at "$a" "$b"
 is "nothing has failed" "$(failures)" ""

@@ -100,6 +100,8 @@ ok "the manual's commands for tls work, beside a running guest" recipe tls
 admin 'crm_resource -r vm1 -d migration_transport' >/dev/null && wait_cluster_idle
 admin "crm node standby $at" >/dev/null 2>&1
 ok "standby, by tls: the memory is kept" kept_on "$to"
+ok "standby, by tls: libvirtd's hook has started the takeover" \
+	traced "$since" "$to ferry-vm takeover resumed"
 admin "crm node online $at" >/dev/null 2>&1
 
 scenario
@@ -116,7 +118,7 @@ admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v tr
 scenario
 on "$at" systemctl reboot
 ok "reboot of the active node: the memory is kept" kept_on "$to"
-ok "reboot: by a live migration" traced "$since" "$to ferry-vm migrate-from"
+ok "reboot: by a live migration" traced "$since" "$to ferry-vm takeover resumed"
 ok "reboot: the node shuts down" wait_until "$at to shut down" 120 no node_is_on "$at"
 is "reboot: no failed action" "$(failed_actions)" ""
 boot_node "$at"

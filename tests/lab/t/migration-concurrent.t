@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Three guests leave their node by a standby, one of them slowly. With the shipped configuration
-# none is paused while another one is copied. doc/reference/performance.md reports why that needs
-# migration-limit=1.
+# none is paused while another one is copied.
 
 . "${FERRY_LAB:?}/lib.sh"
-test_begin migration-limit
+test_begin migration-concurrent
 
 all_on() { is_on gate-vm1 "$1" && is_on gate-vm2 "$1" && is_on gate-vm3 "$1"; }
 all_redundant() { redundant r0 && redundant r1 && redundant r2; }
