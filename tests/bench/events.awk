@@ -16,3 +16,10 @@ $1 == "downtime:" && stopped {
 	printf "%d %s libvirt event sent %d\n", stopped + $2, node, $2
 	stopped = 0
 }
+
+# Also Pacemaker's log lines for the actions that it executes
+/executing - rsc:/ && match($0, /rsc:[^ ]* action:[^ ]*/) {
+	month = (index("JanFebMarAprMayJunJulAugSepOctNovDec", $1) + 2) / 3
+	day = strftime("%Y", systime(), 1) "-" month "-" $2
+	printf "%d %s pacemaker executes %s\n", ms(day, $3), node, substr($0, RSTART, RLENGTH)
+}

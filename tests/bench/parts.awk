@@ -27,5 +27,6 @@ BEGIN { left = "all but Ferry's own parts" }
 }
 END {
 	order[++parts] = left
-	for (i = 1; i <= parts; i++) printf "# %7d %7d %s\n", took[one, order[i]], middle(order[i]), order[i]
+	for (i = 1; i <= parts; i++)
+		printf "# %7d %7d %s\n", took[one, order[i]], middle(order[i]), order[i]
 }
