@@ -29,6 +29,7 @@ nobase_dist_doc_DATA = \
 	doc/design/checkpoints.md \
 	doc/design/failure-model.md \
 	doc/design/fencing.md \
+	doc/design/handoff.md \
 	doc/design/storage.md \
 	doc/design/transfer.md \
 	doc/examples/active-passive.crm \
