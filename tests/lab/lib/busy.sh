@@ -24,7 +24,7 @@ busy_up() {
 # While a node is loaded, Pacemaker runs only one action at a time in a cluster of three.
 is_unthrottled() {
 	for busy_node in $NODES; do
-		on "$busy_node" 'grep "New throttle mode" /var/log/pacemaker/pacemaker.log |
+		on "$busy_node" 'grep -a "New throttle mode" /var/log/pacemaker/pacemaker.log |
 			tail -n 1 | { ! grep -qE "mode: (medium|high|extreme)"; }' || return 1
 	done
 }
