@@ -255,8 +255,9 @@ const struct param vm_param_table[] = {
 		.longdesc = "QEMU's downtime limit in milliseconds: it switches over when it "
 			    "expects to send the remaining dirty memory within this time. Device "
 			    "state, libvirt's protocol and, with a gate, the disk handoff take "
-			    "additional time. The target node logs the limit and the measured "
-			    "downtime. 0 means the default, as in ocf:heartbeat:VirtualDomain.",
+			    "additional time. The target node logs the limit and the downtime that "
+			    "QEMU reports, which excludes the handoff. 0 means the default, as in "
+			    "ocf:heartbeat:VirtualDomain.",
 	},
 	{
 		.name = "migration_bandwidth",
