@@ -86,7 +86,8 @@ static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *
 	struct gate_params params;
 
 	(void)ret_code;
-	if (read_params(cli, &params, err) < 0) {
+	if (read_params(cli, &params, err) < 0 ||
+	    (cli_is_agent(cli) && cli_require(cli, "domain", err) < 0)) {
 		if (!params.gate.resource || !cli_is_agent(cli))
 			return -EINVAL;
 		/* A failed stop means fencing, and the resource is enough to identify the gate. */
