@@ -36,6 +36,7 @@
 	X(dm_task_set_name) \
 	X(dm_task_set_uuid) \
 	X(dm_task_update_nodes) \
+	X(dm_udev_set_sync_support) \
 	X(dm_udev_wait)
 
 static struct {
@@ -66,7 +67,7 @@ static int task_error(int type, const char *name, int errnum, struct ferry_error
 {
 	static const char *const verbs[] = {
 		[DM_DEVICE_CREATE] = "create", [DM_DEVICE_RELOAD] = "load a table into",
-		[DM_DEVICE_REMOVE] = "remove", [DM_DEVICE_SUSPEND] = "suspend",
+		[DM_DEVICE_REMOVE] = "remove",
 		[DM_DEVICE_RESUME] = "resume", [DM_DEVICE_CLEAR] = "clear the inactive table of",
 		[DM_DEVICE_TABLE] = "query",   [DM_DEVICE_LIST] = "query",
 	};
@@ -91,19 +92,24 @@ static void task_cleanup(struct dm_task **task)
 		api.dm_task_destroy(*task);
 }
 
+static int load_library(struct ferry_error *err)
+{
+	static bool loaded;
+	int r = loaded ? 0
+		       : dynlib_load(SONAME_DEVMAPPER, "libdevmapper", symbols,
+				     G_N_ELEMENTS(symbols), err);
+
+	loaded = r == 0;
+	return r;
+}
+
 /* The caller destroys *TASK even after a failure. */
 static int task_create(int type, const char *name, struct dm_task **task, struct ferry_error *err)
 {
-	static bool loaded;
+	int r = load_library(err);
 
-	if (!loaded) {
-		int r = dynlib_load(SONAME_DEVMAPPER, "libdevmapper", symbols,
-				    G_N_ELEMENTS(symbols), err);
-
-		if (r < 0)
-			return r;
-		loaded = true;
-	}
+	if (r < 0)
+		return r;
 	last_error[0] = '\0';
 	api.dm_log_with_errno_init(on_log);
 	*task = api.dm_task_create(type);
@@ -233,14 +239,21 @@ int devmapper_clear(const char *name, struct ferry_error *err)
 	return change(DM_DEVICE_CLEAR, name, NULL, NULL, err);
 }
 
-int devmapper_suspend(const char *name, struct ferry_error *err)
-{
-	return change(DM_DEVICE_SUSPEND, name, NULL, NULL, err);
-}
-
 int devmapper_resume(const char *name, struct ferry_error *err)
 {
 	return change(DM_DEVICE_RESUME, name, NULL, NULL, err);
+}
+
+int devmapper_swap(const char *name, struct ferry_error *err)
+{
+	int r = load_library(err);
+
+	if (r < 0)
+		return r;
+	api.dm_udev_set_sync_support(0);
+	r = change(DM_DEVICE_RESUME, name, NULL, NULL, err);
+	api.dm_udev_set_sync_support(1);
+	return r;
 }
 
 int devmapper_remove(const char *name, struct ferry_error *err)

@@ -43,6 +43,12 @@ int devmapper_create(const char *name, const char *uuid, const struct devmapper_
 		     struct ferry_error *err);
 int devmapper_load(const char *name, const struct devmapper_table *table, struct ferry_error *err);
 int devmapper_clear(const char *name, struct ferry_error *err);
-int devmapper_suspend(const char *name, struct ferry_error *err);
 int devmapper_resume(const char *name, struct ferry_error *err);
 int devmapper_remove(const char *name, struct ferry_error *err);
+
+/*
+ * devmapper_resume() for a device that is in /dev/mapper already. It does not wait for udev, whose
+ * queue may be long. Like every resume with an inactive table, it first suspends the device, and
+ * lets the writes in flight complete.
+ */
+int devmapper_swap(const char *name, struct ferry_error *err);

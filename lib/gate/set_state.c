@@ -36,18 +36,14 @@ static int flush_device(const char *path, struct ferry_error *err)
 	return 0;
 }
 
-/* Flush the gate at PATH, then its DRBD device. */
+/* Flush the gate at PATH, which passes that on to its DRBD device. */
 static int flush_open_gate(const char *path, const struct gate_info *info, struct ferry_error *err)
 {
 	char lower[NAME_SIZE];
 
+	if (!info->suspended)
+		return flush_device(path, err);
 	/* fsync() would block on a suspended gate. Its queued writes were never acknowledged. */
-	if (!info->suspended) {
-		int r = flush_device(path, err);
-
-		if (r < 0)
-			return r;
-	}
 	if (blockdev_path(info->major, info->minor, lower, sizeof lower) < 0)
 		return error_set(err, OCF_ERR_GENERIC, ENODEV,
 				 "%s: no device name in /sys/dev/block/%u:%u/uevent", path,
@@ -80,13 +76,7 @@ static int swap_in_child(void *arg, void *reply, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	/* This must be a flushing suspend, so that writes in flight complete. */
-	if (!args->old->suspended && args->old->sectors > 0) {
-		r = devmapper_suspend(name, err);
-		if (r < 0)
-			return r;
-	}
-	r = devmapper_resume(name, err);
+	r = args->old->sectors > 0 ? devmapper_swap(name, err) : devmapper_resume(name, err);
 	if (r < 0)
 		return r;
 	return args->goal == GATE_WANT_OPEN ? drop_caches(path, err) : 0;
