@@ -218,19 +218,13 @@ static void stop_unconfirmed_gate(const struct disk_opts *opts)
 	const char *const argv[] = { program,	     "close", "--drbd-resource",
 				     opts->resource, timeout, NULL };
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct run_result result;
 
 	if (handoff_file_read(HANDOFF_GATE, opts->resource, NULL) != HANDOFF_ACQUIRED)
 		return;
 	log_warning("%s: stopping before Pacemaker has confirmed a handoff; pausing the guest",
 		    opts->resource);
-	if (run(argv, NULL, opts->deadline, &result, &cause) < 0) {
+	if (run_checked(argv, opts->deadline, NULL, &cause) < 0)
 		log_warning("%s", cause.text);
-		return;
-	}
-	if (result.status != 0)
-		log_warning("cannot close the gate (%d): %s", result.status, result.err);
-	run_result_clear(&result);
 }
 
 int disk_stop(const struct disk_opts *opts, struct ferry_error *err)

@@ -182,17 +182,10 @@ static void reconcile_fencing(const struct disk_opts *opts, const struct drbd_st
 	const char *const argv[] = { program, "reconcile", "--drbd-resource", opts->resource,
 				     NULL };
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct run_result result;
 
-	if (!opts->instance || !fence_file_reconcile_due(state))
-		return;
-	if (run(argv, NULL, opts->deadline, &result, &cause) < 0) {
+	if (opts->instance && fence_file_reconcile_due(state) &&
+	    run_checked(argv, opts->deadline, NULL, &cause) < 0)
 		log_warning("%s", cause.text);
-		return;
-	}
-	if (result.status != 0)
-		log_warning("ferry-fence reconcile failed (%d): %s", result.status, result.err);
-	run_result_clear(&result);
 }
 
 int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state *ret_state,

@@ -19,6 +19,8 @@
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/virt/api.h"
 #include "lib/virt/hypervisor.h"
 
 /* libvirt calls its hook before it starts QEMU, and not again if that fails. */
@@ -223,6 +225,7 @@ int takeover_run(const struct vm_opts *opts, const char *migration, struct ferry
 		.create_deadline = deadline_in(CREATE_TIMEOUT_MS),
 	};
 	ferry_autoclose int lock = -1;
+	const struct virt_api *libvirt;
 	bool quorate;
 	int r = vm_ctx_init(&takeover.vm, &takeover.opts, err);
 
@@ -231,10 +234,14 @@ int takeover_run(const struct vm_opts *opts, const char *migration, struct ferry
 	r = takeover_register(opts->gate, err);
 	if (r < 0)
 		return r;
+	/* Load the libraries before the downtime, and at the normal priority. */
+	quorum_query(&quorate, NULL);
+	gate_resource_state(opts->gate);
+	virt_api_get(&libvirt, NULL);
+	proc_raise_priority();
 	r = drbd_watch_open(opts->gate, &takeover.watch, err);
 	if (r < 0)
 		return r;
-	quorum_query(&quorate, NULL); /* loads the library before the downtime */
 	trace_event("takeover-waiting", "%s, migration %.8s", opts->domain, migration);
 
 	lock = await_release(&takeover, err);

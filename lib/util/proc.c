@@ -4,9 +4,11 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -135,4 +137,11 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 			 "process %ld survives SIGKILL; is its storage blocked?", (long)pid);
+}
+
+void proc_raise_priority(void)
+{
+	/* The lowest real-time priority. A nice value counts only within a control group. */
+	if (sched_setscheduler(0, SCHED_RR, &(struct sched_param){ .sched_priority = 1 }) < 0)
+		setpriority(PRIO_PROCESS, 0, PRIO_MIN);
 }

@@ -37,3 +37,9 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 
 /* Send SIGTERM, then SIGKILL, and wait for the exit. Returns as proc_wait_gone() does. */
 int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * Let the calling thread, and the processes that it starts from now on, run ahead of ordinary ones.
+ * For short work during a guest's downtime. Does nothing without CAP_SYS_NICE.
+ */
+void proc_raise_priority(void);

@@ -318,6 +318,22 @@ int run(const char *const argv[], const char *const extra_env[], struct ferry_de
 	return child_finish(&child, argv[0], deadline, ret_result, err);
 }
 
+int run_checked(const char *const argv[], struct ferry_deadline deadline, char **ret_out,
+		struct ferry_error *err)
+{
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r = run(argv, NULL, deadline, &result, err);
+
+	if (r < 0)
+		return r;
+	if (result.status != 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s %s failed (%d): %s", argv[0],
+				 argv[1] ? argv[1] : "", result.status, result.err);
+	if (ret_out)
+		*ret_out = take_ptr(result.out);
+	return 0;
+}
+
 void run_result_clear(struct run_result *result)
 {
 	g_free(result->out);

@@ -35,6 +35,13 @@ void run_result_clear(struct run_result *result);
 int run(const char *const argv[], const char *const extra_env[], struct ferry_deadline deadline,
 	struct run_result *ret_result, struct ferry_error *err);
 
+/*
+ * Like run(), but an exit status other than 0 is -EIO, with the program's stderr in the message.
+ * The caller frees *RET_OUT, its stdout; RET_OUT may be NULL.
+ */
+int run_checked(const char *const argv[], struct ferry_deadline deadline, char **ret_out,
+		struct ferry_error *err);
+
 /* A running program whose stdout is read line by line. Its stderr is discarded. */
 struct run_stream;
 

@@ -135,7 +135,7 @@ UNIT_TESTS += \
 	tests/unit/storage/test_takeover
 tests_unit_storage_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
-	drbd_secondary gate_list gate_get_info gate_set_state run \
+	drbd_secondary gate_list gate_get_info gate_set_state run_checked \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
 	drbd_watch_poll virt_find_process takeover_exclude)
 tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
@@ -151,7 +151,7 @@ tests_unit_storage_test_takeover_LDFLAGS = $(call wrap, \
 	drbd_get_state drbd_primary drbd_secondary quorum_query owner_disk_read gate_list \
 	gate_resource_state gate_open virt_status_active vm_ctx_connect virt_dom_free \
 	guest_resume pacemaker_local_node detach_run detach_succeed \
-	detach_exit_after)
+	detach_exit_after proc_raise_priority)
 
 UNIT_TESTS += \
 	tests/unit/migration/test_worker

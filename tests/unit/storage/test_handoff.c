@@ -194,12 +194,11 @@ pid_t __wrap_virt_find_process(const char *domain, const char *uuid)
 }
 
 /* Only ferry-gate close is run. */
-WRAP(int, run, const char *const argv[], const char *const extra_env[],
-     struct ferry_deadline deadline, struct run_result *ret_result, struct ferry_error *err)
+WRAP(int, run_checked, const char *const argv[], struct ferry_deadline deadline, char **ret_out,
+     struct ferry_error *err)
 {
 	assert_string_equal(argv[1], "close");
 	assert_string_equal(argv[3], "r0");
-	*ret_result = (struct run_result){ .status = 0 };
 	become_secondary();
 	return 0;
 }

@@ -160,6 +160,10 @@ WRAP(int, gate_list, const char *resource, struct gate_device *ret_gates, unsign
 	return 0;
 }
 
+WRAP(void, proc_raise_priority, void)
+{
+}
+
 WRAP(int, gate_resource_state, const char *resource)
 {
 	return node.gate;
