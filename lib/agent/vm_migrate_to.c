@@ -5,7 +5,6 @@
 
 #include "lib/agent/vm.h"
 #include "lib/cluster/history.h"
-#include "lib/disk/takeover_lock.h"
 #include "lib/migration/worker.h"
 #include "lib/storage/storage.h"
 #include "lib/util/log.h"
@@ -16,7 +15,6 @@
 
 int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err)
 {
-	TAKEOVER_EXCLUDE(opts->gate, opts->deadline);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
 

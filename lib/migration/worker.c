@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/migration/recover.h"
 #include "lib/owner/disk.h"
@@ -59,6 +60,8 @@ static void finish(struct migration_worker *worker)
 	drbd_watch_close(take_ptr(worker->watch));
 	if (worker->lock >= 0)
 		close(take_fd(&worker->lock));
+	if (worker->takeover_lock >= 0)
+		close(take_fd(&worker->takeover_lock));
 	detach_exit_after(CLOSE_S);
 }
 
@@ -254,7 +257,12 @@ static int run_worker(struct migration_worker *worker, const struct vm_opts *opt
 static int worker_main(void *arg, struct detached *self, struct ferry_error *err)
 {
 	const struct job *job = arg;
-	struct migration_worker worker = { .target = job->target, .self = self, .lock = -1 };
+	struct migration_worker worker = {
+		.target = job->target,
+		.self = self,
+		.lock = -1,
+		.takeover_lock = takeover_exclude(job->opts->gate, job->opts->deadline),
+	};
 	int r = run_worker(&worker, job->opts, err);
 
 	finish(&worker);
@@ -326,6 +334,8 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
 	if (r != -ECHILD)
 		return r;
 	error_clear(err);
+
+	TAKEOVER_EXCLUDE(opts->gate, opts->deadline);
 	r = recover_from_dead_worker(opts, target, err);
 	if (r < 0)
 		return r;

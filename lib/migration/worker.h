@@ -18,7 +18,8 @@ struct migration_worker {
 	struct migration_record record;
 	struct detached *self;
 	int lock; /* migration_lock(); -1: not held */
-	bool finished; /* the lock is released: nothing may be changed */
+	int takeover_lock; /* takeover_exclude(); negative: not held */
+	bool finished; /* the locks are released: nothing may be changed */
 	bool relay; /* passing on a held or reserved guest that has not run on this node */
 	int64_t span_ms; /* for the pre-copy, including retries */
 	struct precopy_round round;

@@ -280,7 +280,7 @@ static bool finish_early(void)
 		.record = record
 	};
 
-	m.lock = -1;
+	m.lock = m.takeover_lock = -1;
 	migration_finish_early(&m);
 	return m.finished;
 }
