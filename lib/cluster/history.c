@@ -61,15 +61,29 @@ enum history history_get(const char *instance)
 	return HISTORY_DUE; /* pruning is always safe, and removes the invalid file */
 }
 
+/*
+ * After a standby all guests get here at once, and Pacemaker 2.1.5 kills a CIB manager that is busy
+ * for 30 s. Each removal costs it a copy of the CIB, even if nothing matches. So take turns.
+ */
+static int lock_requests(struct ferry_deadline deadline)
+{
+	return statefile_lock(&lock_file, "history", LOCK_EX,
+			      deadline_reserve(deadline, 4, INT32_MAX), NULL);
+}
+
 int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *xpath = NULL;
+	ferry_autoclose int lock = -1;
 	bool idle = false;
 	int r;
 
 	if (!instance || !name_valid(instance))
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid resource name '%s'",
 				 instance ? instance : "");
+	lock = lock_requests(deadline);
+	if (lock == -EWOULDBLOCK)
+		return 0;
 	r = cluster_is_idle(deadline, &idle, err);
 	if (r < 0 || !idle)
 		return r;
@@ -96,13 +110,8 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 		return 0;
 	if (!name_valid(instance) || !name_valid(target))
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid resource or node name");
-	/*
-	 * In a standby, all guests get here at once, and Pacemaker 2.1.5 kills a CIB manager that
-	 * is busy for 30 s. Each removal costs it a copy of the CIB, even if nothing matches. So
-	 * take turns, read first, and remove the entries of all guests together.
-	 */
-	lock = statefile_lock(&lock_file, "history", LOCK_EX,
-			      deadline_reserve(deadline, 4, INT32_MAX), NULL);
+	/* Read first, and remove the entries of all guests together. */
+	lock = lock_requests(deadline);
 	resource = g_strdup_printf(RESOURCE_XPATH, target, instance);
 	r = pacemaker_query(NULL, resource, deadline, &doc, err);
 	if (r < 0 || !doc)

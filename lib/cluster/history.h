@@ -42,7 +42,7 @@ enum history history_get(const char *instance);
  * monitor follows a controller restart; with the old entries, every transition would recover the
  * guest.) Other migrations stay, because they still determine where the resource is active.
  *
- * If the cluster is not idle, returns 0 and leaves pruning due.
+ * If the cluster is not idle, or other guests take all the time, returns 0 and leaves pruning due.
  */
 int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err);
 

@@ -16,7 +16,10 @@
 #define CONTENT_MAX (8 * 1024 * 1024)
 
 /* flock() has no timeout. Retry often, because a guest may be paused meanwhile. */
-#define LOCK_RETRY_MS 20
+/* A lock is retried less often as time passes: in a standby, every guest's action may be waiting. */
+#define LOCK_RETRY_MIN_MS 20
+#define LOCK_RETRY_MAX_MS 250
+#define LOCK_RETRY_SHARE 8
 
 static int path_error(const char *path, int errnum, struct ferry_error *err)
 {
@@ -133,6 +136,7 @@ int statefile_lock(const struct statefile *file, const char *key, int mode,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {
 	ferry_autofree char *path = statefile_path(file, key, err);
+	const int64_t start_ms = now_ms();
 	ferry_autoclose int fd = -1;
 	int r;
 
@@ -152,7 +156,8 @@ int statefile_lock(const struct statefile *file, const char *key, int mode,
 			return path_error(path, errno, err);
 		if (deadline_passed(deadline))
 			return -EWOULDBLOCK;
-		deadline_sleep(deadline, LOCK_RETRY_MS);
+		deadline_sleep(deadline, CLAMP((now_ms() - start_ms) / LOCK_RETRY_SHARE,
+					       LOCK_RETRY_MIN_MS, LOCK_RETRY_MAX_MS));
 	}
 	return take_fd(&fd);
 }
