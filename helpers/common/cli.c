@@ -156,7 +156,10 @@ static int read_param(const struct cli *cli, const struct param *param, void *de
 		return 0;
 	if ((cli->verb->flags & VERB_LENIENT) &&
 	    (param->flags & (PARAM_LENIENT | PARAM_RELOADABLE))) {
-		if (fallback)
+		/* A monitor uses none of these values, and a start or migration would refuse. */
+		if (strcmp(cli->verb->name, "monitor") == 0)
+			error_set(cli->ignored, OCF_DEGRADED, 0, "%s", cause.text);
+		else if (fallback)
 			error_set(cli->ignored, OCF_DEGRADED, 0, "%s; using %s", cause.text,
 				  fallback);
 		else

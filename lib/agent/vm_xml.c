@@ -3,6 +3,7 @@
 #include "lib/agent/vm_xml.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -45,6 +46,17 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def,
 	}
 }
 
+/* Nothing would open that gate, and the guest would hang at its first read. */
+static void check_gate_unused(const struct domxml *def, struct findings *findings)
+{
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (g_str_has_prefix(def->disks[i].source, GATE_PATH_PREFIX))
+			error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
+				  "gate is not set, but disk %s of domain %s is %s; set gate to "
+				  "its DRBD resource",
+				  def->disks[i].target, def->name, def->disks[i].source);
+}
+
 struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t len,
 			    struct findings *findings)
 {
@@ -58,6 +70,8 @@ struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t 
 	if (!domain_name_valid(def->name))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "<name>%s</name>: " DOMAIN_NAME_RULE, def->name);
+	if (!opts->gate)
+		check_gate_unused(def, findings);
 	storage_driver(opts)->check_domain(opts, def, findings);
 	return def;
 }

@@ -11,11 +11,11 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "lib/domain/domxml.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 #define STATUS_MAX (2 * 1024 * 1024)
-#define GATE_PREFIX "/dev/mapper/ferry-"
 
 static int parse_error(struct ferry_error *err, const char *problem)
 {
@@ -53,9 +53,9 @@ static bool record_gate(const char *path, struct domstatus *status)
 {
 	const char *name, *dash;
 
-	if (strncmp(path, GATE_PREFIX, strlen(GATE_PREFIX)) != 0)
+	if (strncmp(path, GATE_PATH_PREFIX, strlen(GATE_PATH_PREFIX)) != 0)
 		return false;
-	name = path + strlen(GATE_PREFIX);
+	name = path + strlen(GATE_PATH_PREFIX);
 	dash = strrchr(name, '-');
 	if (!dash || !dash[1] || dash[1 + strspn(dash + 1, "0123456789")])
 		return false;

@@ -100,10 +100,9 @@ static int parse_disk(const xmlNode *node, struct domxml_disk *disk, struct ferr
 
 static int parse_disks(const xmlNode *domain, struct domxml *def, struct ferry_error *err)
 {
-	const xmlNode *devices = xml_child(domain, "devices");
+	const xmlNode *first = xml_child(xml_child(domain, "devices"), "disk");
 
-	for (const xmlNode *node = xml_child(devices, "disk"); node; node = xml_next(node, "dis"
-											   "k")) {
+	for (const xmlNode *node = first; node; node = xml_next(node, "disk")) {
 		int r;
 
 		if (def->ndisks >= DOMXML_MAX_DISKS)
@@ -302,38 +301,39 @@ int domxml_with_run_meta(const char *xml, size_t len, const struct run_meta *met
 	return xml_print(doc, ret_xml, err);
 }
 
+/* Replace the element of namespace URI by NODE, which is consumed, or remove it if KEY is NULL. */
+static int replace_metadata(const char *xml, size_t len, const char *uri, const char *key,
+			    xmlNode *node, char **ret_xml, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = domxml_read_doc(xml, len, &doc, err);
+
+	if (r < 0) {
+		xmlFreeNode(node);
+		return r;
+	}
+	remove_metadata(xmlDocGetRootElement(doc), uri);
+	if (key && !add_metadata(xmlDocGetRootElement(doc), node, key, uri))
+		return report_oom(err);
+	return xml_print(doc, ret_xml, err);
+}
+
 int domxml_with_origin(const char *xml, size_t len, const struct origin *origin, char **ret_xml,
 		       struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *doc = NULL;
-	xmlNode *domain;
-	int r = domxml_read_doc(xml, len, &doc, err);
-
-	if (r < 0)
-		return r;
-	domain = xmlDocGetRootElement(doc);
-	remove_metadata(domain, ORIGIN_URI);
-	if (origin->path[0] &&
-	    !add_metadata(domain, origin_to_node(origin), ORIGIN_KEY, ORIGIN_URI))
-		return report_oom(err);
-	return xml_print(doc, ret_xml, err);
+	if (!origin->path[0])
+		return replace_metadata(xml, len, ORIGIN_URI, NULL, NULL, ret_xml, err);
+	return replace_metadata(xml, len, ORIGIN_URI, ORIGIN_KEY, origin_to_node(origin), ret_xml,
+				err);
 }
 
 int domxml_with_takeover(const char *xml, size_t len, const struct takeover_request *request,
 			 char **ret_xml, struct ferry_error *err)
 {
-	xml_autodoc xmlDoc *doc = NULL;
-	xmlNode *domain;
-	int r = domxml_read_doc(xml, len, &doc, err);
-
-	if (r < 0)
-		return r;
-	domain = xmlDocGetRootElement(doc);
-	remove_metadata(domain, TAKEOVER_URI);
-	if (request->gate[0] &&
-	    !add_metadata(domain, takeover_request_to_node(request), TAKEOVER_KEY, TAKEOVER_URI))
-		return report_oom(err);
-	return xml_print(doc, ret_xml, err);
+	if (!request->gate[0])
+		return replace_metadata(xml, len, TAKEOVER_URI, NULL, NULL, ret_xml, err);
+	return replace_metadata(xml, len, TAKEOVER_URI, TAKEOVER_KEY,
+				takeover_request_to_node(request), ret_xml, err);
 }
 
 int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err)

@@ -11,7 +11,7 @@
 static bool parse_gate_path(const char *path, const char *resource, int *ret_volume)
 {
 	char prefix[NAME_SIZE + 32];
-	size_t len = (size_t)snprintf(prefix, sizeof prefix, "/dev/mapper/ferry-%s-", resource);
+	size_t len = (size_t)snprintf(prefix, sizeof prefix, GATE_PATH_PREFIX "%s-", resource);
 	const char *digits = path + len;
 	int volume = 0;
 

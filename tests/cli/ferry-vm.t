@@ -124,7 +124,7 @@ sed "s/pid='5080'/pid='$fake'/; s/<name>vm1</<name>ferry-cli-fake</" \
 expect 0 out '^\{"state":"running","code":0\}$' monitor --domain ferry-cli-fake --json
 with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_migration_transport=pigeon" \
 	expect 190 err \
-		"${reason}migration_transport=\"pigeon\": expected one of: tls ssh tcp; using tls" \
+		"${reason}migration_transport=\"pigeon\": expected one of: tls ssh tcp$" \
 		--agent monitor
 with_env "OCF_RESKEY_domain=ferry-cli-fake OCF_RESKEY_migration_downtime=1s" \
 	expect 190 err "${reason}migration_downtime=\"1s\": expected an integer" --agent monitor
