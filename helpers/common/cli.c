@@ -156,8 +156,8 @@ static int read_param(const struct cli *cli, const struct param *param, void *de
 		return 0;
 	if ((cli->verb->flags & VERB_LENIENT) &&
 	    (param->flags & (PARAM_LENIENT | PARAM_RELOADABLE))) {
-		/* A monitor uses none of these values, and a start or migration would refuse. */
-		if (strcmp(cli->verb->name, "monitor") == 0)
+		/* A monitor only reports these, and a start or migration would refuse them. */
+		if (strcmp(cli->verb->name, "monitor") == 0 && (param->flags & PARAM_RELOADABLE))
 			error_set(cli->ignored, OCF_DEGRADED, 0, "%s", cause.text);
 		else if (fallback)
 			error_set(cli->ignored, OCF_DEGRADED, 0, "%s; using %s", cause.text,

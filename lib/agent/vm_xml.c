@@ -3,7 +3,6 @@
 #include "lib/agent/vm_xml.h"
 
 #include <errno.h>
-#include <glib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -49,12 +48,13 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def,
 /* Nothing would open that gate, and the guest would hang at its first read. */
 static void check_gate_unused(const struct domxml *def, struct findings *findings)
 {
+	char resource[NAME_SIZE];
+
 	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (g_str_has_prefix(def->disks[i].source, GATE_PATH_PREFIX))
+		if (domxml_gate_resource(def->disks[i].source, resource))
 			error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-				  "gate is not set, but disk %s of domain %s is %s; set gate to "
-				  "its DRBD resource",
-				  def->disks[i].target, def->name, def->disks[i].source);
+				  "gate is not set, but disk %s of domain %s is %s; set gate=%s",
+				  def->disks[i].target, def->name, def->disks[i].source, resource);
 }
 
 struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t len,

@@ -81,6 +81,10 @@ int history_prune(const char *instance, struct ferry_deadline deadline, struct f
 	if (!instance || !name_valid(instance))
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid resource name '%s'",
 				 instance ? instance : "");
+	/* Also before the lock, which migrations need while the cluster is busy. */
+	r = cluster_is_idle(deadline, &idle, err);
+	if (r < 0 || !idle)
+		return r;
 	lock = lock_requests(deadline);
 	if (lock == -EWOULDBLOCK)
 		return 0;

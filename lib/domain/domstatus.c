@@ -51,17 +51,9 @@ bool domstatus_is_drbd(const char *path)
 /* Returns whether PATH is a gate. Records the DRBD resource of the first one. */
 static bool record_gate(const char *path, struct domstatus *status)
 {
-	const char *name, *dash;
+	char other[NAME_SIZE];
 
-	if (strncmp(path, GATE_PATH_PREFIX, strlen(GATE_PATH_PREFIX)) != 0)
-		return false;
-	name = path + strlen(GATE_PATH_PREFIX);
-	dash = strrchr(name, '-');
-	if (!dash || !dash[1] || dash[1 + strspn(dash + 1, "0123456789")])
-		return false;
-	if (!status->gate[0])
-		snprintf(status->gate, sizeof status->gate, "%.*s", (int)(dash - name), name);
-	return true;
+	return domxml_gate_resource(path, status->gate[0] ? other : status->gate);
 }
 
 /* LAYER is a <disk> or a <backingStore>. False for an empty drive, and at the end of a chain. */

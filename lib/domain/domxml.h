@@ -88,8 +88,8 @@ int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_
  */
 void domxml_check_gated(const struct domxml *def, const char *resource, struct findings *findings);
 
-/* The path of a gate is this, then RESOURCE-VOLUME. */
-#define GATE_PATH_PREFIX "/dev/mapper/ferry-"
+/* Whether PATH is a gate, /dev/mapper/ferry-RESOURCE-VOLUME. If not, RET_RESOURCE is unchanged. */
+bool domxml_gate_resource(const char *path, char ret_resource[NAME_SIZE]);
 
 /* The volume of RESOURCE (may be NULL) whose gate is the disk's source; -1 if there is none. */
 int domxml_gate_volume(const struct domxml_disk *disk, const char *resource);

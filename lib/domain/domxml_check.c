@@ -7,6 +7,22 @@
 #include "lib/domain/domxml.h"
 #include "lib/util/ocf.h"
 
+#define GATE_PATH_PREFIX "/dev/mapper/ferry-"
+
+bool domxml_gate_resource(const char *path, char ret_resource[NAME_SIZE])
+{
+	const char *name, *dash;
+
+	if (strncmp(path, GATE_PATH_PREFIX, strlen(GATE_PATH_PREFIX)) != 0)
+		return false;
+	name = path + strlen(GATE_PATH_PREFIX);
+	dash = strrchr(name, '-');
+	if (!dash || !dash[1] || dash[1 + strspn(dash + 1, "0123456789")])
+		return false;
+	snprintf(ret_resource, NAME_SIZE, "%.*s", (int)(dash - name), name);
+	return true;
+}
+
 /* Whether PATH is a gate of this resource: /dev/mapper/ferry-RESOURCE-VOLUME. */
 static bool parse_gate_path(const char *path, const char *resource, int *ret_volume)
 {

@@ -157,11 +157,11 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 			return r;
 		mig.dest_xml = dest_xml;
 	}
-	/* Other migrations, and Pacemaker's reaction to our reply, compete with the handoff. */
-	if (mig.gone)
-		proc_raise_priority();
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
+	/* Other migrations, and Pacemaker's reaction to our reply, compete with the handoff. */
+	proc_set_urgent(mig.gone != NULL);
 	r = virt_migrate(worker->vm.dom, &mig, deadline, &done, err);
+	proc_set_urgent(false);
 	if (r == 0 && !worker->finished)
 		trace_precopy_done(&done.last);
 	return r;

@@ -15,6 +15,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/locate.h"
 
@@ -173,8 +174,12 @@ static int check_disk(struct vm_ctx *vm, struct drbd_watch **watch, struct ferry
 	struct owner_record owner;
 	char text[200];
 	bool open = false;
-	int r = drbd_watch_open(vm->opts->gate, watch, err);
+	int r;
 
+	/* The worker polls these events at the switchover, and must not outrun their source. */
+	proc_set_urgent(true);
+	r = drbd_watch_open(vm->opts->gate, watch, err);
+	proc_set_urgent(false);
 	if (r < 0)
 		return r;
 	r = drbd_watch_until(*watch, NULL, NULL, vm->opts->deadline, &drbd, err);

@@ -238,7 +238,7 @@ int takeover_run(const struct vm_opts *opts, const char *migration, struct ferry
 	quorum_query(&quorate, NULL);
 	gate_resource_state(opts->gate);
 	virt_api_get(&libvirt, NULL);
-	proc_raise_priority();
+	proc_set_urgent(true);
 	r = drbd_watch_open(opts->gate, &takeover.watch, err);
 	if (r < 0)
 		return r;

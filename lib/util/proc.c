@@ -8,7 +8,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -139,9 +138,10 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
 			 "process %ld survives SIGKILL; is its storage blocked?", (long)pid);
 }
 
-void proc_raise_priority(void)
+void proc_set_urgent(bool urgent)
 {
-	/* The lowest real-time priority. A nice value counts only within a control group. */
-	if (sched_setscheduler(0, SCHED_RR, &(struct sched_param){ .sched_priority = 1 }) < 0)
-		setpriority(PRIO_PROCESS, 0, PRIO_MIN);
+	/* The lowest real-time priority: a nice value counts only within a control group. */
+	const struct sched_param param = { .sched_priority = urgent ? 1 : 0 };
+
+	sched_setscheduler(0, urgent ? SCHED_RR : SCHED_OTHER, &param);
 }

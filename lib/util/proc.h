@@ -39,7 +39,8 @@ int proc_wait_gone(pid_t pid, uint64_t start, struct ferry_deadline deadline,
 int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * Let the calling thread, and the processes that it starts from now on, run ahead of ordinary ones.
- * For short work during a guest's downtime. Does nothing without CAP_SYS_NICE.
+ * Let the calling thread, and the threads and processes that it starts from now on, run ahead of
+ * ordinary ones; or end that. For short work during a guest's downtime, and for waiting for it.
+ * Does nothing without CAP_SYS_NICE.
  */
-void proc_raise_priority(void);
+void proc_set_urgent(bool urgent);

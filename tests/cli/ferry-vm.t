@@ -80,7 +80,10 @@ xml tied "<hostdev mode='subsystem' type='pci'/>"
 echo '<domain' >"$tmp/broken.xml"
 expect 0 out '' validate --config "$tmp/good.xml" --gate r0 --json
 expect 0 out '' validate --config "$tmp/none.xml" --gate r0 --json
-expect 0 out '' validate --config "$tmp/tied.xml" --json
+sed 's|/dev/mapper/ferry-r0-0|/dev/mapper/ferry-root|' "$tmp/tied.xml" >"$tmp/shared.xml"
+expect 0 out '' validate --config "$tmp/shared.xml" --json
+expect 5 err "${reason}config='$tmp/good.xml': gate is not set, .*; set gate=r0$" \
+	validate --config "$tmp/good.xml"
 expect 5 err \
 	"${reason}config='$tmp/tied.xml': domain vm1: <hostdev type='pci'> is a host device; \
 remove it" \
@@ -97,7 +100,7 @@ expect 6 err "^error: .*disk vdb: <driver cache=>" \
 	validate --config "$tmp/many.xml" --gate r0 --migration-retries x
 expect 5 err "${reason}.*that volume is the guest's disk" \
 	validate --config "$tmp/good.xml" --gate r0 --checkpoint-store volume:r0/0
-expect 5 err "${reason}domain='vm2' but" validate --config "$tmp/good.xml" --domain vm2
+expect 5 err "${reason}domain='vm2' but" validate --config "$tmp/good.xml" --gate r0 --domain vm2
 
 # takeover reads the domain XML from stdin. Without a request it has nothing to do.
 expect 1 err "${reason}.*not well-formed.*empty" takeover --domain vm1

@@ -151,7 +151,7 @@ tests_unit_storage_test_takeover_LDFLAGS = $(call wrap, \
 	drbd_get_state drbd_primary drbd_secondary quorum_query owner_disk_read gate_list \
 	gate_resource_state gate_open virt_status_active vm_ctx_connect virt_dom_free \
 	guest_resume pacemaker_local_node detach_run detach_succeed \
-	detach_exit_after proc_raise_priority)
+	detach_exit_after proc_set_urgent)
 
 UNIT_TESTS += \
 	tests/unit/migration/test_worker

@@ -160,7 +160,7 @@ WRAP(int, gate_list, const char *resource, struct gate_device *ret_gates, unsign
 	return 0;
 }
 
-WRAP(void, proc_raise_priority, void)
+WRAP(void, proc_set_urgent, bool urgent)
 {
 }
 

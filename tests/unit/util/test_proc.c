@@ -2,6 +2,7 @@
 /* Process identity and liveness. */
 #include <errno.h>
 #include <pthread.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -131,6 +132,20 @@ static void test_thread_outlives_leader(void **state)
 	kill_and_reap(pid);
 }
 
+static void test_urgent(void **state)
+{
+	const struct sched_param realtime = { .sched_priority = 1 }, normal = { 0 };
+
+	(void)state;
+	if (sched_setscheduler(0, SCHED_RR, &realtime) < 0)
+		skip();
+	sched_setscheduler(0, SCHED_OTHER, &normal);
+	proc_set_urgent(true);
+	assert_int_equal(sched_getscheduler(0), SCHED_RR);
+	proc_set_urgent(false);
+	assert_int_equal(sched_getscheduler(0), SCHED_OTHER);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -138,6 +153,7 @@ int main(void)
 		cmocka_unit_test(test_name_with_parentheses),
 		cmocka_unit_test(test_gone_and_zombie),
 		cmocka_unit_test(test_wait_gone),
+		cmocka_unit_test(test_urgent),
 		cmocka_unit_test(test_thread_outlives_leader),
 	};
 
