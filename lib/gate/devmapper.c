@@ -66,10 +66,13 @@ static void on_log(int level, const char *file, int line, int errnum, const char
 static int task_error(int type, const char *name, int errnum, struct ferry_error *err)
 {
 	static const char *const verbs[] = {
-		[DM_DEVICE_CREATE] = "create", [DM_DEVICE_RELOAD] = "load a table into",
+		[DM_DEVICE_CREATE] = "create",
+		[DM_DEVICE_RELOAD] = "load a table into",
 		[DM_DEVICE_REMOVE] = "remove",
-		[DM_DEVICE_RESUME] = "resume", [DM_DEVICE_CLEAR] = "clear the inactive table of",
-		[DM_DEVICE_TABLE] = "query",   [DM_DEVICE_LIST] = "query",
+		[DM_DEVICE_RESUME] = "resume",
+		[DM_DEVICE_CLEAR] = "clear the inactive table of",
+		[DM_DEVICE_TABLE] = "query",
+		[DM_DEVICE_LIST] = "query",
 	};
 	const char *object = name ? name : "device-mapper";
 
