@@ -61,6 +61,7 @@ cell_continue() {
 
 # cell_reset: clean up after a migration that missed the point or failed before it
 cell_reset() {
+	[ "$advance" != unconfirmed ] || busy_end >/dev/null 2>&1
 	admin 'crm_resource --clear -r vm1 -Q' >/dev/null 2>&1
 	wait_dc_idle 60
 	admin_recover
