@@ -17,6 +17,7 @@
 #include "lib/storage/takeover.h"
 #include "lib/util/detach.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
 #include "tests/unit/run_kit.h"
 
