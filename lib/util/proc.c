@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -143,5 +144,7 @@ void proc_set_urgent(bool urgent)
 	/* The lowest real-time priority: a nice value counts only within a control group. */
 	const struct sched_param param = { .sched_priority = urgent ? 1 : 0 };
 
-	sched_setscheduler(0, urgent ? SCHED_RR : SCHED_OTHER, &param);
+	/* A kernel with RT_GROUP_SCHED may refuse that. */
+	if (sched_setscheduler(0, urgent ? SCHED_RR : SCHED_OTHER, &param) < 0 || !urgent)
+		setpriority(PRIO_PROCESS, 0, urgent ? PRIO_MIN : 0);
 }
