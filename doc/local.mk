@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The helpers generate the agents' manuals, and the verbs and options in their own.
 
-MAN_PAGES = doc/man/ferry-drbd.8 doc/man/ferry-fence.8 doc/man/ferry-gate.8 \
+MAN_PAGES = doc/man/ferry.8 doc/man/ferry-drbd.8 doc/man/ferry-fence.8 doc/man/ferry-gate.8 \
 	doc/man/ferry-vm.8 doc/man/ferry-xfer.8 doc/man/ferryd.8
 AGENT_MAN_PAGES = doc/man/ocf_ferry_drbd.7 doc/man/ocf_ferry_gate.7 doc/man/ocf_ferry_receiver.7 \
 	doc/man/ocf_ferry_vm.7

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # One directory per program, and common/ for their command line.
 
-sbin_PROGRAMS += ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
+sbin_PROGRAMS += ferry ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
 
 HELPER_COMMON = \
 	helpers/common/background.c \
@@ -14,6 +14,18 @@ HELPER_COMMON = \
 	helpers/common/param.h \
 	helpers/common/watchdog.c \
 	helpers/common/watchdog.h
+
+ferry_SOURCES = $(HELPER_COMMON) \
+	helpers/ferry/agents.c \
+	helpers/ferry/agents.h \
+	helpers/ferry/common.c \
+	helpers/ferry/configure.c \
+	helpers/ferry/ferry.h \
+	helpers/ferry/main.c \
+	helpers/ferry/remove.c
+
+completiondir = $(datadir)/bash-completion/completions
+dist_completion_DATA = helpers/ferry/completion/ferry
 
 ferry_drbd_SOURCES = $(HELPER_COMMON) \
 	helpers/drbd/main.c

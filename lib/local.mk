@@ -371,3 +371,13 @@ libferry_a_SOURCES += \
 	lib/agent/vm_validate.c \
 	lib/agent/vm_xml.c \
 	lib/agent/vm_xml.h
+
+libferry_a_SOURCES += \
+	lib/resources/format.c \
+	lib/resources/format.h \
+	lib/resources/layout.c \
+	lib/resources/layout.h \
+	lib/resources/plan.c \
+	lib/resources/plan.h \
+	lib/resources/remove.c \
+	lib/resources/remove.h

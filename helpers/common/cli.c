@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <getopt.h>
+#include <glib.h>
 #include <json-c/json.h>
 #include <signal.h>
 #include <stdio.h>
@@ -129,6 +130,9 @@ int cli_require(const struct cli *cli, const char *name, struct ferry_error *err
 	if (cli->action)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not set: it is required",
 				 ocf_name(param));
+	if (g_strcmp0(cli->verb->args[0], name) == 0 && cli->program->interactive)
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "missing %s; see %s %s --help", name,
+				 cli->program->name, cli->verb->name);
 	return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s requires --%s %s; see %s %s --help",
 			 cli->verb->name, param_option_name(param, option), param_metavar(param),
 			 cli->program->name, cli->verb->name);
@@ -280,6 +284,11 @@ static int check_root(const struct cli *cli, struct ferry_error *err)
 			 cli->verb->name);
 }
 
+static const char *error_prefix(const struct cli *cli)
+{
+	return cli->program->interactive ? "error: " : "ocf-exit-reason:";
+}
+
 static void start_watchdog(const struct cli *cli)
 {
 	const char *resource = get_if_declared(cli, "drbd_resource");
@@ -290,7 +299,8 @@ static void start_watchdog(const struct cli *cli)
 		.domain = get_if_declared(cli, "domain"),
 	};
 
-	watchdog_start(&trace, cli->timeout_ms - timeout_margin(cli->timeout_ms) / 2, cli->json);
+	watchdog_start(&trace, cli->timeout_ms - timeout_margin(cli->timeout_ms) / 2,
+		       error_prefix(cli), cli->json);
 }
 
 static int run_traced(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -516,6 +526,9 @@ static int parse_command_line(struct cli *cli, int argc, char **argv, struct fer
 			return invalid_option(opt, argv[optind - 1], err);
 		default:
 			opt -= OPT_PARAM;
+			if (cli->values[opt] && cli->program->interactive)
+				return error_set(err, OCF_ERR_ARGS, EINVAL, "--%s is given twice",
+						 options[opt].name);
 			cli_set(cli, params[opt].name, options[opt].has_arg ? optarg : "true");
 		}
 	}
@@ -556,11 +569,11 @@ static int print_result(const struct cli *cli, int code, const struct ferry_erro
 		json_object_put(cli->answer);
 	}
 	if ((fflush(stdout) != 0 || ferror(stdout)) && code == OCF_SUCCESS) {
-		fputs("ocf-exit-reason:cannot write to standard output\n", stderr);
+		fprintf(stderr, "%scannot write to standard output\n", error_prefix(cli));
 		return OCF_ERR_GENERIC;
 	}
 	if (err->code)
-		fprintf(stderr, "ocf-exit-reason:%s\n", err->text);
+		fprintf(stderr, "%s%s\n", error_prefix(cli), err->text);
 	return code;
 }
 

@@ -83,6 +83,8 @@ struct cli_program {
 	const struct cli_verb *verbs;
 	/* NULL if the program implements no resource agent */
 	const struct cli_agent *agent;
+	/* Run by people only: errors begin with "error: ", and an option cannot be repeated. */
+	bool interactive;
 };
 
 /* Parse the arguments, run the verb under the watchdog, and return the exit code. */

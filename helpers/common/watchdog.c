@@ -20,6 +20,7 @@
 static struct {
 	struct trace trace;
 	int64_t timeout_ms;
+	const char *prefix;
 	bool json;
 	char event[2][64];
 	volatile sig_atomic_t current;
@@ -88,7 +89,7 @@ static void on_timeout(int sig)
 		(void)io_write_all(STDOUT_FILENO, line.text, line.len);
 		line.len = 0;
 	}
-	append(&line, "ocf-exit-reason:");
+	append(&line, watchdog.prefix);
 	append_reason(&line);
 	append(&line, "\n");
 	(void)io_write_all(STDERR_FILENO, line.text, line.len);
@@ -171,8 +172,9 @@ static void on_trace_event(void *arg, const char *name, const char *detail)
 #endif
 }
 
-void watchdog_start(const struct trace *trace, int64_t timeout_ms, bool json)
+void watchdog_start(const struct trace *trace, int64_t timeout_ms, const char *prefix, bool json)
 {
+	watchdog.prefix = prefix;
 	watchdog.trace = *trace;
 	watchdog.timeout_ms = timeout_ms;
 	watchdog.json = json;

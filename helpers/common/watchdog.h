@@ -10,10 +10,10 @@
 
 /*
  * Write trace events to TRACE, whose strings must live until exit, and exit with OCF_ERR_GENERIC
- * after TIMEOUT_MS. With JSON, the reason also goes to stdout. Forked children do not inherit the
- * timer (fork(2)).
+ * after TIMEOUT_MS. The reason goes to stderr after PREFIX, and with JSON to stdout too. Forked
+ * children do not inherit the timer (fork(2)).
  */
-void watchdog_start(const struct trace *trace, int64_t timeout_ms, bool json);
+void watchdog_start(const struct trace *trace, int64_t timeout_ms, const char *prefix, bool json);
 
 /* Cancel the timer; tracing continues. For verbs that have no time limit. */
 void watchdog_disarm(void);

@@ -206,6 +206,21 @@ int pacemaker_create(const char *section, const char *xml, struct ferry_deadline
 	return call_cib_with_input(request, xml, deadline, err);
 }
 
+static int perform_merge(cib_t *cib, const struct cib_request *request, struct ferry_error *err)
+{
+	int rc = cib->cmds->modify(cib, request->path, request->input, cib_sync_call);
+
+	return check_legacy_rc(rc, "update the CIB", err);
+}
+
+int pacemaker_merge(const char *section, const char *xml, struct ferry_deadline deadline,
+		    struct ferry_error *err)
+{
+	struct cib_request request = { .perform = perform_merge, .path = section };
+
+	return call_cib_with_input(request, xml, deadline, err);
+}
+
 static int perform_replace(cib_t *cib, const struct cib_request *request, struct ferry_error *err)
 {
 	int rc = cib->cmds->replace(cib, request->path, request->input, cib_sync_call | cib_xpath);

@@ -29,6 +29,10 @@ int pacemaker_query(const char *node, const char *xpath, struct ferry_deadline d
 int pacemaker_create(const char *section, const char *xml, struct ferry_deadline deadline,
 		     struct ferry_error *err);
 
+/* Merge XML, which is the element SECTION, into that section. All of it is applied, or none. */
+int pacemaker_merge(const char *section, const char *xml, struct ferry_deadline deadline,
+		    struct ferry_error *err);
+
 /* Replace the match of XPATH by XML. Atomic within the partition: -ESTALE if nothing matches. */
 int pacemaker_replace(const char *xpath, const char *xml, struct ferry_deadline deadline,
 		      struct ferry_error *err);

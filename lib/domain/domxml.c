@@ -155,6 +155,46 @@ static int parse_uuid(const xmlNode *domain, struct domxml *def, struct ferry_er
 			 def->name, text);
 }
 
+/* Units are as in virScaleInteger(): b or bytes; k or KiB for 1024; KB for 1000; and so on. */
+static uint64_t scale_to_mib(const char *text, const xmlNode *unit_node)
+{
+	static const char prefixes[] = "bkmgtpe";
+	const char *prefix;
+	uint64_t value, base;
+	char unit[16];
+
+	if (xml_prop(unit_node, "unit", unit, sizeof unit, NULL) < 0 ||
+	    !g_ascii_string_to_unsigned(text, 10, 0, INT64_MAX, &value, NULL))
+		return 0;
+	prefix = strchr(prefixes, unit[0] ? g_ascii_tolower(unit[0]) : 'k');
+	if (!prefix)
+		return 0;
+	base = unit[0] && g_ascii_tolower(unit[1]) == 'b' ? 1000 : 1024;
+	for (; prefix > prefixes; prefix--) {
+		if (value > INT64_MAX / base)
+			return 0;
+		value *= base;
+	}
+	return (value + (1 << 20) - 1) >> 20;
+}
+
+/* With NUMA cells, <memory> may be left out. */
+static uint64_t parse_memory(const xmlNode *domain)
+{
+	const xmlNode *memory = xml_child(domain, "memory");
+	const xmlNode *cell = xml_child(xml_child(xml_child(domain, "cpu"), "numa"), "cell");
+	uint64_t sum = 0;
+	char text[32];
+
+	if (memory)
+		return xml_text(memory, text, sizeof text, NULL) < 0 ? 0
+								     : scale_to_mib(text, memory);
+	for (; cell; cell = xml_next(cell, "cell"))
+		if (xml_attr(cell, "memory", text, sizeof text, NULL) == 0)
+			sum += scale_to_mib(text, cell);
+	return sum;
+}
+
 static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_error *err)
 {
 	const xmlNode *os_type = xml_child(xml_child(domain, "os"), "type");
@@ -174,6 +214,7 @@ static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_
 	    domxml_read_host(domain, &def->host, err) < 0 || parse_disks(domain, def, err) < 0)
 		return -EINVAL;
 
+	def->memory_mib = parse_memory(domain);
 	origin_from_domain(domain, &def->origin);
 	takeover_request_from_domain(domain, &def->takeover);
 	return run_meta_from_domain(domain, &def->meta, err);

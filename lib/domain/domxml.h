@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "lib/domain/domxml_host.h"
 #include "lib/domain/metadata.h"
@@ -41,6 +42,7 @@ struct domxml {
 	char on_crash[24]; /* "" if not given (libvirt: destroy) */
 	char machine[64]; /* QEMU's, "" if not given */
 	char cpu_mode[32]; /* host-passthrough, host-model, custom, maximum; "" if not given */
+	uint64_t memory_mib; /* rounded up; 0 if not given or invalid */
 	struct domxml_host host;
 	unsigned int ndisks;
 	struct domxml_disk disks[DOMXML_MAX_DISKS];

@@ -23,7 +23,7 @@
 #include "lib/util/proc.h"
 
 #define SEARCH_PATH "/usr/sbin:/usr/bin:/sbin:/bin"
-#define ENV_MAX 16
+#define ENV_MAX 64
 #define STREAM_LINE_MAX 65536
 #define FEED_LAST_TIMEOUT_MS 1000
 
@@ -286,7 +286,7 @@ static int child_finish(struct child *child, const char *name, struct ferry_dead
 			struct run_result *ret_result, struct ferry_error *err)
 {
 	ferry_cleanup(output_clear) struct output out = { .max = RUN_OUTPUT_MAX };
-	ferry_cleanup(output_clear) struct output errors = { .max = sizeof ret_result->err };
+	ferry_cleanup(output_clear) struct output errors = { .max = RUN_OUTPUT_MAX };
 	int status = 0, r = child_wait(child, deadline, &out, &errors, &status);
 
 	if (r == -ETIMEDOUT)
@@ -304,6 +304,7 @@ static int child_finish(struct child *child, const char *name, struct ferry_dead
 	ret_result->out = out.buf ? take_ptr(out.buf) : g_strdup("");
 	ret_result->out_len = out.len;
 	output_join_lines(&errors, ret_result->err, sizeof ret_result->err);
+	ret_result->err_lines = errors.buf ? take_ptr(errors.buf) : g_strdup("");
 	return 0;
 }
 
@@ -337,6 +338,7 @@ int run_checked(const char *const argv[], struct ferry_deadline deadline, char *
 void run_result_clear(struct run_result *result)
 {
 	g_free(result->out);
+	g_free(result->err_lines);
 	*result = (struct run_result){ 0 };
 }
 

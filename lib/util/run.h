@@ -22,6 +22,7 @@ struct run_result {
 	char *out; /* stdout, NUL-terminated; never NULL after success */
 	size_t out_len;
 	char err[1024]; /* the beginning of stderr, with lines joined by "; " */
+	char *err_lines; /* stderr as it is, up to RUN_OUTPUT_MAX bytes; never NULL after success */
 };
 
 void run_result_clear(struct run_result *result);

@@ -1,0 +1,442 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry configure: derive a guest's resources and constraints from its domain XML. */
+#include <errno.h>
+#include <json-c/json.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "helpers/ferry/agents.h"
+#include "helpers/ferry/ferry.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/domain/domstatus.h"
+#include "lib/domain/domxml.h"
+#include "lib/drbd/drbd.h"
+#include "lib/resources/format.h"
+#include "lib/resources/plan.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/store_name.h"
+#include "lib/util/xml.h"
+
+struct guest {
+	struct ferry_options options;
+	char *config, *id;
+	struct domxml *def;
+	enum layout_storage storage;
+	char drbd_resource[NAME_SIZE]; /* "" on shared storage */
+	GPtrArray *params; /* NAME=VALUE, then NULL */
+	GPtrArray *banned; /* node names, then NULL */
+	xmlDoc *cib;
+};
+
+static void guest_clear(struct guest *guest)
+{
+	g_free(guest->config);
+	g_free(guest->id);
+	free(guest->def);
+	g_ptr_array_unref(guest->params);
+	g_ptr_array_unref(guest->banned);
+	xmlFreeDoc(guest->cib);
+}
+
+static GPtrArray *list_new(void)
+{
+	GPtrArray *list = g_ptr_array_new_with_free_func(g_free);
+
+	g_ptr_array_add(list, NULL);
+	return list;
+}
+
+static void list_add(GPtrArray *list, char *item)
+{
+	g_ptr_array_insert(list, (int)list->len - 1, item);
+}
+
+static const char *get_param(const struct guest *guest, const char *name)
+{
+	return layout_param((char **)guest->params->pdata, name);
+}
+
+static void default_param(struct guest *guest, const char *name, const char *value)
+{
+	if (!get_param(guest, name))
+		list_add(guest->params, g_strconcat(name, "=", value, NULL));
+}
+
+static int read_domain(struct guest *guest, struct ferry_error *err)
+{
+	const struct ferry_options *options = &guest->options;
+	g_autofree char *xml = NULL;
+	size_t len;
+	int r;
+
+	guest->config = options->config ? g_strdup(options->config)
+					: g_strdup_printf(CONFIG_DIR "/%s.xml", options->guest);
+	r = io_read_file(guest->config, DOMXML_MAX, &xml, &len);
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r,
+				 "%s: %s; put the domain XML there on every node, or use --config",
+				 guest->config, strerror(-r));
+	r = domxml_new(xml, len, &guest->def, err);
+	if (r < 0) {
+		error_context(err, "%s", guest->config);
+		return r;
+	}
+	if (strcmp(guest->def->name, options->guest) != 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s defines the domain '%s', not '%s'; correct its <name>",
+				 guest->config, guest->def->name, options->guest);
+	guest->id = layout_id(guest->def->name);
+	default_param(guest, "config", guest->config);
+	return 0;
+}
+
+static int read_params(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	g_autoptr(GError) error = NULL;
+	g_auto(GStrv) words = NULL;
+
+	if (!guest->options.params)
+		return 0;
+	if (!g_shell_parse_argv(guest->options.params, NULL, &words, &error))
+		return cli_refuse(cli, "params", err, "%s", error->message);
+	for (char **word = words; *word; word++) {
+		g_autofree char *name = g_strndup(*word, strcspn(*word, "="));
+		const char *value = strchr(*word, '=');
+
+		if (!value || !value[1])
+			return cli_refuse(cli, "params", err, "expected NAME=VALUE, not '%s'",
+					  *word);
+		if (get_param(guest, name) || g_str_equal(name, "gate") ||
+		    g_str_equal(name, "domain"))
+			return cli_refuse(cli, "params", err,
+					  "%s is given twice, or follows from the domain XML",
+					  name);
+		list_add(guest->params, g_strdup(*word));
+	}
+	return 0;
+}
+
+/* Finds the DRBD resource too, unless the guest uses the DRBD devices and has no volume store. */
+static enum layout_storage detect_storage(struct guest *guest)
+{
+	const char *store = get_param(guest, "checkpoint_store");
+	struct store_name name;
+	bool on_drbd = false;
+
+	for (unsigned int i = 0; i < guest->def->ndisks; i++) {
+		if (domxml_gate_resource(guest->def->disks[i].source, guest->drbd_resource))
+			return LAYOUT_SINGLE_PRIMARY;
+		on_drbd |= domstatus_is_drbd(guest->def->disks[i].source);
+	}
+	if (!on_drbd)
+		return LAYOUT_SHARED;
+	if (guest->options.dual_primary || !store || store_name_parse(store, &name, NULL) < 0 ||
+	    !name.is_volume)
+		return LAYOUT_DUAL_PRIMARY;
+	g_strlcpy(guest->drbd_resource, name.resource, sizeof guest->drbd_resource);
+	return LAYOUT_ACTIVE_PASSIVE;
+}
+
+static int choose_storage(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	const char *dual_primary = guest->options.dual_primary;
+
+	guest->storage = detect_storage(guest);
+	if (guest->storage == LAYOUT_DUAL_PRIMARY && !dual_primary)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s uses DRBD without a gate; add --dual-primary RESOURCE, or for "
+				 "active-passive --params checkpoint_store=volume:RESOURCE/NUMBER",
+				 guest->def->name);
+	if (guest->storage != LAYOUT_DUAL_PRIMARY && dual_primary)
+		return cli_refuse(cli, "dual_primary", err,
+				  "the guest's disks must be DRBD devices, such as /dev/drbd0");
+
+	if (guest->storage == LAYOUT_DUAL_PRIMARY)
+		g_strlcpy(guest->drbd_resource, dual_primary, sizeof guest->drbd_resource);
+	if (guest->storage == LAYOUT_SINGLE_PRIMARY)
+		default_param(guest, "gate", guest->drbd_resource);
+	if (guest->storage == LAYOUT_ACTIVE_PASSIVE)
+		default_param(guest, "stop_mode", "checkpoint");
+	return 0;
+}
+
+static bool is_volume_of(const char *path, const struct drbd_conf *conf)
+{
+	g_autofree char *by_name = g_strdup_printf("/dev/drbd/by-res/%s/", conf->resource);
+
+	for (unsigned int i = 0; i < conf->nvolumes; i++) {
+		g_autofree char *device = g_strdup_printf("/dev/drbd%d", conf->minors[i]);
+
+		if (strcmp(path, device) == 0)
+			return true;
+	}
+	return g_str_has_prefix(path, by_name);
+}
+
+/* Otherwise the guest would follow the promotion of another disk. */
+static int check_disks(const struct domxml *def, const struct drbd_conf *conf,
+		       struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (domstatus_is_drbd(def->disks[i].source) &&
+		    !is_volume_of(def->disks[i].source, conf))
+			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+					 "disk %s is %s, which is no volume of DRBD resource %s; "
+					 "all disks must be in that one resource",
+					 def->disks[i].target, def->disks[i].source,
+					 conf->resource);
+	return 0;
+}
+
+/* The cluster nodes that have a replica of the disk. The caller frees *RET_NODES. */
+static int get_drbd_nodes(const struct cli *cli, const struct guest *guest, const xmlNode *nodes,
+			  char ***ret_nodes, struct ferry_error *err)
+{
+	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+	char node[NAME_SIZE];
+	struct drbd_conf conf;
+	int r = drbd_conf_load(guest->drbd_resource, cli_deadline(cli), &conf, err);
+
+	if (r < 0)
+		return r;
+	r = check_disks(guest->def, &conf, err);
+	if (r < 0)
+		return r;
+	if (conf.nhosts != 2)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "DRBD resource %s has %u hosts, not 2; adapt an example instead",
+				 guest->drbd_resource, conf.nhosts);
+	for (unsigned int i = 0; i < conf.nhosts; i++) {
+		if (!cib_node_name(nodes, conf.hosts[i], node))
+			return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+					 "DRBD resource %s: host %s matches no cluster node; set "
+					 "that node's attribute " CIB_HOSTNAME_ATTRIBUTE " to it",
+					 guest->drbd_resource, conf.hosts[i]);
+		g_strv_builder_add(builder, node);
+	}
+	*ret_nodes = g_strv_builder_end(builder);
+	return 0;
+}
+
+/* Ban the guest from the nodes that lack its disk, or that are not among its peers. */
+static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	const xmlNode *nodes = xml_child(xmlDocGetRootElement(guest->cib), "nodes");
+	const char *peers = get_param(guest, "peers");
+	g_autofree char *joined = NULL;
+	g_auto(GStrv) allowed = NULL;
+
+	if (!guest->drbd_resource[0] && !peers)
+		return 0;
+	if (!guest->drbd_resource[0])
+		allowed = g_strsplit(peers, " ", 0);
+	else if (get_drbd_nodes(cli, guest, nodes, &allowed, err) < 0)
+		return -EINVAL;
+
+	for (char **name = allowed; *name; name++)
+		if (**name && !cib_child(nodes, "node", "uname", *name))
+			return cli_refuse(cli, "params", err, "the cluster has no node %s", *name);
+	for (const xmlNode *node = xml_child(nodes, "node"); node; node = xml_next(node, "node"))
+		if (name_valid(cib_attr(node, "uname")) &&
+		    !g_strv_contains((const char *const *)allowed, cib_attr(node, "uname")))
+			list_add(guest->banned, g_strdup(cib_attr(node, "uname")));
+	joined = g_strjoinv(" ", allowed);
+	if (guest->storage == LAYOUT_DUAL_PRIMARY)
+		default_param(guest, "peers", joined);
+	return 0;
+}
+
+static int describe_guest(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	int r = cli_read_params(cli, &guest->options, err);
+
+	if (r < 0)
+		return r;
+	if (guest->options.dry_run && !guest->options.apply)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "--dry-run needs --apply; without that, nothing is changed "
+				 "anyway");
+	r = read_domain(guest, err);
+	if (r < 0)
+		return r;
+	r = read_params(cli, guest, err);
+	if (r < 0)
+		return r;
+	r = choose_storage(cli, guest, err);
+	if (r < 0)
+		return r;
+	r = agent_validate("vm", (char **)guest->params->pdata, 0, cli_deadline(cli), err);
+	if (r < 0)
+		return r;
+	r = read_configuration(cli, &guest->cib, err);
+	if (r < 0)
+		return r;
+	return choose_nodes(cli, guest, err);
+}
+
+/* The agents check this node for each resource that is to be added. */
+static int validate_resources(const struct cli *cli, const xmlNode *wanted, struct ferry_error *err)
+{
+	g_autofree xmlNode **primitives = xml_xpath_nodes(wanted, "resources//primitive[@type='vm' "
+								  "or @type='drbd']");
+
+	for (size_t i = 0; primitives[i]; i++) {
+		g_autofree xmlNode **pairs = xml_xpath_nodes(primitives[i], "instance_attributes/"
+									    "nvpair");
+		g_autoptr(GPtrArray) params = list_new();
+		int r;
+
+		for (size_t j = 0; pairs[j]; j++)
+			list_add(params, g_strconcat(cib_attr(pairs[j], "name"), "=",
+						     cib_attr(pairs[j], "value"), NULL));
+		r = agent_validate(cib_attr(primitives[i], "type"), (char **)params->pdata, 10,
+				   cli_deadline(cli), err);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+static void report_section(const struct cli *cli, const xmlNode *wanted, const char *section,
+			   bool dry_run)
+{
+	g_autofree char *label = g_strconcat(dry_run ? "Would add " : "Added ", section, NULL);
+	g_autoptr(GPtrArray) ids = g_ptr_array_new();
+	xmlNode *node = xmlFirstElementChild(xml_child(wanted, section));
+
+	for (; node; node = xmlNextElementSibling(node))
+		g_ptr_array_add(ids, (char *)cib_attr(node, "id"));
+	report_ids(cli, label, section, ids);
+}
+
+struct clash {
+	const struct domxml *def;
+	char text[600];
+};
+
+static bool is_exclusive(const struct domxml_disk *disk)
+{
+	return disk->source[0] && !disk->readonly && !disk->shareable;
+}
+
+/* A copied XML file often keeps the original's UUID or disk. */
+static bool clashes(const struct domxml *other, void *arg)
+{
+	struct clash *clash = arg;
+	const struct domxml *def = clash->def;
+
+	if (strcmp(other->name, def->name) == 0)
+		snprintf(clash->text, sizeof clash->text, "the domain '%s'", def->name);
+	else if (def->uuid[0] && strcmp(other->uuid, def->uuid) == 0)
+		snprintf(clash->text, sizeof clash->text, "the UUID %s", def->uuid);
+	for (unsigned int i = 0; !clash->text[0] && i < def->ndisks; i++)
+		for (unsigned int j = 0; j < other->ndisks; j++)
+			if (is_exclusive(&def->disks[i]) &&
+			    strcmp(def->disks[i].source, other->disks[j].source) == 0)
+				snprintf(clash->text, sizeof clash->text, "the disk %s",
+					 def->disks[i].source);
+	return clash->text[0];
+}
+
+/* Reduce WANTED to what the cluster lacks. */
+static int plan(const struct guest *guest, xmlNode *wanted, struct ferry_error *err)
+{
+	struct clash clash = { .def = guest->def };
+	const char *other = find_guest(guest->cib, guest->id, clashes, &clash);
+
+	if (other)
+		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+				 "resource %s has %s already; change %s, or remove that resource",
+				 other, clash.text, guest->config);
+	return resources_plan_add(xmlDocGetRootElement(guest->cib), wanted, err);
+}
+
+static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
+		 struct ferry_error *err)
+{
+	const xmlNode *options = xml_child(xmlDocGetRootElement(guest->cib), "crm_config");
+	int r = plan(guest, wanted, err);
+
+	if (r < 0)
+		return r;
+	if (strcmp(cib_nvpair(options, "cluster_property_set", "stonith-enabled"), "false") == 0)
+		log_warning("stonith-enabled is false: without fencing, a guest can run twice");
+	return validate_resources(cli, wanted, err);
+}
+
+static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
+		 struct ferry_error *err)
+{
+	xmlNode *wanted = xmlDocGetRootElement(doc);
+	g_autofree char *xml = NULL;
+	int r = check(cli, guest, wanted, err);
+
+	if (r < 0)
+		return r;
+	if (!xml_xpath_node(wanted, "*/*")) {
+		if (!cli_json(cli))
+			printf("%s is configured already%s\n", guest->id,
+			       cluster_resource_disabled(guest->id, cli_deadline(cli)) ? ", with "
+											 "target-"
+											 "role="
+											 "Stopped"
+										       : "");
+	} else if (!guest->options.dry_run) {
+		r = xml_print(doc, &xml, err);
+		if (r == 0)
+			r = pacemaker_merge("configuration", xml, cli_deadline(cli), err);
+		if (r < 0)
+			return r;
+	}
+	report_section(cli, wanted, "resources", guest->options.dry_run);
+	report_section(cli, wanted, "constraints", guest->options.dry_run);
+	return 0;
+}
+
+static void print(const struct cli *cli, const struct guest *guest, xmlNode *wanted)
+{
+	g_autofree char *text = guest->options.format == OUTPUT_PCS ? resources_format_pcs(wanted)
+								    : resources_format_crm(wanted);
+	struct ferry_error problem = FERRY_ERROR_INIT;
+
+	if (check(cli, guest, wanted, &problem) < 0)
+		log_warning("--apply would refuse this: %s", problem.text);
+	cli_answer(cli, "text", json_object_new_string(text));
+	if (!cli_json(cli))
+		fputs(text, stdout);
+}
+
+int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	ferry_cleanup(guest_clear) struct guest guest = { .params = list_new(),
+							  .banned = list_new() };
+	xml_autodoc xmlDoc *doc = NULL;
+	const xmlNode *receiver;
+	int r = describe_guest(cli, &guest, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	receiver = xml_xpath_node(xmlDocGetRootElement(guest.cib), "resources/"
+								   "clone[primitive[@provider='"
+								   "ferry'][@type='receiver']]");
+	doc = layout_build(&(struct layout){
+		.storage = guest.storage,
+		.id = guest.id,
+		.domain = guest.def->name,
+		.drbd_resource = guest.drbd_resource,
+		.memory_mib = guest.def->memory_mib,
+		.params = (char **)guest.params->pdata,
+		.banned_nodes = (char **)guest.banned->pdata,
+		.receiver = receiver ? cib_attr(receiver, "id") : NULL,
+	});
+	if (guest.options.apply)
+		return apply(cli, &guest, doc, err);
+	print(cli, &guest, xmlDocGetRootElement(doc));
+	return 0;
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry, the administrator's command: its tables of options and subcommands. */
+#include "helpers/ferry/ferry.h"
+
+enum {
+	V_CONFIGURE = 1 << 0,
+	V_REMOVE = 1 << 1,
+};
+
+#define PARAM_STRUCT struct ferry_options
+static const struct param param_table[] = {
+	{
+		.name = "guest",
+		PARAM_STRING(guest, param_domain),
+		.flags = PARAM_REQUIRED,
+		.shortdesc = "Domain name, usually given as the argument GUEST",
+	},
+	{
+		.name = "config",
+		PARAM_STRING(config, param_path),
+		.verbs = V_CONFIGURE,
+		.shortdesc = "Domain XML file, if not " CONFIG_DIR "/GUEST.xml",
+	},
+	{
+		.name = "params",
+		PARAM_STRING(params, param_text),
+		.verbs = V_CONFIGURE,
+		.metavar = "'NAME=VALUE...'",
+		.shortdesc = "Parameters of ocf:ferry:vm",
+		.longdesc = "Parameters of the guest's resource, separated by spaces and quoted as "
+			    "in the shell. See ocf_ferry_vm(7). With checkpoint_peers, a clone of "
+			    "ocf:ferry:receiver is configured too.",
+	},
+	{
+		.name = "dual_primary",
+		PARAM_STRING(dual_primary, param_name),
+		.verbs = V_CONFIGURE,
+		.metavar = "RESOURCE",
+		.shortdesc = "Promote this DRBD resource on both nodes to migrate",
+	},
+	{
+		.name = "format",
+		PARAM_ENUM(format, { "crm", OUTPUT_CRM }, { "pcs", OUTPUT_PCS }),
+		.default_value = "crm",
+		.verbs = V_CONFIGURE,
+		.shortdesc = "Language of the output",
+		.longdesc = "The language of the output: a file for crm configure load update, or "
+			    "a shell script that calls pcs.",
+	},
+	{
+		.name = "apply",
+		PARAM_FLAG(apply),
+		.verbs = V_CONFIGURE,
+		.shortdesc = "Add the configuration to the cluster instead of printing it",
+	},
+	{
+		.name = "dry_run",
+		PARAM_FLAG(dry_run),
+		.shortdesc = "Check everything and list the changes, but make none",
+	},
+	{
+		.name = "yes",
+		PARAM_FLAG(yes),
+		.verbs = V_REMOVE,
+		.shortdesc = "Stop the guest if it is running",
+	},
+	{ 0 },
+};
+
+static const struct cli_verb verbs[] = {
+	{
+		.name = "configure",
+		.id = V_CONFIGURE,
+		.flags = VERB_SLOW,
+		.args = { "guest" },
+		.run = cmd_configure,
+		.shortdesc = "Print or add a guest's resources and constraints",
+		.longdesc = "Print the guest's resources and constraints. The storage "
+			    "configuration "
+			    "follows from the disks in its domain XML, the timeouts from its "
+			    "memory, "
+			    "and the nodes that may run it from its DRBD resource or from peers. "
+			    "The "
+			    "agents validate this node, and the other guests are checked for the "
+			    "same "
+			    "name, UUID or disk; a problem is a warning.\n"
+			    "With --apply, a problem is an error. Otherwise whatever the cluster "
+			    "lacks "
+			    "is added in one transaction, and Pacemaker starts a new guest. "
+			    "Existing "
+			    "resources and constraints are never changed, so this can be repeated.",
+	},
+	{
+		.name = "remove",
+		.id = V_REMOVE,
+		.flags = VERB_SLOW,
+		.args = { "guest" },
+		.run = cmd_remove,
+		.shortdesc = "Stop a guest, and delete its resources and constraints",
+		.longdesc = "Stop the guest as its stop_mode says, then its gate, then its disk. "
+			    "Then "
+			    "delete these resources, and the constraints that name them, in one "
+			    "transaction. If this is interrupted, run it again. GUEST is a domain "
+			    "name, or else a resource ID.\n"
+			    "Nothing is changed if another resource would have to stop too, or if "
+			    "one "
+			    "of these is in a group, resource set, tag or ACL.\n"
+			    "The disks, their owner record, the domain XML and any checkpoint are "
+			    "kept, so configure can add the guest again.",
+	},
+	{ 0 },
+};
+
+static const struct cli_program program = {
+	.name = "ferry",
+	.shortdesc = "Manage Ferry's guests in a Pacemaker cluster",
+	.params = param_table,
+	.verbs = verbs,
+	.interactive = true,
+};
+
+int main(int argc, char **argv)
+{
+	return cli_main(&program, argc, argv);
+}

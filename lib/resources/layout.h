@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The resources and constraints of a guest, as CIB XML. The files in doc/examples give the reason
+ * for each, and tests/virt/configure.t checks that both agree. Source: Pacemaker Explained.
+ */
+#pragma once
+
+#include <glib.h>
+#include <libxml/tree.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define LAYOUT_ID_MAX 96 /* bytes, so that the IDs derived from it are name_valid() */
+
+enum layout_storage {
+	LAYOUT_SINGLE_PRIMARY,
+	LAYOUT_DUAL_PRIMARY,
+	LAYOUT_ACTIVE_PASSIVE,
+	LAYOUT_SHARED,
+};
+
+/* All members are borrowed. The arrays end with NULL. */
+struct layout {
+	enum layout_storage storage;
+	const char *id; /* from layout_id() */
+	const char *domain;
+	const char *drbd_resource; /* NULL on shared storage */
+	uint64_t memory_mib;
+	char *const *params; /* all of ocf:ferry:vm, as NAME=VALUE */
+	char *const *banned_nodes;
+	const char *receiver; /* the ID of the cluster's ocf:ferry:receiver clone; NULL: none yet */
+};
+
+/* The resource ID for a domain: its name, as far as an ID allows. The caller frees it. */
+char *layout_id(const char *domain);
+
+/* The ID of the placeholder in the dual-primary configuration. The caller frees it. */
+char *layout_placeholder_id(const char *id);
+
+/* The value of NAME in PARAMS, or NULL. */
+const char *layout_param(char *const *params, const char *name);
+
+/* A <configuration> with <resources> and <constraints>, which the caller frees. */
+xmlDoc *layout_build(const struct layout *layout);

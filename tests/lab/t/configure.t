@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# set: fixed
+# ferry configure --apply and ferry remove, for a guest behind a gate. tests/virt/configure.t has
+# the other storage configurations and the errors.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab configure
+start=$(now_ms)
+guest_prepare vm1 r0 || bail_out "cannot install the guest"
+witness_watch r0
+
+configure() {
+	on node1 "ferry configure vm1 --apply --params 'migration_transport=tcp stop_mode=$1'"
+}
+runs() { wait_until "a healthy cluster" 120 healthy && witness_ticks r0 3; }
+
+# stop_order SINCE_MS NODE
+stop_order() {
+	timeline "$1" | awk -v node="$2" '$2 == node &&
+		$5 ~ /^(stopped|gate-closed|demoted|disk-stopped)$/ { print $5 }' | paste -sd' '
+}
+
+ok "ferry configure --apply" configure checkpoint
+ok "the guest runs" runs
+at=$(peer_of "$(locate_resource vm1)")
+since=$(now_ms)
+ok "the guest migrates" migrate_vm "$at"
+ok "it has kept its memory" witness_since r0 "$since"
+
+admin 'crm configure primitive other ocf:pacemaker:Dummy meta target-role=Stopped
+	crm configure colocation other-with-disk inf: other c-disk-vm1:Promoted' >/dev/null 2>&1
+is "a disk that another resource needs is not removed" \
+	"$(on node1 'ferry remove vm1 --yes' 2>&1)" \
+	"error: other would stop with c-disk-vm1; first delete the constraint other-with-disk"
+admin 'crm configure delete other' >/dev/null 2>&1
+
+since=$(now_ms)
+ok "ferry remove" on node1 'ferry remove vm1 --yes'
+is "it has stopped the guest, then the gate, then the disk" "$(stop_order "$since" "$at")" \
+	"stopped gate-closed demoted disk-stopped"
+is "the configuration has nothing of the guest, nor the constraint of its move" \
+	"$(admin 'cibadmin -Q -o configuration' | grep vm1)" ""
+for node in $DATA_NODES; do
+	is "$node has no domain, gate or DRBD resource" \
+		"$(on "$node" 'virsh -q list; dmsetup ls | grep ferry; grep cs: /proc/drbd')" ""
+done
+
+ok "the guest can be configured again" configure checkpoint
+ok "it runs" runs
+ok "it has resumed from its checkpoint" witness_since r0 "$since"
+is "no node was fenced" "$(grep -E 'asks: (reboot|off)' "$FERRY_LAB_DIR/power.log")" ""
+ok "never two Primaries" never_two_primaries r0 "$start"
+test_end

@@ -1,0 +1,206 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# ferry configure and ferry remove, with the real Pacemaker, crmsh, pcs and libvirt. There is no
+# DRBD module here: tests/lab/t/configure.t starts and removes a guest on DRBD.
+set -u
+# shellcheck source=tests/virt/lib.sh
+. "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
+# shellcheck source=tests/agents.sh
+. "$srcdir/tests/agents.sh"
+for tool in crm pcs drbdadm python3 jq; do needs $tool "ferry configure" || tap_end; done
+
+examples=$srcdir/doc/examples
+install_agents /usr/lib/ocf/resource.d/ferry "$builddir" || exit 99
+mkdir -p /etc/ferry
+rm -f /etc/drbd.d/*.res
+# Without a policy, the file suits whichever version drbdadm assumes.
+grep -v '# 8\.4$' "$examples/r0.res" >/etc/drbd.d/r0.res
+# crmsh 5 asks systemd whether Pacemaker runs.
+cp "$srcdir/tests/lab/node/systemctl" /usr/local/sbin/
+
+ferry() { "$builddir/ferry" "$@" >"$tmp/output" 2>&1; }
+# text ARGUMENT...: what ferry configure prints, without its warnings about this node
+text() { "$builddir/ferry" configure "$@" >"$tmp/text" 2>"$tmp/output"; }
+meaning() { cibadmin -Q | python3 -B "$srcdir/tests/doc/meaning.py" | grep -v '^property'; }
+epoch() { cibadmin -Q | sed -n '1s/.* epoch="\([0-9]*\)".*/\1/p'; }
+wipe() {
+	cibadmin -R -o constraints -X '<constraints/>' && cibadmin -R -o resources -X '<resources/>'
+}
+maintenance() { crm_attribute -n maintenance-mode -v "$1"; }
+load() { crm configure load update "$1" </dev/null; }
+
+# refused WHAT CODE TEXT ARGUMENT...: there is one error, and the CIB does not change
+refused() {
+	what=$1 code=$2 text=$3 before=$(epoch)
+	shift 3
+	ferry "$@"
+	rc=$?
+	silent "refused: $what" "$(
+		[ $rc = "$code" ] || echo "exit code $rc"
+		[ "$(epoch)" = "$before" ] || echo "the CIB has changed"
+		[ "$(grep -c '^error: ' "$tmp/output")" = 1 ] || echo "not exactly one error"
+		grep '^error: ' "$tmp/output" | grep -qF -- "$text" || cat "$tmp/output")"
+}
+
+# same_as EXAMPLES ARGUMENT...: crmsh and pcs make of the text what crmsh makes of the examples
+same_as() {
+	names=$1
+	shift
+	for name in $names; do
+		awk -f "$srcdir/tests/quorum_node.awk" "$examples/$name.crm"
+	done >"$tmp/example.crm"
+	case "$*" in *checkpoint_peers*)
+		sed -i 's/ gate=r0/& checkpoint_peers=all/' "$tmp/example.crm" ;;
+	esac
+	load "$tmp/example.crm" >/dev/null 2>&1
+	meaning >"$tmp/expected"
+	for format in crm pcs; do
+		wipe
+		silent "$names, for $format" "$(
+			grep -q '^rsc_location' "$tmp/expected" || echo "the example was not loaded"
+			text vm1 --format $format "$@" || cat "$tmp/output"
+			if [ $format = crm ]; then load "$tmp/text"; else sh "$tmp/text"; fi \
+				>"$tmp/loading" 2>&1 || cat "$tmp/loading"
+			meaning | diff "$tmp/expected" -)"
+	done
+	wipe
+}
+
+maintenance true
+cibadmin -C -o nodes -X '<nodes><node id="2" uname="node2"/><node id="3" uname="node3"/></nodes>'
+tcp=migration_transport=tcp
+
+cp "$examples/vm1.xml" /etc/ferry/vm1.xml
+same_as "single-primary checkpoint-peers" --params "$tcp checkpoint_peers=all"
+sed 's|/dev/mapper/ferry-r0-0|/dev/drbd0|' "$examples/vm1.xml" >/etc/ferry/vm1.xml
+same_as dual-primary --params $tcp --dual-primary r0
+same_as active-passive --params checkpoint_store=volume:r0/1
+refused "DRBD without a gate or a choice" 6 "--dual-primary RESOURCE" configure vm1
+refused "an unknown DRBD resource" 5 r9 configure vm1 --dual-primary r9
+sed 's/r0 {/r1 {/; s/drbd0/drbd1/; s/7788/7789/; s/vm1/vm2/' /etc/drbd.d/r0.res >/etc/drbd.d/r1.res
+refused "another guest's DRBD resource" 6 "no volume of DRBD resource r1" \
+	configure vm1 --dual-primary r1
+sed "s|<memory .*|<memory unit='GiB'>2</memory>|" "$examples/shared-storage.xml" >/etc/ferry/vm1.xml
+same_as shared-storage --params "$tcp peers='node1 node2'"
+
+# timeouts MEMORY [PARAMS]: those of start, stop and migrate_to
+timeouts() {
+	sed "s|<memory .*|$1|; /<cpu /,/<\/cpu>/d" "$examples/shared-storage.xml" >"$tmp/big.xml"
+	ferry configure vm1 --config "$tmp/big.xml" --params "${2:-}"
+	sed -n 's/.*op \(start\|stop\|migrate_to\) .*timeout=\([0-9]*\)s.*/\2/p' "$tmp/output" |
+		paste -sd' '
+}
+is() { silent "$1" "$([ "$2" = "$3" ] || echo "'$2', expected '$3'")"; }
+is "timeouts for 64 GiB" "$(timeouts "<memory unit='G'>64</memory>")" "1390 1450 2505"
+is "timeouts for 64 GiB, in KiB" "$(timeouts '<memory>67108864</memory>')" "1390 1450 2505"
+cell="<cell memory='34359738368' unit='bytes'/>"
+is "timeouts for 64 GiB, in NUMA cells" "$(timeouts "<cpu><numa>$cell$cell</numa></cpu>")" \
+	"1390 1450 2505"
+is "timeouts for 10 GB" "$(timeouts "<memory unit='GB'>10</memory>")" "270 330 825"
+is "timeouts for 2 GiB at 10 MiB/s" \
+	"$(timeouts "<memory unit='MiB'>2048</memory>" migration_bandwidth=10)" "120 180 1153"
+
+refused "no guest" 2 "missing guest" configure
+refused "no such guest" 5 "/etc/ferry/vm9.xml: No such file" configure vm9 --apply
+refused "another guest's file" 6 "defines the domain 'vm1'" \
+	configure vm9 --config /etc/ferry/vm1.xml
+refused "an unknown parameter" 6 "no parameter 'stop'" configure vm1 --apply --params stop=destroy
+refused "an invalid value" 6 'stop_mode="later": expected' configure vm1 --params stop_mode=later
+refused "a parameter without a value" 6 "NAME=VALUE" configure vm1 --params stop_mode
+refused "two lists of parameters" 2 "--params is given twice" \
+	configure vm1 --params stop_mode=destroy --params $tcp
+refused "an unknown peer" 6 "no node node9" configure vm1 --params peers=node9
+refused "dual-primary without DRBD" 6 "/dev/drbd0" configure vm1 --dual-primary r0
+domain_xml vm1 "<disk><source file='/srv/none.img'/><target dev='vda'/></disk>" >/etc/ferry/vm1.xml
+refused "a disk that this node lacks" 5 "is not on this node" configure vm1 --apply
+refused "removing an unknown guest" 6 "no ocf:ferry:vm resource 'vm9'" remove vm9
+
+odd="2 \"it's\" \$x"
+domain_xml odd | sed "s|<name>.*|<name>$odd</name>|" >"/etc/ferry/$odd.xml"
+for format in crm pcs; do
+	text "$odd" --format $format
+	if [ $format = crm ]; then load "$tmp/text"; else sh "$tmp/text"; fi >/dev/null 2>&1
+	is "a name with quotes, for $format" "$(crm_resource -r vm-2--it-s---x -g config 2>&1)" \
+		"/etc/ferry/$odd.xml"
+	refused "removing it by a similar name" 6 "no ocf:ferry:vm" remove "2 'it's' \$x"
+	check "it can be removed by that name" ferry remove "$odd"
+done
+
+disk="<disk><source file='/srv/vm1.img'/><target dev='vda'/></disk>"
+truncate -s 1M /srv/vm1.img
+domain_xml vm1 "$disk" >/etc/ferry/vm1.xml
+cibadmin -C -o resources -X '<primitive id="old" class="ocf" provider="heartbeat"
+	type="VirtualDomain"><instance_attributes id="old-a"><nvpair id="old-config" name="config"
+	value="/etc/ferry/vm1.xml"/></instance_attributes></primitive>'
+refused "a guest that another resource manages" 6 "resource old has the domain" \
+	configure vm1 --apply
+ferry configure vm1
+expect_output "the text has a warning" "warning: --apply would refuse" "primitive vm1"
+wipe
+crm configure primitive vm1 ocf:pacemaker:Dummy </dev/null >/dev/null 2>&1
+refused "another resource of that name" 6 "is no ocf:ferry:vm" configure vm1 --apply
+refused "removing that resource" 6 "vm1 is not an ocf:ferry:vm" remove vm1 --yes
+wipe
+crm_resource --refresh >/dev/null
+
+set -- configure vm1 --apply --params "peers=node1 stop_mode=destroy"
+before=$(epoch)
+"$builddir/ferry" "$@" --dry-run --json >"$tmp/output" 2>/dev/null
+is "--dry-run lists the changes and makes none" \
+	"$(jq -c '[.resources, .constraints]' "$tmp/output") $(epoch)" \
+	"[[\"vm1\"],[\"vm1-not-node2\",\"vm1-not-node3\"]] $before"
+check "--apply succeeds" ferry "$@"
+expect_output "it warns that fencing is off" "warning: stonith-enabled is false"
+is "it is one transaction" "$(epoch)" $((before + 1))
+# Not any earlier: a guest's first start changes the CIB too.
+maintenance false
+check "Pacemaker starts the guest" until_true 120 qemu_pid vm1
+crm_resource --wait --timeout=120s
+before=$(epoch)
+ferry "$@"
+is "a second --apply changes nothing" "$(tail -n 1 "$tmp/output") $(epoch)" \
+	"vm1 is configured already $before"
+cibadmin -D -o constraints -X '<rsc_location id="vm1-not-node3"/>'
+ferry "$@"
+is "a missing constraint is added" "$(tail -n 1 "$tmp/output")" \
+	"Added constraints: vm1-not-node3"
+domain_xml copy "$disk" >/etc/ferry/copy.xml
+refused "another guest's disk" 6 "resource vm1 has the disk /srv/vm1.img" configure copy --apply
+domain_xml vm1 | sed 's|<name>vm1|<name>copy|' >/etc/ferry/copy.xml
+refused "another guest's UUID" 6 "resource vm1 has the UUID" configure copy --apply
+refused "another value" 6 "exists with stop_mode='destroy'" \
+	configure vm1 --apply --params stop_mode=shutdown
+
+refused "removing a running guest without --yes" 2 "add --yes" remove vm1
+crm_resource --refresh -r vm1 >/dev/null
+refused "the same during a refresh" 2 "add --yes" remove vm1
+crm_resource -r vm1 --meta -p is-managed -v false >/dev/null
+refused "removing an unmanaged guest" 1 "unmanaged" remove vm1 --yes
+crm_resource -r vm1 --meta -d is-managed >/dev/null
+cibadmin -M -o configuration \
+	-X '<configuration><tags><tag id="web"><obj_ref id="vm1"/></tag></tags></configuration>'
+refused "removing a guest that a tag names" 6 "part of <tag> web" remove vm1 --yes
+cibadmin -D -X '<tag id="web"/>'
+crm configure primitive app ocf:pacemaker:Dummy </dev/null >/dev/null 2>&1
+cibadmin -C -o constraints -X '<rsc_order id="vm1-then-app" first="vm1" then="app"/>'
+refused "removing a guest that another resource needs" 6 "app would stop with vm1" remove vm1 --yes
+cibadmin -D -X '<rsc_order id="vm1-then-app"/>' && cibadmin -D -X '<primitive id="app"/>'
+cibadmin -C -o constraints -X '<rsc_location id="mine" rsc="vm1" node="node1" score="5"/>'
+before=$(epoch)
+ferry remove vm1 --dry-run
+expect_output "remove --dry-run lists the administrator's constraints too" "remove: vm1" " mine"
+is "and changes nothing" "$(epoch)" "$before"
+check "remove succeeds" ferry remove vm1 --yes
+check "the guest has stopped" not qemu_pid vm1
+is "nothing is left in the configuration" "$(meaning | grep .)" ""
+
+# shellcheck disable=SC2016 # for bash
+words() {
+	bash -c '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
+		_ferry "$1" "${!#}" "${@: -2:1}"; echo "${COMPREPLY[*]}"' \
+		"$srcdir/helpers/ferry/completion/ferry" "$builddir/ferry" "$@"
+}
+is "bash completes verbs, options and guests" \
+	"$(words con) $(words remove --y) $(words remove v)" "configure --yes vm1"
+tap_end
