@@ -37,5 +37,6 @@ include lib/local.mk
 include helpers/local.mk
 include agents/local.mk
 include agents/host/local.mk
+include debian/local.mk
 include doc/local.mk
 include tests/local.mk

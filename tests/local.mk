@@ -53,12 +53,14 @@ EXTRA_DIST += \
 	tests/cli/parameters.txt \
 	tests/cli/lib.sh \
 	tests/demo \
+	tests/doc/meaning.py \
 	tests/fixtures \
 	tests/fuzz/corpus \
 	tests/fuzz/hunt \
 	tests/lab \
 	tests/model/handoff.pml \
 	tests/own_root.sh \
+	tests/package \
 	tests/setup \
 	tests/sim/case.py \
 	tests/sim/check.py \

@@ -7,6 +7,11 @@
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab stock
+[ -n "${FERRY_PACKAGE:-}" ] || {
+	ok "the package builds, and is lintian-clean" \
+		"$FERRY_LAB/../stage" --package "$FERRY_LAB_DIR/package"
+	FERRY_PACKAGE=$(echo "$FERRY_LAB_DIR"/package/build/ferry_*.deb)
+}
 doc=$FERRY_LAB/../../doc
 
 # recipe NAME: runs the commands that ferry-vm(8) gives for that transport, on both nodes
@@ -93,6 +98,16 @@ for node in $NODES; do
 	agent_expect "$node: the example r0.res validates" 0
 done
 
+# The first installation replaces the files of `make install`; the second is an upgrade.
+put "$at" "$FERRY_PACKAGE" /tmp/ferry.deb
+ok "the package installs and upgrades under a running guest" \
+	on -t 300 "$at" 'dpkg -i /tmp/ferry.deb && dpkg -i /tmp/ferry.deb'
+ok "the package: the memory is kept" kept_on "$at"
+is "the package: no failed action" "$(failed_actions)" ""
+is "the package leaves ferryd running, and does not enable it" \
+	"$(on "$at" 'systemctl is-active ferryd; systemctl is-enabled ferryd' | paste -sd' ')" \
+	"active disabled"
+
 admin "crm resource move vm1 $to" >/dev/null 2>&1
 ok "migration by tcp: the memory is kept" kept_on "$to"
 admin 'crm resource clear vm1' >/dev/null 2>&1
@@ -119,6 +134,13 @@ ok "migration by checkpoint: the memory is kept" kept_on "$to"
 ok "migration by checkpoint: the checkpoint was restored" \
 	traced "$since" "$to ferry-vm start restored"
 admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v true' >/dev/null 2>&1
+
+scenario
+ok "ferry remove" on -t 600 "$at" 'ferry remove vm1 --yes'
+is "ferry remove leaves nothing" "$(admin 'cibadmin -Q -o configuration' | grep vm1)" ""
+ok "ferry configure --apply" on -t 600 "$at" 'ferry configure vm1 --apply'
+ok "configured again, the guest has its memory" \
+	eval 'lab_wait_healthy && witness_since r0 "$since"'
 
 scenario
 on "$at" systemctl reboot
