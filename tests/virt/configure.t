@@ -173,8 +173,15 @@ refused "another value" 6 "exists with stop_mode='destroy'" \
 	configure vm1 --apply --params stop_mode=shutdown
 
 refused "removing a running guest without --yes" 2 "add --yes" remove vm1
+# Until its probe has returned, the guest is shown as stopped.
+# shellcheck disable=SC2016 # for the agent
+sed -i '2i [ "$1" = meta-data ] || while [ -e /run/hold ]; do sleep 0.1; done' \
+	/usr/lib/ocf/resource.d/ferry/vm
+touch /run/hold
 crm_resource --refresh -r vm1 >/dev/null
-refused "the same during a refresh" 2 "add --yes" remove vm1
+refused "removing it during a refresh" 1 "has not finished its actions" remove vm1 --timeout 5000
+rm /run/hold
+crm_resource --wait --timeout=120s
 crm_resource -r vm1 --meta -p is-managed -v false >/dev/null
 refused "removing an unmanaged guest" 1 "unmanaged" remove vm1 --yes
 crm_resource -r vm1 --meta -d is-managed >/dev/null
