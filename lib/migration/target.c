@@ -161,7 +161,9 @@ bool migration_target_died(const struct migration_worker *worker)
 			return false;
 		deadline_sleep(deadline, POLL_MS);
 	}
-	return false;
+	/* It may have been fenced, and be back already. */
+	return target_info.state == VIRT_OFF &&
+	       migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target);
 }
 
 int migration_destroy_target(struct migration_worker *worker, const char *id,

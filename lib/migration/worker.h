@@ -49,7 +49,7 @@ int migration_send(struct migration_worker *worker, struct ferry_error *err);
  */
 bool migration_is_lost(const struct vm_opts *opts, const char *domain, const char *target);
 
-/* Whether the target has left the cluster with the guest. Waits up to 30 s to find out. */
+/* Whether the target has left the cluster, or has lost the guest. Waits up to 30 s to find out. */
 bool migration_target_died(const struct migration_worker *worker);
 
 /* Destroy the instance that migration ID has left on the target, if there is one. */

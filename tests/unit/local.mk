@@ -154,7 +154,10 @@ tests_unit_storage_test_takeover_LDFLAGS = $(call wrap, \
 	detach_exit_after proc_set_urgent)
 
 UNIT_TESTS += \
+	tests/unit/migration/test_target \
 	tests/unit/migration/test_worker
+tests_unit_migration_test_target_LDFLAGS = $(call wrap, \
+	peer_query cluster_get_membership virt_find_process)
 tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Replication was lost at the switchover: is there a guest on the target to migrate back? */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <errno.h>
+#include <cmocka.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/migration/worker.h"
+#include "lib/vm/peer.h"
+#include "tests/unit/wrap.h"
+
+static bool target_answers;
+static enum virt_state target_state;
+
+WRAP(int, peer_query, const struct vm_opts *opts, const char *node, const char *domain,
+     struct ferry_deadline deadline, struct virt_info *ret_info, struct remote_checkpoint *remote,
+     struct ferry_error *err)
+{
+	*ret_info = (struct virt_info){ .state = target_state };
+	return target_answers ? 0 : -EIO;
+}
+
+WRAP(int, cluster_get_membership, struct ferry_deadline deadline,
+     struct cluster_membership *ret_members, struct ferry_error *err)
+{
+	*ret_members = (struct cluster_membership){ .nnodes = 1, .nodes = { "node1" } };
+	return 0;
+}
+
+WRAP(pid_t, virt_find_process, const char *name, const char *uuid)
+{
+	return 0;
+}
+
+static bool has_died(bool answers, enum virt_state state)
+{
+	const struct vm_opts opts = { .deadline = deadline_in(60000) };
+	const struct migration_worker worker = { .vm = { .opts = &opts, .domain = "vm1" },
+						 .target = "node2" };
+
+	target_answers = answers;
+	target_state = state;
+	return migration_target_died(&worker);
+}
+
+static void test_target_has_left(void **state)
+{
+	(void)state;
+	assert_true(has_died(false, VIRT_OFF));
+}
+
+static void test_target_has_rebooted(void **state)
+{
+	(void)state;
+	assert_true(has_died(true, VIRT_OFF));
+}
+
+static void test_target_holds_the_guest(void **state)
+{
+	(void)state;
+	assert_false(has_died(true, VIRT_PAUSED_USER));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_target_has_left),
+		cmocka_unit_test(test_target_has_rebooted),
+		cmocka_unit_test(test_target_holds_the_guest),
+	};
+
+	return cmocka_run_group_tests_name("migration target", tests, NULL, NULL);
+}
