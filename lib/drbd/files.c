@@ -210,7 +210,7 @@ static int run_with_config(const char *text, const char *command, const char *ob
 	char temp[] = SNAPSHOT_DIR "/.new-XXXXXX";
 	const char *const argv[] = { "drbdadm", "--config-file", temp, command, object, NULL };
 	ferry_autoclose int fd = -1;
-	struct run_result res = { .out = NULL };
+	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
 	int r = io_make_dirs(SNAPSHOT_DIR, 0700);
 
 	if (r < 0)
@@ -225,7 +225,7 @@ static int run_with_config(const char *text, const char *command, const char *ob
 		error_context(err, "install drbd-utils");
 	if (r < 0)
 		return r;
-	*ret_output = res.out;
+	*ret_output = take_ptr(res.out);
 	return res.status == 0 ? 0 : drbdadm_error(res.err, temp, text, err);
 }
 
