@@ -19,7 +19,8 @@ static void add_string(struct json_object *obj, const char *key, const char *val
 		json_add(obj, key, json_object_new_string(value));
 }
 
-static char *format_line(const struct trace *trace, const char *event, const char *detail)
+static char *format_line(const struct trace *trace, const char *event, const char *detail,
+			 const char *prefix)
 {
 	struct json_object *obj = json_object_new_object();
 	ferry_autofree char *json = NULL;
@@ -36,12 +37,12 @@ static char *format_line(const struct trace *trace, const char *event, const cha
 	add_string(obj, "step", event);
 	add_string(obj, "detail", *detail ? detail : NULL);
 	json = json_write_line(obj);
-	return json ? g_strconcat(json, "\n", NULL) : NULL;
+	return json ? g_strconcat(prefix, json, "\n", NULL) : NULL;
 }
 
 static int open_file(const char *program)
 {
-	const int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW;
+	const int flags = O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW;
 	ferry_autofree char *path = g_strconcat(TRACE_DIR "/", program, ".jsonl", NULL);
 	ferry_autofree char *rotated = g_strconcat(path, ".1", NULL);
 	struct stat st;
@@ -56,11 +57,23 @@ static int open_file(const char *program)
 	return fd;
 }
 
+/* A crash can leave half a line, or zeros, which would spoil the event that follows. */
+static bool is_torn(int fd)
+{
+	struct stat st;
+	char last;
+
+	return fstat(fd, &st) == 0 && st.st_size > 0 && pread(fd, &last, 1, st.st_size - 1) == 1 &&
+	       last != '\n';
+}
+
 void trace_append(const struct trace *trace, const char *event, const char *detail)
 {
 	ferry_autoclose int fd = open_file(trace->program);
-	ferry_autofree char *line = fd >= 0 ? format_line(trace, event, detail) : NULL;
+	ferry_autofree char *line = NULL;
 
+	if (fd >= 0)
+		line = format_line(trace, event, detail, is_torn(fd) ? "\n" : "");
 	/* A single write, so that lines from different processes do not interleave. */
 	if (line && write(fd, line, strlen(line)) < 0)
 		return;

@@ -66,8 +66,7 @@ degraded_actions() { failed_actions | grep -E ' exitcode="19[01]"'; }
 # timeline [SINCE_MS]: print all nodes' trace events in order: "MS NODE PROGRAM VERB EVENT DETAIL"
 timeline() {
 	for node in $NODES; do
-		# A crash can leave zeros at the end of a file, which would spoil the next event.
-		on "$node" 'cat /var/lib/ferry/trace/*.jsonl* 2>/dev/null' | tr -s '\0' '\n' |
+		on "$node" 'cat /var/lib/ferry/trace/*.jsonl* 2>/dev/null' | tr -d '\0' |
 			sed "s/^{/{\"node\":\"$node\",/"
 	done | jq -rRs --argjson since "${1:-0}" 'split("\n") | map(fromjson? // empty | objects) |
 		sort_by(.wall) | .[] | select(.wall >= $since) |
