@@ -22,6 +22,7 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/configure.c \
 	helpers/ferry/ferry.h \
 	helpers/ferry/main.c \
+	helpers/ferry/node.c \
 	helpers/ferry/remove.c
 
 completiondir = $(datadir)/bash-completion/completions

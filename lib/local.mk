@@ -373,6 +373,10 @@ libferry_a_SOURCES += \
 	lib/agent/vm_xml.h
 
 libferry_a_SOURCES += \
+	lib/node/call.c \
+	lib/node/call.h
+
+libferry_a_SOURCES += \
 	lib/resources/format.c \
 	lib/resources/format.h \
 	lib/resources/layout.c \

@@ -22,6 +22,7 @@ struct ferry_options {
 };
 
 int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err);
 
 /* The live CIB's <configuration>. The caller frees *RET_DOC. */

@@ -5,6 +5,9 @@
 enum {
 	V_CONFIGURE = 1 << 0,
 	V_REMOVE = 1 << 1,
+	V_NODE = 1 << 2,
+	V_SETUP = 1 << 3,
+	V_CONVERT = 1 << 4,
 };
 
 #define PARAM_STRUCT struct ferry_options
@@ -13,6 +16,7 @@ static const struct param param_table[] = {
 		.name = "guest",
 		PARAM_STRING(guest, param_domain),
 		.flags = PARAM_REQUIRED,
+		.verbs = V_CONFIGURE | V_CONVERT | V_REMOVE,
 		.shortdesc = "Domain name, usually given as the argument GUEST",
 	},
 	{
@@ -56,6 +60,7 @@ static const struct param param_table[] = {
 	{
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
+		.verbs = ~V_NODE,
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
@@ -107,6 +112,15 @@ static const struct cli_verb verbs[] = {
 			    "of these is in a group, resource set, tag or ACL.\n"
 			    "The disks, their owner record, the domain XML and any checkpoint are "
 			    "kept, so configure can add the guest again.",
+	},
+	{
+		.name = "node",
+		.id = V_NODE,
+		.flags = VERB_SLOW,
+		.run = cmd_node,
+		.shortdesc = "Internal: serve a request from another node's ferry",
+		.longdesc = "Used by ferry itself, through ssh. Read a request from stdin, carry "
+			    "it out on this node, and print the reply.",
 	},
 	{ 0 },
 };

@@ -120,3 +120,15 @@ bool json_add(struct json_object *obj, const char *key, struct json_object *valu
 	json_object_put(value);
 	return false;
 }
+
+bool json_add_string(struct json_object *obj, const char *key, const char *value)
+{
+	return json_add(obj, key, json_object_new_string(value));
+}
+
+const char *json_get_string(struct json_object *obj, const char *key)
+{
+	struct json_object *value = json_object_object_get(obj, key);
+
+	return json_object_is_type(value, json_type_string) ? json_object_get_string(value) : "";
+}

@@ -31,6 +31,11 @@ char *json_write_line(struct json_object *obj);
 /* Add a member, taking ownership of VALUE. Returns false if VALUE is NULL or memory runs out. */
 bool json_add(struct json_object *obj, const char *key, struct json_object *value);
 
+bool json_add_string(struct json_object *obj, const char *key, const char *value);
+
+/* The string KEY, owned by OBJ, and not validated; "" if there is none. */
+const char *json_get_string(struct json_object *obj, const char *key);
+
 static inline void json_cleanup(struct json_object **obj)
 {
 	json_object_put(*obj);

@@ -14,11 +14,13 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 
@@ -314,6 +316,23 @@ int run(const char *const argv[], const char *const extra_env[], struct ferry_de
 	ferry_cleanup(child_clear) struct child child = CHILD_INIT;
 	int r = child_spawn(argv, extra_env, -1, true, &child, err);
 
+	if (r < 0)
+		return r;
+	return child_finish(&child, argv[0], deadline, ret_result, err);
+}
+
+int run_with_input(const char *const argv[], const char *input, struct ferry_deadline deadline,
+		   struct run_result *ret_result, struct ferry_error *err)
+{
+	ferry_cleanup(child_clear) struct child child = CHILD_INIT;
+	ferry_autoclose int fd = memfd_create("stdin", MFD_CLOEXEC);
+	int r = fd < 0 || !move_above_stdio(&fd) ? -errno
+						 : io_pwrite_all(fd, input, strlen(input), 0);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot create stdin: %s", argv[0],
+				 strerror(-r));
+	r = child_spawn(argv, NULL, fd, true, &child, err);
 	if (r < 0)
 		return r;
 	return child_finish(&child, argv[0], deadline, ret_result, err);

@@ -36,6 +36,10 @@ void run_result_clear(struct run_result *result);
 int run(const char *const argv[], const char *const extra_env[], struct ferry_deadline deadline,
 	struct run_result *ret_result, struct ferry_error *err);
 
+/* Like run(), with the string INPUT as the program's stdin. */
+int run_with_input(const char *const argv[], const char *input, struct ferry_deadline deadline,
+		   struct run_result *ret_result, struct ferry_error *err);
+
 /*
  * Like run(), but an exit status other than 0 is -EIO, with the program's stderr in the message.
  * The caller frees *RET_OUT, its stdout; RET_OUT may be NULL.

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry node: the end of an ssh connection from another node's ferry (lib/node/call.h). */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "helpers/ferry/ferry.h"
+#include "lib/node/call.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+
+static const struct node_op *const operations[] = {
+	NULL,
+};
+
+int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	g_autofree char *request = NULL, *reply = NULL;
+	size_t len;
+	int r;
+
+	(void)cli;
+	(void)ret_code;
+	if (isatty(STDIN_FILENO))
+		return error_set(err, OCF_ERR_ARGS, ENOTTY, "this verb is only for ferry itself");
+	r = io_read_fd(STDIN_FILENO, NODE_REQUEST_MAX, &request, &len);
+	if (r < 0)
+		return error_set(err, OCF_ERR_ARGS, -r, "cannot read stdin: %s", strerror(-r));
+	reply = node_serve(operations, request, len, getenv("SSH_CONNECTION"));
+	puts(reply);
+	return 0;
+}

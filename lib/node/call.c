@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Operations on other nodes, by ssh. */
+#include "lib/node/call.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <string.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/ids.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+
+#define CALL_TIMEOUT_MS 600000
+#define SSH_FAILED 255
+#define SHELL_NOT_FOUND 127
+#define ERRNO_MAX 4095
+
+static int read_error(struct json_object *error, struct ferry_error *err)
+{
+	uint64_t code = OCF_ERR_GENERIC, errnum = EIO;
+
+	json_read_u64(error, "code", OCF_ERR_CONFIGURED, &code, NULL);
+	json_read_u64(error, "errno", ERRNO_MAX, &errnum, NULL);
+	return error_set(err, code ? (int)code : OCF_ERR_GENERIC, errnum ? (int)errnum : EIO, "%s",
+			 json_get_string(error, "text"));
+}
+
+/* Validation logs each of its findings. */
+static void relay_log(const char *node, const char *text)
+{
+	g_auto(GStrv) lines = g_strsplit(text, "\n", 0);
+
+	for (char **line = lines; *line; line++)
+		if (g_str_has_prefix(*line, "error: "))
+			log_error("%s: %s", node, *line + strlen("error: "));
+		else if (g_str_has_prefix(*line, "warning: "))
+			log_warning("%s: %s", node, *line + strlen("warning: "));
+}
+
+static int read_reply(const char *node, const struct run_result *result,
+		      struct json_object **ret_reply, struct ferry_error *err)
+{
+	/* Root's shell may print a greeting first. */
+	const char *line = g_strrstr_len(result->out, (gssize)result->out_len, "\n{");
+	json_auto struct json_object *answer = NULL;
+	struct json_object *member;
+
+	if (result->status == SSH_FAILED)
+		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
+				 "%s; root must be able to run: ssh -o BatchMode=yes %s true",
+				 result->err, node);
+	if (result->status == SHELL_NOT_FOUND)
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+				 "Ferry is not installed; install the same version on every node");
+	line = line ? line + 1 : result->out;
+	answer = json_read_object(line, strcspn(line, "\n"), NULL);
+	if (!answer)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "ferry node failed (%d): %s",
+				 result->status, result->err);
+	relay_log(node, result->err_lines);
+	if (json_object_object_get_ex(answer, "error", &member))
+		return read_error(member, err);
+	if (!json_object_object_get_ex(answer, "reply", &member) ||
+	    !json_object_is_type(member, json_type_object))
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "ferry node has sent no reply");
+	*ret_reply = json_object_get(member);
+	return 0;
+}
+
+static int call_remote(const char *node, const struct node_op *op, struct json_object *args,
+		       struct ferry_deadline deadline, struct json_object **ret_reply,
+		       struct ferry_error *err)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry";
+	const char *const argv[] = { "ssh",
+				     "-T",
+				     "-oBatchMode=yes",
+				     "-oConnectTimeout=30",
+				     "-oServerAliveInterval=10",
+				     "-lroot",
+				     node,
+				     program,
+				     "node",
+				     NULL };
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	struct json_object *request;
+	g_autofree char *text = NULL;
+	int r;
+
+	if (!name_valid(node))
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "not a valid node name");
+	request = json_object_new_object();
+	json_add_string(request, "version", PACKAGE_VERSION);
+	json_add_string(request, "operation", op->name);
+	json_add(request, "arguments", json_object_get(args));
+	text = json_write_line(request);
+	r = run_with_input(argv, text, deadline, &result, err);
+	return r < 0 ? r : read_reply(node, &result, ret_reply, err);
+}
+
+int node_call(const char *node, const struct node_op *op, struct json_object *args,
+	      struct ferry_deadline deadline, struct json_object **ret_reply,
+	      struct ferry_error *err)
+{
+	json_auto struct json_object *reply = node ? NULL : json_object_new_object();
+	int r;
+
+	deadline = deadline_min(deadline, CALL_TIMEOUT_MS);
+	r = node ? call_remote(node, op, args, deadline, &reply, err)
+		 : op->run(args, reply, deadline, err);
+	if (r < 0 && node)
+		error_context(err, "%s", node);
+	if (r >= 0 && ret_reply)
+		*ret_reply = take_ptr(reply);
+	return r;
+}
+
+static int serve(const struct node_op *const *ops, const char *text, size_t len,
+		 const char *connection, struct json_object *reply, struct ferry_error *err)
+{
+	json_auto struct json_object *request = json_read_object(text, len, err);
+	struct json_object *args;
+
+	if (!request)
+		return -EINVAL;
+	if (strcmp(json_get_string(request, "version"), PACKAGE_VERSION) != 0)
+		return error_set(err, OCF_ERR_INSTALLED, EPROTO,
+				 "Ferry's version is %s; install the same one on every node",
+				 PACKAGE_VERSION);
+	while (*ops && strcmp((*ops)->name, json_get_string(request, "operation")) != 0)
+		ops++;
+	args = json_object_object_get(request, "arguments");
+	if (!*ops || !json_object_is_type(args, json_type_object))
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid request");
+	json_add_string(args, "ssh_connection", connection ? connection : "");
+	return (*ops)->run(args, reply, deadline_in(CALL_TIMEOUT_MS), err);
+}
+
+char *node_serve(const struct node_op *const *ops, const char *request, size_t len,
+		 const char *connection)
+{
+	struct json_object *answer = json_object_new_object(), *reply = json_object_new_object();
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int r = serve(ops, request, len, connection, reply, &err);
+
+	json_add(answer, "reply", reply);
+	if (r < 0) {
+		struct json_object *error = json_object_new_object();
+
+		json_add(error, "code", json_object_new_int(err.code));
+		json_add(error, "errno", json_object_new_int(-r));
+		json_add_string(error, "text", err.code ? err.text : strerror(-r));
+		json_add(answer, "error", error);
+	}
+	return json_write_line(answer);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Operations on any node of the cluster, for the administrator's command.
+ *
+ * Another node is reached as crmsh reaches it: by ssh as root, without a password. The remote
+ * command is always "ferry node". It reads one JSON request from stdin, and prints one JSON reply,
+ * so no value ever passes through a shell.
+ */
+#pragma once
+
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+#include "lib/util/json.h"
+
+#define NODE_REQUEST_MAX (4 * 1024 * 1024) /* bytes */
+
+struct node_op {
+	const char *name;
+	/* Validates ARGS, and adds its results to the object REPLY. Returns 0 or -errno. */
+	int (*run)(struct json_object *args, struct json_object *reply,
+		   struct ferry_deadline deadline, struct ferry_error *err);
+};
+
+/*
+ * Run OP on NODE, or in this process if that is NULL. ARGS is borrowed. The caller releases
+ * *RET_REPLY, and must validate it; RET_REPLY may be NULL.
+ *
+ * Returns OP's result and error, which is prefixed with "NODE: "; or -EHOSTUNREACH if ssh fails,
+ * in which case OP may have run. Each call takes at most ten minutes.
+ */
+int node_call(const char *node, const struct node_op *op, struct json_object *args,
+	      struct ferry_deadline deadline, struct json_object **ret_reply,
+	      struct ferry_error *err);
+
+/*
+ * The other end: run the operation that REQUEST (LEN bytes) names. OPS ends with NULL. CONNECTION
+ * is the value of SSH_CONNECTION, or NULL; the operation gets it as the argument "ssh_connection".
+ * Returns the reply, which the caller frees. It includes any error.
+ */
+char *node_serve(const struct node_op *const *ops, const char *request, size_t len,
+		 const char *connection);
