@@ -176,18 +176,6 @@ int cluster_node_attribute(const char *node, const char *name, struct ferry_dead
 	return 0;
 }
 
-static int run_tool(const char *const argv[], const char *const env[],
-		    struct ferry_deadline deadline, struct ferry_error *err)
-{
-	ferry_cleanup(run_result_clear) struct run_result result = { .out = NULL };
-	int r = run(argv, env, deadline, &result, err);
-
-	if (r < 0 || result.status == 0)
-		return r;
-	return error_set(err, OCF_ERR_GENERIC, EIO, "%s %s failed (%d): %s", argv[0], argv[1],
-			 result.status, result.err);
-}
-
 /* A missing file counts as "". */
 static bool is_cached(const struct statefile *cache, const char *key, const char *value)
 {
@@ -206,7 +194,7 @@ static int write_score(const char *rsc, const char *value, struct ferry_deadline
 				     action,	      value,	     NULL };
 	g_autofree char *instance = g_strconcat("OCF_RESOURCE_INSTANCE=", rsc, NULL);
 	const char *const env[] = { instance, NULL };
-	int r = run_tool(argv, env, deadline, err);
+	int r = run_checked_env(argv, env, deadline, NULL, err);
 
 	if (r < 0)
 		return r;
@@ -235,7 +223,7 @@ static int restore_score(const char *rsc, const char *value, struct ferry_deadli
 			 struct ferry_error *err)
 {
 	static const char *const refresh[] = { "attrd_updater", "--refresh", NULL };
-	int r = run_tool(refresh, NULL, deadline, err);
+	int r = run_checked(refresh, deadline, NULL, err);
 
 	if (r < 0)
 		return r;
@@ -285,7 +273,7 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 	changed = !is_cached(&attribute_cache, name, value ? value : "");
 	if (!changed && !(force && value))
 		return 0;
-	r = run_tool(argv, NULL, deadline, err);
+	r = run_checked(argv, deadline, NULL, err);
 	if (r < 0)
 		return r;
 	if (value)

@@ -338,11 +338,11 @@ int run_with_input(const char *const argv[], const char *input, struct ferry_dea
 	return child_finish(&child, argv[0], deadline, ret_result, err);
 }
 
-int run_checked(const char *const argv[], struct ferry_deadline deadline, char **ret_out,
-		struct ferry_error *err)
+int run_checked_env(const char *const argv[], const char *const env[],
+		    struct ferry_deadline deadline, char **ret_out, struct ferry_error *err)
 {
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
-	int r = run(argv, NULL, deadline, &result, err);
+	int r = run(argv, env, deadline, &result, err);
 
 	if (r < 0)
 		return r;
@@ -352,6 +352,12 @@ int run_checked(const char *const argv[], struct ferry_deadline deadline, char *
 	if (ret_out)
 		*ret_out = take_ptr(result.out);
 	return 0;
+}
+
+int run_checked(const char *const argv[], struct ferry_deadline deadline, char **ret_out,
+		struct ferry_error *err)
+{
+	return run_checked_env(argv, NULL, deadline, ret_out, err);
 }
 
 void run_result_clear(struct run_result *result)

@@ -47,6 +47,10 @@ int run_with_input(const char *const argv[], const char *input, struct ferry_dea
 int run_checked(const char *const argv[], struct ferry_deadline deadline, char **ret_out,
 		struct ferry_error *err);
 
+/* Like run_checked(), with ENV as for run(). */
+int run_checked_env(const char *const argv[], const char *const env[],
+		    struct ferry_deadline deadline, char **ret_out, struct ferry_error *err);
+
 /* A running program whose stdout is read line by line. Its stderr is discarded. */
 struct run_stream;
 
