@@ -66,8 +66,7 @@ int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state
 	    !disk_peer_is_member(opts, &conf)) {
 		log_warning("%s: not promotable: the disk is only Consistent, and the peer is "
 			    "offline and may have newer data; start the peer, or if it is lost, "
-			    "see "
-			    "ferry-drbd(8), A NODE THAT COMES UP ALONE",
+			    "see ferry-drbd(8), A NODE THAT COMES UP ALONE",
 			    opts->resource);
 		score = DISK_SCORE_NONE;
 	}

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
+#include "lib/util/xml.h"
 
 /* The examples' timeouts allow for this much memory. More is assumed to move at these rates. */
 #define BASE_MIB 2048
@@ -115,11 +116,7 @@ static xmlNode *add_primitive(struct builder *b, xmlNode *parent, const char *id
 static xmlNode *add_op(struct builder *b, xmlNode *primitive, const char *name,
 		       const char *interval, uint64_t timeout_s)
 {
-	xmlNode *operations = primitive->children;
-
-	while (!xmlStrEqual(operations->name, BAD_CAST "operations"))
-		operations = operations->next;
-	return add(operations, "op", "id",
+	return add(xml_child(primitive, "operations"), "op", "id",
 		   text(b, "%s-%s-%s", cib_attr(primitive, "id"), name, interval), "name", name,
 		   "interval", interval, "timeout", text(b, "%" G_GUINT64_FORMAT "s", timeout_s),
 		   NULL);

@@ -69,8 +69,7 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 		if (deadline_passed(deadline))
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 					 "%s: the cluster has not finished its actions in time; "
-					 "see "
-					 "crm_mon",
+					 "see crm_mon",
 					 id);
 	}
 }

@@ -15,8 +15,9 @@
 
 #define CONTENT_MAX (8 * 1024 * 1024)
 
-/* flock() has no timeout. Retry often, because a guest may be paused meanwhile. */
-/* A lock is retried less often as time passes: in a standby, every guest's action may be waiting.
+/*
+ * flock() has no timeout. Retry often at first, because a guest may be paused meanwhile, and less
+ * often later: in a standby, every guest's action may be waiting.
  */
 #define LOCK_RETRY_MIN_MS 20
 #define LOCK_RETRY_MAX_MS 250
