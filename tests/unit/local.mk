@@ -29,11 +29,14 @@ UNIT_TESTS += \
 	tests/unit/util/test_run \
 	tests/unit/util/test_statefile \
 	tests/unit/util/test_store_name \
+	tests/unit/util/test_trace \
 	tests/unit/util/test_xml
 tests_unit_util_test_ringbuf_LDFLAGS = $(call wrap, \
 	fallocate)
 tests_unit_util_test_statefile_LDFLAGS = $(call wrap, \
 	deadline_sleep)
+tests_unit_util_test_trace_LDFLAGS = $(call wrap, \
+	open)
 
 UNIT_TESTS += \
 	tests/unit/drbd/test_conf \
