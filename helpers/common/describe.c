@@ -152,17 +152,27 @@ static void usage_option(const struct param *param, bool required)
 	puts(note);
 }
 
-void describe_usage(const struct cli_program *program, const struct cli_verb *verb)
+/* The option with the default of VERB or, if that is NULL, of the program's verbs in general. */
+static struct param timeout_of(const struct cli_program *program, const struct cli_verb *verb)
 {
 	struct param timeout = timeout_option;
+
+	for (const struct cli_verb *v = program->verbs; v->name; v++)
+		if ((!verb || v == verb) && !(v->flags & VERB_SLOW))
+			return timeout;
+	timeout.default_value = G_STRINGIFY(CLI_SLOW_TIMEOUT_MS);
+	return timeout;
+}
+
+void describe_usage(const struct cli_program *program, const struct cli_verb *verb)
+{
+	const struct param timeout = timeout_of(program, verb);
 
 	if (verb) {
 		printf("Usage: %s %s", program->name, verb->name);
 		print_verb_args(verb);
 		puts(" [--OPTION VALUE]...\n");
 		print_description(FORMAT_PLAIN, verb->shortdesc, verb->longdesc);
-		if (verb->flags & VERB_SLOW)
-			timeout.default_value = G_STRINGIFY(CLI_SLOW_TIMEOUT_MS);
 	} else {
 		printf("Usage: %s VERB [--OPTION VALUE]...\n\n%s.\n\nVerbs:\n", program->name,
 		       program->shortdesc);
@@ -312,6 +322,8 @@ static void roff_option(const struct param *param)
 
 void describe_program_roff(const struct cli_program *program)
 {
+	const struct param timeout = timeout_of(program, NULL);
+
 	puts(".SH VERBS");
 	for (const struct cli_verb *verb = program->verbs; verb->name; verb++) {
 		print_between(FORMAT_ROFF, ".TP\n\\fB", verb->name, "\\fI");
@@ -328,7 +340,7 @@ void describe_program_roff(const struct cli_program *program)
 		puts("Each parameter of the agent is an option, with hyphens for underscores.");
 	for (const struct param *param = program->params; param->name; param++)
 		roff_option(param);
-	roff_option(&timeout_option);
+	roff_option(&timeout);
 	for (const struct param *param = common_options; param->name; param++)
 		roff_option(param);
 	if (program->agent)
