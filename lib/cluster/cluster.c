@@ -260,6 +260,11 @@ void cluster_invalidate_promotion(const char *rsc)
 	statefile_remove(&score_cache, rsc, NULL);
 }
 
+void cluster_recheck_promotion(const char *rsc)
+{
+	statefile_expire(&score_cache, rsc);
+}
+
 int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {

@@ -68,8 +68,14 @@ int cluster_node_attribute(const char *node, const char *name, struct ferry_dead
 int cluster_set_promotion(const char *rsc, int score, struct ferry_deadline deadline,
 			  struct ferry_error *err);
 
-/* Drop the cached score. For start and probe: transient attributes do not survive Pacemaker. */
+/* Make the next cluster_set_promotion() write the score. For start and stop. */
 void cluster_invalidate_promotion(const char *rsc);
+
+/*
+ * Make the next cluster_set_promotion() compare an unchanged score with the CIB. For probes: a
+ * restart of Pacemaker or of its controller loses the score, and writing it again may not help.
+ */
+void cluster_recheck_promotion(const char *rsc);
 
 /*
  * Set a transient attribute of the local node; a NULL VALUE deletes it. Unless FORCE is set, does

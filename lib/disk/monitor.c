@@ -210,7 +210,7 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 
 	primary = report_as_primary(opts, ret_state, &before, &overdue);
 	if (opts->probe && opts->instance)
-		cluster_invalidate_promotion(opts->instance);
+		cluster_recheck_promotion(opts->instance);
 	refresh_config_and_connection(opts, ret_state);
 	reconcile_fencing(opts, ret_state);
 	r = check_health(opts, ret_state, err);

@@ -134,6 +134,15 @@ bool statefile_is_recent(const struct statefile *file, const char *key, int64_t 
 	return path && stat(path, &st) == 0 && llabs(wall_ms() / 1000 - st.st_mtime) < seconds;
 }
 
+void statefile_expire(const struct statefile *file, const char *key)
+{
+	static const struct timespec epoch[2];
+	ferry_autofree char *path = statefile_path(file, key, NULL);
+
+	if (path)
+		utimensat(AT_FDCWD, path, epoch, 0);
+}
+
 int statefile_lock(const struct statefile *file, const char *key, int mode,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {

@@ -256,6 +256,17 @@ static void test_lost_score_is_restored(void **state)
 	assert_int_equal(cluster_set_promotion("disk", 100, DEADLINE, NULL), 0);
 	WAIT_UNTIL(CIB_HAS(score));
 
+	/* A probe restores it at once, and writes nothing if it is there. */
+	assert_int_equal(TOOL("cibadmin", "--delete", "--xpath", score), 0);
+	assert_int_equal(cluster_set_promotion("disk", 100, DEADLINE, NULL), 0);
+	assert_false(CIB_HAS(score));
+	cluster_recheck_promotion("disk");
+	assert_int_equal(cluster_set_promotion("disk", 100, DEADLINE, NULL), 0);
+	WAIT_UNTIL(CIB_HAS(score));
+	cluster_recheck_promotion("disk");
+	assert_int_equal(cluster_set_promotion("disk", 100, DEADLINE, NULL), 0);
+	assert_int_equal(writes, 3);
+
 	assert_int_equal(cluster_set_promotion("disk", -1, DEADLINE, NULL), 0);
 	WAIT_UNTIL(!CIB_HAS(score));
 }

@@ -18,15 +18,7 @@ busy_up() {
 			property load-threshold=10000%
 		END
 			wait_cluster_idle 120
-	} && wait_until "Pacemaker to stop throttling" 60 is_unthrottled &&
-		wait_until "both promotion scores" 90 has_both_scores
-}
-
-# After a controller's restart, Pacemaker 2.1 loses that node's score until a monitor restores it.
-# The migration would then be scheduled only after the unrelated action.
-has_both_scores() {
-	[ "$(admin 'crm_mon -1 -A --include=none,attributes' |
-		grep -c 'master-disk-vm1.*: 10000')" = 2 ]
+	} && wait_until "Pacemaker to stop throttling" 60 is_unthrottled
 }
 
 # While a node is loaded, Pacemaker runs only one action at a time in a cluster of three.
