@@ -66,6 +66,25 @@ static void add_partitions(struct content *content, blkid_probe probe)
 	}
 }
 
+static int add_all(struct content *content, blkid_probe probe, const unsigned char *head)
+{
+	int r = add_signatures(content, probe, head);
+
+	if (r == 0)
+		add_partitions(content, probe);
+	return r;
+}
+
+/*
+ * An MBR does not record its sector size, and a guest sees 512 bytes unless its XML has <blockio>.
+ * So assume the device's larger sectors only if the partitions then fit on it.
+ */
+static bool needs_small_sectors(const struct content *content, blkid_probe probe)
+{
+	return blkid_probe_get_sectorsize(probe) > 512 &&
+	       content->end > (uint64_t)blkid_probe_get_size(probe);
+}
+
 static int probe_fd(int fd, struct content *content)
 {
 	unsigned char head[CONTENT_HEAD];
@@ -80,10 +99,13 @@ static int probe_fd(int fd, struct content *content)
 	probe = blkid_new_probe();
 	if (!probe)
 		return -ENOMEM;
-	r = blkid_probe_set_device(probe, fd, 0, 0) == 0 ? add_signatures(content, probe, head)
-							 : -EIO;
-	if (r == 0)
-		add_partitions(content, probe);
+	r = blkid_probe_set_device(probe, fd, 0, 0) == 0 ? add_all(content, probe, head) : -EIO;
+	if (r == 0 && needs_small_sectors(content, probe)) {
+		*content = (struct content){ .end = 0 };
+		blkid_reset_probe(probe);
+		blkid_probe_set_sectorsize(probe, 512);
+		r = add_all(content, probe, head);
+	}
 	blkid_free_probe(probe);
 	return r;
 }

@@ -70,12 +70,13 @@ static uint64_t pv_size(const unsigned char *head)
 	return 0;
 }
 
-/* Up to and including the backup header. */
+/* Up to and including the backup header. The primary one is in the second sector. */
 static uint64_t gpt_size(const unsigned char *head)
 {
-	return memcmp(head + 512, "EFI PART", 8)
-		       ? 0
-		       : mul_saturate(bytes_get64(head + 512 + 32) + 1, 512);
+	for (size_t sector = 512; sector <= 4096; sector *= 2)
+		if (memcmp(head + sector, "EFI PART", 8) == 0)
+			return mul_saturate(bytes_get64(head + sector + 32) + 1, sector);
+	return 0;
 }
 
 uint64_t content_size(const char *type, const unsigned char *head)

@@ -14,6 +14,6 @@
 
 /*
  * Returns bytes, saturating at UINT64_MAX, or 0 if unknown. TYPE is libblkid's TYPE or PTTYPE. HEAD
- * is untrusted: the first CONTENT_HEAD bytes of a disk with 512-byte sectors.
+ * is untrusted: the first CONTENT_HEAD bytes of a disk.
  */
 uint64_t content_size(const char *type, const unsigned char *head);

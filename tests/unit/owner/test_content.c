@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "lib/owner/content.h"
+#include "lib/owner/content_size.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/run.h"
 #include "tests/unit/fixture.h"
@@ -71,6 +72,16 @@ static void test_known_sizes(void **state)
 	}
 }
 
+static void test_gpt_with_large_sectors(void **state)
+{
+	static unsigned char head[CONTENT_HEAD];
+
+	(void)state;
+	memcpy(head + 4096, "EFI PART", 8);
+	head[4096 + 32] = 99; /* the sector of the backup header */
+	assert_int_equal(content_size("gpt", head), 100 * 4096);
+}
+
 static void test_unknown_size(void **state)
 {
 	struct content content = probe("content/luks.gz", DISK_SIZE);
@@ -91,6 +102,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_known_sizes),
+		cmocka_unit_test(test_gpt_with_large_sectors),
 		cmocka_unit_test(test_unknown_size),
 		cmocka_unit_test(test_unreadable_is_not_empty),
 	};
