@@ -130,6 +130,8 @@ libferry_a_SOURCES += \
 	lib/gate/device.h \
 	lib/gate/devmapper.c \
 	lib/gate/devmapper.h \
+	lib/gate/empty_loop.c \
+	lib/gate/empty_loop.h \
 	lib/gate/gate.c \
 	lib/gate/gate.h \
 	lib/gate/geometry.c \

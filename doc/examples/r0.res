@@ -43,7 +43,7 @@ resource r0 {
 	# DRBD 9: }
 	volume 0 {
 		device /dev/drbd0;
-		# Must have logical blocks of 512 bytes on both nodes (blockdev --getss), and must
+		# Must have the same logical block size on both nodes (blockdev --getss), and must
 		# be new or have its last MiB free: the owner record goes there.
 		disk /dev/vg0/vm1;
 		meta-disk internal;

@@ -4,11 +4,14 @@
 
 #include <errno.h>
 #include <glib.h>
+#include <linux/major.h>
 #include <stdarg.h>
 #include <string.h>
 
 #include "lib/drbd/events.h"
 #include "lib/gate/devmapper.h"
+#include "lib/gate/empty_loop.h"
+#include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
@@ -42,6 +45,16 @@ static enum gate_state foreign(struct gate_info *info, const char *fmt, ...)
 	return GATE_FOREIGN;
 }
 
+static bool fails_all_io(const struct devmapper_table *table)
+{
+	unsigned int major, minor;
+
+	if (strcmp(table->target, "linear") == 0)
+		return sscanf(table->params, "%u:%u", &major, &minor) == 2 &&
+		       empty_loop_is(major, minor);
+	return strcmp(table->target, "error") == 0;
+}
+
 /* Also fills in the members of INFO that depend on the table. */
 static enum gate_state classify(const struct gate_device *gate,
 				const struct devmapper_status *status, struct gate_info *info)
@@ -60,7 +73,7 @@ static enum gate_state classify(const struct gate_device *gate,
 
 	info->sectors = live->sectors;
 	/* An interrupted creation leaves a device without a table, which passes no I/O either. */
-	if (!has_table || strcmp(live->target, "error") == 0) {
+	if (!has_table || fails_all_io(live)) {
 		if (info->loaded)
 			return GATE_CLOSED_LOADED;
 		return info->suspended || !has_table ? GATE_CLOSED_SUSPENDED : GATE_CLOSED;
@@ -79,8 +92,8 @@ static enum gate_state classify(const struct gate_device *gate,
 	return info->suspended ? GATE_OPEN_SUSPENDED : GATE_OPEN;
 }
 
-int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
-		  struct ferry_error *err)
+static int query(const struct gate_device *gate, struct gate_info *ret_info,
+		 struct ferry_error *err)
 {
 	struct devmapper_status status;
 	int r = devmapper_get_status(gate->name, &status, err);
@@ -96,6 +109,21 @@ int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
 	};
 	ret_info->state = classify(gate, &status, ret_info);
 	return 0;
+}
+
+int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
+		  struct ferry_error *err)
+{
+	int r = query(gate, ret_info, err);
+
+	/* The empty loop device vanishes if another process replaces the table during the query. */
+	return r == 0 && ret_info->major == LOOP_MAJOR ? query(gate, ret_info, err) : r;
+}
+
+bool gate_needs_block_size(const struct gate_device *gate, const struct gate_info *info)
+{
+	return gate->block_size > 512 && info->state == GATE_CLOSED && info->open_count == 0 &&
+	       blockdev_block_size(info->own_major, info->own_minor) < gate->block_size;
 }
 
 /* Returns the volume number if NAME is PREFIX followed by one, else -1. */

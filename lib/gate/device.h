@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The gate of one DRBD volume: a device-mapper device with an "error" table while closed, and a
- * "linear" table onto the DRBD device while open.
+ * "linear" table onto the DRBD device while open. For logical blocks of more than 512 bytes, the
+ * closed table is "linear" onto an empty loop device instead (empty_loop.h).
  *
  * Its name is ferry-RESOURCE-VOLUME. Its UUID, FERRY-RESOURCE-VOLUME, identifies it to udev and LVM
  * rules and distinguishes it from a foreign device of the same name. Sizes are in 512-byte sectors.
@@ -23,6 +24,7 @@ struct gate_device {
 	char name[NAME_SIZE + 16];
 	int volume;
 	uint64_t sectors; /* 0 if unknown */
+	unsigned int block_size; /* logical, in bytes; 0 if unknown */
 	unsigned int major, minor; /* of the DRBD device; major is 0 if unknown */
 };
 
@@ -31,7 +33,7 @@ struct gate_info {
 	enum gate_state state;
 	uint64_t sectors; /* of the live table; 0 if there is none */
 	int open_count;
-	unsigned int major, minor; /* of the device that a live linear table maps, else 0:0 */
+	unsigned int major, minor; /* of the device that an open gate maps, else 0:0 */
 	bool suspended;
 	bool loaded; /* it has an inactive table */
 	unsigned int own_major, own_minor; /* of the gate itself */
@@ -61,6 +63,9 @@ int gate_resource_state(const char *resource);
 int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
 		  struct ferry_error *err);
 
+/* Whether the gate is closed and unused, and reports smaller blocks than its volume has. */
+bool gate_needs_block_size(const struct gate_device *gate, const struct gate_info *info);
+
 /*
  * Open, close or remove the gate, from any state.
  *
@@ -69,9 +74,10 @@ int gate_get_info(const struct gate_device *gate, struct gate_info *ret_info,
  * record must be relocated first, or -EINVAL if the gate is closed and in use.
  *
  * Closing flushes all acknowledged writes to disk, and verifies that the DRBD device is released.
- * A closed gate of the wrong size is resized, which fails if it is in use.
+ * A closed gate of the wrong size is resized, which fails if it is in use. A wrong block size is
+ * corrected if the gate is not in use.
  *
- * After a failure the old table or an error table is live; otherwise the message says so.
+ * After a failure the old table or a closed table is live; otherwise the message says so.
  */
 int gate_set_state(const struct gate_device *gate, enum gate_goal goal,
 		   struct ferry_deadline deadline, struct ferry_error *err);

@@ -23,8 +23,8 @@ struct gate_opts {
 };
 
 /*
- * Check that DEVICE, the DRBD or backing device of VOLUME, has 512-byte logical blocks and space
- * for the owner record. Fails with OCF_ERR_INSTALLED.
+ * Check that DEVICE, the DRBD or backing device of VOLUME, consists of whole logical blocks of at
+ * most 4096 bytes, and has space for the owner record. Fails with OCF_ERR_INSTALLED.
  */
 int gate_check_limits(const char *device, int volume, uint64_t bytes, unsigned int logical_block,
 		      struct ferry_error *err);
@@ -63,7 +63,7 @@ bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *i
 /*
  * Extend the gates of volumes that have grown. The PRIMARY relocates the owner record first, and
  * works under a running guest. Once it has done so, a Secondary extends its unused closed gates, so
- * that an incoming guest sees the right size.
+ * that an incoming guest sees the right size. It also corrects their block size.
  */
 int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadline deadline,
 		struct ferry_error *err);

@@ -8,21 +8,39 @@
 #include "lib/drbd/drbd.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/record.h"
+#include "lib/util/blockdev.h"
 #include "lib/util/ocf.h"
 
 int gate_check_limits(const char *device, int volume, uint64_t bytes, unsigned int logical_block,
 		      struct ferry_error *err)
 {
-	/* A closed gate reports 512, so the guest would later issue misaligned I/O. */
-	if (logical_block != 512)
+	/* Each slot of the owner record must be written alone. */
+	if (logical_block > OWNER_SLOT)
 		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 				 "%s has logical blocks of %u bytes; "
-				 "put DRBD on a device with 512-byte blocks",
+				 "put DRBD on a device with at most %d",
+				 device, logical_block, OWNER_SLOT);
+	if (logical_block > 512 && bytes % logical_block != 0)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s: its size is not a multiple of its %u-byte blocks; resize it",
 				 device, logical_block);
 	if (volume == 0 && bytes < 2 * OWNER_AREA)
 		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
 				 "%s has %" PRIu64 " bytes: too small "
 				 "for a guest's disk and the owner record (1 MiB)",
+				 device, bytes);
+	return 0;
+}
+
+/* QEMU learns from a closed gate that 512 bytes are enough; dm-crypt can demand a whole block. */
+static int check_memory_alignment(const char *device, int minor, struct ferry_error *err)
+{
+	unsigned int bytes = blockdev_memory_alignment(DRBD_BLOCK_MAJOR, (unsigned int)minor);
+
+	if (bytes > 512)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s needs buffers aligned to %u bytes; "
+				 "put DRBD on a device with a dma_alignment of at most 511",
 				 device, bytes);
 	return 0;
 }
@@ -39,6 +57,8 @@ static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_d
 		return r;
 	snprintf(device, sizeof device, "/dev/drbd%d", conf->minors[i]);
 	r = gate_check_limits(device, conf->volumes[i], bytes, block_size, err);
+	if (r == 0 && block_size > 512)
+		r = check_memory_alignment(device, conf->minors[i], err);
 	if (r < 0)
 		return r;
 	if (conf->volumes[i] == 0)
@@ -46,6 +66,7 @@ static int fill_gate(const struct drbd_conf *conf, unsigned int i, struct gate_d
 	memset(gate, 0, sizeof *gate);
 	gate->volume = conf->volumes[i];
 	gate->sectors = bytes / 512;
+	gate->block_size = block_size;
 	gate->major = DRBD_BLOCK_MAJOR;
 	gate->minor = (unsigned int)conf->minors[i];
 	r = gate_device_name(conf->resource, gate->volume, gate->name, sizeof gate->name);

@@ -57,6 +57,12 @@ int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadlin
 		r = gate_get_info(gate, &info, err);
 		if (r < 0)
 			return r;
+		if (!primary && info.sectors == gate->sectors &&
+		    gate_needs_block_size(gate, &info)) {
+			r = gate_set_state(gate, GATE_WANT_CLOSED, deadline, err);
+			if (r < 0)
+				return r;
+		}
 		if (info.sectors == 0 || info.sectors >= gate->sectors)
 			continue;
 

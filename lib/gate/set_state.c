@@ -7,9 +7,11 @@
 #include <linux/fs.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/sysmacros.h>
 
 #include "lib/gate/device.h"
 #include "lib/gate/devmapper.h"
+#include "lib/gate/empty_loop.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
@@ -94,11 +96,56 @@ static int load_table(const struct gate_device *gate, const struct devmapper_tab
 	return 0;
 }
 
-static int load_error_table(const struct gate_device *gate, uint64_t sectors,
-			    struct ferry_error *err)
+/*
+ * The caller keeps *RET_LOOP, a descriptor or -1, open until the kernel has the table. After a
+ * failure, *RET_TABLE is an error table.
+ */
+static int make_closed_table(const struct gate_device *gate, struct devmapper_table *ret_table,
+			     int *ret_loop, struct ferry_error *err)
 {
-	const struct devmapper_table table = { "error", "", sectors };
+	dev_t dev = 0;
+	int r;
 
+	*ret_table = (struct devmapper_table){ "error", "", gate->sectors };
+	*ret_loop = -1;
+	if (gate->block_size <= 512)
+		return 0;
+	r = empty_loop_create(gate->block_size, &dev, err);
+	if (r < 0) {
+		error_context(err, "%s, with blocks of %u bytes", gate->name, gate->block_size);
+		return r;
+	}
+	*ret_loop = r;
+	g_strlcpy(ret_table->target, "linear", sizeof ret_table->target);
+	snprintf(ret_table->params, sizeof ret_table->params, "%u:%u 0", major(dev), minor(dev));
+	return 0;
+}
+
+static int load_closed_table(const struct gate_device *gate, struct ferry_error *err)
+{
+	struct devmapper_table table;
+	ferry_autoclose int loop = -1;
+	int r = make_closed_table(gate, &table, &loop, err);
+
+	if (r < 0)
+		return r;
+	return load_table(gate, &table, err);
+}
+
+/* Load a closed table with the size and the block size that QEMU has seen. */
+static int load_closed_like_live(const struct gate_device *gate, const struct gate_info *info,
+				 struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct gate_device live = *gate;
+	struct devmapper_table table;
+	ferry_autoclose int loop = -1;
+
+	live.sectors = info->sectors;
+	live.block_size = blockdev_block_size(info->own_major, info->own_minor);
+	/* A failure to close would get the node fenced. gate_resize() corrects the block size. */
+	if (make_closed_table(&live, &table, &loop, &cause) < 0)
+		log_warning("%s", cause.text);
 	return load_table(gate, &table, err);
 }
 
@@ -124,7 +171,7 @@ static void recover_failed_swap(const struct gate_device *gate, struct ferry_dea
 	}
 
 	info.major = 0; /* skips the flush, which cannot pass a suspended device */
-	if (load_error_table(gate, info.sectors, NULL) < 0 ||
+	if (load_closed_like_live(gate, &info, NULL) < 0 ||
 	    bounded("closing the gate", swap_in_child, &args, NULL, 0, deadline, NULL) < 0)
 		error_context(err, "%s is left suspended", gate->name);
 	else
@@ -177,11 +224,11 @@ static int switch_to_linear(const struct gate_device *gate, const struct gate_in
 	return swap_tables(gate, info, GATE_WANT_OPEN, deadline, err);
 }
 
-static int switch_to_error(const struct gate_device *gate, const struct gate_info *info,
-			   struct ferry_deadline deadline, struct ferry_error *err)
+static int switch_to_closed(const struct gate_device *gate, const struct gate_info *info,
+			    struct ferry_deadline deadline, struct ferry_error *err)
 {
-	/* A gate that was open keeps the size that QEMU has seen. */
-	int r = load_error_table(gate, info->major != 0 ? info->sectors : gate->sectors, err);
+	int r = info->major != 0 ? load_closed_like_live(gate, info, err)
+				 : load_closed_table(gate, err);
 
 	if (r < 0)
 		return r;
@@ -244,13 +291,17 @@ static int open_device(const struct gate_device *gate, const struct gate_info *i
 
 static int create_closed(const struct gate_device *gate, struct ferry_error *err)
 {
-	const struct devmapper_table table = { "error", "", gate->sectors };
 	ferry_autofree char *uuid = gate_device_uuid(gate);
+	struct devmapper_table table;
+	ferry_autoclose int loop = -1;
 	int r;
 
 	if (gate->sectors == 0)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: cannot create without a size",
 				 gate->name);
+	r = make_closed_table(gate, &table, &loop, err);
+	if (r < 0)
+		return r;
 	r = devmapper_create(gate->name, uuid, &table, err);
 	if (r < 0)
 		return r;
@@ -268,7 +319,7 @@ static int resume_closed(const struct gate_device *gate, const struct gate_info 
 		if (gate->sectors == 0)
 			return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s has no table",
 					 gate->name);
-		r = load_error_table(gate, gate->sectors, err);
+		r = load_closed_table(gate, err);
 		if (r < 0)
 			return r;
 	}
@@ -280,7 +331,7 @@ static int resize_closed(const struct gate_device *gate, const struct gate_info 
 {
 	if (info->open_count > 0)
 		return check_size(gate, info, err);
-	return switch_to_error(gate, info, deadline, err);
+	return switch_to_closed(gate, info, deadline, err);
 }
 
 static int remove_device(const struct gate_device *gate, const struct gate_info *info,
@@ -312,6 +363,8 @@ static int advance(const struct gate_device *gate, enum gate_goal goal,
 	if (goal == GATE_WANT_CLOSED) {
 		if (info.state == GATE_CLOSED && gate->sectors > 0 && info.sectors != gate->sectors)
 			return resize_closed(gate, &info, deadline, err);
+		if (gate_needs_block_size(gate, &info))
+			return switch_to_closed(gate, &info, deadline, err);
 		/* No table, and no size to make one from: the device passes no I/O as it is. */
 		if (info.state == GATE_CLOSED_SUSPENDED && info.sectors == 0 && gate->sectors == 0)
 			return 1;
@@ -327,7 +380,7 @@ static int advance(const struct gate_device *gate, enum gate_goal goal,
 	case GATE_LOAD_LINEAR:
 		return open_device(gate, &info, deadline, err);
 	case GATE_LOAD_ERROR:
-		return switch_to_error(gate, &info, deadline, err);
+		return switch_to_closed(gate, &info, deadline, err);
 	case GATE_CLEAR:
 		return devmapper_clear(gate->name, err);
 	case GATE_RESUME:

@@ -8,9 +8,9 @@
 /*
  * The columns are the goals: open, closed, absent.
  *
- * - A suspended closed gate can be resumed, because its error table passes no I/O.
+ * - A suspended closed gate can be resumed, because its table passes no I/O.
  * - A suspended open gate is never simply resumed. When closing, that would let its queued writes
- *   through; an error table fails them instead. When opening, its table may be outdated.
+ *   through; a closed table fails them instead. When opening, its table may be outdated.
  * - An inactive table is always dropped first: its content is unknown, and the next resume would
  *   activate it.
  * - A gate is closed before removal, so that it stays closed if it is in use and cannot be removed.

@@ -6,7 +6,7 @@
 
 enum gate_state {
 	GATE_ABSENT,
-	GATE_CLOSED, /* a single error target */
+	GATE_CLOSED, /* a single target that fails all I/O */
 	GATE_OPEN, /* a single linear target onto the DRBD device, at offset 0 */
 	GATE_CLOSED_SUSPENDED, /* interrupted between suspend and resume, or without a table */
 	GATE_OPEN_SUSPENDED,
@@ -19,7 +19,7 @@ enum gate_state {
 enum gate_operation {
 	GATE_DONE,
 	GATE_CREATE_CLOSED,
-	GATE_LOAD_ERROR, /* load and activate an error table */
+	GATE_LOAD_ERROR, /* load and activate a closed table */
 	GATE_LOAD_LINEAR, /* load and activate a linear table; only on a Primary */
 	GATE_CLEAR, /* drop the inactive table */
 	GATE_RESUME, /* resume with the live table */

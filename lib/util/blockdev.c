@@ -32,17 +32,38 @@ int blockdev_path(unsigned int major, unsigned int minor, char *ret_path, size_t
 	return 0;
 }
 
-int blockdev_sectors(unsigned int major, unsigned int minor, uint64_t *ret_sectors)
+static int read_number(unsigned int major, unsigned int minor, const char *name, uint64_t *ret)
 {
 	ferry_autofree char *text = NULL;
-	char path[64];
+	char path[96];
 	int r;
 
-	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/size", major, minor);
+	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/%s", major, minor, name);
 	r = io_read_file(path, 64, &text, NULL);
 	if (r < 0)
 		return r;
-	return sscanf(text, "%" SCNu64, ret_sectors) == 1 ? 0 : -EINVAL;
+	return sscanf(text, "%" SCNu64, ret) == 1 ? 0 : -EINVAL;
+}
+
+int blockdev_sectors(unsigned int major, unsigned int minor, uint64_t *ret_sectors)
+{
+	return read_number(major, minor, "size", ret_sectors);
+}
+
+unsigned int blockdev_block_size(unsigned int major, unsigned int minor)
+{
+	uint64_t bytes = 0;
+
+	read_number(major, minor, "queue/logical_block_size", &bytes);
+	return (unsigned int)bytes;
+}
+
+unsigned int blockdev_memory_alignment(unsigned int major, unsigned int minor)
+{
+	uint64_t mask = 0;
+
+	return read_number(major, minor, "queue/dma_alignment", &mask) < 0 ? 0
+									   : (unsigned int)mask + 1;
 }
 
 static bool find_stacked_device(unsigned int major, unsigned int minor, char *buf, size_t size)

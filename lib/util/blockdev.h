@@ -12,6 +12,12 @@ int blockdev_path(unsigned int major, unsigned int minor, char *ret_path, size_t
 /* Get the size in 512-byte sectors. Returns 0 or -errno. */
 int blockdev_sectors(unsigned int major, unsigned int minor, uint64_t *ret_sectors);
 
+/* The logical block size in bytes, or 0 if unknown. */
+unsigned int blockdev_block_size(unsigned int major, unsigned int minor);
+
+/* The alignment in bytes that buffers need for direct I/O, or 0 if unknown, as before Linux 6.0. */
+unsigned int blockdev_memory_alignment(unsigned int major, unsigned int minor);
+
 /*
  * Describe one user of the device in BUF: a stacked device, a mount or a process. Returns false if
  * none is found; BUF is printable in either case.

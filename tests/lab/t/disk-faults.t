@@ -26,10 +26,10 @@ both "modprobe loop; truncate -s 8M /run/r7.img; losetup /dev/loop7 /run/r7.img
 		' /etc/drbd.d/r1.res | tee /run/r7.res >$RES"
 
 # --- validation
-on node2 "truncate -s 8M /run/4k.img; losetup -b 4096 /dev/loop6 /run/4k.img
+on node2 "truncate -s 1M /run/small.img; losetup /dev/loop6 /run/small.img
 	sed -i 's/loop7/loop6/; s/protocol C/protocol A/' $RES"
 drbd node2 'validate --level 10'
-for finding in 'protocol A' 'blocks of 4096' 'metadata of r7/0'; do
+for finding in 'protocol A' 'too small' 'metadata of r7/0'; do
 	expect_result "one validation reports $finding, as this node's fault" 5 "$finding"
 done
 on node2 "losetup -d /dev/loop6; sed 's/protocol C/protocoll C/' /run/r7.res >$RES"
@@ -124,6 +124,6 @@ expect_result "the disk is down after the stop" 7
 
 both "rm -f /etc/drbd.d/other.res; cp /run/r7.res $RES; dmsetup remove ferry-r7-0
 	ferry-drbd stop --drbd-resource r7 --instance disk-r7
-	losetup -d /dev/loop7; rm -f $RES /run/r7.* /run/4k.img"
+	losetup -d /dev/loop7; rm -f $RES /run/r7.* /run/small.img"
 address del
 test_end

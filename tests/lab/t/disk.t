@@ -262,19 +262,6 @@ expect_result "an unknown resource is reported by name" 5 nosuch
 drbd node1 monitor
 expect_result "nothing was started" 7
 
-# A guest that learned 512 from a closed gate cannot write to a disk of 4096.
-on node1 'modprobe loop; truncate -s 32M /root/4k.img; losetup -b 4096 /dev/loop7 /root/4k.img
-	sed "s/r1/r4k/; s/drbd1/drbd7/; s/disk .dev.*/disk \/dev\/loop7;/; s/:7789/:7799/" \
-	/root/r1.res >/etc/drbd.d/r4k.res
-	drbdadm create-md --force r4k' >/dev/null 2>&1
-is "the loop device has 4096-byte blocks" "$(on node1 'blockdev --getss /dev/loop7')" 4096
-run_on node1 'ferry-drbd start --drbd-resource r4k'
-expect_result "a start refuses a device with 4096-byte blocks" 5 'logical blocks of 4096'
-run_on node1 \
-	'ferry-drbd stop --drbd-resource r4k; losetup -d /dev/loop7
-	rm -f /etc/drbd.d/r4k.res /root/4k.img'
-expect_result "a stop succeeds after the refused start" 0
-
 # --- the agent ---
 agent node1 monitor
 expect_result "agent: down" 7
