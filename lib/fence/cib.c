@@ -84,19 +84,50 @@ bool fence_cib_quorate(const xmlNode *cib, bool corosync_quorate)
 	       strcasecmp(cluster_property(cib, "no-quorum-policy"), "ignore") == 0;
 }
 
+/* Pacemaker 3.0.2 has renamed stonith-NAME to fencing-NAME. */
+static const char *fencing_property(const xmlNode *configuration, const char *name)
+{
+	const xmlNode *options = xml_child(configuration, "crm_config");
+	g_autofree char *current = g_strconcat("fencing-", name, NULL);
+	g_autofree char *legacy = g_strconcat("stonith-", name, NULL);
+	const char *value = cib_nvpair(options, "cluster_property_set", current);
+
+	return value[0] ? value : cib_nvpair(options, "cluster_property_set", legacy);
+}
+
+static bool fencing_is_enabled(const xmlNode *configuration)
+{
+	const char *enabled = fencing_property(configuration, "enabled");
+
+	return !enabled[0] || is_true(enabled);
+}
+
 const char *fence_cib_action(const xmlNode *cib)
 {
-	/* Pacemaker 3.0.2 has renamed both. */
-	const char *enabled = cluster_property(cib, "fencing-enabled");
-	const char *action = cluster_property(cib, "fencing-action");
+	const xmlNode *configuration = xml_child(cib, "configuration");
+	const char *action = fencing_property(configuration, "action");
 
-	if (!enabled[0])
-		enabled = cluster_property(cib, "stonith-enabled");
-	if (!action[0])
-		action = cluster_property(cib, "stonith-action");
-	if (enabled[0] && !is_true(enabled))
+	if (!fencing_is_enabled(configuration))
 		return NULL;
 	return !action[0] || strcasecmp(action, "reboot") == 0 ? "reboot" : "off";
+}
+
+int fence_cib_require_fencing(const xmlNode *configuration, struct ferry_error *err)
+{
+	static const char devices[] = "resources//primitive[@class='stonith' or @template = "
+				      "ancestor::resources/template[@class='stonith']/@id]";
+	/* A negative timeout is derived from SBD's. */
+	bool watchdog = strtoll(fencing_property(configuration, "watchdog-timeout"), NULL, 10) != 0;
+
+	if (!fencing_is_enabled(configuration))
+		return error_set(err, OCF_ERR_CONFIGURED, ENODEV,
+				 "fencing is disabled, so a guest could run twice; configure a "
+				 "fence device, and set stonith-enabled=true");
+	if (!watchdog && !xml_xpath_node(configuration, devices))
+		return error_set(err, OCF_ERR_CONFIGURED, ENODEV,
+				 "the cluster cannot fence a node; add a stonith resource, or SBD "
+				 "with stonith-watchdog-timeout");
+	return 0;
 }
 
 static const xmlNode *node_state(const xmlNode *cib, const char *node)

@@ -32,6 +32,12 @@ bool fence_cib_quorate(const xmlNode *cib, bool corosync_quorate);
 /* "reboot" or "off"; NULL if fencing is disabled. */
 const char *fence_cib_action(const xmlNode *cib);
 
+/*
+ * Returns 0 if fencing is enabled and has a device or a watchdog, else -ENODEV with
+ * OCF_ERR_CONFIGURED. Unlike the other functions, this takes the <configuration> element.
+ */
+int fence_cib_require_fencing(const xmlNode *configuration, struct ferry_error *err);
+
 /* Set node, role, ban and FENCE_PEER_UPTODATE in FACTS. SELF and PEER are cluster node names. */
 void fence_cib_facts(const xmlNode *cib, const struct fence_resource *rsc, const char *self,
 		     const char *peer, struct fence_facts *facts);

@@ -290,6 +290,40 @@ static void test_no_detach_with_requests_in_flight(void **state)
 	assert_false(fence_may_detach(&drbd));
 }
 
+static int require_fencing(const char *property, const char *value, const char *resources)
+{
+	static const char format[] = "<configuration><crm_config><cluster_property_set>"
+				     "<nvpair name='%s' value='%s'/>"
+				     "</cluster_property_set></crm_config>"
+				     "<resources>%s</resources></configuration>";
+	xml_autodoc xmlDoc *doc = NULL;
+	char xml[1024];
+
+	snprintf(xml, sizeof xml, format, property, value, resources);
+	assert_int_equal(xml_read_doc(xml, strlen(xml), sizeof xml, "CIB", &doc, NULL), 0);
+	return fence_cib_require_fencing(xmlDocGetRootElement(doc), NULL);
+}
+
+static void test_require_fencing(void **state)
+{
+	static const char *const no[] = { "false", "FALSE", "no", "n", "off", "0" };
+	static const char device[] = "<clone><primitive class='stonith'/></clone>";
+	static const char unused[] = "<template id='t' class='stonith'/><primitive class='ocf'/>";
+	static const char used[] = "<template id='t' class='stonith'/><primitive template='t'/>";
+
+	(void)state;
+	for (size_t i = 0; i < sizeof no / sizeof *no; i++) {
+		assert_int_equal(require_fencing("stonith-enabled", no[i], device), -ENODEV);
+		assert_int_equal(require_fencing("fencing-enabled", no[i], device), -ENODEV);
+	}
+	assert_int_equal(require_fencing("cluster-name", "a", device), 0);
+	assert_int_equal(require_fencing("stonith-enabled", "Yes", used), 0);
+	assert_int_equal(require_fencing("stonith-enabled", "true", unused), -ENODEV);
+	assert_int_equal(require_fencing("stonith-watchdog-timeout", "0s", ""), -ENODEV);
+	assert_int_equal(require_fencing("stonith-watchdog-timeout", "10s", ""), 0);
+	assert_int_equal(require_fencing("fencing-watchdog-timeout", "-1", ""), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -303,6 +337,7 @@ int main(void)
 		cmocka_unit_test(test_node_names),
 		cmocka_unit_test(test_drbd9_calls),
 		cmocka_unit_test(test_no_detach_with_requests_in_flight),
+		cmocka_unit_test(test_require_fencing),
 	};
 
 	return cmocka_run_group_tests_name("fence", tests, NULL, NULL);
