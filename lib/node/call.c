@@ -52,7 +52,7 @@ static int read_reply(const char *node, const struct run_result *result,
 				 "%s; root must be able to run: ssh -o BatchMode=yes %s true",
 				 result->err, node);
 	if (result->status == SHELL_NOT_FOUND)
-		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
 				 "Ferry is not installed; install the same version on every node");
 	line = line ? line + 1 : result->out;
 	answer = json_read_object(line, strcspn(line, "\n"), NULL);

@@ -25,8 +25,8 @@ struct node_op {
  * Run OP on NODE, or in this process if that is NULL. ARGS is borrowed. The caller releases
  * *RET_REPLY, and must validate it; RET_REPLY may be NULL.
  *
- * Returns OP's result and error, which is prefixed with "NODE: "; or -EHOSTUNREACH if ssh fails,
- * in which case OP may have run. Each call takes at most ten minutes.
+ * Returns OP's result and error, which is prefixed with "NODE: "; -ENOPKG if NODE lacks Ferry; or
+ * -EHOSTUNREACH if ssh fails, in which case OP may have run. Each call takes at most ten minutes.
  */
 int node_call(const char *node, const struct node_op *op, struct json_object *args,
 	      struct ferry_deadline deadline, struct json_object **ret_reply,
