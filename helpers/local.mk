@@ -23,7 +23,8 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/ferry.h \
 	helpers/ferry/main.c \
 	helpers/ferry/node.c \
-	helpers/ferry/remove.c
+	helpers/ferry/remove.c \
+	helpers/ferry/setup.c
 
 completiondir = $(datadir)/bash-completion/completions
 dist_completion_DATA = helpers/ferry/completion/ferry

@@ -376,7 +376,15 @@ libferry_a_SOURCES += \
 
 libferry_a_SOURCES += \
 	lib/node/call.c \
-	lib/node/call.h
+	lib/node/call.h \
+	lib/node/certificate.c \
+	lib/node/certificate.h \
+	lib/node/lvm_filter.c \
+	lib/node/lvm_filter.h \
+	lib/node/setup.c \
+	lib/node/setup.h \
+	lib/node/tls.c \
+	lib/node/tls.h
 
 libferry_a_SOURCES += \
 	lib/resources/format.c \

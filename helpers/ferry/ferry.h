@@ -24,6 +24,7 @@ struct ferry_options {
 int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err);
 
 /* The live CIB's <configuration>. The caller frees *RET_DOC. */
 int read_configuration(const struct cli *cli, xmlDoc **ret_doc, struct ferry_error *err);

@@ -66,13 +66,30 @@ static const struct param param_table[] = {
 	{
 		.name = "yes",
 		PARAM_FLAG(yes),
-		.verbs = V_REMOVE,
-		.shortdesc = "Stop the guest if it is running",
+		.verbs = V_REMOVE | V_SETUP,
+		.shortdesc = "Stop a running guest (remove), or do not ask first (setup)",
 	},
 	{ 0 },
 };
 
+static const char setup_description[] =
+	"Prepare every node: TLS certificates for libvirt and QEMU, libvirt's TLS socket and hook, "
+	"LVM's filter, AppArmor, and the order of a shutdown. Then connect from each node to "
+	"libvirt on every other one. Guests keep running.\n"
+	"All nodes are checked and their changes are listed first; on a terminal, they must be "
+	"confirmed. A cluster without fencing is refused. A node without libvirt or Ferry is "
+	"skipped.\n"
+	"Run it again after adding or removing a node or an address. Only what is missing is done.";
+
 static const struct cli_verb verbs[] = {
+	{
+		.name = "setup",
+		.id = V_SETUP,
+		.flags = VERB_SLOW,
+		.run = cmd_setup,
+		.shortdesc = "Check and prepare every node of the cluster",
+		.longdesc = setup_description,
+	},
 	{
 		.name = "configure",
 		.id = V_CONFIGURE,

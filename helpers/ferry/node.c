@@ -8,10 +8,14 @@
 
 #include "helpers/ferry/ferry.h"
 #include "lib/node/call.h"
+#include "lib/node/setup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
 static const struct node_op *const operations[] = {
+	&setup_connect_op,
+	&setup_credentials_op,
+	&setup_host_op,
 	NULL,
 };
 

@@ -88,4 +88,8 @@ FUZZ_TARGETS += tests/fuzz/fuzz_volume_header
 tests_fuzz_fuzz_volume_header_SOURCES = tests/fuzz/fuzz_volume_header.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_volume_header_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_lvm_filter
+tests_fuzz_fuzz_lvm_filter_SOURCES = tests/fuzz/fuzz_lvm_filter.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_lvm_filter_LDFLAGS = $(FUZZ_LINK)
+
 check_PROGRAMS += $(FUZZ_TARGETS)

@@ -182,6 +182,10 @@ tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	cluster_resource_disabled proc_terminate takeover_exclude)
 
 UNIT_TESTS += \
+	tests/unit/node/test_certificate \
+	tests/unit/node/test_lvm_filter
+
+UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \
 	tests/unit/ferryd/test_sandbox
 tests_unit_ferryd_test_admit_SOURCES = tests/unit/ferryd/test_admit.c helpers/ferryd/admit.c

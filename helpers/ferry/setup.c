@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry setup: check every node, show what it lacks, and then prepare it. */
+#include "lib/node/setup.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "helpers/ferry/ferry.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/fence/cib.h"
+#include "lib/node/certificate.h"
+#include "lib/node/tls.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+
+struct host {
+	const char *name;
+	struct json_object *credentials; /* the last reply to setup_credentials_op */
+};
+
+struct setup {
+	struct ferry_deadline deadline;
+	FILE *out;
+	char local[NAME_SIZE];
+	struct host hosts[CLUSTER_MAX_NODES]; /* the nodes that can run guests */
+	unsigned int nhosts;
+	struct json_object *args; /* for every operation */
+	struct json_object *report; /* "nodes" of --json */
+};
+
+static void setup_clear(struct setup *setup)
+{
+	for (size_t i = 0; i < G_N_ELEMENTS(setup->hosts); i++)
+		json_object_put(setup->hosts[i].credentials);
+	json_object_put(setup->args);
+	json_object_put(setup->report);
+}
+
+static int call(struct setup *setup, const char *node, const struct node_op *op,
+		struct json_object **ret_reply, struct ferry_error *err)
+{
+	bool local = strcmp(node, setup->local) == 0;
+	int r;
+
+	json_add_string(setup->args, "node", node);
+	r = node_call(local ? NULL : node, op, setup->args, setup->deadline, ret_reply, err);
+	if (r < 0 && local)
+		error_context(err, "%s", node);
+	return r;
+}
+
+static void skip(struct setup *setup, const char *node, const char *reason)
+{
+	struct json_object *entry = json_object_new_object();
+
+	json_add_string(entry, "skipped", reason);
+	json_add(setup->report, node, entry);
+	fprintf(setup->out, "%s: skipped, because %s\n", node, reason);
+}
+
+static int add_host(struct setup *setup, const char *node, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	json_auto struct json_object *reply = NULL;
+	int r = call(setup, node, &setup_credentials_op, &reply, &cause);
+
+	if (r == -ENOPKG)
+		skip(setup, node, "Ferry is not installed");
+	else if (r < 0)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	else if (!json_object_get_boolean(json_object_object_get(reply, "hypervisor")))
+		skip(setup, node, "libvirt is not installed");
+	else
+		setup->hosts[setup->nhosts++] = (struct host){ node, take_ptr(reply) };
+	return 0;
+}
+
+static int find_hosts(struct setup *setup, const xmlNode *configuration, struct ferry_error *err)
+{
+	static const char members[] = "nodes/node[not(@type) or @type='member']";
+	g_autofree xmlNode **nodes = xml_xpath_nodes(configuration, members);
+	size_t n;
+
+	for (n = 0; nodes[n]; n++) {
+		int r;
+
+		if (n == CLUSTER_MAX_NODES)
+			return error_set(err, OCF_ERR_CONFIGURED, E2BIG, "too many cluster nodes");
+		r = add_host(setup, cib_attr(nodes[n], "uname"), err);
+		if (r < 0)
+			return r;
+	}
+	if (setup->nhosts < MIN(n, 2))
+		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
+				 "a migration needs two nodes; install Ferry and libvirt on them");
+	return 0;
+}
+
+static const char *credential(const struct host *host, enum tls_identity identity, const char *key)
+{
+	return json_get_string(json_object_object_get(host->credentials, tls_name(identity)), key);
+}
+
+/* Put every node's CA into the arguments. Returns 1, or 0 if the administrator has made them. */
+static int gather_authorities(struct setup *setup, enum tls_identity identity,
+			      struct ferry_error *err)
+{
+	static const char hint[] = "install yours on every node, or remove them from all";
+	json_auto struct json_object *authorities = json_object_new_array();
+	const struct host *foreign = NULL, *ours = NULL;
+
+	for (const struct host *host = setup->hosts; host < setup->hosts + setup->nhosts; host++) {
+		const char *pem = credential(host, identity, "authority");
+
+		if (pem[0] && !certificate_is_authority(pem))
+			return error_set(err, OCF_ERR_GENERIC, EPROTO,
+					 "%s has sent an invalid CA certificate", host->name);
+		if (credential(host, identity, "foreign")[0])
+			foreign = host;
+		else
+			ours = host;
+		json_object_array_add(authorities, json_object_new_string(pem));
+	}
+	if (foreign && ours)
+		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+				 "%s has your own certificates for %s (%s), but %s has not; %s",
+				 foreign->name, tls_name(identity),
+				 credential(foreign, identity, "foreign"), ours->name, hint);
+	if (foreign)
+		return 0;
+	json_add(setup->args, tls_name(identity), take_ptr(authorities));
+	return 1;
+}
+
+/* The array KEY of another node's REPLY, made safe for a terminal. */
+static struct json_object *read_lines(struct json_object *reply, const char *key)
+{
+	struct json_object *array = json_object_object_get(reply, key);
+	struct json_object *lines = json_object_new_array();
+	size_t n =
+		json_object_is_type(array, json_type_array) ? json_object_array_length(array) : 0;
+
+	for (size_t i = 0; i < n; i++) {
+		const char *text = json_object_get_string(json_object_array_get_idx(array, i));
+		g_autofree char *line = g_strescape(text ? text : "", "\"");
+
+		json_object_array_add(lines, json_object_new_string(line));
+	}
+	return lines;
+}
+
+static const char *line_at(struct json_object *lines, size_t i)
+{
+	return json_object_get_string(json_object_array_get_idx(lines, i));
+}
+
+/* Returns whether there are changes. */
+static bool show_plan(struct setup *setup, const char *node, struct json_object *reply)
+{
+	struct json_object *changes = read_lines(reply, "changes");
+	struct json_object *warnings = read_lines(reply, "warnings");
+	struct json_object *entry = json_object_new_object();
+	size_t n = json_object_array_length(changes);
+
+	fprintf(setup->out, "%s:%s\n", node, n ? "" : " no changes");
+	for (size_t i = 0; i < n; i++)
+		fprintf(setup->out, "  %s\n", line_at(changes, i));
+	for (size_t i = 0; i < json_object_array_length(warnings); i++)
+		log_warning("%s: %s", node, line_at(warnings, i));
+	json_add(entry, "changes", changes);
+	json_add(entry, "warnings", warnings);
+	json_add(setup->report, node, entry);
+	return n > 0;
+}
+
+/* Returns 1 if a node needs changes, else 0 or -errno. */
+static int plan(struct setup *setup, struct ferry_error *err)
+{
+	bool needed = false;
+
+	for (enum tls_identity i = 0; i < TLS_IDENTITIES; i++) {
+		int r = gather_authorities(setup, i, err);
+
+		if (r < 0)
+			return r;
+		if (r == 0)
+			fprintf(setup->out, "Keeping your own certificates for %s.\n", tls_name(i));
+	}
+	for (unsigned int i = 0; i < setup->nhosts; i++) {
+		json_auto struct json_object *reply = NULL;
+		int r = call(setup, setup->hosts[i].name, &setup_host_op, &reply, err);
+
+		if (r < 0)
+			return r;
+		needed |= show_plan(setup, setup->hosts[i].name, reply);
+	}
+	return needed;
+}
+
+static bool confirm(void)
+{
+	char answer[16];
+
+	fputs("Make these changes? [y/N] ", stderr);
+	if (!fgets(answer, sizeof answer, stdin))
+		return false;
+	g_strstrip(answer);
+	return g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0;
+}
+
+static int apply(struct setup *setup, struct ferry_error *err)
+{
+	int r = 0;
+
+	json_add(setup->args, "apply", json_object_new_boolean(true));
+	for (unsigned int i = 0; r >= 0 && i < setup->nhosts; i++) {
+		struct host *host = &setup->hosts[i];
+
+		json_object_put(take_ptr(host->credentials));
+		r = call(setup, host->name, &setup_credentials_op, &host->credentials, err);
+	}
+	for (enum tls_identity i = 0; r >= 0 && i < TLS_IDENTITIES; i++)
+		r = gather_authorities(setup, i, err);
+	for (unsigned int i = 0; r >= 0 && i < setup->nhosts; i++) {
+		fprintf(setup->out, "Preparing %s\n", setup->hosts[i].name);
+		r = call(setup, setup->hosts[i].name, &setup_host_op, NULL, err);
+	}
+	if (r < 0)
+		log_warning("the setup is incomplete; run ferry setup again to finish it");
+	return r;
+}
+
+static int test_connections(struct setup *setup, struct ferry_error *err)
+{
+	int r = 0;
+
+	for (unsigned int to = 0; to < setup->nhosts; to++) {
+		json_add_string(setup->args, "peer", setup->hosts[to].name);
+		for (unsigned int from = 0; r == 0 && from < setup->nhosts; from++)
+			if (from != to)
+				r = call(setup, setup->hosts[from].name, &setup_connect_op, NULL,
+					 err);
+	}
+	if (r == 0 && setup->nhosts > 1)
+		fputs("Every node reaches libvirt on the others by TLS.\n", setup->out);
+	return r;
+}
+
+static int run_setup(struct setup *setup, const struct ferry_options *options,
+		     const xmlNode *configuration, struct ferry_error *err)
+{
+	int r = fence_cib_require_fencing(configuration, err);
+	bool needed;
+
+	if (r == 0)
+		r = pacemaker_local_node(setup->deadline, setup->local, err);
+	if (r == 0)
+		r = find_hosts(setup, configuration, err);
+	if (r == 0)
+		r = plan(setup, err);
+	if (r < 0)
+		return r;
+	needed = r > 0;
+	if (needed && options->dry_run) {
+		fputs("Dry run: nothing was changed.\n", setup->out);
+		return 0;
+	}
+	if (needed && !options->yes && isatty(STDIN_FILENO) && !confirm())
+		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "cancelled; nothing was changed");
+	r = needed ? apply(setup, err) : 0;
+	if (r == 0)
+		r = test_connections(setup, err);
+	if (r == 0)
+		fputs(needed ? "Done.\n" : "Nothing to do.\n", setup->out);
+	return r;
+}
+
+int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	ferry_cleanup(setup_clear) struct setup setup = {
+		.deadline = cli_deadline(cli),
+		.out = cli_json(cli) ? stderr : stdout,
+		.args = json_object_new_object(),
+		.report = json_object_new_object(),
+	};
+	struct ferry_options options = { 0 };
+	xml_autodoc xmlDoc *cib = NULL;
+	int r = cli_read_params(cli, &options, err);
+
+	(void)ret_code;
+	setlinebuf(stdout);
+	if (r == 0)
+		r = read_configuration(cli, &cib, err);
+	if (r < 0)
+		return r;
+	r = run_setup(&setup, &options, xmlDocGetRootElement(cib), err);
+	cli_answer(cli, "nodes", json_object_get(setup.report));
+	return r;
+}

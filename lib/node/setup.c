@@ -1,0 +1,615 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The steps that prepare a host. */
+#include "lib/node/setup.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/node/certificate.h"
+#include "lib/node/lvm_filter.h"
+#include "lib/node/tls.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+#include "lib/virt/virt.h"
+
+#define LVM_CONF "/etc/lvm/lvm.conf"
+#define LVM_LOCAL_CONF "/etc/lvm/lvmlocal.conf"
+#define LVM_DEVICES_FILE "/etc/lvm/devices/system.devices"
+#define APPARMOR_PROFILE "/etc/apparmor.d/abstractions/libvirt-qemu"
+#define APPARMOR_LOCAL "/etc/apparmor.d/local/abstractions/libvirt-qemu"
+#define APPARMOR_INCLUDE "<abstractions/libvirt-qemu.d/ferry>"
+#define HOOK "/etc/libvirt/hooks/qemu.d/ferry"
+#define SHUTDOWN_TARGET "virt-guest-shutdown.target"
+
+#define CONFIG_MAX (4 * 1024 * 1024)
+#define CONNECT_TIMEOUT_MS 60000
+#define LISTEN_ATTEMPTS 4
+
+struct daemon {
+	const char *service, *pid_file, *tls_socket;
+};
+
+static const struct daemon libvirtd = { "libvirtd.service", "/run/libvirtd.pid",
+					"libvirtd-tls.socket" };
+static const struct daemon virtproxyd = { "virtproxyd.service", "/run/virtproxyd.pid",
+					  "virtproxyd-tls.socket" };
+static const struct daemon virtqemud = { "virtqemud.service", "/run/virtqemud.pid", NULL };
+
+/* Written after a reload of libvirt, of which systemd keeps no record. */
+static const struct statefile reloaded = { STATEFILE_RUN "/reloaded", "", name_valid };
+
+struct host {
+	const char *node;
+	struct json_object *args, *warnings;
+	struct ferry_deadline deadline;
+	const struct daemon *listener, *driver; /* libvirt's; NULL without systemd */
+
+	/* What the checks have found */
+	char change[256];
+	char *peers[TLS_IDENTITIES]; /* the other nodes' CAs; NULL if the files are not ours */
+	bool new_certificates[TLS_IDENTITIES];
+	const struct daemon *restarted;
+};
+
+static void host_clear(struct host *host)
+{
+	for (size_t i = 0; i < TLS_IDENTITIES; i++)
+		g_free(host->peers[i]);
+}
+
+/* The result of a check that has found something to change. */
+G_GNUC_PRINTF(2, 3) static int needs(struct host *host, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	g_vsnprintf(host->change, sizeof host->change, fmt, ap);
+	va_end(ap);
+	return 1;
+}
+
+static int add_warning(struct host *host, const char *text)
+{
+	json_object_array_add(host->warnings, json_object_new_string(text));
+	return 0;
+}
+
+static bool exists(const char *path)
+{
+	return g_file_test(path, G_FILE_TEST_EXISTS);
+}
+
+static bool is_installed(const char *program)
+{
+	g_autofree char *merged = g_strconcat("/usr/sbin/", program, NULL);
+
+	return exists(merged) || exists(merged + strlen("/usr"));
+}
+
+static bool file_has(const char *path, const char *word)
+{
+	g_autofree char *text = NULL;
+
+	return io_read_file(path, CONFIG_MAX, &text, NULL) == 0 && strstr(text, word);
+}
+
+/* A missing file is empty. */
+static int read_config(const char *path, char **ret_text, struct ferry_error *err)
+{
+	int r = io_read_file(path, CONFIG_MAX, ret_text, NULL);
+
+	if (r == -ENOENT)
+		*ret_text = g_strdup("");
+	else if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
+				 strerror(-r));
+	return 0;
+}
+
+/* Keeps the mode, and a symbolic link. */
+static int write_config(const char *path, const char *text, struct ferry_error *err)
+{
+	ferry_autofree char *target = realpath(path, NULL);
+	struct stat st;
+	mode_t mode = stat(path, &st) == 0 ? st.st_mode & ACCESSPERMS : 0644;
+	int r = io_replace_file(target ? target : path, text, strlen(text), mode);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot write %s: %s", path,
+				 strerror(-r));
+	return 0;
+}
+
+/* UNIT may be NULL. */
+static int systemctl(const struct host *host, const char *verb, const char *unit,
+		     struct ferry_error *err)
+{
+	const char *const argv[] = { "systemctl", "--quiet", verb, unit, NULL };
+
+	return run_checked(argv, host->deadline, NULL, err);
+}
+
+static bool unit_has(const struct host *host, const char *unit, const char *property,
+		     const char *text)
+{
+	const char *const argv[] = { "systemctl", "show", "-p", property, unit, NULL };
+	g_autofree char *out = NULL;
+
+	return run_checked(argv, host->deadline, &out, NULL) == 0 && strstr(out, text);
+}
+
+static bool unit_is_active(const struct host *host, const char *unit)
+{
+	return unit_has(host, unit, "ActiveState", "=active\n");
+}
+
+static bool unit_is_enabled(const struct host *host, const char *unit)
+{
+	return unit_has(host, unit, "UnitFileState", "=enabled\n");
+}
+
+/* The inode's time in nanoseconds, or 0: a package's files keep the mtime of their build. */
+static int64_t changed_at(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) < 0 ? 0
+				   : st.st_ctim.tv_sec * INT64_C(1000000000) + st.st_ctim.tv_nsec;
+}
+
+static bool runs_since_before(const struct daemon *daemon, const char *path)
+{
+	int64_t start = changed_at(daemon->pid_file);
+
+	return start > 0 && start < changed_at(path);
+}
+
+static int check_drbd(struct host *host, struct ferry_error *err)
+{
+	static const char no_utils[] = "drbdadm is missing; for DRBD, install drbd-utils";
+	static const char no_module[] = "the drbd module cannot be loaded; see: modprobe drbd";
+	static const char enabled[] = "drbd.service is enabled, but only Pacemaker may start a "
+				      "guest's DRBD resource; run: systemctl disable drbd";
+	const char *const argv[] = { "modprobe", "--dry-run", "drbd", NULL };
+
+	/* Not errors: guests on shared storage need no DRBD. */
+	(void)err;
+	if (!is_installed("drbdadm"))
+		add_warning(host, no_utils);
+	if (!exists("/proc/drbd") && run_checked(argv, host->deadline, NULL, NULL) < 0)
+		add_warning(host, no_module);
+	if (host->driver && unit_is_enabled(host, "drbd.service"))
+		add_warning(host, enabled);
+	return 0;
+}
+
+static int read_lvm_settings(const struct host *host, char **ret_settings, struct ferry_error *err)
+{
+	const char *const argv[] = { "lvmconfig", "--typeconfig=full", "devices", NULL };
+
+	return run_checked(argv, host->deadline, ret_settings, err);
+}
+
+static bool has_lvm_filter(const char *settings)
+{
+	const char *begin = strstr(settings, "global_filter=");
+	g_autofree char *line = begin ? g_strndup(begin, strcspn(begin, "\n")) : NULL;
+
+	return line && lvm_filter_is_complete(line);
+}
+
+static bool sets_lvm_filter(const char *path)
+{
+	g_autofree char *text = NULL, *edited = NULL;
+
+	if (read_config(path, &text, NULL) == 0)
+		edited = lvm_filter_prepend(text);
+	return edited;
+}
+
+/* lvmlocal.conf overrides lvm.conf. */
+static const char *lvm_filter_file(void)
+{
+	return !sets_lvm_filter(LVM_LOCAL_CONF) && sets_lvm_filter(LVM_CONF) ? LVM_CONF
+									     : LVM_LOCAL_CONF;
+}
+
+static bool has_logical_volume_on_drbd(void)
+{
+	bool found = false;
+	glob_t holders;
+
+	if (glob("/sys/block/drbd*/holders/*/dm/uuid", 0, NULL, &holders) != 0)
+		return false;
+	for (size_t i = 0; i < holders.gl_pathc && !found; i++)
+		found = file_has(holders.gl_pathv[i], "LVM-");
+	globfree(&holders);
+	return found;
+}
+
+static int check_lvm(struct host *host, struct ferry_error *err)
+{
+	static const char in_use[] = "a volume group on DRBD is active, which the filter would "
+				     "hide; set LVM's global_filter by hand: see ferry-host(7)";
+	static const char accepts_all[] = "LVM's global_filter has \"a|.*|\", which accepts a "
+					  "rejected device by its other names; remove that pattern";
+	g_autofree char *settings = NULL;
+	int r;
+
+	if (!is_installed("lvmconfig"))
+		return 0;
+	r = read_lvm_settings(host, &settings, err);
+	if (r < 0 || (strstr(settings, "use_devicesfile=1") && exists(LVM_DEVICES_FILE)))
+		return r;
+	if (sets_lvm_filter(lvm_filter_file()) &&
+	    g_regex_match_simple("global_filter=.*\"a.\\.\\*.\"", settings, 0, 0))
+		add_warning(host, accepts_all);
+	if (has_lvm_filter(settings))
+		return 0;
+	if (has_logical_volume_on_drbd())
+		return error_set(err, OCF_ERR_CONFIGURED, EBUSY, "%s", in_use);
+	return needs(host, "make LVM ignore gates and DRBD devices, in %s", lvm_filter_file());
+}
+
+static int apply_lvm(struct host *host, struct ferry_error *err)
+{
+	g_autofree char *text = NULL, *edited = NULL, *settings = NULL;
+	const char *path = lvm_filter_file();
+	int r = read_config(path, &text, err);
+
+	if (r < 0)
+		return r;
+	edited = lvm_filter_prepend(text);
+	if (!edited)
+		edited = lvm_filter_append(text);
+	r = write_config(path, edited, err);
+	if (r < 0 || (read_lvm_settings(host, &settings, NULL) == 0 && has_lvm_filter(settings)))
+		return r;
+	r = write_config(path, text, err);
+	if (r < 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EINVAL,
+			 "%s: LVM did not take the filter, so the file is restored; set "
+			 "global_filter as ferry-host(7) says",
+			 path);
+}
+
+static int check_apparmor(struct host *host, struct ferry_error *err)
+{
+	(void)err;
+	if (!exists(APPARMOR_PROFILE) || file_has(APPARMOR_PROFILE, "libvirt-qemu.d") ||
+	    file_has(APPARMOR_LOCAL, APPARMOR_INCLUDE))
+		return 0;
+	return needs(host, "include Ferry's AppArmor rules in %s", APPARMOR_LOCAL);
+}
+
+static int apply_apparmor(struct host *host, struct ferry_error *err)
+{
+	/* Without "if exists", no guest would start after Ferry's removal. */
+	static const char line[] = "include if exists " APPARMOR_INCLUDE "\n";
+	g_autofree char *text = NULL, *edited = NULL;
+	int r = read_config(APPARMOR_LOCAL, &text, err);
+
+	(void)host;
+	if (r < 0)
+		return r;
+	edited =
+		g_strconcat(text, !text[0] || g_str_has_suffix(text, "\n") ? "" : "\n", line, NULL);
+	return write_config(APPARMOR_LOCAL, edited, err);
+}
+
+static bool has_drop_in(const struct host *host)
+{
+	return unit_has(host, "pacemaker.service", "DropInPaths", "/ferry.conf");
+}
+
+static int check_drop_in(struct host *host, struct ferry_error *err)
+{
+	static const char no_systemd[] = "systemd is not running; make libvirtd listen for TLS, "
+					 "and stop Pacemaker before libvirt at a shutdown";
+
+	(void)err;
+	if (!host->driver)
+		return add_warning(host, no_systemd);
+	if (has_drop_in(host) && !unit_has(host, "pacemaker.service", "NeedDaemonReload", "=yes"))
+		return 0;
+	return needs(host, "reload systemd, for Pacemaker's shutdown ordering");
+}
+
+static int apply_drop_in(struct host *host, struct ferry_error *err)
+{
+	int r = systemctl(host, "daemon-reload", NULL, err);
+
+	if (r == 0 && !has_drop_in(host))
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+				 "pacemaker.service.d/ferry.conf is missing; reinstall Ferry");
+	return r;
+}
+
+static int check_target(struct host *host, struct ferry_error *err)
+{
+	(void)err;
+	if (!host->driver || unit_is_active(host, SHUTDOWN_TARGET))
+		return 0;
+	return needs(host, "start %s, so that guests outlast Pacemaker", SHUTDOWN_TARGET);
+}
+
+static int apply_target(struct host *host, struct ferry_error *err)
+{
+	return systemctl(host, "start", SHUTDOWN_TARGET, err);
+}
+
+static int check_identity(struct host *host, enum tls_identity identity, struct ferry_error *err)
+{
+	struct json_object *all = json_object_object_get(host->args, tls_name(identity));
+	g_autoptr(GString) peers = g_string_new(NULL);
+	g_autofree char *own = NULL;
+	bool pending = false;
+	int r;
+
+	if (!json_object_is_type(all, json_type_array))
+		return 0;
+	r = tls_authority(identity, host->node, false, &own, err);
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < json_object_array_length(all); i++) {
+		const char *pem = json_object_get_string(json_object_array_get_idx(all, i));
+
+		if (!pem || (pem[0] && !certificate_is_authority(pem)))
+			return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid CA certificate");
+		pending |= !pem[0];
+		if (strcmp(pem, own) != 0)
+			g_string_append(peers, pem);
+	}
+	host->peers[identity] = g_strdup(peers->str);
+	r = tls_install(identity, peers->str, true, err);
+	if (r < 0 || (r == 0 && !pending))
+		return r;
+	host->new_certificates[identity] = true;
+	if (!own[0])
+		return needs(host, "make TLS certificates for %s", tls_name(identity));
+	return needs(host, "update %s's TLS certificates in /etc/pki", tls_name(identity));
+}
+
+static int apply_identities(struct host *host, struct ferry_error *err)
+{
+	for (enum tls_identity i = 0; i < TLS_IDENTITIES; i++) {
+		int r = host->peers[i] ? tls_install(i, host->peers[i], false, err) : 0;
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+static int check_libvirt_identity(struct host *host, struct ferry_error *err)
+{
+	return check_identity(host, TLS_LIBVIRT, err);
+}
+
+static int check_qemu_identity(struct host *host, struct ferry_error *err)
+{
+	return check_identity(host, TLS_QEMU, err);
+}
+
+static int check_listener(struct host *host, struct ferry_error *err)
+{
+	static const char masked[] = "libvirt's TLS socket is masked; make the daemon listen for "
+				     "TLS itself, and restart it after a change of certificates";
+	const struct daemon *daemon = host->listener;
+
+	(void)err;
+	if (!daemon)
+		return 0;
+	if (unit_has(host, daemon->tls_socket, "LoadState", "=masked"))
+		return add_warning(host, masked);
+	if (!unit_is_active(host, daemon->tls_socket)) {
+		host->restarted = daemon;
+		return needs(host, "enable %s, and restart %s (guests keep running)",
+			     daemon->tls_socket, daemon->service);
+	}
+	/* QEMU reads its certificates for each migration, but libvirtd only when it starts. */
+	if (host->new_certificates[TLS_LIBVIRT] ||
+	    (host->peers[TLS_LIBVIRT] && runs_since_before(daemon, TLS_LIBVIRT_CA_FILE))) {
+		host->restarted = daemon;
+		return needs(host, "restart %s (guests keep running)", daemon->service);
+	}
+	return 0;
+}
+
+/*
+ * systemd refuses to start a socket while its service runs. The other sockets stay open, so that
+ * libvirt remains reachable if this is interrupted; but a client may then restart the service.
+ */
+static int start_socket(const struct host *host, struct ferry_error *err)
+{
+	for (int attempt = 1;; attempt++) {
+		bool last = attempt == LISTEN_ATTEMPTS;
+		int r;
+
+		systemctl(host, "stop", host->listener->service, NULL);
+		r = systemctl(host, "start", host->listener->tls_socket, last ? err : NULL);
+		if (r == 0 || last)
+			return r;
+	}
+}
+
+static int apply_listener(struct host *host, struct ferry_error *err)
+{
+	const struct daemon *daemon = host->listener;
+	int r;
+
+	if (unit_is_active(host, daemon->tls_socket))
+		return systemctl(host, "restart", daemon->service, err);
+	r = start_socket(host, err);
+	if (r == 0)
+		r = systemctl(host, "start", daemon->service, err);
+	if (r == 0)
+		return systemctl(host, "enable", daemon->tls_socket, err);
+
+	/* With that socket, a certificate that it dislikes keeps the daemon from starting. */
+	systemctl(host, "stop", daemon->tls_socket, NULL);
+	systemctl(host, "reset-failed", daemon->service, NULL);
+	systemctl(host, "restart", daemon->service, NULL);
+	return r;
+}
+
+static int check_enabled(struct host *host, struct ferry_error *err)
+{
+	const struct daemon *daemon = host->listener;
+
+	(void)err;
+	if (!daemon || !unit_is_active(host, daemon->tls_socket) ||
+	    unit_is_enabled(host, daemon->tls_socket))
+		return 0;
+	return needs(host, "enable %s", daemon->tls_socket);
+}
+
+static int apply_enabled(struct host *host, struct ferry_error *err)
+{
+	return systemctl(host, "enable", host->listener->tls_socket, err);
+}
+
+static int check_hook(struct host *host, struct ferry_error *err)
+{
+	static const char missing[] = HOOK " is missing, so migrations have more downtime";
+	g_autofree char *stamp = NULL;
+
+	if (!g_file_test(HOOK, G_FILE_TEST_IS_EXECUTABLE))
+		return add_warning(host, missing);
+	if (!host->driver || host->restarted == host->driver ||
+	    !runs_since_before(host->driver, HOOK))
+		return 0;
+	stamp = statefile_path(&reloaded, host->driver->service, err);
+	if (changed_at(stamp) >= changed_at(HOOK))
+		return 0;
+	return needs(host, "reload %s, so that it finds Ferry's hook", host->driver->service);
+}
+
+static int apply_hook(struct host *host, struct ferry_error *err)
+{
+	int r = systemctl(host, "try-reload-or-restart", host->driver->service, err);
+
+	return r < 0 ? r : statefile_write(&reloaded, host->driver->service, "", err);
+}
+
+static const struct step {
+	/* Changes nothing. Returns needs() if APPLY has work to do, else 0 or -errno. */
+	int (*check)(struct host *host, struct ferry_error *err);
+	int (*apply)(struct host *host, struct ferry_error *err);
+} steps[] = {
+	{ check_drbd, NULL },
+	{ check_lvm, apply_lvm },
+	{ check_apparmor, apply_apparmor },
+	{ check_drop_in, apply_drop_in },
+	{ check_target, apply_target },
+	{ check_libvirt_identity, apply_identities },
+	{ check_qemu_identity, apply_identities },
+	{ check_listener, apply_listener },
+	{ check_enabled, apply_enabled },
+	{ check_hook, apply_hook },
+};
+
+static bool applies(struct json_object *args)
+{
+	return json_object_get_boolean(json_object_object_get(args, "apply"));
+}
+
+static int run_steps(struct json_object *args, struct json_object *reply,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	char node[NAME_SIZE];
+	ferry_cleanup(host_clear) struct host host = {
+		.node = node,
+		.args = args,
+		.warnings = json_object_new_array(),
+		.deadline = deadline,
+	};
+	struct json_object *changes = json_object_new_array();
+	int r = json_read_string(args, "node", name_valid, node, sizeof node, err);
+
+	json_add(reply, "changes", changes);
+	json_add(reply, "warnings", host.warnings);
+	if (exists("/run/systemd/system")) {
+		bool modular = unit_is_active(&host, "virtqemud.socket") ||
+			       unit_is_active(&host, virtqemud.service) ||
+			       !is_installed("libvirtd");
+
+		host.listener = modular ? &virtproxyd : &libvirtd;
+		host.driver = modular ? &virtqemud : &libvirtd;
+	}
+	for (size_t i = 0; r >= 0 && i < G_N_ELEMENTS(steps); i++) {
+		r = steps[i].check(&host, err);
+		if (r <= 0)
+			continue;
+		json_object_array_add(changes, json_object_new_string(host.change));
+		r = applies(args) ? steps[i].apply(&host, err) : 0;
+	}
+	return r;
+}
+
+static int get_credentials(struct json_object *args, struct json_object *reply,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	bool hypervisor = is_installed("libvirtd") || is_installed("virtqemud");
+	char node[NAME_SIZE];
+	int r = json_read_string(args, "node", name_valid, node, sizeof node, err);
+
+	(void)deadline;
+	json_add(reply, "hypervisor", json_object_new_boolean(hypervisor));
+	for (enum tls_identity i = 0; r == 0 && hypervisor && i < TLS_IDENTITIES; i++) {
+		struct json_object *identity = json_object_new_object();
+		const char *foreign = tls_foreign_file(i);
+		g_autofree char *authority = NULL;
+
+		json_add(reply, tls_name(i), identity);
+		if (foreign)
+			json_add_string(identity, "foreign", foreign);
+		else
+			r = tls_authority(i, node, applies(args), &authority, err);
+		if (authority)
+			json_add_string(identity, "authority", authority);
+	}
+	return r;
+}
+
+static int open_endpoint(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct endpoint *endpoint = arg;
+	virt_autoconn struct virt_conn *conn = NULL;
+
+	(void)reply;
+	return virt_open(endpoint->libvirt_uri, &conn, err);
+}
+
+static int connect_to_peer(struct json_object *args, struct json_object *reply,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct endpoint endpoint;
+	char peer[NAME_SIZE];
+	int r = json_read_string(args, "peer", name_valid, peer, sizeof peer, err);
+
+	(void)reply;
+	if (r == 0)
+		r = endpoint_init("qemu:///system", "tls", peer, peer, "node name", &endpoint, err);
+	if (r < 0)
+		return r;
+	r = bounded(endpoint.libvirt_uri, open_endpoint, &endpoint, NULL, 0,
+		    deadline_min(deadline, CONNECT_TIMEOUT_MS), &cause);
+	if (r < 0)
+		return error_set(err, cause.code, -r,
+				 "%s; check that %s resolves, and that its port 16514 is open",
+				 cause.text, peer);
+	return 0;
+}
+
+const struct node_op setup_credentials_op = { "setup-credentials", get_credentials };
+const struct node_op setup_host_op = { "setup-host", run_steps };
+const struct node_op setup_connect_op = { "setup-connect", connect_to_peer };

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What ferry setup does on each node: see ferry-host(7).
+ *
+ * Every operation takes "node", the node's name in the cluster, and changes nothing unless "apply"
+ * is true. IDENTITY stands for each tls_name().
+ */
+#pragma once
+
+#include "lib/node/call.h"
+
+/*
+ * Replies with "hypervisor", false if libvirt's daemon is not installed. Otherwise also with
+ * IDENTITY: { "foreign": PATH } or { "authority": PEM }, as tls.h defines them.
+ */
+extern const struct node_op setup_credentials_op;
+
+/*
+ * Takes IDENTITY, unless that is the administrator's: an array of every node's "authority".
+ * Replies with "changes" and "warnings", arrays of one line each.
+ */
+extern const struct node_op setup_host_op;
+
+/* Takes "peer", a node name, and connects to its libvirtd by TLS. */
+extern const struct node_op setup_connect_op;

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * This node's TLS identities: libvirt's, and QEMU's for the migration stream. They share no CA, so
+ * QEMU's key does not open libvirtd.
+ *
+ * Each node is its own CA, and trusts the CAs of all nodes; no key leaves its node. Credentials are
+ * first issued into /var/lib/ferry/tls, and installed once every node's CA is known: libvirtd does
+ * not start if its CA file lacks the issuer of its certificate.
+ *
+ * Sources: libvirt's "TLS x509 certificate setup", QEMU's "TLS setup for network services".
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/util/error.h"
+
+enum tls_identity { TLS_LIBVIRT, TLS_QEMU, TLS_IDENTITIES };
+
+#define TLS_LIBVIRT_CA_FILE "/etc/pki/CA/cacert.pem"
+
+/* "libvirt" or "QEMU" */
+const char *tls_name(enum tls_identity identity);
+
+/* One of the identity's files that tls_install() has not written as it is now, or NULL. */
+const char *tls_foreign_file(enum tls_identity identity);
+
+/*
+ * Get the certificate of this node's CA, which the caller frees. NODE is its name in the cluster.
+ * If the credentials are missing, near their expiry, or lack one of the node's names or addresses,
+ * ISSUE makes new ones; without it *RET_AUTHORITY is "". Returns 0 or -errno.
+ */
+int tls_authority(enum tls_identity identity, const char *node, bool issue, char **ret_authority,
+		  struct ferry_error *err);
+
+/*
+ * Make the identity's files hold the issued credentials, and trust the CA certificates in PEERS
+ * too. Returns 1 if that changes a file, or with DRY_RUN would; else 0 or -errno.
+ */
+int tls_install(enum tls_identity identity, const char *peers, bool dry_run,
+		struct ferry_error *err);
