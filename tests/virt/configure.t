@@ -91,7 +91,6 @@ timeouts() {
 	sed -n 's/.*op \(start\|stop\|migrate_to\) .*timeout=\([0-9]*\)s.*/\2/p' "$tmp/output" |
 		paste -sd' '
 }
-is() { silent "$1" "$([ "$2" = "$3" ] || echo "'$2', expected '$3'")"; }
 is "timeouts for 64 GiB" "$(timeouts "<memory unit='G'>64</memory>")" "1390 1450 2505"
 is "timeouts for 64 GiB, in KiB" "$(timeouts '<memory>67108864</memory>')" "1390 1450 2505"
 cell="<cell memory='34359738368' unit='bytes'/>"

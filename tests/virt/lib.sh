@@ -130,6 +130,9 @@ check() {
 }
 not() { ! "$@"; }
 
+# is WHAT VALUE EXPECTED
+is() { silent "$1" "$([ "$2" = "$3" ] || echo "'$2', expected '$3'")"; }
+
 rm -rf "$tmp"
 # shellcheck source=tests/own_root.sh
 . "$srcdir/tests/own_root.sh"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # ocf:ferry:vm against a real libvirtd and QEMU: tests/virt/*.t, as root. lib.sh says how.
 
-dist_check_SCRIPTS += tests/virt/configure.t tests/virt/validate.t
+dist_check_SCRIPTS += tests/virt/configure.t tests/virt/setup.t tests/virt/validate.t
 
 EXTRA_DIST += tests/virt/button.S tests/virt/lib.sh
 
