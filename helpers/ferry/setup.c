@@ -109,7 +109,7 @@ static int gather_authorities(struct setup *setup, enum tls_identity identity,
 			      struct ferry_error *err)
 {
 	static const char hint[] = "install yours on every node, or remove them from all";
-	json_auto struct json_object *authorities = json_object_new_array();
+	json_auto struct json_object *authorities = json_object_new_object();
 	const struct host *foreign = NULL, *ours = NULL;
 
 	for (const struct host *host = setup->hosts; host < setup->hosts + setup->nhosts; host++) {
@@ -122,7 +122,7 @@ static int gather_authorities(struct setup *setup, enum tls_identity identity,
 			foreign = host;
 		else
 			ours = host;
-		json_object_array_add(authorities, json_object_new_string(pem));
+		json_add_string(authorities, host->name, pem);
 	}
 	if (foreign && ours)
 		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,

@@ -349,22 +349,18 @@ static int check_identity(struct host *host, enum tls_identity identity, struct 
 {
 	struct json_object *all = json_object_object_get(host->args, tls_name(identity));
 	g_autoptr(GString) peers = g_string_new(NULL);
-	g_autofree char *own = NULL;
 	bool pending = false;
 	int r;
 
-	if (!json_object_is_type(all, json_type_array))
+	if (!json_object_is_type(all, json_type_object))
 		return 0;
-	r = tls_authority(identity, host->node, false, &own, err);
-	if (r < 0)
-		return r;
-	for (size_t i = 0; i < json_object_array_length(all); i++) {
-		const char *pem = json_object_get_string(json_object_array_get_idx(all, i));
+	for (struct lh_entry *e = json_object_get_object(all)->head; e; e = e->next) {
+		const char *pem = json_get_string(all, lh_entry_k(e));
 
-		if (!pem || (pem[0] && !certificate_is_authority(pem)))
+		if (pem[0] && !certificate_is_authority(pem))
 			return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid CA certificate");
 		pending |= !pem[0];
-		if (strcmp(pem, own) != 0)
+		if (strcmp(lh_entry_k(e), host->node) != 0)
 			g_string_append(peers, pem);
 	}
 	host->peers[identity] = g_strdup(peers->str);
@@ -372,7 +368,7 @@ static int check_identity(struct host *host, enum tls_identity identity, struct 
 	if (r < 0 || (r == 0 && !pending))
 		return r;
 	host->new_certificates[identity] = true;
-	if (!own[0])
+	if (!json_get_string(all, host->node)[0])
 		return needs(host, "make TLS certificates for %s", tls_name(identity));
 	return needs(host, "update %s's TLS certificates in /etc/pki", tls_name(identity));
 }

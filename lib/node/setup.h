@@ -16,7 +16,7 @@
 extern const struct node_op setup_credentials_op;
 
 /*
- * Takes IDENTITY, unless that is the administrator's: an array of every node's "authority".
+ * Takes IDENTITY, unless that is the administrator's: { NODE: its "authority", ... }.
  * Replies with "changes" and "warnings", arrays of one line each.
  */
 extern const struct node_op setup_host_op;

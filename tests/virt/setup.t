@@ -8,7 +8,7 @@ set -u
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
 for tool in lvmconfig jq script; do needs $tool "ferry setup" || tap_end; done
 
-setup() { "$builddir/ferry" setup "$@" </dev/null >"$tmp/output" 2>&1; }
+setup() { "$builddir/ferry" setup </dev/null >"$tmp/output" 2>&1; }
 state() {
 	find /etc/pki /etc/lvm/*.conf /etc/apparmor.d/local /var/lib/ferry/tls \
 		-printf '%p %C@\n' 2>&1
