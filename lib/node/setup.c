@@ -130,7 +130,7 @@ static int write_config(const char *path, const char *text, struct ferry_error *
 static int systemctl(const struct host *host, const char *verb, const char *unit,
 		     struct ferry_error *err)
 {
-	const char *const argv[] = { "systemctl", "--quiet", verb, unit, NULL };
+	const char *const argv[] = { "systemctl", verb, unit, NULL };
 
 	return run_checked(argv, host->deadline, NULL, err);
 }
