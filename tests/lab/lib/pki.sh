@@ -99,7 +99,11 @@ ssh_up() {
 			put "$node" "$FERRY_LAB_DIR/pki/ssh_root" /root/.ssh/id_ed25519 &&
 			put "$node" "$FERRY_LAB_DIR/pki/ssh_root.pub" /root/.ssh/authorized_keys ||
 			return 1
-		echo "* $(cut -d' ' -f1,2 "$FERRY_LAB_DIR/pki/ssh_host.pub")" |
+		# On stock nodes systemd has started sshd, with the key of their common root.
+		{
+			cat "$FERRY_LAB_DIR/pki/ssh_host.pub"
+			on "$node" 'cat /etc/ssh/ssh_host_ed25519_key.pub 2>/dev/null'
+		} | awk '{ print "*", $1, $2 }' |
 			on -i "$node" 'cat >/root/.ssh/known_hosts' || return 1
 		on "$node" 'chmod 600 /etc/ssh/lab/host /root/.ssh/id_ed25519 && {
 			pgrep -x sshd >/dev/null || setsid /usr/sbin/sshd -f /dev/null \
