@@ -4,6 +4,7 @@
 #include "lib/util/json.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <limits.h>
 #include <string.h>
 
@@ -11,7 +12,31 @@
 
 #define DEPTH_MAX 8
 
-struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *err)
+/* In strict mode json-c 0.18 takes the bytes of UTF-8 for control characters, so escape them. */
+static GString *escape_utf8(const char *text, size_t len)
+{
+	GString *ascii = g_string_sized_new(len);
+	bool escaped = false;
+
+	for (const char *p = text, *end = text + len; p < end;) {
+		const gunichar c = *p & 0x80 ? g_utf8_get_char_validated(p, end - p) : 0;
+
+		if (escaped || c == 0 || !g_unichar_validate(c)) {
+			escaped = !escaped && *p == '\\';
+			g_string_append_c(ascii, *p++);
+			continue;
+		}
+		if (c > 0xffff)
+			g_string_append_printf(ascii, "\\u%04x\\u%04x", 0xd7c0 + (c >> 10),
+					       0xdc00 + (c & 0x3ff));
+		else
+			g_string_append_printf(ascii, "\\u%04x", c);
+		p = g_utf8_next_char(p);
+	}
+	return ascii;
+}
+
+static struct json_object *parse_object(const char *text, size_t len, struct ferry_error *err)
 {
 	struct json_tokener *tokener;
 	struct json_object *obj;
@@ -41,6 +66,13 @@ struct json_object *json_read_object(const char *text, size_t len, struct ferry_
 		  parse_error == json_tokener_success ? "wrong type or trailing bytes"
 						      : json_tokener_error_desc(parse_error));
 	return NULL;
+}
+
+struct json_object *json_read_object(const char *text, size_t len, struct ferry_error *err)
+{
+	g_autoptr(GString) ascii = escape_utf8(text, len);
+
+	return parse_object(ascii->str, ascii->len, err);
 }
 
 static int bad_member(struct ferry_error *err, const char *key)
@@ -131,4 +163,9 @@ const char *json_get_string(struct json_object *obj, const char *key)
 	struct json_object *value = json_object_object_get(obj, key);
 
 	return json_object_is_type(value, json_type_string) ? json_object_get_string(value) : "";
+}
+
+size_t json_array_length(struct json_object *obj)
+{
+	return json_object_is_type(obj, json_type_array) ? json_object_array_length(obj) : 0;
 }
