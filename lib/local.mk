@@ -112,6 +112,8 @@ libferry_a_SOURCES += \
 	lib/owner/content_size.h \
 	lib/owner/disk.c \
 	lib/owner/disk.h \
+	lib/owner/firmware_slot.c \
+	lib/owner/firmware_slot.h \
 	lib/owner/reconcile.c \
 	lib/owner/reconcile.h \
 	lib/owner/record.c \
@@ -132,6 +134,8 @@ libferry_a_SOURCES += \
 	lib/gate/devmapper.h \
 	lib/gate/empty_loop.c \
 	lib/gate/empty_loop.h \
+	lib/gate/firmware.c \
+	lib/gate/firmware.h \
 	lib/gate/gate.c \
 	lib/gate/gate.h \
 	lib/gate/geometry.c \
@@ -250,6 +254,7 @@ libferry_a_SOURCES += \
 	lib/domain/domxml.c \
 	lib/domain/domxml.h \
 	lib/domain/domxml_check.c \
+	lib/domain/domxml_complete.c \
 	lib/domain/domxml_host.c \
 	lib/domain/domxml_host.h \
 	lib/domain/metadata.c \
@@ -258,6 +263,8 @@ libferry_a_SOURCES += \
 libferry_a_SOURCES += \
 	lib/virt/api.c \
 	lib/virt/api.h \
+	lib/virt/block.c \
+	lib/virt/block.h \
 	lib/virt/endpoint.c \
 	lib/virt/endpoint.h \
 	lib/virt/fifo.c \
@@ -295,6 +302,8 @@ libferry_a_SOURCES += \
 	lib/guest/checkpoint.h \
 	lib/guest/compat.c \
 	lib/guest/compat.h \
+	lib/guest/firmware.c \
+	lib/guest/firmware.h \
 	lib/guest/guest.c \
 	lib/guest/guest.h \
 	lib/guest/resume_policy.c \

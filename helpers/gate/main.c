@@ -5,9 +5,11 @@
 #include <json-c/json.h>
 #include <stdio.h>
 
+#include "helpers/common/background.h"
 #include "helpers/common/cli.h"
 #include "lib/agent/gate.h"
 #include "lib/gate/status.h"
+#include "lib/guest/firmware.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/hypervisor.h"
@@ -19,6 +21,7 @@ enum {
 	V_MONITOR = 1 << 2,
 	V_STATUS = 1 << 3,
 	V_VALIDATE = 1 << 4,
+	V_REPLICATE = 1 << 5,
 };
 
 struct gate_params {
@@ -41,7 +44,7 @@ static const struct param param_table[] = {
 		PARAM_STRING(gate.domain, param_domain),
 		.flags = PARAM_REQUIRED,
 		.verbs = ~V_STATUS,
-		.required_by = V_OPEN | V_VALIDATE,
+		.required_by = V_OPEN | V_VALIDATE | V_REPLICATE,
 		.shortdesc = "Name of the domain behind the gate",
 		.longdesc = "The name of the guest's libvirt domain. If a domain of another name "
 			    "uses the gate, that one is paused and resumed instead, with a "
@@ -215,6 +218,18 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 	return gate_validate(&params.gate, params.level, err);
 }
 
+static int verb_replicate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct gate_params params;
+	int r = read_params(cli, &params, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	return firmware_fork_replicator(params.gate.resource, params.gate.domain,
+					background_redirect, err);
+}
+
 static const struct cli_verb verbs[] = {
 	{
 		.name = "open",
@@ -287,6 +302,17 @@ static const struct cli_verb verbs[] = {
 		.longdesc = "Validate the parameters. At --level 10, also check DRBD's "
 			    "configuration and, on a Primary, that the disk's data fits behind the "
 			    "gate.",
+	},
+	{
+		.name = "replicate",
+		.id = V_REPLICATE,
+		.flags = VERB_QUIET,
+		.run = verb_replicate,
+		.shortdesc = "Internal: replicate the domain's UEFI variables and TPM state",
+		.longdesc = "Copy the UEFI variables and the TPM state of a running domain to "
+			    "DRBD, and leave a process that copies each change until the gate is "
+			    "closed. Ferry runs this when it resumes a domain. The monitor runs it "
+			    "again if the process has died, and is degraded if that fails.",
 	},
 	{ 0 },
 };

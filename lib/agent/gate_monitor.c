@@ -11,6 +11,7 @@
 #include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/device.h"
+#include "lib/guest/firmware.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/migration_file.h"
@@ -132,6 +133,17 @@ static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
 		  opts->domain, record.target);
 }
 
+static void check_replicator(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)
+{
+	const struct ferry_deadline half = deadline_reserve(opts->deadline, 2, INT32_MAX);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (firmware_start_replicator(opts->resource, opts->domain, half, &cause) == 0)
+		return;
+	*ret_code = OCF_DEGRADED;
+	error_set(err, OCF_DEGRADED, 0, "%s", cause.text);
+}
+
 static bool was_released(const struct gate_opts *opts, bool *ret_recent)
 {
 	return handoff_file_read(HANDOFF_GATE, opts->resource, ret_recent) == HANDOFF_RELEASED;
@@ -154,6 +166,8 @@ int gate_monitor(const struct gate_opts *opts, int *ret_code, struct ferry_error
 			resize_gates(opts, ret_code, err);
 		if (opts->domain && *ret_code == OCF_SUCCESS)
 			check_blocked_migration(opts, ret_code, err);
+		if (opts->domain && *ret_code == OCF_SUCCESS)
+			check_replicator(opts, ret_code, err);
 		return 0;
 	}
 

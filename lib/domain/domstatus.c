@@ -139,6 +139,8 @@ static int parse_domain(const xmlNode *domain, struct domstatus *status, struct 
 
 	for (const xmlNode *disk = xml_child(devices, "disk"); disk; disk = xml_next(disk, "disk"))
 		parse_disk(disk, status);
+	if (domxml_read_firmware(domain, status->uuid, &status->firmware, err) < 0)
+		return -EINVAL;
 	origin_from_domain(domain, &status->origin);
 	status->frozen = frozen_in_domain(domain);
 	return run_meta_from_domain(domain, &status->meta, err);

@@ -13,6 +13,7 @@
 #include <sys/types.h>
 
 #include "lib/domain/domstate.h"
+#include "lib/domain/domxml_host.h"
 #include "lib/domain/metadata.h"
 #include "lib/owner/run_metadata.h"
 #include "lib/util/error.h"
@@ -39,6 +40,7 @@ struct domstatus {
 	struct origin origin;
 	bool frozen; /* its file systems were frozen for a save (metadata.h) */
 	char gate[NAME_SIZE]; /* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
+	struct domxml_firmware firmware;
 	unsigned int nsources;
 	uint64_t sources[4 * DOMSTATUS_DISKS]; /* hashes, for domstatus_uses() */
 	unsigned int noff_drbd;

@@ -23,6 +23,8 @@ static int parse_disk_source(const xmlNode *node, struct domxml_disk *disk, stru
 
 	if (disk->type[0] == '\0')
 		strcpy(disk->type, "file");
+	if (strcmp(disk->type, "volume") == 0)
+		xml_prop(xml_child(node, "source"), "pool", disk->pool, sizeof disk->pool, NULL);
 	for (size_t i = 0; i < G_N_ELEMENTS(attrs); i++)
 		if (strcmp(disk->type, attrs[i][0]) == 0)
 			return xml_prop(xml_child(node, "source"), attrs[i][1], disk->source,
@@ -57,6 +59,9 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 	disk->shareable = xml_child(node, "shareable");
 	disk->transient = xml_child(node, "transient");
 	disk->mirror = xml_child(node, "mirror");
+	disk->mirror_ready = xml_xpath_node(node, "mirror[@ready='yes']");
+	xml_string(xml_xpath_node(node, "mirror/source/@dev | mirror/source/@file"),
+		   disk->mirror_dest, sizeof disk->mirror_dest, NULL);
 	disk->encrypted = xml_xpath_node(node, "encryption | source[1]/encryption");
 	/* An empty <backingStore/> terminates the chain. */
 	disk->backing = xml_xpath_node(node, "backingStore[source or format]");
@@ -71,21 +76,13 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 static int parse_disk(const xmlNode *node, struct domxml_disk *disk, struct ferry_error *err)
 {
 	const xmlNode *driver = xml_child(node, "driver");
-	const xmlNode *blockio = xml_child(node, "blockio");
-	char block_size[32];
 
 	memset(disk, 0, sizeof *disk);
 	if (xml_prop(node, "device", disk->device, sizeof disk->device, err) < 0 ||
 	    xml_prop(node, "type", disk->type, sizeof disk->type, err) < 0 ||
 	    parse_disk_source(node, disk, err) < 0 ||
 	    parse_disk_target(xml_child(node, "target"), disk, err) < 0 ||
-	    xml_prop(driver, "type", disk->format, sizeof disk->format, err) < 0 ||
-	    xml_prop(driver, "cache", disk->cache, sizeof disk->cache, err) < 0 ||
-	    xml_prop(driver, "error_policy", disk->error_policy, sizeof disk->error_policy, err) <
-		    0 ||
-	    xml_prop(driver, "rerror_policy", disk->rerror_policy, sizeof disk->rerror_policy,
-		     err) < 0 ||
-	    xml_prop(blockio, "logical_block_size", block_size, sizeof block_size, err) < 0)
+	    xml_prop(driver, "type", disk->format, sizeof disk->format, err) < 0)
 		return -EINVAL;
 
 	/* libvirt's defaults */
@@ -93,7 +90,6 @@ static int parse_disk(const xmlNode *node, struct domxml_disk *disk, struct ferr
 		strcpy(disk->device, "disk");
 	if (disk->format[0] == '\0')
 		strcpy(disk->format, "raw");
-	disk->logical_block_size = (unsigned int)strtoul(block_size, NULL, 10);
 	parse_disk_flags(node, disk);
 	return 0;
 }
@@ -155,6 +151,16 @@ static int parse_uuid(const xmlNode *domain, struct domxml *def, struct ferry_er
 			 def->name, text);
 }
 
+/* libvirt would generate another one on each node. This is a version 8 UUID (RFC 9562). */
+static void derive_uuid(struct domxml *def)
+{
+	g_autofree char *hex = g_compute_checksum_for_string(G_CHECKSUM_SHA256, def->name, -1);
+
+	hex[12] = hex[16] = '8';
+	hex[32] = '\0';
+	canonical_uuid(hex, def->uuid);
+}
+
 /* Units are as in virScaleInteger(): b or bytes; k or KiB for 1024; KB for 1000; and so on. */
 static uint64_t scale_to_mib(const char *text, const xmlNode *unit_node)
 {
@@ -200,6 +206,7 @@ static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_
 	const xmlNode *os_type = xml_child(xml_child(domain, "os"), "type");
 	const xmlNode *on_crash = xml_child(domain, "on_crash");
 	const xmlNode *cpu = xml_child(domain, "cpu");
+	char resource[NAME_SIZE];
 
 	if (xml_string(xml_child(domain, "name"), def->name, sizeof def->name, err) < 0)
 		return -EINVAL;
@@ -214,6 +221,10 @@ static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_
 	    domxml_read_host(domain, &def->host, err) < 0 || parse_disks(domain, def, err) < 0)
 		return -EINVAL;
 
+	if (!def->uuid[0] && domxml_find_gate(def, resource))
+		derive_uuid(def);
+	if (domxml_read_firmware(domain, def->uuid, &def->firmware, err) < 0)
+		return -EINVAL;
 	def->memory_mib = parse_memory(domain);
 	origin_from_domain(domain, &def->origin);
 	takeover_request_from_domain(domain, &def->takeover);

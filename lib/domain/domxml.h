@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Domain XML: what Ferry reads from it, and the only changes that Ferry makes to it: its elements
- * in the metadata. Parsed with libxml2 without network, entities or DTD. Source: libvirt's
- * formatdomain.
+ * Domain XML: what Ferry reads from it, and what it adds: its elements in the metadata, and the
+ * settings that a gate needs. Parsed with libxml2 without network, entities or DTD.
+ * Source: libvirt's formatdomain.
  */
 #pragma once
 
@@ -24,12 +24,13 @@ struct domxml_disk {
 	char type[16]; /* file, block, network, ... */
 	char bus[16]; /* virtio, ide, ...; if not given, libvirt's default for the target */
 	char source[512]; /* dev=, file=, name=, ..., as the type says; "" for an empty drive */
+	char pool[NAME_SIZE]; /* of type volume, else "" */
 	char target[32]; /* vda */
 	char format[16]; /* driver type=; raw if not given: libvirt does not probe */
-	char cache[24], error_policy[16], rerror_policy[16];
-	unsigned int logical_block_size; /* <blockio>; 0 if not given */
 	bool readonly, shareable, backing; /* backing: a <backingStore> with content */
 	bool transient, mirror; /* mirror: a block job is active */
+	bool mirror_ready; /* for a pivot */
+	char mirror_dest[512];
 	bool encrypted;
 	bool geometry; /* cyls, heads and secs are given */
 	bool optional; /* libvirt may start the guest without its image (startupPolicy) */
@@ -37,13 +38,14 @@ struct domxml_disk {
 
 struct domxml {
 	char name[NAME_SIZE];
-	char uuid[UUID_SIZE]; /* "" if the XML has none: libvirt would generate one */
+	char uuid[UUID_SIZE]; /* if there is none: derived from the name behind a gate, else "" */
 	char domain_type[16]; /* qemu, kvm, lxc, ... */
 	char on_crash[24]; /* "" if not given (libvirt: destroy) */
 	char machine[64]; /* QEMU's, "" if not given */
 	char cpu_mode[32]; /* host-passthrough, host-model, custom, maximum; "" if not given */
 	uint64_t memory_mib; /* rounded up; 0 if not given or invalid */
 	struct domxml_host host;
+	struct domxml_firmware firmware;
 	unsigned int ndisks;
 	struct domxml_disk disks[DOMXML_MAX_DISKS];
 	struct run_meta meta; /* RUN_META_NONE if it has none */
@@ -79,16 +81,30 @@ int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_
  * Check the requirements for a domain behind a gate:
  *
  * - Writable disks are raw, on /dev/mapper/ferry-RESOURCE-VOLUME, without encryption or backing
- *   chain, with cache none or directsync and error policy stop (also for reads).
- * - The logical block size is 512 or unset. (The device's is checked when the gate is created.)
- * - IDE and SATA disks have an explicit geometry: QEMU would guess it from the first sector,
- *   which a closed gate hides.
- * - There is a UUID, no on_crash=restart, and no migration blocker (domxml_host.h).
+ *   chain.
+ * - There is no migration blocker (domxml_host.h).
  *
  * Read-only images are allowed. Adds each violation to FINDINGS as OCF_ERR_INSTALLED, with element,
  * value and hint. Does not access the host.
  */
 void domxml_check_gated(const struct domxml *def, const char *resource, struct findings *findings);
+
+/*
+ * Fill in what a domain behind a gate needs:
+ *
+ * - cache none, unless it is directsync: the host's page cache is not migrated;
+ * - error policy stop, so that the guest never sees a closed gate;
+ * - the geometry of IDE and SATA disks, from GET_SECTORS (of 512 bytes; 0 if unknown);
+ * - the UUID; on_crash destroy instead of restart; and a persistent TPM state.
+ *
+ * libvirt allows all of these to change in a migration or a save. The caller frees *RET_XML, which
+ * is NULL if nothing is missing, or if the domain has no gate.
+ */
+int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), char **ret_xml,
+		    struct ferry_error *err);
+
+/* Whether a disk of DEF is a gate. RET_RESOURCE gets the DRBD resource of the first. */
+bool domxml_find_gate(const struct domxml *def, char ret_resource[NAME_SIZE]);
 
 /* Whether PATH is a gate, /dev/mapper/ferry-RESOURCE-VOLUME. If not, RET_RESOURCE is unchanged. */
 bool domxml_gate_resource(const char *path, char ret_resource[NAME_SIZE]);

@@ -2,6 +2,7 @@
 /* Requirements for the XML of a domain behind a gate. No I/O. */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/domain/domxml.h"
@@ -23,34 +24,23 @@ bool domxml_gate_resource(const char *path, char ret_resource[NAME_SIZE])
 	return true;
 }
 
-/* Whether PATH is a gate of this resource: /dev/mapper/ferry-RESOURCE-VOLUME. */
-static bool parse_gate_path(const char *path, const char *resource, int *ret_volume)
+bool domxml_find_gate(const struct domxml *def, char ret_resource[NAME_SIZE])
 {
-	char prefix[NAME_SIZE + 32];
-	size_t len = (size_t)snprintf(prefix, sizeof prefix, GATE_PATH_PREFIX "%s-", resource);
-	const char *digits = path + len;
-	int volume = 0;
-
-	/* "ferry-a-1" is volume 1 of resource "a"; it does not belong to a resource "a-1". */
-	if (len >= sizeof prefix || strncmp(path, prefix, len) != 0 || *digits == '\0' ||
-	    strlen(digits) > 5)
-		return false;
-	if (digits[0] == '0' && digits[1] != '\0')
-		return false;
-	for (; *digits; digits++) {
-		if (*digits < '0' || *digits > '9')
-			return false;
-		volume = volume * 10 + (*digits - '0');
-	}
-	*ret_volume = volume;
-	return true;
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (domxml_gate_resource(def->disks[i].source, ret_resource))
+			return true;
+	return false;
 }
 
 int domxml_gate_volume(const struct domxml_disk *disk, const char *resource)
 {
-	int volume;
+	char found[NAME_SIZE];
+	const char *digits;
 
-	return resource && parse_gate_path(disk->source, resource, &volume) ? volume : -1;
+	if (!resource || !domxml_gate_resource(disk->source, found) || strcmp(found, resource) != 0)
+		return -1;
+	digits = strrchr(disk->source, '-') + 1;
+	return strlen(digits) > 5 || (digits[0] == '0' && digits[1]) ? -1 : atoi(digits);
 }
 
 static const char *disk_name(const struct domxml_disk *disk)
@@ -88,23 +78,6 @@ static int check_readonly_disk(const struct domxml *def, const struct domxml_dis
 	return 0;
 }
 
-/*
- * QEMU guesses the geometry of an IDE disk when it opens it, and on the target the gate is still
- * closed then.
- */
-static int check_geometry(const struct domxml *def, const struct domxml_disk *disk,
-			  struct ferry_error *err)
-{
-	if (disk->geometry || (strcmp(disk->bus, "ide") != 0 && strcmp(disk->bus, "sata") != 0))
-		return 0;
-	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-			 "domain %s, disk %s: <geometry> is not set and cannot be probed through a "
-			 "closed gate; use <target bus='virtio'/>, which needs none, or add "
-			 "<geometry cyls='C' heads='16' secs='63'/>, where C is the size in "
-			 "512-byte sectors / 1008, at most 16383",
-			 def->name, disk_name(disk));
-}
-
 /* The driver's settings for a disk on the gate. */
 static void check_driver(const struct domxml *def, const struct domxml_disk *disk,
 			 struct findings *findings)
@@ -119,23 +92,6 @@ static void check_driver(const struct domxml *def, const struct domxml_disk *dis
 	if (disk->backing)
 		disk_error(findings_next(findings), def, disk, "<backingStore>", "not empty",
 			   "flatten the image");
-	if (strcmp(disk->cache, "none") != 0 && strcmp(disk->cache, "directsync") != 0)
-		disk_error(findings_next(findings), def, disk, "<driver cache=>", disk->cache,
-			   "set cache='none' (or 'directsync'): the host page cache is not "
-			   "migrated");
-	if (strcmp(disk->error_policy, "stop") != 0)
-		disk_error(findings_next(findings), def, disk, "<driver error_policy=>",
-			   disk->error_policy, "set error_policy='stop'");
-	/* Without rerror_policy, libvirt applies error_policy to reads too. */
-	if (disk->rerror_policy[0] && strcmp(disk->rerror_policy, "stop") != 0)
-		disk_error(findings_next(findings), def, disk, "<driver rerror_policy=>",
-			   disk->rerror_policy, "set rerror_policy='stop'");
-	/* If unset, QEMU uses that of the device, which is checked when the gate is created. */
-	if (disk->logical_block_size != 0 && disk->logical_block_size != 512)
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "domain %s, disk %s: <blockio logical_block_size=> is %u; set it to "
-			  "'512': a closed gate supports no other size",
-			  def->name, disk->target, disk->logical_block_size);
 	if (disk->shareable)
 		disk_error(findings_next(findings), def, disk, "<shareable/>", "set",
 			   "remove it: it allows two writers");
@@ -173,7 +129,6 @@ static bool check_disk(const struct domxml *def, const struct domxml_disk *disk,
 			  "<readonly/>",
 			  def->name, disk_name(disk), disk->type, disk->source, resource);
 	check_driver(def, disk, findings);
-	check_geometry(def, disk, findings_next(findings));
 	return true;
 }
 
@@ -194,16 +149,6 @@ void domxml_check_gated(const struct domxml *def, const char *resource, struct f
 {
 	bool gated = false;
 
-	if (def->uuid[0] == '\0')
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "domain %s has no <uuid>: libvirt would generate a different one on each "
-			  "node; add one (uuidgen)",
-			  def->name);
-	if (strcmp(def->on_crash, "restart") == 0 || strcmp(def->on_crash, "coredump-restart") == 0)
-		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
-			  "domain %s: <on_crash> is %s: libvirt would start it without Ferry; set "
-			  "destroy",
-			  def->name, def->on_crash);
 	for (unsigned int i = 0; i < def->host.nblockers; i++)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL, "domain %s: %s",
 			  def->name, def->host.blockers[i]);

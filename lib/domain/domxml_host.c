@@ -12,6 +12,9 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
+/* See qemuTPMEmulatorStorageBuildPath() in libvirt, and swtpm's directory backend. */
+#define TPM_DIR "/var/lib/libvirt/swtpm"
+
 #define QEMU_URI "http://libvirt.org/schemas/domain/qemu/1.0"
 #define QEMU_ARGS_XPATH \
 	"*[namespace-uri()='" QEMU_URI "' and local-name()='commandline']/*[local-name()='arg']"
@@ -61,35 +64,16 @@ static bool attr_equals(const xmlNode *node, const char *attr, const char *value
 	return xml_prop(node, attr, text, sizeof text, NULL) == 0 && strcmp(text, value) == 0;
 }
 
-/*
- * UEFI stores its variables in a host file. libvirt adds one implicitly for <os firmware='efi'> and
- * for pflash loaders, unless the loader has stateless='yes' (since libvirt 8.6).
- */
 static int check_firmware(const xmlNode *os, struct domxml_host *host, struct ferry_error *err)
 {
-	static const char hint[] = "its variables would not be migrated; use <loader "
-				   "stateless='yes'/>, or BIOS";
 	const xmlNode *loader = xml_child(os, "loader");
 	bool flash = attr_equals(loader, "type", "pflash");
 	bool efi = attr_equals(os, "firmware", "efi");
 
-	if (xml_child(os, "nvram"))
-		return add_blocker(host, "<nvram> is a file that UEFI writes to on this host: %s",
-				   hint);
+	if (attr_equals(xml_child(os, "nvram"), "type", "block"))
+		return add_blocker(host, "<nvram type='block'> is a host device; use a file");
 	if (xml_child(os, "varstore"))
-		return add_blocker(host,
-				   "<varstore> is a file that UEFI writes to on this host: %s",
-				   hint);
-	if (efi && !attr_equals(loader, "stateless", "yes"))
-		return add_blocker(host,
-				   "<os firmware='efi'>: libvirt adds a local file that UEFI "
-				   "writes to: %s",
-				   hint);
-	if (flash && !attr_equals(loader, "stateless", "yes"))
-		return add_blocker(host,
-				   "<loader type='pflash'>: libvirt adds a local file that UEFI "
-				   "writes to: %s",
-				   hint);
+		return add_blocker(host, "<varstore> is not replicated; use <nvram>");
 	if (attr_equals(loader, "readonly", "no") ||
 	    (flash && !efi && !attr_equals(loader, "readonly", "yes")))
 		return add_blocker(host, "<loader> is a local file that the guest may write to; "
@@ -182,9 +166,9 @@ static int check_device(const xmlNode *node, struct domxml_host *host, struct fe
 	char value[256];
 	int r;
 
-	if (strcmp(name, "tpm") == 0)
-		return add_blocker(host, "<tpm>: its state is local and is not migrated; remove "
-					 "it");
+	if (strcmp(name, "tpm") == 0 &&
+	    !attr_equals(xml_child(node, "backend"), "type", "emulator"))
+		return add_blocker(host, "<tpm> is bound to this host; use the emulator backend");
 	for (size_t i = 0; i < G_N_ELEMENTS(blockers); i++) {
 		if (strcmp(name, blockers[i].element) != 0)
 			continue;
@@ -243,4 +227,44 @@ int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct fer
 			return -EINVAL;
 	check_qemu_args(domain, host);
 	return 0;
+}
+
+static int read_nvram_path(const xmlNode *nvram, char *path, size_t size, struct ferry_error *err)
+{
+	if (attr_equals(nvram, "type", ""))
+		return xml_text(nvram, path, size, err);
+	return xml_prop(xml_child(nvram, "source"), "file", path, size, err);
+}
+
+/* <source> is new in libvirt 10.10. */
+static int read_tpm_path(const xmlNode *backend, const char *uuid, char *path, size_t size,
+			 struct ferry_error *err)
+{
+	const xmlNode *source = xml_child(backend, "source");
+	const bool old = attr_equals(backend, "version", "1.2");
+	int r = xml_prop(source, "path", path, size, err);
+
+	if (r < 0 || attr_equals(source, "type", "file"))
+		return r;
+	if (!source)
+		snprintf(path, size, TPM_DIR "/%s/%s", uuid, old ? "tpm1.2" : "tpm2");
+	if (g_strlcat(path, old ? "/tpm-00.permall" : "/tpm2-00.permall", size) >= size)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL, "<tpm>: the path is too long");
+	return 0;
+}
+
+/* Every monitor runs this, so it uses no XPath. */
+int domxml_read_firmware(const xmlNode *domain, const char *uuid,
+			 struct domxml_firmware *ret_firmware, struct ferry_error *err)
+{
+	const xmlNode *tpm = xml_child(xml_child(domain, "devices"), "tpm");
+	const xmlNode *backend = xml_child(tpm, "backend");
+
+	ret_firmware->tpm[0] = '\0';
+	if (read_nvram_path(xml_child(xml_child(domain, "os"), "nvram"), ret_firmware->nvram,
+			    sizeof ret_firmware->nvram, err) < 0)
+		return -EINVAL;
+	if (!attr_equals(backend, "type", "emulator"))
+		return 0;
+	return read_tpm_path(backend, uuid, ret_firmware->tpm, sizeof ret_firmware->tpm, err);
 }

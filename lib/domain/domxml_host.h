@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A domain's dependencies on its host. Host devices and writable local files are migration
- * blockers. Read-only images are allowed, but must exist on every node. Disks are checked in
- * domxml_check.c. Source: libvirt's formatdomain.
+ * blockers, except for the firmware's. Read-only images are allowed, but must exist on every node.
+ * Disks are checked in domxml_check.c. Source: libvirt's formatdomain.
  */
 #pragma once
 
@@ -25,3 +25,13 @@ struct domxml_host {
 
 /* Fill *HOST, which the caller has zeroed, from a <domain>. Returns 0 or -EINVAL. */
 int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct ferry_error *err);
+
+/* The local files in which libvirt keeps state of the guest. "" if there is none. */
+struct domxml_firmware {
+	char nvram[512]; /* UEFI variables; only an active domain's XML is sure to name the file */
+	char tpm[512]; /* the permanent state of an emulated TPM */
+};
+
+/* Returns 0 or -EINVAL. UUID is the domain's. */
+int domxml_read_firmware(const xmlNode *domain, const char *uuid,
+			 struct domxml_firmware *ret_firmware, struct ferry_error *err);

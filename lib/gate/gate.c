@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "lib/gate/firmware.h"
 #include "lib/owner/disk.h"
 #include "lib/util/log.h"
 
@@ -94,6 +95,7 @@ int gate_close(const struct gate_opts *opts, struct ferry_error *err)
 	r = gate_find_unclosed(&gates, &open, &interrupted, err);
 	if (r < 0 || (!open && !interrupted))
 		return r;
+	gate_replicator_stop(opts->resource, opts->deadline);
 	r = set_all(&gates, GATE_WANT_CLOSED, opts->deadline, err);
 	if (r < 0)
 		return r;

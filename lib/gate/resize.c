@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "lib/drbd/drbd.h"
+#include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
@@ -73,6 +74,7 @@ int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadlin
 			    !owner_is_relocated(conf, info.sectors * 512, deadline))
 				return 0;
 		} else if (gate->volume == 0) {
+			gate_replicator_stop(conf->resource, deadline);
 			r = owner_disk_relocate(conf->minors[i], info.sectors * 512, deadline, err);
 			if (r < 0)
 				return r;

@@ -3,8 +3,11 @@
 #include "lib/guest/guest.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 
+#include "lib/guest/firmware.h"
+#include "lib/guest/resume_policy_file.h"
 #include "lib/owner/claim.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -19,7 +22,7 @@ struct instance {
 
 	/* Only for replacing a stale domain */
 	struct virt_conn *conn;
-	struct ferry_deadline deadline;
+	const struct guest_ctx *ctx;
 	char *xml;
 	struct virt_dom *replacement;
 };
@@ -96,16 +99,40 @@ static int domain_suspend(const struct owner_guest *guest, struct ferry_error *e
 	return virt_suspend(inst->dom, err);
 }
 
+/* The caller frees *RET_DEF, which stays NULL unless the domain is behind the gate of CTX. */
+static int get_gated_def(const struct instance *inst, struct domxml **ret_def,
+			 struct ferry_error *err)
+{
+	ferry_autofree struct domxml *def = NULL;
+	ferry_autofree char *xml = NULL;
+	char resource[NAME_SIZE];
+
+	if (virt_get_live_xml(inst->dom, &xml, err) < 0 ||
+	    domxml_new(xml, strlen(xml), &def, err) < 0)
+		return -EIO;
+	if (domxml_find_gate(def, resource) && g_strcmp0(resource, inst->ctx->resource) == 0)
+		*ret_def = take_ptr(def);
+	return 0;
+}
+
+/* Also prepares the firmware state, because a boot follows. */
 static int domain_destroy(const struct owner_guest *guest, struct ferry_error *err)
 {
 	struct instance *inst = guest->opaque;
+	ferry_autofree struct domxml *def = NULL;
 	int r;
 
 	/* The XML of a transient domain disappears with it. */
 	r = virt_get_xml(inst->dom, &inst->xml, err);
 	if (r < 0)
 		return r;
-	return guest_destroy(inst->dom, &inst->info, inst->deadline, err);
+	r = get_gated_def(inst, &def, err);
+	if (r < 0)
+		return r;
+	r = guest_destroy(inst->dom, &inst->info, inst->ctx->deadline, err);
+	if (r < 0 || !def)
+		return r;
+	return firmware_install(inst->ctx->resource, def->uuid, &def->firmware, err);
 }
 
 static int domain_recreate(struct owner_guest *guest, struct ferry_error *err)
@@ -183,12 +210,39 @@ int guest_write_owner(const struct guest_ctx *ctx, struct owner_record *owner,
 	return store.backend->write(&store, owner, err);
 }
 
+/*
+ * QEMU and swtpm have read their files before the gate opened, perhaps on another node. So even if
+ * the local files are current, what they have loaded may not be.
+ */
+static int reload_firmware(struct instance *inst, struct ferry_error *err)
+{
+	G_GNUC_UNUSED ferry_autoclose int lock = -1;
+	ferry_autofree struct domxml *def = NULL;
+	int r = get_gated_def(inst, &def, err);
+
+	if (r < 0 || !def)
+		return r;
+	r = firmware_has_replica(inst->ctx->resource, def->uuid, &def->firmware, err);
+	if (r <= 0)
+		return r;
+	/* Keeps the monitor from reporting the domain as gone in the meantime. */
+	lock = restore_lock(def->name);
+	r = domain_destroy(&inst->guest, err);
+	return r < 0 ? r : domain_recreate(&inst->guest, err);
+}
+
+static bool has_never_run(const struct virt_info *info)
+{
+	return info->state == VIRT_PAUSED_USER && info->meta.state == RUN_META_RESERVED &&
+	       !info->meta.claim[0];
+}
+
 int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct guest_ctx *ctx,
 		 enum verdict *ret_verdict, struct ferry_error *err)
 {
 	ferry_cleanup(instance_clear) struct instance inst = {
 		.conn = conn,
-		.deadline = ctx->deadline,
+		.ctx = ctx,
 	};
 	const struct owner_policy policy = {
 		.stale_fails = ctx->policy.stale_fails,
@@ -196,6 +250,7 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 	};
 	const struct owner_store store = get_store(ctx);
 	const struct virt_info *info = &inst.info;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
 	r = instance_load(&inst, dom, err);
@@ -216,7 +271,18 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 
 	if (!ctx->resource)
 		return owner_resume_untracked(&inst.guest, err);
-	return owner_resume(&store, &inst.guest, &policy, ret_verdict, err);
+	if (has_never_run(info)) {
+		r = reload_firmware(&inst, err);
+		if (r < 0)
+			return r;
+	}
+	r = owner_resume(&store, &inst.guest, &policy, ret_verdict, err);
+	if (r < 0)
+		return r;
+	/* The guest runs, so this must not fail. The gate's monitor retries. */
+	if (firmware_start_replicator(ctx->resource, info->name, ctx->deadline, &cause) < 0)
+		log_warning("%s", cause.text);
+	return 0;
 }
 
 int guest_reclaim(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err)

@@ -5,13 +5,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 #include "lib/owner/content.h"
+#include "lib/owner/firmware_slot.h"
 #include "lib/util/bounded.h"
 #include "lib/util/bytes.h"
 #include "lib/util/cleanup.h"
@@ -358,6 +361,28 @@ static bool already_copied(const struct result *dest, const struct result *src)
 					     dest->owner.seq >= src->owner.seq);
 }
 
+/* Returns 0 or -errno. The areas may overlap. */
+static int copy_firmware(const struct area *from, const struct area *to)
+{
+	ferry_autofree void *slots = aligned_alloc(OWNER_SLOT, FIRMWARE_SLOTS);
+	int r;
+
+	if (!slots)
+		return -ENOMEM;
+	r = io_pread_all(from->fd, slots, FIRMWARE_SLOTS, from->offset + FIRMWARE_OFFSET);
+	return r < 0 ? r
+		     : io_pwrite_all(to->fd, slots, FIRMWARE_SLOTS, to->offset + FIRMWARE_OFFSET);
+}
+
+/* The guest is about to see this part of the disk, which has had the secrets of its TPM. */
+static int erase_old_area(const struct area *old, const struct area *new, struct ferry_error *err)
+{
+	const off_t end = MIN(old->offset + OWNER_AREA, new->offset);
+	uint64_t range[] = { (uint64_t)old->offset, (uint64_t)(end - old->offset) };
+
+	return ioctl(old->fd, BLKZEROOUT, range) < 0 ? record_io_error("clear", -errno, err) : 0;
+}
+
 static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 {
 	ferry_cleanup(area_close) struct area area = { .fd = -1 };
@@ -387,6 +412,9 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 		r = check_overlap(&area, req, reserved, err);
 		if (r < 0 || src.state == OWNER_FOREIGN)
 			return r;
+		r = copy_firmware(&old_area, &area);
+		if (r < 0)
+			return record_io_error("relocate", r, err);
 		r = clear_and_reserve(&area, err);
 		if (r < 0 || src.state == OWNER_ABSENT)
 			return r;
@@ -395,7 +423,7 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 		if (r < 0)
 			return r;
 	}
-	return src.state == OWNER_VALID ? clear_slots(&old_area, err) : 0;
+	return src.state == OWNER_VALID ? erase_old_area(&old_area, &area, err) : 0;
 }
 
 int owner_disk_relocate(int minor, uint64_t old_offset, struct ferry_deadline deadline,

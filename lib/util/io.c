@@ -117,12 +117,18 @@ int io_pwrite_all(int fd, const void *buf, size_t len, off_t off)
 	return 0;
 }
 
+int io_sync(const char *path)
+{
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	return fd < 0 || fsync(fd) < 0 ? -errno : 0;
+}
+
 static int sync_parent(const char *path)
 {
 	ferry_autofree char *dir = g_path_get_dirname(path);
-	ferry_autoclose int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	return fd < 0 || fsync(fd) < 0 ? -errno : 0;
+	return io_sync(dir);
 }
 
 /*

@@ -30,6 +30,9 @@ int io_pwrite_all(int fd, const void *buf, size_t len, off_t off);
  */
 int io_replace_file(const char *path, const void *buf, size_t len, mode_t mode);
 
+/* fsync(2) for a file, a directory or a block device. */
+int io_sync(const char *path);
+
 /* Delete PATH durably, if it exists. */
 int io_remove_file(const char *path);
 

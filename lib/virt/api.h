@@ -24,6 +24,8 @@
 	X(virConnectOpen) \
 	X(virDomainAbortJob) \
 	X(virDomainAgentSetResponseTimeout) \
+	X(virDomainBlockCopy) \
+	X(virDomainBlockJobAbort) \
 	X(virDomainCreateWithFlags) \
 	X(virDomainCreateXML) \
 	X(virDomainDefineXML) \
@@ -32,6 +34,8 @@
 	X(virDomainFSThaw) \
 	X(virDomainFree) \
 	X(virDomainGetAutostart) \
+	X(virDomainGetBlockInfo) \
+	X(virDomainGetBlockJobInfo) \
 	X(virDomainGetConnect) \
 	X(virDomainGetID) \
 	X(virDomainGetInfo) \
@@ -45,6 +49,7 @@
 	X(virDomainGetXMLDesc) \
 	X(virDomainHasManagedSaveImage) \
 	X(virDomainIsPersistent) \
+	X(virDomainListAllCheckpoints) \
 	X(virDomainLookupByName) \
 	X(virDomainLookupByUUIDString) \
 	X(virDomainManagedSaveRemove) \
@@ -55,10 +60,13 @@
 	X(virDomainResume) \
 	X(virDomainSaveFlags) \
 	X(virDomainSaveParams) \
+	X(virDomainSetAutostart) \
 	X(virDomainSetMetadata) \
 	X(virDomainSetTime) \
 	X(virDomainShutdownFlags) \
+	X(virDomainSnapshotNum) \
 	X(virDomainSuspend) \
+	X(virDomainUndefineFlags) \
 	X(virGetLastError) \
 	X(virInitialize) \
 	X(virNWFilterFree) \
@@ -71,9 +79,11 @@
 	X(virStoragePoolDestroy) \
 	X(virStoragePoolFree) \
 	X(virStoragePoolListAllVolumes) \
+	X(virStoragePoolLookupByName) \
 	X(virStorageVolDelete) \
 	X(virStorageVolDownload) \
 	X(virStorageVolFree) \
+	X(virStorageVolGetInfo) \
 	X(virStorageVolGetName) \
 	X(virStorageVolLookupByName) \
 	X(virStreamAbort) \

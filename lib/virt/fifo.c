@@ -235,6 +235,7 @@ int fifo_join(struct virt_fifo *fifo, struct ferry_error *err)
 void fifo_clear(struct virt_fifo *fifo)
 {
 	guard_stop(fifo);
+	free(fifo->dxml);
 	if (fifo->path[0])
 		remove(fifo->path);
 	if (fifo->done_fd >= 0)

@@ -10,6 +10,7 @@
 struct virt_fifo {
 	const struct virt_api *api;
 	virDomainPtr dom; /* save */
+	char *dxml; /* save: replaces the XML in the image; may be NULL */
 	virConnectPtr conn; /* restore */
 	struct ferry_deadline deadline;
 	char path[128]; /* of the FIFO, "" if there is none */

@@ -119,3 +119,8 @@ enum virt_state virt_query_hypervisor(struct virt_dom *dom)
 {
 	return driver->query_state(dom);
 }
+
+bool virt_has_never_run(struct virt_dom *dom)
+{
+	return driver->has_never_run(dom);
+}

@@ -27,6 +27,7 @@ struct hypervisor_driver {
 	const char *scheme; /* of its libvirt URIs */
 	const char *system_uri;
 	const char *status_dir; /* has NAME.xml for each active domain */
+	const char *config_dir; /* has NAME.xml for each persistent domain */
 	const char *managed_save_dir; /* has NAME.save */
 	const char *native_format; /* for virConnectDomainXMLToNative() */
 	size_t save_header_size; /* bytes, at most HYPERVISOR_SAVE_HEADER_MAX */
@@ -43,6 +44,7 @@ struct hypervisor_driver {
 	bool (*log_migrated)(const char *domain, const struct domlog_position *since);
 	int (*activate_blocks)(struct virt_dom *dom, struct ferry_error *err);
 	enum virt_state (*query_state)(struct virt_dom *dom);
+	bool (*has_never_run)(struct virt_dom *dom);
 };
 
 /*
@@ -88,3 +90,6 @@ int virt_activate_blocks(struct virt_dom *dom, struct ferry_error *err);
 
 /* Query the hypervisor itself, for a state that libvirt cannot explain. VIRT_UNKNOWN on error. */
 enum virt_state virt_query_hypervisor(struct virt_dom *dom);
+
+/* Whether the domain was created paused, and has not been resumed since. False when in doubt. */
+bool virt_has_never_run(struct virt_dom *dom);

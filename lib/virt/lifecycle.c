@@ -3,8 +3,12 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
+#include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/virt_priv.h"
 
@@ -74,11 +78,40 @@ int virt_get_live_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *
 	return get_xml(dom, 0, ret_xml, err);
 }
 
+static uint64_t get_sectors(const char *path)
+{
+	uint64_t sectors = 0;
+	struct stat st;
+
+	if (stat(path, &st) == 0 && S_ISBLK(st.st_mode))
+		blockdev_sectors(major(st.st_rdev), minor(st.st_rdev), &sectors);
+	return sectors;
+}
+
+int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err)
+{
+	return domxml_complete(xml, get_sectors, ret_xml, err);
+}
+
+int virt_get_completed_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_xml(dom, &xml, err);
+
+	return r < 0 ? r : virt_complete_xml(xml, ret_xml, err);
+}
+
 int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom **ret_dom,
 		       struct ferry_error *err)
 {
-	virDomainPtr dom = conn->api->virDomainCreateXML(conn->conn, xml, VIR_DOMAIN_START_PAUSED);
+	ferry_autofree char *completed = NULL;
+	virDomainPtr dom;
+	int r = virt_complete_xml(xml, &completed, err);
 
+	if (r < 0)
+		return r;
+	dom = conn->api->virDomainCreateXML(conn->conn, completed ? completed : xml,
+					    VIR_DOMAIN_START_PAUSED);
 	if (!dom)
 		return virt_api_error(conn->api, err, "cannot create the domain");
 	*ret_dom = virt_dom_wrap(conn->api, dom);
@@ -87,8 +120,18 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 {
-	if (dom->api->virDomainCreateWithFlags(dom->dom, VIR_DOMAIN_START_PAUSED |
-								 VIR_DOMAIN_START_FORCE_BOOT) < 0)
+	const unsigned int flags = VIR_DOMAIN_START_PAUSED | VIR_DOMAIN_START_FORCE_BOOT;
+	struct virt_conn conn = { dom->api, dom->api->virDomainGetConnect(dom->dom) };
+	virt_autodom struct virt_dom *active = NULL;
+	ferry_autofree char *completed = NULL;
+	int r = virt_get_completed_xml(dom, &completed, err);
+
+	if (r < 0)
+		return r;
+	/* This overrides the definition only while the domain is active. */
+	if (completed)
+		return virt_create_paused(&conn, completed, &active, err);
+	if (dom->api->virDomainCreateWithFlags(dom->dom, flags) < 0)
 		return virt_api_error(dom->api, err, "cannot start the persistent domain");
 	return 0;
 }
@@ -107,6 +150,62 @@ int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err
 	if (!dom)
 		return virt_api_error(conn->api, err, "cannot define the domain");
 	conn->api->virDomainFree(dom);
+	return 0;
+}
+
+int virt_get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error *err)
+{
+	return get_xml(dom, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_INACTIVE, ret_xml, err);
+}
+
+int virt_undefine(struct virt_dom *dom, struct ferry_error *err)
+{
+	const unsigned int flags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM;
+
+	if (dom->api->virDomainUndefineFlags(dom->dom, flags) < 0)
+		return virt_api_error(dom->api, err, "cannot undefine the domain");
+	return 0;
+}
+
+int virt_sync_definitions(struct ferry_error *err)
+{
+	const char *dir = hypervisor_get()->config_dir;
+	int r = io_sync(dir);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", dir,
+				 strerror(-r));
+	return 0;
+}
+
+int virt_set_autostart(struct virt_dom *dom, struct ferry_error *err)
+{
+	if (dom->api->virDomainSetAutostart(dom->dom, 1) < 0)
+		return virt_api_error(dom->api, err, "cannot enable autostart");
+	return 0;
+}
+
+int virt_check_no_snapshots(struct virt_dom *dom, struct ferry_error *err)
+{
+	const bool snapshots = dom->api->virDomainSnapshotNum(dom->dom, 0) > 0;
+	const char *kind = snapshots ? "snapshot" : "checkpoint";
+
+	if (!snapshots && dom->api->virDomainListAllCheckpoints(dom->dom, NULL, 0) <= 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EBUSY,
+			 "%s has %ss, which libvirt cannot take to other disks or nodes; run virsh "
+			 "%s-delete --metadata for each, which leaves their data in the image",
+			 dom->api->virDomainGetName(dom->dom), kind, kind);
+}
+
+int virt_clear_metadata(struct virt_dom *dom, struct ferry_error *err)
+{
+	static const char *const uris[] = { RUN_META_URI, ORIGIN_URI, TAKEOVER_URI };
+
+	for (size_t i = 0; i < sizeof uris / sizeof *uris; i++)
+		if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL,
+						   NULL, uris[i], VIR_DOMAIN_AFFECT_LIVE) < 0)
+			return virt_api_error(dom->api, err, "cannot delete Ferry's metadata");
 	return 0;
 }
 

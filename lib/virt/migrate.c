@@ -111,9 +111,15 @@ static int job_build_params(struct migration_job *job, struct ferry_error *err)
 		r |= api->virTypedParamsAddInt(&job->params, &job->nparams, &max,
 					       VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
 					       (int)migration->parallel);
-	if (migration->dest_xml)
+	if (migration->dest_xml) {
+		ferry_autofree char *completed = NULL;
+
+		if (virt_complete_xml(migration->dest_xml, &completed, err) < 0)
+			return -EINVAL;
 		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
-						  VIR_MIGRATE_PARAM_DEST_XML, migration->dest_xml);
+						  VIR_MIGRATE_PARAM_DEST_XML,
+						  completed ? completed : migration->dest_xml);
+	}
 	if (migration->bandwidth_mib)
 		r |= api->virTypedParamsAddULLong(&job->params, &job->nparams, &max,
 						  VIR_MIGRATE_PARAM_BANDWIDTH,

@@ -212,6 +212,7 @@ const struct hypervisor_driver qemu_driver = {
 	.scheme = "qemu",
 	.system_uri = QEMU_SYSTEM_URI,
 	.status_dir = QEMU_STATUS_DIR,
+	.config_dir = "/etc/libvirt/qemu",
 	.managed_save_dir = QEMU_LIB_DIR "/save",
 	.native_format = "qemu-argv",
 	.save_header_size = SAVE_HEADER_SIZE,
@@ -222,4 +223,5 @@ const struct hypervisor_driver qemu_driver = {
 	.log_migrated = qemu_log_migrated,
 	.activate_blocks = qmp_activate_blocks,
 	.query_state = qmp_query_state,
+	.has_never_run = qmp_is_prelaunch,
 };

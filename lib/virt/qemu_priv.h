@@ -14,3 +14,4 @@ bool qemu_process_matches(pid_t pid, const char *domain, const char *uuid);
 
 int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err);
 enum virt_state qmp_query_state(struct virt_dom *dom);
+bool qmp_is_prelaunch(struct virt_dom *dom);

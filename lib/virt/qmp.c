@@ -134,3 +134,11 @@ enum virt_state qmp_query_state(struct virt_dom *dom)
 		return VIRT_UNKNOWN;
 	return domstate_from_qemu(json_object_get_string(status));
 }
+
+bool qmp_is_prelaunch(struct virt_dom *dom)
+{
+	json_auto json_object *reply = NULL;
+
+	return qmp_execute(dom, "query-status", NULL, &reply, NULL) == 0 &&
+	       strcmp(json_get_string(reply, "status"), "prelaunch") == 0;
+}

@@ -37,20 +37,26 @@ static int save_call(struct virt_fifo *fifo)
 
 	if (fifo->api->virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE,
 					       fifo->path) == 0 &&
+	    (!fifo->dxml ||
+	     fifo->api->virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_DXML,
+						fifo->dxml) == 0) &&
 	    fifo->api->virTypedParamsAddString(&params, &n, &size, IMAGE_FORMAT, "raw") == 0)
 		r = fifo->api->virDomainSaveParams(fifo->dom, params, n, VIR_DOMAIN_SAVE_PAUSED);
 	fifo->api->virTypedParamsFree(params, n);
 	if (r < 0 && virt_api_errno(fifo->api) == VIR_ERR_ARGUMENT_UNSUPPORTED)
-		r = fifo->api->virDomainSaveFlags(fifo->dom, fifo->path, NULL,
+		r = fifo->api->virDomainSaveFlags(fifo->dom, fifo->path, fifo->dxml,
 						  VIR_DOMAIN_SAVE_PAUSED);
 	return r;
 }
 
-static int start_save(struct virt_save *save, struct ferry_deadline deadline,
+static int start_save(struct virt_save *save, struct virt_dom *dom, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
 	int r = fifo_init(&save->fifo, deadline, err);
 
+	if (r < 0)
+		return r;
+	r = virt_get_completed_xml(dom, &save->fifo.dxml, err);
 	if (r < 0)
 		return r;
 	/* Open our end first, or libvirt would block in open() with the domain locked. */
@@ -71,7 +77,7 @@ int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
 	save->header_size = hypervisor_get()->save_header_size;
 	save->fifo.api = dom->api;
 	save->fifo.dom = dom->dom;
-	r = start_save(save, deadline, err);
+	r = start_save(save, dom, deadline, err);
 	if (r < 0) {
 		virt_save_end(save, false, NULL);
 		return r;

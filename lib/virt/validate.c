@@ -163,6 +163,17 @@ static void check_device(const struct virt_conn *conn, const xmlNode *node,
 		check_parent_directory(xml_child(node, "source"), "path", findings);
 }
 
+static void check_tpm(const char *capabilities, struct findings *findings)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+
+	if (xml_read_doc(capabilities, strlen(capabilities), DOMXML_MAX, "capabilities", &doc,
+			 NULL) == 0 &&
+	    !xml_xpath_node(xmlDocGetRootElement(doc), "devices/tpm/enum/value[.='emulator']"))
+		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENOENT,
+			  "<tpm>: this node has no TPM emulator; install swtpm-tools");
+}
+
 static bool check_machine(const struct virt_conn *conn, const xmlNode *domain,
 			  struct findings *findings)
 {
@@ -179,6 +190,8 @@ static bool check_machine(const struct virt_conn *conn, const xmlNode *domain,
 							   get_attr(domain, "type", type), 0);
 	if (!capabilities)
 		add_libvirt_error(conn, findings);
+	else if (xml_xpath_node(domain, "devices/tpm/backend[@type='emulator']"))
+		check_tpm(capabilities, findings);
 	return capabilities != NULL;
 }
 
@@ -209,10 +222,10 @@ static void detach_from_host(xmlNode *devices)
 {
 	static const char *const host_backed[] = { "hostdev", "filesystem", "tpm", "vsock", NULL };
 	static const char *const frontend[] = { "mac", "model", "address", "boot", "rom", NULL };
+	xmlNode *node;
 
 	remove_children(devices, host_backed, true);
-	for (xmlNode *node = xml_child(devices, "interface"); node; node = xml_next(node, "interfac"
-											  "e")) {
+	for (node = xml_child(devices, "interface"); node; node = xml_next(node, "interface")) {
 		xmlSetProp(node, (const xmlChar *)"type", (const xmlChar *)"user");
 		remove_children(node, frontend, false);
 	}
@@ -250,8 +263,9 @@ void virt_validate(struct virt_conn *conn, const struct domxml *def, const char 
 	for (xmlNode *node = xmlFirstElementChild(devices); node;
 	     node = xmlNextElementSibling(node))
 		check_device(conn, node, findings);
-	detach_from_host(devices);
-	if (check_machine(conn, domain, findings))
+	if (check_machine(conn, domain, findings)) {
+		detach_from_host(devices);
 		check_command_line(conn, doc, findings);
+	}
 	findings_context(findings, NULL);
 }

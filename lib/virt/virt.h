@@ -109,6 +109,23 @@ int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err);
 /* Define a domain, or make a running transient one persistent. */
 int virt_define(struct virt_conn *conn, const char *xml, struct ferry_error *err);
 
+/* The definition, with secrets; for a transient domain, what it would be. The caller frees it. */
+int virt_get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
+
+/* Delete the definition, but keep the UEFI variables and the TPM state. */
+int virt_undefine(struct virt_dom *dom, struct ferry_error *err);
+
+/* Make what was defined or undefined durable, which libvirt does not. */
+int virt_sync_definitions(struct ferry_error *err);
+
+int virt_set_autostart(struct virt_dom *dom, struct ferry_error *err);
+
+/* Fail if libvirt has snapshots or checkpoints of the domain, which tie it to its images. */
+int virt_check_no_snapshots(struct virt_dom *dom, struct ferry_error *err);
+
+/* Delete all of Ferry's metadata from the live domain. */
+int virt_clear_metadata(struct virt_dom *dom, struct ferry_error *err);
+
 /* Request a graceful shutdown. Asynchronous. */
 int virt_shutdown(struct virt_dom *dom, struct ferry_error *err);
 

@@ -95,8 +95,8 @@ expect 5 err "${reason}config='$tmp/broken.xml'.*not well-formed" \
 xml many \
 	"<tpm/><hostdev type='usb'/><disk><driver type='qcow2'/>\
 <source file='/b'/><target dev='vdb'/></disk>"
-expect 5 err "${reason}1 of 6 problems: .*<tpm>" validate --config "$tmp/many.xml" --gate r0
-expect 6 err "^error: .*disk vdb: <driver cache=>" \
+expect 5 err "${reason}1 of 4 problems: .*<tpm>" validate --config "$tmp/many.xml" --gate r0
+expect 6 err "^error: .*disk vdb: <driver type=>" \
 	validate --config "$tmp/many.xml" --gate r0 --migration-retries x
 expect 5 err "${reason}.*that volume is the guest's disk" \
 	validate --config "$tmp/good.xml" --gate r0 --checkpoint-store volume:r0/0

@@ -32,6 +32,18 @@ static void check_takeover(const char *xml, const struct takeover_request *reque
 		must(same_request(&def.takeover, request) && def.meta.state == held.state);
 }
 
+static uint64_t any_size(const char *path)
+{
+	return strlen(path) << 16;
+}
+
+static void check_complete(const char *xml)
+{
+	ferry_autofree char *completed = NULL;
+
+	domxml_complete(xml, any_size, &completed, NULL);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct domxml def, reparsed; /* large */
@@ -64,6 +76,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	     strcmp(reparsed.meta.migration, held.migration) == 0 &&
 	     strcmp(reparsed.meta.source, held.source) == 0);
 	must(same_request(&reparsed.takeover, &def.takeover));
+	check_complete(xml);
 	check_takeover(xml, &new_request);
 	check_takeover(xml, &no_request);
 	must(domxml_plain(xml, strlen(xml), &plain, &err) == 0 &&

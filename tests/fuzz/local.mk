@@ -56,6 +56,10 @@ FUZZ_TARGETS += tests/fuzz/fuzz_drbd_sections
 tests_fuzz_fuzz_drbd_sections_SOURCES = tests/fuzz/fuzz_drbd_sections.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_drbd_sections_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_firmware_slot
+tests_fuzz_fuzz_firmware_slot_SOURCES = tests/fuzz/fuzz_firmware_slot.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_firmware_slot_LDFLAGS = $(FUZZ_LINK)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_frame
 tests_fuzz_fuzz_frame_SOURCES = tests/fuzz/fuzz_frame.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_frame_LDFLAGS = $(FUZZ_LINK)

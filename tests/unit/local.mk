@@ -51,6 +51,7 @@ UNIT_TESTS += \
 UNIT_TESTS += \
 	tests/unit/owner/test_claim \
 	tests/unit/owner/test_content \
+	tests/unit/owner/test_firmware_slot \
 	tests/unit/owner/test_reconcile \
 	tests/unit/owner/test_record \
 	tests/unit/owner/test_run_metadata \
@@ -99,6 +100,7 @@ UNIT_TESTS += \
 	tests/unit/domain/test_domlog \
 	tests/unit/domain/test_domstate \
 	tests/unit/domain/test_domxml \
+	tests/unit/domain/test_domxml_complete \
 	tests/unit/domain/test_domxml_host \
 	tests/unit/domain/test_examples
 

@@ -38,19 +38,11 @@ static void test_refusals(void **state)
 {
 	static const char *const cases[][3] = {
 		/* original, replacement, expected message */
-		{ "<uuid>a8282f87-25c0-42d0-8974-2ae778942970</uuid>", "", "no <uuid>" },
-		{ "<on_crash>destroy", "<on_crash>restart",
-		  "restart: libvirt would start it without Ferry; set destroy" },
 		{ "type='raw'", "type='qcow2'", "qcow2; set type='raw'" },
 		{ "<backingStore/>", "<encryption format='luks'/>", "<encryption> is set" },
 		{ "source dev=", "source file=", "outside the gate" },
 		{ "ferry-r0-0", "ferry-r0-0 ", "outside the gate" },
 		{ "</devices>", "</devices><devices><tpm/></devices>", "<tpm>" },
-		{ "cache='none'", "cache='writeback'", "writeback; set cache='none'" },
-		{ " error_policy='stop'", " error_policy='report'",
-		  "report; set error_policy='stop'" },
-		{ "rerror_policy='stop'", "rerror_policy='report'",
-		  "report; set rerror_policy='stop'" },
 		{ "ferry-r0-0", "ferry-r1-0", "\"/dev/mapper/ferry-r1-0\", outside the gate; use" },
 		{ "ferry-r0-0", "ferry-r0-00", "outside the gate" },
 		{ "ferry-r0-0", "ferry-r0-0x", "outside the gate" },
@@ -61,8 +53,6 @@ static void test_refusals(void **state)
 		  "<backingStore type='file'><format type='raw'/><source "
 		  "file='/b'/></backingStore>",
 		  "flatten the image" },
-		{ "<backingStore/>", "<blockio logical_block_size='4096'/>",
-		  "is 4096; set it to '512'" },
 		{ "<backingStore/>", "<shareable/>", "remove it: it allows two writers" },
 		{ "<memballoon model='none'/>",
 		  "<disk type='file' device='disk'><driver type='raw'/><source "

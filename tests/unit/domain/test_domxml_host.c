@@ -22,25 +22,14 @@ static void test_refused(void **state)
 {
 	static const char *const cases[][3] = {
 		/* original, replacement, expected message */
-		{ OS, "<nvram>/var/lib/v.fd</nvram>", "<nvram> is a file that UEFI writes to" },
-		{ OS, "<nvram type='file'><source file='/v.fd'/></nvram>",
-		  "use <loader stateless='yes'/>, or BIOS" },
-		{ OS, "<nvram/>", "<nvram>" },
-		{ OS, "<nvram template='/t.fd'/>", "<nvram>" },
+		{ OS, "<nvram type='block'><source dev='/dev/v'/></nvram>", "is a host device" },
 		{ OS, "<varstore path='/v.json'/>", "<varstore>" },
-		{ "<os>", "<os firmware='efi'>", "<os firmware='efi'>: libvirt adds a local file" },
-		{ "<os>", "<os firmware='efi'><loader secure='yes'/>", "<os firmware='efi'>" },
-		{ "<os>", "<os firmware='efi'><loader stateless='no'/>", "<os firmware='efi'>" },
-		{ OS, "<loader readonly='yes' type='pflash'>/O.fd</loader>",
-		  "<loader type='pflash'>: libvirt adds a local file" },
 		{ OS, "<loader type='pflash' stateless='yes'>/O.fd</loader>",
 		  "may write to; set readonly='yes'" },
 		{ OS, "<loader readonly='no' type='rom'>/O.fd</loader>",
 		  "may write to; set readonly='yes'" },
-		{ DEV, "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>",
-		  "<tpm>: its state" },
 		{ DEV, "<tpm model='tpm-tis'><backend type='passthrough'/></tpm>",
-		  "is not migrated; remove it" },
+		  "is bound to this host; use the emulator" },
 		{ DEV, "<hostdev mode='subsystem' type='pci'><source/></hostdev>",
 		  "<hostdev type='pci'> is a host device; remove it" },
 		{ DEV, "<hostdev mode='subsystem' type='usb'/>", "<hostdev type='usb'>" },
@@ -101,13 +90,6 @@ static void test_refused(void **state)
 		{ "<backingStore/>", "<transient/>", "<transient/> is set; remove it" },
 		{ "<backingStore/>", "<mirror type='file' job='copy'/>",
 		  "finish or abort the block job first" },
-		{ "dev='vda' bus='virtio'", "dev='hda' bus='ide'", "<geometry> is not set" },
-		{ "dev='vda' bus='virtio'", "dev='hda'", "<geometry> is not set" },
-		{ "dev='vda' bus='virtio'", "dev='sda' bus='sata'",
-		  "use <target bus='virtio'/>, which needs none, or add <geometry" },
-		{ "<target dev='vda' bus='virtio'/>",
-		  "<target dev='hda' bus='ide'/><geometry cyls='130' heads='16'/>",
-		  "<geometry> is not set" },
 	};
 
 	(void)state;
@@ -129,6 +111,10 @@ static void test_accepted(void **state)
 {
 	static const char *const cases[][2] = {
 		{ "<os>", "<os firmware='bios'>" },
+		{ "<os>", "<os firmware='efi'>" },
+		{ OS, "<loader readonly='yes' type='pflash'>/O.fd</loader><nvram>/v.fd</nvram>" },
+		{ DEV, "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>" },
+		{ "dev='vda' bus='virtio'", "dev='sda' bus='sata'" },
 		{ "<os>", "<os firmware='efi'><loader stateless='yes'/>" },
 		{ OS, "<loader readonly='yes' type='pflash' stateless='yes'>/O.fd</loader>" },
 		{ OS, "<loader readonly='yes' type='rom'>/bios.bin</loader>" },

@@ -160,6 +160,13 @@ static void test_restore_refused(void **state)
 	assert_true(restore_image(9000000, true) < 0);
 }
 
+static char *get_xml(virDomainPtr domain, unsigned int flags)
+{
+	(void)domain;
+	(void)flags;
+	return strdup("<domain><name>vm1</name></domain>");
+}
+
 static void test_save(void **state)
 {
 	(void)state;
@@ -200,6 +207,7 @@ int main(void)
 		return 1;
 	api = *real;
 	api.virGetLastError = get_last_error;
+	api.virDomainGetXMLDesc = get_xml;
 	api.virDomainRestoreFlags = restore;
 	api.virDomainSaveFlags = save;
 	api.virDomainSaveParams = save_params;

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* libvirt's files of UEFI variables and TPM state, and the process that replicates them. */
+#include "lib/guest/firmware.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+
+#include "lib/gate/firmware.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/detach.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/util/run.h"
+#include "lib/virt/hypervisor.h"
+
+/* UEFI writes a variable byte by byte. This also limits the load that a guest can cause. */
+#define SETTLE_MS 50
+#define SNAPSHOT_TRIES 100
+
+/* QEMU's and swtpm's users own these directories, and must not redirect root elsewhere. */
+#define OPEN_FLAGS (O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+
+static const char *path_of(const struct domxml_firmware *files, enum firmware_file file)
+{
+	return file == FIRMWARE_NVRAM ? files->nvram : files->tpm;
+}
+
+static bool has_files(const struct domxml_firmware *files)
+{
+	return files->nvram[0] || files->tpm[0];
+}
+
+static int check_regular(int fd)
+{
+	struct stat st;
+
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return -errno;
+	return S_ISREG(st.st_mode) && st.st_nlink <= 1 ? 0 : -EINVAL;
+}
+
+/* A missing or empty file is left out: it must not erase the replica. */
+static int read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
+{
+	ferry_autoclose int fd = open(path, O_RDONLY | OPEN_FLAGS);
+	g_autofree char *data = NULL;
+	size_t len = 0;
+	int r = check_regular(fd);
+
+	if (r == 0)
+		r = io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
+	if (r < 0 && r != -ENOENT)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
+				 strerror(-r));
+	if (len > 0)
+		*ret_bytes = g_bytes_new_take(take_ptr(data), len);
+	return 0;
+}
+
+static int read_files(const struct domxml_firmware *files, struct firmware_state *state,
+		      struct ferry_error *err)
+{
+	int r = 0;
+
+	firmware_state_clear(state);
+	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++)
+		if (path_of(files, i)[0])
+			r = read_file(path_of(files, i), &state->files[i], err);
+	return r;
+}
+
+/*
+ * QEMU writes in place. Two equal reads are the state at one instant, as after a power loss, which
+ * UEFI's variable store is made to survive.
+ */
+static int snapshot_files(const struct domxml_firmware *files, struct firmware_state *state,
+			  struct ferry_error *err)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state again = { 0 };
+
+	for (int i = 0; i < SNAPSHOT_TRIES; i++) {
+		if (read_files(files, state, err) < 0 || read_files(files, &again, err) < 0)
+			return -EIO;
+		if (firmware_state_includes(state, &again))
+			return 0;
+		deadline_sleep(deadline_never(), SETTLE_MS);
+	}
+	return error_set(err, OCF_ERR_GENERIC, EAGAIN, "the firmware state never stops changing");
+}
+
+int firmware_save(const char *resource, const char *uuid, const struct domxml_firmware *files,
+		  struct ferry_error *err)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
+	int r;
+
+	if (!has_files(files))
+		return 0;
+	r = snapshot_files(files, &state, err);
+	if (r < 0)
+		return r;
+	r = gate_firmware_update(resource, uuid, &state, err);
+	if (r <= 0)
+		return r;
+	trace_event("firmware-saved", "%s", resource);
+	return 0;
+}
+
+/* Only the files that the domain has now. */
+static int read_replica(const char *resource, const char *uuid, const struct domxml_firmware *files,
+			struct firmware_state *state, struct ferry_error *err)
+{
+	int r = has_files(files) ? gate_firmware_read(resource, uuid, state, err) : 0;
+
+	for (int i = 0; i < FIRMWARE_FILES; i++)
+		if (!path_of(files, i)[0])
+			g_clear_pointer(&state->files[i], g_bytes_unref);
+	return r;
+}
+
+int firmware_has_replica(const char *resource, const char *uuid,
+			 const struct domxml_firmware *files, struct ferry_error *err)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state replica = { 0 };
+	int r = read_replica(resource, uuid, files, &replica, err);
+
+	return r < 0 ? r : replica.files[FIRMWARE_NVRAM] || replica.files[FIRMWARE_TPM];
+}
+
+/* In place, to keep the owner and the label. An interrupted write is repeated before any boot. */
+static int write_file(const char *path, GBytes *bytes, struct ferry_error *err)
+{
+	g_autofree char *dir = g_path_get_dirname(path);
+	const size_t len = g_bytes_get_size(bytes);
+	ferry_autoclose int fd = -1;
+	int r;
+
+	io_make_dirs(dir, 0711);
+	fd = open(path, O_WRONLY | O_CREAT | OPEN_FLAGS, 0600);
+	r = check_regular(fd);
+	if (r == 0)
+		r = io_pwrite_all(fd, g_bytes_get_data(bytes, NULL), len, 0);
+	if (r == 0 && (ftruncate(fd, (off_t)len) < 0 || fsync(fd) < 0))
+		r = -errno;
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot write %s: %s", path,
+				 strerror(-r));
+	trace_event("firmware-installed", "%s", path);
+	return 0;
+}
+
+int firmware_install(const char *resource, const char *uuid, const struct domxml_firmware *files,
+		     struct ferry_error *err)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state replica = { 0 };
+	int r = read_replica(resource, uuid, files, &replica, err);
+
+	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++)
+		if (replica.files[i])
+			r = write_file(path_of(files, i), replica.files[i], err);
+	return r;
+}
+
+/* After a migration or a restore, QEMU writes the variables to its file only when it resumes. */
+static bool needs_replicator(const char *resource, const char *domain, struct domstatus *ret_status)
+{
+	return virt_status_active(domain, ret_status) && has_files(&ret_status->firmware) &&
+	       ret_status->state == VIRT_RUNNING && ret_status->meta.state == RUN_META_RUNNING &&
+	       strcmp(ret_status->gate, resource) == 0;
+}
+
+int firmware_start_replicator(const char *resource, const char *domain,
+			      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry-gate";
+	const char *const argv[] = { program, "replicate", "--drbd-resource", resource, "--domain",
+				     domain,  NULL };
+	struct domstatus status;
+	int r;
+
+	if (gate_replicator_is_running(resource) || !needs_replicator(resource, domain, &status))
+		return 0;
+	r = run_checked(argv, deadline, NULL, err);
+	if (r < 0)
+		error_context(err, "%s: UEFI variables or TPM state are not replicated", domain);
+	return r;
+}
+
+enum { FD_CHANGES, FD_QEMU, FD_SIGNAL, FDS };
+
+struct replicator {
+	const char *resource;
+	struct domstatus status;
+	int (*redirect)(struct ferry_error *err);
+	struct pollfd fds[FDS];
+};
+
+/* The descriptors last until the process exits. */
+static int open_events(struct replicator *rep, struct ferry_error *err)
+{
+	const struct domxml_firmware *files = &rep->status.firmware;
+	g_autofree char *tpm_dir = g_path_get_dirname(files->tpm);
+	const int changes = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	sigset_t term;
+
+	sigemptyset(&term);
+	sigaddset(&term, SIGTERM);
+	sigprocmask(SIG_BLOCK, &term, NULL);
+	rep->fds[FD_CHANGES] = (struct pollfd){ changes, POLLIN, 0 };
+	rep->fds[FD_QEMU] = (struct pollfd){ proc_open(rep->status.pid), POLLIN, 0 };
+	rep->fds[FD_SIGNAL] = (struct pollfd){ signalfd(-1, &term, SFD_CLOEXEC), POLLIN, 0 };
+	/* swtpm replaces its file. */
+	if (changes < 0 || rep->fds[FD_QEMU].fd < 0 || rep->fds[FD_SIGNAL].fd < 0 ||
+	    (files->nvram[0] && inotify_add_watch(changes, files->nvram, IN_MODIFY) < 0) ||
+	    (files->tpm[0] && inotify_add_watch(changes, tpm_dir, IN_MODIFY | IN_MOVED_TO) < 0))
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot watch the firmware files: %s",
+				 strerror(errno));
+	return 0;
+}
+
+/* Returns false if this is the last round. */
+static bool await_change(struct replicator *rep)
+{
+	char events[4096];
+
+	poll(rep->fds, FDS, -1);
+	if (poll(rep->fds + FD_QEMU, FDS - FD_QEMU, SETTLE_MS) > 0)
+		return false;
+	while (read(rep->fds[FD_CHANGES].fd, events, sizeof events) > 0)
+		;
+	return true;
+}
+
+static int replicator_main(void *arg, struct detached *self, struct ferry_error *err)
+{
+	struct replicator *rep = arg;
+	const struct domstatus *status = &rep->status;
+	ferry_autoclose int lock = -1;
+	int r;
+
+	proc_set_urgent(false); /* inherited from a takeover */
+	if (rep->redirect(err) < 0 || open_events(rep, err) < 0)
+		return -EIO;
+	lock = gate_replicator_lock(rep->resource, err);
+	if (lock < 0)
+		return lock == -EBUSY ? 0 : lock;
+	r = firmware_save(rep->resource, status->uuid, &status->firmware, err);
+	if (r < 0)
+		return r;
+	detach_succeed(self);
+	trace_event("firmware-watched", "%s", status->name);
+
+	for (bool more = true; more && r == 0;) {
+		more = await_change(rep);
+		r = firmware_save(rep->resource, status->uuid, &status->firmware, err);
+	}
+	/* The gate's monitor starts it again, and reports the error if it persists. */
+	if (r < 0)
+		log_warning("%s: %s", status->name, err->text);
+	return r;
+}
+
+int firmware_fork_replicator(const char *resource, const char *domain,
+			     int (*redirect)(struct ferry_error *err), struct ferry_error *err)
+{
+	struct replicator rep = { .resource = resource, .redirect = redirect };
+
+	if (!needs_replicator(resource, domain, &rep.status))
+		return 0;
+	return detach_run(replicator_main, &rep, err);
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Replication of the UEFI variables and the TPM state of a guest behind a gate.
+ *
+ * Both stay in libvirt's own files, and QEMU carries them through migrations and checkpoints. What
+ * is missing is a boot on another node. So while the guest runs, a replicator process copies each
+ * change of those files to DRBD, and a domain that is about to boot gets them from there.
+ * See doc/design/firmware.md.
+ *
+ * The gate of RESOURCE must be open. Functions return 0 or -errno unless noted, and do nothing for
+ * a domain without such files.
+ */
+#pragma once
+
+#include "lib/domain/domxml_host.h"
+#include "lib/util/deadline.h"
+
+/* Copy the local FILES to DRBD. Only for a domain that has run in its present QEMU. */
+int firmware_save(const char *resource, const char *uuid, const struct domxml_firmware *files,
+		  struct ferry_error *err);
+
+/* Returns 1 if DRBD has a replica of any of the FILES, else 0. */
+int firmware_has_replica(const char *resource, const char *uuid,
+			 const struct domxml_firmware *files, struct ferry_error *err);
+
+/* Overwrite the local FILES with the replica. The domain must be inactive. */
+int firmware_install(const char *resource, const char *uuid, const struct domxml_firmware *files,
+		     struct ferry_error *err);
+
+/* Start the replicator if DOMAIN is running and has none. Returns once the state is saved. */
+int firmware_start_replicator(const char *resource, const char *domain,
+			      struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * For "ferry-gate replicate": fork the replicator, which lasts until QEMU exits or it gets SIGTERM.
+ * It calls REDIRECT to give up the caller's standard streams.
+ */
+int firmware_fork_replicator(const char *resource, const char *domain,
+			     int (*redirect)(struct ferry_error *err), struct ferry_error *err);
