@@ -20,6 +20,7 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/agents.h \
 	helpers/ferry/common.c \
 	helpers/ferry/configure.c \
+	helpers/ferry/convert.c \
 	helpers/ferry/ferry.h \
 	helpers/ferry/main.c \
 	helpers/ferry/node.c \

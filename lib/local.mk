@@ -400,7 +400,25 @@ libferry_a_SOURCES += \
 	lib/resources/format.h \
 	lib/resources/layout.c \
 	lib/resources/layout.h \
+	lib/resources/manage.c \
+	lib/resources/manage.h \
 	lib/resources/plan.c \
 	lib/resources/plan.h \
 	lib/resources/remove.c \
 	lib/resources/remove.h
+
+libferry_a_SOURCES += \
+	lib/convert/convert.c \
+	lib/convert/convert.h \
+	lib/convert/convert_priv.h \
+	lib/convert/copy.c \
+	lib/convert/definition.c \
+	lib/convert/definition.h \
+	lib/convert/drbd.c \
+	lib/convert/journal.c \
+	lib/convert/journal.h \
+	lib/convert/ops.c \
+	lib/convert/ops.h \
+	lib/convert/plan.c \
+	lib/convert/replica.c \
+	lib/convert/replica.h

@@ -42,7 +42,7 @@ struct cli {
 #define PARAM_STRUCT struct cli
 static const struct param timeout_param = {
 	.name = "timeout",
-	PARAM_INT(timeout_ms, 500, 7LL * 24 * 3600 * 1000),
+	PARAM_INT(timeout_ms, 500, CLI_MAX_TIMEOUT_MS),
 	.env = "OCF_RESKEY_CRM_meta_timeout",
 };
 
@@ -242,6 +242,8 @@ static int set_deadline(struct cli *cli, struct ferry_error *err)
 	int r;
 
 	cli->timeout_ms = (cli->verb->flags & VERB_SLOW) ? CLI_SLOW_TIMEOUT_MS : CLI_TIMEOUT_MS;
+	if (cli->verb->flags & VERB_DAYS)
+		cli->timeout_ms = CLI_MAX_TIMEOUT_MS;
 	r = parse_value(cli, &timeout_param, cli->timeout, cli, err);
 	/* Even after an error, because is_stopped() may need it. */
 	cli->deadline = deadline_in(cli->timeout_ms - timeout_margin(cli->timeout_ms));

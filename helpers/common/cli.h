@@ -22,6 +22,7 @@
 
 #define CLI_TIMEOUT_MS 20000
 #define CLI_SLOW_TIMEOUT_MS 3600000
+#define CLI_MAX_TIMEOUT_MS 604800000 /* a week */
 #define CLI_MAX_ARGS 2
 
 struct cli;
@@ -34,6 +35,8 @@ enum cli_verb_flags {
 	VERB_LENIENT = 1 << 1,
 	/* The default timeout is CLI_SLOW_TIMEOUT_MS. */
 	VERB_SLOW = 1 << 2,
+	/* With VERB_SLOW: it is CLI_MAX_TIMEOUT_MS instead, because the verb copies disks. */
+	VERB_DAYS = 1 << 3,
 };
 
 struct cli_verb {

@@ -161,6 +161,8 @@ static struct param timeout_of(const struct cli_program *program, const struct c
 		if ((!verb || v == verb) && !(v->flags & VERB_SLOW))
 			return timeout;
 	timeout.default_value = G_STRINGIFY(CLI_SLOW_TIMEOUT_MS);
+	if (verb && (verb->flags & VERB_DAYS))
+		timeout.default_value = G_STRINGIFY(CLI_MAX_TIMEOUT_MS);
 	return timeout;
 }
 
@@ -330,7 +332,9 @@ void describe_program_roff(const struct cli_program *program)
 		print_verb_args(verb);
 		puts("\\fR");
 		print_description(FORMAT_ROFF, verb->shortdesc, verb->longdesc);
-		if (verb->flags & VERB_SLOW)
+		if (verb->flags & VERB_DAYS)
+			puts("The default timeout is a week.");
+		else if (verb->flags & VERB_SLOW)
 			printf("The default timeout is %d minutes.\n", CLI_SLOW_TIMEOUT_MS / 60000);
 	}
 

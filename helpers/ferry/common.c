@@ -7,20 +7,37 @@
 
 #include "helpers/ferry/ferry.h"
 #include "lib/cluster/cib_nodes.h"
-#include "lib/cluster/pacemaker.h"
 #include "lib/domain/domxml.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-int read_configuration(const struct cli *cli, xmlDoc **ret_doc, struct ferry_error *err)
-{
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = pacemaker_query(NULL, "/cib/configuration", cli_deadline(cli), ret_doc, &cause);
+#define GUESTS_XPATH "resources//primitive[@type='vm' or @type='VirtualDomain']"
 
-	if (r < 0 || !*ret_doc)
-		return error_set(err, OCF_ERR_GENERIC, r < 0 ? -r : ENODATA,
-				 "%s; is Pacemaker running on this node?", cause.text);
+int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
+		    struct ferry_error *err)
+{
+	g_autoptr(GError) error = NULL;
+
+	if (!text || !text[0]) {
+		*ret_params = g_new0(char *, 1);
+		return 0;
+	}
+	if (!g_shell_parse_argv(text, NULL, ret_params, &error))
+		return cli_refuse(cli, "params", err, "%s", error->message);
+	for (char **word = *ret_params; *word; word++) {
+		g_autofree char *name = g_strndup(*word, strcspn(*word, "="));
+		const char *value = strchr(*word, '=');
+
+		if (!value || !value[1])
+			return cli_refuse(cli, "params", err, "expected NAME=VALUE, not '%s'",
+					  *word);
+		if (layout_param(word + 1, name) || g_str_equal(name, "gate") ||
+		    g_str_equal(name, "domain"))
+			return cli_refuse(cli, "params", err,
+					  "%s is given twice, or follows from the domain XML",
+					  name);
+	}
 	return 0;
 }
 
@@ -60,11 +77,7 @@ static struct domxml *read_definition(const xmlNode *primitive)
 const char *find_guest(xmlDoc *cib, const char *except,
 		       bool (*matches)(const struct domxml *def, void *arg), void *arg)
 {
-	g_autofree xmlNode **guests = xml_xpath_nodes(xmlDocGetRootElement(cib), "resources//"
-										 "primitive[@type='"
-										 "vm' or "
-										 "@type='"
-										 "VirtualDomain']");
+	g_autofree xmlNode **guests = xml_xpath_nodes(xmlDocGetRootElement(cib), GUESTS_XPATH);
 
 	for (size_t i = 0; guests[i]; i++) {
 		g_autofree struct domxml *def = read_definition(guests[i]);
@@ -73,4 +86,14 @@ const char *find_guest(xmlDoc *cib, const char *except,
 			return cib_attr(guests[i], "id");
 	}
 	return NULL;
+}
+
+static bool has_name(const struct domxml *def, void *name)
+{
+	return g_str_equal(def->name, name);
+}
+
+const char *find_guest_by_name(xmlDoc *cib, const char *domain)
+{
+	return find_guest(cib, NULL, has_name, (void *)domain);
 }

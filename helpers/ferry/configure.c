@@ -10,11 +10,13 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/convert/definition.h"
 #include "lib/domain/domstatus.h"
 #include "lib/domain/domxml.h"
 #include "lib/drbd/drbd.h"
+#include "lib/fence/cib.h"
 #include "lib/resources/format.h"
-#include "lib/resources/plan.h"
+#include "lib/resources/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -22,7 +24,12 @@
 #include "lib/util/store_name.h"
 #include "lib/util/xml.h"
 
+#define VALIDATED_XPATH "resources//primitive[@type='vm' or @type='drbd']"
+#define PARAMS_XPATH "instance_attributes/nvpair"
+#define RECEIVER_XPATH "resources/clone[primitive[@provider='ferry'][@type='receiver']]"
+
 struct guest {
+	const struct conversion *conv; /* NULL unless for ferry convert */
 	struct ferry_options options;
 	char *config, *id;
 	struct domxml *def;
@@ -71,17 +78,18 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 {
 	const struct ferry_options *options = &guest->options;
 	g_autofree char *xml = NULL;
-	size_t len;
+	size_t len = 0;
 	int r;
 
 	guest->config = options->config ? g_strdup(options->config)
 					: g_strdup_printf(CONFIG_DIR "/%s.xml", options->guest);
-	r = io_read_file(guest->config, DOMXML_MAX, &xml, &len);
+	r = guest->conv ? definition_format(guest->conv, true, &xml, err)
+			: io_read_file(guest->config, DOMXML_MAX, &xml, &len);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r,
 				 "%s: %s; put the domain XML there on every node, or use --config",
 				 guest->config, strerror(-r));
-	r = domxml_new(xml, len, &guest->def, err);
+	r = domxml_new(xml, len ? len : strlen(xml), &guest->def, err);
 	if (r < 0) {
 		error_context(err, "%s", guest->config);
 		return r;
@@ -97,27 +105,16 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 
 static int read_params(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
-	g_autoptr(GError) error = NULL;
 	g_auto(GStrv) words = NULL;
+	int r = parse_vm_params(cli, guest->options.params, &words, err);
 
-	if (!guest->options.params)
-		return 0;
-	if (!g_shell_parse_argv(guest->options.params, NULL, &words, &error))
-		return cli_refuse(cli, "params", err, "%s", error->message);
-	for (char **word = words; *word; word++) {
-		g_autofree char *name = g_strndup(*word, strcspn(*word, "="));
-		const char *value = strchr(*word, '=');
-
-		if (!value || !value[1])
-			return cli_refuse(cli, "params", err, "expected NAME=VALUE, not '%s'",
-					  *word);
-		if (get_param(guest, name) || g_str_equal(name, "gate") ||
-		    g_str_equal(name, "domain"))
-			return cli_refuse(cli, "params", err,
-					  "%s is given twice, or follows from the domain XML",
-					  name);
+	if (r < 0)
+		return r;
+	if (layout_param(words, "config"))
+		return cli_refuse(cli, "params", err,
+				  "config is given twice, or follows from GUEST");
+	for (char **word = words; *word; word++)
 		list_add(guest->params, g_strdup(*word));
-	}
 	return 0;
 }
 
@@ -233,7 +230,10 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 
 	if (!guest->drbd_resource[0] && !peers)
 		return 0;
-	if (!guest->drbd_resource[0])
+	if (guest->conv)
+		allowed = g_strdupv(
+			(char *[]){ (char *)guest->conv->node, (char *)guest->conv->peer, NULL });
+	else if (!guest->drbd_resource[0])
 		allowed = g_strsplit(peers, " ", 0);
 	else if (get_drbd_nodes(cli, guest, nodes, &allowed, err) < 0)
 		return -EINVAL;
@@ -253,15 +253,8 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 
 static int describe_guest(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
-	int r = cli_read_params(cli, &guest->options, err);
+	int r = read_domain(guest, err);
 
-	if (r < 0)
-		return r;
-	if (guest->options.dry_run && !guest->options.apply)
-		return error_set(err, OCF_ERR_ARGS, EINVAL,
-				 "--dry-run needs --apply; without that, nothing is changed "
-				 "anyway");
-	r = read_domain(guest, err);
 	if (r < 0)
 		return r;
 	r = read_params(cli, guest, err);
@@ -273,7 +266,7 @@ static int describe_guest(const struct cli *cli, struct guest *guest, struct fer
 	r = agent_validate("vm", (char **)guest->params->pdata, 0, cli_deadline(cli), err);
 	if (r < 0)
 		return r;
-	r = read_configuration(cli, &guest->cib, err);
+	r = resources_read_configuration(cli_deadline(cli), &guest->cib, err);
 	if (r < 0)
 		return r;
 	return choose_nodes(cli, guest, err);
@@ -282,12 +275,10 @@ static int describe_guest(const struct cli *cli, struct guest *guest, struct fer
 /* The agents check this node for each resource that is to be added. */
 static int validate_resources(const struct cli *cli, const xmlNode *wanted, struct ferry_error *err)
 {
-	g_autofree xmlNode **primitives = xml_xpath_nodes(wanted, "resources//primitive[@type='vm' "
-								  "or @type='drbd']");
+	g_autofree xmlNode **primitives = xml_xpath_nodes(wanted, VALIDATED_XPATH);
 
 	for (size_t i = 0; primitives[i]; i++) {
-		g_autofree xmlNode **pairs = xml_xpath_nodes(primitives[i], "instance_attributes/"
-									    "nvpair");
+		g_autofree xmlNode **pairs = xml_xpath_nodes(primitives[i], PARAMS_XPATH);
 		g_autoptr(GPtrArray) params = list_new();
 		int r;
 
@@ -359,37 +350,40 @@ static int plan(const struct guest *guest, xmlNode *wanted, struct ferry_error *
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
 		 struct ferry_error *err)
 {
-	const xmlNode *options = xml_child(xmlDocGetRootElement(guest->cib), "crm_config");
+	struct ferry_error unfenced = FERRY_ERROR_INIT;
 	int r = plan(guest, wanted, err);
 
 	if (r < 0)
 		return r;
-	if (strcmp(cib_nvpair(options, "cluster_property_set", "stonith-enabled"), "false") == 0)
-		log_warning("stonith-enabled is false: without fencing, a guest can run twice");
+	if (fence_cib_require_fencing(xmlDocGetRootElement(guest->cib), &unfenced) < 0)
+		log_warning("%s", unfenced.text);
 	return validate_resources(cli, wanted, err);
+}
+
+static int merge(const struct cli *cli, xmlDoc *doc, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = xml_print(doc, &xml, err);
+
+	return r < 0 ? r : pacemaker_merge("configuration", xml, cli_deadline(cli), err);
 }
 
 static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 		 struct ferry_error *err)
 {
 	xmlNode *wanted = xmlDocGetRootElement(doc);
-	g_autofree char *xml = NULL;
 	int r = check(cli, guest, wanted, err);
 
 	if (r < 0)
 		return r;
 	if (!xml_xpath_node(wanted, "*/*")) {
+		const bool stopped = cluster_resource_disabled(guest->id, cli_deadline(cli));
+		const char *note = stopped ? ", with target-role=Stopped" : "";
+
 		if (!cli_json(cli))
-			printf("%s is configured already%s\n", guest->id,
-			       cluster_resource_disabled(guest->id, cli_deadline(cli)) ? ", with "
-											 "target-"
-											 "role="
-											 "Stopped"
-										       : "");
+			printf("%s is configured already%s\n", guest->id, note);
 	} else if (!guest->options.dry_run) {
-		r = xml_print(doc, &xml, err);
-		if (r == 0)
-			r = pacemaker_merge("configuration", xml, cli_deadline(cli), err);
+		r = merge(cli, doc, err);
 		if (r < 0)
 			return r;
 	}
@@ -411,30 +405,62 @@ static void print(const struct cli *cli, const struct guest *guest, xmlNode *wan
 		fputs(text, stdout);
 }
 
+/* The caller frees the result. */
+static xmlDoc *build(const struct guest *guest)
+{
+	const xmlNode *receiver = xml_xpath_node(xmlDocGetRootElement(guest->cib), RECEIVER_XPATH);
+
+	return layout_build(&(struct layout){
+		.storage = guest->storage,
+		.id = guest->id,
+		.domain = guest->def->name,
+		.drbd_resource = guest->drbd_resource,
+		.memory_mib = guest->def->memory_mib,
+		.params = (char **)guest->params->pdata,
+		.banned_nodes = (char **)guest->banned->pdata,
+		.unmanaged = guest->conv != NULL,
+		.stopped = guest->conv && !guest->conv->was_running,
+		.receiver = receiver ? cib_attr(receiver, "id") : NULL,
+	});
+}
+
+int configure_converted(const struct cli *cli, const struct conversion *conv, bool check,
+			struct ferry_error *err)
+{
+	ferry_cleanup(guest_clear) struct guest guest = {
+		.conv = conv,
+		.options = { .guest = conv->domain, .params = conv->params },
+		.params = list_new(),
+		.banned = list_new(),
+	};
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = describe_guest(cli, &guest, err);
+
+	if (r < 0)
+		return r;
+	doc = build(&guest);
+	r = plan(&guest, xmlDocGetRootElement(doc), err);
+	return r < 0 || check ? r : merge(cli, doc, err);
+}
+
 int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	ferry_cleanup(guest_clear) struct guest guest = { .params = list_new(),
 							  .banned = list_new() };
 	xml_autodoc xmlDoc *doc = NULL;
-	const xmlNode *receiver;
-	int r = describe_guest(cli, &guest, err);
+	int r = cli_read_params(cli, &guest.options, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	receiver = xml_xpath_node(xmlDocGetRootElement(guest.cib), "resources/"
-								   "clone[primitive[@provider='"
-								   "ferry'][@type='receiver']]");
-	doc = layout_build(&(struct layout){
-		.storage = guest.storage,
-		.id = guest.id,
-		.domain = guest.def->name,
-		.drbd_resource = guest.drbd_resource,
-		.memory_mib = guest.def->memory_mib,
-		.params = (char **)guest.params->pdata,
-		.banned_nodes = (char **)guest.banned->pdata,
-		.receiver = receiver ? cib_attr(receiver, "id") : NULL,
-	});
+	if (guest.options.dry_run && !guest.options.apply)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "--dry-run needs --apply; without that, the cluster is not "
+				 "changed");
+	r = describe_guest(cli, &guest, err);
+	if (r < 0)
+		return r;
+	doc = build(&guest);
 	if (guest.options.apply)
 		return apply(cli, &guest, doc, err);
 	print(cli, &guest, xmlDocGetRootElement(doc));

@@ -5,10 +5,10 @@
 #include <libxml/tree.h>
 
 #include "helpers/common/cli.h"
+#include "lib/convert/journal.h"
+#include "lib/convert/ops.h"
 #include "lib/domain/domxml.h"
 #include "lib/resources/layout.h"
-
-#define CONFIG_DIR "/etc/ferry"
 
 enum output_format { OUTPUT_CRM, OUTPUT_PCS };
 
@@ -19,15 +19,26 @@ struct ferry_options {
 	const char *params;
 	enum output_format format;
 	bool apply, dry_run, yes;
+
+	/* convert */
+	const char *peer, *vg, *network, *directory;
+	unsigned int bandwidth_mib;
+	bool no_wait, to_plain, abort;
 };
 
 int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err);
 
-/* The live CIB's <configuration>. The caller frees *RET_DOC. */
-int read_configuration(const struct cli *cli, xmlDoc **ret_doc, struct ferry_error *err);
+/* Add the unmanaged resources of a converted guest to the cluster, or only CHECK that. */
+int configure_converted(const struct cli *cli, const struct conversion *conv, bool check,
+			struct ferry_error *err);
+
+/* Split TEXT, the value of --params, into NAME=VALUE. The caller frees *RET_PARAMS in any case. */
+int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
+		    struct ferry_error *err);
 
 /* Print "LABEL: ID..." unless IDS is empty; with --json, make them the array MEMBER instead. */
 void report_ids(const struct cli *cli, const char *label, const char *member, const GPtrArray *ids);
@@ -38,3 +49,6 @@ void report_ids(const struct cli *cli, const char *label, const char *member, co
  */
 const char *find_guest(xmlDoc *cib, const char *except,
 		       bool (*matches)(const struct domxml *def, void *arg), void *arg);
+
+/* Likewise, by the name of the domain. */
+const char *find_guest_by_name(xmlDoc *cib, const char *domain);

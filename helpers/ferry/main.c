@@ -28,7 +28,7 @@ static const struct param param_table[] = {
 	{
 		.name = "params",
 		PARAM_STRING(params, param_text),
-		.verbs = V_CONFIGURE,
+		.verbs = V_CONFIGURE | V_CONVERT,
 		.metavar = "'NAME=VALUE...'",
 		.shortdesc = "Parameters of ocf:ferry:vm",
 		.longdesc = "Parameters of the guest's resource, separated by spaces and quoted as "
@@ -58,6 +58,57 @@ static const struct param param_table[] = {
 		.shortdesc = "Add the configuration to the cluster instead of printing it",
 	},
 	{
+		.name = "peer",
+		PARAM_STRING(peer, param_name),
+		.verbs = V_CONVERT,
+		.metavar = "NODE",
+		.shortdesc = "Node for the second replica, if there is more than one other",
+	},
+	{
+		.name = "vg",
+		PARAM_STRING(vg, param_name),
+		.verbs = V_CONVERT,
+		.shortdesc = "LVM volume group on both nodes, if there is more than one",
+	},
+	{
+		.name = "network",
+		PARAM_STRING(network, param_text),
+		.verbs = V_CONVERT,
+		.metavar = "ADDRESS/PREFIX",
+		.shortdesc = "Network for DRBD, if not that of the nodes' names",
+	},
+	{
+		.name = "bandwidth",
+		PARAM_INT(bandwidth_mib, 1, REPLICA_BANDWIDTH_MAX),
+		.verbs = V_CONVERT,
+		.shortdesc = "Limit for the copy and for DRBD's resyncs, in MiB/s",
+	},
+	{
+		.name = "no_wait",
+		PARAM_FLAG(no_wait),
+		.verbs = V_CONVERT,
+		.shortdesc = "Copy locally, and let DRBD synchronize in the background",
+	},
+	{
+		.name = "to_plain",
+		PARAM_FLAG(to_plain),
+		.verbs = V_CONVERT,
+		.shortdesc = "Convert a guest on DRBD back to an ordinary one",
+	},
+	{
+		.name = "abort",
+		PARAM_FLAG(abort),
+		.verbs = V_CONVERT,
+		.shortdesc = "Undo an unfinished conversion",
+	},
+	{
+		.name = "directory",
+		PARAM_STRING(directory, param_path),
+		.default_value = "/var/lib/libvirt/images",
+		.verbs = V_CONVERT,
+		.shortdesc = "Where --to-plain and --abort put new images",
+	},
+	{
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
 		.verbs = ~V_NODE,
@@ -72,7 +123,7 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-static const char setup_description[] =
+static const char setup_text[] =
 	"Prepare every node: TLS certificates for libvirt and QEMU, libvirt's TLS socket and hook, "
 	"LVM's filter, AppArmor, and the order of a shutdown. Then connect from each node to "
 	"libvirt on every other one. Guests keep running.\n"
@@ -81,6 +132,34 @@ static const char setup_description[] =
 	"skipped.\n"
 	"Run it again after adding or removing a node or an address. Only what is missing is done.";
 
+static const char convert_text[] =
+	"Copy the disks of a running or stopped libvirt domain to a new DRBD resource, and add the "
+	"guest to the cluster. Run this on the guest's node. Both nodes are checked first. A "
+	"running guest is only paused for a moment, to switch to the copies. The original images "
+	"are kept.\n"
+	"If this is interrupted, run it again to continue, or with --abort to undo it. The choices "
+	"of the first run stay in force, except for --bandwidth and --no-wait.\n"
+	"With --to-plain, copy the disks to new qcow2 images, take the guest out of the cluster, "
+	"and define it in libvirt. It keeps running. DRBD's backing devices are kept.";
+
+static const char configure_text[] =
+	"Print the guest's resources and constraints. The storage configuration follows from the "
+	"disks in its domain XML, the timeouts from its memory, and the nodes that may run it from "
+	"its DRBD resource or from peers. The agents validate this node, and the other guests are "
+	"checked for the same name, UUID or disk; a problem is a warning.\n"
+	"With --apply, a problem is an error. Otherwise whatever the cluster lacks is added in one "
+	"transaction, and Pacemaker starts a new guest. Existing resources and constraints are "
+	"never changed, so this can be repeated.";
+
+static const char remove_text[] = "Stop the guest as its stop_mode says, then its gate, then its "
+				  "disk. Then delete these resources, and the constraints that "
+				  "name them, in one transaction. If this is interrupted, run it "
+				  "again. GUEST is a domain name, or else a resource ID.\n"
+				  "Nothing is changed if another resource would have to stop too, "
+				  "or if one of these is in a group, resource set, tag or ACL.\n"
+				  "The disks, their owner record, the domain XML and any "
+				  "checkpoint are kept, so configure can add the guest again.";
+
 static const struct cli_verb verbs[] = {
 	{
 		.name = "setup",
@@ -88,7 +167,16 @@ static const struct cli_verb verbs[] = {
 		.flags = VERB_SLOW,
 		.run = cmd_setup,
 		.shortdesc = "Check and prepare every node of the cluster",
-		.longdesc = setup_description,
+		.longdesc = setup_text,
+	},
+	{
+		.name = "convert",
+		.id = V_CONVERT,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "guest" },
+		.run = cmd_convert,
+		.shortdesc = "Make an ordinary guest replicated and highly available",
+		.longdesc = convert_text,
 	},
 	{
 		.name = "configure",
@@ -97,20 +185,7 @@ static const struct cli_verb verbs[] = {
 		.args = { "guest" },
 		.run = cmd_configure,
 		.shortdesc = "Print or add a guest's resources and constraints",
-		.longdesc = "Print the guest's resources and constraints. The storage "
-			    "configuration "
-			    "follows from the disks in its domain XML, the timeouts from its "
-			    "memory, "
-			    "and the nodes that may run it from its DRBD resource or from peers. "
-			    "The "
-			    "agents validate this node, and the other guests are checked for the "
-			    "same "
-			    "name, UUID or disk; a problem is a warning.\n"
-			    "With --apply, a problem is an error. Otherwise whatever the cluster "
-			    "lacks "
-			    "is added in one transaction, and Pacemaker starts a new guest. "
-			    "Existing "
-			    "resources and constraints are never changed, so this can be repeated.",
+		.longdesc = configure_text,
 	},
 	{
 		.name = "remove",
@@ -119,16 +194,7 @@ static const struct cli_verb verbs[] = {
 		.args = { "guest" },
 		.run = cmd_remove,
 		.shortdesc = "Stop a guest, and delete its resources and constraints",
-		.longdesc = "Stop the guest as its stop_mode says, then its gate, then its disk. "
-			    "Then "
-			    "delete these resources, and the constraints that name them, in one "
-			    "transaction. If this is interrupted, run it again. GUEST is a domain "
-			    "name, or else a resource ID.\n"
-			    "Nothing is changed if another resource would have to stop too, or if "
-			    "one "
-			    "of these is in a group, resource set, tag or ACL.\n"
-			    "The disks, their owner record, the domain XML and any checkpoint are "
-			    "kept, so configure can add the guest again.",
+		.longdesc = remove_text,
 	},
 	{
 		.name = "node",

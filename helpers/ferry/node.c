@@ -13,10 +13,11 @@
 #include "lib/util/ocf.h"
 
 static const struct node_op *const operations[] = {
-	&setup_connect_op,
-	&setup_credentials_op,
-	&setup_host_op,
-	NULL,
+	&convert_op_create,   &convert_op_inspect,
+	&convert_op_release,  &convert_op_remove,
+	&convert_op_validate, &convert_op_write_xml,
+	&setup_connect_op,    &setup_credentials_op,
+	&setup_host_op,	      NULL,
 };
 
 int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err)

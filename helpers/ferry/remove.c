@@ -5,15 +5,11 @@
 #include <errno.h>
 
 #include "helpers/ferry/ferry.h"
+#include "lib/resources/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
-
-static bool has_name(const struct domxml *def, void *name)
-{
-	return g_str_equal(def->name, name);
-}
 
 int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
@@ -27,10 +23,10 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = read_configuration(cli, &cib, err);
+	r = resources_read_configuration(cli_deadline(cli), &cib, err);
 	if (r < 0)
 		return r;
-	id = find_guest(cib, NULL, has_name, (void *)options.guest);
+	id = find_guest_by_name(cib, options.guest);
 	r = resources_plan_remove(xmlDocGetRootElement(cib), id ? id : options.guest, &removal,
 				  err);
 	if (r < 0)

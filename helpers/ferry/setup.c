@@ -11,6 +11,7 @@
 #include "lib/fence/cib.h"
 #include "lib/node/certificate.h"
 #include "lib/node/tls.h"
+#include "lib/resources/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -140,10 +141,8 @@ static struct json_object *read_lines(struct json_object *reply, const char *key
 {
 	struct json_object *array = json_object_object_get(reply, key);
 	struct json_object *lines = json_object_new_array();
-	size_t n =
-		json_object_is_type(array, json_type_array) ? json_object_array_length(array) : 0;
 
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < json_array_length(array); i++) {
 		const char *text = json_object_get_string(json_object_array_get_idx(array, i));
 		g_autofree char *line = g_strescape(text ? text : "", "\"");
 
@@ -293,7 +292,7 @@ int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	(void)ret_code;
 	setlinebuf(stdout);
 	if (r == 0)
-		r = read_configuration(cli, &cib, err);
+		r = resources_read_configuration(setup.deadline, &cib, err);
 	if (r < 0)
 		return r;
 	r = run_setup(&setup, &options, xmlDocGetRootElement(cib), err);

@@ -152,6 +152,8 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err)
 			return r;
 	}
 
+	if (opts->no_peer_wait)
+		return 0;
 	connect_ms = disk_peer_is_member(opts, &conf) ? CONNECT_TIMEOUT_MS : 0;
 	if (drbd_wait(opts->resource, handshake_done, NULL,
 		      deadline_min(opts->deadline, connect_ms), &state, NULL) < 0) {

@@ -14,6 +14,7 @@ struct disk_opts {
 	bool during_migration; /* dual_primary=during_migration */
 	const char *promoting; /* notify: the nodes to be promoted, space-separated, or NULL */
 	bool probe; /* the monitor is a probe */
+	bool no_peer_wait; /* start: do not wait for the peer, which may be started later */
 	struct ferry_deadline deadline;
 };
 

@@ -96,9 +96,12 @@ static void add_nvpairs(struct builder *b, xmlNode *resource, const char *kind, 
 
 static void add_meta(struct builder *b, xmlNode *resource, const char *words)
 {
-	g_auto(GStrv) pairs = g_strsplit(words, " ", 0);
+	const bool unmanaged = b->layout->unmanaged;
+	g_autofree char *all = g_strconcat(words, unmanaged ? " is-managed=false" : "", NULL);
+	g_auto(GStrv) pairs = g_strsplit(g_strstrip(all), " ", 0);
 
-	add_nvpairs(b, resource, "meta_attributes", pairs);
+	if (pairs[0])
+		add_nvpairs(b, resource, "meta_attributes", pairs);
 }
 
 static xmlNode *add_primitive(struct builder *b, xmlNode *parent, const char *id,
@@ -201,8 +204,8 @@ static void add_vm(struct builder *b, int stickiness)
 	xmlNode *vm = add_primitive(b, b->resources, b->vm, "ferry", "vm", b->layout->params);
 
 	add_meta(b, vm,
-		 text(b, "%sresource-stickiness=%d", live ? "allow-migrate=true " : "",
-		      stickiness));
+		 text(b, "%sresource-stickiness=%d%s", live ? "allow-migrate=true " : "",
+		      stickiness, b->layout->stopped ? " target-role=Stopped" : ""));
 	add_op(b, vm, "start", "0", (live ? 120 : 300) + b->checkpoint_s);
 	add_op(b, vm, "stop", "0", (live ? 180 : 300) + b->checkpoint_s);
 	add_op(b, vm, "monitor", "10s", 30);
@@ -237,6 +240,7 @@ static void add_single_primary(struct builder *b)
 	add_op(b, gate, "start", "0", 60 + b->checkpoint_s);
 	add_op(b, gate, "stop", "0", 60);
 	add_op(b, gate, "monitor", "10s", 20);
+	add_meta(b, gate, "");
 	add_bans(b, id, id);
 	add_vm(b, 20000);
 
@@ -288,7 +292,7 @@ static const char *add_receiver(struct builder *b)
 	add_op(b, receiver, "start", "0", 20);
 	set(add_op(b, receiver, "stop", "0", 40), "on-fail", "block");
 	add_op(b, receiver, "monitor", "30s", 20);
-	add_meta(b, clone, "interleave=true failure-timeout=300s");
+	add_nvpairs(b, clone, "meta_attributes", PAIRS("interleave=true", "failure-timeout=300s"));
 	return cib_attr(clone, "id");
 }
 

@@ -28,6 +28,8 @@ struct layout {
 	uint64_t memory_mib;
 	char *const *params; /* all of ocf:ferry:vm, as NAME=VALUE */
 	char *const *banned_nodes;
+	bool unmanaged; /* single-primary: with is-managed=false */
+	bool stopped; /* the guest has target-role=Stopped */
 	const char *receiver; /* the ID of the cluster's ocf:ferry:receiver clone; NULL: none yet */
 };
 

@@ -7,6 +7,7 @@
 
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/resources/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -89,11 +90,7 @@ int removal_check(const struct removal *removal, struct ferry_deadline deadline,
 
 static int stop_resource(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const char *const argv[] = {
-		"crm_resource", "--resource",	     id,	"--meta", "--set-parameter",
-		"target-role",	"--parameter-value", "Stopped", NULL
-	};
-	int r = run_checked(argv, deadline, NULL, err);
+	int r = resources_disable(id, deadline, err);
 
 	return r < 0 ? r : await_state(id, deadline, NULL, err);
 }

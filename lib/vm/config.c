@@ -35,6 +35,13 @@ static void cache_update(const char *config, const char *xml, size_t len)
 		log_warning("config='%s': cannot cache it in %s", config, cache_file.dir);
 }
 
+int vm_config_delete_cache(const char *config, struct ferry_error *err)
+{
+	ferry_autofree char *key = cache_key(config);
+
+	return statefile_remove(&cache_file, key, err);
+}
+
 static int load_file(struct vm_ctx *vm, const char *path, struct domxml **ret_def,
 		     struct ferry_error *err)
 {

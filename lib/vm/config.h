@@ -17,6 +17,9 @@
  */
 int vm_config_load(struct vm_ctx *vm, struct domxml **ret_def, struct ferry_error *err);
 
+/* Delete the cached copy of the file CONFIG. Returns 0 or -errno. */
+int vm_config_delete_cache(const char *config, struct ferry_error *err);
+
 /* Whether reading the file blocks, as on a dead file server. Forks, and takes up to 5 s. */
 bool vm_config_hangs(const struct vm_opts *opts);
 

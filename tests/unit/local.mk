@@ -188,6 +188,9 @@ UNIT_TESTS += \
 	tests/unit/node/test_lvm_filter
 
 UNIT_TESTS += \
+	tests/unit/convert/test_replica
+
+UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \
 	tests/unit/ferryd/test_sandbox
 tests_unit_ferryd_test_admit_SOURCES = tests/unit/ferryd/test_admit.c helpers/ferryd/admit.c

@@ -150,7 +150,7 @@ is "--dry-run lists the changes and makes none" \
 	"$(jq -c '[.resources, .constraints]' "$tmp/output") $(epoch)" \
 	"[[\"vm1\"],[\"vm1-not-node2\",\"vm1-not-node3\"]] $before"
 check "--apply succeeds" ferry "$@"
-expect_output "it warns that fencing is off" "warning: stonith-enabled is false"
+expect_output "it warns that fencing is off" "warning: fencing is disabled"
 is "it is one transaction" "$(epoch)" $((before + 1))
 # Not any earlier: a guest's first start changes the CIB too.
 maintenance false
@@ -208,5 +208,5 @@ words() {
 		"$srcdir/helpers/ferry/completion/ferry" "$builddir/ferry" "$@"
 }
 is "bash completes verbs, options and guests" \
-	"$(words con) $(words remove --y) $(words remove v)" "configure --yes vm1"
+	"$(words conf) $(words remove --y) $(words remove v)" "configure --yes vm1"
 tap_end

@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry convert: the command line and the output of a conversion (lib/convert/convert.h). */
+#include "lib/convert/convert.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "helpers/ferry/ferry.h"
+#include "lib/drbd/drbd.h"
+#include "lib/resources/manage.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+
+#define MIB (1024.0 * 1024.0)
+#define TERMINAL_INTERVAL_MS 500
+#define LOG_INTERVAL_MS 5000
+
+struct command {
+	const struct cli *cli;
+	struct ferry_options options;
+	struct drbd_conf conf; /* of the resource that --to-plain leaves; may be empty */
+
+	/* The progress meter */
+	const char *phase; /* NULL between phases */
+	int64_t start_ms, shown_ms;
+	uint64_t start_bytes;
+};
+
+/* On a terminal, one line is updated in place. */
+static void show_progress(void *arg, const char *phase, uint64_t done, uint64_t total)
+{
+	struct command *cmd = arg;
+	const bool terminal = isatty(STDERR_FILENO), last = done == total;
+	const int64_t now = now_ms();
+	double rate;
+
+	if (total == 0)
+		return;
+	if (phase != cmd->phase) {
+		cmd->phase = phase;
+		cmd->start_ms = cmd->shown_ms = now;
+		cmd->start_bytes = done;
+	}
+	if (!last && now - cmd->shown_ms < (terminal ? TERMINAL_INTERVAL_MS : LOG_INTERVAL_MS))
+		return;
+	cmd->shown_ms = now;
+	rate = ((double)done - (double)cmd->start_bytes) * 1000 / (double)(now - cmd->start_ms + 1);
+	fprintf(stderr, "%s%s: %d%%", terminal ? "\r\033[K" : "", phase,
+		(int)(100.0 * (double)done / (double)total));
+	if (!last)
+		fprintf(stderr, " of %.0f MiB, %.1f MiB/s", (double)total / MIB,
+			MAX(rate, 0) / MIB);
+	if (rate > 0 && !last) {
+		const uint64_t left = (uint64_t)((double)(total - done) / rate);
+
+		fprintf(stderr, ", %" PRIu64 ":%02" PRIu64 " left", left / 60, left % 60);
+	}
+	if (last || !terminal)
+		fputc('\n', stderr);
+	if (last)
+		cmd->phase = NULL;
+}
+
+static int configure(void *arg, const struct conversion *conv, struct ferry_error *err)
+{
+	const struct command *cmd = arg;
+
+	return configure_converted(cmd->cli, conv, false, err);
+}
+
+G_GNUC_PRINTF(2, 3)
+static void say(const struct command *cmd, const char *fmt, ...)
+{
+	va_list ap;
+
+	if (cli_json(cmd->cli))
+		return;
+	va_start(ap, fmt);
+	vprintf(fmt, ap);
+	va_end(ap);
+	fflush(stdout);
+}
+
+static void show_plan(const struct command *cmd, const struct conversion *conv, const char *verb)
+{
+	const struct replica *replica = &conv->replica;
+
+	say(cmd, "%s %s to %s:\n", verb, conv->domain, conv->to_plain ? "plain images" : "DRBD");
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		g_autofree char *lv = replica_lv(replica, i);
+
+		if (conv->to_plain)
+			say(cmd, "  %s: %s -> %s\n", disk->target, disk->source, disk->dest);
+		else
+			say(cmd, "  %s: %s -> /dev/drbd%u on %s, %.0f MiB\n", disk->target,
+			    disk->source, replica->minors[i], lv, (double)replica->bytes[i] / MIB);
+	}
+	if (conv->to_plain)
+		return;
+	say(cmd, "  DRBD resource %s: %s (%s) and %s (%s), port %u\n", conv->resource, conv->node,
+	    replica->hosts[0].address, conv->peer, replica->hosts[1].address, replica->port);
+	say(cmd, "  %s on both nodes replaces libvirt's definition\n", conv->config);
+}
+
+static void show_abort(const struct command *cmd, const struct conversion *conv)
+{
+	say(cmd, "%s the conversion of %s:\n", cmd->options.dry_run ? "Would undo" : "Undoing",
+	    conv->domain);
+	if (conv->step >= CONVERT_SWITCH || conversion_switched(conv) > 0)
+		say(cmd, "  copy the disks that are on DRBD to images in %s\n",
+		    cmd->options.directory);
+	else if (!conv->has_replica)
+		say(cmd, "  delete the new images, and leave the guest on DRBD\n");
+	if (conv->has_replica)
+		say(cmd, "  delete DRBD resource %s and its volumes in %s, on %s and %s\n",
+		    conv->resource, conv->replica.vg, conv->node, conv->peer);
+}
+
+static void answer(const struct cli *cli, const struct conversion *conv)
+{
+	struct json_object *disks = json_object_new_array();
+
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct json_object *disk = json_object_new_object();
+
+		json_add_string(disk, "target", conv->disks[i].target);
+		json_add_string(disk, "source", conv->disks[i].source);
+		json_add_string(disk, "destination", conv->disks[i].dest);
+		json_object_array_add(disks, disk);
+	}
+	cli_answer(cli, "drbd_resource", json_object_new_string(conv->resource));
+	cli_answer(cli, "peer", json_object_new_string(conv->peer));
+	cli_answer(cli, "disks", disks);
+}
+
+static void show_plain_result(const struct command *cmd, const struct conversion *conv)
+{
+	say(cmd, "%s is an ordinary libvirt domain on %s, with:\n", conv->domain, conv->node);
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		say(cmd, "  %s\n", conv->disks[i].dest);
+	if (conv->has_replica)
+		say(cmd, "The images that these replace are outdated.\n");
+	else
+		say(cmd, "These are outdated now. Delete them on both nodes when you wish:\n");
+	for (unsigned int i = 0; i < cmd->conf.nvolumes; i++)
+		say(cmd, "  %s\n", cmd->conf.disks[i]);
+}
+
+static void show_drbd_result(const struct command *cmd, const struct conversion *conv)
+{
+	say(cmd, "%s is managed by Pacemaker as the resource %s, on the DRBD resource %s.\n",
+	    conv->domain, conv->instance, conv->resource);
+	if (cmd->options.no_wait)
+		say(cmd,
+		    "It can migrate or fail over once DRBD has synchronized: drbdadm status %s\n",
+		    conv->resource);
+	if (!conv->was_running)
+		say(cmd, "To start it: crm resource start %s\n", conv->instance);
+	say(cmd, "These are outdated now. Delete them when you wish, and update your backup "
+		 "jobs:\n");
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		say(cmd, "  %s\n", conv->disks[i].source);
+}
+
+static int plan_plain(const struct command *cmd, struct conversion *conv,
+		      const struct convert_opts *opts, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	const char *id;
+	int r = resources_read_configuration(opts->deadline, &cib, err);
+
+	if (r < 0)
+		return r;
+	id = find_guest_by_name(cib, cmd->options.guest);
+	if (!id || !name_valid(id))
+		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+				 "the cluster has no guest '%s'; see crm_resource --list",
+				 conv->domain);
+	strcpy(conv->instance, id);
+	return convert_plan_plain(conv, opts, err);
+}
+
+static int plan_drbd(const struct command *cmd, struct conversion *conv, struct convert_opts opts,
+		     struct ferry_error *err)
+{
+	g_auto(GStrv) params = NULL;
+
+	conv->params = g_strdup(cmd->options.params ? cmd->options.params : "");
+	if (parse_vm_params(cmd->cli, conv->params, &params, err) < 0)
+		return -EINVAL;
+	opts.transport = layout_param(params, "migration_transport");
+	opts.transport = opts.transport ? opts.transport : "tls";
+	opts.address_attribute = layout_param(params, "migration_address_attribute");
+	if (convert_plan_drbd(conv, &opts, err) < 0)
+		return -EINVAL;
+	return configure_converted(cmd->cli, conv, true, err);
+}
+
+static int check_options(const struct command *cmd, struct ferry_error *err)
+{
+	static const char *const only_to_drbd[] = { "peer",   "vg",	 "network",
+						    "params", "no_wait", "abort" };
+	const struct ferry_options *options = &cmd->options;
+
+	for (size_t i = 0; options->to_plain && i < G_N_ELEMENTS(only_to_drbd); i++)
+		if (cli_get(cmd->cli, only_to_drbd[i]))
+			return cli_refuse(cmd->cli, only_to_drbd[i], err, "not with --to-plain");
+	return 0;
+}
+
+/* Returns 1 if CONV is an unfinished conversion, 0 if it is a new plan, or -errno. */
+static int load_or_plan(const struct command *cmd, struct conversion *conv,
+			const struct convert_opts *opts, struct ferry_error *err)
+{
+	const struct ferry_options *options = &cmd->options;
+	int r = journal_read(options->guest, conv, err);
+	const bool aborting = r == 0 && conv->to_plain && conv->has_replica;
+
+	if (r == 0 && !options->abort && (aborting || conv->to_plain != options->to_plain))
+		return error_set(err, OCF_ERR_ARGS, EBUSY,
+				 "%s has an unfinished conversion; repeat that command, or --abort",
+				 conv->domain);
+	if (r != -ENOENT)
+		return r < 0 ? r : 1;
+	if (options->abort)
+		return error_set(err, OCF_ERR_ARGS, ENOENT,
+				 "%s has no unfinished conversion on this node; see --to-plain",
+				 options->guest);
+	strcpy(conv->domain, options->guest);
+	return options->to_plain ? plan_plain(cmd, conv, opts, err)
+				 : plan_drbd(cmd, conv, *opts, err);
+}
+
+static void on_interrupt(int sig)
+{
+	static const char text[] = "\nwarning: interrupted, but a copy goes on in the background; "
+				   "run this command again, or undo it with --abort\n";
+
+	(void)io_write_all(STDERR_FILENO, text, sizeof text - 1);
+	signal(sig, SIG_DFL);
+	raise(sig);
+}
+
+static int run(struct command *cmd, struct conversion *conv, const struct convert_opts *opts,
+	       struct ferry_error *err)
+{
+	int r;
+
+	if (conv->to_plain && !conv->has_replica)
+		drbd_conf_load(conv->resource, opts->deadline, &cmd->conf, NULL);
+	signal(SIGINT, on_interrupt);
+	r = cmd->options.abort ? convert_abort(conv, opts, err) : convert_run(conv, opts, err);
+	if (cmd->phase && isatty(STDERR_FILENO))
+		fputc('\n', stderr);
+	if (r == -EALREADY)
+		return error_set(err, OCF_ERR_ARGS, EALREADY,
+				 "%s is converted already; use --to-plain", conv->domain);
+	if (r < 0) {
+		log_warning("%s: not finished; run this command again%s", conv->domain,
+			    cmd->options.abort ? "" : ", or undo it with --abort");
+		return r;
+	}
+	if (conv->step != CONVERT_FINISH)
+		say(cmd, "%s is as it was before.\n", conv->domain);
+	else if (conv->to_plain)
+		show_plain_result(cmd, conv);
+	else
+		show_drbd_result(cmd, conv);
+	return 0;
+}
+
+int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
+	struct command cmd = { .cli = cli };
+	const struct ferry_options *options = &cmd.options;
+	struct convert_opts opts;
+	ferry_autoclose int lock = -1;
+	int r;
+
+	(void)ret_code;
+	if (cli_read_params(cli, &cmd.options, err) < 0 || check_options(&cmd, err) < 0)
+		return -EINVAL;
+	lock = journal_lock(options->guest, err);
+	if (lock < 0)
+		return lock;
+	opts = (struct convert_opts){ .peer = options->peer,
+				      .vg = options->vg,
+				      .network = options->network,
+				      .directory = options->directory,
+				      .bandwidth_mib = options->bandwidth_mib,
+				      .no_wait = options->no_wait,
+				      .deadline = cli_deadline(cli),
+				      .progress = show_progress,
+				      .configure = configure,
+				      .arg = &cmd };
+	r = load_or_plan(&cmd, &conv, &opts, err);
+	if (r < 0)
+		return r;
+	if (options->abort)
+		show_abort(&cmd, &conv);
+	else
+		show_plan(&cmd, &conv,
+			  options->dry_run ? "Would convert"
+			  : r		   ? "Still converting"
+					   : "Converting");
+	r = options->dry_run ? 0 : run(&cmd, &conv, &opts, err);
+	answer(cli, &conv);
+	return r;
+}

@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The steps of a conversion in either direction, and of its abort. Each can be repeated. */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/convert/convert_priv.h"
+#include "lib/convert/ops.h"
+#include "lib/drbd/drbd.h"
+#include "lib/gate/firmware.h"
+#include "lib/gate/gate.h"
+#include "lib/resources/layout.h"
+#include "lib/resources/manage.h"
+#include "lib/resources/remove.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+/* Takes ownership of ARGS. */
+static int call_both(const struct conversion *conv, const struct node_op *op,
+		     struct json_object *args, const struct convert_opts *opts,
+		     struct ferry_error *err)
+{
+	json_auto struct json_object *owned = args;
+	int r = node_call(NULL, op, owned, opts->deadline, NULL, err);
+
+	return r < 0 ? r : node_call(conv->peer, op, owned, opts->deadline, NULL, err);
+}
+
+/* The guest's resources in the cluster. */
+struct resources {
+	xmlDoc *cib;
+	struct removal removal; /* without any if the guest has none */
+};
+
+static void resources_clear(struct resources *resources)
+{
+	removal_clear(&resources->removal);
+	xmlFreeDoc(resources->cib);
+}
+
+/* Returns 1, or 0 if the cluster has none. */
+static int find_resources(const struct conversion *conv, const struct convert_opts *opts,
+			  struct resources *resources, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	if (!conv->instance[0])
+		return 0;
+	r = resources_read_configuration(opts->deadline, &resources->cib, err);
+	if (r < 0)
+		return r;
+	r = resources_plan_remove(xmlDocGetRootElement(resources->cib), conv->instance,
+				  &resources->removal, &cause);
+	if (r == -ENOENT)
+		return 0;
+	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 1;
+}
+
+static int set_managed(const struct conversion *conv, bool managed, const struct convert_opts *opts,
+		       struct ferry_error *err)
+{
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+	int r = find_resources(conv, opts, &resources, err);
+
+	if (r <= 0)
+		return r;
+	return managed ? resources_manage(&resources.removal, opts->deadline, err)
+		       : resources_unmanage(&resources.removal, opts->deadline, err);
+}
+
+/*
+ * Whether a conversion to DRBD has added its resources. Until then DRBD is its own. Returns 1 if
+ * Pacemaker manages them too, so that the conversion is complete.
+ */
+static int check_instance(struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err)
+{
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+	g_autofree char *id = layout_id(conv->domain);
+	int r;
+
+	if (conv->to_plain || conv->step != CONVERT_FINISH)
+		return 0;
+	g_strlcpy(conv->instance, id, sizeof conv->instance);
+	r = find_resources(conv, opts, &resources, err);
+	if (r == 0)
+		conv->instance[0] = '\0';
+	return r <= 0 ? r : resources_is_managed(xmlDocGetRootElement(resources.cib), id);
+}
+
+static int begin_copy_step(struct conversion *conv, struct ferry_error *err)
+{
+	if (conv->step != CONVERT_PREPARE)
+		return 0;
+	conv->step = CONVERT_COPY;
+	return journal_write(conv, err);
+}
+
+/* To DRBD */
+
+static int distribute_xml(const struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err)
+{
+	g_autofree char *xml = NULL, *text = NULL;
+	struct json_object *args;
+	int r = definition_format(conv, true, &xml, err);
+
+	if (r < 0)
+		return r;
+	text = g_strconcat(xml, "\n", NULL);
+	args = json_object_new_object();
+	json_add_string(args, "domain", conv->domain);
+	json_add_string(args, "xml", text);
+	return call_both(conv, &convert_op_write_xml, args, opts, err);
+}
+
+static int add_resources(struct conversion *conv, struct subject *guest,
+			 const struct convert_opts *opts, struct ferry_error *err)
+{
+	const struct gate_opts gate = { .resource = conv->resource, .deadline = opts->deadline };
+	json_auto struct json_object *replica = replica_to_json(&conv->replica);
+	g_autofree char *id = layout_id(conv->domain);
+	int r;
+
+	/* The peer may have been restarted. */
+	if (node_call(conv->peer, &convert_op_create, replica, opts->deadline, NULL, err) < 0 ||
+	    await_replica(conv, opts, err) < 0 || distribute_xml(conv, opts, err) < 0 ||
+	    subject_load(guest, conv->domain, err) < 0)
+		return -EIO;
+	trace_event("xml-distributed", "%s", conv->config);
+	if (guest->info.state == VIRT_RUNNING) {
+		conv->was_running = true;
+		r = copy_adopt(conv, guest, err);
+	} else if (guest->info.state == VIRT_OFF) {
+		r = gate_close(&gate, err);
+	} else {
+		r = error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
+			      virt_state_name(guest->info.state));
+	}
+	if (r < 0)
+		return r;
+
+	g_strlcpy(conv->instance, id, sizeof conv->instance);
+	if (journal_write(conv, err) < 0 || opts->configure(opts->arg, conv, err) < 0)
+		return -EIO;
+	trace_event("configured", "%s", conv->instance);
+	return 0;
+}
+
+/* drbd_up() restores the fencing policy, whose handler needs the resources. */
+static int hand_to_pacemaker(const struct conversion *conv, const struct convert_opts *opts,
+			     struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (state.exists && (drbd_up(conv->resource, opts->deadline, err) < 0 ||
+			     resources_await_probes(conv->instance, opts->deadline, err) < 0))
+		return -EIO;
+	return set_managed(conv, true, opts, err);
+}
+
+static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	if (conv->step == CONVERT_PREPARE) {
+		if (call_both(conv, &convert_op_create, replica_to_json(&conv->replica), opts,
+			      err) < 0)
+			return -EIO;
+		trace_event("replica-created", "%s", conv->resource);
+	}
+	if (!conv->instance[0] &&
+	    (attach_drbd(conv, opts, err) < 0 || begin_copy_step(conv, err) < 0 ||
+	     copy_disks(conv, guest, opts, err) < 0 || add_resources(conv, guest, opts, err) < 0))
+		return -EIO;
+	return hand_to_pacemaker(conv, opts, err);
+}
+
+/* To plain images */
+
+/* Afterwards the vm agent cannot identify the guest, so the stop of its resource is harmless. */
+static int release_guest(const struct conversion *conv, const struct subject *guest,
+			 const struct convert_opts *opts, struct ferry_error *err)
+{
+	struct json_object *args;
+
+	if (guest->info.state != VIRT_OFF && virt_clear_metadata(guest->dom, err) < 0)
+		return -EIO;
+	args = json_object_new_object();
+	json_add_string(args, "config", conv->config);
+	json_add_string(args, "instance", conv->instance);
+	return call_both(conv, &convert_op_release, args, opts, err);
+}
+
+static int remove_resources(const struct conversion *conv, const struct subject *guest,
+			    const struct convert_opts *opts, struct ferry_error *err)
+{
+	ferry_cleanup(resources_clear) struct resources resources = { 0 };
+	int r = find_resources(conv, opts, &resources, err);
+
+	if (r < 0)
+		return r;
+	if (release_guest(conv, guest, opts, err) < 0)
+		return -EIO;
+	trace_event("released", "%s", conv->domain);
+	if (r == 0)
+		return 0;
+	if (resources_disable(conv->instance, opts->deadline, err) < 0 ||
+	    resources_manage(&resources.removal, opts->deadline, err) < 0)
+		return -EIO;
+	return removal_run(&resources.removal, opts->deadline, err);
+}
+
+static int remove_replica(const struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err)
+{
+	struct json_object *args = json_object_new_object();
+
+	json_add_string(args, "resource", conv->resource);
+	json_add_string(args, "id", conv->has_replica ? conv->replica.id : "");
+	return call_both(conv, &convert_op_remove, args, opts, err);
+}
+
+static int to_plain(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		    struct ferry_error *err)
+{
+	/* Pacemaker must neither migrate the guest nor start it from DRBD, which becomes outdated.
+	 */
+	if (conv->step != CONVERT_FINISH &&
+	    (set_managed(conv, false, opts, err) < 0 || attach_drbd(conv, opts, err) < 0 ||
+	     begin_copy_step(conv, err) < 0 || subject_load(guest, conv->domain, err) < 0))
+		return -EIO;
+	if (copy_disks(conv, guest, opts, err) < 0)
+		return -EIO;
+	gate_replicator_stop(conv->resource, opts->deadline);
+	if ((conv->autostart && guest->dom && virt_set_autostart(guest->dom, err) < 0) ||
+	    remove_resources(conv, guest, opts, err) < 0)
+		return -EIO;
+	return remove_replica(conv, opts, err);
+}
+
+int convert_run(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	int r;
+
+	if (journal_write(conv, err) < 0 || copy_recover(conv, &guest, err) < 0)
+		return -EIO;
+	r = check_instance(conv, opts, err);
+	if (r == 0)
+		r = (conv->to_plain ? to_plain : to_drbd)(conv, &guest, opts, err);
+	return r < 0 ? r : journal_delete(conv, err);
+}
+
+/* Abort */
+
+/* The originals are outdated and may be backing files of other images, so they are not reused. */
+static int reverse(struct conversion *conv, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	uint64_t bytes[DRBD_MAX_VOLUMES] = { 0 };
+	unsigned int count = 0;
+	char *xml;
+	int r = definition_format(conv, false, &xml, err);
+
+	if (r < 0)
+		return r;
+	g_free(conv->xml);
+	conv->xml = xml;
+	/* A disk that has not left its original stays there. */
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct convert_disk back = { .switched = false };
+
+		if (!conv->disks[i].switched)
+			continue;
+		strcpy(back.target, conv->disks[i].target);
+		strcpy(back.source, conv->disks[i].dest);
+		bytes[count] = conv->replica.bytes[i];
+		conv->disks[count++] = back;
+	}
+	conv->ndisks = count;
+	conv->to_plain = true;
+	conv->step = CONVERT_COPY;
+	return plan_images(conv, bytes, opts, err);
+}
+
+static int abort_to_plain(struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
+	const struct gate_opts gate = { .resource = conv->resource, .deadline = opts->deadline };
+
+	if (guest->info.state == VIRT_OFF && gate_close(&gate, err) < 0)
+		return -EIO;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		io_remove_file(conv->disks[i].dest);
+	return set_managed(conv, true, opts, err);
+}
+
+int convert_abort(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	int r;
+
+	if (copy_recover(conv, &guest, err) < 0)
+		return -EIO;
+	r = check_instance(conv, opts, err);
+	if (r != 0)
+		return r < 0 || journal_delete(conv, err) < 0 ? -EIO : -EALREADY;
+	/* Either this is an abort already, or plain images are what the guest is left with. */
+	if (conv->to_plain && (conv->has_replica || conversion_switched(conv) > 0))
+		return convert_run(conv, opts, err);
+	r = copy_cancel(conv, &guest, err);
+	if (r < 0)
+		return r;
+	if (conversion_switched(conv) > 0)
+		return reverse(conv, opts, err) < 0 ? -EINVAL : convert_run(conv, opts, err);
+	r = conv->to_plain ? abort_to_plain(conv, &guest, opts, err)
+			   : remove_replica(conv, opts, err);
+	return r < 0 ? r : journal_delete(conv, err);
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Definitions private to lib/convert. Functions return 0 or -errno. */
+#pragma once
+
+#include <glib.h>
+
+#include "lib/convert/convert.h"
+#include "lib/convert/definition.h"
+#include "lib/virt/virt.h"
+
+/* The guest, as libvirt has it. */
+struct subject {
+	struct virt_conn *conn;
+	struct virt_dom *dom; /* NULL if libvirt has none */
+	struct virt_info info;
+	struct domxml *def; /* live if it is active; NULL without DOM */
+};
+
+/* Connect if necessary, and refresh everything. The caller clears GUEST in any case. */
+int subject_load(struct subject *guest, const char *domain, struct ferry_error *err);
+void subject_clear(struct subject *guest);
+
+/* plan.c: choose a new image in OPTS->directory for each disk, and check the free space. */
+int plan_images(struct conversion *conv, const uint64_t *bytes, const struct convert_opts *opts,
+		struct ferry_error *err);
+
+/* copy.c */
+
+/* Load GUEST, and end a switch that was interrupted, which resumes it. */
+int copy_recover(struct conversion *conv, struct subject *guest, struct ferry_error *err);
+
+/* Copy and switch the remaining disks. The gate must be open. A stopped guest stays stopped. */
+int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+	       struct ferry_error *err);
+
+/* Make the owner record name a running guest that is on DRBD, as if Ferry had started it. */
+int copy_adopt(const struct conversion *conv, const struct subject *guest, struct ferry_error *err);
+
+/* Cancel the copy of those disks, and leave a stopped guest stopped. */
+int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err);
+
+/* drbd.c */
+
+/* Bring the resource up on this node, promote it, and open its gate. */
+int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
+		struct ferry_error *err);
+
+/* Wait until the peer is connected and, unless OPTS->no_wait, up to date. */
+int await_replica(const struct conversion *conv, const struct convert_opts *opts,
+		  struct ferry_error *err);

@@ -1,0 +1,490 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Copies a guest's disks, and switches it to the copies. Both directions use this. The order of the
+ * steps in a switch is what makes it safe: see doc/design/conversion.md.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+
+#include "lib/convert/convert_priv.h"
+#include "lib/drbd/drbd.h"
+#include "lib/guest/firmware.h"
+#include "lib/guest/guest.h"
+#include "lib/owner/disk.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/virt/block.h"
+
+#define POLL_MS 100
+#define DRAIN_POLL_MS 2
+/* The guest is paused meanwhile. After this it is resumed, and the switch is tried again. */
+#define DRAIN_TIMEOUT_MS 2000
+#define RETRY_MS 10000
+#define ADOPT_TIMEOUT_MS 60000
+/* A switch begins when this much is left to copy, or a quarter of a second at the limit. */
+#define BACKLOG_MIB 16
+
+void subject_clear(struct subject *guest)
+{
+	free(guest->def);
+	virt_dom_free(guest->dom);
+	virt_close(guest->conn);
+}
+
+int subject_load(struct subject *guest, const char *domain, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = guest->conn ? 0 : virt_open(QEMU_SYSTEM_URI, &guest->conn, err);
+
+	free(take_ptr(guest->def));
+	virt_dom_free(take_ptr(guest->dom));
+	guest->info = (struct virt_info){ .state = VIRT_OFF };
+	if (r < 0)
+		return r;
+	r = virt_lookup(guest->conn, domain, &guest->dom, err);
+	if (r < 0 || !guest->dom)
+		return r;
+	if (virt_get_info(guest->dom, &guest->info, err) < 0 ||
+	    virt_get_live_xml(guest->dom, &xml, err) < 0)
+		return -EIO;
+	return domxml_new(xml, strlen(xml), &guest->def, err);
+}
+
+static bool is_active(const struct subject *guest)
+{
+	return guest->info.state != VIRT_OFF;
+}
+
+/* Unless the administrator has resumed or restarted it. */
+static bool is_only_for_copy(const struct conversion *conv, const struct subject *guest)
+{
+	return conv->created_paused && guest->info.state == VIRT_PAUSED_USER &&
+	       virt_has_never_run(guest->dom);
+}
+
+static const struct domxml_disk *live_disk(const struct subject *guest,
+					   const struct convert_disk *disk)
+{
+	return guest->def ? definition_find_disk(guest->def, disk->target) : NULL;
+}
+
+static bool is_mirrored(const struct subject *guest, const struct convert_disk *disk)
+{
+	const struct domxml_disk *live = live_disk(guest, disk);
+
+	return live && live->mirror && strcmp(live->mirror_dest, disk->dest) == 0;
+}
+
+static int check_disks(const struct conversion *conv, const struct domxml *def,
+		       struct ferry_error *err)
+{
+	unsigned int on_gate = 0, copied = 0, matches = 0;
+
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		copied += definition_is_copied(&def->disks[i]);
+		on_gate += domxml_gate_volume(&def->disks[i], conv->resource) >= 0;
+	}
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		const struct domxml_disk *found = definition_find_disk(def, disk->target);
+		const char *current = disk->switched ? disk->dest : disk->source;
+
+		matches += found && strcmp(found->source, current) == 0;
+	}
+	if (matches == conv->ndisks &&
+	    matches == (conv->to_plain ? on_gate + conversion_switched(conv) : copied))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "the disks of %s have changed since the conversion began; undo that",
+			 conv->domain);
+}
+
+static int create_paused(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+	g_autofree char *xml = NULL;
+
+	if (definition_format(conv, false, &xml, err) < 0 ||
+	    virt_create_paused(guest->conn, xml, &dom, err) < 0)
+		return -EIO;
+	return subject_load(guest, conv->domain, err);
+}
+
+static int destroy(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = guest_destroy(guest->dom, &guest->info, deadline_never(), err);
+
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+/*
+ * Only QEMU reads every kind of image, so a stopped guest is created, and never resumed. Its
+ * firmware state is on DRBD whenever a disk is.
+ */
+static int activate(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	const bool on_drbd = conv->to_plain == (conversion_switched(conv) == 0);
+	struct domxml_firmware files;
+	char uuid[UUID_SIZE];
+	int r;
+
+	/* An earlier run may have been killed before it installed that. */
+	if (on_drbd && is_only_for_copy(conv, guest) && destroy(conv, guest, err) < 0)
+		return -EIO;
+	if (is_active(guest))
+		return 0;
+	conv->created_paused = true;
+	if (journal_write(conv, err) < 0 || create_paused(conv, guest, err) < 0)
+		return -EIO;
+	trace_event("created-paused", "%s", conv->domain);
+	files = guest->def->firmware;
+	strcpy(uuid, guest->def->uuid);
+	r = on_drbd ? firmware_has_replica(conv->resource, uuid, &files, err) : 0;
+	if (r <= 0)
+		return r;
+	if (destroy(conv, guest, err) < 0 ||
+	    firmware_install(conv->resource, uuid, &files, err) < 0)
+		return -EIO;
+	return create_paused(conv, guest, err);
+}
+
+static int begin_copy(const struct conversion *conv, const struct subject *guest, unsigned int i,
+		      const struct convert_opts *opts, struct ferry_error *err)
+{
+	const struct convert_disk *disk = &conv->disks[i];
+	const unsigned int share = MAX(opts->bandwidth_mib / conv->ndisks, 1);
+	const struct virt_block_copy copy = { .path = disk->dest,
+					      .is_device = !conv->to_plain,
+					      .bandwidth_mib = opts->bandwidth_mib ? share : 0 };
+	int r;
+
+	if (conv->to_plain)
+		io_remove_file(disk->dest); /* of an earlier attempt */
+	r = virt_block_copy(guest->dom, disk->target, &copy, err);
+	if (r < 0)
+		error_context(err, "%s, disk %s", conv->domain, disk->target);
+	return r;
+}
+
+/* Returns 1 if all copies are ready for a pivot, and 2 if nothing is left to copy either. */
+static int poll_copies(const struct conversion *conv, const struct subject *guest,
+		       uint64_t *ret_done, uint64_t *ret_total, struct ferry_error *err)
+{
+	bool ready = true;
+
+	*ret_done = *ret_total = 0;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		uint64_t done = 0, total = 0;
+		int r = 0;
+
+		if (disk->switched)
+			continue;
+		if (is_mirrored(guest, disk))
+			r = virt_block_progress(guest->dom, disk->target, &done, &total, err);
+		if (r <= 0)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "the copy of disk %s to %s has ended: the guest has "
+					 "stopped, or the destination is full, faulty or of "
+					 "another size",
+					 disk->target, disk->dest);
+		*ret_done += done;
+		*ret_total += total;
+		ready = ready && live_disk(guest, disk)->mirror_ready;
+	}
+	return ready ? 1 + (*ret_done == *ret_total) : 0;
+}
+
+static int await_ready(const struct conversion *conv, struct subject *guest,
+		       const struct convert_opts *opts, struct ferry_error *err)
+{
+	const uint64_t limit = (uint64_t)opts->bandwidth_mib << 20;
+	const uint64_t backlog = MIN(limit ? limit / 4 : UINT64_MAX, BACKLOG_MIB << 20);
+
+	while (!deadline_passed(opts->deadline)) {
+		uint64_t done, total;
+		int r = subject_load(guest, conv->domain, err);
+
+		if (r < 0)
+			return r;
+		r = poll_copies(conv, guest, &done, &total, err);
+		if (r < 0)
+			return r;
+		r = r > 0 && total - done <= backlog;
+		opts->progress(opts->arg, "Copying", r ? total : done, total);
+		if (r > 0)
+			return 0;
+		deadline_sleep(opts->deadline, POLL_MS);
+	}
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "the copy has not finished in time");
+}
+
+static int flush_copies(const struct conversion *conv, struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const char *path = conv->disks[i].dest;
+		g_autofree char *dir = g_path_get_dirname(path);
+		int r = io_sync(path);
+
+		if (r == 0 && conv->to_plain)
+			r = io_sync(dir);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", path,
+					 strerror(-r));
+	}
+	return 0;
+}
+
+/* The guest is paused. Returns 0 without a pivot if the copies do not catch up in time. */
+static int pivot(const struct conversion *conv, const struct subject *guest,
+		 struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
+	uint64_t done, total;
+	int r;
+
+	while ((r = poll_copies(conv, guest, &done, &total, err)) == 1 &&
+	       !deadline_passed(deadline))
+		deadline_sleep(deadline, DRAIN_POLL_MS);
+	if (r != 2)
+		return MIN(r, 0);
+	r = flush_copies(conv, err);
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++) {
+		if (conv->disks[i].switched)
+			continue;
+		r = virt_block_end(guest->dom, conv->disks[i].target, true, err);
+		if (r == 0)
+			trace_event("pivoted", "%s", conv->disks[i].target);
+	}
+	return r;
+}
+
+static int define(const struct conversion *conv, const struct subject *guest,
+		  struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+
+	if (definition_format(conv, false, &xml, err) < 0 || virt_define(guest->conn, xml, err) < 0)
+		return -EIO;
+	return virt_sync_definitions(err);
+}
+
+static int undefine(const struct subject *guest, struct ferry_error *err)
+{
+	if (guest->info.persistent && virt_undefine(guest->dom, err) < 0)
+		return -EIO;
+	return virt_sync_definitions(err);
+}
+
+/* For owner_disk_update(). No domain has this UUID, so every one is refused as foreign. */
+static int disown(void *arg, struct owner_record *owner, struct ferry_error *err)
+{
+	(void)arg;
+	(void)err;
+	strcpy(owner->uuid, "00000000-0000-0000-0000-000000000000");
+	return owner->seq > 0;
+}
+
+/* From now on nothing must boot the guest from the sources. */
+static int retire_sources(const struct conversion *conv, const struct subject *guest,
+			  struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
+	struct drbd_state state;
+
+	if (!conv->to_plain)
+		return undefine(guest, err);
+	/* In case the administrator ends the maintenance. DRBD is down after a crash. */
+	if (drbd_get_state(conv->resource, deadline, &state, NULL) == 0 && state.nvolumes > 0)
+		owner_disk_update(state.volumes[0].minor, disown, NULL, deadline, NULL, NULL);
+	return define(conv, guest, err);
+}
+
+int copy_adopt(const struct conversion *conv, const struct subject *guest, struct ferry_error *err)
+{
+	const struct guest_ctx ctx = { .resource = conv->resource,
+				       .owner_minor = (int)conv->replica.minors[0],
+				       .node = conv->node,
+				       .deadline = deadline_in(ADOPT_TIMEOUT_MS) };
+
+	if (conv->to_plain || conversion_switched(conv) == 0 || guest->info.state != VIRT_RUNNING)
+		return 0;
+	if (guest_register(guest->dom, &ctx, err) < 0)
+		return -EIO;
+	return firmware_start_replicator(conv->resource, conv->domain, ctx.deadline, err);
+}
+
+/* Record which disks are switched, and only then let the guest write to them. */
+static int end_switch(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct domxml_disk *live = live_disk(guest, &conv->disks[i]);
+
+		if (live)
+			conv->disks[i].switched = strcmp(live->source, conv->disks[i].dest) == 0;
+	}
+	if (conversion_switched(conv) > 0) {
+		if (journal_write(conv, err) < 0 || retire_sources(conv, guest, err) < 0)
+			return -EIO;
+		trace_event("switched", "%s", conv->domain);
+	} else if (!conv->was_persistent && undefine(guest, err) < 0) {
+		return -EIO;
+	}
+	if (guest->info.state == VIRT_PAUSED_USER && !conv->created_paused) {
+		r = virt_resume(guest->dom, err);
+		if (r < 0)
+			return r;
+		trace_event("resumed", "%s", conv->domain);
+	}
+	conv->step = conversion_switched(conv) == conv->ndisks ? CONVERT_FINISH : CONVERT_COPY;
+	if (journal_write(conv, err) < 0 || subject_load(guest, conv->domain, err) < 0)
+		return -EIO;
+	return copy_adopt(conv, guest, err);
+}
+
+static int save_firmware(const struct conversion *conv, const struct subject *guest,
+			 struct ferry_error *err)
+{
+	if (conv->to_plain)
+		return 0;
+	return firmware_save(conv->resource, guest->def->uuid, &guest->def->firmware, err);
+}
+
+static int switch_disks(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r, end_result;
+
+	/* The guest's state decides, in case it has been resumed or restarted meanwhile. */
+	conv->created_paused = is_only_for_copy(conv, guest);
+	if (guest->info.state != VIRT_RUNNING && !conv->created_paused)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
+				 virt_state_name(guest->info.state));
+	conv->step = CONVERT_SWITCH;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
+	/* libvirt records a pivot in the definition, which outlasts the domain. */
+	r = guest->info.persistent ? 0 : define(conv, guest, err);
+	if (r == 0)
+		r = virt_suspend(guest->dom, err);
+	trace_event("suspended", "%s", conv->domain);
+	if (r == 0)
+		r = save_firmware(conv, guest, err);
+	if (r == 0)
+		r = pivot(conv, guest, err);
+	end_result = end_switch(conv, guest, err);
+	if (conv->step == CONVERT_SWITCH)
+		log_warning("%s may be left paused", conv->domain);
+	return r < 0 ? r : end_result;
+}
+
+/* Ctrl-C, the end of an ssh session or the timeout must not leave the guest paused. */
+static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
+				struct ferry_error *err)
+{
+	static const int signals[] = { SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP };
+	sigset_t blocked, old;
+	int r;
+
+	sigemptyset(&blocked);
+	for (size_t i = 0; i < G_N_ELEMENTS(signals); i++)
+		sigaddset(&blocked, signals[i]);
+	sigprocmask(SIG_BLOCK, &blocked, &old);
+	r = switch_disks(conv, guest, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
+}
+
+int copy_recover(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0 || conv->step != CONVERT_SWITCH)
+		return r;
+	return end_switch(conv, guest, err);
+}
+
+/* The administrator may have changed the guest during the copy, or during an interruption. */
+static int refresh_definition(struct conversion *conv, const struct subject *guest,
+			      struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+
+	if (guest->info.managed_save)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s has a managed save; start it",
+				 conv->domain);
+	if (guest->dom && (virt_check_no_snapshots(guest->dom, err) < 0 ||
+			   check_disks(conv, guest->def, err) < 0))
+		return -EINVAL;
+	if (conv->to_plain || conversion_switched(conv) > 0 || !conv->was_persistent)
+		return 0;
+	if (!guest->info.persistent)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has been undefined meanwhile",
+				 conv->domain);
+	if (virt_get_definition(guest->dom, &xml, err) < 0 ||
+	    domxml_new(xml, strlen(xml), &def, err) < 0 || check_disks(conv, def, err) < 0)
+		return -EINVAL;
+	g_free(conv->xml);
+	conv->xml = take_ptr(xml);
+	return 0;
+}
+
+static int copy_remaining(struct conversion *conv, struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (refresh_definition(conv, guest, err) < 0 || activate(conv, guest, err) < 0)
+		return -EIO;
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		if (!conv->disks[i].switched && !is_mirrored(guest, &conv->disks[i]))
+			r = begin_copy(conv, guest, i, opts, err);
+	if (r < 0)
+		return r;
+	trace_event("copy-begin", "%s", conv->domain);
+
+	while (conv->step != CONVERT_FINISH) {
+		/* The switch flushes and saves again, and then has little left to do. */
+		if (await_ready(conv, guest, opts, err) < 0 || flush_copies(conv, err) < 0 ||
+		    save_firmware(conv, guest, err) < 0 || refresh_definition(conv, guest, err) < 0)
+			return -EIO;
+		trace_event("copy-ready", "%s", conv->domain);
+		r = switch_uninterrupted(conv, guest, err);
+		if (r < 0)
+			return r;
+		if (conv->step != CONVERT_FINISH)
+			deadline_sleep(opts->deadline, RETRY_MS);
+	}
+	return 0;
+}
+
+int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+	       struct ferry_error *err)
+{
+	int r = conv->step == CONVERT_FINISH ? 0 : copy_remaining(conv, guest, opts, err);
+
+	if (r < 0 || !is_active(guest))
+		return r;
+	return is_only_for_copy(conv, guest) ? destroy(conv, guest, err)
+					     : check_disks(conv, guest->def, err);
+}
+
+int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = 0;
+
+	if (is_only_for_copy(conv, guest))
+		return destroy(conv, guest, err);
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		if (is_mirrored(guest, &conv->disks[i]))
+			r = virt_block_end(guest->dom, conv->disks[i].target, false, err);
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The DRBD resource of a conversion, while Pacemaker does not manage it. */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+
+#include "lib/convert/convert_priv.h"
+#include "lib/disk/disk.h"
+#include "lib/gate/gate.h"
+#include "lib/owner/disk.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+
+#define ACTION_TIMEOUT_MS 120000
+#define CONNECT_TIMEOUT_MS 60000
+#define POLL_MS 1000
+
+/* OPTION may be NULL. */
+static int drbdadm(const char *command, const char *option, const char *object,
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = { "drbdadm", command, option ? option : object,
+				     option ? object : NULL, NULL };
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
+/* The handshake is over, so each side knows which has the data. */
+static bool is_connected(const struct drbd_state *state, void *arg)
+{
+	const struct drbd_peer *peer = &state->peers[0];
+
+	(void)arg;
+	if (state->npeers == 0 || !peer->connected || peer->nvolumes != state->nvolumes)
+		return false;
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (peer->volumes[i].disk == DRBD_DISK_UNKNOWN ||
+		    strcmp(peer->volumes[i].replication, "Off") == 0 ||
+		    g_str_has_prefix(peer->volumes[i].replication, "WF"))
+			return false;
+	return true;
+}
+
+static int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
+			    struct drbd_state *ret_state, struct ferry_error *err)
+{
+	if (drbd_wait(conv->resource, is_connected, NULL,
+		      deadline_min(deadline, CONNECT_TIMEOUT_MS), ret_state, NULL) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+			 "DRBD does not connect to %s; is port %u open between %s and %s?",
+			 conv->peer, conv->replica.port, conv->replica.hosts[0].address,
+			 conv->replica.hosts[1].address);
+}
+
+/*
+ * The copy writes every block through DRBD. So if the peer is connected, the initial resync can be
+ * skipped, and the guest is redundant when the copy ends.
+ */
+static int choose_first_sync(const struct conversion *conv, const struct convert_opts *opts,
+			     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = await_connection(conv, deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (opts->no_wait)
+		return drbdadm("disconnect", NULL, conv->resource, deadline, err);
+	for (unsigned int i = 0; r == 0 && i < state.nvolumes; i++) {
+		g_autofree char *volume = g_strdup_printf("%s/%u", conv->resource, i);
+
+		if (state.volumes[i].disk == DRBD_INCONSISTENT)
+			r = drbdadm("new-current-uuid", "--clear-bitmap", volume, deadline, err);
+	}
+	return r;
+}
+
+static int zero_range(int fd, uint64_t offset, struct ferry_error *err)
+{
+	uint64_t range[] = { offset, OWNER_AREA };
+
+	if (fd < 0 || ioctl(fd, BLKZEROOUT, range) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "cannot clear the new volume: %s",
+				 strerror(errno));
+	return 0;
+}
+
+static int clear_old_data(const struct replica *replica, struct ferry_error *err)
+{
+	g_autofree char *device = g_strdup_printf("/dev/drbd%u", replica->minors[0]);
+	ferry_autoclose int fd = open(device, O_WRONLY | O_CLOEXEC);
+
+	if (zero_range(fd, 0, err) < 0 || zero_range(fd, replica->bytes[0] - OWNER_AREA, err) < 0)
+		return -EIO;
+	return zero_range(fd, replica->bytes[0], err);
+}
+
+/* Before the copy, because the content of a disk that has a record is never probed. */
+static int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	struct owner_record owner = { .epoch = 0 };
+	g_autofree struct domxml *def = NULL;
+
+	if (domxml_new(conv->xml, strlen(conv->xml), &def, err) < 0 ||
+	    clear_old_data(&conv->replica, err) < 0)
+		return -EIO;
+	strcpy(owner.resource, conv->resource);
+	strcpy(owner.domain, conv->domain);
+	strcpy(owner.uuid, def->uuid);
+	strcpy(owner.node, conv->node);
+	memset(owner.nonce, '0', NONCE_LEN);
+	return owner_disk_write((int)conv->replica.minors[0], &owner, deadline, err);
+}
+
+/*
+ * No other node has ever been Primary, or can be before Pacemaker has the resource. So the fencing
+ * policy is off until then: its handler would suspend the guest's I/O if the peer were lost.
+ */
+static int promote_new(const struct conversion *conv, const struct convert_opts *opts,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *section = drbd_module_major() >= 9 ? "net-options" : "disk-options";
+	const bool is_empty = conv->step == CONVERT_PREPARE;
+
+	if (drbdadm(section, "--fencing=dont-care", conv->resource, deadline, err) < 0 ||
+	    (is_empty && choose_first_sync(conv, opts, deadline, err) < 0) ||
+	    drbdadm("primary", is_empty ? "--force" : NULL, conv->resource, deadline, err) < 0)
+		return -EIO;
+	return is_empty ? init_owner(conv, deadline, err) : 0;
+}
+
+int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
+		struct ferry_error *err)
+{
+	const struct disk_opts disk = { .resource = conv->resource,
+					.deadline =
+						deadline_min(opts->deadline, ACTION_TIMEOUT_MS) };
+	struct drbd_state state;
+	struct drbd_conf conf;
+
+	if (drbd_load_module(disk.deadline, err) < 0 ||
+	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0 ||
+	    (state.role != DRBD_PRIMARY && disk_start(&disk, err) < 0))
+		return -EIO;
+	if (conv->instance[0] ? disk_promote(&disk, err) < 0
+			      : promote_new(conv, opts, disk.deadline, err) < 0)
+		return -EIO;
+	if (drbd_conf_load(conv->resource, disk.deadline, &conf, err) < 0)
+		return -EIO;
+	return gate_open(&conf, disk.deadline, err);
+}
+
+/* In bytes; 0 if unknown. */
+static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline deadline)
+{
+	static const char key[] = " out-of-sync:";
+	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
+				     "--statistics",	   resource,  NULL };
+	g_autofree char *out = NULL;
+	uint64_t kib = 0;
+
+	run_checked(argv, deadline, &out, NULL);
+	for (const char *p = out; p && (p = strstr(p, key)); p += strlen(key))
+		kib += g_ascii_strtoull(p + strlen(key), NULL, 10);
+	return kib * 1024;
+}
+
+static bool sync_has_ended(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	return drbd_fully_redundant(state) || state->npeers == 0 || !state->peers[0].connected;
+}
+
+int await_replica(const struct conversion *conv, const struct convert_opts *opts,
+		  struct ferry_error *err)
+{
+	struct drbd_state state;
+	uint64_t total = 0;
+
+	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0 ||
+	    ((state.npeers == 0 || drbd_standalone(&state)) &&
+	     drbd_connect(conv->resource, opts->deadline, err) < 0) ||
+	    await_connection(conv, opts->deadline, &state, err) < 0)
+		return -EIO;
+	trace_event("sync-begin", "%s", conv->resource);
+	while (!opts->no_wait && !drbd_fully_redundant(&state)) {
+		const uint64_t left = get_out_of_sync(conv->resource, opts->deadline);
+
+		if (sync_has_ended(&state, NULL) || deadline_passed(opts->deadline))
+			return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+					 "DRBD has not finished synchronizing with %s", conv->peer);
+		total = MAX(total, left);
+		opts->progress(opts->arg, "Synchronizing", total - left, total);
+		drbd_wait(conv->resource, sync_has_ended, NULL,
+			  deadline_min(opts->deadline, POLL_MS), &state, NULL);
+		if (!state.initial_done)
+			drbd_get_state(conv->resource, opts->deadline, &state, NULL);
+	}
+	if (total > 0)
+		opts->progress(opts->arg, "Synchronizing", total, total);
+	return 0;
+}

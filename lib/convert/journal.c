@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The journal of a conversion. */
+#include "lib/convert/journal.h"
+
+#include <errno.h>
+#include <glib.h>
+
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+
+static const struct statefile journal_file = { STATEFILE_LIB "/convert", ".json",
+					       domain_name_valid };
+static const struct statefile lock_file = { STATEFILE_LOCK, ".convert", domain_name_valid };
+
+static bool is_any(const char *text)
+{
+	(void)text;
+	return true;
+}
+
+static bool is_name_or_empty(const char *text)
+{
+	return !text[0] || name_valid(text);
+}
+
+/* A string if it has VALID, else a bool. The tables end with a NULL name. */
+struct field {
+	const char *name;
+	size_t offset, size;
+	bool (*valid)(const char *text);
+};
+
+#define FIELD(type, member, valid) \
+	{ #member, offsetof(struct type, member), sizeof(((struct type *)0)->member), valid }
+
+static const struct field conversion_fields[] = {
+	FIELD(conversion, to_plain, NULL),
+	FIELD(conversion, domain, domain_name_valid),
+	FIELD(conversion, node, name_valid),
+	FIELD(conversion, peer, name_valid),
+	FIELD(conversion, resource, name_valid),
+	FIELD(conversion, instance, is_name_or_empty),
+	FIELD(conversion, config, is_any),
+	FIELD(conversion, was_running, NULL),
+	FIELD(conversion, was_persistent, NULL),
+	FIELD(conversion, autostart, NULL),
+	FIELD(conversion, created_paused, NULL),
+	FIELD(conversion, has_replica, NULL),
+	{ 0 },
+};
+
+static const struct field disk_fields[] = {
+	FIELD(convert_disk, target, name_valid),
+	FIELD(convert_disk, source, is_any),
+	FIELD(convert_disk, dest, is_any),
+	FIELD(convert_disk, switched, NULL),
+	{ 0 },
+};
+
+static struct json_object *format_fields(const struct field *field, const void *base)
+{
+	struct json_object *obj = json_object_new_object();
+
+	for (; field->name; field++) {
+		const void *value = (const char *)base + field->offset;
+
+		json_add(obj, field->name,
+			 field->valid ? json_object_new_string(value)
+				      : json_object_new_boolean(*(const bool *)value));
+	}
+	return obj;
+}
+
+static int parse_fields(const struct field *field, struct json_object *obj, void *base,
+			struct ferry_error *err)
+{
+	for (; field->name; field++) {
+		struct json_object *member = json_object_object_get(obj, field->name);
+		void *value = (char *)base + field->offset;
+
+		if (field->valid) {
+			if (json_read_string(obj, field->name, field->valid, value, field->size,
+					     err) < 0)
+				return -EINVAL;
+		} else if (json_object_is_type(member, json_type_boolean)) {
+			*(bool *)value = json_object_get_boolean(member);
+		} else {
+			return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid %s", field->name);
+		}
+	}
+	return 0;
+}
+
+static int parse(struct json_object *obj, struct conversion *conv, struct ferry_error *err)
+{
+	struct json_object *disks = json_object_object_get(obj, "disks");
+	uint64_t step;
+
+	if (parse_fields(conversion_fields, obj, conv, err) < 0 ||
+	    json_read_u64(obj, "step", CONVERT_FINISH, &step, err) < 0 ||
+	    (conv->has_replica &&
+	     replica_from_json(json_object_object_get(obj, "replica"), &conv->replica, err) < 0))
+		return -EINVAL;
+	conv->step = (enum convert_step)step;
+	conv->xml = g_strdup(json_get_string(obj, "xml"));
+	conv->params = g_strdup(json_get_string(obj, "params"));
+	if (json_array_length(disks) > DRBD_MAX_VOLUMES)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "too many disks");
+	for (conv->ndisks = 0; conv->ndisks < json_array_length(disks); conv->ndisks++)
+		if (parse_fields(disk_fields, json_object_array_get_idx(disks, conv->ndisks),
+				 &conv->disks[conv->ndisks], err) < 0)
+			return -EINVAL;
+	return 0;
+}
+
+void conversion_clear(struct conversion *conv)
+{
+	g_clear_pointer(&conv->xml, g_free);
+	g_clear_pointer(&conv->params, g_free);
+}
+
+unsigned int conversion_switched(const struct conversion *conv)
+{
+	unsigned int count = 0;
+
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		count += conv->disks[i].switched;
+	return count;
+}
+
+int journal_lock(const char *domain, struct ferry_error *err)
+{
+	int fd = statefile_lock(&lock_file, domain, LOCK_EX, deadline_in(0), err);
+
+	if (fd == -EWOULDBLOCK)
+		error_set(err, OCF_ERR_GENERIC, EBUSY,
+			  "%s: another ferry convert is running; wait for it, or end it", domain);
+	return fd;
+}
+
+int journal_read(const char *domain, struct conversion *conv, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = NULL;
+	int r = statefile_read_json(&journal_file, domain, &obj, err);
+
+	if (r < 0)
+		return r;
+	r = parse(obj, conv, err);
+	if (r < 0)
+		statefile_error_context(&journal_file, domain, err);
+	return r;
+}
+
+int journal_write(const struct conversion *conv, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = format_fields(conversion_fields, conv);
+	struct json_object *disks = json_object_new_array();
+
+	json_add(obj, "step", json_object_new_int((int)conv->step));
+	json_add(obj, "disks", disks);
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		json_object_array_add(disks, format_fields(disk_fields, &conv->disks[i]));
+	if (conv->has_replica)
+		json_add(obj, "replica", replica_to_json(&conv->replica));
+	json_add_string(obj, "params", conv->params ? conv->params : "");
+	json_add_string(obj, "xml", conv->xml);
+	return statefile_write_json(&journal_file, conv->domain, obj, err);
+}
+
+int journal_delete(const struct conversion *conv, struct ferry_error *err)
+{
+	return statefile_remove(&journal_file, conv->domain, err);
+}

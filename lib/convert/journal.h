@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The journal of a conversion, in /var/lib/ferry/convert/DOMAIN.json on the guest's node. It is
+ * written before anything changes, and deleted at the end. See doc/design/conversion.md.
+ */
+#pragma once
+
+#include <limits.h>
+
+#include "lib/convert/replica.h"
+
+enum convert_step {
+	CONVERT_PREPARE, /* the destinations have no data yet */
+	CONVERT_COPY,
+	CONVERT_SWITCH, /* the guest is paused, and libvirt knows better which disks are switched */
+	CONVERT_FINISH, /* all disks are switched */
+};
+
+struct convert_disk {
+	char target[32]; /* vda */
+	char source[512], dest[512];
+	bool switched; /* DEST has the guest's data, and SOURCE is outdated */
+};
+
+struct conversion {
+	bool to_plain; /* from DRBD to qcow2 files, not from anything to DRBD */
+	enum convert_step step;
+	char domain[NAME_SIZE];
+	char node[NAME_SIZE], peer[NAME_SIZE]; /* their names in the cluster */
+	char resource[NAME_SIZE]; /* of DRBD */
+	char instance[NAME_SIZE]; /* the guest's resource, once it has one; else "" */
+	char config[512]; /* the path of that resource's domain XML */
+	char *xml; /* the definition, with the source of each disk */
+	char *params; /* of ocf:ferry:vm, as given; may be "" */
+	bool was_running, was_persistent, autostart;
+	bool created_paused; /* it was stopped, and has been created only to copy its disks */
+	bool has_replica; /* REPLICA is this conversion's work, so an abort deletes it */
+	struct replica replica;
+	unsigned int ndisks;
+	struct convert_disk disks[DRBD_MAX_VOLUMES]; /* to DRBD, the index is the volume */
+};
+
+void conversion_clear(struct conversion *conv);
+
+/* The number of disks that are switched. */
+unsigned int conversion_switched(const struct conversion *conv);
+
+/* Returns a descriptor that keeps other commands away from DOMAIN, or -errno. */
+int journal_lock(const char *domain, struct ferry_error *err);
+
+/* -ENOENT, with ERR untouched, if there is none. The caller clears CONV in any case. */
+int journal_read(const char *domain, struct conversion *conv, struct ferry_error *err);
+
+/* These are durable, and return 0 or -errno. */
+int journal_write(const struct conversion *conv, struct ferry_error *err);
+int journal_delete(const struct conversion *conv, struct ferry_error *err);

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a conversion does on each of its two nodes (lib/node/call.h). All can be repeated. */
+#pragma once
+
+#include "lib/node/call.h"
+
+#define CONFIG_DIR "/etc/ferry"
+#define CONVERT_PORT_FIRST 7789
+#define CONVERT_PORT_LAST 8788
+
+/*
+ * "vg" (or "" for the only one) and "network" (ADDRESS/PREFIX, or ""). Replies with "host",
+ * "drbd_major"; "address" in that network, or both ends of the ssh connection as "address" and
+ * "caller"; "vg", "free", "extent" and "block_size" in bytes; and "used", an object whose members
+ * are the names and numbers in use, such as "minor:0", "port:7789", "resource:r0" or "lv:vg0/a".
+ */
+extern const struct node_op convert_op_inspect;
+
+/*
+ * Whether this node can run the domain "xml" behind "gate", and reach libvirt on "peer" by
+ * "transport" and "address_attribute". Unless "is_source", it must not have that domain already.
+ */
+extern const struct node_op convert_op_validate;
+
+/* Create the logical volumes and the DRBD resource of a struct replica, and bring it up. */
+extern const struct node_op convert_op_create;
+
+/* Write "xml" to CONFIG_DIR/"domain".xml. */
+extern const struct node_op convert_op_write_xml;
+
+/* Make the vm agent forget "domain": its file "config", and the state of "instance". */
+extern const struct node_op convert_op_release;
+
+/* Take "resource" down and disable its file. With "id", delete that and its tagged volumes. */
+extern const struct node_op convert_op_remove;

@@ -1,0 +1,480 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks a guest and both nodes, and chooses names, minors and a port. Changes nothing. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/convert/convert_priv.h"
+#include "lib/convert/ops.h"
+#include "lib/drbd/drbd.h"
+#include "lib/fence/cib.h"
+#include "lib/gate/gate.h"
+#include "lib/owner/disk.h"
+#include "lib/resources/layout.h"
+#include "lib/resources/manage.h"
+#include "lib/resources/plan.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/virt/block.h"
+
+#define MIB (1024 * 1024)
+#define RESOURCE_MAX 40 /* LVM doubles each hyphen in a name of at most 127 characters */
+
+static int refuse(const struct conversion *conv, struct ferry_error *err, const char *problem)
+{
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s %s", conv->domain, problem);
+}
+
+static int check_state(const struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err)
+{
+	if (guest->info.state != VIRT_RUNNING && guest->info.state != VIRT_OFF)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is %s; resume it, or shut it down", conv->domain,
+				 virt_state_name(guest->info.state));
+	if (guest->info.managed_save)
+		return refuse(conv, err, "has a managed save; start it first");
+	return guest->dom ? virt_check_no_snapshots(guest->dom, err) : 0;
+}
+
+static int add_disk(struct conversion *conv, const struct domxml_disk *disk,
+		    struct ferry_error *err)
+{
+	if (!name_valid(disk->target) || conv->ndisks == DRBD_MAX_VOLUMES)
+		return refuse(conv, err, "has too many disks, or one with an invalid target");
+	strcpy(conv->disks[conv->ndisks].target, disk->target);
+	strcpy(conv->disks[conv->ndisks++].source, disk->source);
+	return 0;
+}
+
+/* The running guest is converted, and its definition is what boots later: they must agree. */
+static int check_same_disks(const struct conversion *conv, const struct domxml *live,
+			    struct ferry_error *err)
+{
+	unsigned int count = 0;
+	bool same = true;
+
+	for (unsigned int i = 0; i < live->ndisks; i++) {
+		count += definition_is_copied(&live->disks[i]);
+		if (live->disks[i].mirror)
+			return refuse(conv, err, "has a block job; see virsh blockjob");
+	}
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct domxml_disk *disk = definition_find_disk(live, conv->disks[i].target);
+
+		same = same && disk && strcmp(disk->source, conv->disks[i].source) == 0;
+	}
+	if (!same || count != conv->ndisks)
+		return refuse(conv, err,
+			      "runs with other disks than it is defined with; make them the same, "
+			      "or restart it");
+	return 0;
+}
+
+static int list_disks(struct conversion *conv, const struct subject *guest, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
+
+	for (unsigned int i = 0; r == 0 && i < def->ndisks; i++)
+		if (definition_is_copied(&def->disks[i]))
+			r = add_disk(conv, &def->disks[i], err);
+	if (r < 0)
+		return r;
+	if (conv->ndisks == 0)
+		return refuse(conv, err, "has no writable disk");
+	conv->was_running = guest->info.state == VIRT_RUNNING;
+	conv->was_persistent = guest->info.persistent;
+	conv->autostart = guest->info.autostart;
+	return conv->was_running ? check_same_disks(conv, guest->def, err) : 0;
+}
+
+static int check_ordinary(const struct conversion *conv, const struct domxml *def,
+			  struct ferry_error *err)
+{
+	char resource[NAME_SIZE];
+
+	if (domxml_find_gate(def, resource))
+		return refuse(conv, err, "is on DRBD already; see ferry configure");
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (definition_is_copied(&def->disks[i]) && def->disks[i].encrypted)
+			return refuse(conv, err,
+				      "has an encrypted image, whose copy would not be; encrypt in "
+				      "the guest or below LVM instead");
+	return 0;
+}
+
+static int read_guest(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	if (!guest->dom)
+		return refuse(conv, err, "is not a domain on this node; see virsh list --all");
+	if (check_state(conv, guest, err) < 0 || check_ordinary(conv, guest->def, err) < 0 ||
+	    virt_get_definition(guest->dom, &conv->xml, err) < 0 ||
+	    list_disks(conv, guest, err) < 0)
+		return -EINVAL;
+	conv->replica.nvolumes = conv->ndisks;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const char *target = conv->disks[i].target;
+
+		r = virt_block_capacity(guest->dom, definition_find_disk(guest->def, target),
+					&conv->replica.bytes[i], err);
+		if (r == 0 && conv->replica.bytes[i] < OWNER_AREA && i == 0)
+			r = error_set(err, OCF_ERR_INSTALLED, EINVAL, "grow it to at least 1 MiB");
+		if (r < 0) {
+			error_context(err, "%s, disk %s", conv->domain, target);
+			return r;
+		}
+	}
+	return 0;
+}
+
+static int choose_peer(struct conversion *conv, const struct convert_opts *opts,
+		       struct ferry_error *err)
+{
+	struct cluster_membership members;
+	const char *peer = opts->peer;
+	xml_autodoc xmlDoc *cib = NULL;
+
+	if (resources_read_configuration(opts->deadline, &cib, err) < 0 ||
+	    fence_cib_require_fencing(xmlDocGetRootElement(cib), err) < 0 ||
+	    pacemaker_local_node(opts->deadline, conv->node, err) < 0 ||
+	    cluster_get_membership(opts->deadline, &members, err) < 0)
+		return -EIO;
+	if (!peer && members.nnodes == 2)
+		peer = members.nodes[strcmp(members.nodes[0], conv->node) == 0];
+	if (!peer || !cluster_has_node(&members, peer) || strcmp(peer, conv->node) == 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "--peer \"%s\": name another node that is online; see crm_node -l",
+				 peer ? peer : "");
+	g_strlcpy(conv->peer, peer, sizeof conv->peer);
+	return 0;
+}
+
+/* The replies of convert_op_inspect: the local node's, then the peer's. */
+struct inventory {
+	struct json_object *nodes[2];
+};
+
+static void inventory_clear(struct inventory *inventory)
+{
+	json_object_put(inventory->nodes[0]);
+	json_object_put(inventory->nodes[1]);
+}
+
+static uint64_t get_number(const struct inventory *inventory, int node, const char *key)
+{
+	return json_object_get_uint64(json_object_object_get(inventory->nodes[node], key));
+}
+
+G_GNUC_PRINTF(2, 3)
+static bool is_used(const struct inventory *inventory, const char *fmt, ...)
+{
+	g_autofree char *key = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	key = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	for (int i = 0; i < 2; i++)
+		if (json_object_object_get(json_object_object_get(inventory->nodes[i], "used"),
+					   key))
+			return true;
+	return false;
+}
+
+static int read_host(struct json_object *own, struct json_object *other, struct replica_host *host,
+		     struct ferry_error *err)
+{
+	const bool has_address = json_get_string(own, "address")[0];
+
+	if (json_read_string(own, "host", name_valid, host->name, sizeof host->name, err) < 0)
+		return -EINVAL;
+	if (json_read_string(has_address ? own : other, has_address ? "address" : "caller",
+			     replica_address_valid, host->address, sizeof host->address, NULL) < 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "cannot find an address of %s for replication; use --network",
+				 host->name);
+	return 0;
+}
+
+static int inspect_nodes(struct conversion *conv, const struct convert_opts *opts,
+			 struct inventory *inventory, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	struct json_object **nodes = inventory->nodes;
+	struct replica *replica = &conv->replica;
+
+	json_add_string(args, "vg", opts->vg ? opts->vg : "");
+	json_add_string(args, "network", opts->network ? opts->network : "");
+	if (node_call(NULL, &convert_op_inspect, args, opts->deadline, &nodes[0], err) < 0 ||
+	    json_read_string(nodes[0], "vg", name_valid, replica->vg, NAME_SIZE, err) < 0)
+		return -EINVAL;
+	json_add_string(args, "vg", replica->vg);
+	if (node_call(conv->peer, &convert_op_inspect, args, opts->deadline, &nodes[1], err) < 0 ||
+	    read_host(nodes[0], nodes[1], &replica->hosts[0], err) < 0 ||
+	    read_host(nodes[1], nodes[0], &replica->hosts[1], err) < 0)
+		return -EINVAL;
+	return 0;
+}
+
+static int check_space(const struct conversion *conv, const struct inventory *inventory, int node,
+		       struct ferry_error *err)
+{
+	const struct replica *replica = &conv->replica;
+	const uint64_t extent = MAX(get_number(inventory, node, "extent"), 1);
+	const uint64_t available = get_number(inventory, node, "free");
+	uint64_t needed = 0;
+
+	for (unsigned int i = 0; i < replica->nvolumes; i++)
+		needed += (replica_backing_bytes(replica, i) + extent - 1) / extent * extent;
+	if (needed <= available)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+			 "%s: volume group %s has %" PRIu64 " MiB free, and %s needs %" PRIu64
+			 "; extend it, or use another --vg",
+			 node ? conv->peer : conv->node, replica->vg, available / MIB, conv->domain,
+			 needed / MIB);
+}
+
+static int check_storage(const struct conversion *conv, const struct inventory *inventory,
+			 struct ferry_error *err)
+{
+	const uint64_t block = MAX(get_number(inventory, 0, "block_size"), 512);
+
+	if (get_number(inventory, 0, "drbd_major") != get_number(inventory, 1, "drbd_major"))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s has another major version of DRBD; load the same on both "
+				 "nodes",
+				 conv->peer);
+	if (get_number(inventory, 1, "block_size") != block)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "volume group %s has another sector size on %s; DRBD needs the "
+				 "same",
+				 conv->replica.vg, conv->peer);
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (conv->replica.bytes[i] % block != 0)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "disk %s: grow it to a multiple of %" PRIu64 " bytes",
+					 conv->disks[i].target, block);
+	return check_space(conv, inventory, 0, err) < 0 ? -ENOSPC
+							: check_space(conv, inventory, 1, err);
+}
+
+static bool name_is_used(const struct replica *replica, const struct inventory *inventory)
+{
+	bool used = is_used(inventory, "resource:%s", replica->resource);
+
+	for (unsigned int i = 0; i < replica->nvolumes; i++) {
+		g_autofree char *lv = replica_lv(replica, i);
+
+		used |= is_used(inventory, "lv:%s", lv);
+	}
+	/* The latter is drbdadm's word for all resources. */
+	return used || strcmp(replica->resource, "all") == 0;
+}
+
+static int allocate(struct conversion *conv, const struct inventory *inventory,
+		    struct ferry_error *err)
+{
+	g_autofree char *id = layout_id(conv->domain);
+	struct replica *replica = &conv->replica;
+	/* LVM reserves these. */
+	const char *prefix =
+		g_str_has_prefix(id, "snapshot") || g_str_has_prefix(id, "pvmove") ? "vm-" : "";
+	unsigned int minor = 0;
+
+	snprintf(replica->resource, NAME_SIZE, "%s%.*s", prefix, RESOURCE_MAX, id);
+	for (unsigned int n = 2; name_is_used(replica, inventory); n++)
+		snprintf(replica->resource, NAME_SIZE, "%s%.*s_%u", prefix, RESOURCE_MAX, id, n);
+	strcpy(conv->resource, replica->resource);
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		while (is_used(inventory, "minor:%u", minor))
+			minor++;
+		replica->minors[i] = minor++;
+		snprintf(conv->disks[i].dest, sizeof conv->disks[i].dest, "/dev/mapper/ferry-%s-%u",
+			 conv->resource, i);
+	}
+	for (replica->port = CONVERT_PORT_FIRST; is_used(inventory, "port:%u", replica->port);)
+		replica->port++;
+	conv->has_replica = true;
+	return nonce_generate(replica->id, err);
+}
+
+static int validate_nodes(const struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	g_autofree char *xml = NULL;
+	int r = definition_format(conv, true, &xml, err);
+
+	if (r < 0)
+		return r;
+	json_add_string(args, "xml", xml);
+	json_add_string(args, "gate", conv->resource);
+	json_add_string(args, "transport", opts->transport);
+	json_add_string(args, "address_attribute",
+			opts->address_attribute ? opts->address_attribute : "");
+	for (int remote = 0; r == 0 && remote < 2; remote++) {
+		json_add_string(args, "peer", remote ? conv->node : conv->peer);
+		json_add(args, "is_source", json_object_new_boolean(!remote));
+		r = node_call(remote ? conv->peer : NULL, &convert_op_validate, args,
+			      opts->deadline, NULL, err);
+	}
+	return r;
+}
+
+/* A device that was hot-plugged is not in the definition, but would block the migration. */
+static int check_live_devices(const struct conversion *conv, const struct domxml *live,
+			      struct ferry_error *err)
+{
+	if (live->host.nblockers == 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s: %s", conv->domain,
+			 live->host.blockers[0]);
+}
+
+int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
+		      struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	ferry_cleanup(inventory_clear) struct inventory inventory = { 0 };
+
+	conv->replica.bandwidth_mib = opts->bandwidth_mib;
+	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
+	if (read_guest(conv, &guest, err) < 0 || choose_peer(conv, opts, err) < 0 ||
+	    inspect_nodes(conv, opts, &inventory, err) < 0 ||
+	    check_storage(conv, &inventory, err) < 0 || allocate(conv, &inventory, err) < 0 ||
+	    validate_nodes(conv, opts, err) < 0)
+		return -EINVAL;
+	return check_live_devices(conv, guest.def, err);
+}
+
+int plan_images(struct conversion *conv, const uint64_t *bytes, const struct convert_opts *opts,
+		struct ferry_error *err)
+{
+	uint64_t needed = 0, available;
+	struct statvfs fs;
+
+	if (statvfs(opts->directory, &fs) < 0)
+		return error_set(err, OCF_ERR_INSTALLED, errno, "--directory \"%s\": %s",
+				 opts->directory, strerror(errno));
+	available = (uint64_t)fs.f_bavail * fs.f_frsize;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct convert_disk *disk = &conv->disks[i];
+		char suffix[16] = "";
+
+		for (unsigned int n = 2; n == 2 || access(disk->dest, F_OK) == 0; n++) {
+			g_autofree char *name = g_strdup_printf("%s-%s%s.qcow2", conv->domain,
+								disk->target, suffix);
+			g_autofree char *path = g_build_filename(opts->directory, name, NULL);
+
+			if (g_strlcpy(disk->dest, path, sizeof disk->dest) >= sizeof disk->dest)
+				return refuse(conv, err, "needs a shorter --directory");
+			snprintf(suffix, sizeof suffix, "-%u", n);
+		}
+		needed += bytes[i];
+	}
+	if (needed <= available)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+			 "--directory \"%s\": has %" PRIu64 " MiB free, and %s needs %" PRIu64
+			 "; name another",
+			 opts->directory, available / MIB, conv->domain, needed / MIB);
+}
+
+static int read_resource(struct conversion *conv, const xmlNode *cib, struct ferry_error *err)
+{
+	ferry_cleanup(removal_clear) struct removal removal = { 0 };
+	g_autofree char *xpath = NULL;
+	const xmlNode *vm;
+	int r = resources_plan_remove(cib, conv->instance, &removal, err);
+
+	if (r < 0)
+		return r;
+	xpath = g_strdup_printf("resources/primitive[@id='%s']", conv->instance);
+	vm = xml_xpath_node(cib, xpath);
+	g_strlcpy(conv->resource, cib_nvpair(vm, "instance_attributes", "gate"), NAME_SIZE);
+	g_strlcpy(conv->config, cib_nvpair(vm, "instance_attributes", "config"),
+		  sizeof conv->config);
+	if (!name_valid(conv->resource))
+		return refuse(conv, err, "is not behind a gate; ferry remove takes it out");
+	/* The agent would find the domain by that name, and stop it with the resource. */
+	if (conv->config[0] != '/' || cib_nvpair(vm, "instance_attributes", "domain")[0])
+		return refuse(conv, err, "must have the parameter config, and not domain");
+	r = io_read_file(conv->config, DOMXML_MAX, &conv->xml, NULL);
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s", conv->config, strerror(-r));
+	return 0;
+}
+
+static int find_drbd_peer(struct conversion *conv, const xmlNode *cib, const struct drbd_conf *conf,
+			  struct ferry_error *err)
+{
+	for (unsigned int i = 0; conf->nhosts == 2 && i < conf->nhosts; i++)
+		if (cib_node_name(xml_child(cib, "nodes"), conf->hosts[i], conv->peer) &&
+		    strcmp(conv->peer, conv->node) != 0)
+			return 0;
+	return refuse(conv, err, "is not on a DRBD resource with exactly two cluster nodes");
+}
+
+static int check_primary(const struct conversion *conv, const struct convert_opts *opts,
+			 struct ferry_error *err)
+{
+	enum owner_state owner_state;
+	struct owner_record owner;
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+
+	if (r < 0)
+		return r;
+	if (state.role != DRBD_PRIMARY)
+		return error_set(err, OCF_ERR_GENERIC, EROFS,
+				 "DRBD resource %s is not Primary here; run this where %s runs",
+				 conv->resource, conv->domain);
+	r = owner_disk_read(state.volumes[0].minor, opts->deadline, &owner_state, &owner, NULL, 0,
+			    err);
+	if (r == 0 && owner_state == OWNER_VALID && (owner.saved || owner.has_token))
+		return refuse(conv, err, "has a checkpoint, or is being migrated; start it first");
+	return r;
+}
+
+static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf *conf,
+			  uint64_t *ret_bytes, struct ferry_error *err)
+{
+	struct gate_set gates = { .count = 0 };
+	int r = gate_list_configured(conf, gates.devices, &gates.count, err);
+
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		for (unsigned int j = 0; j < gates.count; j++)
+			if (g_str_has_suffix(conv->disks[i].source, gates.devices[j].name))
+				ret_bytes[i] = gates.devices[j].sectors * 512;
+	return r;
+}
+
+int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
+		       struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	uint64_t bytes[DRBD_MAX_VOLUMES] = { 0 };
+	xml_autodoc xmlDoc *cib = NULL;
+	struct drbd_conf conf;
+
+	conv->to_plain = true;
+	if (pacemaker_local_node(opts->deadline, conv->node, err) < 0 ||
+	    resources_read_configuration(opts->deadline, &cib, err) < 0 ||
+	    read_resource(conv, xmlDocGetRootElement(cib), err) < 0 ||
+	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0 ||
+	    find_drbd_peer(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
+	    check_primary(conv, opts, err) < 0 || subject_load(&guest, conv->domain, err) < 0 ||
+	    check_state(conv, &guest, err) < 0 || list_disks(conv, &guest, err) < 0 ||
+	    get_gate_sizes(conv, &conf, bytes, err) < 0)
+		return -EINVAL;
+	return plan_images(conv, bytes, opts, err);
+}

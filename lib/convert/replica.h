@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A DRBD resource that ferry convert makes: its logical volumes, and its configuration file. */
+#pragma once
+
+#include <netinet/in.h>
+
+#include "lib/drbd/events.h"
+#include "lib/util/ids.h"
+#include "lib/util/json.h"
+
+#define REPLICA_BANDWIDTH_MAX 4095 /* MiB/s; DRBD's limit for c-max-rate */
+
+struct replica_host {
+	char name[NAME_SIZE]; /* uname -n */
+	char address[INET6_ADDRSTRLEN];
+};
+
+struct replica {
+	char id[NONCE_SIZE]; /* tags its logical volumes, so that no others are ever deleted */
+	char resource[NAME_SIZE];
+	char vg[NAME_SIZE];
+	unsigned int port;
+	unsigned int bandwidth_mib; /* of a resync; 0: DRBD's default */
+	struct replica_host hosts[2];
+	unsigned int nvolumes;
+	unsigned int minors[DRBD_MAX_VOLUMES];
+	uint64_t bytes[DRBD_MAX_VOLUMES]; /* as the guest sees them */
+};
+
+/* The caller releases the result. */
+struct json_object *replica_to_json(const struct replica *replica);
+
+/* Validates every member. Returns 0 or -EINVAL. */
+int replica_from_json(struct json_object *obj, struct replica *ret_replica,
+		      struct ferry_error *err);
+
+/* A numeric IPv4 or IPv6 address. */
+bool replica_address_valid(const char *address);
+
+/* The size of a volume's DRBD device, and of its logical volume before LVM rounds it up. */
+uint64_t replica_device_bytes(const struct replica *replica, unsigned int volume);
+uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volume);
+
+/* "VG/NAME" of a volume's logical volume. The caller frees it. */
+char *replica_lv(const struct replica *replica, unsigned int volume);
+
+/* The configuration file, for a DRBD module of this major version. The caller frees it. */
+char *replica_format_config(const struct replica *replica, int drbd_major);

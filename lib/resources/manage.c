@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The meta-attributes that decide whether Pacemaker acts on a guest's resources. */
+#include "lib/resources/manage.h"
+
+#include <errno.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
+
+#define POLL_MS 250
+#define SETTLE_TIMEOUT_MS 600000
+
+int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
+				 struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = pacemaker_query(NULL, "/cib/configuration", deadline, ret_doc, &cause);
+
+	if (r < 0 || !*ret_doc)
+		return error_set(err, OCF_ERR_GENERIC, r < 0 ? -r : ENODATA,
+				 "%s; is Pacemaker running on this node?", cause.text);
+	return 0;
+}
+
+static bool has_attribute(const char *name, struct ferry_deadline deadline)
+{
+	char node[NAME_SIZE], value[32];
+
+	return pacemaker_local_node(deadline, node, NULL) == 0 &&
+	       cluster_node_attribute(node, name, deadline, value, sizeof value, NULL) == 0 &&
+	       value[0];
+}
+
+/* Wait for an idle cluster, in which this node has ATTRIBUTE unless that is NULL. */
+static int await_idle(const char *attribute, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	/* The DC may not have seen a change at the first query. */
+	int idle_polls = 0;
+
+	deadline = deadline_min(deadline, SETTLE_TIMEOUT_MS);
+	while (idle_polls < 2) {
+		bool idle = false;
+
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "the cluster has not finished its actions; see crm_mon");
+		deadline_sleep(deadline, POLL_MS);
+		if (!attribute || has_attribute(attribute, deadline))
+			cluster_is_idle(deadline, &idle, NULL);
+		idle_polls = idle ? idle_polls + 1 : 0;
+	}
+	return 0;
+}
+
+int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *score = g_strconcat(CIB_PROMOTION_PREFIX "disk-", id, NULL);
+
+	return await_idle(score, deadline, err);
+}
+
+static int set_meta(const char *id, const char *name, const char *value,
+		    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = {
+		"crm_resource", "--resource",	     id,    "--meta", "--set-parameter",
+		name,		"--parameter-value", value, NULL
+	};
+
+	return run_checked(argv, deadline, NULL, err);
+}
+
+int resources_unmanage(const struct removal *resources, struct ferry_deadline deadline,
+		       struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < resources->resources->len; i++) {
+		int r = set_meta(resources->resources->pdata[i], "maintenance", "true", deadline,
+				 err);
+
+		if (r < 0)
+			return r;
+	}
+	return await_idle(NULL, deadline, err);
+}
+
+int resources_manage(const struct removal *resources, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	static const char format[] = "%s/cib/configuration/resources/*[@id='%s']/meta_attributes/"
+				     "nvpair[@name='maintenance' or @name='is-managed']";
+	g_autoptr(GString) xpath = g_string_new(NULL);
+	int r;
+
+	for (unsigned int i = 0; i < resources->resources->len; i++)
+		g_string_append_printf(xpath, format, i ? "|" : "",
+				       (const char *)resources->resources->pdata[i]);
+	r = pacemaker_remove(xpath->str, deadline, err);
+	if (r < 0)
+		return r;
+	trace_event("managed", "%s", resources->vm);
+	return await_idle(NULL, deadline, err);
+}
+
+bool resources_is_managed(const xmlNode *cib, const char *id)
+{
+	const xmlNode *primitive = cib_child(xml_child(cib, "resources"), "primitive", "id", id);
+
+	return !g_str_equal(cib_nvpair(primitive, "meta_attributes", "is-managed"), "false");
+}
+
+int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return set_meta(id, "target-role", "Stopped", deadline, err);
+}
