@@ -79,7 +79,7 @@ test_begin() {
 full_only() { [ -z "${FERRY_LAB_ALL:-}" ] || echo "$@"; }
 
 # healthy: true if all nodes are online, nothing has failed, vm1 is on one node with its gate and
-# the Primary, and r0 is redundant
+# the Primary, and its DRBD resource ($VM1_DRBD, default r0) is redundant
 healthy() {
 	healthy_on='//resource[@id="vm1"]/node'
 	[ "$(admin 'crm_mon -1 --output-as=xml --include=none,dc,nodes,resources,failures' |
@@ -90,7 +90,8 @@ healthy() {
 		count($healthy_on) = 1 and count(//resource[@id='gate-vm1']/node) = 1 and
 		//resource[@id='gate-vm1']/node/@name = $healthy_on/@name and
 		//clone[@id='c-disk-vm1']/resource[@role='Promoted']/node/@name =
-			$healthy_on/@name" - 2>/dev/null)" = true ] && redundant r0
+			$healthy_on/@name" - 2>/dev/null)" = true ] &&
+		redundant "${VM1_DRBD:-r0}"
 }
 
 # redundant RESOURCE: true if both nodes see both replicas of every volume as UpToDate

@@ -48,10 +48,9 @@ static void close_fd(int *fd)
 static void exec_command(char *text, int in, int out, int err)
 {
 	char *const environment[] = { "PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin",
-				      "HOME=/root",
-				      "LC_ALL=C",
-				      "TERM=dumb",
-				      "DM_DISABLE_UDEV=1",
+				      "HOME=/root", "LC_ALL=C", "TERM=dumb",
+				      /* Set by node/boot, but not under systemd. */
+				      getenv("DM_DISABLE_UDEV") ? "DM_DISABLE_UDEV=1" : NULL,
 				      NULL };
 	char *const argv[] = { "bash", "-c", text, NULL };
 

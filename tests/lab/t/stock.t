@@ -2,9 +2,11 @@
 # lab: stock
 # release: trixie
 # takes: long
-# Two Debian 13 nodes with systemd, udev, enforcing AppArmor and the package's qemu.conf, set up by
-# the manuals' own commands: migration, standby, checkpoint, reboot, power loss and partition.
+# Two Debian 13 nodes with systemd, udev, enforcing AppArmor and the package's qemu.conf. README's
+# four commands make an ordinary guest highly available. Then: upgrade, standby, checkpoint, reboot,
+# power loss and partition.
 
+unset FERRY_STAGE	# the nodes begin without Ferry
 . "${FERRY_LAB:?}/lib.sh"
 test_lab stock
 [ -n "${FERRY_PACKAGE:-}" ] || {
@@ -12,6 +14,7 @@ test_lab stock
 		"$FERRY_LAB/../stage" --package "$FERRY_LAB_DIR/package"
 	FERRY_PACKAGE=$(echo "$FERRY_LAB_DIR"/package/build/ferry_*.deb)
 }
+VM1_DRBD=vm1
 doc=$FERRY_LAB/../../doc
 
 # recipe NAME: runs the commands that ferry-vm(8) gives for that transport, on both nodes
@@ -64,23 +67,35 @@ failed_over() {
 
 journals() { for node in $NODES; do on "$node" journalctl -q -o cat; done; }
 
+# As ferry-host(7) advises. Then only Ferry starts the target that keeps systemd from killing QEMU.
 for node in $NODES; do
-	ok "$node: the installation has made /etc/ferry" on "$node" test -d /etc/ferry
+	on "$node" 'systemctl -q disable --now libvirt-guests
+		systemctl stop virt-guest-shutdown.target'
+done
+{ ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
+vg_watch r0
+ordinary=$(on node1 cat /run/libvirt/qemu/vm1.pid)
+for node in $NODES; do
+	put "$node" "$FERRY_PACKAGE" "/tmp/${FERRY_PACKAGE##*/}"
+	ok "$node: apt install" on -t 600 "$node" 'cd /tmp && apt install ./ferry_*.deb'
+done
+ok "ferry setup" on -t 600 node1 'ferry setup'
+ok "ferry convert" on -t 900 node1 'ferry convert vm1 --peer node2 --vg vg0'
+is "the guest has not been restarted" "$(on node1 cat /run/libvirt/qemu/vm1.pid)" "$ordinary"
+scenario
+ok "crm resource migrate" on node1 'crm resource migrate vm1 node2'
+ok "four commands: the guest has migrated, and its memory is kept" kept_on node2
+is "four commands: no failed action" "$(failed_actions)" ""
+admin 'crm resource clear vm1' >/dev/null 2>&1
+
+for node in $NODES; do
 	is "$node: qemu.conf is the package's" \
 		"$(on "$node" 'grep -v "^#" /etc/libvirt/qemu.conf 2>&1')" ""
 	sed 's,/dev/vg0/vm1,/dev/ubdb,; s/192\.0\.2\./10.78.0./' "$doc/examples/r0.res" |
 		on -i "$node" 'cat >/etc/drbd.d/r0.res'
-	# as ferry-host(7) advises
-	on "$node" 'systemctl -q disable --now libvirt-guests; systemctl start ferryd
-		systemctl show -P WantedBy virt-guest-shutdown.target | grep -q . ||
-			systemctl stop virt-guest-shutdown.target'
+	on "$node" 'systemctl start ferryd'
 done
-ok "the manual's commands for tcp work" recipe tcp
-
-test_start=$(now_ms)
-ferry_up vm1 r0 || bail_out "the guest does not start"
 scenario
-ok "the first start needs no migration" no traced "$test_start" ' migrate-to '
 qemu=$(on "$at" cat /run/libvirt/qemu/vm1.pid)
 is "QEMU is unprivileged and confined" \
 	"$(on "$at" "stat -c %U /proc/$qemu; cat /proc/$qemu/attr/current" | paste -sd' ')" \
@@ -90,24 +105,24 @@ is "QEMU is in machine.slice, for which systemd is asked to enable the CPU contr
 	"$(on "$at" "cut -d/ -f2 /proc/$qemu/cgroup
 		systemctl show -P DelegateControllers 'machine-qemu*' | grep -ow cpu" |
 		paste -sd' ')" "machine.slice cpu"
-ok "udev has linked the gate" on "$at" test -L /dev/mapper/ferry-r0-0
+ok "udev has linked the gate" on "$at" test -L /dev/mapper/ferry-vm1-0
 for node in $NODES; do
-	agent_run "$node" vm validate-all config=/etc/ferry/vm1.xml gate=r0
+	agent_run "$node" vm validate-all config=/etc/ferry/vm1.xml gate=vm1
 	agent_expect "$node: the guest validates" 0
 	agent_run "$node" drbd validate-all drbd_resource=r0
 	agent_expect "$node: the example r0.res validates" 0
 done
 
-# The first installation replaces the files of `make install`; the second is an upgrade.
-put "$at" "$FERRY_PACKAGE" /tmp/ferry.deb
-ok "the package installs and upgrades under a running guest" \
-	on -t 300 "$at" 'dpkg -i /tmp/ferry.deb && dpkg -i /tmp/ferry.deb'
+ok "the package upgrades under a running guest" \
+	on -t 300 "$at" 'dpkg -i /tmp/ferry_*.deb'
 ok "the package: the memory is kept" kept_on "$at"
 is "the package: no failed action" "$(failed_actions)" ""
 is "the package leaves ferryd running, and does not enable it" \
 	"$(on "$at" 'systemctl is-active ferryd; systemctl is-enabled ferryd' | paste -sd' ')" \
 	"active disabled"
 
+ok "the manual's commands for tcp work" recipe tcp
+admin 'crm_resource -r vm1 -p migration_transport -v tcp' >/dev/null && wait_cluster_idle
 admin "crm resource move vm1 $to" >/dev/null 2>&1
 ok "migration by tcp: the memory is kept" kept_on "$to"
 admin 'crm resource clear vm1' >/dev/null 2>&1
@@ -170,6 +185,6 @@ failed_over partition
 
 is "Pacemaker logged no failed assertion" "$(journals | grep 'Triggered.* assert')" ""
 is "DRBD saw no split brain" "$(journals | grep -i 'split-brain')" ""
-ok "never two Primaries" never_two_primaries r0
-ok "both replicas are identical" replicas_identical r0 vm1
+ok "never two Primaries" never_two_primaries vm1
+ok "both replicas are identical" vg_replicas_identical
 test_end

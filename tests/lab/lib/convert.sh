@@ -1,0 +1,101 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Ordinary guests, and what `ferry convert` needs: root's ssh, and a volume group.
+
+IMAGES=/var/lib/libvirt/images
+# The test guests ignore ACPI. Only stock nodes have systemd, which `ferry setup` needs for TLS.
+CONVERT_PARAMS="--params 'migration_transport=tcp stop_mode=destroy'"
+[ "$FERRY_LAB_KIND" != stock ] || CONVERT_PARAMS='--params stop_mode=destroy'
+
+# vg_up: make vg0 of r1's disks, in place of that resource
+vg_up() {
+	for node in $DATA_NODES; do
+		[ "$FERRY_LAB_KIND" = stock ] || on "$node" 'touch /etc/ferry-lab-vg0
+			echo "activation { udev_sync = 0 udev_rules = 0 }" >>/etc/lvm/lvmlocal.conf'
+		on "$node" "rm /etc/drbd.d/r1.res && wipefs -qa /dev/ubdc && mkdir -p $IMAGES &&
+			vgcreate -q vg0 /dev/ubdc && sync" >/dev/null || return 1
+	done
+}
+
+# vg_watch [NAME]: like witness_watch, for the first logical volume; NAME defaults to vg0
+vg_watch() {
+	witness_follow "${1:-vg0}" "node1=1048576:$FERRY_LAB_DIR/nodes/node1/r1.img" \
+		"node2=1048576:$FERRY_LAB_DIR/nodes/node2/r1.img"
+}
+
+# plain_disk TARGET FORMAT PATH [BUS]: print a <disk> with libvirt's default settings
+plain_disk() {
+	case $3 in /dev/*) plain_kind="block dev" ;; *) plain_kind="file file" ;; esac
+	echo "<disk type='${plain_kind% *}' device='disk'><driver name='qemu' type='$2'/>" \
+		"<source ${plain_kind#* }='$3'/><target dev='$1' bus='${4:-virtio}'/></disk>"
+}
+
+# plain_define NODE DISKS: define the domain XML on stdin, with DISKS in place of its gate
+plain_define() {
+	awk -v disks="$(echo "$2" | paste -sd' ')" '/<disk /, /<\/disk>/ { if (/<disk /) print disks; next }
+		{ print }' | on -i "$1" 'virsh -q define /dev/stdin && sync' >/dev/null
+}
+
+# plain_witness NODE VM [MIB]: start the witness as an ordinary guest, on a qcow2 image
+plain_witness() {
+	guest_build && put "$1" "$FERRY_LAB_DIR/bin/witness.bin" /tmp/witness.raw || return 1
+	on "$1" "truncate -s ${3:-16}M /tmp/witness.raw &&
+		qemu-img convert -f raw -O qcow2 /tmp/witness.raw $IMAGES/$2.qcow2" &&
+		guest_xml "$2" none | plain_define "$1" "$(plain_disk vda qcow2 "$IMAGES/$2.qcow2")" &&
+		on -t 120 "$1" "virsh -q start $2" >/dev/null
+}
+
+# convert_guest NODE VM [OPTION]...
+convert_guest() {
+	convert_node=$1
+	shift
+	case $* in *--to-plain* | *--abort*) ;; *) set -- "$@" "$CONVERT_PARAMS" ;; esac
+	on -t 900 "$convert_node" "ferry convert $*"
+}
+
+# guest_disks NODE VM: print the sources of its disks
+guest_disks() { on "$1" "virsh -q domblklist $2" | awk 'NF { print $2 }' | paste -sd' '; }
+
+# is_protected VM NODE: it runs there under Pacemaker, is redundant, and nothing has failed
+is_protected() {
+	is_on "$1" "$2" && is_on "gate-$1" "$2" && promoted_on "c-disk-$1" "$2" &&
+		[ -z "$(failures)" ] &&
+		redundant "$(admin "crm_resource -r $1 -g gate")" &&
+		no admin "cibadmin -Q -o resources | grep -q 'is-managed\\|maintenance'"
+}
+
+# convert_leftovers VM: print what a finished abort must not leave on any node
+convert_leftovers() {
+	admin 'cibadmin -Q -o configuration' | grep -F "$1"
+	for node in $DATA_NODES; do
+		on "$node" "{ lvs --noheadings; dmsetup ls; drbdsetup show
+			ls /etc/drbd.d/*.res /etc/ferry/*.xml /var/lib/ferry/convert; } 2>/dev/null" |
+			grep -F "$1"
+	done
+}
+
+# convert_killed NODE EVENT VM [OPTION]...: run it, and kill it at that trace event
+convert_killed() {
+	killed_node=$1 killed_at=$2
+	shift 2
+	inject "$killed_node" ferry "$killed_at" && no convert_guest "$killed_node" "$@" &&
+		injected "$killed_node" ferry "$killed_at"
+}
+
+# convert_error NODE VM [OPTION]...: print the last line of its output, and its exit code
+convert_error() {
+	error_output=$(convert_guest "$@" 2>&1)
+	error_code=$?
+	echo "$(echo "$error_output" | tail -n 1) ($error_code)"
+}
+
+# vg_replicas_identical: compare the first volume of vm1 on both nodes, with the guest suspended
+vg_replicas_identical() {
+	identical_at=$(locate_resource vm1)
+	identical_bytes=$(on "$identical_at" 'virsh -q suspend vm1 >/dev/null &&
+		blockdev --getsize64 /dev/mapper/ferry-vm1-0') || return 1
+	cmp -i 1048576 -n $((identical_bytes + 1048576)) "$FERRY_LAB_DIR"/nodes/node[12]/r1.img
+	identical_result=$?
+	on "$identical_at" 'virsh -q resume vm1' && return $identical_result
+}

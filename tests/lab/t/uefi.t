@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# set: fixed
+# lab: two-node
+# takes: long
+# UEFI variables and TPM state survive a conversion, a migration, a power loss and a checkpoint.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab uefi
+{ ssh_up && vg_up; } || bail_out "cannot prepare the nodes"
+[ "$FERRY_LAB_KIND" != stock ] || ok "ferry setup" on -t 600 node1 'ferry setup'
+is "an ordinary UEFI guest boots" "$(uefi_start node1)" "state: keys 00 variable 00 tpm 00"
+is "it writes a variable and a TPM index" "$(uefi_key node1 w)" "state: keys 01 variable 01 tpm 01"
+ok "it is converted" convert_guest node1 vm1
+
+replicator() { on "$1" 'pgrep -f "[f]erry-gate replicate"'; }
+# replicated NODE: the local files are on DRBD. A new replicator begins by making sure of that.
+replicated() {
+	replicated_since=$(now_ms)
+	on "$1" 'pkill -KILL -f "[f]erry-gate replicate"'
+	wait_until "the monitor to restart it" 60 traced "$replicated_since" firmware-watched &&
+		no traced "$replicated_since" firmware-saved
+}
+# is_quiet NODE: the replicator waits for a change, with none pending
+is_quiet() {
+	on "$1" "cat /proc/$(replicator "$1")/status" | grep '^voluntary' >"$FERRY_LAB_DIR/switches.new"
+	cmp -s "$FERRY_LAB_DIR/switches.new" "$FERRY_LAB_DIR/switches" ||
+		{ mv "$FERRY_LAB_DIR/switches.new" "$FERRY_LAB_DIR/switches"; return 1; }
+}
+
+admin 'crm resource migrate vm1 node2' >/dev/null 2>&1
+ok "it migrates" wait_until "vm1 on node2" 180 is_protected vm1 node2
+wait_cluster_idle
+admin 'crm resource clear vm1' >/dev/null 2>&1
+ok "the source's replicator has ended" no replicator node1
+ok "the geometry of its SATA disk is filled in" \
+	on node2 "virsh dumpxml vm1 | grep \"geometry cyls='32' heads='16' secs='63'\""
+since=$(now_ms)
+is "it has its memory and its state, and writes again" "$(uefi_key node2 w)" \
+	"state: keys 02 variable 02 tpm 02"
+ok "the change is saved" wait_until "a save" 30 traced "$since" "node2 .* firmware-saved"
+wait_until "the last save" 30 is_quiet node2
+ok "completely; and the monitor restarts a dead replicator" replicated node2
+
+admin_on node1
+lines=$(uefi_lines node1 | wc -l)
+lose_power node2
+is "after a power loss it boots on the other node, with both" "$(uefi_wait node1 "$lines")" \
+	"state: keys 00 variable 02 tpm 02"
+rejoin node2 >/dev/null
+ok "the cluster recovers" wait_until "redundancy" 180 is_protected vm1 node1
+wait_cluster_idle
+
+is "it writes again" "$(uefi_key node1 w)" "state: keys 01 variable 03 tpm 03"
+admin 'crm_resource -r vm1 -p stop_mode -v checkpoint
+	crm_resource -r vm1 --meta -p allow-migrate -v false' >/dev/null && wait_cluster_idle
+since=$(now_ms)
+admin 'crm resource move vm1 node2' >/dev/null 2>&1
+ok "it moves by checkpoint" wait_until "vm1 on node2" 180 eval \
+	'is_protected vm1 node2 && traced "$since" "node2 .* restored"'
+wait_cluster_idle
+is "it has its memory and its state" "$(uefi_key node2 w)" "state: keys 02 variable 04 tpm 04"
+
+# The volume grows, which relocates the replica. Then node1 boots with its outdated files.
+if [ -n "${FERRY_LAB_ALL:-}" ]; then
+	since=$(now_ms)
+	for node in $NODES; do
+		on "$node" 'sed -i "/{ size /d" /etc/drbd.d/vm1.res &&
+			lvextend -q -L +8M vg0/vm1-drbd0' >/dev/null
+	done
+	on node2 'drbdadm resize vm1'
+	ok "the volume grows" wait_until "the resize" 60 traced "$since" "node2 .* gate-resized"
+	ok "by the new space" on node2 'test $(blockdev --getsize64 /dev/mapper/ferry-vm1-0) -gt 25000000'
+	wait_until "the resync" 60 redundant vm1
+	ok "the state has been relocated" replicated node2
+	ok "without a new save" no traced "$since" firmware-saved
+	ok "the guest cannot read the old copy" \
+		no on node2 'grep -aq FERRYFW1 /dev/mapper/ferry-vm1-0'
+	lines=$(uefi_lines node1 | wc -l)
+	admin 'crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null && wait_cluster_idle
+	wait_until "node1's gate to grow" 60 traced "$since" "node1 .* gate-resized"
+	admin 'crm resource move vm1 node1' >/dev/null 2>&1
+	is "a cold move keeps both" "$(uefi_wait node1 "$lines")" "state: keys 00 variable 04 tpm 04"
+	wait_cluster_idle
+fi
+
+at=$(locate_resource vm1)
+ssh_up
+ok "it is converted back" convert_guest "$at" vm1 --to-plain
+lines=$(uefi_lines "$at" | wc -l)
+on -t 300 "$at" 'virsh -q destroy vm1 && virsh -q start vm1' >/dev/null
+is "and boots with both" "$(uefi_wait "$at" "$lines")" "state: keys 00 variable 04 tpm 04"
+test_end
