@@ -27,8 +27,10 @@ nobase_dist_doc_DATA = \
 	doc/architecture.md \
 	doc/index.md \
 	doc/design/checkpoints.md \
+	doc/design/conversion.md \
 	doc/design/failure-model.md \
 	doc/design/fencing.md \
+	doc/design/firmware.md \
 	doc/design/handoff.md \
 	doc/design/storage.md \
 	doc/design/transfer.md \
@@ -47,6 +49,7 @@ nobase_dist_doc_DATA = \
 	doc/examples/vm1.xml \
 	doc/howto/backup.md \
 	doc/howto/checkpoints.md \
+	doc/howto/convert.md \
 	doc/howto/guests.md \
 	doc/howto/migrate.md \
 	doc/howto/recover.md \
