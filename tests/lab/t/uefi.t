@@ -20,17 +20,26 @@ replicated() {
 	wait_until "the monitor to restart it" 60 traced "$replicated_since" firmware-watched &&
 		no traced "$replicated_since" firmware-saved
 }
-# is_quiet NODE: the replicator waits for a change, with none pending
+# is_quiet NODE: the replicator is asleep, and has not woken up since the last call
 is_quiet() {
-	on "$1" "cat /proc/$(replicator "$1")/status" | grep '^voluntary' >"$FERRY_LAB_DIR/switches.new"
-	cmp -s "$FERRY_LAB_DIR/switches.new" "$FERRY_LAB_DIR/switches" ||
-		{ mv "$FERRY_LAB_DIR/switches.new" "$FERRY_LAB_DIR/switches"; return 1; }
+	quiet=$FERRY_LAB_DIR/replicator
+	on "$1" "grep '^State\|^voluntary' /proc/$(replicator "$1")/status" >"$quiet.new"
+	grep -q sleeping "$quiet.new" && cmp -s "$quiet.new" "$quiet" ||
+		{ mv "$quiet.new" "$quiet"; return 1; }
 }
 
+# QEMU 7.2 without KVM can lose a write to the memory of a running guest: see linux.t.
+[ -n "${FERRY_LAB_RELEASE:-}" ] || on node1 'virsh -q suspend vm1' >/dev/null
+since=$(now_ms)
 admin 'crm resource migrate vm1 node2' >/dev/null 2>&1
 ok "it migrates" wait_until "vm1 on node2" 180 is_protected vm1 node2
 wait_cluster_idle
 admin 'crm resource clear vm1' >/dev/null 2>&1
+[ -n "${FERRY_LAB_RELEASE:-}" ] || {
+	ok "until it is resumed, the target's files are not replicated" no replicator node2
+	on node2 'virsh -q resume vm1' >/dev/null
+}
+ok "the target has a replicator" wait_until "that" 60 traced "$since" "node2 .* firmware-watched"
 ok "the source's replicator has ended" no replicator node1
 ok "the geometry of its SATA disk is filled in" \
 	on node2 "virsh dumpxml vm1 | grep \"geometry cyls='32' heads='16' secs='63'\""
