@@ -33,7 +33,8 @@ plain_disk() {
 
 # plain_define NODE DISKS: define the domain XML on stdin, with DISKS in place of its gate
 plain_define() {
-	awk -v disks="$(echo "$2" | paste -sd' ')" '/<disk /, /<\/disk>/ { if (/<disk /) print disks; next }
+	awk -v disks="$(echo "$2" | paste -sd' ')" \
+		'/<disk /, /<\/disk>/ { if (/<disk /) print disks; next }
 		{ print }' | on -i "$1" 'virsh -q define /dev/stdin && sync' >/dev/null
 }
 
@@ -42,7 +43,8 @@ plain_witness() {
 	guest_build && put "$1" "$FERRY_LAB_DIR/bin/witness.bin" /tmp/witness.raw || return 1
 	on "$1" "truncate -s ${3:-16}M /tmp/witness.raw &&
 		qemu-img convert -f raw -O qcow2 /tmp/witness.raw $IMAGES/$2.qcow2" &&
-		guest_xml "$2" none | plain_define "$1" "$(plain_disk vda qcow2 "$IMAGES/$2.qcow2")" &&
+		guest_xml "$2" none |
+		plain_define "$1" "$(plain_disk vda qcow2 "$IMAGES/$2.qcow2")" &&
 		on -t 120 "$1" "virsh -q start $2" >/dev/null
 }
 
@@ -70,8 +72,8 @@ convert_leftovers() {
 	admin 'cibadmin -Q -o configuration' | grep -F "$1"
 	for node in $DATA_NODES; do
 		on "$node" "{ lvs --noheadings; dmsetup ls; drbdsetup show
-			ls /etc/drbd.d/*.res /etc/ferry/*.xml /var/lib/ferry/convert; } 2>/dev/null" |
-			grep -F "$1"
+			ls /etc/drbd.d/*.res /etc/ferry/*.xml /var/lib/ferry/convert
+		} 2>/dev/null" | grep -F "$1"
 	done
 }
 

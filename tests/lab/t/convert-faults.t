@@ -121,9 +121,11 @@ for event in epoch-advanced copy-ready; do
 	fi
 	ok "$event: killed again, before Pacemaker boots it" convert_killed node1 sync-begin vm1
 	if [ $event = epoch-advanced ]; then
-		ok "$event: DRBD has its last write" test "$(counter_of /dev/mapper/ferry-vm1-0)" -ge "$last"
+		ok "$event: DRBD has its last write" \
+			test "$(counter_of /dev/mapper/ferry-vm1-0)" -ge "$last"
 	else
-		is "$event: DRBD has the original's data" "$(counter_of /dev/mapper/ferry-vm1-0)" "$original"
+		is "$event: DRBD has the original's data" \
+			"$(counter_of /dev/mapper/ferry-vm1-0)" "$original"
 	fi
 	ok "$event: it finishes" convert_guest node1 vm1
 	ok "$event: Pacemaker has booted the guest" eval \

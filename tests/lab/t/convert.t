@@ -27,7 +27,9 @@ linux_xml vm1 none | plain_define node1 "$(plain_disk vda qcow2 "$IMAGES/vda.qco
 on node1 'virsh -q autostart vm1 && virsh -q start vm1' >/dev/null
 
 # progress_on NODE: the number of the last block that the guest has reported there
-progress_on() { on "$1" "grep -a '^at .*errors' /var/log/vm1.console" | awk 'END { print $2 + 0 }'; }
+progress_on() {
+	on "$1" "grep -a '^at .*errors' /var/log/vm1.console" | awk 'END { print $2 + 0 }'
+}
 has_passed() { [ "$(progress_on "$1")" -gt "$2" ]; }
 # works_on NODE: it goes on from where it was, and has found every block as it wrote it
 works_on() {

@@ -78,7 +78,8 @@ if [ -n "${FERRY_LAB_ALL:-}" ]; then
 	done
 	on node2 'drbdadm resize vm1'
 	ok "the volume grows" wait_until "the resize" 60 traced "$since" "node2 .* gate-resized"
-	ok "by the new space" on node2 'test $(blockdev --getsize64 /dev/mapper/ferry-vm1-0) -gt 25000000'
+	ok "by the new space" \
+		on node2 'test $(blockdev --getsize64 /dev/mapper/ferry-vm1-0) -gt 25000000'
 	wait_until "the resync" 60 redundant vm1
 	ok "the state has been relocated" replicated node2
 	ok "without a new save" no traced "$since" firmware-saved
@@ -88,7 +89,8 @@ if [ -n "${FERRY_LAB_ALL:-}" ]; then
 	admin 'crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null && wait_cluster_idle
 	wait_until "node1's gate to grow" 60 traced "$since" "node1 .* gate-resized"
 	admin 'crm resource move vm1 node1' >/dev/null 2>&1
-	is "a cold move keeps both" "$(uefi_wait node1 "$lines")" "state: keys 00 variable 04 tpm 04"
+	is "a cold move keeps both" "$(uefi_wait node1 "$lines")" \
+		"state: keys 00 variable 04 tpm 04"
 	wait_cluster_idle
 fi
 

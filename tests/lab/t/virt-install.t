@@ -20,7 +20,8 @@ for family in 'debian[0-9]+' 'rhel[0-9.]+' 'win1[0-9]' 'win2k[0-9]+'; do
 				--disk $IMAGES/disk.qcow2 --disk device=cdrom --network bridge=br0 \
 				--graphics spice | virsh -q define /dev/stdin"
 		ok "$os, $boot: it can be converted" convert_guest node1 guest --dry-run
-		on node1 'virsh dumpxml guest; virsh -q undefine --nvram guest' >>"$FERRY_LAB_DIR/all.xml"
+		on node1 'virsh dumpxml guest; virsh -q undefine --nvram guest' \
+			>>"$FERRY_LAB_DIR/all.xml"
 	done
 done
 for element in "firmware='efi'" '<tpm ' "bus='sata'" '<redirdev ' '<hyperv'; do
