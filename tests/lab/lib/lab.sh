@@ -6,11 +6,19 @@
 case ${FERRY_LAB_KIND:=three-node} in
 three-node) NODES="node1 node2 node3" ;;
 two-node | stock) NODES="node1 node2" ;;
-*) echo "lab: FERRY_LAB_KIND=$FERRY_LAB_KIND: use three-node, two-node or stock" >&2; exit 2 ;;
+single) NODES=node1 ;;
+*) echo "lab: FERRY_LAB_KIND=$FERRY_LAB_KIND: use three-node, two-node, stock or single" >&2
+	exit 2 ;;
 esac
 # shellcheck disable=SC2034 # used by the tests
-DATA_NODES="node1 node2"
+DATA_NODES=${NODES% node3}
 RESOURCES="r0 r1 r2"
+
+[ -e "$FERRY_LAB/engine/${FERRY_LAB_ENGINE:=uml}.sh" ] ||
+	{ echo "lab: FERRY_LAB_ENGINE=$FERRY_LAB_ENGINE: use uml or qemu" >&2; exit 2; }
+# shellcheck source=tests/lab/engine/uml.sh
+. "$FERRY_LAB/engine/$FERRY_LAB_ENGINE.sh"
+export FERRY_LAB_RELEASE="${FERRY_LAB_RELEASE:-$ENGINE_RELEASE}"
 
 lab_fail() {
 	progress_end
@@ -21,7 +29,7 @@ lab_fail() {
 # lab_requires: check the host's prerequisites
 lab_requires() {
 	for program in gcc ip socat taskset setsid flock pgrep mkfs.ext4 drbdadm corosync \
-		pacemakerd crm libvirtd virsh qemu-system-x86_64 dmsetup objcopy; do
+		pacemakerd crm libvirtd virsh qemu-system-x86_64 qemu-img dmsetup objcopy busybox cpio; do
 		command -v $program >/dev/null ||
 			{ lab_fail "$program is missing; run tests/setup lab"; return 1; }
 	done
@@ -63,8 +71,8 @@ lab_disks() {
 		mkdir -p "$home"
 		: >"$home/autostart"
 		rm -f "$home"/*.img
-		truncate -s 4G "$home/root.img"
-		mkfs.ext4 -q -F -m 0 -E lazy_itable_init=1,nodiscard "$home/root.img" || return 1
+		# shellcheck source=/dev/null
+		(. "$FERRY_LAB_DIR/config" && engine_root_disk "$home/root.img") || return 1
 		[ "$node" = node3 ] && continue
 		for res in $RESOURCES; do
 			truncate -s "${FERRY_LAB_DISK_MIB:-64}M" "$home/$res.img"
@@ -75,26 +83,20 @@ lab_disks() {
 	done
 }
 
-# lab_cpus: print the CPUs that this process may use, one per line
-lab_cpus() {
-	awk '/^Cpus_allowed_list/ { print $2 }' /proc/self/status | tr ',' '\n' |
-		awk -F- '{ for (i = $1; i <= (NF > 1 ? $2 : $1); i++) print i }'
-}
-
 # lab_config: write the configuration of the nodes and the power switch
 lab_config() {
-	mkdir -p "$FERRY_LAB_DIR/etc" "$FERRY_LAB_DIR/uml"
+	mkdir -p "$FERRY_LAB_DIR/etc"
 	cat >"$FERRY_LAB_DIR/config" <<-END
-	KERNEL='${lab_kernel% *}'
-	MODULES='${lab_kernel#* }'
-	ROOT='$lab_root'
+	ENGINE='$FERRY_LAB_ENGINE'
 	NETNS='$NETNS'
 	MEMORY_MIB='${FERRY_LAB_MEMORY_MIB:-2048}'
-	CPUS='$(lab_cpus | paste -sd' ')'
+	$lab_engine
 	END
 	(umask 077 && dd if=/dev/urandom of="$FERRY_LAB_DIR/etc/authkey" bs=256 count=1 status=none)
 	echo "$FERRY_LAB_KIND" >"$FERRY_LAB_DIR/etc/kind"
 	admin_on "${NODES##* }"
+	[ "${FERRY_LAB_LIBVIRT:-}" != no ] || : >"$FERRY_LAB_DIR/etc/no-libvirt"
+	[ "$FERRY_LAB_KIND" != single ] || return 0
 	[ ! -e "$(lab_capabilities)" ] ||
 		cp "$(lab_capabilities)" "$FERRY_LAB_DIR/etc/capabilities.tar"
 	many_config
@@ -130,22 +132,26 @@ power_switch_down() {
 	rm -f "$FERRY_LAB_DIR/power-switch.pid"
 }
 
-# lab_up: boot a cluster whose only resource is its fence device. On failure the lab is torn down,
-# unless FERRY_LAB_DEBUG is set.
-lab_up() {
-	lab_requires || return 1
-	progress "looking for a kernel for the nodes"
-	lab_kernel=$("$FERRY_LAB/kernel") || { lab_fail "no kernel"; return 1; }
+# lab_prepare: fill the caches that all labs share, and set $lab_engine to the engine's settings
+lab_prepare() {
 	lab_root=/
-	if [ -n "${FERRY_LAB_RELEASE:-}" ]; then
+	if [ -n "$FERRY_LAB_RELEASE" ]; then
 		progress "preparing a root file system for Debian $FERRY_LAB_RELEASE"
 		lab_root=$("$FERRY_LAB/release" "$FERRY_LAB_RELEASE") ||
 			{ lab_fail "no root file system for Debian $FERRY_LAB_RELEASE"; return 1; }
 	fi
+	progress "looking for a kernel for the nodes"
+	lab_engine=$(engine_prepare "$lab_root") || lab_fail "no kernel"
+}
+
+# lab_up: boot a cluster whose only resource is its fence device. On failure the lab is torn down,
+# unless FERRY_LAB_DEBUG is set.
+lab_up() {
+	lab_requires && lab_prepare || return 1
 	lab_init_paths || { lab_fail "cannot create the state directory"; return 1; }
 	progress "preparing disks and networks"
-	if lab_build && lab_disks && lab_config && net_up && lab_stage && lab_power_on &&
-		wait_cluster_online && lab_wait_started; then
+	if lab_build && lab_config && lab_disks && net_up && lab_stage && lab_power_on &&
+		lab_wait_started; then
 		# Pacemaker fences a node that boots much later than the others: no test's doing.
 		sed -i '/fencing asks/d' "$FERRY_LAB_DIR/power.log"
 		progress_end
@@ -178,12 +184,14 @@ lab_power_on() {
 # A node is online before its libvirtd is ready. The first boot restarts libvirtd (node/cluster),
 # which would break an early migration.
 lab_wait_started() {
+	[ "$FERRY_LAB_KIND" != single ] || return 0
+	wait_cluster_online || return 1
 	for node in $NODES; do
 		wait_until "the services on $node" 120 \
 			on "$node" '! pgrep -f "[n]ode/cluster start"' || return 1
 	done
 	# Probing QEMU takes much of a first boot, so cache the result. libvirt validates it.
-	[ "$FERRY_LAB_KIND" = stock ] || {
+	[ "$FERRY_LAB_KIND" = stock ] || [ "${FERRY_LAB_LIBVIRT:-}" = no ] || {
 		mkdir -p "$(dirname "$(lab_capabilities)")" &&
 			on node1 'tar -C /var/cache -c libvirt/qemu/capabilities' \
 				>"$(lab_capabilities).$$" &&
@@ -192,7 +200,8 @@ lab_wait_started() {
 }
 
 lab_capabilities() {
-	echo "${FERRY_CACHE:-/var/cache/ferry-lab}/qemu-capabilities-${FERRY_LAB_RELEASE:-host}.tar"
+	lab_flavor=$FERRY_LAB_ENGINE-${FERRY_LAB_RELEASE:-host}
+	echo "${FERRY_CACHE:-/var/cache/ferry-lab}/qemu-capabilities-$lab_flavor.tar"
 }
 
 # lab_down: remove everything except collected logs

@@ -36,7 +36,7 @@ shared_xml() {
 shared_mount() {
 	mkdir -p "$FERRY_LAB_DIR/shared"
 	on "$1" "mkdir -p /srv/shared && { mountpoint -q /srv/shared ||
-		mount -t hostfs -o $FERRY_LAB_DIR/shared none /srv/shared; }"
+		$(engine_mount_command "$FERRY_LAB_DIR/shared" /srv/shared); }"
 }
 
 # shared_file NAME: link the disk into /srv/shared and make the domain XML use that file
