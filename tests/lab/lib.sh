@@ -6,8 +6,12 @@
 #
 # Optional environment:
 #   FERRY_STAGE          output of 'make install DESTDIR=...', installed at a node's first boot
-#   FERRY_LAB_KIND       three-node (default), two-node or stock; see README.md
-#   FERRY_LAB_RELEASE    Debian release of the nodes (trixie, testing, ...); default: the host's
+#   FERRY_LAB_KIND       three-node (default), two-node, stock or single; see README.md
+#   FERRY_LAB_ENGINE     uml (default) or qemu; README.md lists the variables of each
+#   FERRY_LAB_LIBVIRT    no: do not start libvirtd (not in a stock lab)
+#   FERRY_LAB_MEMORY_MIB memory of each node; default: 2048
+#   FERRY_LAB_DISK_MIB   size of the disks of r0, r1 and r2; default: 64
+#   FERRY_LAB_RELEASE    Debian release of the nodes (trixie, testing, ...); default: the engine's
 #   FERRY_LAB_DIR        state directory; default: a new one in ${TMPDIR:-/tmp}
 #   FERRY_LAB_KEEP       directory for logs of failures; default: ${TMPDIR:-/tmp}/ferry-lab-failed
 #   FERRY_LAB_MANY       number of additional DRBD resources for small guests (lib/many.sh)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Nodes as QEMU guests with a distribution's kernel. README.md describes the interface of an engine.
+# shellcheck disable=SC2153 # engine_prepare prints the assignments
 
 # shellcheck disable=SC2034 # used by lib/lab.sh
 ENGINE_RELEASE=trixie
@@ -58,8 +59,8 @@ qemu_cached() {
 # qemu_make_image OUTPUT ROOT: the backing file of all root disks. 9p would be far slower.
 qemu_make_image() {
 	echo "qemu: making a disk image of $2"
-	truncate -s 16G "$1" &&
-		mkfs.ext4 -q -F -m 0 -N 262144 -O ^metadata_csum -J size=64 -E nodiscard -d "$2" "$1"
+	truncate -s 16G "$1" || return 1
+	mkfs.ext4 -q -F -m 0 -N 262144 -O ^metadata_csum -J size=64 -E nodiscard -d "$2" "$1"
 }
 
 # qemu_make_boot OUTPUT KERNEL MODULES: a directory with the files "kernel" and "initramfs"
@@ -122,8 +123,9 @@ engine_exec() {
 	# cache=unsafe still hands flushed data to the host, where it survives the node.
 	for disk; do
 		shift
-		set -- "$@" -drive "if=none,id=${disk##*/},cache=unsafe,driver=$format,\
-file.filename=$disk,file.locking=off" -device "virtio-blk-pci,drive=${disk##*/}"
+		file=file.filename=$disk,file.locking=off
+		set -- "$@" -drive "if=none,id=${disk##*/},cache=unsafe,driver=$format,$file" \
+			-device "virtio-blk-pci,drive=${disk##*/}"
 		format=raw
 	done
 	for net in m:79 c:77 d:78; do
@@ -140,7 +142,8 @@ file.filename=$disk,file.locking=off" -device "virtio-blk-pci,drive=${disk##*/}"
 	cmdline=$(echo "$cmdline ${FERRY_LAB_QEMU_APPEND:-}" | tr '\n\t' '  ')
 	# shellcheck disable=SC2046 # word splitting intended
 	exec setsid ip netns exec "$NETNS" qemu-system-x86_64 $(qemu_machine "$ACCEL") \
-		-m "$MEMORY_MIB" -kernel "$BOOT/kernel" -initrd "$BOOT/initramfs" -append "$cmdline" \
+		-m "$MEMORY_MIB" -kernel "$BOOT/kernel" -initrd "$BOOT/initramfs" \
+		-append "$cmdline" \
 		-chardev "file,id=events,path=$home/drbd-events.log,append=on" \
 		-serial chardev:events \
 		-chardev "file,id=console,path=$home/console.log,append=on" \

@@ -29,7 +29,8 @@ lab_fail() {
 # lab_requires: check the host's prerequisites
 lab_requires() {
 	for program in gcc ip socat taskset setsid flock pgrep mkfs.ext4 drbdadm corosync \
-		pacemakerd crm libvirtd virsh qemu-system-x86_64 qemu-img dmsetup objcopy busybox cpio; do
+		pacemakerd crm libvirtd virsh qemu-system-x86_64 qemu-img dmsetup objcopy \
+		busybox cpio; do
 		command -v $program >/dev/null ||
 			{ lab_fail "$program is missing; run tests/setup lab"; return 1; }
 	done

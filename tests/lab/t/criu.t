@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# What container tests need from a node: CRIU with pre-dump under runc, and podman with its networks.
+# What container tests need from a node: CRIU with pre-dump under runc, and podman with networks.
 # engine: qemu
 # lab: single
 # shellcheck disable=SC2016 # expanded on the node
@@ -20,6 +20,7 @@ node 'sed -i -e "/terminal\|\"readonly\"/s/true/false/" \
 	-e "s,\"sh\",\"redis-server\"\, \"--unixsocket\"\, \"/redis.sock\"," config.json'
 ok "runc starts Redis" node 'runc run -d redis </dev/null >/dev/null 2>&1'
 ok "Redis responds" wait_until "Redis" 30 redis set first 1
+head -c 16M /dev/urandom | on -i node1 "redis-cli -s /srv/rootfs/redis.sock -x set big" >/dev/null
 ok "pre-dump" node 'runc checkpoint --pre-dump --image-path /srv/pre redis'
 redis set second 2 >/dev/null
 ok "checkpoint" node 'runc checkpoint --parent-path ../pre --image-path /srv/last redis'
