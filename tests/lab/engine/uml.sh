@@ -52,9 +52,9 @@ engine_exec() {
 		init="$FERRY_LAB/node/init" \
 		node="$node" lab="$FERRY_LAB_DIR" labcode="$FERRY_LAB" modules="$MODULES" \
 		lower="$ROOT" umid="$node" uml_dir="$FERRY_LAB_DIR/uml/" "$@" \
-		vec0:transport=tap,ifname="m$number",depth=128,gro=1,mac="$mac:79" \
-		vec1:transport=tap,ifname="c$number",depth=128,gro=1,mac="$mac:77" \
-		vec2:transport=tap,ifname="d$number",depth=128,gro=1,mac="$mac:78" \
+		"vec0:transport=tap,ifname=m$number,depth=128,gro=1,mac=$mac:79" \
+		"vec1:transport=tap,ifname=c$number,depth=128,gro=1,mac=$mac:77" \
+		"vec2:transport=tap,ifname=d$number,depth=128,gro=1,mac=$mac:78" \
 		con=null con0=null,fd:1 ssl=null ssl0=null,fd:7 7>>"$home/drbd-events.log"
 }
 
