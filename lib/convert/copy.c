@@ -293,13 +293,16 @@ static int retire_sources(const struct conversion *conv, const struct subject *g
 			  struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct drbd_state state;
 
 	if (!conv->to_plain)
 		return undefine(guest, err);
 	/* In case the administrator ends the maintenance. DRBD is down after a crash. */
-	if (drbd_get_state(conv->resource, deadline, &state, NULL) == 0 && state.nvolumes > 0)
-		owner_disk_update(state.volumes[0].minor, disown, NULL, deadline, NULL, NULL);
+	if (drbd_get_state(conv->resource, deadline, &state, NULL) == 0 && state.nvolumes > 0 &&
+	    owner_disk_update(state.volumes[0].minor, disown, NULL, deadline, NULL, &cause) < 0)
+		log_warning("%s: its old disk %s can still be booted: %s", conv->domain,
+			    conv->resource, cause.text);
 	return define(conv, guest, err);
 }
 
