@@ -18,17 +18,10 @@ static xmlNode *need_child(xmlNode *parent, const char *name)
 	return child ? child : xmlNewChild(parent, NULL, BAD_CAST name, NULL);
 }
 
-static bool has_value(const xmlNode *node, const char *name, const char *value)
-{
-	char text[32];
-
-	return xml_prop(node, name, text, sizeof text, NULL) == 0 && strcmp(text, value) == 0;
-}
-
 /* This and the following functions return whether they have changed anything. */
 static bool set_value(xmlNode *node, const char *name, const char *value)
 {
-	if (has_value(node, name, value))
+	if (xml_prop_is(node, name, value))
 		return false;
 	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
 	return true;
@@ -39,9 +32,9 @@ static bool complete_driver(xmlNode *driver)
 	bool changed = set_value(driver, "error_policy", "stop");
 
 	/* Without rerror_policy, libvirt applies error_policy to reads too. */
-	if (!has_value(driver, "rerror_policy", ""))
+	if (!xml_prop_is(driver, "rerror_policy", ""))
 		changed |= set_value(driver, "rerror_policy", "stop");
-	if (!has_value(driver, "cache", "directsync"))
+	if (!xml_prop_is(driver, "cache", "directsync"))
 		changed |= set_value(driver, "cache", "none");
 	return changed;
 }

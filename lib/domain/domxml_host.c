@@ -57,25 +57,18 @@ static int add_image_element(struct domxml_host *host, const xmlNode *node, stru
 	return r < 0 || !node ? r : add_image(host, (const char *)node->name, path, err);
 }
 
-static bool attr_equals(const xmlNode *node, const char *attr, const char *value)
-{
-	char text[32];
-
-	return xml_prop(node, attr, text, sizeof text, NULL) == 0 && strcmp(text, value) == 0;
-}
-
 static int check_firmware(const xmlNode *os, struct domxml_host *host, struct ferry_error *err)
 {
 	const xmlNode *loader = xml_child(os, "loader");
-	bool flash = attr_equals(loader, "type", "pflash");
-	bool efi = attr_equals(os, "firmware", "efi");
+	bool flash = xml_prop_is(loader, "type", "pflash");
+	bool efi = xml_prop_is(os, "firmware", "efi");
 
-	if (attr_equals(xml_child(os, "nvram"), "type", "block"))
+	if (xml_prop_is(xml_child(os, "nvram"), "type", "block"))
 		return add_blocker(host, "<nvram type='block'> is a host device; use a file");
 	if (xml_child(os, "varstore"))
 		return add_blocker(host, "<varstore> is not replicated; use <nvram>");
-	if (attr_equals(loader, "readonly", "no") ||
-	    (flash && !efi && !attr_equals(loader, "readonly", "yes")))
+	if (xml_prop_is(loader, "readonly", "no") ||
+	    (flash && !efi && !xml_prop_is(loader, "readonly", "yes")))
 		return add_blocker(host, "<loader> is a local file that the guest may write to; "
 					 "set readonly='yes'");
 	return add_image_element(host, loader, err);
@@ -167,7 +160,7 @@ static int check_device(const xmlNode *node, struct domxml_host *host, struct fe
 	int r;
 
 	if (strcmp(name, "tpm") == 0 &&
-	    !attr_equals(xml_child(node, "backend"), "type", "emulator"))
+	    !xml_prop_is(xml_child(node, "backend"), "type", "emulator"))
 		return add_blocker(host, "<tpm> is bound to this host; use the emulator backend");
 	for (size_t i = 0; i < G_N_ELEMENTS(blockers); i++) {
 		if (strcmp(name, blockers[i].element) != 0)
@@ -214,7 +207,7 @@ int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct fer
 
 	if (check_os(xml_child(domain, "os"), host, err) < 0)
 		return -EINVAL;
-	if (attr_equals(xml_child(backing, "source"), "type", "file"))
+	if (xml_prop_is(xml_child(backing, "source"), "type", "file"))
 		add_blocker(host, "<memoryBacking>: <source type='file'/> keeps guest memory in a "
 				  "local file; set type='memfd', or remove it");
 	if (xml_child(domain, "launchSecurity"))
@@ -231,7 +224,7 @@ int domxml_read_host(const xmlNode *domain, struct domxml_host *host, struct fer
 
 static int read_nvram_path(const xmlNode *nvram, char *path, size_t size, struct ferry_error *err)
 {
-	if (attr_equals(nvram, "type", ""))
+	if (xml_prop_is(nvram, "type", ""))
 		return xml_text(nvram, path, size, err);
 	return xml_prop(xml_child(nvram, "source"), "file", path, size, err);
 }
@@ -241,10 +234,10 @@ static int read_tpm_path(const xmlNode *backend, const char *uuid, char *path, s
 			 struct ferry_error *err)
 {
 	const xmlNode *source = xml_child(backend, "source");
-	const bool old = attr_equals(backend, "version", "1.2");
+	const bool old = xml_prop_is(backend, "version", "1.2");
 	int r = xml_prop(source, "path", path, size, err);
 
-	if (r < 0 || attr_equals(source, "type", "file"))
+	if (r < 0 || xml_prop_is(source, "type", "file"))
 		return r;
 	if (!source)
 		snprintf(path, size, TPM_DIR "/%s/%s", uuid, old ? "tpm1.2" : "tpm2");
@@ -264,7 +257,7 @@ int domxml_read_firmware(const xmlNode *domain, const char *uuid,
 	if (read_nvram_path(xml_child(xml_child(domain, "os"), "nvram"), ret_firmware->nvram,
 			    sizeof ret_firmware->nvram, err) < 0)
 		return -EINVAL;
-	if (!attr_equals(backend, "type", "emulator"))
+	if (!xml_prop_is(backend, "type", "emulator"))
 		return 0;
 	return read_tpm_path(backend, uuid, ret_firmware->tpm, sizeof ret_firmware->tpm, err);
 }

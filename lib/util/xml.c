@@ -207,3 +207,10 @@ int xml_print(xmlDoc *doc, char **ret_xml, struct ferry_error *err)
 	*ret_xml = copy;
 	return 0;
 }
+
+bool xml_prop_is(const xmlNode *node, const char *name, const char *value)
+{
+	char text[32];
+
+	return xml_prop(node, name, text, sizeof text, NULL) == 0 && strcmp(text, value) == 0;
+}

@@ -77,3 +77,6 @@ static inline void xml_cleanup_doc(xmlDoc **doc)
 	xmlFreeDoc(*doc);
 }
 #define xml_autodoc __attribute__((cleanup(xml_cleanup_doc)))
+
+/* Whether xml_prop() finds NAME with VALUE, which has fewer than 32 bytes. */
+bool xml_prop_is(const xmlNode *node, const char *name, const char *value);
