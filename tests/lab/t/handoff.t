@@ -29,7 +29,7 @@ done
 unset FERRY_HANDOFF
 for node in $DATA_NODES; do
 	is "$node: the monitors have reported nothing but ok and promoted" \
-		"$(monitor_results "$node" "$quiet" | grep -vE ': (ok|promoted)$')" ""
+		"$(monitor_results "$node" "$quiet" | grep -viE ': (ok|promoted)$')" ""
 done
 witness_ticks r0 5
 ok "all of it live: $(witness_since r0 "$quiet")" witness_since r0 "$quiet"
