@@ -3,6 +3,7 @@
 #include "lib/owner/shared.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <glib.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,6 +75,16 @@ static int sidecar_read_child(void *arg, void *reply, struct ferry_error *err)
 	return 0;
 }
 
+static int overwrite_file(const char *path, const char *text)
+{
+	ferry_autoclose int fd = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	const size_t len = strlen(text);
+
+	if (fd < 0 || io_pwrite_all(fd, text, len, 0) < 0 || ftruncate(fd, (off_t)len) < 0)
+		return -EIO;
+	return fsync(fd) < 0 ? -EIO : 0;
+}
+
 static int sidecar_write_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct sidecar_request *req = arg;
@@ -81,6 +92,9 @@ static int sidecar_write_child(void *arg, void *reply, struct ferry_error *err)
 	int r = text ? mask_estale(io_replace_file(req->path, text, strlen(text), 0600)) : -ENOMEM;
 
 	(void)reply;
+	/* A full disk must not prevent a start. The record fits into the block that it has. */
+	if (r == -ENOSPC || r == -EDQUOT)
+		r = overwrite_file(req->path, text) < 0 ? r : 0;
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", req->path, strerror(-r));
 	return 0;
