@@ -4,10 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <glib.h>
 #include <libgen.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "lib/util/cleanup.h"
 
@@ -164,6 +166,23 @@ int io_make_dirs(const char *path, mode_t mode)
 	return g_mkdir_with_parents(path, (int)mode) < 0 ? -errno : 0;
 }
 
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *ftw)
+{
+	(void)st;
+	(void)type;
+	(void)ftw;
+	return remove(path);
+}
+
+int io_remove_tree(const char *path)
+{
+	const int max_fds = 16;
+
+	if (nftw(path, remove_entry, max_fds, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) < 0)
+		return errno == ENOENT ? 0 : -errno;
+	return 0;
+}
+
 int io_can_make_dirs(const char *path)
 {
 	ferry_autofree char *copy = g_strdup(path);
@@ -178,4 +197,13 @@ int io_can_make_dirs(const char *path)
 	if (!S_ISDIR(st.st_mode))
 		return -ENOTDIR;
 	return access(dir, W_OK) < 0 ? -errno : 0;
+}
+
+uint64_t io_free_space(const char *path)
+{
+	struct statvfs fs;
+
+	if (statvfs(path, &fs) < 0 || (fs.f_flag & ST_RDONLY))
+		return 0;
+	return (uint64_t)fs.f_bavail * fs.f_frsize;
 }

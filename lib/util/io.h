@@ -3,6 +3,7 @@
 #pragma once
 
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 /*
@@ -39,5 +40,11 @@ int io_remove_file(const char *path);
 /* Create the directory PATH and its parents, where missing, with MODE. */
 int io_make_dirs(const char *path, mode_t mode);
 
+/* Delete PATH and all below it, if it exists. Follows no link, and enters no other file system. */
+int io_remove_tree(const char *path);
+
 /* Check that PATH is a writable directory or can be created as one. */
 int io_can_make_dirs(const char *path);
+
+/* The bytes that are free in the file system of PATH; 0 if it is read-only, or on error. */
+uint64_t io_free_space(const char *path);

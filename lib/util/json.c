@@ -165,6 +165,11 @@ const char *json_get_string(struct json_object *obj, const char *key)
 	return json_object_is_type(value, json_type_string) ? json_object_get_string(value) : "";
 }
 
+bool json_get_bool(struct json_object *obj, const char *key)
+{
+	return json_object_get_boolean(json_object_object_get(obj, key));
+}
+
 size_t json_array_length(struct json_object *obj)
 {
 	return json_object_is_type(obj, json_type_array) ? json_object_array_length(obj) : 0;

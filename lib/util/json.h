@@ -36,6 +36,9 @@ bool json_add_string(struct json_object *obj, const char *key, const char *value
 /* The string KEY, owned by OBJ, and not validated; "" if there is none. */
 const char *json_get_string(struct json_object *obj, const char *key);
 
+/* False if there is no member KEY. */
+bool json_get_bool(struct json_object *obj, const char *key);
+
 /* 0 unless OBJ is an array. */
 size_t json_array_length(struct json_object *obj);
 

@@ -24,10 +24,10 @@
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 
-#define SEARCH_PATH "/usr/sbin:/usr/bin:/sbin:/bin"
 #define ENV_MAX 64
 #define STREAM_LINE_MAX 65536
 #define FEED_LAST_TIMEOUT_MS 1000
+#define CAPTURE (-2) /* instead of a descriptor for stdout or stderr */
 
 struct child {
 	pid_t pid;
@@ -73,7 +73,7 @@ static void child_clear(struct child *child)
 
 static int find_program(const char *name, char *path, size_t size)
 {
-	g_auto(GStrv) dirs = g_strsplit(SEARCH_PATH, ":", 0);
+	g_auto(GStrv) dirs = g_strsplit(RUN_PATH, ":", 0);
 
 	if (strchr(name, '/')) {
 		if (g_strlcpy(path, name, size) >= size)
@@ -143,7 +143,7 @@ static bool child_setup(const int stdio[3], pid_t parent)
 }
 
 static int fork_exec(const char *path, const char *const argv[], const char *const env[],
-		     int stdin_fd, bool capture_stderr, struct child *ret_child)
+		     const int stdio[3], struct child *ret_child)
 {
 	ferry_autoclose int out_read = -1, out_write = -1, err_read = -1, err_write = -1;
 	ferry_autoclose int errno_read = -1, errno_write = -1, pidfd = -1;
@@ -151,8 +151,8 @@ static int fork_exec(const char *path, const char *const argv[], const char *con
 	int errnum;
 	pid_t pid;
 
-	if (!open_pipe(&out_read, &out_write, O_NONBLOCK) ||
-	    (capture_stderr && !open_pipe(&err_read, &err_write, O_NONBLOCK)) ||
+	if ((stdio[1] == CAPTURE && !open_pipe(&out_read, &out_write, O_NONBLOCK)) ||
+	    (stdio[2] == CAPTURE && !open_pipe(&err_read, &err_write, O_NONBLOCK)) ||
 	    !open_pipe(&errno_read, &errno_write, 0))
 		return -errno;
 
@@ -160,7 +160,10 @@ static int fork_exec(const char *path, const char *const argv[], const char *con
 	if (pid < 0)
 		return -errno;
 	if (pid == 0) {
-		if (child_setup((const int[]){ stdin_fd, out_write, err_write }, parent))
+		const int fds[] = { stdio[0], stdio[1] == CAPTURE ? out_write : stdio[1],
+				    stdio[2] == CAPTURE ? err_write : stdio[2] };
+
+		if (child_setup(fds, parent))
 			execve(path, (char *const *)argv, (char *const *)env);
 		errnum = errno;
 		_exit(write(errno_write, &errnum, sizeof errnum) < 0 ? 126 : 127);
@@ -182,24 +185,27 @@ static int fork_exec(const char *path, const char *const argv[], const char *con
 	return 0;
 }
 
-static int child_spawn(const char *const argv[], const char *const extra_env[], int stdin_fd,
-		       bool capture_stderr, struct child *ret_child, struct ferry_error *err)
+static int child_spawn(const char *const argv[], const char *const extra_env[], const int stdio[3],
+		       struct child *ret_child, struct ferry_error *err)
 {
-	const char *env[ENV_MAX] = { ("PATH=" SEARCH_PATH), "LC_ALL=C", "HOME=/" };
+	const char *env[ENV_MAX] = { ("PATH=" RUN_PATH), "LC_ALL=C", "HOME=/" };
 	char path[PATH_MAX];
 	int r;
 
-	for (size_t i = g_strv_length((char **)env); extra_env && *extra_env; i++) {
+	for (; extra_env && *extra_env; extra_env++) {
+		const size_t i =
+			g_str_has_prefix(*extra_env, "PATH=") ? 0 : g_strv_length((char **)env);
+
 		if (i == ENV_MAX - 1)
 			return error_set(err, OCF_ERR_GENERIC, E2BIG,
 					 "%s: too many environment variables", argv[0]);
-		env[i] = *extra_env++;
+		env[i] = *extra_env;
 	}
 	r = find_program(argv[0], path, sizeof path);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s is not installed: %s", argv[0],
 				 strerror(-r));
-	r = fork_exec(path, argv, env, stdin_fd, capture_stderr, ret_child);
+	r = fork_exec(path, argv, env, stdio, ret_child);
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "cannot run %s: %s", path, strerror(-r));
 	return 0;
@@ -314,7 +320,7 @@ int run(const char *const argv[], const char *const extra_env[], struct ferry_de
 	struct run_result *ret_result, struct ferry_error *err)
 {
 	ferry_cleanup(child_clear) struct child child = CHILD_INIT;
-	int r = child_spawn(argv, extra_env, -1, true, &child, err);
+	int r = child_spawn(argv, extra_env, (const int[]){ -1, CAPTURE, CAPTURE }, &child, err);
 
 	if (r < 0)
 		return r;
@@ -332,10 +338,30 @@ int run_with_input(const char *const argv[], const char *input, struct ferry_dea
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot create stdin: %s", argv[0],
 				 strerror(-r));
-	r = child_spawn(argv, NULL, fd, true, &child, err);
+	r = child_spawn(argv, NULL, (const int[]){ fd, CAPTURE, CAPTURE }, &child, err);
 	if (r < 0)
 		return r;
 	return child_finish(&child, argv[0], deadline, ret_result, err);
+}
+
+int run_with_stdio(const char *const argv[], const char *const extra_env[], const int stdio[3],
+		   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(child_clear) struct child child = CHILD_INIT;
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r = child_spawn(argv, extra_env, stdio, &child, err);
+
+	if (r < 0)
+		return r;
+	r = child_finish(&child, argv[0], deadline, &result, err);
+	return r < 0 ? r : result.status;
+}
+
+bool run_is_installed(const char *program)
+{
+	char path[PATH_MAX];
+
+	return find_program(program, path, sizeof path) == 0;
 }
 
 int run_checked_env(const char *const argv[], const char *const env[],
@@ -371,7 +397,7 @@ int run_stream_open(const char *const argv[], struct run_stream **ret_stream,
 		    struct ferry_error *err)
 {
 	ferry_autofree struct run_stream *stream = g_new0(struct run_stream, 1);
-	int r = child_spawn(argv, NULL, -1, false, &stream->child, err);
+	int r = child_spawn(argv, NULL, (const int[]){ -1, CAPTURE, -1 }, &stream->child, err);
 
 	if (r < 0)
 		return r;
@@ -448,7 +474,8 @@ int run_feed_open(const char *const argv[], struct run_feed **ret_feed, struct f
 				 argv[0], strerror(errno));
 	parent_end = fds[0];
 	child_end = fds[1];
-	r = child_spawn(argv, NULL, child_end, true, &feed->child, err);
+	r = child_spawn(argv, NULL, (const int[]){ child_end, CAPTURE, CAPTURE }, &feed->child,
+			err);
 	if (r < 0)
 		return r;
 

@@ -2,9 +2,9 @@
 /*
  * Running external programs, without a shell.
  *
- * A program is looked up in /usr/sbin:/usr/bin:/sbin:/bin. It gets a fixed environment with
- * LC_ALL=C, default signal handling, and none of the caller's descriptors. Its process group is
- * killed at the deadline, and the program itself when the calling thread dies.
+ * A program is looked up in RUN_PATH. It gets a fixed environment with LC_ALL=C, default signal
+ * handling, and none of the caller's descriptors. Its process group is killed at the deadline, and
+ * the program itself when the calling thread dies.
  */
 #pragma once
 
@@ -15,6 +15,7 @@
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
+#define RUN_PATH "/usr/sbin:/usr/bin:/sbin:/bin"
 #define RUN_OUTPUT_MAX (256 * 1024)
 
 struct run_result {
@@ -28,7 +29,8 @@ struct run_result {
 void run_result_clear(struct run_result *result);
 
 /*
- * Run ARGV to completion. EXTRA_ENV is NULL or a NULL-terminated array of "NAME=value".
+ * Run ARGV to completion. EXTRA_ENV is NULL or a NULL-terminated array of "NAME=value". A PATH in
+ * it applies to the programs that ARGV runs in turn.
  *
  * Returns 0 whatever the exit status; the caller then clears *RET_RESULT. Errors include -ENOENT
  * (OCF_ERR_INSTALLED), -ETIMEDOUT, and -EMSGSIZE if stdout exceeds RUN_OUTPUT_MAX bytes.
@@ -39,6 +41,15 @@ int run(const char *const argv[], const char *const extra_env[], struct ferry_de
 /* Like run(), with the string INPUT as the program's stdin. */
 int run_with_input(const char *const argv[], const char *input, struct ferry_deadline deadline,
 		   struct run_result *ret_result, struct ferry_error *err);
+
+/*
+ * Like run(), for a program that passes its standard streams on to a daemon. STDIO has their
+ * descriptors, each above 2, or -1 for /dev/null. Returns the exit status, or -errno.
+ */
+int run_with_stdio(const char *const argv[], const char *const extra_env[], const int stdio[3],
+		   struct ferry_deadline deadline, struct ferry_error *err);
+
+bool run_is_installed(const char *program);
 
 /*
  * Like run(), but an exit status other than 0 is -EIO, with the program's stderr in the message.
