@@ -12,6 +12,8 @@ HELPER_COMMON = \
 	helpers/common/describe.h \
 	helpers/common/param.c \
 	helpers/common/param.h \
+	helpers/common/stop_params.c \
+	helpers/common/stop_params.h \
 	helpers/common/watchdog.c \
 	helpers/common/watchdog.h
 
@@ -44,9 +46,7 @@ ferry_vm_SOURCES = $(HELPER_COMMON) \
 	helpers/vm/checkpoints.h \
 	helpers/vm/main.c \
 	helpers/vm/params.c \
-	helpers/vm/params.h \
-	helpers/vm/stop_params.c \
-	helpers/vm/stop_params.h
+	helpers/vm/params.h
 
 ferry_xfer_SOURCES = $(HELPER_COMMON) \
 	helpers/xfer/catalog.c \

@@ -198,7 +198,9 @@ libferry_a_SOURCES += \
 	lib/catalog/local.h \
 	lib/catalog/location.c \
 	lib/catalog/location.h \
-	lib/catalog/message.c
+	lib/catalog/message.c \
+	lib/catalog/replicate.c \
+	lib/catalog/replicate.h
 
 libferry_a_SOURCES += \
 	lib/transfer/buffer.c \

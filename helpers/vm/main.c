@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "helpers/common/background.h"
+#include "helpers/common/stop_params.h"
 #include "helpers/vm/checkpoints.h"
 #include "helpers/vm/params.h"
-#include "helpers/vm/stop_params.h"
 #include "lib/agent/vm.h"
 #include "lib/storage/takeover.h"
 #include "lib/util/io.h"
@@ -358,11 +358,17 @@ static bool is_stopped(const struct cli *cli)
 	return vm_is_absent(&params.vm);
 }
 
+static void prepare(struct cli *cli)
+{
+	stop_params_prepare(cli, vm_param_table,
+			    &(struct stop_verbs){ V_MIGRATE_FROM, V_STOP, V_START | V_RELOAD });
+}
+
 static const struct cli_agent agent = {
 	.name = "vm",
 	.actions = actions,
 	.is_stopped = is_stopped,
-	.prepare = vm_stop_params_prepare,
+	.prepare = prepare,
 	.shortdesc = "Manages a libvirt domain, with live migration and checkpoints",
 	.longdesc = "Manages a libvirt domain, and preserves its memory when Pacemaker moves it "
 		    "between nodes.\n"

@@ -86,29 +86,11 @@ static int record_checkpoint(const struct save_job *job, const struct manifest *
 			     struct ferry_error *err)
 {
 	const struct vm_ctx *vm = job->vm;
-	const struct run_meta meta = vm_checkpoint_run_meta(manifest);
-	struct owner_record owner;
-	bool found = false;
-	int r;
+	const struct run_meta meta = manifest_run_meta(manifest);
 
-	if ((!vm->guest.shared && vm->guest.owner_minor < 0) || !manifest->nonce[0])
+	if (!vm->guest.shared && vm->guest.owner_minor < 0)
 		return 0;
-	r = guest_read_owner(&vm->guest, &meta, &found, &owner, err);
-	if (r < 0 || !found)
-		return r;
-	if (owner.has_token || owner.epoch != manifest->epoch ||
-	    strcmp(owner.nonce, manifest->nonce) != 0)
-		return 0;
-
-	owner.saved = true;
-	g_strlcpy(owner.checkpoint.id, manifest->id, sizeof owner.checkpoint.id);
-	g_strlcpy(owner.checkpoint.store, job->store_name, sizeof owner.checkpoint.store);
-	g_strlcpy(owner.node, vm->opts->node, sizeof owner.node);
-	r = guest_write_owner(&vm->guest, &owner, err);
-	if (r < 0)
-		return r;
-	trace_event("checkpoint-recorded", "%s", manifest->id);
-	return 0;
+	return guest_add_checkpoint(&vm->guest, &meta, manifest->id, job->store_name, err);
 }
 
 static void on_committed(void *arg, const struct manifest *manifest)
@@ -172,7 +154,7 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	g_strlcpy(id, writer.manifest.id, sizeof id);
 
 	/* This queries the cluster, so do it before the guest is paused. */
-	job.replication = replicate_begin(vm, &store, id, writer.manifest.ram_kib * 1024);
+	job.replication = vm_replicate_begin(vm, &store, id, writer.manifest.ram_kib * 1024);
 	if (job.replication)
 		store_watch(writer.data, replicate_append, job.replication);
 	if (opts->freeze && vm->info.state == VIRT_RUNNING)

@@ -246,24 +246,6 @@ static bool result_from_status(const struct vm_ctx *vm, const struct domstatus *
 	return true;
 }
 
-/*
- * The operation history is pruned once after each start, migration or probe, by the first recurring
- * monitor that finds the cluster idle.
- */
-static void update_history(const struct vm_opts *opts)
-{
-	struct ferry_error err = FERRY_ERROR_INIT;
-	enum history history = history_get(opts->instance);
-
-	if (opts->probe)
-		history_set(opts->instance, HISTORY_PROBED);
-	else if ((history == HISTORY_DUE || history == HISTORY_PROBED) &&
-		 history_prune(opts->instance, deadline_min(opts->deadline, CLUSTER_TIMEOUT_MS),
-			       &err) < 0)
-		log_info("%s: cannot prune the migration history yet: %s", opts->instance,
-			 err.text);
-}
-
 /* The guest is gone. Write a missing handoff token while libvirt's log still proves a migration. */
 static void recover_migration(const struct vm_ctx *vm)
 {
@@ -354,7 +336,7 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 		result->code = OCF_DEGRADED;
 	if (result->code == OCF_DEGRADED)
 		error_set(err, OCF_DEGRADED, 0, "%s", result->reason.text);
-	update_history(vm->opts);
+	history_monitor(vm->opts->instance, vm->opts->probe, vm->opts->deadline);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "lib/util/cleanup.h"
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -53,5 +54,36 @@ int ferryd_run_expire(const char *domain, uint64_t epoch, struct ferry_deadline 
 	if (r < 0)
 		return r;
 	run_result_clear(&result);
+	return 0;
+}
+
+int ferryd_run_fetch(const struct catalog_location *location, const char *dir,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	char name[NAME_SIZE + NONCE_SIZE], timeout[24];
+	/* clang-format off */
+	const char *const argv[] = {
+		"ferry-xfer", "fetch",
+		"--peer", location->node,
+		"--name", name,
+		"--area", "checkpoint",
+		"--store", location->entry.store,
+		"--as", dir,
+		"--idle-timeout", "5",
+		"--stall-timeout", "10",
+		"--timeout", timeout,
+		NULL
+	};
+	/* clang-format on */
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r;
+
+	snprintf(name, sizeof name, "%s.%s", location->entry.domain, location->entry.id);
+	snprintf(timeout, sizeof timeout, "%d", deadline_poll_ms(deadline));
+	r = run(argv, NULL, deadline, &result, err);
+	if (r < 0)
+		return r;
+	if (result.status != 0)
+		return error_set(err, OCF_ERR_GENERIC, EREMOTEIO, "%s", result.err);
 	return 0;
 }

@@ -68,6 +68,14 @@ bool manifest_preferred(const struct manifest *a, const struct manifest *b, cons
 	return a_matches != b_matches ? a_matches : manifest_newer(a, b);
 }
 
+struct run_meta manifest_run_meta(const struct manifest *manifest)
+{
+	struct run_meta meta = run_meta_held(manifest->epoch, manifest->nonce);
+
+	memcpy(meta.claim, manifest->claim, sizeof meta.claim);
+	return meta;
+}
+
 static bool is_printable_word(const char *word)
 {
 	size_t i;

@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/owner/run_metadata.h"
 #include "lib/util/error.h"
 #include "lib/util/ids.h"
 
@@ -92,6 +93,9 @@ bool manifest_newer(const struct manifest *a, const struct manifest *b);
 
 /* Whether to prefer A to B: a matching UUID (may be NULL or "") wins, then the newer one. */
 bool manifest_preferred(const struct manifest *a, const struct manifest *b, const char *uuid);
+
+/* The run metadata of the saved guest. Complete only if MANIFEST has a nonce. */
+struct run_meta manifest_run_meta(const struct manifest *manifest);
 
 /* Validate a manifest. On -EINVAL, ERR names the offending member. */
 int manifest_check(const struct manifest *manifest, struct ferry_error *err);

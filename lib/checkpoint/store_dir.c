@@ -55,12 +55,8 @@ void store_dir_name(char out[STORE_FILENAME_SIZE], const char *domain, const cha
 uint64_t store_dir_free_space(const char *dir)
 {
 	ferry_autoclose int fd = -1;
-	struct statvfs fs;
 
-	if (store_dir_open(dir, true, &fd, NULL) < 0 || fstatvfs(fd, &fs) < 0 ||
-	    (fs.f_flag & ST_RDONLY))
-		return 0;
-	return (uint64_t)fs.f_bavail * fs.f_frsize;
+	return store_dir_open(dir, true, &fd, NULL) < 0 ? 0 : io_free_space(dir);
 }
 
 static int no_space_error(struct store_writer *writer, uint64_t bytes, struct ferry_error *err)

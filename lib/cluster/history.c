@@ -14,6 +14,8 @@
 #include "lib/util/statefile.h"
 #include "lib/util/xml.h"
 
+#define PRUNE_TIMEOUT_MS 5000
+
 /* The entries to prune. call-id increases with each operation on a node. tests/sim reads this. */
 #define OBSOLETE_ENTRIES \
 	"lrm_rsc_op[" \
@@ -127,4 +129,16 @@ int history_prepare_target(const char *instance, const char *target, struct ferr
 		return 0;
 	obsolete = g_strdup_printf(OBSOLETE_ARRIVALS_XPATH, target);
 	return pacemaker_remove(obsolete, deadline, err);
+}
+
+void history_monitor(const char *instance, bool probe, struct ferry_deadline deadline)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	const enum history history = history_get(instance);
+
+	if (probe)
+		history_set(instance, HISTORY_PROBED);
+	else if ((history == HISTORY_DUE || history == HISTORY_PROBED) &&
+		 history_prune(instance, deadline_min(deadline, PRUNE_TIMEOUT_MS), &err) < 0)
+		log_info("%s: cannot prune the migration history yet: %s", instance, err.text);
 }

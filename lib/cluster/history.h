@@ -46,6 +46,9 @@ enum history history_get(const char *instance);
  */
 int history_prune(const char *instance, struct ferry_deadline deadline, struct ferry_error *err);
 
+/* For a monitor that has found the guest running: note a PROBE, or prune if that is due. */
+void history_monitor(const char *instance, bool probe, struct ferry_deadline deadline);
+
 /*
  * Before a migration with a takeover: make sure that Pacemaker will consider the guest active on
  * TARGET once migrate_to has succeeded. If not, it might start the guest on the source.

@@ -202,12 +202,12 @@ int guest_read_owner(const struct guest_ctx *ctx, const struct run_meta *meta, b
 	return store.backend->read(&store, meta, ret_found, ret_owner, err);
 }
 
-int guest_write_owner(const struct guest_ctx *ctx, struct owner_record *owner,
-		      struct ferry_error *err)
+int guest_add_checkpoint(const struct guest_ctx *ctx, const struct run_meta *meta, const char *id,
+			 const char *store_name, struct ferry_error *err)
 {
 	const struct owner_store store = get_store(ctx);
 
-	return store.backend->write(&store, owner, err);
+	return owner_add_checkpoint(&store, meta, id, store_name, err);
 }
 
 /*

@@ -26,11 +26,13 @@ struct guest_ctx {
 	struct resume_policy policy;
 };
 
-/* The read() and write() of CTX's backend: see lib/owner/store.h. */
+/* The read() of CTX's backend: see lib/owner/store.h. */
 int guest_read_owner(const struct guest_ctx *ctx, const struct run_meta *meta, bool *ret_found,
 		     struct owner_record *ret_owner, struct ferry_error *err);
-int guest_write_owner(const struct guest_ctx *ctx, struct owner_record *owner,
-		      struct ferry_error *err);
+
+/* owner_add_checkpoint() with CTX's backend. */
+int guest_add_checkpoint(const struct guest_ctx *ctx, const struct run_meta *meta, const char *id,
+			 const char *store_name, struct ferry_error *err);
 
 /*
  * owner_resume() for a domain that is running, held, reserved, or paused by an I/O error. One that

@@ -427,3 +427,29 @@ int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	trace_event("held", "%s", guest->name);
 	return 0;
 }
+
+int owner_add_checkpoint(const struct owner_store *store, const struct run_meta *meta,
+			 const char *id, const char *store_name, struct ferry_error *err)
+{
+	struct owner_record owner;
+	bool found = false;
+	int r;
+
+	if (!meta->nonce[0])
+		return 0;
+	r = store->backend->read(store, meta, &found, &owner, err);
+	if (r < 0 || !found)
+		return r;
+	if (owner.has_token || owner.epoch != meta->epoch || strcmp(owner.nonce, meta->nonce) != 0)
+		return 0;
+
+	owner.saved = true;
+	g_strlcpy(owner.checkpoint.id, id, sizeof owner.checkpoint.id);
+	g_strlcpy(owner.checkpoint.store, store_name, sizeof owner.checkpoint.store);
+	g_strlcpy(owner.node, store->node, sizeof owner.node);
+	r = store->backend->write(store, &owner, err);
+	if (r < 0)
+		return r;
+	trace_event("checkpoint-recorded", "%s", id);
+	return 0;
+}

@@ -82,3 +82,10 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 /* Mark GUEST as held in its current epoch, and suspend it. STORE is NULL if it is unavailable. */
 int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	       struct ferry_error *err);
+
+/*
+ * Name a checkpoint of the held instance META in the record, for on_stale at the next start. Does
+ * nothing unless that instance owns the record's epoch.
+ */
+int owner_add_checkpoint(const struct owner_store *store, const struct run_meta *meta,
+			 const char *id, const char *store_name, struct ferry_error *err);

@@ -36,14 +36,6 @@ int vm_checkpoint_dirs(const struct vm_opts *opts, struct store_name ret_names[C
 	return n;
 }
 
-struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest)
-{
-	struct run_meta meta = run_meta_held(manifest->epoch, manifest->nonce);
-
-	memcpy(meta.claim, manifest->claim, sizeof meta.claim);
-	return meta;
-}
-
 void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings)
 {
 	struct store_name name;

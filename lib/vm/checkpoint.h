@@ -18,9 +18,6 @@ int vm_checkpoint_name(const struct vm_opts *opts, struct store_name *ret_name,
 int vm_checkpoint_dirs(const struct vm_opts *opts, struct store_name ret_names[CHECKPOINT_DIRS],
 		       struct ferry_error *err);
 
-/* The run metadata in the checkpoint's image. Complete only if MANIFEST has a nonce. */
-struct run_meta vm_checkpoint_run_meta(const struct manifest *manifest);
-
 /* Validate checkpoint_store against checkpoint_peers (OCF_ERR_CONFIGURED). */
 void vm_checkpoint_check(const struct vm_opts *opts, struct findings *findings);
 

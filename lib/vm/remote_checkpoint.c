@@ -18,7 +18,6 @@
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/run.h"
 #include "lib/virt/host_info.h"
 #include "lib/virt/store.h"
 #include "lib/vm/checkpoint.h"
@@ -158,7 +157,7 @@ static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
 static enum verdict predict_verdict(const struct manifest *manifest, const char *uuid,
 				    const struct owner_record *owner)
 {
-	struct run_meta meta = vm_checkpoint_run_meta(manifest);
+	struct run_meta meta = manifest_run_meta(manifest);
 
 	if (!manifest->nonce[0]) {
 		memcpy(meta.migration, owner->has_token ? owner->token.migration : manifest->id,
@@ -230,38 +229,6 @@ static struct ferry_deadline ferryd_deadline(const struct vm_ctx *vm)
 	return deadline_reserve(vm->opts->deadline, FALLBACK_SHARE, FALLBACK_MAX_MS);
 }
 
-static int run_xfer_fetch(const struct vm_ctx *vm, const struct catalog_location *location,
-			  const char *dir, struct ferry_error *err)
-{
-	const struct ferry_deadline deadline = ferryd_deadline(vm);
-	char name[NAME_SIZE + NONCE_SIZE], timeout[24];
-	/* clang-format off */
-	const char *const argv[] = {
-		"ferry-xfer", "fetch",
-		"--peer", location->node,
-		"--name", name,
-		"--area", "checkpoint",
-		"--store", location->entry.store,
-		"--as", dir,
-		"--idle-timeout", "5",
-		"--stall-timeout", "10",
-		"--timeout", timeout,
-		NULL
-	};
-	/* clang-format on */
-	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
-	int r;
-
-	snprintf(name, sizeof name, "%s.%s", location->entry.domain, location->entry.id);
-	snprintf(timeout, sizeof timeout, "%d", deadline_poll_ms(deadline));
-	r = run(argv, NULL, deadline, &result, err);
-	if (r < 0)
-		return r;
-	if (result.status != 0)
-		return error_set(err, OCF_ERR_GENERIC, EREMOTEIO, "%s", result.err);
-	return 0;
-}
-
 int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct ferry_error *err)
 {
 	ferry_autofree struct catalog_location *locations = NULL;
@@ -296,7 +263,8 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
 		error_clear(&cause);
 		r = r == -ENOENT ? 0 : store_remove(&local, vm->domain, id, &cause);
 		if (r == 0)
-			r = run_xfer_fetch(vm, &locations[i], local.path, &cause);
+			r = ferryd_run_fetch(&locations[i], local.path, ferryd_deadline(vm),
+					     &cause);
 		if (r == 0) {
 			trace_event("fetched", "%s %s by ferryd from %s", vm->domain, id, node);
 			return 0;

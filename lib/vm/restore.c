@@ -93,7 +93,7 @@ bool vm_checkpoint_exists(const struct vm_ctx *vm)
 static int check_shared_owner(const struct vm_ctx *vm, const struct manifest *manifest,
 			      const char *uuid, bool epoch_only, struct ferry_error *err)
 {
-	const struct run_meta meta = vm_checkpoint_run_meta(manifest);
+	const struct run_meta meta = manifest_run_meta(manifest);
 	struct owner_record owner;
 	enum verdict verdict;
 	bool found = false;

@@ -120,7 +120,7 @@ static void test_outcome_messages(void **state)
 		logged[0] = last_lines[0] = '\0';
 		end_result = rows[i].end_result;
 		status = rows[i].status;
-		repl = replicate_begin(&vm, &store, "0123456789abcdef0123456789abcdef", 1 << 20);
+		repl = vm_replicate_begin(&vm, &store, "0123456789abcdef0123456789abcdef", 1 << 20);
 		assert_non_null(repl);
 		assert_non_null(strstr(logged, "node3, which is not in the cluster"));
 		logged[0] = '\0';
@@ -166,7 +166,7 @@ static void test_target_nodes(void **state)
 
 		logged[0] = '\0';
 		end_result = status = 0;
-		repl = replicate_begin(&vm, &store, "0123456789abcdef0123456789abcdef", 1 << 20);
+		repl = vm_replicate_begin(&vm, &store, "0123456789abcdef0123456789abcdef", 1 << 20);
 		assert_non_null(repl);
 		ringbuf_close(sender_ringbuf);
 		if (rows[i].offline)

@@ -12,5 +12,14 @@
 
 #include "helpers/common/cli.h"
 
-/* For cli_agent.prepare. Does nothing unless the cluster is the caller. Failures are warnings. */
-void vm_stop_params_prepare(struct cli *cli);
+/* Masks of cli_verb.id */
+struct stop_verbs {
+	unsigned int migrate_from, stop, start_or_reload;
+};
+
+/*
+ * For cli_agent.prepare. TABLE must have the options instance, node and probe. Does nothing unless
+ * the cluster is the caller. Failures are warnings.
+ */
+void stop_params_prepare(struct cli *cli, const struct param *table,
+			 const struct stop_verbs *verbs);
