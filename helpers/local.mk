@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # One directory per program, and common/ for their command line.
 
-sbin_PROGRAMS += ferry ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
+sbin_PROGRAMS += ferry ferry-container ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
 
 HELPER_COMMON = \
 	helpers/common/background.c \
@@ -31,6 +31,18 @@ ferry_SOURCES = $(HELPER_COMMON) \
 
 completiondir = $(datadir)/bash-completion/completions
 dist_completion_DATA = helpers/ferry/completion/ferry
+
+ferry_container_SOURCES = $(HELPER_COMMON) \
+	helpers/container/main.c \
+	helpers/container/params.c \
+	helpers/container/params.h
+
+# Without sanitizers, whose shadow memory CRIU would dump.
+pkglibexec_PROGRAMS = ferry-trial
+ferry_trial_SOURCES = helpers/container/trial.c
+ferry_trial_CFLAGS = -std=gnu11 $(WARN_CFLAGS)
+ferry_trial_LDFLAGS =
+ferry_trial_LDADD =
 
 ferry_drbd_SOURCES = $(HELPER_COMMON) \
 	helpers/drbd/main.c

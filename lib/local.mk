@@ -161,6 +161,8 @@ libferry_a_SOURCES += \
 	lib/disk/validate.c
 
 libferry_a_SOURCES += \
+	lib/checkpoint/archive.c \
+	lib/checkpoint/archive.h \
 	lib/checkpoint/chunk.c \
 	lib/checkpoint/chunk.h \
 	lib/checkpoint/image.c \
@@ -245,6 +247,26 @@ libferry_a_SOURCES += \
 	lib/transfer/xfer_get.c \
 	lib/transfer/xfer_priv.h \
 	lib/transfer/xfer_put.c
+
+libferry_a_SOURCES += \
+	lib/container/actions.c \
+	lib/container/actions.h \
+	lib/container/bundle.c \
+	lib/container/bundle.h \
+	lib/container/checkpoint.c \
+	lib/container/checkpoint.h \
+	lib/container/command.c \
+	lib/container/container.c \
+	lib/container/container.h \
+	lib/container/criu.c \
+	lib/container/criu.h \
+	lib/container/driver.h \
+	lib/container/network.c \
+	lib/container/network.h \
+	lib/container/oci.c \
+	lib/container/podman.c \
+	lib/container/podman_inspect.c \
+	lib/container/validate.c
 
 libferry_a_SOURCES += \
 	lib/domain/domlog.c \

@@ -19,27 +19,41 @@ CLEANFILES += $(libvirthook_SCRIPTS)
 agents/host/ferry: agents/host/libvirt-hook.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) 's|@sbindir[@]|$(sbindir)|' $< >$@
 
+# For containers
+tcpclosedir = $(pkglibexecdir)/tcp-close
+dist_tcpclose_SCRIPTS = agents/host/tcp-close/criu
+runtimehelperdir = $(pkglibexecdir)/runtime
+dist_runtimehelper_SCRIPTS = agents/host/runtime/criu
+runtimehelper_SCRIPTS = agents/host/runtime/netavark
+hostdatadir = $(pkgdatadir)/host
+dist_hostdata_DATA = agents/host/lvmlocal.conf agents/host/restore-guard.nft
+EXTRA_DIST += agents/host/runtime/netavark.in
+CLEANFILES += $(runtimehelper_SCRIPTS)
+
+agents/host/runtime/netavark: agents/host/runtime/netavark.in Makefile
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) 's|@pkgdatadir[@]|$(pkgdatadir)|' $< >$@
+
 # Installed by hand, because most are renamed.
 EXTRA_DIST += agents/host/apparmor-libvirt-qemu agents/host/ferryd.service \
-	agents/host/lvmlocal.conf agents/host/multipath.conf agents/host/pacemaker.conf
+	agents/host/libpod.conf agents/host/multipath.conf agents/host/pacemaker.conf
 
 dest_apparmor = $(DESTDIR)$(sysconfdir)/apparmor.d/abstractions/libvirt-qemu.d
 dest_multipath = $(DESTDIR)$(sysconfdir)/multipath/conf.d
 dest_pacemaker = $(DESTDIR)$(systemdsystemunitdir)/pacemaker.service.d
 dest_systemd = $(DESTDIR)$(systemdsystemunitdir)
-dest_lvm = $(DESTDIR)$(pkgdatadir)/host
+dest_libpod = $(DESTDIR)$(systemdsystemunitdir)/libpod-.scope.d
 
 install-data-local:
 	$(MKDIR_P) "$(dest_apparmor)" "$(dest_multipath)" "$(dest_pacemaker)" \
-		"$(dest_systemd)" "$(dest_lvm)"
+		"$(dest_systemd)" "$(dest_libpod)"
 	$(MKDIR_P) "$(DESTDIR)$(sysconfdir)/ferry"
 	$(INSTALL_DATA) $(srcdir)/agents/host/apparmor-libvirt-qemu "$(dest_apparmor)/ferry"
 	$(INSTALL_DATA) $(srcdir)/agents/host/ferryd.service "$(dest_systemd)/ferryd.service"
 	$(INSTALL_DATA) $(srcdir)/agents/host/multipath.conf "$(dest_multipath)/ferry.conf"
 	$(INSTALL_DATA) $(srcdir)/agents/host/pacemaker.conf "$(dest_pacemaker)/ferry.conf"
-	$(INSTALL_DATA) $(srcdir)/agents/host/lvmlocal.conf "$(dest_lvm)/lvmlocal.conf"
+	$(INSTALL_DATA) $(srcdir)/agents/host/libpod.conf "$(dest_libpod)/ferry.conf"
 
 uninstall-local:
 	rm -f "$(dest_apparmor)/ferry" "$(dest_multipath)/ferry.conf" \
 		"$(dest_pacemaker)/ferry.conf" "$(dest_systemd)/ferryd.service" \
-		"$(dest_lvm)/lvmlocal.conf"
+		"$(dest_libpod)/ferry.conf"

@@ -1,0 +1,274 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry-container and ocf:ferry:container: verbs and actions. */
+#include <errno.h>
+
+#include "helpers/common/stop_params.h"
+#include "helpers/container/params.h"
+#include "lib/container/actions.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+static void collect_all(const struct cli *cli, struct container_params *params,
+			struct findings *findings)
+{
+	if (!cli_get(cli, "image") && !cli_get(cli, "bundle"))
+		error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
+			  "neither image nor bundle is set; give a podman image or the directory "
+			  "of an OCI bundle");
+	container_params_collect(cli, params, findings);
+	container_check_params(&params->container, findings);
+}
+
+static int run_strict(const struct cli *cli,
+		      int (*action)(const struct container_opts *, struct ferry_error *),
+		      struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+	struct container_params params;
+	int r;
+
+	collect_all(cli, &params, &findings);
+	r = findings_report(&findings, err);
+	return r < 0 ? r : action(&params.container, err);
+}
+
+/*
+ * A container must be monitored and stopped whatever is wrong with the rest of its parameters. That
+ * is left in INVALID.
+ */
+static int read_lenient(const struct cli *cli, struct container_params *params,
+			struct ferry_error *invalid, struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+
+	container_params_collect(cli, params, &findings);
+	if (!params->container.name)
+		return findings_report(&findings, err);
+	findings_report(&findings, invalid);
+	return 0;
+}
+
+static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	(void)ret_code;
+	return run_strict(cli, container_start, err);
+}
+
+static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	(void)ret_code;
+	return run_strict(cli, container_migrate_to, err);
+}
+
+static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	(void)ret_code;
+	return run_strict(cli, container_migrate_from, err);
+}
+
+static int verb_stop(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct ferry_error invalid = FERRY_ERROR_INIT;
+	struct container_params params;
+	int r = read_lenient(cli, &params, &invalid, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	if (invalid.code)
+		log_warning("%s; stopping the container anyway", invalid.text);
+	return container_stop(&params.container, err);
+}
+
+static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct ferry_error invalid = FERRY_ERROR_INIT;
+	struct container_params params;
+	int r = read_lenient(cli, &params, &invalid, err);
+
+	if (r < 0)
+		return r;
+	r = container_monitor(&params.container, ret_code, err);
+	if (r < 0 || !invalid.code)
+		return r;
+	if (*ret_code == OCF_NOT_RUNNING)
+		return error_set(err, invalid.code, invalid.err, "%s", invalid.text);
+	*ret_code = OCF_DEGRADED;
+	error_set(err, OCF_DEGRADED, 0, "%s", invalid.text);
+	return 0;
+}
+
+static int verb_reload(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct container_params params;
+
+	(void)ret_code;
+	return read_lenient(cli, &params, NULL, err);
+}
+
+static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+	struct container_params params;
+
+	(void)ret_code;
+	collect_all(cli, &params, &findings);
+	container_check_saveable(&params.container, &findings);
+	if (params.level >= 10 && findings_count(&findings) == 0)
+		container_check_host(&params.container, &findings);
+	return findings_report(&findings, err);
+}
+
+static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+	struct container_params params;
+	int r;
+
+	(void)ret_code;
+	container_params_collect(cli, &params, &findings);
+	r = findings_report(&findings, err);
+	if (r < 0)
+		return r;
+	if (!params.yes)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "the container's memory will be lost; confirm with --yes");
+	return container_discard(&params.container, err);
+}
+
+static const struct cli_verb verbs[] = {
+	{
+		.name = "start",
+		.id = V_START,
+		.run = verb_start,
+		.shortdesc = "Restore the container from its checkpoint, or else create it",
+		.longdesc = "Verify the checkpoint, claim a new epoch and restore the container. "
+			    "Without a valid checkpoint, create it afresh. A container that is "
+			    "running already is adopted. Then wait until it is healthy.\n"
+			    "The owner record is in the CIB, so Pacemaker must be running, with "
+			    "quorum. A restore is abandoned when a third of the timeout (at most "
+			    "two minutes) remains.",
+	},
+	{
+		.name = "stop",
+		.id = V_STOP,
+		.flags = VERB_LENIENT,
+		.run = verb_stop,
+		.shortdesc = "Shut down, checkpoint or destroy the container",
+		.longdesc = "Stop the container according to --stop-mode, and remove it from its "
+			    "runtime. Saving may take two thirds of the timeout. A dump that a "
+			    "failed action has left is saved in every mode. A paused container is "
+			    "unpaused first.",
+	},
+	{
+		.name = "monitor",
+		.id = V_MONITOR,
+		.flags = VERB_QUIET | VERB_LENIENT,
+		.run = verb_monitor,
+		.shortdesc = "Check whether the container is running and healthy",
+		.longdesc = "Exit with 0 if the container is running, with 7 if it is not, and "
+			    "with 1 if --monitor-cmd fails, or its health check has failed more "
+			    "often than its retries allow. Exit with 190 (degraded) if these "
+			    "cannot be run because it is paused.",
+	},
+	{
+		.name = "migrate-to",
+		.id = V_MIGRATE_TO,
+		.run = verb_migrate_to,
+		.shortdesc = "Dump the container for another node",
+		.longdesc = "Dump the container to --checkpoint-store, and send the dump to "
+			    "--target unless the store is shared. If that fails, the container "
+			    "runs on, or is restored on this node.",
+	},
+	{
+		.name = "migrate-from",
+		.id = V_MIGRATE_FROM,
+		.run = verb_migrate_from,
+		.shortdesc = "Like start, but fail unless the container is restored",
+	},
+	{
+		.name = "reload",
+		.id = V_RELOAD,
+		.flags = VERB_QUIET | VERB_LENIENT,
+		.run = verb_reload,
+		.shortdesc = "Warn about invalid reloadable parameters",
+	},
+	{
+		.name = "validate",
+		.id = V_VALIDATE,
+		.flags = VERB_QUIET | VERB_SLOW,
+		.run = verb_validate,
+		.shortdesc = "Validate the parameters and, at level 10, the host",
+		.longdesc = "Validate the parameters. At --level 10, also check the image or "
+			    "bundle and the checkpoint store, and have the runtime dump and "
+			    "restore a small trial container with an established TCP connection. "
+			    "That finds a CRIU that does not work with this kernel or runtime, but "
+			    "not what CRIU cannot dump in your container. Run it on every node.",
+	},
+	{
+		.name = "discard",
+		.id = V_DISCARD,
+		.run = verb_discard,
+		.shortdesc = "Delete the checkpoints of a stopped container; requires --yes",
+	},
+	{ 0 },
+};
+
+static const struct cli_action actions[] = {
+	{ .name = "start", .verb = V_START, .timeout = 300 },
+	{ .name = "stop", .verb = V_STOP, .timeout = 300 },
+	{ .name = "monitor", .verb = V_MONITOR, .timeout = 30, .interval = 10 },
+	{ .name = "status", .verb = V_MONITOR },
+	{ .name = "migrate_to", .verb = V_MIGRATE_TO, .timeout = 300 },
+	{ .name = "migrate_from", .verb = V_MIGRATE_FROM, .timeout = 300 },
+	{ .name = "reload-agent", .verb = V_RELOAD, .timeout = 20 },
+	{ .name = "validate-all", .verb = V_VALIDATE, .timeout = 60 },
+	{ 0 },
+};
+
+/* A stop fails for its parameters only if there is no valid name, and so no container. */
+static bool is_stopped(const struct cli *cli)
+{
+	struct container_params params;
+
+	return read_lenient(cli, &params, NULL, NULL) < 0;
+}
+
+static void prepare(struct cli *cli)
+{
+	stop_params_prepare(cli, container_param_table,
+			    &(struct stop_verbs){ V_MIGRATE_FROM, V_STOP, V_START | V_RELOAD });
+}
+
+static const struct cli_agent agent = {
+	.name = "container",
+	.actions = actions,
+	.is_stopped = is_stopped,
+	.prepare = prepare,
+	.shortdesc = "Manages a podman or OCI container, with checkpoints and migration",
+	.longdesc = "Manages a podman container or an OCI bundle, and uses CRIU to preserve its "
+		    "processes, open files and TCP connections when Pacemaker moves it.\n"
+		    "On DRBD, order it after the Filesystem, and set stop_mode=checkpoint and a "
+		    "checkpoint_store in that file system. On shared storage, also set the "
+		    "meta-attribute allow-migrate=true. ferry configure --container writes either "
+		    "configuration. The resource cannot be cloned.\n"
+		    "A checkpoint is verified before CRIU reads it, and is restored at most once. "
+		    "Dumps pass through /var/lib/ferry/container, which needs free space for the "
+		    "container's memory; podman needs as much again for its own copy.\n"
+		    "After a change of the image, config.json, run_opts, run_cmd, ip or gateway, a "
+		    "stop shuts the container down instead of saving it, so that the next start "
+		    "applies the change.",
+};
+
+static const struct cli_program program = {
+	.name = "ferry-container",
+	.shortdesc = "Start, stop, migrate and checkpoint a container",
+	.params = container_param_table,
+	.verbs = verbs,
+	.agent = &agent,
+};
+
+int main(int argc, char **argv)
+{
+	return cli_main(&program, argc, argv);
+}

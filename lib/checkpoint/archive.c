@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A directory of regular files as one image. */
+#include "lib/checkpoint/archive.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+
+int archive_open(struct archive *archive, const char *path, struct ferry_error *err)
+{
+	*archive = (struct archive){ .path = path, .file = -1 };
+	archive->dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	archive->listing = archive->dir < 0 ? NULL : g_dir_open(path, 0, NULL);
+	if (!archive->listing)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+	return 0;
+}
+
+static void close_file(struct archive *archive)
+{
+	if (archive->file >= 0)
+		close(take_fd(&archive->file));
+}
+
+void archive_close(struct archive *archive)
+{
+	close_file(archive);
+	if (archive->dir >= 0)
+		close(take_fd(&archive->dir));
+	g_clear_pointer(&archive->listing, g_dir_close);
+}
+
+/* Returns 1, or 0 after the last file. */
+static int open_next(struct archive *archive, struct ferry_error *err)
+{
+	const char *name;
+	struct stat st;
+
+	close_file(archive);
+	do {
+		name = g_dir_read_name(archive->listing);
+		if (!name)
+			return 0;
+		archive->file =
+			openat(archive->dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	} while (archive->file < 0 && errno == ELOOP);
+
+	if (archive->file < 0 || fstat(archive->file, &st) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: %s", archive->path, name,
+				 strerror(errno));
+	if (!S_ISREG(st.st_mode) || !name_valid(name))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s/%s: not a regular file with a plain name", archive->path,
+				 name);
+	archive->remaining = (uint64_t)st.st_size;
+	archive->header_pos = 0;
+	archive->header_len = (size_t)snprintf(archive->header, sizeof archive->header,
+					       "%" PRIu64 " %s\n", archive->remaining, name);
+	return 1;
+}
+
+ssize_t archive_read(void *arg, void *buf, size_t len, struct ferry_error *err)
+{
+	struct archive *archive = arg;
+	ssize_t n;
+
+	if (archive->header_pos == archive->header_len && archive->remaining == 0) {
+		int r = open_next(archive, err);
+
+		if (r <= 0)
+			return r;
+	}
+	if (archive->header_pos < archive->header_len) {
+		len = MIN(len, archive->header_len - archive->header_pos);
+		memcpy(buf, archive->header + archive->header_pos, len);
+		archive->header_pos += len;
+		return (ssize_t)len;
+	}
+
+	n = TEMP_FAILURE_RETRY(read(archive->file, buf, MIN(len, archive->remaining)));
+	if (n <= 0)
+		return error_set(err, OCF_ERR_GENERIC, n < 0 ? errno : EIO, "%s: %s", archive->path,
+				 n < 0 ? strerror(errno) : "a file was truncated");
+	archive->remaining -= (uint64_t)n;
+	return n;
+}
+
+const char *archive_parse_header(const char *line, uint64_t *ret_size)
+{
+	const size_t digits = strspn(line, "0123456789");
+
+	if (digits == 0 || digits > 18 || line[digits] != ' ' || !name_valid(line + digits + 1))
+		return NULL;
+	*ret_size = g_ascii_strtoull(line, NULL, 10);
+	return line + digits + 1;
+}
+
+static int add_to_header(struct archive *archive, char c)
+{
+	const char *name;
+
+	if (c == '\0' || archive->header_len == sizeof archive->header)
+		return -EBADMSG;
+	archive->header[archive->header_len++] = c == '\n' ? '\0' : c;
+	if (c != '\n')
+		return 0;
+
+	archive->header_len = 0;
+	name = archive_parse_header(archive->header, &archive->remaining);
+	if (!name)
+		return -EBADMSG;
+	close_file(archive);
+	archive->file = openat(archive->dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (archive->file < 0)
+		return errno == EEXIST ? -EBADMSG : -errno;
+	return 0;
+}
+
+int archive_extract(void *arg, const void *buf, size_t len)
+{
+	struct archive *archive = arg;
+	const char *p = buf;
+
+	while (len > 0) {
+		const size_t data = MIN(len, archive->remaining), used = data ? data : 1;
+		int r = data ? io_write_all(archive->file, p, data) : add_to_header(archive, *p);
+
+		if (r < 0)
+			return r;
+		archive->remaining -= data;
+		p += used;
+		len -= used;
+	}
+	return 0;
+}
+
+bool archive_is_complete(const struct archive *archive)
+{
+	return archive->header_len == 0 && archive->remaining == 0;
+}

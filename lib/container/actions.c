@@ -1,0 +1,524 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The actions of ocf:ferry:container. */
+#include "lib/container/actions.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lib/checkpoint/keyring.h"
+#include "lib/checkpoint/store_dir.h"
+#include "lib/cluster/history.h"
+#include "lib/container/checkpoint.h"
+#include "lib/container/criu.h"
+#include "lib/container/driver.h"
+#include "lib/util/bounded.h"
+#include "lib/util/detach.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+
+#define HEALTH_POLL_MS 1000
+
+/* What crun and runc say */
+#define NO_PROGRAM_PATTERN "executable file .*not found|unable to start .*exec: .*no such file"
+
+/* Of the remaining time, 1/SHARE and at most MAX_MS is reserved for what follows a step. */
+#define SAVE_SHARE 3 /* resuming the container, and shutting it down */
+#define SAVE_MAX_MS 120000
+#define ROLLBACK_SHARE 3 /* shutting it down */
+#define SHUTDOWN_SHARE 4 /* destroying it */
+#define SHUTDOWN_MAX_MS 30000
+#define REPORT_SHARE 10 /* saying what has timed out */
+#define REPORT_MAX_MS 2000
+
+/* How long a CRIU that an interrupted action has left may take to finish */
+#define ORPHAN_GRACE_MS 30000
+
+static const struct statefile lock_file = { STATEFILE_LOCK, ".container", name_valid };
+
+/* ---- health ---- */
+
+/*
+ * STARTING: the health check must pass. Otherwise it may fail as often as its retries allow.
+ * -ENOEXEC: monitor_cmd is mistyped, which says nothing about the container.
+ */
+static int check_health(struct container *ct, bool starting, struct ferry_error *err)
+{
+	g_auto(GStrv) command = command_split(ct->opts->monitor_cmd);
+	int r = command[0] ? ct->driver->exec(ct, (const char *const *)command, err) : 0;
+
+	if (r == -EIO && g_regex_match_simple(NO_PROGRAM_PATTERN, err->text, G_REGEX_RAW, 0)) {
+		error_clear(err);
+		return error_set(err, OCF_DEGRADED, ENOEXEC,
+				 "monitor_cmd='%s': the container has no such program",
+				 ct->opts->monitor_cmd);
+	}
+	if (r < 0) {
+		error_context(err, "monitor_cmd");
+		return r;
+	}
+	r = ct->state.has_healthcheck ? ct->driver->healthcheck(ct, err) : 0;
+	if (r == -EIO && !starting && container_refresh(ct, NULL) == 0 &&
+	    ct->info.status == CONTAINER_RUNNING && !ct->info.unhealthy) {
+		error_clear(err);
+		return 0;
+	}
+	if (r < 0)
+		error_context(err, "health check");
+	return r;
+}
+
+static bool process_is_alive(const struct container *ct)
+{
+	return ct->state.pid > 0 && proc_alive(ct->state.pid, ct->state.start_time);
+}
+
+static int wait_healthy(struct container *ct, struct ferry_error *err)
+{
+	struct ferry_error last = FERRY_ERROR_INIT;
+
+	while (process_is_alive(ct)) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		int r = check_health(ct, true, &cause);
+
+		container_set_failed(ct, r < 0 && r != -ENOEXEC);
+		if (r == -ENOEXEC)
+			log_warning("%s: %s", ct->opts->name, cause.text);
+		if (r == 0 || r == -ENOEXEC)
+			return 0;
+		if (r != -ETIMEDOUT || !last.code)
+			last = cause;
+		if (deadline_passed(ct->deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "not healthy in time: %s",
+					 last.text);
+		deadline_sleep(ct->deadline, HEALTH_POLL_MS);
+	}
+	return error_set(err, OCF_ERR_GENERIC, ESRCH,
+			 "exited right after its start; see its output in the system log");
+}
+
+/* Needs the lock. An old checkpoint must not outlast a container that was started otherwise. */
+static void adopt_or_warn(struct container *ct)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	const struct ferry_deadline deadline = ct->deadline;
+
+	ct->deadline = deadline_reserve(deadline, 2, INT32_MAX);
+	if (ct->state.meta.state != RUN_META_RUNNING && container_adopt(ct, &err) < 0)
+		log_warning("%s: cannot begin a new epoch: %s", ct->opts->name, err.text);
+	ct->deadline = deadline;
+}
+
+/* Pacemaker neither starts a container that a probe has found, nor stops one after a crash. */
+static void handle_missing_state(struct container *ct)
+{
+	ferry_autoclose int lock =
+		statefile_lock(&lock_file, ct->opts->name, LOCK_EX, deadline_in(0), NULL);
+
+	if (lock < 0 || container_read_state(ct, NULL) < 0 || ct->state.meta.state != RUN_META_NONE)
+		return;
+	if (!container_is_active(ct))
+		io_remove_tree(ct->staging);
+	else if (!ct->opts->probe)
+		adopt_or_warn(ct);
+}
+
+static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
+{
+	int r;
+
+	if (ct->state.meta.state != RUN_META_RUNNING || !process_is_alive(ct)) {
+		r = container_refresh(ct, err);
+		if (r < 0)
+			return r;
+		if (ct->state.meta.state == RUN_META_NONE)
+			handle_missing_state(ct);
+		if (!container_is_active(ct) && ct->state.dumped)
+			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
+					 "dumped by an action that has failed; a stop saves it");
+		if (!container_is_active(ct)) {
+			if (ct->state.meta.state == RUN_META_RUNNING)
+				log_warning("%s: has exited; its output is in the system log",
+					    ct->opts->name);
+			*ret_code = OCF_NOT_RUNNING;
+			return 0;
+		}
+		ct->state.has_healthcheck = ct->info.has_healthcheck;
+	}
+
+	r = check_health(ct, false, err);
+	if (r == -EIO && container_refresh(ct, NULL) == 0 && ct->info.status == CONTAINER_PAUSED) {
+		error_clear(err);
+		error_set(err, OCF_DEGRADED, 0, "%s: paused, so its health is unknown",
+			  ct->opts->name);
+		r = -ENOEXEC;
+	}
+	if (r == -ENOEXEC) {
+		*ret_code = OCF_DEGRADED;
+		return 0;
+	}
+	container_set_failed(ct, r < 0);
+	if (r == 0)
+		history_monitor(ct->opts->instance, ct->opts->probe, ct->deadline);
+	return r;
+}
+
+int container_monitor(const struct container_opts *opts, int *ret_code, struct ferry_error *err)
+{
+	container_auto struct container ct;
+	int r = container_init(&ct, opts, err);
+
+	if (r == 0)
+		r = monitor(&ct, ret_code, err);
+	if (r < 0)
+		error_context(err, "%s", opts->name);
+	return r;
+}
+
+/* ---- start and migrate_from ---- */
+
+static int make_directories(const struct container_opts *opts, struct ferry_error *err)
+{
+	g_auto(GStrv) dirs = g_strsplit(opts->mount_points ? opts->mount_points : "", ",", 0);
+	ferry_autoclose int store = -1;
+
+	for (char **dir = dirs; *dir; dir++) {
+		const mode_t mask = umask(0); /* Pacemaker's would lock out other users */
+		int r = io_make_dirs(g_strstrip(*dir), 0755);
+
+		umask(mask);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "mount_points: %s: %s", *dir,
+					 strerror(-r));
+	}
+	/* For the sidecar file */
+	return store_dir_open(opts->store, true, &store, err);
+}
+
+static int load(struct container *ct, bool migrating, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	char fingerprint[FINGERPRINT_SIZE];
+	int r = container_prepare(ct, fingerprint, err);
+
+	if (r < 0)
+		return r;
+	r = container_load(ct, fingerprint, &cause);
+	memcpy(ct->state.fingerprint, fingerprint, sizeof fingerprint);
+	if (r == 0 || (r == -ENOENT && !migrating))
+		return 0;
+	if (!container_is_unusable(r) || migrating)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	if (ct->opts->stale_fails)
+		return error_set(err, cause.code, -r, "on_stale='fail': %s; set on_stale=boot",
+				 cause.text);
+	log_warning("%s: %s", ct->opts->name, cause.text);
+	return 0;
+}
+
+/* A container that stays held after an error is saved by the stop that follows. */
+static int restore_or_boot(struct container *ct, bool no_boot, struct ferry_error *err)
+{
+	int r = container_resume(ct, no_boot, err);
+
+	if (r != -ENOEXEC || no_boot)
+		return r;
+	log_warning("%s: %s; starting it afresh", ct->opts->name, err->text);
+	error_clear(err);
+	r = container_discard_dump(ct, err);
+	return r < 0 ? r : container_resume(ct, false, err);
+}
+
+static int create(struct container *ct, bool migrating, struct ferry_error *err)
+{
+	int r = container_destroy(ct, err);
+
+	if (r < 0)
+		return r;
+	if (!ct->state.dumped) {
+		container_forget(ct);
+		r = load(ct, migrating, err);
+		if (r < 0)
+			return r;
+	}
+	return restore_or_boot(ct, migrating || ct->opts->stale_fails, err);
+}
+
+static int activate(struct container *ct, bool migrating, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = make_directories(ct->opts, err);
+
+	if (r < 0)
+		return r;
+	r = container_is_active(ct) ? container_adopt(ct, err) : create(ct, migrating, err);
+	if (r < 0)
+		return r;
+	history_set(ct->opts->instance, HISTORY_DUE);
+
+	if (container_expire(ct, ct->state.meta.epoch, &cause) < 0)
+		log_warning("%s: cannot delete used checkpoints: %s", ct->opts->name, cause.text);
+	if (ct->opts->stop_mode == CONTAINER_CHECKPOINT)
+		keyring_prepare(ct->deadline);
+	if (ct->opts->stop_mode == CONTAINER_CHECKPOINT && ct->info.named_volume[0])
+		log_warning("%s: cannot be saved, because it uses the podman volume %s",
+			    ct->opts->name, ct->info.named_volume);
+	return ct->info.status == CONTAINER_PAUSED ? 0 : wait_healthy(ct, err);
+}
+
+static int start(struct container *ct, struct ferry_error *err)
+{
+	return activate(ct, false, err);
+}
+
+static int migrate_from(struct container *ct, struct ferry_error *err)
+{
+	return activate(ct, true, err);
+}
+
+/* ---- stop and migrate_to ---- */
+
+struct save_call {
+	struct container *ct;
+	const char *target;
+	struct ferry_deadline deadline;
+};
+
+static int save_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct save_call *call = arg;
+
+	(void)reply;
+	call->ct->deadline = deadline_reserve(call->deadline, REPORT_SHARE, REPORT_MAX_MS);
+	return container_save(call->ct, call->target, err);
+}
+
+/* Find out what an action that was killed, or a save, has left. */
+static int reload(struct container *ct, struct ferry_error *err)
+{
+	int r = container_read_state(ct, err);
+
+	if (r < 0)
+		return r;
+	r = container_refresh(ct, err);
+	if (r < 0 || ct->state.meta.state != RUN_META_HELD)
+		return r;
+	/* CRIU outlives a worker that is killed, and then completes or undoes its work. */
+	r = criu_terminate(ct->info.criu_dir,
+			   deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX),
+					ORPHAN_GRACE_MS),
+			   ct->deadline, err);
+	return r < 0 ? r : container_refresh(ct, err);
+}
+
+static int roll_back(struct container *ct, struct ferry_error *err)
+{
+	int r;
+
+	owner_shared_set_caching(&ct->shared, false);
+	r = reload(ct, err);
+	if (r < 0)
+		return r;
+	if (container_is_active(ct)) {
+		io_remove_tree(ct->staging);
+		r = ct->state.meta.state == RUN_META_HELD ? container_adopt(ct, err) : 0;
+	} else if (ct->state.dumped) {
+		r = container_destroy(ct, err);
+		if (r == 0)
+			r = container_resume(ct, true, err);
+	} else {
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "the dump has ended it");
+	}
+	return r < 0 ? r : container_expire(ct, ct->state.meta.epoch, err);
+}
+
+/*
+ * Leaves nothing on this node. After an error, a container that was running runs again if possible.
+ * The store may hang at any time.
+ */
+static int save(struct container *ct, const char *target, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = ct->deadline;
+	struct save_call call = { ct, target, deadline_reserve(deadline, SAVE_SHARE, SAVE_MAX_MS) };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const bool was_active = container_is_active(ct);
+	int r = was_active ? 0 : container_destroy(ct, err);
+
+	if (r < 0)
+		return r;
+	r = bounded("saving the checkpoint", save_in_child, &call, NULL, 0, call.deadline, err);
+	if (r == 0) {
+		container_forget(ct);
+		return 0;
+	}
+	ct->deadline = deadline_reserve(deadline, ROLLBACK_SHARE, SAVE_MAX_MS);
+	if (was_active && roll_back(ct, &cause) < 0)
+		log_warning("%s: after the failed save: %s", ct->opts->name, cause.text);
+	ct->deadline = deadline;
+	return r;
+}
+
+static int shut_down(struct container *ct, struct ferry_error *err)
+{
+	const struct container_opts *opts = ct->opts;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	if (container_is_active(ct) && opts->stop_mode != CONTAINER_DESTROY && !opts->force_kill) {
+		if (ct->info.status == CONTAINER_PAUSED)
+			ct->driver->unpause(ct, NULL);
+		trace_event("shutdown-begin", "%s", opts->name);
+		if (ct->driver->shutdown(ct,
+					 deadline_reserve(ct->deadline, SHUTDOWN_SHARE,
+							  SHUTDOWN_MAX_MS),
+					 &cause) < 0)
+			log_warning("%s: did not shut down, so it is destroyed: %s", opts->name,
+				    cause.text);
+	}
+	r = container_destroy(ct, err);
+	if (r == 0)
+		container_forget(ct);
+	return r;
+}
+
+static bool should_save(const struct container *ct)
+{
+	if (!container_is_active(ct))
+		return ct->state.dumped;
+	if (ct->opts->stop_mode != CONTAINER_CHECKPOINT)
+		return false;
+	if (container_has_failed(ct))
+		log_warning("%s: not saved, because it has failed", ct->opts->name);
+	return !container_has_failed(ct);
+}
+
+static int stop(struct container *ct, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r;
+
+	if (container_is_active(ct))
+		adopt_or_warn(ct);
+	if (!should_save(ct))
+		return shut_down(ct, err);
+	r = save(ct, NULL, &cause);
+	if (r == 0)
+		return 0;
+	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || ct->state.dumped))
+		return error_set(err, OCF_ERR_GENERIC, -r, "on_full='fail': cannot save it: %s",
+				 cause.text);
+	log_warning("%s: cannot save it, so it is shut down: %s", ct->opts->name, cause.text);
+	return shut_down(ct, err);
+}
+
+/* By proc_pid_mountinfo(5): statfs(2) on 9p reports the server's type of file system. */
+static bool is_on_local_disk(const char *dir)
+{
+	g_autofree char *mounts = NULL, *pattern = NULL;
+	struct stat st;
+
+	if (stat(dir, &st) < 0 || !g_file_get_contents("/proc/self/mountinfo", &mounts, NULL, NULL))
+		return false;
+	pattern = g_strdup_printf("^\\d+ \\d+ %u:%u .* - (ext[234]|xfs|btrfs|zfs|tmpfs) ",
+				  major(st.st_dev), minor(st.st_dev));
+	return g_regex_match_simple(pattern, mounts, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
+}
+
+static int migrate_to(struct container *ct, struct ferry_error *err)
+{
+	const struct container_opts *opts = ct->opts;
+	const char *target = opts->target;
+
+	if (strcmp(target, opts->node) == 0)
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "migration target '%s' is this node",
+				 target);
+	if (!container_store_is_local(opts) && is_on_local_disk(opts->store))
+		return error_set(err, OCF_ERR_GENERIC, EXDEV,
+				 "checkpoint_store='%s' is not shared; set checkpoint_peers, or on "
+				 "DRBD allow-migrate=false",
+				 opts->store);
+	if (!container_is_active(ct) || container_has_failed(ct))
+		return error_set(err, OCF_ERR_GENERIC, ESRCH,
+				 "not running on this node, or not healthy");
+	history_set(opts->instance, HISTORY_LEAVING);
+	return save(ct, target, err);
+}
+
+static int discard(struct container *ct, struct ferry_error *err)
+{
+	int r;
+
+	if (container_is_active(ct))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "it is running; stop it first");
+	r = shut_down(ct, err);
+	return r < 0 ? r : container_expire(ct, INT64_MAX, err);
+}
+
+/* ---- running an action ---- */
+
+struct action {
+	int (*fn)(struct container *ct, struct ferry_error *err);
+	const struct container_opts *opts;
+};
+
+static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
+{
+	const struct action *action = arg;
+	const struct container_opts *opts = action->opts;
+	ferry_autoclose int lock =
+		statefile_lock(&lock_file, opts->name, LOCK_EX, opts->deadline, err);
+	container_auto struct container ct = { 0 };
+	int r;
+
+	(void)self;
+	detach_exit_after((unsigned int)(deadline_poll_ms(opts->deadline) + REPORT_MAX_MS) / 1000 +
+			  1);
+	if (lock < 0)
+		return error_set(err, OCF_ERR_GENERIC, -lock, "another action is still running");
+	r = container_init(&ct, opts, err);
+	owner_shared_set_caching(&ct.shared, true);
+	if (r == 0)
+		r = reload(&ct, err);
+	if (r == 0)
+		r = action->fn(&ct, err);
+	flock(lock, LOCK_UN); /* a child that hangs on the store has inherited it */
+	return r;
+}
+
+/* In a worker, so that killing the helper does not interrupt CRIU. */
+static int run_action(struct action action, struct ferry_error *err)
+{
+	int r = detach_run(run_locked, &action, err);
+
+	if (r < 0)
+		error_context(err, "%s", action.opts->name);
+	return r;
+}
+
+int container_start(const struct container_opts *opts, struct ferry_error *err)
+{
+	return run_action((struct action){ start, opts }, err);
+}
+
+int container_stop(const struct container_opts *opts, struct ferry_error *err)
+{
+	return run_action((struct action){ stop, opts }, err);
+}
+
+int container_migrate_to(const struct container_opts *opts, struct ferry_error *err)
+{
+	return run_action((struct action){ migrate_to, opts }, err);
+}
+
+int container_migrate_from(const struct container_opts *opts, struct ferry_error *err)
+{
+	return run_action((struct action){ migrate_from, opts }, err);
+}
+
+int container_discard(const struct container_opts *opts, struct ferry_error *err)
+{
+	return run_action((struct action){ discard, opts }, err);
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The actions of ocf:ferry:container; ferry-container(8) describes them. They return 0 or -errno.
+ */
+#pragma once
+
+#include "lib/container/container.h"
+#include "lib/util/findings.h"
+
+int container_start(const struct container_opts *opts, struct ferry_error *err);
+
+int container_stop(const struct container_opts *opts, struct ferry_error *err);
+
+/* Sets *RET_CODE to an OCF code, and ERR to the reason for a degraded one. */
+int container_monitor(const struct container_opts *opts, int *ret_code, struct ferry_error *err);
+
+int container_migrate_to(const struct container_opts *opts, struct ferry_error *err);
+
+int container_migrate_from(const struct container_opts *opts, struct ferry_error *err);
+
+/* Delete the checkpoints of a container that is not running, and its held dump. */
+int container_discard(const struct container_opts *opts, struct ferry_error *err);
+
+/* validate.c */
+
+/* Check the parameters against each other. Needs nothing of the host. */
+void container_check_params(const struct container_opts *opts, struct findings *findings);
+
+/* What would prevent a checkpoint, but not a start. */
+void container_check_saveable(const struct container_opts *opts, struct findings *findings);
+
+/* Check the host, which includes dumping and restoring a trial container. */
+void container_check_host(const struct container_opts *opts, struct findings *findings);

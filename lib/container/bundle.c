@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The configuration with which an OCI bundle is run. */
+/* Pure: no I/O, no clock. */
+#include "lib/container/bundle.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <string.h>
+
+#include "lib/util/ocf.h"
+
+static struct json_object *get_object(struct json_object *parent, const char *key)
+{
+	struct json_object *value = json_object_object_get(parent, key);
+
+	return json_object_is_type(value, json_type_object) ? value : NULL;
+}
+
+static struct json_object *find_namespace(struct json_object *config, const char *type)
+{
+	struct json_object *list =
+		json_object_object_get(json_object_object_get(config, "linux"), "namespaces");
+
+	for (size_t i = 0; i < json_array_length(list); i++) {
+		struct json_object *entry = json_object_array_get_idx(list, i);
+
+		if (strcmp(json_get_string(entry, "type"), type) == 0)
+			return entry;
+	}
+	return NULL;
+}
+
+const char *bundle_network(struct json_object *config)
+{
+	struct json_object *entry = find_namespace(config, "network");
+
+	return entry ? json_get_string(entry, "path") : NULL;
+}
+
+const char *bundle_root(struct json_object *config)
+{
+	return json_get_string(json_object_object_get(config, "root"), "path");
+}
+
+static void make_absolute(struct json_object *obj, const char *key, const char *bundle)
+{
+	const char *path = json_get_string(obj, key);
+	g_autofree char *absolute = g_build_filename(bundle, path, NULL);
+
+	if (path[0] && path[0] != '/')
+		json_add_string(obj, key, absolute);
+}
+
+static bool is_bind_mount(struct json_object *mount)
+{
+	struct json_object *options = json_object_object_get(mount, "options");
+
+	for (size_t i = 0; i < json_array_length(options); i++) {
+		const char *option = json_object_get_string(json_object_array_get_idx(options, i));
+
+		if (g_strcmp0(option, "bind") == 0 || g_strcmp0(option, "rbind") == 0)
+			return true;
+	}
+	return strcmp(json_get_string(mount, "type"), "bind") == 0;
+}
+
+int bundle_adapt(struct json_object *config, const char *bundle, const char *cgroup,
+		 const char *netns, struct ferry_error *err)
+{
+	struct json_object *process = get_object(config, "process");
+	struct json_object *mounts = json_object_object_get(config, "mounts");
+
+	if (!process || !bundle_root(config)[0])
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "process or root.path is missing; see runc-spec(8)");
+	if (!find_namespace(config, "pid") || !find_namespace(config, "mount"))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "linux.namespaces lacks pid or mount; a restore needs both");
+
+	json_add(process, "terminal", json_object_new_boolean(false));
+	json_add_string(json_object_object_get(config, "linux"), "cgroupsPath", cgroup);
+	if (g_strcmp0(bundle_network(config), "") == 0)
+		json_add_string(find_namespace(config, "network"), "path", netns);
+	make_absolute(json_object_object_get(config, "root"), "path", bundle);
+	for (size_t i = 0; i < json_array_length(mounts); i++)
+		if (is_bind_mount(json_object_array_get_idx(mounts, i)))
+			make_absolute(json_object_array_get_idx(mounts, i), "source", bundle);
+	return 0;
+}
+
+void bundle_resolve_mounts(struct json_object *config, char *(*resolve)(const char *path))
+{
+	struct json_object *mounts = json_object_object_get(config, "mounts");
+
+	for (size_t i = 0; i < json_array_length(mounts); i++) {
+		struct json_object *mount = json_object_array_get_idx(mounts, i);
+		g_autofree char *source =
+			is_bind_mount(mount) ? resolve(json_get_string(mount, "source")) : NULL;
+
+		if (source)
+			json_add_string(mount, "source", source);
+	}
+}

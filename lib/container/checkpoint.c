@@ -1,0 +1,655 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Saving a container to a checkpoint store, and loading it from there. */
+#include "lib/container/checkpoint.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/catalog/command.h"
+#include "lib/catalog/replicate.h"
+#include "lib/checkpoint/archive.h"
+#include "lib/checkpoint/image.h"
+#include "lib/checkpoint/keyring.h"
+#include "lib/checkpoint/store_dir.h"
+#include "lib/container/criu.h"
+#include "lib/container/driver.h"
+#include "lib/owner/disk.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/json.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+/* In the dump: its struct dump_format, and as "pre_dump" the signature of that. */
+#define FORMAT_FILE "ferry.json"
+
+#define CATALOG_TIMEOUT_MS 10000
+#define LOCATIONS_MAX 16
+
+/* A third of the start's time, up to a limit, is reserved for what follows a fetch. */
+#define FETCH_SHARE 3
+#define FETCH_RESERVE_MAX_MS 60000
+
+#define FINISH_SHARE 4
+#define FINISH_MAX_MS 10000
+#define EXPIRE_TIMEOUT_MS 30000
+
+enum part { PART_PRE_DUMP, PART_DUMP, PART_COUNT };
+
+static const char *part_domain(const struct container *ct, enum part part, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "%s@%s", ct->opts->name,
+		 part == PART_DUMP ? "container" : "pre-dump");
+	return buf;
+}
+
+static const char *part_dir(const struct container *ct, enum part part)
+{
+	return part == PART_DUMP ? ct->dump_dir : ct->pre_dump_dir;
+}
+
+static struct store get_store(const struct container *ct)
+{
+	return (struct store){ STORE_DIRECTORY, ct->opts->store };
+}
+
+static int find_dump(const struct container *ct, struct manifest *ret_manifest,
+		     struct ferry_error *err)
+{
+	const struct store_filter authentic = { keyring_accepts, &ct->deadline };
+	const struct store store = get_store(ct);
+	char domain[NAME_SIZE];
+
+	return store_find_for(&store, part_domain(ct, PART_DUMP, domain), ct->uuid, &authentic,
+			      ret_manifest, err);
+}
+
+static int expire_local(const struct container *ct, uint64_t epoch, struct ferry_error *err)
+{
+	const struct store store = get_store(ct);
+	char domain[NAME_SIZE];
+	int r = store_expire(&store, part_domain(ct, PART_DUMP, domain), epoch, NULL, NULL, err);
+
+	if (r < 0)
+		return r;
+	return store_expire(&store, part_domain(ct, PART_PRE_DUMP, domain), epoch, NULL, NULL, err);
+}
+
+struct expiry {
+	const struct container *ct;
+	uint64_t epoch;
+};
+
+static int expire_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct expiry *expiry = arg;
+
+	(void)reply;
+	return expire_local(expiry->ct, expiry->epoch, err);
+}
+
+int container_expire(const struct container *ct, uint64_t epoch, struct ferry_error *err)
+{
+	char domain[NAME_SIZE];
+	int r = bounded("deleting checkpoints", expire_in_child, &(struct expiry){ ct, epoch },
+			NULL, 0, deadline_min(ct->deadline, EXPIRE_TIMEOUT_MS), err);
+
+	/* A node that misses this keeps a checkpoint that the owner record refuses. */
+	for (enum part part = 0; part < PART_COUNT && container_store_is_local(ct->opts); part++)
+		if (ferryd_run_expire(part_domain(ct, part, domain), epoch,
+				      deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), NULL) < 0)
+			break;
+	return r;
+}
+
+/* ---- saving ---- */
+
+struct save {
+	struct container *ct;
+	const char *target;
+	uint64_t size; /* estimate for the whole memory, in bytes */
+	struct cluster_membership members;
+	char **replica_nodes; /* NULL: no replication */
+	char pre_dump[MANIFEST_SIGNATURE_LEN + 1]; /* its signature once it is stored, else "" */
+};
+
+struct part_writer {
+	enum part part;
+	struct manifest manifest;
+	struct signing_key key;
+	struct store_writer *data;
+	struct replication *replication;
+};
+
+static void save_clear(struct save *save)
+{
+	g_strfreev(save->replica_nodes);
+}
+
+static void part_writer_clear(struct part_writer *writer)
+{
+	replicate_end(writer->replication, false, deadline_in(0));
+	store_abort(writer->data);
+	manifest_clear(&writer->manifest);
+}
+
+static int choose_replica_nodes(struct save *save, struct ferry_error *err)
+{
+	const struct container_opts *opts = save->ct->opts;
+	const char *peers = save->target ? save->target : opts->checkpoint_peers;
+	int r;
+
+	if (!peers || !container_store_is_local(opts))
+		return 0;
+	r = cluster_get_membership(save->ct->deadline, &save->members, err);
+	if (r < 0)
+		return r;
+	if (save->target || strcmp(peers, REPLICATE_ALL) != 0) {
+		save->replica_nodes = g_strsplit(peers, " ", 0);
+		return 0;
+	}
+	save->replica_nodes = g_new0(char *, save->members.nnodes + 1);
+	for (unsigned int i = 0; i < save->members.nnodes; i++)
+		save->replica_nodes[i] = g_strdup(save->members.nodes[i]);
+	return 0;
+}
+
+/* Everything that need not wait for the dump. */
+static int part_begin(const struct save *save, struct part_writer *writer, struct ferry_error *err)
+{
+	const struct container *ct = save->ct;
+	const struct store store = get_store(ct);
+	struct manifest *manifest = &writer->manifest;
+	int r = nonce_generate(manifest->id, err);
+
+	if (r < 0)
+		return r;
+	part_domain(ct, writer->part, manifest->domain);
+	r = keyring_choose(manifest, ct->deadline, &writer->key, err);
+	if (r < 0)
+		return r;
+	r = store_begin(&store, manifest->domain, manifest->id, save->size, &writer->data, err);
+	if (r < 0 || !save->replica_nodes)
+		return r;
+
+	writer->replication = replicate_begin(&(struct replicate_opts){
+		.dir = store.path,
+		.domain = manifest->domain,
+		.id = manifest->id,
+		.max_size = save->size,
+		.local_node = ct->opts->node,
+		.nodes = save->replica_nodes,
+		.members = &save->members,
+		.deadline = ct->deadline,
+	});
+	store_watch(writer->data, replicate_append, writer->replication);
+	return 0;
+}
+
+/* Without the claim: its nonce may reach the record later, for an instance that has run. */
+static void describe(const struct save *save, struct manifest *manifest)
+{
+	const struct container *ct = save->ct;
+
+	manifest->epoch = ct->state.meta.epoch;
+	manifest->made_ms = wall_ms();
+	manifest->ram_kib = MAX(manifest->image_bytes / 1024, 1);
+	g_strlcpy(manifest->nonce, ct->state.meta.nonce, sizeof manifest->nonce);
+	g_strlcpy(manifest->resource, ct->opts->name, sizeof manifest->resource);
+	g_strlcpy(manifest->uuid, ct->uuid, sizeof manifest->uuid);
+	g_strlcpy(manifest->node, ct->opts->node, sizeof manifest->node);
+	g_strlcpy(manifest->how, save->target ? "migration" : "stop", sizeof manifest->how);
+	g_strlcpy(manifest->machine, ct->state.fingerprint, sizeof manifest->machine);
+}
+
+/* A slow peer must leave time for the dump, and for what follows that. */
+static struct ferry_deadline replication_deadline(const struct save *save, enum part part)
+{
+	if (part == PART_PRE_DUMP)
+		return deadline_reserve(save->ct->deadline, 2, INT32_MAX);
+	return deadline_reserve(save->ct->deadline, FINISH_SHARE, FINISH_MAX_MS);
+}
+
+static int part_commit(const struct save *save, struct part_writer *writer, struct ferry_error *err)
+{
+	const struct container *ct = save->ct;
+	const struct image_opts image_opts = { .compress = ct->opts->compress,
+					       .bandwidth_mib = ct->opts->bandwidth_mib,
+					       .mac = &writer->key.chunks };
+	ferry_cleanup(archive_close) struct archive archive = ARCHIVE_INIT;
+	struct manifest *manifest = &writer->manifest;
+	unsigned int replicas;
+	int r = archive_open(&archive, part_dir(ct, writer->part), err);
+
+	if (r < 0)
+		return r;
+	r = image_pack(&(struct image_source){ archive_read, &archive }, &image_opts, writer->data,
+		       manifest, err);
+	if (r < 0)
+		return r;
+	describe(save, manifest);
+	r = signature_sign(&writer->key, manifest, err);
+	if (r < 0)
+		return r;
+	r = store_commit(take_ptr(writer->data), manifest, err);
+	if (r < 0)
+		return r;
+	trace_event(writer->part == PART_DUMP ? "checkpoint-written" : "pre-dump-written",
+		    "%s %s: %" PRIu64 " bytes in %" PRIu64, ct->opts->name, manifest->id,
+		    manifest->image_bytes, manifest->stored_bytes);
+
+	replicate_complete(writer->replication, manifest->stored_bytes);
+	replicas = replicate_end(take_ptr(writer->replication), true,
+				 replication_deadline(save, writer->part));
+	if (save->target && save->replica_nodes && replicas == 0)
+		return error_set(err, OCF_ERR_GENERIC, EREMOTEIO,
+				 "cannot send the dump to %s; both nodes need an "
+				 "ocf:ferry:receiver with %s in its stores",
+				 save->target, ct->opts->store);
+	return 0;
+}
+
+static int store_pre_dump(struct save *save, struct ferry_error *err)
+{
+	ferry_cleanup(part_writer_clear) struct part_writer writer = { .part = PART_PRE_DUMP };
+	int r = part_begin(save, &writer, err);
+
+	if (r < 0)
+		return r;
+	r = part_commit(save, &writer, err);
+	if (r == 0)
+		memcpy(save->pre_dump, writer.manifest.signature, sizeof save->pre_dump);
+	return r;
+}
+
+static bool on_one_file_system(const char *a, const char *b)
+{
+	struct stat st_a, st_b;
+
+	return stat(a, &st_a) == 0 && stat(b, &st_b) == 0 && st_a.st_dev == st_b.st_dev;
+}
+
+/* At worst the dump is as large as the pre-dump, and must not fail for want of its space. */
+static bool pre_dump_fits(const struct save *save)
+{
+	const struct container *ct = save->ct;
+	const uint64_t both = 2 * save->size;
+	const unsigned int copies =
+		ct->driver->dump_copies + on_one_file_system(ct->staging, ct->opts->store);
+
+	return store_dir_free_space(ct->opts->store) >= both &&
+	       io_free_space(ct->staging) >= copies * both;
+}
+
+/* A pre-dump only saves downtime: go on without one, unless the dump would fail likewise. */
+static int try_pre_dump(struct save *save, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct container *ct = save->ct;
+	int r;
+
+	if (!pre_dump_fits(save)) {
+		log_info("%s: no pre-dump: not enough free space for two dumps", ct->opts->name);
+		return 0;
+	}
+	r = container_pre_dump(ct, &cause);
+	if (r == 0)
+		r = store_pre_dump(save, &cause);
+	if (r == -ETIMEDOUT || r == -EREMOTEIO)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	if (r < 0)
+		log_info("%s: no pre-dump: %s", ct->opts->name, cause.text);
+	return 0;
+}
+
+static int prepare_running(struct save *save, struct ferry_error *err)
+{
+	struct container *ct = save->ct;
+	int r;
+
+	if (ct->info.named_volume[0])
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "the podman volume %s is local to this node; mount a directory on "
+				 "replicated or shared storage instead",
+				 ct->info.named_volume);
+	r = container_check_current(ct, err);
+	if (r == 0 && ct->info.status == CONTAINER_PAUSED)
+		r = ct->driver->unpause(ct, err);
+	if (r < 0)
+		return r;
+	r = container_adopt(ct, err);
+	if (r < 0)
+		return r;
+	r = expire_local(ct, ct->state.meta.epoch, err);
+	if (r < 0)
+		return r;
+
+	io_remove_tree(ct->staging);
+	r = io_make_dirs(ct->staging, 0700);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", ct->staging, strerror(-r));
+	save->size = criu_estimate_size(ct->info.pid);
+	return ct->opts->pre_dump ? try_pre_dump(save, err) : 0;
+}
+
+/* Returns 1 if the store has this dump already: an epoch ends with only one. */
+static int prepare_held(struct save *save, struct ferry_error *err)
+{
+	ferry_cleanup(manifest_clear) struct manifest stored = { 0 };
+	struct container *ct = save->ct;
+	int r = container_hold(ct, false, err); /* takes over an epoch that it has claimed */
+
+	if (r < 0)
+		return r;
+	if (find_dump(ct, &stored, NULL) == 0 && strcmp(stored.nonce, ct->state.meta.nonce) == 0)
+		return 1;
+	r = expire_local(ct, ct->state.meta.epoch - 1, err);
+	if (r < 0)
+		return r;
+	return ct->state.format.incremental ? store_pre_dump(save, err) : 0;
+}
+
+static int dump_running(const struct save *save, struct ferry_error *err)
+{
+	struct container *ct = save->ct;
+	const uint64_t needed = ct->driver->dump_copies * save->size;
+	const uint64_t available = io_free_space(ct->staging);
+
+	if (available < needed)
+		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
+				 "%s: not enough space for the dump: need %llu bytes, have %llu",
+				 CONTAINER_STAGING, (unsigned long long)needed,
+				 (unsigned long long)available);
+	return container_hold(ct, save->pre_dump[0], err);
+}
+
+static int write_format(const struct save *save, struct ferry_error *err)
+{
+	const struct container *ct = save->ct;
+	g_autofree char *path = g_build_filename(ct->dump_dir, FORMAT_FILE, NULL);
+	json_auto struct json_object *obj = json_object_new_object();
+	g_autoptr(GError) error = NULL;
+
+	json_add_string(obj, "pre_dump", save->pre_dump);
+	dump_format_to_json(&ct->state.format, obj);
+	/* Without a sync, which could write the whole dump to the local disk. */
+	if (!g_file_set_contents_full(path, json_object_to_json_string(obj), -1,
+				      G_FILE_SET_CONTENTS_NONE, 0600, &error))
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", error->message);
+	return 0;
+}
+
+static void add_to_record(struct container *ct, const char *id)
+{
+	const struct owner_store store = container_owner_store(ct);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (owner_add_checkpoint(&store, &ct->state.meta, id, ct->opts->store, &err) < 0)
+		log_warning("%s: cannot add checkpoint %s to the owner record: %s", ct->opts->name,
+			    id, err.text);
+}
+
+int container_save(struct container *ct, const char *target, struct ferry_error *err)
+{
+	ferry_cleanup(save_clear) struct save save = { .ct = ct, .target = target };
+	ferry_cleanup(part_writer_clear) struct part_writer writer = { .part = PART_DUMP };
+	const bool running = container_is_active(ct);
+	ferry_autoclose int dir = -1;
+	int r = store_dir_open(ct->opts->store, true, &dir, err);
+
+	if (r < 0)
+		return r;
+	r = choose_replica_nodes(&save, err);
+	if (r < 0)
+		return r;
+	r = running ? prepare_running(&save, err) : prepare_held(&save, err);
+	if (r != 0)
+		return MIN(r, 0);
+	r = part_begin(&save, &writer, err);
+	if (r < 0)
+		return r;
+	r = running ? dump_running(&save, err) : 0;
+	if (r < 0)
+		return r;
+	r = write_format(&save, err);
+	if (r < 0)
+		return r;
+	r = part_commit(&save, &writer, err);
+	/* A change of the CIB would interrupt the transition of a migration. */
+	if (r == 0 && !target)
+		add_to_record(ct, writer.manifest.id);
+	return r;
+}
+
+/* ---- loading ---- */
+
+bool container_is_unusable(int r)
+{
+	return r == -ESTALE || r == -EBADMSG || r == -EINVAL || r == -EPROTONOSUPPORT;
+}
+
+/* *RET_OWNER is zeroed if there is no record. */
+static int read_owner(struct container *ct, const struct run_meta *meta,
+		      struct owner_record *ret_owner, char conflict[OWNER_REASON_SIZE],
+		      struct ferry_error *err)
+{
+	bool found;
+	int r = owner_shared_check_quorum(err);
+
+	if (r < 0)
+		return r;
+	return owner_shared_read(&ct->shared, meta, ct->deadline, &found, ret_owner, conflict,
+				 OWNER_REASON_SIZE, err);
+}
+
+/* Only spares the extraction: the claim decides. */
+static int check_epoch(struct container *ct, const struct manifest *manifest,
+		       struct ferry_error *err)
+{
+	const struct run_meta meta = manifest_run_meta(manifest);
+	char conflict[OWNER_REASON_SIZE];
+	struct owner_record owner;
+	int r = read_owner(ct, &meta, &owner, conflict, err);
+
+	if (r < 0 || verdict_of(&meta, ct->uuid, &owner) == VERDICT_RUN_ORIGINAL)
+		return r;
+	trace_event("checkpoint-refused", "%s %s", ct->opts->name, manifest->id);
+	if (conflict[0])
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "checkpoint may be stale: %s",
+				 conflict);
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "checkpoint is stale: it has epoch %llu, and epoch %llu began on %s",
+			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch,
+			 owner.node);
+}
+
+static int extract(const struct container *ct, enum part part, const struct manifest *manifest,
+		   struct ferry_error *err)
+{
+	ferry_cleanup(archive_close) struct archive archive = ARCHIVE_INIT;
+	const struct store store = get_store(ct);
+	const char *dir = part_dir(ct, part);
+	struct signing_key key;
+	int r = keyring_verify(manifest, ct->deadline, &key, err);
+
+	if (r < 0)
+		return r;
+	r = io_make_dirs(dir, 0700);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", dir, strerror(-r));
+	r = archive_open(&archive, dir, err);
+	if (r < 0)
+		return r;
+	r = store_read(&store, manifest, &key.chunks, archive_extract, &archive, err);
+	if (r == -ENOSPC)
+		error_context(err, "%s", dir);
+	if (r < 0)
+		return r == -EIO ? -EBADMSG : r; /* an unreadable chunk counts as damaged */
+	if (!archive_is_complete(&archive))
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "checkpoint %s is incomplete",
+				 manifest->id);
+	return 0;
+}
+
+struct pre_dump_search {
+	const char *signature;
+	char id[NONCE_SIZE];
+};
+
+static int match_pre_dump(void *arg, const char *id, const struct manifest *manifest,
+			  const struct ferry_error *cause)
+{
+	struct pre_dump_search *search = arg;
+
+	(void)cause;
+	if (!manifest || strcmp(manifest->signature, search->signature) != 0)
+		return 0;
+	g_strlcpy(search->id, id, sizeof search->id);
+	return 1;
+}
+
+static int extract_pre_dump(const struct container *ct, const char *signature,
+			    struct ferry_error *err)
+{
+	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+	struct pre_dump_search search = { .signature = signature };
+	const struct store store = get_store(ct);
+	char domain[NAME_SIZE];
+	int r = store_each(&store, part_domain(ct, PART_PRE_DUMP, domain), match_pre_dump, &search,
+			   err);
+
+	if (r < 0)
+		return r;
+	if (!search.id[0])
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "the checkpoint's pre-dump is missing from %s, or damaged",
+				 store.path);
+	r = store_find(&store, domain, search.id, &manifest, err);
+	return r < 0 ? r : extract(ct, PART_PRE_DUMP, &manifest, err);
+}
+
+static int extract_all(struct container *ct, const struct manifest *manifest,
+		       enum part *ret_damaged, struct ferry_error *err)
+{
+	g_autofree char *path = g_build_filename(ct->dump_dir, FORMAT_FILE, NULL);
+	json_auto struct json_object *format = NULL;
+	int r = extract(ct, PART_DUMP, manifest, err);
+
+	if (r < 0)
+		return r;
+	format = json_object_from_file(path);
+	if (!format)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
+	ct->state.format = dump_format_from_json(format);
+	r = ct->driver->prepare_restore ? ct->driver->prepare_restore(ct, err) : 0;
+	if (r < 0 || !ct->state.format.incremental)
+		return r;
+	*ret_damaged = PART_PRE_DUMP;
+	return extract_pre_dump(ct, json_get_string(format, "pre_dump"), err);
+}
+
+/* After -EBADMSG, *RET_DAMAGED is the part to blame. */
+static int load_local(struct container *ct, const char *fingerprint, enum part *ret_damaged,
+		      struct ferry_error *err)
+{
+	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+	int r = find_dump(ct, &manifest, err);
+
+	*ret_damaged = PART_DUMP;
+	if (r < 0)
+		return r;
+	if (strcmp(manifest.uuid, ct->uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "checkpoint %s is another guest's",
+				 manifest.id);
+	r = check_epoch(ct, &manifest, err);
+	if (r < 0)
+		return r;
+	if (strcmp(manifest.machine, fingerprint) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "checkpoint was made on %s from another image, config.json or "
+				 "parameters",
+				 manifest.node);
+	if (!run_is_installed("criu"))
+		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
+				 "cannot restore the checkpoint: criu is not installed");
+
+	trace_event("verify-begin", "%s %s", ct->opts->name, manifest.id);
+	r = extract_all(ct, &manifest, ret_damaged, err);
+	if (r < 0) {
+		io_remove_tree(ct->staging);
+		return r;
+	}
+	ct->state.meta = manifest_run_meta(&manifest);
+	ct->state.dumped = true;
+	trace_event("verified", "%s %s", ct->opts->name, manifest.id);
+	return 0;
+}
+
+/* Returns whether it has fetched anything. REPLACE: also what this node has, which is damaged. */
+static bool fetch_part(const struct container *ct, enum part part, uint64_t epoch, bool replace)
+{
+	g_autofree struct catalog_location *locations =
+		g_new0(struct catalog_location, LOCATIONS_MAX);
+	const struct store store = get_store(ct);
+	char domain[NAME_SIZE];
+	bool fetched = false;
+	size_t n = 0;
+
+	ferryd_run_locate(part_domain(ct, part, domain),
+			  deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), locations, LOCATIONS_MAX,
+			  &n, NULL);
+	for (size_t i = 0; i < n; i++) {
+		ferry_cleanup(manifest_clear) struct manifest local = { 0 };
+		const struct catalog_entry *entry = &locations[i].entry;
+		struct ferry_error err = FERRY_ERROR_INIT;
+
+		if (entry->epoch != epoch || strcmp(locations[i].node, ct->opts->node) == 0)
+			continue;
+		if (replace && !fetched)
+			store_remove(&store, domain, entry->id, NULL);
+		if (store_find(&store, domain, entry->id, &local, NULL) == 0)
+			continue;
+		if (ferryd_run_fetch(&locations[i], store.path,
+				     deadline_reserve(ct->deadline, FETCH_SHARE,
+						      FETCH_RESERVE_MAX_MS),
+				     &err) < 0) {
+			log_warning("%s: cannot fetch from %s: %s", domain, locations[i].node,
+				    err.text);
+			continue;
+		}
+		trace_event("fetched", "%s %s by ferryd from %s", domain, entry->id,
+			    locations[i].node);
+		fetched = true;
+	}
+	return fetched;
+}
+
+/* DAMAGED is PART_COUNT if no part is. */
+static bool fetch(struct container *ct, enum part damaged)
+{
+	const struct run_meta reserved = { .state = RUN_META_RESERVED };
+	char conflict[OWNER_REASON_SIZE];
+	struct owner_record owner;
+	bool fetched = false;
+
+	if (read_owner(ct, &reserved, &owner, conflict, NULL) < 0 || owner.epoch == 0)
+		return false;
+	for (enum part part = 0; part < PART_COUNT; part++)
+		fetched |= fetch_part(ct, part, owner.epoch, part == damaged);
+	return fetched;
+}
+
+int container_load(struct container *ct, const char *fingerprint, struct ferry_error *err)
+{
+	enum part damaged;
+	int r = load_local(ct, fingerprint, &damaged, err);
+
+	if ((r != -ENOENT && r != -ESTALE && r != -EBADMSG) ||
+	    !container_store_is_local(ct->opts) || !fetch(ct, r == -EBADMSG ? damaged : PART_COUNT))
+		return r;
+	error_clear(err);
+	return load_local(ct, fingerprint, &damaged, err);
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A container's checkpoints. The dump is the checkpoint NAME@container. A pre-dump is stored and
+ * replicated before it, while the container runs, as NAME@pre-dump; the dump has its signature.
+ */
+#pragma once
+
+#include "lib/container/container.h"
+
+/*
+ * Dump the running container, or take the held one, and commit a checkpoint. With a local store it
+ * is replicated to checkpoint_peers, or else to TARGET, which must succeed. TARGET is NULL for a
+ * stop.
+ *
+ * Afterwards the container is held. After an error it may also be running, or lost. -ESTALE: see
+ * container_check_current().
+ */
+int container_save(struct container *ct, const char *target, struct ferry_error *err);
+
+/*
+ * Verify the current checkpoint and extract it, so that the container is held. FINGERPRINT is from
+ * container_prepare(). -ENOENT: there is none. container_is_unusable() tells the errors to which
+ * on_stale applies.
+ */
+int container_load(struct container *ct, const char *fingerprint, struct ferry_error *err);
+
+bool container_is_unusable(int r);
+
+/* Delete the checkpoints up to EPOCH, here and on the nodes that run ferryd. */
+int container_expire(const struct container *ct, uint64_t epoch, struct ferry_error *err);

@@ -1,0 +1,559 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A container's state, and its part in the ownership protocol. */
+#include "lib/container/container.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/container/criu.h"
+#include "lib/container/driver.h"
+#include "lib/container/network.h"
+#include "lib/util/io.h"
+#include "lib/util/json.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/util/store_name.h"
+#include "lib/util/xml.h"
+
+#define DISCARD_COMMAND "ferry-container discard --name"
+
+#define CIB_SECRET "lrm://" /* stands for the value: see cibsecret(8) */
+#define PLAIN_RESOURCE_XPATH \
+	"/cib/configuration/resources//primitive[@id='%s'][not(@template)]" \
+	"[not(../instance_attributes)][count(instance_attributes)=1][not(.//rule|.//@id-ref)]"
+
+/* A third of the time, up to a limit, is reserved for what follows a restore that hangs. */
+#define RESTORE_SHARE 3
+#define RESTORE_RESERVE_MAX_MS 120000
+
+static const struct statefile state_file = { STATEFILE_RUN "/container", ".json", name_valid };
+static const struct statefile failed_file = { STATEFILE_RUN "/container", ".failed", name_valid };
+
+bool container_name_valid(const char *name)
+{
+	return name_valid(name) && g_ascii_isalnum(name[0]) && !strchr(name, '+') &&
+	       strlen(name) <= CONTAINER_NAME_MAX;
+}
+
+void dump_format_to_json(const struct dump_format *format, struct json_object *obj)
+{
+	json_add(obj, "incremental", json_object_new_boolean(format->incremental));
+	json_add(obj, "tcp_established", json_object_new_boolean(format->tcp_established));
+	json_add_string(obj, "apparmor_profile", format->apparmor_profile);
+}
+
+struct dump_format dump_format_from_json(struct json_object *obj)
+{
+	struct dump_format format = { .incremental = json_get_bool(obj, "incremental"),
+				      .tcp_established = json_get_bool(obj, "tcp_established") };
+
+	g_strlcpy(format.apparmor_profile, json_get_string(obj, "apparmor_profile"),
+		  sizeof format.apparmor_profile);
+	return format;
+}
+
+static bool runtime_valid(const char *name)
+{
+	return g_strv_contains((const char *const[]){ "podman", "runc", "crun", NULL }, name);
+}
+
+static int parse_state(struct json_object *obj, struct container_state *state,
+		       struct ferry_error *err)
+{
+	const char *meta = json_get_string(obj, "meta");
+
+	if (json_read_string(obj, "runtime", runtime_valid, state->runtime, sizeof state->runtime,
+			     err) < 0 ||
+	    (meta[0] && run_meta_from_xml(meta, &state->meta, err) < 0))
+		return -EINVAL;
+	g_strlcpy(state->fingerprint, json_get_string(obj, "fingerprint"),
+		  sizeof state->fingerprint);
+	state->dumped = json_get_bool(obj, "dumped");
+	state->format = dump_format_from_json(obj);
+	state->pid = json_object_get_int(json_object_object_get(obj, "pid"));
+	state->start_time = json_object_get_uint64(json_object_object_get(obj, "start_time"));
+	state->has_healthcheck = json_get_bool(obj, "healthcheck");
+	return 0;
+}
+
+static void reset_state(struct container *ct)
+{
+	const struct container_opts *opts = ct->opts;
+	const char *oci_runtime = opts->runtime ? opts->runtime : "runc";
+
+	ct->state = (struct container_state){ 0 };
+	g_strlcpy(ct->state.runtime, opts->bundle ? oci_runtime : "podman",
+		  sizeof ct->state.runtime);
+	ct->driver = opts->bundle ? &oci_driver : &podman_driver;
+}
+
+int container_read_state(struct container *ct, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = NULL;
+	int r = statefile_read_json(&state_file, ct->opts->name, &obj, err);
+
+	reset_state(ct);
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	r = parse_state(obj, &ct->state, err);
+	if (r < 0)
+		statefile_error_context(&state_file, ct->opts->name, err);
+	ct->driver = strcmp(ct->state.runtime, "podman") == 0 ? &podman_driver : &oci_driver;
+	return r;
+}
+
+int container_write_state(const struct container *ct, struct ferry_error *err)
+{
+	const struct container_state *state = &ct->state;
+	json_auto struct json_object *obj = json_object_new_object();
+	ferry_autofree char *meta = run_meta_to_xml(&state->meta);
+
+	json_add_string(obj, "runtime", state->runtime);
+	json_add_string(obj, "meta", meta ? meta : "");
+	json_add_string(obj, "fingerprint", state->fingerprint);
+	json_add(obj, "dumped", json_object_new_boolean(state->dumped));
+	dump_format_to_json(&state->format, obj);
+	json_add(obj, "pid", json_object_new_int(state->pid));
+	json_add(obj, "start_time", json_object_new_uint64(state->start_time));
+	json_add(obj, "healthcheck", json_object_new_boolean(state->has_healthcheck));
+	return statefile_write_json(&state_file, ct->opts->name, obj, err);
+}
+
+/* RFC 9562, version 8 */
+static void derive_uuid(const char *name, char ret_uuid[UUID_SIZE])
+{
+	g_autofree char *seed = g_strconcat("ocf:ferry:container ", name, NULL);
+	g_autofree char *h = g_compute_checksum_for_string(G_CHECKSUM_SHA256, seed, -1);
+
+	snprintf(ret_uuid, UUID_SIZE, "%.8s-%.4s-8%.3s-8%.3s-%.12s", h, h + 8, h + 12, h + 15,
+		 h + 18);
+}
+
+bool container_store_is_local(const struct container_opts *opts)
+{
+	return opts->checkpoint_peers || strcmp(opts->store, STORE_DEFAULT) == 0;
+}
+
+int container_init(struct container *ct, const struct container_opts *opts, struct ferry_error *err)
+{
+	*ct = (struct container){ .opts = opts, .deadline = opts->deadline };
+	ct->staging = g_build_filename(CONTAINER_STAGING, opts->name, NULL);
+	ct->pre_dump_dir = g_build_filename(ct->staging, "pre-dump", NULL);
+	ct->dump_dir = g_build_filename(ct->staging, "dump", NULL);
+
+	derive_uuid(opts->name, ct->uuid);
+	memcpy(ct->shared.uuid, ct->uuid, sizeof ct->shared.uuid);
+	if (!container_store_is_local(opts))
+		snprintf(ct->shared.file, sizeof ct->shared.file, "%s/%s" OWNER_FILE_SUFFIX,
+			 opts->store, opts->name);
+	return container_read_state(ct, err);
+}
+
+void container_clear(struct container *ct)
+{
+	g_free(ct->staging);
+	g_free(ct->pre_dump_dir);
+	g_free(ct->dump_dir);
+}
+
+void container_set_failed(const struct container *ct, bool failed)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (failed == container_has_failed(ct))
+		return;
+	if (failed ? statefile_write(&failed_file, ct->opts->name, "", &err) < 0
+		   : statefile_remove(&failed_file, ct->opts->name, &err) < 0)
+		log_warning("%s", err.text);
+}
+
+bool container_has_failed(const struct container *ct)
+{
+	return statefile_exists(&failed_file, ct->opts->name);
+}
+
+int container_prepare(const struct container *ct, char ret_fingerprint[FINGERPRINT_SIZE],
+		      struct ferry_error *err)
+{
+	const struct container_opts *opts = ct->opts;
+	const char *const values[] = { ct->state.runtime, opts->run_opts, opts->run_cmd, opts->ip,
+				       opts->gateway };
+	g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+	int r = ct->driver->prepare(ct, sum, err);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < G_N_ELEMENTS(values); i++) {
+		const char *value = values[i] ? values[i] : "";
+
+		g_checksum_update(sum, (const guchar *)value, (gssize)strlen(value) + 1);
+	}
+	g_strlcpy(ret_fingerprint, g_checksum_get_string(sum), FINGERPRINT_SIZE);
+	return 0;
+}
+
+/* Pacemaker gives a stop the parameters of the start. Rules and templates are not evaluated. */
+static const char *find_changed_parameter(const struct container *ct)
+{
+	const struct container_opts *opts = ct->opts;
+	const char *const params[][2] = {
+		{ "image", opts->image },     { "run_opts", opts->run_opts },
+		{ "run_cmd", opts->run_cmd }, { "bundle", opts->bundle },
+		{ "runtime", opts->runtime }, { "ip", opts->ip },
+		{ "gateway", opts->gateway },
+	};
+	g_autofree char *xpath = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+
+	if (!opts->instance)
+		return NULL;
+	xpath = g_strdup_printf(PLAIN_RESOURCE_XPATH, opts->instance);
+	if (pacemaker_query(NULL, xpath, ct->deadline, &doc, NULL) < 0 || !doc)
+		return NULL;
+	for (size_t i = 0; i < G_N_ELEMENTS(params); i++) {
+		const char *value =
+			cib_nvpair(xmlDocGetRootElement(doc), "instance_attributes", params[i][0]);
+
+		if (strcmp(value, params[i][1] ? params[i][1] : "") != 0 &&
+		    strcmp(value, CIB_SECRET) != 0)
+			return params[i][0];
+	}
+	return NULL;
+}
+
+int container_check_current(struct container *ct, struct ferry_error *err)
+{
+	const char *changed = find_changed_parameter(ct);
+	char fingerprint[FINGERPRINT_SIZE];
+	int r;
+
+	if (changed)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "the parameter %s has changed",
+				 changed);
+	r = container_prepare(ct, fingerprint, err);
+	if (r < 0)
+		return r;
+	if (ct->state.fingerprint[0] && strcmp(ct->state.fingerprint, fingerprint) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "its config.json or parameters have changed");
+	memcpy(ct->state.fingerprint, fingerprint, sizeof fingerprint);
+	return 0;
+}
+
+int container_refresh(struct container *ct, struct ferry_error *err)
+{
+	return ct->driver->query(ct, &ct->info, err);
+}
+
+bool container_is_active(const struct container *ct)
+{
+	return ct->info.status == CONTAINER_RUNNING || ct->info.status == CONTAINER_PAUSED;
+}
+
+int container_destroy(struct container *ct, struct ferry_error *err)
+{
+	int r = criu_terminate(ct->info.criu_dir, deadline_in(0), ct->deadline, err);
+
+	if (r < 0)
+		return r;
+	r = ct->driver->destroy(ct, err);
+	if (r < 0)
+		return r;
+	ct->info.status = CONTAINER_ABSENT;
+	ct->info.pid = 0;
+	return 0;
+}
+
+void container_forget(struct container *ct)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	int r;
+
+	/* First, so that the state never describes half a dump. */
+	if (statefile_remove(&state_file, ct->opts->name, &err) < 0)
+		log_warning("%s", err.text);
+	container_set_failed(ct, false);
+	reset_state(ct);
+	r = io_remove_tree(ct->staging);
+	if (r < 0)
+		log_warning("cannot remove %s: %s", ct->staging, strerror(-r));
+}
+
+struct owner_store container_owner_store(struct container *ct)
+{
+	return (struct owner_store){
+		.backend = &owner_backend_shared,
+		.resource = ct->opts->name,
+		.node = ct->opts->node,
+		.deadline = ct->deadline,
+		.shared = &ct->shared,
+	};
+}
+
+/* ---- struct owner_guest_ops ---- */
+
+static int make_empty_dir(const char *dir, struct ferry_error *err)
+{
+	int r = io_remove_tree(dir);
+
+	if (r == 0)
+		r = io_make_dirs(dir, 0700);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", dir, strerror(-r)) : 0;
+}
+
+/* An old log must explain no error, and prove nothing. */
+static void remove_log(const struct container *ct, const char *log)
+{
+	g_autofree char *path = g_build_filename(ct->info.criu_dir, log, NULL);
+
+	if (ct->info.criu_dir[0])
+		unlink(path);
+}
+
+static int set_meta(const struct owner_guest *guest, const struct run_meta *meta,
+		    struct ferry_error *err)
+{
+	struct container *ct = guest->opaque;
+
+	ct->state.meta = *meta;
+	return container_write_state(ct, err);
+}
+
+/* CRIU has injected code into the processes and locked the network, and was killed meanwhile. */
+static void check_dump_timeout(const struct container *ct, int r)
+{
+	if (r == -ETIMEDOUT)
+		container_set_failed(ct, true);
+}
+
+int container_pre_dump(struct container *ct, struct ferry_error *err)
+{
+	int r = make_empty_dir(ct->pre_dump_dir, err);
+
+	if (r < 0)
+		return r;
+	remove_log(ct, CRIU_DUMP_LOG);
+	r = ct->driver->pre_dump(ct, err);
+	check_dump_timeout(ct, r);
+	if (r < 0) {
+		criu_explain(ct->info.criu_dir, CRIU_DUMP_LOG, err);
+		io_remove_tree(ct->pre_dump_dir);
+		return r;
+	}
+	trace_event("pre-dumped", "%s", ct->opts->name);
+	return 0;
+}
+
+int container_dump(struct container *ct, struct ferry_error *err)
+{
+	int r = make_empty_dir(ct->dump_dir, err);
+
+	if (r < 0)
+		return r;
+	remove_log(ct, CRIU_DUMP_LOG);
+	trace_event("dump-begin", "%s", ct->opts->name);
+	r = ct->driver->dump(ct, err);
+	check_dump_timeout(ct, r);
+	if (r < 0) {
+		criu_explain(ct->info.criu_dir, CRIU_DUMP_LOG, err);
+		return r;
+	}
+	ct->state.dumped = true;
+	ct->state.pid = 0;
+	r = container_write_state(ct, err);
+	if (r < 0)
+		return r;
+	trace_event("dumped", "%s", ct->opts->name);
+	return container_destroy(ct, err);
+}
+
+static int dump(const struct owner_guest *guest, struct ferry_error *err)
+{
+	return container_dump(guest->opaque, err);
+}
+
+static void note_process(struct container *ct)
+{
+	struct container_state *state = &ct->state;
+
+	state->has_healthcheck = ct->info.has_healthcheck;
+	state->pid = ct->info.pid;
+	if (proc_start_time(state->pid, &state->start_time, NULL) < 0)
+		state->pid = 0;
+}
+
+/* The dump stays valid only with proof that nothing has run from it. */
+static int restore_failed(struct container *ct, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	enum criu_progress progress;
+
+	if (container_refresh(ct, &cause) < 0 ||
+	    criu_terminate(ct->info.criu_dir, deadline_in(0), ct->deadline, &cause) < 0) {
+		log_warning("%s: %s", ct->opts->name, cause.text);
+		return -EIO;
+	}
+	criu_explain(ct->info.criu_dir, CRIU_RESTORE_LOG, err);
+	progress = criu_restore_progress(ct->info.criu_dir);
+	if (container_destroy(ct, &cause) < 0) {
+		log_warning("%s: %s", ct->opts->name, cause.text);
+		return -EIO;
+	}
+	ct->state.dumped = progress != CRIU_MAY_HAVE_RESUMED;
+	if (container_write_state(ct, &cause) < 0)
+		log_warning("%s", cause.text);
+	return progress == CRIU_NOT_STARTED ? -EIO : -ENOEXEC;
+}
+
+int container_restore(struct container *ct, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = ct->deadline;
+	int r;
+
+	remove_log(ct, CRIU_RESTORE_LOG);
+	ct->state.dumped = false;
+	r = container_write_state(ct, err);
+	if (r < 0)
+		return r;
+
+	trace_event("restore-begin", "%s", ct->opts->name);
+	ct->deadline = deadline_reserve(deadline, RESTORE_SHARE, RESTORE_RESERVE_MAX_MS);
+	r = ct->driver->restore(ct, err);
+	ct->deadline = deadline;
+	if (r < 0) {
+		r = restore_failed(ct, err);
+		error_context(err, "cannot restore");
+		return r;
+	}
+	log_info("%s: restored", ct->opts->name);
+	trace_event("restored", "%s", ct->opts->name);
+	return 0;
+}
+
+static int restore_or_start(const struct owner_guest *guest, struct ferry_error *err)
+{
+	struct container *ct = guest->opaque;
+	const bool restoring = ct->state.dumped;
+	int r = restoring ? container_restore(ct, err) : ct->driver->start(ct, err);
+
+	if (r < 0)
+		return r;
+	r = container_refresh(ct, err);
+	if (r < 0)
+		return r;
+	network_finish_restore(ct);
+	note_process(ct);
+	if (ct->driver->remove_images)
+		ct->driver->remove_images(ct);
+	return 0;
+}
+
+int container_discard_dump(struct container *ct, struct ferry_error *err)
+{
+	int r;
+
+	ct->state.dumped = false;
+	ct->state.meta = (struct run_meta){ .state = RUN_META_RESERVED };
+	r = container_write_state(ct, err);
+	if (r == 0)
+		io_remove_tree(ct->staging);
+	return r;
+}
+
+static int discard(const struct owner_guest *guest, struct ferry_error *err)
+{
+	return container_discard_dump(guest->opaque, err);
+}
+
+static int reserve(struct owner_guest *guest, struct ferry_error *err)
+{
+	const struct container *ct = guest->opaque;
+
+	guest->meta = ct->state.meta;
+	return ct->driver->create(ct, err);
+}
+
+static struct owner_guest get_guest(struct container *ct)
+{
+	static const struct owner_guest_ops ops = {
+		.set_meta = set_meta,
+		.resume = restore_or_start,
+		.suspend = dump,
+		.destroy = discard,
+		.recreate = reserve,
+		.discard_command = DISCARD_COMMAND,
+	};
+
+	return (struct owner_guest){
+		.ops = &ops,
+		.opaque = ct,
+		.name = ct->opts->name,
+		.uuid = ct->uuid,
+		.state_name = container_is_active(ct) ? "running" : "dumped",
+		.meta = ct->state.meta,
+		.running = container_is_active(ct),
+	};
+}
+
+int container_adopt(struct container *ct, struct ferry_error *err)
+{
+	const struct owner_store store = container_owner_store(ct);
+	struct owner_guest guest;
+	int r;
+
+	/* An action was interrupted, perhaps during a restore. */
+	if (ct->state.meta.state != RUN_META_RUNNING) {
+		ct->state.meta = (struct run_meta){ .state = RUN_META_NONE };
+		network_finish_restore(ct);
+	}
+	ct->state.dumped = false;
+	note_process(ct);
+	r = container_write_state(ct, err);
+	if (r < 0)
+		return r;
+	guest = get_guest(ct);
+	return owner_register(&store, &guest, err);
+}
+
+int container_hold(struct container *ct, bool incremental, struct ferry_error *err)
+{
+	const struct owner_store store = container_owner_store(ct);
+	const struct owner_guest guest = get_guest(ct);
+	struct dump_format *format = &ct->state.format;
+
+	if (guest.running) {
+		format->incremental = incremental;
+		format->tcp_established = ct->info.address_moves;
+		memcpy(format->apparmor_profile, ct->info.apparmor_profile, NAME_SIZE);
+	}
+	return owner_hold(&store, &guest, err);
+}
+
+int container_resume(struct container *ct, bool no_boot, struct ferry_error *err)
+{
+	const struct owner_store store = container_owner_store(ct);
+	const struct owner_policy policy = {
+		.stale_fails = no_boot,
+		.restored_from = ct->state.dumped ? ct->opts->store : NULL,
+	};
+	struct owner_guest guest;
+	int r;
+
+	/* Before the claim, so that a node that cannot run it leaves the checkpoint valid. */
+	if (!ct->state.dumped && !container_is_active(ct)) {
+		ct->state.meta = (struct run_meta){ .state = RUN_META_RESERVED };
+		r = container_write_state(ct, err);
+		if (r == 0)
+			r = ct->driver->create(ct, err);
+		if (r < 0)
+			return r;
+	}
+	guest = get_guest(ct);
+	r = owner_resume(&store, &guest, &policy, NULL, err);
+	if (r == 0)
+		io_remove_tree(ct->staging);
+	return r;
+}

@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A container on this node: its parameters, its state and its runtime (doc/design/containers.md).
+ *
+ * CRIU cannot leave a container paused, so the counterpart of a held domain is a complete dump in
+ * the staging directory. Like a held domain, it runs again only through owner_resume().
+ */
+#pragma once
+
+#include <glib.h>
+#include <limits.h>
+#include <sys/types.h>
+
+#include "lib/owner/claim.h"
+#include "lib/owner/shared.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/statefile.h"
+
+#define CONTAINER_NAME_MAX 96
+#define CONTAINER_NAME_RULE \
+	"a name has 1 to 96 of the characters A-Z a-z 0-9 . _ -, and begins with a letter or " \
+	"digit"
+
+/* Has a directory for each container, which takes its dumps on their way to and from the store. */
+#define CONTAINER_STAGING STATEFILE_LIB "/container"
+
+#define FINGERPRINT_SIZE 33
+#define ANONYMOUS_VOLUMES_MAX 32
+
+enum container_stop_mode { CONTAINER_SHUTDOWN, CONTAINER_CHECKPOINT, CONTAINER_DESTROY };
+
+/* ocf_ferry_container(7) describes these. Strings that are not set are NULL. */
+struct container_opts {
+	const char *name;
+	const char *image, *run_opts, *run_cmd; /* for podman */
+	bool allow_pull;
+	const char *bundle, *ip, *nic, *gateway; /* for an OCI bundle */
+	const char *runtime;
+	const char *mount_points;
+	const char *monitor_cmd;
+	enum container_stop_mode stop_mode;
+	bool force_kill;
+	const char *store; /* checkpoint_store */
+	const char *checkpoint_peers;
+	bool compress, pre_dump;
+	unsigned int bandwidth_mib;
+	bool stale_fails, full_fails;
+
+	const char *node;
+	const char *instance; /* Pacemaker's resource ID; NULL if run by hand */
+	const char *target; /* of migrate_to */
+	bool probe;
+	struct ferry_deadline deadline;
+};
+
+/* How a dump was made, and so how it must be restored. */
+struct dump_format {
+	bool incremental; /* it refers to pages of the pre-dump */
+	bool tcp_established; /* connections were dumped; otherwise a restore closes them */
+	char apparmor_profile[NAME_SIZE]; /* that podman has confined it with, or "" */
+};
+
+/* What one action leaves for the next, in /run/ferry/container/NAME.json. */
+struct container_state {
+	char runtime[8]; /* "podman", "runc" or "crun" */
+	struct run_meta meta;
+	char fingerprint[FINGERPRINT_SIZE]; /* of what it was created from; "" if unknown */
+
+	/* The staging directory has a complete dump, from which nothing has run. */
+	bool dumped;
+	struct dump_format format;
+
+	/* The first process, so that a monitor need not run the runtime. 0 if unknown. */
+	pid_t pid;
+	uint64_t start_time;
+	bool has_healthcheck;
+};
+
+enum container_status { CONTAINER_ABSENT, CONTAINER_STOPPED, CONTAINER_RUNNING, CONTAINER_PAUSED };
+
+/* As reported by the runtime. */
+struct container_info {
+	enum container_status status;
+	char id[NAME_SIZE]; /* for the runtime's commands */
+	pid_t pid; /* of the first process; 0 unless running or paused */
+	char runtime[8]; /* "runc" or "crun"; "" for any other */
+	char criu_dir[PATH_MAX]; /* CRIU's working directory, with its logs; "" if there is none */
+	bool address_moves; /* it has its own network namespace, with the same address everywhere */
+
+	/* podman only */
+	char image[NAME_SIZE]; /* the ID */
+	char apparmor_profile[NAME_SIZE]; /* or "" */
+	bool labelled; /* it was created by Ferry */
+	bool has_healthcheck, unhealthy;
+	char named_volume[NAME_SIZE]; /* one that it uses, or "" */
+	char anonymous_volumes[ANONYMOUS_VOLUMES_MAX][NAME_SIZE]; /* unused ones are "" */
+};
+
+struct container {
+	const struct container_opts *opts;
+	const struct container_driver *driver;
+	struct container_state state;
+	struct container_info info; /* set by container_refresh() */
+	struct ferry_deadline deadline; /* of the present step of the action */
+
+	char uuid[UUID_SIZE]; /* derived from the name */
+	char *staging, *pre_dump_dir, *dump_dir;
+	struct owner_shared shared;
+};
+
+/* Add FORMAT's members to OBJ, and read them from there. */
+void dump_format_to_json(const struct dump_format *format, struct json_object *obj);
+struct dump_format dump_format_from_json(struct json_object *obj);
+
+bool container_name_valid(const char *name);
+
+/*
+ * Read the state of the container that OPTS names. OPTS must outlive CT. A container that was
+ * started with other parameters keeps its runtime. Release CT even after an error.
+ */
+int container_init(struct container *ct, const struct container_opts *opts,
+		   struct ferry_error *err);
+
+void container_clear(struct container *ct);
+#define container_auto ferry_cleanup(container_clear)
+
+/* Read CT->state again, after another process has changed it. */
+int container_read_state(struct container *ct, struct ferry_error *err);
+
+int container_write_state(const struct container *ct, struct ferry_error *err);
+
+/*
+ * Record whether the last health check has failed. The memory of such a container is not saved,
+ * because recovering it must not bring the fault back. Needs no lock.
+ */
+void container_set_failed(const struct container *ct, bool failed);
+
+bool container_has_failed(const struct container *ct);
+
+/* Update CT->info. */
+int container_refresh(struct container *ct, struct ferry_error *err);
+
+/* Whether CT->info has processes. */
+bool container_is_active(const struct container *ct);
+
+/* Kill the container and any CRIU that works on it, and remove it from its runtime. */
+int container_destroy(struct container *ct, struct ferry_error *err);
+
+/* Delete the state and the staging directory. */
+void container_forget(struct container *ct);
+
+/*
+ * Check that this node can run the container (else OCF_ERR_INSTALLED), and compute a digest of
+ * everything that it is created from. Pulls its image if allow_pull says so, unless it is active:
+ * then -ESTALE means that it has another image.
+ */
+int container_prepare(const struct container *ct, char ret_fingerprint[FINGERPRINT_SIZE],
+		      struct ferry_error *err);
+
+/*
+ * -ESTALE if the running container's image, config.json or parameters have changed since it was
+ * created, so that the next start would not use its checkpoint.
+ */
+int container_check_current(struct container *ct, struct ferry_error *err);
+
+/* Whether checkpoint_store is a separate directory on each node. */
+bool container_store_is_local(const struct container_opts *opts);
+
+/* The owner record, which is in the CIB and, unless the store is local, in a sidecar file there. */
+struct owner_store container_owner_store(struct container *ct);
+
+/* Record the running container's process, and start a new epoch unless it owns the present one. */
+int container_adopt(struct container *ct, struct ferry_error *err);
+
+/* Dump the memory of the running container to CT->pre_dump_dir. It keeps running. */
+int container_pre_dump(struct container *ct, struct ferry_error *err);
+
+/* The steps behind the next two functions, for a container that has no owner record. */
+int container_dump(struct container *ct, struct ferry_error *err);
+int container_restore(struct container *ct, struct ferry_error *err);
+
+/*
+ * Dump the running container and destroy it. INCREMENTAL: after container_pre_dump(). After an
+ * error CT->state.dumped and CT->info say what is left.
+ */
+int container_hold(struct container *ct, bool incremental, struct ferry_error *err);
+
+/*
+ * Claim an epoch, and restore the held container or else create a new one, by owner_resume(). A
+ * failed restore leaves the container held if it is certain not to have run. It gives -ENOEXEC,
+ * unless the runtime has failed before it ran CRIU, which says nothing about the dump.
+ * NO_BOOT: fail where on_stale=fail would.
+ */
+int container_resume(struct container *ct, bool no_boot, struct ferry_error *err);
+
+/* Discard the held container's dump, so that container_resume() creates a new one. */
+int container_discard_dump(struct container *ct, struct ferry_error *err);

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Container runtimes, driven through their command lines. Sources: podman(1), runc(8), crun(1).
+ *
+ * Functions return 0 or -errno, and take at most until CT->deadline. Those that dump, stop or
+ * unpause the container need a current CT->info.
+ */
+#pragma once
+
+#include "lib/container/container.h"
+#include "lib/util/run.h"
+
+struct container_driver {
+	/* How many copies of a dump are on the local disk at once. */
+	unsigned int dump_copies;
+
+	/* A runtime that is not installed has no containers. */
+	int (*query)(const struct container *ct, struct container_info *ret_info,
+		     struct ferry_error *err);
+
+	/*
+	 * Check that this node has what the container needs (else OCF_ERR_INSTALLED), and add to
+	 * FINGERPRINT whatever a restored container would take from its dump instead.
+	 */
+	int (*prepare)(const struct container *ct, GChecksum *fingerprint, struct ferry_error *err);
+
+	/* Optional. -EINVAL if this node cannot restore a dump of CT->state.format. */
+	int (*prepare_restore)(const struct container *ct, struct ferry_error *err);
+
+	/*
+	 * These follow prepare() and destroy(). create() runs none of the container's programs, and
+	 * start() follows it. restore() leaves the network guarded.
+	 */
+	int (*create)(const struct container *ct, struct ferry_error *err);
+	int (*start)(const struct container *ct, struct ferry_error *err);
+	int (*restore)(const struct container *ct, struct ferry_error *err);
+
+	/* Write regular files to CT->pre_dump_dir or CT->dump_dir, which are empty. */
+	int (*pre_dump)(const struct container *ct, struct ferry_error *err);
+	int (*dump)(const struct container *ct, struct ferry_error *err);
+
+	/* Optional. Delete the runtime's own copy of a dump that it has restored. */
+	void (*remove_images)(const struct container *ct);
+
+	/* Send the stop signal, and wait for the exit until DEADLINE. */
+	int (*shutdown)(const struct container *ct, struct ferry_deadline deadline,
+			struct ferry_error *err);
+
+	/* Also removes what an interrupted create() or restore() has left. */
+	int (*destroy)(const struct container *ct, struct ferry_error *err);
+
+	int (*unpause)(const struct container *ct, struct ferry_error *err);
+
+	/* Run ARGV in the container. -EIO, with its output, unless it exits with 0. */
+	int (*exec)(const struct container *ct, const char *const argv[], struct ferry_error *err);
+
+	/* Likewise, the container's own health check. Only if CT->info says that it has one. */
+	int (*healthcheck)(const struct container *ct, struct ferry_error *err);
+};
+
+extern const struct container_driver podman_driver, oci_driver;
+
+/* An argument vector that ends with NULL and owns its strings. */
+GPtrArray *command_new(const char *program);
+
+/* Append the words up to the first NULL. */
+void command_add_all(GPtrArray *command, const char *const words[]);
+#define command_add(command, ...) command_add_all(command, (const char *const[]){ __VA_ARGS__ })
+
+#define command_argv(command) ((const char *const *)(command)->pdata)
+
+/* Split TEXT (may be NULL) at unquoted blanks; nothing is expanded. NULL if a quote is open. */
+char **command_split(const char *text);
+
+/* The values of the option NAME or ALIAS in TEXT, as in "NAME VALUE" or "NAME=VALUE". */
+char **command_option_values(const char *text, const char *name, const char *alias);
+
+/* Run COMMAND. Unless it exits with 0, fail with -EIO and the last line that it has printed. */
+int command_run(const GPtrArray *command, const char *const env[], struct ferry_deadline deadline,
+		struct ferry_error *err);
+
+/* Kill and delete the container ID of RUNTIME, runc or crun, or whatever it has left of that. */
+int oci_delete(const char *runtime, const char *id, struct ferry_deadline deadline,
+	       struct ferry_error *err);
+
+#define PODMAN_LABEL "ferry.container"
+
+/* Parse podman-container-inspect(1). Another container than NAME counts as absent. */
+int podman_parse_inspect(const char *json, size_t len, const char *name,
+			 struct container_info *ret_info, struct ferry_error *err);
+
+/* Have podman check the options and networks in run_opts (else OCF_ERR_INSTALLED). */
+int podman_check_options(const struct container *ct, struct ferry_error *err);
+
+/* The program that podman runs containers with. The caller frees *RET_NAME. */
+int podman_get_runtime(const struct container *ct, char **ret_name, struct ferry_error *err);

@@ -1,0 +1,406 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * podman. A dump is its exported checkpoint, which also has the container's configuration, the
+ * changes to its root file system and its anonymous volumes.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/container/criu.h"
+#include "lib/container/driver.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+#define EXPORT_FILE "podman.tar"
+
+#define APPARMOR_PROFILES "/sys/kernel/security/apparmor/profiles"
+#define APPARMOR_PROFILES_MAX (16 * 1024 * 1024)
+
+/* The monitor runs the health check. From a systemd timer it could collide with a dump. */
+#define ENV_NO_TIMER "DISABLE_HC_SYSTEMD=true"
+
+/* podman then runs the wrapper of netavark: see network.h. */
+#define ENV_GUARD "CONTAINERS_HELPER_BINARY_DIR=" RUNTIME_WRAPPERS
+
+static const char *const plain_env[] = { ENV_NO_TIMER, NULL };
+
+static GPtrArray *podman(const struct container *ct)
+{
+	GPtrArray *command = command_new("podman");
+
+	if (ct->opts->runtime)
+		command_add(command, "--runtime", ct->opts->runtime, NULL);
+	return command;
+}
+
+/* Returns 0, or -ENOENT without filling ERR if podman's error has the text MISSING. */
+static int inspect(const struct container *ct, const char *kind, const char *name,
+		   const char *format, const char *missing, struct run_result *result,
+		   struct ferry_error *err)
+{
+	const char *const argv[] = { "podman", kind, "inspect", "--format", format, name, NULL };
+	int r = run(argv, plain_env, ct->deadline, result, err);
+
+	if (r < 0 || result->status == 0)
+		return r;
+	if (strstr(result->err_lines, missing))
+		return -ENOENT;
+	return error_set(err, OCF_ERR_GENERIC, EIO, "podman %s inspect: %s", kind, result->err);
+}
+
+static int podman_query(const struct container *ct, struct container_info *ret_info,
+			struct ferry_error *err)
+{
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r;
+
+	*ret_info = (struct container_info){ .status = CONTAINER_ABSENT };
+	if (!run_is_installed("podman"))
+		return 0;
+	r = inspect(ct, "container", ct->opts->name, "{{json .}}", "no such container", &result,
+		    err);
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	return podman_parse_inspect(result.out, result.out_len, ct->opts->name, ret_info, err);
+}
+
+static int add_image_id(const struct container *ct, GChecksum *fingerprint, struct ferry_error *err)
+{
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r = inspect(ct, "image", ct->opts->image, "{{.Id}}", "image not known", &result, err);
+
+	if (r < 0)
+		return r;
+	if (container_is_active(ct) && strcmp(g_strchomp(result.out), ct->info.image) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE, "its image has changed");
+	g_checksum_update(fingerprint, (const guchar *)g_strchomp(result.out), -1);
+	return 0;
+}
+
+static int podman_prepare(const struct container *ct, GChecksum *fingerprint,
+			  struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) pull = podman(ct);
+	const char *image = ct->opts->image;
+	int r;
+
+	if (!image)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "image is not set");
+	if (!run_is_installed("podman"))
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+				 "image='%s': podman is not installed", image);
+	r = add_image_id(ct, fingerprint, err);
+	if (r != -ENOENT)
+		return r;
+	if (!ct->opts->allow_pull || container_is_active(ct))
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+				 "image='%s': not on this node; pull or load it, or set "
+				 "allow_pull=true",
+				 image);
+	log_info("%s: pulling %s", ct->opts->name, image);
+	command_add(pull, "pull", "--quiet", image, NULL);
+	r = command_run(pull, plain_env, ct->deadline, err);
+	return r < 0 ? r : add_image_id(ct, fingerprint, err);
+}
+
+int podman_get_runtime(const struct container *ct, char **ret_name, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = podman(ct);
+	int r;
+
+	command_add(command, "info", "--format", "{{.Host.OCIRuntime.Name}}", NULL);
+	r = run_checked(command_argv(command), ct->deadline, ret_name, err);
+	if (r == 0)
+		g_strchomp(*ret_name);
+	return r;
+}
+
+/* run_opts may have the --detach of podman run, which podman create does not know. */
+static GPtrArray *create_command(const struct container *ct, bool help)
+{
+	g_auto(GStrv) options = command_split(ct->opts->run_opts);
+	GPtrArray *command = podman(ct);
+
+	command_add(command, "create", help ? "--help" : NULL, NULL);
+	for (char **option = options; *option; option++) {
+		char *detach = strchr(*option, 'd');
+
+		if (g_regex_match_simple("^(-d|--detach(=true)?)$", *option, 0, 0))
+			continue;
+		if (g_regex_match_simple("^-[it]*d[it]*$", *option, 0, 0))
+			memmove(detach, detach + 1, strlen(detach));
+		command_add(command, *option, NULL);
+	}
+	return command;
+}
+
+static int run_verb(const struct container *ct, const char *verb, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	command_add(command, verb, ct->opts->name, NULL);
+	return command_run(command, plain_env, ct->deadline, err);
+}
+
+static int podman_create(const struct container *ct, struct ferry_error *err)
+{
+	g_auto(GStrv) arguments = command_split(ct->opts->run_cmd);
+	g_autoptr(GPtrArray) command = create_command(ct, false);
+	int r;
+
+	/* Later options win. Restarting and removing the container are up to Pacemaker. */
+	command_add(command, "--name", ct->opts->name, "--rm=false", "--restart=no",
+		    "--health-on-failure=none", "--pull=never", "--label", (PODMAN_LABEL "=true"),
+		    ct->opts->image, NULL);
+	command_add_all(command, (const char *const *)arguments);
+	r = command_run(command, plain_env, ct->deadline, err);
+	return r < 0 ? r : run_verb(ct, "init", err);
+}
+
+static int podman_start(const struct container *ct, struct ferry_error *err)
+{
+	return run_verb(ct, "start", err);
+}
+
+static int check_network(const struct container *ct, char *network, struct ferry_error *err)
+{
+	static const char *const modes[] = { "bridge",	    "container", "default", "host",
+					     "none",	    "ns",	 "pasta",   "private",
+					     "slirp4netns", NULL };
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	network[strcspn(network, ":,")] = '\0';
+	command_add(command, "network", "exists", "--", network, NULL);
+	if (g_strv_contains(modes, network) ||
+	    command_run(command, plain_env, ct->deadline, NULL) != -EIO)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+			 "run_opts: this node has no network '%s'; see podman network create",
+			 network);
+}
+
+/* Without creating the container: its directories may not be mounted on this node. */
+int podman_check_options(const struct container *ct, struct ferry_error *err)
+{
+	g_auto(GStrv) networks = command_option_values(ct->opts->run_opts, "--network", "--net");
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	g_autoptr(GPtrArray) command = create_command(ct, true);
+	int r;
+
+	r = run(command_argv(command), plain_env, ct->deadline, &result, err);
+	if (r == 0 && result.status != 0)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL, "run_opts: %s", result.err);
+	for (char **network = networks; r == 0 && *network; network++)
+		r = check_network(ct, *network, err);
+	return r;
+}
+
+static bool profile_is_loaded(const char *profile)
+{
+	g_autofree char *line = g_strconcat("\n", profile, " (", NULL);
+	g_autofree char *list = NULL;
+
+	return io_read_file(APPARMOR_PROFILES, APPARMOR_PROFILES_MAX, &list, NULL) == 0 &&
+	       (g_str_has_prefix(list, line + 1) || strstr(list, line));
+}
+
+/*
+ * Without the container's AppArmor profile, CRIU hangs. podman loads its own only when it runs a
+ * container, not when it restores one. So after a boot, have it fail to run one.
+ */
+static int podman_prepare_restore(const struct container *ct, struct ferry_error *err)
+{
+	const char *profile = ct->state.format.apparmor_profile;
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	if (!profile[0] || strcmp(profile, "unconfined") == 0 || profile_is_loaded(profile))
+		return 0;
+	command_add(command, "run", "--rm", "--network=none", "--pull=never",
+		    "--image-volume=ignore", "--entrypoint=/dev/null", ct->opts->image, NULL);
+	command_run(command, plain_env, ct->deadline, NULL);
+	if (!profile_is_loaded(profile))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "this node lacks the checkpoint's AppArmor profile %s", profile);
+	return 0;
+}
+
+static int run_criu(const struct container *ct, GPtrArray *command, struct ferry_error *err)
+{
+	const bool tcp = ct->state.format.tcp_established;
+	const char *const env[] = { ENV_NO_TIMER, criu_path_variable(tcp), tcp ? (ENV_GUARD) : NULL,
+				    NULL };
+
+	command_add(command, "--file-locks", tcp ? "--tcp-established" : NULL, NULL);
+	return command_run(command, env, ct->deadline, err);
+}
+
+static int podman_restore(const struct container *ct, struct ferry_error *err)
+{
+	g_autofree char *pre_dump = g_build_filename(ct->pre_dump_dir, EXPORT_FILE, NULL);
+	g_autofree char *dump = g_build_filename(ct->dump_dir, EXPORT_FILE, NULL);
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	/* Without --keep, podman would delete CRIU's log, and might fail afterwards. */
+	command_add(command, "container", "restore", "--keep", "--import", dump, NULL);
+	if (!ct->state.format.tcp_established)
+		command_add(command, "--ignore-static-ip", "--ignore-static-mac", NULL);
+	if (ct->state.format.incremental)
+		command_add(command, "--import-previous", pre_dump, NULL);
+	return run_criu(ct, command, err);
+}
+
+static void remove_files(const struct container *ct, const char *const names[])
+{
+	for (; *names && ct->info.criu_dir[0]; names++) {
+		g_autofree char *path = g_build_filename(ct->info.criu_dir, *names, NULL);
+
+		io_remove_tree(path);
+	}
+}
+
+#define ROOTFS_FILES "rootfs-diff.tar", "deleted.files", "volumes"
+
+static void podman_remove_images(const struct container *ct)
+{
+	remove_files(ct,
+		     (const char *const[]){ "checkpoint", "pre-checkpoint", ROOTFS_FILES, NULL });
+}
+
+/* podman would export the files of an earlier attempt in OWN_DIR too. */
+static GPtrArray *checkpoint_command(const struct container *ct, const char *own_dir,
+				     const char *export_dir)
+{
+	g_autofree char *file = g_build_filename(export_dir, EXPORT_FILE, NULL);
+	GPtrArray *command = podman(ct);
+
+	remove_files(ct, (const char *const[]){ own_dir, NULL });
+	command_add(command, "container", "checkpoint", ct->info.id, "--compress", "none",
+		    "--export", file, NULL);
+	return command;
+}
+
+static int podman_pre_dump(const struct container *ct, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = checkpoint_command(ct, "pre-checkpoint", ct->pre_dump_dir);
+
+	command_add(command, "--pre-checkpoint", "--ignore-rootfs", "--ignore-volumes", NULL);
+	return command_run(command, plain_env, ct->deadline, err);
+}
+
+/* The export follows the dump. If only that has failed, podman can still restore its own copy. */
+static void undo_dump(const struct container *ct)
+{
+	g_autoptr(GPtrArray) command = podman(ct);
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct container_info info;
+
+	if (podman_query(ct, &info, NULL) < 0 || info.status != CONTAINER_STOPPED)
+		return;
+	remove_files(ct, (const char *const[]){ ROOTFS_FILES, NULL }); /* they may be truncated */
+	command_add(command, "container", "restore", ct->info.id, NULL);
+	if (run_criu(ct, command, &err) < 0)
+		log_warning("%s: cannot restore it after the failed export: %s", ct->opts->name,
+			    err.text);
+}
+
+static int podman_dump(const struct container *ct, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = checkpoint_command(ct, "checkpoint", ct->dump_dir);
+	int r;
+
+	if (ct->state.format.incremental)
+		command_add(command, "--with-previous", NULL);
+	r = run_criu(ct, command, err);
+	if (r == -EIO) {
+		io_remove_tree(ct->dump_dir);
+		undo_dump(ct);
+	}
+	return r;
+}
+
+static int podman_shutdown(const struct container *ct, struct ferry_deadline deadline,
+			   struct ferry_error *err)
+{
+	g_autofree char *seconds = g_strdup_printf("%d", deadline_poll_ms(deadline) / 1000);
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	command_add(command, "stop", "--time", seconds, ct->info.id, NULL);
+	return command_run(command, plain_env, ct->deadline, err);
+}
+
+/* Not by rm --volumes: a restored container's volumes no longer count as anonymous. */
+static int remove_volumes(const struct container *ct, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	/* Those of somebody else's container are kept, unless they are in a dump. */
+	if (!ct->info.anonymous_volumes[0][0] ||
+	    (!ct->info.labelled && ct->state.meta.state != RUN_META_HELD))
+		return 0;
+	command_add(command, "volume", "rm", NULL);
+	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++)
+		command_add(command, ct->info.anonymous_volumes[i], NULL);
+	return command_run(command, plain_env, ct->deadline, err);
+}
+
+static int podman_destroy(const struct container *ct, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = podman(ct);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = 0;
+
+	if (ct->info.status == CONTAINER_ABSENT)
+		return 0;
+	/* A podman that was killed during a restore does not know that the runtime has gone on. */
+	if (ct->info.status == CONTAINER_STOPPED && ct->info.runtime[0])
+		r = oci_delete(ct->info.runtime, ct->info.id, ct->deadline, err);
+	if (r < 0)
+		return r;
+	command_add(command, "rm", "--force", "--time", "0", ct->info.id, NULL);
+	r = command_run(command, plain_env, ct->deadline, err);
+	if (r == 0 && remove_volumes(ct, &cause) < 0)
+		log_warning("%s: cannot remove its volumes: %s", ct->opts->name, cause.text);
+	return r;
+}
+
+static int podman_unpause(const struct container *ct, struct ferry_error *err)
+{
+	return run_verb(ct, "unpause", err);
+}
+
+static int podman_exec(const struct container *ct, const char *const argv[],
+		       struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	command_add(command, "exec", ct->opts->name, NULL);
+	command_add_all(command, argv);
+	return command_run(command, plain_env, ct->deadline, err);
+}
+
+static int podman_healthcheck(const struct container *ct, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) command = podman(ct);
+
+	command_add(command, "healthcheck", "run", ct->opts->name, NULL);
+	return command_run(command, plain_env, ct->deadline, err);
+}
+
+const struct container_driver podman_driver = {
+	.dump_copies = 2,
+	.query = podman_query,
+	.prepare = podman_prepare,
+	.prepare_restore = podman_prepare_restore,
+	.create = podman_create,
+	.start = podman_start,
+	.restore = podman_restore,
+	.pre_dump = podman_pre_dump,
+	.dump = podman_dump,
+	.remove_images = podman_remove_images,
+	.shutdown = podman_shutdown,
+	.destroy = podman_destroy,
+	.unpause = podman_unpause,
+	.exec = podman_exec,
+	.healthcheck = podman_healthcheck,
+};

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The output of podman container inspect. */
+/* Pure: no I/O, no clock. */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/container/driver.h"
+#include "lib/util/json.h"
+
+/* An option of podman run, or of its --network. With a MAC address, DHCP gives the same address. */
+#define FIXED_ADDRESS_PATTERN "^--(ip6?|mac-address)(=|$)|[:,](ip6?|mac)="
+
+/* Of a container, and the name of an anonymous volume */
+static bool is_id(const char *text)
+{
+	return strlen(text) == 64 && strspn(text, "0123456789abcdef") == 64;
+}
+
+static bool is_absolute(const char *path)
+{
+	return path[0] == '/';
+}
+
+static bool has_healthcheck(struct json_object *config)
+{
+	struct json_object *test =
+		json_object_object_get(json_object_object_get(config, "Healthcheck"), "Test");
+
+	return json_array_length(test) > 0 &&
+	       g_strcmp0(json_object_get_string(json_object_array_get_idx(test, 0)), "NONE") != 0;
+}
+
+static bool is_runtime(const char *name)
+{
+	return strcmp(name, "runc") == 0 || strcmp(name, "crun") == 0;
+}
+
+/* Each node allocates other addresses on its own, so they could be taken on the next one. */
+static bool has_fixed_address(struct json_object *config)
+{
+	struct json_object *words = json_object_object_get(config, "CreateCommand");
+
+	for (size_t i = 0; i < json_array_length(words); i++) {
+		const char *word = json_object_get_string(json_object_array_get_idx(words, i));
+
+		if (word && g_regex_match_simple(FIXED_ADDRESS_PATTERN, word, 0, 0))
+			return true;
+	}
+	return false;
+}
+
+static bool address_moves(struct json_object *root)
+{
+	struct json_object *host_config = json_object_object_get(root, "HostConfig");
+	const char *mode = json_get_string(host_config, "NetworkMode");
+
+	return strcmp(mode, "none") == 0 || (strcmp(mode, "bridge") == 0 &&
+					     has_fixed_address(json_object_object_get(root, "Confi"
+											    "g")));
+}
+
+static void read_volumes(struct json_object *mounts, struct container_info *info)
+{
+	size_t anonymous = 0;
+
+	for (size_t i = 0; i < json_array_length(mounts); i++) {
+		struct json_object *mount = json_object_array_get_idx(mounts, i);
+		const char *name = json_get_string(mount, "Name");
+
+		if (strcmp(json_get_string(mount, "Type"), "volume") != 0)
+			continue;
+		if (!is_id(name))
+			g_strlcpy(info->named_volume, name, sizeof info->named_volume);
+		else if (anonymous < ANONYMOUS_VOLUMES_MAX)
+			g_strlcpy(info->anonymous_volumes[anonymous++], name, NAME_SIZE);
+	}
+}
+
+int podman_parse_inspect(const char *json, size_t len, const char *name,
+			 struct container_info *ret_info, struct ferry_error *err)
+{
+	json_auto struct json_object *root = json_read_object(json, len, err);
+	struct json_object *state = json_object_object_get(root, "State");
+	struct json_object *config = json_object_object_get(root, "Config");
+	struct json_object *health = json_object_object_get(state, "Health");
+	const char *status = json_get_string(state, "Status");
+	struct container_info info = { .status = CONTAINER_STOPPED };
+
+	*ret_info = (struct container_info){ .status = CONTAINER_ABSENT };
+	if (!root)
+		return -EINVAL;
+	/* podman also takes a name such as "db" for the beginning of an ID. */
+	if (strcmp(json_get_string(root, "Name"), name) != 0)
+		return 0;
+	if (json_read_string(root, "Id", is_id, info.id, sizeof info.id, err) < 0 ||
+	    json_read_string(root, "StaticDir", is_absolute, info.criu_dir, sizeof info.criu_dir,
+			     err) < 0)
+		return -EINVAL;
+
+	if (strcmp(status, "running") == 0 || strcmp(status, "stopping") == 0)
+		info.status = CONTAINER_RUNNING;
+	else if (strcmp(status, "paused") == 0)
+		info.status = CONTAINER_PAUSED;
+	if (info.status != CONTAINER_STOPPED)
+		info.pid = json_object_get_int(json_object_object_get(state, "Pid"));
+	json_read_string(root, "OCIRuntime", is_runtime, info.runtime, sizeof info.runtime, NULL);
+	json_read_string(root, "Image", is_id, info.image, sizeof info.image, NULL);
+	json_read_string(root, "AppArmorProfile", name_valid, info.apparmor_profile,
+			 sizeof info.apparmor_profile, NULL);
+	info.labelled = json_get_string(json_object_object_get(config, "Labels"), PODMAN_LABEL)[0];
+	info.has_healthcheck = has_healthcheck(config);
+	info.unhealthy = strcmp(json_get_string(health, "Status"), "unhealthy") == 0;
+	info.address_moves = address_moves(root);
+	read_volumes(json_object_object_get(root, "Mounts"), &info);
+	*ret_info = info;
+	return 0;
+}
