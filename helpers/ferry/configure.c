@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* ferry configure: derive a guest's resources and constraints from its domain XML. */
+/* ferry configure: derive a guest's resources and constraints from its domain XML or parameters. */
 #include <errno.h>
 #include <json-c/json.h>
 #include <stdio.h>
@@ -24,7 +24,7 @@
 #include "lib/util/store_name.h"
 #include "lib/util/xml.h"
 
-#define VALIDATED_XPATH "resources//primitive[@type='vm' or @type='drbd']"
+#define VALIDATED_XPATH "resources//primitive[@type='vm' or @type='container' or @type='drbd']"
 #define PARAMS_XPATH "instance_attributes/nvpair"
 #define RECEIVER_XPATH "resources/clone[primitive[@provider='ferry'][@type='receiver']]"
 
@@ -32,7 +32,8 @@ struct guest {
 	const struct conversion *conv; /* NULL unless for ferry convert */
 	struct ferry_options options;
 	char *config, *id;
-	struct domxml *def;
+	struct domxml *def; /* NULL for a container */
+	GPtrArray *filesystem; /* a container's: NAME=VALUE, then NULL */
 	enum layout_storage storage;
 	char drbd_resource[NAME_SIZE]; /* "" on shared storage */
 	GPtrArray *params; /* NAME=VALUE, then NULL */
@@ -47,6 +48,7 @@ static void guest_clear(struct guest *guest)
 	free(guest->def);
 	g_ptr_array_unref(guest->params);
 	g_ptr_array_unref(guest->banned);
+	g_clear_pointer(&guest->filesystem, g_ptr_array_unref);
 	xmlFreeDoc(guest->cib);
 }
 
@@ -105,14 +107,15 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 
 static int read_params(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
+	const char *implied = guest->options.container ? "name" : "config";
 	g_auto(GStrv) words = NULL;
 	int r = parse_vm_params(cli, guest->options.params, &words, err);
 
 	if (r < 0)
 		return r;
-	if (layout_param(words, "config"))
-		return cli_refuse(cli, "params", err,
-				  "config is given twice, or follows from GUEST");
+	if (layout_param(words, implied))
+		return cli_refuse(cli, "params", err, "%s is given twice, or follows from GUEST",
+				  implied);
 	for (char **word = words; *word; word++)
 		list_add(guest->params, g_strdup(*word));
 	return 0;
@@ -179,7 +182,7 @@ static bool is_volume_of(const char *path, const struct drbd_conf *conf)
 static int check_disks(const struct domxml *def, const struct drbd_conf *conf,
 		       struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < def->ndisks; i++)
+	for (unsigned int i = 0; def && i < def->ndisks; i++)
 		if (domstatus_is_drbd(def->disks[i].source) &&
 		    !is_volume_of(def->disks[i].source, conf))
 			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
@@ -251,19 +254,65 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 	return 0;
 }
 
-static int describe_guest(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+static int describe_domain(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
 	int r = read_domain(guest, err);
 
 	if (r < 0)
 		return r;
 	r = read_params(cli, guest, err);
+	return r < 0 ? r : choose_storage(cli, guest, err);
+}
+
+static int describe_filesystem(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	const struct ferry_options *options = &guest->options;
+	g_autofree char *store = g_build_filename(options->mount, "checkpoint", NULL);
+	struct drbd_conf conf;
+	int r = drbd_conf_load(options->drbd, cli_deadline(cli), &conf, err);
+
 	if (r < 0)
 		return r;
-	r = choose_storage(cli, guest, err);
+	g_strlcpy(guest->drbd_resource, options->drbd, sizeof guest->drbd_resource);
+	guest->filesystem = list_new();
+	list_add(guest->filesystem, g_strdup_printf("device=/dev/drbd%d", conf.minors[0]));
+	list_add(guest->filesystem, g_strconcat("directory=", options->mount, NULL));
+	list_add(guest->filesystem,
+		 g_strconcat("fstype=", options->fstype ? options->fstype : "ext4", NULL));
+	if (!get_param(guest, "checkpoint_peers"))
+		default_param(guest, "checkpoint_store", store);
+	return 0;
+}
+
+static int describe_container(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	const struct ferry_options *options = &guest->options;
+	int r;
+
+	guest->id = layout_id(options->guest);
+	default_param(guest, "name", options->guest);
+	r = read_params(cli, guest, err);
 	if (r < 0)
 		return r;
-	r = agent_validate("vm", (char **)guest->params->pdata, 0, cli_deadline(cli), err);
+	default_param(guest, "stop_mode", "checkpoint");
+
+	guest->storage = options->drbd ? LAYOUT_CONTAINER_DRBD : LAYOUT_CONTAINER_SHARED;
+	if (options->drbd)
+		return describe_filesystem(cli, guest, err);
+	if (!get_param(guest, "checkpoint_store"))
+		default_param(guest, "checkpoint_peers", "all");
+	return 0;
+}
+
+static int describe_guest(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	const bool container = guest->options.container;
+	int r = container ? describe_container(cli, guest, err) : describe_domain(cli, guest, err);
+
+	if (r < 0)
+		return r;
+	r = agent_validate(container ? "container" : "vm", (char **)guest->params->pdata, 0,
+			   cli_deadline(cli), err);
 	if (r < 0)
 		return r;
 	r = resources_read_configuration(cli_deadline(cli), &guest->cib, err);
@@ -338,7 +387,7 @@ static bool clashes(const struct domxml *other, void *arg)
 static int plan(const struct guest *guest, xmlNode *wanted, struct ferry_error *err)
 {
 	struct clash clash = { .def = guest->def };
-	const char *other = find_guest(guest->cib, guest->id, clashes, &clash);
+	const char *other = guest->def ? find_guest(guest->cib, guest->id, clashes, &clash) : NULL;
 
 	if (other)
 		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
@@ -413,9 +462,10 @@ static xmlDoc *build(const struct guest *guest)
 	return layout_build(&(struct layout){
 		.storage = guest->storage,
 		.id = guest->id,
-		.domain = guest->def->name,
+		.domain = guest->options.guest,
 		.drbd_resource = guest->drbd_resource,
-		.memory_mib = guest->def->memory_mib,
+		.memory_mib = guest->def ? guest->def->memory_mib : 0,
+		.filesystem = guest->filesystem ? (char **)guest->filesystem->pdata : NULL,
 		.params = (char **)guest->params->pdata,
 		.banned_nodes = (char **)guest->banned->pdata,
 		.unmanaged = guest->conv != NULL,
@@ -443,6 +493,21 @@ int configure_converted(const struct cli *cli, const struct conversion *conv, bo
 	return r < 0 || check ? r : merge(cli, doc, err);
 }
 
+static int check_options(const struct ferry_options *options, struct ferry_error *err)
+{
+	const char *problem = NULL;
+
+	if (options->dry_run && !options->apply)
+		problem = "--dry-run needs --apply; without that, the cluster is not changed";
+	else if (options->container && (options->config || options->dual_primary))
+		problem = "--config and --dual-primary do not apply to a container";
+	else if (!options->container && (options->drbd || options->mount || options->fstype))
+		problem = "--drbd, --mount and --fstype need --container";
+	else if (!options->drbd != !options->mount || (options->fstype && !options->drbd))
+		problem = "a file system on DRBD needs both --drbd and --mount";
+	return problem ? error_set(err, OCF_ERR_ARGS, EINVAL, "%s", problem) : 0;
+}
+
 int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	ferry_cleanup(guest_clear) struct guest guest = { .params = list_new(),
@@ -453,10 +518,9 @@ int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	if (guest.options.dry_run && !guest.options.apply)
-		return error_set(err, OCF_ERR_ARGS, EINVAL,
-				 "--dry-run needs --apply; without that, the cluster is not "
-				 "changed");
+	r = check_options(&guest.options, err);
+	if (r < 0)
+		return r;
 	r = describe_guest(cli, &guest, err);
 	if (r < 0)
 		return r;

@@ -20,6 +20,10 @@ struct ferry_options {
 	enum output_format format;
 	bool apply, dry_run, yes;
 
+	/* configure --container */
+	bool container;
+	const char *drbd, *mount, *fstype;
+
 	/* convert */
 	const char *peer, *vg, *network, *directory;
 	unsigned int bandwidth_mib;

@@ -17,7 +17,7 @@ static const struct param param_table[] = {
 		PARAM_STRING(guest, param_domain),
 		.flags = PARAM_REQUIRED,
 		.verbs = V_CONFIGURE | V_CONVERT | V_REMOVE,
-		.shortdesc = "Domain name, usually given as the argument GUEST",
+		.shortdesc = "Domain or container name, usually given as the argument GUEST",
 	},
 	{
 		.name = "config",
@@ -30,10 +30,10 @@ static const struct param param_table[] = {
 		PARAM_STRING(params, param_text),
 		.verbs = V_CONFIGURE | V_CONVERT,
 		.metavar = "'NAME=VALUE...'",
-		.shortdesc = "Parameters of ocf:ferry:vm",
+		.shortdesc = "Parameters of ocf:ferry:vm or ocf:ferry:container",
 		.longdesc = "Parameters of the guest's resource, separated by spaces and quoted as "
-			    "in the shell. See ocf_ferry_vm(7). With checkpoint_peers, a clone of "
-			    "ocf:ferry:receiver is configured too.",
+			    "in the shell. See ocf_ferry_vm(7) and ocf_ferry_container(7). With "
+			    "checkpoint_peers, a clone of ocf:ferry:receiver is configured too.",
 	},
 	{
 		.name = "dual_primary",
@@ -41,6 +41,36 @@ static const struct param param_table[] = {
 		.verbs = V_CONFIGURE,
 		.metavar = "RESOURCE",
 		.shortdesc = "Promote this DRBD resource on both nodes to migrate",
+	},
+	{
+		.name = "container",
+		PARAM_FLAG(container),
+		.verbs = V_CONFIGURE,
+		.shortdesc = "The guest is a container, which --params describes",
+		.longdesc = "Configure an ocf:ferry:container with stop_mode=checkpoint. --params "
+			    "must have its image or bundle. Without --drbd it is migrated, through "
+			    "a shared checkpoint_store if one is given, and otherwise by "
+			    "ocf:ferry:receiver.",
+	},
+	{
+		.name = "drbd",
+		PARAM_STRING(drbd, param_name),
+		.verbs = V_CONFIGURE,
+		.metavar = "RESOURCE",
+		.shortdesc = "DRBD resource with the container's file system",
+	},
+	{
+		.name = "mount",
+		PARAM_STRING(mount, param_path),
+		.verbs = V_CONFIGURE,
+		.metavar = "DIR",
+		.shortdesc = "Its mount point; checkpoints go to DIR/checkpoint",
+	},
+	{
+		.name = "fstype",
+		PARAM_STRING(fstype, param_name),
+		.verbs = V_CONFIGURE,
+		.shortdesc = "Type of that file system, if not ext4",
 	},
 	{
 		.name = "format",
@@ -123,14 +153,15 @@ static const struct param param_table[] = {
 	{ 0 },
 };
 
-static const char setup_text[] =
-	"Prepare every node: TLS certificates for libvirt and QEMU, libvirt's TLS socket and hook, "
-	"LVM's filter, AppArmor, and the order of a shutdown. Then connect from each node to "
-	"libvirt on every other one. Guests keep running.\n"
-	"All nodes are checked and their changes are listed first; on a terminal, they must be "
-	"confirmed. A cluster without fencing is refused. A node without libvirt or Ferry is "
-	"skipped.\n"
-	"Run it again after adding or removing a node or an address. Only what is missing is done.";
+static const char setup_text[] = "Prepare every node: TLS certificates for libvirt and QEMU, "
+				 "libvirt's TLS socket and hook, LVM's filter, AppArmor, and the "
+				 "order of a shutdown. Then connect from each node to libvirt on "
+				 "every other one. Guests keep running.\n"
+				 "All nodes are checked and their changes are listed first; on a "
+				 "terminal, they must be confirmed. A cluster without fencing is "
+				 "refused. A node without libvirt or Ferry is skipped.\n"
+				 "Run it again after adding or removing a node or an address. Only "
+				 "what is missing is done.";
 
 static const char convert_text[] =
 	"Copy the disks of a running or stopped libvirt domain to a new DRBD resource, and add the "
@@ -151,10 +182,11 @@ static const char configure_text[] =
 	"transaction, and Pacemaker starts a new guest. Existing resources and constraints are "
 	"never changed, so this can be repeated.";
 
-static const char remove_text[] = "Stop the guest as its stop_mode says, then its gate, then its "
-				  "disk. Then delete these resources, and the constraints that "
-				  "name them, in one transaction. If this is interrupted, run it "
-				  "again. GUEST is a domain name, or else a resource ID.\n"
+static const char remove_text[] = "Stop the guest as its stop_mode says, then its gate or file "
+				  "system, then its disk. Then delete these resources, and the "
+				  "constraints that name them, in one transaction. If this is "
+				  "interrupted, run it again. GUEST is a domain name, or else a "
+				  "resource ID.\n"
 				  "Nothing is changed if another resource would have to stop too, "
 				  "or if one of these is in a group, resource set, tag or ACL.\n"
 				  "The disks, their owner record, the domain XML and any "

@@ -38,6 +38,11 @@ char *layout_placeholder_id(const char *id)
 	return g_strconcat("at-", id, NULL);
 }
 
+char *layout_filesystem_id(const char *id)
+{
+	return g_strconcat("fs-", id, NULL);
+}
+
 const char *layout_param(char *const *params, const char *name)
 {
 	for (; *params; params++)
@@ -166,7 +171,8 @@ static xmlNode *add_order(struct builder *b, const char *id, const char *kind, c
 		   "symmetrical", "false", NULL);
 }
 
-static void add_disk(struct builder *b)
+/* USER is the resource that runs where the disk is promoted. */
+static void add_disk(struct builder *b, const char *user)
 {
 	const bool dual = b->layout->storage == LAYOUT_DUAL_PRIMARY;
 	xmlNode *clone = add(b->resources, "clone", "id", b->clone, NULL);
@@ -194,7 +200,7 @@ static void add_disk(struct builder *b)
 		set(add_rule(b, text(b, "%s-fit", b->disk), b->clone, "100000",
 			     text(b, CIB_PROMOTION_PREFIX "%s", b->disk), "gte", "10000"),
 		    "role", "Promoted");
-	set(add_colocation(b, text(b, "%s-with-disk", b->vm), "INFINITY", b->vm, b->clone),
+	set(add_colocation(b, text(b, "%s-with-disk", user), "INFINITY", user, b->clone),
 	    "with-rsc-role", "Promoted");
 }
 
@@ -233,7 +239,7 @@ static void add_single_primary(struct builder *b)
 	const char *vm = b->vm, *id = text(b, "gate-%s", vm);
 	xmlNode *gate;
 
-	add_disk(b);
+	add_disk(b, b->vm);
 	gate = add_primitive(b, b->resources, id, "ferry", "gate",
 			     PAIRS(text(b, "drbd_resource=%s", b->layout->drbd_resource),
 				   text(b, "domain=%s", b->layout->domain)));
@@ -261,7 +267,7 @@ static void add_dual_primary(struct builder *b)
 	g_autofree char *id = layout_placeholder_id(b->vm);
 	xmlNode *placeholder;
 
-	add_disk(b);
+	add_disk(b, b->vm);
 	placeholder = add_primitive(b, b->resources, id, "pacemaker", "Dummy", NULL);
 	add_op(b, placeholder, "monitor", "60s", 20);
 	add_meta(b, placeholder, "resource-stickiness=1000");
@@ -277,10 +283,51 @@ static void add_dual_primary(struct builder *b)
 
 static void add_active_passive(struct builder *b)
 {
-	add_disk(b);
+	add_disk(b, b->vm);
 	add_vm(b, 20000);
 	add_promote_then(b, b->vm);
 	add_stop_then_demote(b, b->vm);
+}
+
+static void add_container(struct builder *b)
+{
+	const bool live = b->layout->storage == LAYOUT_CONTAINER_SHARED;
+	xmlNode *container =
+		add_primitive(b, b->resources, b->vm, "ferry", "container", b->layout->params);
+
+	add_meta(b, container,
+		 live ? "allow-migrate=true resource-stickiness=1000"
+		      : "resource-stickiness=20000");
+	add_op(b, container, "start", "0", 300);
+	add_op(b, container, "stop", "0", 300);
+	add_op(b, container, "monitor", "10s", 30);
+	if (live) {
+		add_op(b, container, "migrate_to", "0", 300);
+		add_op(b, container, "migrate_from", "0", 300);
+	}
+	add_bans(b, b->vm, b->vm);
+}
+
+static void add_container_on_drbd(struct builder *b)
+{
+	g_autofree char *id = layout_filesystem_id(b->vm);
+	xmlNode *filesystem;
+
+	add_disk(b, id);
+	filesystem = add_primitive(b, b->resources, id, "heartbeat", "Filesystem",
+				   b->layout->filesystem);
+	add_op(b, filesystem, "start", "0", 60);
+	add_op(b, filesystem, "stop", "0", 60);
+	add_op(b, filesystem, "monitor", "20s", 40);
+	add_bans(b, id, id);
+	add_container(b);
+
+	add_promote_then(b, id);
+	add_stop_then_demote(b, id);
+	add_colocation(b, text(b, "%s-with-fs", b->vm), "INFINITY", b->vm, id);
+	xmlUnsetProp(add_order(b, text(b, "fs-then-%s", b->vm), "Mandatory", id, "start", b->vm,
+			       "start"),
+		     BAD_CAST "symmetrical");
 }
 
 /* One clone serves all guests. Returns its ID. */
@@ -344,6 +391,10 @@ xmlDoc *layout_build(const struct layout *layout)
 		add_dual_primary(&b);
 	else if (layout->storage == LAYOUT_ACTIVE_PASSIVE)
 		add_active_passive(&b);
+	else if (layout->storage == LAYOUT_CONTAINER_DRBD)
+		add_container_on_drbd(&b);
+	else if (layout->storage == LAYOUT_CONTAINER_SHARED)
+		add_container(&b);
 	else
 		add_vm(&b, 1000);
 	if (layout_param(layout->params, "checkpoint_peers"))

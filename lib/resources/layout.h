@@ -17,6 +17,8 @@ enum layout_storage {
 	LAYOUT_DUAL_PRIMARY,
 	LAYOUT_ACTIVE_PASSIVE,
 	LAYOUT_SHARED,
+	LAYOUT_CONTAINER_DRBD,
+	LAYOUT_CONTAINER_SHARED,
 };
 
 /* All members are borrowed. The arrays end with NULL. */
@@ -26,7 +28,8 @@ struct layout {
 	const char *domain;
 	const char *drbd_resource; /* NULL on shared storage */
 	uint64_t memory_mib;
-	char *const *params; /* all of ocf:ferry:vm, as NAME=VALUE */
+	char *const *params; /* all of ocf:ferry:vm or ocf:ferry:container, as NAME=VALUE */
+	char *const *filesystem; /* LAYOUT_CONTAINER_DRBD: those of ocf:heartbeat:Filesystem */
 	char *const *banned_nodes;
 	bool unmanaged; /* single-primary: with is-managed=false */
 	bool stopped; /* the guest has target-role=Stopped */
@@ -38,6 +41,9 @@ char *layout_id(const char *domain);
 
 /* The ID of the placeholder in the dual-primary configuration. The caller frees it. */
 char *layout_placeholder_id(const char *id);
+
+/* The ID of a container's Filesystem resource. The caller frees it. */
+char *layout_filesystem_id(const char *id);
 
 /* The value of NAME in PARAMS, or NULL. */
 const char *layout_param(char *const *params, const char *name);

@@ -170,20 +170,22 @@ static void add_once(GPtrArray *ids, const xmlNode *node)
 		g_ptr_array_add(ids, (char *)id_of(node));
 }
 
-/* The gate, the disk and the placeholder are each colocated with the guest. */
-static void find_parts(const xmlNode *cib, struct removal *removal)
+/* Add the resources that ID is colocated with, if they are the guest's own. */
+static void find_parts(const xmlNode *cib, const char *id, struct removal *removal)
 {
 	g_autofree xmlNode **colocations = xml_xpath_nodes(cib, "constraints/rsc_colocation");
 	g_autofree char *placeholder = layout_placeholder_id(removal->vm);
+	g_autofree char *filesystem = layout_filesystem_id(removal->vm);
 
 	for (size_t i = 0; colocations[i]; i++) {
 		const xmlNode *follower = find_resource(cib, cib_attr(colocations[i], "rsc"));
 		const xmlNode *leader = find_resource(cib, cib_attr(colocations[i], "with-rsc"));
 
-		if (strcmp(id_of(leader), removal->vm) == 0 && has_agent(follower, "ferry", "gate"))
+		if (strcmp(id_of(leader), id) == 0 && has_agent(follower, "ferry", "gate"))
 			g_ptr_array_insert(removal->resources, 1, (char *)id_of(follower));
-		if (strcmp(id_of(follower), removal->vm) == 0 &&
-		    (has_agent(leader, "ferry", "drbd") || strcmp(id_of(leader), placeholder) == 0))
+		if (strcmp(id_of(follower), id) == 0 && (has_agent(leader, "ferry", "drbd") ||
+							 strcmp(id_of(leader), placeholder) == 0 ||
+							 strcmp(id_of(leader), filesystem) == 0))
 			add_once(removal->resources, leader);
 	}
 }
@@ -260,13 +262,15 @@ int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *re
 			  struct ferry_error *err)
 {
 	g_autofree xmlNode **constraints = xml_xpath_nodes(cib, "constraints/*");
+	g_autofree char *filesystem = layout_filesystem_id(id);
 	const xmlNode *vm = find_resource(cib, id);
 	int r = 0;
 
 	*ret_removal = (struct removal){ id_of(vm), g_ptr_array_new(), g_ptr_array_new() };
-	if (vm && !has_agent(vm, "ferry", "vm"))
+	if (vm && !has_agent(vm, "ferry", "vm") && !has_agent(vm, "ferry", "container"))
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
-				 "resource %s is not an ocf:ferry:vm; remove it with crm or pcs",
+				 "resource %s is not an ocf:ferry:vm or container; remove it with "
+				 "crm or pcs",
 				 id);
 	if (!vm)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
@@ -274,7 +278,9 @@ int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *re
 				 "--list",
 				 id);
 	add_once(ret_removal->resources, vm);
-	find_parts(cib, ret_removal);
+	find_parts(cib, id, ret_removal);
+	if (contains(ret_removal->resources, filesystem))
+		find_parts(cib, filesystem, ret_removal);
 	for (unsigned int i = 0; r == 0 && i < ret_removal->resources->len; i++)
 		r = check_removable(cib, ret_removal->resources->pdata[i], err);
 	for (size_t i = 0; r == 0 && constraints[i]; i++)
