@@ -3,7 +3,9 @@
 # quorum-only node: node3.
 { print }
 $1 == "primitive" && $3 == "ocf:ferry:drbd" { name[++n] = $2 }
-$1 == "primitive" && ($3 ~ /^ocf:ferry:(gate|vm)$/ || $2 ~ /^at-/) { name[++n] = $2 }
+$1 == "primitive" && ($3 ~ /^ocf:ferry:(container|gate|vm)$/ || $2 ~ /^(at|fs)-/) {
+	name[++n] = $2
+}
 $1 == "clone" { clone[$3] = $2 }
 $1 == "location" && $NF == "node3" { placed[$3] }
 END {

@@ -33,6 +33,7 @@ agent() {
 	name=$1 action=$2
 	shift 2
 	case $name in
+	container) set -- name=ferry-cli-test image=test "$@" ;;
 	drbd) set -- drbd_resource=r0 "$@" ;;
 	gate) set -- drbd_resource=r0 domain=vm1 "$@" ;;
 	vm) set -- domain=ferry-cli-test "$@" ;;
@@ -191,6 +192,18 @@ for name in $AGENTS; do
 	silent "$name: an unknown action" \
 		"$(check_result 3 make-it-so "ocf:ferry:$name has no action")"
 done
+agent container validate-all image=
+silent "container: neither image nor bundle" "$(check_result 6 image "neither image nor bundle")"
+for row in 'bundle=/srv/b|image is set too' 'ip=192.0.2.1/24|applies to bundle only' \
+	'nic=eth0|needs ip' 'run_opts=--name=x|use the parameter name' \
+	'run_opts=--pod p|remove --pod'; do
+	agent container validate-all "${row%|*}"
+	silent "container: $row" "$(check_result 6 "${row%%=*}" "${row#*|}")"
+done
+agent container validate-all stop_mode=checkpoint 'run_opts=-v /a:/b -v data:/data'
+silent "container: a named volume" "$(check_result 6 run_opts "stays on its node")"
+agent container validate-all stop_mode=checkpoint checkpoint_store=/a/c 'run_opts=--volume=/a/:/b'
+silent "container: a visible store" "$(check_result 6 run_opts "would see checkpoint_store")"
 agent vm validate-all domain=
 silent "vm: neither config nor domain" "$(check_result 6 config "neither config nor domain is set")"
 tap_end

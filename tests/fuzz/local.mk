@@ -20,6 +20,10 @@ FUZZ_TARGETS += tests/fuzz/fuzz_replies
 tests_fuzz_fuzz_replies_SOURCES = tests/fuzz/fuzz_replies.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_replies_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_container
+tests_fuzz_fuzz_container_SOURCES = tests/fuzz/fuzz_container.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_container_LDFLAGS = $(FUZZ_LINK)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_content_size
 tests_fuzz_fuzz_content_size_SOURCES = tests/fuzz/fuzz_content_size.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_content_size_LDFLAGS = $(FUZZ_LINK)

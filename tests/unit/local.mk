@@ -73,6 +73,7 @@ tests_unit_disk_test_takeover_lock_LDFLAGS = $(call wrap, \
 	clock_gettime deadline_sleep)
 
 UNIT_TESTS += \
+	tests/unit/checkpoint/test_archive \
 	tests/unit/checkpoint/test_chunk \
 	tests/unit/checkpoint/test_image \
 	tests/unit/checkpoint/test_manifest \
@@ -131,6 +132,8 @@ tests_unit_vm_test_remote_checkpoint_LDFLAGS = $(call wrap, \
 	owner_disk_peek drbd_backing_disk drbd_device_limits ferryd_run_locate)
 tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
 	cluster_get_membership run_feed_open run_feed_send run_feed_last run_feed_end)
+
+UNIT_TESTS += tests/unit/container/test_parsers
 
 UNIT_TESTS += \
 	tests/unit/storage/test_handoff \

@@ -59,7 +59,7 @@ same_as() {
 		wipe
 		silent "$names, for $format" "$(
 			grep -q '^rsc_location' "$tmp/expected" || echo "the example was not loaded"
-			text vm1 --format $format "$@" || cat "$tmp/output"
+			text "${guest:-vm1}" --format $format "$@" || cat "$tmp/output"
 			if [ $format = crm ]; then load "$tmp/text"; else sh "$tmp/text"; fi \
 				>"$tmp/loading" 2>&1 || cat "$tmp/loading"
 			meaning | diff "$tmp/expected" -)"
@@ -83,6 +83,20 @@ refused "another guest's DRBD resource" 6 "no volume of DRBD resource r1" \
 	configure vm1 --dual-primary r1
 sed "s|<memory .*|<memory unit='GiB'>2</memory>|" "$examples/shared-storage.xml" >/etc/ferry/vm1.xml
 same_as shared-storage --params "$tcp peers='node1 node2'"
+
+guest=redis
+same_as container --container --drbd r0 --mount /srv/redis --params "
+	image=docker.io/library/redis:7 mount_points=/srv/redis/data
+	run_opts='--network lan --ip 192.0.2.10 -v /srv/redis/data:/data'"
+guest=
+load "$examples/container.crm" >/dev/null 2>&1
+ferry remove redis --dry-run
+expect_output "a container is removed with its file system and disk" "redis fs-redis c-disk-redis"
+wipe
+refused "a container without an image" 6 "neither image nor bundle" configure redis --container
+refused "a container without a mount point" 2 "both --drbd and --mount" \
+	configure redis --container --drbd r0 --params image=redis
+refused "a mount point for a domain" 2 "need --container" configure vm1 --drbd r0 --mount /srv
 
 # timeouts MEMORY [PARAMS]: those of start, stop and migrate_to
 timeouts() {

@@ -97,7 +97,7 @@ qemu_unpack() {
 qemu_machine() {
 	case $1 in
 	kvm) echo -accel kvm -cpu host ;;
-	*) echo -accel tcg -cpu qemu64,+rdrand,-svm ;;
+	*) echo -accel tcg -cpu "${FERRY_LAB_QEMU_CPU:-qemu64},+rdrand,-svm" ;;
 	esac
 	echo -machine pc,smm=off -nodefaults -no-user-config -display none -no-reboot
 }

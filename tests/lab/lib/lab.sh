@@ -211,6 +211,7 @@ lab_down() {
 	progress "taking the lab down"
 	witness_unwatch
 	shared_down
+	client_stop
 	capture_end
 	power_switch_down
 	for node in $NODES; do

@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# What only podman has: health checks, volumes, its own networks and copies of a dump, and
+# containers that Ferry has not created. The test calls the agent.
+# engine: qemu
+# lab: two-node
+# libvirt: no
+# takes: long
+# shellcheck disable=SC2016 # expanded on the node
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab container-podman
+redis_image || bail_out "no image"
+
+net="--network lan --ip $REDIS_IP"
+use_podman "$net -d --rm -v /anonymous --health-retries 2 \
+	--health-cmd \"CMD busybox test ! -e /ill\""
+does "health check: start" node1 start
+on node1 'podman exec redis busybox touch /anonymous/a /changed /dev/shm/s'
+container node1 stop
+does "podman's files: restore" node1 start on_stale=fail
+ok "podman's files: all are back" \
+	on node1 'podman exec redis busybox ls /anonymous/a /changed /dev/shm/s'
+on node1 'podman pause redis' >/dev/null
+container node1 monitor
+agent_expect "paused: degraded" 190 'paused'
+does "paused: stop" node1 stop on_full=fail
+does "paused: restore" node1 start on_stale=fail
+on node1 'podman exec redis busybox touch /ill'
+does "health check: one failure is tolerated" node1 monitor
+container node1 monitor
+agent_expect "health check: the second is not" 1 'health check'
+container node1 stop
+is "podman's files: no volume is left" "$(on node1 'podman volume ls -q')" ""
+
+use_podman "$net"
+container node1 start
+client_start
+container node1 stop
+on node1 'mv /etc/containers/networks/lan.json /root'
+container node1 start
+agent_expect "no network: the start fails" 1 'cannot restore: .*network not found'
+does "no network: stop" node1 stop
+on node1 'mv /root/lan.json /etc/containers/networks'
+does "no network: the next start" node1 start
+ok "no network: the checkpoint was kept" client_continues
+
+container node1 stop
+container node1 start run_cmd=/missing
+agent_expect "a missing program: the start fails" 1 'executable file'
+does "a missing program: stop" node1 stop
+left_nothing "a missing program"
+does "a missing program: the next start" node1 start monitor_cmd=tset
+ok "a missing program: the checkpoint was kept" client_continues
+container node1 monitor monitor_cmd=tset
+agent_expect "a mistyped monitor_cmd: degraded" 190 'no such program'
+
+# conmon goes on with the restore, and podman never learns of the result.
+container node1 stop
+container node1 start &
+freeze_criu
+on node1 'pkill -STOP -x ferry-container; pkill -KILL -x "ferry-container|podman"; pkill -CONT criu'
+wait $!
+wait_until "CRIU to finish" 60 no on node1 'pgrep -x "criu|crun"' >/dev/null
+does "podman killed: stop" node1 stop
+left_nothing "podman killed"
+
+by_hand() { on node1 "podman run -d --name redis $net $* redis $REDIS_COMMAND" >/dev/null; }
+for action in monitor stop; do
+	container node1 start
+	container node1 stop
+	by_hand -v /anonymous
+	container node1 $action stop_mode=shutdown CRM_meta_interval=10000
+	on node1 'podman rm -f -t0 redis; rm -f /run/ferry/container/*' >/dev/null
+	container node1 start on_stale=fail
+	agent_expect "started by hand: its $action makes the checkpoint stale" 1 'is stale'
+	is "started by hand: its volume is kept" "$(on node1 'podman volume prune -f' | wc -l)" 1
+done
+
+by_hand
+client_start
+does "adopted: monitor" node1 monitor
+does "adopted: stop" node1 stop on_full=fail
+does "adopted: start" node1 start
+ok "adopted: the connection and all keys survive" client_continues
+
+# podman writes its export after the dump has ended the container.
+on node1 'podman exec redis busybox dd if=/dev/zero of=/big bs=1M count=40 &&
+	mount -t tmpfs -o size=32M,mode=700 small /var/lib/ferry/container' 2>/dev/null
+container node1 stop on_full=fail pre_dump=false
+agent_expect "failed export: the stop fails" 1 'no space left'
+ok "failed export: the connection and all keys survive" client_continues
+is "failed export: no firewall rule is left" \
+	"$(on node1 'nsenter -n -t $(pgrep -x redis-server) nft list ruleset' | grep -i drop)" ""
+container node1 stop stop_mode=destroy
+on node1 'umount /var/lib/ferry/container'
+
+use_podman '-p 6379:6379'
+REDIS_IP=10.77.0.1
+container node1 start
+client_start
+keys=$(client_count)
+address=$(on node1 'podman inspect -f {{.NetworkSettings.IPAddress}} redis')
+container node1 stop
+on node1 "podman run -d --name other --ip $address redis busybox sleep 999" >/dev/null
+does "published port: a restore next to a container with its old address" node1 start on_stale=fail
+ok "published port: the keys survive" [ "$(redis hlen keys)" -ge "$keys" ]
+on node1 'podman rm -f -t0 other; podman tag redis old &&
+	tar -C /tmp/rootfs -c data | podman import -q - redis' >/dev/null
+does "new image: stop" node1 stop on_full=fail
+said "new image: it is shut down" 'shut down: its image has changed'
+on node1 'podman tag old redis'
+
+use_podman "$net -v named:/data"
+container node1 start
+does "named volume: stop" node1 stop
+said "named volume: it is not saved" 'volume named is local to this node'
+
+use_podman
+container node1 start image=localhost/missing
+agent_expect "a missing image" 5 "image='localhost/missing': not on this node"
+container node1 validate-all 'run_opts=--netwrok lan'
+agent_expect "level 10 finds a mistyped option" 5 'unknown flag'
+container node1 validate-all 'run_opts=--network wan'
+agent_expect "level 10 finds a missing network" 5 "no network 'wan'"
+on node1 'mkdir -p /etc/criu && echo "action-script /bin/false" >/etc/criu/default.conf'
+container node1 validate-all
+agent_expect "level 10 names an unusable CRIU" 5 \
+	'CRIU [0-9.]+ cannot checkpoint under crun on Linux'
+left_nothing "the end"
+test_end

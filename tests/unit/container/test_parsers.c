@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the runtimes print and read: podman container inspect, and config.json. */
+#include <errno.h>
+#include <glib.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/container/bundle.h"
+#include "lib/container/driver.h"
+#include "tests/unit/fixture.h"
+
+static char *edited_fixture(const char *name, const char *from, const char *to)
+{
+	g_autofree char *text = fixture_read(name, NULL);
+	GString *edited = g_string_new(text);
+
+	if (from)
+		assert_true(g_string_replace(edited, from, to, 0) > 0);
+	return g_string_free(edited, FALSE);
+}
+
+static struct container_info inspect(const char *name, const char *from, const char *to)
+{
+	g_autofree char *json = edited_fixture("container/podman-5.4-inspect.json", from, to);
+	struct container_info info;
+
+	assert_int_equal(podman_parse_inspect(json, strlen(json), name, &info, NULL), 0);
+	return info;
+}
+
+static void a_running_container(void **state)
+{
+	const struct container_info info = inspect("redis", NULL, NULL);
+
+	(void)state;
+	assert_int_equal(info.status, CONTAINER_RUNNING);
+	assert_true(info.pid > 1 && info.has_healthcheck);
+	assert_false(info.unhealthy || info.labelled || info.address_moves);
+	assert_non_null(strstr(info.criu_dir, info.id));
+	assert_string_equal(info.runtime, "crun");
+	assert_string_equal(info.named_volume, "named");
+	assert_int_equal(strlen(info.anonymous_volumes[0]), 64);
+	assert_string_equal(info.anonymous_volumes[1], "");
+}
+
+static void other_states(void **state)
+{
+	(void)state;
+	assert_int_equal(inspect("redis", "\"running\"", "\"paused\"").status, CONTAINER_PAUSED);
+	assert_int_equal(inspect("redis", "\"running\"", "\"exited\"").status, CONTAINER_STOPPED);
+	assert_int_equal(inspect("redis", "\"running\"", "\"exited\"").pid, 0);
+	assert_false(inspect("redis", "\"bridge\"", "\"host\"").address_moves);
+	assert_true(inspect("redis", "\"bridge\"", "\"none\"").address_moves);
+	assert_true(inspect("redis", "\"-d\"", "\"--ip\"").address_moves);
+	assert_true(inspect("redis", "\"-d\"", "\"lan:ip=192.0.2.1\"").address_moves);
+	assert_false(inspect("redis", "\"-d\"", "\"--ipc=host\"").address_moves);
+	assert_false(inspect("redis", "\"CMD\"", "\"NONE\"").has_healthcheck);
+	assert_string_equal(inspect("redis", "\"volume\"", "\"bind\"").named_volume, "");
+}
+
+static void a_match_by_id_is_another_container(void **state)
+{
+	struct container_info info = inspect("redis", NULL, NULL);
+
+	(void)state;
+	info.id[2] = '\0';
+	assert_int_equal(inspect(info.id, NULL, NULL).status, CONTAINER_ABSENT);
+}
+
+static int adapt(const char *from, const char *to, struct json_object **ret_config)
+{
+	g_autofree char *json = edited_fixture("container/runc-1.1-spec.json", from, to);
+
+	*ret_config = json_read_object(json, strlen(json), NULL);
+	assert_non_null(*ret_config);
+	return bundle_adapt(*ret_config, "/srv/b", "/cgroup", "/netns", NULL);
+}
+
+static const char *string_at(struct json_object *config, const char *pointer)
+{
+	struct json_object *value = NULL;
+
+	assert_int_equal(json_pointer_get(config, pointer, &value), 0);
+	return json_object_get_string(value);
+}
+
+static char *resolve(const char *path)
+{
+	return g_strconcat("/real", path, NULL);
+}
+
+static void a_bundle_is_adapted(void **state)
+{
+	json_auto struct json_object *config = NULL;
+
+	(void)state;
+	assert_int_equal(adapt("\"mounts\": [",
+			       "\"mounts\": [{\"source\": \"data\", \"options\": [\"rbind\"]},",
+			       &config),
+			 0);
+	assert_string_equal(string_at(config, "/process/terminal"), "false");
+	assert_string_equal(string_at(config, "/linux/cgroupsPath"), "/cgroup");
+	assert_string_equal(bundle_root(config), "/srv/b/rootfs");
+	assert_string_equal(bundle_network(config), "/netns");
+	bundle_resolve_mounts(config, resolve);
+	assert_string_equal(string_at(config, "/mounts/0/source"), "/real/srv/b/data");
+	assert_string_equal(string_at(config, "/mounts/1/source"), "proc");
+}
+
+static void other_networks_are_kept(void **state)
+{
+	json_auto struct json_object *named = NULL, *host = NULL;
+
+	(void)state;
+	assert_int_equal(adapt("\"network\"", "\"network\", \"path\": \"/own\"", &named), 0);
+	assert_string_equal(bundle_network(named), "/own");
+	assert_int_equal(adapt("\"network\"", "\"time\"", &host), 0);
+	assert_null(bundle_network(host));
+}
+
+static void incomplete_bundles_are_refused(void **state)
+{
+	const char *const keys[] = { "\"process\"", "\"root\"", "\"pid\"", "\"linux\"" };
+
+	(void)state;
+	for (size_t i = 0; i < G_N_ELEMENTS(keys); i++) {
+		json_auto struct json_object *config = NULL;
+
+		assert_int_equal(adapt(keys[i], "\"other\"", &config), -EINVAL);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_running_container),
+		cmocka_unit_test(other_states),
+		cmocka_unit_test(a_match_by_id_is_another_container),
+		cmocka_unit_test(a_bundle_is_adapted),
+		cmocka_unit_test(other_networks_are_kept),
+		cmocka_unit_test(incomplete_bundles_are_refused),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
