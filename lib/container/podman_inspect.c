@@ -54,9 +54,9 @@ static bool address_moves(struct json_object *root)
 	struct json_object *host_config = json_object_object_get(root, "HostConfig");
 	const char *mode = json_get_string(host_config, "NetworkMode");
 
-	return strcmp(mode, "none") == 0 || (strcmp(mode, "bridge") == 0 &&
-					     has_fixed_address(json_object_object_get(root, "Confi"
-											    "g")));
+	if (strcmp(mode, "bridge") == 0)
+		return has_fixed_address(json_object_object_get(root, "Config"));
+	return strcmp(mode, "none") == 0;
 }
 
 static void read_volumes(struct json_object *mounts, struct container_info *info)
