@@ -62,7 +62,9 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 
 		if (ret_active)
 			*ret_active = state == STATE_ACTIVE;
-		if (r < 0 || state == STATE_STOPPED || (ret_active && *ret_active))
+		if (r == -ETIMEDOUT && polls > 1 && deadline_passed(deadline))
+			error_clear(err); /* it was the wait that took too long, not this query */
+		else if (r < 0 || state == STATE_STOPPED || (ret_active && *ret_active))
 			return r;
 		if (polls == QUIET_POLLS)
 			log_info("%s: waiting for the cluster to finish its actions", id);
