@@ -108,6 +108,7 @@ ssh_up() {
 		on "$node" 'chmod 600 /etc/ssh/lab/host /root/.ssh/id_ed25519 && {
 			pgrep -x sshd >/dev/null || setsid /usr/sbin/sshd -f /dev/null \
 				-o HostKey=/etc/ssh/lab/host -o UsePAM=no -o PidFile=none \
+				-o "Subsystem=sftp internal-sftp" \
 				</dev/null >/var/log/sshd.out 2>&1
 		}' || return 1
 	done
