@@ -456,7 +456,7 @@ static int init_loop(struct daemon *daemon, struct ferry_error *err)
 	r = ferryd_ipc_open(daemon->loop, on_request, daemon, &daemon->ipc, err);
 	if (r < 0)
 		return r;
-	return group_join(daemon->loop, &events, daemon, &daemon->group, err);
+	return group_join(daemon->loop, "ferry-transfer", &events, daemon, &daemon->group, err);
 }
 
 static int daemon_init(struct daemon *daemon, struct ferry_error *err)

@@ -30,7 +30,6 @@
 #include "lib/vm/jobs.h"
 
 #define QUERY_TIMEOUT_MS 5000 /* for the cluster and other nodes */
-#define SHUTDOWN_REPEAT_MS 3000 /* a booting guest misses shutdown requests */
 
 /* A fifth of the action's time, up to a limit, is reserved for destroying the guest. */
 #define DESTROY_SHARE 5
@@ -43,26 +42,17 @@
 
 static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
-	pid_t pid = virt_find_process(vm->domain, vm->info.uuid);
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	uint64_t start_time;
 
-	if (pid <= 0 || proc_start_time(pid, &start_time, NULL) < 0)
+	if (virt_find_process(vm->domain, vm->info.uuid) <= 0)
 		return 0;
 	/* An interrupted save may have left the file systems frozen, which blocks a shutdown. */
 	if (guest_agent_thaw(vm->dom, vm->domain, vm->opts->deadline, &cause) < 0)
 		log_warning("%s: cannot thaw file systems: %s", vm->domain, cause.text);
-	trace_event("shutdown-requested", "%s", vm->domain);
 	error_clear(&cause);
-	do {
-		virt_shutdown(vm->dom, &cause);
-		if (proc_wait_gone(pid, start_time,
-				   deadline_min(vm->shutdown_deadline, SHUTDOWN_REPEAT_MS),
-				   NULL) == 0)
-			return 0;
-	} while (!deadline_passed(vm->shutdown_deadline));
-	log_warning("%s: shutdown timed out, destroying the domain%s%s", vm->domain,
-		    cause.code ? ": " : "", cause.text);
+	if (guest_shut_down(vm->dom, &vm->info, vm->shutdown_deadline, &cause) == 0)
+		return 0;
+	log_warning("%s: shutdown timed out, destroying the domain: %s", vm->domain, cause.text);
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 

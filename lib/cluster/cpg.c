@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The corosync process group of the cluster's ferryd instances. */
+/* A corosync process group. */
 #include "lib/cluster/cpg.h"
 
 #include <corosync/cpg.h>
 #include <errno.h>
+#include <glib.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 
 struct group {
 	qb_loop_t *loop;
+	struct cpg_name name;
 	const struct group_events *events;
 	void *arg;
 	cpg_handle_t cpg;
@@ -126,7 +128,6 @@ static void connect_and_join(void *arg)
 	static cpg_model_v1_data_t model = { .model = CPG_MODEL_V1,
 					     .cpg_deliver_fn = on_message,
 					     .cpg_confchg_fn = on_membership_change };
-	struct cpg_name name = { .length = sizeof GROUP_NAME - 1, .value = GROUP_NAME };
 	struct group *group = arg;
 	cs_error_t rc =
 		cpg_model_initialize(&group->cpg, CPG_MODEL_V1, (cpg_model_data_t *)&model, group);
@@ -146,13 +147,13 @@ static void connect_and_join(void *arg)
 		handle_failure(group, "cannot poll the CPG connection", rc);
 		return;
 	}
-	rc = cpg_join(group->cpg, &name);
+	rc = cpg_join(group->cpg, &group->name);
 	if (rc != CS_OK) {
-		handle_failure(group, "cannot join group " GROUP_NAME, rc);
+		handle_failure(group, "cannot join the group", rc);
 		return;
 	}
 	if (group->failure_logged)
-		log_info("corosync: rejoined group " GROUP_NAME);
+		log_info("corosync: rejoined group %s", group->name.value);
 	group->failure_logged = false;
 }
 
@@ -164,14 +165,15 @@ static void schedule_reconnect(struct group *group)
 		log_error("corosync: cannot schedule a reconnect; continuing without peers");
 }
 
-int group_join(qb_loop_t *loop, const struct group_events *events, void *arg,
+int group_join(qb_loop_t *loop, const char *name, const struct group_events *events, void *arg,
 	       struct group **ret_group, struct ferry_error *err)
 {
 	struct group *group = calloc(1, sizeof *group);
 
 	if (!group)
-		return error_set(err, OCF_ERR_GENERIC, ENOMEM,
-				 "group " GROUP_NAME ": out of memory");
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "group %s: out of memory", name);
+	g_strlcpy(group->name.value, name, sizeof group->name.value);
+	group->name.length = (uint32_t)strlen(group->name.value);
 	group->loop = loop;
 	group->events = events;
 	group->arg = arg;
@@ -193,7 +195,7 @@ int group_send(struct group *group, const char *text, size_t len, struct ferry_e
 
 	if (!group_joined(group))
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "not a member of group " GROUP_NAME "; is corosync running?");
+				 "not a member of the process group; is corosync running?");
 	rc = cpg_mcast_joined(group->cpg, CPG_TYPE_AGREED, &iov, 1);
 	if (rc == CS_ERR_TRY_AGAIN)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "corosync: busy; try again");

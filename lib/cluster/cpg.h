@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The corosync closed process group of the cluster's ferryd instances, on a libqb main loop. It
- * reports membership changes, and delivers messages to all members in the same order.
+ * A corosync closed process group, on a libqb main loop. It reports membership changes, and
+ * delivers messages to all members in the same order.
  * Source: cpg_overview(3).
  *
- * A member that has left no longer offers checkpoints, but its node may still be alive.
+ * The node of a member that has left may still be alive.
  *
  * corosync need not be running: a failed or lost connection is retried every second.
  */
@@ -17,8 +17,6 @@
 
 #include "lib/util/error.h"
 
-#define GROUP_NAME "ferry-transfer"
-
 struct group_events {
 	/* Another process has joined or left. If corosync is lost, all are reported as left. */
 	void (*member)(void *arg, uint32_t nodeid, uint32_t pid, bool joined);
@@ -29,8 +27,11 @@ struct group_events {
 
 struct group;
 
-/* Join as soon as possible. EVENTS and ARG must stay valid until group_leave(). -ENOMEM. */
-int group_join(qb_loop_t *loop, const struct group_events *events, void *arg,
+/*
+ * Join the group NAME, of less than 128 bytes, as soon as possible. EVENTS and ARG must stay valid
+ * until group_leave(). -ENOMEM.
+ */
+int group_join(qb_loop_t *loop, const char *name, const struct group_events *events, void *arg,
 	       struct group **ret_group, struct ferry_error *err);
 
 bool group_joined(const struct group *group);

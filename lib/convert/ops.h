@@ -4,7 +4,6 @@
 
 #include "lib/node/call.h"
 
-#define CONFIG_DIR "/etc/ferry"
 #define CONVERT_PORT_FIRST 7789
 #define CONVERT_PORT_LAST 8788
 

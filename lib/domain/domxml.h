@@ -16,6 +16,8 @@
 #include "lib/util/error.h"
 #include "lib/util/findings.h"
 
+#define CONFIG_DIR "/etc/ferry" /* has DOMAIN.xml, by default */
+
 #define DOMXML_MAX (1024 * 1024)
 #define DOMXML_MAX_DISKS 256
 

@@ -11,13 +11,6 @@
 #define GEOMETRY_SECS 63
 #define GEOMETRY_CYLS_MAX 16383
 
-static xmlNode *need_child(xmlNode *parent, const char *name)
-{
-	xmlNode *child = xml_child(parent, name);
-
-	return child ? child : xmlNewChild(parent, NULL, BAD_CAST name, NULL);
-}
-
 /* This and the following functions return whether they have changed anything. */
 static bool set_value(xmlNode *node, const char *name, const char *value)
 {
@@ -52,7 +45,7 @@ static bool complete_geometry(xmlNode *node, const struct domxml_disk *disk, uin
 	if (disk->geometry || sectors == 0 ||
 	    (strcmp(disk->bus, "ide") != 0 && strcmp(disk->bus, "sata") != 0))
 		return false;
-	geometry = need_child(node, "geometry");
+	geometry = xml_need_child(node, "geometry");
 	g_snprintf(text, sizeof text, "%u", (unsigned int)CLAMP(cyls, 2, GEOMETRY_CYLS_MAX));
 	set_value(geometry, "cyls", text);
 	set_value(geometry, "heads", G_STRINGIFY(GEOMETRY_HEADS));
@@ -66,7 +59,7 @@ static bool complete_domain(xmlNode *domain, const struct domxml *def)
 	bool changed = false;
 
 	if (!xml_xpath_node(domain, "uuid[normalize-space()]")) {
-		xmlNodeSetContent(need_child(domain, "uuid"), BAD_CAST def->uuid);
+		xmlNodeSetContent(xml_need_child(domain, "uuid"), BAD_CAST def->uuid);
 		changed = true;
 	}
 	/* libvirt would restart it without a claim. Pacemaker restarts it instead. */
@@ -103,7 +96,7 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 	node = xml_child(xml_child(domain, "devices"), "disk");
 	for (const struct domxml_disk *disk = def->disks; node; disk++) {
 		if (domxml_gate_resource(disk->source, resource)) {
-			changed |= complete_driver(need_child(node, "driver"));
+			changed |= complete_driver(xml_need_child(node, "driver"));
 			changed |= complete_geometry(node, disk, get_sectors(disk->source));
 		}
 		node = xml_next(node, "disk");

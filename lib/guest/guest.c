@@ -14,6 +14,8 @@
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 
+#define SHUTDOWN_REPEAT_MS 3000 /* a booting guest misses shutdown requests */
+
 /* The context of domain_ops. */
 struct instance {
 	struct owner_guest guest;
@@ -28,6 +30,26 @@ struct instance {
 };
 
 static int instance_load(struct instance *inst, struct virt_dom *dom, struct ferry_error *err);
+
+int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
+		    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const pid_t pid = virt_find_process(info->name, info->uuid);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	uint64_t start_time;
+
+	if (pid <= 0 || proc_start_time(pid, &start_time, NULL) < 0)
+		return 0;
+	trace_event("shutdown-requested", "%s", info->name);
+	do {
+		virt_shutdown(dom, &cause);
+		if (proc_wait_gone(pid, start_time, deadline_min(deadline, SHUTDOWN_REPEAT_MS),
+				   NULL) == 0)
+			return 0;
+	} while (!deadline_passed(deadline));
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "%s",
+			 cause.code ? cause.text : "the guest has not powered off");
+}
 
 int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 		  struct ferry_deadline deadline, struct ferry_error *err)

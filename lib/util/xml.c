@@ -77,6 +77,13 @@ xmlNode *xml_child(const xmlNode *parent, const char *name)
 	return parent ? first_named(parent->children, name) : NULL;
 }
 
+xmlNode *xml_need_child(xmlNode *parent, const char *name)
+{
+	xmlNode *child = xml_child(parent, name);
+
+	return child ? child : xmlNewChild(parent, NULL, BAD_CAST name, NULL);
+}
+
 xmlNode *xml_next(const xmlNode *prev, const char *name)
 {
 	return prev ? first_named(prev->next, name) : NULL;

@@ -22,7 +22,10 @@ int xml_read_doc(const char *xml, size_t len, size_t max, const char *what, xmlD
 /* The first child element NAME without a namespace, or NULL. Accepts NULL. */
 xmlNode *xml_child(const xmlNode *parent, const char *name);
 
-/* Likewise, the next sibling. */
+/* Likewise, adding an empty element if there is none. */
+xmlNode *xml_need_child(xmlNode *parent, const char *name);
+
+/* The next sibling element NAME without a namespace, or NULL. */
 xmlNode *xml_next(const xmlNode *prev, const char *name);
 
 /* Whether NODE is the element NAME, without a namespace. */
