@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Every agent is agent.in with the path of its helper, which has the parameters and the meta-data.
 
-AGENTS = agents/container agents/drbd agents/gate agents/receiver agents/vm
+AGENTS = agents/colo agents/container agents/drbd agents/gate agents/receiver agents/vm
 
 # In a pattern rule whose stem is the name of an agent
 AGENT_HELPER = $(patsubst ferry-receiver,ferryd,ferry-$*)

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The helpers generate the agents' manuals, and the verbs and options in their own.
 
-MAN_PAGES = doc/man/ferry.8 doc/man/ferry-container.8 doc/man/ferry-drbd.8 doc/man/ferry-fence.8 \
-	doc/man/ferry-gate.8 doc/man/ferry-vm.8 doc/man/ferry-xfer.8 doc/man/ferryd.8
-AGENT_MAN_PAGES = doc/man/ocf_ferry_container.7 doc/man/ocf_ferry_drbd.7 doc/man/ocf_ferry_gate.7 \
-	doc/man/ocf_ferry_receiver.7 doc/man/ocf_ferry_vm.7
+MAN_PAGES = doc/man/ferry.8 doc/man/ferry-colo.8 doc/man/ferry-container.8 doc/man/ferry-drbd.8 \
+	doc/man/ferry-fence.8 doc/man/ferry-gate.8 doc/man/ferry-vm.8 doc/man/ferry-xfer.8 \
+	doc/man/ferryd.8
+AGENT_MAN_PAGES = doc/man/ocf_ferry_colo.7 doc/man/ocf_ferry_container.7 doc/man/ocf_ferry_drbd.7 \
+	doc/man/ocf_ferry_gate.7 doc/man/ocf_ferry_receiver.7 doc/man/ocf_ferry_vm.7
 
 man8_MANS = $(MAN_PAGES)
 man7_MANS = $(AGENT_MAN_PAGES)
@@ -27,6 +28,7 @@ nobase_dist_doc_DATA = \
 	doc/architecture.md \
 	doc/index.md \
 	doc/design/checkpoints.md \
+	doc/design/colo.md \
 	doc/design/containers.md \
 	doc/design/conversion.md \
 	doc/design/failure-model.md \
@@ -39,6 +41,7 @@ nobase_dist_doc_DATA = \
 	doc/examples/active-passive.pcs \
 	doc/examples/checkpoint-peers.crm \
 	doc/examples/checkpoint-peers.pcs \
+	doc/examples/colo.crm \
 	doc/examples/container.crm \
 	doc/examples/dual-primary.crm \
 	doc/examples/dual-primary.pcs \
@@ -51,6 +54,7 @@ nobase_dist_doc_DATA = \
 	doc/examples/vm1.xml \
 	doc/howto/backup.md \
 	doc/howto/checkpoints.md \
+	doc/howto/colo.md \
 	doc/howto/containers.md \
 	doc/howto/convert.md \
 	doc/howto/guests.md \

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # One directory per program, and common/ for their command line.
 
-sbin_PROGRAMS += ferry ferry-container ferry-drbd ferry-fence ferry-gate ferry-vm ferry-xfer ferryd
+sbin_PROGRAMS += ferry ferry-colo ferry-container ferry-drbd ferry-fence ferry-gate ferry-vm \
+	ferry-xfer ferryd
 
 HELPER_COMMON = \
 	helpers/common/background.c \
@@ -20,6 +21,8 @@ HELPER_COMMON = \
 ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/agents.c \
 	helpers/ferry/agents.h \
+	helpers/ferry/colo.c \
+	helpers/ferry/colo.h \
 	helpers/ferry/common.c \
 	helpers/ferry/configure.c \
 	helpers/ferry/convert.c \
@@ -31,6 +34,9 @@ ferry_SOURCES = $(HELPER_COMMON) \
 
 completiondir = $(datadir)/bash-completion/completions
 dist_completion_DATA = helpers/ferry/completion/ferry
+
+ferry_colo_SOURCES = $(HELPER_COMMON) \
+	helpers/colo/main.c
 
 ferry_container_SOURCES = $(HELPER_COMMON) \
 	helpers/container/main.c \

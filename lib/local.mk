@@ -301,6 +301,8 @@ libferry_a_SOURCES += \
 	lib/virt/hypervisor.h \
 	lib/virt/lifecycle.c \
 	lib/virt/migrate.c \
+	lib/virt/monitor.c \
+	lib/virt/monitor.h \
 	lib/virt/precopy.c \
 	lib/virt/precopy.h \
 	lib/virt/qemu.c \
@@ -406,6 +408,28 @@ libferry_a_SOURCES += \
 	lib/agent/vm_validate.c \
 	lib/agent/vm_xml.c \
 	lib/agent/vm_xml.h
+
+libferry_a_SOURCES += \
+	lib/colo/actions.c \
+	lib/colo/actions.h \
+	lib/colo/colo.c \
+	lib/colo/colo.h \
+	lib/colo/domain.c \
+	lib/colo/domain.h \
+	lib/colo/host.c \
+	lib/colo/host.h \
+	lib/colo/launch.c \
+	lib/colo/launch.h \
+	lib/colo/message.c \
+	lib/colo/message.h \
+	lib/colo/replication.c \
+	lib/colo/replication.h \
+	lib/colo/rules.c \
+	lib/colo/rules.h \
+	lib/colo/steps.c \
+	lib/colo/supervisor.c \
+	lib/colo/supervisor.h \
+	lib/colo/supervisor_priv.h
 
 libferry_a_SOURCES += \
 	lib/node/call.c \

@@ -3,7 +3,7 @@
 #
 # The resource agents, for tests that do not install Ferry. Needs $srcdir.
 
-AGENTS="container drbd gate receiver vm"
+AGENTS="colo container drbd gate receiver vm"
 
 # helper_of AGENT
 helper_of() { if [ "$1" = receiver ]; then echo ferryd; else echo "ferry-$1"; fi; }

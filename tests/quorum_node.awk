@@ -3,7 +3,7 @@
 # quorum-only node: node3.
 { print }
 $1 == "primitive" && $3 == "ocf:ferry:drbd" { name[++n] = $2 }
-$1 == "primitive" && ($3 ~ /^ocf:ferry:(container|gate|vm)$/ || $2 ~ /^(at|fs)-/) {
+$1 == "primitive" && ($3 ~ /^ocf:ferry:(colo|container|gate|vm)$/ || $2 ~ /^(at|fs)-/) {
 	name[++n] = $2
 }
 $1 == "clone" { clone[$3] = $2 }

@@ -12,7 +12,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
-#define GUESTS_XPATH "resources//primitive[@type='vm' or @type='VirtualDomain']"
+#define GUESTS_XPATH "resources//primitive[@type='vm' or @type='colo' or @type='VirtualDomain']"
 
 int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 		    struct ferry_error *err)

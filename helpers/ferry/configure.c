@@ -6,10 +6,12 @@
 #include <string.h>
 
 #include "helpers/ferry/agents.h"
+#include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/colo/actions.h"
 #include "lib/convert/definition.h"
 #include "lib/domain/domstatus.h"
 #include "lib/domain/domxml.h"
@@ -89,8 +91,9 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 			: io_read_file(guest->config, DOMXML_MAX, &xml, &len);
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r,
-				 "%s: %s; put the domain XML there on every node, or use --config",
-				 guest->config, strerror(-r));
+				 "%s: %s; put the domain XML there on %s, or use --config",
+				 guest->config, strerror(-r),
+				 options->colo ? "the node that has the disks" : "every node");
 	r = domxml_new(xml, len ? len : strlen(xml), &guest->def, err);
 	if (r < 0) {
 		error_context(err, "%s", guest->config);
@@ -113,6 +116,8 @@ static int read_params(const struct cli *cli, struct guest *guest, struct ferry_
 
 	if (r < 0)
 		return r;
+	if (guest->options.colo && layout_param(words, "domain"))
+		implied = "domain";
 	if (layout_param(words, implied))
 		return cli_refuse(cli, "params", err, "%s is given twice, or follows from GUEST",
 				  implied);
@@ -227,7 +232,7 @@ static int get_drbd_nodes(const struct cli *cli, const struct guest *guest, cons
 static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry_error *err)
 {
 	const xmlNode *nodes = xml_child(xmlDocGetRootElement(guest->cib), "nodes");
-	const char *peers = get_param(guest, "peers");
+	const char *peers = get_param(guest, guest->options.colo ? "nodes" : "peers");
 	g_autofree char *joined = NULL;
 	g_auto(GStrv) allowed = NULL;
 
@@ -302,6 +307,27 @@ static int describe_container(const struct cli *cli, struct guest *guest, struct
 	if (!get_param(guest, "checkpoint_store"))
 		default_param(guest, "checkpoint_peers", "all");
 	return 0;
+}
+
+static int describe_colo(const struct cli *cli, struct guest *guest, struct ferry_error *err)
+{
+	g_autofree char *nodes = NULL, *port = NULL;
+
+	guest->storage = LAYOUT_COLO;
+	if (read_domain(guest, err) < 0 || read_params(cli, guest, err) < 0 ||
+	    resources_read_configuration(cli_deadline(cli), &guest->cib, err) < 0)
+		return -EINVAL;
+	if (get_param(guest, "nodes"))
+		return cli_refuse(cli, "params", err, "nodes follows from --peer");
+	if (colo_choose(cli, xmlDocGetRootElement(guest->cib), guest->id, guest->options.peer,
+			&nodes, &port, err) < 0)
+		return -EINVAL;
+	default_param(guest, "domain", guest->def->name);
+	default_param(guest, "nodes", nodes);
+	default_param(guest, "port", port);
+	if (agent_validate("colo", (char **)guest->params->pdata, 0, cli_deadline(cli), err) < 0)
+		return -EINVAL;
+	return choose_nodes(cli, guest, err);
 }
 
 static int describe_guest(const struct cli *cli, struct guest *guest, struct ferry_error *err)
@@ -396,6 +422,12 @@ static int plan(const struct guest *guest, xmlNode *wanted, struct ferry_error *
 	return resources_plan_add(xmlDocGetRootElement(guest->cib), wanted, err);
 }
 
+/* WANTED is what the cluster lacks. */
+static bool is_new_colo(const struct guest *guest, const xmlNode *wanted)
+{
+	return guest->options.colo && xml_xpath_node(wanted, "resources/*");
+}
+
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
 		 struct ferry_error *err)
 {
@@ -404,6 +436,9 @@ static int check(const struct cli *cli, const struct guest *guest, xmlNode *want
 
 	if (r < 0)
 		return r;
+	if (is_new_colo(guest, wanted))
+		return colo_check_new(cli, xmlDocGetRootElement(guest->cib),
+				      (char **)guest->params->pdata, err);
 	if (fence_cib_require_fencing(xmlDocGetRootElement(guest->cib), &unfenced) < 0)
 		log_warning("%s", unfenced.text);
 	return validate_resources(cli, wanted, err);
@@ -432,6 +467,8 @@ static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 		if (!cli_json(cli))
 			printf("%s is configured already%s\n", guest->id, note);
 	} else if (!guest->options.dry_run) {
+		if (is_new_colo(guest, wanted) && colo_claim(guest->def->name, false, err) < 0)
+			return -EIO;
 		r = merge(cli, doc, err);
 		if (r < 0)
 			return r;
@@ -449,6 +486,8 @@ static void print(const struct cli *cli, const struct guest *guest, xmlNode *wan
 
 	if (check(cli, guest, wanted, &problem) < 0)
 		log_warning("--apply would refuse this: %s", problem.text);
+	else if (is_new_colo(guest, wanted))
+		log_warning("after loading this, run here: ferry-colo claim %s", guest->def->name);
 	cli_answer(cli, "text", json_object_new_string(text));
 	if (!cli_json(cli))
 		fputs(text, stdout);
@@ -501,6 +540,10 @@ static int check_options(const struct ferry_options *options, struct ferry_error
 		problem = "--dry-run needs --apply; without that, the cluster is not changed";
 	else if (options->container && (options->config || options->dual_primary))
 		problem = "--config and --dual-primary do not apply to a container";
+	else if (options->colo && (options->container || options->dual_primary))
+		problem = "--colo cannot be combined with --container or --dual-primary";
+	else if (options->peer && !options->colo)
+		problem = "--peer needs --colo; other guests run on the nodes of their storage";
 	else if (!options->container && (options->drbd || options->mount || options->fstype))
 		problem = "--drbd, --mount and --fstype need --container";
 	else if (!options->drbd != !options->mount || (options->fstype && !options->drbd))
@@ -521,7 +564,7 @@ int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = check_options(&guest.options, err);
 	if (r < 0)
 		return r;
-	r = describe_guest(cli, &guest, err);
+	r = guest.options.colo ? describe_colo(cli, &guest, err) : describe_guest(cli, &guest, err);
 	if (r < 0)
 		return r;
 	doc = build(&guest);

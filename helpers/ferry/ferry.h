@@ -20,6 +20,8 @@ struct ferry_options {
 	enum output_format format;
 	bool apply, dry_run, yes;
 
+	bool colo;
+
 	/* configure --container */
 	bool container;
 	const char *drbd, *mount, *fstype;
@@ -48,8 +50,8 @@ int parse_vm_params(const struct cli *cli, const char *text, char ***ret_params,
 void report_ids(const struct cli *cli, const char *label, const char *member, const GPtrArray *ids);
 
 /*
- * The ID, owned by CIB, of the first ocf:ferry:vm or VirtualDomain resource whose domain MATCHES,
- * or NULL. The resource EXCEPT (may be NULL) is skipped.
+ * The ID, owned by CIB, of the first ocf:ferry:vm, colo or VirtualDomain resource whose domain
+ * MATCHES, or NULL. The resource EXCEPT (may be NULL) is skipped.
  */
 const char *find_guest(xmlDoc *cib, const char *except,
 		       bool (*matches)(const struct domxml *def, void *arg), void *arg);

@@ -30,10 +30,11 @@ static const struct param param_table[] = {
 		PARAM_STRING(params, param_text),
 		.verbs = V_CONFIGURE | V_CONVERT,
 		.metavar = "'NAME=VALUE...'",
-		.shortdesc = "Parameters of ocf:ferry:vm or ocf:ferry:container",
+		.shortdesc = "Parameters of the guest's resource agent",
 		.longdesc = "Parameters of the guest's resource, separated by spaces and quoted as "
-			    "in the shell. See ocf_ferry_vm(7) and ocf_ferry_container(7). With "
-			    "checkpoint_peers, a clone of ocf:ferry:receiver is configured too.",
+			    "in the shell. See ocf_ferry_vm(7), ocf_ferry_colo(7) and "
+			    "ocf_ferry_container(7). With checkpoint_peers, a clone of "
+			    "ocf:ferry:receiver is configured too.",
 	},
 	{
 		.name = "dual_primary",
@@ -41,6 +42,15 @@ static const struct param param_table[] = {
 		.verbs = V_CONFIGURE,
 		.metavar = "RESOURCE",
 		.shortdesc = "Promote this DRBD resource on both nodes to migrate",
+	},
+	{
+		.name = "colo",
+		PARAM_FLAG(colo),
+		.verbs = V_CONFIGURE,
+		.shortdesc = "Run the guest on two nodes at once, with QEMU's COLO",
+		.longdesc = "Configure a promotable clone of ocf:ferry:colo, after checking both "
+			    "nodes. Run this on the node that has the guest's disks: they will be "
+			    "copied over the other node's.",
 	},
 	{
 		.name = "container",
@@ -90,7 +100,7 @@ static const struct param param_table[] = {
 	{
 		.name = "peer",
 		PARAM_STRING(peer, param_name),
-		.verbs = V_CONVERT,
+		.verbs = V_CONFIGURE | V_CONVERT,
 		.metavar = "NODE",
 		.shortdesc = "Node for the second replica, if there is more than one other",
 	},

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
 #include "lib/node/call.h"
 #include "lib/node/setup.h"
@@ -13,11 +14,17 @@
 #include "lib/util/ocf.h"
 
 static const struct node_op *const operations[] = {
-	&convert_op_create,   &convert_op_inspect,
-	&convert_op_release,  &convert_op_remove,
-	&convert_op_validate, &convert_op_write_xml,
-	&setup_connect_op,    &setup_credentials_op,
-	&setup_host_op,	      NULL,
+	&colo_op_check,
+	&convert_op_create,
+	&convert_op_inspect,
+	&convert_op_release,
+	&convert_op_remove,
+	&convert_op_validate,
+	&convert_op_write_xml,
+	&setup_connect_op,
+	&setup_credentials_op,
+	&setup_host_op,
+	NULL,
 };
 
 int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err)

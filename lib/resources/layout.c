@@ -330,6 +330,24 @@ static void add_container_on_drbd(struct builder *b)
 		     BAD_CAST "symmetrical");
 }
 
+/* A demote may have to wait for a synchronization. */
+static void add_colo(struct builder *b)
+{
+	xmlNode *clone = add(b->resources, "clone", "id", text(b, "c-%s", b->vm), NULL);
+	xmlNode *colo = add_primitive(b, clone, b->vm, "ferry", "colo", b->layout->params);
+
+	add_op(b, colo, "start", "0", 60);
+	add_op(b, colo, "stop", "0", 240);
+	add_op(b, colo, "promote", "0", 180);
+	add_op(b, colo, "demote", "0", 900 + b->migration_s);
+	set(add_op(b, colo, "monitor", "5s", 30), "role", "Promoted");
+	set(add_op(b, colo, "monitor", "6s", 30), "role", "Unpromoted");
+	add_meta(b, clone,
+		 "promotable=true promoted-max=1 clone-max=2 clone-node-max=1 notify=true "
+		 "migration-threshold=3 failure-timeout=300s");
+	add_bans(b, b->vm, cib_attr(clone, "id"));
+}
+
 /* One clone serves all guests. Returns its ID. */
 static const char *add_receiver(struct builder *b)
 {
@@ -395,6 +413,8 @@ xmlDoc *layout_build(const struct layout *layout)
 		add_container_on_drbd(&b);
 	else if (layout->storage == LAYOUT_CONTAINER_SHARED)
 		add_container(&b);
+	else if (layout->storage == LAYOUT_COLO)
+		add_colo(&b);
 	else
 		add_vm(&b, 1000);
 	if (layout_param(layout->params, "checkpoint_peers"))

@@ -19,6 +19,7 @@ enum layout_storage {
 	LAYOUT_SHARED,
 	LAYOUT_CONTAINER_DRBD,
 	LAYOUT_CONTAINER_SHARED,
+	LAYOUT_COLO,
 };
 
 /* All members are borrowed. The arrays end with NULL. */
@@ -28,7 +29,7 @@ struct layout {
 	const char *domain;
 	const char *drbd_resource; /* NULL on shared storage */
 	uint64_t memory_mib;
-	char *const *params; /* all of ocf:ferry:vm or ocf:ferry:container, as NAME=VALUE */
+	char *const *params; /* all of the guest's agent, as NAME=VALUE */
 	char *const *filesystem; /* LAYOUT_CONTAINER_DRBD: those of ocf:heartbeat:Filesystem */
 	char *const *banned_nodes;
 	bool unmanaged; /* single-primary: with is-managed=false */

@@ -266,15 +266,18 @@ int resources_plan_remove(const xmlNode *cib, const char *id, struct removal *re
 	const xmlNode *vm = find_resource(cib, id);
 	int r = 0;
 
+	if (vm && has_agent(vm, "ferry", "colo") && xml_is(vm->parent, "clone"))
+		vm = vm->parent;
 	*ret_removal = (struct removal){ id_of(vm), g_ptr_array_new(), g_ptr_array_new() };
-	if (vm && !has_agent(vm, "ferry", "vm") && !has_agent(vm, "ferry", "container"))
+	if (vm && !has_agent(vm, "ferry", "vm") && !has_agent(vm, "ferry", "container") &&
+	    !has_agent(vm, "ferry", "colo"))
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
-				 "resource %s is not an ocf:ferry:vm or container; remove it with "
-				 "crm or pcs",
+				 "resource %s is not an ocf:ferry:vm, container or colo; remove it "
+				 "with crm or pcs",
 				 id);
 	if (!vm)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
-				 "the cluster has no ocf:ferry:vm resource '%s'; see crm_resource "
+				 "the cluster has no guest or resource '%s'; see crm_resource "
 				 "--list",
 				 id);
 	add_once(ret_removal->resources, vm);

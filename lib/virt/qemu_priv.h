@@ -2,6 +2,7 @@
 /* The QEMU driver. */
 #pragma once
 
+#include "lib/util/json.h"
 #include "lib/virt/hypervisor.h"
 
 /* libvirtd makes the user of qemu.conf its owner. */
@@ -11,6 +12,10 @@ extern const struct hypervisor_driver qemu_driver;
 
 /* Whether PID is a QEMU of qemu:///system with "-name guest=DOMAIN" or "-uuid UUID" (or NULL). */
 bool qemu_process_matches(pid_t pid, const char *domain, const char *uuid);
+
+/* Takes ownership of ARGS, which may be NULL. A QMP error reply yields -EIO. */
+int qmp_execute(struct virt_dom *dom, const char *command, struct json_object *args,
+		struct json_object **ret_return, struct ferry_error *err);
 
 int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err);
 enum virt_state qmp_query_state(struct virt_dom *dom);

@@ -20,9 +20,8 @@
 #include "lib/virt/qemu_priv.h"
 #include "lib/virt/virt_priv.h"
 
-/* Takes ownership of ARGS, which may be NULL. A QMP error reply yields -EIO. */
-static int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
-		       json_object **ret_return, struct ferry_error *err)
+int qmp_execute(struct virt_dom *dom, const char *command, json_object *args,
+		json_object **ret_return, struct ferry_error *err)
 {
 	json_auto json_object *cmd = json_object_new_object();
 	json_auto json_object *reply = NULL;

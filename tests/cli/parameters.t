@@ -33,6 +33,7 @@ agent() {
 	name=$1 action=$2
 	shift 2
 	case $name in
+	colo) set -- domain=ferry-cli-test "nodes=$(uname -n) other" "$@" ;;
 	container) set -- name=ferry-cli-test image=test "$@" ;;
 	drbd) set -- drbd_resource=r0 "$@" ;;
 	gate) set -- drbd_resource=r0 domain=vm1 "$@" ;;

@@ -93,6 +93,23 @@ load "$examples/container.crm" >/dev/null 2>&1
 ferry remove redis --dry-run
 expect_output "a container is removed with its file system and disk" "redis fs-redis c-disk-redis"
 wipe
+
+same_as colo --colo --peer node2
+load "$examples/colo.crm" >/dev/null 2>&1
+ferry remove vm1 --dry-run
+expect_output "a COLO guest is removed with its clone" "remove: c-vm1"
+sed 's|<name>vm1|<name>vm2|; /<uuid>/d; s|<source [^>]*>|<source dev="/dev/null"/>|' \
+	/etc/ferry/vm1.xml >/etc/ferry/vm2.xml
+text vm2 --colo --peer node3
+check "another one gets other ports" grep port=7918 "$tmp/text"
+refused "ports that overlap" 6 "that of resource vm1" \
+	configure vm2 --colo --peer node3 --params port=7910 --apply
+refused "COLO on one of two other nodes" 2 "with --peer" configure vm2 --colo
+refused "COLO on an unknown node" 6 "another node" configure vm2 --colo --peer node9
+rm /etc/ferry/vm2.xml
+wipe
+refused "--peer without --colo" 2 "needs --colo" configure vm1 --peer node2
+refused "a container with COLO" 2 "cannot be combined" configure redis --container --colo
 refused "a container without an image" 6 "neither image nor bundle" configure redis --container
 refused "a container without a mount point" 2 "both --drbd and --mount" \
 	configure redis --container --drbd r0 --params image=redis
@@ -127,7 +144,7 @@ refused "an unknown peer" 6 "no node node9" configure vm1 --params peers=node9
 refused "dual-primary without DRBD" 6 "/dev/drbd0" configure vm1 --dual-primary r0
 domain_xml vm1 "<disk><source file='/srv/none.img'/><target dev='vda'/></disk>" >/etc/ferry/vm1.xml
 refused "a disk that this node lacks" 5 "is not on this node" configure vm1 --apply
-refused "removing an unknown guest" 6 "no ocf:ferry:vm resource 'vm9'" remove vm9
+refused "removing an unknown guest" 6 "no guest or resource 'vm9'" remove vm9
 
 odd="2 \"it's\" \$x"
 domain_xml odd | sed "s|<name>.*|<name>$odd</name>|" >"/etc/ferry/$odd.xml"

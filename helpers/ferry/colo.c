@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The part of ferry configure that is specific to COLO. */
+#include "helpers/ferry/colo.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/colo/host.h"
+#include "lib/resources/layout.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+
+#define COLO_XPATH "resources/clone/primitive[@provider='ferry'][@type='colo']"
+#define MEMBERS_XPATH "nodes/node[not(@type='remote')]"
+
+static int check_node(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *attribute = json_get_string(args, "address_attribute");
+	struct findings findings = FINDINGS_INIT;
+	char domain[NAME_SIZE], node[NAME_SIZE], peer[NAME_SIZE];
+	const struct colo_opts opts = {
+		.domain = domain,
+		.hypervisor = QEMU_SYSTEM_URI,
+		.node = node,
+		.peer = peer,
+		.address_attribute = name_valid(attribute) ? attribute : NULL,
+		.tls = json_get_bool(args, "tls"),
+	};
+	uint64_t version;
+
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
+	    json_read_string(args, "node", name_valid, node, sizeof node, err) < 0 ||
+	    json_read_string(args, "peer", name_valid, peer, sizeof peer, err) < 0)
+		return -EINVAL;
+	colo_check_host(&opts, json_get_string(args, "xml"), deadline, &version, &findings);
+	json_add(reply, "qemu", json_object_new_uint64(version));
+	return findings_report(&findings, err);
+}
+
+const struct node_op colo_op_check = { "colo-check", check_node };
+
+static const char *param_of(const xmlNode *primitive, const char *name)
+{
+	return cib_nvpair(primitive, "instance_attributes", name);
+}
+
+/* The guest other than DOMAIN whose ports overlap those from PORT on, or NULL. */
+static const xmlNode *find_port_user(const xmlNode *cib, const char *domain, int port)
+{
+	g_autofree xmlNode **guests = xml_xpath_nodes(cib, COLO_XPATH);
+
+	for (size_t i = 0; guests[i]; i++) {
+		const char *text = param_of(guests[i], "port");
+		const gint64 used = text[0] ? g_ascii_strtoll(text, NULL, 10) : COLO_DEFAULT_PORT;
+
+		if (g_strcmp0(param_of(guests[i], "domain"), domain) != 0 &&
+		    used > port - COLO_PORTS && used < port + COLO_PORTS)
+			return guests[i];
+	}
+	return NULL;
+}
+
+static int choose_nodes(const struct cli *cli, const xmlNode *cib, const char *peer,
+			char **ret_nodes, struct ferry_error *err)
+{
+	g_autofree xmlNode **members = xml_xpath_nodes(cib, MEMBERS_XPATH);
+	const char *found = NULL;
+	unsigned int count = 0;
+	char self[NAME_SIZE];
+	int r = pacemaker_local_node(cli_deadline(cli), self, err);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; members[i]; i++) {
+		const char *name = cib_attr(members[i], "uname");
+
+		if (strcmp(name, self) != 0 && (!peer || strcmp(name, peer) == 0)) {
+			found = name;
+			count++;
+		}
+	}
+	if (peer && !found)
+		return cli_refuse(cli, "peer", err, "expected another node of the cluster");
+	if (count != 1)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "the cluster has %u other nodes; name the secondary's with --peer",
+				 count);
+	*ret_nodes = g_strjoin(" ", self, found, NULL);
+	return 0;
+}
+
+int colo_choose(const struct cli *cli, const xmlNode *cib, const char *id, const char *peer,
+		char **ret_nodes, char **ret_port, struct ferry_error *err)
+{
+	g_autofree xmlNode **guests = xml_xpath_nodes(cib, COLO_XPATH);
+	int port = COLO_DEFAULT_PORT;
+
+	for (size_t i = 0; guests[i]; i++) {
+		if (strcmp(cib_attr(guests[i], "id"), id) != 0)
+			continue;
+		*ret_port = g_strdup(param_of(guests[i], "port"));
+		*ret_nodes = g_strdup(param_of(guests[i], "nodes"));
+		if (!peer || strstr(*ret_nodes, peer))
+			return 0;
+		return cli_refuse(cli, "peer", err, "resource %s exists with nodes='%s'", id,
+				  *ret_nodes);
+	}
+	while (find_port_user(cib, NULL, port))
+		port += COLO_PORTS;
+	*ret_port = g_strdup_printf("%d", port);
+	return choose_nodes(cli, cib, peer, ret_nodes, err);
+}
+
+static int check_disks(const struct domxml *def, struct ferry_error *err)
+{
+	enum colo_disk record;
+	int r = colo_disk_read(def->name, &record, err);
+
+	if (r < 0)
+		return r;
+	if (record != COLO_DISK_UNKNOWN && record != COLO_DISK_NEWEST)
+		return error_set(err, OCF_ERR_CONFIGURED, ESTALE,
+				 "%s ran with COLO before, and the other node may have newer "
+				 "disks; run this there, or see ferry-colo claim --force",
+				 def->name);
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (colo_disk_is_replicated(disk) && !disk->pool[0] &&
+		    access(disk->source, F_OK) < 0)
+			return error_set(err, OCF_ERR_INSTALLED, errno,
+					 "disk %s: %s: %s; run this on the node that has the disks",
+					 disk->target, disk->source, strerror(errno));
+	return 0;
+}
+
+/* NODE is checked by ssh unless it is LOCAL. */
+static int call_check(const struct cli *cli, struct json_object *args, const char *node,
+		      const char *peer, bool local, uint64_t *ret_version, struct ferry_error *err)
+{
+	json_auto struct json_object *reply = NULL;
+	int r;
+
+	json_add_string(args, "node", node);
+	json_add_string(args, "peer", peer);
+	r = node_call(local ? NULL : node, &colo_op_check, args, cli_deadline(cli), &reply, err);
+	return r < 0 ? r : json_read_u64(reply, "qemu", UINT32_MAX, ret_version, err);
+}
+
+static int check_nodes(const struct cli *cli, char *const *params, const char *xml,
+		       struct ferry_error *err)
+{
+	const char *attribute = layout_param(params, "address_attribute");
+	const char *tls_text = layout_param(params, "tls");
+	g_auto(GStrv) nodes = g_strsplit(layout_param(params, "nodes"), " ", 2);
+	json_auto struct json_object *args = json_object_new_object();
+	uint64_t local_version, peer_version;
+	char self[NAME_SIZE];
+	const char *peer;
+	bool tls = true;
+
+	if (pacemaker_local_node(cli_deadline(cli), self, err) < 0)
+		return -EIO;
+	if (!g_strv_contains((const char *const *)nodes, self) || !nodes[1])
+		return cli_refuse(cli, "params", err, "nodes must name this node, %s", self);
+	peer = nodes[strcmp(nodes[0], self) == 0];
+	if (tls_text && *tls_text)
+		param_bool.parse(&(struct param){ .size = sizeof tls }, tls_text, &tls, NULL);
+
+	json_add_string(args, "domain", layout_param(params, "domain"));
+	json_add_string(args, "xml", xml);
+	json_add_string(args, "address_attribute", attribute ? attribute : "");
+	json_add(args, "tls", json_object_new_boolean(tls));
+	if (call_check(cli, args, self, peer, true, &local_version, err) < 0 ||
+	    call_check(cli, args, peer, self, false, &peer_version, err) < 0)
+		return -EINVAL;
+	return colo_check_same_qemu(local_version, peer_version, peer, err);
+}
+
+int colo_check_new(const struct cli *cli, const xmlNode *cib, char *const *params,
+		   struct ferry_error *err)
+{
+	const struct colo_opts opts = { .domain = layout_param(params, "domain"),
+					.config = layout_param(params, "config") };
+	const char *port = layout_param(params, "port");
+	const xmlNode *user = find_port_user(cib, opts.domain, atoi(port));
+	struct findings findings = FINDINGS_INIT;
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+
+	if (user)
+		return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+				 "port=%s: is less than %d from that of resource %s; leave it "
+				 "unset",
+				 port, COLO_PORTS, cib_attr(user, "id"));
+	if (colo_config_load(&opts, &xml, &def, err) < 0)
+		return -EINVAL;
+	colo_domain_check(def, xml, &findings);
+	if (findings_report(&findings, err) < 0 || colo_check_fencing(cli_deadline(cli), err) < 0 ||
+	    check_disks(def, err) < 0)
+		return -EINVAL;
+	return check_nodes(cli, params, xml, err);
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What ferry configure --colo chooses and checks. PARAMS are NAME=VALUE, and end with NULL. */
+#pragma once
+
+#include <libxml/tree.h>
+
+#include "helpers/common/cli.h"
+#include "lib/domain/domxml.h"
+#include "lib/node/call.h"
+
+/* Check this node for the domain in "xml". Replies with "qemu", its version. */
+extern const struct node_op colo_op_check;
+
+/*
+ * Values for the parameters nodes and port of the resource ID, which the caller frees: its own if
+ * it exists in CIB, a <configuration>. PEER is the value of --peer, or NULL.
+ */
+int colo_choose(const struct cli *cli, const xmlNode *cib, const char *id, const char *peer,
+		char **ret_nodes, char **ret_port, struct ferry_error *err);
+
+/*
+ * Check both nodes, the ports, and that this node has disks from which the guest may boot. Returns
+ * 0 or -errno.
+ */
+int colo_check_new(const struct cli *cli, const xmlNode *cib, char *const *params,
+		   struct ferry_error *err);

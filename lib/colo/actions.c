@@ -1,0 +1,406 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The actions of ocf:ferry:colo. Each sets a goal for the supervisor, and waits. */
+#include "lib/colo/actions.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <signal.h>
+#include <string.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/colo/host.h"
+#include "lib/colo/launch.h"
+#include "lib/colo/supervisor.h"
+#include "lib/guest/guest.h"
+#include "lib/util/bounded.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+
+#define POLL_MS 25
+#define EXIT_TIMEOUT_MS 15000
+#define TAKEOVER_TIMEOUT_MS 30000
+
+/* Up to a third of the time is kept for a shutdown, and up to a fifth for killing. */
+#define SHUTDOWN_SHARE 3
+#define KILL_SHARE 5
+#define KILL_MAX_MS 30000
+
+static int supervise(void *arg, struct detached *self, struct ferry_error *err)
+{
+	const struct colo_action *action = arg;
+	int r = action->daemonize(err);
+
+	return r < 0 ? r : colo_supervise(&action->opts, self, err);
+}
+
+static int kill_supervisor(const struct colo_action *action, struct ferry_error *err)
+{
+	const pid_t pid = colo_supervisor_pid(action->opts.domain);
+	uint64_t start_time;
+
+	if (pid <= 0 || proc_start_time(pid, &start_time, NULL) < 0)
+		return 0;
+	kill(pid, SIGKILL);
+	return proc_wait_gone(pid, start_time, action->deadline, err);
+}
+
+static int need_supervisor(const struct colo_action *action, struct ferry_error *err)
+{
+	if (colo_supervisor_pid(action->opts.domain))
+		return 0;
+	if (!action->opts.peer)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "nodes does not name %s; ban the resource from this node",
+				 action->opts.node);
+	return detach_run(supervise, (void *)action, err);
+}
+
+typedef bool (*status_test)(const struct colo_status *status);
+
+/* Wait until TEST holds for the goal SERIAL. -ECANCELED if the supervisor refuses it. */
+static int await(const struct colo_action *action, uint64_t serial, status_test test,
+		 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *domain = action->opts.domain;
+	struct colo_status status;
+
+	for (;;) {
+		if (need_supervisor(action, err) < 0 || colo_status_read(domain, &status, err) < 0)
+			return -EIO;
+		if (status.serial == serial && test(&status))
+			return 0;
+		if (status.serial == serial && status.refusal[0])
+			return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: %s", domain,
+					 status.refusal);
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "%s is still %s: %s",
+					 domain, colo_phase_name(status.self.member.phase),
+					 status.self.problem[0] ? status.self.problem
+								: "timed out");
+		deadline_sleep(deadline, POLL_MS);
+	}
+}
+
+static int set_goal(const char *domain, enum colo_goal goal, uint64_t *ret_serial,
+		    struct ferry_error *err)
+{
+	int r = colo_goal_write(domain, goal, ret_serial, err);
+
+	if (r == 0)
+		colo_supervisor_wake(domain);
+	return r;
+}
+
+static int reach(const struct colo_action *action, enum colo_goal goal, status_test test,
+		 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	uint64_t serial;
+	int r = set_goal(action->opts.domain, goal, &serial, err);
+
+	return r < 0 ? r : await(action, serial, test, deadline, err);
+}
+
+static bool is_heard(const struct colo_status *status)
+{
+	(void)status;
+	return true;
+}
+
+static bool is_running(const struct colo_status *status)
+{
+	return colo_runs_guest(status->self.member.phase);
+}
+
+static bool has_no_guest(const struct colo_status *status)
+{
+	return !colo_has_guest(status->self.member.phase);
+}
+
+static bool is_alone(const struct colo_status *status)
+{
+	return status->self.member.phase == COLO_IDLE ||
+	       status->self.member.phase == COLO_UNPROTECTED;
+}
+
+static bool peer_has_taken_over(const struct colo_status *status)
+{
+	return !status->self.member.handed_over || !status->peer_present ||
+	       status->peer.member.disk == COLO_DISK_NEWEST ||
+	       status->peer.member.phase == COLO_IDLE;
+}
+
+static bool is_started(const char *domain)
+{
+	enum colo_goal goal;
+	uint64_t serial;
+
+	return colo_goal_read(domain, &goal, &serial, NULL) != -ENOENT;
+}
+
+static int check_no_process(const char *domain, struct ferry_error *err)
+{
+	const pid_t pid = virt_find_process(domain, NULL);
+
+	if (pid < 0)
+		return virt_find_process_error(pid, err);
+	if (pid > 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s has a QEMU that the cluster has not started, or cannot kill",
+				 domain);
+	return 0;
+}
+
+static int set_standby(const struct colo_action *action, struct ferry_error *err)
+{
+	uint64_t serial;
+
+	return set_goal(action->opts.domain, COLO_GOAL_STANDBY, &serial, err);
+}
+
+int colo_start(const struct colo_action *action, struct ferry_error *err)
+{
+	const struct colo_opts *opts = &action->opts;
+
+	if (is_started(opts->domain))
+		return need_supervisor(action, err);
+	if (colo_check_fencing(action->deadline, err) < 0 ||
+	    check_no_process(opts->domain, err) < 0 || colo_remove_files(opts->domain, err) < 0)
+		return -EINVAL;
+	if (opts->instance)
+		cluster_invalidate_promotion(opts->instance);
+	return reach(action, COLO_GOAL_STANDBY, is_heard, action->deadline, err);
+}
+
+int colo_promote(const struct colo_action *action, struct ferry_error *err)
+{
+	if (!is_started(action->opts.domain))
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s has not been started",
+				 action->opts.domain);
+	return reach(action, COLO_GOAL_RUN, is_running, action->deadline, err);
+}
+
+struct shutdown {
+	const struct colo_opts *opts;
+	struct ferry_deadline deadline;
+};
+
+static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct shutdown *shutdown = arg;
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	struct virt_info info;
+
+	(void)reply;
+	if (virt_open_local(shutdown->opts->hypervisor, shutdown->deadline, &conn, err) < 0 ||
+	    virt_lookup(conn, shutdown->opts->domain, &dom, err) < 0)
+		return -EIO;
+	if (!dom)
+		return 0;
+	if (virt_get_info(dom, &info, err) < 0)
+		return -EIO;
+	if (info.state != VIRT_RUNNING && virt_resume(dom, err) < 0)
+		return -EIO;
+	return guest_shut_down(dom, &info, shutdown->deadline, err);
+}
+
+/* Afterwards there is no QEMU. The supervisor, unless STARTED is false, first ends replication. */
+static int shut_down(const struct colo_action *action, bool started, struct ferry_error *err)
+{
+	const char *domain = action->opts.domain;
+	struct shutdown shutdown = { &action->opts,
+				     deadline_reserve(action->deadline, KILL_SHARE, KILL_MAX_MS) };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = 0;
+
+	if (started)
+		r = reach(action, COLO_GOAL_SHUT_DOWN, is_alone, shutdown.deadline, &cause);
+	shutdown.deadline = deadline_min(shutdown.deadline, action->shutdown_timeout_s * 1000LL);
+	if (r == 0 && virt_find_process(domain, NULL) != 0)
+		r = bounded("shutting down", shut_down_domain, &shutdown, NULL, 0,
+			    shutdown.deadline, &cause);
+	if (r < 0)
+		log_warning("%s: destroying the domain: %s", domain, cause.text);
+	return colo_kill(domain, action->deadline, err);
+}
+
+static int hand_over(const struct colo_action *action, struct ferry_error *err)
+{
+	const enum colo_goal goal =
+		action->peer_promotes ? COLO_GOAL_HAND_OVER : COLO_GOAL_HAND_OVER_HELD;
+	const struct ferry_deadline deadline =
+		deadline_reserve(action->deadline, SHUTDOWN_SHARE,
+				 action->shutdown_timeout_s * 1000LL + KILL_MAX_MS);
+	uint64_t serial;
+
+	if (set_goal(action->opts.domain, goal, &serial, err) < 0 ||
+	    await(action, serial, has_no_guest, deadline, err) < 0)
+		return -EIO;
+	/* So that this node knows that its disks are old, should it be stopped next. */
+	await(action, serial, peer_has_taken_over,
+	      deadline_min(action->deadline, TAKEOVER_TIMEOUT_MS), NULL);
+	return 0;
+}
+
+int colo_demote(const struct colo_action *action, struct ferry_error *err)
+{
+	const char *domain = action->opts.domain;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = 0;
+
+	if (!is_started(domain))
+		return error_set(err, OCF_NOT_RUNNING, ESRCH, "%s has not been started", domain);
+	if (action->peer_stops || hand_over(action, &cause) < 0) {
+		if (cause.code)
+			log_warning("%s; shutting the guest down", cause.text);
+		r = shut_down(action, true, err);
+	}
+	/* A node that is about to stop is not synchronized again. */
+	return r < 0 || action->self_stops ? r : set_standby(action, err);
+}
+
+static int end_supervisor(const struct colo_action *action, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(action->deadline, EXIT_TIMEOUT_MS);
+	uint64_t serial;
+
+	if (colo_supervisor_pid(action->opts.domain) &&
+	    set_goal(action->opts.domain, COLO_GOAL_EXIT, &serial, NULL) == 0)
+		while (colo_supervisor_pid(action->opts.domain) && !deadline_passed(deadline))
+			deadline_sleep(deadline, POLL_MS);
+	return kill_supervisor(action, err);
+}
+
+int colo_stop(const struct colo_action *action, struct ferry_error *err)
+{
+	const struct colo_opts *opts = &action->opts;
+	const bool started = is_started(opts->domain);
+
+	/* A supervisor that was starting QEMU may have left one behind. */
+	if (shut_down(action, started, err) < 0 || end_supervisor(action, err) < 0 ||
+	    colo_kill(opts->domain, action->deadline, err) < 0)
+		return -EIO;
+	if (started && opts->instance) {
+		g_autofree char *name = g_strconcat(COLO_ATTRIBUTE_PREFIX, opts->instance, NULL);
+
+		cluster_invalidate_promotion(opts->instance);
+		cluster_set_promotion(opts->instance, -1, action->deadline, NULL);
+		cluster_set_attribute(name, NULL, false, action->deadline, NULL);
+	}
+	return colo_remove_files(opts->domain, err);
+}
+
+static int handle_probe(const struct colo_opts *opts, struct ferry_error *err)
+{
+	int r = colo_probe_write(opts->domain, err);
+
+	if (opts->instance)
+		cluster_recheck_promotion(opts->instance);
+	colo_supervisor_wake(opts->domain);
+	return r;
+}
+
+static int keep_supervisor(const struct colo_action *action, struct ferry_error *err)
+{
+	const char *domain = action->opts.domain;
+
+	if (colo_supervisor_pid(domain) && !colo_status_is_stale(domain))
+		return 0;
+	log_warning("%s: the supervisor has died or hangs; starting another", domain);
+	return colo_reload(action, err);
+}
+
+/* The supervisor reports COLO_STARTING before there is a QEMU. */
+static int check_idle(const char *domain, struct ferry_error *err)
+{
+	struct colo_status status;
+
+	if (check_no_process(domain, NULL) == 0 || colo_status_read(domain, &status, NULL) < 0 ||
+	    status.self.member.phase != COLO_IDLE)
+		return 0;
+	return check_no_process(domain, err);
+}
+
+int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_error *err)
+{
+	const char *domain = action->opts.domain;
+	struct colo_status status;
+	enum colo_goal goal;
+	uint64_t serial;
+	int r = colo_goal_read(domain, &goal, &serial, err);
+
+	if (r == -ENOENT) {
+		*ret_code = OCF_NOT_RUNNING;
+		return check_no_process(domain, err);
+	}
+	if (r < 0 || colo_status_read(domain, &status, err) < 0 ||
+	    (action->probe && handle_probe(&action->opts, err) < 0) ||
+	    keep_supervisor(action, err) < 0)
+		return -EIO;
+	if (goal == COLO_GOAL_RUN) {
+		if (!is_running(&status) || !proc_alive((pid_t)status.pid, status.start_time))
+			return error_set(err, OCF_FAILED_PROMOTED, ESRCH, "%s is not running%s%s",
+					 domain, status.self.problem[0] ? ": " : "",
+					 status.self.problem);
+		*ret_code = OCF_RUNNING_PROMOTED;
+		return 0;
+	}
+	/* The stop that a demote has expected was not carried out. */
+	if (goal != COLO_GOAL_STANDBY && status.self.member.phase == COLO_IDLE &&
+	    set_standby(action, err) < 0)
+		return -EIO;
+	return status.self.member.phase == COLO_IDLE ? check_idle(domain, err) : 0;
+}
+
+int colo_reload(const struct colo_action *action, struct ferry_error *err)
+{
+	int r = kill_supervisor(action, err);
+
+	return r < 0 || !is_started(action->opts.domain) ? r : need_supervisor(action, err);
+}
+
+static int record(const char *domain, enum colo_disk disk, struct ferry_error *err)
+{
+	int r;
+
+	if (virt_find_process(domain, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s has a QEMU on this node; stop or ban the resource here first",
+				 domain);
+	r = colo_disk_write(domain, disk, err);
+	if (r == 0)
+		colo_supervisor_wake(domain);
+	return r;
+}
+
+int colo_claim(const char *domain, bool force, struct ferry_error *err)
+{
+	struct colo_status status;
+	enum colo_disk disk;
+
+	if (colo_status_read(domain, &status, err) < 0 ||
+	    (colo_disk_read(domain, &disk, force ? NULL : err) < 0 && !force))
+		return -EIO;
+	if (disk == COLO_DISK_NEWEST)
+		return 0;
+	if (status.peer_present && colo_supervisor_pid(domain) &&
+	    status.peer.member.phase >= COLO_SECONDARY)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is running on %s", domain,
+				 status.peer.node);
+	if (disk != COLO_DISK_UNKNOWN && !force)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s: the disks here are %s; use the other node, or run: "
+				 "ferry-colo claim --force",
+				 domain,
+				 disk == COLO_DISK_INCONSISTENT ? "an incomplete copy"
+								: "possibly not the newest");
+	if (status.self.member.phase == COLO_SECONDARY)
+		return colo_probe_remove(domain, err);
+	return record(domain, COLO_DISK_NEWEST, err);
+}
+
+int colo_discard(const char *domain, struct ferry_error *err)
+{
+	return record(domain, COLO_DISK_INCONSISTENT, err);
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The files of a COLO guest. */
+#include "lib/colo/colo.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <signal.h>
+#include <string.h>
+
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+
+/* Longer than any step of the supervisor. */
+#define STALE_S 300
+#define RECORD_SIZE 32
+
+#define RUN_DIR STATEFILE_RUN "/colo"
+
+static const struct statefile disk_file = { STATEFILE_LIB "/colo", ".json", domain_name_valid };
+static const struct statefile goal_file = { RUN_DIR, ".goal", domain_name_valid };
+static const struct statefile status_file = { RUN_DIR, ".status", domain_name_valid };
+static const struct statefile probe_file = { RUN_DIR, ".probe", domain_name_valid };
+static const struct statefile lock_file = { STATEFILE_LOCK, ".colo", domain_name_valid };
+
+int colo_disk_read(const char *domain, enum colo_disk *ret_disk, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = NULL;
+	int r = statefile_read_json(&disk_file, domain, &obj, err);
+
+	*ret_disk = COLO_DISK_UNKNOWN;
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	r = colo_disk_parse(obj, ret_disk, err);
+	if (r < 0)
+		statefile_error_context(&disk_file, domain, err);
+	return r;
+}
+
+/* A failover must work on a full disk, so the record is overwritten in place, in one sector. */
+int colo_disk_write(const char *domain, enum colo_disk disk, struct ferry_error *err)
+{
+	g_autofree char *path = statefile_path(&disk_file, domain, NULL);
+	g_autofree char *json = g_strdup_printf("{\"disk\":\"%s\"}", colo_disk_name(disk));
+	g_autofree char *text = g_strdup_printf("%-*s\n", RECORD_SIZE - 1, json);
+	ferry_autoclose int fd = path ? open(path, O_WRONLY | O_DSYNC | O_CLOEXEC) : -1;
+
+	if (fd >= 0 && lseek(fd, 0, SEEK_END) == RECORD_SIZE &&
+	    io_pwrite_all(fd, text, RECORD_SIZE, 0) == 0)
+		return 0;
+	return statefile_write(&disk_file, domain, text, err);
+}
+
+int colo_goal_read(const char *domain, enum colo_goal *ret_goal, uint64_t *ret_serial,
+		   struct ferry_error *err)
+{
+	json_auto struct json_object *obj = NULL;
+	int r = statefile_read_json(&goal_file, domain, &obj, err);
+
+	if (r < 0)
+		return r;
+	r = colo_goal_parse(obj, ret_goal, err);
+	return r < 0 ? r : json_read_u64(obj, "serial", INT64_MAX, ret_serial, err);
+}
+
+int colo_goal_write(const char *domain, enum colo_goal goal, uint64_t *ret_serial,
+		    struct ferry_error *err)
+{
+	json_auto struct json_object *obj = json_object_new_object();
+
+	*ret_serial = (uint64_t)g_get_monotonic_time();
+	json_add_string(obj, "goal", colo_goal_name(goal));
+	json_add(obj, "serial", json_object_new_uint64(*ret_serial));
+	return statefile_write_json(&goal_file, domain, obj, err);
+}
+
+int colo_status_read(const char *domain, struct colo_status *ret_status, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = NULL;
+	int r = statefile_read_json(&status_file, domain, &obj, err);
+
+	*ret_status = (struct colo_status){ 0 };
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	r = colo_status_parse(obj, ret_status, err);
+	if (r < 0)
+		statefile_error_context(&status_file, domain, err);
+	return r;
+}
+
+int colo_status_write(const char *domain, const struct colo_status *status, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = colo_status_format(status);
+
+	return statefile_write_json(&status_file, domain, obj, err);
+}
+
+bool colo_status_is_stale(const char *domain)
+{
+	return statefile_exists(&status_file, domain) &&
+	       !statefile_is_recent(&status_file, domain, STALE_S);
+}
+
+int colo_probe_write(const char *domain, struct ferry_error *err)
+{
+	g_autofree char *text = g_strdup_printf("%" G_GINT64_FORMAT, g_get_monotonic_time());
+
+	return statefile_write(&probe_file, domain, text, err);
+}
+
+int colo_probe_remove(const char *domain, struct ferry_error *err)
+{
+	return statefile_remove(&probe_file, domain, err);
+}
+
+uint64_t colo_probe_read(const char *domain)
+{
+	g_autofree char *text = NULL;
+
+	statefile_read(&probe_file, domain, &text, NULL, NULL);
+	return text ? g_ascii_strtoull(text, NULL, 10) : 0;
+}
+
+int colo_remove_files(const char *domain, struct ferry_error *err)
+{
+	colo_probe_remove(domain, NULL);
+	statefile_remove(&status_file, domain, NULL);
+	return statefile_remove(&goal_file, domain, err);
+}
+
+/* A POSIX lock, unlike statefile_lock(), names its holder and is not inherited by children. */
+int colo_supervisor_lock(const char *domain, struct ferry_error *err)
+{
+	g_autofree char *path = statefile_path(&lock_file, domain, err);
+	struct flock lock = { .l_type = F_WRLCK };
+	ferry_autoclose int fd = -1;
+
+	if (!path)
+		return -EINVAL;
+	io_make_dirs(STATEFILE_LOCK, 0700);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+	if (fcntl(fd, F_SETLK, &lock) < 0)
+		return error_set(err, OCF_ERR_GENERIC, EWOULDBLOCK, "%s has a supervisor already",
+				 domain);
+	return take_fd(&fd);
+}
+
+pid_t colo_supervisor_pid(const char *domain)
+{
+	g_autofree char *path = statefile_path(&lock_file, domain, NULL);
+	ferry_autoclose int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	struct flock lock = { .l_type = F_WRLCK };
+
+	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK ? lock.l_pid : 0;
+}
+
+void colo_supervisor_wake(const char *domain)
+{
+	const pid_t pid = colo_supervisor_pid(domain);
+
+	if (pid > 0)
+		kill(pid, SIGUSR1);
+}

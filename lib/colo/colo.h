@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A COLO guest's parameters, and the files through which the agent and the supervisor work
+ * together: the agent writes a goal, and reads the status until that is reached. Either may be
+ * killed at any time. Functions return 0 or -errno unless noted. See doc/design/colo.md.
+ */
+#pragma once
+
+#include "lib/colo/message.h"
+#include "lib/util/deadline.h"
+
+#define COLO_DEFAULT_PORT 7900
+/* Migration, NBD, and two for each interface. */
+#define COLO_PORTS (2 + 2 * COLO_MAX_INTERFACES)
+
+#define COLO_TLS_DIR "/etc/pki/qemu"
+#define COLO_ATTRIBUTE_PREFIX "ferry-colo-" /* followed by the resource's ID */
+
+/* Strings are borrowed. */
+struct colo_opts {
+	const char *domain;
+	const char *config; /* the domain XML's path */
+	const char *hypervisor;
+	const char *node, *peer; /* names in the cluster */
+	const char *instance; /* the primitive's ID; NULL outside Pacemaker */
+	const char *address_attribute; /* may be NULL */
+	unsigned int port; /* the first of COLO_PORTS */
+	bool tls;
+	unsigned int checkpoint_interval_ms, compare_timeout_ms, stall_timeout_s;
+	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
+};
+
+/* The record of the local disks, which survives a crash. Without one they are unknown. */
+int colo_disk_read(const char *domain, enum colo_disk *ret_disk, struct ferry_error *err);
+int colo_disk_write(const char *domain, enum colo_disk disk, struct ferry_error *err);
+
+/* -ENOENT, with ERR untouched, while the resource is stopped. Each write has a new serial. */
+int colo_goal_read(const char *domain, enum colo_goal *ret_goal, uint64_t *ret_serial,
+		   struct ferry_error *err);
+int colo_goal_write(const char *domain, enum colo_goal goal, uint64_t *ret_serial,
+		    struct ferry_error *err);
+
+/* Without a file, the status is zeroed: COLO_IDLE. */
+int colo_status_read(const char *domain, struct colo_status *ret_status, struct ferry_error *err);
+int colo_status_write(const char *domain, const struct colo_status *status,
+		      struct ferry_error *err);
+
+/* Whether the status has not been written for so long that the supervisor must be hung. */
+bool colo_status_is_stale(const char *domain);
+
+/*
+ * Record a probe, which shows that Pacemaker may have been down. The peer may then have gone on
+ * alone, so a secondary is not promoted until its primary has responded to this one. A primary
+ * uses it to get a fresh message from its secondary.
+ */
+int colo_probe_write(const char *domain, struct ferry_error *err);
+int colo_probe_remove(const char *domain, struct ferry_error *err);
+
+/* A number that differs for each probe; 0 if there was none. */
+uint64_t colo_probe_read(const char *domain);
+
+/* Delete what lasts only while the resource is started. */
+int colo_remove_files(const char *domain, struct ferry_error *err);
+
+/* Become the domain's supervisor, until the returned descriptor is closed. Else -EWOULDBLOCK. */
+int colo_supervisor_lock(const char *domain, struct ferry_error *err);
+
+/* The supervisor's PID, or 0 if there is none. */
+pid_t colo_supervisor_pid(const char *domain);
+
+/* Make the supervisor, if there is one, read its files now. */
+void colo_supervisor_wake(const char *domain);

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a COLO guest needs of a node. */
+#include "lib/colo/host.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <inttypes.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/fence/cib.h"
+#include "lib/util/address.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/virt/validate.h"
+
+/* 10.0 never enters COLO, 7.2 corrupts its secondary, and monitor_add() needs 11.1. */
+#define QEMU_MIN_VERSION 11001000
+#define DEFAULT_EMULATOR "/usr/bin/qemu-system-x86_64"
+#define SERIES(version) (unsigned int)((version) / 1000000), (unsigned int)((version) / 1000 % 1000)
+
+int colo_config_load(const struct colo_opts *opts, char **ret_xml, struct domxml **ret_def,
+		     struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+	size_t len;
+	int r = io_read_file(opts->config, COLO_XML_MAX - 1, &xml, &len);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "config='%s': %s", opts->config,
+				 strerror(-r));
+	r = domxml_new(xml, len, &def, err);
+	if (r < 0) {
+		error_context(err, "%s", opts->config);
+		return r;
+	}
+	if (strcmp(def->name, opts->domain) != 0)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s defines the domain '%s', not '%s'; correct its <name>",
+				 opts->config, def->name, opts->domain);
+	*ret_xml = take_ptr(xml);
+	*ret_def = take_ptr(def);
+	return 0;
+}
+
+/* Look for WORD in what the emulator prints for OPTION VALUE. */
+static int check_feature(const char *emulator, const char *option, const char *value,
+			 const char *word, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = { emulator, option, value, NULL };
+	g_autofree char *out = NULL;
+	int r = run_checked(argv, deadline, &out, err);
+
+	if (r == 0 && !strstr(out, word))
+		return error_set(err, OCF_ERR_INSTALLED, ENOTSUP,
+				 "%s was built without %s, which COLO needs; install Debian's QEMU",
+				 emulator, word);
+	return r;
+}
+
+int colo_check_qemu(const char *xml, struct ferry_deadline deadline, uint64_t *ret_version,
+		    struct ferry_error *err)
+{
+	const char *argv[] = { DEFAULT_EMULATOR, "--version", NULL };
+	g_autofree char *emulator = NULL, *out = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	unsigned int major, minor, micro;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	emulator = xml_xpath_string(xmlDocGetRootElement(doc), "devices/emulator");
+	if (emulator)
+		argv[0] = g_strstrip(emulator);
+	r = run_checked(argv, deadline, &out, err);
+	if (r < 0)
+		return r;
+	if (sscanf(out, "QEMU emulator version %3u.%3u.%3u", &major, &minor, &micro) != 3)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "<emulator> %s does not report a QEMU version", argv[0]);
+	*ret_version = major * 1000000ULL + minor * 1000ULL + micro;
+	if (*ret_version < QEMU_MIN_VERSION)
+		return error_set(err, OCF_ERR_INSTALLED, ENOTSUP,
+				 "COLO does not work in QEMU %u.%u; install %u.%u or later, on "
+				 "Debian 13 from trixie-backports",
+				 major, minor, SERIES(QEMU_MIN_VERSION));
+	r = check_feature(argv[0], "-object", "help", "colo-compare", deadline, err);
+	return r < 0 ? r
+		     : check_feature(argv[0], "-drive", "format=help", "replication", deadline,
+				     err);
+}
+
+int colo_check_same_qemu(uint64_t local, uint64_t other, const char *node, struct ferry_error *err)
+{
+	if (local / 1000 == other / 1000)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ENOTSUP,
+			 "QEMU is %u.%u here and %u.%u on %s; install the same version, and "
+			 "restart the guest if it runs the older one",
+			 SERIES(local), SERIES(other), node);
+}
+
+int colo_check_memory(const struct domxml *def, bool now, struct ferry_error *err)
+{
+	const char *key = now ? "MemAvailable:" : "MemTotal:", *line = NULL;
+	g_autofree char *text = NULL;
+	uint64_t mib;
+
+	if (io_read_file("/proc/meminfo", 65536, &text, NULL) == 0)
+		line = strstr(text, key);
+	if (!line)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot read /proc/meminfo");
+	mib = g_ascii_strtoull(line + strlen(key), NULL, 10) / 1024;
+	if (mib / 2 >= def->memory_mib)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ENOMEM,
+			 "a secondary needs twice the guest's %" PRIu64 " MiB, but the node has "
+			 "%" PRIu64 " MiB%s; add memory, or reduce <memory>",
+			 def->memory_mib, mib, now ? " available" : "");
+}
+
+int colo_check_tls(const struct colo_opts *opts, struct ferry_error *err)
+{
+	static const char *const files[] = { "ca-cert", "server-cert", "server-key", "client-cert",
+					     "client-key" };
+
+	for (size_t i = 0; opts->tls && i < G_N_ELEMENTS(files); i++) {
+		g_autofree char *path = g_strdup_printf(COLO_TLS_DIR "/%s.pem", files[i]);
+
+		if (access(path, R_OK) < 0)
+			return error_set(err, OCF_ERR_INSTALLED, errno,
+					 "%s: %s; run ferry setup, or on a trusted network set "
+					 "tls=false",
+					 path, strerror(errno));
+	}
+	return 0;
+}
+
+int colo_check_fencing(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = pacemaker_query(NULL, "/cib/configuration", deadline, &doc, err);
+
+	if (r < 0)
+		return r;
+	r = fence_cib_require_fencing(xmlDocGetRootElement(doc), &cause);
+	return r < 0 ? error_set(err, OCF_ERR_INSTALLED, -r, "%s", cause.text) : 0;
+}
+
+static void cleanup_addrinfo(struct addrinfo **info)
+{
+	if (*info)
+		freeaddrinfo(*info);
+}
+
+struct lookup {
+	const char *host;
+	bool is_peer; /* find the address from which HOST is reached */
+};
+
+static int find_address(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_DGRAM };
+	const struct lookup *lookup = arg;
+	ferry_cleanup(cleanup_addrinfo) struct addrinfo *info = NULL;
+	struct sockaddr_storage local;
+	struct sockaddr *address = (struct sockaddr *)&local;
+	socklen_t len = sizeof local;
+	ferry_autoclose int fd = -1;
+	int r = getaddrinfo(lookup->host, lookup->is_peer ? "9" : "0", &hints, &info);
+
+	if (r != 0)
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT, "%s: %s; see address_attribute",
+				 lookup->host, gai_strerror(r));
+	fd = socket(info->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	r = lookup->is_peer ? connect(fd, info->ai_addr, info->ai_addrlen)
+			    : bind(fd, info->ai_addr, info->ai_addrlen);
+	if (r < 0 || getsockname(fd, address, &len) < 0)
+		return error_set(err, OCF_ERR_INSTALLED, errno, "%s: %s; see address_attribute",
+				 lookup->host, strerror(errno));
+	if (getnameinfo(address, len, reply, INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) != 0 ||
+	    address_kind(reply) == ADDRESS_BAD || strcmp(reply, "0.0.0.0") == 0 ||
+	    strcmp(reply, "::") == 0)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s is not usable by another node; see address_attribute",
+				 lookup->host);
+	return 0;
+}
+
+/* A node's own name often resolves to a loopback address, so that is not used. */
+int colo_local_address(const struct colo_opts *opts, struct ferry_deadline deadline,
+		       char ret_address[INET6_ADDRSTRLEN], struct ferry_error *err)
+{
+	const char *attribute = opts->address_attribute;
+	char value[ADDRESS_SIZE];
+	struct lookup lookup = { attribute ? value : opts->peer, !attribute };
+
+	if (attribute) {
+		int r = cluster_node_attribute(opts->node, attribute, deadline, value, sizeof value,
+					       err);
+
+		if (r < 0)
+			return r;
+		if (address_kind(value) == ADDRESS_BAD)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "address_attribute='%s': is '%s' on %s; run: crm node "
+					 "attribute %s set %s ADDRESS",
+					 attribute, value, opts->node, opts->node, attribute);
+	}
+	return bounded("finding the replication address", find_address, &lookup, ret_address,
+		       INET6_ADDRSTRLEN, deadline, err);
+}
+
+/* Whoever started a defined domain would run it beside the cluster's, on outdated disks. */
+static int check_undefined(struct virt_conn *conn, const char *domain, struct ferry_error *err)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+	struct virt_info info;
+	int r = virt_lookup(conn, domain, &dom, err);
+
+	if (r < 0 || !dom)
+		return r;
+	r = virt_get_info(dom, &info, err);
+	if (r < 0)
+		return r;
+	if (info.state != VIRT_OFF && !colo_supervisor_pid(domain))
+		return error_set(err, OCF_ERR_INSTALLED, EBUSY,
+				 "domain %s is running outside the cluster; shut it down first",
+				 domain);
+	if (info.persistent)
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "domain %s is defined in libvirt; run: virsh undefine "
+				 "--keep-nvram --keep-tpm %s",
+				 domain, domain);
+	return 0;
+}
+
+/* An image is created if it is missing, but its directory may be a file system to be mounted. */
+static void check_disk_paths(const struct domxml *def, struct findings *findings)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		g_autofree char *dir = g_path_get_dirname(disk->source);
+		const bool is_image = colo_disk_is_replicated(disk) && g_str_equal(disk->type, "fil"
+											       "e");
+		const char *path = is_image ? dir : disk->source;
+
+		if (path[0] == '/' && !disk->optional && access(path, F_OK) < 0)
+			error_set(findings_next(findings), OCF_ERR_INSTALLED, errno,
+				  "disk %s: %s: %s; it must exist on both nodes", disk->target,
+				  path, strerror(errno));
+	}
+}
+
+void colo_check_host(const struct colo_opts *opts, const char *xml, struct ferry_deadline deadline,
+		     uint64_t *ret_version, struct findings *findings)
+{
+	virt_autoconn struct virt_conn *conn = NULL;
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *derived = NULL;
+	char address[INET6_ADDRSTRLEN] = "";
+
+	*ret_version = 0;
+	if (domxml_new(xml, strlen(xml), &def, findings_next(findings)) < 0 ||
+	    colo_domain_derive(xml, COLO_XML_BOOT, &derived, findings_next(findings)) < 0)
+		return;
+	colo_check_qemu(xml, deadline, ret_version, findings_next(findings));
+	colo_check_memory(def, false, findings_next(findings));
+	check_disk_paths(def, findings);
+	colo_check_tls(opts, findings_next(findings));
+	colo_local_address(opts, deadline, address, findings_next(findings));
+	if (virt_open_local(opts->hypervisor, deadline, &conn, findings_next(findings)) < 0)
+		return;
+	check_undefined(conn, opts->domain, findings_next(findings));
+	virt_validate(conn, def, derived, strlen(derived), findings);
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Creates a COLO guest's domains. */
+#include "lib/colo/launch.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/colo/host.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/util/run.h"
+
+#define DESCRIBE_TIMEOUT_MS 30000
+
+struct launch {
+	const struct colo_opts *opts;
+	const struct colo_offer *offer; /* NULL for a primary */
+	struct ferry_deadline deadline;
+};
+
+struct description {
+	char xml[COLO_XML_MAX];
+	struct colo_devices devices;
+};
+
+static int get_devices(struct virt_dom *dom, struct colo_devices *ret_devices,
+		       struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = virt_get_live_xml(dom, &xml, err);
+
+	return r < 0 ? r : colo_domain_devices(xml, ret_devices, err);
+}
+
+static int find_process(const char *domain, struct colo_status *status, struct ferry_error *err)
+{
+	const pid_t pid = virt_find_process(domain, NULL);
+
+	if (pid <= 0 || proc_start_time(pid, &status->start_time, NULL) < 0)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH,
+				 "QEMU has exited; see its libvirt log");
+	status->pid = (uint64_t)pid;
+	return 0;
+}
+
+static int create(const struct launch *launch, const char *xml, struct colo_status *status,
+		  struct ferry_error *err)
+{
+	const struct colo_opts *opts = launch->opts;
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *old = NULL, *dom = NULL;
+	g_autofree char *derived = NULL;
+	int r = colo_domain_derive(xml, launch->offer ? COLO_XML_SECONDARY : COLO_XML_BOOT,
+				   &derived, err);
+
+	if (r < 0)
+		return r;
+	r = virt_open_local(opts->hypervisor, launch->deadline, &conn, err);
+	if (r < 0)
+		return r;
+	/* libvirt may not have noticed yet that the last QEMU was killed. */
+	if (virt_find_process(opts->domain, NULL) == 0 &&
+	    virt_lookup(conn, opts->domain, &old, NULL) == 0 && old)
+		virt_destroy(old, NULL);
+	if (virt_create_paused(conn, derived, &dom, err) < 0 ||
+	    find_process(opts->domain, status, err) < 0 || monitor_add(dom, status->dir, err) < 0)
+		return -EIO;
+	return launch->offer ? get_devices(dom, &status->devices, err) : virt_resume(dom, err);
+}
+
+static int check_domain(const struct domxml *def, const char *xml, struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+
+	colo_domain_check(def, xml, &findings);
+	return findings_report(&findings, err);
+}
+
+static int launch_primary(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct launch *launch = arg;
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+	uint64_t version;
+
+	if (colo_config_load(launch->opts, &xml, &def, err) < 0 ||
+	    check_domain(def, xml, err) < 0 ||
+	    colo_check_qemu(xml, launch->deadline, &version, err) < 0)
+		return -EINVAL;
+	return create(launch, xml, reply, err);
+}
+
+static int create_image(const struct domxml_disk *disk, uint64_t size,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *bytes = g_strdup_printf("%" PRIu64, size);
+	g_autofree char *dir = g_path_get_dirname(disk->source);
+	const char *const argv[] = { "qemu-img",   "create",	 "-q",	"-f",
+				     disk->format, disk->source, bytes, NULL };
+	int r;
+
+	if (strcmp(disk->type, "file") != 0 || disk->source[0] != '/' ||
+	    access(disk->source, F_OK) == 0)
+		return 0;
+	umask(0077);
+	r = run_checked(argv, deadline, NULL, err);
+	if (r == 0) {
+		io_sync(dir);
+		log_info("created %s for disk %s", disk->source, disk->target);
+	}
+	return r;
+}
+
+static int create_images(const struct launch *launch, const struct domxml *def,
+			 struct ferry_error *err)
+{
+	unsigned int index = 0;
+
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		if (!colo_disk_is_replicated(disk))
+			continue;
+		if (index == launch->offer->ndisks)
+			return error_set(err, OCF_ERR_GENERIC, EINVAL,
+					 "the primary has sent no size for disk %s", disk->target);
+		if (create_image(disk, launch->offer->sizes[index++], launch->deadline, err) < 0)
+			return -EIO;
+	}
+	return 0;
+}
+
+/* Without the file, this node could take the guest over, but never boot it again. */
+static int create_config(const char *path, const char *xml, struct ferry_error *err)
+{
+	g_autofree char *dir = g_path_get_dirname(path);
+	int r;
+
+	if (access(path, F_OK) == 0)
+		return 0;
+	io_make_dirs(dir, 0755);
+	r = io_replace_file(path, xml, strlen(xml), 0600);
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "config='%s': %s", path, strerror(-r));
+	log_info("created %s from the running guest", path);
+	return 0;
+}
+
+static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct launch *launch = arg;
+	const struct colo_opts *opts = launch->opts;
+	const char *xml = launch->offer->xml;
+	g_autofree struct domxml *def = NULL;
+	uint64_t version;
+
+	if (domxml_new(xml, strlen(xml), &def, err) < 0)
+		return -EINVAL;
+	if (strcmp(def->name, opts->domain) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "the primary offers the domain '%s'",
+				 def->name);
+	if (check_domain(def, xml, err) < 0 ||
+	    colo_check_qemu(xml, launch->deadline, &version, err) < 0 ||
+	    colo_check_same_qemu(version, launch->offer->qemu_version, opts->peer, err) < 0 ||
+	    colo_check_memory(def, true, err) < 0 || create_config(opts->config, xml, err) < 0 ||
+	    create_images(launch, def, err) < 0)
+		return -EINVAL;
+	return create(launch, xml, reply, err);
+}
+
+int colo_launch_primary(const struct colo_opts *opts, struct colo_status *status,
+			struct ferry_error *err)
+{
+	struct launch launch = { opts, NULL, deadline_in(COLO_LAUNCH_TIMEOUT_MS) };
+
+	return bounded("starting the domain", launch_primary, &launch, status, sizeof *status,
+		       launch.deadline, err);
+}
+
+int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer *offer,
+			  struct colo_status *status, struct ferry_error *err)
+{
+	struct launch launch = { opts, offer, deadline_in(COLO_LAUNCH_TIMEOUT_MS) };
+
+	return bounded("starting the secondary", launch_secondary, &launch, status, sizeof *status,
+		       launch.deadline, err);
+}
+
+static int describe(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct launch *launch = arg;
+	struct description *description = reply;
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	g_autofree char *xml = NULL, *derived = NULL;
+
+	if (virt_open(launch->opts->hypervisor, &conn, err) < 0 ||
+	    virt_lookup(conn, launch->opts->domain, &dom, err) < 0)
+		return -EIO;
+	if (!dom)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT, "libvirt does not know the domain");
+	if (virt_get_xml(dom, &xml, err) < 0 ||
+	    colo_domain_derive(xml, COLO_XML_OFFER, &derived, err) < 0)
+		return -EIO;
+	if (g_strlcpy(description->xml, derived, COLO_XML_MAX) >= COLO_XML_MAX)
+		return error_set(err, OCF_ERR_GENERIC, EFBIG, "the domain XML exceeds %d KiB",
+				 COLO_XML_MAX / 1024);
+	return get_devices(dom, &description->devices, err);
+}
+
+int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
+		  struct colo_devices *ret_devices, struct ferry_error *err)
+{
+	struct launch launch = { opts, NULL, deadline_in(DESCRIBE_TIMEOUT_MS) };
+	g_autofree struct description *description = g_new0(struct description, 1);
+	int r = bounded("reading the domain XML", describe, &launch, description,
+			sizeof *description, launch.deadline, err);
+
+	if (r < 0)
+		return r;
+	g_strlcpy(ret_xml, description->xml, COLO_XML_MAX);
+	*ret_devices = description->devices;
+	return 0;
+}
+
+int colo_kill(const char *domain, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const pid_t pid = virt_find_process(domain, NULL);
+	uint64_t start_time;
+
+	if (pid < 0)
+		return virt_find_process_error(pid, err);
+	if (pid == 0 || proc_start_time(pid, &start_time, NULL) < 0)
+		return 0;
+	kill(pid, SIGKILL);
+	return proc_wait_gone(pid, start_time, deadline, err);
+}

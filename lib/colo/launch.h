@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What a COLO supervisor needs libvirt for. Each call runs in a child process with a timeout, so a
+ * hung or restarted libvirtd does not affect the supervisor. Functions return 0 or -errno.
+ */
+#pragma once
+
+#include "lib/colo/colo.h"
+
+#define COLO_LAUNCH_TIMEOUT_MS 160000
+
+/* Boot the guest from OPTS->config, and fill in STATUS's pid, start_time and dir. */
+int colo_launch_primary(const struct colo_opts *opts, struct colo_status *status,
+			struct ferry_error *err);
+
+/*
+ * Create a paused secondary, and fill in the same and its devices' aliases. Disk images and a
+ * config file that this node lacks are created.
+ */
+int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer *offer,
+			  struct colo_status *status, struct ferry_error *err);
+
+/* Get the XML of the running guest, as it is offered, and its devices' aliases. */
+int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
+		  struct colo_devices *ret_devices, struct ferry_error *err);
+
+/*
+ * Kill the domain's QEMU, if there is one, and wait for its exit. With SIGKILL: on any other
+ * signal, a primary releases the output that it holds.
+ */
+int colo_kill(const char *domain, struct ferry_deadline deadline, struct ferry_error *err);

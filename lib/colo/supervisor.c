@@ -1,0 +1,536 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The loop of a COLO supervisor: what it observes, and what it publishes. */
+#include "lib/colo/supervisor.h"
+
+#include <errno.h>
+#include <glib.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/cpg.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/colo/supervisor_priv.h"
+#include "lib/fence/cib.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+
+#define TICK_MS 1000
+#define CIB_POLL_MS 250
+#define REFRESH_MS 10000
+#define CLUSTER_TIMEOUT_MS 5000
+#define EXIT_TIMEOUT_MS 5000
+#define MISSING_MS 20000 /* the peer's monitor has restarted a dead supervisor by then */
+#define NS_PER_MS 1000000
+
+static void reconcile(void *arg);
+
+static void schedule(struct supervisor *sv, int64_t ms)
+{
+	if (sv->timer)
+		qb_loop_timer_del(sv->loop, sv->timer);
+	qb_loop_timer_add(sv->loop, QB_LOOP_MED, (uint64_t)ms * NS_PER_MS, sv, reconcile,
+			  &sv->timer);
+}
+
+void supervisor_set_phase(struct supervisor *sv, enum colo_phase phase, const char *reason)
+{
+	const char *domain = sv->opts->domain, *separator = reason ? ": " : "";
+	g_autofree char *event = g_strconcat("phase-", colo_phase_name(phase), NULL);
+
+	sv->status.self.member.phase = phase;
+	sv->status.self.percent = 0;
+	/* A promote need wait no longer. */
+	if (phase == COLO_IDLE && sv->status.self.member.goal == COLO_GOAL_RUN &&
+	    !sv->status.refusal[0])
+		g_strlcpy(sv->status.refusal, reason, sizeof sv->status.refusal);
+	log_info("%s: %s%s%s", domain, colo_phase_name(phase), separator, reason ? reason : "");
+	trace_event(event, "%s%s%s", domain, separator, reason ? reason : "");
+}
+
+void supervisor_set_problem(struct supervisor *sv, const char *problem)
+{
+	if (problem[0] && strcmp(problem, sv->status.self.problem) != 0) {
+		log_warning("%s: %s", sv->opts->domain, problem);
+		trace_event("problem", "%s: %s", sv->opts->domain, problem);
+	}
+	g_strlcpy(sv->status.self.problem, problem, sizeof sv->status.self.problem);
+}
+
+/* QEMU */
+
+static void close_monitor(struct supervisor *sv)
+{
+	if (sv->qemu.monitor)
+		qb_loop_poll_del(sv->loop, monitor_fd(sv->qemu.monitor));
+	monitor_close(take_ptr(sv->qemu.monitor));
+}
+
+static void read_events(struct supervisor *sv)
+{
+	if (sv->qemu.monitor && monitor_dispatch(sv->qemu.monitor, deadline_in(0)) < 0)
+		close_monitor(sv);
+}
+
+static int32_t on_monitor(int32_t fd, int32_t revents, void *arg)
+{
+	struct supervisor *sv = arg;
+	struct colo_events *events = &sv->qemu.events;
+
+	(void)fd;
+	(void)revents;
+	read_events(sv);
+	if (!sv->status.broken && (events->migration_changed || events->exited ||
+				   events->replica_failed || events->disk_failed))
+		schedule(sv, 0);
+	events->migration_changed = false;
+	return 0;
+}
+
+static int32_t on_process_exit(int32_t fd, int32_t revents, void *arg)
+{
+	(void)fd;
+	(void)revents;
+	schedule(arg, 0);
+	return 0;
+}
+
+int supervisor_attach(struct supervisor *sv, struct ferry_error *err)
+{
+	int r;
+
+	if (sv->pidfd < 0) {
+		sv->qemu.pid = (pid_t)sv->status.pid;
+		sv->qemu.events = (struct colo_events){ .resumed_at = now_ms() };
+		sv->pidfd = proc_open(sv->qemu.pid);
+		if (sv->pidfd >= 0)
+			qb_loop_poll_add(sv->loop, QB_LOOP_MED, sv->pidfd, POLLIN, sv,
+					 on_process_exit);
+	}
+	if (sv->qemu.monitor)
+		return 0;
+	r = colo_qemu_open(&sv->qemu, err);
+	if (r == 0)
+		qb_loop_poll_add(sv->loop, QB_LOOP_MED, monitor_fd(sv->qemu.monitor), POLLIN, sv,
+				 on_monitor);
+	return r;
+}
+
+void supervisor_release(struct supervisor *sv)
+{
+	close_monitor(sv);
+	if (sv->pidfd >= 0) {
+		qb_loop_poll_del(sv->loop, sv->pidfd);
+		close(take_fd(&sv->pidfd));
+	}
+	sv->qemu.events = (struct colo_events){ 0 };
+	sv->gives_up_at = deadline_never();
+	sv->hung = false;
+	sv->status.pid = 0;
+	sv->status.devices = (struct colo_devices){ 0 };
+	sv->status.broken = false;
+}
+
+/* Returns why replication cannot go on, or NULL. */
+static const char *find_breakage(const struct supervisor *sv)
+{
+	const enum colo_phase phase = sv->status.self.member.phase;
+	const struct colo_events *events = &sv->qemu.events;
+	const int64_t limit =
+		sv->session.checkpoint_interval_ms + sv->opts->stall_timeout_s * 1000LL;
+
+	if (phase >= COLO_OFFERING && phase < COLO_PRIMARY && deadline_passed(sv->stalls_at) &&
+	    sv->status.peer.member.phase != COLO_RECEIVING)
+		return "the other node has not started a secondary in time";
+	if (phase != COLO_PRIMARY)
+		return NULL;
+	if (events->replica_failed)
+		return "a write to the secondary's disk has failed";
+	if (events->exited)
+		return "a checkpoint has failed";
+	if (now_ms() - events->resumed_at > limit)
+		return "no checkpoint within stall_timeout; check the replication network";
+	return NULL;
+}
+
+/* The secondary must be known to be well since then: the same fault may have hit it. */
+static void observe_failure(struct supervisor *sv)
+{
+	const struct colo_events *events = &sv->qemu.events;
+	const bool failed = sv->hung || (events->disk_failed && !events->replica_failed);
+
+	sv->failed = failed && (sv->failed || colo_probe_write(sv->opts->domain, NULL) == 0);
+}
+
+static void observe_qemu(struct supervisor *sv)
+{
+	struct colo_status *status = &sv->status;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	const char *breakage;
+
+	if (status->self.member.phase <= COLO_STARTING)
+		return;
+	if (!proc_alive((pid_t)status->pid, status->start_time)) {
+		if (status->self.member.goal != COLO_GOAL_SHUT_DOWN)
+			supervisor_set_problem(sv, "QEMU has exited; see its libvirt log");
+		supervisor_release(sv);
+		supervisor_set_phase(sv, COLO_IDLE, "QEMU has exited");
+		return;
+	}
+	if (sv->pidfd < 0 && supervisor_attach(sv, &err) < 0)
+		supervisor_set_problem(sv, err.text);
+	read_events(sv);
+	if (status->self.member.phase == COLO_SECONDARY && sv->qemu.events.exited)
+		status->broken = true;
+	breakage = find_breakage(sv);
+	if (breakage && !status->broken) {
+		supervisor_set_problem(sv, breakage);
+		status->broken = true;
+	}
+}
+
+/* The peer */
+
+static void on_member(void *arg, uint32_t nodeid, uint32_t pid, bool joined)
+{
+	struct supervisor *sv = arg;
+
+	(void)nodeid;
+	if (joined) {
+		g_clear_pointer(&sv->sent, g_free);
+	} else if (pid == sv->peer_pid) {
+		sv->status.peer_present = false;
+		sv->missing_at = deadline_in(MISSING_MS);
+	}
+	schedule(sv, 0);
+}
+
+static void on_message(void *arg, uint32_t nodeid, uint32_t pid, const char *text, size_t len)
+{
+	struct supervisor *sv = arg;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	json_auto struct json_object *obj = NULL;
+	g_autofree struct colo_offer *offer = NULL;
+	struct colo_message message;
+
+	if (nodeid == 0) {
+		sv->undelivered -= sv->undelivered > 0;
+		return;
+	}
+	obj = json_read_object(text, len, &err);
+	offer = g_new0(struct colo_offer, 1);
+	if (!obj || colo_message_parse(obj, &message, offer, &err) < 0) {
+		error_context(&err, "message from node %u", nodeid);
+		supervisor_set_problem(sv, err.text);
+		return;
+	}
+	if (g_ascii_strcasecmp(message.node, sv->opts->peer) != 0)
+		return;
+	if (!sv->status.peer_present) {
+		sv->retry_ms = 0;
+		sv->retry_at = deadline_in(0);
+	}
+	sv->status.peer = message;
+	sv->status.peer_present = true;
+	sv->status.self.response = message.challenge;
+	if (message.member.disk == COLO_DISK_ORIGINAL)
+		sv->status.confirmed = message.response;
+	sv->peer_offer = *offer;
+	sv->peer_pid = pid;
+	schedule(sv, 0);
+}
+
+/* A node that Pacemaker lets start the resource again is probed first: see colo_probe_write(). */
+static bool peer_is_stopped(const struct colo_opts *opts)
+{
+	struct fence_resource resource = { 0 };
+	struct fence_facts facts = { 0 };
+	xml_autodoc xmlDoc *cib = NULL;
+
+	if (!opts->instance ||
+	    pacemaker_query(NULL, NULL, deadline_in(CLUSTER_TIMEOUT_MS), &cib, NULL) < 0 || !cib)
+		return false;
+	g_strlcpy(resource.primitive, opts->instance, sizeof resource.primitive);
+	fence_cib_facts(xmlDocGetRootElement(cib), &resource, opts->node, opts->peer, &facts);
+	return facts.node == FENCE_NODE_DOWN ||
+	       (facts.node == FENCE_NODE_MEMBER && facts.role == FENCE_ROLE_STOPPED);
+}
+
+static bool waits_for_fencing(const struct supervisor *sv)
+{
+	return sv->status.self.member.phase >= COLO_PRIMARY && !sv->status.peer_present;
+}
+
+/*
+ * A pair that replicates is left alone when Pacemaker is stopped for maintenance, so the CIB counts
+ * only once checkpoints are overdue.
+ */
+static void observe_peer(struct supervisor *sv)
+{
+	const struct colo_status *status = &sv->status;
+	const int64_t silence_ms = now_ms() - sv->qemu.events.resumed_at;
+
+	if (!waits_for_fencing(sv)) {
+		sv->peer_stopped = false;
+	} else if (deadline_passed(sv->cib_poll_at) &&
+		   (status->broken || silence_ms > 2LL * sv->session.checkpoint_interval_ms)) {
+		sv->peer_stopped = peer_is_stopped(sv->opts);
+		sv->cib_poll_at = deadline_in(CIB_POLL_MS);
+	}
+}
+
+/* The agent */
+
+static void observe_files(struct supervisor *sv)
+{
+	struct colo_status *status = &sv->status;
+	struct colo_member *self = &status->self.member;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	enum colo_goal goal;
+	uint64_t serial;
+
+	if (colo_goal_read(sv->opts->domain, &goal, &serial, NULL) == 0 &&
+	    serial != status->serial) {
+		self->goal = goal;
+		status->serial = serial;
+		status->goal_served = false;
+		sv->failures = 0;
+		sv->retry_ms = 0;
+		sv->retry_at = deadline_in(0);
+		status->refusal[0] = '\0';
+	}
+	status->self.challenge = colo_probe_read(sv->opts->domain);
+	/* A guest that fails later is for Pacemaker to restart. */
+	if (self->goal == COLO_GOAL_RUN && colo_has_guest(self->phase))
+		status->goal_served = true;
+	/* ferry-colo claim and discard write it too. */
+	if (self->phase == COLO_IDLE && colo_disk_read(sv->opts->domain, &self->disk, &err) < 0)
+		supervisor_set_problem(sv, err.text);
+}
+
+static struct colo_view get_view(const struct supervisor *sv)
+{
+	const uint64_t challenge = sv->status.self.challenge;
+
+	return (struct colo_view){
+		.self = sv->status.self.member,
+		.peer = sv->status.peer.member,
+		.peer_present = sv->status.peer_present,
+		.peer_stopped = sv->peer_stopped,
+		.peer_missing = !sv->status.peer_present && deadline_passed(sv->missing_at),
+		.peer_responded = sv->status.peer.response == challenge,
+		.goal_served = sv->status.goal_served,
+		.unconfirmed = challenge && sv->status.confirmed != challenge,
+		.broken = sv->status.broken,
+		.failed = sv->failed,
+		.may_retry = deadline_passed(sv->retry_at),
+	};
+}
+
+/* Publishing */
+
+static const char *summarize(const struct colo_view *view)
+{
+	const bool peer_newest = view->peer.disk == COLO_DISK_NEWEST;
+
+	switch (view->self.phase) {
+	case COLO_IDLE:
+		return colo_boot_obstacle(view) ? colo_boot_obstacle(view) : "may be promoted";
+	case COLO_SECONDARY:
+		return view->unconfirmed ? "may be outdated; waiting for the primary, or see "
+					   "ferry-colo claim"
+					 : "ready to take over";
+	case COLO_HELD:
+		return "paused until this node is promoted";
+	case COLO_UNPROTECTED:
+		if (!view->peer_present)
+			return "the other node is not available";
+		return peer_newest ? colo_boot_obstacle(view) : "waiting to synchronize";
+	case COLO_PRIMARY:
+		return "protected";
+	case COLO_ISOLATED:
+		return "output is held until the secondary is stopped or fenced";
+	default:
+		return "";
+	}
+}
+
+static void send_message(struct supervisor *sv)
+{
+	const bool offering = sv->status.self.member.phase == COLO_OFFERING;
+	g_autofree char *text = json_write_line(
+		colo_message_format(&sv->status.self, offering ? &sv->offer : NULL));
+
+	if (!group_joined(sv->group))
+		g_clear_pointer(&sv->sent, g_free);
+	if (!text || g_strcmp0(text, sv->sent) == 0)
+		return;
+	g_clear_pointer(&sv->sent, g_free);
+	if (group_send(sv->group, text, strlen(text), NULL) == 0) {
+		sv->sent = take_ptr(text);
+		sv->undelivered++;
+	}
+}
+
+/* The file comes first: a successor must know all that the peer has been told. */
+void supervisor_publish(struct supervisor *sv)
+{
+	const struct colo_view view = get_view(sv);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	g_strlcpy(sv->status.summary, summarize(&view), sizeof sv->status.summary);
+	if (colo_status_write(sv->opts->domain, &sv->status, &err) < 0)
+		supervisor_set_problem(sv, err.text);
+	send_message(sv);
+}
+
+/* Every change runs the scheduler, so progress is shown in tenths. */
+static void update_cluster(struct supervisor *sv)
+{
+	const struct colo_message *self = &sv->status.self;
+	const struct colo_view view = get_view(sv);
+	const bool copying =
+		view.self.phase == COLO_COPYING_DISKS || view.self.phase == COLO_COPYING_MEMORY;
+	const bool refresh = deadline_passed(sv->refresh_at);
+	const struct ferry_deadline deadline = deadline_in(CLUSTER_TIMEOUT_MS);
+	g_autofree char *name = g_strconcat(COLO_ATTRIBUTE_PREFIX, sv->opts->instance, NULL);
+	struct ferry_error err = FERRY_ERROR_INIT;
+	const int score = colo_score(&view);
+	char value[sizeof sv->attribute];
+
+	if (!sv->opts->instance)
+		return;
+	g_snprintf(value, sizeof value, copying ? "%s %u%%" : "%s",
+		   colo_phase_name(view.self.phase), self->percent / 10 * 10);
+	if (refresh || score != sv->score)
+		cluster_set_promotion(sv->opts->instance, score, deadline, &err);
+	if (refresh || strcmp(value, sv->attribute) != 0)
+		cluster_set_attribute(name, value, sv->cluster_failed, deadline, &err);
+	if (err.code && !sv->cluster_failed)
+		log_warning("%s: %s", sv->opts->domain, err.text);
+	sv->cluster_failed = err.code != 0;
+	sv->score = score;
+	g_strlcpy(sv->attribute, value, sizeof sv->attribute);
+	if (refresh || err.code)
+		sv->refresh_at = deadline_in(err.code ? TICK_MS : REFRESH_MS);
+}
+
+/* The peer may be waiting for the last message, to go on alone. */
+static bool may_exit(struct supervisor *sv)
+{
+	sv->exit_at = deadline_min(sv->exit_at, EXIT_TIMEOUT_MS);
+	return !sv->status.peer_present || (sv->sent && sv->undelivered == 0) ||
+	       deadline_passed(sv->exit_at);
+}
+
+static void reconcile(void *arg)
+{
+	struct supervisor *sv = arg;
+	struct colo_decision decision;
+	struct colo_view view;
+	int64_t delay_ms;
+
+	sv->timer = 0;
+	observe_qemu(sv);
+	observe_failure(sv);
+	observe_files(sv);
+	observe_peer(sv);
+	view = get_view(sv);
+	decision = colo_decide(&view);
+	if (decision.step == COLO_WAIT || decision.step == COLO_EXIT)
+		delay_ms = waits_for_fencing(sv) ? CIB_POLL_MS : TICK_MS;
+	else
+		delay_ms = supervisor_step(sv, decision);
+	supervisor_publish(sv);
+
+	if (decision.step == COLO_EXIT) {
+		if (may_exit(sv))
+			qb_loop_stop(sv->loop);
+		delay_ms = CIB_POLL_MS / 10;
+	} else if (delay_ms > 0) {
+		/* Not between the steps of a failover: it takes long. */
+		update_cluster(sv);
+	}
+	if (!sv->sent && sv->status.peer_present)
+		delay_ms = MIN(delay_ms, CIB_POLL_MS);
+	schedule(sv, delay_ms);
+}
+
+static int32_t on_signal(int32_t signum, void *arg)
+{
+	(void)signum;
+	schedule(arg, 0);
+	return 0;
+}
+
+/* What the peer said may be out of date, and a synchronization is simply begun again. */
+static int load_status(struct supervisor *sv, struct ferry_error *err)
+{
+	struct colo_status *status = &sv->status;
+	struct colo_member *self = &status->self.member;
+	int r = colo_status_read(sv->opts->domain, status, err);
+
+	if (r < 0)
+		return r;
+	colo_disk_read(sv->opts->domain, &self->disk, NULL);
+	g_strlcpy(status->self.node, sv->opts->node, sizeof status->self.node);
+	status->peer = (struct colo_message){ 0 };
+	status->peer_present = false;
+	if (self->phase >= COLO_OFFERING && self->phase < COLO_PRIMARY) {
+		status->broken = true;
+		/* The offer itself is lost. With that record, the peer may be promotable. */
+		self->phase = self->disk == COLO_DISK_ORIGINAL ? COLO_ISOLATED : COLO_COPYING_DISKS;
+	}
+	sv->session = *sv->opts;
+	sv->session.port = (unsigned int)status->port;
+	sv->session.checkpoint_interval_ms = (unsigned int)status->checkpoint_interval_ms;
+	sv->qemu = (struct colo_qemu){
+		.opts = &sv->session,
+		.dir = status->dir,
+		.devices = &status->devices,
+	};
+	return 0;
+}
+
+static void supervisor_free(struct supervisor **sv)
+{
+	group_leave((*sv)->group);
+	if ((*sv)->loop) {
+		supervisor_release(*sv);
+		qb_loop_destroy((*sv)->loop);
+	}
+	g_free((*sv)->sent);
+	g_free(*sv);
+}
+
+int colo_supervise(const struct colo_opts *opts, struct detached *self, struct ferry_error *err)
+{
+	static const struct group_events events = { on_member, on_message };
+	ferry_cleanup(supervisor_free) struct supervisor *sv = g_new0(struct supervisor, 1);
+	g_autofree char *hash = g_compute_checksum_for_string(G_CHECKSUM_SHA256, opts->domain, -1);
+	g_autofree char *group = g_strconcat("ferry-colo-", hash, NULL);
+	ferry_autoclose int lock = -1;
+
+	sv->opts = opts;
+	sv->pidfd = -1;
+	sv->missing_at = deadline_in(MISSING_MS);
+	sv->exit_at = sv->gives_up_at = deadline_never();
+	sv->loop = qb_loop_create();
+	if (!sv->loop ||
+	    qb_loop_signal_add(sv->loop, QB_LOOP_MED, SIGUSR1, sv, on_signal, NULL) < 0)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "cannot create the main loop");
+	lock = colo_supervisor_lock(opts->domain, err);
+	if (lock < 0)
+		return lock;
+	if (load_status(sv, err) < 0 ||
+	    group_join(sv->loop, group, &events, sv, &sv->group, err) < 0)
+		return -EIO;
+	trace_event("supervising", "%s: %s", opts->domain,
+		    colo_phase_name(sv->status.self.member.phase));
+	detach_succeed(self);
+	schedule(sv, 0);
+	qb_loop_run(sv->loop);
+	return 0;
+}
