@@ -58,6 +58,7 @@ EXTRA_DIST += \
 	tests/fuzz/corpus \
 	tests/fuzz/hunt \
 	tests/lab \
+	tests/model/colo.pml \
 	tests/model/handoff.pml \
 	tests/own_root.sh \
 	tests/package \

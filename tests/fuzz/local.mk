@@ -20,6 +20,10 @@ FUZZ_TARGETS += tests/fuzz/fuzz_replies
 tests_fuzz_fuzz_replies_SOURCES = tests/fuzz/fuzz_replies.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_replies_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_colo
+tests_fuzz_fuzz_colo_SOURCES = tests/fuzz/fuzz_colo.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_colo_LDFLAGS = $(FUZZ_LINK)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_container
 tests_fuzz_fuzz_container_SOURCES = tests/fuzz/fuzz_container.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_container_LDFLAGS = $(FUZZ_LINK)

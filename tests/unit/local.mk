@@ -136,6 +136,10 @@ tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
 UNIT_TESTS += tests/unit/container/test_parsers
 
 UNIT_TESTS += \
+	tests/unit/colo/test_domain \
+	tests/unit/colo/test_rules
+
+UNIT_TESTS += \
 	tests/unit/storage/test_handoff \
 	tests/unit/storage/test_handoff_interrupted \
 	tests/unit/storage/test_peers \

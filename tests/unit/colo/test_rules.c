@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The supervisor's rules: their invariants over every view, and the ordinary procedures. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/colo/rules.h"
+
+static unsigned int pick(unsigned long *n, unsigned int choices)
+{
+	const unsigned int choice = (unsigned int)(*n % choices);
+
+	*n /= choices;
+	return choice;
+}
+
+/* The Nth of all views; false after the last. */
+static bool make_view(unsigned long n, struct colo_view *v)
+{
+	*v = (struct colo_view){ .self.session = "1", .peer.session = "1", .may_retry = true };
+	v->self.phase = pick(&n, COLO_PHASES);
+	v->self.disk = pick(&n, COLO_DISKS);
+	v->self.goal = pick(&n, COLO_GOALS);
+	v->peer.phase = pick(&n, COLO_PHASES);
+	v->peer.disk = pick(&n, COLO_DISKS);
+	v->peer.session[0] += (char)pick(&n, 2);
+	v->peer.handed_over = pick(&n, 2);
+	v->peer_present = pick(&n, 2);
+	v->peer_stopped = pick(&n, 2);
+	v->unconfirmed = pick(&n, 2);
+	v->broken = pick(&n, 2);
+	return n == 0;
+}
+
+static void check_invariants(const struct colo_view *v)
+{
+	const enum colo_step step = colo_decide(v).step;
+	const bool same_session = v->peer.session[0] == '1';
+
+	if (step == COLO_DETACH && v->self.phase >= COLO_PRIMARY &&
+	    v->self.disk != COLO_DISK_NEWEST)
+		assert_true(v->peer_stopped ||
+			    (v->peer.phase == COLO_IDLE && v->peer.disk < COLO_DISK_ORIGINAL));
+	if (step == COLO_TAKE_OVER && v->self.phase != COLO_TAKING_OVER) {
+		assert_int_equal(v->self.phase, COLO_SECONDARY);
+		assert_int_not_equal(v->peer.disk, COLO_DISK_NEWEST);
+		assert_true((v->peer.handed_over && same_session) ||
+			    (v->self.goal == COLO_GOAL_RUN && !v->unconfirmed));
+	}
+	if (step == COLO_BOOT) {
+		assert_int_equal(v->self.disk, COLO_DISK_NEWEST);
+		assert_int_equal(v->self.goal, COLO_GOAL_RUN);
+		assert_false(v->peer_present && v->peer.phase >= COLO_SECONDARY);
+	}
+	if (step == COLO_RECEIVE)
+		assert_int_not_equal(v->self.disk, COLO_DISK_NEWEST);
+	if (step == COLO_CONFIRM)
+		assert_true(v->peer.phase == COLO_PRIMARY && same_session);
+	if (step == COLO_MARK_NEWEST)
+		assert_true(v->self.disk == COLO_DISK_ORIGINAL && v->peer.phase == COLO_IDLE &&
+			    v->peer.disk != COLO_DISK_UNKNOWN && v->peer.disk < COLO_DISK_ORIGINAL);
+	if (colo_score(v) > 0 && !colo_has_guest(v->self.phase))
+		assert_true(v->self.disk == COLO_DISK_NEWEST ||
+			    (v->self.phase == COLO_SECONDARY && !v->unconfirmed));
+	/* A guest that runs alone is only ever destroyed by its stop. */
+	if (step == COLO_DESTROY && colo_has_guest(v->self.phase) && v->self.phase < COLO_PRIMARY)
+		assert_int_equal(v->self.goal, COLO_GOAL_EXIT);
+}
+
+static void invariants(void **state)
+{
+	struct colo_view view;
+
+	(void)state;
+	for (unsigned long n = 0; make_view(n, &view); n++)
+		check_invariants(&view);
+}
+
+#define MEMBER(phase, disk, goal) \
+	{ COLO_##phase, COLO_DISK_##disk, COLO_GOAL_##goal, "1", false, false }
+#define EXPECT(expected, ...) \
+	assert_int_equal(colo_decide(&(struct colo_view){ __VA_ARGS__ }).step, COLO_##expected)
+#define PRESENT .peer_present = true
+
+static void the_secondary_fails(void **state)
+{
+	const struct colo_member primary = MEMBER(PRIMARY, ORIGINAL, RUN);
+	const struct colo_member isolated = MEMBER(ISOLATED, ORIGINAL, RUN);
+	const struct colo_member secondary = MEMBER(SECONDARY, REPLICA, STANDBY);
+
+	(void)state;
+	EXPECT(WAIT, .self = primary, .peer = secondary);
+	EXPECT(ISOLATE, .self = primary, .peer = secondary, PRESENT, .broken = true);
+	EXPECT(WAIT, .self = isolated, .peer = secondary, .broken = true);
+	EXPECT(DETACH, .self = isolated, .peer = secondary, .peer_stopped = true);
+	EXPECT(DESTROY, .self = secondary, .peer = isolated, PRESENT);
+	EXPECT(DETACH, .self = isolated, .peer = MEMBER(IDLE, REPLICA, EXIT));
+}
+
+static void the_primary_fails(void **state)
+{
+	const struct colo_member primary = MEMBER(PRIMARY, ORIGINAL, RUN);
+	const struct colo_member secondary = MEMBER(SECONDARY, REPLICA, STANDBY);
+	const struct colo_member promoted = MEMBER(SECONDARY, REPLICA, RUN);
+
+	(void)state;
+	EXPECT(WAIT, .self = secondary, .peer = primary);
+	EXPECT(TAKE_OVER, .self = promoted, .peer = primary);
+	EXPECT(WAIT, .self = promoted, .peer = primary, PRESENT);
+	EXPECT(REFUSE, .self = promoted, .peer = primary, .unconfirmed = true);
+	EXPECT(WAIT, .self = primary, .peer = secondary, PRESENT, .failed = true);
+	EXPECT(DESTROY, .self = primary, .peer = secondary, PRESENT, .failed = true,
+	       .peer_responded = true);
+	EXPECT(WAIT, .self = MEMBER(PRIMARY, ORIGINAL, SHUT_DOWN));
+	EXPECT(DESTROY, .self = MEMBER(PRIMARY, ORIGINAL, HAND_OVER), .peer_missing = true);
+	EXPECT(WAIT, .self = MEMBER(IDLE, NEWEST, RUN), .goal_served = true);
+}
+
+static void both_nodes_start(void **state)
+{
+	const struct colo_member original = MEMBER(IDLE, ORIGINAL, STANDBY);
+
+	(void)state;
+	EXPECT(WAIT, .self = original);
+	EXPECT(MARK_NEWEST, .self = original, .peer = MEMBER(IDLE, REPLICA, STANDBY), PRESENT);
+	EXPECT(MARK_REPLICA, .self = original, .peer = MEMBER(IDLE, NEWEST, STANDBY), PRESENT);
+	EXPECT(WAIT, .self = original, .peer = MEMBER(IDLE, UNKNOWN, STANDBY), PRESENT);
+	EXPECT(BOOT, .self = MEMBER(IDLE, NEWEST, RUN));
+	EXPECT(REFUSE, .self = MEMBER(IDLE, NEWEST, RUN), .peer = MEMBER(IDLE, NEWEST, STANDBY),
+	       PRESENT);
+}
+
+static void a_handover_waits_for_a_synchronization(void **state)
+{
+	const struct colo_member self = MEMBER(UNPROTECTED, NEWEST, HAND_OVER);
+	const struct colo_member idle = MEMBER(IDLE, REPLICA, STANDBY);
+
+	(void)state;
+	EXPECT(OFFER, .self = self, .peer = idle, PRESENT, .may_retry = true);
+	EXPECT(REFUSE, .self = self, .peer = idle, PRESENT, .goal_served = true);
+	EXPECT(WAIT, .self = self, .peer = idle);
+	EXPECT(REFUSE, .self = self, .peer = idle, .peer_missing = true);
+	EXPECT(HAND_OVER, .self = MEMBER(PRIMARY, ORIGINAL, HAND_OVER),
+	       .peer = MEMBER(SECONDARY, REPLICA, STANDBY), PRESENT);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(invariants),
+		cmocka_unit_test(the_secondary_fails),
+		cmocka_unit_test(the_primary_fails),
+		cmocka_unit_test(both_nodes_start),
+		cmocka_unit_test(a_handover_waits_for_a_synchronization),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
