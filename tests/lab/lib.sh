@@ -9,6 +9,7 @@
 #   FERRY_LAB_KIND       three-node (default), two-node, stock or single; see README.md
 #   FERRY_LAB_ENGINE     uml (default) or qemu; README.md lists the variables of each
 #   FERRY_LAB_LIBVIRT    no: do not start libvirtd (not in a stock lab)
+#   FERRY_LAB_BRIDGE     1: the nodes have the bridge br0, on the management network
 #   FERRY_LAB_MEMORY_MIB memory of each node; default: 2048
 #   FERRY_LAB_DISK_MIB   size of the disks of r0, r1 and r2; default: 64
 #   FERRY_LAB_RELEASE    Debian release of the nodes (trixie, testing, ...); default: the engine's
@@ -21,7 +22,7 @@
 FERRY_LAB=${FERRY_LAB:-$(cd "$(dirname "$0")" && pwd)}
 export FERRY_LAB
 for ferry_part in wait net power lab cluster guest many linux shared ferry checkpoint fault verify \
-	busy cell agent tap drbd dual fence pki capture convert uefi container; do
+	busy cell agent tap drbd dual fence pki capture convert uefi container colo; do
 	[ -e "$FERRY_LAB/lib/$ferry_part.sh" ] ||
 		{ echo "lib.sh: set FERRY_LAB to the directory of lib.sh" >&2; exit 1; }
 	# shellcheck source=/dev/null

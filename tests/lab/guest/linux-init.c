@@ -6,13 +6,21 @@
  * disk, verifies another slot against the sequence number kept in memory, and verifies a piece of a
  * constant memory pattern. It then updates sector 1 as witness.S does, so the same tools can watch
  * it. Progress goes to the console. O_DIRECT keeps the page cache from hiding the disk's contents.
+ *
+ * With server=ADDRESS on the kernel's command line, it takes each step for one byte from a TCP
+ * client instead, and replies with the beginning of sector 1 (src/linux_client.c).
  */
 #define _GNU_SOURCE
+#include <arpa/inet.h>
 #include <fcntl.h>
+#include <net/if.h>
+#include <poll.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/reboot.h>
 #include <sys/stat.h>
@@ -23,6 +31,8 @@
 #define BLOCK 16384
 #define SLOTS_OFFSET (1 << 20) /* past the witness's sectors */
 #define SLOTS 1024
+#define SERVER_SLOTS 64
+#define SERVER_PORT 7
 #define PATTERN (8 << 20)
 #define PIECE (64 << 10)
 
@@ -101,48 +111,109 @@ static void report_error(const char *what, uint64_t sequence, uint32_t *errors)
 	printf("mismatch in %s at %llu: errors %u\n", what, (unsigned long long)sequence, *errors);
 }
 
-static void run_workload(int disk, uint32_t nonce)
-{
-	static uint64_t written[SLOTS];
+struct workload {
+	int disk;
+	unsigned int slots;
+	uint64_t sequence, written[SLOTS], *pattern;
 	struct block *b, *expected;
 	struct witness *w;
-	uint64_t *pattern = malloc(PATTERN);
-	uint32_t errors = 0;
+};
 
-	if (!pattern || posix_memalign((void **)&b, 4096, BLOCK) ||
-	    posix_memalign((void **)&expected, 4096, BLOCK) ||
-	    posix_memalign((void **)&w, 4096, sizeof(*w)))
+static void verify_slot(struct workload *load, size_t slot)
+{
+	if (!load->written[slot])
 		return;
-	memset(w, 0, sizeof(*w));
-	memcpy(w->magic, "TICK", 4);
-	w->nonce = nonce;
-	for (size_t i = 0; i < PATTERN / 8; i++)
-		pattern[i] = mix(i ^ nonce);
-	for (uint64_t sequence = 1;; sequence++) {
-		size_t slot = sequence % SLOTS, other = mix(sequence) % SLOTS;
-		size_t piece = sequence % (PATTERN / PIECE) * (PIECE / 8);
+	fill(load->expected, load->written[slot], load->w->nonce);
+	if (pread(load->disk, load->b, BLOCK, SLOTS_OFFSET + (off_t)slot * BLOCK) != BLOCK ||
+	    memcmp(load->b, load->expected, BLOCK) != 0)
+		report_error("block on the disk", load->written[slot], &load->w->errors);
+}
 
-		fill(b, sequence, nonce);
-		if (pwrite(disk, b, BLOCK, SLOTS_OFFSET + (off_t)slot * BLOCK) != BLOCK)
-			report_error("write", sequence, &errors);
-		written[slot] = sequence;
-		if (written[other]) {
-			fill(expected, written[other], nonce);
-			if (pread(disk, b, BLOCK, SLOTS_OFFSET + (off_t)other * BLOCK) != BLOCK ||
-			    memcmp(b, expected, BLOCK) != 0)
-				report_error("block on the disk", written[other], &errors);
+/* The slot that is verified is the next to be overwritten, so no write escapes. */
+static void step(struct workload *load)
+{
+	const uint64_t sequence = ++load->sequence;
+	const size_t slot = sequence % load->slots;
+	const size_t piece = sequence % (PATTERN / PIECE) * (PIECE / 8);
+	struct witness *w = load->w;
+
+	fill(load->b, sequence, w->nonce);
+	if (pwrite(load->disk, load->b, BLOCK, SLOTS_OFFSET + (off_t)slot * BLOCK) != BLOCK)
+		report_error("write", sequence, &w->errors);
+	load->written[slot] = sequence;
+	verify_slot(load, (slot + 1) % load->slots);
+	for (size_t i = piece; i < piece + PIECE / 8; i++)
+		if (load->pattern[i] != mix(i ^ w->nonce)) {
+			report_error("memory", i, &w->errors);
+			break;
 		}
-		for (size_t i = piece; i < piece + PIECE / 8; i++)
-			if (pattern[i] != mix(i ^ nonce)) {
-				report_error("memory", i, &errors);
-				break;
-			}
-		w->counter = (uint32_t)sequence;
-		w->errors = errors;
-		if (pwrite(disk, w, 512, 512) != 512)
-			report_error("sector 1", sequence, &w->errors);
-		if (sequence % 100 == 1)
-			printf("at %llu, errors %u\n", (unsigned long long)sequence, errors);
+	w->counter = (uint32_t)sequence;
+	if (pwrite(load->disk, w, 512, 512) != 512)
+		report_error("sector 1", sequence, &w->errors);
+	if (sequence % 100 == 1)
+		printf("at %llu, errors %u\n", (unsigned long long)sequence, w->errors);
+}
+
+static int listen_at(const char *address)
+{
+	struct sockaddr_in in = { .sin_family = AF_INET, .sin_addr.s_addr = inet_addr(address) };
+	struct ifreq request = { .ifr_name = "eth0" };
+	int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+	memcpy(&request.ifr_addr, &in, sizeof(in));
+	ioctl(fd, SIOCSIFADDR, &request);
+	request.ifr_flags = IFF_UP;
+	ioctl(fd, SIOCSIFFLAGS, &request);
+	in.sin_port = htons(SERVER_PORT);
+	if (bind(fd, (struct sockaddr *)&in, sizeof(in)) < 0 || listen(fd, 64) < 0)
+		perror(address);
+	return fd;
+}
+
+/* A new connection replaces the old one. The power button, or the keyboard, ends the loop. */
+static void serve(struct workload *load, const char *address)
+{
+	struct pollfd fds[] = { { listen_at(address), POLLIN, 0 },
+				{ -1, POLLIN, 0 },
+				{ open("/dev/input/event0", O_RDONLY), POLLIN, 0 },
+				{ open("/dev/input/event1", O_RDONLY), POLLIN, 0 } };
+	char request;
+
+	load->slots = SERVER_SLOTS;
+	while (poll(fds, 4, -1) > 0 && !fds[2].revents && !fds[3].revents) {
+		if (fds[0].revents) {
+			close(fds[1].fd);
+			fds[1].fd = accept(fds[0].fd, NULL, NULL);
+		} else if (read(fds[1].fd, &request, 1) == 1) {
+			step(load);
+			send(fds[1].fd, load->w, offsetof(struct witness, rest), MSG_NOSIGNAL);
+		} else {
+			close(fds[1].fd);
+			fds[1].fd = -1;
+		}
+	}
+	printf("powering off\n");
+}
+
+static void run_workload(int disk, uint32_t nonce)
+{
+	static struct workload load = { .slots = SLOTS };
+
+	load.disk = disk;
+	load.pattern = malloc(PATTERN);
+	if (!load.pattern || posix_memalign((void **)&load.b, 4096, BLOCK) ||
+	    posix_memalign((void **)&load.expected, 4096, BLOCK) ||
+	    posix_memalign((void **)&load.w, 4096, sizeof(*load.w)))
+		return;
+	*load.w = (struct witness){ .magic = { 'T', 'I', 'C', 'K' }, .nonce = nonce };
+	for (size_t i = 0; i < PATTERN / 8; i++)
+		load.pattern[i] = mix(i ^ nonce);
+	if (getenv("server")) {
+		serve(&load, getenv("server"));
+		return;
+	}
+	for (;;) {
+		step(&load);
 		usleep(5000);
 	}
 }

@@ -97,6 +97,7 @@ lab_config() {
 	echo "$FERRY_LAB_KIND" >"$FERRY_LAB_DIR/etc/kind"
 	admin_on "${NODES##* }"
 	[ "${FERRY_LAB_LIBVIRT:-}" != no ] || : >"$FERRY_LAB_DIR/etc/no-libvirt"
+	[ -z "${FERRY_LAB_BRIDGE:-}" ] || : >"$FERRY_LAB_DIR/etc/bridge"
 	[ "$FERRY_LAB_KIND" != single ] || return 0
 	[ ! -e "$(lab_capabilities)" ] ||
 		cp "$(lab_capabilities)" "$FERRY_LAB_DIR/etc/capabilities.tar"

@@ -20,7 +20,8 @@ linux_build() {
 		gcc -std=gnu11 -O1 -Wall -Wextra -static -o "$linux_root/init" \
 			"$FERRY_LAB/guest/linux-init.c" || return 1
 	linux_number=0
-	modprobe -S "$LINUX_VERSION" -a --show-depends virtio_pci virtio_blk |
+	modprobe -S "$LINUX_VERSION" -a --show-depends \
+		virtio_pci virtio_blk virtio_net button evdev |
 		awk '$1 == "insmod" && !seen[$2]++ { print $2 }' |
 		while read -r module; do
 			cp "$module" "$linux_root/modules/$(printf '%02d' $linux_number).ko" ||

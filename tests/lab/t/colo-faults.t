@@ -1,0 +1,129 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: two-node
+# release: trixie-backports
+# wants: faults
+# takes: long
+#
+# COLO with a second disk and interface, a supervisor that is killed at each step, a QEMU that
+# hangs, nodes that do not fit, and a power loss of both.
+export FERRY_LAB_BRIDGE=1
+# shellcheck source=tests/lab/lib.sh
+. "${FERRY_LAB:?}/lib.sh"
+test_lab colo-faults
+colo_prepare || bail_out "the nodes cannot be prepared"
+
+second=$IMAGES/second.raw
+more="<disk type='file'><driver type='raw'/><source file='$second'/><target dev='sda' bus='scsi'/>"
+more="$more</disk><controller type='scsi' model='virtio-scsi'/>"
+more="$more<interface type='bridge'><source bridge='br0'/><model type='e1000'/></interface>"
+on node1 "sed -i \"s|</devices>|$more&|\" /etc/ferry/vm1.xml
+	head -c 4M /dev/urandom >$second; sync"
+
+# refused WHAT TEXT SED: with that change to the XML
+refused() {
+	ok "$1 is refused" on -t 300 node1 "sed '$3' /etc/ferry/vm1.xml >/tmp/vm1.xml
+		ferry configure vm1 --colo --apply --config /tmp/vm1.xml 2>&1 | grep '$2'"
+}
+# fake_qemu NODE VERSION: the real one, with another version
+fake_qemu() {
+	on -i "$1" 'cat >/usr/local/bin/qemu && chmod +x /usr/local/bin/qemu' <<-END
+	#!/bin/sh
+	[ "\$1" != --version ] || exec echo QEMU emulator version $2
+	exec qemu-system-x86_64 "\$@"
+	END
+}
+refused "too little memory" "twice the guest" 's|>128<|>1500<|'
+refused "a disk that is missing here" "node that has the disks" 's|second.raw|missing.raw|'
+on node1 "mkdir /srv/only && cp $second /srv/only"
+refused "a directory that the other node lacks" "node2: disk sda: /srv/only" \
+	"s|$second|/srv/only/second.raw|"
+refused "a bridge that is missing" "br9" 's|br0|br9|'
+fake_qemu node1 10.0.2
+refused "QEMU 10.0" "does not work in QEMU 10.0" 's|bin/qemu-system-x86_64|local/bin/qemu|'
+is "nothing has been recorded" "$(on node1 'ls /var/lib/ferry/colo 2>/dev/null')" ""
+
+on node2 "truncate -s 3M $second"
+colo_boot shutdown_timeout=20 || bail_out "the guest does not boot"
+ok "a disk of another size is reported" wait_until "that" 60 on node1 \
+	'ferry-colo status vm1 | grep "3145728 bytes here and 4194304 on node1"'
+on node2 "rm $second"
+wait_protected node1 || bail_out "the guest is not protected"
+is "the second disk is copied" "$(on node2 "cksum <$second")" "$(on node1 "cksum <$second")"
+server_client_start
+server_continues || bail_out "the guest does not serve its client"
+
+# recovers EVENT PRIMARY
+recovers() {
+	ok "$1: the guest survives" server_continues
+	no client_is_lost >/dev/null || bail_out "$(client_is_lost)"
+	ok "$1: it is protected again, on $2" wait_protected "$2"
+}
+signal_qemu() { on "$1" "pkill -$2 -f '[g]uest=vm1,'"; }
+
+signal_qemu node2 STOP
+wait_phase node2 idle
+recovers "the secondary's QEMU hangs" node1
+signal_qemu node1 STOP
+wait_phase node1 idle
+recovers "the primary's QEMU hangs" node2
+
+# One after the other, in the synchronizations that follow.
+for step in node2:offering node2:copying-memory node2:primary node1:receiving; do
+	inject "${step%:*}" ferry-colo "phase-${step#*:}"
+done
+signal_qemu node1 KILL
+for step in node2:offering node2:copying-memory node2:primary node1:receiving; do
+	ok "the supervisor on ${step%:*} is killed at ${step#*:}" \
+		wait_until "that" 180 injected "${step%:*}" ferry-colo "phase-${step#*:}"
+done
+recovers "supervisors are killed in a synchronization" node2
+
+inject node1 ferry-colo disk-recorded
+inject node1 ferry-colo phase-unprotected
+signal_qemu node2 KILL
+wait_until "the takeover" 60 injected node1 ferry-colo phase-unprotected
+recovers "the supervisor is killed twice in a takeover" node1
+
+# The monitor would start the next supervisor before QEMU is blocked.
+admin_on node1
+on node1 'pkill -STOP -x colo-supervisor'
+lose_power node2
+wait_offline node2
+# It blocks once it has more packets to mirror than the socket takes.
+blocked() {
+	head -c 8M /dev/zero | ip netns exec "$NETNS" socat -b 1400 -u - "UDP-SENDTO:$SERVER_IP:9"
+	on node1 'timeout 5 virsh qemu-monitor-command vm1 --hmp info name; [ $? = 124 ]'
+}
+ok "QEMU is blocked" wait_until "that" 60 blocked
+on node1 'pkill -KILL -x colo-supervisor'
+ok "a new supervisor unblocks it" server_continues
+rejoin node2 >/dev/null
+ok "the guest is protected again" wait_protected node1
+
+last=$(tail -n 1 "$FERRY_LAB_DIR/client.log" | cut -d' ' -f2)
+lose_power node1
+lose_power node2
+client_stop
+boot_node node1
+counter=$(on node1 "qemu-img dd -f qcow2 bs=512 count=2 if=$SERVER_IMAGE of=/tmp/head &&
+	od -An -tu4 -j520 -N4 /tmp/head")
+ok "both nodes lose power: the primary's disk has every acknowledged write" \
+	test "${counter:-0}" -ge "$last"
+autostart node2 on
+boot_node node2
+rejoin node1 >/dev/null
+ok "the primary boots the guest again" wait_until "that" 120 promoted_on c-vm1 node1
+
+wait_phase node1 copying-memory
+admin_on node2
+lose_power node1
+wait_offline node1
+wait_dc_idle 120
+ok "the primary loses power in a synchronization: the secondary is not promoted" \
+	no promoted_on c-vm1 node2
+ok "nor can its disks be claimed by mistake" \
+	on node2 'ferry-colo claim vm1 2>&1 | grep "an incomplete copy"'
+rejoin node1 >/dev/null
+ok "the primary returns, and boots the guest" wait_until "that" 120 promoted_on c-vm1 node1
+test_end
