@@ -98,8 +98,7 @@ same_as colo --colo --peer node2
 load "$examples/colo.crm" >/dev/null 2>&1
 ferry remove vm1 --dry-run
 expect_output "a COLO guest is removed with its clone" "remove: c-vm1"
-sed 's|<name>vm1|<name>vm2|; /<uuid>/d; s|<source [^>]*>|<source dev="/dev/null"/>|' \
-	/etc/ferry/vm1.xml >/etc/ferry/vm2.xml
+echo "<domain type='qemu'><name>vm2</name><memory>65536</memory></domain>" >/etc/ferry/vm2.xml
 text vm2 --colo --peer node3
 check "another one gets other ports" grep port=7918 "$tmp/text"
 refused "ports that overlap" 6 "that of resource vm1" \
@@ -153,7 +152,7 @@ for format in crm pcs; do
 	if [ $format = crm ]; then load "$tmp/text"; else sh "$tmp/text"; fi >/dev/null 2>&1
 	is "a name with quotes, for $format" "$(crm_resource -r vm-2--it-s---x -g config 2>&1)" \
 		"/etc/ferry/$odd.xml"
-	refused "removing it by a similar name" 6 "no ocf:ferry:vm" remove "2 'it's' \$x"
+	refused "removing it by a similar name" 6 "no guest or resource" remove "2 'it's' \$x"
 	check "it can be removed by that name" ferry remove "$odd"
 done
 
