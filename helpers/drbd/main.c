@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "helpers/common/background.h"
 #include "helpers/common/cli.h"
 #include "lib/disk/disk.h"
 #include "lib/drbd/drbd.h"
@@ -125,6 +126,8 @@ static const struct param param_table[] = {
 static int read_params(const struct cli *cli, struct drbd_params *params, struct ferry_error *err)
 {
 	*params = (struct drbd_params){ .disk.deadline = cli_deadline(cli), .event = "" };
+	if (cli_is_agent(cli))
+		params->disk.daemonize = background_redirect;
 	return cli_read_params(cli, params, err);
 }
 

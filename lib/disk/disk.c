@@ -170,6 +170,7 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err)
 	if (opts->instance)
 		cluster_invalidate_promotion(opts->instance);
 	disk_update_score(opts, &state, "");
+	disk_follow_resync(opts, &state);
 	return 0;
 }
 

@@ -15,6 +15,7 @@ struct disk_opts {
 	const char *promoting; /* notify: the nodes to be promoted, space-separated, or NULL */
 	bool probe; /* the monitor is a probe */
 	bool no_peer_wait; /* start: do not wait for the peer, which may be started later */
+	int (*daemonize)(struct ferry_error *err); /* for a background process; NULL: start none */
 	struct ferry_deadline deadline;
 };
 

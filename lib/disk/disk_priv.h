@@ -25,6 +25,13 @@ void disk_set_score(const struct disk_opts *opts, int score);
 void disk_update_score(const struct disk_opts *opts, const struct drbd_state *state,
 		       const char *notification);
 
+/*
+ * If STATE is not UpToDate, leave a process that sets the score as soon as it is, or ends with the
+ * resource. Until the next monitor, Pacemaker would otherwise stop a guest that it could migrate
+ * here. The caller must hold no lock.
+ */
+void disk_follow_resync(const struct disk_opts *opts, const struct drbd_state *state);
+
 /* dual_primary.c */
 
 /*

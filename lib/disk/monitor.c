@@ -227,6 +227,8 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	else
 		disk_update_score(opts, ret_state, "");
 	disk_report_redundancy(opts, ret_state);
+	if (!opts->probe) /* which holds a lock, and is followed by a monitor */
+		disk_follow_resync(opts, ret_state);
 	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY) {
 		drbd_conf_from_state(ret_state, &conf);
 		if (gate_resize(&conf, false, opts->deadline, &cause) < 0)

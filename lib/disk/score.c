@@ -1,14 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The promotion score of ocf:ferry:drbd. */
+#include <signal.h>
 #include <string.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/disk/disk_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/detach.h"
 #include "lib/util/log.h"
+#include "lib/util/statefile.h"
 
 #define CONTROLLER_TIMEOUT_MS 8000
+#define UPDATE_TIMEOUT_MS 20000
+/* An earlier process may be about to exit, after a monitor has overwritten its score. */
+#define FOLLOWER_EXIT_MS 2000
+
+static const struct statefile follower_lock = { STATEFILE_LOCK, ".resync", name_valid };
 
 int disk_score(const struct drbd_state *state)
 {
@@ -98,4 +107,50 @@ void disk_update_score(const struct disk_opts *opts, const struct drbd_state *st
 		disk_set_score(opts, dual_score(state, score, false, false, peer_stopped));
 	else if (score != DISK_SCORE_CONSISTENT || !peer_may_start(opts))
 		disk_set_score(opts, score);
+}
+
+static bool is_uptodate_or_down(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	return !state->exists || drbd_all_uptodate(state);
+}
+
+static int follower_main(void *arg, struct detached *self, struct ferry_error *err)
+{
+	struct disk_opts *opts = arg;
+	ferry_autoclose int lock = -1;
+	struct drbd_state state;
+	int r = opts->daemonize(err);
+
+	if (r < 0)
+		return r;
+	detach_succeed(self);
+	signal(SIGTERM, SIG_DFL); /* nothing here must be completed */
+	lock = statefile_lock(&follower_lock, opts->resource, LOCK_EX,
+			      deadline_in(FOLLOWER_EXIT_MS), err);
+	if (lock < 0)
+		return lock;
+	r = drbd_wait(opts->resource, is_uptodate_or_down, NULL, deadline_never(), &state, err);
+	if (r < 0 || !state.exists)
+		return r;
+
+	opts->deadline = deadline_in(UPDATE_TIMEOUT_MS);
+	disk_update_score(opts, &state, "");
+	disk_report_redundancy(opts, &state);
+	/* A stop may have deleted the score just before it was set. */
+	if (drbd_get_state(opts->resource, opts->deadline, &state, NULL) == 0 && !state.exists) {
+		cluster_invalidate_promotion(opts->instance);
+		disk_set_score(opts, DISK_SCORE_NONE);
+	}
+	return 0;
+}
+
+void disk_follow_resync(const struct disk_opts *opts, const struct drbd_state *state)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct disk_opts copy = *opts;
+
+	if (opts->instance && opts->daemonize && !is_uptodate_or_down(state, NULL) &&
+	    detach_run(follower_main, &copy, &cause) < 0)
+		log_warning("%s: %s", opts->resource, cause.text);
 }

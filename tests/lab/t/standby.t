@@ -5,6 +5,21 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_begin standby
 
+has_score() { [ "$(admin "crm_attribute -N $1 -l reboot -n master-disk-vm1 -Gq" 2>&1)" = 10000 ]; }
+
+# online_late NODE: its disk becomes UpToDate after the start, and no monitor follows
+online_late() {
+	admin "cibadmin --modify --scope resources --xml-text \"<op interval='1h' id='\$(cibadmin -Q |
+		xmllint --xpath 'string(//op[@role=\"Unpromoted\"]/@id)' -)'/>\""
+	cut_link "$1" data
+	on node3 "crm node online $1" >/dev/null 2>&1
+	wait_until "the disk on $1" 120 degradation_is "$1" r0 disconnected
+	wait_cluster_idle 120
+	ok "$1 is not promotable before its resync" no has_score "$1"
+	heal_link "$1" data
+	ok "it is promotable after it, without a monitor" wait_until "the score" 120 has_score "$1"
+}
+
 for round in 1 2; do
 	at=$(locate_resource vm1)
 	to=node1
@@ -18,7 +33,11 @@ for round in 1 2; do
 	ok "$to reports the lost redundancy" \
 		wait_until "the degradation attribute" 60 degradation_is $to r0 disconnected
 	is "the standby causes no failed action" "$(failed_actions)" ""
-	on node3 "crm node online $at" >/dev/null 2>&1
+	if [ $round = 1 ]; then
+		online_late "$at"
+	else
+		on node3 "crm node online $at" >/dev/null 2>&1
+	fi
 	ok "$at online again: healthy and redundant" wait_until "a healthy cluster" 120 healthy
 	wait_cluster_idle 120
 	is "the guest stays on $to" "$(locate_resource vm1)" "$to"
