@@ -20,11 +20,12 @@ static int check_node(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *attribute = json_get_string(args, "address_attribute");
+	const char *uri = json_get_string(args, "hypervisor");
 	struct findings findings = FINDINGS_INIT;
 	char domain[NAME_SIZE], node[NAME_SIZE], peer[NAME_SIZE];
 	const struct colo_opts opts = {
 		.domain = domain,
-		.hypervisor = QEMU_SYSTEM_URI,
+		.hypervisor = hypervisor_select(uri) ? uri : QEMU_SYSTEM_URI,
 		.node = node,
 		.peer = peer,
 		.address_attribute = name_valid(attribute) ? attribute : NULL,
@@ -100,11 +101,13 @@ int colo_choose(const struct cli *cli, const xmlNode *cib, const char *id, const
 	int port = COLO_DEFAULT_PORT;
 
 	for (size_t i = 0; guests[i]; i++) {
+		g_auto(GStrv) nodes = g_strsplit(param_of(guests[i], "nodes"), " ", 0);
+
 		if (strcmp(cib_attr(guests[i], "id"), id) != 0)
 			continue;
 		*ret_port = g_strdup(param_of(guests[i], "port"));
 		*ret_nodes = g_strdup(param_of(guests[i], "nodes"));
-		if (!peer || strstr(*ret_nodes, peer))
+		if (!peer || g_strv_contains((const char *const *)nodes, peer))
 			return 0;
 		return cli_refuse(cli, "peer", err, "resource %s exists with nodes='%s'", id,
 				  *ret_nodes);
@@ -153,6 +156,7 @@ static int check_nodes(const struct cli *cli, char *const *params, const char *x
 		       struct ferry_error *err)
 {
 	const char *attribute = layout_param(params, "address_attribute");
+	const char *uri = layout_param(params, "hypervisor");
 	const char *tls_text = layout_param(params, "tls");
 	g_auto(GStrv) nodes = g_strsplit(layout_param(params, "nodes"), " ", 2);
 	json_auto struct json_object *args = json_object_new_object();
@@ -171,6 +175,7 @@ static int check_nodes(const struct cli *cli, char *const *params, const char *x
 
 	json_add_string(args, "domain", layout_param(params, "domain"));
 	json_add_string(args, "xml", xml);
+	json_add_string(args, "hypervisor", uri ? uri : "");
 	json_add_string(args, "address_attribute", attribute ? attribute : "");
 	json_add(args, "tls", json_object_new_boolean(tls));
 	if (call_check(cli, args, self, peer, true, &local_version, err) < 0 ||

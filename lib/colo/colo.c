@@ -13,7 +13,7 @@
 #include "lib/util/statefile.h"
 
 /* Longer than any step of the supervisor. */
-#define STALE_S 300
+#define STALE_MS 300000
 #define RECORD_SIZE 32
 
 #define RUN_DIR STATEFILE_RUN "/colo"
@@ -93,13 +93,17 @@ int colo_status_write(const char *domain, const struct colo_status *status, stru
 {
 	json_auto struct json_object *obj = colo_status_format(status);
 
+	json_add(obj, "written", json_object_new_int64(now_ms())); /* the wall clock may be set */
 	return statefile_write_json(&status_file, domain, obj, err);
 }
 
 bool colo_status_is_stale(const char *domain)
 {
-	return statefile_exists(&status_file, domain) &&
-	       !statefile_is_recent(&status_file, domain, STALE_S);
+	json_auto struct json_object *obj = NULL;
+	int64_t written;
+
+	return statefile_read_json(&status_file, domain, &obj, NULL) == 0 &&
+	       json_read_i64(obj, "written", &written, NULL) == 0 && now_ms() - written > STALE_MS;
 }
 
 int colo_probe_write(const char *domain, struct ferry_error *err)

@@ -248,8 +248,8 @@ static void check_disk_paths(const struct domxml *def, struct findings *findings
 {
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
 		g_autofree char *dir = g_path_get_dirname(disk->source);
-		const bool is_image = colo_disk_is_replicated(disk) && g_str_equal(disk->type, "fil"
-											       "e");
+		const bool is_file = g_str_equal(disk->type, "file");
+		const bool is_image = is_file && colo_disk_is_replicated(disk);
 		const char *path = is_image ? dir : disk->source;
 
 		if (path[0] == '/' && !disk->optional && access(path, F_OK) < 0)
