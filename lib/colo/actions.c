@@ -202,7 +202,7 @@ static int shut_down_domain(void *arg, void *reply, struct ferry_error *err)
 		return -EIO;
 	if (info.state != VIRT_RUNNING && virt_resume(dom, err) < 0)
 		return -EIO;
-	return guest_shut_down(dom, &info, shutdown->deadline, err);
+	return guest_shut_down(dom, &info, VIRT_SHUTDOWN_DEFAULT, shutdown->deadline, err);
 }
 
 /* Afterwards there is no QEMU. The supervisor, unless STARTED is false, first ends replication. */

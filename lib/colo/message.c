@@ -241,6 +241,7 @@ struct json_object *colo_status_format(const struct colo_status *status)
 	json_add_string(obj, "refusal", status->refusal);
 	add_u64(obj, "pid", status->pid);
 	add_u64(obj, "start_time", status->start_time);
+	add_u64(obj, "nvram_stamp", status->nvram_stamp);
 	add_u64(obj, "port", status->port);
 	add_u64(obj, "interval", status->checkpoint_interval_ms);
 	json_add_string(obj, "dir", status->dir);
@@ -293,6 +294,7 @@ int colo_status_parse(struct json_object *obj, struct colo_status *ret_status,
 	*ret_status = (struct colo_status){
 		.peer_present = json_get_bool(obj, "peer_present"),
 		.goal_served = json_get_bool(obj, "goal_served"),
+		.nvram_stamp = (uint64_t)json_get_number(obj, "nvram_stamp"),
 		.broken = json_get_bool(obj, "broken"),
 		.hold = json_get_bool(obj, "hold"),
 	};

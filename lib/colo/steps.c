@@ -296,6 +296,7 @@ static int advance(struct supervisor *sv, struct ferry_error *err)
 		return 0;
 	if (phase == COLO_COPYING_MEMORY)
 		return begin_colo(sv, err);
+	sv->status.nvram_stamp = supervisor_nvram_stamp(sv);
 	r = colo_primary_copy_memory(&sv->qemu, peer, err);
 	if (r == 0)
 		begin_copy(sv, COLO_COPYING_MEMORY);

@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/cpg.h"
@@ -16,6 +17,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/virt/hypervisor.h"
 
 #define TICK_MS 1000
 #define CIB_POLL_MS 250
@@ -133,6 +135,18 @@ void supervisor_release(struct supervisor *sv)
 	sv->status.broken = false;
 }
 
+uint64_t supervisor_nvram_stamp(const struct supervisor *sv)
+{
+	struct domstatus status;
+	struct stat st;
+
+	if (virt_status_read(sv->opts->domain, &status) < 0)
+		return sv->status.nvram_stamp;
+	if (stat(status.firmware.nvram, &st) < 0)
+		return 0;
+	return (uint64_t)st.st_mtim.tv_sec * 1000000 + (uint64_t)st.st_mtim.tv_nsec / 1000;
+}
+
 /* Returns why replication cannot go on, or NULL. */
 static const char *find_breakage(const struct supervisor *sv)
 {
@@ -146,6 +160,8 @@ static const char *find_breakage(const struct supervisor *sv)
 		return "the other node has not started a secondary in time";
 	if (phase != COLO_PRIMARY)
 		return NULL;
+	if (supervisor_nvram_stamp(sv) != sv->status.nvram_stamp)
+		return "the guest has changed its UEFI variables";
 	if (events->replica_failed)
 		return "a write to the secondary's disk has failed";
 	if (events->exited)

@@ -36,6 +36,12 @@ struct supervisor {
 	bool cluster_failed;
 };
 
+/*
+ * A number that changes with the guest's UEFI variables; 0 if it has none. QEMU does not track
+ * writes to flash, so only a synchronization brings them to the secondary, and no checkpoint does.
+ */
+uint64_t supervisor_nvram_stamp(const struct supervisor *sv);
+
 /* Write the status, and send it to the peer if it has changed. */
 void supervisor_publish(struct supervisor *sv);
 

@@ -35,6 +35,9 @@ is "the guest has kept its state" "$(uefi_wait node1 0)" "state: keys 00 variabl
 admin 'crm_standby -N node2 -D -q'
 wait_protected node1 || bail_out "the guest is not protected"
 is "it writes under COLO" "$(uefi_key node1 w)" "state: keys 01 variable 02 tpm 02"
+ok "the changed variable causes a synchronization" \
+	wait_until "that" 60 traced 0 "has changed its UEFI variables"
+wait_protected node1 || bail_out "the guest is not protected again"
 
 admin 'crm node standby node1'
 ok "a standby hands it over" wait_until "node2 to be promoted" 120 promoted_on c-vm1 node2
