@@ -297,6 +297,7 @@ static void start_watchdog(const struct cli *cli)
 	const struct trace trace = {
 		.program = cli->program->name,
 		.verb = cli->verb->name,
+		.instance = get_if_declared(cli, "instance"),
 		.resource = resource ? resource : get_if_declared(cli, "gate"),
 		.domain = get_if_declared(cli, "domain"),
 	};

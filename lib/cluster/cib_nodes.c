@@ -3,6 +3,7 @@
 /* Pure: no I/O, no clock. */
 #include "lib/cluster/cib_nodes.h"
 
+#include <glib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -36,6 +37,48 @@ const char *cib_nvpair(const xmlNode *parent, const char *set, const char *name)
 			return cib_attr(pair, "value");
 	}
 	return "";
+}
+
+const char *cib_param(const xmlNode *primitive, const char *name)
+{
+	return cib_nvpair(primitive, "instance_attributes", name);
+}
+
+const char *cib_meta(const xmlNode *resource, const char *name)
+{
+	for (; resource; resource = resource->parent) {
+		const bool is_top = xml_is(resource, "configuration");
+		const char *value =
+			cib_nvpair(is_top ? xml_child(resource, "rsc_defaults") : resource,
+				   "meta_attributes", name);
+
+		if (value[0] || is_top)
+			return value;
+	}
+	return "";
+}
+
+bool cib_is_true(const char *value)
+{
+	static const char *const words[] = { "true", "yes", "y", "on", "1" };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
+		if (g_ascii_strcasecmp(value, words[i]) == 0)
+			return true;
+	return false;
+}
+
+uint64_t cib_seconds(const char *value)
+{
+	char *unit;
+	const uint64_t parsed = g_ascii_strtoull(value, &unit, 10);
+	const uint64_t number = MIN(parsed, UINT32_MAX);
+
+	if (g_str_has_prefix(unit, "ms"))
+		return number / 1000;
+	if (unit[0] == 'm' || unit[0] == 'h')
+		return number * (unit[0] == 'm' ? 60 : 3600);
+	return !unit[0] || unit[0] == 's' ? number : 0;
 }
 
 enum match { NO_MATCH, BY_SHORT_NAME, BY_NAME, BY_ATTRIBUTE };

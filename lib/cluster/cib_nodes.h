@@ -7,6 +7,7 @@
 
 #include <libxml/tree.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "lib/util/ids.h"
 
@@ -38,3 +39,15 @@ const xmlNode *cib_child(const xmlNode *parent, const char *element, const char 
 
 /* The value of the first <nvpair> NAME in PARENT's children SET; "" if there is none. */
 const char *cib_nvpair(const xmlNode *parent, const char *set, const char *name);
+
+/* cib_nvpair() for a parameter of PRIMITIVE. */
+const char *cib_param(const xmlNode *primitive, const char *name);
+
+/* A meta-attribute of RESOURCE, else of its group or clone, else from rsc_defaults; or "". */
+const char *cib_meta(const xmlNode *resource, const char *name);
+
+/* Whether Pacemaker takes VALUE for true. */
+bool cib_is_true(const char *value);
+
+/* A timeout such as "90", "90s" or "2min" in seconds; 0 if it has another form. */
+uint64_t cib_seconds(const char *value);

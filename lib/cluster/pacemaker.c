@@ -236,6 +236,22 @@ int pacemaker_replace(const char *xpath, const char *xml, struct ferry_deadline 
 	return call_cib_with_input(request, xml, deadline, err);
 }
 
+static int perform_replace_section(cib_t *cib, const struct cib_request *request,
+				   struct ferry_error *err)
+{
+	int rc = cib->cmds->replace(cib, request->path, request->input, cib_sync_call);
+
+	return check_legacy_rc(rc, "update the CIB", err);
+}
+
+int pacemaker_replace_section(const char *section, const char *xml, struct ferry_deadline deadline,
+			      struct ferry_error *err)
+{
+	struct cib_request request = { .perform = perform_replace_section, .path = section };
+
+	return call_cib_with_input(request, xml, deadline, err);
+}
+
 static int perform_remove(cib_t *cib, const struct cib_request *request, struct ferry_error *err)
 {
 	const int options = cib_sync_call | cib_xpath | cib_multiple;

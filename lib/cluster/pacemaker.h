@@ -37,6 +37,10 @@ int pacemaker_merge(const char *section, const char *xml, struct ferry_deadline 
 int pacemaker_replace(const char *xpath, const char *xml, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
+/* Replace SECTION by XML, which is that element. */
+int pacemaker_replace_section(const char *section, const char *xml, struct ferry_deadline deadline,
+			      struct ferry_error *err);
+
 /* Remove all matches of XPATH, if there are any. */
 int pacemaker_remove(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err);
 

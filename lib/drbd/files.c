@@ -32,6 +32,7 @@ struct extraction {
 	FILE *out;
 	GHashTable *seen; /* real paths: like drbdadm, read each file only once */
 	bool has_global, has_resource;
+	char **ret_path; /* of the resource; may be NULL */
 };
 
 /* The file that drbdadm reads by default. */
@@ -76,6 +77,8 @@ static void copy_section(struct extraction *ctx, const char *path, const char *t
 	}
 	fprintf(ctx->out, "%.*s\n", (int)(section->text.end - from), from);
 	ctx->has_global |= section->kind == DRBD_SECTION_GLOBAL;
+	if (section->kind == DRBD_SECTION_RESOURCE && ctx->ret_path && !*ctx->ret_path)
+		*ctx->ret_path = g_strdup(path);
 	ctx->has_resource |= section->kind == DRBD_SECTION_RESOURCE;
 }
 
@@ -124,6 +127,19 @@ static int extract_file(struct extraction *ctx, const char *path)
 			copy_section(ctx, path, text, &section);
 	}
 	return 0;
+}
+
+char *drbd_files_find(const char *resource)
+{
+	g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
+	char *path = NULL;
+	struct extraction ctx = { resource, fopen("/dev/null", "we"), seen, .ret_path = &path };
+
+	if (!ctx.out)
+		return NULL;
+	extract_file(&ctx, default_config_file());
+	fclose(ctx.out);
+	return path;
 }
 
 static int oom_error(struct ferry_error *err)

@@ -25,6 +25,9 @@
 int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 		       struct ferry_error *err);
 
+/* The path of the file that defines RESOURCE, which the caller frees; or NULL. */
+char *drbd_files_find(const char *resource);
+
 /* Read RESOURCE from the configuration files. Its local address may be missing. */
 int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 		    struct drbd_conf *ret_conf, struct ferry_error *err);

@@ -118,3 +118,68 @@ bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 	*ret_section = section;
 	return true;
 }
+
+static bool find_resource(const char *text, const char *resource, struct drbd_section *ret_section)
+{
+	struct drbd_span rest = { text, text + strlen(text) };
+
+	while (drbd_section_next(&rest, ret_section))
+		if (ret_section->kind == DRBD_SECTION_RESOURCE && ret_section->body &&
+		    drbd_span_is(ret_section->name, resource))
+			return true;
+	return false;
+}
+
+/* Consume the rest of a statement. */
+static void skip_statement(struct drbd_span *rest)
+{
+	struct drbd_span token;
+
+	do
+		token = next_token(rest);
+	while (token.begin != token.end && !drbd_span_is(token, ";"));
+}
+
+char *drbd_section_set_option(const char *text, const char *resource, const char *subsection,
+			      const char *key, const char *value)
+{
+	struct drbd_span rest, token, previous = { text, text };
+	g_autofree char *option = g_strdup_printf("\n\t\t%s %s;", key, value ? value : "");
+	struct drbd_section section;
+	const char *copied = text;
+	bool missing = value != NULL;
+	GString *out;
+	int depth = 1;
+
+	if (!find_resource(text, resource, &section))
+		return NULL;
+	out = g_string_new(NULL);
+	rest = (struct drbd_span){ section.body, section.text.end };
+	for (; token = next_token(&rest), token.begin != token.end; previous = token) {
+		depth += drbd_span_is(token, "{") - drbd_span_is(token, "}");
+		if (depth > 1 && drbd_span_is(token, key)) {
+			const char *end = token.begin;
+
+			/* With its line, unless that would join it to a comment. */
+			while (end > copied && strchr(" \t", end[-1]))
+				end--;
+			skip_statement(&rest);
+			end -= end > copied && end[-1] == '\n' && *rest.begin == '\n';
+			g_string_append_len(out, copied, end - copied);
+			copied = rest.begin;
+		} else if (missing && depth == 2 && drbd_span_is(token, "{") &&
+			   drbd_span_is(previous, subsection)) {
+			g_string_append_len(out, copied, token.end - copied);
+			g_string_append(out, option);
+			copied = token.end;
+			missing = false;
+		} else if (missing && depth == 0) {
+			g_string_append_len(out, copied, token.begin - copied);
+			g_string_append_printf(out, "\t%s {%s\n\t}\n", subsection, option);
+			copied = token.begin;
+			missing = false;
+		}
+	}
+	g_string_append(out, copied);
+	return g_string_free(out, FALSE);
+}

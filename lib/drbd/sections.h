@@ -37,4 +37,11 @@ struct drbd_section {
  */
 bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section);
 
+/*
+ * TEXT with the option KEY of RESOURCE deleted wherever it is set, and then, unless VALUE is NULL,
+ * set in its SUBSECTION. The caller frees it. NULL if TEXT does not define RESOURCE.
+ */
+char *drbd_section_set_option(const char *text, const char *resource, const char *subsection,
+			      const char *key, const char *value);
+
 bool drbd_span_is(struct drbd_span span, const char *word);

@@ -6,13 +6,16 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ids.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 
 #define CALL_TIMEOUT_MS 600000
+#define REPORT_MS 1000
 #define SSH_FAILED 255
 #define SHELL_NOT_FOUND 127
 #define ERRNO_MAX 4095
@@ -50,7 +53,7 @@ static int read_reply(const char *node, const struct run_result *result,
 	if (result->status == SSH_FAILED)
 		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
 				 "%s; root must be able to run: ssh -o BatchMode=yes %s true",
-				 result->err, node);
+				 result->err[0] ? result->err : "the connection has ended", node);
 	if (result->status == SHELL_NOT_FOUND)
 		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
 				 "Ferry is not installed; install the same version on every node");
@@ -115,6 +118,51 @@ int node_call(const char *node, const struct node_op *op, struct json_object *ar
 	if (r >= 0 && ret_reply)
 		*ret_reply = take_ptr(reply);
 	return r;
+}
+
+struct parallel_call {
+	struct bounded_output output;
+	const char *node;
+	const struct node_op *op;
+	struct json_object *args;
+	struct ferry_deadline deadline;
+};
+
+static int call_in_child(void *arg, int fd, struct ferry_error *err)
+{
+	const struct parallel_call *call = arg;
+	struct json_object *reply = NULL;
+	g_autofree char *text = NULL;
+	int r = node_call(call->node, call->op, call->args, call->deadline, &reply, err);
+
+	if (r < 0)
+		return r;
+	text = json_write_line(reply);
+	return io_write_all(fd, text, strlen(text));
+}
+
+void node_call_all(struct node_result *results, size_t count, const struct node_op *op,
+		   struct json_object *args, struct ferry_deadline deadline)
+{
+	g_autofree struct parallel_call *calls = g_new0(struct parallel_call, count);
+
+	for (size_t i = 0; i < count; i++) {
+		calls[i] = (struct parallel_call){ { .fn = call_in_child, .arg = &calls[i] },
+						   results[i].node,
+						   op,
+						   args,
+						   deadline };
+		bounded_output_begin(op->name, &calls[i].output);
+	}
+	/* A little later, so that a child can still say what it has waited for. */
+	deadline = deadline_in(deadline_poll_ms(deadline) + REPORT_MS);
+	for (size_t i = 0; i < count; i++) {
+		g_autofree char *text = NULL;
+
+		if (bounded_output_end(&calls[i].output, NODE_REQUEST_MAX, deadline, &text,
+				       &results[i].error) == 0)
+			results[i].reply = json_read_object(text, strlen(text), &results[i].error);
+	}
 }
 
 static int serve(const struct node_op *const *ops, const char *text, size_t len,

@@ -32,6 +32,16 @@ int node_call(const char *node, const struct node_op *op, struct json_object *ar
 	      struct ferry_deadline deadline, struct json_object **ret_reply,
 	      struct ferry_error *err);
 
+struct node_result {
+	const char *node; /* set by the caller, as for node_call() */
+	struct json_object *reply; /* the caller releases it; NULL after an error */
+	struct ferry_error error;
+};
+
+/* node_call() on COUNT nodes at once. */
+void node_call_all(struct node_result *results, size_t count, const struct node_op *op,
+		   struct json_object *args, struct ferry_deadline deadline);
+
 /*
  * The other end: run the operation that REQUEST (LEN bytes) names. OPS ends with NULL. CONNECTION
  * is the value of SSH_CONNECTION, or NULL; the operation gets it as the argument "ssh_connection".

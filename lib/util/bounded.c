@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 
@@ -117,7 +118,7 @@ static int wait_for_result(const struct bounded *call, void *reply, struct ferry
 				 (unsigned int)status);
 
 	r = propagate(call->shared->result, &call->shared->error, err);
-	if (call->reply_size > 0)
+	if (reply)
 		memcpy(reply, call->shared->reply, call->reply_size);
 	return r;
 }
@@ -146,4 +147,36 @@ int bounded(const char *what, bounded_fn fn, void *arg, void *reply, size_t size
 	if (r < 0)
 		return r;
 	return bounded_end(call, reply, deadline, err);
+}
+
+static int write_output(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct bounded_output *output = arg;
+
+	(void)reply;
+	return output->fn(output->arg, output->fd, err);
+}
+
+void bounded_output_begin(const char *what, struct bounded_output *output)
+{
+	output->fd = memfd_create("output", MFD_CLOEXEC);
+	if (output->fd >= 0)
+		bounded_begin(what, write_output, output, NULL, 0, &output->call, NULL);
+}
+
+int bounded_output_end(struct bounded_output *output, size_t max, struct ferry_deadline deadline,
+		       char **ret_text, struct ferry_error *err)
+{
+	ferry_autoclose int fd = take_fd(&output->fd);
+	int r;
+
+	if (!output->call)
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "cannot start a child process");
+	r = bounded_end(take_ptr(output->call), NULL, deadline, err);
+	if (r < 0)
+		return r;
+	r = lseek(fd, 0, SEEK_SET) < 0 ? -errno : io_read_fd(fd, max, ret_text, NULL);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "cannot read a child's reply: %s",
+				 strerror(-r))
+		     : 0;
 }

@@ -31,6 +31,21 @@ int bounded_begin(const char *what, bounded_fn fn, void *arg, const void *reply,
 int bounded_end(struct bounded *call, void *reply, struct ferry_deadline deadline,
 		struct ferry_error *err);
 
+/* A call whose reply has no fixed size: FN writes it to FD. Zero it first. */
+struct bounded_output {
+	struct bounded *call;
+	int fd;
+	int (*fn)(void *arg, int fd, struct ferry_error *err);
+	void *arg;
+};
+
+/* Begin the call, whose FN and ARG are set. Any error is returned by bounded_output_end(). */
+void bounded_output_begin(const char *what, struct bounded_output *output);
+
+/* As bounded_end(). The caller frees *RET_TEXT, which has at most MAX bytes and a NUL. */
+int bounded_output_end(struct bounded_output *output, size_t max, struct ferry_deadline deadline,
+		       char **ret_text, struct ferry_error *err);
+
 /*
  * In the child: after SECONDS, exit as if FN had returned 0, so that a partial reply survives a
  * later call that hangs. 0 cancels the timer.

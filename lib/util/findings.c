@@ -56,3 +56,9 @@ int findings_report(struct findings *findings, struct ferry_error *err)
 	return error_set(err, findings->worst.code, findings->worst.err, "1 of %zu problems: %s",
 			 count, findings->worst.text);
 }
+
+const struct ferry_error *findings_get(struct findings *findings, size_t index)
+{
+	return index < findings_count(findings) && index < FINDINGS_MAX ? &findings->list[index]
+									: NULL;
+}

@@ -36,6 +36,9 @@ struct ferry_error *findings_next(struct findings *findings);
 /* The number of findings so far. */
 size_t findings_count(struct findings *findings);
 
+/* Finding number INDEX, from 0; NULL after the last one that is kept. */
+const struct ferry_error *findings_get(struct findings *findings, size_t index);
+
 /* Prefix subsequent findings with "CONTEXT: ", or with nothing if NULL. CONTEXT is not copied. */
 void findings_context(struct findings *findings, const char *context);
 

@@ -174,3 +174,12 @@ size_t json_array_length(struct json_object *obj)
 {
 	return json_object_is_type(obj, json_type_array) ? json_object_array_length(obj) : 0;
 }
+
+int64_t json_get_number(struct json_object *obj, const char *key)
+{
+	struct json_object *member = json_object_object_get(obj, key);
+	const int64_t value =
+		json_object_is_type(member, json_type_int) ? json_object_get_int64(member) : 0;
+
+	return value < 0 ? 0 : value;
+}

@@ -39,6 +39,9 @@ const char *json_get_string(struct json_object *obj, const char *key);
 /* False if there is no member KEY. */
 bool json_get_bool(struct json_object *obj, const char *key);
 
+/* The integer KEY; 0 if there is none, or if it is negative. */
+int64_t json_get_number(struct json_object *obj, const char *key);
+
 /* 0 unless OBJ is an array. */
 size_t json_array_length(struct json_object *obj);
 

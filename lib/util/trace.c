@@ -10,12 +10,20 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/deadline.h"
+#include "lib/util/ids.h"
 #include "lib/util/io.h"
 #include "lib/util/json.h"
 
+static char late_domain[NAME_SIZE];
+
+void trace_set_domain(const char *domain)
+{
+	g_strlcpy(late_domain, domain, sizeof late_domain);
+}
+
 static void add_string(struct json_object *obj, const char *key, const char *value)
 {
-	if (value)
+	if (value && *value)
 		json_add(obj, key, json_object_new_string(value));
 }
 
@@ -32,10 +40,11 @@ static char *format_line(const struct trace *trace, const char *event, const cha
 	json_add(obj, "pid", json_object_new_int64(getpid()));
 	add_string(obj, "program", trace->program);
 	add_string(obj, "verb", trace->verb);
+	add_string(obj, "instance", trace->instance);
 	add_string(obj, "resource", trace->resource);
-	add_string(obj, "domain", trace->domain);
+	add_string(obj, "domain", trace->domain ? trace->domain : late_domain);
 	add_string(obj, "step", event);
-	add_string(obj, "detail", *detail ? detail : NULL);
+	add_string(obj, "detail", detail);
 	json = json_write_line(obj);
 	return json ? g_strconcat(prefix, json, "\n", NULL) : NULL;
 }

@@ -4,7 +4,7 @@
  *
  *	wall, mono			ms of CLOCK_REALTIME and CLOCK_MONOTONIC
  *	pid, program, verb		the process
- *	resource, domain		optional
+ *	instance, resource, domain	optional: the IDs of Pacemaker, DRBD and libvirt
  *	step, detail			the event's name, and optional text
  *
  * It is rotated to PROGRAM.jsonl.1 at TRACE_MAX bytes.
@@ -16,8 +16,11 @@
 
 struct trace {
 	const char *program, *verb;
-	const char *resource, *domain; /* may be NULL */
+	const char *instance, *resource, *domain; /* may be NULL */
 };
+
+/* Name the domain in this process's further events, if its parameters have not. Copies DOMAIN. */
+void trace_set_domain(const char *domain);
 
 /* Ignores errors: a full or read-only disk must not fail an action. */
 void trace_append(const struct trace *trace, const char *event, const char *detail);

@@ -221,3 +221,13 @@ bool xml_prop_is(const xmlNode *node, const char *name, const char *value)
 
 	return xml_prop(node, name, text, sizeof text, NULL) == 0 && strcmp(text, value) == 0;
 }
+
+void xml_remove_all(const xmlNode *node, const char *xpath)
+{
+	g_autofree xmlNode **nodes = xml_xpath_nodes(node, xpath);
+
+	for (xmlNode **match = nodes; *match; match++) {
+		xmlUnlinkNode(*match);
+		xmlFreeNode(*match);
+	}
+}

@@ -44,6 +44,9 @@ xmlNode *xml_metadata_next(const xmlNode *root, const xmlNode *prev, const char 
  */
 xmlNode **xml_xpath_nodes(const xmlNode *node, const char *xpath);
 
+/* Delete the elements that XPATH selects, none of which may contain another. */
+void xml_remove_all(const xmlNode *node, const char *xpath);
+
 /* The first match, or NULL. xml_text() and xml_string() copy its value, also an attribute's. */
 xmlNode *xml_xpath_node(const xmlNode *node, const char *xpath);
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Fuzz the configuration splitter. Sections must not overlap, and must contain their parts. */
+#include <glib.h>
+#include <string.h>
+
 #include "lib/drbd/sections.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -7,6 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const char *last = (const char *)data;
 	struct drbd_span rest = { last, last + size };
+	g_autofree char *text = NULL, *edited = NULL;
 	struct drbd_section section;
 
 	while (drbd_section_next(&rest, &section)) {
@@ -18,5 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		must(!section.template.begin || section.template.end <= section.text.end);
 		last = section.text.end;
 	}
+
+	text = g_strndup((const char *)data, size);
+	edited = drbd_section_set_option(text, "r0", "net", "protocol", "C");
+	must(!edited || strstr(text, "r0"));
 	return 0;
 }

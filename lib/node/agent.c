@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Validation by the resource agents' helpers, which are installed beside this program. */
-#include "helpers/ferry/agents.h"
+/* Checks by the resource agents' helpers, which are installed beside this program. */
+#include "lib/node/agent.h"
 
 #include <errno.h>
 #include <glib.h>
@@ -42,7 +42,8 @@ static int check_names(const char *helper, const char *type, char *const *params
 }
 
 /* The exit reason is the last line. Several findings are listed before it. */
-static int report(const struct run_result *result, struct ferry_error *err)
+static int report(const struct run_result *result, agent_message_fn fn, void *arg,
+		  struct ferry_error *err)
 {
 	g_auto(GStrv) lines = g_strsplit(result->err_lines, "\n", 0);
 	const char *reason = result->err;
@@ -53,24 +54,26 @@ static int report(const struct run_result *result, struct ferry_error *err)
 		if (g_str_has_prefix(*line, REASON_PREFIX))
 			reason = *line + strlen(REASON_PREFIX);
 		else if (text)
-			log_msg(g_str_has_prefix(*line, "error: ") ? LOG_LEVEL_ERROR
-								   : LOG_LEVEL_WARNING,
-				"%s", text + 2);
+			fn(arg,
+			   g_str_has_prefix(*line, "error: ") ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING,
+			   text + 2);
 	}
+	if (result->status > OCF_ERR_CONFIGURED && !strstr(result->err_lines, REASON_PREFIX))
+		return error_set(err, OCF_ERR_GENERIC, EIO, "the agent has died with status %d",
+				 result->status);
 	return result->status == 0 ? 0 : error_set(err, result->status, EINVAL, "%s", reason);
 }
 
-int agent_validate(const char *type, char *const *params, int level, struct ferry_deadline deadline,
-		   struct ferry_error *err)
+int agent_run(const char *type, const char *action, char *const *params, int level,
+	      agent_message_fn fn, void *arg, struct ferry_deadline deadline,
+	      struct ferry_error *err)
 {
 	g_autofree char *helper = helper_path(type);
-	const char *const argv[] = { helper, "--agent", "validate-all", NULL };
+	const char *const argv[] = { helper, "--agent", action, NULL };
 	g_autoptr(GPtrArray) env = g_ptr_array_new_with_free_func(g_free);
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
-	int r = check_names(helper, type, params, deadline, err);
+	int r;
 
-	if (r < 0)
-		return r;
 	g_ptr_array_add(env, g_strdup_printf("OCF_CHECK_LEVEL=%d", level));
 	g_ptr_array_add(env,
 			g_strdup("OCF_RESKEY_CRM_meta_timeout=" G_STRINGIFY(VALIDATE_TIMEOUT_MS)));
@@ -78,5 +81,22 @@ int agent_validate(const char *type, char *const *params, int level, struct ferr
 		g_ptr_array_add(env, g_strconcat("OCF_RESKEY_", *params, NULL));
 	g_ptr_array_add(env, NULL);
 	r = run(argv, (const char *const *)env->pdata, deadline, &result, err);
-	return r < 0 ? r : report(&result, err);
+	return r < 0 ? r : report(&result, fn, arg, err);
+}
+
+static void log_message(void *arg, enum log_level level, const char *text)
+{
+	(void)arg;
+	log_msg(level, "%s", text);
+}
+
+int agent_validate(const char *type, char *const *params, int level, struct ferry_deadline deadline,
+		   struct ferry_error *err)
+{
+	g_autofree char *helper = helper_path(type);
+	int r = check_names(helper, type, params, deadline, err);
+
+	return r < 0 ? r
+		     : agent_run(type, "validate-all", params, level, log_message, NULL, deadline,
+				 err);
 }

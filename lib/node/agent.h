@@ -4,6 +4,14 @@
 
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/util/log.h"
+
+typedef void (*agent_message_fn)(void *arg, enum log_level level, const char *text);
+
+/* Run any ACTION as agent_validate() does, but pass its messages to FN, and accept any name. */
+int agent_run(const char *type, const char *action, char *const *params, int level,
+	      agent_message_fn fn, void *arg, struct ferry_deadline deadline,
+	      struct ferry_error *err);
 
 /*
  * Run validate-all of ocf:ferry:TYPE at this OCF check level. PARAMS are NAME=VALUE, and end with
