@@ -10,6 +10,7 @@
 #include "helpers/vm/checkpoints.h"
 #include "helpers/vm/params.h"
 #include "lib/agent/vm.h"
+#include "lib/migration/worker.h"
 #include "lib/storage/takeover.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -18,10 +19,15 @@
 
 static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	struct findings findings = FINDINGS_INIT;
 	struct vm_params params;
-	int r = vm_params_read(cli, &params, err);
+	int r;
 
 	(void)ret_code;
+	vm_params_collect(cli, &params, &findings);
+	if (cli_is_agent(cli))
+		vm_params_check_foreign(&findings);
+	r = findings_report(&findings, err);
 	if (r < 0)
 		return r;
 	return vm_start(&params.vm, err);
@@ -86,6 +92,8 @@ static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_er
 	r = vm_params_check_migration(cli, &params, err);
 	if (r < 0)
 		return r;
+	if (cli_verb_id(cli) == V_MIGRATE_CHECK)
+		return migration_dry_run(&params.vm, params.target, err);
 	return vm_migrate_to(&params.vm, params.target, err);
 }
 
@@ -143,6 +151,8 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 			  "neither config nor domain is set; give the path of the domain XML or "
 			  "the name of a defined domain");
 	vm_params_collect(cli, &params, &findings);
+	if (cli_is_agent(cli))
+		vm_params_check_foreign(&findings);
 	vm_params_check_migration(cli, &params, findings_next(&findings));
 	vm_validate(&params.vm, params.level, &findings);
 	return findings_report(&findings, err);
@@ -216,6 +226,13 @@ static const struct cli_verb verbs[] = {
 			    "completes it afterwards; a repeated command waits for the worker. "
 			    "After a failure, either the guest is on this node or the message says "
 			    "where its memory is.",
+	},
+	{
+		.name = "migrate-check",
+		.id = V_MIGRATE_CHECK,
+		.flags = VERB_QUIET,
+		.run = verb_migrate_to,
+		.shortdesc = "Check the preconditions of migrate-to, and change nothing",
 	},
 	{
 		.name = "migrate-from",
@@ -344,6 +361,7 @@ static const struct cli_action actions[] = {
 	{ .name = "status", .verb = V_MONITOR, .omit = "instance" },
 	{ .name = "migrate_to", .verb = V_MIGRATE_TO, .timeout = 600 },
 	{ .name = "migrate_from", .verb = V_MIGRATE_FROM, .timeout = 120 },
+	{ .name = "migrate_check", .verb = V_MIGRATE_CHECK }, /* for ferry check */
 	{ .name = "reload-agent", .verb = V_RELOAD, .timeout = 20 },
 	{ .name = "validate-all", .verb = V_VALIDATE, .timeout = 30 },
 	{ 0 },

@@ -2,20 +2,27 @@
 /* The parameter table of ocf:ferry:vm and ferry-vm. */
 #include "helpers/vm/params.h"
 
+#include <errno.h>
 #include <glib.h>
 #include <string.h>
 
+#include "lib/resources/virtualdomain.h"
+#include "lib/util/ocf.h"
+
 #define DEFAULT_DOWNTIME_MS 300
 
+#define SOURCE_VERBS (V_MIGRATE_TO | V_MIGRATE_CHECK)
 /* Verbs that act on a domain, and not only on a checkpoint store */
 #define DOMAIN_VERBS \
-	(V_START | STOP_VERBS | V_MIGRATE_TO | V_DISCARD | V_CHECKPOINT_SAVE | V_CHECKPOINT_RESTORE)
+	(V_START | STOP_VERBS | SOURCE_VERBS | V_DISCARD | V_CHECKPOINT_SAVE | V_CHECKPOINT_RESTORE)
 /* Verbs that report invalid settings, whichever action will use them */
 #define CHECK_VERBS (V_MONITOR | V_RELOAD | V_VALIDATE)
 #define START_VERBS (V_START | CHECK_VERBS)
 #define STOP_VERBS (V_STOP | V_MIGRATE_FROM | CHECK_VERBS)
 #define SAVE_VERBS (STOP_VERBS | V_CHECKPOINT_SAVE)
-#define MIGRATION_VERBS (V_MIGRATE_TO | CHECK_VERBS)
+#define MIGRATION_VERBS (SOURCE_VERBS | CHECK_VERBS)
+/* Verbs that connect to other nodes */
+#define PEER_VERBS (DOMAIN_VERBS & ~(V_MONITOR | V_MIGRATE_FROM | V_DISCARD))
 #define CHECKPOINT_ID_VERBS (V_CHECKPOINT_SHOW | V_CHECKPOINT_VERIFY | V_CHECKPOINT_DISCARD)
 
 static int parse_checkpoint_id(const struct param *param, const char *value, void *field,
@@ -27,6 +34,29 @@ static int parse_checkpoint_id(const struct param *param, const char *value, voi
 }
 
 static const struct param_type checkpoint_id_type = { "string", "ID", parse_checkpoint_id };
+
+static int parse_paths(const struct param *param, const char *value, void *field,
+		       struct ferry_error *err)
+{
+	if (!g_regex_match_simple("^ *(/[^[:cntrl:] ]+ *)+$", value,
+				  G_REGEX_RAW | G_REGEX_DOLLAR_ENDONLY, 0))
+		return param_invalid(err, "expected absolute paths, separated by spaces");
+	return param_text.parse(param, value, field, err);
+}
+
+static const struct param_type paths_type = { "string", "PATHS", parse_paths };
+
+static int parse_suffix(const struct param *param, const char *value, void *field,
+			struct ferry_error *err)
+{
+	g_autofree char *name = g_strconcat("node", value, NULL);
+
+	if (!name_valid(name))
+		return param_invalid(err, "expected the end of a host name, such as -migration");
+	return param_text.parse(param, value, field, err);
+}
+
+static const struct param_type suffix_type = { "string", "SUFFIX", parse_suffix };
 
 #define PARAM_STRUCT struct vm_params
 const struct param vm_param_table[] = {
@@ -108,11 +138,81 @@ const struct param vm_param_table[] = {
 			    "guest's checkpoint_store.",
 	},
 	{
+		.name = "force_stop",
+		PARAM_BOOL(vm.force_stop),
+		.default_value = "false",
+		.flags = PARAM_RELOADABLE,
+		.verbs = STOP_VERBS,
+		.shortdesc = "Destroy the domain instead of shutting it down",
+		.longdesc = "Whether the domain is destroyed wherever it would be shut down: with "
+			    "stop_mode=shutdown, and if no checkpoint can be saved.",
+	},
+	{
+		.name = "shutdown_mode",
+		PARAM_ENUM(vm.shutdown_mode, { "default", VIRT_SHUTDOWN_DEFAULT },
+			   { "acpi", VIRT_SHUTDOWN_ACPI }, { "agent", VIRT_SHUTDOWN_AGENT }),
+		.default_value = "default",
+		.flags = PARAM_RELOADABLE,
+		.verbs = STOP_VERBS,
+		.shortdesc = "How to request a shutdown",
+		.longdesc = "As in virsh shutdown. By default, libvirt uses the QEMU guest agent "
+			    "if it responds, and otherwise ACPI.",
+	},
+	{
+		.name = "save_config_on_stop",
+		PARAM_BOOL(vm.save_config),
+		.default_value = "false",
+		.flags = PARAM_RELOADABLE,
+		.verbs = STOP_VERBS,
+		.shortdesc = "Save the guest's definition on all nodes before a stop",
+		.longdesc = "Whether stop first runs ferry save, which writes the definition of "
+			    "the running guest to config on every node that may run it. Changes to "
+			    "the running guest then last; edits of that file are replaced. A "
+			    "failure is logged, and does not fail the stop.",
+	},
+	{
+		.name = "monitor_scripts",
+		PARAM_STRING(vm.monitor_scripts, paths_type),
+		.flags = PARAM_RELOADABLE,
+		.verbs = START_VERBS | STOP_VERBS,
+		.shortdesc = "Programs that check services in the guest",
+		.longdesc = "Absolute paths of programs, separated by spaces, that each monitor of "
+			    "a running guest calls, with the domain's name in DOMAIN_NAME. If one "
+			    "fails, so does the monitor, and the guest is restarted without a "
+			    "checkpoint.\nThey may fail while the guest boots: the start waits for "
+			    "them or, with a gate, the monitor ignores them for the start's "
+			    "timeout. Set that accordingly.",
+	},
+	{
+		.name = "autoset_utilization_cpu",
+		PARAM_BOOL(vm.set_cpu),
+		.default_value = "false",
+		.flags = PARAM_RELOADABLE,
+		.verbs = CHECK_VERBS,
+		.shortdesc = "Set the utilization cpu to the number of vCPUs",
+	},
+	{
+		.name = "autoset_utilization_host_memory",
+		PARAM_BOOL(vm.set_host_memory),
+		.default_value = "false",
+		.flags = PARAM_RELOADABLE,
+		.verbs = CHECK_VERBS,
+		.shortdesc = "Set the utilization host_memory to the maximum memory in MiB",
+	},
+	{
+		.name = "autoset_utilization_hv_memory",
+		PARAM_BOOL(vm.set_hv_memory),
+		.default_value = "false",
+		.flags = PARAM_RELOADABLE,
+		.verbs = CHECK_VERBS,
+		.shortdesc = "Set the utilization hv_memory to the maximum memory in MiB",
+	},
+	{
 		.name = "checkpoint_store",
 		PARAM_STRING(vm.store, param_store),
 		.default_value = STORE_DEFAULT,
 		.flags = PARAM_RELOADABLE,
-		.verbs = ~(V_MIGRATE_TO | V_TAKEOVER),
+		.verbs = ~(SOURCE_VERBS | V_TAKEOVER),
 		.shortdesc = "Directory or volume:RESOURCE/NUMBER for checkpoints",
 		.longdesc = "Where checkpoints are stored: the absolute path of a directory, or "
 			    "volume:RESOURCE/NUMBER. A directory may be shared or local; from a "
@@ -235,7 +335,7 @@ const struct param vm_param_table[] = {
 		.name = "migration_address_attribute",
 		PARAM_STRING(vm.address_attribute, param_name),
 		.flags = PARAM_RELOADABLE,
-		.verbs = DOMAIN_VERBS & ~(V_MONITOR | V_MIGRATE_FROM | V_DISCARD),
+		.verbs = PEER_VERBS,
 		.shortdesc = "Node attribute with the migration address",
 		.longdesc = "Name of a node attribute that holds each node's address on the "
 			    "migration network: a host name, or an IPv4 or IPv6 address without "
@@ -243,6 +343,36 @@ const struct param vm_param_table[] = {
 			    "stream. If this is unset, the node name is used. Migration to a node "
 			    "without the attribute is refused; set it with: crm node attribute "
 			    "node2 set NAME 10.78.0.2.",
+	},
+	{
+		.name = "migration_network_suffix",
+		PARAM_STRING(vm.network_suffix, suffix_type),
+		.flags = PARAM_RELOADABLE,
+		.verbs = PEER_VERBS,
+		.shortdesc = "Suffix of node names on the migration network",
+		.longdesc = "Added to a node's name, before its first dot, to get its name on the "
+			    "migration network. An alternative to migration_address_attribute.",
+	},
+	{
+		.name = "migration_user",
+		PARAM_STRING(vm.user, param_name),
+		.flags = PARAM_RELOADABLE,
+		.verbs = PEER_VERBS,
+		.shortdesc = "User for the remote libvirt",
+		.longdesc = "The user name in the URI of the remote libvirt, if not root. With "
+			    "ssh, root must be able to log in as that user, who needs full access "
+			    "to libvirt.",
+	},
+	{
+		.name = "migration_port",
+		PARAM_INT(vm.port, 0, 65535),
+		.default_value = "0",
+		.flags = PARAM_RELOADABLE,
+		.verbs = PEER_VERBS,
+		.shortdesc = "TCP port of the migration stream",
+		.longdesc = "The port on which the target's QEMU listens. Guests that may migrate "
+			    "at the same time need different ones. With 0, libvirt chooses one. "
+			    "ssh uses no such port.",
 	},
 	{
 		.name = "migration_downtime",
@@ -336,7 +466,7 @@ const struct param vm_param_table[] = {
 		.name = "instance",
 		PARAM_STRING(vm.instance, param_name),
 		.flags = PARAM_OPTION,
-		.verbs = V_START | V_STOP | V_MONITOR | V_MIGRATE_TO | V_MIGRATE_FROM | V_RELOAD,
+		.verbs = V_START | V_STOP | V_MONITOR | SOURCE_VERBS | V_MIGRATE_FROM | V_RELOAD,
 		.env = "OCF_RESOURCE_INSTANCE",
 		.shortdesc = "Pacemaker resource ID",
 		.longdesc = "The Pacemaker resource ID. If it is given, monitor deletes each "
@@ -353,10 +483,18 @@ const struct param vm_param_table[] = {
 			    "the resource has target-role=Stopped.",
 	},
 	{
+		.name = "remote_node",
+		PARAM_STRING(vm.remote_node, param_text),
+		.flags = PARAM_OPTION,
+		.verbs = V_START,
+		.env = "OCF_RESKEY_CRM_meta_remote_node",
+		.shortdesc = "The guest's name as a Pacemaker guest node",
+	},
+	{
 		.name = "target",
 		PARAM_STRING(target, param_name),
 		.flags = PARAM_OPTION | PARAM_REQUIRED,
-		.verbs = V_MIGRATE_TO,
+		.verbs = SOURCE_VERBS,
 		.env = "OCF_RESKEY_CRM_meta_migrate_target",
 		.metavar = "NODE",
 		.shortdesc = "Migration target",
@@ -412,5 +550,20 @@ int vm_params_check_migration(const struct cli *cli, const struct vm_params *par
 		return cli_refuse(cli, "migration_parallel", err,
 				  "ssh tunnels the migration through one connection; use 0, or the "
 				  "transport tls or tcp");
+	if (params->vm.network_suffix && params->vm.address_attribute)
+		return cli_refuse(cli, "migration_network_suffix", err,
+				  "migration_address_attribute is set too; use only one of them");
 	return 0;
+}
+
+void vm_params_check_foreign(struct findings *findings)
+{
+	for (const struct virtualdomain_param *param = virtualdomain_params; param->name; param++) {
+		const char *value = param_getenv(&(struct param){ .name = param->name });
+
+		if (value && g_strcmp0(param->name, param->equivalent) != 0)
+			error_set(findings_next(findings), OCF_ERR_CONFIGURED, EINVAL,
+				  "%s=\"%.64s\": only VirtualDomain has that; use %s", param->name,
+				  value, param->hint ? param->hint : param->equivalent);
+	}
 }

@@ -22,6 +22,7 @@ enum {
 	V_CHECKPOINT_VERIFY = 1 << 12,
 	V_CHECKPOINT_DISCARD = 1 << 13,
 	V_TAKEOVER = 1 << 14,
+	V_MIGRATE_CHECK = 1 << 15,
 };
 
 struct vm_params {
@@ -44,3 +45,6 @@ int vm_params_read(const struct cli *cli, struct vm_params *params, struct ferry
 /* -EINVAL if the migration parameters contradict each other. */
 int vm_params_check_migration(const struct cli *cli, const struct vm_params *params,
 			      struct ferry_error *err);
+
+/* Add each parameter in the agent's environment that is VirtualDomain's, and would be ignored. */
+void vm_params_check_foreign(struct findings *findings);

@@ -128,8 +128,7 @@ static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
 		return; /* the migration has just completed */
 	*ret_code = OCF_DEGRADED;
 	error_set(err, OCF_DEGRADED, 0,
-		  "%s: not running, migration to %s failed after switchover; run crm resource "
-		  "clear, then refresh, on its resource",
+		  "%s: not running, migration to %s failed after switchover; run ferry recover",
 		  opts->domain, record.target);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_scripts.h"
 #include "lib/cluster/history.h"
 #include "lib/disk/takeover_lock.h"
 #include "lib/guest/activate.h"
@@ -138,6 +139,7 @@ static void record_arrival(struct vm_ctx *vm)
 	if (vm->info.meta.state != RUN_META_HELD)
 		guest_log_downtime(vm->dom, vm->opts->downtime_ms);
 	vm_config_recreate(vm);
+	vm_scripts_begin(vm, false, NULL);
 	history_set(vm->opts->instance, HISTORY_DUE);
 }
 

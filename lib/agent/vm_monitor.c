@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_scripts.h"
+#include "lib/agent/vm_utilization.h"
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/history.h"
 #include "lib/guest/agent.h"
@@ -330,12 +332,16 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 
 	if (active)
 		vm_identity_record(vm);
+	if (active && result->code == OCF_SUCCESS && status.state == VIRT_RUNNING &&
+	    !vm->opts->probe)
+		result->code = vm_scripts_monitor(vm, &result->reason);
 	if (result->code == OCF_ERR_GENERIC)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", result->reason.text);
 	if (active && storage_check_replicated(vm, &status, &result->reason) < 0)
 		result->code = OCF_DEGRADED;
 	if (result->code == OCF_DEGRADED)
 		error_set(err, OCF_DEGRADED, 0, "%s", result->reason.text);
+	vm_utilization_update(vm);
 	history_monitor(vm->opts->instance, vm->opts->probe, vm->opts->deadline);
 	return 0;
 }

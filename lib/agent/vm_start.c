@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
@@ -315,5 +316,5 @@ int vm_start(const struct vm_opts *opts, struct ferry_error *err)
 	vm_config_recreate(&vm);
 	history_set(opts->instance, HISTORY_DUE);
 	keyring_prepare(vm_connect_deadline(opts));
-	return 0;
+	return vm_scripts_begin(&vm, !handoff, err);
 }

@@ -11,6 +11,8 @@
 
 #include "lib/agent/vm.h"
 #include "lib/agent/vm_checkpoint.h"
+#include "lib/agent/vm_scripts.h"
+#include "lib/agent/vm_utilization.h"
 #include "lib/catalog/command.h"
 #include "lib/checkpoint/store.h"
 #include "lib/cluster/history.h"
@@ -23,6 +25,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/util/run.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/checkpoint.h"
 #include "lib/vm/config.h"
@@ -30,6 +33,8 @@
 #include "lib/vm/jobs.h"
 
 #define QUERY_TIMEOUT_MS 5000 /* for the cluster and other nodes */
+
+#define SAVE_CONFIG_SHARE 4 /* of the action's time, at most */
 
 /* A fifth of the action's time, up to a limit, is reserved for destroying the guest. */
 #define DESTROY_SHARE 5
@@ -46,11 +51,14 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 
 	if (virt_find_process(vm->domain, vm->info.uuid) <= 0)
 		return 0;
+	if (vm->opts->force_stop)
+		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	/* An interrupted save may have left the file systems frozen, which blocks a shutdown. */
 	if (guest_agent_thaw(vm->dom, vm->domain, vm->opts->deadline, &cause) < 0)
 		log_warning("%s: cannot thaw file systems: %s", vm->domain, cause.text);
 	error_clear(&cause);
-	if (guest_shut_down(vm->dom, &vm->info, vm->shutdown_deadline, &cause) == 0)
+	if (guest_shut_down(vm->dom, &vm->info, vm->opts->shutdown_mode, vm->shutdown_deadline,
+			    &cause) == 0)
 		return 0;
 	log_warning("%s: shutdown timed out, destroying the domain: %s", vm->domain, cause.text);
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
@@ -387,6 +395,21 @@ static bool follows_cleanup(const struct vm_opts *opts)
 					  deadline_min(opts->deadline, QUERY_TIMEOUT_MS));
 }
 
+/* By the administrator's command, which can reach the other nodes. */
+static void save_config(const struct vm_ctx *vm)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry";
+	const char *const argv[] = { program, "save", vm->opts->instance, NULL };
+	const struct ferry_deadline deadline =
+		deadline_min(vm->opts->deadline,
+			     deadline_poll_ms(vm->opts->deadline) / SAVE_CONFIG_SHARE);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (vm->opts->save_config && vm->opts->instance && vm_find_process(vm) > 0 &&
+	    run_checked(argv, deadline, NULL, &err) < 0)
+		log_warning("%s: save_config_on_stop: %s", vm->domain, err.text);
+}
+
 int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->gate, opts->deadline);
@@ -412,7 +435,14 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 		effective.rescue = true;
 	}
 
+	if (effective.stop_mode == VM_STOP_CHECKPOINT && !opts->must_save && !unconfirmed &&
+	    vm_scripts_have_failed(opts)) {
+		log_warning("%s: not saved, because a monitor script has failed", vm.domain);
+		effective.stop_mode = VM_STOP_SHUTDOWN;
+	}
+
 	if (identified) {
+		save_config(&vm);
 		r = stop_guest(&vm, &effective, err);
 		if (r < 0)
 			return r;
@@ -431,6 +461,8 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	if (identified)
 		trace_event("stopped", "%s", vm.domain);
 	vm_identity_delete(opts);
+	vm_scripts_end(opts);
+	vm_utilization_forget(opts);
 	return 0;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/storage/storage.h"
@@ -84,6 +85,7 @@ void vm_validate(const struct vm_opts *opts, int level, struct findings *finding
 	}
 	if (storage_load(&vm, findings_next(findings)) == 0)
 		storage->check_host(&vm, def, findings);
+	vm_scripts_validate(opts, findings);
 	keyring_check(findings_next(findings));
 	if (def)
 		vm_xml_validate_files(opts, def, !storage->drbd_only, findings);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <glib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/guest/firmware.h"
 #include "lib/guest/resume_policy_file.h"
@@ -21,6 +22,7 @@ struct instance {
 	struct owner_guest guest;
 	struct virt_dom *dom;
 	struct virt_info info;
+	int64_t arrival_ms; /* see get_arrival_ms() */
 
 	/* Only for replacing a stale domain */
 	struct virt_conn *conn;
@@ -32,7 +34,8 @@ struct instance {
 static int instance_load(struct instance *inst, struct virt_dom *dom, struct ferry_error *err);
 
 int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
-		    struct ferry_deadline deadline, struct ferry_error *err)
+		    enum virt_shutdown_mode mode, struct ferry_deadline deadline,
+		    struct ferry_error *err)
 {
 	const pid_t pid = virt_find_process(info->name, info->uuid);
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -42,7 +45,7 @@ int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 		return 0;
 	trace_event("shutdown-requested", "%s", info->name);
 	do {
-		virt_shutdown(dom, &cause);
+		virt_shutdown(dom, mode, &cause);
 		if (proc_wait_gone(pid, start_time, deadline_min(deadline, SHUTDOWN_REPEAT_MS),
 				   NULL) == 0)
 			return 0;
@@ -110,8 +113,12 @@ static int domain_set_meta(const struct owner_guest *guest, const struct run_met
 static int domain_resume(const struct owner_guest *guest, struct ferry_error *err)
 {
 	const struct instance *inst = guest->opaque;
+	int r = virt_resume(inst->dom, err);
 
-	return virt_resume(inst->dom, err);
+	if (r == 0 && inst->arrival_ms && !inst->replacement)
+		trace_event("handoff-downtime", "%s: %lld ms", guest->name,
+			    (long long)MAX(wall_ms() - inst->arrival_ms, 0));
+	return r;
 }
 
 static int domain_suspend(const struct owner_guest *guest, struct ferry_error *err)
@@ -259,6 +266,21 @@ static bool has_never_run(const struct virt_info *info)
 	       !info->meta.claim[0];
 }
 
+/*
+ * When a live migration has left the domain paused on this node, by the wall clock; else 0.
+ * libvirt's own downtime ends then, with its last update of the status file.
+ */
+static int64_t get_arrival_ms(const struct virt_info *info)
+{
+	g_autofree char *path = virt_status_path(info->name);
+	struct stat st;
+
+	if (info->meta.state != RUN_META_HELD || !info->meta.migration[0] ||
+	    info->meta.user_paused || stat(path, &st) < 0)
+		return 0;
+	return st.st_mtim.tv_sec * INT64_C(1000) + st.st_mtim.tv_nsec / 1000000;
+}
+
 int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct guest_ctx *ctx,
 		 enum verdict *ret_verdict, struct ferry_error *err)
 {
@@ -278,6 +300,7 @@ int guest_resume(struct virt_conn *conn, struct virt_dom *dom, const struct gues
 	r = instance_load(&inst, dom, err);
 	if (r < 0)
 		return r;
+	inst.arrival_ms = get_arrival_ms(info);
 
 	if (domstate_leave_alone(info->state) &&
 	    (info->meta.state == RUN_META_RUNNING ||

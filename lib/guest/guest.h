@@ -55,7 +55,8 @@ int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_e
 
 /* Ask the guest to shut down until its process has exited. -ETIMEDOUT at DEADLINE. */
 int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
-		    struct ferry_deadline deadline, struct ferry_error *err);
+		    enum virt_shutdown_mode mode, struct ferry_deadline deadline,
+		    struct ferry_error *err);
 
 /* Destroy the domain, in any state, and wait until its process has exited. */
 int guest_destroy(struct virt_dom *dom, const struct virt_info *info,

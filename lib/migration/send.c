@@ -17,6 +17,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/migration_file.h"
 
 /* A quarter of the action's time, up to a minute, is reserved for a rollback. */
 #define ROLLBACK_SHARE 4
@@ -54,6 +55,10 @@ static int on_progress(void *arg, const struct virt_progress *progress, struct f
 	if (detach_is_orphaned(worker->self))
 		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
 				 "migration cancelled: migrate_to was killed");
+	r = migration_check_cancel(worker->vm.domain, err);
+	if (r < 0)
+		return r;
+	migration_progress_write(worker->vm.domain, worker->target, progress);
 	r = migration_converge(worker, progress, err);
 	if (r < 0 || !worker->watch)
 		return r;

@@ -53,6 +53,8 @@ static int check_target(struct migration_worker *worker, struct ferry_error *err
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "cannot migrate: '%s' is already on %s, %s", worker->vm.domain,
 				 worker->target, virt_state_name(target_info.state));
+	if (worker->vm.opts->dry_run)
+		return 0;
 	/* This node is Primary and runs the owner, so that instance can never get a token. */
 	trace_event("leftover-discarded", "%s on %s, migration %.8s", worker->vm.domain,
 		    worker->target, target_info.meta.migration);
@@ -107,7 +109,7 @@ int migration_check(struct migration_worker *worker, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = check_target(worker, err);
-	if (r < 0)
+	if (r < 0 || worker->vm.opts->dry_run)
 		return r;
 	trace_event("checked", "%s to %s%s", worker->vm.domain, worker->target,
 		    worker->relay ? " (held)" : "");

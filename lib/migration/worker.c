@@ -58,8 +58,10 @@ static void finish(struct migration_worker *worker)
 {
 	worker->finished = true;
 	drbd_watch_close(take_ptr(worker->watch));
-	if (worker->lock >= 0)
+	if (worker->lock >= 0) {
+		migration_progress_clear(worker->vm.domain);
 		close(take_fd(&worker->lock));
+	}
 	if (worker->takeover_lock >= 0)
 		close(take_fd(&worker->takeover_lock));
 	detach_exit_after(CLOSE_S);
@@ -180,7 +182,8 @@ static int check_and_send(struct migration_worker *worker, struct ferry_error *e
 				 "%s: migration not started: the checks took all of the action's "
 				 "time",
 				 vm->domain);
-	return migration_send(worker, err);
+	r = migration_check_cancel(vm->domain, err);
+	return r < 0 ? r : migration_send(worker, err);
 }
 
 static int migrate_locked(struct migration_worker *worker, struct ferry_error *err)
@@ -246,6 +249,8 @@ static int run_worker(struct migration_worker *worker, const struct vm_opts *opt
 	r = migration_lock(worker->vm.domain, opts->deadline, &worker->lock, err);
 	if (r < 0)
 		return r;
+	migration_progress_clear(worker->vm.domain);
+	migration_progress_write(worker->vm.domain, worker->target, NULL);
 	r = migrate_locked(worker, err);
 	if (r < 0)
 		return r;
@@ -341,4 +346,28 @@ int migration_run(const struct vm_opts *opts, const char *target, struct ferry_e
 		return r;
 	undo_handoff(opts);
 	return 0;
+}
+
+int migration_dry_run(const struct vm_opts *opts, const char *target, struct ferry_error *err)
+{
+	struct vm_opts dry = *opts;
+	struct migration_worker worker = { .target = target };
+	struct domstatus status;
+	int r;
+
+	dry.dry_run = true;
+	r = vm_identify(&worker.vm, &dry, err);
+	if (r == 0 && virt_status_active(worker.vm.domain, &status) && status.job != VIRT_JOB_NONE)
+		r = vm_busy_error(&worker.vm, status.job, err);
+	if (r == 0)
+		r = storage_load(&worker.vm, err);
+	if (r == 0)
+		r = vm_ctx_connect(&worker.vm, err);
+	if (worker.vm.info.state == VIRT_PMSUSPENDED) /* a migration wakes it */
+		worker.vm.info.state = VIRT_RUNNING;
+	if (r == 0)
+		r = migration_check(&worker, err);
+	drbd_watch_close(worker.watch);
+	vm_ctx_clear(&worker.vm);
+	return r;
 }

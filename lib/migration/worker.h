@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A live migration on its source. Other directories need only migration_run(). Functions that take
- * ERR return 0 or -errno.
+ * A live migration on its source. Other directories need only the first two functions. Those that
+ * take ERR return 0 or -errno.
  */
 #pragma once
 
@@ -28,6 +28,9 @@ struct migration_worker {
 
 /* Migrate the guest to TARGET in a detached worker, and recover at once if that is killed. */
 int migration_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
+
+/* Fail where migration_run() would refuse to begin, or would have to wait. Changes nothing. */
+int migration_dry_run(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 
 /*
  * Check the guest, its storage and the target before anything is sent. An instance that an earlier

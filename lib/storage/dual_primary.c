@@ -54,6 +54,8 @@ static int check_device(const struct vm_ctx *vm, const char *target, struct drbd
 				 "DRBD resource '%s', disk %s of '%s', is not up to date on its "
 				 "peer (%s); wait for the resync or repair the connection",
 				 name, path, vm->domain, text);
+	if (vm->opts->dry_run) /* the target is promoted only for a real migration */
+		return 0;
 	peer = find_peer(&state, target, vm->opts->deadline);
 	if (state.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
 		return watch_replication(vm, watch, name, err);

@@ -20,6 +20,7 @@
 #include "lib/vm/locate.h"
 
 #define GATE_RETRY_MS 100
+#define PROMOTION_WAIT_MS 20000
 
 static void check_params(const struct vm_opts *opts, struct findings *findings)
 {
@@ -96,6 +97,26 @@ static bool all_gates_exist(const struct vm_ctx *vm, struct ferry_error *err)
 	return true;
 }
 
+static bool is_primary(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	return state->role == DRBD_PRIMARY;
+}
+
+/*
+ * Pacemaker connects to a guest node right after this start, and begins no other transition until
+ * that succeeds. So let the promotion finish first: the gate's start then comes at the same time.
+ * An order constraint would keep the guest from migrating.
+ */
+static void await_promotion(const struct vm_opts *opts)
+{
+	const struct ferry_deadline half = deadline_reserve(opts->deadline, 2, INT32_MAX);
+	struct drbd_state state;
+
+	drbd_wait(opts->gate, is_primary, NULL, deadline_min(half, PROMOTION_WAIT_MS), &state,
+		  NULL);
+}
+
 /* No constraint orders the disk's start before this one, so wait for its gates. */
 static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
 {
@@ -113,6 +134,8 @@ static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
 		error_clear(&cause);
 		deadline_sleep(vm->opts->deadline, GATE_RETRY_MS);
 	}
+	if (vm->opts->remote_node)
+		await_promotion(vm->opts);
 	return 0;
 }
 

@@ -20,6 +20,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/util/trace.h"
 #include "lib/virt/api.h"
 #include "lib/virt/hypervisor.h"
 
@@ -287,6 +288,7 @@ static int takeover_main(void *arg, struct detached *self, struct ferry_error *e
 	if (r < 0)
 		return r;
 	detach_succeed(self);
+	trace_set_domain(opts.domain);
 	/* This limits every call, so none needs a child process, which would add downtime. */
 	detach_exit_after(request->timeout_s + 1);
 	bounded_inline_nested();

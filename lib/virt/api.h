@@ -14,6 +14,7 @@
 /* clang-format off */
 #define VIRT_API_CORE(X) \
 	X(virConnectClose) \
+	X(virConnectCompareHypervisorCPU) \
 	X(virConnectDomainXMLToNative) \
 	X(virConnectGetCapabilities) \
 	X(virConnectGetDomainCapabilities) \

@@ -3,11 +3,16 @@
 #include "lib/virt/endpoint.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/util/ocf.h"
+
+/* The defaults of migration_port_min and migration_port_max in qemu.conf */
+#define LIBVIRT_PORT_MIN 49152
+#define LIBVIRT_PORT_MAX 49215
 
 #define LOWER "abcdefghijklmnopqrstuvwxyz"
 #define PATH_CHARS LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
@@ -81,6 +86,25 @@ int endpoint_init(const char *hypervisor, const char *transport, const char *nod
 	return 0;
 }
 
+void endpoint_customize(struct endpoint *endpoint, const char *user, unsigned int port)
+{
+	if (user) {
+		char *host = strstr(endpoint->libvirt_uri, "://") + strlen("://");
+		g_autofree char *rest = g_strconcat(user, "@", host, NULL);
+
+		g_strlcpy(host, rest,
+			  sizeof endpoint->libvirt_uri - (size_t)(host - endpoint->libvirt_uri));
+		g_strlcpy(endpoint->user, user, sizeof endpoint->user);
+	}
+	if (port && endpoint->migrate_uri[0]) {
+		const size_t len = strlen(endpoint->migrate_uri);
+
+		snprintf(endpoint->migrate_uri + len, sizeof endpoint->migrate_uri - len, ":%u",
+			 port);
+		endpoint->port = port;
+	}
+}
+
 void endpoint_hint(const struct endpoint *endpoint, char *ret_text, size_t size)
 {
 	switch (endpoint->transport) {
@@ -95,8 +119,9 @@ void endpoint_hint(const struct endpoint *endpoint, char *ret_text, size_t size)
 	case ENDPOINT_SSH:
 		snprintf(ret_text, size,
 			 "root needs non-interactive ssh access to %s; test with: ssh -o "
-			 "BatchMode=yes root@%s true",
-			 endpoint->node, endpoint->address);
+			 "BatchMode=yes %s@%s true",
+			 endpoint->node, endpoint->user[0] ? endpoint->user : "root",
+			 endpoint->address);
 		break;
 	case ENDPOINT_TCP:
 		snprintf(ret_text, size,
@@ -109,19 +134,22 @@ void endpoint_hint(const struct endpoint *endpoint, char *ret_text, size_t size)
 
 void endpoint_migration_hint(const struct endpoint *endpoint, char *ret_text, size_t size)
 {
+	const unsigned int first = endpoint->port ? endpoint->port : LIBVIRT_PORT_MIN;
+	const unsigned int last = endpoint->port ? endpoint->port : LIBVIRT_PORT_MAX;
+
 	switch (endpoint->transport) {
 	case ENDPOINT_TLS:
 		snprintf(ret_text, size,
 			 "no memory was sent; QEMU uses separate certificates: "
 			 "/etc/pki/qemu/server-cert.pem on %s must name '%s', ca-cert.pem must be "
-			 "the same CA on both nodes, and the target's ports 49152 to 49215 must be "
+			 "the same CA on both nodes, and the target's ports %u to %u must be "
 			 "open",
-			 endpoint->node, endpoint->address);
+			 endpoint->node, endpoint->address, first, last);
 		break;
 	case ENDPOINT_TCP:
 		snprintf(ret_text, size,
-			 "no memory was sent; are ports 49152 to 49215 of '%s' (node %s) open?",
-			 endpoint->address, endpoint->node);
+			 "no memory was sent; are ports %u to %u of '%s' (node %s) open?", first,
+			 last, endpoint->address, endpoint->node);
 		break;
 	case ENDPOINT_SSH:
 		ret_text[0] = '\0';

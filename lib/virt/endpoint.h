@@ -20,8 +20,10 @@ struct endpoint {
 	enum endpoint_transport transport;
 	char node[NAME_SIZE];
 	char address[ADDRESS_SIZE]; /* the node's name, or its address on the migration network */
-	char libvirt_uri[2 * NAME_SIZE];
+	char user[NAME_SIZE]; /* "" for root */
+	char libvirt_uri[3 * NAME_SIZE];
 	char migrate_uri[ADDRESS_SIZE + 16]; /* "" if tunnelled */
+	unsigned int port; /* in MIGRATE_URI, or 0 */
 	char listen[ADDRESS_SIZE]; /* where the target's QEMU listens; "": on all addresses */
 };
 
@@ -33,6 +35,9 @@ struct endpoint {
 int endpoint_init(const char *hypervisor, const char *transport, const char *node,
 		  const char *address, const char *address_source, struct endpoint *ret_endpoint,
 		  struct ferry_error *err);
+
+/* Log in as USER, which is name_valid(), unless that is NULL. Use PORT for the stream unless 0. */
+void endpoint_customize(struct endpoint *endpoint, const char *user, unsigned int port);
 
 /* Format a hint for a failed connection to the remote libvirtd. */
 void endpoint_hint(const struct endpoint *endpoint, char *ret_text, size_t size);

@@ -50,9 +50,14 @@ int virt_find_process_error(int r, struct ferry_error *err)
 			 strerror(-r));
 }
 
+char *virt_status_path(const char *domain)
+{
+	return g_strdup_printf("%s/%s.xml", driver->status_dir, domain);
+}
+
 int virt_status_read(const char *domain, struct domstatus *ret_status)
 {
-	ferry_autofree char *path = g_strdup_printf("%s/%s.xml", driver->status_dir, domain);
+	ferry_autofree char *path = virt_status_path(domain);
 	ferry_autofree char *xml = NULL;
 	struct domstatus status;
 	size_t len;

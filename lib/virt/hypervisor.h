@@ -67,6 +67,9 @@ pid_t virt_find_process(const char *domain, const char *uuid);
 /* Fill ERR for R, a negative result of virt_find_process(). Returns R. */
 int virt_find_process_error(int r, struct ferry_error *err);
 
+/* The path of libvirt's status file, which the caller frees. */
+char *virt_status_path(const char *domain);
+
 /* Read libvirt's status file. On any error, including unexpected content, query libvirtd. */
 int virt_status_read(const char *domain, struct domstatus *ret_status);
 

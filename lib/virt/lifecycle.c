@@ -223,9 +223,15 @@ static int check_stop_result(struct virt_dom *dom, int r, const char *context,
 	return virt_api_error(dom->api, err, context);
 }
 
-int virt_shutdown(struct virt_dom *dom, struct ferry_error *err)
+int virt_shutdown(struct virt_dom *dom, enum virt_shutdown_mode mode, struct ferry_error *err)
 {
-	return check_stop_result(dom, dom->api->virDomainShutdownFlags(dom->dom, 0),
+	static const unsigned int flags[] = {
+		[VIRT_SHUTDOWN_DEFAULT] = VIR_DOMAIN_SHUTDOWN_DEFAULT,
+		[VIRT_SHUTDOWN_ACPI] = VIR_DOMAIN_SHUTDOWN_ACPI_POWER_BTN,
+		[VIRT_SHUTDOWN_AGENT] = VIR_DOMAIN_SHUTDOWN_GUEST_AGENT,
+	};
+
+	return check_stop_result(dom, dom->api->virDomainShutdownFlags(dom->dom, flags[mode]),
 				 "cannot shut down the domain", err);
 }
 
@@ -234,4 +240,24 @@ int virt_destroy(struct virt_dom *dom, struct ferry_error *err)
 	/* Flags 0: SIGTERM, then SIGKILL after libvirt's own wait. */
 	return check_stop_result(dom, dom->api->virDomainDestroyFlags(dom->dom, 0),
 				 "cannot destroy the domain", err);
+}
+
+int virt_save_file(struct virt_dom *dom, const char *path, const char *xml, struct ferry_error *err)
+{
+	ferry_autofree char *completed = NULL;
+	int r = virt_complete_xml(xml, &completed, err);
+
+	if (r < 0)
+		return r;
+	if (dom->api->virDomainSaveFlags(dom->dom, path, completed ? completed : xml,
+					 VIR_DOMAIN_SAVE_PAUSED) < 0)
+		return virt_api_error(dom->api, err, "cannot save the domain");
+	return 0;
+}
+
+int virt_restore_file(struct virt_conn *conn, const char *path, struct ferry_error *err)
+{
+	if (conn->api->virDomainRestoreFlags(conn->conn, path, NULL, VIR_DOMAIN_SAVE_PAUSED) < 0)
+		return virt_api_error(conn->api, err, "cannot restore the domain");
+	return 0;
 }

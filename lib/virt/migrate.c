@@ -220,20 +220,20 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 
 		if (active == 1)
 			*last = progress;
-		if (active == 1 && !job->sent && progress.processed > 0) {
-			job->sent = true;
-			trace_event("precopy-running", "%llu MiB to send",
-				    (unsigned long long)(progress.total >> 20));
-		}
 		if (active == 1 && !downtime_set && job->migration->downtime_ms) {
 			/* The limit can be changed while the job is running. */
 			if (job->dom->api
 				    ->virDomainMigrateSetMaxDowntime(job->dom->dom,
 								     job->migration->downtime_ms,
 								     0) < 0)
-				log_warning("cannot set the maximum downtime; using QEMU's "
-					    "default");
+				log_warning(
+					"cannot set the maximum downtime; using QEMU's default");
 			downtime_set = true;
+		}
+		if (active == 1 && !job->sent && progress.processed > 0) {
+			job->sent = true;
+			trace_event("precopy-running", "%llu MiB to send",
+				    (unsigned long long)(progress.total >> 20));
 		}
 		last->left_ms = deadline.at - now_ms();
 		if (!cancelled && job->migration->watch)

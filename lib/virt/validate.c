@@ -269,3 +269,28 @@ void virt_validate(struct virt_conn *conn, const struct domxml *def, const char 
 	}
 	findings_context(findings, NULL);
 }
+
+int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_error *err)
+{
+	char emulator[PATH_MAX], arch[VALUE_SIZE], machine[VALUE_SIZE], type[VALUE_SIZE];
+	xml_autodoc xmlDoc *doc = NULL;
+	const xmlNode *domain, *os_type;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	domain = xmlDocGetRootElement(doc);
+	os_type = xml_xpath_node(domain, "os/type");
+	if (!xml_xpath_node(domain, "cpu[@mode='custom'][not(@check='none')]/model"))
+		return 0;
+	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
+	r = conn->api->virConnectCompareHypervisorCPU(conn->conn, emulator[0] ? emulator : NULL,
+						      get_attr(os_type, "arch", arch),
+						      get_attr(os_type, "machine", machine),
+						      get_attr(domain, "type", type), xml,
+						      VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
+	if (r != VIR_CPU_COMPARE_ERROR || virt_api_errno(conn->api) != VIR_ERR_CPU_INCOMPATIBLE)
+		return 0;
+	virt_api_error(conn->api, err, "give the guest a CPU model that both nodes have");
+	return -EINVAL;
+}

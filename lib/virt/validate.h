@@ -18,3 +18,6 @@
  */
 void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
 		   struct findings *findings);
+
+/* -EINVAL if this node's hypervisor cannot provide the CPU model in XML, that of a live domain. */
+int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_error *err);

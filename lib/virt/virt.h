@@ -103,6 +103,16 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 		       struct ferry_error *err);
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err);
 
+/*
+ * Save the domain to the file PATH and destroy it. It will be restored with XML, which may differ
+ * in its disks' sources. After an error it runs on. For checkpoints, see save.h instead.
+ */
+int virt_save_file(struct virt_dom *dom, const char *path, const char *xml,
+		   struct ferry_error *err);
+
+/* Restore a domain from that file, paused. */
+int virt_restore_file(struct virt_conn *conn, const char *path, struct ferry_error *err);
+
 /* Delete the managed save image that libvirt keeps for a defined domain. */
 int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err);
 
@@ -126,8 +136,11 @@ int virt_check_no_snapshots(struct virt_dom *dom, struct ferry_error *err);
 /* Delete all of Ferry's metadata from the live domain. */
 int virt_clear_metadata(struct virt_dom *dom, struct ferry_error *err);
 
+/* By default, libvirt tries the guest agent and then ACPI. */
+enum virt_shutdown_mode { VIRT_SHUTDOWN_DEFAULT, VIRT_SHUTDOWN_ACPI, VIRT_SHUTDOWN_AGENT };
+
 /* Request a graceful shutdown. Asynchronous. */
-int virt_shutdown(struct virt_dom *dom, struct ferry_error *err);
+int virt_shutdown(struct virt_dom *dom, enum virt_shutdown_mode mode, struct ferry_error *err);
 
 /* Forcibly stop the domain. Succeeds if it is already inactive. */
 int virt_destroy(struct virt_dom *dom, struct ferry_error *err);

@@ -3,7 +3,9 @@
 #include "lib/vm/endpoint.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "lib/cluster/cluster.h"
 #include "lib/util/log.h"
@@ -11,16 +13,26 @@
 
 #define ATTRIBUTE_TIMEOUT_MS 20000 /* Pacemaker normally answers within 100 ms */
 
-int vm_endpoint(const struct vm_opts *opts, const char *node, struct endpoint *ret_endpoint,
-		struct ferry_error *err)
+/* As in VirtualDomain, the suffix goes before the domain part of the name. */
+static int init_by_name(const struct vm_opts *opts, const char *node, struct endpoint *ret_endpoint,
+			struct ferry_error *err)
+{
+	const char *suffix = opts->network_suffix;
+	const int len = (int)strcspn(node, ".");
+	g_autofree char *name =
+		g_strdup_printf("%.*s%s%s", len, node, suffix ? suffix : "", node + len);
+
+	return endpoint_init(opts->hypervisor, opts->transport, node, name,
+			     suffix ? "with migration_network_suffix" : "the node's name",
+			     ret_endpoint, err);
+}
+
+static int init_by_attribute(const struct vm_opts *opts, const char *node,
+			     struct endpoint *ret_endpoint, struct ferry_error *err)
 {
 	const char *attribute = opts->address_attribute;
 	char address[ADDRESS_SIZE + 8], label[2 * NAME_SIZE + 32];
 	int r;
-
-	if (!attribute)
-		return endpoint_init(opts->hypervisor, opts->transport, node, node,
-				     "the node's name", ret_endpoint, err);
 
 	r = cluster_node_attribute(node, attribute,
 				   deadline_min(opts->deadline, ATTRIBUTE_TIMEOUT_MS), address,
@@ -39,6 +51,17 @@ int vm_endpoint(const struct vm_opts *opts, const char *node, struct endpoint *r
 		return r;
 	trace_event("migration-address", "%s: %s", node, address);
 	return 0;
+}
+
+int vm_endpoint(const struct vm_opts *opts, const char *node, struct endpoint *ret_endpoint,
+		struct ferry_error *err)
+{
+	int r = opts->address_attribute ? init_by_attribute(opts, node, ret_endpoint, err)
+					: init_by_name(opts, node, ret_endpoint, err);
+
+	if (r == 0)
+		endpoint_customize(ret_endpoint, opts->user, opts->port);
+	return r;
 }
 
 int vm_endpoint_open(const struct endpoint *endpoint, struct virt_conn **ret_conn,

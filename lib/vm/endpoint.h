@@ -7,7 +7,8 @@
 
 /*
  * Get the endpoint of NODE, which may be the local node. The address is the node attribute named by
- * migration_address_attribute (-ENODATA if NODE lacks it), or else the node name.
+ * migration_address_attribute (-ENODATA if NODE lacks it), or else the node name with any
+ * migration_network_suffix.
  */
 int vm_endpoint(const struct vm_opts *opts, const char *node, struct endpoint *ret_endpoint,
 		struct ferry_error *err);

@@ -9,6 +9,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/migration_file.h"
 
 #define POLL_MS 200
 
@@ -21,6 +22,13 @@ static enum virt_job current_job(const struct vm_ctx *vm)
 	    status.job == VIRT_JOB_MIGRATION_IN)
 		return VIRT_JOB_NONE;
 	return status.job;
+}
+
+int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, EBUSY,
+			 "%s: busy with a %s job; wait, or run virsh domjobabort", vm->domain,
+			 virt_job_name(job));
 }
 
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
@@ -40,8 +48,10 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		return vm->info.state == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err) : 0;
 	}
 	while (!deadline_passed(deadline)) {
-		int r;
+		int r = cancel ? 0 : migration_check_cancel(vm->domain, err);
 
+		if (r < 0)
+			return r;
 		if (suspended && job == VIRT_JOB_NONE)
 			virt_wake_up(vm->dom, NULL);
 		deadline_sleep(deadline, POLL_MS);
@@ -54,7 +64,5 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 	if (job == VIRT_JOB_NONE)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s: timed out waking it from suspend to RAM", vm->domain);
-	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s: busy with a %s job; wait, or run virsh domjobabort", vm->domain,
-			 virt_job_name(job));
+	return vm_busy_error(vm, job, err);
 }

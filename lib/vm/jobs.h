@@ -12,3 +12,6 @@
  */
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
 		  struct ferry_error *err);
+
+/* Fill ERR for a guest that has JOB. Returns -EBUSY. */
+int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err);

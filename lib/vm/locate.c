@@ -64,7 +64,7 @@ static int locate_once(const struct vm_ctx *vm, const struct vm_opts *peer_opts,
 	struct virt_info info;
 	int r;
 
-	if (peer_opts->address_attribute)
+	if (peer_opts->address_attribute || peer_opts->network_suffix)
 		deadline = deadline_min(deadline, MIGRATION_NETWORK_TIMEOUT_MS);
 	if (peer_query(peer_opts, node, vm->domain, deadline, &info, remote, err) < 0)
 		return -EAGAIN;
@@ -107,10 +107,10 @@ static int locate_with_fallback(struct vm_ctx *vm, const char *node,
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = locate_once(vm, vm->opts, node, remote, &cause);
 
-	if (r == -EAGAIN && vm->opts->address_attribute) {
+	if (r == -EAGAIN && (vm->opts->address_attribute || vm->opts->network_suffix)) {
 		log_info("%s: %s; querying %s by its node name", vm->domain, cause.text, node);
 		error_clear(&cause);
-		by_name.address_attribute = NULL;
+		by_name.address_attribute = by_name.network_suffix = NULL;
 		r = locate_once(vm, &by_name, node, remote, &cause);
 	}
 	if (r < 0)

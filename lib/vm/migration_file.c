@@ -9,6 +9,11 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
+#define CANCEL_VALID_S 30
+#define RUN_DIR STATEFILE_RUN "/migration"
+
+static const struct statefile progress_file = { RUN_DIR, ".json", domain_name_valid };
+static const struct statefile cancel_file = { RUN_DIR, ".cancel", domain_name_valid };
 static const struct statefile record_file = { STATEFILE_LIB "/move", "", domain_name_valid };
 static const struct statefile lock_file = { STATEFILE_LOCK, ".migration", domain_name_valid };
 
@@ -56,4 +61,47 @@ int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_
 		return fd;
 	*ret_fd = fd;
 	return 0;
+}
+
+void migration_progress_write(const char *domain, const char *target,
+			      const struct virt_progress *progress)
+{
+	json_auto struct json_object *obj = json_object_new_object();
+
+	json_add_string(obj, "target", target);
+	if (progress) {
+		json_add(obj, "total", json_object_new_uint64(progress->total));
+		json_add(obj, "remaining", json_object_new_uint64(progress->remaining));
+		json_add(obj, "rate", json_object_new_uint64(progress->transfer_rate));
+		json_add(obj, "iteration", json_object_new_uint64(progress->iteration));
+	}
+	statefile_write_json(&progress_file, domain, obj, NULL);
+}
+
+void migration_progress_clear(const char *domain)
+{
+	statefile_remove(&progress_file, domain, NULL);
+	statefile_remove(&cancel_file, domain, NULL);
+}
+
+struct json_object *migration_progress_read(const char *domain)
+{
+	json_auto struct json_object *obj = NULL;
+
+	if (statefile_read_json(&progress_file, domain, &obj, NULL) < 0 ||
+	    !statefile_is_locked(&lock_file, domain, LOCK_SH))
+		return NULL;
+	return take_ptr(obj);
+}
+
+int migration_request_cancel(const char *domain, struct ferry_error *err)
+{
+	return statefile_write(&cancel_file, domain, "", err);
+}
+
+int migration_check_cancel(const char *domain, struct ferry_error *err)
+{
+	if (!statefile_is_recent(&cancel_file, domain, CANCEL_VALID_S))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: " MIGRATION_CANCELLED, domain);
 }

@@ -4,6 +4,8 @@
  *
  *   /var/lib/ferry/move/DOMAIN         the migration record
  *   /run/ferry/lock/DOMAIN.migration   flock(2) lock, held by the migration worker
+ *   /run/ferry/migration/DOMAIN.json   the worker's progress
+ *   /run/ferry/migration/DOMAIN.cancel a request to the worker
  */
 #pragma once
 
@@ -11,6 +13,8 @@
 
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/util/json.h"
+#include "lib/virt/precopy.h"
 #include "lib/vm/migration_record.h"
 
 /* A missing record reads as MIGRATION_NONE. */
@@ -25,3 +29,24 @@ int migration_file_remove(const char *domain, struct ferry_error *err);
 /* Take the lock; closing *RET_FD releases it. -EBUSY if a worker still holds it at DEADLINE. */
 int migration_lock(const char *domain, struct ferry_deadline deadline, int *ret_fd,
 		   struct ferry_error *err);
+
+/* For the worker. PROGRESS is NULL until memory is sent. Errors are ignored. */
+void migration_progress_write(const char *domain, const char *target,
+			      const struct virt_progress *progress);
+
+/* For the worker, when it has got the lock and before it releases it. */
+void migration_progress_clear(const char *domain);
+
+/*
+ * NULL if no worker is running. Otherwise the caller releases an object with "target" and, once
+ * memory is sent, "total", "remaining", "rate" and "iteration" as in struct virt_progress.
+ */
+struct json_object *migration_progress_read(const char *domain);
+
+/* Ask the worker to cancel before the switchover. The request expires after some seconds. */
+int migration_request_cancel(const char *domain, struct ferry_error *err);
+
+/* -ECANCELED if that has been requested. */
+int migration_check_cancel(const char *domain, struct ferry_error *err);
+
+#define MIGRATION_CANCELLED "cancelled by the administrator"

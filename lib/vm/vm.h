@@ -24,16 +24,25 @@ struct vm_opts {
 	const char *hypervisor; /* libvirt URI of this node */
 	const char *node; /* this node's name */
 	const char *instance; /* Pacemaker's resource id; NULL if run by hand */
+	const char *remote_node; /* its name as a Pacemaker guest node, or NULL */
 	bool probe; /* this monitor is Pacemaker's first, after its start or a cleanup */
 	const char *peers; /* without a gate: nodes that may run it, blank-separated; NULL: any */
 	const char *transport; /* tls, ssh, tcp: how libvirtds reach each other */
 	const char *address_attribute; /* node attribute with the migration address, or NULL */
+	const char *network_suffix; /* added to a node's name to get that address, or NULL */
+	const char *user; /* for the remote libvirt; NULL: root */
+	unsigned int port; /* of the migration stream; 0: libvirt chooses */
 	unsigned int downtime_ms, bandwidth_mib;
 	unsigned int parallel; /* migration connections; 0: a single one */
 	unsigned int retries; /* of an interrupted migration */
 	enum virt_convergence convergence;
 	bool early_handoff; /* see lib/storage/gate_handoff.h */
 	enum vm_stop_mode stop_mode;
+	enum virt_shutdown_mode shutdown_mode;
+	bool force_stop; /* destroy the guest instead of any shutdown */
+	bool save_config; /* before a stop, write the guest's definition to CONFIG on all nodes */
+	const char *monitor_scripts; /* blank-separated paths, or NULL */
+	bool set_cpu, set_host_memory, set_hv_memory; /* the resource's utilization attributes */
 	const char *checkpoint_peers; /* blank-separated nodes, REPLICATE_ALL or NULL */
 	const char *store; /* checkpoint_store (lib/util/store_name.h); NULL: STORE_DEFAULT */
 	bool compress; /* checkpoints */
@@ -44,6 +53,7 @@ struct vm_opts {
 	bool full_fails; /* a failed save fails the stop; else the guest is shut down */
 	bool rescue; /* stop after a failed migration: save the guest if at all possible */
 	bool must_save; /* explicit save: fail if the guest is absent or cannot be saved */
+	bool dry_run; /* only check whether a migration could begin */
 	struct ferry_deadline deadline;
 };
 

@@ -130,12 +130,24 @@ static void test_hints(void **state)
 			    "/system?no_tty=1");
 }
 
+static void test_user_and_port(void **state)
+{
+	struct endpoint endpoint;
+
+	(void)state;
+	endpoint_init("qemu:///system", "tcp", "node2", "fd00::2", "test", &endpoint, NULL);
+	endpoint_customize(&endpoint, "virt", 49300);
+	assert_string_equal(endpoint.libvirt_uri, "qemu+tcp://virt@[fd00::2]/system");
+	assert_string_equal(endpoint.migrate_uri, "tcp://[fd00::2]:49300");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_uris),
 		cmocka_unit_test(test_refused),
 		cmocka_unit_test(test_hints),
+		cmocka_unit_test(test_user_and_port),
 	};
 
 	return cmocka_run_group_tests_name("endpoint", tests, NULL, NULL);
