@@ -3,6 +3,7 @@
 #pragma once
 
 #include <glib.h>
+#include <signal.h>
 
 #include "lib/convert/convert.h"
 #include "lib/convert/definition.h"
@@ -39,7 +40,13 @@ int copy_adopt(const struct conversion *conv, const struct subject *guest, struc
 /* Cancel the copy of those disks, and leave a stopped guest stopped. */
 int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err);
 
+/* While a guest is paused: block the signals that would end this process. */
+void block_interruptions(sigset_t *ret_old);
+
 /* drbd.c */
+
+/* Zero OWNER_AREA bytes at OFFSET of the block device FD, which is -1 after a failed open(). */
+int zero_range(int fd, uint64_t offset, struct ferry_error *err);
 
 /* Bring the resource up on this node, promote it, and open its gate. */
 int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,

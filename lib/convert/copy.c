@@ -392,14 +392,10 @@ static int switch_disks(struct conversion *conv, struct subject *guest, struct f
 static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
 				struct ferry_error *err)
 {
-	static const int signals[] = { SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP };
-	sigset_t blocked, old;
+	sigset_t old;
 	int r;
 
-	sigemptyset(&blocked);
-	for (size_t i = 0; i < G_N_ELEMENTS(signals); i++)
-		sigaddset(&blocked, signals[i]);
-	sigprocmask(SIG_BLOCK, &blocked, &old);
+	block_interruptions(&old);
 	r = switch_disks(conv, guest, err);
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return r;
@@ -490,4 +486,15 @@ int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_err
 		if (is_mirrored(guest, &conv->disks[i]))
 			r = virt_block_end(guest->dom, conv->disks[i].target, false, err);
 	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+void block_interruptions(sigset_t *ret_old)
+{
+	static const int signals[] = { SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP };
+	sigset_t blocked;
+
+	sigemptyset(&blocked);
+	for (size_t i = 0; i < G_N_ELEMENTS(signals); i++)
+		sigaddset(&blocked, signals[i]);
+	sigprocmask(SIG_BLOCK, &blocked, ret_old);
 }

@@ -79,7 +79,7 @@ static int choose_first_sync(const struct conversion *conv, const struct convert
 	return r;
 }
 
-static int zero_range(int fd, uint64_t offset, struct ferry_error *err)
+int zero_range(int fd, uint64_t offset, struct ferry_error *err)
 {
 	uint64_t range[] = { offset, OWNER_AREA };
 

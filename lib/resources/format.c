@@ -82,9 +82,13 @@ static void put_id_and_agent(struct output *out, const xmlNode *primitive)
 static void put_expression(struct output *out, const xmlNode *rule)
 {
 	const xmlNode *expression = xml_child(rule, "expression");
+	const char *attribute = cib_attr(expression, "attribute");
+	g_autofree char *word = out->quote == g_shell_quote && needs_quotes(attribute)
+					? g_shell_quote(attribute)
+					: g_strdup(attribute);
 
-	g_string_append_printf(out->text, " %s %s %s", cib_attr(expression, "attribute"),
-			       cib_attr(expression, "operation"), cib_attr(expression, "value"));
+	g_string_append_printf(out->text, " %s %s %s", word, cib_attr(expression, "operation"),
+			       cib_attr(expression, "value"));
 }
 
 /* PREFIX and the attribute's value, if NODE has one. */
@@ -139,7 +143,9 @@ static void crm_constraint(struct output *out, const xmlNode *node)
 		put_optional(out, " ", node, "with-rsc");
 		put_optional(out, ":", node, "with-rsc-role");
 	} else if (rule) {
-		g_string_append_printf(out->text, " %s rule", cib_attr(node, "rsc"));
+		put_optional(out, " ", node, "rsc");
+		put_attribute(out, node, "resource-discovery");
+		g_string_append(out->text, " rule");
 		put_optional(out, " $role=", rule, "role");
 		crm_score(out, rule);
 		put_expression(out, rule);
@@ -194,6 +200,7 @@ static void pcs_constraint(struct output *out, const xmlNode *node)
 	} else if (rule) {
 		g_string_append_printf(out->text, " %s rule constraint-id=%s",
 				       cib_attr(node, "rsc"), cib_attr(node, "id"));
+		put_attribute(out, node, "resource-discovery");
 		put_attribute(out, rule, "role");
 		put_attribute(out, rule, "score");
 		put_expression(out, rule);

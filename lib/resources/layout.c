@@ -43,6 +43,13 @@ char *layout_filesystem_id(const char *id)
 	return g_strconcat("fs-", id, NULL);
 }
 
+bool layout_has_remote_nodes(const xmlNode *configuration)
+{
+	return xml_xpath_node(configuration, "resources//primitive[meta_attributes/nvpair/"
+					     "@name='remote-node' or @provider='pacemaker' and "
+					     "@type='remote']");
+}
+
 const char *layout_param(char *const *params, const char *name)
 {
 	for (; *params; params++)
@@ -135,16 +142,6 @@ static void set(xmlNode *node, const char *name, const char *value)
 	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
 }
 
-static void add_bans(struct builder *b, const char *name, const char *resource)
-{
-	for (char *const *node = b->layout->banned_nodes; *node; node++) {
-		g_autofree char *id = g_strdup_printf("%s-not-%s", name, *node);
-
-		add(b->constraints, "rsc_location", "id", g_strcanon(id, NAME_CHARS, '-'), "rsc",
-		    resource, "score", "-INFINITY", "node", *node, NULL);
-	}
-}
-
 static xmlNode *add_rule(struct builder *b, const char *id, const char *resource, const char *score,
 			 const char *attribute, const char *operation, const char *value)
 {
@@ -154,6 +151,22 @@ static xmlNode *add_rule(struct builder *b, const char *id, const char *resource
 	add(rule, "expression", "id", text(b, "%s-rule-expression", id), "attribute", attribute,
 	    "operation", operation, "value", value, NULL);
 	return rule;
+}
+
+static void add_bans(struct builder *b, const char *name, const char *resource)
+{
+	for (char *const *node = b->layout->banned_nodes; *node; node++) {
+		g_autofree char *id = g_strdup_printf("%s-not-%s", name, *node);
+
+		add(b->constraints, "rsc_location", "id", g_strcanon(id, NAME_CHARS, '-'), "rsc",
+		    resource, "score", "-INFINITY", "node", *node, NULL);
+	}
+	if (b->layout->has_remote_nodes) {
+		xmlNode *rule = add_rule(b, text(b, "%s-not-remote", name), resource, "-INFINITY",
+					 "#kind", "ne", "cluster");
+
+		set(rule->parent, "resource-discovery", "never");
+	}
 }
 
 static xmlNode *add_colocation(struct builder *b, const char *id, const char *score,
@@ -400,8 +413,8 @@ xmlDoc *layout_build(const struct layout *layout)
 	xmlDocSetRootElement(doc, root);
 	b.resources = add(root, "resources", NULL);
 	b.constraints = add(root, "constraints", NULL);
-	b.disk = text(&b, "disk-%s", b.vm);
-	b.clone = text(&b, "c-%s", b.disk);
+	b.disk = layout->disk_id ? layout->disk_id : text(&b, "disk-%s", b.vm);
+	b.clone = layout->clone_id ? layout->clone_id : text(&b, "c-%s", b.disk);
 
 	if (layout->storage == LAYOUT_SINGLE_PRIMARY)
 		add_single_primary(&b);

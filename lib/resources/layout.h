@@ -26,12 +26,14 @@ enum layout_storage {
 struct layout {
 	enum layout_storage storage;
 	const char *id; /* from layout_id() */
+	const char *disk_id, *clone_id; /* NULL: derived from ID */
 	const char *domain;
 	const char *drbd_resource; /* NULL on shared storage */
 	uint64_t memory_mib;
 	char *const *params; /* all of the guest's agent, as NAME=VALUE */
 	char *const *filesystem; /* LAYOUT_CONTAINER_DRBD: those of ocf:heartbeat:Filesystem */
 	char *const *banned_nodes;
+	bool has_remote_nodes; /* the cluster has remote or guest nodes, which have no disks */
 	bool unmanaged; /* single-primary: with is-managed=false */
 	bool stopped; /* the guest has target-role=Stopped */
 	const char *receiver; /* the ID of the cluster's ocf:ferry:receiver clone; NULL: none yet */
@@ -45,6 +47,9 @@ char *layout_placeholder_id(const char *id);
 
 /* The ID of a container's Filesystem resource. The caller frees it. */
 char *layout_filesystem_id(const char *id);
+
+/* For the member of that name. */
+bool layout_has_remote_nodes(const xmlNode *configuration);
 
 /* The value of NAME in PARAMS, or NULL. */
 const char *layout_param(char *const *params, const char *name);

@@ -57,6 +57,25 @@ static int await_idle(const char *attribute, struct ferry_deadline deadline,
 	return 0;
 }
 
+int resources_await_idle(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return await_idle(NULL, deadline, err);
+}
+
+int resources_refresh(const char *id, bool only_failures, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	/* With --force, the other members of a group are left alone. */
+	const char *const argv[] = { "crm_resource",
+				     only_failures ? "--cleanup" : "--refresh",
+				     "--force",
+				     "--resource",
+				     id,
+				     NULL };
+
+	return run_checked(argv, deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err);
+}
+
 int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *score = g_strconcat(CIB_PROMOTION_PREFIX "disk-", id, NULL);

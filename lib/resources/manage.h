@@ -9,6 +9,13 @@
 int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
 				 struct ferry_error *err);
 
+/* Wait, for at most ten minutes, until Pacemaker has acted on all changes so far. */
+int resources_await_idle(struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Make Pacemaker forget the resource's history, or ONLY_FAILURES, and probe it again. */
+int resources_refresh(const char *id, bool only_failures, struct ferry_deadline deadline,
+		      struct ferry_error *err);
+
 /*
  * Wait until Pacemaker has probed the new single-primary resources of the guest ID, and has this
  * node's promotion score. If they were managed any earlier, it could demote the disk.

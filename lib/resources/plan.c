@@ -19,11 +19,6 @@ static const char *id_of(const xmlNode *node)
 	return cib_attr(node, "id");
 }
 
-static const char *param_of(const xmlNode *primitive, const char *name)
-{
-	return cib_nvpair(primitive, "instance_attributes", name);
-}
-
 /* The first match of XPATH whose attribute NAME is VALUE. VALUE need not be safe in an XPath. */
 static const xmlNode *find(const xmlNode *root, const char *xpath, const char *name,
 			   const char *value)
@@ -52,11 +47,11 @@ static bool has_agent(const xmlNode *resource, const char *provider, const char 
 /* linbit:drbd has a parameter of the same name. */
 static int check_unmanaged(const xmlNode *cib, const xmlNode *primitive, struct ferry_error *err)
 {
-	const char *resource = param_of(primitive, "drbd_resource");
+	const char *resource = cib_param(primitive, "drbd_resource");
 	g_autofree xmlNode **others = xml_xpath_nodes(cib, "resources//primitive");
 
 	for (size_t i = 0; *resource && others[i]; i++)
-		if (strcmp(param_of(others[i], "drbd_resource"), resource) == 0 &&
+		if (strcmp(cib_param(others[i], "drbd_resource"), resource) == 0 &&
 		    strcmp(cib_attr(others[i], "type"), cib_attr(primitive, "type")) == 0)
 			return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
 					 "resource %s has drbd_resource=%s already; remove it "
@@ -78,7 +73,7 @@ static int check_same_resource(const xmlNode *present, const xmlNode *wanted,
 				 cib_attr(primitive, "type"));
 	for (size_t i = 0; pairs[i]; i++) {
 		const char *name = cib_attr(pairs[i], "name"), *value = cib_attr(pairs[i], "value");
-		const char *old = param_of(primitive_of(present), name);
+		const char *old = cib_param(primitive_of(present), name);
 
 		if (strcmp(old, value) != 0)
 			return error_set(err, OCF_ERR_CONFIGURED, EEXIST,

@@ -1,0 +1,461 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* From a DRBD device to its gate. */
+#include "lib/convert/in_place.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lib/convert/convert_priv.h"
+#include "lib/disk/disk.h"
+#include "lib/drbd/files.h"
+#include "lib/drbd/sections.h"
+#include "lib/gate/gate.h"
+#include "lib/guest/firmware.h"
+#include "lib/guest/guest.h"
+#include "lib/owner/disk.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+
+#define MIB (1024 * 1024)
+#define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */
+#define RESYNC_TIMEOUT_MS 120000
+#define CONFIG_MAX (8 * 1024 * 1024)
+#define FENCE FERRY_SBINDIR "/ferry-fence"
+
+/* The guest's memory, only while it has no QEMU. */
+static const struct statefile image_file = { STATEFILE_LIB "/adopt", ".save", name_valid };
+
+static int load_conf(struct json_object *args, struct ferry_deadline deadline,
+		     struct drbd_conf *ret_conf, struct ferry_error *err)
+{
+	char resource[NAME_SIZE];
+
+	if (json_read_string(args, "drbd", name_valid, resource, sizeof resource, err) < 0)
+		return -EINVAL;
+	return drbd_conf_load(resource, deadline, ret_conf, err);
+}
+
+/* The volume of CONF that DISK is, directly or by its gate; or -1. */
+static int find_volume(const struct domxml_disk *disk, const struct drbd_conf *conf)
+{
+	struct stat st;
+
+	if (domxml_gate_volume(disk, conf->resource) >= 0)
+		return domxml_gate_volume(disk, conf->resource);
+	if (stat(disk->source, &st) < 0 || !S_ISBLK(st.st_mode) ||
+	    major(st.st_rdev) != DRBD_BLOCK_MAJOR)
+		return -1;
+	for (unsigned int i = 0; i < conf->nvolumes; i++)
+		if (conf->minors[i] == (int)minor(st.st_rdev))
+			return conf->volumes[i];
+	return -1;
+}
+
+/* XML with gates for its disks, and with UUID if it has none and that is not "". */
+static int make_gated(const char *xml, const char *uuid, const struct drbd_conf *conf,
+		      char **ret_xml, struct ferry_error *err)
+{
+	g_autofree struct conversion *conv = g_new0(struct conversion, 1);
+	g_autofree struct domxml *def = NULL, *gated = NULL;
+	struct findings findings = FINDINGS_INIT;
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree char *named = NULL;
+
+	if (domxml_new(xml, strlen(xml), &def, err) < 0 ||
+	    domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
+		return -EINVAL;
+	if (uuid[0] && !xml_child(xmlDocGetRootElement(doc), "uuid"))
+		xmlNewTextChild(xmlDocGetRootElement(doc), NULL, BAD_CAST "uuid", BAD_CAST uuid);
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		const int volume = find_volume(disk, conf);
+		struct convert_disk *entry = &conv->disks[conv->ndisks];
+
+		if (disk->readonly || !disk->source[0])
+			continue;
+		if (volume < 0 || strcmp(disk->format, "raw") != 0 || !name_valid(disk->target) ||
+		    conv->ndisks == DRBD_MAX_VOLUMES)
+			return error_set(err, OCF_ERR_CONFIGURED, EXDEV,
+					 "disk %s is not a raw volume of %s", disk->target,
+					 conf->resource);
+		g_strlcpy(entry->target, disk->target, sizeof entry->target);
+		snprintf(entry->dest, sizeof entry->dest, "/dev/mapper/ferry-%s-%d", conf->resource,
+			 volume);
+		conv->ndisks++;
+	}
+	if (xml_print(doc, &named, err) < 0)
+		return -ENOMEM;
+	conv->xml = named;
+	if (definition_format(conv, true, ret_xml, err) < 0 ||
+	    domxml_new(*ret_xml, strlen(*ret_xml), &gated, err) < 0)
+		return -EINVAL;
+	domxml_check_gated(gated, conf->resource, &findings);
+	return findings_get(&findings, 0) ? error_set(err, OCF_ERR_CONFIGURED, EXDEV, "%s",
+						      findings_get(&findings, 0)->text)
+					  : 0;
+}
+
+/* Inspection */
+
+static int check_extensible(const struct drbd_conf *conf, struct ferry_deadline deadline,
+			    struct ferry_error *err)
+{
+	const char *const argv[] = { "lvs",	  "--noheadings",      "--nosuffix",
+				     "--units=b", "--options=vg_free", conf->disks[0],
+				     NULL };
+	g_autofree char *out = NULL;
+
+	if (conf->nhosts != 2 || conf->volumes[0] != 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s must have two hosts and a volume 0", conf->resource);
+	if (conf->disks[0][0] != '/' || run_checked(argv, deadline, &out, NULL) < 0)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOTBLK,
+				 "%s is no logical volume, and so cannot be enlarged",
+				 conf->disks[0]);
+	if (g_ascii_strtoull(out, NULL, 10) < GROWTH_MIB * MIB)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
+				 "the volume group of %s needs %d MiB free", conf->disks[0],
+				 GROWTH_MIB);
+	return 0;
+}
+
+/* The running guest may have other devices than its file. */
+static int check_live(const struct subject *guest, const struct drbd_conf *conf,
+		      struct ferry_error *err)
+{
+	g_autofree char *live = NULL, *gated = NULL;
+
+	if (guest->info.state == VIRT_OFF)
+		return 0;
+	if (virt_get_xml(guest->dom, &live, err) < 0 || make_gated(live, "", conf, &gated, err) < 0)
+		return -EINVAL;
+	io_make_dirs(image_file.dir, 0700);
+	if (io_free_space(image_file.dir) / MIB < guest->def->memory_mib)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
+				 "%s has no space for the guest's memory", image_file.dir);
+	return 0;
+}
+
+static int inspect_drbd(struct json_object *args, const struct subject *guest, const char *xml,
+			struct json_object *reply, struct ferry_deadline deadline,
+			struct ferry_error *err)
+{
+	g_autofree char *gated = NULL;
+	struct drbd_conf conf;
+
+	if (load_conf(args, deadline, &conf, err) < 0 ||
+	    make_gated(xml, guest->info.uuid, &conf, &gated, err) < 0 ||
+	    check_live(guest, &conf, err) < 0)
+		return -EINVAL;
+	json_add_string(reply, "gated_xml", gated);
+	return check_extensible(&conf, deadline, err);
+}
+
+static int run_inspect(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *config = json_get_string(args, "config");
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	struct ferry_error obstacle = FERRY_ERROR_INIT;
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+	int r = io_read_file(config, DOMXML_MAX, &xml, NULL);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r,
+				 "config='%s': %s; put the domain's XML there", config,
+				 strerror(-r));
+	if (domxml_new(xml, strlen(xml), &def, err) < 0 || subject_load(&guest, def->name, err) < 0)
+		return -EINVAL;
+	json_add_string(reply, "xml", xml);
+	json_add(reply, "has_image",
+		 json_object_new_boolean(
+			 statefile_exists(&image_file, json_get_string(args, "drbd"))));
+	if (json_get_string(args, "drbd")[0] &&
+	    inspect_drbd(args, &guest, xml, reply, deadline, &obstacle) < 0)
+		json_add_string(reply, "obstacle", obstacle.text);
+	return 0;
+}
+
+const struct node_op in_place_op_inspect = { "in-place-inspect", run_inspect };
+
+/* Space for the owner record. More of it does no harm, so each attempt adds some. */
+
+static int run_extend(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct drbd_conf conf;
+	const char *const argv[] = { "lvextend", "--size=+" G_STRINGIFY(GROWTH_MIB) "m",
+				     conf.disks[0], NULL };
+
+	(void)reply;
+	if (load_conf(args, deadline, &conf, err) < 0 || check_extensible(&conf, deadline, err) < 0)
+		return -EINVAL;
+	if (statefile_remove(&image_file, conf.resource, err) < 0)
+		return -EIO;
+	return run_checked(argv, deadline, NULL, err);
+}
+
+const struct node_op in_place_op_extend = { "in-place-extend", run_extend };
+
+static bool is_redundant(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	return drbd_fully_redundant(state);
+}
+
+static int await_redundancy(const char *resource, struct ferry_deadline deadline,
+			    struct ferry_error *err)
+{
+	struct drbd_state state;
+
+	return drbd_wait(resource, is_redundant, NULL, deadline_min(deadline, RESYNC_TIMEOUT_MS),
+			 &state, err);
+}
+
+/* The new space has DRBD's former metadata. */
+static int zero_owner_area(int minor, uint64_t device_bytes, struct ferry_error *err)
+{
+	g_autofree char *path = g_strdup_printf("/dev/drbd%d", minor);
+	ferry_autoclose int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+	return zero_range(fd, device_bytes - OWNER_AREA, err);
+}
+
+static int run_reserve(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *xml = json_get_string(args, "gated_xml");
+	struct owner_record owner = { .epoch = 0 };
+	g_autofree struct domxml *def = NULL;
+	struct drbd_conf conf;
+	const char *const resize[] = { "drbdadm", "resize", conf.resource, NULL };
+	uint64_t old_bytes, bytes;
+	unsigned int block;
+
+	(void)reply;
+	if (load_conf(args, deadline, &conf, err) < 0 ||
+	    domxml_new(xml, strlen(xml), &def, err) < 0 ||
+	    json_read_string(args, "node", name_valid, owner.node, sizeof owner.node, err) < 0 ||
+	    drbd_device_limits(conf.minors[0], &old_bytes, &block, err) < 0 ||
+	    run_checked(resize, deadline, NULL, err) < 0 ||
+	    await_redundancy(conf.resource, deadline, err) < 0 ||
+	    drbd_device_limits(conf.minors[0], &bytes, &block, err) < 0)
+		return -EIO;
+	if (bytes < old_bytes + OWNER_AREA)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
+				 "%s has not grown; remove the option size from its configuration",
+				 conf.resource);
+	strcpy(owner.resource, conf.resource);
+	strcpy(owner.domain, def->name);
+	strcpy(owner.uuid, def->uuid);
+	memset(owner.nonce, '0', NONCE_LEN);
+	if (zero_owner_area(conf.minors[0], bytes, err) < 0 ||
+	    owner_disk_clear(conf.minors[0], old_bytes, deadline, err) < 0)
+		return -EIO;
+	return owner_disk_write(conf.minors[0], &owner, deadline, err);
+}
+
+const struct node_op in_place_op_reserve = { "in-place-reserve", run_reserve };
+
+/* DRBD's configuration */
+
+static void set_option(char **text, const struct drbd_conf *conf, const char *subsection,
+		       const char *key, const char *value)
+{
+	char *edited = drbd_section_set_option(*text, conf->resource, subsection, key, value);
+
+	if (edited) {
+		g_free(*text);
+		*text = edited;
+	}
+}
+
+static int write_and_read(const char *path, const char *text, struct drbd_conf *conf,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *resource = g_strdup(conf->resource);
+	struct stat st;
+	int r = io_replace_file(path, text, strlen(text),
+				stat(path, &st) == 0 ? st.st_mode & 0777 : 0600);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
+	return drbd_files_read(resource, deadline, conf, err);
+}
+
+/* As in doc/examples/r0.res. What the common section sets can only be overridden. */
+static int edit_file(const char *path, const char *old, struct drbd_conf *conf,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const bool drbd9 = drbd_module_major() >= 9;
+	g_autofree char *text = g_strdup(old);
+
+	set_option(&text, conf, "startup", "become-primary-on", NULL);
+	if (conf->allow_two_primaries)
+		set_option(&text, conf, "net", "allow-two-primaries", "no");
+	if (conf->protocol != 'C')
+		set_option(&text, conf, "net", "protocol", "C");
+	if (drbd9)
+		set_option(&text, conf, "options", "auto-promote", "no");
+	set_option(&text, conf, drbd9 ? "net" : "disk", "fencing", "resource-and-stonith");
+	set_option(&text, conf, "handlers", "unfence-peer", "\"" FENCE " unfence-peer\"");
+	set_option(&text, conf, "handlers", "fence-peer", "\"" FENCE " fence-peer\"");
+	if (write_and_read(path, text, conf, deadline, err) < 0)
+		return -EINVAL;
+	if (!conf->crm_unfence)
+		return 0;
+	set_option(&text, conf, "handlers", "after-resync-target", "\"/bin/true\"");
+	return write_and_read(path, text, conf, deadline, err);
+}
+
+static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	g_autofree char *found = drbd_files_find(conf->resource);
+	g_autofree char *path = found ? realpath(found, NULL) : NULL;
+	g_autofree char *old = NULL, *backup = g_strconcat(path ? path : "", "~", NULL);
+	struct drbd_conf edited = *conf;
+
+	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence &&
+	    drbd_conf_check_local(conf, NULL) == 0)
+		return 0;
+	if (!path || io_read_file(path, CONFIG_MAX, &old, NULL) < 0 ||
+	    io_replace_file(backup, old, strlen(old), 0600) < 0)
+		return error_set(err, OCF_ERR_INSTALLED, EIO,
+				 "cannot back up the file that defines %s", conf->resource);
+	if (edit_file(path, old, &edited, deadline, err) == 0 &&
+	    drbd_conf_check_local(&edited, err) == 0)
+		return 0;
+	write_and_read(path, old, conf, deadline, NULL);
+	error_context(err, "edit %s by hand", path);
+	return -EINVAL;
+}
+
+static int run_configure(struct json_object *args, struct json_object *reply,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	char resource[NAME_SIZE];
+	const struct disk_opts disk = { .resource = resource,
+					.no_peer_wait = true,
+					.deadline = deadline };
+	struct drbd_conf conf;
+
+	(void)reply;
+	if (json_read_string(args, "drbd", name_valid, resource, sizeof resource, err) < 0 ||
+	    drbd_files_read(resource, deadline, &conf, err) < 0 ||
+	    adapt_file(&conf, deadline, err) < 0 ||
+	    (!json_get_bool(args, "primary") && disk_demote(&disk, err) < 0))
+		return -EIO;
+	return disk_start(&disk, err);
+}
+
+const struct node_op in_place_op_configure = { "in-place-configure", run_configure };
+
+/* The switch */
+
+static int save(struct subject *guest, const struct drbd_conf *conf, const char *image,
+		struct ferry_error *err)
+{
+	g_autofree char *live = NULL, *gated = NULL;
+
+	if (guest->info.state != VIRT_RUNNING)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it",
+				 guest->info.name, virt_state_name(guest->info.state));
+	/* A definition with the old disks could be started behind the cluster's back. */
+	if (virt_get_xml(guest->dom, &live, err) < 0 ||
+	    make_gated(live, "", conf, &gated, err) < 0 ||
+	    (guest->info.persistent && virt_undefine(guest->dom, err) < 0))
+		return -EIO;
+	trace_event("checkpoint-begin", "%s", guest->info.name);
+	return virt_save_file(guest->dom, image, gated, err);
+}
+
+/* Whatever has opened the gate for another boot has claimed an epoch. */
+static int restore(const struct subject *guest, const struct drbd_conf *conf, const char *image,
+		   struct ferry_error *err)
+{
+	struct owner_record owner;
+	enum owner_state state;
+
+	if (owner_disk_read(conf->minors[0], deadline_in(RESYNC_TIMEOUT_MS), &state, &owner, NULL,
+			    0, err) < 0)
+		return -EIO;
+	if (state != OWNER_VALID || owner.epoch != 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "the guest has run since it was saved");
+	return virt_restore_file(guest->conn, image, err);
+}
+
+/* The image is deleted before the guest runs again, so it can never be older than the disk. */
+static int move_behind_gate(struct subject *guest, const char *name, const struct drbd_conf *conf,
+			    struct ferry_error *err)
+{
+	g_autofree char *image = statefile_path(&image_file, conf->resource, NULL);
+	char gate[NAME_SIZE];
+
+	if (guest->info.state != VIRT_OFF && !domxml_find_gate(guest->def, gate) &&
+	    (save(guest, conf, image, err) < 0 || subject_load(guest, name, err) < 0))
+		return -EIO;
+	trace_event("checkpoint-stored", "%s", name);
+	if (guest->info.state == VIRT_OFF && statefile_exists(&image_file, conf->resource) &&
+	    (restore(guest, conf, image, err) < 0 || subject_load(guest, name, err) < 0)) {
+		error_context(err, "%s has no QEMU; to give up its memory, delete %s", name, image);
+		return -EIO;
+	}
+	if (statefile_remove(&image_file, conf->resource, err) < 0)
+		return -EIO;
+	/* libvirt's reason for the pause after a restore is "migrating". */
+	if (guest->info.state == VIRT_OFF || guest->info.state == VIRT_RUNNING ||
+	    guest->info.meta.state != RUN_META_NONE)
+		return 0;
+	trace_event("restored", "%s", name);
+	if (virt_resume(guest->dom, err) < 0)
+		return -EIO;
+	trace_event("resumed", "%s", name);
+	return subject_load(guest, name, err);
+}
+
+static int run_switch(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	char name[NAME_SIZE], node[NAME_SIZE];
+	struct drbd_conf conf;
+	sigset_t old;
+	int r;
+
+	(void)reply;
+	if (load_conf(args, deadline, &conf, err) < 0 ||
+	    json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
+	    json_read_string(args, "node", name_valid, node, sizeof node, err) < 0 ||
+	    await_redundancy(conf.resource, deadline, err) < 0 ||
+	    disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
+			 err) < 0 ||
+	    gate_open(&conf, deadline, err) < 0 || subject_load(&guest, name, err) < 0)
+		return -EIO;
+	block_interruptions(&old);
+	r = move_behind_gate(&guest, name, &conf, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	if (virt_find_process(name, NULL) == 0 &&
+	    gate_close(&(struct gate_opts){ .resource = conf.resource, .deadline = deadline },
+		       err) < 0)
+		return -EIO;
+	if (r < 0 || guest.info.state == VIRT_OFF)
+		return r;
+	r = guest_register(guest.dom,
+			   &(struct guest_ctx){ .resource = conf.resource,
+						.owner_minor = conf.minors[0],
+						.node = node,
+						.deadline = deadline },
+			   err);
+	return r < 0 ? r : firmware_start_replicator(conf.resource, name, deadline, err);
+}
+
+const struct node_op in_place_op_switch = { "in-place-switch", run_switch };
