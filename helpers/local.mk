@@ -19,18 +19,23 @@ HELPER_COMMON = \
 	helpers/common/watchdog.h
 
 ferry_SOURCES = $(HELPER_COMMON) \
-	helpers/ferry/agents.c \
-	helpers/ferry/agents.h \
+	helpers/ferry/adopt.c \
+	helpers/ferry/check.c \
 	helpers/ferry/colo.c \
 	helpers/ferry/colo.h \
 	helpers/ferry/common.c \
 	helpers/ferry/configure.c \
 	helpers/ferry/convert.c \
 	helpers/ferry/ferry.h \
+	helpers/ferry/log.c \
 	helpers/ferry/main.c \
+	helpers/ferry/migrate.c \
 	helpers/ferry/node.c \
+	helpers/ferry/recover.c \
 	helpers/ferry/remove.c \
-	helpers/ferry/setup.c
+	helpers/ferry/save.c \
+	helpers/ferry/setup.c \
+	helpers/ferry/status.c
 
 completiondir = $(datadir)/bash-completion/completions
 dist_completion_DATA = helpers/ferry/completion/ferry

@@ -403,8 +403,12 @@ libferry_a_SOURCES += \
 	lib/agent/vm_migrate_from.c \
 	lib/agent/vm_migrate_to.c \
 	lib/agent/vm_monitor.c \
+	lib/agent/vm_scripts.c \
+	lib/agent/vm_scripts.h \
 	lib/agent/vm_start.c \
 	lib/agent/vm_stop.c \
+	lib/agent/vm_utilization.c \
+	lib/agent/vm_utilization.h \
 	lib/agent/vm_validate.c \
 	lib/agent/vm_xml.c \
 	lib/agent/vm_xml.h
@@ -432,6 +436,8 @@ libferry_a_SOURCES += \
 	lib/colo/supervisor_priv.h
 
 libferry_a_SOURCES += \
+	lib/node/agent.c \
+	lib/node/agent.h \
 	lib/node/call.c \
 	lib/node/call.h \
 	lib/node/certificate.c \
@@ -453,7 +459,33 @@ libferry_a_SOURCES += \
 	lib/resources/plan.c \
 	lib/resources/plan.h \
 	lib/resources/remove.c \
-	lib/resources/remove.h
+	lib/resources/remove.h \
+	lib/resources/virtualdomain.c \
+	lib/resources/virtualdomain.h
+
+libferry_a_SOURCES += \
+	lib/operate/adoption.c \
+	lib/operate/adoption.h \
+	lib/operate/check.c \
+	lib/operate/check.h \
+	lib/operate/definition.c \
+	lib/operate/definition.h \
+	lib/operate/host.c \
+	lib/operate/host.h \
+	lib/operate/inventory.c \
+	lib/operate/inventory.h \
+	lib/operate/move.c \
+	lib/operate/move.h \
+	lib/operate/report.c \
+	lib/operate/report.h \
+	lib/operate/scheduler.c \
+	lib/operate/scheduler.h \
+	lib/operate/state.c \
+	lib/operate/state.h \
+	lib/operate/timeline.c \
+	lib/operate/timeline.h \
+	lib/operate/view.c \
+	lib/operate/view.h
 
 libferry_a_SOURCES += \
 	lib/convert/convert.c \
@@ -463,6 +495,8 @@ libferry_a_SOURCES += \
 	lib/convert/definition.c \
 	lib/convert/definition.h \
 	lib/convert/drbd.c \
+	lib/convert/in_place.c \
+	lib/convert/in_place.h \
 	lib/convert/journal.c \
 	lib/convert/journal.h \
 	lib/convert/ops.c \

@@ -44,21 +44,16 @@ static int check_node(struct json_object *args, struct json_object *reply,
 
 const struct node_op colo_op_check = { "colo-check", check_node };
 
-static const char *param_of(const xmlNode *primitive, const char *name)
-{
-	return cib_nvpair(primitive, "instance_attributes", name);
-}
-
 /* The guest other than DOMAIN whose ports overlap those from PORT on, or NULL. */
 static const xmlNode *find_port_user(const xmlNode *cib, const char *domain, int port)
 {
 	g_autofree xmlNode **guests = xml_xpath_nodes(cib, COLO_XPATH);
 
 	for (size_t i = 0; guests[i]; i++) {
-		const char *text = param_of(guests[i], "port");
+		const char *text = cib_param(guests[i], "port");
 		const gint64 used = text[0] ? g_ascii_strtoll(text, NULL, 10) : COLO_DEFAULT_PORT;
 
-		if (g_strcmp0(param_of(guests[i], "domain"), domain) != 0 &&
+		if (g_strcmp0(cib_param(guests[i], "domain"), domain) != 0 &&
 		    used > port - COLO_PORTS && used < port + COLO_PORTS)
 			return guests[i];
 	}
@@ -101,12 +96,12 @@ int colo_choose(const struct cli *cli, const xmlNode *cib, const char *id, const
 	int port = COLO_DEFAULT_PORT;
 
 	for (size_t i = 0; guests[i]; i++) {
-		g_auto(GStrv) nodes = g_strsplit(param_of(guests[i], "nodes"), " ", 0);
+		g_auto(GStrv) nodes = g_strsplit(cib_param(guests[i], "nodes"), " ", 0);
 
 		if (strcmp(cib_attr(guests[i], "id"), id) != 0)
 			continue;
-		*ret_port = g_strdup(param_of(guests[i], "port"));
-		*ret_nodes = g_strdup(param_of(guests[i], "nodes"));
+		*ret_port = g_strdup(cib_param(guests[i], "port"));
+		*ret_nodes = g_strdup(cib_param(guests[i], "nodes"));
 		if (!peer || g_strv_contains((const char *const *)nodes, peer))
 			return 0;
 		return cli_refuse(cli, "peer", err, "resource %s exists with nodes='%s'", id,

@@ -9,6 +9,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/domain/domxml.h"
 #include "lib/util/io.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
@@ -96,4 +97,77 @@ static bool has_name(const struct domxml *def, void *name)
 const char *find_guest_by_name(xmlDoc *cib, const char *domain)
 {
 	return find_guest(cib, NULL, has_name, (void *)domain);
+}
+
+void say(const struct cli *cli, const char *fmt, ...)
+{
+	va_list ap;
+
+	if (cli_json(cli))
+		return;
+	va_start(ap, fmt);
+	vprintf(fmt, ap);
+	va_end(ap);
+	fflush(stdout);
+}
+
+char *printable(const char *text)
+{
+	char *copy = g_strdup(text);
+
+	for (char *p = copy; *p; p++)
+		if (g_ascii_iscntrl(*p))
+			*p = ' ';
+	return copy;
+}
+
+char *format_duration(int64_t ms)
+{
+	const int64_t minutes = ms / 60000;
+
+	if (ms < 2000)
+		return g_strdup_printf("%d ms", (int)ms);
+	if (minutes < 3)
+		return g_strdup_printf("%.1f s", (double)ms / 1000);
+	if (minutes < 3 * 60)
+		return g_strdup_printf("%d min", (int)minutes);
+	return minutes < 48 * 60
+		       ? g_strdup_printf("%d h", (int)(minutes / 60))
+		       : g_strdup_printf("%" G_GINT64_FORMAT " days", minutes / (24 * 60));
+}
+
+void warn_about_view(const struct view *view)
+{
+	for (unsigned int i = 0; i < view->problems->len; i++) {
+		g_autofree char *text = printable(view->problems->pdata[i]);
+
+		log_warning("%s", text);
+	}
+}
+
+void show_pin(const struct cli *cli, const char *guest, const struct move_result *result)
+{
+	if (result->pinned)
+		say(cli,
+		    "A constraint keeps %s on %s, which it would leave otherwise; ferry status "
+		    "names it.\n",
+		    guest, result->node);
+}
+
+static bool read_confirmation(void)
+{
+	char answer[16];
+
+	fputs("Make these changes? [y/N] ", stderr);
+	if (!fgets(answer, sizeof answer, stdin))
+		return false;
+	g_strstrip(answer);
+	return g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0;
+}
+
+int ask_to_continue(struct ferry_error *err)
+{
+	return read_confirmation() ? 0
+				   : error_set(err, OCF_ERR_GENERIC, ECANCELED,
+					       "cancelled; nothing was changed");
 }

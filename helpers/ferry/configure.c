@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "helpers/ferry/agents.h"
 #include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
 #include "lib/cluster/cib_nodes.h"
@@ -17,6 +16,7 @@
 #include "lib/domain/domxml.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/cib.h"
+#include "lib/node/agent.h"
 #include "lib/resources/format.h"
 #include "lib/resources/manage.h"
 #include "lib/util/cleanup.h"
@@ -250,7 +250,7 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 		if (**name && !cib_child(nodes, "node", "uname", *name))
 			return cli_refuse(cli, "params", err, "the cluster has no node %s", *name);
 	for (const xmlNode *node = xml_child(nodes, "node"); node; node = xml_next(node, "node"))
-		if (name_valid(cib_attr(node, "uname")) &&
+		if (name_valid(cib_attr(node, "uname")) && !xml_prop_is(node, "type", "remote") &&
 		    !g_strv_contains((const char *const *)allowed, cib_attr(node, "uname")))
 			list_add(guest->banned, g_strdup(cib_attr(node, "uname")));
 	joined = g_strjoinv(" ", allowed);
@@ -510,6 +510,7 @@ static xmlDoc *build(const struct guest *guest)
 		.unmanaged = guest->conv != NULL,
 		.stopped = guest->conv && !guest->conv->was_running,
 		.receiver = receiver ? cib_attr(receiver, "id") : NULL,
+		.has_remote_nodes = layout_has_remote_nodes(xmlDocGetRootElement(guest->cib)),
 	});
 }
 

@@ -74,52 +74,41 @@ static int configure(void *arg, const struct conversion *conv, struct ferry_erro
 	return configure_converted(cmd->cli, conv, false, err);
 }
 
-G_GNUC_PRINTF(2, 3)
-static void say(const struct command *cmd, const char *fmt, ...)
-{
-	va_list ap;
-
-	if (cli_json(cmd->cli))
-		return;
-	va_start(ap, fmt);
-	vprintf(fmt, ap);
-	va_end(ap);
-	fflush(stdout);
-}
-
 static void show_plan(const struct command *cmd, const struct conversion *conv, const char *verb)
 {
 	const struct replica *replica = &conv->replica;
 
-	say(cmd, "%s %s to %s:\n", verb, conv->domain, conv->to_plain ? "plain images" : "DRBD");
+	say(cmd->cli, "%s %s to %s:\n", verb, conv->domain,
+	    conv->to_plain ? "plain images" : "DRBD");
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const struct convert_disk *disk = &conv->disks[i];
 		g_autofree char *lv = replica_lv(replica, i);
 
 		if (conv->to_plain)
-			say(cmd, "  %s: %s -> %s\n", disk->target, disk->source, disk->dest);
+			say(cmd->cli, "  %s: %s -> %s\n", disk->target, disk->source, disk->dest);
 		else
-			say(cmd, "  %s: %s -> /dev/drbd%u on %s, %.0f MiB\n", disk->target,
+			say(cmd->cli, "  %s: %s -> /dev/drbd%u on %s, %.0f MiB\n", disk->target,
 			    disk->source, replica->minors[i], lv, (double)replica->bytes[i] / MIB);
 	}
 	if (conv->to_plain)
 		return;
-	say(cmd, "  DRBD resource %s: %s (%s) and %s (%s), port %u\n", conv->resource, conv->node,
-	    replica->hosts[0].address, conv->peer, replica->hosts[1].address, replica->port);
-	say(cmd, "  %s on both nodes replaces libvirt's definition\n", conv->config);
+	say(cmd->cli, "  DRBD resource %s: %s (%s) and %s (%s), port %u\n", conv->resource,
+	    conv->node, replica->hosts[0].address, conv->peer, replica->hosts[1].address,
+	    replica->port);
+	say(cmd->cli, "  %s on both nodes replaces libvirt's definition\n", conv->config);
 }
 
 static void show_abort(const struct command *cmd, const struct conversion *conv)
 {
-	say(cmd, "%s the conversion of %s:\n", cmd->options.dry_run ? "Would undo" : "Undoing",
+	say(cmd->cli, "%s the conversion of %s:\n", cmd->options.dry_run ? "Would undo" : "Undoing",
 	    conv->domain);
 	if (conv->step >= CONVERT_SWITCH || conversion_switched(conv) > 0)
-		say(cmd, "  copy the disks that are on DRBD to images in %s\n",
+		say(cmd->cli, "  copy the disks that are on DRBD to images in %s\n",
 		    cmd->options.directory);
 	else if (!conv->has_replica)
-		say(cmd, "  delete the new images, and leave the guest on DRBD\n");
+		say(cmd->cli, "  delete the new images, and leave the guest on DRBD\n");
 	if (conv->has_replica)
-		say(cmd, "  delete DRBD resource %s and its volumes in %s, on %s and %s\n",
+		say(cmd->cli, "  delete DRBD resource %s and its volumes in %s, on %s and %s\n",
 		    conv->resource, conv->replica.vg, conv->node, conv->peer);
 }
 
@@ -142,31 +131,31 @@ static void answer(const struct cli *cli, const struct conversion *conv)
 
 static void show_plain_result(const struct command *cmd, const struct conversion *conv)
 {
-	say(cmd, "%s is an ordinary libvirt domain on %s, with:\n", conv->domain, conv->node);
+	say(cmd->cli, "%s is an ordinary libvirt domain on %s, with:\n", conv->domain, conv->node);
 	for (unsigned int i = 0; i < conv->ndisks; i++)
-		say(cmd, "  %s\n", conv->disks[i].dest);
+		say(cmd->cli, "  %s\n", conv->disks[i].dest);
 	if (conv->has_replica)
-		say(cmd, "The images that these replace are outdated.\n");
+		say(cmd->cli, "The images that these replace are outdated.\n");
 	else
-		say(cmd, "These are outdated now. Delete them on both nodes when you wish:\n");
+		say(cmd->cli, "These are outdated now. Delete them on both nodes when you wish:\n");
 	for (unsigned int i = 0; i < cmd->conf.nvolumes; i++)
-		say(cmd, "  %s\n", cmd->conf.disks[i]);
+		say(cmd->cli, "  %s\n", cmd->conf.disks[i]);
 }
 
 static void show_drbd_result(const struct command *cmd, const struct conversion *conv)
 {
-	say(cmd, "%s is managed by Pacemaker as the resource %s, on the DRBD resource %s.\n",
+	say(cmd->cli, "%s is managed by Pacemaker as the resource %s, on the DRBD resource %s.\n",
 	    conv->domain, conv->instance, conv->resource);
 	if (cmd->options.no_wait)
-		say(cmd,
+		say(cmd->cli,
 		    "It can migrate or fail over once DRBD has synchronized: drbdadm status %s\n",
 		    conv->resource);
 	if (!conv->was_running)
-		say(cmd, "To start it: crm resource start %s\n", conv->instance);
-	say(cmd, "These are outdated now. Delete them when you wish, and update your backup "
-		 "jobs:\n");
+		say(cmd->cli, "To start it: crm resource start %s\n", conv->instance);
+	say(cmd->cli, "These are outdated now. Delete them when you wish, and update your backup "
+		      "jobs:\n");
 	for (unsigned int i = 0; i < conv->ndisks; i++)
-		say(cmd, "  %s\n", conv->disks[i].source);
+		say(cmd->cli, "  %s\n", conv->disks[i].source);
 }
 
 static int plan_plain(const struct command *cmd, struct conversion *conv,
@@ -268,7 +257,7 @@ static int run(struct command *cmd, struct conversion *conv, const struct conver
 		return r;
 	}
 	if (conv->step != CONVERT_FINISH)
-		say(cmd, "%s is as it was before.\n", conv->domain);
+		say(cmd->cli, "%s is as it was before.\n", conv->domain);
 	else if (conv->to_plain)
 		show_plain_result(cmd, conv);
 	else

@@ -8,6 +8,8 @@
 #include "lib/convert/journal.h"
 #include "lib/convert/ops.h"
 #include "lib/domain/domxml.h"
+#include "lib/operate/check.h"
+#include "lib/operate/move.h"
 #include "lib/resources/layout.h"
 
 enum output_format { OUTPUT_CRM, OUTPUT_PCS };
@@ -26,17 +28,55 @@ struct ferry_options {
 	bool container;
 	const char *drbd, *mount, *fstype;
 
+	/* status, check, migrate and the like */
+	const char *target, *source;
+	bool watch, prometheus, force, discard, verbose;
+
 	/* convert */
 	const char *peer, *vg, *network, *directory;
 	unsigned int bandwidth_mib;
 	bool no_wait, to_plain, abort;
 };
 
+int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err);
+
+/* Print to stdout, unless --json was given. */
+void say(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
+
+/* Ask on the terminal. Returns 0 or -ECANCELED. */
+int ask_to_continue(struct ferry_error *err);
+
+/* TEXT from the CIB or another node, without control characters. The caller frees it. */
+char *printable(const char *text);
+
+/* "412 ms", "3.2 s" or "5 min". The caller frees it. */
+char *format_duration(int64_t ms);
+
+/* Print the findings from MINIMUM on, and return them all as an array. */
+struct json_object *show_findings(const struct cli *cli, const struct check_result *result,
+				  enum severity minimum);
+
+/* What the outcome means, after "would". The caller frees it. */
+char *describe_outcome(const struct check_result *result);
+
+/* Warn about each node and daemon that does not answer. */
+void warn_about_view(const struct view *view);
+
+/* Say so if a move's constraint had to stay. */
+void show_pin(const struct cli *cli, const char *guest, const struct move_result *result);
 
 /* Add the unmanaged resources of a converted guest to the cluster, or only CHECK that. */
 int configure_converted(const struct cli *cli, const struct conversion *conv, bool check,

@@ -8,16 +8,72 @@ enum {
 	V_NODE = 1 << 2,
 	V_SETUP = 1 << 3,
 	V_CONVERT = 1 << 4,
+	V_STATUS = 1 << 5,
+	V_CHECK = 1 << 6,
+	V_MIGRATE = 1 << 7,
+	V_EVACUATE = 1 << 8,
+	V_CANCEL = 1 << 9,
+	V_RECOVER = 1 << 10,
+	V_LOG = 1 << 11,
+	V_SAVE = 1 << 12,
+	V_ADOPT = 1 << 13,
 };
+
+#define GUEST_VERBS ~(V_NODE | V_SETUP | V_EVACUATE)
 
 #define PARAM_STRUCT struct ferry_options
 static const struct param param_table[] = {
 	{
 		.name = "guest",
 		PARAM_STRING(guest, param_domain),
-		.flags = PARAM_REQUIRED,
-		.verbs = V_CONFIGURE | V_CONVERT | V_REMOVE,
+		.verbs = GUEST_VERBS,
+		.required_by = GUEST_VERBS & ~V_STATUS,
 		.shortdesc = "Domain or container name, usually given as the argument GUEST",
+	},
+	{
+		.name = "source",
+		PARAM_STRING(source, param_name),
+		.flags = PARAM_REQUIRED,
+		.verbs = V_EVACUATE,
+		.metavar = "NODE",
+		.shortdesc = "Node to move the guests from, usually given as an argument",
+	},
+	{
+		.name = "target",
+		PARAM_STRING(target, param_name),
+		.verbs = V_CHECK | V_MIGRATE | V_EVACUATE,
+		.metavar = "NODE",
+		.shortdesc = "Node to move to, usually given as an argument",
+	},
+	{
+		.name = "watch",
+		PARAM_FLAG(watch),
+		.verbs = V_STATUS,
+		.shortdesc = "Show the status every two seconds, until interrupted",
+	},
+	{
+		.name = "prometheus",
+		PARAM_FLAG(prometheus),
+		.verbs = V_STATUS,
+		.shortdesc = "Print metrics for node_exporter's textfile collector",
+	},
+	{
+		.name = "force",
+		PARAM_FLAG(force),
+		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT,
+		.shortdesc = "Accept a reboot or a likely failure, or lost settings (adopt)",
+	},
+	{
+		.name = "discard",
+		PARAM_FLAG(discard),
+		.verbs = V_RECOVER,
+		.shortdesc = "Give up memory that cannot be proved to match the disk",
+	},
+	{
+		.name = "verbose",
+		PARAM_FLAG(verbose),
+		.verbs = V_LOG,
+		.shortdesc = "List every trace event too",
 	},
 	{
 		.name = "config",
@@ -28,7 +84,7 @@ static const struct param param_table[] = {
 	{
 		.name = "params",
 		PARAM_STRING(params, param_text),
-		.verbs = V_CONFIGURE | V_CONVERT,
+		.verbs = V_CONFIGURE | V_CONVERT | V_ADOPT,
 		.metavar = "'NAME=VALUE...'",
 		.shortdesc = "Parameters of the guest's resource agent",
 		.longdesc = "Parameters of the guest's resource, separated by spaces and quoted as "
@@ -151,14 +207,14 @@ static const struct param param_table[] = {
 	{
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
-		.verbs = ~V_NODE,
+		.verbs = ~(V_NODE | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE),
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
 		.name = "yes",
 		PARAM_FLAG(yes),
-		.verbs = V_REMOVE | V_SETUP,
-		.shortdesc = "Stop a running guest (remove), or do not ask first (setup)",
+		.verbs = V_REMOVE | V_SETUP | V_ADOPT,
+		.shortdesc = "Stop a running guest (remove), or do not ask first",
 	},
 	{ 0 },
 };
@@ -202,7 +258,134 @@ static const char remove_text[] = "Stop the guest as its stop_mode says, then it
 				  "The disks, their owner record, the domain XML and any "
 				  "checkpoint are kept, so configure can add the guest again.";
 
+static const char status_text[] = "Print a line for each guest, or for GUEST: its node and state, "
+				  "with the progress of a migration; whether its disk is "
+				  "redundant, with the progress of a resync; its checkpoint; the "
+				  "downtime of its last move; and what needs attention. A node or "
+				  "daemon that does not answer is named in a warning, and the rest "
+				  "is shown.";
+
+static const char check_text[] = "Say whether a move to TARGET would be live, by checkpoint or a "
+				 "reboot, or would fail. Pacemaker's scheduler is run on a copy of "
+				 "the CIB, and both nodes are checked. Each finding is a line. "
+				 "Nothing is changed. The exit status is 0 only if the guest would "
+				 "keep its memory.\nWithout TARGET, of the nodes that would take "
+				 "the guest, that with the fewest resources is chosen.";
+
+static const char migrate_text[] = "Check as ferry check does, move the guest by a location "
+				   "constraint, show the progress and the downtime, and delete the "
+				   "constraint. It is kept only if the guest would move again "
+				   "without it. A move that would lose the guest's memory, or "
+				   "fail, is refused.\nIf the migration fails and the guest runs "
+				   "on, Pacemaker is made to manage it there again. Ctrl-C is the "
+				   "same as ferry cancel.";
+
+static const char evacuate_text[] = "Migrate each guest on SOURCE, one after the other. One that "
+				    "cannot move is left there, and the exit status is then 1. The "
+				    "node is not put into standby.";
+
+static const char cancel_text[] = "Cancel a live migration before its switchover, however it was "
+				  "started. The guest keeps running on its node, and the move's "
+				  "constraint and the failed action are cleaned up. A move by "
+				  "checkpoint can be cancelled only until Pacemaker has begun it.";
+
+static const char recover_text[] = "Say what has failed and where the guest is. Then make "
+				   "Pacemaker manage it there again, showing each step as a "
+				   "command. A domain that a failed migration has left beside the "
+				   "running guest is destroyed. If the only domain is in doubt, "
+				   "nothing is done without --discard.";
+
+static const char log_text[] = "Show the guest's last migration or stop, and what has followed, "
+			       "from the traces of all nodes: a bar for each action and for each "
+			       "phase, the reasons of failures, and the downtime. The nodes' "
+			       "clocks must agree.";
+
+static const char save_text[] = "Write the definition of the running guest, with the changes that "
+				"were made by virsh or virt-manager, to its config on every node "
+				"that may run it. Each old file is kept, with ~ after its name.";
+
+static const char adopt_text[] = "Turn the ocf:heartbeat:VirtualDomain resource GUEST into an "
+				 "ocf:ferry:vm. Its ID, meta-attributes, utilization and "
+				 "constraints are kept, and its parameters are translated. The "
+				 "changes are listed first, and must be confirmed.\nIf its disks "
+				 "are the volumes of a linbit:drbd resource on logical volumes, "
+				 "that is converted too, and the guest is put behind a gate: it is "
+				 "paused while its memory is saved and restored. Any other guest "
+				 "keeps running.\nIf this is interrupted, run it again.";
+
 static const struct cli_verb verbs[] = {
+	{
+		.name = "status",
+		.id = V_STATUS,
+		.flags = VERB_SLOW | VERB_QUIET,
+		.args = { "guest" },
+		.run = cmd_status,
+		.shortdesc = "Show where the guests are, and what needs attention",
+		.longdesc = status_text,
+	},
+	{
+		.name = "check",
+		.id = V_CHECK,
+		.flags = VERB_SLOW | VERB_QUIET,
+		.args = { "guest", "target" },
+		.run = cmd_check,
+		.shortdesc = "Predict what a migration would do, and why",
+		.longdesc = check_text,
+	},
+	{
+		.name = "migrate",
+		.id = V_MIGRATE,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "guest", "target" },
+		.run = cmd_migrate,
+		.shortdesc = "Move a guest to another node, with its memory",
+		.longdesc = migrate_text,
+	},
+	{
+		.name = "evacuate",
+		.id = V_EVACUATE,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "source", "target" },
+		.run = cmd_evacuate,
+		.shortdesc = "Move all guests away from a node",
+		.longdesc = evacuate_text,
+	},
+	{
+		.name = "cancel",
+		.id = V_CANCEL,
+		.flags = VERB_SLOW,
+		.args = { "guest" },
+		.run = cmd_cancel,
+		.shortdesc = "Cancel a migration",
+		.longdesc = cancel_text,
+	},
+	{
+		.name = "recover",
+		.id = V_RECOVER,
+		.flags = VERB_SLOW,
+		.args = { "guest" },
+		.run = cmd_recover,
+		.shortdesc = "Explain a failure, and take the safe steps",
+		.longdesc = recover_text,
+	},
+	{
+		.name = "log",
+		.id = V_LOG,
+		.flags = VERB_SLOW | VERB_QUIET,
+		.args = { "guest" },
+		.run = cmd_log,
+		.shortdesc = "Show the timeline of a guest's last move",
+		.longdesc = log_text,
+	},
+	{
+		.name = "save",
+		.id = V_SAVE,
+		.flags = VERB_SLOW,
+		.args = { "guest" },
+		.run = cmd_save,
+		.shortdesc = "Save a running guest's definition on all nodes",
+		.longdesc = save_text,
+	},
 	{
 		.name = "setup",
 		.id = V_SETUP,
@@ -219,6 +402,15 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_convert,
 		.shortdesc = "Make an ordinary guest replicated and highly available",
 		.longdesc = convert_text,
+	},
+	{
+		.name = "adopt",
+		.id = V_ADOPT,
+		.flags = VERB_SLOW,
+		.args = { "guest" },
+		.run = cmd_adopt,
+		.shortdesc = "Take over a guest from VirtualDomain",
+		.longdesc = adopt_text,
 	},
 	{
 		.name = "configure",
@@ -241,7 +433,7 @@ static const struct cli_verb verbs[] = {
 	{
 		.name = "node",
 		.id = V_NODE,
-		.flags = VERB_SLOW,
+		.flags = VERB_SLOW | VERB_QUIET,
 		.run = cmd_node,
 		.shortdesc = "Internal: serve a request from another node's ferry",
 		.longdesc = "Used by ferry itself, through ssh. Read a request from stdin, carry "

@@ -8,8 +8,12 @@
 
 #include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
+#include "lib/convert/in_place.h"
 #include "lib/node/call.h"
 #include "lib/node/setup.h"
+#include "lib/operate/definition.h"
+#include "lib/operate/host.h"
+#include "lib/operate/report.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
@@ -21,6 +25,19 @@ static const struct node_op *const operations[] = {
 	&convert_op_remove,
 	&convert_op_validate,
 	&convert_op_write_xml,
+	&definition_op_read,
+	&definition_op_write,
+	&host_op_check_source,
+	&host_op_check_target,
+	&host_op_connect,
+	&in_place_op_configure,
+	&in_place_op_extend,
+	&in_place_op_inspect,
+	&in_place_op_reserve,
+	&in_place_op_switch,
+	&move_op_discard,
+	&report_op,
+	&report_op_cancel,
 	&setup_connect_op,
 	&setup_credentials_op,
 	&setup_host_op,

@@ -199,17 +199,6 @@ static int plan(struct setup *setup, struct ferry_error *err)
 	return needed;
 }
 
-static bool confirm(void)
-{
-	char answer[16];
-
-	fputs("Make these changes? [y/N] ", stderr);
-	if (!fgets(answer, sizeof answer, stdin))
-		return false;
-	g_strstrip(answer);
-	return g_ascii_strcasecmp(answer, "y") == 0 || g_ascii_strcasecmp(answer, "yes") == 0;
-}
-
 static int apply(struct setup *setup, struct ferry_error *err)
 {
 	int r = 0;
@@ -267,8 +256,8 @@ static int run_setup(struct setup *setup, const struct ferry_options *options,
 		fputs("Dry run: nothing was changed.\n", setup->out);
 		return 0;
 	}
-	if (needed && !options->yes && isatty(STDIN_FILENO) && !confirm())
-		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "cancelled; nothing was changed");
+	if (needed && !options->yes && isatty(STDIN_FILENO) && ask_to_continue(err) < 0)
+		return -ECANCELED;
 	r = needed ? apply(setup, err) : 0;
 	if (r == 0)
 		r = test_connections(setup, err);

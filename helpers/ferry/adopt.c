@@ -1,0 +1,528 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * ferry adopt: replace VirtualDomain under a running guest. Up to the change of the CIB, nothing
+ * disturbs the old agents. After it, the CIB has all that is needed to continue.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "helpers/ferry/ferry.h"
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/history.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/convert/in_place.h"
+#include "lib/disk/disk.h"
+#include "lib/fence/cib.h"
+#include "lib/node/agent.h"
+#include "lib/operate/adoption.h"
+#include "lib/operate/definition.h"
+#include "lib/operate/host.h"
+#include "lib/resources/manage.h"
+#include "lib/resources/virtualdomain.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+#define PROBE_TIMEOUT_MS 120000
+
+struct adoption {
+	const struct cli *cli;
+	struct ferry_options options;
+	struct ferry_deadline deadline;
+	struct view view;
+	const struct managed_guest *guest;
+	struct guest_state state;
+	GPtrArray *nodes; /* that may run the guest: first its own, or else DRBD's Primary */
+	GPtrArray *params; /* NAME=VALUE; ends with NULL once it is complete */
+	struct json_object *home; /* the reply of in_place_op_inspect from the first node */
+	bool gated;
+};
+
+static void adoption_clear(struct adoption *adoption)
+{
+	json_object_put(adoption->home);
+	g_clear_pointer(&adoption->nodes, g_ptr_array_unref);
+	g_clear_pointer(&adoption->params, g_ptr_array_unref);
+	state_clear(&adoption->state);
+	view_clear(&adoption->view);
+}
+
+static const char *find_primary(const struct adoption *adoption)
+{
+	for (unsigned int i = 0; i < adoption->view.nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(&adoption->view, i);
+		struct json_object *report = state_report(node, adoption->guest);
+
+		if (json_get_bool(json_object_object_get(report, "drbd"), "primary"))
+			return node->name;
+	}
+	return "";
+}
+
+static int load(struct adoption *adoption, struct ferry_error *err)
+{
+	const char *home;
+
+	if (view_load(&adoption->view, adoption->options.guest, VIEW_LIVE | VIEW_VIRTUALDOMAIN,
+		      adoption->deadline, err) < 0)
+		return -ENOENT;
+	adoption->guest = adoption->view.guests->pdata[0];
+	state_get(&adoption->view, adoption->guest, &adoption->state);
+	home = adoption->state.node[0] ? adoption->state.node : find_primary(adoption);
+
+	g_clear_pointer(&adoption->nodes, g_ptr_array_unref);
+	adoption->nodes = g_ptr_array_new();
+	for (unsigned int i = 0; i < adoption->view.nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(&adoption->view, i);
+
+		if (!inventory_may_run(adoption->guest, node->name))
+			continue;
+		if (!node->report) {
+			warn_about_view(&adoption->view);
+			return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
+					 "%s must be online and have Ferry, or have a constraint "
+					 "that excludes %s",
+					 node->name, adoption->guest->id);
+		}
+		g_ptr_array_insert(adoption->nodes, strcmp(node->name, home) == 0 ? 0 : -1,
+				   (char *)node->name);
+	}
+	if (adoption->nodes->len == 0)
+		return error_set(err, OCF_ERR_CONFIGURED, ENOENT, "constraints allow %s on no node",
+				 adoption->guest->id);
+	return 0;
+}
+
+/* Each operation takes what it needs of these arguments. */
+static int call(const struct adoption *adoption, unsigned int index, const struct node_op *op,
+		struct json_object **ret_reply, struct ferry_error *err)
+{
+	const char *node = adoption->nodes->pdata[index];
+	struct json_object *args = json_object_new_object();
+
+	json_add_string(args, "config", cib_param(adoption->guest->primitive, "config"));
+	json_add_string(args, "drbd", adoption->gated ? adoption->guest->drbd : "");
+	json_add_string(args, "name", adoption->state.name);
+	json_add_string(args, "node", node);
+	json_add_string(args, "gated_xml", json_get_string(adoption->home, "gated_xml"));
+	json_add(args, "primary", json_object_new_boolean(index == 0));
+	return view_call(&adoption->view, node, op, args, adoption->deadline, ret_reply, err);
+}
+
+/* The guest's own node comes last. */
+static int call_all(const struct adoption *adoption, const struct node_op *op,
+		    struct ferry_error *err)
+{
+	for (unsigned int i = adoption->nodes->len; i-- > 0;)
+		if (call(adoption, i, op, NULL, err) < 0)
+			return -EIO;
+	return 0;
+}
+
+/* The plan */
+
+static int check_state(const struct adoption *adoption, struct ferry_error *err)
+{
+	const struct guest_state *state = &adoption->state;
+	const xmlNode *primitive = adoption->guest->primitive;
+	const char *id = adoption->guest->id;
+
+	if (state->pending || state->failed || state->copies > 1 ||
+	    (state->state != STATE_RUNNING && state->state != STATE_STOPPED))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s must be running or stopped, and not failed; see crm_mon", id);
+	if (state->state == STATE_STOPPED && cib_param(primitive, "snapshot")[0])
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s may have its memory in a snapshot; start it first", id);
+	if (xml_xpath_node(primitive, "ancestor::clone | ancestor::master | operations[@id-ref]"))
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s is cloned or shares its operations; make it a resource of its "
+				 "own",
+				 id);
+	return 0;
+}
+
+/* What in the cluster keeps the guest from getting a gate, or NULL. */
+static const char *find_obstacle(const struct adoption *adoption)
+{
+	const struct managed_guest *guest = adoption->guest;
+	g_autoptr(GPtrArray) guests = inventory_list(adoption->view.configuration);
+
+	for (unsigned int i = 0; i < guests->len; i++) {
+		const struct managed_guest *other = guests->pdata[i];
+
+		if (other->primitive != guest->primitive && other->disk == guest->disk)
+			return "another guest uses the same DRBD resource";
+	}
+	if (fence_cib_require_fencing(adoption->view.configuration, NULL) < 0)
+		return "the cluster has no fencing";
+	if (guest->parts->len != 3) /* itself, the clone and its primitive */
+		return "it is in a group, or uses a file system or several DRBD resources";
+	return adoption->nodes->len == 2 ? NULL : "constraints must allow it on exactly two nodes";
+}
+
+/* Sets ADOPTION->gated and ->home. */
+static int inspect(struct adoption *adoption, struct ferry_error *err)
+{
+	const struct managed_guest *guest = adoption->guest;
+	g_autofree char *obstacle = guest->disk ? g_strdup(find_obstacle(adoption)) : NULL;
+
+	adoption->gated = guest->disk && !obstacle;
+	for (unsigned int i = 0; i < adoption->nodes->len; i++) {
+		json_auto struct json_object *reply = NULL;
+
+		if (call(adoption, i, &in_place_op_inspect, &reply, err) < 0)
+			return -EIO;
+		if (!obstacle && json_get_string(reply, "obstacle")[0])
+			obstacle =
+				g_strdup_printf("%s: %s", (const char *)adoption->nodes->pdata[i],
+						json_get_string(reply, "obstacle"));
+		if (i == 0)
+			adoption->home = take_ptr(reply);
+	}
+	adoption->gated &= !obstacle;
+	if (obstacle)
+		log_warning("%s keeps its agent, and %s gets no gate: %s",
+			    cib_attr(guest->disk, "id"), guest->id, obstacle);
+	if (adoption->gated &&
+	    (adoption->state.redundancy != REDUNDANCY_FULL || !find_primary(adoption)[0]))
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+				 "DRBD resource %s must have a Primary, and be UpToDate on both "
+				 "nodes",
+				 guest->drbd);
+	return 0;
+}
+
+static void set_param(GPtrArray *params, const char *pair)
+{
+	for (unsigned int i = params->len; i-- > 0;)
+		if (strncmp(params->pdata[i], pair, strcspn(pair, "=") + 1) == 0)
+			g_ptr_array_remove_index(params, i);
+	g_ptr_array_add(params, g_strdup(pair));
+}
+
+/* A start asks libvirt on every node that may have the guest. */
+static char *format_peers(const struct adoption *adoption)
+{
+	GString *pair = g_string_new("peers=");
+
+	for (unsigned int i = 0; i < adoption->view.nodes->len; i++)
+		if (inventory_may_run(adoption->guest, VIEW_NODE(&adoption->view, i)->name))
+			g_string_append_printf(pair, "%s ", VIEW_NODE(&adoption->view, i)->name);
+	return g_strchomp(g_string_free(pair, FALSE));
+}
+
+static int choose_params(struct adoption *adoption, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) lost = g_ptr_array_new_with_free_func(g_free);
+	g_auto(GStrv) given = NULL;
+
+	adoption->params = g_ptr_array_new_with_free_func(g_free);
+	virtualdomain_translate(adoption->guest->primitive, adoption->params, lost);
+	if (adoption->gated)
+		g_ptr_array_add(adoption->params,
+				g_strconcat("gate=", adoption->guest->drbd, NULL));
+	else if (adoption->nodes->len < adoption->view.nodes->len)
+		g_ptr_array_add(adoption->params, format_peers(adoption));
+	if (parse_vm_params(adoption->cli, adoption->options.params, &given, err) < 0)
+		return -EINVAL;
+	if (layout_param(given, "config"))
+		return cli_refuse(adoption->cli, "params", err, "config cannot be changed");
+	for (char **pair = given; *pair; pair++)
+		set_param(adoption->params, *pair);
+	g_ptr_array_add(adoption->params, NULL);
+
+	for (unsigned int i = 0; i < lost->len; i++) {
+		g_autofree char *text = printable(lost->pdata[i]);
+
+		log_warning("%s: %s", adoption->guest->id, text);
+	}
+	if (lost->len > 0 && !adoption->options.force)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s has settings that would be lost; give others with --params, "
+				 "and add --force",
+				 adoption->guest->id);
+	return 0;
+}
+
+static struct json_object *make_check_request(const struct adoption *adoption, const char *peer)
+{
+	struct json_object *args = json_object_new_object(), *params = json_object_new_array();
+
+	for (char **pair = (char **)adoption->params->pdata; *pair; pair++)
+		json_object_array_add(params, json_object_new_string(*pair));
+	json_add(args, "params", params);
+	json_add_string(args, "peer", peer);
+	return args;
+}
+
+/* Unlike VirtualDomain, even a start needs the other nodes' libvirt. */
+static int check_params(const struct adoption *adoption, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) params = g_ptr_array_new();
+
+	/* The file does not fit a gate yet. */
+	for (char **pair = (char **)adoption->params->pdata; *pair; pair++)
+		if (!g_str_has_prefix(*pair, "gate="))
+			g_ptr_array_add(params, *pair);
+	g_ptr_array_add(params, NULL);
+	if (agent_validate("vm", (char **)params->pdata, 0, adoption->deadline, err) < 0)
+		return -EINVAL;
+	for (unsigned int i = 0; i < adoption->nodes->len; i++) {
+		const char *peer = adoption->nodes->pdata[(i + 1) % adoption->nodes->len];
+
+		if (view_call(&adoption->view, adoption->nodes->pdata[i], &host_op_connect,
+			      make_check_request(adoption, peer), adoption->deadline, NULL,
+			      err) < 0) {
+			error_context(err, "run ferry setup, or give a migration_transport with "
+					   "--params");
+			return -EIO;
+		}
+	}
+	return 0;
+}
+
+/* The caller frees *RET_XML, the new <configuration>. */
+static int edit_configuration(const struct adoption *adoption, GPtrArray *changes, char **ret_xml,
+			      struct ferry_error *err)
+{
+	const char *xml = json_get_string(adoption->home, "xml");
+	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
+	xmlNode *root = xmlDocCopyNode((xmlNode *)adoption->view.configuration, doc, 1);
+	g_autoptr(GPtrArray) guests = NULL, banned = g_ptr_array_new();
+	g_autofree struct domxml *def = NULL;
+	struct layout layout = { .storage = adoption->gated ? LAYOUT_SINGLE_PRIMARY : LAYOUT_SHARED,
+				 .params = (char **)adoption->params->pdata };
+
+	xmlDocSetRootElement(doc, root);
+	if (domxml_new(xml, strlen(xml), &def, err) < 0)
+		return -EINVAL;
+	for (unsigned int i = 0; adoption->gated && i < adoption->view.nodes->len; i++)
+		if (!inventory_may_run(adoption->guest, VIEW_NODE(&adoption->view, i)->name))
+			g_ptr_array_add(banned, (char *)VIEW_NODE(&adoption->view, i)->name);
+	g_ptr_array_add(banned, NULL);
+	layout.banned_nodes = (char **)banned->pdata;
+	layout.domain = def->name;
+	layout.memory_mib = def->memory_mib;
+
+	guests = inventory_list(root);
+	for (unsigned int i = 0; i < guests->len; i++)
+		if (strcmp(((const struct managed_guest *)guests->pdata[i])->id,
+			   adoption->guest->id) == 0) {
+			adoption_edit(root, guests->pdata[i], &layout, changes);
+			break;
+		}
+	return xml_print(doc, ret_xml, err);
+}
+
+static void show_changes(const struct adoption *adoption, GPtrArray *changes)
+{
+	const struct managed_guest *guest = adoption->guest;
+	struct json_object *array = json_object_new_array();
+
+	if (adoption->gated) {
+		g_ptr_array_add(changes, g_strdup_printf("enlarge volume 0 of %s by 4 MiB, for the "
+							 "owner record",
+							 guest->drbd));
+		g_ptr_array_add(changes, g_strdup_printf("edit the DRBD resource %s on both nodes: "
+							 "one Primary, and Ferry's fencing",
+							 guest->drbd));
+		g_ptr_array_add(changes,
+				g_strdup_printf("edit %s on both nodes: the disks are gates",
+						cib_param(guest->primitive, "config")));
+	}
+	if (adoption->state.state == STATE_RUNNING)
+		g_ptr_array_add(changes, g_strdup(adoption->gated ? "pause the guest, to save its "
+								    "memory and restore it behind "
+								    "the gate"
+								  : "the guest keeps running"));
+	say(adoption->cli, "%s %s:\n", adoption->options.dry_run ? "Would adopt" : "To adopt",
+	    guest->id);
+	for (unsigned int i = 0; i < changes->len; i++) {
+		g_autofree char *text = printable(changes->pdata[i]);
+
+		say(adoption->cli, "  %s\n", text);
+		json_object_array_add(array, json_object_new_string(text));
+	}
+	cli_answer(adoption->cli, "changes", array);
+}
+
+static int confirm(const struct adoption *adoption, struct ferry_error *err)
+{
+	if (adoption->options.yes)
+		return 0;
+	if (!isatty(STDIN_FILENO))
+		return error_set(err, OCF_ERR_ARGS, ENOTTY,
+				 "nothing was changed; add --yes to do this");
+	return ask_to_continue(err);
+}
+
+/* The plan may be minutes old, and must not undo another change. */
+static int replace_configuration(const struct adoption *adoption, const char *xml,
+				 struct ferry_error *err)
+{
+	const char *planned = cib_attr(xmlDocGetRootElement(adoption->view.cib), "epoch");
+	xml_autodoc xmlDoc *cib = NULL;
+
+	if (pacemaker_query(NULL, NULL, adoption->deadline, &cib, err) < 0)
+		return -EIO;
+	if (!cib || strcmp(cib_attr(xmlDocGetRootElement(cib), "epoch"), planned) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "the cluster's configuration has changed meanwhile; run this "
+				 "command again");
+	return pacemaker_replace_section("configuration", xml, adoption->deadline, err);
+}
+
+/* Returns 1 if the CIB has been changed, 0 after a dry run, or -errno. */
+static int begin(struct adoption *adoption, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) changes = g_ptr_array_new_with_free_func(g_free);
+	g_autofree char *xml = NULL;
+
+	if (check_state(adoption, err) < 0 || inspect(adoption, err) < 0 ||
+	    choose_params(adoption, err) < 0 || check_params(adoption, err) < 0 ||
+	    edit_configuration(adoption, changes, &xml, err) < 0)
+		return -EINVAL;
+	show_changes(adoption, changes);
+	if (adoption->options.dry_run)
+		return 0;
+	if (confirm(adoption, err) < 0)
+		return -ECANCELED;
+	if (adoption->gated && (call_all(adoption, &in_place_op_extend, err) < 0 ||
+				call(adoption, 0, &in_place_op_reserve, NULL, err) < 0))
+		return -EIO;
+	if (resources_await_idle(adoption->deadline, err) < 0 ||
+	    replace_configuration(adoption, xml, err) < 0)
+		return -EIO;
+	trace_event("configured", "%s", adoption->guest->id);
+	return 1;
+}
+
+/* The rest, in maintenance */
+
+/* After a reboot no node is Primary. Then the one that has the guest's memory must be. */
+static int find_image(const struct adoption *adoption, struct ferry_error *err)
+{
+	json_auto struct json_object *reply = NULL;
+
+	if (adoption->nodes->len != 2 || find_primary(adoption)[0])
+		return 0;
+	if (call(adoption, 1, &in_place_op_inspect, &reply, err) < 0)
+		return -EIO;
+	if (json_get_bool(reply, "has_image"))
+		g_ptr_array_add(adoption->nodes, g_ptr_array_steal_index(adoption->nodes, 0));
+	return 0;
+}
+
+static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) changed = g_ptr_array_new();
+	g_autofree char *xml = NULL;
+
+	g_clear_pointer(&adoption->home, json_object_put);
+	if (find_image(adoption, err) < 0 || call_all(adoption, &in_place_op_configure, err) < 0 ||
+	    call(adoption, 0, &in_place_op_inspect, &adoption->home, err) < 0)
+		return -EIO;
+	if (!json_get_string(adoption->home, "gated_xml")[0])
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s",
+				 json_get_string(adoption->home, "obstacle"));
+	xml = g_strconcat(json_get_string(adoption->home, "gated_xml"), "\n", NULL);
+	if (definition_distribute(&adoption->view, adoption->guest, xml, changed,
+				  adoption->deadline, err) < 0)
+		return -EIO;
+	return call(adoption, 0, &in_place_op_switch, NULL, err);
+}
+
+static bool has_score(const struct adoption *adoption)
+{
+	g_autofree char *name =
+		g_strconcat(CIB_PROMOTION_PREFIX,
+			    cib_attr(xml_child(adoption->guest->disk, "primitive"), "id"), NULL);
+	char value[32] = "";
+
+	cluster_node_attribute(adoption->nodes->pdata[0], name, adoption->deadline, value,
+			       sizeof value, NULL);
+	return atoi(value) == DISK_SCORE_UPTODATE;
+}
+
+/* The history is that of the old agents, which Pacemaker would stop. */
+static int probe(struct adoption *adoption, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(adoption->deadline, PROBE_TIMEOUT_MS);
+	const struct managed_guest *guest = adoption->guest;
+	const struct guest_state *state = &adoption->state;
+
+	if (resources_refresh(guest->id, false, adoption->deadline, err) < 0 ||
+	    (adoption->gated &&
+	     (resources_refresh(guest->gate, false, adoption->deadline, err) < 0 ||
+	      resources_refresh(cib_attr(guest->disk, "id"), false, adoption->deadline, err) < 0)))
+		return -EIO;
+	do {
+		if (resources_await_idle(adoption->deadline, err) < 0 || load(adoption, err) < 0)
+			return -EIO;
+		if (!state->failed && (state->placed || state->state == STATE_STOPPED) &&
+		    (!adoption->gated || has_score(adoption)))
+			return 0;
+	} while (!state->failed && !deadline_passed(deadline));
+	return error_set(err, OCF_ERR_GENERIC, EIO,
+			 "Pacemaker has not found %s as it is; see ferry status",
+			 adoption->guest->id);
+}
+
+static int end_maintenance(const struct adoption *adoption, struct ferry_error *err)
+{
+	const GPtrArray *parts = adoption->guest->parts;
+	g_autoptr(GString) xpath = g_string_new("/cib/configuration/resources//meta_attributes[");
+
+	for (unsigned int i = 0; i < parts->len; i++)
+		g_string_append_printf(xpath, "%s@id='%s" ADOPTION_SUFFIX "'", i ? " or " : "",
+				       (const char *)parts->pdata[i]);
+	g_string_append_c(xpath, ']');
+	if (history_prune(adoption->guest->id, adoption->deadline, err) < 0 ||
+	    pacemaker_remove(xpath->str, adoption->deadline, err) < 0)
+		return -EIO;
+	return resources_await_idle(adoption->deadline, err);
+}
+
+static int finish(struct adoption *adoption, struct ferry_error *err)
+{
+	if (resources_await_idle(adoption->deadline, err) < 0 || load(adoption, err) < 0)
+		return -EIO;
+	adoption->gated = adoption->guest->gate[0];
+	if ((adoption->gated && put_gate_in_place(adoption, err) < 0) || probe(adoption, err) < 0)
+		return -EIO;
+	return end_maintenance(adoption, err);
+}
+
+int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	ferry_cleanup(adoption_clear) struct adoption adoption = { .cli = cli,
+								   .deadline = cli_deadline(cli) };
+	const char *name;
+	int r;
+
+	(void)ret_code;
+	if (cli_read_params(cli, &adoption.options, err) < 0 || load(&adoption, err) < 0)
+		return -EINVAL;
+	name = adoption.options.guest;
+	if (adoption.guest->kind == GUEST_VIRTUALDOMAIN) {
+		r = begin(&adoption, err);
+		if (r <= 0)
+			return r;
+	} else if (!adoption_is_unfinished(adoption.guest)) {
+		say(cli, "%s is one of Ferry's guests already.\n", name);
+		return 0;
+	} else {
+		say(cli, "%s the adoption of %s.\n",
+		    adoption.options.dry_run ? "Would finish" : "Finishing", name);
+		if (adoption.options.dry_run)
+			return 0;
+	}
+	if (finish(&adoption, err) < 0) {
+		log_warning("%s is left in maintenance; fix the cause, and run this command again",
+			    name);
+		return -EIO;
+	}
+	say(cli, "%s is managed by Ferry. Next: ferry check %s\n", name, name);
+	return 0;
+}

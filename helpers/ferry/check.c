@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry check: the output of lib/operate/check.h. */
+#include <errno.h>
+
+#include "helpers/ferry/ferry.h"
+#include "lib/util/ocf.h"
+
+struct json_object *show_findings(const struct cli *cli, const struct check_result *result,
+				  enum severity minimum)
+{
+	struct json_object *array = json_object_new_array();
+
+	for (unsigned int i = 0; i < result->findings->len; i++) {
+		const struct check_finding *finding = result->findings->pdata[i];
+		g_autofree char *text = printable(finding->text);
+		struct json_object *obj = json_object_new_object();
+
+		if (finding->severity >= minimum)
+			say(cli, "%-8s %-10s %s\n", severity_name(finding->severity),
+			    finding->topic, text);
+		json_add_string(obj, "severity", severity_name(finding->severity));
+		json_add_string(obj, "topic", finding->topic);
+		json_add_string(obj, "text", finding->text);
+		json_object_array_add(array, obj);
+	}
+	return array;
+}
+
+char *describe_outcome(const struct check_result *result)
+{
+	static const char *const verbs[] = {
+		[OUTCOME_LIVE] = "migrate live",
+		[OUTCOME_CHECKPOINT] = "move by checkpoint",
+		[OUTCOME_REBOOT] = "move with a reboot",
+		[OUTCOME_FAILS] = "fail to move",
+		[OUTCOME_STOPS] = "be stopped instead of moving",
+		[OUTCOME_STAYS] = "not move",
+	};
+
+	return g_strdup_printf("%s from %s to %s", verbs[result->outcome], result->source,
+			       result->target);
+}
+
+int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	ferry_cleanup(check_result_clear) struct check_result result = { 0 };
+	struct ferry_options options = { 0 };
+	view_auto struct view view = { 0 };
+	const struct managed_guest *guest;
+	g_autofree char *outcome = NULL;
+
+	(void)ret_code;
+	if (cli_read_params(cli, &options, err) < 0 ||
+	    view_load(&view, options.guest, VIEW_LIVE, cli_deadline(cli), err) < 0)
+		return -EINVAL;
+	guest = view.guests->pdata[0];
+	if (check_move(&view, guest, options.target, cli_deadline(cli), &result, err) < 0)
+		return -EINVAL;
+	cli_answer(cli, "findings", show_findings(cli, &result, SEVERITY_OK));
+	cli_answer(cli, "source", json_object_new_string(result.source));
+	cli_answer(cli, "target", json_object_new_string(result.target));
+	cli_answer(cli, "outcome", json_object_new_string(outcome_name(result.outcome)));
+	outcome = describe_outcome(&result);
+	if (result.outcome > OUTCOME_CHECKPOINT)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s would %s", guest->id, outcome);
+	say(cli, "%s would %s.\n", guest->id, outcome);
+	return 0;
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry log: a guest's last move, as a bar for each action and phase. */
+#include <errno.h>
+#include <string.h>
+
+#include "helpers/ferry/ferry.h"
+
+#define BAR_WIDTH 40
+
+static void show_span(const struct cli *cli, const struct span *span, int64_t start, int64_t total,
+		      int node_width)
+{
+	const double scale = BAR_WIDTH / (double)MAX(total, 1);
+	const int from = MIN((int)((double)(span->begin - start) * scale), BAR_WIDTH - 1);
+	const int to = CLAMP((int)((double)(span->end - start) * scale + 0.5), from + 1, BAR_WIDTH);
+	const char *agent = span->program ? span->program + strcspn(span->program, "-") : "";
+	g_autofree char *label = g_strdup_printf("%s %s", agent[0] ? agent + 1 : " ", span->name);
+	g_autofree char *name = printable(label),
+			*duration = format_duration(span->end - span->begin);
+	char bar[BAR_WIDTH + 1] = "";
+
+	memset(bar, ' ', BAR_WIDTH);
+	memset(bar + from, span->program ? '=' : '#', (size_t)(to - from));
+	say(cli, "%-*s  %-22s |%s| %8s%s\n", node_width, span->node, name, bar, duration,
+	    span->failure    ? "  FAILED"
+	    : span->finished ? ""
+			     : "  unfinished");
+}
+
+static struct json_object *span_to_json(const struct span *span)
+{
+	struct json_object *obj = json_object_new_object();
+
+	json_add_string(obj, "node", span->node);
+	json_add_string(obj, span->program ? "action" : "phase", span->name);
+	if (span->program)
+		json_add_string(obj, "program", span->program);
+	json_add(obj, "begin", json_object_new_int64(span->begin));
+	if (span->finished)
+		json_add(obj, "end", json_object_new_int64(span->end));
+	if (span->failure)
+		json_add_string(obj, "failure", span->failure);
+	return obj;
+}
+
+static void show_spans(const struct cli *cli, const GArray *spans, int node_width)
+{
+	struct json_object *array = json_object_new_array();
+	const struct span *first = (const struct span *)spans->data;
+	int64_t end = first->begin;
+
+	for (const struct span *span = first; span < first + spans->len; span++)
+		end = MAX(end, span->end);
+	for (const struct span *span = first; span < first + spans->len; span++) {
+		show_span(cli, span, first->begin, end - first->begin, node_width);
+		json_object_array_add(array, span_to_json(span));
+	}
+	cli_answer(cli, "spans", array);
+	for (const struct span *span = first; span < first + spans->len; span++) {
+		g_autofree char *reason = span->failure ? printable(span->failure) : NULL;
+
+		if (reason)
+			say(cli, "Failed on %s: %s\n", span->node, reason);
+	}
+}
+
+static void show_events(const struct cli *cli, const GArray *timeline, int node_width)
+{
+	const struct event *first = (const struct event *)timeline->data;
+
+	for (const struct event *event = first; event < first + timeline->len; event++) {
+		g_autofree char *line = g_strdup_printf("%s %s: %s %s", event->program, event->verb,
+							event->step, event->detail);
+		g_autofree char *text = printable(line);
+
+		say(cli, "%8.3f  %-*s  %s\n", (double)(event->wall - first->wall) / 1000,
+		    node_width, event->node, text);
+	}
+}
+
+static void show_title(const struct cli *cli, const char *id, int64_t wall)
+{
+	g_autoptr(GDateTime) time = g_date_time_new_from_unix_local(wall / 1000);
+	g_autofree char *text = time ? g_date_time_format(time, "%F %T") : g_strdup("?");
+
+	say(cli, "%s, from %s:\n", id, text);
+}
+
+int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	g_autoptr(GArray) timeline = NULL, spans = NULL;
+	struct ferry_options options = { 0 };
+	view_auto struct view view = { 0 };
+	const struct managed_guest *guest;
+	struct timeline_summary summary;
+	int node_width = 0;
+
+	(void)ret_code;
+	if (cli_read_params(cli, &options, err) < 0 ||
+	    view_load(&view, options.guest, VIEW_LOG, cli_deadline(cli), err) < 0)
+		return -EINVAL;
+	warn_about_view(&view);
+	guest = view.guests->pdata[0];
+	timeline = state_timeline(&view, guest);
+	timeline_keep_last_move(timeline);
+	spans = timeline_spans(timeline);
+	if (spans->len == 0) {
+		say(cli, "No node has a trace of %s.\n", guest->id);
+		return 0;
+	}
+	for (unsigned int i = 0; i < view.nodes->len; i++)
+		node_width = MAX(node_width, (int)strlen(VIEW_NODE(&view, i)->name));
+	show_title(cli, guest->id, g_array_index(spans, struct span, 0).begin);
+	show_spans(cli, spans, node_width);
+	summary = timeline_summarize(timeline);
+	if (summary.downtime_ms >= 0) {
+		g_autofree char *downtime = format_duration(summary.downtime_ms);
+
+		say(cli, "Downtime: %s\n", downtime);
+		cli_answer(cli, "downtime_ms", json_object_new_int64(summary.downtime_ms));
+	}
+	if (options.verbose)
+		show_events(cli, timeline, node_width);
+	return 0;
+}

@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry migrate, evacuate and cancel: the output of lib/operate/move.h. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "helpers/ferry/ferry.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+#define MIB (1024.0 * 1024.0)
+#define BAR_WIDTH 20
+#define LOG_INTERVAL_MS 5000
+
+static volatile sig_atomic_t interrupted;
+
+struct meter {
+	const char *target;
+	const char *phase; /* that was shown last */
+	int64_t shown_ms;
+};
+
+static void on_interrupt(int sig)
+{
+	(void)sig;
+	interrupted = 1;
+}
+
+/* A second Ctrl-C ends the command. A lost terminal does not, so the constraint is cleared. */
+static void catch_signals(void)
+{
+	const struct sigaction once = { .sa_handler = on_interrupt,
+					.sa_flags = (int)(SA_RESTART | SA_RESETHAND) };
+
+	sigaction(SIGINT, &once, NULL);
+	signal(SIGHUP, SIG_IGN);
+}
+
+static char *format_precopy(const struct guest_state *state)
+{
+	const int percent = state_percent(state), filled = percent * BAR_WIDTH / 100;
+	GString *text = g_string_new("[");
+
+	for (int i = 0; i < BAR_WIDTH; i++)
+		g_string_append_c(text, i < filled ? '#' : '.');
+	g_string_append_printf(text, "] %d%% of %.0f MiB", percent, (double)state->total / MIB);
+	if (state->rate > 0) {
+		const uint64_t left = state->remaining / state->rate;
+
+		g_string_append_printf(text, ", %.1f MiB/s, %" PRIu64 ":%02" PRIu64 " left",
+				       (double)state->rate / MIB, left / 60, left % 60);
+	}
+	if (state->iteration > 1)
+		g_string_append_printf(text, ", iteration %u", state->iteration);
+	return g_string_free(text, FALSE);
+}
+
+static const char *get_phase(const struct guest_state *state, const char *target)
+{
+	const bool running = state->state == STATE_RUNNING;
+
+	if (interrupted)
+		return "cancelling";
+	if (state->total > 0)
+		return "pre-copy";
+	if (strcmp(state->node, target) == 0)
+		return running ? "running on the target; waiting for Pacemaker"
+			       : "starting on the target";
+	if (state->state == STATE_MIGRATING)
+		return "migrating";
+	return running ? "waiting for Pacemaker" : "stopping on the source";
+}
+
+/* On a terminal, one line is updated in place. */
+static void show_progress(void *arg, const struct guest_state *state)
+{
+	struct meter *meter = arg;
+	const char *phase = get_phase(state, meter->target);
+	g_autofree char *bar = state->total > 0 ? format_precopy(state) : NULL;
+	const bool terminal = isatty(STDERR_FILENO);
+
+	if (!terminal && phase == meter->phase &&
+	    (!bar || now_ms() - meter->shown_ms < LOG_INTERVAL_MS))
+		return;
+	meter->phase = phase;
+	meter->shown_ms = now_ms();
+	/* The cursor returns, so that any other message overwrites the line. */
+	fprintf(stderr, "%s  %s%s%s%s", terminal ? "\033[K" : "", phase, bar ? " " : "",
+		bar ? bar : "", terminal ? "\r" : "\n");
+}
+
+static void end_progress(void)
+{
+	if (isatty(STDERR_FILENO))
+		fputs("\033[K", stderr);
+}
+
+static int report_arrival(const struct cli *cli, const char *id, const struct move_result *result,
+			  bool may_reboot, struct json_object *answer, struct ferry_error *err)
+{
+	g_autofree char *downtime = format_duration(result->downtime_ms);
+
+	json_add(answer, "rebooted", json_object_new_boolean(result->rebooted));
+	if (result->downtime_ms >= 0)
+		json_add(answer, "downtime_ms", json_object_new_int64(result->downtime_ms));
+	say(cli, "%s is running on %s%s%s.\n", id, result->node,
+	    result->rebooted	       ? ", after a reboot"
+	    : result->downtime_ms >= 0 ? "; downtime "
+				       : "",
+	    result->downtime_ms >= 0 ? downtime : "");
+	show_pin(cli, id, result);
+	if (result->rebooted && !may_reboot)
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s has lost its memory; see ferry log %s", id, id);
+	return 0;
+}
+
+/* Adds the members of --json to ANSWER. */
+static int migrate(const struct cli *cli, const struct ferry_options *options, const char *name,
+		   struct json_object *answer, struct ferry_error *err)
+{
+	ferry_cleanup(check_result_clear) struct check_result check = { 0 };
+	struct meter meter = { .target = check.target };
+	struct move_opts opts = { .deadline = cli_deadline(cli),
+				  .progress = show_progress,
+				  .arg = &meter,
+				  .interrupted = &interrupted };
+	view_auto struct view view = { 0 };
+	g_autofree char *outcome = NULL;
+	struct move_result result;
+	int r = view_load(&view, name, VIEW_LIVE, opts.deadline, err);
+
+	if (r < 0)
+		return r;
+	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
+	json_add_string(answer, "guest", opts.guest);
+	r = check_move(&view, view.guests->pdata[0], options->target, opts.deadline, &check, err);
+	if (r < 0)
+		return r;
+	json_add(answer, "findings", show_findings(cli, &check, SEVERITY_WARNING));
+	json_add_string(answer, "outcome", outcome_name(check.outcome));
+	outcome = describe_outcome(&check);
+	if (check.outcome >= OUTCOME_STOPS || (check.outcome >= OUTCOME_REBOOT && !options->force))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s would %s; nothing was changed%s",
+				 opts.guest, outcome,
+				 check.outcome < OUTCOME_STOPS ? ", but --force would try" : "");
+	if (interrupted)
+		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "cancelled; nothing was changed");
+	say(cli, "%s %s %s.\n", opts.guest,
+	    options->dry_run || check.outcome == OUTCOME_FAILS ? "would" : "will", outcome);
+	if (options->dry_run)
+		return 0;
+
+	r = move_run(&opts, check.target, &result, err);
+	end_progress();
+	json_add_string(answer, "node", result.node);
+	if (r < 0) {
+		show_pin(cli, opts.guest, &result);
+		return r;
+	}
+	return report_arrival(cli, opts.guest, &result, check.outcome == OUTCOME_REBOOT, answer,
+			      err);
+}
+
+int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	json_auto struct json_object *answer = json_object_new_object();
+	struct ferry_options options = { 0 };
+	int r = cli_read_params(cli, &options, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	catch_signals();
+	r = migrate(cli, &options, options.guest, answer, err);
+	json_object_object_foreach(answer, key, value) cli_answer(cli, key, json_object_get(value));
+	return r;
+}
+
+/* Add copies of the IDs of the guests on --source to IDS. */
+static int list_guests(const struct ferry_options *options, struct ferry_deadline deadline,
+		       GPtrArray *ids, struct ferry_error *err)
+{
+	view_auto struct view view = { 0 };
+
+	if (view_load(&view, NULL, VIEW_LIVE, deadline, err) < 0 ||
+	    !view_require_node(&view, options->source, err) ||
+	    (options->target && !view_require_node(&view, options->target, err)))
+		return -ENOENT;
+	for (unsigned int i = 0; i < view.guests->len; i++) {
+		const struct managed_guest *guest = view.guests->pdata[i];
+		state_auto struct guest_state state = { 0 };
+
+		state_get(&view, guest, &state);
+		if (strcmp(state.node, options->source) == 0)
+			g_ptr_array_add(ids, g_strdup(guest->id));
+	}
+	return 0;
+}
+
+static bool has_id(GPtrArray *ids, const char *id)
+{
+	return g_ptr_array_find_with_equal_func(ids, id, g_str_equal, NULL);
+}
+
+/* The list is read again after each move, because a colocation may have taken others along. */
+int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) ids = g_ptr_array_new_with_free_func(g_free);
+	g_autoptr(GPtrArray) tried = g_ptr_array_new_with_free_func(g_free);
+	json_auto struct json_object *answers = json_object_new_array();
+	struct ferry_options options = { 0 };
+	unsigned int failures = 0;
+
+	(void)ret_code;
+	cli_answer(cli, "guests", json_object_get(answers));
+	if (cli_read_params(cli, &options, err) < 0 ||
+	    list_guests(&options, cli_deadline(cli), ids, err) < 0)
+		return -EINVAL;
+	catch_signals();
+	for (unsigned int i = 0; i < ids->len && !interrupted;) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+		struct json_object *answer;
+
+		if (has_id(tried, ids->pdata[i])) {
+			i++;
+			continue;
+		}
+		g_ptr_array_add(tried, g_strdup(ids->pdata[i]));
+		answer = json_object_new_object();
+		json_object_array_add(answers, answer);
+		if (migrate(cli, &options, ids->pdata[i], answer, &cause) < 0) {
+			log_error("%s", cause.text);
+			json_add_string(answer, "reason", cause.text);
+			failures++;
+		}
+		g_ptr_array_set_size(ids, 0);
+		if (list_guests(&options, cli_deadline(cli), ids, err) < 0)
+			return -EIO;
+		i = 0;
+	}
+	if (options.dry_run ? failures > 0 : ids->len > 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s %s %u of its guests",
+				 options.source, options.dry_run ? "would keep" : "still has",
+				 options.dry_run ? failures : ids->len);
+	if (failures > 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%u of the moves have failed; see ferry status", failures);
+	if (!options.dry_run)
+		say(cli, "%s runs none of Ferry's guests. It is not in standby.\n", options.source);
+	return 0;
+}
+
+int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct ferry_options options = { 0 };
+	struct move_result result;
+
+	(void)ret_code;
+	if (cli_read_params(cli, &options, err) < 0)
+		return -EINVAL;
+	signal(SIGHUP, SIG_IGN);
+	if (move_cancel(&(struct move_opts){ .guest = options.guest,
+					     .deadline = cli_deadline(cli) },
+			&result, err) < 0)
+		return -EIO;
+	cli_answer(cli, "node", json_object_new_string(result.node));
+	say(cli, "Cancelled. %s is running on %s.\n", options.guest, result.node);
+	show_pin(cli, options.guest, &result);
+	return 0;
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry recover: explain what has failed, and show the steps of move_recover(). */
+#include <errno.h>
+
+#include "helpers/ferry/ferry.h"
+
+struct recovery {
+	const struct cli *cli;
+	bool dry_run;
+	struct json_object *steps;
+};
+
+static void show_step(void *arg, const char *command)
+{
+	const struct recovery *recovery = arg;
+	g_autofree char *text = printable(command);
+
+	say(recovery->cli, "%s: %s\n", recovery->dry_run ? "Would do" : "Doing", text);
+	json_object_array_add(recovery->steps, json_object_new_string(command));
+}
+
+static void explain(const struct cli *cli, const char *id, const struct guest_state *state)
+{
+	for (unsigned int i = 0; i < state->attention->len; i++) {
+		g_autofree char *text = printable(state->attention->pdata[i]);
+
+		if (!g_str_has_prefix(text, "run: "))
+			say(cli, "%s\n", text);
+	}
+	if (state->state == STATE_HELD)
+		say(cli, "%s is paused on %s, with its memory.\n", id, state->node);
+	else if (state->node[0])
+		say(cli, "%s is %s on %s.\n", id, state_name(state->state), state->node);
+	else if (state->checkpoint_ms)
+		say(cli, "%s is not running; %s has a checkpoint of it.\n", id,
+		    state->checkpoint_node);
+	else if (!state->incomplete)
+		say(cli, "%s is not running, and no node has its memory.\n", id);
+}
+
+int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	json_auto struct json_object *steps = json_object_new_array();
+	struct recovery recovery = { .cli = cli, .steps = steps };
+	struct move_opts opts = { .deadline = cli_deadline(cli),
+				  .step = show_step,
+				  .arg = &recovery };
+	state_auto struct guest_state state = { 0 };
+	struct ferry_options options = { 0 };
+	view_auto struct view view = { 0 };
+	struct move_result result;
+
+	(void)ret_code;
+	if (cli_read_params(cli, &options, err) < 0 ||
+	    view_load(&view, options.guest, VIEW_LIVE, opts.deadline, err) < 0)
+		return -EINVAL;
+	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
+	opts.dry_run = recovery.dry_run = options.dry_run;
+	opts.discard = options.discard;
+	state_get(&view, view.guests->pdata[0], &state);
+	warn_about_view(&view);
+	explain(cli, opts.guest, &state);
+	cli_answer(cli, "steps", json_object_get(steps));
+	if (state.failed_parts->len == 0 && !state.failed && !state.stale_node[0] &&
+	    state.copies <= 1 && !(state.state == STATE_HELD && state.in_doubt)) {
+		say(cli, "Nothing has failed.\n");
+		return 0;
+	}
+
+	if (move_recover(&opts, &result, err) < 0)
+		return -EIO;
+	if (options.dry_run)
+		return 0;
+	cli_answer(cli, "node", json_object_new_string(result.node));
+	if (result.node[0])
+		say(cli, "Recovered. %s is running on %s%s.\n", opts.guest, result.node,
+		    result.rebooted ? ", after a reboot" : "");
+	else
+		say(cli, "The failures are cleaned up, but %s is not running; see ferry status.\n",
+		    opts.guest);
+	show_pin(cli, opts.guest, &result);
+	return 0;
+}

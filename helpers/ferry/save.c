@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry save: write a running guest's definition to its file on all nodes. */
+#include <errno.h>
+
+#include "helpers/ferry/ferry.h"
+#include "lib/operate/definition.h"
+
+int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) changed = g_ptr_array_new();
+	struct ferry_options options = { 0 };
+	view_auto struct view view = { 0 };
+	int r;
+
+	(void)ret_code;
+	if (cli_read_params(cli, &options, err) < 0 ||
+	    view_load(&view, options.guest, 0, cli_deadline(cli), err) < 0)
+		return -EINVAL;
+	r = definition_save(&view, view.guests->pdata[0], changed, cli_deadline(cli), err);
+	report_ids(cli, "Saved the definition on", "nodes", changed);
+	if (r == 0 && changed->len == 0)
+		say(cli, "All nodes have the definition of %s already.\n", options.guest);
+	return r;
+}

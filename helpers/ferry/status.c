@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry status: a table, JSON, or Prometheus' text format. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "helpers/common/watchdog.h"
+#include "helpers/ferry/ferry.h"
+#include "lib/util/ocf.h"
+
+#define WATCH_INTERVAL_MS 2000
+
+enum {
+	COL_GUEST,
+	COL_NODE,
+	COL_STATE,
+	COL_REDUNDANCY,
+	COL_CHECKPOINT,
+	COL_DOWNTIME,
+	COL_ATTENTION,
+	COLUMNS
+};
+
+struct status {
+	struct view view;
+	struct guest_state *states; /* like view.guests */
+	unsigned int count;
+};
+
+static void status_clear(struct status *status)
+{
+	for (unsigned int i = 0; i < status->count; i++)
+		state_clear(&status->states[i]);
+	g_free(status->states);
+	view_clear(&status->view);
+}
+
+static const struct managed_guest *guest_at(const struct status *status, unsigned int i)
+{
+	return status->view.guests->pdata[i];
+}
+
+static const char *kind_name(const struct managed_guest *guest)
+{
+	return guest->kind == GUEST_CONTAINER ? "container"
+	       : guest->kind == GUEST_COLO    ? "colo"
+					      : "vm";
+}
+
+/* The table */
+
+static char *format_state(const struct guest_state *state)
+{
+	if (state->target[0])
+		return g_strdup_printf("migrating to %s, %d%%", state->target,
+				       state_percent(state));
+	return g_strconcat(state_name(state->state), state->failed ? ", FAILED" : "", NULL);
+}
+
+static char *format_redundancy(const struct guest_state *state)
+{
+	if (state->redundancy == REDUNDANCY_SYNCING)
+		return g_strdup_printf("syncing, %d%%", state->sync_percent);
+	return g_strdup(state->redundancy == REDUNDANCY_NONE ? "-"
+							     : redundancy_name(state->redundancy));
+}
+
+static char *format_checkpoint(const struct guest_state *state)
+{
+	g_autofree char *age = format_duration(MAX(wall_ms() - state->checkpoint_ms, 0));
+
+	return state->checkpoint_ms ? g_strdup_printf("%s old, on %s", age, state->checkpoint_node)
+				    : g_strdup("-");
+}
+
+static char **format_row(const char *id, const struct guest_state *state)
+{
+	char **row = g_new0(char *, COLUMNS + 1);
+	g_autoptr(GString) attention = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < state->attention->len; i++)
+		g_string_append_printf(attention, "%s%s", i ? "; " : "",
+				       (const char *)state->attention->pdata[i]);
+	row[COL_GUEST] = g_strdup(id);
+	row[COL_NODE] = g_strdup(state->node[0] ? state->node : "-");
+	row[COL_STATE] = format_state(state);
+	row[COL_REDUNDANCY] = format_redundancy(state);
+	row[COL_CHECKPOINT] = format_checkpoint(state);
+	row[COL_DOWNTIME] = state->history.downtime_ms < 0
+				    ? g_strdup("-")
+				    : format_duration(state->history.downtime_ms);
+	row[COL_ATTENTION] = g_strdup(attention->len ? attention->str : "-");
+	return row;
+}
+
+static void print_table(const struct status *status)
+{
+	g_autoptr(GPtrArray) rows = g_ptr_array_new_with_free_func((GDestroyNotify)g_strfreev);
+	int widths[COLUMNS] = { 0 };
+
+	g_ptr_array_add(rows,
+			g_strsplit("GUEST NODE STATE REDUNDANCY CHECKPOINT DOWNTIME ATTENTION", " ",
+				   0));
+	for (unsigned int i = 0; i < status->count; i++)
+		g_ptr_array_add(rows, format_row(guest_at(status, i)->id, &status->states[i]));
+	for (unsigned int i = 0; i < rows->len; i++)
+		for (int column = 0; column < COL_ATTENTION; column++)
+			widths[column] = MAX(widths[column],
+					     (int)strlen(((char **)rows->pdata[i])[column]) + 2);
+	for (unsigned int i = 0; i < rows->len; i++) {
+		for (int column = 0; column < COLUMNS; column++) {
+			g_autofree char *cell = printable(((char **)rows->pdata[i])[column]);
+
+			printf("%-*s", widths[column], cell);
+		}
+		putchar('\n');
+	}
+	fflush(stdout);
+	warn_about_view(&status->view);
+}
+
+/* JSON */
+
+static struct json_object *to_array(const GPtrArray *texts)
+{
+	struct json_object *array = json_object_new_array();
+
+	for (unsigned int i = 0; i < texts->len; i++)
+		json_object_array_add(array, json_object_new_string(texts->pdata[i]));
+	return array;
+}
+
+static struct json_object *guest_to_json(const struct managed_guest *guest,
+					 const struct guest_state *state)
+{
+	struct json_object *obj = json_object_new_object();
+
+	json_add_string(obj, "guest", guest->id);
+	json_add_string(obj, "kind", kind_name(guest));
+	json_add_string(obj, "node", state->node);
+	json_add_string(obj, "state", state_name(state->state));
+	json_add(obj, "failed", json_object_new_boolean(state->failed));
+	json_add_string(obj, "redundancy", redundancy_name(state->redundancy));
+	if (state->redundancy == REDUNDANCY_SYNCING)
+		json_add(obj, "sync_percent", json_object_new_int(state->sync_percent));
+	if (state->target[0]) {
+		json_add_string(obj, "migration_target", state->target);
+		json_add(obj, "migration_percent", json_object_new_int(state_percent(state)));
+	}
+	if (state->checkpoint_ms) {
+		json_add(obj, "checkpoint_time",
+			 json_object_new_int64(state->checkpoint_ms / 1000));
+		json_add_string(obj, "checkpoint_node", state->checkpoint_node);
+	}
+	if (state->history.downtime_ms >= 0)
+		json_add(obj, "downtime_ms", json_object_new_int64(state->history.downtime_ms));
+	json_add(obj, "attention", to_array(state->attention));
+	return obj;
+}
+
+static void answer(const struct cli *cli, const struct status *status)
+{
+	struct json_object *guests = json_object_new_array();
+
+	for (unsigned int i = 0; i < status->count; i++)
+		json_object_array_add(guests,
+				      guest_to_json(guest_at(status, i), &status->states[i]));
+	cli_answer(cli, "guests", guests);
+	cli_answer(cli, "problems", to_array(status->view.problems));
+}
+
+/* Prometheus. A negative value is left out. */
+
+enum metric {
+	RUNNING,
+	FAILED,
+	ATTENTION,
+	REDUNDANT,
+	SYNC,
+	MIGRATION,
+	CHECKPOINT,
+	DOWNTIME,
+	METRICS
+};
+
+static const char *const metrics[METRICS][2] = {
+	[RUNNING] = { "running", "Whether the guest is running or migrating." },
+	[FAILED] = { "failed", "Whether one of its resources has failed." },
+	[ATTENTION] = { "attention", "The number of things that need attention." },
+	[REDUNDANT] = { "redundant", "Whether its replica is up to date." },
+	[SYNC] = { "sync_ratio", "The progress of a resync." },
+	[MIGRATION] = { "migration_ratio", "The progress of a migration." },
+	[CHECKPOINT] = { "checkpoint_timestamp_seconds", "When its checkpoint was made." },
+	[DOWNTIME] = { "downtime_seconds", "The downtime of its last move." },
+};
+
+static double get_metric(enum metric metric, const struct guest_state *state)
+{
+	const double values[METRICS] = {
+		[RUNNING] = state->state == STATE_RUNNING || state->state == STATE_MIGRATING,
+		[FAILED] = state->failed,
+		[ATTENTION] = state->attention->len,
+		[REDUNDANT] = state->redundancy == REDUNDANCY_NONE
+				      ? -1
+				      : state->redundancy == REDUNDANCY_FULL,
+		[SYNC] = state->redundancy == REDUNDANCY_SYNCING ? state->sync_percent / 100.0 : -1,
+		[MIGRATION] = state->target[0] ? state_percent(state) / 100.0 : -1,
+		[CHECKPOINT] = state->checkpoint_ms ? (double)state->checkpoint_ms / 1000 : -1,
+		[DOWNTIME] = (double)state->history.downtime_ms / 1000,
+	};
+
+	return values[metric];
+}
+
+static void print_header(const char *prefix, const char *name, const char *help)
+{
+	printf("# HELP %s%s %s\n# TYPE %s%s gauge\n", prefix, name, help, prefix, name);
+}
+
+/* IDs and node names are name_valid(), so no label needs escaping. */
+static void print_metrics(const struct status *status)
+{
+	print_header("ferry_guest_", "info", "Where the guest is, and in which state.");
+	for (unsigned int i = 0; i < status->count; i++) {
+		const struct guest_state *state = &status->states[i];
+
+		printf("ferry_guest_info{guest=\"%s\",kind=\"%s\",node=\"%s\",state=\"%s\"} 1\n",
+		       guest_at(status, i)->id, kind_name(guest_at(status, i)),
+		       name_valid(state->node) ? state->node : "", state_name(state->state));
+	}
+	for (enum metric metric = 0; metric < METRICS; metric++) {
+		print_header("ferry_guest_", metrics[metric][0], metrics[metric][1]);
+		for (unsigned int i = 0; i < status->count; i++)
+			if (get_metric(metric, &status->states[i]) >= 0)
+				printf("ferry_guest_%s{guest=\"%s\"} %.15g\n", metrics[metric][0],
+				       guest_at(status, i)->id,
+				       get_metric(metric, &status->states[i]));
+	}
+	print_header("ferry_", "node_up",
+		     "Whether the node is online, and has answered if it was asked.");
+	for (unsigned int i = 0; i < status->view.nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(&status->view, i);
+
+		printf("ferry_node_up{node=\"%s\"} %d\n", node->name,
+		       node->online && !node->silent);
+	}
+	print_header("ferry_", "problems", "The number of nodes and daemons that do not answer.");
+	printf("ferry_problems %u\n", status->view.problems->len);
+}
+
+static int show(const struct cli *cli, const struct ferry_options *options, struct ferry_error *err)
+{
+	ferry_cleanup(status_clear) struct status status = { 0 };
+	int r = view_load(&status.view, options->guest, 0,
+			  options->watch ? deadline_never() : cli_deadline(cli), err);
+
+	if (r < 0)
+		return r;
+	status.count = status.view.guests->len;
+	status.states = g_new0(struct guest_state, status.count);
+	for (unsigned int i = 0; i < status.count; i++)
+		state_get(&status.view, guest_at(&status, i), &status.states[i]);
+	if (options->watch)
+		fputs(isatty(STDOUT_FILENO) ? "\033[H\033[2J" : "\n", stdout);
+	if (cli_json(cli))
+		answer(cli, &status);
+	else
+		(options->prometheus ? print_metrics : print_table)(&status);
+	return 0;
+}
+
+int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct ferry_options options = { 0 };
+	int r = cli_read_params(cli, &options, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	if (options.watch + options.prometheus + cli_json(cli) > 1)
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "use only one of --watch, --json and --prometheus");
+	if (options.watch)
+		watchdog_disarm();
+	while ((r = show(cli, &options, err)) == 0 && options.watch && !ferror(stdout))
+		deadline_sleep(deadline_never(), WATCH_INTERVAL_MS);
+	return r;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Predicts what moving a guest would do, and why. Changes nothing. */
+#pragma once
+
+#include "lib/operate/state.h"
+
+/* From good to bad. */
+enum outcome {
+	OUTCOME_LIVE,
+	OUTCOME_CHECKPOINT,
+	OUTCOME_REBOOT,
+	OUTCOME_FAILS, /* Pacemaker would try, and an action would fail */
+	OUTCOME_STOPS, /* the guest would run nowhere */
+	OUTCOME_STAYS, /* Pacemaker would not move it there */
+};
+
+enum severity { SEVERITY_OK, SEVERITY_WARNING, SEVERITY_ERROR };
+
+struct check_finding {
+	enum severity severity;
+	const char *topic; /* a static word */
+	char *text; /* "problem; hint" */
+};
+
+struct check_result {
+	char source[NAME_SIZE], target[NAME_SIZE];
+	enum outcome outcome;
+	GPtrArray *findings; /* struct check_finding */
+};
+
+/*
+ * Check a move of GUEST to TARGET, or with NULL to any other node. An obstacle is
+ * a finding. It is an error if TARGET is unknown, or if the guest is stopped or there already.
+ * The caller clears *RET_RESULT in any case.
+ */
+int check_move(const struct view *view, const struct managed_guest *guest, const char *target,
+	       struct ferry_deadline deadline, struct check_result *ret_result,
+	       struct ferry_error *err);
+
+void check_result_clear(struct check_result *result);
+
+/* Static words. */
+const char *outcome_name(enum outcome outcome);
+const char *severity_name(enum severity severity);

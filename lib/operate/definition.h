@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Saving a running guest's definition as its domain XML file on all nodes. */
+#pragma once
+
+#include "lib/operate/state.h"
+
+/* Replies with the definition of the active domain "name" as "xml" (lib/node/call.h). */
+extern const struct node_op definition_op_read;
+
+/* Write "xml" to "path", keeping the old file as PATH~. Replies with "changed". */
+extern const struct node_op definition_op_write;
+
+/*
+ * Write XML to the guest's config on every node that may run it. CHANGED gets the names of the
+ * nodes whose file was different. Goes on after a node has failed, and then returns its -errno.
+ */
+int definition_distribute(const struct view *view, const struct managed_guest *guest,
+			  const char *xml, GPtrArray *changed, struct ferry_deadline deadline,
+			  struct ferry_error *err);
+
+/* The same with the definition of the running guest. */
+int definition_save(const struct view *view, const struct managed_guest *guest, GPtrArray *changed,
+		    struct ferry_deadline deadline, struct ferry_error *err);

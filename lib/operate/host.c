@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Asks a node's agents and its libvirt whether a guest can leave or arrive. */
+#include "lib/operate/host.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/agent/vm_xml.h"
+#include "lib/node/agent.h"
+#include "lib/resources/layout.h"
+#include "lib/util/io.h"
+#include "lib/virt/host_info.h"
+#include "lib/virt/validate.h"
+#include "lib/vm/peer.h"
+
+#define CONNECT_TIMEOUT_MS 30000
+#define PROC_FILE_MAX 65536
+
+struct host_check {
+	struct json_object *args, *reply, *errors, *warnings;
+	char **params;
+	struct ferry_deadline deadline;
+};
+
+static void add_message(void *arg, enum log_level level, const char *text)
+{
+	const struct host_check *check = arg;
+
+	json_object_array_add(level == LOG_LEVEL_ERROR ? check->errors : check->warnings,
+			      json_object_new_string(text));
+}
+
+static void check_init(struct host_check *check, struct json_object *args,
+		       struct json_object *reply, struct ferry_deadline deadline)
+{
+	struct json_object *params = json_object_object_get(args, "params");
+	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+
+	for (size_t i = 0; i < json_array_length(params); i++) {
+		const char *param = json_object_get_string(json_object_array_get_idx(params, i));
+
+		if (param && strchr(param, '='))
+			g_strv_builder_add(builder, param);
+	}
+	*check = (struct host_check){ args,
+				      reply,
+				      json_object_new_array(),
+				      json_object_new_array(),
+				      g_strv_builder_end(builder),
+				      deadline };
+	json_add(reply, "errors", check->errors);
+	json_add(reply, "warnings", check->warnings);
+}
+
+static void check_clear(struct host_check *check)
+{
+	g_strfreev(check->params);
+}
+
+/* If the agent has listed several errors, its exit reason only repeats one. */
+static void ask_agent(struct host_check *check, const char *action)
+{
+	const char *type = json_get_bool(check->args, "container") ? "container" : "vm";
+	const size_t known = json_array_length(check->errors);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (agent_run(type, action, check->params, 10, add_message, check, check->deadline, &err) <
+		    0 &&
+	    json_array_length(check->errors) == known)
+		add_message(check, LOG_LEVEL_ERROR, err.text);
+}
+
+/* The value of "KEY N kB" in a file of /proc, in bytes; 0 if there is none. */
+static uint64_t read_kib(const char *path, const char *key)
+{
+	g_autofree char *text = NULL;
+	const char *found =
+		io_read_file(path, PROC_FILE_MAX, &text, NULL) < 0 ? NULL : strstr(text, key);
+
+	return found ? g_ascii_strtoull(found + strlen(key), NULL, 10) * 1024 : 0;
+}
+
+/* The caller closes *RET_CONN, also after an error. */
+static int describe_host(const struct host_check *check, struct virt_conn **ret_conn,
+			 struct ferry_error *err)
+{
+	struct virt_host_info host;
+
+	if (virt_open(hypervisor_get()->system_uri, ret_conn, err) < 0 ||
+	    virt_get_host_info(*ret_conn, &host, err) < 0)
+		return -EIO;
+	json_add(check->reply, "qemu", json_object_new_uint64(host.qemu));
+	json_add(check->reply, "libvirt", json_object_new_uint64(host.libvirt));
+	json_add_string(check->reply, "cpu", host.host_cpu);
+	return 0;
+}
+
+static int describe_domain(const struct host_check *check, struct ferry_error *err)
+{
+	const char *name = json_get_string(check->args, "name");
+	g_autofree char *status = NULL, *xml = NULL;
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+
+	if (describe_host(check, &conn, err) < 0 || virt_lookup(conn, name, &dom, err) < 0 ||
+	    (dom && virt_get_xml(dom, &xml, err) < 0))
+		return -EIO;
+	status = g_strdup_printf("/proc/%d/status", (int)virt_find_process(name, NULL));
+	json_add_string(check->reply, "xml", xml ? xml : "");
+	json_add(check->reply, "resident", json_object_new_uint64(read_kib(status, "RssAnon:")));
+	return 0;
+}
+
+static int check_source(struct json_object *args, struct json_object *reply,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(check_clear) struct host_check check;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	(void)err;
+	check_init(&check, args, reply, deadline);
+	if (json_get_bool(args, "container"))
+		return 0;
+	if (describe_domain(&check, &cause) < 0)
+		add_message(&check, LOG_LEVEL_ERROR, cause.text);
+	else
+		ask_agent(&check, json_get_bool(args, "live") ? "migrate_check" : "validate-all");
+	return 0;
+}
+
+const struct node_op host_op_check_source = { "check-source", check_source };
+
+/* A live migration creates the domain from the source's XML, not from this node's file. */
+static void check_incoming(struct host_check *check, struct virt_conn *conn, const char *xml)
+{
+	const struct vm_opts opts = { .gate = layout_param(check->params, "gate") };
+	struct findings findings = FINDINGS_INIT;
+	g_autofree struct domxml *def = NULL;
+
+	if (domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0) {
+		vm_xml_validate_files(&opts, def, !opts.gate, &findings);
+		virt_validate(conn, def, xml, strlen(xml), &findings);
+		virt_validate_cpu(conn, xml, findings_next(&findings));
+	}
+	for (size_t i = 0; findings_get(&findings, i); i++)
+		add_message(check, LOG_LEVEL_ERROR, findings_get(&findings, i)->text);
+}
+
+static int check_target(struct json_object *args, struct json_object *reply,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const uint64_t available =
+		read_kib("/proc/meminfo", "MemAvailable:") + read_kib("/proc/meminfo", "SwapFree:");
+	const char *xml = json_get_string(args, "xml");
+	ferry_cleanup(check_clear) struct host_check check;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	virt_autoconn struct virt_conn *conn = NULL;
+
+	(void)err;
+	check_init(&check, args, reply, deadline);
+	json_add(reply, "available", json_object_new_uint64(available));
+	if (!json_get_bool(args, "container") && describe_host(&check, &conn, &cause) < 0)
+		add_message(&check, LOG_LEVEL_ERROR, cause.text);
+	else if (!conn || !json_get_bool(args, "live"))
+		ask_agent(&check, "validate-all");
+	else if (xml[0])
+		check_incoming(&check, conn, xml);
+	return 0;
+}
+
+const struct node_op host_op_check_target = { "check-target", check_target };
+
+static int connect_to_peer(struct json_object *args, struct json_object *reply,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(check_clear) struct host_check check;
+	struct vm_opts opts = { .hypervisor = hypervisor_get()->system_uri, .deadline = deadline };
+	struct virt_info info;
+	char peer[NAME_SIZE];
+
+	check_init(&check, args, reply, deadline);
+	opts.transport = layout_param(check.params, "migration_transport");
+	opts.transport = opts.transport ? opts.transport : "tls";
+	opts.address_attribute = layout_param(check.params, "migration_address_attribute");
+	opts.network_suffix = layout_param(check.params, "migration_network_suffix");
+	opts.user = layout_param(check.params, "migration_user");
+	if (json_read_string(args, "peer", name_valid, peer, sizeof peer, err) < 0)
+		return -EINVAL;
+	return peer_query(&opts, peer, peer, deadline_min(deadline, CONNECT_TIMEOUT_MS), &info,
+			  NULL, err);
+}
+
+const struct node_op host_op_connect = { "check-connection", connect_to_peer };

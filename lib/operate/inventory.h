@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The guests in a CIB's <configuration>, and the resources that belong to each. Those are found by
+ * their colocations, whatever their IDs. Strings are owned by the document, and are "" if a guest
+ * has no such part.
+ */
+#pragma once
+
+#include <glib.h>
+#include <libxml/tree.h>
+#include <stdbool.h>
+
+enum guest_kind { GUEST_VM, GUEST_CONTAINER, GUEST_COLO, GUEST_VIRTUALDOMAIN };
+
+struct managed_guest {
+	const char *id; /* name_valid() */
+	enum guest_kind kind;
+	const xmlNode *primitive;
+	const char *placed; /* what a move must name: ID, its group or clone, or its placeholder */
+	bool has_placeholder; /* the dual-primary configuration */
+	const char *gate; /* the resource of ocf:ferry:gate */
+	const xmlNode *disk; /* the clone of DRBD, or NULL */
+	const char *drbd; /* its DRBD resource */
+	GPtrArray *parts; /* the IDs of all these, and of a clone's primitive and a file system */
+	GPtrArray *banned; /* nodes that constraints exclude, other than those of a move or ban */
+};
+
+/* All of Ferry's guests and all VirtualDomains, in the order of the CIB. The caller frees it. */
+GPtrArray *inventory_list(const xmlNode *configuration);
+
+bool inventory_is_part(const struct managed_guest *guest, const char *id);
+
+bool inventory_may_run(const struct managed_guest *guest, const char *node);
+
+/* Whether it may run on NODE or, by the CIB's <status>, may not have left it yet. */
+bool inventory_may_have(const struct managed_guest *guest, const char *node);
+
+/* The name of its domain or container if a parameter gives that, else "". */
+const char *inventory_name(const struct managed_guest *guest);
+
+/* Whether Pacemaker moves it with migrate_to. */
+bool inventory_migrates(const struct managed_guest *guest);
+
+/* An attribute of its operation NAME, else from op_defaults; or "". */
+const char *inventory_op(const struct managed_guest *guest, const char *name,
+			 const char *attribute);

@@ -1,0 +1,509 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Drives a guest's move from outside Pacemaker, by polling its state. */
+#include "lib/operate/move.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/history.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/guest/guest.h"
+#include "lib/operate/report.h"
+#include "lib/operate/scheduler.h"
+#include "lib/resources/manage.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/vm/migration_file.h"
+
+#define POLL_MS 400
+#define IDLE_QUERY_MS 5000
+/* The DC may not have seen a change at the first queries. */
+#define IDLE_POLLS 3
+/* Pacemaker may not answer for a moment, as during an election. */
+#define FAILED_POLLS_MAX 10
+
+struct move {
+	const struct move_opts *opts;
+	struct view view;
+	const struct managed_guest *guest;
+	struct guest_state state;
+	unsigned int idle_polls; /* in a row, up to the one before STATE was read */
+	struct move_result *result;
+};
+
+static void move_clear(struct move *move)
+{
+	state_clear(&move->state);
+	view_clear(&move->view);
+}
+
+static int load(struct move *move, struct ferry_error *err)
+{
+	const struct move_opts *opts = move->opts;
+	bool idle = false;
+	int r;
+
+	cluster_is_idle(deadline_min(opts->deadline, IDLE_QUERY_MS), &idle, NULL);
+	move->idle_polls = idle ? move->idle_polls + 1 : 0;
+	r = view_load(&move->view, opts->guest, VIEW_LIVE, opts->deadline, err);
+	if (r < 0)
+		return r;
+	move->guest = move->view.guests->pdata[0];
+	state_get(&move->view, move->guest, &move->state);
+	g_strlcpy(move->result->node, move->state.node, sizeof move->result->node);
+	return 0;
+}
+
+static int poll_state(struct move *move, struct ferry_error *err)
+{
+	const struct move_opts *opts = move->opts;
+
+	for (int attempt = 1;; attempt++) {
+		int r;
+
+		if (deadline_passed(opts->deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "timed out, but Pacemaker goes on; see ferry status %s",
+					 opts->guest);
+		deadline_sleep(opts->deadline, POLL_MS);
+		r = load(move, attempt == FAILED_POLLS_MAX ? err : NULL);
+		if (r == 0 && opts->progress)
+			opts->progress(opts->arg, &move->state);
+		if (r == 0 || attempt == FAILED_POLLS_MAX)
+			return r;
+	}
+}
+
+static bool is_on(const struct move *move, const char *node)
+{
+	return strcmp(move->state.node, node) == 0;
+}
+
+static bool is_active(const struct move *move)
+{
+	return move->state.state == STATE_RUNNING || move->state.state == STATE_PAUSED;
+}
+
+static bool is_busy(const struct move *move)
+{
+	return move->state.pending || move->state.state == STATE_MIGRATING;
+}
+
+G_GNUC_PRINTF(2, 3)
+static bool announce(const struct move *move, const char *fmt, ...)
+{
+	g_autofree char *command = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	command = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	if (move->opts->step)
+		move->opts->step(move->opts->arg, command);
+	return !move->opts->dry_run;
+}
+
+static int pin(struct move *move, const char *node, struct ferry_error *err)
+{
+	move->idle_polls = 0;
+	return scheduler_pin(&move->view, move->guest, node, move->opts->deadline, err);
+}
+
+/* In an idle cluster: clear the constraint, unless the guest would then move again. */
+static int release(struct move *move, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
+	struct prediction prediction;
+
+	scheduler_set_pin(cib, move->guest, NULL);
+	move->result->pinned = is_on(move, scheduler_get_pin(&move->view, move->guest)) &&
+			       (scheduler_predict(cib, move->guest, move->opts->deadline,
+						  &prediction, NULL, NULL) < 0 ||
+				prediction.leaves);
+	return move->result->pinned ? 0 : pin(move, NULL, err);
+}
+
+/* Recovery */
+
+/* "crm resource ban" moves a guest too, and so does a move of a placeholder's guest. */
+static char *format_other_moves(const struct move *move, const char *node)
+{
+	const char *id = move->guest->id, *placed = move->guest->placed;
+
+	return g_strdup_printf("/cib/configuration/constraints/rsc_location[@id='cli-ban-%s-on-%s' "
+			       "or "
+			       "@id='cli-ban-%s-on-%s' or @id='" PIN_PREFIX "%s' and @rsc!='%s']",
+			       id, node, placed, node, id, placed);
+}
+
+static int clear_other_moves(const struct move *move, const char *node, struct ferry_error *err)
+{
+	g_autofree char *xpath = format_other_moves(move, node);
+
+	return pacemaker_remove(xpath, move->opts->deadline, err);
+}
+
+static int clean_up_parts(const struct move *move, struct ferry_error *err)
+{
+	const struct guest_state *state = &move->state;
+	const char *id = move->guest->id;
+	/* A cleanup leaves the entries of a failed migration that make it active on two nodes. */
+	const bool refresh =
+		state->failure[0] ||
+		(state->failed &&
+		 g_ptr_array_find_with_equal_func(state->failed_parts, id, g_str_equal, NULL));
+
+	if (refresh && announce(move, "crm resource refresh %s", id) &&
+	    resources_refresh(id, false, move->opts->deadline, err) < 0)
+		return -EIO;
+	for (unsigned int i = 0; i < state->failed_parts->len; i++) {
+		const char *part = state->failed_parts->pdata[i];
+
+		if (!(refresh && strcmp(part, id) == 0) &&
+		    announce(move, "crm resource cleanup %s", part) &&
+		    resources_refresh(part, true, move->opts->deadline, err) < 0)
+			return -EIO;
+	}
+	return 0;
+}
+
+/* Without the pruning, a change of a parameter would restart the guest until its next monitor. */
+static int clean_up(struct move *move, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = move->opts->deadline;
+	int r = clean_up_parts(move, err);
+
+	if (r < 0 || move->opts->dry_run)
+		return r;
+	if (resources_await_idle(deadline, err) < 0 ||
+	    history_prune(move->guest->id, deadline, err) < 0 ||
+	    resources_await_idle(deadline, err) < 0)
+		return -EIO;
+	return load(move, err);
+}
+
+/*
+ * A cleanup alone would start the migration again, so the guest is pinned to where it is. The
+ * constraint of a move is then deleted, unless the failure has nothing to do with that.
+ */
+static int settle(struct move *move, struct ferry_error *err)
+{
+	const char *node = move->state.node, *wanted = scheduler_get_pin(&move->view, move->guest);
+	const bool after_move = move->state.failure[0] || (move->state.failed && !wanted[0]);
+	const bool pinning = after_move && node[0] && !is_on(move, wanted);
+	const bool releasing = pinning || (after_move && wanted[0]);
+
+	if (pinning && announce(move, "crm resource move %s %s", move->guest->placed, node) &&
+	    (pin(move, node, err) < 0 || clear_other_moves(move, node, err) < 0))
+		return -EIO;
+	/* A monitor may report the old state of a resource while another is cleaned up. */
+	if (clean_up(move, err) < 0 ||
+	    (!move->opts->dry_run && !move->state.failed && move->state.failed_parts->len > 0 &&
+	     clean_up(move, err) < 0))
+		return -EIO;
+	if (!releasing || !announce(move, "crm resource clear %s", move->guest->placed))
+		return 0;
+	return release(move, err);
+}
+
+static int run_discard(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	struct virt_info info;
+	char name[NAME_SIZE];
+
+	(void)reply;
+	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
+	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0 ||
+	    virt_lookup(conn, name, &dom, err) < 0 || (dom && virt_get_info(dom, &info, err) < 0))
+		return -EIO;
+	if (!dom || info.state == VIRT_OFF)
+		return 0;
+	if (info.state != VIRT_PAUSED_USER || info.meta.state != RUN_META_HELD)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is no longer held; see ferry status", name);
+	return guest_destroy(dom, &info, deadline, err);
+}
+
+const struct node_op move_op_discard = { "discard", run_discard };
+
+static int call_with_name(const struct move *move, const char *node, const struct node_op *op,
+			  struct ferry_error *err)
+{
+	struct json_object *args = json_object_new_object();
+
+	json_add_string(args, "name", move->state.name);
+	return view_call(&move->view, node, op, args, move->opts->deadline, NULL, err);
+}
+
+static int discard(const struct move *move, const char *node, struct ferry_error *err)
+{
+	if (!announce(move, "ssh %s virsh destroy '%s'", node, move->state.name))
+		return 0;
+	return call_with_name(move, node, &move_op_discard, err);
+}
+
+static int recover(struct move *move, struct ferry_error *err)
+{
+	const struct guest_state *state = &move->state;
+	const bool in_doubt = state->state == STATE_HELD && state->in_doubt;
+	const char *id = move->guest->id;
+
+	if (is_busy(move))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "Pacemaker is still working on %s; wait, or see ferry cancel", id);
+	if (state->incomplete)
+		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
+				 "%s may be on a node that does not answer; see ferry status", id);
+	if (state->copies > 1)
+		return error_set(err, OCF_ERR_GENERIC, EEXIST,
+				 "%s has a domain on %u nodes; destroy all but the right one with "
+				 "virsh",
+				 id, state->copies);
+	if (in_doubt && !move->opts->discard)
+		return error_set(err, OCF_ERR_GENERIC, EPERM,
+				 "nothing proves that the memory of %s on %s matches its disk; to "
+				 "give it up and boot the guest, add --discard",
+				 id, state->node);
+	/* It runs elsewhere, in a later epoch, so this copy could never be resumed. */
+	if ((state->stale_node[0] && discard(move, state->stale_node, err) < 0) ||
+	    (in_doubt && discard(move, state->node, err) < 0))
+		return -EIO;
+	if (in_doubt)
+		move->state.node = "";
+	return settle(move, err);
+}
+
+int move_recover(const struct move_opts *opts, struct move_result *ret_result,
+		 struct ferry_error *err)
+{
+	ferry_cleanup(move_clear) struct move move = { .opts = opts, .result = ret_result };
+	int64_t booted;
+	int r;
+
+	*ret_result = (struct move_result){ .downtime_ms = -1 };
+	r = load(&move, err);
+	if (r < 0)
+		return r;
+	booted = move.state.history.booted;
+	r = recover(&move, err);
+	if (r < 0 || opts->dry_run)
+		return r;
+	ret_result->rebooted = move.state.history.booted > booted;
+	if (move.state.failed || move.state.state == STATE_HELD)
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s has failed again; see ferry status, and ferry log %s",
+				 move.guest->id, move.guest->id);
+	return 0;
+}
+
+/* Cancellation */
+
+static int check_cancellable(const struct move *move, struct ferry_error *err)
+{
+	const struct view_node *source = view_find_node(&move->view, move->state.node);
+	const char *id = move->guest->id;
+
+	if (!source ||
+	    (is_busy(move) && (move->guest->kind != GUEST_VM || !inventory_migrates(move->guest))))
+		return error_set(err, OCF_ERR_GENERIC, EALREADY,
+				 "too late: %s is being stopped or started, and only a live "
+				 "migration can be interrupted",
+				 id);
+	if (view_node_is(source, "standby") || view_node_is(source, "shutdown"))
+		return error_set(err, OCF_ERR_GENERIC, EALREADY,
+				 "%s must leave %s; first run: crm node online %s", id,
+				 source->name, source->name);
+	if (is_busy(move) &&
+	    strcmp(inventory_op(move->guest, "migrate_to", "on-fail"), "block") != 0)
+		return error_set(err, OCF_ERR_GENERIC, EALREADY,
+				 "not cancelled, because Pacemaker would stop %s: migrate_to lacks "
+				 "on-fail=block",
+				 id);
+	return 0;
+}
+
+/* Where would Pacemaker start it after the cleanup, in spite of the pin? */
+static int check_may_stay(const struct move *move, const char *source, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
+	g_autofree char *moves = format_other_moves(move, source);
+	g_autofree char *xpath =
+		g_strdup_printf("%s | status//lrm_resource[@id='%s']", moves, move->guest->id);
+	struct prediction prediction;
+
+	xml_remove_all(xmlDocGetRootElement(cib), xpath);
+	scheduler_set_pin(cib, move->guest, source);
+	if (scheduler_predict(cib, move->guest, move->opts->deadline, &prediction, NULL, NULL) <
+		    0 ||
+	    !prediction.node[0] || strcmp(prediction.node, source) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, EALREADY,
+			 "a constraint or a failure keeps %s off %s; remove that first",
+			 move->guest->id, source);
+}
+
+/*
+ * The constraint stays while migrate_to runs: if the switchover wins, the guest is not to come
+ * back. A migration may also begin just after the constraint has been turned around.
+ */
+static int stop_moving(struct move *move, const char *source, bool *ret_pinned,
+		       struct ferry_error *err)
+{
+	while (is_on(move, source)) {
+		const bool quiet = !is_busy(move);
+
+		if (quiet &&
+		    (move->state.failure[0] || (*ret_pinned && move->idle_polls >= IDLE_POLLS)))
+			return 0;
+		if (!quiet && check_cancellable(move, err) < 0)
+			return -EALREADY;
+		if (move->state.target[0] &&
+		    call_with_name(move, source, &report_op_cancel, err) < 0)
+			return -EIO;
+		if (quiet && !*ret_pinned &&
+		    (pin(move, source, err) < 0 || clear_other_moves(move, source, err) < 0))
+			return -EIO;
+		*ret_pinned |= quiet;
+		if (poll_state(move, err) < 0)
+			return -EIO;
+	}
+	return error_set(err, OCF_ERR_GENERIC, EALREADY, "too late: %s has left %s",
+			 move->guest->id, source);
+}
+
+static int cancel(struct move *move, const char *source, struct ferry_error *err)
+{
+	g_autofree char *wanted = g_strdup(scheduler_get_pin(&move->view, move->guest));
+	bool pinned = false;
+	int r = stop_moving(move, source, &pinned, err);
+
+	if (r == -EALREADY && pinned)
+		pin(move, wanted[0] ? wanted : NULL, NULL);
+	if (r < 0)
+		return r;
+	if (move->state.failure[0])
+		return recover(move, err);
+	return release(move, err);
+}
+
+int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
+		struct ferry_error *err)
+{
+	ferry_cleanup(move_clear) struct move move = { .opts = opts, .result = ret_result };
+	g_autofree char *source = NULL;
+	const char *wanted;
+	int r;
+
+	*ret_result = (struct move_result){ .downtime_ms = -1 };
+	r = load(&move, err);
+	if (r < 0)
+		return r;
+	wanted = scheduler_get_pin(&move.view, move.guest);
+	if (move.state.state != STATE_MIGRATING && (!wanted[0] || is_on(&move, wanted)))
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not migrating%s",
+				 move.guest->id,
+				 is_busy(&move) ? ", or is past the switchover" : "");
+	source = g_strdup(move.state.node);
+	if (check_cancellable(&move, err) < 0 || check_may_stay(&move, source, err) < 0)
+		return -EALREADY;
+	return cancel(&move, source, err);
+}
+
+/* Moving */
+
+/* The move has replaced any earlier constraint, which may have kept the guest where it is. */
+static int give_up(struct move *move, const char *source, struct ferry_error *err)
+{
+	if (pin(move, source, err) < 0 || resources_await_idle(move->opts->deadline, err) < 0 ||
+	    load(move, err) < 0)
+		return -EIO;
+	return release(move, err);
+}
+
+static int report_failure(struct move *move, const char *source, const char *target,
+			  struct ferry_error *err)
+{
+	const struct guest_state *state = &move->state;
+	g_autofree char *id = g_strdup(move->guest->id);
+	g_autofree char *reason =
+		g_strdup(state->failure[0]	    ? state->failure
+			 : state->failed_parts->len ? state->attention->pdata[0]
+						    : "Pacemaker has not moved it");
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (strstr(reason, MIGRATION_CANCELLED)) /* by another command, which cleans up */
+		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: " MIGRATION_CANCELLED, id);
+	if (!is_on(move, source) || !is_active(move))
+		log_warning("see ferry log %s, and then: ferry recover %s", id, id);
+	else if ((state->failure[0] ? recover(move, &cause) : give_up(move, source, &cause)) < 0)
+		log_warning("%s; run: ferry recover %s", cause.text, id);
+	else
+		log_info("%s is still running on %s, and is managed", id, source);
+	return error_set(err, OCF_ERR_GENERIC, EIO, "%s has not migrated to %s: %s", id, target,
+			 reason);
+}
+
+static bool has_arrived(const struct move *move, const char *target)
+{
+	return is_on(move, target) && is_active(move) && move->state.placed && !move->state.failed;
+}
+
+/* Returns 1 if Pacemaker has finished, 0 if the move has been cancelled, or -errno. */
+static int await_move(struct move *move, const char *source, const char *target,
+		      struct ferry_error *err)
+{
+	bool may_cancel = move->opts->interrupted != NULL;
+
+	do {
+		int r;
+
+		if (poll_state(move, err) < 0)
+			return -EIO;
+		if (may_cancel && *move->opts->interrupted) {
+			struct ferry_error cause = FERRY_ERROR_INIT;
+
+			r = cancel(move, source, &cause);
+			if (r != -EALREADY)
+				return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
+			log_warning("%s", cause.text);
+			may_cancel = false;
+		}
+	} while (is_busy(move) ||
+		 (move->idle_polls < (has_arrived(move, target) ? 1 : IDLE_POLLS) &&
+		  !strstr(move->state.failure, MIGRATION_CANCELLED)));
+	return 1;
+}
+
+int move_run(const struct move_opts *opts, const char *target, struct move_result *ret_result,
+	     struct ferry_error *err)
+{
+	ferry_cleanup(move_clear) struct move move = { .opts = opts, .result = ret_result };
+	g_autofree char *source = NULL;
+	struct timeline_summary before;
+	int r;
+
+	*ret_result = (struct move_result){ .downtime_ms = -1 };
+	if (load(&move, err) < 0)
+		return -EIO;
+	source = g_strdup(move.state.node);
+	before = move.state.history;
+	if (pin(&move, target, err) < 0)
+		return -EIO;
+	r = await_move(&move, source, target, err);
+	if (r == 0)
+		return error_set(err, OCF_ERR_GENERIC, ECANCELED,
+				 "cancelled; %s is still running on %s", move.guest->id, source);
+	if (r < 0)
+		return r;
+	if (!has_arrived(&move, target))
+		return report_failure(&move, source, target, err);
+	ret_result->rebooted =
+		move.state.history.booted > MAX(before.booted, move.state.history.resumed);
+	if (move.state.history.resumed > before.resumed && !ret_result->rebooted)
+		ret_result->downtime_ms = move.state.history.downtime_ms;
+	return release(&move, err);
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Moving a guest, cancelling that, and recovering from its failure. All three act only as an
+ * administrator could: by a location constraint and by a cleanup. So they can be killed at any
+ * time, and Pacemaker's own tools go on working. Functions return 0 or -errno.
+ */
+#pragma once
+
+#include <signal.h>
+
+#include "lib/operate/state.h"
+
+struct move_opts {
+	const char *guest; /* as for view_load() */
+	struct ferry_deadline deadline;
+	/* Optional. Called about twice a second while the guest is moving. */
+	void (*progress)(void *arg, const struct guest_state *state);
+	/* Optional. Called before each step of a recovery, with what an administrator would type.
+	 */
+	void (*step)(void *arg, const char *command);
+	void *arg;
+	const volatile sig_atomic_t
+		*interrupted; /* optional; once it is set, the move is cancelled */
+	bool dry_run; /* recover: only call STEP */
+	bool discard; /* recover: may destroy a held domain that nothing proves stale */
+};
+
+struct move_result {
+	char node[NAME_SIZE]; /* where the guest is in the end; "" if nowhere */
+	int64_t downtime_ms; /* -1 if unknown */
+	bool rebooted;
+	bool pinned; /* the constraint is kept, because the guest would leave NODE without it */
+};
+
+/*
+ * Move the guest to TARGET, wait until Pacemaker has finished, and clear the constraint. If the
+ * migration fails and the guest still runs on its source, it is recovered there before the error is
+ * returned. -ECANCELED if it was cancelled.
+ */
+int move_run(const struct move_opts *opts, const char *target, struct move_result *ret_result,
+	     struct ferry_error *err);
+
+/* -ESRCH if it is not moving; -EALREADY if it is too late, so that the guest moves on. */
+int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
+		struct ferry_error *err);
+
+/* Make Pacemaker manage the guest again, wherever it is. -EPERM if that needs OPTS->discard. */
+int move_recover(const struct move_opts *opts, struct move_result *ret_result,
+		 struct ferry_error *err);
+
+/* Destroy the held domain "name" (lib/node/call.h). */
+extern const struct node_op move_op_discard;

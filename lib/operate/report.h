@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a node knows about its guests, and what an administrator asks of it (lib/node/call.h). */
+#pragma once
+
+#include "lib/node/call.h"
+
+/*
+ * "guests" is an array of objects with "id", "kind" (enum guest_kind), and the parameters "name",
+ * "config", "store" and "drbd", which may be "". The reply has "problems", an array of texts, and
+ * "guests", an object with a member for each ID. Of its members, only the first is always there:
+ *
+ *   name        of the domain or container
+ *   state       of the local domain: "running", "paused", "held" or "incoming"
+ *   migration   see migration_progress_read()
+ *   in_doubt    true if the last migration from here is
+ *   failure     why the last migrate_to here has failed
+ *   checkpoint  when the newest local checkpoint was made, in ms since 1970
+ *   drbd        "primary", "problem" ("" if redundant), and during a resync "percent"
+ *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
+ *   events      the latest milestones (timeline.h) or, with the argument "log", trace events
+ */
+extern const struct node_op report_op;
+
+/* Cancel the outgoing migration of the domain "name". */
+extern const struct node_op report_op_cancel;
+
+/* The name in the domain XML file CONFIG, or NULL. The caller frees it. */
+char *report_read_name(const char *config);

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Combines what Pacemaker and the nodes say about a guest. */
+/* Pure: no I/O, no clock. */
+#include "lib/operate/state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/colo/rules.h"
+#include "lib/operate/adoption.h"
+#include "lib/util/ocf.h"
+#include "lib/util/xml.h"
+
+#define FAIL_COUNT "fail-count-"
+
+const char *state_name(enum run_state state)
+{
+	static const char *const names[RUN_STATES] = {
+		[STATE_UNKNOWN] = "unknown",	 [STATE_STOPPED] = "stopped",
+		[STATE_STARTING] = "starting",	 [STATE_RUNNING] = "running",
+		[STATE_MIGRATING] = "migrating", [STATE_PAUSED] = "paused",
+		[STATE_HELD] = "held",		 [STATE_STOPPING] = "stopping",
+	};
+
+	return names[state];
+}
+
+const char *redundancy_name(enum redundancy redundancy)
+{
+	static const char *const names[] = {
+		[REDUNDANCY_NONE] = "none",
+		[REDUNDANCY_FULL] = "redundant",
+		[REDUNDANCY_SYNCING] = "syncing",
+		[REDUNDANCY_LOST] = "degraded",
+	};
+
+	return names[redundancy];
+}
+
+void state_clear(struct guest_state *state)
+{
+	g_clear_pointer(&state->attention, g_ptr_array_unref);
+	g_clear_pointer(&state->failed_parts, g_ptr_array_unref);
+}
+
+int state_percent(const struct guest_state *state)
+{
+	if (state->total == 0 || state->remaining > state->total)
+		return 0;
+	return (int)(100.0 * (double)(state->total - state->remaining) / (double)state->total);
+}
+
+G_GNUC_PRINTF(2, 3)
+static void attend(struct guest_state *state, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	g_ptr_array_add(state->attention, g_strdup_vprintf(fmt, ap));
+	va_end(ap);
+}
+
+struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest)
+{
+	return json_object_object_get(json_object_object_get(node->report, "guests"), guest->id);
+}
+
+GArray *state_timeline(const struct view *view, const struct managed_guest *guest)
+{
+	GArray *timeline = timeline_new();
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+
+		timeline_add(timeline, node->name,
+			     json_object_object_get(state_report(node, guest), "events"));
+	}
+	return timeline;
+}
+
+/* Pacemaker's view */
+
+static bool has_flag(const xmlNode *node, const char *name)
+{
+	return strcmp(cib_attr(node, name), "true") == 0;
+}
+
+/* While an action is pending, crm_mon shows that instead of the role. */
+static bool is_pending(const char *role)
+{
+	static const char *const roles[] = { "Starting",  "Stopping", "Migrating",
+					     "Promoting", "Demoting", NULL };
+
+	return g_strv_contains(roles, role);
+}
+
+static void read_placement(const struct managed_guest *guest, const xmlNode *instance,
+			   struct guest_state *state)
+{
+	static const char *const primary[] = { "Promoted", "Master", "Promoting", "Demoting",
+					       NULL };
+	const xmlNode *node = xml_child(instance, "node");
+	const char *role = cib_attr(instance, "role");
+
+	if (!node || (guest->kind == GUEST_COLO && !g_strv_contains(primary, role)))
+		return;
+	state->node = cib_attr(node, "name");
+	state->placed = !xml_next(node, "node");
+	if (strcmp(role, "Starting") == 0 || strcmp(role, "Promoting") == 0)
+		state->state = STATE_STARTING;
+	else if (strcmp(role, "Stopping") == 0 || strcmp(role, "Demoting") == 0)
+		state->state = STATE_STOPPING;
+	else if (strcmp(role, "Migrating") == 0)
+		state->state = STATE_MIGRATING;
+	else /* "cached" means that the node is online */
+		state->state = has_flag(node, "cached") ? STATE_RUNNING : STATE_UNKNOWN;
+}
+
+static void read_resources(const struct view *view, const struct managed_guest *guest,
+			   struct guest_state *state)
+{
+	for (unsigned int i = 0; i < guest->parts->len; i++) {
+		const GPtrArray *instances =
+			g_hash_table_lookup(view->instances, guest->parts->pdata[i]);
+
+		for (unsigned int j = 0; instances && j < instances->len; j++) {
+			const xmlNode *instance = instances->pdata[j];
+
+			state->pending |= is_pending(cib_attr(instance, "role"));
+			state->failed |=
+				has_flag(instance, "failed") || has_flag(instance, "blocked");
+			state->unmanaged |=
+				!has_flag(instance, "managed") && !has_flag(instance, "blocked");
+			if (strcmp(guest->parts->pdata[i], guest->id) == 0)
+				read_placement(guest, instance, state);
+		}
+	}
+}
+
+/* The part of GUEST whose ID begins KEY and is followed by NEXT, or NULL. */
+static const char *find_part(const struct managed_guest *guest, const char *key, const char *next)
+{
+	for (unsigned int i = 0; i < guest->parts->len; i++) {
+		const char *id = guest->parts->pdata[i];
+
+		if (g_str_has_prefix(key, id) && g_str_has_prefix(key + strlen(id), next))
+			return id;
+	}
+	return NULL;
+}
+
+/* A fail count can outlast its failed action, and still keeps the resource off the node. */
+static void read_fail_counts(const xmlNode *node_state, const struct managed_guest *guest,
+			     struct guest_state *state)
+{
+	const xmlNode *set =
+		xml_child(xml_child(node_state, "transient_attributes"), "instance_attributes");
+
+	for (const xmlNode *pair = xml_child(set, "nvpair"); pair;
+	     pair = xml_next(pair, "nvpair")) {
+		const char *name = cib_attr(pair, "name");
+		const char *id = g_str_has_prefix(name, FAIL_COUNT)
+					 ? find_part(guest, name + strlen(FAIL_COUNT), "#")
+					 : NULL;
+
+		if (!id || g_ptr_array_find(state->failed_parts, id, NULL))
+			continue;
+		g_ptr_array_add(state->failed_parts, (char *)id);
+		attend(state, "%s has a fail count on %s", id, cib_attr(node_state, "uname"));
+	}
+}
+
+static void read_failures(const struct view *view, const struct managed_guest *guest,
+			  struct guest_state *state)
+{
+	const xmlNode *failures = xml_child(xmlDocGetRootElement(view->mon), "failures");
+	const xmlNode *status = xml_child(xmlDocGetRootElement(view->cib), "status");
+
+	for (const xmlNode *xml = xml_child(failures, "failure"); xml;
+	     xml = xml_next(xml, "failure")) {
+		const char *task = cib_attr(xml, "task");
+		g_autofree char *suffix = g_strconcat("_", task, NULL);
+		const char *id = find_part(guest, cib_attr(xml, "op_key"), suffix);
+		const char *name = cib_attr(xml, "node"), *reason = cib_attr(xml, "exitreason");
+		const struct view_node *node = view_find_node(view, name);
+
+		if (!id)
+			continue;
+		if (!g_ptr_array_find(state->failed_parts, id, NULL))
+			g_ptr_array_add(state->failed_parts, (char *)id);
+		if (strcmp(task, "migrate_to") == 0) {
+			const char *traced =
+				node ? json_get_string(state_report(node, guest), "failure") : "";
+
+			reason = state->failure = traced[0]   ? traced
+						  : reason[0] ? reason
+							      : cib_attr(xml, "status");
+		}
+		if (!reason[0])
+			reason = cib_attr(xml, "exitstatus");
+		if (ocf_is_degraded(atoi(cib_attr(xml, "exitcode"))))
+			attend(state, "%s was degraded on %s: %s", id, name, reason);
+		else
+			attend(state, "%s of %s has failed on %s: %s", task, id, name, reason);
+	}
+	for (const xmlNode *xml = xml_child(status, "node_state"); xml;
+	     xml = xml_next(xml, "node_state"))
+		read_fail_counts(xml, guest, state);
+	if (state->failed_parts->len > 0)
+		attend(state, "run: ferry recover %s", guest->id);
+}
+
+/* The nodes' views */
+
+static void read_migration(struct json_object *migration, struct guest_state *state)
+{
+	state->target = json_get_string(migration, "target");
+	state->total = (uint64_t)json_get_number(migration, "total");
+	state->remaining = (uint64_t)json_get_number(migration, "remaining");
+	state->rate = (uint64_t)json_get_number(migration, "rate");
+	state->iteration = (unsigned int)json_get_number(migration, "iteration");
+}
+
+static void read_drbd(struct json_object *drbd, struct guest_state *state)
+{
+	/* The Primary's word counts. */
+	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
+		return;
+	state->redundancy_problem = json_get_string(drbd, "problem");
+	state->sync_percent = (int)MIN(json_get_number(drbd, "percent"), 100);
+	if (json_object_object_get(drbd, "percent"))
+		state->redundancy = REDUNDANCY_SYNCING;
+	else
+		state->redundancy =
+			state->redundancy_problem[0] ? REDUNDANCY_LOST : REDUNDANCY_FULL;
+}
+
+static void read_colo(struct json_object *colo, const char *node, struct guest_state *state)
+{
+	const int64_t phase = json_get_number(colo, "phase");
+	const char *problem = json_get_string(colo, "problem");
+
+	if (phase < COLO_TAKING_OVER)
+		return;
+	state->node = node;
+	if (state->state == STATE_UNKNOWN || state->state == STATE_STOPPED || phase == COLO_HELD)
+		state->state = phase == COLO_HELD ? STATE_HELD : STATE_RUNNING;
+	state->sync_percent = (int)MIN(json_get_number(colo, "percent"), 100);
+	state->redundancy_problem = problem[0] ? problem : json_get_string(colo, "summary");
+	if (phase == COLO_PRIMARY)
+		state->redundancy = REDUNDANCY_FULL;
+	else if (phase >= COLO_OFFERING && phase < COLO_PRIMARY)
+		state->redundancy = REDUNDANCY_SYNCING;
+	else
+		state->redundancy = REDUNDANCY_LOST;
+}
+
+/* The nodes that have a domain in each state */
+struct domains {
+	const char *running, *paused, *held, *source;
+};
+
+static void read_report(const char *node, struct json_object *report, struct domains *domains,
+			struct guest_state *state)
+{
+	struct json_object *migration = json_object_object_get(report, "migration");
+	const char *domain = json_get_string(report, "state");
+
+	if (!state->name[0] || domain[0])
+		state->name = json_get_string(report, "name");
+	if (strcmp(domain, "running") == 0 || strcmp(domain, "paused") == 0) {
+		*(domain[0] == 'r' ? &domains->running : &domains->paused) = node;
+		state->copies++;
+	} else if (strcmp(domain, "held") == 0) {
+		domains->held = node;
+	}
+	if (migration) {
+		domains->source = node;
+		read_migration(migration, state);
+	}
+	if (json_get_number(report, "checkpoint") > state->checkpoint_ms) {
+		state->checkpoint_ms = json_get_number(report, "checkpoint");
+		state->checkpoint_node = node;
+	}
+	state->in_doubt |= json_get_bool(report, "in_doubt");
+	read_drbd(json_object_object_get(report, "drbd"), state);
+	read_colo(json_object_object_get(report, "colo"), node, state);
+}
+
+static void locate(const struct view *view, const struct managed_guest *guest,
+		   const struct domains *domains, struct guest_state *state)
+{
+	const bool is_domain = guest->kind == GUEST_VM || guest->kind == GUEST_VIRTUALDOMAIN;
+	const bool changing = state->state == STATE_STARTING || state->state == STATE_STOPPING;
+	const struct view_node *believed = view_find_node(view, state->node);
+
+	if (domains->source) {
+		state->node = domains->source;
+		state->state = STATE_MIGRATING;
+	} else if (domains->running) {
+		if (!changing || strcmp(state->node, domains->running) != 0)
+			state->state = STATE_RUNNING;
+		state->node = domains->running;
+		state->stale_node = domains->held ? domains->held : "";
+	} else if (domains->paused || domains->held) {
+		state->node = domains->paused ? domains->paused : domains->held;
+		if (!state->pending || state->state == STATE_RUNNING)
+			state->state = domains->paused ? STATE_PAUSED : STATE_HELD;
+	} else if (is_domain && !state->pending &&
+		   (believed ? believed->report != NULL : !state->incomplete)) {
+		state->node = "";
+		state->state = STATE_STOPPED;
+	}
+	state->placed &= believed && strcmp(believed->name, state->node) == 0;
+}
+
+static void read_reports(const struct view *view, const struct managed_guest *guest,
+			 struct guest_state *state)
+{
+	g_autoptr(GArray) timeline = state_timeline(view, guest);
+	struct domains domains = { 0 };
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+
+		state->incomplete |= node->silent && inventory_may_have(guest, node->name);
+		if (state_report(node, guest))
+			read_report(node->name, state_report(node, guest), &domains, state);
+	}
+	locate(view, guest, &domains, state);
+	state->history = timeline_summarize(timeline);
+}
+
+static void add_warnings(const struct view *view, const struct managed_guest *guest,
+			 struct guest_state *state)
+{
+	const xmlNode *constraints = xml_child(view->configuration, "constraints");
+	const bool disabled =
+		g_ascii_strcasecmp(cib_meta(guest->primitive, "target-role"), "Stopped") == 0;
+	g_autofree char *pin = g_strconcat("cli-prefer-", guest->placed, NULL);
+	const xmlNode *constraint = cib_child(constraints, "rsc_location", "id", pin);
+
+	if (state->redundancy == REDUNDANCY_LOST)
+		attend(state, "not redundant: %s", state->redundancy_problem);
+	if (adoption_is_unfinished(guest))
+		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
+	else if (state->unmanaged)
+		attend(state, "Pacemaker does not manage it");
+	if (state->pending || state->state == STATE_MIGRATING)
+		return;
+	if (state->copies > 1)
+		attend(state, "it has a domain on %u nodes", state->copies);
+	if (state->state == STATE_STOPPED && !disabled && !state->unmanaged && view->mon)
+		attend(state, "it should be running; see crm_mon");
+	if (constraint && !state->failure[0])
+		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,
+		       guest->placed);
+}
+
+void state_get(const struct view *view, const struct managed_guest *guest,
+	       struct guest_state *ret_state)
+{
+	state_clear(ret_state);
+	*ret_state = (struct guest_state){
+		.name = inventory_name(guest),
+		.node = "",
+		.state = view->mon ? STATE_STOPPED : STATE_UNKNOWN,
+		.failed_parts = g_ptr_array_new(),
+		.stale_node = "",
+		.failure = "",
+		.redundancy_problem = "",
+		.target = "",
+		.checkpoint_node = "",
+		.attention = g_ptr_array_new_with_free_func(g_free),
+	};
+	read_resources(view, guest, ret_state);
+	if (view->mon)
+		read_failures(view, guest, ret_state);
+	read_reports(view, guest, ret_state);
+	add_warnings(view, guest, ret_state);
+}

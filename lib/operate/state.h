@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* One guest's state, from a view. Where they differ, the nodes know better than Pacemaker. */
+#pragma once
+
+#include "lib/operate/timeline.h"
+#include "lib/operate/view.h"
+
+enum run_state {
+	STATE_UNKNOWN,
+	STATE_STOPPED,
+	STATE_STARTING,
+	STATE_RUNNING,
+	STATE_MIGRATING,
+	STATE_PAUSED, /* by its user, a job or an I/O error */
+	STATE_HELD,
+	STATE_STOPPING,
+	RUN_STATES
+};
+
+enum redundancy {
+	REDUNDANCY_NONE, /* Ferry does not replicate its disks, or they are stopped */
+	REDUNDANCY_FULL,
+	REDUNDANCY_SYNCING,
+	REDUNDANCY_LOST,
+};
+
+/* Strings are borrowed from the view. Those that do not apply are "". */
+struct guest_state {
+	const char *name; /* of the domain or container */
+	const char *node;
+	enum run_state state;
+
+	/* Pacemaker's view */
+	bool placed; /* it is active on NODE, and only there */
+	bool pending; /* an action other than a monitor runs on one of its resources */
+	bool failed; /* one of them has failed, and has not been recovered */
+	bool unmanaged;
+	GPtrArray *failed_parts; /* the IDs of those that have failed actions or fail counts */
+
+	/* The nodes' views */
+	bool incomplete; /* an online node that may run it has not answered */
+	unsigned int copies; /* domains that are running or paused */
+	const char *stale_node; /* where a held domain is left although it runs on NODE */
+	bool in_doubt; /* its last migration is */
+	const char *failure; /* why migrate_to has failed, until that is cleaned up */
+
+	enum redundancy redundancy;
+	int sync_percent;
+	const char *redundancy_problem;
+
+	/* While a migration worker runs on NODE; see struct virt_progress. */
+	const char *target;
+	uint64_t total, remaining, rate;
+	unsigned int iteration;
+
+	int64_t checkpoint_ms; /* when the newest was made, or 0 */
+	const char *checkpoint_node;
+	struct timeline_summary history;
+
+	GPtrArray *attention; /* texts, each with a hint */
+};
+
+/* The caller clears *RET_STATE, which may be cleared or filled already. */
+void state_get(const struct view *view, const struct managed_guest *guest,
+	       struct guest_state *ret_state);
+
+void state_clear(struct guest_state *state);
+#define state_auto ferry_cleanup(state_clear)
+
+/* NODE's report on the guest (report.h), or NULL. */
+struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest);
+
+/* The guest's trace events in the view. The caller frees them. */
+GArray *state_timeline(const struct view *view, const struct managed_guest *guest);
+
+/* The percentage of its memory that a migrating guest has sent. */
+int state_percent(const struct guest_state *state);
+
+/* Static words. */
+const char *state_name(enum run_state state);
+const char *redundancy_name(enum redundancy redundancy);

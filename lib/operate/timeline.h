@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The trace events (lib/util/trace.h) of one guest from all nodes, and what follows from them.
+ * Times are in ms of each node's wall clock.
+ */
+#pragma once
+
+#include <glib.h>
+
+#include "lib/util/json.h"
+
+/* Strings are borrowed from the JSON, and are "" if missing. */
+struct event {
+	int64_t wall, pid;
+	const char *node, *program, *verb, *step, *detail;
+};
+
+/* An action of an agent, or a phase of a migration. */
+struct span {
+	const char *name; /* the verb, or the phase */
+	const char *program; /* NULL for a phase */
+	const char *node; /* where it began */
+	int64_t begin, end;
+	bool finished; /* else END is that of the timeline */
+	const char *failure; /* of an action, or NULL */
+};
+
+/* An empty array of struct event. */
+GArray *timeline_new(void);
+
+/* Add the JSON array EVENTS (may be NULL) of NODE, keeping the timeline in order. */
+void timeline_add(GArray *timeline, const char *node, struct json_object *events);
+
+/* Whether timeline_summarize() needs an event. */
+bool timeline_is_milestone(const char *step, const char *detail);
+
+struct timeline_summary {
+	int64_t downtime_ms; /* of the last move that kept the memory; -1 if there is none */
+	int64_t resumed; /* when that ended */
+	int64_t booted; /* when the guest last started without its memory, or 0 */
+};
+
+struct timeline_summary timeline_summarize(const GArray *timeline);
+
+/* Drop all that precedes the last migration or stop of the guest, if there is one. */
+void timeline_keep_last_move(GArray *timeline);
+
+/* An array of struct span in the order of their beginnings. The caller frees it. */
+GArray *timeline_spans(const GArray *timeline);
+
+/* The reason in the detail of an "end" event, or NULL if the action has succeeded. */
+const char *timeline_failure(const char *detail);
