@@ -24,6 +24,7 @@ dist_check_SCRIPTS = \
 	tests/doc/help \
 	tests/doc/host \
 	tests/doc/links \
+	tests/doc/virtualdomain \
 	tests/doc/pcs \
 	tests/doc/tools \
 	tests/format \

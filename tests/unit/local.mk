@@ -43,7 +43,8 @@ UNIT_TESTS += \
 	tests/unit/drbd/test_drbd9 \
 	tests/unit/drbd/test_dual \
 	tests/unit/drbd/test_events \
-	tests/unit/drbd/test_files
+	tests/unit/drbd/test_files \
+	tests/unit/drbd/test_sections
 
 UNIT_TESTS += \
 	tests/unit/fence/test_fence
@@ -193,6 +194,10 @@ tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/node/test_certificate \
 	tests/unit/node/test_lvm_filter
+
+UNIT_TESTS += \
+	tests/unit/operate/test_adoption \
+	tests/unit/operate/test_timeline
 
 UNIT_TESTS += \
 	tests/unit/convert/test_replica

@@ -45,6 +45,12 @@ ferry_down() {
 	wait_cluster_idle 120 && no admin "cibadmin -Q | grep -q 'id=\"$1\"'"
 }
 
+# set_op CONDITION NAME VALUE: set an attribute of the first <op> that meets this XPath condition
+set_op() {
+	op_id=$(admin 'cibadmin -Q -o resources' | xmllint --xpath "string(//op[$1]/@id)" -)
+	admin "cibadmin --modify -o resources --xml-text \"<op id='$op_id' $2='$3'/>\""
+}
+
 # locate_resource RESOURCE: print the nodes on which Pacemaker considers it active
 locate_resource() { admin "crm_resource --locate -r $1 -Q 2>/dev/null" | sort | paste -sd' '; }
 is_on() { [ "$(locate_resource "$1")" = "$2" ]; }

@@ -115,10 +115,14 @@ survives "the primary's QEMU is killed" node1
 ok "its node becomes the secondary" wait_protected node1
 admin 'crm_resource -C' >/dev/null
 
-admin 'crm resource move c-vm1 node2' >/dev/null
+is "ferry status" "$(status_of vm1 '.node + " " + .state + " " + .redundancy')" \
+	"node1 running redundant"
+ferry node2 migrate vm1
+diag "$output"
+expect_result "ferry migrate" 0 "^vm1 is running on node2"
 ok "the promoted role is moved" wait_protected node2
 survives "a move" node2
-admin 'crm resource clear c-vm1' >/dev/null
+is "its constraint is cleared" "$(move_constraints)" ""
 
 admin 'crm node standby node2' >/dev/null
 ok "a standby stops the primary" wait_until "its QEMU to exit" 120 no has_qemu node2

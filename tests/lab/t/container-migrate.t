@@ -49,7 +49,19 @@ ok "shared: ferry configure adds it" \
 client_start
 migrates shared
 migrates "shared, back"
-migrates "shared, again"
+
+ssh_up || bail_out "no ssh"
+at=$(locate_resource redis)
+peer=$(peer_of "$at")
+ferry "$peer" migrate redis
+diag "$output"
+expect_result "shared, again: ferry migrate" 0 "^redis is running on $peer; downtime"
+ok "... keeps the connection and all keys" client_continues
+ok "... and leaves nothing" is_untroubled redis "$peer"
+ferry "$at" log redis
+diag "$output"
+expect_result "ferry log" 0 "^$at +dump "
+
 fails_at source dumped
 fails_at source checkpoint-written
 fails_at target epoch-advanced

@@ -9,8 +9,7 @@ has_score() { [ "$(admin "crm_attribute -N $1 -l reboot -n master-disk-vm1 -Gq" 
 
 # online_late NODE: its disk becomes UpToDate after the start, and no monitor follows
 online_late() {
-	admin "cibadmin --modify --scope resources --xml-text \"<op interval='1h' id='\$(cibadmin -Q |
-		xmllint --xpath 'string(//op[@role=\"Unpromoted\"]/@id)' -)'/>\""
+	set_op '@role="Unpromoted"' interval 1h
 	cut_link "$1" data
 	on node3 "crm node online $1" >/dev/null 2>&1
 	wait_until "the disk on $1" 120 degradation_is "$1" r0 disconnected
