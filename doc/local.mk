@@ -35,6 +35,7 @@ nobase_dist_doc_DATA = \
 	doc/design/fencing.md \
 	doc/design/firmware.md \
 	doc/design/handoff.md \
+	doc/design/operation.md \
 	doc/design/storage.md \
 	doc/design/transfer.md \
 	doc/examples/active-passive.crm \
@@ -52,6 +53,7 @@ nobase_dist_doc_DATA = \
 	doc/examples/single-primary.crm \
 	doc/examples/single-primary.pcs \
 	doc/examples/vm1.xml \
+	doc/howto/adopt.md \
 	doc/howto/backup.md \
 	doc/howto/checkpoints.md \
 	doc/howto/colo.md \
@@ -68,4 +70,5 @@ nobase_dist_doc_DATA = \
 	doc/reference/limitations.md \
 	doc/reference/performance.md \
 	doc/reference/transfer-states.dot \
+	doc/reference/virtualdomain.md \
 	doc/reference/wire-format.md
