@@ -197,7 +197,7 @@ const struct param vm_param_table[] = {
 		.default_value = "false",
 		.flags = PARAM_RELOADABLE,
 		.verbs = CHECK_VERBS,
-		.shortdesc = "Set the utilization host_memory to the maximum memory in MiB",
+		.shortdesc = "Set the utilization host_memory to the maximum, in MiB",
 	},
 	{
 		.name = "autoset_utilization_hv_memory",

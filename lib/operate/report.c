@@ -18,7 +18,7 @@
 #include "lib/virt/virt.h"
 #include "lib/vm/migration_file.h"
 
-#define QUERY_TIMEOUT_MS 4000
+#define QUERY_TIMEOUT_MS 10000
 #define MILESTONES_MAX 4 /* for each guest and program: what one end of a move has */
 #define LOG_EVENTS_MAX 120 /* for each program; the reply must fit into RUN_OUTPUT_MAX */
 

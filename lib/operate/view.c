@@ -15,7 +15,9 @@
 #include "lib/util/xml.h"
 
 #define PACEMAKER_TIMEOUT_MS 30000
-#define REPORT_TIMEOUT_MS 10000
+/* A login to an overloaded node is slow. Only a display can do without that node's answer. */
+#define REPORT_TIMEOUT_MS 20000
+#define LIVE_REPORT_TIMEOUT_MS 90000
 #define XML_MAX (64 * 1024 * 1024)
 #define CIB_FILE "/var/lib/pacemaker/cib/cib.xml"
 
@@ -219,11 +221,11 @@ static void take_report(struct view *view, struct view_node *node, const struct 
 							json_object_array_get_idx(problems, i))));
 }
 
-static void load_reports(struct view *view, bool log, struct ferry_deadline deadline)
+static void load_reports(struct view *view, unsigned int flags, struct ferry_deadline deadline)
 {
 	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len + 1);
 	g_autoptr(GPtrArray) asked = g_ptr_array_new();
-	json_auto struct json_object *args = make_request(view, log);
+	json_auto struct json_object *args = make_request(view, flags & VIEW_LOG);
 
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
 		struct view_node *node = VIEW_NODE(view, i);
@@ -237,7 +239,8 @@ static void load_reports(struct view *view, bool log, struct ferry_deadline dead
 		g_ptr_array_add(asked, node);
 	}
 	node_call_all(results, asked->len, &report_op, args,
-		      deadline_min(deadline, REPORT_TIMEOUT_MS));
+		      deadline_min(deadline,
+				   flags & VIEW_LIVE ? LIVE_REPORT_TIMEOUT_MS : REPORT_TIMEOUT_MS));
 	for (unsigned int i = 0; i < asked->len; i++)
 		take_report(view, asked->pdata[i], &results[i]);
 }
@@ -291,7 +294,7 @@ static int load_without_status(struct view *view, const char *guest, unsigned in
 	if (load_guests(view, guest, flags, err) < 0)
 		return -ENOENT;
 	load_nodes(view, live, deadline);
-	load_reports(view, flags & VIEW_LOG, deadline);
+	load_reports(view, flags, deadline);
 	return live;
 }
 
@@ -308,7 +311,7 @@ int view_load(struct view *view, const char *guest, unsigned int flags,
 	view->problems = g_ptr_array_new_with_free_func(g_free);
 	view->instances = g_hash_table_new_full(g_str_hash, g_str_equal, NULL,
 						(GDestroyNotify)g_ptr_array_unref);
-	deadline = deadline_min(deadline, PACEMAKER_TIMEOUT_MS + REPORT_TIMEOUT_MS);
+	deadline = deadline_min(deadline, PACEMAKER_TIMEOUT_MS + LIVE_REPORT_TIMEOUT_MS);
 
 	bounded_output_begin("crm_mon", &mon);
 	live = load_without_status(view, guest, flags, deadline, err);

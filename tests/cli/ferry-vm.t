@@ -14,7 +14,7 @@ expect 0 out '^Usage: ferry-vm migrate-to' migrate-to --help
 expect 0 out '^ferry-vm \(Ferry\) [0-9]' --version
 expect 2 err "${reason}missing verb"
 expect 3 err "${reason}ferry-vm: unknown verb \"migrate_to\".*migrate-to" migrate_to
-expect 2 err "${reason}unknown or ambiguous option --force" stop --domain vm1 --force
+expect 2 err "${reason}unknown or ambiguous option --hard" stop --domain vm1 --hard
 expect 2 err "${reason}start takes no --target" start --domain vm1 --target node2
 for verb in start stop monitor migrate-from validate; do
 	expect 6 err "${reason}neither config nor domain is set" $verb

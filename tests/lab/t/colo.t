@@ -118,7 +118,6 @@ admin 'crm_resource -C' >/dev/null
 is "ferry status" "$(status_of vm1 '.node + " " + .state + " " + .redundancy')" \
 	"node1 running redundant"
 ferry node2 migrate vm1
-diag "$output"
 expect_result "ferry migrate" 0 "^vm1 is running on node2"
 ok "the promoted role is moved" wait_protected node2
 survives "a move" node2

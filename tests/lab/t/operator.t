@@ -84,17 +84,18 @@ expect_result "status names a node that hangs" 0 "^warning: $at does not answer"
 expect_result "... and shows the rest" 0 "^vm1 +$at +running +redundant"
 on "$at" 'pkill -CONT -x sshd'
 
-# cancel. QEMU cannot meet these limits, and the worker, which would relax them, is stopped.
+# cancel. The migration cannot end while the target's QEMU is stopped.
 in_precopy() { status_is vm1 ".state == \"migrating\" and .migration_target == \"$to\""; }
 hold_migration() {
-	wait_until "the migration" 120 injected "$at" ferry-vm precopy-running && in_precopy
+	wait_until "the migration" 120 injected "$at" ferry-vm precopy-running &&
+		on "$to" 'pkill -STOP qemu-system' && continue_helper "$at" ferry-vm &&
+		wait_until "its progress" 120 in_precopy
 }
 continue_once_cancelled() {
-	wait_until "the request" 120 on "$at" 'test -e /run/ferry/migration/vm1.cancel'
-	continue_helper "$at" ferry-vm
+	wait_until "the request" 180 traced "$since" "precopy-cancel"
+	on "$to" 'pkill -CONT qemu-system'
 }
 param migration_bandwidth 1
-param migration_downtime 1
 locate
 inject "$at" ferry-vm precopy-running stop
 admin "crm resource move vm1 $to" >/dev/null 2>&1
@@ -106,6 +107,7 @@ expect_result "cancel" 0 "^Cancelled. vm1 is running on $at"
 ok "... keeps the memory" kept
 ok "... and leaves nothing" is_untroubled vm1 "$at"
 
+locate
 inject "$at" ferry-vm precopy-running stop
 {
 	hold_migration
@@ -121,7 +123,6 @@ expect_result "Ctrl-C" 1 "^error: cancelled; vm1 is still running on $at"
 ok "... keeps the memory" kept
 ok "... and leaves nothing" is_untroubled vm1 "$at"
 param migration_bandwidth
-param migration_downtime
 ok "a parameter can be changed right away" no traced "$since" "ferry-vm stop begin"
 
 # A failure that check cannot foresee
