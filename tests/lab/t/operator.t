@@ -236,12 +236,12 @@ configure "primitive other ocf:pacemaker:Dummy meta target-role=Stopped"
 configure "location other-there other inf: $to"
 admin "crm -w resource start other; crm resource unmanage other" >/dev/null
 configure "colocation apart -inf: vm1 other"
-predicts "an anti-colocation" stays "constraint apart;"
+predicts "an anti-colocation" stops "constraint apart;" # the disk moves, and the guest cannot
 configure delete apart other-there
 admin "crm resource manage other" >/dev/null
 
 configure "colocation together inf: other vm1"
-wait_cluster_idle 120
+next
 configure "order other-first Mandatory: other vm1"
 predicts "an order" reboot "stop and start it: .*constraint other-first;"
 configure delete other-first together other
