@@ -239,7 +239,7 @@ static int choose_params(struct adoption *adoption, struct ferry_error *err)
 	}
 	if (lost->len > 0 && !adoption->options.force)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "%s has settings that would be lost; give others with --params, "
+				 "%s has settings that would be lost; replace them with --params, "
 				 "and add --force",
 				 adoption->guest->id);
 	return 0;

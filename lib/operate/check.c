@@ -174,9 +174,10 @@ static void check_return(const struct check *check, xmlDoc *after)
 		return;
 	constraints = scheduler_blame(after, check->guest, stays, NULL, check->deadline);
 	note(check, SEVERITY_WARNING, "scheduler",
-	     "it leaves %s again once the move's constraint is cleared, because of%s; raise its "
-	     "resource-stickiness",
-	     check->target->name, constraints ? constraints : " the scores");
+	     "the move's constraint will be kept, or %s would leave %s again because of%s; to "
+	     "avoid that, run: crm resource meta %s set resource-stickiness 20000",
+	     check->guest->id, check->target->name, constraints ? constraints : " the scores",
+	     check->guest->placed);
 }
 
 /* How the guest gets there if Pacemaker stops and starts it, or migrates it. */
