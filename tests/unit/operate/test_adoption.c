@@ -81,8 +81,8 @@ static void test_parameters(void **state)
 static void test_edit(void **state)
 {
 	static const char *const expected[] = {
-		"//clone[@id='ms'][not(.//@name='master-max' or "
-		".//@name='notify')]/*/*[@name='priority']",
+		"//clone[@id='ms'][not(.//@name='master-max' or .//@name='notify')]",
+		"//clone[@id='ms']/*/*[@name='priority']",
 		"//*[@id='p'][@provider='ferry']//op[@name='promote']",
 		"//*[@id='db']//*[@name='resource-stickiness'][@value='INFINITY']",
 		"//*[@id='db']//op[@name='stop'][@timeout='10min']",
