@@ -281,8 +281,10 @@ int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (options.watch + options.prometheus + cli_json(cli) > 1)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "use only one of --watch, --json and --prometheus");
-	if (options.watch)
+	if (options.watch) {
 		watchdog_disarm();
+		node_keep_connections();
+	}
 	while ((r = show(cli, &options, err)) == 0 && options.watch && !ferror(stdout))
 		deadline_sleep(deadline_never(), WATCH_INTERVAL_MS);
 	return r;

@@ -13,12 +13,23 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/util/statefile.h"
 
 #define CALL_TIMEOUT_MS 600000
 #define REPORT_MS 1000
 #define SSH_FAILED 255
 #define SHELL_NOT_FOUND 127
 #define ERRNO_MAX 4095
+
+static char control_option[sizeof STATEFILE_RUN + 64] = "-oControlPath=none";
+
+/* Each command has sockets of its own, so none finds a connection to a node's earlier boot. */
+void node_keep_connections(void)
+{
+	if (io_make_dirs(STATEFILE_RUN, 0700) == 0)
+		snprintf(control_option, sizeof control_option,
+			 "-oControlPath=" STATEFILE_RUN "/ssh.%d.%%C", (int)getpid());
+}
 
 static int read_error(struct json_object *error, struct ferry_error *err)
 {
@@ -82,6 +93,9 @@ static int call_remote(const char *node, const struct node_op *op, struct json_o
 				     "-oBatchMode=yes",
 				     "-oConnectTimeout=30",
 				     "-oServerAliveInterval=10",
+				     "-oControlMaster=auto",
+				     "-oControlPersist=5",
+				     control_option,
 				     "-lroot",
 				     node,
 				     program,

@@ -32,6 +32,12 @@ int node_call(const char *node, const struct node_op *op, struct json_object *ar
 	      struct ferry_deadline deadline, struct json_object **ret_reply,
 	      struct ferry_error *err);
 
+/*
+ * For a command that polls: from now on, log in to each node only once. The connection ends five
+ * seconds after its last call.
+ */
+void node_keep_connections(void);
+
 struct node_result {
 	const char *node; /* set by the caller, as for node_call() */
 	struct json_object *reply; /* the caller releases it; NULL after an error */

@@ -44,6 +44,7 @@ static int load(struct move *move, struct ferry_error *err)
 	bool idle = false;
 	int r;
 
+	node_keep_connections();
 	cluster_is_idle(deadline_min(opts->deadline, IDLE_QUERY_MS), &idle, NULL);
 	move->idle_polls = idle ? move->idle_polls + 1 : 0;
 	r = view_load(&move->view, opts->guest, VIEW_LIVE, opts->deadline, err);
