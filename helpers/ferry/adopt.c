@@ -36,6 +36,7 @@ struct adoption {
 	GPtrArray *params; /* NAME=VALUE; ends with NULL once it is complete */
 	struct json_object *home; /* the reply of in_place_op_inspect from the first node */
 	bool gated;
+	bool loses_settings;
 };
 
 static void adoption_clear(struct adoption *adoption)
@@ -237,11 +238,7 @@ static int choose_params(struct adoption *adoption, struct ferry_error *err)
 
 		log_warning("%s: %s", adoption->guest->id, text);
 	}
-	if (lost->len > 0 && !adoption->options.force)
-		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "%s has settings that would be lost; replace them with --params, "
-				 "and add --force",
-				 adoption->guest->id);
+	adoption->loses_settings = lost->len > 0;
 	return 0;
 }
 
@@ -384,6 +381,11 @@ static int begin(struct adoption *adoption, struct ferry_error *err)
 	    edit_configuration(adoption, changes, &xml, err) < 0)
 		return -EINVAL;
 	show_changes(adoption, changes);
+	if (adoption->loses_settings && !adoption->options.force)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s has settings that would be lost; replace them with --params, "
+				 "and add --force",
+				 adoption->guest->id);
 	if (adoption->options.dry_run)
 		return 0;
 	if (confirm(adoption, err) < 0)

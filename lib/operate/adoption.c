@@ -35,6 +35,15 @@ static const char *id_of(const xmlNode *node)
 	return cib_attr(node, "id");
 }
 
+/* OLD is "" if there was none. */
+static void list_setting(const struct edit *edit, const xmlNode *resource, const char *kind,
+			 const char *name, const char *old, const char *value)
+{
+	if (strcmp(old, value) != 0)
+		list_change(edit, "%s: %s %s=%s%s%s", id_of(resource), kind, name, value,
+			    old[0] ? ", instead of " : "", old);
+}
+
 static void set(xmlNode *node, const char *name, const char *value)
 {
 	xmlSetProp(node, BAD_CAST name, BAD_CAST value);
@@ -86,26 +95,29 @@ static bool is_sticky_enough(const char *name, const char *old, const char *valu
 		(!strstr(value, "INFINITY") && atoll(old) >= atoll(value)));
 }
 
+static void set_meta(const struct edit *edit, xmlNode *resource, const char *name,
+		     const char *value)
+{
+	g_autofree char *xpath = g_strdup_printf("meta_attributes/nvpair[@name='%s']", name);
+	xmlNode *old = xml_xpath_node(resource, xpath);
+	xmlNode *meta = xml_xpath_node(resource, "meta_attributes[@id][not(rule)]");
+
+	list_setting(edit, resource, "meta", name, cib_attr(old, "value"), value);
+	if (old)
+		set(old, "value", value);
+	else
+		add_pair(meta ? meta : add_meta_set(resource, "-meta_attributes"), name, value);
+}
+
 static void merge_meta(const struct edit *edit, xmlNode *resource, const xmlNode *wanted)
 {
 	g_autofree xmlNode **pairs = xml_xpath_nodes(wanted, "meta_attributes/nvpair");
 
 	for (xmlNode **pair = pairs; *pair; pair++) {
 		const char *name = cib_attr(*pair, "name"), *value = cib_attr(*pair, "value");
-		g_autofree char *xpath =
-			g_strdup_printf("meta_attributes/nvpair[@name='%s']", name);
-		xmlNode *old = xml_xpath_node(resource, xpath);
-		xmlNode *meta = xml_xpath_node(resource, "meta_attributes[@id][not(rule)]");
 
-		if (strcmp(cib_attr(old, "value"), value) == 0 ||
-		    is_sticky_enough(name, cib_meta(resource, name), value))
-			continue;
-		list_change(edit, "%s: meta %s=%s", id_of(resource), name, value);
-		if (old)
-			set(old, "value", value);
-		else
-			add_pair(meta ? meta : add_meta_set(resource, "-meta_attributes"), name,
-				 value);
+		if (!is_sticky_enough(name, cib_meta(resource, name), value))
+			set_meta(edit, resource, name, value);
 	}
 }
 
@@ -124,8 +136,10 @@ static void merge_operation(const struct edit *edit, xmlNode *primitive, const x
 	if (missing)
 		op = add_copy(operations, wanted);
 	if (missing || timeout != old) {
+		list_change(edit, "%s: op %s timeout=%s%s%s", id_of(primitive), name, timeout,
+			    old[0] && timeout != old ? ", instead of " : "",
+			    timeout != old ? old : "");
 		set(op, "timeout", timeout);
-		list_change(edit, "%s: op %s timeout=%s", id_of(primitive), name, timeout);
 	}
 	if (on_fail[0] && (missing || strcmp(cib_attr(op, "on-fail"), on_fail) != 0)) {
 		set(op, "on-fail", on_fail);
@@ -133,16 +147,30 @@ static void merge_operation(const struct edit *edit, xmlNode *primitive, const x
 	}
 }
 
+/* Lists the parameters that are dropped, changed or added. */
+static void list_params(const struct edit *edit, const xmlNode *primitive, const xmlNode *wanted)
+{
+	g_autofree xmlNode **before = xml_xpath_nodes(primitive, "instance_attributes/nvpair");
+	g_autofree xmlNode **after = xml_xpath_nodes(wanted, "instance_attributes/nvpair");
+
+	for (xmlNode **pair = before; *pair; pair++)
+		if (!cib_param(wanted, cib_attr(*pair, "name"))[0])
+			list_change(edit, "%s: delete params %s=%s", id_of(primitive),
+				    cib_attr(*pair, "name"), cib_attr(*pair, "value"));
+	for (xmlNode **pair = after; *pair; pair++) {
+		const char *name = cib_attr(*pair, "name");
+
+		list_setting(edit, primitive, "params", name, cib_param(primitive, name),
+			     cib_attr(*pair, "value"));
+	}
+}
+
 static void replace_agent(const struct edit *edit, xmlNode *primitive, const xmlNode *wanted)
 {
-	g_autofree xmlNode **pairs = xml_xpath_nodes(wanted, "instance_attributes/nvpair");
-
 	list_change(edit, "%s: ocf:%s:%s becomes ocf:ferry:%s", id_of(primitive),
 		    cib_attr(primitive, "provider"), cib_attr(primitive, "type"),
 		    cib_attr(wanted, "type"));
-	for (xmlNode **pair = pairs; *pair; pair++)
-		list_change(edit, "%s: params %s=%s", id_of(primitive), cib_attr(*pair, "name"),
-			    cib_attr(*pair, "value"));
+	list_params(edit, primitive, wanted);
 	set(primitive, "provider", "ferry");
 	set(primitive, "type", cib_attr(wanted, "type"));
 	xml_remove_all(primitive, "instance_attributes");
@@ -157,6 +185,9 @@ static void edit_guest(const struct edit *edit, xmlNode *primitive, const xmlNod
 	replace_agent(edit, primitive, wanted);
 	if (edit->gated)
 		merge_meta(edit, primitive, wanted);
+	/* Else each move makes Pacemaker move another guest, to balance their number. */
+	if (!cib_meta(primitive, "resource-stickiness")[0])
+		set_meta(edit, primitive, "resource-stickiness", "1");
 	for (xmlNode **op = ops; *op; op++)
 		if (migrates || !g_str_has_prefix(cib_attr(*op, "name"), "migrate_"))
 			merge_operation(edit, primitive, *op);
