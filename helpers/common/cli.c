@@ -131,8 +131,9 @@ int cli_require(const struct cli *cli, const char *name, struct ferry_error *err
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not set: it is required",
 				 ocf_name(param));
 	if (g_strcmp0(cli->verb->args[0], name) == 0 && cli->program->interactive)
-		return error_set(err, OCF_ERR_ARGS, EINVAL, "missing %s; see %s %s --help", name,
-				 cli->program->name, cli->verb->name);
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "missing %s; see %s %s --help",
+				 param->metavar ? param->metavar : name, cli->program->name,
+				 cli->verb->name);
 	return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s requires --%s %s; see %s %s --help",
 			 cli->verb->name, param_option_name(param, option), param_metavar(param),
 			 cli->program->name, cli->verb->name);
@@ -453,7 +454,8 @@ static int unknown_verb(const struct cli_program *program, const char *name,
 	size_t len = 0;
 
 	for (const struct cli_verb *verb = program->verbs; verb->name && len < sizeof list; verb++)
-		len += (size_t)snprintf(list + len, sizeof list - len, " %s", verb->name);
+		if (!(verb->flags & VERB_INTERNAL))
+			len += (size_t)snprintf(list + len, sizeof list - len, " %s", verb->name);
 	return error_set(err, OCF_ERR_UNIMPLEMENTED, ENOSYS,
 			 "%s: unknown verb \"%s\"; expected one of:%s", program->name, name, list);
 }

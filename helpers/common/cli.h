@@ -37,6 +37,8 @@ enum cli_verb_flags {
 	VERB_SLOW = 1 << 2,
 	/* With VERB_SLOW: it is CLI_MAX_TIMEOUT_MS instead, because the verb copies disks. */
 	VERB_DAYS = 1 << 3,
+	/* Not for the administrator, so no error suggests it. */
+	VERB_INTERNAL = 1 << 4,
 };
 
 struct cli_verb {

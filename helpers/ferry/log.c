@@ -4,8 +4,14 @@
 #include <string.h>
 
 #include "helpers/ferry/ferry.h"
+#include "lib/vm/migration_file.h"
 
 #define BAR_WIDTH 40
+
+static bool is_cancelled(const struct span *span)
+{
+	return span->failure && strstr(span->failure, MIGRATION_CANCELLED);
+}
 
 static void show_span(const struct cli *cli, const struct span *span, int64_t start, int64_t total,
 		      int node_width)
@@ -22,9 +28,10 @@ static void show_span(const struct cli *cli, const struct span *span, int64_t st
 	memset(bar, ' ', BAR_WIDTH);
 	memset(bar + from, span->program ? '=' : '#', (size_t)(to - from));
 	say(cli, "%-*s  %-22s |%s| %8s%s\n", node_width, span->node, name, bar, duration,
-	    span->failure    ? "  FAILED"
-	    : span->finished ? ""
-			     : "  unfinished");
+	    is_cancelled(span) ? "  cancelled"
+	    : span->failure    ? "  FAILED"
+	    : span->finished   ? ""
+			       : "  unfinished");
 }
 
 static struct json_object *span_to_json(const struct span *span)
@@ -59,7 +66,7 @@ static void show_spans(const struct cli *cli, const GArray *spans, int node_widt
 	for (const struct span *span = first; span < first + spans->len; span++) {
 		g_autofree char *reason = span->failure ? printable(span->failure) : NULL;
 
-		if (reason)
+		if (reason && !is_cancelled(span))
 			say(cli, "Failed on %s: %s\n", span->node, reason);
 	}
 }

@@ -433,7 +433,7 @@ static const struct cli_verb verbs[] = {
 	{
 		.name = "node",
 		.id = V_NODE,
-		.flags = VERB_SLOW | VERB_QUIET,
+		.flags = VERB_SLOW | VERB_QUIET | VERB_INTERNAL,
 		.run = cmd_node,
 		.shortdesc = "Internal: serve a request from another node's ferry",
 		.longdesc = "Used by ferry itself, through ssh. Read a request from stdin, carry "

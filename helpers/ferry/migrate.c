@@ -16,7 +16,7 @@
 static volatile sig_atomic_t interrupted;
 
 struct meter {
-	const char *target;
+	const char *guest, *target;
 	const char *phase; /* that was shown last */
 	int64_t shown_ms;
 };
@@ -86,8 +86,8 @@ static void show_progress(void *arg, const struct guest_state *state)
 	meter->phase = phase;
 	meter->shown_ms = now_ms();
 	/* The cursor returns, so that any other message overwrites the line. */
-	fprintf(stderr, "%s  %s%s%s%s", terminal ? "\033[K" : "", phase, bar ? " " : "",
-		bar ? bar : "", terminal ? "\r" : "\n");
+	fprintf(stderr, "%s  %s: %s%s%s%s", terminal ? "\033[K" : "", meter->guest, phase,
+		bar ? " " : "", bar ? bar : "", terminal ? "\r" : "\n");
 }
 
 static void end_progress(void)
@@ -134,6 +134,7 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 	if (r < 0)
 		return r;
 	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
+	meter.guest = opts.guest;
 	json_add_string(answer, "guest", opts.guest);
 	r = check_move(&view, view.guests->pdata[0], options->target, opts.deadline, &check, err);
 	if (r < 0)

@@ -235,7 +235,7 @@ static int check_scheduler(struct check *check, struct ferry_error *err)
 		     target);
 	}
 	if (r == 0 && prediction.others[0])
-		note(check, SEVERITY_WARNING, "scheduler", "Pacemaker would also stop or move:%s",
+		note(check, SEVERITY_WARNING, "scheduler", "Pacemaker would also %s",
 		     prediction.others);
 	if (r == 0 && prediction.rebooted[0]) {
 		note(check, SEVERITY_ERROR, "scheduler",

@@ -159,6 +159,28 @@ static void append_id(char *list, size_t size, const char *id)
 	g_strlcat(list, id, size);
 }
 
+static void append_other(struct prediction *prediction, const xmlNode *stop,
+			 xmlNode *const *actions)
+{
+	const char *id = cib_attr(xml_child(stop, "primitive"), "id"), *node = NULL;
+	g_autofree char *text = NULL;
+
+	for (; *actions; actions++)
+		if (strcmp(cib_attr(xml_child(*actions, "primitive"), "id"), id) == 0 &&
+		    (strcmp(cib_attr(*actions, "operation"), "start") == 0 ||
+		     strcmp(cib_attr(*actions, "operation"), "migrate_from") == 0))
+			node = cib_attr(*actions, "on_node");
+	if (!node)
+		text = g_strconcat("stop ", id, NULL);
+	else if (strcmp(node, cib_attr(stop, "on_node")) == 0)
+		text = g_strconcat("restart ", id, NULL);
+	else
+		text = g_strdup_printf("move %s to %s", id, node);
+	if (prediction->others[0])
+		g_strlcat(prediction->others, ", ", sizeof prediction->others);
+	g_strlcat(prediction->others, text, sizeof prediction->others);
+}
+
 static void read_action(const xmlNode *action, xmlNode *const *actions,
 			const struct managed_guest *guest, struct prediction *prediction)
 {
@@ -176,7 +198,7 @@ static void read_action(const xmlNode *action, xmlNode *const *actions,
 	} else if (strcmp(operation, "stop") == 0 && !inventory_is_part(guest, id) &&
 		   strcmp(cib_attr(primitive, "class"), "stonith") != 0 &&
 		   strcmp(id, cib_meta(guest->primitive, "remote-node")) != 0) {
-		append_id(prediction->others, sizeof prediction->others, id);
+		append_other(prediction, action, actions);
 		if (loses_memory(action, actions))
 			append_id(prediction->rebooted, sizeof prediction->rebooted, id);
 	}

@@ -24,8 +24,8 @@ struct prediction {
 	bool leaves; /* the guest is migrated, stopped or demoted */
 	bool migrates;
 	char node[NAME_SIZE]; /* where it then runs; "" if nowhere, or if it does not leave */
-	char others[200]; /* other resources that are stopped or moved, each after a space */
-	char rebooted[200]; /* likewise, the guests among them that lose their memory */
+	char others[200]; /* what else happens, as in "stop ip, move web to node2"; or "" */
+	char rebooted[200]; /* the other guests that lose their memory, each after a space */
 };
 
 /* What Pacemaker would do with CIB. If RET_AFTER is not NULL, the caller frees the resulting CIB.

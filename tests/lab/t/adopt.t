@@ -52,6 +52,7 @@ ferry "$to" status web
 expect_result "other commands point to adopt" 6 "web is a VirtualDomain resource; see ferry adopt"
 ferry "$to" adopt web --yes
 expect_result "a setting without an equivalent is named" 6 "migrate_options='--unsafe' has no equiv"
+expect_result "... beside the plan" 6 "web: delete params migrate_options=--unsafe"
 ferry "$to" adopt web --force --params migration_transport=tls --yes
 expect_result "a transport that does not work is refused" 1 "ferry setup"
 ferry "$to" adopt web --force
@@ -68,6 +69,7 @@ expect_result "... and finished, from another node" 0 "^web is managed by Ferry"
 is "QEMU is the same process" "$(qemu_pid "$at" vm3)" "$pid"
 ok "nothing is left to do" is_untroubled web "$at"
 for xpath in '@provider="ferry"' 'meta_attributes/*[@name="priority"][@value=7]' \
+	'meta_attributes/*[@name="resource-stickiness"]' \
 	'utilization/*[@name="licences"]' 'operations/op[@name="monitor"][@interval="3s"]' \
 	'operations/op[@name="migrate_to"][@on-fail="block"]' '//*[@id="follower-with-web"]'; do
 	ok "the resource has $xpath" has "//primitive[@id='web'][$xpath]"
@@ -77,7 +79,7 @@ expect_result "adopting it again does nothing" 0 "already"
 
 ferry "$at" migrate vm3
 expect_result "it migrates, by its domain's name" 0 "^web is running on $to; downtime"
-expect_result "... which warns about its follower" 0 "also stop or move: follower"
+expect_result "... which warns about its follower" 0 "also move follower to $to"
 ok "... and has kept its memory" kept vm3
 ok "migration_port is used" \
 	on "$to" "grep -aq 'migrate-incoming.*:49300' /var/log/libvirt/libvirtd.log"
