@@ -53,10 +53,10 @@ static int report(const struct run_result *result, agent_message_fn fn, void *ar
 
 		if (g_str_has_prefix(*line, REASON_PREFIX))
 			reason = *line + strlen(REASON_PREFIX);
-		else if (text)
-			fn(arg,
-			   g_str_has_prefix(*line, "error: ") ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING,
-			   text + 2);
+		else if (g_str_has_prefix(*line, "error: "))
+			fn(arg, LOG_LEVEL_ERROR, text + 2);
+		else if (g_str_has_prefix(*line, "warning: "))
+			fn(arg, LOG_LEVEL_WARNING, text + 2);
 	}
 	if (result->status > OCF_ERR_CONFIGURED && !strstr(result->err_lines, REASON_PREFIX))
 		return error_set(err, OCF_ERR_GENERIC, EIO, "the agent has died with status %d",

@@ -56,6 +56,7 @@ peer=$(peer_of "$at")
 ferry "$peer" migrate redis
 diag "$output"
 expect_result "shared, again: ferry migrate" 0 "^redis is running on $peer; downtime"
+is "... without a warning" "$(echo "$output" | grep ^warning)" ""
 ok "... keeps the connection and all keys" client_continues
 ok "... and leaves nothing" is_untroubled redis "$peer"
 ferry "$at" log redis
