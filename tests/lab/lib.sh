@@ -6,7 +6,7 @@
 #
 # Optional environment:
 #   FERRY_STAGE          output of 'make install DESTDIR=...', installed at a node's first boot
-#   FERRY_LAB_KIND       three-node (default), two-node, stock or single; see README.md
+#   FERRY_LAB_KIND       three-node (default), two-node, stock, single, ...; see README.md
 #   FERRY_LAB_ENGINE     uml (default) or qemu; README.md lists the variables of each
 #   FERRY_LAB_LIBVIRT    no: do not start libvirtd (not in a stock lab)
 #   FERRY_LAB_BRIDGE     1: the nodes have the bridge br0, on the management network
@@ -22,7 +22,8 @@
 FERRY_LAB=${FERRY_LAB:-$(cd "$(dirname "$0")" && pwd)}
 export FERRY_LAB
 for ferry_part in wait net power lab cluster guest many linux shared ferry checkpoint fault verify \
-	busy cell agent tap drbd dual fence pki capture convert uefi container colo operator; do
+	busy cell agent tap drbd dual fence pki capture convert uefi container colo operator \
+	cross; do
 	[ -e "$FERRY_LAB/lib/$ferry_part.sh" ] ||
 		{ echo "lib.sh: set FERRY_LAB to the directory of lib.sh" >&2; exit 1; }
 	# shellcheck source=/dev/null

@@ -20,7 +20,7 @@ online() {
 # wait_cluster_online [NODE...]: by default, for all nodes
 wait_cluster_online() {
 	# shellcheck disable=SC2086 # word splitting intended
-	[ $# -gt 0 ] || set -- $NODES
+	[ $# -gt 0 ] || set -- $CLUSTER_NODES
 	wait_until "$* to be online" 120 online "$@"
 }
 

@@ -13,7 +13,7 @@ vg_up() {
 	for node in $DATA_NODES; do
 		[ "$FERRY_LAB_KIND" = stock ] || on "$node" 'touch /etc/ferry-lab-vg0
 			echo "activation { udev_sync = 0 udev_rules = 0 }" >>/etc/lvm/lvmlocal.conf'
-		on "$node" "rm /etc/drbd.d/r1.res && wipefs -qa /dev/ubdc && mkdir -p $IMAGES &&
+		on "$node" "rm -f /etc/drbd.d/r1.res && wipefs -qa /dev/ubdc && mkdir -p $IMAGES &&
 			vgcreate -q vg0 /dev/ubdc && sync" >/dev/null || return 1
 	done
 }

@@ -7,11 +7,14 @@ case ${FERRY_LAB_KIND:=three-node} in
 three-node) NODES="node1 node2 node3" ;;
 two-node | stock) NODES="node1 node2" ;;
 single) NODES=node1 ;;
-*) echo "lab: FERRY_LAB_KIND=$FERRY_LAB_KIND: use three-node, two-node, stock or single" >&2
+with-host) NODES="node1 node2 node4" ;;
+two-clusters) NODES="node1 node2 node4 node5 node6" ;;
+*) echo "lab: FERRY_LAB_KIND=$FERRY_LAB_KIND: see tests/lab/README.md for the kinds" >&2
 	exit 2 ;;
 esac
 # shellcheck disable=SC2034 # used by the tests
 DATA_NODES=${NODES% node3}
+CLUSTER_NODES=${NODES%% node4*} # of the first cluster
 RESOURCES="r0 r1 r2"
 
 [ -e "$FERRY_LAB/engine/${FERRY_LAB_ENGINE:=uml}.sh" ] ||
@@ -95,7 +98,7 @@ lab_config() {
 	END
 	(umask 077 && dd if=/dev/urandom of="$FERRY_LAB_DIR/etc/authkey" bs=256 count=1 status=none)
 	echo "$FERRY_LAB_KIND" >"$FERRY_LAB_DIR/etc/kind"
-	admin_on "${NODES##* }"
+	admin_on "${CLUSTER_NODES##* }"
 	[ "${FERRY_LAB_LIBVIRT:-}" != no ] || : >"$FERRY_LAB_DIR/etc/no-libvirt"
 	[ -z "${FERRY_LAB_BRIDGE:-}" ] || : >"$FERRY_LAB_DIR/etc/bridge"
 	[ "$FERRY_LAB_KIND" != single ] || return 0

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # The lab's networks: three bridges in a network namespace, each with one tap per node.
-#   mgmt     10.79.0.0/24  m1..m3  `on` and the power switch; never cut
-#   cluster  10.77.0.0/24  c1..c3  corosync and, by default, migration; host names node1, ...
-#   data     10.78.0.0/24  d1..d3  DRBD; host names node1-data, ...
+#   mgmt     10.79.0.0/24  m1..m6  `on` and the power switch; never cut
+#   cluster  10.77.0.0/24  c1..c6  corosync and, by default, migration; host names node1, ...
+#   data     10.78.0.0/24  d1..d6  DRBD; host names node1-data, ...
 
 net_up() {
 	ip netns add "$NETNS" || return 1
@@ -16,7 +16,7 @@ net_up() {
 			echo "link add $bridge type bridge"
 			echo "link set $bridge up"
 			echo "address add 10.$byte.0.254/24 dev $bridge"
-			for n in 1 2 3; do
+			for n in 1 2 3 4 5 6; do
 				echo "tuntap add $tap$n mode tap"
 				echo "link set $tap$n master $bridge up"
 			done
@@ -47,4 +47,4 @@ heal_link() {
 	done
 }
 
-heal_all() { for n in node1 node2 node3; do heal_link $n all; done; }
+heal_all() { for n in $NODES; do heal_link "$n" all; done; }
