@@ -57,8 +57,8 @@ static int find_resources(const struct conversion *conv, const struct convert_op
 	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 1;
 }
 
-static int set_managed(const struct conversion *conv, bool managed, const struct convert_opts *opts,
-		       struct ferry_error *err)
+int convert_set_managed(const struct conversion *conv, bool managed,
+			const struct convert_opts *opts, struct ferry_error *err)
 {
 	ferry_cleanup(resources_clear) struct resources resources = { 0 };
 	int r = find_resources(conv, opts, &resources, err);
@@ -160,11 +160,11 @@ static int hand_to_pacemaker(const struct conversion *conv, const struct convert
 	if (state.exists && (drbd_up(conv->resource, opts->deadline, err) < 0 ||
 			     resources_await_probes(conv->instance, opts->deadline, err) < 0))
 		return -EIO;
-	return set_managed(conv, true, opts, err);
+	return convert_set_managed(conv, true, opts, err);
 }
 
-static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
-		   struct ferry_error *err)
+int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
+			    struct ferry_error *err)
 {
 	if (conv->step == CONVERT_PREPARE) {
 		if (call_both(conv, &convert_op_create, replica_to_json(&conv->replica), opts,
@@ -172,8 +172,14 @@ static int to_drbd(struct conversion *conv, struct subject *guest, const struct 
 			return -EIO;
 		trace_event("replica-created", "%s", conv->resource);
 	}
+	return attach_drbd(conv, opts, err);
+}
+
+static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
 	if (!conv->instance[0] &&
-	    (attach_drbd(conv, opts, err) < 0 || begin_copy_step(conv, err) < 0 ||
+	    (convert_prepare_replica(conv, opts, err) < 0 || begin_copy_step(conv, err) < 0 ||
 	     copy_disks(conv, guest, opts, err) < 0 || add_resources(conv, guest, opts, err) < 0))
 		return -EIO;
 	return hand_to_pacemaker(conv, opts, err);
@@ -195,27 +201,22 @@ static int release_guest(const struct conversion *conv, const struct subject *gu
 	return call_both(conv, &convert_op_release, args, opts, err);
 }
 
-static int remove_resources(const struct conversion *conv, const struct subject *guest,
-			    const struct convert_opts *opts, struct ferry_error *err)
+int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
+			     struct ferry_error *err)
 {
 	ferry_cleanup(resources_clear) struct resources resources = { 0 };
 	int r = find_resources(conv, opts, &resources, err);
 
-	if (r < 0)
+	if (r <= 0)
 		return r;
-	if (release_guest(conv, guest, opts, err) < 0)
-		return -EIO;
-	trace_event("released", "%s", conv->domain);
-	if (r == 0)
-		return 0;
 	if (resources_disable(conv->instance, opts->deadline, err) < 0 ||
 	    resources_manage(&resources.removal, opts->deadline, err) < 0)
 		return -EIO;
 	return removal_run(&resources.removal, opts->deadline, err);
 }
 
-static int remove_replica(const struct conversion *conv, const struct convert_opts *opts,
-			  struct ferry_error *err)
+int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err)
 {
 	struct json_object *args = json_object_new_object();
 
@@ -230,16 +231,19 @@ static int to_plain(struct conversion *conv, struct subject *guest, const struct
 	/* Pacemaker must neither migrate the guest nor start it from DRBD, which becomes outdated.
 	 */
 	if (conv->step != CONVERT_FINISH &&
-	    (set_managed(conv, false, opts, err) < 0 || attach_drbd(conv, opts, err) < 0 ||
+	    (convert_set_managed(conv, false, opts, err) < 0 || attach_drbd(conv, opts, err) < 0 ||
 	     begin_copy_step(conv, err) < 0 || subject_load(guest, conv->domain, err) < 0))
 		return -EIO;
 	if (copy_disks(conv, guest, opts, err) < 0)
 		return -EIO;
 	gate_replicator_stop(conv->resource, opts->deadline);
 	if ((conv->autostart && guest->dom && virt_set_autostart(guest->dom, err) < 0) ||
-	    remove_resources(conv, guest, opts, err) < 0)
+	    release_guest(conv, guest, opts, err) < 0)
 		return -EIO;
-	return remove_replica(conv, opts, err);
+	trace_event("released", "%s", conv->domain);
+	if (convert_remove_resources(conv, opts, err) < 0)
+		return -EIO;
+	return convert_remove_replica(conv, opts, err);
 }
 
 int convert_run(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
@@ -284,7 +288,7 @@ static int reverse(struct conversion *conv, const struct convert_opts *opts,
 	conv->ndisks = count;
 	conv->to_plain = true;
 	conv->step = CONVERT_COPY;
-	return plan_images(conv, bytes, opts, err);
+	return convert_plan_images(conv, bytes, opts, err);
 }
 
 static int abort_to_plain(struct conversion *conv, const struct subject *guest,
@@ -296,7 +300,7 @@ static int abort_to_plain(struct conversion *conv, const struct subject *guest,
 		return -EIO;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		io_remove_file(conv->disks[i].dest);
-	return set_managed(conv, true, opts, err);
+	return convert_set_managed(conv, true, opts, err);
 }
 
 int convert_abort(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
@@ -318,6 +322,6 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	if (conversion_switched(conv) > 0)
 		return reverse(conv, opts, err) < 0 ? -EINVAL : convert_run(conv, opts, err);
 	r = conv->to_plain ? abort_to_plain(conv, &guest, opts, err)
-			   : remove_replica(conv, opts, err);
+			   : convert_remove_replica(conv, opts, err);
 	return r < 0 ? r : journal_delete(conv, err);
 }

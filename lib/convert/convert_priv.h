@@ -5,25 +5,8 @@
 #include <glib.h>
 #include <signal.h>
 
-#include "lib/convert/convert.h"
 #include "lib/convert/definition.h"
-#include "lib/virt/virt.h"
-
-/* The guest, as libvirt has it. */
-struct subject {
-	struct virt_conn *conn;
-	struct virt_dom *dom; /* NULL if libvirt has none */
-	struct virt_info info;
-	struct domxml *def; /* live if it is active; NULL without DOM */
-};
-
-/* Connect if necessary, and refresh everything. The caller clears GUEST in any case. */
-int subject_load(struct subject *guest, const char *domain, struct ferry_error *err);
-void subject_clear(struct subject *guest);
-
-/* plan.c: choose a new image in OPTS->directory for each disk, and check the free space. */
-int plan_images(struct conversion *conv, const uint64_t *bytes, const struct convert_opts *opts,
-		struct ferry_error *err);
+#include "lib/convert/steps.h"
 
 /* copy.c */
 

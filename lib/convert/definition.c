@@ -4,6 +4,7 @@
 #include "lib/convert/definition.h"
 
 #include <glib.h>
+#include <inttypes.h>
 #include <string.h>
 
 /* What describes the old storage, as opposed to the device that the guest sees. */
@@ -35,7 +36,17 @@ static void remove_element(xmlNode *node)
 	xmlFreeNode(node);
 }
 
-static void replace_storage(xmlNode *disk, const char *path, bool is_device)
+static void add_slice(xmlNode *source, uint64_t bytes)
+{
+	xmlNode *slice = xml_need_child(xml_need_child(source, "slices"), "slice");
+	g_autofree char *size = g_strdup_printf("%" PRIu64, bytes);
+
+	xmlSetProp(slice, BAD_CAST "type", BAD_CAST "storage");
+	xmlSetProp(slice, BAD_CAST "offset", BAD_CAST "0");
+	xmlSetProp(slice, BAD_CAST "size", BAD_CAST size);
+}
+
+static void replace_storage(xmlNode *disk, const struct convert_disk *copy, bool is_device)
 {
 	g_autofree xmlNode **old = xml_xpath_nodes(disk, STORAGE_XPATH);
 	xmlNode *source = xmlNewChild(disk, NULL, BAD_CAST "source", NULL);
@@ -49,7 +60,14 @@ static void replace_storage(xmlNode *disk, const char *path, bool is_device)
 		driver = xmlNewChild(disk, NULL, BAD_CAST "driver", NULL);
 	xmlSetProp(disk, BAD_CAST "type", BAD_CAST(is_device ? "block" : "file"));
 	xmlSetProp(driver, BAD_CAST "type", BAD_CAST(is_device ? "raw" : "qcow2"));
-	xmlSetProp(source, BAD_CAST(is_device ? "dev" : "file"), BAD_CAST path);
+	xmlSetProp(source, BAD_CAST(is_device ? "dev" : "file"), BAD_CAST copy->dest);
+	if (copy->no_direct_io &&
+	    (xml_prop_is(driver, "cache", "none") || xml_prop_is(driver, "cache", "directsync"))) {
+		xmlSetProp(driver, BAD_CAST "cache", BAD_CAST "writethrough");
+		xmlUnsetProp(driver, BAD_CAST "io");
+	}
+	if (copy->sliced)
+		add_slice(source, copy->bytes);
 }
 
 /* Behind a gate the UUID may be implicit, but libvirt would generate another. */
@@ -85,7 +103,7 @@ int definition_format(const struct conversion *conv, bool all, char **ret_xml,
 		xmlNode *node = xml_xpath_node(xmlDocGetRootElement(doc), xpath);
 
 		if (node && (all || disk->switched))
-			replace_storage(node, disk->dest, !conv->to_plain);
+			replace_storage(node, disk, !conv->to_plain);
 	}
 	return xml_print(doc, ret_xml, err);
 }

@@ -36,9 +36,9 @@ struct field {
 static const struct field conversion_fields[] = {
 	FIELD(conversion, to_plain, NULL),
 	FIELD(conversion, domain, domain_name_valid),
-	FIELD(conversion, node, name_valid),
-	FIELD(conversion, peer, name_valid),
-	FIELD(conversion, resource, name_valid),
+	FIELD(conversion, node, is_name_or_empty),
+	FIELD(conversion, peer, is_name_or_empty),
+	FIELD(conversion, resource, is_name_or_empty),
 	FIELD(conversion, instance, is_name_or_empty),
 	FIELD(conversion, config, is_any),
 	FIELD(conversion, was_running, NULL),
@@ -91,7 +91,7 @@ static int parse_fields(const struct field *field, struct json_object *obj, void
 	return 0;
 }
 
-static int parse(struct json_object *obj, struct conversion *conv, struct ferry_error *err)
+int conversion_from_json(struct json_object *obj, struct conversion *conv, struct ferry_error *err)
 {
 	struct json_object *disks = json_object_object_get(obj, "disks");
 	uint64_t step;
@@ -106,10 +106,16 @@ static int parse(struct json_object *obj, struct conversion *conv, struct ferry_
 	conv->params = g_strdup(json_get_string(obj, "params"));
 	if (json_array_length(disks) > DRBD_MAX_VOLUMES)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "too many disks");
-	for (conv->ndisks = 0; conv->ndisks < json_array_length(disks); conv->ndisks++)
-		if (parse_fields(disk_fields, json_object_array_get_idx(disks, conv->ndisks),
-				 &conv->disks[conv->ndisks], err) < 0)
+	for (conv->ndisks = 0; conv->ndisks < json_array_length(disks); conv->ndisks++) {
+		struct json_object *member = json_object_array_get_idx(disks, conv->ndisks);
+		struct convert_disk *disk = &conv->disks[conv->ndisks];
+
+		if (parse_fields(disk_fields, member, disk, err) < 0)
 			return -EINVAL;
+		disk->bytes = (uint64_t)json_get_number(member, "bytes");
+		disk->sliced = json_get_bool(member, "sliced");
+		disk->no_direct_io = json_get_bool(member, "no_direct_io");
+	}
 	return 0;
 }
 
@@ -145,25 +151,39 @@ int journal_read(const char *domain, struct conversion *conv, struct ferry_error
 
 	if (r < 0)
 		return r;
-	r = parse(obj, conv, err);
+	r = conversion_from_json(obj, conv, err);
 	if (r < 0)
 		statefile_error_context(&journal_file, domain, err);
 	return r;
 }
 
-int journal_write(const struct conversion *conv, struct ferry_error *err)
+struct json_object *conversion_to_json(const struct conversion *conv)
 {
-	json_auto struct json_object *obj = format_fields(conversion_fields, conv);
+	struct json_object *obj = format_fields(conversion_fields, conv);
 	struct json_object *disks = json_object_new_array();
 
 	json_add(obj, "step", json_object_new_int((int)conv->step));
 	json_add(obj, "disks", disks);
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		json_object_array_add(disks, format_fields(disk_fields, &conv->disks[i]));
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct json_object *disk = format_fields(disk_fields, &conv->disks[i]);
+
+		json_add(disk, "bytes", json_object_new_uint64(conv->disks[i].bytes));
+		json_add(disk, "sliced", json_object_new_boolean(conv->disks[i].sliced));
+		json_add(disk, "no_direct_io",
+			 json_object_new_boolean(conv->disks[i].no_direct_io));
+		json_object_array_add(disks, disk);
+	}
 	if (conv->has_replica)
 		json_add(obj, "replica", replica_to_json(&conv->replica));
 	json_add_string(obj, "params", conv->params ? conv->params : "");
 	json_add_string(obj, "xml", conv->xml);
+	return obj;
+}
+
+int journal_write(const struct conversion *conv, struct ferry_error *err)
+{
+	json_auto struct json_object *obj = conversion_to_json(conv);
+
 	return statefile_write_json(&journal_file, conv->domain, obj, err);
 }
 

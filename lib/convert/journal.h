@@ -19,6 +19,9 @@ enum convert_step {
 struct convert_disk {
 	char target[32]; /* vda */
 	char source[512], dest[512];
+	uint64_t bytes; /* as the guest sees it; 0 on the way to plain images */
+	bool sliced; /* DEST is larger than that */
+	bool no_direct_io; /* DEST is on a file system without O_DIRECT */
 	bool switched; /* DEST has the guest's data, and SOURCE is outdated */
 };
 
@@ -41,6 +44,12 @@ struct conversion {
 };
 
 void conversion_clear(struct conversion *conv);
+
+/* The caller releases the result. */
+struct json_object *conversion_to_json(const struct conversion *conv);
+
+/* Validates all but the paths and the XML. Returns 0 or -EINVAL. The caller clears CONV. */
+int conversion_from_json(struct json_object *obj, struct conversion *conv, struct ferry_error *err);
 
 /* The number of disks that are switched. */
 unsigned int conversion_switched(const struct conversion *conv);

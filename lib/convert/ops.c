@@ -14,6 +14,7 @@
 #include <sys/utsname.h>
 
 #include "lib/agent/vm_xml.h"
+#include "lib/convert/lvm.h"
 #include "lib/convert/replica.h"
 #include "lib/disk/disk.h"
 #include "lib/gate/gate.h"
@@ -46,33 +47,6 @@ static int file_error(const char *path, int r, struct ferry_error *err)
 static char *drbd_file(const char *resource)
 {
 	return g_strdup_printf(DRBD_DIR "/%s.res", resource);
-}
-
-/* One line for each row, with the FIELDS separated by spaces. The caller frees *RET_ROWS. */
-static int lvm_report(const char *program, const char *fields, const char *selection,
-		      struct ferry_deadline deadline, char ***ret_rows, struct ferry_error *err)
-{
-	const char *const argv[] = { program,	  "--noheadings",  "--nosuffix",
-				     "--units=b", "--separator= ", "--options",
-				     fields,	  "--select",	   selection,
-				     NULL };
-	g_autofree char *out = NULL;
-	int r = run_checked(argv, deadline, &out, err);
-
-	if (r < 0)
-		return r;
-	*ret_rows = g_strsplit(g_strstrip(out), "\n", 0);
-	for (char **row = *ret_rows; *row; row++)
-		g_strstrip(*row);
-	return 0;
-}
-
-static int list_tagged(const char *id, struct ferry_deadline deadline, char ***ret_lvs,
-		       struct ferry_error *err)
-{
-	g_autofree char *selection = g_strconcat("lv_tags=ferry-", id, NULL);
-
-	return lvm_report("lvs", "lv_full_name", selection, deadline, ret_lvs, err);
 }
 
 /* Inspection */
@@ -368,18 +342,16 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 	const bool drbd9 = drbd_module_major() >= 9;
 	g_autofree char *lv = replica_lv(replica, volume);
 	g_autofree char *device = g_strconcat("/dev/", lv, NULL);
-	g_autofree char *tag = g_strconcat("--addtag=ferry-", replica->id, NULL);
 	g_autofree char *minor = g_strdup_printf("%u", replica->minors[volume]);
-	g_autofree char *size =
-		g_strdup_printf("--size=%" PRIu64 "b", replica_backing_bytes(replica, volume));
-	const char *const create[] = { "lvcreate", "--yes", size, tag, "--name", lv, NULL };
 	const char *const activate[] = { "lvchange", "--activate=y", lv, NULL };
 	/* Not through drbdadm, which needs the file, and may report the new device to LINBIT. */
 	const char *const format[] = { "drbdmeta", "--force",  minor,	    drbd9 ? "v09" : "v08",
 				       device,	   "internal", "create-md", drbd9 ? "1" : NULL,
 				       NULL };
 	const bool exists = g_strv_contains((const char *const *)existing, lv);
-	int r = run_checked(exists ? activate : create, deadline, NULL, err);
+	int r = exists ? run_checked(activate, deadline, NULL, err)
+		       : lvm_create(lv, replica_backing_bytes(replica, volume), replica->id,
+				    deadline, err);
 
 	if (r < 0)
 		return r;
@@ -403,7 +375,7 @@ static int create_replica(const struct replica *replica, const char *path,
 	r = check_still_free(replica, path, deadline, err);
 	if (r < 0)
 		return r;
-	r = list_tagged(replica->id, deadline, &existing, err);
+	r = lvm_list_tagged(replica->id, deadline, &existing, err);
 	for (unsigned int i = 0; r == 0 && i < replica->nvolumes; i++)
 		r = create_volume(replica, i, existing, deadline, err);
 	if (r < 0)
@@ -456,8 +428,11 @@ const struct node_op convert_op_write_xml = { "convert-write-xml", write_xml };
 static int set_aside(const char *path, struct ferry_error *err)
 {
 	g_autofree char *aside = g_strconcat(path, ".unused", NULL);
+	g_autofree char *dir = g_path_get_dirname(path);
 
-	return rename(path, aside) < 0 && errno != ENOENT ? file_error(path, -errno, err) : 0;
+	if (rename(path, aside) < 0)
+		return errno == ENOENT ? 0 : file_error(path, -errno, err);
+	return file_error(dir, io_sync(dir), err);
 }
 
 static int release(struct json_object *args, struct json_object *reply,
@@ -480,19 +455,6 @@ static int release(struct json_object *args, struct json_object *reply,
 }
 
 const struct node_op convert_op_release = { "convert-release", release };
-
-static int delete_volumes(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
-{
-	g_auto(GStrv) lvs = NULL;
-	int r = list_tagged(id, deadline, &lvs, err);
-
-	for (size_t i = 0; r == 0 && lvs[i]; i++) {
-		const char *const argv[] = { "lvremove", "--yes", lvs[i], NULL };
-
-		r = run_checked(argv, deadline, NULL, err);
-	}
-	return r;
-}
 
 /* A file that the administrator has written may define other resources too. */
 static bool defines_one_resource(const char *path)
@@ -531,7 +493,7 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	if (file_is_ours(path, id) &&
 	    (disk_stop(&disk, err) < 0 || file_error(path, io_remove_file(path), err) < 0))
 		return -EIO;
-	return delete_volumes(id, deadline, err);
+	return lvm_delete_tagged(id, deadline, err);
 }
 
 const struct node_op convert_op_remove = { "convert-remove", remove_replica };

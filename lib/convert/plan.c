@@ -8,6 +8,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/convert/convert_priv.h"
+#include "lib/convert/lvm.h"
 #include "lib/convert/ops.h"
 #include "lib/drbd/drbd.h"
 #include "lib/fence/cib.h"
@@ -21,7 +22,6 @@
 #include "lib/virt/block.h"
 
 #define MIB (1024 * 1024)
-#define RESOURCE_MAX 40 /* LVM doubles each hyphen in a name of at most 127 characters */
 
 static int refuse(const struct conversion *conv, struct ferry_error *err, const char *problem)
 {
@@ -84,55 +84,62 @@ static int list_disks(struct conversion *conv, const struct subject *guest, stru
 			r = add_disk(conv, &def->disks[i], err);
 	if (r < 0)
 		return r;
-	if (conv->ndisks == 0)
-		return refuse(conv, err, "has no writable disk");
 	conv->was_running = guest->info.state == VIRT_RUNNING;
 	conv->was_persistent = guest->info.persistent;
 	conv->autostart = guest->info.autostart;
 	return conv->was_running ? check_same_disks(conv, guest->def, err) : 0;
 }
 
-static int check_ordinary(const struct conversion *conv, const struct domxml *def,
-			  struct ferry_error *err)
+int convert_check_copyable(const struct conversion *conv, const struct domxml *def,
+			   struct ferry_error *err)
 {
-	char resource[NAME_SIZE];
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct domxml_disk *disk = definition_find_disk(def, conv->disks[i].target);
 
-	if (domxml_find_gate(def, resource))
-		return refuse(conv, err, "is on DRBD already; see ferry configure");
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (definition_is_copied(&def->disks[i]) && def->disks[i].encrypted)
+		if (disk && disk->encrypted)
 			return refuse(conv, err,
 				      "has an encrypted image, whose copy would not be; encrypt in "
 				      "the guest or below LVM instead");
+	}
 	return 0;
 }
 
-static int read_guest(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+int convert_read_disks(struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err)
 {
-	int r = subject_load(guest, conv->domain, err);
-
-	if (r < 0)
-		return r;
-	if (!guest->dom)
-		return refuse(conv, err, "is not a domain on this node; see virsh list --all");
-	if (check_state(conv, guest, err) < 0 || check_ordinary(conv, guest->def, err) < 0 ||
-	    virt_get_definition(guest->dom, &conv->xml, err) < 0 ||
+	if (check_state(conv, guest, err) < 0 ||
+	    (!conv->xml && virt_get_definition(guest->dom, &conv->xml, err) < 0) ||
 	    list_disks(conv, guest, err) < 0)
 		return -EINVAL;
-	conv->replica.nvolumes = conv->ndisks;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const char *target = conv->disks[i].target;
+		int r = virt_block_capacity(guest->dom, definition_find_disk(guest->def, target),
+					    &conv->disks[i].bytes, err);
 
-		r = virt_block_capacity(guest->dom, definition_find_disk(guest->def, target),
-					&conv->replica.bytes[i], err);
-		if (r == 0 && conv->replica.bytes[i] < OWNER_AREA && i == 0)
-			r = error_set(err, OCF_ERR_INSTALLED, EINVAL, "grow it to at least 1 MiB");
 		if (r < 0) {
 			error_context(err, "%s, disk %s", conv->domain, target);
 			return r;
 		}
 	}
 	return 0;
+}
+
+static int read_guest(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	char resource[NAME_SIZE];
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	if (!guest->dom)
+		return refuse(conv, err, "is not a domain on this node; see virsh list --all");
+	if (domxml_find_gate(guest->def, resource))
+		return refuse(conv, err, "is on DRBD already; see ferry configure");
+	if (convert_read_disks(conv, guest, err) < 0)
+		return -EINVAL;
+	if (conv->ndisks == 0)
+		return refuse(conv, err, "has no writable disk");
+	return convert_check_copyable(conv, guest->def, err);
 }
 
 static int choose_peer(struct conversion *conv, const struct convert_opts *opts,
@@ -283,16 +290,13 @@ static bool name_is_used(const struct replica *replica, const struct inventory *
 static int allocate(struct conversion *conv, const struct inventory *inventory,
 		    struct ferry_error *err)
 {
-	g_autofree char *id = layout_id(conv->domain);
+	g_autofree char *stem = lvm_name_for(conv->domain);
 	struct replica *replica = &conv->replica;
-	/* LVM reserves these. */
-	const char *prefix =
-		g_str_has_prefix(id, "snapshot") || g_str_has_prefix(id, "pvmove") ? "vm-" : "";
 	unsigned int minor = 0;
 
-	snprintf(replica->resource, NAME_SIZE, "%s%.*s", prefix, RESOURCE_MAX, id);
+	snprintf(replica->resource, NAME_SIZE, "%s", stem);
 	for (unsigned int n = 2; name_is_used(replica, inventory); n++)
-		snprintf(replica->resource, NAME_SIZE, "%s%.*s_%u", prefix, RESOURCE_MAX, id, n);
+		snprintf(replica->resource, NAME_SIZE, "%s_%u", stem, n);
 	strcpy(conv->resource, replica->resource);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		while (is_used(inventory, "minor:%u", minor))
@@ -330,34 +334,46 @@ static int validate_nodes(const struct conversion *conv, const struct convert_op
 	return r;
 }
 
-/* A device that was hot-plugged is not in the definition, but would block the migration. */
-static int check_live_devices(const struct conversion *conv, const struct domxml *live,
-			      struct ferry_error *err)
+int convert_check_devices(const struct domxml *live, struct ferry_error *err)
 {
 	if (live->host.nblockers == 0)
 		return 0;
-	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s: %s", conv->domain,
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s: %s", live->name,
 			 live->host.blockers[0]);
+}
+
+int convert_plan_replica(struct conversion *conv, const struct convert_opts *opts,
+			 struct ferry_error *err)
+{
+	ferry_cleanup(inventory_clear) struct inventory inventory = { 0 };
+
+	if (conv->disks[0].bytes < OWNER_AREA)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s, disk %s: grow it to at least 1 MiB", conv->domain,
+				 conv->disks[0].target);
+	conv->replica.bandwidth_mib = opts->bandwidth_mib;
+	conv->replica.nvolumes = conv->ndisks;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		conv->replica.bytes[i] = conv->disks[i].bytes;
+	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
+	if (choose_peer(conv, opts, err) < 0 || inspect_nodes(conv, opts, &inventory, err) < 0 ||
+	    check_storage(conv, &inventory, err) < 0 || allocate(conv, &inventory, err) < 0)
+		return -EINVAL;
+	return validate_nodes(conv, opts, err);
 }
 
 int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 		      struct ferry_error *err)
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
-	ferry_cleanup(inventory_clear) struct inventory inventory = { 0 };
 
-	conv->replica.bandwidth_mib = opts->bandwidth_mib;
-	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
-	if (read_guest(conv, &guest, err) < 0 || choose_peer(conv, opts, err) < 0 ||
-	    inspect_nodes(conv, opts, &inventory, err) < 0 ||
-	    check_storage(conv, &inventory, err) < 0 || allocate(conv, &inventory, err) < 0 ||
-	    validate_nodes(conv, opts, err) < 0)
+	if (read_guest(conv, &guest, err) < 0 || convert_plan_replica(conv, opts, err) < 0)
 		return -EINVAL;
-	return check_live_devices(conv, guest.def, err);
+	return convert_check_devices(guest.def, err);
 }
 
-int plan_images(struct conversion *conv, const uint64_t *bytes, const struct convert_opts *opts,
-		struct ferry_error *err)
+int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
+			const struct convert_opts *opts, struct ferry_error *err)
 {
 	uint64_t needed = 0, available;
 	struct statvfs fs;
@@ -476,5 +492,5 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	    check_state(conv, &guest, err) < 0 || list_disks(conv, &guest, err) < 0 ||
 	    get_gate_sizes(conv, &conf, bytes, err) < 0)
 		return -EINVAL;
-	return plan_images(conv, bytes, opts, err);
+	return convert_plan_images(conv, bytes, opts, err);
 }

@@ -6,6 +6,7 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/node/call_priv.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ids.h"
@@ -42,7 +43,7 @@ static int read_error(struct json_object *error, struct ferry_error *err)
 }
 
 /* Validation logs each of its findings. */
-static void relay_log(const char *node, const char *text)
+void node_relay_log(const char *node, const char *text)
 {
 	g_auto(GStrv) lines = g_strsplit(text, "\n", 0);
 
@@ -53,54 +54,65 @@ static void relay_log(const char *node, const char *text)
 			log_warning("%s: %s", node, *line + strlen("warning: "));
 }
 
+int node_read_answer(struct json_object *answer, struct json_object **ret_reply,
+		     struct ferry_error *err)
+{
+	struct json_object *member;
+
+	if (json_object_object_get_ex(answer, "error", &member))
+		return read_error(member, err);
+	if (!json_object_object_get_ex(answer, "reply", &member) ||
+	    !json_object_is_type(member, json_type_object))
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "ferry has sent no reply");
+	*ret_reply = json_object_get(member);
+	return 0;
+}
+
+int node_ssh_error(const char *node, int status, const char *output, struct ferry_error *err)
+{
+	if (status == SSH_FAILED)
+		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
+				 "%s; root must be able to run: ssh -o BatchMode=yes %s true",
+				 output[0] ? output : "the connection has ended", node);
+	if (status == SHELL_NOT_FOUND)
+		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
+				 "Ferry is not installed; install the same version on every node");
+	return error_set(err, OCF_ERR_GENERIC, EPROTO, "ferry has failed (%d): %s", status, output);
+}
+
 static int read_reply(const char *node, const struct run_result *result,
 		      struct json_object **ret_reply, struct ferry_error *err)
 {
 	/* Root's shell may print a greeting first. */
 	const char *line = g_strrstr_len(result->out, (gssize)result->out_len, "\n{");
 	json_auto struct json_object *answer = NULL;
-	struct json_object *member;
 
-	if (result->status == SSH_FAILED)
-		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
-				 "%s; root must be able to run: ssh -o BatchMode=yes %s true",
-				 result->err[0] ? result->err : "the connection has ended", node);
-	if (result->status == SHELL_NOT_FOUND)
-		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
-				 "Ferry is not installed; install the same version on every node");
 	line = line ? line + 1 : result->out;
 	answer = json_read_object(line, strcspn(line, "\n"), NULL);
 	if (!answer)
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "ferry node failed (%d): %s",
-				 result->status, result->err);
-	relay_log(node, result->err_lines);
-	if (json_object_object_get_ex(answer, "error", &member))
-		return read_error(member, err);
-	if (!json_object_object_get_ex(answer, "reply", &member) ||
-	    !json_object_is_type(member, json_type_object))
-		return error_set(err, OCF_ERR_GENERIC, EPROTO, "ferry node has sent no reply");
-	*ret_reply = json_object_get(member);
-	return 0;
+		return node_ssh_error(node, result->status, result->err, err);
+	node_relay_log(node, result->err_lines);
+	return node_read_answer(answer, ret_reply, err);
+}
+
+char **node_ssh_command(const char *node, const char *const *options, const char *verb)
+{
+	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+
+	g_strv_builder_add_many(builder, "ssh", "-T", "-oBatchMode=yes", "-oConnectTimeout=30",
+				"-oServerAliveInterval=10", "-lroot", NULL);
+	g_strv_builder_addv(builder, (const char **)options);
+	g_strv_builder_add_many(builder, node, FERRY_SBINDIR "/ferry", verb, NULL);
+	return g_strv_builder_end(builder);
 }
 
 static int call_remote(const char *node, const struct node_op *op, struct json_object *args,
 		       struct ferry_deadline deadline, struct json_object **ret_reply,
 		       struct ferry_error *err)
 {
-	static const char program[] = FERRY_SBINDIR "/ferry";
-	const char *const argv[] = { "ssh",
-				     "-T",
-				     "-oBatchMode=yes",
-				     "-oConnectTimeout=30",
-				     "-oServerAliveInterval=10",
-				     "-oControlMaster=auto",
-				     "-oControlPersist=5",
-				     control_option,
-				     "-lroot",
-				     node,
-				     program,
-				     "node",
-				     NULL };
+	const char *const options[] = { "-oControlMaster=auto", "-oControlPersist=5",
+					control_option, NULL };
+	g_auto(GStrv) argv = node_ssh_command(node, options, "node");
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 	struct json_object *request;
 	g_autofree char *text = NULL;
@@ -113,7 +125,7 @@ static int call_remote(const char *node, const struct node_op *op, struct json_o
 	json_add_string(request, "operation", op->name);
 	json_add(request, "arguments", json_object_get(args));
 	text = json_write_line(request);
-	r = run_with_input(argv, text, deadline, &result, err);
+	r = run_with_input((const char *const *)argv, text, deadline, &result, err);
 	return r < 0 ? r : read_reply(node, &result, ret_reply, err);
 }
 
@@ -200,21 +212,27 @@ static int serve(const struct node_op *const *ops, const char *text, size_t len,
 	return (*ops)->run(args, reply, deadline_in(CALL_TIMEOUT_MS), err);
 }
 
-char *node_serve(const struct node_op *const *ops, const char *request, size_t len,
-		 const char *connection)
+char *node_format_answer(int r, struct json_object *reply, const struct ferry_error *err)
 {
-	struct json_object *answer = json_object_new_object(), *reply = json_object_new_object();
-	struct ferry_error err = FERRY_ERROR_INIT;
-	int r = serve(ops, request, len, connection, reply, &err);
+	struct json_object *answer = json_object_new_object();
 
 	json_add(answer, "reply", reply);
 	if (r < 0) {
 		struct json_object *error = json_object_new_object();
 
-		json_add(error, "code", json_object_new_int(err.code));
+		json_add(error, "code", json_object_new_int(err->code));
 		json_add(error, "errno", json_object_new_int(-r));
-		json_add_string(error, "text", err.code ? err.text : strerror(-r));
+		json_add_string(error, "text", err->code ? err->text : strerror(-r));
 		json_add(answer, "error", error);
 	}
 	return json_write_line(answer);
+}
+
+char *node_serve(const struct node_op *const *ops, const char *request, size_t len,
+		 const char *connection)
+{
+	struct json_object *reply = json_object_new_object();
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	return node_format_answer(serve(ops, request, len, connection, reply, &err), reply, &err);
 }

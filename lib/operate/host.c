@@ -80,6 +80,19 @@ static uint64_t read_kib(const char *path, const char *key)
 	return found ? g_ascii_strtoull(found + strlen(key), NULL, 10) * 1024 : 0;
 }
 
+uint64_t host_available_memory(void)
+{
+	return read_kib("/proc/meminfo", "MemAvailable:") + read_kib("/proc/meminfo", "SwapFree:");
+}
+
+uint64_t host_resident_memory(const char *domain)
+{
+	g_autofree char *status =
+		g_strdup_printf("/proc/%d/status", (int)virt_find_process(domain, NULL));
+
+	return read_kib(status, "RssAnon:");
+}
+
 /* The caller closes *RET_CONN, also after an error. */
 static int describe_host(const struct host_check *check, struct virt_conn **ret_conn,
 			 struct ferry_error *err)
@@ -98,16 +111,15 @@ static int describe_host(const struct host_check *check, struct virt_conn **ret_
 static int describe_domain(const struct host_check *check, struct ferry_error *err)
 {
 	const char *name = json_get_string(check->args, "name");
-	g_autofree char *status = NULL, *xml = NULL;
+	g_autofree char *xml = NULL;
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
 
 	if (describe_host(check, &conn, err) < 0 || virt_lookup(conn, name, &dom, err) < 0 ||
 	    (dom && virt_get_xml(dom, &xml, err) < 0))
 		return -EIO;
-	status = g_strdup_printf("/proc/%d/status", (int)virt_find_process(name, NULL));
 	json_add_string(check->reply, "xml", xml ? xml : "");
-	json_add(check->reply, "resident", json_object_new_uint64(read_kib(status, "RssAnon:")));
+	json_add(check->reply, "resident", json_object_new_uint64(host_resident_memory(name)));
 	return 0;
 }
 
@@ -149,8 +161,6 @@ static void check_incoming(struct host_check *check, struct virt_conn *conn, con
 static int check_target(struct json_object *args, struct json_object *reply,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const uint64_t available =
-		read_kib("/proc/meminfo", "MemAvailable:") + read_kib("/proc/meminfo", "SwapFree:");
 	const char *xml = json_get_string(args, "xml");
 	ferry_cleanup(check_clear) struct host_check check;
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -158,7 +168,7 @@ static int check_target(struct json_object *args, struct json_object *reply,
 
 	(void)err;
 	check_init(&check, args, reply, deadline);
-	json_add(reply, "available", json_object_new_uint64(available));
+	json_add(reply, "available", json_object_new_uint64(host_available_memory()));
 	if (!json_get_bool(args, "container") && describe_host(&check, &conn, &cause) < 0)
 		add_message(&check, LOG_LEVEL_ERROR, cause.text);
 	else if (!conn || !json_get_bool(args, "live"))

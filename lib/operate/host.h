@@ -18,3 +18,7 @@ extern const struct node_op host_op_connect;
 
 /* Takes that "xml". Also replies with the bytes of memory and swap that are "available". */
 extern const struct node_op host_op_check_target;
+
+/* What this node could give to a guest, with swap; and what DOMAIN's QEMU uses. In bytes. */
+uint64_t host_available_memory(void);
+uint64_t host_resident_memory(const char *domain);

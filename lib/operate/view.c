@@ -77,7 +77,7 @@ int view_call(const struct view *view, const char *node, const struct node_op *o
 	return node_call(get_destination(view, node), op, owned, deadline, ret_reply, err);
 }
 
-static int read_cib_file(xmlDoc **ret_doc)
+int view_read_saved_cib(xmlDoc **ret_doc)
 {
 	g_autofree char *xml = NULL;
 	size_t len;
@@ -94,7 +94,7 @@ static int load_cib(struct view *view, bool live, struct ferry_deadline deadline
 	const bool answered =
 		pacemaker_query(NULL, NULL, deadline, &view->cib, &cause) == 0 && view->cib;
 
-	if (!answered && (live || read_cib_file(&view->cib) < 0))
+	if (!answered && (live || view_read_saved_cib(&view->cib) < 0))
 		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "%s; is Pacemaker running on this node?", cause.text);
 	if (!answered)

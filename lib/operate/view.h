@@ -42,6 +42,9 @@ enum view_flags {
 int view_load(struct view *view, const char *guest, unsigned int flags,
 	      struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Pacemaker's copy of the CIB on disk, which the caller frees. Returns 0 or -errno. */
+int view_read_saved_cib(xmlDoc **ret_doc);
+
 void view_clear(struct view *view);
 #define view_auto ferry_cleanup(view_clear)
 

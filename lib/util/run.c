@@ -56,6 +56,10 @@ struct run_feed {
 	char name[64];
 };
 
+struct run_process {
+	struct child child;
+};
+
 static void close_fd(int *fd)
 {
 	if (*fd >= 0)
@@ -512,4 +516,26 @@ int run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
 	child_clear(&feed->child);
 	g_free(feed);
 	return r;
+}
+
+int run_process_start(const char *const argv[], const int stdio[3],
+		      struct run_process **ret_process, struct ferry_error *err)
+{
+	ferry_autofree struct run_process *process = g_new0(struct run_process, 1);
+	int r = child_spawn(argv, NULL, stdio, &process->child, err);
+
+	if (r < 0)
+		return r;
+	*ret_process = take_ptr(process);
+	return 0;
+}
+
+int run_process_end(struct run_process *process, struct ferry_deadline deadline)
+{
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	int r = child_finish(&process->child, "", deadline, &result, NULL);
+
+	child_clear(&process->child);
+	g_free(process);
+	return r < 0 ? r : result.status;
 }

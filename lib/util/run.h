@@ -92,3 +92,13 @@ void run_feed_last(struct run_feed *feed, const char *line);
 /* Close the program's stdin and wait for it; returns as run() does. Always frees FEED. */
 int run_feed_end(struct run_feed *feed, struct ferry_deadline deadline,
 		 struct run_result *ret_result, struct ferry_error *err);
+
+/* A running program whose standard streams are the caller's business. */
+struct run_process;
+
+/* STDIO is as for run_with_stdio(). */
+int run_process_start(const char *const argv[], const int stdio[3],
+		      struct run_process **ret_process, struct ferry_error *err);
+
+/* Wait for it until DEADLINE, else kill it. Frees PROCESS. Returns the exit status, or -errno. */
+int run_process_end(struct run_process *process, struct ferry_deadline deadline);

@@ -79,6 +79,8 @@
 	X(virStoragePoolCreateXML) \
 	X(virStoragePoolDestroy) \
 	X(virStoragePoolFree) \
+	X(virStoragePoolGetXMLDesc) \
+	X(virStoragePoolIsActive) \
 	X(virStoragePoolListAllVolumes) \
 	X(virStoragePoolLookupByName) \
 	X(virStorageVolDelete) \

@@ -2,8 +2,11 @@
 /* Block copy jobs. */
 #include "lib/virt/block.h"
 
+#include <errno.h>
 #include <glib.h>
+#include <string.h>
 
+#include "lib/util/ocf.h"
 #include "lib/virt/virt_priv.h"
 
 #define DEVICE_XML "<disk type='block'><driver type='raw'/><source dev='%s'/></disk>"
@@ -79,4 +82,32 @@ int virt_block_end(struct virt_dom *dom, const char *target, bool pivot, struct 
 					     pivot ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0) < 0)
 		return virt_api_error(dom->api, err, pivot ? "cannot pivot" : "cannot cancel");
 	return 0;
+}
+
+int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *ret_pool,
+		  struct ferry_error *err)
+{
+	static const char location[] =
+		"self::*[@type='logical']/source/name | "
+		"self::*[@type='dir' or @type='fs' or @type='netfs']/target/path";
+	virStoragePoolPtr pool = conn->api->virStoragePoolLookupByName(conn->conn, name);
+	ferry_autofree char *xml = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	const xmlNode *node;
+
+	if (pool && conn->api->virStoragePoolIsActive(pool) == 1)
+		xml = conn->api->virStoragePoolGetXMLDesc(pool, 0);
+	if (pool)
+		conn->api->virStoragePoolFree(pool);
+	if (!xml)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "no such storage pool is active; see virsh pool-list");
+	if (xml_read_doc(xml, strlen(xml), DOMXML_MAX, "the pool's XML", &doc, err) < 0)
+		return -EINVAL;
+	node = xml_xpath_node(xmlDocGetRootElement(doc), location);
+	if (!node)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "name a pool of type dir, fs, netfs or logical");
+	ret_pool->is_vg = xml_is(node, "name");
+	return xml_text(node, ret_pool->location, sizeof ret_pool->location, err);
 }

@@ -27,3 +27,13 @@ int virt_block_progress(struct virt_dom *dom, const char *target, uint64_t *ret_
 
 /* End the job, and wait for that. With PIVOT the domain uses the copy, which must be ready. */
 int virt_block_end(struct virt_dom *dom, const char *target, bool pivot, struct ferry_error *err);
+
+struct virt_pool {
+	bool is_vg; /* LOCATION is an LVM volume group, not a directory */
+	char location[256];
+};
+
+/* Where the storage pool NAME keeps its volumes. -EINVAL unless it is active, and of those kinds.
+ */
+int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *ret_pool,
+		  struct ferry_error *err);

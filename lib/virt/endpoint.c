@@ -129,6 +129,9 @@ void endpoint_hint(const struct endpoint *endpoint, char *ret_text, size_t size)
 			 "ferry-vm(8), TRANSPORTS) at '%s', and port 16509 must be open",
 			 endpoint->node, endpoint->address);
 		break;
+	case ENDPOINT_UNIX:
+		ret_text[0] = '\0';
+		break;
 	}
 }
 
@@ -152,6 +155,7 @@ void endpoint_migration_hint(const struct endpoint *endpoint, char *ret_text, si
 			 last, endpoint->address, endpoint->node);
 		break;
 	case ENDPOINT_SSH:
+	case ENDPOINT_UNIX:
 		ret_text[0] = '\0';
 		break;
 	}

@@ -5,6 +5,7 @@
  *   tls  Both are encrypted; the stream by QEMU, with its own certificates (VIR_MIGRATE_TLS).
  *   ssh  The stream is tunnelled through libvirt's connection (VIR_MIGRATE_TUNNELLED).
  *   tcp  Neither is encrypted.
+ *   unix Both go to local sockets, which the caller forwards. It also fills in the endpoint.
  *
  * There is no fallback between transports. Source: libvirt's uri, remote and migration pages.
  */
@@ -14,7 +15,7 @@
 #include "lib/util/error.h"
 #include "lib/util/ids.h"
 
-enum endpoint_transport { ENDPOINT_TLS, ENDPOINT_SSH, ENDPOINT_TCP };
+enum endpoint_transport { ENDPOINT_TLS, ENDPOINT_SSH, ENDPOINT_TCP, ENDPOINT_UNIX };
 
 struct endpoint {
 	enum endpoint_transport transport;
@@ -22,7 +23,7 @@ struct endpoint {
 	char address[ADDRESS_SIZE]; /* the node's name, or its address on the migration network */
 	char user[NAME_SIZE]; /* "" for root */
 	char libvirt_uri[3 * NAME_SIZE];
-	char migrate_uri[ADDRESS_SIZE + 16]; /* "" if tunnelled */
+	char migrate_uri[3 * NAME_SIZE]; /* "" if tunnelled */
 	unsigned int port; /* in MIGRATE_URI, or 0 */
 	char listen[ADDRESS_SIZE]; /* where the target's QEMU listens; "": on all addresses */
 };

@@ -95,6 +95,8 @@ static int job_build_params(struct migration_job *job, struct ferry_error *err)
 		job->flags |= VIR_MIGRATE_TLS;
 	if (migration->endpoint->transport == ENDPOINT_SSH)
 		job->flags |= VIR_MIGRATE_TUNNELLED;
+	if (migration->others_shared)
+		job->flags |= VIR_MIGRATE_UNSAFE;
 	if (migration->parallel)
 		job->flags |= VIR_MIGRATE_PARALLEL;
 	if (migration->convergence == VIRT_CONVERGE_AUTO)
@@ -111,6 +113,15 @@ static int job_build_params(struct migration_job *job, struct ferry_error *err)
 		r |= api->virTypedParamsAddInt(&job->params, &job->nparams, &max,
 					       VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
 					       (int)migration->parallel);
+	for (const char *const *disk = migration->disks; disk && *disk; disk++) {
+		job->flags |= VIR_MIGRATE_NON_SHARED_DISK;
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_MIGRATE_DISKS, *disk);
+	}
+	if (job->flags & VIR_MIGRATE_NON_SHARED_DISK)
+		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
+						  VIR_MIGRATE_PARAM_DISKS_URI,
+						  migration->disks_uri);
 	if (migration->dest_xml) {
 		ferry_autofree char *completed = NULL;
 

@@ -69,6 +69,15 @@ static void check_network(const struct virt_conn *conn, const char *name, struct
 	conn->api->virNetworkFree(network);
 }
 
+bool virt_has_network(struct virt_conn *conn, const char *name)
+{
+	virNetworkPtr network = conn->api->virNetworkLookupByName(conn->conn, name);
+
+	if (network)
+		conn->api->virNetworkFree(network);
+	return network != NULL;
+}
+
 static void check_filter(const struct virt_conn *conn, const char *name, struct findings *findings)
 {
 	virNWFilterPtr filter = conn->api->virNWFilterLookupByName(conn->conn, name);

@@ -21,3 +21,6 @@ void virt_validate(struct virt_conn *conn, const struct domxml *def, const char 
 
 /* -EINVAL if this node's hypervisor cannot provide the CPU model in XML, that of a live domain. */
 int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_error *err);
+
+/* Whether libvirt has a network of this name. */
+bool virt_has_network(struct virt_conn *conn, const char *name);

@@ -92,6 +92,12 @@ int virt_resume(struct virt_dom *dom, struct ferry_error *err);
 /* The XML in migratable form, with secrets; caller frees. */
 int virt_get_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
 
+/*
+ * domxml_complete() for XML, with this node's gates. Whatever libvirt creates a QEMU from passes
+ * through here: at a start, in a migration, and in a save image.
+ */
+int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err);
+
 /* The live XML, including hot-plugged devices; caller frees. */
 int virt_get_live_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
 
@@ -149,6 +155,11 @@ struct virt_migration {
 	const struct endpoint *endpoint; /* how the source's libvirtd reaches the target's */
 	const char *dest_xml; /* domain XML for the target, including its run metadata */
 	bool paused; /* leave it paused on the target */
+	/* Optional, and ends with NULL: the targets of disks to copy. They must exist on the
+	 * target. */
+	const char *const *disks;
+	const char *disks_uri; /* of the target's NBD server for those */
+	bool others_shared; /* provably, even if libvirt does not know their file system */
 	unsigned int downtime_ms; /* maximum downtime; 0: QEMU's default */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 	unsigned int parallel; /* number of parallel connections; 0: a single stream */

@@ -18,9 +18,5 @@ struct virt_dom {
 /* Takes ownership of DOM. Free the result with virt_dom_free(). */
 struct virt_dom *virt_dom_wrap(const struct virt_api *api, virDomainPtr dom);
 
-/*
- * domxml_complete() for XML, or for the domain's own. Whatever libvirt creates a QEMU from passes
- * through here: at a start, in a migration, and in a save image.
- */
-int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err);
+/* virt_complete_xml() for the domain's own XML. */
 int virt_get_completed_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Logical volumes. Those that Ferry creates are tagged with an ID, which is nonce_valid(), so that
+ * no others are ever deleted. LV is "VG/NAME". Functions return 0 or -errno. Source: lvm(8).
+ */
+#pragma once
+
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+
+/*
+ * Run PROGRAM, such as lvs. Each row has the FIELDS separated by spaces, with sizes in bytes. The
+ * caller frees *RET_ROWS.
+ */
+int lvm_report(const char *program, const char *fields, const char *selection,
+	       struct ferry_deadline deadline, char ***ret_rows, struct ferry_error *err);
+
+/* LVM rounds BYTES up to whole extents. */
+int lvm_create(const char *lv, uint64_t bytes, const char *id, struct ferry_deadline deadline,
+	       struct ferry_error *err);
+
+/* The caller frees *RET_LVS. */
+int lvm_list_tagged(const char *id, struct ferry_deadline deadline, char ***ret_lvs,
+		    struct ferry_error *err);
+
+int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* The beginning of a name for DOMAIN's volumes that LVM and DRBD accept. The caller frees it. */
+char *lvm_name_for(const char *domain);

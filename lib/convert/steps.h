@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The steps that a conversion shares with lib/cross. Functions return 0 or -errno. */
+#pragma once
+
+#include "lib/convert/convert.h"
+#include "lib/virt/virt.h"
+
+/* The guest, as libvirt has it. */
+struct subject {
+	struct virt_conn *conn;
+	struct virt_dom *dom; /* NULL if libvirt has none */
+	struct virt_info info;
+	struct domxml *def; /* live if it is active; NULL without DOM */
+};
+
+/* Connect if necessary, and refresh everything. The caller clears GUEST in any case. */
+int subject_load(struct subject *guest, const char *domain, struct ferry_error *err);
+void subject_clear(struct subject *guest);
+
+/* Planning, which changes only CONV */
+
+/* List and check the writable disks of GUEST. Reads its definition too, unless CONV has one. */
+int convert_read_disks(struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err);
+
+/* Whether the disks in CONV, which are those of DEF, may be copied. */
+int convert_check_copyable(const struct conversion *conv, const struct domxml *def,
+			   struct ferry_error *err);
+
+/* A device that was hot-plugged is not in the definition, but would block a migration. */
+int convert_check_devices(const struct domxml *live, struct ferry_error *err);
+
+/* Choose a peer and a DRBD resource for the disks, of which there is at least one. */
+int convert_plan_replica(struct conversion *conv, const struct convert_opts *opts,
+			 struct ferry_error *err);
+
+/* Choose a new image in OPTS->directory for each disk, which needs so many BYTES. */
+int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
+			const struct convert_opts *opts, struct ferry_error *err);
+
+/* These can be repeated. */
+
+/* At CONVERT_PREPARE, create the DRBD resource. Then promote it here, and open its gate. */
+int convert_prepare_replica(const struct conversion *conv, const struct convert_opts *opts,
+			    struct ferry_error *err);
+
+/* Take it down on both nodes. Its volumes are deleted only if CONV->has_replica. */
+int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err);
+
+/* Begin or end the maintenance of CONV->instance and its parts, if the cluster has them. */
+int convert_set_managed(const struct conversion *conv, bool managed,
+			const struct convert_opts *opts, struct ferry_error *err);
+
+/* Stop and delete them, after convert_op_release on every node. */
+int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
+			     struct ferry_error *err);
