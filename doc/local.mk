@@ -31,6 +31,7 @@ nobase_dist_doc_DATA = \
 	doc/design/colo.md \
 	doc/design/containers.md \
 	doc/design/conversion.md \
+	doc/design/cross-cluster.md \
 	doc/design/failure-model.md \
 	doc/design/fencing.md \
 	doc/design/firmware.md \
@@ -59,6 +60,7 @@ nobase_dist_doc_DATA = \
 	doc/howto/colo.md \
 	doc/howto/containers.md \
 	doc/howto/convert.md \
+	doc/howto/cross-cluster.md \
 	doc/howto/guests.md \
 	doc/howto/migrate.md \
 	doc/howto/recover.md \

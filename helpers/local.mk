@@ -26,6 +26,7 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/common.c \
 	helpers/ferry/configure.c \
 	helpers/ferry/convert.c \
+	helpers/ferry/cross.c \
 	helpers/ferry/ferry.h \
 	helpers/ferry/log.c \
 	helpers/ferry/main.c \

@@ -440,10 +440,13 @@ libferry_a_SOURCES += \
 	lib/node/agent.h \
 	lib/node/call.c \
 	lib/node/call.h \
+	lib/node/call_priv.h \
 	lib/node/certificate.c \
 	lib/node/certificate.h \
 	lib/node/lvm_filter.c \
 	lib/node/lvm_filter.h \
+	lib/node/session.c \
+	lib/node/session.h \
 	lib/node/setup.c \
 	lib/node/setup.h \
 	lib/node/tls.c \
@@ -499,8 +502,28 @@ libferry_a_SOURCES += \
 	lib/convert/in_place.h \
 	lib/convert/journal.c \
 	lib/convert/journal.h \
+	lib/convert/lvm.c \
+	lib/convert/lvm.h \
 	lib/convert/ops.c \
 	lib/convert/ops.h \
 	lib/convert/plan.c \
 	lib/convert/replica.c \
-	lib/convert/replica.h
+	lib/convert/replica.h \
+	lib/convert/steps.h
+
+libferry_a_SOURCES += \
+	lib/cross/cross.h \
+	lib/cross/cross_priv.h \
+	lib/cross/networks.c \
+	lib/cross/networks.h \
+	lib/cross/placement.c \
+	lib/cross/protocol.c \
+	lib/cross/protocol.h \
+	lib/cross/receive.c \
+	lib/cross/record.c \
+	lib/cross/send.c \
+	lib/cross/settle.c \
+	lib/cross/sharing.c \
+	lib/cross/sharing.h \
+	lib/cross/sockets.c \
+	lib/cross/source.c

@@ -60,6 +60,7 @@ EXTRA_DIST += \
 	tests/fuzz/hunt \
 	tests/lab \
 	tests/model/colo.pml \
+	tests/model/cross.pml \
 	tests/model/handoff.pml \
 	tests/own_root.sh \
 	tests/package \

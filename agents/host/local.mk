@@ -35,20 +35,24 @@ agents/host/runtime/netavark: agents/host/runtime/netavark.in Makefile
 
 # Installed by hand, because most are renamed.
 EXTRA_DIST += agents/host/apparmor-libvirt-qemu agents/host/ferryd.service \
-	agents/host/libpod.conf agents/host/multipath.conf agents/host/pacemaker.conf
+	agents/host/ferry-recover.service agents/host/libpod.conf agents/host/multipath.conf \
+	agents/host/pacemaker.conf
 
 dest_apparmor = $(DESTDIR)$(sysconfdir)/apparmor.d/abstractions/libvirt-qemu.d
 dest_multipath = $(DESTDIR)$(sysconfdir)/multipath/conf.d
 dest_pacemaker = $(DESTDIR)$(systemdsystemunitdir)/pacemaker.service.d
 dest_systemd = $(DESTDIR)$(systemdsystemunitdir)
+dest_wants = $(dest_systemd)/multi-user.target.wants
 dest_libpod = $(DESTDIR)$(systemdsystemunitdir)/libpod-.scope.d
 
 install-data-local:
 	$(MKDIR_P) "$(dest_apparmor)" "$(dest_multipath)" "$(dest_pacemaker)" \
-		"$(dest_systemd)" "$(dest_libpod)"
+		"$(dest_wants)" "$(dest_libpod)"
 	$(MKDIR_P) "$(DESTDIR)$(sysconfdir)/ferry"
 	$(INSTALL_DATA) $(srcdir)/agents/host/apparmor-libvirt-qemu "$(dest_apparmor)/ferry"
 	$(INSTALL_DATA) $(srcdir)/agents/host/ferryd.service "$(dest_systemd)/ferryd.service"
+	$(INSTALL_DATA) $(srcdir)/agents/host/ferry-recover.service "$(dest_systemd)"
+	ln -sf ../ferry-recover.service "$(dest_wants)"
 	$(INSTALL_DATA) $(srcdir)/agents/host/multipath.conf "$(dest_multipath)/ferry.conf"
 	$(INSTALL_DATA) $(srcdir)/agents/host/pacemaker.conf "$(dest_pacemaker)/ferry.conf"
 	$(INSTALL_DATA) $(srcdir)/agents/host/libpod.conf "$(dest_libpod)/ferry.conf"
@@ -56,4 +60,5 @@ install-data-local:
 uninstall-local:
 	rm -f "$(dest_apparmor)/ferry" "$(dest_multipath)/ferry.conf" \
 		"$(dest_pacemaker)/ferry.conf" "$(dest_systemd)/ferryd.service" \
-		"$(dest_libpod)/ferry.conf"
+		"$(dest_libpod)/ferry.conf" "$(dest_systemd)/ferry-recover.service" \
+		"$(dest_wants)/ferry-recover.service"

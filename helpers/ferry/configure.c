@@ -238,7 +238,7 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 
 	if (!guest->drbd_resource[0] && !peers)
 		return 0;
-	if (guest->conv)
+	if (guest->conv && guest->drbd_resource[0])
 		allowed = g_strdupv(
 			(char *[]){ (char *)guest->conv->node, (char *)guest->conv->peer, NULL });
 	else if (!guest->drbd_resource[0])

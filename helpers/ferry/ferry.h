@@ -7,6 +7,7 @@
 #include "helpers/common/cli.h"
 #include "lib/convert/journal.h"
 #include "lib/convert/ops.h"
+#include "lib/cross/cross.h"
 #include "lib/domain/domxml.h"
 #include "lib/operate/check.h"
 #include "lib/operate/move.h"
@@ -32,7 +33,10 @@ struct ferry_options {
 	const char *target, *source;
 	bool watch, prometheus, force, discard, verbose;
 
-	/* convert */
+	/* migrate --to-cluster */
+	const char *to_cluster, *pool, *map_network;
+
+	/* convert, and some for that too */
 	const char *peer, *vg, *network, *directory;
 	unsigned int bandwidth_mib;
 	bool no_wait, to_plain, abort;
@@ -44,6 +48,7 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_incoming(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_log(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err);
@@ -52,6 +57,16 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err);
+
+/* What migrate and recover do for a cross-cluster migration. */
+int migrate_to_cluster(const struct cli *cli, const struct ferry_options *options,
+		       struct ferry_error *err);
+int recover_cross_cluster(const struct cli *cli, const struct ferry_options *options,
+			  const char *domain, struct ferry_error *err);
+struct cross_opts cross_opts_for(const struct cli *cli);
+
+/* GUEST's domain if such a migration has it in its hands, else NULL. The caller frees it. */
+char *find_cross_migration(const char *guest);
 
 /* Print to stdout, unless --json was given. */
 void say(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);

@@ -17,9 +17,10 @@ enum {
 	V_LOG = 1 << 11,
 	V_SAVE = 1 << 12,
 	V_ADOPT = 1 << 13,
+	V_INCOMING = 1 << 14,
 };
 
-#define GUEST_VERBS ~(V_NODE | V_SETUP | V_EVACUATE)
+#define GUEST_VERBS ~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE)
 
 #define PARAM_STRUCT struct ferry_options
 static const struct param param_table[] = {
@@ -27,7 +28,7 @@ static const struct param param_table[] = {
 		.name = "guest",
 		PARAM_STRING(guest, param_domain),
 		.verbs = GUEST_VERBS,
-		.required_by = GUEST_VERBS & ~V_STATUS,
+		.required_by = GUEST_VERBS & ~(V_STATUS | V_RECOVER),
 		.shortdesc = "Domain or container name, usually given as the argument GUEST",
 	},
 	{
@@ -46,6 +47,26 @@ static const struct param param_table[] = {
 		.shortdesc = "Node to move to, usually given as an argument",
 	},
 	{
+		.name = "to_cluster",
+		PARAM_STRING(to_cluster, param_name),
+		.verbs = V_MIGRATE,
+		.metavar = "HOST",
+		.shortdesc = "Migrate with the disks to HOST's cluster, or to a single HOST",
+	},
+	{
+		.name = "pool",
+		PARAM_STRING(pool, param_name),
+		.verbs = V_MIGRATE,
+		.shortdesc = "libvirt's storage pool there, instead of DRBD or --vg",
+	},
+	{
+		.name = "map_network",
+		PARAM_STRING(map_network, param_text),
+		.verbs = V_MIGRATE,
+		.metavar = "OLD=NEW,...",
+		.shortdesc = "Networks or bridges that have other names there",
+	},
+	{
 		.name = "watch",
 		PARAM_FLAG(watch),
 		.verbs = V_STATUS,
@@ -60,8 +81,11 @@ static const struct param param_table[] = {
 	{
 		.name = "force",
 		PARAM_FLAG(force),
-		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT,
-		.shortdesc = "Accept a reboot or a likely failure, or lost settings (adopt)",
+		.verbs = V_MIGRATE | V_EVACUATE | V_ADOPT | V_RECOVER,
+		.shortdesc = "Accept a risk that has been named, such as a reboot",
+		.longdesc = "Accept a reboot or a likely failure; with adopt, lost settings. With "
+			    "recover, resume a guest that has arrived from a host that is lost for "
+			    "good.",
 	},
 	{
 		.name = "discard",
@@ -84,7 +108,7 @@ static const struct param param_table[] = {
 	{
 		.name = "params",
 		PARAM_STRING(params, param_text),
-		.verbs = V_CONFIGURE | V_CONVERT | V_ADOPT,
+		.verbs = V_CONFIGURE | V_CONVERT | V_ADOPT | V_MIGRATE,
 		.metavar = "'NAME=VALUE...'",
 		.shortdesc = "Parameters of the guest's resource agent",
 		.longdesc = "Parameters of the guest's resource, separated by spaces and quoted as "
@@ -156,28 +180,28 @@ static const struct param param_table[] = {
 	{
 		.name = "peer",
 		PARAM_STRING(peer, param_name),
-		.verbs = V_CONFIGURE | V_CONVERT,
+		.verbs = V_CONFIGURE | V_CONVERT | V_MIGRATE,
 		.metavar = "NODE",
 		.shortdesc = "Node for the second replica, if there is more than one other",
 	},
 	{
 		.name = "vg",
 		PARAM_STRING(vg, param_name),
-		.verbs = V_CONVERT,
-		.shortdesc = "LVM volume group on both nodes, if there is more than one",
+		.verbs = V_CONVERT | V_MIGRATE,
+		.shortdesc = "LVM volume group for the copies, if there is more than one",
 	},
 	{
 		.name = "network",
 		PARAM_STRING(network, param_text),
-		.verbs = V_CONVERT,
+		.verbs = V_CONVERT | V_MIGRATE,
 		.metavar = "ADDRESS/PREFIX",
 		.shortdesc = "Network for DRBD, if not that of the nodes' names",
 	},
 	{
 		.name = "bandwidth",
 		PARAM_INT(bandwidth_mib, 1, REPLICA_BANDWIDTH_MAX),
-		.verbs = V_CONVERT,
-		.shortdesc = "Limit for the copy and for DRBD's resyncs, in MiB/s",
+		.verbs = V_CONVERT | V_MIGRATE,
+		.shortdesc = "Limit for the copy, and after convert for resyncs, in MiB/s",
 	},
 	{
 		.name = "no_wait",
@@ -207,7 +231,7 @@ static const struct param param_table[] = {
 	{
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
-		.verbs = ~(V_NODE | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE),
+		.verbs = ~(V_NODE | V_INCOMING | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE),
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
@@ -272,13 +296,18 @@ static const char check_text[] = "Say whether a move to TARGET would be live, by
 				 "keep its memory.\nWithout TARGET, of the nodes that would take "
 				 "the guest, that with the fewest resources is chosen.";
 
-static const char migrate_text[] = "Check as ferry check does, move the guest by a location "
-				   "constraint, show the progress and the downtime, and delete the "
-				   "constraint. It is kept only if the guest would move again "
-				   "without it. A move that would lose the guest's memory, or "
-				   "fail, is refused.\nIf the migration fails and the guest runs "
-				   "on, Pacemaker is made to manage it there again. Ctrl-C is the "
-				   "same as ferry cancel.";
+static const char migrate_text[] =
+	"Check as ferry check does, move the guest by a location "
+	"constraint, show the progress and the downtime, and delete the "
+	"constraint. It is kept only if the guest would move again "
+	"without it. A move that would lose the guest's memory, or "
+	"fail, is refused.\nIf the migration fails and the guest runs "
+	"on, Pacemaker is made to manage it there again. Ctrl-C is the "
+	"same as ferry cancel.\nWith --to-cluster, migrate the guest live and with its disks to "
+	"another cluster or host, through root's ssh. Run this on the guest's host, which need not "
+	"be in a cluster either. Both ends are checked first. A cluster puts the disks on DRBD, "
+	"and a single host into qcow2 images, or logical volumes with --vg. Disks that both ends "
+	"share are not copied. The guest's old disks are kept, but nothing can start it from them.";
 
 static const char evacuate_text[] = "Migrate each guest on SOURCE, one after the other. One that "
 				    "cannot move is left there, and the exit status is then 1. The "
@@ -289,11 +318,14 @@ static const char cancel_text[] = "Cancel a live migration before its switchover
 				  "constraint and the failed action are cleaned up. A move by "
 				  "checkpoint can be cancelled only until Pacemaker has begun it.";
 
-static const char recover_text[] = "Say what has failed and where the guest is. Then make "
-				   "Pacemaker manage it there again, showing each step as a "
-				   "command. A domain that a failed migration has left beside the "
-				   "running guest is destroyed. If the only domain is in doubt, "
-				   "nothing is done without --discard.";
+static const char recover_text[] =
+	"Say what has failed and where the guest is. Then make "
+	"Pacemaker manage it there again, showing each step as a "
+	"command. A domain that a failed migration has left beside the "
+	"running guest is destroyed. If the only domain is in doubt, "
+	"nothing is done without --discard.\nAfter an interrupted migrate --to-cluster, complete "
+	"or undo it at both ends; run this on either of the two hosts. Without GUEST, do that for "
+	"all such migrations.";
 
 static const char log_text[] = "Show the guest's last migration or stop, and what has followed, "
 			       "from the traces of all nodes: a bar for each action and for each "
@@ -429,6 +461,14 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_remove,
 		.shortdesc = "Stop a guest, and delete its resources and constraints",
 		.longdesc = remove_text,
+	},
+	{
+		.name = CROSS_VERB,
+		.id = V_INCOMING,
+		.flags = VERB_SLOW | VERB_DAYS | VERB_INTERNAL,
+		.run = cmd_incoming,
+		.shortdesc = "Internal: receive a guest from another cluster's ferry",
+		.longdesc = "Used by ferry migrate --to-cluster, through ssh.",
 	},
 	{
 		.name = "node",

@@ -166,6 +166,9 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 
 int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
+	static const char *const only_to_cluster[] = { "vg",	"pool",	   "map_network",
+						       "peer",	"network", "bandwidth",
+						       "params" };
 	json_auto struct json_object *answer = json_object_new_object();
 	struct ferry_options options = { 0 };
 	int r = cli_read_params(cli, &options, err);
@@ -173,6 +176,11 @@ int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	(void)ret_code;
 	if (r < 0)
 		return r;
+	if (options.to_cluster)
+		return migrate_to_cluster(cli, &options, err);
+	for (size_t i = 0; i < G_N_ELEMENTS(only_to_cluster); i++)
+		if (cli_get(cli, only_to_cluster[i]))
+			return cli_refuse(cli, only_to_cluster[i], err, "only with --to-cluster");
 	catch_signals();
 	r = migrate(cli, &options, options.guest, answer, err);
 	json_object_object_foreach(answer, key, value) cli_answer(cli, key, json_object_get(value));
@@ -256,12 +264,20 @@ int cmd_evacuate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_options options = { 0 };
+	g_autofree char *leaving = NULL;
 	struct move_result result;
 
 	(void)ret_code;
 	if (cli_read_params(cli, &options, err) < 0)
 		return -EINVAL;
 	signal(SIGHUP, SIG_IGN);
+	leaving = find_cross_migration(options.guest);
+	if (leaving) {
+		if (cross_cancel(leaving, cli_deadline(cli), err) < 0)
+			return -EIO;
+		say(cli, "Cancelled. %s stays on this host.\n", options.guest);
+		return 0;
+	}
 	if (move_cancel(&(struct move_opts){ .guest = options.guest,
 					     .deadline = cli_deadline(cli) },
 			&result, err) < 0)

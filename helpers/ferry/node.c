@@ -17,31 +17,29 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
+static const struct cli *node_cli;
+
+static int settle(struct json_object *args, struct json_object *reply,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct cross_opts opts = cross_opts_for(node_cli);
+
+	opts.deadline = deadline;
+	return cross_serve(args, reply, &opts, err);
+}
+
+static const struct node_op settle_op = { CROSS_OPERATION, settle };
+
 static const struct node_op *const operations[] = {
-	&colo_op_check,
-	&convert_op_create,
-	&convert_op_inspect,
-	&convert_op_release,
-	&convert_op_remove,
-	&convert_op_validate,
-	&convert_op_write_xml,
-	&definition_op_read,
-	&definition_op_write,
-	&host_op_check_source,
-	&host_op_check_target,
-	&host_op_connect,
-	&in_place_op_configure,
-	&in_place_op_extend,
-	&in_place_op_inspect,
-	&in_place_op_reserve,
-	&in_place_op_switch,
-	&move_op_discard,
-	&report_op,
-	&report_op_cancel,
-	&setup_connect_op,
-	&setup_credentials_op,
-	&setup_host_op,
-	NULL,
+	&colo_op_check,	       &convert_op_create,   &convert_op_inspect,
+	&convert_op_release,   &convert_op_remove,   &convert_op_validate,
+	&convert_op_write_xml, &cross_op_check_node, &cross_op_retire,
+	&definition_op_read,   &definition_op_write, &host_op_check_source,
+	&host_op_check_target, &host_op_connect,     &in_place_op_configure,
+	&in_place_op_extend,   &in_place_op_inspect, &in_place_op_reserve,
+	&in_place_op_switch,   &move_op_discard,     &report_op,
+	&report_op_cancel,     &settle_op,	     &setup_connect_op,
+	&setup_credentials_op, &setup_host_op,	     NULL,
 };
 
 int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -50,8 +48,8 @@ int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	size_t len;
 	int r;
 
-	(void)cli;
 	(void)ret_code;
+	node_cli = cli;
 	if (isatty(STDIN_FILENO))
 		return error_set(err, OCF_ERR_ARGS, ENOTTY, "this verb is only for ferry itself");
 	r = io_read_fd(STDIN_FILENO, NODE_REQUEST_MAX, &request, &len);

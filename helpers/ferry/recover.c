@@ -3,6 +3,8 @@
 #include <errno.h>
 
 #include "helpers/ferry/ferry.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
 
 struct recovery {
 	const struct cli *cli;
@@ -38,7 +40,8 @@ static void explain(const struct cli *cli, const char *id, const struct guest_st
 		say(cli, "%s is not running, and no node has its memory.\n", id);
 }
 
-int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int recover_in_cluster(const struct cli *cli, const struct ferry_options *options,
+			      struct ferry_error *err)
 {
 	json_auto struct json_object *steps = json_object_new_array();
 	struct recovery recovery = { .cli = cli, .steps = steps };
@@ -46,17 +49,14 @@ int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 				  .step = show_step,
 				  .arg = &recovery };
 	state_auto struct guest_state state = { 0 };
-	struct ferry_options options = { 0 };
 	view_auto struct view view = { 0 };
 	struct move_result result;
 
-	(void)ret_code;
-	if (cli_read_params(cli, &options, err) < 0 ||
-	    view_load(&view, options.guest, VIEW_LIVE, opts.deadline, err) < 0)
+	if (view_load(&view, options->guest, VIEW_LIVE, opts.deadline, err) < 0)
 		return -EINVAL;
 	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
-	opts.dry_run = recovery.dry_run = options.dry_run;
-	opts.discard = options.discard;
+	opts.dry_run = recovery.dry_run = options->dry_run;
+	opts.discard = options->discard;
 	state_get(&view, view.guests->pdata[0], &state);
 	warn_about_view(&view);
 	explain(cli, opts.guest, &state);
@@ -69,7 +69,7 @@ int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 
 	if (move_recover(&opts, &result, err) < 0)
 		return -EIO;
-	if (options.dry_run)
+	if (options->dry_run)
 		return 0;
 	cli_answer(cli, "node", json_object_new_string(result.node));
 	if (result.node[0])
@@ -80,4 +80,58 @@ int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		    opts.guest);
 	show_pin(cli, opts.guest, &result);
 	return 0;
+}
+
+/* One that fails does not keep the others from their recovery. */
+static int recover_all(const struct cli *cli, const struct ferry_options *options, char **domains,
+		       struct ferry_error *err)
+{
+	unsigned int failures = 0;
+
+	for (char **domain = domains; *domain; domain++) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+
+		if (recover_cross_cluster(cli, options, *domain, &cause) < 0) {
+			log_error("%s", cause.text);
+			failures++;
+		}
+	}
+	if (failures == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, EIO, "%u of the migrations are still unfinished",
+			 failures);
+}
+
+int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct ferry_options options = { 0 };
+	g_auto(GStrv) unfinished = NULL;
+
+	(void)ret_code;
+	if (cli_read_params(cli, &options, err) < 0)
+		return -EINVAL;
+	unfinished = cross_list(options.guest);
+	if (!options.guest && unfinished[0] && !options.discard && !options.force)
+		return recover_all(cli, &options, unfinished, err);
+	if (cli_require(cli, "guest", err) < 0)
+		return -EINVAL;
+	if (unfinished[0]) {
+		g_autofree char *migrating = find_cross_migration(options.guest);
+		struct ferry_error cause = FERRY_ERROR_INIT;
+
+		if (migrating || options.discard || !cross_is_cluster_node())
+			return recover_cross_cluster(cli, &options, unfinished[0], err);
+		/* The guest is its cluster's again, and may have another failure. */
+		if (recover_cross_cluster(cli, &options, unfinished[0], &cause) < 0)
+			log_warning("%s", cause.text);
+	}
+	if (options.force)
+		return cli_refuse(cli, "force", err,
+				  "%s has no unfinished cross-cluster migration here",
+				  options.guest);
+	if (!cross_is_cluster_node()) {
+		say(cli, "%s has no unfinished migration on this host.\n", options.guest);
+		return 0;
+	}
+	return recover_in_cluster(cli, &options, err);
 }

@@ -203,6 +203,11 @@ UNIT_TESTS += \
 	tests/unit/convert/test_replica
 
 UNIT_TESTS += \
+	tests/unit/cross/test_networks \
+	tests/unit/cross/test_protocol \
+	tests/unit/cross/test_sharing
+
+UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \
 	tests/unit/ferryd/test_sandbox
 tests_unit_ferryd_test_admit_SOURCES = tests/unit/ferryd/test_admit.c helpers/ferryd/admit.c

@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* ferry migrate --to-cluster, and its recovery: the output of lib/cross/cross.h. */
+#include "lib/cross/cross.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "helpers/ferry/ferry.h"
+#include "lib/util/detach.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+#define MIB (1024.0 * 1024.0)
+#define LOG_INTERVAL_MS 5000
+#define REPORT_MAX 65536
+
+/* Shared with the worker, which outlives a command that is killed, in order to cancel. */
+static struct shared {
+	volatile sig_atomic_t interrupted;
+	char report[REPORT_MAX];
+} *shared;
+
+struct command {
+	const struct cli *cli;
+	const struct ferry_options *options;
+	struct cross_request request;
+	struct detached *worker;
+
+	GPtrArray *meters; /* of the disks, and of the memory */
+	int64_t shown_ms;
+};
+
+struct meter {
+	char name[32];
+	uint64_t done, total, start_bytes;
+	int64_t start_ms;
+};
+
+static int configure(const void *cli, const struct conversion *conv, bool check,
+		     struct ferry_error *err)
+{
+	return configure_converted(cli, conv, check, err);
+}
+
+struct cross_opts cross_opts_for(const struct cli *cli)
+{
+	return (struct cross_opts){ cli_deadline(cli), configure, cli };
+}
+
+G_GNUC_PRINTF(2, 3)
+static void say_line(const struct cli *cli, const char *fmt, ...)
+{
+	g_autofree char *line = NULL, *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	line = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	text = printable(line);
+	say(cli, "%s\n", text);
+	fflush(stdout);
+}
+
+static void show_plan(void *arg, struct json_object *report)
+{
+	const struct command *cmd = arg;
+	struct json_object *disks = json_object_object_get(report, "disks");
+	const char *params = json_get_string(report, "parameters");
+	const bool cluster = json_get_bool(report, "cluster");
+
+	say_line(cmd->cli,
+		 "%s %s migrate live to %s %s, onto %s:", json_get_string(report, "guest"),
+		 cmd->options->dry_run ? "would" : "will", cluster ? "the cluster of" : "the host",
+		 json_get_string(report, "host"), json_get_string(report, "storage"));
+	for (size_t i = 0; i < json_array_length(disks); i++) {
+		struct json_object *disk = json_object_array_get_idx(disks, i);
+		const char *target = json_get_string(disk, "target");
+		const char *source = json_get_string(disk, "source");
+
+		if (json_get_string(disk, "destination")[0])
+			say_line(cmd->cli, "  %s: %s -> %s, %.0f MiB", target, source,
+				 json_get_string(disk, "destination"),
+				 (double)json_get_number(disk, "bytes") / MIB);
+		else
+			say_line(cmd->cli, "  %s: %s is shared", target, source);
+	}
+	if (params[0])
+		say_line(cmd->cli, "  %s: %s",
+			 cluster ? "parameters" : "a single host has no use for the parameters",
+			 params);
+}
+
+static struct meter *get_meter(struct command *cmd, const char *name, uint64_t done)
+{
+	struct meter *meter;
+
+	for (unsigned int i = 0; i < cmd->meters->len; i++)
+		if (strcmp(((struct meter *)cmd->meters->pdata[i])->name, name) == 0)
+			return cmd->meters->pdata[i];
+	meter = g_new0(struct meter, 1);
+	*meter = (struct meter){ .start_bytes = done, .start_ms = now_ms() };
+	g_strlcpy(meter->name, name, sizeof meter->name);
+	g_ptr_array_add(cmd->meters, meter);
+	return meter;
+}
+
+/* One line for all, with the rate and the time that are those of the slowest. */
+static char *format_meters(const struct command *cmd)
+{
+	GString *text = g_string_new(NULL);
+	double rates = 0, seconds = 0;
+
+	for (unsigned int i = 0; i < cmd->meters->len; i++) {
+		const struct meter *meter = cmd->meters->pdata[i];
+		const double rate = ((double)meter->done - (double)meter->start_bytes) * 1000 /
+				    (double)(now_ms() - meter->start_ms + 1);
+
+		g_string_append_printf(text, "%s %d%%, ", meter->name,
+				       (int)(100.0 * (double)meter->done / (double)meter->total));
+		if (rate > 0 && meter->done < meter->total) {
+			rates += rate;
+			seconds = MAX(seconds, (double)(meter->total - meter->done) / rate);
+		}
+	}
+	if (rates > 0)
+		g_string_append_printf(text, "%.1f MiB/s, %u:%02u left, ", rates / MIB,
+				       (unsigned int)MIN(seconds, 1e9) / 60,
+				       (unsigned int)MIN(seconds, 1e9) % 60);
+	g_string_truncate(text, text->len - 2);
+	return g_string_free(text, FALSE);
+}
+
+/* On a terminal, one line is updated in place. */
+static void show_progress(void *arg, const char *disk, uint64_t done, uint64_t total)
+{
+	struct command *cmd = arg;
+	const bool terminal = isatty(STDERR_FILENO);
+	g_autofree char *text = NULL;
+	struct meter *meter;
+
+	if (total == 0)
+		return;
+	meter = get_meter(cmd, disk ? disk : "memory", done);
+	if (!disk && meter->total == 0) /* libvirt sends it once the disks are in step */
+		for (unsigned int i = 0; i < cmd->meters->len; i++)
+			((struct meter *)cmd->meters->pdata[i])->done =
+				((struct meter *)cmd->meters->pdata[i])->total;
+	meter->done = done;
+	meter->total = total;
+	if (!terminal && now_ms() - cmd->shown_ms < LOG_INTERVAL_MS)
+		return;
+	cmd->shown_ms = now_ms();
+	text = format_meters(cmd);
+	fprintf(stderr, terminal ? "\033[K  %s: %s\r" : "  %s: %s\n", cmd->options->guest, text);
+}
+
+static bool is_cancelled(void *arg)
+{
+	const struct command *cmd = arg;
+
+	return shared->interrupted || detach_is_orphaned(cmd->worker);
+}
+
+static int work(void *arg, struct detached *self, struct ferry_error *err)
+{
+	struct command *cmd = arg;
+	const struct cross_opts opts = cross_opts_for(cmd->cli);
+	struct json_object *report = json_object_new_object();
+	g_autofree char *text = NULL;
+	int r;
+
+	cmd->worker = self;
+	r = cross_send(&cmd->request, &opts, report, err);
+	text = json_write_line(report);
+	g_strlcpy(shared->report, text, sizeof shared->report);
+	return r;
+}
+
+static void on_interrupt(int sig)
+{
+	(void)sig;
+	shared->interrupted = 1;
+}
+
+static void show_result(const struct cli *cli, struct json_object *report)
+{
+	struct json_object *outdated = json_object_object_get(report, "outdated");
+	const char *resource = json_get_string(report, "outdated_drbd_resource");
+	g_autofree char *downtime = format_duration(json_get_number(report, "downtime_ms"));
+	const bool measured = json_object_object_get(report, "downtime_ms");
+
+	say_line(cli, "%s is running on %s%s%s%s.", json_get_string(report, "guest"),
+		 json_get_string(report, "host"),
+		 json_get_bool(report, "cluster") ? ", managed by Pacemaker" : "",
+		 measured ? "; downtime " : "", measured ? downtime : "");
+	if (resource[0])
+		say_line(cli,
+			 "These are outdated now. When you wish, delete them and the DRBD resource "
+			 "%s on both nodes:",
+			 resource);
+	else if (json_array_length(outdated) > 0)
+		say_line(cli, "These are outdated now. Delete them when you wish:");
+	for (size_t i = 0; i < json_array_length(outdated); i++)
+		say_line(cli, "  %s",
+			 json_object_get_string(json_object_array_get_idx(outdated, i)));
+}
+
+static int run_worker(struct command *cmd, struct ferry_error *err)
+{
+	const struct sigaction once = { .sa_handler = on_interrupt,
+					.sa_flags = (int)(SA_RESTART | SA_RESETHAND) };
+	json_auto struct json_object *report = NULL;
+	int r;
+
+	shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1,
+		      0);
+	if (shared == MAP_FAILED)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	sigaction(SIGINT, &once, NULL);
+	signal(SIGHUP, SIG_IGN); /* a copy may take longer than the terminal lasts */
+	r = detach_run(work, cmd, err);
+	if (isatty(STDERR_FILENO))
+		fputs("\033[K", stderr);
+	if (r == -ECHILD)
+		log_warning("run: ferry recover %s", cmd->options->guest);
+	report = json_read_object(shared->report, strlen(shared->report), NULL);
+	if (!report)
+		return r;
+	if (r == 0 && !cmd->options->dry_run)
+		show_result(cmd->cli, report);
+	json_object_object_foreach(report, key, value)
+		cli_answer(cmd->cli, key, json_object_get(value));
+	return r;
+}
+
+int migrate_to_cluster(const struct cli *cli, const struct ferry_options *options,
+		       struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) meters = g_ptr_array_new_with_free_func(g_free);
+	struct command cmd = { .cli = cli, .options = options, .meters = meters };
+	g_auto(GStrv) params = NULL;
+
+	if (options->target)
+		return cli_refuse(cli, "target", err,
+				  "not with --to-cluster, which names the node");
+	if (options->vg && options->pool)
+		return cli_refuse(cli, "pool", err, "use either --vg or --pool");
+	if (parse_vm_params(cli, options->params, &params, err) < 0)
+		return -EINVAL;
+	cmd.request = (struct cross_request){ .guest = options->guest,
+					      .host = options->to_cluster,
+					      .vg = options->vg,
+					      .pool = options->pool,
+					      .peer = options->peer,
+					      .network = options->network,
+					      .networks = options->map_network,
+					      .params = params,
+					      .bandwidth_mib = options->bandwidth_mib,
+					      .force = options->force,
+					      .dry_run = options->dry_run,
+					      .planned = show_plan,
+					      .progress = show_progress,
+					      .cancelled = is_cancelled,
+					      .arg = &cmd };
+	return run_worker(&cmd, err);
+}
+
+int cmd_incoming(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	const struct cross_opts opts = cross_opts_for(cli);
+
+	(void)ret_code;
+	signal(SIGPIPE, SIG_IGN);
+	signal(SIGHUP, SIG_IGN);
+	return cross_receive(&opts, err);
+}
+
+char *find_cross_migration(const char *guest)
+{
+	g_auto(GStrv) domains = cross_list(guest);
+	struct cross_outcome outcome;
+
+	if (!domains[0] || (cross_inspect(domains[0], &outcome, NULL) == 0 && outcome.is_back))
+		return NULL;
+	return g_strdup(domains[0]);
+}
+
+static void show_outcome(const struct cli *cli, const char *domain,
+			 const struct cross_outcome *outcome)
+{
+	const bool moved = outcome->state == CROSS_COMMITTED;
+
+	cli_answer(cli, "state", json_object_new_string(cross_state_name(outcome->state)));
+	if (outcome->state == CROSS_NONE)
+		say_line(cli, "The migration of %s has ended meanwhile.", domain);
+	else
+		say_line(cli, "The migration of %s is %s: it is on %s.", domain,
+			 moved ? "complete" : "undone",
+			 moved == outcome->is_source ? outcome->host : "this host");
+}
+
+int recover_cross_cluster(const struct cli *cli, const struct ferry_options *options,
+			  const char *domain, struct ferry_error *err)
+{
+	const struct cross_opts opts = cross_opts_for(cli);
+	const enum cross_override override = options->discard ? OVERRIDE_DISCARD
+					     : options->force ? OVERRIDE_RESUME
+							      : OVERRIDE_NONE;
+	struct cross_outcome outcome;
+	int r = cross_inspect(domain, &outcome, err);
+
+	if (r < 0)
+		return r;
+	if (options->discard && options->force)
+		return cli_refuse(cli, "force", err, "use either --force or --discard");
+	say_line(cli, "The migration of %s %s %s is unfinished, in state '%s'.", domain,
+		 outcome.is_source ? "to" : "from", outcome.host, cross_state_name(outcome.state));
+	if (options->dry_run)
+		return 0;
+	r = cross_recover(domain, override, &opts, &outcome, err);
+	if (r == 0)
+		show_outcome(cli, domain, &outcome);
+	return r;
+}

@@ -1,0 +1,353 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The destination's end: its side of the session, and keeping or deleting what has arrived. */
+#include <errno.h>
+#include <string.h>
+#include <sys/inotify.h>
+
+#include "lib/cluster/cib_nodes.h"
+#include "lib/convert/ops.h"
+#include "lib/cross/cross_priv.h"
+#include "lib/guest/firmware.h"
+#include "lib/guest/guest.h"
+#include "lib/node/session.h"
+#include "lib/resources/layout.h"
+#include "lib/resources/manage.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+static bool is_ours(const struct cross_end *end)
+{
+	return end->guest.info.state != VIRT_OFF &&
+	       strcmp(end->guest.info.uuid, end->record.uuid) == 0;
+}
+
+static int flush(const char *path, struct ferry_error *err)
+{
+	g_autofree char *dir = g_path_get_dirname(path);
+	int r = io_sync(path);
+
+	if (r == 0 && !g_str_has_prefix(path, "/dev/"))
+		r = io_sync(dir);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s", path,
+				 strerror(-r))
+		     : 0;
+}
+
+/* libvirt gives the domain this state at the end of its migration. Only then is all of it here. */
+static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	const char *tpm;
+	int r = subject_load(&end->guest, conv->domain, err);
+
+	*ret_memory = MEMORY_MOVING;
+	if (r < 0 || !is_ours(end) ||
+	    (end->guest.info.state != VIRT_PAUSED_USER && end->guest.info.state != VIRT_RUNNING))
+		return r;
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		r = flush(conv->disks[i].dest, err);
+	tpm = end->guest.def->firmware.tpm;
+	if (r == 0 && tpm[0] && access(tpm, F_OK) == 0)
+		r = flush(tpm, err);
+	*ret_memory = MEMORY_MOVED;
+	return r;
+}
+
+static int clean_up(struct cross_end *end, struct ferry_error *err)
+{
+	const char *domain = end->record.conv.domain;
+	int r = subject_load(&end->guest, domain, err);
+
+	if (r < 0)
+		return r;
+	if (is_ours(end) && end->guest.info.state == VIRT_RUNNING)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s has been resumed here by hand, but belongs to %s; save its "
+				 "new data, and destroy it",
+				 domain, end->record.host);
+	/* First, so that libvirt deletes the TPM state. */
+	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0 &&
+	    (virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	if (is_ours(end) &&
+	    guest_destroy(end->guest.dom, &end->guest.info, end->opts->deadline, err) < 0)
+		return -EIO;
+	if (end->record.new_nvram[0])
+		io_remove_file(end->record.new_nvram);
+	return cross_delete_storage(end, err);
+}
+
+static int install_on_host(struct cross_end *end, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+
+	if (virt_define(end->guest.conn, conv->xml, err) < 0 ||
+	    subject_load(&end->guest, conv->domain, err) < 0 ||
+	    (conv->autostart && virt_set_autostart(end->guest.dom, err) < 0) ||
+	    virt_sync_definitions(err) < 0)
+		return -EIO;
+	end->may_boot = true;
+	return cross_make_running(end, VIRT_PAUSED_USER, err);
+}
+
+/* After a crash, the guest may boot on the peer, and must find its firmware state there. */
+static int save_firmware(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	const struct cross_record *record = &end->record;
+	g_autofree struct domxml *def = NULL;
+	int r;
+
+	if (domxml_new(record->conv.xml, strlen(record->conv.xml), &def, err) < 0)
+		return -EINVAL;
+	if (!def->firmware.nvram[0] && !def->firmware.tpm[0])
+		return 0;
+	r = convert_prepare_replica(&record->conv, &opts, err);
+	return r < 0 ? r : firmware_save(record->conv.resource, record->uuid, &def->firmware, err);
+}
+
+/* From here on, it is a conversion whose disks are switched. */
+static int install_on_drbd(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	struct conversion *conv = &end->record.conv;
+	g_autofree char *id = layout_id(conv->domain);
+	ferry_autoclose int lock = journal_lock(conv->domain, err);
+	xml_autodoc xmlDoc *cib = NULL;
+
+	if (lock < 0 || resources_read_configuration(opts.deadline, &cib, err) < 0)
+		return -EIO;
+	conv->step = CONVERT_FINISH;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		conv->disks[i].switched = true;
+	if (!is_ours(end) &&
+	    !cib_child(xml_child(xmlDocGetRootElement(cib), "resources"), "primitive", "id", id) &&
+	    save_firmware(end, err) < 0)
+		return -EIO;
+	return convert_run(conv, &opts, err);
+}
+
+static int install_on_shared(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	struct conversion *conv = &end->record.conv;
+	json_auto struct json_object *args = json_object_new_object();
+	g_autofree char *id = layout_id(conv->domain), *text = g_strconcat(conv->xml, "\n", NULL);
+	g_auto(GStrv) nodes = g_strsplit(end->record.nodes, " ", 0);
+
+	json_add_string(args, "domain", conv->domain);
+	json_add_string(args, "xml", text);
+	for (char **node = nodes; *node; node++)
+		if (node_call(strcmp(*node, conv->node) == 0 ? NULL : *node, &convert_op_write_xml,
+			      args, opts.deadline, NULL, err) < 0)
+			return -EIO;
+	g_strlcpy(conv->instance, id, sizeof conv->instance);
+	if (opts.configure(opts.arg, conv, err) < 0 || resources_await_idle(opts.deadline, err) < 0)
+		return -EIO;
+	return convert_set_managed(conv, true, &opts, err);
+}
+
+static int resume(struct cross_end *end, struct ferry_error *err)
+{
+	if (!is_ours(end) || end->guest.info.state != VIRT_PAUSED_USER)
+		return 0;
+	if (virt_resume(end->guest.dom, err) < 0)
+		return -EIO;
+	trace_event("cross-resumed", "%s", end->record.conv.domain);
+	return 0;
+}
+
+static int install(struct cross_end *end, struct ferry_error *err)
+{
+	if (subject_load(&end->guest, end->record.conv.domain, err) < 0 || resume(end, err) < 0)
+		return -EIO;
+	cross_keep_storage(end);
+	if (!end->record.is_cluster)
+		return install_on_host(end, err);
+	return end->record.conv.has_replica ? install_on_drbd(end, err)
+					    : install_on_shared(end, err);
+}
+
+const struct cross_role cross_destination = { observe, install, clean_up };
+
+/* The session */
+
+static int await_message(struct session *session, struct json_object **ret_message,
+			 struct ferry_error *err)
+{
+	int r;
+
+	while ((r = session_receive(session, -1, deadline_never(), ret_message, err)) == 0)
+		continue;
+	return r;
+}
+
+/*
+ * QEMU brings the UEFI variables along, but writes them only when the guest resumes. This copy is
+ * for a crash just before that.
+ */
+static int write_nvram(const char *path, const char *base64, struct ferry_error *err)
+{
+	g_autofree char *dir = g_path_get_dirname(path);
+	size_t len = 0;
+	g_autofree unsigned char *data = g_base64_decode(base64, &len);
+	int r;
+
+	if (!path[0] || len == 0)
+		return 0;
+	io_make_dirs(dir, 0755);
+	r = io_replace_file(path, data, len, 0600);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
+static int prepare(struct cross_end *end, struct session *session, const char *live_xml,
+		   struct json_object *message, struct ferry_error *err)
+{
+	struct cross_record *record = &end->record;
+	g_autofree char *completed = NULL;
+	g_auto(GStrv) sockets = NULL;
+	struct json_object *reply;
+
+	end->began = true;
+	if (cross_end_write(end, CROSS_RECEIVING, err) < 0 || cross_create_storage(end, err) < 0 ||
+	    write_nvram(record->new_nvram, json_get_string(message, "nvram"), err) < 0 ||
+	    (!record->is_cluster && cross_bar_definition(end, err) < 0))
+		return -EIO;
+	sockets = cross_sockets_create(record, err);
+	if (!sockets || cross_sockets_link(record, err) < 0 ||
+	    virt_complete_xml(live_xml, &completed, err) < 0)
+		return -EIO;
+	trace_event("cross-prepared", "%s", record->conv.domain);
+	reply = json_object_new_object();
+	json_add_string(reply, "xml", completed ? completed : live_xml);
+	session_send(session, reply);
+	return 0;
+}
+
+static void send_state(const struct cross_end *end, struct session *session, int64_t downtime_ms)
+{
+	struct json_object *message = json_object_new_object();
+
+	json_add_string(message, "state", cross_state_name(end->record.state));
+	if (downtime_ms >= 0)
+		json_add(message, "downtime_ms", json_object_new_int64(downtime_ms));
+	session_send(session, message);
+}
+
+/* libvirt rewrites the domain's status file whenever its state changes. -1 only costs time. */
+static int watch_status(void)
+{
+	int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+
+	if (fd >= 0)
+		inotify_add_watch(fd, hypervisor_get()->status_dir, IN_MOVED_TO);
+	return fd;
+}
+
+/* Whether libvirt is worth asking: during its job, a query could wait for a long time. */
+static bool may_have_arrived(const char *domain, int watch)
+{
+	struct domstatus status;
+	char events[4096];
+
+	while (watch >= 0 && read(watch, events, sizeof events) > 0)
+		continue;
+	return virt_status_active(domain, &status) && status.state == VIRT_PAUSED_USER;
+}
+
+/* Until the migration is decided, or the source is lost. */
+static int follow(struct cross_end *end, struct session *session, struct ferry_error *err)
+{
+	const struct cross_record *record = &end->record;
+	ferry_autoclose int watch = watch_status();
+	int64_t arrived_ms = 0, downtime_ms;
+
+	while (record->state == CROSS_RECEIVING || record->state == CROSS_ARRIVED) {
+		const bool receiving = record->state == CROSS_RECEIVING;
+		json_auto struct json_object *message = NULL;
+		enum cross_memory memory = MEMORY_MOVING;
+		int r = session_receive(session, receiving ? watch : -1, deadline_never(), &message,
+					err);
+
+		if (r < 0)
+			return r;
+		if (receiving && (message || may_have_arrived(record->conv.domain, watch))) {
+			arrived_ms = now_ms();
+			r = observe(end, &memory, err);
+		}
+		if (r < 0 ||
+		    cross_step(end, memory,
+			       message ? cross_state_parse(json_get_string(message, "state"))
+				       : CROSS_SENDING,
+			       err) < 0)
+			return -EIO;
+		if (receiving && record->state == CROSS_ARRIVED)
+			send_state(end, session, -1);
+	}
+	if (record->state != CROSS_COMMITTED || resume(end, err) < 0)
+		return -EIO;
+	downtime_ms = now_ms() - arrived_ms;
+	send_state(end, session, downtime_ms + MAX(virt_get_downtime(end->guest.dom), 0));
+	return 0;
+}
+
+static int open_end(struct cross_end *end, struct json_object *request, struct ferry_error *err)
+{
+	struct cross_record *record = &end->record;
+	char domain[NAME_SIZE];
+
+	if (strcmp(json_get_string(request, "version"), PACKAGE_VERSION) != 0)
+		return error_set(err, OCF_ERR_INSTALLED, EPROTO,
+				 "Ferry's version is %s; install the same one at both ends",
+				 PACKAGE_VERSION);
+	if (strcmp(json_get_string(request, "host"), g_get_host_name()) == 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "--to-cluster: this is the guest's own host, or has the same "
+				 "name");
+	if (json_read_string(json_object_object_get(request, "guest"), "domain", domain_name_valid,
+			     domain, sizeof domain, err) < 0 ||
+	    cross_end_open(end, domain, 0, err) < 0)
+		return -EINVAL;
+	if (record->state != CROSS_NONE)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s has an unfinished migration; run there: ferry recover %s",
+				 domain, domain);
+	if (json_read_string(request, "id", nonce_valid, record->id, NONCE_SIZE, err) < 0 ||
+	    json_read_string(request, "uuid", uuid_valid, record->uuid, UUID_SIZE, err) < 0)
+		return -EINVAL;
+	return json_read_string(request, "host", name_valid, record->host, NAME_SIZE, err);
+}
+
+static int converse(struct cross_end *end, struct session *session, struct ferry_error *err)
+{
+	json_auto struct json_object *request = NULL, *go = NULL, *plan = json_object_new_object();
+	g_autofree char *live_xml = NULL;
+
+	if (await_message(session, &request, err) < 0 || open_end(end, request, err) < 0 ||
+	    cross_plan(end, request, plan, &live_xml, err) < 0)
+		return -EINVAL;
+	session_send(session, json_object_get(plan));
+	if (await_message(session, &go, err) < 0 || prepare(end, session, live_xml, go, err) < 0)
+		return -EIO;
+	return follow(end, session, err);
+}
+
+int cross_receive(const struct cross_opts *opts, struct ferry_error *err)
+{
+	cross_end_auto struct cross_end end = CROSS_END_INIT(opts);
+	session_auto struct session *session = NULL;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = session_accept(&session, err);
+
+	if (r < 0)
+		return r;
+	r = converse(&end, session, &cause);
+	if (r < 0) {
+		trace_event("cross-failed", "%s", cause.text);
+		session_send_error(session, r, &cause);
+	}
+	session_close(&session);
+	/* A record that was there before is not this session's. */
+	return end.began ? cross_advance(&end, CROSS_UNKNOWN, err) : 0;
+}

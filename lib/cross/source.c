@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The guest at the source: barring it from a start, and then giving it up or taking it back. */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/convert/ops.h"
+#include "lib/cross/cross_priv.h"
+#include "lib/resources/manage.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+
+#define JOB_TIMEOUT_MS 120000
+#define POLL_MS 200
+
+/* Its name is in the error of virsh start. */
+#define MISSING_KERNEL "/nonexistent/migration-unfinished--see-ferry-recover"
+
+/* XML with this KERNEL, or with none. The caller frees *RET_XML. */
+static int with_kernel(const char *xml, const char *kernel, char **ret_xml, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	xmlNode *os;
+
+	if (domxml_read_doc(xml, strlen(xml), &doc, err) < 0)
+		return -EINVAL;
+	os = xml_need_child(xmlDocGetRootElement(doc), "os");
+	xml_remove_all(os, "kernel");
+	if (kernel)
+		xmlNewTextChild(os, NULL, BAD_CAST "kernel", BAD_CAST kernel);
+	return xml_print(doc, ret_xml, err);
+}
+
+int cross_bar_definition(struct cross_end *end, struct ferry_error *err)
+{
+	g_autofree char *barred = NULL;
+
+	if (with_kernel(end->record.conv.xml, MISSING_KERNEL, &barred, err) < 0 ||
+	    virt_define(end->guest.conn, barred, err) < 0)
+		return -EIO;
+	return virt_sync_definitions(err);
+}
+
+/* The definition as it is now, without the bar: it may have been edited during the copy. */
+static int read_unbarred(const struct cross_end *end, char **ret_xml, struct ferry_error *err)
+{
+	const char *original = end->record.conv.xml;
+	g_autofree char *current = NULL, *kernel = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+
+	if (domxml_read_doc(original, strlen(original), &doc, err) < 0 ||
+	    (end->guest.info.persistent && virt_get_definition(end->guest.dom, &current, err) < 0))
+		return -EIO;
+	kernel = xml_xpath_string(xmlDocGetRootElement(doc), "os/kernel");
+	return with_kernel(current ? current : original, kernel, ret_xml, err);
+}
+
+int cross_bar_source(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	int r = convert_set_managed(&end->record.conv, false, &opts, err);
+
+	return r < 0 || !end->record.conv.was_persistent ? r : cross_bar_definition(end, err);
+}
+
+/* A job that has outlived its session cannot go on, but may be about to succeed. */
+static int await_job(struct cross_end *end, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(end->opts->deadline, JOB_TIMEOUT_MS);
+	const char *domain = end->record.conv.domain;
+	struct domstatus status;
+
+	while (virt_status_active(domain, &status) && status.job == VIRT_JOB_MIGRATION_OUT) {
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "libvirt is still migrating %s; see virsh domjobinfo",
+					 domain);
+		deadline_sleep(deadline, POLL_MS);
+	}
+	return subject_load(&end->guest, domain, err);
+}
+
+static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = deadline_min(end->opts->deadline, JOB_TIMEOUT_MS);
+	const struct cross_record *record = &end->record;
+	int r = await_job(end, err);
+
+	if (r < 0)
+		return r;
+	*ret_memory = MEMORY_STAYED;
+	if (!record->sent && !virt_log_migrated(record->conv.domain, &record->log))
+		return 0;
+	*ret_memory = MEMORY_MOVED;
+	while (virt_find_process(record->conv.domain, record->uuid) != 0) {
+		if (deadline_passed(deadline))
+			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+					 "%s has migrated, but its QEMU has not exited here",
+					 record->conv.domain);
+		deadline_sleep(deadline, POLL_MS);
+	}
+	return 0;
+}
+
+int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	virt_autodom struct virt_dom *created = NULL;
+	int r = subject_load(&end->guest, conv->domain, err);
+
+	if (r < 0)
+		return r;
+	if (end->guest.info.state == paused)
+		return virt_resume(end->guest.dom, err);
+	if (end->guest.info.state != VIRT_OFF || !end->may_boot)
+		return 0;
+	log_warning("%s has lost its memory, and is booted", conv->domain);
+	r = virt_create_paused(end->guest.conn, conv->xml, &created, err);
+	return r < 0 ? r : virt_resume(created, err);
+}
+
+static int take_back(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	struct conversion *conv = &end->record.conv;
+	char *xml = NULL;
+
+	if (await_job(end, err) < 0 || read_unbarred(end, &xml, err) < 0)
+		return -EIO;
+	g_free(conv->xml);
+	conv->xml = xml;
+	if (conv->was_persistent &&
+	    (virt_define(end->guest.conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	end->may_boot = !conv->instance[0] && (end->may_boot || end->record.sent);
+	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)
+		return -EIO;
+	/* Pacemaker starts a guest that has stopped meanwhile, and need not count that as a
+	 * failure. */
+	if (conv->instance[0] && end->guest.info.state == VIRT_OFF &&
+	    resources_refresh(conv->instance, false, opts.deadline, err) < 0)
+		return -EIO;
+	return convert_set_managed(conv, true, &opts, err);
+}
+
+static int retire(struct json_object *args, struct json_object *reply,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	char domain[NAME_SIZE];
+
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
+	    subject_load(&guest, domain, err) < 0)
+		return -EIO;
+	if (guest.dom && guest.info.state == VIRT_OFF &&
+	    strcmp(guest.info.uuid, json_get_string(args, "uuid")) == 0 &&
+	    (virt_undefine(guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	if (!json_get_string(args, "config")[0])
+		return 0;
+	return convert_op_release.run(args, reply, deadline, err);
+}
+
+const struct node_op cross_op_retire = { "cross-retire", retire };
+
+/* Except in white space. */
+static bool differ(const char *a, const char *b)
+{
+	for (;; a++, b++) {
+		a += strspn(a, " \n");
+		b += strspn(b, " \n");
+		if (!*a || *a != *b)
+			return *a != *b;
+	}
+}
+
+/* As convert_op_release does with a resource's file. The kept disks are of no use without it. */
+static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	g_autofree char *path = g_strdup_printf(CONFIG_DIR "/%s.xml.unused", conv->domain);
+	g_autofree char *xml = NULL, *now = NULL, *before = NULL;
+	int r;
+
+	if (subject_load(&end->guest, conv->domain, err) < 0 || read_unbarred(end, &xml, err) < 0 ||
+	    with_kernel(xml, NULL, &now, err) < 0 || with_kernel(conv->xml, NULL, &before, err) < 0)
+		return -EIO;
+	/* An earlier attempt may have undefined it already. */
+	if (conv->was_persistent && !end->guest.info.persistent)
+		return 0;
+	if (differ(now, before))
+		log_warning("the definition of %s was changed during the migration, and %s has the "
+			    "old one; see %s",
+			    conv->domain, end->record.host, path);
+	io_make_dirs(CONFIG_DIR, 0755);
+	r = io_replace_file(path, xml, strlen(xml), 0600);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
+static int give_up(struct cross_end *end, struct ferry_error *err)
+{
+	const struct convert_opts opts = cross_convert_opts(end);
+	const struct conversion *conv = &end->record.conv;
+	json_auto struct json_object *args = json_object_new_object();
+	g_auto(GStrv) others = NULL;
+	char self[NAME_SIZE];
+
+	json_add_string(args, "domain", conv->domain);
+	json_add_string(args, "uuid", end->record.uuid);
+	json_add_string(args, "config", conv->config);
+	json_add_string(args, "instance", conv->instance);
+	if ((!conv->config[0] && set_definition_aside(end, err) < 0) ||
+	    node_call(NULL, &cross_op_retire, args, opts.deadline, NULL, err) < 0)
+		return -EIO;
+	trace_event("cross-retired", "%s", conv->domain);
+	if (!conv->instance[0])
+		return 0;
+	if (cross_list_nodes(opts.deadline, self, &others, err) < 0)
+		return -EIO;
+	/* Such a node may be only for quorum. Without the resources, nothing starts the guest
+	 * there. */
+	for (char **node = others; *node; node++) {
+		struct ferry_error cause = FERRY_ERROR_INIT;
+
+		if (node_call(*node, &cross_op_retire, args, opts.deadline, NULL, &cause) < 0)
+			log_warning("%s; delete the definition of %s there, if it has one",
+				    cause.text, conv->domain);
+	}
+	return convert_remove_resources(conv, &opts, err);
+}
+
+const struct cross_role cross_source = { observe, give_up, take_back };

@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: with-host
+# wants: faults
+# takes: long
+# A cross-cluster migration between a single host and a cluster, in whichever direction is next.
+# At each phase, every process of the command is killed, either end crashes, or the link is cut.
+# CROSS_FAULTS and CROSS_PHASES select some of these.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab cross-cluster-faults
+cross_up || bail_out "cannot prepare the nodes"
+at=node4
+
+# END:EVENT:WINNER. Whether libvirt has finished at "arrived" is a race, so either end may win.
+PHASES="source:barred:source target:prepared:source source:copying:source target:arrived:either
+	source:sent:either source:committed:target target:committed:target target:resumed:target
+	source:retired:target"
+
+# stored_sector NODE: read the guest's sector from that end's storage, without its QEMU or DRBD
+stored_sector() {
+	if [ "$1" = node4 ]; then
+		read_sector node4 "$(on node4 "ls $IMAGES/vm1*.qcow2" 2>/dev/null)"
+	else
+		on "$1" 'dd if=/dev/vg0/vm1-drbd0 bs=4096 count=1 iflag=direct |
+			od -An -tu4 -j516 -N12' 2>/dev/null | xargs
+	fi
+}
+
+# has_all_writes WINNER LOSER: of two stored sectors, and of the one before the migration
+has_all_writes() {
+	printf '%s\n' "$1" "$2" | cat - "$FERRY_LAB_DIR/sector.before" | awk '
+		NR == 1 { nonce = $1; counter = $2; bad = NF != 3 || $3 != 0 }
+		$1 == nonce && $2 > counter || NR == 3 && $1 != nonce { bad = 1 }
+		{ print } END { exit bad }'
+}
+
+at_most_one() { running_on | awk '{ print } NF > 1 { exit 1 }'; }
+is_quiet() { no on "$from" 'pgrep -x ferry' && no on "$to" 'pgrep -x ferry'; }
+
+crash() {
+	kill_node "$1"
+	# A cluster fences its node, which boots it.
+	[ "$1" != node4 ] || boot_node node4
+	wait_until "$1 to be back" 180 on "$1" 'virsh -q list'
+	[ "$1" = node4 ] || { wait_cluster_online && wait_dc_idle 120; }
+	ssh_up
+}
+
+# The process that has stopped at the event goes on, if it is still there.
+go_on() { on "$stopped" 'pkill -CONT -x ferry'; }
+
+apply_fault() {
+	case $1 in
+	kill)
+		on "$from" 'pkill -KILL -x ferry'
+		go_on
+		;;
+	source-crash | target-crash)
+		[ "$1" = source-crash ] && victim=$from || victim=$to
+		[ "$victim" = "$stopped" ] || { freeze_node "$victim" && go_on; }
+		crash "$victim"
+		;;
+	link)
+		cut_link node4 all
+		go_on
+		wait_until "both ends to give up" 240 is_quiet
+		ok "$name: not two running copies while the link is cut" at_most_one
+		[ "$winner" != source ] ||
+			ok "$name: the guest is managed without a recovery" is_managed_on "$from"
+		[ "$winner" != source ] ||
+			is "$name: the target has cleaned up" \
+				"$(remains_on "$to"; storage_on "$to")" ""
+		heal_link node4 all
+		;;
+	esac
+}
+
+recover() {
+	for node in "$@"; do
+		on "$node" 'ls /var/lib/ferry/cross/*.json' >/dev/null 2>&1 || continue
+		ferry "$node" recover vm1
+		diag "$node: $output"
+		return $rc
+	done
+}
+
+# run_case END EVENT WINNER FAULT
+run_case() {
+	winner=$3 name="$4 at the $1's $2" from=$at to=node4
+	[ "$from" != node4 ] || to=node1
+	[ "$1" = source ] && stopped=$from || stopped=$to
+	diag "$name, from $from to $to"
+	cp "$FERRY_LAB_DIR/sector" "$FERRY_LAB_DIR/sector.before"
+	inject "$stopped" ferry "cross-$2" stop
+	[ "$2" = copying ] && limit='--bandwidth 1' || limit=
+	{ cross_migrate "$from" "$to" "$limit" && diag "$output"; } &
+	wait_until "that event" 240 on "$stopped" 'ps -o stat= -C ferry | grep -q ^T' ||
+		bail_out "$name: not reached"
+	apply_fault "$4"
+	wait $!
+	wait_until "both ends to give up" 300 is_quiet
+	ok "$name: not two running copies" at_most_one
+	sector_from=$(stored_sector "$from") sector_to=$(stored_sector "$to")
+
+	# From either side in turn; one call finishes both.
+	turn=$((1 - ${turn:-0}))
+	if [ $turn = 0 ]; then recover "$from" "$to"; else recover "$to" "$from"; fi
+	is "$name: ferry recover" "$?$(unfinished_on "$from"; unfinished_on "$to")" 0
+	wait_until "the guest" 180 eval '[ -n "$(running_on)" ]'
+	at=$(running_on)
+	if cluster_of "$from" | grep -qw "$at"; then
+		outcome=source loser=$to won=$sector_from lost=$sector_to
+	else
+		outcome=target loser=$from won=$sector_to lost=$sector_from
+	fi
+	[ "$winner" = either ] || is "$name: the guest is at the $winner" $outcome "$winner"
+
+	# Memory is lost only with the host that has it, or with the proof that it has left.
+	case $4:$outcome:$2 in
+	source-crash:source:* | target-crash:target:* | target-crash:*:arrived | \
+		target-crash:*:sent)
+		# Unless its cluster has restarted it already.
+		[ "${won%% *}" != "$(cut -d' ' -f1 "$FERRY_LAB_DIR/sector")" ] ||
+			ok "$name: no write is lost" has_all_writes "$won" "$lost"
+		ok "$name: the guest runs" guest_goes_on "$at" rebooted
+		;;
+	*) ok "$name: the guest goes on with its memory" guest_goes_on "$at" ;;
+	esac
+	ok "$name: it is managed" wait_until "that" 120 is_managed_on "$at"
+	is "$name: the other end cannot start it" "$(remains_on "$loser")" ""
+	[ $outcome = target ] || is "$name: ... and has no disk" "$(storage_on "$to")" ""
+	[ $tap_failed = 0 ] || bail_out "$name"
+	delete_storage "$loser"
+}
+
+# in_doubt: cut the link when the source's QEMU has exited, but has not heard of the arrival
+in_doubt() {
+	from=$at to=node4 since=$(now_ms)
+	[ "$from" != node4 ] || to=node1
+	stopped=$to
+	inject "$to" ferry cross-arrived stop
+	{ cross_migrate "$from" "$to"; diag "$output"; } &
+	wait_until "the switchover" 240 traced "$since" "$from ferry migrate cross-sent"
+	cut_link node4 all
+	go_on
+	wait $!
+	wait_until "both ends to give up" 240 is_quiet
+	is "in doubt, the guest stays paused" \
+		"$(running_on)$(on "$to" 'virsh -q domstate vm1')" paused
+}
+
+# The administrator decides for one end, and the other follows when it is back.
+run_overrides() {
+	in_doubt
+	ferry "$to" recover vm1
+	expect_result "... and the message says what to do" 1 "stays paused.* add --force"
+	ferry "$to" recover vm1 --force
+	expect_result "--force resumes it" 0 "is complete"
+	heal_link node4 all
+	ferry "$from" recover vm1
+	expect_result "... and the source gives it up" 0 "is complete"
+	ok "... so it goes on with its memory" guest_goes_on "$to"
+	is "... and nothing is left" "$(remains_on "$from"; unfinished_on "$to")" ""
+	delete_storage "$from"
+	at=$to
+
+	in_doubt
+	ferry "$from" recover vm1 --discard
+	expect_result "--discard takes it back" 0 "is undone"
+	heal_link node4 all
+	ferry "$to" recover vm1 --force
+	expect_result "... and then even --force deletes the copy" 0 "is undone"
+	wait_until "the guest" 180 eval '[ -n "$(running_on)" ]'
+	at=$(running_on)
+	ok "... so it has been booted at the source" guest_goes_on "$at" rebooted
+	is "... and nothing is left" \
+		"$(remains_on "$to"; storage_on "$to"; unfinished_on "$from")" ""
+	[ $tap_failed = 0 ] || bail_out "the overrides"
+}
+
+# An abort leaves the guest where it is, so the early phases may all have had the same source.
+run_from_cluster() {
+	if [ "$at" = node4 ]; then
+		cross_migrate node4 node1
+		ok "it moves to the cluster" guest_goes_on node1
+		delete_storage node4
+		at=node1
+	fi
+	for kind in kill source-crash target-crash link; do
+		run_case source copying source $kind
+	done
+}
+
+for fault in ${CROSS_FAULTS:-kill source-crash target-crash link overrides from-cluster}; do
+	[ "$fault" != from-cluster ] || { run_from_cluster; continue; }
+	[ "$fault" != overrides ] || { run_overrides; continue; }
+	for phase in ${CROSS_PHASES:-$PHASES}; do
+		# shellcheck disable=SC2046 # word splitting intended
+		run_case $(echo "$phase" | tr : ' ') "$fault"
+	done
+done
+test_end

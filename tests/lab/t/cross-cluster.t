@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: two-clusters
+# wants: faults
+# takes: long
+# ferry migrate --to-cluster: from a single host's qcow2 image into a cluster's DRBD, on to a second
+# cluster, and through the other kinds of storage. cross-cluster-faults.t has the failures.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab cross-cluster
+cross_up || bail_out "cannot prepare the nodes"
+
+# refused DESCRIPTION CODE PATTERN HOST [OPTION]...
+refused() {
+	refused_what=$1 refused_code=$2 refused_pattern=$3
+	shift 3
+	cross_migrate node4 "$@"
+	expect_result "refused: $refused_what" "$refused_code" "^error: .*$refused_pattern"
+}
+refused "an unknown host" 1 "ssh -o BatchMode=yes node9 true" node9
+refused "the same host" 6 "the guest's own host" node4
+refused "an unknown volume group" 5 'node1: --vg "vg9": .* vg0' node1 --vg vg9
+refused "an unknown pool" 5 'node1: --pool "none": .*pool-list' node1 --pool none
+refused "an unknown network" 6 "no interface on lan" node1 --map-network lan=br0
+refused "an unknown parameter" 6 "typo" node1 --params "'migration_transport=tcp typo=1'"
+on node2 'lvcreate -q -y -l 90%FREE -n filler vg0' >/dev/null
+refused "no space on the peer" 5 "node2: volume group vg0 has 8 MiB free" node1
+on node2 'lvremove -q -y vg0/filler' >/dev/null
+guest_xml vm1 none | sed '/<uuid/d' | on -i node2 'virsh -q define /dev/stdin' >/dev/null
+refused "the name, on the peer" 5 "'vm1'" node1
+on node2 'virsh -q undefine vm1' >/dev/null
+guest_xml vm1 none | sed 's/<name>vm1/<name>twin/' |
+	on -i node1 'virsh -q define /dev/stdin' >/dev/null
+refused "the UUID" 5 "already has 'twin' with UUID" node1
+on node1 'virsh -q undefine twin' >/dev/null
+cross_migrate node4 node1 --dry-run --json
+is "--dry-run --json has the plan" \
+	"$(echo "$output" | jq -r '[.code, .cluster, .disks[0].destination] | join(" ")')" \
+	"0 true /dev/mapper/ferry-vm1-0"
+is "none of that has changed anything" \
+	"$(remains_on node1; storage_on node1; unfinished_on node4)" ""
+
+# interrupted DESCRIPTION SOURCE HOST COMMAND: run COMMAND at the source during the copy
+interrupted() {
+	since=$(now_ms)
+	{
+		cross_migrate "$2" "$3" --bandwidth 1
+		echo "$rc $output" >"$FERRY_LAB_DIR/output"
+	} &
+	wait_until "the copy" 180 traced "$since" "$2 ferry migrate cross-copying"
+	ok "$1" on "$2" "$4"
+	wait $!
+	wait_until "the end" 120 no on "$2" 'pgrep -x ferry'
+	ok "... leaves the guest running" guest_goes_on "$2"
+	ok "... and managed" is_managed_on "$2"
+	is "... and nothing else" "$(remains_on "$3"; storage_on "$3"; unfinished_on "$2")" ""
+}
+interrupted "ferry cancel" node4 node1 '! ferry migrate vm1 --to-cluster node5 && ferry cancel vm1'
+diag "$(cat "$FERRY_LAB_DIR/output")"
+ok "... and the command says so" grep -q "^error: vm1 stays on this host: cancelled" \
+	"$FERRY_LAB_DIR/output"
+ok "... after the disk's progress" grep -q "^  vm1: vda [0-9]*%" "$FERRY_LAB_DIR/output"
+interrupted "killing the command" node4 node1 'pkill -KILL -o -x ferry'
+
+# moves DESCRIPTION SOURCE HOST PATTERN [OPTION]...
+moves() {
+	moves_what=$1 moves_from=$2 moves_to=$3 moves_disk=$4
+	shift 4
+	cross_migrate "$moves_from" "$moves_to" "$@"
+	diag "$output"
+	expect_result "$moves_what" 0 "^vm1 is running on $moves_to.*; downtime"
+	ok "... with its memory and its data" guest_goes_on "$moves_to"
+	is "... on that storage" "$(disk_on "$moves_to")" "$moves_disk"
+	ok "... managed" is_managed_on "$moves_to"
+	is "... and the source cannot start it" \
+		"$(remains_on "$moves_from"; unfinished_on "$moves_to")" ""
+}
+
+printf '0 node4 %08x\n' "$(cut -d' ' -f1 "$FERRY_LAB_DIR/sector")" >"$FERRY_LAB_DIR/witness.vm1"
+capture_begin vm1 c4
+moves "from a host's image to a cluster" node4 node1 /dev/mapper/ferry-vm1-0
+capture_end
+is "... encrypted" "$(capture_count c4 plaintext)" 0
+sent=$(($(capture_count c4 bytes) >> 20))
+ok "... without the holes: $sent MiB" test "$sent" -ge 22 -a "$sent" -lt 40
+ok "... redundantly" on node1 'drbdadm dstate vm1 | grep -x UpToDate/UpToDate'
+is "... the old image is kept" "$(storage_on node4)" vm1.qcow2
+ok "it migrates within its new cluster" on -t 300 node1 'ferry migrate vm1'
+
+cross_migrate node1 node5
+expect_result "refused: the wrong node" 1 "vm1 is on node2; run this there"
+interrupted "Ctrl-C in a cluster" node2 node5 'pkill -INT -o -x ferry'
+admin 'crm_resource -r vm1 -p migration_downtime -v 700' >/dev/null
+wait_cluster_idle
+moves "on to a second cluster" node2 node5 /dev/mapper/ferry-vm1-0
+is "... with its parameters" "$(on node5 'crm_resource -r vm1 -g migration_downtime')" 700
+is "... the old volumes are kept" "$(storage_on node1 | grep -o drbd0 | xargs)" "drbd0 drbd0"
+delete_storage node1
+
+moves "from DRBD to a host's logical volume" node5 node4 /dev/vg0/vm1-vda --vg vg0
+
+for node in node1 node2 node5 node6; do shared_mount $node; done
+on node1 'virsh -q pool-create-as nas dir --target /srv/shared' >/dev/null
+moves "to a cluster's shared pool" node4 node1 /srv/shared/vm1-vda.qcow2 --pool nas
+moves "between clusters that share the image" node1 node6 /srv/shared/vm1-vda.qcow2
+expect_result "... which is not copied" 0 "vda: /srv/shared/vm1-vda.qcow2 is shared"
+is "... and both nodes may run it" "$(on node6 'crm_resource -r vm1 -g peers')" "node6 node5"
+is "no node was fenced" "$(grep -E 'asks: (reboot|off)' "$FERRY_LAB_DIR/power.log")" ""
+test_end
