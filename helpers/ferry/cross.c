@@ -289,6 +289,32 @@ char *find_cross_migration(const char *guest)
 	return g_strdup(domains[0]);
 }
 
+static char *describe(const char *domain, const struct cross_outcome *outcome)
+{
+	return g_strdup_printf("The migration of %s %s %s is %s, in state '%s'.", domain,
+			       outcome->is_source ? "to" : "from", outcome->host,
+			       outcome->at_work ? "in progress" : "unfinished",
+			       cross_state_name(outcome->state));
+}
+
+unsigned int show_cross_migrations(const char *guest)
+{
+	g_auto(GStrv) domains = cross_list(guest);
+
+	for (char **domain = domains; *domain; domain++) {
+		struct cross_outcome outcome;
+		g_autofree char *text = cross_inspect(*domain, &outcome, NULL) == 0
+						? describe(*domain, &outcome)
+						: NULL;
+
+		if (text)
+			log_warning("%s See: %s", text,
+				    outcome.at_work ? "virsh domjobinfo, at the source"
+						    : "ferry recover");
+	}
+	return g_strv_length(domains);
+}
+
 static void show_outcome(const struct cli *cli, const char *domain,
 			 const struct cross_outcome *outcome)
 {
@@ -296,7 +322,7 @@ static void show_outcome(const struct cli *cli, const char *domain,
 
 	cli_answer(cli, "state", json_object_new_string(cross_state_name(outcome->state)));
 	if (outcome->state == CROSS_NONE)
-		say_line(cli, "The migration of %s has ended meanwhile.", domain);
+		say_line(cli, "The migration of %s has ended meanwhile; see virsh list.", domain);
 	else
 		say_line(cli, "The migration of %s is %s: it is on %s.", domain,
 			 moved ? "complete" : "undone",
@@ -310,6 +336,7 @@ int recover_cross_cluster(const struct cli *cli, const struct ferry_options *opt
 	const enum cross_override override = options->discard ? OVERRIDE_DISCARD
 					     : options->force ? OVERRIDE_RESUME
 							      : OVERRIDE_NONE;
+	g_autofree char *text = NULL;
 	struct cross_outcome outcome;
 	int r = cross_inspect(domain, &outcome, err);
 
@@ -317,8 +344,9 @@ int recover_cross_cluster(const struct cli *cli, const struct ferry_options *opt
 		return r;
 	if (options->discard && options->force)
 		return cli_refuse(cli, "force", err, "use either --force or --discard");
-	say_line(cli, "The migration of %s %s %s is unfinished, in state '%s'.", domain,
-		 outcome.is_source ? "to" : "from", outcome.host, cross_state_name(outcome.state));
+	text = describe(domain, &outcome);
+	say_line(cli, "%s%s", text,
+		 outcome.at_work && !options->dry_run ? " Waiting a minute for its end." : "");
 	if (options->dry_run)
 		return 0;
 	r = cross_recover(domain, override, &opts, &outcome, err);

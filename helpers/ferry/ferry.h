@@ -68,6 +68,9 @@ struct cross_opts cross_opts_for(const struct cli *cli);
 /* GUEST's domain if such a migration has it in its hands, else NULL. The caller frees it. */
 char *find_cross_migration(const char *guest);
 
+/* Warn about each such migration on this host, or only GUEST's. Returns their number. */
+unsigned int show_cross_migrations(const char *guest);
+
 /* Print to stdout, unless --json was given. */
 void say(const struct cli *cli, const char *fmt, ...) G_GNUC_PRINTF(2, 3);
 

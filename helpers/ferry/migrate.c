@@ -278,6 +278,8 @@ int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		say(cli, "Cancelled. %s stays on this host.\n", options.guest);
 		return 0;
 	}
+	if (!cross_is_cluster_node())
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not migrating", options.guest);
 	if (move_cancel(&(struct move_opts){ .guest = options.guest,
 					     .deadline = cli_deadline(cli) },
 			&result, err) < 0)

@@ -252,11 +252,19 @@ static void print_metrics(const struct status *status)
 static int show(const struct cli *cli, const struct ferry_options *options, struct ferry_error *err)
 {
 	ferry_cleanup(status_clear) struct status status = { 0 };
-	int r = view_load(&status.view, options->guest, 0,
-			  options->watch ? deadline_never() : cli_deadline(cli), err);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int r = view_load(&status.view, options->guest, 0,
+				options->watch ? deadline_never() : cli_deadline(cli), &cause);
+	const unsigned int migrations = show_cross_migrations(options->guest);
 
+	if (r < 0 && migrations > 0 && (r == -ENOENT || !cross_is_cluster_node()))
+		return 0;
+	if (r < 0 && r != -ENOENT && !cross_is_cluster_node())
+		return error_set(err, cause.code, -r,
+				 "this host is in no cluster, and no guest is migrating to or from "
+				 "it; see virsh list");
 	if (r < 0)
-		return r;
+		return error_set(err, cause.code, -r, "%s", cause.text);
 	status.count = status.view.guests->len;
 	status.states = g_new0(struct guest_state, status.count);
 	for (unsigned int i = 0; i < status.count; i++)

@@ -70,6 +70,7 @@ enum cross_override {
 struct cross_outcome {
 	bool is_source;
 	enum cross_state state; /* the last one before CROSS_NONE */
+	bool at_work; /* only from cross_inspect(): a process is still running for it */
 	bool is_back; /* it is aborted, and only the other end has yet to confirm that */
 	char host[NAME_SIZE]; /* the other end */
 };

@@ -69,7 +69,7 @@ int networks_map(const char *xml, const char *map, bool strict,
 		if (xml_string(*source, old, sizeof old, NULL) < 0 ||
 		    !g_hash_table_lookup_extended(names, old, &key, &name))
 			continue;
-		replace_source(*source, name, is_network(arg, name));
+		replace_source(*source, name, is_network && is_network(arg, name));
 		unused = g_list_remove(unused, key);
 	}
 	if (unused && strict)

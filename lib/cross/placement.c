@@ -288,11 +288,10 @@ static bool is_network(void *conn, const char *name)
 	return virt_has_network(conn, name);
 }
 
-/* The live domain has the interfaces that matter; its definition may have others. */
-static int map_networks(const struct plan *plan, const char *xml, bool is_live, char **ret_xml,
+static int map_networks(const struct plan *plan, const char *xml, char **ret_xml,
 			struct ferry_error *err)
 {
-	return networks_map(xml, json_get_string(plan->request, "networks"), is_live, is_network,
+	return networks_map(xml, json_get_string(plan->request, "networks"), false, is_network,
 			    plan->end->guest.conn, ret_xml, err);
 }
 
@@ -341,9 +340,13 @@ static int replace_nvram(const struct plan *plan, char **xml, struct ferry_error
 static int check_here(const struct plan *plan, const char *xml, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object();
+	int r;
 
 	json_add_string(args, "xml", xml);
-	return node_call(NULL, &cross_op_check_node, args, plan->opts.deadline, NULL, err);
+	r = node_call(NULL, &cross_op_check_node, args, plan->opts.deadline, NULL, err);
+	if (r < 0 && err && (strstr(err->text, "<interface") || strstr(err->text, "network")))
+		g_strlcat(err->text, "; or use --map-network", sizeof err->text);
+	return r;
 }
 
 /* Even a start asks libvirt on the other nodes that may have the guest. */
@@ -462,9 +465,8 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 	if (read_request(&plan, &offered, err) < 0 ||
 	    cross_read_cluster(plan.opts.deadline, &plan.cib, err) < 0 ||
 	    subject_load(&end->guest, conv->domain, err) < 0 ||
-	    map_networks(&plan, json_get_string(request, "live_xml"), true, ret_live_xml, err) <
-		    0 ||
-	    map_networks(&plan, offered.xml, false, &conv->xml, err) < 0 ||
+	    map_networks(&plan, json_get_string(request, "live_xml"), ret_live_xml, err) < 0 ||
+	    map_networks(&plan, offered.xml, &conv->xml, err) < 0 ||
 	    sort_disks(&plan, &offered, err) < 0 || check_host(&plan, err) < 0 ||
 	    plan_storage(&plan, err) < 0 || check_options(&plan, err) < 0)
 		return -EINVAL;

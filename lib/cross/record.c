@@ -147,6 +147,7 @@ int cross_inspect(const char *domain, struct cross_outcome *ret_outcome, struct 
 
 	end.decision = end.record.state;
 	*ret_outcome = cross_get_outcome(&end);
+	ret_outcome->at_work = statefile_is_locked(&lock_file, domain, LOCK_EX);
 	return r;
 }
 

@@ -7,6 +7,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/convert/definition.h"
 #include "lib/cross/cross_priv.h"
+#include "lib/cross/networks.h"
 #include "lib/cross/sharing.h"
 #include "lib/drbd/drbd.h"
 #include "lib/node/session.h"
@@ -283,12 +284,15 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	const struct cross_request *request = sender->request;
 	const struct cross_record *record = &sender->end.record;
 	struct json_object *offer, *guest;
-	g_autofree char *live = NULL;
+	g_autofree char *live = NULL, *mapped = NULL;
 	struct virt_host_info host;
 
 	if (virt_get_xml(sender->end.guest.dom, &live, err) < 0 ||
 	    virt_get_host_info(sender->end.guest.conn, &host, err) < 0)
 		return -EIO;
+	if (request->networks &&
+	    networks_map(live, request->networks, true, NULL, NULL, &mapped, err) < 0)
+		return -EINVAL;
 	begin_proofs(sender);
 	guest = conversion_to_json(&record->conv);
 	json_add_string(guest, "params", sender->params);

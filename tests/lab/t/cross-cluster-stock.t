@@ -18,7 +18,7 @@ uefi_wait node1 0 >/dev/null
 is "it writes a variable and a TPM index" "$(uefi_key node1 w)" "state: keys 01 variable 01 tpm 01"
 
 cross_migrate node1 node2
-expect_result "a missing bridge is refused" 5 "has no 'old0'"
+expect_result "a missing bridge is refused" 5 "has no 'old0'.*--map-network"
 cross_migrate node1 node2 --map-network old0=br0
 diag "$output"
 expect_result "it migrates" 0 "^vm1 is running on node2; downtime"

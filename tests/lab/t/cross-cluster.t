@@ -54,7 +54,10 @@ interrupted() {
 	ok "... and managed" is_managed_on "$2"
 	is "... and nothing else" "$(remains_on "$3"; storage_on "$3"; unfinished_on "$2")" ""
 }
-interrupted "ferry cancel" node4 node1 '! ferry migrate vm1 --to-cluster node5 && ferry cancel vm1'
+interrupted "ferry cancel" node4 node1 '! ferry migrate vm1 --to-cluster node5 &&
+	ferry status 2>&1 | grep "vm1 to node1 is in progress" && ferry cancel vm1'
+ferry node4 cancel vm1
+expect_result "... and then has nothing to cancel" 1 "vm1 is not migrating"
 diag "$(cat "$FERRY_LAB_DIR/output")"
 ok "... and the command says so" grep -q "^error: vm1 stays on this host: cancelled" \
 	"$FERRY_LAB_DIR/output"

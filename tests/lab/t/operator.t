@@ -104,6 +104,8 @@ continue_once_cancelled &
 ferry "$to" cancel vm1
 wait $!
 expect_result "cancel" 0 "^Cancelled. vm1 is running on $at"
+ferry "$to" log vm1
+expect_result "... is no failure in the log" 0 "vm migrate-to .* cancelled$"
 ok "... keeps the memory" kept
 ok "... and leaves nothing" is_untroubled vm1 "$at"
 
