@@ -32,8 +32,7 @@ struct cross_request {
 
 	/* Called once both ends have agreed, before anything changes. */
 	void (*planned)(void *arg, struct json_object *report);
-	/* Called about once a second for each disk's target, then for NULL: the memory. In bytes.
-	 */
+	/* About once a second, in bytes: for each disk's target, then for NULL, the memory. */
 	void (*progress)(void *arg, const char *disk, uint64_t done, uint64_t total);
 	bool (*cancelled)(void *arg);
 	void *arg;

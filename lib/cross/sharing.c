@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Proofs of shared storage. Source: sysfs-block and sysfs-block-dm in the kernel's ABI documents.
- */
+/* Proofs of shared storage. Source: the kernel's ABI documents sysfs-block and sysfs-block-dm. */
 #include "lib/cross/sharing.h"
 
 #include <fcntl.h>

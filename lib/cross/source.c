@@ -135,8 +135,7 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 	end->may_boot = !conv->instance[0] && (end->may_boot || end->record.sent);
 	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)
 		return -EIO;
-	/* Pacemaker starts a guest that has stopped meanwhile, and need not count that as a
-	 * failure. */
+	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
 	if (conv->instance[0] && end->guest.info.state == VIRT_OFF &&
 	    resources_refresh(conv->instance, false, opts.deadline, err) < 0)
 		return -EIO;
@@ -217,8 +216,7 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 		return 0;
 	if (cross_list_nodes(opts.deadline, self, &others, err) < 0)
 		return -EIO;
-	/* Such a node may be only for quorum. Without the resources, nothing starts the guest
-	 * there. */
+	/* A node may be only for quorum, and without the resources nothing starts the guest. */
 	for (char **node = others; *node; node++) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 

@@ -33,7 +33,6 @@ struct virt_pool {
 	char location[256];
 };
 
-/* Where the storage pool NAME keeps its volumes. -EINVAL unless it is active, and of those kinds.
- */
+/* Where the storage pool NAME has its volumes. -EINVAL if it is inactive, or of another kind. */
 int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *ret_pool,
 		  struct ferry_error *err);
