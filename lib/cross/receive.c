@@ -347,7 +347,10 @@ int cross_receive(const struct cross_opts *opts, struct ferry_error *err)
 		trace_event("cross-failed", "%s", cause.text);
 		session_send_error(session, r, &cause);
 	}
-	session_close(&session);
 	/* A record that was there before is not this session's. */
-	return end.began ? cross_advance(&end, CROSS_UNKNOWN, err) : 0;
+	if (!end.began)
+		return 0;
+	r = cross_advance(&end, CROSS_UNKNOWN, err);
+	send_state(&end, session, -1);
+	return r;
 }

@@ -25,6 +25,7 @@
 #define POLL_MS 200
 #define PROGRESS_MS 1000
 #define ANSWER_TIMEOUT_MS 60000 /* while the guest is paused */
+#define FINISH_TIMEOUT_MS 600000
 
 struct sender {
 	const struct cross_request *request;
@@ -426,15 +427,15 @@ static int read_state(struct sender *sender, struct ferry_deadline deadline)
 	if (r <= 0)
 		return r;
 	sender->peer = cross_state_parse(json_get_string(message, "state"));
-	if (sender->peer == CROSS_COMMITTED)
+	if (json_object_object_get(message, "downtime_ms"))
 		json_add(sender->report, "downtime_ms",
 			 json_object_new_int64(json_get_number(message, "downtime_ms")));
 	return 1;
 }
 
-static void await_state(struct sender *sender, enum cross_state state)
+static void await_state(struct sender *sender, enum cross_state state, int64_t timeout_ms)
 {
-	const struct ferry_deadline deadline = deadline_in(ANSWER_TIMEOUT_MS);
+	const struct ferry_deadline deadline = deadline_in(timeout_ms);
 
 	while (sender->peer != state && read_state(sender, deadline) > 0)
 		continue;
@@ -481,12 +482,12 @@ static void commit(struct sender *sender, struct ferry_error *err)
 	trace_event("cross-sent", "%s", sender->end.record.conv.domain);
 	if (sender->session && sender->peer != CROSS_ARRIVED)
 		send_state(sender);
-	await_state(sender, CROSS_ARRIVED);
+	await_state(sender, CROSS_ARRIVED, ANSWER_TIMEOUT_MS);
 	if (cross_step(&sender->end, MEMORY_MOVED, sender->peer, err) < 0 ||
 	    sender->end.record.state != CROSS_COMMITTED || !sender->session)
 		return;
 	send_state(sender);
-	await_state(sender, CROSS_COMMITTED);
+	await_state(sender, CROSS_COMMITTED, ANSWER_TIMEOUT_MS);
 }
 
 static bool on_gone(void *arg, const struct virt_progress *last)
@@ -586,11 +587,13 @@ static int conclude(struct sender *sender, const struct ferry_error *failure,
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
+	/* The usual end needs no second login. After an error, cross_settle() tries again. */
+	if (sender->peer == CROSS_COMMITTED && cross_advance(end, CROSS_COMMITTED, NULL) == 0)
+		await_state(sender, CROSS_NONE, FINISH_TIMEOUT_MS);
 	session_close(&sender->session);
 	if (record->state == CROSS_SENDING && record->sent)
 		cross_end_write(end, CROSS_SENDING, NULL);
-	r = cross_settle(end, sender->peer == CROSS_COMMITTED ? CROSS_COMMITTED : CROSS_UNKNOWN,
-			 &cause);
+	r = cross_settle(end, sender->peer == CROSS_NONE ? CROSS_NONE : CROSS_UNKNOWN, &cause);
 	json_add_string(sender->report, "state", cross_state_name(end->decision));
 	if (end->decision != CROSS_ABORTED || !record->applied) {
 		if (r < 0 && failure->code)

@@ -190,7 +190,7 @@ static bool must_ask_first(const struct cross_end *end, enum cross_state peer)
 
 	if (record->state == CROSS_SENDING)
 		return end->may_boot && virt_find_process(record->conv.domain, record->uuid) == 0;
-	return record->is_source && record->state == CROSS_COMMITTED && peer != CROSS_COMMITTED;
+	return record->is_source && record->state == CROSS_COMMITTED && peer == CROSS_UNKNOWN;
 }
 
 int cross_settle(struct cross_end *end, enum cross_state peer, struct ferry_error *err)
