@@ -32,7 +32,8 @@ refused() {
 peers() {
 	rm -f /usr/bin/ssh
 	# shellcheck disable=SC2016 # for the script
-	printf '#!/bin/sh\nhost=$6\ncat >/dev/null\n%s\n' "$1" >/usr/bin/ssh
+	printf '%s\n' '#!/bin/sh' 'for host; do [ "${host#-}" = "$host" ] && break; done' \
+		'cat >/dev/null' "$1" >/usr/bin/ssh
 	chmod +x /usr/bin/ssh
 }
 # reply JSON: a command that prints it as the reply of ferry node
