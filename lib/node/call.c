@@ -22,7 +22,7 @@
 #define SHELL_NOT_FOUND 127
 #define ERRNO_MAX 4095
 
-static char control_option[sizeof STATEFILE_RUN + 64] = "-oControlPath=none";
+static char control_option[sizeof STATEFILE_RUN + 64]; /* "": as root has configured ssh */
 
 /* Each command has sockets of its own, so none finds a connection to a node's earlier boot. */
 void node_keep_connections(void)
@@ -112,7 +112,9 @@ static int call_remote(const char *node, const struct node_op *op, struct json_o
 {
 	const char *const options[] = { "-oControlMaster=auto", "-oControlPersist=5",
 					control_option, NULL };
-	g_auto(GStrv) argv = node_ssh_command(node, options, "node");
+	g_auto(GStrv) argv =
+		node_ssh_command(node, control_option[0] ? options : (const char *const[]){ NULL },
+				 "node");
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 	struct json_object *request;
 	g_autofree char *text = NULL;
