@@ -25,9 +25,9 @@ engine_prepare() (
 
 	image=$cache/root-$(qemu_hash "$1/var/lib/dpkg/status").img
 	boot=$cache/boot-$(qemu_hash "$kernel" "$modules/modules.dep" "$FERRY_LAB/node/initramfs" \
-		"$FERRY_LAB/engine/qemu.sh")
+		"$FERRY_LAB/engine/$FERRY_LAB_ENGINE.sh")
 	qemu_cached "$image" qemu_make_image "$1" &&
-		qemu_cached "$boot" qemu_make_boot "$kernel" "$modules" || exit 1
+		qemu_cached "$boot" qemu_make_boot "$kernel" "$modules" "$1" || exit 1
 	# Trying KVM costs seconds where it hangs; the answer holds until the host reboots.
 	accel=${FERRY_LAB_QEMU_ACCEL:-}
 	if [ -z "$accel" ]; then
@@ -63,11 +63,11 @@ qemu_make_image() {
 	mkfs.ext4 -q -F -m 0 -N 262144 -O ^metadata_csum -J size=64 -E nodiscard -d "$2" "$1"
 }
 
-# qemu_make_boot OUTPUT KERNEL MODULES: a directory with the files "kernel" and "initramfs"
+# qemu_make_boot OUTPUT KERNEL MODULES ROOT: a directory with the files "kernel" and "initramfs"
 qemu_make_boot() (
 	mkdir -p "$1/tree/bin" "$1/tree/modules" "$1/lib/modules"
 	cd "$1" || exit 1
-	qemu_unpack "$2" kernel || cp "$2" kernel || exit 1
+	qemu_copy_kernel "$2" "$4" || exit 1
 	cp "$(command -v busybox)" tree/bin/ && cp "$FERRY_LAB/node/initramfs" tree/init || exit 1
 	ln -s "$3" lib/modules/lab
 	modprobe -C /dev/null -d "$1" -S lab --show-depends -a virtio_pci virtio_blk virtio_net \
@@ -84,12 +84,18 @@ qemu_make_boot() (
 	(cd tree && find . | cpio --quiet -o -H newc) >initramfs && rm -r tree lib depends
 )
 
-# qemu_unpack BZIMAGE OUTPUT: extract the ELF file, if QEMU can boot that (PVH). Decompression is
-# slow under TCG. The offsets are from the kernel's Documentation/arch/x86/boot.rst.
+# qemu_copy_kernel BZIMAGE ROOT: to ./kernel; as an ELF file, if QEMU can boot that (PVH).
+# Decompression is slow under TCG.
+qemu_copy_kernel() {
+	{ qemu_unpack "$1" kernel && readelf -n kernel | grep -q 'Xen.*0x00000012'; } ||
+		cp "$1" kernel
+}
+
+# qemu_unpack BZIMAGE OUTPUT: the offsets are from the kernel's Documentation/arch/x86/boot.rst
 qemu_unpack() {
 	payload=$((($(od -An -tu1 -j497 -N1 "$1") + 1) * 512 + $(od -An -tu4 -j584 -N4 "$1")))
 	tail -c +$((payload + 1)) "$1" | head -c $(($(od -An -tu4 -j588 -N4 "$1") - 4)) |
-		zstd -qdc >"$2" 2>/dev/null && readelf -n "$2" | grep -q 'Xen.*0x00000012'
+		zstd -qdc >"$2" 2>/dev/null
 }
 
 # qemu_machine ACCEL: print QEMU's options. TCG emulates AVX, SSE4 and ERMS more slowly than the
@@ -117,6 +123,9 @@ qemu_try_kvm() {
 
 engine_root_disk() { qemu-img create -q -f qcow2 -F raw -b "$IMAGE" "$1"; }
 
+# qemu_boot CMDLINE: set the values of QEMU's options -kernel, -initrd and -append
+qemu_boot() { boot_kernel=$BOOT/kernel boot_initrd=$BOOT/initramfs boot_append=$1; }
+
 engine_exec() {
 	node=$1 home=$FERRY_LAB_DIR/nodes/$1 number=${1#node} format=qcow2
 	shift
@@ -140,10 +149,11 @@ engine_exec() {
 	cmdline="$QEMU_CMDLINE node=$node lab=$FERRY_LAB_DIR labcode=$FERRY_LAB"
 	[ "$(cat "$FERRY_LAB_DIR/etc/kind")" = stock ] || cmdline="$cmdline lsm=capability audit=0"
 	cmdline=$(echo "$cmdline ${FERRY_LAB_QEMU_APPEND:-}" | tr '\n\t' '  ')
+	qemu_boot "$cmdline"
 	# shellcheck disable=SC2046 # word splitting intended
 	exec setsid ip netns exec "$NETNS" qemu-system-x86_64 $(qemu_machine "$ACCEL") \
-		-m "$MEMORY_MIB" -kernel "$BOOT/kernel" -initrd "$BOOT/initramfs" \
-		-append "$cmdline" \
+		-m "$MEMORY_MIB" -kernel "$boot_kernel" -initrd "$boot_initrd" \
+		-append "$boot_append" \
 		-chardev "file,id=events,path=$home/drbd-events.log,append=on" \
 		-serial chardev:events \
 		-chardev "file,id=console,path=$home/console.log,append=on" \

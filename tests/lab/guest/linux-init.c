@@ -98,6 +98,8 @@ static int open_disk(void)
 	for (int i = 0; i < 200; i++) {
 		int fd = open("/dev/vda", O_RDWR | O_DIRECT | O_SYNC | O_CLOEXEC);
 
+		if (fd < 0)
+			fd = open("/dev/xvda", O_RDWR | O_DIRECT | O_SYNC | O_CLOEXEC);
 		if (fd >= 0)
 			return fd;
 		usleep(50000);
@@ -214,7 +216,7 @@ static void run_workload(int disk, uint32_t nonce)
 	}
 	for (;;) {
 		step(&load);
-		usleep(5000);
+		usleep(getenv("interval_us") ? (unsigned int)atoi(getenv("interval_us")) : 5000);
 	}
 }
 
@@ -223,6 +225,8 @@ int main(void)
 	struct timespec t;
 	int disk;
 
+	if (getpid() != 1) /* as /sbin/poweroff, which the kernel runs when Xen asks it to */
+		return reboot(RB_POWER_OFF);
 	mkdir("/dev", 0755);
 	mount("dev", "/dev", "devtmpfs", 0, NULL);
 	int console = open("/dev/ttyS0", O_RDWR);

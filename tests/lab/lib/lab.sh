@@ -18,7 +18,7 @@ CLUSTER_NODES=${NODES%% node4*} # of the first cluster
 RESOURCES="r0 r1 r2"
 
 [ -e "$FERRY_LAB/engine/${FERRY_LAB_ENGINE:=uml}.sh" ] ||
-	{ echo "lab: FERRY_LAB_ENGINE=$FERRY_LAB_ENGINE: use uml or qemu" >&2; exit 2; }
+	{ echo "lab: FERRY_LAB_ENGINE=$FERRY_LAB_ENGINE: use uml, qemu or xen" >&2; exit 2; }
 # shellcheck source=tests/lab/engine/uml.sh
 . "$FERRY_LAB/engine/$FERRY_LAB_ENGINE.sh"
 export FERRY_LAB_RELEASE="${FERRY_LAB_RELEASE:-$ENGINE_RELEASE}"
@@ -196,7 +196,8 @@ lab_wait_started() {
 			on "$node" '! pgrep -f "[n]ode/cluster start"' || return 1
 	done
 	# Probing QEMU takes much of a first boot, so cache the result. libvirt validates it.
-	[ "$FERRY_LAB_KIND" = stock ] || [ "${FERRY_LAB_LIBVIRT:-}" = no ] || {
+	[ "$FERRY_LAB_KIND" = stock ] || [ "${FERRY_LAB_LIBVIRT:-}" = no ] ||
+		[ "$FERRY_LAB_ENGINE" = xen ] || {
 		mkdir -p "$(dirname "$(lab_capabilities)")" &&
 			on node1 'tar -C /var/cache -c libvirt/qemu/capabilities' \
 				>"$(lab_capabilities).$$" &&

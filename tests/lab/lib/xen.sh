@@ -1,0 +1,48 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A paravirtualized guest on Xen: the nodes' kernel, with guest/linux-init.c.
+
+# xen_install: put its kernel and initramfs on the nodes
+xen_install() (
+	# shellcheck source=/dev/null
+	. "$FERRY_LAB_DIR/config"
+	root=$FERRY_LAB_DIR/bin/xen.root
+	mkdir -p "$root/modules" "$root/dev" "$root/sbin" && guest_build &&
+		ln -sf ../init "$root/sbin/poweroff" &&
+		gcc -std=gnu11 -O1 -Wall -Wextra -static -o "$root/init" \
+			"$FERRY_LAB/guest/linux-init.c" &&
+		cp "$MODULES/kernel/drivers/block/xen-blkfront.ko" "$root/modules/00.ko" &&
+		(cd "$root" && find . | cpio -o -H newc --quiet) >"$root/../guest.cpio" &&
+		cp "$BOOT/kernel" "$root/../guest" || exit 1
+	for node in $DATA_NODES; do
+		on -t 300 "$node" "cd $FERRY_LAB_DIR/bin && cp guest guest.cpio /boot/ && sync" ||
+			exit 1
+	done
+)
+
+# xen_xml NAME DEVICE: print its domain XML
+xen_xml() {
+	sed "s/@NAME@/$1/; s/@UUID@/$(guest_uuid "$1")/; s|@DISK@|$2|" "$FERRY_LAB/guest/xen.xml.in"
+}
+
+# xen_nodes NAME: print the nodes whose hypervisor has that domain
+xen_nodes() {
+	for node in $DATA_NODES; do
+		on "$node" "xl domid $1" >/dev/null 2>&1 && echo "$node"
+	done | paste -sd' '
+}
+
+# xen_goes_on WITNESS SINCE_MS: true if the guest runs, has not rebooted, and has found no error
+xen_goes_on() { witness_ticks "$1" 10 300 && witness_since "$1" "$2"; }
+
+# xen_downtime WITNESS SINCE_MS: print its longest pause, in ms
+xen_downtime() { witness_since "$1" "$2" | sed -n 's/.*longest pause \([0-9]*\) ms.*/\1/p'; }
+
+# xen_moves VM NODE: with crmsh; true if only NODE has the domain afterwards
+xen_moves() {
+	admin -t 120 "crm resource migrate $1 $2" >/dev/null 2>&1
+	wait_until "$1 on $2" 600 is_on "$1" "$2" && wait_cluster_idle 300 &&
+		admin -t 120 "crm_resource --clear -r $1" >/dev/null && wait_cluster_idle 180 &&
+		[ "$(xen_nodes "$1")" = "$2" ]
+}
