@@ -281,6 +281,8 @@ libferry_a_SOURCES += \
 	lib/domain/domxml_complete.c \
 	lib/domain/domxml_host.c \
 	lib/domain/domxml_host.h \
+	lib/domain/xl_list.c \
+	lib/domain/xl_list.h \
 	lib/domain/metadata.c \
 	lib/domain/metadata.h
 
@@ -307,6 +309,8 @@ libferry_a_SOURCES += \
 	lib/virt/precopy.h \
 	lib/virt/qemu.c \
 	lib/virt/qemu_priv.h \
+	lib/virt/xen.c \
+	lib/virt/xen_priv.h \
 	lib/virt/qmp.c \
 	lib/virt/restore.c \
 	lib/virt/save.c \
@@ -500,6 +504,7 @@ libferry_a_SOURCES += \
 	lib/convert/drbd.c \
 	lib/convert/in_place.c \
 	lib/convert/in_place.h \
+	lib/convert/volumes.c \
 	lib/convert/journal.c \
 	lib/convert/journal.h \
 	lib/convert/lvm.c \

@@ -65,7 +65,7 @@ static const struct param params[] = {
 			    "boots. A secondary is created from the running primary's XML, and a "
 			    "node that lacks the file saves that.",
 	},
-	{ PARAM_HYPERVISOR(action.opts.hypervisor), .verbs = AGENT_VERBS },
+	{ PARAM_QEMU(action.opts.hypervisor), .verbs = AGENT_VERBS },
 	{
 		.name = "address_attribute",
 		PARAM_STRING(action.opts.address_attribute, param_name),

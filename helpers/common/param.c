@@ -178,8 +178,19 @@ static int parse_hypervisor(const struct param *param, const char *value, void *
 		return param_invalid(err, "expected a local libvirt URI without a host, such as "
 					  "qemu:///system");
 	if (!hypervisor_select(value))
-		return param_invalid(err, "this driver is not supported; use qemu:///system");
+		return param_invalid(err, "this driver is not supported; use qemu:///system or "
+					  "xen:///system");
 	return parse_text(param, value, field, err);
+}
+
+static int parse_qemu(const struct param *param, const char *value, void *field,
+		      struct ferry_error *err)
+{
+	/* Also for a stop or monitor that goes on despite the error. */
+	hypervisor_select(QEMU_SYSTEM_URI);
+	if (strstr(value, ":///") && strncmp(value, "qemu", 4) != 0)
+		return param_invalid(err, "this driver is not supported; use qemu:///system");
+	return parse_hypervisor(param, value, field, err);
 }
 
 const struct param_type param_int = { "integer", "N", parse_int };
@@ -194,6 +205,7 @@ const struct param_type param_domain = { "string", "NAME", parse_domain };
 const struct param_type param_path = { "string", "PATH", parse_path };
 const struct param_type param_store = { "string", "STORE", parse_store };
 const struct param_type param_hypervisor = { "string", "URI", parse_hypervisor };
+const struct param_type param_qemu = { "string", "URI", parse_qemu };
 
 const char *param_getenv(const struct param *param)
 {

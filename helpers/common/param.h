@@ -95,6 +95,7 @@ extern const struct param_type param_domain; /* domain_name_valid() */
 extern const struct param_type param_path; /* an absolute path */
 extern const struct param_type param_store; /* lib/util/store_name.h */
 extern const struct param_type param_hypervisor; /* a local URI; calls hypervisor_select() */
+extern const struct param_type param_qemu; /* the same, for QEMU only */
 
 #define PARAM_MEMBER(member) (((PARAM_STRUCT *)0)->member)
 #define PARAM_FIELD(member, type_, size_) \
@@ -120,9 +121,9 @@ extern const struct param_type param_hypervisor; /* a local URI; calls hyperviso
 
 /* Entries that several programs share */
 /* clang-format off */
-#define PARAM_HYPERVISOR(member) \
+#define PARAM_QEMU(member) \
 	.name = "hypervisor", \
-	PARAM_STRING(member, param_hypervisor), \
+	PARAM_STRING(member, param_qemu), \
 	.default_value = QEMU_SYSTEM_URI, \
 	.shortdesc = "Hypervisor URI", \
 	.longdesc = "The URI with which each node connects to its local libvirt. Only the system " \

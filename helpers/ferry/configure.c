@@ -266,7 +266,18 @@ static int describe_domain(const struct cli *cli, struct guest *guest, struct fe
 	if (r < 0)
 		return r;
 	r = read_params(cli, guest, err);
-	return r < 0 ? r : choose_storage(cli, guest, err);
+	if (r < 0)
+		return r;
+	if (guest->conv && guest->conv->has_replica && !replica_is_gated(&guest->conv->replica)) {
+		g_autofree char *store = g_strdup_printf("volume:%s/%u", guest->conv->resource,
+							 guest->conv->replica.owner_volume);
+
+		if (get_param(guest, "checkpoint_store"))
+			return cli_refuse(cli, "params", err, "checkpoint_store is the new %s",
+					  store);
+		default_param(guest, "checkpoint_store", store);
+	}
+	return choose_storage(cli, guest, err);
 }
 
 static int describe_filesystem(const struct cli *cli, struct guest *guest, struct ferry_error *err)

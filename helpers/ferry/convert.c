@@ -92,6 +92,13 @@ static void show_plan(const struct command *cmd, const struct conversion *conv, 
 	}
 	if (conv->to_plain)
 		return;
+	if (conversion_in_place(conv))
+		say(cmd->cli, "  In place: the logical volumes are renamed%s\n",
+		    conv->was_running ? ", and the guest pauses to be saved and restored" : "");
+	if (!replica_is_gated(replica))
+		say(cmd->cli, "  Active-passive, with %.0f MiB for checkpoints on /dev/drbd%u\n",
+		    (double)replica->bytes[replica->owner_volume] / MIB,
+		    replica->minors[replica->owner_volume]);
 	say(cmd->cli, "  DRBD resource %s: %s (%s) and %s (%s), port %u\n", conv->resource,
 	    conv->node, replica->hosts[0].address, conv->peer, replica->hosts[1].address,
 	    replica->port);
@@ -102,14 +109,17 @@ static void show_abort(const struct command *cmd, const struct conversion *conv)
 {
 	say(cmd->cli, "%s the conversion of %s:\n", cmd->options.dry_run ? "Would undo" : "Undoing",
 	    conv->domain);
-	if (conv->step >= CONVERT_SWITCH || conversion_switched(conv) > 0)
+	if (conversion_in_place(conv))
+		say(cmd->cli, "  give the guest its logical volumes back, under their old names\n");
+	else if (conv->step >= CONVERT_SWITCH || conversion_switched(conv) > 0)
 		say(cmd->cli, "  copy the disks that are on DRBD to images in %s\n",
 		    cmd->options.directory);
 	else if (!conv->has_replica)
 		say(cmd->cli, "  delete the new images, and leave the guest on DRBD\n");
 	if (conv->has_replica)
-		say(cmd->cli, "  delete DRBD resource %s and its volumes in %s, on %s and %s\n",
-		    conv->resource, conv->replica.vg, conv->node, conv->peer);
+		say(cmd->cli, "  delete DRBD resource %s and its %svolumes in %s, on %s and %s\n",
+		    conv->resource, conversion_in_place(conv) ? "other " : "", conv->replica.vg,
+		    conv->node, conv->peer);
 }
 
 static void answer(const struct cli *cli, const struct conversion *conv)
@@ -152,10 +162,20 @@ static void show_drbd_result(const struct command *cmd, const struct conversion 
 		    conv->resource);
 	if (!conv->was_running)
 		say(cmd->cli, "To start it: crm resource start %s\n", conv->instance);
-	say(cmd->cli, "These are outdated now. Delete them when you wish, and update your backup "
-		      "jobs:\n");
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		say(cmd->cli, "  %s\n", conv->disks[i].source);
+	if (conversion_in_place(conv))
+		say(cmd->cli, "Update your backup jobs, and never write to these directly:\n");
+	else
+		say(cmd->cli,
+		    "These are outdated now. Delete them when you wish, and update your backup "
+		    "jobs:\n");
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		g_autofree char *lv = replica_lv(&conv->replica, i);
+
+		if (conversion_in_place(conv))
+			say(cmd->cli, "  /dev/%s, which was %s\n", lv, conv->disks[i].source);
+		else
+			say(cmd->cli, "  %s\n", conv->disks[i].source);
+	}
 }
 
 static int plan_plain(const struct command *cmd, struct conversion *conv,
@@ -194,8 +214,8 @@ static int plan_drbd(const struct command *cmd, struct conversion *conv, struct 
 
 static int check_options(const struct command *cmd, struct ferry_error *err)
 {
-	static const char *const only_to_drbd[] = { "peer",   "vg",	 "network",
-						    "params", "no_wait", "abort" };
+	static const char *const only_to_drbd[] = { "peer",    "vg",	   "network", "params",
+						    "no_wait", "in_place", "abort" };
 	const struct ferry_options *options = &cmd->options;
 
 	for (size_t i = 0; options->to_plain && i < G_N_ELEMENTS(only_to_drbd); i++)
@@ -285,6 +305,7 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 				      .network = options->network,
 				      .directory = options->directory,
 				      .bandwidth_mib = options->bandwidth_mib,
+				      .in_place = options->in_place,
 				      .no_wait = options->no_wait,
 				      .deadline = cli_deadline(cli),
 				      .progress = show_progress,

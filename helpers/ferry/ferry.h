@@ -39,7 +39,7 @@ struct ferry_options {
 	/* convert, and some for that too */
 	const char *peer, *vg, *network, *directory;
 	unsigned int bandwidth_mib;
-	bool no_wait, to_plain, abort;
+	bool in_place, no_wait, to_plain, abort;
 };
 
 int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err);

@@ -204,6 +204,14 @@ static const struct param param_table[] = {
 		.shortdesc = "Limit for the copy, and after convert for resyncs, in MiB/s",
 	},
 	{
+		.name = "in_place",
+		PARAM_FLAG(in_place),
+		.verbs = V_CONVERT,
+		.shortdesc = "Put DRBD under the guest's logical volumes, instead of copying them",
+		.longdesc = "The guest pauses while its memory is saved and restored. This is "
+			    "implied on Xen.",
+	},
+	{
 		.name = "no_wait",
 		PARAM_FLAG(no_wait),
 		.verbs = V_CONVERT,
@@ -257,7 +265,7 @@ static const char convert_text[] =
 	"Copy the disks of a running or stopped libvirt domain to a new DRBD resource, and add the "
 	"guest to the cluster. Run this on the guest's node. Both nodes are checked first. A "
 	"running guest is only paused for a moment, to switch to the copies. The original images "
-	"are kept.\n"
+	"are kept. With --in-place, and on Xen, DRBD is put under its logical volumes instead.\n"
 	"If this is interrupted, run it again to continue, or with --abort to undo it. The choices "
 	"of the first run stay in force, except for --bandwidth and --no-wait.\n"
 	"With --to-plain, copy the disks to new qcow2 images, take the guest out of the cluster, "

@@ -50,7 +50,7 @@ static const struct param param_table[] = {
 			    "uses the gate, that one is paused and resumed instead, with a "
 			    "warning.",
 	},
-	{ PARAM_HYPERVISOR(gate.hypervisor), .verbs = ~V_STATUS },
+	{ PARAM_QEMU(gate.hypervisor), .verbs = ~V_STATUS },
 	{ PARAM_NODE, .verbs = ~V_STATUS },
 	{
 		PARAM_PROBE(gate.probe),
@@ -98,7 +98,7 @@ static int verb_close(const struct cli *cli, int *ret_code, struct ferry_error *
 		error_clear(err);
 	}
 	if (!params.gate.hypervisor)
-		params.gate.hypervisor = hypervisor_get()->system_uri;
+		params.gate.hypervisor = QEMU_SYSTEM_URI;
 	gate_find_guest(&params.gate);
 	return gate_stop(&params.gate, err);
 }

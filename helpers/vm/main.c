@@ -25,12 +25,31 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 
 	(void)ret_code;
 	vm_params_collect(cli, &params, &findings);
+	vm_params_check_hypervisor(cli, &params, &findings);
 	if (cli_is_agent(cli))
 		vm_params_check_foreign(&findings);
 	r = findings_report(&findings, err);
 	if (r < 0)
 		return r;
 	return vm_start(&params.vm, err);
+}
+
+/* A search in the wrong hypervisor proves nothing. Selects the node's own if that has the guest. */
+static void correct_hypervisor(const struct cli *cli, struct vm_opts *vm,
+			       struct ferry_error *invalid)
+{
+	const struct hypervisor_driver *given = hypervisor_get(), *native = hypervisor_native();
+
+	if (given == native || !vm_is_absent(vm))
+		return;
+	hypervisor_select(native->system_uri);
+	if (vm_is_absent(vm)) {
+		hypervisor_select(given->system_uri);
+		return;
+	}
+	vm->hypervisor = native->system_uri;
+	cli_refuse(cli, "hypervisor", invalid, "the guest runs on %s; use %s", native->name,
+		   native->system_uri);
 }
 
 /*
@@ -40,7 +59,10 @@ static int verb_start(const struct cli *cli, int *ret_code, struct ferry_error *
 static int read_params_if_active(const struct cli *cli, struct vm_params *params,
 				 struct ferry_error *invalid, struct ferry_error *err)
 {
-	if (vm_params_read(cli, params, invalid) < 0 && vm_is_absent(&params->vm))
+	const int r = vm_params_read(cli, params, invalid);
+
+	correct_hypervisor(cli, &params->vm, invalid);
+	if (r < 0 && vm_is_absent(&params->vm))
 		return error_set(err, invalid->code, invalid->err, "%s", invalid->text);
 	if (!params->vm.hypervisor)
 		params->vm.hypervisor = hypervisor_get()->system_uri;
@@ -151,6 +173,7 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 			  "neither config nor domain is set; give the path of the domain XML or "
 			  "the name of a defined domain");
 	vm_params_collect(cli, &params, &findings);
+	vm_params_check_hypervisor(cli, &params, &findings);
 	if (cli_is_agent(cli))
 		vm_params_check_foreign(&findings);
 	vm_params_check_migration(cli, &params, findings_next(&findings));

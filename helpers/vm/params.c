@@ -113,7 +113,16 @@ const struct param vm_param_table[] = {
 			    "guest's disk. List the nodes if two Primaries are allowed. With a "
 			    "gate this must be unset: the DRBD resource names the nodes.",
 	},
-	{ PARAM_HYPERVISOR(vm.hypervisor), .verbs = DOMAIN_VERBS },
+	{
+		.name = "hypervisor",
+		PARAM_STRING(vm.hypervisor, param_hypervisor),
+		.verbs = DOMAIN_VERBS,
+		.shortdesc = "Hypervisor URI",
+		.longdesc = "The URI with which each node connects to its local libvirt: "
+			    "qemu:///system or xen:///system, optionally with a transport and "
+			    "parameters. The default is the latter in Xen's dom0, and otherwise "
+			    "the former.",
+	},
 	{
 		.name = "stop_mode",
 		PARAM_ENUM(vm.stop_mode, { "shutdown", VM_STOP_SHUTDOWN },
@@ -526,10 +535,47 @@ const struct param vm_param_table[] = {
 	{ 0 },
 };
 
+void vm_params_check_hypervisor(const struct cli *cli, const struct vm_params *params,
+				struct findings *findings)
+{
+	static const char fixed[] = "unset it; the switchover follows at most five iterations";
+	const struct vm_opts *vm = &params->vm;
+	const struct {
+		const char *name;
+		bool in_use;
+		enum hypervisor_feature needs;
+		const char *alternative;
+	} table[] = {
+		{ "gate", vm->gate, HYPERVISOR_HOLD,
+		  "use DRBD's own devices: active-passive with checkpoint_store=volume:RESOURCE/N, "
+		  "or dual-primary for live migration" },
+		{ "checkpoint_freeze", vm->freeze, HYPERVISOR_GUEST_AGENT,
+		  "unset it; the guest's kernel suspends itself" },
+		{ "shutdown_mode", vm->shutdown_mode == VIRT_SHUTDOWN_AGENT, HYPERVISOR_GUEST_AGENT,
+		  "use default or acpi" },
+		{ "migration_bandwidth", vm->bandwidth_mib, HYPERVISOR_MIGRATION_CONTROL,
+		  "limit the rate with tc(8)" },
+		{ "migration_parallel", vm->parallel, HYPERVISOR_MIGRATION_CONTROL,
+		  "unset it, for one connection" },
+		{ "migration_downtime", vm->downtime_ms != DEFAULT_DOWNTIME_MS,
+		  HYPERVISOR_MIGRATION_CONTROL, fixed },
+		{ "migration_convergence", vm->convergence == VIRT_CONVERGE_PAUSE,
+		  HYPERVISOR_MIGRATION_CONTROL, fixed },
+	};
+
+	for (size_t i = 0; i < G_N_ELEMENTS(table); i++)
+		if (table[i].in_use && !hypervisor_has(table[i].needs))
+			cli_refuse(cli, table[i].name, findings_next(findings),
+				   "not supported with %s; %s", hypervisor_get()->name,
+				   table[i].alternative);
+}
+
 void vm_params_collect(const struct cli *cli, struct vm_params *params, struct findings *findings)
 {
 	*params = (struct vm_params){ .vm.node = cli_node(cli), .vm.deadline = cli_deadline(cli) };
 	cli_collect_params(cli, params, findings);
+	if (!cli_get(cli, "hypervisor"))
+		params->vm.hypervisor = hypervisor_get()->system_uri;
 	params->vm.keep_clock = !params->sync_time;
 	if (params->vm.downtime_ms == 0)
 		params->vm.downtime_ms = DEFAULT_DOWNTIME_MS;

@@ -48,3 +48,7 @@ int vm_params_check_migration(const struct cli *cli, const struct vm_params *par
 
 /* Add each parameter in the agent's environment that is VirtualDomain's, and would be ignored. */
 void vm_params_check_foreign(struct findings *findings);
+
+/* Refuse each parameter that the selected hypervisor does not support. */
+void vm_params_check_hypervisor(const struct cli *cli, const struct vm_params *params,
+				struct findings *findings);

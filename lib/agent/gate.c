@@ -74,14 +74,14 @@ static int hold_guest(const struct gate_opts *opts, struct ferry_error *err)
 static int hold_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct gate_opts *opts = arg;
-	const pid_t pid = virt_find_process(opts->domain, NULL);
+	const pid_t pid = virt_find_instance(opts->domain, NULL);
 	int r;
 
 	(void)reply;
 	if (pid == 0)
 		return 0;
 	if (pid < 0)
-		return virt_find_process_error(pid, err);
+		return virt_find_error(pid, err);
 	r = hold_guest(opts, err);
 	if (r < 0)
 		error_context(err, "%s: cannot pause QEMU process %d", opts->domain, (int)pid);
@@ -98,7 +98,7 @@ static void try_hold_guest(const struct gate_opts *opts)
 	struct ferry_error err = FERRY_ERROR_INIT;
 	struct gate_opts child_opts = *opts;
 
-	if (virt_find_process(opts->domain, NULL) == 0)
+	if (virt_find_instance(opts->domain, NULL) == 0)
 		return;
 	child_opts.deadline = deadline_reserve(opts->deadline, CLOSE_SHARE, CLOSE_MAX_MS);
 	if (bounded("pausing the guest", hold_in_child, &child_opts, NULL, 0, child_opts.deadline,
@@ -139,7 +139,7 @@ int gate_stop(const struct gate_opts *opts, struct ferry_error *err)
 			r = recover_migration(opts, err);
 		if (r < 0) {
 			/* A guest that is still on this node needs no token. */
-			if (r == -EBUSY || virt_find_process(opts->domain, NULL) <= 0)
+			if (r == -EBUSY || virt_find_instance(opts->domain, NULL) <= 0)
 				return r;
 			log_warning("%s; closing the gate of '%s' anyway",
 				    err ? err->text : "migration recovery failed", opts->resource);

@@ -74,7 +74,7 @@ static void finish_probe(const struct gate_opts *opts, int *ret_code)
 	enum handoff handoff = handoff_file_read(HANDOFF_GATE, opts->resource, NULL);
 
 	if (handoff == HANDOFF_ACQUIRED && *ret_code == OCF_SUCCESS &&
-	    virt_find_process(opts->domain, NULL) > 0)
+	    virt_find_instance(opts->domain, NULL) > 0)
 		*ret_code = OCF_NOT_RUNNING;
 	else if (handoff == (*ret_code == OCF_SUCCESS ? HANDOFF_ACQUIRED : HANDOFF_RELEASED))
 		handoff_file_end(HANDOFF_GATE, opts->resource);
@@ -119,7 +119,7 @@ static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
 	bool idle = false;
 
 	if (!has_migration_record(opts->domain, &record) ||
-	    virt_find_process(opts->domain, NULL) != 0)
+	    virt_find_instance(opts->domain, NULL) != 0)
 		return;
 	if (cluster_is_idle(deadline_min(opts->deadline, CONTROLLER_TIMEOUT_MS), &idle, NULL) < 0 ||
 	    !idle)

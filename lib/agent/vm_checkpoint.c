@@ -67,12 +67,16 @@ static void select_rescue_store(const struct vm_ctx *vm, struct store_name *ret_
 static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct run_meta meta = vm->info.meta;
+	int r;
 
 	if (!virt_paused_by_user(&vm->info))
 		return guest_hold(vm->dom, &vm->guest, err);
 	meta.state = RUN_META_HELD;
 	meta.user_paused = true;
-	return virt_set_run_meta(vm->dom, &meta, err);
+	r = virt_set_run_meta(vm->dom, &meta, err);
+	if (r < 0 || hypervisor_has(HYPERVISOR_HOLD))
+		return r;
+	return virt_resume(vm->dom, err); /* its kernel takes part in the save */
 }
 
 struct save_job {

@@ -23,7 +23,6 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
@@ -148,13 +147,12 @@ static int state_to_ocf(const struct vm_ctx *vm, enum virt_state state, const st
 	/* The source of a migration counts as running. */
 	if (state == VIRT_PAUSED_MIGRATING && migration_file_read(vm->domain, &record, NULL) == 0 &&
 	    record.phase != MIGRATION_NONE &&
-	    proc_alive(record.source_pid, record.source_start_time))
+	    virt_instance_alive(record.source_pid, record.source_start_time))
 		return OCF_SUCCESS;
-	if (state == VIRT_OFF && vm_find_process(vm) != 0) {
+	if (state == VIRT_OFF && vm_find_instance(vm) != 0) {
 		error_set(err, OCF_ERR_GENERIC, EIO,
-			  "%s: QEMU process is unknown to libvirt; restart libvirtd, or kill the "
-			  "process",
-			  vm->domain);
+			  "%s: %s is unknown to libvirt; restart libvirtd, or kill it", vm->domain,
+			  hypervisor_get()->instance_name);
 		return OCF_ERR_GENERIC;
 	}
 	if (state == VIRT_PAUSED_USER)
@@ -291,7 +289,7 @@ static int query_state(struct vm_ctx *vm, const struct domstatus *status, bool d
 						   .state = VIRT_PAUSED_MIGRATING };
 		return 0;
 	}
-	if (!deep && vm_find_process(vm) == 0) { /* no need to query libvirt */
+	if (!deep && vm_find_instance(vm) == 0) { /* no need to query libvirt */
 		recover_migration(vm);
 		return 0;
 	}

@@ -76,6 +76,9 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
+	r = hypervisor_has(HYPERVISOR_FORCE_BOOT) ? 0 : vm_managed_save_rename(vm, err);
+	if (r < 0)
+		return r;
 	r = vm_config_with_origin(vm, &with_origin, err);
 	if (r < 0)
 		return r;
@@ -135,17 +138,16 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 /* Create the domain, held or reserved. */
 static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 {
-	const pid_t pid = vm_find_process(vm);
+	const pid_t pid = vm_find_instance(vm);
 	bool created = false;
 	int r;
 
 	if (pid < 0)
-		return virt_find_process_error(pid, err);
+		return virt_find_error(pid, err);
 	if (pid > 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s: QEMU process %d is unknown to libvirt; restart libvirtd, or "
-				 "kill the process",
-				 vm->domain, (int)pid);
+				 "%s: %s %d is unknown to libvirt; restart libvirtd, or kill it",
+				 vm->domain, hypervisor_get()->instance_name, (int)pid);
 	r = fetch_or_restore(vm, &created, err);
 	if (r < 0)
 		return r;
@@ -177,7 +179,7 @@ static bool in_transition(const struct vm_ctx *vm)
 	if (state == VIRT_PAUSED_MIGRATING || state == VIRT_SHUTTING_DOWN ||
 	    (state == VIRT_PAUSED_JOB && vm->info.meta.state == RUN_META_HELD))
 		return true;
-	return state != VIRT_OFF && vm_find_process(vm) == 0; /* not yet noticed by libvirt */
+	return state != VIRT_OFF && vm_find_instance(vm) == 0; /* not yet noticed by libvirt */
 }
 
 /*
@@ -196,8 +198,8 @@ static int await_stable_state(struct vm_ctx *vm, struct ferry_error *err)
 		if (deadline_passed(vm->opts->deadline))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "%s: cannot start: domain is still %s", vm->domain,
-					 vm_find_process(vm) ? virt_state_name(vm->info.state)
-							     : "active without a QEMU");
+					 vm_find_instance(vm) ? virt_state_name(vm->info.state)
+							      : "active only according to libvirt");
 		deadline_sleep(vm->opts->deadline, POLL_MS);
 		r = vm_ctx_connect(vm, err);
 		if (r < 0)
@@ -239,7 +241,7 @@ static int identify_for_start(struct vm_ctx *vm, const struct vm_opts *opts,
 {
 	int r = vm_identify(vm, opts, err);
 
-	if (r < 0 || vm_find_process(vm) != 0)
+	if (r < 0 || vm_find_instance(vm) != 0)
 		return r;
 	vm_identity_delete(opts);
 	vm_ctx_clear(vm);

@@ -3,7 +3,7 @@
  * The stop action of ocf:ferry:vm, and discard.
  *
  * A failed stop gets the node fenced, and any libvirt call can hang. So a child process stops the
- * guest through libvirt, and if it fails or times out, the parent terminates QEMU by signal.
+ * guest through libvirt, and if it fails or times out, the parent kills it by itself.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -24,7 +24,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/util/run.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/checkpoint.h"
@@ -49,7 +48,7 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
-	if (virt_find_process(vm->domain, vm->info.uuid) <= 0)
+	if (virt_find_instance(vm->domain, vm->info.uuid) <= 0)
 		return 0;
 	if (vm->opts->force_stop)
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
@@ -227,30 +226,31 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
  */
 static int ignore_error_if_gone(const struct vm_ctx *vm, int r, struct ferry_error *err)
 {
-	if (r == 0 || vm->opts->must_save || vm_find_process(vm) != 0)
+	if (r == 0 || vm->opts->must_save || vm_find_instance(vm) != 0)
 		return r;
 	log_warning("%s: exited during the stop: %s", vm->domain, err ? err->text : strerror(-r));
 	error_clear(err);
 	return 0;
 }
 
-/* No QEMU of the guest may remain, whatever libvirt reports. */
-static int kill_qemu(const struct vm_ctx *vm, struct ferry_error *err)
+/* No instance of the guest may remain, whatever libvirt reports. */
+static int kill_instances(const struct vm_ctx *vm, struct ferry_error *err)
 {
 	pid_t pid;
 
-	while ((pid = vm_find_process(vm)) > 0) {
+	while ((pid = vm_find_instance(vm)) > 0) {
 		int r;
 
-		log_warning("%s: terminating QEMU process %d by signal", vm->domain, (int)pid);
-		r = proc_terminate(pid, vm->opts->deadline, err);
+		log_warning("%s: terminating %s %d without libvirt", vm->domain,
+			    hypervisor_get()->instance_name, (int)pid);
+		r = virt_instance_kill(pid, vm->opts->deadline, err);
 		if (r < 0) {
-			error_context(err, "%s: QEMU", vm->domain);
+			error_context(err, "%s: %s", vm->domain, hypervisor_get()->name);
 			return r;
 		}
 	}
 	if (pid < 0)
-		return virt_find_process_error(pid, err);
+		return virt_find_error(pid, err);
 	return 0;
 }
 
@@ -314,7 +314,8 @@ static int stop_via_libvirt(void *arg, void *reply, struct ferry_error *err)
 	return ignore_error_if_gone(vm, r, err);
 }
 
-/* Stop a guest that has a QEMU. Also returns 0 if that is left to kill_qemu(). OPTS is VM->opts. */
+/* Stop a guest that has a QEMU. Also returns 0 if that is left to kill_instances(). OPTS is
+ * VM->opts. */
 static int stop_active(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_needs_recovery,
 		       struct ferry_error *err)
 {
@@ -362,19 +363,19 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	vm->guest.stopping = true;
 	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
 	vm->connect_deadline = vm_connect_deadline(opts);
-	pid = vm_find_process(vm);
+	pid = vm_find_instance(vm);
 	if (pid > 0)
-		proc_start_time(pid, &start_time, NULL);
+		virt_instance_start(pid, &start_time);
 
 	r = pid != 0 ? stop_active(vm, opts, &needs_recovery, err) : stop_inactive(vm, err);
 	if (r < 0)
 		return r;
-	r = kill_qemu(vm, err);
+	r = kill_instances(vm, err);
 	if (r < 0)
 		return r;
 	/* An exiting process has no arguments, and libvirt may have removed its pid file. */
 	if (start_time) {
-		r = proc_wait_gone(pid, start_time, opts->deadline, err);
+		r = virt_instance_wait_gone(pid, start_time, opts->deadline, err);
 		if (r < 0)
 			return r;
 	}
@@ -405,7 +406,7 @@ static void save_config(const struct vm_ctx *vm)
 			     deadline_poll_ms(vm->opts->deadline) / SAVE_CONFIG_SHARE);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (vm->opts->save_config && vm->opts->instance && vm_find_process(vm) > 0 &&
+	if (vm->opts->save_config && vm->opts->instance && vm_find_instance(vm) > 0 &&
 	    run_checked(argv, deadline, NULL, &err) < 0)
 		log_warning("%s: save_config_on_stop: %s", vm->domain, err.text);
 }

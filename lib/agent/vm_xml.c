@@ -57,6 +57,18 @@ static void check_gate_unused(const struct domxml *def, struct findings *finding
 				  def->disks[i].target, def->name, def->disks[i].source, resource);
 }
 
+static void check_type(const struct domxml *def, struct ferry_error *err)
+{
+	const struct hypervisor_driver *needed = hypervisor_for_domain(def->domain_type);
+
+	if (needed && needed != hypervisor_get())
+		error_set(err, OCF_ERR_INSTALLED, EINVAL,
+			  "domain %s has type='%s', but hypervisor is %s; it needs %s and "
+			  "hypervisor=%s",
+			  def->name, def->domain_type, hypervisor_get()->system_uri, needed->name,
+			  needed->system_uri);
+}
+
 struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t len,
 			    struct findings *findings)
 {
@@ -70,6 +82,7 @@ struct domxml *vm_xml_parse(const struct vm_opts *opts, const char *xml, size_t 
 	if (!domain_name_valid(def->name))
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, EINVAL,
 			  "<name>%s</name>: " DOMAIN_NAME_RULE, def->name);
+	check_type(def, findings_next(findings));
 	if (!opts->gate)
 		check_gate_unused(def, findings);
 	storage_driver(opts)->check_domain(opts, def, findings);

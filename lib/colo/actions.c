@@ -140,10 +140,10 @@ static bool is_started(const char *domain)
 
 static int check_no_process(const char *domain, struct ferry_error *err)
 {
-	const pid_t pid = virt_find_process(domain, NULL);
+	const pid_t pid = virt_find_instance(domain, NULL);
 
 	if (pid < 0)
-		return virt_find_process_error(pid, err);
+		return virt_find_error(pid, err);
 	if (pid > 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has a QEMU that the cluster has not started, or cannot kill",
@@ -217,7 +217,7 @@ static int shut_down(const struct colo_action *action, bool started, struct ferr
 	if (started)
 		r = reach(action, COLO_GOAL_SHUT_DOWN, is_alone, shutdown.deadline, &cause);
 	shutdown.deadline = deadline_min(shutdown.deadline, action->shutdown_timeout_s * 1000LL);
-	if (r == 0 && virt_find_process(domain, NULL) != 0)
+	if (r == 0 && virt_find_instance(domain, NULL) != 0)
 		r = bounded("shutting down", shut_down_domain, &shutdown, NULL, 0,
 			    shutdown.deadline, &cause);
 	if (r < 0)
@@ -364,7 +364,7 @@ static int record(const char *domain, enum colo_disk disk, struct ferry_error *e
 {
 	int r;
 
-	if (virt_find_process(domain, NULL) != 0)
+	if (virt_find_instance(domain, NULL) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has a QEMU on this node; stop or ban the resource here first",
 				 domain);

@@ -41,7 +41,7 @@ static int get_devices(struct virt_dom *dom, struct colo_devices *ret_devices,
 
 static int find_process(const char *domain, struct colo_status *status, struct ferry_error *err)
 {
-	const pid_t pid = virt_find_process(domain, NULL);
+	const pid_t pid = virt_find_instance(domain, NULL);
 
 	if (pid <= 0 || proc_start_time(pid, &status->start_time, NULL) < 0)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH,
@@ -66,7 +66,7 @@ static int create(const struct launch *launch, const char *xml, struct colo_stat
 	if (r < 0)
 		return r;
 	/* libvirt may not have noticed yet that the last QEMU was killed. */
-	if (virt_find_process(opts->domain, NULL) == 0 &&
+	if (virt_find_instance(opts->domain, NULL) == 0 &&
 	    virt_lookup(conn, opts->domain, &old, NULL) == 0 && old)
 		virt_destroy(old, NULL);
 	if (virt_create_paused(conn, derived, &dom, err) < 0 ||
@@ -230,11 +230,11 @@ int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
 
 int colo_kill(const char *domain, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const pid_t pid = virt_find_process(domain, NULL);
+	const pid_t pid = virt_find_instance(domain, NULL);
 	uint64_t start_time;
 
 	if (pid < 0)
-		return virt_find_process_error(pid, err);
+		return virt_find_error(pid, err);
 	if (pid == 0 || proc_start_time(pid, &start_time, NULL) < 0)
 		return 0;
 	kill(pid, SIGKILL);

@@ -133,7 +133,7 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 		conv->was_running = true;
 		r = copy_adopt(conv, guest, err);
 	} else if (guest->info.state == VIRT_OFF) {
-		r = gate_close(&gate, err);
+		r = replica_is_gated(&conv->replica) ? gate_close(&gate, err) : 0;
 	} else {
 		r = error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
 			      virt_state_name(guest->info.state));
@@ -175,12 +175,21 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
 	return attach_drbd(conv, opts, err);
 }
 
+static int copy_to_drbd(struct conversion *conv, struct subject *guest,
+			const struct convert_opts *opts, struct ferry_error *err)
+{
+	if (convert_prepare_replica(conv, opts, err) < 0 || begin_copy_step(conv, err) < 0)
+		return -EIO;
+	return copy_disks(conv, guest, opts, err);
+}
+
 static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		   struct ferry_error *err)
 {
 	if (!conv->instance[0] &&
-	    (convert_prepare_replica(conv, opts, err) < 0 || begin_copy_step(conv, err) < 0 ||
-	     copy_disks(conv, guest, opts, err) < 0 || add_resources(conv, guest, opts, err) < 0))
+	    ((conversion_in_place(conv) ? volumes_convert : copy_to_drbd)(conv, guest, opts, err) <
+		     0 ||
+	     add_resources(conv, guest, opts, err) < 0))
 		return -EIO;
 	return hand_to_pacemaker(conv, opts, err);
 }
@@ -225,8 +234,8 @@ int convert_remove_replica(const struct conversion *conv, const struct convert_o
 	return call_both(conv, &convert_op_remove, args, opts, err);
 }
 
-static int to_plain(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
-		    struct ferry_error *err)
+static int copy_to_plain(struct conversion *conv, struct subject *guest,
+			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	/* Pacemaker must neither migrate the guest nor start it from DRBD, which becomes outdated.
 	 */
@@ -234,7 +243,14 @@ static int to_plain(struct conversion *conv, struct subject *guest, const struct
 	    (convert_set_managed(conv, false, opts, err) < 0 || attach_drbd(conv, opts, err) < 0 ||
 	     begin_copy_step(conv, err) < 0 || subject_load(guest, conv->domain, err) < 0))
 		return -EIO;
-	if (copy_disks(conv, guest, opts, err) < 0)
+	return copy_disks(conv, guest, opts, err);
+}
+
+static int to_plain(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		    struct ferry_error *err)
+{
+	if (conversion_in_place(conv) ? volumes_revert(conv, guest, opts, err) < 0
+				      : copy_to_plain(conv, guest, opts, err) < 0)
 		return -EIO;
 	gate_replicator_stop(conv->resource, opts->deadline);
 	if ((conv->autostart && guest->dom && virt_set_autostart(guest->dom, err) < 0) ||
@@ -313,6 +329,10 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	r = check_instance(conv, opts, err);
 	if (r != 0)
 		return r < 0 || journal_delete(conv, err) < 0 ? -EIO : -EALREADY;
+	if (conversion_in_place(conv)) {
+		conv->to_plain = true;
+		conv->step = CONVERT_PREPARE;
+	}
 	/* Either this is an abort already, or plain images are what the guest is left with. */
 	if (conv->to_plain && (conv->has_replica || conversion_switched(conv) > 0))
 		return convert_run(conv, opts, err);

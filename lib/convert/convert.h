@@ -18,6 +18,7 @@ struct convert_opts {
 	const char *transport, *address_attribute; /* as in struct vm_opts */
 	const char *directory; /* for plain images */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
+	bool in_place; /* put DRBD under the logical volumes; implied without a block copy */
 	bool no_wait; /* copy locally, and leave the synchronization to DRBD */
 	struct ferry_deadline deadline;
 

@@ -23,10 +23,35 @@ int copy_adopt(const struct conversion *conv, const struct subject *guest, struc
 /* Cancel the copy of those disks, and leave a stopped guest stopped. */
 int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err);
 
+/* Check that the guest still has the disks of CONV, and read its definition again. */
+int refresh_definition(struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err);
+
+/* Durably; a transient guest is left alone. */
+int undefine_guest(const struct subject *guest, struct ferry_error *err);
+
 /* While a guest is paused: block the signals that would end this process. */
 void block_interruptions(sigset_t *ret_old);
 
+/* volumes.c */
+
+/* Check that the disks of CONV can be converted in place, and describe them in CONV->replica. */
+int volumes_plan(struct conversion *conv, const struct subject *guest,
+		 const struct convert_opts *opts, struct ferry_error *err);
+
+/* Create the DRBD resource on top of them, and move the guest onto it. */
+int volumes_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		    struct ferry_error *err);
+
+/* Undo any part of that, but leave the DRBD resource, which is outdated then. */
+int volumes_revert(const struct conversion *conv, struct subject *guest,
+		   const struct convert_opts *opts, struct ferry_error *err);
+
 /* drbd.c */
+
+/* If DRBD is not StandAlone, make it so, and have the next connection send everything. */
+int forget_replica(const struct conversion *conv, const struct convert_opts *opts,
+		   struct ferry_error *err);
 
 /* Zero OWNER_AREA bytes at OFFSET of the block device FD, which is -1 after a failed open(). */
 int zero_range(int fd, uint64_t offset, struct ferry_error *err);

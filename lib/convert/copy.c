@@ -37,7 +37,7 @@ void subject_clear(struct subject *guest)
 int subject_load(struct subject *guest, const char *domain, struct ferry_error *err)
 {
 	g_autofree char *xml = NULL;
-	int r = guest->conn ? 0 : virt_open(QEMU_SYSTEM_URI, &guest->conn, err);
+	int r = guest->conn ? 0 : virt_open(hypervisor_get()->system_uri, &guest->conn, err);
 
 	free(take_ptr(guest->def));
 	virt_dom_free(take_ptr(guest->dom));
@@ -272,7 +272,7 @@ static int define(const struct conversion *conv, const struct subject *guest,
 	return virt_sync_definitions(err);
 }
 
-static int undefine(const struct subject *guest, struct ferry_error *err)
+int undefine_guest(const struct subject *guest, struct ferry_error *err)
 {
 	if (guest->info.persistent && virt_undefine(guest->dom, err) < 0)
 		return -EIO;
@@ -297,7 +297,7 @@ static int retire_sources(const struct conversion *conv, const struct subject *g
 	struct drbd_state state;
 
 	if (!conv->to_plain)
-		return undefine(guest, err);
+		return undefine_guest(guest, err);
 	/* In case the administrator ends the maintenance. DRBD is down after a crash. */
 	if (drbd_get_state(conv->resource, deadline, &state, NULL) == 0 && state.nvolumes > 0 &&
 	    owner_disk_update(state.volumes[0].minor, disown, NULL, deadline, NULL, &cause) < 0)
@@ -308,10 +308,12 @@ static int retire_sources(const struct conversion *conv, const struct subject *g
 
 int copy_adopt(const struct conversion *conv, const struct subject *guest, struct ferry_error *err)
 {
-	const struct guest_ctx ctx = { .resource = conv->resource,
-				       .owner_minor = (int)conv->replica.minors[0],
-				       .node = conv->node,
-				       .deadline = deadline_in(ADOPT_TIMEOUT_MS) };
+	const struct guest_ctx ctx = {
+		.resource = conv->resource,
+		.owner_minor = (int)conv->replica.minors[conv->replica.owner_volume],
+		.node = conv->node,
+		.deadline = deadline_in(ADOPT_TIMEOUT_MS)
+	};
 
 	if (conv->to_plain || conversion_switched(conv) == 0 || guest->info.state != VIRT_RUNNING)
 		return 0;
@@ -337,7 +339,7 @@ static int end_switch(struct conversion *conv, struct subject *guest, struct fer
 		if (journal_write(conv, err) < 0 || retire_sources(conv, guest, err) < 0)
 			return -EIO;
 		trace_event("switched", "%s", conv->domain);
-	} else if (!conv->was_persistent && undefine(guest, err) < 0) {
+	} else if (!conv->was_persistent && undefine_guest(guest, err) < 0) {
 		return -EIO;
 	}
 	if (guest->info.state == VIRT_PAUSED_USER && !conv->created_paused) {
@@ -411,8 +413,8 @@ int copy_recover(struct conversion *conv, struct subject *guest, struct ferry_er
 }
 
 /* The administrator may have changed the guest during the copy, or during an interruption. */
-static int refresh_definition(struct conversion *conv, const struct subject *guest,
-			      struct ferry_error *err)
+int refresh_definition(struct conversion *conv, const struct subject *guest,
+		       struct ferry_error *err)
 {
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *xml = NULL;

@@ -103,7 +103,7 @@ int definition_format(const struct conversion *conv, bool all, char **ret_xml,
 		xmlNode *node = xml_xpath_node(xmlDocGetRootElement(doc), xpath);
 
 		if (node && (all || disk->switched))
-			replace_storage(node, disk, !conv->to_plain);
+			replace_storage(node, disk, !conv->to_plain || conversion_in_place(conv));
 	}
 	return xml_print(doc, ret_xml, err);
 }

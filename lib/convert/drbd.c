@@ -68,7 +68,8 @@ static int choose_first_sync(const struct conversion *conv, const struct convert
 
 	if (r < 0)
 		return r;
-	if (opts->no_wait)
+	/* In place, the guest still writes past DRBD, so nothing must be sent yet. */
+	if (opts->no_wait || conversion_in_place(conv))
 		return drbdadm("disconnect", NULL, conv->resource, deadline, err);
 	for (unsigned int i = 0; r == 0 && i < state.nvolumes; i++) {
 		g_autofree char *volume = g_strdup_printf("%s/%u", conv->resource, i);
@@ -91,12 +92,15 @@ int zero_range(int fd, uint64_t offset, struct ferry_error *err)
 
 static int clear_old_data(const struct replica *replica, struct ferry_error *err)
 {
-	g_autofree char *device = g_strdup_printf("/dev/drbd%u", replica->minors[0]);
+	const unsigned int volume = replica->owner_volume;
+	g_autofree char *device = g_strdup_printf("/dev/drbd%u", replica->minors[volume]);
 	ferry_autoclose int fd = open(device, O_WRONLY | O_CLOEXEC);
 
-	if (zero_range(fd, 0, err) < 0 || zero_range(fd, replica->bytes[0] - OWNER_AREA, err) < 0)
+	if (volume >= replica->nkept &&
+	    (zero_range(fd, 0, err) < 0 ||
+	     zero_range(fd, replica->bytes[volume] - OWNER_AREA, err) < 0))
 		return -EIO;
-	return zero_range(fd, replica->bytes[0], err);
+	return zero_range(fd, replica->bytes[volume], err);
 }
 
 /* Before the copy, because the content of a disk that has a record is never probed. */
@@ -114,21 +118,23 @@ static int init_owner(const struct conversion *conv, struct ferry_deadline deadl
 	strcpy(owner.uuid, def->uuid);
 	strcpy(owner.node, conv->node);
 	memset(owner.nonce, '0', NONCE_LEN);
-	return owner_disk_write((int)conv->replica.minors[0], &owner, deadline, err);
+	return owner_disk_write((int)conv->replica.minors[conv->replica.owner_volume], &owner,
+				deadline, err);
 }
 
 /*
  * No other node has ever been Primary, or can be before Pacemaker has the resource. So the fencing
  * policy is off until then: its handler would suspend the guest's I/O if the peer were lost.
  */
-static int promote_new(const struct conversion *conv, const struct convert_opts *opts,
-		       struct ferry_deadline deadline, struct ferry_error *err)
+static int promote_new(const struct conversion *conv, bool is_primary,
+		       const struct convert_opts *opts, struct ferry_deadline deadline,
+		       struct ferry_error *err)
 {
 	const char *section = drbd_module_major() >= 9 ? "net-options" : "disk-options";
 	const bool is_empty = conv->step == CONVERT_PREPARE;
 
 	if (drbdadm(section, "--fencing=dont-care", conv->resource, deadline, err) < 0 ||
-	    (is_empty && choose_first_sync(conv, opts, deadline, err) < 0) ||
+	    (is_empty && !is_primary && choose_first_sync(conv, opts, deadline, err) < 0) ||
 	    drbdadm("primary", is_empty ? "--force" : NULL, conv->resource, deadline, err) < 0)
 		return -EIO;
 	return is_empty ? init_owner(conv, deadline, err) : 0;
@@ -147,12 +153,27 @@ int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 	    drbd_get_state(conv->resource, disk.deadline, &state, err) < 0 ||
 	    (state.role != DRBD_PRIMARY && disk_start(&disk, err) < 0))
 		return -EIO;
-	if (conv->instance[0] ? disk_promote(&disk, err) < 0
-			      : promote_new(conv, opts, disk.deadline, err) < 0)
+	if (conv->instance[0]
+		    ? disk_promote(&disk, err) < 0
+		    : promote_new(conv, state.role == DRBD_PRIMARY, opts, disk.deadline, err) < 0)
 		return -EIO;
+	if (!replica_is_gated(&conv->replica))
+		return 0;
 	if (drbd_conf_load(conv->resource, disk.deadline, &conf, err) < 0)
 		return -EIO;
 	return gate_open(&conf, disk.deadline, err);
+}
+
+int forget_replica(const struct conversion *conv, const struct convert_opts *opts,
+		   struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+
+	if (r < 0 || state.npeers == 0 || drbd_standalone(&state))
+		return r;
+	r = drbdadm("disconnect", NULL, conv->resource, opts->deadline, err);
+	return r < 0 ? r : drbdadm("invalidate-remote", NULL, conv->resource, opts->deadline, err);
 }
 
 /* In bytes; 0 if unknown. */

@@ -22,6 +22,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
+#include "lib/virt/save.h"
 
 #define MIB (1024 * 1024)
 #define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */
@@ -149,6 +150,9 @@ static int inspect_drbd(struct json_object *args, const struct subject *guest, c
 	g_autofree char *gated = NULL;
 	struct drbd_conf conf;
 
+	if (!hypervisor_has(HYPERVISOR_HOLD))
+		return error_set(err, OCF_ERR_CONFIGURED, ENOTSUP, "%s does not support gates",
+				 hypervisor_get()->name);
 	if (load_conf(args, deadline, &conf, err) < 0 ||
 	    make_gated(xml, guest->info.uuid, &conf, &gated, err) < 0 ||
 	    check_live(guest, &conf, err) < 0)
@@ -390,7 +394,7 @@ static int restore(const struct subject *guest, const struct drbd_conf *conf, co
 	if (state != OWNER_VALID || owner.epoch != 0)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "the guest has run since it was saved");
-	return virt_restore_file(guest->conn, image, err);
+	return virt_restore_file(guest->conn, image, NULL, err);
 }
 
 /* The image is deleted before the guest runs again, so it can never be older than the disk. */
@@ -443,7 +447,7 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	block_interruptions(&old);
 	r = move_behind_gate(&guest, name, &conf, err);
 	sigprocmask(SIG_SETMASK, &old, NULL);
-	if (virt_find_process(name, NULL) == 0 &&
+	if (virt_find_instance(name, NULL) == 0 &&
 	    gate_close(&(struct gate_opts){ .resource = conf.resource, .deadline = deadline },
 		       err) < 0)
 		return -EIO;

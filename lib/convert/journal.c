@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <glib.h>
 
+#include "lib/convert/lvm.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
@@ -112,6 +113,10 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 
 		if (parse_fields(disk_fields, member, disk, err) < 0)
 			return -EINVAL;
+		if (conversion_in_place(conv) &&
+		    json_read_string(member, "lv", lvm_name_valid, disk->lv, sizeof disk->lv, err) <
+			    0)
+			return -EINVAL;
 		disk->bytes = (uint64_t)json_get_number(member, "bytes");
 		disk->sliced = json_get_bool(member, "sliced");
 		disk->no_direct_io = json_get_bool(member, "no_direct_io");
@@ -167,6 +172,7 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		struct json_object *disk = format_fields(disk_fields, &conv->disks[i]);
 
+		json_add_string(disk, "lv", conv->disks[i].lv);
 		json_add(disk, "bytes", json_object_new_uint64(conv->disks[i].bytes));
 		json_add(disk, "sliced", json_object_new_boolean(conv->disks[i].sliced));
 		json_add(disk, "no_direct_io",

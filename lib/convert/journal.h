@@ -19,6 +19,7 @@ enum convert_step {
 struct convert_disk {
 	char target[32]; /* vda */
 	char source[512], dest[512];
+	char lv[NAME_SIZE]; /* in place: the name of SOURCE in its volume group; else "" */
 	uint64_t bytes; /* as the guest sees it; 0 on the way to plain images */
 	bool sliced; /* DEST is larger than that */
 	bool no_direct_io; /* DEST is on a file system without O_DIRECT */
@@ -42,6 +43,12 @@ struct conversion {
 	unsigned int ndisks;
 	struct convert_disk disks[DRBD_MAX_VOLUMES]; /* to DRBD, the index is the volume */
 };
+
+/* Whether DRBD goes under the guest's logical volumes. With to_plain, that is being undone. */
+static inline bool conversion_in_place(const struct conversion *conv)
+{
+	return conv->has_replica && conv->replica.nkept > 0;
+}
 
 void conversion_clear(struct conversion *conv);
 

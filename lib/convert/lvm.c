@@ -66,3 +66,8 @@ char *lvm_name_for(const char *domain)
 
 	return g_strdup_printf("%s%.*s", reserved ? "vm-" : "", STEM_MAX, id);
 }
+
+bool lvm_name_valid(const char *name)
+{
+	return g_regex_match_simple("^[A-Za-z0-9+_.][-A-Za-z0-9+_.]*\\z", name, 0, 0);
+}

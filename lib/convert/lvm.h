@@ -27,3 +27,6 @@ int lvm_delete_tagged(const char *id, struct ferry_deadline deadline, struct fer
 
 /* The beginning of a name for DOMAIN's volumes that LVM and DRBD accept. The caller frees it. */
 char *lvm_name_for(const char *domain);
+
+/* Whether LVM could have given a logical volume this name (lvm(8), VALID NAMES). */
+bool lvm_name_valid(const char *name);

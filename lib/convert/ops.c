@@ -274,15 +274,16 @@ static int validate(struct json_object *args, struct json_object *reply,
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *config = NULL;
 	char gate[NAME_SIZE], peer[NAME_SIZE];
-	const struct vm_opts opts = { .gate = gate,
-				      .hypervisor = QEMU_SYSTEM_URI,
+	const bool gated = json_get_string(args, "gate")[0];
+	const struct vm_opts opts = { .gate = gated ? gate : NULL,
+				      .hypervisor = hypervisor_get()->system_uri,
 				      .transport = json_get_string(args, "transport"),
 				      .address_attribute = name_valid(attribute) ? attribute : NULL,
 				      .deadline = deadline };
 
 	(void)reply;
-	if (read_name(args, "gate", gate, err) < 0 || read_name(args, "peer", peer, err) < 0 ||
-	    virt_open(opts.hypervisor, &conn, err) < 0)
+	if ((gated && read_name(args, "gate", gate, err) < 0) ||
+	    read_name(args, "peer", peer, err) < 0 || virt_open(opts.hypervisor, &conn, err) < 0)
 		return -EINVAL;
 	def = vm_xml_parse(&opts, xml, strlen(xml), &findings);
 	if (!def || findings_count(&findings) > 0)
@@ -296,7 +297,8 @@ static int validate(struct json_object *args, struct json_object *reply,
 		check_absent(conn, def->name, &findings);
 	vm_xml_validate_files(&opts, def, false, &findings);
 	virt_validate(conn, def, xml, strlen(xml), &findings);
-	check_transport(&opts, peer, &findings);
+	if (gated) /* active-passive has no live migration */
+		check_transport(&opts, peer, &findings);
 	return findings_report(&findings, err);
 }
 
@@ -336,27 +338,44 @@ static int check_still_free(const struct replica *replica, const char *path,
 			 replica->resource);
 }
 
+static int provide_lv(const char *lv, uint64_t bytes, const char *id, char **existing,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const activate[] = { "lvchange", "--activate=y", lv, NULL };
+	int r = g_strv_contains((const char *const *)existing, lv)
+			? run_checked(activate, deadline, NULL, err)
+			: lvm_create(lv, bytes, id, deadline, err);
+
+	if (r == 0)
+		trace_event("volume-created", "%s", lv);
+	return r;
+}
+
 static int create_volume(const struct replica *replica, unsigned int volume, char **existing,
 			 struct ferry_deadline deadline, struct ferry_error *err)
 {
-	const bool drbd9 = drbd_module_major() >= 9;
+	const bool drbd9 = drbd_module_major() >= 9, kept = volume < replica->nkept;
 	g_autofree char *lv = replica_lv(replica, volume);
-	g_autofree char *device = g_strconcat("/dev/", lv, NULL);
+	g_autofree char *meta_lv = replica_metadata_lv(replica, volume);
+	g_autofree char *device = g_strconcat("/dev/", kept ? meta_lv : lv, NULL);
 	g_autofree char *minor = g_strdup_printf("%u", replica->minors[volume]);
-	const char *const activate[] = { "lvchange", "--activate=y", lv, NULL };
 	/* Not through drbdadm, which needs the file, and may report the new device to LINBIT. */
-	const char *const format[] = { "drbdmeta", "--force",  minor,	    drbd9 ? "v09" : "v08",
-				       device,	   "internal", "create-md", drbd9 ? "1" : NULL,
+	const char *const format[] = { "drbdmeta",  "--force",
+				       minor,	    drbd9 ? "v09" : "v08",
+				       device,	    kept ? "flex-external" : "internal",
+				       "create-md", drbd9 ? "1" : NULL,
 				       NULL };
-	const bool exists = g_strv_contains((const char *const *)existing, lv);
-	int r = exists ? run_checked(activate, deadline, NULL, err)
-		       : lvm_create(lv, replica_backing_bytes(replica, volume), replica->id,
-				    deadline, err);
+	struct utsname host;
+	int r = 0;
 
-	if (r < 0)
-		return r;
-	trace_event("volume-created", "%s", lv);
-	return run_checked(format, deadline, NULL, err);
+	uname(&host);
+	if (!kept || strcmp(host.nodename, replica->hosts[0].name) != 0)
+		r = provide_lv(lv, replica_backing_bytes(replica, volume), replica->id, existing,
+			       deadline, err);
+	if (r == 0 && kept)
+		r = provide_lv(meta_lv, replica_metadata_bytes(replica, volume), replica->id,
+			       existing, deadline, err);
+	return r < 0 ? r : run_checked(format, deadline, NULL, err);
 }
 
 /* The file comes last: once it exists, the volumes may have data. */

@@ -104,12 +104,19 @@ int convert_check_copyable(const struct conversion *conv, const struct domxml *d
 	return 0;
 }
 
+static int read_definition(struct conversion *conv, const struct subject *guest,
+			   struct ferry_error *err)
+{
+	if (check_state(conv, guest, err) < 0 ||
+	    (!conv->xml && virt_get_definition(guest->dom, &conv->xml, err) < 0))
+		return -EINVAL;
+	return list_disks(conv, guest, err);
+}
+
 int convert_read_disks(struct conversion *conv, const struct subject *guest,
 		       struct ferry_error *err)
 {
-	if (check_state(conv, guest, err) < 0 ||
-	    (!conv->xml && virt_get_definition(guest->dom, &conv->xml, err) < 0) ||
-	    list_disks(conv, guest, err) < 0)
+	if (read_definition(conv, guest, err) < 0)
 		return -EINVAL;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const char *target = conv->disks[i].target;
@@ -124,8 +131,10 @@ int convert_read_disks(struct conversion *conv, const struct subject *guest,
 	return 0;
 }
 
-static int read_guest(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int read_guest(struct conversion *conv, struct subject *guest,
+		      const struct convert_opts *opts, struct ferry_error *err)
 {
+	const bool in_place = opts->in_place || !hypervisor_has(HYPERVISOR_BLOCK_COPY);
 	char resource[NAME_SIZE];
 	int r = subject_load(guest, conv->domain, err);
 
@@ -135,11 +144,13 @@ static int read_guest(struct conversion *conv, struct subject *guest, struct fer
 		return refuse(conv, err, "is not a domain on this node; see virsh list --all");
 	if (domxml_find_gate(guest->def, resource))
 		return refuse(conv, err, "is on DRBD already; see ferry configure");
-	if (convert_read_disks(conv, guest, err) < 0)
+	if ((in_place ? read_definition : convert_read_disks)(conv, guest, err) < 0)
 		return -EINVAL;
 	if (conv->ndisks == 0)
 		return refuse(conv, err, "has no writable disk");
-	return convert_check_copyable(conv, guest->def, err);
+	if (convert_check_copyable(conv, guest->def, err) < 0)
+		return -EINVAL;
+	return in_place ? volumes_plan(conv, guest, opts, err) : 0;
 }
 
 static int choose_peer(struct conversion *conv, const struct convert_opts *opts,
@@ -218,7 +229,7 @@ static int inspect_nodes(struct conversion *conv, const struct convert_opts *opt
 	struct json_object **nodes = inventory->nodes;
 	struct replica *replica = &conv->replica;
 
-	json_add_string(args, "vg", opts->vg ? opts->vg : "");
+	json_add_string(args, "vg", opts->vg ? opts->vg : replica->vg);
 	json_add_string(args, "network", opts->network ? opts->network : "");
 	if (node_call(NULL, &convert_op_inspect, args, opts->deadline, &nodes[0], err) < 0 ||
 	    json_read_string(nodes[0], "vg", name_valid, replica->vg, NAME_SIZE, err) < 0)
@@ -231,6 +242,11 @@ static int inspect_nodes(struct conversion *conv, const struct convert_opts *opt
 	return 0;
 }
 
+static uint64_t round_up(uint64_t bytes, uint64_t unit)
+{
+	return (bytes + unit - 1) / unit * unit;
+}
+
 static int check_space(const struct conversion *conv, const struct inventory *inventory, int node,
 		       struct ferry_error *err)
 {
@@ -239,15 +255,22 @@ static int check_space(const struct conversion *conv, const struct inventory *in
 	const uint64_t available = get_number(inventory, node, "free");
 	uint64_t needed = 0;
 
-	for (unsigned int i = 0; i < replica->nvolumes; i++)
-		needed += (replica_backing_bytes(replica, i) + extent - 1) / extent * extent;
+	for (unsigned int i = 0; i < replica->nvolumes; i++) {
+		uint64_t bytes = replica_backing_bytes(replica, i);
+
+		if (i < replica->nkept)
+			needed += round_up(replica_metadata_bytes(replica, i), extent);
+		if (i < replica->nkept && node == 0)
+			bytes = replica_device_bytes(replica, i) - replica->bytes[i];
+		needed += round_up(bytes, extent);
+	}
 	if (needed <= available)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
 			 "%s: volume group %s has %" PRIu64 " MiB free, and %s needs %" PRIu64
-			 "; extend it, or use another --vg",
+			 "; extend it%s",
 			 node ? conv->peer : conv->node, replica->vg, available / MIB, conv->domain,
-			 needed / MIB);
+			 needed / MIB, replica->nkept ? "" : ", or use another --vg");
 }
 
 static int check_storage(const struct conversion *conv, const struct inventory *inventory,
@@ -280,8 +303,9 @@ static bool name_is_used(const struct replica *replica, const struct inventory *
 
 	for (unsigned int i = 0; i < replica->nvolumes; i++) {
 		g_autofree char *lv = replica_lv(replica, i);
+		g_autofree char *meta_lv = replica_metadata_lv(replica, i);
 
-		used |= is_used(inventory, "lv:%s", lv);
+		used |= is_used(inventory, "lv:%s", lv) || is_used(inventory, "lv:%s", meta_lv);
 	}
 	/* The latter is drbdadm's word for all resources. */
 	return used || strcmp(replica->resource, "all") == 0;
@@ -298,12 +322,19 @@ static int allocate(struct conversion *conv, const struct inventory *inventory,
 	for (unsigned int n = 2; name_is_used(replica, inventory); n++)
 		snprintf(replica->resource, NAME_SIZE, "%s_%u", stem, n);
 	strcpy(conv->resource, replica->resource);
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
+	for (unsigned int i = 0; i < replica->nvolumes; i++) {
 		while (is_used(inventory, "minor:%u", minor))
 			minor++;
 		replica->minors[i] = minor++;
-		snprintf(conv->disks[i].dest, sizeof conv->disks[i].dest, "/dev/mapper/ferry-%s-%u",
-			 conv->resource, i);
+	}
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		struct convert_disk *disk = &conv->disks[i];
+
+		if (replica_is_gated(replica))
+			snprintf(disk->dest, sizeof disk->dest, "/dev/mapper/ferry-%s-%u",
+				 conv->resource, i);
+		else
+			snprintf(disk->dest, sizeof disk->dest, "/dev/drbd%u", replica->minors[i]);
 	}
 	for (replica->port = CONVERT_PORT_FIRST; is_used(inventory, "port:%u", replica->port);)
 		replica->port++;
@@ -321,7 +352,7 @@ static int validate_nodes(const struct conversion *conv, const struct convert_op
 	if (r < 0)
 		return r;
 	json_add_string(args, "xml", xml);
-	json_add_string(args, "gate", conv->resource);
+	json_add_string(args, "gate", replica_is_gated(&conv->replica) ? conv->resource : "");
 	json_add_string(args, "transport", opts->transport);
 	json_add_string(args, "address_attribute",
 			opts->address_attribute ? opts->address_attribute : "");
@@ -352,7 +383,7 @@ int convert_plan_replica(struct conversion *conv, const struct convert_opts *opt
 				 "%s, disk %s: grow it to at least 1 MiB", conv->domain,
 				 conv->disks[0].target);
 	conv->replica.bandwidth_mib = opts->bandwidth_mib;
-	conv->replica.nvolumes = conv->ndisks;
+	conv->replica.nvolumes = MAX(conv->ndisks, conv->replica.owner_volume + 1);
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->replica.bytes[i] = conv->disks[i].bytes;
 	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
@@ -367,7 +398,7 @@ int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 
-	if (read_guest(conv, &guest, err) < 0 || convert_plan_replica(conv, opts, err) < 0)
+	if (read_guest(conv, &guest, opts, err) < 0 || convert_plan_replica(conv, opts, err) < 0)
 		return -EINVAL;
 	return convert_check_devices(guest.def, err);
 }

@@ -37,6 +37,8 @@ struct json_object *replica_to_json(const struct replica *replica)
 	json_add_string(obj, "vg", replica->vg);
 	json_add(obj, "port", json_object_new_uint64(replica->port));
 	json_add(obj, "bandwidth", json_object_new_uint64(replica->bandwidth_mib));
+	json_add(obj, "kept", json_object_new_uint64(replica->nkept));
+	json_add(obj, "owner_volume", json_object_new_uint64(replica->owner_volume));
 	json_add(obj, "hosts", hosts);
 	json_add(obj, "volumes", volumes);
 	for (size_t i = 0; i < G_N_ELEMENTS(replica->hosts); i++) {
@@ -90,6 +92,11 @@ int replica_from_json(struct json_object *obj, struct replica *ret_replica, stru
 	    read_host(json_object_array_get_idx(hosts, 0), &new.hosts[0], err) < 0 ||
 	    read_host(json_object_array_get_idx(hosts, 1), &new.hosts[1], err) < 0)
 		return -EINVAL;
+	/* The journal of an earlier version has neither. */
+	if (json_object_object_get(obj, "kept") &&
+	    (read_uint(obj, "kept", new.nvolumes, &new.nkept, err) < 0 ||
+	     read_uint(obj, "owner_volume", new.nvolumes - 1, &new.owner_volume, err) < 0))
+		return -EINVAL;
 	for (unsigned int i = 0; i < new.nvolumes; i++) {
 		struct json_object *volume = json_object_array_get_idx(volumes, i);
 
@@ -103,7 +110,7 @@ int replica_from_json(struct json_object *obj, struct replica *ret_replica, stru
 
 uint64_t replica_device_bytes(const struct replica *replica, unsigned int volume)
 {
-	return replica->bytes[volume] + (volume == 0 ? OWNER_AREA : 0);
+	return replica->bytes[volume] + (volume == replica->owner_volume ? OWNER_AREA : 0);
 }
 
 uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volume)
@@ -117,6 +124,16 @@ uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volum
 char *replica_lv(const struct replica *replica, unsigned int volume)
 {
 	return g_strdup_printf("%s/%s-drbd%u", replica->vg, replica->resource, volume);
+}
+
+uint64_t replica_metadata_bytes(const struct replica *replica, unsigned int volume)
+{
+	return (2 * replica_device_bytes(replica, volume) / BYTES_PER_BITMAP_BYTE / MIB + 2) * MIB;
+}
+
+char *replica_metadata_lv(const struct replica *replica, unsigned int volume)
+{
+	return g_strdup_printf("%s/%s-meta%u", replica->vg, replica->resource, volume);
 }
 
 static const char header[] = "# Made by ferry convert (%s).\n"
@@ -141,7 +158,7 @@ static const char drbd9_options[] = "\toptions {\n\t\tauto-promote no;\n\t\tquor
 static const char volume_section[] = "\tvolume %u {\n"
 				     "\t\tdevice /dev/drbd%u;\n"
 				     "\t\tdisk /dev/%s;\n"
-				     "\t\tmeta-disk internal;\n"
+				     "\t\tmeta-disk %s%s;\n"
 				     "\t\tdisk { size %" PRIu64 "s; }\n"
 				     "\t}\n";
 
@@ -155,11 +172,17 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 			       drbd9 ? drbd9_options : "", drbd9 ? "" : fencing);
 	if (replica->bandwidth_mib)
 		g_string_append_printf(text, "\t\tc-max-rate %uM;\n", replica->bandwidth_mib);
+	/* The first resync competes with the guest, and by default would yield down to 250 KiB/s.
+	 */
+	if (replica->nkept)
+		g_string_append(text, "\t\tc-min-rate 20M;\n");
 	g_string_append(text, "\t}\n");
 	for (unsigned int i = 0; i < replica->nvolumes; i++) {
 		g_autofree char *lv = replica_lv(replica, i);
+		g_autofree char *meta = i < replica->nkept ? replica_metadata_lv(replica, i) : NULL;
 
 		g_string_append_printf(text, volume_section, i, replica->minors[i], lv,
+				       meta ? "/dev/" : "internal", meta ? meta : "",
 				       replica_device_bytes(replica, i) / 512);
 	}
 	for (size_t i = 0; i < G_N_ELEMENTS(replica->hosts); i++) {

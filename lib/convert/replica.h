@@ -23,6 +23,10 @@ struct replica {
 	unsigned int bandwidth_mib; /* of a resync; 0: DRBD's default */
 	struct replica_host hosts[2];
 	unsigned int nvolumes;
+	/* So many volumes, from 0, are the guest's own on hosts[0]. Their metadata is external. */
+	unsigned int nkept;
+	/* Has the owner record: 0 behind a gate; else the last, which is for checkpoints. */
+	unsigned int owner_volume;
 	unsigned int minors[DRBD_MAX_VOLUMES];
 	uint64_t bytes[DRBD_MAX_VOLUMES]; /* as the guest sees them */
 };
@@ -43,6 +47,15 @@ uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volum
 
 /* "VG/NAME" of a volume's logical volume. The caller frees it. */
 char *replica_lv(const struct replica *replica, unsigned int volume);
+
+/* Likewise for a volume's external metadata. */
+uint64_t replica_metadata_bytes(const struct replica *replica, unsigned int volume);
+char *replica_metadata_lv(const struct replica *replica, unsigned int volume);
+
+static inline bool replica_is_gated(const struct replica *replica)
+{
+	return replica->owner_volume == 0;
+}
 
 /* The configuration file, for a DRBD module of this major version. The caller frees it. */
 char *replica_format_config(const struct replica *replica, int drbd_major);

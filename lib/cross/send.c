@@ -106,10 +106,9 @@ static char *format_params(const xmlNode *primitive, char *const *given)
 }
 
 static int check_resource(const struct view *view, const struct managed_guest *guest,
-			  const struct guest_state *state, struct ferry_error *err)
+			  const struct guest_state *state, struct removal *ret_removal,
+			  struct ferry_error *err)
 {
-	ferry_cleanup(removal_clear) struct removal removal = { 0 };
-
 	if (guest->kind != GUEST_VM)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s is not an ocf:ferry:vm%s",
 				 guest->id,
@@ -121,7 +120,17 @@ static int check_resource(const struct view *view, const struct managed_guest *g
 	if (strcmp(state->node, view->self) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EREMOTE, "%s is on %s; run this there",
 				 guest->id, state->node);
-	return resources_plan_remove(view->configuration, guest->id, &removal, err);
+	return resources_plan_remove(view->configuration, guest->id, ret_removal, err);
+}
+
+/* Not if other guests use the DRBD resource, or may: through a file system on it. */
+static bool disk_leaves_too(const struct managed_guest *guest, const struct removal *removal)
+{
+	g_autofree char *filesystem = layout_filesystem_id(guest->id);
+
+	return guest->drbd[0] && !inventory_is_part(guest, filesystem) &&
+	       g_ptr_array_find_with_equal_func(removal->resources, cib_attr(guest->disk, "id"),
+						g_str_equal, NULL);
 }
 
 static void list_backing_devices(const struct sender *sender, const char *resource)
@@ -147,6 +156,7 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 	const struct managed_guest *guest = NULL;
 	state_auto struct guest_state state = { 0 };
 	view_auto struct view view = { 0 };
+	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	xml_autodoc xmlDoc *cib = NULL;
 	int r = unfinished[0] ? 0 : cross_read_cluster(deadline, &cib, err);
 
@@ -158,7 +168,7 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 	if (cib && r == 0) {
 		guest = view.guests->pdata[0];
 		state_get(&view, guest, &state);
-		if (check_resource(&view, guest, &state, err) < 0)
+		if (check_resource(&view, guest, &state, &removal, err) < 0)
 			return -EINVAL;
 	}
 	if (cross_end_open(&sender->end,
@@ -176,7 +186,7 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 		return 0;
 	g_strlcpy(conv->instance, guest->id, sizeof conv->instance);
 	g_strlcpy(conv->config, cib_param(guest->primitive, "config"), sizeof conv->config);
-	if (guest->drbd[0])
+	if (disk_leaves_too(guest, &removal))
 		list_backing_devices(sender, guest->drbd);
 	return 0;
 }
@@ -520,7 +530,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 		.convergence = VIRT_CONVERGE_AUTO,
 		.watch = watch,
 		.gone = on_gone,
-		.pid = virt_find_process(record->conv.domain, record->uuid),
+		.pid = virt_find_instance(record->conv.domain, record->uuid),
 		.arg = sender,
 	};
 	struct virt_migrated result;
@@ -535,7 +545,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	if (r == 0 && !record->sent) {
 		/* If its QEMU is slow to exit, cross_settle() waits for that. */
 		sender->end.record.sent = true;
-		if (virt_find_process(record->conv.domain, record->uuid) == 0)
+		if (virt_find_instance(record->conv.domain, record->uuid) == 0)
 			commit(sender, &sender->lost);
 	}
 	/* The destination's reason is better than libvirt's "broken pipe". */
@@ -621,6 +631,10 @@ int cross_send(const struct cross_request *request, const struct cross_opts *opt
 	struct ferry_error failure = FERRY_ERROR_INIT;
 	int r;
 
+	if (!hypervisor_has(HYPERVISOR_BLOCK_COPY))
+		return error_set(err, OCF_ERR_UNIMPLEMENTED, ENOTSUP,
+				 "%s cannot migrate a guest's disks; stop the guest, and copy them",
+				 hypervisor_get()->name);
 	if (open_end(&sender, err) < 0 || read_guest(&sender, err) < 0)
 		return -EINVAL;
 	r = agree(&sender, err);

@@ -189,7 +189,7 @@ static bool must_ask_first(const struct cross_end *end, enum cross_state peer)
 	const struct cross_record *record = &end->record;
 
 	if (record->state == CROSS_SENDING)
-		return end->may_boot && virt_find_process(record->conv.domain, record->uuid) == 0;
+		return end->may_boot && virt_find_instance(record->conv.domain, record->uuid) == 0;
 	return record->is_source && record->state == CROSS_COMMITTED && peer == CROSS_UNKNOWN;
 }
 

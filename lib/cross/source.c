@@ -92,7 +92,7 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	if (!record->sent && !virt_log_migrated(record->conv.domain, &record->log))
 		return 0;
 	*ret_memory = MEMORY_MOVED;
-	while (virt_find_process(record->conv.domain, record->uuid) != 0) {
+	while (virt_find_instance(record->conv.domain, record->uuid) != 0) {
 		if (deadline_passed(deadline))
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 					 "%s has migrated, but its QEMU has not exited here",

@@ -64,6 +64,7 @@ static const struct {
 	[VIRT_PAUSED_JOB] = { "paused for a libvirt job", OCF_SUCCESS, true },
 	[VIRT_PAUSED_IOERROR] = { "paused by an I/O error", OCF_ERR_GENERIC, false },
 	[VIRT_PAUSED_BROKEN] = { "paused (watchdog or failed post-copy)", OCF_ERR_GENERIC, false },
+	[VIRT_STRANDED] = { "suspended by a failed save or migration", OCF_ERR_GENERIC, false },
 	[VIRT_PMSUSPENDED] = { "suspended to RAM", OCF_SUCCESS, true },
 	[VIRT_SHUTTING_DOWN] = { "shutting down", OCF_SUCCESS, true },
 	[VIRT_CRASHED] = { "crashed", OCF_ERR_GENERIC, false },

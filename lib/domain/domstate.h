@@ -16,6 +16,7 @@ enum virt_state {
 	VIRT_PAUSED_JOB, /* for a save, dump or snapshot; libvirt resumes it */
 	VIRT_PAUSED_IOERROR,
 	VIRT_PAUSED_BROKEN, /* by its watchdog, or post-copy has failed */
+	VIRT_STRANDED, /* suspended for a save or migration that has failed: virt_undo_suspend() */
 	VIRT_PMSUSPENDED, /* suspended to RAM by its operating system */
 	VIRT_SHUTTING_DOWN, /* also for a moment during a reboot */
 	VIRT_CRASHED,

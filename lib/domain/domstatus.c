@@ -106,21 +106,21 @@ static void parse_disk(const xmlNode *disk, struct domstatus *status)
 
 static int parse_process(const xmlNode *root, struct domstatus *status, struct ferry_error *err)
 {
-	uint64_t pid = 0;
+	uint64_t pid = 0, id = 0;
 	int r;
 
 	if (xml_attr(root, "state", status->state_name, sizeof status->state_name, err) < 0 ||
 	    xml_attr(root, "reason", status->reason_name, sizeof status->reason_name, err) < 0)
 		return -EINVAL;
 	r = xml_attr_u64(root, "pid", INT_MAX, &pid, err);
-	if (r < 0 && r != -ENOENT)
-		return r;
-	if (pid == 0)
-		return parse_error(err, "missing pid");
+	if (r < 0)
+		return r == -ENOENT ? parse_error(err, "missing pid") : r;
+	xml_attr_u64(xml_child(root, "domain"), "id", INT_MAX, &id, NULL);
 	if (!status->state_name[0] || !status->reason_name[0])
 		return parse_error(err, "missing state or reason");
 
 	status->pid = (pid_t)pid;
+	status->id = (int)id;
 	status->migrated = migration_confirmed(root);
 	status->job = parse_job(root);
 	status->state = domstate_from_status(status->state_name, status->reason_name, status->job);

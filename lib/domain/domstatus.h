@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt's own status file of a running QEMU domain, /run/libvirt/qemu/NAME.xml (<domstatus state=
+ * libvirt's own status file of a running domain, /run/libvirt/DRIVER/NAME.xml (<domstatus state=
  * reason= pid=> around the <domain>). It is private to libvirt, so it is trusted only to show that
  * all is well: anything unexpected is -EINVAL, and the caller queries libvirt instead. Recorded
  * fixtures: tests/fixtures/libvirt.
@@ -32,7 +32,8 @@ struct domstatus {
 	enum virt_job job;
 	char state_name[24]; /* "running", "paused", ... */
 	char reason_name[32]; /* "booted", "migrated", "unpaused", "user", "ioerror", ... */
-	pid_t pid;
+	pid_t pid; /* 0 if the hypervisor has no process for a domain */
+	int id; /* of the domain; 0 if it has none, or is the host itself */
 	char name[NAME_SIZE];
 	char uuid[UUID_SIZE];
 	bool migrated; /* migrated away: libvirt will kill this QEMU and never resume it */

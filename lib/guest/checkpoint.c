@@ -13,7 +13,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/virt/host_info.h"
 #include "lib/virt/save.h"
 
@@ -181,10 +180,10 @@ static int finish_save(struct virt_save *save, const struct checkpoint_writer *w
 
 	r = virt_save_end(save, true, err);
 	if (r == 0 && pid > 0)
-		r = proc_wait_gone(pid, start_time, deadline, err);
+		r = virt_instance_wait_gone(pid, start_time, deadline, err);
 
 	/* If the domain is gone despite an error, the checkpoint is all that is left: keep it. */
-	if (r == 0 || pid == 0 || !proc_alive(pid, start_time))
+	if (r == 0 || pid == 0 || !virt_instance_alive(pid, start_time))
 		return 0;
 
 	if (store_remove(&writer->store, manifest->domain, manifest->id, &cause) < 0)
@@ -211,8 +210,8 @@ static int save_domain(struct virt_dom *dom, const struct guest_ctx *ctx,
 	if (r < 0)
 		return r;
 
-	pid = virt_find_process(info.name, info.uuid);
-	if (pid > 0 && proc_start_time(pid, &start_time, NULL) < 0)
+	pid = virt_find_instance(info.name, info.uuid);
+	if (pid > 0 && virt_instance_start(pid, &start_time) < 0)
 		pid = 0;
 
 	trace_event("checkpoint-begin", "%s %s", info.name, manifest->id);

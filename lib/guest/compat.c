@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Whether a node can restore a checkpoint of a libvirt domain. */
-/* Pure: no I/O, no clock. */
 #include "lib/guest/compat.h"
 
 #include <errno.h>
@@ -48,7 +47,7 @@ int checkpoint_check_compatible(const struct manifest *manifest, const char *dom
 				 "UUID %s, expected %s",
 				 domain, manifest->uuid, uuid);
 	if (manifest->qemu > host->qemu)
-		return version_error(err, "QEMU", manifest->qemu, host->qemu);
+		return version_error(err, hypervisor_get()->name, manifest->qemu, host->qemu);
 	if (manifest->libvirt > host->libvirt)
 		return version_error(err, "libvirt", manifest->libvirt, host->libvirt);
 	if (strcmp(manifest->cpu, "host-passthrough") != 0 && strcmp(manifest->cpu, "maximum") != 0)

@@ -13,7 +13,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 
 #define SHUTDOWN_REPEAT_MS 3000 /* a booting guest misses shutdown requests */
 
@@ -37,17 +36,17 @@ int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 		    enum virt_shutdown_mode mode, struct ferry_deadline deadline,
 		    struct ferry_error *err)
 {
-	const pid_t pid = virt_find_process(info->name, info->uuid);
+	const pid_t pid = virt_find_instance(info->name, info->uuid);
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	uint64_t start_time;
 
-	if (pid <= 0 || proc_start_time(pid, &start_time, NULL) < 0)
+	if (pid <= 0 || virt_instance_start(pid, &start_time) < 0)
 		return 0;
 	trace_event("shutdown-requested", "%s", info->name);
 	do {
 		virt_shutdown(dom, mode, &cause);
-		if (proc_wait_gone(pid, start_time, deadline_min(deadline, SHUTDOWN_REPEAT_MS),
-				   NULL) == 0)
+		if (virt_instance_wait_gone(pid, start_time,
+					    deadline_min(deadline, SHUTDOWN_REPEAT_MS), NULL) == 0)
 			return 0;
 	} while (!deadline_passed(deadline));
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "%s",
@@ -57,17 +56,17 @@ int guest_shut_down(struct virt_dom *dom, const struct virt_info *info,
 int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 		  struct ferry_deadline deadline, struct ferry_error *err)
 {
-	pid_t pid = virt_find_process(info->name, info->uuid);
+	pid_t pid = virt_find_instance(info->name, info->uuid);
 	uint64_t start_time = 0;
 	int r;
 
-	if (pid > 0 && proc_start_time(pid, &start_time, NULL) < 0)
+	if (pid > 0 && virt_instance_start(pid, &start_time) < 0)
 		pid = 0;
 	r = virt_destroy(dom, err);
 	if (r < 0)
 		return r;
 	if (pid > 0) {
-		r = proc_wait_gone(pid, start_time, deadline, err);
+		r = virt_instance_wait_gone(pid, start_time, deadline, err);
 		if (r < 0)
 			return r;
 	}
@@ -367,5 +366,7 @@ int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_e
 		return 0;
 	if (inst.info.state != VIRT_RUNNING && inst.info.state != VIRT_PAUSED_IOERROR)
 		return 0;
+	/* Where a save needs a running domain, it is the save that suspends it. */
+	inst.guest.running &= hypervisor_has(HYPERVISOR_HOLD);
 	return owner_hold(ctx->shared || ctx->owner_minor >= 0 ? &store : NULL, &inst.guest, err);
 }

@@ -2,9 +2,12 @@
 /* Applies migration_convergence during the pre-copy. */
 #include "lib/migration/converge.h"
 
+#include <errno.h>
+
 #include "lib/migration/recover.h"
 #include "lib/migration/worker.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/vm/migration_file.h"
 
 #define RECOVER_TIMEOUT_MS 5000 /* of a monitor's time */
@@ -37,6 +40,9 @@ int migration_converge(struct migration_worker *worker, const struct virt_progre
 {
 	const enum virt_convergence convergence = worker->vm.opts->convergence;
 
+	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) && progress->left_ms <= 0)
+		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
+				 "migration timed out; raise migrate_to's timeout");
 	if (progress->throttle > worker->throttle) {
 		worker->throttle = progress->throttle;
 		log_info("%s: migration is not converging; throttling vCPUs by %u%%",

@@ -3,7 +3,6 @@
 #include "lib/migration/recover.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,7 +10,6 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/migration_file.h"
 
@@ -60,23 +58,21 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 
 	if (!libvirt_recorded_success(record))
 		return false;
-	while (proc_wait_gone(record->source_pid, record->source_start_time,
-			      deadline_min(deadline, EXIT_POLL_MS), NULL) < 0) {
+	while (virt_instance_wait_gone(record->source_pid, record->source_start_time,
+				       deadline_min(deadline, EXIT_POLL_MS), NULL) < 0) {
 		/*
 		 * What libvirt recorded while QEMU was alive counts: a restarted libvirtd also
 		 * destroys QEMU, but logs another reason.
 		 */
 		if (!libvirt_recorded_success(record) &&
-		    proc_alive(record->source_pid, record->source_start_time))
+		    virt_instance_alive(record->source_pid, record->source_start_time))
 			return false;
 		if (!deadline_passed(grace))
 			continue;
 		/* libvirtd died while it was destroying QEMU, and is not back. */
 		trace_event("source-qemu-killed", "%s process %d", record->domain,
 			    (int)record->source_pid);
-		kill(record->source_pid, SIGKILL);
-		return proc_wait_gone(record->source_pid, record->source_start_time, deadline,
-				      NULL) == 0;
+		return virt_instance_kill(record->source_pid, deadline, NULL) == 0;
 	}
 	return true;
 }
@@ -138,7 +134,7 @@ static int cancel_job(struct vm_ctx *vm, struct ferry_error *err)
 	return r < 0 ? r : vm_ctx_connect(vm, err);
 }
 
-/* The source QEMU exists and has no job: make any instance on the target provably stale. */
+/* The source instance exists and has no job: make any instance on the target provably stale. */
 static int recover_on_source(struct vm_ctx *vm, struct migration_record *record,
 			     struct ferry_error *err)
 {
@@ -164,7 +160,7 @@ static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 
 	if (r < 0 || completed)
 		return r;
-	if (proc_alive(record->source_pid, record->source_start_time)) {
+	if (virt_instance_alive(record->source_pid, record->source_start_time)) {
 		r = cancel_job(vm, err);
 		if (r < 0)
 			return r;
@@ -173,7 +169,7 @@ static int recover_sending(struct vm_ctx *vm, struct migration_record *record,
 		if (r < 0 || completed)
 			return r;
 	}
-	if (proc_alive(record->source_pid, record->source_start_time))
+	if (virt_instance_alive(record->source_pid, record->source_start_time))
 		return recover_on_source(vm, record, err);
 	/* QEMU may have exited since the last check: libvirt's files are complete only now. */
 	r = commit_if_completed(vm, record, &completed, err);

@@ -191,15 +191,15 @@ static int begin_record(struct migration_worker *worker, struct ferry_error *err
 	record->epoch = worker->vm.info.meta.epoch;
 	record->begun_ms = wall_ms();
 	record->log = virt_log_position(worker->vm.domain);
-	record->source_pid = virt_find_process(worker->vm.domain, worker->vm.info.uuid);
+	record->source_pid = virt_find_instance(worker->vm.domain, worker->vm.info.uuid);
 	if (record->source_pid <= 0 ||
-	    proc_start_time(record->source_pid, &record->source_start_time, NULL) < 0)
-		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s: cannot find its QEMU process",
-				 worker->vm.domain);
+	    virt_instance_start(record->source_pid, &record->source_start_time) < 0)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s: cannot find its %s",
+				 worker->vm.domain, hypervisor_get()->instance_name);
 	return migration_advance(record, MIGRATION_EV_BEGIN, err);
 }
 
-/* The migrate call has failed and the source QEMU is gone. Returns as roll_back() does. */
+/* The migrate call has failed and the source instance is gone. Returns as roll_back() does. */
 static int handle_source_gone(struct migration_worker *worker, const struct ferry_error *cause,
 			      struct ferry_error *err)
 {
@@ -213,7 +213,7 @@ static int handle_source_gone(struct migration_worker *worker, const struct ferr
 					       err);
 	else if (!migration_has_completed(&worker->record, opts->deadline))
 		r = error_set(err, OCF_ERR_GENERIC, EIO,
-			      "%s; the source QEMU is gone and the migration is in doubt: an "
+			      "%s; the source instance is gone and the migration is in doubt: an "
 			      "instance on %s will not be resumed",
 			      cause->text, worker->target);
 	if (r == 0)
@@ -244,7 +244,7 @@ static int roll_back(struct migration_worker *worker, const struct ferry_error *
 	if (storage_has_handoff(worker->vm.opts) &&
 	    migration_has_completed(&worker->record, worker->vm.opts->deadline))
 		return 1;
-	if (!proc_alive(worker->record.source_pid, worker->record.source_start_time))
+	if (!virt_instance_alive(worker->record.source_pid, worker->record.source_start_time))
 		return handle_source_gone(worker, cause, err);
 
 	was_paused = virt_paused_by_user(&worker->vm.info);

@@ -81,6 +81,12 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 					 worker->vm.domain);
 		return 0;
 	case VIRT_PAUSED_USER:
+		if (!hypervisor_has(HYPERVISOR_HOLD))
+			return error_set(err, OCF_ERR_GENERIC, EINVAL,
+					 "%s: %s cannot migrate a paused guest; run: virsh resume "
+					 "'%s'",
+					 worker->vm.domain, hypervisor_get()->name,
+					 worker->vm.domain);
 		if (info->meta.state == RUN_META_HELD || info->meta.state == RUN_META_RESERVED)
 			worker->relay = true;
 		return 0;
@@ -121,14 +127,14 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 	const struct ferry_deadline deadline = deadline_min(opts->deadline, TARGET_CLEANUP_MS);
 	struct virt_info target_info;
 
-	if (virt_find_process(domain, NULL) != 0) /* it exists, or that is unknown */
+	if (virt_find_instance(domain, NULL) != 0) /* it exists, or that is unknown */
 		return false;
 	do {
 		bool replied =
 			peer_query(opts, target, domain, deadline, &target_info, NULL, NULL) == 0;
 
 		if (replied && target_info.state == VIRT_OFF) {
-			log_error("%s: QEMU exited during the migration; the memory is lost, and "
+			log_error("%s: disappeared during the migration; the memory is lost, and "
 				  "the guest will boot from its disk",
 				  domain);
 			trace_event("memory-lost", "%s", domain);

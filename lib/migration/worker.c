@@ -16,7 +16,6 @@
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 #include "lib/vm/identity.h"
 #include "lib/vm/jobs.h"
 #include "lib/vm/migration_file.h"
@@ -24,7 +23,7 @@
 #define CLOSE_S 5 /* for closing the connections to libvirt */
 #define COMMIT_MIN_MS 10000 /* for writing the handoff token */
 
-/* The source QEMU is gone: record that and write the token. *RET_STATE is DRBD's state then. */
+/* The source instance is gone: record that and write the token. *RET_STATE is DRBD's state then. */
 static int commit(struct migration_worker *worker, const struct drbd_state **ret_state,
 		  struct ferry_error *err)
 {
@@ -117,10 +116,12 @@ static int complete_migration(struct migration_worker *worker, struct ferry_erro
 
 	if (worker->finished || worker->record.phase == MIGRATION_IN_DOUBT)
 		return 0;
-	r = proc_wait_gone(worker->record.source_pid, worker->record.source_start_time,
-			   deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS), err);
+	r = virt_instance_wait_gone(worker->record.source_pid, worker->record.source_start_time,
+				    deadline_min(worker->vm.opts->deadline, QEMU_EXIT_TIMEOUT_MS),
+				    err);
 	if (r < 0) {
-		error_context(err, "%s: libvirt reports success, but the source QEMU still exists",
+		error_context(err,
+			      "%s: libvirt reports success, but the source instance still exists",
 			      worker->vm.domain);
 		return r;
 	}
@@ -326,7 +327,8 @@ static int recover_from_dead_worker(const struct vm_opts *opts, const char *targ
 		break;
 	}
 	return error_set(err, OCF_ERR_GENERIC, EIO,
-			 "%s: the migration worker died; the source QEMU is gone and the migration "
+			 "%s: the migration worker died; the source instance is gone and the "
+			 "migration "
 			 "is in doubt: an instance on %s will not be resumed",
 			 vm.domain, target);
 }

@@ -594,7 +594,8 @@ static int connect_to_peer(struct json_object *args, struct json_object *reply,
 
 	(void)reply;
 	if (r == 0)
-		r = endpoint_init("qemu:///system", "tls", peer, peer, "node name", &endpoint, err);
+		r = endpoint_init(hypervisor_get()->system_uri, "tls", peer, peer, "node name",
+				  &endpoint, err);
 	if (r < 0)
 		return r;
 	r = bounded(endpoint.libvirt_uri, open_endpoint, &endpoint, NULL, 0,

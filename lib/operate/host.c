@@ -9,12 +9,12 @@
 #include "lib/node/agent.h"
 #include "lib/resources/layout.h"
 #include "lib/util/io.h"
+#include "lib/util/proc.h"
 #include "lib/virt/host_info.h"
 #include "lib/virt/validate.h"
 #include "lib/vm/peer.h"
 
 #define CONNECT_TIMEOUT_MS 30000
-#define PROC_FILE_MAX 65536
 
 struct host_check {
 	struct json_object *args, *reply, *errors, *warnings;
@@ -71,26 +71,15 @@ static void ask_agent(struct host_check *check, const char *action)
 }
 
 /* The value of "KEY N kB" in a file of /proc, in bytes; 0 if there is none. */
-static uint64_t read_kib(const char *path, const char *key)
-{
-	g_autofree char *text = NULL;
-	const char *found =
-		io_read_file(path, PROC_FILE_MAX, &text, NULL) < 0 ? NULL : strstr(text, key);
-
-	return found ? g_ascii_strtoull(found + strlen(key), NULL, 10) * 1024 : 0;
-}
-
 uint64_t host_available_memory(void)
 {
-	return read_kib("/proc/meminfo", "MemAvailable:") + read_kib("/proc/meminfo", "SwapFree:");
+	return proc_read_size("/proc/meminfo", "MemAvailable:") +
+	       proc_read_size("/proc/meminfo", "SwapFree:") + virt_unassigned_memory();
 }
 
 uint64_t host_resident_memory(const char *domain)
 {
-	g_autofree char *status =
-		g_strdup_printf("/proc/%d/status", (int)virt_find_process(domain, NULL));
-
-	return read_kib(status, "RssAnon:");
+	return virt_instance_memory(virt_find_instance(domain, NULL));
 }
 
 /* The caller closes *RET_CONN, also after an error. */

@@ -25,11 +25,11 @@ static int resume_guest(const struct gate_opts *opts, int owner_minor, struct fe
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
 	struct virt_info info;
-	pid_t pid = virt_find_process(opts->domain, NULL);
+	pid_t pid = virt_find_instance(opts->domain, NULL);
 	int r;
 
 	if (pid < 0)
-		return virt_find_process_error(pid, err);
+		return virt_find_error(pid, err);
 	if (pid == 0) {
 		log_info("%s: no guest on this node", opts->resource);
 		return 0;

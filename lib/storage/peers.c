@@ -11,6 +11,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/jobs.h"
 #include "lib/vm/peer.h"
 
 #define RETRY_MS 500
@@ -128,12 +129,12 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 	if (peer_query(opts, target, domain, query_deadline(opts->deadline), &target_info, NULL,
 		       &cause) < 0)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "%s; the source QEMU is gone, and the guest's state on %s is "
+				 "%s; the source instance is gone, and the guest's state on %s is "
 				 "unknown (%s)",
 				 failure, target, cause.text);
 	if (!has_run(target_info.state))
 		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s; the source QEMU is gone, and on %s the guest is %s: its "
+				 "%s; the source instance is gone, and on %s the guest is %s: its "
 				 "memory is lost; crm resource refresh %s boots it from its disk",
 				 failure, target, virt_state_name(target_info.state), domain);
 	log_warning("%s: running on %s, although the migration reported a failure: %s", domain,
@@ -160,12 +161,17 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 	const char *target = record->target;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct virt_info target_info;
-	bool switching_over = vm->info.state == VIRT_PAUSED_MIGRATING ||
-			      (vm->info.state == VIRT_PAUSED_USER && !user_paused);
-	int r = peer_query(vm->opts, target, vm->domain, query_deadline(vm->opts->deadline),
-			   &target_info, NULL, &cause);
+	/* That is how a restarted libvirtd reports a Xen domain that was suspended to be sent. */
+	const bool suspended = vm->info.state == VIRT_PMSUSPENDED;
+	const bool switching_over = suspended || vm->info.state == VIRT_PAUSED_MIGRATING ||
+				    (vm->info.state == VIRT_PAUSED_USER && !user_paused);
+	int r = vm_undo_suspend(vm, err);
 
 	*ret_migrated = false;
+	if (r < 0)
+		return r;
+	r = peer_query(vm->opts, target, vm->domain, query_deadline(vm->opts->deadline),
+		       &target_info, NULL, &cause);
 	if (r < 0 && !switching_over) {
 		log_warning("%s: still running on the source; an instance may be left on %s: %s",
 			    vm->domain, target, cause.text);
@@ -175,8 +181,9 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 				 "%s: left paused, because its state on %s is unknown (%s); if it "
-				 "is not running there, use: virsh resume '%s'",
-				 vm->domain, target, cause.text, vm->domain);
+				 "is not running there, use: virsh %s '%s'",
+				 vm->domain, target, cause.text,
+				 suspended ? "dompmwakeup" : "resume", vm->domain);
 	trace_event("state-queried", "%s on the source: %s; on %s: %s", vm->domain,
 		    virt_state_name(vm->info.state), target, virt_state_name(target_info.state));
 	if (has_run(target_info.state) && switching_over) {
@@ -192,5 +199,7 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 		if (r < 0)
 			return r;
 	}
+	if (suspended)
+		return virt_wake_up(vm->dom, err);
 	return switching_over ? virt_resume(vm->dom, err) : 0;
 }

@@ -100,10 +100,12 @@ static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = vm_ctx_load_shared_owner(vm, err);
-	if (r < 0 || !vm->guest.shared)
+	/* On DRBD, only a guest without run metadata needs it: a reboot on Xen may drop that. */
+	if (r < 0 ||
+	    (!vm->guest.shared && (!vm->guest.resource || vm->info.meta.state != RUN_META_NONE)))
 		return r;
-	/* Cached until the checkpoint has been added to it. */
-	owner_shared_set_caching(vm->guest.shared, true);
+	if (vm->guest.shared) /* cached until the checkpoint has been added to it */
+		owner_shared_set_caching(vm->guest.shared, true);
 	r = guest_register(vm->dom, &vm->guest, err);
 	if (r < 0)
 		return r;

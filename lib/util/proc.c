@@ -16,6 +16,7 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
+#define SIZES_FILE_MAX 65536
 #define REAP_GRACE_MS 500 /* after SIGKILL; longer means uninterruptible sleep */
 #define TERM_GRACE_MS 5000 /* between SIGTERM and SIGKILL, at most */
 
@@ -147,4 +148,23 @@ void proc_set_urgent(bool urgent)
 	/* A kernel with RT_GROUP_SCHED may refuse that. */
 	if (sched_setscheduler(0, urgent ? SCHED_RR : SCHED_OTHER, &param) < 0 || !urgent)
 		setpriority(PRIO_PROCESS, 0, urgent ? PRIO_MIN : 0);
+}
+
+uint64_t proc_read_size(const char *path, const char *key)
+{
+	ferry_autofree char *text = NULL;
+	const char *found =
+		io_read_file(path, SIZES_FILE_MAX, &text, NULL) < 0 ? NULL : strstr(text, key);
+
+	return found ? strtoull(found + strlen(key), NULL, 10) * 1024 : 0;
+}
+
+int proc_boot_id(char ret_id[UUID_SIZE])
+{
+	ferry_autofree char *text = NULL;
+	int r = io_read_file("/proc/sys/kernel/random/boot_id", UUID_SIZE, &text, NULL);
+
+	if (r == 0)
+		snprintf(ret_id, UUID_SIZE, "%s", text);
+	return r;
 }

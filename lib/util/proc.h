@@ -11,6 +11,7 @@
 
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
+#include "lib/util/ids.h"
 
 /* Returns a pidfd, which becomes readable when the process exits, or -errno. */
 int proc_open(pid_t pid);
@@ -44,3 +45,9 @@ int proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error
  * Does nothing without CAP_SYS_NICE.
  */
 void proc_set_urgent(bool urgent);
+
+/* The bytes in the line "KEY N kB" of /proc/meminfo or a process's status file; 0 if unknown. */
+uint64_t proc_read_size(const char *path, const char *key);
+
+/* The UUID that the kernel chose at this boot. Returns 0 or -errno. */
+int proc_boot_id(char ret_id[UUID_SIZE]);

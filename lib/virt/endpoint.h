@@ -3,6 +3,7 @@
  * A migration endpoint: the URIs of another node's libvirtd and of the migration stream.
  *
  *   tls  Both are encrypted; the stream by QEMU, with its own certificates (VIR_MIGRATE_TLS).
+ *        A hypervisor that cannot do that has its stream tunnelled.
  *   ssh  The stream is tunnelled through libvirt's connection (VIR_MIGRATE_TUNNELLED).
  *   tcp  Neither is encrypted.
  *   unix Both go to local sockets, which the caller forwards. It also fills in the endpoint.

@@ -32,7 +32,8 @@ int virt_get_host_info(struct virt_conn *conn, struct virt_host_info *ret_host,
 	memset(ret_host, 0, sizeof *ret_host);
 	if (conn->api->virConnectGetVersion(conn->conn, &qemu) < 0 ||
 	    conn->api->virConnectGetLibVersion(conn->conn, &libvirt) < 0)
-		return virt_api_error(conn->api, err, "cannot get the QEMU and libvirt versions");
+		return virt_api_error(conn->api, err,
+				      "cannot get the hypervisor's and libvirt's versions");
 	xml = conn->api->virConnectGetCapabilities(conn->conn);
 	if (!xml)
 		return virt_api_error(conn->api, err, "cannot get the host capabilities");

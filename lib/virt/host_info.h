@@ -6,7 +6,8 @@
 #include "lib/virt/virt.h"
 
 struct virt_host_info {
-	uint64_t qemu, libvirt; /* major * 1000000 + minor * 1000 + release */
+	uint64_t qemu, libvirt; /* the former is any hypervisor's; major * 1000000 + minor * 1000 +
+				   release */
 	char host_cpu[MANIFEST_WORD];
 };
 

@@ -12,9 +12,10 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/qemu_priv.h"
+#include "lib/virt/xen_priv.h"
 
-static const struct hypervisor_driver *const drivers[] = { &qemu_driver };
-static const struct hypervisor_driver *driver = &qemu_driver;
+static const struct hypervisor_driver *const drivers[] = { &qemu_driver, &xen_driver };
+static const struct hypervisor_driver *selected;
 
 bool hypervisor_select(const char *uri)
 {
@@ -27,32 +28,88 @@ bool hypervisor_select(const char *uri)
 
 	for (size_t i = 0; i < G_N_ELEMENTS(drivers); i++) {
 		if (strcmp(scheme, drivers[i]->scheme) == 0) {
-			driver = drivers[i];
+			selected = drivers[i];
 			return true;
 		}
 	}
 	return false;
 }
 
+const struct hypervisor_driver *hypervisor_native(void)
+{
+	return xen_is_dom0() != 0 ? &xen_driver : &qemu_driver;
+}
+
 const struct hypervisor_driver *hypervisor_get(void)
 {
-	return driver;
+	if (!selected)
+		selected = hypervisor_native();
+	return selected;
 }
 
-pid_t virt_find_process(const char *domain, const char *uuid)
+bool hypervisor_has(enum hypervisor_feature feature)
 {
-	return driver->find_process(domain, uuid);
+	return hypervisor_get()->features & feature;
 }
 
-int virt_find_process_error(int r, struct ferry_error *err)
+const struct hypervisor_driver *hypervisor_for_domain(const char *type)
 {
-	return error_set(err, OCF_ERR_GENERIC, -r, "cannot search /proc for QEMU: %s",
+	for (size_t i = 0; i < G_N_ELEMENTS(drivers); i++)
+		if (g_strv_contains(drivers[i]->domain_types, type))
+			return drivers[i];
+	return NULL;
+}
+
+pid_t virt_find_instance(const char *domain, const char *uuid)
+{
+	return hypervisor_get()->find_instance(domain, uuid);
+}
+
+int virt_find_error(int r, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", hypervisor_get()->search_error,
 			 strerror(-r));
+}
+
+int virt_instance_start(pid_t id, uint64_t *ret_start)
+{
+	return hypervisor_get()->instance_start(id, ret_start);
+}
+
+bool virt_instance_alive(pid_t id, uint64_t start)
+{
+	return hypervisor_get()->instance_alive(id, start);
+}
+
+int virt_instance_wait_gone(pid_t id, uint64_t start, struct ferry_deadline deadline,
+			    struct ferry_error *err)
+{
+	return hypervisor_get()->instance_wait_gone(id, start, deadline, err);
+}
+
+int virt_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return hypervisor_get()->instance_kill(id, deadline, err);
+}
+
+uint64_t virt_instance_memory(pid_t id)
+{
+	return id > 0 ? hypervisor_get()->instance_memory(id) : 0;
+}
+
+uint64_t virt_unassigned_memory(void)
+{
+	return hypervisor_get()->unassigned_memory ? hypervisor_get()->unassigned_memory() : 0;
+}
+
+int virt_undo_suspend(struct virt_dom *dom, struct ferry_error *err)
+{
+	return hypervisor_get()->undo_suspend ? hypervisor_get()->undo_suspend(dom, err) : 0;
 }
 
 char *virt_status_path(const char *domain)
 {
-	return g_strdup_printf("%s/%s.xml", driver->status_dir, domain);
+	return g_strdup_printf("%s/%s.xml", hypervisor_get()->status_dir, domain);
 }
 
 int virt_status_read(const char *domain, struct domstatus *ret_status)
@@ -78,7 +135,7 @@ int virt_status_read(const char *domain, struct domstatus *ret_status)
 
 bool virt_status_active(const char *domain, struct domstatus *ret_status)
 {
-	return virt_status_read(domain, ret_status) == 0 && driver->is_alive(ret_status);
+	return virt_status_read(domain, ret_status) == 0 && hypervisor_get()->is_alive(ret_status);
 }
 
 bool virt_status_next(DIR **dir, struct domstatus *ret_status)
@@ -86,7 +143,7 @@ bool virt_status_next(DIR **dir, struct domstatus *ret_status)
 	const struct dirent *entry;
 
 	if (!*dir)
-		*dir = opendir(driver->status_dir);
+		*dir = opendir(hypervisor_get()->status_dir);
 	while (*dir && (entry = readdir(*dir))) {
 		const char *dot = strrchr(entry->d_name, '.');
 		char name[NAME_SIZE];
@@ -102,30 +159,31 @@ bool virt_status_next(DIR **dir, struct domstatus *ret_status)
 
 struct domlog_position virt_log_position(const char *domain)
 {
-	return driver->log_position(domain);
+	return hypervisor_get()->log_position ? hypervisor_get()->log_position(domain)
+					      : (struct domlog_position){ 0 };
 }
 
 bool virt_log_migrated(const char *domain, const struct domlog_position *since)
 {
-	return driver->log_migrated(domain, since);
+	return hypervisor_get()->log_migrated && hypervisor_get()->log_migrated(domain, since);
 }
 
 char *virt_managed_save_path(const char *domain)
 {
-	return g_strdup_printf("%s/%s.save", driver->managed_save_dir, domain);
+	return g_strdup_printf("%s/%s.save", hypervisor_get()->managed_save_dir, domain);
 }
 
 int virt_activate_blocks(struct virt_dom *dom, struct ferry_error *err)
 {
-	return driver->activate_blocks(dom, err);
+	return hypervisor_get()->activate_blocks ? hypervisor_get()->activate_blocks(dom, err) : 0;
 }
 
 enum virt_state virt_query_hypervisor(struct virt_dom *dom)
 {
-	return driver->query_state(dom);
+	return hypervisor_get()->query_state(dom);
 }
 
 bool virt_has_never_run(struct virt_dom *dom)
 {
-	return driver->has_never_run(dom);
+	return hypervisor_get()->has_never_run && hypervisor_get()->has_never_run(dom);
 }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What libvirt's API does not cover: the hypervisor's processes and monitor, and the private files
- * of its libvirt driver. The virt_*() functions below dispatch to the selected driver.
+ * How hypervisors differ, and what libvirt's API does not cover: their processes or domains, and
+ * the private files of their libvirt drivers. The virt_*() functions below dispatch to the selected
+ * driver, which is QEMU's or Xen's. Other code asks for a feature, never for a hypervisor.
  *
- * QEMU's is the only driver, and more depends on it: callers prove that a domain is gone by its
- * process, and migrate.c, save.c and the parsers in lib/domain follow libvirt's QEMU driver.
+ * An instance is what runs a domain: QEMU's process, or Xen's domain. It has a positive ID, which
+ * is a process ID only with QEMU. IDs are reused, so an opaque start value tells instances apart.
  */
 #pragma once
 
@@ -14,36 +15,85 @@
 
 #include "lib/domain/domlog.h"
 #include "lib/domain/domstatus.h"
+#include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
-/* Also the default of the parameter "hypervisor". */
 #define QEMU_SYSTEM_URI "qemu:///system"
 
 #define HYPERVISOR_SAVE_HEADER_MAX 128
 
 struct virt_dom;
+struct virt_info;
+
+enum hypervisor_feature {
+	/* A paused domain can be saved and migrated. Gates need that. */
+	HYPERVISOR_HOLD = 1 << 0,
+	/* A save takes flags and XML, and a restore takes XML. */
+	HYPERVISOR_SAVE_OPTIONS = 1 << 1,
+	/* A managed save is restored only by a start that wants it. */
+	HYPERVISOR_FORCE_BOOT = 1 << 2,
+	/* Disks can be copied while the domain runs, also in a migration. */
+	HYPERVISOR_BLOCK_COPY = 1 << 3,
+	/* A migration has statistics, limits, convergence, parallel streams, and TLS of its own. */
+	HYPERVISOR_MIGRATION_CONTROL = 1 << 4,
+	HYPERVISOR_GUEST_AGENT = 1 << 5,
+	/* libvirt keeps UEFI variables and TPM state for a domain. */
+	HYPERVISOR_FIRMWARE_STATE = 1 << 6,
+};
 
 struct hypervisor_driver {
+	const char *name; /* "QEMU" */
+	const char *instance_name; /* "QEMU process" */
+	const char *search_error; /* what find_instance() was unable to do */
 	const char *scheme; /* of its libvirt URIs */
 	const char *system_uri;
+	const char *const *domain_types; /* of <domain type=>; ends with NULL */
+	unsigned int features;
 	const char *status_dir; /* has NAME.xml for each active domain */
 	const char *config_dir; /* has NAME.xml for each persistent domain */
 	const char *managed_save_dir; /* has NAME.save */
 	const char *native_format; /* for virConnectDomainXMLToNative() */
-	size_t save_header_size; /* bytes, at most HYPERVISOR_SAVE_HEADER_MAX */
+	const char *inert_interface; /* an <interface type=> for which that creates no device */
 
-	/* Turn the header that libvirt writes first into that of a complete image (save.h). */
+	/*
+	 * Bytes that libvirt rewrites at the end of a save, at most HYPERVISOR_SAVE_HEADER_MAX; or
+	 * 0. finish_save_header() turns the first version into the final one (save.h).
+	 */
+	size_t save_header_size;
 	int (*finish_save_header)(void *header, struct ferry_error *err);
 
-	/* Whether a status file describes a live domain, rather than being left over. */
-	bool (*is_alive)(const struct domstatus *status);
+	/*
+	 * Without HYPERVISOR_SAVE_OPTIONS: read the save image FD past its XML, and return what
+	 * replaces that part to give the domain this XML. The caller frees it. NULL on error.
+	 */
+	void *(*replace_save_xml)(int fd, const char *xml, size_t *ret_len,
+				  struct ferry_error *err);
 
-	/* The rest are described at the functions that call them. */
-	pid_t (*find_process)(const char *domain, const char *uuid);
+	/* Whether a status file describes a live domain, rather than being left over. May amend it.
+	 */
+	bool (*is_alive)(struct domstatus *status);
+
+	/* Optional: correct what libvirt has said about a domain. */
+	void (*amend_info)(struct virt_dom *dom, struct virt_info *info);
+
+	/* Ask the domain's job to end. 0, or -1 with libvirt's last error. */
+	int (*abort_job)(struct virt_dom *dom);
+
+	/* The rest are described at the functions that call them. Those at the end are optional. */
+	pid_t (*find_instance)(const char *domain, const char *uuid);
+	int (*instance_start)(pid_t id, uint64_t *ret_start);
+	bool (*instance_alive)(pid_t id, uint64_t start);
+	int (*instance_wait_gone)(pid_t id, uint64_t start, struct ferry_deadline deadline,
+				  struct ferry_error *err);
+	int (*instance_kill)(pid_t id, struct ferry_deadline deadline, struct ferry_error *err);
+	uint64_t (*instance_memory)(pid_t id);
+	enum virt_state (*query_state)(struct virt_dom *dom);
+
+	uint64_t (*unassigned_memory)(void);
+	int (*undo_suspend)(struct virt_dom *dom, struct ferry_error *err);
 	struct domlog_position (*log_position)(const char *domain);
 	bool (*log_migrated)(const char *domain, const struct domlog_position *since);
 	int (*activate_blocks)(struct virt_dom *dom, struct ferry_error *err);
-	enum virt_state (*query_state)(struct virt_dom *dom);
 	bool (*has_never_run)(struct virt_dom *dom);
 };
 
@@ -54,18 +104,49 @@ struct hypervisor_driver {
  */
 bool hypervisor_select(const char *uri);
 
-/* The selected driver. Defaults to QEMU: stop and monitor must work despite an invalid URI. */
+/* Xen's driver in its dom0, and otherwise QEMU's. */
+const struct hypervisor_driver *hypervisor_native(void);
+
+/* The selected driver; by default the native one, so that a stop works despite an invalid URI. */
 const struct hypervisor_driver *hypervisor_get(void);
 
-/*
- * Find the process that runs the domain with this name or UUID (either may be NULL), without
- * relying on libvirtd. Processes of unprivileged users never count. Returns its pid; 0, which
- * proves that the domain is not running on this node; or -errno if that is unknown.
- */
-pid_t virt_find_process(const char *domain, const char *uuid);
+bool hypervisor_has(enum hypervisor_feature feature);
 
-/* Fill ERR for R, a negative result of virt_find_process(). Returns R. */
-int virt_find_process_error(int r, struct ferry_error *err);
+/* The driver for this <domain type=>, or NULL. */
+const struct hypervisor_driver *hypervisor_for_domain(const char *type);
+
+/*
+ * Find the instance of the domain with this name or UUID (either may be NULL), without relying on
+ * libvirtd. Processes of unprivileged users never count. Returns its ID; 0, which proves that the
+ * domain is not running on this node; or -errno if that is unknown.
+ */
+pid_t virt_find_instance(const char *domain, const char *uuid);
+
+/* Fill ERR for R, a negative result of virt_find_instance(). Returns R. */
+int virt_find_error(int r, struct ferry_error *err);
+
+/* Get the start value. Returns 0, or -errno if there is no such instance or that is unknown. */
+int virt_instance_start(pid_t id, uint64_t *ret_start);
+
+/* False only if the instance is known to be gone. */
+bool virt_instance_alive(pid_t id, uint64_t start);
+
+/* Returns 0 once it is gone, -ETIMEDOUT or another -errno. */
+int virt_instance_wait_gone(pid_t id, uint64_t start, struct ferry_deadline deadline,
+			    struct ferry_error *err);
+
+/* Destroy it without libvirtd, and wait as virt_instance_wait_gone() does. */
+int virt_instance_kill(pid_t id, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Bytes that the instance occupies, and that the hypervisor has apart from Linux; 0 if unknown. */
+uint64_t virt_instance_memory(pid_t id);
+uint64_t virt_unassigned_memory(void);
+
+/*
+ * Let a local domain that is VIRT_STRANDED run again, and do nothing to any other. That state
+ * proves that no save image or other node has all of its memory.
+ */
+int virt_undo_suspend(struct virt_dom *dom, struct ferry_error *err);
 
 /* The path of libvirt's status file, which the caller frees. */
 char *virt_status_path(const char *domain);
@@ -73,7 +154,7 @@ char *virt_status_path(const char *domain);
 /* Read libvirt's status file. On any error, including unexpected content, query libvirtd. */
 int virt_status_read(const char *domain, struct domstatus *ret_status);
 
-/* Likewise, for a live domain only. False does not prove absence: see virt_find_process(). */
+/* Likewise, for a live domain only. False does not prove absence: see virt_find_instance(). */
 bool virt_status_active(const char *domain, struct domstatus *ret_status);
 
 /* Iterate over all live domains; false at the end. Start with *DIR NULL; the caller closes it. */

@@ -120,7 +120,9 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 {
-	const unsigned int flags = VIR_DOMAIN_START_PAUSED | VIR_DOMAIN_START_FORCE_BOOT;
+	const unsigned int flags =
+		VIR_DOMAIN_START_PAUSED |
+		(hypervisor_has(HYPERVISOR_FORCE_BOOT) ? VIR_DOMAIN_START_FORCE_BOOT : 0);
 	struct virt_conn conn = { dom->api, dom->api->virDomainGetConnect(dom->dom) };
 	virt_autodom struct virt_dom *active = NULL;
 	ferry_autofree char *completed = NULL;
@@ -160,7 +162,8 @@ int virt_get_definition(struct virt_dom *dom, char **ret_xml, struct ferry_error
 
 int virt_undefine(struct virt_dom *dom, struct ferry_error *err)
 {
-	const unsigned int flags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM;
+	const unsigned int keep = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM;
+	const unsigned int flags = hypervisor_has(HYPERVISOR_FIRMWARE_STATE) ? keep : 0;
 
 	if (dom->api->virDomainUndefineFlags(dom->dom, flags) < 0)
 		return virt_api_error(dom->api, err, "cannot undefine the domain");
@@ -240,24 +243,4 @@ int virt_destroy(struct virt_dom *dom, struct ferry_error *err)
 	/* Flags 0: SIGTERM, then SIGKILL after libvirt's own wait. */
 	return check_stop_result(dom, dom->api->virDomainDestroyFlags(dom->dom, 0),
 				 "cannot destroy the domain", err);
-}
-
-int virt_save_file(struct virt_dom *dom, const char *path, const char *xml, struct ferry_error *err)
-{
-	ferry_autofree char *completed = NULL;
-	int r = virt_complete_xml(xml, &completed, err);
-
-	if (r < 0)
-		return r;
-	if (dom->api->virDomainSaveFlags(dom->dom, path, completed ? completed : xml,
-					 VIR_DOMAIN_SAVE_PAUSED) < 0)
-		return virt_api_error(dom->api, err, "cannot save the domain");
-	return 0;
-}
-
-int virt_restore_file(struct virt_conn *conn, const char *path, struct ferry_error *err)
-{
-	if (conn->api->virDomainRestoreFlags(conn->conn, path, NULL, VIR_DOMAIN_SAVE_PAUSED) < 0)
-		return virt_api_error(conn->api, err, "cannot restore the domain");
-	return 0;
 }

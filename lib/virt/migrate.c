@@ -82,25 +82,35 @@ static int job_connect(struct migration_job *job, struct ferry_error *err)
 	return job->thread_dom ? 0 : virt_api_error(api, err, "cannot connect for the migration");
 }
 
+static unsigned int get_flags(const struct virt_migration *migration)
+{
+	const enum endpoint_transport transport = migration->endpoint->transport;
+	unsigned int flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER;
+
+	if (migration->paused)
+		flags |= VIR_MIGRATE_PAUSED;
+	if (!migration->endpoint->migrate_uri[0])
+		flags |= VIR_MIGRATE_TUNNELLED;
+	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return flags;
+	if (transport == ENDPOINT_TLS)
+		flags |= VIR_MIGRATE_TLS;
+	if (migration->others_shared)
+		flags |= VIR_MIGRATE_UNSAFE;
+	if (migration->parallel)
+		flags |= VIR_MIGRATE_PARALLEL;
+	if (migration->convergence == VIRT_CONVERGE_AUTO)
+		flags |= VIR_MIGRATE_AUTO_CONVERGE;
+	return flags | VIR_MIGRATE_ABORT_ON_ERROR;
+}
+
 static int job_build_params(struct migration_job *job, struct ferry_error *err)
 {
 	const struct virt_api *api = job->dom->api;
 	const struct virt_migration *migration = job->migration;
 	int max = 0, r = 0;
 
-	job->flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER | VIR_MIGRATE_ABORT_ON_ERROR;
-	if (migration->paused)
-		job->flags |= VIR_MIGRATE_PAUSED;
-	if (migration->endpoint->transport == ENDPOINT_TLS)
-		job->flags |= VIR_MIGRATE_TLS;
-	if (migration->endpoint->transport == ENDPOINT_SSH)
-		job->flags |= VIR_MIGRATE_TUNNELLED;
-	if (migration->others_shared)
-		job->flags |= VIR_MIGRATE_UNSAFE;
-	if (migration->parallel)
-		job->flags |= VIR_MIGRATE_PARALLEL;
-	if (migration->convergence == VIRT_CONVERGE_AUTO)
-		job->flags |= VIR_MIGRATE_AUTO_CONVERGE;
+	job->flags = get_flags(migration);
 	if (migration->endpoint->migrate_uri[0])
 		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
 						  VIR_MIGRATE_PARAM_URI,
@@ -109,7 +119,7 @@ static int job_build_params(struct migration_job *job, struct ferry_error *err)
 		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
 						  VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
 						  migration->endpoint->listen);
-	if (migration->parallel)
+	if (job->flags & VIR_MIGRATE_PARALLEL)
 		r |= api->virTypedParamsAddInt(&job->params, &job->nparams, &max,
 					       VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS,
 					       (int)migration->parallel);
@@ -131,7 +141,7 @@ static int job_build_params(struct migration_job *job, struct ferry_error *err)
 						  VIR_MIGRATE_PARAM_DEST_XML,
 						  completed ? completed : migration->dest_xml);
 	}
-	if (migration->bandwidth_mib)
+	if (migration->bandwidth_mib && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		r |= api->virTypedParamsAddULLong(&job->params, &job->nparams, &max,
 						  VIR_MIGRATE_PARAM_BANDWIDTH,
 						  migration->bandwidth_mib);
@@ -227,7 +237,9 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 		 */
 		if (fds[1].fd >= 0 && !deadline_passed(deadline) && migration_confirmed(job))
 			continue;
-		active = get_progress(job->dom, &progress);
+		active = hypervisor_has(HYPERVISOR_MIGRATION_CONTROL)
+				 ? get_progress(job->dom, &progress)
+				 : 0;
 
 		if (active == 1)
 			*last = progress;
@@ -263,7 +275,7 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 			deadline_sleep(deadline_never(), ABORT_DELAY_MS);
 		}
 		if (cancelled) /* repeatedly: the job may not have started yet */
-			job->dom->api->virDomainAbortJob(job->dom->dom);
+			hypervisor_get()->abort_job(job->dom);
 	}
 }
 
@@ -293,7 +305,8 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 
 	if (cause->code) /* more specific than libvirt's "operation aborted" */
 		return error_set(err, cause->code, cause->err, "%s", cause->text);
-	if (!job->sent && is_connection_error(job->error_code))
+	if (!job->sent && is_connection_error(job->error_code) &&
+	    hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		endpoint_migration_hint(job->migration->endpoint, hint, sizeof hint);
 	/* The message may include all of QEMU's output; truncate it so that the hint fits. */
 	return error_set(err, job->error.code,
@@ -338,7 +351,7 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	job.done_fd = eventfd(0, EFD_CLOEXEC);
 	if (job.done_fd < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "eventfd: %s", strerror(errno));
-	if (migration->downtime_ms)
+	if (migration->downtime_ms && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		dom->api->virDomainMigrateSetMaxDowntime(dom->dom, migration->downtime_ms, 0);
 
 	r = pthread_create(&thread, NULL, migrate_thread, &job);
@@ -374,7 +387,7 @@ int virt_abort_job(struct virt_dom *dom, struct ferry_error *err)
 
 	if (active <= 0)
 		return active;
-	if (dom->api->virDomainAbortJob(dom->dom) < 0 &&
+	if (hypervisor_get()->abort_job(dom) < 0 &&
 	    virt_api_errno(dom->api) != VIR_ERR_OPERATION_INVALID)
 		return virt_api_error(dom->api, err, "cannot abort the domain's job");
 	return 0;
@@ -388,6 +401,8 @@ int64_t virt_get_downtime(struct virt_dom *dom)
 	int nparams = 0, type = VIR_DOMAIN_JOB_NONE;
 	bool found;
 
+	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return -1;
 	/* The source has sent these statistics. Keep them for virsh domjobinfo --completed. */
 	if (api->virDomainGetJobStats(dom->dom, &type, &params, &nparams,
 				      VIR_DOMAIN_JOB_STATS_COMPLETED |

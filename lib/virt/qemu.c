@@ -13,7 +13,9 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
 #include "lib/virt/qemu_priv.h"
+#include "lib/virt/virt_priv.h"
 
 #define QEMU_STATUS_DIR "/run/libvirt/qemu"
 #define QEMU_LOG_DIR "/var/log/libvirt/qemu"
@@ -152,7 +154,7 @@ static pid_t qemu_find_process(const char *domain, const char *uuid)
 	return -errno;
 }
 
-static bool qemu_is_alive(const struct domstatus *status)
+static bool qemu_is_alive(struct domstatus *status)
 {
 	return qemu_process_matches(status->pid, status->name, status->uuid);
 }
@@ -208,17 +210,46 @@ static int qemu_finish_save_header(void *header, struct ferry_error *err)
 	return 0;
 }
 
+static int qemu_abort_job(struct virt_dom *dom)
+{
+	return dom->api->virDomainAbortJob(dom->dom);
+}
+
+static int qemu_start_time(pid_t pid, uint64_t *ret_start)
+{
+	return proc_start_time(pid, ret_start, NULL);
+}
+
+static uint64_t qemu_resident_memory(pid_t pid)
+{
+	ferry_autofree char *path = g_strdup_printf("/proc/%d/status", (int)pid);
+
+	return proc_read_size(path, "RssAnon:");
+}
+
 const struct hypervisor_driver qemu_driver = {
+	.name = "QEMU",
+	.instance_name = "QEMU process",
+	.search_error = "cannot search /proc for QEMU",
 	.scheme = "qemu",
 	.system_uri = QEMU_SYSTEM_URI,
+	.domain_types = (const char *const[]){ "kvm", "qemu", NULL },
+	.features = ~0U,
 	.status_dir = QEMU_STATUS_DIR,
 	.config_dir = "/etc/libvirt/qemu",
 	.managed_save_dir = QEMU_LIB_DIR "/save",
 	.native_format = "qemu-argv",
+	.inert_interface = "user",
 	.save_header_size = SAVE_HEADER_SIZE,
 	.finish_save_header = qemu_finish_save_header,
 	.is_alive = qemu_is_alive,
-	.find_process = qemu_find_process,
+	.abort_job = qemu_abort_job,
+	.find_instance = qemu_find_process,
+	.instance_start = qemu_start_time,
+	.instance_alive = proc_alive,
+	.instance_wait_gone = proc_wait_gone,
+	.instance_kill = proc_terminate,
+	.instance_memory = qemu_resident_memory,
 	.log_position = qemu_log_position,
 	.log_migrated = qemu_log_migrated,
 	.activate_blocks = qmp_activate_blocks,

@@ -220,3 +220,46 @@ int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_e
 	free(restore);
 	return r;
 }
+
+/* Feed libvirt the image FD with another beginning. */
+static int restore_edited(struct virt_conn *conn, int fd, const char *xml, struct ferry_error *err)
+{
+	size_t len = 0;
+	ferry_autofree char *start = hypervisor_get()->replace_save_xml(fd, xml, &len, err);
+	ferry_autofree char *buf = g_malloc(REPLAY_MAX);
+	struct virt_restore *restore = NULL;
+	ssize_t n = 0;
+	int r;
+
+	if (!start)
+		return -EPROTO;
+	r = virt_restore_begin(conn, deadline_never(), &restore, err);
+	if (r < 0)
+		return r;
+	r = virt_restore_write(restore, start, len);
+	while (r == 0 && (n = read(fd, buf, REPLAY_MAX)) > 0)
+		r = virt_restore_write(restore, buf, (size_t)n);
+	return virt_restore_end(restore, r == 0 && n == 0, err);
+}
+
+int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
+		      struct ferry_error *err)
+{
+	ferry_autofree char *completed = NULL;
+	ferry_autoclose int fd = -1;
+	int r = xml ? virt_complete_xml(xml, &completed, err) : 0;
+
+	if (r < 0)
+		return r;
+	xml = completed ? completed : xml;
+	if (!xml || hypervisor_has(HYPERVISOR_SAVE_OPTIONS)) {
+		if (conn->api->virDomainRestoreFlags(conn->conn, path, xml,
+						     VIR_DOMAIN_SAVE_PAUSED) < 0)
+			return virt_api_error(conn->api, err, "cannot restore the domain");
+		return 0;
+	}
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+	return restore_edited(conn, fd, xml, err);
+}

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/fifo.h"
 #include "lib/virt/save.h"
@@ -17,13 +18,14 @@
 
 struct virt_save {
 	struct virt_fifo fifo;
+	struct virt_dom *dom;
 	int stream_fd; /* read end of the first FIFO */
 	int latch_fd; /* the second FIFO, opened read-write; -1 until data arrives */
 	size_t latch_bytes; /* padding still in the latch */
 	unsigned char header[HYPERVISOR_SAVE_HEADER_MAX];
 	size_t header_size;
 	size_t header_read, header_returned; /* bytes from libvirt, bytes to the caller */
-	bool eof;
+	bool has_data, eof;
 };
 
 /*
@@ -35,6 +37,8 @@ static int save_call(struct virt_fifo *fifo)
 	virTypedParameterPtr params = NULL;
 	int n = 0, size = 0, r = -1;
 
+	if (!hypervisor_has(HYPERVISOR_SAVE_OPTIONS))
+		return fifo->api->virDomainSaveFlags(fifo->dom, fifo->path, NULL, 0);
 	if (fifo->api->virTypedParamsAddString(&params, &n, &size, VIR_DOMAIN_SAVE_PARAM_FILE,
 					       fifo->path) == 0 &&
 	    (!fifo->dxml ||
@@ -75,6 +79,7 @@ int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
 
 	save->stream_fd = save->latch_fd = -1;
 	save->header_size = hypervisor_get()->save_header_size;
+	save->dom = dom;
 	save->fifo.api = dom->api;
 	save->fifo.dom = dom->dom;
 	r = start_save(save, dom, deadline, err);
@@ -142,11 +147,17 @@ static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct
 			return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 					 "save timed out; raise the stop timeout, or use a faster "
 					 "checkpoint store");
+		if (n > 0 && !save->has_data && save->header_size == 0)
+			fifo_enlarge(save->stream_fd);
+		save->has_data |= n > 0;
 		if (n > 0 || (n == 0 && save->latch_fd >= 0))
 			return n;
 		if (n < 0 && errno != EAGAIN && errno != EINTR)
 			return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", save->fifo.path,
 					 strerror(errno));
+		/* Without a latch, only the call's result tells a whole image from a part. */
+		if (n == 0 && save->has_data)
+			return fifo_join(&save->fifo, err);
 		r = fifo_wait(&save->fifo, save->stream_fd, POLLIN);
 		if (r == 1)
 			continue;
@@ -232,7 +243,7 @@ static void abort_save(struct virt_save *save)
 	struct ferry_error ignored = FERRY_ERROR_INIT;
 	char buf[4096];
 
-	if (save->latch_fd < 0 && save->stream_fd >= 0) {
+	if (save->latch_fd < 0 && save->stream_fd >= 0 && save->header_size > 0) {
 		/*
 		 * libvirt may be about to open the path, and must find a reader. Wait for its first
 		 * write, then install the latch so that the save cannot complete.
@@ -256,7 +267,15 @@ static void abort_save(struct virt_save *save)
 	 * needs.
 	 */
 	if (!save->eof)
-		save->fifo.api->virDomainAbortJob(save->fifo.dom);
+		hypervisor_get()->abort_job(save->dom);
+}
+
+static void undo_suspend(struct virt_dom *dom)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (virt_undo_suspend(dom, &err) < 0)
+		log_error("%s", err.text);
 }
 
 int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
@@ -269,12 +288,15 @@ int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 	r = durable ? virt_save_release(save, err) : -ECANCELED;
 	if (r == 0)
 		r = fifo_join(&save->fifo, err);
-	if (r < 0 && save->fifo.started && !save->fifo.joined) {
-		abort_save(save);
+	if (r < 0 && save->fifo.started) {
+		if (!save->fifo.joined)
+			abort_save(save);
 		if (fifo_join(&save->fifo, &ignored) == 0)
 			r = error_set(err, OCF_ERR_GENERIC, ENODATA,
 				      "libvirt saved and destroyed the domain, but the image was "
 				      "not stored");
+		else
+			undo_suspend(save->dom);
 	}
 	if (save->stream_fd >= 0)
 		close(save->stream_fd);
@@ -282,5 +304,19 @@ int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 		close(save->latch_fd);
 	fifo_clear(&save->fifo);
 	free(save);
+	return r;
+}
+
+int virt_save_file(struct virt_dom *dom, const char *path, const char *xml, struct ferry_error *err)
+{
+	ferry_autofree char *completed = NULL;
+	int r = xml ? virt_complete_xml(xml, &completed, err) : 0;
+
+	if (r < 0)
+		return r;
+	if (dom->api->virDomainSaveFlags(dom->dom, path, completed ? completed : xml, 0) == 0)
+		return 0;
+	r = virt_api_error(dom->api, err, "cannot save the domain");
+	undo_suspend(dom);
 	return r;
 }

@@ -8,6 +8,9 @@
  * arrives, we replace the FIFO with a second, full one, the latch, so that this last write blocks.
  * virt_save_end() drains the latch once the image is durable, or removes it, in which case the
  * domain survives. Source: qemuSaveImageCreate() in libvirt 9.0.
+ *
+ * If the hypervisor's driver rewrites no header, there is no latch: the domain is destroyed as soon
+ * as the end of the image is in the FIFO. It survives an abort until then.
  */
 #pragma once
 
@@ -18,7 +21,7 @@
 struct virt_save;
 struct virt_restore;
 
-/* Start saving DOM, which pauses it. The image will restore to the paused state. */
+/* Start saving DOM, which must be running unless the hypervisor has HYPERVISOR_HOLD. */
 int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
 		    struct virt_save **ret_save, struct ferry_error *err);
 
@@ -37,7 +40,7 @@ int virt_save_release(struct virt_save *save, struct ferry_error *err);
  *
  * On success the domain is destroyed. On error it still exists, paused or, if it ran before,
  * possibly running. The exception is -ENODATA: libvirt destroyed it although the image was not
- * stored. That is only possible if nothing was read at all.
+ * stored. With a latch, that is only possible if nothing was read at all.
  */
 int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err);
 
@@ -56,3 +59,15 @@ int virt_restore_write(void *arg, const void *buf, size_t len);
  * image and creates no domain. On success the domain is paused.
  */
 int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_error *err);
+
+/*
+ * Save the domain to the file PATH, and destroy it. After an error it runs on. XML, unless NULL,
+ * replaces its own, from which it may differ in its disks' sources. That needs
+ * HYPERVISOR_SAVE_OPTIONS.
+ */
+int virt_save_file(struct virt_dom *dom, const char *path, const char *xml,
+		   struct ferry_error *err);
+
+/* Restore a domain from that file, paused. XML is as above, but works with any hypervisor. */
+int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
+		      struct ferry_error *err);

@@ -235,7 +235,8 @@ static void detach_from_host(xmlNode *devices)
 
 	remove_children(devices, host_backed, true);
 	for (node = xml_child(devices, "interface"); node; node = xml_next(node, "interface")) {
-		xmlSetProp(node, (const xmlChar *)"type", (const xmlChar *)"user");
+		xmlSetProp(node, (const xmlChar *)"type",
+			   (const xmlChar *)hypervisor_get()->inert_interface);
 		remove_children(node, frontend, false);
 	}
 }

@@ -203,6 +203,8 @@ int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry
 		return 0;
 	}
 	info.state = domstate_from_api(info.raw_state, info.raw_reason);
+	if (hypervisor_get()->amend_info)
+		hypervisor_get()->amend_info(dom, &info);
 	info.persistent = dom->api->virDomainIsPersistent(dom->dom) == 1;
 	if (info.persistent) {
 		int autostart = 0;

@@ -102,22 +102,12 @@ int virt_complete_xml(const char *xml, char **ret_xml, struct ferry_error *err);
 int virt_get_live_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
 
 /*
- * Create a transient domain from XML, or start a defined one, paused, with force-boot (a managed
- * save is never silently restored).
+ * Create a transient domain from XML, or start a defined one, paused. A managed save is ignored
+ * only with HYPERVISOR_FORCE_BOOT.
  */
 int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom **ret_dom,
 		       struct ferry_error *err);
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err);
-
-/*
- * Save the domain to the file PATH and destroy it. It will be restored with XML, which may differ
- * in its disks' sources. After an error it runs on. For checkpoints, see save.h instead.
- */
-int virt_save_file(struct virt_dom *dom, const char *path, const char *xml,
-		   struct ferry_error *err);
-
-/* Restore a domain from that file, paused. */
-int virt_restore_file(struct virt_conn *conn, const char *path, struct ferry_error *err);
 
 /* Delete the managed save image that libvirt keeps for a defined domain. */
 int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err);

@@ -201,7 +201,7 @@ static bool identity_in_use(const struct identity *identity)
 {
 	struct migration_record record;
 
-	return virt_find_process(identity->name, identity->uuid) != 0 ||
+	return virt_find_instance(identity->name, identity->uuid) != 0 ||
 	       restore_is_locked(identity->name) ||
 	       (migration_file_read(identity->name, &record, NULL) == 0 &&
 		record.phase != MIGRATION_NONE);
@@ -228,7 +228,7 @@ int vm_identify(struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_erro
 		memcpy(vm->uuid, identity.uuid, sizeof vm->uuid);
 		return 0;
 	}
-	if (r < 0 && (found < 0 || !vm->domain[0] || vm_find_process(vm) == 0))
+	if (r < 0 && (found < 0 || !vm->domain[0] || vm_find_instance(vm) == 0))
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	if (found < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
@@ -261,14 +261,14 @@ int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err
 			 vm->domain, vm->opts->config);
 }
 
-pid_t vm_find_process(const struct vm_ctx *vm)
+pid_t vm_find_instance(const struct vm_ctx *vm)
 {
-	return virt_find_process(vm->domain, vm->uuid[0] ? vm->uuid : NULL);
+	return virt_find_instance(vm->domain, vm->uuid[0] ? vm->uuid : NULL);
 }
 
 bool vm_is_absent(const struct vm_opts *opts)
 {
 	vm_autoctx struct vm_ctx vm = { 0 };
 
-	return vm_identify(&vm, opts, NULL) < 0 || vm_find_process(&vm) == 0;
+	return vm_identify(&vm, opts, NULL) < 0 || vm_find_instance(&vm) == 0;
 }

@@ -34,7 +34,7 @@ int vm_identify_effective(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_
 int vm_identity_check_unchanged(const struct vm_ctx *vm, struct ferry_error *err);
 
 /* The pid of the guest's QEMU, 0 if there is none, or -errno. */
-pid_t vm_find_process(const struct vm_ctx *vm);
+pid_t vm_find_instance(const struct vm_ctx *vm);
 
 /* True only if no QEMU on this node can be the guest of OPTS. */
 bool vm_is_absent(const struct vm_opts *opts);

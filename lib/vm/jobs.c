@@ -31,6 +31,16 @@ int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error
 			 virt_job_name(job));
 }
 
+int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r;
+
+	if (vm->info.state != VIRT_STRANDED)
+		return 0;
+	r = virt_undo_suspend(vm->dom, err);
+	return r < 0 ? r : vm_ctx_connect(vm, err);
+}
+
 int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
 		  struct ferry_error *err)
 {
@@ -45,7 +55,8 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 			virt_abort_job(vm->dom, NULL);
 	} else if (!suspended) {
 		/* A job may have finished since VM->info was read. */
-		return vm->info.state == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err) : 0;
+		return vm->info.state == VIRT_PAUSED_JOB ? vm_ctx_connect(vm, err)
+							 : vm_undo_suspend(vm, err);
 	}
 	while (!deadline_passed(deadline)) {
 		int r = cancel ? 0 : migration_check_cancel(vm->domain, err);

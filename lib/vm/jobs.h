@@ -15,3 +15,6 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 
 /* Fill ERR for a guest that has JOB. Returns -EBUSY. */
 int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err);
+
+/* virt_undo_suspend(), if VM->info calls for it; that is then refreshed. */
+int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err);

@@ -40,6 +40,10 @@ FUZZ_TARGETS += tests/fuzz/fuzz_domlog
 tests_fuzz_fuzz_domlog_SOURCES = tests/fuzz/fuzz_domlog.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_domlog_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_xl_list
+tests_fuzz_fuzz_xl_list_SOURCES = tests/fuzz/fuzz_xl_list.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_xl_list_LDFLAGS = $(FUZZ_LINK)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_domstatus
 tests_fuzz_fuzz_domstatus_SOURCES = tests/fuzz/fuzz_domstatus.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_domstatus_LDFLAGS = $(FUZZ_LINK)

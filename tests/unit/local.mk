@@ -100,6 +100,7 @@ tests_unit_transfer_test_send_LDFLAGS = $(call wrap, \
 
 UNIT_TESTS += \
 	tests/unit/domain/test_domlog \
+	tests/unit/domain/test_xl_list \
 	tests/unit/domain/test_domstate \
 	tests/unit/domain/test_domxml \
 	tests/unit/domain/test_domxml_complete \
@@ -150,11 +151,11 @@ tests_unit_storage_test_handoff_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end drbd_get_state drbd_down \
 	drbd_secondary gate_list gate_get_info gate_set_state run_checked \
 	handoff_file_lock handoff_file_begin drbd_watch_open drbd_watch_until \
-	drbd_watch_poll virt_find_process takeover_exclude)
+	drbd_watch_poll virt_find_instance takeover_exclude)
 tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major drbd_get_state \
-	gate_check_space gate_open virt_find_process takeover_exclude takeover_cancel)
+	gate_check_space gate_open virt_find_instance takeover_exclude takeover_cancel)
 tests_unit_storage_test_peers_LDFLAGS = $(call wrap, drbd_conf_load \
 	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy \
 	vm_ctx_load_shared_owner guest_reclaim virt_state_name cluster_get_membership)
@@ -170,7 +171,7 @@ UNIT_TESTS += \
 	tests/unit/migration/test_target \
 	tests/unit/migration/test_worker
 tests_unit_migration_test_target_LDFLAGS = $(call wrap, \
-	peer_query cluster_get_membership virt_find_process)
+	peer_query cluster_get_membership virt_find_instance)
 tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \
@@ -187,7 +188,7 @@ tests_unit_agent_test_vm_migrate_from_LDFLAGS = $(call wrap, \
 	storage_load storage_resume_guest vm_identity_record vm_write_resume_policy \
 	vm_config_recreate guest_log_downtime)
 tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
-	virt_find_process migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
+	virt_find_instance migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
 	cluster_resource_disabled proc_terminate takeover_exclude)
 

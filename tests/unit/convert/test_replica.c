@@ -85,13 +85,32 @@ static void test_drbd9_config(void **state)
 	assert_non_null(strstr(text, "c-max-rate 50M;"));
 }
 
+static void test_in_place(void **state)
+{
+	struct replica replica;
+	g_autofree char *text = NULL;
+
+	(void)state;
+	assert_int_equal(parse_modified("\"kept\":0", "\"kept\":3", &replica), -EINVAL);
+	assert_int_equal(parse_modified("\"owner_volume\":0", "\"owner_volume\":2", &replica),
+			 -EINVAL);
+	assert_int_equal(parse_modified("\"kept\":0,\"owner_volume\":0",
+					"\"kept\":1,\"owner_volume\":1", &replica),
+			 0);
+	assert_int_equal(replica_device_bytes(&replica, 0), example.bytes[0]);
+	assert_true(replica_metadata_bytes(&replica, 0) > example.bytes[0] / 32768 + 36 * 1024);
+	text = replica_format_config(&replica, 8);
+	assert_true(
+		g_regex_match_simple("volume 0 {[^}]*meta-disk /dev/vg0/vm1-meta0;", text, 0, 0));
+	assert_true(g_regex_match_simple("volume 1 {[^}]*meta-disk internal;", text, 0, 0));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_round_trip),
-		cmocka_unit_test(test_invalid_values),
-		cmocka_unit_test(test_backing_size),
-		cmocka_unit_test(test_drbd9_config),
+		cmocka_unit_test(test_round_trip),   cmocka_unit_test(test_invalid_values),
+		cmocka_unit_test(test_backing_size), cmocka_unit_test(test_drbd9_config),
+		cmocka_unit_test(test_in_place),
 	};
 
 	return cmocka_run_group_tests_name("replica", tests, NULL, NULL);

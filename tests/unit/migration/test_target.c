@@ -31,7 +31,7 @@ WRAP(int, cluster_get_membership, struct ferry_deadline deadline,
 	return 0;
 }
 
-WRAP(pid_t, virt_find_process, const char *name, const char *uuid)
+WRAP(pid_t, virt_find_instance, const char *name, const char *uuid)
 {
 	return 0;
 }

@@ -97,7 +97,7 @@ WRAP(int, gate_open, const struct drbd_conf *conf, struct ferry_deadline deadlin
 	return 0;
 }
 
-WRAP(pid_t, virt_find_process, const char *domain, const char *uuid)
+WRAP(pid_t, virt_find_instance, const char *domain, const char *uuid)
 {
 	return 0;
 }

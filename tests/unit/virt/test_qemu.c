@@ -69,12 +69,12 @@ static void test_qemu(void **state)
 	assert_false(qemu_process_matches(pid, "ferry-test-vm12", NULL));
 	assert_false(qemu_process_matches(pid, "debug-threads=on", NULL));
 	assert_false(qemu_process_matches(pid, NULL, "6e2fa1a2-0b5e-4c6a-9a53-2f8f0c2b7c12"));
-	assert_int_equal(virt_find_process("ferry-test-vm1", NULL), pid);
-	assert_int_equal(virt_find_process(NULL, UUID), pid);
-	assert_int_equal(virt_find_process("ferry-test-vm2", NULL), 0);
+	assert_int_equal(virt_find_instance("ferry-test-vm1", NULL), pid);
+	assert_int_equal(virt_find_instance(NULL, UUID), pid);
+	assert_int_equal(virt_find_instance("ferry-test-vm2", NULL), 0);
 	kill_and_reap(pid);
 	assert_false(qemu_process_matches(pid, "ferry-test-vm1", UUID));
-	assert_int_equal(virt_find_process("ferry-test-vm1", UUID), 0);
+	assert_int_equal(virt_find_instance("ferry-test-vm1", UUID), 0);
 }
 
 /* A command line like "find / -name vm1" must not match. */

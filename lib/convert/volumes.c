@@ -1,0 +1,426 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Conversion in place: DRBD goes under the guest's own logical volumes, and the guest is saved and
+ * restored on top of it. See doc/design/conversion.md.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lib/convert/convert_priv.h"
+#include "lib/convert/lvm.h"
+#include "lib/drbd/drbd.h"
+#include "lib/guest/firmware.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+#include "lib/virt/save.h"
+
+#define MIB (1024 * 1024)
+
+/* A checkpoint has the guest's memory, a little for each page, and its devices and manifest. */
+#define CHECKPOINT_PAGE_SHARE 128
+#define CHECKPOINT_EXTRA_MIB 48
+
+/*
+ * The guest's memory, and the XML that it ran with, until it runs again. The image is not flushed,
+ * so it is valid only with the XML, which does not survive a reboot.
+ */
+static const struct statefile image_file = { STATEFILE_LIB "/convert", ".save", domain_name_valid };
+static const struct statefile xml_file = { STATEFILE_RUN "/convert", ".xml", domain_name_valid };
+
+struct volume {
+	char vg[NAME_SIZE], lv[NAME_SIZE], attributes[16];
+	uint64_t bytes, extent;
+};
+
+/* Returns 1, or 0 if no logical volume matches SELECTION. */
+static int find_volume(const char *selection, struct ferry_deadline deadline,
+		       struct volume *ret_volume, struct ferry_error *err)
+{
+	g_auto(GStrv) rows = NULL;
+	int r = lvm_report("lvs", "vg_name,lv_name,lv_attr,lv_size,vg_extent_size", selection,
+			   deadline, &rows, err);
+
+	if (r < 0)
+		return r;
+	return rows[0] && sscanf(rows[0], "%127s %127s %15s %" SCNu64 " %" SCNu64, ret_volume->vg,
+				 ret_volume->lv, ret_volume->attributes, &ret_volume->bytes,
+				 &ret_volume->extent) == 5;
+}
+
+static int find_by_name(const char *lv, struct ferry_deadline deadline, struct volume *ret_volume,
+			struct ferry_error *err)
+{
+	g_autofree char *selection = g_strdup_printf("lv_full_name=\"%s\"", lv);
+
+	return find_volume(selection, deadline, ret_volume, err);
+}
+
+static int find_by_path(const char *path, struct ferry_deadline deadline, struct volume *ret_volume,
+			struct ferry_error *err)
+{
+	g_autofree char *selection = NULL;
+	struct stat st;
+
+	if (stat(path, &st) < 0 || !S_ISBLK(st.st_mode))
+		return 0;
+	selection = g_strdup_printf("lv_kernel_major=%u && lv_kernel_minor=%u", major(st.st_rdev),
+				    minor(st.st_rdev));
+	return find_volume(selection, deadline, ret_volume, err);
+}
+
+/* Planning */
+
+static int refuse(const struct conversion *conv, const struct convert_disk *disk,
+		  const char *problem, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL, "%s, disk %s: %s %s", conv->domain,
+			 disk->target, disk->source, problem);
+}
+
+static int plan_disk(struct conversion *conv, struct convert_disk *disk,
+		     const struct domxml_disk *def, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	struct replica *replica = &conv->replica;
+	struct volume volume = { .bytes = 0 };
+	int r = find_by_path(disk->source, deadline, &volume, err);
+
+	if (r < 0)
+		return r;
+	if (r == 0 || (def->format[0] && strcmp(def->format, "raw") != 0))
+		return refuse(conv, disk,
+			      hypervisor_has(HYPERVISOR_BLOCK_COPY)
+				      ? "is no raw logical volume; leave out --in-place"
+				      : "is no raw logical volume; stop the guest, and copy it to "
+					"one",
+			      err);
+	if (def->shareable)
+		return refuse(conv, disk, "is shareable; others would write past DRBD", err);
+	if (strchr("oOsS", volume.attributes[0]))
+		return refuse(conv, disk, "has or is a snapshot; remove or merge that first", err);
+	if (replica->vg[0] && strcmp(replica->vg, volume.vg) != 0)
+		return refuse(conv, disk, "is in another volume group; all disks must be in one",
+			      err);
+	if (!name_valid(volume.vg))
+		return refuse(conv, disk,
+			      "is in a volume group with an unusual name; see vgrename(8)", err);
+	strcpy(replica->vg, volume.vg);
+	strcpy(disk->lv, volume.lv);
+	disk->bytes = volume.bytes;
+	return 0;
+}
+
+int volumes_plan(struct conversion *conv, const struct subject *guest,
+		 const struct convert_opts *opts, struct ferry_error *err)
+{
+	const uint64_t memory_mib = guest->def->memory_mib;
+	struct replica *replica = &conv->replica;
+
+	for (struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks; disk++)
+		if (plan_disk(conv, disk, definition_find_disk(guest->def, disk->target),
+			      opts->deadline, err) < 0)
+			return -EINVAL;
+	if (opts->vg && strcmp(opts->vg, replica->vg) != 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "--vg \"%s\": in place, the disks stay in %s; leave it out",
+				 opts->vg, replica->vg);
+	if (conv->was_running &&
+	    (io_make_dirs(STATEFILE_LIB, 0755) < 0 ||
+	     io_free_space(STATEFILE_LIB) / MIB < memory_mib + CHECKPOINT_EXTRA_MIB))
+		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
+				 STATEFILE_LIB " needs %" PRIu64 " MiB free, for the memory of %s",
+				 memory_mib + CHECKPOINT_EXTRA_MIB, conv->domain);
+	replica->nkept = conv->ndisks;
+	if (hypervisor_has(HYPERVISOR_HOLD))
+		return 0;
+
+	if (conv->ndisks == DRBD_MAX_VOLUMES)
+		return error_set(err, OCF_ERR_INSTALLED, E2BIG, "%s has too many disks",
+				 conv->domain);
+	replica->owner_volume = conv->ndisks;
+	replica->bytes[conv->ndisks] =
+		(memory_mib + memory_mib / CHECKPOINT_PAGE_SHARE + CHECKPOINT_EXTRA_MIB) * MIB;
+	return 0;
+}
+
+/* The logical volumes */
+
+struct names {
+	char *old, *new; /* VG/NAME */
+	char *link; /* DRBD's backing device, which is a link of ours until the volume is renamed */
+};
+
+static struct names get_names(const struct conversion *conv, unsigned int i)
+{
+	char *new = replica_lv(&conv->replica, i);
+
+	return (struct names){ g_strconcat(conv->replica.vg, "/", conv->disks[i].lv, NULL), new,
+			       g_strconcat("/dev/", new, NULL) };
+}
+
+static void names_clear(struct names *names)
+{
+	g_free(names->old);
+	g_free(names->new);
+	g_free(names->link);
+}
+
+/*
+ * Make the volume fit to be a backing device, but leave it its name: the guest can still be booted,
+ * and QEMU opens it again to save the guest.
+ */
+static int prepare_volume(const struct conversion *conv, unsigned int i,
+			  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+	const uint64_t needed = replica_device_bytes(&conv->replica, i);
+	g_autofree char *size = g_strdup_printf("--size=%" PRIu64 "b", needed);
+	const char *const extend[] = { "lvextend", size, names.old, NULL };
+	struct volume volume = { .bytes = 0 };
+	int r = find_by_name(names.new, deadline, &volume, err);
+
+	if (r != 0)
+		return MIN(r, 0);
+	r = find_by_name(names.old, deadline, &volume, err);
+	if (r < 0)
+		return r;
+	/* DRBD would hide the end of the guest's data, and the owner record overwrite it. */
+	if (r == 0 || volume.bytes < conv->disks[i].bytes || volume.bytes >= needed + volume.extent)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s has been changed meanwhile; abort, and convert again",
+				 names.old);
+	if (volume.bytes < needed && run_checked(extend, deadline, NULL, err) < 0)
+		return -EIO;
+	if (symlink(conv->disks[i].lv, names.link) < 0 && errno != EEXIST)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", names.link,
+				 strerror(errno));
+	trace_event("volume-prepared", "%s", names.old);
+	return 0;
+}
+
+/* Once the old name is gone, no old configuration can boot the guest and write past DRBD. */
+static int rename_volume(const struct conversion *conv, unsigned int i,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+	const char *const argv[] = { "lvrename", names.old, names.new, NULL };
+	struct volume volume;
+	int r = find_by_name(names.new, deadline, &volume, err);
+
+	if (r != 0)
+		return MIN(r, 0);
+	unlink(names.link);
+	r = run_checked(argv, deadline, NULL, err);
+	if (r == 0)
+		trace_event("volume-renamed", "%s", names.new);
+	return r;
+}
+
+static int revert_volume(const struct conversion *conv, unsigned int i,
+			 struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+	const char *const argv[] = { "lvrename", names.new, names.old, NULL };
+	struct volume volume = { .bytes = 0 };
+	int r = find_by_name(names.new, deadline, &volume, err);
+
+	if (r < 0 || (r > 0 && run_checked(argv, deadline, NULL, err) < 0))
+		return -EIO;
+	unlink(names.link);
+	if (find_by_name(names.old, deadline, &volume, NULL) > 0 &&
+	    volume.bytes > conv->disks[i].bytes)
+		log_warning("%s stays %" PRIu64 " MiB larger than it was", names.old,
+			    (volume.bytes - conv->disks[i].bytes) / MIB);
+	return 0;
+}
+
+static int for_each_volume(const struct conversion *conv,
+			   int (*step)(const struct conversion *, unsigned int,
+				       struct ferry_deadline, struct ferry_error *),
+			   const struct convert_opts *opts, struct ferry_error *err)
+{
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
+		r = step(conv, i, opts->deadline, err);
+	return r;
+}
+
+/* The switch, in either direction */
+
+static bool is_on_destinations(const struct conversion *conv, const struct subject *guest)
+{
+	const struct domxml_disk *live = definition_find_disk(guest->def, conv->disks[0].target);
+
+	return live && strcmp(live->source, conv->disks[0].dest) == 0;
+}
+
+static int save(const struct conversion *conv, struct subject *guest, const char *image,
+		struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+
+	/* The job may be the save of a run that was killed. */
+	if (guest->info.state != VIRT_RUNNING || virt_job_active(guest->dom, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is paused or busy; resume it, or wait for its job",
+				 conv->domain);
+	/* Nothing must boot it while its memory is in the image. */
+	if (statefile_remove(&image_file, conv->domain, err) < 0 ||
+	    undefine_guest(guest, err) < 0 || virt_get_xml(guest->dom, &xml, err) < 0 ||
+	    statefile_write(&xml_file, conv->domain, xml, err) < 0)
+		return -EIO;
+	trace_event("checkpoint-begin", "%s", conv->domain);
+	if (virt_save_file(guest->dom, image, NULL, err) < 0) {
+		if (virt_find_instance(conv->domain, NULL) > 0)
+			statefile_remove(&image_file, conv->domain, NULL);
+		return -EIO;
+	}
+	trace_event("checkpoint-stored", "%s", conv->domain);
+	return subject_load(guest, conv->domain, err);
+}
+
+static int restore(const struct conversion *conv, struct subject *guest, const char *image,
+		   struct ferry_error *err)
+{
+	g_autofree struct conversion *live = g_memdup2(conv, sizeof *conv);
+	g_autofree char *old_xml = NULL, *xml = NULL;
+
+	if (statefile_read(&xml_file, conv->domain, &old_xml, NULL, err) < 0)
+		return -EIO;
+	live->xml = old_xml;
+	if (definition_format(live, true, &xml, err) < 0 ||
+	    virt_restore_file(guest->conn, image, xml, err) < 0) {
+		error_context(err, "%s is saved; to give up its memory, delete %s", conv->domain,
+			      image);
+		return -EIO;
+	}
+	trace_event("restored", "%s", conv->domain);
+	return subject_load(guest, conv->domain, err);
+}
+
+static bool is_saved(const struct conversion *conv)
+{
+	return statefile_exists(&xml_file, conv->domain) &&
+	       statefile_exists(&image_file, conv->domain);
+}
+
+/* The image is deleted before the guest runs again, so it can never be older than the disks. */
+static int switch_guest(const struct conversion *conv, struct subject *guest,
+			struct ferry_error *err)
+{
+	g_autofree char *image = statefile_path(&image_file, conv->domain, NULL);
+
+	if (guest->info.state != VIRT_OFF && !is_on_destinations(conv, guest) &&
+	    save(conv, guest, image, err) < 0)
+		return -EIO;
+	if (guest->info.state == VIRT_OFF && is_saved(conv) && restore(conv, guest, image, err) < 0)
+		return -EIO;
+	if (guest->info.state != VIRT_OFF && virt_job_active(guest->dom, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is busy; wait for its job",
+				 conv->domain);
+	if (statefile_remove(&image_file, conv->domain, err) < 0)
+		return -EIO;
+	if (guest->info.state != VIRT_OFF && guest->info.state != VIRT_RUNNING &&
+	    statefile_exists(&xml_file, conv->domain)) {
+		if (virt_resume(guest->dom, err) < 0)
+			return -EIO;
+		trace_event("resumed", "%s", conv->domain);
+	}
+	if (statefile_remove(&xml_file, conv->domain, err) < 0)
+		return -EIO;
+	return subject_load(guest, conv->domain, err);
+}
+
+/* Leave the guest, if it is active, running on the destinations in CONV. */
+static int switch_uninterrupted(const struct conversion *conv, struct subject *guest,
+				struct ferry_error *err)
+{
+	sigset_t old;
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r == 0 && guest->info.state == VIRT_STRANDED)
+		r = virt_undo_suspend(guest->dom, err) < 0 ? -EIO
+							   : subject_load(guest, conv->domain, err);
+	if (r < 0)
+		return r;
+	block_interruptions(&old);
+	r = switch_guest(conv, guest, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
+}
+
+static int move_onto_drbd(struct conversion *conv, struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
+{
+	/* Without a definition, it may have been switched already. */
+	if (subject_load(guest, conv->domain, err) < 0 ||
+	    (guest->info.persistent && refresh_definition(conv, guest, err) < 0))
+		return -EIO;
+	conv->step = CONVERT_COPY;
+	if (journal_write(conv, err) < 0 || forget_replica(conv, opts, err) < 0)
+		return -EIO;
+	if (guest->def && replica_is_gated(&conv->replica) &&
+	    firmware_save(conv->resource, guest->def->uuid, &guest->def->firmware, err) < 0)
+		return -EIO;
+	if (switch_uninterrupted(conv, guest, err) < 0 || undefine_guest(guest, err) < 0)
+		return -EIO;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		conv->disks[i].switched = true;
+	conv->step = CONVERT_FINISH;
+	if (journal_write(conv, err) < 0)
+		return -EIO;
+	trace_event("switched", "%s", conv->domain);
+	return copy_adopt(conv, guest, err);
+}
+
+int volumes_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		    struct ferry_error *err)
+{
+	if (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
+	    convert_prepare_replica(conv, opts, err) < 0 ||
+	    (conv->step != CONVERT_FINISH && move_onto_drbd(conv, guest, opts, err) < 0))
+		return -EIO;
+	return for_each_volume(conv, rename_volume, opts, err);
+}
+
+/* Reverting */
+
+/* DRBD detaches a disk that fails, and then only the peer has the guest's data. */
+static int check_local_data(const struct conversion *conv, const struct convert_opts *opts,
+			    struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
+
+	for (unsigned int i = 0; r == 0 && i < MIN(state.nvolumes, conv->ndisks); i++)
+		if (state.role == DRBD_PRIMARY && state.volumes[i].disk != DRBD_UPTODATE)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "volume %u of %s is not UpToDate on this node; repair "
+					 "that first",
+					 i, conv->resource);
+	return r;
+}
+
+int volumes_revert(const struct conversion *conv, struct subject *guest,
+		   const struct convert_opts *opts, struct ferry_error *err)
+{
+	g_autofree struct conversion *back = g_memdup2(conv, sizeof *conv);
+
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		strcpy(back->disks[i].dest, conv->disks[i].source);
+	if (check_local_data(conv, opts, err) < 0 ||
+	    for_each_volume(conv, revert_volume, opts, err) < 0 ||
+	    switch_uninterrupted(back, guest, err) < 0)
+		return -EIO;
+	if (conv->was_persistent && !guest->info.persistent &&
+	    (virt_define(guest->conn, conv->xml, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	return subject_load(guest, conv->domain, err);
+}

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: two-node
+# wants: faults
+# shellcheck shell=sh disable=SC1091,SC2086,SC2154
+# ferry convert --in-place for a QEMU guest: aborted and killed at each step, then a live migration.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab convert-in-place
+{ ssh_up && vg_up && guest_build; } || bail_out "cannot prepare the nodes"
+
+put node1 "$FERRY_LAB_DIR/bin/witness.bin" /tmp/witness.bin
+on node1 "set -e; lvcreate -qy -L 4M -n root vg0; lvcreate -qy -L 8M -n data vg0
+	dd if=/tmp/witness.bin of=/dev/vg0/root conv=fsync status=none
+	head -c 8M /dev/urandom | dd of=/dev/vg0/data conv=fsync status=none
+	qemu-img create -q -f qcow2 $IMAGES/vm2.qcow2 4M" >/dev/null
+# sums NODE DEVICE1 DEVICE2: of what the guest does not write
+sums() { on "$1" "{ dd if=$2 bs=1M skip=2 count=2 status=none; head -c 8M $3; } | md5sum"; }
+gates="/dev/mapper/ferry-vm1-0 /dev/mapper/ferry-vm1-1"
+on node1 'head -c 2M /dev/urandom | dd of=/dev/vg0/root bs=1M seek=2 iflag=fullblock status=none'
+data=$(sums node1 /dev/vg0/root /dev/vg0/data)
+
+guest_xml vm2 none | plain_define node1 "$(plain_disk vda qcow2 "$IMAGES/vm2.qcow2")"
+is "an image is refused" "$(convert_error node1 vm2 --in-place)" \
+	"error: vm2, disk vda: $IMAGES/vm2.qcow2 is no raw logical volume; leave out --in-place (5)"
+
+guest_xml vm1 none |
+	plain_define node1 "$(plain_disk vda raw /dev/vg0/root; plain_disk vdb raw /dev/vg0/data)"
+vg_watch
+on -t 120 node1 'virsh -q autostart vm1 && virsh -q start vm1' >/dev/null
+wait_until "the guest to boot" 120 test -s "$FERRY_LAB_DIR/witness.vg0" || bail_out "no guest"
+start=$(now_ms)
+goes_on() { witness_ticks vg0 5 && witness_since vg0 "$start"; }
+
+for event in volume-prepared checkpoint-stored configured; do
+	ok "killed at $event" convert_killed node1 $event vm1 --in-place
+	ok "aborted" convert_guest node1 vm1 --abort
+	ok "the guest has its memory" goes_on
+	is "and its volumes" "$(guest_disks node1 vm1)" "/dev/vg0/root /dev/vg0/data"
+	ok "and its definition" on node1 'virsh -q list --autostart --persistent | grep -q vm1'
+	is "nothing is left" "$(convert_leftovers vm1)" ""
+done
+is "the data is unchanged" "$(sums node1 /dev/vg0/root /dev/vg0/data)" "$data"
+
+for event in volume-prepared replica-created checkpoint-begin checkpoint-stored restored resumed \
+	switched volume-renamed configured; do
+	ok "killed at $event" convert_killed node1 $event vm1 --in-place
+done
+ok "run again, it finishes" convert_guest node1 vm1
+ok "the guest has its memory" goes_on
+ok "Pacemaker has it, and it is redundant" is_protected vm1 node1
+is "the data is on the gates" "$(sums node1 $gates)" "$data"
+ok "it migrates" migrate_vm node2
+ok "with its memory" goes_on
+is "the peer has the data" "$(sums node2 $gates)" "$data"
+test_end

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: two-node
+# engine: xen
+# takes: long
+# wants: faults
+# shellcheck shell=sh disable=SC1091,SC2016,SC2154 # expanded on the nodes
+# A PV guest on a shared block device: live migration with TLS, and what its user does to it.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab xen-shared
+{ ssh_up && tls_up && xen_install; } || bail_out "cannot prepare the nodes"
+
+# --- start
+truncate -s 32M "$FERRY_LAB_DIR/san.img"
+witness_follow san "shared=$FERRY_LAB_DIR/san.img"
+for node in $NODES; do
+	on "$node" "modprobe loop && losetup /dev/loop7 $FERRY_LAB_DIR/san.img"
+	xen_xml vm2 /dev/loop7 | on -i "$node" 'mkdir -p /etc/ferry && cat >/etc/ferry/vm2.xml'
+done
+ferry node1 configure vm2 --apply --params hypervisor=xen:///system
+expect_result "ferry configure adds the guest" 0
+wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.san" || bail_out "no guest"
+wait_cluster_idle 180
+boot=$(now_ms)
+
+# --- a migration that fails after the guest has been suspended
+at=$(xen_nodes vm2)
+to=$(peer_of "$at")
+admin "crm_resource --move -r vm2 -N $to" >/dev/null 2>&1
+ok "the sender is killed in the last iteration" on -t 600 "$at" '
+	until helper=$(pgrep -x libxl-save-help); do sleep 0.5; done
+	id=$(xl domid vm2)
+	timeout 500 xenstore-watch -n 2 "/local/domain/$id/control/shutdown"
+	kill -STOP "$helper"
+	until xl list vm2 | grep -q -e -ss-; do sleep 0.5; done
+	kill -KILL "$helper"'
+ok "the guest is resumed on the source" \
+	wait_until "the rollback" 300 traced "$boot" "$at ferry-vm migrate-to suspend-undone vm2"
+
+# --- the retry
+ok "the retry succeeds" wait_until "vm2 on $to" 600 is_on vm2 "$to"
+wait_cluster_idle 300
+admin 'crm_resource --clear -r vm2' >/dev/null
+is "only $to has the domain" "$(xen_nodes vm2)" "$to"
+ok "the guest has its memory and disk" xen_goes_on san "$boot"
+is "nothing has failed" "$(failures)" ""
+
+# --- a reboot replaces the domain
+nonce=$(witness_now san | cut -d' ' -f1)
+since=$(now_ms)
+on "$to" 'virsh -q reboot vm2' >/dev/null
+ok "the guest reboots" wait_until "a reboot" 300 witness_rebooted san "$nonce"
+ok "Pacemaker has left it alone" no traced "$since" "ferry-vm (stop|start) "
+
+# --- a guest that its user has paused
+since=$(now_ms)
+admin 'crm_resource -r vm2 -p stop_mode -v checkpoint' >/dev/null && wait_cluster_idle 180
+on "$to" 'virsh -q suspend vm2' >/dev/null
+ok "a paused guest stops" stop_vm vm2
+admin "crm_resource --move -r vm2 -N $to; crm_resource -r vm2 --meta -d target-role" >/dev/null 2>&1
+ok "it starts" wait_until "vm2 on $to" 300 is_on vm2 "$to"
+wait_cluster_idle 300
+is "still paused" "$(on "$to" 'virsh -q domstate vm2')" paused
+on "$to" 'virsh -q resume vm2' >/dev/null
+ok "it has its memory and disk" xen_goes_on san "$since"
+
+# --- shutdown
+since=$(now_ms)
+admin 'crm_resource -r vm2 -d stop_mode' >/dev/null && wait_cluster_idle 180
+ok "the guest stops" stop_vm vm2
+ok "by powering off" no traced "$since" "ferry-vm stop destroyed"
+is "no node has the domain" "$(xen_nodes vm2)" ""
+is "nothing has failed" "$(failures)" ""
+test_end
