@@ -32,6 +32,7 @@ nobase_dist_doc_DATA = \
 	doc/design/containers.md \
 	doc/design/conversion.md \
 	doc/design/cross-cluster.md \
+	doc/design/xen.md \
 	doc/design/failure-model.md \
 	doc/design/fencing.md \
 	doc/design/firmware.md \
@@ -61,6 +62,7 @@ nobase_dist_doc_DATA = \
 	doc/howto/containers.md \
 	doc/howto/convert.md \
 	doc/howto/cross-cluster.md \
+	doc/howto/xen.md \
 	doc/howto/guests.md \
 	doc/howto/migrate.md \
 	doc/howto/recover.md \
