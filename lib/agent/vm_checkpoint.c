@@ -213,8 +213,10 @@ static void resume_after_failure(struct vm_ctx *vm)
 	if (vm->guest.shared)
 		owner_shared_set_caching(vm->guest.shared, false);
 	if (vm_ctx_connect(vm, &err) == 0)
-		held = vm->dom && vm->info.state == VIRT_PAUSED_USER &&
-		       vm->info.meta.state == RUN_META_HELD;
+		held = vm->info.meta.state == RUN_META_HELD &&
+		       (vm->info.state == VIRT_PAUSED_USER || vm->info.state == VIRT_RUNNING);
+	if (held && vm->info.state == VIRT_RUNNING && vm->info.meta.user_paused)
+		virt_suspend(vm->dom, &err); /* it was resumed only to be saved */
 	if (err.code || (held && storage_resume_guest(vm, &err) < 0))
 		log_error("%s: %s", vm->domain, err.text);
 	else

@@ -26,6 +26,7 @@
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/config.h"
 #include "lib/vm/identity.h"
+#include "lib/vm/jobs.h"
 #include "lib/vm/migration_file.h"
 
 #define CLUSTER_TIMEOUT_MS 5000
@@ -257,17 +258,6 @@ static void recover_migration(const struct vm_ctx *vm)
 		log_info("%s: cannot recover the migration yet: %s", vm->domain, err.text);
 }
 
-static int await_start_in_child(void *arg, void *reply, struct ferry_error *err)
-{
-	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
-	int r;
-
-	(void)reply;
-	while ((r = vm_ctx_connect(vm, err)) == 0 && vm->info.state == VIRT_PAUSED_MIGRATING)
-		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
-	return r;
-}
-
 /* Whether the guest was on this node, and no stop, restore or migration explains its absence. */
 static bool is_expected(const struct vm_ctx *vm)
 {
@@ -303,8 +293,8 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 	bool active;
 
 	/*
-	 * To revert to a snapshot, libvirt replaces the guest's QEMU, perhaps in the middle of a
-	 * query. So if nothing explains an absence, wait for a start in progress, and confirm it.
+	 * To revert to a snapshot, or to reboot a Xen guest, libvirt replaces the instance, perhaps
+	 * during a query. So if nothing explains an absence, wait for a start, and confirm it.
 	 */
 	for (int attempt = 1;; attempt++) {
 		int r;
@@ -314,8 +304,9 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 			const struct ferry_deadline half =
 				deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
 
-			bounded("libvirt", await_start_in_child, vm, NULL, 0,
-				deadline_min(half, REVERT_TIMEOUT_MS), NULL);
+			vm_await_start(vm, hypervisor_has(HYPERVISOR_RESET)
+						   ? deadline_min(half, REVERT_TIMEOUT_MS)
+						   : half);
 			active = virt_status_active(vm->domain, &status);
 		}
 		r = query_state(vm, active ? &status : NULL, deep, result, err);

@@ -9,6 +9,7 @@
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
 #include "lib/disk/takeover_lock.h"
+#include "lib/guest/activate.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/migration/recover.h"
 #include "lib/storage/storage.h"
@@ -129,6 +130,11 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 		if (r < 0)
 			return r;
 	}
+	if (!*ret_created && !storage_has_handoff(vm->opts) && vm->guest.owner_minor >= 0 &&
+	    !vm->info.autostart && vm->xml &&
+	    storage_check_disks(vm, vm->xml, vm->xml_len, NULL) == 0)
+		*ret_created = guest_restore_current(vm->conn, vm->domain, remote.uuid, &vm->guest,
+						     &policy);
 	/* For guest_activate(), which makes the final decision. */
 	policy.keep_clock = vm->opts->keep_clock;
 	policy.replicated = vm->opts->checkpoint_peers != NULL;

@@ -33,6 +33,8 @@
 
 #define QUERY_TIMEOUT_MS 5000 /* for the cluster and other nodes */
 
+#define REBOOT_TIMEOUT_MS 60000 /* until libvirt has created the new instance */
+
 #define SAVE_CONFIG_SHARE 4 /* of the action's time, at most */
 
 /* A fifth of the action's time, up to a limit, is reserved for destroying the guest. */
@@ -68,6 +70,9 @@ static int save_held(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
+	/* There, only a restore leaves a guest held, and the checkpoint is kept until it runs. */
+	if (!hypervisor_has(HYPERVISOR_HOLD))
+		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	if (vm_checkpoint_held(vm, &cause) == 0)
 		return 0;
 	if (vm->opts->full_fails || vm->opts->must_save)
@@ -352,6 +357,14 @@ static int stop_inactive(const struct vm_ctx *vm, struct ferry_error *err)
 	return migration_recover(vm->domain, vm->opts, err);
 }
 
+/* Where a reboot replaces the instance, there is a moment without one that proves nothing. */
+static void await_reboot(struct vm_ctx *vm)
+{
+	if (!hypervisor_has(HYPERVISOR_RESET) && vm_find_instance(vm) == 0)
+		vm_await_start(vm, deadline_min(deadline_reserve(vm->opts->deadline, 2, INT32_MAX),
+						REBOOT_TIMEOUT_MS));
+}
+
 /* Stop the guest, verify that its QEMU is gone, and close its migration record. */
 static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err)
 {
@@ -363,6 +376,7 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	vm->guest.stopping = true;
 	/* Wait for libvirtd: without it the guest can only be killed, and its memory is lost. */
 	vm->connect_deadline = vm_connect_deadline(opts);
+	await_reboot(vm);
 	pid = vm_find_instance(vm);
 	if (pid > 0)
 		virt_instance_start(pid, &start_time);
@@ -370,6 +384,8 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	r = pid != 0 ? stop_active(vm, opts, &needs_recovery, err) : stop_inactive(vm, err);
 	if (r < 0)
 		return r;
+	if (pid != 0)
+		await_reboot(vm);
 	r = kill_instances(vm, err);
 	if (r < 0)
 		return r;

@@ -329,7 +329,9 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	r = check_instance(conv, opts, err);
 	if (r != 0)
 		return r < 0 || journal_delete(conv, err) < 0 ? -EIO : -EALREADY;
-	if (conversion_in_place(conv)) {
+	if (conversion_in_place(conv) && !conv->to_plain) {
+		if (volumes_check_current(conv, &guest, opts, err) < 0)
+			return -EIO;
 		conv->to_plain = true;
 		conv->step = CONVERT_PREPARE;
 	}

@@ -7,6 +7,7 @@
 
 #include "lib/convert/definition.h"
 #include "lib/convert/steps.h"
+#include "lib/drbd/drbd.h"
 
 /* copy.c */
 
@@ -27,6 +28,9 @@ int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_err
 int refresh_definition(struct conversion *conv, const struct subject *guest,
 		       struct ferry_error *err);
 
+/* Make the owner record refuse every guest. A failure is logged. */
+void disown_replica(const struct conversion *conv);
+
 /* Durably; a transient guest is left alone. */
 int undefine_guest(const struct subject *guest, struct ferry_error *err);
 
@@ -43,15 +47,23 @@ int volumes_plan(struct conversion *conv, const struct subject *guest,
 int volumes_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		    struct ferry_error *err);
 
+/* Fail unless the local volumes have all that the guest has written. */
+int volumes_check_current(const struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err);
+
 /* Undo any part of that, but leave the DRBD resource, which is outdated then. */
 int volumes_revert(const struct conversion *conv, struct subject *guest,
 		   const struct convert_opts *opts, struct ferry_error *err);
 
 /* drbd.c */
 
-/* If DRBD is not StandAlone, make it so, and have the next connection send everything. */
+/* Disconnect DRBD, and have the next connection send everything. */
 int forget_replica(const struct conversion *conv, const struct convert_opts *opts,
 		   struct ferry_error *err);
+
+/* Wait for the end of DRBD's handshake. */
+int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
+		     struct drbd_state *ret_state, struct ferry_error *err);
 
 /* Zero OWNER_AREA bytes at OFFSET of the block device FD, which is -1 after a failed open(). */
 int zero_range(int fd, uint64_t offset, struct ferry_error *err);

@@ -288,21 +288,29 @@ static int disown(void *arg, struct owner_record *owner, struct ferry_error *err
 	return owner->seq > 0;
 }
 
+/* In case the administrator ends the maintenance. DRBD is down after a crash. */
+void disown_replica(const struct conversion *conv)
+{
+	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
+	const unsigned int volume = conv->replica.owner_volume;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct drbd_state state;
+
+	if (drbd_get_state(conv->resource, deadline, &state, NULL) == 0 &&
+	    state.nvolumes > volume &&
+	    owner_disk_update(state.volumes[volume].minor, disown, NULL, deadline, NULL, &cause) <
+		    0)
+		log_warning("%s: its old disk %s can still be booted: %s", conv->domain,
+			    conv->resource, cause.text);
+}
+
 /* From now on nothing must boot the guest from the sources. */
 static int retire_sources(const struct conversion *conv, const struct subject *guest,
 			  struct ferry_error *err)
 {
-	const struct ferry_deadline deadline = deadline_in(DRAIN_TIMEOUT_MS);
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct drbd_state state;
-
 	if (!conv->to_plain)
 		return undefine_guest(guest, err);
-	/* In case the administrator ends the maintenance. DRBD is down after a crash. */
-	if (drbd_get_state(conv->resource, deadline, &state, NULL) == 0 && state.nvolumes > 0 &&
-	    owner_disk_update(state.volumes[0].minor, disown, NULL, deadline, NULL, &cause) < 0)
-		log_warning("%s: its old disk %s can still be booted: %s", conv->domain,
-			    conv->resource, cause.text);
+	disown_replica(conv);
 	return define(conv, guest, err);
 }
 

@@ -44,8 +44,8 @@ static bool is_connected(const struct drbd_state *state, void *arg)
 	return true;
 }
 
-static int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
-			    struct drbd_state *ret_state, struct ferry_error *err)
+int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
+		     struct drbd_state *ret_state, struct ferry_error *err)
 {
 	if (drbd_wait(conv->resource, is_connected, NULL,
 		      deadline_min(deadline, CONNECT_TIMEOUT_MS), ret_state, NULL) == 0)
@@ -170,9 +170,8 @@ int forget_replica(const struct conversion *conv, const struct convert_opts *opt
 	struct drbd_state state;
 	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
 
-	if (r < 0 || state.npeers == 0 || drbd_standalone(&state))
-		return r;
-	r = drbdadm("disconnect", NULL, conv->resource, opts->deadline, err);
+	if (r == 0 && state.npeers > 0 && !drbd_standalone(&state))
+		r = drbdadm("disconnect", NULL, conv->resource, opts->deadline, err);
 	return r < 0 ? r : drbdadm("invalidate-remote", NULL, conv->resource, opts->deadline, err);
 }
 

@@ -21,17 +21,22 @@
 #include "lib/virt/save.h"
 
 #define MIB (1024 * 1024)
+#define STAT_FILE_MAX 4096
 
 /* A checkpoint has the guest's memory, a little for each page, and its devices and manifest. */
 #define CHECKPOINT_PAGE_SHARE 128
 #define CHECKPOINT_EXTRA_MIB 48
 
-/*
- * The guest's memory, and the XML that it ran with, until it runs again. The image is not flushed,
- * so it is valid only with the XML, which does not survive a reboot.
- */
+/* The guest's memory, until it runs again. It is not flushed. */
 static const struct statefile image_file = { STATEFILE_LIB "/convert", ".save", domain_name_valid };
-static const struct statefile xml_file = { STATEFILE_RUN "/convert", ".xml", domain_name_valid };
+
+/*
+ * These do not survive a reboot. The first makes the image valid: it has the guest's "xml", and the
+ * "writes" to its volumes until the save. The second names the instance that ran when one grew.
+ */
+static const struct statefile saved_file = { STATEFILE_RUN "/convert", ".json", domain_name_valid };
+static const struct statefile grown_file = { STATEFILE_RUN "/convert", ".grown",
+					     domain_name_valid };
 
 struct volume {
 	char vg[NAME_SIZE], lv[NAME_SIZE], attributes[16];
@@ -99,6 +104,9 @@ static int plan_disk(struct conversion *conv, struct convert_disk *disk,
 				      ? "is no raw logical volume; leave out --in-place"
 				      : "is no raw logical volume; stop the guest, and copy it to "
 					"one",
+			      err);
+	if (!conv->was_running && volume.attributes[5] == 'o')
+		return refuse(conv, disk, "is in use outside libvirt; stop whatever has it open",
 			      err);
 	if (def->shareable)
 		return refuse(conv, disk, "is shareable; others would write past DRBD", err);
@@ -172,6 +180,35 @@ static void names_clear(struct names *names)
 }
 
 /*
+ * A guest that boots sees the new space, and may grow its file system into the owner record. So
+ * until it is undefined, it must keep the instance that it had.
+ */
+static int guard_growth(const struct conversion *conv, bool has_grown, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	const pid_t id = virt_find_instance(conv->domain, NULL);
+	g_autofree char *instance = NULL, *recorded = NULL;
+	uint64_t start = 0;
+
+	if (subject_load(&guest, conv->domain, err) < 0)
+		return -EIO;
+	if (!guest.info.persistent || (!has_grown && id == 0))
+		return undefine_guest(&guest, err);
+	if (id > 0)
+		virt_instance_start(id, &start);
+	instance = g_strdup_printf("%d %" PRIu64, (int)id, start);
+	if (!has_grown)
+		return statefile_write(&grown_file, conv->domain, instance, err);
+	if (statefile_read(&grown_file, conv->domain, &recorded, NULL, NULL) == 0 &&
+	    strcmp(recorded, instance) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s may have booted with a larger disk meanwhile; abort, and convert "
+			 "again",
+			 conv->domain);
+}
+
+/*
  * Make the volume fit to be a backing device, but leave it its name: the guest can still be booted,
  * and QEMU opens it again to save the guest.
  */
@@ -195,6 +232,8 @@ static int prepare_volume(const struct conversion *conv, unsigned int i,
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "%s has been changed meanwhile; abort, and convert again",
 				 names.old);
+	if (needed > conv->disks[i].bytes && guard_growth(conv, volume.bytes >= needed, err) < 0)
+		return -ESTALE;
 	if (volume.bytes < needed && run_checked(extend, deadline, NULL, err) < 0)
 		return -EIO;
 	if (symlink(conv->disks[i].lv, names.link) < 0 && errno != EEXIST)
@@ -261,40 +300,83 @@ static bool is_on_destinations(const struct conversion *conv, const struct subje
 	return live && strcmp(live->source, conv->disks[0].dest) == 0;
 }
 
+/* Sectors that have been written to or discarded from the volumes (Documentation/block/stat.rst).
+ */
+static int count_writes(const struct conversion *conv, uint64_t *ret_sectors,
+			struct ferry_error *err)
+{
+	*ret_sectors = 0;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+		g_autofree char *old = g_strconcat("/dev/", names.old, NULL), *path = NULL,
+				*text = NULL;
+		uint64_t written, discarded;
+		struct stat st = { 0 };
+
+		if (stat(names.link, &st) < 0)
+			stat(old, &st);
+		path = g_strdup_printf("/sys/dev/block/%u:%u/stat", major(st.st_rdev),
+				       minor(st.st_rdev));
+		if (io_read_file(path, STAT_FILE_MAX, &text, NULL) < 0 ||
+		    sscanf(text,
+			   "%*s %*s %*s %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %" SCNu64,
+			   &written, &discarded) != 2)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "%s: cannot read its statistics", names.old);
+		*ret_sectors += written + discarded;
+	}
+	return 0;
+}
+
 static int save(const struct conversion *conv, struct subject *guest, const char *image,
 		struct ferry_error *err)
 {
+	json_auto struct json_object *saved = json_object_new_object();
 	g_autofree char *xml = NULL;
+	uint64_t writes;
 
-	/* The job may be the save of a run that was killed. */
-	if (guest->info.state != VIRT_RUNNING || virt_job_active(guest->dom, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s is paused or busy; resume it, or wait for its job",
-				 conv->domain);
-	/* Nothing must boot it while its memory is in the image. */
-	if (statefile_remove(&image_file, conv->domain, err) < 0 ||
-	    undefine_guest(guest, err) < 0 || virt_get_xml(guest->dom, &xml, err) < 0 ||
-	    statefile_write(&xml_file, conv->domain, xml, err) < 0)
+	if (guest->info.state != VIRT_RUNNING)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
+				 virt_state_name(guest->info.state));
+	/* Nothing should boot it while its memory is in the image. */
+	if (count_writes(conv, &writes, err) < 0 ||
+	    statefile_remove(&saved_file, conv->domain, err) < 0 ||
+	    undefine_guest(guest, err) < 0 || virt_get_xml(guest->dom, &xml, err) < 0)
 		return -EIO;
 	trace_event("checkpoint-begin", "%s", conv->domain);
 	if (virt_save_file(guest->dom, image, NULL, err) < 0) {
-		if (virt_find_instance(conv->domain, NULL) > 0)
-			statefile_remove(&image_file, conv->domain, NULL);
+		statefile_remove(&image_file, conv->domain, NULL);
 		return -EIO;
 	}
+	if (count_writes(conv, &writes, err) < 0)
+		return -EIO;
+	json_add_string(saved, "xml", xml);
+	json_add(saved, "writes", json_object_new_uint64(writes));
+	if (statefile_write_json(&saved_file, conv->domain, saved, err) < 0)
+		return -EIO;
 	trace_event("checkpoint-stored", "%s", conv->domain);
 	return subject_load(guest, conv->domain, err);
 }
 
+/* Unless the image is older than the volumes, or may be. */
 static int restore(const struct conversion *conv, struct subject *guest, const char *image,
 		   struct ferry_error *err)
 {
 	g_autofree struct conversion *live = g_memdup2(conv, sizeof *conv);
-	g_autofree char *old_xml = NULL, *xml = NULL;
+	json_auto struct json_object *saved = NULL;
+	g_autofree char *xml = NULL;
+	uint64_t writes;
 
-	if (statefile_read(&xml_file, conv->domain, &old_xml, NULL, err) < 0)
+	if (count_writes(conv, &writes, err) < 0)
 		return -EIO;
-	live->xml = old_xml;
+	if (statefile_read_json(&saved_file, conv->domain, &saved, NULL) < 0 ||
+	    (uint64_t)json_get_number(saved, "writes") != writes) {
+		trace_event("checkpoint-refused", "%s", conv->domain);
+		log_warning("%s: discarding its saved memory, which may be older than its disks",
+			    conv->domain);
+		return 0;
+	}
+	live->xml = (char *)json_get_string(saved, "xml");
 	if (definition_format(live, true, &xml, err) < 0 ||
 	    virt_restore_file(guest->conn, image, xml, err) < 0) {
 		error_context(err, "%s is saved; to give up its memory, delete %s", conv->domain,
@@ -305,37 +387,49 @@ static int restore(const struct conversion *conv, struct subject *guest, const c
 	return subject_load(guest, conv->domain, err);
 }
 
-static bool is_saved(const struct conversion *conv)
+static int resume(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
 {
-	return statefile_exists(&xml_file, conv->domain) &&
-	       statefile_exists(&image_file, conv->domain);
+	if (virt_resume(guest->dom, err) < 0)
+		return -EIO;
+	trace_event("resumed", "%s", conv->domain);
+	return subject_load(guest, conv->domain, err);
 }
 
-/* The image is deleted before the guest runs again, so it can never be older than the disks. */
+/* The job may be the save or the restore of a run that was killed. */
+static int check_idle(const struct conversion *conv, const struct subject *guest,
+		      struct ferry_error *err)
+{
+	if (guest->info.state == VIRT_OFF && virt_find_instance(conv->domain, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s runs outside libvirt; shut it down", conv->domain);
+	if (guest->info.state != VIRT_OFF && virt_job_active(guest->dom, NULL) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is busy; wait for its job",
+				 conv->domain);
+	return 0;
+}
+
 static int switch_guest(const struct conversion *conv, struct subject *guest,
 			struct ferry_error *err)
 {
 	g_autofree char *image = statefile_path(&image_file, conv->domain, NULL);
+	const bool was_saved = statefile_exists(&saved_file, conv->domain);
 
+	if (check_idle(conv, guest, err) < 0)
+		return -EBUSY;
 	if (guest->info.state != VIRT_OFF && !is_on_destinations(conv, guest) &&
-	    save(conv, guest, image, err) < 0)
+	    ((was_saved && guest->info.state != VIRT_RUNNING && resume(conv, guest, err) < 0) ||
+	     save(conv, guest, image, err) < 0))
 		return -EIO;
-	if (guest->info.state == VIRT_OFF && is_saved(conv) && restore(conv, guest, image, err) < 0)
-		return -EIO;
-	if (guest->info.state != VIRT_OFF && virt_job_active(guest->dom, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is busy; wait for its job",
-				 conv->domain);
-	if (statefile_remove(&image_file, conv->domain, err) < 0)
+	if (guest->info.state == VIRT_OFF && statefile_exists(&image_file, conv->domain) &&
+	    restore(conv, guest, image, err) < 0)
 		return -EIO;
 	if (guest->info.state != VIRT_OFF && guest->info.state != VIRT_RUNNING &&
-	    statefile_exists(&xml_file, conv->domain)) {
-		if (virt_resume(guest->dom, err) < 0)
-			return -EIO;
-		trace_event("resumed", "%s", conv->domain);
-	}
-	if (statefile_remove(&xml_file, conv->domain, err) < 0)
+	    statefile_exists(&saved_file, conv->domain) && resume(conv, guest, err) < 0)
 		return -EIO;
-	return subject_load(guest, conv->domain, err);
+	if (statefile_remove(&saved_file, conv->domain, err) < 0 ||
+	    statefile_remove(&grown_file, conv->domain, err) < 0)
+		return -EIO;
+	return statefile_remove(&image_file, conv->domain, err);
 }
 
 /* Leave the guest, if it is active, running on the destinations in CONV. */
@@ -356,6 +450,20 @@ static int switch_uninterrupted(const struct conversion *conv, struct subject *g
 	return r;
 }
 
+/* Not of a guest that has been saved: libvirt has deleted its TPM state. */
+static int save_firmware(const struct conversion *conv, const struct subject *guest,
+			 struct ferry_error *err)
+{
+	g_autofree struct domxml *stopped = NULL;
+	const struct domxml *def = guest->def;
+
+	if (!def && !conv->was_running &&
+	    domxml_new(conv->xml, strlen(conv->xml), &stopped, err) < 0)
+		return -EINVAL;
+	def = def ? def : stopped;
+	return def ? firmware_save(conv->resource, def->uuid, &def->firmware, err) : 0;
+}
+
 static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
@@ -366,8 +474,7 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 	conv->step = CONVERT_COPY;
 	if (journal_write(conv, err) < 0 || forget_replica(conv, opts, err) < 0)
 		return -EIO;
-	if (guest->def && replica_is_gated(&conv->replica) &&
-	    firmware_save(conv->resource, guest->def->uuid, &guest->def->firmware, err) < 0)
+	if (replica_is_gated(&conv->replica) && save_firmware(conv, guest, err) < 0)
 		return -EIO;
 	if (switch_uninterrupted(conv, guest, err) < 0 || undefine_guest(guest, err) < 0)
 		return -EIO;
@@ -393,19 +500,26 @@ int volumes_convert(struct conversion *conv, struct subject *guest, const struct
 /* Reverting */
 
 /* DRBD detaches a disk that fails, and then only the peer has the guest's data. */
-static int check_local_data(const struct conversion *conv, const struct convert_opts *opts,
-			    struct ferry_error *err)
+int volumes_check_current(const struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
-	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
 
-	for (unsigned int i = 0; r == 0 && i < MIN(state.nvolumes, conv->ndisks); i++)
-		if (state.role == DRBD_PRIMARY && state.volumes[i].disk != DRBD_UPTODATE)
+	if (conv->step != CONVERT_FINISH && !(guest->def && is_on_destinations(conv, guest)))
+		return 0;
+	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0)
+		return -EIO;
+	if (state.role != DRBD_PRIMARY && (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
+					   attach_drbd(conv, opts, err) < 0 ||
+					   await_connection(conv, opts->deadline, &state, err) < 0))
+		return -EIO;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (i >= state.nvolumes || state.volumes[i].disk != DRBD_UPTODATE)
 			return error_set(err, OCF_ERR_GENERIC, EIO,
 					 "volume %u of %s is not UpToDate on this node; repair "
 					 "that first",
 					 i, conv->resource);
-	return r;
+	return 0;
 }
 
 int volumes_revert(const struct conversion *conv, struct subject *guest,
@@ -415,8 +529,9 @@ int volumes_revert(const struct conversion *conv, struct subject *guest,
 
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		strcpy(back->disks[i].dest, conv->disks[i].source);
-	if (check_local_data(conv, opts, err) < 0 ||
-	    for_each_volume(conv, revert_volume, opts, err) < 0 ||
+	if (conv->instance[0])
+		disown_replica(conv);
+	if (for_each_volume(conv, revert_volume, opts, err) < 0 ||
 	    switch_uninterrupted(back, guest, err) < 0)
 		return -EIO;
 	if (conv->was_persistent && !guest->info.persistent &&

@@ -172,6 +172,27 @@ static int restore_if_needed(struct virt_conn *conn, struct virt_dom **dom, stru
 	return 0;
 }
 
+bool guest_restore_current(struct virt_conn *conn, const char *domain, const char *uuid,
+			   const struct guest_ctx *ctx, struct resume_policy *policy)
+{
+	static const struct run_meta none = { .state = RUN_META_NONE };
+	ferry_cleanup(manifest_clear) struct manifest manifest = { .chunks = NULL };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	char path[STORE_NAME_SIZE];
+	struct owner_record owner;
+	struct store store;
+	bool found = false;
+
+	if (guest_read_owner(ctx, &none, &found, &owner, &cause) < 0 || !found || !owner.saved ||
+	    find_checkpoint(ctx, domain, &owner, path, &store, &manifest, &cause) < 0 ||
+	    store.kind != STORE_VOLUME ||
+	    checkpoint_restore(conn, &store, &manifest, domain, uuid, ctx->deadline, &cause) < 0)
+		return false;
+	memcpy(policy->id, manifest.id, sizeof policy->id);
+	g_strlcpy(policy->store, owner.checkpoint.store, sizeof policy->store);
+	return true;
+}
+
 static int delete_local(const char *domain, const struct guest_ctx *ctx, struct ferry_error *err)
 {
 	const struct resume_policy without_checkpoint = {

@@ -20,3 +20,11 @@ bool guest_is_activated(const char *domain, pid_t pid, const struct guest_ctx *c
 
 /* Once a migrated guest runs, log the downtime that libvirt measured, and its limit. */
 void guest_log_downtime(struct virt_dom *dom, unsigned int limit_ms);
+
+/*
+ * For an inactive domain whose owner record can be read already: restore the checkpoint on a volume
+ * that the record names, paused, and note that in POLICY. This saves the time to create a domain
+ * that guest_activate() would only replace. If it returns false, that will find and report why.
+ */
+bool guest_restore_current(struct virt_conn *conn, const char *domain, const char *uuid,
+			   const struct guest_ctx *ctx, struct resume_policy *policy);

@@ -3,6 +3,7 @@
 #include "lib/migration/recover.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -72,7 +73,9 @@ bool migration_has_completed(const struct migration_record *record, struct ferry
 		/* libvirtd died while it was destroying QEMU, and is not back. */
 		trace_event("source-qemu-killed", "%s process %d", record->domain,
 			    (int)record->source_pid);
-		return virt_instance_kill(record->source_pid, deadline, NULL) == 0;
+		kill(record->source_pid, SIGKILL); /* only QEMU's driver records a success */
+		return virt_instance_wait_gone(record->source_pid, record->source_start_time,
+					       deadline, NULL) == 0;
 	}
 	return true;
 }

@@ -391,7 +391,8 @@ static int check_libvirt_identity(struct host *host, struct ferry_error *err)
 
 static int check_qemu_identity(struct host *host, struct ferry_error *err)
 {
-	return check_identity(host, TLS_QEMU, err);
+	return hypervisor_has(HYPERVISOR_MIGRATION_CONTROL) ? check_identity(host, TLS_QEMU, err)
+							    : 0;
 }
 
 static int check_listener(struct host *host, struct ferry_error *err)
@@ -477,6 +478,8 @@ static int check_hook(struct host *host, struct ferry_error *err)
 	static const char missing[] = HOOK " is missing, so migrations have more downtime";
 	g_autofree char *stamp = NULL;
 
+	if (!hypervisor_has(HYPERVISOR_HOLD)) /* it serves gates */
+		return 0;
 	if (!g_file_test(HOOK, G_FILE_TEST_IS_EXECUTABLE))
 		return add_warning(host, missing);
 	if (!host->driver || host->restarted == host->driver ||

@@ -162,7 +162,8 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct virt_info target_info;
 	/* That is how a restarted libvirtd reports a Xen domain that was suspended to be sent. */
-	const bool suspended = vm->info.state == VIRT_PMSUSPENDED;
+	const bool suspended =
+		vm->info.state == VIRT_PMSUSPENDED && !hypervisor_has(HYPERVISOR_HOLD);
 	const bool switching_over = suspended || vm->info.state == VIRT_PAUSED_MIGRATING ||
 				    (vm->info.state == VIRT_PAUSED_USER && !user_paused);
 	int r = vm_undo_suspend(vm, err);

@@ -95,14 +95,15 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 
 static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 {
+	/* On DRBD the record is current, unless the guest no longer has its run metadata. */
+	const bool lost_at_reboot =
+		vm->info.meta.state == RUN_META_NONE && !hypervisor_has(HYPERVISOR_RESET);
 	int r = storage_load(vm, err);
 
 	if (r < 0)
 		return r;
 	r = vm_ctx_load_shared_owner(vm, err);
-	/* On DRBD, only a guest without run metadata needs it: a reboot on Xen may drop that. */
-	if (r < 0 ||
-	    (!vm->guest.shared && (!vm->guest.resource || vm->info.meta.state != RUN_META_NONE)))
+	if (r < 0 || !(vm->guest.shared || (vm->guest.resource && lost_at_reboot)))
 		return r;
 	if (vm->guest.shared) /* cached until the checkpoint has been added to it */
 		owner_shared_set_caching(vm->guest.shared, true);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Migration URIs and troubleshooting hints for each transport. */
+/* Migration URIs and troubleshooting hints for each transport. No I/O. */
 #include "lib/virt/endpoint.h"
 
 #include <errno.h>
@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "lib/util/ocf.h"
-#include "lib/virt/hypervisor.h"
 
 /* The defaults of migration_port_min and migration_port_max in qemu.conf */
 #define LIBVIRT_PORT_MIN 49152
@@ -53,7 +52,6 @@ int endpoint_init(const char *hypervisor, const char *transport, const char *nod
 		  struct ferry_error *err)
 {
 	struct endpoint endpoint = { .transport = ENDPOINT_TLS };
-	const bool controlled = hypervisor_has(HYPERVISOR_MIGRATION_CONTROL);
 	char host[ADDRESS_SIZE + 2];
 	size_t driver_len, path_len;
 	const char *path;
@@ -79,11 +77,10 @@ int endpoint_init(const char *hypervisor, const char *transport, const char *nod
 	snprintf(endpoint.libvirt_uri, sizeof endpoint.libvirt_uri, "%.*s+%s://%s%.*s%s",
 		 (int)driver_len, hypervisor, transport, host, (int)path_len, path,
 		 endpoint.transport == ENDPOINT_SSH ? "?no_tty=1" : "");
-	if (endpoint.transport == ENDPOINT_TCP ||
-	    (endpoint.transport == ENDPOINT_TLS && controlled))
+	if (endpoint.transport != ENDPOINT_SSH)
 		snprintf(endpoint.migrate_uri, sizeof endpoint.migrate_uri, "tcp://%s", host);
 	/* Not for a name: the target would resolve it by itself, perhaps to a loopback address. */
-	if (endpoint.migrate_uri[0] && controlled && address_kind(address) != ADDRESS_NAME)
+	if (endpoint.transport != ENDPOINT_SSH && address_kind(address) != ADDRESS_NAME)
 		snprintf(endpoint.listen, sizeof endpoint.listen, "%s", address);
 	*ret_endpoint = endpoint;
 	return 0;

@@ -39,6 +39,10 @@ enum hypervisor_feature {
 	HYPERVISOR_GUEST_AGENT = 1 << 5,
 	/* libvirt keeps UEFI variables and TPM state for a domain. */
 	HYPERVISOR_FIRMWARE_STATE = 1 << 6,
+	/* A reboot keeps the instance, and the live metadata. Else libvirt creates a new one. */
+	HYPERVISOR_RESET = 1 << 7,
+	/* The status file names the domain's job. */
+	HYPERVISOR_JOB_STATUS = 1 << 8,
 };
 
 struct hypervisor_driver {

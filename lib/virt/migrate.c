@@ -85,13 +85,14 @@ static int job_connect(struct migration_job *job, struct ferry_error *err)
 static unsigned int get_flags(const struct virt_migration *migration)
 {
 	const enum endpoint_transport transport = migration->endpoint->transport;
+	const bool controlled = hypervisor_has(HYPERVISOR_MIGRATION_CONTROL);
 	unsigned int flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER;
 
 	if (migration->paused)
 		flags |= VIR_MIGRATE_PAUSED;
-	if (!migration->endpoint->migrate_uri[0])
+	if (transport == ENDPOINT_SSH || (transport == ENDPOINT_TLS && !controlled))
 		flags |= VIR_MIGRATE_TUNNELLED;
-	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+	if (!controlled)
 		return flags;
 	if (transport == ENDPOINT_TLS)
 		flags |= VIR_MIGRATE_TLS;
@@ -111,11 +112,11 @@ static int job_build_params(struct migration_job *job, struct ferry_error *err)
 	int max = 0, r = 0;
 
 	job->flags = get_flags(migration);
-	if (migration->endpoint->migrate_uri[0])
+	if (!(job->flags & VIR_MIGRATE_TUNNELLED) && migration->endpoint->migrate_uri[0])
 		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
 						  VIR_MIGRATE_PARAM_URI,
 						  migration->endpoint->migrate_uri);
-	if (migration->endpoint->listen[0])
+	if (migration->endpoint->listen[0] && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		r |= api->virTypedParamsAddString(&job->params, &job->nparams, &max,
 						  VIR_MIGRATE_PARAM_LISTEN_ADDRESS,
 						  migration->endpoint->listen);

@@ -161,6 +161,9 @@ static bool xen_is_alive(struct domstatus *status)
 		return false;
 	if (status->state == VIRT_RUNNING && domain.state >= XL_SUSPENDED)
 		status->state = VIRT_UNKNOWN; /* only libvirtd knows whether a job explains it */
+	/* libvirtd has died during a save. */
+	if (status->state == VIRT_PMSUSPENDED && status->meta.state == RUN_META_HELD)
+		status->state = VIRT_STRANDED;
 	return true;
 }
 

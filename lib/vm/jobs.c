@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -12,12 +13,17 @@
 #include "lib/vm/migration_file.h"
 
 #define POLL_MS 200
+#define START_POLL_MS 50
 
 /* Reads the status file: libvirt's API would wait for QEMU, which may be busy with the job. */
 static enum virt_job current_job(const struct vm_ctx *vm)
 {
 	struct domstatus status;
 
+	if (!hypervisor_has(HYPERVISOR_JOB_STATUS))
+		return vm->info.state == VIRT_RUNNING && virt_job_active(vm->dom, NULL) == 1
+			       ? VIRT_JOB_UNKNOWN
+			       : VIRT_JOB_NONE;
 	if (!virt_status_active(vm->domain, &status) || status.job == VIRT_JOB_START ||
 	    status.job == VIRT_JOB_MIGRATION_IN)
 		return VIRT_JOB_NONE;
@@ -70,10 +76,27 @@ int vm_await_idle(struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline
 		r = vm_ctx_connect(vm, err);
 		suspended = vm->info.state == VIRT_PMSUSPENDED;
 		if (r < 0 || (job == VIRT_JOB_NONE && !suspended))
-			return r;
+			return r < 0 ? r : vm_undo_suspend(vm, err);
 	}
 	if (job == VIRT_JOB_NONE)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s: timed out waking it from suspend to RAM", vm->domain);
 	return vm_busy_error(vm, job, err);
+}
+
+static int await_start_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
+	int r;
+
+	(void)reply;
+	vm->connect_deadline = deadline_in(0); /* without libvirtd nothing starts */
+	while ((r = vm_ctx_connect(vm, err)) == 0 && vm->info.state == VIRT_PAUSED_MIGRATING)
+		deadline_sleep(vm->opts->deadline, START_POLL_MS);
+	return r;
+}
+
+void vm_await_start(struct vm_ctx *vm, struct ferry_deadline deadline)
+{
+	bounded("libvirt", await_start_in_child, vm, NULL, 0, deadline, NULL);
 }

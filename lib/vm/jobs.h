@@ -18,3 +18,6 @@ int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error
 
 /* virt_undo_suspend(), if VM->info calls for it; that is then refreshed. */
 int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err);
+
+/* Wait while libvirt is creating the domain, in a child process. VM must not be connected. */
+void vm_await_start(struct vm_ctx *vm, struct ferry_deadline deadline);

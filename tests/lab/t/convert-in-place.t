@@ -39,6 +39,20 @@ for event in volume-prepared checkpoint-stored configured; do
 	ok "and its definition" on node1 'virsh -q list --autostart --persistent | grep -q vm1'
 	is "nothing is left" "$(convert_leftovers vm1)" ""
 done
+ok "killed at volume-prepared" convert_killed node1 volume-prepared vm1 --in-place
+on -t 120 node1 'virsh -q destroy vm1 && virsh -q start vm1' >/dev/null
+is "a guest that has seen its new space keeps it" "$(convert_error node1 vm1)" \
+	"error: vm1 may have booted with a larger disk meanwhile; abort, and convert again (1)"
+ok "aborted" convert_guest node1 vm1 --abort
+
+ok "killed at checkpoint-stored" convert_killed node1 checkpoint-stored vm1 --in-place
+on node1 'dd if=/dev/zero of=/dev/vg0/root bs=4k seek=300 count=1 oflag=direct status=none'
+ok "aborted after a write to a volume" convert_guest node1 vm1 --abort
+is "the stale memory is not restored" "$(on node1 'virsh -q domstate vm1')" "shut off"
+nonce=$(witness_now vg0 | cut -d' ' -f1)
+on -t 120 node1 'virsh -q start vm1' >/dev/null
+ok "the guest boots" wait_until "a reboot" 120 witness_rebooted vg0 "$nonce"
+start=$(now_ms)
 is "the data is unchanged" "$(sums node1 /dev/vg0/root /dev/vg0/data)" "$data"
 
 for event in volume-prepared replica-created checkpoint-begin checkpoint-stored restored resumed \
@@ -49,6 +63,7 @@ ok "run again, it finishes" convert_guest node1 vm1
 ok "the guest has its memory" goes_on
 ok "Pacemaker has it, and it is redundant" is_protected vm1 node1
 is "the data is on the gates" "$(sums node1 $gates)" "$data"
+export VM1_DRBD=vm1
 ok "it migrates" migrate_vm node2
 ok "with its memory" goes_on
 is "the peer has the data" "$(sums node2 $gates)" "$data"

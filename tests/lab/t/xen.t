@@ -76,7 +76,7 @@ is "nothing has failed" "$(failures)" ""
 ferry node2 remove vm1 --yes
 expect_result "its resources are removed" 0
 ferry node2 configure vm1 --apply --dual-primary vm1 \
-	--params "'migration_transport=ssh stop_mode=checkpoint checkpoint_store=volume:vm1/1'"
+	--params "'migration_transport=tcp stop_mode=checkpoint checkpoint_store=volume:vm1/1'"
 expect_result "it is configured for two Primaries" 0
 ok "it has its memory and disk" xen_goes_on vg0 "$boot"
 wait_cluster_idle 300

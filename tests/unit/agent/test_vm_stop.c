@@ -31,7 +31,7 @@ static char calls[100];
 static enum history history;
 static bool disabled;
 
-pid_t __wrap_virt_find_process(const char *name, const char *uuid);
+pid_t __wrap_virt_find_instance(const char *name, const char *uuid);
 int __wrap_proc_terminate(pid_t pid, struct ferry_deadline deadline, struct ferry_error *err);
 int __wrap_migration_recover(const char *domain, const struct vm_opts *opts,
 			     struct ferry_error *err);
@@ -52,7 +52,7 @@ static void record_call(const char *name)
 	snprintf(calls + len, sizeof calls - len, "%s%s", len ? " " : "", name);
 }
 
-pid_t __wrap_virt_find_process(const char *name, const char *uuid)
+pid_t __wrap_virt_find_instance(const char *name, const char *uuid)
 {
 	(void)name;
 	(void)uuid;

@@ -59,7 +59,7 @@ int __wrap_handoff_file_begin(enum handoff_object of, const char *resource, enum
 			      struct ferry_error *err);
 int __wrap_drbd_watch_open(const char *resource, struct drbd_watch **ret_w,
 			   struct ferry_error *err);
-pid_t __wrap_virt_find_process(const char *domain, const char *uuid);
+pid_t __wrap_virt_find_instance(const char *domain, const char *uuid);
 int __wrap_drbd_watch_until(struct drbd_watch *w,
 			    bool (*done)(const struct drbd_state *s, void *arg), void *arg,
 			    struct ferry_deadline d, struct drbd_state *ret_state,
@@ -186,7 +186,7 @@ int __wrap_drbd_watch_until(struct drbd_watch *w,
 	return !done || done(ret_state, arg) ? 0 : -ETIMEDOUT;
 }
 
-pid_t __wrap_virt_find_process(const char *domain, const char *uuid)
+pid_t __wrap_virt_find_instance(const char *domain, const char *uuid)
 {
 	(void)domain;
 	(void)uuid;
