@@ -3,6 +3,14 @@
 #
 # A paravirtualized guest on Xen: the nodes' kernel, with guest/linux-init.c.
 
+# xen_lab NAME: like test_lab. Under TCG such a lab takes two cores, so it waits for any other.
+xen_lab() {
+	mkdir -p "${FERRY_CACHE:-/var/cache/ferry-lab}"
+	exec 7>"${FERRY_CACHE:-/var/cache/ferry-lab}/xen.lock"
+	flock 7
+	test_lab "$1"
+}
+
 # xen_install: put its kernel and initramfs on the nodes
 xen_install() (
 	# shellcheck source=/dev/null

@@ -4,11 +4,11 @@
 # takes: long
 # wants: faults
 # shellcheck shell=sh disable=SC1091,SC2016,SC2154 # expanded on the nodes
-# A PV guest on a shared block device: live migration with TLS, and what its user does to it.
+# A PV guest on a shared block device: live migrations that fail, and what its user does to it.
 
 . "${FERRY_LAB:?}/lib.sh"
-test_lab xen-shared
-{ ssh_up && tls_up && xen_install; } || bail_out "cannot prepare the nodes"
+xen_lab xen-shared
+{ ssh_up && xen_install; } || bail_out "cannot prepare the nodes"
 
 # --- start
 truncate -s 32M "$FERRY_LAB_DIR/san.img"
@@ -17,15 +17,25 @@ for node in $NODES; do
 	on "$node" "modprobe loop && losetup /dev/loop7 $FERRY_LAB_DIR/san.img"
 	xen_xml vm2 /dev/loop7 | on -i "$node" 'mkdir -p /etc/ferry && cat >/etc/ferry/vm2.xml'
 done
-ferry node1 configure vm2 --apply --params hypervisor=xen:///system
+ferry node1 configure vm2 --apply --params "'hypervisor=xen:///system migration_transport=tcp'"
 expect_result "ferry configure adds the guest" 0
 wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.san" || bail_out "no guest"
 wait_cluster_idle 180
 boot=$(now_ms)
 
-# --- a migration that fails after the guest has been suspended
+# --- a cancelled migration
 at=$(xen_nodes vm2)
 to=$(peer_of "$at")
+ok "migrate_to is killed" on -t 600 "$at" "
+	ferry-vm migrate-to --config /etc/ferry/vm2.xml --target $to --migration-transport tcp \\
+		--timeout 500000 >/dev/null 2>&1 &
+	until pgrep -x libxl-save-help; do sleep 0.5; done
+	kill -KILL \$!"
+ok "it is rolled back" \
+	wait_until "the rollback" 300 traced "$boot" "$at ferry-vm migrate-to rolled-back vm2"
+is "only $at has the domain" "$(xen_nodes vm2)" "$at"
+
+# --- a migration that fails after the guest has been suspended
 admin "crm_resource --move -r vm2 -N $to" >/dev/null 2>&1
 ok "the sender is killed in the last iteration" on -t 600 "$at" '
 	until helper=$(pgrep -x libxl-save-help); do sleep 0.5; done

@@ -3,12 +3,12 @@
 # engine: xen
 # takes: long
 # wants: faults
-# shellcheck shell=sh disable=SC1091,SC2016,SC2154 # expanded on the nodes
+# shellcheck shell=sh disable=SC1091,SC2016,SC2034,SC2154 # expanded on the nodes
 # A running PV guest is converted in place, and then moves by checkpoint and live.
 
 export FERRY_LAB_DISK_MIB=320
 . "${FERRY_LAB:?}/lib.sh"
-test_lab xen
+xen_lab xen
 { ssh_up && vg_up && xen_install; } || bail_out "cannot prepare the nodes"
 
 on node1 'lvcreate -qy -L 32M -n web vg0' >/dev/null && vg_watch &&
@@ -18,6 +18,7 @@ wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.vg0" || bail_
 boot=$(now_ms)
 
 # --- conversion
+CONVERT_PARAMS=
 ok "a conversion is killed while the guest is saved" \
 	convert_killed node1 checkpoint-stored vm1
 ferry node1 convert vm1
@@ -41,10 +42,10 @@ admin 'crm_attribute -n maintenance-mode -v true' && wait_cluster_idle 180
 since=$(now_ms)
 # Without ssh, whose encryption would take most of the time under TCG.
 move_by_hand() {
-	on -t 600 "$2" "socat -u -b 1048576 TCP-LISTEN:7000,reuseaddr CREATE:/var/tmp/vm1 &&
+	on -t 600 "$2" "socat -u -b 1048576 TCP-LISTEN:7200,reuseaddr CREATE:/var/tmp/vm1 &&
 		drbdadm primary vm1 && virsh -q restore /var/tmp/vm1" &
 	on -t 600 "$1" "virsh -q save vm1 /var/tmp/vm1 && drbdadm secondary vm1 &&
-		socat -u -b 1048576 /var/tmp/vm1 TCP:$2:7000" && wait $!
+		socat -u -b 1048576 /var/tmp/vm1 TCP:$2:7200" && wait $!
 }
 ok "virsh save, copy and virsh restore move it" move_by_hand node2 node1
 ok "it has its memory and disk" xen_goes_on vg0 "$since"
