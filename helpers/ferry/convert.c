@@ -95,6 +95,11 @@ static void show_plan(const struct command *cmd, const struct conversion *conv, 
 	if (conversion_in_place(conv))
 		say(cmd->cli, "  In place: the logical volumes are renamed%s\n",
 		    conv->was_running ? ", and the guest pauses to be saved and restored" : "");
+	if (conversion_in_place(conv))
+		say(cmd->cli, "  DRBD's metadata is in new volumes, %s-meta0 and so on%s\n",
+		    conv->resource,
+		    replica_is_gated(replica) ? "; the first disk's volume grows by one extent"
+					      : "");
 	if (!replica_is_gated(replica))
 		say(cmd->cli, "  Active-passive, with %.0f MiB for checkpoints on /dev/drbd%u\n",
 		    (double)replica->bytes[replica->owner_volume] / MIB,
@@ -148,8 +153,14 @@ static void show_plain_result(const struct command *cmd, const struct conversion
 		say(cmd->cli, "The images that these replace are outdated.\n");
 	else
 		say(cmd->cli, "These are outdated now. Delete them on both nodes when you wish:\n");
-	for (unsigned int i = 0; i < cmd->conf.nvolumes; i++)
+	for (unsigned int i = 0; i < cmd->conf.nvolumes; i++) {
+		g_autofree char *vg = g_path_get_dirname(cmd->conf.disks[i]);
+		g_autofree char *meta = g_strdup_printf("%s/%s-meta%u", vg, conv->resource, i);
+
 		say(cmd->cli, "  %s\n", cmd->conf.disks[i]);
+		if (access(meta, F_OK) == 0) /* of a conversion in place */
+			say(cmd->cli, "  %s\n", meta);
+	}
 }
 
 static void show_drbd_result(const struct command *cmd, const struct conversion *conv)
@@ -249,8 +260,9 @@ static int load_or_plan(const struct command *cmd, struct conversion *conv,
 
 static void on_interrupt(int sig)
 {
-	static const char text[] = "\nwarning: interrupted, but a copy goes on in the background; "
-				   "run this command again, or undo it with --abort\n";
+	static const char text[] =
+		"\nwarning: interrupted, but a copy may go on in the background; "
+		"run this command again, or undo it with --abort\n";
 
 	(void)io_write_all(STDERR_FILENO, text, sizeof text - 1);
 	signal(sig, SIG_DFL);
@@ -276,7 +288,10 @@ static int run(struct command *cmd, struct conversion *conv, const struct conver
 			    cmd->options.abort ? "" : ", or undo it with --abort");
 		return r;
 	}
-	if (conv->step != CONVERT_FINISH)
+	if (conv->to_plain && conversion_in_place(conv))
+		say(cmd->cli, "%s is an ordinary guest on its logical volumes again.\n",
+		    conv->domain);
+	else if (conv->step != CONVERT_FINISH)
 		say(cmd->cli, "%s is as it was before.\n", conv->domain);
 	else if (conv->to_plain)
 		show_plain_result(cmd, conv);

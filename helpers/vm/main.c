@@ -177,6 +177,8 @@ static int verb_validate(const struct cli *cli, int *ret_code, struct ferry_erro
 	if (cli_is_agent(cli))
 		vm_params_check_foreign(&findings);
 	vm_params_check_migration(cli, &params, findings_next(&findings));
+	if (!hypervisor_has(HYPERVISOR_HOLD)) /* refused above; do not ask for disks on it */
+		params.vm.gate = NULL;
 	vm_validate(&params.vm, params.level, &findings);
 	return findings_report(&findings, err);
 }

@@ -98,6 +98,9 @@ static int plan_disk(struct conversion *conv, struct convert_disk *disk,
 
 	if (r < 0)
 		return r;
+	if (r == 0 && disk->source[0] == '/' && access(disk->source, F_OK) < 0)
+		return refuse(conv, disk, "does not exist; activate it, or correct the definition",
+			      err);
 	if (r == 0 || (def->format[0] && strcmp(def->format, "raw") != 0))
 		return refuse(conv, disk,
 			      hypervisor_has(HYPERVISOR_BLOCK_COPY)

@@ -280,7 +280,10 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 	const pid_t id = *(const pid_t *)arg;
 	ferry_autofree char *soname = NULL;
 	unsigned long long major, minor;
+	char messages[256] = "";
 	void *ctx = NULL;
+	bool failed;
+	FILE *log;
 
 	(void)reply;
 	read_number(SYSFS "/version/major", 10, &major);
@@ -288,11 +291,16 @@ static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
 	soname = g_strdup_printf("libxenlight.so.%llu.%llu", major, minor);
 	if (dynlib_load(soname, "Xen's tools", symbols, G_N_ELEMENTS(symbols), err) < 0)
 		return -ELIBACC;
-	if (api.libxl_ctx_alloc(&ctx, 0, 0,
-				api.xtl_createlogger_stdiostream(stderr, level_error, 0)) != 0 ||
-	    api.libxl_domain_resume(ctx, (uint32_t)id, 1, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EIO, "cannot resume Xen domain %d", (int)id);
-	return 0;
+	log = fmemopen(messages, sizeof messages - 1, "w");
+	if (!log)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory");
+	failed = api.libxl_ctx_alloc(&ctx, 0, 0,
+				     api.xtl_createlogger_stdiostream(log, level_error, 0)) != 0 ||
+		 api.libxl_domain_resume(ctx, (uint32_t)id, 1, NULL) != 0;
+	fclose(log);
+	return failed ? error_set(err, OCF_ERR_GENERIC, EIO, "cannot resume Xen domain %d: %s",
+				  (int)id, g_strchomp(messages))
+		      : 0;
 }
 
 static int xen_undo_suspend(struct virt_dom *dom, struct ferry_error *err)

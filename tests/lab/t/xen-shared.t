@@ -19,6 +19,7 @@ for node in $NODES; do
 done
 ferry node1 configure vm2 --apply --params "'hypervisor=xen:///system migration_transport=tcp'"
 expect_result "ferry configure adds the guest" 0
+xen_slow_monitors
 wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.san" || bail_out "no guest"
 wait_cluster_idle 180
 boot=$(now_ms)

@@ -23,6 +23,7 @@ ok "a conversion is killed while the guest is saved" \
 	convert_killed node1 checkpoint-stored vm1
 ferry node1 convert vm1
 expect_result "repeating the command finishes it" 0 "managed by Pacemaker"
+xen_slow_monitors
 ok "the guest has its memory and disk" xen_goes_on vg0 "$boot"
 is "it runs on DRBD" "$(guest_disks node1 vm1)" \
 	"$(on node1 'drbdadm sh-dev vm1/0')"
@@ -79,6 +80,7 @@ expect_result "its resources are removed" 0
 ferry node2 configure vm1 --apply --dual-primary vm1 \
 	--params "'migration_transport=tcp stop_mode=checkpoint checkpoint_store=volume:vm1/1'"
 expect_result "it is configured for two Primaries" 0
+xen_slow_monitors
 ok "it has its memory and disk" xen_goes_on vg0 "$boot"
 wait_cluster_idle 300
 at=$(xen_nodes vm1)
