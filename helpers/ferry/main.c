@@ -207,7 +207,7 @@ static const struct param param_table[] = {
 		.name = "in_place",
 		PARAM_FLAG(in_place),
 		.verbs = V_CONVERT,
-		.shortdesc = "Put DRBD under the guest's logical volumes, instead of copying them",
+		.shortdesc = "Put DRBD under the logical volumes, without a copy",
 		.longdesc = "The guest pauses while its memory is saved and restored. This is "
 			    "implied on Xen.",
 	},

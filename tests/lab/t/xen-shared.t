@@ -17,7 +17,8 @@ for node in $NODES; do
 	on "$node" "modprobe loop && losetup /dev/loop7 $FERRY_LAB_DIR/san.img"
 	xen_xml vm2 /dev/loop7 | on -i "$node" 'mkdir -p /etc/ferry && cat >/etc/ferry/vm2.xml'
 done
-ferry node1 configure vm2 --apply --params "'hypervisor=xen:///system migration_transport=tcp'"
+ferry node1 configure vm2 --apply \
+	--params "'hypervisor=xen:///system migration_transport=tcp stop_mode=checkpoint'"
 expect_result "ferry configure adds the guest" 0
 xen_slow_monitors
 wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.san" || bail_out "no guest"
@@ -65,7 +66,6 @@ ok "Pacemaker has left it alone" no traced "$since" "ferry-vm (stop|start) "
 
 # --- a guest that its user has paused
 since=$(now_ms)
-admin 'crm_resource -r vm2 -p stop_mode -v checkpoint' >/dev/null && wait_cluster_idle 180
 on "$to" 'virsh -q suspend vm2' >/dev/null
 ok "a paused guest stops" stop_vm vm2
 admin "crm_resource --move -r vm2 -N $to; crm_resource -r vm2 --meta -d target-role" >/dev/null 2>&1
