@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	must(r == 0 || (r < 0 && err.code != 0));
 	if (r == 0)
-		must(status.pid > 0 && status.name[0] && uuid_valid(status.uuid) &&
-		     run_meta_valid(&status.meta));
+		must(status.pid >= 0 && status.id >= 0 && status.name[0] &&
+		     uuid_valid(status.uuid) && run_meta_valid(&status.meta));
 	return 0;
 }
