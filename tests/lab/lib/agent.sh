@@ -27,7 +27,7 @@ agent_run() {
 	for agent_param; do agent_env="$agent_env 'OCF_RESKEY_$agent_param'"; done
 	output=$(on -t 600 "$agent_node" "env OCF_ROOT=/usr/lib/ocf \
 		OCF_CHECK_LEVEL=${agent_level:-10} \
-		OCF_RESKEY_CRM_meta_timeout=${agent_timeout:-120000} \
+		OCF_RESKEY_CRM_meta_timeout=${agent_timeout:-$((120000 * $(lab_slowness)))} \
 		OCF_RESKEY_migration_transport=tcp $agent_env $agent_path" 2>&1)
 	rc=$?
 }

@@ -4,8 +4,8 @@
 # One cell of the fault matrix (../matrix): run a migration up to a point, inject a fault
 # (fault.sh), clear it, and verify the result (verify.sh).
 
-# cell_configure HANDOFF FAULT: load a configuration with short operation timeouts, and shorter
-# ones if the fault lasts until they expire
+# cell_configure HANDOFF FAULT: load the configuration with its long timeouts shortened, and more so
+# if the fault lasts until they expire. No timeout is longer than the shipped one.
 cell_configure() {
 	case $2 in
 	hung | *-hangs | source-controller) op_timeout=60 ;;
@@ -16,8 +16,11 @@ cell_configure() {
 	*" $op_timeout") admin "crm_resource -r vm1 -p handoff -v $1" ;;
 	*)
 		(FERRY_HANDOFF=$1 && ferry_config vm1 r0) |
-			sed -E "s/timeout=[0-9]+s/timeout=${op_timeout}s/" \
-				>"$FERRY_LAB_DIR/faults.crm"
+			gawk -v most="$op_timeout" '
+			match($0, /timeout=([0-9]+)s/, found) && found[1] > most {
+				sub(/timeout=[0-9]+s/, "timeout=" most "s")
+			}
+			{ print }' >"$FERRY_LAB_DIR/faults.crm"
 		crm_load "$FERRY_LAB_DIR/faults.crm"
 		;;
 	esac >/dev/null 2>&1 && wait_dc_idle 120 && admin_recover && witness_ticks r0 2 &&

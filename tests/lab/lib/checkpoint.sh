@@ -24,10 +24,8 @@ checkpoint_count() { on "$1" "ls $STORE/*.json 2>/dev/null | wc -l"; }
 volume_store_up() {
 	guest_prepare "$1" r2 && volume_clear r2 1 || return 1
 	witness_watch r2
-	# The gate's start restores the checkpoint, so it needs a longer timeout.
 	ferry_config "$1" r2 |
-		sed 's|stop_mode=destroy|stop_mode=checkpoint checkpoint_store=volume:r2/1|
-			s|op start interval=0 timeout=60s|op start interval=0 timeout=240s|' \
+		sed 's|stop_mode=destroy|stop_mode=checkpoint checkpoint_store=volume:r2/1|' \
 			>"$FERRY_LAB_DIR/$1.crm"
 	crm_load "$FERRY_LAB_DIR/$1.crm" || return 1
 	wait_until "the guest $1 to run" 180 test -s "$FERRY_LAB_DIR/witness.r2" &&

@@ -3,10 +3,24 @@
 #
 # Ferry's resources: configuration, status, traces and fault injection.
 
-# crm_load FILE [SECONDS]: load it with crmsh. Monitor timeouts are raised: those of the examples
-# are too short for a node that shares a busy CPU.
+# scale_timeouts: a filter that multiplies the timeout of every operation, in crmsh's syntax or in
+# XML, by the engine's factor. Under UML that is 1, so the tests run with the shipped timeouts.
+scale_timeouts() {
+	gawk -v factor="$(lab_slowness)" 'match($0, /^(.*\<op .* timeout="?)([0-9]+)(s.*)/, part) {
+		$0 = part[1] part[2] * factor part[3]
+	}
+	{ print }'
+}
+
+# scale_configured_timeouts: likewise for the resources that Ferry itself has just configured
+scale_configured_timeouts() {
+	scale_xml=$(admin 'cibadmin -Q -o resources') || return 1
+	echo "$scale_xml" | scale_timeouts | admin -i -t 120 'cibadmin -R -o resources -p'
+}
+
+# crm_load FILE [SECONDS]: load it with crmsh
 crm_load() {
-	sed 's/\(op monitor .*timeout=\)[23]0s/\1120s/' "$1" |
+	scale_timeouts <"$1" |
 		case $NODES in
 		*node3) awk -f "$FERRY_LAB/../quorum_node.awk" ;;
 		*) grep -v '^location .* node3$' ;;

@@ -149,6 +149,19 @@ lab_prepare() {
 	lab_engine=$(engine_prepare "$lab_root") || lab_fail "no kernel"
 }
 
+# lab_slowness: print the factor by which the running lab's engine stretches every timeout
+lab_slowness() { sed -n 's/^SLOWNESS=//p' "$FERRY_LAB_DIR/config"; }
+
+# lab_platform: print what the nodes run, for the record of a test's result
+lab_platform() {
+	# shellcheck disable=SC2016 # expanded on the node
+	on node1 '. /etc/os-release
+		drbd=$(sed -n "s/^version: \([0-9]*\.[0-9]*\).*/\1/p" /proc/drbd)
+		qemu=$(qemu-img --version | sed -n "1s/.* version \([0-9]*\.[0-9]*\).*/\1/p")
+		echo "Debian ${VERSION_ID:-$VERSION_CODENAME}, QEMU $qemu, DRBD $drbd"' |
+		sed "s/\$/, $FERRY_LAB_ENGINE/"
+}
+
 # lab_up: boot a cluster whose only resource is its fence device. On failure the lab is torn down,
 # unless FERRY_LAB_DEBUG is set.
 lab_up() {

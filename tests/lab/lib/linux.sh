@@ -90,6 +90,15 @@ linux_clock_lag() {
 		echo \$((\$(date +%s) - t))"
 }
 
+# qemu_loses_writes: true if the nodes have QEMU 7.2, whose TCG can lose a write to the memory of a
+# guest that runs while it is migrated. See Limitations in README.md.
+qemu_loses_writes() { on node1 'qemu-system-x86_64 --version' | grep -q ' version 7\.2\.'; }
+
+# migration_suspend NODE VM, migration_resume NODE VM: suspend the guest for its migration, but only
+# with that version. With any other, the guest migrates while it runs.
+migration_suspend() { ! qemu_loses_writes || on "$1" "virsh -q suspend $2" >/dev/null; }
+migration_resume() { ! qemu_loses_writes || on "$1" "virsh -q resume $2" >/dev/null; }
+
 # linux_xml NAME RESOURCE [MIB]: print the domain XML
 linux_xml() {
 	sed "s/@NAME@/$1/g; s/@UUID@/$(guest_uuid "$1")/; s/@RES@/$2/; s/@MEMORY@/${3:-128}/

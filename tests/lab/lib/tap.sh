@@ -61,6 +61,7 @@ test_lab() {
 		lab_trap
 		lab_up || { echo "Bail out! no lab"; exit 1; }
 	fi
+	diag "platform: $(lab_platform)"
 }
 
 # test_begin NAME: like test_lab, with vm1 running on r0 in a healthy cluster; sets $test_start (ms)
@@ -74,9 +75,6 @@ test_begin() {
 	# shellcheck disable=SC2034 # for tests
 	test_start=$(now_ms)
 }
-
-# full_only CASE...: print the arguments if FERRY_LAB_ALL is set; for slow, near-duplicate cases
-full_only() { [ -z "${FERRY_LAB_ALL:-}" ] || echo "$@"; }
 
 # healthy: true if all nodes are online, nothing has failed, vm1 is on one node with its gate and
 # the Primary, and its DRBD resource ($VM1_DRBD, default r0) is redundant

@@ -54,10 +54,3 @@ xen_moves() {
 		admin -t 120 "crm_resource --clear -r $1" >/dev/null && wait_cluster_idle 180 &&
 		[ "$(xen_nodes "$1")" = "$2" ]
 }
-
-# xen_slow_monitors: raise the monitors' timeouts as crm_load does. dom0 shares one emulated CPU
-# with its guest, and a booting guest or a resync has delayed DRBD's monitor by more than 20 s.
-xen_slow_monitors() {
-	admin 'cibadmin -Q -o resources' | sed '/"monitor"/s/timeout="[23]0s"/timeout="120s"/' |
-		admin -i -t 120 'cibadmin -R -o resources -p'
-}

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # shellcheck shell=sh disable=SC1091,SC2016,SC2154 # expanded on the nodes
 # Active-passive DRBD: no gate, no live migration. The checkpoint is on a second volume of the same
 # resource, so it follows the promotion, even if the node that saved it has lost power.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # Everyday administration of a guest behind a gate: an external snapshot, an edited XML, mistyped
 # parameters. What needs neither a gate nor a peer is in tests/virt.
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-node
 # wants: faults
-# takes: long
 # ferry adopt, from VirtualDomain on shared storage and on dual-primary linbit:drbd; and the
 # parameters that VirtualDomain's users rely on.
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # wants: faults
 # A migration's downtime does not depend on what else the cluster is doing. After an aborted
 # transition, Pacemaker runs no action until the pending ones have ended.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # wants: faults
 # A start fetches a checkpoint from the other node's directory: after a stop, and after a reversed
 # migration. A stale checkpoint is not fetched.

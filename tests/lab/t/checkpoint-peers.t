@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # checkpoint_peers: a checkpoint is replicated by the end of the stop, and outlives the node that
 # saved it. Also with a dedicated network that fails, without ferryd, and with a single replica.
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # wants: faults
 # shellcheck shell=sh disable=SC1091,SC2016,SC2154 # expanded on the nodes
 # stop_mode=checkpoint on shared storage. The owner record is in the CIB, and in a sidecar file if
@@ -144,7 +143,7 @@ ok "the checkpoint was restored once: $(memory_kept "$since")" witness_since vm3
 at=$won
 to=$(peer_of "$at")
 
-for point in checkpoint-written $(full_only checkpoint-begin checkpoint-stored); do
+for point in checkpoint-written checkpoint-begin checkpoint-stored; do
 	since=$(now_ms)
 	inject "$at" ferry-vm $point
 	save "$at" >/dev/null 2>&1
@@ -153,7 +152,7 @@ for point in checkpoint-written $(full_only checkpoint-begin checkpoint-stored);
 	start "$at" >/dev/null 2>&1
 	ok "the guest kept its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 done
-for point in claim-recorded epoch-advanced $(full_only restore-begin restored resumed); do
+for point in claim-recorded epoch-advanced restore-begin restored resumed; do
 	since=$(now_ms)
 	save "$at"
 	inject "$at" ferry-vm $point

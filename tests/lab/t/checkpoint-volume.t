@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # wants: faults
 # Checkpoints on a volume of the guest's own DRBD resource: memory and disk are promoted together,
 # on either node, also when the one that saved them is lost.
@@ -115,7 +114,7 @@ vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --migration-transport tcp \
 gate="--drbd-resource r2 --domain vm3 --node $at --timeout 120000"
 qemu_gone() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm3,"')" = 0 ]; }
 restore() { on -t 200 "$at" "ferry-vm start $vm && ferry-gate open $gate"; }
-for point in checkpoint-begin checkpoint-written $(full_only checkpoint-stored); do
+for point in checkpoint-begin checkpoint-written checkpoint-stored; do
 	since=$(now_ms)
 	inject "$at" ferry-vm "$point"
 	on -t 200 "$at" "ferry-vm checkpoint save $vm" >/dev/null 2>&1
@@ -135,7 +134,7 @@ for point in checkpoint-begin checkpoint-written $(full_only checkpoint-stored);
 	ok "the guest is restored after the repeated save" restore
 	ok "the guest kept its memory: $(memory_kept "$since")" memory_kept "$since"
 done
-for point in restored epoch-advanced $(full_only restore-begin claim-recorded resumed); do
+for point in restored epoch-advanced restore-begin claim-recorded resumed; do
 	on -t 200 "$at" "ferry-vm checkpoint save $vm && ferry-gate close $gate"
 	since=$(now_ms)
 	on -t 200 "$at" "ferry-vm start $vm"

@@ -1,6 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
-# takes: long
 # stop_mode=checkpoint into a directory: the memory comes back with the disk that it was saved with,
 # and with no other.
 

@@ -3,7 +3,6 @@
 # lab: two-node
 # release: trixie-backports
 # wants: faults
-# takes: long
 #
 # COLO with a second disk and interface, a supervisor that is killed at each step, a QEMU that
 # hangs, nodes that do not fit, and a power loss of both.

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: stock
 # release: trixie-backports
-# takes: long
 #
 # doc/howto/colo.md under systemd and AppArmor, for a guest with UEFI, a TPM and a SATA disk.
 export FERRY_LAB_BRIDGE=1

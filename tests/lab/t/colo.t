@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-node
 # release: trixie-backports
-# takes: long
 #
 # A Linux guest under COLO serves one TCP connection and writes to its disk, while its nodes lose
 # power, freeze, lose their links and go into standby. The client ends at the first lost step.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # ferry configure --apply and ferry remove, for a guest behind a gate. tests/virt/configure.t has
 # the other storage configurations and the errors.
 

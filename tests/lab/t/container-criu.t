@@ -2,7 +2,6 @@
 #
 # ocf:ferry:container with real CRIU, in brief: a bundle and a podman container each migrate once,
 # with their memory and a client's connection. The test calls the agent.
-# set: fixed
 # engine: qemu
 # lab: two-node
 # libvirt: no

@@ -5,7 +5,6 @@
 # engine: qemu
 # lab: two-node
 # libvirt: no
-# takes: long
 # shellcheck disable=SC2016 # expanded on the node
 
 . "${FERRY_LAB:?}/lib.sh"

@@ -6,7 +6,6 @@
 # lab: two-node
 # libvirt: no
 # wants: faults
-# takes: long
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab container-migrate

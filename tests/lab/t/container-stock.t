@@ -4,7 +4,6 @@
 # memory and their connections.
 # engine: qemu
 # lab: stock
-# takes: long
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab container-stock

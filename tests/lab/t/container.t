@@ -6,7 +6,6 @@
 # lab: two-node
 # libvirt: no
 # wants: faults
-# takes: long
 
 export FERRY_LAB_DISK_MIB=256
 . "${FERRY_LAB:?}/lib.sh"

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-node
 # wants: faults
-# takes: long
 # ferry convert: --abort at every step, a full disk, the loss of either node, a stopped guest,
 # --no-wait, and a checkpoint before the first migration.
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # lab: two-node
 # wants: faults
-# takes: long
 # ferry convert, for a Linux guest that verifies its disk all the time: to DRBD, a migration, and
 # back. The command is killed at every step. convert-faults.t has the aborts and the lost nodes.
 
@@ -80,12 +78,11 @@ is "libvirt cannot boot from them" "$(on node1 'virsh -q list --all --persistent
 ok "DRBD uses --network, and has its fencing policy" on node1 'drbdsetup show vm1 >/tmp/show &&
 	grep -q 10.78.0.2: /tmp/show && grep -q resource-and-stonith /tmp/show'
 
-# Suspended, as in linux.t.
-on node1 'virsh -q suspend vm1' >/dev/null
+migration_suspend node1 vm1
 admin 'crm resource migrate vm1 node2' >/dev/null 2>&1
 ok "it migrates" wait_until "vm1 on node2" 180 is_protected vm1 node2
 wait_cluster_idle
-on node2 'virsh -q resume vm1' >/dev/null
+migration_resume node2 vm1
 ok "it works on the other replica" works_on node2
 is "which has the data of the other disks" \
 	"$(on node2 "md5sum ${gates#* }" | cut -d' ' -f1)" "$sums"

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: with-host
 # wants: faults
-# takes: long
 # A cross-cluster migration between a single host and a cluster, in whichever direction is next.
 # At each phase, every process of the command is killed, either end crashes, or the link is cut.
 # CROSS_FAULTS and CROSS_PHASES select some of these.

@@ -2,7 +2,6 @@
 # lab: stock
 # release: trixie
 # wants: faults
-# takes: long
 # ferry migrate --to-cluster between two single hosts with systemd and AppArmor, without ferry
 # setup, for a guest with UEFI, a TPM and a network.
 

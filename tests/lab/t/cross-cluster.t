@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-clusters
 # wants: faults
-# takes: long
 # ferry migrate --to-cluster: from a single host's qcow2 image into a cluster's DRBD, on to a second
 # cluster, and through the other kinds of storage. cross-cluster-faults.t has the failures.
 

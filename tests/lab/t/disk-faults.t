@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # A fault in one node's files, addresses or disks stays local, and validation reports it.
 # By hand, on a resource of this test's own, r7, whose minor differs between the nodes.
 # shellcheck shell=sh disable=SC2016 # expanded on the nodes

@@ -1,6 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
-# takes: long
 # The replicated disk, by hand and through its agent: what ferry-drbd does with real DRBD, and what
 # it refuses.
 # shellcheck shell=sh disable=SC1091,SC2016 # expanded on the nodes

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # wants: faults
 # doc/examples/dual-primary.crm: each link is cut while there are two Primaries, before and after
 # the guest has changed nodes. No acknowledged write may be lost.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # wants: faults
 # shellcheck shell=sh disable=SC1091,SC2016,SC2154
 # doc/examples/dual-primary.crm: by DRBD's own events, there are two Primaries only during a

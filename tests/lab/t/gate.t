@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # The gate on real device-mapper and real DRBD: every state that a crash can leave, made by hand and
 # brought to each goal, and what is refused before anything is changed.
 # shellcheck shell=sh disable=SC1091,SC2016 # expanded on the nodes

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # wants: faults
 # With qemu-guest-agent, the clock is set after a restore, and frozen file systems are thawed
 # whichever helper was killed. An agent that hangs costs only its timeout and a log line. A long

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-node
-# takes: long
 # A Linux guest behind a gate as a Pacemaker guest node, with pacemaker-remoted inside. It is shut
 # down as shutdown_mode says.
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # handoff=early and handoff=ordered. Monitors that run every second report no failure in either.
 # Faults during a handoff are in the matrix, tests/lab/faults.
 

@@ -1,9 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # A guest with a real kernel and virtio, whose memory and disk check each other with every block,
-# migrates back and forth. It is suspended before each migration, and resumed after it: QEMU 7.2
-# without KVM loses writes of a guest that runs while it is sent (README.md here), and that is not
-# what is tested.
+# migrates back and forth. It runs meanwhile, except with QEMU 7.2: see migration_suspend.
 
 . "${FERRY_LAB:?}/lib.sh"
 test_begin linux
@@ -29,12 +26,15 @@ for round in 1 2; do
 	at=$(locate_resource vm2)
 	to=$(peer_of "$at")
 	since=$(now_ms)
-	on "$at" 'virsh -q suspend vm2'
+	migration_suspend "$at" vm2
+	qemu_loses_writes ||
+		is "migration $round: the guest is running when it begins" \
+			"$(on "$at" 'virsh -q domstate vm2')" running
 	on node3 "crm resource migrate vm2 $to" >/dev/null 2>&1
 	wait_until "vm2 on $to" 240 is_on vm2 "$to"
 	wait_cluster_idle 180
 	ok "migration $round: vm2 on $to" wait_until "a healthy vm2" 60 healthy_on "$to"
-	on "$to" 'virsh -q resume vm2'
+	migration_resume "$to" vm2
 	witness_ticks r1 100 120
 	ok "migration $round: $(witness_since r1 "$since")" witness_since r1 "$since"
 	ok "migration $round: its kernel is healthy" linux_healthy

@@ -1,6 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
-# takes: long
 # wants: faults
 # The cells of the fault matrix that stand for the worst cases, one after the other in one cluster.
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # wants: faults
 # The worker or libvirtd is killed after the switchover. libvirt's files prove the success, so the
 # migration completes by itself. Without that proof the guest stays paused for the administrator.
@@ -45,13 +44,13 @@ worker_stopped() {
 }
 
 worker_killed precopy-done
-for point in $(full_only source-gone); do worker_killed "$point"; done
+worker_killed source-gone
 
 FERRY_HANDOFF=ordered
 ferry_config vm1 r0 >"$FERRY_LAB_DIR/ordered.crm"
 crm_load "$FERRY_LAB_DIR/ordered.crm"
 wait_cluster_idle 120
-for point in $(full_only precopy-done) source-gone; do worker_killed "$point"; done
+for point in precopy-done source-gone; do worker_killed "$point"; done
 unset FERRY_HANDOFF
 crm_load "$FERRY_LAB_DIR/vm1.crm"
 wait_cluster_idle 120

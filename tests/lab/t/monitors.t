@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # Monitors every second: quiet over migrations and while libvirtd hangs; each real failure is
 # reported by the resource that has it, and repaired without losing the guest's memory where there
 # is one to lose.

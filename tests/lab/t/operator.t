@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # wants: faults
-# takes: long
 # Daily operation with ferry: status, migrate, log, cancel, recover, evacuate. Then ferry check
 # predicts what crm resource move does in one broken set-up after the other.
 

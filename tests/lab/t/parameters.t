@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # lab: two-node
 # Parameters that were changed on one node hold after a migration to the other, although Pacemaker
 # calls stop there with those of its probe. And connections to libvirtd are closed properly.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # wants: faults
 # A migration that does not converge: each value of migration_convergence, behind a gate and on
 # shared storage. Whichever process is killed after the pause, the guest is resumed.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # A guest without a gate on a disk that both nodes reach: taken over from
 # ocf:heartbeat:VirtualDomain while it runs, migrated live, never started twice, started again where
 # its node has died.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# takes: long
 # A paused instance that a failed migration has left on the other node never runs once the guest has
 # advanced: a new migration discards it, and after a crash it is proved stale. Failing migrations
 # are in the fault matrix, tests/lab/faults.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # Standby of each node, ban and clear: the guest migrates live and comes to no harm.
 
 . "${FERRY_LAB:?}/lib.sh"

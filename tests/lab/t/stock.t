@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: stock
 # release: trixie
-# takes: long
 # Two Debian 13 nodes with systemd, udev, enforcing AppArmor and the package's qemu.conf. README's
 # four commands make an ordinary guest highly available. Then: upgrade, standby, checkpoint, reboot,
 # power loss and partition.

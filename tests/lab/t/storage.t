@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # lab: two-node
-# takes: long
 # The main path of each example without a gate, side by side on two nodes: dual-primary, shared
 # storage, active-passive, checkpoint_peers. Their failures are in dual-primary.t, shared.t,
 # active-passive.t and checkpoint-peers.t.

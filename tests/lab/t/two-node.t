@@ -2,7 +2,6 @@
 #
 # With two_node both halves of a split cluster have quorum. No acknowledged write may be lost,
 # whichever link fails and however long fencing takes, and I/O must resume without an administrator.
-# set: fixed
 # lab: two-node
 
 . "${FERRY_LAB:?}/lib.sh"

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# set: fixed
 # lab: two-node
-# takes: long
 # UEFI variables and TPM state survive a conversion, a migration, a power loss and a checkpoint.
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -28,17 +26,15 @@ is_quiet() {
 		{ mv "$quiet.new" "$quiet"; return 1; }
 }
 
-# QEMU 7.2 without KVM can lose a write to the memory of a running guest: see linux.t.
-[ -n "${FERRY_LAB_RELEASE:-}" ] || on node1 'virsh -q suspend vm1' >/dev/null
+migration_suspend node1 vm1
 since=$(now_ms)
 admin 'crm resource migrate vm1 node2' >/dev/null 2>&1
 ok "it migrates" wait_until "vm1 on node2" 180 is_protected vm1 node2
 wait_cluster_idle
 admin 'crm resource clear vm1' >/dev/null 2>&1
-[ -n "${FERRY_LAB_RELEASE:-}" ] || {
+! qemu_loses_writes ||
 	ok "until it is resumed, the target's files are not replicated" no replicator node2
-	on node2 'virsh -q resume vm1' >/dev/null
-}
+migration_resume node2 vm1
 ok "the target has a replicator" wait_until "that" 60 traced "$since" "node2 .* firmware-watched"
 ok "the source's replicator has ended" no replicator node1
 ok "the geometry of its SATA disk is filled in" \
@@ -70,29 +66,27 @@ wait_cluster_idle
 is "it has its memory and its state" "$(uefi_key node2 w)" "state: keys 02 variable 04 tpm 04"
 
 # The volume grows, which relocates the replica. Then node1 boots with its outdated files.
-if [ -n "${FERRY_LAB_ALL:-}" ]; then
-	since=$(now_ms)
-	for node in $NODES; do
-		on "$node" 'sed -i "/{ size /d" /etc/drbd.d/vm1.res &&
-			lvextend -q -L +8M vg0/vm1-drbd0' >/dev/null
-	done
-	on node2 'drbdadm resize vm1'
-	ok "the volume grows" wait_until "the resize" 60 traced "$since" "node2 .* gate-resized"
-	ok "by the new space" \
-		on node2 'test $(blockdev --getsize64 /dev/mapper/ferry-vm1-0) -gt 25000000'
-	wait_until "the resync" 60 redundant vm1
-	ok "the state has been relocated" replicated node2
-	ok "without a new save" no traced "$since" firmware-saved
-	ok "the guest cannot read the old copy" \
-		no on node2 'grep -aq FERRYFW1 /dev/mapper/ferry-vm1-0'
-	lines=$(uefi_lines node1 | wc -l)
-	admin 'crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null && wait_cluster_idle
-	wait_until "node1's gate to grow" 60 traced "$since" "node1 .* gate-resized"
-	admin 'crm resource move vm1 node1' >/dev/null 2>&1
-	is "a cold move keeps both" "$(uefi_wait node1 "$lines")" \
-		"state: keys 00 variable 04 tpm 04"
-	wait_cluster_idle
-fi
+since=$(now_ms)
+for node in $NODES; do
+	on "$node" 'sed -i "/{ size /d" /etc/drbd.d/vm1.res &&
+		lvextend -q -L +8M vg0/vm1-drbd0' >/dev/null
+done
+on node2 'drbdadm resize vm1'
+ok "the volume grows" wait_until "the resize" 60 traced "$since" "node2 .* gate-resized"
+ok "by the new space" \
+	on node2 'test $(blockdev --getsize64 /dev/mapper/ferry-vm1-0) -gt 25000000'
+wait_until "the resync" 60 redundant vm1
+ok "the state has been relocated" replicated node2
+ok "without a new save" no traced "$since" firmware-saved
+ok "the guest cannot read the old copy" \
+	no on node2 'grep -aq FERRYFW1 /dev/mapper/ferry-vm1-0'
+lines=$(uefi_lines node1 | wc -l)
+admin 'crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null && wait_cluster_idle
+wait_until "node1's gate to grow" 60 traced "$since" "node1 .* gate-resized"
+admin 'crm resource move vm1 node1' >/dev/null 2>&1
+is "a cold move keeps both" "$(uefi_wait node1 "$lines")" \
+	"state: keys 00 variable 04 tpm 04"
+wait_cluster_idle
 
 at=$(locate_resource vm1)
 ssh_up

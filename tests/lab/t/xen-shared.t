@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-node
 # engine: xen
-# takes: long
 # wants: faults
 # shellcheck shell=sh disable=SC1091,SC2016,SC2154 # expanded on the nodes
 # A PV guest on a shared block device: live migrations that fail, and what its user does to it.
@@ -20,7 +19,7 @@ done
 ferry node1 configure vm2 --apply \
 	--params "'hypervisor=xen:///system migration_transport=tcp stop_mode=checkpoint'"
 expect_result "ferry configure adds the guest" 0
-xen_slow_monitors
+scale_configured_timeouts
 wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.san" || bail_out "no guest"
 wait_cluster_idle 180
 boot=$(now_ms)

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-node
 # engine: xen
-# takes: long
 # wants: faults
 # shellcheck shell=sh disable=SC1091,SC2016,SC2034,SC2154 # expanded on the nodes
 # A running PV guest is converted in place, and then moves by checkpoint and live.
@@ -23,7 +22,7 @@ ok "a conversion is killed while the guest is saved" \
 	convert_killed node1 checkpoint-stored vm1
 ferry node1 convert vm1
 expect_result "repeating the command finishes it" 0 "managed by Pacemaker"
-xen_slow_monitors
+scale_configured_timeouts
 ok "the guest has its memory and disk" xen_goes_on vg0 "$boot"
 is "it runs on DRBD" "$(guest_disks node1 vm1)" \
 	"$(on node1 'drbdadm sh-dev vm1/0')"
@@ -80,7 +79,7 @@ expect_result "its resources are removed" 0
 ferry node2 configure vm1 --apply --dual-primary vm1 \
 	--params "'migration_transport=tcp stop_mode=checkpoint checkpoint_store=volume:vm1/1'"
 expect_result "it is configured for two Primaries" 0
-xen_slow_monitors
+scale_configured_timeouts
 ok "it has its memory and disk" xen_goes_on vg0 "$boot"
 wait_cluster_idle 300
 at=$(xen_nodes vm1)
