@@ -9,6 +9,12 @@ run_on() {
 	rc=$?
 }
 
+# last_output: list $output, unless the command got no answer
+last_output() {
+	case $rc in 124 | 125 | 126 | 127) return 125 ;; esac
+	printf '%s\n' "$output"
+}
+
 # expect_result DESCRIPTION RC [PATTERN]: assert on the result of the last run_on
 expect_result() {
 	if [ "$rc" = "$2" ] && printf '%s\n' "$output" | grep -qE -- "${3:-}"; then
@@ -48,15 +54,15 @@ agent_expect() {
 	else
 		agent_problem=
 	fi
-	is "$1" "${agent_problem:+$agent_problem; output: $output}" ""
+	none "$1" printf %s "${agent_problem:+$agent_problem; output: $output}"
 }
 
 # state_snapshot: print the state of the data nodes that a refused action must not change. The
 # output is stable only while no action is running.
 state_snapshot() {
-	for node in $DATA_NODES; do
+	snapshot_text=$(for node in $DATA_NODES; do
 		# shellcheck disable=SC2016 # expanded on the node
-		on "$node" 'for r in r0 r1; do
+		state=$(on "$node" 'for r in r0 r1; do
 				echo "$r $(drbdadm role $r) $(drbdadm dstate $r)" \
 					"$(drbdadm cstate $r)"
 			done
@@ -66,7 +72,9 @@ state_snapshot() {
 			sed -n "s/^<domstatus \(.*\) reason=[^ ]*/\1/p" /run/libvirt/qemu/*.xml
 			pgrep -f "[g]uest="
 			ls /etc/libvirt/qemu/*.xml /etc/libvirt/qemu/autostart \
-				/var/lib/ferry/move /var/lib/ferry/held' 2>/dev/null |
-			sed "s/^/$node: /"
-	done
+				/var/lib/ferry/move /var/lib/ferry/held
+			true' 2>/dev/null) || exit
+		printf '%s\n' "$state" | sed "s/^/$node: /"
+	done) || return 125
+	printf '%s\n' "$snapshot_text"
 }

@@ -127,7 +127,7 @@ cell_run_plain() {
 	set -- $(witness_summary "$since" "$since")
 	outcome=target memory=$1 downtime=$2
 	[ "$memory" = kept ] || { reason="the memory was not kept"; return 1; }
-	[ -z "$(failures)" ] || { reason="an action failed"; return 1; }
+	prints_nothing failures >/dev/null || { reason="an action failed"; return 1; }
 }
 
 # cell_run FAULT@POINT EXPECTED: set $outcome, $memory, $downtime, $recovery; on failure $reason

@@ -8,7 +8,9 @@ online() {
 	for online_via in $(cat "$FERRY_LAB_DIR/admin") $DATA_NODES; do
 		monitor=$(on -t 60 "$online_via" \
 			crm_mon -1 --output-as=xml --include=none,nodes,dc 2>/dev/null) && break
+		monitor=
 	done
+	[ -n "$monitor" ] || return 125
 	echo "$monitor" | grep -q '<current_dc present="true"' || return 1
 	for member in "$@"; do
 		echo "$monitor" | grep -q \
@@ -36,7 +38,7 @@ restore_nodes() {
 
 # wait_offline NODE: wait until the cluster has noticed its loss
 wait_offline() { wait_until "$1 to be offline" 60 offline "$1"; }
-offline() { ! online "$1"; }
+offline() { no online "$1"; }
 
 # wait_cluster_idle [SECONDS]: wait until the scheduler has nothing left to do
 wait_cluster_idle() {

@@ -73,7 +73,10 @@ client_stop() {
 }
 
 client_count() { grep -c '^[0-9]' "$FERRY_LAB_DIR/client.log"; }
-client_is_lost() { grep '^lost' "$FERRY_LAB_DIR/client.log"; }
+client_is_lost() {
+	[ -e "$FERRY_LAB_DIR/client.log" ] || return 125
+	grep '^lost' "$FERRY_LAB_DIR/client.log"
+}
 client_passed() { client_is_lost || [ "$(client_count)" -gt "$1" ]; }
 
 # client_continues: true if the same connection gets more keys acknowledged, and Redis has them all
@@ -174,7 +177,7 @@ killed_at() {
 }
 
 # left_nothing DESCRIPTION: assert that about node1
-left_nothing() { is "$1: nothing is left behind" "$(container_leftovers node1)" ""; }
+left_nothing() { none "$1: nothing is left behind" container_leftovers node1; }
 
 # freeze_criu: stop node1's CRIU as soon as it has begun to restore
 # shellcheck disable=SC2016 # expanded on the node

@@ -57,24 +57,25 @@ convert_guest() {
 }
 
 # guest_disks NODE VM: print the sources of its disks
-guest_disks() { on "$1" "virsh -q domblklist $2" | awk 'NF { print $2 }' | paste -sd' '; }
+guest_disks() {
+	disk_list=$(on "$1" "virsh -q domblklist $2") || return 125
+	printf '%s\n' "$disk_list" | awk 'NF { print $2 }' | paste -sd' '
+}
 
 # is_protected VM NODE: it runs there under Pacemaker, is redundant, and nothing has failed
 is_protected() {
 	is_on "$1" "$2" && is_on "gate-$1" "$2" && promoted_on "c-disk-$1" "$2" &&
-		[ -z "$(failures)" ] &&
+		prints_nothing failures &&
 		redundant "$(admin "crm_resource -r $1 -g gate")" &&
-		no admin "cibadmin -Q -o resources | grep -q 'is-managed\\|maintenance'"
+		no prints 'is-managed|maintenance' admin 'cibadmin -Q -o resources'
 }
 
 # convert_leftovers VM: print what a finished abort must not leave on any node
 convert_leftovers() {
-	admin 'cibadmin -Q -o configuration' | grep -F "$1"
-	for node in $DATA_NODES; do
-		on "$node" "{ lvs --noheadings; dmsetup ls; drbdsetup show
+	matching "$1" admin 'cibadmin -Q -o configuration' &&
+		matching "$1" on_each "$DATA_NODES" '{ lvs --noheadings; dmsetup ls; drbdsetup show
 			ls /etc/drbd.d/*.res /etc/ferry/*.xml /var/lib/ferry/convert
-		} 2>/dev/null" | grep -F "$1"
-	done
+		} 2>/dev/null; true'
 }
 
 # convert_killed NODE EVENT VM [OPTION]...: run it, and kill it at that trace event

@@ -37,13 +37,10 @@ has_ticked() {
 		'{ ok = (nonce == "" || $1 == nonce) && $2 > counter && $3 == 0 } END { exit !ok }'
 }
 
-# running_on: print the nodes on which it is running. One that is off has none.
+# running_on: print the nodes on which it is running. One that is off has none, but one must be on.
 running_on() {
-	for running_node in $NODES; do
-		! node_is_on "$running_node" ||
-			! on "$running_node" 'virsh -q domstate vm1 2>&1 | grep -qx running' ||
-			echo "$running_node"
-	done | paste -sd' '
+	running_nodes=$(for node in $NODES; do no node_is_on "$node" || echo "$node"; done)
+	nodes_printing "$running_nodes" '^vm1$' 'virsh -q list --state-running --name'
 }
 
 # has_data NODE: its disk there has the 6 MiB
@@ -80,33 +77,39 @@ is_managed_on() {
 			! virsh dumpxml --inactive vm1 | grep nonexistent &&
 			virsh -q list --autostart --name | grep -qx vm1'
 	else
-		on "$1" 'ferry status vm1 --json' | jq -e ".guests[0] |
-			.node == \"$1\" and .state == \"running\" and .attention == []" >/dev/null
+		on "$1" 'ferry status vm1 --json' | jq ".guests[0] |
+			.node == \"$1\" and .state == \"running\" and .attention == []" |
+			grep -qx true # jq 1.6 succeeds without input, even with -e
 	fi
 }
 
 # remains_on NODE: print all by which that end could start vm1, and all that is unfinished
 remains_on() {
-	for remains_node in $(cluster_of "$1"); do
-		on "$remains_node" "{ virsh -q list --all --name; ls /etc/ferry/*.xml
-			dmsetup ls; drbdsetup show
-			[ $1 = node4 ] || cibadmin -Q -o configuration
-			} 2>/dev/null | grep 'vm1' | grep -v '^vg0-'"
-		unfinished_on "$remains_node"
-	done
+	matching -v '^vg0-' matching vm1 on_each "$(cluster_of "$1")" "
+		virsh -q list --all --name || exit
+		[ $1 = node4 ] || cibadmin -Q -o configuration || exit
+		{ ls /etc/ferry/*.xml; dmsetup ls; drbdsetup show; } 2>/dev/null
+		true" && unfinished_on "$(cluster_of "$1")"
 }
 
+# unfinished_on NODES: print their records and processes of a migration or conversion
 unfinished_on() {
-	on "$1" 'find /var/lib/ferry/cross/* /var/lib/ferry/convert/* /run/ferry/cross/* \
-		/run/libvirt/ferry-* 2>/dev/null; pgrep -ax ferry'
+	on_each "$1" 'find /var/lib/ferry/cross/* /var/lib/ferry/convert/* /run/ferry/cross/* \
+		/run/libvirt/ferry-* 2>/dev/null; pgrep -ax ferry; true'
 }
 
 # storage_on NODE: print that end's images, logical volumes and DRBD files for vm1
 storage_on() {
-	for storage_node in $(cluster_of "$1"); do
-		on "$storage_node" "{ lvs --noheadings -o lv_name; ls $IMAGES /etc/drbd.d; }"
-	done | grep vm1 | xargs
+	storage_list=$(matching vm1 on_each "$(cluster_of "$1")" \
+		"lvs --noheadings -o lv_name; ls $IMAGES /etc/drbd.d") || return 125
+	echo "$storage_list" | xargs
 }
+
+# left_by_move SOURCE TARGET: print what a complete migration must not leave
+left_by_move() { remains_on "$1" && unfinished_on "$2"; }
+
+# left_by_rollback SOURCE TARGET: print what a migration that was undone must not leave
+left_by_rollback() { remains_on "$2" && storage_on "$2" && unfinished_on "$1"; }
 
 # delete_storage NODE: as the administrator does, after the guest has left
 delete_storage() {

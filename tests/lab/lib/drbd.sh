@@ -18,6 +18,14 @@ drbd_events() {
 	} | sort -s -k2,2
 }
 
+# drbd_is_logged: true if both nodes have logged events. One stream alone proves nothing.
+drbd_is_logged() (
+	for node in $DATA_NODES; do
+		grep -aqE '^[[:space:]]*2[0-9]{3}-' "$FERRY_LAB_DIR/nodes/$node/drbd-events.log" ||
+			{ echo "$node has logged no DRBD event"; exit 125; }
+	done
+)
+
 # drbd_roles RESOURCE: print "NODE MS ROLE" for each role event. ROLE is also "gone" (resource down)
 # or "off" (node powered off). "Primary" is followed by the peer's role as NODE knew it.
 # If RESOURCE is empty, print "NODE MS ROLE RESOURCE" for all resources.
@@ -52,6 +60,7 @@ drbd_roles() {
 # node saw its peer as Secondary, the demotion came first. Otherwise the timestamps decide, with a
 # tolerance of one second; two disconnected Primaries last longer than that.
 never_two_primaries() {
+	drbd_is_logged || return
 	drbd_roles "$1" | awk -v res="$1" -v since="$((${2:-0} / 1000 * 1000))" '
 	$3 != "Primary" {
 		if (both && $2 - both > 1000) {

@@ -30,7 +30,7 @@ dual_down() {
 		crm resource stop $1; crm_resource --wait --timeout=120s
 		crm -F configure delete $1 at-$1 c-disk-$1 disk-$1" >/dev/null 2>&1
 	wait_cluster_idle 120
-	admin "! crm_resource --locate -r $1 2>/dev/null | grep -q 'running on'"
+	no prints "<resource id=\"$1\" .* active=\"true\"" admin 'crm_mon -1 --output-as=xml'
 }
 
 # dual_single_primary VM RESOURCE NODE: true if NODE runs the guest and is the only Primary, the
@@ -42,7 +42,7 @@ dual_single_primary() {
 
 # two_primaries_allowed NODE RESOURCE: true if allow-two-primaries is on in its kernel
 two_primaries_allowed() {
-	on "$1" "drbdsetup show --show-defaults $2" | grep allow-two-primaries | grep -q 'yes;'
+	prints 'allow-two-primaries.*yes;' on "$1" "drbdsetup show --show-defaults $2"
 }
 
 # two_primaries_only_in RESOURCE BEGIN_MS-END_MS...: true if DRBD's events show two Primaries in
@@ -50,6 +50,7 @@ two_primaries_allowed() {
 two_primaries_only_in() {
 	dual_res=$1
 	shift
+	drbd_is_logged || return
 	drbd_roles "$dual_res" | gawk -v res="$dual_res" -v windows="$*" '
 	function change(node, role, at,  i) {
 		now[node] = role

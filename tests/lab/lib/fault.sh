@@ -10,6 +10,7 @@
 
 # was_powered_off NODE: true if the power switch has confirmed that since the fault
 was_powered_off() {
+	[ -e "$FERRY_LAB_DIR/power.log" ] || return 125
 	awk -v n="$1" -v since="$fault_time" '
 	$2 == "off" && $3 == n && $1 * 1000 > since { seen = 1 }
 	END { exit !seen }' "$FERRY_LAB_DIR/power.log"
@@ -41,7 +42,7 @@ leave_switchover() { unblock_ports "$target"; }
 reach_unconfirmed() {
 	fault_attribute && cell_continue &&
 		wait_until "the takeover" 60 traced "$since" " $target ferry-vm takeover resumed" &&
-		no traced "$since" " $target ferry-vm (migrate-from|start) begin"
+		no traced "$since" " $target ferry-vm (migrate-from|start) begin" "$target"
 }
 leave_unconfirmed() { busy_end; }
 
@@ -225,7 +226,7 @@ fault_restart() {
 fault_unmanage() { admin 'crm_resource --meta -r vm1 -p is-managed -v false'; }
 # Pacemaker stops the target's disk, but not the guest. That must not cost the node.
 fault_unmanage_standby() { fault_unmanage && fault_standby_target; }
-check_unmanage_standby() { no was_powered_off "$target" && [ -z "$(failures)" ]; }
+check_unmanage_standby() { no was_powered_off "$target" && prints_nothing failures; }
 fault_maintenance() { admin 'crm_attribute -n maintenance-mode -v true -q'; }
 fault_standby_source() { admin "crm_standby -N $source -v on -q"; }
 fault_standby_target() { admin "crm_standby -N $target -v on -q"; }

@@ -8,7 +8,7 @@ io_suspended() { on "$1" "drbdsetup events2 --now $2" | grep -q 'suspended:fenci
 
 # ban_exempts NODE RESOURCE EXEMPT: true if NODE's CIB lets only EXEMPT be promoted; "" means no ban
 ban_exempts() {
-	ban_xml=$(on "$1" 'cibadmin --query --scope constraints') || return 1
+	ban_xml=$(on "$1" 'cibadmin --query --scope constraints') || return 125
 	[ "$(echo "$ban_xml" | xmllint --xpath \
 		"string(//*[starts-with(@id, 'drbd-fence-by-handler-$2-')]/@value)" -)" = "$3" ]
 }
@@ -18,6 +18,9 @@ power_count() {
 	awk -v since="$1" -v pattern="$2" '$1 * 1000 >= since && $0 ~ pattern { n++ }
 		END { print n + 0 }' "$FERRY_LAB_DIR/power.log"
 }
+
+# fencing_requests: print all that have reached the power switch
+fencing_requests() { matching 'asks: (reboot|off)' cat "$FERRY_LAB_DIR/power.log"; }
 
 # power_logged SINCE_MS PATTERN COUNT: true if at least COUNT lines match
 power_logged() { [ "$(power_count "$1" "$2")" -ge "$3" ]; }
@@ -35,4 +38,4 @@ no_write_lost() {
 	}' "$FERRY_LAB_DIR/witness.$1"
 }
 
-no_split_brain() { ! drbd_events | grep 'helper:.*split-brain'; }
+no_split_brain() { drbd_is_logged && prints_nothing matching 'helper:.*split-brain' drbd_events; }

@@ -56,7 +56,7 @@ ferry_down() {
 		crm_resource --wait --timeout=240s
 		crm -F configure delete $1 gate-$1 c-disk-$1 disk-$1" >/dev/null 2>&1
 	rm -f "$FERRY_LAB_DIR/$1.crm"
-	wait_cluster_idle 120 && no admin "cibadmin -Q | grep -q 'id=\"$1\"'"
+	wait_cluster_idle 120 && no prints "id=\"$1\"" admin 'cibadmin -Q'
 }
 
 # set_op CONDITION NAME VALUE: set an attribute of the first <op> that meets this XPath condition
@@ -66,35 +66,58 @@ set_op() {
 }
 
 # locate_resource RESOURCE: print the nodes on which Pacemaker considers it active
-locate_resource() { admin "crm_resource --locate -r $1 -Q 2>/dev/null" | sort | paste -sd' '; }
-is_on() { [ "$(locate_resource "$1")" = "$2" ]; }
+locate_resource() {
+	located=$(admin "crm_resource --locate -r $1 -Q 2>/dev/null") || return 125
+	echo "$located" | sort | paste -sd' '
+}
+is_on() { prints_exactly "$2" locate_resource "$1"; }
 
 # promoted_on CLONE NODE
 promoted_on() {
-	admin "crm_resource --locate -r $1 2>/dev/null" | grep -qE "on: $2 (Promoted|Master)"
+	prints "on: $2 (Promoted|Master)" admin "crm_resource --locate -r $1 2>/dev/null"
 }
 
 # failed_actions: print crm_mon's failed actions, one per line
 failed_actions() {
-	admin "crm_mon -1 --output-as=xml --include=none,failures" | grep -oE '<failure [^>]*>'
+	matching -o '<failure [^>]*>' admin "crm_mon -1 --output-as=xml --include=none,failures"
 }
 
 # That list includes degraded results (190, 191), which are not failures.
-failures() { failed_actions | grep -vE ' exitcode="19[01]"'; }
-degraded_actions() { failed_actions | grep -E ' exitcode="19[01]"'; }
+failures() { matching -v ' exitcode="19[01]"' failed_actions; }
+degraded_actions() { matching ' exitcode="19[01]"' failed_actions; }
 
-# timeline [SINCE_MS]: print all nodes' trace events in order: "MS NODE PROGRAM VERB EVENT DETAIL"
-timeline() {
-	for node in $NODES; do
-		on "$node" 'cat /var/lib/ferry/trace/*.jsonl* 2>/dev/null' | tr -d '\0' |
-			sed "s/^{/{\"node\":\"$node\",/"
-	done | jq -rRs --argjson since "${1:-0}" 'split("\n") | map(fromjson? // empty | objects) |
+# timeline [SINCE_MS [NODES]]: print the trace events of these nodes, by default all, in order:
+# "MS NODE PROGRAM VERB EVENT DETAIL". If a node does not answer, print the others' and return 125.
+# A node that has never run Ferry has no trace, but one of them must have.
+timeline() (
+	events=$(
+		status=0
+		for node in ${2:-$NODES}; do
+			# The substitution also drops the NUL bytes that a crash leaves in a file.
+			trace=$(on "$node" 'cat /var/lib/ferry/trace/*.jsonl* 2>/dev/null; true') ||
+				status=125
+			printf '%s\n' "$trace" | sed "s/^{/{\"node\":\"$node\",/"
+		done
+		exit $status
+	)
+	status=$?
+	[ -n "$events" ] || exit 125
+	printf '%s\n' "$events" |
+		jq -rRs --argjson since "${1:-0}" 'split("\n") | map(fromjson? // empty | objects) |
 		sort_by(.wall) | .[] | select(.wall >= $since) |
-		"\(.wall) \(.node) \(.program) \(.verb) \(.step) \(.detail // "")"'
-}
+		"\(.wall) \(.node) \(.program) \(.verb) \(.step) \(.detail // "")"' || exit 125
+	exit $status
+)
 
-# traced SINCE_MS PATTERN: true if a line of the timeline matches (grep -E)
-traced() { timeline "$1" | grep -qE -- "$2"; }
+# traced SINCE_MS PATTERN [NODES]: true if a line of the timeline matches (grep -E). "No" needs an
+# answer from all NODES, so name those that are meant while another one may be down.
+traced() {
+	traced_events=$(timeline "$1" "${3:-}")
+	traced_status=$?
+	printf '%s' "$traced_events" | grep -qE -- "$2" && return 0
+	[ $? = 1 ] && [ $traced_status = 0 ] || return 125
+	return 1
+}
 
 # pacemaker_log NODE SINCE_MS: print the log from that second on
 pacemaker_log() {
@@ -124,7 +147,8 @@ injected() { no on "$1" "test -e /run/ferry/test/$2.$3"; }
 # monitor_results NODE SINCE_MS: print "COUNT RESOURCE: RESULT" for the 1 s and 2 s monitors of
 # vm1, its gate and its disk, except cancelled ones
 monitor_results() {
-	pacemaker_log "$1" "$2" | awk '
+	monitor_log=$(matching 'Result of ' pacemaker_log "$1" "$2") || return 125
+	printf '%s\n' "$monitor_log" | awk '
 	/Result of (recurring )?monitor operation for (disk-vm1|gate-vm1|vm1) / &&
 	/_monitor_[12]000/ {
 		sub(/.*operation for /, "")

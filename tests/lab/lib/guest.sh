@@ -125,7 +125,11 @@ witness_unwatch() {
 witness_now() { tail -n 1 "$FERRY_LAB_DIR/witness.$1" | cut -d' ' -f3-; }
 
 # witness_rebooted RESOURCE NONCE: true if the current boot has another nonce
-witness_rebooted() { [ "$(witness_now "$1" | cut -d' ' -f1)" != "$2" ]; }
+witness_rebooted() {
+	rebooted_nonce=$(witness_now "$1" | cut -d' ' -f1)
+	[ -n "$rebooted_nonce" ] && [ -n "$2" ] || return 125
+	[ "$rebooted_nonce" != "$2" ]
+}
 
 # witness_ticks RESOURCE COUNT [SECONDS]: wait for COUNT more ticks; a reboot restarts the count
 witness_ticks() {

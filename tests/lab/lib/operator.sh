@@ -20,10 +20,10 @@ status_of() { on "${3:-node1}" "ferry status $1 --json" | jq -r ".guests[0] | $2
 status_is() { [ "$(status_of "$1" "$2")" = true ]; }
 
 # move_constraints: print those that a move or a ban has left
-move_constraints() { admin 'cibadmin -Q -o constraints' | grep -o 'id="cli-[^"]*"'; }
+move_constraints() { matching -o 'id="cli-[^"]*"' admin 'cibadmin -Q -o constraints'; }
 
 # is_untroubled GUEST NODE: it runs there, and there is nothing to clean up
 is_untroubled() {
-	is_on "$1" "$2" && [ -z "$(failures)$(move_constraints)" ] &&
+	is_on "$1" "$2" && prints_nothing failures && prints_nothing move_constraints &&
 		status_is "$1" ".node == \"$2\" and .state == \"running\" and .attention == []"
 }

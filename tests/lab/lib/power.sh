@@ -29,7 +29,13 @@ boot_node() {
 	wait_until "$1 to boot" 60 on "$1" true
 }
 
-node_is_on() { [ "$("$FERRY_LAB/power" status "$1")" = on ]; }
+node_is_on() {
+	case $("$FERRY_LAB/power" status "$1") in
+	on) return 0 ;;
+	off) return 1 ;;
+	*) return 125 ;;
+	esac
+}
 
 # autostart NODE on|off: whether it starts the cluster services at boot (default: on)
 autostart() {

@@ -54,9 +54,7 @@ shared_file() {
 
 # shared_runs_on NODE...: true if exactly these nodes have a QEMU process for vm3
 shared_runs_on() {
-	[ "$(for n in $DATA_NODES; do
-		on "$n" 'pgrep -f "guest=vm[3]," >/dev/null' && echo "$n"
-	done | paste -sd' ')" = "$*" ]
+	prints_exactly "$*" nodes_printing "$DATA_NODES" . 'pgrep -f "guest=vm[3]," || [ $? = 1 ]'
 }
 
 # shared_down: stop the NBD server

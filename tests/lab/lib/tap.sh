@@ -20,15 +20,24 @@ ok() {
 	fi
 }
 
-# is DESCRIPTION ACTUAL EXPECTED
+# none DESCRIPTION COMMAND...: pass if COMMAND, a listing (observe.sh), succeeds and prints nothing
+none() {
+	none_what=$1
+	shift
+	ok "$none_what" prints_nothing "$@"
+}
+
+# is DESCRIPTION ACTUAL EXPECTED. EXPECTED must not be empty, because that is also the output of a
+# command that got no answer; use `none`.
 is() {
 	tap_count=$((tap_count + 1))
-	if [ "$2" = "$3" ]; then
+	if [ -n "$3" ] && [ "$2" = "$3" ]; then
 		echo "ok $tap_count - $1"
 	else
 		tap_failed=1
 		echo "not ok $tap_count - $1"
-		printf '%s\n' "got:      $2" "expected: $3" | sed 's/^/# /'
+		printf '%s\n' "got:      $2" "expected: ${3:-(empty, which proves nothing)}" |
+			sed 's/^/# /'
 	fi
 }
 
@@ -95,9 +104,9 @@ healthy() {
 # redundant RESOURCE: true if both nodes see both replicas of every volume as UpToDate
 redundant() {
 	for node in $DATA_NODES; do
-		on "$node" "drbdadm dstate $1" 2>/dev/null |
-			awk '{ n++ } !/UpToDate\/UpToDate/ { bad = 1 } END { exit !n || bad }' ||
-			return 1
+		# A resource that is down is an answer.
+		redundant_states=$(on "$node" "drbdadm dstate $1 || true" 2>/dev/null) || return 125
+		echo "$redundant_states" | awk '!/UpToDate\/UpToDate/ { exit 1 }' || return 1
 	done
 }
 

@@ -35,11 +35,7 @@ xen_xml() {
 }
 
 # xen_nodes NAME: print the nodes whose hypervisor has that domain
-xen_nodes() {
-	for node in $DATA_NODES; do
-		on "$node" "xl domid $1" >/dev/null 2>&1 && echo "$node"
-	done | paste -sd' '
-}
+xen_nodes() { nodes_printing "$DATA_NODES" "^$1 " 'xl list'; }
 
 # xen_goes_on WITNESS SINCE_MS: true if the guest runs, has not rebooted, and has found no error
 xen_goes_on() { witness_ticks "$1" 10 300 && witness_since "$1" "$2"; }

@@ -48,7 +48,7 @@ ok "the guest migrates back to $at" migrate_to "$at"
 ok "the guest kept its memory: $(memory_kept "$since")" witness_since r2 "$since"
 on node3 "crm resource clear vm4" >/dev/null 2>&1
 wait_cluster_idle 120
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 
 # --- power loss right after the stop
 since=$(now_ms)
@@ -70,7 +70,8 @@ since=$(now_ms)
 lose_power "$b"
 ok "the guest reboots after $b loses power" wait_until "a reboot" 240 witness_rebooted r2 "$nonce"
 ok "the guest has failed over to $at" wait_until "vm4 on $at" 60 is_on vm4 "$at"
-ok "the failover restores no checkpoint" no traced "$since" "ferry-vm start restore-begin vm4"
+ok "the failover restores no checkpoint" \
+	no traced "$since" "ferry-vm start restore-begin vm4" "$at"
 since=$(now_ms)
 ok "the rebooted guest runs consistently: $(memory_kept "$since")" witness_since r2 "$since"
 ok "$b returns" rejoins "$b" "$at"

@@ -9,7 +9,10 @@ test_lab adopt
 { ssh_up && vg_up && shared_up vm3; } || bail_out "cannot prepare the nodes"
 
 configuration() { admin 'cibadmin -Q -o configuration'; }
-has() { configuration | xmllint --xpath "$1" - >/dev/null; }
+has() {
+	cib=$(configuration) || return 125
+	printf '%s\n' "$cib" | xmllint --xpath "$1" - >/dev/null
+}
 qemu_pid() { on "$1" "cat /run/libvirt/qemu/$2.pid"; }
 kept() { witness_ticks "$1" 5 && witness_since "$1" "$since"; }
 param() {
@@ -199,5 +202,5 @@ admin "crm -w node standby $to" >/dev/null 2>&1
 wait_cluster_idle 180
 ok "... and back in a standby" is_on db "$at"
 ok "... with its memory" kept db
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 test_end

@@ -59,7 +59,7 @@ admin "crm_standby -N $to -v on -q"
 busy_end
 wait_until "vm1 on $from" 240 is_on vm1 "$from"
 wait_cluster_idle 240
-is "a standby of the target fails no action" "$(failures)" ""
+none "a standby of the target fails no action" failures
 admin "crm_resource --clear -r vm1 -Q; crm_standby -N $to -D -q" >/dev/null
 expect_guest_on "$from"
 

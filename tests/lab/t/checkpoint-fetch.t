@@ -16,7 +16,7 @@ wait_started() {
 		wait_cluster_idle 120
 }
 memory_kept() { witness_ticks r0 5 && witness_since r0 "$1"; }
-pools() { for node in $DATA_NODES; do on "$node" "virsh -q pool-list --all"; done; }
+pools() { on_each "$DATA_NODES" 'virsh -q pool-list --all'; }
 
 # --- a start on the other node; the source's libvirtd dies before the checkpoint is fetched
 at=$(locate_resource vm1)
@@ -46,7 +46,7 @@ if pacemaker_log "$to" "$since" |
 	diag "the used checkpoint remains on $at"
 else
 	is "the checkpoint was deleted on $at" "$(checkpoint_count "$at")" 0
-	is "no storage pool is left in libvirt" "$(pools)" ""
+	none "no storage pool is left in libvirt" pools
 fi
 
 # --- a checkpoint left on the first node, as after a power loss, is stale

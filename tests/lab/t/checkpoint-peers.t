@@ -122,7 +122,7 @@ ok "the guest stops without any ferryd" stop_vm
 ok "the guest starts without any ferryd" start_guest
 ok "the guest kept its memory without ferryd: $(memory_kept "$since")" witness_since r0 "$since"
 ok "no checkpoint remains on any node" wait_until "the checkpoints' removal" 30 no_checkpoints
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 
 on node3 'crm -F configure delete vm1-stop-then-receiver receiver-then-vm1 c-receiver receiver
 	crm_resource -r vm1 -d checkpoint_peers; crm_resource -r vm1 -p stop_mode -v destroy' \

@@ -60,8 +60,8 @@ ok "the guest stops on the migration target" stop_guest
 ok "the guest starts on $at" start_guest "$at"
 ok "the guest kept its memory across migration and restore: $(memory_kept "$since")" \
 	witness_since vm3 "$since"
-is "the checkpoint was consumed" "$(on "$at" "ls $ALL")" ""
-is "nothing has failed" "$(failures)" ""
+none "the checkpoint was consumed" files_in "$at" $ALL
+none "nothing has failed" failures
 
 # --- the checkpoint store is local: a start on the other node fetches the checkpoint
 set_param checkpoint_store $OWN
@@ -91,7 +91,7 @@ ok "the guest boots from its disk" wait_until "a reboot" 60 witness_rebooted vm3
 ok "the log reports that the checkpoint is older than the disk" \
 	log_contains "$at" "cannot be used: older than the disk: it has epoch .* began on $to"
 ok "the stale checkpoint was not restored" no traced "$since" "$at ferry-vm start restore-begin"
-is "the stale checkpoint was deleted" "$(on "$at" "ls $OWN")" ""
+none "the stale checkpoint was deleted" files_in "$at" $OWN
 
 # --- by the helpers, in maintenance mode. vm1 is paused meanwhile: on its node it would leave the
 # other guest's QEMU too little of the one processor to read its memory in time.

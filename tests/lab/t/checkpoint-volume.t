@@ -71,7 +71,7 @@ ok "the guest boots on $at after a power loss during its restore" wait_until "a 
 	witness_rebooted r2 "$nonce"
 wait_cluster_idle 180
 ok "the checkpoint was not restored a second time" \
-	no traced "$since" "$at ferry-gate open restore-begin"
+	no traced "$since" "$at ferry-gate open restore-begin" "$at"
 rejoin "$to"
 ok "everything is healthy" wait_healthy_on "$at"
 
@@ -89,13 +89,12 @@ ok "the Primary is isolated while fencing fails" wait_offline "$at"
 # Keep Pacemaker from acting on the isolated node.
 on "$at" 'pkill -STOP -x pacemaker-execd; pkill -KILL -x ferry-gate'
 gate_open_fails() {
-	! on -t 60 "$at" \
+	no on -t 60 "$at" \
 		"ferry-gate open --drbd-resource r2 --domain vm3 --node $at --timeout 10000"
 }
 ok "the isolated node cannot resume the guest: its I/O is suspended" gate_open_fails
-is "the guest runs on no node before fencing" \
-	"$(for node in $DATA_NODES; do on "$node" 'virsh -q list --state-running --name'; done |
-	grep -c vm3)" 0
+none "the guest runs on no node before fencing" \
+	matching vm3 on_each "$DATA_NODES" 'virsh -q list --state-running --name'
 fencing_fails off
 ok "the guest is restored on $to after fencing" wait_until "vm3 on $to" 240 active_on "$to"
 ok "the guest kept its memory: $(memory_kept "$since")" memory_kept "$since"
@@ -155,7 +154,7 @@ on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 wait_cluster_idle 120
 ok "the guest is healthy after maintenance mode" \
 	wait_until "vm3 on either node" 240 healthy_on_either
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 ok "$(never_two_primaries r2 "$test_start")" never_two_primaries r2 "$test_start"
 ok "both replicas of both volumes are identical" replicas_identical r2 vm3
 ok "vm3 can be deleted" volume_store_down vm3

@@ -147,7 +147,8 @@ since=$(now_ms)
 ok "a store without free space is reported" \
 	refused "bytes" "ferry-vm checkpoint save $vm --checkpoint-store /run/small"
 is "the guest runs" "$(on "$at" 'virsh -q domstate vm1')" running
-is "the full store has no partial checkpoint" "$(on "$at" 'ls /run/small; umount /run/small')" ""
+none "the full store has no partial checkpoint" on "$at" 'ls /run/small'
+on "$at" 'umount /run/small'
 witness_ticks r0 5
 ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 
@@ -162,7 +163,7 @@ ok "a store that runs full half-way is reported" \
 	refused "on_full='fail'.*/run/thin: not enough space .* after [1-9]" \
 	"ferry-vm stop $vm --stop-mode checkpoint --on-full fail --checkpoint-store /run/thin"
 is "the guest runs" "$(on "$at" 'virsh -q domstate vm1')" running
-is "the thin store has no partial checkpoint" "$(on "$at" 'ls /run/thin')" ""
+none "the thin store has no partial checkpoint" on "$at" 'ls /run/thin'
 witness_ticks r0 5
 ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 nonce=$(witness_now r0 | cut -d' ' -f1)
@@ -190,8 +191,7 @@ since=$(now_ms)
 ok "the next migration works" migrate_vm "$(peer_of "$(locate_resource vm1)")"
 witness_ticks r0 5
 ok "the migration was live: $(witness_since r0 "$since")" witness_since r0 "$since"
-is "no FIFO is left" \
-	"$(for node in $DATA_NODES; do on "$node" 'ls /run/ferry/memory 2>/dev/null'; done)" ""
-is "nothing has failed" "$(failures)" ""
+none "no FIFO is left" files_in "$DATA_NODES" /run/ferry/memory
+none "nothing has failed" failures
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

@@ -40,7 +40,7 @@ refused "a directory that the other node lacks" "node2: disk sda: /srv/only" \
 refused "a bridge that is missing" "br9" 's|br0|br9|'
 fake_qemu node1 10.0.2
 refused "QEMU 10.0" "does not work in QEMU 10.0" 's|bin/qemu-system-x86_64|local/bin/qemu|'
-is "nothing has been recorded" "$(on node1 'ls /var/lib/ferry/colo 2>/dev/null')" ""
+none "nothing has been recorded" files_in node1 /var/lib/ferry/colo
 
 on node2 "truncate -s 3M $second"
 colo_boot shutdown_timeout=20 || bail_out "the guest does not boot"

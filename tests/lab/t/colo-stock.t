@@ -48,7 +48,7 @@ admin -t 600 'crm resource restart c-vm1' >/dev/null
 is "it boots there with that state, from the XML that the node has saved" "$(uefi_wait node2 0)" \
 	"state: keys 00 variable 02 tpm 02"
 for node in $NODES; do
-	is "AppArmor has denied QEMU nothing of COLO's on $node" \
-		"$(on "$node" 'journalctl -k | grep -E "DENIED.*(/var/lib/libvirt|pki|net)"')" ""
+	none "AppArmor has denied QEMU nothing of COLO's on $node" \
+		matching 'DENIED.*(/var/lib/libvirt|pki|net)' on "$node" 'journalctl -k'
 done
 test_end

@@ -120,7 +120,7 @@ ferry node2 migrate vm1
 expect_result "ferry migrate" 0 "^vm1 is running on node2"
 ok "the promoted role is moved" wait_protected node2
 survives "a move" node2
-is "its constraint is cleared" "$(move_constraints)" ""
+none "its constraint is cleared" move_constraints
 
 admin 'crm node standby node2' >/dev/null
 ok "a standby stops the primary" wait_until "its QEMU to exit" 120 no has_qemu node2
@@ -134,8 +134,7 @@ ok "a standby in a synchronization waits for it" wait_phase node2 unprotected
 survives "that standby" node2
 admin 'crm node online node1' >/dev/null
 ok "the guest is protected again" wait_protected node2
-is "no action has failed in the move or the standbys" \
-	"$(admin 'crm_mon -1 --output-as=xml' | grep -c '<failure ')" 0
+none "no action has failed in the move or the standbys" failed_actions
 
 client_stop
 last=$(tail -n 1 "$FERRY_LAB_DIR/client.log" | cut -d' ' -f2)

@@ -44,7 +44,7 @@ ok "the guest is not migrated, with the reason" \
 is "the owner record is unchanged" "$(owner_record)" "$before"
 ok "no migration was begun" on "$at" 'test ! -e /var/lib/ferry/move/vm1'
 is "the guest still runs on the source" "$(on "$at" 'virsh -q domstate vm1')" running
-ok "no domain exists on $to" no on "$to" 'virsh -q domstate vm1'
+none "no domain exists on $to" matching -x vm1 on "$to" 'virsh -q list --all --name'
 
 delete_config "$at"
 run_on "$at" "ferry-vm monitor $here"

@@ -37,16 +37,17 @@ since=$(now_ms)
 ok "ferry remove" on node1 'ferry remove vm1 --yes'
 is "it has stopped the guest, then the gate, then the disk" "$(stop_order "$since" "$at")" \
 	"stopped gate-closed demoted disk-stopped"
-is "the configuration has nothing of the guest, nor the constraint of its move" \
-	"$(admin 'cibadmin -Q -o configuration' | grep vm1)" ""
+none "the configuration has nothing of the guest, nor the constraint of its move" \
+	matching vm1 admin 'cibadmin -Q -o configuration'
 for node in $DATA_NODES; do
-	is "$node has no domain, gate or DRBD resource" \
-		"$(on "$node" 'virsh -q list; dmsetup ls | grep ferry; grep cs: /proc/drbd')" ""
+	none "$node has no domain" on "$node" 'virsh -q list'
+	none "$node has no gate or DRBD resource" \
+		matching 'ferry|cs:' on "$node" 'dmsetup ls && cat /proc/drbd'
 done
 
 ok "the guest can be configured again" configure checkpoint
 ok "it runs" runs
 ok "it has resumed from its checkpoint" witness_since r0 "$since"
-is "no node was fenced" "$(grep -E 'asks: (reboot|off)' "$FERRY_LAB_DIR/power.log")" ""
+none "no node was fenced" fencing_requests
 ok "never two Primaries" never_two_primaries r0 "$start"
 test_end

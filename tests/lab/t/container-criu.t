@@ -20,7 +20,7 @@ for kind in bundle podman; do
 	since=$(now_ms)
 	does "$kind: migrate_to" node1 migrate_to $store
 	ok "$kind: there was a pre-dump" traced "$since" ' pre-dump-written '
-	is "$kind: nothing is left on the source" "$(container_leftovers node1)" ""
+	none "$kind: nothing is left on the source" container_leftovers node1
 	cp "$dumps"/*@* "$FERRY_LAB_DIR"
 	does "$kind: migrate_from" node2 migrate_from $store
 	ok "$kind: the connection and all keys survive" client_continues
@@ -33,6 +33,6 @@ for kind in bundle podman; do
 	agent_expect "$kind: it is not running on the source" 7
 	does "$kind: it is running on the target" node2 monitor $store
 	does "$kind: stop" node2 stop $store stop_mode=shutdown
-	is "$kind: nothing is left on the target" "$(container_leftovers node2)" ""
+	none "$kind: nothing is left on the target" container_leftovers node2
 done
 test_end

@@ -77,7 +77,7 @@ for kind in runc crun podman; do
 	container node1 monitor 'monitor_cmd=busybox false'
 	agent_expect "$kind, unhealthy: the monitor fails" 1 'monitor_cmd: '
 	does "$kind, unhealthy: stop" node1 stop
-	is "$kind, unhealthy: it is not saved" "$(on node1 "ls $store")" ""
+	none "$kind, unhealthy: it is not saved" files_in node1 $store
 	left_nothing "$kind"
 done
 
@@ -123,7 +123,7 @@ run_on node1 'ferry-container discard --name redis --bundle /srv/redis --yes'
 expect_result "discard refuses a running container" 1 'it is running'
 container node1 stop
 ok "discard" on node1 'ferry-container discard --name redis --bundle /srv/redis --yes'
-is "discard deletes the checkpoint" "$(on node1 "ls $store")" ""
+none "discard deletes the checkpoint" files_in node1 $store
 
 # A bridge, as hosts of virtual machines have.
 on node1 'ip link add br0 up type bridge && ip link set vec2 master br0 &&

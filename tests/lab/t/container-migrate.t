@@ -23,8 +23,8 @@ migrates() {
 	ok "$1: migrate_from has restored it" traced "$since" "$peer .* migrate-from restored "
 	ok "$1: it was dumped once" [ "$(timeline "$since" | grep -c ' dump-begin ')" = 1 ]
 	ok "$1: the connection and all keys survive" client_continues
-	is "$1: nothing is left behind" "$(container_leftovers "$at")" ""
-	is "$1: nothing has failed" "$(failures)" ""
+	none "$1: nothing is left behind" container_leftovers "$at"
+	none "$1: nothing has failed" failures
 }
 
 # fails_at SIDE EVENT: kill the worker on the source or the target during a migration
@@ -36,12 +36,12 @@ fails_at() {
 	ok "$1 killed at $2: Pacemaker recovers it" redis_moves "$peer"
 	ok "$1 killed at $2: the fault has fired" injected "$victim" ferry-container "$2"
 	ok "$1 killed at $2: the connection and all keys survive" client_continues
-	is "$1 killed at $2: nothing is left behind" "$(container_leftovers "$at")" ""
+	none "$1 killed at $2: nothing is left behind" container_leftovers "$at"
 	admin 'crm_resource -C -r redis' >/dev/null && wait_cluster_idle 180
 }
 
-dumps() { on "$1" 'ls /var/lib/ferry/checkpoint'; }
-no_dumps() { [ -z "$(dumps node1)$(dumps node2)" ]; }
+dumps() { files_in "$1" /var/lib/ferry/checkpoint; }
+no_dumps() { prints_nothing dumps "node1 node2"; }
 
 ok "shared: ferry configure adds it" \
 	configure_redis "$params runtime=crun checkpoint_store=/srv/shared/checkpoint"
@@ -55,7 +55,7 @@ peer=$(peer_of "$at")
 ferry "$peer" migrate redis
 diag "$output"
 expect_result "shared, again: ferry migrate" 0 "^redis is running on $peer; downtime"
-is "... without a warning" "$(echo "$output" | grep ^warning)" ""
+none "... without a warning" matching ^warning last_output
 ok "... keeps the connection and all keys" client_continues
 ok "... and leaves nothing" is_untroubled redis "$peer"
 ferry "$at" log redis
@@ -95,6 +95,6 @@ for pre_dump in true false; do
 		"cannot send the dump to $at"
 	does "no ferryd, pre_dump=$pre_dump: it runs on the source" "$peer" monitor
 	ok "no ferryd, pre_dump=$pre_dump: the connection and all keys survive" client_continues
-	is "no ferryd, pre_dump=$pre_dump: no dump is left" "$(dumps "$peer")" ""
+	none "no ferryd, pre_dump=$pre_dump: no dump is left" dumps "$peer"
 done
 test_end

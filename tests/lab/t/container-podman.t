@@ -30,7 +30,7 @@ does "health check: one failure is tolerated" node1 monitor
 container node1 monitor
 agent_expect "health check: the second is not" 1 'health check'
 container node1 stop
-is "podman's files: no volume is left" "$(on node1 'podman volume ls -q')" ""
+none "podman's files: no volume is left" on node1 'podman volume ls -q'
 
 use_podman "$net"
 container node1 start
@@ -89,8 +89,8 @@ on node1 'podman exec redis busybox dd if=/dev/zero of=/big bs=1M count=40 &&
 container node1 stop on_full=fail pre_dump=false
 agent_expect "failed export: the stop fails" 1 'no space left'
 ok "failed export: the connection and all keys survive" client_continues
-is "failed export: no firewall rule is left" \
-	"$(on node1 'nsenter -n -t $(pgrep -x redis-server) nft list ruleset' | grep -i drop)" ""
+none "failed export: no firewall rule is left" \
+	matching -i drop on node1 'nsenter -n -t $(pgrep -x redis-server) nft list ruleset'
 container node1 stop stop_mode=destroy
 on node1 'umount /var/lib/ferry/container'
 

@@ -29,8 +29,8 @@ for kind in podman bundle; do
 	restore_nodes && wait_cluster_idle 180
 	ok "$kind: it moves back" redis_moves "$at"
 	ok "$kind: the connection and all keys survive again" client_continues
-	is "$kind: nothing is left behind" "$(container_leftovers "$peer")" ""
-	is "$kind: nothing has failed" "$(failures)" ""
+	none "$kind: nothing is left behind" container_leftovers "$peer"
+	none "$kind: nothing has failed" failures
 	ok "$kind: ferry remove" admin -t 600 'ferry remove redis --yes'
 	for node in $NODES; do on "$node" 'journalctl --rotate --vacuum-time=1s' 2>/dev/null; done
 done

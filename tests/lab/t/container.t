@@ -43,7 +43,7 @@ ok "it moves" redis_moves "$peer"
 kept "move"
 ok "move: there was a pre-dump" traced "$since" ' pre-dump-written '
 is "move: its file is still open" "$(open_file "$peer")" /data/open
-is "move: nothing is left behind" "$(container_leftovers "$at")" ""
+none "move: nothing is left behind" container_leftovers "$at"
 is "move: the checkpoint is deleted" "$(on "$peer" "ls $store")" redis.ferry-stamp
 ok "it moves back" redis_moves "$at"
 kept "move back"
@@ -62,7 +62,7 @@ for node in $NODES; do kill_node "$node"; done
 restore_nodes
 admin 'crm_attribute -n stop-all-resources -D -q' >/dev/null && wait_cluster_idle 180
 kept "cluster restart"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 
 at=$(locate_resource redis)
 peer=$(peer_of "$at")
@@ -120,9 +120,9 @@ ok "full disk: it moves" redis_moves "$peer"
 ok "full disk: Redis starts afresh" is_fresh "$run_id"
 ok "full disk: the log says why" logged "$at" 'so it is shut down: .*not enough space'
 ok "full disk: it was not dumped" no traced "$since" ' dump-begin '
-is "full disk: nothing is left behind" "$(container_leftovers "$at")" ""
+none "full disk: nothing is left behind" container_leftovers "$at"
 on "$peer" 'rm /srv/redis/data/fill*'
-is "nothing has failed since" "$(failures)" ""
+none "nothing has failed since" failures
 
 # From here on the test calls the agent, as Pacemaker would after a failure, but without fencing.
 stop_redis
@@ -138,7 +138,7 @@ client_start
 kill_at() {
 	ok "$1 killed at $2" killed_at "$peer" "$1" "$2"
 	does "$1 killed at $2: stop" "$peer" stop
-	is "$1 killed at $2: nothing is left behind" "$(container_leftovers "$peer")" ""
+	none "$1 killed at $2: nothing is left behind" container_leftovers "$peer"
 	does "$1 killed at $2: start" "$peer" start
 }
 

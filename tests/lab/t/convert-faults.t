@@ -19,7 +19,7 @@ is_ordinary() {
 		[ "$(guest_disks node1 vm1)" = "$(guest_disks node1 'vm1 --inactive')" ] &&
 		on node1 'virsh -q list --persistent --name | grep -x vm1 &&
 			! virsh dumpxml vm1 | grep "mirror\|urn:ferry"' &&
-		! convert_leftovers vm1
+		prints_nothing convert_leftovers vm1
 }
 
 pid=$(qemu_pid)
@@ -34,7 +34,10 @@ for event in volume-created replica-created copy-begin suspended pivoted switche
 	volume-created | replica-created | copy-begin | suspended)
 		is "$event: on its original" "$(guest_disks node1 vm1)" "$before"
 		;;
-	*) ok "$event: not on its outdated original" test "$(guest_disks node1 vm1)" != "$before" ;;
+	*)
+		ok "$event: not on its outdated original" \
+			no prints_exactly "$before" guest_disks node1 vm1
+		;;
 	esac
 done
 is "autostart is as it was" "$(on node1 'virsh -q list --autostart --name' | grep .)" vm1
@@ -137,7 +140,7 @@ on node1 'virsh -q destroy vm1' >/dev/null
 original=$(counter_of "$(guest_disks node1 vm1)")
 ok "a stopped guest, with --no-wait" convert_guest node1 vm1 --no-wait --bandwidth 1
 ok "it returns before DRBD has synchronized" no redundant vm1
-is "the guest stays stopped" "$(on node1 'virsh -q list --all --name' | grep .)" ""
+none "the guest stays stopped" on node1 'virsh -q list --all --name'
 ok "DRBD synchronizes" wait_until "the resync" 120 redundant vm1
 ok "--to-plain, for a stopped guest" convert_guest node1 vm1 --to-plain
 is "it is defined, and still stopped" "$(on node1 'virsh -q domstate vm1' | grep .)" "shut off"

@@ -37,7 +37,7 @@ for event in volume-prepared checkpoint-stored configured; do
 	ok "the guest has its memory" goes_on
 	is "and its volumes" "$(guest_disks node1 vm1)" "/dev/vg0/root /dev/vg0/data"
 	ok "and its definition" on node1 'virsh -q list --autostart --persistent | grep -q vm1'
-	is "nothing is left" "$(convert_leftovers vm1)" ""
+	none "nothing is left" convert_leftovers vm1
 done
 ok "killed at volume-prepared" convert_killed node1 volume-prepared vm1 --in-place
 on -t 120 node1 'virsh -q destroy vm1 && virsh -q start vm1' >/dev/null

@@ -38,8 +38,8 @@ works_on() {
 	is_first_boot && no on "$1" "grep -aE 'mismatch|panic|I/O error' /var/log/vm1.console"
 }
 is_first_boot() {
-	[ "$(for node in $NODES; do on "$node" 'cat /var/log/vm1.console' 2>/dev/null; done |
-		grep -ac '^at 1,')" = 1 ]
+	boots=$(matching '^at 1,' on_each "$NODES" 'cat /var/log/vm1.console 2>/dev/null; true') &&
+		[ "$(echo "$boots" | grep -c .)" = 1 ]
 }
 ok "the ordinary guest runs" works_on node1
 
@@ -56,7 +56,7 @@ is "--dry-run --json has the plan" \
 	"$(convert_guest node1 vm1 --dry-run --json --network 10.78.0.0/24 |
 		jq -r '[.code, .peer, .disks[1].destination] | join(" ")')" \
 	"0 node2 /dev/mapper/ferry-vm1-1"
-is "none of that has changed anything" "$(convert_leftovers vm1)" ""
+none "none of that has changed anything" convert_leftovers vm1
 
 vg_watch
 for event in volume-created replica-created gate-opened copy-begin copy-ready suspended pivoted \
@@ -73,8 +73,8 @@ is "all disks are on the gate" "$(guest_disks node1 vm1)" "$gates"
 is "they have their sizes" "$(on node1 "blockdev --getsize64 $gates" | paste -sd' ')" \
 	"18874368 2097664 1048576 4194304"
 ok "the originals are kept" on node1 "ls $originals"
-is "libvirt cannot boot from them" "$(on node1 'virsh -q list --all --persistent --name
-	ls /etc/libvirt/qemu/autostart' | grep .)" ""
+none "libvirt cannot boot from them" on node1 'virsh -q list --all --persistent --name'
+none "nor start them at boot" files_in node1 /etc/libvirt/qemu/autostart
 ok "DRBD uses --network, and has its fencing policy" on node1 'drbdsetup show vm1 >/tmp/show &&
 	grep -q 10.78.0.2: /tmp/show && grep -q resource-and-stonith /tmp/show'
 
@@ -103,7 +103,7 @@ is "so is its definition" "$(guest_disks node2 'vm1 --inactive')" "$images"
 is "they have the data" "$(for image in ${images#* }; do
 	on node2 "qemu-img convert -U -O raw $image /tmp/raw && md5sum /tmp/raw"
 done | cut -d' ' -f1)" "$sums"
-is "only the logical volumes are left" "$(convert_leftovers vm1 | grep -v 'vm1-*drbd')" ""
-is "no node was fenced" "$(grep -E 'asks: (reboot|off)' "$FERRY_LAB_DIR/power.log")" ""
+none "only the logical volumes are left" matching -v 'vm1-*drbd' convert_leftovers vm1
+none "no node was fenced" fencing_requests
 ok "never two Primaries" never_two_primaries vm1
 test_end

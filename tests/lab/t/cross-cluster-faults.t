@@ -33,7 +33,7 @@ has_all_writes() {
 		{ print } END { exit bad }'
 }
 
-at_most_one() { running_on | awk '{ print } NF > 1 { exit 1 }'; }
+at_most_one() { prints_nothing matching ' ' running_on; }
 is_quiet() { no on "$from" 'pgrep -x ferry' && no on "$to" 'pgrep -x ferry'; }
 
 crash() {
@@ -67,8 +67,8 @@ apply_fault() {
 		[ "$winner" != source ] ||
 			ok "$name: the guest is managed without a recovery" is_managed_on "$from"
 		[ "$winner" != source ] ||
-			is "$name: the target has cleaned up" \
-				"$(remains_on "$to"; storage_on "$to")" ""
+			none "$name: the target has cleaned up" \
+				eval 'remains_on "$to" && storage_on "$to"'
 		heal_link node4 all
 		;;
 	esac
@@ -104,8 +104,9 @@ run_case() {
 	# From either side in turn; one call finishes both.
 	turn=$((1 - ${turn:-0}))
 	if [ $turn = 0 ]; then recover "$from" "$to"; else recover "$to" "$from"; fi
-	is "$name: ferry recover" "$?$(unfinished_on "$from"; unfinished_on "$to")" 0
-	wait_until "the guest" 180 eval '[ -n "$(running_on)" ]'
+	is "$name: ferry recover" $? 0
+	none "$name: ... leaves nothing unfinished" unfinished_on "$from $to"
+	wait_until "the guest" 180 prints . running_on
 	at=$(running_on)
 	if cluster_of "$from" | grep -qw "$at"; then
 		outcome=source loser=$to won=$sector_from lost=$sector_to
@@ -126,8 +127,8 @@ run_case() {
 	*) ok "$name: the guest goes on with its memory" guest_goes_on "$at" ;;
 	esac
 	ok "$name: it is managed" wait_until "that" 120 is_managed_on "$at"
-	is "$name: the other end cannot start it" "$(remains_on "$loser")" ""
-	[ $outcome = target ] || is "$name: ... and has no disk" "$(storage_on "$to")" ""
+	none "$name: the other end cannot start it" remains_on "$loser"
+	[ $outcome = target ] || none "$name: ... and has no disk" storage_on "$to"
 	[ $tap_failed = 0 ] || bail_out "$name"
 	delete_storage "$loser"
 }
@@ -144,8 +145,8 @@ in_doubt() {
 	go_on
 	wait $!
 	wait_until "both ends to give up" 240 is_quiet
-	is "in doubt, the guest stays paused" \
-		"$(running_on)$(on "$to" 'virsh -q domstate vm1')" paused
+	none "in doubt, the guest runs nowhere" running_on
+	is "... and stays paused" "$(on "$to" 'virsh -q domstate vm1')" paused
 }
 
 # The administrator decides for one end, and the other follows when it is back.
@@ -159,7 +160,7 @@ run_overrides() {
 	ferry "$from" recover vm1
 	expect_result "... and the source gives it up" 0 "is complete"
 	ok "... so it goes on with its memory" guest_goes_on "$to"
-	is "... and nothing is left" "$(remains_on "$from"; unfinished_on "$to")" ""
+	none "... and nothing is left" left_by_move "$from" "$to"
 	delete_storage "$from"
 	at=$to
 
@@ -169,11 +170,10 @@ run_overrides() {
 	heal_link node4 all
 	ferry "$to" recover vm1 --force
 	expect_result "... and then even --force deletes the copy" 0 "is undone"
-	wait_until "the guest" 180 eval '[ -n "$(running_on)" ]'
+	wait_until "the guest" 180 prints . running_on
 	at=$(running_on)
 	ok "... so it has been booted at the source" guest_goes_on "$at" rebooted
-	is "... and nothing is left" \
-		"$(remains_on "$to"; storage_on "$to"; unfinished_on "$from")" ""
+	none "... and nothing is left" left_by_rollback "$from" "$to"
 	[ $tap_failed = 0 ] || bail_out "the overrides"
 }
 

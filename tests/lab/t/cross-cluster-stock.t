@@ -27,7 +27,7 @@ is "it and its definition have the new bridge" \
 	"$(on node2 'virsh -q domiflist vm1; virsh -q domiflist vm1 --inactive' | grep -c br0)" 2
 ok "its empty disk takes no space" \
 	test "$(on node2 "du -k $IMAGES/vm1-sda.qcow2" | cut -f1)" -lt 1024
-is "the source has no domain" "$(on node1 'virsh -q list --all')" ""
+none "the source has no domain" on node1 'virsh -q list --all'
 
 # On the way back, the target crashes before the guest has run there.
 inject node1 ferry cross-committed stop
@@ -41,6 +41,7 @@ is "after a crash, it boots by itself, with its state" "$(uefi_wait node1 0)" \
 	"state: keys 00 variable 02 tpm 02"
 ssh_up
 ferry node2 recover vm1
-is "nothing is left to do" "$rc$(unfinished_on node1; unfinished_on node2)" 0
+expect_result "ferry recover" 0
+none "nothing is left to do" unfinished_on "node1 node2"
 is "it is still started at boot" "$(on node1 'virsh -q list --autostart --name' | xargs)" vm1
 test_end

@@ -35,8 +35,7 @@ cross_migrate node4 node1 --dry-run --json
 is "--dry-run --json has the plan" \
 	"$(echo "$output" | jq -r '[.code, .cluster, .disks[0].destination] | join(" ")')" \
 	"0 true /dev/mapper/ferry-vm1-0"
-is "none of that has changed anything" \
-	"$(remains_on node1; storage_on node1; unfinished_on node4)" ""
+none "none of that has changed anything" left_by_rollback node4 node1
 
 # interrupted DESCRIPTION SOURCE HOST COMMAND: run COMMAND at the source during the copy
 interrupted() {
@@ -51,7 +50,7 @@ interrupted() {
 	wait_until "the end" 120 no on "$2" 'pgrep -x ferry'
 	ok "... leaves the guest running" guest_goes_on "$2"
 	ok "... and managed" is_managed_on "$2"
-	is "... and nothing else" "$(remains_on "$3"; storage_on "$3"; unfinished_on "$2")" ""
+	none "... and nothing else" left_by_rollback "$2" "$3"
 }
 interrupted "ferry cancel" node4 node1 '! ferry migrate vm1 --to-cluster node5 &&
 	ferry status 2>&1 | grep "vm1 to node1 is in progress" && ferry cancel vm1'
@@ -73,8 +72,7 @@ moves() {
 	ok "... with its memory and its data" guest_goes_on "$moves_to"
 	is "... on that storage" "$(disk_on "$moves_to")" "$moves_disk"
 	ok "... managed" is_managed_on "$moves_to"
-	is "... and the source cannot start it" \
-		"$(remains_on "$moves_from"; unfinished_on "$moves_to")" ""
+	none "... and the source cannot start it" left_by_move "$moves_from" "$moves_to"
 }
 
 printf '0 node4 %08x\n' "$(cut -d' ' -f1 "$FERRY_LAB_DIR/sector")" >"$FERRY_LAB_DIR/witness.vm1"
@@ -106,5 +104,5 @@ moves "to a cluster's shared pool" node4 node1 /srv/shared/vm1-vda.qcow2 --pool 
 moves "between clusters that share the image" node1 node6 /srv/shared/vm1-vda.qcow2
 expect_result "... which is not copied" 0 "vda: /srv/shared/vm1-vda.qcow2 is shared"
 is "... and both nodes may run it" "$(on node6 'crm_resource -r vm1 -g peers')" "node6 node5"
-is "no node was fenced" "$(grep -E 'asks: (reboot|off)' "$FERRY_LAB_DIR/power.log")" ""
+none "no node was fenced" fencing_requests
 test_end

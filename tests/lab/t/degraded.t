@@ -13,9 +13,8 @@ peer=$(peer_of "$at")
 since=$(now_ms)
 
 promotable() {
-	[ "$(on node3 \
-		"crm_attribute -N $1 -n master-disk-vm1 -l reboot -G -q -d none 2>/dev/null")" = \
-		10000 ]
+	prints_exactly 10000 \
+		on node3 "crm_attribute -N $1 -n master-disk-vm1 -l reboot -G -q -d none"
 }
 # reported OPERATION-KEY NODE CODE REASON: the cluster lists it
 reported() {
@@ -23,8 +22,8 @@ reported() {
 		grep "exitcode=\"$3\"" | grep -q "$4"
 }
 fail_counts() {
-	on node3 "crm_mon -1 --output-as=xml --include=none,failcounts" |
-		grep -o 'fail-count="[^"]*"'
+	matching -o 'fail-count="[^"]*"' \
+		on node3 "crm_mon -1 --output-as=xml --include=none,failcounts"
 }
 
 # --- the disk: a Secondary that disconnects is outdated, and no node is fenced
@@ -33,8 +32,8 @@ ok "the Primary reports its lost peer" \
 	wait_until "the Primary's attribute" 60 degradation_is "$at" r0 disconnected
 ok "the Secondary reports that it is StandAlone" \
 	wait_until "the Secondary's attribute" 60 degradation_is "$peer" r0 standalone
-is "the disconnection causes no failed action" "$(failed_actions)" ""
-is "no failure is counted" "$(fail_counts)" ""
+none "the disconnection causes no failed action" failed_actions
+none "no failure is counted" fail_counts
 ok "the guest is still on the same node" is_on vm1 "$at"
 ok "the disconnected Secondary loses its promotion score" wait_until "the score's removal" 60 no \
 	promotable "$peer"
@@ -50,7 +49,7 @@ on "$at" 'virsh -q suspend vm1'
 ok "a guest that its user has paused reports 190, and how to resume it" \
 	wait_until "the degraded result" 60 reported vm1_monitor_ "$at" 190 \
 	'paused by its user; run: virsh resume [^ ]*vm1'
-is "the paused guest has no fail count" "$(fail_counts)" ""
+none "the paused guest has no fail count" fail_counts
 is "the monitor leaves the guest paused" "$(on "$at" 'virsh domstate vm1' | head -n 1)" paused
 on node3 "crm resource migrate vm1 $peer" >/dev/null 2>&1
 ok "the paused guest migrates" wait_until "vm1 on $peer" 180 is_on gate-vm1 "$peer"
@@ -64,10 +63,10 @@ on "$peer" 'virsh -q resume vm1'
 ok "the guest runs after virsh resume" witness_ticks r0 5
 ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"
 
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 on node3 'crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 120
-none_degraded() { [ -z "$(degraded_actions)" ]; }
+none_degraded() { prints_nothing degraded_actions; }
 ok "a cleanup removes the degraded results" wait_until "the results' removal" 60 none_degraded
 crm_load "$FERRY_LAB_DIR/vm1.crm"
 wait_cluster_idle 120

@@ -30,7 +30,7 @@ rejoin "$victim"
 ok "DRBD reconnects when address and peer are back" wait_until "r0 in sync" 120 in_sync "$survivor"
 for node in $DATA_NODES; do on "$node" 'rm /etc/drbd.d/other.res; sync'; done
 wait_cluster_idle 120
-is "no action has failed" "$(failed_actions)" ""
+none "no action has failed" failed_actions
 
 # --- the gate is closed under a guest that cannot be paused
 since=$(now_ms)

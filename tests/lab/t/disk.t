@@ -73,7 +73,8 @@ drbd node1 monitor --json
 ok "--json reports the same" \
 	sh -c 'printf "%s\n" "$1" | jq -e ".code == 0 and .up and .role == \"Secondary\" and
 	.redundant and .score == 10000 and .volumes[0].minor == 1 and
-	.volumes[0].disk == \"UpToDate\" and .peers[0].connection == \"Connected\""' - "$output"
+	.volumes[0].disk == \"UpToDate\" and .peers[0].connection == \"Connected\"" |
+		grep -x true' - "$output"
 
 # --- promote and demote ---
 drbd node1 demote
@@ -227,7 +228,7 @@ expect_result "the next start reuses the closed gate" 0
 on node2 'kill $(cat /run/ferry-test.pids); rm -f /run/ferry-test.pids; sleep 0.2'
 drbd node2 stop
 expect_result "stop succeeds" 0
-is "the stop removes the gate" "$(table node2)" ""
+none "the stop removes the gate" matching "$GATE" on node2 'dmsetup ls'
 drbd node2 stop
 expect_result "a second stop succeeds" 0
 on node2 "dmsetup create $GATE --uuid SOMEBODY-ELSE --table '0 8 error'"
@@ -339,5 +340,5 @@ expect_result "the resource with two volumes is redundant and has its score" 0 \
 both 'ferry-drbd stop --drbd-resource r1; cp /root/r1.one /etc/drbd.d/r1.res; losetup -d /dev/loop7
 	rm -f /root/more.img /root/r1.one'
 
-[ -n "${FERRY_TEST_ALONE:-}" ] || is "nothing has failed" "$(failures)" ""
+[ -n "${FERRY_TEST_ALONE:-}" ] || none "nothing has failed" failures
 test_end

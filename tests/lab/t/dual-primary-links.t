@@ -8,7 +8,7 @@ test_lab dual-primary-links
 
 VM=vm2 RES=r1
 two_primaries() { on "$source" "drbdadm role $RES" | grep -qx Primary/Primary; }
-settled() { dual_single_primary $VM $RES "$(locate_resource at-$VM)" && [ -z "$(failures)" ]; }
+settled() { dual_single_primary $VM $RES "$(locate_resource at-$VM)" && prints_nothing failures; }
 
 # scenario EVENT source|target LINK: cut that node's link while the source is stopped at EVENT
 scenario() {

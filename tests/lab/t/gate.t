@@ -107,7 +107,7 @@ on node1 "dd if=/dev/urandom of=/tmp/data bs=1M count=8 status=none
 gate close
 expect_result "close, with dirty pages in the cache of the gate" 0
 is "the closed gate has an error table of the same length" "$(table | sed 's/ *$//')" "$error"
-is "nobody holds the DRBD device" "$(holders)" ""
+none "nobody holds the DRBD device" holders
 run_on node1 'dd if=/dev/drbd1 iflag=direct bs=1M count=8 status=none | cmp - /tmp/data'
 expect_result "what was written is on the disk" 0
 gate close
@@ -162,7 +162,7 @@ for state in absent closed open closed,suspended open,suspended closed,loaded op
 	absent) is "$state: stays absent" "$(gate_state)" absent ;;
 	*) is "$state: is closed" "$(gate_state)" closed ;;
 	esac
-	is "$state: DRBD is released" "$(holders)" ""
+	none "$state: DRBD is released" holders
 done
 set_gate_state none
 gate monitor ''
@@ -219,7 +219,7 @@ is "the gate was not left suspended" "${no_suspend%%,suspended*}" "$no_suspend"
 gate close
 expect_result "close succeeds after I/O has resumed" 0
 is "the gate is closed after I/O has resumed" "$(gate_state)" closed
-is "DRBD is released" "$(holders)" ""
+none "DRBD is released" holders
 
 # --- the agent ---
 agent() {
@@ -246,5 +246,5 @@ expect_result "agent: an unimplemented action returns 3" 3
 
 for node in node1 node2; do disk $node stop; done
 is "the disk's stop removes the gate" "$(gate_state)" absent
-[ -n "${FERRY_TEST_ALONE:-}" ] || is "nothing has failed" "$(failures)" ""
+[ -n "${FERRY_TEST_ALONE:-}" ] || none "nothing has failed" failures
 test_end

@@ -20,7 +20,11 @@ clock_is_right() {
 agent_responds() { on "$at" "virsh -q qemu-agent-command vm2 '{\"execute\":\"guest-ping\"}'"; }
 # its clock writes to its file system all the time; a line may have been on its way to the console
 lines() { on "$at" "grep -ac '^clock' /var/log/vm2.console"; }
-wrote_since() { [ "$(lines)" -gt $(($1 + 1)) ]; }
+wrote_since() {
+	count=$(lines)
+	[ -n "$count" ] || return 125
+	[ "$count" -gt $(($1 + 1)) ]
+}
 writes() { wait_until "the guest to write to its files" 60 wrote_since "$(lines)"; }
 writes_blocked() { before=$(lines) && linux_run "$at" vm2 "sleep 2" && no wrote_since "$before"; }
 
@@ -112,7 +116,7 @@ is "one warning reports that the guest's clock is behind" \
 ok "the guest writes although its agent hangs" writes
 
 # --- without a guest agent channel, the clock is not set and nothing is logged
-has_channel() { on "$at" "virsh dumpxml vm2 | grep -q guest_agent"; }
+has_channel() { prints guest_agent on "$at" 'virsh dumpxml vm2'; }
 on "$at" "virsh -q detach-device-alias vm2 channel0 --live" >/dev/null 2>&1
 ok "the guest agent channel is detached" wait_until "the channel's removal" 60 no has_channel
 ok "the guest is held without an agent channel" kill_save_at held
@@ -127,7 +131,7 @@ on node3 'crm_resource -C' >/dev/null 2>&1
 wait_cluster_idle 60
 on node3 'crm_attribute -n maintenance-mode -D' >/dev/null
 wait_cluster_idle 60
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 set_param stop_mode destroy
 ok "vm2 can be deleted" ferry_down vm2
 rm -f "$FERRY_LAB_DIR/vm2.crm" "$OUTPUT"

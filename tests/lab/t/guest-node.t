@@ -66,8 +66,10 @@ admin "crm -F configure primitive service ocf:test:service op monitor interval=1
 ok "a resource starts in the guest" wait_until "the service" 300 is_on service guest1
 wait_cluster_idle 120
 
-starts() { for node in $DATA_NODES; do on "$node" 'cat /var/log/vm1.console'; done 2>/dev/null |
-	grep -ac "service started"; }
+starts() {
+	started=$(matching "service started" on_each "$DATA_NODES" 'cat /var/log/vm1.console') &&
+		echo "$started" | grep -c .
+}
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
 ferry "$at" migrate vm1
@@ -79,11 +81,11 @@ is "... and has not been restarted" "$(starts)" 1
 
 admin "crm node standby $at" >/dev/null 2>&1
 wait_cluster_idle 120
-is "with a node in standby, no disk is started in the guest" "$(failures)" ""
+none "with a node in standby, no disk is started in the guest" failures
 
 since=$(now_ms)
 ok "it stops" stop_vm vm1
 ok "... by ACPI" on "$to" "grep -aq system_powerdown /var/log/libvirt/libvirtd.log"
 ok "... and is not destroyed" no traced "$since" "stop destroyed"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 test_end

@@ -27,8 +27,8 @@ for how in early ordered; do
 done
 unset FERRY_HANDOFF
 for node in $DATA_NODES; do
-	is "$node: the monitors have reported nothing but ok and promoted" \
-		"$(monitor_results "$node" "$quiet" | grep -viE ': (ok|promoted)$')" ""
+	none "$node: the monitors have reported nothing but ok and promoted" \
+		matching -vi ': (ok|promoted)$' monitor_results "$node" "$quiet"
 done
 witness_ticks r0 5
 ok "all of it live: $(witness_since r0 "$quiet")" witness_since r0 "$quiet"

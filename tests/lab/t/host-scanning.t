@@ -18,8 +18,11 @@ udev_settle() { node 'udevadm settle --timeout=100'; }
 # What udev has noted of a device, and the links it has made.
 udev_properties() { node "udevadm info --query=property --name=/dev/$1"; }
 kernel_name() { node "readlink -f /dev/mapper/$GATE | sed 's|/dev/||'"; }
-active() { node 'dmsetup ls' | grep -q '^guestvg-root'; }
-assembled() { node 'cat /proc/mdstat' | grep -q "$(kernel_name)\["; }
+active() { prints '^guestvg-root' node 'dmsetup ls'; }
+assembled() {
+	name=$(kernel_name) || return 125
+	prints "${name}[[]" node 'cat /proc/mdstat'
+}
 # LVM autoactivates a volume group only once per boot, so clear its state.
 clear_lvm_state() { node 'rm -rf /run/lvm/pvs_online /run/lvm/vgs_online /run/lvm/pvs_lookup'; }
 # resume_without_flags: a resume without Ferry's udev flags
@@ -120,11 +123,9 @@ rules off
 gate close
 gate open
 udev_settle
-ok "without the rules: Ferry's own table changes cause no scan" \
-	sh -c 'printf "%s\n" "$1"; ! printf "%s\n" "$1" | grep -q ^ID_FS_' - \
-	"$(udev_properties "mapper/$GATE")"
-no_vg=$(active && echo active)
-is "without the rules: Ferry's own table changes activate nothing" "$no_vg" ""
+none "without the rules: Ferry's own table changes cause no scan" \
+	matching ^ID_FS_ udev_properties "mapper/$GATE"
+ok "without the rules: Ferry's own table changes activate nothing" no active
 resume_without_flags
 ok "control, without the rules: a manual resume activates the guest's volume group" \
 	wait_until "the volume group's activation" 90 active
@@ -137,13 +138,13 @@ ok "the volume group is deactivated" wait_until "the deactivation" 60 no active
 check_never_scanned "a volume group"
 
 # --- LVM's own commands ---
-lvm_finds_on() { node 'pvs --noheadings -o pv_name -S vg_name=guestvg 2>/dev/null' | tr -d ' '; }
-lvm_finds() { node 'vgs --noheadings -o vg_name 2>/dev/null' | grep -q guestvg; }
+lvm_finds_on() { matching -o '[^ ]+' node 'pvs --noheadings -o pv_name -S vg_name=guestvg'; }
+lvm_finds() { prints guestvg node 'vgs --noheadings -o vg_name 2>/dev/null'; }
 ok "control, without a filter: LVM finds the guest's volume group" lvm_finds
 node 'cp -a /etc/lvm/lvmlocal.conf /root/ &&
 	cat /usr/share/ferry/host/lvmlocal.conf >>/etc/lvm/lvmlocal.conf'
-ok "with the shipped filter LVM scans neither the gate nor DRBD" \
-	no sh -c 'printf "%s\n" "$1" | grep -E "ferry|drbd"' - "$(lvm_finds_on)"
+none "with the shipped filter LVM scans neither the gate nor DRBD" \
+	matching 'ferry|drbd' lvm_finds_on
 is "with the shipped filter LVM still scans DRBD's backing device" \
 	"$(lvm_finds_on)" /dev/ubdc
 node "sed -i 's#\"r|^/dev/drbd|\"#&, \"r|^/dev/ubdc\$|\"#' /etc/lvm/lvmlocal.conf"
@@ -154,8 +155,8 @@ node 'mv /root/lvmlocal.conf /etc/lvm/lvmlocal.conf'
 
 # --- the DRBD device and its backing device ---
 node 'udevadm trigger --settle --action=add /dev/drbd1'
-is "udev does not look into the DRBD device" \
-	"$(udev_properties drbd1 | grep -E '^(ID_FS_|SYSTEMD_READY=1)')" ""
+none "udev does not look into the DRBD device" \
+	matching '^(ID_FS_|SYSTEMD_READY=1)' udev_properties drbd1
 node 'udevadm trigger --settle --action=add /dev/ubdc'
 is "udev identifies the backing device as DRBD, not by its content" \
 	"$(udev_properties ubdc | grep '^ID_FS_TYPE=')" "ID_FS_TYPE=drbd"
@@ -189,5 +190,5 @@ gate close
 ok "the disk can be demoted after all scans" disk demote
 stop_udev
 [ -n "${FERRY_TEST_ALONE:-}" ] || witness_ticks r0 5
-[ -n "${FERRY_TEST_ALONE:-}" ] || is "nothing has failed" "$(failures)" ""
+[ -n "${FERRY_TEST_ALONE:-}" ] || none "nothing has failed" failures
 test_end

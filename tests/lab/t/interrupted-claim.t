@@ -10,7 +10,7 @@ test_begin interrupted-claim
 at=$(locate_resource vm1)
 since=$(now_ms)
 gate() { on "$at" "ferry-gate $1 --drbd-resource r0 --domain vm1 --node $at"; }
-paused() { on "$at" 'virsh domstate vm1' | grep -q paused; }
+paused() { prints paused on "$at" 'virsh domstate vm1'; }
 enter_maintenance
 gate close
 ok "a gate closed by hand holds its guest" paused

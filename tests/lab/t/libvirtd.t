@@ -15,7 +15,7 @@ power() { grep -v 'asks: status' "$FERRY_LAB_DIR/power.log"; }
 switched=$(power)
 enter_maintenance
 before=$(state_snapshot)
-unchanged() { [ "$(state_snapshot)" = "$before" ]; }
+unchanged() { prints_exactly "$before" state_snapshot; }
 
 # run_actions AGENT:ACTION...: run them concurrently, each with its own timeout
 run_actions() {

@@ -6,13 +6,11 @@
 test_begin linux
 before=$(now_ms)
 
-linux_console() {
-	for node in $DATA_NODES; do on "$node" "cat /var/log/vm2.console 2>/dev/null"; done
-}
+linux_console() { on_each "$DATA_NODES" 'cat /var/log/vm2.console'; }
 # linux_healthy: the console shows no kernel error
 linux_healthy() {
-	linux_console | grep -aq 'errors 0' && ! linux_console | tr -d '\r' |
-		grep -aE 'panic|Oops|BUG:|Call Trace|Corrupt|I/O error'
+	prints 'errors 0' linux_console &&
+		prints_nothing matching 'panic|Oops|BUG:|Call Trace|Corrupt|I/O error' linux_console
 }
 healthy_on() {
 	is_on vm2 "$1" && is_on gate-vm2 "$1" && promoted_on c-disk-vm2 "$1" && redundant r1

@@ -42,7 +42,7 @@ for res in r0 r1 r2; do
 	ok "$res: $(witness_since $res "$since")" witness_since $res "$since"
 	ok "$(never_two_primaries $res "$test_start")" never_two_primaries $res "$test_start"
 done
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 
 on node3 "crm_resource -r vm1 -d migration_bandwidth; crm_standby -N $a -D -q" >/dev/null
 ok "$a has good replicas again" wait_until "UpToDate replicas" 120 all_redundant

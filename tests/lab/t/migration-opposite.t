@@ -39,7 +39,7 @@ done
 on node3 "crm resource clear vm1; crm resource clear vm2" >/dev/null 2>&1
 wait_cluster_idle 120
 ok "clearing both migrations leaves the guests where they are" both_at "$a" "$b"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 for res in r0 r1; do
 	# what ran on r1 before may have had two
 	ok "$(never_two_primaries $res "$test_start")" never_two_primaries $res "$test_start"

@@ -26,7 +26,7 @@ on node3 "crm resource clear vm1" >/dev/null 2>&1
 at=$(locate_resource vm1)
 wait_cluster_idle 60
 is "clearing the migration leaves the guest where it is" "$(locate_resource vm1)" "$at"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 ok "the counter continued through all of it: $(witness_since r0 "$test_start")" \
 	witness_since r0 "$test_start"
 ok "$(never_two_primaries r0)" never_two_primaries r0

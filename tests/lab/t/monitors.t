@@ -10,7 +10,7 @@ ferry_config vm1 r0 1 >"$FERRY_LAB_DIR/fast.crm"
 crm_load "$FERRY_LAB_DIR/fast.crm"
 wait_cluster_idle 120
 
-failed() { failures | grep -q "resource=\"$1\|op_key=\"$1"; }
+failed() { prints "(resource|op_key)=\"$1" failures; }
 
 # --- quiet
 since=$(now_ms)
@@ -21,8 +21,8 @@ for node in $DATA_NODES; do
 	output=$(monitor_results "$node" "$test_start")
 	ok "$node: the monitors of disk, gate and guest ran" \
 		test "$(echo "$output" | grep -cE ' (disk-vm1|gate-vm1|vm1): (ok|promoted)')" -ge 3
-	is "$node: the monitors reported only ok and promoted" \
-		"$(echo "$output" | grep -vE ': (ok|promoted)$')" ""
+	none "$node: the monitors reported only ok and promoted" \
+		matching -v ': (ok|promoted)$' monitor_results "$node" "$test_start"
 done
 libvirtd=$(on "$at" 'pgrep -o libvirtd')
 on "$at" "kill -STOP $libvirtd"
@@ -38,7 +38,7 @@ on "$at" 'dmsetup table ferry-r0-0 >/tmp/table && read -r start length rest </tm
 	dmsetup resume ferry-r0-0'
 ok "a gate that was closed by hand is a failure of the gate" wait_until "the failure" 60 \
 	failed gate-vm1
-is "a manually closed gate is not a failure of the guest" "$(failed vm1 && echo failed)" ""
+ok "a manually closed gate is not a failure of the guest" no failed vm1
 wait_until "the gate to be open again" 60 on "$at" 'dmsetup table ferry-r0-0 | grep -q linear'
 ok "the gate is reopened and the guest continues" witness_ticks r0 5
 ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$since"

@@ -18,7 +18,7 @@ param() {
 	admin "crm_resource -r vm1 $1" >/dev/null
 	wait_cluster_idle 60
 }
-configuration() { admin 'cibadmin -Q -o configuration' | md5sum; }
+configuration() { admin 'cibadmin -Q -o configuration'; }
 
 # Wrong names
 locate
@@ -66,8 +66,8 @@ for row in "$at +vm migrate-to" "$at +pre-copy" "$at +handoff" "$to +vm migrate-
 done
 ferry "$at" status --prometheus
 expect_result "status --prometheus" 0 "^ferry_guest_redundant\{guest=\"vm1\"\} 1$"
-is "... has only comments and samples" \
-	"$(echo "$output" | grep -vE '^(# (HELP|TYPE) |ferry_[a-z_]+(\{[^ ]+\})? [0-9.]+$)')" ""
+none "... has only comments and samples" \
+	matching -v '^(# (HELP|TYPE) |ferry_[a-z_]+(\{[^ ]+\})? [0-9.]+$)' last_output
 is "status --watch repeats" \
 	"$(on node1 'ferry status --watch | grep -m 2 ^vm1 | wc -l' 2>/dev/null)" 2
 
@@ -155,7 +155,7 @@ ferry "$at" recover vm1 --discard
 diag "$output"
 expect_result "recover --discard" 0 "^Recovered. vm1 is running on node[12], after a reboot"
 ok "... leaves a healthy cluster" lab_wait_healthy
-is "... and no constraint" "$(move_constraints)" ""
+none "... and no constraint" move_constraints
 
 # evacuate, with each kind of storage
 { dual_up vm2 r1 && active_passive_up vm4; } || bail_out "cannot add guests"
@@ -169,12 +169,12 @@ done
 expect_result "... moves the dual-primary guest live" 0 "^vm2 will migrate live"
 expect_result "... and the active-passive one by checkpoint" 0 "^vm4 will move by checkpoint"
 is "... each with its downtime" "$(echo "$output" | grep -c 'on node1; downtime')" 3
-is "... and never shows the placeholder" "$(echo "$output" | grep at-vm2)" ""
+none "... and never shows the placeholder" matching at-vm2 last_output
 for disk in r0 r1 r2; do
 	witness_ticks $disk 5
 	ok "the guest on $disk has kept its memory" witness_since $disk "$since"
 done
-is "no constraint is left" "$(move_constraints)" ""
+none "no constraint is left" move_constraints
 stop_vm vm4
 is "status shows a checkpoint" "$(status_of vm4 '.state + " " + .checkpoint_node')" "stopped node1"
 for guest in vm2 vm4; do ferry node1 remove $guest --yes; done
@@ -183,7 +183,9 @@ for guest in vm2 vm4; do ferry node1 remove $guest --yes; done
 really_moved() {
 	admin "crm resource move vm1 $to" >/dev/null 2>&1
 	wait_cluster_idle 240
-	if [ -n "$(failures)" ]; then
+	if ! failed=$(failures); then
+		echo unknown
+	elif [ -n "$failed" ]; then
 		echo fails
 	elif is_on vm1 "$at"; then
 		echo stays
@@ -193,7 +195,7 @@ really_moved() {
 		echo reboot
 	elif traced "$since" "$to ferry-vm migrate-from arrived"; then
 		echo live
-	else
+	elif no traced "$since" "$to ferry-vm migrate-from arrived"; then
 		echo checkpoint
 	fi
 }

@@ -15,7 +15,7 @@ owner_summary() {
 }
 vm2_healthy() {
 	is_on vm2 "$1" && is_on gate-vm2 "$1" && promoted_on c-disk-vm2 "$1" && redundant r1 &&
-		[ -z "$(failures)" ]
+		prints_nothing failures
 }
 
 # At first r1 uses half of its backing device. The rest has leftover data.
@@ -59,7 +59,7 @@ ok "both replicas are identical" replicas_identical r1 vm2
 on node3 'crm resource clear vm2' >/dev/null 2>&1
 
 ok "vm2 can be deleted" ferry_down vm2
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 witness_unwatch
 witness_watch r0
 test_end

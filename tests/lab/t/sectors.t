@@ -23,7 +23,7 @@ check_closed() {
 		run_on "$1" "dd if=/dev/zero of=$GATE bs=4096 count=1 seek=9 oflag=$flag"
 		expect_result "it fails a $flag write" 1 'Input/output error'
 	done
-	is "it does not hold DRBD's device" "$(on "$1" 'ls /sys/block/drbd0/holders')" ""
+	none "it does not hold DRBD's device" on "$1" 'ls /sys/block/drbd0/holders'
 }
 
 # check_partition SECTORS: a disk whose only partition ends there, according to its MBR

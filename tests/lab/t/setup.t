@@ -59,7 +59,7 @@ is "it lists the changes of both nodes" "$(grep -c 'enable libvirtd-tls.socket' 
 is "nothing has changed so far" "$(state)" "$before"
 
 ok "setup" setup
-is "it has no warning" "$(grep warning "$out")" ""
+none "it has no warning" matching warning cat "$out"
 ok "the guest runs on" eval 'witness_ticks r0 5 && witness_since r0 "$test_start"'
 ok "tcp still works" on node1 virsh -c qemu+tcp://node2/system list
 admin 'crm_resource -r vm1 -d migration_transport' >/dev/null && wait_cluster_idle
@@ -103,5 +103,5 @@ is "it repairs each" "$(sed -n 's/^  \([a-z]* [a-z-]*\).*/\1/p' "$out" | paste -
 	"reload systemd,start virt-guest-shutdown,enable libvirtd-tls,reload libvirtd"
 setup >/dev/null
 is "and only once" "$(tail -n 1 "$out")" "Nothing to do."
-is "no action has failed" "$(failed_actions)" ""
+none "no action has failed" failed_actions
 test_end

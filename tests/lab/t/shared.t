@@ -43,7 +43,7 @@ wait_cluster_idle 120
 witness_ticks vm3 10
 ok "ocf:ferry:vm manages the guest on $at" is_on vm3 "$at"
 ok "the adoption did not stop the guest: $(witness_since vm3 "$since")" witness_since vm3 "$since"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 
 # --- migrated live, there and back, and by standby
 for round in there back; do
@@ -68,7 +68,7 @@ on node3 "crm node online $at" >/dev/null 2>&1
 wait_until "a healthy cluster" 180 healthy
 wait_cluster_idle 120
 is "the guest stays on $to" "$(locate_resource vm3)" "$to"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 
 # --- the guest is never started twice
 at=$(locate_resource vm3)

@@ -10,7 +10,7 @@ shut_down() {
 	on node3 'crm_attribute -n stop-all-resources -v true' && wait_cluster_idle 180 || return 1
 	for node in $NODES; do on -t 320 "$node" "$FERRY_LAB/node/cluster stop" & done
 	wait
-	for node in $NODES; do on "$node" 'pgrep -x pacemakerd' && return 1; done
+	for node in $NODES; do no on "$node" 'pgrep -x pacemakerd' || return 1; done
 	[ -z "${old_cib:-}" ] || for node in $NODES; do on "$node" \
 		"rm -r $CIB && cp -a $old_cib $CIB" || return 1; done
 	for node in $NODES; do on "$node" sync && kill_node "$node"; done
@@ -37,14 +37,13 @@ to=$(peer_of "$at")
 # else Pacemaker takes either node, and the directory is only on this one
 on node3 "crm configure location vm1-home vm1 100: $at"
 wait_cluster_idle 120
-ok "the configuration is backed up" \
-	eval 'for node in $NODES; do on "$node" "cp -a $CIB /var/lib/cib.old" || false; done'
+ok "the configuration is backed up" on_each "$NODES" "cp -a $CIB /var/lib/cib.old"
 since=$(now_ms)
 bytes=$(on "$at" 'blockdev --getsize64 /dev/drbd0') # without DRBD's own meta-data, which differs
 on node3 'crm_attribute -n stop-all-resources -v true'
 wait_cluster_idle 180
 ok "an ordered stop ends the guests on both nodes" all_stopped
-is "the ordered stop has no failed action" "$(failures)" ""
+none "the ordered stop has no failed action" failures
 for node in $DATA_NODES; do
 	is "$node: no gate is left" "$(on "$node" 'dmsetup ls | grep -c ferry')" 0
 	ok "$node: DRBD is down" on "$node" '! grep -q "cs:" /proc/drbd'
@@ -61,14 +60,14 @@ boot_node "$to"
 boot_node node3
 ok "$to comes back first" wait_until "its disk to be up" 180 is_on c-disk-vm1 "$to"
 wait_cluster_idle 180
-is "the first node back starts no guest: its disk may be outdated" \
-	"$(locate_resource vm1)$(locate_resource vm3)" ""
+none "the first node back starts no guest: its disk may be outdated" \
+	eval 'locate_resource vm1 && locate_resource vm3'
 ok "$at, which had vm1, comes back" bring_online "$at"
 ok "the cluster is healthy" wait_until "a healthy cluster" 180 healthy
 memory_kept() { witness_ticks "$1" 5 180; witness_since "$1" "$since"; }
 ok "vm1's memory was kept, from a directory: $(memory_kept r0)" memory_kept r0
 ok "vm3's memory was kept, from a volume: $(memory_kept r2)" memory_kept r2
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 on node3 'crm -F configure delete vm1-home; crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null
 ok "vm3 is deleted" volume_store_down vm3
 
@@ -86,8 +85,8 @@ on node3 'crm_attribute -n stop-all-resources -D' >/dev/null
 wait_cluster_idle 180
 ok "the disk is up on $to" is_on c-disk-vm1 "$to"
 is "the Consistent disk is not promoted" "$(on "$to" 'drbdadm role r0')" Secondary/Unknown
-is "the guest is not started on a Consistent disk" "$(locate_resource vm1)" ""
-is "no failed action needs a cleanup" "$(failures)" ""
+none "the guest is not started on a Consistent disk" locate_resource vm1
+none "no failed action needs a cleanup" failures
 # The administrator declares $at lost.
 ok "the manual's procedure works" on "$to" 'ferry-fence outdate-peer --drbd-resource r0 --yes'
 ok "the guest boots after outdate-peer" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"

@@ -4,7 +4,9 @@
 . "${FERRY_LAB:?}/lib.sh"
 test_begin standby
 
-has_score() { [ "$(admin "crm_attribute -N $1 -l reboot -n master-disk-vm1 -Gq" 2>&1)" = 10000 ]; }
+has_score() {
+	prints_exactly 10000 admin "crm_attribute -N $1 -l reboot -n master-disk-vm1 -G -q -d none"
+}
 
 # online_late NODE: its disk becomes UpToDate after the start, and no monitor follows
 online_late() {
@@ -30,7 +32,7 @@ for round in 1 2; do
 	ok "standby of $at ($round): $(witness_since r0 "$since")" witness_since r0 "$since"
 	ok "$to reports the lost redundancy" \
 		wait_until "the degradation attribute" 60 degradation_is $to r0 disconnected
-	is "the standby causes no failed action" "$(failed_actions)" ""
+	none "the standby causes no failed action" failed_actions
 	if [ $round = 1 ]; then
 		online_late "$at"
 	else
@@ -53,6 +55,6 @@ ok "ban from $at: $(witness_since r0 "$since")" witness_since r0 "$since"
 on node3 "crm resource clear vm1" >/dev/null 2>&1
 wait_cluster_idle 60
 is "crm resource clear leaves the guest in place" "$(locate_resource vm1)" "$to"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end

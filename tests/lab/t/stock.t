@@ -61,10 +61,10 @@ failed_over() {
 	is "$1: one node was fenced, once" "$(awk -v since=$((since / 1000)) \
 		'$1 >= since && /fencing asks: (reboot|off)/ { print $NF }' \
 		"$FERRY_LAB_DIR/power.log")" "$at"
-	is "$1: no failed action" "$(failed_actions)" ""
+	none "$1: no failed action" failed_actions
 }
 
-journals() { for node in $NODES; do on "$node" journalctl -q -o cat; done; }
+journals() { on_each "$NODES" 'journalctl -q -o cat'; }
 
 # As ferry-host(7) advises. Then only Ferry starts the target that keeps systemd from killing QEMU.
 for node in $NODES; do
@@ -84,12 +84,12 @@ is "the guest has not been restarted" "$(on node1 cat /run/libvirt/qemu/vm1.pid)
 scenario
 ok "crm resource migrate" on node1 'crm resource migrate vm1 node2'
 ok "four commands: the guest has migrated, and its memory is kept" kept_on node2
-is "four commands: no failed action" "$(failed_actions)" ""
+none "four commands: no failed action" failed_actions
 admin 'crm resource clear vm1' >/dev/null 2>&1
 
 for node in $NODES; do
-	is "$node: qemu.conf is the package's" \
-		"$(on "$node" 'grep -v "^#" /etc/libvirt/qemu.conf 2>&1')" ""
+	none "$node: qemu.conf is the package's" \
+		matching -v '^#' on "$node" 'cat /etc/libvirt/qemu.conf'
 	sed 's,/dev/vg0/vm1,/dev/ubdb,; s/192\.0\.2\./10.78.0./' "$doc/examples/r0.res" |
 		on -i "$node" 'cat >/etc/drbd.d/r0.res'
 	on "$node" 'systemctl start ferryd'
@@ -115,7 +115,7 @@ done
 ok "the package upgrades under a running guest" \
 	on -t 300 "$at" 'dpkg -i /tmp/ferry_*.deb'
 ok "the package: the memory is kept" kept_on "$at"
-is "the package: no failed action" "$(failed_actions)" ""
+none "the package: no failed action" failed_actions
 is "the package leaves ferryd running, and does not enable it" \
 	"$(on "$at" 'systemctl is-active ferryd; systemctl is-enabled ferryd' | paste -sd' ')" \
 	"active disabled"
@@ -139,7 +139,7 @@ ok "standby, by tls: libvirtd's hook has started the takeover" \
 admin "crm node online $at" >/dev/null 2>&1
 
 scenario
-is "standby: no failed action" "$(failed_actions)" ""
+none "standby: no failed action" failed_actions
 admin 'crm_resource -r vm1 -p stop_mode -v checkpoint
 	crm_resource -r vm1 -p checkpoint_peers -v all' >/dev/null && wait_cluster_idle
 admin 'crm_resource -r vm1 --meta -p allow-migrate -v false' >/dev/null && wait_cluster_idle
@@ -151,7 +151,7 @@ admin 'crm resource clear vm1; crm_resource -r vm1 --meta -p allow-migrate -v tr
 
 scenario
 ok "ferry remove" on -t 600 "$at" 'ferry remove vm1 --yes'
-is "ferry remove leaves nothing" "$(admin 'cibadmin -Q -o configuration' | grep vm1)" ""
+none "ferry remove leaves nothing" matching vm1 admin 'cibadmin -Q -o configuration'
 ok "ferry configure --apply" on -t 600 "$at" 'ferry configure vm1 --apply'
 ok "configured again, the guest has its memory" \
 	eval 'lab_wait_healthy && witness_since r0 "$since"'
@@ -161,17 +161,17 @@ on "$at" systemctl reboot
 ok "reboot of the active node: the memory is kept" kept_on "$to"
 ok "reboot: by a live migration" traced "$since" "$to ferry-vm takeover resumed"
 ok "reboot: the node shuts down" wait_until "$at to shut down" 120 no node_is_on "$at"
-is "reboot: no failed action" "$(failed_actions)" ""
+none "reboot: no failed action" failed_actions
 boot_node "$at"
 
 scenario
-is "nothing was fenced so far" "$(grep -E 'asks: (reboot|off)' "$FERRY_LAB_DIR/power.log")" ""
+none "nothing was fenced so far" fencing_requests
 is "the active node is the DC" "$(admin crmadmin -q -D)" "$at"
-is "AppArmor has denied nothing of Ferry's" "$(journals | grep 'DENIED.*\(ferry\|dm-\|drbd\)')" ""
+none "AppArmor has denied nothing of Ferry's" matching 'DENIED.*(ferry|dm-|drbd)' journals
 on "$at" sync
 kill_node "$at"
 failed_over "power loss"
-is "power loss: fencing did not wait for a lost action" "$(journals | grep 'did not send')" ""
+none "power loss: fencing did not wait for a lost action" matching 'did not send' journals
 
 # Fencing is slow, and the active node loses the race: it has quorum, but must not write.
 scenario
@@ -182,8 +182,8 @@ on "$at" sync
 cut_link "$at" all
 failed_over partition
 
-is "Pacemaker logged no failed assertion" "$(journals | grep 'Triggered.* assert')" ""
-is "DRBD saw no split brain" "$(journals | grep -i 'split-brain')" ""
+none "Pacemaker logged no failed assertion" matching 'Triggered.* assert' journals
+none "DRBD saw no split brain" matching -i split-brain journals
 ok "never two Primaries" never_two_primaries vm1
 ok "both replicas are identical" vg_replicas_identical
 test_end

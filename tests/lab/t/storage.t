@@ -53,5 +53,5 @@ check_migration active-passive vm4 r2 vm4
 ok "active-passive: the guest was restored from a checkpoint" \
 	traced "$since" "$to ferry-vm start restored vm4"
 
-is "no failed action" "$(failed_actions)" ""
+none "no failed action" failed_actions
 test_end

@@ -22,10 +22,10 @@ ok "the peer gets quorum alone" admin 'corosync-cmapctl -s quorum.cancel_wait_fo
 ok "the peer starts its disk" wait_until "the disk" 120 is_on c-disk-vm1 "$peer"
 wait_dc_idle 60
 ok "the peer's CIB has no ban" ban_exempts "$peer" r0 ""
-is "the guest does not start on the stale peer" "$(locate_resource vm1)" ""
+none "the guest does not start on the stale peer" locate_resource vm1
 ok "the stale disk cannot be promoted manually" no admin 'drbdadm primary r0'
 ok "the administrator discards the newer data with outdate-peer" \
 	admin 'ferry-fence outdate-peer --drbd-resource r0 --yes'
 ok "the guest boots" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 test_end

@@ -28,7 +28,8 @@ fails_over() {
 	ok "the guest boots on $peer" wait_until "a reboot" 120 witness_rebooted r0 "$nonce"
 	ok "no write is lost: $(no_write_lost r0 "$nonce" "$peer")" \
 		no_write_lost r0 "$nonce" "$peer"
-	ok "the promotion did not wait" no traced "$since" "$peer ferry-fence fence-peer waiting"
+	ok "the promotion did not wait" \
+		no traced "$since" "$peer ferry-fence fence-peer waiting" "$peer"
 	ok "$at is banned" ban_exempts "$peer" r0 "$peer"
 }
 

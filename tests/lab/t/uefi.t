@@ -79,7 +79,7 @@ wait_until "the resync" 60 redundant vm1
 ok "the state has been relocated" replicated node2
 ok "without a new save" no traced "$since" firmware-saved
 ok "the guest cannot read the old copy" \
-	no on node2 'grep -aq FERRYFW1 /dev/mapper/ferry-vm1-0'
+	on node2 'grep -aq FERRYFW1 /dev/mapper/ferry-vm1-0; [ $? = 1 ]'
 lines=$(uefi_lines node1 | wc -l)
 admin 'crm_resource -r vm1 -p stop_mode -v destroy' >/dev/null && wait_cluster_idle
 wait_until "node1's gate to grow" 60 traced "$since" "node1 .* gate-resized"

@@ -54,7 +54,7 @@ wait_cluster_idle 300
 admin 'crm_resource --clear -r vm2' >/dev/null
 is "only $to has the domain" "$(xen_nodes vm2)" "$to"
 ok "the guest has its memory and disk" xen_goes_on san "$boot"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 
 # --- a reboot replaces the domain
 nonce=$(witness_now san | cut -d' ' -f1)
@@ -79,6 +79,6 @@ since=$(now_ms)
 admin 'crm_resource -r vm2 -d stop_mode' >/dev/null && wait_cluster_idle 180
 ok "the guest stops" stop_vm vm2
 ok "by powering off" no traced "$since" "ferry-vm stop destroyed"
-is "no node has the domain" "$(xen_nodes vm2)" ""
-is "nothing has failed" "$(failures)" ""
+none "no node has the domain" xen_nodes vm2
+none "nothing has failed" failures
 test_end

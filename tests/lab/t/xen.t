@@ -71,7 +71,7 @@ on -t 300 node2 "head -c -1M $checkpoints >/var/tmp/old"
 ok "it starts" on -t 600 node2 "ferry-vm start $slow"
 ok "it has its memory and disk" xen_goes_on vg0 "$boot"
 admin 'crm_attribute -n maintenance-mode -D' >/dev/null && wait_cluster_idle 180
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 
 # --- live, with two Primaries
 ferry node2 remove vm1 --yes
@@ -92,7 +92,7 @@ is "only $to has the domain" "$(xen_nodes vm1)" "$to"
 ok "it has its memory and disk" xen_goes_on vg0 "$since"
 live=$(xen_downtime vg0 "$since")
 ok "one Primary is left" wait_until "the demotion" 180 dual_single_primary vm1 vm1 "$to"
-is "nothing has failed" "$(failures)" ""
+none "nothing has failed" failures
 diag "downtime: by checkpoint $by_checkpoint ms, live $live ms;" \
 	"virsh save, copy and virsh restore $by_hand ms"
 
@@ -103,7 +103,7 @@ on "$to" 'pkill -KILL -x libvirtd; rm /run/libvirt/libxl/vm1.xml'
 run_on "$to" "ferry-vm monitor $vm --timeout 60000"
 expect_result "without libvirtd and its files, monitor does not call the guest stopped" 1
 ok "stop succeeds" on -t 300 "$to" "ferry-vm stop $vm --timeout 90000"
-is "because the domain is gone" "$(xen_nodes vm1)" ""
+none "because the domain is gone" xen_nodes vm1
 on -t 300 "$to" "$FERRY_LAB/node/cluster libvirt"
 
 # --- a stale checkpoint
