@@ -16,6 +16,10 @@ store=/var/lib/ferry/checkpoint
 
 # shellcheck disable=SC2317 # called by check_eventually()
 logs() { tail -n 5 "$tmp"/corosync-node1 "$tmp"/log* 2>&1; }
+# check_lines DESCRIPTION PATTERN: $tmp/out has lines, and all of them match
+check_lines() {
+	silent "$1" "$([ -s "$tmp/out" ] || echo "no output"; grep -v -- "$2" "$tmp/out")"
+}
 # xfer_prints NODE PATTERN ARGUMENT...: the output of ferry-xfer matches
 # shellcheck disable=SC2317 # called by check_eventually()
 xfer_prints() {
@@ -64,13 +68,13 @@ check_eventually "a new checkpoint is announced" \
 	xfer_prints node3 "node2 +epoch 5 .* $new" locate vm1
 check_eventually "the entry has the domain's UUID" \
 	xfer_prints node3 '"uuid":"11111111-' locate vm1 --json
-silent "the newest comes first" "$(on node3 "$xfer" locate vm1 | head -n 1 | grep -v node2)"
-silent "the entry has an address and a port" \
-	"$(on node3 "$xfer" locate vm1 --json | jq -c '.held[0] | [.address, .port]' |
-	grep -vxF '["node2",7480]')"
+on node3 "$xfer" locate vm1 | head -n 1 >"$tmp/out"
+check_lines "the newest comes first" node2
+on node3 "$xfer" locate vm1 --json | jq -c '.held[0] | [.address, .port]' >"$tmp/out"
+check_lines "the entry has an address and a port" '^\["node2",7480]$'
 
 on node3 "$xfer" expire vm1 4 >"$tmp/out"
-silent "expire notifies three nodes" "$(grep -v '^3 nodes notified' "$tmp/out")"
+check_lines "expire notifies three nodes" '^3 nodes notified'
 # shellcheck disable=SC2016 # expanded by the inner shell
 check_eventually "an expired checkpoint is deleted" on node1 sh -c '! ls "$1"/vm1.*' - $store
 check_eventually "a newer checkpoint is kept" xfer_prints node1 "node2 +epoch 5" locate vm1
@@ -89,7 +93,7 @@ check_eventually "a ferryd that loses corosync leaves the group" \
 	xfer_prints node1 'group: not joined' status
 check_eventually "the other members notice" has_members node2 2
 on node2 "$xfer" send node1 /etc/hosts >"$tmp/out" 2>&1
-silent "a ferryd outside the group still receives files" "$(grep -v '^sent 1 file' "$tmp/out")"
+check_lines "a ferryd outside the group still receives files" '^sent 1 file'
 corosync_start node1
 check_eventually "ferryd rejoins when corosync is back" has_members node1 3
 check_eventually "the catalog is rebuilt after rejoining" \
@@ -104,7 +108,7 @@ check_eventually "the entries return with the link" xfer_prints node1 "node2 +ep
 # Received checkpoints are announced too.
 id=$(add_checkpoint node2 vm3 4)
 on node2 "$xfer" send node1 "$store/vm3.$id.ram" --area checkpoint >"$tmp/out" 2>&1
-silent "a checkpoint is sent to another node" "$(grep -v '^sent' "$tmp/out")"
+check_lines "a checkpoint is sent to another node" '^sent'
 check_eventually "the replica is announced" xfer_prints node3 "node1 +epoch 4 .* $id" locate vm3
 
 # Mount a file system over the store while ferryd is running.
@@ -147,7 +151,7 @@ idlers=$!
 eventually test -e "$tmp/idle"
 check_unauthenticated "unauthenticated peers get a quarter of the sessions" 8
 on node2 "$xfer" send node1 /etc/corosync/corosync.conf >"$tmp/out" 2>&1
-silent "a peer with the key is still served" "$(grep -v '^sent 1 file' "$tmp/out")"
+check_lines "a peer with the key is still served" '^sent 1 file'
 rm "$tmp/idle"
 wait $idlers
 
@@ -179,7 +183,7 @@ for i in 1 2 3 4 5 6 7 8; do
 		jq -c '[.files, .broken]'
 done >"$tmp/out" 2>&1
 check_unauthenticated "a flood gets a quarter of the sessions" 8
-silent "cluster nodes connect at the first attempt" "$(grep -vxF '[1,0]' "$tmp/out")"
+check_lines "cluster nodes connect at the first attempt" '^\[1,0]$'
 silent "the flood was being refused meanwhile" \
 	"$([ "$(refused_count)" -gt "$before" ] || echo "none were")"
 kill $flood $user

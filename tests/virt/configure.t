@@ -229,7 +229,8 @@ expect_output "remove --dry-run lists the administrator's constraints too" "remo
 is "and changes nothing" "$(epoch)" "$before"
 check "remove succeeds" ferry remove vm1 --yes
 check "the guest has stopped" not qemu_pid vm1
-is "nothing is left in the configuration" "$(meaning | grep .)" ""
+silent "nothing is left in the configuration" \
+	"$(cibadmin -Q >/dev/null || echo "the CIB cannot be read"; meaning | grep .)"
 
 # shellcheck disable=SC2016 # for bash
 words() {
