@@ -43,8 +43,11 @@ xen_goes_on() { witness_ticks "$1" 10 300 && witness_since "$1" "$2"; }
 # xen_downtime WITNESS SINCE_MS: print its longest pause, in ms
 xen_downtime() { witness_since "$1" "$2" | sed -n 's/.*longest pause \([0-9]*\) ms.*/\1/p'; }
 
-# xen_moves VM NODE: with crmsh; true if only NODE has the domain afterwards
+# xen_moves VM NODE: with crmsh; true if the domain was on the other node, and now is on NODE
 xen_moves() {
+	xen_from=$(xen_nodes "$1")
+	[ "$xen_from" = "$(peer_of "$2")" ] ||
+		{ echo "before the move, $1 is on '$xen_from'"; return 1; }
 	admin -t 120 "crm resource migrate $1 $2" >/dev/null 2>&1
 	wait_until "$1 on $2" 600 is_on "$1" "$2" && wait_cluster_idle 300 &&
 		admin -t 120 "crm_resource --clear -r $1" >/dev/null && wait_cluster_idle 180 &&
