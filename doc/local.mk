@@ -73,6 +73,7 @@ nobase_dist_doc_DATA = \
 	doc/reference/glossary.md \
 	doc/reference/limitations.md \
 	doc/reference/performance.md \
+	doc/reference/tested.md \
 	doc/reference/transfer-states.dot \
 	doc/reference/virtualdomain.md \
 	doc/reference/wire-format.md

@@ -26,12 +26,14 @@ dist_check_SCRIPTS = \
 	tests/doc/links \
 	tests/doc/virtualdomain \
 	tests/doc/pcs \
+	tests/doc/tested \
 	tests/doc/tools \
 	tests/format \
 	tests/fuzz/replay \
+	tests/lab/oracles \
 	tests/layout \
 	tests/model/run \
-	tests/selection \
+	tests/runner/selftest \
 	tests/sim/active-passive \
 	tests/sim/checkpoint-peers \
 	tests/sim/dual-primary \
@@ -54,6 +56,7 @@ EXTRA_DIST += \
 	tests/cli/parameters.txt \
 	tests/cli/lib.sh \
 	tests/demo \
+	tests/distcheck \
 	tests/doc/meaning.py \
 	tests/fixtures \
 	tests/fuzz/corpus \
@@ -64,6 +67,8 @@ EXTRA_DIST += \
 	tests/model/handoff.pml \
 	tests/own_root.sh \
 	tests/package \
+	tests/results \
+	tests/runner \
 	tests/setup \
 	tests/sim/case.py \
 	tests/sim/check.py \
@@ -77,6 +82,7 @@ EXTRA_DIST += \
 	tests/sim/scheduler.py \
 	tests/sim/shape.py \
 	tests/stage \
+	tests/suites \
 	tests/tally.awk \
 	tests/tap.sh
 
@@ -86,7 +92,7 @@ include tests/fuzz/local.mk
 .PHONY: fuzzers
 fuzzers: $(FUZZ_TARGETS)
 
-# For tests/check, which wants a result of every one of them.
+# For tests/runner/selftest, which wants every one of them in a suite.
 .PHONY: list-tests
 list-tests:
 	@for t in $(TESTS); do echo "$$t"; done

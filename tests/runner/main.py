@@ -1,0 +1,287 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Installs what is missing, builds Ferry and runs its tests, as root.
+
+Without arguments it runs the suite "core", which takes less than 15 minutes on a new machine with
+two cores, and changes nothing in the tree. Otherwise, if all changes are committed, each result is
+recorded in tests/results and doc/reference/tested.md as soon as its test has ended.
+
+The last line is "N passed, N failed", and counts assertions. A test that dies, hangs, has no plan
+or runs nothing has failed. The exit code is 0 if all has passed, 1 after a failure, 2 for a usage
+error, and 3 if nothing has failed but --for has left tests to a later run. The packages and the
+lab's cache remain afterwards, and so do the logs after a failure."""
+import argparse
+import datetime
+import math
+import os
+import platform
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import results
+import suites
+from jobs import Pool
+from plan import Plan
+from suites import CORE, ONLY_FULL, TESTS, TOP, UsageError
+
+# A change to these files does not outdate a result: they are where the results are reported.
+REPORTS = {results.RESULTS, results.PAGE, "README"}
+# These would make a test run on something else than what its name says.
+OVERRIDES = ("FERRY_STAGE", "FERRY_STAGE_FAULTS", "FERRY_LAB_DIR", "FERRY_LAB_ENGINE",
+             "FERRY_LAB_RELEASE")
+
+
+class Parser(argparse.ArgumentParser):
+    def error(self, message):
+        raise UsageError(f"{message}; see tests/check --help")
+
+
+def positive(text):
+    if not re.fullmatch(r"[0-9]*\.?[0-9]+", text) or float(text) == 0:
+        raise argparse.ArgumentTypeError(f"'{text}' is not a number greater than 0")
+    return float(text)
+
+
+def parse_arguments():
+    parser = Parser(prog="tests/check", description=__doc__, allow_abbrev=False,
+                    formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("names", nargs="*", metavar="SUITE",
+        help="a suite, or tests by name or pattern: migration, lab/uefi, 'unit/drbd/*'")
+    add("--changed", nargs="?", const="HEAD", metavar="REV",
+        help="the suites that the changes since REV touch (default: the uncommitted ones)")
+    add("--full", action="store_true",
+        help="all suites, the long fault tests and the fault matrix (many hours)")
+    add("--list", action="store_true",
+        help="print the suites; with a selection, print its tests instead of running them")
+    add("--resume", action="store_true",
+        help="count the results that are recorded for this code instead of running those tests")
+    add("--for", dest="minutes", type=positive, default=math.inf,
+        help="start no test after this many minutes; those that are running come to their end")
+    add("--timeout", type=positive, metavar="SECONDS",
+        help="a test that takes longer has hung (default: 1800 for core, otherwise 7200)")
+    add("--report", action="store_true", help="only write doc/reference/tested.md again")
+    add("--no-setup", action="store_true", help="install nothing")
+    args = parser.parse_intermixed_args()
+    if bool(args.names) + args.full + (args.changed is not None) > 1:
+        raise UsageError("name suites, or use --changed or --full, but only one of these")
+    args.is_default = not (args.names or args.full or args.changed is not None)
+    return args
+
+
+def git(*argv):
+    """Returns the NUL-separated words that git prints, or None if it fails or is missing."""
+    try:
+        output = subprocess.check_output(["git", "-C", TOP, *argv], stderr=subprocess.DEVNULL)
+    except (OSError, subprocess.CalledProcessError):
+        return None
+    return [word for word in os.fsdecode(output).removesuffix("\n").split("\0") if word]
+
+
+def changed_since(revision):
+    """Returns the files of the tree that differ from that commit, or None if it is unknown."""
+    changed = git("diff", "-z", "--name-only", "--no-renames", "--end-of-options", revision, "--")
+    if changed is None:
+        return None
+    return set(changed + git("ls-files", "-z", "--others", "--exclude-standard")) - REPORTS
+
+
+def select(args, table):
+    """Returns a list of tests for each suite or pattern that the arguments select."""
+    if args.full:
+        return [suite.tests for suite in table.values()]
+    names = args.names or [CORE]
+    if args.changed is not None:
+        paths = changed_since(args.changed)
+        if paths is None:
+            raise UsageError(f"--changed '{args.changed}': git knows no such commit here")
+        names = list(dict.fromkeys([CORE, *suites.touched_by(table, paths)]))
+        print("The changes touch:", *names, file=sys.stderr)
+    return [suites.resolve(table, name) for name in names]
+
+
+def in_order(groups, recorded):
+    """Within a suite the longest tests begin first, so that the last ones end together."""
+    def seconds(test):
+        return recorded[test].seconds if test in recorded else math.inf
+    return list(dict.fromkeys(test for group in groups
+                              for test in sorted(group, key=seconds, reverse=True)))
+
+
+def copy_tree(destination):
+    """Copies the tree as it stands, committed or not, without what git ignores."""
+    files = git("ls-files", "-z", "--cached", "--others", "--exclude-standard")
+    if not files:
+        shutil.copytree(TOP, destination, symlinks=True)
+        return
+    for file in files:
+        if os.path.lexists(TOP / file):
+            (destination / file).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(TOP / file, destination / file, follow_symlinks=False)
+
+
+class Run:
+    """Counts and reports the results of one call of tests/check."""
+
+    def __init__(self, table):
+        self.table = table
+        self.commit = None      # Results are recorded only if this is set.
+        self.began = self.last_line = time.monotonic()
+        self.passed = self.failed = self.skipped = 0
+        self.failures, self.left = [], []
+
+    def say(self, text):
+        self.last_line = time.monotonic()
+        minutes, seconds = divmod(int(self.last_line - self.began), 60)
+        print(f"[{minutes:2}:{seconds:02}] {text}", flush=True)
+
+    def count(self, name, passed, failed, skipped=0):
+        self.passed += passed
+        self.failed += failed
+        self.skipped += skipped
+        if failed:
+            self.failures.append(name)
+
+    def judge_step(self, job, log):
+        self.count(job.name, int(job.code == 0), int(job.code != 0))
+        if job.code == 0:
+            self.say(f"{job.name}: done ({job.seconds:.0f} s)")
+            return
+        self.say(f"{job.name}: FAILED, {'it hung' if job.hung else f'exit code {job.code}'}")
+        for line in log.read_text(errors="replace").splitlines()[-30:]:
+            print("   ", line)
+
+    def judge_test(self, job, log):
+        tally = subprocess.check_output(["awk", "-v", f"rc={job.code}", "-f",
+                                         TESTS / "tally.awk", log], text=True, errors="replace")
+        counts, *reasons = tally.splitlines()
+        passed, failed, skipped = map(int, counts.split())
+        if job.hung:
+            failed += 1
+            reasons.append(f"it hung, and was ended after {job.seconds:.0f} s")
+        text = log.read_text(errors="replace")
+        nodes = re.search(r"(?m)^# platform: (.+)$", text)
+        host = platform.freedesktop_os_release()
+        result = results.Result(
+            job.name, passed, failed, skipped, round(job.seconds), self.commit,
+            datetime.date.today().isoformat(),
+            nodes[1] if nodes else f"{host['NAME'].split()[0]} {host.get('VERSION_ID', 'testing')}",
+            " ".join(reasons[0].replace("`", "'").split())[:160] if reasons else "-")
+        self.count(job.name, passed, failed, skipped)
+        self.say(f"{job.name}: {result.summary()} ({result.seconds} s)")
+        if failed:
+            shown = "".join(re.findall(r"(?m)^not ok.*\n(?:#.*\n)*", text)).splitlines()[:60]
+            shown = shown or text.splitlines()[-20:]
+            shown += [reason for reason in reasons if not reason.startswith("not ok")]
+            print("".join(f"    {line}\n" for line in shown), end="", flush=True)
+        if self.commit:
+            results.record(self.table, [result])
+
+    def resume(self, tests, recorded):
+        """Counts the results that this code already has, and returns the other tests."""
+        commits = {result.commit for result in recorded.values()}
+        current = {commit for commit in commits if changed_since(commit) == set()}
+        done = [recorded[t] for t in tests if t in recorded and recorded[t].commit in current]
+        for result in done:
+            self.count(result.test, result.passed, result.failed, result.skipped)
+        self.say(f"{len(done)} of {len(tests)} tests have a result for this code")
+        return [test for test in tests if test not in {result.test for result in done}]
+
+    def execute(self, tests, args, work, logs):
+        copy_tree(work / "src")
+        plan = Plan(work, logs)
+        only_core = set(tests) <= set(self.table[CORE].tests)
+        if not args.no_setup:
+            plan.sources().needs.append(
+                plan.step("setup", [plan.tests / "setup", "core" if only_core else "lab"]))
+        env = {name: value for name, value in os.environ.items() if name not in OVERRIDES}
+        pool = Pool(plan.jobs(tests), logs, env | plan.environment(),
+                    args.timeout or (1800 if only_core else 7200))
+
+        def tick():
+            if time.monotonic() - self.last_line > 120:
+                self.say("still running: " + ", ".join(job.name for job in pool.running))
+
+        try:
+            for job in pool.run(self.began + args.minutes * 60, tick):
+                judge = self.judge_test if job.is_test else self.judge_step
+                judge(job, pool.log(job))
+        finally:
+            for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+                signal.signal(number, signal.SIG_IGN)
+            pool.stop()
+        self.left = [job.name for job in pool.waiting if job.is_test]
+
+    def finish(self):
+        """Prints the summary, and returns the exit code."""
+        if self.left:
+            print(f"not run: {len(self.left)} tests" +
+                  ("; --resume goes on with them" if self.commit else ""))
+        if self.failures:
+            print("failed:", ", ".join(self.failures))
+        print("took {} min {} s".format(*divmod(int(time.monotonic() - self.began), 60)))
+        print(f"{self.passed} passed, {self.failed} failed" +
+              (f", {self.skipped} skipped" if self.skipped else ""))
+        if self.failed or not (self.passed or self.left):
+            return 1
+        return 3 if self.left else 0
+
+
+def list_suites(table, recorded):
+    for suite in table.values():
+        name = "--full" if suite.name == ONLY_FULL else suite.name
+        print(f"{name:18} {suite.about}")
+    print(f"\n{len(recorded)} tests have a recorded result and duration: see {results.PAGE}")
+
+
+def main():
+    args = parse_arguments()
+    table, recorded = suites.load(), results.load()
+    if args.report:
+        results.record(table)
+        return 0
+    if args.list and args.is_default:
+        list_suites(table, recorded)
+        return 0
+    tests = in_order(select(args, table), recorded)
+    if args.list:
+        print(*tests, sep="\n")
+        return 0
+
+    run = Run(table)
+    if not args.is_default and changed_since("HEAD") == set():
+        run.commit = git("rev-parse", "--short=10", "HEAD")[0]
+    elif args.resume:
+        raise UsageError("--resume needs suites or --full, and a git tree without changes")
+    elif not args.is_default:
+        run.say("No result will be recorded, because not all changes are committed.")
+    if args.resume:
+        tests = run.resume(tests, recorded)
+
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, lambda *_: sys.exit(130))
+    with tempfile.TemporaryDirectory(prefix="ferry-check.") as work:
+        logs = Path(f"{work}.logs")
+        logs.mkdir()
+        try:
+            if tests:
+                run.execute(tests, args, Path(work), logs)
+        finally:
+            if run.failed and any(logs.iterdir()):
+                print("logs:", logs)
+            else:
+                shutil.rmtree(logs)
+    return run.finish()
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except UsageError as error:
+        print("tests/check:", error, file=sys.stderr)
+        sys.exit(2)
