@@ -57,6 +57,8 @@ UNIT_TESTS += \
 	tests/unit/owner/test_record \
 	tests/unit/owner/test_run_metadata \
 	tests/unit/owner/test_verdict
+tests_unit_owner_test_claim_LDFLAGS = $(call wrap, \
+	cluster_get_membership)
 
 UNIT_TESTS += \
 	tests/unit/gate/test_state \
@@ -129,11 +131,15 @@ UNIT_TESTS += \
 	tests/unit/vm/test_migration_record \
 	tests/unit/vm/test_peer \
 	tests/unit/vm/test_remote_checkpoint \
-	tests/unit/vm/test_replicate
+	tests/unit/vm/test_replicate \
+	tests/unit/vm/test_restore
 tests_unit_vm_test_remote_checkpoint_LDFLAGS = $(call wrap, \
 	owner_disk_peek drbd_backing_disk drbd_device_limits ferryd_run_locate)
 tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
 	cluster_get_membership run_feed_open run_feed_send run_feed_last run_feed_end)
+tests_unit_vm_test_restore_LDFLAGS = $(call wrap, \
+	secret_read drbd_device_limits drbd_backing_disk owner_disk_peek virt_get_host_info \
+	virt_restore_begin virt_restore_write virt_restore_end)
 
 UNIT_TESTS += tests/unit/container/test_parsers
 
@@ -155,7 +161,8 @@ tests_unit_storage_test_handoff_LDFLAGS = $(call wrap, \
 tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	handoff_file_read handoff_file_end handoff_file_lock drbd_watch_open \
 	drbd_watch_until drbd_primary drbd_module_major drbd_get_state \
-	gate_check_space gate_open virt_find_instance takeover_exclude takeover_cancel)
+	gate_check_space gate_open virt_find_instance takeover_exclude takeover_cancel \
+	handoff_file_begin handoff_file_done drbd_watch_poll drbd_secondary)
 tests_unit_storage_test_peers_LDFLAGS = $(call wrap, drbd_conf_load \
 	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy \
 	vm_ctx_load_shared_owner guest_reclaim virt_state_name cluster_get_membership)
@@ -177,20 +184,26 @@ tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \
 	handoff_file_read storage_load migration_file_read migration_file_write \
 	migration_file_remove migration_lock gate_resource_state guest_reclaim \
-	vm_ctx_connect virt_set_run_meta virt_get_info)
+	vm_ctx_connect virt_set_run_meta virt_get_info virt_status_read virt_log_migrated \
+	virt_instance_wait_gone detach_run detach_fail takeover_exclude vm_identify \
+	vm_identity_label vm_await_idle migration_progress_clear migration_progress_write \
+	migration_check_cancel migration_check migration_send)
 
 UNIT_TESTS += \
 	tests/unit/agent/test_vm_migrate_from \
+	tests/unit/agent/test_vm_monitor \
 	tests/unit/agent/test_vm_stop
 tests_unit_agent_test_vm_migrate_from_LDFLAGS = $(call wrap, \
 	takeover_wait takeover_exclude vm_identify vm_ctx_connect migration_recover \
 	migration_file_read handoff_file_read drbd_get_state gate_resource_state gate_start \
 	storage_load storage_resume_guest vm_identity_record vm_write_resume_policy \
 	vm_config_recreate guest_log_downtime)
+tests_unit_agent_test_vm_monitor_LDFLAGS = $(call wrap, \
+	virt_find_instance vm_ctx_connect)
 tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 	virt_find_instance migration_recover migration_delete_record vm_ctx_connect virt_dom_free \
 	vm_ctx_load_shared_owner vm_checkpoint_stop guest_destroy history_get \
-	cluster_resource_disabled proc_terminate takeover_exclude)
+	cluster_resource_disabled proc_terminate takeover_exclude vm_checkpoint_held)
 
 UNIT_TESTS += \
 	tests/unit/node/test_certificate \

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_checkpoint.h"
 #include "lib/cluster/history.h"
 #include "lib/disk/takeover_lock.h"
 #include "lib/migration/recover.h"
@@ -24,7 +25,8 @@
 #include "tests/unit/wrap.h"
 
 static enum virt_state run;
-static bool qemu_exists;
+static bool qemu_exists, held;
+static int find_error; /* the result of a search that finds no QEMU */
 /* The result of migration_recover() before and after QEMU has exited. */
 static int recover_before, recover_after;
 static char calls[100];
@@ -56,7 +58,7 @@ pid_t __wrap_virt_find_instance(const char *name, const char *uuid)
 {
 	(void)name;
 	(void)uuid;
-	return qemu_exists ? INT32_MAX : 0; /* no real process */
+	return qemu_exists ? INT32_MAX : find_error; /* no real process */
 }
 
 int __wrap_migration_recover(const char *domain, const struct vm_opts *opts,
@@ -77,7 +79,7 @@ int __wrap_vm_ctx_connect(struct vm_ctx *vm, struct ferry_error *err)
 	(void)err;
 	vm->dom = (struct virt_dom *)&dom;
 	vm->info = (struct virt_info){ .state = run,
-				       .meta = { .state = RUN_META_RUNNING,
+				       .meta = { .state = held ? RUN_META_HELD : RUN_META_RUNNING,
 						 .user_paused = run == VIRT_PAUSED_USER } };
 	return 0;
 }
@@ -148,6 +150,13 @@ bool __wrap_cluster_resource_disabled(const char *rsc, struct ferry_deadline dea
 WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline)
 {
 	return -ENOENT;
+}
+
+WRAP(int, vm_checkpoint_held, struct vm_ctx *vm, struct ferry_error *err)
+{
+	record_call("saved-held");
+	qemu_exists = false;
+	return 0;
 }
 
 static int stop(int before, int after, enum virt_state domain_state, bool must_save)
@@ -237,6 +246,39 @@ static void test_after_cleanup(void **state)
 	}
 }
 
+/* A held guest may be the only copy of the memory, on its way to another node. */
+static void test_held_guest_is_saved(void **state)
+{
+	static const enum vm_stop_mode modes[] = { VM_STOP_SHUTDOWN, VM_STOP_CHECKPOINT,
+						   VM_STOP_DESTROY };
+	struct vm_opts opts = { .domain = "vm1", .node = "node1", .deadline = { INT64_MAX } };
+
+	recover_before = recover_after = 0;
+	run = VIRT_PAUSED_USER;
+	held = true;
+	for (size_t i = 0; i < G_N_ELEMENTS(modes); i++) {
+		opts.stop_mode = modes[i];
+		qemu_exists = true;
+		calls[0] = '\0';
+		assert_int_equal(vm_stop(&opts, NULL), 0);
+		assert_string_equal(calls, "recover saved-held");
+	}
+}
+
+/* After a successful stop, Pacemaker starts the guest on another node. */
+static void test_unknown_is_not_stopped(void **state)
+{
+	find_error = -EMFILE;
+	assert_int_equal(stop(0, 0, VIRT_RUNNING, false), -EMFILE);
+}
+
+static int reset(void **state)
+{
+	held = false;
+	find_error = 0;
+	return 0;
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -244,6 +286,8 @@ int main(void)
 		cmocka_unit_test(test_recovery_deferred),
 		cmocka_unit_test(test_recovery_fails),
 		cmocka_unit_test(test_after_cleanup),
+		cmocka_unit_test_teardown(test_held_guest_is_saved, reset),
+		cmocka_unit_test_teardown(test_unknown_is_not_stopped, reset),
 	};
 
 	bounded_inline_nested(); /* do not fork, so that calls are recorded */

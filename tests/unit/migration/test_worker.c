@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "lib/disk/handoff_file.h"
+#include "lib/disk/takeover_lock.h"
 #include "lib/gate/device.h"
 #include "lib/migration/recover.h"
 #include "lib/migration/worker.h"
@@ -19,12 +20,17 @@
 #include "lib/storage/gate_handoff.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/virt/hypervisor.h"
+#include "lib/vm/identity.h"
+#include "lib/vm/jobs.h"
 #include "lib/vm/migration_file.h"
+#include "tests/unit/wrap.h"
 
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define RUN "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define OTHER "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 #define MIGRATION_ID "11111111111111111111111111111111"
+#define QEMU_PID (INT32_MAX - 1) /* no real process */
 
 static struct owner_record disk;
 static enum drbd_role role;
@@ -32,6 +38,9 @@ static struct migration_record record;
 static struct drbd_state drbd;
 static bool agent_killed, record_refused, conf_is_slow;
 static int gate;
+static bool log_has_success;
+static pid_t confirmed_pid; /* the QEMU whose status file shows a success, or 0 */
+static int qemu_lingers; /* how many waits for its exit time out; negative: all */
 static char calls[200]; /* what was done, in its order */
 
 int __wrap_owner_disk_update(int minor,
@@ -237,6 +246,83 @@ int __wrap_virt_get_info(struct virt_dom *d, struct virt_info *ret_info, struct 
 	return 0;
 }
 
+WRAP(int, virt_status_read, const char *domain, struct domstatus *ret_status)
+{
+	*ret_status = (struct domstatus){ .pid = confirmed_pid, .migrated = true };
+	return confirmed_pid ? 0 : -ENOENT;
+}
+
+WRAP(bool, virt_log_migrated, const char *domain, const struct domlog_position *since)
+{
+	return log_has_success;
+}
+
+WRAP(int, virt_instance_wait_gone, pid_t id, uint64_t start, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	if (qemu_lingers == 0)
+		return 0;
+	if (--qemu_lingers == 0)
+		note("exited");
+	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "played");
+}
+
+/* The following let migration_run() reach the switchover, in this process. */
+WRAP(int, detach_run, detach_fn fn, void *arg, struct ferry_error *err)
+{
+	return fn(arg, NULL, err);
+}
+
+WRAP(void, detach_fail, struct detached *self, const struct ferry_error *err)
+{
+	note("failed");
+}
+
+WRAP(int, takeover_exclude, const char *resource, struct ferry_deadline deadline)
+{
+	return -ENOENT;
+}
+
+WRAP(int, vm_identify, struct vm_ctx *vm, const struct vm_opts *opts, struct ferry_error *err)
+{
+	*vm = (struct vm_ctx){ .opts = opts, .domain = "vm1" };
+	return 0;
+}
+
+WRAP(void, vm_identity_label, const struct vm_ctx *vm)
+{
+}
+
+WRAP(int, vm_await_idle, struct vm_ctx *vm, bool cancel, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(void, migration_progress_clear, const char *domain)
+{
+}
+
+WRAP(void, migration_progress_write, const char *domain, const char *target,
+     const struct virt_progress *progress)
+{
+}
+
+WRAP(int, migration_check_cancel, const char *domain, struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(int, migration_check, struct migration_worker *worker, struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(int, migration_send, struct migration_worker *worker, struct ferry_error *err)
+{
+	return migration_advance(&worker->record, MIGRATION_EV_BEGIN, err);
+}
+
 static const struct vm_opts opts = { .gate = "r0",
 				     .node = "node1",
 				     .early_handoff = true,
@@ -255,6 +341,7 @@ static void given_a_migration(void)
 					    .uuid = UUID,
 					    .source = "node1",
 					    .target = "node2",
+					    .source_pid = QEMU_PID,
 					    .epoch = 5,
 					    .nonce = RUN };
 	drbd_state_init(&drbd, "r0");
@@ -266,7 +353,8 @@ static void given_a_migration(void)
 		(struct drbd_peer){ .connected = true, .nvolumes = 1, .role = DRBD_SECONDARY };
 	drbd.peers[0].volumes[0] =
 		(struct drbd_peer_volume){ .disk = DRBD_UPTODATE, .replication = "Established" };
-	agent_killed = record_refused = conf_is_slow = false;
+	agent_killed = record_refused = conf_is_slow = log_has_success = false;
+	confirmed_pid = qemu_lingers = 0;
 	gate = GATE_OPEN;
 	calls[0] = '\0';
 }
@@ -380,6 +468,59 @@ static void test_paused_by_a_dead_worker(void **state)
 	}
 }
 
+/* libvirt's report of a success is not enough: a QEMU that still exists could be resumed. */
+static void test_worker_waits_for_exit(void **state)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	given_a_migration();
+	record.phase = MIGRATION_NONE;
+	assert_int_equal(migration_run(&opts, "node2", &err), 0);
+	assert_string_equal(calls, "sending sent token certified reply");
+
+	given_a_migration();
+	record.phase = MIGRATION_NONE;
+	qemu_lingers = -1;
+	assert_int_equal(migration_run(&opts, "node2", &err), -ETIMEDOUT);
+	assert_string_equal(calls, "sending failed");
+}
+
+static void test_recovery_waits_for_exit(void **state)
+{
+	given_a_migration();
+	confirmed_pid = QEMU_PID;
+	qemu_lingers = 3;
+	assert_int_equal(migration_recover("vm1", &opts, NULL), 0);
+	assert_string_equal(calls, "exited sent token certified");
+}
+
+/* The worker is dead and QEMU is gone, but libvirt may have resumed the guest in between. */
+static void test_recovery_needs_proof(void **state)
+{
+	static const struct {
+		bool log_has_success;
+		pid_t confirmed_pid;
+		int gate;
+		enum migration_phase phase;
+	} rows[] = {
+		{ true, 0, GATE_OPEN, MIGRATION_COMMITTED },
+		{ false, QEMU_PID, GATE_OPEN, MIGRATION_COMMITTED },
+		{ false, 0, GATE_OPEN, MIGRATION_IN_DOUBT },
+		{ false, QEMU_PID + 1, GATE_OPEN, MIGRATION_IN_DOUBT },
+		{ true, 0, GATE_CLOSED, MIGRATION_IN_DOUBT },
+	};
+
+	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+		given_a_migration();
+		log_has_success = rows[i].log_has_success;
+		confirmed_pid = rows[i].confirmed_pid;
+		gate = rows[i].gate;
+		assert_int_equal(migration_recover("vm1", &opts, NULL), 0);
+		assert_int_equal(disk.has_token, rows[i].phase == MIGRATION_COMMITTED);
+		assert_int_equal(record.phase, rows[i].phase);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -387,6 +528,9 @@ int main(void)
 		cmocka_unit_test(test_no_early_release),
 		cmocka_unit_test(test_killed_after_the_reply),
 		cmocka_unit_test(test_paused_by_a_dead_worker),
+		cmocka_unit_test(test_worker_waits_for_exit),
+		cmocka_unit_test(test_recovery_waits_for_exit),
+		cmocka_unit_test(test_recovery_needs_proof),
 	};
 
 	return cmocka_run_group_tests_name("hand_over", tests, NULL, NULL);

@@ -13,10 +13,12 @@
 
 #include <cmocka.h>
 
+#include "lib/cluster/cluster.h"
 #include "lib/owner/claim.h"
 #include "lib/owner/reconcile.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "tests/unit/wrap.h"
 
 #define UUID "11111111-2222-3333-4444-555555555555"
 #define NONCE "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
@@ -40,6 +42,7 @@ static struct {
 	struct run_meta meta;
 	struct run_meta duplicate; /* the instance as it was before the current call */
 	bool running;
+	bool source_left; /* node1 is no longer in the cluster */
 	int resumes, destroys;
 	int countdown; /* fault points until the failure; 0 for none */
 	char events[1024];
@@ -192,6 +195,14 @@ static const struct owner_guest_ops sim_ops = {
 	.recreate = sim_recreate,
 	.discard_command = "discard",
 };
+
+WRAP(int, cluster_get_membership, struct ferry_deadline deadline,
+     struct cluster_membership *ret_members, struct ferry_error *err)
+{
+	*ret_members = (struct cluster_membership){ .nnodes = sim.source_left ? 1 : 2,
+						    .nodes = { "node2", "node1" } };
+	return 0;
+}
 
 static void reset(const struct owner_backend *backend, struct run_meta meta)
 {
@@ -353,6 +364,20 @@ static void test_migrated_outside_ferry(void **state)
 	assert_false(may_resume(&sim.meta));
 }
 
+/* Such an instance never runs. A boot must wait too, because it makes the original stale. */
+static void test_no_token(void **state)
+{
+	reset(&single, incoming);
+	sim.record.has_token = false;
+	assert_int_equal(resume(0), -EKEYREJECTED);
+	assert_string_equal(sim.events, "verdict");
+
+	sim.source_left = true;
+	assert_int_equal(resume(0), 0);
+	assert_int_equal(sim.destroys, 1);
+	assert_claimed();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -364,6 +389,7 @@ int main(void)
 		cmocka_unit_test(test_stale_is_replaced),
 		cmocka_unit_test(test_old_disk_changes_nothing),
 		cmocka_unit_test(test_migrated_outside_ferry),
+		cmocka_unit_test(test_no_token),
 	};
 
 	trace_set_sink(record_event, NULL);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Promoting the disk again after an early handoff that was interrupted or reversed. */
+/*
+ * When the disk is promoted and its gate opened, above all after an early handoff that was
+ * interrupted or reversed.
+ */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,16 +16,28 @@
 #include "lib/drbd/drbd.h"
 #include "lib/gate/gate.h"
 #include "lib/storage/gate_handoff.h"
+#include "lib/storage/gate_start.h"
 #include "lib/virt/hypervisor.h"
 #include "tests/unit/wrap.h"
 
 static struct drbd_state drbd;
+static enum handoff unconfirmed;
 static unsigned int promotions, waits, gate_opens;
 
 WRAP(enum handoff, handoff_file_read, enum handoff_object object, const char *resource,
      bool *ret_fresh)
 {
-	return HANDOFF_RELEASED;
+	return unconfirmed;
+}
+
+WRAP(int, handoff_file_begin, enum handoff_object object, const char *resource, enum handoff change,
+     struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(void, handoff_file_done, enum handoff_object object, const char *resource, enum handoff change)
+{
 }
 
 WRAP(void, handoff_file_end, enum handoff_object object, const char *resource)
@@ -62,6 +77,13 @@ WRAP(int, drbd_watch_open, const char *resource, struct drbd_watch **ret_watch,
 	return 0;
 }
 
+WRAP(int, drbd_watch_poll, struct drbd_watch *watch, const struct drbd_state **ret_state,
+     struct ferry_error *err)
+{
+	*ret_state = &drbd;
+	return 0;
+}
+
 /* The peer demotes during a wait. */
 WRAP(int, drbd_watch_until, struct drbd_watch *watch,
      bool (*done)(const struct drbd_state *, void *), void *arg, struct ferry_deadline deadline,
@@ -81,6 +103,13 @@ WRAP(int, drbd_primary, const struct drbd_state *state, struct ferry_deadline de
 	assert_false(drbd_any_peer_primary(&drbd));
 	promotions++;
 	drbd.role = DRBD_PRIMARY;
+	return 0;
+}
+
+WRAP(int, drbd_secondary, const struct drbd_state *state, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	drbd.role = DRBD_SECONDARY;
 	return 0;
 }
 
@@ -112,6 +141,7 @@ static void given_disk(enum drbd_role role, unsigned int volumes)
 	drbd.nvolumes = volumes;
 	for (unsigned int i = 0; i < volumes; i++)
 		drbd.volumes[i] = (struct drbd_volume){ .volume = (int)i, .disk = DRBD_UPTODATE };
+	unconfirmed = HANDOFF_RELEASED;
 	promotions = waits = gate_opens = 0;
 }
 
@@ -157,11 +187,77 @@ static void test_returning_guest(void **state)
 	}
 }
 
+/* The kernel would promote such a disk while it is connected to a good one. */
+static void test_promotion_needs_data(void **state)
+{
+	static const int disks[] = { DRBD_DISKLESS, DRBD_INCONSISTENT, DRBD_OUTDATED };
+	const struct disk_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(disks); i++) {
+		given_disk(DRBD_SECONDARY, 2);
+		drbd.volumes[1].disk = disks[i];
+		assert_true(disk_promote(&opts, NULL) < 0);
+		assert_int_equal(promotions, 0);
+	}
+
+	/* Only the fence-peer handler can make this one UpToDate, and here it does not. */
+	given_disk(DRBD_SECONDARY, 1);
+	drbd.volumes[0].disk = DRBD_CONSISTENT;
+	drbd.peers[0].connected = false;
+	assert_int_equal(disk_promote(&opts, NULL), -EIO);
+	assert_int_equal(drbd.role, DRBD_SECONDARY);
+}
+
+static void test_early_promotion_needs_release(void **state)
+{
+	const struct disk_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
+	struct drbd_state before;
+
+	given_disk(DRBD_SECONDARY, 1);
+	drbd.peers[0].nvolumes = 1;
+	drbd.peers[0].volumes[0] =
+		(struct drbd_peer_volume){ .disk = DRBD_UPTODATE, .replication = "Established" };
+	drbd.peers[0].role = DRBD_PRIMARY;
+	assert_int_equal(disk_promote_early(&opts, NULL, &before, NULL), -EBUSY);
+	drbd.peers[0].role = DRBD_SECONDARY;
+	drbd.peers[0].connected = false;
+	assert_int_equal(disk_promote_early(&opts, NULL, &before, NULL), -EBUSY);
+	assert_int_equal(promotions, 0);
+	drbd.peers[0].connected = true;
+	assert_int_equal(disk_promote_early(&opts, NULL, &before, NULL), 0);
+	assert_int_equal(promotions, 1);
+}
+
+/* DRBD 8.4 would refuse the open on a Secondary, but DRBD 9 may promote itself. */
+static void test_gate_needs_primary(void **state)
+{
+	static const struct {
+		enum drbd_role role;
+		int disk, r;
+	} rows[] = {
+		{ DRBD_PRIMARY, DRBD_UPTODATE, 0 },
+		{ DRBD_PRIMARY, DRBD_INCONSISTENT, -EROFS },
+		{ DRBD_SECONDARY, DRBD_UPTODATE, -EROFS },
+	};
+	const struct gate_opts opts = { .resource = "r0", .deadline = deadline_in(60000) };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+		given_disk(rows[i].role, 1);
+		drbd.volumes[0].disk = rows[i].disk;
+		unconfirmed = HANDOFF_NONE;
+		assert_int_equal(gate_start(&opts, NULL), rows[i].r);
+		assert_int_equal(gate_opens, rows[i].r == 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_promotion_of_some_volumes),
 		cmocka_unit_test(test_returning_guest),
+		cmocka_unit_test(test_promotion_needs_data),
+		cmocka_unit_test(test_early_promotion_needs_release),
+		cmocka_unit_test(test_gate_needs_primary),
 	};
 
 	return cmocka_run_group_tests_name("handoff_cut", tests, NULL, NULL);

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Save and restore through FIFOs, against a fake libvirt that opens the image one or more times. */
+#include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -27,6 +30,8 @@ static struct libvirt {
 	bool has_format; /* supports the image_format parameter */
 	size_t received; /* bytes read after the last open */
 	int saves;
+	atomic_bool at_last_write; /* of a save; if that succeeds, libvirt destroys the domain */
+	bool blocked; /* in that write */
 } libvirt;
 static virError last_error;
 
@@ -80,6 +85,8 @@ static int save(virDomainPtr d, const char *path, const char *xml, unsigned int 
 	(void)flags;
 	close(fd);
 	fd = open(path, O_WRONLY | O_CLOEXEC);
+	libvirt.blocked = poll(&(struct pollfd){ .fd = fd, .events = POLLOUT }, 1, 0) == 0;
+	libvirt.at_last_write = true;
 	ok = ok && write(fd, complete, sizeof complete) == sizeof complete;
 	close(fd);
 	libvirt.saves++;
@@ -188,6 +195,24 @@ static void test_save(void **state)
 	}
 }
 
+/* The whole image has been read but cannot be stored: the domain must survive. */
+static void test_save_waits_for_commit(void **state)
+{
+	const struct ferry_deadline deadline = deadline_in(20000);
+	struct virt_save *s = NULL;
+	static char buf[CHUNK];
+
+	(void)state;
+	libvirt = (struct libvirt){ .has_format = true };
+	assert_int_equal(virt_save_begin(&dom, deadline, &s, NULL), 0);
+	while (virt_save_read(s, buf, sizeof buf, NULL) > 0)
+		continue;
+	while (!libvirt.at_last_write && !deadline_passed(deadline))
+		deadline_sleep(deadline, 1);
+	assert_int_equal(virt_save_end(s, false, NULL), -ECANCELED);
+	assert_true(libvirt.blocked);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -195,6 +220,7 @@ int main(void)
 		cmocka_unit_test(test_restore_aborted),
 		cmocka_unit_test(test_restore_refused),
 		cmocka_unit_test(test_save),
+		cmocka_unit_test(test_save_waits_for_commit),
 	};
 	const struct virt_api *real;
 

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Which checkpoints a start passes to libvirt. The store and the signatures are real; libvirt, the
+ * authkey and the disk are simulated.
+ */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "lib/checkpoint/image.h"
+#include "lib/checkpoint/keyring.h"
+#include "lib/drbd/drbd.h"
+#include "lib/owner/disk.h"
+#include "lib/util/secret.h"
+#include "lib/virt/host_info.h"
+#include "lib/virt/save.h"
+#include "lib/vm/checkpoint.h"
+#include "tests/unit/checkpoint/checkpoints.h"
+#include "tests/unit/wrap.h"
+
+#define DOMAIN "test-vm-restore"
+#define UUID_2 "22222222-2222-3333-4444-555555555555"
+#define AUTHKEY "the authkey of this cluster"
+#define IMAGE_BYTES 5000
+#define EPOCH 5
+
+static const char *authkey;
+static struct owner_record on_disk;
+static size_t received; /* by libvirt */
+
+WRAP(int, secret_read, const char *path, struct secret *ret_secret, struct ferry_error *err)
+{
+	*ret_secret = (struct secret){ (unsigned char *)strdup(authkey), strlen(authkey) };
+	return 0;
+}
+
+WRAP(int, drbd_device_limits, int minor, uint64_t *ret_bytes, unsigned int *ret_logical_block,
+     struct ferry_error *err)
+{
+	*ret_bytes = 1 << 26;
+	*ret_logical_block = 512;
+	return 0;
+}
+
+WRAP(int, drbd_backing_disk, const char *resource, int volume, struct ferry_deadline deadline,
+     char *ret_path, size_t size, struct ferry_error *err)
+{
+	snprintf(ret_path, size, "/dev/below");
+	return 0;
+}
+
+WRAP(int, owner_disk_peek, const char *disk, uint64_t bytes, struct ferry_deadline deadline,
+     enum owner_state *ret_state, struct owner_record *ret_owner, struct ferry_error *err)
+{
+	*ret_state = OWNER_VALID;
+	*ret_owner = on_disk;
+	return 0;
+}
+
+WRAP(int, virt_get_host_info, struct virt_conn *conn, struct virt_host_info *ret_host,
+     struct ferry_error *err)
+{
+	*ret_host = (struct virt_host_info){ .qemu = 9000000, .libvirt = 9000000 };
+	return 0;
+}
+
+WRAP(int, virt_restore_begin, struct virt_conn *conn, struct ferry_deadline deadline,
+     struct virt_restore **ret_restore, struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(int, virt_restore_write, void *arg, const void *buf, size_t len)
+{
+	received += len;
+	return 0;
+}
+
+WRAP(int, virt_restore_end, struct virt_restore *restore, bool complete, struct ferry_error *err)
+{
+	return complete ? 0 : -ECANCELED;
+}
+
+/* ARG counts the bytes that are left. */
+static ssize_t read_memory(void *arg, void *buf, size_t len, struct ferry_error *err)
+{
+	size_t *left = arg, n = len < *left ? len : *left;
+
+	memset(buf, 'x', n);
+	*left -= n;
+	return (ssize_t)n;
+}
+
+/* Save the guest in EPOCH, signed with SECRET. TAMPER, if given, then changes the manifest. */
+static void given_checkpoint(const char *secret, void (*tamper)(struct manifest *manifest))
+{
+	const struct store store = ck_directory();
+	struct manifest manifest = ck_manifest(DOMAIN, ID_A, EPOCH);
+	size_t left = IMAGE_BYTES;
+	struct signing_key key;
+	const struct image_source source = { read_memory, &left };
+	const struct image_opts opts = { .mac = &key.chunks };
+	struct store_writer *writer;
+
+	ck_empty_directory();
+	strcpy(manifest.nonce, ID_B);
+	authkey = secret;
+	assert_int_equal(keyring_choose(&manifest, deadline_never(), &key, NULL), 0);
+	assert_int_equal(store_begin(&store, DOMAIN, ID_A, 0, &writer, NULL), 0);
+	assert_int_equal(image_pack(&source, &opts, writer, &manifest, NULL), 0);
+	assert_int_equal(signature_sign(&key, &manifest, NULL), 0);
+	if (tamper)
+		tamper(&manifest);
+	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
+	manifest_clear(&manifest);
+
+	authkey = AUTHKEY;
+	on_disk = (struct owner_record){ .epoch = EPOCH, .uuid = UUID_1, .nonce = ID_B };
+}
+
+/* Start the guest with UUID. Unless the result is 0, libvirt must not have seen a single byte. */
+static void assert_start(const char *uuid, int expected)
+{
+	const struct vm_opts opts = { .gate = "r0",
+				      .store = ck_dir,
+				      .stale_fails = true,
+				      .deadline = deadline_never() };
+	struct vm_ctx vm = { .opts = &opts, .domain = DOMAIN, .conf.resource = "r0" };
+	struct remote_checkpoint remote = { .found = false };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct resume_policy policy;
+	bool restored;
+
+	strcpy(remote.uuid, uuid);
+	received = 0;
+	assert_int_equal(vm_checkpoint_start(&vm, &remote, &restored, &policy, &err), expected);
+	assert_int_equal(restored, expected == 0);
+	assert_int_equal(received, expected == 0 ? IMAGE_BYTES : 0);
+}
+
+static void test_genuine(void **state)
+{
+	given_checkpoint(AUTHKEY, NULL);
+	assert_start(UUID_1, 0);
+}
+
+static void remove_signature(struct manifest *manifest)
+{
+	manifest->signature[0] = '\0';
+}
+
+static void raise_epoch(struct manifest *manifest)
+{
+	manifest->epoch++;
+}
+
+static void test_forged(void **state)
+{
+	/* The data is genuine, so only the signature reveals this replay. */
+	given_checkpoint(AUTHKEY, raise_epoch);
+	on_disk.epoch++;
+	assert_start(UUID_1, -EBADMSG);
+
+	given_checkpoint(AUTHKEY, remove_signature);
+	assert_start(UUID_1, -EBADMSG);
+	given_checkpoint("the authkey of another cluster", NULL);
+	assert_start(UUID_1, -EBADMSG);
+}
+
+static void test_foreign(void **state)
+{
+	given_checkpoint(AUTHKEY, NULL);
+	assert_start(UUID_2, -EINVAL);
+}
+
+/* The guest has run since it was saved. */
+static void test_replayed(void **state)
+{
+	given_checkpoint(AUTHKEY, NULL);
+	on_disk = (struct owner_record){ .epoch = EPOCH + 1, .uuid = UUID_1, .nonce = ID_C };
+	assert_start(UUID_1, -ESTALE);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_genuine),
+		cmocka_unit_test(test_forged),
+		cmocka_unit_test(test_foreign),
+		cmocka_unit_test(test_replayed),
+	};
+
+	return cmocka_run_group_tests_name("restore", tests, ck_setup, ck_teardown);
+}
