@@ -69,6 +69,7 @@ EXTRA_DIST += \
 	tests/package \
 	tests/results \
 	tests/runner \
+	tests/safeguards \
 	tests/setup \
 	tests/sim/case.py \
 	tests/sim/check.py \
