@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Runs commands side by side, each after those that it needs, and never more than two labs."""
+import contextlib
 import os
 import signal
 import subprocess
 import time
 from dataclasses import dataclass, field
+from pathlib import Path
 
 LABS = 2
 CORES = len(os.sched_getaffinity(0))
@@ -25,11 +27,30 @@ class Job:
     hung: bool = False
     code: int = None        # its exit code, once it has ended
 
-    def signal(self, number):
+
+def live_groups():
+    """Returns the process groups that have a member which is not a zombie."""
+    groups = set()
+    for stat in Path("/proc").glob("[0-9]*/stat"):
         try:
-            os.killpg(self.process.pid, number)
-        except ProcessLookupError:
-            pass
+            state, _, group = stat.read_bytes().rpartition(b")")[2].split()[:3]
+        except (OSError, ValueError):
+            continue    # It has just exited.
+        if state != b"Z":
+            groups.add(int(group))
+    return groups
+
+
+def end(jobs):
+    """Ends all that is left in the jobs' process groups, and gives it time to clean up."""
+    groups = {job.process.pid for job in jobs}
+    for number in signal.SIGTERM, signal.SIGKILL:
+        for group in groups & live_groups():
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(group, number)
+        deadline = time.monotonic() + GRACE_SECONDS
+        while groups & live_groups() and time.monotonic() < deadline:
+            time.sleep(0.1)
 
 
 class Pool:
@@ -69,18 +90,15 @@ class Pool:
 
     def reap(self):
         """Returns the jobs that have ended since the last call, and ends those that hang."""
-        ended = []
         for job in self.running:
             job.seconds = time.monotonic() - job.began
-            if job.process.poll() is not None:
-                job.code = job.process.returncode or int(job.hung)
-                ended.append(job)
-            elif job.seconds > self.limit + GRACE_SECONDS:
-                job.signal(signal.SIGKILL)
-            elif job.seconds > self.limit and not job.hung:
-                job.hung = True
-                job.signal(signal.SIGTERM)
-        self.running = [job for job in self.running if job not in ended]
+        ended = [job for job in self.running
+                 if job.process.poll() is not None or job.seconds > self.limit]
+        for job in ended:
+            job.hung = job.process.returncode is None
+            end([job])
+            job.code = 1 if job.hung else job.process.returncode
+            self.running.remove(job)
         return ended
 
     def run(self, last_start, tick):
@@ -94,15 +112,3 @@ class Pool:
             time.sleep(0.05)
             tick()
             yield from self.reap()
-
-    def stop(self):
-        """Ends the jobs that still run, and gives them time to clean up."""
-        for job in self.running:
-            job.signal(signal.SIGTERM)
-        end = time.monotonic() + GRACE_SECONDS
-        for job in self.running:
-            try:
-                job.process.wait(max(0, end - time.monotonic()))
-            except subprocess.TimeoutExpired:
-                job.signal(signal.SIGKILL)
-                job.process.wait()

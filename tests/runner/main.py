@@ -5,10 +5,11 @@ Without arguments it runs the suite "core", which takes less than 15 minutes on 
 two cores, and changes nothing in the tree. Otherwise, if all changes are committed, each result is
 recorded in tests/results and doc/reference/tested.md as soon as its test has ended.
 
-The last line is "N passed, N failed", and counts assertions. A test that dies, hangs, has no plan
-or runs nothing has failed. The exit code is 0 if all has passed, 1 after a failure, 2 for a usage
-error, and 3 if nothing has failed but --for has left tests to a later run. The packages and the
-lab's cache remain afterwards, and so do the logs after a failure."""
+Name suites, or use --changed or --full. The last line is "N passed, N failed", and counts
+assertions. A build that fails, and a test that dies, hangs, has no plan or runs nothing, count as
+failed. The exit code is 0 if all has passed, 1 after a failure, 2 for a usage error, and 3 if
+nothing has failed but --for has left tests to a later run. The packages and the lab's cache remain
+afterwards, and so do the logs after a failure."""
 import argparse
 import datetime
 import math
@@ -25,15 +26,17 @@ from pathlib import Path
 
 import results
 import suites
-from jobs import Pool
+from jobs import Pool, end
 from plan import Plan
 from suites import CORE, ONLY_FULL, TESTS, TOP, UsageError
 
-# A change to these files does not outdate a result: they are where the results are reported.
-REPORTS = {results.RESULTS, results.PAGE, "README"}
-# These would make a test run on something else than what its name says.
-OVERRIDES = ("FERRY_STAGE", "FERRY_STAGE_FAULTS", "FERRY_LAB_DIR", "FERRY_LAB_ENGINE",
-             "FERRY_LAB_RELEASE")
+# Recording changes these files, which does not make the tree another one.
+RECORDS = {results.RESULTS, results.PAGE}
+# Tests get no other variable of ours: most would make one test less, or something else, than what
+# is recorded. Nor do they get git's, with which a hook would point them at this repository.
+SETTINGS = ("FERRY_CACHE", "FERRY_WAIT_FACTOR", "FERRY_LAB_KERNEL", "FERRY_LAB_MODULES",
+            "FERRY_LAB_QEMU_KERNEL", "FERRY_LAB_QEMU_MODULES", "FERRY_LAB_QEMU_ACCEL")
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 class Parser(argparse.ArgumentParser):
@@ -62,7 +65,7 @@ def parse_arguments():
     add("--resume", action="store_true",
         help="count the results that are recorded for this code instead of running those tests")
     add("--for", dest="minutes", type=positive, default=math.inf,
-        help="start no test after this many minutes; those that are running come to their end")
+        help="start nothing after this many minutes, builds included; what runs comes to its end")
     add("--timeout", type=positive, metavar="SECONDS",
         help="a test that takes longer has hung (default: 1800 for core, otherwise 7200)")
     add("--report", action="store_true", help="only write doc/reference/tested.md again")
@@ -71,6 +74,8 @@ def parse_arguments():
     if bool(args.names) + args.full + (args.changed is not None) > 1:
         raise UsageError("name suites, or use --changed or --full, but only one of these")
     args.is_default = not (args.names or args.full or args.changed is not None)
+    if args.resume and args.is_default:
+        raise UsageError("--resume: name suites, or add --full")
     return args
 
 
@@ -88,7 +93,39 @@ def changed_since(revision):
     changed = git("diff", "-z", "--name-only", "--no-renames", "--end-of-options", revision, "--")
     if changed is None:
         return None
-    return set(changed + git("ls-files", "-z", "--others", "--exclude-standard")) - REPORTS
+    return set(changed + git("ls-files", "-z", "--others", "--exclude-standard")) - RECORDS
+
+
+def why_not_recorded():
+    """Returns the reason why the tree is not the code of a commit, or None if it is."""
+    changed = changed_since("HEAD")
+    if changed is None:
+        return "git cannot read a repository here"
+    return f"{min(changed)} is not committed" if changed else None
+
+
+def host_system():
+    release = platform.freedesktop_os_release()
+    return f"{release['NAME'].split()[0]} {release.get('VERSION_ID', 'testing')}"
+
+
+def resumable(tests, recorded):
+    """Returns the recorded results that hold for this code and this machine's system.
+
+    README changes with the results, so only the tests that read it are outdated by that."""
+    if reason := why_not_recorded():
+        raise UsageError(f"--resume: {reason}")
+    changes = {commit: changed_since(commit) for commit in {r.commit for r in recorded.values()}}
+    found = []
+    for result in (recorded[test] for test in tests if test in recorded):
+        reads_readme = result.test == "format" or result.test.startswith("doc/")
+        changed = changes[result.commit]
+        same_code = changed == set() or changed == {"README"} and not reads_readme
+        same_system = (not suites.runs_on_host_system(result.test) or
+                       result.platform.split(",")[0] == host_system())
+        if same_code and same_system and (result.passed or result.failed):
+            found.append(result)
+    return found
 
 
 def select(args, table):
@@ -99,7 +136,8 @@ def select(args, table):
     if args.changed is not None:
         paths = changed_since(args.changed)
         if paths is None:
-            raise UsageError(f"--changed '{args.changed}': git knows no such commit here")
+            raise UsageError(f"--changed '{args.changed}': git finds no repository here, or no "
+                             "such commit in it")
         names = list(dict.fromkeys([CORE, *suites.touched_by(table, paths)]))
         print("The changes touch:", *names, file=sys.stderr)
     return [suites.resolve(table, name) for name in names]
@@ -148,10 +186,10 @@ class Run:
             self.failures.append(name)
 
     def judge_step(self, job, log):
-        self.count(job.name, int(job.code == 0), int(job.code != 0))
         if job.code == 0:
             self.say(f"{job.name}: done ({job.seconds:.0f} s)")
             return
+        self.count(job.name, 0, 1)
         self.say(f"{job.name}: FAILED, {'it hung' if job.hung else f'exit code {job.code}'}")
         for line in log.read_text(errors="replace").splitlines()[-30:]:
             print("   ", line)
@@ -165,12 +203,13 @@ class Run:
             failed += 1
             reasons.append(f"it hung, and was ended after {job.seconds:.0f} s")
         text = log.read_text(errors="replace")
-        nodes = re.search(r"(?m)^# platform: (.+)$", text)
-        host = platform.freedesktop_os_release()
+        system = host_system()
+        if suites.is_lab_test(job.name):
+            nodes = re.search(r"(?m)^# platform: (.+)$", text)
+            system = nodes[1] if nodes else "unknown"
         result = results.Result(
             job.name, passed, failed, skipped, round(job.seconds), self.commit,
-            datetime.date.today().isoformat(),
-            nodes[1] if nodes else f"{host['NAME'].split()[0]} {host.get('VERSION_ID', 'testing')}",
+            datetime.date.today().isoformat(), system,
             " ".join(reasons[0].replace("`", "'").split())[:160] if reasons else "-")
         self.count(job.name, passed, failed, skipped)
         self.say(f"{job.name}: {result.summary()} ({result.seconds} s)")
@@ -182,15 +221,13 @@ class Run:
         if self.commit:
             results.record(self.table, [result])
 
-    def resume(self, tests, recorded):
-        """Counts the results that this code already has, and returns the other tests."""
-        commits = {result.commit for result in recorded.values()}
-        current = {commit for commit in commits if changed_since(commit) == set()}
-        done = [recorded[t] for t in tests if t in recorded and recorded[t].commit in current]
-        for result in done:
+    def count_earlier(self, earlier):
+        self.say(f"{len(earlier)} tests have a result for this code already")
+        for result in earlier:
             self.count(result.test, result.passed, result.failed, result.skipped)
-        self.say(f"{len(done)} of {len(tests)} tests have a result for this code")
-        return [test for test in tests if test not in {result.test for result in done}]
+            if result.failed:
+                self.say(f"{result.test}: {result.summary()}, beginning with: "
+                         f"{result.first_failure}; name it without --resume to run it again")
 
     def execute(self, tests, args, work, logs):
         copy_tree(work / "src")
@@ -199,7 +236,8 @@ class Run:
         if not args.no_setup:
             plan.sources().needs.append(
                 plan.step("setup", [plan.tests / "setup", "core" if only_core else "lab"]))
-        env = {name: value for name, value in os.environ.items() if name not in OVERRIDES}
+        env = {name: value for name, value in os.environ.items()
+               if name in SETTINGS or not name.startswith(("FERRY_", "GIT_"))}
         pool = Pool(plan.jobs(tests), logs, env | plan.environment(),
                     args.timeout or (1800 if only_core else 7200))
 
@@ -212,9 +250,9 @@ class Run:
                 judge = self.judge_test if job.is_test else self.judge_step
                 judge(job, pool.log(job))
         finally:
-            for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+            for number in STOP_SIGNALS:
                 signal.signal(number, signal.SIG_IGN)
-            pool.stop()
+            end(pool.running)
         self.left = [job.name for job in pool.waiting if job.is_test]
 
     def finish(self):
@@ -232,11 +270,11 @@ class Run:
         return 3 if self.left else 0
 
 
-def list_suites(table, recorded):
+def list_suites(table):
     for suite in table.values():
         name = "--full" if suite.name == ONLY_FULL else suite.name
-        print(f"{name:18} {suite.about}")
-    print(f"\n{len(recorded)} tests have a recorded result and duration: see {results.PAGE}")
+        print(f"{name:14} {suite.about}")
+    print(f"\n--list SUITE prints its tests. {results.PAGE} has their results and durations.")
 
 
 def main():
@@ -246,25 +284,27 @@ def main():
         results.record(table)
         return 0
     if args.list and args.is_default:
-        list_suites(table, recorded)
+        list_suites(table)
         return 0
     tests = in_order(select(args, table), recorded)
+    earlier = resumable(tests, recorded) if args.resume else []
+    tests = [test for test in tests if test not in {result.test for result in earlier}]
     if args.list:
-        print(*tests, sep="\n")
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+        print("".join(f"{test}\n" for test in tests), end="", flush=True)
         return 0
 
     run = Run(table)
-    if not args.is_default and changed_since("HEAD") == set():
-        run.commit = git("rev-parse", "--short=10", "HEAD")[0]
-    elif args.resume:
-        raise UsageError("--resume needs suites or --full, and a git tree without changes")
-    elif not args.is_default:
-        run.say("No result will be recorded, because not all changes are committed.")
+    if not args.is_default:
+        if reason := why_not_recorded():
+            run.say(f"No result will be recorded: {reason}.")
+        else:
+            run.commit = git("rev-parse", "--short=10", "HEAD")[0]
     if args.resume:
-        tests = run.resume(tests, recorded)
+        run.count_earlier(earlier)
 
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        signal.signal(number, lambda *_: sys.exit(130))
+    for number in STOP_SIGNALS:
+        signal.signal(number, signal.default_int_handler)
     with tempfile.TemporaryDirectory(prefix="ferry-check.") as work:
         logs = Path(f"{work}.logs")
         logs.mkdir()
@@ -282,6 +322,10 @@ def main():
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except UsageError as error:
+    except (UsageError, PermissionError) as error:
         print("tests/check:", error, file=sys.stderr)
         sys.exit(2)
+    except KeyboardInterrupt:
+        print("tests/check: interrupted; results that were recorded until now are kept",
+              file=sys.stderr)
+        sys.exit(130)

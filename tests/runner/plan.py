@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Turns the names of tests into jobs. Each build is made once, and only if a test needs it."""
-import re
-
 from jobs import CORES, LABS, Job
-from suites import TESTS, is_lab_test, source_of
+from suites import TESTS, is_lab_test, lab_of, runs_on_host_system, source_of
 
 # These tests read only the sources, or make a build of their own.
 WITHOUT_BUILD = ("configure", "distcheck", "doc/links", "doc/tested", "format", "lab/oracles",
@@ -48,21 +46,16 @@ class Plan:
                           "--enable-sanitizers")
 
     def lab_job(self, test):
-        name, _, release = test.partition(":")
-        kind, _, name = name.partition("/")
-        headers = {}
+        kind, _, name = test.partition(":")[0].partition("/")
         if kind == "matrix":
             name += "@all"
-        else:
-            headers = dict(re.findall(r"(?m)^# (engine|release): (.*)$",
-                                      source_of(test).read_text(encoding="utf-8")))
-        engine, release = headers.get("engine", "uml"), headers.get("release", release)
+        engine, release = lab_of(test)
         env = {"FERRY_LAB_BUILDS": self.work, "FERRY_LAB_RELEASE": release,
                "FERRY_LAB_KEEP": self.logs / test.replace("/", "-")}
         run = self.tests / "lab/run"
-        uses_host = engine == "uml" and not release
+        need = self.shipped() if runs_on_host_system(test) else self.sources()
         prepared = self.step(f"prepare {engine} {release}".strip(), [run, "--prepare", name],
-                             [self.shipped() if uses_host else self.sources()], env)
+                             [need], env)
         # Under emulation, Xen's two nodes keep two cores busy.
         return Job(test, [run, name], [prepared], env, labs=LABS if engine == "xen" else 1)
 

@@ -16,10 +16,10 @@ PAGE_HEAD = """\
 `tests/check` generates this page from tests/results. Do not edit either of them.
 
 Each row is the latest run of a test that came to its end, on the code of the commit that it names.
-"passed" means that every assertion passed in that one run: nothing was repeated or continued by
-hand. A test whose assertions were all skipped has not passed. The platform of a lab test is what
-its nodes reported, and the [lab's engine](../../tests/lab/README.md#engines). All guests were
-emulated (TCG). [HACKING.md](../../HACKING.md#tests) says how to run the tests.
+"passed" means that the test ran in one piece and no assertion failed: nothing was repeated or
+continued by hand. A test whose assertions were all skipped has not passed. The platform of a lab
+test is what its nodes reported, and the [lab's engine](../../tests/lab/README.md#engines).
+[HACKING.md](../../HACKING.md#tests) says how to run the tests.
 """
 
 
@@ -130,3 +130,7 @@ def support_problems(readme, suites, results):
         for test in tests if status.startswith("Tested") else ():
             if test not in results or not results[test].good:
                 yield f'{feature}: {test} has not passed; run it, or write "Experimental"'
+                continue
+            for claimed in re.findall(r"(?:Debian|DRBD|QEMU) [0-9.]*[0-9]", f"{feature} {status}"):
+                if not re.search(rf"{re.escape(claimed)}\b", results[test].platform):
+                    yield f"{feature}: {test} has passed on {results[test].platform} instead"

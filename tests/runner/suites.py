@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Which tests exist, and which of them a suite, a name or a change selects. See tests/suites."""
 import configparser
+import difflib
 import os
 import re
 import subprocess
@@ -40,6 +41,20 @@ def is_lab_test(test):
     return test.startswith("matrix/") or source_of(test).parent == TESTS / "lab/t"
 
 
+def lab_of(test):
+    """Returns the engine and the release that a lab test asks for. With "uml" and no release, its
+    nodes run the system of this machine."""
+    headers = {}
+    if not test.startswith("matrix/"):
+        headers = dict(re.findall(r"(?m)^# (engine|release): (.*)$",
+                                  source_of(test).read_text(encoding="utf-8")))
+    return headers.get("engine", "uml"), headers.get("release", test.partition(":")[2])
+
+
+def runs_on_host_system(test):
+    return not is_lab_test(test) or lab_of(test) == ("uml", "")
+
+
 def expand(pattern):
     """Returns the names of the tests that an entry of tests/suites stands for."""
     if pattern == "matrix/*":
@@ -74,13 +89,20 @@ def all_tests(suites):
 
 
 def resolve(suites, name):
-    """Returns the tests of a suite, or those whose names match a shell pattern."""
-    if name in suites and name != ONLY_FULL:
+    """Returns the tests of a suite, or those that a name, a shell pattern or a path matches."""
+    names = [suite for suite in suites if suite != ONLY_FULL]
+    if name in names:
         return suites[name].tests
-    tests = [test for test in all_tests(suites) if fnmatchcase(test, name)]
-    if not tests:
-        raise UsageError(f"'{name}' is neither a suite nor a test; see tests/check --list")
-    return tests
+    pattern = re.sub(r"^tests/|\.[ct]$|/$", "", name).replace("lab/t/", "lab/")
+    known = all_tests(suites)
+    tests = [test for test in known if fnmatchcase(test, pattern) or test.startswith(f"{pattern}/")]
+    if tests:
+        return tests
+    if pattern.startswith("lab/") and source_of(pattern) and is_lab_test(pattern):
+        raise UsageError(f"{pattern} is in no suite; add it to tests/suites")
+    close = difflib.get_close_matches(pattern, [*names, *known, "--full"], n=1)
+    raise UsageError(f"'{name}' is neither a suite nor a test; " +
+                     (f"did you mean {close[0]}?" if close else "see tests/check --list"))
 
 
 def touched_by(suites, paths):
@@ -89,5 +111,4 @@ def touched_by(suites, paths):
              if any(fnmatchcase(path, pattern) for path in paths for pattern in suite.paths)]
     selected = {test for name in names for test in suites[name].tests}
     return names + [test for test in all_tests(suites) if test not in selected
-                    and not test.startswith("matrix/")
                     and str(source_of(test).relative_to(TOP)) in paths]
