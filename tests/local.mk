@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# `make check`: everything that needs neither root nor a lab. Every test speaks TAP.
+# `make check`: everything that needs no lab. Every test speaks TAP; some skip without root.
 
 LOG_DRIVER = env AM_TAP_AWK='$(AWK)' $(SHELL) $(top_srcdir)/build-aux/tap-driver.sh
 

@@ -25,15 +25,26 @@ expect_result() {
 	fi
 }
 
+# advertised_timeout NODE AGENT ACTION: print the action's timeout in the agent's meta-data, in ms
+# and for this engine. Pacemaker's default applies to an action that is not there.
+advertised_timeout() {
+	advertised=$FERRY_LAB_DIR/meta-data.$2
+	[ -s "$advertised" ] || on "$1" "/usr/lib/ocf/resource.d/ferry/$2 meta-data" >"$advertised"
+	awk -F'"' -v action="$3" -v factor="$(lab_slowness)" '
+	/<action / && $2 == action { seconds = $4 + 0 }
+	END { print (seconds ? seconds : 20) * 1000 * factor }' "$advertised"
+}
+
 # agent_run NODE AGENT ACTION [PARAMETER=VALUE]...: call the agent as Pacemaker does; set $rc and
 # $output. The caller may set $agent_level (OCF_CHECK_LEVEL) and $agent_timeout (ms).
 agent_run() {
 	agent_node=$1 agent_path="/usr/lib/ocf/resource.d/ferry/$2 $3" agent_env=
+	agent_ms=${agent_timeout:-$(advertised_timeout "$1" "$2" "$3")}
 	shift 3
 	for agent_param; do agent_env="$agent_env 'OCF_RESKEY_$agent_param'"; done
-	output=$(on -t 600 "$agent_node" "env OCF_ROOT=/usr/lib/ocf \
+	output=$(on -t $((agent_ms / 1000 + 120)) "$agent_node" "env OCF_ROOT=/usr/lib/ocf \
 		OCF_CHECK_LEVEL=${agent_level:-10} \
-		OCF_RESKEY_CRM_meta_timeout=${agent_timeout:-$((120000 * $(lab_slowness)))} \
+		OCF_RESKEY_CRM_meta_timeout=$agent_ms \
 		OCF_RESKEY_migration_transport=tcp $agent_env $agent_path" 2>&1)
 	rc=$?
 }

@@ -74,5 +74,3 @@ wait_protected() {
 		wait_until "the promotion of $1" 60 promoted_on c-vm1 "$1"
 }
 colo_is_promotable() { [ "$(admin "crm_attribute -N $1 -l reboot -n master-vm1 -G -q")" -gt 0 ]; }
-
-has_qemu() { on "$1" 'pgrep -f "[g]uest=vm1,"'; }

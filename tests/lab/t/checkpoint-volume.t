@@ -110,7 +110,7 @@ ok "the guest kept its memory after the partition ended: $(memory_kept "$since")
 enter_maintenance
 vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --migration-transport tcp \
 	--checkpoint-store volume:r2/1 --timeout 120000"
-gate="--drbd-resource r2 --domain vm3 --node $at --timeout 120000"
+gate="--drbd-resource r2 --domain vm3 --node $at --timeout 60000"
 qemu_gone() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm3,"')" = 0 ]; }
 restore() { on -t 200 "$at" "ferry-vm start $vm && ferry-gate open $gate"; }
 for point in checkpoint-begin checkpoint-written checkpoint-stored; do

@@ -62,7 +62,7 @@ is "the stale checkpoint was deleted" "$(checkpoint_count "$at")" 0
 # --- a stale checkpoint is copied back, with on_stale=fail; by the helpers, in maintenance mode
 enter_maintenance
 vm="--config /etc/ferry/vm1.xml --gate r0 --node $at --migration-transport tcp --timeout 120000"
-gate="--drbd-resource r0 --domain vm1 --node $at --timeout 120000"
+gate="--drbd-resource r0 --domain vm1 --node $at --timeout 60000"
 qemu_gone() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" = 0 ]; }
 # refused WORDS COMMAND...
 refused() {

@@ -10,7 +10,8 @@ test_begin contract
 tester() {
 	t_agent=$1
 	shift
-	t_options="-o CRM_meta_timeout=200000"
+	# ocf-tester passes the same timeout to every action.
+	t_options="-o CRM_meta_timeout=$(advertised_timeout node1 "$t_agent" start)"
 	for v; do t_options="$t_options -o $v"; done
 	on -t 1200 node1 "ocf-tester -n try $t_options /usr/lib/ocf/resource.d/ferry/$t_agent"
 }

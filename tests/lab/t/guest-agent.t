@@ -100,7 +100,7 @@ ok "migrate-from succeeds with sync_time=false" \
 	on "$at" "ferry-vm migrate-from $vm --timeout 60000 --sync-time false"
 ok "the save is killed while the guest is held and frozen" kill_save_at held
 ok "opening the gate resumes the guest" on -t 300 "$at" \
-	"ferry-gate open --drbd-resource r1 --domain vm2 --node $at --timeout 240000"
+	"ferry-gate open --drbd-resource r1 --domain vm2 --node $at --timeout 60000"
 ok "opening the gate has thawed the file systems" writes
 ok "with sync_time=false the clock is not set" clock_is_behind
 

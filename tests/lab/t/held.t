@@ -8,7 +8,7 @@ test_begin held
 
 at=$(locate_resource vm1)
 vm="--config /etc/ferry/vm1.xml --gate r0 --node $at --migration-transport tcp --timeout 120000"
-gate="--drbd-resource r0 --domain vm1 --node $at --timeout 120000"
+gate="--drbd-resource r0 --domain vm1 --node $at --timeout 60000"
 has_checkpoint() { on "$at" "ls $STORE/vm1.*.json"; }
 qemu_gone() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm1,"')" = 0 ]; }
 

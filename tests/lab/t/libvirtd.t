@@ -42,7 +42,7 @@ for what in $ASKING; do
 	agent_expect "$what while libvirtd hangs: returns 1 within its timeout, not 7" 1 \
 		'no answer within 19 s'
 done
-agent_timeout=120000
+agent_timeout=
 agent_run "$at" vm stop domain=nosuch gate=r0
 agent_expect "stopping an inactive domain does not need libvirtd" 0
 on "$at" 'pkill -CONT -x libvirtd'
@@ -56,7 +56,7 @@ agent_timeout=20000
 run_actions $ASKING vm:monitor
 load_result vm:monitor
 agent_expect "vm:monitor without libvirtd: the guest has not failed" 190 'cannot reach libvirt'
-agent_timeout=120000
+agent_timeout=
 for what in $ASKING; do
 	load_result $what
 	agent_expect "$what without libvirtd" 1 "hypervisor='qemu:///system': cannot reach libvirt"
