@@ -36,6 +36,8 @@ RECORDS = {results.RESULTS, results.PAGE}
 # is recorded. Nor do they get git's, with which a hook would point them at this repository.
 SETTINGS = ("FERRY_CACHE", "FERRY_WAIT_FACTOR", "FERRY_LAB_KERNEL", "FERRY_LAB_MODULES",
             "FERRY_LAB_QEMU_KERNEL", "FERRY_LAB_QEMU_MODULES", "FERRY_LAB_QEMU_ACCEL")
+# A lab test's platform ends with this if one of these settings has replaced the lab's kernel.
+OTHER_KERNEL = ", another kernel or other modules"
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -109,6 +111,11 @@ def host_system():
     return f"{release['NAME'].split()[0]} {release.get('VERSION_ID', 'testing')}"
 
 
+def has_other_kernel(test):
+    return suites.is_lab_test(test) and any(
+        os.environ.get(name) for name in SETTINGS if name.endswith(("_KERNEL", "_MODULES")))
+
+
 def resumable(tests, recorded):
     """Returns the recorded results that hold for this code and this machine's system.
 
@@ -123,7 +130,9 @@ def resumable(tests, recorded):
         same_code = changed == set() or changed == {"README"} and not reads_readme
         same_system = (not suites.runs_on_host_system(result.test) or
                        result.platform.split(",")[0] == host_system())
-        if same_code and same_system and (result.passed or result.failed):
+        # Nothing says whether two such kernels are the same.
+        same_kernel = not (has_other_kernel(result.test) or result.platform.endswith(OTHER_KERNEL))
+        if same_code and same_system and same_kernel and (result.passed or result.failed):
             found.append(result)
     return found
 
@@ -207,6 +216,7 @@ class Run:
         if suites.is_lab_test(job.name):
             nodes = re.search(r"(?m)^# platform: (.+)$", text)
             system = nodes[1] if nodes else "unknown"
+            system += OTHER_KERNEL if has_other_kernel(job.name) else ""
         result = results.Result(
             job.name, passed, failed, skipped, round(job.seconds), self.commit,
             datetime.date.today().isoformat(), system,
