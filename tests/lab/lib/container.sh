@@ -162,7 +162,8 @@ redis_moves() {
 configure_redis() {
 	printf %s "$1" | admin -i 'cat >/tmp/params' && shift &&
 		admin -t 300 "ferry configure redis --container --apply $* \
-			--params \"\$(cat /tmp/params)\"" && wait_cluster_idle 180
+			--params \"\$(cat /tmp/params)\"" &&
+		scale_configured_timeouts redis && wait_cluster_idle 180
 }
 
 # killed_at NODE ACTION EVENT: run the action, and kill all of its processes at that trace event

@@ -3,19 +3,23 @@
 #
 # Ferry's resources: configuration, status, traces and fault injection.
 
-# scale_timeouts: a filter that multiplies the timeout of every operation, in crmsh's syntax or in
-# XML, by the engine's factor. Under UML that is 1, so the tests run with the shipped timeouts.
+# scale_timeouts [PATTERN]: a filter that multiplies the timeout of every operation (on a line that
+# matches), in crmsh's syntax or in XML, by the engine's factor. Under UML that is 1, so the tests
+# run with the shipped timeouts.
 scale_timeouts() {
-	gawk -v factor="$(lab_slowness)" 'match($0, /^(.*\<op .* timeout="?)([0-9]+)(s.*)/, part) {
+	gawk -v factor="$(lab_slowness)" -v only="${1:-}" '
+	$0 ~ only && match($0, /^(.*\<op .* timeout="?)([0-9]+)(s.*)/, part) {
 		$0 = part[1] part[2] * factor part[3]
 	}
 	{ print }'
 }
 
-# scale_configured_timeouts: likewise for the resources that Ferry itself has just configured
+# scale_configured_timeouts GUEST: likewise for the resources that Ferry itself has just configured
+# for that guest
 scale_configured_timeouts() {
 	scale_xml=$(admin 'cibadmin -Q -o resources') || return 1
-	echo "$scale_xml" | scale_timeouts | admin -i -t 120 'cibadmin -R -o resources -p'
+	echo "$scale_xml" | scale_timeouts "id=\"([^\"]*-)?$1[-\"]" |
+		admin -i -t 120 'cibadmin -R -o resources -p'
 }
 
 # crm_load FILE [SECONDS]: load it with crmsh

@@ -100,7 +100,7 @@ vm1_at=$(locate_resource vm1)
 on "$vm1_at" 'virsh -q suspend vm1'
 vm() {
 	echo "--config /etc/ferry/vm3.xml --node $1 --peers 'node1 node2' \
-		--migration-transport tcp --checkpoint-store $ALL --timeout 240000"
+		--migration-transport tcp --checkpoint-store $ALL --timeout 120000"
 }
 save() { on -t 300 "$1" "ferry-vm checkpoint save $(vm "$1")"; }
 start() { on -t 300 "$1" "ferry-vm start $(vm "$1") --on-stale ${2:-fail}"; }

@@ -169,7 +169,7 @@ ok "the guest kept its memory: $(witness_since r0 "$since")" witness_since r0 "$
 nonce=$(witness_now r0 | cut -d' ' -f1)
 since=$(now_ms)
 on -t 900 "$at" \
-	"ferry-vm stop $vm --stop-mode checkpoint --checkpoint-store /run/thin --timeout 600000" &
+	"ferry-vm stop $vm --stop-mode checkpoint --checkpoint-store /run/thin --timeout 180000" &
 stopping=$!
 ok "with on_full=shutdown the guest is asked to shut down" wait_until "the shutdown request" 120 \
 	traced "$since" "$at ferry-vm stop shutdown-requested"

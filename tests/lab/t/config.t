@@ -9,7 +9,7 @@ FILE=/etc/ferry/vm1.xml
 KEPT=/var/lib/ferry/config/%etc%ferry%vm1.xml
 at=$(locate_resource vm1)
 to=$(peer_of "$at")
-here="--config $FILE --gate r0 --migration-transport tcp --node $at --timeout 180000"
+here="--config $FILE --gate r0 --migration-transport tcp --node $at --timeout 120000"
 owner_record() { on "$at" 'ferry-drbd owner-show --drbd-resource r0 --json'; }
 # refused PATTERN COMMAND: COMMAND fails on $at with that exit reason
 refused() {
@@ -77,7 +77,7 @@ is "the target has recreated the XML file, accessible only to root" \
 ok "the recreated XML file names its origin" \
 	on "$to" "head -n 1 $FILE | grep -q 'Recreated by Ferry from the running domain vm1'"
 ok "the recreated XML file passes validation" \
-	on -t 240 "$to" "ferry-vm validate --config $FILE --gate r0 --level 10 --timeout 180000"
+	on -t 240 "$to" "ferry-vm validate --config $FILE --gate r0 --level 10 --timeout 120000"
 
 on "$at" "echo '<!-- another -->' >>$FILE"
 sum=$(on "$at" "md5sum <$FILE")

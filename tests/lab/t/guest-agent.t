@@ -60,10 +60,10 @@ enter_maintenance
 vm="--config /etc/ferry/vm2.xml --gate r1 --node $at --migration-transport tcp"
 save() {
 	on -t 300 "$at" \
-		"ferry-vm checkpoint save $vm --timeout 240000 --checkpoint-freeze true $*" 2>&1
+		"ferry-vm checkpoint save $vm --timeout 180000 --checkpoint-freeze true $*" 2>&1
 }
-restore() { on -t 300 "$at" "ferry-vm start $vm --timeout 240000" 2>&1; }
-monitor() { on -t 100 "$at" "ferry-vm monitor --domain vm2 --timeout ${1:-60000}" 2>&1; }
+restore() { on -t 300 "$at" "ferry-vm start $vm --timeout 120000" 2>&1; }
+monitor() { on -t 100 "$at" "ferry-vm monitor --domain vm2 --timeout ${1:-30000}" 2>&1; }
 kill_save_at() { inject "$at" ferry-vm "$1"; save >"$OUTPUT"; injected "$at" ferry-vm "$1"; }
 
 ok "the guest's clock is set back before the killed save" set_clock_back

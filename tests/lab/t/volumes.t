@@ -59,7 +59,7 @@ ok "live, both disks: $(memory_kept "$since" | paste -sd' ')" memory_kept "$sinc
 on node3 "crm resource clear vm3" >/dev/null 2>&1
 wait_cluster_idle 60
 
-vm="--domain vm3 --gate r2 --node $at --migration-transport tcp --timeout 180000"
+vm="--domain vm3 --gate r2 --node $at --migration-transport tcp --timeout 120000"
 enter_maintenance
 nonce=$(witness_now r2 | cut -d' ' -f1)
 # refused VERB WORDS

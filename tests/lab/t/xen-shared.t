@@ -19,7 +19,7 @@ done
 ferry node1 configure vm2 --apply \
 	--params "'hypervisor=xen:///system migration_transport=tcp stop_mode=checkpoint'"
 expect_result "ferry configure adds the guest" 0
-scale_configured_timeouts
+scale_configured_timeouts vm2
 wait_until "the guest to boot" 300 test -s "$FERRY_LAB_DIR/witness.san" || bail_out "no guest"
 wait_cluster_idle 180
 boot=$(now_ms)

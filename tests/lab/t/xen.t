@@ -22,7 +22,7 @@ ok "a conversion is killed while the guest is saved" \
 	convert_killed node1 checkpoint-stored vm1
 ferry node1 convert vm1
 expect_result "repeating the command finishes it" 0 "managed by Pacemaker"
-scale_configured_timeouts
+scale_configured_timeouts vm1
 ok "the guest has its memory and disk" xen_goes_on vg0 "$boot"
 is "it runs on DRBD" "$(guest_disks node1 vm1)" \
 	"$(on node1 'drbdadm sh-dev vm1/0')"
@@ -54,7 +54,7 @@ ok "and back" move_by_hand node1 node2
 
 # --- a save that is killed halfway leaves the domain suspended, and libvirt unaware
 vm="--config /etc/ferry/vm1.xml --checkpoint-store volume:vm1/1"
-slow="$vm --timeout 600000"
+slow="$vm --timeout 480000"
 on -t 300 node2 "ferry-vm stop $slow --stop-mode checkpoint --checkpoint-bandwidth 1 & stop=\$!
 	until xl list vm1 | grep -q -e -ss-; do sleep 1; done
 	pkill -KILL -P \$stop; kill -KILL \$stop
@@ -79,7 +79,7 @@ expect_result "its resources are removed" 0
 ferry node2 configure vm1 --apply --dual-primary vm1 \
 	--params "'migration_transport=tcp stop_mode=checkpoint checkpoint_store=volume:vm1/1'"
 expect_result "it is configured for two Primaries" 0
-scale_configured_timeouts
+scale_configured_timeouts vm1
 ok "it has its memory and disk" xen_goes_on vg0 "$boot"
 wait_cluster_idle 300
 at=$(xen_nodes vm1)
