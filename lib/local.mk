@@ -502,6 +502,8 @@ libferry_a_SOURCES += \
 	lib/convert/definition.c \
 	lib/convert/definition.h \
 	lib/convert/drbd.c \
+	lib/convert/image.c \
+	lib/convert/image.h \
 	lib/convert/in_place.c \
 	lib/convert/in_place.h \
 	lib/convert/volumes.c \

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/convert/convert_priv.h"
+#include "lib/convert/image.h"
 #include "lib/convert/ops.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/firmware.h"
@@ -11,7 +12,6 @@
 #include "lib/resources/layout.h"
 #include "lib/resources/manage.h"
 #include "lib/resources/remove.h"
-#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
@@ -314,8 +314,12 @@ static int abort_to_plain(struct conversion *conv, const struct subject *guest,
 
 	if (guest->info.state == VIRT_OFF && gate_close(&gate, err) < 0)
 		return -EIO;
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		io_remove_file(conv->disks[i].dest);
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		int r = image_delete(conv->disks[i].dest, conv->image_id, err);
+
+		if (r < 0)
+			return r;
+	}
 	return convert_set_managed(conv, true, opts, err);
 }
 

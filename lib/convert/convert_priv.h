@@ -11,7 +11,10 @@
 
 /* copy.c */
 
-/* Load GUEST, and end a switch that was interrupted, which resumes it. */
+/*
+ * Load GUEST, and record the disks that libvirt has switched since CONV was written. A switch that
+ * was interrupted is ended, which resumes the guest.
+ */
 int copy_recover(struct conversion *conv, struct subject *guest, struct ferry_error *err);
 
 /* Copy and switch the remaining disks. The gate must be open. A stopped guest stays stopped. */
@@ -21,7 +24,10 @@ int copy_disks(struct conversion *conv, struct subject *guest, const struct conv
 /* Make the owner record name a running guest that is on DRBD, as if Ferry had started it. */
 int copy_adopt(const struct conversion *conv, const struct subject *guest, struct ferry_error *err);
 
-/* Cancel the copy of those disks, and leave a stopped guest stopped. */
+/*
+ * Cancel the copy of those disks, and leave a stopped guest stopped. Success proves that their
+ * destinations can be deleted.
+ */
 int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err);
 
 /* Check that the guest still has the disks of CONV, and read its definition again. */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/convert/convert_priv.h"
+#include "lib/convert/image.h"
 #include "lib/drbd/drbd.h"
 #include "lib/guest/firmware.h"
 #include "lib/guest/guest.h"
@@ -16,6 +17,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
 #include "lib/virt/block.h"
 
 #define POLL_MS 100
@@ -151,6 +153,15 @@ static int activate(struct conversion *conv, struct subject *guest, struct ferry
 	return create_paused(conv, guest, err);
 }
 
+/* In place of that of an earlier attempt, which libvirt would refuse. */
+static int create_image(const struct conversion *conv, const struct convert_disk *disk,
+			struct ferry_error *err)
+{
+	int r = image_delete(disk->dest, conv->image_id, err);
+
+	return r < 0 ? r : image_create(disk->dest, conv->image_id, err);
+}
+
 static int begin_copy(const struct conversion *conv, const struct subject *guest, unsigned int i,
 		      const struct convert_opts *opts, struct ferry_error *err)
 {
@@ -159,11 +170,10 @@ static int begin_copy(const struct conversion *conv, const struct subject *guest
 	const struct virt_block_copy copy = { .path = disk->dest,
 					      .is_device = !conv->to_plain,
 					      .bandwidth_mib = opts->bandwidth_mib ? share : 0 };
-	int r;
+	int r = conv->to_plain ? create_image(conv, disk, err) : 0;
 
-	if (conv->to_plain)
-		io_remove_file(disk->dest); /* of an earlier attempt */
-	r = virt_block_copy(guest->dom, disk->target, &copy, err);
+	if (r == 0)
+		r = virt_block_copy(guest->dom, disk->target, &copy, err);
 	if (r < 0)
 		error_context(err, "%s, disk %s", conv->domain, disk->target);
 	return r;
@@ -272,6 +282,28 @@ static int define(const struct conversion *conv, const struct subject *guest,
 	return virt_sync_definitions(err);
 }
 
+/*
+ * Anybody can pivot a copy that is ready. libvirt records that in the definition, which outlasts
+ * the domain and a crash, so a transient guest gets one before its disks are copied.
+ */
+static int track_pivots(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = guest->info.persistent ? 0 : define(conv, guest, err);
+
+	if (r < 0)
+		return r;
+	conv->tracked = true;
+	r = journal_write(conv, err);
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+static bool is_pivoted(const struct subject *guest, const struct convert_disk *disk)
+{
+	const struct domxml_disk *live = live_disk(guest, disk);
+
+	return live && strcmp(live->source, disk->dest) == 0;
+}
+
 int undefine_guest(const struct subject *guest, struct ferry_error *err)
 {
 	if (guest->info.persistent && virt_undefine(guest->dom, err) < 0)
@@ -337,20 +369,16 @@ static int end_switch(struct conversion *conv, struct subject *guest, struct fer
 
 	if (r < 0)
 		return r;
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		const struct domxml_disk *live = live_disk(guest, &conv->disks[i]);
-
-		if (live)
-			conv->disks[i].switched = strcmp(live->source, conv->disks[i].dest) == 0;
-	}
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		conv->disks[i].switched |= is_pivoted(guest, &conv->disks[i]);
 	if (conversion_switched(conv) > 0) {
+		conv->tracked = false;
 		if (journal_write(conv, err) < 0 || retire_sources(conv, guest, err) < 0)
 			return -EIO;
 		trace_event("switched", "%s", conv->domain);
-	} else if (!conv->was_persistent && undefine_guest(guest, err) < 0) {
-		return -EIO;
 	}
-	if (guest->info.state == VIRT_PAUSED_USER && !conv->created_paused) {
+	if (conv->step == CONVERT_SWITCH && guest->info.state == VIRT_PAUSED_USER &&
+	    !conv->created_paused) {
 		r = virt_resume(guest->dom, err);
 		if (r < 0)
 			return r;
@@ -383,10 +411,7 @@ static int switch_disks(struct conversion *conv, struct subject *guest, struct f
 	r = journal_write(conv, err);
 	if (r < 0)
 		return r;
-	/* libvirt records a pivot in the definition, which outlasts the domain. */
-	r = guest->info.persistent ? 0 : define(conv, guest, err);
-	if (r == 0)
-		r = virt_suspend(guest->dom, err);
+	r = virt_suspend(guest->dom, err);
 	trace_event("suspended", "%s", conv->domain);
 	if (r == 0)
 		r = save_firmware(conv, guest, err);
@@ -413,11 +438,31 @@ static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
 
 int copy_recover(struct conversion *conv, struct subject *guest, struct ferry_error *err)
 {
+	bool pivoted = false;
 	int r = subject_load(guest, conv->domain, err);
 
-	if (r < 0 || conv->step != CONVERT_SWITCH)
+	if (r < 0)
 		return r;
-	return end_switch(conv, guest, err);
+	if (conv->tracked && !guest->dom)
+		return error_set(err, OCF_ERR_GENERIC, ENOENT,
+				 "%s has been undefined, so nothing shows which disks have its "
+				 "latest data; define it again with those (its journal "
+				 "in " STATEFILE_LIB "/convert has the original XML)",
+				 conv->domain);
+	if (conv->step == CONVERT_SWITCH)
+		return end_switch(conv, guest, err);
+	if (conv->step != CONVERT_COPY || conversion_in_place(conv))
+		return 0;
+	/* The administrator may have pivoted a disk. Recording that can be interrupted too. */
+	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
+	     disk++) {
+		if (disk->switched || !is_pivoted(guest, disk))
+			continue;
+		log_warning("%s, disk %s: it has been pivoted to %s, so %s is outdated",
+			    conv->domain, disk->target, disk->dest, disk->source);
+		pivoted = true;
+	}
+	return pivoted || conversion_switched(conv) > 0 ? end_switch(conv, guest, err) : 0;
 }
 
 /* The administrator may have changed the guest during the copy, or during an interruption. */
@@ -451,7 +496,8 @@ static int copy_remaining(struct conversion *conv, struct subject *guest,
 {
 	int r = 0;
 
-	if (refresh_definition(conv, guest, err) < 0 || activate(conv, guest, err) < 0)
+	if (refresh_definition(conv, guest, err) < 0 || activate(conv, guest, err) < 0 ||
+	    track_pivots(conv, guest, err) < 0)
 		return -EIO;
 	for (unsigned int i = 0; r == 0 && i < conv->ndisks; i++)
 		if (!conv->disks[i].switched && !is_mirrored(guest, &conv->disks[i]))
@@ -460,7 +506,7 @@ static int copy_remaining(struct conversion *conv, struct subject *guest,
 		return r;
 	trace_event("copy-begin", "%s", conv->domain);
 
-	while (conv->step != CONVERT_FINISH) {
+	for (;;) {
 		/* The switch flushes and saves again, and then has little left to do. */
 		if (await_ready(conv, guest, opts, err) < 0 || flush_copies(conv, err) < 0 ||
 		    save_firmware(conv, guest, err) < 0 || refresh_definition(conv, guest, err) < 0)
@@ -469,10 +515,13 @@ static int copy_remaining(struct conversion *conv, struct subject *guest,
 		r = switch_uninterrupted(conv, guest, err);
 		if (r < 0)
 			return r;
-		if (conv->step != CONVERT_FINISH)
-			deadline_sleep(opts->deadline, RETRY_MS);
+		if (conv->step == CONVERT_FINISH)
+			return 0;
+		r = track_pivots(conv, guest, err);
+		if (r < 0)
+			return r;
+		deadline_sleep(opts->deadline, RETRY_MS);
 	}
-	return 0;
 }
 
 int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
@@ -480,13 +529,17 @@ int copy_disks(struct conversion *conv, struct subject *guest, const struct conv
 {
 	int r = conv->step == CONVERT_FINISH ? 0 : copy_remaining(conv, guest, opts, err);
 
-	if (r < 0 || !is_active(guest))
+	if (r < 0)
 		return r;
+	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
+		image_keep(conv->disks[i].dest, conv->image_id);
+	if (!is_active(guest))
+		return 0;
 	return is_only_for_copy(conv, guest) ? destroy(conv, guest, err)
 					     : check_disks(conv, guest->def, err);
 }
 
-int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int end_jobs(struct conversion *conv, struct subject *guest, struct ferry_error *err)
 {
 	int r = 0;
 
@@ -496,6 +549,39 @@ int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_err
 		if (is_mirrored(guest, &conv->disks[i]))
 			r = virt_block_end(guest->dom, conv->disks[i].target, false, err);
 	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+/* Any other disk may be an overlay of the destination, or a later copy of it. */
+static int check_on_sources(const struct conversion *conv, const struct subject *guest,
+			    struct ferry_error *err)
+{
+	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
+	     disk++) {
+		const struct domxml_disk *live = live_disk(guest, disk);
+
+		if (!disk->switched && (!live || strcmp(live->source, disk->source) != 0))
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "%s, disk %s: it is no longer %s, so the guest may need "
+					 "the copy %s; undo that change, and run this again",
+					 conv->domain, disk->target, disk->source, disk->dest);
+	}
+	return 0;
+}
+
+int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = end_jobs(conv, guest, err);
+
+	if (r == 0 && conv->step == CONVERT_COPY && guest->dom)
+		r = check_on_sources(conv, guest, err);
+	if (r < 0 || conversion_switched(conv) > 0)
+		return r;
+	conv->step = CONVERT_PREPARE;
+	conv->tracked = false;
+	r = journal_write(conv, err);
+	if (r < 0 || conv->was_persistent)
+		return r;
+	return undefine_guest(guest, err);
 }
 
 void block_interruptions(sigset_t *ret_old)

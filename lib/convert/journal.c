@@ -103,6 +103,10 @@ int conversion_from_json(struct json_object *obj, struct conversion *conv, struc
 	     replica_from_json(json_object_object_get(obj, "replica"), &conv->replica, err) < 0))
 		return -EINVAL;
 	conv->step = (enum convert_step)step;
+	conv->tracked = json_get_bool(obj, "tracked");
+	if (json_get_string(obj, "image_id")[0] &&
+	    json_read_string(obj, "image_id", nonce_valid, conv->image_id, NONCE_SIZE, err) < 0)
+		return -EINVAL;
 	conv->xml = g_strdup(json_get_string(obj, "xml"));
 	conv->params = g_strdup(json_get_string(obj, "params"));
 	if (json_array_length(disks) > DRBD_MAX_VOLUMES)
@@ -168,6 +172,8 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 	struct json_object *disks = json_object_new_array();
 
 	json_add(obj, "step", json_object_new_int((int)conv->step));
+	json_add(obj, "tracked", json_object_new_boolean(conv->tracked));
+	json_add_string(obj, "image_id", conv->image_id);
 	json_add(obj, "disks", disks);
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		struct json_object *disk = format_fields(disk_fields, &conv->disks[i]);

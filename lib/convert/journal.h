@@ -10,7 +10,7 @@
 #include "lib/convert/replica.h"
 
 enum convert_step {
-	CONVERT_PREPARE, /* the destinations have no data yet */
+	CONVERT_PREPARE, /* the destinations have no data that the sources lack */
 	CONVERT_COPY,
 	CONVERT_SWITCH, /* the guest is paused, and libvirt knows better which disks are switched */
 	CONVERT_FINISH, /* all disks are switched */
@@ -38,6 +38,8 @@ struct conversion {
 	char *params; /* of ocf:ferry:vm, as given; may be "" */
 	bool was_running, was_persistent, autostart;
 	bool created_paused; /* it was stopped, and has been created only to copy its disks */
+	bool tracked; /* libvirt has a definition, in which it records any pivot, also by hand */
+	char image_id[NONCE_SIZE]; /* marks the plain images as its own (image.h); may be "" */
 	bool has_replica; /* REPLICA is this conversion's work, so an abort deletes it */
 	struct replica replica;
 	unsigned int ndisks;

@@ -429,7 +429,7 @@ int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
 		needed += bytes[i];
 	}
 	if (needed <= available)
-		return 0;
+		return nonce_generate(conv->image_id, err);
 	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
 			 "--directory \"%s\": has %" PRIu64 " MiB free, and %s needs %" PRIu64
 			 "; name another",

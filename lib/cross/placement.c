@@ -9,6 +9,7 @@
 #include "lib/agent/vm_xml.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/convert/definition.h"
+#include "lib/convert/image.h"
 #include "lib/convert/lvm.h"
 #include "lib/cross/cross_priv.h"
 #include "lib/cross/networks.h"
@@ -485,65 +486,25 @@ int cross_plan(struct cross_end *end, struct json_object *request, struct json_o
 
 /* Creating and deleting */
 
-/*
- * Until the commit, an image has a second name, which proves that it is this migration's. Where
- * there are no hard links, that is an empty file. The caller frees the result.
- */
-static char *get_tag(const struct cross_record *record, const struct convert_disk *disk)
-{
-	return g_strconcat(disk->dest, ".new-", record->id, NULL);
-}
-
-/* Returns false with errno set. */
-static bool create_file(const char *path)
-{
-	ferry_autoclose int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-
-	return fd >= 0;
-}
-
 /* qemu-img alone would overwrite a file, and make a new one readable for all. */
 static int create_image(const struct cross_record *record, const struct convert_disk *disk,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
-	g_autofree char *size = g_strdup_printf("%" PRIu64, disk->bytes),
-			*tag = get_tag(record, disk);
+	g_autofree char *size = g_strdup_printf("%" PRIu64, disk->bytes);
 	const char *const argv[] = {
 		"qemu-img", "create", "-q", "-fqcow2", disk->dest, size, NULL
 	};
-	int r;
+	int r = image_create(disk->dest, record->id, err);
 
-	if (create_file(tag) && (link(tag, disk->dest) == 0 || create_file(disk->dest)))
-		return run_checked(argv, deadline, NULL, err);
-	r = error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", disk->dest, strerror(errno));
-	unlink(tag);
-	return r;
-}
-
-static int delete_image(const struct cross_record *record, const struct convert_disk *disk,
-			struct ferry_error *err)
-{
-	g_autofree char *tag = get_tag(record, disk);
-	struct stat ours, found;
-	int r = 0;
-
-	if (stat(tag, &ours) == 0 && stat(disk->dest, &found) == 0 &&
-	    (ours.st_ino == found.st_ino || ours.st_size == 0))
-		r = io_remove_file(disk->dest);
-	if (r == 0)
-		r = io_remove_file(tag);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", disk->dest, strerror(-r)) : 0;
+	return r < 0 ? r : run_checked(argv, deadline, NULL, err);
 }
 
 void cross_keep_storage(struct cross_end *end)
 {
 	const struct conversion *conv = &end->record.conv;
 
-	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++) {
-		g_autofree char *tag = get_tag(&end->record, &conv->disks[i]);
-
-		io_remove_file(tag);
-	}
+	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
+		image_keep(conv->disks[i].dest, end->record.id);
 }
 
 int cross_create_storage(struct cross_end *end, struct ferry_error *err)
@@ -575,7 +536,7 @@ int cross_delete_storage(struct cross_end *end, struct ferry_error *err)
 	if (conv->ndisks > 0 && !conv->to_plain)
 		return lvm_delete_tagged(end->record.id, opts.deadline, err);
 	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (delete_image(&end->record, &conv->disks[i], err) < 0)
+		if (image_delete(conv->disks[i].dest, end->record.id, err) < 0)
 			return -EIO;
 	return 0;
 }

@@ -214,6 +214,7 @@ UNIT_TESTS += \
 	tests/unit/operate/test_timeline
 
 UNIT_TESTS += \
+	tests/unit/convert/test_image \
 	tests/unit/convert/test_replica
 
 UNIT_TESTS += \
