@@ -65,8 +65,10 @@ int convert_set_managed(const struct conversion *conv, bool managed,
 
 	if (r <= 0)
 		return r;
-	return managed ? resources_manage(&resources.removal, opts->deadline, err)
-		       : resources_unmanage(&resources.removal, opts->deadline, err);
+	if (managed)
+		return resources_release(&resources.removal, opts->deadline, err);
+	return resources_hold(xmlDocGetRootElement(resources.cib), &resources.removal,
+			      opts->deadline, err);
 }
 
 /*

@@ -48,7 +48,7 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
 int convert_remove_replica(const struct conversion *conv, const struct convert_opts *opts,
 			   struct ferry_error *err);
 
-/* Begin or end the maintenance of CONV->instance and its parts, if the cluster has them. */
+/* Hold or release CONV->instance and its parts, if the cluster has them (resources/manage.h). */
 int convert_set_managed(const struct conversion *conv, bool managed,
 			const struct convert_opts *opts, struct ferry_error *err);
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
+#include "lib/resources/manage.h"
 #include "lib/util/xml.h"
 
 /* The examples' timeouts allow for this much memory. More is assumed to move at these rates. */
@@ -108,12 +109,12 @@ static void add_nvpairs(struct builder *b, xmlNode *resource, const char *kind, 
 
 static void add_meta(struct builder *b, xmlNode *resource, const char *words)
 {
-	const bool unmanaged = b->layout->unmanaged;
-	g_autofree char *all = g_strconcat(words, unmanaged ? " is-managed=false" : "", NULL);
-	g_auto(GStrv) pairs = g_strsplit(g_strstrip(all), " ", 0);
+	g_auto(GStrv) pairs = g_strsplit(words, " ", 0);
 
 	if (pairs[0])
 		add_nvpairs(b, resource, "meta_attributes", pairs);
+	if (b->layout->unmanaged)
+		resources_add_hold(resource, "is-managed", "false");
 }
 
 static xmlNode *add_primitive(struct builder *b, xmlNode *parent, const char *id,

@@ -34,7 +34,7 @@ struct layout {
 	char *const *filesystem; /* LAYOUT_CONTAINER_DRBD: those of ocf:heartbeat:Filesystem */
 	char *const *banned_nodes;
 	bool has_remote_nodes; /* the cluster has remote or guest nodes, which have no disks */
-	bool unmanaged; /* with is-managed=false */
+	bool unmanaged; /* with is-managed=false, until resources_release() */
 	bool stopped; /* the guest has target-role=Stopped */
 	const char *receiver; /* the ID of the cluster's ocf:ferry:receiver clone; NULL: none yet */
 };

@@ -13,6 +13,7 @@
 
 #define POLL_MS 250
 #define SETTLE_TIMEOUT_MS 600000
+#define HOLD_SUFFIX "-ferry-hold"
 
 int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
 				 struct ferry_error *err)
@@ -83,46 +84,76 @@ int resources_await_probes(const char *id, struct ferry_deadline deadline, struc
 	return await_idle(score, deadline, err);
 }
 
-static int set_meta(const char *id, const char *name, const char *value,
-		    struct ferry_deadline deadline, struct ferry_error *err)
+void resources_add_hold(xmlNode *resource, const char *name, const char *value)
 {
-	const char *const argv[] = {
-		"crm_resource", "--resource",	     id,    "--meta", "--set-parameter",
-		name,		"--parameter-value", value, NULL
-	};
+	g_autofree char *set_id = g_strconcat(cib_attr(resource, "id"), HOLD_SUFFIX, NULL);
+	g_autofree char *pair_id = g_strconcat(set_id, "-", name, NULL);
+	xmlNode *set = xmlNewChild(resource, NULL, BAD_CAST "meta_attributes", NULL);
+	xmlNode *pair = xmlNewChild(set, NULL, BAD_CAST "nvpair", NULL);
 
-	return run_checked(argv, deadline, NULL, err);
+	xmlSetProp(set, BAD_CAST "id", BAD_CAST set_id);
+	xmlSetProp(set, BAD_CAST "score", BAD_CAST "INFINITY");
+	xmlSetProp(pair, BAD_CAST "id", BAD_CAST pair_id);
+	xmlSetProp(pair, BAD_CAST "name", BAD_CAST name);
+	xmlSetProp(pair, BAD_CAST "value", BAD_CAST value);
 }
 
-int resources_unmanage(const struct removal *resources, struct ferry_deadline deadline,
-		       struct ferry_error *err)
+int resources_hold(const xmlNode *cib, const struct removal *resources,
+		   struct ferry_deadline deadline, struct ferry_error *err)
 {
+	xml_autodoc xmlDoc *doc = xmlNewDoc(BAD_CAST "1.0");
+	xmlNode *section = xmlNewDocNode(doc, NULL, BAD_CAST "resources", NULL);
+	g_autofree char *xml = NULL;
+	int r;
+
+	xmlDocSetRootElement(doc, section);
 	for (unsigned int i = 0; i < resources->resources->len; i++) {
-		int r = set_meta(resources->resources->pdata[i], "maintenance", "true", deadline,
-				 err);
+		const char *id = resources->resources->pdata[i];
+		g_autofree char *xpath = g_strdup_printf("resources/*[@id='%s']", id);
+		const xmlNode *present = xml_xpath_node(cib, xpath);
+		xmlNode *resource = xmlNewChild(section, NULL, present->name, NULL);
 
-		if (r < 0)
-			return r;
+		xmlSetProp(resource, BAD_CAST "id", BAD_CAST id);
+		resources_add_hold(resource, "maintenance", "true");
 	}
-	return await_idle(NULL, deadline, err);
+	r = xml_print(doc, &xml, err);
+	if (r < 0)
+		return r;
+	r = pacemaker_merge("resources", xml, deadline, err);
+	return r < 0 ? r : await_idle(NULL, deadline, err);
 }
 
-int resources_manage(const struct removal *resources, struct ferry_deadline deadline,
-		     struct ferry_error *err)
+/* Delete what the XPath step CHILD selects in each of the resources, in one transaction. */
+static int delete_meta(const struct removal *resources, const char *child,
+		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	static const char format[] = "%s/cib/configuration/resources/*[@id='%s']/meta_attributes/"
-				     "nvpair[@name='maintenance' or @name='is-managed']";
 	g_autoptr(GString) xpath = g_string_new(NULL);
 	int r;
 
 	for (unsigned int i = 0; i < resources->resources->len; i++)
-		g_string_append_printf(xpath, format, i ? "|" : "",
-				       (const char *)resources->resources->pdata[i]);
+		g_string_append_printf(xpath, "%s/cib/configuration/resources/*[@id='%s']/%s",
+				       i ? "|" : "", (const char *)resources->resources->pdata[i],
+				       child);
 	r = pacemaker_remove(xpath->str, deadline, err);
 	if (r < 0)
 		return r;
 	trace_event("managed", "%s", resources->vm);
 	return await_idle(NULL, deadline, err);
+}
+
+int resources_release(const struct removal *resources, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	return delete_meta(resources, "meta_attributes[@id=concat(../@id, '" HOLD_SUFFIX "')]",
+			   deadline, err);
+}
+
+int resources_manage(const struct removal *resources, struct ferry_deadline deadline,
+		     struct ferry_error *err)
+{
+	return delete_meta(resources,
+			   "meta_attributes/nvpair[@name='maintenance' or @name='is-managed']",
+			   deadline, err);
 }
 
 bool resources_is_managed(const xmlNode *cib, const char *id)
@@ -134,5 +165,10 @@ bool resources_is_managed(const xmlNode *cib, const char *id)
 
 int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
-	return set_meta(id, "target-role", "Stopped", deadline, err);
+	const char *const argv[] = {
+		"crm_resource", "--resource",	     id,	"--meta", "--set-parameter",
+		"target-role",	"--parameter-value", "Stopped", NULL
+	};
+
+	return run_checked(argv, deadline, NULL, err);
 }

@@ -22,11 +22,28 @@ int resources_refresh(const char *id, bool only_failures, struct ferry_deadline 
  */
 int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Put the guest's resources into maintenance, and wait until no action or monitor runs. */
-int resources_unmanage(const struct removal *resources, struct ferry_deadline deadline,
-		       struct ferry_error *err);
+/*
+ * A hold keeps Pacemaker from acting on a resource while a command works on it. It is a set of
+ * meta-attributes with an ID of its own, which overrides the administrator's and leaves them as
+ * they are. This adds one to the element RESOURCE, with the meta-attribute NAME=VALUE.
+ */
+void resources_add_hold(xmlNode *resource, const char *name, const char *value);
 
-/* Delete their meta-attributes maintenance and is-managed in one transaction; wait as above. */
+/*
+ * Put the guest's RESOURCES, which were found in CIB, into maintenance by holds, in one
+ * transaction. Waits until no action or monitor runs.
+ */
+int resources_hold(const xmlNode *cib, const struct removal *resources,
+		   struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Delete their holds, and wait as above. */
+int resources_release(const struct removal *resources, struct ferry_deadline deadline,
+		      struct ferry_error *err);
+
+/*
+ * Delete all their meta-attributes maintenance and is-managed, also the administrator's, and wait
+ * as above. This is for resources that are about to be stopped and deleted.
+ */
 int resources_manage(const struct removal *resources, struct ferry_deadline deadline,
 		     struct ferry_error *err);
 
