@@ -73,7 +73,7 @@ int convert_set_managed(const struct conversion *conv, bool managed,
 
 /*
  * Whether a conversion to DRBD has added its resources. Until then DRBD is its own. Returns 1 if
- * Pacemaker manages them too, so that the conversion is complete.
+ * Pacemaker manages the guest too, which may then have moved, so that it is too late for an abort.
  */
 static int check_instance(struct conversion *conv, const struct convert_opts *opts,
 			  struct ferry_error *err)
@@ -150,7 +150,10 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	return 0;
 }
 
-/* drbd_up() restores the fencing policy, whose handler needs the resources. */
+/*
+ * drbd_up() restores the fencing policy, whose handler needs the resources. So this is due even if
+ * the administrator has made Pacemaker manage them meanwhile.
+ */
 static int hand_to_pacemaker(const struct conversion *conv, const struct convert_opts *opts,
 			     struct ferry_error *err)
 {
@@ -272,8 +275,12 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
 	if (journal_write(conv, err) < 0 || copy_recover(conv, &guest, err) < 0)
 		return -EIO;
 	r = check_instance(conv, opts, err);
-	if (r == 0)
-		r = (conv->to_plain ? to_plain : to_drbd)(conv, &guest, opts, err);
+	if (r < 0)
+		return r;
+	if (conv->to_plain)
+		r = to_plain(conv, &guest, opts, err);
+	else
+		r = to_drbd(conv, &guest, opts, err);
 	return r < 0 ? r : journal_delete(conv, err);
 }
 
@@ -325,6 +332,18 @@ static int abort_to_plain(struct conversion *conv, const struct subject *guest,
 	return convert_set_managed(conv, true, opts, err);
 }
 
+/* Returns -EALREADY once that is done. */
+static int finish_instead(const struct conversion *conv, const struct convert_opts *opts,
+			  struct ferry_error *err)
+{
+	int r = hand_to_pacemaker(conv, opts, err);
+
+	if (r < 0)
+		return r;
+	r = journal_delete(conv, err);
+	return r < 0 ? r : -EALREADY;
+}
+
 int convert_abort(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
@@ -334,7 +353,7 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 		return -EIO;
 	r = check_instance(conv, opts, err);
 	if (r != 0)
-		return r < 0 || journal_delete(conv, err) < 0 ? -EIO : -EALREADY;
+		return r < 0 ? r : finish_instead(conv, opts, err);
 	if (conversion_in_place(conv) && !conv->to_plain) {
 		if (volumes_check_current(conv, &guest, opts, err) < 0)
 			return -EIO;
