@@ -514,6 +514,8 @@ libferry_a_SOURCES += \
 	lib/convert/ops.c \
 	lib/convert/ops.h \
 	lib/convert/plan.c \
+	lib/convert/relaunch.c \
+	lib/convert/relaunch.h \
 	lib/convert/replica.c \
 	lib/convert/replica.h \
 	lib/convert/steps.h

@@ -355,7 +355,7 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	if (r != 0)
 		return r < 0 ? r : finish_instead(conv, opts, err);
 	if (conversion_in_place(conv) && !conv->to_plain) {
-		if (volumes_check_current(conv, &guest, opts, err) < 0)
+		if (volumes_prepare_revert(conv, &guest, opts, err) < 0)
 			return -EIO;
 		conv->to_plain = true;
 		conv->step = CONVERT_PREPARE;

@@ -53,9 +53,9 @@ int volumes_plan(struct conversion *conv, const struct subject *guest,
 int volumes_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		    struct ferry_error *err);
 
-/* Fail unless the local volumes have all that the guest has written. */
-int volumes_check_current(const struct conversion *conv, const struct subject *guest,
-			  const struct convert_opts *opts, struct ferry_error *err);
+/* Make sure that this node has all that the guest has written, including its TPM state. */
+int volumes_prepare_revert(const struct conversion *conv, const struct subject *guest,
+			   const struct convert_opts *opts, struct ferry_error *err);
 
 /* Undo any part of that, but leave the DRBD resource, which is outdated then. */
 int volumes_revert(const struct conversion *conv, struct subject *guest,
@@ -70,6 +70,10 @@ int forget_replica(const struct conversion *conv, const struct convert_opts *opt
 /* Wait for the end of DRBD's handshake. */
 int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
 		     struct drbd_state *ret_state, struct ferry_error *err);
+
+/* Sum up one of drbdsetup's statistics, such as "written", over the volumes of RESOURCE. */
+int sum_statistic(const char *resource, const char *name, struct ferry_deadline deadline,
+		  uint64_t *ret_sum, struct ferry_error *err);
 
 /* Zero OWNER_AREA bytes at OFFSET of the block device FD, which is -1 after a failed open(). */
 int zero_range(int fd, uint64_t offset, struct ferry_error *err);

@@ -314,9 +314,14 @@ int undefine_guest(const struct subject *guest, struct ferry_error *err)
 /* For owner_disk_update(). No domain has this UUID, so every one is refused as foreign. */
 static int disown(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
+	static const char nobody[] = "00000000-0000-0000-0000-000000000000";
+
 	(void)arg;
 	(void)err;
-	strcpy(owner->uuid, "00000000-0000-0000-0000-000000000000");
+	/* Another write would make the guest's saved memory look outdated. */
+	if (strcmp(owner->uuid, nobody) == 0)
+		return 0;
+	strcpy(owner->uuid, nobody);
 	return owner->seq > 0;
 }
 

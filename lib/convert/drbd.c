@@ -175,18 +175,31 @@ int forget_replica(const struct conversion *conv, const struct convert_opts *opt
 	return r < 0 ? r : drbdadm("invalidate-remote", NULL, conv->resource, opts->deadline, err);
 }
 
+int sum_statistic(const char *resource, const char *name, struct ferry_deadline deadline,
+		  uint64_t *ret_sum, struct ferry_error *err)
+{
+	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
+				     "--statistics",	   resource,  NULL };
+	g_autofree char *key = g_strconcat(" ", name, ":", NULL), *out = NULL;
+	int r = run_checked(argv, deadline, &out, err);
+
+	*ret_sum = 0;
+	if (r < 0)
+		return r;
+	if (!strstr(out, key))
+		return error_set(err, OCF_ERR_GENERIC, ENODATA,
+				 "DRBD resource %s has no statistic '%s'", resource, name);
+	for (const char *p = out; (p = strstr(p, key)); p += strlen(key))
+		*ret_sum += g_ascii_strtoull(p + strlen(key), NULL, 10);
+	return 0;
+}
+
 /* In bytes; 0 if unknown. */
 static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline deadline)
 {
-	static const char key[] = " out-of-sync:";
-	const char *const argv[] = { drbd_setup_program(), "events2", "--now",
-				     "--statistics",	   resource,  NULL };
-	g_autofree char *out = NULL;
-	uint64_t kib = 0;
+	uint64_t kib;
 
-	run_checked(argv, deadline, &out, NULL);
-	for (const char *p = out; p && (p = strstr(p, key)); p += strlen(key))
-		kib += g_ascii_strtoull(p + strlen(key), NULL, 10);
+	sum_statistic(resource, "out-of-sync", deadline, &kib, NULL);
 	return kib * 1024;
 }
 

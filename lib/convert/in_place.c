@@ -4,12 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
 #include "lib/convert/convert_priv.h"
+#include "lib/convert/relaunch.h"
 #include "lib/disk/disk.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/sections.h"
@@ -17,21 +17,18 @@
 #include "lib/guest/firmware.h"
 #include "lib/guest/guest.h"
 #include "lib/owner/disk.h"
+#include "lib/util/blockdev.h"
 #include "lib/util/io.h"
-#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/virt/save.h"
 
 #define MIB (1024 * 1024)
 #define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */
 #define RESYNC_TIMEOUT_MS 120000
+#define QUERY_TIMEOUT_MS 30000
 #define CONFIG_MAX (8 * 1024 * 1024)
 #define FENCE FERRY_SBINDIR "/ferry-fence"
-
-/* The guest's memory, only while it has no QEMU. */
-static const struct statefile image_file = { STATEFILE_LIB "/adopt", ".save", name_valid };
 
 static int load_conf(struct json_object *args, struct ferry_deadline deadline,
 		     struct drbd_conf *ret_conf, struct ferry_error *err)
@@ -136,10 +133,9 @@ static int check_live(const struct subject *guest, const struct drbd_conf *conf,
 		return 0;
 	if (virt_get_xml(guest->dom, &live, err) < 0 || make_gated(live, "", conf, &gated, err) < 0)
 		return -EINVAL;
-	io_make_dirs(image_file.dir, 0700);
-	if (io_free_space(image_file.dir) / MIB < guest->def->memory_mib)
+	if (relaunch_free_space() / MIB < guest->def->memory_mib)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
-				 "%s has no space for the guest's memory", image_file.dir);
+				 STATEFILE_LIB " has no space for the guest's memory");
 	return 0;
 }
 
@@ -178,9 +174,7 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 	if (domxml_new(xml, strlen(xml), &def, err) < 0 || subject_load(&guest, def->name, err) < 0)
 		return -EINVAL;
 	json_add_string(reply, "xml", xml);
-	json_add(reply, "has_image",
-		 json_object_new_boolean(
-			 statefile_exists(&image_file, json_get_string(args, "drbd"))));
+	json_add(reply, "has_image", json_object_new_boolean(relaunch_has_image(def->name)));
 	if (json_get_string(args, "drbd")[0] &&
 	    inspect_drbd(args, &guest, xml, reply, deadline, &obstacle) < 0)
 		json_add_string(reply, "obstacle", obstacle.text);
@@ -201,8 +195,6 @@ static int run_extend(struct json_object *args, struct json_object *reply,
 	(void)reply;
 	if (load_conf(args, deadline, &conf, err) < 0 || check_extensible(&conf, deadline, err) < 0)
 		return -EINVAL;
-	if (statefile_remove(&image_file, conf.resource, err) < 0)
-		return -EIO;
 	return run_checked(argv, deadline, NULL, err);
 }
 
@@ -364,66 +356,56 @@ const struct node_op in_place_op_configure = { "in-place-configure", run_configu
 
 /* The switch */
 
-static int save(struct subject *guest, const struct drbd_conf *conf, const char *image,
-		struct ferry_error *err)
+static bool is_behind_gate(const void *arg, const struct domxml *def)
 {
-	g_autofree char *live = NULL, *gated = NULL;
+	char gate[NAME_SIZE];
 
-	if (guest->info.state != VIRT_RUNNING)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it",
-				 guest->info.name, virt_state_name(guest->info.state));
-	/* A definition with the old disks could be started behind the cluster's back. */
-	if (virt_get_xml(guest->dom, &live, err) < 0 ||
-	    make_gated(live, "", conf, &gated, err) < 0 ||
-	    (guest->info.persistent && virt_undefine(guest->dom, err) < 0))
-		return -EIO;
-	trace_event("checkpoint-begin", "%s", guest->info.name);
-	return virt_save_file(guest->dom, image, gated, err);
+	(void)arg;
+	return domxml_find_gate(def, gate);
 }
 
-/* Whatever has opened the gate for another boot has claimed an epoch. */
-static int restore(const struct subject *guest, const struct drbd_conf *conf, const char *image,
-		   struct ferry_error *err)
+static int format_gated(const void *arg, const char *xml, char **ret_xml, struct ferry_error *err)
 {
-	struct owner_record owner;
-	enum owner_state state;
-
-	if (owner_disk_read(conf->minors[0], deadline_in(RESYNC_TIMEOUT_MS), &state, &owner, NULL,
-			    0, err) < 0)
-		return -EIO;
-	if (state != OWNER_VALID || owner.epoch != 0)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "the guest has run since it was saved");
-	return virt_restore_file(guest->conn, image, NULL, err);
+	return make_gated(xml, "", arg, ret_xml, err);
 }
 
-/* The image is deleted before the guest runs again, so it can never be older than the disk. */
+/*
+ * The guest may be booted by hand on either node. DRBD's own count includes the peer's writes, but
+ * is rounded to KiB. The backing device's would include DRBD's metadata.
+ */
+static int count_writes(const void *arg, uint64_t *ret_count, struct ferry_error *err)
+{
+	const struct drbd_conf *conf = arg;
+	int r = sum_statistic(conf->resource, "written", deadline_in(QUERY_TIMEOUT_MS), ret_count,
+			      err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conf->nvolumes; i++) {
+		uint64_t sectors;
+
+		r = blockdev_written(DRBD_BLOCK_MAJOR, (unsigned int)conf->minors[i], &sectors);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r,
+					 "/dev/drbd%d: cannot read its statistics",
+					 conf->minors[i]);
+		*ret_count += sectors;
+	}
+	return 0;
+}
+
 static int move_behind_gate(struct subject *guest, const char *name, const struct drbd_conf *conf,
 			    struct ferry_error *err)
 {
-	g_autofree char *image = statefile_path(&image_file, conf->resource, NULL);
-	char gate[NAME_SIZE];
+	const struct relaunch relaunch = { .domain = name,
+					   .resource = conf->resource,
+					   .to_gate = true,
+					   .is_done = is_behind_gate,
+					   .format = format_gated,
+					   .count_writes = count_writes,
+					   .arg = conf };
 
-	if (guest->info.state != VIRT_OFF && !domxml_find_gate(guest->def, gate) &&
-	    (save(guest, conf, image, err) < 0 || subject_load(guest, name, err) < 0))
-		return -EIO;
-	trace_event("checkpoint-stored", "%s", name);
-	if (guest->info.state == VIRT_OFF && statefile_exists(&image_file, conf->resource) &&
-	    (restore(guest, conf, image, err) < 0 || subject_load(guest, name, err) < 0)) {
-		error_context(err, "%s has no QEMU; to give up its memory, delete %s", name, image);
-		return -EIO;
-	}
-	if (statefile_remove(&image_file, conf->resource, err) < 0)
-		return -EIO;
-	/* libvirt's reason for the pause after a restore is "migrating". */
-	if (guest->info.state == VIRT_OFF || guest->info.state == VIRT_RUNNING ||
-	    guest->info.meta.state != RUN_META_NONE)
-		return 0;
-	trace_event("restored", "%s", name);
-	if (virt_resume(guest->dom, err) < 0)
-		return -EIO;
-	trace_event("resumed", "%s", name);
-	return subject_load(guest, name, err);
+	return relaunch_guest(&relaunch, guest, err);
 }
 
 static int run_switch(struct json_object *args, struct json_object *reply,
@@ -432,7 +414,6 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	char name[NAME_SIZE], node[NAME_SIZE];
 	struct drbd_conf conf;
-	sigset_t old;
 	int r;
 
 	(void)reply;
@@ -442,11 +423,9 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	    await_redundancy(conf.resource, deadline, err) < 0 ||
 	    disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
 			 err) < 0 ||
-	    gate_open(&conf, deadline, err) < 0 || subject_load(&guest, name, err) < 0)
+	    gate_open(&conf, deadline, err) < 0)
 		return -EIO;
-	block_interruptions(&old);
 	r = move_behind_gate(&guest, name, &conf, err);
-	sigprocmask(SIG_SETMASK, &old, NULL);
 	if (virt_find_instance(name, NULL) == 0 &&
 	    gate_close(&(struct gate_opts){ .resource = conf.resource, .deadline = deadline },
 		       err) < 0)

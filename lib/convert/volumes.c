@@ -11,30 +11,22 @@
 
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/lvm.h"
+#include "lib/convert/relaunch.h"
 #include "lib/drbd/drbd.h"
 #include "lib/guest/firmware.h"
-#include "lib/util/io.h"
+#include "lib/util/blockdev.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/virt/save.h"
 
 #define MIB (1024 * 1024)
-#define STAT_FILE_MAX 4096
 
 /* A checkpoint has the guest's memory, a little for each page, and its devices and manifest. */
 #define CHECKPOINT_PAGE_SHARE 128
 #define CHECKPOINT_EXTRA_MIB 48
 
-/* The guest's memory, until it runs again. It is not flushed. */
-static const struct statefile image_file = { STATEFILE_LIB "/convert", ".save", domain_name_valid };
-
-/*
- * These do not survive a reboot. The first makes the image valid: it has the guest's "xml", and the
- * "writes" to its volumes until the save. The second names the instance that ran when one grew.
- */
-static const struct statefile saved_file = { STATEFILE_RUN "/convert", ".json", domain_name_valid };
+/* Names the instance that ran when a volume grew. It does not survive a reboot. */
 static const struct statefile grown_file = { STATEFILE_RUN "/convert", ".grown",
 					     domain_name_valid };
 
@@ -141,9 +133,7 @@ int volumes_plan(struct conversion *conv, const struct subject *guest,
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "--vg \"%s\": in place, the disks stay in %s; leave it out",
 				 opts->vg, replica->vg);
-	if (conv->was_running &&
-	    (io_make_dirs(STATEFILE_LIB, 0755) < 0 ||
-	     io_free_space(STATEFILE_LIB) / MIB < memory_mib + CHECKPOINT_EXTRA_MIB))
+	if (conv->was_running && relaunch_free_space() / MIB < memory_mib + CHECKPOINT_EXTRA_MIB)
 		return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
 				 STATEFILE_LIB " needs %" PRIu64 " MiB free, for the memory of %s",
 				 memory_mib + CHECKPOINT_EXTRA_MIB, conv->domain);
@@ -296,161 +286,63 @@ static int for_each_volume(const struct conversion *conv,
 
 /* The switch, in either direction */
 
-static bool is_on_destinations(const struct conversion *conv, const struct subject *guest)
+static bool is_on_destinations(const void *arg, const struct domxml *def)
 {
-	const struct domxml_disk *live = definition_find_disk(guest->def, conv->disks[0].target);
+	const struct conversion *conv = arg;
+	const struct domxml_disk *live = definition_find_disk(def, conv->disks[0].target);
 
 	return live && strcmp(live->source, conv->disks[0].dest) == 0;
 }
 
-/* Sectors that have been written to or discarded from the volumes (Documentation/block/stat.rst).
- */
-static int count_writes(const struct conversion *conv, uint64_t *ret_sectors,
-			struct ferry_error *err)
+static int format_destinations(const void *arg, const char *xml, char **ret_xml,
+			       struct ferry_error *err)
 {
+	g_autofree struct conversion *live = g_memdup2(arg, sizeof *live);
+
+	live->xml = (char *)xml;
+	return definition_format(live, true, ret_xml, err);
+}
+
+/* On the logical volumes, which all writes reach, whether they pass through DRBD or not. */
+static int count_writes(const void *arg, uint64_t *ret_sectors, struct ferry_error *err)
+{
+	const struct conversion *conv = arg;
+
 	*ret_sectors = 0;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		ferry_cleanup(names_clear) struct names names = get_names(conv, i);
-		g_autofree char *old = g_strconcat("/dev/", names.old, NULL), *path = NULL,
-				*text = NULL;
-		uint64_t written, discarded;
+		g_autofree char *old = g_strconcat("/dev/", names.old, NULL);
 		struct stat st = { 0 };
+		uint64_t sectors;
+		int r;
 
 		if (stat(names.link, &st) < 0)
 			stat(old, &st);
-		path = g_strdup_printf("/sys/dev/block/%u:%u/stat", major(st.st_rdev),
-				       minor(st.st_rdev));
-		if (io_read_file(path, STAT_FILE_MAX, &text, NULL) < 0 ||
-		    sscanf(text,
-			   "%*s %*s %*s %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %" SCNu64,
-			   &written, &discarded) != 2)
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "%s: cannot read its statistics", names.old);
-		*ret_sectors += written + discarded;
+		r = blockdev_written(major(st.st_rdev), minor(st.st_rdev), &sectors);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read its statistics",
+					 names.old);
+		*ret_sectors += sectors;
 	}
 	return 0;
-}
-
-static int save(const struct conversion *conv, struct subject *guest, const char *image,
-		struct ferry_error *err)
-{
-	json_auto struct json_object *saved = json_object_new_object();
-	g_autofree char *xml = NULL;
-	uint64_t writes;
-
-	if (guest->info.state != VIRT_RUNNING)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
-				 virt_state_name(guest->info.state));
-	/* Nothing should boot it while its memory is in the image. */
-	if (count_writes(conv, &writes, err) < 0 ||
-	    statefile_remove(&saved_file, conv->domain, err) < 0 ||
-	    undefine_guest(guest, err) < 0 || virt_get_xml(guest->dom, &xml, err) < 0)
-		return -EIO;
-	trace_event("checkpoint-begin", "%s", conv->domain);
-	if (virt_save_file(guest->dom, image, NULL, err) < 0) {
-		statefile_remove(&image_file, conv->domain, NULL);
-		return -EIO;
-	}
-	if (count_writes(conv, &writes, err) < 0)
-		return -EIO;
-	json_add_string(saved, "xml", xml);
-	json_add(saved, "writes", json_object_new_uint64(writes));
-	if (statefile_write_json(&saved_file, conv->domain, saved, err) < 0)
-		return -EIO;
-	trace_event("checkpoint-stored", "%s", conv->domain);
-	return subject_load(guest, conv->domain, err);
-}
-
-/* Unless the image is older than the volumes, or may be. */
-static int restore(const struct conversion *conv, struct subject *guest, const char *image,
-		   struct ferry_error *err)
-{
-	g_autofree struct conversion *live = g_memdup2(conv, sizeof *conv);
-	json_auto struct json_object *saved = NULL;
-	g_autofree char *xml = NULL;
-	uint64_t writes;
-
-	if (count_writes(conv, &writes, err) < 0)
-		return -EIO;
-	if (statefile_read_json(&saved_file, conv->domain, &saved, NULL) < 0 ||
-	    (uint64_t)json_get_number(saved, "writes") != writes) {
-		trace_event("checkpoint-refused", "%s", conv->domain);
-		log_warning("%s: discarding its saved memory, which may be older than its disks",
-			    conv->domain);
-		return 0;
-	}
-	live->xml = (char *)json_get_string(saved, "xml");
-	if (definition_format(live, true, &xml, err) < 0 ||
-	    virt_restore_file(guest->conn, image, xml, err) < 0) {
-		error_context(err, "%s is saved; to give up its memory, delete %s", conv->domain,
-			      image);
-		return -EIO;
-	}
-	trace_event("restored", "%s", conv->domain);
-	return subject_load(guest, conv->domain, err);
-}
-
-static int resume(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
-{
-	if (virt_resume(guest->dom, err) < 0)
-		return -EIO;
-	trace_event("resumed", "%s", conv->domain);
-	return subject_load(guest, conv->domain, err);
-}
-
-/* The job may be the save or the restore of a run that was killed. */
-static int check_idle(const struct conversion *conv, const struct subject *guest,
-		      struct ferry_error *err)
-{
-	if (guest->info.state == VIRT_OFF && virt_find_instance(conv->domain, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s runs outside libvirt; shut it down", conv->domain);
-	if (guest->info.state != VIRT_OFF && virt_job_active(guest->dom, NULL) != 0)
-		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is busy; wait for its job",
-				 conv->domain);
-	return 0;
-}
-
-static int switch_guest(const struct conversion *conv, struct subject *guest,
-			struct ferry_error *err)
-{
-	g_autofree char *image = statefile_path(&image_file, conv->domain, NULL);
-	const bool was_saved = statefile_exists(&saved_file, conv->domain);
-
-	if (check_idle(conv, guest, err) < 0)
-		return -EBUSY;
-	if (guest->info.state != VIRT_OFF && !is_on_destinations(conv, guest) &&
-	    ((was_saved && guest->info.state != VIRT_RUNNING && resume(conv, guest, err) < 0) ||
-	     save(conv, guest, image, err) < 0))
-		return -EIO;
-	if (guest->info.state == VIRT_OFF && statefile_exists(&image_file, conv->domain) &&
-	    restore(conv, guest, image, err) < 0)
-		return -EIO;
-	if (guest->info.state != VIRT_OFF && guest->info.state != VIRT_RUNNING &&
-	    statefile_exists(&saved_file, conv->domain) && resume(conv, guest, err) < 0)
-		return -EIO;
-	if (statefile_remove(&saved_file, conv->domain, err) < 0 ||
-	    statefile_remove(&grown_file, conv->domain, err) < 0)
-		return -EIO;
-	return statefile_remove(&image_file, conv->domain, err);
 }
 
 /* Leave the guest, if it is active, running on the destinations in CONV. */
-static int switch_uninterrupted(const struct conversion *conv, struct subject *guest,
-				struct ferry_error *err)
+static int switch_guest(const struct conversion *conv, struct subject *guest,
+			struct ferry_error *err)
 {
-	sigset_t old;
-	int r = subject_load(guest, conv->domain, err);
+	const struct relaunch relaunch = {
+		.domain = conv->domain,
+		.resource = conv->resource,
+		.to_gate = !conv->to_plain && replica_is_gated(&conv->replica),
+		.is_done = is_on_destinations,
+		.format = format_destinations,
+		.count_writes = count_writes,
+		.arg = conv,
+	};
+	int r = relaunch_guest(&relaunch, guest, err);
 
-	if (r == 0 && guest->info.state == VIRT_STRANDED)
-		r = virt_undo_suspend(guest->dom, err) < 0 ? -EIO
-							   : subject_load(guest, conv->domain, err);
-	if (r < 0)
-		return r;
-	block_interruptions(&old);
-	r = switch_guest(conv, guest, err);
-	sigprocmask(SIG_SETMASK, &old, NULL);
-	return r;
+	return r < 0 ? r : statefile_remove(&grown_file, conv->domain, err);
 }
 
 /* Not of a guest that has been saved: libvirt has deleted its TPM state. */
@@ -479,7 +371,7 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 		return -EIO;
 	if (replica_is_gated(&conv->replica) && save_firmware(conv, guest, err) < 0)
 		return -EIO;
-	if (switch_uninterrupted(conv, guest, err) < 0 || undefine_guest(guest, err) < 0)
+	if (switch_guest(conv, guest, err) < 0 || undefine_guest(guest, err) < 0)
 		return -EIO;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched = true;
@@ -502,18 +394,25 @@ int volumes_convert(struct conversion *conv, struct subject *guest, const struct
 
 /* Reverting */
 
+static int attach_again(const struct conversion *conv, const struct convert_opts *opts,
+			struct ferry_error *err)
+{
+	int r = for_each_volume(conv, prepare_volume, opts, err);
+
+	return r < 0 ? r : attach_drbd(conv, opts, err);
+}
+
 /* DRBD detaches a disk that fails, and then only the peer has the guest's data. */
-int volumes_check_current(const struct conversion *conv, const struct subject *guest,
-			  const struct convert_opts *opts, struct ferry_error *err)
+static int check_current(const struct conversion *conv, const struct subject *guest,
+			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
 
-	if (conv->step != CONVERT_FINISH && !(guest->def && is_on_destinations(conv, guest)))
+	if (conv->step != CONVERT_FINISH && !(guest->def && is_on_destinations(conv, guest->def)))
 		return 0;
 	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0)
 		return -EIO;
-	if (state.role != DRBD_PRIMARY && (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
-					   attach_drbd(conv, opts, err) < 0 ||
+	if (state.role != DRBD_PRIMARY && (attach_again(conv, opts, err) < 0 ||
 					   await_connection(conv, opts->deadline, &state, err) < 0))
 		return -EIO;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
@@ -523,6 +422,36 @@ int volumes_check_current(const struct conversion *conv, const struct subject *g
 					 "that first",
 					 i, conv->resource);
 	return 0;
+}
+
+/*
+ * libvirt has deleted the TPM state if the guest was saved, or has stopped, without its definition.
+ * The UEFI variables stay, and are at least as new as their replica.
+ */
+static int fetch_tpm_state(const struct conversion *conv, const struct subject *guest,
+			   const struct convert_opts *opts, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r;
+
+	if (guest->dom || conv->step == CONVERT_PREPARE || !replica_is_gated(&conv->replica))
+		return 0;
+	r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
+	if (r < 0 || !def->firmware.tpm[0] || access(def->firmware.tpm, F_OK) == 0)
+		return r;
+	r = attach_again(conv, opts, err);
+	if (r < 0)
+		return r;
+	def->firmware.nvram[0] = '\0';
+	return firmware_install(conv->resource, def->uuid, &def->firmware, err);
+}
+
+int volumes_prepare_revert(const struct conversion *conv, const struct subject *guest,
+			   const struct convert_opts *opts, struct ferry_error *err)
+{
+	int r = check_current(conv, guest, opts, err);
+
+	return r < 0 ? r : fetch_tpm_state(conv, guest, opts, err);
 }
 
 int volumes_revert(const struct conversion *conv, struct subject *guest,
@@ -535,7 +464,7 @@ int volumes_revert(const struct conversion *conv, struct subject *guest,
 	if (conv->instance[0])
 		disown_replica(conv);
 	if (for_each_volume(conv, revert_volume, opts, err) < 0 ||
-	    switch_uninterrupted(back, guest, err) < 0)
+	    switch_guest(back, guest, err) < 0)
 		return -EIO;
 	if (conv->was_persistent && !guest->info.persistent &&
 	    (virt_define(guest->conn, conv->xml, err) < 0 || virt_sync_definitions(err) < 0))

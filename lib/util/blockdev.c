@@ -50,6 +50,24 @@ int blockdev_sectors(unsigned int major, unsigned int minor, uint64_t *ret_secto
 	return read_number(major, minor, "size", ret_sectors);
 }
 
+int blockdev_written(unsigned int major, unsigned int minor, uint64_t *ret_sectors)
+{
+	ferry_autofree char *text = NULL;
+	uint64_t written, discarded;
+	char path[64];
+	int r;
+
+	snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major, minor);
+	r = io_read_file(path, 4096, &text, NULL);
+	if (r < 0)
+		return r;
+	if (sscanf(text, "%*s %*s %*s %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %" SCNu64,
+		   &written, &discarded) != 2)
+		return -EINVAL;
+	*ret_sectors = written + discarded;
+	return 0;
+}
+
 unsigned int blockdev_block_size(unsigned int major, unsigned int minor)
 {
 	uint64_t bytes = 0;

@@ -12,6 +12,12 @@ int blockdev_path(unsigned int major, unsigned int minor, char *ret_path, size_t
 /* Get the size in 512-byte sectors. Returns 0 or -errno. */
 int blockdev_sectors(unsigned int major, unsigned int minor, uint64_t *ret_sectors);
 
+/*
+ * Get the sectors that have been written or discarded since the device was created. Returns 0 or
+ * -errno. Source: Documentation/block/stat.rst of Linux.
+ */
+int blockdev_written(unsigned int major, unsigned int minor, uint64_t *ret_sectors);
+
 /* The logical block size in bytes, or 0 if unknown. */
 unsigned int blockdev_block_size(unsigned int major, unsigned int minor);
 

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Giving a running guest other paths to the same disks: it is saved to a file, and restored with
+ * changed XML. A conversion in place, its abort, and an adoption do this.
+ *
+ * The memory is restored only if nothing has written to the disks since the guest was paused. The
+ * proof is a count of writes that is recorded before the save begins, and does not survive a
+ * reboot. An image without that proof is set aside, never deleted. See doc/design/conversion.md.
+ */
+#pragma once
+
+#include "lib/convert/steps.h"
+
+struct relaunch {
+	const char *domain;
+	const char *resource; /* of DRBD */
+	bool to_gate; /* the guest gets the gate of RESOURCE, which is open */
+
+	/* Whether DEF, an active domain, has the new paths. */
+	bool (*is_done)(const void *arg, const struct domxml *def);
+	/* XML with the new paths, which the caller frees. Returns 0 or -errno. */
+	int (*format)(const void *arg, const char *xml, char **ret_xml, struct ferry_error *err);
+	/* A number that changes with every write to the disks. Returns 0 or -errno. */
+	int (*count_writes)(const void *arg, uint64_t *ret_count, struct ferry_error *err);
+	const void *arg;
+};
+
+/*
+ * Leave the guest, if it is active or saved, running on the new paths. If it is saved for that,
+ * it is undefined. GUEST is loaded again. This can be repeated after an error or an interruption,
+ * also with other paths. Signals that would end the process wait meanwhile. Returns 0 or -errno.
+ */
+int relaunch_guest(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err);
+
+/* Whether this node has the saved memory of DOMAIN. */
+bool relaunch_has_image(const char *domain);
+
+/* The bytes that are free for the saved memory. */
+uint64_t relaunch_free_space(void);
