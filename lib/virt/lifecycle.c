@@ -52,9 +52,17 @@ int virt_suspend(struct virt_dom *dom, struct ferry_error *err)
 
 int virt_resume(struct virt_dom *dom, struct ferry_error *err)
 {
-	if (dom->api->virDomainResume(dom->dom) < 0)
-		return virt_api_error(dom->api, err, "cannot resume the domain");
-	return 0;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_info info;
+	int r;
+
+	if (dom->api->virDomainResume(dom->dom) == 0)
+		return 0;
+	r = virt_api_error(dom->api, &cause, "cannot resume the domain");
+	/* libvirt refuses if it has just resumed the domain itself, as after a failed migration. */
+	if (virt_get_info(dom, &info, NULL) == 0 && info.state == VIRT_RUNNING)
+		return 0;
+	return error_set(err, cause.code, -r, "%s", cause.text);
 }
 
 static int get_xml(struct virt_dom *dom, unsigned int flags, char **ret_xml,

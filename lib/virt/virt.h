@@ -85,7 +85,7 @@ int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct fe
 /* Wake up a domain from VIRT_PMSUSPENDED. Asynchronous. */
 int virt_wake_up(struct virt_dom *dom, struct ferry_error *err);
 
-/* Pause or resume the vCPUs. */
+/* Pause or resume the vCPUs. Both succeed if the domain is in that state already. */
 int virt_suspend(struct virt_dom *dom, struct ferry_error *err);
 int virt_resume(struct virt_dom *dom, struct ferry_error *err);
 
