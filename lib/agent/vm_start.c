@@ -9,6 +9,7 @@
 #include "lib/checkpoint/keyring.h"
 #include "lib/cluster/history.h"
 #include "lib/disk/takeover_lock.h"
+#include "lib/gate/firmware.h"
 #include "lib/guest/activate.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/migration/recover.h"
@@ -275,6 +276,9 @@ static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
 
 	inactive = vm->info.state == VIRT_OFF;
 	if (inactive) {
+		/* After a cleanup, no stop has followed the end of the guest's last QEMU. */
+		if (vm->opts->gate)
+			gate_replicator_stop(vm->opts->gate, vm->opts->deadline);
 		r = create_domain(vm, err);
 		if (r < 0)
 			return r;

@@ -17,6 +17,7 @@
 #include "lib/checkpoint/store.h"
 #include "lib/cluster/history.h"
 #include "lib/disk/takeover_lock.h"
+#include "lib/gate/firmware.h"
 #include "lib/guest/agent.h"
 #include "lib/migration/recover.h"
 #include "lib/storage/storage.h"
@@ -396,6 +397,9 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 			return r;
 	}
 
+	/* The guest may be booted again without a stop of its gate. */
+	if (opts->gate)
+		gate_replicator_stop(opts->gate, opts->deadline);
 	if (needs_recovery) {
 		r = migration_recover(vm->domain, opts, err);
 		if (r < 0)

@@ -5,19 +5,36 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/gate/device.h"
 #include "lib/util/blockdev.h"
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/statefile.h"
 
 #define DIRECT_IO_ALIGNMENT 4096
+#define SNAPSHOT_TRIES 100
+#define LAST_COPY_TIMEOUT_MS 10000
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".firmware", name_valid };
+
+/* Names the local files while they may be newer than the replica. */
+static const struct statefile pending_file = { STATEFILE_RUN "/firmware", ".json", name_valid };
+
+/* The files whose last copy has failed, by the domain's UUID. */
+static const struct statefile unsaved_files[FIRMWARE_FILES] = {
+	[FIRMWARE_NVRAM] = { STATEFILE_LIB "/firmware", ".nvram", uuid_valid },
+	[FIRMWARE_TPM] = { STATEFILE_LIB "/firmware", ".tpm", uuid_valid },
+};
+
+static const char
+	*const file_keys[FIRMWARE_FILES] = { [FIRMWARE_NVRAM] = "nvram", [FIRMWARE_TPM] = "tpm" };
 
 struct replica {
 	int fd;
@@ -75,8 +92,9 @@ int gate_firmware_read(const char *resource, const char *uuid, struct firmware_s
 	return 0;
 }
 
-int gate_firmware_update(const char *resource, const char *uuid,
-			 const struct firmware_state *changes, struct ferry_error *err)
+/* Store the files of CHANGES, and keep the others. Returns 1, or 0 if none differs. */
+static int replica_update(const char *resource, const char *uuid,
+			  const struct firmware_state *changes, struct ferry_error *err)
 {
 	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
 	ferry_cleanup(replica_close) struct replica replica = { .fd = -1 };
@@ -100,6 +118,153 @@ int gate_firmware_update(const char *resource, const char *uuid,
 	r = io_pwrite_all(replica.fd, replica.slots, (size_t)len,
 			  replica.offset + (off_t)(state.seq % 2) * FIRMWARE_SLOT);
 	return r < 0 ? io_error(resource, r, err) : 1;
+}
+
+int firmware_file_open(const char *path, int flags)
+{
+	ferry_autoclose int fd = open(path, flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+	struct stat st;
+
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return -errno;
+	return S_ISREG(st.st_mode) && st.st_nlink <= 1 ? take_fd(&fd) : -EINVAL;
+}
+
+/* A missing or empty file is left out: it must not erase the replica. */
+static int read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
+{
+	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
+	g_autofree char *data = NULL;
+	size_t len = 0;
+	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
+
+	if (r < 0 && r != -ENOENT)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
+				 strerror(-r));
+	if (len > 0)
+		*ret_bytes = g_bytes_new_take(take_ptr(data), len);
+	return 0;
+}
+
+static int read_files(const struct firmware_source *source, struct firmware_state *state,
+		      struct ferry_error *err)
+{
+	int r = 0;
+
+	firmware_state_clear(state);
+	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++)
+		if (source->paths[i][0])
+			r = read_file(source->paths[i], &state->files[i], err);
+	return r;
+}
+
+/*
+ * QEMU writes in place. Two equal reads are the state at one instant, as after a power loss, which
+ * UEFI's variable store is made to survive.
+ */
+static int snapshot_files(const struct firmware_source *source, struct firmware_state *state,
+			  struct ferry_error *err)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state again = { 0 };
+
+	for (int i = 0; i < SNAPSHOT_TRIES; i++) {
+		if (read_files(source, state, err) < 0 || read_files(source, &again, err) < 0)
+			return -EIO;
+		if (firmware_state_includes(state, &again))
+			return 0;
+		deadline_sleep(deadline_never(), FIRMWARE_SETTLE_MS);
+	}
+	return error_set(err, OCF_ERR_GENERIC, EAGAIN, "the firmware state never stops changing");
+}
+
+int gate_firmware_save(const char *resource, const struct firmware_source *source,
+		       struct ferry_error *err)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
+	int r = snapshot_files(source, &state, err);
+
+	if (r < 0)
+		return r;
+	r = replica_update(resource, source->uuid, &state, err);
+	if (r <= 0)
+		return r;
+	trace_event("firmware-saved", "%s", resource);
+	return 0;
+}
+
+int gate_firmware_set_pending(const char *resource, const struct firmware_source *source,
+			      struct ferry_error *err)
+{
+	json_auto struct json_object *obj = json_object_new_object();
+
+	json_add_string(obj, "uuid", source->uuid);
+	for (int i = 0; i < FIRMWARE_FILES; i++)
+		json_add_string(obj, file_keys[i], source->paths[i]);
+	return statefile_write_json(&pending_file, resource, obj, err);
+}
+
+void gate_firmware_clear_pending(const char *resource)
+{
+	statefile_remove(&pending_file, resource, NULL);
+}
+
+struct last_copy {
+	const char *resource;
+	struct firmware_source source;
+};
+
+/* For bounded(). */
+static int run_last_copy(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct last_copy *copy = arg;
+
+	(void)reply;
+	return gate_firmware_save(copy->resource, &copy->source, err);
+}
+
+/* The next boot overwrites the files with the older replica. */
+static void keep_unsaved(const struct firmware_source *source)
+{
+	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = read_files(source, &state, &cause);
+
+	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++) {
+		if (!state.files[i])
+			continue;
+		r = statefile_write_len(&unsaved_files[i], source->uuid,
+					g_bytes_get_data(state.files[i], NULL),
+					g_bytes_get_size(state.files[i]), &cause);
+		if (r == 0)
+			log_error("%s may be newer than its replica; a copy is kept in %s/%s%s",
+				  source->paths[i], unsaved_files[i].dir, source->uuid,
+				  unsaved_files[i].suffix);
+	}
+	if (r < 0)
+		log_error("%s", cause.text);
+}
+
+/* In place of a replicator that has died, hung or failed. */
+static void make_last_copy(const char *resource, struct ferry_deadline deadline)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct last_copy copy = { .resource = resource };
+	json_auto struct json_object *obj = NULL;
+	char no_reply = 0;
+
+	if (statefile_read_json(&pending_file, resource, &obj, NULL) < 0)
+		return;
+	copy.source.uuid = json_get_string(obj, "uuid");
+	for (int i = 0; i < FIRMWARE_FILES; i++)
+		copy.source.paths[i] = json_get_string(obj, file_keys[i]);
+	if (bounded("saving the firmware state", run_last_copy, &copy, &no_reply, sizeof no_reply,
+		    deadline_min(deadline, LAST_COPY_TIMEOUT_MS), &cause) < 0) {
+		log_error("%s: %s", resource, cause.text);
+		keep_unsaved(&copy.source);
+	}
+	/* Also after a failure: once the guest has run elsewhere, these files are the older ones.
+	 */
+	gate_firmware_clear_pending(resource);
 }
 
 /* A POSIX lock and not statefile_lock(), because it names its holder. */
@@ -142,4 +307,5 @@ void gate_replicator_stop(const char *resource, struct ferry_deadline deadline)
 
 	if (pid > 0 && proc_terminate(pid, deadline_reserve(deadline, 2, INT32_MAX), &cause) < 0)
 		log_warning("%s: cannot stop the firmware replicator: %s", resource, cause.text);
+	make_last_copy(resource, deadline_reserve(deadline, 2, INT32_MAX));
 }

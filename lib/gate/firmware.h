@@ -11,18 +11,46 @@
 #include "lib/owner/firmware_slot.h"
 #include "lib/util/deadline.h"
 
+/* UEFI writes a variable byte by byte. Waiting this long also limits the load from a guest. */
+#define FIRMWARE_SETTLE_MS 50
+
+/* A domain's files on this node. The strings are borrowed, and a path is "" if it has no such file.
+ */
+struct firmware_source {
+	const char *uuid;
+	const char *paths[FIRMWARE_FILES];
+};
+
+/*
+ * Open one of them with FLAGS as for open(2), and return the descriptor. QEMU's and swtpm's users
+ * own their directories, and must not redirect root, so links and special files give an error.
+ */
+int firmware_file_open(const char *path, int flags);
+
 /* The caller clears *RET_STATE. */
 int gate_firmware_read(const char *resource, const char *uuid, struct firmware_state *ret_state,
 		       struct ferry_error *err);
 
-/* Store the files of CHANGES durably, and keep the others. Returns 1, or 0 if none differs. */
-int gate_firmware_update(const char *resource, const char *uuid,
-			 const struct firmware_state *changes, struct ferry_error *err);
+/* Copy the files to the replica, durably. A file that is missing or empty leaves it as it is. */
+int gate_firmware_save(const char *resource, const struct firmware_source *source,
+		       struct ferry_error *err);
+
+/*
+ * Record that the files may be newer than the replica from now on, and that this is no longer so.
+ * The first is due when the guest runs, and the second after the replicator's last copy.
+ */
+int gate_firmware_set_pending(const char *resource, const struct firmware_source *source,
+			      struct ferry_error *err);
+void gate_firmware_clear_pending(const char *resource);
 
 /* Become the replicator until the returned descriptor is closed. -EBUSY if there is one. */
 int gate_replicator_lock(const char *resource, struct ferry_error *err);
 
 bool gate_replicator_is_running(const char *resource);
 
-/* Make the replicator, if any, store the last changes and exit. It is killed if that hangs. */
+/*
+ * Make the replicator, if any, store the last changes and exit. It is killed if that hangs. If the
+ * files are still pending then, this copies them itself. If that fails too, it logs an error, and
+ * keeps a copy on this node.
+ */
 void gate_replicator_stop(const char *resource, struct ferry_deadline deadline);

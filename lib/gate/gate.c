@@ -93,9 +93,11 @@ int gate_close(const struct gate_opts *opts, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = gate_find_unclosed(&gates, &open, &interrupted, err);
-	if (r < 0 || (!open && !interrupted))
+	if (r < 0)
 		return r;
 	gate_replicator_stop(opts->resource, opts->deadline);
+	if (!open && !interrupted)
+		return 0;
 	r = set_all(&gates, GATE_WANT_CLOSED, opts->deadline, err);
 	if (r < 0)
 		return r;

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/signalfd.h>
-#include <sys/stat.h>
 
 #include "lib/gate/firmware.h"
 #include "lib/util/cleanup.h"
@@ -21,13 +20,6 @@
 #include "lib/util/run.h"
 #include "lib/virt/hypervisor.h"
 
-/* UEFI writes a variable byte by byte. This also limits the load that a guest can cause. */
-#define SETTLE_MS 50
-#define SNAPSHOT_TRIES 100
-
-/* QEMU's and swtpm's users own these directories, and must not redirect root elsewhere. */
-#define OPEN_FLAGS (O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
-
 static const char *path_of(const struct domxml_firmware *files, enum firmware_file file)
 {
 	return file == FIRMWARE_NVRAM ? files->nvram : files->tpm;
@@ -38,80 +30,20 @@ static bool has_files(const struct domxml_firmware *files)
 	return files->nvram[0] || files->tpm[0];
 }
 
-static int check_regular(int fd)
+static struct firmware_source get_source(const char *uuid, const struct domxml_firmware *files)
 {
-	struct stat st;
-
-	if (fd < 0 || fstat(fd, &st) < 0)
-		return -errno;
-	return S_ISREG(st.st_mode) && st.st_nlink <= 1 ? 0 : -EINVAL;
-}
-
-/* A missing or empty file is left out: it must not erase the replica. */
-static int read_file(const char *path, GBytes **ret_bytes, struct ferry_error *err)
-{
-	ferry_autoclose int fd = open(path, O_RDONLY | OPEN_FLAGS);
-	g_autofree char *data = NULL;
-	size_t len = 0;
-	int r = check_regular(fd);
-
-	if (r == 0)
-		r = io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
-	if (r < 0 && r != -ENOENT)
-		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
-				 strerror(-r));
-	if (len > 0)
-		*ret_bytes = g_bytes_new_take(take_ptr(data), len);
-	return 0;
-}
-
-static int read_files(const struct domxml_firmware *files, struct firmware_state *state,
-		      struct ferry_error *err)
-{
-	int r = 0;
-
-	firmware_state_clear(state);
-	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++)
-		if (path_of(files, i)[0])
-			r = read_file(path_of(files, i), &state->files[i], err);
-	return r;
-}
-
-/*
- * QEMU writes in place. Two equal reads are the state at one instant, as after a power loss, which
- * UEFI's variable store is made to survive.
- */
-static int snapshot_files(const struct domxml_firmware *files, struct firmware_state *state,
-			  struct ferry_error *err)
-{
-	ferry_cleanup(firmware_state_clear) struct firmware_state again = { 0 };
-
-	for (int i = 0; i < SNAPSHOT_TRIES; i++) {
-		if (read_files(files, state, err) < 0 || read_files(files, &again, err) < 0)
-			return -EIO;
-		if (firmware_state_includes(state, &again))
-			return 0;
-		deadline_sleep(deadline_never(), SETTLE_MS);
-	}
-	return error_set(err, OCF_ERR_GENERIC, EAGAIN, "the firmware state never stops changing");
+	return (struct firmware_source){
+		uuid,
+		{ [FIRMWARE_NVRAM] = files->nvram, [FIRMWARE_TPM] = files->tpm }
+	};
 }
 
 int firmware_save(const char *resource, const char *uuid, const struct domxml_firmware *files,
 		  struct ferry_error *err)
 {
-	ferry_cleanup(firmware_state_clear) struct firmware_state state = { 0 };
-	int r;
+	const struct firmware_source source = get_source(uuid, files);
 
-	if (!has_files(files))
-		return 0;
-	r = snapshot_files(files, &state, err);
-	if (r < 0)
-		return r;
-	r = gate_firmware_update(resource, uuid, &state, err);
-	if (r <= 0)
-		return r;
-	trace_event("firmware-saved", "%s", resource);
-	return 0;
+	return has_files(files) ? gate_firmware_save(resource, &source, err) : 0;
 }
 
 /* Only the files that the domain has now. */
@@ -144,10 +76,8 @@ static int write_file(const char *path, GBytes *bytes, struct ferry_error *err)
 	int r;
 
 	io_make_dirs(dir, 0711);
-	fd = open(path, O_WRONLY | O_CREAT | OPEN_FLAGS, 0600);
-	r = check_regular(fd);
-	if (r == 0)
-		r = io_pwrite_all(fd, g_bytes_get_data(bytes, NULL), len, 0);
+	fd = firmware_file_open(path, O_WRONLY | O_CREAT);
+	r = fd < 0 ? fd : io_pwrite_all(fd, g_bytes_get_data(bytes, NULL), len, 0);
 	if (r == 0 && (ftruncate(fd, (off_t)len) < 0 || fsync(fd) < 0))
 		r = -errno;
 	if (r < 0)
@@ -183,12 +113,16 @@ int firmware_start_replicator(const char *resource, const char *domain,
 	static const char program[] = FERRY_SBINDIR "/ferry-gate";
 	const char *const argv[] = { program, "replicate", "--drbd-resource", resource, "--domain",
 				     domain,  NULL };
+	struct firmware_source source;
 	struct domstatus status;
 	int r;
 
 	if (gate_replicator_is_running(resource) || !needs_replicator(resource, domain, &status))
 		return 0;
-	r = run_checked(argv, deadline, NULL, err);
+	source = get_source(status.uuid, &status.firmware);
+	r = gate_firmware_set_pending(resource, &source, err);
+	if (r == 0)
+		r = run_checked(argv, deadline, NULL, err);
 	if (r < 0)
 		error_context(err, "%s: UEFI variables or TPM state are not replicated", domain);
 	return r;
@@ -232,7 +166,7 @@ static bool await_change(struct replicator *rep)
 	char events[4096];
 
 	poll(rep->fds, FDS, -1);
-	if (poll(rep->fds + FD_QEMU, FDS - FD_QEMU, SETTLE_MS) > 0)
+	if (poll(rep->fds + FD_QEMU, FDS - FD_QEMU, FIRMWARE_SETTLE_MS) > 0)
 		return false;
 	while (read(rep->fds[FD_CHANGES].fd, events, sizeof events) > 0)
 		;
@@ -265,6 +199,8 @@ static int replicator_main(void *arg, struct detached *self, struct ferry_error 
 	/* The gate's monitor starts it again, and reports the error if it persists. */
 	if (r < 0)
 		log_warning("%s: %s", status->name, err->text);
+	else
+		gate_firmware_clear_pending(rep->resource);
 	return r;
 }
 
