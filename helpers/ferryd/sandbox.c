@@ -29,6 +29,9 @@
 #define NET_ALL 3 /* TCP bind and connect */
 #define SCOPE_ALL 3 /* abstract sockets and signals */
 
+/* What the filter compares of the flags of open(2) */
+#define OPEN_MASK (O_ACCMODE | O_TRUNC)
+
 #ifdef __s390__
 #define CLONE_FLAGS_ARG 1 /* clone(2), "C library/kernel differences" */
 #else
@@ -42,7 +45,8 @@ struct ruleset {
 /*
  * What a session, glibc, GnuTLS and the sanitizers call. libseccomp skips the names that belong
  * to other architectures. A session has root's uid even without capabilities, so nothing here may
- * create a socket, send a signal, or change the mode, owner or attributes of a file.
+ * create a socket, send a signal, or change the mode, owner or attributes of a file. Nor may it
+ * truncate a file by its name, which Landlock restricts only since ABI version 3.
  */
 static const char *const allowed[] = {
 	/* descriptors */
@@ -64,9 +68,7 @@ static const char *const allowed[] = {
 	"send",
 	"setsockopt",
 	"shutdown",
-	/* files; Landlock decides which */
-	"open",
-	"openat",
+	/* files; Landlock decides which. The calls that open them are in allowed_if. */
 	"mkdir",
 	"mkdirat",
 	"renameat",
@@ -135,6 +137,17 @@ static const struct {
 	const char *name;
 	struct scmp_arg_cmp condition;
 } allowed_if[] = {
+	/*
+	 * Landlock checks only reading and writing here, and access mode 3 asks for neither. Before
+	 * ABI version 3 it also ignores O_TRUNC, which empties even a file that is not opened for
+	 * writing. A filter cannot inspect the flags of openat2.
+	 */
+	{ "open", { 1, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_RDONLY } },
+	{ "open", { 1, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_WRONLY } },
+	{ "open", { 1, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_RDWR } },
+	{ "openat", { 2, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_RDONLY } },
+	{ "openat", { 2, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_WRONLY } },
+	{ "openat", { 2, SCMP_CMP_MASKED_EQ, OPEN_MASK, O_RDWR } },
 	/* Threads, but no process: it would outlive ferryd. glibc falls back from clone3. */
 	{ "clone", { CLONE_FLAGS_ARG, SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD } },
 	{ "mmap", { 2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0 } },

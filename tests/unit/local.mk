@@ -227,6 +227,7 @@ UNIT_TESTS += \
 	tests/unit/ferryd/test_sandbox
 tests_unit_ferryd_test_admit_SOURCES = tests/unit/ferryd/test_admit.c helpers/ferryd/admit.c
 tests_unit_ferryd_test_sandbox_SOURCES = tests/unit/ferryd/test_sandbox.c helpers/ferryd/sandbox.c
+tests_unit_ferryd_test_sandbox_LDFLAGS = $(call wrap,syscall)
 endif
 
 check_PROGRAMS += $(UNIT_TESTS)

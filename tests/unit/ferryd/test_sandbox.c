@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/landlock.h>
+#include <linux/openat2.h>
 #include <pthread.h>
 #include <seccomp.h>
 #include <setjmp.h>
@@ -26,8 +27,27 @@
 #include <cmocka.h>
 
 #include "helpers/ferryd/sandbox.h"
+#include "tests/unit/wrap.h"
 
 static char tmpdir[] = "/tmp/ferry-test-sandbox.XXXXXX";
+
+/* If it is not 0, the newest Landlock ABI that the sandbox gets to see. */
+static long abi_limit;
+
+WRAP(long, syscall, long number, ...)
+{
+	long arg[6], r;
+	va_list ap;
+
+	va_start(ap, number);
+	for (size_t i = 0; i < sizeof arg / sizeof *arg; i++)
+		arg[i] = va_arg(ap, long);
+	va_end(ap);
+	r = __real_syscall(number, arg[0], arg[1], arg[2], arg[3], arg[4], arg[5]);
+	if (number == SYS_landlock_create_ruleset && !arg[0] && abi_limit && r > abi_limit)
+		return abi_limit;
+	return r;
+}
 
 static int write_to(const char *path)
 {
@@ -43,7 +63,7 @@ static int write_to(const char *path)
 			_exit(__LINE__ % 256); \
 	} while (0)
 
-static void check_file_access(long abi)
+static void check_file_access(void)
 {
 	struct stat st;
 
@@ -58,7 +78,6 @@ static void check_file_access(long abi)
 	EXPECT(mkdir("newer", 0700) < 0 && errno == EACCES);
 	EXPECT(unlink("other") < 0 && errno == EACCES);
 	EXPECT(renameat(AT_FDCWD, "run/new", AT_FDCWD, "store/new") < 0 && errno == EXDEV);
-	EXPECT(abi < 3 || (open("other", O_RDONLY | O_TRUNC) < 0 && errno == EACCES));
 	/* Landlock does not restrict stat(). */
 	EXPECT(stat("other", &st) == 0);
 }
@@ -118,7 +137,7 @@ static void test_reach(void **state)
 
 		EXPECT(file >= 0 && log >= 0 && sandbox_enter(&opts, -1, NULL) == 0);
 		if (abi > 0)
-			check_file_access(abi);
+			check_file_access();
 		check_system_calls(file, log);
 		_exit(0);
 	}
@@ -126,6 +145,55 @@ static void test_reach(void **state)
 	assert_true(WIFEXITED(status));
 	if (WEXITSTATUS(status) != 0)
 		fail_msg("line %d", WEXITSTATUS(status));
+}
+
+/* Returns the number of ways in which "other" could be opened or truncated. */
+static int try_to_truncate(void)
+{
+	const struct open_how how = { .flags = O_ACCMODE | O_TRUNC };
+	int successes = 0;
+
+	for (int mode = 0; mode <= O_ACCMODE; mode++) {
+		successes += openat(AT_FDCWD, "other", mode) >= 0;
+		successes += openat(AT_FDCWD, "other", mode | O_TRUNC) >= 0;
+#ifdef SYS_open
+		successes += syscall(SYS_open, "other", mode) >= 0;
+		successes += syscall(SYS_open, "other", mode | O_TRUNC) >= 0;
+#endif
+	}
+	successes += syscall(SYS_openat2, AT_FDCWD, "other", &how, sizeof how) >= 0;
+	successes += creat("other", 0600) >= 0;
+	successes += truncate("other", 0) == 0;
+	successes += ftruncate(open("other", O_PATH), 0) == 0;
+	return successes;
+}
+
+/* Landlock restricts truncation only since ABI version 3. */
+static void test_no_truncation(void **state)
+{
+	static const char *const stores[] = { "store", NULL };
+	const struct serve_opts opts = { .stores = stores };
+
+	(void)state;
+	if (sandbox_landlock_abi() < 0)
+		skip();
+	assert_int_equal(write_to("other"), 0);
+	assert_int_equal(truncate("other", 1), 0);
+	for (long abi = 1; abi <= sandbox_landlock_abi(); abi++) {
+		struct stat st;
+		int status;
+		pid_t pid = fork();
+
+		if (pid == 0) {
+			abi_limit = abi;
+			EXPECT(sandbox_enter(&opts, -1, NULL) == 0);
+			_exit(try_to_truncate());
+		}
+		assert_int_equal(waitpid(pid, &status, 0), pid);
+		assert_int_equal(stat("other", &st), 0);
+		assert_int_equal(st.st_size, 1);
+		assert_int_equal(status, 0);
+	}
 }
 
 /* Where an outer filter denies CALL, the check must fail and name it. */
@@ -180,6 +248,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reach),
+		cmocka_unit_test(test_no_truncation),
 		cmocka_unit_test(test_failure_is_reported),
 	};
 
