@@ -108,4 +108,8 @@ FUZZ_TARGETS += tests/fuzz/fuzz_lvm_filter
 tests_fuzz_fuzz_lvm_filter_SOURCES = tests/fuzz/fuzz_lvm_filter.c $(FUZZ_MAIN)
 tests_fuzz_fuzz_lvm_filter_LDFLAGS = $(FUZZ_LINK)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_libvirt_conf
+tests_fuzz_fuzz_libvirt_conf_SOURCES = tests/fuzz/fuzz_libvirt_conf.c $(FUZZ_MAIN)
+tests_fuzz_fuzz_libvirt_conf_LDFLAGS = $(FUZZ_LINK)
+
 check_PROGRAMS += $(FUZZ_TARGETS)

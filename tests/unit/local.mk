@@ -207,6 +207,7 @@ tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 
 UNIT_TESTS += \
 	tests/unit/node/test_certificate \
+	tests/unit/node/test_libvirt_conf \
 	tests/unit/node/test_lvm_filter
 
 UNIT_TESTS += \
