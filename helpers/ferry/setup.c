@@ -105,7 +105,29 @@ static const char *credential(const struct host *host, enum tls_identity identit
 	return json_get_string(json_object_object_get(host->credentials, tls_name(identity)), key);
 }
 
-/* Put every node's CA into the arguments. Returns 1, or 0 if the administrator has made them. */
+/* Put the DN of every node's client certificate for libvirt into the arguments. */
+static int gather_clients(struct setup *setup, struct ferry_error *err)
+{
+	json_auto struct json_object *clients = json_object_new_object();
+
+	for (const struct host *host = setup->hosts; host < setup->hosts + setup->nhosts; host++) {
+		const char *dn = credential(host, TLS_LIBVIRT, "dn");
+		const char *cause = credential(host, TLS_LIBVIRT, "dn_error");
+
+		if (!dn[0])
+			return error_set(err, OCF_ERR_CONFIGURED, ENOKEY,
+					 "%s: the DN of its client certificate is unknown; %s",
+					 host->name, cause[0] ? cause : "upgrade Ferry there");
+		json_add_string(clients, host->name, dn);
+	}
+	json_add(setup->args, "clients", take_ptr(clients));
+	return 0;
+}
+
+/*
+ * Put every node's CA into the arguments, and return 1. If the administrator has made them, return
+ * 0; for libvirt, the arguments then name the nodes' certificates instead.
+ */
 static int gather_authorities(struct setup *setup, enum tls_identity identity,
 			      struct ferry_error *err)
 {
@@ -131,7 +153,7 @@ static int gather_authorities(struct setup *setup, enum tls_identity identity,
 				 foreign->name, tls_name(identity),
 				 credential(foreign, identity, "foreign"), ours->name, hint);
 	if (foreign)
-		return 0;
+		return identity == TLS_LIBVIRT ? gather_clients(setup, err) : 0;
 	json_add(setup->args, tls_name(identity), take_ptr(authorities));
 	return 1;
 }

@@ -188,3 +188,19 @@ bool certificate_is_authority(const char *text)
 	return import_pem(&pair, text) >= 0 && gnutls_x509_crt_get_ca_status(pair.crt, NULL) > 0 &&
 	       export_pem(&pair, false, &canonical) >= 0 && strcmp(text, canonical) == 0;
 }
+
+int certificate_dn(const char *certificate, char **ret_dn, struct ferry_error *err)
+{
+	ferry_cleanup(pair_clear) struct pair pair = { 0 };
+	gnutls_datum_t dn;
+	int r = import_pem(&pair, certificate);
+
+	/* gnutls_x509_crt_get_dn3() and certtool give the fields in the opposite order. */
+	if (r >= 0)
+		r = gnutls_x509_crt_get_dn2(pair.crt, &dn);
+	if (r < 0)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL, "%s", gnutls_strerror(r));
+	*ret_dn = g_strndup((const char *)dn.data, dn.size);
+	gnutls_free(dn.data);
+	return 0;
+}

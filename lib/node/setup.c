@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "lib/node/certificate.h"
+#include "lib/node/libvirt_conf.h"
 #include "lib/node/lvm_filter.h"
 #include "lib/node/tls.h"
 #include "lib/util/bounded.h"
@@ -25,6 +26,7 @@
 #define APPARMOR_LOCAL "/etc/apparmor.d/local/abstractions/libvirt-qemu"
 #define APPARMOR_INCLUDE "<abstractions/libvirt-qemu.d/ferry>"
 #define HOOK "/etc/libvirt/hooks/qemu.d/ferry"
+#define QEMU_CONF "/etc/libvirt/qemu.conf"
 #define SHUTDOWN_TARGET "virt-guest-shutdown.target"
 
 #define CONFIG_MAX (4 * 1024 * 1024)
@@ -32,14 +34,14 @@
 #define LISTEN_ATTEMPTS 4
 
 struct daemon {
-	const char *service, *pid_file, *tls_socket;
+	const char *service, *pid_file, *tls_socket, *config;
 };
 
 static const struct daemon libvirtd = { "libvirtd.service", "/run/libvirtd.pid",
-					"libvirtd-tls.socket" };
+					"libvirtd-tls.socket", "/etc/libvirt/libvirtd.conf" };
 static const struct daemon virtproxyd = { "virtproxyd.service", "/run/virtproxyd.pid",
-					  "virtproxyd-tls.socket" };
-static const struct daemon virtqemud = { "virtqemud.service", "/run/virtqemud.pid", NULL };
+					  "virtproxyd-tls.socket", "/etc/libvirt/virtproxyd.conf" };
+static const struct daemon virtqemud = { "virtqemud.service", "/run/virtqemud.pid", NULL, NULL };
 
 /* Written after a reload of libvirt, of which systemd keeps no record. */
 static const struct statefile reloaded = { STATEFILE_RUN "/reloaded", "", name_valid };
@@ -54,6 +56,7 @@ struct host {
 	char change[256];
 	char *peers[TLS_IDENTITIES]; /* the other nodes' CAs; NULL if the files are not ours */
 	bool new_certificates[TLS_IDENTITIES];
+	char *new_config; /* the listener's, if it has to change */
 	const struct daemon *restarted;
 };
 
@@ -61,6 +64,7 @@ static void host_clear(struct host *host)
 {
 	for (size_t i = 0; i < TLS_IDENTITIES; i++)
 		g_free(host->peers[i]);
+	g_free(host->new_config);
 }
 
 /* The result of a check that has found something to change. */
@@ -311,8 +315,10 @@ static bool has_drop_in(const struct host *host)
 
 static int check_drop_in(struct host *host, struct ferry_error *err)
 {
-	static const char no_systemd[] = "systemd is not running; make libvirtd listen for TLS, "
-					 "and stop Pacemaker before libvirt at a shutdown";
+	static const char no_systemd[] =
+		"systemd is not running; make libvirtd listen for TLS, "
+		"restart it after a change of its certificates or settings, "
+		"and stop Pacemaker before libvirt at a shutdown";
 
 	(void)err;
 	if (!host->driver)
@@ -395,24 +401,214 @@ static int check_qemu_identity(struct host *host, struct ferry_error *err)
 							    : 0;
 }
 
+/* Whether the setting NAME has a value other than USUAL. */
+static bool setting_differs(const char *config, const char *name, const char *usual)
+{
+	g_auto(GStrv) value = libvirt_conf_get(config, name);
+
+	return value && g_strcmp0(value[0], usual) != 0;
+}
+
+static bool has_setting(const char *config, const char *name)
+{
+	g_auto(GStrv) value = libvirt_conf_get(config, name);
+
+	return value;
+}
+
+/* The same for migrate_tls_x509_NAME in qemu.conf, whose default is default_tls_x509_NAME. */
+static bool migration_setting_differs(const char *config, const char *name, const char *usual)
+{
+	g_autofree char *specific = g_strconcat("migrate_tls_x509_", name, NULL);
+	g_autofree char *general = g_strconcat("default_tls_x509_", name, NULL);
+
+	return setting_differs(config, has_setting(config, specific) ? specific : general, usual);
+}
+
+/* libvirt cannot give QEMU a list of DNs, so only the CA decides whom QEMU admits. */
+static int check_qemu_clients(struct host *host, struct ferry_error *err)
+{
+	static const char unverified[] = "QEMU's migration port admits anyone; set "
+					 "migrate_tls_x509_verify = 1 in " QEMU_CONF;
+	static const char foreign[] = "QEMU's ports for migration and COLO admit every certificate "
+				      "of your CA; use one that signs only for this cluster, or "
+				      "let Ferry make QEMU's certificates: see ferry(8)";
+	g_autofree char *config = NULL;
+	int r;
+
+	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return 0;
+	r = read_config(QEMU_CONF, &config, err);
+	if (r < 0)
+		return r;
+	if (migration_setting_differs(config, "verify", "1"))
+		add_warning(host, unverified);
+	if (!host->peers[TLS_QEMU] || migration_setting_differs(config, "cert_dir", TLS_QEMU_DIR))
+		add_warning(host, foreign);
+	return 0;
+}
+
+static const char *listener_config(const struct host *host)
+{
+	if (host->listener)
+		return host->listener->config;
+	return is_installed("libvirtd") ? libvirtd.config : virtproxyd.config;
+}
+
+static bool socket_is_masked(const struct host *host)
+{
+	return unit_has(host, host->listener->tls_socket, "LoadState", "=masked");
+}
+
+/*
+ * The administrator's SETTING lets others than the nodes in. That is an error if a later step would
+ * start or enable the TLS socket, and otherwise a warning.
+ */
+static int report_outsiders(struct host *host, const char *setting, struct ferry_error *err)
+{
+	const struct daemon *daemon = host->listener;
+	g_autofree char *text = g_strdup_printf("%s in %s admits more than the cluster's nodes",
+						setting, listener_config(host));
+
+	if (!daemon || socket_is_masked(host) ||
+	    (unit_is_active(host, daemon->tls_socket) && unit_is_enabled(host, daemon->tls_socket)))
+		return add_warning(host, text);
+	return error_set(err, OCF_ERR_CONFIGURED, EPERM,
+			 "%s; remove the setting, or enable and start %s yourself", text,
+			 daemon->tls_socket);
+}
+
+/* The DNs of all nodes' client certificates. */
+static int read_client_dns(const struct host *host, char ***ret_dns, struct ferry_error *err)
+{
+	struct json_object *all = json_object_object_get(host->args, "clients");
+	GPtrArray *dns;
+
+	if (!json_object_is_type(all, json_type_object) || !json_get_string(all, host->node)[0])
+		return error_set(err, OCF_ERR_ARGS, EINVAL,
+				 "the nodes' DNs are unknown; upgrade Ferry on every node");
+	dns = g_ptr_array_new();
+	for (struct lh_entry *e = json_object_get_object(all)->head; e; e = e->next)
+		g_ptr_array_add(dns, g_strdup(json_get_string(all, lh_entry_k(e))));
+	g_ptr_array_add(dns, NULL);
+	*ret_dns = (char **)g_ptr_array_free(dns, false);
+	return 0;
+}
+
+static bool list_admits(char *const *list, const char *dn)
+{
+	for (; *list; list++)
+		if (g_pattern_match_simple(*list, dn))
+			return true;
+	return false;
+}
+
+/* The administrator's LIST is never edited. It should admit DNS and nothing else. */
+static int check_foreign_list(struct host *host, char *const *list, char *const *dns,
+			      struct ferry_error *err)
+{
+	for (char *const *dn = dns; *dn; dn++)
+		if (!list_admits(list, *dn))
+			return error_set(err, OCF_ERR_CONFIGURED, EACCES,
+					 "your %s in %s lacks a node; add \"%s\", or remove the "
+					 "list",
+					 LIBVIRT_CONF_DN_LIST, listener_config(host), *dn);
+	for (; *list; list++)
+		if (strpbrk(*list, "*?") || !g_strv_contains((const char *const *)dns, *list))
+			return report_outsiders(host, LIBVIRT_CONF_DN_LIST, err);
+	return 0;
+}
+
+/* Ferry's CAs have signed only the nodes' certificates, so Ferry's list is no longer needed. */
+static int edit_for_our_cas(struct host *host, const char *config, char **ret_config,
+			    struct ferry_error *err)
+{
+	if (setting_differs(config, "ca_file", TLS_LIBVIRT_CA_FILE)) {
+		*ret_config = g_strdup(config);
+		return report_outsiders(host, "ca_file", err);
+	}
+	*ret_config = libvirt_conf_set_dn_list(config, NULL);
+	return 0;
+}
+
+/* The administrator's CA may sign for anybody, and a client of libvirt has root's rights. */
+static int edit_for_foreign_ca(struct host *host, const char *config, char **ret_config,
+			       struct ferry_error *err)
+{
+	static const char first_list[] = "other clients of your CA will be refused by libvirt; to "
+					 "admit some, add their DNs to " LIBVIRT_CONF_DN_LIST;
+	g_autofree char *without_ours = libvirt_conf_set_dn_list(config, NULL);
+	g_auto(GStrv) list = libvirt_conf_get(without_ours, LIBVIRT_CONF_DN_LIST);
+	g_auto(GStrv) dns = NULL;
+	int r = read_client_dns(host, &dns, err);
+
+	if (r < 0)
+		return r;
+	if (list) {
+		*ret_config = take_ptr(without_ours);
+		return check_foreign_list(host, list, dns, err);
+	}
+	for (char *const *dn = dns; *dn; dn++)
+		if (!libvirt_conf_can_list(*dn))
+			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+					 "the DN %s cannot be listed exactly; issue a certificate "
+					 "without *, ? and \", or set %s in %s yourself",
+					 *dn, LIBVIRT_CONF_DN_LIST, listener_config(host));
+	if (!has_setting(config, LIBVIRT_CONF_DN_LIST))
+		add_warning(host, first_list);
+	*ret_config = libvirt_conf_set_dn_list(config, dns);
+	return 0;
+}
+
+static int check_libvirt_clients(struct host *host, struct ferry_error *err)
+{
+	static const char no_verify[] = "tls_no_verify_certificate";
+	const char *path = listener_config(host);
+	g_autofree char *config = NULL, *edited = NULL;
+	int r = read_config(path, &config, err);
+
+	if (r < 0)
+		return r;
+	if (setting_differs(config, no_verify, "0")) {
+		r = report_outsiders(host, no_verify, err);
+		if (r < 0)
+			return r;
+	}
+	if (host->peers[TLS_LIBVIRT])
+		r = edit_for_our_cas(host, config, &edited, err);
+	else
+		r = edit_for_foreign_ca(host, config, &edited, err);
+	if (r < 0 || strcmp(edited, config) == 0)
+		return r;
+	host->new_config = take_ptr(edited);
+	return needs(host, "update Ferry's %s in %s", LIBVIRT_CONF_DN_LIST, path);
+}
+
+static int apply_libvirt_clients(struct host *host, struct ferry_error *err)
+{
+	return write_config(listener_config(host), host->new_config, err);
+}
+
 static int check_listener(struct host *host, struct ferry_error *err)
 {
 	static const char masked[] = "libvirt's TLS socket is masked; make the daemon listen for "
-				     "TLS itself, and restart it after a change of certificates";
+				     "TLS itself, and restart it after a change of its "
+				     "certificates or settings";
 	const struct daemon *daemon = host->listener;
 
 	(void)err;
 	if (!daemon)
 		return 0;
-	if (unit_has(host, daemon->tls_socket, "LoadState", "=masked"))
+	if (socket_is_masked(host))
 		return add_warning(host, masked);
 	if (!unit_is_active(host, daemon->tls_socket)) {
 		host->restarted = daemon;
 		return needs(host, "enable %s, and restart %s (guests keep running)",
 			     daemon->tls_socket, daemon->service);
 	}
-	/* QEMU reads its certificates for each migration, but libvirtd only when it starts. */
-	if (host->new_certificates[TLS_LIBVIRT] ||
+	/* QEMU reads its files for each migration, but libvirtd only when it starts. */
+	if (host->new_certificates[TLS_LIBVIRT] || host->new_config ||
+	    runs_since_before(daemon, daemon->config) ||
 	    (host->peers[TLS_LIBVIRT] && runs_since_before(daemon, TLS_LIBVIRT_CA_FILE))) {
 		host->restarted = daemon;
 		return needs(host, "restart %s (guests keep running)", daemon->service);
@@ -510,6 +706,8 @@ static const struct step {
 	{ check_target, apply_target },
 	{ check_libvirt_identity, apply_identities },
 	{ check_qemu_identity, apply_identities },
+	{ check_qemu_clients, NULL },
+	{ check_libvirt_clients, apply_libvirt_clients }, /* before the port is opened */
 	{ check_listener, apply_listener },
 	{ check_enabled, apply_enabled },
 	{ check_hook, apply_hook },
@@ -553,6 +751,18 @@ static int run_steps(struct json_object *args, struct json_object *reply,
 	return r;
 }
 
+/* A failure is part of the reply: it does not matter if the caller refuses for another reason. */
+static void add_client_dn(struct json_object *identity)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	g_autofree char *dn = NULL;
+
+	if (tls_client_dn(&dn, &cause) < 0)
+		json_add_string(identity, "dn_error", cause.text);
+	else
+		json_add_string(identity, "dn", dn);
+}
+
 static int get_credentials(struct json_object *args, struct json_object *reply,
 			   struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -572,6 +782,8 @@ static int get_credentials(struct json_object *args, struct json_object *reply,
 			json_add_string(identity, "foreign", foreign);
 		else
 			r = tls_authority(i, node, applies(args), &authority, err);
+		if (foreign && i == TLS_LIBVIRT)
+			add_client_dn(identity);
 		if (authority)
 			json_add_string(identity, "authority", authority);
 	}

@@ -18,6 +18,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
+#define CLIENT_CERTIFICATE "/etc/pki/libvirt/clientcert.pem"
 #define FILE_MAX (1024 * 1024)
 #define IDENTITY_FILES 5
 
@@ -35,7 +36,7 @@ static const struct identity {
 		.name = "libvirt",
 		.files = {
 			{ "/etc/pki/libvirt/servercert.pem", CERTIFICATE },
-			{ "/etc/pki/libvirt/clientcert.pem", CERTIFICATE },
+			{ CLIENT_CERTIFICATE, CERTIFICATE },
 			{ "/etc/pki/libvirt/private/serverkey.pem", KEY },
 			{ "/etc/pki/libvirt/private/clientkey.pem", KEY },
 			{ TLS_LIBVIRT_CA_FILE, AUTHORITIES },
@@ -46,11 +47,11 @@ static const struct identity {
 		/* libvirtd gives it to the user and group of qemu.conf. */
 		.group_of = "/var/lib/libvirt/qemu",
 		.files = {
-			{ "/etc/pki/qemu/server-cert.pem", CERTIFICATE },
-			{ "/etc/pki/qemu/client-cert.pem", CERTIFICATE },
-			{ "/etc/pki/qemu/server-key.pem", KEY },
-			{ "/etc/pki/qemu/client-key.pem", KEY },
-			{ "/etc/pki/qemu/ca-cert.pem", AUTHORITIES },
+			{ TLS_QEMU_DIR "/server-cert.pem", CERTIFICATE },
+			{ TLS_QEMU_DIR "/client-cert.pem", CERTIFICATE },
+			{ TLS_QEMU_DIR "/server-key.pem", KEY },
+			{ TLS_QEMU_DIR "/client-key.pem", KEY },
+			{ TLS_QEMU_DIR "/ca-cert.pem", AUTHORITIES },
 		},
 	},
 };
@@ -92,6 +93,20 @@ const char *tls_foreign_file(enum tls_identity identity)
 		if (is_foreign(identities[identity].files[i].path))
 			return identities[identity].files[i].path;
 	return NULL;
+}
+
+int tls_client_dn(char **ret_dn, struct ferry_error *err)
+{
+	g_autofree char *pem = NULL;
+	int r = io_read_file(CLIENT_CERTIFICATE, FILE_MAX, &pem, NULL);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_CONFIGURED, -r, "cannot read %s: %s",
+				 CLIENT_CERTIFICATE, strerror(-r));
+	r = certificate_dn(pem, ret_dn, err);
+	if (r < 0)
+		error_context(err, "%s", CLIENT_CERTIFICATE);
+	return r;
 }
 
 static void add_name(GPtrArray *names, const char *name)

@@ -18,12 +18,16 @@
 enum tls_identity { TLS_LIBVIRT, TLS_QEMU, TLS_IDENTITIES };
 
 #define TLS_LIBVIRT_CA_FILE "/etc/pki/CA/cacert.pem"
+#define TLS_QEMU_DIR "/etc/pki/qemu"
 
 /* "libvirt" or "QEMU" */
 const char *tls_name(enum tls_identity identity);
 
 /* One of the identity's files that tls_install() has not written as it is now, or NULL. */
 const char *tls_foreign_file(enum tls_identity identity);
+
+/* Get the DN of libvirt's client certificate, which the caller frees. Returns 0 or -errno. */
+int tls_client_dn(char **ret_dn, struct ferry_error *err);
 
 /*
  * Get the certificate of this node's CA, which the caller frees. NODE is its name in the cluster.

@@ -1,17 +1,17 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# ferry setup on one node without systemd: its refusals, and the files that it writes. ssh is a
-# script here; tests/lab/t/setup.t has two real nodes.
+# ferry setup on one node: its refusals, the files that it writes, and whom libvirtd then admits.
+# ssh and systemctl are scripts here; tests/lab/t/setup.t has two real nodes.
 set -u
 # shellcheck source=tests/virt/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
-for tool in lvmconfig jq script; do needs $tool "ferry setup" || tap_end; done
+for tool in lvmconfig jq script openssl; do needs $tool "ferry setup" || tap_end; done
 
 setup() { "$builddir/ferry" setup </dev/null >"$tmp/output" 2>&1; }
 state() {
 	find /etc/pki /etc/lvm/*.conf /etc/apparmor.d/local /var/lib/ferry/tls \
-		-printf '%p %C@\n' 2>&1
+		/etc/libvirt/*.conf /run/tls-socket -printf '%p %C@\n' 2>&1
 }
 filter() { lvmconfig --typeconfig full devices/global_filter 2>/dev/null; }
 ours='"r|^/dev/mapper/ferry-|","r|^/dev/drbd|"'
@@ -103,11 +103,11 @@ rm /etc/pki/qemu/client-key.pem
 setup
 is "a lost file is restored" "$(cat /etc/pki/qemu/client-key.pem)" "$key"
 echo "another CA" >>/etc/pki/CA/cacert.pem
-rm /etc/pki/libvirt/clientcert.pem
-before=$(state)
+rm /etc/pki/libvirt/servercert.pem
+before=$(state | grep ^/etc/pki)
 setup
 expect_output "an edited file makes the certificates the administrator's" "Keeping your own"
-is "and they are not touched" "$(state)" "$before"
+is "and they are not touched" "$(state | grep ^/etc/pki)" "$before"
 
 echo 'devices { global_filter = "r|main|" }' >/etc/lvm/lvm.conf
 rm /etc/lvm/lvmlocal.conf
@@ -128,4 +128,133 @@ echo 'devices { use_devicesfile = 1 }' >/etc/lvm/lvm.conf
 mkdir /etc/lvm/devices && : >/etc/lvm/devices/system.devices
 setup
 expect_output "a devices file needs no filter" "Nothing to do."
+
+# From here on systemd seems to run. The files in /run/tls-socket are the state of the socket.
+mkdir -p /run/systemd/system /run/tls-socket /var/log/libvirt
+rm -f /usr/bin/systemctl
+cat >/usr/bin/systemctl <<'END'
+#!/bin/sh
+stop() {
+	pid=$(cat /run/libvirtd.pid) && kill "$pid" || return 0
+	while kill -0 "$pid"; do sleep 0.1; done
+}
+start() {
+	listen=
+	[ ! -e /run/tls-socket/active ] || listen=--listen
+	libvirtd --daemon $listen </dev/null >>/var/log/libvirtd.log 2>&1
+}
+case $* in
+*"ActiveState libvirtd-tls.socket") [ ! -e /run/tls-socket/active ] || echo ActiveState=active ;;
+*"FileState libvirtd-tls.socket") [ ! -e /run/tls-socket/enabled ] || echo UnitFileState=enabled ;;
+*"ActiveState virt-guest-shutdown.target") echo ActiveState=active ;;
+*DropInPaths*) echo DropInPaths=/ferry.conf ;;
+"start libvirtd-tls.socket") : >/run/tls-socket/active ;;
+"enable libvirtd-tls.socket") : >/run/tls-socket/enabled ;;
+"stop libvirtd.service") stop ;;
+"start libvirtd.service") start ;;
+"restart libvirtd.service") stop && start ;;
+esac
+END
+chmod +x /usr/bin/systemctl
+conf=/etc/libvirt/libvirtd.conf
+stock=$(grep '^auth_' $conf)
+# configure [LINE]...: the administrator's settings
+configure() { printf '%s\n' "$stock" "$@" >$conf; }
+
+# issue NAME SUBJECT: makes a certificate of the site's CA in $tmp/NAME
+issue() {
+	mkdir "$tmp/$1" && cp "$tmp/cacert.pem" "$tmp/$1" &&
+		openssl req -x509 -CA "$tmp/cacert.pem" -CAkey "$tmp/cakey.pem" -subj "$2" \
+			-addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:node1 \
+			-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
+			-keyout "$tmp/$1/clientkey.pem" -out "$tmp/$1/clientcert.pem" 2>/dev/null
+}
+# admitted: prints the certificates that libvirtd accepts, of those that reach it at all
+admitted() {
+	for name in node1 node2 outsider; do
+		if virsh -c "qemu+tls://node1/system?pkipath=$tmp/$name" version >"$tmp/virsh" 2>&1
+		then
+			echo $name
+		elif ! grep -qE 'verif|read TLS confirmation' "$tmp/virsh"; then
+			cat "$tmp/virsh"
+		fi
+	done | paste -sd' '
+}
+# node2_has DN: node2 has the administrator's certificates, and this client certificate
+node2_has() {
+	jq -cn --arg dn "$1" '{reply: {hypervisor: true, libvirt: {foreign: "/x", dn: $dn}}}' \
+		>"$tmp/reply"
+	peers "cat $tmp/reply"
+}
+openssl req -x509 -subj /CN=site -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
+	-keyout "$tmp/cakey.pem" -out "$tmp/cacert.pem" 2>/dev/null
+issue node1 "/C=DE/O=O'Site, Inc./CN=node1"
+issue node2 /O=Site/CN=node2
+issue outsider "/C=DE/O=O'Site, Inc./CN=node10"
+dn1="C=DE,O=O'Site\\, Inc.,CN=node1" dn2=O=Site,CN=node2
+cp "$tmp/cacert.pem" /etc/pki/CA
+for end in server client; do
+	cp "$tmp/node1/clientcert.pem" /etc/pki/libvirt/${end}cert.pem
+	cp "$tmp/node1/clientkey.pem" /etc/pki/libvirt/private/${end}key.pem
+done
+configure
+systemctl restart libvirtd.service 2>/dev/null
+
+setup
+is "with a site's CA, the port is opened for the nodes only" "$? $(admitted)" "0 node1"
+before=$(state)
+setup
+is "and that is done once" "$(tail -n 1 "$tmp/output") $(state)" "Nothing to do. $before"
+cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
+node2_has "$dn2"
+echo '127.0.0.1 node2' >>/etc/hosts
+setup
+is "a new node is admitted" "$(admitted)" "node1 node2"
+for dn in 'O=Site,CN=*' 'CN=node?' 'CN=a", "CN=b'; do
+	node2_has "$dn"
+	refused "the DN $dn" 6 "cannot be listed exactly"
+done
+node2_has ""
+refused "a node that names no DN" 6 "node2: the DN of its client certificate is unknown"
+cibadmin -D -X '<node id="2" uname="node2"/>'
+setup
+is "a node that has left is no longer admitted" "$(admitted)" node1
+
+configure
+systemctl restart libvirtd.service 2>/dev/null
+is "without the list, an outsider gets in" "$(admitted)" "node1 node2 outsider"
+setup
+is "a port that was open already is restricted" "$(admitted)" node1
+expect_output "with a warning" "other clients of your CA will be refused"
+
+configure "tls_allowed_dn_list = [ \"$dn2\" ]"
+refused "the administrator's list lacks a node" 6 "add \"$dn1\""
+configure 'tls_allowed_dn_list = [' "  \"$dn1\"," "  '*=node2' ]"
+mine=$(cat $conf)
+setup
+is "the administrator's list is kept, and put into effect" "$(admitted) $(cat $conf)" \
+	"node1 node2 $mine"
+expect_output "its other entries are pointed out" "admits more than the cluster's nodes"
+rm /run/tls-socket/*
+refused "opening the port for more than the nodes" 6 "admits more than the cluster's nodes"
+configure "tls_allowed_dn_list = [ \"$dn1\" ]" 'tls_no_verify_certificate = 1'
+refused "opening the port without verification" 6 tls_no_verify_certificate
+
+configure
+setup
+rm -r /etc/pki/CA /etc/pki/libvirt
+setup
+is "Ferry's certificates need no list" "$? $(cat $conf)" "0 $stock"
+rm /run/tls-socket/*
+configure "ca_file = \"$tmp/cacert.pem\""
+refused "opening the port for a CA in another file" 6 ca_file
+configure
+
+echo 'default_tls_x509_verify = 0' >>/etc/libvirt/qemu.conf
+setup
+expect_output "a QEMU that verifies no client is pointed out" "admits anyone"
+echo 'migrate_tls_x509_verify = 1' >>/etc/libvirt/qemu.conf
+cp "$tmp/cacert.pem" /etc/pki/qemu/ca-cert.pem
+setup
+expect_output "so is a site's CA for QEMU" "admit every certificate of your CA"
 tap_end

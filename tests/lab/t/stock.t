@@ -20,7 +20,7 @@ doc=$FERRY_LAB/../../doc
 recipe() {
 	commands=$(sed -n "/ recipe: $1\$/,/^\\.fi/ { /^\\./d; s/\\\\-/-/g; p }" \
 		"$doc/man/ferry-vm.8.in")
-	for node in $NODES; do on "$node" "set -e; $commands" || return 1; done
+	for node in $NODES; do on -t 600 "$node" "set -e; $commands" || return 1; done
 	for node in $NODES; do
 		on "$node" "virsh -c qemu+$1://$(peer_of "$node")/system list" || return 1
 	done
@@ -131,6 +131,13 @@ for node in $NODES; do
 	pki_node "$node" && pki_install "$node" libvirt && pki_install "$node" qemu
 done
 ok "the manual's commands for tls work, beside a running guest" recipe tls
+pki_sign outsider DNS:outsider
+on node1 'mkdir /tmp/outsider && cp /etc/pki/CA/cacert.pem /tmp/outsider'
+put node1 "$FERRY_LAB_DIR/pki/outsider.pem" /tmp/outsider/clientcert.pem
+put node1 "$FERRY_LAB_DIR/pki/outsider.key" /tmp/outsider/clientkey.pem
+ok "libvirtd refuses another certificate of the same CA" on node1 \
+	'virsh -c "qemu+tls://node2/system?pkipath=/tmp/outsider" list 2>&1 |
+		grep -E "verif|read TLS confirmation"'
 admin 'crm_resource -r vm1 -d migration_transport' >/dev/null && wait_cluster_idle
 admin "crm node standby $at" >/dev/null 2>&1
 ok "standby, by tls: the memory is kept" kept_on "$to"
