@@ -138,6 +138,19 @@ static void refresh_config_and_connection(const struct disk_opts *opts,
 		log_warning("%s", cause.text);
 }
 
+/* A resource that Pacemaker finds running gets no start, which would apply its files. */
+static void restore_fencing_policy(const struct disk_opts *opts)
+{
+	const struct ferry_deadline deadline = deadline_min(opts->deadline, REFRESH_TIMEOUT_MS);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = drbd_restore_fencing(opts->resource, deadline, &cause);
+
+	if (r < 0)
+		log_warning("%s may run without fencing: %s", opts->resource, cause.text);
+	else if (r > 0)
+		log_info("%s: set the fencing policy of its configuration", opts->resource);
+}
+
 struct handoff_record {
 	enum handoff change;
 	bool fresh;
@@ -212,6 +225,8 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	if (opts->probe && opts->instance)
 		cluster_recheck_promotion(opts->instance);
 	refresh_config_and_connection(opts, ret_state);
+	if (opts->probe && opts->instance)
+		restore_fencing_policy(opts);
 	reconcile_fencing(opts, ret_state);
 	r = check_health(opts, ret_state, err);
 	if (r < 0) {

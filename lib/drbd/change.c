@@ -8,6 +8,7 @@
  * differs between 8.4 and 9, so these use drbdadm.
  */
 #include <errno.h>
+#include <glib.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -145,6 +146,34 @@ int drbd_connect(const char *resource, struct ferry_deadline deadline, struct fe
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
 
 	return run_drbdadm(drbd_snapshot_path(resource, path), "connect", resource, deadline, err);
+}
+
+int drbd_apply_net_options(const char *resource, struct ferry_deadline deadline,
+			   struct ferry_error *err)
+{
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+
+	return run_drbdadm(drbd_snapshot_path(resource, path), "net-options", resource, deadline,
+			   err);
+}
+
+int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	const char *command = drbd_module_major() >= 9 ? "net-options" : "disk-options";
+	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	g_autofree char *text = NULL;
+	struct drbd_conf conf;
+	int r;
+
+	if (drbd_snapshot_read(resource, &conf) < 0 || strcmp(conf.fencing, "dont-care") == 0)
+		return 0;
+	r = drbd_show(resource, deadline, &text, err);
+	if (r < 0 ||
+	    !g_regex_match_simple("^\\s*fencing\\s+dont-care;", text, G_REGEX_MULTILINE, 0))
+		return r;
+	r = run_drbdadm(drbd_snapshot_path(resource, path), command, resource, deadline, err);
+	return r < 0 ? r : 1;
 }
 
 int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,

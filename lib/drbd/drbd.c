@@ -147,22 +147,23 @@ int drbd_get_state(const char *resource, struct ferry_deadline deadline,
 	return r;
 }
 
-int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline, bool *ret_allowed,
-			   struct ferry_error *err)
+int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_text,
+	      struct ferry_error *err)
 {
 	const char *const argv[] = { drbd_setup_program(), "show", "--show-defaults", resource,
 				     NULL };
-	struct run_result res;
-	int r = run(argv, NULL, deadline, &res, err);
 
-	if (r < 0)
-		return r;
-	if (res.status != 0)
-		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdsetup show %s failed (%d): %s",
-			      resource, res.status, res.err);
-	else
-		*ret_allowed = dual_allowed_in(res.out);
-	run_result_clear(&res);
+	return run_checked(argv, deadline, ret_text, err);
+}
+
+int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline, bool *ret_allowed,
+			   struct ferry_error *err)
+{
+	ferry_autofree char *text = NULL;
+	int r = drbd_show(resource, deadline, &text, err);
+
+	if (r == 0)
+		*ret_allowed = dual_allowed_in(text);
 	return r;
 }
 

@@ -109,6 +109,24 @@ int drbd_fail_io(const struct drbd_state *state, struct ferry_deadline deadline,
 int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);
 
+/*
+ * Get the options that the kernel has for RESOURCE, including defaults, as "drbdsetup show" prints
+ * them. They include the shared secret. The caller frees *RET_TEXT.
+ */
+int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_text,
+	      struct ferry_error *err);
+
+/*
+ * If the kernel has the fencing policy dont-care and the snapshot (files.h) has another, set that.
+ * Returns 1 if so, and 0 if there was nothing to do.
+ */
+int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+
+/* Give the kernel the net options of the snapshot. A connection that is established stays so. */
+int drbd_apply_net_options(const char *resource, struct ferry_deadline deadline,
+			   struct ferry_error *err);
+
 /* Whether the kernel has allow-two-primaries set on any connection of RESOURCE. */
 int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline, bool *ret_allowed,
 			   struct ferry_error *err);
