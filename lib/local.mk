@@ -447,6 +447,8 @@ libferry_a_SOURCES += \
 	lib/node/call_priv.h \
 	lib/node/certificate.c \
 	lib/node/certificate.h \
+	lib/node/drbd_secret.c \
+	lib/node/drbd_secret.h \
 	lib/node/libvirt_conf.c \
 	lib/node/libvirt_conf.h \
 	lib/node/lvm_filter.c \

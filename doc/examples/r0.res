@@ -28,6 +28,7 @@ resource r0 {
 		# DRBD 9: fencing resource-and-stonith;
 		# A write is complete when both disks have it.
 		protocol C;
+		# "ferry setup" adds a shared-secret here, once the cluster has this resource.
 		# No allow-two-primaries: there are never two Primaries, also during a migration.
 
 		# After a split brain, a person must choose between the two disks.

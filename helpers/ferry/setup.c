@@ -10,7 +10,9 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
 #include "lib/node/certificate.h"
+#include "lib/node/drbd_secret.h"
 #include "lib/node/tls.h"
+#include "lib/owner/disk.h"
 #include "lib/resources/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -22,6 +24,13 @@ struct host {
 	struct json_object *credentials; /* the last reply to setup_credentials_op */
 };
 
+/* A DRBD resource that does not authenticate its nodes yet. */
+struct open_resource {
+	const char *name; /* owned by the CIB */
+	bool needs_secret; /* otherwise its files have one, and only a kernel lacks it */
+	bool is_on[CLUSTER_MAX_NODES]; /* by the index of the host */
+};
+
 struct setup {
 	struct ferry_deadline deadline;
 	FILE *out;
@@ -30,6 +39,7 @@ struct setup {
 	unsigned int nhosts;
 	struct json_object *args; /* for every operation */
 	struct json_object *report; /* "nodes" of --json */
+	GArray *open_resources; /* of struct open_resource */
 };
 
 static void setup_clear(struct setup *setup)
@@ -38,6 +48,7 @@ static void setup_clear(struct setup *setup)
 		json_object_put(setup->hosts[i].credentials);
 	json_object_put(setup->args);
 	json_object_put(setup->report);
+	g_array_unref(setup->open_resources);
 }
 
 static int call(struct setup *setup, const char *node, const struct node_op *op,
@@ -243,6 +254,127 @@ static int apply(struct setup *setup, struct ferry_error *err)
 	return r;
 }
 
+/* What the nodes have said about one DRBD resource. */
+struct secret_survey {
+	unsigned int configured, answered, foreign; /* numbers of hosts */
+	bool differs, stale;
+	char first[NAME_SIZE]; /* the first host's "secret" */
+};
+
+static int survey_secret(struct setup *setup, struct open_resource *resource,
+			 struct secret_survey *survey, struct ferry_error *err)
+{
+	json_add_string(setup->args, "resource", resource->name);
+	for (unsigned int i = 0; i < setup->nhosts; i++) {
+		json_auto struct json_object *reply = NULL;
+		const char *secret;
+		int r = call(setup, setup->hosts[i].name, &drbd_secret_op_inspect, &reply, err);
+
+		if (r < 0)
+			return r;
+		resource->is_on[i] = json_get_number(reply, "hosts") > 0;
+		if (!resource->is_on[i])
+			continue;
+		secret = json_get_string(reply, "secret");
+		if (survey->answered++ == 0)
+			g_strlcpy(survey->first, secret, sizeof survey->first);
+		survey->configured =
+			MAX(survey->configured, (unsigned int)json_get_number(reply, "hosts"));
+		survey->foreign += strcmp(secret, "foreign") == 0;
+		survey->differs |= strcmp(secret, survey->first) != 0;
+		survey->stale |= json_get_bool(reply, "stale");
+	}
+	return 0;
+}
+
+/* A secret that only some of its hosts get would disconnect the others. */
+static int plan_secret(struct setup *setup, const char *name, struct ferry_error *err)
+{
+	struct open_resource resource = { .name = name };
+	struct secret_survey survey = { 0 };
+	int r = survey_secret(setup, &resource, &survey, err);
+
+	if (r < 0)
+		return r;
+	resource.needs_secret = survey.differs || !survey.first[0];
+	if (!resource.needs_secret && !survey.stale)
+		return 0;
+	if (survey.answered == 0 || survey.answered != survey.configured ||
+	    (resource.needs_secret && survey.foreign > 0)) {
+		log_warning("DRBD resource %s may admit any host; set the same cram-hmac-alg and "
+			    "shared-secret on all of its hosts, and run: drbdadm adjust %s",
+			    name, name);
+		return 0;
+	}
+	fprintf(setup->out, "DRBD resource %s:\n  %s (it stays connected)\n", name,
+		resource.needs_secret ? "add a shared secret to its file"
+				      : "give the kernel its shared secret");
+	g_array_append_val(setup->open_resources, resource);
+	return 0;
+}
+
+static int plan_secrets(struct setup *setup, const xmlNode *configuration, struct ferry_error *err)
+{
+	g_autofree xmlNode **disks =
+		xml_xpath_nodes(configuration,
+				"resources//primitive[@provider='ferry' and @type='drbd']");
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && disks[i]; i++)
+		if (name_valid(cib_param(disks[i], "drbd_resource")))
+			r = plan_secret(setup, cib_param(disks[i], "drbd_resource"), err);
+	return r;
+}
+
+static int call_hosts_of(struct setup *setup, const struct open_resource *resource,
+			 const struct node_op *op, struct ferry_error *err)
+{
+	int r = 0;
+
+	json_add_string(setup->args, "resource", resource->name);
+	for (unsigned int i = 0; r == 0 && i < setup->nhosts; i++)
+		if (resource->is_on[i])
+			r = call(setup, setup->hosts[i].name, op, NULL, err);
+	return r;
+}
+
+/* No kernel gets a secret before all files have it. */
+static int apply_secret(struct setup *setup, const struct open_resource *resource,
+			struct ferry_error *err)
+{
+	char secret[NONCE_SIZE];
+	int r;
+
+	if (resource->needs_secret) {
+		r = nonce_generate(secret, err);
+		if (r < 0)
+			return r;
+		json_add_string(setup->args, "secret", secret);
+		r = call_hosts_of(setup, resource, &drbd_secret_op_write, err);
+		json_object_object_del(setup->args, "secret");
+		if (r < 0)
+			return r;
+	}
+	return call_hosts_of(setup, resource, &drbd_secret_op_apply, err);
+}
+
+static int apply_secrets(struct setup *setup, struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < setup->open_resources->len; i++) {
+		const struct open_resource *resource =
+			&g_array_index(setup->open_resources, struct open_resource, i);
+		int r = apply_secret(setup, resource, err);
+
+		if (r < 0) {
+			log_warning("the nodes of DRBD resource %s may be unable to reconnect; run "
+				    "ferry setup again",
+				    resource->name);
+			return r;
+		}
+	}
+	return 0;
+}
+
 static int test_connections(struct setup *setup, struct ferry_error *err)
 {
 	int r = 0;
@@ -263,7 +395,7 @@ static int run_setup(struct setup *setup, const struct ferry_options *options,
 		     const xmlNode *configuration, struct ferry_error *err)
 {
 	int r = fence_cib_require_fencing(configuration, err);
-	bool needed;
+	bool needed, hosts_need_changes;
 
 	if (r == 0)
 		r = pacemaker_local_node(setup->deadline, setup->local, err);
@@ -273,14 +405,20 @@ static int run_setup(struct setup *setup, const struct ferry_options *options,
 		r = plan(setup, err);
 	if (r < 0)
 		return r;
-	needed = r > 0;
+	hosts_need_changes = r > 0;
+	r = plan_secrets(setup, configuration, err);
+	if (r < 0)
+		return r;
+	needed = hosts_need_changes || setup->open_resources->len > 0;
 	if (needed && options->dry_run) {
 		fputs("Dry run: nothing was changed.\n", setup->out);
 		return 0;
 	}
 	if (needed && !options->yes && isatty(STDIN_FILENO) && ask_to_continue(err) < 0)
 		return -ECANCELED;
-	r = needed ? apply(setup, err) : 0;
+	r = hosts_need_changes ? apply(setup, err) : 0;
+	if (r == 0)
+		r = apply_secrets(setup, err);
 	if (r == 0)
 		r = test_connections(setup, err);
 	if (r == 0)
@@ -295,6 +433,7 @@ int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		.out = cli_json(cli) ? stderr : stdout,
 		.args = json_object_new_object(),
 		.report = json_object_new_object(),
+		.open_resources = g_array_new(false, false, sizeof(struct open_resource)),
 	};
 	struct ferry_options options = { 0 };
 	xml_autodoc xmlDoc *cib = NULL;

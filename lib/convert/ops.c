@@ -399,7 +399,7 @@ static int create_replica(const struct replica *replica, const char *path,
 		r = create_volume(replica, i, existing, deadline, err);
 	if (r < 0)
 		return r;
-	return file_error(path, io_replace_file(path, text, strlen(text), 0644), err);
+	return file_error(path, io_replace_file(path, text, strlen(text), 0600), err);
 }
 
 static int create(struct json_object *args, struct json_object *reply,

@@ -317,6 +317,7 @@ static int allocate(struct conversion *conv, const struct inventory *inventory,
 	g_autofree char *stem = lvm_name_for(conv->domain);
 	struct replica *replica = &conv->replica;
 	unsigned int minor = 0;
+	int r;
 
 	snprintf(replica->resource, NAME_SIZE, "%s", stem);
 	for (unsigned int n = 2; name_is_used(replica, inventory); n++)
@@ -339,7 +340,8 @@ static int allocate(struct conversion *conv, const struct inventory *inventory,
 	for (replica->port = CONVERT_PORT_FIRST; is_used(inventory, "port:%u", replica->port);)
 		replica->port++;
 	conv->has_replica = true;
-	return nonce_generate(replica->id, err);
+	r = nonce_generate(replica->id, err);
+	return r < 0 ? r : nonce_generate(replica->secret, err);
 }
 
 static int validate_nodes(const struct conversion *conv, const struct convert_opts *opts,

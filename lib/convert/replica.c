@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/node/drbd_secret.h"
 #include "lib/owner/record.h"
 #include "lib/util/ocf.h"
 
@@ -33,6 +34,7 @@ struct json_object *replica_to_json(const struct replica *replica)
 	struct json_object *hosts = json_object_new_array(), *volumes = json_object_new_array();
 
 	json_add_string(obj, "id", replica->id);
+	json_add_string(obj, "secret", replica->secret);
 	json_add_string(obj, "resource", replica->resource);
 	json_add_string(obj, "vg", replica->vg);
 	json_add(obj, "port", json_object_new_uint64(replica->port));
@@ -92,6 +94,9 @@ int replica_from_json(struct json_object *obj, struct replica *ret_replica, stru
 	    read_host(json_object_array_get_idx(hosts, 0), &new.hosts[0], err) < 0 ||
 	    read_host(json_object_array_get_idx(hosts, 1), &new.hosts[1], err) < 0)
 		return -EINVAL;
+	if (json_get_string(obj, "secret")[0] &&
+	    json_read_string(obj, "secret", nonce_valid, new.secret, sizeof new.secret, err) < 0)
+		return -EINVAL;
 	/* The journal of an earlier version has neither. */
 	if (json_object_object_get(obj, "kept") &&
 	    (read_uint(obj, "kept", new.nvolumes, &new.nkept, err) < 0 ||
@@ -149,7 +154,11 @@ static const char header[] = "# Made by ferry convert (%s).\n"
 			     "\t\tallow-two-primaries no;\n"
 			     "\t\tafter-sb-0pri disconnect;\n"
 			     "\t\tafter-sb-1pri disconnect;\n"
-			     "\t\tafter-sb-2pri disconnect;\n";
+			     "\t\tafter-sb-2pri disconnect;\n"
+			     "\t\tverify-alg crc32c;\n";
+
+static const char authentication[] = "\t\tcram-hmac-alg " DRBD_SECRET_ALGORITHM ";\n"
+				     "\t\tshared-secret \"%s\";\n";
 
 static const char fencing[] = "\t\tfencing resource-and-stonith;\n";
 
@@ -168,6 +177,8 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 	GString *text = g_string_new(NULL);
 
 	g_string_printf(text, header, replica->id, replica->resource);
+	if (replica->secret[0])
+		g_string_append_printf(text, authentication, replica->secret);
 	g_string_append_printf(text, "%s\t}\n%s\tdisk {\n%s", drbd9 ? fencing : "",
 			       drbd9 ? drbd9_options : "", drbd9 ? "" : fencing);
 	if (replica->bandwidth_mib)

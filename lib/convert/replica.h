@@ -17,6 +17,7 @@ struct replica_host {
 
 struct replica {
 	char id[NONCE_SIZE]; /* tags its logical volumes, so that no others are ever deleted */
+	char secret[NONCE_SIZE]; /* DRBD's shared-secret; "" in the journal of an earlier version */
 	char resource[NAME_SIZE];
 	char vg[NAME_SIZE];
 	unsigned int port;
@@ -57,5 +58,6 @@ static inline bool replica_is_gated(const struct replica *replica)
 	return replica->owner_volume == 0;
 }
 
-/* The configuration file, for a DRBD module of this major version. The caller frees it. */
+/* The configuration file, for a DRBD module of this major version. It has the secret. The caller
+ * frees it. */
 char *replica_format_config(const struct replica *replica, int drbd_major);

@@ -97,6 +97,15 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 	if (r < 0)
 		return r;
 
+	r = read_option(scope, "net", "cram-hmac-alg", conf->cram_hmac_alg,
+			sizeof conf->cram_hmac_alg, &found, err);
+	if (r < 0)
+		return r;
+	r = read_option(scope, "net", "shared-secret", conf->shared_secret,
+			sizeof conf->shared_secret, &found, err);
+	if (r < 0)
+		return r;
+
 	r = read_flag(scope, "net", "allow-two-primaries", &conf->allow_two_primaries, &found, err);
 	if (r < 0)
 		return r;
@@ -132,6 +141,8 @@ static int read_connections(const xmlNode *res, struct drbd_conf *conf, struct f
 			weakest.protocol = current.protocol;
 		if (strcmp(current.fencing, "resource-and-stonith") != 0)
 			memcpy(weakest.fencing, current.fencing, sizeof weakest.fencing);
+		if (!current.cram_hmac_alg[0] || !current.shared_secret[0])
+			weakest.cram_hmac_alg[0] = '\0';
 		weakest.allow_two_primaries |= current.allow_two_primaries;
 	}
 	*conf = weakest;

@@ -32,6 +32,7 @@ struct drbd_conf {
 	bool allow_two_primaries;
 	bool auto_promote; /* DRBD 9 defaults to yes */
 	bool auto_promote_set; /* configured explicitly */
+	char cram_hmac_alg[64], shared_secret[256]; /* "" if not set */
 	char fence_peer[256]; /* handler, "" if none */
 	bool crm_unfence; /* some handler is DRBD's crm-unfence-peer script */
 };

@@ -14,6 +14,7 @@
 
 static const struct replica example = {
 	.id = "0123456789abcdef0123456789abcdef",
+	.secret = "feedfacefeedfacefeedfacefeedface",
 	.resource = "vm1",
 	.vg = "vg0",
 	.port = 7789,
@@ -54,6 +55,7 @@ static void test_invalid_values(void **state)
 		{ "vm1", "../vm1" },	  { "vg0", "--force" },	      { "node2", "a { }" },
 		{ "192.0.2.1", "1; x" },  { "7789", "70000" },	      { "0123", "||x=" },
 		{ "\"hosts\"", "\"h\"" }, { "\"volumes\"", "\"v\"" }, { "1049088", "-1" },
+		{ "feed", ";}x{" },
 	};
 	struct replica replica;
 
@@ -85,6 +87,18 @@ static void test_drbd9_config(void **state)
 	assert_non_null(strstr(text, "c-max-rate 50M;"));
 }
 
+static void test_secret(void **state)
+{
+	static const char pattern[] = "net {[^}]*cram-hmac-alg sha256;\\s*shared-secret \"feedface";
+
+	(void)state;
+	for (int major = 8; major <= 9; major++) {
+		g_autofree char *text = replica_format_config(&example, major);
+
+		assert_true(g_regex_match_simple(pattern, text, 0, 0));
+	}
+}
+
 static void test_in_place(void **state)
 {
 	struct replica replica;
@@ -110,7 +124,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_round_trip),   cmocka_unit_test(test_invalid_values),
 		cmocka_unit_test(test_backing_size), cmocka_unit_test(test_drbd9_config),
-		cmocka_unit_test(test_in_place),
+		cmocka_unit_test(test_in_place),     cmocka_unit_test(test_secret),
 	};
 
 	return cmocka_run_group_tests_name("replica", tests, NULL, NULL);
