@@ -9,6 +9,7 @@
 #include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/validate.h"
 
 static void check_readable(const struct domxml *def, const char *device, const char *path,
 			   struct findings *findings)
@@ -99,4 +100,12 @@ int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 	if (def)
 		vm_xml_validate_files(opts, def, false, &findings);
 	return findings_report(&findings, err);
+}
+
+void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
+		      const struct vm_xml_guest *guest, struct findings *findings)
+{
+	vm_xml_validate_files(opts, guest->def, guest->has_disks, findings);
+	virt_validate(conn, guest->def, guest->xml, strlen(guest->xml), findings);
+	virt_validate_cpu(conn, guest->live_xml, findings_next(findings));
 }

@@ -22,3 +22,18 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def,
 /* Both checks, for a start. */
 int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 		    struct ferry_error *err);
+
+/* A guest that may come to this node. All members are borrowed. */
+struct vm_xml_guest {
+	const struct domxml *def;
+	const char *xml; /* from which DEF is parsed */
+	const char *live_xml; /* of its QEMU, which has the actual CPU model; may be the same */
+	bool has_disks; /* its writable disks must be here already */
+};
+
+/*
+ * Report all that keeps this node from running GUEST, or from receiving it by a migration. Every
+ * command that asks this question uses this function.
+ */
+void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
+		      const struct vm_xml_guest *guest, struct findings *findings);

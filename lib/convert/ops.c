@@ -23,7 +23,6 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
-#include "lib/virt/validate.h"
 #include "lib/vm/config.h"
 #include "lib/vm/endpoint.h"
 #include "lib/vm/identity.h"
@@ -268,6 +267,7 @@ static int validate(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *xml = json_get_string(args, "xml");
+	const char *live_xml = json_get_string(args, "live_xml");
 	const char *attribute = json_get_string(args, "address_attribute");
 	struct findings findings = FINDINGS_INIT;
 	virt_autoconn struct virt_conn *conn = NULL;
@@ -295,8 +295,9 @@ static int validate(struct json_object *args, struct json_object *reply,
 			  "%s exists; delete it if no guest needs it", config);
 	if (!json_object_get_boolean(json_object_object_get(args, "is_source")))
 		check_absent(conn, def->name, &findings);
-	vm_xml_validate_files(&opts, def, false, &findings);
-	virt_validate(conn, def, xml, strlen(xml), &findings);
+	vm_xml_preflight(&opts, conn,
+			 &(struct vm_xml_guest){ def, xml, live_xml[0] ? live_xml : xml, false },
+			 &findings);
 	if (gated) /* active-passive has no live migration */
 		check_transport(&opts, peer, &findings);
 	return findings_report(&findings, err);

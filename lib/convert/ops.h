@@ -18,6 +18,7 @@ extern const struct node_op convert_op_inspect;
 /*
  * Whether this node can run the domain "xml" behind "gate", and reach libvirt on "peer" by
  * "transport" and "address_attribute". Unless "is_source", it must not have that domain already.
+ * "live_xml" describes the guest as it runs now, or is "".
  */
 extern const struct node_op convert_op_validate;
 

@@ -344,8 +344,8 @@ static int allocate(struct conversion *conv, const struct inventory *inventory,
 	return r < 0 ? r : nonce_generate(replica->secret, err);
 }
 
-static int validate_nodes(const struct conversion *conv, const struct convert_opts *opts,
-			  struct ferry_error *err)
+static int validate_nodes(const struct conversion *conv, const char *live_xml,
+			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object();
 	g_autofree char *xml = NULL;
@@ -354,6 +354,7 @@ static int validate_nodes(const struct conversion *conv, const struct convert_op
 	if (r < 0)
 		return r;
 	json_add_string(args, "xml", xml);
+	json_add_string(args, "live_xml", live_xml);
 	json_add_string(args, "gate", replica_is_gated(&conv->replica) ? conv->resource : "");
 	json_add_string(args, "transport", opts->transport);
 	json_add_string(args, "address_attribute",
@@ -375,8 +376,8 @@ int convert_check_devices(const struct domxml *live, struct ferry_error *err)
 			 live->host.blockers[0]);
 }
 
-int convert_plan_replica(struct conversion *conv, const struct convert_opts *opts,
-			 struct ferry_error *err)
+int convert_plan_replica(struct conversion *conv, const char *live_xml,
+			 const struct convert_opts *opts, struct ferry_error *err)
 {
 	ferry_cleanup(inventory_clear) struct inventory inventory = { 0 };
 
@@ -392,17 +393,23 @@ int convert_plan_replica(struct conversion *conv, const struct convert_opts *opt
 	if (choose_peer(conv, opts, err) < 0 || inspect_nodes(conv, opts, &inventory, err) < 0 ||
 	    check_storage(conv, &inventory, err) < 0 || allocate(conv, &inventory, err) < 0)
 		return -EINVAL;
-	return validate_nodes(conv, opts, err);
+	return validate_nodes(conv, live_xml, opts, err);
 }
 
 int convert_plan_drbd(struct conversion *conv, const struct convert_opts *opts,
 		      struct ferry_error *err)
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	g_autofree char *xml = NULL;
+	int r = read_guest(conv, &guest, opts, err);
 
-	if (read_guest(conv, &guest, opts, err) < 0 || convert_plan_replica(conv, opts, err) < 0)
-		return -EINVAL;
-	return convert_check_devices(guest.def, err);
+	if (r < 0)
+		return r;
+	r = virt_get_live_xml(guest.dom, &xml, err);
+	if (r < 0)
+		return r;
+	r = convert_plan_replica(conv, xml, opts, err);
+	return r < 0 ? r : convert_check_devices(guest.def, err);
 }
 
 int convert_plan_images(struct conversion *conv, const uint64_t *bytes,

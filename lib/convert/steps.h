@@ -30,9 +30,12 @@ int convert_check_copyable(const struct conversion *conv, const struct domxml *d
 /* A device that was hot-plugged is not in the definition, but would block a migration. */
 int convert_check_devices(const struct domxml *live, struct ferry_error *err);
 
-/* Choose a peer and a DRBD resource for the disks, of which there is at least one. */
-int convert_plan_replica(struct conversion *conv, const struct convert_opts *opts,
-			 struct ferry_error *err);
+/*
+ * Choose a peer and a DRBD resource for the disks, of which there is at least one. Both nodes must
+ * have the CPU model in LIVE_XML, which describes the guest as it is now.
+ */
+int convert_plan_replica(struct conversion *conv, const char *live_xml,
+			 const struct convert_opts *opts, struct ferry_error *err);
 
 /* Choose a new image in OPTS->directory for each disk, which needs so many BYTES. */
 int convert_plan_images(struct conversion *conv, const uint64_t *bytes,

@@ -98,9 +98,8 @@ static int check_node(struct json_object *args, struct json_object *reply,
 			return error_set(err, OCF_ERR_INSTALLED, ENOENT, "it does not share %s",
 					 json_get_string(json_object_array_get_idx(disks, i),
 							 "path"));
-	vm_xml_validate_files(&(struct vm_opts){ 0 }, def, false, &findings);
-	virt_validate(conn, def, xml, strlen(xml), &findings);
-	virt_validate_cpu(conn, xml, findings_next(&findings));
+	vm_xml_preflight(&(struct vm_opts){ 0 }, conn,
+			 &(struct vm_xml_guest){ def, xml, xml, false }, &findings);
 	return findings_report(&findings, err);
 }
 
@@ -255,7 +254,7 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 	opts->transport = layout_param(plan->params, "migration_transport");
 	opts->transport = opts->transport ? opts->transport : "tls";
 	opts->address_attribute = layout_param(plan->params, "migration_address_attribute");
-	if (convert_plan_replica(plan->conv, opts, err) < 0)
+	if (convert_plan_replica(plan->conv, conv->xml, opts, err) < 0)
 		return -EINVAL;
 	plan->storage = g_strdup_printf("DRBD resource %s in %s, on %s and %s", conv->resource,
 					conv->replica.vg, conv->node, conv->peer);

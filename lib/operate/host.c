@@ -11,7 +11,6 @@
 #include "lib/util/io.h"
 #include "lib/util/proc.h"
 #include "lib/virt/host_info.h"
-#include "lib/virt/validate.h"
 #include "lib/vm/peer.h"
 
 #define CONNECT_TIMEOUT_MS 30000
@@ -138,11 +137,9 @@ static void check_incoming(struct host_check *check, struct virt_conn *conn, con
 	struct findings findings = FINDINGS_INIT;
 	g_autofree struct domxml *def = NULL;
 
-	if (domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0) {
-		vm_xml_validate_files(&opts, def, !opts.gate, &findings);
-		virt_validate(conn, def, xml, strlen(xml), &findings);
-		virt_validate_cpu(conn, xml, findings_next(&findings));
-	}
+	if (domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0)
+		vm_xml_preflight(&opts, conn, &(struct vm_xml_guest){ def, xml, xml, !opts.gate },
+				 &findings);
 	for (size_t i = 0; findings_get(&findings, i); i++)
 		add_message(check, LOG_LEVEL_ERROR, findings_get(&findings, i)->text);
 }
