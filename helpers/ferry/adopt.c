@@ -191,6 +191,11 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 				 "DRBD resource %s must have a Primary, and be UpToDate on both "
 				 "nodes",
 				 guest->drbd);
+	if (adoption->gated && adoption->state.verifying)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "DRBD resource %s cannot be enlarged while it is being verified; "
+				 "wait for the end of the verification",
+				 guest->drbd);
 	return 0;
 }
 

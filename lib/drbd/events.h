@@ -84,7 +84,7 @@ bool drbd_all_uptodate(const struct drbd_state *state);
 
 /*
  * The state is complete, I/O is not suspended, all local disks are UpToDate, and all peers with a
- * replica (at least one) are Connected, Established and UpToDate.
+ * replica (at least one) are Connected, UpToDate, and Established or being verified.
  */
 bool drbd_fully_redundant(const struct drbd_state *state);
 
@@ -110,6 +110,9 @@ bool drbd_any_peer_primary(const struct drbd_state *state);
 
 /* A resync to a disk of this node is running or about to start; false while it is paused. */
 bool drbd_is_sync_target(const struct drbd_state *state);
+
+/* An online verification is running. DRBD refuses to resize a volume meanwhile. */
+bool drbd_is_verifying(const struct drbd_state *state);
 
 const char *drbd_role_name(enum drbd_role role);
 

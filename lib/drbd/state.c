@@ -91,6 +91,26 @@ bool drbd_is_sync_target(const struct drbd_state *state)
 	return false;
 }
 
+static bool is_verifying(const struct drbd_peer_volume *vol)
+{
+	return strcmp(vol->replication, "VerifyS") == 0 || strcmp(vol->replication, "VerifyT") == 0;
+}
+
+bool drbd_is_verifying(const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->npeers; i++)
+		for (unsigned int j = 0; j < state->peers[i].nvolumes; j++)
+			if (is_verifying(&state->peers[i].volumes[j]))
+				return true;
+	return false;
+}
+
+/* An online verification only reads. Writes are replicated, and roles can change, as usual. */
+static bool is_established(const struct drbd_peer_volume *vol)
+{
+	return strcmp(vol->replication, "Established") == 0 || is_verifying(vol);
+}
+
 static const struct drbd_peer_volume *peer_volume(const struct drbd_peer *peer, int volume)
 {
 	for (unsigned int i = 0; i < peer->nvolumes; i++)
@@ -158,7 +178,7 @@ static void collect_peer_faults(const struct drbd_state *state, const struct drb
 		if (vol->disk != DRBD_UPTODATE)
 			add_fault(faults, "volume %d on %s is %s", volume, label,
 				  drbd_disk_name(vol->disk));
-		if (strcmp(vol->replication, "Established") != 0)
+		if (!is_established(vol))
 			add_fault(faults, "volume %d with %s is in state %s", volume, label,
 				  vol->replication);
 	}
@@ -173,7 +193,7 @@ static bool needs_initial_sync(const struct drbd_state *state, const struct drbd
 		const struct drbd_peer_volume *remote = peer_volume(&state->peers[i], vol->volume);
 
 		if (!state->peers[i].connected || !remote || remote->disk != DRBD_INCONSISTENT ||
-		    strcmp(remote->replication, "Established") != 0)
+		    !is_established(remote))
 			return false;
 		inconsistent_peers++;
 	}

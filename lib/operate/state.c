@@ -228,6 +228,7 @@ static void read_drbd(struct json_object *drbd, struct guest_state *state)
 	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
 		return;
 	state->redundancy_problem = json_get_string(drbd, "problem");
+	state->verifying = json_get_bool(drbd, "verifying");
 	state->sync_percent = (int)MIN(json_get_number(drbd, "percent"), 100);
 	if (json_object_object_get(drbd, "percent"))
 		state->redundancy = REDUNDANCY_SYNCING;

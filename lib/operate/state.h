@@ -46,6 +46,7 @@ struct guest_state {
 
 	enum redundancy redundancy;
 	int sync_percent;
+	bool verifying; /* DRBD is comparing the replicas */
 	const char *redundancy_problem;
 
 	/* While a migration worker runs on NODE; see struct virt_progress. */

@@ -240,12 +240,40 @@ static void test_malformed_lines(void **state)
 	}
 }
 
+#define CHANGE_BETA "change peer-device name:web peer-node-id:1 conn-name:beta volume:5 "
+
+static void feed_text(struct drbd_state *drbd, const char *line)
+{
+	feed(drbd, line, strlen(line));
+}
+
+static void test_verification(void **state)
+{
+	static const char *const lines[] = { CHANGE_BETA "replication:VerifyS out-of-sync:0",
+					     CHANGE_BETA "replication:VerifyT out-of-sync:0" };
+	struct drbd_state drbd;
+	char text[200];
+
+	(void)state;
+	init_drbd9(&drbd);
+	assert_false(drbd_is_verifying(&drbd));
+	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+		feed_text(&drbd, lines[i]);
+		assert_true(drbd_is_verifying(&drbd));
+		assert_true(drbd_fully_redundant(&drbd));
+		assert_true(drbd_peers_current(&drbd, text, sizeof text));
+		assert_null(drbd_degradation(&drbd));
+	}
+	feed_text(&drbd, CHANGE_BETA "replication:Ahead");
+	assert_false(drbd_fully_redundant(&drbd));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_84_recorded),	cmocka_unit_test(test_9),
 		cmocka_unit_test(test_new_resource),	cmocka_unit_test(test_unrelated_events),
-		cmocka_unit_test(test_malformed_lines),
+		cmocka_unit_test(test_malformed_lines), cmocka_unit_test(test_verification),
 	};
 
 	return cmocka_run_group_tests_name("drbd_events", tests, NULL, NULL);
