@@ -214,7 +214,7 @@ static void print_state(const struct cli *cli, const struct drbd_state *state)
 		cli_answer(cli, "role", json_object_new_string(drbd_role_name(state->role)));
 		cli_answer(cli, "suspended", json_object_new_boolean(state->suspended));
 		cli_answer(cli, "uptodate", json_object_new_boolean(drbd_all_uptodate(state)));
-		cli_answer(cli, "redundant", json_object_new_boolean(drbd_fully_redundant(state)));
+		cli_answer(cli, "redundant", json_object_new_boolean(!drbd_degradation(state)));
 		cli_answer(cli, "score", json_object_new_int(disk_score(state)));
 		cli_answer(cli, "volumes", volumes_json(state));
 		cli_answer(cli, "peers", peers_json(state));

@@ -188,8 +188,8 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 	if (adoption->gated &&
 	    (adoption->state.redundancy != REDUNDANCY_FULL || !find_primary(adoption)[0]))
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource %s must have a Primary, and be UpToDate on both "
-				 "nodes",
+				 "DRBD resource %s must have a Primary, and be UpToDate and in "
+				 "sync on both nodes",
 				 guest->drbd);
 	if (adoption->gated && adoption->state.verifying)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,

@@ -21,7 +21,7 @@ struct event {
 	const char *kind, *object;
 	const char *name, *new_name, *conn_name, *connection, *replication, *suspended;
 	const char *role, *disk, *peer_disk, *peer_client, *upper_pending;
-	int64_t volume, minor, node_id;
+	int64_t volume, minor, node_id, out_of_sync;
 };
 
 static int event_error(struct ferry_error *err, const char *problem, const char *value)
@@ -57,6 +57,7 @@ static int parse_field(struct event *event, const char *key, const char *value,
 		{ "volume", &event->volume, MAX_VOLUME_NUMBER },
 		{ "minor", &event->minor, MAX_MINOR },
 		{ "peer-node-id", &event->node_id, MAX_NODE_ID },
+		{ "out-of-sync", &event->out_of_sync, INT64_MAX },
 	};
 
 	for (size_t i = 0; i < G_N_ELEMENTS(strings); i++)
@@ -80,7 +81,7 @@ static int parse_event(char *buf, struct event *event, struct ferry_error *err)
 	char *save = NULL;
 
 	memset(event, 0, sizeof *event);
-	event->volume = event->minor = event->node_id = -1;
+	event->volume = event->minor = event->node_id = event->out_of_sync = -1;
 	event->kind = strtok_r(buf, " ", &save);
 	event->object = strtok_r(NULL, " ", &save);
 	if (!event->kind || !event->object)
@@ -267,6 +268,8 @@ static int feed_peer_device(struct drbd_state *state, const struct event *event,
 	vol->disk = disk;
 	if (event->replication)
 		strcpy(vol->replication, event->replication);
+	if (event->out_of_sync >= 0)
+		vol->out_of_sync_kib = (uint64_t)event->out_of_sync;
 	if (event->peer_client)
 		vol->client = strcmp(event->peer_client, "yes") == 0;
 	return 0;

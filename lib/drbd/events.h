@@ -18,6 +18,9 @@
 #define DRBD_MAX_VOLUMES 32
 #define DRBD_MAX_PEERS 8
 
+/* The document that has the repairs which Ferry leaves to the administrator */
+#define DRBD_REPAIR_GUIDE "doc/howto/recover.md"
+
 enum drbd_role { DRBD_ROLE_UNKNOWN, DRBD_SECONDARY, DRBD_PRIMARY };
 /* In the kernel's order. */
 enum drbd_disk {
@@ -45,6 +48,7 @@ struct drbd_peer_volume {
 	enum drbd_disk disk;
 	bool client; /* intentionally diskless (a DRBD 9 tiebreaker) */
 	char replication[24]; /* "Established", "SyncSource", "Off", ... */
+	uint64_t out_of_sync_kib; /* as of the latest event; a change of it causes none */
 };
 
 struct drbd_peer {
@@ -85,23 +89,41 @@ bool drbd_all_uptodate(const struct drbd_state *state);
 /*
  * The state is complete, I/O is not suspended, all local disks are UpToDate, and all peers with a
  * replica (at least one) are Connected, UpToDate, and Established or being verified.
+ *
+ * So every new write reaches them, which is what fencing and a handoff depend on. Blocks that are
+ * marked as out of sync do not count here: see drbd_degradation().
  */
 bool drbd_fully_redundant(const struct drbd_state *state);
 
 /*
- * The precondition for migration. As drbd_fully_redundant(), but a local disk may be Diskless,
- * since all writes are then on the peers. RET_REASON lists the problems, or is "".
+ * What must hold throughout a migration. As drbd_fully_redundant(), but a local disk may be
+ * Diskless, since all writes are then on the peers. RET_REASON lists the problems, or is "".
  */
 bool drbd_peers_current(const struct drbd_state *state, char *ret_reason, size_t size);
 
-/* List what prevents full redundancy, for an exit reason; "" if nothing does. */
+/*
+ * The precondition for a migration: drbd_peers_current(), and no block is known to differ, because
+ * the disk would change under the running guest. Returns 0 or -ENOTCONN.
+ */
+int drbd_check_migration(const struct drbd_state *state, struct ferry_error *err);
+
+/* List the causes of drbd_degradation(), for an exit reason; "" if there is none. */
 void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size);
 
 /*
  * A static keyword that is stable during connection retries and resyncs: "suspended", "standalone",
- * "disconnected" or "out-of-sync". NULL if fully redundant or down.
+ * "disconnected", "out-of-sync" or "mismatch". NULL if the resource is down, or if it is fully
+ * redundant and no block is known to differ.
  */
 const char *drbd_degradation(const struct drbd_state *state);
+
+/* A degradation that does not end by itself. Nodes send these numbers; the highest one counts. */
+enum drbd_repair {
+	DRBD_REPAIR_NONE,
+	DRBD_REPAIR_MISMATCH, /* a verification has found blocks that differ */
+};
+
+enum drbd_repair drbd_repair_needed(const struct drbd_state *state);
 
 /* Whether any connection is StandAlone. */
 bool drbd_standalone(const struct drbd_state *state);

@@ -3,12 +3,14 @@
 /* Pure: no I/O, no clock. */
 #include <errno.h>
 #include <glib.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/drbd/events.h"
 #include "lib/drbd/state_priv.h"
+#include "lib/util/ocf.h"
 
 static const char *const role_names[] = {
 	[DRBD_ROLE_UNKNOWN] = "Unknown",
@@ -253,6 +255,41 @@ bool drbd_peers_current(const struct drbd_state *state, char *ret_reason, size_t
 	return faults.count == 0;
 }
 
+/*
+ * Blocks that a verification has marked, and that DRBD does not resynchronize by itself. In any
+ * other state, the marks are those of a pending resync. DRBD also marks a write that has failed,
+ * a moment before it changes the state, so nothing that is under way may depend on this.
+ */
+static uint64_t mismatch_kib(const struct drbd_state *state)
+{
+	uint64_t kib = 0;
+
+	if (!drbd_fully_redundant(state))
+		return 0;
+	for (unsigned int i = 0; i < state->npeers; i++)
+		for (unsigned int j = 0; j < state->peers[i].nvolumes; j++)
+			if (!state->peers[i].volumes[j].client)
+				kib += state->peers[i].volumes[j].out_of_sync_kib;
+	return kib;
+}
+
+int drbd_check_migration(const struct drbd_state *state, struct ferry_error *err)
+{
+	char text[200];
+
+	if (!drbd_peers_current(state, text, sizeof text))
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+				 "DRBD resource '%s' is not up to date on its peer (%s); wait for "
+				 "the resync or repair the connection",
+				 state->resource, text);
+	if (mismatch_kib(state) > 0)
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
+				 "DRBD resource '%s' has blocks that are out of sync; see "
+				 "\"Replicas that differ\" in " DRBD_REPAIR_GUIDE,
+				 state->resource);
+	return 0;
+}
+
 void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size)
 {
 	struct faults faults = { buf, size, 0 };
@@ -261,6 +298,9 @@ void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size
 		return;
 	buf[0] = '\0';
 	collect_faults(state, true, &faults);
+	if (mismatch_kib(state) > 0)
+		add_fault(&faults, "%" PRIu64 " KiB are out of sync between the replicas",
+			  mismatch_kib(state));
 }
 
 bool drbd_standalone(const struct drbd_state *state)
@@ -271,8 +311,15 @@ bool drbd_standalone(const struct drbd_state *state)
 	return state->exists && state->npeers == 0; /* 8.4 announces it as "destroy connection" */
 }
 
+enum drbd_repair drbd_repair_needed(const struct drbd_state *state)
+{
+	return mismatch_kib(state) > 0 ? DRBD_REPAIR_MISMATCH : DRBD_REPAIR_NONE;
+}
+
 const char *drbd_degradation(const struct drbd_state *state)
 {
+	if (mismatch_kib(state) > 0)
+		return "mismatch";
 	if (!state->exists || drbd_fully_redundant(state))
 		return NULL;
 	if (state->suspended)

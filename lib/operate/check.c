@@ -261,8 +261,8 @@ static void check_redundancy(const struct check *check)
 		note(check, SEVERITY_ERROR, "replica",
 		     "%d%% synchronized; wait: ferry status --watch", state->sync_percent);
 	else if (state->redundancy == REDUNDANCY_LOST)
-		note(check, SEVERITY_ERROR, "replica", "%s; repair the replication",
-		     state->redundancy_problem);
+		note(check, SEVERITY_ERROR, "replica", "%s; %s", state->redundancy_problem,
+		     state->repair_hint[0] ? state->repair_hint : "repair the replication");
 	if (state->redundancy > REDUNDANCY_FULL)
 		worsen(check, OUTCOME_FAILS);
 }

@@ -149,6 +149,7 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	json_add(obj, "primary", json_object_new_boolean(owner->drbd.role == DRBD_PRIMARY));
 	json_add(obj, "verifying", json_object_new_boolean(drbd_is_verifying(&owner->drbd)));
 	json_add_string(obj, "problem", problem);
+	json_add(obj, "repair", json_object_new_int((int)drbd_repair_needed(&owner->drbd)));
 	if (is_syncing(&owner->drbd) && owner->size_kib > 0) {
 		const uint64_t left = MIN(owner->out_of_sync_kib, owner->size_kib);
 

@@ -15,7 +15,8 @@
  *   in_doubt    true if the last migration from here is
  *   failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970
- *   drbd        "primary", "verifying", "problem" ("" if redundant), and during a resync "percent"
+ *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
+ *               and during a resync "percent"
  *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
  *   events      the latest milestones (timeline.h) or, with the argument "log", trace events
  */

@@ -3,6 +3,7 @@
 /* Pure: no I/O, no clock. */
 #include "lib/operate/state.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -224,6 +225,8 @@ static void read_migration(struct json_object *migration, struct guest_state *st
 
 static void read_drbd(struct json_object *drbd, struct guest_state *state)
 {
+	if (json_get_number(drbd, "repair") > state->repair)
+		state->repair = (enum drbd_repair)json_get_number(drbd, "repair");
 	/* The Primary's word counts. */
 	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
 		return;
@@ -316,6 +319,18 @@ static void locate(const struct view *view, const struct managed_guest *guest,
 	state->placed &= believed && strcmp(believed->name, state->node) == 0;
 }
 
+static void describe_repair(struct guest_state *state)
+{
+	char *hint = state->repair_hint;
+	const size_t size = sizeof state->repair_hint;
+
+	if (state->redundancy != REDUNDANCY_LOST)
+		return;
+	if (state->repair == DRBD_REPAIR_MISMATCH)
+		snprintf(hint, size,
+			 "resynchronize them: see \"Replicas that differ\" in " DRBD_REPAIR_GUIDE);
+}
+
 static void read_reports(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -330,6 +345,7 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 			read_report(node->name, state_report(node, guest), &domains, state);
 	}
 	locate(view, guest, &domains, state);
+	describe_repair(state);
 	state->history = timeline_summarize(timeline);
 }
 
@@ -343,7 +359,8 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	const xmlNode *constraint = cib_child(constraints, "rsc_location", "id", pin);
 
 	if (state->redundancy == REDUNDANCY_LOST)
-		attend(state, "not redundant: %s", state->redundancy_problem);
+		attend(state, "not redundant: %s%s%s", state->redundancy_problem,
+		       state->repair_hint[0] ? "; " : "", state->repair_hint);
 	if (adoption_is_unfinished(guest))
 		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
 	else if (state->unmanaged)

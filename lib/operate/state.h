@@ -2,6 +2,7 @@
 /* One guest's state, from a view. Where they differ, the nodes know better than Pacemaker. */
 #pragma once
 
+#include "lib/drbd/events.h"
 #include "lib/operate/timeline.h"
 #include "lib/operate/view.h"
 
@@ -48,6 +49,8 @@ struct guest_state {
 	int sync_percent;
 	bool verifying; /* DRBD is comparing the replicas */
 	const char *redundancy_problem;
+	enum drbd_repair repair; /* the highest that a node reports */
+	char repair_hint[256]; /* if redundancy is lost, and only an administrator can restore it */
 
 	/* While a migration worker runs on NODE; see struct virt_progress. */
 	const char *target;

@@ -39,21 +39,18 @@ static int check_device(const struct vm_ctx *vm, const char *target, struct drbd
 			const char *path, int minor, struct ferry_error *err)
 {
 	const struct drbd_peer *peer;
-	char name[NAME_SIZE], text[160];
+	char name[NAME_SIZE];
 	struct drbd_state state;
 	int r = drbd_resource_of(minor, vm->opts->deadline, name, sizeof name, err);
 
 	if (r == 0)
 		r = drbd_get_state(name, vm->opts->deadline, &state, err);
+	if (r == 0)
+		r = drbd_check_migration(&state, err);
 	if (r < 0) {
 		error_context(err, "disk %s of '%s'", path, vm->domain);
 		return r;
 	}
-	if (!drbd_peers_current(&state, text, sizeof text))
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource '%s', disk %s of '%s', is not up to date on its "
-				 "peer (%s); wait for the resync or repair the connection",
-				 name, path, vm->domain, text);
 	if (vm->opts->dry_run) /* the target is promoted only for a real migration */
 		return 0;
 	peer = find_peer(&state, target, vm->opts->deadline);

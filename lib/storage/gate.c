@@ -212,11 +212,9 @@ static int check_disk(struct vm_ctx *vm, struct drbd_watch **watch, struct ferry
 		return error_set(err, OCF_ERR_GENERIC, EROFS,
 				 "cannot migrate: DRBD resource '%s' is %s on the source",
 				 vm->opts->gate, drbd_role_name(drbd.role));
-	if (!drbd_peers_current(&drbd, text, sizeof text))
-		return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-				 "DRBD resource '%s' is not up to date on its peer (%s); wait for "
-				 "the resync or repair the connection",
-				 vm->opts->gate, text);
+	r = drbd_check_migration(&drbd, err);
+	if (r < 0)
+		return r;
 
 	r = is_writable(vm, &open, err);
 	if (r < 0)

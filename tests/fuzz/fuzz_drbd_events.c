@@ -17,7 +17,7 @@ static void check_invariants(const struct drbd_state *state)
 		must(state->peers[i].nvolumes <= DRBD_MAX_VOLUMES);
 	must(!drbd_fully_redundant(state) || (state->exists && drbd_all_uptodate(state)));
 	drbd_redundancy_text(state, reason, sizeof reason);
-	must(drbd_fully_redundant(state) == (*reason == '\0'));
+	must((state->exists && !drbd_degradation(state)) == (*reason == '\0'));
 	must(drbd_peers_current(state, reason, sizeof reason) == (*reason == '\0'));
 	must(!drbd_fully_redundant(state) || drbd_peers_current(state, reason, sizeof reason));
 }

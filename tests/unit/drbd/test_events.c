@@ -268,12 +268,46 @@ static void test_verification(void **state)
 	assert_false(drbd_fully_redundant(&drbd));
 }
 
+static void test_mismatch(void **state)
+{
+	static const char *const lines[] = { CHANGE_BETA "replication:VerifyS out-of-sync:64",
+					     CHANGE_BETA "replication:Established" };
+	struct drbd_state drbd;
+	char text[200];
+
+	(void)state;
+	init_drbd9(&drbd);
+	/* A tiebreaker has no data that could differ. */
+	feed_text(&drbd, "change peer-device name:web peer-node-id:2 volume:0 out-of-sync:8");
+	assert_int_equal(drbd_check_migration(&drbd, NULL), 0);
+	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+		feed_text(&drbd, lines[i]);
+		assert_int_equal(drbd_check_migration(&drbd, NULL), -ENOTCONN);
+		assert_string_equal(drbd_degradation(&drbd), "mismatch");
+		assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_MISMATCH);
+		drbd_redundancy_text(&drbd, text, sizeof text);
+		assert_string_equal(text, "64 KiB are out of sync between the replicas");
+
+		/* Fencing, and a migration that has begun, go on. */
+		assert_true(drbd_fully_redundant(&drbd));
+		assert_true(drbd_peers_current(&drbd, text, sizeof text));
+	}
+
+	feed_text(&drbd, CHANGE_BETA "replication:SyncSource peer-disk:Inconsistent");
+	assert_string_equal(drbd_degradation(&drbd), "out-of-sync");
+	assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_NONE);
+	assert_int_equal(drbd_check_migration(&drbd, NULL), -ENOTCONN);
+	feed_text(&drbd, CHANGE_BETA "replication:Established peer-disk:UpToDate out-of-sync:0");
+	assert_null(drbd_degradation(&drbd));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_84_recorded),	cmocka_unit_test(test_9),
 		cmocka_unit_test(test_new_resource),	cmocka_unit_test(test_unrelated_events),
 		cmocka_unit_test(test_malformed_lines), cmocka_unit_test(test_verification),
+		cmocka_unit_test(test_mismatch),
 	};
 
 	return cmocka_run_group_tests_name("drbd_events", tests, NULL, NULL);
