@@ -224,6 +224,7 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	primary = report_as_primary(opts, ret_state, &before, &overdue);
 	if (opts->probe && opts->instance)
 		cluster_recheck_promotion(opts->instance);
+	drbd_read_last_attempt(ret_state);
 	refresh_config_and_connection(opts, ret_state);
 	if (opts->probe && opts->instance)
 		restore_fencing_policy(opts);

@@ -83,9 +83,13 @@ int drbd_connect(const char *resource, struct ferry_deadline deadline, struct fe
 /* True only if this host certainly lacks its replication address. */
 bool drbd_address_missing(const struct drbd_conf *conf);
 
+/* If STATE is StandAlone, look up the cause in the kernel log, and set its last_attempt. */
+void drbd_read_last_attempt(struct drbd_state *state);
+
 /*
  * Reconnect a resource that went StandAlone for lack of its local address, once that is back. Call
- * from each monitor. Does nothing after a split brain or "drbdadm disconnect".
+ * from each monitor, after drbd_read_last_attempt(). Does nothing after a split brain or
+ * "drbdadm disconnect".
  */
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);

@@ -61,6 +61,14 @@ struct drbd_peer {
 	struct drbd_peer_volume volumes[DRBD_MAX_VOLUMES];
 };
 
+/* The outcome of the last attempt to connect */
+enum drbd_attempt {
+	DRBD_ATTEMPT_UNKNOWN, /* not looked up, or no longer in the kernel log */
+	DRBD_ATTEMPT_NO_ADDRESS, /* failed because the local address was missing */
+	DRBD_ATTEMPT_SPLIT_BRAIN,
+	DRBD_ATTEMPT_OTHER, /* anything else, such as a disconnect */
+};
+
 struct drbd_state {
 	char resource[NAME_SIZE];
 	bool exists; /* a resource line was seen and no destroy since */
@@ -72,6 +80,7 @@ struct drbd_state {
 	struct drbd_volume volumes[DRBD_MAX_VOLUMES]; /* ascending by number */
 	unsigned int npeers;
 	struct drbd_peer peers[DRBD_MAX_PEERS];
+	enum drbd_attempt last_attempt; /* no event has it: see drbd_read_last_attempt() */
 };
 
 void drbd_state_init(struct drbd_state *state, const char *resource);
@@ -112,8 +121,8 @@ void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size
 
 /*
  * A static keyword that is stable during connection retries and resyncs: "suspended", "standalone",
- * "disconnected", "out-of-sync" or "mismatch". NULL if the resource is down, or if it is fully
- * redundant and no block is known to differ.
+ * "split-brain", "disconnected", "out-of-sync" or "mismatch". NULL if the resource is down, or if
+ * it is fully redundant and no block is known to differ.
  */
 const char *drbd_degradation(const struct drbd_state *state);
 
@@ -121,6 +130,8 @@ const char *drbd_degradation(const struct drbd_state *state);
 enum drbd_repair {
 	DRBD_REPAIR_NONE,
 	DRBD_REPAIR_MISMATCH, /* a verification has found blocks that differ */
+	DRBD_REPAIR_STANDALONE,
+	DRBD_REPAIR_SPLIT_BRAIN,
 };
 
 enum drbd_repair drbd_repair_needed(const struct drbd_state *state);

@@ -40,21 +40,43 @@ int drbd_find_minor(const char *events, int minor, char *ret_resource, size_t si
 	return -ENOENT;
 }
 
-enum drbd_attempt drbd_find_attempt(const char *log, const char *resource)
+/* A device is "block drbd0:", "drbd r0/0 drbd0:" or "drbd r0/0 drbd0 PEER:", by DRBD's version. */
+static bool names_device(const char *line, const struct drbd_state *state)
 {
-	static const char connect[] = "conn( StandAlone -> ";
-	enum drbd_attempt last = DRBD_ATTEMPT_UNKNOWN;
-	char prefix[NAME_SIZE + 8], line[64];
-	int err;
+	for (unsigned int i = 0; i < state->nvolumes; i++) {
+		char alone[24], with_peer[24];
 
-	snprintf(prefix, sizeof prefix, "drbd %s: ", resource);
-	while ((log = strstr(log, prefix))) {
-		log += strlen(prefix);
-		snprintf(line, sizeof line, "%.*s", (int)strcspn(log, "\n"), log);
-		if (strncmp(line, connect, sizeof connect - 1) == 0)
+		snprintf(alone, sizeof alone, "drbd%d: ", state->volumes[i].minor);
+		snprintf(with_peer, sizeof with_peer, " drbd%d ", state->volumes[i].minor);
+		if (strstr(line, alone) || strstr(line, with_peer))
+			return true;
+	}
+	return false;
+}
+
+enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *state)
+{
+	enum drbd_attempt last = DRBD_ATTEMPT_UNKNOWN;
+	char alone[NAME_SIZE + 8], with_peer[NAME_SIZE + 8], line[2 * NAME_SIZE + 128];
+
+	snprintf(alone, sizeof alone, "drbd %s: ", state->resource);
+	snprintf(with_peer, sizeof with_peer, "drbd %s ", state->resource);
+	while ((log = strstr(log, "drbd"))) {
+		const size_t len = strcspn(log, "\n");
+		const char *text;
+		int err;
+
+		snprintf(line, sizeof line, "%.*s", (int)len, log);
+		log += len;
+		text = strstr(line, alone);
+		if ((text || strstr(line, with_peer)) && strstr(line, ": conn( StandAlone -> "))
 			last = DRBD_ATTEMPT_OTHER;
-		else if (sscanf(line, "bind before %*s failed, err = %5d", &err) == 1)
+		else if (text && sscanf(text + strlen(alone), "bind before %*s failed, err = %5d",
+					&err) == 1)
 			last = err == -EADDRNOTAVAIL ? DRBD_ATTEMPT_NO_ADDRESS : DRBD_ATTEMPT_OTHER;
+		else if (strstr(line, ": Split-Brain detected but unresolved") &&
+			 names_device(line, state))
+			last = DRBD_ATTEMPT_SPLIT_BRAIN;
 	}
 	return last;
 }

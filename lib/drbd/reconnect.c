@@ -42,24 +42,23 @@ bool drbd_address_missing(const struct drbd_conf *conf)
 	return missing;
 }
 
-static enum drbd_attempt last_attempt(const char *resource)
+void drbd_read_last_attempt(struct drbd_state *state)
 {
-	ferry_autofree char *log = calloc(1, LOG_BYTES + 1);
+	ferry_autofree char *log = drbd_standalone(state) ? calloc(1, LOG_BYTES + 1) : NULL;
 
-	if (!log || klogctl(SYSLOG_ACTION_READ_ALL, log, LOG_BYTES) < 0)
-		return DRBD_ATTEMPT_UNKNOWN;
-	return drbd_find_attempt(log, resource);
+	if (log && klogctl(SYSLOG_ACTION_READ_ALL, log, LOG_BYTES) >= 0)
+		state->last_attempt = drbd_find_attempt(log, state);
 }
 
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err)
 {
-	enum drbd_attempt last =
-		drbd_standalone(state) ? last_attempt(state->resource) : DRBD_ATTEMPT_OTHER;
+	const enum drbd_attempt last = state->last_attempt;
 	struct drbd_conf conf;
 	int r;
 
-	if (last == DRBD_ATTEMPT_OTHER) {
+	if (!drbd_standalone(state) || last == DRBD_ATTEMPT_SPLIT_BRAIN ||
+	    last == DRBD_ATTEMPT_OTHER) {
 		statefile_remove(&waiting_file, state->resource, NULL);
 		return 0;
 	}

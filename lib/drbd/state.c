@@ -313,7 +313,14 @@ bool drbd_standalone(const struct drbd_state *state)
 
 enum drbd_repair drbd_repair_needed(const struct drbd_state *state)
 {
-	return mismatch_kib(state) > 0 ? DRBD_REPAIR_MISMATCH : DRBD_REPAIR_NONE;
+	if (drbd_fully_redundant(state))
+		return mismatch_kib(state) > 0 ? DRBD_REPAIR_MISMATCH : DRBD_REPAIR_NONE;
+	if (state->last_attempt == DRBD_ATTEMPT_SPLIT_BRAIN)
+		return DRBD_REPAIR_SPLIT_BRAIN;
+	/* The monitor connects it when the address is back. */
+	if (drbd_standalone(state) && state->last_attempt != DRBD_ATTEMPT_NO_ADDRESS)
+		return DRBD_REPAIR_STANDALONE;
+	return DRBD_REPAIR_NONE;
 }
 
 const char *drbd_degradation(const struct drbd_state *state)
@@ -324,6 +331,8 @@ const char *drbd_degradation(const struct drbd_state *state)
 		return NULL;
 	if (state->suspended)
 		return "suspended";
+	if (state->last_attempt == DRBD_ATTEMPT_SPLIT_BRAIN)
+		return "split-brain";
 	if (drbd_standalone(state))
 		return "standalone";
 	for (unsigned int i = 0; i < state->npeers; i++)

@@ -145,6 +145,7 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	char problem[200];
 
 	owner->drbd.initial_done = true;
+	drbd_read_last_attempt(&owner->drbd);
 	drbd_redundancy_text(&owner->drbd, problem, sizeof problem);
 	json_add(obj, "primary", json_object_new_boolean(owner->drbd.role == DRBD_PRIMARY));
 	json_add(obj, "verifying", json_object_new_boolean(drbd_is_verifying(&owner->drbd)));

@@ -223,11 +223,14 @@ static void read_migration(struct json_object *migration, struct guest_state *st
 	state->iteration = (unsigned int)json_get_number(migration, "iteration");
 }
 
-static void read_drbd(struct json_object *drbd, struct guest_state *state)
+static void read_drbd(struct json_object *drbd, const char *node, struct guest_state *state)
 {
-	if (json_get_number(drbd, "repair") > state->repair)
+	/* The node that sees a split brain first may hang up before the other has seen it. */
+	if (json_get_number(drbd, "repair") > state->repair) {
 		state->repair = (enum drbd_repair)json_get_number(drbd, "repair");
-	/* The Primary's word counts. */
+		state->repair_node = node;
+	}
+	/* Otherwise the Primary's word counts. */
 	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
 		return;
 	state->redundancy_problem = json_get_string(drbd, "problem");
@@ -288,7 +291,7 @@ static void read_report(const char *node, struct json_object *report, struct dom
 		state->checkpoint_node = node;
 	}
 	state->in_doubt |= json_get_bool(report, "in_doubt");
-	read_drbd(json_object_object_get(report, "drbd"), state);
+	read_drbd(json_object_object_get(report, "drbd"), node, state);
 	read_colo(json_object_object_get(report, "colo"), node, state);
 }
 
@@ -319,7 +322,7 @@ static void locate(const struct view *view, const struct managed_guest *guest,
 	state->placed &= believed && strcmp(believed->name, state->node) == 0;
 }
 
-static void describe_repair(struct guest_state *state)
+static void describe_repair(const struct managed_guest *guest, struct guest_state *state)
 {
 	char *hint = state->repair_hint;
 	const size_t size = sizeof state->repair_hint;
@@ -329,6 +332,13 @@ static void describe_repair(struct guest_state *state)
 	if (state->repair == DRBD_REPAIR_MISMATCH)
 		snprintf(hint, size,
 			 "resynchronize them: see \"Replicas that differ\" in " DRBD_REPAIR_GUIDE);
+	else if (state->repair == DRBD_REPAIR_STANDALONE)
+		snprintf(hint, size, "on %s, run: drbdadm connect %s", state->repair_node,
+			 guest->drbd);
+	else if (state->repair == DRBD_REPAIR_SPLIT_BRAIN)
+		snprintf(hint, size,
+			 "DRBD has detected a split brain: see \"A split brain\" "
+			 "in " DRBD_REPAIR_GUIDE);
 }
 
 static void read_reports(const struct view *view, const struct managed_guest *guest,
@@ -345,7 +355,7 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 			read_report(node->name, state_report(node, guest), &domains, state);
 	}
 	locate(view, guest, &domains, state);
-	describe_repair(state);
+	describe_repair(guest, state);
 	state->history = timeline_summarize(timeline);
 }
 
@@ -388,6 +398,7 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		.stale_node = "",
 		.failure = "",
 		.redundancy_problem = "",
+		.repair_node = "",
 		.target = "",
 		.checkpoint_node = "",
 		.attention = g_ptr_array_new_with_free_func(g_free),

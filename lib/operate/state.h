@@ -50,6 +50,7 @@ struct guest_state {
 	bool verifying; /* DRBD is comparing the replicas */
 	const char *redundancy_problem;
 	enum drbd_repair repair; /* the highest that a node reports */
+	const char *repair_node; /* that node */
 	char repair_hint[256]; /* if redundancy is lost, and only an administrator can restore it */
 
 	/* While a migration worker runs on NODE; see struct virt_progress. */

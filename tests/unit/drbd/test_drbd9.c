@@ -90,6 +90,14 @@ static void test_states(void **state)
 	}
 	replay(NODE1, 36, &drbd);
 	assert_false(drbd.exists);
+
+	replay(NOW("primary-after-split-brain"), 6, &drbd);
+	assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_STANDALONE);
+	drbd.last_attempt = DRBD_ATTEMPT_NO_ADDRESS;
+	assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_NONE);
+	drbd.last_attempt = DRBD_ATTEMPT_SPLIT_BRAIN;
+	assert_int_equal(drbd_repair_needed(&drbd), DRBD_REPAIR_SPLIT_BRAIN);
+	assert_string_equal(drbd_degradation(&drbd), "split-brain");
 }
 
 static void test_configuration(void **state)

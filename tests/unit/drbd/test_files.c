@@ -97,14 +97,32 @@ static void test_unknown_resource_is_local(void **state)
 
 #define CONNECT "<6>[ 1.0] drbd r1: conn( StandAlone -> Unconnected ) \n"
 #define BIND(err) "<3>[ 1.0] drbd r1: bind before listen failed, err = " err "\n"
+#define SPLIT(device) \
+	"<1>[ 2.0] " device ": Split-Brain detected but unresolved, dropping connection!\n"
 
 static void test_last_attempt(void **state)
 {
+	static const struct {
+		const char *log;
+		enum drbd_attempt expected;
+	} cases[] = {
+		{ CONNECT BIND("-99"), DRBD_ATTEMPT_NO_ADDRESS },
+		{ CONNECT BIND("-98"), DRBD_ATTEMPT_OTHER },
+		{ BIND("-99") CONNECT, DRBD_ATTEMPT_OTHER },
+		{ "<6>drbd r10: conn( StandAlone -> Unconnected )", DRBD_ATTEMPT_UNKNOWN },
+		{ CONNECT SPLIT("block drbd1"), DRBD_ATTEMPT_SPLIT_BRAIN },
+		{ CONNECT SPLIT("drbd r1/0 drbd1"), DRBD_ATTEMPT_SPLIT_BRAIN },
+		{ CONNECT SPLIT("drbd r1/0 drbd1 node2"), DRBD_ATTEMPT_SPLIT_BRAIN },
+		{ CONNECT SPLIT("block drbd10"), DRBD_ATTEMPT_OTHER },
+		{ SPLIT("block drbd1") CONNECT, DRBD_ATTEMPT_OTHER },
+		{ SPLIT("drbd r1/0 drbd1") "<6>drbd r1 node2: conn( StandAlone -> Unconnected )\n",
+		  DRBD_ATTEMPT_OTHER },
+	};
+	struct drbd_state drbd = { .resource = "r1", .nvolumes = 1, .volumes[0].minor = 1 };
+
 	(void)state;
-	assert_int_equal(drbd_find_attempt(CONNECT BIND("-99"), "r1"), DRBD_ATTEMPT_NO_ADDRESS);
-	assert_int_equal(drbd_find_attempt(CONNECT BIND("-98"), "r1"), DRBD_ATTEMPT_OTHER);
-	assert_int_equal(drbd_find_attempt(BIND("-99") CONNECT, "r1"), DRBD_ATTEMPT_OTHER);
-	assert_int_equal(drbd_find_attempt(CONNECT BIND("-99"), "r"), DRBD_ATTEMPT_UNKNOWN);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		assert_int_equal(drbd_find_attempt(cases[i].log, &drbd), cases[i].expected);
 }
 
 int main(void)
