@@ -333,7 +333,9 @@ static const char recover_text[] =
 	"Pacemaker manage it there again, showing each step as a "
 	"command. A domain that a failed migration has left beside the "
 	"running guest is destroyed. If the only domain is in doubt, "
-	"nothing is done without --discard.\nAfter an interrupted migrate --to-cluster, complete "
+	"nothing is done without --discard. The exit status is 1, with the reason, if a failure is "
+	"left or has come back, or if DRBD needs a repair, as after a split brain.\nAfter an "
+	"interrupted migrate --to-cluster, complete "
 	"or undo it at both ends; run this on either of the two hosts. Without GUEST, do that for "
 	"all such migrations.";
 

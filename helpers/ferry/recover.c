@@ -51,6 +51,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	state_auto struct guest_state state = { 0 };
 	view_auto struct view view = { 0 };
 	struct move_result result;
+	int r;
 
 	if (view_load(&view, options->guest, VIEW_LIVE, opts.deadline, err) < 0)
 		return -EINVAL;
@@ -63,7 +64,12 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	cli_answer(cli, "steps", json_object_get(steps));
 	if (state.failed_parts->len == 0 && !state.failed && !state.stale_node[0] &&
 	    state.copies <= 1 && !(state.state == STATE_HELD && state.in_doubt)) {
-		say(cli, "Nothing has failed.\n");
+		r = move_check_recovered(view.guests->pdata[0], &state, err);
+		if (r < 0)
+			return r;
+		say(cli, "%s\n",
+		    state.attention->len > 0 ? "Pacemaker has no failure to clean up."
+					     : "Nothing has failed.");
 		return 0;
 	}
 

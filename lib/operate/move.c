@@ -145,15 +145,17 @@ static int clear_other_moves(const struct move *move, const char *node, struct f
 	return pacemaker_remove(xpath, move->opts->deadline, err);
 }
 
+static bool has_failed(const struct move *move, const char *part)
+{
+	return g_ptr_array_find_with_equal_func(move->state.failed_parts, part, g_str_equal, NULL);
+}
+
 static int clean_up_parts(const struct move *move, struct ferry_error *err)
 {
 	const struct guest_state *state = &move->state;
 	const char *id = move->guest->id;
 	/* A cleanup leaves the entries of a failed migration that make it active on two nodes. */
-	const bool refresh =
-		state->failure[0] ||
-		(state->failed &&
-		 g_ptr_array_find_with_equal_func(state->failed_parts, id, g_str_equal, NULL));
+	const bool refresh = state->failure[0] || (state->failed && has_failed(move, id));
 
 	if (refresh && announce(move, "crm resource refresh %s", id) &&
 	    resources_refresh(id, false, move->opts->deadline, err) < 0)
@@ -170,18 +172,59 @@ static int clean_up_parts(const struct move *move, struct ferry_error *err)
 }
 
 /* Without the pruning, a change of a parameter would restart the guest until its next monitor. */
-static int clean_up(struct move *move, struct ferry_error *err)
+static int await_cleanup(struct move *move, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = move->opts->deadline;
+	int r = resources_await_idle(deadline, err);
+
+	if (r < 0)
+		return r;
+	r = history_prune(move->guest->id, deadline, err);
+	if (r < 0)
+		return r;
+	r = resources_await_idle(deadline, err);
+	if (r < 0)
+		return r;
+	r = load(move, err);
+	while (r == 0 && is_busy(move))
+		r = poll_state(move, err);
+	return r;
+}
+
+/* A cleanup can miss the failure of a clone's instance that is stopped. */
+static int refresh_failed_disk(struct move *move, struct ferry_error *err)
+{
+	const xmlNode *clone = move->guest->disk;
+	int r;
+
+	if (!has_failed(move, cib_attr(xml_child(clone, "primitive"), "id")))
+		return 0;
+	announce(move, "crm resource refresh %s", cib_attr(clone, "id"));
+	r = resources_refresh(cib_attr(clone, "id"), false, move->opts->deadline, err);
+	if (r < 0)
+		return r;
+	return await_cleanup(move, err);
+}
+
+static int clean_up(struct move *move, struct ferry_error *err)
+{
 	int r = clean_up_parts(move, err);
 
 	if (r < 0 || move->opts->dry_run)
 		return r;
-	if (resources_await_idle(deadline, err) < 0 ||
-	    history_prune(move->guest->id, deadline, err) < 0 ||
-	    resources_await_idle(deadline, err) < 0)
-		return -EIO;
-	return load(move, err);
+	r = await_cleanup(move, err);
+	if (r < 0)
+		return r;
+	/* A monitor may report the old state of a resource while another is cleaned up. */
+	if (!move->state.failed && move->state.failed_parts->len > 0) {
+		r = clean_up_parts(move, err);
+		if (r < 0)
+			return r;
+		r = await_cleanup(move, err);
+		if (r < 0)
+			return r;
+	}
+	return refresh_failed_disk(move, err);
 }
 
 /*
@@ -194,15 +237,14 @@ static int settle(struct move *move, struct ferry_error *err)
 	const bool after_move = move->state.failure[0] || (move->state.failed && !wanted[0]);
 	const bool pinning = after_move && node[0] && !is_on(move, wanted);
 	const bool releasing = pinning || (after_move && wanted[0]);
+	int r;
 
 	if (pinning && announce(move, "crm resource move %s %s", move->guest->placed, node) &&
 	    (pin(move, node, err) < 0 || clear_other_moves(move, node, err) < 0))
 		return -EIO;
-	/* A monitor may report the old state of a resource while another is cleaned up. */
-	if (clean_up(move, err) < 0 ||
-	    (!move->opts->dry_run && !move->state.failed && move->state.failed_parts->len > 0 &&
-	     clean_up(move, err) < 0))
-		return -EIO;
+	r = clean_up(move, err);
+	if (r < 0)
+		return r;
 	if (!releasing || !announce(move, "crm resource clear %s", move->guest->placed))
 		return 0;
 	return release(move, err);
@@ -247,11 +289,23 @@ static int discard(const struct move *move, const char *node, struct ferry_error
 	return call_with_name(move, node, &move_op_discard, err);
 }
 
+static int report_remaining(const struct managed_guest *guest, const struct guest_state *state,
+			    struct ferry_error *err)
+{
+	if (state->failed_parts->len > 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s is not recovered: %s", guest->id,
+				 (const char *)state->attention->pdata[0]);
+	return error_set(err, OCF_ERR_GENERIC, EIO,
+			 "%s has failed again; see ferry status, and ferry log %s", guest->id,
+			 guest->id);
+}
+
 static int recover(struct move *move, struct ferry_error *err)
 {
 	const struct guest_state *state = &move->state;
 	const bool in_doubt = state->state == STATE_HELD && state->in_doubt;
 	const char *id = move->guest->id;
+	int r;
 
 	if (is_busy(move))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
@@ -275,7 +329,28 @@ static int recover(struct move *move, struct ferry_error *err)
 		return -EIO;
 	if (in_doubt)
 		move->state.node = "";
-	return settle(move, err);
+	r = settle(move, err);
+	if (r < 0 || move->opts->dry_run)
+		return r;
+	if (state->failed || state->state == STATE_HELD)
+		return report_remaining(move->guest, state, err);
+	return 0;
+}
+
+int move_check_recovered(const struct managed_guest *guest, const struct guest_state *state,
+			 struct ferry_error *err)
+{
+	if (state->failed || state->failed_parts->len > 0)
+		return report_remaining(guest, state, err);
+	if (state->incomplete)
+		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
+				 "the state of %s is unknown on a node that does not answer; see "
+				 "ferry status",
+				 guest->id);
+	if (state->repair_hint[0])
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s is not redundant; %s",
+				 guest->id, state->repair_hint);
+	return 0;
 }
 
 int move_recover(const struct move_opts *opts, struct move_result *ret_result,
@@ -294,10 +369,15 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 	if (r < 0 || opts->dry_run)
 		return r;
 	ret_result->rebooted = move.state.history.booted > booted;
-	if (move.state.failed || move.state.state == STATE_HELD)
-		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s has failed again; see ferry status, and ferry log %s",
-				 move.guest->id, move.guest->id);
+	r = move_check_recovered(move.guest, &move.state, err);
+	if (r < 0)
+		return r;
+	if (move.state.missing)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH,
+				 "the failures are cleaned up, but Pacemaker does not start %s; "
+				 "see "
+				 "crm_mon",
+				 move.guest->id);
 	return 0;
 }
 

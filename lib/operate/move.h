@@ -44,9 +44,16 @@ int move_run(const struct move_opts *opts, const char *target, struct move_resul
 int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
 		struct ferry_error *err);
 
-/* Make Pacemaker manage the guest again, wherever it is. -EPERM if that needs OPTS->discard. */
+/*
+ * Make Pacemaker manage the guest again, wherever it is. -EPERM if that needs OPTS->discard. It
+ * succeeds only if the guest is then active or meant to be stopped, and move_check_recovered().
+ */
 int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 		 struct ferry_error *err);
+
+/* Fails, with the reason, if STATE has a failure, is incomplete, or needs a repair of DRBD. */
+int move_check_recovered(const struct managed_guest *guest, const struct guest_state *state,
+			 struct ferry_error *err);
 
 /* Destroy the held domain "name" (lib/node/call.h). */
 extern const struct node_op move_op_discard;

@@ -379,7 +379,9 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		return;
 	if (state->copies > 1)
 		attend(state, "it has a domain on %u nodes", state->copies);
-	if (state->state == STATE_STOPPED && !disabled && !state->unmanaged && view->mon)
+	state->missing =
+		state->state == STATE_STOPPED && !disabled && !state->unmanaged && view->mon;
+	if (state->missing)
 		attend(state, "it should be running; see crm_mon");
 	if (constraint && !state->failure[0])
 		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,

@@ -36,6 +36,7 @@ struct guest_state {
 	bool pending; /* an action other than a monitor runs on one of its resources */
 	bool failed; /* one of them has failed, and has not been recovered */
 	bool unmanaged;
+	bool missing; /* it should be running, but is stopped */
 	GPtrArray *failed_parts; /* the IDs of those that have failed actions or fail counts */
 
 	/* The nodes' views */
@@ -62,7 +63,7 @@ struct guest_state {
 	const char *checkpoint_node;
 	struct timeline_summary history;
 
-	GPtrArray *attention; /* texts, each with a hint */
+	GPtrArray *attention; /* texts, each with a hint; those about failed_parts come first */
 };
 
 /* The caller clears *RET_STATE, which may be cleared or filled already. */

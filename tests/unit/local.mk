@@ -212,7 +212,11 @@ UNIT_TESTS += \
 
 UNIT_TESTS += \
 	tests/unit/operate/test_adoption \
+	tests/unit/operate/test_recover \
 	tests/unit/operate/test_timeline
+tests_unit_operate_test_recover_LDFLAGS = $(call wrap, \
+	pacemaker_query pacemaker_local_node run_with_stdio node_call_all cluster_is_idle \
+	resources_refresh resources_await_idle history_prune)
 
 UNIT_TESTS += \
 	tests/unit/convert/test_image \

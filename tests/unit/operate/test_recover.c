@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What ferry status and ferry recover make of the answers of Pacemaker and of the nodes. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/cluster/cluster.h"
+#include "lib/cluster/history.h"
+#include "lib/cluster/pacemaker.h"
+#include "lib/operate/move.h"
+#include "lib/resources/manage.h"
+#include "lib/util/run.h"
+#include "lib/util/xml.h"
+#include "tests/unit/wrap.h"
+
+static const char cib[] =
+	"<cib><configuration><nodes><node id='1' uname='node1'/><node id='2' "
+	"uname='node2'/></nodes>"
+	"<resources><clone id='c-disk'><primitive id='disk' class='ocf' provider='ferry' "
+	"type='drbd'>"
+	"<instance_attributes><nvpair name='drbd_resource' value='r0'/></instance_attributes>"
+	"</primitive></clone><primitive id='vm1' class='ocf' provider='ferry' "
+	"type='vm'/></resources>"
+	"<constraints><rsc_colocation rsc='vm1' with-rsc='c-disk' score='INFINITY'/></constraints>"
+	"</configuration><status><node_state uname='node1' crmd='online'/>"
+	"<node_state uname='node2' crmd='online'/></status></cib>";
+
+/* The simulated cluster. The guest runs on node1. */
+static struct cluster {
+	const char *failure; /* why the disk has failed on node2, as crm_mon prints it; or NULL */
+	const char *after_cleanup, *after_refresh; /* what these leave of it */
+	bool stopped, node2_silent;
+	const char *problem; /* of DRBD */
+	enum drbd_repair repair[2];
+	unsigned int refreshes;
+} cluster;
+
+WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
+     xmlDoc **ret_doc, struct ferry_error *err)
+{
+	return xml_read_doc(cib, strlen(cib), sizeof cib, "cib", ret_doc, err);
+}
+
+WRAP(int, pacemaker_local_node, struct ferry_deadline deadline, char ret_node[NAME_SIZE],
+     struct ferry_error *err)
+{
+	strcpy(ret_node, "node1");
+	return 0;
+}
+
+/* crm_mon */
+WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[],
+     const int stdio[3], struct ferry_deadline deadline, struct ferry_error *err)
+{
+	dprintf(stdio[1],
+		"<pacemaker-result><summary><current_dc with_quorum='true'/></summary><resources>"
+		"<resource id='vm1' managed='true'>%s</resource></resources><failures>",
+		cluster.stopped ? "" : "<node name='node1' cached='true'/>");
+	if (cluster.failure)
+		dprintf(stdio[1],
+			"<failure op_key='disk_start_0' task='start' node='node2' exitcode='1' "
+			"exitreason='%s'/>",
+			cluster.failure);
+	dprintf(stdio[1], "</failures></pacemaker-result>");
+	return 0;
+}
+
+WRAP(void, node_call_all, struct node_result *results, size_t count, const struct node_op *op,
+     struct json_object *args, struct ferry_deadline deadline)
+{
+	for (size_t i = 0; i < (cluster.node2_silent ? 1 : count); i++) {
+		g_autofree char *text =
+			g_strdup_printf("{\"guests\":{\"vm1\":{\"name\":\"vm1\",\"state\":\"%s\","
+					"\"drbd\":"
+					"{\"primary\":%s,\"problem\":\"%s\",\"repair\":%d}}}}",
+					i == 0 && !cluster.stopped ? "running" : "",
+					i == 0 ? "true" : "false", cluster.problem,
+					(int)cluster.repair[i]);
+
+		results[i].reply = json_read_object(text, strlen(text), NULL);
+	}
+}
+
+WRAP(int, resources_refresh, const char *id, bool only_failures, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	assert_string_equal(id, only_failures ? "disk" : "c-disk");
+	cluster.failure = only_failures ? cluster.after_cleanup : cluster.after_refresh;
+	cluster.refreshes += !only_failures;
+	return 0;
+}
+
+WRAP(int, cluster_is_idle, struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err)
+{
+	*ret_idle = true;
+	return 0;
+}
+
+WRAP(int, resources_await_idle, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(int, history_prune, const char *instance, struct ferry_deadline deadline,
+     struct ferry_error *err)
+{
+	return 0;
+}
+
+static struct ferry_error error;
+
+static int reset(void **state)
+{
+	cluster = (struct cluster){ .problem = "" };
+	return 0;
+}
+
+static int recover(void)
+{
+	const struct move_opts opts = { .guest = "vm1", .deadline = deadline_in(60000) };
+	struct move_result result;
+
+	error_clear(&error);
+	return move_recover(&opts, &result, &error);
+}
+
+/* Returns what ferry recover does if there is nothing to clean up. */
+static int expect_attention(const char *text)
+{
+	state_auto struct guest_state state = { 0 };
+	view_auto struct view view = { 0 };
+
+	assert_int_equal(view_load(&view, "vm1", VIEW_LIVE, deadline_in(60000), NULL), 0);
+	state_get(&view, view.guests->pdata[0], &state);
+	assert_string_equal(state.attention->len > 0 ? state.attention->pdata[0] : "", text);
+	return move_check_recovered(view.guests->pdata[0], &state, NULL);
+}
+
+static void test_cleanup_is_enough(void **state)
+{
+	cluster.failure = "old";
+	assert_int_equal(recover(), 0);
+	assert_int_equal(cluster.refreshes, 0);
+	assert_int_equal(expect_attention(""), 0);
+}
+
+static void test_refresh_is_needed(void **state)
+{
+	cluster.failure = cluster.after_cleanup = "old";
+	assert_int_equal(recover(), 0);
+	assert_null(cluster.failure);
+}
+
+static void test_failure_returns(void **state)
+{
+	cluster.failure = cluster.after_cleanup = "old";
+	cluster.after_refresh = "new";
+	assert_int_equal(recover(), -EIO);
+	assert_string_equal(error.text,
+			    "vm1 is not recovered: start of disk has failed on node2: new");
+}
+
+static void test_guest_stays_stopped(void **state)
+{
+	cluster.failure = "old";
+	cluster.stopped = true;
+	assert_int_equal(recover(), -ESRCH);
+}
+
+static void test_silent_node(void **state)
+{
+	cluster.node2_silent = true;
+	assert_int_equal(expect_attention(""), -EHOSTUNREACH);
+}
+
+static void test_repairs(void **state)
+{
+	cluster.problem = "lost";
+	assert_int_equal(expect_attention("not redundant: lost"), 0);
+	cluster.repair[1] = DRBD_REPAIR_STANDALONE;
+	assert_int_equal(expect_attention("not redundant: lost; on node2, run: drbdadm connect r0"),
+			 -ENOTCONN);
+
+	/* Only the Secondary has seen it. */
+	cluster.repair[0] = DRBD_REPAIR_STANDALONE;
+	cluster.repair[1] = DRBD_REPAIR_SPLIT_BRAIN;
+	assert_int_equal(expect_attention(
+				 "not redundant: lost; DRBD has detected a split brain: see "
+				 "\"A split brain\" in doc/howto/recover.md"),
+			 -ENOTCONN);
+	cluster.failure = "old";
+	assert_int_equal(recover(), -ENOTCONN);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(test_cleanup_is_enough, reset),
+		cmocka_unit_test_setup(test_refresh_is_needed, reset),
+		cmocka_unit_test_setup(test_failure_returns, reset),
+		cmocka_unit_test_setup(test_guest_stays_stopped, reset),
+		cmocka_unit_test_setup(test_silent_node, reset),
+		cmocka_unit_test_setup(test_repairs, reset),
+	};
+
+	return cmocka_run_group_tests_name("recover", tests, NULL, NULL);
+}
