@@ -263,11 +263,42 @@ static int run_crm_mon(void *arg, int fd, struct ferry_error *err)
 	return r > 0 ? error_set(err, OCF_ERR_GENERIC, EIO, "crm_mon has failed with %d", r) : r;
 }
 
+/* crm_mon escapes an exit reason itself, and libxml2 then does so again (failed_action_xml()). */
+static void unescape_reason(xmlNode *failure)
+{
+	static const struct {
+		const char *entity;
+		char character;
+	} entities[] = {
+		{ "&apos;", '\'' }, { "&quot;", '"' }, { "&lt;", '<' },
+		{ "&gt;", '>' },    { "&amp;", '&' },
+	};
+	g_autoptr(GString) reason = g_string_new(NULL);
+
+	for (const char *text = cib_attr(failure, "exitreason"); *text;) {
+		char character = *text;
+		size_t len = 1;
+
+		for (size_t i = 0; i < G_N_ELEMENTS(entities); i++) {
+			if (g_str_has_prefix(text, entities[i].entity)) {
+				character = entities[i].character;
+				len = strlen(entities[i].entity);
+			}
+		}
+		g_string_append_c(reason, character);
+		text += len;
+	}
+	xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST reason->str);
+}
+
 static void index_status(struct view *view)
 {
 	const xmlNode *root = xmlDocGetRootElement(view->mon);
 	g_autofree xmlNode **resources = xml_xpath_nodes(root, "resources//resource");
 
+	for (xmlNode *failure = xml_child(xml_child(root, "failures"), "failure"); failure;
+	     failure = xml_next(failure, "failure"))
+		unescape_reason(failure);
 	for (xmlNode **resource = resources; *resource; resource++) {
 		const char *id = cib_attr(*resource, "id");
 		GPtrArray *instances = g_hash_table_lookup(view->instances, id);

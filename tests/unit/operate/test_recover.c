@@ -166,6 +166,12 @@ static void test_failure_returns(void **state)
 			    "vm1 is not recovered: start of disk has failed on node2: new");
 }
 
+static void test_reason_is_unescaped(void **state)
+{
+	cluster.failure = "&amp;apos;r0&amp;apos; &amp;lt;&amp;quot;&amp;gt; &amp;amp;lt; &amp;";
+	expect_attention("start of disk has failed on node2: 'r0' <\"> &lt; &");
+}
+
 static void test_guest_stays_stopped(void **state)
 {
 	cluster.failure = "old";
@@ -204,6 +210,7 @@ int main(void)
 		cmocka_unit_test_setup(test_cleanup_is_enough, reset),
 		cmocka_unit_test_setup(test_refresh_is_needed, reset),
 		cmocka_unit_test_setup(test_failure_returns, reset),
+		cmocka_unit_test_setup(test_reason_is_unescaped, reset),
 		cmocka_unit_test_setup(test_guest_stays_stopped, reset),
 		cmocka_unit_test_setup(test_silent_node, reset),
 		cmocka_unit_test_setup(test_repairs, reset),
