@@ -31,7 +31,7 @@ wait_until "the guest to boot" 120 test -s "$FERRY_LAB_DIR/witness.vg0" || bail_
 start=$(now_ms)
 goes_on() { witness_ticks vg0 5 && witness_since vg0 "$start"; }
 
-for event in volume-prepared checkpoint-stored configured; do
+for event in volume-prepared checkpoint-written configured; do
 	ok "killed at $event" convert_killed node1 $event vm1 --in-place
 	ok "aborted" convert_guest node1 vm1 --abort
 	ok "the guest has its memory" goes_on
@@ -39,6 +39,11 @@ for event in volume-prepared checkpoint-stored configured; do
 	ok "and its definition" on node1 'virsh -q list --autostart --persistent | grep -q vm1'
 	none "nothing is left" convert_leftovers vm1
 done
+ok "killed when the resources are added" convert_killed node1 configured vm1 --in-place
+ok "its abort is killed after the save" convert_killed node1 checkpoint-written vm1 --abort
+ok "aborted again" convert_guest node1 vm1 --abort
+ok "the guest has its memory after two aborts" goes_on
+
 ok "killed at volume-prepared" convert_killed node1 volume-prepared vm1 --in-place
 on -t 120 node1 'virsh -q destroy vm1 && virsh -q start vm1' >/dev/null
 is "a guest that has seen its new space keeps it" "$(convert_error node1 vm1)" \
@@ -49,13 +54,14 @@ ok "killed at checkpoint-stored" convert_killed node1 checkpoint-stored vm1 --in
 on node1 'dd if=/dev/zero of=/dev/vg0/root bs=4k seek=300 count=1 oflag=direct status=none'
 ok "aborted after a write to a volume" convert_guest node1 vm1 --abort
 is "the stale memory is not restored" "$(on node1 'virsh -q domstate vm1')" "shut off"
+ok "but it is kept" on node1 'test -s /var/lib/ferry/convert/vm1.save.unused'
 nonce=$(witness_now vg0 | cut -d' ' -f1)
 on -t 120 node1 'virsh -q start vm1' >/dev/null
 ok "the guest boots" wait_until "a reboot" 120 witness_rebooted vg0 "$nonce"
 start=$(now_ms)
 is "the data is unchanged" "$(sums node1 /dev/vg0/root /dev/vg0/data)" "$data"
 
-for event in volume-prepared replica-created checkpoint-begin checkpoint-stored restored resumed \
+for event in volume-prepared replica-created checkpoint-begin checkpoint-written restored resumed \
 	switched volume-renamed configured; do
 	ok "killed at $event" convert_killed node1 $event vm1 --in-place
 done

@@ -58,9 +58,20 @@ ok "--dry-run" setup --dry-run
 is "it lists the changes of both nodes" "$(grep -c 'enable libvirtd-tls.socket' "$out")" 2
 is "nothing has changed so far" "$(state)" "$before"
 
+since=$(now_ms)
 ok "setup" setup
 none "it has no warning" matching warning cat "$out"
 ok "the guest runs on" eval 'witness_ticks r0 5 && witness_since r0 "$test_start"'
+is "it gives DRBD a shared secret" "$(grep -c 'add a shared secret' "$out")" 1
+is "the same in both kernels" \
+	"$(on_each "$NODES" 'drbdsetup show r0' | grep shared-secret | uniq -d | wc -l)" 1
+is "in files that only root can read" \
+	"$(on_each "$NODES" 'stat -c %a /etc/drbd.d/r0.res' | paste -sd' ')" "600 600"
+ok "DRBD has stayed connected" \
+	no traced "$since" 'ferry-fence .* banning'
+on "$(peer_of "$(locate_resource vm1)")" 'drbdadm disconnect r0 && drbdadm connect r0'
+ok "and connects again with it" wait_until "the connection" 120 redundant r0
+lab_wait_healthy
 ok "tcp still works" on node1 virsh -c qemu+tcp://node2/system list
 admin 'crm_resource -r vm1 -d migration_transport' >/dev/null && wait_cluster_idle
 ok "it migrates by tls" migrates

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # lab: two-node
+# wants: faults
 # UEFI variables and TPM state survive a conversion, a migration, a power loss and a checkpoint.
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -88,10 +89,36 @@ is "a cold move keeps both" "$(uefi_wait node1 "$lines")" \
 	"state: keys 00 variable 04 tpm 04"
 wait_cluster_idle
 
+# The replicator hangs, so only the stop can copy the last change.
+on node1 "kill -STOP $(replicator node1)"
+is "it writes while its replicator hangs" "$(uefi_key node1 w)" "state: keys 01 variable 05 tpm 05"
+lines=$(uefi_lines node1 | wc -l)
+admin 'crm_resource --restart -r vm1' >/dev/null 2>&1
+is "a restart keeps that change" "$(uefi_wait node1 "$lines")" "state: keys 00 variable 05 tpm 05"
+wait_cluster_idle
+
 at=$(locate_resource vm1)
 ssh_up
 ok "it is converted back" convert_guest "$at" vm1 --to-plain
 lines=$(uefi_lines "$at" | wc -l)
 on -t 300 "$at" 'virsh -q destroy vm1 && virsh -q start vm1' >/dev/null
-is "and boots with both" "$(uefi_wait "$at" "$lines")" "state: keys 00 variable 04 tpm 04"
+is "and boots with both" "$(uefi_wait "$at" "$lines")" "state: keys 00 variable 05 tpm 05"
+
+# libvirt deletes the TPM state when the guest is saved, and then the memory is lost too.
+for node in $NODES; do on "$node" 'lvremove -q -y vg0' >/dev/null; done
+on -t 300 "$at" "set -e; virsh -q destroy vm1; lvcreate -qy -L 16M -n root vg0
+	virsh dumpxml vm1 | sed \"s, persistent_state='yes',,\" >/tmp/vm1.xml" >/dev/null
+on "$at" 'cat /tmp/vm1.xml' | plain_define "$at" "$(plain_disk vda raw /dev/vg0/root)"
+lines=$(uefi_lines "$at" | wc -l)
+on -t 300 "$at" 'virsh -q start vm1' >/dev/null
+uefi_wait "$at" "$lines" >/dev/null
+ok "a conversion in place is killed after the save" \
+	convert_killed "$at" checkpoint-stored vm1 --in-place
+ok "libvirt has deleted the TPM state" no on "$at" 'ls /var/lib/libvirt/swtpm/*/*/*.permall'
+on "$at" 'rm /var/lib/ferry/convert/vm1.save'
+ok "it is aborted without the memory" convert_guest "$at" vm1 --abort
+lines=$(uefi_lines "$at" | wc -l)
+on -t 300 "$at" 'virsh -q start vm1' >/dev/null
+is "the guest still has its TPM state" "$(uefi_wait "$at" "$lines")" \
+	"state: keys 00 variable 05 tpm 05"
 test_end
