@@ -272,7 +272,7 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	int r;
 
-	if (journal_write(conv, err) < 0 || copy_recover(conv, &guest, err) < 0)
+	if (journal_write(conv, err) < 0 || copy_recover(conv, &guest, opts, err) < 0)
 		return -EIO;
 	r = check_instance(conv, opts, err);
 	if (r < 0)
@@ -349,13 +349,13 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	int r;
 
-	if (copy_recover(conv, &guest, err) < 0)
+	if (copy_recover(conv, &guest, opts, err) < 0)
 		return -EIO;
 	r = check_instance(conv, opts, err);
 	if (r != 0)
 		return r < 0 ? r : finish_instead(conv, opts, err);
 	if (conversion_in_place(conv) && !conv->to_plain) {
-		if (volumes_prepare_revert(conv, &guest, opts, err) < 0)
+		if (volumes_check_current(conv, &guest, opts, err) < 0)
 			return -EIO;
 		conv->to_plain = true;
 		conv->step = CONVERT_PREPARE;

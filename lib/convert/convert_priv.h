@@ -15,7 +15,8 @@
  * Load GUEST, and record the disks that libvirt has switched since CONV was written. A switch that
  * was interrupted is ended, which resumes the guest.
  */
-int copy_recover(struct conversion *conv, struct subject *guest, struct ferry_error *err);
+int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		 struct ferry_error *err);
 
 /* Copy and switch the remaining disks. The gate must be open. A stopped guest stays stopped. */
 int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
@@ -53,9 +54,9 @@ int volumes_plan(struct conversion *conv, const struct subject *guest,
 int volumes_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		    struct ferry_error *err);
 
-/* Make sure that this node has all that the guest has written, including its TPM state. */
-int volumes_prepare_revert(const struct conversion *conv, const struct subject *guest,
-			   const struct convert_opts *opts, struct ferry_error *err);
+/* Fail unless the local volumes have all that the guest has written. */
+int volumes_check_current(const struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err);
 
 /* Undo any part of that, but leave the DRBD resource, which is outdated then. */
 int volumes_revert(const struct conversion *conv, struct subject *guest,

@@ -441,7 +441,21 @@ static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
 	return r;
 }
 
-int copy_recover(struct conversion *conv, struct subject *guest, struct ferry_error *err)
+/* No switch has saved it, and a guest that has stopped since gets no replicator. */
+static int save_stopped_firmware(const struct conversion *conv, const struct subject *guest,
+				 const struct convert_opts *opts, struct ferry_error *err)
+{
+	const struct domxml_firmware *files = &guest->def->firmware;
+	int r;
+
+	if (conv->to_plain || is_active(guest) || !(files->nvram[0] || files->tpm[0]))
+		return 0;
+	r = attach_drbd(conv, opts, err);
+	return r < 0 ? r : save_firmware(conv, guest, err);
+}
+
+int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		 struct ferry_error *err)
 {
 	bool pivoted = false;
 	int r = subject_load(guest, conv->domain, err);
@@ -467,6 +481,9 @@ int copy_recover(struct conversion *conv, struct subject *guest, struct ferry_er
 			    conv->domain, disk->target, disk->dest, disk->source);
 		pivoted = true;
 	}
+	r = pivoted ? save_stopped_firmware(conv, guest, opts, err) : 0;
+	if (r < 0)
+		return r;
 	return pivoted || conversion_switched(conv) > 0 ? end_switch(conv, guest, err) : 0;
 }
 

@@ -75,6 +75,27 @@ static int finish(const struct relaunch *relaunch, struct subject *guest, struct
 	return r < 0 ? r : subject_load(guest, relaunch->domain, err);
 }
 
+/* With cache='unsafe', QEMU leaves its writes in the page cache of the old path. */
+static int flush_disks(const struct domxml *def, struct ferry_error *err)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		int r = definition_is_copied(disk) ? io_sync(disk->source) : 0;
+
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s",
+					 disk->source, strerror(-r));
+	}
+	return 0;
+}
+
+static int save_firmware(const struct relaunch *relaunch, const struct subject *guest,
+			 struct ferry_error *err)
+{
+	if (!relaunch->to_gate || !guest->def)
+		return 0;
+	return firmware_save(relaunch->resource, guest->def->uuid, &guest->def->firmware, err);
+}
+
 /* End all writes to the disks. A hypervisor that saves only running guests cannot do that yet. */
 static int quiesce(const struct relaunch *relaunch, const struct subject *guest,
 		   struct ferry_error *err)
@@ -86,11 +107,26 @@ static int quiesce(const struct relaunch *relaunch, const struct subject *guest,
 	r = virt_suspend(guest->dom, err);
 	if (r < 0)
 		return r;
+	r = flush_disks(guest->def, err);
+	if (r < 0)
+		return r;
 	gate_replicator_stop(relaunch->resource, deadline_in(REPLICATOR_TIMEOUT_MS));
-	if (!relaunch->to_gate)
-		return 0;
-	/* libvirt deletes the TPM state of a guest without a definition when its QEMU exits. */
-	return firmware_save(relaunch->resource, guest->def->uuid, &guest->def->firmware, err);
+	return save_firmware(relaunch, guest, err);
+}
+
+/*
+ * Nothing should boot the guest while its memory is in the image. But libvirt deletes the TPM state
+ * when the QEMU of a guest without a definition exits, unless Ferry has started that behind a gate.
+ */
+static int prepare_definition(const struct relaunch *relaunch, const struct subject *guest,
+			      const char *xml, struct ferry_error *err)
+{
+	int r;
+
+	if (!relaunch->to_gate || !guest->def->firmware.tpm[0])
+		return undefine_guest(guest, err);
+	r = guest->info.persistent ? 0 : virt_define(guest->conn, xml, err);
+	return r < 0 ? r : virt_sync_definitions(err);
 }
 
 static int pause_and_save(const struct relaunch *relaunch, const struct subject *guest,
@@ -104,8 +140,7 @@ static int pause_and_save(const struct relaunch *relaunch, const struct subject 
 	r = record_writes(relaunch, xml, err);
 	if (r < 0)
 		return r;
-	/* Nothing should boot it while its memory is in the image. */
-	r = undefine_guest(guest, err);
+	r = prepare_definition(relaunch, guest, xml, err);
 	if (r < 0)
 		return r;
 	trace_event("checkpoint-begin", "%s", relaunch->domain);
@@ -169,21 +204,41 @@ static int set_aside(const char *domain, const char *image, struct ferry_error *
 	return 0;
 }
 
+/* Returns 1 if the disks are as they were at the save, else 0. The caller releases *RET_RECORD. */
+static int check_record(const struct relaunch *relaunch, struct json_object **ret_record,
+			struct ferry_error *err)
+{
+	uint64_t writes, recorded;
+	int r = statefile_read_json(&record_file, relaunch->domain, ret_record, err);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	if (json_read_u64(*ret_record, "writes", INT64_MAX, &recorded, NULL) < 0)
+		return 0;
+	r = relaunch->count_writes(relaunch->arg, &writes, err);
+	return r < 0 ? r : writes == recorded;
+}
+
+int relaunch_is_current(const struct relaunch *relaunch, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+
+	return relaunch_has_image(relaunch->domain) ? check_record(relaunch, &record, err) : 0;
+}
+
 static int restore(const struct relaunch *relaunch, struct subject *guest, struct ferry_error *err)
 {
 	g_autofree char *image = statefile_path(&image_file, relaunch->domain, NULL), *xml = NULL;
 	json_auto struct json_object *record = NULL;
-	uint64_t writes, recorded;
-	int r = relaunch->count_writes(relaunch->arg, &writes, err);
+	int r = check_record(relaunch, &record, err);
 
 	if (r < 0)
 		return r;
-	r = statefile_read_json(&record_file, relaunch->domain, &record, err);
-	if (r < 0 && r != -ENOENT)
-		return r;
-	if (r == -ENOENT || json_read_u64(record, "writes", INT64_MAX, &recorded, NULL) < 0 ||
-	    recorded != writes)
-		return set_aside(relaunch->domain, image, err);
+	if (r == 0) {
+		/* It may have been booted from its definition, and have changed these files. */
+		r = save_firmware(relaunch, guest, err);
+		return r < 0 ? r : set_aside(relaunch->domain, image, err);
+	}
 
 	r = relaunch->format(relaunch->arg, json_get_string(record, "xml"), &xml, err);
 	if (r == 0)
@@ -213,11 +268,16 @@ static int save_and_restore(const struct relaunch *relaunch, struct subject *gue
 			    struct ferry_error *err)
 {
 	int r = check_idle(relaunch->domain, guest, err);
+	bool was_saved;
 
 	if (r == 0 && is_active(guest) && !relaunch->is_done(relaunch->arg, guest->def))
 		r = save(relaunch, guest, err);
-	if (r == 0 && !is_active(guest) && relaunch_has_image(relaunch->domain))
+	was_saved = relaunch_has_image(relaunch->domain);
+	if (r == 0 && !is_active(guest) && was_saved)
 		r = restore(relaunch, guest, err);
+	/* Before it writes to the new paths, nothing must be able to boot it from the old ones. */
+	if (r == 0 && was_saved)
+		r = undefine_guest(guest, err);
 	return r < 0 ? r : finish(relaunch, guest, err);
 }
 

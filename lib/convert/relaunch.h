@@ -5,7 +5,8 @@
  *
  * The memory is restored only if nothing has written to the disks since the guest was paused. The
  * proof is a count of writes that is recorded before the save begins, and does not survive a
- * reboot. An image without that proof is set aside, never deleted. See doc/design/conversion.md.
+ * reboot. An image without that proof is set aside. It is deleted only once the guest is
+ * active again. See doc/design/conversion.md.
  */
 #pragma once
 
@@ -34,6 +35,9 @@ int relaunch_guest(const struct relaunch *relaunch, struct subject *guest, struc
 
 /* Whether this node has the saved memory of DOMAIN. */
 bool relaunch_has_image(const char *domain);
+
+/* Returns 1 if it has, and nothing has written to the disks since; else 0 or -errno. */
+int relaunch_is_current(const struct relaunch *relaunch, struct ferry_error *err);
 
 /* The bytes that are free for the saved memory. */
 uint64_t relaunch_free_space(void);

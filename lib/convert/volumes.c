@@ -172,17 +172,77 @@ static void names_clear(struct names *names)
 	g_free(names->link);
 }
 
+static bool is_on_destinations(const void *arg, const struct domxml *def)
+{
+	const struct conversion *conv = arg;
+	const struct domxml_disk *live = definition_find_disk(def, conv->disks[0].target);
+
+	return live && strcmp(live->source, conv->disks[0].dest) == 0;
+}
+
+static int format_destinations(const void *arg, const char *xml, char **ret_xml,
+			       struct ferry_error *err)
+{
+	g_autofree struct conversion *live = g_memdup2(arg, sizeof *live);
+
+	live->xml = (char *)xml;
+	return definition_format(live, true, ret_xml, err);
+}
+
+/* On the logical volumes, which all writes reach, whether they pass through DRBD or not. */
+static int count_writes(const void *arg, uint64_t *ret_sectors, struct ferry_error *err)
+{
+	const struct conversion *conv = arg;
+
+	*ret_sectors = 0;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		ferry_cleanup(names_clear) struct names names = get_names(conv, i);
+		g_autofree char *old = g_strconcat("/dev/", names.old, NULL);
+		struct stat st = { 0 };
+		uint64_t sectors;
+		int r;
+
+		if (stat(names.link, &st) < 0)
+			stat(old, &st);
+		r = blockdev_written(major(st.st_rdev), minor(st.st_rdev), &sectors);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read its statistics",
+					 names.old);
+		*ret_sectors += sectors;
+	}
+	return 0;
+}
+
+/* The switch of the guest to the destinations in CONV, in either direction. */
+static struct relaunch get_relaunch(const struct conversion *conv)
+{
+	return (struct relaunch){
+		.domain = conv->domain,
+		.resource = conv->resource,
+		.to_gate = !conv->to_plain && replica_is_gated(&conv->replica),
+		.is_done = is_on_destinations,
+		.format = format_destinations,
+		.count_writes = count_writes,
+		.arg = conv,
+	};
+}
+
 /*
  * A guest that boots sees the new space, and may grow its file system into the owner record. So
- * until it is undefined, it must keep the instance that it had.
+ * until it is undefined, it must keep the instance that it had, or have written nothing since that
+ * was saved.
  */
 static int guard_growth(const struct conversion *conv, bool has_grown, struct ferry_error *err)
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	const pid_t id = virt_find_instance(conv->domain, NULL);
 	g_autofree char *instance = NULL, *recorded = NULL;
+	const struct relaunch relaunch = get_relaunch(conv);
 	uint64_t start = 0;
+	int r = relaunch_is_current(&relaunch, err);
 
+	if (r != 0)
+		return MIN(r, 0);
 	if (subject_load(&guest, conv->domain, err) < 0)
 		return -EIO;
 	if (!guest.info.persistent || (!has_grown && id == 0))
@@ -284,74 +344,27 @@ static int for_each_volume(const struct conversion *conv,
 	return r;
 }
 
-/* The switch, in either direction */
-
-static bool is_on_destinations(const void *arg, const struct domxml *def)
-{
-	const struct conversion *conv = arg;
-	const struct domxml_disk *live = definition_find_disk(def, conv->disks[0].target);
-
-	return live && strcmp(live->source, conv->disks[0].dest) == 0;
-}
-
-static int format_destinations(const void *arg, const char *xml, char **ret_xml,
-			       struct ferry_error *err)
-{
-	g_autofree struct conversion *live = g_memdup2(arg, sizeof *live);
-
-	live->xml = (char *)xml;
-	return definition_format(live, true, ret_xml, err);
-}
-
-/* On the logical volumes, which all writes reach, whether they pass through DRBD or not. */
-static int count_writes(const void *arg, uint64_t *ret_sectors, struct ferry_error *err)
-{
-	const struct conversion *conv = arg;
-
-	*ret_sectors = 0;
-	for (unsigned int i = 0; i < conv->ndisks; i++) {
-		ferry_cleanup(names_clear) struct names names = get_names(conv, i);
-		g_autofree char *old = g_strconcat("/dev/", names.old, NULL);
-		struct stat st = { 0 };
-		uint64_t sectors;
-		int r;
-
-		if (stat(names.link, &st) < 0)
-			stat(old, &st);
-		r = blockdev_written(major(st.st_rdev), minor(st.st_rdev), &sectors);
-		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read its statistics",
-					 names.old);
-		*ret_sectors += sectors;
-	}
-	return 0;
-}
+/* The switch */
 
 /* Leave the guest, if it is active, running on the destinations in CONV. */
 static int switch_guest(const struct conversion *conv, struct subject *guest,
 			struct ferry_error *err)
 {
-	const struct relaunch relaunch = {
-		.domain = conv->domain,
-		.resource = conv->resource,
-		.to_gate = !conv->to_plain && replica_is_gated(&conv->replica),
-		.is_done = is_on_destinations,
-		.format = format_destinations,
-		.count_writes = count_writes,
-		.arg = conv,
-	};
+	const struct relaunch relaunch = get_relaunch(conv);
 	int r = relaunch_guest(&relaunch, guest, err);
 
 	return r < 0 ? r : statefile_remove(&grown_file, conv->domain, err);
 }
 
-/* Not of a guest that has been saved: libvirt has deleted its TPM state. */
+/* Not of a guest that has been saved: a write to its volume would outdate the image. */
 static int save_firmware(const struct conversion *conv, const struct subject *guest,
 			 struct ferry_error *err)
 {
 	g_autofree struct domxml *stopped = NULL;
 	const struct domxml *def = guest->def;
 
+	if (relaunch_has_image(conv->domain))
+		return 0;
 	if (!def && !conv->was_running &&
 	    domxml_new(conv->xml, strlen(conv->xml), &stopped, err) < 0)
 		return -EINVAL;
@@ -362,9 +375,10 @@ static int save_firmware(const struct conversion *conv, const struct subject *gu
 static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
-	/* Without a definition, it may have been switched already. */
+	/* Without a definition, or with an image, it may have been switched already. */
 	if (subject_load(guest, conv->domain, err) < 0 ||
-	    (guest->info.persistent && refresh_definition(conv, guest, err) < 0))
+	    (guest->info.persistent && !relaunch_has_image(conv->domain) &&
+	     refresh_definition(conv, guest, err) < 0))
 		return -EIO;
 	conv->step = CONVERT_COPY;
 	if (journal_write(conv, err) < 0 || forget_replica(conv, opts, err) < 0)
@@ -394,17 +408,9 @@ int volumes_convert(struct conversion *conv, struct subject *guest, const struct
 
 /* Reverting */
 
-static int attach_again(const struct conversion *conv, const struct convert_opts *opts,
-			struct ferry_error *err)
-{
-	int r = for_each_volume(conv, prepare_volume, opts, err);
-
-	return r < 0 ? r : attach_drbd(conv, opts, err);
-}
-
 /* DRBD detaches a disk that fails, and then only the peer has the guest's data. */
-static int check_current(const struct conversion *conv, const struct subject *guest,
-			 const struct convert_opts *opts, struct ferry_error *err)
+int volumes_check_current(const struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
 
@@ -412,7 +418,8 @@ static int check_current(const struct conversion *conv, const struct subject *gu
 		return 0;
 	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0)
 		return -EIO;
-	if (state.role != DRBD_PRIMARY && (attach_again(conv, opts, err) < 0 ||
+	if (state.role != DRBD_PRIMARY && (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
+					   attach_drbd(conv, opts, err) < 0 ||
 					   await_connection(conv, opts->deadline, &state, err) < 0))
 		return -EIO;
 	for (unsigned int i = 0; i < conv->ndisks; i++)
@@ -422,36 +429,6 @@ static int check_current(const struct conversion *conv, const struct subject *gu
 					 "that first",
 					 i, conv->resource);
 	return 0;
-}
-
-/*
- * libvirt has deleted the TPM state if the guest was saved, or has stopped, without its definition.
- * The UEFI variables stay, and are at least as new as their replica.
- */
-static int fetch_tpm_state(const struct conversion *conv, const struct subject *guest,
-			   const struct convert_opts *opts, struct ferry_error *err)
-{
-	g_autofree struct domxml *def = NULL;
-	int r;
-
-	if (guest->dom || conv->step == CONVERT_PREPARE || !replica_is_gated(&conv->replica))
-		return 0;
-	r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
-	if (r < 0 || !def->firmware.tpm[0] || access(def->firmware.tpm, F_OK) == 0)
-		return r;
-	r = attach_again(conv, opts, err);
-	if (r < 0)
-		return r;
-	def->firmware.nvram[0] = '\0';
-	return firmware_install(conv->resource, def->uuid, &def->firmware, err);
-}
-
-int volumes_prepare_revert(const struct conversion *conv, const struct subject *guest,
-			   const struct convert_opts *opts, struct ferry_error *err)
-{
-	int r = check_current(conv, guest, opts, err);
-
-	return r < 0 ? r : fetch_tpm_state(conv, guest, opts, err);
 }
 
 int volumes_revert(const struct conversion *conv, struct subject *guest,

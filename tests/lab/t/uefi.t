@@ -104,7 +104,7 @@ lines=$(uefi_lines "$at" | wc -l)
 on -t 300 "$at" 'virsh -q destroy vm1 && virsh -q start vm1' >/dev/null
 is "and boots with both" "$(uefi_wait "$at" "$lines")" "state: keys 00 variable 05 tpm 05"
 
-# libvirt deletes the TPM state when the guest is saved, and then the memory is lost too.
+# libvirt deletes the TPM state of a guest that is saved without a definition.
 for node in $NODES; do on "$node" 'lvremove -q -y vg0' >/dev/null; done
 on -t 300 "$at" "set -e; virsh -q destroy vm1; lvcreate -qy -L 16M -n root vg0
 	virsh dumpxml vm1 | sed \"s, persistent_state='yes',,\" >/tmp/vm1.xml" >/dev/null
@@ -114,11 +114,17 @@ on -t 300 "$at" 'virsh -q start vm1' >/dev/null
 uefi_wait "$at" "$lines" >/dev/null
 ok "a conversion in place is killed after the save" \
 	convert_killed "$at" checkpoint-stored vm1 --in-place
-ok "libvirt has deleted the TPM state" no on "$at" 'ls /var/lib/libvirt/swtpm/*/*/*.permall'
 on "$at" 'rm /var/lib/ferry/convert/vm1.save'
 ok "it is aborted without the memory" convert_guest "$at" vm1 --abort
 lines=$(uefi_lines "$at" | wc -l)
 on -t 300 "$at" 'virsh -q start vm1' >/dev/null
 is "the guest still has its TPM state" "$(uefi_wait "$at" "$lines")" \
 	"state: keys 00 variable 05 tpm 05"
+is "it writes once more" "$(uefi_key "$at" w)" "state: keys 01 variable 06 tpm 06"
+for event in checkpoint-stored restored; do
+	ok "in place, killed at $event" convert_killed "$at" $event vm1 --in-place
+done
+ok "run again, it finishes" convert_guest "$at" vm1
+is "with the memory, and with both" "$(uefi_key "$at" w)" "state: keys 02 variable 07 tpm 07"
+none "and without a definition" on "$at" 'virsh -q list --all --persistent --name | sed /^$/d'
 test_end
