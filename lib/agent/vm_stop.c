@@ -19,6 +19,7 @@
 #include "lib/disk/takeover_lock.h"
 #include "lib/gate/firmware.h"
 #include "lib/guest/agent.h"
+#include "lib/guest/firmware.h"
 #include "lib/migration/recover.h"
 #include "lib/storage/storage.h"
 #include "lib/util/bounded.h"
@@ -37,6 +38,7 @@
 #define REBOOT_TIMEOUT_MS 60000 /* until libvirt has created the new instance */
 
 #define SAVE_CONFIG_SHARE 4 /* of the action's time, at most */
+#define REPLICATOR_SHARE 8 /* likewise */
 
 /* A fifth of the action's time, up to a limit, is reserved for destroying the guest. */
 #define DESTROY_SHARE 5
@@ -366,6 +368,24 @@ static void await_reboot(struct vm_ctx *vm)
 						REBOOT_TIMEOUT_MS));
 }
 
+/*
+ * libvirt deletes the TPM state of a converted guest with its first QEMU, so a replicator that has
+ * died or hangs must be replaced before that exits.
+ */
+static void renew_replicator(const struct vm_ctx *vm)
+{
+	const struct ferry_deadline deadline =
+		deadline_min(vm->opts->deadline,
+			     deadline_poll_ms(vm->opts->deadline) / REPLICATOR_SHARE);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (!vm->opts->gate)
+		return;
+	gate_replicator_stop(vm->opts->gate, deadline);
+	if (firmware_start_replicator(vm->opts->gate, vm->domain, deadline, &err) < 0)
+		log_warning("%s", err.text);
+}
+
 /* Stop the guest, verify that its QEMU is gone, and close its migration record. */
 static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err)
 {
@@ -379,8 +399,10 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	vm->connect_deadline = vm_connect_deadline(opts);
 	await_reboot(vm);
 	pid = vm_find_instance(vm);
-	if (pid > 0)
+	if (pid > 0) {
 		virt_instance_start(pid, &start_time);
+		renew_replicator(vm);
+	}
 
 	r = pid != 0 ? stop_active(vm, opts, &needs_recovery, err) : stop_inactive(vm, err);
 	if (r < 0)
