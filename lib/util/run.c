@@ -294,6 +294,17 @@ static int child_wait(const struct child *child, struct ferry_deadline deadline,
 	return proc_reap(child->pid, child->pidfd, deadline_never(), ret_status);
 }
 
+/* drbdadm quotes a drbdsetup command that has failed, and the text may end up in the CIB. */
+static void hide_secrets(char *text)
+{
+	static const char option[] = "--shared-secret=";
+
+	while (text && (text = strstr(text, option))) {
+		text += strlen(option);
+		memset(text, '*', strcspn(text, " \n"));
+	}
+}
+
 static int child_finish(struct child *child, const char *name, struct ferry_deadline deadline,
 			struct run_result *ret_result, struct ferry_error *err)
 {
@@ -315,6 +326,7 @@ static int child_finish(struct child *child, const char *name, struct ferry_dead
 	ret_result->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 	ret_result->out = out.buf ? take_ptr(out.buf) : g_strdup("");
 	ret_result->out_len = out.len;
+	hide_secrets(errors.buf);
 	output_join_lines(&errors, ret_result->err, sizeof ret_result->err);
 	ret_result->err_lines = errors.buf ? take_ptr(errors.buf) : g_strdup("");
 	return 0;

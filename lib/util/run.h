@@ -4,7 +4,7 @@
  *
  * A program is looked up in RUN_PATH. It gets a fixed environment with LC_ALL=C, default signal
  * handling, and none of the caller's descriptors. Its process group is killed at the deadline, and
- * the program itself when the calling thread dies.
+ * the program itself when the calling thread dies. In its stderr, DRBD's shared secret is hidden.
  */
 #pragma once
 

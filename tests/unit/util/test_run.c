@@ -215,6 +215,17 @@ static void test_long_stderr_is_truncated(void **state)
 	run_result_clear(&result);
 }
 
+static void test_secret_is_hidden(void **state)
+{
+	struct run_result result;
+
+	(void)state;
+	assert_int_equal(run_script("echo a --shared-secret=xyz --b >&2", 20000, &result, NULL), 0);
+	assert_string_equal(result.err, "a --shared-secret=*** --b");
+	assert_string_equal(result.err_lines, "a --shared-secret=*** --b\n");
+	run_result_clear(&result);
+}
+
 static void test_stream(void **state)
 {
 	const char *argv[] = { "sh", "-c",
@@ -320,6 +331,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_output_and_status),
 		cmocka_unit_test(test_no_output),
+		cmocka_unit_test(test_secret_is_hidden),
 		cmocka_unit_test(test_signal_is_128_plus),
 		cmocka_unit_test(test_not_installed),
 		cmocka_unit_test(test_cannot_be_executed),
