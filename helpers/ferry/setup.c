@@ -338,6 +338,15 @@ static int call_hosts_of(struct setup *setup, const struct open_resource *resour
 	return r;
 }
 
+/* A host that alone has the secret could not connect again. */
+static void withdraw_secret(struct setup *setup, const struct open_resource *resource)
+{
+	json_add_string(setup->args, "secret", "");
+	for (unsigned int i = 0; i < setup->nhosts; i++)
+		if (resource->is_on[i])
+			call(setup, setup->hosts[i].name, &drbd_secret_op_write, NULL, NULL);
+}
+
 /* No kernel gets a secret before all files have it. */
 static int apply_secret(struct setup *setup, const struct open_resource *resource,
 			struct ferry_error *err)
@@ -351,6 +360,8 @@ static int apply_secret(struct setup *setup, const struct open_resource *resourc
 			return r;
 		json_add_string(setup->args, "secret", secret);
 		r = call_hosts_of(setup, resource, &drbd_secret_op_write, err);
+		if (r < 0)
+			withdraw_secret(setup, resource);
 		json_object_object_del(setup->args, "secret");
 		if (r < 0)
 			return r;

@@ -88,17 +88,22 @@ static int write_file(const char *path, const char *text, mode_t mode, struct fe
 	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
 }
 
-/* The caller frees the result, which is NULL if TEXT does not define RESOURCE. */
-static char *add_secret(const char *text, const char *resource, const char *secret)
+/* SECRET may be "". The caller frees the result, which is NULL if TEXT does not define RESOURCE. */
+static char *set_secret(const char *text, const char *resource, const char *secret)
 {
-	g_autofree char *quoted = g_strdup_printf("\"%s\"", secret);
+	g_autofree char *quoted = secret[0] ? g_strdup_printf("\"%s\"", secret) : NULL;
 	g_autofree char *half =
 		drbd_section_set_option(text, resource, "net", "shared-secret", quoted);
 
 	if (!half)
 		return NULL;
 	return drbd_section_set_option(half, resource, "net", "cram-hmac-alg",
-				       DRBD_SECRET_ALGORITHM);
+				       quoted ? DRBD_SECRET_ALGORITHM : NULL);
+}
+
+static bool is_secret_or_empty(const char *text)
+{
+	return !text[0] || nonce_valid(text);
 }
 
 static int write_secret(struct json_object *args, struct json_object *reply,
@@ -113,12 +118,12 @@ static int write_secret(struct json_object *args, struct json_object *reply,
 
 	(void)reply;
 	if (read_resource(args, resource, err) < 0 ||
-	    json_read_string(args, "secret", nonce_valid, secret, sizeof secret, err) < 0)
+	    json_read_string(args, "secret", is_secret_or_empty, secret, sizeof secret, err) < 0)
 		return -EINVAL;
 	found = drbd_files_find(resource);
 	path = found ? realpath(found, NULL) : NULL;
 	if (path && stat(path, &st) == 0 && io_read_file(path, CONFIG_MAX, &old, NULL) == 0)
-		edited = add_secret(old, resource, secret);
+		edited = set_secret(old, resource, secret);
 	if (!edited)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "cannot read the file that defines DRBD resource %s", resource);
@@ -126,7 +131,8 @@ static int write_secret(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	r = drbd_files_read(resource, deadline, &conf, err);
-	if (r == 0 && has_secret(&conf) && strcmp(conf.shared_secret, secret) == 0)
+	if (r == 0 &&
+	    (!secret[0] || (has_secret(&conf) && strcmp(conf.shared_secret, secret) == 0)))
 		return 0;
 	write_file(path, old, st.st_mode & 0777, NULL);
 	error_set(err, OCF_ERR_INSTALLED, EINVAL, "drbdadm does not use the new secret");

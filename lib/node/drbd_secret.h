@@ -19,7 +19,10 @@
  */
 extern const struct node_op drbd_secret_op_inspect;
 
-/* Takes "secret", a nonce, and writes it to the resource's file, which only root can then read. */
+/*
+ * Takes "secret", a nonce, and writes it to the resource's file, which only root can then read. If
+ * it is "", the file's secret is deleted.
+ */
 extern const struct node_op drbd_secret_op_write;
 
 /* Give the kernel the secret of the files, if it lacks that. */
