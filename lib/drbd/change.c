@@ -148,21 +148,37 @@ int drbd_connect(const char *resource, struct ferry_deadline deadline, struct fe
 	return run_drbdadm(drbd_snapshot_path(resource, path), "connect", resource, deadline, err);
 }
 
-int drbd_apply_net_options(const char *resource, struct ferry_deadline deadline,
-			   struct ferry_error *err)
+/* On 8.4, drbdadm passes on only the options that it is given. SECOND may be NULL. */
+static int set_options(const char *resource, const char *command, const char *first,
+		       const char *second, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	const char *const argv[] = { "drbdadm",
+				     "--config-file",
+				     drbd_snapshot_path(resource, path),
+				     command,
+				     resource,
+				     first,
+				     second,
+				     NULL };
 
-	return run_drbdadm(drbd_snapshot_path(resource, path), "net-options", resource, deadline,
-			   err);
+	return run_checked(argv, deadline, NULL, err);
+}
+
+int drbd_set_secret(const struct drbd_conf *conf, struct ferry_deadline deadline,
+		    struct ferry_error *err)
+{
+	g_autofree char *algorithm = g_strconcat("--cram-hmac-alg=", conf->cram_hmac_alg, NULL);
+	g_autofree char *secret = g_strconcat("--shared-secret=", conf->shared_secret, NULL);
+
+	return set_options(conf->resource, "net-options", algorithm, secret, deadline, err);
 }
 
 int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
 	const char *command = drbd_module_major() >= 9 ? "net-options" : "disk-options";
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
-	g_autofree char *text = NULL;
+	g_autofree char *text = NULL, *policy = NULL;
 	struct drbd_conf conf;
 	int r;
 
@@ -172,7 +188,8 @@ int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
 	if (r < 0 ||
 	    !g_regex_match_simple("^\\s*fencing\\s+dont-care;", text, G_REGEX_MULTILINE, 0))
 		return r;
-	r = run_drbdadm(drbd_snapshot_path(resource, path), command, resource, deadline, err);
+	policy = g_strconcat("--fencing=", conf.fencing, NULL);
+	r = set_options(resource, command, policy, NULL, deadline, err);
 	return r < 0 ? r : 1;
 }
 

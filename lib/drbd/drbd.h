@@ -127,9 +127,9 @@ int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_t
 int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err);
 
-/* Give the kernel the net options of the snapshot. A connection that is established stays so. */
-int drbd_apply_net_options(const char *resource, struct ferry_deadline deadline,
-			   struct ferry_error *err);
+/* Give the kernel the shared secret in CONF. A connection that is established stays so. */
+int drbd_set_secret(const struct drbd_conf *conf, struct ferry_deadline deadline,
+		    struct ferry_error *err);
 
 /* Whether the kernel has allow-two-primaries set on any connection of RESOURCE. */
 int drbd_two_primaries_get(const char *resource, struct ferry_deadline deadline, bool *ret_allowed,

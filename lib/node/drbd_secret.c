@@ -159,7 +159,17 @@ static int apply(struct json_object *args, struct json_object *reply,
 	if (r <= 0)
 		return r;
 	r = drbd_snapshot_update(resource, deadline, err);
-	return r < 0 ? r : drbd_apply_net_options(resource, deadline, err);
+	if (r < 0)
+		return r;
+	r = drbd_set_secret(&conf, deadline, err);
+	if (r < 0)
+		return r;
+	r = kernel_is_stale(&conf, deadline, err);
+	if (r <= 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EIO,
+			 "DRBD resource %s has not taken its secret; run: drbdadm adjust %s",
+			 resource, resource);
 }
 
 const struct node_op drbd_secret_op_apply = { "drbd-secret-apply", apply };
