@@ -102,3 +102,40 @@ vg_replicas_identical() {
 	identical_result=$?
 	on "$identical_at" 'virsh -q resume vm1' && return $identical_result
 }
+
+# virtualdomain_up [PARAMETERS]: run the witness as the VirtualDomain resource db on /dev/drbd5, as
+# DRBD's User's Guide sets that up for live migration: two Primaries, and DRBD's own handlers
+virtualdomain_up() {
+	for node in $DATA_NODES; do
+		on "$node" "lvcreate -q -y -L 16M -n db vg0 &&
+			sed -e 's/r0/db/; s/drbd0/drbd5/; s/7788/7795/
+			s,/dev/ubdb,/dev/vg0/db,; s/net {/& allow-two-primaries yes;/
+			s,fence-peer \".*,fence-peer \"/usr/lib/drbd/crm-fence-peer.sh\";,
+			/unfence/d; s/resource-and-stonith/resource-only/' \
+				/etc/drbd.d/r0.res >/etc/drbd.d/db.res &&
+			drbdadm create-md --force db && drbdadm up db" >/dev/null 2>&1 || return 1
+		guest_xml db none |
+			sed "s,/dev/mapper/ferry-none-0,/dev/drbd5,; s/r*error_policy='stop'//g" |
+			on -i "$node" 'cat >/etc/db.xml'
+	done
+	wait_until "db to connect" 60 on node1 "drbdadm cstate db | grep -q Connected"
+	on -i node1 'drbdadm new-current-uuid --clear-bitmap db/0 && drbdadm primary db &&
+		dd of=/dev/drbd5 bs=1024 oflag=direct conv=notrunc,sync status=none &&
+		drbdadm secondary db' <"$FERRY_LAB_DIR/bin/witness.bin" || return 1
+	vg_watch db
+	cat >"$FERRY_LAB_DIR/db.crm" <<END
+primitive p_drbd ocf:linbit:drbd params drbd_resource=db \\
+	op monitor interval=29s role=Promoted op monitor interval=31s role=Unpromoted
+clone ms_drbd p_drbd meta promotable=true promoted-max=2 clone-max=2 notify=true interleave=true
+primitive db ocf:heartbeat:VirtualDomain \\
+	params config=/etc/db.xml hypervisor="qemu:///system" migration_transport=tcp \\
+	force_stop=1 ${1:-} \\
+	meta allow-migrate=true op monitor interval=10s timeout=300s op start timeout=300s
+colocation db-on-drbd inf: db ms_drbd:Promoted
+order drbd-before-db Mandatory: ms_drbd:promote db:start
+location db-likes-node2 db 50: node2
+END
+	crm_load "$FERRY_LAB_DIR/db.crm" || return 1
+	wait_until "the guest to run" 180 test -s "$FERRY_LAB_DIR/witness.db" &&
+		wait_until "two Primaries" 180 on node1 'drbdadm role db | grep -q Primary/Primary'
+}

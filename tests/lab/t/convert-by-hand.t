@@ -26,7 +26,7 @@ kernel_has() { on "$1" "drbdsetup show vm1 | grep -qE '$2'"; }
 connected() { prints_exactly Connected on node1 'drbdadm cstate vm1'; }
 
 # --- a guest that could not run on its peer
-guest_xml vm2 none | sed "s/match='exact' check='none'/match='exact' check='partial'/
+guest_xml vm2 none | sed "s/match='exact' check='none'/match='exact' check='full'/
 	s,qemu64</model>,&<feature policy='require' name='avx512f'/>," |
 	plain_define node1 "$(plain_disk vda raw /tmp/witness.raw)"
 ferry node1 convert vm2 --dry-run "$CONVERT_PARAMS"

@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# lab: two-node
+# wants: faults
+# An interrupted ferry adopt does not restore the guest's memory onto a disk that has changed since.
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab adopt-stale
+{ ssh_up && vg_up && guest_build && virtualdomain_up; } || bail_out "db does not run"
+wait_until "its utilization" 120 prints hv_memory admin 'cibadmin -Q -o resources'
+wait_cluster_idle 120
+at=$(locate_resource db)
+to=$(peer_of "$at")
+
+inject "$at" ferry checkpoint-stored kill
+ferry "$to" adopt db --yes
+expect_result "it is killed while the guest has no QEMU" 1 "left in maintenance"
+nonce=$(witness_now db | cut -d' ' -f1)
+ok "the other node writes to the disk" eval 'on "$at" "drbdadm secondary db" &&
+	on "$to" "drbdadm primary db && dd if=/dev/zero of=/dev/drbd5 bs=4k seek=300 count=1 \
+		oflag=direct status=none && drbdadm secondary db"'
+since=$(now_ms)
+ferry "$to" adopt db
+expect_result "run again, it finishes" 0 "^db is managed by Ferry"
+expect_result "and warns" 0 "saved memory may be older than its disks"
+ok "the memory is not restored" no traced "$since" "$at ferry .* restored"
+ok "but it is kept" on "$at" 'test -s /var/lib/ferry/convert/db.save.unused'
+ok "the guest boots" wait_until "a reboot" 180 witness_rebooted db "$nonce"
+test_end
