@@ -299,7 +299,7 @@ static void hide_secrets(char *text)
 {
 	static const char option[] = "--shared-secret=";
 
-	while (text && (text = strstr(text, option))) {
+	while ((text = strstr(text, option))) {
 		text += strlen(option);
 		memset(text, '*', strcspn(text, " \n"));
 	}
@@ -326,7 +326,8 @@ static int child_finish(struct child *child, const char *name, struct ferry_dead
 	ret_result->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 	ret_result->out = out.buf ? take_ptr(out.buf) : g_strdup("");
 	ret_result->out_len = out.len;
-	hide_secrets(errors.buf);
+	if (errors.buf)
+		hide_secrets(errors.buf);
 	output_join_lines(&errors, ret_result->err, sizeof ret_result->err);
 	ret_result->err_lines = errors.buf ? take_ptr(errors.buf) : g_strdup("");
 	return 0;
