@@ -180,9 +180,14 @@ killed_at() {
 # left_nothing DESCRIPTION: assert that about node1
 left_nothing() { none "$1: nothing is left behind" container_leftovers node1; }
 
-# freeze_criu: stop node1's CRIU as soon as it has begun to restore
-# shellcheck disable=SC2016 # expanded on the node
+# freeze_criu: make node1's CRIU stop itself, and create /run/criu-frozen, when it next begins to
+# restore
 freeze_criu() {
-	on -t 120 node1 'until pid=$(pgrep -ox criu) && [ -s /proc/$pid/cwd/restore.log ]; do
-		sleep 0.02; done; kill -STOP $pid'
+	on -i node1 'cat >/usr/local/bin/freeze-criu && chmod +x /usr/local/bin/freeze-criu &&
+		rm -f /run/criu-frozen && mkdir -p /etc/criu &&
+		echo "action-script /usr/local/bin/freeze-criu" >/etc/criu/default.conf' <<'END'
+#!/bin/sh
+[ "$CRTOOLS_SCRIPT_ACTION" = pre-restore ] || exit 0
+/bin/rm /etc/criu/default.conf && kill -STOP $PPID && : >/run/criu-frozen
+END
 }

@@ -29,9 +29,8 @@ for kind in runc crun podman; do
 
 	agent_timeout=60000
 	container node1 stop
-	freeze_criu &
+	freeze_criu
 	container node1 start on_stale=fail
-	wait $!
 	agent_timeout=
 	agent_expect "$kind, hanging restore: the start fails" 1 'cannot restore: .* in time'
 	container node1 monitor

@@ -56,8 +56,9 @@ agent_expect "a mistyped monitor_cmd: degraded" 190 'no such program'
 
 # conmon goes on with the restore, and podman never learns of the result.
 container node1 stop
-container node1 start &
 freeze_criu
+container node1 start &
+wait_until "CRIU to stop" 120 on node1 'test -e /run/criu-frozen'
 on node1 'pkill -STOP -x ferry-container; pkill -KILL -x "ferry-container|podman"; pkill -CONT criu'
 wait $!
 wait_until "CRIU to finish" 60 no on node1 'pgrep -x "criu|crun"' >/dev/null
