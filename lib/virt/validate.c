@@ -284,20 +284,28 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 {
 	char emulator[PATH_MAX], arch[VALUE_SIZE], machine[VALUE_SIZE], type[VALUE_SIZE];
 	xml_autodoc xmlDoc *doc = NULL;
-	const xmlNode *domain, *os_type;
+	xml_autodoc xmlDoc *cpu_doc = xmlNewDoc(BAD_CAST "1.0");
+	const xmlNode *domain, *os_type, *cpu;
+	ferry_autofree char *cpu_xml = NULL;
 	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
 	if (r < 0)
 		return r;
 	domain = xmlDocGetRootElement(doc);
 	os_type = xml_xpath_node(domain, "os/type");
-	if (!xml_xpath_node(domain, "cpu[@mode='custom'][not(@check='none')]/model"))
+	cpu = xml_xpath_node(domain, "cpu[@mode='custom'][not(@check='none')][model]");
+	if (!cpu)
 		return 0;
+	/* Unlike virsh, the API takes only the <cpu> element. */
+	xmlDocSetRootElement(cpu_doc, xmlDocCopyNode((xmlNode *)cpu, cpu_doc, 1));
+	r = xml_print(cpu_doc, &cpu_xml, err);
+	if (r < 0)
+		return r;
 	xml_string(xml_xpath_node(domain, "devices/emulator"), emulator, sizeof emulator, NULL);
 	r = conn->api->virConnectCompareHypervisorCPU(conn->conn, emulator[0] ? emulator : NULL,
 						      get_attr(os_type, "arch", arch),
 						      get_attr(os_type, "machine", machine),
-						      get_attr(domain, "type", type), xml,
+						      get_attr(domain, "type", type), cpu_xml,
 						      VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
 	if (r != VIR_CPU_COMPARE_ERROR || virt_api_errno(conn->api) != VIR_ERR_CPU_INCOMPATIBLE)
 		return 0;
