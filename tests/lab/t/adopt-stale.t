@@ -15,9 +15,11 @@ inject "$at" ferry checkpoint-stored kill
 ferry "$to" adopt db --yes
 expect_result "it is killed while the guest has no QEMU" 1 "left in maintenance"
 nonce=$(witness_now db | cut -d' ' -f1)
-ok "the other node writes to the disk" eval 'on "$at" "drbdadm secondary db" &&
-	on "$to" "drbdadm primary db && dd if=/dev/zero of=/dev/drbd5 bs=4k seek=300 count=1 \
-		oflag=direct status=none && drbdadm secondary db"'
+ok "its disk is demoted" \
+	on "$at" 'ferry-gate close --drbd-resource db --domain db && drbdadm secondary db'
+ok "the other node writes to it" on "$to" 'drbdadm primary db &&
+	dd if=/dev/zero of=/dev/drbd5 bs=4k seek=300 count=1 oflag=direct status=none &&
+	drbdadm secondary db'
 since=$(now_ms)
 ferry "$to" adopt db
 expect_result "run again, it finishes" 0 "^db is managed by Ferry"
