@@ -286,6 +286,7 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 	xml_autodoc xmlDoc *doc = NULL;
 	xml_autodoc xmlDoc *cpu_doc = xmlNewDoc(BAD_CAST "1.0");
 	const xmlNode *domain, *os_type, *cpu;
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	ferry_autofree char *cpu_xml = NULL;
 	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
@@ -309,6 +310,7 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 						      VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
 	if (r != VIR_CPU_COMPARE_ERROR || virt_api_errno(conn->api) != VIR_ERR_CPU_INCOMPATIBLE)
 		return 0;
-	virt_api_error(conn->api, err, "give the guest a CPU model that both nodes have");
-	return -EINVAL;
+	virt_api_error(conn->api, &cause, "<cpu>");
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+			 "%s; give the guest a CPU model that both nodes have", cause.text);
 }
