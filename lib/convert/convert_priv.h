@@ -9,6 +9,11 @@
 #include "lib/convert/steps.h"
 #include "lib/drbd/drbd.h"
 
+static inline bool is_active(const struct subject *guest)
+{
+	return guest->info.state != VIRT_OFF;
+}
+
 /* copy.c */
 
 /*

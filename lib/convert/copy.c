@@ -55,11 +55,6 @@ int subject_load(struct subject *guest, const char *domain, struct ferry_error *
 	return domxml_new(xml, strlen(xml), &guest->def, err);
 }
 
-static bool is_active(const struct subject *guest)
-{
-	return guest->info.state != VIRT_OFF;
-}
-
 /* Unless the administrator has resumed or restarted it. */
 static bool is_only_for_copy(const struct conversion *conv, const struct subject *guest)
 {

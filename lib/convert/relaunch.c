@@ -38,11 +38,6 @@ uint64_t relaunch_free_space(void)
 	return io_free_space(image_file.dir);
 }
 
-static bool is_active(const struct subject *guest)
-{
-	return guest->info.state != VIRT_OFF;
-}
-
 static int record_writes(const struct relaunch *relaunch, const char *xml, struct ferry_error *err)
 {
 	json_auto struct json_object *record = json_object_new_object();
@@ -144,7 +139,7 @@ static int pause_and_save(const struct relaunch *relaunch, const struct subject 
 	if (r < 0)
 		return r;
 	trace_event("checkpoint-begin", "%s", relaunch->domain);
-	r = virt_save_file(guest->dom, image, NULL, err);
+	r = virt_save_file(guest->dom, image, err);
 	if (r < 0)
 		return r;
 	trace_event("checkpoint-written", "%s", relaunch->domain);

@@ -307,14 +307,11 @@ int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 	return r;
 }
 
-int virt_save_file(struct virt_dom *dom, const char *path, const char *xml, struct ferry_error *err)
+int virt_save_file(struct virt_dom *dom, const char *path, struct ferry_error *err)
 {
-	ferry_autofree char *completed = NULL;
-	int r = xml ? virt_complete_xml(xml, &completed, err) : 0;
+	int r;
 
-	if (r < 0)
-		return r;
-	if (dom->api->virDomainSaveFlags(dom->dom, path, completed ? completed : xml, 0) == 0)
+	if (dom->api->virDomainSaveFlags(dom->dom, path, NULL, 0) == 0)
 		return 0;
 	r = virt_api_error(dom->api, err, "cannot save the domain");
 	undo_suspend(dom);

@@ -61,13 +61,14 @@ int virt_restore_write(void *arg, const void *buf, size_t len);
 int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_error *err);
 
 /*
- * Save the domain to the file PATH, and destroy it. After an error it runs on. XML, unless NULL,
- * replaces its own, from which it may differ in its disks' sources. That needs
- * HYPERVISOR_SAVE_OPTIONS.
+ * Save the domain to the file PATH, and destroy it. After an error it normally still exists, but
+ * libvirtd may also have died after the save.
  */
-int virt_save_file(struct virt_dom *dom, const char *path, const char *xml,
-		   struct ferry_error *err);
+int virt_save_file(struct virt_dom *dom, const char *path, struct ferry_error *err);
 
-/* Restore a domain from that file, paused. XML is as above, but works with any hypervisor. */
+/*
+ * Restore a domain from that file, paused. XML, unless NULL, replaces its own, from which it may
+ * differ in its disks' sources.
+ */
 int virt_restore_file(struct virt_conn *conn, const char *path, const char *xml,
 		      struct ferry_error *err);
