@@ -35,6 +35,7 @@ ferry_SOURCES = $(HELPER_COMMON) \
 	helpers/ferry/recover.c \
 	helpers/ferry/remove.c \
 	helpers/ferry/save.c \
+	helpers/ferry/settle.c \
 	helpers/ferry/setup.c \
 	helpers/ferry/status.c
 

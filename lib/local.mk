@@ -393,6 +393,8 @@ libferry_a_SOURCES += \
 	lib/migration/recover.c \
 	lib/migration/recover.h \
 	lib/migration/send.c \
+	lib/migration/supervisor.c \
+	lib/migration/supervisor.h \
 	lib/migration/target.c \
 	lib/migration/worker.c \
 	lib/migration/worker.h

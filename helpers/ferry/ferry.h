@@ -55,6 +55,7 @@ int cmd_node(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_recover(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_settle(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err);
 

@@ -18,6 +18,7 @@ enum {
 	V_SAVE = 1 << 12,
 	V_ADOPT = 1 << 13,
 	V_INCOMING = 1 << 14,
+	V_SETTLE = 1 << 15,
 };
 
 #define GUEST_VERBS ~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE)
@@ -239,7 +240,8 @@ static const struct param param_table[] = {
 	{
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
-		.verbs = ~(V_NODE | V_INCOMING | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE),
+		.verbs = ~(V_NODE | V_INCOMING | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE |
+			   V_SETTLE),
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
@@ -481,6 +483,15 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_incoming,
 		.shortdesc = "Internal: receive a guest from another cluster's ferry",
 		.longdesc = "Used by ferry migrate --to-cluster, through ssh.",
+	},
+	{
+		.name = "settle",
+		.id = V_SETTLE,
+		.flags = VERB_SLOW | VERB_QUIET | VERB_INTERNAL,
+		.args = { "guest" },
+		.run = cmd_settle,
+		.shortdesc = "Internal: return a guest to Pacemaker if its migration fails",
+		.longdesc = "Started by the migrate_to action of ocf:ferry:vm. It logs to syslog.",
 	},
 	{
 		.name = "node",

@@ -63,7 +63,8 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	explain(cli, opts.guest, &state);
 	cli_answer(cli, "steps", json_object_get(steps));
 	if (state.failed_parts->len == 0 && !state.failed && !state.stale_node[0] &&
-	    state.copies <= 1 && !(state.state == STATE_HELD && state.in_doubt)) {
+	    !state.noted_node[0] && !state.settling && state.copies <= 1 &&
+	    !(state.state == STATE_HELD && state.in_doubt)) {
 		r = move_check_recovered(view.guests->pdata[0], &state, err);
 		if (r < 0)
 			return r;

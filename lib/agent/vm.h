@@ -34,7 +34,7 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 
 /*
  * Migrate the running or held guest to TARGET, in a detached worker. On failure the guest is on
- * this node, or ERR says where it is.
+ * this node, or ERR says where it is; lib/migration/supervisor.h describes what follows.
  */
 int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_error *err);
 

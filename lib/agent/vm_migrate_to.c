@@ -5,6 +5,7 @@
 
 #include "lib/agent/vm.h"
 #include "lib/cluster/history.h"
+#include "lib/migration/supervisor.h"
 #include "lib/migration/worker.h"
 #include "lib/storage/storage.h"
 #include "lib/util/log.h"
@@ -17,10 +18,21 @@ int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_e
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
+	ferry_autoclose int supervisor = -1;
+	int r;
 
 	if (strcmp(target, opts->node) == 0)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "migration target '%s' is this node",
 				 target);
+	if (supervisor_get_eviction(opts->instance) != EVICTION_NONE) {
+		log_warning("%s: its migration has failed, but it must leave this node; Pacemaker "
+			    "will restart it on %s",
+			    opts->instance, target);
+		trace_event("evicting", "%s", opts->instance);
+		history_set(opts->instance, HISTORY_LEAVING);
+		return 0;
+	}
+	supervisor = supervisor_start(opts->instance);
 	if (storage_has_handoff(opts) && opts->early_handoff &&
 	    history_prepare_target(opts->instance, target,
 				   deadline_min(opts->deadline,
@@ -31,5 +43,8 @@ int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_e
 		effective.early_handoff = false;
 	}
 	history_set(opts->instance, HISTORY_LEAVING);
-	return migration_run(&effective, target, err);
+	r = migration_run(&effective, target, err);
+	if (r == 0)
+		supervisor_dismiss(supervisor);
+	return r;
 }

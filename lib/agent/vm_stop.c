@@ -21,6 +21,7 @@
 #include "lib/guest/agent.h"
 #include "lib/guest/firmware.h"
 #include "lib/migration/recover.h"
+#include "lib/migration/supervisor.h"
 #include "lib/storage/storage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
@@ -473,7 +474,8 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	 */
 	unconfirmed = storage_handoff_unconfirmed(opts);
 	if (!(opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails) &&
-	    (unconfirmed || follows_cleanup(opts))) {
+	    (unconfirmed || supervisor_get_eviction(opts->instance) == EVICTION_CHECKPOINT ||
+	     follows_cleanup(opts))) {
 		effective.stop_mode = VM_STOP_CHECKPOINT;
 		effective.rescue = true;
 	}

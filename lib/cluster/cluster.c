@@ -287,3 +287,17 @@ int cluster_set_attribute(const char *name, const char *value, bool force,
 		r = statefile_remove(&attribute_cache, name, err);
 	return r < 0 ? r : changed;
 }
+
+bool cluster_attribute_is_cached(const char *name)
+{
+	return statefile_exists(&attribute_cache, name);
+}
+
+int cluster_delete_attribute(const char *node, const char *name, struct ferry_deadline deadline,
+			     struct ferry_error *err)
+{
+	const char *const argv[] = { "attrd_updater", "--node", node, "--name", name,
+				     "--delete",      NULL };
+
+	return run_checked(argv, deadline, NULL, err);
+}

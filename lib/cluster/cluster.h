@@ -84,3 +84,10 @@ void cluster_recheck_promotion(const char *rsc);
  */
 int cluster_set_attribute(const char *name, const char *value, bool force,
 			  struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Whether cluster_set_attribute() has set NAME, and not deleted it. Reads only the cache. */
+bool cluster_attribute_is_cached(const char *name);
+
+/* Delete a transient attribute of any node. Its cache there stays, so set it only with FORCE. */
+int cluster_delete_attribute(const char *node, const char *name, struct ferry_deadline deadline,
+			     struct ferry_error *err);

@@ -439,6 +439,36 @@ static void check_nodes(const struct check *check)
 		check_timeout(check, used_mib);
 }
 
+static bool is_refused(const struct check *check, const char *xml)
+{
+	struct json_object *args = make_request(check, check->target->name);
+	json_auto struct json_object *reply = NULL;
+
+	json_add_string(args, "xml", xml);
+	view_call(check->view, check->target->name, &host_op_check_target, args, check->deadline,
+		  &reply, NULL);
+	return json_array_length(json_object_object_get(reply, "errors")) > 0;
+}
+
+enum acceptance check_acceptance(const struct view *view, const struct managed_guest *guest,
+				 const struct guest_state *state, const char *target,
+				 struct ferry_deadline deadline)
+{
+	struct check check = { .view = view,
+			       .guest = guest,
+			       .state = state,
+			       .target = view_find_node(view, target),
+			       .deadline = deadline };
+	json_auto struct json_object *source = NULL;
+
+	if (!check.target || is_refused(&check, ""))
+		return ACCEPTS_NOTHING;
+	view_call(view, state->node, &host_op_check_source, make_request(&check, state->node),
+		  deadline, &source, NULL);
+	check.live = true;
+	return is_refused(&check, json_get_string(source, "xml")) ? ACCEPTS_BOOT : ACCEPTS_MEMORY;
+}
+
 /* Of the nodes that would take the guest, that with the fewest resources; else the likeliest. */
 static const struct view_node *choose_target(const struct check *check, struct ferry_error *err)
 {

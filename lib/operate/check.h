@@ -39,6 +39,17 @@ int check_move(const struct view *view, const struct managed_guest *guest, const
 
 void check_result_clear(struct check_result *result);
 
+enum acceptance {
+	ACCEPTS_NOTHING,
+	ACCEPTS_BOOT, /* it lacks something that the running domain has, such as a CPU feature */
+	ACCEPTS_MEMORY,
+};
+
+/* How TARGET could start the active domain of GUEST. Only what it reports counts against it. */
+enum acceptance check_acceptance(const struct view *view, const struct managed_guest *guest,
+				 const struct guest_state *state, const char *target,
+				 struct ferry_deadline deadline);
+
 /* Static words. */
 const char *outcome_name(enum outcome outcome);
 const char *severity_name(enum severity severity);

@@ -9,6 +9,9 @@
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/guest/guest.h"
+#include "lib/migration/recover.h"
+#include "lib/migration/supervisor.h"
+#include "lib/operate/check.h"
 #include "lib/operate/report.h"
 #include "lib/operate/scheduler.h"
 #include "lib/resources/manage.h"
@@ -22,6 +25,11 @@
 #define IDLE_POLLS 3
 /* Pacemaker may not answer for a moment, as during an election. */
 #define FAILED_POLLS_MAX 10
+/* The supervisor's interval while the guest can neither stay nor leave. */
+#define STRANDED_POLL_MS 10000
+#define SUPERVISOR_QUERY_MS 120000
+/* Others take the supervisor's lock for a moment, to test it. */
+#define SUPERVISOR_LOCK_MS 1000
 
 struct move {
 	const struct move_opts *opts;
@@ -30,12 +38,20 @@ struct move {
 	struct guest_state state;
 	unsigned int idle_polls; /* in a row, up to the one before STATE was read */
 	struct move_result *result;
+	bool supervising; /* this process is the supervisor of the migration */
+	bool was_busy; /* at any poll */
 };
 
 static void move_clear(struct move *move)
 {
 	state_clear(&move->state);
 	view_clear(&move->view);
+}
+
+static bool is_busy(const struct move *move)
+{
+	return move->state.pending || move->state.state == STATE_MIGRATING ||
+	       (move->state.settling && !move->supervising);
 }
 
 static int load(struct move *move, struct ferry_error *err)
@@ -53,6 +69,7 @@ static int load(struct move *move, struct ferry_error *err)
 	move->guest = move->view.guests->pdata[0];
 	state_get(&move->view, move->guest, &move->state);
 	g_strlcpy(move->result->node, move->state.node, sizeof move->result->node);
+	move->was_busy |= is_busy(move);
 	return 0;
 }
 
@@ -84,11 +101,6 @@ static bool is_on(const struct move *move, const char *node)
 static bool is_active(const struct move *move)
 {
 	return move->state.state == STATE_RUNNING || move->state.state == STATE_PAUSED;
-}
-
-static bool is_busy(const struct move *move)
-{
-	return move->state.pending || move->state.state == STATE_MIGRATING;
 }
 
 G_GNUC_PRINTF(2, 3)
@@ -300,6 +312,22 @@ static int report_remaining(const struct managed_guest *guest, const struct gues
 			 guest->id);
 }
 
+/* Delete the supervisor's note of a failure, of which the administrator has now been told. */
+static int acknowledge(const struct move *move, struct ferry_error *err)
+{
+	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, move->guest->id, NULL);
+	const char *node = move->state.noted_node;
+
+	if (!node[0] || !announce(move, "attrd_updater --node %s --name %s --delete", node, name))
+		return 0;
+	return cluster_delete_attribute(node, name, move->opts->deadline, err);
+}
+
+static bool runs_here(const struct move *move)
+{
+	return is_on(move, move->view.self) && move->state.state == STATE_RUNNING;
+}
+
 static int recover(struct move *move, struct ferry_error *err)
 {
 	const struct guest_state *state = &move->state;
@@ -310,7 +338,8 @@ static int recover(struct move *move, struct ferry_error *err)
 	if (is_busy(move))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "Pacemaker is still working on %s; wait, or see ferry cancel", id);
-	if (state->incomplete)
+	/* A guest that runs on its source has not left, whatever the target would say. */
+	if (state->incomplete && !(move->supervising && runs_here(move)))
 		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
 				 "%s may be on a node that does not answer; see ferry status", id);
 	if (state->copies > 1)
@@ -365,7 +394,12 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 	if (r < 0)
 		return r;
 	booted = move.state.history.booted;
-	r = recover(&move, err);
+	while (r == 0 && move.state.settling && move.state.state != STATE_MIGRATING)
+		r = poll_state(&move, err);
+	if (r == 0)
+		r = recover(&move, err);
+	if (r == 0)
+		r = acknowledge(&move, err);
 	if (r < 0 || opts->dry_run)
 		return r;
 	ret_result->rebooted = move.state.history.booted > booted;
@@ -407,8 +441,8 @@ static int check_cancellable(const struct move *move, struct ferry_error *err)
 	return 0;
 }
 
-/* Where would Pacemaker start it after the cleanup, in spite of the pin? */
-static int check_may_stay(const struct move *move, const char *source, struct ferry_error *err)
+/* Where Pacemaker would start it after a cleanup, with a pin to SOURCE; "" if that is unknown. */
+static void predict_node(const struct move *move, const char *source, char ret_node[NAME_SIZE])
 {
 	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
 	g_autofree char *moves = format_other_moves(move, source);
@@ -418,9 +452,16 @@ static int check_may_stay(const struct move *move, const char *source, struct fe
 
 	xml_remove_all(xmlDocGetRootElement(cib), xpath);
 	scheduler_set_pin(cib, move->guest, source);
-	if (scheduler_predict(cib, move->guest, move->opts->deadline, &prediction, NULL, NULL) <
-		    0 ||
-	    !prediction.node[0] || strcmp(prediction.node, source) == 0)
+	scheduler_predict(cib, move->guest, move->opts->deadline, &prediction, NULL, NULL);
+	g_strlcpy(ret_node, prediction.node, NAME_SIZE);
+}
+
+static int check_may_stay(const struct move *move, const char *source, struct ferry_error *err)
+{
+	char node[NAME_SIZE];
+
+	predict_node(move, source, node);
+	if (!node[0] || strcmp(node, source) == 0)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, EALREADY,
 			 "a constraint or a failure keeps %s off %s; remove that first",
@@ -494,6 +535,171 @@ int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
 	return cancel(&move, source, err);
 }
 
+/* The supervisor */
+
+/* Unlike resources_await_idle(), this has no time limit, and ends when Pacemaker does. */
+static int await_idle_while_member(struct ferry_error *err)
+{
+	char node[NAME_SIZE];
+
+	for (int idle_polls = 0; idle_polls < IDLE_POLLS;) {
+		bool idle = false;
+
+		deadline_sleep(deadline_never(), POLL_MS);
+		if (cluster_is_idle(deadline_in(IDLE_QUERY_MS), &idle, NULL) < 0) {
+			int r = pacemaker_local_node(deadline_in(SUPERVISOR_QUERY_MS), node, err);
+
+			if (r < 0)
+				return r;
+		}
+		idle_polls = idle ? idle_polls + 1 : 0;
+	}
+	return 0;
+}
+
+static bool is_blocked(const struct move *move)
+{
+	return move->state.failure[0] && move->state.failed && !move->state.unmanaged &&
+	       g_str_equal(inventory_op(move->guest, "migrate_to", "on-fail"), "block");
+}
+
+static void note_failure(const struct move *move)
+{
+	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, move->guest->id, NULL);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (!strstr(move->state.failure, MIGRATION_CANCELLED) &&
+	    cluster_set_attribute(name, move->state.failure, true, deadline_in(SUPERVISOR_QUERY_MS),
+				  &cause) < 0)
+		log_warning("%s", cause.text);
+}
+
+/* A change of an attribute aborts the transition, so it waits for the end of the handoff. */
+static int forget_failure(const char *id, struct ferry_error *err)
+{
+	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, id, NULL);
+	int r;
+
+	if (!cluster_attribute_is_cached(name))
+		return 0;
+	r = await_idle_while_member(err);
+	if (r == 0)
+		r = cluster_set_attribute(name, NULL, false, deadline_in(SUPERVISOR_QUERY_MS), err);
+	return MIN(r, 0);
+}
+
+/* If the agent was killed too, nobody has yet looked at what a dead worker has left. */
+static bool outcome_is_known(const struct move *move)
+{
+	struct migration_record record;
+
+	if (migration_file_read(move->state.name, &record, NULL) < 0)
+		return false;
+	return record.phase != MIGRATION_SENDING || runs_here(move) ||
+	       migration_has_completed(&record, deadline_in(SUPERVISOR_QUERY_MS));
+}
+
+/* With EVICTION_NONE, Pacemaker tries the migration again. */
+static int let_leave(struct move *move, enum eviction eviction, struct ferry_error *err)
+{
+	const char *id = move->guest->id;
+	int r = 0;
+
+	if (move->state.stale_node[0])
+		r = discard(move, move->state.stale_node, err);
+	if (r == 0)
+		r = supervisor_set_eviction(id, eviction, err);
+	if (r < 0)
+		return r;
+	announce(move, "crm resource refresh %s", id);
+	r = resources_refresh(id, false, move->opts->deadline, err);
+	/* If this node shuts down, Pacemaker exits before the cluster is idle. */
+	if (r == 0)
+		await_idle_while_member(NULL);
+	supervisor_set_eviction(id, EVICTION_NONE, NULL);
+	return r;
+}
+
+/* Returns 0, -EAGAIN if nothing can be done yet, or another -errno. WAITED: that has happened. */
+static int unblock(struct move *move, bool waited, struct ferry_error *err)
+{
+	const char *self = move->view.self;
+	const struct view_node *source = view_find_node(&move->view, self);
+	enum acceptance acceptance;
+	char node[NAME_SIZE];
+
+	if (!outcome_is_known(move))
+		return error_set(err, OCF_ERR_GENERIC, EPERM,
+				 "the outcome of the migration is unknown; see ferry recover %s",
+				 move->guest->id);
+	if (move->state.incomplete && !runs_here(move))
+		return -EAGAIN;
+	if (!is_on(move, self) || !is_active(move) || move->state.copies > 1)
+		return recover(move, err);
+	/* The peer could not fetch a checkpoint from a node that has left. */
+	if (view_node_is(source, "shutdown"))
+		return let_leave(move, EVICTION_STOP, err);
+
+	predict_node(move, self, node);
+	if (g_str_equal(node, self) || (!node[0] && !view_node_is(source, "standby")))
+		return recover(move, err);
+	acceptance = check_acceptance(&move->view, move->guest, &move->state, node,
+				      deadline_in(SUPERVISOR_QUERY_MS));
+	if (acceptance == ACCEPTS_NOTHING)
+		return -EAGAIN;
+	if (waited) /* what has been repaired meanwhile may have been the cause */
+		return let_leave(move, EVICTION_NONE, err);
+	return let_leave(move, acceptance == ACCEPTS_MEMORY ? EVICTION_CHECKPOINT : EVICTION_STOP,
+			 err);
+}
+
+static int settle_once(struct move *move, bool waited, struct ferry_error *err)
+{
+	int r = await_idle_while_member(err);
+
+	if (r == 0)
+		r = poll_state(move, err);
+	if (r < 0 || !is_blocked(move))
+		return r;
+	if (is_busy(move))
+		return -EAGAIN;
+	if (!waited)
+		note_failure(move);
+	r = unblock(move, waited, err);
+	if (r == 0)
+		trace_event("settled", "%s", move->opts->guest);
+	else if (r == -EAGAIN && !waited)
+		trace_event("stranded", "%s", move->opts->guest);
+	return r;
+}
+
+int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
+{
+	struct move_result result;
+	ferry_cleanup(move_clear) struct move move = { .opts = opts,
+						       .result = &result,
+						       .supervising = true };
+	ferry_autoclose int lock = supervisor_lock(opts->guest, opts->deadline, err);
+
+	if (lock < 0)
+		return lock;
+	if (supervisor_is_dismissed(fd)) {
+		close(take_fd(&lock));
+		return forget_failure(opts->guest, err);
+	}
+	for (bool waited = false; lock >= 0; waited = true) {
+		const int r = settle_once(&move, waited, err);
+
+		if (r != -EAGAIN)
+			return r;
+		/* Meanwhile the administrator may act, and a newer supervisor may take over. */
+		close(take_fd(&lock));
+		deadline_sleep(opts->deadline, STRANDED_POLL_MS);
+		lock = supervisor_lock(opts->guest, deadline_in(SUPERVISOR_LOCK_MS), err);
+	}
+	return lock == -EWOULDBLOCK ? 0 : lock;
+}
+
 /* Moving */
 
 /* The move has replaced any earlier constraint, which may have kept the guest where it is. */
@@ -505,22 +711,36 @@ static int give_up(struct move *move, const char *source, struct ferry_error *er
 	return release(move, err);
 }
 
+static const char *describe_failure(const struct move *move, const char *source)
+{
+	const struct guest_state *state = &move->state;
+	const struct view_node *node = view_find_node(&move->view, source);
+	const char *traced =
+		node ? json_get_string(state_report(node, move->guest), "failure") : "";
+
+	if (state->failure[0])
+		return state->failure;
+	if (move->was_busy && traced[0]) /* the supervisor has cleaned up */
+		return traced;
+	if (state->failed_parts->len > 0 || (move->was_busy && state->noted_node[0]))
+		return state->attention->pdata[0];
+	return "Pacemaker has not moved it";
+}
+
 static int report_failure(struct move *move, const char *source, const char *target,
 			  struct ferry_error *err)
 {
 	const struct guest_state *state = &move->state;
 	g_autofree char *id = g_strdup(move->guest->id);
-	g_autofree char *reason =
-		g_strdup(state->failure[0]	    ? state->failure
-			 : state->failed_parts->len ? state->attention->pdata[0]
-						    : "Pacemaker has not moved it");
+	g_autofree char *reason = g_strdup(describe_failure(move, source));
 	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	if (strstr(reason, MIGRATION_CANCELLED)) /* by another command, which cleans up */
 		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "%s: " MIGRATION_CANCELLED, id);
 	if (!is_on(move, source) || !is_active(move))
 		log_warning("see ferry log %s, and then: ferry recover %s", id, id);
-	else if ((state->failure[0] ? recover(move, &cause) : give_up(move, source, &cause)) < 0)
+	else if ((state->failure[0] ? recover(move, &cause) : give_up(move, source, &cause)) < 0 ||
+		 acknowledge(move, &cause) < 0)
 		log_warning("%s; run: ferry recover %s", cause.text, id);
 	else
 		log_info("%s is still running on %s, and is managed", id, source);

@@ -51,6 +51,20 @@ int move_cancel(const struct move_opts *opts, struct move_result *ret_result,
 int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 		 struct ferry_error *err);
 
+/*
+ * The work of a migration's supervisor (lib/migration/supervisor.h), on its source. FD is its end
+ * of the connection to migrate_to. If that action fails and blocks the guest:
+ *
+ *   the guest may stay where it is      the move is withdrawn, as by move_recover()
+ *   it must leave, as after a standby   it is evicted; but unless this node is shutting down, it
+ *                                       runs on here until another node can start it
+ *   the migration is in doubt           it stays blocked, and this returns -EPERM
+ *
+ * The reason is kept in a node attribute (state.h) until move_recover(), or until a migration from
+ * this node succeeds.
+ */
+int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err);
+
 /* Fails, with the reason, if STATE has a failure, is incomplete, or needs a repair of DRBD. */
 int move_check_recovered(const struct managed_guest *guest, const struct guest_state *state,
 			 struct ferry_error *err);

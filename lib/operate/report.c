@@ -8,6 +8,7 @@
 #include "lib/checkpoint/store.h"
 #include "lib/colo/colo.h"
 #include "lib/drbd/drbd.h"
+#include "lib/migration/supervisor.h"
 #include "lib/operate/inventory.h"
 #include "lib/operate/timeline.h"
 #include "lib/util/bounded.h"
@@ -77,6 +78,8 @@ static void report_domain(const struct entry *entry)
 	if (virt_status_active(entry->name, &status))
 		json_add_string(entry->reply, "state", describe_state(&status));
 	json_add(entry->reply, "migration", migration_progress_read(entry->name));
+	if (supervisor_is_at_work(json_get_string(entry->request, "id")))
+		json_add(entry->reply, "settling", json_object_new_boolean(true));
 	if (migration_file_read(entry->name, &record, NULL) == 0 &&
 	    record.phase == MIGRATION_IN_DOUBT)
 		json_add(entry->reply, "in_doubt", json_object_new_boolean(true));

@@ -12,6 +12,7 @@
  *   name        of the domain or container
  *   state       of the local domain: "running", "paused", "held" or "incoming"
  *   migration   see migration_progress_read()
+ *   settling    true while the supervisor of a migration from here is at work
  *   in_doubt    true if the last migration from here is
  *   failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970

@@ -172,6 +172,21 @@ static void read_fail_counts(const xmlNode *node_state, const struct managed_gue
 	}
 }
 
+/* After the cleanup, only this attribute is left of a failed migration. */
+static void read_note(const xmlNode *node_state, const struct managed_guest *guest,
+		      struct guest_state *state)
+{
+	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, guest->id, NULL);
+	const char *reason = cib_nvpair(xml_child(node_state, "transient_attributes"),
+					"instance_attributes", name);
+
+	if (!reason[0])
+		return;
+	state->noted_node = cib_attr(node_state, "uname");
+	if (!state->failure[0])
+		attend(state, "a migration from %s has failed: %s", state->noted_node, reason);
+}
+
 static void read_failures(const struct view *view, const struct managed_guest *guest,
 			  struct guest_state *state)
 {
@@ -208,7 +223,10 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 	for (const xmlNode *xml = xml_child(status, "node_state"); xml;
 	     xml = xml_next(xml, "node_state"))
 		read_fail_counts(xml, guest, state);
-	if (state->failed_parts->len > 0)
+	for (const xmlNode *xml = xml_child(status, "node_state"); xml;
+	     xml = xml_next(xml, "node_state"))
+		read_note(xml, guest, state);
+	if (state->failed_parts->len > 0 || state->noted_node[0])
 		attend(state, "run: ferry recover %s", guest->id);
 }
 
@@ -290,6 +308,7 @@ static void read_report(const char *node, struct json_object *report, struct dom
 		state->checkpoint_ms = json_get_number(report, "checkpoint");
 		state->checkpoint_node = node;
 	}
+	state->settling |= json_get_bool(report, "settling");
 	state->in_doubt |= json_get_bool(report, "in_doubt");
 	read_drbd(json_object_object_get(report, "drbd"), node, state);
 	read_colo(json_object_object_get(report, "colo"), node, state);
@@ -383,6 +402,12 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		state->state == STATE_STOPPED && !disabled && !state->unmanaged && view->mon;
 	if (state->missing)
 		attend(state, "it should be running; see crm_mon");
+	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
+	    view_node_is(view_find_node(view, state->node), "standby"))
+		attend(state,
+		       "it stays on %s until another node can start it, or until: crm node online "
+		       "%s",
+		       state->node, state->node);
 	if (constraint && !state->failure[0])
 		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,
 		       guest->placed);
@@ -399,6 +424,7 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		.failed_parts = g_ptr_array_new(),
 		.stale_node = "",
 		.failure = "",
+		.noted_node = "",
 		.redundancy_problem = "",
 		.repair_node = "",
 		.target = "",

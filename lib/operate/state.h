@@ -6,6 +6,9 @@
 #include "lib/operate/timeline.h"
 #include "lib/operate/view.h"
 
+/* With the resource's ID, the transient node attribute that has the reason of a failure. */
+#define FAILED_MIGRATION_PREFIX "ferry-failed-migration-"
+
 enum run_state {
 	STATE_UNKNOWN,
 	STATE_STOPPED,
@@ -45,6 +48,8 @@ struct guest_state {
 	const char *stale_node; /* where a held domain is left although it runs on NODE */
 	bool in_doubt; /* its last migration is */
 	const char *failure; /* why migrate_to has failed, until that is cleaned up */
+	bool settling; /* the supervisor of its migration is at work */
+	const char *noted_node; /* a node with the attribute FAILED_MIGRATION_PREFIX for it */
 
 	enum redundancy redundancy;
 	int sync_percent;

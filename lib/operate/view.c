@@ -59,7 +59,7 @@ const struct view_node *view_require_node(const struct view *view, const char *n
 
 bool view_node_is(const struct view_node *node, const char *name)
 {
-	return cib_is_true(cib_attr(node->status, name));
+	return node && cib_is_true(cib_attr(node->status, name));
 }
 
 /* As node_call() names NODE. */

@@ -57,7 +57,7 @@ const struct view_node *view_find_node(const struct view *view, const char *name
 const struct view_node *view_require_node(const struct view *view, const char *name,
 					  struct ferry_error *err);
 
-/* Whether crm_mon shows the flag NAME, such as "standby", for NODE. */
+/* Whether crm_mon shows the flag NAME, such as "standby", for NODE, which may be NULL. */
 bool view_node_is(const struct view_node *node, const char *name);
 
 /* node_call() for a node of the cluster, which may be the local one. Releases ARGS. */

@@ -299,6 +299,12 @@ static bool is_connection_error(int error_code)
 	}
 }
 
+/* libvirt reports an image that the target cannot open with the code of a failed connection. */
+static bool names_a_file(const char *message)
+{
+	return strstr(message, "Cannot access") || strstr(message, "Could not open");
+}
+
 static int report_failure(const struct migration_job *job, const struct ferry_error *cause,
 			  struct ferry_error *err)
 {
@@ -306,7 +312,7 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 
 	if (cause->code) /* more specific than libvirt's "operation aborted" */
 		return error_set(err, cause->code, cause->err, "%s", cause->text);
-	if (!job->sent && is_connection_error(job->error_code) &&
+	if (!job->sent && is_connection_error(job->error_code) && !names_a_file(job->error.text) &&
 	    hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		endpoint_migration_hint(job->migration->endpoint, hint, sizeof hint);
 	/* The message may include all of QEMU's output; truncate it so that the hint fits. */

@@ -93,8 +93,13 @@ cell_inject() {
 	run_hook "after_$fault_name"
 	# Let the cluster recover unaided first, for longer than an action can take.
 	wait_dc_idle 120
+	! node_is_on "$source" || wait_until "the supervisor" 120 supervisor_rests "$source"
 	run_hook "check_$fault_name" ||
 		{ reason="check_$fault_name failed; see lib/fault.sh"; return 1; }
+}
+
+supervisor_rests() {
+	on -t 10 "$1" '[ ! -e /run/ferry/lock/vm1.settle ] || flock -sn /run/ferry/lock/vm1.settle true'
 }
 
 # admin_recover: the documented manual recovery after `crm resource clear`, as far as it is needed

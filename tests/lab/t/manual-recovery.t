@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The procedures of doc/howto/recover.md: a guest that a failed migration has blocked, and a disk
+# The procedures of doc/howto/recover.md: a failed migration between nodes without ssh, and a disk
 # that has reached its migration-threshold.
 
 . "${FERRY_LAB:?}/lib.sh"
@@ -14,10 +14,10 @@ libvirtd=$(on "$to" 'pgrep -o libvirtd')
 on "$to" "kill -TERM $libvirtd"
 wait_until "libvirtd on $to to end" 60 no on "$to" "kill -0 $libvirtd"
 on node3 "crm resource migrate vm1 $to" >/dev/null 2>&1
-blocked() { on node3 'crm_mon -1' | grep -q 'vm1.*blocked'; }
-ok "a failed migrate_to blocks the guest" wait_until "vm1 to be blocked" 180 blocked
+ok "a failed migrate_to is settled without ssh" \
+	wait_until "the supervisor" 240 traced "$since" "$at ferry settle settled"
 witness_ticks r0 5
-ok "the blocked guest keeps running: $(witness_since r0 "$since")" witness_since r0 "$since"
+ok "the guest keeps running: $(witness_since r0 "$since")" witness_since r0 "$since"
 on "$to" 'setsid libvirtd --listen </dev/null >>/var/log/libvirtd.out 2>&1 & sleep 0'
 wait_until "libvirtd on $to" 60 on "$to" 'virsh -c qemu:///system list >/dev/null 2>&1'
 on node3 'crm resource clear vm1' >/dev/null 2>&1

@@ -214,8 +214,9 @@ predicts() {
 		admin 'crm resource clear vm1' >/dev/null 2>&1
 		return
 	fi
+	wait_until "the supervisor" 180 traced "$since" "$at ferry settle settled"
 	ferry "$to" recover vm1
-	expect_result "... and recover explains it" 0 "^migrate_to of vm1 has failed on $at: "
+	expect_result "... and recover explains it" 0 "^a migration from $at has failed: "
 	ok "... and repairs it" is_untroubled vm1 "$at"
 	ok "... with the guest's memory" kept
 }

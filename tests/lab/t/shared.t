@@ -93,7 +93,7 @@ libvirtd=$(on "$peer" 'pgrep -o libvirtd')
 on "$peer" "kill -TERM $libvirtd"
 wait_until "libvirtd on $peer to end" 60 no on "$peer" "kill -0 $libvirtd"
 on node3 "crm resource migrate vm3 $peer" >/dev/null 2>&1
-migration_failed() { failures | grep -q 'op_key="vm3_migrate_to_0"'; }
+migration_failed() { prints ferry-failed-migration-vm3 admin 'crm_mon -1A'; }
 ok "a target without libvirtd makes migrate_to fail" \
 	wait_until "migrate_to to fail" 180 migration_failed
 witness_ticks vm3 5

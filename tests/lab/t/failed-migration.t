@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# A migration that fails does not end high availability: after a move, a standby and a shutdown, the
+# guest returns to Pacemaker's care without an administrator.
+# lab: two-node
+
+. "${FERRY_LAB:?}/lib.sh"
+test_begin failed-migration
+ssh_up || bail_out "ssh does not work"
+
+locate() { at=$(locate_resource vm1) && to=$(peer_of "$at") && since=$(now_ms); }
+kept() { witness_ticks r0 5 && witness_since r0 "$since"; }
+event() { wait_until "$1" 240 traced "$since" "$at ferry settle $1" "$at"; }
+attempts() { timeline "$since" | grep -c "ferry-vm migrate-to checked"; }
+# Another program has the port on which the target's QEMU is to listen, which no check foresees.
+close_ports() {
+	on "$to" 'setsid socat TCP-LISTEN:49999,fork /dev/null </dev/null >/dev/null 2>&1 &
+		echo $! >/run/socat.pid' &&
+		wait_until "the listener" 30 prints :49999 on "$to" 'ss -ltn'
+}
+open_ports() { on "$1" 'kill $(cat /run/socat.pid)'; }
+
+admin 'crm_resource -r vm1 -p migration_retries -v 0
+	crm_resource -r vm1 -p migration_port -v 49999' >/dev/null && wait_cluster_idle
+locate
+close_ports || bail_out "the port cannot be occupied"
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+ok "move: the failure is settled" event settled
+ok "move: the guest keeps its memory" kept
+ok "move: Pacemaker has it on $at" is_on vm1 "$at"
+none "move: no failed action is left" failures
+none "move: the move is withdrawn" move_constraints
+is "move: it was tried once" "$(attempts)" 1
+ok "move: crm_mon has the reason" prints 'ferry-failed-migration-vm1.*in use' admin 'crm_mon -1A'
+ferry "$to" status
+expect_result "move: so has ferry status" 0 "a migration from $at has failed: .*in use"
+ferry "$to" recover vm1
+expect_result "move: ferry recover acknowledges it" 0 "^Recovered"
+ok "move: then nothing needs attention" wait_until "that" 30 is_untroubled vm1 "$at"
+
+since=$(now_ms)
+ferry "$to" migrate vm1
+expect_result "ferry migrate: gives the reason" 1 "has not migrated to $to: .*in use"
+ok "ferry migrate: leaves nothing" wait_until "that" 30 is_untroubled vm1 "$at"
+ok "ferry migrate: the guest keeps its memory" kept
+
+since=$(now_ms)
+admin "crm node standby $at" >/dev/null 2>&1
+ok "standby: the failure is settled" event settled
+ok "standby: the guest is on $to" is_on vm1 "$to"
+ok "standby: it was restored from a checkpoint" traced "$since" "$to .* restored vm1"
+ok "standby: it keeps its memory" kept
+is "standby: the migration was tried once" "$(attempts)" 1
+open_ports "$to"
+admin "crm node online $at" >/dev/null 2>&1
+wait_until "redundancy" 120 status_is vm1 '.redundancy == "redundant"'
+ferry "$at" recover vm1
+expect_result "standby: ferry recover cleans up" 0 "^Recovered"
+ok "standby: the guest still has its memory" kept
+
+# The target cannot start it either, so the guest is better off where it is.
+locate
+libvirtd_kill "$to"
+admin "crm node standby $at" >/dev/null 2>&1
+ok "stranded: the guest waits for a node that can start it" event stranded
+ok "stranded: it keeps running" kept
+ferry "$at" status
+expect_result "stranded: ferry status names the way out" 0 "crm node online $at"
+libvirtd_start "$to"
+ok "stranded: it leaves once libvirtd is back" event settled
+ok "stranded: by a live migration" traced "$since" "$at ferry-vm .* token-written"
+ok "stranded: with its memory" kept
+admin "crm node online $at" >/dev/null 2>&1
+wait_until "redundancy" 120 status_is vm1 '.redundancy == "redundant"'
+
+locate
+nonce=$(witness_now r0 | cut -d' ' -f1)
+close_ports
+admin_on "$to"
+on "$at" 'kill -TERM $(pgrep -x pacemakerd)'
+ok "shutdown: Pacemaker exits" wait_until "that" 300 no on "$at" 'pgrep -x pacemakerd'
+ok "shutdown: it has stopped the guest" traced "$since" "$at ferry-vm stop stopped"
+ok "shutdown: the guest boots on $to" wait_until "that" 120 witness_rebooted r0 "$nonce"
+ok "shutdown: the supervisor exits" wait_until "that" 180 no on "$at" 'pgrep -f "[f]erry settle"'
+is "nobody has been fenced" "$(power_count 0 'asks: (reboot|off)')" 0
+ok "$(never_two_primaries r0)" never_two_primaries r0
+test_end
