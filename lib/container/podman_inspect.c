@@ -76,10 +76,20 @@ static void read_volumes(struct json_object *mounts, struct container_info *info
 	}
 }
 
+/* podman 4.3 takes the format {{json .}} for "json", and prints an array with one element. */
+static struct json_object *read_container(const char *json, size_t len, struct ferry_error *err)
+{
+	while (len > 0 && g_ascii_isspace(json[len - 1]))
+		len--;
+	if (len >= 2 && json[0] == '[' && json[len - 1] == ']')
+		return json_read_object(json + 1, len - 2, err);
+	return json_read_object(json, len, err);
+}
+
 int podman_parse_inspect(const char *json, size_t len, const char *name,
 			 struct container_info *ret_info, struct ferry_error *err)
 {
-	json_auto struct json_object *root = json_read_object(json, len, err);
+	json_auto struct json_object *root = read_container(json, len, err);
 	struct json_object *state = json_object_object_get(root, "State");
 	struct json_object *config = json_object_object_get(root, "Config");
 	struct json_object *health = json_object_object_get(state, "Health");

@@ -64,6 +64,17 @@ static void other_states(void **state)
 	assert_string_equal(inspect("redis", "\"volume\"", "\"bind\"").named_volume, "");
 }
 
+static void podman_4_prints_an_array(void **state)
+{
+	g_autofree char *json = fixture_read("container/podman-4.3-inspect.json", NULL);
+	struct container_info info;
+
+	(void)state;
+	assert_int_equal(podman_parse_inspect(json, strlen(json), "redis", &info, NULL), 0);
+	assert_int_equal(info.status, CONTAINER_STOPPED);
+	assert_int_equal(podman_parse_inspect("[]\n", 3, "redis", &info, NULL), -EINVAL);
+}
+
 static void a_match_by_id_is_another_container(void **state)
 {
 	struct container_info info = inspect("redis", NULL, NULL);
@@ -141,6 +152,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_running_container),
 		cmocka_unit_test(other_states),
+		cmocka_unit_test(podman_4_prints_an_array),
 		cmocka_unit_test(a_match_by_id_is_another_container),
 		cmocka_unit_test(a_bundle_is_adapted),
 		cmocka_unit_test(other_networks_are_kept),
