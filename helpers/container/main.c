@@ -144,7 +144,8 @@ static const struct cli_verb verbs[] = {
 		.shortdesc = "Restore the container from its checkpoint, or else create it",
 		.longdesc = "Verify the checkpoint, claim a new epoch and restore the container. "
 			    "Without a valid checkpoint, create it afresh. A container that is "
-			    "running already is adopted. Then wait until it is healthy.\n"
+			    "running already with these parameters is adopted; any other of that "
+			    "name fails the start. Then wait until it is healthy.\n"
 			    "The owner record is in the CIB, so Pacemaker must be running, with "
 			    "quorum. A restore is abandoned when a third of the timeout (at most "
 			    "two minutes) remains.",

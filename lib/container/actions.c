@@ -18,7 +18,6 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/proc.h"
 
 #define HEALTH_POLL_MS 1000
 
@@ -71,16 +70,11 @@ static int check_health(struct container *ct, bool starting, struct ferry_error 
 	return r;
 }
 
-static bool process_is_alive(const struct container *ct)
-{
-	return ct->state.pid > 0 && proc_alive(ct->state.pid, ct->state.start_time);
-}
-
 static int wait_healthy(struct container *ct, struct ferry_error *err)
 {
 	struct ferry_error last = FERRY_ERROR_INIT;
 
-	while (process_is_alive(ct)) {
+	while (container_has_process(ct, ct->state.pid)) {
 		struct ferry_error cause = FERRY_ERROR_INIT;
 		int r = check_health(ct, true, &cause);
 
@@ -128,12 +122,15 @@ static void handle_missing_state(struct container *ct)
 
 static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 {
+	struct ferry_error taken = FERRY_ERROR_INIT;
 	int r;
 
-	if (ct->state.meta.state != RUN_META_RUNNING || !process_is_alive(ct)) {
+	if (ct->state.meta.state != RUN_META_RUNNING || !container_has_process(ct, ct->state.pid)) {
 		r = container_refresh(ct, err);
 		if (r < 0)
 			return r;
+		if (container_check_name(ct, &taken) < 0)
+			log_warning("%s: %s", ct->opts->name, taken.text);
 		if (ct->state.meta.state == RUN_META_NONE)
 			handle_missing_state(ct);
 		if (!container_is_active(ct) && ct->state.dumped)
@@ -250,8 +247,11 @@ static int create(struct container *ct, bool migrating, struct ferry_error *err)
 static int activate(struct container *ct, bool migrating, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = make_directories(ct->opts, err);
+	int r = container_check_name(ct, err);
 
+	if (r < 0)
+		return r;
+	r = make_directories(ct->opts, err);
 	if (r < 0)
 		return r;
 	r = container_is_active(ct) ? container_adopt(ct, err) : create(ct, migrating, err);

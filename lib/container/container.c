@@ -248,6 +248,21 @@ int container_refresh(struct container *ct, struct ferry_error *err)
 	return ct->driver->query(ct, &ct->info, err);
 }
 
+int container_check_name(const struct container *ct, struct ferry_error *err)
+{
+	if (!ct->info.name_taken)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "%s has a container of this name that is not this resource's; rename or "
+			 "remove it, or set another name",
+			 ct->state.runtime);
+}
+
+bool container_has_process(const struct container *ct, pid_t pid)
+{
+	return pid > 0 && pid == ct->state.pid && proc_alive(pid, ct->state.start_time);
+}
+
 bool container_is_active(const struct container *ct)
 {
 	return ct->info.status == CONTAINER_RUNNING || ct->info.status == CONTAINER_PAUSED;
@@ -540,8 +555,10 @@ int container_resume(struct container *ct, bool no_boot, struct ferry_error *err
 		.restored_from = ct->state.dumped ? ct->opts->store : NULL,
 	};
 	struct owner_guest guest;
-	int r;
+	int r = container_check_name(ct, err);
 
+	if (r < 0)
+		return r;
 	/* Before the claim, so that a node that cannot run it leaves the checkpoint valid. */
 	if (!ct->state.dumped && !container_is_active(ct)) {
 		ct->state.meta = (struct run_meta){ .state = RUN_META_RESERVED };

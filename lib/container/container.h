@@ -81,6 +81,7 @@ enum container_status { CONTAINER_ABSENT, CONTAINER_STOPPED, CONTAINER_RUNNING, 
 /* As reported by the runtime. */
 struct container_info {
 	enum container_status status;
+	bool name_taken; /* by a container that is not this resource's; the status is then absent */
 	char id[NAME_SIZE]; /* for the runtime's commands */
 	pid_t pid; /* of the first process; 0 unless running or paused */
 	char runtime[8]; /* "runc" or "crun"; "" for any other */
@@ -91,6 +92,7 @@ struct container_info {
 	char image[NAME_SIZE]; /* the ID */
 	char apparmor_profile[NAME_SIZE]; /* or "" */
 	bool labelled; /* it was created by Ferry */
+	bool same_command; /* it was created with exactly this image, run_opts and run_cmd */
 	bool has_healthcheck, unhealthy;
 	char named_volume[NAME_SIZE]; /* one that it uses, or "" */
 	char anonymous_volumes[ANONYMOUS_VOLUMES_MAX][NAME_SIZE]; /* unused ones are "" */
@@ -139,6 +141,12 @@ bool container_has_failed(const struct container *ct);
 
 /* Update CT->info. */
 int container_refresh(struct container *ct, struct ferry_error *err);
+
+/* OCF_ERR_INSTALLED if CT->info says that somebody else's container has the name. */
+int container_check_name(const struct container *ct, struct ferry_error *err);
+
+/* Whether CT->state names PID as the container's first process, and that is still alive. */
+bool container_has_process(const struct container *ct, pid_t pid);
 
 /* Whether CT->info has processes. */
 bool container_is_active(const struct container *ct);

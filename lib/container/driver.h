@@ -14,7 +14,10 @@ struct container_driver {
 	/* How many copies of a dump are on the local disk at once. */
 	unsigned int dump_copies;
 
-	/* A runtime that is not installed has no containers. */
+	/*
+	 * A runtime that is not installed has no containers. One that is not provably this
+	 * resource's counts as absent, so that nothing is done to it.
+	 */
 	int (*query)(const struct container *ct, struct container_info *ret_info,
 		     struct ferry_error *err);
 
@@ -83,10 +86,11 @@ int command_run(const GPtrArray *command, const char *const env[], struct ferry_
 int oci_delete(const char *runtime, const char *id, struct ferry_deadline deadline,
 	       struct ferry_error *err);
 
+/* Its value is the container's name. Earlier releases have set it to "true". */
 #define PODMAN_LABEL "ferry.container"
 
-/* Parse podman-container-inspect(1). Another container than NAME counts as absent. */
-int podman_parse_inspect(const char *json, size_t len, const char *name,
+/* Parse podman-container-inspect(1). Another container than OPTS->name counts as absent. */
+int podman_parse_inspect(const char *json, size_t len, const struct container_opts *opts,
 			 struct container_info *ret_info, struct ferry_error *err);
 
 /* Have podman check the options and networks in run_opts (else OCF_ERR_INSTALLED). */

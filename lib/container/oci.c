@@ -101,21 +101,42 @@ static int oci_prepare(const struct container *ct, GChecksum *fingerprint, struc
 	return 0;
 }
 
+static bool is_same_directory(const char *path, const char *other)
+{
+	g_autofree char *real_path = realpath(path, NULL), *real_other = realpath(other, NULL);
+
+	return strcmp(path, other) == 0 || (real_path && g_strcmp0(real_path, real_other) == 0);
+}
+
+/* Ferry runs its copy of the bundle. A container that runs the bundle itself is taken over. */
+static bool is_own_bundle(const struct container *ct, const char *bundle)
+{
+	g_autofree char *copy = run_path(ct, NULL);
+
+	return is_same_directory(bundle, copy) ||
+	       (ct->opts->bundle && is_same_directory(bundle, ct->opts->bundle));
+}
+
 static int parse_state(const struct container *ct, const struct run_result *result,
 		       struct container_info *info, struct ferry_error *err)
 {
 	json_auto struct json_object *state = json_read_object(result->out, result->out_len, err);
 	json_auto struct json_object *config = NULL;
 	const char *status = json_get_string(state, "status");
+	const char *bundle = json_get_string(state, "bundle");
+	const pid_t pid = json_object_get_int(json_object_object_get(state, "pid"));
 
 	if (!state)
 		return -EINVAL;
+	info->name_taken = !is_own_bundle(ct, bundle) && !container_has_process(ct, pid);
+	if (info->name_taken)
+		return 0;
 	info->status = strcmp(status, "running") == 0  ? CONTAINER_RUNNING
 		       : strcmp(status, "paused") == 0 ? CONTAINER_PAUSED
 						       : CONTAINER_STOPPED;
 	if (info->status != CONTAINER_STOPPED)
-		info->pid = json_object_get_int(json_object_object_get(state, "pid"));
-	if (read_config(json_get_string(state, "bundle"), &config, NULL) == 0)
+		info->pid = pid;
+	if (read_config(bundle, &config, NULL) == 0)
 		info->address_moves = has_own_network(ct, config);
 	return 0;
 }
@@ -356,8 +377,10 @@ int oci_delete(const char *runtime, const char *id, struct ferry_deadline deadli
 static int oci_destroy(const struct container *ct, struct ferry_error *err)
 {
 	g_autofree char *bundle = run_path(ct, NULL);
-	int r = oci_delete(ct->state.runtime, ct->opts->name, ct->deadline, err);
+	int r = 0;
 
+	if (!ct->info.name_taken)
+		r = oci_delete(ct->state.runtime, ct->opts->name, ct->deadline, err);
 	if (r < 0)
 		return r;
 	r = remove_cgroup(ct, err);

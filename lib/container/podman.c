@@ -25,6 +25,12 @@
 
 static const char *const plain_env[] = { ENV_NO_TIMER, NULL };
 
+/*
+ * A label cannot be added to a container, so this has the ID of one that was taken over. It must
+ * still be known after a crash. No other container gets that ID, so the file can be left behind.
+ */
+static const struct statefile adopted_file = { STATEFILE_LIB "/adopted", ".id", name_valid };
+
 static GPtrArray *podman(const struct container *ct)
 {
 	GPtrArray *command = command_new("podman");
@@ -49,6 +55,25 @@ static int inspect(const struct container *ct, const char *kind, const char *nam
 	return error_set(err, OCF_ERR_GENERIC, EIO, "podman %s inspect: %s", kind, result->err);
 }
 
+/* Whether a container without the label is this resource's, or becomes that now. */
+static bool adopt(const struct container *ct, const struct container_info *info)
+{
+	/* A restore begins only while the name is free, and brings back the dump's labels. */
+	const bool restoring = ct->state.meta.state == RUN_META_HELD && !ct->state.dumped;
+	const bool takeover = info->status != CONTAINER_STOPPED && info->same_command;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	g_autofree char *id = NULL;
+
+	if (statefile_read(&adopted_file, ct->opts->name, &id, NULL, NULL) == 0 &&
+	    strcmp(id, info->id) == 0)
+		return true;
+	if (!restoring && !takeover && !container_has_process(ct, info->pid))
+		return false;
+	if (statefile_write(&adopted_file, ct->opts->name, info->id, &err) < 0)
+		log_warning("%s", err.text);
+	return true;
+}
+
 static int podman_query(const struct container *ct, struct container_info *ret_info,
 			struct ferry_error *err)
 {
@@ -62,7 +87,13 @@ static int podman_query(const struct container *ct, struct container_info *ret_i
 		    err);
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
-	return podman_parse_inspect(result.out, result.out_len, ct->opts->name, ret_info, err);
+	r = podman_parse_inspect(result.out, result.out_len, ct->opts, ret_info, err);
+	if (r < 0)
+		return r;
+	if (ret_info->status != CONTAINER_ABSENT && !ret_info->labelled && !adopt(ct, ret_info))
+		*ret_info =
+			(struct container_info){ .status = CONTAINER_ABSENT, .name_taken = true };
+	return 0;
 }
 
 static int add_image_id(const struct container *ct, GChecksum *fingerprint, struct ferry_error *err)
@@ -147,12 +178,13 @@ static int podman_create(const struct container *ct, struct ferry_error *err)
 {
 	g_auto(GStrv) arguments = command_split(ct->opts->run_cmd);
 	g_autoptr(GPtrArray) command = create_command(ct, false);
+	g_autofree char *label = g_strconcat(PODMAN_LABEL "=", ct->opts->name, NULL);
 	int r;
 
 	/* Later options win. Restarting and removing the container are up to Pacemaker. */
 	command_add(command, "--name", ct->opts->name, "--rm=false", "--restart=no",
-		    "--health-on-failure=none", "--pull=never", "--label", (PODMAN_LABEL "=true"),
-		    ct->opts->image, NULL);
+		    "--health-on-failure=none", "--pull=never", "--label", label, ct->opts->image,
+		    NULL);
 	command_add_all(command, (const char *const *)arguments);
 	r = command_run(command, plain_env, ct->deadline, err);
 	return r < 0 ? r : run_verb(ct, "init", err);
@@ -334,7 +366,7 @@ static int remove_volumes(const struct container *ct, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) command = podman(ct);
 
-	/* Those of somebody else's container are kept, unless they are in a dump. */
+	/* Those of an adopted container are kept, unless they are in a dump. */
 	if (!ct->info.anonymous_volumes[0][0] ||
 	    (!ct->info.labelled && ct->state.meta.state != RUN_META_HELD))
 		return 0;

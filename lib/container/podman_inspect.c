@@ -59,6 +59,53 @@ static bool address_moves(struct json_object *root)
 	return strcmp(mode, "none") == 0;
 }
 
+/* Skip --detach and --name, which say nothing about what a container is. */
+static const char *const *skip_irrelevant(const char *const *word)
+{
+	for (; *word; word++) {
+		if (strcmp(*word, "--name") == 0 && word[1])
+			word++;
+		else if (!g_regex_match_simple("^(-d|--detach(=true)?|--name=.*)$", *word, 0, 0))
+			break;
+	}
+	return word;
+}
+
+static bool same_arguments(const char *const *a, const char *const *b)
+{
+	for (;; a++, b++) {
+		a = skip_irrelevant(a);
+		b = skip_irrelevant(b);
+		if (!*a || !*b || strcmp(*a, *b) != 0)
+			return !*a && !*b;
+	}
+}
+
+/* ocf:heartbeat:podman runs: podman run -d --name=NAME RUN_OPTS IMAGE RUN_CMD */
+static bool has_same_command(struct json_object *config, const struct container_opts *opts)
+{
+	struct json_object *words = json_object_object_get(config, "CreateCommand");
+	g_auto(GStrv) options = command_split(opts->run_opts);
+	g_auto(GStrv) arguments = command_split(opts->run_cmd);
+	g_autoptr(GPtrArray) actual = command_new("podman"), wanted = command_new("podman");
+	bool after_verb = false;
+
+	if (!opts->image || !options || !arguments)
+		return false;
+	for (size_t i = 0; i < json_array_length(words); i++) {
+		const char *word = json_object_get_string(json_object_array_get_idx(words, i));
+
+		if (after_verb)
+			command_add(actual, word, NULL);
+		else
+			after_verb = g_strcmp0(word, "run") == 0 || g_strcmp0(word, "create") == 0;
+	}
+	command_add_all(wanted, (const char *const *)options);
+	command_add(wanted, opts->image, NULL);
+	command_add_all(wanted, (const char *const *)arguments);
+	return same_arguments(command_argv(actual), command_argv(wanted));
+}
+
 static void read_volumes(struct json_object *mounts, struct container_info *info)
 {
 	size_t anonymous = 0;
@@ -86,13 +133,14 @@ static struct json_object *read_container(const char *json, size_t len, struct f
 	return json_read_object(json, len, err);
 }
 
-int podman_parse_inspect(const char *json, size_t len, const char *name,
+int podman_parse_inspect(const char *json, size_t len, const struct container_opts *opts,
 			 struct container_info *ret_info, struct ferry_error *err)
 {
 	json_auto struct json_object *root = read_container(json, len, err);
 	struct json_object *state = json_object_object_get(root, "State");
 	struct json_object *config = json_object_object_get(root, "Config");
 	struct json_object *health = json_object_object_get(state, "Health");
+	const char *label = json_get_string(json_object_object_get(config, "Labels"), PODMAN_LABEL);
 	const char *status = json_get_string(state, "Status");
 	struct container_info info = { .status = CONTAINER_STOPPED };
 
@@ -100,7 +148,7 @@ int podman_parse_inspect(const char *json, size_t len, const char *name,
 	if (!root)
 		return -EINVAL;
 	/* podman also takes a name such as "db" for the beginning of an ID. */
-	if (strcmp(json_get_string(root, "Name"), name) != 0)
+	if (strcmp(json_get_string(root, "Name"), opts->name) != 0)
 		return 0;
 	if (json_read_string(root, "Id", is_id, info.id, sizeof info.id, err) < 0 ||
 	    json_read_string(root, "StaticDir", is_absolute, info.criu_dir, sizeof info.criu_dir,
@@ -117,7 +165,8 @@ int podman_parse_inspect(const char *json, size_t len, const char *name,
 	json_read_string(root, "Image", is_id, info.image, sizeof info.image, NULL);
 	json_read_string(root, "AppArmorProfile", name_valid, info.apparmor_profile,
 			 sizeof info.apparmor_profile, NULL);
-	info.labelled = json_get_string(json_object_object_get(config, "Labels"), PODMAN_LABEL)[0];
+	info.labelled = strcmp(label, opts->name) == 0 || strcmp(label, "true") == 0;
+	info.same_command = has_same_command(config, opts);
 	info.has_healthcheck = has_healthcheck(config);
 	info.unhealthy = strcmp(json_get_string(health, "Status"), "unhealthy") == 0;
 	info.address_moves = address_moves(root);

@@ -282,6 +282,8 @@ void container_check_host(const struct container_opts *opts, struct findings *fi
 	if (container_init(&ct, opts, findings_next(findings)) < 0)
 		return;
 	complete = check_installed(ct.state.runtime, ct.state.runtime, findings);
+	if (container_refresh(&ct, findings_next(findings)) == 0)
+		container_check_name(&ct, findings_next(findings));
 	if (opts->bundle && access(opts->bundle, F_OK) < 0)
 		log_info("bundle='%s' is not checked: it is not mounted on this node",
 			 opts->bundle);

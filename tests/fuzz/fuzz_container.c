@@ -6,6 +6,8 @@
 #include "lib/container/driver.h"
 #include "tests/fuzz/fuzz.h"
 
+static const struct container_opts opts = { .name = "redis", .image = "redis" };
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	ferry_autofree char *text = fuzz_text(data, size);
@@ -19,7 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	name = archive_parse_header(text, &bytes);
 	must(!name || (!strchr(name, '/') && name[0] != '.' && bytes <= INT64_MAX));
 
-	if (podman_parse_inspect(text, size, "redis", &info, NULL) == 0)
+	if (podman_parse_inspect(text, size, &opts, &info, NULL) == 0)
 		must(info.status == CONTAINER_ABSENT ||
 		     (name_valid(info.id) && info.criu_dir[0] == '/'));
 

@@ -5,6 +5,9 @@ dist_check_SCRIPTS += tests/virt/configure.t tests/virt/setup.t tests/virt/valid
 
 EXTRA_DIST += tests/virt/button.S tests/virt/lib.sh
 
+dist_check_SCRIPTS += tests/virt/container.t
+EXTRA_DIST += tests/virt/runtime
+
 dist_check_SCRIPTS += tests/virt/identity.t tests/virt/states.t
 
 dist_check_SCRIPTS += tests/virt/untrusted.t

@@ -65,7 +65,10 @@ wait_until "CRIU to finish" 60 no on node1 'pgrep -x "criu|crun"' >/dev/null
 does "podman killed: stop" node1 stop
 left_nothing "podman killed"
 
-by_hand() { on node1 "podman run -d --name redis $net $* redis $REDIS_COMMAND" >/dev/null; }
+by_hand() {
+	on node1 "podman run -d --name redis $net $* localhost/redis $REDIS_COMMAND" >/dev/null
+}
+use_podman "$net -v /anonymous"
 for action in monitor stop; do
 	container node1 start
 	container node1 stop
@@ -77,6 +80,7 @@ for action in monitor stop; do
 	is "started by hand: its volume is kept" "$(on node1 'podman volume prune -f' | wc -l)" 1
 done
 
+use_podman "$net"
 by_hand
 client_start
 does "adopted: monitor" node1 monitor

@@ -28,9 +28,15 @@ static char *edited_fixture(const char *name, const char *from, const char *to)
 static struct container_info inspect(const char *name, const char *from, const char *to)
 {
 	g_autofree char *json = edited_fixture("container/podman-5.4-inspect.json", from, to);
+	const struct container_opts opts = {
+		.name = name,
+		.image = "redis",
+		.run_opts = "--health-cmd 'CMD redis-cli ping' -v /anonymous -v named:/data",
+		.run_cmd = "redis-server",
+	};
 	struct container_info info;
 
-	assert_int_equal(podman_parse_inspect(json, strlen(json), name, &info, NULL), 0);
+	assert_int_equal(podman_parse_inspect(json, strlen(json), &opts, &info, NULL), 0);
 	return info;
 }
 
@@ -64,15 +70,32 @@ static void other_states(void **state)
 	assert_string_equal(inspect("redis", "\"volume\"", "\"bind\"").named_volume, "");
 }
 
+static void whose_it_is(void **state)
+{
+	const char *none = "\"Labels\":null";
+
+	(void)state;
+	assert_true(inspect("redis", none, "\"Labels\":{\"ferry.container\":\"redis\"}").labelled);
+	assert_true(inspect("redis", none, "\"Labels\":{\"ferry.container\":\"true\"}").labelled);
+	assert_false(inspect("redis", none, "\"Labels\":{\"ferry.container\":\"web\"}").labelled);
+	assert_true(inspect("redis", NULL, NULL).same_command);
+	assert_true(inspect("redis", "\"--name\",\"redis\"", "\"--name=redis\"").same_command);
+	assert_false(inspect("redis", "\"-d\"", "\"--privileged\"").same_command);
+	assert_false(inspect("redis", "named:", "other:").same_command);
+	assert_false(inspect("redis", ",\"redis-server\"]", "]").same_command);
+	assert_false(inspect("redis", "CreateCommand", "Other").same_command);
+}
+
 static void podman_4_prints_an_array(void **state)
 {
 	g_autofree char *json = fixture_read("container/podman-4.3-inspect.json", NULL);
+	const struct container_opts opts = { .name = "redis" };
 	struct container_info info;
 
 	(void)state;
-	assert_int_equal(podman_parse_inspect(json, strlen(json), "redis", &info, NULL), 0);
+	assert_int_equal(podman_parse_inspect(json, strlen(json), &opts, &info, NULL), 0);
 	assert_int_equal(info.status, CONTAINER_STOPPED);
-	assert_int_equal(podman_parse_inspect("[]\n", 3, "redis", &info, NULL), -EINVAL);
+	assert_int_equal(podman_parse_inspect("[]\n", 3, &opts, &info, NULL), -EINVAL);
 }
 
 static void a_match_by_id_is_another_container(void **state)
@@ -152,6 +175,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_running_container),
 		cmocka_unit_test(other_states),
+		cmocka_unit_test(whose_it_is),
 		cmocka_unit_test(podman_4_prints_an_array),
 		cmocka_unit_test(a_match_by_id_is_another_container),
 		cmocka_unit_test(a_bundle_is_adapted),

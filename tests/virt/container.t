@@ -1,0 +1,95 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Which containers ocf:ferry:container touches, and how it copes with a runtime that fails. The
+# cluster is real. The runtimes need more of the kernel than a test can expect, so ./runtime stands
+# in for them; tests/lab/t/container*.t have the real ones.
+set -u
+# shellcheck source=tests/virt/lib.sh
+. "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
+needs jq "ocf:ferry:container" || tap_end
+
+sed "s|@helper@|$builddir/ferry-container|" "$srcdir/agents/agent.in" >/run/agent-vm
+for program in podman runc criu; do
+	rm -f /usr/sbin/$program && cp "$srcdir/tests/virt/runtime" /usr/sbin/$program
+done
+# On an overlay, files seem to be on another file system than their directory.
+mkdir -p /run/runtime /var/lib/ferry && mount -t tmpfs state /var/lib/ferry || exit 99
+instance=redis
+export OCF_RESKEY_name=redis OCF_RESKEY_image=redis OCF_RESKEY_run_opts="--network none" \
+	OCF_RESKEY_stop_mode=checkpoint
+
+runs() { [ -e /run/runtime/pid ]; }
+exists() { [ -e /run/runtime/container ]; }
+# changes: prints the calls since the last one that may have changed a container
+changes() {
+	grep -vE '^(container inspect|image inspect|state) ' /run/runtime/calls
+	: >/run/runtime/calls
+}
+crash() { podman stop redis && rm -rf /run/ferry; }
+
+# left_alone WHAT [PARAMETER=VALUE]...
+left_alone() {
+	kind=$1
+	shift
+	changes >/dev/null
+	returns "$kind: the probe does not find it" 7 probe "$@"
+	returns "$kind: the start fails on this node" 5 start "$@"
+	expect_output "$kind: it says why" "not this resource's; rename or remove it"
+	returns "$kind: the stop succeeds" 0 stop "$@"
+	silent "$kind: nothing was done to it" "$(changes)"
+}
+
+podman create --name redis --network none redis
+left_alone "a stopped container"
+podman rm redis
+podman run -d --name redis -v /srv:/data redis
+left_alone "a running container"
+podman rm redis
+podman run -d --name redis --label ferry.container=web redis
+left_alone "another resource's container"
+podman rm redis
+
+returns "Ferry's own: start" 0 start
+crash
+returns "Ferry's own: it is replaced after a crash" 0 start
+returns "Ferry's own: stop" 0 stop stop_mode=shutdown
+check "Ferry's own: it is removed" not exists
+podman create --name redis --label ferry.container=true redis
+returns "one of an earlier release is replaced" 0 start
+
+# Earlier releases adopted any running container, and recorded only its process.
+jq '.Config = {}' /run/runtime/container >"$tmp/plain" && cp "$tmp/plain" /run/runtime/container
+returns "one that an earlier release has adopted: stop" 0 stop stop_mode=shutdown
+check "it is removed" not exists
+
+podman run -d --name=redis --network none redis
+returns "takeover: the probe finds what ocf:heartbeat:podman has started" 0 probe
+returns "takeover: it is saved" 0 stop on_full=fail
+check "takeover: and removed" not exists
+rm -r /var/lib/ferry/adopted
+returns "takeover: a node that has not seen it restores it" 0 start on_stale=fail
+check "takeover: from its checkpoint" grep '^container restore' /run/runtime/calls
+crash
+returns "takeover: it is replaced after a crash" 0 start
+agent stop stop_mode=destroy
+
+# runc_runs BUNDLE
+runc_runs() {
+	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
+	runc start redis
+}
+bundle="image= run_opts= bundle=/srv/redis stop_mode=shutdown"
+# shellcheck disable=SC2086 # several parameters
+{
+	runc_runs /srv/other
+	left_alone "another bundle" $bundle
+	runc delete redis
+	for dir in /srv/redis /run/ferry/bundle/redis; do
+		runc_runs $dir
+		returns "$dir: the probe finds it" 0 probe $bundle
+		returns "$dir: stop" 0 stop $bundle
+		check "$dir: it has ended" not runs
+	done
+}
+tap_end
