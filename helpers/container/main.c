@@ -159,7 +159,8 @@ static const struct cli_verb verbs[] = {
 		.longdesc = "Stop the container according to --stop-mode, and remove it from its "
 			    "runtime. Saving may take two thirds of the timeout. A dump that a "
 			    "failed action has left is saved in every mode. A paused container is "
-			    "unpaused first.",
+			    "unpaused first. A call of the runtime that fails is repeated until "
+			    "the timeout, and a failed dump once.",
 	},
 	{
 		.name = "monitor",

@@ -361,23 +361,31 @@ static int save(struct container *ct, const char *target, struct ferry_error *er
 	return r;
 }
 
+static int request_shutdown(const struct container *ct, struct ferry_error *cause)
+{
+	const struct ferry_deadline deadline =
+		deadline_reserve(ct->deadline, SHUTDOWN_SHARE, SHUTDOWN_MAX_MS);
+	int r;
+
+	trace_event("shutdown-begin", "%s", ct->opts->name);
+	do {
+		if (ct->info.status == CONTAINER_PAUSED)
+			ct->driver->unpause(ct, NULL);
+		r = ct->driver->shutdown(ct, deadline, cause);
+	} while (container_should_retry(ct, r, deadline, cause));
+	return r;
+}
+
 static int shut_down(struct container *ct, struct ferry_error *err)
 {
 	const struct container_opts *opts = ct->opts;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
-	if (container_is_active(ct) && opts->stop_mode != CONTAINER_DESTROY && !opts->force_kill) {
-		if (ct->info.status == CONTAINER_PAUSED)
-			ct->driver->unpause(ct, NULL);
-		trace_event("shutdown-begin", "%s", opts->name);
-		if (ct->driver->shutdown(ct,
-					 deadline_reserve(ct->deadline, SHUTDOWN_SHARE,
-							  SHUTDOWN_MAX_MS),
-					 &cause) < 0)
-			log_warning("%s: did not shut down, so it is destroyed: %s", opts->name,
-				    cause.text);
-	}
+	if (container_is_active(ct) && opts->stop_mode != CONTAINER_DESTROY && !opts->force_kill &&
+	    request_shutdown(ct, &cause) < 0)
+		log_warning("%s: did not shut down, so it is destroyed: %s", opts->name,
+			    cause.text);
 	r = container_destroy(ct, err);
 	if (r == 0)
 		container_forget(ct);
@@ -405,6 +413,10 @@ static int stop(struct container *ct, struct ferry_error *err)
 	if (!should_save(ct))
 		return shut_down(ct, err);
 	r = save(ct, NULL, &cause);
+	/* Only once: what CRIU cannot dump fails in the same way, and each attempt freezes it. */
+	if (container_is_active(ct) && !container_has_failed(ct) &&
+	    container_should_retry(ct, r, ct->deadline, &cause))
+		r = save(ct, NULL, &cause);
 	if (r == 0)
 		return 0;
 	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || ct->state.dumped))
@@ -479,6 +491,8 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	if (lock < 0)
 		return error_set(err, OCF_ERR_GENERIC, -lock, "another action is still running");
 	r = container_init(&ct, opts, err);
+	/* Pacemaker fences the node if a stop fails. */
+	ct.retries = action->fn == stop;
 	owner_shared_set_caching(&ct.shared, true);
 	if (r == 0)
 		r = reload(&ct, err);

@@ -29,6 +29,8 @@
 #define RESTORE_SHARE 3
 #define RESTORE_RESERVE_MAX_MS 120000
 
+#define RETRY_MS 1000
+
 static const struct statefile state_file = { STATEFILE_RUN "/container", ".json", name_valid };
 static const struct statefile failed_file = { STATEFILE_RUN "/container", ".failed", name_valid };
 
@@ -243,9 +245,31 @@ int container_check_current(struct container *ct, struct ferry_error *err)
 	return 0;
 }
 
+bool container_should_retry(const struct container *ct, int r, struct ferry_deadline deadline,
+			    struct ferry_error *cause)
+{
+	/* An attempt without any time would replace the real cause by a timeout. */
+	if (r != -EIO || !ct->retries || deadline_poll_ms(deadline) < 2 * RETRY_MS)
+		return false;
+	log_warning("%s: %s; trying again", ct->opts->name, cause->text);
+	error_clear(cause);
+	deadline_sleep(deadline, RETRY_MS);
+	return true;
+}
+
 int container_refresh(struct container *ct, struct ferry_error *err)
 {
-	return ct->driver->query(ct, &ct->info, err);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct container_info info;
+	int r;
+
+	do
+		r = ct->driver->query(ct, &info, &cause);
+	while (container_should_retry(ct, r, ct->deadline, &cause));
+	if (r < 0)
+		return error_set(err, cause.code, -r, "%s", cause.text);
+	ct->info = info;
+	return 0;
 }
 
 int container_check_name(const struct container *ct, struct ferry_error *err)
@@ -270,13 +294,16 @@ bool container_is_active(const struct container *ct)
 
 int container_destroy(struct container *ct, struct ferry_error *err)
 {
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = criu_terminate(ct->info.criu_dir, deadline_in(0), ct->deadline, err);
 
 	if (r < 0)
 		return r;
-	r = ct->driver->destroy(ct, err);
+	do
+		r = ct->driver->destroy(ct, &cause);
+	while (container_should_retry(ct, r, ct->deadline, &cause));
 	if (r < 0)
-		return r;
+		return error_set(err, cause.code, -r, "%s", cause.text);
 	ct->info.status = CONTAINER_ABSENT;
 	ct->info.pid = 0;
 	return 0;

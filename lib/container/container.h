@@ -104,6 +104,7 @@ struct container {
 	struct container_state state;
 	struct container_info info; /* set by container_refresh() */
 	struct ferry_deadline deadline; /* of the present step of the action */
+	bool retries; /* see container_should_retry() */
 
 	char uuid[UUID_SIZE]; /* derived from the name */
 	char *staging, *pre_dump_dir, *dump_dir;
@@ -139,7 +140,15 @@ void container_set_failed(const struct container *ct, bool failed);
 
 bool container_has_failed(const struct container *ct);
 
-/* Update CT->info. */
+/*
+ * Whether to repeat a call of the runtime that has returned R with the error CAUSE: if it has
+ * failed or was killed, CT->retries is set, and DEADLINE leaves time. Then this pauses, and clears
+ * CAUSE.
+ */
+bool container_should_retry(const struct container *ct, int r, struct ferry_deadline deadline,
+			    struct ferry_error *cause);
+
+/* Update CT->info. After an error it is unchanged. */
 int container_refresh(struct container *ct, struct ferry_error *err);
 
 /* OCF_ERR_INSTALLED if CT->info says that somebody else's container has the name. */

@@ -49,7 +49,7 @@ struct container_driver {
 	int (*shutdown)(const struct container *ct, struct ferry_deadline deadline,
 			struct ferry_error *err);
 
-	/* Also removes what an interrupted create() or restore() has left. */
+	/* Also removes what an interrupted create() or restore() has left. Can be repeated. */
 	int (*destroy)(const struct container *ct, struct ferry_error *err);
 
 	int (*unpause)(const struct container *ct, struct ferry_error *err);

@@ -52,7 +52,8 @@ static int inspect(const struct container *ct, const char *kind, const char *nam
 		return r;
 	if (strstr(result->err_lines, missing))
 		return -ENOENT;
-	return error_set(err, OCF_ERR_GENERIC, EIO, "podman %s inspect: %s", kind, result->err);
+	return error_set(err, OCF_ERR_GENERIC, EIO, "podman %s inspect exited with %d: %s", kind,
+			 result->status, result->err);
 }
 
 /* Whether a container without the label is this resource's, or becomes that now. */
@@ -389,7 +390,7 @@ static int podman_destroy(const struct container *ct, struct ferry_error *err)
 		r = oci_delete(ct->info.runtime, ct->info.id, ct->deadline, err);
 	if (r < 0)
 		return r;
-	command_add(command, "rm", "--force", "--time", "0", ct->info.id, NULL);
+	command_add(command, "rm", "--force", "--ignore", "--time", "0", ct->info.id, NULL);
 	r = command_run(command, plain_env, ct->deadline, err);
 	if (r == 0 && remove_volumes(ct, &cause) < 0)
 		log_warning("%s: cannot remove its volumes: %s", ct->opts->name, cause.text);

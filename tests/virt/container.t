@@ -74,6 +74,33 @@ crash
 returns "takeover: it is replaced after a crash" 0 start
 agent stop stop_mode=destroy
 
+# survives CALL [PARAMETER=VALUE]...: a stop in which that call is killed once
+survives() {
+	call=$1
+	shift
+	changes >/dev/null
+	echo "$call" >/run/runtime/fault
+	returns "'$call' is killed: the stop succeeds" 0 stop "$@"
+	is "'$call' is killed: it is repeated" "$(grep -c "^$call" /run/runtime/calls)" 2
+	check "'$call' is killed: the container has ended" not runs
+}
+for call in "container inspect" stop rm; do
+	agent start
+	survives "$call" stop_mode=shutdown
+done
+for call in "image inspect" "container checkpoint" rm; do
+	agent start
+	survives "$call" on_full=fail pre_dump=false
+	returns "'$call' is killed: the memory is kept" 0 start on_stale=fail
+	check "'$call' is killed: and restored" grep '^container restore' /run/runtime/calls
+done
+
+touch /run/runtime/broken
+returns "a runtime that never answers fails the stop" 1 stop CRM_meta_timeout=8000
+expect_output "it says why" "ocf-exit-reason:redis: podman container inspect exited with 125"
+rm /run/runtime/broken
+agent stop stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
@@ -90,6 +117,10 @@ bundle="image= run_opts= bundle=/srv/redis stop_mode=shutdown"
 		returns "$dir: the probe finds it" 0 probe $bundle
 		returns "$dir: stop" 0 stop $bundle
 		check "$dir: it has ended" not runs
+	done
+	for call in state kill delete; do
+		runc_runs /srv/redis
+		survives $call $bundle
 	done
 }
 tap_end
