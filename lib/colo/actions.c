@@ -138,17 +138,30 @@ static bool is_started(const char *domain)
 	return colo_goal_read(domain, &goal, &serial, NULL) != -ENOENT;
 }
 
-static int check_no_process(const char *domain, struct ferry_error *err)
+static int check_no_process(const struct colo_opts *opts, struct ferry_error *err)
 {
-	const pid_t pid = virt_find_instance(domain, NULL);
+	const pid_t pid = colo_find_guest(opts);
 
 	if (pid < 0)
 		return virt_find_error(pid, err);
 	if (pid > 0)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has a QEMU that the cluster has not started, or cannot kill",
-				 domain);
+				 opts->domain);
 	return 0;
+}
+
+static int check_name_is_free(const struct colo_opts *opts, struct ferry_error *err)
+{
+	int r = check_no_process(opts, err);
+
+	if (r == 0 && virt_find_instance(opts->domain, NULL) > 0)
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "%s: a domain of this name is running here, and is not known to "
+				 "be "
+				 "this guest; shut it down, and rename it",
+				 opts->domain);
+	return r;
 }
 
 static int set_standby(const struct colo_action *action, struct ferry_error *err)
@@ -164,8 +177,8 @@ int colo_start(const struct colo_action *action, struct ferry_error *err)
 
 	if (is_started(opts->domain))
 		return need_supervisor(action, err);
-	if (colo_check_fencing(action->deadline, err) < 0 ||
-	    check_no_process(opts->domain, err) < 0 || colo_remove_files(opts->domain, err) < 0)
+	if (colo_check_fencing(action->deadline, err) < 0 || check_name_is_free(opts, err) < 0 ||
+	    colo_remove_files(opts->domain, err) < 0)
 		return -EINVAL;
 	if (opts->instance)
 		cluster_invalidate_promotion(opts->instance);
@@ -217,12 +230,12 @@ static int shut_down(const struct colo_action *action, bool started, struct ferr
 	if (started)
 		r = reach(action, COLO_GOAL_SHUT_DOWN, is_alone, shutdown.deadline, &cause);
 	shutdown.deadline = deadline_min(shutdown.deadline, action->shutdown_timeout_s * 1000LL);
-	if (r == 0 && virt_find_instance(domain, NULL) != 0)
+	if (r == 0 && colo_find_guest(&action->opts) != 0)
 		r = bounded("shutting down", shut_down_domain, &shutdown, NULL, 0,
 			    shutdown.deadline, &cause);
 	if (r < 0)
 		log_warning("%s: destroying the domain: %s", domain, cause.text);
-	return colo_kill(domain, action->deadline, err);
+	return colo_kill(&action->opts, action->deadline, err);
 }
 
 static int hand_over(const struct colo_action *action, struct ferry_error *err)
@@ -279,7 +292,7 @@ int colo_stop(const struct colo_action *action, struct ferry_error *err)
 
 	/* A supervisor that was starting QEMU may have left one behind. */
 	if (shut_down(action, started, err) < 0 || end_supervisor(action, err) < 0 ||
-	    colo_kill(opts->domain, action->deadline, err) < 0)
+	    colo_kill(opts, action->deadline, err) < 0)
 		return -EIO;
 	if (started && opts->instance) {
 		g_autofree char *name = g_strconcat(COLO_ATTRIBUTE_PREFIX, opts->instance, NULL);
@@ -312,14 +325,15 @@ static int keep_supervisor(const struct colo_action *action, struct ferry_error 
 }
 
 /* The supervisor reports COLO_STARTING before there is a QEMU. */
-static int check_idle(const char *domain, struct ferry_error *err)
+static int check_idle(const struct colo_opts *opts, struct ferry_error *err)
 {
 	struct colo_status status;
 
-	if (check_no_process(domain, NULL) == 0 || colo_status_read(domain, &status, NULL) < 0 ||
+	if (check_no_process(opts, NULL) == 0 ||
+	    colo_status_read(opts->domain, &status, NULL) < 0 ||
 	    status.self.member.phase != COLO_IDLE)
 		return 0;
-	return check_no_process(domain, err);
+	return check_no_process(opts, err);
 }
 
 int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_error *err)
@@ -332,7 +346,7 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 
 	if (r == -ENOENT) {
 		*ret_code = OCF_NOT_RUNNING;
-		return check_no_process(domain, err);
+		return check_no_process(&action->opts, err);
 	}
 	if (r < 0 || colo_status_read(domain, &status, err) < 0 ||
 	    (action->probe && handle_probe(&action->opts, err) < 0) ||
@@ -350,7 +364,7 @@ int colo_monitor(const struct colo_action *action, int *ret_code, struct ferry_e
 	if (goal != COLO_GOAL_STANDBY && status.self.member.phase == COLO_IDLE &&
 	    set_standby(action, err) < 0)
 		return -EIO;
-	return status.self.member.phase == COLO_IDLE ? check_idle(domain, err) : 0;
+	return status.self.member.phase == COLO_IDLE ? check_idle(&action->opts, err) : 0;
 }
 
 int colo_reload(const struct colo_action *action, struct ferry_error *err)

@@ -22,6 +22,7 @@ static const struct statefile disk_file = { STATEFILE_LIB "/colo", ".json", doma
 static const struct statefile goal_file = { RUN_DIR, ".goal", domain_name_valid };
 static const struct statefile status_file = { RUN_DIR, ".status", domain_name_valid };
 static const struct statefile probe_file = { RUN_DIR, ".probe", domain_name_valid };
+static const struct statefile uuid_file = { RUN_DIR, ".uuid", domain_name_valid };
 static const struct statefile lock_file = { STATEFILE_LOCK, ".colo", domain_name_valid };
 
 int colo_disk_read(const char *domain, enum colo_disk *ret_disk, struct ferry_error *err)
@@ -126,8 +127,22 @@ uint64_t colo_probe_read(const char *domain)
 	return text ? g_ascii_strtoull(text, NULL, 10) : 0;
 }
 
+int colo_uuid_write(const char *domain, const char *uuid, struct ferry_error *err)
+{
+	return statefile_write(&uuid_file, domain, uuid, err);
+}
+
+char *colo_uuid_read(const char *domain)
+{
+	char *uuid = NULL;
+
+	statefile_read(&uuid_file, domain, &uuid, NULL, NULL);
+	return uuid;
+}
+
 int colo_remove_files(const char *domain, struct ferry_error *err)
 {
+	statefile_remove(&uuid_file, domain, NULL);
 	colo_probe_remove(domain, NULL);
 	statefile_remove(&status_file, domain, NULL);
 	return statefile_remove(&goal_file, domain, err);

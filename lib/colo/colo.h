@@ -59,6 +59,10 @@ int colo_probe_remove(const char *domain, struct ferry_error *err);
 /* A number that differs for each probe; 0 if there was none. */
 uint64_t colo_probe_read(const char *domain);
 
+/* The UUID of the last domain that the supervisor has begun to create; or NULL. Free it. */
+int colo_uuid_write(const char *domain, const char *uuid, struct ferry_error *err);
+char *colo_uuid_read(const char *domain);
+
 /* Delete what lasts only while the resource is started. */
 int colo_remove_files(const char *domain, struct ferry_error *err);
 

@@ -154,6 +154,18 @@ int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struc
 	return xml_print(doc, ret_xml, err);
 }
 
+int colo_domain_with_uuid(const char *xml, const char *uuid, char **ret_xml,
+			  struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	xmlNodeSetContent(xml_need_child(xmlDocGetRootElement(doc), "uuid"), BAD_CAST uuid);
+	return xml_print(doc, ret_xml, err);
+}
+
 static int read_alias(const xmlNode *device, char ret_alias[COLO_ID_SIZE], struct ferry_error *err)
 {
 	if (xml_attr(xml_child(device, "alias"), "name", ret_alias, COLO_ID_SIZE, NULL) < 0 ||

@@ -43,5 +43,9 @@ enum colo_xml { COLO_XML_BOOT, COLO_XML_OFFER, COLO_XML_SECONDARY };
  */
 int colo_domain_derive(const char *xml, enum colo_xml use, char **ret_xml, struct ferry_error *err);
 
+/* Copy XML, which has no UUID, and give it one. The caller frees *RET_XML. */
+int colo_domain_with_uuid(const char *xml, const char *uuid, char **ret_xml,
+			  struct ferry_error *err);
+
 /* Get the aliases from the XML of an active domain. */
 int colo_domain_devices(const char *xml, struct colo_devices *ret_devices, struct ferry_error *err);

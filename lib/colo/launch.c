@@ -50,8 +50,8 @@ static int find_process(const char *domain, struct colo_status *status, struct f
 	return 0;
 }
 
-static int create(const struct launch *launch, const char *xml, struct colo_status *status,
-		  struct ferry_error *err)
+static int create(const struct launch *launch, const char *xml, const char *uuid,
+		  struct colo_status *status, struct ferry_error *err)
 {
 	const struct colo_opts *opts = launch->opts;
 	virt_autoconn struct virt_conn *conn = NULL;
@@ -63,6 +63,9 @@ static int create(const struct launch *launch, const char *xml, struct colo_stat
 	if (r < 0)
 		return r;
 	r = virt_open_local(opts->hypervisor, launch->deadline, &conn, err);
+	if (r < 0)
+		return r;
+	r = colo_uuid_write(opts->domain, uuid, err);
 	if (r < 0)
 		return r;
 	/* libvirt may not have noticed yet that the last QEMU was killed. */
@@ -87,14 +90,20 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct launch *launch = arg;
 	g_autofree struct domxml *def = NULL;
-	g_autofree char *xml = NULL;
+	g_autofree char *xml = NULL, *uuid = NULL, *completed = NULL;
 	uint64_t version;
+	int r;
 
 	if (colo_config_load(launch->opts, &xml, &def, err) < 0 ||
 	    check_domain(def, xml, err) < 0 ||
 	    colo_check_qemu(xml, launch->deadline, &version, err) < 0)
 		return -EINVAL;
-	return create(launch, xml, reply, err);
+	if (def->uuid[0])
+		return create(launch, xml, def->uuid, reply, err);
+	/* If libvirt chose the UUID, the QEMU of an interrupted start could not be recognized. */
+	uuid = g_uuid_string_random();
+	r = colo_domain_with_uuid(xml, uuid, &completed, err);
+	return r < 0 ? r : create(launch, completed, uuid, reply, err);
 }
 
 static int create_image(const struct domxml_disk *disk, uint64_t size,
@@ -170,7 +179,7 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	    colo_check_memory(def, true, err) < 0 || create_config(opts->config, xml, err) < 0 ||
 	    create_images(launch, def, err) < 0)
 		return -EINVAL;
-	return create(launch, xml, reply, err);
+	return create(launch, xml, def->uuid, reply, err);
 }
 
 int colo_launch_primary(const struct colo_opts *opts, struct colo_status *status,
@@ -228,9 +237,43 @@ int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
 	return 0;
 }
 
-int colo_kill(const char *domain, struct ferry_deadline deadline, struct ferry_error *err)
+/* On a node that has never had the guest's disks, the config file may be another guest's too. */
+static int has_configured_uuid(const struct colo_opts *opts, pid_t pid)
 {
-	const pid_t pid = virt_find_instance(domain, NULL);
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+	enum colo_disk disk;
+
+	colo_disk_read(opts->domain, &disk, NULL);
+	if (disk == COLO_DISK_UNKNOWN || colo_config_load(opts, &xml, &def, NULL) < 0)
+		return 0;
+	return qemu_process_has_uuid(pid, def->uuid);
+}
+
+pid_t colo_find_guest(const struct colo_opts *opts)
+{
+	const pid_t pid = virt_find_instance(opts->domain, NULL);
+	g_autofree char *uuid = NULL;
+	struct colo_status status;
+	int r;
+
+	if (pid <= 0)
+		return pid;
+	if (colo_status_read(opts->domain, &status, NULL) == 0 && status.pid == (uint64_t)pid &&
+	    proc_alive(pid, status.start_time))
+		return pid;
+	uuid = colo_uuid_read(opts->domain);
+	r = qemu_process_has_uuid(pid, uuid);
+	if (r == 0)
+		r = has_configured_uuid(opts, pid);
+	/* One that is exiting may be the guest and still write, and nothing can harm it any more.
+	 */
+	return r > 0 || r == -ENODATA ? pid : r;
+}
+
+int colo_kill(const struct colo_opts *opts, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const pid_t pid = colo_find_guest(opts);
 	uint64_t start_time;
 
 	if (pid < 0)

@@ -25,7 +25,14 @@ int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
 		  struct colo_devices *ret_devices, struct ferry_error *err);
 
 /*
- * Kill the domain's QEMU, if there is one, and wait for its exit. With SIGKILL: on any other
+ * Find the guest's QEMU, as virt_find_instance() does. The name is not enough: it must be the one
+ * that the supervisor has started, or have the UUID in the config file.
+ */
+pid_t colo_find_guest(const struct colo_opts *opts);
+
+/*
+ * Kill the guest's QEMU, if there is one, and wait for its exit. With SIGKILL: on any other
  * signal, a primary releases the output that it holds.
  */
-int colo_kill(const char *domain, struct ferry_deadline deadline, struct ferry_error *err);
+int colo_kill(const struct colo_opts *opts, struct ferry_deadline deadline,
+	      struct ferry_error *err);

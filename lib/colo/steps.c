@@ -48,7 +48,7 @@ static void refuse(struct supervisor *sv, const char *reason)
 static int destroy(struct supervisor *sv, const char *reason, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = colo_kill(sv->opts->domain, deadline_in(KILL_TIMEOUT_MS), &cause);
+	int r = colo_kill(sv->opts, deadline_in(KILL_TIMEOUT_MS), &cause);
 
 	if (r < 0 && r != -ETIMEDOUT)
 		return error_set(err, cause.code, -r, "%s", cause.text);

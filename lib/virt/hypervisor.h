@@ -126,6 +126,9 @@ const struct hypervisor_driver *hypervisor_for_domain(const char *type);
  */
 pid_t virt_find_instance(const char *domain, const char *uuid);
 
+/* Whether the QEMU with this PID runs that UUID: 1 or 0; -ENODATA if it is exiting; or -errno. */
+int qemu_process_has_uuid(pid_t pid, const char *uuid);
+
 /* Fill ERR for R, a negative result of virt_find_instance(). Returns R. */
 int virt_find_error(int r, struct ferry_error *err);
 

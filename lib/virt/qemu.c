@@ -129,6 +129,11 @@ bool qemu_process_matches(pid_t pid, const char *domain, const char *uuid)
 	       cmdline_matches(pid, domain, uuid) == 1;
 }
 
+int qemu_process_has_uuid(pid_t pid, const char *uuid)
+{
+	return cmdline_matches(pid, NULL, uuid);
+}
+
 static pid_t qemu_find_process(const char *domain, const char *uuid)
 {
 	ferry_autoclosedir DIR *dir = NULL;

@@ -5,6 +5,9 @@ dist_check_SCRIPTS += tests/virt/configure.t tests/virt/setup.t tests/virt/valid
 
 EXTRA_DIST += tests/virt/button.S tests/virt/lib.sh
 
+dist_check_SCRIPTS += tests/virt/colo.t
+check_PROGRAMS += tests/virt/colo_step
+
 dist_check_SCRIPTS += tests/virt/container.t
 EXTRA_DIST += tests/virt/runtime
 
