@@ -428,6 +428,8 @@ libferry_a_SOURCES += \
 	lib/colo/domain.h \
 	lib/colo/host.c \
 	lib/colo/host.h \
+	lib/colo/images.c \
+	lib/colo/images.h \
 	lib/colo/launch.c \
 	lib/colo/launch.h \
 	lib/colo/message.c \

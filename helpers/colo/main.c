@@ -404,13 +404,10 @@ static int verb_claim(const struct cli *cli, int *ret_code, struct ferry_error *
 static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct colo_params p;
-	enum colo_disk disk;
 
 	(void)ret_code;
 	if (read_params(cli, &p, err) < 0)
 		return -EINVAL;
-	if (colo_disk_read(p.action.opts.domain, &disk, NULL) == 0 && !disk)
-		return cli_refuse(cli, "domain", err, "this node has no record of its disks");
 	if (!p.yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the local disks will be overwritten; confirm with --yes");
@@ -443,6 +440,9 @@ static const struct cli_verb verbs[] = {
 		.args = { "domain" },
 		.run = verb_discard,
 		.shortdesc = "Let the other node overwrite this node's disks; requires --yes",
+		.longdesc = "Let the next synchronization overwrite whatever this node has at the "
+			    "paths of the guest's disks. Without this, it overwrites only disks "
+			    "that are empty, or that this node has used for the guest before.",
 	},
 	{
 		.name = "start",

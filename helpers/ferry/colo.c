@@ -9,6 +9,7 @@
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/colo/host.h"
+#include "lib/colo/images.h"
 #include "lib/resources/layout.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
@@ -31,13 +32,17 @@ static int check_node(struct json_object *args, struct json_object *reply,
 		.address_attribute = name_valid(attribute) ? attribute : NULL,
 		.tls = json_get_bool(args, "tls"),
 	};
+	const char *xml = json_get_string(args, "xml");
+	g_autofree struct domxml *def = NULL;
 	uint64_t version;
 
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
 	    json_read_string(args, "node", name_valid, node, sizeof node, err) < 0 ||
 	    json_read_string(args, "peer", name_valid, peer, sizeof peer, err) < 0)
 		return -EINVAL;
-	colo_check_host(&opts, json_get_string(args, "xml"), deadline, &version, &findings);
+	colo_check_host(&opts, xml, deadline, &version, &findings);
+	if (json_get_bool(args, "secondary") && domxml_new(xml, strlen(xml), &def, NULL) == 0)
+		colo_images_check(&opts, def, deadline, findings_next(&findings));
 	json_add(reply, "qemu", json_object_new_uint64(version));
 	return findings_report(&findings, err);
 }
@@ -143,6 +148,7 @@ static int call_check(const struct cli *cli, struct json_object *args, const cha
 
 	json_add_string(args, "node", node);
 	json_add_string(args, "peer", peer);
+	json_add(args, "secondary", json_object_new_boolean(!local));
 	r = node_call(local ? NULL : node, &colo_op_check, args, cli_deadline(cli), &reply, err);
 	return r < 0 ? r : json_read_u64(reply, "qemu", UINT32_MAX, ret_version, err);
 }

@@ -9,6 +9,7 @@
 
 #include "lib/cluster/cluster.h"
 #include "lib/colo/host.h"
+#include "lib/colo/images.h"
 #include "lib/colo/launch.h"
 #include "lib/colo/supervisor.h"
 #include "lib/guest/guest.h"
@@ -416,5 +417,7 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 
 int colo_discard(const char *domain, struct ferry_error *err)
 {
-	return record(domain, COLO_DISK_INCONSISTENT, err);
+	int r = record(domain, COLO_DISK_INCONSISTENT, err);
+
+	return r < 0 ? r : colo_images_give_up(domain, err);
 }

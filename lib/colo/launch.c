@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "lib/colo/host.h"
+#include "lib/colo/images.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -101,7 +102,9 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 	if (def->uuid[0])
 		return create(launch, xml, def->uuid, reply, err);
 	/* If libvirt chose the UUID, the QEMU of an interrupted start could not be recognized. */
-	uuid = g_uuid_string_random();
+	uuid = colo_images_uuid(launch->opts->domain);
+	if (!uuid)
+		uuid = g_uuid_string_random();
 	r = colo_domain_with_uuid(xml, uuid, &completed, err);
 	return r < 0 ? r : create(launch, completed, uuid, reply, err);
 }
@@ -176,9 +179,11 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	if (check_domain(def, xml, err) < 0 ||
 	    colo_check_qemu(xml, launch->deadline, &version, err) < 0 ||
 	    colo_check_same_qemu(version, launch->offer->qemu_version, opts->peer, err) < 0 ||
-	    colo_check_memory(def, true, err) < 0 || create_config(opts->config, xml, err) < 0 ||
-	    create_images(launch, def, err) < 0)
+	    colo_check_memory(def, true, err) < 0 ||
+	    colo_images_check(opts, def, launch->deadline, err) < 0 ||
+	    create_config(opts->config, xml, err) < 0 || create_images(launch, def, err) < 0)
 		return -EINVAL;
+	colo_images_record(opts, def, launch->deadline);
 	return create(launch, xml, def->uuid, reply, err);
 }
 
@@ -207,6 +212,7 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
 	g_autofree char *xml = NULL, *derived = NULL;
+	g_autofree struct domxml *def = NULL;
 
 	if (virt_open(launch->opts->hypervisor, &conn, err) < 0 ||
 	    virt_lookup(conn, launch->opts->domain, &dom, err) < 0)
@@ -214,8 +220,10 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	if (!dom)
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "libvirt does not know the domain");
 	if (virt_get_xml(dom, &xml, err) < 0 ||
-	    colo_domain_derive(xml, COLO_XML_OFFER, &derived, err) < 0)
+	    colo_domain_derive(xml, COLO_XML_OFFER, &derived, err) < 0 ||
+	    domxml_new(derived, strlen(derived), &def, err) < 0)
 		return -EIO;
+	colo_images_record(launch->opts, def, launch->deadline);
 	if (g_strlcpy(description->xml, derived, COLO_XML_MAX) >= COLO_XML_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG, "the domain XML exceeds %d KiB",
 				 COLO_XML_MAX / 1024);

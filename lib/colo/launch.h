@@ -15,12 +15,15 @@ int colo_launch_primary(const struct colo_opts *opts, struct colo_status *status
 
 /*
  * Create a paused secondary, and fill in the same and its devices' aliases. Disk images and a
- * config file that this node lacks are created.
+ * config file that this node lacks are created. Disks that are not the guest's are refused.
  */
 int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer *offer,
 			  struct colo_status *status, struct ferry_error *err);
 
-/* Get the XML of the running guest, as it is offered, and its devices' aliases. */
+/*
+ * Get the XML of the running guest, as it is offered, and its devices' aliases. Its disks are
+ * recorded, because from then on the peer may take over and synchronize them.
+ */
 int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
 		  struct colo_devices *ret_devices, struct ferry_error *err);
 

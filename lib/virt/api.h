@@ -88,6 +88,7 @@
 	X(virStorageVolFree) \
 	X(virStorageVolGetInfo) \
 	X(virStorageVolGetName) \
+	X(virStorageVolGetPath) \
 	X(virStorageVolLookupByName) \
 	X(virStreamAbort) \
 	X(virStreamFinish) \

@@ -111,3 +111,20 @@ int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *re
 	ret_pool->is_vg = xml_is(node, "name");
 	return xml_text(node, ret_pool->location, sizeof ret_pool->location, err);
 }
+
+int virt_get_volume_path(struct virt_conn *conn, const char *pool, const char *name,
+			 char **ret_path, struct ferry_error *err)
+{
+	const struct virt_api *api = conn->api;
+	virStoragePoolPtr handle = api->virStoragePoolLookupByName(conn->conn, pool);
+	virStorageVolPtr volume = handle ? api->virStorageVolLookupByName(handle, name) : NULL;
+	int r;
+
+	*ret_path = volume ? api->virStorageVolGetPath(volume) : NULL;
+	r = *ret_path ? 0 : virt_api_error(api, err, name);
+	if (volume)
+		api->virStorageVolFree(volume);
+	if (handle)
+		api->virStoragePoolFree(handle);
+	return r;
+}

@@ -36,3 +36,7 @@ struct virt_pool {
 /* Where the storage pool NAME has its volumes. -EINVAL if it is inactive, or of another kind. */
 int virt_get_pool(struct virt_conn *conn, const char *name, struct virt_pool *ret_pool,
 		  struct ferry_error *err);
+
+/* The file or device of the volume NAME in POOL. The caller frees *RET_PATH. */
+int virt_get_volume_path(struct virt_conn *conn, const char *pool, const char *name,
+			 char **ret_path, struct ferry_error *err);

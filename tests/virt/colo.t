@@ -6,7 +6,7 @@
 set -u
 # shellcheck source=tests/virt/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
-needs qemu-img "ocf:ferry:colo" || tap_end
+for tool in qemu-img jq; do needs $tool "ocf:ferry:colo" || tap_end; done
 
 sed "s|@helper@|$builddir/ferry-colo|" "$srcdir/agents/agent.in" >/run/agent-vm
 export OCF_RESKEY_domain=vm1 OCF_RESKEY_nodes="node1 node2" OCF_RESKEY_shutdown_timeout=1
@@ -64,4 +64,69 @@ rm /etc/ferry/vm1.xml
 returns "the stop needs neither its XML nor a supervisor's status" 0 stop
 check "to end it" not qemu_pid vm1
 until_true 60 forgotten
+
+image=/srv/vm1.img
+# disk TYPE SOURCE [FORMAT]
+disk() {
+	echo "<disk type='$1'><driver type='${3:-raw}'/><source $2/><target dev='vda'/></disk>"
+}
+xml=$(guest "$(disk file "file='$image'")")
+fill() { yes data | head -c 4M | dd of=$image conv=notrunc status=none && chmod 666 $image; }
+new_node() { rm -rf /var/lib/ferry/colo /etc/ferry/vm1.xml $image; }
+# accepted WHAT [XML], refused WHAT [XML]: whether a secondary is created on the disk
+accepted() {
+	step receive "${2:-$xml}"
+	silent "accepted: $1" "$(qemu_pid vm1 >/dev/null || echo "no QEMU: $(cat "$tmp/output")")"
+	virsh -q destroy vm1 >/dev/null 2>&1
+}
+refused() {
+	step receive "${2:-$xml}"
+	expect_output "refused: $1" "disk vda: $image" "run on that node: ferry-colo discard vm1"
+	check "it has no QEMU" not virsh -q destroy vm1
+}
+
+new_node
+fill
+refused "somebody else's disk"
+refused "one of another format" "$(guest "$(disk file "file='$image'" qcow2)")"
+virsh -q pool-create-as images dir --target /srv >/dev/null
+volume=$(guest "$(disk volume "pool='images' volume='vm1.img'")")
+refused "a pool's volume" "$volume"
+jq -n --arg xml "$xml" --arg version "$("$builddir/ferry" --version | awk '{ print $NF; exit }')" '{
+	version: $version, operation: "colo-check",
+	arguments: {domain: "vm1", node: "node1", peer: "localhost", xml: $xml, secondary: true}}' |
+	"$builddir/ferry" node >"$tmp/output" 2>&1
+expect_output "ferry configure is told of it" "has data, and is not known to be this guest's"
+check "the advised command works" colo discard vm1 --yes
+accepted "a volume that was given up" "$volume"
+accepted "the same disk again"
+refused "for another guest of that name" "$(echo "$xml" | namesake)"
+mv $image $image.old && fill
+refused "another file in its place"
+
+new_node
+accepted "a missing image"
+fill
+accepted "the replica that it has become"
+
+new_node
+head -c 4M /dev/zero >$image
+accepted "an empty image"
+
+new_node
+fill
+echo "$xml" | tee /etc/ferry/vm1.xml | create
+step offer
+virsh -q destroy vm1 >/dev/null
+accepted "the disk of a former primary"
+
+rm /var/lib/ferry/colo/vm1.images
+echo '{"disk":"replica"}' >/var/lib/ferry/colo/vm1.json
+guest >/etc/ferry/vm1.xml
+refused "a disk that is new since an earlier release"
+echo "$xml" | sed /uuid/d >/etc/ferry/vm1.xml
+accepted "the replica that an earlier release has made"
+accepted "a guest without a UUID, booted with another" "$(echo "$xml" | namesake)"
+step boot
+is "it keeps that one" "$(virsh domuuid vm1)" "$(domain_uuid other)"
 tap_end

@@ -37,6 +37,9 @@ refused "a disk that is missing here" "node that has the disks" 's|second.raw|mi
 on node1 "mkdir /srv/only && cp $second /srv/only"
 refused "a directory that the other node lacks" "node2: disk sda: /srv/only" \
 	"s|$second|/srv/only/second.raw|"
+on node2 "head -c 4M /dev/urandom >$second"
+refused "another disk on the other node" "node2: disk sda: $second has data" ''
+on node2 "rm $second"
 refused "a bridge that is missing" "br9" 's|br0|br9|'
 fake_qemu node1 10.0.2
 refused "QEMU 10.0" "does not work in QEMU 10.0" 's|bin/qemu-system-x86_64|local/bin/qemu|'

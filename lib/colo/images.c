@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which of this node's disks a synchronization may overwrite. */
+#include "lib/colo/images.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/colo/host.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+#include "lib/virt/block.h"
+
+#define IMAGES_FORMAT 1
+
+/* Only a disk that is full of zeros has to be read to its end. */
+#define READ_TIMEOUT_MS 60000
+#define EMPTY_IMAGE "json:{\"file\":{\"driver\":\"null-co\",\"size\":0}}"
+
+static const struct statefile images_file = { STATEFILE_LIB "/colo", ".images", domain_name_valid };
+
+/* *RET_RECORD stays NULL if there is none. The caller releases it, even after an error. */
+static int read_record(const char *domain, struct json_object **ret_record, struct ferry_error *err)
+{
+	int r = statefile_read_json(&images_file, domain, ret_record, err);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	if (json_get_number(*ret_record, "format") == IMAGES_FORMAT)
+		return 0;
+	r = error_set(err, OCF_ERR_INSTALLED, EPROTONOSUPPORT,
+		      "has an unknown format; upgrade Ferry");
+	statefile_error_context(&images_file, domain, err);
+	return r;
+}
+
+static struct json_object *new_record(void)
+{
+	struct json_object *record = json_object_new_object();
+
+	json_add(record, "format", json_object_new_int(IMAGES_FORMAT));
+	return record;
+}
+
+/* The caller frees *RET_PATH. */
+static int get_path(const struct colo_opts *opts, const struct domxml_disk *disk,
+		    struct ferry_deadline deadline, char **ret_path, struct ferry_error *err)
+{
+	virt_autoconn struct virt_conn *conn = NULL;
+	int r;
+
+	if (!disk->pool[0]) {
+		*ret_path = g_canonicalize_filename(disk->source, "/");
+		return 0;
+	}
+	r = virt_open_local(opts->hypervisor, deadline, &conn, err);
+	return r < 0 ? r : virt_get_volume_path(conn, disk->pool, disk->source, ret_path, err);
+}
+
+/* Device numbers change with a boot. A device that has no ID is known only by its path. */
+static char *device_id(const struct statx *st)
+{
+	static const char *const files[] = { "dm/uuid",	    "md/uuid", "wwid",
+					     "device/wwid", "../wwid", "../device/wwid" };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
+		g_autofree char *path =
+			g_strdup_printf("/sys/dev/block/%u:%u/%s", st->stx_rdev_major,
+					st->stx_rdev_minor, files[i]);
+		g_autofree char *id = NULL;
+
+		if (g_file_get_contents(path, &id, NULL, NULL))
+			return g_strescape(g_strchomp(id), NULL);
+	}
+	return g_strdup("device");
+}
+
+/* Get what tells PATH from whatever takes its place later. The caller frees *RET_ID. */
+static int get_id(const char *path, char **ret_id)
+{
+	struct statx st;
+
+	if (statx(AT_FDCWD, path, 0, STATX_TYPE | STATX_INO | STATX_BTIME, &st) < 0)
+		return -errno;
+	if (!(st.stx_mask & STATX_BTIME))
+		st.stx_btime = (struct statx_timestamp){ 0 };
+	if (S_ISBLK(st.stx_mode))
+		*ret_id = device_id(&st);
+	else
+		*ret_id = g_strdup_printf("inode %llu, created %lld.%09u",
+					  (unsigned long long)st.stx_ino,
+					  (long long)st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
+	return 0;
+}
+
+/* What this node knows about the guest's disks. */
+struct proof {
+	struct json_object *images; /* IDs by path, if they were recorded for this guest */
+	const struct domxml *config; /* or else a definition whose disks are the guest's */
+};
+
+static bool is_proved(const struct proof *proof, const struct domxml_disk *disk, const char *path,
+		      const char *id)
+{
+	for (unsigned int i = 0; proof->config && i < proof->config->ndisks; i++) {
+		const struct domxml_disk *known = &proof->config->disks[i];
+
+		if (colo_disk_is_replicated(known) && strcmp(known->source, disk->source) == 0 &&
+		    strcmp(known->pool, disk->pool) == 0)
+			return true;
+	}
+	return strcmp(json_get_string(proof->images, path), id) == 0;
+}
+
+static int check_disk(const struct colo_opts *opts, const struct proof *proof,
+		      const struct domxml_disk *disk, const char *path,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const compare[] = { "qemu-img", "compare", "-q", "-f",	  disk->format,
+					"-F",	    "raw",     path, EMPTY_IMAGE, NULL };
+	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	g_autofree char *id = NULL, *problem = NULL;
+	int r = get_id(path, &id);
+
+	if (r == -ENOENT)
+		return 0;
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s", path, strerror(-r));
+	if (is_proved(proof, disk, path, id))
+		return 0;
+	r = run(compare, NULL, deadline, &result, &cause);
+	if (r == 0 && result.status == 0)
+		return 0;
+	if (r == 0 && result.status == 1)
+		problem = g_strdup("has data");
+	else
+		problem = g_strdup_printf("may have data (%s)", r < 0 ? cause.text : result.err);
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "%s %s, and is not known to be this guest's; move it away, or to have it "
+			 "overwritten, run on that node: ferry-colo discard %s --yes",
+			 path, problem, opts->domain);
+}
+
+int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+	g_autofree struct domxml *config = NULL;
+	g_autofree char *xml = NULL;
+	struct proof proof = { 0 };
+	enum colo_disk state;
+	int r = read_record(opts->domain, &record, err);
+
+	if (r < 0 || json_get_bool(record, "given_up"))
+		return r;
+	if (opts->config)
+		colo_config_load(opts, &xml, &config, NULL);
+	/* If this node's XML has no UUID, the other node may have booted the guest with any. */
+	if (strcmp(json_get_string(record, "uuid"), def->uuid) == 0 || (config && !config->uuid[0]))
+		proof.images = json_object_object_get(record, "images");
+	/* After a claim, and from earlier releases, only the state of the disks is recorded. */
+	if (!record && colo_disk_read(opts->domain, &state, NULL) == 0 &&
+	    state != COLO_DISK_UNKNOWN)
+		proof.config = config;
+
+	deadline = deadline_min(deadline, READ_TIMEOUT_MS);
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		g_autofree char *path = NULL;
+
+		if (!colo_disk_is_replicated(disk))
+			continue;
+		r = get_path(opts, disk, deadline, &path, err);
+		if (r == 0)
+			r = check_disk(opts, &proof, disk, path, deadline, err);
+		if (r < 0) {
+			error_context(err, "disk %s", disk->target);
+			return r;
+		}
+	}
+	return 0;
+}
+
+static int write_record(const struct colo_opts *opts, const struct domxml *def,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *record = new_record();
+	struct json_object *images = json_object_new_object();
+
+	json_add_string(record, "uuid", def->uuid);
+	json_add(record, "images", images);
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		g_autofree char *path = NULL, *id = NULL;
+		int r;
+
+		if (!colo_disk_is_replicated(disk))
+			continue;
+		r = get_path(opts, disk, deadline, &path, err);
+		if (r < 0)
+			return r;
+		r = get_id(path, &id);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
+		json_add_string(images, path, id);
+	}
+	return statefile_write_json(&images_file, opts->domain, record, err);
+}
+
+/* A guest must be protected even if the file system of the record is full. */
+void colo_images_record(const struct colo_opts *opts, const struct domxml *def,
+			struct ferry_deadline deadline)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (write_record(opts, def, deadline, &err) < 0)
+		log_warning("%s: cannot record its disks: %s", opts->domain, err.text);
+}
+
+char *colo_images_uuid(const char *domain)
+{
+	json_auto struct json_object *record = NULL;
+
+	if (read_record(domain, &record, NULL) < 0 || !uuid_valid(json_get_string(record, "uuid")))
+		return NULL;
+	return g_strdup(json_get_string(record, "uuid"));
+}
+
+int colo_images_give_up(const char *domain, struct ferry_error *err)
+{
+	json_auto struct json_object *record = new_record();
+
+	json_add(record, "given_up", json_object_new_boolean(true));
+	return statefile_write_json(&images_file, domain, record, err);
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Which of this node's disks a synchronization may overwrite. A path proves nothing, so a node
+ * records the files and devices that it has used for a guest, and that guest's UUID.
+ *
+ * Functions return 0 or -errno. Those that take a domain's definition may block on its disks.
+ */
+#pragma once
+
+#include "lib/colo/colo.h"
+
+/*
+ * OCF_ERR_INSTALLED unless each replicated disk of DEF is missing, empty, or recorded for that
+ * guest. OPTS->config is NULL if the guest is only about to be configured.
+ */
+int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
+		      struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Record the replicated disks of DEF as that guest's. A failure is logged. */
+void colo_images_record(const struct colo_opts *opts, const struct domxml *def,
+			struct ferry_deadline deadline);
+
+/* The recorded UUID, or NULL. The caller frees it. */
+char *colo_images_uuid(const char *domain);
+
+/* Let the next synchronization overwrite whatever is at the guest's paths. */
+int colo_images_give_up(const char *domain, struct ferry_error *err);
