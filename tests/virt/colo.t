@@ -3,6 +3,7 @@
 #
 # Which domains and disks ocf:ferry:colo touches. Nothing is replicated here, so any QEMU will do:
 # an old one only makes a start fail once the domain exists. tests/lab/t/colo*.t have the rest.
+# shellcheck disable=SC2317 # functions are called by until_true and check
 set -u
 # shellcheck source=tests/virt/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
@@ -38,7 +39,7 @@ left_alone() {
 	expect_output "$1: it says why" "not known to be this guest"
 	returns "$1: the stop succeeds" 0 stop
 	check "$1: and so does the supervisor's cleanup" step destroy
-	check "$1: it still runs" qemu_pid vm1
+	check "it still runs" qemu_pid vm1
 	virsh -q destroy vm1 >/dev/null
 }
 

@@ -4,6 +4,7 @@
 # Which containers ocf:ferry:container touches, and how it copes with a runtime that fails. The
 # cluster is real. The runtimes need more of the kernel than a test can expect, so ./runtime stands
 # in for them; tests/lab/t/container*.t have the real ones.
+# shellcheck disable=SC2317 # functions are called by until_true and check
 set -u
 # shellcheck source=tests/virt/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
