@@ -339,7 +339,9 @@ static const char recover_text[] =
 	"left or has come back, or if DRBD needs a repair, as after a split brain.\nAfter an "
 	"interrupted migrate --to-cluster, complete "
 	"or undo it at both ends; run this on either of the two hosts. Without GUEST, do that for "
-	"all such migrations.";
+	"all such migrations. If the destination is lost for good, --discard at the source forgets "
+	"it, and boots the guest from its old disks unless the migration was committed. If the "
+	"source is, --force at the destination resumes the guest.";
 
 static const char log_text[] = "Show the guest's last migration or stop, and what has followed, "
 			       "from the traces of all nodes: a bar for each action and for each "

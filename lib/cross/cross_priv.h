@@ -16,7 +16,8 @@
  */
 struct cross_record {
 	char id[NONCE_SIZE]; /* the same at both ends */
-	char host[NAME_SIZE]; /* the other end */
+	char host[NAME_SIZE]; /* the other end; this name may lead to another host */
+	char host_id[NONCE_SIZE]; /* its cross_host_id(); "" in the records of earlier versions */
 	char uuid[UUID_SIZE];
 	bool is_source;
 	enum cross_state state;
@@ -41,7 +42,7 @@ struct cross_end {
 	int lock;
 	enum cross_state decision; /* RECORD.state, unless that has become CROSS_NONE */
 	bool began; /* this process has created the record */
-	bool peer_forgot; /* it has answered, and has no record */
+	bool met_stranger; /* the host that has answered has not proved to be the other end */
 	bool may_boot; /* after an abort; not if the guest's user may have shut it down */
 };
 
@@ -58,6 +59,12 @@ int cross_end_open(struct cross_end *end, const char *domain, int64_t wait_ms,
 
 /* Make the record durable, with STATE. CROSS_NONE deletes it. */
 int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_error *err);
+
+/*
+ * This host's random ID, which is created on first use. It is kept with the records, so a host that
+ * has lost those has lost its ID too.
+ */
+int cross_host_id(struct ferry_deadline deadline, char ret_id[NONCE_SIZE], struct ferry_error *err);
 
 struct cross_outcome cross_get_outcome(const struct cross_end *end);
 

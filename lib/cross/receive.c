@@ -314,6 +314,8 @@ static int open_end(struct cross_end *end, struct json_object *request, struct f
 				 "%s has an unfinished migration; run there: ferry recover %s",
 				 domain, domain);
 	if (json_read_string(request, "id", nonce_valid, record->id, NONCE_SIZE, err) < 0 ||
+	    json_read_string(request, "host_id", nonce_valid, record->host_id, NONCE_SIZE, err) <
+		    0 ||
 	    json_read_string(request, "uuid", uuid_valid, record->uuid, UUID_SIZE, err) < 0)
 		return -EINVAL;
 	return json_read_string(request, "host", name_valid, record->host, NAME_SIZE, err);
@@ -323,10 +325,16 @@ static int converse(struct cross_end *end, struct session *session, struct ferry
 {
 	json_auto struct json_object *request = NULL, *go = NULL, *plan = json_object_new_object();
 	g_autofree char *live_xml = NULL;
+	char host_id[NONCE_SIZE];
+	int r;
 
 	if (await_message(session, &request, err) < 0 || open_end(end, request, err) < 0 ||
 	    cross_plan(end, request, plan, &live_xml, err) < 0)
 		return -EINVAL;
+	r = cross_host_id(end->opts->deadline, host_id, err);
+	if (r < 0)
+		return r;
+	json_add_string(plan, "host_id", host_id);
 	session_send(session, json_object_get(plan));
 	if (await_message(session, &go, err) < 0 || prepare(end, session, live_xml, go, err) < 0)
 		return -EIO;

@@ -8,17 +8,21 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/cross/cross_priv.h"
 #include "lib/operate/view.h"
+#include "lib/owner/disk.h"
 #include "lib/resources/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
 #define RECORD_SUFFIX ".json"
+#define HOST_ID "host-id"
 
 static const struct statefile record_file = { STATEFILE_LIB "/cross", RECORD_SUFFIX,
 					      domain_name_valid };
 static const struct statefile lock_file = { STATEFILE_LOCK, ".cross", domain_name_valid };
 static const struct statefile cancel_file = { STATEFILE_RUN "/cross", ".cancel", nonce_valid };
+static const struct statefile host_id_file = { STATEFILE_LIB, "", name_valid };
+static const struct statefile host_id_lock = { STATEFILE_LOCK, "", name_valid };
 
 static bool is_path_or_empty(const char *text)
 {
@@ -33,6 +37,7 @@ static int parse(struct json_object *obj, struct cross_record *record, struct fe
 	record->sent = json_get_bool(obj, "sent");
 	record->is_cluster = json_get_bool(obj, "is_cluster");
 	g_strlcpy(record->nodes, json_get_string(obj, "nodes"), sizeof record->nodes);
+	g_strlcpy(record->host_id, json_get_string(obj, "host_id"), sizeof record->host_id);
 	record->log.size = (uint64_t)json_get_number(obj, "log_size");
 	record->log.sum = (uint64_t)json_get_number(obj, "log_sum");
 	if (record->state < CROSS_SENDING)
@@ -68,6 +73,7 @@ static int write_record(const struct cross_record *record, enum cross_state stat
 	json_add_string(obj, "state", cross_state_name(state));
 	json_add_string(obj, "id", record->id);
 	json_add_string(obj, "host", record->host);
+	json_add_string(obj, "host_id", record->host_id);
 	json_add_string(obj, "uuid", record->uuid);
 	json_add(obj, "is_source", json_object_new_boolean(record->is_source));
 	json_add(obj, "applied", json_object_new_boolean(record->applied));
@@ -127,6 +133,28 @@ int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_
 		trace_event(event, "%s", record->conv.domain);
 	}
 	return 0;
+}
+
+int cross_host_id(struct ferry_deadline deadline, char ret_id[NONCE_SIZE], struct ferry_error *err)
+{
+	ferry_autoclose int lock = statefile_lock(&host_id_lock, HOST_ID, LOCK_EX, deadline, err);
+	g_autofree char *text = NULL;
+	int r;
+
+	if (lock == -EWOULDBLOCK)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "this host's ID is locked; try again");
+	if (lock < 0)
+		return lock;
+	r = statefile_read(&host_id_file, HOST_ID, &text, NULL, err);
+	if (r < 0 && r != -ENOENT)
+		return r;
+	if (r == 0 && nonce_valid(text)) {
+		strcpy(ret_id, text);
+		return 0;
+	}
+	r = nonce_generate(ret_id, err);
+	return r < 0 ? r : statefile_write(&host_id_file, HOST_ID, ret_id, err);
 }
 
 struct cross_outcome cross_get_outcome(const struct cross_end *end)

@@ -297,7 +297,11 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	struct json_object *offer, *guest;
 	g_autofree char *live = NULL, *mapped = NULL;
 	struct virt_host_info host;
+	char host_id[NONCE_SIZE];
+	int r = cross_host_id(sender->end.opts->deadline, host_id, err);
 
+	if (r < 0)
+		return r;
 	if (virt_get_xml(sender->end.guest.dom, &live, err) < 0 ||
 	    virt_get_host_info(sender->end.guest.conn, &host, err) < 0)
 		return -EIO;
@@ -314,6 +318,7 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	json_add_string(offer, "id", record->id);
 	json_add_string(offer, "uuid", record->uuid);
 	json_add_string(offer, "host", g_get_host_name());
+	json_add_string(offer, "host_id", host_id);
 	json_add(offer, "guest", guest);
 	json_add_string(offer, "live_xml", live);
 	json_add(offer, "disks", json_object_get(sender->disks));
@@ -405,6 +410,10 @@ static int agree(struct sender *sender, struct ferry_error *err)
 	if (r == 0)
 		r = await_reply(sender, &reply, err);
 	end_proofs(sender);
+	if (r < 0)
+		return r;
+	r = json_read_string(reply, "host_id", nonce_valid, sender->end.record.host_id, NONCE_SIZE,
+			     err);
 	if (r < 0)
 		return r;
 	sender->plan = g_new0(struct conversion, 1);

@@ -84,7 +84,19 @@ int cross_advance(struct cross_end *end, enum cross_state peer, struct ferry_err
 	return apply(end, peer, err);
 }
 
-static enum cross_state exchange(const struct cross_end *end, struct ferry_error *err)
+/*
+ * Any host can say that it has no record. That counts only from the host with which the migration
+ * began, and not after an arrival: the source keeps its record for as long as the destination does.
+ */
+static bool is_other_end(const struct cross_record *record, struct json_object *reply)
+{
+	if (json_get_bool(reply, "knows_id"))
+		return true;
+	return record->state != CROSS_ARRIVED && record->host_id[0] &&
+	       strcmp(json_get_string(reply, "host_id"), record->host_id) == 0;
+}
+
+static enum cross_state exchange(struct cross_end *end, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
 
@@ -94,7 +106,14 @@ static enum cross_state exchange(const struct cross_end *end, struct ferry_error
 	json_add(args, "from_source", json_object_new_boolean(end->record.is_source));
 	if (node_call(end->record.host, &settle_op, args, end->opts->deadline, &reply, err) < 0)
 		return CROSS_UNKNOWN;
-	return cross_state_parse(json_get_string(reply, "state"));
+	end->met_stranger = !is_other_end(&end->record, reply);
+	if (!end->met_stranger)
+		return cross_state_parse(json_get_string(reply, "state"));
+	error_set(err, OCF_ERR_GENERIC, ENOENT,
+		  "the host that answers as %s has no record of this migration; it may be another "
+		  "host of that name, or have lost its data",
+		  end->record.host);
+	return CROSS_UNKNOWN;
 }
 
 /* After an override, this end has no record, but the other must still learn of the decision. */
@@ -109,6 +128,7 @@ static int answer_from_override(const char *id, const char *domain, enum cross_s
 		return r;
 	if (r == 0)
 		state = cross_state_parse(word);
+	json_add(reply, "knows_id", json_object_new_boolean(state != CROSS_NONE));
 	if (state != CROSS_NONE && is_decided(peer) && peer != state)
 		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
 				 "an administrator has declared the migration %s here; %s may be "
@@ -130,14 +150,19 @@ int cross_serve(struct json_object *args, struct json_object *reply, const struc
 	const struct cross_record *record = &end.record;
 	const enum cross_state peer = cross_state_parse(json_get_string(args, "state"));
 	const int64_t wait_ms = from_source ? DESTINATION_WAIT_MS : SOURCE_WAIT_MS;
-	char domain[NAME_SIZE], id[NONCE_SIZE];
+	char domain[NAME_SIZE], id[NONCE_SIZE], host_id[NONCE_SIZE];
+	int r = cross_host_id(opts->deadline, host_id, err);
 
+	if (r < 0)
+		return r;
+	json_add_string(reply, "host_id", host_id);
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
 	    json_read_string(args, "id", nonce_valid, id, sizeof id, err) < 0 ||
 	    cross_end_open(&end, domain, wait_ms, err) < 0)
 		return -EIO;
 	if (strcmp(record->id, id) != 0 || record->is_source == from_source)
 		return answer_from_override(id, domain, peer, reply, err);
+	json_add(reply, "knows_id", json_object_new_boolean(true));
 	end.may_boot = true;
 	if (cross_advance(&end, peer, err) < 0)
 		return -EIO;
@@ -153,6 +178,12 @@ static int report_unsettled(const struct cross_end *end, const char *cause, stru
 
 	if (cause[0])
 		log_warning("%s", cause);
+	if (end->met_stranger && record->is_source && record->state != CROSS_NONE)
+		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
+				 "the state of %s at its destination is unknown; make the name %s "
+				 "lead to that host, and run: ferry recover %s. If it is lost for "
+				 "good, see recover in ferry(8)",
+				 domain, host, domain);
 	switch (record->state) {
 	case CROSS_SENDING:
 		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
@@ -163,8 +194,9 @@ static int report_unsettled(const struct cross_end *end, const char *cause, stru
 	case CROSS_ARRIVED:
 		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
 				 "%s stays paused, because only %s knows whether it may run here; "
-				 "run there: ferry recover %s. If that host is lost for good, add "
-				 "--force here to resume the guest, or --discard to delete it",
+				 "run there: ferry recover %s. If that host is lost for good, or "
+				 "has neither a record nor the guest, add --force here to resume "
+				 "it",
 				 domain, host, domain);
 	case CROSS_COMMITTED:
 		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
@@ -210,12 +242,6 @@ int cross_settle(struct cross_end *end, enum cross_state peer, struct ferry_erro
 	}
 	if (r < 0 || (record->state == CROSS_NONE && peer != CROSS_UNKNOWN))
 		return r;
-	end->peer_forgot = peer == CROSS_NONE;
-	if (end->peer_forgot)
-		return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
-				 "%s has no record of this migration; if it has %s, or has lost "
-				 "it, add --discard to delete the copy here",
-				 record->host, record->conv.domain);
 	return report_unsettled(end, cause.text, err);
 }
 
@@ -224,7 +250,7 @@ static int override_state(struct cross_end *end, enum cross_override override,
 {
 	enum cross_state state = end->record.state;
 
-	if (override == OVERRIDE_RESUME && (state != CROSS_ARRIVED || end->peer_forgot))
+	if (override == OVERRIDE_RESUME && state != CROSS_ARRIVED)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "--force is only for a guest that has arrived from a host that "
 				 "does not answer");

@@ -11,7 +11,7 @@ check_PROGRAMS += tests/virt/colo_step
 dist_check_SCRIPTS += tests/virt/container.t
 EXTRA_DIST += tests/virt/runtime
 
-dist_check_SCRIPTS += tests/virt/identity.t tests/virt/states.t
+dist_check_SCRIPTS += tests/virt/identity.t tests/virt/sameness.t tests/virt/states.t
 
 dist_check_SCRIPTS += tests/virt/untrusted.t
 check_PROGRAMS += tests/virt/forge

@@ -1,0 +1,121 @@
+#!/bin/sh
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A name is not an identity: paths, servers and host names that mean something else on another host.
+# That is node2, in namespaces of its own, with a real sshd and libvirtd, but without Pacemaker.
+set -u
+# shellcheck source=tests/virt/lib.sh
+. "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
+for tool in sshd ssh ssh-keygen nsenter qemu-img qemu-nbd jq; do
+	needs $tool "sameness of disks and hosts" || tap_end
+done
+
+ferry() { "$builddir/ferry" "$@" </dev/null >"$tmp/output" 2>&1; }
+on2() { nsenter -t "$node2" -m -n -u "$@"; }
+ferry2() { on2 "$builddir/ferry" "$@" </dev/null >"$tmp/output" 2>&1; }
+
+# gives WHAT CODE TEXT COMMAND...: asserts the exit code of ferry or ferry2, and part of its output
+gives() {
+	what=$1 code=$2 text=$3
+	shift 3
+	"$@"
+	rc=$?
+	silent "$what" "$([ $rc = "$code" ] && grep -qF -- "$text" "$tmp/output" ||
+		echo "exit code $rc: $(cat "$tmp/output")")"
+}
+lacks() { silent "$1" "$(grep -F -- "$2" "$tmp/output")"; }
+
+# disk TYPE SOURCE: prints a <disk>
+disk() {
+	echo "<disk type='$1'><driver type='raw' cache='none'/>$2<target dev='vda'/></disk>"
+}
+image() { disk file "<source file='$1'/>"; }
+# start DISK: vm1 runs on node1, as an ordinary guest
+start() {
+	virsh destroy vm1 >/dev/null 2>&1
+	domain_xml vm1 "$1" >"$tmp/vm1.xml"
+	virsh create "$tmp/vm1.xml" >"$tmp/output" 2>&1 ||
+		bail_out "vm1 starts" "$(cat "$tmp/output")"
+}
+
+# Both hosts see /srv/shared, and each has its own /srv/local.
+rm -rf /root/.ssh /etc/ssh/ssh_config.d/*
+mkdir -p /root/.ssh /srv/shared /srv/local /srv/node1 /var/lib/ferry /var/lib/libvirt/images \
+	/var/log/libvirt /etc/libvirt/hooks /etc/libvirt/qemu /etc/ferry
+ln -sf "$builddir/ferry" /usr/sbin/ferry
+ln -sf "$builddir/ferry" /usr/local/sbin/ferry
+ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
+cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
+echo "* $(cat /root/.ssh/id_ed25519.pub)" >/root/.ssh/known_hosts
+echo '192.0.2.2 node2' >>/etc/hosts
+# shellcheck disable=SC2016 # for the inner shell
+unshare --mount --net --uts sh -ec 'hostname node2
+	mount --bind /var/lib/ferry /srv/node1
+	for dir in /run /srv/local /var/lib/ferry /var/lib/libvirt /var/lib/pacemaker \
+		/var/log/libvirt /etc/libvirt/qemu /etc/libvirt/hooks; do
+		mount -t tmpfs -o mode=755 node2 $dir
+	done
+	mkdir /run/sshd /var/lib/libvirt/images
+	printf "%s\n" "127.0.0.1 localhost" "192.0.2.1 node1" "192.0.2.2 node2" >/run/hosts
+	mount --bind /run/hosts /etc/hosts
+	touch "$0/ready"
+	exec sleep infinity' "$tmp" &
+node2=$!
+until_true 30 test -e "$tmp/ready" || bail_out "node2 has its namespaces" "see above"
+ip link add eth0 type veth peer name eth0 netns "$node2"
+ip address add 192.0.2.1/24 dev eth0 && ip link set eth0 up
+on2 sh -c 'ip address add 192.0.2.2/24 dev eth0 && ip link set eth0 up && ip link set lo up'
+set -- "$(command -v sshd)" -f /dev/null -h /root/.ssh/id_ed25519 -o StrictModes=no -o UsePAM=yes
+mkdir -p /run/sshd
+printf '%s required pam_permit.so\n' auth account session >/etc/pam.d/sshd
+"$@" && on2 "$@"
+
+# The hook fails a migration, and keeps the records that both ends have at that moment.
+on2 sh -c 'cat >/etc/libvirt/hooks/qemu && chmod +x /etc/libvirt/hooks/qemu' <<EOF
+#!/bin/sh
+[ "\$2" = migrate ] || exit 0
+cp /srv/node1/cross/vm1.json $tmp/source.json
+cp /var/lib/ferry/cross/vm1.json $tmp/destination.json
+exit 1
+EOF
+echo "host_uuid = \"$(domain_uuid node2)\"" >>/etc/libvirt/libvirtd.conf
+on2 libvirtd </dev/null >>/var/log/libvirtd.log 2>&1 &
+until_true 120 on2 virsh version >/dev/null 2>&1 ||
+	bail_out "node2's libvirtd starts" "$(cat /var/log/libvirtd.log)"
+truncate -s 1M /srv/shared/vm1.img /srv/local/vm1.img
+on2 truncate -s 1M /srv/local/vm1.img
+
+# --- The other end of a cross-cluster migration
+record=/var/lib/ferry/cross/vm1.json
+start "$(image /srv/local/vm1.img)"
+gives "a migration fails" 1 "vm1 stays on this host" ferry migrate vm1 --to-cluster node2
+check "the real destination is believed that it has no record left" test ! -e $record
+
+# as_namesake DIR: the host whose state is in DIR becomes another one of the same name
+as_namesake() { [ ! -e "$1/host-id" ] || mv "$1/host-id" "$1/host-id.real"; }
+state2=/proc/$node2/root/var/lib/ferry
+
+cp "$tmp/source.json" $record
+as_namesake "$state2"
+gives "a namesake of the destination leaves the state unknown" 1 "another host of that name" \
+	ferry recover vm1
+lacks "no hint advises --discard" --discard
+check "the source keeps its record" test -e $record
+mv "$state2/host-id.real" "$state2/host-id"
+gives "the real destination settles it" 0 "is undone" ferry recover vm1
+
+jq 'del(.host_id)' "$tmp/source.json" >$record
+cp "$tmp/destination.json" "$state2/cross/vm1.json"
+gives "a record without the host's ID is settled by the migration's" 0 "is undone" ferry recover vm1
+
+virsh destroy vm1 >/dev/null
+jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
+on2 qemu-img create -q -f qcow2 "$(jq -r '.guest.disks[0].dest' "$tmp/destination.json")" 1M
+as_namesake /var/lib/ferry
+gives "a namesake of the source leaves the guest in doubt" 1 "add --force" ferry2 recover vm1
+lacks "no hint advises --discard" --discard
+gives "--force keeps the guest" 0 "is complete" ferry2 recover vm1 --force
+on2 virsh -q destroy vm1 >/dev/null
+on2 virsh -q undefine vm1 >/dev/null
+
+tap_end
