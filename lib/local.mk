@@ -461,6 +461,8 @@ libferry_a_SOURCES += \
 	lib/node/session.h \
 	lib/node/setup.c \
 	lib/node/setup.h \
+	lib/node/sharing.c \
+	lib/node/sharing.h \
 	lib/node/tls.c \
 	lib/node/tls.h
 
@@ -540,7 +542,5 @@ libferry_a_SOURCES += \
 	lib/cross/record.c \
 	lib/cross/send.c \
 	lib/cross/settle.c \
-	lib/cross/sharing.c \
-	lib/cross/sharing.h \
 	lib/cross/sockets.c \
 	lib/cross/source.c

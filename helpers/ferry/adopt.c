@@ -15,6 +15,7 @@
 #include "lib/disk/disk.h"
 #include "lib/fence/cib.h"
 #include "lib/node/agent.h"
+#include "lib/node/sharing.h"
 #include "lib/operate/adoption.h"
 #include "lib/operate/definition.h"
 #include "lib/operate/host.h"
@@ -197,6 +198,23 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 				 "wait for the end of the verification",
 				 guest->drbd);
 	return 0;
+}
+
+/* A disk may be on a file system or volume group that Pacemaker moves with the guest. */
+static int check_sharing(const struct adoption *adoption, struct ferry_error *err)
+{
+	g_autoptr(GPtrArray) nodes = g_ptr_array_copy(adoption->nodes, NULL, NULL);
+
+	g_ptr_array_add(nodes, NULL);
+	return sharing_require(&(struct sharing_request){ .xml = json_get_string(adoption->home,
+										 "xml"),
+							  .nodes =
+								  (const char *const *)nodes->pdata,
+							  .self = adoption->view.self,
+							  .assumed =
+								  adoption->options.assume_shared,
+							  .may_be_absent = true },
+			       adoption->deadline, err);
 }
 
 static void set_param(GPtrArray *params, const char *pair)
@@ -382,6 +400,7 @@ static int begin(struct adoption *adoption, struct ferry_error *err)
 	g_autofree char *xml = NULL;
 
 	if (check_state(adoption, err) < 0 || inspect(adoption, err) < 0 ||
+	    (!adoption->gated && check_sharing(adoption, err) < 0) ||
 	    choose_params(adoption, err) < 0 || check_params(adoption, err) < 0 ||
 	    edit_configuration(adoption, changes, &xml, err) < 0)
 		return -EINVAL;

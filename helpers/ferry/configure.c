@@ -17,6 +17,7 @@
 #include "lib/drbd/drbd.h"
 #include "lib/fence/cib.h"
 #include "lib/node/agent.h"
+#include "lib/node/sharing.h"
 #include "lib/resources/format.h"
 #include "lib/resources/manage.h"
 #include "lib/util/cleanup.h"
@@ -33,7 +34,7 @@
 struct guest {
 	const struct conversion *conv; /* NULL unless for ferry convert */
 	struct ferry_options options;
-	char *config, *id;
+	char *config, *xml, *id;
 	struct domxml *def; /* NULL for a container */
 	GPtrArray *filesystem; /* a container's: NAME=VALUE, then NULL */
 	enum layout_storage storage;
@@ -46,6 +47,7 @@ struct guest {
 static void guest_clear(struct guest *guest)
 {
 	g_free(guest->config);
+	g_free(guest->xml);
 	g_free(guest->id);
 	free(guest->def);
 	g_ptr_array_unref(guest->params);
@@ -103,6 +105,7 @@ static int read_domain(struct guest *guest, struct ferry_error *err)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "%s defines the domain '%s', not '%s'; correct its <name>",
 				 guest->config, guest->def->name, options->guest);
+	guest->xml = take_ptr(xml);
 	guest->id = layout_id(guest->def->name);
 	default_param(guest, "config", guest->config);
 	return 0;
@@ -439,6 +442,38 @@ static bool is_new_colo(const struct guest *guest, const xmlNode *wanted)
 	return guest->options.colo && xml_xpath_node(wanted, "resources/*");
 }
 
+/* The nodes that may run a new guest must have the same disks, not only the same paths. */
+static int check_sharing(const struct cli *cli, const struct guest *guest, const xmlNode *wanted,
+			 struct ferry_error *err)
+{
+	g_autofree xmlNode **all = xml_xpath_nodes(xmlDocGetRootElement(guest->cib),
+						   "nodes/node[not(@type='remote')]");
+	g_autoptr(GPtrArray) nodes = g_ptr_array_new();
+	char self[NAME_SIZE];
+	int r;
+
+	if (!xml_xpath_node(wanted, "resources//primitive[@type='vm']") ||
+	    guest->storage == LAYOUT_SINGLE_PRIMARY)
+		return 0;
+	r = pacemaker_local_node(cli_deadline(cli), self, err);
+	if (r < 0)
+		return r;
+	for (xmlNode **node = all; *node; node++) {
+		const char *name = cib_attr(*node, "uname");
+
+		if (name_valid(name) &&
+		    !g_strv_contains((const char *const *)guest->banned->pdata, name))
+			g_ptr_array_insert(nodes, strcmp(name, self) == 0 ? 0 : -1, (char *)name);
+	}
+	g_ptr_array_add(nodes, NULL);
+	return sharing_require(&(struct sharing_request){ .xml = guest->xml,
+							  .nodes =
+								  (const char *const *)nodes->pdata,
+							  .self = self,
+							  .assumed = guest->options.assume_shared },
+			       cli_deadline(cli), err);
+}
+
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
 		 struct ferry_error *err)
 {
@@ -452,7 +487,8 @@ static int check(const struct cli *cli, const struct guest *guest, xmlNode *want
 				      (char **)guest->params->pdata, err);
 	if (fence_cib_require_fencing(xmlDocGetRootElement(guest->cib), &unfenced) < 0)
 		log_warning("%s", unfenced.text);
-	return validate_resources(cli, wanted, err);
+	r = validate_resources(cli, wanted, err);
+	return r < 0 ? r : check_sharing(cli, guest, wanted, err);
 }
 
 static int merge(const struct cli *cli, xmlDoc *doc, struct ferry_error *err)
@@ -554,6 +590,8 @@ static int check_options(const struct ferry_options *options, struct ferry_error
 		problem = "--config and --dual-primary do not apply to a container";
 	else if (options->colo && (options->container || options->dual_primary))
 		problem = "--colo cannot be combined with --container or --dual-primary";
+	else if (options->assume_shared && (options->container || options->colo))
+		problem = "--assume-shared does not apply to a container, or with --colo";
 	else if (options->peer && !options->colo)
 		problem = "--peer needs --colo; other guests run on the nodes of their storage";
 	else if (!options->container && (options->drbd || options->mount || options->fstype))

@@ -258,6 +258,7 @@ int migrate_to_cluster(const struct cli *cli, const struct ferry_options *option
 					      .peer = options->peer,
 					      .network = options->network,
 					      .networks = options->map_network,
+					      .assume_shared = options->assume_shared,
 					      .params = params,
 					      .bandwidth_mib = options->bandwidth_mib,
 					      .force = options->force,

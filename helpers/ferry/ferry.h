@@ -20,6 +20,7 @@ struct ferry_options {
 	const char *config;
 	const char *dual_primary; /* a DRBD resource */
 	const char *params;
+	const char *assume_shared; /* TARGET,... */
 	enum output_format format;
 	bool apply, dry_run, yes;
 

@@ -118,6 +118,16 @@ static const struct param param_table[] = {
 			    "ocf:ferry:receiver is configured too.",
 	},
 	{
+		.name = "assume_shared",
+		PARAM_STRING(assume_shared, param_text),
+		.verbs = V_CONFIGURE | V_ADOPT | V_MIGRATE,
+		.metavar = "DISK,...",
+		.shortdesc = "Disks, such as vda, that are shared although nothing proves it",
+		.longdesc = "Take these disks, named by their targets such as vda, for the same on "
+			    "all hosts, where that can be neither proved nor disproved. If one is "
+			    "not the same, the guest will run on other data.",
+	},
+	{
 		.name = "dual_primary",
 		PARAM_STRING(dual_primary, param_name),
 		.verbs = V_CONFIGURE,
@@ -279,7 +289,8 @@ static const char configure_text[] =
 	"Print the guest's resources and constraints. The storage configuration follows from the "
 	"disks in its domain XML, the timeouts from its memory, and the nodes that may run it from "
 	"its DRBD resource or from peers. The agents validate this node, and the other guests are "
-	"checked for the same name, UUID or disk; a problem is a warning.\n"
+	"checked for the same name, UUID or disk. The other nodes must prove, through root's ssh, "
+	"that they share each writable disk that is not on DRBD. A problem is a warning.\n"
 	"With --apply, a problem is an error. Otherwise whatever the cluster lacks is added in one "
 	"transaction, and Pacemaker starts a new guest. Existing resources and constraints are "
 	"never changed, so this can be repeated.";

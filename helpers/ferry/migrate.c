@@ -166,9 +166,9 @@ static int migrate(const struct cli *cli, const struct ferry_options *options, c
 
 int cmd_migrate(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
-	static const char *const only_to_cluster[] = { "vg",	"pool",	   "map_network",
-						       "peer",	"network", "bandwidth",
-						       "params" };
+	static const char *const only_to_cluster[] = { "vg",	 "pool",	 "map_network",
+						       "peer",	 "network",	 "bandwidth",
+						       "params", "assume_shared" };
 	json_auto struct json_object *answer = json_object_new_object();
 	struct ferry_options options = { 0 };
 	int r = cli_read_params(cli, &options, err);

@@ -12,6 +12,7 @@
 #include "lib/node/call.h"
 #include "lib/node/drbd_secret.h"
 #include "lib/node/setup.h"
+#include "lib/node/sharing.h"
 #include "lib/operate/definition.h"
 #include "lib/operate/host.h"
 #include "lib/operate/report.h"
@@ -58,6 +59,9 @@ static const struct node_op *const operations[] = {
 	&setup_connect_op,
 	&setup_credentials_op,
 	&setup_host_op,
+	&sharing_op_begin,
+	&sharing_op_check,
+	&sharing_op_end,
 	&drbd_secret_op_apply,
 	&drbd_secret_op_inspect,
 	&drbd_secret_op_write,

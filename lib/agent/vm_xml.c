@@ -12,22 +12,23 @@
 #include "lib/virt/validate.h"
 
 static void check_readable(const struct domxml *def, const char *device, const char *path,
-			   struct findings *findings)
+			   bool readonly, struct findings *findings)
 {
 	struct ferry_error *err = findings_next(findings);
 
 	if (access(path, R_OK) < 0)
 		error_set(err, OCF_ERR_INSTALLED, errno,
-			  "domain %s, %s: %s is not on this node (%s); put it on every node that "
+			  "domain %s, %s: %s is not on this node (%s); %s every node that "
 			  "may run the guest, or remove it",
-			  def->name, device, path, strerror(errno));
+			  def->name, device, path, strerror(errno),
+			  readonly ? "put it on" : "share it, without a copy, with");
 }
 
 void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def, bool writable,
 			   struct findings *findings)
 {
 	for (unsigned int i = 0; i < def->host.nimages; i++)
-		check_readable(def, def->host.images[i].element, def->host.images[i].path,
+		check_readable(def, def->host.images[i].element, def->host.images[i].path, true,
 			       findings);
 	for (unsigned int i = 0; i < def->ndisks; i++) {
 		const struct domxml_disk *disk = &def->disks[i];
@@ -42,7 +43,7 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def,
 			continue;
 		if (strncmp(disk->source, "/dev/drbd", strlen("/dev/drbd")) != 0)
 			check_readable(def, disk->target[0] ? disk->target : "disk", disk->source,
-				       findings);
+				       disk->readonly, findings);
 	}
 }
 

@@ -26,6 +26,7 @@ struct cross_request {
 	const char *guest, *host;
 	const char *vg, *pool, *peer, *network;
 	const char *networks; /* OLD=NEW,... */
+	const char *assume_shared; /* TARGET,... */
 	char *const *params; /* NAME=VALUE, then NULL */
 	unsigned int bandwidth_mib; /* MiB/s; 0: unlimited */
 	bool force, dry_run;

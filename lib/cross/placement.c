@@ -13,7 +13,7 @@
 #include "lib/convert/lvm.h"
 #include "lib/cross/cross_priv.h"
 #include "lib/cross/networks.h"
-#include "lib/cross/sharing.h"
+#include "lib/node/sharing.h"
 #include "lib/operate/host.h"
 #include "lib/resources/layout.h"
 #include "lib/util/io.h"
@@ -35,7 +35,7 @@ struct plan {
 	xmlDoc *cib; /* NULL on a single host */
 	char **params;
 	struct domxml *live; /* at the source */
-	struct json_object *shared; /* the disks that stay, each with "path" and "proof" */
+	struct json_object *shared; /* the disks that stay, from sharing_begin() */
 	uint64_t needed[DRBD_MAX_VOLUMES]; /* bytes, by a sparse copy */
 	char *storage; /* in words */
 };
@@ -57,12 +57,6 @@ static const char *get_option(const struct plan *plan, const char *name)
 }
 
 /* Any node */
-
-static bool has_disk(struct json_object *disk)
-{
-	return json_get_bool(disk, "is_network") ||
-	       sharing_check(json_get_string(disk, "path"), json_get_string(disk, "proof"));
-}
 
 static void check_absent(struct virt_conn *conn, const char *domain, struct findings *findings)
 {
@@ -94,7 +88,7 @@ static int check_node(struct json_object *args, struct json_object *reply,
 	if (findings_count(&findings) > 0)
 		return findings_report(&findings, err);
 	for (size_t i = 0; i < json_array_length(disks); i++)
-		if (!has_disk(json_object_array_get_idx(disks, i)))
+		if (sharing_check(json_object_array_get_idx(disks, i)) != SHARING_PROVED)
 			return error_set(err, OCF_ERR_INSTALLED, ENOENT, "it does not share %s",
 					 json_get_string(json_object_array_get_idx(disks, i),
 							 "path"));
@@ -139,6 +133,7 @@ static int sort_disks(struct plan *plan, const struct conversion *offered, struc
 {
 	struct json_object *disks = json_object_object_get(plan->request, "disks");
 	const bool copy_all = plan->cib && get_option(plan, "vg");
+	const bool has_storage = get_option(plan, "vg") || get_option(plan, "pool");
 	struct conversion *conv = plan->conv;
 	unsigned int next = 0;
 
@@ -146,14 +141,24 @@ static int sort_disks(struct plan *plan, const struct conversion *offered, struc
 		struct json_object *disk = json_object_array_get_idx(disks, i);
 		const char *target = json_get_string(disk, "target");
 		const struct domxml_disk *live = definition_find_disk(plan->live, target);
+		const enum sharing sharing = sharing_check(disk);
+		/* The same address may be another server in this host's network. */
+		const bool in_doubt = sharing == SHARING_UNKNOWN || sharing == SHARING_SAME_ADDRESS;
 		const struct convert_disk *copy = NULL;
 
 		for (unsigned int j = 0; j < offered->ndisks; j++)
 			if (strcmp(offered->disks[j].target, target) == 0 && live &&
 			    !live->shareable)
 				copy = &offered->disks[j];
-		if (has_disk(disk) && !(copy && copy_all)) {
+		if (sharing == SHARING_PROVED && !(copy && copy_all)) {
 			json_object_array_add(plan->shared, json_object_get(disk));
+		} else if (in_doubt &&
+			   (!copy || (json_get_bool(disk, "is_network") && !has_storage))) {
+			return error_set(err, OCF_ERR_CONFIGURED, ENODATA,
+					 "%s: nothing proves that %s is the same disk here; if it "
+					 "is, add --assume-shared %s, or else %s",
+					 target, json_get_string(disk, "path"), target,
+					 copy ? "--vg or --pool to copy it" : "detach it");
 		} else if (!copy || next == DRBD_MAX_VOLUMES) {
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "%s: %s is not shared with this host, and is not the "
@@ -372,19 +377,19 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 	g_autoptr(GString) nodes = g_string_new(NULL);
 	struct cross_record *record = &plan->end->record;
 	struct conversion *conv = plan->conv;
-	g_autofree char *proof = NULL, *params = take_ptr(conv->params);
+	g_autofree char *params = take_ptr(conv->params);
+	struct json_object *offer = NULL;
 	g_auto(GStrv) others = NULL;
 	int r = cross_list_nodes(plan->opts.deadline, conv->node, &others, err);
 
 	if (r < 0)
 		return r;
 	if (conv->ndisks > 0) {
-		struct json_object *disk = json_object_new_object();
+		struct domxml_disk disk = { .type = "file" };
 
-		proof = sharing_begin(conv->disks[0].dest, record->id);
-		json_add_string(disk, "path", conv->disks[0].dest);
-		json_add_string(disk, "proof", proof);
-		json_object_array_add(plan->shared, disk);
+		g_strlcpy(disk.source, conv->disks[0].dest, sizeof disk.source);
+		offer = sharing_begin(&disk, record->id, NULL);
+		json_object_array_add(plan->shared, offer);
 	}
 	json_add_string(args, "xml", conv->xml);
 	json_add(args, "disks", json_object_get(plan->shared));
@@ -403,8 +408,8 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 			r = 0;
 		}
 	}
-	if (proof)
-		sharing_end(conv->disks[0].dest, proof);
+	if (offer)
+		sharing_end(offer);
 	g_strlcpy(record->nodes, nodes->str, sizeof record->nodes);
 	conv->params = layout_param(plan->params, "peers")
 			       ? take_ptr(params)

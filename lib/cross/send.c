@@ -8,9 +8,9 @@
 #include "lib/convert/definition.h"
 #include "lib/cross/cross_priv.h"
 #include "lib/cross/networks.h"
-#include "lib/cross/sharing.h"
 #include "lib/drbd/drbd.h"
 #include "lib/node/session.h"
+#include "lib/node/sharing.h"
 #include "lib/operate/host.h"
 #include "lib/operate/state.h"
 #include "lib/owner/disk.h"
@@ -44,11 +44,8 @@ struct sender {
 
 static void end_proofs(struct sender *sender)
 {
-	for (size_t i = 0; i < json_array_length(sender->disks); i++) {
-		struct json_object *disk = json_object_array_get_idx(sender->disks, i);
-
-		sharing_end(json_get_string(disk, "path"), json_get_string(disk, "proof"));
-	}
+	for (size_t i = 0; i < json_array_length(sender->disks); i++)
+		sharing_end(json_object_array_get_idx(sender->disks, i));
 }
 
 static void sender_clear(struct sender *sender)
@@ -267,19 +264,11 @@ static void begin_proofs(struct sender *sender)
 	const struct domxml *def = sender->end.guest.def;
 
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
-		const bool is_network = strcmp(disk->type, "network") == 0;
-		g_autofree char *proof = NULL;
 		struct json_object *obj;
 
-		if (disk->readonly || !disk->source[0])
+		if (!sharing_is_needed(disk))
 			continue;
-		proof = is_network ? g_strdup("")
-				   : sharing_begin(disk->source, sender->end.record.id);
-		obj = json_object_new_object();
-		json_add_string(obj, "target", disk->target);
-		json_add_string(obj, "path", disk->source);
-		json_add_string(obj, "proof", proof);
-		json_add(obj, "is_network", json_object_new_boolean(is_network));
+		obj = sharing_begin(disk, sender->end.record.id, sender->request->assume_shared);
 		json_add(obj, "allocated", json_object_new_uint64(get_allocation(disk)));
 		json_object_array_add(sender->disks, obj);
 	}

@@ -25,6 +25,14 @@ static int parse_disk_source(const xmlNode *node, struct domxml_disk *disk, stru
 		strcpy(disk->type, "file");
 	if (strcmp(disk->type, "volume") == 0)
 		xml_prop(xml_child(node, "source"), "pool", disk->pool, sizeof disk->pool, NULL);
+	if (strcmp(disk->type, "network") == 0) {
+		const xmlNode *host = xml_xpath_node(node, "source/host");
+
+		xml_prop(xml_child(node, "source"), "protocol", disk->protocol,
+			 sizeof disk->protocol, NULL);
+		xml_prop(host, xml_prop_is(host, "transport", "unix") ? "socket" : "name",
+			 disk->server, sizeof disk->server, NULL);
+	}
 	for (size_t i = 0; i < G_N_ELEMENTS(attrs); i++)
 		if (strcmp(disk->type, attrs[i][0]) == 0)
 			return xml_prop(xml_child(node, "source"), attrs[i][1], disk->source,

@@ -27,6 +27,8 @@ struct domxml_disk {
 	char bus[16]; /* virtio, ide, ...; if not given, libvirt's default for the target */
 	char source[512]; /* dev=, file=, name=, ..., as the type says; "" for an empty drive */
 	char pool[NAME_SIZE]; /* of type volume, else "" */
+	char protocol[16]; /* of type network, else "" */
+	char server[256]; /* its first host: a name, an address or a socket's path; or "" */
 	char target[32]; /* vda */
 	char format[16]; /* driver type=; raw if not given: libvirt does not probe */
 	bool readonly, shareable, backing; /* backing: a <backingStore> with content */

@@ -208,7 +208,8 @@ tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/node/test_certificate \
 	tests/unit/node/test_libvirt_conf \
-	tests/unit/node/test_lvm_filter
+	tests/unit/node/test_lvm_filter \
+	tests/unit/node/test_sharing
 
 UNIT_TESTS += \
 	tests/unit/operate/test_adoption \
@@ -224,8 +225,7 @@ UNIT_TESTS += \
 
 UNIT_TESTS += \
 	tests/unit/cross/test_networks \
-	tests/unit/cross/test_protocol \
-	tests/unit/cross/test_sharing
+	tests/unit/cross/test_protocol
 
 UNIT_TESTS += \
 	tests/unit/ferryd/test_admit \

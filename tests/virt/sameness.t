@@ -6,6 +6,8 @@
 set -u
 # shellcheck source=tests/virt/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
+# shellcheck source=tests/agents.sh
+. "$srcdir/tests/agents.sh"
 for tool in sshd ssh ssh-keygen nsenter qemu-img qemu-nbd jq; do
 	needs $tool "sameness of disks and hosts" || tap_end
 done
@@ -117,5 +119,77 @@ lacks "no hint advises --discard" --discard
 gives "--force keeps the guest" 0 "is complete" ferry2 recover vm1 --force
 on2 virsh -q destroy vm1 >/dev/null
 on2 virsh -q undefine vm1 >/dev/null
+
+# --- The disks of a cross-cluster migration
+nbd() { disk network "<source protocol='nbd'><host $1/></source>"; }
+set -- qemu-nbd --fork --persistent --shared=0 --format=raw
+truncate -s 1M /srv/local/named.img
+{ "$@" /srv/local/vm1.img && "$@" -p 10810 -x vm1 /srv/local/named.img; } >"$tmp/output" 2>&1 ||
+	bail_out "the NBD servers start" "$(cat "$tmp/output")"
+set -- ferry migrate vm1 --to-cluster node2 --dry-run
+
+start "$(image /srv/shared/vm1.img)"
+gives "an image that both hosts see is not copied" 0 "vda: /srv/shared/vm1.img is shared" "$@"
+start "$(nbd "name='localhost'" | sed "s/'nbd'/& name='vm1'/; s/<host/& port='10810'/")"
+gives "an export of localhost is copied" 0 "/vm1 -> /var/lib/libvirt/images/" "$@"
+start "$(nbd "name='localhost'")"
+gives "so is one without a name, whatever the administrator says" 0 " -> /var/lib/libvirt/images/" \
+	"$@" --assume-shared vda
+start "$(nbd "name='192.0.2.1'")"
+gives "another server needs the administrator's word" 6 "add --assume-shared vda" "$@"
+gives "with that, it is shared" 0 "vda: nbd://192.0.2.1/ is shared" "$@" --assume-shared vda
+on2 virsh -q pool-create-as images dir --target /var/lib/libvirt/images >/dev/null
+gives "with --pool, it is copied" 0 " -> /var/lib/libvirt/images/" "$@" --pool images
+virsh destroy vm1 >/dev/null
+
+# --- ferry configure
+install_agents /usr/lib/ocf/resource.d/ferry "$builddir" || exit 99
+crm_attribute -n maintenance-mode -v true
+cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
+# configure DISK [OPTION]...
+configure() {
+	domain_xml vm1 "$1" >/etc/ferry/vm1.xml
+	shift
+	ferry configure vm1 --apply --dry-run --params migration_transport=tcp "$@"
+}
+added="Would add resources: vm1"
+
+gives "a shared image is accepted" 0 "$added" configure "$(image /srv/shared/vm1.img)"
+gives "a copy on each node is refused" 6 "/srv/local/vm1.img is another disk on node2" \
+	configure "$(image /srv/local/vm1.img)"
+gives "whatever the administrator says" 6 "is another disk on node2" \
+	configure "$(image /srv/local/vm1.img)" --assume-shared vda
+truncate -s 1M /srv/local/only.img
+gives "so is an image that only this node has" 6 "only.img is not on node2" \
+	configure "$(image /srv/local/only.img)"
+gives "unless a resource provides it" 0 "$added" \
+	configure "$(image /srv/local/only.img)" --assume-shared vda
+
+for name in shared local; do
+	set -- virsh -q pool-create-as $name dir --target /srv/$name
+	{ "$@" && on2 "$@"; } >/dev/null
+done
+volume() { disk volume "<source pool='$1' volume='vm1.img'/>"; }
+gives "a volume of a shared pool is accepted" 0 "$added" configure "$(volume shared)"
+gives "one of a local pool is refused" 6 "is another disk on node2" configure "$(volume local)"
+
+gives "a server that has one address for both nodes is accepted" 0 "$added" \
+	configure "$(nbd "name='192.0.2.1'")"
+gives "localhost is refused" 6 "is another disk on node2" configure "$(nbd "name='localhost'")"
+for run in env on2; do $run ip address add 198.51.100.1/32 dev lo; done
+gives "so is any other address that each node has for itself" 6 "is another disk on node2" \
+	configure "$(nbd "name='198.51.100.1'")"
+echo '192.0.2.8 nas' >>/etc/hosts
+on2 sh -c 'echo 192.0.2.9 nas >>/etc/hosts'
+gives "a name with another address on each node is no proof" 6 "add --assume-shared vda" \
+	configure "$(nbd "name='nas'")"
+
+on2 ip link set eth0 down
+gives "a node that does not answer has proved nothing" 6 "nothing proves" \
+	configure "$(image /srv/shared/vm1.img)"
+gives "the administrator's word replaces its answer" 0 "$added" \
+	configure "$(image /srv/shared/vm1.img)" --assume-shared vda
+on2 ip link set eth0 up
+silent "no proof is left behind" "$(find /srv -name '*.ferry-*')"
 
 tap_end

@@ -52,6 +52,14 @@ before=$(configuration)
 
 ferry "$to" status web
 expect_result "other commands point to adopt" 6 "web is a VirtualDomain resource; see ferry adopt"
+copy='<disk><source file="/root/copy.img"/><target dev="vdb"/></disk>'
+for node in $DATA_NODES; do
+	on "$node" "truncate -s 1M /root/copy.img &&
+		sed -i.old 's,</devices>,$copy&,' /etc/ferry/vm3.xml"
+done
+ferry "$to" adopt web --force --yes
+expect_result "a copy of a disk on each node is refused" 6 "vdb: /root/copy.img is another disk"
+for node in $DATA_NODES; do on "$node" 'mv /etc/ferry/vm3.xml.old /etc/ferry/vm3.xml'; done
 ferry "$to" adopt web --yes
 expect_result "a setting without an equivalent is named" 6 "migrate_options='--unsafe' has no equiv"
 expect_result "... beside the plan" 6 "web: delete params migrate_options=--unsafe"

@@ -16,7 +16,8 @@ for node in $NODES; do
 	on "$node" "modprobe loop && losetup /dev/loop7 $FERRY_LAB_DIR/san.img"
 	xen_xml vm2 /dev/loop7 | on -i "$node" 'mkdir -p /etc/ferry && cat >/etc/ferry/vm2.xml'
 done
-ferry node1 configure vm2 --apply \
+# A loop device has no WWID.
+ferry node1 configure vm2 --apply --assume-shared xvda \
 	--params "'hypervisor=xen:///system migration_transport=tcp stop_mode=checkpoint'"
 expect_result "ferry configure adds the guest" 0
 scale_configured_timeouts vm2
