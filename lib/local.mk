@@ -379,6 +379,10 @@ libferry_a_SOURCES += \
 	lib/storage/gate_handoff.h \
 	lib/storage/gate_start.c \
 	lib/storage/gate_start.h \
+	lib/storage/lvm_filter.c \
+	lib/storage/lvm_filter.h \
+	lib/storage/lvm_scan.c \
+	lib/storage/lvm_scan.h \
 	lib/storage/peers.c \
 	lib/storage/shared.c \
 	lib/storage/storage.c \
@@ -455,8 +459,6 @@ libferry_a_SOURCES += \
 	lib/node/drbd_secret.h \
 	lib/node/libvirt_conf.c \
 	lib/node/libvirt_conf.h \
-	lib/node/lvm_filter.c \
-	lib/node/lvm_filter.h \
 	lib/node/session.c \
 	lib/node/session.h \
 	lib/node/setup.c \

@@ -7,9 +7,11 @@
 #include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
+#include "lib/storage/lvm_scan.h"
 #include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/validate.h"
 #include "lib/vm/endpoint.h"
@@ -67,6 +69,7 @@ void vm_validate(const struct vm_opts *opts, int level, struct findings *finding
 	const struct storage_driver *storage = storage_driver(opts);
 	vm_autoctx struct vm_ctx vm = { .opts = opts, .guest.owner_minor = -1 };
 	ferry_autofree struct domxml *def = NULL;
+	struct ferry_error warning = FERRY_ERROR_INIT;
 	struct endpoint local;
 
 	storage->check_params(opts, findings);
@@ -89,6 +92,8 @@ void vm_validate(const struct vm_opts *opts, int level, struct findings *finding
 	keyring_check(findings_next(findings));
 	if (def)
 		vm_xml_validate_files(opts, def, !storage->drbd_only, findings);
+	if (def && lvm_scan_check(def, opts->deadline, &warning) < 0)
+		log_warning("%s", warning.text);
 	if (def && vm.conn)
 		virt_validate(vm.conn, def, vm.xml, vm.xml_len, findings);
 	if (opts->hypervisor) /* the address to which other nodes would migrate the guest */

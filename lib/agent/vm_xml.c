@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/storage/lvm_scan.h"
 #include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
@@ -104,9 +105,11 @@ int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 }
 
 void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
-		      const struct vm_xml_guest *guest, struct findings *findings)
+		      const struct vm_xml_guest *guest, struct findings *findings,
+		      struct ferry_error *warning)
 {
 	vm_xml_validate_files(opts, guest->def, guest->has_disks, findings);
 	virt_validate(conn, guest->def, guest->xml, strlen(guest->xml), findings);
 	virt_validate_cpu(conn, guest->live_xml, findings_next(findings));
+	lvm_scan_check(guest->def, opts->deadline, warning);
 }

@@ -92,8 +92,8 @@ static int check_node(struct json_object *args, struct json_object *reply,
 			return error_set(err, OCF_ERR_INSTALLED, ENOENT, "it does not share %s",
 					 json_get_string(json_object_array_get_idx(disks, i),
 							 "path"));
-	vm_xml_preflight(&(struct vm_opts){ 0 }, conn,
-			 &(struct vm_xml_guest){ def, xml, xml, false }, &findings);
+	vm_xml_preflight(&(struct vm_opts){ .deadline = deadline }, conn,
+			 &(struct vm_xml_guest){ def, xml, xml, false }, &findings, NULL);
 	return findings_report(&findings, err);
 }
 

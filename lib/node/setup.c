@@ -10,8 +10,9 @@
 
 #include "lib/node/certificate.h"
 #include "lib/node/libvirt_conf.h"
-#include "lib/node/lvm_filter.h"
 #include "lib/node/tls.h"
+#include "lib/storage/lvm_filter.h"
+#include "lib/storage/lvm_scan.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
@@ -21,7 +22,6 @@
 
 #define LVM_CONF "/etc/lvm/lvm.conf"
 #define LVM_LOCAL_CONF "/etc/lvm/lvmlocal.conf"
-#define LVM_DEVICES_FILE "/etc/lvm/devices/system.devices"
 #define APPARMOR_PROFILE "/etc/apparmor.d/abstractions/libvirt-qemu"
 #define APPARMOR_LOCAL "/etc/apparmor.d/local/abstractions/libvirt-qemu"
 #define APPARMOR_INCLUDE "<abstractions/libvirt-qemu.d/ferry>"
@@ -193,21 +193,6 @@ static int check_drbd(struct host *host, struct ferry_error *err)
 	return 0;
 }
 
-static int read_lvm_settings(const struct host *host, char **ret_settings, struct ferry_error *err)
-{
-	const char *const argv[] = { "lvmconfig", "--typeconfig=full", "devices", NULL };
-
-	return run_checked(argv, host->deadline, ret_settings, err);
-}
-
-static bool has_lvm_filter(const char *settings)
-{
-	const char *begin = strstr(settings, "global_filter=");
-	g_autofree char *line = begin ? g_strndup(begin, strcspn(begin, "\n")) : NULL;
-
-	return line && lvm_filter_is_complete(line);
-}
-
 static bool sets_lvm_filter(const char *path)
 {
 	g_autofree char *text = NULL, *edited = NULL;
@@ -243,18 +228,14 @@ static int check_lvm(struct host *host, struct ferry_error *err)
 				     "hide; set LVM's global_filter by hand: see ferry-host(7)";
 	static const char accepts_all[] = "LVM's global_filter has \"a|.*|\", which accepts a "
 					  "rejected device by its other names; remove that pattern";
-	g_autofree char *settings = NULL;
-	int r;
+	struct lvm_scan scan;
+	int r = lvm_scan_read(host->deadline, &scan, err);
 
-	if (!is_installed("lvmconfig"))
-		return 0;
-	r = read_lvm_settings(host, &settings, err);
-	if (r < 0 || (strstr(settings, "use_devicesfile=1") && exists(LVM_DEVICES_FILE)))
+	if (r < 0)
 		return r;
-	if (sets_lvm_filter(lvm_filter_file()) &&
-	    g_regex_match_simple("global_filter=.*\"a.\\.\\*.\"", settings, 0, 0))
+	if (scan.accepts_all && sets_lvm_filter(lvm_filter_file()))
 		add_warning(host, accepts_all);
-	if (has_lvm_filter(settings))
+	if (!scan.lacks_filter)
 		return 0;
 	if (has_logical_volume_on_drbd())
 		return error_set(err, OCF_ERR_CONFIGURED, EBUSY, "%s", in_use);
@@ -263,7 +244,8 @@ static int check_lvm(struct host *host, struct ferry_error *err)
 
 static int apply_lvm(struct host *host, struct ferry_error *err)
 {
-	g_autofree char *text = NULL, *edited = NULL, *settings = NULL;
+	g_autofree char *text = NULL, *edited = NULL;
+	struct lvm_scan scan;
 	const char *path = lvm_filter_file();
 	int r = read_config(path, &text, err);
 
@@ -273,7 +255,7 @@ static int apply_lvm(struct host *host, struct ferry_error *err)
 	if (!edited)
 		edited = lvm_filter_append(text);
 	r = write_config(path, edited, err);
-	if (r < 0 || (read_lvm_settings(host, &settings, NULL) == 0 && has_lvm_filter(settings)))
+	if (r < 0 || (lvm_scan_read(host->deadline, &scan, NULL) == 0 && !scan.lacks_filter))
 		return r;
 	r = write_config(path, text, err);
 	if (r < 0)

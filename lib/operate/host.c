@@ -133,13 +133,17 @@ const struct node_op host_op_check_source = { "check-source", check_source };
 /* A live migration creates the domain from the source's XML, not from this node's file. */
 static void check_incoming(struct host_check *check, struct virt_conn *conn, const char *xml)
 {
-	const struct vm_opts opts = { .gate = layout_param(check->params, "gate") };
+	const struct vm_opts opts = { .gate = layout_param(check->params, "gate"),
+				      .deadline = check->deadline };
+	struct ferry_error warning = FERRY_ERROR_INIT;
 	struct findings findings = FINDINGS_INIT;
 	g_autofree struct domxml *def = NULL;
 
 	if (domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0)
 		vm_xml_preflight(&opts, conn, &(struct vm_xml_guest){ def, xml, xml, !opts.gate },
-				 &findings);
+				 &findings, &warning);
+	if (warning.code)
+		add_message(check, LOG_LEVEL_WARNING, warning.text);
 	for (size_t i = 0; findings_get(&findings, i); i++)
 		add_message(check, LOG_LEVEL_ERROR, findings_get(&findings, i)->text);
 }

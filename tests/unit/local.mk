@@ -150,6 +150,7 @@ UNIT_TESTS += \
 UNIT_TESTS += \
 	tests/unit/storage/test_handoff \
 	tests/unit/storage/test_handoff_interrupted \
+	tests/unit/storage/test_lvm_filter \
 	tests/unit/storage/test_peers \
 	tests/unit/storage/test_storage \
 	tests/unit/storage/test_takeover
@@ -208,7 +209,6 @@ tests_unit_agent_test_vm_stop_LDFLAGS = $(call wrap, \
 UNIT_TESTS += \
 	tests/unit/node/test_certificate \
 	tests/unit/node/test_libvirt_conf \
-	tests/unit/node/test_lvm_filter \
 	tests/unit/node/test_sharing
 
 UNIT_TESTS += \

@@ -13,6 +13,8 @@ EXTRA_DIST += tests/virt/runtime
 
 dist_check_SCRIPTS += tests/virt/identity.t tests/virt/sameness.t tests/virt/states.t
 
+dist_check_SCRIPTS += tests/virt/lvm-filter.t
+
 dist_check_SCRIPTS += tests/virt/untrusted.t
 check_PROGRAMS += tests/virt/forge
 

@@ -33,7 +33,8 @@ refused "the UUID" 5 "already has 'twin' with UUID" node1
 on node1 'virsh -q undefine twin' >/dev/null
 cross_migrate node4 node1 --dry-run --json
 is "--dry-run --json has the plan" \
-	"$(echo "$output" | jq -r '[.code, .cluster, .disks[0].destination] | join(" ")')" \
+	"$(echo "$output" | grep -v '^warning: ' |
+		jq -r '[.code, .cluster, .disks[0].destination] | join(" ")')" \
 	"0 true /dev/mapper/ferry-vm1-0"
 none "none of that has changed anything" left_by_rollback node4 node1
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Editing LVM's global_filter. */
 /* Pure: no I/O, no clock. */
-#include "lib/node/lvm_filter.h"
+#include "lib/storage/lvm_filter.h"
 
 #include <glib.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #include <glib.h>
 #include <cmocka.h>
 
-#include "lib/node/lvm_filter.h"
+#include "lib/storage/lvm_filter.h"
 #include "tests/unit/fixture.h"
 
 #define OURS "\"r|^/dev/mapper/ferry-|\", \"r|^/dev/drbd|\""
