@@ -309,6 +309,7 @@ libferry_a_SOURCES += \
 	lib/virt/precopy.h \
 	lib/virt/qemu.c \
 	lib/virt/qemu_priv.h \
+	lib/virt/qemu_tls.h \
 	lib/virt/xen.c \
 	lib/virt/xen_priv.h \
 	lib/virt/qmp.c \

@@ -90,6 +90,14 @@ static int add_host(struct setup *setup, const char *node, struct ferry_error *e
 	return 0;
 }
 
+/* If one node keeps the administrator's CA for migration, the others could not do without it. */
+static void gather_own_migration(struct setup *setup)
+{
+	for (unsigned int i = 0; i < setup->nhosts; i++)
+		if (json_get_bool(setup->hosts[i].credentials, "own_migration"))
+			json_add(setup->args, "own_migration", json_object_new_boolean(true));
+}
+
 static int find_hosts(struct setup *setup, const xmlNode *configuration, struct ferry_error *err)
 {
 	static const char members[] = "nodes/node[not(@type) or @type='member']";
@@ -213,6 +221,7 @@ static int plan(struct setup *setup, struct ferry_error *err)
 {
 	bool needed = false;
 
+	gather_own_migration(setup);
 	for (enum tls_identity i = 0; i < TLS_IDENTITIES; i++) {
 		int r = gather_authorities(setup, i, err);
 

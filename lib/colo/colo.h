@@ -13,7 +13,6 @@
 /* Migration, NBD, and two for each interface. */
 #define COLO_PORTS (2 + 2 * COLO_MAX_INTERFACES)
 
-#define COLO_TLS_DIR "/etc/pki/qemu"
 #define COLO_ATTRIBUTE_PREFIX "ferry-colo-" /* followed by the resource's ID */
 
 /* Strings are borrowed. */

@@ -18,6 +18,7 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
+#include "lib/virt/qemu_tls.h"
 #include "lib/virt/validate.h"
 
 /* 10.0 never enters COLO, 7.2 corrupts its secondary, and monitor_add() needs 11.1. */
@@ -132,7 +133,7 @@ int colo_check_tls(const struct colo_opts *opts, struct ferry_error *err)
 					     "client-key" };
 
 	for (size_t i = 0; opts->tls && i < G_N_ELEMENTS(files); i++) {
-		g_autofree char *path = g_strdup_printf(COLO_TLS_DIR "/%s.pem", files[i]);
+		g_autofree char *path = g_strdup_printf("%s/%s.pem", qemu_tls_dir(), files[i]);
 
 		if (access(path, R_OK) < 0)
 			return error_set(err, OCF_ERR_INSTALLED, errno,

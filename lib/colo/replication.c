@@ -15,6 +15,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
+#include "lib/virt/qemu_tls.h"
 
 /* All that replication adds to QEMU has this prefix, and is found by it to be removed. */
 #define ID "ferry-"
@@ -331,11 +332,11 @@ void colo_qemu_yank(struct colo_qemu *qemu)
 static void add_tls(struct script *s)
 {
 	static const char format[] = "'qom-type':'tls-creds-x509','id':'" ID "tls-%s',"
-				     "'endpoint':'%s','dir':'" COLO_TLS_DIR "','verify-peer':true";
+				     "'endpoint':'%s','dir':'%s','verify-peer':true";
 
 	if (s->opts->tls) {
-		qmp(s, "object-add", format, "server", "server");
-		qmp(s, "object-add", format, "client", "client");
+		qmp(s, "object-add", format, "server", "server", qemu_tls_dir());
+		qmp(s, "object-add", format, "client", "client", qemu_tls_dir());
 	}
 }
 

@@ -189,6 +189,23 @@ bool certificate_is_authority(const char *text)
 	       export_pem(&pair, false, &canonical) >= 0 && strcmp(text, canonical) == 0;
 }
 
+char **certificate_dns_names(const char *certificate)
+{
+	ferry_cleanup(pair_clear) struct pair pair = { 0 };
+	g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+	int r = import_pem(&pair, certificate);
+
+	for (unsigned int i = 0; r >= 0; i++) {
+		char name[1024];
+		size_t size = sizeof name;
+
+		r = gnutls_x509_crt_get_subject_alt_name(pair.crt, i, name, &size, NULL);
+		if (r == GNUTLS_SAN_DNSNAME)
+			g_strv_builder_add(names, name);
+	}
+	return g_strv_builder_end(names);
+}
+
 int certificate_dn(const char *certificate, char **ret_dn, struct ferry_error *err)
 {
 	ferry_cleanup(pair_clear) struct pair pair = { 0 };

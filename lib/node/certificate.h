@@ -36,5 +36,8 @@ bool certificate_is_current(const char *certificate, char *const *names, int64_t
 /* Whether TEXT is one CA certificate as credentials_issue() formats it, and nothing else. */
 bool certificate_is_authority(const char *text);
 
+/* Its alternative names of the type DNS, if any. The caller frees the result with g_strfreev(). */
+char **certificate_dns_names(const char *certificate);
+
 /* Get the subject's DN as libvirt formats it, which the caller frees. Returns 0 or -EINVAL. */
 int certificate_dn(const char *certificate, char **ret_dn, struct ferry_error *err);

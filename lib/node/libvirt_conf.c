@@ -97,8 +97,8 @@ static char *with_header(const char *line)
 	return g_strdup_printf(HEADER "%s\n%s\n", sum, line);
 }
 
-/* Where our header and list begin, or the end of TEXT. *RET_LEN is their length. */
-static const char *find_ours(const char *text, size_t *ret_len)
+/* Where our header and setting NAME begin, or the end of TEXT. *RET_LEN is their length. */
+static const char *find_ours(const char *text, const char *name, size_t *ret_len)
 {
 	for (const char *p = strstr(text, HEADER); p; p = strstr(p + 1, HEADER)) {
 		const char *newline = strchr(p, '\n');
@@ -108,7 +108,7 @@ static const char *find_ours(const char *text, size_t *ret_len)
 			continue;
 		line = g_strndup(newline + 1, strcspn(newline + 1, "\n"));
 		ours = with_header(line);
-		if (g_str_has_prefix(p, ours)) {
+		if (g_str_has_prefix(p, ours) && token_is(next_token(line), name)) {
 			*ret_len = strlen(ours);
 			return p;
 		}
@@ -117,24 +117,30 @@ static const char *find_ours(const char *text, size_t *ret_len)
 	return text + strlen(text);
 }
 
-char *libvirt_conf_set_dn_list(const char *text, char *const *dns)
+char *libvirt_conf_set(const char *text, const char *name, const char *value)
 {
 	size_t len;
-	const char *old = find_ours(text, &len);
+	const char *old = find_ours(text, name, &len);
 	GString *edited = g_string_new_len(text, old - text);
 
-	if (dns) {
-		g_autoptr(GString) line = g_string_new(LIBVIRT_CONF_DN_LIST " = [");
-		g_autofree char *ours = NULL;
+	if (value) {
+		g_autofree char *line = g_strdup_printf("%s = %s", name, value);
+		g_autofree char *ours = with_header(line);
 
-		for (size_t i = 0; dns[i]; i++)
-			g_string_append_printf(line, "%s \"%s\"", i > 0 ? "," : "", dns[i]);
-		g_string_append(line, " ]");
-		ours = with_header(line->str);
 		if (old > text && old[-1] != '\n')
 			g_string_append_c(edited, '\n');
 		g_string_append(edited, ours);
 	}
 	g_string_append(edited, old + len);
 	return g_string_free(edited, false);
+}
+
+char *libvirt_conf_set_dn_list(const char *text, char *const *dns)
+{
+	g_autoptr(GString) list = g_string_new("[");
+
+	for (size_t i = 0; dns && dns[i]; i++)
+		g_string_append_printf(list, "%s \"%s\"", i > 0 ? "," : "", dns[i]);
+	g_string_append(list, " ]");
+	return libvirt_conf_set(text, LIBVIRT_CONF_DN_LIST, dns ? list->str : NULL);
 }

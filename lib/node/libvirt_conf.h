@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reading libvirtd.conf and qemu.conf, and keeping a tls_allowed_dn_list in the former; libvirt has
- * no drop-in files. Sources: libvirt's src/util/virconf.c and src/rpc/virnettlscontext.c.
+ * Reading libvirtd.conf and qemu.conf, and keeping settings in them; libvirt has no drop-in files.
+ * Sources: libvirt's src/util/virconf.c and src/rpc/virnettlscontext.c.
  */
 #pragma once
 
@@ -19,8 +19,11 @@ char **libvirt_conf_get(const char *text, const char *name);
 bool libvirt_conf_can_list(const char *dn);
 
 /*
- * TEXT with a list of DNS, which must satisfy libvirt_conf_can_list(), or without one if DNS is
- * NULL. This replaces a list that it has written before and that nobody has edited; all other text
- * is kept. The caller frees the result.
+ * TEXT with the setting NAME = VALUE, or without it if VALUE is NULL. VALUE is one line, with its
+ * quotes. This replaces a setting that it has written before and that nobody has edited; all other
+ * text is kept. The caller frees the result.
  */
+char *libvirt_conf_set(const char *text, const char *name, const char *value);
+
+/* Likewise for the list of DNS, which may be NULL, and must satisfy libvirt_conf_can_list(). */
 char *libvirt_conf_set_dn_list(const char *text, char *const *dns);

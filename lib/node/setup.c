@@ -18,6 +18,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
+#include "lib/virt/qemu_tls.h"
 #include "lib/virt/virt.h"
 
 #define LVM_CONF "/etc/lvm/lvm.conf"
@@ -27,6 +28,8 @@
 #define APPARMOR_INCLUDE "<abstractions/libvirt-qemu.d/ferry>"
 #define HOOK "/etc/libvirt/hooks/qemu.d/ferry"
 #define QEMU_CONF "/etc/libvirt/qemu.conf"
+#define MIGRATE_CERT_DIR "migrate_tls_x509_cert_dir"
+#define MIGRATE_VERIFY "migrate_tls_x509_verify"
 #define SHUTDOWN_TARGET "virt-guest-shutdown.target"
 
 #define CONFIG_MAX (4 * 1024 * 1024)
@@ -57,6 +60,8 @@ struct host {
 	char *peers[TLS_IDENTITIES]; /* the other nodes' CAs; NULL if the files are not ours */
 	bool new_certificates[TLS_IDENTITIES];
 	char *new_config; /* the listener's, if it has to change */
+	char *new_qemu_config; /* likewise */
+	bool has_qemu_settings; /* Ferry's, in qemu.conf */
 	const struct daemon *restarted;
 };
 
@@ -65,6 +70,7 @@ static void host_clear(struct host *host)
 	for (size_t i = 0; i < TLS_IDENTITIES; i++)
 		g_free(host->peers[i]);
 	g_free(host->new_config);
+	g_free(host->new_qemu_config);
 }
 
 /* The result of a check that has found something to change. */
@@ -398,24 +404,60 @@ static bool has_setting(const char *config, const char *name)
 	return value;
 }
 
-/* The same for migrate_tls_x509_NAME in qemu.conf, whose default is default_tls_x509_NAME. */
-static bool migration_setting_differs(const char *config, const char *name, const char *usual)
+/* CONFIG without what Ferry has put into qemu.conf. The caller frees it. */
+static char *without_qemu_settings(const char *config)
 {
-	g_autofree char *specific = g_strconcat("migrate_tls_x509_", name, NULL);
-	g_autofree char *general = g_strconcat("default_tls_x509_", name, NULL);
+	g_autofree char *half = libvirt_conf_set(config, MIGRATE_CERT_DIR, NULL);
 
-	return setting_differs(config, has_setting(config, specific) ? specific : general, usual);
+	return libvirt_conf_set(half, MIGRATE_VERIFY, NULL);
 }
 
-/* libvirt cannot give QEMU a list of DNs, so only the CA decides whom QEMU admits. */
+/* Whether the administrator's settings in qemu.conf name certificates just for migration. */
+static bool has_own_migration_certificates(const char *theirs)
+{
+	return setting_differs(theirs, MIGRATE_CERT_DIR, tls_qemu_dir()) ||
+	       has_setting(theirs, "migrate_tls_x509_secret_uuid");
+}
+
+static void set_qemu_setting(char **config, const char *name, const char *value)
+{
+	g_autofree char *old = *config;
+
+	*config = libvirt_conf_set(old, name, value);
+}
+
+/* The value that MIGRATE_CERT_DIR needs beside the administrator's settings, or NULL. */
+static char *choose_cert_dir(struct host *host, const char *theirs)
+{
+	static const char foreign[] =
+		"QEMU's migration port admits every certificate of your CA; "
+		"use one that signs only for this cluster, or remove your "
+		"migrate_tls_x509 settings from every node's " QEMU_CONF ", and run this again";
+	const char *dir = tls_qemu_dir();
+
+	if (!host->peers[TLS_QEMU] || json_get_bool(host->args, "own_migration")) {
+		add_warning(host, foreign);
+		return NULL;
+	}
+	if (has_setting(theirs, MIGRATE_CERT_DIR) ||
+	    (strcmp(dir, QEMU_TLS_DIR) == 0 &&
+	     !setting_differs(theirs, "default_tls_x509_cert_dir", dir)))
+		return NULL;
+	return g_strdup_printf("\"%s\"", dir);
+}
+
+/*
+ * libvirt cannot give QEMU a list of DNs, so only the CA decides whom QEMU admits. Migrations get
+ * Ferry's CAs, whatever the administrator's defaults are for consoles and disks.
+ */
 static int check_qemu_clients(struct host *host, struct ferry_error *err)
 {
-	static const char unverified[] = "QEMU's migration port admits anyone; set "
-					 "migrate_tls_x509_verify = 1 in " QEMU_CONF;
-	static const char foreign[] = "QEMU's ports for migration and COLO admit every certificate "
-				      "of your CA; use one that signs only for this cluster, or "
-				      "let Ferry make QEMU's certificates: see ferry(8)";
-	g_autofree char *config = NULL;
+	static const char unverified[] =
+		"QEMU's migration port admits anyone; set " MIGRATE_VERIFY " = 1 in " QEMU_CONF;
+	static const char first[] = "QEMU will migrate by TLS only within this cluster; to keep "
+				    "your CA for that, set " MIGRATE_CERT_DIR " in " QEMU_CONF;
+	g_autofree char *config = NULL, *theirs = NULL, *edited = NULL, *dir = NULL;
+	bool verify;
 	int r;
 
 	if (!hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
@@ -423,11 +465,28 @@ static int check_qemu_clients(struct host *host, struct ferry_error *err)
 	r = read_config(QEMU_CONF, &config, err);
 	if (r < 0)
 		return r;
-	if (migration_setting_differs(config, "verify", "1"))
+	theirs = without_qemu_settings(config);
+	if (setting_differs(theirs, MIGRATE_VERIFY, "1"))
 		add_warning(host, unverified);
-	if (!host->peers[TLS_QEMU] || migration_setting_differs(config, "cert_dir", TLS_QEMU_DIR))
-		add_warning(host, foreign);
-	return 0;
+	verify = !has_setting(theirs, MIGRATE_VERIFY) &&
+		 setting_differs(theirs, "default_tls_x509_verify", "1");
+	dir = choose_cert_dir(host, theirs);
+	if (dir && !has_setting(config, MIGRATE_CERT_DIR))
+		add_warning(host, first);
+	host->has_qemu_settings = dir || verify;
+
+	edited = g_strdup(config);
+	set_qemu_setting(&edited, MIGRATE_CERT_DIR, dir);
+	set_qemu_setting(&edited, MIGRATE_VERIFY, verify ? "1" : NULL);
+	if (strcmp(edited, config) == 0)
+		return 0;
+	host->new_qemu_config = take_ptr(edited);
+	return needs(host, "update Ferry's settings for migration in %s", QEMU_CONF);
+}
+
+static int apply_qemu_clients(struct host *host, struct ferry_error *err)
+{
+	return write_config(QEMU_CONF, host->new_qemu_config, err);
 }
 
 static const char *listener_config(const struct host *host)
@@ -651,6 +710,24 @@ static int apply_enabled(struct host *host, struct ferry_error *err)
 	return systemctl(host, "enable", host->listener->tls_socket, err);
 }
 
+/* The daemon reads qemu.conf only when it starts. */
+static int check_driver(struct host *host, struct ferry_error *err)
+{
+	(void)err;
+	if (!host->driver || host->restarted == host->driver)
+		return 0;
+	if (!host->new_qemu_config &&
+	    !(host->has_qemu_settings && runs_since_before(host->driver, QEMU_CONF)))
+		return 0;
+	host->restarted = host->driver;
+	return needs(host, "restart %s (guests keep running)", host->driver->service);
+}
+
+static int apply_driver(struct host *host, struct ferry_error *err)
+{
+	return systemctl(host, "restart", host->driver->service, err);
+}
+
 static int check_hook(struct host *host, struct ferry_error *err)
 {
 	static const char missing[] = HOOK " is missing, so migrations have more downtime";
@@ -688,10 +765,11 @@ static const struct step {
 	{ check_target, apply_target },
 	{ check_libvirt_identity, apply_identities },
 	{ check_qemu_identity, apply_identities },
-	{ check_qemu_clients, NULL },
+	{ check_qemu_clients, apply_qemu_clients },
 	{ check_libvirt_clients, apply_libvirt_clients }, /* before the port is opened */
 	{ check_listener, apply_listener },
 	{ check_enabled, apply_enabled },
+	{ check_driver, apply_driver },
 	{ check_hook, apply_hook },
 };
 
@@ -745,6 +823,19 @@ static void add_client_dn(struct json_object *identity)
 		json_add_string(identity, "dn", dn);
 }
 
+static int add_own_migration(struct json_object *reply, struct ferry_error *err)
+{
+	g_autofree char *config = NULL, *theirs = NULL;
+	int r = read_config(QEMU_CONF, &config, err);
+
+	if (r < 0)
+		return r;
+	theirs = without_qemu_settings(config);
+	json_add(reply, "own_migration",
+		 json_object_new_boolean(has_own_migration_certificates(theirs)));
+	return 0;
+}
+
 static int get_credentials(struct json_object *args, struct json_object *reply,
 			   struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -769,7 +860,7 @@ static int get_credentials(struct json_object *args, struct json_object *reply,
 		if (authority)
 			json_add_string(identity, "authority", authority);
 	}
-	return r;
+	return r < 0 ? r : add_own_migration(reply, err);
 }
 
 static int open_endpoint(void *arg, void *reply, struct ferry_error *err)

@@ -17,12 +17,27 @@
 #include "lib/util/json.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/virt/qemu_tls.h"
 
 #define CLIENT_CERTIFICATE "/etc/pki/libvirt/clientcert.pem"
 #define FILE_MAX (1024 * 1024)
 #define IDENTITY_FILES 5
 
 enum content { CERTIFICATE, KEY, AUTHORITIES };
+
+/* libvirtd gives /var/lib/libvirt/qemu to the user and group of qemu.conf. */
+#define QEMU_IDENTITY(dir) \
+	{ \
+		.name = "QEMU", \
+		.group_of = "/var/lib/libvirt/qemu", \
+		.files = { \
+			{ dir "/server-cert.pem", CERTIFICATE }, \
+			{ dir "/client-cert.pem", CERTIFICATE }, \
+			{ dir "/server-key.pem", KEY }, \
+			{ dir "/client-key.pem", KEY }, \
+			{ dir "/ca-cert.pem", AUTHORITIES }, \
+		}, \
+	}
 
 static const struct identity {
 	const char *name;
@@ -42,19 +57,10 @@ static const struct identity {
 			{ TLS_LIBVIRT_CA_FILE, AUTHORITIES },
 		},
 	},
-	[TLS_QEMU] = {
-		.name = "QEMU",
-		/* libvirtd gives it to the user and group of qemu.conf. */
-		.group_of = "/var/lib/libvirt/qemu",
-		.files = {
-			{ TLS_QEMU_DIR "/server-cert.pem", CERTIFICATE },
-			{ TLS_QEMU_DIR "/client-cert.pem", CERTIFICATE },
-			{ TLS_QEMU_DIR "/server-key.pem", KEY },
-			{ TLS_QEMU_DIR "/client-key.pem", KEY },
-			{ TLS_QEMU_DIR "/ca-cert.pem", AUTHORITIES },
-		},
-	},
+	[TLS_QEMU] = QEMU_IDENTITY(QEMU_TLS_DIR),
 };
+
+static const struct identity qemu_in_subdir = QEMU_IDENTITY(QEMU_TLS_SUBDIR);
 
 static const struct statefile issued = { STATEFILE_LIB "/tls", ".json", name_valid };
 
@@ -87,12 +93,29 @@ static bool is_foreign(const char *path)
 	return strcmp(text, ours) != 0;
 }
 
-const char *tls_foreign_file(enum tls_identity identity)
+static const char *find_foreign(const struct identity *id)
 {
 	for (size_t i = 0; i < IDENTITY_FILES; i++)
-		if (is_foreign(identities[identity].files[i].path))
-			return identities[identity].files[i].path;
+		if (is_foreign(id->files[i].path))
+			return id->files[i].path;
 	return NULL;
+}
+
+const char *tls_qemu_dir(void)
+{
+	return find_foreign(&identities[TLS_QEMU]) ? QEMU_TLS_SUBDIR : qemu_tls_dir();
+}
+
+static const struct identity *get_identity(enum tls_identity identity)
+{
+	if (identity == TLS_QEMU && strcmp(tls_qemu_dir(), QEMU_TLS_SUBDIR) == 0)
+		return &qemu_in_subdir;
+	return &identities[identity];
+}
+
+const char *tls_foreign_file(enum tls_identity identity)
+{
+	return find_foreign(get_identity(identity));
 }
 
 int tls_client_dn(char **ret_dn, struct ferry_error *err)
@@ -132,7 +155,22 @@ static void add_address(GPtrArray *names, const struct sockaddr *address)
 		add_name(names, host);
 }
 
-static int list_names(const char *node, char ***ret_names, struct ferry_error *err)
+/* Migrations may use any name in the administrator's certificate, which Ferry's succeeds. */
+static void add_former_names(GPtrArray *names)
+{
+	static const char path[] = QEMU_TLS_DIR "/server-cert.pem";
+	g_autofree char *pem = NULL;
+	g_auto(GStrv) former = NULL;
+
+	if (!is_foreign(path) || io_read_file(path, FILE_MAX, &pem, NULL) < 0)
+		return;
+	former = certificate_dns_names(pem);
+	for (char **name = former; *name; name++)
+		add_name(names, *name);
+}
+
+static int list_names(enum tls_identity identity, const char *node, char ***ret_names,
+		      struct ferry_error *err)
 {
 	struct ifaddrs *list;
 	GPtrArray *names;
@@ -148,6 +186,8 @@ static int list_names(const char *node, char ***ret_names, struct ferry_error *e
 		    (i->ifa_addr->sa_family == AF_INET || i->ifa_addr->sa_family == AF_INET6))
 			add_address(names, i->ifa_addr);
 	freeifaddrs(list);
+	if (identity == TLS_QEMU)
+		add_former_names(names);
 	g_ptr_array_add(names, NULL);
 	*ret_names = (char **)g_ptr_array_free(names, false);
 	return 0;
@@ -178,7 +218,7 @@ int tls_authority(enum tls_identity identity, const char *node, bool issue, char
 	json_auto struct json_object *record = NULL;
 	g_auto(GStrv) names = NULL;
 	int64_t now = wall_ms() / 1000;
-	int r = list_names(node, &names, err);
+	int r = list_names(identity, node, &names, err);
 
 	if (r < 0)
 		return r;
@@ -229,7 +269,7 @@ static char *format_file(struct json_object *record, enum content content, const
 int tls_install(enum tls_identity identity, const char *peers, bool dry_run,
 		struct ferry_error *err)
 {
-	const struct identity *id = &identities[identity];
+	const struct identity *id = get_identity(identity);
 	const char *foreign = tls_foreign_file(identity);
 	json_auto struct json_object *record = NULL;
 	mode_t key_mode = id->group_of ? 0640 : 0600;

@@ -18,10 +18,12 @@
 enum tls_identity { TLS_LIBVIRT, TLS_QEMU, TLS_IDENTITIES };
 
 #define TLS_LIBVIRT_CA_FILE "/etc/pki/CA/cacert.pem"
-#define TLS_QEMU_DIR "/etc/pki/qemu"
 
 /* "libvirt" or "QEMU" */
 const char *tls_name(enum tls_identity identity);
+
+/* The directory of QEMU's identity. It makes way for the administrator's files. */
+const char *tls_qemu_dir(void);
 
 /* One of the identity's files that tls_install() has not written as it is now, or NULL. */
 const char *tls_foreign_file(enum tls_identity identity);

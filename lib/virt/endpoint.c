@@ -143,7 +143,7 @@ void endpoint_migration_hint(const struct endpoint *endpoint, char *ret_text, si
 	switch (endpoint->transport) {
 	case ENDPOINT_TLS:
 		snprintf(ret_text, size,
-			 "no memory was sent; QEMU uses separate certificates: "
+			 "no memory was sent; run ferry setup, or check QEMU's certificates: "
 			 "/etc/pki/qemu/server-cert.pem on %s must name '%s', ca-cert.pem must be "
 			 "the same CA on both nodes, and the target's ports %u to %u must be "
 			 "open",

@@ -250,11 +250,46 @@ configure "ca_file = \"$tmp/cacert.pem\""
 refused "opening the port for a CA in another file" 6 ca_file
 configure
 
-echo 'default_tls_x509_verify = 0' >>/etc/libvirt/qemu.conf
+conf=/etc/libvirt/qemu.conf
+stock=$(cat $conf)
+settings() { grep ^migrate_tls $conf | paste -sd,; }
 setup
-expect_output "a QEMU that verifies no client is pointed out" "admits anyone"
-echo 'migrate_tls_x509_verify = 1' >>/etc/libvirt/qemu.conf
+is "with Ferry's certificates, qemu.conf is left alone" "$(cat $conf)" "$stock"
+configure 'default_tls_x509_verify = 0'
+setup
+is "migrations verify their clients, whatever the default" "$(settings)" \
+	"migrate_tls_x509_verify = 1"
+configure 'migrate_tls_x509_verify = 0'
+setup
+expect_output "the administrator's choice not to is pointed out" "admits anyone"
+configure "default_tls_x509_cert_dir = \"$tmp\""
+setup
+is "a site's default directory is not used for migrations" "$(settings)" \
+	'migrate_tls_x509_cert_dir = "/etc/pki/qemu"'
+
+configure
 cp "$tmp/cacert.pem" /etc/pki/qemu/ca-cert.pem
+openssl req -x509 -key "$tmp/cakey.pem" -subj /CN=node1 -addext subjectAltName=DNS:alias \
+	-out /etc/pki/qemu/server-cert.pem
+before=$(cat /etc/pki/qemu/*.pem) daemon=$(cat /run/libvirtd.pid)
 setup
-expect_output "so is a site's CA for QEMU" "admit every certificate of your CA"
+is "nor is a site's CA in /etc/pki/qemu" "$? $(settings)" \
+	'0 migrate_tls_x509_cert_dir = "/etc/pki/qemu/ferry"'
+is "whose files are kept" "$(cat /etc/pki/qemu/*.pem)" "$before"
+check "libvirtd has been restarted" test "$(cat /run/libvirtd.pid)" != "$daemon"
+check "and accepts the setting" virsh version
+check "Ferry's certificate has the names of the site's" openssl verify -verify_hostname alias \
+	-CAfile /etc/pki/qemu/ferry/ca-cert.pem /etc/pki/qemu/ferry/server-cert.pem
+setup
+is "that is done once" "$(tail -n 1 "$tmp/output")" "Nothing to do."
+echo 'migrate_tls_x509_cert_dir = "/etc/pki/qemu"' >>$conf
+setup
+is "the administrator's directory for migrations is put into effect" "$(settings)" \
+	'migrate_tls_x509_cert_dir = "/etc/pki/qemu"'
+expect_output "with a warning" "admits every certificate of your CA"
+configure
+cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
+peers "$(reply '{"hypervisor":true,"own_migration":true}')"
+setup
+is "the site's CA is also kept if another node has that setting" "$(cat $conf)" "$stock"
 tap_end
