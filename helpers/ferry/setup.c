@@ -27,8 +27,12 @@ struct host {
 /* A DRBD resource that does not authenticate its nodes yet. */
 struct open_resource {
 	const char *name; /* owned by the CIB */
-	bool needs_secret; /* otherwise its files have one, and only a kernel lacks it */
+	bool needs_options; /* otherwise all files have them, and only a kernel lacks them */
 	bool is_on[CLUSTER_MAX_NODES]; /* by the index of the host */
+	struct secret_option {
+		char value[256]; /* "" if no host has one */
+		bool is_missing[CLUSTER_MAX_NODES];
+	} options[DRBD_SECRET_OPTIONS];
 };
 
 struct setup {
@@ -265,10 +269,37 @@ static int apply(struct setup *setup, struct ferry_error *err)
 
 /* What the nodes have said about one DRBD resource. */
 struct secret_survey {
-	unsigned int configured, answered, foreign; /* numbers of hosts */
+	unsigned int configured, answered; /* numbers of hosts */
 	bool differs, stale;
-	char first[NAME_SIZE]; /* the first host's "secret" */
 };
+
+static void survey_options(struct json_object *reply, unsigned int host,
+			   struct open_resource *resource, struct secret_survey *survey)
+{
+	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++) {
+		const char *value = json_get_string(reply, drbd_secret_keys[i]);
+		struct secret_option *option = &resource->options[i];
+
+		option->is_missing[host] = !value[0];
+		if (!value[0])
+			resource->needs_options = true;
+		else if (!option->value[0])
+			g_strlcpy(option->value, value, sizeof option->value);
+		else if (strcmp(option->value, value) != 0)
+			survey->differs = true;
+	}
+}
+
+/* What a host has is never replaced, and so the others must be able to take it. */
+static bool can_complete(const struct open_resource *resource, const struct secret_survey *survey)
+{
+	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
+		for (unsigned int host = 0; host < CLUSTER_MAX_NODES; host++)
+			if (resource->options[i].is_missing[host] &&
+			    !drbd_secret_can_write(resource->options[i].value))
+				return false;
+	return !survey->differs && survey->answered == survey->configured;
+}
 
 static int survey_secret(struct setup *setup, struct open_resource *resource,
 			 struct secret_survey *survey, struct ferry_error *err)
@@ -276,7 +307,6 @@ static int survey_secret(struct setup *setup, struct open_resource *resource,
 	json_add_string(setup->args, "resource", resource->name);
 	for (unsigned int i = 0; i < setup->nhosts; i++) {
 		json_auto struct json_object *reply = NULL;
-		const char *secret;
 		int r = call(setup, setup->hosts[i].name, &drbd_secret_op_inspect, &reply, err);
 
 		if (r < 0)
@@ -284,16 +314,22 @@ static int survey_secret(struct setup *setup, struct open_resource *resource,
 		resource->is_on[i] = json_get_number(reply, "hosts") > 0;
 		if (!resource->is_on[i])
 			continue;
-		secret = json_get_string(reply, "secret");
-		if (survey->answered++ == 0)
-			g_strlcpy(survey->first, secret, sizeof survey->first);
+		survey->answered++;
 		survey->configured =
 			MAX(survey->configured, (unsigned int)json_get_number(reply, "hosts"));
-		survey->foreign += strcmp(secret, "foreign") == 0;
-		survey->differs |= strcmp(secret, survey->first) != 0;
+		survey_options(reply, i, resource, survey);
 		survey->stale |= json_get_bool(reply, "stale");
 	}
 	return 0;
+}
+
+static const char *describe_change(const struct open_resource *resource)
+{
+	if (!resource->needs_options)
+		return "give the kernel its shared secret";
+	if (resource->options[DRBD_SECRET_TEXT].value[0])
+		return "add its shared-secret or cram-hmac-alg to the files that lack it";
+	return "add a shared secret to its file";
 }
 
 /* A secret that only some of its hosts get would disconnect the others. */
@@ -305,19 +341,17 @@ static int plan_secret(struct setup *setup, const char *name, struct ferry_error
 
 	if (r < 0)
 		return r;
-	resource.needs_secret = survey.differs || !survey.first[0];
-	if (!resource.needs_secret && !survey.stale)
+	if (survey.answered > 0 && !resource.needs_options && !survey.differs && !survey.stale)
 		return 0;
-	if (survey.answered == 0 || survey.answered != survey.configured ||
-	    (resource.needs_secret && survey.foreign > 0)) {
-		log_warning("DRBD resource %s may admit any host; set the same cram-hmac-alg and "
+	if (survey.answered == 0 || !can_complete(&resource, &survey)) {
+		log_warning("DRBD resource %s may admit any host, or refuse its own; set the same "
+			    "cram-hmac-alg and "
 			    "shared-secret on all of its hosts, and run: drbdadm adjust %s",
 			    name, name);
 		return 0;
 	}
 	fprintf(setup->out, "DRBD resource %s:\n  %s (it stays connected)\n", name,
-		resource.needs_secret ? "add a shared secret to its file"
-				      : "give the kernel its shared secret");
+		describe_change(&resource));
 	g_array_append_val(setup->open_resources, resource);
 	return 0;
 }
@@ -335,53 +369,60 @@ static int plan_secrets(struct setup *setup, const xmlNode *configuration, struc
 	return r;
 }
 
-static int call_hosts_of(struct setup *setup, const struct open_resource *resource,
-			 const struct node_op *op, struct ferry_error *err)
+/* Add to one host's file the options that it lacked, or WITHDRAW them again. */
+static int write_options(struct setup *setup, const struct open_resource *resource,
+			 unsigned int host, bool withdraw, struct ferry_error *err)
 {
-	int r = 0;
+	int r;
 
-	json_add_string(setup->args, "resource", resource->name);
-	for (unsigned int i = 0; r == 0 && i < setup->nhosts; i++)
-		if (resource->is_on[i])
-			r = call(setup, setup->hosts[i].name, op, NULL, err);
+	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
+		if (resource->options[i].is_missing[host])
+			json_add_string(setup->args, drbd_secret_keys[i],
+					resource->options[i].value);
+	json_add(setup->args, "withdraw", json_object_new_boolean(withdraw));
+	r = call(setup, setup->hosts[host].name, &drbd_secret_op_write, NULL, err);
+	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
+		json_object_object_del(setup->args, drbd_secret_keys[i]);
 	return r;
 }
 
-/* A host that alone has the secret could not connect again. */
-static void withdraw_secret(struct setup *setup, const struct open_resource *resource)
+static int complete_files(struct setup *setup, struct open_resource *resource,
+			  struct ferry_error *err)
 {
-	json_add_string(setup->args, "secret", "");
-	for (unsigned int i = 0; i < setup->nhosts; i++)
+	char *secret = resource->options[DRBD_SECRET_TEXT].value;
+	char *algorithm = resource->options[DRBD_SECRET_HMAC].value;
+	int r = secret[0] ? 0 : nonce_generate(secret, err);
+
+	if (!algorithm[0])
+		strcpy(algorithm, DRBD_SECRET_ALGORITHM);
+	for (unsigned int i = 0; r == 0 && i < setup->nhosts; i++)
 		if (resource->is_on[i])
-			call(setup, setup->hosts[i].name, &drbd_secret_op_write, NULL, NULL);
+			r = write_options(setup, resource, i, false, err);
+	/* A host that alone has the secret could not connect again. */
+	for (unsigned int i = 0; r < 0 && i < setup->nhosts; i++)
+		if (resource->is_on[i])
+			write_options(setup, resource, i, true, NULL);
+	return r;
 }
 
 /* No kernel gets a secret before all files have it. */
-static int apply_secret(struct setup *setup, const struct open_resource *resource,
+static int apply_secret(struct setup *setup, struct open_resource *resource,
 			struct ferry_error *err)
 {
-	char secret[NONCE_SIZE];
 	int r;
 
-	if (resource->needs_secret) {
-		r = nonce_generate(secret, err);
-		if (r < 0)
-			return r;
-		json_add_string(setup->args, "secret", secret);
-		r = call_hosts_of(setup, resource, &drbd_secret_op_write, err);
-		if (r < 0)
-			withdraw_secret(setup, resource);
-		json_object_object_del(setup->args, "secret");
-		if (r < 0)
-			return r;
-	}
-	return call_hosts_of(setup, resource, &drbd_secret_op_apply, err);
+	json_add_string(setup->args, "resource", resource->name);
+	r = resource->needs_options ? complete_files(setup, resource, err) : 0;
+	for (unsigned int i = 0; r == 0 && i < setup->nhosts; i++)
+		if (resource->is_on[i])
+			r = call(setup, setup->hosts[i].name, &drbd_secret_op_apply, NULL, err);
+	return r;
 }
 
 static int apply_secrets(struct setup *setup, struct ferry_error *err)
 {
 	for (unsigned int i = 0; i < setup->open_resources->len; i++) {
-		const struct open_resource *resource =
+		struct open_resource *resource =
 			&g_array_index(setup->open_resources, struct open_resource, i);
 		int r = apply_secret(setup, resource, err);
 

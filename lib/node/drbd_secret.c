@@ -17,6 +17,24 @@
 
 #define CONFIG_MAX (8 * 1024 * 1024)
 
+const char *const drbd_secret_keys[DRBD_SECRET_OPTIONS] = {
+	[DRBD_SECRET_TEXT] = "shared-secret",
+	[DRBD_SECRET_HMAC] = "cram-hmac-alg",
+};
+
+static const char *get_option(const struct drbd_conf *conf, enum drbd_secret_option option)
+{
+	return option == DRBD_SECRET_TEXT ? conf->shared_secret : conf->cram_hmac_alg;
+}
+
+bool drbd_secret_can_write(const char *value)
+{
+	for (const char *p = value; *p; p++)
+		if (!g_ascii_isprint(*p) || strchr("\"\\", *p))
+			return false;
+	return true;
+}
+
 static int read_resource(struct json_object *args, char ret_resource[NAME_SIZE],
 			 struct ferry_error *err)
 {
@@ -54,7 +72,6 @@ static int inspect(struct json_object *args, struct json_object *reply,
 		   struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	g_autofree char *digest = NULL;
 	char resource[NAME_SIZE];
 	struct drbd_conf conf;
 	int r = read_resource(args, resource, err);
@@ -69,17 +86,14 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	r = kernel_is_stale(&conf, deadline, err);
 	if (r < 0)
 		return r;
-	if (has_secret(&conf) && nonce_valid(conf.shared_secret))
-		digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, conf.shared_secret, -1);
-	else
-		digest = g_strdup(has_secret(&conf) ? "foreign" : "");
 	json_add(reply, "hosts", json_object_new_uint64(conf.nhosts));
-	json_add_string(reply, "secret", digest);
+	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
+		json_add_string(reply, drbd_secret_keys[i], get_option(&conf, i));
 	json_add(reply, "stale", json_object_new_boolean(r > 0));
 	return 0;
 }
 
-const struct node_op drbd_secret_op_inspect = { "drbd-secret-inspect", inspect };
+const struct node_op drbd_secret_op_inspect = { "drbd-secret-read", inspect };
 
 static int write_file(const char *path, const char *text, mode_t mode, struct ferry_error *err)
 {
@@ -88,51 +102,68 @@ static int write_file(const char *path, const char *text, mode_t mode, struct fe
 	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
 }
 
-/* SECRET may be "". The caller frees the result, which is NULL if TEXT does not define RESOURCE. */
-static char *set_secret(const char *text, const char *resource, const char *secret)
+/* Add the options in ARGS to *TEXT, or withdraw them. CONF is what the files have now. */
+static int edit_options(struct json_object *args, const struct drbd_conf *conf, char **text,
+			struct ferry_error *err)
 {
-	g_autofree char *quoted = secret[0] ? g_strdup_printf("\"%s\"", secret) : NULL;
-	g_autofree char *half =
-		drbd_section_set_option(text, resource, "net", "shared-secret", quoted);
+	const bool withdraw = json_get_bool(args, "withdraw");
 
-	if (!half)
-		return NULL;
-	return drbd_section_set_option(half, resource, "net", "cram-hmac-alg",
-				       quoted ? DRBD_SECRET_ALGORITHM : NULL);
-}
+	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++) {
+		const char *key = drbd_secret_keys[i], *value = json_get_string(args, key);
+		const bool is_set = strcmp(get_option(conf, i), value) == 0;
+		g_autofree char *quoted = g_strdup_printf("\"%s\"", value);
+		char *edited;
 
-static bool is_secret_or_empty(const char *text)
-{
-	return !text[0] || nonce_valid(text);
+		if (!value[0] || is_set != withdraw)
+			continue;
+		if (!drbd_secret_can_write(value))
+			return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid %s", key);
+		if (!withdraw && get_option(conf, i)[0])
+			return error_set(err, OCF_ERR_GENERIC, EEXIST,
+					 "DRBD resource %s has got a %s meanwhile", conf->resource,
+					 key);
+		edited = drbd_section_set_option(*text, conf->resource, "net", key,
+						 withdraw ? NULL : quoted);
+		if (!edited)
+			return error_set(err, OCF_ERR_INSTALLED, ENOENT,
+					 "cannot find the section of DRBD resource %s in its file",
+					 conf->resource);
+		g_free(*text);
+		*text = edited;
+	}
+	return 0;
 }
 
 static int write_secret(struct json_object *args, struct json_object *reply,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *found = NULL, *old = NULL, *edited = NULL;
-	char resource[NAME_SIZE], secret[NONCE_SIZE];
 	ferry_autofree char *path = NULL;
+	char resource[NAME_SIZE];
 	struct drbd_conf conf;
 	struct stat st;
-	int r;
+	int r = read_resource(args, resource, err);
 
 	(void)reply;
-	if (read_resource(args, resource, err) < 0 ||
-	    json_read_string(args, "secret", is_secret_or_empty, secret, sizeof secret, err) < 0)
-		return -EINVAL;
+	if (r < 0)
+		return r;
+	r = drbd_files_read(resource, deadline, &conf, err);
+	if (r < 0)
+		return r;
 	found = drbd_files_find(resource);
 	path = found ? realpath(found, NULL) : NULL;
-	if (path && stat(path, &st) == 0 && io_read_file(path, CONFIG_MAX, &old, NULL) == 0)
-		edited = set_secret(old, resource, secret);
-	if (!edited)
+	if (!path || stat(path, &st) < 0 || io_read_file(path, CONFIG_MAX, &old, NULL) < 0)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "cannot read the file that defines DRBD resource %s", resource);
+	edited = g_strdup(old);
+	r = edit_options(args, &conf, &edited, err);
+	if (r < 0 || strcmp(edited, old) == 0)
+		return r;
 	r = write_file(path, edited, 0600, err);
 	if (r < 0)
 		return r;
 	r = drbd_files_read(resource, deadline, &conf, err);
-	if (r == 0 &&
-	    (!secret[0] || (has_secret(&conf) && strcmp(conf.shared_secret, secret) == 0)))
+	if (r == 0 && (json_get_bool(args, "withdraw") || has_secret(&conf)))
 		return 0;
 	write_file(path, old, st.st_mode & 0777, NULL);
 	error_set(err, OCF_ERR_INSTALLED, EINVAL, "drbdadm does not use the new secret");

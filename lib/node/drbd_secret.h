@@ -12,16 +12,23 @@
 
 #define DRBD_SECRET_ALGORITHM "sha256"
 
+/* The two options that it takes, and their names, in DRBD's files and in these operations. */
+enum drbd_secret_option { DRBD_SECRET_TEXT, DRBD_SECRET_HMAC, DRBD_SECRET_OPTIONS };
+extern const char *const drbd_secret_keys[DRBD_SECRET_OPTIONS];
+
+/* Whether VALUE needs no escapes in DRBD's files. */
+bool drbd_secret_can_write(const char *value);
+
 /*
  * Replies with nothing if the resource is not configured here. Otherwise with "hosts", their
- * number; "secret", which is "" if the files have none, "foreign" if Ferry has not made it, and
- * else its SHA-256; and "stale", which is true if the kernel lacks the secret of the files.
+ * number; each option, which is "" if the files lack it; and "stale", which is true if the kernel
+ * lacks the secret of the files.
  */
 extern const struct node_op drbd_secret_op_inspect;
 
 /*
- * Takes "secret", a nonce, and writes it to the resource's file, which only root can then read. If
- * it is "", the file's secret is deleted.
+ * Takes each option, and unless it is "", adds it to the resource's file, which only root can then
+ * read. -EEXIST if it has another value. With "withdraw", deletes it if it has this value.
  */
 extern const struct node_op drbd_secret_op_write;
 

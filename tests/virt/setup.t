@@ -6,7 +6,7 @@
 set -u
 # shellcheck source=tests/virt/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
-for tool in lvmconfig jq script openssl; do needs $tool "ferry setup" || tap_end; done
+for tool in lvmconfig jq script openssl drbdadm; do needs $tool "ferry setup" || tap_end; done
 
 setup() { "$builddir/ferry" setup </dev/null >"$tmp/output" 2>&1; }
 state() {
@@ -292,4 +292,34 @@ cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
 peers "$(reply '{"hypervisor":true,"own_migration":true}')"
 setup
 is "the site's CA is also kept if another node has that setting" "$(cat $conf)" "$stock"
+
+rm -f /etc/drbd.d/*.res
+res=/etc/drbd.d/r0.res
+hex=0123456789abcdef0123456789abcdef
+cibadmin -C -o resources -X '<primitive id="disk" class="ocf" provider="ferry" type="drbd">
+	<instance_attributes id="disk-a"><nvpair id="disk-r" name="drbd_resource" value="r0"/>
+	</instance_attributes></primitive>'
+# secrets OPTIONS SECRET ALGORITHM [OPERATION]: node1's file has these options, and node2 has these
+# values, and fails that operation. Runs setup, and prints node1's options.
+secrets() {
+	sed "s/net {/& $1/; /# 8\.4\$/d" "$srcdir/doc/examples/r0.res" >$res
+	peers "$(reply '{"hypervisor":true,"hosts":2,"shared-secret":"'"$2"'",
+		"cram-hmac-alg":"'"$3"'"}' | tr -d '\n')"
+	sed -i "s,^cat >/dev/null,! tee -a $tmp/requests | grep -q ${4:-nothing} || exit," \
+		/usr/bin/ssh
+	setup
+	drbdadm dump r0 2>&1 | awk '/shared-secret|cram-hmac-alg/ { print $2 }' | tr -d '";' |
+		sort | paste -sd' '
+}
+is "a resource without a secret gets one" "$(secrets "" "" "" | sed 's/^[0-9a-f]\{32\} /new /')" \
+	"new sha256"
+is "secrets that differ are kept" \
+	"$(secrets "shared-secret $hex; cram-hmac-alg sha1;" "f${hex#0}" sha1)" "$hex sha1"
+expect_output "with a warning" "set the same cram-hmac-alg and shared-secret"
+is "a secret without an algorithm is kept, and gets one" \
+	"$(secrets "shared-secret mine;" mine "")" "mine sha256"
+is "a node without a secret gets the other's" "$(secrets "" mine sha1)" "mine sha1"
+is "after a failure, only what was added is withdrawn" \
+	"$(secrets "shared-secret mine;" "" "" drbd-secret-write)" mine
+check "the other node was offered that secret" grep -q '"shared-secret": *"mine"' "$tmp/requests"
 tap_end
