@@ -14,6 +14,8 @@
 #define POLL_MS 250
 #define SETTLE_TIMEOUT_MS 600000
 #define HOLD_SUFFIX "-ferry-hold"
+/* The administrator's tools add pairs to the same set, and give them the ID SET-NAME. */
+#define PAIR_SUFFIX "-by-ferry"
 
 int resources_read_configuration(struct ferry_deadline deadline, xmlDoc **ret_doc,
 				 struct ferry_error *err)
@@ -87,7 +89,7 @@ int resources_await_probes(const char *id, struct ferry_deadline deadline, struc
 void resources_add_hold(xmlNode *resource, const char *name, const char *value)
 {
 	g_autofree char *set_id = g_strconcat(cib_attr(resource, "id"), HOLD_SUFFIX, NULL);
-	g_autofree char *pair_id = g_strconcat(set_id, "-", name, NULL);
+	g_autofree char *pair_id = g_strconcat(set_id, "-", name, PAIR_SUFFIX, NULL);
 	xmlNode *set = xmlNewChild(resource, NULL, BAD_CAST "meta_attributes", NULL);
 	xmlNode *pair = xmlNewChild(set, NULL, BAD_CAST "nvpair", NULL);
 
@@ -141,10 +143,18 @@ static int delete_meta(const struct removal *resources, const char *child,
 	return await_idle(NULL, deadline, err);
 }
 
+#define IS_HOLD "@id=concat(../@id, '" HOLD_SUFFIX "')"
+#define IS_OUR_PAIR "@id=concat(../@id, '-', @name, '" PAIR_SUFFIX "')"
+#define OTHERS "*[not(" IS_OUR_PAIR ")]"
+
+/* The whole set if it has nothing but our pairs, and otherwise those. */
 int resources_release(const struct removal *resources, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
-	return delete_meta(resources, "meta_attributes[@id=concat(../@id, '" HOLD_SUFFIX "')]",
+	return delete_meta(resources,
+			   "meta_attributes[" IS_HOLD "]/descendant-or-self::*["
+			   "(self::meta_attributes and not(" OTHERS ")) or "
+			   "(" IS_OUR_PAIR " and ../" OTHERS ")]",
 			   deadline, err);
 }
 

@@ -36,7 +36,7 @@ void resources_add_hold(xmlNode *resource, const char *name, const char *value);
 int resources_hold(const xmlNode *cib, const struct removal *resources,
 		   struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Delete their holds, and wait as above. */
+/* Delete their holds, but nothing that was added to those sets since, and wait as above. */
 int resources_release(const struct removal *resources, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 

@@ -21,6 +21,7 @@
 #include "lib/cluster/history.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/owner/cib.h"
+#include "lib/resources/manage.h"
 #include "lib/util/bounded.h"
 #include "lib/util/log.h"
 #include "lib/util/run.h"
@@ -336,6 +337,31 @@ static void test_clock_of_the_target_is_ahead(void **state)
 	assert_int_equal(history_prepare_target("vm4", "node12", DEADLINE, NULL), -ETIME);
 }
 
+static void test_release_keeps_other_attributes(void **state)
+{
+	g_autoptr(GPtrArray) ids = g_ptr_array_new();
+	const struct removal resources = { .resources = ids };
+	xml_autodoc xmlDoc *cib = NULL;
+
+	(void)state;
+	g_ptr_array_add(ids, (char *)"edited");
+	g_ptr_array_add(ids, (char *)"untouched");
+	add_to_cib("resources", "<primitive id='edited' class='ocf' provider='x' type='x'/>");
+	add_to_cib("resources", "<primitive id='untouched' class='ocf' provider='x' type='x'/>");
+	assert_int_equal(resources_read_configuration(DEADLINE, &cib, NULL), 0);
+	assert_int_equal(resources_hold(xmlDocGetRootElement(cib), &resources, DEADLINE, NULL), 0);
+	assert_int_equal(TOOL("cibadmin", "--modify", "--xml-text",
+			      "<meta_attributes id='edited-ferry-hold'><nvpair name='is-managed' "
+			      "id='edited-ferry-hold-is-managed' "
+			      "value='false'/></meta_attributes>"),
+			 0);
+
+	assert_int_equal(resources_release(&resources, DEADLINE, NULL), 0);
+	assert_true(CIB_HAS("//primitive[@id='edited']//nvpair[@name='is-managed']"));
+	assert_false(CIB_HAS("//primitive[@id='edited']//nvpair[@name='maintenance']"));
+	assert_true(CIB_HAS("//primitive[@id='untouched'][not(*)]"));
+}
+
 /* Larger than Pacemaker's IPC buffer, so it is compressed in transit. */
 static void test_large_cib(void **state)
 {
@@ -401,6 +427,7 @@ int main(void)
 		cmocka_unit_test(test_controller_online),
 		cmocka_unit_test(test_old_arrival_is_deleted_before_a_migration),
 		cmocka_unit_test(test_clock_of_the_target_is_ahead),
+		cmocka_unit_test(test_release_keeps_other_attributes),
 		cmocka_unit_test(test_large_cib),
 		cmocka_unit_test(test_hung_and_dead_daemons),
 	};
