@@ -450,12 +450,9 @@ const struct node_op convert_op_write_xml = { "convert-write-xml", write_xml };
 /* The file may be the administrator's own work. */
 static int set_aside(const char *path, struct ferry_error *err)
 {
-	g_autofree char *aside = g_strconcat(path, ".unused", NULL);
-	g_autofree char *dir = g_path_get_dirname(path);
+	int r = io_set_aside(path);
 
-	if (rename(path, aside) < 0)
-		return errno == ENOENT ? 0 : file_error(path, -errno, err);
-	return file_error(dir, io_sync(dir), err);
+	return r == -ENOENT ? 0 : file_error(path, r, err);
 }
 
 static int release(struct json_object *args, struct json_object *reply,

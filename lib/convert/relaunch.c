@@ -188,14 +188,14 @@ static int save(const struct relaunch *relaunch, struct subject *guest, struct f
 
 static int set_aside(const char *domain, const char *image, struct ferry_error *err)
 {
-	g_autofree char *aside = g_strconcat(image, ".unused", NULL);
+	int r = io_set_aside(image);
 
-	if (rename(image, aside) < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", image, strerror(errno));
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", image, strerror(-r));
 	trace_event("checkpoint-refused", "%s", domain);
 	log_warning("%s: its saved memory may be older than its disks, and is not restored; it is "
-		    "kept in %s",
-		    domain, aside);
+		    "kept in %s" IO_ASIDE_SUFFIX,
+		    domain, image);
 	return 0;
 }
 

@@ -192,7 +192,9 @@ static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
 			    "old one; see %s",
 			    conv->domain, end->record.host, path);
 	io_make_dirs(CONFIG_DIR, 0755);
-	r = io_replace_file(path, xml, strlen(xml), 0600);
+	r = io_make_way(path);
+	if (r == 0)
+		r = io_replace_file(path, xml, strlen(xml), 0600);
 	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
 }
 

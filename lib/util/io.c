@@ -161,6 +161,31 @@ int io_remove_file(const char *path)
 	return sync_parent(path);
 }
 
+int io_make_way(const char *path)
+{
+	for (unsigned int i = 1;; i++) {
+		g_autofree char *numbered = g_strdup_printf("%s.%u", path, i);
+		struct stat st;
+
+		if (lstat(numbered, &st) == 0)
+			continue;
+		if (errno != ENOENT)
+			return -errno;
+		return rename(path, numbered) < 0 && errno != ENOENT ? -errno : 0;
+	}
+}
+
+int io_set_aside(const char *path)
+{
+	g_autofree char *aside = g_strconcat(path, IO_ASIDE_SUFFIX, NULL);
+	struct stat st;
+	int r = lstat(path, &st) < 0 ? -errno : io_make_way(aside);
+
+	if (r < 0)
+		return r;
+	return rename(path, aside) < 0 ? -errno : sync_parent(path);
+}
+
 int io_make_dirs(const char *path, mode_t mode)
 {
 	return g_mkdir_with_parents(path, (int)mode) < 0 ? -errno : 0;

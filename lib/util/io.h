@@ -37,6 +37,13 @@ int io_sync(const char *path);
 /* Delete PATH durably, if it exists. */
 int io_remove_file(const char *path);
 
+/* Make way for a new file: if PATH exists, rename it to the first of PATH.1, ... that does not. */
+int io_make_way(const char *path);
+
+/* Rename PATH to PATH.unused, durably. An earlier file of that name makes way. */
+#define IO_ASIDE_SUFFIX ".unused"
+int io_set_aside(const char *path);
+
 /* Create the directory PATH and its parents, where missing, with MODE. */
 int io_make_dirs(const char *path, mode_t mode);
 

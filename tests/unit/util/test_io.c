@@ -58,10 +58,34 @@ static void test_files(void **state)
 	assert_int_equal(io_read_file("/", 100, &text, NULL), -EISDIR);
 }
 
+static void test_set_aside(void **state)
+{
+	static const char *const names[] = { "a.unused.1", "a.unused.2", "a.unused" };
+	char dir[] = "/tmp/ferry-test-io.XXXXXX", path[64];
+
+	(void)state;
+	assert_non_null(mkdtemp(dir));
+	snprintf(path, sizeof path, "%s/a", dir);
+	for (size_t i = 0; i < 3; i++) {
+		assert_int_equal(io_replace_file(path, "123", i + 1, 0600), 0);
+		assert_int_equal(io_set_aside(path), 0);
+	}
+	assert_int_equal(io_set_aside(path), -ENOENT);
+	for (size_t i = 0; i < 3; i++) {
+		struct stat st;
+
+		snprintf(path, sizeof path, "%s/%s", dir, names[i]);
+		assert_int_equal(stat(path, &st), 0);
+		assert_int_equal(st.st_size, i + 1);
+	}
+	assert_int_equal(io_remove_tree(dir), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files),
+		cmocka_unit_test(test_set_aside),
 	};
 
 	return cmocka_run_group_tests_name("io", tests, NULL, NULL);
