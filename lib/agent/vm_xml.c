@@ -106,10 +106,14 @@ int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 
 void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 		      const struct vm_xml_guest *guest, struct findings *findings,
-		      struct ferry_error *warning)
+		      struct findings *warnings)
 {
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int r = virt_validate_cpu(conn, guest->live_xml, &cause);
+
 	vm_xml_validate_files(opts, guest->def, guest->has_disks, findings);
 	virt_validate(conn, guest->def, guest->xml, strlen(guest->xml), findings);
-	virt_validate_cpu(conn, guest->live_xml, findings_next(findings));
-	lvm_scan_check(guest->def, opts->deadline, warning);
+	if (r < 0)
+		*findings_next(r == -ENODATA ? warnings : findings) = cause;
+	lvm_scan_check(guest->def, opts->deadline, findings_next(warnings));
 }

@@ -33,8 +33,8 @@ struct vm_xml_guest {
 
 /*
  * Report all that keeps this node from running GUEST, or from receiving it by a migration. Every
- * command that asks this question uses this function, and shows WARNING if that is set.
+ * command that asks this question uses this function, and shows the WARNINGS.
  */
 void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 		      const struct vm_xml_guest *guest, struct findings *findings,
-		      struct ferry_error *warning);
+		      struct findings *warnings);

@@ -270,7 +270,7 @@ static int validate(struct json_object *args, struct json_object *reply,
 	const char *live_xml = json_get_string(args, "live_xml");
 	const char *attribute = json_get_string(args, "address_attribute");
 	struct findings findings = FINDINGS_INIT;
-	struct ferry_error warning = FERRY_ERROR_INIT;
+	struct findings warnings = FINDINGS_INIT;
 	virt_autoconn struct virt_conn *conn = NULL;
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *config = NULL;
@@ -298,9 +298,9 @@ static int validate(struct json_object *args, struct json_object *reply,
 		check_absent(conn, def->name, &findings);
 	vm_xml_preflight(&opts, conn,
 			 &(struct vm_xml_guest){ def, xml, live_xml[0] ? live_xml : xml, false },
-			 &findings, &warning);
-	if (warning.code)
-		log_warning("%s", warning.text);
+			 &findings, &warnings);
+	for (size_t i = 0; findings_get(&warnings, i); i++)
+		log_warning("%s", findings_get(&warnings, i)->text);
 	if (gated) /* active-passive has no live migration */
 		check_transport(&opts, peer, &findings);
 	return findings_report(&findings, err);

@@ -76,6 +76,7 @@ static int check_node(struct json_object *args, struct json_object *reply,
 {
 	struct json_object *disks = json_object_object_get(args, "disks");
 	const char *xml = json_get_string(args, "xml");
+	struct findings warnings = FINDINGS_INIT;
 	struct findings findings = FINDINGS_INIT;
 	virt_autoconn struct virt_conn *conn = NULL;
 	g_autofree struct domxml *def = NULL;
@@ -93,7 +94,9 @@ static int check_node(struct json_object *args, struct json_object *reply,
 					 json_get_string(json_object_array_get_idx(disks, i),
 							 "path"));
 	vm_xml_preflight(&(struct vm_opts){ .deadline = deadline }, conn,
-			 &(struct vm_xml_guest){ def, xml, xml, false }, &findings, NULL);
+			 &(struct vm_xml_guest){ def, xml, xml, false }, &findings, &warnings);
+	for (size_t i = 0; findings_get(&warnings, i); i++)
+		log_warning("%s", findings_get(&warnings, i)->text);
 	return findings_report(&findings, err);
 }
 

@@ -425,9 +425,10 @@ static void check_nodes(const struct check *check)
 					    : "the agent accepts this node");
 	xml = json_get_string(from, "xml");
 	json_add_string(args, "xml", xml);
+	json_add_string(args, "live_xml", json_get_string(from, "live_xml"));
 	to = ask_node(check, target, &host_op_check_target, args, "target",
 		      !check->live ? "the agent accepts this node"
-		      : xml[0]	   ? "has the CPU, machine type, networks and images"
+		      : xml[0]	   ? "has the machine type, networks and images"
 				   : NULL);
 	if (!to || domxml_new(xml, strlen(xml), &def, NULL) < 0)
 		return;

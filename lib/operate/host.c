@@ -99,14 +99,16 @@ static int describe_host(const struct host_check *check, struct virt_conn **ret_
 static int describe_domain(const struct host_check *check, struct ferry_error *err)
 {
 	const char *name = json_get_string(check->args, "name");
-	g_autofree char *xml = NULL;
+	g_autofree char *xml = NULL, *live_xml = NULL;
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
 
 	if (describe_host(check, &conn, err) < 0 || virt_lookup(conn, name, &dom, err) < 0 ||
-	    (dom && virt_get_xml(dom, &xml, err) < 0))
+	    (dom &&
+	     (virt_get_xml(dom, &xml, err) < 0 || virt_get_live_xml(dom, &live_xml, err) < 0)))
 		return -EIO;
 	json_add_string(check->reply, "xml", xml ? xml : "");
+	json_add_string(check->reply, "live_xml", live_xml ? live_xml : "");
 	json_add(check->reply, "resident", json_object_new_uint64(host_resident_memory(name)));
 	return 0;
 }
@@ -135,15 +137,18 @@ static void check_incoming(struct host_check *check, struct virt_conn *conn, con
 {
 	const struct vm_opts opts = { .gate = layout_param(check->params, "gate"),
 				      .deadline = check->deadline };
-	struct ferry_error warning = FERRY_ERROR_INIT;
+	const char *live_xml = json_get_string(check->args, "live_xml");
+	struct findings warnings = FINDINGS_INIT;
 	struct findings findings = FINDINGS_INIT;
 	g_autofree struct domxml *def = NULL;
 
 	if (domxml_new(xml, strlen(xml), &def, findings_next(&findings)) == 0)
-		vm_xml_preflight(&opts, conn, &(struct vm_xml_guest){ def, xml, xml, !opts.gate },
-				 &findings, &warning);
-	if (warning.code)
-		add_message(check, LOG_LEVEL_WARNING, warning.text);
+		vm_xml_preflight(&opts, conn,
+				 &(struct vm_xml_guest){ def, xml, live_xml[0] ? live_xml : xml,
+							 !opts.gate },
+				 &findings, &warnings);
+	for (size_t i = 0; findings_get(&warnings, i); i++)
+		add_message(check, LOG_LEVEL_WARNING, findings_get(&warnings, i)->text);
 	for (size_t i = 0; findings_get(&findings, i); i++)
 		add_message(check, LOG_LEVEL_ERROR, findings_get(&findings, i)->text);
 }

@@ -288,6 +288,7 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 	const xmlNode *domain, *os_type, *cpu;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	ferry_autofree char *cpu_xml = NULL;
+	bool incompatible;
 	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
 	if (r < 0)
@@ -308,9 +309,14 @@ int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_erro
 						      get_attr(os_type, "machine", machine),
 						      get_attr(domain, "type", type), cpu_xml,
 						      VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE);
-	if (r != VIR_CPU_COMPARE_ERROR || virt_api_errno(conn->api) != VIR_ERR_CPU_INCOMPATIBLE)
+	if (r != VIR_CPU_COMPARE_ERROR)
 		return 0;
+	incompatible = virt_api_errno(conn->api) == VIR_ERR_CPU_INCOMPATIBLE;
 	virt_api_error(conn->api, &cause, "<cpu>");
-	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-			 "%s; give the guest a CPU model that both nodes have", cause.text);
+	if (incompatible)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s; give the guest a CPU model that both nodes have", cause.text);
+	return error_set(err, OCF_ERR_GENERIC, ENODATA,
+			 "%s; it is unknown whether this node has the guest's CPU model",
+			 cause.text);
 }

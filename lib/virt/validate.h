@@ -19,7 +19,10 @@
 void virt_validate(struct virt_conn *conn, const struct domxml *def, const char *xml, size_t len,
 		   struct findings *findings);
 
-/* -EINVAL if this node's hypervisor cannot provide the CPU model in XML, that of a live domain. */
+/*
+ * -EINVAL if this node's hypervisor cannot provide the CPU model in XML, and -ENODATA if libvirt
+ * cannot tell. Only virt_get_live_xml() shows which model host-model stands for.
+ */
 int virt_validate_cpu(struct virt_conn *conn, const char *xml, struct ferry_error *err);
 
 /* Whether libvirt has a network of this name. */

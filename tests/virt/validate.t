@@ -154,4 +154,29 @@ agent migrate_from "$@"
 agent reload-agent config="$xml" stop_mode=destroy
 returns "a stop after a reload" 0 stop config="$xml" stop_mode=destroy
 check "uses its own parameters" not ls /srv/new/*.json
+
+# node_op OPERATION ARGUMENTS: prints the reply to a step of ferry check
+node_op() {
+	jq -cn --arg version "$("$builddir/ferry" --version | awk '{ print $NF }')" --arg op "$1" \
+		--argjson args "$2" '{version: $version, operation: $op, arguments: $args}' |
+		"$builddir/ferry" node | jq -c .reply
+}
+# target_says [FEATURE]: what the target makes of the source's reply, if the guest also has that
+target_says() {
+	node_op check-target "$(jq -c --arg more "${1:+<feature policy='require' name='$1'/>}" \
+		'.live = true | .live_xml |= sub("</cpu>"; $more + "</cpu>")' "$tmp/source")" |
+		jq -r '(.errors[] | "error: " + .), (.warnings[] | "warning: " + .), "end"' \
+		>"$tmp/output"
+}
+needs jq "the CPU checks of ferry check" || tap_end
+edit "s|<devices>|<cpu mode='host-model' check='none'/>&|"
+virsh -q create "$xml" >/dev/null
+node_op check-source '{"name": "vm1"}' >"$tmp/source"
+target_says
+is "ferry check accepts host-model for a node with the same CPU" "$(cat "$tmp/output")" end
+target_says avx512f
+expect_output "and not for one that lacks a feature" "error: <cpu>" "that both nodes have"
+target_says future
+expect_output "what libvirt cannot compare is unknown" "warning: <cpu>" "it is unknown whether"
+check "and no error" not grep ^error "$tmp/output"
 tap_end
