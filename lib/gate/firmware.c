@@ -177,6 +177,31 @@ static int snapshot_files(const struct firmware_source *source, struct firmware_
 	return error_set(err, OCF_ERR_GENERIC, EAGAIN, "the firmware state never stops changing");
 }
 
+/*
+ * Neither QEMU nor swtpm flushes its file. After a power loss it could then be older than the
+ * replica, and a conversion that continues would copy it over that. swtpm replaces its file.
+ */
+static int flush_files(const struct firmware_source *source, const struct firmware_state *state,
+		       struct ferry_error *err)
+{
+	for (int i = 0; i < FIRMWARE_FILES; i++) {
+		g_autofree char *dir = g_path_get_dirname(source->paths[i]);
+		ferry_autoclose int fd = -1;
+		int r;
+
+		if (!state->files[i])
+			continue;
+		fd = firmware_file_open(source->paths[i], O_RDONLY);
+		r = MIN(fd, 0);
+		if (r == 0)
+			r = fsync(fd) < 0 ? -errno : io_sync(dir);
+		if (r < 0 && r != -ENOENT) /* libvirt may have deleted it since */
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot flush %s: %s",
+					 source->paths[i], strerror(-r));
+	}
+	return 0;
+}
+
 int gate_firmware_save(const char *resource, const struct firmware_source *source,
 		       struct ferry_error *err)
 {
@@ -186,10 +211,12 @@ int gate_firmware_save(const char *resource, const struct firmware_source *sourc
 	if (r < 0)
 		return r;
 	r = replica_update(resource, source->uuid, &state, err);
-	if (r <= 0)
+	if (r < 0)
 		return r;
-	trace_event("firmware-saved", "%s", resource);
-	return 0;
+	if (r > 0)
+		trace_event("firmware-saved", "%s", resource);
+	/* Only now, so that a slow local disk does not delay the replica. */
+	return flush_files(source, &state, err);
 }
 
 int gate_firmware_set_pending(const char *resource, const struct firmware_source *source,
@@ -222,6 +249,26 @@ static int run_last_copy(void *arg, void *reply, struct ferry_error *err)
 	return gate_firmware_save(copy->resource, &copy->source, err);
 }
 
+static int keep_file(const struct firmware_source *source, enum firmware_file file, GBytes *bytes,
+		     struct ferry_error *err)
+{
+	g_autofree char *path = statefile_path(&unsaved_files[file], source->uuid, err);
+	int r;
+
+	if (!path)
+		return -EINVAL;
+	r = io_make_way(path);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
+	r = statefile_write_len(&unsaved_files[file], source->uuid, g_bytes_get_data(bytes, NULL),
+				g_bytes_get_size(bytes), err);
+	if (r < 0)
+		return r;
+	log_error("%s may be newer than its replica; a copy is kept in %s", source->paths[file],
+		  path);
+	return 0;
+}
+
 /* The next boot overwrites the files with the older replica. */
 static void keep_unsaved(const struct firmware_source *source)
 {
@@ -229,17 +276,9 @@ static void keep_unsaved(const struct firmware_source *source)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r = read_files(source, &state, &cause);
 
-	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++) {
-		if (!state.files[i])
-			continue;
-		r = statefile_write_len(&unsaved_files[i], source->uuid,
-					g_bytes_get_data(state.files[i], NULL),
-					g_bytes_get_size(state.files[i]), &cause);
-		if (r == 0)
-			log_error("%s may be newer than its replica; a copy is kept in %s/%s%s",
-				  source->paths[i], unsaved_files[i].dir, source->uuid,
-				  unsaved_files[i].suffix);
-	}
+	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++)
+		if (state.files[i])
+			r = keep_file(source, i, state.files[i], &cause);
 	if (r < 0)
 		log_error("%s", cause.text);
 }

@@ -31,7 +31,10 @@ int firmware_file_open(const char *path, int flags);
 int gate_firmware_read(const char *resource, const char *uuid, struct firmware_state *ret_state,
 		       struct ferry_error *err);
 
-/* Copy the files to the replica, durably. A file that is missing or empty leaves it as it is. */
+/*
+ * Copy the files to the replica, and make both durable. A file that is missing or empty leaves the
+ * replica as it is.
+ */
 int gate_firmware_save(const char *resource, const struct firmware_source *source,
 		       struct ferry_error *err);
 

@@ -113,6 +113,7 @@ int firmware_start_replicator(const char *resource, const char *domain,
 	static const char program[] = FERRY_SBINDIR "/ferry-gate";
 	const char *const argv[] = { program, "replicate", "--drbd-resource", resource, "--domain",
 				     domain,  NULL };
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct firmware_source source;
 	struct domstatus status;
 	int r;
@@ -120,9 +121,10 @@ int firmware_start_replicator(const char *resource, const char *domain,
 	if (gate_replicator_is_running(resource) || !needs_replicator(resource, domain, &status))
 		return 0;
 	source = get_source(status.uuid, &status.firmware);
-	r = gate_firmware_set_pending(resource, &source, err);
-	if (r == 0)
-		r = run_checked(argv, deadline, NULL, err);
+	if (gate_firmware_set_pending(resource, &source, &cause) < 0)
+		log_warning("%s: a stop cannot stand in for its firmware replicator: %s", domain,
+			    cause.text);
+	r = run_checked(argv, deadline, NULL, err);
 	if (r < 0)
 		error_context(err, "%s: UEFI variables or TPM state are not replicated", domain);
 	return r;

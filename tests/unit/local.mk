@@ -61,8 +61,12 @@ tests_unit_owner_test_claim_LDFLAGS = $(call wrap, \
 	cluster_get_membership)
 
 UNIT_TESTS += \
+	tests/unit/gate/test_firmware \
 	tests/unit/gate/test_state \
 	tests/unit/gate/test_status
+tests_unit_gate_test_firmware_LDFLAGS = $(call wrap, \
+	gate_get_info blockdev_path fsync virt_status_active run_checked statefile_path \
+	statefile_write_len statefile_read_json statefile_write_json statefile_remove)
 
 UNIT_TESTS += \
 	tests/unit/disk/test_handoff_file \

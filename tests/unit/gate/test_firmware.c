@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Saving the firmware state, with a file in place of DRBD, and state files beside it. */
+#include <errno.h>
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "lib/gate/device.h"
+#include "lib/gate/firmware.h"
+#include "lib/guest/firmware.h"
+#include "lib/util/blockdev.h"
+#include "lib/util/io.h"
+#include "lib/util/json.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+#include "lib/virt/hypervisor.h"
+#include "tests/unit/wrap.h"
+
+#define UUID "11111111-2222-3333-4444-555555555555"
+
+static const struct firmware_source source = { UUID, { "vars", "missing/tpm" } };
+static enum gate_state gate_state;
+static char flushed[64];
+static int replicators;
+
+WRAP(int, gate_get_info, const struct gate_device *gate, struct gate_info *ret_info,
+     struct ferry_error *err)
+{
+	*ret_info = (struct gate_info){ .state = gate_state };
+	return 0;
+}
+
+WRAP(int, blockdev_path, unsigned int major, unsigned int minor, char *ret_path, size_t size)
+{
+	g_strlcpy(ret_path, "drbd", size);
+	return 0;
+}
+
+WRAP(int, fsync, int fd)
+{
+	g_autofree char *link = g_strdup_printf("/proc/self/fd/%d", fd);
+	g_autofree char *path = g_file_read_link(link, NULL);
+
+	g_strlcat(flushed, g_str_has_suffix(path, "/vars") ? "file " : "directory ",
+		  sizeof flushed);
+	return __real_fsync(fd);
+}
+
+WRAP(char *, statefile_path, const struct statefile *file, const char *key, struct ferry_error *err)
+{
+	return g_strconcat(key, file->suffix, NULL);
+}
+
+WRAP(int, statefile_write_len, const struct statefile *file, const char *key, const char *text,
+     size_t len, struct ferry_error *err)
+{
+	g_autofree char *path = __wrap_statefile_path(file, key, err);
+
+	return io_replace_file(path, text, len, 0600);
+}
+
+/* The files are pending, but /run is full. */
+WRAP(int, statefile_read_json, const struct statefile *file, const char *key,
+     struct json_object **ret_obj, struct ferry_error *err)
+{
+	*ret_obj = json_object_new_object();
+	json_add_string(*ret_obj, "uuid", UUID);
+	json_add_string(*ret_obj, "nvram", "vars");
+	return 0;
+}
+
+WRAP(int, statefile_write_json, const struct statefile *file, const char *key,
+     struct json_object *obj, struct ferry_error *err)
+{
+	return -ENOSPC;
+}
+
+WRAP(int, statefile_remove, const struct statefile *file, const char *key, struct ferry_error *err)
+{
+	return 0;
+}
+
+WRAP(bool, virt_status_active, const char *domain, struct domstatus *ret_status)
+{
+	*ret_status = (struct domstatus){ .state = VIRT_RUNNING,
+					  .meta.state = RUN_META_RUNNING,
+					  .gate = "r0",
+					  .firmware.nvram = "vars" };
+	return true;
+}
+
+WRAP(int, run_checked, const char *const argv[], struct ferry_deadline deadline, char **ret_out,
+     struct ferry_error *err)
+{
+	replicators++;
+	return 0;
+}
+
+static void put(const char *path, const char *text)
+{
+	assert_int_equal(io_replace_file(path, text, strlen(text), 0600), 0);
+}
+
+static void assert_file(const char *path, const char *expected)
+{
+	g_autofree char *text = NULL;
+
+	assert_int_equal(io_read_file(path, 100, &text, NULL), 0);
+	assert_string_equal(text, expected);
+}
+
+static void test_saved_files_are_flushed(void **state)
+{
+	int fd = open("drbd", O_RDWR | O_CREAT | O_DIRECT | O_CLOEXEC, 0600);
+
+	if (fd < 0)
+		skip(); /* tmpfs has no O_DIRECT before Linux 6.6 */
+	assert_int_equal(ftruncate(fd, FIRMWARE_OFFSET + FIRMWARE_SLOTS), 0);
+	close(fd);
+	gate_state = GATE_OPEN;
+	put("vars", "new");
+	/* The second time, the replica is the same already, as after a migration. */
+	for (int i = 0; i < 2; i++) {
+		flushed[0] = '\0';
+		assert_int_equal(gate_firmware_save("r0", &source, NULL), 0);
+		assert_string_equal(flushed, "file directory ");
+	}
+}
+
+static void test_each_unsaved_copy_is_kept(void **state)
+{
+	gate_state = GATE_CLOSED;
+	put("vars", "first");
+	gate_replicator_stop("r0", deadline_in(60000));
+	put("vars", "second");
+	gate_replicator_stop("r0", deadline_in(60000));
+	assert_file(UUID ".nvram.1", "first");
+	assert_file(UUID ".nvram", "second");
+}
+
+static void test_replicator_starts_without_pending_file(void **state)
+{
+	assert_int_equal(firmware_start_replicator("r0", "vm1", deadline_in(60000), NULL), 0);
+	assert_int_equal(replicators, 1);
+}
+
+int main(void)
+{
+	static const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_saved_files_are_flushed),
+		cmocka_unit_test(test_each_unsaved_copy_is_kept),
+		cmocka_unit_test(test_replicator_starts_without_pending_file),
+	};
+	char dir[] = "/tmp/ferry-test-firmware.XXXXXX";
+	int failed;
+
+	if (!mkdtemp(dir) || chdir(dir) < 0)
+		return 1;
+	failed = cmocka_run_group_tests_name("gate_firmware", tests, NULL, NULL);
+	io_remove_tree(dir);
+	return failed;
+}
