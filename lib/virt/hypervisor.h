@@ -67,10 +67,13 @@ struct hypervisor_driver {
 	int (*finish_save_header)(void *header, struct ferry_error *err);
 
 	/*
-	 * Without HYPERVISOR_SAVE_OPTIONS: read the save image FD past its XML, and return what
-	 * replaces that part to give the domain this XML. The caller frees it. NULL on error.
+	 * Without HYPERVISOR_SAVE_OPTIONS: READ a save image from its start to the end of its XML,
+	 * and return what replaces that part to give the domain this XML. The caller frees it. NULL
+	 * on error. READ gets exactly LEN bytes, and returns 0 or -errno.
 	 */
-	void *(*replace_save_xml)(int fd, const char *xml, size_t *ret_len,
+	void *(*replace_save_xml)(int (*read)(void *arg, void *buf, size_t len,
+					      struct ferry_error *err),
+				  void *arg, const char *xml, size_t *ret_len,
 				  struct ferry_error *err);
 
 	/* Whether a status file describes a live domain, rather than being left over. May amend it.

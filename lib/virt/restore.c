@@ -221,11 +221,20 @@ int virt_restore_end(struct virt_restore *restore, bool complete, struct ferry_e
 	return r;
 }
 
+/* For replace_save_xml(). ARG points to a descriptor. */
+static int read_file(void *arg, void *buf, size_t len, struct ferry_error *err)
+{
+	if (read(*(int *)arg, buf, len) != (ssize_t)len)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "save image: cannot read its XML");
+	return 0;
+}
+
 /* Feed libvirt the image FD with another beginning. */
 static int restore_edited(struct virt_conn *conn, int fd, const char *xml, struct ferry_error *err)
 {
 	size_t len = 0;
-	ferry_autofree char *start = hypervisor_get()->replace_save_xml(fd, xml, &len, err);
+	ferry_autofree char *start =
+		hypervisor_get()->replace_save_xml(read_file, &fd, xml, &len, err);
 	ferry_autofree char *buf = g_malloc(REPLAY_MAX);
 	struct virt_restore *restore = NULL;
 	ssize_t n = 0;

@@ -23,8 +23,10 @@ struct virt_save {
 	int latch_fd; /* the second FIFO, opened read-write; -1 until data arrives */
 	size_t latch_bytes; /* padding still in the latch */
 	unsigned char header[HYPERVISOR_SAVE_HEADER_MAX];
-	size_t header_size;
-	size_t header_read, header_returned; /* bytes from libvirt, bytes to the caller */
+	size_t header_size, header_read;
+	char *secure_xml; /* is yet to replace the image's; or NULL */
+	char *start; /* what the caller gets in place of the image's header, or header and XML */
+	size_t start_size, start_returned;
 	bool has_data, eof;
 };
 
@@ -53,6 +55,19 @@ static int save_call(struct virt_fifo *fifo)
 	return r;
 }
 
+/* libvirt's Xen driver leaves the passwords of consoles out, so a restore would open them. */
+static int get_secure_xml(struct virt_save *save, struct ferry_error *err)
+{
+	int r;
+
+	if (!hypervisor_get()->replace_save_xml)
+		return 0;
+	r = virt_get_xml(save->dom, &save->secure_xml, err);
+	if (r == 0 && !strstr(save->secure_xml, " passwd="))
+		free(take_ptr(save->secure_xml));
+	return r;
+}
+
 static int start_save(struct virt_save *save, struct virt_dom *dom, struct ferry_deadline deadline,
 		      struct ferry_error *err)
 {
@@ -61,6 +76,9 @@ static int start_save(struct virt_save *save, struct virt_dom *dom, struct ferry
 	if (r < 0)
 		return r;
 	r = virt_get_completed_xml(dom, &save->fifo.dxml, err);
+	if (r < 0)
+		return r;
+	r = get_secure_xml(save, err);
 	if (r < 0)
 		return r;
 	/* Open our end first, or libvirt would block in open() with the domain locked. */
@@ -176,10 +194,11 @@ static ssize_t read_stream(struct virt_save *save, void *buf, size_t len, struct
 
 static int read_header(struct virt_save *save, struct ferry_error *err)
 {
+	int r = 0;
+
 	while (save->header_read < save->header_size) {
 		ssize_t n = read_stream(save, save->header + save->header_read,
 					save->header_size - save->header_read, err);
-		int r = 0;
 
 		if (n < 0)
 			return (int)n;
@@ -192,21 +211,52 @@ static int read_header(struct virt_save *save, struct ferry_error *err)
 					 "save image: truncated header");
 		save->header_read += (size_t)n;
 	}
-	return hypervisor_get()->finish_save_header(save->header, err);
+	r = hypervisor_get()->finish_save_header(save->header, err);
+	if (r < 0)
+		return r;
+	save->start = g_memdup2(save->header, save->header_size);
+	save->start_size = save->header_size;
+	return 0;
+}
+
+/* For replace_save_xml(). ARG is the struct virt_save. */
+static int read_exactly(void *arg, void *buf, size_t len, struct ferry_error *err)
+{
+	for (size_t done = 0; done < len;) {
+		ssize_t n = read_stream(arg, (char *)buf + done, len - done, err);
+
+		if (n < 0)
+			return (int)n;
+		if (n == 0)
+			return error_set(err, OCF_ERR_GENERIC, EPROTO, "save image: truncated XML");
+		done += (size_t)n;
+	}
+	return 0;
+}
+
+static int read_start(struct virt_save *save, struct ferry_error *err)
+{
+	ferry_autofree char *xml = take_ptr(save->secure_xml);
+
+	if (!xml)
+		return save->header_read < save->header_size ? read_header(save, err) : 0;
+	save->start =
+		hypervisor_get()->replace_save_xml(read_exactly, save, xml, &save->start_size, err);
+	return save->start ? 0 : -EPROTO;
 }
 
 ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err)
 {
 	struct virt_save *save = arg;
 	ssize_t n;
-	int r = save->header_read < save->header_size ? read_header(save, err) : 0;
+	int r = read_start(save, err);
 
 	if (r < 0)
 		return r;
-	if (save->header_returned < save->header_size) {
-		n = (ssize_t)MIN(save->header_size - save->header_returned, len);
-		memcpy(buf, save->header + save->header_returned, (size_t)n);
-		save->header_returned += (size_t)n;
+	if (save->start_returned < save->start_size) {
+		n = (ssize_t)MIN(save->start_size - save->start_returned, len);
+		memcpy(buf, save->start + save->start_returned, (size_t)n);
+		save->start_returned += (size_t)n;
 		return n;
 	}
 	n = read_stream(save, buf, len, err);
@@ -303,6 +353,8 @@ int virt_save_end(struct virt_save *save, bool durable, struct ferry_error *err)
 	if (save->latch_fd >= 0)
 		close(save->latch_fd);
 	fifo_clear(&save->fifo);
+	free(save->secure_xml);
+	g_free(save->start);
 	free(save);
 	return r;
 }

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <xxhash.h>
 
+#include "lib/domain/domxml.h"
 #include "lib/domain/xl_list.h"
 #include "lib/util/bounded.h"
 #include "lib/util/dynlib.h"
@@ -316,17 +317,24 @@ static int xen_undo_suspend(struct virt_dom *dom, struct ferry_error *err)
 	return r;
 }
 
-static void *xen_replace_save_xml(int fd, const char *xml, size_t *ret_len, struct ferry_error *err)
+static void *xen_replace_save_xml(int (*read)(void *, void *, size_t, struct ferry_error *),
+				  void *arg, const char *xml, size_t *ret_len,
+				  struct ferry_error *err)
 {
+	g_autofree char *old = NULL;
 	struct save_header header;
 	char *start;
 
-	if (io_pread_all(fd, &header, sizeof header, 0) < 0 ||
-	    memcmp(header.magic, SAVE_MAGIC, sizeof header.magic) != 0 ||
-	    lseek(fd, (off_t)sizeof header + header.xml_size, SEEK_SET) < 0) {
+	if (read(arg, &header, sizeof header, err) < 0)
+		return NULL;
+	if (memcmp(header.magic, SAVE_MAGIC, sizeof header.magic) != 0 ||
+	    header.xml_size > DOMXML_MAX) {
 		error_set(err, OCF_ERR_GENERIC, EPROTO, "save image: unsupported format");
 		return NULL;
 	}
+	old = g_malloc(header.xml_size);
+	if (read(arg, old, header.xml_size, err) < 0)
+		return NULL;
 	header.xml_size = (uint32_t)strlen(xml) + 1;
 	*ret_len = sizeof header + header.xml_size;
 	start = g_malloc(*ret_len);

@@ -2,6 +2,7 @@
 /* Save and restore through FIFOs, against a fake libvirt that opens the image one or more times. */
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -213,6 +214,59 @@ static void test_save_waits_for_commit(void **state)
 	assert_true(libvirt.blocked);
 }
 
+/* A header of 64 bytes with the XML's size at 20, the XML, and Xen's stream. */
+static GString *xen_image(const char *xml)
+{
+	const uint32_t fields[12] = { 2, (uint32_t)strlen(xml) + 1 };
+	GString *image = g_string_new_len("libvirt-xml\n \0 \r", 16);
+
+	g_string_append_len(image, (const char *)fields, sizeof fields);
+	g_string_append_len(image, xml, fields[1]);
+	return g_string_append(image, "memory");
+}
+
+static char *xen_get_xml(virDomainPtr domain, unsigned int flags)
+{
+	(void)domain;
+	if (flags & VIR_DOMAIN_XML_SECURE)
+		return strdup("<domain><name>vm1</name><devices><graphics passwd='x'/></devices>"
+			      "</domain>");
+	return strdup("<domain><name>vm1</name><devices><graphics/></devices></domain>");
+}
+
+static int xen_save(virDomainPtr d, const char *path, const char *dxml, unsigned int flags)
+{
+	g_autofree char *xml = xen_get_xml(d, 0);
+	g_autoptr(GString) image = xen_image(xml);
+	int fd = open(path, O_WRONLY | O_CLOEXEC);
+	bool ok = write(fd, image->str, image->len) == (ssize_t)image->len;
+
+	(void)dxml;
+	(void)flags;
+	close(fd);
+	return ok ? 0 : -1;
+}
+
+static void test_xen_image_has_the_password(void **state)
+{
+	g_autofree char *xml = xen_get_xml(NULL, VIR_DOMAIN_XML_SECURE);
+	g_autoptr(GString) expected = xen_image(xml), image = g_string_new(NULL);
+	struct virt_save *s = NULL;
+	char buf[50];
+	ssize_t n;
+
+	(void)state;
+	assert_true(hypervisor_select("xen:///system"));
+	api.virDomainGetXMLDesc = xen_get_xml;
+	api.virDomainSaveFlags = xen_save;
+	assert_int_equal(virt_save_begin(&dom, deadline_in(20000), &s, NULL), 0);
+	while ((n = virt_save_read(s, buf, sizeof buf, NULL)) > 0)
+		g_string_append_len(image, buf, n);
+	assert_int_equal(n, 0);
+	assert_int_equal(virt_save_end(s, true, NULL), 0);
+	assert_true(g_string_equal(image, expected));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -221,6 +275,7 @@ int main(void)
 		cmocka_unit_test(test_restore_refused),
 		cmocka_unit_test(test_save),
 		cmocka_unit_test(test_save_waits_for_commit),
+		cmocka_unit_test(test_xen_image_has_the_password), /* last: it selects Xen */
 	};
 	const struct virt_api *real;
 
