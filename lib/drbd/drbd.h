@@ -87,9 +87,9 @@ bool drbd_address_missing(const struct drbd_conf *conf);
 void drbd_read_last_attempt(struct drbd_state *state);
 
 /*
- * Reconnect a resource that went StandAlone for lack of its local address, once that is back. Call
- * from each monitor, after drbd_read_last_attempt(). Does nothing after a split brain or
- * "drbdadm disconnect".
+ * Reconnect a resource that went StandAlone for lack of its local address, once that is back, or
+ * because it has refused a host. Call from each monitor, after drbd_read_last_attempt(). Does
+ * nothing after a split brain or "drbdadm disconnect".
  */
 int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadline,
 		   struct ferry_error *err);

@@ -66,6 +66,7 @@ enum drbd_attempt {
 	DRBD_ATTEMPT_UNKNOWN, /* not looked up, or no longer in the kernel log */
 	DRBD_ATTEMPT_NO_ADDRESS, /* failed because the local address was missing */
 	DRBD_ATTEMPT_SPLIT_BRAIN,
+	DRBD_ATTEMPT_WRONG_SECRET, /* the other end failed to authenticate itself */
 	DRBD_ATTEMPT_OTHER, /* anything else, such as a disconnect */
 };
 

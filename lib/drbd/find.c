@@ -74,6 +74,8 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 		else if (text && sscanf(text + strlen(alone), "bind before %*s failed, err = %5d",
 					&err) == 1)
 			last = err == -EADDRNOTAVAIL ? DRBD_ATTEMPT_NO_ADDRESS : DRBD_ATTEMPT_OTHER;
+		else if (text && strcmp(text + strlen(alone), "Authentication of peer failed") == 0)
+			last = DRBD_ATTEMPT_WRONG_SECRET;
 		else if (strstr(line, ": Split-Brain detected but unresolved") &&
 			 names_device(line, state))
 			last = DRBD_ATTEMPT_SPLIT_BRAIN;

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reconnection after the loss of the local address.
+ * Reconnection after the loss of the local address, or a failed authentication.
  *
  * DRBD 8.4 stays StandAlone if its address is missing when it tries to connect. NetworkManager and
  * systemd-networkd remove the address of a direct link whenever the peer is powered off.
+ *
+ * It also stays so once it has refused a host without the secret, which could thus end replication.
  */
 #include <errno.h>
 #include <netdb.h>
@@ -62,7 +64,11 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 		statefile_remove(&waiting_file, state->resource, NULL);
 		return 0;
 	}
-	if (!statefile_exists(&waiting_file, state->resource)) {
+	if (last == DRBD_ATTEMPT_WRONG_SECRET) {
+		log_warning("%s has refused a host with its peer's address and without its shared "
+			    "secret; reconnecting",
+			    state->resource);
+	} else if (!statefile_exists(&waiting_file, state->resource)) {
 		if (last == DRBD_ATTEMPT_UNKNOWN)
 			return 0;
 		log_warning("%s lost its local address; will reconnect when it returns",

@@ -108,6 +108,10 @@ static void test_last_attempt(void **state)
 	} cases[] = {
 		{ CONNECT BIND("-99"), DRBD_ATTEMPT_NO_ADDRESS },
 		{ CONNECT BIND("-98"), DRBD_ATTEMPT_OTHER },
+		{ CONNECT "<3>drbd r1: Authentication of peer failed\n",
+		  DRBD_ATTEMPT_WRONG_SECRET },
+		{ CONNECT "<3>drbd r1: Authentication of peer failed, trying again.\n",
+		  DRBD_ATTEMPT_OTHER },
 		{ BIND("-99") CONNECT, DRBD_ATTEMPT_OTHER },
 		{ "<6>drbd r10: conn( StandAlone -> Unconnected )", DRBD_ATTEMPT_UNKNOWN },
 		{ CONNECT SPLIT("block drbd1"), DRBD_ATTEMPT_SPLIT_BRAIN },
