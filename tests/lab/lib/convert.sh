@@ -38,13 +38,13 @@ plain_define() {
 		{ print }' | on -i "$1" 'virsh -q define /dev/stdin && sync' >/dev/null
 }
 
-# plain_witness NODE VM [MIB]: start the witness as an ordinary guest, on a qcow2 image
+# plain_witness NODE VM [MIB [DEVICES]]: start the witness as an ordinary guest, on a qcow2 image
 plain_witness() {
 	guest_build && put "$1" "$FERRY_LAB_DIR/bin/witness.bin" /tmp/witness.raw || return 1
 	on "$1" "truncate -s ${3:-16}M /tmp/witness.raw &&
 		qemu-img convert -f raw -O qcow2 /tmp/witness.raw $IMAGES/$2.qcow2" &&
 		guest_xml "$2" none |
-		plain_define "$1" "$(plain_disk vda qcow2 "$IMAGES/$2.qcow2")" &&
+		plain_define "$1" "$(plain_disk vda qcow2 "$IMAGES/$2.qcow2")${4:-}" &&
 		on -t 120 "$1" "virsh -q start $2" >/dev/null
 }
 
