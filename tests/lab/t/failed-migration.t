@@ -30,16 +30,16 @@ ok "move: Pacemaker has it on $at" is_on vm1 "$at"
 none "move: no failed action is left" failures
 none "move: the move is withdrawn" move_constraints
 is "move: it was tried once" "$(attempts)" 1
-ok "move: crm_mon has the reason" prints 'ferry-failed-migration-vm1.*in use' admin 'crm_mon -1A'
+ok "move: crm_mon has the reason" prints 'ferry-failed-migration-vm1.*no memory was sent' admin 'crm_mon -1A'
 ferry "$to" status
-expect_result "move: so has ferry status" 0 "a migration from $at has failed: .*in use"
+expect_result "move: so has ferry status" 0 "a migration from $at has failed: .*no memory was sent"
 ferry "$to" recover vm1
 expect_result "move: ferry recover acknowledges it" 0 "^Recovered"
 ok "move: then nothing needs attention" wait_until "that" 30 is_untroubled vm1 "$at"
 
 since=$(now_ms)
 ferry "$to" migrate vm1
-expect_result "ferry migrate: gives the reason" 1 "has not migrated to $to: .*in use"
+expect_result "ferry migrate: gives the reason" 1 "has not migrated to $to: .*no memory was sent"
 ok "ferry migrate: leaves nothing" wait_until "that" 30 is_untroubled vm1 "$at"
 ok "ferry migrate: the guest keeps its memory" kept
 
