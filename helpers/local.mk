@@ -19,6 +19,7 @@ HELPER_COMMON = \
 	helpers/common/watchdog.h
 
 ferry_SOURCES = $(HELPER_COMMON) \
+	helpers/ferry/admit.c \
 	helpers/ferry/adopt.c \
 	helpers/ferry/check.c \
 	helpers/ferry/colo.c \

@@ -484,6 +484,8 @@ libferry_a_SOURCES += \
 	lib/resources/virtualdomain.h
 
 libferry_a_SOURCES += \
+	lib/operate/admit.c \
+	lib/operate/admit.h \
 	lib/operate/adoption.c \
 	lib/operate/adoption.h \
 	lib/operate/check.c \
@@ -496,6 +498,8 @@ libferry_a_SOURCES += \
 	lib/operate/inventory.h \
 	lib/operate/move.c \
 	lib/operate/move.h \
+	lib/operate/readiness.c \
+	lib/operate/readiness.h \
 	lib/operate/report.c \
 	lib/operate/report.h \
 	lib/operate/scheduler.c \

@@ -34,6 +34,8 @@ struct ferry_options {
 	const char *target, *source;
 	bool watch, prometheus, force, discard, verbose;
 
+	bool incoming; /* admit */
+
 	/* migrate --to-cluster */
 	const char *to_cluster, *pool, *map_network;
 
@@ -43,6 +45,7 @@ struct ferry_options {
 	bool in_place, no_wait, to_plain, abort;
 };
 
+int cmd_admit(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_cancel(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err);

@@ -19,9 +19,10 @@ enum {
 	V_ADOPT = 1 << 13,
 	V_INCOMING = 1 << 14,
 	V_SETTLE = 1 << 15,
+	V_ADMIT = 1 << 16,
 };
 
-#define GUEST_VERBS ~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE)
+#define GUEST_VERBS ~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE | V_ADMIT)
 
 #define PARAM_STRUCT struct ferry_options
 static const struct param param_table[] = {
@@ -93,6 +94,12 @@ static const struct param param_table[] = {
 		PARAM_FLAG(discard),
 		.verbs = V_RECOVER,
 		.shortdesc = "Give up memory that cannot be proved to match the disk",
+	},
+	{
+		.name = "incoming",
+		PARAM_FLAG(incoming),
+		.verbs = V_ADMIT,
+		.shortdesc = "The domain is about to arrive by a migration",
 	},
 	{
 		.name = "verbose",
@@ -251,7 +258,7 @@ static const struct param param_table[] = {
 		.name = "dry_run",
 		PARAM_FLAG(dry_run),
 		.verbs = ~(V_NODE | V_INCOMING | V_STATUS | V_CHECK | V_CANCEL | V_LOG | V_SAVE |
-			   V_SETTLE),
+			   V_SETTLE | V_ADMIT),
 		.shortdesc = "Check everything and list the changes, but make none",
 	},
 	{
@@ -305,12 +312,14 @@ static const char remove_text[] = "Stop the guest as its stop_mode says, then it
 				  "The disks, their owner record, the domain XML and any "
 				  "checkpoint are kept, so configure can add the guest again.";
 
-static const char status_text[] = "Print a line for each guest, or for GUEST: its node and state, "
-				  "with the progress of a migration; whether its disk is "
-				  "redundant, with the progress of a resync; its checkpoint; the "
-				  "downtime of its last move; and what needs attention. A node or "
-				  "daemon that does not answer is named in a warning, and the rest "
-				  "is shown.";
+static const char status_text[] =
+	"Print a line for each guest, or for GUEST: its node and state, "
+	"with the progress of a migration; whether its disk is "
+	"redundant, with the progress of a resync; its checkpoint; the "
+	"downtime of its last move; and what needs attention. A node or "
+	"daemon that does not answer is named in a warning, and the rest "
+	"is shown.\nA guest is redundant if its replica is up to date, and another node could "
+	"start it now. That is unknown if the node or its libvirt does not answer.";
 
 static const char check_text[] = "Say whether a move to TARGET would be live, by checkpoint or a "
 				 "reboot, or would fail. Pacemaker's scheduler is run on a copy of "
@@ -496,6 +505,15 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_incoming,
 		.shortdesc = "Internal: receive a guest from another cluster's ferry",
 		.longdesc = "Used by ferry migrate --to-cluster, through ssh.",
+	},
+	{
+		.name = "admit",
+		.id = V_ADMIT,
+		.flags = VERB_QUIET | VERB_INTERNAL,
+		.run = cmd_admit,
+		.shortdesc = "Internal: refuse virsh start and migrate for the cluster's guests",
+		.longdesc = "Used by libvirt's hook; see ferry-host(7). Read a domain's XML from "
+			    "stdin, and exit with 4 if libvirt must not start it.",
 	},
 	{
 		.name = "settle",

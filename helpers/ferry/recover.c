@@ -53,7 +53,7 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	struct move_result result;
 	int r;
 
-	if (view_load(&view, options->guest, VIEW_LIVE, opts.deadline, err) < 0)
+	if (view_load(&view, options->guest, VIEW_LIVE | VIEW_READINESS, opts.deadline, err) < 0)
 		return -EINVAL;
 	opts.guest = ((const struct managed_guest *)view.guests->pdata[0])->id;
 	opts.dry_run = recovery.dry_run = options->dry_run;

@@ -188,7 +188,7 @@ static const char *const metrics[METRICS][2] = {
 	[RUNNING] = { "running", "Whether the guest is running or migrating." },
 	[FAILED] = { "failed", "Whether one of its resources has failed." },
 	[ATTENTION] = { "attention", "The number of things that need attention." },
-	[REDUNDANT] = { "redundant", "Whether its replica is up to date." },
+	[REDUNDANT] = { "redundant", "Whether another node could start it, with its data." },
 	[SYNC] = { "sync_ratio", "The progress of a resync." },
 	[MIGRATION] = { "migration_ratio", "The progress of a migration." },
 	[CHECKPOINT] = { "checkpoint_timestamp_seconds", "When its checkpoint was made." },
@@ -253,7 +253,7 @@ static int show(const struct cli *cli, const struct ferry_options *options, stru
 {
 	ferry_cleanup(status_clear) struct status status = { 0 };
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	const int r = view_load(&status.view, options->guest, 0,
+	const int r = view_load(&status.view, options->guest, VIEW_READINESS,
 				options->watch ? deadline_never() : cli_deadline(cli), &cause);
 	const unsigned int migrations = show_cross_migrations(options->guest);
 

@@ -37,6 +37,9 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def,
 		if (disk->optional || !disk->source[0] || !strcmp(disk->type, "network") ||
 		    !strcmp(disk->type, "volume"))
 			continue;
+		/* A domain that libvirt has defined is started as it is. */
+		if (disk->droppable && opts->gate && (opts->config || !opts->domain))
+			continue;
 		if (!disk->readonly && !writable)
 			continue;
 		/* Gates and DRBD devices exist only while their resource is started. */

@@ -38,6 +38,7 @@ struct domxml_disk {
 	bool encrypted;
 	bool geometry; /* cyls, heads and secs are given */
 	bool optional; /* libvirt may start the guest without its image (startupPolicy) */
+	bool droppable; /* a CD drive for files, to which domxml_complete() gives that policy */
 };
 
 struct domxml {
@@ -99,6 +100,7 @@ void domxml_check_gated(const struct domxml *def, const char *resource, struct f
  * - cache none, unless it is directsync: the host's page cache is not migrated;
  * - error policy stop, so that the guest never sees a closed gate;
  * - the geometry of IDE and SATA disks, from GET_SECTORS (of 512 bytes; 0 if unknown);
+ * - startupPolicy optional for CD drives, so that a missing image is left out;
  * - the UUID; on_crash destroy instead of restart; and a persistent TPM state.
  *
  * libvirt allows all of these to change in a migration or a save. The caller frees *RET_XML, which

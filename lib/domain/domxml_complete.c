@@ -99,6 +99,9 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 			changed |= complete_driver(xml_need_child(node, "driver"));
 			changed |= complete_geometry(node, disk, get_sectors(disk->source));
 		}
+		if (disk->droppable)
+			changed |= set_value(xml_need_child(node, "source"), "startupPolicy",
+					     "optional");
 		node = xml_next(node, "disk");
 	}
 	return changed ? xml_print(doc, ret_xml, err) : 0;

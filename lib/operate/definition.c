@@ -27,12 +27,26 @@ static int check_disks(const char *name, struct ferry_error *err)
 	return 0;
 }
 
+int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL, *plain = NULL;
+	int r = virt_get_definition(dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_plain(xml, strlen(xml), &plain, err);
+	if (r < 0)
+		return r;
+	*ret_text = g_strconcat(plain, "\n", NULL);
+	return 0;
+}
+
 static int run_read(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
 	virt_autoconn struct virt_conn *conn = NULL;
 	virt_autodom struct virt_dom *dom = NULL;
-	g_autofree char *xml = NULL, *plain = NULL, *text = NULL;
+	g_autofree char *text = NULL;
 	char name[NAME_SIZE];
 
 	(void)deadline;
@@ -42,10 +56,8 @@ static int run_read(struct json_object *args, struct json_object *reply,
 		return -EIO;
 	if (!dom)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
-	if (virt_get_definition(dom, &xml, err) < 0 ||
-	    domxml_plain(xml, strlen(xml), &plain, err) < 0)
+	if (definition_read(dom, &text, err) < 0)
 		return -EIO;
-	text = g_strconcat(plain, "\n", NULL);
 	json_add_string(reply, "xml", text);
 	return 0;
 }

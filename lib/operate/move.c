@@ -379,6 +379,9 @@ int move_check_recovered(const struct managed_guest *guest, const struct guest_s
 	if (state->repair_hint[0])
 		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s is not redundant; %s",
 				 guest->id, state->repair_hint);
+	if (state->obstacle[0])
+		return error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s is not redundant: %s",
+				 guest->id, state->obstacle);
 	return 0;
 }
 

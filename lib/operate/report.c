@@ -10,6 +10,7 @@
 #include "lib/drbd/drbd.h"
 #include "lib/migration/supervisor.h"
 #include "lib/operate/inventory.h"
+#include "lib/operate/readiness.h"
 #include "lib/operate/timeline.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -423,7 +424,10 @@ static int run_report(struct json_object *args, struct json_object *reply,
 	json_add(reply, "problems", report.problems);
 	for (size_t i = 0; i < json_array_length(requests); i++)
 		add_entry(&report, json_object_array_get_idx(requests, i), guests);
+	json_add(reply, "time", json_object_new_int64(wall_ms()));
 	collect(&report);
+	if (json_get_bool(args, "readiness"))
+		json_add(reply, "readiness", readiness_examine(requests, report.deadline));
 	for (size_t i = 0; i < report.count; i++)
 		g_free(entries[i].name);
 	return 0;

@@ -20,6 +20,9 @@
  *               and during a resync "percent"
  *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
  *   events      the latest milestones (timeline.h) or, with the argument "log", trace events
+ *
+ * The reply also has "time", the node's clock in ms since 1970; and with the argument "readiness",
+ * that member (readiness.h), for which each guest needs "gate" and "has_disks".
  */
 extern const struct node_op report_op;
 

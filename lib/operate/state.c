@@ -30,10 +30,9 @@ const char *state_name(enum run_state state)
 const char *redundancy_name(enum redundancy redundancy)
 {
 	static const char *const names[] = {
-		[REDUNDANCY_NONE] = "none",
-		[REDUNDANCY_FULL] = "redundant",
-		[REDUNDANCY_SYNCING] = "syncing",
-		[REDUNDANCY_LOST] = "degraded",
+		[REDUNDANCY_NONE] = "none",	  [REDUNDANCY_FULL] = "redundant",
+		[REDUNDANCY_SYNCING] = "syncing", [REDUNDANCY_LOST] = "degraded",
+		[REDUNDANCY_UNKNOWN] = "unknown",
 	};
 
 	return names[redundancy];
@@ -413,6 +412,90 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		       guest->placed);
 }
 
+/* Whether the guest could start on NODE, by that node's own report and by the constraints. */
+static enum redundancy read_readiness(const struct view *view, const struct managed_guest *guest,
+				      const struct view_node *node, struct guest_state *state)
+{
+	struct json_object *result =
+		json_object_object_get(json_object_object_get(node->report, "readiness"),
+				       guest->id);
+	g_autofree char *ban = g_strdup_printf("cli-ban-%s-on-%s", guest->placed, node->name);
+
+	if (json_get_string(result, "notice")[0])
+		attend(state, "%s %s", node->name, json_get_string(result, "notice"));
+	if (json_get_string(result, "obstacle")[0]) {
+		attend(state, "it could not start on %s: %s", node->name,
+		       json_get_string(result, "obstacle"));
+		return REDUNDANCY_LOST;
+	}
+	if (cib_child(xml_child(view->configuration, "constraints"), "rsc_location", "id", ban)) {
+		attend(state,
+		       "the constraint %s keeps it off that node; run: crm resource clear %s", ban,
+		       guest->placed);
+		return REDUNDANCY_LOST;
+	}
+	if (result)
+		return REDUNDANCY_FULL;
+	attend(state, "it is unknown whether it could start on %s", node->name);
+	return REDUNDANCY_UNKNOWN;
+}
+
+static void compare_files(const struct view *view, const struct managed_guest *guest,
+			  struct guest_state *state)
+{
+	const char *first = NULL, *first_digest = "";
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		struct json_object *all = json_object_object_get(node->report, "readiness");
+		const char *digest =
+			json_get_string(json_object_object_get(all, guest->id), "digest");
+
+		if (!digest[0] || !inventory_may_run(guest, node->name))
+			continue;
+		if (!first) {
+			first = node->name;
+			first_digest = digest;
+		} else if (strcmp(digest, first_digest) != 0) {
+			attend(state,
+			       "its XML file differs between %s and %s; copy the right one, or "
+			       "run: ferry save %s",
+			       first, node->name, guest->id);
+		}
+	}
+}
+
+/* An up-to-date replica is of no use unless the guest can start there. */
+static void judge_readiness(const struct view *view, const struct managed_guest *guest,
+			    struct guest_state *state)
+{
+	enum redundancy best = REDUNDANCY_LOST;
+	const char *obstacle = "";
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		enum redundancy found;
+
+		if (!node->online || !inventory_may_run(guest, node->name))
+			continue;
+		found = read_readiness(view, guest, node, state);
+		if (strcmp(node->name, state->node) == 0)
+			continue;
+		if (found == REDUNDANCY_LOST)
+			obstacle = state->attention->pdata[state->attention->len - 1];
+		else if (best != REDUNDANCY_FULL)
+			best = found;
+	}
+	compare_files(view, guest, state);
+	if (best == REDUNDANCY_LOST)
+		state->obstacle = obstacle;
+	if (state->redundancy != REDUNDANCY_FULL)
+		return;
+	state->redundancy = best;
+	if (best == REDUNDANCY_LOST && !obstacle[0])
+		attend(state, "not redundant: no other node that may run it is online");
+}
+
 void state_get(const struct view *view, const struct managed_guest *guest,
 	       struct guest_state *ret_state)
 {
@@ -426,6 +509,7 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		.failure = "",
 		.noted_node = "",
 		.redundancy_problem = "",
+		.obstacle = "",
 		.repair_node = "",
 		.target = "",
 		.checkpoint_node = "",
@@ -436,4 +520,6 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		read_failures(view, guest, ret_state);
 	read_reports(view, guest, ret_state);
 	add_warnings(view, guest, ret_state);
+	if (view->has_readiness && guest->kind == GUEST_VM)
+		judge_readiness(view, guest, ret_state);
 }

@@ -26,6 +26,7 @@ enum redundancy {
 	REDUNDANCY_FULL,
 	REDUNDANCY_SYNCING,
 	REDUNDANCY_LOST,
+	REDUNDANCY_UNKNOWN, /* its replica is up to date, but that node has not been examined */
 };
 
 /* Strings are borrowed from the view. Those that do not apply are "". */
@@ -55,6 +56,7 @@ struct guest_state {
 	int sync_percent;
 	bool verifying; /* DRBD is comparing the replicas */
 	const char *redundancy_problem;
+	const char *obstacle; /* with VIEW_READINESS: why no other node could start it */
 	enum drbd_repair repair; /* the highest that a node reports */
 	const char *repair_node; /* that node */
 	char repair_hint[256]; /* if redundancy is lost, and only an administrator can restore it */

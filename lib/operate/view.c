@@ -18,6 +18,7 @@
 /* A login to an overloaded node is slow. Only a display can do without that node's answer. */
 #define REPORT_TIMEOUT_MS 20000
 #define LIVE_REPORT_TIMEOUT_MS 90000
+#define CLOCK_TOLERANCE_MS 3000
 #define XML_MAX (64 * 1024 * 1024)
 #define CIB_FILE "/var/lib/pacemaker/cib/cib.xml"
 
@@ -143,9 +144,10 @@ static bool has_name(const struct managed_guest *guest, const char *wanted)
 	return g_strcmp0(name, wanted) == 0;
 }
 
-static const struct managed_guest *find_guest(const GPtrArray *guests, const char *wanted)
+static const struct managed_guest *find_guest(const GPtrArray *guests, const char *wanted,
+					      unsigned int flags)
 {
-	for (unsigned int i = 0; i < guests->len; i++)
+	for (unsigned int i = 0; i < guests->len && !(flags & VIEW_BY_NAME); i++)
 		if (strcmp(((const struct managed_guest *)guests->pdata[i])->id, wanted) == 0)
 			return guests->pdata[i];
 	for (unsigned int i = 0; i < guests->len; i++)
@@ -160,7 +162,7 @@ static int load_guests(struct view *view, const char *wanted, unsigned int flags
 	const struct managed_guest *found;
 
 	view->guests = inventory_list(view->configuration);
-	found = wanted ? find_guest(view->guests, wanted) : NULL;
+	found = wanted ? find_guest(view->guests, wanted, flags) : NULL;
 	if (wanted && !found)
 		return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
 				 "the cluster has no guest '%s'; see ferry status", wanted);
@@ -192,10 +194,14 @@ static struct json_object *make_request(const struct view *view, bool log)
 		json_add_string(obj, "config", cib_param(guest->primitive, "config"));
 		json_add_string(obj, "store", cib_param(guest->primitive, "checkpoint_store"));
 		json_add_string(obj, "drbd", guest->drbd);
+		json_add_string(obj, "gate", cib_param(guest->primitive, "gate"));
+		/* Otherwise another resource may provide them, on the guest's node only. */
+		json_add(obj, "has_disks", json_object_new_boolean(guest->parts->len == 1));
 		json_object_array_add(guests, obj);
 	}
 	json_add(args, "guests", guests);
 	json_add(args, "log", json_object_new_boolean(log));
+	json_add(args, "readiness", json_object_new_boolean(view->has_readiness));
 	return args;
 }
 
@@ -226,11 +232,27 @@ static void take_report(struct view *view, struct view_node *node, const struct 
 							json_object_array_get_idx(problems, i))));
 }
 
+/* The node has read its clock between ASKED_MS and now. */
+static void check_clock(struct view *view, const struct view_node *node, int64_t asked_ms)
+{
+	const int64_t theirs = json_get_number(node->report, "time");
+	const int64_t skew = MAX(asked_ms - theirs, theirs - wall_ms());
+
+	if (theirs > 0 && skew > CLOCK_TOLERANCE_MS)
+		g_ptr_array_add(view->problems,
+				g_strdup_printf("the clocks of %s and %s differ by at least "
+						"%" G_GINT64_FORMAT
+						" s, which lengthens the downtime of migrations; "
+						"synchronize them",
+						view->self, node->name, skew / 1000));
+}
+
 static void load_reports(struct view *view, unsigned int flags, struct ferry_deadline deadline)
 {
 	g_autofree struct node_result *results = g_new0(struct node_result, view->nodes->len + 1);
 	g_autoptr(GPtrArray) asked = g_ptr_array_new();
 	json_auto struct json_object *args = make_request(view, flags & VIEW_LOG);
+	const int64_t asked_ms = wall_ms();
 
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
 		struct view_node *node = VIEW_NODE(view, i);
@@ -246,8 +268,10 @@ static void load_reports(struct view *view, unsigned int flags, struct ferry_dea
 	node_call_all(results, asked->len, &report_op, args,
 		      deadline_min(deadline,
 				   flags & VIEW_LIVE ? LIVE_REPORT_TIMEOUT_MS : REPORT_TIMEOUT_MS));
-	for (unsigned int i = 0; i < asked->len; i++)
+	for (unsigned int i = 0; i < asked->len; i++) {
 		take_report(view, asked->pdata[i], &results[i]);
+		check_clock(view, asked->pdata[i], asked_ms);
+	}
 }
 
 /* Pacemaker's view */
@@ -330,7 +354,9 @@ static int load_without_status(struct view *view, const char *guest, unsigned in
 	if (load_guests(view, guest, flags, err) < 0)
 		return -ENOENT;
 	load_nodes(view, live, deadline);
-	load_reports(view, flags, deadline);
+	view->has_readiness = flags & VIEW_READINESS;
+	if (!(flags & VIEW_NO_REPORTS))
+		load_reports(view, flags, deadline);
 	return live;
 }
 

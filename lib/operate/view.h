@@ -27,12 +27,16 @@ struct view {
 	GPtrArray *guests; /* struct managed_guest */
 	GArray *nodes; /* struct view_node; only cluster nodes */
 	GPtrArray *problems; /* texts about nodes and daemons */
+	bool has_readiness; /* VIEW_READINESS */
 };
 
 enum view_flags {
 	VIEW_LOG = 1 << 0, /* reports have all trace events */
 	VIEW_VIRTUALDOMAIN = 1 << 1, /* GUEST may be one */
 	VIEW_LIVE = 1 << 2, /* fail unless Pacemaker answers */
+	VIEW_READINESS = 1 << 3, /* reports say whether the node could start each guest */
+	VIEW_NO_REPORTS = 1 << 4, /* ask only Pacemaker */
+	VIEW_BY_NAME = 1 << 5, /* GUEST is not a resource ID */
 };
 
 /*

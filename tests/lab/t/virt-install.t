@@ -29,10 +29,11 @@ for element in "firmware='efi'" '<tpm ' "bus='sata'" '<redirdev ' '<hyperv'; do
 done
 
 on -t 300 node1 "virt-install --print-xml --name guest --osinfo linux2020 --import \
-	--disk $IMAGES/disk.qcow2 --disk $IMAGES/empty.iso,device=cdrom --network none |
+	--disk $IMAGES/disk.qcow2 --disk $IMAGES/empty.iso,device=disk,readonly=on \
+	--network none |
 	virsh -q define /dev/stdin" >/dev/null 2>&1
-is "an ISO image that the peer lacks is reported" "$(convert_error node1 guest --dry-run)" \
-	"error: node2: domain guest, sda: $IMAGES/empty.iso is not on this node (No such file or\
+is "a read-only disk that the peer lacks is reported" "$(convert_error node1 guest --dry-run)" \
+	"error: node2: domain guest, vdb: $IMAGES/empty.iso is not on this node (No such file or\
  directory); put it on every node that may run the guest, or remove it (5)"
 on node1 'virsh -q snapshot-create-as guest one' >/dev/null
 ok "so is a snapshot" eval 'convert_error node1 guest --dry-run | grep "guest has snapshots"'

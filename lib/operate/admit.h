@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether libvirt may start a domain on this node, or receive it. For libvirt's hook. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/domain/domxml.h"
+#include "lib/util/deadline.h"
+
+/*
+ * Returns 0, or -EPERM with a message that names the command to use instead. DEF is the domain that
+ * libvirt is about to start or, if INCOMING, to receive by a migration. What the cluster may have
+ * asked for is admitted, and so is everything while Pacemaker does not answer.
+ *
+ * This never calls libvirt, which is waiting for its hook.
+ */
+int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline deadline,
+		 struct ferry_error *err);

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks the guests' definitions against this node, in a child, because libvirt may hang. */
+#include "lib/operate/readiness.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/agent/vm_xml.h"
+#include "lib/operate/definition.h"
+#include "lib/operate/inventory.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/ocf.h"
+#include "lib/virt/validate.h"
+
+#define REPLY_MAX (1024 * 1024)
+/* No further guest is examined in the last quarter of the time, so that the others are reported. */
+#define LAST_SHARE 4
+
+struct examination {
+	struct json_object *requests;
+	struct ferry_deadline deadline;
+};
+
+static const char *get_optional(struct json_object *request, const char *key)
+{
+	const char *value = json_get_string(request, key);
+
+	return value[0] ? value : NULL;
+}
+
+static void note_missing_cds(const struct domxml *def, struct json_object *result)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		g_autofree char *text = NULL;
+
+		if (!disk->droppable || !disk->source[0] || access(disk->source, R_OK) == 0)
+			continue;
+		text = g_strdup_printf("lacks %s, and would leave that drive empty", disk->source);
+		json_add_string(result, "notice", text);
+	}
+}
+
+/* Ferry's domains are transient. virsh edit and virt-manager make a definition in libvirt. */
+static void note_edit(struct virt_dom *dom, const char *id, const char *file,
+		      struct json_object *result)
+{
+	g_autofree char *defined = NULL, *text = NULL;
+	struct virt_info info;
+
+	if (!dom || virt_get_info(dom, &info, NULL) < 0 || !info.persistent ||
+	    definition_read(dom, &defined, NULL) < 0 || strcmp(defined, file) == 0)
+		return;
+	if (info.state == VIRT_OFF)
+		text = g_strdup_printf("has a definition in libvirt that the cluster does not use; "
+				       "copy what you need to its file, and run there: virsh "
+				       "undefine --keep-nvram --keep-tpm '%s'",
+				       info.name);
+	else
+		text = g_strdup_printf("has a definition in libvirt that differs from its file; to "
+				       "keep that, run: ferry save %s",
+				       id);
+	json_add_string(result, "notice", text);
+}
+
+/* Get the XML from which this node would start the guest. The caller frees it. */
+static int read_xml(const struct vm_opts *opts, const char *id, struct virt_dom *dom,
+		    char **ret_xml, struct ferry_error *err)
+{
+	int r;
+
+	if (!opts->config && !dom)
+		return error_set(err, OCF_ERR_INSTALLED, ENOENT, "it is not defined in libvirt");
+	if (!opts->config)
+		return virt_get_definition(dom, ret_xml, err);
+	r = io_read_file(opts->config, DOMXML_MAX, ret_xml, NULL);
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s; run: ferry save %s",
+				 opts->config, strerror(-r), id);
+	return 0;
+}
+
+static void examine_guest(struct virt_conn *conn, struct json_object *request,
+			  struct json_object *result, struct findings *findings)
+{
+	const struct vm_opts opts = { .config = get_optional(request, "config"),
+				      .gate = get_optional(request, "gate") };
+	const char *id = json_get_string(request, "id"), *name = get_optional(request, "name");
+	g_autofree char *xml = NULL, *digest = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	g_autofree struct domxml *def = NULL;
+
+	if (!opts.config && name && virt_lookup(conn, name, &dom, findings_next(findings)) < 0)
+		return;
+	if (read_xml(&opts, id, dom, &xml, findings_next(findings)) < 0)
+		return;
+	def = vm_xml_parse(&opts, xml, strlen(xml), findings);
+	if (!def)
+		return;
+	vm_xml_validate_files(&opts, def, json_get_bool(request, "has_disks"), findings);
+	virt_validate(conn, def, xml, strlen(xml), findings);
+	if (!opts.config)
+		return;
+
+	digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
+	json_add_string(result, "digest", digest);
+	if (opts.gate)
+		note_missing_cds(def, result);
+	if (virt_lookup(conn, def->name, &dom, NULL) == 0)
+		note_edit(dom, id, xml, result);
+}
+
+static int examine_all(void *arg, int fd, struct ferry_error *err)
+{
+	const struct examination *examination = arg;
+	const struct ferry_deadline last =
+		deadline_reserve(examination->deadline, LAST_SHARE, INT32_MAX);
+	json_auto struct json_object *results = json_object_new_object();
+	virt_autoconn struct virt_conn *conn = NULL;
+	const char *text;
+	int r = virt_open(hypervisor_get()->system_uri, &conn, err);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < json_array_length(examination->requests); i++) {
+		struct json_object *request = json_object_array_get_idx(examination->requests, i);
+		struct findings findings = FINDINGS_INIT;
+		struct json_object *result;
+
+		if (json_get_number(request, "kind") != GUEST_VM || deadline_passed(last))
+			continue;
+		result = json_object_new_object();
+		examine_guest(conn, request, result, &findings);
+		if (findings_get(&findings, 0))
+			json_add_string(result, "obstacle", findings_get(&findings, 0)->text);
+		json_add(results, json_get_string(request, "id"), result);
+	}
+	text = json_object_to_json_string(results);
+	return io_write_all(fd, text, strlen(text));
+}
+
+struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline)
+{
+	struct examination examination = { requests, deadline };
+	struct bounded_output output = { .fn = examine_all, .arg = &examination };
+	g_autofree char *text = NULL;
+
+	bounded_output_begin("checking the guests", &output);
+	if (bounded_output_end(&output, REPLY_MAX, deadline, &text, NULL) < 0)
+		return NULL;
+	return json_read_object(text, strlen(text), NULL);
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether this node could start a guest now. This is part of its report (report.h). */
+#pragma once
+
+#include "lib/util/deadline.h"
+#include "lib/util/json.h"
+
+/*
+ * Examine each domain in REQUESTS, the array "guests" of a report's arguments. Returns an object
+ * with a member for each ID that was examined before DEADLINE, or NULL if libvirt has not answered.
+ * The caller releases it. Each member has:
+ *
+ *   obstacle  why a start would fail, or ""
+ *   notice    what else needs attention, with a hint; or ""
+ *   digest    of the domain XML file, or ""
+ */
+struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline);

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# libvirt's own tools do no harm to the cluster's guests, and ferry status says "redundant" only of
+# a guest that would start on the other node.
+# lab: two-node
+
+. "${FERRY_LAB:?}/lib.sh"
+test_begin by-hand
+ssh_up || bail_out "ssh does not work"
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
+XML=/etc/ferry/vm1.xml
+
+# says PATTERN: ferry status has this under ATTENTION
+says() { prints "$1" status_of vm1 '.attention[]' "$at"; }
+is_clean() { status_is vm1 '.redundancy == "redundant" and .attention == []'; }
+virsh_on() { output=$(on -t 120 "$1" "virsh -q $2" 2>&1); rc=$?; }
+
+ok "at first all is well" wait_until "a clean status" 60 is_clean
+
+virsh_on "$at" "migrate --live vm1 qemu+tcp://$to/system tcp://$to"
+expect_result "virsh migrate is refused" 1 "use: ferry migrate vm1"
+ok "... and $to has no QEMU" no has_qemu "$to"
+virsh_on "$to" "create $XML"
+expect_result "a second start is refused" 1 "use: crm resource start vm1"
+ok "... and $to has no QEMU" no has_qemu "$to"
+ok "the guest runs on" witness_ticks r0 5
+ok "... with its memory" witness_since r0 "$test_start"
+on "$to" "echo \"<domain type='qemu'><name>other</name><memory>16384</memory>
+	<os><type>hvm</type></os></domain>\" >/tmp/other.xml"
+virsh_on "$to" "create --paused /tmp/other.xml"
+expect_result "a domain that is not the cluster's starts" 0
+virsh_on "$to" "destroy other"
+
+on "$at" "virsh -q dumpxml --inactive vm1 | sed 's|<name>|<title>edited</title>&|' |
+	virsh -q define /dev/stdin"
+ok "status reports a virsh edit" says "$at has a definition .*ferry save vm1"
+ferry "$at" save vm1
+ok "... until ferry save" is_clean
+on "$at" 'virsh -q undefine vm1'
+
+on "$to" "rm $XML"
+ok "a peer without the XML is reported" says "could not start on $to: $XML.*ferry save vm1"
+ok "... and is no redundancy" status_is vm1 '.redundancy == "degraded"'
+ferry "$at" recover vm1
+expect_result "... which ferry recover does not call recovered" 1 "ferry save vm1"
+ferry "$at" save vm1
+ok "... until ferry save" is_clean
+
+on "$to" "echo >>$XML"
+ok "files that differ are reported" says "differs between"
+ferry "$at" save vm1
+
+admin "crm_resource --ban -r vm1 -N $to" >/dev/null 2>&1
+ok "a forgotten ban is no redundancy" says "cli-ban-vm1-on-$to.*crm resource clear vm1"
+admin 'crm resource clear vm1' >/dev/null 2>&1
+
+libvirtd_kill "$to"
+ok "without libvirtd on the peer, redundancy is unknown" status_is vm1 '.redundancy == "unknown"'
+libvirtd_start "$to"
+ok "then all is well again" wait_until "a clean status" 60 is_clean
+
+# An image that only one node has.
+on "$at" 'truncate -s 1M /srv/tools.iso'
+for node in $at $to; do
+	on "$node" "sed -i \"s|</devices>|<disk type='file' device='cdrom'><readonly/>\
+<source file='/srv/tools.iso'/><target dev='hdd'/></disk>&|\" $XML"
+done
+ok "a missing CD image is reported" says "$to lacks /srv/tools.iso"
+ok "... but the guest is redundant" status_is vm1 '.redundancy == "redundant"'
+nonce=$(witness_now r0 | cut -d' ' -f1)
+admin_on "$to"
+lose_power "$at"
+ok "... and it fails over" wait_until "a reboot" 180 witness_rebooted r0 "$nonce"
+test_end
