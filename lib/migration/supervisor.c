@@ -10,6 +10,7 @@
 
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "lib/util/run.h"
 #include "lib/util/statefile.h"
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".settle", name_valid };
@@ -30,9 +31,9 @@ static void leave_session(void *arg)
 int supervisor_start(const char *instance)
 {
 	static const char program[] = FERRY_SBINDIR "/ferry";
-	g_autofree char *path = g_strconcat("PATH=", g_getenv("PATH"), NULL);
 	const char *const argv[] = { program, "settle", instance, NULL };
-	const char *const env[] = { path, NULL };
+	/* The variables that Pacemaker has set for the action would mislead its own tools. */
+	const char *const env[] = { "PATH=" RUN_PATH, NULL };
 	g_autoptr(GError) error = NULL;
 	ferry_autoclose int own_end = -1;
 	ferry_autoclose int other_end = -1;

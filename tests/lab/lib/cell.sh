@@ -99,7 +99,8 @@ cell_inject() {
 }
 
 supervisor_rests() {
-	on -t 10 "$1" '[ ! -e /run/ferry/lock/vm1.settle ] || flock -sn /run/ferry/lock/vm1.settle true'
+	on -t 10 "$1" '[ ! -e /run/ferry/lock/vm1.settle ] ||
+		flock -sn /run/ferry/lock/vm1.settle true'
 }
 
 # admin_recover: the documented manual recovery after `crm resource clear`, as far as it is needed

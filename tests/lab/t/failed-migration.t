@@ -30,7 +30,8 @@ ok "move: Pacemaker has it on $at" is_on vm1 "$at"
 none "move: no failed action is left" failures
 none "move: the move is withdrawn" move_constraints
 is "move: it was tried once" "$(attempts)" 1
-ok "move: crm_mon has the reason" prints 'ferry-failed-migration-vm1.*no memory was sent' admin 'crm_mon -1A'
+ok "move: crm_mon has the reason" \
+	prints 'ferry-failed-migration-vm1.*no memory was sent' admin 'crm_mon -1A'
 ferry "$to" status
 expect_result "move: so has ferry status" 0 "a migration from $at has failed: .*no memory was sent"
 ferry "$to" recover vm1
