@@ -10,6 +10,7 @@
 #include "helpers/vm/checkpoints.h"
 #include "helpers/vm/params.h"
 #include "lib/agent/vm.h"
+#include "lib/migration/supervisor.h"
 #include "lib/migration/worker.h"
 #include "lib/storage/takeover.h"
 #include "lib/util/io.h"
@@ -103,20 +104,41 @@ static int verb_monitor(const struct cli *cli, int *ret_code, struct ferry_error
 	return 0;
 }
 
-static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
+static int read_migration_params(const struct cli *cli, struct vm_params *params,
+				 struct ferry_error *err)
+{
+	int r = vm_params_read(cli, params, err);
+
+	if (r < 0)
+		return r;
+	return vm_params_check_migration(cli, params, err);
+}
+
+static int verb_migrate_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct vm_params params;
-	int r = vm_params_read(cli, &params, err);
+	int r = read_migration_params(cli, &params, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = vm_params_check_migration(cli, &params, err);
+	return migration_dry_run(&params.vm, params.target, err);
+}
+
+static int verb_migrate_to(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	/* This comes first, because an invalid parameter blocks the guest as any failure does. */
+	ferry_autoclose int supervisor = supervisor_start(cli_get(cli, "instance"));
+	struct vm_params params;
+	int r = read_migration_params(cli, &params, err);
+
+	(void)ret_code;
 	if (r < 0)
 		return r;
-	if (cli_verb_id(cli) == V_MIGRATE_CHECK)
-		return migration_dry_run(&params.vm, params.target, err);
-	return vm_migrate_to(&params.vm, params.target, err);
+	r = vm_migrate_to(&params.vm, params.target, err);
+	if (r == 0)
+		supervisor_dismiss(supervisor);
+	return r;
 }
 
 static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_error *err)
@@ -256,7 +278,7 @@ static const struct cli_verb verbs[] = {
 		.name = "migrate-check",
 		.id = V_MIGRATE_CHECK,
 		.flags = VERB_QUIET,
-		.run = verb_migrate_to,
+		.run = verb_migrate_check,
 		.shortdesc = "Check the preconditions of migrate-to, and change nothing",
 	},
 	{

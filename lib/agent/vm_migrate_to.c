@@ -18,21 +18,15 @@ int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_e
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct vm_opts effective = *opts;
-	ferry_autoclose int supervisor = -1;
-	int r;
 
 	if (strcmp(target, opts->node) == 0)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "migration target '%s' is this node",
 				 target);
-	if (supervisor_get_eviction(opts->instance) != EVICTION_NONE) {
-		log_warning("%s: its migration has failed, but it must leave this node; Pacemaker "
-			    "will restart it on %s",
-			    opts->instance, target);
-		trace_event("evicting", "%s", opts->instance);
-		history_set(opts->instance, HISTORY_LEAVING);
-		return 0;
-	}
-	supervisor = supervisor_start(opts->instance);
+	/* A cleanup during an eviction makes Pacemaker try again. */
+	if (supervisor_get_eviction(opts->instance) != EVICTION_NONE)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s is being stopped, because its last migration has failed",
+				 opts->instance);
 	if (storage_has_handoff(opts) && opts->early_handoff &&
 	    history_prepare_target(opts->instance, target,
 				   deadline_min(opts->deadline,
@@ -43,8 +37,5 @@ int vm_migrate_to(const struct vm_opts *opts, const char *target, struct ferry_e
 		effective.early_handoff = false;
 	}
 	history_set(opts->instance, HISTORY_LEAVING);
-	r = migration_run(&effective, target, err);
-	if (r == 0)
-		supervisor_dismiss(supervisor);
-	return r;
+	return migration_run(&effective, target, err);
 }

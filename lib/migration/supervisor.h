@@ -44,9 +44,8 @@ int supervisor_lock(const char *instance, struct ferry_deadline deadline, struct
 bool supervisor_is_at_work(const char *instance);
 
 /*
- * Request an eviction, or with EVICTION_NONE withdraw that. Returns 0 or -errno. During an eviction
- * migrate_to succeeds without migrating. So migrate_from fails, and Pacemaker stops the guest and
- * starts it on the target.
+ * Announce an eviction, or with EVICTION_NONE its end. Returns 0 or -errno. The supervisor runs the
+ * agent's stop meanwhile, and migrate_to fails.
  */
 int supervisor_set_eviction(const char *instance, enum eviction eviction, struct ferry_error *err);
 

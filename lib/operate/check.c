@@ -15,7 +15,6 @@
 #include "lib/util/ocf.h"
 
 #define MIB (1024 * 1024)
-#define DEFAULT_TIMEOUT_S 20 /* Pacemaker's */
 /* What a gigabit network and a plain disk can be expected to do, in MiB/s */
 #define MIGRATION_MIB_S 100
 #define CHECKPOINT_MIB_S 50
@@ -387,8 +386,7 @@ static void check_memory(const struct check *check, uint64_t max_mib, uint64_t u
 static void check_timeout(const struct check *check, uint64_t used_mib)
 {
 	const char *action = check->live ? "migrate_to" : "stop";
-	const uint64_t configured = cib_seconds(inventory_op(check->guest, action, "timeout"));
-	const uint64_t timeout_s = configured ? configured : DEFAULT_TIMEOUT_S;
+	const uint64_t timeout_s = inventory_timeout(check->guest, action);
 	const uint64_t limit =
 		g_ascii_strtoull(get_param(check, check->live ? "migration_bandwidth"
 							      : "checkpoint_bandwidth"),
@@ -440,6 +438,10 @@ static void check_nodes(const struct check *check)
 		check_timeout(check, used_mib);
 }
 
+/*
+ * A target that cannot be asked, as in a cluster without ssh, does not refuse. The guest then
+ * leaves in a checkpoint, as the administrator has asked it to leave.
+ */
 static bool is_refused(const struct check *check, const char *xml)
 {
 	struct json_object *args = make_request(check, check->target->name);

@@ -201,3 +201,11 @@ const char *inventory_op(const struct managed_guest *guest, const char *name, co
 		return cib_nvpair(op, "meta_attributes", attribute);
 	return cib_nvpair(defaults, "meta_attributes", attribute);
 }
+
+uint64_t inventory_timeout(const struct managed_guest *guest, const char *name)
+{
+	const uint64_t configured = cib_seconds(inventory_op(guest, name, "timeout"));
+	const uint64_t pacemaker_default = 20;
+
+	return configured ? configured : pacemaker_default;
+}

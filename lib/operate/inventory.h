@@ -9,6 +9,7 @@
 #include <glib.h>
 #include <libxml/tree.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 enum guest_kind { GUEST_VM, GUEST_CONTAINER, GUEST_COLO, GUEST_VIRTUALDOMAIN };
 
@@ -44,3 +45,6 @@ bool inventory_migrates(const struct managed_guest *guest);
 /* An attribute of its operation NAME, else from op_defaults; or "". */
 const char *inventory_op(const struct managed_guest *guest, const char *name,
 			 const char *attribute);
+
+/* The timeout of its operation NAME in seconds, or Pacemaker's default. */
+uint64_t inventory_timeout(const struct managed_guest *guest, const char *name);

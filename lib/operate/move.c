@@ -28,6 +28,8 @@
 /* The supervisor's interval while the guest can neither stay nor leave. */
 #define STRANDED_POLL_MS 10000
 #define SUPERVISOR_QUERY_MS 120000
+/* A query or a change can fail in an election, or while many guests are migrating. */
+#define SUPERVISOR_ERRORS_MAX 5
 /* Others take the supervisor's lock for a moment, to test it. */
 #define SUPERVISOR_LOCK_MS 1000
 
@@ -39,6 +41,8 @@ struct move {
 	unsigned int idle_polls; /* in a row, up to the one before STATE was read */
 	struct move_result *result;
 	bool supervising; /* this process is the supervisor of the migration */
+	bool noted; /* it has recorded the reason of the failure */
+	bool stranded; /* it has found that the guest can neither stay nor leave */
 	bool was_busy; /* at any poll */
 };
 
@@ -301,6 +305,15 @@ static int discard(const struct move *move, const char *node, struct ferry_error
 	return call_with_name(move, node, &move_op_discard, err);
 }
 
+/* The guest runs elsewhere, in a later epoch, so such a copy could never be resumed. */
+static int discard_stale(struct move *move, struct ferry_error *err)
+{
+	const char *node = move->state.stale_node;
+
+	move->state.stale_node = "";
+	return node[0] ? discard(move, node, err) : 0;
+}
+
 static int report_remaining(const struct managed_guest *guest, const struct guest_state *state,
 			    struct ferry_error *err)
 {
@@ -352,12 +365,15 @@ static int recover(struct move *move, struct ferry_error *err)
 				 "nothing proves that the memory of %s on %s matches its disk; to "
 				 "give it up and boot the guest, add --discard",
 				 id, state->node);
-	/* It runs elsewhere, in a later epoch, so this copy could never be resumed. */
-	if ((state->stale_node[0] && discard(move, state->stale_node, err) < 0) ||
-	    (in_doubt && discard(move, state->node, err) < 0))
-		return -EIO;
-	if (in_doubt)
+	r = discard_stale(move, err);
+	if (r < 0)
+		return r;
+	if (in_doubt) {
+		r = discard(move, state->node, err);
+		if (r < 0)
+			return r;
 		move->state.node = "";
+	}
 	r = settle(move, err);
 	if (r < 0 || move->opts->dry_run)
 		return r;
@@ -602,34 +618,70 @@ static bool outcome_is_known(const struct move *move)
 	       migration_has_completed(&record, deadline_in(SUPERVISOR_QUERY_MS));
 }
 
-/* With EVICTION_NONE, Pacemaker tries the migration again. */
-static int let_leave(struct move *move, enum eviction eviction, struct ferry_error *err)
+/* Pacemaker then tries the migration again, or starts the guest if that has been stopped. */
+static int refresh_guest(const struct move *move, struct ferry_error *err)
 {
-	const char *id = move->guest->id;
-	int r = 0;
+	int r;
 
-	if (move->state.stale_node[0])
-		r = discard(move, move->state.stale_node, err);
-	if (r == 0)
-		r = supervisor_set_eviction(id, eviction, err);
-	if (r < 0)
-		return r;
-	announce(move, "crm resource refresh %s", id);
-	r = resources_refresh(id, false, move->opts->deadline, err);
+	announce(move, "crm resource refresh %s", move->guest->id);
+	r = resources_refresh(move->guest->id, false, move->opts->deadline, err);
 	/* If this node shuts down, Pacemaker exits before the cluster is idle. */
 	if (r == 0)
 		await_idle_while_member(NULL);
-	supervisor_set_eviction(id, EVICTION_NONE, NULL);
 	return r;
 }
 
-/* Returns 0, -EAGAIN if nothing can be done yet, or another -errno. WAITED: that has happened. */
-static int unblock(struct move *move, bool waited, struct ferry_error *err)
+/*
+ * The guest is stopped while it is still blocked. After the refresh Pacemaker would migrate it
+ * again, or, if this node shuts down, might exit before a probe has found the guest.
+ */
+static int evict(const struct move *move, enum eviction eviction, struct ferry_error *err)
+{
+	const char *id = move->guest->id;
+	int r = supervisor_set_eviction(id, eviction, err);
+
+	if (r < 0)
+		return r;
+	trace_event("evicting", "%s", id);
+	announce(move, "crm_resource --force-stop --resource %s", id);
+	r = resources_force_stop(id, move->view.self, inventory_timeout(move->guest, "stop"), err);
+	supervisor_set_eviction(id, EVICTION_NONE, NULL);
+	if (r < 0)
+		return r;
+	return refresh_guest(move, err);
+}
+
+/*
+ * Until a new probe on the target, Pacemaker takes the blocked guest for active there too. That
+ * node could then not shut down, although a reboot may be what repairs it. Returns as unblock().
+ */
+static int strand(struct move *move, struct ferry_error *err)
+{
+	if (move->stranded)
+		return -EAGAIN;
+	for (unsigned int i = 0; i < move->view.nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(&move->view, i);
+		int r;
+
+		if (!node->online || is_on(move, node->name))
+			continue;
+		r = resources_refresh_on(move->guest->id, node->name, move->opts->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	move->stranded = true;
+	trace_event("stranded", "%s", move->guest->id);
+	return -EAGAIN;
+}
+
+/* Returns 0, -EAGAIN if nothing can be done yet, or another -errno. */
+static int unblock(struct move *move, struct ferry_error *err)
 {
 	const char *self = move->view.self;
 	const struct view_node *source = view_find_node(&move->view, self);
 	enum acceptance acceptance;
 	char node[NAME_SIZE];
+	int r;
 
 	if (!outcome_is_known(move))
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
@@ -639,9 +691,12 @@ static int unblock(struct move *move, bool waited, struct ferry_error *err)
 		return -EAGAIN;
 	if (!is_on(move, self) || !is_active(move) || move->state.copies > 1)
 		return recover(move, err);
+	r = discard_stale(move, err);
+	if (r < 0)
+		return r;
 	/* The peer could not fetch a checkpoint from a node that has left. */
 	if (view_node_is(source, "shutdown"))
-		return let_leave(move, EVICTION_STOP, err);
+		return evict(move, EVICTION_STOP, err);
 
 	predict_node(move, self, node);
 	if (g_str_equal(node, self) || (!node[0] && !view_node_is(source, "standby")))
@@ -649,31 +704,34 @@ static int unblock(struct move *move, bool waited, struct ferry_error *err)
 	acceptance = check_acceptance(&move->view, move->guest, &move->state, node,
 				      deadline_in(SUPERVISOR_QUERY_MS));
 	if (acceptance == ACCEPTS_NOTHING)
-		return -EAGAIN;
-	if (waited) /* what has been repaired meanwhile may have been the cause */
-		return let_leave(move, EVICTION_NONE, err);
-	return let_leave(move, acceptance == ACCEPTS_MEMORY ? EVICTION_CHECKPOINT : EVICTION_STOP,
-			 err);
+		return strand(move, err);
+	/* What has been repaired meanwhile may have been the cause. */
+	if (move->stranded)
+		return refresh_guest(move, err);
+	return evict(move, acceptance == ACCEPTS_MEMORY ? EVICTION_CHECKPOINT : EVICTION_STOP, err);
 }
 
-static int settle_once(struct move *move, bool waited, struct ferry_error *err)
+static int settle_once(struct move *move, struct ferry_error *err)
 {
-	int r = await_idle_while_member(err);
+	int r = poll_state(move, err);
 
-	if (r == 0)
-		r = poll_state(move, err);
 	if (r < 0 || !is_blocked(move))
 		return r;
 	if (is_busy(move))
 		return -EAGAIN;
-	if (!waited)
+	if (!move->noted)
 		note_failure(move);
-	r = unblock(move, waited, err);
+	move->noted = true;
+	r = unblock(move, err);
 	if (r == 0)
 		trace_event("settled", "%s", move->opts->guest);
-	else if (r == -EAGAIN && !waited)
-		trace_event("stranded", "%s", move->opts->guest);
 	return r;
+}
+
+/* The migration is in doubt, the guest has several domains, or its resource has been deleted. */
+static bool is_final(int r)
+{
+	return r == -EPERM || r == -EEXIST || r == -ENOENT;
 }
 
 int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
@@ -683,6 +741,7 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 						       .result = &result,
 						       .supervising = true };
 	ferry_autoclose int lock = supervisor_lock(opts->guest, opts->deadline, err);
+	unsigned int errors = 0;
 
 	if (lock < 0)
 		return lock;
@@ -690,11 +749,18 @@ int move_settle(const struct move_opts *opts, int fd, struct ferry_error *err)
 		close(take_fd(&lock));
 		return forget_failure(opts->guest, err);
 	}
-	for (bool waited = false; lock >= 0; waited = true) {
-		const int r = settle_once(&move, waited, err);
+	while (lock >= 0) {
+		int r = await_idle_while_member(err);
 
-		if (r != -EAGAIN)
+		if (r < 0)
 			return r;
+		r = settle_once(&move, err);
+		errors = r == -EAGAIN ? 0 : errors + 1;
+		if (r == 0 || is_final(r) || errors == SUPERVISOR_ERRORS_MAX)
+			return r;
+		if (r != -EAGAIN)
+			log_warning("%s: %s; trying again", opts->guest, err->text);
+		error_clear(err);
 		/* Meanwhile the administrator may act, and a newer supervisor may take over. */
 		close(take_fd(&lock));
 		deadline_sleep(opts->deadline, STRANDED_POLL_MS);

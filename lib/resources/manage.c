@@ -79,6 +79,27 @@ int resources_refresh(const char *id, bool only_failures, struct ferry_deadline 
 	return run_checked(argv, deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err);
 }
 
+int resources_refresh_on(const char *id, const char *node, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	const char *const argv[] = { "crm_resource", "--refresh", "--force", "--resource", id,
+				     "--node",	     node,	  NULL };
+
+	return run_checked(argv, deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err);
+}
+
+int resources_force_stop(const char *id, const char *node, uint64_t timeout_s,
+			 struct ferry_error *err)
+{
+	/* crm_resource takes neither of these from the CIB. It enforces the timeout. */
+	g_autofree char *timeout = g_strdup_printf("%" G_GUINT64_FORMAT "s", timeout_s);
+	g_autofree char *on_node = g_strconcat("CRM_meta_on_node=", node, NULL);
+	const char *const argv[] = { "crm_resource", "--force-stop", "--resource", id,
+				     "--timeout",    timeout,	     on_node,	   NULL };
+
+	return run_checked(argv, deadline_never(), NULL, err);
+}
+
 int resources_await_probes(const char *id, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *score = g_strconcat(CIB_PROMOTION_PREFIX "disk-", id, NULL);

@@ -16,6 +16,17 @@ int resources_await_idle(struct ferry_deadline deadline, struct ferry_error *err
 int resources_refresh(const char *id, bool only_failures, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
+/* Make Pacemaker forget the resource's history on NODE alone, and probe it there again. */
+int resources_refresh_on(const char *id, const char *node, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+
+/*
+ * Run the stop action of a resource that Pacemaker has blocked, on this node, whose name is NODE.
+ * Pacemaker does not learn of it until a refresh.
+ */
+int resources_force_stop(const char *id, const char *node, uint64_t timeout_s,
+			 struct ferry_error *err);
+
 /*
  * Wait until Pacemaker has probed the new single-primary resources of the guest ID, and has this
  * node's promotion score. If they were managed any earlier, it could demote the disk.

@@ -18,6 +18,10 @@ close_ports() {
 		wait_until "the listener" 30 prints :49999 on "$to" 'ss -ltn'
 }
 open_ports() { on "$1" 'kill $(cat /run/socat.pid)'; }
+stop_pacemaker() {
+	on "$1" 'kill -TERM $(pgrep -x pacemakerd)' &&
+		wait_until "Pacemaker to exit" 300 no on "$1" 'pgrep -x pacemakerd'
+}
 
 admin 'crm_resource -r vm1 -p migration_retries -v 0
 	crm_resource -r vm1 -p migration_port -v 49999' >/dev/null && wait_cluster_idle
@@ -45,12 +49,26 @@ ok "ferry migrate: leaves nothing" wait_until "that" 30 is_untroubled vm1 "$at"
 ok "ferry migrate: the guest keeps its memory" kept
 
 since=$(now_ms)
+admin 'crm_resource -r vm1 -p migration_downtime -v soon' >/dev/null && wait_cluster_idle
+admin "crm resource move vm1 $to" >/dev/null 2>&1
+ok "invalid parameter: the failure is settled" event settled
+admin 'crm_resource -r vm1 -d migration_downtime' >/dev/null && wait_cluster_idle
+ok "invalid parameter: the guest keeps its memory" kept
+
+nonce=$(witness_now r0 | cut -d' ' -f1)
+on "$at" 'kill -KILL $(cat /run/libvirt/qemu/vm1.pid)'
+ok "crash: the guest is restarted" wait_until "that" 120 witness_rebooted r0 "$nonce"
+wait_cluster_idle
+ferry "$at" recover vm1
+
+since=$(now_ms)
 admin "crm node standby $at" >/dev/null 2>&1
 ok "standby: the failure is settled" event settled
 ok "standby: the guest is on $to" is_on vm1 "$to"
 ok "standby: it was restored from a checkpoint" traced "$since" "$to .* restored vm1"
 ok "standby: it keeps its memory" kept
 is "standby: the migration was tried once" "$(attempts)" 1
+none "standby: no failed action is left" failures
 open_ports "$to"
 admin "crm node online $at" >/dev/null 2>&1
 wait_until "redundancy" 120 status_is vm1 '.redundancy == "redundant"'
@@ -66,7 +84,10 @@ ok "stranded: the guest waits for a node that can start it" event stranded
 ok "stranded: it keeps running" kept
 ferry "$at" status
 expect_result "stranded: ferry status names the way out" 0 "crm node online $at"
-libvirtd_start "$to"
+admin_on "$at"
+ok "stranded: $to can shut down" stop_pacemaker "$to"
+ok "stranded: it still keeps running" kept
+on -t 300 "$to" "$FERRY_LAB/node/cluster start"
 ok "stranded: it leaves once libvirtd is back" event settled
 ok "stranded: by a live migration" traced "$since" "$at ferry-vm .* token-written"
 ok "stranded: with its memory" kept
@@ -77,8 +98,7 @@ locate
 nonce=$(witness_now r0 | cut -d' ' -f1)
 close_ports
 admin_on "$to"
-on "$at" 'kill -TERM $(pgrep -x pacemakerd)'
-ok "shutdown: Pacemaker exits" wait_until "that" 300 no on "$at" 'pgrep -x pacemakerd'
+ok "shutdown: Pacemaker exits" stop_pacemaker "$at"
 ok "shutdown: it has stopped the guest" traced "$since" "$at ferry-vm stop stopped"
 ok "shutdown: the guest boots on $to" wait_until "that" 120 witness_rebooted r0 "$nonce"
 ok "shutdown: the supervisor exits" wait_until "that" 180 no on "$at" 'pgrep -f "[f]erry settle"'
