@@ -37,8 +37,7 @@ void vm_xml_validate_files(const struct vm_opts *opts, const struct domxml *def,
 		if (disk->optional || !disk->source[0] || !strcmp(disk->type, "network") ||
 		    !strcmp(disk->type, "volume"))
 			continue;
-		/* A domain that libvirt has defined is started as it is. */
-		if (disk->droppable && opts->gate && (opts->config || !opts->domain))
+		if (disk->droppable)
 			continue;
 		if (!disk->readonly && !writable)
 			continue;
@@ -107,6 +106,14 @@ int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 	return findings_report(&findings, err);
 }
 
+/* Only the XML of a guest behind a gate is completed in a migration. */
+static void check_cds(const struct domxml *def, struct findings *findings)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (disk->droppable && !disk->optional && disk->source[0])
+			check_readable(def, disk->target, disk->source, true, findings);
+}
+
 void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 		      const struct vm_xml_guest *guest, struct findings *findings,
 		      struct findings *warnings)
@@ -115,6 +122,8 @@ void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 	const int r = virt_validate_cpu(conn, guest->live_xml, &cause);
 
 	vm_xml_validate_files(opts, guest->def, guest->has_disks, findings);
+	if (!opts->gate)
+		check_cds(guest->def, findings);
 	virt_validate(conn, guest->def, guest->xml, strlen(guest->xml), findings);
 	if (r < 0)
 		*findings_next(r == -ENODATA ? warnings : findings) = cause;

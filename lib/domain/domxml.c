@@ -79,7 +79,9 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 	disk->optional = xml_prop(xml_child(node, "source"), "startupPolicy", policy, sizeof policy,
 				  NULL) == 0 &&
 			 strcmp(policy, "optional") == 0;
+	/* libvirt's Xen driver ignores the policy. */
 	disk->droppable =
+		!xml_prop_is(xmlDocGetRootElement(node->doc), "type", "xen") &&
 		xml_prop_is(node, "device", "cdrom") && strcmp(disk->type, "file") == 0 &&
 		(disk->optional || xml_prop_is(xml_child(node, "source"), "startupPolicy", ""));
 }

@@ -95,16 +95,16 @@ int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_
 void domxml_check_gated(const struct domxml *def, const char *resource, struct findings *findings);
 
 /*
- * Fill in what a domain behind a gate needs:
+ * Make the images in CD drives optional (startupPolicy), so that a missing one is left out. Also
+ * fill in what a domain behind a gate needs:
  *
  * - cache none, unless it is directsync: the host's page cache is not migrated;
  * - error policy stop, so that the guest never sees a closed gate;
  * - the geometry of IDE and SATA disks, from GET_SECTORS (of 512 bytes; 0 if unknown);
- * - startupPolicy optional for CD drives, so that a missing image is left out;
  * - the UUID; on_crash destroy instead of restart; and a persistent TPM state.
  *
  * libvirt allows all of these to change in a migration or a save. The caller frees *RET_XML, which
- * is NULL if nothing is missing, or if the domain has no gate.
+ * is NULL if nothing is missing.
  */
 int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), char **ret_xml,
 		    struct ferry_error *err);

@@ -86,13 +86,13 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 	int r = domxml_new(xml, strlen(xml), &def, err);
 
 	*ret_xml = NULL;
-	if (r < 0 || !domxml_find_gate(def, resource))
+	if (r < 0)
 		return r;
 	r = domxml_read_doc(xml, strlen(xml), &doc, err);
 	if (r < 0)
 		return r;
 	domain = xmlDocGetRootElement(doc);
-	changed = complete_domain(domain, def);
+	changed = domxml_find_gate(def, resource) && complete_domain(domain, def);
 	node = xml_child(xml_child(domain, "devices"), "disk");
 	for (const struct domxml_disk *disk = def->disks; node; disk++) {
 		if (domxml_gate_resource(disk->source, resource)) {

@@ -76,7 +76,9 @@ static int read_xml(const struct vm_opts *opts, const char *id, struct virt_dom 
 		return virt_get_definition(dom, ret_xml, err);
 	r = io_read_file(opts->config, DOMXML_MAX, ret_xml, NULL);
 	if (r < 0)
-		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s; run: ferry save %s",
+		return error_set(err, OCF_ERR_INSTALLED, -r,
+				 "%s: %s; copy it from another node, or while the guest runs: "
+				 "ferry save %s",
 				 opts->config, strerror(-r), id);
 	return 0;
 }
@@ -100,13 +102,12 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 		return;
 	vm_xml_validate_files(&opts, def, json_get_bool(request, "has_disks"), findings);
 	virt_validate(conn, def, xml, strlen(xml), findings);
+	note_missing_cds(def, result);
 	if (!opts.config)
 		return;
 
 	digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
 	json_add_string(result, "digest", digest);
-	if (opts.gate)
-		note_missing_cds(def, result);
 	if (virt_lookup(conn, def->name, &dom, NULL) == 0)
 		note_edit(dom, id, xml, result);
 }

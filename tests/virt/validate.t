@@ -71,6 +71,8 @@ accepted "a pool's volume, an empty drive, a missing optional image" "$(device "
 <disk type='volume'><source pool='images' volume='vm1.img'/><target dev='vda'/></disk>\
 <disk device='cdrom'><source dev='/ignored'/><target dev='hda'/></disk>\
 <disk device='cdrom'><source file='/none' startupPolicy='optional'/><target dev='hdb'/></disk>")"
+accepted "a missing CD image" \
+	"$(device "<disk device='cdrom'><source file='/none'/><target dev='hdb'/></disk>")"
 accepted "a bridge, sockets, a log, a long name" "$(device "\
 <interface type='bridge'><source bridge='br0'/><model type='virtio'/>\
 <target dev='tap-vm1'/><driver queues='2'/></interface>\

@@ -71,4 +71,16 @@ nonce=$(witness_now r0 | cut -d' ' -f1)
 admin_on "$to"
 lose_power "$at"
 ok "... and it fails over" wait_until "a reboot" 180 witness_rebooted r0 "$nonce"
+
+# An image that is inserted while the guest runs.
+node_is_on "$at" || boot_node "$at"
+wait_until "a healthy cluster" 240 healthy
+on "$to" 'truncate -s 1M /srv/new.iso'
+virsh_on "$to" "change-media vm1 hdd /srv/new.iso --insert --live"
+expect_result "an image is inserted on $to alone" 0
+since=$(now_ms)
+admin_on "$at"
+ok "... and that node shuts down" on -t 400 "$to" "$FERRY_LAB/node/cluster stop"
+ok "... while the guest runs on" witness_ticks r0 5
+ok "... with its memory" witness_since r0 "$since"
 test_end

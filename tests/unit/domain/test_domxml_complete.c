@@ -82,6 +82,20 @@ static void test_domain(void **state)
 			 ".//backend[@persistent_state='yes']");
 }
 
+static void test_cd(void **state)
+{
+	static const char cd[] = "<disk device='cdrom'><source file='/a.iso'/></disk>";
+
+	(void)state;
+	assert_completed("", GATE, cd, ".//disk[2]/source[@startupPolicy='optional']");
+	assert_completed("", "<source dev='/dev/drbd0'/>", cd,
+			 ".//disk[2]/source[@startupPolicy='optional'][not(//uuid | //driver)]");
+	assert_completed("", GATE,
+			 "<disk device='cdrom'><source file='/a' "
+			 "startupPolicy='mandatory'/></disk>",
+			 ".//source[@startupPolicy='mandatory']");
+}
+
 static void test_without_gate(void **state)
 {
 	g_autofree char *xml = make_xml("", "<source dev='/dev/drbd0'/>", ""), *completed = NULL;
@@ -122,9 +136,9 @@ static void test_firmware_files(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_driver),	       cmocka_unit_test(test_geometry),
-		cmocka_unit_test(test_domain),	       cmocka_unit_test(test_without_gate),
-		cmocka_unit_test(test_firmware_files),
+		cmocka_unit_test(test_driver),	     cmocka_unit_test(test_geometry),
+		cmocka_unit_test(test_domain),	     cmocka_unit_test(test_cd),
+		cmocka_unit_test(test_without_gate), cmocka_unit_test(test_firmware_files),
 	};
 
 	return cmocka_run_group_tests_name("domxml_complete", tests, NULL, NULL);
