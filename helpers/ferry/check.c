@@ -53,6 +53,7 @@ int cmd_check(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (cli_read_params(cli, &options, err) < 0 ||
 	    view_load(&view, options.guest, VIEW_LIVE, cli_deadline(cli), err) < 0)
 		return -EINVAL;
+	warn_about_view(&view);
 	guest = view.guests->pdata[0];
 	if (check_move(&view, guest, options.target, cli_deadline(cli), &result, err) < 0)
 		return -EINVAL;

@@ -36,6 +36,7 @@
 struct move {
 	const struct move_opts *opts;
 	struct view view;
+	unsigned int view_flags; /* in addition to VIEW_LIVE */
 	const struct managed_guest *guest;
 	struct guest_state state;
 	unsigned int idle_polls; /* in a row, up to the one before STATE was read */
@@ -67,7 +68,7 @@ static int load(struct move *move, struct ferry_error *err)
 	node_keep_connections();
 	cluster_is_idle(deadline_min(opts->deadline, IDLE_QUERY_MS), &idle, NULL);
 	move->idle_polls = idle ? move->idle_polls + 1 : 0;
-	r = view_load(&move->view, opts->guest, VIEW_LIVE, opts->deadline, err);
+	r = view_load(&move->view, opts->guest, VIEW_LIVE | move->view_flags, opts->deadline, err);
 	if (r < 0)
 		return r;
 	move->guest = move->view.guests->pdata[0];
@@ -422,6 +423,10 @@ int move_recover(const struct move_opts *opts, struct move_result *ret_result,
 	if (r < 0 || opts->dry_run)
 		return r;
 	ret_result->rebooted = move.state.history.booted > booted;
+	move.view_flags = VIEW_READINESS;
+	r = load(&move, err);
+	if (r < 0)
+		return r;
 	r = move_check_recovered(move.guest, &move.state, err);
 	if (r < 0)
 		return r;

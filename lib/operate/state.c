@@ -412,6 +412,36 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		       guest->placed);
 }
 
+/* Why Pacemaker would start nothing on NODE, or NULL. */
+static const char *describe_unavailable(const struct view_node *node)
+{
+	if (view_node_is(node, "shutdown"))
+		return "is shutting down";
+	if (view_node_is(node, "standby"))
+		return "is in standby";
+	if (view_node_is(node, "maintenance"))
+		return "is in maintenance";
+	return NULL;
+}
+
+/* A failed start, whose fail count is INFINITY, bars the node until a cleanup. */
+static bool has_failed_start(const struct view *view, const struct managed_guest *guest,
+			     const char *node)
+{
+	const xmlNode *status = xml_child(xmlDocGetRootElement(view->cib), "status");
+	const xmlNode *attributes =
+		xml_child(cib_child(status, "node_state", "uname", node), "transient_attributes");
+
+	for (unsigned int i = 0; i < guest->parts->len; i++) {
+		g_autofree char *name =
+			g_strconcat(FAIL_COUNT, guest->parts->pdata[i], "#start_0", NULL);
+
+		if (g_str_equal(cib_nvpair(attributes, "instance_attributes", name), "INFINITY"))
+			return true;
+	}
+	return false;
+}
+
 /* Whether the guest could start on NODE, by that node's own report and by the constraints. */
 static enum redundancy read_readiness(const struct view *view, const struct managed_guest *guest,
 				      const struct view_node *node, struct guest_state *state)
@@ -432,6 +462,10 @@ static enum redundancy read_readiness(const struct view *view, const struct mana
 		attend(state,
 		       "the constraint %s keeps it off that node; run: crm resource clear %s", ban,
 		       guest->placed);
+		return REDUNDANCY_LOST;
+	}
+	if (has_failed_start(view, guest, node->name)) {
+		attend(state, "a failed start keeps it off %s", node->name);
 		return REDUNDANCY_LOST;
 	}
 	if (result)
@@ -478,6 +512,10 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 
 		if (!node->online || !inventory_may_run(guest, node->name))
 			continue;
+		if (describe_unavailable(node)) {
+			attend(state, "%s %s", node->name, describe_unavailable(node));
+			continue;
+		}
 		found = read_readiness(view, guest, node, state);
 		if (strcmp(node->name, state->node) == 0)
 			continue;
@@ -491,9 +529,10 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 		state->obstacle = obstacle;
 	if (state->redundancy != REDUNDANCY_FULL)
 		return;
-	state->redundancy = best;
+	/* Pacemaker does not fail over what it does not manage. */
+	state->redundancy = state->unmanaged ? REDUNDANCY_LOST : best;
 	if (best == REDUNDANCY_LOST && !obstacle[0])
-		attend(state, "not redundant: no other node that may run it is online");
+		attend(state, "not redundant: no other node that may run it is available");
 }
 
 void state_get(const struct view *view, const struct managed_guest *guest,

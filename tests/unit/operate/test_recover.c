@@ -29,7 +29,8 @@ static const char cib[] =
 	"type='vm'/></resources>"
 	"<constraints><rsc_colocation rsc='vm1' with-rsc='c-disk' score='INFINITY'/></constraints>"
 	"</configuration><status><node_state uname='node1' crmd='online'/>"
-	"<node_state uname='node2' crmd='online'/></status></cib>";
+	"<node_state uname='node2' crmd='online'><transient_attributes><instance_attributes>%s"
+	"</instance_attributes></transient_attributes></node_state></status></cib>";
 
 /* The simulated cluster. The guest runs on node1. */
 static struct cluster {
@@ -39,12 +40,17 @@ static struct cluster {
 	const char *problem; /* of DRBD */
 	enum drbd_repair repair[2];
 	unsigned int refreshes;
+	const char *attributes, *flags,
+		*obstacle; /* of node2: in the CIB, crm_mon and its report */
+	int64_t skew_ms; /* of its clock */
 } cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
      xmlDoc **ret_doc, struct ferry_error *err)
 {
-	return xml_read_doc(cib, strlen(cib), sizeof cib, "cib", ret_doc, err);
+	g_autofree char *xml = g_strdup_printf(cib, cluster.attributes);
+
+	return xml_read_doc(xml, strlen(xml), strlen(xml) + 1, "cib", ret_doc, err);
 }
 
 WRAP(int, pacemaker_local_node, struct ferry_deadline deadline, char ret_node[NAME_SIZE],
@@ -59,9 +65,10 @@ WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[
      const int stdio[3], struct ferry_deadline deadline, struct ferry_error *err)
 {
 	dprintf(stdio[1],
-		"<pacemaker-result><summary><current_dc with_quorum='true'/></summary><resources>"
+		"<pacemaker-result><summary><current_dc with_quorum='true'/></summary>"
+		"<nodes><node name='node2' %s/></nodes><resources>"
 		"<resource id='vm1' managed='true'>%s</resource></resources><failures>",
-		cluster.stopped ? "" : "<node name='node1' cached='true'/>");
+		cluster.flags, cluster.stopped ? "" : "<node name='node1' cached='true'/>");
 	if (cluster.failure)
 		dprintf(stdio[1],
 			"<failure op_key='disk_start_0' task='start' node='node2' exitcode='1' "
@@ -78,12 +85,15 @@ WRAP(void, node_call_all, struct node_result *results, size_t count, const struc
 		g_autofree char *text =
 			g_strdup_printf("{\"guests\":{\"vm1\":{\"name\":\"vm1\",\"state\":\"%s\","
 					"\"drbd\":"
-					"{\"primary\":%s,\"problem\":\"%s\",\"repair\":%d}}}}",
+					"{\"primary\":%s,\"problem\":\"%s\",\"repair\":%d}}},"
+					"\"readiness\":{\"vm1\":{\"obstacle\":\"%s\"}}}",
 					i == 0 && !cluster.stopped ? "running" : "",
 					i == 0 ? "true" : "false", cluster.problem,
-					(int)cluster.repair[i]);
+					(int)cluster.repair[i], i == 0 ? "" : cluster.obstacle);
 
 		results[i].reply = json_read_object(text, strlen(text), NULL);
+		json_add(results[i].reply, "time",
+			 json_object_new_int64(wall_ms() + (i == 0 ? 0 : cluster.skew_ms)));
 	}
 }
 
@@ -117,7 +127,7 @@ static struct ferry_error error;
 
 static int reset(void **state)
 {
-	cluster = (struct cluster){ .problem = "" };
+	cluster = (struct cluster){ .problem = "", .attributes = "", .flags = "", .obstacle = "" };
 	return 0;
 }
 
@@ -204,6 +214,51 @@ static void test_repairs(void **state)
 	assert_int_equal(recover(), -ENOTCONN);
 }
 
+static enum redundancy get_redundancy(void)
+{
+	state_auto struct guest_state state = { 0 };
+	view_auto struct view view = { 0 };
+
+	assert_int_equal(view_load(&view, "vm1", VIEW_READINESS, deadline_in(60000), NULL), 0);
+	state_get(&view, view.guests->pdata[0], &state);
+	return state.redundancy;
+}
+
+static void test_peer_in_maintenance(void **state)
+{
+	assert_int_equal(get_redundancy(), REDUNDANCY_FULL);
+	cluster.flags = "maintenance='true'";
+	assert_int_equal(get_redundancy(), REDUNDANCY_LOST);
+}
+
+static void test_failed_start_on_peer(void **state)
+{
+	cluster.attributes = "<nvpair name='fail-count-vm1#start_0' value='INFINITY'/>";
+	assert_int_equal(get_redundancy(), REDUNDANCY_LOST);
+}
+
+static void test_obstacle_outlasts_cleanup(void **state)
+{
+	cluster.failure = "old";
+	cluster.obstacle = "no XML";
+	assert_int_equal(recover(), -ENOTCONN);
+	assert_string_equal(error.text,
+			    "vm1 is not redundant: it could not start on node2: no XML");
+}
+
+static void test_clocks(void **state)
+{
+	for (cluster.skew_ms = -600000; cluster.skew_ms <= 600000; cluster.skew_ms += 600000) {
+		view_auto struct view view = { 0 };
+
+		assert_int_equal(view_load(&view, "vm1", 0, deadline_in(60000), NULL), 0);
+		assert_int_equal(view.problems->len, cluster.skew_ms != 0);
+		if (cluster.skew_ms)
+			assert_non_null(
+				strstr(view.problems->pdata[0], "clocks of node1 and node2"));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -214,6 +269,10 @@ int main(void)
 		cmocka_unit_test_setup(test_guest_stays_stopped, reset),
 		cmocka_unit_test_setup(test_silent_node, reset),
 		cmocka_unit_test_setup(test_repairs, reset),
+		cmocka_unit_test_setup(test_peer_in_maintenance, reset),
+		cmocka_unit_test_setup(test_failed_start_on_peer, reset),
+		cmocka_unit_test_setup(test_obstacle_outlasts_cleanup, reset),
+		cmocka_unit_test_setup(test_clocks, reset),
 	};
 
 	return cmocka_run_group_tests_name("recover", tests, NULL, NULL);
