@@ -47,7 +47,12 @@ reach_unconfirmed() {
 leave_unconfirmed() { busy_end; }
 
 # fail_migration FAULT: make the migration fail, and wait for the cluster's reaction
-fail_migration() { "fault_$1" && { cell_continue; wait_dc_idle 120; } && [ -n "$(failures)" ]; }
+fail_migration() {
+	"fault_$1" && { cell_continue; wait_dc_idle 120; } || return 1
+	# The supervisor may have cleaned up already.
+	[ -n "$(failures)" ] ||
+		wait_until "the supervisor" 120 traced "$since" "$source ferry settle settled"
+}
 reach_killed() { fail_migration killed; }
 reach_refused() { fail_migration promotion_refused; }
 

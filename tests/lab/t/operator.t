@@ -185,7 +185,7 @@ really_moved() {
 	wait_cluster_idle 240
 	if ! failed=$(failures); then
 		echo unknown
-	elif [ -n "$failed" ]; then
+	elif [ -n "$failed" ] || prints ferry-failed-migration-vm1 admin 'crm_mon -1A'; then
 		echo fails
 	elif is_on vm1 "$at"; then
 		echo stays
@@ -200,7 +200,8 @@ really_moved() {
 	fi
 }
 
-# predicts WHAT OUTCOME PATTERN: with an error or a warning that matches
+# predicts WHAT OUTCOME PATTERN [REPAIR]: with an error or a warning that matches. REPAIR is a
+# command that removes a cause which ferry status would go on reporting.
 predicts() {
 	wait_cluster_idle 120
 	since=$(now_ms)
@@ -215,6 +216,7 @@ predicts() {
 		return
 	fi
 	wait_until "the supervisor" 180 traced "$since" "$at ferry settle settled"
+	${4:-}
 	ferry "$to" recover vm1
 	expect_result "... and recover explains it" 0 "^a migration from $at has failed: "
 	ok "... and repairs it" is_untroubled vm1 "$at"
@@ -293,8 +295,7 @@ admin "crm resource meta vm1 set allow-migrate true" >/dev/null
 
 next
 libvirtd_kill "$to"
-predicts "no libvirtd" fails "libvirt"
-libvirtd_start "$to"
+predicts "no libvirtd" fails "libvirt" "libvirtd_start $to"
 
 param migration_transport tls
 predicts "TLS without certificates" fails "cacert.pem"
@@ -322,14 +323,15 @@ with_xml() {
 	witness_ticks r0 5
 	admin "crm resource clear vm1" >/dev/null 2>&1
 }
+restore_xml() { on "$to" 'cat /etc/ferry/vm1.xml' | on -i "$at" 'cat >/etc/ferry/vm1.xml'; }
 on "$at" 'truncate -s 1M /srv/tools.iso'
 with_xml "s|</devices>|<disk type='file' device='disk'><source file='/srv/tools.iso'/>\
 <target dev='vdb' bus='virtio'/><readonly/></disk>&|"
-predicts "an image that only one node has" fails "tools.iso is not on this node"
+predicts "an image that only one node has" fails "tools.iso is not on this node" restore_xml
 
 on "$at" 'ln -s /usr/bin/qemu-system-x86_64 /usr/local/bin/qemu-system-x86_64'
 with_xml "/<emulator/d; s|</devices>|<emulator>/usr/local/bin/qemu-system-x86_64</emulator>&|"
-predicts "an emulator that only one node has" fails "/usr/local/bin/qemu"
+predicts "an emulator that only one node has" fails "/usr/local/bin/qemu" restore_xml
 
 ok "$(never_two_primaries r0)" never_two_primaries r0
 test_end
