@@ -22,6 +22,8 @@ libferry_a_SOURCES += \
 	lib/util/dynlib.h \
 	lib/util/error.c \
 	lib/util/error.h \
+	lib/util/exit_reason.c \
+	lib/util/exit_reason.h \
 	lib/util/findings.c \
 	lib/util/findings.h \
 	lib/util/ids.c \

@@ -15,6 +15,7 @@
 
 #include "helpers/common/describe.h"
 #include "helpers/common/watchdog.h"
+#include "lib/util/exit_reason.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
@@ -378,10 +379,29 @@ static int agent_exit_code(const struct cli *cli, int code, struct ferry_error *
 	return code;
 }
 
+/* Only Pacemaker sets OCF_EXIT_REASON_PREFIX. Whoever else calls an agent gets the whole reason. */
+static void fit_exit_reason(const struct cli *cli, struct ferry_error *err)
+{
+	const char *id = getenv("OCF_RESOURCE_INSTANCE");
+	g_autofree char *shortened = NULL;
+
+	if (strlen(err->text) <= EXIT_REASON_MAX || !id || !getenv("OCF_EXIT_REASON_PREFIX"))
+		return;
+	/* ferry status shows neither a validation nor a resource that belongs to no guest. */
+	if (verb_is(cli, "validate") || strcmp(cli->program->agent->name, "receiver") == 0)
+		return;
+	if (exit_reason_save(id, cli->action->name, err->text) < 0)
+		return;
+	log_info("%s", err->text);
+	shortened = exit_reason_shorten(err->text);
+	g_strlcpy(err->text, shortened, sizeof err->text);
+}
+
 static int run_action(struct cli *cli, const char *name, struct ferry_error *err)
 {
 	const struct cli_program *program = cli->program;
 	const struct cli_action *action = program->agent->actions;
+	int code;
 
 	if (strcmp(name, "meta-data") == 0) {
 		describe_metadata(program);
@@ -405,7 +425,9 @@ static int run_action(struct cli *cli, const char *name, struct ferry_error *err
 			cli_set(cli, param->name, param_getenv(param));
 	if (action->omit)
 		cli_set(cli, action->omit, NULL);
-	return agent_exit_code(cli, run_verb(cli, err), err);
+	code = agent_exit_code(cli, run_verb(cli, err), err);
+	fit_exit_reason(cli, err);
+	return code;
 }
 
 /* Invocation from the command line */

@@ -13,6 +13,7 @@
 #include "lib/operate/readiness.h"
 #include "lib/operate/timeline.h"
 #include "lib/util/bounded.h"
+#include "lib/util/exit_reason.h"
 #include "lib/util/io.h"
 #include "lib/util/run.h"
 #include "lib/util/store_name.h"
@@ -426,6 +427,8 @@ static int run_report(struct json_object *args, struct json_object *reply,
 		add_entry(&report, json_object_array_get_idx(requests, i), guests);
 	json_add(reply, "time", json_object_new_int64(wall_ms()));
 	collect(&report);
+	if (!report.log)
+		json_add(reply, "reasons", exit_reason_list());
 	if (json_get_bool(args, "readiness"))
 		json_add(reply, "readiness", readiness_examine(requests, report.deadline));
 	for (size_t i = 0; i < report.count; i++)

@@ -22,7 +22,8 @@
  *   events      the latest milestones (timeline.h) or, with the argument "log", trace events
  *
  * The reply also has "time", the node's clock in ms since 1970; and with the argument "readiness",
- * that member (readiness.h), for which each guest needs "gate" and "has_disks".
+ * that member (readiness.h), for which each guest needs "gate" and "has_disks". Without "log", it
+ * has "reasons": see exit_reason_list().
  */
 extern const struct node_op report_op;
 

@@ -9,6 +9,7 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/operate/report.h"
 #include "lib/util/bounded.h"
+#include "lib/util/exit_reason.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -315,14 +316,27 @@ static void unescape_reason(xmlNode *failure)
 	xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST reason->str);
 }
 
+static void complete_reason(const struct view *view, xmlNode *failure)
+{
+	const struct view_node *node = view_find_node(view, cib_attr(failure, "node"));
+	struct json_object *list = node ? json_object_object_get(node->report, "reasons") : NULL;
+	const char *reason = cib_attr(failure, "exitreason");
+	const char *whole = exit_reason_complete(list, cib_attr(failure, "op_key"), reason);
+
+	if (whole != reason)
+		xmlSetProp(failure, BAD_CAST "exitreason", BAD_CAST whole);
+}
+
 static void index_status(struct view *view)
 {
 	const xmlNode *root = xmlDocGetRootElement(view->mon);
 	g_autofree xmlNode **resources = xml_xpath_nodes(root, "resources//resource");
 
 	for (xmlNode *failure = xml_child(xml_child(root, "failures"), "failure"); failure;
-	     failure = xml_next(failure, "failure"))
+	     failure = xml_next(failure, "failure")) {
 		unescape_reason(failure);
+		complete_reason(view, failure);
+	}
 	for (xmlNode **resource = resources; *resource; resource++) {
 		const char *id = cib_attr(*resource, "id");
 		GPtrArray *instances = g_hash_table_lookup(view->instances, id);

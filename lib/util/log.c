@@ -39,7 +39,8 @@ void log_msg(enum log_level level, const char *fmt, ...)
 
 void trace_event(const char *name, const char *fmt, ...)
 {
-	char detail[512];
+	char detail[1024]; /* ferry status takes the whole reason of a failed migration from here.
+			    */
 	va_list ap;
 
 	if (!sinks.trace)

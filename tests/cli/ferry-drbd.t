@@ -31,6 +31,17 @@ expect 6 err "${reason}--timeout \"soon\": expected an integer" \
 expect 2 err "${reason}.*confirm with --yes" owner-init --drbd-resource r0
 expect 0 out '^$|^' validate --drbd-resource r0 --level 0 --json
 
+# Pacemaker gets a reason that it need not cut, and the node keeps the whole one.
+# shellcheck disable=SC2086,SC2016 # a command with arguments, and a script
+$as env OCF_EXIT_REASON_PREFIX=ocf-exit-reason: OCF_RESOURCE_INSTANCE=disk \
+	OCF_RESKEY_drbd_resource="$(printf '/%070d' 0)" \
+	sh -c '"$0" --agent start; cat /run/ferry/reason/disk_start' "$tmp/$helper" \
+	>"$tmp/out" 2>"$tmp/err"
+silent "a long reason refers to ferry status" "$(tail -n 1 "$tmp/err" |
+	grep -qE "$reason.{1,109} \(see ferry status\)\$" || cat "$tmp/err")"
+silent "the whole reason is kept and logged" \
+	"$(grep -qxF "info: $(grep -E '.{129}' "$tmp/out")" "$tmp/err" || cat "$tmp/err")"
+
 if [ -e /sys/module/drbd ] || [ ! -e /sys/module ]; then
 	skip "without the module everything is down" "the DRBD module is loaded here"
 else

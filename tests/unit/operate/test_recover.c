@@ -15,6 +15,7 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/operate/move.h"
 #include "lib/resources/manage.h"
+#include "lib/util/exit_reason.h"
 #include "lib/util/run.h"
 #include "lib/util/xml.h"
 #include "tests/unit/wrap.h"
@@ -36,6 +37,7 @@ static const char cib[] =
 static struct cluster {
 	const char *failure; /* why the disk has failed on node2, as crm_mon prints it; or NULL */
 	const char *after_cleanup, *after_refresh; /* what these leave of it */
+	const char *long_reason; /* which node2 has kept of the disk's start, or NULL */
 	bool stopped, node2_silent;
 	const char *problem; /* of DRBD */
 	enum drbd_repair repair[2];
@@ -94,6 +96,12 @@ WRAP(void, node_call_all, struct node_result *results, size_t count, const struc
 		results[i].reply = json_read_object(text, strlen(text), NULL);
 		json_add(results[i].reply, "time",
 			 json_object_new_int64(wall_ms() + (i == 0 ? 0 : cluster.skew_ms)));
+		if (i == 1 && cluster.long_reason) {
+			struct json_object *reasons = json_object_new_object();
+
+			json_add_string(reasons, "disk_start", cluster.long_reason);
+			json_add(results[i].reply, "reasons", reasons);
+		}
 	}
 }
 
@@ -182,6 +190,20 @@ static void test_reason_is_unescaped(void **state)
 	expect_attention("start of disk has failed on node2: 'r0' <\"> &lt; &");
 }
 
+static void test_reason_is_complete(void **state)
+{
+	g_autofree char *whole = g_strdup_printf("%0100d; run: a command with all its options", 0);
+	g_autofree char *line = g_strconcat("start of disk has failed on node2: ", whole, NULL);
+	g_autofree char *shortened = exit_reason_shorten(whole);
+
+	assert_true(strlen(shortened) <= EXIT_REASON_MAX);
+	cluster.long_reason = whole;
+	cluster.failure = shortened;
+	expect_attention(line);
+	cluster.failure = "a later one";
+	expect_attention("start of disk has failed on node2: a later one");
+}
+
 static void test_guest_stays_stopped(void **state)
 {
 	cluster.failure = "old";
@@ -266,6 +288,7 @@ int main(void)
 		cmocka_unit_test_setup(test_refresh_is_needed, reset),
 		cmocka_unit_test_setup(test_failure_returns, reset),
 		cmocka_unit_test_setup(test_reason_is_unescaped, reset),
+		cmocka_unit_test_setup(test_reason_is_complete, reset),
 		cmocka_unit_test_setup(test_guest_stays_stopped, reset),
 		cmocka_unit_test_setup(test_silent_node, reset),
 		cmocka_unit_test_setup(test_repairs, reset),
