@@ -25,10 +25,10 @@ int disk_check_attached(const struct drbd_state *state, struct ferry_error *err)
 
 		if (disk == DRBD_DISKLESS || disk == DRBD_DETACHING || disk == DRBD_FAILED)
 			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "volume %d of '%s' is %s: disk failed or detached; "
-					 "check the kernel log, then run drbdadm attach %s",
+					 "volume %d of '%s' is %s: disk failed or "
+					 "detached; " DRBD_FAILED_DISK_HINT,
 					 state->volumes[i].volume, state->resource,
-					 drbd_disk_name(disk), state->resource);
+					 drbd_disk_name(disk));
 	}
 	return 0;
 }

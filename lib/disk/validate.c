@@ -60,8 +60,9 @@ static void check_backing_device(const struct disk_opts *opts, const char *disk,
 		int errnum = errno == ENOTTY ? ENOTBLK : errno;
 
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, errnum,
-			  "disk '%s' of %s/%d: %s; create or activate it", disk, opts->resource,
-			  volume, strerror(errnum));
+			  "disk '%s' of %s/%d: %s; activate it, or if it is "
+			  "lost, " DRBD_FAILED_DISK_HINT,
+			  disk, opts->resource, volume, strerror(errnum));
 		return;
 	}
 	if (!opts->during_migration)

@@ -53,7 +53,12 @@ static int run_drbdadm(const char *file, const char *command, const char *resour
 
 	if (r < 0)
 		return r;
-	if (res.status != 0)
+	/* drbdadm names the command that has failed, and drbdmeta is the first to read the disk. */
+	if (res.status != 0 && strstr(res.err, "drbdmeta"))
+		r = error_set(err, OCF_ERR_GENERIC, EIO,
+			      "drbdadm %s %s failed (%d): %.500s; " DRBD_FAILED_DISK_HINT, command,
+			      resource, res.status, res.err);
+	else if (res.status != 0)
 		r = error_set(err, OCF_ERR_GENERIC, EIO, "drbdadm %s %s failed (%d): %s", command,
 			      resource, res.status, res.err);
 	run_result_clear(&res);

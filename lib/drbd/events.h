@@ -20,6 +20,7 @@
 
 /* The document that has the repairs which Ferry leaves to the administrator */
 #define DRBD_REPAIR_GUIDE "doc/howto/recover.md"
+#define DRBD_FAILED_DISK_HINT "see \"A failed disk\" in " DRBD_REPAIR_GUIDE
 
 enum drbd_role { DRBD_ROLE_UNKNOWN, DRBD_SECONDARY, DRBD_PRIMARY };
 /* In the kernel's order. */

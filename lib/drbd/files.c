@@ -283,7 +283,8 @@ int drbd_files_check_metadata(const char *resource, int volume, struct ferry_dea
 	r = run_with_config(text, "dstate", object, deadline, &state, err);
 	if (r == -EINVAL)
 		error_context(err,
-			      "cannot read the metadata of %s (if it is new: drbdadm create-md)",
+			      "cannot read the metadata of %s (see A NEW RESOURCE in "
+			      "ferry-drbd(8), or " DRBD_FAILED_DISK_HINT ")",
 			      object);
 	return r;
 }

@@ -200,7 +200,7 @@ drbd node2 demote
 expect_result "the resynchronized disk is demoted" 0
 on node2 'drbdadm adjust r1; drbdadm detach r1'
 drbd node2 monitor
-expect_result "a detached disk is a failure" 1 'volume 0 of .r1. is Diskless.*drbdadm attach'
+expect_result "a detached disk is a failure" 1 'volume 0 of .r1. is Diskless.*A failed disk'
 on node2 'drbdadm attach r1'
 wait_until "r1 in sync" 60 in_sync node2
 

@@ -92,6 +92,8 @@ ferry "$at" recover vm1
 diag "$output"
 expect_result "recover gives the new reason" 1 \
 	"^error: vm1 is not recovered: start of disk-vm1 has failed on $peer: ."
+expect_result "with the end that Pacemaker has no room for" 1 \
+	"^error: .*A failed disk. in doc/howto/recover.md"
 on "$peer" 'mv /dev/ubdb.gone /dev/ubdb'
 ferry "$at" recover vm1
 diag "$output"
