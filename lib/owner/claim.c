@@ -12,6 +12,9 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
+/* One discard is not enough, because Pacemaker's retries leave checkpoints on every node. */
+#define DISCARD_HINT "see \"Memory that is refused\" in doc/howto/recover.md"
+
 /* Step 2 of a claim. */
 static int advance_epoch(const struct owner_store *store, const struct owner_guest *guest,
 			 uint64_t epoch, const char *nonce, struct ferry_error *err)
@@ -118,10 +121,9 @@ static int check_node(const struct owner_store *store, const struct owner_guest 
 	if (nonce_generate(meta.nonce, NULL) == 0 && guest->ops->set_meta(guest, &meta, NULL) == 0)
 		trace_event("nonce-revoked", "%s", guest->name);
 	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
-			 "%s (%s): migrated outside Ferry from %s, where it may have run since; "
-			 "discard this instance with: %s '%s' --yes",
-			 guest->name, guest->state_name, owner->node, guest->ops->discard_command,
-			 guest->name);
+			 "%s (%s): migrated outside Ferry from %s, where it may have run "
+			 "since; " DISCARD_HINT,
+			 guest->name, guest->state_name, owner->node);
 }
 
 static int discard_and_boot(const struct owner_store *store, struct owner_guest *guest,
@@ -168,8 +170,8 @@ static int handle_stale(const struct owner_store *store, struct owner_guest *gue
 	if (owner->has_token)
 		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 				 "%s: instance from migration %.8s is not the successor, the "
-				 "handoff token names %.8s to %s; migrate that one to this node, "
-				 "or run: %s '%s' --yes",
+				 "handoff token names %.8s to %s; to discard this instance, run: "
+				 "%s '%s' --yes",
 				 guest->name, guest->meta.migration, owner->token.migration,
 				 owner->token.to, guest->ops->discard_command, guest->name);
 	if (policy->restored_from && policy->stale_fails)
@@ -251,6 +253,12 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 	case VERDICT_UNDECIDED:
 		return handle_undecided(store, guest, policy, owner, err);
 	case VERDICT_OLD_DISK:
+		/* That is also what check_node() leaves, and then no replica is newer. */
+		if (owner->epoch >= guest->meta.epoch)
+			return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+					 "%s: its memory and its disk have diverged in epoch "
+					 "%" PRIu64 ", so it stays paused; " DISCARD_HINT,
+					 guest->name, guest->meta.epoch);
 		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 				 "%s: the disk (epoch %" PRIu64 ") is older than the memory "
 				 "(epoch %" PRIu64 "), so it stays paused; "

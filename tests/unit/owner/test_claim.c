@@ -353,6 +353,18 @@ static void test_old_disk_changes_nothing(void **state)
 	assert_string_equal(sim.events, "verdict");
 }
 
+static void test_same_epoch_is_not_called_older(void **state)
+{
+	static const struct owner_policy policy = { .stale_fails = false };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	struct owner_guest guest;
+
+	reset(&single, run_meta_held(EPOCH, OTHER_NONCE));
+	guest = begin_call(0);
+	assert_int_equal(owner_resume(&sim.store, &guest, &policy, NULL, &err), -EKEYREJECTED);
+	assert_non_null(strstr(err.text, "have diverged"));
+}
+
 static void test_migrated_outside_ferry(void **state)
 {
 	(void)state;
@@ -388,6 +400,7 @@ int main(void)
 		cmocka_unit_test(test_user_pause_is_kept),
 		cmocka_unit_test(test_stale_is_replaced),
 		cmocka_unit_test(test_old_disk_changes_nothing),
+		cmocka_unit_test(test_same_epoch_is_not_called_older),
 		cmocka_unit_test(test_migrated_outside_ferry),
 		cmocka_unit_test(test_no_token),
 	};
