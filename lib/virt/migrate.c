@@ -299,10 +299,17 @@ static bool is_connection_error(int error_code)
 	}
 }
 
-/* libvirt reports an image that the target cannot open with the code of a failed connection. */
-static bool names_a_file(const char *message)
+/* libvirt reports what the target lacks with the code of a failed connection. */
+static bool names_another_cause(const char *message)
 {
-	return strstr(message, "Cannot access") || strstr(message, "Could not open");
+	static const char *const causes[] = { "Cannot access",	"Could not open",
+					      "No such device", "Cannot allocate memory",
+					      "No space left",	"guest CPU" };
+
+	for (size_t i = 0; i < sizeof causes / sizeof *causes; i++)
+		if (strstr(message, causes[i]))
+			return true;
+	return false;
 }
 
 static int report_failure(const struct migration_job *job, const struct ferry_error *cause,
@@ -312,8 +319,8 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 
 	if (cause->code) /* more specific than libvirt's "operation aborted" */
 		return error_set(err, cause->code, cause->err, "%s", cause->text);
-	if (!job->sent && is_connection_error(job->error_code) && !names_a_file(job->error.text) &&
-	    hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+	if (!job->sent && is_connection_error(job->error_code) &&
+	    !names_another_cause(job->error.text) && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		endpoint_migration_hint(job->migration->endpoint, hint, sizeof hint);
 	/* The message may include all of QEMU's output; truncate it so that the hint fits. */
 	return error_set(err, job->error.code,
