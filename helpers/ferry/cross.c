@@ -310,7 +310,7 @@ unsigned int show_cross_migrations(const char *guest)
 
 		if (text)
 			log_warning("%s See: %s", text,
-				    outcome.at_work ? "virsh domjobinfo, at the source"
+				    outcome.at_work ? "virsh domjobinfo DOMAIN, at the source"
 						    : "ferry recover");
 	}
 	return g_strv_length(domains);

@@ -128,8 +128,9 @@ static void check_blocked_migration(const struct gate_opts *opts, int *ret_code,
 		return; /* the migration has just completed */
 	*ret_code = OCF_DEGRADED;
 	error_set(err, OCF_DEGRADED, 0,
-		  "%s: not running, migration to %s failed after switchover; run ferry recover",
-		  opts->domain, record.target);
+		  "%s: not running, migration to %s failed after switchover; run: ferry recover "
+		  "'%s'",
+		  opts->domain, record.target, opts->domain);
 }
 
 static void check_replicator(const struct gate_opts *opts, int *ret_code, struct ferry_error *err)

@@ -160,8 +160,8 @@ static int state_to_ocf(const struct vm_ctx *vm, enum virt_state state, const st
 		error_set(err, code, 0, "%s: paused by its user; run: virsh resume '%s'",
 			  vm->domain, vm->domain);
 	else if (code == OCF_DEGRADED || code == OCF_ERR_GENERIC)
-		error_set(err, code, EIO, "%s: %s; see virsh domstate --reason", vm->domain,
-			  virt_state_name(state));
+		error_set(err, code, EIO, "%s: %s; see virsh domstate --reason '%s'", vm->domain,
+			  virt_state_name(state), vm->domain);
 	return code;
 }
 

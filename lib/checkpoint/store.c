@@ -319,8 +319,9 @@ static int collect_expired(void *arg, const char *id, const struct manifest *man
 
 	/* Its epoch is unknown, so it may be the only copy of the newest checkpoint. */
 	if (!manifest) {
-		log_warning("checkpoint %s is not pruned: %s; see ferry-vm checkpoint discard", id,
-			    cause->text);
+		log_warning("checkpoint %s is not pruned: %s; to delete only this one, see "
+			    "ferry-vm checkpoint-discard --id",
+			    id, cause->text);
 		return 0;
 	}
 	if (manifest->epoch > batch->epoch || (batch->keep && strcmp(id, batch->keep) == 0))

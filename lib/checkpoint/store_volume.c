@@ -200,7 +200,8 @@ static int check_overwrite(const struct store_writer *writer, const struct volum
 		return 0;
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "%s; not overwritten: remove it with ferry-vm checkpoint discard",
+				 "%s; not overwritten: see \"Discard checkpoints\" in "
+				 "doc/howto/checkpoints.md",
 				 cause.text);
 	if (strcmp(manifest.domain, writer->domain) != 0)
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,

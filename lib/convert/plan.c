@@ -60,7 +60,7 @@ static int check_same_disks(const struct conversion *conv, const struct domxml *
 	for (unsigned int i = 0; i < live->ndisks; i++) {
 		count += definition_is_copied(&live->disks[i]);
 		if (live->disks[i].mirror)
-			return refuse(conv, err, "has a block job; see virsh blockjob");
+			return refuse(conv, err, "has a block job; see virsh blockjob DOMAIN DISK");
 	}
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		const struct domxml_disk *disk = definition_find_disk(live, conv->disks[i].target);

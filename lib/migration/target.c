@@ -77,8 +77,10 @@ static int check_guest(struct migration_worker *worker, struct ferry_error *err)
 		if (storage_has_handoff(worker->vm.opts) && info->meta.state != RUN_META_RUNNING)
 			return error_set(err, OCF_ERR_GENERIC, EINVAL,
 					 "%s: was resumed outside Ferry, according to its run "
-					 "metadata; use crm resource restart",
-					 worker->vm.domain);
+					 "metadata; run: crm resource restart %s",
+					 worker->vm.domain,
+					 worker->vm.opts->instance ? worker->vm.opts->instance
+								   : "RESOURCE");
 		return 0;
 	case VIRT_PAUSED_USER:
 		if (!hypervisor_has(HYPERVISOR_HOLD))

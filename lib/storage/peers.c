@@ -136,7 +136,8 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "%s; the source instance is gone, and on %s the guest is %s: its "
 				 "memory is lost; crm resource refresh %s boots it from its disk",
-				 failure, target, virt_state_name(target_info.state), domain);
+				 failure, target, virt_state_name(target_info.state),
+				 opts->instance ? opts->instance : domain);
 	log_warning("%s: running on %s, although the migration reported a failure: %s", domain,
 		    target, failure);
 	return 0;

@@ -155,6 +155,20 @@ static const char *configured_source(const struct domxml *def, const char *targe
 	return "";
 }
 
+static int off_drbd_error(const char *domain, const struct domstatus_disk *disk,
+			  struct ferry_error *err)
+{
+	if (disk->overlay)
+		return error_set(err, OCF_ERR_GENERIC, EXDEV,
+				 "'%s' writes %s to %s, not to DRBD; merge it: virsh blockcommit "
+				 "'%s' %s --active --pivot",
+				 domain, disk->target, disk->source, domain, disk->target);
+	return error_set(err, OCF_ERR_GENERIC, EXDEV,
+			 "'%s' writes %s to %s, not to DRBD; detach it, or copy it to a volume of "
+			 "its own: see virsh help blockcopy",
+			 domain, disk->target, disk->source);
+}
+
 int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *status,
 			     struct ferry_error *err)
 {
@@ -173,13 +187,7 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
 
 		if (storage_driver(vm->opts)->drbd_only ||
 		    (def ? domstatus_is_drbd(configured_source(def, disk->target)) : disk->overlay))
-			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "'%s' writes %s to %s, not to DRBD; %s", vm->domain,
-					 disk->target, disk->source,
-					 disk->overlay ? "merge it: virsh blockcommit --active "
-							 "--pivot"
-						       : "detach it, or use virsh blockcopy "
-							 "--pivot");
+			return off_drbd_error(vm->domain, disk, err);
 	}
 	return 0;
 }

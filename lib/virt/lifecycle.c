@@ -205,7 +205,8 @@ int virt_check_no_snapshots(struct virt_dom *dom, struct ferry_error *err)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, EBUSY,
 			 "%s has %ss, which libvirt cannot take to other disks or nodes; run virsh "
-			 "%s-delete --metadata for each, which leaves their data in the image",
+			 "%s-delete --metadata DOMAIN NAME for each, which leaves their data in "
+			 "the image",
 			 dom->api->virDomainGetName(dom->dom), kind, kind);
 }
 

@@ -64,8 +64,9 @@ static void check_network(const struct virt_conn *conn, const char *name, struct
 	}
 	if (conn->api->virNetworkIsActive(network) != 1)
 		error_set(findings_next(findings), OCF_ERR_INSTALLED, ENETDOWN,
-			  "network '%s' is not active; use virsh net-start and net-autostart",
-			  name);
+			  "network '%s' is not active; run: virsh net-start '%s' && virsh "
+			  "net-autostart '%s'",
+			  name, name, name);
 	conn->api->virNetworkFree(network);
 }
 

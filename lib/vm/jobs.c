@@ -33,8 +33,8 @@ static enum virt_job current_job(const struct vm_ctx *vm)
 int vm_busy_error(const struct vm_ctx *vm, enum virt_job job, struct ferry_error *err)
 {
 	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s: busy with a %s job; wait, or run virsh domjobabort", vm->domain,
-			 virt_job_name(job));
+			 "%s: busy with a %s job; wait, or run: virsh domjobabort '%s'", vm->domain,
+			 virt_job_name(job), vm->domain);
 }
 
 int vm_undo_suspend(struct vm_ctx *vm, struct ferry_error *err)

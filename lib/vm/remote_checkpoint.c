@@ -178,7 +178,8 @@ int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *ma
 	if (predict_verdict(manifest, manifest->uuid, &owner) != VERDICT_STALE)
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "it is older than its disk (epoch %llu, not %llu); see ferry-vm discard",
+			 "it is older than its disk (epoch %llu, not %llu); see \"Discard "
+			 "checkpoints\" in doc/howto/checkpoints.md",
 			 (unsigned long long)manifest->epoch, (unsigned long long)owner.epoch);
 }
 
