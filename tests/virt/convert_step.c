@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * convert_step STEP JSON
+ *
+ * Runs a part of a conversion or an adoption with the real libvirt, but without DRBD, LVM or a
+ * peer. JSON has the arguments of a node's operation, or a journal. Every program that would be run
+ * is named on stdout, and answers with $OUTPUT. $BEFORE_RESTORE and $AFTER_RESTORE are shell
+ * commands.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "lib/convert/convert_priv.h"
+#include "lib/convert/in_place.h"
+#include "lib/convert/ops.h"
+#include "lib/disk/disk.h"
+#include "lib/gate/firmware.h"
+#include "lib/gate/gate.h"
+#include "lib/guest/guest.h"
+#include "lib/util/blockdev.h"
+#include "lib/util/run.h"
+#include "lib/virt/save.h"
+#include "tests/unit/wrap.h"
+
+#define SUCCEEDS(name, ...) \
+	WRAP(int, name, __VA_ARGS__, struct ferry_error *err) \
+	{ \
+		puts(#name); \
+		return 0; \
+	}
+
+SUCCEEDS(attach_drbd, const struct conversion *conv, const struct convert_opts *opts)
+SUCCEEDS(forget_replica, const struct conversion *conv, const struct convert_opts *opts)
+SUCCEEDS(disk_promote, const struct disk_opts *opts)
+SUCCEEDS(disk_start, const struct disk_opts *opts)
+SUCCEEDS(disk_stop, const struct disk_opts *opts)
+SUCCEEDS(drbd_load_module, struct ferry_deadline deadline)
+SUCCEEDS(drbd_wait, const char *resource, bool (*done)(const struct drbd_state *, void *),
+	 void *arg, struct ferry_deadline deadline, struct drbd_state *ret_state)
+SUCCEEDS(gate_close, const struct gate_opts *opts)
+SUCCEEDS(gate_firmware_save, const char *resource, const struct firmware_source *source)
+SUCCEEDS(gate_open, const struct drbd_conf *conf, struct ferry_deadline deadline)
+SUCCEEDS(guest_register, struct virt_dom *dom, const struct guest_ctx *ctx)
+
+/* The guest that is adopted has no disks. */
+WRAP(void, domxml_check_gated, const struct domxml *def, const char *resource,
+     struct findings *findings)
+{
+}
+
+WRAP(int, drbd_conf_load, const char *resource, struct ferry_deadline deadline,
+     struct drbd_conf *ret_conf, struct ferry_error *err)
+{
+	*ret_conf = (struct drbd_conf){ .resource = "r0" };
+	return 0;
+}
+
+WRAP(int, blockdev_written, unsigned int major, unsigned int minor, uint64_t *ret_sectors)
+{
+	*ret_sectors = 0;
+	return 0;
+}
+
+WRAP(int, run_checked, const char *const *argv, struct ferry_deadline deadline, char **ret_out,
+     struct ferry_error *err)
+{
+	puts(argv[0]);
+	if (ret_out)
+		*ret_out = g_strdup(getenv("OUTPUT"));
+	return 0;
+}
+
+WRAP(int, node_call, const char *node, const struct node_op *op, struct json_object *args,
+     struct ferry_deadline deadline, struct json_object **ret_reply, struct ferry_error *err)
+{
+	return node ? 0 : __real_node_call(node, op, args, deadline, ret_reply, err);
+}
+
+static void run_hook(const char *variable)
+{
+	const char *command = getenv(variable);
+
+	if (command && system(command) != 0)
+		abort();
+}
+
+WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const char *xml,
+     struct ferry_error *err)
+{
+	int r;
+
+	run_hook("BEFORE_RESTORE");
+	r = __real_virt_restore_file(conn, path, xml, err);
+	run_hook("AFTER_RESTORE");
+	return r;
+}
+
+static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
+{
+	const struct node_op *const ops[] = { &convert_op_create, &convert_op_remove,
+					      &in_place_op_switch };
+	const struct convert_opts opts = { .deadline = deadline_never() };
+	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	int r;
+
+	for (size_t i = 0; i < G_N_ELEMENTS(ops); i++)
+		if (g_str_equal(step, ops[i]->name))
+			return ops[i]->run(args, NULL, opts.deadline, err);
+	r = conversion_from_json(args, &conv, err);
+	if (r < 0)
+		return r;
+	if (g_str_equal(step, "volumes"))
+		return volumes_convert(&conv, &guest, &opts, err);
+	if (g_str_equal(step, "abort"))
+		return convert_abort(&conv, &opts, err);
+	return convert_run(&conv, &opts, err);
+}
+
+int main(int argc, char **argv)
+{
+	json_auto struct json_object *args = argc == 3 ? json_tokener_parse(argv[2]) : NULL;
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (!args)
+		return 2;
+	setlinebuf(stdout);
+	if (run_step(argv[1], args, &err) == 0)
+		return 0;
+	puts(err.text);
+	return 1;
+}
