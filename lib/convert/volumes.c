@@ -180,11 +180,37 @@ static bool is_on_destinations(const void *arg, const struct domxml *def)
 	return live && strcmp(live->source, conv->disks[0].dest) == 0;
 }
 
+/* A snapshot or a block copy may have given the guest a disk that is newer than its volume. */
+static int check_on_volumes(const struct conversion *conv, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r = domxml_new(xml, strlen(xml), &def, err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		const struct convert_disk *disk = &conv->disks[i];
+		const struct domxml_disk *live = definition_find_disk(def, disk->target);
+
+		if (live && strcmp(live->source, disk->source) != 0 &&
+		    strcmp(live->source, disk->dest) != 0)
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "%s, disk %s: its latest data is in %s, not in its "
+					 "logical volume; merge or copy that back, and run this "
+					 "again",
+					 conv->domain, disk->target, live->source);
+	}
+	return 0;
+}
+
 static int format_destinations(const void *arg, const char *xml, char **ret_xml,
 			       struct ferry_error *err)
 {
 	g_autofree struct conversion *live = g_memdup2(arg, sizeof *live);
+	int r = check_on_volumes(arg, xml, err);
 
+	if (r < 0)
+		return r;
 	live->xml = (char *)xml;
 	return definition_format(live, true, ret_xml, err);
 }
@@ -436,8 +462,10 @@ int volumes_revert(const struct conversion *conv, struct subject *guest,
 {
 	g_autofree struct conversion *back = g_memdup2(conv, sizeof *conv);
 
-	for (unsigned int i = 0; i < conv->ndisks; i++)
+	for (unsigned int i = 0; i < conv->ndisks; i++) {
+		strcpy(back->disks[i].source, conv->disks[i].dest);
 		strcpy(back->disks[i].dest, conv->disks[i].source);
+	}
 	if (conv->instance[0])
 		disown_replica(conv);
 	if (for_each_volume(conv, revert_volume, opts, err) < 0 ||

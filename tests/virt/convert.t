@@ -38,4 +38,35 @@ is "run again, it resumes the guest" "$? $(state vm1)" "0 running"
 check "and leaves no definition" test ! -e /etc/libvirt/qemu/vm1.xml
 virsh -q destroy vm1 >/dev/null
 
+# journal DOMAIN [FILTER]: of a conversion in place of $tmp/DOMAIN.xml, changed by jq's FILTER
+journal() {
+	jq -nc --arg domain "$1" --rawfile xml "$tmp/$1.xml" --arg source "$tmp/root" '{
+		$domain, $xml, step: 1, to_plain: false, node: "node1", peer: "node2",
+		resource: "r0", instance: "", config: "/etc/ferry/\($domain).xml",
+		was_running: true, was_persistent: true, autostart: false, created_paused: false,
+		disks: [{ target: "vda", $source, dest: "/dev/mapper/ferry-r0-0", lv: "root",
+			switched: false }],
+		has_replica: true,
+		replica: { id: ("a" * 32), resource: "r0", vg: "vg0", port: 7789, bandwidth: 0,
+			kept: 1, owner_volume: 0, volumes: [{ minor: 0, bytes: 1048576 }],
+			hosts: [{ name: "node1", address: "192.0.2.1" },
+				{ name: "node2", address: "192.0.2.2" }] } } | '"${2:-.}"
+}
+volume="vg0 r0-drbd0 -wi-ao---- 8388608 4194304"
+
+truncate -s 1M "$tmp/root"
+domain_xml vm2 "<disk><source file='$tmp/root'/><target dev='vda'/></disk>" >"$tmp/vm2.xml"
+virsh -q create "$tmp/vm2.xml" >/dev/null
+check "a backup job makes a snapshot during a conversion in place" \
+	virsh snapshot-create-as vm2 backup --disk-only --no-metadata
+for direction in volumes abort; do
+	step $direction "$(journal vm2)" OUTPUT="$volume"
+	expect_output "$direction: the overlay is not dropped" "latest data is in $tmp/root.backup"
+done
+is "the guest runs on" "$(state vm2)" running
+check "the overlay is merged" virsh blockcommit vm2 vda --active --pivot
+step abort "$(journal vm2)"
+is "then the abort works" "$? $(state vm2)" "0 running"
+virsh -q destroy vm2 >/dev/null
+
 tap_end
