@@ -382,6 +382,25 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 	return r < 0 ? r : run_checked(format, deadline, NULL, err);
 }
 
+/* LV has this conversion's tag. If the other node has created it, both see the same storage. */
+static int check_not_shared(const char *lv, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *selection = g_strdup_printf("lv_full_name=\"%s\"", lv);
+	g_auto(GStrv) creator = NULL;
+	struct utsname host;
+	int r = lvm_report("lvs", "lv_host", selection, deadline, &creator, err);
+
+	if (r < 0)
+		return r;
+	uname(&host);
+	if (!creator[0] || strcmp(creator[0], host.nodename) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "the volume group of %s is shared with %s; abort, and convert with a --vg "
+			 "on each node's own disks",
+			 lv, creator[0]);
+}
+
 /* The file comes last: once it exists, the volumes may have data. */
 static int create_replica(const struct replica *replica, const char *path,
 			  struct ferry_deadline deadline, struct ferry_error *err)
@@ -399,6 +418,8 @@ static int create_replica(const struct replica *replica, const char *path,
 	if (r < 0)
 		return r;
 	r = lvm_list_tagged(replica->id, deadline, &existing, err);
+	if (r == 0 && existing[0])
+		r = check_not_shared(existing[0], deadline, err);
 	for (unsigned int i = 0; r == 0 && i < replica->nvolumes; i++)
 		r = create_volume(replica, i, existing, deadline, err);
 	if (r < 0)

@@ -69,4 +69,11 @@ step abort "$(journal vm2)"
 is "then the abort works" "$? $(state vm2)" "0 running"
 virsh -q destroy vm2 >/dev/null
 
+mkdir -p /etc/drbd.d
+step convert-create "$(journal vm2 .replica)" OUTPUT=node2
+expect_output "a volume that the other node has created is refused" "is shared with node2"
+check "and is not formatted" not grep drbdmeta "$tmp/output"
+step convert-create "$(journal vm2 .replica)" OUTPUT=node1
+expect_output "that of an earlier attempt is" drbdmeta
+
 tap_end
