@@ -391,11 +391,10 @@ static int save_firmware(const struct conversion *conv, const struct subject *gu
 
 	if (relaunch_has_image(conv->domain))
 		return 0;
-	if (!def && !conv->was_running &&
-	    domxml_new(conv->xml, strlen(conv->xml), &stopped, err) < 0)
+	if (!def && domxml_new(conv->xml, strlen(conv->xml), &stopped, err) < 0)
 		return -EINVAL;
 	def = def ? def : stopped;
-	return def ? firmware_save(conv->resource, def->uuid, &def->firmware, err) : 0;
+	return firmware_save(conv->resource, def->uuid, &def->firmware, err);
 }
 
 static int move_onto_drbd(struct conversion *conv, struct subject *guest,

@@ -76,4 +76,8 @@ check "and is not formatted" not grep drbdmeta "$tmp/output"
 step convert-create "$(journal vm2 .replica)" OUTPUT=node1
 expect_output "that of an earlier attempt is" drbdmeta
 
+step volumes "$(journal vm1)" OUTPUT="$volume"
+expect_output "the firmware state of a guest that has stopped meanwhile is copied" \
+	gate_firmware_save
+
 tap_end
