@@ -408,37 +408,56 @@ static int move_behind_gate(struct subject *guest, const char *name, const struc
 	return relaunch_guest(&relaunch, guest, err);
 }
 
-static int run_switch(struct json_object *args, struct json_object *reply,
-		      struct ferry_deadline deadline, struct ferry_error *err)
+/* The gate is open, and stays so only for a guest that is active. */
+static int switch_guest(const char *name, const char *node, const struct drbd_conf *conf,
+			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
-	char name[NAME_SIZE], node[NAME_SIZE];
-	struct drbd_conf conf;
-	int r;
+	int r = move_behind_gate(&guest, name, conf, err);
 
-	(void)reply;
-	if (load_conf(args, deadline, &conf, err) < 0 ||
-	    json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
-	    json_read_string(args, "node", name_valid, node, sizeof node, err) < 0 ||
-	    await_redundancy(conf.resource, deadline, err) < 0 ||
-	    disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
-			 err) < 0 ||
-	    gate_open(&conf, deadline, err) < 0)
-		return -EIO;
-	r = move_behind_gate(&guest, name, &conf, err);
 	if (virt_find_instance(name, NULL) == 0 &&
-	    gate_close(&(struct gate_opts){ .resource = conf.resource, .deadline = deadline },
+	    gate_close(&(struct gate_opts){ .resource = conf->resource, .deadline = deadline },
 		       err) < 0)
 		return -EIO;
 	if (r < 0 || guest.info.state == VIRT_OFF)
 		return r;
 	r = guest_register(guest.dom,
-			   &(struct guest_ctx){ .resource = conf.resource,
-						.owner_minor = conf.minors[0],
+			   &(struct guest_ctx){ .resource = conf->resource,
+						.owner_minor = conf->minors[0],
 						.node = node,
 						.deadline = deadline },
 			   err);
-	return r < 0 ? r : firmware_start_replicator(conf.resource, name, deadline, err);
+	return r < 0 ? r : firmware_start_replicator(conf->resource, name, deadline, err);
+}
+
+static int run_switch(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_autoclose int lock = -1;
+	char name[NAME_SIZE], node[NAME_SIZE];
+	struct drbd_conf conf;
+	sigset_t old;
+	int r;
+
+	(void)reply;
+	if (load_conf(args, deadline, &conf, err) < 0 ||
+	    json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
+	    json_read_string(args, "node", name_valid, node, sizeof node, err) < 0)
+		return -EIO;
+	/* This goes on when the command is interrupted on another node, and may meet its rerun. */
+	lock = journal_lock(name, err);
+	if (lock < 0)
+		return lock;
+	if (await_redundancy(conf.resource, deadline, err) < 0 ||
+	    disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
+			 err) < 0 ||
+	    gate_open(&conf, deadline, err) < 0)
+		return -EIO;
+	/* The guest must not be left running without its firmware replicator. */
+	block_interruptions(&old);
+	r = switch_guest(name, node, &conf, deadline, err);
+	sigprocmask(SIG_SETMASK, &old, NULL);
+	return r;
 }
 
 const struct node_op in_place_op_switch = { "in-place-switch", run_switch };

@@ -149,7 +149,8 @@ int journal_lock(const char *domain, struct ferry_error *err)
 
 	if (fd == -EWOULDBLOCK)
 		error_set(err, OCF_ERR_GENERIC, EBUSY,
-			  "%s: another ferry convert is running; wait for it, or end it", domain);
+			  "%s: another ferry convert or adopt is running; wait for it, or end it",
+			  domain);
 	return fd;
 }
 

@@ -80,4 +80,18 @@ step volumes "$(journal vm1)" OUTPUT="$volume"
 expect_output "the firmware state of a guest that has stopped meanwhile is copied" \
 	gate_firmware_save
 
+config=$tmp/vm3.xml
+domain_xml vm3 >"$config"
+virsh -q create "$config" >/dev/null
+adopt vm3 BEFORE_RESTORE="touch $tmp/saved; until [ -e $tmp/go ]; do sleep 0.1; done" &
+first=$!
+until_true 120 test -e "$tmp/saved"
+adopt vm3
+expect_output "a second adoption keeps out of the first one's switch" "or adopt is running"
+touch "$tmp/go"
+wait $first
+is "which succeeds" "$? $(state vm3)" "0 running"
+adopt vm3 BEFORE_RESTORE="kill -TERM \$PPID"
+expect_output "a signal waits until the guest is registered" guest_register
+
 tap_end
