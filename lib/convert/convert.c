@@ -254,6 +254,8 @@ static int copy_to_plain(struct conversion *conv, struct subject *guest,
 static int to_plain(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		    struct ferry_error *err)
 {
+	int r;
+
 	if (conversion_in_place(conv) ? volumes_revert(conv, guest, opts, err) < 0
 				      : copy_to_plain(conv, guest, opts, err) < 0)
 		return -EIO;
@@ -264,7 +266,9 @@ static int to_plain(struct conversion *conv, struct subject *guest, const struct
 	trace_event("released", "%s", conv->domain);
 	if (convert_remove_resources(conv, opts, err) < 0)
 		return -EIO;
-	return convert_remove_replica(conv, opts, err);
+	/* The file that has been set aside may be libvirt's own, unless this is an abort. */
+	r = conv->has_replica ? 0 : copy_keep_definition(conv, guest, err);
+	return r < 0 ? r : convert_remove_replica(conv, opts, err);
 }
 
 int convert_run(struct conversion *conv, const struct convert_opts *opts, struct ferry_error *err)

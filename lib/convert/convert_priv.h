@@ -36,6 +36,10 @@ int copy_adopt(const struct conversion *conv, const struct subject *guest, struc
  */
 int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_error *err);
 
+/* Define the guest again if libvirt's file is gone. */
+int copy_keep_definition(const struct conversion *conv, const struct subject *guest,
+			 struct ferry_error *err);
+
 /* Check that the guest still has the disks of CONV, and read its definition again. */
 int refresh_definition(struct conversion *conv, const struct subject *guest,
 		       struct ferry_error *err);

@@ -277,6 +277,15 @@ static int define(const struct conversion *conv, const struct subject *guest,
 	return virt_sync_definitions(err);
 }
 
+int copy_keep_definition(const struct conversion *conv, const struct subject *guest,
+			 struct ferry_error *err)
+{
+	g_autofree char *path =
+		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, conv->domain);
+
+	return access(path, F_OK) == 0 ? 0 : define(conv, guest, err);
+}
+
 /*
  * Anybody can pivot a copy that is ready. libvirt records that in the definition, which outlasts
  * the domain and a crash, so a transient guest gets one before its disks are copied.

@@ -430,14 +430,24 @@ static int switch_guest(const char *name, const char *node, const struct drbd_co
 	return r < 0 ? r : firmware_start_replicator(conf->resource, name, deadline, err);
 }
 
+/* The resource's file is often libvirt's own, which libvirt deletes when the guest is undefined. */
+static int put_config_back(const char *path, const char *xml, struct ferry_error *err)
+{
+	int r = access(path, F_OK) == 0 ? 0 : io_replace_file(path, xml, strlen(xml), 0600);
+
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
 static int run_switch(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
+	ferry_autofree char *config = realpath(json_get_string(args, "config"), NULL);
+	g_autofree char *xml = NULL;
 	ferry_autoclose int lock = -1;
 	char name[NAME_SIZE], node[NAME_SIZE];
 	struct drbd_conf conf;
 	sigset_t old;
-	int r;
+	int r, config_result;
 
 	(void)reply;
 	if (load_conf(args, deadline, &conf, err) < 0 ||
@@ -448,6 +458,10 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	lock = journal_lock(name, err);
 	if (lock < 0)
 		return lock;
+	r = config ? io_read_file(config, DOMXML_MAX, &xml, NULL) : -ENOENT;
+	if (r < 0)
+		return error_set(err, OCF_ERR_INSTALLED, -r, "config='%s': %s",
+				 json_get_string(args, "config"), strerror(-r));
 	if (await_redundancy(conf.resource, deadline, err) < 0 ||
 	    disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
 			 err) < 0 ||
@@ -456,8 +470,9 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	/* The guest must not be left running without its firmware replicator. */
 	block_interruptions(&old);
 	r = switch_guest(name, node, &conf, deadline, err);
+	config_result = put_config_back(config, xml, err);
 	sigprocmask(SIG_SETMASK, &old, NULL);
-	return r;
+	return r < 0 ? r : config_result;
 }
 
 const struct node_op in_place_op_switch = { "in-place-switch", run_switch };

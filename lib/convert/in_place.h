@@ -25,5 +25,8 @@ extern const struct node_op in_place_op_reserve;
 /* On both nodes, the guest's last: adapt DRBD's configuration. Demotes unless "primary". */
 extern const struct node_op in_place_op_configure;
 
-/* On the guest's "node": open the gate. Save the domain "name", and restore it behind the gate. */
+/*
+ * On the guest's "node": open the gate. Save the domain "name", and restore it behind the gate.
+ * That undefines it, but its file "config" is kept.
+ */
 extern const struct node_op in_place_op_switch;

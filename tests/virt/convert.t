@@ -94,4 +94,14 @@ is "which succeeds" "$? $(state vm3)" "0 running"
 adopt vm3 BEFORE_RESTORE="kill -TERM \$PPID"
 expect_output "a signal waits until the guest is registered" guest_register
 
+virsh -q define "$config" >/dev/null
+config=/etc/libvirt/qemu/vm3.xml
+before=$(cat $config)
+adopt vm3
+is "an adoption keeps the resource's file if that is libvirt's" "$? $(cat $config)" "0 $before"
+virsh -q define "$tmp/vm3.xml" >/dev/null
+step run "$(journal vm3 ". + { to_plain: true, has_replica: false, step: 3, disks: [],
+	config: \"$config\" }")"
+is "--to-plain leaves such a guest defined" "$? $(ls $config)" "0 $config"
+
 tap_end
