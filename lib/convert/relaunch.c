@@ -244,7 +244,12 @@ static int restore(const struct relaunch *relaunch, struct subject *guest, struc
 		return r;
 	}
 	trace_event("restored", "%s", relaunch->domain);
-	return subject_load(guest, relaunch->domain, err);
+	r = subject_load(guest, relaunch->domain, err);
+	if (r < 0 || is_active(guest))
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, ESRCH,
+			 "%s has stopped right after its restore; its memory is still in %s",
+			 relaunch->domain, image);
 }
 
 /* The job may be the save or the restore of a run that was killed. */

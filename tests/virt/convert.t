@@ -104,4 +104,9 @@ step run "$(journal vm3 ". + { to_plain: true, has_replica: false, step: 3, disk
 	config: \"$config\" }")"
 is "--to-plain leaves such a guest defined" "$? $(ls $config)" "0 $config"
 
+adopt vm3 AFTER_RESTORE="virsh -q destroy vm3"
+expect_output "the memory is kept if QEMU dies before it has resumed" "its memory is still in"
+adopt vm3
+is "and the next run restores it" "$? $(state vm3)" "0 running"
+
 tap_end
