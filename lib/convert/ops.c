@@ -17,6 +17,7 @@
 #include "lib/convert/lvm.h"
 #include "lib/convert/replica.h"
 #include "lib/disk/disk.h"
+#include "lib/drbd/sections.h"
 #include "lib/gate/gate.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -497,17 +498,25 @@ static int release(struct json_object *args, struct json_object *reply,
 
 const struct node_op convert_op_release = { "convert-release", release };
 
-/* A file that the administrator has written may define other resources too. */
-static bool defines_one_resource(const char *path)
+/* A file that the administrator has written may define other resources, whatever its name. */
+static bool defines_only(const char *path, const char *resource)
 {
+	struct drbd_section section;
+	struct drbd_span rest;
+	bool found = false;
 	g_autofree char *text = NULL;
-	g_auto(GStrv) parts = NULL;
 
 	if (io_read_file(path, RUN_OUTPUT_MAX, &text, NULL) < 0)
 		return false;
-	parts = g_regex_split_simple("^\\s*(?:resource|common|global|include)\\s", text,
-				     G_REGEX_MULTILINE, 0);
-	return g_strv_length(parts) == 2;
+	rest = (struct drbd_span){ text, text + strlen(text) };
+	while (drbd_section_next(&rest, &section)) {
+		if (section.kind == DRBD_SECTION_UNKNOWN || section.kind == DRBD_SECTION_SKIP)
+			continue;
+		if (section.kind != DRBD_SECTION_RESOURCE || !drbd_span_is(section.name, resource))
+			return false;
+		found = true;
+	}
+	return found;
 }
 
 static int remove_replica(struct json_object *args, struct json_object *reply,
@@ -526,7 +535,7 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	path = drbd_file(resource);
 	if (!nonce_valid(id)) {
 		r = disk_stop(&disk, err);
-		if (r < 0 || defines_one_resource(path))
+		if (r < 0 || defines_only(path, resource))
 			return r < 0 ? r : set_aside(path, err);
 		log_warning("delete resource %s from DRBD's files, if it is still there", resource);
 		return 0;

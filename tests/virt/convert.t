@@ -109,4 +109,9 @@ expect_output "the memory is kept if QEMU dies before it has resumed" "its memor
 adopt vm3
 is "and the next run restores it" "$? $(state vm3)" "0 running"
 
+check "--to-plain has set DRBD's file aside" test -e /etc/drbd.d/r0.res.unused
+echo 'resource other { }' >/etc/drbd.d/r0.res
+step convert-remove '{ "resource": "r0" }'
+check "but not one of that name with another resource" test -e /etc/drbd.d/r0.res
+
 tap_end
