@@ -144,6 +144,16 @@ static void answer(const struct cli *cli, const struct conversion *conv)
 	cli_answer(cli, "disks", disks);
 }
 
+static bool was_copied(const struct conversion *conv, int volume)
+{
+	g_autofree char *gate = g_strdup_printf("ferry-%s-%d", conv->resource, volume);
+
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (g_str_has_suffix(conv->disks[i].source, gate))
+			return true;
+	return false;
+}
+
 static void show_plain_result(const struct command *cmd, const struct conversion *conv)
 {
 	say(cmd->cli, "%s is an ordinary libvirt domain on %s, with:\n", conv->domain, conv->node);
@@ -157,10 +167,16 @@ static void show_plain_result(const struct command *cmd, const struct conversion
 		g_autofree char *vg = g_path_get_dirname(cmd->conf.disks[i]);
 		g_autofree char *meta = g_strdup_printf("%s/%s-meta%u", vg, conv->resource, i);
 
+		if (!was_copied(conv, cmd->conf.volumes[i]))
+			continue;
 		say(cmd->cli, "  %s\n", cmd->conf.disks[i]);
 		if (access(meta, F_OK) == 0) /* of a conversion in place */
 			say(cmd->cli, "  %s\n", meta);
 	}
+	for (unsigned int i = 0; i < cmd->conf.nvolumes; i++)
+		if (!was_copied(conv, cmd->conf.volumes[i]))
+			say(cmd->cli, "%s was not copied, because it is no disk of the guest.\n",
+			    cmd->conf.disks[i]);
 }
 
 static void show_drbd_result(const struct command *cmd, const struct conversion *conv)
