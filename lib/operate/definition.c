@@ -41,6 +41,27 @@ int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *e
 	return 0;
 }
 
+/* libvirt may still have a definition from before the guest was adopted or converted. */
+static int check_gate(const char *name, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	struct domstatus status;
+	char gate[NAME_SIZE];
+	int r;
+
+	if (!virt_status_active(name, &status))
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
+	if (!status.gate[0])
+		return 0;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0 || domxml_find_gate(def, gate))
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "libvirt's definition of %s is outdated, and has no gate; on its node, "
+			 "run: virsh undefine --keep-nvram --keep-tpm '%s'",
+			 name, name);
+}
+
 static int run_read(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -48,6 +69,7 @@ static int run_read(struct json_object *args, struct json_object *reply,
 	virt_autodom struct virt_dom *dom = NULL;
 	g_autofree char *text = NULL;
 	char name[NAME_SIZE];
+	int r;
 
 	(void)deadline;
 	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
@@ -58,6 +80,9 @@ static int run_read(struct json_object *args, struct json_object *reply,
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
 	if (definition_read(dom, &text, err) < 0)
 		return -EIO;
+	r = check_gate(name, text, err);
+	if (r < 0)
+		return r;
 	json_add_string(reply, "xml", text);
 	return 0;
 }

@@ -114,4 +114,11 @@ echo 'resource other { }' >/etc/drbd.d/r0.res
 step convert-remove '{ "resource": "r0" }'
 check "but not one of that name with another resource" test -e /etc/drbd.d/r0.res
 
+# vm2 is still defined with its old disk. libvirt's status file says that it runs behind a gate.
+virsh -q start vm2 >/dev/null
+sed -i "s,<disk type='file',<disk type='block',; s,file='$tmp/root',dev='/dev/mapper/ferry-r0-0'," \
+	/run/libvirt/qemu/vm2.xml
+step definition-read '{ "name": "vm2" }'
+expect_output "ferry save refuses a definition from before the gate" "has no gate"
+
 tap_end

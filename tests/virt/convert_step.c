@@ -17,6 +17,7 @@
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/guest/guest.h"
+#include "lib/operate/definition.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/run.h"
 #include "lib/virt/save.h"
@@ -98,7 +99,8 @@ WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const cha
 static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
 {
 	const struct node_op *const ops[] = { &convert_op_create, &convert_op_remove,
-					      &in_place_op_switch };
+					      &definition_op_read, &in_place_op_switch };
+	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never() };
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
@@ -106,7 +108,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 
 	for (size_t i = 0; i < G_N_ELEMENTS(ops); i++)
 		if (g_str_equal(step, ops[i]->name))
-			return ops[i]->run(args, NULL, opts.deadline, err);
+			return ops[i]->run(args, reply, opts.deadline, err);
 	r = conversion_from_json(args, &conv, err);
 	if (r < 0)
 		return r;
