@@ -91,6 +91,9 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	*ret_memory = MEMORY_STAYED;
 	if (!record->sent && !virt_log_migrated(record->conv.domain, &record->log))
 		return 0;
+	/* Somebody has lifted the bar, so the disks here are newer than all that was sent. */
+	if (virt_log_started(record->conv.domain, &record->log))
+		return 0;
 	*ret_memory = MEMORY_MOVED;
 	while (virt_find_instance(record->conv.domain, record->uuid) != 0) {
 		if (deadline_passed(deadline))

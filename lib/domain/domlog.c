@@ -68,3 +68,27 @@ bool domlog_migrated(const struct domlog_position *since, const char *text, size
 	       len - (size_t)(shutdown - text) >= sizeof success - 1 &&
 	       memcmp(shutdown, success, sizeof success - 1) == 0;
 }
+
+bool domlog_started(const struct domlog_position *since, const char *text, size_t len)
+{
+	static const char start[] = "starting up", stop[] = "shutting down";
+	static const char failure[] = "shutting down, reason=failed\n";
+	const size_t tail_len = (size_t)(since->size - domlog_tail_offset(since->size));
+	const char *end = text + len;
+
+	if (since->size == 0 || len < tail_len ||
+	    domlog_position(text, since->size).sum != since->sum)
+		return false;
+	text = memmem(text + tail_len, len - tail_len, start, strlen(start));
+	while (text) {
+		const char *next = memmem(text + 1, (size_t)(end - text - 1), start, strlen(start));
+		const char *limit = next ? next : end;
+		const char *ended = memmem(text, (size_t)(limit - text), stop, strlen(stop));
+
+		if (!ended || (size_t)(limit - ended) < strlen(failure) ||
+		    memcmp(ended, failure, strlen(failure)) != 0)
+			return true;
+		text = next;
+	}
+	return false;
+}

@@ -36,3 +36,9 @@ struct domlog_position domlog_position(const char *text, uint64_t size);
  * log was rotated, or shows further migrations or a later start.
  */
 bool domlog_migrated(const struct domlog_position *since, const char *text, size_t len);
+
+/*
+ * Whether the domain has been started after SINCE. A start that has failed does not count. TEXT is
+ * as above. Returns false if the log was rotated.
+ */
+bool domlog_started(const struct domlog_position *since, const char *text, size_t len);

@@ -163,6 +163,11 @@ struct domlog_position virt_log_position(const char *domain)
 					      : (struct domlog_position){ 0 };
 }
 
+bool virt_log_started(const char *domain, const struct domlog_position *since)
+{
+	return hypervisor_get()->log_started && hypervisor_get()->log_started(domain, since);
+}
+
 bool virt_log_migrated(const char *domain, const struct domlog_position *since)
 {
 	return hypervisor_get()->log_migrated && hypervisor_get()->log_migrated(domain, since);

@@ -100,6 +100,7 @@ struct hypervisor_driver {
 	int (*undo_suspend)(struct virt_dom *dom, struct ferry_error *err);
 	struct domlog_position (*log_position)(const char *domain);
 	bool (*log_migrated)(const char *domain, const struct domlog_position *since);
+	bool (*log_started)(const char *domain, const struct domlog_position *since);
 	int (*activate_blocks)(struct virt_dom *dom, struct ferry_error *err);
 	bool (*has_never_run)(struct virt_dom *dom);
 };
@@ -175,6 +176,7 @@ struct domlog_position virt_log_position(const char *domain);
 
 /* Whether the log after SINCE proves a successful outgoing migration. False when in doubt. */
 bool virt_log_migrated(const char *domain, const struct domlog_position *since);
+bool virt_log_started(const char *domain, const struct domlog_position *since);
 
 /* Where libvirt keeps the domain's managed save image. The caller frees the result. */
 char *virt_managed_save_path(const char *domain);

@@ -206,6 +206,15 @@ static bool qemu_log_migrated(const char *domain, const struct domlog_position *
 	       domlog_migrated(since, text, (size_t)(size - domlog_tail_offset(since->size)));
 }
 
+static bool qemu_log_started(const char *domain, const struct domlog_position *since)
+{
+	uint64_t size = 0;
+	ferry_autofree char *text = since->size ? read_log(domain, since->size, &size) : NULL;
+
+	return text &&
+	       domlog_started(since, text, (size_t)(size - domlog_tail_offset(since->size)));
+}
+
 static int qemu_finish_save_header(void *header, struct ferry_error *err)
 {
 	if (memcmp(header, SAVE_MAGIC_PARTIAL, SAVE_MAGIC_SIZE) != 0)
@@ -257,6 +266,7 @@ const struct hypervisor_driver qemu_driver = {
 	.instance_memory = qemu_resident_memory,
 	.log_position = qemu_log_position,
 	.log_migrated = qemu_log_migrated,
+	.log_started = qemu_log_started,
 	.activate_blocks = qmp_activate_blocks,
 	.query_state = qmp_query_state,
 	.has_never_run = qmp_is_prelaunch,

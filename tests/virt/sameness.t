@@ -110,6 +110,20 @@ jq 'del(.host_id)' "$tmp/source.json" >$record
 cp "$tmp/destination.json" "$state2/cross/vm1.json"
 gives "a record without the host's ID is settled by the migration's" 0 "is undone" ferry recover vm1
 
+# The memory has left, the destination is silent, and the administrator does not wait for it.
+virsh destroy vm1 >/dev/null
+# jq would round the log's checksum.
+sed 's/"sent":false/"sent":true/' "$tmp/source.json" >"$tmp/sent.json"
+sed 's/"host":"node2"/"host":"node9.invalid"/' "$tmp/sent.json" >$record
+sed 's|</os>|<kernel>/nonexistent/kernel</kernel>&|' "$tmp/vm1.xml" >"$tmp/barred.xml"
+check "a barred guest does not start" not virsh create "$tmp/barred.xml"
+gives "that attempt does not cost its memory" 1 "may be paused on" ferry recover vm1
+start "$(image /srv/local/vm1.img)"
+virsh destroy vm1 >/dev/null
+cp "$tmp/sent.json" $record
+jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
+gives "a guest that has run at the source since stays there" 0 "is undone" ferry recover vm1
+
 virsh destroy vm1 >/dev/null
 jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 on2 qemu-img create -q -f qcow2 "$(jq -r '.guest.disks[0].dest' "$tmp/destination.json")" 1M
