@@ -10,12 +10,29 @@
 #include "lib/cluster/pacemaker.h"
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
+#include "lib/node/sharing.h"
 #include "lib/resources/layout.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
 #define COLO_XPATH "resources/clone/primitive[@provider='ferry'][@type='colo']"
 #define MEMBERS_XPATH "nodes/node[not(@type='remote')]"
+
+/* A synchronization would overwrite the disk that it reads. OFFERS are from sharing_begin(). */
+static int check_not_shared(struct json_object *offers, struct ferry_error *err)
+{
+	for (size_t i = 0; i < json_array_length(offers); i++) {
+		struct json_object *offer = json_object_array_get_idx(offers, i);
+
+		if (sharing_check(offer) == SHARING_PROVED)
+			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+					 "disk %s: %s is the same disk on both nodes, and COLO "
+					 "needs one on each; move it to local storage",
+					 json_get_string(offer, "target"),
+					 json_get_string(offer, "path"));
+	}
+	return 0;
+}
 
 static int check_node(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
@@ -41,7 +58,8 @@ static int check_node(struct json_object *args, struct json_object *reply,
 	    json_read_string(args, "peer", name_valid, peer, sizeof peer, err) < 0)
 		return -EINVAL;
 	colo_check_host(&opts, xml, deadline, &version, &findings);
-	if (json_get_bool(args, "secondary") && domxml_new(xml, strlen(xml), &def, NULL) == 0)
+	if (json_get_bool(args, "secondary") && domxml_new(xml, strlen(xml), &def, NULL) == 0 &&
+	    check_not_shared(json_object_object_get(args, "disks"), findings_next(&findings)) == 0)
 		colo_images_check(&opts, def, deadline, findings_next(&findings));
 	json_add(reply, "qemu", json_object_new_uint64(version));
 	return findings_report(&findings, err);
@@ -160,11 +178,12 @@ static int check_nodes(const struct cli *cli, char *const *params, const char *x
 	const char *uri = layout_param(params, "hypervisor");
 	const char *tls_text = layout_param(params, "tls");
 	g_auto(GStrv) nodes = g_strsplit(layout_param(params, "nodes"), " ", 2);
-	json_auto struct json_object *args = json_object_new_object();
+	json_auto struct json_object *args = json_object_new_object(), *offers = NULL;
 	uint64_t local_version, peer_version;
 	char self[NAME_SIZE];
 	const char *peer;
 	bool tls = true;
+	int r;
 
 	if (pacemaker_local_node(cli_deadline(cli), self, err) < 0)
 		return -EIO;
@@ -179,9 +198,17 @@ static int check_nodes(const struct cli *cli, char *const *params, const char *x
 	json_add_string(args, "hypervisor", uri ? uri : "");
 	json_add_string(args, "address_attribute", attribute ? attribute : "");
 	json_add(args, "tls", json_object_new_boolean(tls));
-	if (call_check(cli, args, self, peer, true, &local_version, err) < 0 ||
-	    call_check(cli, args, peer, self, false, &peer_version, err) < 0)
-		return -EINVAL;
+	r = call_check(cli, args, self, peer, true, &local_version, err);
+	if (r < 0)
+		return r;
+	r = node_call(NULL, &sharing_op_begin, args, cli_deadline(cli), &offers, err);
+	if (r < 0)
+		return r;
+	json_add(args, "disks", json_object_get(json_object_object_get(offers, "disks")));
+	r = call_check(cli, args, peer, self, false, &peer_version, err);
+	node_call(NULL, &sharing_op_end, offers, cli_deadline(cli), NULL, NULL);
+	if (r < 0)
+		return r;
 	return colo_check_same_qemu(local_version, peer_version, peer, err);
 }
 

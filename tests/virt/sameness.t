@@ -198,6 +198,25 @@ on2 sh -c 'echo 192.0.2.9 nas >>/etc/hosts'
 gives "a name with another address on each node is no proof" 6 "add --assume-shared vda" \
 	configure "$(nbd "name='nas'")"
 
+# COLO needs the opposite. It also needs fencing, and a QEMU that claims to be recent.
+crm_attribute -n stonith-enabled -v true
+cibadmin -C -o resources -X '<primitive id="fence" class="stonith" type="fence_dummy"/>'
+cat >/srv/shared/qemu <<'END'
+#!/bin/sh
+[ "$1" != --version ] || exec echo QEMU emulator version 11.1.0
+exec qemu-system-x86_64 "$@"
+END
+chmod 755 /srv/shared/qemu
+configure_colo() {
+	domain_xml vm1 "<emulator>/srv/shared/qemu</emulator>$(image "$1")" >/etc/ferry/vm1.xml
+	ferry configure vm1 --colo --apply --dry-run --params tls=false
+}
+echo data >/srv/shared/colo.img
+gives "COLO refuses a shared image" 6 "is the same disk on both nodes" \
+	configure_colo /srv/shared/colo.img
+lacks "no hint advises to have it overwritten" discard
+gives "COLO accepts a local one" 0 "Would add resources" configure_colo /srv/local/only.img
+
 on2 ip link set eth0 down
 gives "a node that does not answer has proved nothing" 6 "nothing proves" \
 	configure "$(image /srv/shared/vm1.img)"
