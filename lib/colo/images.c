@@ -146,6 +146,27 @@ static int check_disk(const struct colo_opts *opts, const struct proof *proof,
 			 path, problem, opts->domain);
 }
 
+/* After a takeover, this node would boot that guest instead, or take its QEMU for this one's. */
+static int check_config(const struct colo_opts *opts, const struct domxml *config,
+			const struct domxml *def, struct ferry_error *err)
+{
+	if (!config || !config->uuid[0] || strcmp(config->uuid, def->uuid) == 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "%s has the UUID of another guest; move it away", opts->config);
+}
+
+/* libvirt names the file after the domain, and a domain that is renamed keeps it. */
+static int check_nvram(const struct domxml *def, struct ferry_error *err)
+{
+	if (!def->firmware.nvram[0] || access(def->firmware.nvram, F_OK) < 0)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+			 "%s has UEFI variables that are not known to be this guest's; move it "
+			 "away, and correct the <nvram> of any other domain that uses it",
+			 def->firmware.nvram);
+}
+
 int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -156,10 +177,12 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 	enum colo_disk state;
 	int r = read_record(opts->domain, &record, err);
 
-	if (r < 0 || json_get_bool(record, "given_up"))
+	if (r < 0)
 		return r;
 	if (opts->config)
 		colo_config_load(opts, &xml, &config, NULL);
+	if (json_get_bool(record, "given_up"))
+		return check_config(opts, config, def, err);
 	/* If this node's XML has no UUID, the other node may have booted the guest with any. */
 	if (strcmp(json_get_string(record, "uuid"), def->uuid) == 0 || (config && !config->uuid[0]))
 		proof.images = json_object_object_get(record, "images");
@@ -167,6 +190,14 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 	if (!record && colo_disk_read(opts->domain, &state, NULL) == 0 &&
 	    state != COLO_DISK_UNKNOWN)
 		proof.config = config;
+	/* These come before the disks, whose hint would give the UEFI variables up too. */
+	if (!proof.images && !proof.config) {
+		r = check_config(opts, config, def, err);
+		if (r == 0)
+			r = check_nvram(def, err);
+		if (r < 0)
+			return r;
+	}
 
 	deadline = deadline_min(deadline, READ_TIMEOUT_MS);
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {

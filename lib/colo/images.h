@@ -12,6 +12,7 @@
 /*
  * OCF_ERR_INSTALLED unless each replicated disk of DEF is missing, empty, or recorded for that
  * guest. OPTS->config is NULL if the guest is only about to be configured.
+ * A node that has not had the guest must not have its NVRAM file either, or another guest's XML.
  */
 int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		      struct ferry_deadline deadline, struct ferry_error *err);

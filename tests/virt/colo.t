@@ -101,9 +101,24 @@ expect_output "ferry configure is told of it" "has data, and is not known to be 
 check "the advised command works" colo discard vm1 --yes
 accepted "a volume that was given up" "$volume"
 accepted "the same disk again"
+step receive "$(echo "$xml" | namesake)"
+expect_output "refused: another guest's XML" "vm1.xml has the UUID of another guest"
+rm /etc/ferry/vm1.xml
 refused "for another guest of that name" "$(echo "$xml" | namesake)"
 mv $image $image.old && fill
 refused "another file in its place"
+
+new_node
+truncate -s 128K /srv/code.fd /srv/vars.fd /srv/vm1_VARS.fd
+flash="<loader readonly='yes' type='pflash'>/srv/code.fd</loader>"
+flash="$flash<nvram template='/srv/vars.fd'>/srv/vm1_VARS.fd</nvram>"
+uefi=$(echo "$xml" | sed "s|</os>|$flash&|")
+step receive "$uefi"
+expect_output "refused: a renamed domain's UEFI variables" "vm1_VARS.fd has UEFI variables"
+check "it has no QEMU" not virsh -q destroy vm1
+rm /srv/vm1_VARS.fd
+accepted "missing UEFI variables" "$uefi"
+accepted "the guest's own UEFI variables" "$uefi"
 
 new_node
 accepted "a missing image"
