@@ -146,8 +146,8 @@ static int check_disks(const struct domxml *def, struct ferry_error *err)
 	if (record != COLO_DISK_UNKNOWN && record != COLO_DISK_NEWEST)
 		return error_set(err, OCF_ERR_CONFIGURED, ESTALE,
 				 "%s ran with COLO before, and the other node may have newer "
-				 "disks; run this there, or see ferry-colo claim --force",
-				 def->name);
+				 "disks; run this there, or see ferry-colo claim %s --force",
+				 def->name, def->name);
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
 		if (colo_disk_is_replicated(disk) && !disk->pool[0] &&
 		    access(disk->source, F_OK) < 0)

@@ -406,10 +406,11 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 	if (disk != COLO_DISK_UNKNOWN && !force)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "%s: the disks here are %s; use the other node, or run: "
-				 "ferry-colo claim --force",
+				 "ferry-colo claim %s --force",
 				 domain,
 				 disk == COLO_DISK_INCONSISTENT ? "an incomplete copy"
-								: "possibly not the newest");
+								: "possibly not the newest",
+				 domain);
 	if (status.self.member.phase == COLO_SECONDARY)
 		return colo_probe_remove(domain, err);
 	return record(domain, COLO_DISK_NEWEST, err);

@@ -143,6 +143,9 @@ refused "a disk that is new since an earlier release"
 echo "$xml" | sed /uuid/d >/etc/ferry/vm1.xml
 accepted "the replica that an earlier release has made"
 accepted "a guest without a UUID, booted with another" "$(echo "$xml" | namesake)"
+hint=$(colo claim vm1 2>&1 | sed -n 's/.*run: ferry-colo //p' | head -n 1)
+# shellcheck disable=SC2086 # several arguments
+check "the command that a refused claim advises works" colo $hint
 step boot
 is "it keeps that one" "$(virsh domuuid vm1)" "$(domain_uuid other)"
 tap_end
