@@ -381,6 +381,8 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 	struct cross_record *record = &plan->end->record;
 	struct conversion *conv = plan->conv;
 	g_autofree char *params = take_ptr(conv->params);
+	const char *peers = layout_param(plan->params, "peers");
+	g_auto(GStrv) named = g_strsplit(peers ? peers : "", " ", 0);
 	struct json_object *offer = NULL;
 	g_auto(GStrv) others = NULL;
 	int r = cross_list_nodes(plan->opts.deadline, conv->node, &others, err);
@@ -406,6 +408,9 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 			r = check_transport(plan, *node, err);
 		} else if (r == -EEXIST) {
 			error_set(err, cause.code, EEXIST, "%s", cause.text);
+		} else if (g_strv_contains((const char *const *)named, *node)) {
+			error_set(err, cause.code, -r,
+				  "peers names a node that cannot run the guest: %s", cause.text);
 		} else {
 			log_warning("%s will be banned from %s", conv->domain, cause.text);
 			r = 0;
@@ -414,9 +419,8 @@ static int choose_nodes(struct plan *plan, struct ferry_error *err)
 	if (offer)
 		sharing_end(offer);
 	g_strlcpy(record->nodes, nodes->str, sizeof record->nodes);
-	conv->params = layout_param(plan->params, "peers")
-			       ? take_ptr(params)
-			       : g_strdup_printf("%s 'peers=%s'", params, nodes->str);
+	conv->params =
+		peers ? take_ptr(params) : g_strdup_printf("%s 'peers=%s'", params, nodes->str);
 	return r;
 }
 

@@ -21,6 +21,9 @@ refused "an unknown volume group" 5 'node1: --vg "vg9": .* vg0' node1 --vg vg9
 refused "an unknown pool" 5 'node1: --pool "none": .*pool-list' node1 --pool none
 refused "an unknown network" 6 "no interface on lan" node1 --map-network lan=br0
 refused "an unknown parameter" 6 "typo" node1 --params "'migration_transport=tcp typo=1'"
+on node1 'mkdir -p /srv/own && virsh -q pool-create-as own dir --target /srv/own' >/dev/null
+refused "a peer without the disk" 5 "peers names .*does not share" node1 --pool own --dry-run \
+	--params "'migration_transport=tcp peers=node2'"
 on node2 'lvcreate -q -y -l 90%FREE -n filler vg0' >/dev/null
 refused "no space on the peer" 5 "node2: volume group vg0 has 8 MiB free" node1
 on node2 'lvremove -q -y vg0/filler' >/dev/null
