@@ -372,14 +372,16 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	char nonce[NONCE_SIZE];
 	int r;
 
-	/* A paused instance may be left over from a failed migration: never make it the owner. */
-	if (!guest->running || is_held_or_reserved(guest))
+	if (!(guest->running || guest->user_paused) || is_held_or_reserved(guest))
 		return 0;
 
 	r = get_verdict(store, guest, &verdict, &owner, err);
 	if (r < 0)
 		return r;
 	if (verdict == VERDICT_RUN_ORIGINAL)
+		return 0;
+	/* A paused instance may be left by a failed migration, so it never replaces an owner. */
+	if (!guest->running && (owner.epoch > 0 || guest->meta.epoch > 0))
 		return 0;
 
 	r = nonce_generate(nonce, err);

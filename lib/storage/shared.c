@@ -13,6 +13,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
+#include "lib/vm/identity.h"
 
 static void check_domain(const struct vm_opts *opts, const struct domxml *def,
 			 struct findings *findings)
@@ -105,6 +106,14 @@ static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 	r = vm_ctx_load_shared_owner(vm, err);
 	if (r < 0 || !(vm->guest.shared || (vm->guest.resource && lost_at_reboot)))
 		return r;
+	if (vm->info.state != VIRT_RUNNING) {
+		/* A paused guest is not shut down instead, so no time is reserved for that. */
+		vm->guest.deadline = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+		/* This comes first, because another instance updates the record as it stops. */
+		r = storage_check_inactive_elsewhere(vm, vm->guest.deadline, err);
+		if (r < 0)
+			return r;
+	}
 	if (vm->guest.shared) /* cached until the checkpoint has been added to it */
 		owner_shared_set_caching(vm->guest.shared, true);
 	r = guest_register(vm->dom, &vm->guest, err);
@@ -113,11 +122,18 @@ static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 	return virt_get_info(vm->dom, &vm->info, err);
 }
 
+/* An instance that a failed migration has left on its target is not recorded as the guest. */
+static bool is_paused_without_epoch(const struct vm_ctx *vm)
+{
+	return virt_paused_by_user(&vm->info) && !vm->info.meta.nonce[0] &&
+	       vm_identity_recorded(vm->opts);
+}
+
 void shared_register_run(struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (vm->info.state != VIRT_RUNNING ||
+	if ((vm->info.state != VIRT_RUNNING && !is_paused_without_epoch(vm)) ||
 	    (vm->opts->stop_mode != VM_STOP_CHECKPOINT && !vm->info.meta.nonce[0]))
 		return;
 	if (register_epoch(vm, &err) < 0)

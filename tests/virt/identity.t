@@ -128,4 +128,20 @@ returns "invalid name: validate" 5 validate-all config="$xml"
 returns "start" 5 start config="$xml"
 returns "stop" 0 stop config="$xml"
 
+# A guest has no owner record before its first save.
+domain_xml fresh >"$xml"
+set -- config="$xml" stop_mode=checkpoint on_full=fail on_stale=fail
+returns "a guest that has never been saved starts" 0 start "$@"
+virsh -q suspend fresh >/dev/null
+rm "/run/ferry/guest/$instance"
+returns "a paused instance that the cluster has not seen is not saved" 1 stop "$@"
+returns "a monitor sees it" 190 monitor "$@"
+returns "now it is saved" 0 stop "$@"
+returns "and restored" 0 start "$@"
+is "still paused" "$(virsh -q domstate fresh)" paused
+virsh -q metadata fresh urn:ferry:mark:1 --key ferry \
+	--set '<mark state="running" epoch="0" paused="user"/>'
+returns "it is not saved if another instance has claimed an epoch" 1 stop "$@"
+expect_output "with the reason" "epoch is unknown"
+
 tap_end
