@@ -179,8 +179,9 @@ static int finish_save(struct virt_save *save, const struct checkpoint_writer *w
 	int r;
 
 	r = virt_save_end(save, true, err);
-	if (r == 0 && pid > 0)
-		r = virt_instance_wait_gone(pid, start_time, deadline, err);
+	/* libvirt has given up the domain, so an instance that is slow to exit cannot run again. */
+	if (r == 0 && pid > 0 && virt_instance_wait_gone(pid, start_time, deadline, &cause) < 0)
+		log_warning("%s: saved, but: %s", manifest->domain, cause.text);
 
 	/* If the domain is gone despite an error, the checkpoint is all that is left: keep it. */
 	if (r == 0 || pid == 0 || !virt_instance_alive(pid, start_time))

@@ -54,8 +54,8 @@ void checkpoint_abort(struct checkpoint_writer *writer);
 
 /*
  * Save DOM, which must be held. On success the checkpoint is committed, the domain's process has
- * exited, and the caller clears WRITER->manifest. On error there is no checkpoint, WRITER is
- * cleared, and the domain is unchanged unless ERR says otherwise.
+ * exited unless the deadline has passed, and the caller clears WRITER->manifest. On error there is
+ * no checkpoint, WRITER is cleared, and the domain is unchanged unless ERR says otherwise.
  */
 int checkpoint_save(struct virt_dom *dom, const struct guest_ctx *ctx,
 		    const struct checkpoint_opts *opts, struct checkpoint_writer *writer,

@@ -125,11 +125,16 @@ tests_unit_virt_test_migrate_LDFLAGS = $(call wrap, \
 	virt_status_read)
 
 UNIT_TESTS += \
+	tests/unit/guest/test_checkpoint \
 	tests/unit/guest/test_compat \
 	tests/unit/guest/test_owner \
 	tests/unit/guest/test_resume_policy
 tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \
 	owner_disk_read)
+tests_unit_guest_test_checkpoint_LDFLAGS = $(call wrap, \
+	virt_get_info virt_find_instance virt_instance_start virt_instance_alive \
+	virt_instance_wait_gone virt_save_begin virt_save_end image_pack signature_sign \
+	store_prepare store_commit store_remove)
 
 UNIT_TESTS += \
 	tests/unit/vm/test_migration_record \
