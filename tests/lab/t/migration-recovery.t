@@ -82,11 +82,12 @@ ok "worker and agent killed: healthy again" wait_until "a healthy cluster" 180 h
 witness_ticks r0 5
 ok "worker and agent killed: $(witness_since r0 "$since")" witness_since r0 "$since"
 
-# The log is deleted while the worker is paused, and then it is killed.
+# The log is deleted while the worker is paused, and then it is killed. libvirt's status file must
+# be gone by then, because that proves the success too.
 worker_stopped "no log"
 nonce=$(witness_now r0 | cut -d' ' -f1)
-on "$at" \
-	'rm /var/log/libvirt/qemu/vm1.log &&
+on "$at" 'while [ -e /run/libvirt/qemu/vm1.xml ]; do sleep 0.1; done
+	rm /var/log/libvirt/qemu/vm1.log &&
 	kill -KILL $(pgrep -r T -f "[f]erry-vm (migrate-to|--agent migrate_to)")'
 ok "no log: the migration fails, with the reason" wait_until "migrate_to to fail" 120 \
 	traced "$since" "$at ferry-vm migrate-to end code 1.*the migration is in doubt"
