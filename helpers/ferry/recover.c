@@ -61,6 +61,10 @@ static int recover_in_cluster(const struct cli *cli, const struct ferry_options 
 	state_get(&view, view.guests->pdata[0], &state);
 	warn_about_view(&view);
 	explain(cli, opts.guest, &state);
+	if (options->discard && !(state.state == STATE_HELD && state.in_doubt))
+		log_warning("--discard: %s has no migration in doubt, so nothing is discarded; see "
+			    "\"Memory that is refused\" in " DRBD_REPAIR_GUIDE,
+			    opts.guest);
 	cli_answer(cli, "steps", json_object_get(steps));
 	if (state.failed_parts->len == 0 && !state.failed && !state.stale_node[0] &&
 	    !state.noted_node[0] && !state.settling && state.copies <= 1 &&

@@ -358,8 +358,8 @@ static int recover(struct move *move, struct ferry_error *err)
 				 "%s may be on a node that does not answer; see ferry status", id);
 	if (state->copies > 1)
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,
-				 "%s has a domain on %u nodes; destroy all but the right one with "
-				 "virsh",
+				 "%s has a domain on %u nodes; keep the one that is in use, which "
+				 "with DRBD is on the Primary, and destroy the others with virsh",
 				 id, state->copies);
 	if (in_doubt && !move->opts->discard)
 		return error_set(err, OCF_ERR_GENERIC, EPERM,

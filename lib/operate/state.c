@@ -377,6 +377,21 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 	state->history = timeline_summarize(timeline);
 }
 
+/* Pacemaker starts no instance of a clone while the stop of another is blocked. */
+static void describe_stranded(struct guest_state *state)
+{
+	if (state->redundancy == REDUNDANCY_LOST)
+		attend(state,
+		       "it cannot leave %s before its disk is replicated again; for that, first "
+		       "run: crm node online %s",
+		       state->node, state->node);
+	else
+		attend(state,
+		       "it stays on %s until another node can start it, or until: crm node online "
+		       "%s",
+		       state->node, state->node);
+}
+
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -403,10 +418,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, "it should be running; see crm_mon");
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby"))
-		attend(state,
-		       "it stays on %s until another node can start it, or until: crm node online "
-		       "%s",
-		       state->node, state->node);
+		describe_stranded(state);
 	if (constraint && !state->failure[0])
 		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,
 		       guest->placed);

@@ -84,15 +84,27 @@ ok "stranded: the guest waits for a node that can start it" event stranded
 ok "stranded: it keeps running" kept
 ferry "$at" status
 expect_result "stranded: ferry status names the way out" 0 "crm node online $at"
-admin_on "$at"
-ok "stranded: $to can shut down" stop_pacemaker "$to"
-ok "stranded: it still keeps running" kept
-on -t 300 "$to" "$FERRY_LAB/node/cluster start"
+libvirtd_start "$to"
 ok "stranded: it leaves once libvirtd is back" event settled
 ok "stranded: by a live migration" traced "$since" "$at ferry-vm .* token-written"
 ok "stranded: with its memory" kept
 admin "crm node online $at" >/dev/null 2>&1
 wait_until "redundancy" 120 status_is vm1 '.redundancy == "redundant"'
+
+# The target is repaired by a restart. Pacemaker starts no replica while it waits to stop the other.
+locate
+admin_on "$at"
+libvirtd_kill "$to"
+admin "crm node standby $at" >/dev/null 2>&1
+ok "restart: the guest waits" event stranded
+ok "restart: $to can shut down" stop_pacemaker "$to"
+rejoin "$to"
+ferry "$at" status
+expect_result "restart: ferry status names the way out" 0 "replicated again.*crm node online $at"
+admin "crm node online $at" >/dev/null 2>&1
+ok "restart: that returns the guest to Pacemaker" event settled
+ok "restart: and to redundancy" wait_until "that" 120 status_is vm1 '.redundancy == "redundant"'
+ok "restart: with its memory" kept
 
 locate
 nonce=$(witness_now r0 | cut -d' ' -f1)
