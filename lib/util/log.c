@@ -39,8 +39,8 @@ void log_msg(enum log_level level, const char *fmt, ...)
 
 void trace_event(const char *name, const char *fmt, ...)
 {
-	char detail[1024]; /* ferry status takes the whole reason of a failed migration from here.
-			    */
+	/* ferry status takes the whole reason of a failed migration from here. */
+	char detail[1024];
 	va_list ap;
 
 	if (!sinks.trace)

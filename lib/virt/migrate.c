@@ -4,6 +4,7 @@
  * while the caller's thread monitors progress and may abort it.
  */
 #include <errno.h>
+#include <glib.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -299,17 +300,15 @@ static bool is_connection_error(int error_code)
 	}
 }
 
-/* libvirt reports what the target lacks with the code of a failed connection. */
-static bool names_another_cause(const char *message)
+/*
+ * libvirt also reports what the target lacks, such as an image or a bridge, with the code of a
+ * failed connection. So the message must speak of the transport, or name no cause at all.
+ */
+static bool may_be_transport(const char *message)
 {
-	static const char *const causes[] = { "Cannot access",	"Could not open",
-					      "No such device", "Cannot allocate memory",
-					      "No space left",	"guest CPU" };
-
-	for (size_t i = 0; i < sizeof causes / sizeof *causes; i++)
-		if (strstr(message, causes[i]))
-			return true;
-	return false;
+	return g_regex_match_simple("connect to|connection|socket|address|tls|certificate|/pki/|"
+				    "unexpectedly failed",
+				    message, G_REGEX_CASELESS, 0);
 }
 
 static int report_failure(const struct migration_job *job, const struct ferry_error *cause,
@@ -320,7 +319,7 @@ static int report_failure(const struct migration_job *job, const struct ferry_er
 	if (cause->code) /* more specific than libvirt's "operation aborted" */
 		return error_set(err, cause->code, cause->err, "%s", cause->text);
 	if (!job->sent && is_connection_error(job->error_code) &&
-	    !names_another_cause(job->error.text) && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+	    may_be_transport(job->error.text) && hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
 		endpoint_migration_hint(job->migration->endpoint, hint, sizeof hint);
 	/* The message may include all of QEMU's output; truncate it so that the hint fits. */
 	return error_set(err, job->error.code,
