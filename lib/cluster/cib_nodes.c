@@ -74,6 +74,7 @@ uint64_t cib_seconds(const char *value)
 	const uint64_t parsed = g_ascii_strtoull(value, &unit, 10);
 	const uint64_t number = MIN(parsed, UINT32_MAX);
 
+	unit += strspn(unit, " \t");
 	if (g_str_has_prefix(unit, "ms"))
 		return number / 1000;
 	if (unit[0] == 'm' || unit[0] == 'h')

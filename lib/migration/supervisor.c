@@ -76,6 +76,13 @@ int supervisor_lock(const char *instance, struct ferry_deadline deadline, struct
 	return fd;
 }
 
+int supervisor_take_turn(struct ferry_error *err)
+{
+	static const struct statefile turn_file = { STATEFILE_LOCK, ".turn", name_valid };
+
+	return statefile_lock(&turn_file, "eviction", LOCK_EX, deadline_in(0), err);
+}
+
 bool supervisor_is_at_work(const char *instance)
 {
 	return statefile_is_locked(&lock_file, instance, LOCK_SH);

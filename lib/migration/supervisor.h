@@ -41,6 +41,9 @@ bool supervisor_is_dismissed(int fd);
 /* In the supervisor: take the lock, and drop an older request. Returns as statefile_lock(). */
 int supervisor_lock(const char *instance, struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Take the node's turn to save a guest, if that is free. Returns as statefile_lock(). */
+int supervisor_take_turn(struct ferry_error *err);
+
 bool supervisor_is_at_work(const char *instance);
 
 /*

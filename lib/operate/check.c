@@ -10,6 +10,7 @@
 #include "lib/domain/domxml.h"
 #include "lib/fence/cib.h"
 #include "lib/guest/compat.h"
+#include "lib/operate/definition.h"
 #include "lib/operate/host.h"
 #include "lib/operate/scheduler.h"
 #include "lib/util/ocf.h"
@@ -439,18 +440,28 @@ static void check_nodes(const struct check *check)
 }
 
 /*
- * A target that cannot be asked, as in a cluster without ssh, does not refuse. The guest then
- * leaves in a checkpoint, as the administrator has asked it to leave.
+ * Run OP on the target, about the domain that SOURCE describes (NULL for the target's own file).
+ * Returns the number of errors that it has found, or -errno.
  */
-static bool is_refused(const struct check *check, const char *xml)
+static int ask_target(const struct check *check, const struct node_op *op,
+		      struct json_object *source)
 {
 	struct json_object *args = make_request(check, check->target->name);
 	json_auto struct json_object *reply = NULL;
+	g_autofree char *saved = NULL;
+	const char *xml = json_get_string(source, "xml");
+	int r;
 
+	/* This is the XML that a checkpoint would have. */
+	if (xml[0] && virt_complete_xml(xml, &saved, NULL) == 0 && saved)
+		xml = saved;
 	json_add_string(args, "xml", xml);
-	view_call(check->view, check->target->name, &host_op_check_target, args, check->deadline,
-		  &reply, NULL);
-	return json_array_length(json_object_object_get(reply, "errors")) > 0;
+	json_add_string(args, "live_xml", json_get_string(source, "live_xml"));
+	json_add_string(args, "peer", check->state->node);
+	r = view_call(check->view, check->target->name, op, args, check->deadline, &reply, NULL);
+	if (r < 0)
+		return r;
+	return (int)json_array_length(json_object_object_get(reply, "errors"));
 }
 
 enum acceptance check_acceptance(const struct view *view, const struct managed_guest *guest,
@@ -463,13 +474,24 @@ enum acceptance check_acceptance(const struct view *view, const struct managed_g
 			       .target = view_find_node(view, target),
 			       .deadline = deadline };
 	json_auto struct json_object *source = NULL;
+	int r;
 
-	if (!check.target || is_refused(&check, ""))
+	if (!check.target || state->repair == DRBD_REPAIR_MISMATCH ||
+	    definition_check_disks(state->name, NULL) < 0)
+		return ACCEPTS_NOTHING;
+	/* The start there asks this node's libvirt for the guest, and fails without an answer. */
+	if (ask_target(&check, &host_op_check_target, NULL) != 0 ||
+	    ask_target(&check, &host_op_connect, NULL) != 0)
 		return ACCEPTS_NOTHING;
 	view_call(view, state->node, &host_op_check_source, make_request(&check, state->node),
 		  deadline, &source, NULL);
+	if (!json_get_string(source, "xml")[0])
+		return ACCEPTS_NOTHING;
 	check.live = true;
-	return is_refused(&check, json_get_string(source, "xml")) ? ACCEPTS_BOOT : ACCEPTS_MEMORY;
+	r = ask_target(&check, &host_op_check_target, source);
+	if (r < 0)
+		return ACCEPTS_NOTHING;
+	return r > 0 ? ACCEPTS_BOOT : ACCEPTS_MEMORY;
 }
 
 /* Of the nodes that would take the guest, that with the fewest resources; else the likeliest. */

@@ -45,7 +45,11 @@ enum acceptance {
 	ACCEPTS_MEMORY,
 };
 
-/* How TARGET could start the active domain of GUEST. Only what it reports counts against it. */
+/*
+ * How TARGET could start GUEST, whose domain is active on this node, after a stop. The answer is
+ * ACCEPTS_NOTHING if a node does not answer, or if TARGET's disks may lack some of the guest's
+ * data.
+ */
 enum acceptance check_acceptance(const struct view *view, const struct managed_guest *guest,
 				 const struct guest_state *state, const char *target,
 				 struct ferry_deadline deadline);

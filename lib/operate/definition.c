@@ -10,8 +10,7 @@
 #include "lib/util/ocf.h"
 #include "lib/virt/virt.h"
 
-/* An overlay of a backup job is local and temporary. */
-static int check_disks(const char *name, struct ferry_error *err)
+int definition_check_disks(const char *name, struct ferry_error *err)
 {
 	struct domstatus status;
 
@@ -73,7 +72,8 @@ static int run_read(struct json_object *args, struct json_object *reply,
 
 	(void)deadline;
 	if (json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
-	    check_disks(name, err) < 0 || virt_open(hypervisor_get()->system_uri, &conn, err) < 0 ||
+	    definition_check_disks(name, err) < 0 ||
+	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0 ||
 	    virt_lookup(conn, name, &dom, err) < 0)
 		return -EIO;
 	if (!dom)

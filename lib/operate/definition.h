@@ -8,6 +8,9 @@
 /* The definition of DOM as it would be saved. The caller frees *RET_TEXT. Returns 0 or -errno. */
 int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *err);
 
+/* Fails unless the domain NAME is active here, and writes to no overlay or other disk off DRBD. */
+int definition_check_disks(const char *name, struct ferry_error *err);
+
 /* Replies with the definition of the active domain "name" as "xml" (lib/node/call.h). */
 extern const struct node_op definition_op_read;
 

@@ -30,6 +30,8 @@
 #define SUPERVISOR_QUERY_MS 120000
 /* A query or a change can fail in an election, or while many guests are migrating. */
 #define SUPERVISOR_ERRORS_MAX 5
+/* The configured timeout of the stop may come from a rule, which is not evaluated here. */
+#define EVICTION_MIN_S 180
 /* Others take the supervisor's lock for a moment, to test it. */
 #define SUPERVISOR_LOCK_MS 1000
 
@@ -342,6 +344,44 @@ static bool runs_here(const struct move *move)
 	return is_on(move, move->view.self) && move->state.state == STATE_RUNNING;
 }
 
+/* Where Pacemaker would start it after a cleanup, with a pin to SOURCE; "" if that is unknown. */
+static void predict_node(const struct move *move, const char *source, char ret_node[NAME_SIZE])
+{
+	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
+	g_autofree char *moves = format_other_moves(move, source);
+	g_autofree char *xpath =
+		g_strdup_printf("%s | status//lrm_resource[@id='%s']", moves, move->guest->id);
+	struct prediction prediction;
+
+	xml_remove_all(xmlDocGetRootElement(cib), xpath);
+	scheduler_set_pin(cib, move->guest, source);
+	scheduler_predict(cib, move->guest, move->opts->deadline, &prediction, NULL, NULL);
+	g_strlcpy(ret_node, prediction.node, NAME_SIZE);
+}
+
+/* In the supervisor: whether the guest is known not to have left, whatever the target would say. */
+static bool has_stayed(const struct move *move)
+{
+	struct migration_record record;
+
+	if (runs_here(move))
+		return true;
+	return migration_file_read(move->state.name, &record, NULL) == 0 &&
+	       record.phase == MIGRATION_NONE;
+}
+
+/* Whether a cleanup would stop the guest only because its node is in standby, and no other fits. */
+static bool has_nowhere_to_go(const struct move *move)
+{
+	char node[NAME_SIZE];
+
+	if (!move->state.failure[0] || !is_active(move) || move->state.disabled ||
+	    !view_node_is(view_find_node(&move->view, move->state.node), "standby"))
+		return false;
+	predict_node(move, move->state.node, node);
+	return !node[0];
+}
+
 static int recover(struct move *move, struct ferry_error *err)
 {
 	const struct guest_state *state = &move->state;
@@ -352,8 +392,7 @@ static int recover(struct move *move, struct ferry_error *err)
 	if (is_busy(move))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "Pacemaker is still working on %s; wait, or see ferry cancel", id);
-	/* A guest that runs on its source has not left, whatever the target would say. */
-	if (state->incomplete && !(move->supervising && runs_here(move)))
+	if (state->incomplete && !(move->supervising && has_stayed(move)))
 		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
 				 "%s may be on a node that does not answer; see ferry status", id);
 	if (state->copies > 1)
@@ -361,6 +400,11 @@ static int recover(struct move *move, struct ferry_error *err)
 				 "%s has a domain on %u nodes; keep the one that is in use, which "
 				 "with DRBD is on the Primary, and destroy the others with virsh",
 				 id, state->copies);
+	if (has_nowhere_to_go(move))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "Pacemaker would stop %s, because no node can run it; first run: "
+				 "crm node online %s",
+				 id, state->node);
 	if (in_doubt && !move->opts->discard)
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "nothing proves that the memory of %s on %s matches its disk; to "
@@ -463,21 +507,6 @@ static int check_cancellable(const struct move *move, struct ferry_error *err)
 				 "on-fail=block",
 				 id);
 	return 0;
-}
-
-/* Where Pacemaker would start it after a cleanup, with a pin to SOURCE; "" if that is unknown. */
-static void predict_node(const struct move *move, const char *source, char ret_node[NAME_SIZE])
-{
-	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
-	g_autofree char *moves = format_other_moves(move, source);
-	g_autofree char *xpath =
-		g_strdup_printf("%s | status//lrm_resource[@id='%s']", moves, move->guest->id);
-	struct prediction prediction;
-
-	xml_remove_all(xmlDocGetRootElement(cib), xpath);
-	scheduler_set_pin(cib, move->guest, source);
-	scheduler_predict(cib, move->guest, move->opts->deadline, &prediction, NULL, NULL);
-	g_strlcpy(ret_node, prediction.node, NAME_SIZE);
 }
 
 static int check_may_stay(const struct move *move, const char *source, struct ferry_error *err)
@@ -583,7 +612,7 @@ static int await_idle_while_member(struct ferry_error *err)
 
 static bool is_blocked(const struct move *move)
 {
-	return move->state.failure[0] && move->state.failed && !move->state.unmanaged &&
+	return move->state.failure[0] && move->state.failed &&
 	       g_str_equal(inventory_op(move->guest, "migrate_to", "on-fail"), "block");
 }
 
@@ -649,7 +678,8 @@ static int evict(const struct move *move, enum eviction eviction, struct ferry_e
 		return r;
 	trace_event("evicting", "%s", id);
 	announce(move, "crm_resource --force-stop --resource %s", id);
-	r = resources_force_stop(id, move->view.self, inventory_timeout(move->guest, "stop"), err);
+	r = resources_force_stop(id, move->view.self,
+				 MAX(inventory_timeout(move->guest, "stop"), EVICTION_MIN_S), err);
 	supervisor_set_eviction(id, EVICTION_NONE, NULL);
 	if (r < 0)
 		return r;
@@ -684,6 +714,7 @@ static int unblock(struct move *move, struct ferry_error *err)
 {
 	const char *self = move->view.self;
 	const struct view_node *source = view_find_node(&move->view, self);
+	ferry_autoclose int turn = -1;
 	enum acceptance acceptance;
 	char node[NAME_SIZE];
 	int r;
@@ -692,7 +723,7 @@ static int unblock(struct move *move, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, EPERM,
 				 "the outcome of the migration is unknown; see ferry recover %s",
 				 move->guest->id);
-	if (move->state.incomplete && !runs_here(move))
+	if (move->state.incomplete && !has_stayed(move))
 		return -EAGAIN;
 	if (!is_on(move, self) || !is_active(move) || move->state.copies > 1)
 		return recover(move, err);
@@ -704,8 +735,12 @@ static int unblock(struct move *move, struct ferry_error *err)
 		return evict(move, EVICTION_STOP, err);
 
 	predict_node(move, self, node);
-	if (g_str_equal(node, self) || (!node[0] && !view_node_is(source, "standby")))
+	if (g_str_equal(node, self) || (!node[0] && !has_nowhere_to_go(move)))
 		return recover(move, err);
+	/* One cause fails all migrations of a standby, and each stop's timeout is for one save. */
+	turn = supervisor_take_turn(err);
+	if (turn < 0)
+		return turn; /* -EWOULDBLOCK is -EAGAIN */
 	acceptance = check_acceptance(&move->view, move->guest, &move->state, node,
 				      deadline_in(SUPERVISOR_QUERY_MS));
 	if (acceptance == ACCEPTS_NOTHING)
@@ -722,7 +757,7 @@ static int settle_once(struct move *move, struct ferry_error *err)
 
 	if (r < 0 || !is_blocked(move))
 		return r;
-	if (is_busy(move))
+	if (is_busy(move) || move->state.unmanaged)
 		return -EAGAIN;
 	if (!move->noted)
 		note_failure(move);

@@ -138,6 +138,19 @@ static void read_resources(const struct view *view, const struct managed_guest *
 	}
 }
 
+/* crm_mon shows a blocked resource as unmanaged anyway, so this is read from the configuration. */
+static bool is_in_maintenance(const struct view *view, const struct managed_guest *guest,
+			      const char *node)
+{
+	const xmlNode *options = xml_child(view->configuration, "crm_config");
+	const char *managed = cib_meta(guest->primitive, "is-managed");
+
+	return (managed[0] && !cib_is_true(managed)) ||
+	       cib_is_true(cib_meta(guest->primitive, "maintenance")) ||
+	       cib_is_true(cib_nvpair(options, "cluster_property_set", "maintenance-mode")) ||
+	       view_node_is(view_find_node(view, node), "maintenance");
+}
+
 /* The part of GUEST whose ID begins KEY and is followed by NEXT, or NULL. */
 static const char *find_part(const struct managed_guest *guest, const char *key, const char *next)
 {
@@ -225,8 +238,6 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 	for (const xmlNode *xml = xml_child(status, "node_state"); xml;
 	     xml = xml_next(xml, "node_state"))
 		read_note(xml, guest, state);
-	if (state->failed_parts->len > 0 || state->noted_node[0])
-		attend(state, "run: ferry recover %s", guest->id);
 }
 
 /* The nodes' views */
@@ -396,11 +407,14 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 			 struct guest_state *state)
 {
 	const xmlNode *constraints = xml_child(view->configuration, "constraints");
-	const bool disabled =
-		g_ascii_strcasecmp(cib_meta(guest->primitive, "target-role"), "Stopped") == 0;
 	g_autofree char *pin = g_strconcat("cli-prefer-", guest->placed, NULL);
 	const xmlNode *constraint = cib_child(constraints, "rsc_location", "id", pin);
 
+	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
+	    view_node_is(view_find_node(view, state->node), "standby"))
+		describe_stranded(state);
+	else if (state->failed_parts->len > 0 || state->noted_node[0])
+		attend(state, "run: ferry recover %s", guest->id);
 	if (state->redundancy == REDUNDANCY_LOST)
 		attend(state, "not redundant: %s%s%s", state->redundancy_problem,
 		       state->repair_hint[0] ? "; " : "", state->repair_hint);
@@ -413,12 +427,9 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (state->copies > 1)
 		attend(state, "it has a domain on %u nodes", state->copies);
 	state->missing =
-		state->state == STATE_STOPPED && !disabled && !state->unmanaged && view->mon;
+		state->state == STATE_STOPPED && !state->disabled && !state->unmanaged && view->mon;
 	if (state->missing)
 		attend(state, "it should be running; see crm_mon");
-	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
-	    view_node_is(view_find_node(view, state->node), "standby"))
-		describe_stranded(state);
 	if (constraint && !state->failure[0])
 		attend(state, "a move has left the constraint %s; run: crm resource clear %s", pin,
 		       guest->placed);
@@ -570,6 +581,10 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 	if (view->mon)
 		read_failures(view, guest, ret_state);
 	read_reports(view, guest, ret_state);
+	ret_state->disabled =
+		g_ascii_strcasecmp(cib_meta(guest->primitive, "target-role"), "Stopped") == 0;
+	if (ret_state->failed && is_in_maintenance(view, guest, ret_state->node))
+		ret_state->unmanaged = true;
 	add_warnings(view, guest, ret_state);
 	if (view->has_readiness && guest->kind == GUEST_VM)
 		judge_readiness(view, guest, ret_state);

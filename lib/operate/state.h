@@ -40,6 +40,7 @@ struct guest_state {
 	bool pending; /* an action other than a monitor runs on one of its resources */
 	bool failed; /* one of them has failed, and has not been recovered */
 	bool unmanaged;
+	bool disabled; /* target-role is Stopped */
 	bool missing; /* it should be running, but is stopped */
 	GPtrArray *failed_parts; /* the IDs of those that have failed actions or fail counts */
 

@@ -76,16 +76,16 @@ ferry "$at" recover vm1
 expect_result "standby: ferry recover cleans up" 0 "^Recovered"
 ok "standby: the guest still has its memory" kept
 
-# The target cannot start it either, so the guest is better off where it is.
+# The target would boot it without its latest writes, so the guest is better off where it is.
 locate
-libvirtd_kill "$to"
+on "$at" 'virsh -q snapshot-create-as vm1 --disk-only --no-metadata --diskspec vda,file=/srv/top'
 admin "crm node standby $at" >/dev/null 2>&1
 ok "stranded: the guest waits for a node that can start it" event stranded
-ok "stranded: it keeps running" kept
+ok "stranded: it keeps running" prints running on "$at" 'virsh -q domstate vm1'
 ferry "$at" status
 expect_result "stranded: ferry status names the way out" 0 "crm node online $at"
-libvirtd_start "$to"
-ok "stranded: it leaves once libvirtd is back" event settled
+on -t 120 "$at" 'virsh -q blockcommit vm1 vda --active --pivot' >/dev/null
+ok "stranded: it leaves once its snapshot is merged" event settled
 ok "stranded: by a live migration" traced "$since" "$at ferry-vm .* token-written"
 ok "stranded: with its memory" kept
 admin "crm node online $at" >/dev/null 2>&1
@@ -101,6 +101,8 @@ ok "restart: $to can shut down" stop_pacemaker "$to"
 rejoin "$to"
 ferry "$at" status
 expect_result "restart: ferry status names the way out" 0 "replicated again.*crm node online $at"
+ferry "$at" recover vm1
+expect_result "restart: so does ferry recover" 1 "would stop vm1.*crm node online $at"
 admin "crm node online $at" >/dev/null 2>&1
 ok "restart: that returns the guest to Pacemaker" event settled
 ok "restart: and to redundancy" wait_until "that" 120 status_is vm1 '.redundancy == "redundant"'
