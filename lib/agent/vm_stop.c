@@ -338,7 +338,7 @@ static int stop_active(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_needs_
 	vm->shutdown_deadline = deadline_reserve(deadline, DESTROY_SHARE, DESTROY_MAX_MS);
 	if (opts->must_save)
 		return stop_via_libvirt(&job, ret_needs_recovery, err);
-	storage_warn_overlays(vm);
+	storage_guard_overlays(vm);
 	*ret_needs_recovery = true; /* unless the child reports otherwise */
 	opts->deadline = vm->guest.deadline = by_share.at < by_minimum.at ? by_share : by_minimum;
 	r = bounded("stopping through libvirt", stop_via_libvirt, &job, ret_needs_recovery,

@@ -301,3 +301,20 @@ int cluster_delete_attribute(const char *node, const char *name, struct ferry_de
 
 	return run_checked(argv, deadline, NULL, err);
 }
+
+int cluster_ban_for_overlay(const char *rsc, const char *node, const char *path,
+			    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *id = g_strconcat(OVERLAY_BAN_PREFIX, rsc, NULL);
+	g_autofree char *file = g_utf8_make_valid(path, -1);
+	/* No node has such a name, so the rule holds for all of them. */
+	g_autofree char *xml =
+		g_markup_printf_escaped("<constraints><rsc_location id='%s' rsc='%s'><rule "
+					"id='%s-rule' score='-INFINITY'>"
+					"<expression id='%s-file' attribute='#uname' "
+					"operation='ne' value='%s:%s'/>"
+					"</rule></rsc_location></constraints>",
+					id, rsc, id, id, node, file);
+
+	return pacemaker_merge("constraints", xml, deadline, err);
+}

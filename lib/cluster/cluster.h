@@ -50,6 +50,16 @@ bool cluster_controller_online(const char *node, struct ferry_deadline deadline)
  */
 bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 
+/* With a resource's ID, the constraint that cluster_ban_for_overlay() adds. */
+#define OVERLAY_BAN_PREFIX "ferry-overlay-"
+
+/*
+ * Keep the resource RSC off all nodes, because its latest writes are only in the file PATH on NODE.
+ * The constraint's only expression has the value NODE:PATH. Returns 0 or -errno.
+ */
+int cluster_ban_for_overlay(const char *rsc, const char *node, const char *path,
+			    struct ferry_deadline deadline, struct ferry_error *err);
+
 /* Whether no transition is in progress. No reply from the DC is an error, never "idle". */
 int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
+#include "lib/cluster/cluster.h"
 #include "lib/colo/rules.h"
 #include "lib/operate/adoption.h"
 #include "lib/util/ocf.h"
@@ -403,6 +404,19 @@ static void describe_stranded(struct guest_state *state)
 		       state->node, state->node);
 }
 
+static void read_overlay_ban(const xmlNode *constraints, const struct managed_guest *guest,
+			     struct guest_state *state)
+{
+	g_autofree char *id = g_strconcat(OVERLAY_BAN_PREFIX, guest->id, NULL);
+	const xmlNode *ban = cib_child(constraints, "rsc_location", "id", id);
+
+	if (ban)
+		attend(state,
+		       "the constraint %s prevents its start, because its latest writes are only "
+		       "in %s; see \"External snapshots\" in doc/howto/backup.md",
+		       id, cib_attr(xml_child(xml_child(ban, "rule"), "expression"), "value"));
+}
+
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -418,6 +432,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (state->redundancy == REDUNDANCY_LOST)
 		attend(state, "not redundant: %s%s%s", state->redundancy_problem,
 		       state->repair_hint[0] ? "; " : "", state->repair_hint);
+	read_overlay_ban(constraints, guest, state);
 	if (adoption_is_unfinished(guest))
 		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
 	else if (state->unmanaged)

@@ -27,6 +27,23 @@ agent_expect "the guest is healthy again" 0
 admin 'crm resource cleanup vm1' >/dev/null 2>&1	# the cluster's monitor may have seen it
 wait_cluster_idle 60
 
+snapshot "$at" /var/tmp/unmerged >/dev/null
+before=$(witness_now r0)
+stop_vm vm1
+admin 'crm resource start vm1' >/dev/null 2>&1
+wait_cluster_idle 120
+ok "a guest that was stopped with an overlay does not start" is_on vm1 ""
+ferry "$at" status
+expect_result "... and ferry status says why" 0 "ferry-overlay-vm1 .*$at:/var/tmp/unmerged"
+ok "... the overlay can be merged" on -t 120 "$at" \
+	'qemu-img rebase -u -F raw -b "$(drbdadm sh-dev r0/0)" /var/tmp/unmerged &&
+	qemu-img commit -d /var/tmp/unmerged'
+has_changed() { now=$(witness_now r0) && [ "$now" != "$before" ]; }
+ok "... which brings its writes to DRBD" wait_until "that" 30 has_changed
+admin 'crm configure delete ferry-overlay-vm1' >/dev/null 2>&1
+ok "... and then it starts" wait_until "that" 120 witness_rebooted r0 "${before%% *}"
+wait_cluster_idle 120
+
 edit 's,<name>vm1<,<name>web<,'
 on "$to" "cp $XML /etc/ferry/web.xml"
 vm "$to" start gate=r0 config=/etc/ferry/web.xml
