@@ -445,17 +445,37 @@ static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
 	return r;
 }
 
-/* No switch has saved it, and a guest that has stopped since gets no replicator. */
+/*
+ * The guest may have run on DRBD without a replicator, and gets none if it has stopped since. Once
+ * it has a resource, it may have run on the peer too.
+ */
 static int save_stopped_firmware(const struct conversion *conv, const struct subject *guest,
 				 const struct convert_opts *opts, struct ferry_error *err)
 {
-	const struct domxml_firmware *files = &guest->def->firmware;
+	g_autofree struct domxml *undefined = NULL;
+	const struct domxml *def = guest->def;
 	int r;
 
-	if (conv->to_plain || is_active(guest) || !(files->nvram[0] || files->tpm[0]))
+	if (conv->to_plain || conv->instance[0] || is_active(guest))
+		return 0;
+	if (!def) {
+		r = domxml_new(conv->xml, strlen(conv->xml), &undefined, err);
+		if (r < 0)
+			return r;
+		def = undefined;
+	}
+	if (!def->firmware.nvram[0] && !def->firmware.tpm[0])
 		return 0;
 	r = attach_drbd(conv, opts, err);
-	return r < 0 ? r : save_firmware(conv, guest, err);
+	return r < 0 ? r : firmware_save(conv->resource, def->uuid, &def->firmware, err);
+}
+
+static bool has_left_a_source(const struct conversion *conv, const struct subject *guest)
+{
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (conv->disks[i].switched || is_pivoted(guest, &conv->disks[i]))
+			return true;
+	return false;
 }
 
 int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
@@ -472,6 +492,12 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 				 "latest data; define it again with those (its journal "
 				 "in " STATEFILE_LIB "/convert has the original XML)",
 				 conv->domain);
+	if (conv->step >= CONVERT_SWITCH && !conversion_in_place(conv) &&
+	    has_left_a_source(conv, guest)) {
+		r = save_stopped_firmware(conv, guest, opts, err);
+		if (r < 0)
+			return r;
+	}
 	if (conv->step == CONVERT_SWITCH)
 		return end_switch(conv, guest, err);
 	if (conv->step != CONVERT_COPY || conversion_in_place(conv))

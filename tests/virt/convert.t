@@ -121,4 +121,10 @@ sed -i "s,<disk type='file',<disk type='block',; s,file='$tmp/root',dev='/dev/ma
 step definition-read '{ "name": "vm2" }'
 expect_output "ferry save refuses a definition from before the gate" "has no gate"
 
+for at in 2 3; do
+	step abort "$(journal vm1 ".step = $at | .replica.kept = 0 | .disks[0].switched = true")"
+	expect_output "a copy is killed at step $at, and the guest stops: its firmware is saved" \
+		gate_firmware_save
+done
+
 tap_end
