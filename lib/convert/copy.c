@@ -315,6 +315,28 @@ int undefine_guest(const struct subject *guest, struct ferry_error *err)
 	return virt_sync_definitions(err);
 }
 
+/* The resource's file is often libvirt's own, which libvirt deletes when the guest is undefined. */
+int put_config_back(const char *path, const char *xml, struct ferry_error *err)
+{
+	int r = access(path, F_OK) == 0 ? 0 : io_replace_file(path, xml, strlen(xml), 0600);
+
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
+int subject_undefine(const struct subject *guest, const char *config, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int config_result, r = io_read_file(config, DOMXML_MAX, &xml, NULL);
+
+	if (r == -ENOENT)
+		return undefine_guest(guest, err);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", config, strerror(-r));
+	r = undefine_guest(guest, err);
+	config_result = put_config_back(config, xml, err);
+	return r < 0 ? r : config_result;
+}
+
 /* For owner_disk_update(). No domain has this UUID, so every one is refused as foreign. */
 static int disown(void *arg, struct owner_record *owner, struct ferry_error *err)
 {
@@ -633,7 +655,7 @@ int copy_cancel(struct conversion *conv, struct subject *guest, struct ferry_err
 	r = journal_write(conv, err);
 	if (r < 0 || conv->was_persistent)
 		return r;
-	return undefine_guest(guest, err);
+	return subject_undefine(guest, conv->config, err);
 }
 
 void block_interruptions(sigset_t *ret_old)

@@ -430,14 +430,6 @@ static int switch_guest(const char *name, const char *node, const struct drbd_co
 	return r < 0 ? r : firmware_start_replicator(conf->resource, name, deadline, err);
 }
 
-/* The resource's file is often libvirt's own, which libvirt deletes when the guest is undefined. */
-static int put_config_back(const char *path, const char *xml, struct ferry_error *err)
-{
-	int r = access(path, F_OK) == 0 ? 0 : io_replace_file(path, xml, strlen(xml), 0600);
-
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
-}
-
 static int run_switch(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {

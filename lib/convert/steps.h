@@ -17,6 +17,9 @@ struct subject {
 int subject_load(struct subject *guest, const char *domain, struct ferry_error *err);
 void subject_clear(struct subject *guest);
 
+/* Undefine GUEST durably. Its resource's file CONFIG, if any, stays even if it is libvirt's own. */
+int subject_undefine(const struct subject *guest, const char *config, struct ferry_error *err);
+
 /* Planning, which changes only CONV */
 
 /* List and check the writable disks of GUEST. Reads its definition too, unless CONV has one. */

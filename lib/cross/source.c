@@ -156,7 +156,7 @@ static int retire(struct json_object *args, struct json_object *reply,
 		return -EIO;
 	if (guest.dom && guest.info.state == VIRT_OFF &&
 	    strcmp(guest.info.uuid, json_get_string(args, "uuid")) == 0 &&
-	    (virt_undefine(guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
+	    subject_undefine(&guest, json_get_string(args, "config"), err) < 0)
 		return -EIO;
 	if (!json_get_string(args, "config")[0])
 		return 0;

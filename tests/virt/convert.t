@@ -127,4 +127,15 @@ for at in 2 3; do
 		gate_firmware_save
 done
 
+domain_xml vm4 >"$tmp/vm4.xml"
+config=/etc/libvirt/qemu/vm4.xml
+virsh -q define "$tmp/vm4.xml" >/dev/null
+step abort "$(journal vm4 ". + { to_plain: true, has_replica: false, was_persistent: false,
+	disks: [], config: \"$config\" }")"
+is "an abort keeps the resource's file if that is libvirt's" "$? $(ls $config)" "0 $config"
+virsh -q define "$tmp/vm4.xml" >/dev/null
+step cross-retire "$(jq -nc --arg config $config --arg uuid "$(domain_uuid vm4)" \
+	'{ $config, $uuid, domain: "vm4", instance: "vm4" }')"
+is "a cross-cluster migration sets it aside" "$? $(ls $config*)" "0 $config.unused"
+
 tap_end

@@ -13,6 +13,7 @@
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/in_place.h"
 #include "lib/convert/ops.h"
+#include "lib/cross/cross.h"
 #include "lib/disk/disk.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
@@ -99,7 +100,8 @@ WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const cha
 static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
 {
 	const struct node_op *const ops[] = { &convert_op_create, &convert_op_remove,
-					      &definition_op_read, &in_place_op_switch };
+					      &cross_op_retire, &definition_op_read,
+					      &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never() };
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
