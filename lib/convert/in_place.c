@@ -318,10 +318,14 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	g_autofree char *path = found ? realpath(found, NULL) : NULL;
 	g_autofree char *old = NULL, *backup = g_strconcat(path ? path : "", "~", NULL);
 	struct drbd_conf edited = *conf;
+	ferry_autoclose int lock = -1;
 
 	if (strstr(conf->fence_peer, FENCE) && !conf->crm_unfence &&
 	    drbd_conf_check_local(conf, NULL) == 0)
 		return 0;
+	lock = drbd_files_lock(deadline, err);
+	if (lock < 0)
+		return lock;
 	if (!path || io_read_file(path, CONFIG_MAX, &old, NULL) < 0 ||
 	    io_replace_file(backup, old, strlen(old), 0600) < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EIO,

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -140,6 +141,17 @@ char *drbd_files_find(const char *resource)
 	extract_file(&ctx, default_config_file());
 	fclose(ctx.out);
 	return path;
+}
+
+int drbd_files_lock(struct ferry_deadline deadline, struct ferry_error *err)
+{
+	static const struct statefile lock_file = { STATEFILE_LOCK, ".files", name_valid };
+	int fd = statefile_lock(&lock_file, "drbd", LOCK_EX, deadline, err);
+
+	if (fd == -EWOULDBLOCK)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "another ferry command is editing DRBD's files; wait for it");
+	return fd;
 }
 
 static int oom_error(struct ferry_error *err)

@@ -28,6 +28,12 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 /* The path of the file that defines RESOURCE, which the caller frees; or NULL. */
 char *drbd_files_find(const char *resource);
 
+/*
+ * One file may define many resources, so hold this from reading it until an edit is final. Returns
+ * a descriptor, or -errno.
+ */
+int drbd_files_lock(struct ferry_deadline deadline, struct ferry_error *err);
+
 /* Read RESOURCE from the configuration files. Its local address may be missing. */
 int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 		    struct drbd_conf *ret_conf, struct ferry_error *err);

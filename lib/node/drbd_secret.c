@@ -139,6 +139,7 @@ static int write_secret(struct json_object *args, struct json_object *reply,
 {
 	g_autofree char *found = NULL, *old = NULL, *edited = NULL;
 	ferry_autofree char *path = NULL;
+	ferry_autoclose int lock = -1;
 	char resource[NAME_SIZE];
 	struct drbd_conf conf;
 	struct stat st;
@@ -147,6 +148,9 @@ static int write_secret(struct json_object *args, struct json_object *reply,
 	(void)reply;
 	if (r < 0)
 		return r;
+	lock = drbd_files_lock(deadline, err);
+	if (lock < 0)
+		return lock;
 	r = drbd_files_read(resource, deadline, &conf, err);
 	if (r < 0)
 		return r;

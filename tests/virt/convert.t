@@ -138,4 +138,19 @@ step cross-retire "$(jq -nc --arg config $config --arg uuid "$(domain_uuid vm4)"
 	'{ $config, $uuid, domain: "vm4", instance: "vm4" }')"
 is "a cross-cluster migration sets it aside" "$? $(ls $config*)" "0 $config.unused"
 
+res=/etc/drbd.d/r0.res
+lock=/run/ferry/lock/drbd.files
+waits_for_lock() { grep -q -- "-> FLOCK .*:$(stat -c %i $lock) " /proc/locks; }
+for edit in drbd-secret-write in-place-configure; do
+	sed '/# 8\.4$/d; /fence-peer/d' "$srcdir/doc/examples/r0.res" >$res
+	flock --no-fork $lock sleep 600 &
+	holder=$!
+	until_true 20 not flock -n $lock true
+	step $edit '{ "resource": "r0", "drbd": "r0", "primary": true,
+		"shared-secret": "secret", "cram-hmac-alg": "sha1" }' &
+	check "$edit waits for another edit of DRBD's files" until_true 20 waits_for_lock
+	kill $holder
+	wait $!
+done
+
 tap_end

@@ -18,6 +18,7 @@
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/guest/guest.h"
+#include "lib/node/drbd_secret.h"
 #include "lib/operate/definition.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/run.h"
@@ -99,8 +100,9 @@ WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const cha
 
 static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
 {
-	const struct node_op *const ops[] = { &convert_op_create, &convert_op_remove,
-					      &cross_op_retire, &definition_op_read,
+	const struct node_op *const ops[] = { &convert_op_create,    &convert_op_remove,
+					      &cross_op_retire,	     &definition_op_read,
+					      &drbd_secret_op_write, &in_place_op_configure,
 					      &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never() };
