@@ -382,15 +382,23 @@ static int replace_configuration(const struct adoption *adoption, const char *xm
 				 struct ferry_error *err)
 {
 	const char *planned = cib_attr(xmlDocGetRootElement(adoption->view.cib), "epoch");
-	xml_autodoc xmlDoc *cib = NULL;
 
-	if (pacemaker_query(NULL, NULL, adoption->deadline, &cib, err) < 0)
-		return -EIO;
-	if (!cib || strcmp(cib_attr(xmlDocGetRootElement(cib), "epoch"), planned) != 0)
-		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "the cluster's configuration has changed meanwhile; run this "
-				 "command again");
-	return pacemaker_replace_section("configuration", xml, adoption->deadline, err);
+	for (;;) {
+		xml_autodoc xmlDoc *cib = NULL;
+		int r = pacemaker_query(NULL, NULL, adoption->deadline, &cib, err);
+
+		if (r < 0)
+			return r;
+		if (!cib || strcmp(cib_attr(xmlDocGetRootElement(cib), "epoch"), planned) != 0)
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "the cluster's configuration has changed meanwhile; run "
+					 "this command again");
+		r = pacemaker_replace_configuration(cib, xml, adoption->deadline, err);
+		if (r != -ESTALE || deadline_passed(adoption->deadline))
+			return r;
+		/* It may be only the status that has changed. */
+		error_clear(err);
+	}
 }
 
 /* Returns 1 if the CIB has been changed, 0 after a dry run, or -errno. */

@@ -236,20 +236,32 @@ int pacemaker_replace(const char *xpath, const char *xml, struct ferry_deadline 
 	return call_cib_with_input(request, xml, deadline, err);
 }
 
-static int perform_replace_section(cib_t *cib, const struct cib_request *request,
-				   struct ferry_error *err)
+static int perform_replace_cib(cib_t *cib, const struct cib_request *request,
+			       struct ferry_error *err)
 {
-	int rc = cib->cmds->replace(cib, request->path, request->input, cib_sync_call);
+	int rc = cib->cmds->replace(cib, NULL, request->input, cib_sync_call);
 
-	return check_legacy_rc(rc, "update the CIB", err);
+	return rc == -pcmk_err_old_data ? report_conflict(err)
+					: check_legacy_rc(rc, "update the CIB", err);
 }
 
-int pacemaker_replace_section(const char *section, const char *xml, struct ferry_deadline deadline,
-			      struct ferry_error *err)
+int pacemaker_replace_configuration(xmlDoc *cib, const char *xml, struct ferry_deadline deadline,
+				    struct ferry_error *err)
 {
-	struct cib_request request = { .perform = perform_replace_section, .path = section };
+	struct cib_request request = { .perform = perform_replace_cib,
+				       .input = xmlDocGetRootElement(cib) };
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = xml_read_doc(xml, strlen(xml), INT_MAX, "CIB update", &doc, err);
 
-	return call_cib_with_input(request, xml, deadline, err);
+	if (r < 0)
+		return r;
+	/*
+	 * Pacemaker compares versions only if it gets a whole CIB. An XPath with the epoch would
+	 * move the section behind the status, which the schema forbids.
+	 */
+	xmlFreeNode(xmlReplaceNode(xml_child(request.input, "configuration"),
+				   xmlDocCopyNode(xmlDocGetRootElement(doc), cib, 1)));
+	return call_cib(&request, deadline, err);
 }
 
 static int perform_remove(cib_t *cib, const struct cib_request *request, struct ferry_error *err)

@@ -37,9 +37,12 @@ int pacemaker_merge(const char *section, const char *xml, struct ferry_deadline 
 int pacemaker_replace(const char *xpath, const char *xml, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
-/* Replace SECTION by XML, which is that element. */
-int pacemaker_replace_section(const char *section, const char *xml, struct ferry_deadline deadline,
-			      struct ferry_error *err);
+/*
+ * Make XML the <configuration> of CIB, which is from pacemaker_query(), and store that. Atomic
+ * within the partition: -ESTALE if anything has changed since the query, even the status.
+ */
+int pacemaker_replace_configuration(xmlDoc *cib, const char *xml, struct ferry_deadline deadline,
+				    struct ferry_error *err);
 
 /* Remove all matches of XPATH, if there are any. */
 int pacemaker_remove(const char *xpath, struct ferry_deadline deadline, struct ferry_error *err);

@@ -416,6 +416,39 @@ static void test_hung_and_dead_daemons(void **state)
 	assert_queries_fail(60000, -EIO);
 }
 
+/* Add an element, while somebody else sets an attribute with LIFETIME, unless that is NULL. */
+static int replace_during_change(const char *lifetime)
+{
+	xml_autodoc xmlDoc *cib = NULL, *section = NULL;
+	g_autofree char *xml = NULL;
+	xmlNode *set;
+
+	assert_int_equal(pacemaker_query(NULL, NULL, DEADLINE, &cib, NULL), 0);
+	assert_int_equal(pacemaker_query(NULL, "/cib/configuration", DEADLINE, &section, NULL), 0);
+	set = xml_need_child(xml_need_child(xmlDocGetRootElement(section), "op_defaults"),
+			     "meta_attributes");
+	xmlSetProp(set, BAD_CAST "id", BAD_CAST "replaced");
+	assert_int_equal(xml_print(section, &xml, NULL), 0);
+	if (lifetime) {
+		g_autofree char *xpath = g_strdup_printf("//nvpair[@name='%s']", lifetime);
+
+		assert_int_equal(TOOL("crm_attribute", "--node=node1", "--lifetime", lifetime,
+				      "--name", lifetime, "--update=1"),
+				 0);
+		WAIT_UNTIL(CIB_HAS(xpath));
+	}
+	return pacemaker_replace_configuration(cib, xml, DEADLINE, NULL);
+}
+
+static void test_replacement_undoes_no_change(void **state)
+{
+	(void)state;
+	assert_int_equal(replace_during_change("forever"), -ESTALE);
+	assert_int_equal(replace_during_change("reboot"), -ESTALE);
+	WAIT_UNTIL(replace_during_change(NULL) == 0);
+	assert_true(CIB_HAS("/cib[.//@id='replaced'][.//@name='forever'][.//@name='reboot']"));
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -428,6 +461,7 @@ int main(void)
 		cmocka_unit_test(test_old_arrival_is_deleted_before_a_migration),
 		cmocka_unit_test(test_clock_of_the_target_is_ahead),
 		cmocka_unit_test(test_release_keeps_other_attributes),
+		cmocka_unit_test(test_replacement_undoes_no_change),
 		cmocka_unit_test(test_large_cib),
 		cmocka_unit_test(test_hung_and_dead_daemons),
 	};
