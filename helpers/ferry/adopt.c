@@ -434,16 +434,35 @@ static int begin(struct adoption *adoption, struct ferry_error *err)
 
 /* The rest, in maintenance */
 
-/* After a reboot no node is Primary. Then the one that has the guest's memory must be. */
-static int find_image(const struct adoption *adoption, struct ferry_error *err)
+static int64_t get_firmware_time(struct json_object *reply)
 {
-	json_auto struct json_object *reply = NULL;
+	return json_object_get_int64(json_object_object_get(reply, "firmware_time"));
+}
 
-	if (adoption->nodes->len != 2 || find_primary(adoption)[0])
+/*
+ * DRBD's roles do not show where a stopped guest has last run. Choose the node with its newer
+ * firmware state. Failing that, after a reboot, choose the one that has its memory.
+ */
+static int find_home(const struct adoption *adoption, struct ferry_error *err)
+{
+	json_auto struct json_object *first = NULL, *second = NULL;
+	const bool has_primary = find_primary(adoption)[0];
+	bool swap;
+	int r;
+
+	if (adoption->nodes->len != 2 || adoption->state.copies > 0)
 		return 0;
-	if (call(adoption, 1, &in_place_op_inspect, &reply, err) < 0)
-		return -EIO;
-	if (json_get_bool(reply, "has_image"))
+	r = call(adoption, 0, &in_place_op_inspect, &first, err);
+	if (r < 0 || (has_primary && json_get_bool(first, "has_image")))
+		return r;
+	r = call(adoption, 1, &in_place_op_inspect, &second, err);
+	if (r < 0)
+		return r;
+	if (get_firmware_time(first) != get_firmware_time(second))
+		swap = get_firmware_time(second) > get_firmware_time(first);
+	else
+		swap = !has_primary && json_get_bool(second, "has_image");
+	if (swap)
 		g_ptr_array_add(adoption->nodes, g_ptr_array_steal_index(adoption->nodes, 0));
 	return 0;
 }
@@ -454,7 +473,7 @@ static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
 	g_autofree char *xml = NULL;
 
 	g_clear_pointer(&adoption->home, json_object_put);
-	if (find_image(adoption, err) < 0 || call_all(adoption, &in_place_op_configure, err) < 0 ||
+	if (find_home(adoption, err) < 0 || call_all(adoption, &in_place_op_configure, err) < 0 ||
 	    call(adoption, 0, &in_place_op_inspect, &adoption->home, err) < 0)
 		return -EIO;
 	if (!json_get_string(adoption->home, "gated_xml")[0])

@@ -28,6 +28,7 @@
 #define RESYNC_TIMEOUT_MS 120000
 #define QUERY_TIMEOUT_MS 30000
 #define CONFIG_MAX (8 * 1024 * 1024)
+#define NVRAM_DIR "/var/lib/libvirt/qemu/nvram"
 #define FENCE FERRY_SBINDIR "/ferry-fence"
 
 static int load_conf(struct json_object *args, struct ferry_deadline deadline,
@@ -97,6 +98,40 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 	return findings_get(&findings, 0) ? error_set(err, OCF_ERR_CONFIGURED, EXDEV, "%s",
 						      findings_get(&findings, 0)->text)
 					  : 0;
+}
+
+/* Firmware state */
+
+/* Parse the resource's XML, which may leave the path of the UEFI variables to libvirt. */
+static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_error *err)
+{
+	g_autofree char *nvram = NULL;
+	struct domxml_firmware *files;
+	int r = domxml_new(xml, strlen(xml), ret_def, err);
+
+	if (r < 0)
+		return r;
+	files = &(*ret_def)->firmware;
+	nvram = g_strdup_printf(NVRAM_DIR "/%s_VARS.fd", (*ret_def)->name);
+	if (!files->nvram[0] && access(nvram, F_OK) == 0)
+		g_strlcpy(files->nvram, nvram, sizeof files->nvram);
+	return 0;
+}
+
+/* 0 if there is no such file. */
+static int64_t get_mtime(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 ? st.st_mtime : 0;
+}
+
+static int save_stopped_firmware(const char *resource, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r = parse_config(xml, &def, err);
+
+	return r < 0 ? r : firmware_save(resource, def->uuid, &def->firmware, err);
 }
 
 /* Inspection */
@@ -171,10 +206,13 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 		return error_set(err, OCF_ERR_INSTALLED, -r,
 				 "config='%s': %s; put the domain's XML there", config,
 				 strerror(-r));
-	if (domxml_new(xml, strlen(xml), &def, err) < 0 || subject_load(&guest, def->name, err) < 0)
+	if (parse_config(xml, &def, err) < 0 || subject_load(&guest, def->name, err) < 0)
 		return -EINVAL;
 	json_add_string(reply, "xml", xml);
 	json_add(reply, "has_image", json_object_new_boolean(relaunch_has_image(def->name)));
+	json_add(reply, "firmware_time",
+		 json_object_new_int64(
+			 MAX(get_mtime(def->firmware.nvram), get_mtime(def->firmware.tpm))));
 	if (json_get_string(args, "drbd")[0] &&
 	    inspect_drbd(args, &guest, xml, reply, deadline, &obstacle) < 0)
 		json_add_string(reply, "obstacle", obstacle.text);
@@ -413,12 +451,15 @@ static int move_behind_gate(struct subject *guest, const char *name, const struc
 }
 
 /* The gate is open, and stays so only for a guest that is active. */
-static int switch_guest(const char *name, const char *node, const struct drbd_conf *conf,
-			struct ferry_deadline deadline, struct ferry_error *err)
+static int switch_guest(const char *name, const char *xml, const char *node,
+			const struct drbd_conf *conf, struct ferry_deadline deadline,
+			struct ferry_error *err)
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	int r = move_behind_gate(&guest, name, conf, err);
 
+	if (r == 0 && !is_active(&guest))
+		r = save_stopped_firmware(conf->resource, xml, err);
 	if (virt_find_instance(name, NULL) == 0 &&
 	    gate_close(&(struct gate_opts){ .resource = conf->resource, .deadline = deadline },
 		       err) < 0)
@@ -465,7 +506,7 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 		return -EIO;
 	/* The guest must not be left running without its firmware replicator. */
 	block_interruptions(&old);
-	r = switch_guest(name, node, &conf, deadline, err);
+	r = switch_guest(name, xml, node, &conf, deadline, err);
 	config_result = put_config_back(config, xml, err);
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return r < 0 ? r : config_result;

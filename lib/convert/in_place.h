@@ -11,7 +11,8 @@
 /*
  * Takes "config". Replies with that file as "xml", or an error. With "drbd", also with
  * "gated_xml" if a gate fits, any "obstacle" to one, and "has_image" if memory is saved. If the
- * domain is active, its UUID and its disks count.
+ * domain is active, its UUID and its disks count. "firmware_time" is when its UEFI variables or
+ * TPM state last changed on this node, in seconds since 1970, or 0.
  */
 extern const struct node_op in_place_op_inspect;
 

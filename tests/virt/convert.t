@@ -153,4 +153,13 @@ for edit in drbd-secret-write in-place-configure; do
 	wait $!
 done
 
+config=$tmp/vm1.xml
+adopt vm1
+expect_output "the firmware state of a stopped guest is adopted" gate_firmware_save
+config=$tmp/vm4.xml
+mkdir -p /var/lib/libvirt/qemu/nvram
+echo variables >/var/lib/libvirt/qemu/nvram/vm4_VARS.fd
+adopt vm4
+expect_output "also from a path that libvirt has chosen" gate_firmware_save
+
 tap_end
