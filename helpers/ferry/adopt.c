@@ -37,6 +37,7 @@ struct adoption {
 	GPtrArray *params; /* NAME=VALUE; ends with NULL once it is complete */
 	struct json_object *home; /* the reply of in_place_op_inspect from the first node */
 	bool gated;
+	bool was_interrupted;
 	bool loses_settings;
 };
 
@@ -467,10 +468,26 @@ static int find_home(const struct adoption *adoption, struct ferry_error *err)
 	return 0;
 }
 
+/* A guest that was booted by hand has seen the whole device, and may have grown into its end. */
+static int renew_space(const struct adoption *adoption, struct ferry_error *err)
+{
+	json_auto struct json_object *reply = NULL;
+	int r = call(adoption, 0, &in_place_op_recheck, &reply, err);
+
+	if (r < 0 || !json_get_bool(reply, "needs_space"))
+		return r;
+	r = call_all(adoption, &in_place_op_extend, err);
+	if (r < 0)
+		return r;
+	r = call(adoption, 0, &in_place_op_reserve, NULL, err);
+	return r < 0 ? r : call_all(adoption, &in_place_op_configure, err);
+}
+
 static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) changed = g_ptr_array_new();
 	g_autofree char *xml = NULL;
+	int r;
 
 	g_clear_pointer(&adoption->home, json_object_put);
 	if (find_home(adoption, err) < 0 || call_all(adoption, &in_place_op_configure, err) < 0 ||
@@ -483,7 +500,8 @@ static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
 	if (definition_distribute(&adoption->view, adoption->guest, xml, changed,
 				  adoption->deadline, err) < 0)
 		return -EIO;
-	return call(adoption, 0, &in_place_op_switch, NULL, err);
+	r = adoption->was_interrupted ? renew_space(adoption, err) : 0;
+	return r < 0 ? r : call(adoption, 0, &in_place_op_switch, NULL, err);
 }
 
 static bool has_score(const struct adoption *adoption)
@@ -566,6 +584,7 @@ int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		say(cli, "%s is one of Ferry's guests already.\n", name);
 		return 0;
 	} else {
+		adoption.was_interrupted = true;
 		say(cli, "%s the adoption of %s.\n",
 		    adoption.options.dry_run ? "Would finish" : "Finishing", name);
 		if (adoption.options.dry_run)

@@ -223,17 +223,31 @@ const struct node_op in_place_op_inspect = { "in-place-inspect", run_inspect };
 
 /* Space for the owner record. More of it does no harm, so each attempt adds some. */
 
+/* A gate that outlived the growth would have its old owner area erased, which the guest may use. */
+static int remove_gates(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err)
+{
+	struct gate_set gates = { .count = 0 };
+	int r = gate_list(resource, gates.devices, DRBD_MAX_VOLUMES, &gates.count, err);
+
+	for (unsigned int i = 0; r >= 0 && i < gates.count; i++)
+		r = gate_set_state(&gates.devices[i], GATE_WANT_ABSENT, deadline, err);
+	return r;
+}
+
 static int run_extend(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	struct drbd_conf conf;
 	const char *const argv[] = { "lvextend", "--size=+" G_STRINGIFY(GROWTH_MIB) "m",
 				     conf.disks[0], NULL };
+	int r;
 
 	(void)reply;
 	if (load_conf(args, deadline, &conf, err) < 0 || check_extensible(&conf, deadline, err) < 0)
 		return -EINVAL;
-	return run_checked(argv, deadline, NULL, err);
+	r = remove_gates(conf.resource, deadline, err);
+	return r < 0 ? r : run_checked(argv, deadline, NULL, err);
 }
 
 const struct node_op in_place_op_extend = { "in-place-extend", run_extend };
@@ -436,18 +450,15 @@ static int count_writes(const void *arg, uint64_t *ret_count, struct ferry_error
 	return 0;
 }
 
-static int move_behind_gate(struct subject *guest, const char *name, const struct drbd_conf *conf,
-			    struct ferry_error *err)
+static struct relaunch get_relaunch(const char *name, const struct drbd_conf *conf)
 {
-	const struct relaunch relaunch = { .domain = name,
-					   .resource = conf->resource,
-					   .to_gate = true,
-					   .is_done = is_behind_gate,
-					   .format = format_gated,
-					   .count_writes = count_writes,
-					   .arg = conf };
-
-	return relaunch_guest(&relaunch, guest, err);
+	return (struct relaunch){ .domain = name,
+				  .resource = conf->resource,
+				  .to_gate = true,
+				  .is_done = is_behind_gate,
+				  .format = format_gated,
+				  .count_writes = count_writes,
+				  .arg = conf };
 }
 
 /* The gate is open, and stays so only for a guest that is active. */
@@ -456,7 +467,8 @@ static int switch_guest(const char *name, const char *xml, const char *node,
 			struct ferry_error *err)
 {
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
-	int r = move_behind_gate(&guest, name, conf, err);
+	const struct relaunch relaunch = get_relaunch(name, conf);
+	int r = relaunch_guest(&relaunch, &guest, err);
 
 	if (r == 0 && !is_active(&guest))
 		r = save_stopped_firmware(conf->resource, xml, err);
@@ -513,3 +525,74 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 }
 
 const struct node_op in_place_op_switch = { "in-place-switch", run_switch };
+
+/* After an interruption */
+
+/* Returns 1 if the guest has got behind its gate, or was saved and has not run since; else 0. */
+static int has_left_device(const char *name, const struct drbd_conf *conf,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	const struct relaunch relaunch = get_relaunch(name, conf);
+	struct owner_record owner;
+	enum owner_state state;
+	int r = subject_load(&guest, name, err);
+
+	if (r < 0)
+		return r;
+	if (is_active(&guest) && is_behind_gate(NULL, guest.def))
+		return 1;
+	/* A job may be the save of a run that was killed. */
+	if (is_active(&guest) && virt_job_active(guest.dom, NULL) == 0)
+		return 0;
+	r = relaunch_is_current(&relaunch, err);
+	if (r != 0)
+		return r;
+	r = owner_disk_read(conf->minors[0], deadline, &state, &owner, NULL, 0, err);
+	return r < 0 ? r : state == OWNER_VALID && owner.epoch > 0;
+}
+
+/* libvirt deletes that of a transient guest, so the old owner area may have the only copy. */
+static int rescue_tpm_state(const struct domxml *def, const struct drbd_conf *conf,
+			    struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct domxml_firmware files = def->firmware;
+	int r;
+
+	if (!files.tpm[0] || access(files.tpm, F_OK) == 0)
+		return 0;
+	files.nvram[0] = '\0';
+	r = gate_open(conf, deadline, err);
+	return r < 0 ? r : firmware_install(conf->resource, def->uuid, &files, err);
+}
+
+static int run_recheck(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *xml = json_get_string(args, "gated_xml");
+	g_autofree struct domxml *def = NULL;
+	ferry_autoclose int lock = -1;
+	struct drbd_conf conf;
+	int r;
+
+	if (load_conf(args, deadline, &conf, err) < 0 ||
+	    domxml_new(xml, strlen(xml), &def, err) < 0)
+		return -EINVAL;
+	lock = journal_lock(def->name, err);
+	if (lock < 0)
+		return lock;
+	r = await_redundancy(conf.resource, deadline, err);
+	if (r < 0)
+		return r;
+	r = disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
+			 err);
+	if (r < 0)
+		return r;
+	r = has_left_device(def->name, &conf, deadline, err);
+	if (r < 0)
+		return r;
+	json_add(reply, "needs_space", json_object_new_boolean(r == 0));
+	return r > 0 ? 0 : rescue_tpm_state(def, &conf, deadline, err);
+}
+
+const struct node_op in_place_op_recheck = { "in-place-recheck", run_recheck };

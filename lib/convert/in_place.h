@@ -16,7 +16,7 @@
  */
 extern const struct node_op in_place_op_inspect;
 
-/* On both nodes: enlarge the logical volume of volume 0. */
+/* On both nodes: remove any gates, and enlarge the logical volume of volume 0. */
 extern const struct node_op in_place_op_extend;
 
 /* On the guest's node: resize DRBD, and write an owner record for "gated_xml" into the new space.
@@ -25,6 +25,13 @@ extern const struct node_op in_place_op_reserve;
 
 /* On both nodes, the guest's last: adapt DRBD's configuration. Demotes unless "primary". */
 extern const struct node_op in_place_op_configure;
+
+/*
+ * On the guest's node, after an interruption: promote. Replies with "needs_space" if the guest of
+ * "gated_xml" may have booted on the enlarged device, and so may use the space of the owner record.
+ * Then the three operations above are due again.
+ */
+extern const struct node_op in_place_op_recheck;
 
 /*
  * On the guest's "node": open the gate. Save the domain "name", and restore it behind the gate.

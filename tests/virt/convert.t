@@ -162,4 +162,16 @@ echo variables >/var/lib/libvirt/qemu/nvram/vm4_VARS.fd
 adopt vm4
 expect_output "also from a path that libvirt has chosen" gate_firmware_save
 
+recheck() {
+	json=$(jq -nc --rawfile gated_xml "$config" '{ $gated_xml, drbd: "r0" }')
+	step in-place-recheck "$json" OUTPUT=" written:0"
+}
+virsh -q create "$config" >/dev/null
+adopt vm4 BEFORE_RESTORE="kill -KILL \$PPID"
+recheck
+expect_output "a guest that is still saved keeps its owner record" '"needs_space": false'
+virsh -q create "$config" >/dev/null
+recheck
+expect_output "one that was booted by hand gets new space for it" '"needs_space": true'
+
 tap_end

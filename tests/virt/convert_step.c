@@ -103,7 +103,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	const struct node_op *const ops[] = { &convert_op_create,    &convert_op_remove,
 					      &cross_op_retire,	     &definition_op_read,
 					      &drbd_secret_op_write, &in_place_op_configure,
-					      &in_place_op_switch };
+					      &in_place_op_recheck,  &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never() };
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
@@ -111,8 +111,11 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	int r;
 
 	for (size_t i = 0; i < G_N_ELEMENTS(ops); i++)
-		if (g_str_equal(step, ops[i]->name))
-			return ops[i]->run(args, reply, opts.deadline, err);
+		if (g_str_equal(step, ops[i]->name)) {
+			r = ops[i]->run(args, reply, opts.deadline, err);
+			puts(json_object_to_json_string(reply));
+			return r;
+		}
 	r = conversion_from_json(args, &conv, err);
 	if (r < 0)
 		return r;

@@ -15,6 +15,7 @@ inject "$at" ferry checkpoint-stored kill
 ferry "$to" adopt db --yes
 expect_result "it is killed while the guest has no QEMU" 1 "left in maintenance"
 nonce=$(witness_now db | cut -d' ' -f1)
+sectors=$(on "$at" 'cat /sys/block/drbd5/size')
 ok "its disk is demoted" \
 	on "$at" 'ferry-gate close --drbd-resource db --domain db && drbdadm secondary db'
 ok "the other node writes to it" on "$to" 'drbdadm primary db &&
@@ -26,5 +27,9 @@ expect_result "run again, it finishes" 0 "^db is managed by Ferry"
 expect_result "and warns" 0 "saved memory may be older than its disks"
 ok "the memory is not restored" no traced "$since" "$at ferry .* restored"
 ok "but it is kept" on "$at" 'test -s /var/lib/ferry/convert/db.save.unused'
+for node in $DATA_NODES; do
+	ok "the gate on $node has all that a guest may have used meanwhile" \
+		on "$node" "test \$(blockdev --getsz /dev/mapper/ferry-db-0) -ge $sectors"
+done
 ok "the guest boots" wait_until "a reboot" 180 witness_rebooted db "$nonce"
 test_end
