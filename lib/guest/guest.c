@@ -353,6 +353,18 @@ int guest_register(struct virt_dom *dom, const struct guest_ctx *ctx, struct fer
 	return owner_register(&store, &inst.guest, err);
 }
 
+int guest_invalidate(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err)
+{
+	const struct owner_store store = get_store(ctx);
+	struct instance inst = { 0 };
+	int r;
+
+	r = instance_load(&inst, dom, err);
+	if (r < 0)
+		return r;
+	return owner_invalidate(&store, &inst.guest, err);
+}
+
 int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err)
 {
 	const struct owner_store store = get_store(ctx);

@@ -47,6 +47,9 @@ int guest_reclaim(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferr
 /* owner_register(). */
 int guest_register(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
+/* owner_invalidate(). */
+int guest_invalidate(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
+
 /*
  * owner_hold(), so that the domain can be saved, or its gate closed without losing its memory.
  * Idempotent. A domain that the user has paused, or that has no run metadata, is left alone.

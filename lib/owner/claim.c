@@ -393,6 +393,23 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	return finish_claim(guest, owner.epoch + 1, nonce, err);
 }
 
+int owner_invalidate(const struct owner_store *store, const struct owner_guest *guest,
+		     struct ferry_error *err)
+{
+	struct owner_record owner;
+	char nonce[NONCE_SIZE];
+	bool found = false;
+	int r;
+
+	r = store->backend->read(store, &guest->meta, &found, &owner, err);
+	if (r < 0 || !found || owner.epoch == 0)
+		return r;
+	r = nonce_generate(nonce, err);
+	if (r < 0)
+		return r;
+	return advance_epoch(store, guest, owner.epoch + 1, nonce, err);
+}
+
 /*
  * If the guest's claim is in the record, its memory belongs to the record's epoch, whatever the run
  * metadata says: the claim was interrupted between steps 3 and 4.

@@ -80,6 +80,13 @@ int owner_reclaim(const struct owner_store *store, const struct owner_guest *gue
 int owner_register(const struct owner_store *store, const struct owner_guest *guest,
 		   struct ferry_error *err);
 
+/*
+ * GUEST may have written to the disk without a claim. Make all memory stale, by an epoch that no
+ * instance owns. Does nothing if no epoch has ever begun.
+ */
+int owner_invalidate(const struct owner_store *store, const struct owner_guest *guest,
+		     struct ferry_error *err);
+
 /* Mark GUEST as held in its current epoch, and suspend it. STORE is NULL if it is unavailable. */
 int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	       struct ferry_error *err);

@@ -94,17 +94,38 @@ static int locate(struct vm_ctx *vm, bool *ret_fetched, struct remote_checkpoint
 	return peers_check_inactive(vm, vm->opts->deadline, vm->guest.shared ? remote : NULL, err);
 }
 
-static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
+/* Returns 1 if the guest has an owner record that may not know of this run, 0 or -errno. */
+static int load_record(struct vm_ctx *vm, struct ferry_error *err)
 {
-	/* On DRBD the record is current, unless the guest no longer has its run metadata. */
-	const bool lost_at_reboot =
-		vm->info.meta.state == RUN_META_NONE && !hypervisor_has(HYPERVISOR_RESET);
 	int r = storage_load(vm, err);
 
 	if (r < 0)
 		return r;
 	r = vm_ctx_load_shared_owner(vm, err);
-	if (r < 0 || !(vm->guest.shared || (vm->guest.resource && lost_at_reboot)))
+	if (r < 0)
+		return r;
+	if (vm->guest.shared)
+		return 1;
+	/* On DRBD the record is current, unless the guest has no run metadata. */
+	if (!vm->guest.resource || vm->info.meta.state != RUN_META_NONE)
+		return 0;
+	/* Perhaps no start has checked that the record's volume is not one of the disks. */
+	r = vm->xml ? storage_check_disks(vm, vm->xml, vm->xml_len, err) : 0;
+	return r < 0 ? r : 1;
+}
+
+static int invalidate_checkpoints(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r = load_record(vm, err);
+
+	return r <= 0 ? r : guest_invalidate(vm->dom, &vm->guest, err);
+}
+
+static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
+{
+	int r = load_record(vm, err);
+
+	if (r <= 0)
 		return r;
 	if (vm->info.state != VIRT_RUNNING) {
 		/* A paused guest is not shut down instead, so no time is reserved for that. */
@@ -129,14 +150,31 @@ static bool is_paused_without_epoch(const struct vm_ctx *vm)
 	       vm_identity_recorded(vm->opts);
 }
 
+/* A domain that was booted by hand has no run metadata. One that is only arriving has not run. */
+static bool may_have_run_unrecorded(const struct vm_ctx *vm)
+{
+	const struct virt_info *info = &vm->info;
+
+	if (info->state == VIRT_OFF || info->meta.state != RUN_META_NONE)
+		return false;
+	return domstate_from_api(info->raw_state, info->raw_reason) != VIRT_PAUSED_MIGRATING ||
+	       vm_identity_recorded(vm->opts);
+}
+
 void shared_register_run(struct vm_ctx *vm)
 {
+	const bool running = vm->info.state == VIRT_RUNNING;
+	const bool needs_epoch =
+		vm->opts->stop_mode == VM_STOP_CHECKPOINT || vm->info.meta.nonce[0];
 	struct ferry_error err = FERRY_ERROR_INIT;
+	int r = 0;
 
-	if ((vm->info.state != VIRT_RUNNING && !is_paused_without_epoch(vm)) ||
-	    (vm->opts->stop_mode != VM_STOP_CHECKPOINT && !vm->info.meta.nonce[0]))
-		return;
-	if (register_epoch(vm, &err) < 0)
+	/* Only a running guest is sure to get an epoch, which has the same effect. */
+	if (may_have_run_unrecorded(vm) && !(running && needs_epoch))
+		r = invalidate_checkpoints(vm, &err);
+	if (r == 0 && needs_epoch && (running || is_paused_without_epoch(vm)))
+		r = register_epoch(vm, &err);
+	if (r < 0)
 		log_warning("%s: cannot update the owner record: %s", vm->domain, err.text);
 }
 

@@ -143,5 +143,17 @@ virsh -q metadata fresh urn:ferry:mark:1 --key ferry \
 	--set '<mark state="running" epoch="0" paused="user"/>'
 returns "it is not saved if another instance has claimed an epoch" 1 stop "$@"
 expect_output "with the reason" "epoch is unknown"
+virsh -q destroy fresh >/dev/null
+
+# A boot by hand makes the checkpoint stale, however that run is stopped.
+for mode in destroy checkpoint; do
+	agent start config="$xml"
+	returns "$mode: a guest is saved" 0 stop "$@"
+	virsh -q create "$xml" >/dev/null
+	[ $mode = destroy ] || virsh -q suspend fresh >/dev/null
+	returns "$mode: it is booted by hand, and stopped" 0 stop config="$xml" stop_mode=$mode
+	returns "$mode: the old memory is not restored" 1 start "$@"
+	expect_output "$mode: because it is stale" "older than the disk"
+done
 
 tap_end
