@@ -69,6 +69,57 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 }
 
+/* An instance that a failed migration has left behind would ruin the disk if it were resumed. */
+static int check_current(struct vm_ctx *vm, struct ferry_error *err)
+{
+	const bool handoff = storage_has_handoff(vm->opts);
+	bool writable = false, found = false;
+	struct owner_record owner;
+	int r = storage_load(vm, err);
+
+	if (r < 0)
+		return r;
+	r = storage_is_writable(vm, &writable, err);
+	if (r < 0)
+		return r;
+	if (!writable)
+		return error_set(err, OCF_ERR_GENERIC, EROFS, "its gate is closed");
+	if (!handoff && !vm_identity_recorded(vm->opts))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "the cluster has not seen this instance");
+	/* This comes first, because another instance updates the record as it stops. */
+	r = storage_check_inactive_elsewhere(vm, vm->guest.deadline, err);
+	if (r < 0)
+		return r;
+	r = vm_ctx_load_shared_owner(vm, err);
+	if (r < 0 || !vm->guest.resource)
+		return r;
+	r = guest_read_owner(&vm->guest, &vm->info.meta, &found, &owner, err);
+	if (r < 0)
+		return r;
+	if (!found || owner.saved || (handoff && strcmp(owner.node, vm->opts->node) != 0) ||
+	    verdict_of(&vm->info.meta, vm->info.uuid, &owner) != VERDICT_RUN_ORIGINAL)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "the owner record does not name this instance");
+	return 0;
+}
+
+/* Stop a guest that is neither running nor held. If its user has paused it, it can shut down. */
+static int stop_paused(struct vm_ctx *vm, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (vm->opts->stop_mode != VM_STOP_DESTROY && !vm->opts->force_stop &&
+	    (virt_paused_by_user(&vm->info) || virt_paused_without_meta(&vm->info))) {
+		vm->guest.deadline = deadline_reserve(vm->shutdown_deadline, 2, INT32_MAX);
+		if (check_current(vm, &cause) == 0 && virt_resume(vm->dom, &cause) == 0)
+			return shut_down(vm, err);
+		log_warning("%s: cannot be resumed for a shutdown, destroying the domain: %s",
+			    vm->domain, cause.text);
+	}
+	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+}
+
 /* If the save fails, destroy the guest: fencing would take down every guest on the node. */
 static int save_held(struct vm_ctx *vm, struct ferry_error *err)
 {
@@ -118,7 +169,7 @@ static int save_or_shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	/* The guest could not even be resumed after the failed save. */
 	if (vm->info.meta.state == RUN_META_HELD)
 		return save_held(vm, err);
-	return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+	return stop_paused(vm, err);
 }
 
 /* False on error, or with ERR empty if the disks are not writable or have no owner record. */
@@ -214,7 +265,14 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 	case VIRT_PAUSED_IOERROR: /* caused by a closed gate, whose stop then held the guest */
 		if (vm->info.meta.state == RUN_META_HELD)
 			return save_held(vm, err);
-		break;
+		/* Behind a gate, a domain without run metadata is not the guest. */
+		if (virt_paused_without_meta(&vm->info) && !storage_has_handoff(vm->opts) &&
+		    must_keep_memory(vm))
+			return error_set(err, OCF_ERR_GENERIC, EINVAL,
+					 "%s: cannot save a paused guest whose epoch is unknown "
+					 "(on_full='fail'); resume or destroy it",
+					 vm->domain);
+		return stop_paused(vm, err);
 	case VIRT_RUNNING:
 		if (vm->opts->stop_mode != VM_STOP_DESTROY)
 			return shut_down(vm, err);

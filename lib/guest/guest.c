@@ -350,6 +350,7 @@ int guest_register(struct virt_dom *dom, const struct guest_ctx *ctx, struct fer
 	r = instance_load(&inst, dom, err);
 	if (r < 0)
 		return r;
+	inst.guest.user_paused |= virt_paused_without_meta(&inst.info);
 	return owner_register(&store, &inst.guest, err);
 }
 

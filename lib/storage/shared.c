@@ -146,8 +146,8 @@ static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 /* An instance that a failed migration has left on its target is not recorded as the guest. */
 static bool is_paused_without_epoch(const struct vm_ctx *vm)
 {
-	return virt_paused_by_user(&vm->info) && !vm->info.meta.nonce[0] &&
-	       vm_identity_recorded(vm->opts);
+	return (virt_paused_by_user(&vm->info) || virt_paused_without_meta(&vm->info)) &&
+	       !vm->info.meta.nonce[0] && vm_identity_recorded(vm->opts);
 }
 
 /* A domain that was booted by hand has no run metadata. One that is only arriving has not run. */

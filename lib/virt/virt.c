@@ -149,6 +149,12 @@ bool virt_paused_by_user(const struct virt_info *info)
 		info->meta.user_paused);
 }
 
+bool virt_paused_without_meta(const struct virt_info *info)
+{
+	return info->state == VIRT_PAUSED_USER && info->meta.state == RUN_META_NONE &&
+	       domstate_from_api(info->raw_state, info->raw_reason) == VIRT_PAUSED_USER;
+}
+
 static int get_run_meta(struct virt_dom *dom, struct run_meta *ret_run_meta,
 			struct ferry_error *err)
 {

@@ -78,6 +78,9 @@ int virt_get_info(struct virt_dom *dom, struct virt_info *ret_info, struct ferry
 /* Whether the user rather than Ferry paused the domain, possibly before a migration. */
 bool virt_paused_by_user(const struct virt_info *info);
 
+/* The same for a domain without run metadata, such as an adopted one. */
+bool virt_paused_without_meta(const struct virt_info *info);
+
 /* Replace an element in the live domain's <metadata>. */
 int virt_set_run_meta(struct virt_dom *dom, const struct run_meta *meta, struct ferry_error *err);
 int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct ferry_error *err);

@@ -156,4 +156,18 @@ for mode in destroy checkpoint; do
 	expect_output "$mode: because it is stale" "older than the disk"
 done
 
+virsh -q create "$xml" --paused >/dev/null
+agent monitor "$@"
+returns "on_full=fail keeps a paused guest that the record does not name" 1 stop "$@"
+agent stop config="$xml" CRM_meta_timeout=10000
+expect_output "nor is it resumed for a shutdown" "does not name this instance"
+
+domain_xml adopted >"$xml"
+virsh -q create "$xml" >/dev/null
+virsh -q suspend adopted >/dev/null
+agent monitor "$@"
+returns "a paused guest without run metadata or a record stops" 0 stop "$@"
+returns "and starts" 0 start "$@"
+is "from its checkpoint" "$(virsh -q domstate adopted)" paused
+
 tap_end

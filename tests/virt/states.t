@@ -109,6 +109,10 @@ expect_monitor "pmsuspend" 0
 returns "pmsuspend: start" 0 start config="$xml"
 expect_shutdown "pmsuspend"
 
+start_fresh
+virsh -q suspend vm1 >/dev/null
+expect_shutdown "paused by its user"
+
 start_fresh 2
 check "an external snapshot" virsh snapshot-create-as vm1 --disk-only --no-metadata \
 	--diskspec "vda,file=$tmp/overlay"
