@@ -10,12 +10,17 @@
 #include "lib/checkpoint/pipeline.h"
 #include "lib/checkpoint/store_priv.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/deadline.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xxh3.h"
 
 #define WINDOW_SIZE (1024 * 1024)
 #define SMALL_CHUNK_MAX (WINDOW_SIZE / 2)
+
+/* An I/O error may pass, but a dead store must leave a start enough time to boot the guest. */
+#define RETRY_TIMEOUT_MS 10000
+#define RETRY_INTERVAL_MS 500
 
 /* A checkpoint that was just received is still cached, and can be restored without disk I/O. */
 struct page_cache {
@@ -90,11 +95,17 @@ static void image_reader_clear(struct image_reader *reader)
 static int read_at(const struct image_reader *reader, void *buf, size_t len, uint64_t offset,
 		   size_t chunk, struct ferry_error *err)
 {
+	struct ferry_deadline deadline;
 	int r;
 
 	if (page_cache_read(&reader->cache, buf, len, offset))
 		return 0;
 	r = store_io_read(reader->fd, buf, len, reader->base + offset);
+	deadline = deadline_in(RETRY_TIMEOUT_MS);
+	while (r == -EIO && reader->write && !deadline_passed(deadline)) {
+		deadline_sleep(deadline, RETRY_INTERVAL_MS);
+		r = store_io_read(reader->fd, buf, len, reader->base + offset);
+	}
 	if (r < 0)
 		return error_set(err, OCF_ERR_GENERIC, -r,
 				 "%s: cannot read chunk %zu of checkpoint %s at offset %" PRIu64

@@ -280,7 +280,7 @@ int checkpoint_restore(struct virt_conn *conn, const struct store *store,
 		/* libvirt would only report a truncated image. */
 		if (err)
 			*err = read_err;
-		/* An unreadable chunk counts as damaged. */
+		/* A chunk that stays unreadable counts as damaged. */
 		return read_result == -EIO ? -EBADMSG : read_result;
 	}
 	trace_event("restored", "%s %s", domain, manifest->id);

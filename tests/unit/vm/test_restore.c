@@ -8,13 +8,16 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/mman.h>
 
 #include <cmocka.h>
 
 #include "lib/checkpoint/image.h"
 #include "lib/checkpoint/keyring.h"
+#include "lib/checkpoint/store_io.h"
 #include "lib/drbd/drbd.h"
 #include "lib/owner/disk.h"
+#include "lib/util/io.h"
 #include "lib/util/secret.h"
 #include "lib/virt/host_info.h"
 #include "lib/virt/save.h"
@@ -31,6 +34,21 @@
 static const char *authkey;
 static struct owner_record on_disk;
 static size_t received; /* by libvirt */
+static int read_error; /* of the next read only */
+
+/* Nothing is cached. */
+WRAP(int, mincore, void *start, size_t len, unsigned char *resident)
+{
+	return -1;
+}
+
+WRAP(int, store_io_read, int fd, void *buf, size_t len, uint64_t offset)
+{
+	const int r = read_error;
+
+	read_error = 0;
+	return r < 0 ? r : io_pread_all(fd, buf, len, (off_t)offset);
+}
 
 WRAP(int, secret_read, const char *path, struct secret *ret_secret, struct ferry_error *err)
 {
@@ -185,13 +203,20 @@ static void test_replayed(void **state)
 	assert_start(UUID_1, -ESTALE);
 }
 
+static void test_passing_io_error(void **state)
+{
+	given_checkpoint(AUTHKEY, NULL);
+	read_error = -EIO;
+	assert_start(UUID_1, 0);
+	assert_int_equal(read_error, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_genuine),
-		cmocka_unit_test(test_forged),
-		cmocka_unit_test(test_foreign),
-		cmocka_unit_test(test_replayed),
+		cmocka_unit_test(test_genuine),		 cmocka_unit_test(test_forged),
+		cmocka_unit_test(test_foreign),		 cmocka_unit_test(test_replayed),
+		cmocka_unit_test(test_passing_io_error),
 	};
 
 	return cmocka_run_group_tests_name("restore", tests, ck_setup, ck_teardown);
