@@ -5,11 +5,14 @@
 #include <errno.h>
 #include <glib.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/catalog/command.h"
 #include "lib/checkpoint/keyring.h"
+#include "lib/checkpoint/store_dir.h"
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
 #include "lib/guest/checkpoint.h"
@@ -230,6 +233,46 @@ static struct ferry_deadline ferryd_deadline(const struct vm_ctx *vm)
 	return deadline_reserve(vm->opts->deadline, FALLBACK_SHARE, FALLBACK_MAX_MS);
 }
 
+static int move_file(const struct catalog_entry *entry, const char *suffix, const char *from_dir,
+		     const char *to_dir, struct ferry_error *err)
+{
+	g_autofree char *from = NULL, *to = NULL;
+	char name[STORE_FILENAME_SIZE];
+
+	store_dir_name(name, entry->domain, entry->id, suffix);
+	from = g_build_filename(from_dir, name, NULL);
+	to = g_build_filename(to_dir, name, NULL);
+	if (rename(from, to) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: cannot replace: %s", to,
+				 strerror(errno));
+	return 0;
+}
+
+/* The copy in LOCAL may become readable again, so it is kept until the replica has arrived. */
+static int replace_local(const struct vm_ctx *vm, const struct catalog_location *location,
+			 const struct store *local, struct ferry_error *err)
+{
+	const struct catalog_entry *entry = &location->entry;
+	g_autofree char *dir = g_strdup_printf("%s/replica-%s", local->path, entry->id);
+	const struct store staging = { STORE_DIRECTORY, dir };
+	int r = 0;
+
+	/* If both do not fit, the alternative is a boot, which makes the local copy stale too. */
+	if (store_dir_free_space(dir) < entry->bytes + CHECKPOINT_OVERHEAD &&
+	    !vm->opts->stale_fails)
+		r = store_remove(local, vm->domain, entry->id, err);
+	if (r == 0)
+		r = ferryd_run_fetch(location, dir, ferryd_deadline(vm), err);
+	if (r == 0)
+		r = move_file(entry, STORE_SUFFIX_DATA, dir, local->path, err);
+	if (r == 0)
+		r = move_file(entry, STORE_SUFFIX_MANIFEST, dir, local->path, err);
+	if (store_prune(&staging, vm->domain, NULL, NULL) < 0 ||
+	    (rmdir(dir) < 0 && errno != ENOENT))
+		log_warning("%s: cannot delete %s", vm->domain, dir);
+	return r;
+}
+
 int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct ferry_error *err)
 {
 	ferry_autofree struct catalog_location *locations = NULL;
@@ -253,8 +296,8 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
 		if (strcmp(node, vm->opts->node) == 0 || strcmp(locations[i].entry.id, id) != 0)
 			continue;
 		/*
-		 * A complete local copy must be damaged, or no replica would be needed: delete it.
-		 * A partial one is resumed. One that is only unreadable or too new is kept.
+		 * A complete local copy has failed, or no replica would be needed: replace it.
+		 * A partial one is resumed. One whose manifest is unreadable or too new is kept.
 		 */
 		error_clear(&cause);
 		r = store_find(&local, vm->domain, id, &existing, &cause);
@@ -262,10 +305,11 @@ int remote_checkpoint_fetch_id(const struct vm_ctx *vm, const char *id, struct f
 		if (r < 0 && r != -ENOENT && r != -EINVAL && r != -EBADMSG)
 			break;
 		error_clear(&cause);
-		r = r == -ENOENT ? 0 : store_remove(&local, vm->domain, id, &cause);
-		if (r == 0)
+		if (r == -ENOENT)
 			r = ferryd_run_fetch(&locations[i], local.path, ferryd_deadline(vm),
 					     &cause);
+		else
+			r = replace_local(vm, &locations[i], &local, &cause);
 		if (r == 0) {
 			trace_event("fetched", "%s %s by ferryd from %s", vm->domain, id, node);
 			return 0;

@@ -148,7 +148,8 @@ tests_unit_vm_test_replicate_LDFLAGS = $(call wrap, \
 	cluster_get_membership run_feed_open run_feed_send run_feed_last run_feed_end)
 tests_unit_vm_test_restore_LDFLAGS = $(call wrap, \
 	secret_read drbd_device_limits drbd_backing_disk owner_disk_peek virt_get_host_info \
-	virt_restore_begin virt_restore_write virt_restore_end store_io_read mincore)
+	virt_restore_begin virt_restore_write virt_restore_end store_io_read mincore \
+	ferryd_run_locate ferryd_run_fetch)
 
 UNIT_TESTS += tests/unit/container/test_parsers
 

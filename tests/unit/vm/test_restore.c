@@ -4,6 +4,7 @@
  * authkey and the disk are simulated.
  */
 #include <errno.h>
+#include <glib.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "lib/catalog/command.h"
 #include "lib/checkpoint/image.h"
 #include "lib/checkpoint/keyring.h"
 #include "lib/checkpoint/store_io.h"
@@ -211,12 +213,50 @@ static void test_passing_io_error(void **state)
 	assert_int_equal(read_error, 0);
 }
 
+WRAP(int, ferryd_run_locate, const char *domain, struct ferry_deadline deadline,
+     struct catalog_location *ret, size_t max, size_t *ret_n, struct ferry_error *err)
+{
+	*ret = (struct catalog_location){ .node = "node2",
+					  .entry = { .domain = DOMAIN, .id = ID_A } };
+	*ret_n = 1;
+	return 0;
+}
+
+/* The replica's files are empty. */
+WRAP(int, ferryd_run_fetch, const struct catalog_location *location, const char *dir,
+     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *data = g_strdup_printf("%s/" DOMAIN "." ID_A ".ram", dir);
+	g_autofree char *manifest = g_strdup_printf("%s/" DOMAIN "." ID_A ".json", dir);
+
+	assert_int_equal(io_replace_file(data, "", 0, 0600), 0);
+	return mock() ? io_replace_file(manifest, "", 0, 0600) : -EREMOTEIO;
+}
+
+static void test_kept_until_replica_arrives(void **state)
+{
+	const struct vm_opts opts = { .node = "node1", .store = ck_dir, .stale_fails = true };
+	const struct vm_ctx vm = { .opts = &opts, .domain = DOMAIN };
+
+	given_checkpoint(AUTHKEY, NULL);
+	will_return(__wrap_ferryd_run_fetch, false);
+	assert_int_equal(remote_checkpoint_fetch_id(&vm, ID_A, NULL), -EREMOTEIO);
+	assert_start(UUID_1, 0);
+	will_return(__wrap_ferryd_run_fetch, true);
+	assert_int_equal(remote_checkpoint_fetch_id(&vm, ID_A, NULL), 0);
+	assert_start(UUID_1, -EBADMSG);
+	assert_int_equal(ck_files(), 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_genuine),		 cmocka_unit_test(test_forged),
-		cmocka_unit_test(test_foreign),		 cmocka_unit_test(test_replayed),
+		cmocka_unit_test(test_genuine),
+		cmocka_unit_test(test_forged),
+		cmocka_unit_test(test_foreign),
+		cmocka_unit_test(test_replayed),
 		cmocka_unit_test(test_passing_io_error),
+		cmocka_unit_test(test_kept_until_replica_arrives),
 	};
 
 	return cmocka_run_group_tests_name("restore", tests, ck_setup, ck_teardown);
