@@ -139,7 +139,7 @@ static void handle_message(struct daemon *daemon, uint32_t nodeid, uint32_t pid,
 	if (nodeid != 0 || msg->kind != CATALOG_ANNOUNCE)
 		update_catalog(daemon, CATALOG_MESSAGE, nodeid, pid, msg);
 	if (msg->kind == CATALOG_EXPIRE)
-		stores_expire(daemon->stores, msg->domain, msg->epoch);
+		stores_expire(daemon->stores, msg->domain, msg->uuid, msg->epoch);
 }
 
 static void on_message(void *arg, uint32_t nodeid, uint32_t pid, const char *text, size_t len)
@@ -211,6 +211,9 @@ static struct json_object *handle_expire(struct daemon *daemon, struct json_obje
 	if (json_read_string(request, "domain", domain_name_valid, msg.domain, sizeof msg.domain,
 			     &err) < 0 ||
 	    json_read_u64(request, "epoch", UINT64_MAX, &msg.epoch, &err) < 0)
+		return ferryd_error_reply(err.text);
+	if (json_object_object_get_ex(request, "uuid", NULL) &&
+	    json_read_string(request, "uuid", uuid_valid, msg.uuid, sizeof msg.uuid, &err) < 0)
 		return ferryd_error_reply(err.text);
 	if (!group_joined(daemon->group))
 		handle_message(daemon, 0, 0, &msg);

@@ -33,6 +33,7 @@
 
 struct expiry {
 	char domain[NAME_SIZE];
+	char uuid[UUID_SIZE];
 	uint64_t epoch;
 };
 
@@ -77,7 +78,8 @@ static void __attribute__((noreturn)) scan_main(const struct stores *stores, pid
 		transfer_prune(stores->opts, PRUNE_AGE_MS, &scan->error);
 	for (size_t i = 0; i < scan->n_expiries; i++)
 		catalog_expire_local(stores->opts->stores, scan->expiries[i].domain,
-				     scan->expiries[i].epoch, &deleted, &scan->error);
+				     scan->expiries[i].uuid, scan->expiries[i].epoch, &deleted,
+				     &scan->error);
 	catalog_list_local(stores->opts->stores, scan->entries, CATALOG_MEMBER_ENTRIES, &scan->n,
 			   &scan->error);
 	scan->done = true;
@@ -210,11 +212,12 @@ static void on_minute(void *arg)
 		schedule_scan(stores);
 }
 
-void stores_expire(struct stores *stores, const char *domain, uint64_t epoch)
+void stores_expire(struct stores *stores, const char *domain, const char *uuid, uint64_t epoch)
 {
 	size_t i = 0;
 
-	while (i < stores->n_expiries && strcmp(stores->expiries[i].domain, domain) != 0)
+	while (i < stores->n_expiries && (strcmp(stores->expiries[i].domain, domain) != 0 ||
+					  strcmp(stores->expiries[i].uuid, uuid) != 0))
 		i++;
 	if (i == EXPIRIES_MAX) {
 		log_warning("%s: too many pending expiries; its checkpoints remain until the next "
@@ -226,6 +229,7 @@ void stores_expire(struct stores *stores, const char *domain, uint64_t epoch)
 		stores->expiries[stores->n_expiries++] = (struct expiry){ .epoch = epoch };
 		snprintf(stores->expiries[i].domain, sizeof stores->expiries[i].domain, "%s",
 			 domain);
+		g_strlcpy(stores->expiries[i].uuid, uuid, sizeof stores->expiries[i].uuid);
 	} else if (stores->expiries[i].epoch < epoch) {
 		stores->expiries[i].epoch = epoch;
 	}

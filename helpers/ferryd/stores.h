@@ -23,7 +23,7 @@ int stores_open(qb_loop_t *loop, const struct serve_opts *opts, stores_changed_f
 		void *arg, struct stores **ret_stores, struct ferry_error *err);
 
 /* Schedule the deletion of DOMAIN's checkpoints up to and including EPOCH, and a rescan. */
-void stores_expire(struct stores *stores, const char *domain, uint64_t epoch);
+void stores_expire(struct stores *stores, const char *domain, const char *uuid, uint64_t epoch);
 
 /* Process the result of a reaped child. Returns false if PID was not the scan process. */
 bool stores_child_exited(struct stores *stores, pid_t pid);

@@ -100,7 +100,8 @@ int verb_expire(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = ferryd_expire(params.domain, params.epoch, cli_deadline(cli), &members, err);
+	r = ferryd_expire(params.domain, params.uuid ? params.uuid : "", params.epoch,
+			  cli_deadline(cli), &members, err);
 	if (r < 0)
 		return r;
 	cli_answer(cli, "members", json_object_new_uint64(members));

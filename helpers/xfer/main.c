@@ -205,6 +205,13 @@ static const struct param param_table[] = {
 		.verbs = V_EXPIRE,
 		.shortdesc = "Last epoch whose checkpoints are deleted",
 	},
+	{
+		.name = "uuid",
+		PARAM_STRING(uuid, param_text),
+		.verbs = V_EXPIRE,
+		.metavar = "UUID",
+		.shortdesc = "Delete only checkpoints with this domain UUID",
+	},
 	{ 0 },
 };
 

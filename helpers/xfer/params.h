@@ -12,6 +12,6 @@ struct xfer_params {
 	bool plain;
 	uint64_t bandwidth_mib;
 	int64_t idle_timeout_s, stall_timeout_s;
-	const char *domain;
+	const char *domain, *uuid;
 	uint64_t epoch;
 };

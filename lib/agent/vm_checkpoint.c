@@ -116,7 +116,7 @@ static void expire_older(const struct vm_ctx *vm, const struct store *store, con
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (store_expire(store, vm->domain, epoch, keep_id, NULL, &err) < 0)
+	if (store_expire(store, vm->domain, vm->info.uuid, epoch, keep_id, NULL, &err) < 0)
 		log_warning("%s: cannot delete older checkpoints: %s", vm->domain, err.text);
 }
 

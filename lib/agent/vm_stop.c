@@ -602,7 +602,7 @@ static int delete_checkpoints(const struct vm_ctx *vm, struct ferry_error *err)
 			return r;
 	}
 	deadline = deadline_min(vm->opts->deadline, QUERY_TIMEOUT_MS);
-	if (max_epoch > 0 && ferryd_run_expire(vm->domain, max_epoch, deadline, &cause) < 0)
+	if (max_epoch > 0 && ferryd_run_expire(vm->domain, "", max_epoch, deadline, &cause) < 0)
 		log_info("%s: replicas may remain on other nodes: %s", vm->domain, cause.text);
 	return 0;
 }

@@ -80,6 +80,7 @@ static void apply_expire(struct catalog *catalog, const struct catalog_message *
 
 		for (size_t k = 0; k < member->n; k++)
 			if (strcmp(member->entries[k].domain, msg->domain) != 0 ||
+			    (msg->uuid[0] && strcmp(member->entries[k].uuid, msg->uuid) != 0) ||
 			    member->entries[k].epoch > msg->epoch)
 				member->entries[kept++] = member->entries[k];
 		member->n = kept;

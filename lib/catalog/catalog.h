@@ -12,6 +12,7 @@
  *
  * "kind": "forget" expires checkpoints, because the guest is running again:
  *   "domain", "epoch"  all checkpoints of this domain up to and including this epoch
+ *   "uuid"             optional: only those of the guest with this UUID
  *
  * Unknown keys are ignored. Missing keys and invalid values are errors.
  */
@@ -61,6 +62,7 @@ struct catalog_message {
 
 	/* CATALOG_EXPIRE */
 	char domain[NAME_SIZE];
+	char uuid[UUID_SIZE]; /* "" for any */
 	uint64_t epoch;
 };
 

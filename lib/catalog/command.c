@@ -40,12 +40,19 @@ int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 	return reply ? catalog_locations_read(reply, ret, max, ret_n, err) : -EINVAL;
 }
 
-int ferryd_run_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
-		      struct ferry_error *err)
+int ferryd_run_expire(const char *domain, const char *uuid, uint64_t epoch,
+		      struct ferry_deadline deadline, struct ferry_error *err)
 {
 	char epoch_text[24];
-	const char *const argv[] = { "ferry-xfer", "expire",   "--domain", domain,
-				     "--epoch",	   epoch_text, NULL };
+	const char *const argv[] = { "ferry-xfer",
+				     "expire",
+				     "--domain",
+				     domain,
+				     "--epoch",
+				     epoch_text,
+				     uuid[0] ? "--uuid" : NULL,
+				     uuid,
+				     NULL };
 	struct run_result result;
 	int r;
 

@@ -13,8 +13,8 @@ int ferryd_run_locate(const char *domain, struct ferry_deadline deadline,
 		      struct catalog_location *ret, size_t max, size_t *ret_n,
 		      struct ferry_error *err);
 
-int ferryd_run_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
-		      struct ferry_error *err);
+int ferryd_run_expire(const char *domain, const char *uuid, uint64_t epoch,
+		      struct ferry_deadline deadline, struct ferry_error *err);
 
 /* Copy the checkpoint at LOCATION into the local store DIR. -EREMOTEIO if the transfer fails. */
 int ferryd_run_fetch(const struct catalog_location *location, const char *dir,

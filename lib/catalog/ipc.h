@@ -7,6 +7,7 @@
  *   "ping"                       {}
  *   "who"     "domain"           "held": locations (lib/catalog/location.h), newest first
  *   "expire"  "domain", "epoch"  "members": number of nodes notified of the expiry
+ *             optional "uuid"
  *   "cancel"  "name"             "sessions": number of sessions cancelled
  *   "status"                     as printed by `ferry-xfer status --json`
  */
@@ -60,7 +61,7 @@ int ferryd_locate(const char *domain, struct ferry_deadline deadline, struct cat
 
 /*
  * Have all members delete DOMAIN's checkpoints up to and including EPOCH. RET_MEMBERS, if not NULL,
- * receives the number of members notified.
+ * receives the number of members notified. UUID is as for store_expire().
  */
-int ferryd_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
-		  uint64_t *ret_members, struct ferry_error *err);
+int ferryd_expire(const char *domain, const char *uuid, uint64_t epoch,
+		  struct ferry_deadline deadline, uint64_t *ret_members, struct ferry_error *err);

@@ -119,15 +119,16 @@ int ferryd_locate(const char *domain, struct ferry_deadline deadline, struct cat
 	return catalog_locations_read(reply, ret, max, ret_n, err);
 }
 
-int ferryd_expire(const char *domain, uint64_t epoch, struct ferry_deadline deadline,
-		  uint64_t *ret_members, struct ferry_error *err)
+int ferryd_expire(const char *domain, const char *uuid, uint64_t epoch,
+		  struct ferry_deadline deadline, uint64_t *ret_members, struct ferry_error *err)
 {
 	struct json_object *request = domain_request_new("expire", domain);
 	json_auto struct json_object *reply = NULL;
 	uint64_t members;
 	int r;
 
-	if (request && !json_add(request, "epoch", json_object_new_uint64(epoch))) {
+	if (request && (!json_add(request, "epoch", json_object_new_uint64(epoch)) ||
+			(uuid[0] && !json_add(request, "uuid", json_object_new_string(uuid))))) {
 		json_object_put(request);
 		request = NULL;
 	}

@@ -54,14 +54,14 @@ int catalog_list_local(const char *const *stores, struct catalog_entry *ret, siz
 	return first_error;
 }
 
-int catalog_expire_local(const char *const *stores, const char *domain, uint64_t epoch,
-			 size_t *ret_deleted, struct ferry_error *err)
+int catalog_expire_local(const char *const *stores, const char *domain, const char *uuid,
+			 uint64_t epoch, size_t *ret_deleted, struct ferry_error *err)
 {
 	int first_error = 0;
 
 	for (; *stores; stores++) {
 		const struct store store = { STORE_DIRECTORY, *stores };
-		int r = store_expire(&store, domain, epoch, NULL, ret_deleted, err);
+		int r = store_expire(&store, domain, uuid, epoch, NULL, ret_deleted, err);
 
 		if (r < 0 && first_error == 0)
 			first_error = r;

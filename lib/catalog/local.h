@@ -21,6 +21,7 @@ int catalog_list_local(const char *const *stores, struct catalog_entry *ret, siz
 /*
  * Delete DOMAIN's checkpoints up to and including EPOCH, and add their number to *ret_deleted.
  * Continues after an error and returns the first, such as -EBUSY for a checkpoint being written.
+ * UUID is as for store_expire().
  */
-int catalog_expire_local(const char *const *stores, const char *domain, uint64_t epoch,
-			 size_t *ret_deleted, struct ferry_error *err);
+int catalog_expire_local(const char *const *stores, const char *domain, const char *uuid,
+			 uint64_t epoch, size_t *ret_deleted, struct ferry_error *err);

@@ -81,6 +81,7 @@ static bool add_expire(struct json_object *obj, const struct catalog_message *ms
 {
 	return json_add(obj, "kind", json_object_new_string("forget")) &&
 	       json_add(obj, "domain", json_object_new_string(msg->domain)) &&
+	       (!msg->uuid[0] || json_add(obj, "uuid", json_object_new_string(msg->uuid))) &&
 	       json_add(obj, "epoch", json_object_new_uint64(msg->epoch));
 }
 
@@ -219,6 +220,9 @@ int catalog_from_json(const char *text, size_t len, struct catalog_message *ret_
 				     sizeof msg.domain, err);
 		if (r < 0)
 			return r;
+		if (json_object_object_get_ex(obj, "uuid", NULL) &&
+		    json_read_string(obj, "uuid", uuid_valid, msg.uuid, sizeof msg.uuid, err) < 0)
+			return -EINVAL;
 		r = json_read_u64(obj, "epoch", UINT64_MAX, &msg.epoch, err);
 	} else {
 		r = error_set(err, OCF_ERR_GENERIC, ENOTSUP, "unknown message kind \"%s\"", kind);

@@ -306,7 +306,7 @@ int store_prune(const struct store *store, const char *domain, const char *keep,
 #define EXPIRE_BATCH 8 /* checkpoints are listed and removed in batches of this size */
 
 struct expire_batch {
-	const char *keep;
+	const char *uuid, *keep;
 	uint64_t epoch;
 	size_t count;
 	char ids[EXPIRE_BATCH][NONCE_SIZE];
@@ -324,20 +324,22 @@ static int collect_expired(void *arg, const char *id, const struct manifest *man
 			    id, cause->text);
 		return 0;
 	}
+	if (batch->uuid[0] && strcmp(manifest->uuid, batch->uuid) != 0)
+		return 0;
 	if (manifest->epoch > batch->epoch || (batch->keep && strcmp(id, batch->keep) == 0))
 		return 0;
 	snprintf(batch->ids[batch->count++], NONCE_SIZE, "%s", id);
 	return batch->count == EXPIRE_BATCH;
 }
 
-int store_expire(const struct store *store, const char *domain, uint64_t epoch, const char *keep,
-		 size_t *removed, struct ferry_error *err)
+int store_expire(const struct store *store, const char *domain, const char *uuid, uint64_t epoch,
+		 const char *keep, size_t *removed, struct ferry_error *err)
 {
 	const struct store_ops *ops = store_get_ops(store);
 	int first_error = 0;
 
 	for (;;) {
-		struct expire_batch batch = { .keep = keep, .epoch = epoch };
+		struct expire_batch batch = { .uuid = uuid, .keep = keep, .epoch = epoch };
 		size_t batch_removed = 0;
 		int r = store_each(store, domain, collect_expired, &batch, err);
 

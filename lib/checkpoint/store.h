@@ -126,9 +126,11 @@ int store_remove(const struct store *store, const char *domain, const char *id,
  * checkpoint whose manifest cannot be read or parsed is kept, with a warning. Also removes data
  * without a manifest that no running process is writing. Adds the number of checkpoints removed to
  * *removed (may be NULL). Continues after a failure, and returns the first.
+ *
+ * Unless UUID is "", the checkpoints of other guests with the same name are kept.
  */
-int store_expire(const struct store *store, const char *domain, uint64_t epoch, const char *keep,
-		 size_t *removed, struct ferry_error *err);
+int store_expire(const struct store *store, const char *domain, const char *uuid, uint64_t epoch,
+		 const char *keep, size_t *removed, struct ferry_error *err);
 
 /*
  * Remove every checkpoint of DOMAIN except KEEP (NULL: all), and data without a manifest that no

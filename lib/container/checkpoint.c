@@ -70,11 +70,13 @@ static int expire_local(const struct container *ct, uint64_t epoch, struct ferry
 {
 	const struct store store = get_store(ct);
 	char domain[NAME_SIZE];
-	int r = store_expire(&store, part_domain(ct, PART_DUMP, domain), epoch, NULL, NULL, err);
+	int r = store_expire(&store, part_domain(ct, PART_DUMP, domain), ct->uuid, epoch, NULL,
+			     NULL, err);
 
 	if (r < 0)
 		return r;
-	return store_expire(&store, part_domain(ct, PART_PRE_DUMP, domain), epoch, NULL, NULL, err);
+	return store_expire(&store, part_domain(ct, PART_PRE_DUMP, domain), ct->uuid, epoch, NULL,
+			    NULL, err);
 }
 
 struct expiry {
@@ -98,7 +100,7 @@ int container_expire(const struct container *ct, uint64_t epoch, struct ferry_er
 
 	/* A node that misses this keeps a checkpoint that the owner record refuses. */
 	for (enum part part = 0; part < PART_COUNT && container_store_is_local(ct->opts); part++)
-		if (ferryd_run_expire(part_domain(ct, part, domain), epoch,
+		if (ferryd_run_expire(part_domain(ct, part, domain), ct->uuid, epoch,
 				      deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), NULL) < 0)
 			break;
 	return r;

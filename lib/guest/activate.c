@@ -277,7 +277,7 @@ static void delete_checkpoint(const struct virt_info *info, const struct guest_c
 
 	error_clear(&cause);
 	if (ctx->policy.replicated && info->meta.epoch > 0 &&
-	    ferryd_run_expire(info->name, info->meta.epoch - 1,
+	    ferryd_run_expire(info->name, info->uuid, info->meta.epoch - 1,
 			      deadline_min(ctx->deadline, REMOTE_DELETE_TIMEOUT_MS), &cause) < 0)
 		log_info("%s: stale checkpoint replicas may remain on other nodes: %s", info->name,
 			 cause.text);

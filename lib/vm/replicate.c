@@ -39,7 +39,7 @@ static void expire_old_replicas(const struct vm_ctx *vm)
 
 	if (meta->state != RUN_META_RUNNING || meta->epoch == 0)
 		return;
-	if (ferryd_run_expire(vm->domain, meta->epoch - 1, deadline, &err) < 0)
+	if (ferryd_run_expire(vm->domain, vm->info.uuid, meta->epoch - 1, deadline, &err) < 0)
 		log_info("%s: cannot prune checkpoints on other nodes: %s", vm->domain, err.text);
 }
 

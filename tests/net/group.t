@@ -73,7 +73,9 @@ check_lines "the newest comes first" node2
 on node3 "$xfer" locate vm1 --json | jq -c '.held[0] | [.address, .port]' >"$tmp/out"
 check_lines "the entry has an address and a port" '^\["node2",7480]$'
 
-on node3 "$xfer" expire vm1 4 >"$tmp/out"
+uuid=$(on node3 "$xfer" locate vm1 --json | jq -r ".held[0].uuid")
+on node3 "$xfer" expire vm1 5 --uuid "2${uuid#1}" >/dev/null # a namesake
+on node3 "$xfer" expire vm1 4 --uuid "$uuid" >"$tmp/out"
 check_lines "expire notifies three nodes" '^3 nodes notified'
 # shellcheck disable=SC2016 # expanded by the inner shell
 check_eventually "an expired checkpoint is deleted" on node1 sh -c '! ls "$1"/vm1.*' - $store

@@ -199,7 +199,10 @@ static void test_round_trip(void **state)
 	struct catalog_message msg = make_announce("node1", UINT64_MAX - 100,
 						   CATALOG_MESSAGE_ENTRIES, true),
 			       parsed;
-	struct catalog_message expire = { .kind = CATALOG_EXPIRE, .domain = "vm1", .epoch = 77 };
+	struct catalog_message expire = { .kind = CATALOG_EXPIRE,
+					  .domain = "vm1",
+					  .uuid = "22222222-2222-3333-4444-555555555555",
+					  .epoch = 77 };
 
 	(void)state;
 	strcpy(msg.address, "10.1.0.7");

@@ -127,6 +127,7 @@ static void test_directory_partial(void **state)
 /* Expiry spares higher epochs, which another node may have sent or still be sending. */
 static void test_directory_expire(void **state)
 {
+	static const char namesake[] = "22222222-2222-3333-4444-555555555555";
 	struct store store = ck_directory();
 	struct store_writer *writer;
 	struct manifest manifest;
@@ -141,12 +142,14 @@ static void test_directory_expire(void **state)
 	assert_int_equal(io_replace_file(path, "half", 4, 0600), 0);
 	writer = begin_checkpoint(&store, "vm1", ID_C);
 	manifest = write_chunks(writer, "vm1", ID_C, 3);
-	assert_int_equal(store_expire(&store, "vm1", 2, ID_B, &removed, NULL), 0);
+	assert_int_equal(store_expire(&store, "vm1", namesake, 2, NULL, &removed, NULL), 0);
+	assert_int_equal(removed, 0);
+	assert_int_equal(store_expire(&store, "vm1", UUID_1, 2, ID_B, &removed, NULL), 0);
 	assert_int_equal(removed, 1);
 	assert_int_equal(ck_files(), 5); /* B, vm2's, C's data */
 	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
 	manifest_clear(&manifest);
-	assert_int_equal(store_expire(&store, "vm1", 2, NULL, &removed, NULL), 0);
+	assert_int_equal(store_expire(&store, "vm1", "", 2, NULL, &removed, NULL), 0);
 	assert_int_equal(removed, 2);
 	assert_found(&store, "vm1", NULL, ID_C);
 	assert_found(&store, "vm2", NULL, ID_A);

@@ -173,7 +173,7 @@ static void test_newer_format_is_kept(void **state)
 	assert_int_equal(store_volume_ops.prepare(writer, text, sizeof text - 1, NULL), 0);
 	writer->prepared = true;
 	assert_int_equal(store_commit(writer, NULL, NULL), 0);
-	assert_int_equal(store_expire(&store, "vm1", 9, NULL, NULL, NULL), 0);
+	assert_int_equal(store_expire(&store, "vm1", "", 9, NULL, NULL, NULL), 0);
 	assert_int_equal(store_begin(&store, "vm1", ID_B, 0, &writer, NULL), -EEXIST);
 	assert_find_fails(&store, "vm1", ID_A, -EPROTONOSUPPORT, "format 3");
 	assert_int_equal(store_prune(&store, "vm1", NULL, NULL), 0); /* checkpoint discard */
