@@ -89,6 +89,11 @@ static int read_header(const char *path, int fd, struct volume *volume, struct f
 static int foreign_data_error(const char *path, const struct volume *volume,
 			      struct ferry_error *err)
 {
+	if (volume->state == VOLUME_NEWER)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "%s: volume was written by a newer release (%s); upgrade Ferry on "
+				 "this node",
+				 path, volume->detail);
 	return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 			 "%s: volume contains foreign data (%s); to discard it and store "
 			 "checkpoints, write zeros over the first MiB",
@@ -223,7 +228,7 @@ static int volume_begin(struct store_writer *writer, uint64_t reserve, struct fe
 	r = read_header(writer->path, writer->fd, &volume, err);
 	if (r < 0)
 		return r;
-	if (volume.state == VOLUME_FOREIGN)
+	if (volume.state == VOLUME_FOREIGN || volume.state == VOLUME_NEWER)
 		return foreign_data_error(writer->path, &volume, err);
 	if (needed > volume.size)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
@@ -320,7 +325,7 @@ static int volume_scan(const char *path, const char *domain, store_scan_fn fn, v
 	r = read_header(path, fd, &volume, err);
 	if (r < 0)
 		return r;
-	if (volume.state == VOLUME_FOREIGN) {
+	if (volume.state == VOLUME_FOREIGN || volume.state == VOLUME_NEWER) {
 		foreign_data_error(path, &volume, &cause);
 		return fn(arg, "", NULL, &cause);
 	}

@@ -87,7 +87,7 @@ enum volume_state volume_header_decode(const void *buf, struct volume_header *re
 			 problem[0] ? problem[0] : "valid", problem[1] ? problem[1] : "valid");
 	memset(ret_header, 0, sizeof *ret_header);
 	if (has_newer_layout(slot[0]) || has_newer_layout(slot[1]))
-		return VOLUME_FOREIGN;
+		return VOLUME_NEWER;
 	if (!problem[0] || !problem[1]) {
 		*ret_header = problem[0] || (!problem[1] && header[1].seq > header[0].seq)
 				      ? header[1]

@@ -39,7 +39,8 @@ enum volume_state {
 	VOLUME_VALID,
 	/* ours, but neither slot is valid; may be overwritten */
 	VOLUME_DAMAGED,
-	VOLUME_FOREIGN, /* unknown data or a newer layout; never overwritten */
+	VOLUME_FOREIGN, /* unknown data; never overwritten */
+	VOLUME_NEWER, /* the layout of a newer release; never overwritten */
 };
 
 /*

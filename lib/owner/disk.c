@@ -219,7 +219,7 @@ static int update_record(const struct area *area, const struct request *req, str
 	struct owner_record owner = res->owner;
 	int r;
 
-	if (res->state == OWNER_FOREIGN)
+	if (res->state == OWNER_FOREIGN || res->state == OWNER_NEWER)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "no valid owner record in the last MiB (%s); refusing to "
 				 "overwrite it",
@@ -410,7 +410,7 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 			src.state == OWNER_VALID || is_reserved(&old_area) || is_reserved(&area);
 
 		r = check_overlap(&area, req, reserved, err);
-		if (r < 0 || src.state == OWNER_FOREIGN)
+		if (r < 0 || src.state == OWNER_FOREIGN || src.state == OWNER_NEWER)
 			return r;
 		r = copy_firmware(&old_area, &area);
 		if (r < 0)

@@ -15,7 +15,7 @@
 /* Modifies OWNER (seq 0 if absent). Returns 1 to write it, 0 to write nothing, or -errno. */
 typedef int (*owner_update_fn)(void *arg, struct owner_record *owner, struct ferry_error *err);
 
-/* OWNER_FOREIGN is a result, not an error. REASON (optional) is as for owner_decode(). */
+/* Every state is a result, not an error. REASON (optional) is as for owner_decode(). */
 int owner_disk_read(int minor, struct ferry_deadline deadline, enum owner_state *ret_state,
 		    struct owner_record *ret_owner, char *reason, size_t reason_size,
 		    struct ferry_error *err);
@@ -28,7 +28,7 @@ int owner_disk_peek(const char *disk, uint64_t bytes, struct ferry_deadline dead
 		    enum owner_state *ret_state, struct owner_record *ret_owner,
 		    struct ferry_error *err);
 
-/* Write OWNER with the next seq, which is stored in it. -EBADMSG for OWNER_FOREIGN. */
+/* Write OWNER with the next seq, which is stored in it. -EBADMSG for foreign or newer data. */
 int owner_disk_write(int minor, struct owner_record *owner, struct ferry_deadline deadline,
 		     struct ferry_error *err);
 

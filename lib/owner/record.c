@@ -212,7 +212,9 @@ enum owner_state owner_decode(const void *buf, struct owner_record *ret_owner, c
 	if (reason && reason_size > 0)
 		snprintf(reason, reason_size, "slot 0: %s; slot 1: %s",
 			 r[0] < 0 ? err[0].text : "valid", r[1] < 0 ? err[1].text : "valid");
-	if ((r[0] < 0 && r[1] < 0) || has_newer_layout(area) || has_newer_layout(area + OWNER_SLOT))
+	if (has_newer_layout(area) || has_newer_layout(area + OWNER_SLOT))
+		return OWNER_NEWER;
+	if (r[0] < 0 && r[1] < 0)
 		return OWNER_FOREIGN;
 	if (r[0] == 0 && r[1] == 0)
 		*ret_owner = owner[owner[1].seq > owner[0].seq];

@@ -75,6 +75,7 @@ enum owner_state {
 	OWNER_ABSENT, /* both slots are zero: a new resource */
 	OWNER_VALID,
 	OWNER_FOREIGN, /* unrecognized data, overwritten only at the administrator's request */
+	OWNER_NEWER, /* the layout of a newer release, which is protected likewise */
 };
 
 /*

@@ -38,11 +38,15 @@ static int drbd_read(const struct owner_store *store, const struct run_meta *met
 			    err);
 	if (r < 0)
 		return r;
+	if (state == OWNER_NEWER)
+		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+				 "/dev/drbd%d: the owner record is of a newer release (%s); "
+				 "upgrade Ferry on this node",
+				 store->minor, reason);
 	if (state == OWNER_FOREIGN)
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
-				 "/dev/drbd%d: no valid owner record in the last MiB (%s); upgrade "
-				 "Ferry if the layout is newer, or erase unused data: see "
-				 "owner-init in ferry-drbd(8)",
+				 "/dev/drbd%d: no valid owner record in the last MiB (%s); to "
+				 "erase unused data, see owner-init in ferry-drbd(8)",
 				 store->minor, reason);
 	*ret_found = state == OWNER_VALID;
 	return 0;

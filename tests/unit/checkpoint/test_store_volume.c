@@ -15,7 +15,7 @@ static void test_volume_torn(void **state)
 	for (off_t offset = 0; offset < 88; offset++) {
 		ck_flip(ck_volume, STORE_BLOCK + offset, 0x20);
 		if (offset >= 8 && offset < 12) /* a newer layout version */
-			assert_find_fails(&store, "vm1", NULL, -EBADMSG, "foreign data");
+			assert_find_fails(&store, "vm1", NULL, -EBADMSG, "upgrade Ferry");
 		else
 			assert_find_fails(&store, "vm1", NULL, -ENOENT, "");
 		ck_flip(ck_volume, STORE_BLOCK + offset, 0x20);

@@ -131,7 +131,7 @@ static void test_torn(void **state)
 
 		area[i] ^= 0x40;
 		assert_int_equal(owner_decode(area, &owner, NULL, 0),
-				 in_version ? OWNER_FOREIGN : OWNER_VALID);
+				 in_version ? OWNER_NEWER : OWNER_VALID);
 		if (!in_version)
 			assert_records_equal(&owner, &plain);
 		area[i] ^= 0x40;
@@ -167,7 +167,7 @@ static void test_foreign_data(void **state)
 	memset(area, 0, sizeof area);
 	write_slot(&plain);
 	area[8] = 2;
-	assert_int_equal(owner_decode(area, &owner, reason, sizeof reason), OWNER_FOREIGN);
+	assert_int_equal(owner_decode(area, &owner, reason, sizeof reason), OWNER_NEWER);
 	assert_non_null(strstr(reason, "version 2"));
 	/* A valid slot at the wrong offset, as after a shifted copy of the disk. */
 	memset(area, 0, sizeof area);
