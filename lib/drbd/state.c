@@ -186,8 +186,8 @@ static void collect_peer_faults(const struct drbd_state *state, const struct drb
 	}
 }
 
-/* A new volume is Inconsistent on all nodes until an administrator picks the sync source. */
-static bool needs_initial_sync(const struct drbd_state *state, const struct drbd_volume *vol)
+/* The state does not tell whether such a volume is new, or has data and has lost its source. */
+static bool lacks_sync_source(const struct drbd_state *state, const struct drbd_volume *vol)
 {
 	unsigned int inconsistent_peers = 0;
 
@@ -218,10 +218,10 @@ static void collect_faults(const struct drbd_state *state, bool need_local_disk,
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		enum drbd_disk disk = state->volumes[i].disk;
 
-		if (needs_initial_sync(state, &state->volumes[i]))
+		if (lacks_sync_source(state, &state->volumes[i]))
 			add_fault(faults,
-				  "volume %d is new and needs an initial sync; see man ferry-drbd, "
-				  "A NEW RESOURCE",
+				  "volume %d is Inconsistent on all nodes; see man ferry-drbd, "
+				  "NO SYNC SOURCE",
 				  state->volumes[i].volume);
 		else if (disk != DRBD_UPTODATE && (need_local_disk || disk != DRBD_DISKLESS))
 			add_fault(faults, "local volume %d is %s", state->volumes[i].volume,

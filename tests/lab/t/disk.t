@@ -312,7 +312,7 @@ wait_until "r1 connected" 60 connected
 drbd node1 start
 expect_result "a new resource is started" 0
 drbd node1 monitor
-expect_result "the monitor reports a new resource, with a hint" 0 'A NEW RESOURCE'
+expect_result "the monitor reports a new resource, with a hint" 0 'NO SYNC SOURCE'
 run_on node1 \
 	'drbdadm primary --force r1 && ferry-drbd owner-init --drbd-resource r1 --yes &&
 	drbdadm secondary r1'

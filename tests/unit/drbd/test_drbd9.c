@@ -45,7 +45,8 @@ static void test_states(void **state)
 		unsigned int line;
 		const char *summary, *detail;
 	} cases[] = {
-		{ NODE1, 6, "Secondary Inconsistent out-of-sync", "volume 0 is new" },
+		{ NODE1, 6, "Secondary Inconsistent out-of-sync",
+		  "volume 0 is Inconsistent on all" },
 		{ NODE1, 13, "Primary UpToDate out-of-sync", "node2 is in state SyncSource" },
 		{ NODE1, 19, "Secondary UpToDate redundant", "" },
 		{ NODE1, 45, "Secondary Consistent disconnected", "node2 is not connected" },

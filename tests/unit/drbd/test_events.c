@@ -201,11 +201,11 @@ static void test_new_resource(void **state)
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
 		feed_line(&drbd, lines[i]);
 	drbd_redundancy_text(&drbd, text, sizeof text);
-	assert_non_null(strstr(text, "A NEW RESOURCE"));
+	assert_non_null(strstr(text, "NO SYNC SOURCE"));
 	feed_line(&drbd, "change peer-device name:r1 peer-node-id:0 conn-name:peer volume:0 "
 			 "replication:SyncTarget peer-disk:UpToDate");
 	drbd_redundancy_text(&drbd, text, sizeof text);
-	assert_null(strstr(text, "A NEW RESOURCE"));
+	assert_null(strstr(text, "NO SYNC SOURCE"));
 }
 
 static void test_unrelated_events(void **state)
