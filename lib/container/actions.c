@@ -120,6 +120,18 @@ static void handle_missing_state(struct container *ct)
 		adopt_or_warn(ct);
 }
 
+/* The error advises to remove the other container, and then nothing shows that it has run. */
+static int check_namesake(struct container *ct, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = ct->deadline;
+	int r;
+
+	ct->deadline = deadline_reserve(deadline, 2, INT32_MAX);
+	r = container_note_namesake(ct, err);
+	ct->deadline = deadline;
+	return r < 0 ? r : container_check_name(ct, err);
+}
+
 static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 {
 	struct ferry_error taken = FERRY_ERROR_INIT;
@@ -129,7 +141,7 @@ static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 		r = container_refresh(ct, err);
 		if (r < 0)
 			return r;
-		if (container_check_name(ct, &taken) < 0)
+		if (check_namesake(ct, &taken) < 0)
 			log_warning("%s: %s", ct->opts->name, taken.text);
 		if (ct->state.meta.state == RUN_META_NONE)
 			handle_missing_state(ct);
@@ -247,7 +259,7 @@ static int create(struct container *ct, bool migrating, struct ferry_error *err)
 static int activate(struct container *ct, bool migrating, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = container_check_name(ct, err);
+	int r = check_namesake(ct, err);
 
 	if (r < 0)
 		return r;
@@ -408,6 +420,9 @@ static int stop(struct container *ct, struct ferry_error *err)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
+	if (check_namesake(ct, &cause) < 0)
+		log_warning("%s: %s", ct->opts->name, cause.text);
+	error_clear(&cause);
 	if (container_is_active(ct))
 		adopt_or_warn(ct);
 	if (!should_save(ct))

@@ -560,6 +560,16 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	return owner_register(&store, &guest, err);
 }
 
+int container_note_namesake(struct container *ct, struct ferry_error *err)
+{
+	const struct owner_store store = container_owner_store(ct);
+	const struct owner_guest guest = get_guest(ct);
+
+	if (!ct->info.name_taken || !ct->info.may_have_written)
+		return 0;
+	return owner_revoke_saved(&store, &guest, err);
+}
+
 int container_hold(struct container *ct, bool incremental, struct ferry_error *err)
 {
 	const struct owner_store store = container_owner_store(ct);

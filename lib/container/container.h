@@ -82,6 +82,7 @@ enum container_status { CONTAINER_ABSENT, CONTAINER_STOPPED, CONTAINER_RUNNING, 
 struct container_info {
 	enum container_status status;
 	bool name_taken; /* by a container that is not this resource's; the status is then absent */
+	bool may_have_written; /* with name_taken: to the data of this resource */
 	char id[NAME_SIZE]; /* for the runtime's commands */
 	pid_t pid; /* of the first process; 0 unless running or paused */
 	char runtime[8]; /* "runc" or "crun"; "" for any other */
@@ -188,6 +189,9 @@ struct owner_store container_owner_store(struct container *ct);
 
 /* Record the running container's process, and start a new epoch unless it owns the present one. */
 int container_adopt(struct container *ct, struct ferry_error *err);
+
+/* Make the saved memory stale if somebody else's container of this name may have used its data. */
+int container_note_namesake(struct container *ct, struct ferry_error *err);
 
 /* Dump the memory of the running container to CT->pre_dump_dir. It keeps running. */
 int container_pre_dump(struct container *ct, struct ferry_error *err);

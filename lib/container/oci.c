@@ -129,6 +129,7 @@ static int parse_state(const struct container *ct, const struct run_result *resu
 	if (!state)
 		return -EINVAL;
 	info->name_taken = !is_own_bundle(ct, bundle) && !container_has_process(ct, pid);
+	info->may_have_written = strcmp(status, "created") != 0;
 	if (info->name_taken)
 		return 0;
 	info->status = strcmp(status, "running") == 0  ? CONTAINER_RUNNING

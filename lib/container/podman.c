@@ -92,8 +92,11 @@ static int podman_query(const struct container *ct, struct container_info *ret_i
 	if (r < 0)
 		return r;
 	if (ret_info->status != CONTAINER_ABSENT && !ret_info->labelled && !adopt(ct, ret_info))
-		*ret_info =
-			(struct container_info){ .status = CONTAINER_ABSENT, .name_taken = true };
+		*ret_info = (struct container_info){
+			.status = CONTAINER_ABSENT,
+			.name_taken = true,
+			.may_have_written = ret_info->may_have_written,
+		};
 	return 0;
 }
 

@@ -10,6 +10,9 @@
 /* An option of podman run, or of its --network. With a MAC address, DHCP gives the same address. */
 #define FIXED_ADDRESS_PATTERN "^--(ip6?|mac-address)(=|$)|[:,](ip6?|mac)="
 
+#define MOUNT_PATTERN "(^|\\W)(-[dit]*v|--mount)" /* also --volume and --volumes-from */
+#define NEVER "0001-01-01"
+
 /* Of a container, and the name of an anonymous volume */
 static bool is_id(const char *text)
 {
@@ -123,6 +126,24 @@ static void read_volumes(struct json_object *mounts, struct container_info *info
 	}
 }
 
+/* The paths are not compared, because different ones can lead to the same files. */
+static bool may_have_written(struct json_object *root, const struct container_opts *opts)
+{
+	const char *started = json_get_string(json_object_object_get(root, "State"), "StartedAt");
+	struct json_object *mounts = json_object_object_get(root, "Mounts");
+
+	if (g_str_has_prefix(started, NEVER) || !opts->run_opts ||
+	    !g_regex_match_simple(MOUNT_PATTERN, opts->run_opts, G_REGEX_RAW, 0))
+		return false;
+	for (size_t i = 0; i < json_array_length(mounts); i++) {
+		struct json_object *mount = json_object_array_get_idx(mounts, i);
+
+		if (json_get_bool(mount, "RW") && !is_id(json_get_string(mount, "Name")))
+			return true;
+	}
+	return false;
+}
+
 /* podman 4.3 takes the format {{json .}} for "json", and prints an array with one element. */
 static struct json_object *read_container(const char *json, size_t len, struct ferry_error *err)
 {
@@ -167,6 +188,7 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 			 sizeof info.apparmor_profile, NULL);
 	info.labelled = strcmp(label, opts->name) == 0 || strcmp(label, "true") == 0;
 	info.same_command = has_same_command(config, opts);
+	info.may_have_written = may_have_written(root, opts);
 	info.has_healthcheck = has_healthcheck(config);
 	info.unhealthy = strcmp(json_get_string(health, "Status"), "unhealthy") == 0;
 	info.address_moves = address_moves(root);

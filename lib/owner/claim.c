@@ -410,6 +410,23 @@ int owner_invalidate(const struct owner_store *store, const struct owner_guest *
 	return advance_epoch(store, guest, owner.epoch + 1, nonce, err);
 }
 
+int owner_revoke_saved(const struct owner_store *store, const struct owner_guest *guest,
+		       struct ferry_error *err)
+{
+	struct owner_record owner;
+	enum verdict verdict;
+	char nonce[NONCE_SIZE];
+	int r = get_verdict(store, guest, &verdict, &owner, err);
+
+	if (r < 0)
+		return r;
+	if (!owner.saved && !(guest->meta.state == RUN_META_HELD && is_owner(verdict)))
+		return 0;
+	log_warning("%s: its data may have changed, so its saved memory is stale", guest->name);
+	r = nonce_generate(nonce, err);
+	return r < 0 ? r : advance_epoch(store, guest, owner.epoch + 1, nonce, err);
+}
+
 /*
  * If the guest's claim is in the record, its memory belongs to the record's epoch, whatever the run
  * metadata says: the claim was interrupted between steps 3 and 4.

@@ -87,6 +87,13 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 int owner_invalidate(const struct owner_store *store, const struct owner_guest *guest,
 		     struct ferry_error *err);
 
+/*
+ * Something else may have written to the disk. Start an epoch that nothing owns, if the present one
+ * has ended with a checkpoint or GUEST is held in it. An instance that runs elsewhere keeps it.
+ */
+int owner_revoke_saved(const struct owner_store *store, const struct owner_guest *guest,
+		       struct ferry_error *err);
+
 /* Mark GUEST as held in its current epoch, and suspend it. STORE is NULL if it is unavailable. */
 int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	       struct ferry_error *err);

@@ -75,6 +75,24 @@ crash
 returns "takeover: it is replaced after a crash" 0 start
 agent stop stop_mode=destroy
 
+# after_namesake ACTION [OPTION]...: prints how often a start restores, once that has found one
+after_namesake() {
+	finder=$1 mount="run_opts=--volume=/srv:/data"
+	shift
+	{
+		agent start "$mount" && agent stop "$mount"
+		podman run -d --name redis "$@" redis sh
+		agent "$finder" "$mount"
+		podman rm redis
+		changes
+	} >/dev/null
+	agent start "$mount" && grep -c '^container restore' /run/runtime/calls
+	agent stop stop_mode=destroy
+}
+is "a namesake without mounts leaves the checkpoint valid" "$(after_namesake start)" 1
+is "a start that finds one with mounts makes it stale" "$(after_namesake start -v /srv:/data)" 0
+is "so does a probe" "$(after_namesake probe -v /srv:/data)" 0
+
 # survives CALL [PARAMETER=VALUE]...: a stop in which that call is killed once
 survives() {
 	call=$1
