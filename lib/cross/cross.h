@@ -91,3 +91,6 @@ extern const struct node_op cross_op_check_node;
 
 /* Undefine the inactive "domain" if it has this "uuid"; then convert_op_release, given "config". */
 extern const struct node_op cross_op_retire;
+
+/* Replies "started": whether "domain" runs on this node, or may have in the last "age_ms". */
+extern const struct node_op cross_op_started;

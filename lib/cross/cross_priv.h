@@ -23,6 +23,7 @@ struct cross_record {
 	enum cross_state state;
 	bool applied; /* this end has done all that CROSS_COMMITTED or CROSS_ABORTED asks for */
 	struct conversion conv;
+	int64_t since_ms; /* by the wall clock: from when on nothing may run it at this end; or 0 */
 
 	/* The source */
 	struct domlog_position log; /* before the migration */
@@ -114,6 +115,12 @@ int cross_bar_source(struct cross_end *end, struct ferry_error *err);
  * libvirt would delete its TPM state when it stops.
  */
 int cross_bar_definition(struct cross_end *end, struct ferry_error *err);
+
+/*
+ * Returns 1 if the guest may have been started on another node of the source's cluster since the
+ * migration began, else 0; or -EINPROGRESS if a node does not tell.
+ */
+int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err);
 
 /* Start the domain XML, unless it is active already, and resume it if it is in state PAUSED. */
 int cross_make_running(struct cross_end *end, enum virt_state paused, struct ferry_error *err);

@@ -38,6 +38,7 @@ static int parse(struct json_object *obj, struct cross_record *record, struct fe
 	record->is_cluster = json_get_bool(obj, "is_cluster");
 	g_strlcpy(record->nodes, json_get_string(obj, "nodes"), sizeof record->nodes);
 	g_strlcpy(record->host_id, json_get_string(obj, "host_id"), sizeof record->host_id);
+	record->since_ms = json_get_number(obj, "since_ms");
 	record->log.size = (uint64_t)json_get_number(obj, "log_size");
 	record->log.sum = (uint64_t)json_get_number(obj, "log_sum");
 	if (record->state < CROSS_SENDING)
@@ -79,6 +80,7 @@ static int write_record(const struct cross_record *record, enum cross_state stat
 	json_add(obj, "applied", json_object_new_boolean(record->applied));
 	json_add(obj, "sent", json_object_new_boolean(record->sent));
 	json_add(obj, "is_cluster", json_object_new_boolean(record->is_cluster));
+	json_add(obj, "since_ms", json_object_new_int64(record->since_ms));
 	json_add(obj, "log_size", json_object_new_uint64(record->log.size));
 	json_add(obj, "log_sum", json_object_new_uint64(record->log.sum));
 	json_add_string(obj, "nodes", record->nodes);

@@ -574,6 +574,7 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 	json_auto struct json_object *ready = NULL;
 	int r;
 
+	end->record.since_ms = g_get_real_time() / 1000;
 	end->record.log = virt_log_position(end->record.conv.domain);
 	r = cross_end_write(end, CROSS_SENDING, err);
 	if (r < 0)

@@ -45,6 +45,16 @@ static int decide(struct cross_end *end, enum cross_state peer, struct ferry_err
 		if ((before == CROSS_SENDING || before == CROSS_RECEIVING) &&
 		    get_role(end)->observe(end, &memory, err) < 0)
 			return -EIO;
+		/* A recovery is about to commit, and the guest may have been down for long. */
+		if (before == CROSS_SENDING && memory == MEMORY_MOVED && peer == CROSS_ARRIVED &&
+		    end->may_boot) {
+			const int r = cross_started_elsewhere(end, err);
+
+			if (r < 0)
+				return r;
+			if (r > 0)
+				memory = MEMORY_STAYED;
+		}
 		/* Without a session, nothing is being sent any more. */
 		if (cross_step(end, memory, before == CROSS_RECEIVING ? CROSS_UNKNOWN : peer, err) <
 		    0)

@@ -91,7 +91,7 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	*ret_memory = MEMORY_STAYED;
 	if (!record->sent && !virt_log_migrated(record->conv.domain, &record->log))
 		return 0;
-	/* Somebody has lifted the bar, so the disks here are newer than all that was sent. */
+	/* If somebody has lifted the bar, the disks here are newer than all that was sent. */
 	if (virt_log_started(record->conv.domain, &record->log))
 		return 0;
 	*ret_memory = MEMORY_MOVED;
@@ -101,6 +101,63 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 					 "%s has migrated, but its QEMU has not exited here",
 					 record->conv.domain);
 		deadline_sleep(deadline, POLL_MS);
+	}
+	return 0;
+}
+
+/* It gets an age instead of a time, because the nodes' clocks may differ. */
+static int was_started(struct json_object *args, struct json_object *reply,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const int64_t since_ms = g_get_real_time() / 1000 - MAX(json_get_number(args, "age_ms"), 0);
+	char domain[NAME_SIZE];
+	bool started;
+
+	(void)deadline;
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
+		return -EINVAL;
+	started = virt_find_instance(domain, NULL) != 0 || qemu_log_changed(domain, since_ms);
+	json_add(reply, "started", json_object_new_boolean(started));
+	return 0;
+}
+
+const struct node_op cross_op_started = { "cross-started", was_started };
+
+int cross_started_elsewhere(const struct cross_end *end, struct ferry_error *err)
+{
+	const struct cross_record *record = &end->record;
+	const char *domain = record->conv.domain;
+	g_auto(GStrv) nodes = NULL;
+	int r;
+
+	if (!record->conv.instance[0])
+		return 0;
+	r = resources_list_other_nodes(end->opts->deadline, &nodes, err);
+	if (r < 0)
+		return r;
+	for (char **node = nodes; *node; node++) {
+		json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
+		const int64_t age_ms = g_get_real_time() / 1000 - record->since_ms;
+		struct ferry_error cause = FERRY_ERROR_INIT;
+
+		json_add_string(args, "domain", domain);
+		json_add(args, "age_ms", json_object_new_int64(record->since_ms > 0 ? age_ms : 0));
+		r = node_call(*node, &cross_op_started, args, end->opts->deadline, &reply, &cause);
+		if (r == -ENOPKG) /* It may be only for quorum. */
+			continue;
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
+					 "%s stays paused on %s until %s confirms that it has not "
+					 "run it (%s); then repeat this. If it certainly has not, "
+					 "run on %s: ferry recover %s --force. To boot it at the "
+					 "source, use --discard there",
+					 domain, record->host, *node, cause.text, record->host,
+					 domain);
+		if (json_get_bool(reply, "started")) {
+			log_warning("%s may have run on %s, so its migrated memory is stale",
+				    domain, *node);
+			return 1;
+		}
 	}
 	return 0;
 }

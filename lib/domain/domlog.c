@@ -76,9 +76,8 @@ bool domlog_started(const struct domlog_position *since, const char *text, size_
 	const size_t tail_len = (size_t)(since->size - domlog_tail_offset(since->size));
 	const char *end = text + len;
 
-	if (since->size == 0 || len < tail_len ||
-	    domlog_position(text, since->size).sum != since->sum)
-		return false;
+	if (len < tail_len || domlog_position(text, since->size).sum != since->sum)
+		return true;
 	text = memmem(text + tail_len, len - tail_len, start, strlen(start));
 	while (text) {
 		const char *next = memmem(text + 1, (size_t)(end - text - 1), start, strlen(start));

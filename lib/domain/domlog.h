@@ -18,7 +18,7 @@
 /* A log is identified by the checksum of this many bytes before a position. */
 #define DOMLOG_TAIL 512
 
-/* The end of a log at some moment. Size 0 (empty or missing log) never matches later. */
+/* The end of a log at some moment. Size 0 (empty or missing log) proves no migration. */
 struct domlog_position {
 	uint64_t size;
 	uint64_t sum; /* 63 bits, which JSON can hold */
@@ -38,7 +38,7 @@ struct domlog_position domlog_position(const char *text, uint64_t size);
 bool domlog_migrated(const struct domlog_position *since, const char *text, size_t len);
 
 /*
- * Whether the domain has been started after SINCE. A start that has failed does not count. TEXT is
- * as above. Returns false if the log was rotated.
+ * Whether the domain may have been started after SINCE. A start that has failed does not count.
+ * TEXT is as above. Returns true if the log was rotated.
  */
 bool domlog_started(const struct domlog_position *since, const char *text, size_t len);

@@ -203,3 +203,25 @@ int resources_disable(const char *id, struct ferry_deadline deadline, struct fer
 
 	return run_checked(argv, deadline, NULL, err);
 }
+
+int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes,
+			       struct ferry_error *err)
+{
+	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+	g_autofree xmlNode **nodes = NULL;
+	xml_autodoc xmlDoc *cib = NULL;
+	char self[NAME_SIZE];
+	int r = pacemaker_local_node(deadline, self, err);
+
+	if (r < 0)
+		return r;
+	r = resources_read_configuration(deadline, &cib, err);
+	if (r < 0)
+		return r;
+	nodes = xml_xpath_nodes(xmlDocGetRootElement(cib), "nodes/node[not(@type='remote')]");
+	for (size_t i = 0; nodes[i]; i++)
+		if (strcmp(cib_attr(nodes[i], "uname"), self) != 0)
+			g_strv_builder_add(builder, cib_attr(nodes[i], "uname"));
+	*ret_nodes = g_strv_builder_end(builder);
+	return 0;
+}

@@ -63,3 +63,7 @@ bool resources_is_managed(const xmlNode *cib, const char *id);
 
 /* Set target-role=Stopped. Does not wait. */
 int resources_disable(const char *id, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* The other full nodes of the cluster, including those that are offline. The caller frees them. */
+int resources_list_other_nodes(struct ferry_deadline deadline, char ***ret_nodes,
+			       struct ferry_error *err);

@@ -176,7 +176,12 @@ struct domlog_position virt_log_position(const char *domain);
 
 /* Whether the log after SINCE proves a successful outgoing migration. False when in doubt. */
 bool virt_log_migrated(const char *domain, const struct domlog_position *since);
+
+/* Whether the domain may have been started after SINCE. True when in doubt. */
 bool virt_log_started(const char *domain, const struct domlog_position *since);
+
+/* Whether the domain's log was written or rotated after that time of the wall clock. */
+bool qemu_log_changed(const char *domain, int64_t since_ms);
 
 /* Where libvirt keeps the domain's managed save image. The caller frees the result. */
 char *virt_managed_save_path(const char *domain);

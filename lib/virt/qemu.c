@@ -209,10 +209,21 @@ static bool qemu_log_migrated(const char *domain, const struct domlog_position *
 static bool qemu_log_started(const char *domain, const struct domlog_position *since)
 {
 	uint64_t size = 0;
-	ferry_autofree char *text = since->size ? read_log(domain, since->size, &size) : NULL;
+	/* A log that was empty is read from its beginning. */
+	ferry_autofree char *text = read_log(domain, MAX(since->size, 1), &size);
 
-	return text &&
+	return !text ||
 	       domlog_started(since, text, (size_t)(size - domlog_tail_offset(since->size)));
+}
+
+bool qemu_log_changed(const char *domain, int64_t since_ms)
+{
+	g_autofree char *path = g_strdup_printf(QEMU_LOG_DIR "/%s.log", domain);
+	struct stat st;
+
+	if (stat(path, &st) < 0)
+		return errno != ENOENT;
+	return (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000 > since_ms;
 }
 
 static int qemu_finish_save_header(void *header, struct ferry_error *err)

@@ -20,11 +20,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	tail = (size_t)domlog_tail_offset(offset);
 	since = domlog_position(log + tail, offset);
 	must(since.size == offset && since.sum <= INT64_MAX);
+	if (domlog_started(&since, log + tail, size - tail))
+		must(memmem(log + offset, size - offset, "starting up", 11) &&
+		     !domlog_migrated(&since, log + tail, size - tail));
 	if (!domlog_migrated(&since, log + tail, size - tail))
 		return 0;
 	must(offset > 0 && memmem(log + offset, size - offset, "initiating migration", 20) &&
 	     memmem(log + offset, size - offset, "reason=migrated\n", 16));
 	log[offset - 1]++;
 	must(!domlog_migrated(&since, log + tail, size - tail));
+	must(domlog_started(&since, log + tail, size - tail));
 	return 0;
 }

@@ -124,7 +124,28 @@ cp "$tmp/sent.json" $record
 jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 gives "a guest that has run at the source since stays there" 0 "is undone" ferry recover vm1
 
-virsh destroy vm1 >/dev/null
+# in_doubt FILTER: the source has a new log, and its record is changed by that filter of jq
+in_doubt() {
+	virsh destroy vm1 >/dev/null 2>&1
+	echo rotated >/var/log/libvirt/qemu/vm1.log
+	jq "$1" "$tmp/sent.json" >$record
+	jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
+}
+in_doubt .
+gives "so does one whose log has been rotated" 0 "is undone" ferry recover vm1
+
+in_doubt '.log_size = 0 | .log_sum = 0 | .guest.instance = "vm1"'
+cibadmin -C -o nodes -X '<node id="3" uname="node3"/>'
+gives "a silent node of the source's cluster delays the commit" 1 "until node3 confirms" \
+	ferry recover vm1
+echo '192.0.2.2 node3' >>/etc/hosts
+on2 sh -c 'mkdir -p /var/log/libvirt/qemu && echo starting up >>/var/log/libvirt/qemu/vm1.log'
+ferry recover vm1
+expect_output "a start on that node prevents it" "may have run on node3"
+check "the migration is not committed" not grep -s committed $record "$tmp/output"
+cibadmin -D -o nodes -X '<node id="3"/>'
+rm -f $record
+
 jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 on2 qemu-img create -q -f qcow2 "$(jq -r '.guest.disks[0].dest' "$tmp/destination.json")" 1M
 as_namesake /var/lib/ferry
