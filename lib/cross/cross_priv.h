@@ -44,6 +44,7 @@ struct cross_end {
 	enum cross_state decision; /* RECORD.state, unless that has become CROSS_NONE */
 	bool began; /* this process has created the record */
 	bool met_stranger; /* the host that has answered has not proved to be the other end */
+	bool may_discard; /* the administrator gives up what was written at the destination */
 	bool may_boot; /* after an abort; not if the guest's user may have shut it down */
 };
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The destination's end: its side of the session, and keeping or deleting what has arrived. */
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/inotify.h>
 
 #include "lib/cluster/cib_nodes.h"
+#include "lib/convert/image.h"
 #include "lib/convert/ops.h"
 #include "lib/cross/cross_priv.h"
 #include "lib/guest/firmware.h"
@@ -50,8 +52,21 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	tpm = end->guest.def->firmware.tpm;
 	if (r == 0 && tpm[0] && access(tpm, F_OK) == 0)
 		r = flush(tpm, err);
+	end->record.since_ms = g_get_real_time() / 1000;
 	*ret_memory = MEMORY_MOVED;
 	return r;
+}
+
+/* libvirt does not log a resume, so a copy that was stopped after its arrival may have run. */
+static bool may_have_new_data(const struct cross_end *end)
+{
+	const struct cross_record *record = &end->record;
+
+	if (record->since_ms <= 0 || record->conv.ndisks == 0)
+		return false;
+	if (is_ours(end))
+		return qmp_may_have_written(end->guest.dom);
+	return qemu_log_changed(record->conv.domain, record->since_ms);
 }
 
 static int clean_up(struct cross_end *end, struct ferry_error *err)
@@ -64,8 +79,20 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 	if (is_ours(end) && end->guest.info.state == VIRT_RUNNING)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has been resumed here by hand, but belongs to %s; save its "
-				 "new data, and destroy it",
-				 domain, end->record.host);
+				 "new data, destroy it, and run on %s: ferry recover %s --discard",
+				 domain, end->record.host, g_get_host_name(), domain);
+	if (!end->may_discard && may_have_new_data(end))
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s belongs to %s, but may have run here since it arrived; save "
+				 "any new data, and run on %s: ferry recover %s --discard",
+				 domain, end->record.host, g_get_host_name(), domain);
+	/* A second attempt must not take what follows for the administrator's doing. */
+	if (end->record.since_ms > 0) {
+		end->record.since_ms = 0;
+		r = cross_end_write(end, CROSS_ABORTED, err);
+		if (r < 0)
+			return r;
+	}
 	/* First, so that libvirt deletes the TPM state. */
 	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0 &&
 	    (virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
@@ -74,8 +101,8 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 	    guest_destroy(end->guest.dom, &end->guest.info, end->opts->deadline, err) < 0)
 		return -EIO;
 	if (end->record.new_nvram[0])
-		io_remove_file(end->record.new_nvram);
-	return cross_delete_storage(end, err);
+		r = image_delete(end->record.new_nvram, end->record.id, err);
+	return r < 0 ? r : cross_delete_storage(end, err);
 }
 
 static int install_on_host(struct cross_end *end, struct ferry_error *err)
@@ -163,6 +190,8 @@ static int install(struct cross_end *end, struct ferry_error *err)
 	if (subject_load(&end->guest, end->record.conv.domain, err) < 0 || resume(end, err) < 0)
 		return -EIO;
 	cross_keep_storage(end);
+	if (end->record.new_nvram[0])
+		image_keep(end->record.new_nvram, end->record.id);
 	if (!end->record.is_cluster)
 		return install_on_host(end, err);
 	return end->record.conv.has_replica ? install_on_drbd(end, err)
@@ -187,18 +216,26 @@ static int await_message(struct session *session, struct json_object **ret_messa
  * QEMU brings the UEFI variables along, but writes them only when the guest resumes. This copy is
  * for a crash just before that.
  */
-static int write_nvram(const char *path, const char *base64, struct ferry_error *err)
+static int write_nvram(const char *path, const char *id, const char *base64,
+		       struct ferry_error *err)
 {
 	g_autofree char *dir = g_path_get_dirname(path);
 	size_t len = 0;
 	g_autofree unsigned char *data = g_base64_decode(base64, &len);
+	ferry_autoclose int fd = -1;
 	int r;
 
 	if (!path[0] || len == 0)
 		return 0;
 	io_make_dirs(dir, 0755);
-	r = io_replace_file(path, data, len, 0600);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+	r = image_create(path, id, err);
+	if (r < 0)
+		return r;
+	fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+	r = fd < 0 ? -errno : io_pwrite_all(fd, data, len, 0);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
+	return flush(path, err);
 }
 
 static int prepare(struct cross_end *end, struct session *session, const char *live_xml,
@@ -211,7 +248,8 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 
 	end->began = true;
 	if (cross_end_write(end, CROSS_RECEIVING, err) < 0 || cross_create_storage(end, err) < 0 ||
-	    write_nvram(record->new_nvram, json_get_string(message, "nvram"), err) < 0 ||
+	    write_nvram(record->new_nvram, record->id, json_get_string(message, "nvram"), err) <
+		    0 ||
 	    (!record->is_cluster && cross_bar_definition(end, err) < 0))
 		return -EIO;
 	sockets = cross_sockets_create(record, err);

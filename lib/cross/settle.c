@@ -285,6 +285,7 @@ int cross_recover(const char *domain, enum cross_override override, const struct
 	if (r < 0)
 		return r;
 	end.may_boot = true;
+	end.may_discard = override == OVERRIDE_DISCARD;
 	/* An override applies only if the other end cannot settle it. */
 	r = end.record.state == CROSS_NONE ? 0 : cross_settle(&end, CROSS_UNKNOWN, &cause);
 	if (r == -EINPROGRESS && override != OVERRIDE_NONE)

@@ -133,6 +133,9 @@ pid_t virt_find_instance(const char *domain, const char *uuid);
 /* Whether the QEMU with this PID runs that UUID: 1 or 0; -ENODATA if it is exiting; or -errno. */
 int qemu_process_has_uuid(pid_t pid, const char *uuid);
 
+/* Whether the guest has written to a disk in this QEMU. True if QEMU does not tell. */
+bool qmp_may_have_written(struct virt_dom *dom);
+
 /* Fill ERR for R, a negative result of virt_find_instance(). Returns R. */
 int virt_find_error(int r, struct ferry_error *err);
 

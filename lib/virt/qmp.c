@@ -141,3 +141,19 @@ bool qmp_is_prelaunch(struct virt_dom *dom)
 	return qmp_execute(dom, "query-status", NULL, &reply, NULL) == 0 &&
 	       strcmp(json_get_string(reply, "status"), "prelaunch") == 0;
 }
+
+/* These are the devices' counters, so what a migration has copied is not among them. */
+bool qmp_may_have_written(struct virt_dom *dom)
+{
+	json_auto struct json_object *devices = NULL;
+
+	if (qmp_execute(dom, "query-blockstats", NULL, &devices, NULL) < 0)
+		return true;
+	for (size_t i = 0; i < json_array_length(devices); i++) {
+		struct json_object *device = json_object_array_get_idx(devices, i);
+
+		if (json_get_number(json_object_object_get(device, "stats"), "wr_operations") > 0)
+			return true;
+	}
+	return false;
+}

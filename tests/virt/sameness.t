@@ -146,6 +146,25 @@ check "the migration is not committed" not grep -s committed $record "$tmp/outpu
 cibadmin -D -o nodes -X '<node id="3"/>'
 rm -f $record
 
+# The copy has been resumed by hand, and the source has aborted.
+aborted() {
+	jq '.state = "aborted" | .since_ms = 1 | .new_nvram = "/srv/shared/other.fd"' \
+		"$tmp/destination.json" >"$state2/cross/vm1.json"
+}
+touch /srv/shared/other.fd
+aborted
+on2 virsh -q create --paused "$tmp/vm1.xml" >/dev/null
+gives "a copy that has not written is deleted" 0 "is undone" ferry2 recover vm1
+check "UEFI variables that Ferry has not created are kept" test -e /srv/shared/other.fd
+aborted
+on2 virsh -q create --paused "$tmp/vm1.xml" >/dev/null
+on2 virsh qemu-monitor-command vm1 --hmp \
+	'qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend "aio_write 0 4k"' >/dev/null
+gives "a paused copy that has written is kept" 1 "recover vm1 --discard" ferry2 recover vm1
+on2 virsh -q destroy vm1 >/dev/null
+gives "so is one that has been stopped" 1 "recover vm1 --discard" ferry2 recover vm1
+gives "the advised command deletes it" 0 "is undone" ferry2 recover vm1 --discard
+
 jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 on2 qemu-img create -q -f qcow2 "$(jq -r '.guest.disks[0].dest' "$tmp/destination.json")" 1M
 as_namesake /var/lib/ferry
