@@ -10,6 +10,10 @@
 #include "helpers/common/cli.h"
 #include "lib/colo/actions.h"
 #include "lib/colo/host.h"
+#include "lib/colo/images.h"
+#include "lib/node/sharing.h"
+#include "lib/owner/disk.h"
+#include "lib/resources/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
@@ -30,9 +34,9 @@ enum {
 
 struct colo_params {
 	struct colo_action action;
-	const char *nodes, *instance, *promoting, *stopping;
+	const char *nodes, *instance, *promoting, *stopping, *disk;
 	unsigned int level;
-	bool force, yes;
+	bool force, yes, assume_local;
 };
 
 #define PARAM_STRUCT struct colo_params
@@ -195,6 +199,21 @@ static const struct param params[] = {
 		.flags = PARAM_OPTION,
 		.verbs = V_CLAIM,
 		.shortdesc = "Claim disks that may be outdated or incomplete",
+	},
+	{
+		.name = "disk",
+		PARAM_STRING(disk, param_path),
+		.flags = PARAM_OPTION,
+		.verbs = V_DISCARD,
+		.metavar = "PATH",
+		.shortdesc = "Give up only this disk, unless another node shares it",
+	},
+	{
+		.name = "assume_local",
+		PARAM_FLAG(assume_local),
+		.flags = PARAM_OPTION,
+		.verbs = V_DISCARD,
+		.shortdesc = "Declare that no other node shares that disk, if nothing proves it",
 	},
 	{
 		.name = "yes",
@@ -401,6 +420,57 @@ static int verb_claim(const struct cli *cli, int *ret_code, struct ferry_error *
 	return colo_claim(p.action.opts.domain, p.force, err);
 }
 
+static int check_not_shared(const struct colo_params *p, const char *node,
+			    struct json_object *offer, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	json_auto struct json_object *reply = NULL;
+	const int r = node_call(node, &sharing_op_check, offer, p->action.deadline, &reply, &cause);
+	const int64_t found = r < 0 ? SHARING_UNKNOWN : json_get_number(reply, "sharing");
+
+	if (found == SHARING_PROVED)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s is the same disk on %s, and COLO needs one on each node; move "
+				 "it to local storage",
+				 p->disk, node);
+	if (r == -ENOPKG || found == SHARING_DISPROVED || found == SHARING_ABSENT ||
+	    p->assume_local)
+		return 0;
+	if (r < 0)
+		log_warning("%s", cause.text);
+	return error_set(err, OCF_ERR_CONFIGURED, ENODATA,
+			 "nothing proves that %s is another disk on %s, and a shared one would be "
+			 "destroyed; if each node has its own, add --assume-local",
+			 p->disk, node);
+}
+
+/* On a shared disk, a synchronization would overwrite the guest's only copy. */
+static int discard_disk(const struct colo_params *p, struct ferry_error *err)
+{
+	struct domxml_disk disk = { 0 };
+	json_auto struct json_object *offer = NULL;
+	g_auto(GStrv) nodes = NULL;
+	char id[NONCE_SIZE];
+	int r = resources_list_other_nodes(p->action.deadline, &nodes, err);
+
+	if (r < 0)
+		return r;
+	r = nonce_generate(id, err);
+	if (r < 0)
+		return r;
+	g_strlcpy(disk.source, p->disk, sizeof disk.source);
+	offer = sharing_begin(&disk, id, NULL);
+	for (char **node = nodes; r == 0 && *node; node++)
+		r = check_not_shared(p, *node, offer, err);
+	sharing_end(offer);
+	if (r < 0)
+		return r;
+	r = colo_images_give_up_disk(p->action.opts.domain, p->disk, err);
+	if (r == 0)
+		colo_supervisor_wake(p->action.opts.domain);
+	return r;
+}
+
 static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct colo_params p;
@@ -411,7 +481,7 @@ static int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error
 	if (!p.yes)
 		return error_set(err, OCF_ERR_ARGS, EINVAL,
 				 "the local disks will be overwritten; confirm with --yes");
-	return colo_discard(p.action.opts.domain, err);
+	return p.disk ? discard_disk(&p, err) : colo_discard(p.action.opts.domain, err);
 }
 
 static const struct cli_verb verbs[] = {
@@ -441,7 +511,8 @@ static const struct cli_verb verbs[] = {
 		.run = verb_discard,
 		.shortdesc = "Let the other node overwrite this node's disks; requires --yes",
 		.longdesc = "Let the next synchronization overwrite whatever this node has at the "
-			    "paths of the guest's disks. Without this, it overwrites only disks "
+			    "paths of the guest's disks and UEFI variables, or only the disk "
+			    "that --disk names. Without this, it overwrites only disks "
 			    "that are empty, or that this node has used for the guest before.",
 	},
 	{

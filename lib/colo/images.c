@@ -101,6 +101,7 @@ static int get_id(const char *path, char **ret_id)
 struct proof {
 	struct json_object *images; /* IDs by path, if they were recorded for this guest */
 	const struct domxml *config; /* or else a definition whose disks are the guest's */
+	struct json_object *discarded; /* IDs by path, which the administrator has given up */
 };
 
 static bool is_proved(const struct proof *proof, const struct domxml_disk *disk, const char *path,
@@ -113,7 +114,8 @@ static bool is_proved(const struct proof *proof, const struct domxml_disk *disk,
 		    strcmp(known->pool, disk->pool) == 0)
 			return true;
 	}
-	return strcmp(json_get_string(proof->images, path), id) == 0;
+	return strcmp(json_get_string(proof->images, path), id) == 0 ||
+	       strcmp(json_get_string(proof->discarded, path), id) == 0;
 }
 
 static int check_disk(const struct colo_opts *opts, const struct proof *proof,
@@ -124,7 +126,7 @@ static int check_disk(const struct colo_opts *opts, const struct proof *proof,
 					"-F",	    "raw",     path, EMPTY_IMAGE, NULL };
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	g_autofree char *id = NULL, *problem = NULL;
+	g_autofree char *id = NULL, *problem = NULL, *quoted = g_shell_quote(path);
 	int r = get_id(path, &id);
 
 	if (r == -ENOENT)
@@ -141,9 +143,10 @@ static int check_disk(const struct colo_opts *opts, const struct proof *proof,
 	else
 		problem = g_strdup_printf("may have data (%s)", r < 0 ? cause.text : result.err);
 	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
-			 "%s %s, and is not known to be this guest's; move it away, or to have it "
-			 "overwritten, run on that node: ferry-colo discard %s --yes",
-			 path, problem, opts->domain);
+			 "%s %s, and is not known to be this guest's; to have it overwritten "
+			 "unless the nodes share it, run on that node: "
+			 "ferry-colo discard %s --disk %s --yes",
+			 path, problem, opts->domain, quoted);
 }
 
 /* After a takeover, this node would boot that guest instead, or take its QEMU for this one's. */
@@ -183,14 +186,14 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		colo_config_load(opts, &xml, &config, NULL);
 	if (json_get_bool(record, "given_up"))
 		return check_config(opts, config, def, err);
+	proof.discarded = json_object_object_get(record, "discarded");
 	/* If this node's XML has no UUID, the other node may have booted the guest with any. */
 	if (strcmp(json_get_string(record, "uuid"), def->uuid) == 0 || (config && !config->uuid[0]))
 		proof.images = json_object_object_get(record, "images");
 	/* After a claim, and from earlier releases, only the state of the disks is recorded. */
-	if (!record && colo_disk_read(opts->domain, &state, NULL) == 0 &&
-	    state != COLO_DISK_UNKNOWN)
+	if (!json_object_object_get(record, "images") &&
+	    colo_disk_read(opts->domain, &state, NULL) == 0 && state != COLO_DISK_UNKNOWN)
 		proof.config = config;
-	/* These come before the disks, whose hint would give the UEFI variables up too. */
 	if (!proof.images && !proof.config) {
 		r = check_config(opts, config, def, err);
 		if (r == 0)
@@ -265,5 +268,24 @@ int colo_images_give_up(const char *domain, struct ferry_error *err)
 	json_auto struct json_object *record = new_record();
 
 	json_add(record, "given_up", json_object_new_boolean(true));
+	return statefile_write_json(&images_file, domain, record, err);
+}
+
+int colo_images_give_up_disk(const char *domain, const char *path, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+	g_autofree char *id = NULL;
+	int r = get_id(path, &id);
+
+	if (r < 0)
+		return error_set(err, OCF_ERR_ARGS, -r, "%s: %s", path, strerror(-r));
+	r = read_record(domain, &record, err);
+	if (r < 0)
+		return r;
+	if (!record)
+		record = new_record();
+	if (!json_object_is_type(json_object_object_get(record, "discarded"), json_type_object))
+		json_add(record, "discarded", json_object_new_object());
+	json_add_string(json_object_object_get(record, "discarded"), path, id);
 	return statefile_write_json(&images_file, domain, record, err);
 }

@@ -26,3 +26,6 @@ char *colo_images_uuid(const char *domain);
 
 /* Let the next synchronization overwrite whatever is at the guest's paths. */
 int colo_images_give_up(const char *domain, struct ferry_error *err);
+
+/* Likewise, but only the file or device that is at PATH now. */
+int colo_images_give_up_disk(const char *domain, const char *path, struct ferry_error *err);

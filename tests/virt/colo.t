@@ -98,7 +98,11 @@ jq -n --arg xml "$xml" --arg version "$("$builddir/ferry" --version | awk '{ pri
 	arguments: {domain: "vm1", node: "node1", peer: "localhost", xml: $xml, secondary: true}}' |
 	"$builddir/ferry" node >"$tmp/output" 2>&1
 expect_output "ferry configure is told of it" "has data, and is not known to be this guest's"
-check "the advised command works" colo discard vm1 --yes
+expect_output "the hint names the disk" "discard vm1 --disk '"
+touch /srv/other.img
+check "another disk is given up" colo discard vm1 --disk /srv/other.img --yes
+refused "a disk that was not named"
+check "the advised command works" colo discard vm1 --disk $image --yes
 accepted "a volume that was given up" "$volume"
 accepted "the same disk again"
 step receive "$(echo "$xml" | namesake)"
@@ -107,6 +111,8 @@ rm /etc/ferry/vm1.xml
 refused "for another guest of that name" "$(echo "$xml" | namesake)"
 mv $image $image.old && fill
 refused "another file in its place"
+colo discard vm1 --yes
+accepted "any disk, once all are given up"
 
 new_node
 truncate -s 128K /srv/code.fd /srv/vars.fd /srv/vm1_VARS.fd

@@ -256,8 +256,14 @@ gives "COLO refuses a shared image" 6 "is the same disk on both nodes" \
 	configure_colo /srv/shared/colo.img
 lacks "no hint advises to have it overwritten" discard
 gives "COLO accepts a local one" 0 "Would add resources" configure_colo /srv/local/only.img
+discard() { "$builddir/ferry-colo" discard vm1 --yes --disk "$@" >"$tmp/output" 2>&1; }
+gives "COLO does not give up a shared image" 6 "is the same disk on node2" \
+	discard /srv/shared/colo.img --assume-local
+check "but a local one" discard /srv/local/vm1.img
 
 on2 ip link set eth0 down
+gives "without proof, it asks" 6 "add --assume-local" discard /srv/local/vm1.img
+check "and takes the administrator's word" discard /srv/local/vm1.img --assume-local
 gives "a node that does not answer has proved nothing" 6 "nothing proves" \
 	configure "$(image /srv/shared/vm1.img)"
 gives "the administrator's word replaces its answer" 0 "$added" \
