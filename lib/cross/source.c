@@ -91,8 +91,12 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	*ret_memory = MEMORY_STAYED;
 	if (!record->sent && !virt_log_migrated(record->conv.domain, &record->log))
 		return 0;
-	/* If somebody has lifted the bar, the disks here are newer than all that was sent. */
-	if (virt_log_started(record->conv.domain, &record->log))
+	/*
+	 * If somebody has lifted the bar, the disks here are newer than all that was sent. The
+	 * process that has just sent the guest does not ask, because the log may be rotated in a
+	 * long copy.
+	 */
+	if (end->may_boot && virt_log_started(record->conv.domain, &record->log))
 		return 0;
 	*ret_memory = MEMORY_MOVED;
 	while (virt_find_instance(record->conv.domain, record->uuid) != 0) {
