@@ -213,7 +213,7 @@ static const struct param params[] = {
 		PARAM_FLAG(assume_local),
 		.flags = PARAM_OPTION,
 		.verbs = V_DISCARD,
-		.shortdesc = "Declare that no other node shares that disk, if nothing proves it",
+		.shortdesc = "Declare that no other node shares that disk",
 	},
 	{
 		.name = "yes",
