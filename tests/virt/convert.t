@@ -1,5 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck disable=SC2317 # functions are called by until_true and check
 #
 # What an adoption or a conversion must not lose, as far as that shows without DRBD.
 set -u
@@ -140,7 +141,7 @@ is "a cross-cluster migration sets it aside" "$? $(ls $config*)" "0 $config.unus
 
 res=/etc/drbd.d/r0.res
 lock=/run/ferry/lock/drbd.files
-waits_for_lock() { grep -q -- "-> FLOCK .*:$(stat -c %i $lock) " /proc/locks; }
+waits_for_lock() { grep -q -- "-> FLOCK .*:$(stat -c %i "$lock") " /proc/locks; }
 for edit in drbd-secret-write in-place-configure; do
 	sed '/# 8\.4$/d; /fence-peer/d' "$srcdir/doc/examples/r0.res" >$res
 	flock --no-fork $lock sleep 600 &

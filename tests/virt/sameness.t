@@ -1,5 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck disable=SC2317 # functions are called by until_true and check
 #
 # A name is not an identity: paths, servers and host names that mean something else on another host.
 # That is node2, in namespaces of its own, with a real sshd and libvirtd, but without Pacemaker.
