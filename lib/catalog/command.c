@@ -3,6 +3,7 @@
 #include "lib/catalog/command.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -15,11 +16,14 @@
 static int run_xfer(const char *const argv[], struct ferry_deadline deadline,
 		    struct run_result *result, struct ferry_error *err)
 {
+	g_autoptr(GString) reason = NULL;
 	int r = run(argv, NULL, deadline, result, err);
 
 	if (r < 0 || result->status == 0)
 		return r;
-	r = error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s", result->err);
+	reason = g_string_new(result->err);
+	g_string_replace(reason, "ocf-exit-reason:", "", 0);
+	r = error_set(err, OCF_ERR_GENERIC, ENOTCONN, "%s", reason->str);
 	run_result_clear(result);
 	return r;
 }

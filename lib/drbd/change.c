@@ -54,7 +54,7 @@ static int run_drbdadm(const char *file, const char *command, const char *resour
 	if (r < 0)
 		return r;
 	/* drbdadm names the command that has failed, and drbdmeta is the first to read the disk. */
-	if (res.status != 0 && strstr(res.err, "drbdmeta"))
+	if (res.status != 0 && (strstr(res.err, "drbdmeta") || strstr(res.err, "meta data")))
 		r = error_set(err, OCF_ERR_GENERIC, EIO,
 			      "drbdadm %s %s failed (%d): %.500s; " DRBD_FAILED_DISK_HINT, command,
 			      resource, res.status, res.err);

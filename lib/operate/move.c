@@ -394,7 +394,9 @@ static int recover(struct move *move, struct ferry_error *err)
 				 "Pacemaker is still working on %s; wait, or see ferry cancel", id);
 	if (state->incomplete && !(move->supervising && has_stayed(move)))
 		return error_set(err, OCF_ERR_GENERIC, EHOSTUNREACH,
-				 "%s may be on a node that does not answer; see ferry status", id);
+				 "the state of %s is unknown on a node that does not answer; "
+				 "repair ssh, or see \"A failed migration\" in " DRBD_REPAIR_GUIDE,
+				 id);
 	if (state->copies > 1)
 		return error_set(err, OCF_ERR_GENERIC, EEXIST,
 				 "%s has a domain on %u nodes; keep the one that is in use, which "
@@ -620,9 +622,12 @@ static void note_failure(const struct move *move)
 {
 	g_autofree char *name = g_strconcat(FAILED_MIGRATION_PREFIX, move->guest->id, NULL);
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	g_autoptr(GString) reason = g_string_new(move->state.failure);
 
-	if (!strstr(move->state.failure, MIGRATION_CANCELLED) &&
-	    cluster_set_attribute(name, move->state.failure, true, deadline_in(SUPERVISOR_QUERY_MS),
+	/* The note is still there when the guest has left. */
+	g_string_replace(reason, "; the guest continues on the source", "", 0);
+	if (!strstr(reason->str, MIGRATION_CANCELLED) &&
+	    cluster_set_attribute(name, reason->str, true, deadline_in(SUPERVISOR_QUERY_MS),
 				  &cause) < 0)
 		log_warning("%s", cause.text);
 }
