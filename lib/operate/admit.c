@@ -43,11 +43,16 @@ int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline 
 		return 0;
 	if (incoming)
 		return refuse_migration(guest->id, err);
-	/* On its own node, libvirt replaces QEMU to revert to a snapshot. */
-	if (strcmp(state.node, view.self) == 0)
+	/*
+	 * On its own node, libvirt replaces QEMU to revert to a snapshot. A gate has no snapshots,
+	 * so there this is a virsh start, or a virsh restore of memory that may be older than the
+	 * disk.
+	 */
+	if (strcmp(state.node, view.self) == 0 && !guest->gate[0])
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM,
-			 "%s is a guest of the cluster, and must not be started with libvirt's "
+			 "%s is a guest of the cluster, and must not be started or restored with "
+			 "libvirt's "
 			 "tools; see ferry status, and use: crm resource start %s",
 			 def->name, guest->id);
 }

@@ -9,6 +9,7 @@
 #include "lib/colo/colo.h"
 #include "lib/drbd/drbd.h"
 #include "lib/migration/supervisor.h"
+#include "lib/operate/definition.h"
 #include "lib/operate/inventory.h"
 #include "lib/operate/readiness.h"
 #include "lib/operate/timeline.h"
@@ -74,11 +75,15 @@ static const char *describe_state(const struct domstatus *status)
 
 static void report_domain(const struct entry *entry)
 {
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct migration_record record;
 	struct domstatus status;
 
-	if (virt_status_active(entry->name, &status))
+	if (virt_status_active(entry->name, &status)) {
 		json_add_string(entry->reply, "state", describe_state(&status));
+		if (status.noff_drbd > 0 && definition_check_disks(entry->name, &cause) == -EXDEV)
+			json_add_string(entry->reply, "off_drbd", cause.text);
+	}
 	json_add(entry->reply, "migration", migration_progress_read(entry->name));
 	if (supervisor_is_at_work(json_get_string(entry->request, "id")))
 		json_add(entry->reply, "settling", json_object_new_boolean(true));

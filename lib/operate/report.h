@@ -19,6 +19,7 @@
  *   drbd        "primary", "verifying", "problem" ("" if redundant), "repair" (enum drbd_repair),
  *               and during a resync "percent"
  *   colo        "phase" (enum colo_phase), "summary", "problem" and "percent"
+ *   off_drbd    a message, if the domain writes to a disk that DRBD does not replicate
  *   events      the latest milestones (timeline.h) or, with the argument "log", trace events
  *
  * The reply also has "time", the node's clock in ms since 1970; and with the argument "readiness",

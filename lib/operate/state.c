@@ -127,13 +127,17 @@ static void read_resources(const struct view *view, const struct managed_guest *
 
 		for (unsigned int j = 0; instances && j < instances->len; j++) {
 			const xmlNode *instance = instances->pdata[j];
+			const char *node = cib_attr(xml_child(instance, "node"), "name");
+			const bool is_guest = strcmp(guest->parts->pdata[i], guest->id) == 0;
 
 			state->pending |= is_pending(cib_attr(instance, "role"));
 			state->failed |=
 				has_flag(instance, "failed") || has_flag(instance, "blocked");
-			state->unmanaged |=
-				!has_flag(instance, "managed") && !has_flag(instance, "blocked");
-			if (strcmp(guest->parts->pdata[i], guest->id) == 0)
+			/* The maintenance of the Secondary's node leaves the guest managed. */
+			if (is_guest || !view_node_is(view_find_node(view, node), "maintenance"))
+				state->unmanaged |= !has_flag(instance, "managed") &&
+						    !has_flag(instance, "blocked");
+			if (is_guest)
 				read_placement(guest, instance, state);
 		}
 	}
@@ -361,7 +365,8 @@ static void describe_repair(const struct managed_guest *guest, struct guest_stat
 		return;
 	if (state->repair == DRBD_REPAIR_MISMATCH)
 		snprintf(hint, size,
-			 "resynchronize them: see \"Replicas that differ\" in " DRBD_REPAIR_GUIDE);
+			 "resynchronize the replicas: see \"Replicas that differ\" "
+			 "in " DRBD_REPAIR_GUIDE);
 	else if (state->repair == DRBD_REPAIR_STANDALONE)
 		snprintf(hint, size, "on %s, run: drbdadm connect %s", state->repair_node,
 			 guest->drbd);
@@ -542,6 +547,8 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 			    struct guest_state *state)
 {
 	enum redundancy best = REDUNDANCY_LOST;
+	const struct view_node *home = view_find_node(view, state->node);
+	const char *off_drbd = home ? json_get_string(state_report(home, guest), "off_drbd") : "";
 	const char *obstacle = "";
 
 	for (unsigned int i = 0; i < view->nodes->len; i++) {
@@ -563,6 +570,11 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 			best = found;
 	}
 	compare_files(view, guest, state);
+	if (off_drbd[0]) {
+		attend(state, "not redundant: %s", off_drbd);
+		best = REDUNDANCY_LOST;
+		obstacle = off_drbd;
+	}
 	if (best == REDUNDANCY_LOST)
 		state->obstacle = obstacle;
 	if (state->redundancy != REDUNDANCY_FULL)

@@ -38,6 +38,24 @@ ferry "$at" save vm1
 ok "... until ferry save" is_clean
 on "$at" 'virsh -q undefine vm1'
 
+on "$at" 'virsh -q snapshot-create-as vm1 --disk-only --no-metadata --diskspec vda,file=/srv/top'
+ok "a guest that writes to an overlay is not redundant" status_is vm1 '.redundancy == "degraded"'
+on -t 120 "$at" 'virsh -q blockcommit vm1 vda --active --pivot' >/dev/null
+
+# No monitor is to notice the gap between the two commands.
+monitor='@name="monitor" and ../../@id="vm1"'
+set_op "$monitor" interval 1h
+admin 'crm resource cleanup vm1' >/dev/null 2>&1
+wait_cluster_idle
+nonce=$(witness_now r0 | cut -d' ' -f1)
+virsh_on "$at" "save vm1 /srv/saved"
+virsh_on "$at" "restore /srv/saved"
+expect_result "virsh restore is refused on the guest's own node" 1 "must not be started or restored"
+set_op "$monitor" interval 10s
+ok "... and Pacemaker boots the guest" wait_until "that" 120 witness_rebooted r0 "$nonce"
+wait_cluster_idle
+ferry "$at" recover vm1
+
 on "$to" "rm $XML"
 ok "a peer without the XML is reported" says "could not start on $to: $XML.*ferry save vm1"
 ok "... and is no redundancy" status_is vm1 '.redundancy == "degraded"'
