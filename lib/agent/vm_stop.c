@@ -58,6 +58,11 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 		return 0;
 	if (vm->opts->force_stop)
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+	/* A guest that was paused when the stop began has no replicator yet. */
+	if (vm->opts->gate && firmware_start_replicator(vm->opts->gate, vm->domain,
+							vm->shutdown_deadline, &cause) < 0)
+		log_warning("%s", cause.text);
+	error_clear(&cause);
 	/* An interrupted save may have left the file systems frozen, which blocks a shutdown. */
 	if (guest_agent_thaw(vm->dom, vm->domain, vm->opts->deadline, &cause) < 0)
 		log_warning("%s: cannot thaw file systems: %s", vm->domain, cause.text);

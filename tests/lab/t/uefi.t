@@ -97,6 +97,19 @@ admin 'crm_resource --restart -r vm1' >/dev/null 2>&1
 is "a restart keeps that change" "$(uefi_wait node1 "$lines")" "state: keys 00 variable 05 tpm 05"
 wait_cluster_idle
 
+# A paused guest is resumed for its shutdown. This one ignores the request, and is destroyed.
+enter_maintenance
+on node1 'virsh -q suspend vm1' >/dev/null
+since=$(now_ms) lines=$(uefi_lines node1 | wc -l)
+agent_timeout=30000
+agent_run node1 vm stop config=/etc/ferry/vm1.xml gate=vm1
+agent_timeout=
+ok "a paused guest is asked to shut down" traced "$since" shutdown-requested
+ok "and has a replicator meanwhile" traced "$since" firmware-watched
+admin 'crm configure property maintenance-mode=false; crm resource refresh vm1' >/dev/null 2>&1
+uefi_wait node1 "$lines" >/dev/null
+wait_cluster_idle
+
 at=$(locate_resource vm1)
 ssh_up
 ok "it is converted back" convert_guest "$at" vm1 --to-plain
