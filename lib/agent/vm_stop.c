@@ -36,6 +36,8 @@
 
 #define QUERY_TIMEOUT_MS 5000 /* for the cluster and other nodes */
 
+#define OVERLAY_POLL_MS 1000
+
 #define REBOOT_TIMEOUT_MS 60000 /* until libvirt has created the new instance */
 
 #define SAVE_CONFIG_SHARE 4 /* of the action's time, at most */
@@ -49,6 +51,18 @@
 #define KILL_SHARE 8
 #define KILL_MIN_MS 3000
 #define KILL_MAX_MS 15000
+
+/* Shut the guest down while it has an overlay, which its backup may still merge. */
+static void watch_overlays(struct vm_ctx *vm)
+{
+	while (!storage_release_overlays(vm) && !deadline_passed(vm->shutdown_deadline)) {
+		const struct ferry_deadline next =
+			deadline_min(vm->shutdown_deadline, OVERLAY_POLL_MS);
+
+		if (guest_shut_down(vm->dom, &vm->info, vm->opts->shutdown_mode, next, NULL) == 0)
+			return;
+	}
+}
 
 static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
@@ -67,6 +81,7 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	if (guest_agent_thaw(vm->dom, vm->domain, vm->opts->deadline, &cause) < 0)
 		log_warning("%s: cannot thaw file systems: %s", vm->domain, cause.text);
 	error_clear(&cause);
+	watch_overlays(vm);
 	if (guest_shut_down(vm->dom, &vm->info, vm->opts->shutdown_mode, vm->shutdown_deadline,
 			    &cause) == 0)
 		return 0;

@@ -318,3 +318,13 @@ int cluster_ban_for_overlay(const char *rsc, const char *node, const char *path,
 
 	return pacemaker_merge("constraints", xml, deadline, err);
 }
+
+int cluster_unban_for_overlay(const char *rsc, struct ferry_deadline deadline,
+			      struct ferry_error *err)
+{
+	g_autofree char *xpath =
+		g_strdup_printf("/cib/configuration/constraints/*[@id='" OVERLAY_BAN_PREFIX "%s']",
+				rsc);
+
+	return pacemaker_remove(xpath, deadline, err);
+}

@@ -60,6 +60,10 @@ bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 int cluster_ban_for_overlay(const char *rsc, const char *node, const char *path,
 			    struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Delete that constraint, if there is one. RSC must be name_valid(). Returns 0 or -errno. */
+int cluster_unban_for_overlay(const char *rsc, struct ferry_deadline deadline,
+			      struct ferry_error *err);
+
 /* Whether no transition is in progress. No reply from the DC is an error, never "idle". */
 int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);
 

@@ -417,8 +417,8 @@ static void read_overlay_ban(const xmlNode *constraints, const struct managed_gu
 
 	if (ban)
 		attend(state,
-		       "the constraint %s prevents its start, because its latest writes are only "
-		       "in %s; see \"External snapshots\" in doc/howto/backup.md",
+		       "the constraint %s prevents its start, because it was writing to %s when it "
+		       "was stopped; see \"External snapshots\" in doc/howto/backup.md",
 		       id, cib_attr(xml_child(xml_child(ban, "rule"), "expression"), "value"));
 }
 

@@ -80,6 +80,12 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 int removal_check(const struct removal *removal, struct ferry_deadline deadline, bool *ret_active,
 		  struct ferry_error *err)
 {
+	for (unsigned int i = 0; i < removal->constraints->len; i++)
+		if (g_str_has_prefix(removal->constraints->pdata[i], OVERLAY_BAN_PREFIX))
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "%s has an overlay that is not merged; first see "
+					 "\"External snapshots\" in doc/howto/backup.md",
+					 removal->vm);
 	/* The guest is the first, and so is queried last. */
 	for (unsigned int i = removal->resources->len; i-- > 0;) {
 		int r = await_state(removal->resources->pdata[i], deadline, ret_active, err);

@@ -196,18 +196,36 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
 }
 
 /* A boot from the disk below the overlay would change it, and the two could never be merged. */
-static void prevent_start(const struct vm_ctx *vm, const char *overlay)
+static void prevent_start(struct vm_ctx *vm, const char *overlay)
 {
 	const struct vm_opts *opts = vm->opts;
 	const struct ferry_deadline deadline =
 		deadline_min(opts->deadline, deadline_poll_ms(opts->deadline) / BAN_SHARE);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
+	vm->has_overlay_ban = true;
 	if (cluster_ban_for_overlay(opts->instance, opts->node, overlay, deadline, &err) < 0)
 		log_warning("%s: cannot prevent its start: %s", vm->domain, err.text);
 }
 
-void storage_guard_overlays(const struct vm_ctx *vm)
+bool storage_release_overlays(struct vm_ctx *vm)
+{
+	struct domstatus status;
+
+	if (!vm->has_overlay_ban)
+		return true;
+	if (!virt_status_active(vm->domain, &status))
+		return false;
+	for (unsigned int i = 0; i < status.noff_drbd; i++)
+		if (status.off_drbd[i].overlay)
+			return false;
+	if (cluster_unban_for_overlay(vm->opts->instance, vm->shutdown_deadline, NULL) < 0)
+		return false;
+	vm->has_overlay_ban = false;
+	return true;
+}
+
+void storage_guard_overlays(struct vm_ctx *vm)
 {
 	ferry_autofree struct domxml *def = NULL;
 	struct domstatus status;

@@ -173,4 +173,7 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
  * Before a stop: log each file with the guest's latest writes that the next start will not use. For
  * an overlay on DRBD, also add a constraint that prevents that start.
  */
-void storage_guard_overlays(const struct vm_ctx *vm);
+void storage_guard_overlays(struct vm_ctx *vm);
+
+/* Delete that constraint if the active guest has no overlay any more. False while it remains. */
+bool storage_release_overlays(struct vm_ctx *vm);

@@ -35,6 +35,8 @@ wait_cluster_idle 120
 ok "a guest that was stopped with an overlay does not start" is_on vm1 ""
 ferry "$at" status
 expect_result "... and ferry status says why" 0 "ferry-overlay-vm1 .*$at:/var/tmp/unmerged"
+ferry "$at" remove vm1
+expect_result "... and ferry remove does not forget it" 1 "not merged"
 ok "... the overlay can be merged" on -t 120 "$at" \
 	'qemu-img rebase -u -F raw -b "$(drbdadm sh-dev r0/0)" /var/tmp/unmerged &&
 	qemu-img commit -d /var/tmp/unmerged'
@@ -43,6 +45,19 @@ ok "... which brings its writes to DRBD" wait_until "that" 30 has_changed
 admin 'crm configure delete ferry-overlay-vm1' >/dev/null 2>&1
 ok "... and then it starts" wait_until "that" 120 witness_rebooted r0 "${before%% *}"
 wait_cluster_idle 120
+
+# The witness ignores the request to shut down, which leaves a backup the time to end.
+is_banned() { prints ferry-overlay-vm1 admin 'cibadmin -Q -o constraints'; }
+admin 'crm_resource -r vm1 -p stop_mode -v shutdown' >/dev/null && wait_cluster_idle
+snapshot "$at" /var/tmp/late >/dev/null
+admin 'crm resource stop vm1' >/dev/null 2>&1
+ok "a shutdown begins with an overlay" wait_until "the constraint" 60 is_banned
+on "$at" 'virsh blockcommit vm1 vda --active --pivot' >/dev/null
+ok "... whose merge lets the guest start again" wait_until "that" 30 no is_banned
+on "$at" 'virsh -q destroy vm1' >/dev/null
+admin 'crm_resource -r vm1 -p stop_mode -v destroy; crm resource start vm1' >/dev/null 2>&1
+wait_cluster_idle 120
+witness_ticks r0 2
 
 edit 's,<name>vm1<,<name>web<,'
 on "$to" "cp $XML /etc/ferry/web.xml"
