@@ -32,6 +32,7 @@
 #define SUPERVISOR_ERRORS_MAX 5
 /* The configured timeout of the stop may come from a rule, which is not evaluated here. */
 #define EVICTION_MIN_S 180
+#define REPLICA_START_S 240
 /* Others take the supervisor's lock for a moment, to test it. */
 #define SUPERVISOR_LOCK_MS 1000
 
@@ -46,6 +47,7 @@ struct move {
 	bool supervising; /* this process is the supervisor of the migration */
 	bool noted; /* it has recorded the reason of the failure */
 	bool stranded; /* it has found that the guest can neither stay nor leave */
+	bool replica_tried; /* it has tried to start the replica that is missing now */
 	bool was_busy; /* at any poll */
 };
 
@@ -683,12 +685,71 @@ static int evict(const struct move *move, enum eviction eviction, struct ferry_e
 		return r;
 	trace_event("evicting", "%s", id);
 	announce(move, "crm_resource --force-stop --resource %s", id);
-	r = resources_force_stop(id, move->view.self,
-				 MAX(inventory_timeout(move->guest, "stop"), EVICTION_MIN_S), err);
+	r = resources_force("stop", id, move->view.self,
+			    MAX(inventory_timeout(move->guest, "stop"), EVICTION_MIN_S), err);
 	supervisor_set_eviction(id, EVICTION_NONE, NULL);
 	if (r < 0)
 		return r;
 	return refresh_guest(move, err);
+}
+
+static int run_start_replica(struct json_object *args, struct json_object *reply,
+			     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	char id[NAME_SIZE], node[NAME_SIZE];
+	int r = json_read_string(args, "id", name_valid, id, sizeof id, err);
+
+	(void)reply;
+	if (r < 0)
+		return r;
+	r = pacemaker_local_node(deadline, node, err);
+	if (r < 0)
+		return r;
+	r = resources_force("start", id, node, REPLICA_START_S, err);
+	if (r < 0)
+		return r;
+	return resources_refresh_on(id, node, deadline, err);
+}
+
+const struct node_op move_op_start_replica = { "start-replica", run_start_replica };
+
+/* A node that should have a replica of the guest's disk, and has reported none; or NULL. */
+static const char *find_missing_replica(const struct move *move)
+{
+	for (unsigned int i = 0; i < move->view.nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(&move->view, i);
+		struct json_object *report = state_report(node, move->guest);
+
+		if (node->online && !state_describe_unavailable(node) &&
+		    inventory_may_run(move->guest, node->name) && report &&
+		    !json_object_object_get(report, "drbd"))
+			return node->name;
+	}
+	return NULL;
+}
+
+/*
+ * When the peer returns, the scheduler plans to move this node's instance of the disk there, which
+ * has to wait for the blocked guest. So the guest would be neither replicated nor able to leave.
+ */
+static void start_missing_replica(struct move *move)
+{
+	const char *id = cib_attr(xml_child(move->guest->disk, "primitive"), "id");
+	const char *node = find_missing_replica(move);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct json_object *args;
+
+	if (!node)
+		move->replica_tried = false;
+	if (!node || !id[0] || move->replica_tried || has_failed(move, id))
+		return;
+	move->replica_tried = true;
+	announce(move, "ssh %s crm_resource --force-start --force --resource %s", node, id);
+	args = json_object_new_object();
+	json_add_string(args, "id", id);
+	if (view_call(&move->view, node, &move_op_start_replica, args,
+		      deadline_in(REPLICA_START_S * 1000 + SUPERVISOR_QUERY_MS), NULL, &cause) < 0)
+		log_warning("%s", cause.text);
 }
 
 /*
@@ -697,6 +758,7 @@ static int evict(const struct move *move, enum eviction eviction, struct ferry_e
  */
 static int strand(struct move *move, struct ferry_error *err)
 {
+	start_missing_replica(move);
 	if (move->stranded)
 		return -EAGAIN;
 	for (unsigned int i = 0; i < move->view.nodes->len; i++) {

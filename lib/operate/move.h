@@ -71,3 +71,6 @@ int move_check_recovered(const struct managed_guest *guest, const struct guest_s
 
 /* Destroy the held domain "name" (lib/node/call.h). */
 extern const struct node_op move_op_discard;
+
+/* Start the disk resource "id" on this node, and make Pacemaker probe it. */
+extern const struct node_op move_op_start_replica;

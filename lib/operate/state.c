@@ -394,21 +394,6 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 	state->history = timeline_summarize(timeline);
 }
 
-/* Pacemaker starts no instance of a clone while the stop of another is blocked. */
-static void describe_stranded(struct guest_state *state)
-{
-	if (state->redundancy == REDUNDANCY_LOST)
-		attend(state,
-		       "it cannot leave %s before its disk is replicated again; for that, first "
-		       "run: crm node online %s",
-		       state->node, state->node);
-	else
-		attend(state,
-		       "it stays on %s until another node can start it, or until: crm node online "
-		       "%s",
-		       state->node, state->node);
-}
-
 static void read_overlay_ban(const xmlNode *constraints, const struct managed_guest *guest,
 			     struct guest_state *state)
 {
@@ -431,7 +416,10 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 
 	if (state->failure[0] && state->failed && state->state == STATE_RUNNING &&
 	    view_node_is(view_find_node(view, state->node), "standby"))
-		describe_stranded(state);
+		attend(state,
+		       "it stays on %s until another node can start it, or until: "
+		       "crm node online %s",
+		       state->node, state->node);
 	else if (state->failed_parts->len > 0 || state->noted_node[0])
 		attend(state, "run: ferry recover %s", guest->id);
 	if (state->redundancy == REDUNDANCY_LOST)
@@ -455,8 +443,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		       guest->placed);
 }
 
-/* Why Pacemaker would start nothing on NODE, or NULL. */
-static const char *describe_unavailable(const struct view_node *node)
+const char *state_describe_unavailable(const struct view_node *node)
 {
 	if (view_node_is(node, "shutdown"))
 		return "is shutting down";
@@ -557,8 +544,8 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 
 		if (!node->online || !inventory_may_run(guest, node->name))
 			continue;
-		if (describe_unavailable(node)) {
-			attend(state, "%s %s", node->name, describe_unavailable(node));
+		if (state_describe_unavailable(node)) {
+			attend(state, "%s %s", node->name, state_describe_unavailable(node));
 			continue;
 		}
 		found = read_readiness(view, guest, node, state);

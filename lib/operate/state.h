@@ -87,6 +87,9 @@ struct json_object *state_report(const struct view_node *node, const struct mana
 /* The guest's trace events in the view. The caller frees them. */
 GArray *state_timeline(const struct view *view, const struct managed_guest *guest);
 
+/* Why Pacemaker would start nothing on the online NODE, in static words; or NULL. */
+const char *state_describe_unavailable(const struct view_node *node);
+
 /* The percentage of its memory that a migrating guest has sent. */
 int state_percent(const struct guest_state *state);
 

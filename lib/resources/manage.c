@@ -88,14 +88,16 @@ int resources_refresh_on(const char *id, const char *node, struct ferry_deadline
 	return run_checked(argv, deadline_min(deadline, SETTLE_TIMEOUT_MS), NULL, err);
 }
 
-int resources_force_stop(const char *id, const char *node, uint64_t timeout_s,
-			 struct ferry_error *err)
+int resources_force(const char *action, const char *id, const char *node, uint64_t timeout_s,
+		    struct ferry_error *err)
 {
+	g_autofree char *option = g_strconcat("--force-", action, NULL);
 	/* crm_resource takes neither of these from the CIB. It enforces the timeout. */
 	g_autofree char *timeout = g_strdup_printf("%" G_GUINT64_FORMAT "s", timeout_s);
 	g_autofree char *on_node = g_strconcat("CRM_meta_on_node=", node, NULL);
-	const char *const argv[] = { "crm_resource", "--force-stop", "--resource", id,
-				     "--timeout",    timeout,	     on_node,	   NULL };
+	/* Without --force, it refuses to start a clone that is active on another node. */
+	const char *const argv[] = { "crm_resource", option,  "--resource", id,	 "--timeout",
+				     timeout,	     on_node, "--force",    NULL };
 
 	return run_checked(argv, deadline_never(), NULL, err);
 }

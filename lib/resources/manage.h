@@ -21,11 +21,11 @@ int resources_refresh_on(const char *id, const char *node, struct ferry_deadline
 			 struct ferry_error *err);
 
 /*
- * Run the stop action of a resource that Pacemaker has blocked, on this node, whose name is NODE.
+ * Run an ACTION, "start" or "stop", that is blocked in Pacemaker, on this node, whose name is NODE.
  * Pacemaker does not learn of it until a refresh.
  */
-int resources_force_stop(const char *id, const char *node, uint64_t timeout_s,
-			 struct ferry_error *err);
+int resources_force(const char *action, const char *id, const char *node, uint64_t timeout_s,
+		    struct ferry_error *err);
 
 /*
  * Wait until Pacemaker has probed the new single-primary resources of the guest ID, and has this

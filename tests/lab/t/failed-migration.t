@@ -98,14 +98,13 @@ libvirtd_kill "$to"
 admin "crm node standby $at" >/dev/null 2>&1
 ok "restart: the guest waits" event stranded
 ok "restart: $to can shut down" stop_pacemaker "$to"
-rejoin "$to"
-ferry "$at" status
-expect_result "restart: ferry status names the way out" 0 "replicated again.*crm node online $at"
 ferry "$at" recover vm1
-expect_result "restart: so does ferry recover" 1 "would stop vm1.*crm node online $at"
+expect_result "restart: ferry recover names the way out" 1 "would stop vm1.*crm node online $at"
+rejoin "$to"
+ok "restart: the guest leaves when $to is back" event settled
+ok "restart: by a live migration" traced "$since" "$at ferry-vm .* token-written"
 admin "crm node online $at" >/dev/null 2>&1
-ok "restart: that returns the guest to Pacemaker" event settled
-ok "restart: and to redundancy" wait_until "that" 120 status_is vm1 '.redundancy == "redundant"'
+ok "restart: it becomes redundant" wait_until "that" 120 status_is vm1 '.redundancy == "redundant"'
 ok "restart: with its memory" kept
 
 locate
