@@ -12,6 +12,7 @@
 #include "lib/guest/compat.h"
 #include "lib/operate/definition.h"
 #include "lib/operate/host.h"
+#include "lib/operate/readiness.h"
 #include "lib/operate/scheduler.h"
 #include "lib/util/ocf.h"
 
@@ -464,6 +465,19 @@ static int ask_target(const struct check *check, const struct node_op *op,
 	return (int)json_array_length(json_object_object_get(reply, "errors"));
 }
 
+/* Whether QEMU starts on the target for XML, or for the target's own definition if that is "". */
+static bool starts_on_target(const struct check *check, const char *xml)
+{
+	struct json_object *args = json_object_new_object();
+
+	json_add_string(args, "name", check->state->name);
+	json_add_string(args, "config",
+			cib_nvpair(check->guest->primitive, "instance_attributes", "config"));
+	json_add_string(args, "xml", xml);
+	return view_call(check->view, check->target->name, &readiness_op_try_start, args,
+			 check->deadline, NULL, NULL) == 0;
+}
+
 enum acceptance check_acceptance(const struct view *view, const struct managed_guest *guest,
 				 const struct guest_state *state, const char *target,
 				 struct ferry_deadline deadline)
@@ -491,7 +505,10 @@ enum acceptance check_acceptance(const struct view *view, const struct managed_g
 	r = ask_target(&check, &host_op_check_target, source);
 	if (r < 0)
 		return ACCEPTS_NOTHING;
-	return r > 0 ? ACCEPTS_BOOT : ACCEPTS_MEMORY;
+	if (r > 0)
+		return starts_on_target(&check, "") ? ACCEPTS_BOOT : ACCEPTS_NOTHING;
+	return starts_on_target(&check, json_get_string(source, "xml")) ? ACCEPTS_MEMORY
+									: ACCEPTS_NOTHING;
 }
 
 /* Of the nodes that would take the guest, that with the fewest resources; else the likeliest. */

@@ -18,6 +18,8 @@
 /* No further guest is examined in the last quarter of the time, so that the others are reported. */
 #define LAST_SHARE 4
 
+#define TRIAL_DOMAIN "ferry-trial"
+
 struct examination {
 	struct json_object *requests;
 	struct ferry_deadline deadline;
@@ -152,3 +154,56 @@ struct json_object *readiness_examine(struct json_object *requests, struct ferry
 		return NULL;
 	return json_read_object(text, strlen(text), NULL);
 }
+
+/* The trial domain has neither the guest's identity nor any device that holds its data. */
+static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	xmlNode *root;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	root = xmlDocGetRootElement(doc);
+	xml_remove_all(root,
+		       "uuid | metadata | sysinfo | *[namespace-uri() != ''] | "
+		       "os/smbios | os/firmware | os/loader | os/nvram | "
+		       "devices/disk | devices/filesystem | devices/hostdev | devices/lease | "
+		       "devices/memory | devices/pstore | devices/shmem | devices/tpm");
+	xmlUnsetProp(xml_child(root, "os"), BAD_CAST "firmware");
+	xmlNodeSetContent(xml_need_child(root, "name"), BAD_CAST TRIAL_DOMAIN);
+	return xml_print(doc, ret_xml, err);
+}
+
+static int try_start(struct json_object *args, struct json_object *reply,
+		     struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const struct vm_opts opts = { .config = get_optional(args, "config") };
+	g_autofree char *xml = g_strdup(get_optional(args, "xml")), *trial = NULL;
+	const char *name = json_get_string(args, "name");
+	virt_autoconn struct virt_conn *conn = NULL;
+	virt_autodom struct virt_dom *dom = NULL;
+	int r;
+
+	(void)reply;
+	(void)deadline;
+	if (!hypervisor_has(HYPERVISOR_HOLD))
+		return 0;
+	r = virt_open(hypervisor_get()->system_uri, &conn, err);
+	if (r < 0)
+		return r;
+	if (!xml) {
+		r = virt_lookup(conn, name, &dom, err);
+		if (r < 0)
+			return r;
+		r = read_xml(&opts, name, dom, &xml, err);
+		if (r < 0)
+			return r;
+	}
+	r = make_trial_xml(xml, &trial, err);
+	if (r < 0)
+		return r;
+	return virt_try_create(conn, trial, err);
+}
+
+const struct node_op readiness_op_try_start = { "try-start", try_start };

@@ -2,6 +2,7 @@
 /* Whether this node could start a guest now. This is part of its report (report.h). */
 #pragma once
 
+#include "lib/node/call.h"
 #include "lib/util/deadline.h"
 #include "lib/util/json.h"
 
@@ -15,3 +16,10 @@
  *   digest    of the domain XML file, or ""
  */
 struct json_object *readiness_examine(struct json_object *requests, struct ferry_deadline deadline);
+
+/*
+ * Fails unless QEMU starts here for "xml", or else the file "config", or else the defined domain
+ * "name". This finds what no check foresees, such as too few huge pages or a port that is in use.
+ * The trial has another name and no storage, and is destroyed before it has run. Xen has none.
+ */
+extern const struct node_op readiness_op_try_start;

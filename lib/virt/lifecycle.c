@@ -126,6 +126,18 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 	return 0;
 }
 
+int virt_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err)
+{
+	const unsigned int flags = VIR_DOMAIN_START_PAUSED | VIR_DOMAIN_START_AUTODESTROY;
+	virDomainPtr created = conn->api->virDomainCreateXML(conn->conn, xml, flags);
+	virt_autodom struct virt_dom *dom = NULL;
+
+	if (!created)
+		return virt_api_error(conn->api, err, "cannot create the domain");
+	dom = virt_dom_wrap(conn->api, created);
+	return virt_destroy(dom, err);
+}
+
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 {
 	const unsigned int flags =

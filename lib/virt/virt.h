@@ -112,6 +112,9 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 		       struct ferry_error *err);
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err);
 
+/* QEMU only: create a paused domain and destroy it. If the caller dies, libvirt destroys it. */
+int virt_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err);
+
 /* Delete the managed save image that libvirt keeps for a defined domain. */
 int virt_remove_managed_save(struct virt_dom *dom, struct ferry_error *err);
 

@@ -91,6 +91,31 @@ ok "stranded: with its memory" kept
 admin "crm node online $at" >/dev/null 2>&1
 wait_until "redundancy" 120 status_is vm1 '.redundancy == "redundant"'
 
+# Only a trial shows that the target's QEMU cannot create the file of a device.
+locate
+on "$to" 'mkdir /tmp/random'
+on "$at" "echo \"<rng model='virtio'><backend model='egd' type='file'>
+	<source path='/tmp/random'/></backend></rng>\" | virsh -q attach-device vm1 /dev/stdin" ||
+	bail_out "the device cannot be attached"
+admin "crm node standby $at" >/dev/null 2>&1
+ok "trial: the guest waits, because QEMU would not start" event stranded
+admin "crm node online $at" >/dev/null 2>&1
+ok "trial: the end of the standby returns it to Pacemaker" event settled
+ok "trial: with its memory" kept
+none "trial: no domain is left on $to" on "$to" 'virsh -q list --all'
+
+locate
+nonce=$(witness_now r0 | cut -d' ' -f1)
+admin "crm node standby $at" >/dev/null 2>&1
+event stranded
+admin 'crm resource stop vm1' >/dev/null 2>&1
+ok "stop: a guest that waits can be stopped" wait_until "that" 240 no has_qemu "$at"
+event settled
+admin "crm node online $at; crm resource start vm1" >/dev/null 2>&1
+ok "stop: and started" wait_until "that" 120 witness_rebooted r0 "$nonce"
+wait_until "redundancy" 120 status_is vm1 '.redundancy == "redundant"'
+wait_cluster_idle
+
 # The target is repaired by a restart. Pacemaker starts no replica while it waits to stop the other.
 locate
 admin_on "$at"
