@@ -11,6 +11,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/colo/rules.h"
 #include "lib/operate/adoption.h"
+#include "lib/owner/claim.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
@@ -232,6 +233,7 @@ static void read_failures(const struct view *view, const struct managed_guest *g
 		}
 		if (!reason[0])
 			reason = cib_attr(xml, "exitstatus");
+		state->refused |= strstr(reason, OWNER_REFUSED_HINT) != NULL;
 		if (ocf_is_degraded(atoi(cib_attr(xml, "exitcode"))))
 			attend(state, "%s was degraded on %s: %s", id, name, reason);
 		else
@@ -420,6 +422,8 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		       "it stays on %s until another node can start it, or until: "
 		       "crm node online %s",
 		       state->node, state->node);
+	else if (state->refused && state->state != STATE_RUNNING)
+		attend(state, "it cannot run with its memory; " OWNER_REFUSED_HINT);
 	else if (state->failed_parts->len > 0 || state->noted_node[0])
 		attend(state, "run: ferry recover %s", guest->id);
 	if (state->redundancy == REDUNDANCY_LOST)
@@ -566,8 +570,10 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 		state->obstacle = obstacle;
 	if (state->redundancy != REDUNDANCY_FULL)
 		return;
-	/* Pacemaker does not fail over what it does not manage. */
-	state->redundancy = state->unmanaged ? REDUNDANCY_LOST : best;
+	state->redundancy = best;
+	/* Pacemaker does not fail over what it does not manage, and no node runs refused memory. */
+	if (state->unmanaged || (state->refused && state->state != STATE_RUNNING))
+		state->redundancy = REDUNDANCY_LOST;
 	if (best == REDUNDANCY_LOST && !obstacle[0])
 		attend(state, "not redundant: no other node that may run it is available");
 }

@@ -39,6 +39,7 @@ struct guest_state {
 	bool placed; /* it is active on NODE, and only there */
 	bool pending; /* an action other than a monitor runs on one of its resources */
 	bool failed; /* one of them has failed, and has not been recovered */
+	bool refused; /* a start has failed because its memory does not match its disk */
 	bool unmanaged;
 	bool disabled; /* target-role is Stopped */
 	bool missing; /* it should be running, but is stopped */

@@ -12,9 +12,6 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
-/* One discard is not enough, because Pacemaker's retries leave checkpoints on every node. */
-#define DISCARD_HINT "see \"Memory that is refused\" in doc/howto/recover.md"
-
 /* Step 2 of a claim. */
 static int advance_epoch(const struct owner_store *store, const struct owner_guest *guest,
 			 uint64_t epoch, const char *nonce, struct ferry_error *err)
@@ -122,7 +119,7 @@ static int check_node(const struct owner_store *store, const struct owner_guest 
 		trace_event("nonce-revoked", "%s", guest->name);
 	return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 			 "%s (%s): migrated outside Ferry from %s, where it may have run "
-			 "since; " DISCARD_HINT,
+			 "since; " OWNER_REFUSED_HINT,
 			 guest->name, guest->state_name, owner->node);
 }
 
@@ -257,7 +254,7 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 		if (owner->epoch >= guest->meta.epoch)
 			return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 					 "%s: its memory and its disk have diverged in epoch "
-					 "%" PRIu64 ", so it stays paused; " DISCARD_HINT,
+					 "%" PRIu64 ", so it stays paused; " OWNER_REFUSED_HINT,
 					 guest->name, guest->meta.epoch);
 		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 				 "%s: the disk (epoch %" PRIu64 ") is older than the memory "

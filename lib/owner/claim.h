@@ -21,6 +21,9 @@
 #include "lib/owner/store.h"
 #include "lib/owner/verdict.h"
 
+/* One discard is not enough, because Pacemaker's retries leave checkpoints on every node. */
+#define OWNER_REFUSED_HINT "see \"Memory that is refused\" in doc/howto/recover.md"
+
 /* A snapshot of the local instance. Take a new one for each call. */
 struct owner_guest {
 	const struct owner_guest_ops *ops;

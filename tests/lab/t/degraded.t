@@ -48,7 +48,7 @@ ok "the degradation attribute is cleared automatically" \
 on "$at" 'virsh -q suspend vm1'
 ok "a guest that its user has paused reports 190, and how to resume it" \
 	wait_until "the degraded result" 60 reported vm1_monitor_ "$at" 190 \
-	'paused by its user; run: virsh resume [^ ]*vm1'
+	'paused by its user, until: virsh resume [^ ]*vm1'
 none "the paused guest has no fail count" fail_counts
 is "the monitor leaves the guest paused" "$(on "$at" 'virsh domstate vm1' | head -n 1)" paused
 on node3 "crm resource migrate vm1 $peer" >/dev/null 2>&1
