@@ -73,4 +73,27 @@ since=$(now_ms)
 ok "the next migration works" migrate_vm "$(peer_of "$at")"
 witness_ticks r0 5
 ok "the migration was live: $(witness_since r0 "$since")" witness_since r0 "$since"
+
+# The memory gets a nonce that the disk never had, as on the losing side of a split brain.
+ssh_up || bail_out "ssh does not work"
+wait_cluster_idle
+at=$(locate_resource vm1)
+nonce=$(witness_now r0 | cut -d' ' -f1)
+mark=$(on "$at" 'virsh -q metadata vm1 urn:ferry:mark:1' |
+	sed 's/nonce="[0-9a-f]*"/nonce="0123456789abcdef0123456789abcdef"/')
+admin 'crm resource stop gate-vm1' >/dev/null 2>&1 && wait_cluster_idle
+on "$at" "virsh -q metadata vm1 urn:ferry:mark:1 --live --key ferry \
+	--set '$(echo "$mark" | sed s/running/held/)'"
+admin 'crm resource start gate-vm1' >/dev/null 2>&1
+wait_until "the refusal" 120 prints gate-vm1 failures && wait_cluster_idle
+ferry "$at" status
+expect_result "refused memory: ferry status names the way out" 0 "cannot run with its memory"
+ok "refused memory: it is neither redundant, nor a case for ferry recover" status_is vm1 \
+	'.redundancy != "redundant" and (.attention | map(test("ferry recover")) | any | not)'
+admin 'crm --wait resource stop vm1' >/dev/null 2>&1
+for node in node1 node2; do
+	ok "refused memory: it is discarded on $node" on $node 'ferry-vm discard --domain vm1 --yes'
+done
+admin 'crm resource cleanup gate-vm1; crm resource cleanup vm1; crm resource start vm1' >/dev/null
+ok "refused memory: then the guest boots" wait_until "that" 120 witness_rebooted r0 "$nonce"
 test_end

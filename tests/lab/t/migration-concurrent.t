@@ -46,6 +46,27 @@ none "nothing has failed" failures
 
 on node3 "crm_resource -r vm1 -d migration_bandwidth; crm_standby -N $a -D -q" >/dev/null
 ok "$a has good replicas again" wait_until "UpToDate replicas" 120 all_redundant
+
+# All migrations fail, because their port is in use. So the guests leave by checkpoints.
+ssh_up || bail_out "ssh does not work"
+on "$a" 'setsid socat TCP-LISTEN:49999,fork /dev/null </dev/null >/dev/null 2>&1 &'
+for vm in vm1 vm2 vm3; do
+	admin "crm_resource -r $vm -p migration_retries -v 0
+		crm_resource -r $vm -p migration_port -v 49999" >/dev/null
+done
+wait_cluster_idle 120
+since=$(now_ms)
+on node3 "crm_standby -N $b -v on -q"
+ok "after failed migrations, all three reach $a" wait_until "all on $a" 300 all_on "$a"
+wait_cluster_idle 120
+is "each was restored once" "$(timeline "$since" | grep -c "$a .* restored vm")" 3
+for res in r0 r1 r2; do
+	witness_ticks $res 5
+	ok "$res has kept its memory" witness_since $res "$since"
+done
+on node3 "crm_standby -N $b -D -q" >/dev/null
+wait_until "UpToDate replicas" 120 all_redundant
+
 for vm in vm2 vm3; do ok "$vm can be deleted" ferry_down $vm; done
 witness_unwatch
 witness_watch r0
