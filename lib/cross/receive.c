@@ -57,16 +57,14 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 	return r;
 }
 
-/* libvirt does not log a resume, so a copy that was stopped after its arrival may have run. */
+/* Only its QEMU can prove that a copy has not written: neither a resume nor a crash is logged. */
 static bool may_have_new_data(const struct cross_end *end)
 {
 	const struct cross_record *record = &end->record;
 
 	if (record->since_ms <= 0 || record->conv.ndisks == 0)
 		return false;
-	if (is_ours(end))
-		return qmp_may_have_written(end->guest.dom);
-	return qemu_log_changed(record->conv.domain, record->since_ms);
+	return !is_ours(end) || qmp_may_have_written(end->guest.dom);
 }
 
 static int clean_up(struct cross_end *end, struct ferry_error *err)
@@ -86,13 +84,6 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 				 "%s belongs to %s, but may have run here since it arrived; save "
 				 "any new data, and run on %s: ferry recover %s --discard",
 				 domain, end->record.host, g_get_host_name(), domain);
-	/* A second attempt must not take what follows for the administrator's doing. */
-	if (end->record.since_ms > 0) {
-		end->record.since_ms = 0;
-		r = cross_end_write(end, CROSS_ABORTED, err);
-		if (r < 0)
-			return r;
-	}
 	/* First, so that libvirt deletes the TPM state. */
 	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0 &&
 	    (virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
@@ -100,6 +91,13 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 	if (is_ours(end) &&
 	    guest_destroy(end->guest.dom, &end->guest.info, end->opts->deadline, err) < 0)
 		return -EIO;
+	/* Nobody can resume it any more, and a second attempt could not ask its QEMU. */
+	if (end->record.since_ms > 0) {
+		end->record.since_ms = 0;
+		r = cross_end_write(end, CROSS_ABORTED, err);
+		if (r < 0)
+			return r;
+	}
 	if (end->record.new_nvram[0])
 		r = image_delete(end->record.new_nvram, end->record.id, err);
 	return r < 0 ? r : cross_delete_storage(end, err);

@@ -164,6 +164,9 @@ on2 virsh qemu-monitor-command vm1 --hmp \
 gives "a paused copy that has written is kept" 1 "recover vm1 --discard" ferry2 recover vm1
 on2 virsh -q destroy vm1 >/dev/null
 gives "so is one that has been stopped" 1 "recover vm1 --discard" ferry2 recover vm1
+on2 touch -d @0 /var/log/libvirt/qemu/vm1.log
+gives "and one whose host has crashed, which logs nothing" 1 "recover vm1 --discard" \
+	ferry2 recover vm1
 gives "the advised command deletes it" 0 "is undone" ferry2 recover vm1 --discard
 
 jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"

@@ -104,7 +104,14 @@ run_case() {
 	# From either side in turn; one call finishes both.
 	turn=$((1 - ${turn:-0}))
 	if [ $turn = 0 ]; then recover "$from" "$to"; else recover "$to" "$from"; fi
-	is "$name: ferry recover" $? 0
+	rc=$?
+	# After its host's crash, nothing proves that nobody has resumed a copy that had arrived.
+	case $4:$2:$rc:$output in
+	target-crash:arrived:1:*"may have run here"* | target-crash:sent:1:*"may have run here"*)
+		ferry "$to" recover vm1 --discard
+		;;
+	esac
+	is "$name: ferry recover" "$rc" 0
 	none "$name: ... leaves nothing unfinished" unfinished_on "$from $to"
 	wait_until "the guest" 180 prints . running_on
 	at=$(running_on)
