@@ -266,6 +266,9 @@ static int activate(struct container *ct, bool migrating, struct ferry_error *er
 	r = make_directories(ct->opts, err);
 	if (r < 0)
 		return r;
+	r = container_claim_store(ct, err);
+	if (r < 0)
+		return r;
 	r = container_is_active(ct) ? container_adopt(ct, err) : create(ct, migrating, err);
 	if (r < 0)
 		return r;
@@ -480,6 +483,9 @@ static int discard(struct container *ct, struct ferry_error *err)
 
 	if (container_is_active(ct))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "it is running; stop it first");
+	r = container_claim_store(ct, err);
+	if (r < 0)
+		return r;
 	r = shut_down(ct, err);
 	return r < 0 ? r : container_expire(ct, INT64_MAX, err);
 }

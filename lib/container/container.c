@@ -10,6 +10,8 @@
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
 #include "lib/container/network.h"
+#include "lib/owner/cib.h"
+#include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/json.h"
 #include "lib/util/log.h"
@@ -335,6 +337,58 @@ struct owner_store container_owner_store(struct container *ct)
 	};
 }
 
+/* What tells this cluster from others without its CIB. The caller frees the result. */
+static char *get_cluster_digest(void)
+{
+	static const char *const files[] = { "/etc/corosync/authkey",
+					     "/etc/corosync/corosync.conf" };
+	g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+
+	for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
+		g_autofree char *data = NULL;
+		gsize len;
+
+		if (g_file_get_contents(files[i], &data, &len, NULL))
+			g_checksum_update(sum, (const guchar *)data, (gssize)len);
+	}
+	return g_strdup(g_checksum_get_string(sum));
+}
+
+static int claim_store(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct container *ct = arg;
+	g_autofree char *path =
+		g_strdup_printf("%s/.%s.ferry-cluster", ct->opts->store, ct->opts->name);
+	g_autofree char *digest = get_cluster_digest(), *last = NULL;
+	const bool is_free = access(ct->shared.file, F_OK) < 0 && errno == ENOENT;
+	bool found = false;
+	struct owner_record owner;
+	int r;
+
+	(void)reply;
+	if (io_read_file(path, strlen(digest) + 1, &last, NULL) == 0 && strcmp(last, digest) == 0)
+		return 0;
+	r = is_free ? 0 : owner_cib_read(ct->uuid, ct->deadline, &found, &owner, err);
+	if (r < 0)
+		return r;
+	if (!is_free && !(found && owner.has_sidecar))
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "checkpoint_store has a container of this name that is not known "
+				 "to be this cluster's; set another name or store, or if it is the "
+				 "same container, delete %s",
+				 ct->shared.file);
+	/* A full disk must not prevent a start. This is needed only if the CIB loses its record. */
+	io_replace_file(path, digest, strlen(digest), 0600);
+	return 0;
+}
+
+int container_claim_store(struct container *ct, struct ferry_error *err)
+{
+	if (container_store_is_local(ct->opts))
+		return 0;
+	return bounded("checking checkpoint_store", claim_store, ct, NULL, 0, ct->deadline, err);
+}
+
 /* ---- struct owner_guest_ops ---- */
 
 static int make_empty_dir(const char *dir, struct ferry_error *err)
@@ -554,6 +608,8 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	ct->state.dumped = false;
 	note_process(ct);
 	r = container_write_state(ct, err);
+	if (r == 0)
+		r = container_claim_store(ct, err);
 	if (r < 0)
 		return r;
 	guest = get_guest(ct);
@@ -564,10 +620,12 @@ int container_note_namesake(struct container *ct, struct ferry_error *err)
 {
 	const struct owner_store store = container_owner_store(ct);
 	const struct owner_guest guest = get_guest(ct);
+	int r;
 
 	if (!ct->info.name_taken || !ct->info.may_have_written)
 		return 0;
-	return owner_revoke_saved(&store, &guest, err);
+	r = container_claim_store(ct, err);
+	return r < 0 ? r : owner_revoke_saved(&store, &guest, err);
 }
 
 int container_hold(struct container *ct, bool incremental, struct ferry_error *err)

@@ -128,6 +128,12 @@ int container_init(struct container *ct, const struct container_opts *opts,
 void container_clear(struct container *ct);
 #define container_auto ferry_cleanup(container_clear)
 
+/*
+ * A name in a store belongs to the cluster that has used it first; -EEXIST if that may be another.
+ * Call this before changing the sidecar file or deleting a checkpoint.
+ */
+int container_claim_store(struct container *ct, struct ferry_error *err);
+
 /* Read CT->state again, after another process has changed it. */
 int container_read_state(struct container *ct, struct ferry_error *err);
 

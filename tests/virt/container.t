@@ -93,6 +93,30 @@ is "a namesake without mounts leaves the checkpoint valid" "$(after_namesake sta
 is "a start that finds one with mounts makes it stale" "$(after_namesake start -v /srv:/data)" 0
 is "so does a probe" "$(after_namesake probe -v /srv:/data)" 0
 
+# Another cluster has no owner record, and another configuration.
+store=/var/lib/ferry/shared
+shared=checkpoint_store=$store
+record="//template[starts-with(@id,'ferry-stamp-')]"
+agent start $shared && agent stop $shared
+before=$(cksum $store/*)
+cibadmin -Q --xpath "$record" >"$tmp/record.xml" && cibadmin -D --xpath "$record"
+echo '# another' >>/etc/corosync/corosync.conf
+returns "another cluster's namesake does not start on the same store" 5 start $shared
+expect_output "it says why" "set another name or store" "delete $store/redis.ferry-stamp"
+podman run -d --name=redis --network none redis
+returns "one that runs already is stopped" 0 stop $shared
+check "it cannot discard the checkpoint" \
+	not "$builddir/ferry-container" discard --name redis --checkpoint-store $store --yes
+is "the store is unchanged" "$(cksum $store/*)" "$before"
+cibadmin -C -o resources -x "$tmp/record.xml"
+changes >/dev/null
+returns "its own cluster starts it, even with a new configuration" 0 start $shared on_stale=fail
+check "from its checkpoint" grep '^container restore' /run/runtime/calls
+crash
+cibadmin -D --xpath "$record"
+returns "and even if the CIB has lost its record" 0 start $shared
+agent stop stop_mode=destroy
+
 # survives CALL [PARAMETER=VALUE]...: a stop in which that call is killed once
 survives() {
 	call=$1
