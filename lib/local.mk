@@ -427,6 +427,27 @@ libferry_a_SOURCES += \
 	lib/agent/vm_xml.h
 
 libferry_a_SOURCES += \
+	lib/node/agent.c \
+	lib/node/agent.h \
+	lib/node/call.c \
+	lib/node/call.h \
+	lib/node/call_priv.h \
+	lib/node/certificate.c \
+	lib/node/certificate.h \
+	lib/node/drbd_secret.c \
+	lib/node/drbd_secret.h \
+	lib/node/libvirt_conf.c \
+	lib/node/libvirt_conf.h \
+	lib/node/session.c \
+	lib/node/session.h \
+	lib/node/setup.c \
+	lib/node/setup.h \
+	lib/node/sharing.c \
+	lib/node/sharing.h \
+	lib/node/tls.c \
+	lib/node/tls.h
+
+libferry_a_SOURCES += \
 	lib/colo/actions.c \
 	lib/colo/actions.h \
 	lib/colo/colo.c \
@@ -449,27 +470,6 @@ libferry_a_SOURCES += \
 	lib/colo/supervisor.c \
 	lib/colo/supervisor.h \
 	lib/colo/supervisor_priv.h
-
-libferry_a_SOURCES += \
-	lib/node/agent.c \
-	lib/node/agent.h \
-	lib/node/call.c \
-	lib/node/call.h \
-	lib/node/call_priv.h \
-	lib/node/certificate.c \
-	lib/node/certificate.h \
-	lib/node/drbd_secret.c \
-	lib/node/drbd_secret.h \
-	lib/node/libvirt_conf.c \
-	lib/node/libvirt_conf.h \
-	lib/node/session.c \
-	lib/node/session.h \
-	lib/node/setup.c \
-	lib/node/setup.h \
-	lib/node/sharing.c \
-	lib/node/sharing.h \
-	lib/node/tls.c \
-	lib/node/tls.h
 
 libferry_a_SOURCES += \
 	lib/resources/format.c \

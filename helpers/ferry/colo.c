@@ -18,22 +18,6 @@
 #define COLO_XPATH "resources/clone/primitive[@provider='ferry'][@type='colo']"
 #define MEMBERS_XPATH "nodes/node[not(@type='remote')]"
 
-/* A synchronization would overwrite the disk that it reads. OFFERS are from sharing_begin(). */
-static int check_not_shared(struct json_object *offers, struct ferry_error *err)
-{
-	for (size_t i = 0; i < json_array_length(offers); i++) {
-		struct json_object *offer = json_object_array_get_idx(offers, i);
-
-		if (sharing_check(offer) == SHARING_PROVED)
-			return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-					 "disk %s: %s is the same disk on both nodes, and COLO "
-					 "needs one on each; move it to local storage",
-					 json_get_string(offer, "target"),
-					 json_get_string(offer, "path"));
-	}
-	return 0;
-}
-
 static int check_node(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -58,9 +42,9 @@ static int check_node(struct json_object *args, struct json_object *reply,
 	    json_read_string(args, "peer", name_valid, peer, sizeof peer, err) < 0)
 		return -EINVAL;
 	colo_check_host(&opts, xml, deadline, &version, &findings);
-	if (json_get_bool(args, "secondary") && domxml_new(xml, strlen(xml), &def, NULL) == 0 &&
-	    check_not_shared(json_object_object_get(args, "disks"), findings_next(&findings)) == 0)
-		colo_images_check(&opts, def, deadline, findings_next(&findings));
+	if (json_get_bool(args, "secondary") && domxml_new(xml, strlen(xml), &def, NULL) == 0)
+		colo_images_check(&opts, def, json_object_object_get(args, "disks"), deadline,
+				  findings_next(&findings));
 	json_add(reply, "qemu", json_object_new_uint64(version));
 	return findings_report(&findings, err);
 }

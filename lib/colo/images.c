@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "lib/colo/host.h"
+#include "lib/node/sharing.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -102,6 +103,8 @@ struct proof {
 	struct json_object *images; /* IDs by path, if they were recorded for this guest */
 	const struct domxml *config; /* or else a definition whose disks are the guest's */
 	struct json_object *discarded; /* IDs by path, which the administrator has given up */
+	bool given_up; /* whatever is at the paths, unless it is the primary's disk too */
+	struct json_object *offers; /* the primary's, from sharing_begin() */
 };
 
 static bool is_proved(const struct proof *proof, const struct domxml_disk *disk, const char *path,
@@ -118,35 +121,69 @@ static bool is_proved(const struct proof *proof, const struct domxml_disk *disk,
 	       strcmp(json_get_string(proof->discarded, path), id) == 0;
 }
 
-static int check_disk(const struct colo_opts *opts, const struct proof *proof,
-		      const struct domxml_disk *disk, const char *path,
-		      struct ferry_deadline deadline, struct ferry_error *err)
+static enum sharing get_sharing(const struct proof *proof, const struct domxml_disk *disk)
+{
+	for (size_t i = 0; i < json_array_length(proof->offers); i++) {
+		struct json_object *offer = json_object_array_get_idx(proof->offers, i);
+
+		if (strcmp(json_get_string(offer, "target"), disk->target) == 0)
+			return sharing_check(offer);
+	}
+	return SHARING_UNKNOWN;
+}
+
+/* NULL if the disk is empty. The caller frees the result. */
+static char *describe_data(const struct domxml_disk *disk, const char *path,
+			   struct ferry_deadline deadline)
 {
 	const char *const compare[] = { "qemu-img", "compare", "-q", "-f",	  disk->format,
 					"-F",	    "raw",     path, EMPTY_IMAGE, NULL };
 	ferry_cleanup(run_result_clear) struct run_result result = { 0 };
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int r = run(compare, NULL, deadline, &result, &cause);
+
+	if (r == 0 && result.status == 0)
+		return NULL;
+	if (r == 0 && result.status == 1)
+		return g_strdup("has data");
+	return g_strdup_printf("may have data (%s)", r < 0 ? cause.text : result.err);
+}
+
+static int check_disk(const struct colo_opts *opts, const struct proof *proof,
+		      const struct domxml_disk *disk, const char *path,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const enum sharing sharing = get_sharing(proof, disk);
 	g_autofree char *id = NULL, *problem = NULL, *quoted = g_shell_quote(path);
 	int r = get_id(path, &id);
 
+	/* A synchronization would overwrite the disk that it reads. */
+	if (sharing == SHARING_PROVED)
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s is the same disk on both nodes, and COLO needs one on each; "
+				 "move it to local storage",
+				 path);
 	if (r == -ENOENT)
 		return 0;
 	if (r < 0)
 		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s", path, strerror(-r));
 	if (is_proved(proof, disk, path, id))
 		return 0;
-	r = run(compare, NULL, deadline, &result, &cause);
-	if (r == 0 && result.status == 0)
+	if (!proof->given_up)
+		problem = describe_data(disk, path, deadline);
+	if (problem)
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "%s %s, and is not known to be this guest's; to have it "
+				 "overwritten "
+				 "unless the nodes share it, run on that node: "
+				 "ferry-colo discard %s --disk %s --yes",
+				 path, problem, opts->domain, quoted);
+	if (sharing == SHARING_DISPROVED)
 		return 0;
-	if (r == 0 && result.status == 1)
-		problem = g_strdup("has data");
-	else
-		problem = g_strdup_printf("may have data (%s)", r < 0 ? cause.text : result.err);
-	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
-			 "%s %s, and is not known to be this guest's; to have it overwritten "
-			 "unless the nodes share it, run on that node: "
-			 "ferry-colo discard %s --disk %s --yes",
-			 path, problem, opts->domain, quoted);
+	return error_set(err, OCF_ERR_INSTALLED, ENODATA,
+			 "%s may be the same disk on both nodes; if each has its own, run on that "
+			 "node: ferry-colo discard %s --disk %s --assume-local --yes",
+			 path, opts->domain, quoted);
 }
 
 /* After a takeover, this node would boot that guest instead, or take its QEMU for this one's. */
@@ -171,12 +208,13 @@ static int check_nvram(const struct domxml *def, struct ferry_error *err)
 }
 
 int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
-		      struct ferry_deadline deadline, struct ferry_error *err)
+		      struct json_object *offers, struct ferry_deadline deadline,
+		      struct ferry_error *err)
 {
 	json_auto struct json_object *record = NULL;
 	g_autofree struct domxml *config = NULL;
 	g_autofree char *xml = NULL;
-	struct proof proof = { 0 };
+	struct proof proof = { .offers = offers };
 	enum colo_disk state;
 	int r = read_record(opts->domain, &record, err);
 
@@ -184,19 +222,18 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		return r;
 	if (opts->config)
 		colo_config_load(opts, &xml, &config, NULL);
-	if (json_get_bool(record, "given_up"))
-		return check_config(opts, config, def, err);
+	proof.given_up = json_get_bool(record, "given_up");
 	proof.discarded = json_object_object_get(record, "discarded");
 	/* If this node's XML has no UUID, the other node may have booted the guest with any. */
 	if (strcmp(json_get_string(record, "uuid"), def->uuid) == 0 || (config && !config->uuid[0]))
 		proof.images = json_object_object_get(record, "images");
 	/* After a claim, and from earlier releases, only the state of the disks is recorded. */
-	if (!json_object_object_get(record, "images") &&
+	if (!proof.given_up && !json_object_object_get(record, "images") &&
 	    colo_disk_read(opts->domain, &state, NULL) == 0 && state != COLO_DISK_UNKNOWN)
 		proof.config = config;
-	if (!proof.images && !proof.config) {
+	if (proof.given_up || (!proof.images && !proof.config)) {
 		r = check_config(opts, config, def, err);
-		if (r == 0)
+		if (r == 0 && !proof.given_up)
 			r = check_nvram(def, err);
 		if (r < 0)
 			return r;
@@ -265,8 +302,13 @@ char *colo_images_uuid(const char *domain)
 
 int colo_images_give_up(const char *domain, struct ferry_error *err)
 {
-	json_auto struct json_object *record = new_record();
+	json_auto struct json_object *record = NULL;
 
+	/* The recorded disks are still known not to be shared. A damaged record is replaced. */
+	if (read_record(domain, &record, NULL) < 0 || !record) {
+		json_object_put(record);
+		record = new_record();
+	}
 	json_add(record, "given_up", json_object_new_boolean(true));
 	return statefile_write_json(&images_file, domain, record, err);
 }

@@ -13,9 +13,13 @@
  * OCF_ERR_INSTALLED unless each replicated disk of DEF is missing, empty, or recorded for that
  * guest. OPTS->config is NULL if the guest is only about to be configured.
  * A node that has not had the guest must not have its NVRAM file either, or another guest's XML.
+ *
+ * OFFERS is the primary's array of sharing_begin(), or NULL. A shared disk is OCF_ERR_CONFIGURED,
+ * and one that exists but is not recorded needs proof that it is not shared.
  */
 int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
-		      struct ferry_deadline deadline, struct ferry_error *err);
+		      struct json_object *offers, struct ferry_deadline deadline,
+		      struct ferry_error *err);
 
 /* Record the replicated disks of DEF as that guest's. A failure is logged. */
 void colo_images_record(const struct colo_opts *opts, const struct domxml *def,
@@ -24,7 +28,7 @@ void colo_images_record(const struct colo_opts *opts, const struct domxml *def,
 /* The recorded UUID, or NULL. The caller frees it. */
 char *colo_images_uuid(const char *domain);
 
-/* Let the next synchronization overwrite whatever is at the guest's paths. */
+/* Let the next synchronization overwrite whatever is at the guest's paths, unless it is shared. */
 int colo_images_give_up(const char *domain, struct ferry_error *err);
 
 /* Likewise, but only the file or device that is at PATH now. */

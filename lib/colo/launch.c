@@ -11,6 +11,7 @@
 
 #include "lib/colo/host.h"
 #include "lib/colo/images.h"
+#include "lib/node/sharing.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -19,6 +20,7 @@
 #include "lib/util/run.h"
 
 #define DESCRIBE_TIMEOUT_MS 30000
+#define WITHDRAW_TIMEOUT_MS 5000
 
 struct launch {
 	const struct colo_opts *opts;
@@ -28,6 +30,7 @@ struct launch {
 
 struct description {
 	char xml[COLO_XML_MAX];
+	char sharing[COLO_SHARING_SIZE];
 	struct colo_devices devices;
 };
 
@@ -163,11 +166,19 @@ static int create_config(const char *path, const char *xml, struct ferry_error *
 	return 0;
 }
 
+/* NULL if there is none. The caller releases the result. */
+static struct json_object *read_sharing(const struct colo_offer *offer)
+{
+	return json_read_object(offer->sharing, strlen(offer->sharing), NULL);
+}
+
 static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct launch *launch = arg;
 	const struct colo_opts *opts = launch->opts;
 	const char *xml = launch->offer->xml;
+	json_auto struct json_object *sharing = read_sharing(launch->offer);
+	struct json_object *offers = json_object_object_get(sharing, "disks");
 	g_autofree struct domxml *def = NULL;
 	uint64_t version;
 
@@ -180,7 +191,7 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	    colo_check_qemu(xml, launch->deadline, &version, err) < 0 ||
 	    colo_check_same_qemu(version, launch->offer->qemu_version, opts->peer, err) < 0 ||
 	    colo_check_memory(def, true, err) < 0 ||
-	    colo_images_check(opts, def, launch->deadline, err) < 0 ||
+	    colo_images_check(opts, def, offers, launch->deadline, err) < 0 ||
 	    create_config(opts->config, xml, err) < 0 || create_images(launch, def, err) < 0)
 		return -EINVAL;
 	colo_images_record(opts, def, launch->deadline);
@@ -205,6 +216,21 @@ int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer 
 		       launch.deadline, err);
 }
 
+static int begin_sharing(struct description *description, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+	json_auto struct json_object *sharing = json_object_new_object();
+	int r;
+
+	json_add_string(args, "xml", description->xml);
+	r = sharing_op_begin.run(args, sharing, deadline, err);
+	if (r == 0)
+		g_strlcpy(description->sharing, json_object_to_json_string(sharing),
+			  COLO_SHARING_SIZE);
+	return r;
+}
+
 static int describe(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct launch *launch = arg;
@@ -213,6 +239,7 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	virt_autodom struct virt_dom *dom = NULL;
 	g_autofree char *xml = NULL, *derived = NULL;
 	g_autofree struct domxml *def = NULL;
+	int r;
 
 	if (virt_open(launch->opts->hypervisor, &conn, err) < 0 ||
 	    virt_lookup(conn, launch->opts->domain, &dom, err) < 0)
@@ -227,10 +254,11 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	if (g_strlcpy(description->xml, derived, COLO_XML_MAX) >= COLO_XML_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG, "the domain XML exceeds %d KiB",
 				 COLO_XML_MAX / 1024);
-	return get_devices(dom, &description->devices, err);
+	r = get_devices(dom, &description->devices, err);
+	return r < 0 ? r : begin_sharing(description, launch->deadline, err);
 }
 
-int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
+int colo_describe(const struct colo_opts *opts, struct colo_offer *offer,
 		  struct colo_devices *ret_devices, struct ferry_error *err)
 {
 	struct launch launch = { opts, NULL, deadline_in(DESCRIBE_TIMEOUT_MS) };
@@ -240,9 +268,28 @@ int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
 
 	if (r < 0)
 		return r;
-	g_strlcpy(ret_xml, description->xml, COLO_XML_MAX);
+	g_strlcpy(offer->xml, description->xml, sizeof offer->xml);
+	g_strlcpy(offer->sharing, description->sharing, sizeof offer->sharing);
 	*ret_devices = description->devices;
 	return 0;
+}
+
+static int withdraw(void *offer, void *reply, struct ferry_error *err)
+{
+	json_auto struct json_object *sharing = read_sharing(offer);
+
+	(void)reply;
+	return sharing_op_end.run(sharing, NULL, deadline_never(), err);
+}
+
+void colo_withdraw(struct colo_offer *offer)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (offer->sharing[0] && bounded("deleting the markers beside the images", withdraw, offer,
+					 NULL, 0, deadline_in(WITHDRAW_TIMEOUT_MS), &err) < 0)
+		log_warning("%s", err.text);
+	offer->sharing[0] = '\0';
 }
 
 /* On a node that has never had the guest's disks, the config file may be another guest's too. */

@@ -21,11 +21,14 @@ int colo_launch_secondary(const struct colo_opts *opts, const struct colo_offer 
 			  struct colo_status *status, struct ferry_error *err);
 
 /*
- * Get the XML of the running guest, as it is offered, and its devices' aliases. Its disks are
+ * Fill in OFFER's xml and sharing for the running guest, and its devices' aliases. Its disks are
  * recorded, because from then on the peer may take over and synchronize them.
  */
-int colo_describe(const struct colo_opts *opts, char ret_xml[COLO_XML_MAX],
+int colo_describe(const struct colo_opts *opts, struct colo_offer *offer,
 		  struct colo_devices *ret_devices, struct ferry_error *err);
+
+/* Delete the files that colo_describe() has created beside the images, if any. */
+void colo_withdraw(struct colo_offer *offer);
 
 /*
  * Find the guest's QEMU, as virt_find_instance() does. The name is not enough: it must be the one

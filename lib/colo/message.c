@@ -170,6 +170,7 @@ struct json_object *colo_message_format(const struct colo_message *message,
 		return obj;
 
 	json_add_string(obj, "xml", offer->xml);
+	json_add_string(obj, "sharing", offer->sharing);
 	add_u64(obj, "qemu", offer->qemu_version);
 	disks = add_array(obj, "disks");
 	for (unsigned int i = 0; i < offer->ndisks; i++)
@@ -181,6 +182,7 @@ static int parse_offer(struct json_object *obj, struct colo_offer *offer, struct
 {
 	struct json_object *disks;
 
+	g_strlcpy(offer->sharing, json_get_string(obj, "sharing"), sizeof offer->sharing);
 	if (READ_STRING(obj, "xml", any_text, offer->xml) < 0 ||
 	    json_read_u64(obj, "qemu", UINT32_MAX, &offer->qemu_version, err) < 0 ||
 	    read_array(obj, "disks", COLO_MAX_DISKS, &disks, &offer->ndisks, err) < 0)

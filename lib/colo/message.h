@@ -14,6 +14,7 @@
 
 #define COLO_FORMAT 1
 #define COLO_PROBLEM_SIZE 768
+#define COLO_SHARING_SIZE 32768
 
 struct colo_message {
 	char node[NAME_SIZE];
@@ -31,6 +32,7 @@ struct colo_offer {
 	uint64_t qemu_version; /* major * 1000000 + minor * 1000 + micro */
 	unsigned int ndisks;
 	uint64_t sizes[COLO_MAX_DISKS]; /* bytes */
+	char sharing[COLO_SHARING_SIZE]; /* the reply of sharing_op_begin as text; may be "" */
 };
 
 /* The supervisor's memory, from which its successor continues. */

@@ -208,7 +208,7 @@ static int prepare_offer(struct supervisor *sv, struct ferry_error *err)
 				 "the guest is paused, and COLO would resume it; see virsh "
 				 "domstate --reason");
 	if (begin_session(sv, err) < 0 ||
-	    colo_describe(sv->opts, sv->offer.xml, &status->devices, err) < 0 ||
+	    colo_describe(sv->opts, &sv->offer, &status->devices, err) < 0 ||
 	    colo_qemu_inspect(&sv->qemu, &sv->offer.qemu_version, err) < 0 ||
 	    nonce_generate(status->self.member.session, err) < 0)
 		return -EIO;

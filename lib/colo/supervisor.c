@@ -12,6 +12,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/cpg.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/colo/launch.h"
 #include "lib/colo/supervisor_priv.h"
 #include "lib/fence/cib.h"
 #include "lib/util/log.h"
@@ -460,6 +461,8 @@ static void reconcile(void *arg)
 	else
 		delay_ms = supervisor_step(sv, decision);
 	supervisor_publish(sv);
+	if (sv->status.self.member.phase != COLO_OFFERING)
+		colo_withdraw(&sv->offer);
 
 	if (decision.step == COLO_EXIT) {
 		if (may_exit(sv))

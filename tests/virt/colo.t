@@ -136,9 +136,26 @@ head -c 4M /dev/zero >$image
 accepted "an empty image"
 
 new_node
+truncate -s 4M $image
+step receive-blind "$xml"
+expect_output "refused: an empty disk that may be shared" "may be the same disk on both nodes"
+fill
+echo "$xml" >/etc/ferry/vm1.xml
+colo discard vm1 --yes
+step receive-blind "$xml"
+expect_output "refused: even once all are given up" "--assume-local --yes"
+colo discard vm1 --disk $image --assume-local --yes
+colo discard vm1 --yes
+step receive-blind "$xml"
+check "the administrator's word is taken, and kept" virsh -q destroy vm1
+
+new_node
 fill
 echo "$xml" | tee /etc/ferry/vm1.xml | create
 step offer
+step receive-own
+expect_output "refused: the primary's own disk" "$image is the same disk on both nodes"
+silent "no marker is left behind" "$(find /srv -name '*.ferry-*')"
 virsh -q destroy vm1 >/dev/null
 accepted "the disk of a former primary"
 

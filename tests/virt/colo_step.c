@@ -4,11 +4,36 @@
  *
  *	colo_step boot|offer|destroy
  *	colo_step receive XML		for a primary with one disk of 4 MiB
+ *	colo_step receive-blind XML	likewise, without evidence that the disk is not shared
+ *	colo_step receive-own		for the guest on this node, and so with the same disk
  */
 #include <glib.h>
 #include <stdio.h>
 
 #include "lib/colo/launch.h"
+#include "lib/node/sharing.h"
+
+/* A marker that has been deleted looks like one on another node's disk. */
+static void pretend_unshared(struct colo_offer *offer)
+{
+	json_auto struct json_object *args = json_object_new_object(), *sharing = NULL;
+
+	json_add_string(args, "xml", offer->xml);
+	node_call(NULL, &sharing_op_begin, args, deadline_never(), &sharing, NULL);
+	g_strlcpy(offer->sharing, json_object_to_json_string(sharing), sizeof offer->sharing);
+	node_call(NULL, &sharing_op_end, sharing, deadline_never(), NULL, NULL);
+}
+
+static int receive(const struct colo_opts *opts, const struct colo_offer *offer,
+		   struct ferry_error *err)
+{
+	static struct colo_status status = { .peer.member.phase = COLO_OFFERING };
+	static struct colo_offer received;
+	json_auto struct json_object *message = colo_message_format(&status.peer, offer);
+	const int r = colo_message_parse(message, &status.peer, &received, err);
+
+	return r < 0 ? r : colo_launch_secondary(opts, &received, &status, err);
+}
 
 static int run_step(char **argv, struct ferry_error *err)
 {
@@ -23,12 +48,20 @@ static int run_step(char **argv, struct ferry_error *err)
 
 	if (g_str_equal(argv[1], "boot"))
 		return colo_launch_primary(&opts, &status, err);
-	if (g_str_equal(argv[1], "offer"))
-		return colo_describe(&opts, offer.xml, &status.devices, err);
+	if (g_str_equal(argv[1], "offer") || g_str_equal(argv[1], "receive-own")) {
+		int r = colo_describe(&opts, &offer, &status.devices, err);
+
+		if (r == 0 && g_str_equal(argv[1], "receive-own"))
+			r = receive(&opts, &offer, err);
+		colo_withdraw(&offer);
+		return r;
+	}
 	if (g_str_equal(argv[1], "destroy"))
 		return colo_kill(&opts, deadline_in(60000), err);
 	g_strlcpy(offer.xml, argv[2], sizeof offer.xml);
-	return colo_launch_secondary(&opts, &offer, &status, err);
+	if (g_str_equal(argv[1], "receive"))
+		pretend_unshared(&offer);
+	return receive(&opts, &offer, err);
 }
 
 int main(int argc, char **argv)
