@@ -44,6 +44,12 @@ int copy_keep_definition(const struct conversion *conv, const struct subject *gu
 int refresh_definition(struct conversion *conv, const struct subject *guest,
 		       struct ferry_error *err);
 
+/*
+ * If libvirt has deleted the TPM state of the domain XML, as it does for a transient guest, install
+ * the replica's. The gate must be open.
+ */
+int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err);
+
 /* Make the owner record refuse every guest. A failure is logged. */
 void disown_replica(const struct conversion *conv);
 

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/image.h"
@@ -117,29 +118,46 @@ static int destroy(struct conversion *conv, struct subject *guest, struct ferry_
 	return r < 0 ? r : subject_load(guest, conv->domain, err);
 }
 
+int rescue_tpm_state(const char *resource, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	struct stat st;
+	int r = domxml_new(xml, strlen(xml), &def, err);
+
+	if (r < 0 || (stat(def->firmware.tpm, &st) == 0 && st.st_size > 0))
+		return r;
+	def->firmware.nvram[0] = '\0';
+	return firmware_install(resource, def->uuid, &def->firmware, err);
+}
+
 /*
  * Only QEMU reads every kind of image, so a stopped guest is created, and never resumed. Its
- * firmware state is on DRBD whenever a disk is.
+ * firmware state is on DRBD whenever a disk is. But until it has a resource it can only have run
+ * here, perhaps without a replicator, so that the local files are at least as new.
  */
 static int activate(struct conversion *conv, struct subject *guest, struct ferry_error *err)
 {
 	const bool on_drbd = conv->to_plain == (conversion_switched(conv) == 0);
+	const bool may_have_moved = on_drbd && conv->instance[0];
 	struct domxml_firmware files;
 	char uuid[UUID_SIZE];
 	int r;
 
 	/* An earlier run may have been killed before it installed that. */
-	if (on_drbd && is_only_for_copy(conv, guest) && destroy(conv, guest, err) < 0)
+	if (may_have_moved && is_only_for_copy(conv, guest) && destroy(conv, guest, err) < 0)
 		return -EIO;
 	if (is_active(guest))
 		return 0;
+	r = on_drbd ? rescue_tpm_state(conv->resource, conv->xml, err) : 0;
+	if (r < 0)
+		return r;
 	conv->created_paused = true;
 	if (journal_write(conv, err) < 0 || create_paused(conv, guest, err) < 0)
 		return -EIO;
 	trace_event("created-paused", "%s", conv->domain);
 	files = guest->def->firmware;
 	strcpy(uuid, guest->def->uuid);
-	r = on_drbd ? firmware_has_replica(conv->resource, uuid, &files, err) : 0;
+	r = may_have_moved ? firmware_has_replica(conv->resource, uuid, &files, err) : 0;
 	if (r <= 0)
 		return r;
 	if (destroy(conv, guest, err) < 0 ||
@@ -371,9 +389,8 @@ void disown_replica(const struct conversion *conv)
 static int retire_sources(const struct conversion *conv, const struct subject *guest,
 			  struct ferry_error *err)
 {
-	if (!conv->to_plain)
-		return undefine_guest(guest, err);
-	disown_replica(conv);
+	if (conv->to_plain)
+		disown_replica(conv);
 	return define(conv, guest, err);
 }
 
@@ -598,6 +615,29 @@ static int copy_remaining(struct conversion *conv, struct subject *guest,
 	}
 }
 
+/*
+ * libvirt deletes the TPM state when the QEMU of a guest without a definition exits. So the
+ * definition stays until the guest has stopped, or has its firmware replicator.
+ */
+static int drop_definition(const struct conversion *conv, struct subject *guest,
+			   struct ferry_error *err)
+{
+	int r = 0;
+
+	if (conv->to_plain || !guest->info.persistent)
+		return 0;
+	if (subject_load(guest, conv->domain, err) < 0 || copy_adopt(conv, guest, err) < 0 ||
+	    subject_load(guest, conv->domain, err) < 0)
+		return -EIO;
+	if (is_active(guest) && guest->info.state != VIRT_RUNNING)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is %s; resume it", conv->domain,
+				 virt_state_name(guest->info.state));
+	/* It may have stopped just before it got the replicator. */
+	if (guest->dom && !is_active(guest))
+		r = save_firmware(conv, guest, err);
+	return r < 0 ? r : undefine_guest(guest, err);
+}
+
 int copy_disks(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 	       struct ferry_error *err)
 {
@@ -607,10 +647,11 @@ int copy_disks(struct conversion *conv, struct subject *guest, const struct conv
 		return r;
 	for (unsigned int i = 0; conv->to_plain && i < conv->ndisks; i++)
 		image_keep(conv->disks[i].dest, conv->image_id);
-	if (!is_active(guest))
-		return 0;
-	return is_only_for_copy(conv, guest) ? destroy(conv, guest, err)
-					     : check_disks(conv, guest->def, err);
+	if (is_only_for_copy(conv, guest))
+		r = destroy(conv, guest, err);
+	else if (guest->dom && (is_active(guest) || !conv->to_plain))
+		r = check_disks(conv, guest->def, err);
+	return r < 0 ? r : drop_definition(conv, guest, err);
 }
 
 static int end_jobs(struct conversion *conv, struct subject *guest, struct ferry_error *err)

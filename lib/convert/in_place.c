@@ -552,20 +552,6 @@ static int has_left_device(const char *name, const struct drbd_conf *conf,
 	return r < 0 ? r : state == OWNER_VALID && owner.epoch > 0;
 }
 
-/* libvirt deletes that of a transient guest, so the old owner area may have the only copy. */
-static int rescue_tpm_state(const struct domxml *def, const struct drbd_conf *conf,
-			    struct ferry_deadline deadline, struct ferry_error *err)
-{
-	struct domxml_firmware files = def->firmware;
-	int r;
-
-	if (!files.tpm[0] || access(files.tpm, F_OK) == 0)
-		return 0;
-	files.nvram[0] = '\0';
-	r = gate_open(conf, deadline, err);
-	return r < 0 ? r : firmware_install(conf->resource, def->uuid, &files, err);
-}
-
 static int run_recheck(struct json_object *args, struct json_object *reply,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -592,7 +578,10 @@ static int run_recheck(struct json_object *args, struct json_object *reply,
 	if (r < 0)
 		return r;
 	json_add(reply, "needs_space", json_object_new_boolean(r == 0));
-	return r > 0 ? 0 : rescue_tpm_state(def, &conf, deadline, err);
+	if (r > 0)
+		return 0;
+	r = gate_open(&conf, deadline, err);
+	return r < 0 ? r : rescue_tpm_state(conf.resource, xml, err);
 }
 
 const struct node_op in_place_op_recheck = { "in-place-recheck", run_recheck };

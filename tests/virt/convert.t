@@ -175,4 +175,19 @@ virsh -q create "$config" >/dev/null
 recheck
 expect_output "one that was booted by hand gets new space for it" '"needs_space": true'
 
+# vm5 has been pivoted to its copy.
+truncate -s 1M "$tmp/copy"
+domain_xml vm5 "$tpm<disk><source file='$tmp/copy'/><target dev='vda'/></disk>" >"$tmp/vm5.xml"
+virsh -q "define $tmp/vm5.xml; start vm5" >/dev/null
+step run "$(journal vm5 ".step = 2 | .replica.kept = 0 | .disks[0].dest = \"$tmp/copy\"")" \
+	BEFORE_REGISTER="virsh -q destroy vm5; kill -KILL \$PPID"
+check "a switch is killed before the guest has a replicator, and the guest stops" not qemu_pid vm5
+check "libvirt still has its TPM state" \
+	test -s "/var/lib/libvirt/swtpm/$(domain_uuid vm5)/tpm2/tpm2-00.permall"
+virsh -q define "$tmp/vm5.xml" >/dev/null
+step abort "$(journal vm5 '.to_plain = true | .replica.kept = 0 | .disks = []')"
+is "an abort leaves it stopped" "$? $(state vm5)" "0 shut off"
+check "and does not replace that state with the older replica" \
+	not grep gate_firmware_read "$tmp/output"
+
 tap_end

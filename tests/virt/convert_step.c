@@ -4,7 +4,7 @@
  *
  * Runs a part of a conversion or an adoption with the real libvirt, but without DRBD, LVM or a
  * peer. JSON has the arguments of a node's operation, or a journal. Every program that would be run
- * is named on stdout, and answers with $OUTPUT. $BEFORE_RESTORE and $AFTER_RESTORE are shell
+ * is named on stdout, and answers with $OUTPUT. The variables that run_hook() is given are shell
  * commands.
  */
 #include <stdio.h>
@@ -41,9 +41,10 @@ SUCCEEDS(drbd_load_module, struct ferry_deadline deadline)
 SUCCEEDS(drbd_wait, const char *resource, bool (*done)(const struct drbd_state *, void *),
 	 void *arg, struct ferry_deadline deadline, struct drbd_state *ret_state)
 SUCCEEDS(gate_close, const struct gate_opts *opts)
+SUCCEEDS(gate_firmware_read, const char *resource, const char *uuid,
+	 struct firmware_state *ret_state)
 SUCCEEDS(gate_firmware_save, const char *resource, const struct firmware_source *source)
 SUCCEEDS(gate_open, const struct drbd_conf *conf, struct ferry_deadline deadline)
-SUCCEEDS(guest_register, struct virt_dom *dom, const struct guest_ctx *ctx)
 
 /* The guest that is adopted has no disks. */
 WRAP(void, domxml_check_gated, const struct domxml *def, const char *resource,
@@ -87,6 +88,14 @@ static void run_hook(const char *variable)
 		abort();
 }
 
+WRAP(int, guest_register, struct virt_dom *dom, const struct guest_ctx *ctx,
+     struct ferry_error *err)
+{
+	run_hook("BEFORE_REGISTER");
+	puts("guest_register");
+	return 0;
+}
+
 WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const char *xml,
      struct ferry_error *err)
 {
@@ -98,6 +107,10 @@ WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const cha
 	return r;
 }
 
+static void ignore_progress(void *arg, const char *what, uint64_t done, uint64_t total)
+{
+}
+
 static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
 {
 	const struct node_op *const ops[] = { &convert_op_create,    &convert_op_remove,
@@ -105,7 +118,8 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 					      &drbd_secret_op_write, &in_place_op_configure,
 					      &in_place_op_recheck,  &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
-	const struct convert_opts opts = { .deadline = deadline_never() };
+	const struct convert_opts opts = { .deadline = deadline_never(),
+					   .progress = ignore_progress };
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	int r;
