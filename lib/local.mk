@@ -514,6 +514,8 @@ libferry_a_SOURCES += \
 	lib/operate/view.h
 
 libferry_a_SOURCES += \
+	lib/convert/config_file.c \
+	lib/convert/config_file.h \
 	lib/convert/convert.c \
 	lib/convert/convert.h \
 	lib/convert/convert_priv.h \

@@ -56,9 +56,6 @@ void disown_replica(const struct conversion *conv);
 /* Durably; a transient guest is left alone. */
 int undefine_guest(const struct subject *guest, struct ferry_error *err);
 
-/* Write XML to PATH if that is gone. */
-int put_config_back(const char *path, const char *xml, struct ferry_error *err);
-
 /* While a guest is paused: block the signals that would end this process. */
 void block_interruptions(sigset_t *ret_old);
 

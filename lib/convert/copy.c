@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/convert/config_file.h"
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/image.h"
 #include "lib/drbd/drbd.h"
@@ -333,25 +334,14 @@ int undefine_guest(const struct subject *guest, struct ferry_error *err)
 	return virt_sync_definitions(err);
 }
 
-/* The resource's file is often libvirt's own, which libvirt deletes when the guest is undefined. */
-int put_config_back(const char *path, const char *xml, struct ferry_error *err)
-{
-	int r = access(path, F_OK) == 0 ? 0 : io_replace_file(path, xml, strlen(xml), 0600);
-
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
-}
-
 int subject_undefine(const struct subject *guest, const char *config, struct ferry_error *err)
 {
-	g_autofree char *xml = NULL;
-	int config_result, r = io_read_file(config, DOMXML_MAX, &xml, NULL);
+	int config_result, r = config_file_keep(config, err);
 
-	if (r == -ENOENT)
-		return undefine_guest(guest, err);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", config, strerror(-r));
+		return r;
 	r = undefine_guest(guest, err);
-	config_result = put_config_back(config, xml, err);
+	config_result = config_file_put_back(config, err);
 	return r < 0 ? r : config_result;
 }
 

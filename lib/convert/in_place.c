@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "lib/convert/config_file.h"
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/relaunch.h"
 #include "lib/disk/disk.h"
@@ -200,12 +201,10 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 	struct ferry_error obstacle = FERRY_ERROR_INIT;
 	g_autofree struct domxml *def = NULL;
 	g_autofree char *xml = NULL;
-	int r = io_read_file(config, DOMXML_MAX, &xml, NULL);
+	int r = config_file_read(config, &xml, err);
 
 	if (r < 0)
-		return error_set(err, OCF_ERR_INSTALLED, -r,
-				 "config='%s': %s; put the domain's XML there", config,
-				 strerror(-r));
+		return r;
 	if (parse_config(xml, &def, err) < 0 || subject_load(&guest, def->name, err) < 0)
 		return -EINVAL;
 	json_add_string(reply, "xml", xml);
@@ -490,7 +489,7 @@ static int switch_guest(const char *name, const char *xml, const char *node,
 static int run_switch(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
-	ferry_autofree char *config = realpath(json_get_string(args, "config"), NULL);
+	const char *config = json_get_string(args, "config");
 	g_autofree char *xml = NULL;
 	ferry_autoclose int lock = -1;
 	char name[NAME_SIZE], node[NAME_SIZE];
@@ -507,19 +506,21 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	lock = journal_lock(name, err);
 	if (lock < 0)
 		return lock;
-	r = config ? io_read_file(config, DOMXML_MAX, &xml, NULL) : -ENOENT;
+	r = config_file_read(config, &xml, err);
 	if (r < 0)
-		return error_set(err, OCF_ERR_INSTALLED, -r, "config='%s': %s",
-				 json_get_string(args, "config"), strerror(-r));
+		return r;
 	if (await_redundancy(conf.resource, deadline, err) < 0 ||
 	    disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
 			 err) < 0 ||
 	    gate_open(&conf, deadline, err) < 0)
 		return -EIO;
+	r = config_file_keep(config, err);
+	if (r < 0)
+		return r;
 	/* The guest must not be left running without its firmware replicator. */
 	block_interruptions(&old);
 	r = switch_guest(name, xml, node, &conf, deadline, err);
-	config_result = put_config_back(config, xml, err);
+	config_result = config_file_put_back(config, err);
 	sigprocmask(SIG_SETMASK, &old, NULL);
 	return r < 0 ? r : config_result;
 }

@@ -14,6 +14,7 @@
 #include <sys/utsname.h>
 
 #include "lib/agent/vm_xml.h"
+#include "lib/convert/config_file.h"
 #include "lib/convert/lvm.h"
 #include "lib/convert/replica.h"
 #include "lib/disk/disk.h"
@@ -488,6 +489,9 @@ static int release(struct json_object *args, struct json_object *reply,
 	(void)deadline;
 	if (opts.config[0] != '/')
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "invalid path of the domain XML");
+	r = config_file_put_back(opts.config, err);
+	if (r < 0)
+		return r;
 	r = set_aside(opts.config, err);
 	if (r < 0)
 		return r;

@@ -190,4 +190,23 @@ is "an abort leaves it stopped" "$? $(state vm5)" "0 shut off"
 check "and does not replace that state with the older replica" \
 	not grep gate_firmware_read "$tmp/output"
 
+own=/etc/libvirt/qemu/vm6.xml
+domain_xml vm6 >"$tmp/vm6.xml"
+ln -s $own "$tmp/link.xml"
+for config in $own "$tmp/link.xml"; do
+	virsh -q "define $tmp/vm6.xml; start vm6" >/dev/null
+	before=$(cat $own)
+	adopt vm6 AFTER_UNDEFINE="kill -KILL \$PPID"
+	adopt vm6
+	is "${config##*/} outlasts an adoption that is killed at the undefine" \
+		"$? $(cat $own*)" "0 $before"
+	virsh -q destroy vm6 >/dev/null
+done
+virsh -q define "$tmp/vm6.xml" >/dev/null
+back=$(journal vm6 ". + { to_plain: true, has_replica: false, was_persistent: false, disks: [],
+	config: \"$own\" }")
+step abort "$back" AFTER_UNDEFINE="kill -KILL \$PPID"
+step abort "$back"
+is "and an abort that is killed there" "$? $(ls $own*)" "0 $own"
+
 tap_end

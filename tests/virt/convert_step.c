@@ -96,6 +96,14 @@ WRAP(int, guest_register, struct virt_dom *dom, const struct guest_ctx *ctx,
 	return 0;
 }
 
+WRAP(int, virt_undefine, struct virt_dom *dom, struct ferry_error *err)
+{
+	int r = __real_virt_undefine(dom, err);
+
+	run_hook("AFTER_UNDEFINE");
+	return r;
+}
+
 WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const char *xml,
      struct ferry_error *err)
 {
