@@ -201,6 +201,33 @@ static int inspect(struct adoption *adoption, struct ferry_error *err)
 	return 0;
 }
 
+/* Returns the index of the node that has the guest, or its memory and firmware state; or -errno. */
+static int find_home(const struct adoption *adoption, struct ferry_error *err)
+{
+	const char *const *nodes = (const char *const *)adoption->nodes->pdata;
+	json_auto struct json_object *first = NULL, *second = NULL;
+	int r, named = -1;
+
+	if (!adoption->gated || adoption->nodes->len != 2 || adoption->state.copies > 0)
+		return 0;
+	r = call(adoption, 0, &in_place_op_survey, &first, err);
+	if (r < 0)
+		return r;
+	r = call(adoption, 1, &in_place_op_survey, &second, err);
+	if (r < 0)
+		return r;
+	for (int i = 0; i < 2; i++)
+		if (g_strcmp0(adoption->options.firmware_from, nodes[i]) == 0)
+			named = i;
+	r = in_place_choose_node(first, second, named);
+	if (r >= 0)
+		return r;
+	return error_set(err, OCF_ERR_CONFIGURED, ENOTUNIQ,
+			 "%s has different UEFI variables or TPM state on %s and %s; name the one "
+			 "on which it has last run with --firmware-from",
+			 adoption->guest->id, nodes[0], nodes[1]);
+}
+
 /* A disk may be on a file system or volume group that Pacemaker moves with the guest. */
 static int check_sharing(const struct adoption *adoption, struct ferry_error *err)
 {
@@ -409,6 +436,7 @@ static int begin(struct adoption *adoption, struct ferry_error *err)
 	g_autofree char *xml = NULL;
 
 	if (check_state(adoption, err) < 0 || inspect(adoption, err) < 0 ||
+	    find_home(adoption, err) < 0 ||
 	    (!adoption->gated && check_sharing(adoption, err) < 0) ||
 	    choose_params(adoption, err) < 0 || check_params(adoption, err) < 0 ||
 	    edit_configuration(adoption, changes, &xml, err) < 0)
@@ -435,39 +463,6 @@ static int begin(struct adoption *adoption, struct ferry_error *err)
 
 /* The rest, in maintenance */
 
-static int64_t get_firmware_time(struct json_object *reply)
-{
-	return json_object_get_int64(json_object_object_get(reply, "firmware_time"));
-}
-
-/*
- * DRBD's roles do not show where a stopped guest has last run. Choose the node with its newer
- * firmware state. Failing that, after a reboot, choose the one that has its memory.
- */
-static int find_home(const struct adoption *adoption, struct ferry_error *err)
-{
-	json_auto struct json_object *first = NULL, *second = NULL;
-	const bool has_primary = find_primary(adoption)[0];
-	bool swap;
-	int r;
-
-	if (adoption->nodes->len != 2 || adoption->state.copies > 0)
-		return 0;
-	r = call(adoption, 0, &in_place_op_inspect, &first, err);
-	if (r < 0 || (has_primary && json_get_bool(first, "has_image")))
-		return r;
-	r = call(adoption, 1, &in_place_op_inspect, &second, err);
-	if (r < 0)
-		return r;
-	if (get_firmware_time(first) != get_firmware_time(second))
-		swap = get_firmware_time(second) > get_firmware_time(first);
-	else
-		swap = !has_primary && json_get_bool(second, "has_image");
-	if (swap)
-		g_ptr_array_add(adoption->nodes, g_ptr_array_steal_index(adoption->nodes, 0));
-	return 0;
-}
-
 /* A guest that was booted by hand has seen the whole device, and may have grown into its end. */
 static int renew_space(const struct adoption *adoption, struct ferry_error *err)
 {
@@ -487,10 +482,14 @@ static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) changed = g_ptr_array_new();
 	g_autofree char *xml = NULL;
-	int r;
+	int r = find_home(adoption, err);
 
+	if (r < 0)
+		return r;
+	if (r > 0)
+		g_ptr_array_add(adoption->nodes, g_ptr_array_steal_index(adoption->nodes, 0));
 	g_clear_pointer(&adoption->home, json_object_put);
-	if (find_home(adoption, err) < 0 || call_all(adoption, &in_place_op_configure, err) < 0 ||
+	if (call_all(adoption, &in_place_op_configure, err) < 0 ||
 	    call(adoption, 0, &in_place_op_inspect, &adoption->home, err) < 0)
 		return -EIO;
 	if (!json_get_string(adoption->home, "gated_xml")[0])

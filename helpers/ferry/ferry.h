@@ -35,6 +35,7 @@ struct ferry_options {
 	bool watch, prometheus, force, discard, verbose;
 
 	bool incoming; /* admit */
+	const char *firmware_from; /* adopt */
 
 	/* migrate --to-cluster */
 	const char *to_cluster, *pool, *map_network;

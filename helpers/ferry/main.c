@@ -135,6 +135,15 @@ static const struct param param_table[] = {
 			    "not the same, the guest will run on other data.",
 	},
 	{
+		.name = "firmware_from",
+		PARAM_STRING(firmware_from, param_name),
+		.verbs = V_ADOPT,
+		.metavar = "NODE",
+		.shortdesc = "Node on which a stopped guest has last run",
+		.longdesc = "If the nodes have different UEFI variables or TPM state for a stopped "
+			    "guest, take those of this node. They will replace the other node's.",
+	},
+	{
 		.name = "dual_primary",
 		PARAM_STRING(dual_primary, param_name),
 		.verbs = V_CONFIGURE,

@@ -14,6 +14,7 @@
 #include "lib/disk/disk.h"
 #include "lib/drbd/files.h"
 #include "lib/drbd/sections.h"
+#include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/guest/firmware.h"
 #include "lib/guest/guest.h"
@@ -119,12 +120,23 @@ static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_e
 	return 0;
 }
 
-/* 0 if there is no such file. */
-static int64_t get_mtime(const char *path)
+/* Nothing is added for a file that is missing or empty. */
+static int add_digest(struct json_object *reply, const char *key, const char *path,
+		      struct ferry_error *err)
 {
-	struct stat st;
+	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
+	g_autofree char *data = NULL, *digest = NULL;
+	size_t len = 0;
+	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
 
-	return stat(path, &st) == 0 ? st.st_mtime : 0;
+	if (r < 0 && r != -ENOENT)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read %s: %s", path,
+				 strerror(-r));
+	if (len == 0)
+		return 0;
+	digest = g_compute_checksum_for_data(G_CHECKSUM_SHA256, (const guchar *)data, len);
+	json_add_string(reply, key, digest);
+	return 0;
 }
 
 static int save_stopped_firmware(const char *resource, const char *xml, struct ferry_error *err)
@@ -208,10 +220,6 @@ static int run_inspect(struct json_object *args, struct json_object *reply,
 	if (parse_config(xml, &def, err) < 0 || subject_load(&guest, def->name, err) < 0)
 		return -EINVAL;
 	json_add_string(reply, "xml", xml);
-	json_add(reply, "has_image", json_object_new_boolean(relaunch_has_image(def->name)));
-	json_add(reply, "firmware_time",
-		 json_object_new_int64(
-			 MAX(get_mtime(def->firmware.nvram), get_mtime(def->firmware.tpm))));
 	if (json_get_string(args, "drbd")[0] &&
 	    inspect_drbd(args, &guest, xml, reply, deadline, &obstacle) < 0)
 		json_add_string(reply, "obstacle", obstacle.text);
@@ -526,6 +534,59 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 }
 
 const struct node_op in_place_op_switch = { "in-place-switch", run_switch };
+
+/* The node of a stopped guest */
+
+static int run_survey(struct json_object *args, struct json_object *reply,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+	struct relaunch relaunch;
+	struct drbd_conf conf;
+	int r;
+
+	if (load_conf(args, deadline, &conf, err) < 0 ||
+	    config_file_read(json_get_string(args, "config"), &xml, err) < 0 ||
+	    parse_config(xml, &def, err) < 0)
+		return -EINVAL;
+	relaunch = get_relaunch(def->name, &conf);
+	json_add(reply, "has_image", json_object_new_boolean(relaunch_has_image(def->name)));
+	/* DRBD may be down, and then there is no such proof. */
+	json_add(reply, "is_saved",
+		 json_object_new_boolean(relaunch_is_current(&relaunch, NULL) > 0));
+	r = add_digest(reply, "nvram", def->firmware.nvram, err);
+	return r < 0 ? r : add_digest(reply, "tpm", def->firmware.tpm, err);
+}
+
+const struct node_op in_place_op_survey = { "in-place-survey", run_survey };
+
+/* Whether SURVEY has every firmware file of OTHER, with the same content. */
+static bool includes(struct json_object *survey, struct json_object *other)
+{
+	static const char *const keys[] = { "nvram", "tpm" };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(keys); i++) {
+		const char *digest = json_get_string(other, keys[i]);
+
+		if (digest[0] && strcmp(digest, json_get_string(survey, keys[i])) != 0)
+			return false;
+	}
+	return true;
+}
+
+int in_place_choose_node(struct json_object *first, struct json_object *second, int named)
+{
+	if (json_get_bool(first, "is_saved"))
+		return 0;
+	if (json_get_bool(second, "is_saved"))
+		return 1;
+	if (includes(first, second) && includes(second, first))
+		return json_get_bool(second, "has_image") && !json_get_bool(first, "has_image");
+	if (includes(first, second))
+		return 0;
+	return includes(second, first) ? 1 : named;
+}
 
 /* After an interruption */
 

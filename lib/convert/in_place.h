@@ -10,11 +10,23 @@
 
 /*
  * Takes "config". Replies with that file as "xml", or an error. With "drbd", also with
- * "gated_xml" if a gate fits, any "obstacle" to one, and "has_image" if memory is saved. If the
- * domain is active, its UUID and its disks count. "firmware_time" is when its UEFI variables or
- * TPM state last changed on this node, in seconds since 1970, or 0.
+ * "gated_xml" if a gate fits, and any "obstacle" to one. If the domain is active, its UUID and its
+ * disks count.
  */
 extern const struct node_op in_place_op_inspect;
+
+/*
+ * On both nodes, for the stopped guest of "config". Replies with "has_image" if its memory is here,
+ * "is_saved" if that matches the disks, and the digests "nvram" and "tpm" of any such files.
+ */
+extern const struct node_op in_place_op_survey;
+
+/*
+ * Which of two such replies is from the guest's node: 0 or 1. If their firmware files contradict
+ * each other, the result is NAMED, the administrator's choice or -1. Neither DRBD's roles nor the
+ * times of files on two nodes show where a guest has last run.
+ */
+int in_place_choose_node(struct json_object *first, struct json_object *second, int named);
 
 /* On both nodes: remove any gates, and enlarge the logical volume of volume 0. */
 extern const struct node_op in_place_op_extend;

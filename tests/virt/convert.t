@@ -209,4 +209,16 @@ step abort "$back" AFTER_UNDEFINE="kill -KILL \$PPID"
 step abort "$back"
 is "and an abort that is killed there" "$? $(ls $own*)" "0 $own"
 
+# survey VARIABLES TIME: of a node that has these for vm6
+survey() {
+	printf %s "$1" >/var/lib/libvirt/qemu/nvram/vm6_VARS.fd
+	touch -d "$2" /var/lib/libvirt/qemu/nvram/vm6_VARS.fd
+	step in-place-survey "{ \"drbd\": \"r0\", \"config\": \"$tmp/vm6.xml\" }"
+	cat "$tmp/output"
+}
+choose() { step choose "[$(survey "$1" yesterday), $(survey "$2" now)]" && cat "$tmp/output"; }
+is "clocks do not decide between different firmware files" "$(choose new old)" -1
+is "equal files need no decision" "$(choose same same)" 0
+is "nor do those that only one node has" "$(choose only '') $(choose '' only)" "0 1"
+
 tap_end

@@ -124,7 +124,8 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	const struct node_op *const ops[] = { &convert_op_create,    &convert_op_remove,
 					      &cross_op_retire,	     &definition_op_read,
 					      &drbd_secret_op_write, &in_place_op_configure,
-					      &in_place_op_recheck,  &in_place_op_switch };
+					      &in_place_op_recheck,  &in_place_op_survey,
+					      &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never(),
 					   .progress = ignore_progress };
@@ -138,6 +139,11 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 			puts(json_object_to_json_string(reply));
 			return r;
 		}
+	if (g_str_equal(step, "choose")) {
+		printf("%d\n", in_place_choose_node(json_object_array_get_idx(args, 0),
+						    json_object_array_get_idx(args, 1), -1));
+		return 0;
+	}
 	r = conversion_from_json(args, &conv, err);
 	if (r < 0)
 		return r;
