@@ -25,6 +25,7 @@
 #include "lib/util/ocf.h"
 
 #define PROBE_TIMEOUT_MS 120000
+#define SWITCH_ATTEMPTS 3
 
 struct adoption {
 	const struct cli *cli;
@@ -36,14 +37,15 @@ struct adoption {
 	GPtrArray *nodes; /* that may run the guest: first its own, or else DRBD's Primary */
 	GPtrArray *params; /* NAME=VALUE; ends with NULL once it is complete */
 	struct json_object *home; /* the reply of in_place_op_inspect from the first node */
+	struct json_object *reservation; /* that of in_place_op_reserve, if this run has one */
 	bool gated;
-	bool was_interrupted;
 	bool loses_settings;
 };
 
 static void adoption_clear(struct adoption *adoption)
 {
 	json_object_put(adoption->home);
+	json_object_put(adoption->reservation);
 	g_clear_pointer(&adoption->nodes, g_ptr_array_unref);
 	g_clear_pointer(&adoption->params, g_ptr_array_unref);
 	state_clear(&adoption->state);
@@ -108,6 +110,7 @@ static int call(const struct adoption *adoption, unsigned int index, const struc
 	json_add_string(args, "name", adoption->state.name);
 	json_add_string(args, "node", node);
 	json_add_string(args, "gated_xml", json_get_string(adoption->home, "gated_xml"));
+	json_add_string(args, "stamp", json_get_string(adoption->reservation, "stamp"));
 	json_add(args, "primary", json_object_new_boolean(index == 0));
 	return view_call(&adoption->view, node, op, args, adoption->deadline, ret_reply, err);
 }
@@ -120,6 +123,14 @@ static int call_all(const struct adoption *adoption, const struct node_op *op,
 		if (call(adoption, i, op, NULL, err) < 0)
 			return -EIO;
 	return 0;
+}
+
+static int reserve_space(struct adoption *adoption, struct ferry_error *err)
+{
+	int r = call_all(adoption, &in_place_op_extend, err);
+
+	g_clear_pointer(&adoption->reservation, json_object_put);
+	return r < 0 ? r : call(adoption, 0, &in_place_op_reserve, &adoption->reservation, err);
 }
 
 /* The plan */
@@ -451,8 +462,7 @@ static int begin(struct adoption *adoption, struct ferry_error *err)
 		return 0;
 	if (confirm(adoption, err) < 0)
 		return -ECANCELED;
-	if (adoption->gated && (call_all(adoption, &in_place_op_extend, err) < 0 ||
-				call(adoption, 0, &in_place_op_reserve, NULL, err) < 0))
+	if (adoption->gated && reserve_space(adoption, err) < 0)
 		return -EIO;
 	if (resources_await_idle(adoption->deadline, err) < 0 ||
 	    replace_configuration(adoption, xml, err) < 0)
@@ -463,19 +473,27 @@ static int begin(struct adoption *adoption, struct ferry_error *err)
 
 /* The rest, in maintenance */
 
-/* A guest that was booted by hand has seen the whole device, and may have grown into its end. */
-static int renew_space(const struct adoption *adoption, struct ferry_error *err)
+/* A guest that has booted meanwhile has seen the whole device, and may have grown into its end. */
+static int switch_to_gate(struct adoption *adoption, struct ferry_error *err)
 {
-	json_auto struct json_object *reply = NULL;
-	int r = call(adoption, 0, &in_place_op_recheck, &reply, err);
+	for (int attempt = 1;; attempt++) {
+		json_auto struct json_object *reply = NULL;
+		int r = call(adoption, 0, &in_place_op_switch, &reply, err);
 
-	if (r < 0 || !json_get_bool(reply, "needs_space"))
-		return r;
-	r = call_all(adoption, &in_place_op_extend, err);
-	if (r < 0)
-		return r;
-	r = call(adoption, 0, &in_place_op_reserve, NULL, err);
-	return r < 0 ? r : call_all(adoption, &in_place_op_configure, err);
+		if (r < 0 || !json_get_bool(reply, "needs_space"))
+			return r;
+		if (attempt == SWITCH_ATTEMPTS)
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "something keeps restarting %s, or writing to its disks; "
+					 "stop that",
+					 adoption->guest->id);
+		r = reserve_space(adoption, err);
+		if (r < 0)
+			return r;
+		r = call_all(adoption, &in_place_op_configure, err);
+		if (r < 0)
+			return r;
+	}
 }
 
 static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
@@ -499,8 +517,7 @@ static int put_gate_in_place(struct adoption *adoption, struct ferry_error *err)
 	if (definition_distribute(&adoption->view, adoption->guest, xml, changed,
 				  adoption->deadline, err) < 0)
 		return -EIO;
-	r = adoption->was_interrupted ? renew_space(adoption, err) : 0;
-	return r < 0 ? r : call(adoption, 0, &in_place_op_switch, NULL, err);
+	return switch_to_gate(adoption, err);
 }
 
 static bool has_score(const struct adoption *adoption)
@@ -583,7 +600,6 @@ int cmd_adopt(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		say(cli, "%s is one of Ferry's guests already.\n", name);
 		return 0;
 	} else {
-		adoption.was_interrupted = true;
 		say(cli, "%s the adoption of %s.\n",
 		    adoption.options.dry_run ? "Would finish" : "Finishing", name);
 		if (adoption.options.dry_run)

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -283,22 +284,82 @@ static int zero_owner_area(int minor, uint64_t device_bytes, struct ferry_error 
 	return zero_range(fd, device_bytes - OWNER_AREA, err);
 }
 
+/*
+ * The guest may be booted by hand on either node. DRBD's own count includes the peer's writes, but
+ * is rounded to KiB. The backing device's would include DRBD's metadata.
+ */
+static int count_writes(const void *arg, uint64_t *ret_count, struct ferry_error *err)
+{
+	const struct drbd_conf *conf = arg;
+	int r = sum_statistic(conf->resource, "written", deadline_in(QUERY_TIMEOUT_MS), ret_count,
+			      err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conf->nvolumes; i++) {
+		uint64_t sectors;
+
+		r = blockdev_written(DRBD_BLOCK_MAJOR, (unsigned int)conf->minors[i], &sectors);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r,
+					 "/dev/drbd%d: cannot read its statistics",
+					 conf->minors[i]);
+		*ret_count += sectors;
+	}
+	return 0;
+}
+
+/*
+ * A text that changes if the guest is started, and so sees the device at its present size. It names
+ * the guest's QEMU, or else has the count of writes. The caller frees it.
+ */
+static int get_stamp(const char *name, const char *node, const struct drbd_conf *conf,
+		     char **ret_stamp, struct ferry_error *err)
+{
+	const pid_t id = virt_find_instance(name, NULL);
+	uint64_t number = 0;
+	int r = id > 0 ? virt_instance_start(id, &number) : id;
+
+	if (r < 0)
+		return virt_find_error(r, err);
+	r = id > 0 ? 0 : count_writes(conf, &number, err);
+	if (r < 0)
+		return r;
+	*ret_stamp = g_strdup_printf("%s %d %" PRIu64, node, (int)id, number);
+	return 0;
+}
+
+/* INSTANCE is an earlier result of virt_find_instance(). */
+static int check_not_restarted(const char *name, pid_t instance, struct ferry_error *err)
+{
+	if (instance < 0)
+		return virt_find_error(instance, err);
+	if (virt_find_instance(name, NULL) == instance)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s has started or stopped while its disk was enlarged; run this again",
+			 name);
+}
+
 static int run_reserve(struct json_object *args, struct json_object *reply,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *xml = json_get_string(args, "gated_xml");
 	struct owner_record owner = { .epoch = 0 };
 	g_autofree struct domxml *def = NULL;
+	g_autofree char *stamp = NULL;
 	struct drbd_conf conf;
 	const char *const resize[] = { "drbdadm", "resize", conf.resource, NULL };
 	uint64_t old_bytes, bytes;
 	unsigned int block;
+	pid_t instance;
 
-	(void)reply;
 	if (load_conf(args, deadline, &conf, err) < 0 ||
 	    domxml_new(xml, strlen(xml), &def, err) < 0 ||
-	    json_read_string(args, "node", name_valid, owner.node, sizeof owner.node, err) < 0 ||
-	    drbd_device_limits(conf.minors[0], &old_bytes, &block, err) < 0 ||
+	    json_read_string(args, "node", name_valid, owner.node, sizeof owner.node, err) < 0)
+		return -EINVAL;
+	instance = virt_find_instance(def->name, NULL);
+	if (drbd_device_limits(conf.minors[0], &old_bytes, &block, err) < 0 ||
 	    run_checked(resize, deadline, NULL, err) < 0 ||
 	    await_redundancy(conf.resource, deadline, err) < 0 ||
 	    drbd_device_limits(conf.minors[0], &bytes, &block, err) < 0)
@@ -307,14 +368,19 @@ static int run_reserve(struct json_object *args, struct json_object *reply,
 		return error_set(err, OCF_ERR_CONFIGURED, ENOSPC,
 				 "%s has not grown; remove the option size from its configuration",
 				 conf.resource);
+	if (check_not_restarted(def->name, instance, err) < 0)
+		return -ESTALE;
 	strcpy(owner.resource, conf.resource);
 	strcpy(owner.domain, def->name);
 	strcpy(owner.uuid, def->uuid);
 	memset(owner.nonce, '0', NONCE_LEN);
 	if (zero_owner_area(conf.minors[0], bytes, err) < 0 ||
-	    owner_disk_clear(conf.minors[0], old_bytes, deadline, err) < 0)
+	    owner_disk_clear(conf.minors[0], old_bytes, deadline, err) < 0 ||
+	    owner_disk_write(conf.minors[0], &owner, deadline, err) < 0 ||
+	    get_stamp(def->name, owner.node, &conf, &stamp, err) < 0)
 		return -EIO;
-	return owner_disk_write(conf.minors[0], &owner, deadline, err);
+	json_add_string(reply, "stamp", stamp);
+	return check_not_restarted(def->name, instance, err);
 }
 
 const struct node_op in_place_op_reserve = { "in-place-reserve", run_reserve };
@@ -432,31 +498,6 @@ static int format_gated(const void *arg, const char *xml, char **ret_xml, struct
 	return make_gated(xml, "", arg, ret_xml, err);
 }
 
-/*
- * The guest may be booted by hand on either node. DRBD's own count includes the peer's writes, but
- * is rounded to KiB. The backing device's would include DRBD's metadata.
- */
-static int count_writes(const void *arg, uint64_t *ret_count, struct ferry_error *err)
-{
-	const struct drbd_conf *conf = arg;
-	int r = sum_statistic(conf->resource, "written", deadline_in(QUERY_TIMEOUT_MS), ret_count,
-			      err);
-
-	if (r < 0)
-		return r;
-	for (unsigned int i = 0; i < conf->nvolumes; i++) {
-		uint64_t sectors;
-
-		r = blockdev_written(DRBD_BLOCK_MAJOR, (unsigned int)conf->minors[i], &sectors);
-		if (r < 0)
-			return error_set(err, OCF_ERR_GENERIC, -r,
-					 "/dev/drbd%d: cannot read its statistics",
-					 conf->minors[i]);
-		*ret_count += sectors;
-	}
-	return 0;
-}
-
 static struct relaunch get_relaunch(const char *name, const struct drbd_conf *conf)
 {
 	return (struct relaunch){ .domain = name,
@@ -494,6 +535,43 @@ static int switch_guest(const char *name, const char *xml, const char *node,
 	return r < 0 ? r : firmware_start_replicator(conf->resource, name, deadline, err);
 }
 
+/* Returns 1 if the guest has got behind its gate, or was saved and has not run since; else 0. */
+static int has_left_device(const char *name, const struct drbd_conf *conf,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_cleanup(subject_clear) struct subject guest = { 0 };
+	const struct relaunch relaunch = get_relaunch(name, conf);
+	struct owner_record owner;
+	enum owner_state state;
+	int r = subject_load(&guest, name, err);
+
+	if (r < 0)
+		return r;
+	if (is_active(&guest) && is_behind_gate(NULL, guest.def))
+		return 1;
+	/* A job may be the save of a run that was killed. */
+	if (is_active(&guest) && virt_job_active(guest.dom, NULL) == 0)
+		return 0;
+	r = relaunch_is_current(&relaunch, err);
+	if (r != 0)
+		return r;
+	r = owner_disk_read(conf->minors[0], deadline, &state, &owner, NULL, 0, err);
+	return r < 0 ? r : state == OWNER_VALID && owner.epoch > 0;
+}
+
+/* Returns 1 if the guest cannot have seen the space of the owner record, else 0. */
+static int is_space_unseen(const char *name, const char *node, const char *reserved,
+			   const struct drbd_conf *conf, struct ferry_deadline deadline,
+			   struct ferry_error *err)
+{
+	g_autofree char *stamp = NULL;
+	int r = get_stamp(name, node, conf, &stamp, err);
+
+	if (r < 0)
+		return r;
+	return g_strcmp0(stamp, reserved) == 0 ? 1 : has_left_device(name, conf, deadline, err);
+}
+
 static int run_switch(struct json_object *args, struct json_object *reply,
 		      struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -505,7 +583,6 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 	sigset_t old;
 	int r, config_result;
 
-	(void)reply;
 	if (load_conf(args, deadline, &conf, err) < 0 ||
 	    json_read_string(args, "name", domain_name_valid, name, sizeof name, err) < 0 ||
 	    json_read_string(args, "node", name_valid, node, sizeof node, err) < 0)
@@ -522,6 +599,12 @@ static int run_switch(struct json_object *args, struct json_object *reply,
 			 err) < 0 ||
 	    gate_open(&conf, deadline, err) < 0)
 		return -EIO;
+	r = is_space_unseen(name, node, json_get_string(args, "stamp"), &conf, deadline, err);
+	if (r < 0)
+		return r;
+	json_add(reply, "needs_space", json_object_new_boolean(r == 0));
+	if (r == 0) /* The old owner area may have the only copy. */
+		return rescue_tpm_state(conf.resource, xml, err);
 	r = config_file_keep(config, err);
 	if (r < 0)
 		return r;
@@ -587,63 +670,3 @@ int in_place_choose_node(struct json_object *first, struct json_object *second, 
 		return 0;
 	return includes(second, first) ? 1 : named;
 }
-
-/* After an interruption */
-
-/* Returns 1 if the guest has got behind its gate, or was saved and has not run since; else 0. */
-static int has_left_device(const char *name, const struct drbd_conf *conf,
-			   struct ferry_deadline deadline, struct ferry_error *err)
-{
-	ferry_cleanup(subject_clear) struct subject guest = { 0 };
-	const struct relaunch relaunch = get_relaunch(name, conf);
-	struct owner_record owner;
-	enum owner_state state;
-	int r = subject_load(&guest, name, err);
-
-	if (r < 0)
-		return r;
-	if (is_active(&guest) && is_behind_gate(NULL, guest.def))
-		return 1;
-	/* A job may be the save of a run that was killed. */
-	if (is_active(&guest) && virt_job_active(guest.dom, NULL) == 0)
-		return 0;
-	r = relaunch_is_current(&relaunch, err);
-	if (r != 0)
-		return r;
-	r = owner_disk_read(conf->minors[0], deadline, &state, &owner, NULL, 0, err);
-	return r < 0 ? r : state == OWNER_VALID && owner.epoch > 0;
-}
-
-static int run_recheck(struct json_object *args, struct json_object *reply,
-		       struct ferry_deadline deadline, struct ferry_error *err)
-{
-	const char *xml = json_get_string(args, "gated_xml");
-	g_autofree struct domxml *def = NULL;
-	ferry_autoclose int lock = -1;
-	struct drbd_conf conf;
-	int r;
-
-	if (load_conf(args, deadline, &conf, err) < 0 ||
-	    domxml_new(xml, strlen(xml), &def, err) < 0)
-		return -EINVAL;
-	lock = journal_lock(def->name, err);
-	if (lock < 0)
-		return lock;
-	r = await_redundancy(conf.resource, deadline, err);
-	if (r < 0)
-		return r;
-	r = disk_promote(&(struct disk_opts){ .resource = conf.resource, .deadline = deadline },
-			 err);
-	if (r < 0)
-		return r;
-	r = has_left_device(def->name, &conf, deadline, err);
-	if (r < 0)
-		return r;
-	json_add(reply, "needs_space", json_object_new_boolean(r == 0));
-	if (r > 0)
-		return 0;
-	r = gate_open(&conf, deadline, err);
-	return r < 0 ? r : rescue_tpm_state(conf.resource, xml, err);
-}
-
-const struct node_op in_place_op_recheck = { "in-place-recheck", run_recheck };

@@ -31,7 +31,9 @@ int in_place_choose_node(struct json_object *first, struct json_object *second, 
 /* On both nodes: remove any gates, and enlarge the logical volume of volume 0. */
 extern const struct node_op in_place_op_extend;
 
-/* On the guest's node: resize DRBD, and write an owner record for "gated_xml" into the new space.
+/*
+ * On the guest's node: resize DRBD, and write an owner record for "gated_xml" into the new space.
+ * Replies with a "stamp" for the switch.
  */
 extern const struct node_op in_place_op_reserve;
 
@@ -39,14 +41,11 @@ extern const struct node_op in_place_op_reserve;
 extern const struct node_op in_place_op_configure;
 
 /*
- * On the guest's node, after an interruption: promote. Replies with "needs_space" if the guest of
- * "gated_xml" may have booted on the enlarged device, and so may use the space of the owner record.
- * Then the three operations above are due again.
- */
-extern const struct node_op in_place_op_recheck;
-
-/*
  * On the guest's "node": open the gate. Save the domain "name", and restore it behind the gate.
  * That undefines it, but its file "config" is kept.
+ *
+ * Replies with "needs_space" instead if the guest may have booted on the enlarged device, and so
+ * may use the space of the owner record. Then the three operations above are due again. The "stamp"
+ * of the last reservation, which is "" after an interruption, can prove that it has not.
  */
 extern const struct node_op in_place_op_switch;

@@ -15,10 +15,16 @@ step() {
 	shift 2
 	env OUTPUT= "$@" "$builddir/tests/virt/convert_step" "$name" "$json" >"$tmp/output" 2>&1
 }
-# adopt DOMAIN [VARIABLE=VALUE]...
+# stamp DOMAIN: that of a reservation which is made now
+stamp() {
+	pid=$(qemu_pid "$1") || { echo node1 0 0; return; }
+	echo "node1 $pid $(cut -d' ' -f22 "/proc/$pid/stat")"
+}
+# adopt DOMAIN [VARIABLE=VALUE]...: with the stamp $reserved, if that is set
 adopt() {
 	json=$(jq -nc --arg name "$1" --arg config "$config" \
-		'{ $name, $config, drbd: "r0", node: "node1" }')
+		--arg stamp "${reserved-$(stamp "$1")}" \
+		'{ $name, $config, $stamp, drbd: "r0", node: "node1" }')
 	shift
 	step in-place-switch "$json" OUTPUT=" written:0" "$@"
 }
@@ -163,17 +169,16 @@ echo variables >/var/lib/libvirt/qemu/nvram/vm4_VARS.fd
 adopt vm4
 expect_output "also from a path that libvirt has chosen" gate_firmware_save
 
-recheck() {
-	json=$(jq -nc --rawfile gated_xml "$config" '{ $gated_xml, drbd: "r0" }')
-	step in-place-recheck "$json" OUTPUT=" written:0"
-}
 virsh -q create "$config" >/dev/null
 adopt vm4 BEFORE_RESTORE="kill -KILL \$PPID"
-recheck
+reserved=
+adopt vm4
 expect_output "a guest that is still saved keeps its owner record" '"needs_space": false'
-virsh -q create "$config" >/dev/null
-recheck
-expect_output "one that was booted by hand gets new space for it" '"needs_space": true'
+reserved=$(stamp vm4)
+virsh -q "destroy vm4; create $config" >/dev/null
+adopt vm4
+expect_output "one that has been restarted gets new space for it" '"needs_space": true'
+unset reserved
 
 # vm5 has been pivoted to its copy.
 truncate -s 1M "$tmp/copy"

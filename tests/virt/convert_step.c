@@ -124,8 +124,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 	const struct node_op *const ops[] = { &convert_op_create,    &convert_op_remove,
 					      &cross_op_retire,	     &definition_op_read,
 					      &drbd_secret_op_write, &in_place_op_configure,
-					      &in_place_op_recheck,  &in_place_op_survey,
-					      &in_place_op_switch };
+					      &in_place_op_survey,   &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never(),
 					   .progress = ignore_progress };
