@@ -94,6 +94,10 @@ int sum_statistic(const char *resource, const char *name, struct ferry_deadline 
 /* Zero OWNER_AREA bytes at OFFSET of the block device FD, which is -1 after a failed open(). */
 int zero_range(int fd, uint64_t offset, struct ferry_error *err);
 
+/* Clear the owner area, and write the first record. attach_drbd() does that, except in place. */
+int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
+	       struct ferry_error *err);
+
 /* Bring the resource up on this node, promote it, and open its gate. */
 int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,
 		struct ferry_error *err);

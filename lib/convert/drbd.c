@@ -104,8 +104,8 @@ static int clear_old_data(const struct replica *replica, struct ferry_error *err
 }
 
 /* Before the copy, because the content of a disk that has a record is never probed. */
-static int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
-		      struct ferry_error *err)
+int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
+	       struct ferry_error *err)
 {
 	struct owner_record owner = { .epoch = 0 };
 	g_autofree struct domxml *def = NULL;
@@ -137,7 +137,7 @@ static int promote_new(const struct conversion *conv, bool is_primary,
 	    (is_empty && !is_primary && choose_first_sync(conv, opts, deadline, err) < 0) ||
 	    drbdadm("primary", is_empty ? "--force" : NULL, conv->resource, deadline, err) < 0)
 		return -EIO;
-	return is_empty ? init_owner(conv, deadline, err) : 0;
+	return is_empty && !conversion_in_place(conv) ? init_owner(conv, deadline, err) : 0;
 }
 
 int attach_drbd(const struct conversion *conv, const struct convert_opts *opts,

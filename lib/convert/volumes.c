@@ -255,8 +255,8 @@ static struct relaunch get_relaunch(const struct conversion *conv)
 
 /*
  * A guest that boots sees the new space, and may grow its file system into the owner record. So
- * until it is undefined, it must keep the instance that it had, or have written nothing since that
- * was saved.
+ * while it is defined or runs on the volume itself, it must keep the instance that it had, or have
+ * written nothing since that was saved.
  */
 static int guard_growth(const struct conversion *conv, bool has_grown, struct ferry_error *err)
 {
@@ -265,13 +265,15 @@ static int guard_growth(const struct conversion *conv, bool has_grown, struct fe
 	g_autofree char *instance = NULL, *recorded = NULL;
 	const struct relaunch relaunch = get_relaunch(conv);
 	uint64_t start = 0;
+	bool on_volume;
 	int r = relaunch_is_current(&relaunch, err);
 
 	if (r != 0)
 		return MIN(r, 0);
 	if (subject_load(&guest, conv->domain, err) < 0)
 		return -EIO;
-	if (!guest.info.persistent || (!has_grown && id == 0))
+	on_volume = is_active(&guest) && !is_on_destinations(conv, guest.def);
+	if ((!guest.info.persistent && !on_volume) || (!has_grown && id == 0))
 		return undefine_guest(&guest, err);
 	if (id > 0)
 		virt_instance_start(id, &start);
@@ -400,6 +402,13 @@ static int save_firmware(const struct conversion *conv, const struct subject *gu
 static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
+	/* DRBD has taken a while to connect, and the guest may have been restarted meanwhile. */
+	int r = for_each_volume(conv, prepare_volume, opts, err);
+
+	if (r == 0 && conv->step == CONVERT_PREPARE)
+		r = init_owner(conv, opts->deadline, err);
+	if (r < 0)
+		return r;
 	/* Without a definition, or with an image, it may have been switched already. */
 	if (subject_load(guest, conv->domain, err) < 0 ||
 	    (guest->info.persistent && !relaunch_has_image(conv->domain) &&

@@ -226,4 +226,13 @@ is "clocks do not decide between different firmware files" "$(choose new old)" -
 is "equal files need no decision" "$(choose same same)" 0
 is "nor do those that only one node has" "$(choose only '') $(choose '' only)" "0 1"
 
+mkdir -p /dev/vg0
+domain_xml vm7 "<disk><source file='$tmp/copy'/><target dev='vda'/></disk>" >"$tmp/vm7.xml"
+virsh -q create "$tmp/vm7.xml" >/dev/null
+step volumes "$(journal vm7 ".disks[0] += { source: \"$tmp/copy\", bytes: 1048576 }")" \
+	ABSENT=r0-drbd0 OUTPUT="vg0 root -wi-ao---- 1048576 1048576" \
+	EXTENDED="vg0 root -wi-ao---- 2097152 1048576" \
+	AFTER_ATTACH="virsh -q 'destroy vm7; create $tmp/vm7.xml'"
+expect_output "a restart during a conversion in place is noticed" "booted with a larger disk"
+
 tap_end

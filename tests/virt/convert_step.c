@@ -4,8 +4,8 @@
  *
  * Runs a part of a conversion or an adoption with the real libvirt, but without DRBD, LVM or a
  * peer. JSON has the arguments of a node's operation, or a journal. Every program that would be run
- * is named on stdout, and answers with $OUTPUT. The variables that run_hook() is given are shell
- * commands.
+ * is named on stdout, and answers with $OUTPUT; with $EXTENDED after an lvextend; and with nothing
+ * if its arguments contain $ABSENT. The variables that run_hook() is given are shell commands.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +32,6 @@
 		return 0; \
 	}
 
-SUCCEEDS(attach_drbd, const struct conversion *conv, const struct convert_opts *opts)
 SUCCEEDS(forget_replica, const struct conversion *conv, const struct convert_opts *opts)
 SUCCEEDS(disk_promote, const struct disk_opts *opts)
 SUCCEEDS(disk_start, const struct disk_opts *opts)
@@ -68,9 +67,14 @@ WRAP(int, blockdev_written, unsigned int major, unsigned int minor, uint64_t *re
 WRAP(int, run_checked, const char *const *argv, struct ferry_deadline deadline, char **ret_out,
      struct ferry_error *err)
 {
+	g_autofree char *line = g_strjoinv(" ", (char **)argv);
+	const char *absent = getenv("ABSENT"), *extended = getenv("EXTENDED");
+
 	puts(argv[0]);
+	if (extended && g_str_equal(argv[0], "lvextend"))
+		setenv("OUTPUT", extended, 1);
 	if (ret_out)
-		*ret_out = g_strdup(getenv("OUTPUT"));
+		*ret_out = g_strdup(absent && strstr(line, absent) ? "" : getenv("OUTPUT"));
 	return 0;
 }
 
@@ -86,6 +90,13 @@ static void run_hook(const char *variable)
 
 	if (command && system(command) != 0)
 		abort();
+}
+
+WRAP(int, attach_drbd, const struct conversion *conv, const struct convert_opts *opts,
+     struct ferry_error *err)
+{
+	run_hook("AFTER_ATTACH");
+	return 0;
 }
 
 WRAP(int, guest_register, struct virt_dom *dom, const struct guest_ctx *ctx,
