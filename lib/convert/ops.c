@@ -449,18 +449,32 @@ static int create(struct json_object *args, struct json_object *reply,
 
 const struct node_op convert_op_create = { "convert-create", create };
 
+/* The file may be the administrator's own work. */
+static int set_aside(const char *path, struct ferry_error *err)
+{
+	int r = io_set_aside(path);
+
+	return r == -ENOENT ? 0 : file_error(path, r, err);
+}
+
 static int write_xml(struct json_object *args, struct json_object *reply,
 		     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const char *xml = json_get_string(args, "xml");
-	g_autofree char *path = NULL;
+	g_autofree char *path = NULL, *old = NULL;
 	char domain[NAME_SIZE];
+	int r;
 
 	(void)reply;
 	(void)deadline;
 	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0)
 		return -EINVAL;
 	path = g_strdup_printf(CONFIG_DIR "/%s.xml", domain);
+	/* There was none when the conversion was planned, but that may be days ago. */
+	io_read_file(path, DOMXML_MAX, &old, NULL);
+	r = g_strcmp0(old, xml) == 0 ? 0 : set_aside(path, err);
+	if (r < 0)
+		return r;
 	io_make_dirs(CONFIG_DIR, 0755);
 	/* It may have the password of the console. */
 	return file_error(path, io_replace_file(path, xml, strlen(xml), 0600), err);
@@ -469,14 +483,6 @@ static int write_xml(struct json_object *args, struct json_object *reply,
 const struct node_op convert_op_write_xml = { "convert-write-xml", write_xml };
 
 /* Removal */
-
-/* The file may be the administrator's own work. */
-static int set_aside(const char *path, struct ferry_error *err)
-{
-	int r = io_set_aside(path);
-
-	return r == -ENOENT ? 0 : file_error(path, r, err);
-}
 
 static int release(struct json_object *args, struct json_object *reply,
 		   struct ferry_deadline deadline, struct ferry_error *err)

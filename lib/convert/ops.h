@@ -25,7 +25,7 @@ extern const struct node_op convert_op_validate;
 /* Create the logical volumes and the DRBD resource of a struct replica, and bring it up. */
 extern const struct node_op convert_op_create;
 
-/* Write "xml" to CONFIG_DIR/"domain".xml. */
+/* Write "xml" to CONFIG_DIR/"domain".xml. A different file there is set aside. */
 extern const struct node_op convert_op_write_xml;
 
 /* Make the vm agent forget "domain": its file "config", and the state of "instance". */

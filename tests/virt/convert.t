@@ -235,4 +235,9 @@ step volumes "$(journal vm7 ".disks[0] += { source: \"$tmp/copy\", bytes: 104857
 	AFTER_ATTACH="virsh -q 'destroy vm7; create $tmp/vm7.xml'"
 expect_output "a restart during a conversion in place is noticed" "booted with a larger disk"
 
+mkdir -p /etc/ferry
+echo mine >/etc/ferry/vm7.xml
+step convert-write-xml '{ "domain": "vm7", "xml": "<domain/>" }'
+is "a file that has taken the path of the XML is kept" "$(cat /etc/ferry/vm7.xml.unused)" mine
+
 tap_end

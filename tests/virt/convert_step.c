@@ -132,10 +132,11 @@ static void ignore_progress(void *arg, const char *what, uint64_t done, uint64_t
 
 static int run_step(const char *step, struct json_object *args, struct ferry_error *err)
 {
-	const struct node_op *const ops[] = { &convert_op_create,    &convert_op_remove,
-					      &cross_op_retire,	     &definition_op_read,
-					      &drbd_secret_op_write, &in_place_op_configure,
-					      &in_place_op_survey,   &in_place_op_switch };
+	const struct node_op *const ops[] = { &convert_op_create,     &convert_op_remove,
+					      &convert_op_write_xml,  &cross_op_retire,
+					      &definition_op_read,    &drbd_secret_op_write,
+					      &in_place_op_configure, &in_place_op_survey,
+					      &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never(),
 					   .progress = ignore_progress };
