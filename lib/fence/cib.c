@@ -56,8 +56,8 @@ int fence_cib_resource(const xmlNode *cib, const char *drbd_resource,
 				 "no clone in the cluster has drbd_resource=%s", drbd_resource);
 	strcpy(ret_rsc->primitive, cib_attr(primitive, "id"));
 	strcpy(ret_rsc->clone, cib_attr(clone, "id"));
-	snprintf(ret_rsc->ban_id, sizeof ret_rsc->ban_id, "drbd-fence-by-handler-%s-%s",
-		 drbd_resource, cib_attr(clone, "id"));
+	snprintf(ret_rsc->ban_id, sizeof ret_rsc->ban_id, FENCE_BAN_PREFIX "%s-%s", drbd_resource,
+		 cib_attr(clone, "id"));
 	g_strdelimit(ret_rsc->ban_id, "+", '_'); /* not allowed in an XML ID */
 	return 0;
 }

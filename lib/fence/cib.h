@@ -10,6 +10,7 @@
 #include "lib/fence/decision.h"
 #include "lib/util/error.h"
 
+#define FENCE_BAN_PREFIX "drbd-fence-by-handler-"
 #define FENCE_ID_SIZE (2 * NAME_SIZE + 32)
 
 /* The cluster resource that manages a DRBD resource. All IDs are safe to put into an XPath. */

@@ -7,6 +7,7 @@
 
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
+#include "lib/fence/cib.h"
 #include "lib/resources/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -80,12 +81,22 @@ static int await_state(const char *id, struct ferry_deadline deadline, bool *ret
 int removal_check(const struct removal *removal, struct ferry_deadline deadline, bool *ret_active,
 		  struct ferry_error *err)
 {
-	for (unsigned int i = 0; i < removal->constraints->len; i++)
-		if (g_str_has_prefix(removal->constraints->pdata[i], OVERLAY_BAN_PREFIX))
+	/* These bans may be all that says which node has the newest data. */
+	for (unsigned int i = 0; i < removal->constraints->len; i++) {
+		const char *id = removal->constraints->pdata[i];
+
+		if (g_str_has_prefix(id, FENCE_BAN_PREFIX))
+			return error_set(err, OCF_ERR_GENERIC, EBUSY,
+					 "%s has an outdated replica, which %s keeps from being "
+					 "promoted; let DRBD resynchronize it, or see "
+					 "\"Remove a guest\" in doc/howto/guests.md",
+					 removal->vm, id);
+		if (g_str_has_prefix(id, OVERLAY_BAN_PREFIX))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY,
 					 "%s has an overlay that is not merged; first see "
 					 "\"External snapshots\" in doc/howto/backup.md",
 					 removal->vm);
+	}
 	/* The guest is the first, and so is queried last. */
 	for (unsigned int i = removal->resources->len; i-- > 0;) {
 		int r = await_state(removal->resources->pdata[i], deadline, ret_active, err);

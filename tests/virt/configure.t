@@ -92,6 +92,14 @@ guest=
 load "$examples/container.crm" >/dev/null 2>&1
 ferry remove redis --dry-run
 expect_output "a container is removed with its file system and disk" "redis fs-redis c-disk-redis"
+ban=drbd-fence-by-handler-r0-c-disk-redis
+cibadmin -C -o constraints -X "<rsc_location id='$ban' rsc='c-disk-redis'>
+	<rule id='$ban-rule' role='Promoted' score='-INFINITY'>
+	<expression id='$ban-expr-0' attribute='#uname' operation='ne' value='node2'/>
+	</rule></rsc_location>"
+refused "removing the ban on an outdated replica" 1 "outdated replica" remove redis --yes
+cibadmin --delete --xml-text "<rsc_location id='$ban'/>"
+check "without the ban it can be removed" ferry remove redis --dry-run
 wipe
 
 same_as colo --colo --peer node2
