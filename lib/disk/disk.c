@@ -81,6 +81,8 @@ static int create_gates(const struct disk_opts *opts, const struct drbd_conf *co
 		r = gate_get_info(&gates[i], &info, err);
 		if (r < 0)
 			return r;
+		gate_note_size(opts->resource, &gates[i], info.sectors);
+		gate_note_size(opts->resource, &gates[i], gates[i].sectors);
 		/* The disk is restarting under a running guest: leave the gate to its agent. */
 		if (has_linear_table(info.state))
 			continue;
@@ -197,6 +199,7 @@ static int remove_gate(const struct disk_opts *opts, const struct gate_device *g
 		log_warning("%s: not a Ferry gate (%s); not removed", gate->name, info.reason);
 		return 0;
 	}
+	gate_note_size(opts->resource, gate, info.sectors);
 	if (info.state != GATE_ABSENT && info.open_count > 0) {
 		log_info("gate %s is in use by a held guest; leaving it closed", gate->name);
 		return gate_set_state(gate, GATE_WANT_CLOSED, opts->deadline, err);

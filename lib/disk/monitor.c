@@ -116,6 +116,7 @@ static int check_health(const struct disk_opts *opts, const struct drbd_state *s
 		if (info.state == GATE_FOREIGN)
 			return error_set(err, OCF_ERR_GENERIC, EEXIST, "%s: not a Ferry gate (%s)",
 					 gates[i].name, info.reason);
+		gate_note_size(opts->resource, &gates[i], info.sectors);
 	}
 	return 0;
 }

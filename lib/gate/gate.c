@@ -28,6 +28,9 @@ static int open_all(const struct drbd_conf *conf, struct ferry_deadline deadline
 
 	if (r < 0)
 		return r;
+	r = gate_recover_owner(conf->resource, &gates.devices[0], deadline, err);
+	if (r < 0)
+		return r;
 	return set_all(&gates, GATE_WANT_OPEN, deadline, err);
 }
 
@@ -62,6 +65,13 @@ int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_de
 		return r;
 	if (info.sectors > 0 && info.sectors < gates.devices[0].sectors)
 		return 0; /* it has grown: owner_disk_relocate() checks that */
+	if (reserve) {
+		r = gate_recover_owner(conf->resource, &gates.devices[0], deadline, err);
+		if (r < 0)
+			return r;
+	} else if (gate_was_smaller(conf->resource, &gates.devices[0])) {
+		return 0;
+	}
 	return owner_disk_check_space(conf->minors[0], reserve, deadline, err);
 }
 

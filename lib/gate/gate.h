@@ -60,10 +60,20 @@ int gate_check_space(const struct drbd_conf *conf, bool reserve, struct ferry_de
 /* Whether the gate is open and its DRBD volume has grown. */
 bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *info);
 
+/* Note durably that GATE has had this size, if it is that of volume 0. A failure is only logged. */
+void gate_note_size(const char *resource, const struct gate_device *gate, uint64_t sectors);
+
+/* Whether GATE, of volume 0, has had a smaller size since gate_recover_owner(). */
+bool gate_was_smaller(const char *resource, const struct gate_device *gate);
+
+/* Before GATE, of volume 0, is opened: relocate an owner record that is at one of those sizes. */
+int gate_recover_owner(const char *resource, const struct gate_device *gate,
+		       struct ferry_deadline deadline, struct ferry_error *err);
+
 /*
- * Extend the gates of volumes that have grown. The PRIMARY relocates the owner record first, and
- * works under a running guest. Once it has done so, a Secondary extends its unused closed gates, so
- * that an incoming guest sees the right size. It also corrects their block size.
+ * Extend the gates of volumes that have grown. RELOCATE is for gates that are open or being opened:
+ * it moves the owner record first, and works under a running guest. Otherwise nothing is written to
+ * the disk: unused closed gates get the size and the block size that the next guest must see.
  */
-int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadline deadline,
+int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadline deadline,
 		struct ferry_error *err);

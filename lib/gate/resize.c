@@ -1,18 +1,27 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Resizing gates after "drbdadm resize". The owner record belongs at the end of volume 0, and only
- * the old size of the gate tells where it was. So the record is relocated before the gate is
- * extended.
+ * Resizing gates after a volume has grown. The owner record belongs at the end of volume 0, and is
+ * relocated before the guest can reach its old place. An open gate ends at that place. A closed one
+ * may have been extended or created since, so each node notes the sizes that it has seen.
  */
 
+#include <errno.h>
 #include <inttypes.h>
 
-#include "lib/drbd/drbd.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+
+/* Sizes of the gate of volume 0, in sectors, one on each line. They are hints, and prove nothing.
+ */
+static const struct statefile sizes_file = { STATEFILE_LIB "/gate", ".sizes", name_valid };
+
+static const struct statefile lock_file = { STATEFILE_LOCK, ".resize", name_valid };
 
 bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *info)
 {
@@ -23,33 +32,118 @@ bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *i
 	       info->sectors + (gate->volume == 0 ? OWNER_AREA / 512 : 0) < lower_sectors;
 }
 
-/* Whether the local replica shows that the Primary has relocated the owner record. */
-static bool owner_is_relocated(const struct drbd_conf *conf, uint64_t old_offset,
-			       struct ferry_deadline deadline)
+/* *RET_SIZES stays NULL if none have been noted. */
+static int read_sizes(const char *resource, char **ret_sizes, struct ferry_error *err)
 {
-	enum owner_state at_new_end, at_old_end;
-	unsigned int block_size;
-	struct owner_record owner;
-	uint64_t bytes;
-	char disk[256];
+	int r = statefile_read(&sizes_file, resource, ret_sizes, NULL, err);
 
-	return drbd_device_limits(conf->minors[0], &bytes, &block_size, NULL) == 0 &&
-	       drbd_backing_disk(conf->resource, 0, deadline, disk, sizeof disk, NULL) == 0 &&
-	       owner_disk_peek(disk, bytes, deadline, &at_new_end, &owner, NULL) == 0 &&
-	       at_new_end == OWNER_VALID &&
-	       owner_disk_peek(disk, old_offset + OWNER_AREA, deadline, &at_old_end, &owner,
-			       NULL) == 0 &&
-	       at_old_end != OWNER_VALID;
+	return r == -ENOENT ? 0 : r;
 }
 
-int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadline deadline,
+/* The largest of SIZES that is less than LIMIT, or 0. */
+static uint64_t size_below(const char *sizes, uint64_t limit)
+{
+	g_auto(GStrv) lines = g_strsplit(sizes ? sizes : "", "\n", -1);
+	uint64_t best = 0;
+
+	for (size_t i = 0; lines[i]; i++) {
+		const uint64_t size = g_ascii_strtoull(lines[i], NULL, 10);
+
+		if (size < limit)
+			best = MAX(best, size);
+	}
+	return best;
+}
+
+static int write_sizes(const char *resource, const char *earlier, uint64_t sectors,
+		       struct ferry_error *err)
+{
+	g_autofree char *text = g_strdup_printf("%s%" PRIu64 "\n", earlier ? earlier : "", sectors);
+
+	return statefile_write(&sizes_file, resource, text, err);
+}
+
+static int note_size(const char *resource, uint64_t sectors, struct ferry_error *err)
+{
+	ferry_autofree char *sizes = NULL;
+	int r = read_sizes(resource, &sizes, err);
+
+	if (r < 0 || size_below(sizes, sectors + 1) == sectors)
+		return r;
+	return write_sizes(resource, sizes, sectors, err);
+}
+
+void gate_note_size(const char *resource, const struct gate_device *gate, uint64_t sectors)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (gate->volume == 0 && note_size(resource, sectors, &cause) < 0)
+		log_warning("%s", cause.text);
+}
+
+bool gate_was_smaller(const char *resource, const struct gate_device *gate)
+{
+	ferry_autofree char *sizes = NULL;
+
+	return read_sizes(resource, &sizes, NULL) == 0 && size_below(sizes, gate->sectors) > 0;
+}
+
+int gate_recover_owner(const char *resource, const struct gate_device *gate,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	ferry_autofree char *sizes = NULL;
+	struct gate_info info;
+	int r = read_sizes(resource, &sizes, err);
+	uint64_t old = size_below(sizes, gate->sectors);
+
+	if (r < 0 || old == 0 || gate->volume != 0)
+		return r;
+	r = gate_get_info(gate, &info, err);
+	if (r < 0 || info.major != 0)
+		return r;
+	/* From the end, because the guest can write anything below the real record. */
+	for (; old > 0; old = size_below(sizes, old)) {
+		r = owner_disk_recover((int)gate->minor, resource, old * 512, deadline, err);
+		if (r < 0)
+			return r;
+	}
+	write_sizes(resource, NULL, gate->sectors, NULL); /* only saves the next search */
+	return 0;
+}
+
+/* Extend GATE, which has OLD_SECTORS, without losing track of the owner record. */
+static int extend(const char *resource, const struct gate_device *gate, uint64_t old_sectors,
+		  bool relocate, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	int r = 0;
+
+	gate_note_size(resource, gate, gate->sectors);
+	if (gate->volume == 0 && relocate) {
+		gate_replicator_stop(resource, deadline);
+		r = owner_disk_relocate((int)gate->minor, old_sectors * 512, deadline, err);
+	} else if (gate->volume == 0) {
+		r = note_size(resource, old_sectors, err);
+	}
+	return r < 0 ? r : gate_extend(gate, deadline, err);
+}
+
+int gate_resize(const struct drbd_conf *conf, bool relocate, struct ferry_deadline deadline,
 		struct ferry_error *err)
 {
 	struct gate_device gates[DRBD_MAX_VOLUMES];
 	struct gate_info info;
 	unsigned int count = 0;
-	int r = gate_list_configured(conf, gates, &count, err);
+	/* The slower of two relocations would copy an area that the other has erased. */
+	ferry_autoclose int lock =
+		statefile_lock(&lock_file, conf->resource, LOCK_EX, deadline, err);
+	int r;
 
+	if (lock == -EWOULDBLOCK)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: another action is still resizing the gates", conf->resource);
+	if (lock < 0)
+		return lock;
+	r = gate_list_configured(conf, gates, &count, err);
 	if (r < 0)
 		return r;
 	for (unsigned int i = 0; i < count; i++) {
@@ -58,7 +152,7 @@ int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadlin
 		r = gate_get_info(gate, &info, err);
 		if (r < 0)
 			return r;
-		if (!primary && info.sectors == gate->sectors &&
+		if (!relocate && info.sectors == gate->sectors &&
 		    gate_needs_block_size(gate, &info)) {
 			r = gate_set_state(gate, GATE_WANT_CLOSED, deadline, err);
 			if (r < 0)
@@ -66,20 +160,10 @@ int gate_resize(const struct drbd_conf *conf, bool primary, struct ferry_deadlin
 		}
 		if (info.sectors == 0 || info.sectors >= gate->sectors)
 			continue;
+		if (!relocate && (info.state != GATE_CLOSED || info.open_count > 0))
+			continue;
 
-		if (!primary) {
-			if (info.state != GATE_CLOSED || info.open_count > 0)
-				continue;
-			if (gate->volume == 0 &&
-			    !owner_is_relocated(conf, info.sectors * 512, deadline))
-				return 0;
-		} else if (gate->volume == 0) {
-			gate_replicator_stop(conf->resource, deadline);
-			r = owner_disk_relocate(conf->minors[i], info.sectors * 512, deadline, err);
-			if (r < 0)
-				return r;
-		}
-		r = gate_extend(gate, deadline, err);
+		r = extend(conf->resource, gate, info.sectors, relocate, deadline, err);
 		if (r < 0)
 			return r;
 		trace_event("gate-resized", "%s: from %" PRIu64 " to %" PRIu64 " sectors",

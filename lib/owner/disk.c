@@ -43,8 +43,9 @@ struct request {
 	/* owner_disk_check_space() */
 	bool check, reserve;
 
-	/* owner_disk_relocate() */
+	/* owner_disk_relocate() and owner_disk_recover() */
 	uint64_t old_offset;
+	const char *resource; /* only for the latter */
 };
 
 struct result {
@@ -107,6 +108,15 @@ static int read_slots(const struct area *area, struct result *res, struct ferry_
 	if (r < 0)
 		return record_io_error("read", r, err);
 	res->state = owner_decode(area->buf, &res->owner, res->reason, sizeof res->reason);
+	return 0;
+}
+
+static int zero_area(const struct area *area, off_t bytes, struct ferry_error *err)
+{
+	uint64_t range[] = { (uint64_t)area->offset, (uint64_t)bytes };
+
+	if (ioctl(area->fd, BLKZEROOUT, range) < 0 || fsync(area->fd) < 0)
+		return record_io_error("clear", -errno, err);
 	return 0;
 }
 
@@ -374,13 +384,34 @@ static int copy_firmware(const struct area *from, const struct area *to)
 		     : io_pwrite_all(to->fd, slots, FIRMWARE_SLOTS, to->offset + FIRMWARE_OFFSET);
 }
 
-/* The guest is about to see this part of the disk, which has had the secrets of its TPM. */
-static int erase_old_area(const struct area *old, const struct area *new, struct ferry_error *err)
+/* The reservation comes last, because with it an area without a record counts as in use. */
+static int copy_area(const struct area *from, const struct area *to, const struct result *src,
+		     struct ferry_error *err)
 {
-	const off_t end = MIN(old->offset + OWNER_AREA, new->offset);
-	uint64_t range[] = { (uint64_t)old->offset, (uint64_t)(end - old->offset) };
+	struct owner_record owner = src->owner;
+	struct result written;
+	int r = copy_firmware(from, to);
 
-	return ioctl(old->fd, BLKZEROOUT, range) < 0 ? record_io_error("clear", -errno, err) : 0;
+	if (r < 0)
+		return record_io_error("relocate", r, err);
+	r = zero_area(to, FIRMWARE_OFFSET, err);
+	if (r < 0)
+		return r;
+	if (src->state == OWNER_VALID) {
+		owner.seq++;
+		r = write_slot(to, &owner, &written, err);
+		if (r < 0)
+			return r;
+	}
+	return write_reservation(to, err);
+}
+
+/* Whether AREA, whose slots are RES, is in use. A grown volume may end with another's leftovers. */
+static bool is_area_of(const char *resource, const struct area *area, const struct result *res)
+{
+	if (res->state == OWNER_VALID)
+		return strcmp(res->owner.resource, resource) == 0;
+	return res->state == OWNER_NEWER || (res->state == OWNER_ABSENT && is_reserved(area));
 }
 
 static int relocate_child(void *arg, void *reply, struct ferry_error *err)
@@ -405,31 +436,51 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
+	if (req->resource) {
+		if (!is_area_of(req->resource, &old_area, &src))
+			return 0;
+		/* Once the record has moved, whatever is in its old place is the guest's. */
+		if (is_area_of(req->resource, &area, &dest) && !already_copied(&dest, &src))
+			return 0;
+	}
+
 	if (!already_copied(&dest, &src)) {
 		const bool reserved =
 			src.state == OWNER_VALID || is_reserved(&old_area) || is_reserved(&area);
 
+		if (src.state == OWNER_NEWER)
+			return error_set(err, OCF_ERR_GENERIC, EBADMSG,
+					 "/dev/drbd%d: the owner record is of a newer release; "
+					 "upgrade Ferry on this node",
+					 req->minor);
 		r = check_overlap(&area, req, reserved, err);
-		if (r < 0 || src.state == OWNER_FOREIGN || src.state == OWNER_NEWER)
+		if (r < 0 || src.state == OWNER_FOREIGN)
 			return r;
-		r = copy_firmware(&old_area, &area);
-		if (r < 0)
-			return record_io_error("relocate", r, err);
-		r = clear_and_reserve(&area, err);
-		if (r < 0 || src.state == OWNER_ABSENT)
-			return r;
-		src.owner.seq++;
-		r = write_slot(&area, &src.owner, &dest, err);
+		r = copy_area(&old_area, &area, &src, err);
 		if (r < 0)
 			return r;
 	}
-	return src.state == OWNER_VALID ? erase_old_area(&old_area, &area, err) : 0;
+	if (src.state != OWNER_VALID)
+		return 0;
+	/* While there was no gate, the administrator may have extended data over the old area. */
+	if (req->resource && check_overlap(&old_area, req, true, NULL) < 0)
+		return 0;
+	/* The guest is about to see this part of the disk, which has had the secrets of its TPM. */
+	return zero_area(&old_area, MIN(OWNER_AREA, area.offset - old_area.offset), err);
 }
 
 int owner_disk_relocate(int minor, uint64_t old_offset, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
 	struct request req = { .minor = minor, .old_offset = old_offset };
+
+	return bounded("relocating the owner record", relocate_child, &req, NULL, 0, deadline, err);
+}
+
+int owner_disk_recover(int minor, const char *resource, uint64_t old_offset,
+		       struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct request req = { .minor = minor, .old_offset = old_offset, .resource = resource };
 
 	return bounded("relocating the owner record", relocate_child, &req, NULL, 0, deadline, err);
 }

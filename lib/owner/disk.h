@@ -60,5 +60,12 @@ int owner_disk_clear(int minor, uint64_t data_size, struct ferry_deadline deadli
 int owner_disk_relocate(int minor, uint64_t old_offset, struct ferry_deadline deadline,
 			struct ferry_error *err);
 
+/*
+ * Likewise, if OLD_OFFSET is only a guess. Nothing moves unless a record of RESOURCE or a
+ * reservation is there, and the end of the device has neither.
+ */
+int owner_disk_recover(int minor, const char *resource, uint64_t old_offset,
+		       struct ferry_deadline deadline, struct ferry_error *err);
+
 /* 128 bits from getrandom(2), as NONCE_LEN hex digits. */
 int nonce_generate(char ret_nonce[NONCE_SIZE], struct ferry_error *err);

@@ -136,7 +136,12 @@ static int wait_ready(const struct vm_ctx *vm, struct ferry_error *err)
 	}
 	if (vm->opts->remote_node)
 		await_promotion(vm->opts);
-	return 0;
+	/*
+	 * A volume may have grown. A closed gate cannot follow once QEMU has opened it, and behind
+	 * an open one the guest must not claim an epoch before the owner record has moved.
+	 */
+	return gate_resize(&vm->conf, gate_resource_state(vm->opts->gate) == GATE_OPEN,
+			   vm->opts->deadline, err);
 }
 
 static enum storage_access get_access(const struct vm_opts *opts)
