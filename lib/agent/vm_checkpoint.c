@@ -74,8 +74,11 @@ static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
 	meta.state = RUN_META_HELD;
 	meta.user_paused = true;
 	r = virt_set_run_meta(vm->dom, &meta, err);
-	if (r < 0 || hypervisor_has(HYPERVISOR_HOLD))
+	if (r < 0)
 		return r;
+	guest_seal(vm->dom, &vm->guest);
+	if (hypervisor_has(HYPERVISOR_HOLD))
+		return 0;
 	return virt_resume(vm->dom, err); /* its kernel takes part in the save */
 }
 

@@ -58,7 +58,10 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 		return r;
 	if (r < 0)
 		return error_set(err, cause.code, cause.err, "%s", cause.text);
-	if (ret_manifest->epoch != owner->epoch || strcmp(ret_manifest->nonce, owner->nonce) != 0)
+	/* The nonce is still its claim if owner_seal() has failed half-way. */
+	if (ret_manifest->epoch != owner->epoch ||
+	    (strcmp(ret_manifest->nonce, owner->nonce) != 0 &&
+	     strcmp(ret_manifest->claim, owner->nonce) != 0))
 		return -ENOENT;
 	return 0;
 }

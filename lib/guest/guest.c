@@ -15,6 +15,7 @@
 #include "lib/util/ocf.h"
 
 #define SHUTDOWN_REPEAT_MS 3000 /* a booting guest misses shutdown requests */
+#define SEAL_TIMEOUT_MS 10000
 
 /* The context of domain_ops. */
 struct instance {
@@ -366,6 +367,20 @@ int guest_invalidate(struct virt_dom *dom, const struct guest_ctx *ctx, struct f
 	return owner_invalidate(&store, &inst.guest, err);
 }
 
+void guest_seal(struct virt_dom *dom, const struct guest_ctx *ctx)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct owner_store store = get_store(ctx);
+	struct instance inst = { 0 };
+
+	if (!ctx->resource || ctx->shared || ctx->owner_minor < 0)
+		return;
+	store.deadline = deadline_min(store.deadline, SEAL_TIMEOUT_MS);
+	if (instance_load(&inst, dom, &cause) < 0 || owner_seal(&store, &inst.guest, &cause) < 0)
+		log_warning("%s: cannot record the guest's pause on its disk: %s", ctx->resource,
+			    cause.text);
+}
+
 int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err)
 {
 	const struct owner_store store = get_store(ctx);
@@ -381,5 +396,11 @@ int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_e
 		return 0;
 	/* Where a save needs a running domain, it is the save that suspends it. */
 	inst.guest.running &= hypervisor_has(HYPERVISOR_HOLD);
-	return owner_hold(ctx->shared || ctx->owner_minor >= 0 ? &store : NULL, &inst.guest, err);
+	r = owner_hold(ctx->shared || ctx->owner_minor >= 0 ? &store : NULL, &inst.guest, err);
+	if (r < 0)
+		return r;
+	/* One that was held and paused already may have a checkpoint, which must stay valid. */
+	if (inst.info.state == VIRT_RUNNING || inst.info.meta.state != RUN_META_HELD)
+		guest_seal(dom, ctx);
+	return 0;
 }

@@ -50,6 +50,9 @@ int guest_register(struct virt_dom *dom, const struct guest_ctx *ctx, struct fer
 /* owner_invalidate(). */
 int guest_invalidate(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err);
 
+/* owner_seal(), as in guest_hold(). A failure is only logged, since the memory must be kept. */
+void guest_seal(struct virt_dom *dom, const struct guest_ctx *ctx);
+
 /*
  * owner_hold(), so that the domain can be saved, or its gate closed without losing its memory.
  * Idempotent. A domain that the user has paused, or that has no run metadata, is left alone.

@@ -455,7 +455,7 @@ int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	const struct run_meta meta = held_meta(store, guest);
 	int r;
 
-	if (meta.state != guest->meta.state || meta.epoch != guest->meta.epoch) {
+	if (meta.state != guest->meta.state || strcmp(meta.nonce, guest->meta.nonce) != 0) {
 		r = guest->ops->set_meta(guest, &meta, err);
 		if (r < 0)
 			return r;
@@ -467,6 +467,35 @@ int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	}
 	trace_event("held", "%s", guest->name);
 	return 0;
+}
+
+int owner_seal(const struct owner_store *store, const struct owner_guest *guest,
+	       struct ferry_error *err)
+{
+	struct run_meta meta = guest->meta;
+	struct owner_record owner;
+	enum verdict verdict;
+	int r = get_verdict(store, guest, &verdict, &owner, err);
+
+	if (r < 0 || verdict != VERDICT_RUN_ORIGINAL || owner.has_token)
+		return r;
+	r = nonce_generate(meta.claim, err);
+	if (r < 0)
+		return r;
+	r = guest->ops->set_meta(guest, &meta, err);
+	if (r < 0)
+		return r;
+
+	memcpy(owner.nonce, meta.claim, sizeof owner.nonce);
+	owner.saved = false;
+	r = store->backend->write(store, &owner, err);
+	if (r < 0)
+		return r;
+	trace_event("sealed", "%s", guest->name);
+
+	memcpy(meta.nonce, meta.claim, sizeof meta.nonce);
+	meta.claim[0] = '\0';
+	return guest->ops->set_meta(guest, &meta, err);
 }
 
 int owner_add_checkpoint(const struct owner_store *store, const struct run_meta *meta,

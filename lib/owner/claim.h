@@ -102,6 +102,15 @@ int owner_hold(const struct owner_store *store, const struct owner_guest *guest,
 	       struct ferry_error *err);
 
 /*
+ * Give GUEST, which has just been held after running here, and its record a new nonce in the same
+ * epoch. The old nonce is also on every replica or snapshot that has parted from the disk while the
+ * guest ran; the new one follows its last write. The steps are 1, 2 and 4 of a claim, and GUEST
+ * still owns the disk if one fails. Does nothing unless it owns the disk. For records on DRBD.
+ */
+int owner_seal(const struct owner_store *store, const struct owner_guest *guest,
+	       struct ferry_error *err);
+
+/*
  * Name a checkpoint of the held instance META in the record, for on_stale at the next start. Does
  * nothing unless that instance owns the record's epoch.
  */

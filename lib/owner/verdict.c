@@ -40,7 +40,10 @@ static enum verdict verdict_with_memory(const struct run_meta *meta,
 	if (is_successor(owner, meta))
 		return VERDICT_RUN_SUCCESSOR;
 	if (same_id(meta->claim, owner->nonce)) {
-		if (owner->epoch != meta->epoch + 1)
+		/* A claim begins the next epoch; owner_seal() of an original stays in the same. */
+		const bool sealed = meta->nonce[0] && owner->epoch == meta->epoch;
+
+		if (!sealed && owner->epoch != meta->epoch + 1)
 			return VERDICT_OLD_DISK;
 		/*
 		 * A token is written only once the instance that ran in the claimed epoch is

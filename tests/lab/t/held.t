@@ -49,6 +49,20 @@ since=$(now_ms)
 witness_ticks r0 5
 ok "the rebooted guest runs consistently: $(witness_since r0 "$since")" witness_since r0 "$since"
 
+# The surviving replica has parted while the guest ran, and has the owner record of that time.
+block=$(($(on "$at" 'cat /sys/block/drbd0/size') / 8 - 256))
+slots="bs=4096 count=2 status=none"
+on "$at" "dd if=/dev/drbd0 of=/run/parted skip=$block iflag=direct $slots"
+nonce=$(witness_now r0 | cut -d' ' -f1)
+on "$at" "ferry-vm stop $vm --stop-mode checkpoint && ferry-gate close $gate &&
+	dd if=/run/parted of=/dev/drbd0 seek=$block oflag=direct $slots"
+run_on "$at" "ferry-vm start $vm && ferry-gate open $gate"
+expect_result "a checkpoint is not resumed on a replica that has parted before it" 1 "have diverged"
+ok "that checkpoint is kept" has_checkpoint
+on "$at" "ferry-gate close $gate; ferry-vm stop $vm; ferry-vm discard --domain vm1 --yes &&
+	ferry-vm start $vm && ferry-gate open $gate"
+ok "the guest boots once it is discarded" wait_until "a reboot" 60 witness_rebooted r0 "$nonce"
+
 # The gate's start dies before the resume, and so does the migration that follows.
 on "$at" "ferry-vm stop $vm --stop-mode destroy; ferry-gate close $gate; ferry-vm start $vm"
 inject "$at" ferry-gate gate-opened

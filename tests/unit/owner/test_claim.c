@@ -41,7 +41,7 @@ static struct {
 	struct owner_record record, sidecar;
 	struct run_meta meta;
 	struct run_meta duplicate; /* the instance as it was before the current call */
-	bool running;
+	bool running, sealing;
 	bool source_left; /* node1 is no longer in the cluster */
 	int resumes, destroys;
 	int countdown; /* fault points until the failure; 0 for none */
@@ -94,7 +94,7 @@ static int single_read(const struct owner_store *store G_GNUC_UNUSED,
 static int single_write(const struct owner_store *store G_GNUC_UNUSED, struct owner_record *owner,
 			struct ferry_error *err G_GNUC_UNUSED)
 {
-	assert_true(owner->epoch > sim.record.epoch);
+	assert_true(owner->epoch > sim.record.epoch || sim.sealing);
 	return put_record("RECORD", &sim.record, owner);
 }
 
@@ -210,6 +210,8 @@ static void reset(const struct owner_backend *backend, struct run_meta meta)
 	sim.store = (struct owner_store){ .backend = backend, .resource = "r0", .node = "node2" };
 	sim.meta = meta;
 	sim.sidecar = sim.record = (struct owner_record){
+		.resource = "r0",
+		.domain = "vm1",
 		.uuid = UUID,
 		.epoch = EPOCH,
 		.nonce = NONCE,
@@ -321,6 +323,47 @@ static void test_hold_after_interruption(void **state)
 	assert_true(may_resume(&sim.meta));
 }
 
+static int seal(int fault)
+{
+	const struct owner_guest guest = begin_call(fault);
+	int r;
+
+	sim.sealing = true;
+	r = owner_seal(&sim.store, &guest, NULL);
+	sim.sealing = false;
+	return r;
+}
+
+/* A replica has parted while the guest ran, and then survives the split brain. */
+static void test_parted_replica(void **state)
+{
+	struct owner_record parted;
+
+	reset(&single, held);
+	parted = sim.record;
+	assert_int_equal(seal(0), 0);
+	assert_true(may_resume(&sim.meta));
+
+	sim.record = parted;
+	assert_int_equal(seal(0), 0);
+	assert_int_equal(resume(0), -EKEYREJECTED);
+	assert_string_equal(sim.events, "verdict");
+}
+
+static void test_interrupted_seal(void **state)
+{
+	for (int first = 1; first <= 6; first++) {
+		for (int second = 0; second <= MAX_FAULT_POINTS; second++) {
+			reset(&single, held);
+			assert_int_equal(seal(first), -EINTR);
+			resume(second);
+			assert_int_equal(resume(0), 0);
+			assert_claimed();
+			assert_int_equal(sim.destroys, 0);
+		}
+	}
+}
+
 static void test_user_pause_is_kept(void **state)
 {
 	(void)state;
@@ -397,6 +440,8 @@ int main(void)
 		cmocka_unit_test(test_interrupted),
 		cmocka_unit_test(test_interrupted_with_sidecar),
 		cmocka_unit_test(test_hold_after_interruption),
+		cmocka_unit_test(test_parted_replica),
+		cmocka_unit_test(test_interrupted_seal),
 		cmocka_unit_test(test_user_pause_is_kept),
 		cmocka_unit_test(test_stale_is_replaced),
 		cmocka_unit_test(test_old_disk_changes_nothing),

@@ -82,6 +82,9 @@ static void check_memory(const struct run_meta *meta, const struct owner_record 
 	own = meta->migration[0] == '\0' && strcmp(meta->nonce, owner->nonce) == 0 &&
 	      meta->epoch == owner->epoch;
 	claimed = strcmp(meta->claim, owner->nonce) == 0 && meta->epoch + 1 == owner->epoch;
+	/* An interrupted owner_seal() */
+	own |= meta->nonce[0] && strcmp(meta->claim, owner->nonce) == 0 &&
+	       meta->epoch == owner->epoch;
 	successor = owner->has_token && meta->state == RUN_META_HELD &&
 		    strcmp(meta->migration, owner->token.migration) == 0 &&
 		    meta->epoch == owner->epoch;
