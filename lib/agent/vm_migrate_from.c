@@ -133,6 +133,10 @@ static int await_guest(struct vm_ctx *vm, const char *source, struct ferry_error
 
 static void record_arrival(struct vm_ctx *vm)
 {
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (!storage_has_handoff(vm->opts) && virt_clear_incoming(vm->dom, &err) < 0)
+		log_warning("%s: %s", vm->domain, err.text);
 	vm_identity_record(vm);
 	vm_write_resume_policy(vm);
 	/* For a guest that is still held, the action that resumes it does this. */

@@ -241,6 +241,7 @@ static int parse_domain(const xmlNode *domain, struct domxml *def, struct ferry_
 	def->memory_mib = parse_memory(domain);
 	origin_from_domain(domain, &def->origin);
 	takeover_request_from_domain(domain, &def->takeover);
+	def->incoming = xml_metadata_next(domain, NULL, INCOMING_URI) != NULL;
 	return run_meta_from_domain(domain, &def->meta, err);
 }
 
@@ -401,6 +402,12 @@ int domxml_with_takeover(const char *xml, size_t len, const struct takeover_requ
 				takeover_request_to_node(request), ret_xml, err);
 }
 
+int domxml_with_incoming(const char *xml, size_t len, char **ret_xml, struct ferry_error *err)
+{
+	return replace_metadata(xml, len, INCOMING_URI, INCOMING_KEY,
+				xmlNewNode(NULL, BAD_CAST "guest"), ret_xml, err);
+}
+
 int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
@@ -412,5 +419,6 @@ int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error
 	remove_metadata(xmlDocGetRootElement(doc), ORIGIN_URI);
 	remove_metadata(xmlDocGetRootElement(doc), FROZEN_URI);
 	remove_metadata(xmlDocGetRootElement(doc), TAKEOVER_URI);
+	remove_metadata(xmlDocGetRootElement(doc), INCOMING_URI);
 	return xml_print(doc, ret_xml, err);
 }

@@ -56,6 +56,7 @@ struct domxml {
 	struct run_meta meta; /* RUN_META_NONE if it has none */
 	struct origin origin; /* path "" if it has none */
 	struct takeover_request takeover; /* gate "" if it has none */
+	bool incoming; /* it has the incoming flag */
 };
 
 /* Returns 0, -EINVAL, -EFBIG above DOMXML_MAX, or -ENOMEM. *RET_DEF is unchanged on error. */
@@ -75,6 +76,9 @@ int domxml_with_origin(const char *xml, size_t len, const struct origin *origin,
 /* Likewise for the takeover request; an empty gate removes it. */
 int domxml_with_takeover(const char *xml, size_t len, const struct takeover_request *request,
 			 char **ret_xml, struct ferry_error *err);
+
+/* Likewise, adding the incoming flag. */
+int domxml_with_incoming(const char *xml, size_t len, char **ret_xml, struct ferry_error *err);
 
 /* Likewise, removing all of Ferry's metadata. */
 int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err);

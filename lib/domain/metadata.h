@@ -19,6 +19,11 @@
  *
  *   <ferry-takeover:request xmlns:ferry-takeover="urn:ferry:takeover:1" node="node2" gate="r0"
  *                           timeout="595"/>
+ *
+ * The incoming flag tells the target's hook that Ferry sends this guest, which has no gate and so
+ * is not held. migrate_from removes it:
+ *
+ *   <ferry-incoming:guest xmlns:ferry-incoming="urn:ferry:incoming:1"/>
  */
 #pragma once
 
@@ -36,6 +41,9 @@
 #define FROZEN_URI "urn:ferry:frozen:1"
 #define FROZEN_KEY "ferry-frozen"
 #define FROZEN_XML "<files/>" /* for virDomainSetMetadata() */
+
+#define INCOMING_URI "urn:ferry:incoming:1"
+#define INCOMING_KEY "ferry-incoming"
 
 #define TAKEOVER_URI "urn:ferry:takeover:1"
 #define TAKEOVER_KEY "ferry-takeover"

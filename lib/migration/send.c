@@ -134,6 +134,16 @@ static int make_dest_xml(const struct migration_worker *worker, char **ret_xml,
 	return domxml_with_takeover(held_xml, strlen(held_xml), &request, ret_xml, err);
 }
 
+/* Without a handoff the guest is not held, so this flag tells the target's hook who sends it. */
+static int make_flagged_xml(const struct migration_worker *worker, char **ret_xml,
+			    struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	int r = virt_get_xml(worker->vm.dom, &xml, err);
+
+	return r < 0 ? r : domxml_with_incoming(xml, strlen(xml), ret_xml, err);
+}
+
 static int send_memory(struct migration_worker *worker, struct ferry_deadline deadline,
 		       struct ferry_error *err)
 {
@@ -153,15 +163,16 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 		.arg = worker,
 		.stuck = on_stuck,
 	};
-	int r;
+	int r = 0;
 
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
-	if (storage_has_handoff(worker->vm.opts) && !worker->relay) {
+	if (storage_has_handoff(worker->vm.opts) && !worker->relay)
 		r = make_dest_xml(worker, &dest_xml, err);
-		if (r < 0)
-			return r;
-		mig.dest_xml = dest_xml;
-	}
+	else if (!worker->relay && hypervisor_has(HYPERVISOR_HOOK))
+		r = make_flagged_xml(worker, &dest_xml, err);
+	if (r < 0)
+		return r;
+	mig.dest_xml = dest_xml;
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
 	/* Other migrations, and Pacemaker's reaction to our reply, compete with the handoff. */
 	proc_set_urgent(mig.gone != NULL);

@@ -5,9 +5,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/cluster/cluster.h"
 #include "lib/operate/state.h"
 #include "lib/util/ocf.h"
+#include "lib/virt/hypervisor.h"
+#include "lib/virt/virt.h"
 
 static int refuse_migration(const char *guest, struct ferry_error *err)
 {
@@ -17,42 +18,59 @@ static int refuse_migration(const char *guest, struct ferry_error *err)
 			 guest, guest);
 }
 
+static bool comes_from_ferry(const struct domxml *def)
+{
+	return def->meta.state == RUN_META_HELD || def->meta.state == RUN_META_RESERVED ||
+	       def->incoming || virt_start_is_ours(def->name);
+}
+
+/* libvirt replaces QEMU for that. A gate has no snapshots. */
+static bool is_revert(const struct view *view, const struct guest_state *state, const char *domain)
+{
+	return state->state == STATE_RUNNING && strcmp(state->node, view->self) == 0 &&
+	       qemu_log_reverting(domain);
+}
+
+static int check_guest(const struct view *view, const struct managed_guest *guest,
+		       const struct domxml *def, bool incoming, struct ferry_error *err)
+{
+	state_auto struct guest_state state = { 0 };
+
+	state_get(view, guest, &state);
+	if (state.unmanaged)
+		return 0;
+	/* During an upgrade, the source may be too old to set the incoming flag. */
+	if (!guest->gate[0] && state.state == STATE_MIGRATING &&
+	    (def->meta.state == RUN_META_RUNNING || def->origin.path[0]))
+		return 0;
+	if (incoming)
+		return refuse_migration(guest->id, err);
+	if (!guest->gate[0] && is_revert(view, &state, def->name))
+		return 0;
+	return error_set(err, OCF_ERR_PERM, EPERM,
+			 "%s is a guest of the cluster, and must not be started or restored with "
+			 "libvirt's tools; see ferry status, and use: crm resource start %s",
+			 def->name, guest->id);
+}
+
 int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
-	state_auto struct guest_state state = { 0 };
 	view_auto struct view view = { 0 };
-	const struct managed_guest *guest;
+	const struct managed_guest *guest = NULL;
 	char resource[NAME_SIZE];
-	bool idle = false;
+	int r;
 
-	/* Only Ferry creates a domain in these states. */
-	if (def->meta.state == RUN_META_HELD || def->meta.state == RUN_META_RESERVED)
+	if (comes_from_ferry(def))
 		return 0;
 	/* It would arrive behind a closed gate, and without a handoff token. */
 	if (incoming && def->meta.state == RUN_META_RUNNING && domxml_find_gate(def, resource))
 		return refuse_migration(def->name, err);
-	if (cluster_is_idle(deadline, &idle, NULL) < 0 || !idle ||
-	    view_load(&view, def->name, VIEW_LIVE | VIEW_NO_REPORTS | VIEW_BY_NAME, deadline,
-		      NULL) < 0)
-		return 0;
 
-	guest = view.guests->pdata[0];
-	state_get(&view, guest, &state);
-	if (guest->kind != GUEST_VM || state.unmanaged || state.pending)
+	r = view_load(&view, def->name, VIEW_NO_REPORTS | VIEW_BY_NAME, deadline, NULL);
+	if (r == 0)
+		guest = view.guests->pdata[0];
+	if (guest && guest->kind != GUEST_VM)
 		return 0;
-	if (incoming)
-		return refuse_migration(guest->id, err);
-	/*
-	 * On its own node, libvirt replaces QEMU to revert to a snapshot. A gate has no snapshots,
-	 * so there this is a virsh start, or a virsh restore of memory that may be older than the
-	 * disk.
-	 */
-	if (strcmp(state.node, view.self) == 0 && !guest->gate[0])
-		return 0;
-	return error_set(err, OCF_ERR_PERM, EPERM,
-			 "%s is a guest of the cluster, and must not be started or restored with "
-			 "libvirt's "
-			 "tools; see ferry status, and use: crm resource start %s",
-			 def->name, guest->id);
+	return guest && view.mon ? check_guest(&view, guest, def, incoming, err) : 0;
 }

@@ -9,8 +9,9 @@
 
 /*
  * Returns 0, or -EPERM with a message that names the command to use instead. DEF is the domain that
- * libvirt is about to start or, if INCOMING, to receive by a migration. What the cluster may have
- * asked for is admitted, and so is everything while Pacemaker does not answer.
+ * libvirt is about to start or, if INCOMING, to receive by a migration. What Ferry itself does is
+ * admitted without a query. Others may start a guest only if it is unmanaged, or Pacemaker does
+ * not answer.
  *
  * This never calls libvirt, which is waiting for its hook.
  */

@@ -43,6 +43,8 @@ enum hypervisor_feature {
 	HYPERVISOR_RESET = 1 << 7,
 	/* The status file names the domain's job. */
 	HYPERVISOR_JOB_STATUS = 1 << 8,
+	/* libvirt calls Ferry's hook (lib/operate/admit.h). */
+	HYPERVISOR_HOOK = 1 << 9,
 };
 
 struct hypervisor_driver {
@@ -185,6 +187,9 @@ bool virt_log_started(const char *domain, const struct domlog_position *since);
 
 /* Whether the domain's log was written or rotated after that time of the wall clock. */
 bool qemu_log_changed(const char *domain, int64_t since_ms);
+
+/* Whether its last QEMU was ended to revert to a snapshot. True when in doubt. */
+bool qemu_log_reverting(const char *domain);
 
 /* Where libvirt keeps the domain's managed save image. The caller frees the result. */
 char *virt_managed_save_path(const char *domain);

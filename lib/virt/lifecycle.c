@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Domain lifecycle and metadata operations. */
 #include <errno.h>
+#include <glib.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,7 +11,12 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
 #include "lib/virt/virt_priv.h"
+
+#define START_LOCK_TIMEOUT_MS 1000
+
+static const struct statefile start_lock = { STATEFILE_LOCK, ".start", domain_name_valid };
 
 int virt_set_run_meta(struct virt_dom *dom, const struct run_meta *meta, struct ferry_error *err)
 {
@@ -33,6 +39,15 @@ int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct fe
 	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, xml, ORIGIN_KEY,
 					   ORIGIN_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
 		return virt_api_error(dom->api, err, "cannot set the origin metadata");
+	return 0;
+}
+
+int virt_clear_incoming(struct virt_dom *dom, struct ferry_error *err)
+{
+	if (hypervisor_has(HYPERVISOR_HOOK) &&
+	    dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL, NULL,
+					   INCOMING_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
+		return virt_api_error(dom->api, err, "cannot remove the incoming flag");
 	return 0;
 }
 
@@ -109,9 +124,30 @@ int virt_get_completed_xml(struct virt_dom *dom, char **ret_xml, struct ferry_er
 	return r < 0 ? r : virt_complete_xml(xml, ret_xml, err);
 }
 
+/* virt_start_is_ours() holds the lock for a moment. */
+static int lock_start(const char *domain)
+{
+	return statefile_lock(&start_lock, domain, LOCK_SH, deadline_in(START_LOCK_TIMEOUT_MS),
+			      NULL);
+}
+
+int virt_lock_start(const char *xml)
+{
+	ferry_autofree struct domxml *def = NULL;
+	int r = domxml_new(xml, strlen(xml), &def, NULL);
+
+	return r < 0 ? r : lock_start(def->name);
+}
+
+bool virt_start_is_ours(const char *domain)
+{
+	return statefile_is_locked(&start_lock, domain, LOCK_EX);
+}
+
 int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom **ret_dom,
 		       struct ferry_error *err)
 {
+	G_GNUC_UNUSED ferry_autoclose int lock = virt_lock_start(xml);
 	ferry_autofree char *completed = NULL;
 	virDomainPtr dom;
 	int r = virt_complete_xml(xml, &completed, err);
@@ -143,6 +179,7 @@ int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 	const unsigned int flags =
 		VIR_DOMAIN_START_PAUSED |
 		(hypervisor_has(HYPERVISOR_FORCE_BOOT) ? VIR_DOMAIN_START_FORCE_BOOT : 0);
+	G_GNUC_UNUSED ferry_autoclose int lock = lock_start(dom->api->virDomainGetName(dom->dom));
 	struct virt_conn conn = { dom->api, dom->api->virDomainGetConnect(dom->dom) };
 	virt_autodom struct virt_dom *active = NULL;
 	ferry_autofree char *completed = NULL;
@@ -224,7 +261,7 @@ int virt_check_no_snapshots(struct virt_dom *dom, struct ferry_error *err)
 
 int virt_clear_metadata(struct virt_dom *dom, struct ferry_error *err)
 {
-	static const char *const uris[] = { RUN_META_URI, ORIGIN_URI, TAKEOVER_URI };
+	static const char *const uris[] = { RUN_META_URI, ORIGIN_URI, TAKEOVER_URI, INCOMING_URI };
 
 	for (size_t i = 0; i < sizeof uris / sizeof *uris; i++)
 		if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL,

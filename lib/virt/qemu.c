@@ -216,6 +216,16 @@ static bool qemu_log_started(const char *domain, const struct domlog_position *s
 	       domlog_started(since, text, (size_t)(size - domlog_tail_offset(since->size)));
 }
 
+bool qemu_log_reverting(const char *domain)
+{
+	uint64_t size = 0;
+	ferry_autofree char *text = read_log(domain, 0, &size);
+	g_autofree char *tail = g_strndup(text, (size_t)(size - domlog_tail_offset(size)));
+	const char *last = tail ? g_strrstr(tail, ": shutting down, reason=") : NULL;
+
+	return !last || g_str_has_prefix(strchr(last, '='), "=from snapshot");
+}
+
 bool qemu_log_changed(const char *domain, int64_t since_ms)
 {
 	g_autofree char *path = g_strdup_printf(QEMU_LOG_DIR "/%s.log", domain);

@@ -112,6 +112,12 @@ int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom 
 		       struct ferry_error *err);
 int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err);
 
+/* Whether a process is starting DOMAIN with one of those, or with virt_restore_file() and XML. */
+bool virt_start_is_ours(const char *domain);
+
+/* Remove the incoming flag (lib/domain/metadata.h), if the domain has it. */
+int virt_clear_incoming(struct virt_dom *dom, struct ferry_error *err);
+
 /* QEMU only: create a paused domain and destroy it. If the caller dies, libvirt destroys it. */
 int virt_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err);
 

@@ -20,3 +20,6 @@ struct virt_dom *virt_dom_wrap(const struct virt_api *api, virDomainPtr dom);
 
 /* virt_complete_xml() for the domain's own XML. */
 int virt_get_completed_xml(struct virt_dom *dom, char **ret_xml, struct ferry_error *err);
+
+/* Returns a descriptor that makes virt_start_is_ours() true for the domain in XML, or -errno. */
+int virt_lock_start(const char *xml);

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # How the agent identifies the domain and QEMU process of its resource.
+# shellcheck disable=SC2317 # functions are called by until_true and check
 
 # shellcheck source=tests/virt/lib.sh
 . "${FERRY_SRCDIR:-$(dirname "$0")/../..}/tests/virt/lib.sh"
@@ -169,5 +170,44 @@ agent monitor "$@"
 returns "a paused guest without run metadata or a record stops" 0 stop "$@"
 returns "and starts" 0 start "$@"
 is "from its checkpoint" "$(virsh -q domstate adopted)" paused
+
+# libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
+ocf=/usr/lib/ocf/resource.d/ferry
+mkdir -p /etc/libvirt/hooks $ocf
+sed "s,@sbindir@,$builddir," "$srcdir/agents/host/libvirt-hook.in" |
+	install /dev/stdin /etc/libvirt/hooks/qemu
+install /run/agent-vm $ocf/vm
+install /dev/stdin $ocf/slow <<'END'
+#!/bin/sh
+[ "$1" != start ] || { touch /run/busy; sleep 3000; }
+exit 7
+END
+libvirtd_kill
+libvirtd_start
+instance=hooked
+qemu-img create -q -f qcow2 "$tmp/disk" 1M
+domain_xml hooked "<disk><driver type='qcow2'/><source file='$tmp/disk'/><target dev='vda'/>
+	</disk>" >"$xml"
+virsh -q define "$xml" >/dev/null
+# add_resource ID TYPE [CONTENT]
+add_resource() {
+	cibadmin -C -o resources -X "<primitive id='$1' class='ocf' provider='ferry' type='$2'>
+		<operations><op id='$1-start' name='start' interval='0' timeout='1h'/></operations>
+		${3:-}</primitive>"
+}
+is_started() { crm_mon -1 | grep -q 'hooked.*Started'; }
+refused() { virsh "$@" 2>&1 | grep 'must not be started or restored'; }
+add_resource hooked vm "<instance_attributes id='params'>
+	<nvpair id='domain' name='domain' value='hooked'/></instance_attributes>"
+check "the hook admits the agent's start of a defined domain" until_true 120 is_started
+add_resource slow slow
+check "Pacemaker is busy" until_true 120 test -e /run/busy
+virsh -q snapshot-create-as hooked one >/dev/null
+check "a revert to a snapshot is admitted" virsh snapshot-revert hooked one
+virsh dumpxml hooked | /etc/libvirt/hooks/qemu hooked migrate begin - 2>"$tmp/output"
+expect_output "a migration by hand is refused" "use: ferry migrate hooked"
+virsh -q save hooked "$tmp/saved" >/dev/null
+check "a restore is refused on the guest's own node" refused restore "$tmp/saved"
+check "and so is a start" refused start hooked
 
 tap_end

@@ -70,6 +70,10 @@ wait_cluster_idle 120
 is "the guest stays on $to" "$(locate_resource vm3)" "$to"
 none "nothing has failed" failures
 
+ok "virsh migrate is refused, also after Ferry's own migration" on -t 120 "$to" \
+	"virsh -q migrate --live --unsafe vm3 qemu+tcp://$at/system tcp://$at 2>&1 |
+	grep 'use: ferry migrate vm3'"
+
 # --- the guest is never started twice
 at=$(locate_resource vm3)
 peer=$(peer_of "$at")
