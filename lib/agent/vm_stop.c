@@ -465,10 +465,30 @@ static void renew_replicator(const struct vm_ctx *vm)
 		log_warning("%s", err.text);
 }
 
+static bool was_booted_by_hand(const struct vm_ctx *vm)
+{
+	struct domstatus status;
+
+	return virt_status_active(vm->domain, &status) && status.meta.state == RUN_META_NONE &&
+	       status.job != VIRT_JOB_MIGRATION_IN;
+}
+
+/* Without libvirt, storage_register_run() has not run. */
+static void revoke_memory(struct vm_ctx *vm)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	ferry_autofree struct domxml *def = NULL;
+
+	if (vm->xml)
+		domxml_new(vm->xml, vm->xml_len, &def, NULL);
+	if (storage_revoke_memory(vm, def, true, &err) < 0)
+		log_warning("%s: cannot update the owner record: %s", vm->domain, err.text);
+}
+
 /* Stop the guest, verify that its QEMU is gone, and close its migration record. */
 static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_error *err)
 {
-	bool needs_recovery = false;
+	bool needs_recovery = false, unrecorded;
 	uint64_t start_time = 0;
 	pid_t pid;
 	int r;
@@ -488,6 +508,7 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 		return r;
 	if (pid != 0)
 		await_reboot(vm);
+	unrecorded = pid != 0 && !opts->gate && was_booted_by_hand(vm);
 	r = kill_instances(vm, err);
 	if (r < 0)
 		return r;
@@ -506,6 +527,8 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 		if (r < 0)
 			return r;
 	}
+	if (unrecorded)
+		revoke_memory(vm);
 	return migration_delete_record(vm->domain, err);
 }
 

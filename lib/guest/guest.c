@@ -381,6 +381,17 @@ void guest_seal(struct virt_dom *dom, const struct guest_ctx *ctx)
 			    cause.text);
 }
 
+int guest_revoke(const struct guest_ctx *ctx, const char *name, const char *uuid, bool booted,
+		 struct ferry_error *err)
+{
+	const struct owner_store store = get_store(ctx);
+	const struct owner_guest guest = { .name = name, .uuid = uuid };
+
+	if (booted)
+		return owner_invalidate(&store, &guest, err);
+	return owner_revoke_saved(&store, &guest, err);
+}
+
 int guest_hold(struct virt_dom *dom, const struct guest_ctx *ctx, struct ferry_error *err)
 {
 	const struct owner_store store = get_store(ctx);

@@ -53,6 +53,10 @@ int guest_invalidate(struct virt_dom *dom, const struct guest_ctx *ctx, struct f
 /* owner_seal(), as in guest_hold(). A failure is only logged, since the memory must be kept. */
 void guest_seal(struct virt_dom *dom, const struct guest_ctx *ctx);
 
+/* Without libvirt: owner_invalidate() if BOOTED, else owner_revoke_saved(). */
+int guest_revoke(const struct guest_ctx *ctx, const char *name, const char *uuid, bool booted,
+		 struct ferry_error *err);
+
 /*
  * owner_hold(), so that the domain can be saved, or its gate closed without losing its memory.
  * Idempotent. A domain that the user has paused, or that has no run metadata, is left alone.

@@ -5,10 +5,15 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/cluster/cib_nodes.h"
 #include "lib/operate/state.h"
+#include "lib/owner/cib.h"
+#include "lib/storage/storage.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/virt/virt.h"
+
+#define REVOKE_TIMEOUT_MS 60000
 
 static int refuse_migration(const char *guest, struct ferry_error *err)
 {
@@ -53,6 +58,46 @@ static int check_guest(const struct view *view, const struct managed_guest *gues
 			 def->name, guest->id);
 }
 
+static const char *get_param(const struct managed_guest *guest, const char *name)
+{
+	const char *value = guest ? cib_param(guest->primitive, name) : "";
+
+	return value[0] ? value : NULL;
+}
+
+/*
+ * No action of the agent may ever see this run, so the checkpoints must be stale before it begins.
+ * GUEST is NULL if no resource has the domain. Its record may have outlived one, which may return.
+ */
+static int revoke_memory(const struct view *view, const struct managed_guest *guest,
+			 const struct domxml *def, struct ferry_error *err)
+{
+	const struct vm_opts opts = {
+		.domain = def->name,
+		.config = get_param(guest, "config"),
+		.gate = get_param(guest, "gate"),
+		.store = get_param(guest, "checkpoint_store"),
+		.node = view->self[0] ? view->self : g_get_host_name(),
+		.deadline = deadline_in(REVOKE_TIMEOUT_MS),
+	};
+	const bool booted = guest && def->meta.state == RUN_META_NONE;
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	vm_autoctx struct vm_ctx vm = { 0 };
+
+	if (vm_ctx_init(&vm, &opts, NULL) < 0 || !vm.uuid[0])
+		memcpy(vm.uuid, def->uuid, sizeof vm.uuid);
+	/* A record that needs no loading is in the CIB. */
+	if (!storage_driver(&opts)->load && !owner_cib_is_in(view->configuration, vm.uuid))
+		return 0;
+	if (storage_revoke_memory(&vm, def, booted, &cause) == 0 || !guest)
+		return 0;
+	return error_set(err, OCF_ERR_PERM, EPERM,
+			 "%s: cannot mark its checkpoints as stale: %s; see \"Start a saved guest "
+			 "by "
+			 "hand\" in doc/howto/checkpoints.md",
+			 def->name, cause.text);
+}
+
 int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
@@ -72,5 +117,9 @@ int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline 
 		guest = view.guests->pdata[0];
 	if (guest && guest->kind != GUEST_VM)
 		return 0;
-	return guest && view.mon ? check_guest(&view, guest, def, incoming, err) : 0;
+	r = guest && view.mon ? check_guest(&view, guest, def, incoming, err) : 0;
+	/* For an incoming domain, libvirt calls the hook again as it starts QEMU. */
+	if (r < 0 || incoming || !view.configuration)
+		return r;
+	return revoke_memory(&view, guest, def, err);
 }

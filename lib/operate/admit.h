@@ -11,7 +11,7 @@
  * Returns 0, or -EPERM with a message that names the command to use instead. DEF is the domain that
  * libvirt is about to start or, if INCOMING, to receive by a migration. What Ferry itself does is
  * admitted without a query. Others may start a guest only if it is unmanaged, or Pacemaker does
- * not answer.
+ * not answer. Its checkpoints are then made stale.
  *
  * This never calls libvirt, which is waiting for its hook.
  */

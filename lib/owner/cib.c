@@ -140,3 +140,10 @@ bool owner_cib_node_has(const char *node, const struct owner_record *owner,
 
 	return pacemaker_query(node, xpath, deadline, &doc, NULL) == 0 && doc;
 }
+
+bool owner_cib_is_in(const xmlNode *configuration, const char *uuid)
+{
+	g_autofree char *xpath = g_strdup_printf(TEMPLATE_XPATH, uuid);
+
+	return xml_xpath_node(configuration, xpath) != NULL;
+}

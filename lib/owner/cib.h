@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include <libxml/tree.h>
 #include <stdbool.h>
 
 #include "lib/owner/record.h"
@@ -32,3 +33,6 @@ int owner_cib_remove(const struct owner_record *owner, struct ferry_deadline dea
 /* Whether NODE's own copy of the CIB has exactly OWNER. False if NODE does not reply. */
 bool owner_cib_node_has(const char *node, const struct owner_record *owner,
 			struct ferry_deadline deadline);
+
+/* Whether CONFIGURATION, of any copy of the CIB, has a record for UUID. */
+bool owner_cib_is_in(const xmlNode *configuration, const char *uuid);

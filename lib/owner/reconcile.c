@@ -39,7 +39,8 @@ static const char *find_conflict(const struct owner_record *cib, const struct ow
 	if (same_claim(cib, file) || claim_interrupted(cib, file, meta))
 		return NULL;
 	if (file->epoch > cib->epoch)
-		return "the sidecar file has a later epoch: the CIB was rolled back";
+		return "the sidecar file has a later epoch: the CIB was rolled back, or the guest "
+		       "was started without the cluster";
 	return "the sidecar file is out of date; was the disk restored from a backup?";
 }
 

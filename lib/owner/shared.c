@@ -11,6 +11,7 @@
 
 #include "lib/cluster/quorum.h"
 #include "lib/owner/cib.h"
+#include "lib/owner/disk.h"
 #include "lib/owner/reconcile.h"
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
@@ -121,6 +122,19 @@ int owner_shared_sync_file(const struct owner_shared *shared, const struct owner
 		return 0;
 	return bounded("writing the owner record's sidecar file", sidecar_write_child, &req, NULL,
 		       0, deadline, err);
+}
+
+bool owner_shared_advance_file(const struct owner_shared *shared, struct ferry_deadline deadline)
+{
+	struct sidecar sidecar;
+
+	if (sidecar_read(shared->file, deadline, &sidecar, NULL) < 0 || !sidecar.found ||
+	    nonce_generate(sidecar.owner.nonce, NULL) < 0)
+		return false;
+	sidecar.owner.epoch++;
+	sidecar.owner.saved = false;
+	sidecar.owner.has_sidecar = true;
+	return owner_shared_sync_file(shared, &sidecar.owner, deadline, NULL) == 0;
 }
 
 void owner_shared_set_caching(struct owner_shared *shared, bool enable)

@@ -61,6 +61,12 @@ int owner_shared_sync_file(const struct owner_shared *shared, const struct owner
 			   struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
+ * Make all memory stale without the CIB, by advancing the sidecar file alone. Returns false if
+ * there is none, or it cannot be written.
+ */
+bool owner_shared_advance_file(const struct owner_shared *shared, struct ferry_deadline deadline);
+
+/*
  * Write OWNER, to claim an epoch or to record its checkpoint, and set its seq. May be retried.
  *
  * Succeeds only if the partition has quorum before and after, and each of its nodes that runs

@@ -142,6 +142,30 @@ void storage_register_run(struct vm_ctx *vm)
 		driver->register_run(vm);
 }
 
+int storage_revoke_memory(struct vm_ctx *vm, const struct domxml *def, bool booted,
+			  struct ferry_error *err)
+{
+	const enum storage_access access = storage_get_access(vm->opts);
+	int r;
+
+	/* Nothing is written through a closed gate. */
+	if (access != STORAGE_DIRECT && access != STORAGE_OPEN)
+		return 0;
+	r = storage_load(vm, err);
+	if (r < 0)
+		return r;
+	if (!vm->guest.resource)
+		vm_ctx_set_shared_owner(vm, def);
+
+	vm->guest.deadline = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	r = guest_revoke(&vm->guest, vm->domain, vm->uuid, booted, err);
+	if (r == 0 || !vm->guest.shared ||
+	    !owner_shared_advance_file(vm->guest.shared, vm->opts->deadline))
+		return r;
+	error_clear(err);
+	return 0;
+}
+
 bool storage_handoff_unconfirmed(const struct vm_opts *opts)
 {
 	const struct storage_handoff *handoff = storage_driver(opts)->handoff;

@@ -159,6 +159,14 @@ int storage_check_inactive_elsewhere(struct vm_ctx *vm, struct ferry_deadline de
  */
 void storage_register_run(struct vm_ctx *vm);
 
+/*
+ * A domain that Ferry has not started uses the disks, or has used them: make the guest's
+ * checkpoints stale. DEF is its XML, or NULL. Unless it was BOOTED, it may continue the present
+ * epoch, which is then ended only if it has a checkpoint. This never calls libvirt.
+ */
+int storage_revoke_memory(struct vm_ctx *vm, const struct domxml *def, bool booted,
+			  struct ferry_error *err);
+
 /* Whether this node took the disks over ahead of Pacemaker, which has not confirmed that yet. */
 bool storage_handoff_unconfirmed(const struct vm_opts *opts);
 

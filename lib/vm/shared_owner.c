@@ -89,6 +89,16 @@ void vm_delete_shared_owner(const struct vm_ctx *vm)
 			    err.text);
 }
 
+void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def)
+{
+	memset(&vm->shared, 0, sizeof vm->shared);
+	memcpy(vm->shared.uuid, vm->uuid, sizeof vm->shared.uuid);
+	if (def)
+		set_record_path(def, &vm->shared);
+	vm->guest.resource = vm->domain; /* for messages */
+	vm->guest.shared = &vm->shared;
+}
+
 int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err)
 {
 	const bool checkpointing = vm->opts->stop_mode == VM_STOP_CHECKPOINT;

@@ -114,6 +114,9 @@ void vm_ctx_set_drbd(struct vm_ctx *vm, const struct drbd_state *state);
  */
 int vm_ctx_load_shared_owner(struct vm_ctx *vm, struct ferry_error *err);
 
+/* Set VM->guest.shared in any case, and without libvirt. DEF is the guest's XML, or NULL. */
+void vm_ctx_set_shared_owner(struct vm_ctx *vm, const struct domxml *def);
+
 /*
  * Delete the owner record from the CIB once there is one on DRBD; it could later validate a stale
  * checkpoint. Only for the active-passive driver: a gate is a different disk. Failures are logged.

@@ -157,6 +157,15 @@ for mode in destroy checkpoint; do
 	expect_output "$mode: because it is stale" "older than the disk"
 done
 
+agent start config="$xml"
+agent stop "$@"
+virsh -q create "$xml" >/dev/null
+libvirtd_kill
+returns "booted by hand, it is killed without libvirtd" 0 stop config="$xml" CRM_meta_timeout=16000
+libvirtd_start
+agent start "$@"
+expect_output "which also makes the old memory stale" "older than the disk"
+
 virsh -q create "$xml" --paused >/dev/null
 agent monitor "$@"
 returns "on_full=fail keeps a paused guest that the record does not name" 1 stop "$@"
@@ -209,5 +218,27 @@ expect_output "a migration by hand is refused" "use: ferry migrate hooked"
 virsh -q save hooked "$tmp/saved" >/dev/null
 check "a restore is refused on the guest's own node" refused restore "$tmp/saved"
 check "and so is a start" refused start hooked
+
+crm_attribute -n maintenance-mode -v true
+# save_hooked, boot_by_hand: no action of the agent sees the latter
+save_hooked() { agent start config="$xml" && agent stop config="$xml" stop_mode=checkpoint; }
+boot_by_hand() { virsh start hooked && virsh destroy hooked; }
+save_hooked
+check "an unmanaged guest is booted and ended by hand" boot_by_hand
+agent start "$@"
+expect_output "its old memory is stale" "older than the disk"
+
+save_hooked
+until_true 30 grep -q "stamp-$(domain_uuid hooked)" /var/lib/pacemaker/cib/cib.xml
+# shellcheck disable=SC2046 # several IDs
+kill -KILL $(pgrep ^pacemaker)
+mv "$tmp/disk.ferry-stamp" "$tmp/stamp"
+virsh start hooked >"$tmp/output" 2>&1
+expect_output "it is not booted if no record can be written" "cannot mark its checkpoints"
+check "unless the hook is bypassed" flock /run/ferry/lock/hooked.start virsh start hooked
+virsh -q destroy hooked >/dev/null
+cp "$tmp/stamp" "$tmp/disk.ferry-stamp"
+check "with a sidecar file, it is booted without the CIB" boot_by_hand
+check "and that file has advanced" not cmp "$tmp/stamp" "$tmp/disk.ferry-stamp"
 
 tap_end
