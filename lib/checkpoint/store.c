@@ -10,12 +10,17 @@
 #include <unistd.h>
 
 #include "lib/checkpoint/store_priv.h"
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
 /* Large enough for one write to keep several disk requests in flight. */
 #define WRITE_BUFFER_SIZE (8 * 1024 * 1024)
+
+/* A store hangs after a quarter of the remaining time, within these limits. */
+#define PROBE_MIN_MS 5000
+#define PROBE_MAX_MS 20000
 
 const struct store_ops *store_get_ops(const struct store *store)
 {
@@ -279,6 +284,40 @@ int store_find_for(const struct store *store, const char *domain, const char *uu
 {
 	return find_best(store, domain, (struct store_pick){ .uuid = uuid, .filter = filter },
 			 ret_manifest, err);
+}
+
+struct probe {
+	const struct store *store;
+	const char *domain;
+};
+
+static int stop_at_first(void *arg G_GNUC_UNUSED, const char *id G_GNUC_UNUSED,
+			 const struct manifest *manifest G_GNUC_UNUSED,
+			 const struct ferry_error *cause G_GNUC_UNUSED)
+{
+	return 1;
+}
+
+static int probe_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+{
+	const struct probe *probe = arg;
+	int r = store_each(probe->store, probe->domain, stop_at_first, NULL, err);
+
+	/* A directory with unsafe permissions is refused, but it works. */
+	return r > 0 || r == -EPERM ? 0 : r;
+}
+
+bool store_is_dead(const struct store *store, const char *domain, struct ferry_deadline deadline)
+{
+	const int timeout_ms = (int)CLAMP((deadline.at - now_ms()) / 4, PROBE_MIN_MS, PROBE_MAX_MS);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = bounded(store->path, probe_in_child, &(struct probe){ store, domain }, NULL, 0,
+			deadline_in(timeout_ms), &cause);
+
+	if (r == 0 || r == -ENOMEM || r == -EAGAIN)
+		return false;
+	log_warning("%s: %s", domain, cause.text);
+	return true;
 }
 
 /* ---- removing ---- */

@@ -27,6 +27,7 @@
 
 #include "lib/checkpoint/chunk.h"
 #include "lib/checkpoint/manifest.h"
+#include "lib/util/deadline.h"
 #include "lib/util/error.h"
 
 enum store_kind { STORE_DIRECTORY, STORE_VOLUME };
@@ -120,6 +121,9 @@ int store_read(const struct store *store, const struct manifest *manifest,
 /* Remove checkpoint ID of DOMAIN if it exists. Returns -EBUSY while it is being written. */
 int store_remove(const struct store *store, const char *domain, const char *id,
 		 struct ferry_error *err);
+
+/* Whether the store as a whole fails or hangs, which is logged. A missing directory does not. */
+bool store_is_dead(const struct store *store, const char *domain, struct ferry_deadline deadline);
 
 /*
  * Remove the checkpoints of DOMAIN whose epoch is at most EPOCH, except KEEP (may be NULL). A

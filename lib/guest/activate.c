@@ -56,6 +56,10 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 	r = store_find(ret_store, domain, id, ret_manifest, &cause);
 	if (r == -ENOENT)
 		return r;
+	/* The mere chance of an unrecorded checkpoint does not keep the guest down. */
+	if (r < 0 && !owner->saved && !ctx->policy.stale_fails &&
+	    store_is_dead(ret_store, domain, ctx->deadline))
+		return -ENOENT;
 	if (r < 0)
 		return error_set(err, cause.code, cause.err, "%s", cause.text);
 	/* The nonce is still its claim if owner_seal() has failed half-way. */

@@ -153,6 +153,25 @@ static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
 	return owner_disk_peek(disk, bytes, vm->opts->deadline, ret_state, ret_owner, err);
 }
 
+bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir)
+{
+	static const struct run_meta none = { .state = RUN_META_NONE };
+	enum owner_state state;
+	struct owner_record owner;
+	bool found = false;
+
+	if (vm->guest.shared) {
+		if (guest_read_owner(&vm->guest, &none, &found, &owner, NULL) < 0)
+			return true;
+	} else {
+		if (peek_owner(vm, &state, &owner, NULL) < 0)
+			return true;
+		found = state == OWNER_VALID;
+	}
+	return found &&
+	       (owner.has_token || (owner.saved && strcmp(owner.checkpoint.store, dir) == 0));
+}
+
 /*
  * The verdict that the guest would get once restored. If it was saved right after an incoming
  * migration, the manifest does not name that migration: assume the one in the handoff token.

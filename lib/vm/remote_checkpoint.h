@@ -46,6 +46,9 @@ int remote_checkpoint_check(const struct vm_ctx *vm, const struct remote_checkpo
 int vm_checkpoint_check_epoch(const struct vm_ctx *vm, const struct manifest *manifest,
 			      struct ferry_error *err);
 
+/* Whether the owner record expects memory that may be in DIR. True if it cannot be read. */
+bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir);
+
 /*
  * Copy REMOTE to this node, retrying broken connections until the action's deadline. If it came
  * through libvirt, POLICY gets its source. If the source leaves the partition, log that and return

@@ -38,6 +38,13 @@ static int scan_directory(const struct vm_ctx *vm, const struct store_name *name
 
 	if (r < 0)
 		return r;
+	if (!vm->opts->stale_fails && store_is_dead(&store, vm->domain, vm->opts->deadline)) {
+		/* vm_checkpoint_exists() asks before the guest has a record. */
+		if (!vm->guest.resource)
+			return -EIO;
+		if (!vm_checkpoint_is_expected(vm, name->dir))
+			return 0;
+	}
 	r = store_find_for(&store, vm->domain, uuid, &authentic, &manifest, &cause);
 	if (r == -ENOENT)
 		return 0;

@@ -104,4 +104,15 @@ only_forged
 vm "with on_stale=boot a forged checkpoint does not block the start" 0 start on_stale=boot
 check "and is not used" not cat /tmp/owned
 
+dead=checkpoint_store=$tmp/dead
+vm "stop without a save" 0 stop stop_mode=destroy
+rm $store/*
+touch "$tmp/dead"
+vm "a dead store does not prevent a boot if nothing was saved" 0 start on_stale=boot "$dead"
+rm "$tmp/dead"
+vm "it recovers, and takes a checkpoint" 0 stop "$dead"
+mv "$tmp/dead" "$tmp/alive"
+touch "$tmp/dead"
+vm "now its failure prevents a boot" 1 start on_stale=boot "$dead"
+
 tap_end
