@@ -176,7 +176,7 @@ int verb_checkpoint_discard(const struct cli *cli, int *ret_code, struct ferry_e
 		return not_confirmed(err);
 	if (params->checkpoint_id)
 		return store_remove(&req.store, params->vm.domain, params->checkpoint_id, err);
-	return store_prune(&req.store, params->vm.domain, NULL, err);
+	return store_discard(&req.store, 1, params->vm.domain, &(struct store_discard){ 0 }, err);
 }
 
 int verb_discard(const struct cli *cli, int *ret_code, struct ferry_error *err)

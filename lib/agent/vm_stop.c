@@ -612,40 +612,27 @@ int vm_stop(const struct vm_opts *opts, struct ferry_error *err)
 	return 0;
 }
 
-static int update_max_epoch(void *arg, const char *id, const struct manifest *manifest,
-			    const struct ferry_error *cause)
-{
-	uint64_t *max_epoch = arg;
-
-	(void)id;
-	(void)cause;
-	if (manifest && manifest->epoch > *max_epoch)
-		*max_epoch = manifest->epoch;
-	return 0;
-}
-
 /* Delete the checkpoints in local directories, and their replicas, which a start would fetch. */
 static int delete_checkpoints(const struct vm_ctx *vm, struct ferry_error *err)
 {
-	uint64_t max_epoch = vm->info.meta.epoch;
+	struct store_discard guest = { .epoch = vm->info.meta.epoch };
+	struct store stores[CHECKPOINT_DIRS];
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	struct store_name dirs[CHECKPOINT_DIRS];
 	struct ferry_deadline deadline;
-	int n = vm_checkpoint_dirs(vm->opts, dirs, err);
+	int r, n = vm_checkpoint_dirs(vm->opts, dirs, err);
 
 	if (n < 0)
 		return n;
-	for (int i = 0; i < n; i++) {
-		const struct store store = { STORE_DIRECTORY, dirs[i].dir };
-		int r;
-
-		store_each(&store, vm->domain, update_max_epoch, &max_epoch, NULL);
-		r = store_prune(&store, vm->domain, NULL, err);
-		if (r < 0)
-			return r;
-	}
+	for (int i = 0; i < n; i++)
+		stores[i] = (struct store){ STORE_DIRECTORY, dirs[i].dir };
+	memcpy(guest.uuid, vm->uuid[0] ? vm->uuid : vm->info.uuid, sizeof guest.uuid);
+	r = store_discard(stores, n, vm->domain, &guest, err);
+	if (r < 0)
+		return r;
 	deadline = deadline_min(vm->opts->deadline, QUERY_TIMEOUT_MS);
-	if (max_epoch > 0 && ferryd_run_expire(vm->domain, "", max_epoch, deadline, &cause) < 0)
+	if (guest.epoch > 0 &&
+	    ferryd_run_expire(vm->domain, guest.uuid, guest.epoch, deadline, &cause) < 0)
 		log_info("%s: replicas may remain on other nodes: %s", vm->domain, cause.text);
 	return 0;
 }

@@ -332,8 +332,8 @@ int store_remove(const struct store *store, const char *domain, const char *id,
 	return store_get_ops(store)->remove(store->path, domain, id, err);
 }
 
-int store_prune(const struct store *store, const char *domain, const char *keep,
-		struct ferry_error *err)
+static int prune(const struct store *store, const char *domain, const char *keep,
+		 struct ferry_error *err)
 {
 	int r = validate_names(domain, keep, err);
 
@@ -371,8 +371,8 @@ static int collect_expired(void *arg, const char *id, const struct manifest *man
 	return batch->count == EXPIRE_BATCH;
 }
 
-int store_expire(const struct store *store, const char *domain, const char *uuid, uint64_t epoch,
-		 const char *keep, size_t *removed, struct ferry_error *err)
+static int expire(const struct store *store, const char *domain, const char *uuid, uint64_t epoch,
+		  const char *keep, size_t *removed, struct ferry_error *err)
 {
 	const struct store_ops *ops = store_get_ops(store);
 	int first_error = 0;
@@ -399,4 +399,78 @@ int store_expire(const struct store *store, const char *domain, const char *uuid
 	if (first_error < 0 || !ops->remove_partial)
 		return first_error;
 	return ops->remove_partial(store->path, domain, 0, err);
+}
+
+char *store_staging_path(const struct store *store, const char *domain)
+{
+	if (store->kind != STORE_DIRECTORY || !domain)
+		return NULL;
+	return g_strdup_printf("%s/replica-%s", store->path, domain);
+}
+
+int store_prune(const struct store *store, const char *domain, const char *keep,
+		struct ferry_error *err)
+{
+	g_autofree char *dir = store_staging_path(store, domain);
+
+	if (dir && prune(&(struct store){ STORE_DIRECTORY, dir }, domain, keep, NULL) == 0)
+		rmdir(dir);
+	return prune(store, domain, keep, err);
+}
+
+int store_expire(const struct store *store, const char *domain, const char *uuid, uint64_t epoch,
+		 const char *keep, size_t *removed, struct ferry_error *err)
+{
+	g_autofree char *dir = store_staging_path(store, domain);
+	const struct store staging = { STORE_DIRECTORY, dir };
+
+	if (dir && expire(&staging, domain, uuid, epoch, keep, NULL, NULL) == 0)
+		rmdir(dir);
+	return expire(store, domain, uuid, epoch, keep, removed, err);
+}
+
+static int survey_one(void *arg, const char *id G_GNUC_UNUSED, const struct manifest *manifest,
+		      const struct ferry_error *cause G_GNUC_UNUSED)
+{
+	struct store_discard *guest = arg;
+
+	if (!manifest)
+		return 0;
+	if (!guest->uuid[0])
+		g_strlcpy(guest->uuid, manifest->uuid, sizeof guest->uuid);
+	if (strcmp(guest->uuid, manifest->uuid) == 0)
+		guest->epoch = MAX(guest->epoch, manifest->epoch);
+	else
+		guest->has_namesake = true;
+	return 0;
+}
+
+int store_discard(const struct store *stores, int n, const char *domain,
+		  struct store_discard *guest, struct ferry_error *err)
+{
+	const bool identified = guest->uuid[0] != '\0';
+	int r = 0;
+
+	for (int i = 0; r == 0 && i < n; i++)
+		r = store_each(&stores[i], domain, survey_one, guest, err);
+	if (r < 0)
+		return r;
+	if (guest->has_namesake && !identified)
+		return error_set(err, OCF_ERR_GENERIC, ENOTUNIQ,
+				 "%s: several guests of this name have checkpoints; use ferry-vm "
+				 "discard --config, or ferry-vm checkpoint-discard --id",
+				 domain);
+	if (guest->has_namesake)
+		log_warning("%s: keeping checkpoints with another UUID; to delete one, see "
+			    "ferry-vm "
+			    "checkpoint-discard --id",
+			    domain);
+
+	for (int i = 0; r == 0 && i < n; i++)
+		if (guest->has_namesake)
+			r = store_expire(&stores[i], domain, guest->uuid, UINT64_MAX, NULL, NULL,
+					 err);
+		else
+			r = store_prune(&stores[i], domain, NULL, err);
+	return r;
 }

@@ -144,6 +144,25 @@ int store_prune(const struct store *store, const char *domain, const char *keep,
 		struct ferry_error *err);
 
 /*
+ * The subdirectory for a replica that is to replace a damaged checkpoint, or NULL for a volume. The
+ * caller frees it. The two functions above also remove what a killed process has left there.
+ */
+char *store_staging_path(const struct store *store, const char *domain);
+
+struct store_discard {
+	char uuid[UUID_SIZE]; /* of the guest; if "", it is taken from the checkpoints */
+	uint64_t epoch; /* is raised to that of its newest checkpoint */
+	bool has_namesake; /* is set if another guest of its name has a checkpoint */
+};
+
+/*
+ * Remove one guest's checkpoints from N stores; unreadable ones too, unless it has a namesake.
+ * -ENOTUNIQ if it has one, and its UUID was not given.
+ */
+int store_discard(const struct store *stores, int n, const char *domain,
+		  struct store_discard *guest, struct ferry_error *err);
+
+/*
  * The selection behind store_find() and store_find_for(), for callers that list a remote store
  * themselves. Set the criteria and zero the rest.
  */

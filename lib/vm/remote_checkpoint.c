@@ -272,7 +272,7 @@ static int replace_local(const struct vm_ctx *vm, const struct catalog_location 
 			 const struct store *local, struct ferry_error *err)
 {
 	const struct catalog_entry *entry = &location->entry;
-	g_autofree char *dir = g_strdup_printf("%s/replica-%s", local->path, entry->id);
+	g_autofree char *dir = store_staging_path(local, vm->domain);
 	const struct store staging = { STORE_DIRECTORY, dir };
 	int r = 0;
 

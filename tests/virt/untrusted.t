@@ -115,4 +115,17 @@ mv "$tmp/dead" "$tmp/alive"
 touch "$tmp/dead"
 vm "now its failure prevents a boot" 1 start on_stale=boot "$dead"
 
+# Another guest of the same name has a checkpoint, and a start was killed as it fetched a replica.
+sed "s/$(domain_uuid vm1)/$(domain_uuid other)/" "$xml" >"$tmp/other.xml"
+vm "a namesake starts" 0 start config="$tmp/other.xml"
+vm "and is saved" 0 stop config="$tmp/other.xml"
+namesake=$(ls $store)
+cp "$tmp"/alive/* $store
+mkdir -m 700 $store/replica-vm1
+cp "$tmp"/alive/*.ram $store/replica-vm1
+check "a discard by an ambiguous name is refused" \
+	not "$builddir/ferry-vm" discard --domain vm1 --yes
+check "a discard by the guest's XML" "$builddir/ferry-vm" discard --config "$xml" --yes
+is "leaves only the other guest's checkpoint" "$(ls $store)" "$namesake"
+
 tap_end
