@@ -320,7 +320,8 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 	if (guest->running && verdict == VERDICT_RUN_ORIGINAL) {
 		if (guest->meta.state == RUN_META_RUNNING)
 			return 0;
-		return finish_claim(guest, guest->meta.epoch, guest->meta.nonce, err);
+		/* It was held, so an interrupted save may have left a checkpoint of this epoch. */
+		return claim(store, guest, owner.epoch, err);
 	}
 
 	trace_event("verdict", "%s: %s", guest->name, verdict_name(verdict));

@@ -364,6 +364,15 @@ static void test_interrupted_seal(void **state)
 	}
 }
 
+static void test_resumed_by_hand_outdates_checkpoint(void **state)
+{
+	reset(&single, held);
+	sim.running = true;
+	assert_int_equal(resume(0), 0);
+	assert_false(may_resume(&held));
+	assert_claimed();
+}
+
 static void test_user_pause_is_kept(void **state)
 {
 	(void)state;
@@ -442,6 +451,7 @@ int main(void)
 		cmocka_unit_test(test_hold_after_interruption),
 		cmocka_unit_test(test_parted_replica),
 		cmocka_unit_test(test_interrupted_seal),
+		cmocka_unit_test(test_resumed_by_hand_outdates_checkpoint),
 		cmocka_unit_test(test_user_pause_is_kept),
 		cmocka_unit_test(test_stale_is_replaced),
 		cmocka_unit_test(test_old_disk_changes_nothing),
