@@ -171,11 +171,13 @@ static int write_image(struct virt_save *save, const struct checkpoint_opts *opt
 }
 
 /* Let libvirt destroy the domain, whose process is PID, now that the checkpoint is committed. */
-static int finish_save(struct virt_save *save, const struct checkpoint_writer *writer, pid_t pid,
-		       uint64_t start_time, struct ferry_deadline deadline, struct ferry_error *err)
+static int finish_save(struct virt_save *save, struct virt_dom *dom,
+		       const struct checkpoint_writer *writer, pid_t pid, uint64_t start_time,
+		       struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const struct manifest *manifest = &writer->manifest;
 	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_info info;
 	int r;
 
 	r = virt_save_end(save, true, err);
@@ -185,6 +187,9 @@ static int finish_save(struct virt_save *save, const struct checkpoint_writer *w
 
 	/* If the domain is gone despite an error, the checkpoint is all that is left: keep it. */
 	if (r == 0 || pid == 0 || !virt_instance_alive(pid, start_time))
+		return 0;
+	/* Likewise if libvirtd is lost: the domain stays paused until the stop kills it. */
+	if (hypervisor_has(HYPERVISOR_HOLD) && virt_get_info(dom, &info, NULL) < 0)
 		return 0;
 
 	if (store_remove(&writer->store, manifest->domain, manifest->id, &cause) < 0)
@@ -231,7 +236,7 @@ static int save_domain(struct virt_dom *dom, const struct guest_ctx *ctx,
 
 	if (opts->committed && virt_save_release(save, NULL) == 0)
 		opts->committed(opts->arg, manifest);
-	return finish_save(save, writer, pid, start_time, ctx->deadline, err);
+	return finish_save(save, dom, writer, pid, start_time, ctx->deadline, err);
 }
 
 int checkpoint_save(struct virt_dom *dom, const struct guest_ctx *ctx,

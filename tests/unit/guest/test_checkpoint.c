@@ -19,7 +19,7 @@ static bool stored;
 WRAP(int, virt_get_info, struct virt_dom *dom, struct virt_info *ret_info, struct ferry_error *err)
 {
 	*ret_info = (struct virt_info){ .meta.state = RUN_META_HELD };
-	return 0;
+	return stored && libvirt_result == -ECONNRESET ? -EIO : 0;
 }
 
 WRAP(pid_t, virt_find_instance, const char *domain, const char *uuid)
@@ -93,6 +93,7 @@ static int save_with(int result)
 	struct checkpoint_writer writer = { 0 };
 
 	libvirt_result = result;
+	stored = false;
 	return checkpoint_save(NULL, &ctx, &opts, &writer, NULL);
 }
 
@@ -108,11 +109,18 @@ static void test_failed_save_deletes_checkpoint(void **state)
 	assert_false(stored);
 }
 
+static void test_lost_libvirtd_keeps_checkpoint(void **state)
+{
+	assert_int_equal(save_with(-ECONNRESET), 0);
+	assert_true(stored);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_slow_exit_keeps_checkpoint),
 		cmocka_unit_test(test_failed_save_deletes_checkpoint),
+		cmocka_unit_test(test_lost_libvirtd_keeps_checkpoint),
 	};
 
 	return cmocka_run_group_tests_name("guest_checkpoint", tests, NULL, NULL);
