@@ -116,6 +116,14 @@ expect_output "the memory is kept if QEMU dies before it has resumed" "its memor
 adopt vm3
 is "and the next run restores it" "$? $(state vm3)" "0 running"
 
+adopt vm3 LOSE_SAVE="kill -KILL $libvirtd"
+expect_output "libvirtd is lost at the end of the save" "the reply was lost"
+check "the memory is kept" test -s /var/lib/ferry/convert/vm3.save
+wait "$libvirtd" 2>/dev/null
+libvirtd_start
+adopt vm3
+is "and is restored once libvirtd is back" "$? $(state vm3)" "0 running"
+
 check "--to-plain has set DRBD's file aside" test -e /etc/drbd.d/r0.res.unused
 echo 'resource other { }' >/etc/drbd.d/r0.res
 step convert-remove '{ "resource": "r0" }'

@@ -6,7 +6,10 @@
  * peer. JSON has the arguments of a node's operation, or a journal. Every program that would be run
  * is named on stdout, and answers with $OUTPUT; with $EXTENDED after an lvextend; and with nothing
  * if its arguments contain $ABSENT. The variables that run_hook() is given are shell commands.
+ * After $LOSE_SAVE, a complete save fails.
  */
+#include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -21,6 +24,7 @@
 #include "lib/node/drbd_secret.h"
 #include "lib/operate/definition.h"
 #include "lib/util/blockdev.h"
+#include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/virt/save.h"
 #include "tests/unit/wrap.h"
@@ -126,6 +130,16 @@ WRAP(int, virt_restore_file, struct virt_conn *conn, const char *path, const cha
 	return r;
 }
 
+WRAP(int, virt_save_file, struct virt_dom *dom, const char *path, struct ferry_error *err)
+{
+	int r = __real_virt_save_file(dom, path, err);
+
+	if (r < 0 || !getenv("LOSE_SAVE"))
+		return r;
+	run_hook("LOSE_SAVE");
+	return error_set(err, OCF_ERR_GENERIC, EIO, "the reply was lost");
+}
+
 static void ignore_progress(void *arg, const char *what, uint64_t done, uint64_t total)
 {
 }
@@ -172,6 +186,7 @@ int main(int argc, char **argv)
 
 	if (!args)
 		return 2;
+	signal(SIGPIPE, SIG_IGN); /* as the helpers do */
 	setlinebuf(stdout);
 	if (run_step(argv[1], args, &err) == 0)
 		return 0;
