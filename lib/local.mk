@@ -416,6 +416,8 @@ libferry_a_SOURCES += \
 	lib/agent/vm_migrate_from.c \
 	lib/agent/vm_migrate_to.c \
 	lib/agent/vm_monitor.c \
+	lib/agent/vm_overlay.c \
+	lib/agent/vm_overlay.h \
 	lib/agent/vm_scripts.c \
 	lib/agent/vm_scripts.h \
 	lib/agent/vm_start.c \

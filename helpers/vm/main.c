@@ -10,6 +10,7 @@
 #include "helpers/vm/checkpoints.h"
 #include "helpers/vm/params.h"
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_overlay.h"
 #include "lib/migration/supervisor.h"
 #include "lib/migration/worker.h"
 #include "lib/storage/takeover.h"
@@ -152,21 +153,44 @@ static int verb_migrate_from(const struct cli *cli, int *ret_code, struct ferry_
 	return vm_migrate_from(&params.vm, params.source, err);
 }
 
+/* The caller frees *RET_XML. */
+static int read_params_and_xml(const struct cli *cli, struct vm_params *params, char **ret_xml,
+			       size_t *ret_len, struct ferry_error *err)
+{
+	int r = vm_params_read(cli, params, err);
+
+	if (r < 0)
+		return r;
+	r = io_read_fd(STDIN_FILENO, DOMXML_MAX, ret_xml, ret_len);
+	if (r < 0)
+		return error_set(err, OCF_ERR_ARGS, -r, "cannot read the domain XML from stdin: %s",
+				 strerror(-r));
+	return 0;
+}
+
 static int verb_takeover(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	ferry_autofree char *xml = NULL;
 	struct vm_params params;
-	size_t len;
-	int r = vm_params_read(cli, &params, err);
+	size_t len = 0;
+	int r = read_params_and_xml(cli, &params, &xml, &len, err);
 
 	(void)ret_code;
 	if (r < 0)
 		return r;
-	r = io_read_fd(STDIN_FILENO, DOMXML_MAX, &xml, &len);
-	if (r < 0)
-		return error_set(err, OCF_ERR_ARGS, -r, "cannot read the domain XML from stdin: %s",
-				 strerror(-r));
 	return takeover_start(&params.vm, xml, len, background_redirect, err);
+}
+
+static int verb_watch(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	struct vm_params params;
+	int r = read_params_and_xml(cli, &params, &xml, NULL, err);
+
+	(void)ret_code;
+	if (r < 0)
+		return r;
+	return vm_overlay_fork_watcher(&params.vm, xml, background_redirect, err);
 }
 
 /* Must not fail for a reloadable parameter: Pacemaker would restart the guest. */
@@ -307,6 +331,17 @@ static const struct cli_verb verbs[] = {
 			    "then promotes, verifies the handoff token, opens the gate and resumes "
 			    "the domain. That process logs to syslog, and exits when the migration "
 			    "fails or times out.",
+	},
+	{
+		.name = "watch",
+		.id = V_WATCH,
+		.flags = VERB_QUIET,
+		.run = verb_watch,
+		.shortdesc = "Internal: note the domain's external snapshots in the CIB",
+		.longdesc = "Read the XML from which the domain boots from standard input, and "
+			    "leave a process that keeps the constraint ferry-overlay-ID for as "
+			    "long as the domain writes to an overlay. The agent runs this for "
+			    "each active guest, and again if the process has died.",
 	},
 	{
 		.name = "reload",

@@ -221,7 +221,7 @@ const struct param vm_param_table[] = {
 		PARAM_STRING(vm.store, param_store),
 		.default_value = STORE_DEFAULT,
 		.flags = PARAM_RELOADABLE,
-		.verbs = ~(SOURCE_VERBS | V_TAKEOVER),
+		.verbs = ~(SOURCE_VERBS | V_TAKEOVER | V_WATCH),
 		.shortdesc = "Directory or volume:RESOURCE/NUMBER for checkpoints",
 		.longdesc = "Where checkpoints are stored: the absolute path of a directory, or "
 			    "volume:RESOURCE/NUMBER. A directory may be shared or local; from a "
@@ -470,12 +470,13 @@ const struct param vm_param_table[] = {
 			    "mode ever has two Primaries.",
 	},
 
-	{ PARAM_NODE, .verbs = DOMAIN_VERBS },
+	{ PARAM_NODE, .verbs = DOMAIN_VERBS | V_WATCH },
 	{
 		.name = "instance",
 		PARAM_STRING(vm.instance, param_name),
 		.flags = PARAM_OPTION,
-		.verbs = V_START | V_STOP | V_MONITOR | SOURCE_VERBS | V_MIGRATE_FROM | V_RELOAD,
+		.verbs = V_START | V_STOP | V_MONITOR | SOURCE_VERBS | V_MIGRATE_FROM | V_RELOAD |
+			 V_WATCH,
 		.env = "OCF_RESOURCE_INSTANCE",
 		.shortdesc = "Pacemaker resource ID",
 		.longdesc = "The Pacemaker resource ID. If it is given, monitor deletes each "

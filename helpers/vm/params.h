@@ -23,6 +23,7 @@ enum {
 	V_CHECKPOINT_DISCARD = 1 << 13,
 	V_TAKEOVER = 1 << 14,
 	V_MIGRATE_CHECK = 1 << 15,
+	V_WATCH = 1 << 16,
 };
 
 struct vm_params {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_scripts.h"
 #include "lib/cluster/history.h"
 #include "lib/disk/takeover_lock.h"
@@ -138,6 +139,7 @@ static void record_arrival(struct vm_ctx *vm)
 	if (!storage_has_handoff(vm->opts) && virt_clear_incoming(vm->dom, &err) < 0)
 		log_warning("%s: %s", vm->domain, err.text);
 	vm_identity_record(vm);
+	vm_overlay_watch(vm);
 	vm_write_resume_policy(vm);
 	/* For a guest that is still held, the action that resumes it does this. */
 	if (vm->info.meta.state != RUN_META_HELD)

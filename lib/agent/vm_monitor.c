@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_utilization.h"
 #include "lib/cluster/cluster.h"
@@ -319,8 +320,10 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
 	}
 
-	if (active)
+	if (active) {
 		vm_identity_record(vm);
+		vm_overlay_watch(vm);
+	}
 	if (active && result->code == OCF_SUCCESS && status.state == VIRT_RUNNING &&
 	    !vm->opts->probe)
 		result->code = vm_scripts_monitor(vm, &result->reason);

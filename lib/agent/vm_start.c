@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/checkpoint/keyring.h"
@@ -118,6 +119,9 @@ static int fetch_or_restore(struct vm_ctx *vm, bool *ret_created, struct ferry_e
 	if (r < 0)
 		return r;
 	r = storage_driver(vm->opts)->locate(vm, ret_created, &remote, err);
+	if (r < 0)
+		return r;
+	r = *ret_created ? 0 : vm_overlay_check_start(vm, err);
 	if (r < 0)
 		return r;
 	/* Without an owner record, no checkpoint can be proven to match the disk. */
@@ -284,6 +288,7 @@ static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
 			return r;
 	}
 	vm_identity_record(vm);
+	vm_overlay_watch(vm);
 	vm_write_resume_policy(vm);
 	return adopt_or_destroy(vm, inactive, err);
 }

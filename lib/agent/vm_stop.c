@@ -11,6 +11,7 @@
 
 #include "lib/agent/vm.h"
 #include "lib/agent/vm_checkpoint.h"
+#include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_utilization.h"
 #include "lib/catalog/command.h"
@@ -36,8 +37,6 @@
 
 #define QUERY_TIMEOUT_MS 5000 /* for the cluster and other nodes */
 
-#define OVERLAY_POLL_MS 1000
-
 #define REBOOT_TIMEOUT_MS 60000 /* until libvirt has created the new instance */
 
 #define SAVE_CONFIG_SHARE 4 /* of the action's time, at most */
@@ -51,18 +50,6 @@
 #define KILL_SHARE 8
 #define KILL_MIN_MS 3000
 #define KILL_MAX_MS 15000
-
-/* Shut the guest down while it has an overlay, which its backup may still merge. */
-static void watch_overlays(struct vm_ctx *vm)
-{
-	while (!storage_release_overlays(vm) && !deadline_passed(vm->shutdown_deadline)) {
-		const struct ferry_deadline next =
-			deadline_min(vm->shutdown_deadline, OVERLAY_POLL_MS);
-
-		if (guest_shut_down(vm->dom, &vm->info, vm->opts->shutdown_mode, next, NULL) == 0)
-			return;
-	}
-}
 
 static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
@@ -81,7 +68,6 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	if (guest_agent_thaw(vm->dom, vm->domain, vm->opts->deadline, &cause) < 0)
 		log_warning("%s: cannot thaw file systems: %s", vm->domain, cause.text);
 	error_clear(&cause);
-	watch_overlays(vm);
 	if (guest_shut_down(vm->dom, &vm->info, vm->opts->shutdown_mode, vm->shutdown_deadline,
 			    &cause) == 0)
 		return 0;
@@ -416,7 +402,8 @@ static int stop_active(struct vm_ctx *vm, struct vm_opts *opts, bool *ret_needs_
 	vm->shutdown_deadline = deadline_reserve(deadline, DESTROY_SHARE, DESTROY_MAX_MS);
 	if (opts->must_save)
 		return stop_via_libvirt(&job, ret_needs_recovery, err);
-	storage_guard_overlays(vm);
+	storage_log_diverted(vm);
+	vm_overlay_watch(vm);
 	*ret_needs_recovery = true; /* unless the child reports otherwise */
 	opts->deadline = vm->guest.deadline = by_share.at < by_minimum.at ? by_share : by_minimum;
 	r = bounded("stopping through libvirt", stop_via_libvirt, &job, ret_needs_recovery,
@@ -519,6 +506,10 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 			return r;
 	}
 
+	vm_overlay_unwatch(opts);
+	/* A guest that was gone already may have migrated with its overlay. */
+	if (pid != 0)
+		vm_overlay_after_stop(vm);
 	/* The guest may be booted again without a stop of its gate. */
 	if (opts->gate)
 		gate_replicator_stop(opts->gate, opts->deadline);

@@ -3,12 +3,14 @@
 #include "lib/agent/vm_xml.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "lib/storage/lvm_scan.h"
 #include "lib/storage/storage.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/validate.h"
 
@@ -128,4 +130,16 @@ void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 	if (r < 0)
 		*findings_next(r == -ENODATA ? warnings : findings) = cause;
 	lvm_scan_check(guest->def, opts->deadline, findings_next(warnings));
+}
+
+char *vm_xml_for_boot(const struct vm_ctx *vm)
+{
+	g_autofree char *path = NULL;
+	char *xml = NULL;
+
+	if (vm->opts->config)
+		return g_strdup(vm->xml);
+	/* libvirtd may hang. */
+	path = g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, vm->domain);
+	return io_read_file(path, DOMXML_MAX, &xml, NULL) == 0 ? xml : NULL;
 }

@@ -38,3 +38,6 @@ struct vm_xml_guest {
 void vm_xml_preflight(const struct vm_opts *opts, struct virt_conn *conn,
 		      const struct vm_xml_guest *guest, struct findings *findings,
 		      struct findings *warnings);
+
+/* The XML from which this node would boot the guest, or NULL. The caller frees it. */
+char *vm_xml_for_boot(const struct vm_ctx *vm);

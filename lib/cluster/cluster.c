@@ -23,6 +23,7 @@
 #include "lib/util/xml.h"
 
 #define NODES_XPATH "/cib/configuration/nodes"
+#define OVERLAY_XPATH "/cib/configuration/constraints/*[@id='" OVERLAY_BAN_PREFIX "%s']"
 /* A ping is never answered if there is no DC. */
 #define DC_TIMEOUT_MS 10000
 /* A cached score of this age is compared with the CIB. */
@@ -302,29 +303,41 @@ int cluster_delete_attribute(const char *node, const char *name, struct ferry_de
 	return run_checked(argv, deadline, NULL, err);
 }
 
-int cluster_ban_for_overlay(const char *rsc, const char *node, const char *path,
-			    struct ferry_deadline deadline, struct ferry_error *err)
+int cluster_set_overlay_note(const char *rsc, const char *note, bool ban,
+			     struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *id = g_strconcat(OVERLAY_BAN_PREFIX, rsc, NULL);
-	g_autofree char *file = g_utf8_make_valid(path, -1);
-	/* No node has such a name, so the rule holds for all of them. */
+	g_autofree char *value = g_utf8_make_valid(note, -1);
 	g_autofree char *xml =
 		g_markup_printf_escaped("<constraints><rsc_location id='%s' rsc='%s'><rule "
 					"id='%s-rule' score='-INFINITY'>"
 					"<expression id='%s-file' attribute='#uname' "
-					"operation='ne' value='%s:%s'/>"
+					"operation='%s' value='%s'/>"
 					"</rule></rsc_location></constraints>",
-					id, rsc, id, id, node, file);
+					id, rsc, id, id, ban ? "ne" : "eq", value);
 
 	return pacemaker_merge("constraints", xml, deadline, err);
 }
 
-int cluster_unban_for_overlay(const char *rsc, struct ferry_deadline deadline,
-			      struct ferry_error *err)
+int cluster_get_overlay_note(const char *rsc, struct ferry_deadline deadline, char **ret_note,
+			     struct ferry_error *err)
+{
+	g_autofree char *xpath = g_strdup_printf(OVERLAY_XPATH "/rule/expression", rsc);
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
+
+	*ret_note = doc ? g_strdup(cib_attr(xmlDocGetRootElement(doc), "value")) : NULL;
+	return r;
+}
+
+int cluster_delete_overlay_note(const char *rsc, struct ferry_deadline deadline,
+				struct ferry_error *err)
 {
 	g_autofree char *xpath =
-		g_strdup_printf("/cib/configuration/constraints/*[@id='" OVERLAY_BAN_PREFIX "%s']",
-				rsc);
+		g_strdup_printf(OVERLAY_XPATH "[rule/expression/@operation='eq']", rsc);
+	xml_autodoc xmlDoc *doc = NULL;
+	/* Usually there is none, and a query does not involve the other nodes. */
+	int r = pacemaker_query(NULL, xpath, deadline, &doc, err);
 
-	return pacemaker_remove(xpath, deadline, err);
+	return doc ? pacemaker_remove(xpath, deadline, err) : r;
 }

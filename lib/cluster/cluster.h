@@ -50,19 +50,25 @@ bool cluster_controller_online(const char *node, struct ferry_deadline deadline)
  */
 bool cluster_resource_disabled(const char *rsc, struct ferry_deadline deadline);
 
-/* With a resource's ID, the constraint that cluster_ban_for_overlay() adds. */
+/*
+ * With a resource's ID, the constraint that notes its overlays (lib/agent/vm_overlay.h). Its only
+ * expression compares node names with the note, which is no node's name. So it has no effect with
+ * the operation "eq", and is a ban from all nodes with "ne".
+ *
+ * The following functions return 0 or -errno. RSC must be name_valid().
+ */
 #define OVERLAY_BAN_PREFIX "ferry-overlay-"
 
-/*
- * Keep the resource RSC off all nodes, because its latest writes are only in the file PATH on NODE.
- * The constraint's only expression has the value NODE:PATH. Returns 0 or -errno.
- */
-int cluster_ban_for_overlay(const char *rsc, const char *node, const char *path,
-			    struct ferry_deadline deadline, struct ferry_error *err);
+int cluster_set_overlay_note(const char *rsc, const char *note, bool ban,
+			     struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Delete that constraint, if there is one. RSC must be name_valid(). Returns 0 or -errno. */
-int cluster_unban_for_overlay(const char *rsc, struct ferry_deadline deadline,
-			      struct ferry_error *err);
+/* The caller frees *RET_NOTE, which is NULL if there is none. */
+int cluster_get_overlay_note(const char *rsc, struct ferry_deadline deadline, char **ret_note,
+			     struct ferry_error *err);
+
+/* Delete the note, if there is one. Only the administrator deletes a ban. */
+int cluster_delete_overlay_note(const char *rsc, struct ferry_deadline deadline,
+				struct ferry_error *err);
 
 /* Whether no transition is in progress. No reply from the DC is an error, never "idle". */
 int cluster_is_idle(struct ferry_deadline deadline, bool *ret_idle, struct ferry_error *err);

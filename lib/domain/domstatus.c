@@ -89,7 +89,7 @@ bool domstatus_uses(const struct domstatus *status, const char *source)
 
 static void parse_disk(const xmlNode *disk, struct domstatus *status)
 {
-	struct domstatus_disk entry = { .overlay = false };
+	struct domstatus_disk entry = { .transient = xml_child(disk, "transient") != NULL };
 	const xmlNode *layer = disk;
 	char path[PATH_MAX];
 

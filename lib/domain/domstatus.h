@@ -23,8 +23,9 @@
 /* A writable disk whose active layer is neither a gate nor a DRBD device. */
 struct domstatus_disk {
 	char target[32]; /* vda */
-	char source[160]; /* for messages only; may be truncated */
+	char source[160]; /* may be truncated */
 	bool overlay; /* its backing chain contains a gate or a DRBD device */
+	bool transient; /* libvirt discards its writes when the domain ends */
 };
 
 struct domstatus {

@@ -306,43 +306,20 @@ static void make_last_copy(const char *resource, struct ferry_deadline deadline)
 	gate_firmware_clear_pending(resource);
 }
 
-/* A POSIX lock and not statefile_lock(), because it names its holder. */
 int gate_replicator_lock(const char *resource, struct ferry_error *err)
 {
-	g_autofree char *path = statefile_path(&lock_file, resource, err);
-	struct flock lock = { .l_type = F_WRLCK };
-	ferry_autoclose int fd = -1;
-
-	if (!path)
-		return -EINVAL;
-	io_make_dirs(lock_file.dir, 0700);
-	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (fd < 0)
-		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
-	return fcntl(fd, F_SETLK, &lock) < 0 ? -EBUSY : take_fd(&fd);
-}
-
-/* 0 if there is none. Not for the replicator itself, which would lose its lock. */
-static pid_t find_replicator(const char *resource)
-{
-	g_autofree char *path = statefile_path(&lock_file, resource, NULL);
-	ferry_autoclose int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-	struct flock lock = { .l_type = F_RDLCK };
-
-	if (fd < 0 || fcntl(fd, F_GETLK, &lock) < 0 || lock.l_type == F_UNLCK)
-		return 0;
-	return lock.l_pid;
+	return statefile_lock_as_holder(&lock_file, resource, err);
 }
 
 bool gate_replicator_is_running(const char *resource)
 {
-	return find_replicator(resource) > 0;
+	return statefile_find_holder(&lock_file, resource) > 0;
 }
 
 void gate_replicator_stop(const char *resource, struct ferry_deadline deadline)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	const pid_t pid = find_replicator(resource);
+	const pid_t pid = statefile_find_holder(&lock_file, resource);
 
 	if (pid > 0 && proc_terminate(pid, deadline_reserve(deadline, 2, INT32_MAX), &cause) < 0)
 		log_warning("%s: cannot stop the firmware replicator: %s", resource, cause.text);

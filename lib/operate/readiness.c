@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/operate/definition.h"
 #include "lib/operate/inventory.h"
@@ -102,6 +103,7 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 	def = vm_xml_parse(&opts, xml, strlen(xml), findings);
 	if (!def)
 		return;
+	vm_overlay_check_note(def, json_get_string(request, "overlay"), findings_next(findings));
 	vm_xml_validate_files(&opts, def, json_get_bool(request, "has_disks"), findings);
 	virt_validate(conn, def, xml, strlen(xml), findings);
 	note_missing_cds(def, result);

@@ -396,17 +396,17 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 	state->history = timeline_summarize(timeline);
 }
 
-static void read_overlay_ban(const xmlNode *constraints, const struct managed_guest *guest,
+static void read_overlay_ban(const struct view *view, const struct managed_guest *guest,
 			     struct guest_state *state)
 {
-	g_autofree char *id = g_strconcat(OVERLAY_BAN_PREFIX, guest->id, NULL);
-	const xmlNode *ban = cib_child(constraints, "rsc_location", "id", id);
+	const xmlNode *note = view_overlay_note(view, guest);
 
-	if (ban)
+	if (strcmp(cib_attr(note, "operation"), "ne") == 0)
 		attend(state,
-		       "the constraint %s prevents its start, because it was writing to %s when it "
-		       "was stopped; see \"External snapshots\" in doc/howto/backup.md",
-		       id, cib_attr(xml_child(xml_child(ban, "rule"), "expression"), "value"));
+		       "the constraint " OVERLAY_BAN_PREFIX "%s prevents its start, because it was "
+		       "writing to %s when it ended; see \"External snapshots\" in "
+		       "doc/howto/backup.md",
+		       guest->id, cib_attr(note, "value"));
 }
 
 static void add_warnings(const struct view *view, const struct managed_guest *guest,
@@ -429,7 +429,7 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 	if (state->redundancy == REDUNDANCY_LOST)
 		attend(state, "not redundant: %s%s%s", state->redundancy_problem,
 		       state->repair_hint[0] ? "; " : "", state->repair_hint);
-	read_overlay_ban(constraints, guest, state);
+	read_overlay_ban(view, guest, state);
 	if (adoption_is_unfinished(guest))
 		attend(state, "its adoption is unfinished; run: ferry adopt %s", guest->id);
 	else if (state->unmanaged)

@@ -181,6 +181,15 @@ static int load_guests(struct view *view, const char *wanted, unsigned int flags
 
 /* The nodes' reports */
 
+const xmlNode *view_overlay_note(const struct view *view, const struct managed_guest *guest)
+{
+	g_autofree char *id = g_strconcat(OVERLAY_BAN_PREFIX, guest->id, NULL);
+	const xmlNode *constraints = xml_child(view->configuration, "constraints");
+
+	return xml_child(xml_child(cib_child(constraints, "rsc_location", "id", id), "rule"),
+			 "expression");
+}
+
 static struct json_object *make_request(const struct view *view, bool log)
 {
 	struct json_object *args = json_object_new_object(), *guests = json_object_new_array();
@@ -196,6 +205,7 @@ static struct json_object *make_request(const struct view *view, bool log)
 		json_add_string(obj, "store", cib_param(guest->primitive, "checkpoint_store"));
 		json_add_string(obj, "drbd", guest->drbd);
 		json_add_string(obj, "gate", cib_param(guest->primitive, "gate"));
+		json_add_string(obj, "overlay", cib_attr(view_overlay_note(view, guest), "value"));
 		/* Otherwise another resource may provide them, on the guest's node only. */
 		json_add(obj, "has_disks", json_object_new_boolean(guest->parts->len == 1));
 		json_object_array_add(guests, obj);

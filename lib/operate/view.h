@@ -68,3 +68,6 @@ bool view_node_is(const struct view_node *node, const char *name);
 int view_call(const struct view *view, const char *node, const struct node_op *op,
 	      struct json_object *args, struct ferry_deadline deadline,
 	      struct json_object **ret_reply, struct ferry_error *err);
+
+/* The expression of the guest's constraint with OVERLAY_BAN_PREFIX, or NULL. */
+const xmlNode *view_overlay_note(const struct view *view, const struct managed_guest *guest);

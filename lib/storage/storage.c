@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/cluster/cluster.h"
 #include "lib/guest/activate.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/storage/storage_priv.h"
@@ -14,8 +13,6 @@
 #include "lib/util/ocf.h"
 #include "lib/util/store_name.h"
 #include "lib/virt/hypervisor.h"
-
-#define BAN_SHARE 8 /* of the stop's time, at most */
 
 const struct storage_driver *storage_driver(const struct vm_opts *opts)
 {
@@ -219,37 +216,7 @@ int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *st
 	return 0;
 }
 
-/* A boot from the disk below the overlay would change it, and the two could never be merged. */
-static void prevent_start(struct vm_ctx *vm, const char *overlay)
-{
-	const struct vm_opts *opts = vm->opts;
-	const struct ferry_deadline deadline =
-		deadline_min(opts->deadline, deadline_poll_ms(opts->deadline) / BAN_SHARE);
-	struct ferry_error err = FERRY_ERROR_INIT;
-
-	vm->has_overlay_ban = true;
-	if (cluster_ban_for_overlay(opts->instance, opts->node, overlay, deadline, &err) < 0)
-		log_warning("%s: cannot prevent its start: %s", vm->domain, err.text);
-}
-
-bool storage_release_overlays(struct vm_ctx *vm)
-{
-	struct domstatus status;
-
-	if (!vm->has_overlay_ban)
-		return true;
-	if (!virt_status_active(vm->domain, &status))
-		return false;
-	for (unsigned int i = 0; i < status.noff_drbd; i++)
-		if (status.off_drbd[i].overlay)
-			return false;
-	if (cluster_unban_for_overlay(vm->opts->instance, vm->shutdown_deadline, NULL) < 0)
-		return false;
-	vm->has_overlay_ban = false;
-	return true;
-}
-
-void storage_guard_overlays(struct vm_ctx *vm)
+void storage_log_diverted(const struct vm_ctx *vm)
 {
 	ferry_autofree struct domxml *def = NULL;
 	struct domstatus status;
@@ -269,7 +236,5 @@ void storage_guard_overlays(struct vm_ctx *vm)
 			log_warning("%s: the latest writes to %s are only in %s on this node, and "
 				    "the next start may not use them; keep that file",
 				    vm->domain, disk->target, disk->source);
-		if (diverted && disk->overlay && vm->opts->instance)
-			prevent_start(vm, disk->source);
 	}
 }

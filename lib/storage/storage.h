@@ -177,11 +177,5 @@ bool storage_handoff_unconfirmed(const struct vm_opts *opts);
 int storage_check_replicated(const struct vm_ctx *vm, const struct domstatus *status,
 			     struct ferry_error *err);
 
-/*
- * Before a stop: log each file with the guest's latest writes that the next start will not use. For
- * an overlay on DRBD, also add a constraint that prevents that start.
- */
-void storage_guard_overlays(struct vm_ctx *vm);
-
-/* Delete that constraint if the active guest has no overlay any more. False while it remains. */
-bool storage_release_overlays(struct vm_ctx *vm);
+/* Before a stop: log each file with the guest's latest writes that the next start will not use. */
+void storage_log_diverted(const struct vm_ctx *vm);

@@ -180,3 +180,29 @@ bool statefile_is_locked(const struct statefile *file, const char *key, int mode
 
 	return fd >= 0 && flock(fd, mode | LOCK_NB) < 0 && errno == EWOULDBLOCK;
 }
+
+int statefile_lock_as_holder(const struct statefile *file, const char *key, struct ferry_error *err)
+{
+	g_autofree char *path = statefile_path(file, key, err);
+	struct flock lock = { .l_type = F_WRLCK };
+	ferry_autoclose int fd = -1;
+
+	if (!path)
+		return -EINVAL;
+	io_make_dirs(file->dir, 0700);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+	return fcntl(fd, F_SETLK, &lock) < 0 ? -EBUSY : take_fd(&fd);
+}
+
+pid_t statefile_find_holder(const struct statefile *file, const char *key)
+{
+	g_autofree char *path = statefile_path(file, key, NULL);
+	ferry_autoclose int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	struct flock lock = { .l_type = F_RDLCK };
+
+	if (fd < 0 || fcntl(fd, F_GETLK, &lock) < 0 || lock.l_type == F_UNLCK)
+		return 0;
+	return lock.l_pid;
+}

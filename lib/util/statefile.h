@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/file.h>
+#include <sys/types.h>
 
 #include "lib/util/deadline.h"
 #include "lib/util/error.h"
@@ -86,3 +87,10 @@ int statefile_lock(const struct statefile *file, const char *key, int mode,
 
 /* Whether statefile_lock() with MODE would have to wait. Briefly takes the lock if not. */
 bool statefile_is_locked(const struct statefile *file, const char *key, int mode);
+
+/* Take a POSIX lock, which names its holder. Returns its descriptor, -EBUSY or another -errno. */
+int statefile_lock_as_holder(const struct statefile *file, const char *key,
+			     struct ferry_error *err);
+
+/* The process that has that lock, or 0. Not for the holder itself, which would lose its lock. */
+pid_t statefile_find_holder(const struct statefile *file, const char *key);

@@ -73,7 +73,6 @@ struct vm_ctx {
 
 	struct ferry_deadline connect_deadline; /* for libvirtd to come up; default: no wait */
 	struct ferry_deadline shutdown_deadline; /* after this, a stop destroys the guest */
-	bool has_overlay_ban; /* storage_guard_overlays() has added one */
 
 	/* Set by vm_ctx_connect(). */
 	struct virt_conn *conn;

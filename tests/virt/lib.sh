@@ -154,6 +154,8 @@ printf '%s\n' 'auth_unix_rw = "none"' 'auth_unix_ro = "none"' >/etc/libvirt/libv
 printf '%s\n' 'security_driver = "none"' 'remember_owner = 0' 'namespaces = []' \
 	'cgroup_controllers = []' 'stdio_handler = "file"' >/etc/libvirt/qemu.conf
 sed "s|@helper@|$builddir/ferry-vm|" "$srcdir/agents/agent.in" >/run/agent-vm
+ln -sf "$builddir/ferry-vm" /usr/sbin/ferry-vm
+ln -sf "$builddir/ferry-vm" /usr/local/sbin/ferry-vm
 
 rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/*
 cat >/etc/corosync/corosync.conf <<EOF

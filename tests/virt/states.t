@@ -121,6 +121,32 @@ expect_shutdown "first request ignored, wrong socket" \
 	"hypervisor=qemu:///system?socket=/nonexistent"
 expect_output "the stop names the overlay" "only in $tmp/overlay"
 
+# A constraint needs its resource.
+cibadmin -C -o resources -X '<primitive id="vm1" class="ocf" provider="pacemaker" type="Dummy"/>'
+snapshot() { virsh snapshot-create-as vm1 --disk-only --no-metadata --diskspec "vda,file=$tmp/$1"; }
+noted() { cibadmin -Q -o constraints | grep -q "operation=.$1. value=.node1:$tmp/$2"; }
+crash() { kill -KILL "$(qemu_pid vm1)" && until_true 30 not virsh domid vm1 >/dev/null 2>&1; }
+start_fresh
+snapshot merged >/dev/null
+check "an overlay is noted without a monitor" until_true 10 noted eq merged
+virsh blockcommit vm1 vda --active --pivot >/dev/null
+crash
+returns "QEMU crashes after the pivot: start" 0 start config="$xml"
+snapshot top >/dev/null
+crash
+agent stop config="$xml"
+returns "QEMU crashes with an overlay: no start" 1 start config="$xml"
+check "and the note has become a ban" noted ne top
+cibadmin -D -X '<rsc_location id="ferry-overlay-vm1"/>'
+start_fresh
+snapshot kept >/dev/null
+sed -i "s,<source file='$tmp/disk',<driver type='qcow2'/><source file='$tmp/kept'," "$xml"
+agent stop config="$xml" stop_mode=destroy
+returns "an overlay that the XML names: start" 0 start config="$xml"
+check "and its note is deleted" until_true 10 not noted .. kept
+agent stop config="$xml" stop_mode=destroy
+check "a stop leaves no watcher" not pgrep -r R,S -x overlay-watcher
+
 start_fresh
 hmp 'o/b 0x505 1' >/dev/null	# pvpanic
 expect_state crashed

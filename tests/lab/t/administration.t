@@ -59,6 +59,35 @@ admin 'crm_resource -r vm1 -p stop_mode -v destroy; crm resource start vm1' >/de
 wait_cluster_idle 120
 witness_ticks r0 2
 
+# The guest's node takes no part in what follows its end, as if it had died.
+enter_maintenance
+snapshot "$at" /var/tmp/crashed >/dev/null
+wait_until "the constraint" 60 is_banned
+on "$at" 'pkill -KILL -x overlay-watcher; virsh -q destroy vm1' >/dev/null
+output=$(on -t 120 "$to" "ferry-vm start --instance vm1 --config $XML --gate r0 \
+	--migration-transport tcp" 2>&1)
+rc=$?
+expect_result "the other node does not boot it" 1 "overlay $at:/var/tmp/crashed"
+admin 'crm configure delete ferry-overlay-vm1' >/dev/null 2>&1
+admin 'crm configure property maintenance-mode=false' >/dev/null 2>&1
+wait_cluster_idle 120
+witness_ticks r0 2
+
+snapshot "$at" /var/tmp/killed >/dev/null
+on "$at" 'pkill -KILL -f "[g]uest=vm1,"'
+ok "a guest whose QEMU crashes with an overlay is banned" wait_until "that" 60 \
+	admin "cibadmin -Q --xpath '//*[@id=\"ferry-overlay-vm1\"]//*[@operation=\"ne\"]'"
+wait_cluster_idle 120
+before=$(witness_now r0)
+admin 'crm configure delete ferry-overlay-vm1' >/dev/null 2>&1
+ssh_up
+ferry "$at" recover vm1
+expect_result "... until the constraint is deleted, and it is recovered" 0
+ok "... which boots it" wait_until "that" 120 witness_rebooted r0 "${before%% *}"
+wait_cluster_idle 120
+at=$(locate_resource vm1)
+to=$(peer_of "$at")
+
 edit 's,<name>vm1<,<name>web<,'
 on "$to" "cp $XML /etc/ferry/web.xml"
 vm "$to" start gate=r0 config=/etc/ferry/web.xml

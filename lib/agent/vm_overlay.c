@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The note of a guest's overlays, and the process that keeps it up to date. */
+#include "lib/agent/vm_overlay.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+
+#include "lib/agent/vm_xml.h"
+#include "lib/util/detach.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/proc.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+#include "lib/virt/hypervisor.h"
+
+#define SEPARATOR ", " /* of the files in a note, which is NODE:FILES */
+#define SOURCE_MAX (sizeof((struct domstatus_disk *)NULL)->source - 1)
+
+#define WATCH_SHARE 8 /* of the action's time, at most */
+#define CIB_TIMEOUT_MS 5000
+#define RETRY_MS 5000
+#define ABSENCE_MS 60000 /* the gate's start and a revert to a snapshot replace QEMU */
+
+static const struct statefile lock_file = { STATEFILE_LOCK, ".overlay", name_valid };
+
+static bool applies(const struct vm_opts *opts)
+{
+	return opts->instance && name_valid(opts->instance) &&
+	       hypervisor_has(HYPERVISOR_BLOCK_COPY);
+}
+
+/* The caller frees the result, which is NULL unless XML is valid. */
+static struct domxml *parse(const char *xml)
+{
+	struct domxml *def = NULL;
+
+	return xml && domxml_new(xml, strlen(xml), &def, NULL) == 0 ? def : NULL;
+}
+
+/* The caller frees the result. */
+static char **get_files(const char *note)
+{
+	const char *colon = strchr(note, ':');
+
+	return g_strsplit(colon ? colon + 1 : note, SEPARATOR, 0);
+}
+
+static bool has_disk(const struct domxml *def, const char *source)
+{
+	for (unsigned int i = 0; def && i < def->ndisks; i++)
+		if (strncmp(def->disks[i].source, source, SOURCE_MAX) == 0)
+			return true;
+	return false;
+}
+
+/* Whether DISK lies on top of DRBD, or of the image that DEF has in its place. */
+static bool is_overlay(const struct domxml *def, const struct domstatus *status,
+		       const struct domstatus_disk *disk)
+{
+	if (disk->transient)
+		return false;
+	if (disk->overlay)
+		return true;
+	for (unsigned int i = 0; def && i < def->ndisks; i++)
+		if (strcmp(def->disks[i].target, disk->target) == 0)
+			return domstatus_uses(status, def->disks[i].source) &&
+			       !has_disk(def, disk->source);
+	return false;
+}
+
+/* The watcher */
+
+struct watcher {
+	const struct vm_opts *opts;
+	struct domxml *def;
+	int (*redirect)(struct ferry_error *err);
+	struct stat file; /* the status file, as it was last read */
+	char *note; /* "" without an overlay; NULL while that is unknown */
+	bool pending; /* the CIB may differ from the note */
+	struct ferry_deadline retry;
+};
+
+static void watcher_clear(struct watcher *watcher)
+{
+	free(watcher->def);
+	g_free(watcher->note);
+}
+
+static void take_status(struct watcher *watcher, const struct domstatus *status)
+{
+	g_auto(GStrv) known = get_files(watcher->note ? watcher->note : "");
+	g_autoptr(GString) note = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < status->noff_drbd; i++) {
+		/* After a blockpull it has no backing chain, but still the latest writes. */
+		if (!is_overlay(watcher->def, status, &status->off_drbd[i]) &&
+		    !g_strv_contains((const char *const *)known, status->off_drbd[i].source))
+			continue;
+		if (note->len == 0)
+			g_string_printf(note, "%s:", watcher->opts->node);
+		else
+			g_string_append(note, SEPARATOR);
+		g_string_append(note, status->off_drbd[i].source);
+	}
+	/* A domain that is arriving or waiting need not be the guest that a note is about. */
+	if (status->state == VIRT_PAUSED_MIGRATING ||
+	    (!watcher->note && note->len == 0 && status->state != VIRT_RUNNING))
+		return;
+	if (g_strcmp0(note->str, watcher->note) == 0)
+		return;
+	g_free(watcher->note);
+	watcher->note = g_strdup(note->str);
+	watcher->pending = true;
+	watcher->retry = deadline_in(0);
+}
+
+/* Returns whether the domain has a status file. libvirt replaces that at each change. */
+static bool observe(struct watcher *watcher)
+{
+	g_autofree char *path = virt_status_path(watcher->opts->domain);
+	struct domstatus status;
+	struct stat st;
+
+	if (stat(path, &st) < 0)
+		return false;
+	if (st.st_ino == watcher->file.st_ino &&
+	    st.st_mtim.tv_nsec == watcher->file.st_mtim.tv_nsec)
+		return true;
+	if (virt_status_read(watcher->opts->domain, &status) == 0) {
+		watcher->file = st;
+		take_status(watcher, &status);
+	}
+	return true;
+}
+
+static void publish(struct watcher *watcher, struct ferry_deadline deadline)
+{
+	const char *rsc = watcher->opts->instance;
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (!watcher->pending)
+		return;
+	if (!watcher->note[0])
+		watcher->pending = cluster_delete_overlay_note(rsc, deadline, NULL) < 0;
+	else if (cluster_set_overlay_note(rsc, watcher->note, false, deadline, &err) == 0)
+		watcher->pending = false;
+	else
+		log_warning("%s: cannot note the overlay %s: %s", rsc, watcher->note, err.text);
+	watcher->retry = deadline_in(RETRY_MS);
+}
+
+static int watcher_main(void *arg, struct detached *self, struct ferry_error *err)
+{
+	static const struct timespec tick = { .tv_sec = 1 };
+	struct ferry_deadline end = deadline_in(ABSENCE_MS);
+	ferry_autoclose int lock = -1, dir = -1;
+	struct watcher *watcher = arg;
+	sigset_t signals;
+	int r = watcher->redirect(err);
+
+	if (r < 0)
+		return r;
+	prctl(PR_SET_NAME, "overlay-watcher");
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGIO);
+	sigprocmask(SIG_BLOCK, &signals, NULL);
+	lock = statefile_lock_as_holder(&lock_file, watcher->opts->instance, err);
+	if (lock < 0)
+		return lock == -EBUSY ? 0 : lock;
+	/* This is not inotify, because all of root's processes share 128 instances of that. */
+	dir = open(hypervisor_get()->status_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (dir < 0 || fcntl(dir, F_NOTIFY, DN_RENAME | DN_MULTISHOT) < 0)
+		log_info("%s: polling its status file: %s", watcher->opts->domain, strerror(errno));
+	observe(watcher);
+	detach_succeed(self);
+
+	do {
+		if (observe(watcher))
+			end = deadline_in(ABSENCE_MS);
+		if (deadline_passed(watcher->retry))
+			publish(watcher, deadline_in(CIB_TIMEOUT_MS));
+	} while (sigtimedwait(&signals, NULL, &tick) != SIGTERM && !deadline_passed(end));
+	observe(watcher);
+	publish(watcher, deadline_in(CIB_TIMEOUT_MS));
+	return 0;
+}
+
+int vm_overlay_fork_watcher(const struct vm_opts *opts, const char *xml,
+			    int (*redirect)(struct ferry_error *err), struct ferry_error *err)
+{
+	ferry_cleanup(watcher_clear) struct watcher watcher = {
+		.opts = opts,
+		.def = parse(xml),
+		.redirect = redirect,
+	};
+
+	if (!opts->instance || !opts->domain)
+		return error_set(err, OCF_ERR_ARGS, EINVAL, "--instance and --domain are required");
+	return detach_run(watcher_main, &watcher, err);
+}
+
+/* The agent's actions */
+
+static int start_watcher(const struct vm_opts *opts, const char *xml, struct ferry_error *err)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry-vm";
+	const char *const argv[] = { program,	     "watch",	 "--instance",
+				     opts->instance, "--domain", opts->domain,
+				     "--node",	     opts->node, NULL };
+	ferry_cleanup(run_result_clear) struct run_result result = { .out = NULL };
+	int r = run_with_input(argv, xml ? xml : "", opts->deadline, &result, err);
+
+	if (r == 0 && result.status != 0)
+		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", result.err);
+	return r;
+}
+
+void vm_overlay_watch(const struct vm_ctx *vm)
+{
+	struct vm_opts opts = *vm->opts;
+	ferry_cleanup(watcher_clear) struct watcher stand_in = { .opts = &opts };
+	struct ferry_error err = FERRY_ERROR_INIT;
+	g_autofree char *xml = NULL;
+
+	opts.domain = vm->domain;
+	opts.deadline = deadline_min(opts.deadline, deadline_poll_ms(opts.deadline) / WATCH_SHARE);
+	if (!applies(&opts) || statefile_find_holder(&lock_file, opts.instance) > 0)
+		return;
+	xml = vm_xml_for_boot(vm);
+	stand_in.def = parse(xml);
+	if (!observe(&stand_in) || start_watcher(&opts, xml, &err) == 0)
+		return;
+	log_warning("%s: cannot watch for external snapshots: %s", vm->domain, err.text);
+	publish(&stand_in, opts.deadline);
+}
+
+static struct ferry_deadline get_cib_deadline(const struct vm_opts *opts)
+{
+	return deadline_min(deadline_reserve(opts->deadline, 2, INT32_MAX), CIB_TIMEOUT_MS);
+}
+
+void vm_overlay_unwatch(const struct vm_opts *opts)
+{
+	const pid_t pid = statefile_find_holder(&lock_file, opts->instance);
+	uint64_t start;
+
+	if (pid <= 0 || proc_start_time(pid, &start, NULL) < 0)
+		return;
+	kill(pid, SIGTERM);
+	if (proc_wait_gone(pid, start, get_cib_deadline(opts), NULL) == -ETIMEDOUT)
+		kill(pid, SIGKILL);
+}
+
+int vm_overlay_check_note(const struct domxml *def, const char *note, struct ferry_error *err)
+{
+	g_auto(GStrv) files = get_files(note);
+
+	for (char **file = files; *file; file++)
+		if (!has_disk(def, *file))
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "its latest writes are in the overlay %s; see \"External "
+					 "snapshots\" in doc/howto/backup.md",
+					 note);
+	return 0;
+}
+
+static int ban_unless_used(const struct vm_ctx *vm, const char *note, struct ferry_error *err)
+{
+	g_autofree char *xml = vm_xml_for_boot(vm);
+	g_autofree struct domxml *def = parse(xml);
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int r = vm_overlay_check_note(def, note, err);
+
+	if (r < 0 && cluster_set_overlay_note(vm->opts->instance, note, true,
+					      get_cib_deadline(vm->opts), &cause) < 0)
+		log_warning("%s: cannot ban it: %s", vm->domain, cause.text);
+	return r;
+}
+
+void vm_overlay_after_stop(const struct vm_ctx *vm)
+{
+	const struct vm_opts *opts = vm->opts;
+	g_autofree char *note = NULL, *local = g_strconcat(opts->node, ":", NULL);
+
+	if (applies(opts) &&
+	    cluster_get_overlay_note(opts->instance, get_cib_deadline(opts), &note, NULL) == 0 &&
+	    note && g_str_has_prefix(note, local))
+		ban_unless_used(vm, note, NULL);
+}
+
+int vm_overlay_check_start(const struct vm_ctx *vm, struct ferry_error *err)
+{
+	g_autofree char *note = NULL;
+	int r;
+
+	if (!applies(vm->opts))
+		return 0;
+	/* After a cleanup, no stop has followed the end of the guest's last QEMU. */
+	vm_overlay_unwatch(vm->opts);
+	r = cluster_get_overlay_note(vm->opts->instance, vm->opts->deadline, &note, err);
+	if (r == 0 && note)
+		r = ban_unless_used(vm, note, err);
+	if (r < 0)
+		error_context(err, "%s", vm->domain);
+	return r;
+}
