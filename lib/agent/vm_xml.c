@@ -112,7 +112,8 @@ int vm_xml_validate(const struct vm_opts *opts, const char *xml, size_t len,
 static void check_cds(const struct domxml *def, struct findings *findings)
 {
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
-		if (disk->droppable && !disk->optional && disk->source[0])
+		if (disk->droppable && disk->source[0] &&
+		    !(disk->optional && hypervisor_has(HYPERVISOR_STARTUP_POLICY)))
 			check_readable(def, disk->target, disk->source, true, findings);
 }
 

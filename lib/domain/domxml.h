@@ -113,6 +113,13 @@ void domxml_check_gated(const struct domxml *def, const char *resource, struct f
 int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), char **ret_xml,
 		    struct ferry_error *err);
 
+/*
+ * In place of startupPolicy: leave out each droppable CD image for which IS_MISSING is true. The
+ * caller frees *RET_XML, which is NULL if there is none. Returns 0 or -errno.
+ */
+int domxml_drop_cds(const char *xml, bool (*is_missing)(const char *path), char **ret_xml,
+		    struct ferry_error *err);
+
 /* Whether a disk of DEF is a gate. RET_RESOURCE gets the DRBD resource of the first. */
 bool domxml_find_gate(const struct domxml *def, char ret_resource[NAME_SIZE]);
 

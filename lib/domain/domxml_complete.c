@@ -106,3 +106,32 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 	}
 	return changed ? xml_print(doc, ret_xml, err) : 0;
 }
+
+int domxml_drop_cds(const char *xml, bool (*is_missing)(const char *path), char **ret_xml,
+		    struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	g_autofree xmlNode **nodes = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	bool changed = false;
+	int r = domxml_new(xml, strlen(xml), &def, err);
+
+	*ret_xml = NULL;
+	if (r < 0)
+		return r;
+	r = domxml_read_doc(xml, strlen(xml), &doc, err);
+	if (r < 0)
+		return r;
+	nodes = xml_xpath_nodes(xmlDocGetRootElement(doc), "devices[1]/disk");
+	for (unsigned int i = 0; nodes && nodes[i]; i++) {
+		const struct domxml_disk *disk = &def->disks[i];
+
+		if (!disk->droppable || !disk->source[0] || !is_missing(disk->source))
+			continue;
+		/* Only an emulated drive can be empty. */
+		xml_remove_all(nodes[i],
+			       xml_xpath_node(nodes[i], "/domain/os[type='hvm']") ? "source" : ".");
+		changed = true;
+	}
+	return changed ? xml_print(doc, ret_xml, err) : 0;
+}

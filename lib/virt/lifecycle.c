@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
@@ -144,13 +145,32 @@ bool virt_start_is_ours(const char *domain)
 	return statefile_is_locked(&start_lock, domain, LOCK_EX);
 }
 
+static bool is_missing(const char *path)
+{
+	return access(path, R_OK) < 0;
+}
+
+/* Like virt_complete_xml(), for a boot on this node. */
+static int complete_for_boot(const char *xml, char **ret_xml, struct ferry_error *err)
+{
+	ferry_autofree char *completed = NULL;
+	int r = virt_complete_xml(xml, &completed, err);
+
+	*ret_xml = NULL;
+	if (r == 0 && !hypervisor_has(HYPERVISOR_STARTUP_POLICY))
+		r = domxml_drop_cds(completed ? completed : xml, is_missing, ret_xml, err);
+	if (r == 0 && !*ret_xml)
+		*ret_xml = take_ptr(completed);
+	return r;
+}
+
 int virt_create_paused(struct virt_conn *conn, const char *xml, struct virt_dom **ret_dom,
 		       struct ferry_error *err)
 {
 	G_GNUC_UNUSED ferry_autoclose int lock = virt_lock_start(xml);
 	ferry_autofree char *completed = NULL;
 	virDomainPtr dom;
-	int r = virt_complete_xml(xml, &completed, err);
+	int r = complete_for_boot(xml, &completed, err);
 
 	if (r < 0)
 		return r;
@@ -182,9 +202,12 @@ int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 	G_GNUC_UNUSED ferry_autoclose int lock = lock_start(dom->api->virDomainGetName(dom->dom));
 	struct virt_conn conn = { dom->api, dom->api->virDomainGetConnect(dom->dom) };
 	virt_autodom struct virt_dom *active = NULL;
-	ferry_autofree char *completed = NULL;
-	int r = virt_get_completed_xml(dom, &completed, err);
+	ferry_autofree char *xml = NULL, *completed = NULL;
+	int r = virt_get_xml(dom, &xml, err);
 
+	if (r < 0)
+		return r;
+	r = complete_for_boot(xml, &completed, err);
 	if (r < 0)
 		return r;
 	/* This overrides the definition only while the domain is active. */

@@ -96,6 +96,34 @@ static void test_cd(void **state)
 			 ".//source[@startupPolicy='mandatory']");
 }
 
+static bool is_missing(const char *path)
+{
+	return strcmp(path, "/here") != 0;
+}
+
+static void assert_dropped(const char *os, const char *xpath)
+{
+	static const char cds[] =
+		"<disk device='cdrom'><source file='/gone'/></disk>"
+		"<disk device='cdrom'><source file='/here'/></disk>"
+		"<disk device='cdrom'><source file='/a' startupPolicy='mandatory'/></disk>";
+	g_autofree char *xml = make_xml(os, "<source dev='/dev/drbd0'/>", cds), *result = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+
+	assert_int_equal(domxml_drop_cds(xml, is_missing, &result, NULL), 0);
+	assert_non_null(result);
+	assert_null(strstr(result, "/gone"));
+	assert_int_equal(domxml_read_doc(result, strlen(result), &doc, NULL), 0);
+	assert_non_null(xml_xpath_node(xmlDocGetRootElement(doc), xpath));
+}
+
+static void test_drop_cds(void **state)
+{
+	(void)state;
+	assert_dropped("<os><type>hvm</type></os>", "devices[count(disk)=4][count(*/source)=3]");
+	assert_dropped("<os><type>xen</type></os>", "devices[count(disk)=3][count(*/source)=3]");
+}
+
 static void test_without_gate(void **state)
 {
 	g_autofree char *xml = make_xml("", "<source dev='/dev/drbd0'/>", ""), *completed = NULL;
@@ -136,9 +164,10 @@ static void test_firmware_files(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_driver),	     cmocka_unit_test(test_geometry),
-		cmocka_unit_test(test_domain),	     cmocka_unit_test(test_cd),
-		cmocka_unit_test(test_without_gate), cmocka_unit_test(test_firmware_files),
+		cmocka_unit_test(test_driver),	       cmocka_unit_test(test_geometry),
+		cmocka_unit_test(test_domain),	       cmocka_unit_test(test_cd),
+		cmocka_unit_test(test_drop_cds),       cmocka_unit_test(test_without_gate),
+		cmocka_unit_test(test_firmware_files),
 	};
 
 	return cmocka_run_group_tests_name("domxml_complete", tests, NULL, NULL);
