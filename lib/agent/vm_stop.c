@@ -51,6 +51,11 @@
 #define KILL_MIN_MS 3000
 #define KILL_MAX_MS 15000
 
+static struct ferry_deadline get_replicator_deadline(const struct vm_opts *opts)
+{
+	return deadline_min(opts->deadline, deadline_poll_ms(opts->deadline) / REPLICATOR_SHARE);
+}
+
 static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -60,8 +65,9 @@ static int shut_down(struct vm_ctx *vm, struct ferry_error *err)
 	if (vm->opts->force_stop)
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
 	/* A guest that was paused when the stop began has no replicator yet. */
-	if (vm->opts->gate && firmware_start_replicator(vm->opts->gate, vm->domain,
-							vm->shutdown_deadline, &cause) < 0)
+	if (vm->opts->gate &&
+	    firmware_start_replicator(vm->opts->gate, vm->domain, get_replicator_deadline(vm->opts),
+				      &cause) < 0)
 		log_warning("%s", cause.text);
 	error_clear(&cause);
 	/* An interrupted save may have left the file systems frozen, which blocks a shutdown. */
@@ -440,9 +446,7 @@ static void await_reboot(struct vm_ctx *vm)
  */
 static void renew_replicator(const struct vm_ctx *vm)
 {
-	const struct ferry_deadline deadline =
-		deadline_min(vm->opts->deadline,
-			     deadline_poll_ms(vm->opts->deadline) / REPLICATOR_SHARE);
+	const struct ferry_deadline deadline = get_replicator_deadline(vm->opts);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (!vm->opts->gate)
