@@ -413,6 +413,8 @@ libferry_a_SOURCES += \
 	lib/agent/vm.h \
 	lib/agent/vm_checkpoint.c \
 	lib/agent/vm_checkpoint.h \
+	lib/agent/vm_firmware.c \
+	lib/agent/vm_firmware.h \
 	lib/agent/vm_migrate_from.c \
 	lib/agent/vm_migrate_to.c \
 	lib/agent/vm_monitor.c \

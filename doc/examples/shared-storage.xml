@@ -10,8 +10,8 @@
   <memory unit='GiB'>2</memory>
   <vcpu>2</vcpu>
   <os>
-    <!-- A machine type with its version, which both QEMUs must have. No <nvram>: that is a host
-         file, which is not replicated. -->
+    <!-- A machine type with its version, which both QEMUs must have. An <nvram> file must be
+         on the shared storage too. -->
     <type arch='x86_64' machine='pc-q35-7.2'>hvm</type>
     <boot dev='hd'/>
   </os>

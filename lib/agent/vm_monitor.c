@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_firmware.h"
 #include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_utilization.h"
@@ -353,6 +354,9 @@ int vm_monitor(const struct vm_opts *opts, bool deep, int *ret_code, const char 
 	r = vm_identify_effective(&vm, &effective, &cause);
 	if (r == 0) {
 		r = monitor_guest(&vm, deep, &result, err);
+		/* No stop follows the loss of a node. */
+		if (r == 0 && opts->probe && result.code == OCF_NOT_RUNNING)
+			vm_firmware_keep(&vm);
 	} else if (r == -EEXIST || (vm.config_error.code && !vm.xml)) {
 		log_warning("%s", cause.text); /* not running; a start will report the error */
 		r = 0;

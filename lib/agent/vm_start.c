@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/agent/vm.h"
+#include "lib/agent/vm_firmware.h"
 #include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_xml.h"
@@ -163,6 +164,7 @@ static int create_domain(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	if (!created) {
+		vm_firmware_before_boot(vm);
 		r = vm->opts->config ? reserve_from_config(vm, err) : reserve_persistent(vm, err);
 		if (r < 0)
 			return r;

@@ -11,6 +11,7 @@
 
 #include "lib/agent/vm.h"
 #include "lib/agent/vm_checkpoint.h"
+#include "lib/agent/vm_firmware.h"
 #include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_scripts.h"
 #include "lib/agent/vm_utilization.h"
@@ -374,6 +375,7 @@ static int stop_via_libvirt(void *arg, void *reply, struct ferry_error *err)
 	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = job->vm;
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	bool *ret_needs_recovery = reply;
+	bool defined;
 	int r;
 
 	connect_with_fallback(vm, job->opts);
@@ -389,7 +391,10 @@ static int stop_via_libvirt(void *arg, void *reply, struct ferry_error *err)
 		defer_recovery(vm, job->opts, err);
 	if (!vm->dom)
 		return 0;
+	defined = vm_firmware_define(vm);
 	r = stop_domain(vm, err);
+	if (defined)
+		vm_firmware_undefine(vm);
 	return ignore_error_if_gone(vm, r, err);
 }
 
@@ -517,6 +522,8 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 	/* The guest may be booted again without a stop of its gate. */
 	if (opts->gate)
 		gate_replicator_stop(opts->gate, opts->deadline);
+	else
+		vm_firmware_keep(vm);
 	if (needs_recovery) {
 		r = migration_recover(vm->domain, opts, err);
 		if (r < 0)

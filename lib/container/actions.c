@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #include "lib/checkpoint/keyring.h"
 #include "lib/checkpoint/store_dir.h"
@@ -444,19 +443,6 @@ static int stop(struct container *ct, struct ferry_error *err)
 	return shut_down(ct, err);
 }
 
-/* By proc_pid_mountinfo(5): statfs(2) on 9p reports the server's type of file system. */
-static bool is_on_local_disk(const char *dir)
-{
-	g_autofree char *mounts = NULL, *pattern = NULL;
-	struct stat st;
-
-	if (stat(dir, &st) < 0 || !g_file_get_contents("/proc/self/mountinfo", &mounts, NULL, NULL))
-		return false;
-	pattern = g_strdup_printf("^\\d+ \\d+ %u:%u .* - (ext[234]|xfs|btrfs|zfs|tmpfs) ",
-				  major(st.st_dev), minor(st.st_dev));
-	return g_regex_match_simple(pattern, mounts, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
-}
-
 static int migrate_to(struct container *ct, struct ferry_error *err)
 {
 	const struct container_opts *opts = ct->opts;
@@ -465,7 +451,8 @@ static int migrate_to(struct container *ct, struct ferry_error *err)
 	if (strcmp(target, opts->node) == 0)
 		return error_set(err, OCF_ERR_ARGS, EINVAL, "migration target '%s' is this node",
 				 target);
-	if (!container_store_is_local(opts) && is_on_local_disk(opts->store))
+	if (!container_store_is_local(opts) &&
+	    io_is_on_file_system(opts->store, "ext[234]|xfs|btrfs|zfs|tmpfs"))
 		return error_set(err, OCF_ERR_GENERIC, EXDEV,
 				 "checkpoint_store='%s' is not shared; set checkpoint_peers, or on "
 				 "DRBD allow-migrate=false",

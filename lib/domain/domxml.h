@@ -99,13 +99,14 @@ int domxml_read_doc(const char *xml, size_t len, xmlDoc **ret_doc, struct ferry_
 void domxml_check_gated(const struct domxml *def, const char *resource, struct findings *findings);
 
 /*
- * Make the images in CD drives optional (startupPolicy), so that a missing one is left out. Also
- * fill in what a domain behind a gate needs:
+ * Make the images in CD drives optional (startupPolicy), so that a missing one is left out, and the
+ * TPM state of a domain with run metadata or a gate persistent. Also fill in what a domain behind a
+ * gate needs:
  *
  * - cache none, unless it is directsync: the host's page cache is not migrated;
  * - error policy stop, so that the guest never sees a closed gate;
  * - the geometry of IDE and SATA disks, from GET_SECTORS (of 512 bytes; 0 if unknown);
- * - the UUID; on_crash destroy instead of restart; and a persistent TPM state.
+ * - the UUID, and on_crash destroy instead of restart.
  *
  * libvirt allows all of these to change in a migration or a save. The caller frees *RET_XML, which
  * is NULL if nothing is missing.

@@ -55,7 +55,6 @@ static bool complete_geometry(xmlNode *node, const struct domxml_disk *disk, uin
 
 static bool complete_domain(xmlNode *domain, const struct domxml *def)
 {
-	xmlNode *tpm = xml_xpath_node(domain, "devices/tpm/backend[@type='emulator']");
 	bool changed = false;
 
 	if (!xml_xpath_node(domain, "uuid[normalize-space()]")) {
@@ -69,9 +68,6 @@ static bool complete_domain(xmlNode *domain, const struct domxml *def)
 								   : "destroy"));
 		changed = true;
 	}
-	/* libvirt would delete the state of a transient domain before its last change is saved. */
-	if (tpm)
-		changed |= set_value(tpm, "persistent_state", "yes");
 	return changed;
 }
 
@@ -93,6 +89,10 @@ int domxml_complete(const char *xml, uint64_t (*get_sectors)(const char *path), 
 		return r;
 	domain = xmlDocGetRootElement(doc);
 	changed = domxml_find_gate(def, resource) && complete_domain(domain, def);
+	/* libvirt would delete the state of a transient domain when that ends. */
+	node = xml_xpath_node(domain, "devices/tpm/backend[@type='emulator']");
+	if (node && (def->meta.state != RUN_META_NONE || domxml_find_gate(def, resource)))
+		changed |= set_value(node, "persistent_state", "yes");
 	node = xml_child(xml_child(domain, "devices"), "disk");
 	for (const struct domxml_disk *disk = def->disks; node; disk++) {
 		if (domxml_gate_resource(disk->source, resource)) {

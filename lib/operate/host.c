@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/agent/vm_firmware.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/node/agent.h"
 #include "lib/resources/layout.h"
@@ -127,6 +128,9 @@ static int check_source(struct json_object *args, struct json_object *reply,
 		add_message(&check, LOG_LEVEL_ERROR, cause.text);
 	else
 		ask_agent(&check, json_get_bool(args, "live") ? "migrate_check" : "validate-all");
+	error_clear(&cause);
+	if (vm_firmware_check(json_get_string(reply, "live_xml"), &cause) < 0)
+		add_message(&check, LOG_LEVEL_WARNING, cause.text);
 	return 0;
 }
 

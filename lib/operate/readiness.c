@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/agent/vm_firmware.h"
 #include "lib/agent/vm_overlay.h"
 #include "lib/agent/vm_xml.h"
 #include "lib/operate/definition.h"
@@ -42,6 +43,22 @@ static void note_missing_cds(const struct domxml *def, struct json_object *resul
 			continue;
 		text = g_strdup_printf("lacks %s, and would leave that drive empty", disk->source);
 		json_add_string(result, "notice", text);
+	}
+}
+
+static void note_firmware(const char *xml, struct json_object *result)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (vm_firmware_check(xml, &cause) < 0)
+		json_add_string(result, "firmware_problem", cause.text);
+	for (int i = 0; i < FIRMWARE_FILES; i++) {
+		const struct firmware_location found = vm_firmware_locate(xml, i);
+
+		if (found.place == FIRMWARE_MISSING)
+			json_add_string(result, "firmware_missing", found.path);
+		if (found.place == FIRMWARE_SHARED)
+			json_add(result, "firmware_shared", json_object_new_boolean(true));
 	}
 }
 
@@ -107,6 +124,7 @@ static void examine_guest(struct virt_conn *conn, struct json_object *request,
 	vm_xml_validate_files(&opts, def, json_get_bool(request, "has_disks"), findings);
 	virt_validate(conn, def, xml, strlen(xml), findings);
 	note_missing_cds(def, result);
+	note_firmware(xml, result);
 	if (!opts.config)
 		return;
 

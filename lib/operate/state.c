@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/agent/vm_firmware.h"
 #include "lib/cluster/cib_nodes.h"
 #include "lib/cluster/cluster.h"
 #include "lib/colo/rules.h"
@@ -533,6 +534,38 @@ static void compare_files(const struct view *view, const struct managed_guest *g
 	}
 }
 
+/* Returns false, and says why, unless each node would boot it with the same firmware state. */
+static bool compare_firmware(const struct view *view, const struct managed_guest *guest,
+			     struct guest_state *state)
+{
+	const char *lacking = NULL, *path = "";
+	bool shared = false;
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		struct json_object *all = json_object_object_get(node->report, "readiness");
+		struct json_object *result = json_object_object_get(all, guest->id);
+		const char *problem = json_get_string(result, "firmware_problem");
+
+		if (!inventory_may_run(guest, node->name))
+			continue;
+		if (problem[0]) {
+			attend(state, "not redundant: on %s, %s", node->name, problem);
+			return false;
+		}
+		if (json_get_string(result, "firmware_missing")[0]) {
+			lacking = node->name;
+			path = json_get_string(result, "firmware_missing");
+		} else {
+			shared |= json_get_bool(result, "firmware_shared");
+		}
+	}
+	if (!shared || !lacking)
+		return true;
+	attend(state, "not redundant: %s lacks %s; " FIRMWARE_HINT, lacking, path);
+	return false;
+}
+
 /* An up-to-date replica is of no use unless the guest can start there. */
 static void judge_readiness(const struct view *view, const struct managed_guest *guest,
 			    struct guest_state *state)
@@ -561,6 +594,10 @@ static void judge_readiness(const struct view *view, const struct managed_guest 
 			best = found;
 	}
 	compare_files(view, guest, state);
+	if (!compare_firmware(view, guest, state)) {
+		best = REDUNDANCY_LOST;
+		obstacle = state->attention->pdata[state->attention->len - 1];
+	}
 	if (off_drbd[0]) {
 		attend(state, "not redundant: %s", off_drbd);
 		best = REDUNDANCY_LOST;

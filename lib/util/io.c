@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 
 #include "lib/util/cleanup.h"
 
@@ -231,4 +232,18 @@ uint64_t io_free_space(const char *path)
 	if (statvfs(path, &fs) < 0 || (fs.f_flag & ST_RDONLY))
 		return 0;
 	return (uint64_t)fs.f_bavail * fs.f_frsize;
+}
+
+/* By proc_pid_mountinfo(5): statfs(2) on 9p reports the server's type of file system. */
+bool io_is_on_file_system(const char *path, const char *types)
+{
+	g_autofree char *mounts = NULL, *pattern = NULL;
+	struct stat st;
+
+	if (stat(path, &st) < 0 ||
+	    !g_file_get_contents("/proc/self/mountinfo", &mounts, NULL, NULL))
+		return false;
+	pattern = g_strdup_printf("^\\d+ \\d+ %u:%u .* - (%s) ", major(st.st_dev), minor(st.st_dev),
+				  types);
+	return g_regex_match_simple(pattern, mounts, G_REGEX_MULTILINE | G_REGEX_RAW, 0);
 }

@@ -2,6 +2,7 @@
 /* File I/O that handles short transfers and EINTR. Functions return 0 or -errno unless noted. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -55,3 +56,6 @@ int io_can_make_dirs(const char *path);
 
 /* The bytes that are free in the file system of PATH; 0 if it is read-only, or on error. */
 uint64_t io_free_space(const char *path);
+
+/* Whether the type of PATH's file system matches the regular expression TYPES. False on error. */
+bool io_is_on_file_system(const char *path, const char *types);

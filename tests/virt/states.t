@@ -169,6 +169,30 @@ kill -KILL "$(qemu_pid vm1)"
 until_true 30 not virsh domid vm1 >/dev/null 2>&1
 expect_monitor "QEMU was killed" 7
 
+if needs swtpm_setup "a TPM without a gate"; then
+	state=/var/lib/libvirt/swtpm/$(domain_uuid vm1)/tpm2/tpm2-00.permall
+	domain_xml vm1 "<tpm><backend type='emulator' version='2.0'/></tpm>" >"$xml"
+	virsh create "$xml" >/dev/null
+	agent stop config="$xml" stop_mode=destroy
+	check "the TPM state of a guest that Ferry has not started outlasts a stop" test -s "$state"
+	check "with a copy" cmp "$state" /var/lib/ferry/firmware/vm1.*.tpm
+	check "and without a definition" not virsh domstate vm1
+	agent start config="$xml"
+	expect_output "a boot warns of local state" "$state, which is not shared"
+	crash
+	agent probe config="$xml"
+	check "the state outlasts a crash, and a probe copies it" \
+		cmp "$state" /var/lib/ferry/firmware/vm1.*.tpm
+
+	crm_attribute -n maintenance-mode -v true
+	cibadmin -R -o resources -X "<resources>
+		<primitive id='vm1' class='ocf' provider='ferry' type='vm'>
+		<instance_attributes id='a'><nvpair id='c' name='config' value='$xml'/>
+		</instance_attributes></primitive></resources>"
+	"$builddir/ferry" status >"$tmp/output" 2>&1
+	expect_output "ferry status reports it" "not redundant: on node1" "$state"
+fi
+
 # stop_all WHAT COMMAND: three guests, then COMMAND, then a stop in each mode, all at the same time
 stop_all() {
 	for instance in shutdown checkpoint destroy; do

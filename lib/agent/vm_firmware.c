@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The UEFI variables and the TPM state of a guest without a gate. */
+#include "lib/agent/vm_firmware.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lib/agent/vm_xml.h"
+#include "lib/drbd/drbd.h"
+#include "lib/gate/firmware.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
+#include "lib/virt/hypervisor.h"
+
+/* See qemuDomainNVRAMPathFormat() in libvirt. */
+#define DEFAULT_NVRAM "/var/lib/libvirt/qemu/nvram/%s_VARS.%s"
+#define HAS_NVRAM_FILE \
+	"os[@firmware='efi' or loader/@type='pflash'][not(loader/@stateless='yes')]" \
+	"[not(nvram/source)]"
+#define HAS_TRANSIENT_TPM "devices/tpm/backend[@type='emulator'][not(@persistent_state='yes')]"
+
+#define SHARED_TYPES "nfs4?|cifs|smb3|ceph|gfs2|ocfs2|gpfs|lustre|beegfs|9p|virtiofs|fuse\\.\\S+"
+
+#define KEEP_TIMEOUT_MS 5000
+#define POLL_MS 100
+
+static const struct statefile copies[FIRMWARE_FILES] = {
+	[FIRMWARE_NVRAM] = { STATEFILE_LIB "/firmware", ".nvram", NULL },
+	[FIRMWARE_TPM] = { STATEFILE_LIB "/firmware", ".tpm", NULL },
+};
+
+static bool matches(const char *xml, const char *xpath)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+
+	return domxml_read_doc(xml, strlen(xml), &doc, NULL) == 0 &&
+	       xml_xpath_node(xmlDocGetRootElement(doc), xpath);
+}
+
+/* The caller frees the result, which is NULL unless the domain has such files, and no gate. */
+static struct domxml *parse(const char *xml)
+{
+	g_autofree struct domxml *def = NULL;
+	struct domxml_firmware *files;
+	char resource[NAME_SIZE];
+
+	if (!xml || !hypervisor_has(HYPERVISOR_FIRMWARE_STATE) ||
+	    domxml_new(xml, strlen(xml), &def, NULL) < 0 || domxml_find_gate(def, resource))
+		return NULL;
+	files = &def->firmware;
+	if (!files->nvram[0] && matches(xml, HAS_NVRAM_FILE))
+		g_snprintf(files->nvram, sizeof files->nvram, DEFAULT_NVRAM, def->name,
+			   matches(xml, "os/*[@format='qcow2']") ? "qcow2" : "fd");
+	return files->nvram[0] || files->tpm[0] ? take_ptr(def) : NULL;
+}
+
+static bool is_on_device(const char *path, dev_t device)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && st.st_dev == device;
+}
+
+static enum firmware_place get_place(const struct domxml *def, const char *path)
+{
+	struct stat st;
+
+	if (!path[0])
+		return FIRMWARE_UNUSED;
+	if (stat(path, &st) < 0)
+		return FIRMWARE_MISSING;
+	if (is_on_device("/", st.st_dev))
+		return FIRMWARE_LOCAL;
+	if (io_is_on_file_system(path, SHARED_TYPES))
+		return FIRMWARE_SHARED;
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (!def->disks[i].readonly && is_on_device(def->disks[i].source, st.st_dev))
+			return FIRMWARE_WITH_DISKS;
+	return major(st.st_dev) == DRBD_BLOCK_MAJOR ? FIRMWARE_WITH_DISKS : FIRMWARE_LOCAL;
+}
+
+struct firmware_location vm_firmware_locate(const char *xml, enum firmware_file file)
+{
+	struct firmware_location found = { .place = FIRMWARE_UNUSED };
+	g_autofree struct domxml *def = parse(xml);
+
+	if (!def)
+		return found;
+	g_strlcpy(found.path, file == FIRMWARE_NVRAM ? def->firmware.nvram : def->firmware.tpm,
+		  sizeof found.path);
+	found.place = get_place(def, found.path);
+	return found;
+}
+
+int vm_firmware_check(const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = parse(xml);
+
+	if (def && def->firmware.tpm[0] && !def->uuid[0])
+		return error_set(err, OCF_ERR_GENERIC, EXDEV,
+				 "each boot gives it a new TPM, because its XML has no <uuid>; add "
+				 "the one that virsh domuuid prints");
+	for (int i = 0; def && i < FIRMWARE_FILES; i++) {
+		const struct firmware_location found = vm_firmware_locate(xml, i);
+
+		if (found.place == FIRMWARE_LOCAL)
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "%s is not shared, so a boot on another node has new or "
+					 "old firmware state; " FIRMWARE_HINT,
+					 found.path);
+	}
+	return 0;
+}
+
+/* A copy is named after its content, so none replaces another. Without KEEP it is deleted. */
+static void update_copy(const char *domain, enum firmware_file file, const char *path, bool keep)
+{
+	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
+	g_autofree char *data = NULL, *digest = NULL, *key = NULL;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	size_t len = 0;
+	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
+
+	if (r < 0) {
+		log_warning("%s: cannot read %s: %s", domain, path, strerror(-r));
+		return;
+	}
+	digest = g_compute_checksum_for_data(G_CHECKSUM_SHA256, (const guchar *)data, len);
+	key = g_strdup_printf("%s.%.16s", domain, digest);
+	if (!keep)
+		statefile_remove(&copies[file], key, NULL);
+	else if (!statefile_exists(&copies[file], key) &&
+		 statefile_write_len(&copies[file], key, data, len, &err) < 0)
+		log_warning("%s: cannot keep a copy of %s: %s", domain, path, err.text);
+}
+
+/* For bounded(). */
+static int keep_in_child(void *arg, void *reply G_GNUC_UNUSED,
+			 struct ferry_error *err G_GNUC_UNUSED)
+{
+	const struct domxml *def = arg;
+
+	if (get_place(def, def->firmware.nvram) == FIRMWARE_LOCAL)
+		update_copy(def->name, FIRMWARE_NVRAM, def->firmware.nvram, true);
+	if (get_place(def, def->firmware.tpm) == FIRMWARE_LOCAL)
+		update_copy(def->name, FIRMWARE_TPM, def->firmware.tpm, true);
+	return 0;
+}
+
+void vm_firmware_keep(const struct vm_ctx *vm)
+{
+	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
+	g_autofree char *xml = vm_xml_for_boot(vm);
+	g_autofree struct domxml *def = parse(xml);
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (def && bounded("copying the firmware state", keep_in_child, def, NULL, 0,
+			   deadline_min(half, KEEP_TIMEOUT_MS), &err) < 0)
+		log_warning("%s: %s", vm->domain, err.text);
+}
+
+void vm_firmware_before_boot(const struct vm_ctx *vm)
+{
+	g_autofree char *xml = vm_xml_for_boot(vm);
+
+	for (int i = 0; i < FIRMWARE_FILES; i++) {
+		const struct firmware_location found = vm_firmware_locate(xml, i);
+
+		if (found.place == FIRMWARE_MISSING)
+			log_warning("%s: boots with new firmware state, because this node has no "
+				    "%s; unless this is its first boot, " FIRMWARE_HINT,
+				    vm->domain, found.path);
+		if (found.place != FIRMWARE_LOCAL)
+			continue;
+		log_warning("%s: boots with %s, which is not shared and may be old; " FIRMWARE_HINT,
+			    vm->domain, found.path);
+		update_copy(vm->domain, i, found.path, false);
+	}
+}
+
+bool vm_firmware_define(const struct vm_ctx *vm)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	g_autofree char *xml = NULL;
+	struct domstatus status;
+
+	if (vm->opts->gate || vm->info.persistent || !virt_status_active(vm->domain, &status) ||
+	    !status.firmware.tpm[0])
+		return false;
+	if (virt_get_xml(vm->dom, &xml, &err) == 0 && matches(xml, HAS_TRANSIENT_TPM) &&
+	    virt_define(vm->conn, xml, &err) == 0)
+		return true;
+	if (err.code)
+		log_warning("%s: cannot keep its TPM state: %s", vm->domain, err.text);
+	return false;
+}
+
+void vm_firmware_undefine(const struct vm_ctx *vm)
+{
+	virt_autodom struct virt_dom *dom = NULL;
+	struct virt_info info;
+
+	/* libvirt may notice QEMU's exit after Ferry. A definition that is left does no harm. */
+	while (virt_find_instance(vm->domain, NULL) == 0 && !deadline_passed(vm->opts->deadline)) {
+		virt_dom_free(take_ptr(dom));
+		if (virt_lookup(vm->conn, vm->domain, &dom, NULL) < 0 || !dom ||
+		    virt_get_info(dom, &info, NULL) < 0)
+			return;
+		if (info.state == VIRT_OFF) {
+			virt_undefine(dom, NULL);
+			return;
+		}
+		deadline_sleep(vm->opts->deadline, POLL_MS);
+	}
+}
