@@ -97,13 +97,22 @@ int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
 	return 0;
 }
 
-static int destroy_on_target(struct vm_ctx *vm, const char *target, struct ferry_error *err)
+/* With WILL_RESUME, the source's memory is to run again, so the disk must not have changed. */
+static int destroy_on_target(struct vm_ctx *vm, const char *target, bool will_resume,
+			     struct ferry_error *err)
 {
 	ferry_cleanup(peer_close) struct peer peer;
 	int r = peer_open(vm->opts, target, vm->domain, &peer, err);
 
 	if (r < 0)
 		return r;
+	if (will_resume && (has_run(peer.info.state) || peer.info.state == VIRT_CRASHED ||
+			    peer.info.state == VIRT_PAUSED_BROKEN))
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "%s: left paused, because it has run on %s, where it is %s; on "
+				 "%s, run: virsh destroy '%s'",
+				 vm->domain, target, virt_state_name(peer.info.state),
+				 vm->opts->node, vm->domain);
 	if (peer.info.state != VIRT_OFF) {
 		r = virt_destroy(peer.dom, err);
 		if (r < 0)
@@ -197,7 +206,7 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 			  "target; check its disk",
 			  vm->domain, target);
 	if (target_info.state != VIRT_OFF) {
-		r = destroy_on_target(vm, target, err);
+		r = destroy_on_target(vm, target, switching_over, err);
 		if (r < 0)
 			return r;
 	}

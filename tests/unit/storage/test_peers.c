@@ -276,6 +276,8 @@ static void test_recover_migration(void **state)
 		{ VIRT_PAUSED_MIGRATING, true, VIRT_OFF, RESUME },
 		{ VIRT_PAUSED_MIGRATING, false, VIRT_RUNNING, MIGRATED },
 		{ VIRT_PAUSED_MIGRATING, false, SILENT, REFUSE },
+		{ VIRT_PAUSED_MIGRATING, false, VIRT_CRASHED, REFUSE },
+		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_BROKEN, REFUSE },
 	};
 
 	(void)state;
