@@ -3,7 +3,6 @@
 #include "lib/agent/vm_firmware.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <glib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,12 +10,11 @@
 
 #include "lib/agent/vm_xml.h"
 #include "lib/drbd/drbd.h"
-#include "lib/gate/firmware.h"
+#include "lib/guest/firmware.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 
 /* See qemuDomainNVRAMPathFormat() in libvirt. */
@@ -30,11 +28,6 @@
 
 #define KEEP_TIMEOUT_MS 5000
 #define POLL_MS 100
-
-static const struct statefile copies[FIRMWARE_FILES] = {
-	[FIRMWARE_NVRAM] = { STATEFILE_LIB "/firmware", ".nvram", NULL },
-	[FIRMWARE_TPM] = { STATEFILE_LIB "/firmware", ".tpm", NULL },
-};
 
 static bool matches(const char *xml, const char *xpath)
 {
@@ -119,28 +112,6 @@ int vm_firmware_check(const char *xml, struct ferry_error *err)
 	return 0;
 }
 
-/* A copy is named after its content, so none replaces another. Without KEEP it is deleted. */
-static void update_copy(const char *domain, enum firmware_file file, const char *path, bool keep)
-{
-	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
-	g_autofree char *data = NULL, *digest = NULL, *key = NULL;
-	struct ferry_error err = FERRY_ERROR_INIT;
-	size_t len = 0;
-	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
-
-	if (r < 0) {
-		log_warning("%s: cannot read %s: %s", domain, path, strerror(-r));
-		return;
-	}
-	digest = g_compute_checksum_for_data(G_CHECKSUM_SHA256, (const guchar *)data, len);
-	key = g_strdup_printf("%s.%.16s", domain, digest);
-	if (!keep)
-		statefile_remove(&copies[file], key, NULL);
-	else if (!statefile_exists(&copies[file], key) &&
-		 statefile_write_len(&copies[file], key, data, len, &err) < 0)
-		log_warning("%s: cannot keep a copy of %s: %s", domain, path, err.text);
-}
-
 /* For bounded(). */
 static int keep_in_child(void *arg, void *reply G_GNUC_UNUSED,
 			 struct ferry_error *err G_GNUC_UNUSED)
@@ -148,9 +119,9 @@ static int keep_in_child(void *arg, void *reply G_GNUC_UNUSED,
 	const struct domxml *def = arg;
 
 	if (get_place(def, def->firmware.nvram) == FIRMWARE_LOCAL)
-		update_copy(def->name, FIRMWARE_NVRAM, def->firmware.nvram, true);
+		firmware_keep_copy(def->name, FIRMWARE_NVRAM, def->firmware.nvram, NULL);
 	if (get_place(def, def->firmware.tpm) == FIRMWARE_LOCAL)
-		update_copy(def->name, FIRMWARE_TPM, def->firmware.tpm, true);
+		firmware_keep_copy(def->name, FIRMWARE_TPM, def->firmware.tpm, NULL);
 	return 0;
 }
 
@@ -181,7 +152,7 @@ void vm_firmware_before_boot(const struct vm_ctx *vm)
 			continue;
 		log_warning("%s: boots with %s, which is not shared and may be old; " FIRMWARE_HINT,
 			    vm->domain, found.path);
-		update_copy(vm->domain, i, found.path, false);
+		firmware_drop_copy(vm->domain, i, found.path);
 	}
 }
 

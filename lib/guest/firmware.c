@@ -18,7 +18,13 @@
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
+#include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
+
+static const struct statefile copies[FIRMWARE_FILES] = {
+	[FIRMWARE_NVRAM] = { STATEFILE_LIB "/firmware", ".nvram", NULL },
+	[FIRMWARE_TPM] = { STATEFILE_LIB "/firmware", ".tpm", NULL },
+};
 
 static const char *path_of(const struct domxml_firmware *files, enum firmware_file file)
 {
@@ -67,6 +73,52 @@ int firmware_has_replica(const char *resource, const char *uuid,
 	return r < 0 ? r : replica.files[FIRMWARE_NVRAM] || replica.files[FIRMWARE_TPM];
 }
 
+/* NULL if the file is missing, empty or unreadable. */
+static GBytes *read_local(const char *path)
+{
+	ferry_autoclose int fd = firmware_file_open(path, O_RDONLY);
+	g_autofree char *data = NULL;
+	size_t len = 0;
+	int r = fd < 0 ? fd : io_read_fd(fd, FIRMWARE_FILE_MAX, &data, &len);
+
+	if (r < 0 && r != -ENOENT)
+		log_warning("cannot read %s: %s", path, strerror(-r));
+	return r < 0 || len == 0 ? NULL : g_bytes_new_take(take_ptr(data), len);
+}
+
+/* A copy is named after its content, so none replaces another. */
+static char *get_copy_key(const char *guest, GBytes *bytes)
+{
+	g_autofree char *digest = g_compute_checksum_for_bytes(G_CHECKSUM_SHA256, bytes);
+
+	return g_strdup_printf("%s.%.16s", guest, digest);
+}
+
+void firmware_keep_copy(const char *guest, enum firmware_file file, const char *path,
+			GBytes *unless)
+{
+	g_autoptr(GBytes) bytes = read_local(path);
+	struct ferry_error err = FERRY_ERROR_INIT;
+	g_autofree char *key = NULL;
+
+	if (!bytes || (unless && g_bytes_equal(bytes, unless)))
+		return;
+	key = get_copy_key(guest, bytes);
+	if (!statefile_exists(&copies[file], key) &&
+	    statefile_write_len(&copies[file], key, g_bytes_get_data(bytes, NULL),
+				g_bytes_get_size(bytes), &err) < 0)
+		log_warning("cannot keep a copy of %s: %s", path, err.text);
+}
+
+void firmware_drop_copy(const char *guest, enum firmware_file file, const char *path)
+{
+	g_autoptr(GBytes) bytes = read_local(path);
+	g_autofree char *key = bytes ? get_copy_key(guest, bytes) : NULL;
+
+	if (key)
+		statefile_remove(&copies[file], key, NULL);
+}
+
 /* In place, to keep the owner and the label. An interrupted write is repeated before any boot. */
 static int write_file(const char *path, GBytes *bytes, struct ferry_error *err)
 {
@@ -93,9 +145,13 @@ int firmware_install(const char *resource, const char *uuid, const struct domxml
 	ferry_cleanup(firmware_state_clear) struct firmware_state replica = { 0 };
 	int r = read_replica(resource, uuid, files, &replica, err);
 
-	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++)
-		if (replica.files[i])
-			r = write_file(path_of(files, i), replica.files[i], err);
+	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++) {
+		if (!replica.files[i])
+			continue;
+		/* The local file is newer if the guest has run by hand, without a replicator. */
+		firmware_keep_copy(uuid, i, path_of(files, i), replica.files[i]);
+		r = write_file(path_of(files, i), replica.files[i], err);
+	}
 	return r;
 }
 

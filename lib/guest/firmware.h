@@ -13,6 +13,7 @@
 #pragma once
 
 #include "lib/domain/domxml_host.h"
+#include "lib/owner/firmware_slot.h"
 #include "lib/util/deadline.h"
 
 /* Copy the local FILES to DRBD. Only for a domain that has run in its present QEMU. */
@@ -23,7 +24,18 @@ int firmware_save(const char *resource, const char *uuid, const struct domxml_fi
 int firmware_has_replica(const char *resource, const char *uuid,
 			 const struct domxml_firmware *files, struct ferry_error *err);
 
-/* Overwrite the local FILES with the replica. The domain must be inactive. */
+/*
+ * Keep a copy of PATH in /var/lib/ferry/firmware, under the name or UUID GUEST, except if it has
+ * the content UNLESS (may be NULL). A failure is only logged, so that a full disk stops no
+ * failover.
+ */
+void firmware_keep_copy(const char *guest, enum firmware_file file, const char *path,
+			GBytes *unless);
+
+/* Delete the copy that has the same content as PATH, if there is one. */
+void firmware_drop_copy(const char *guest, enum firmware_file file, const char *path);
+
+/* Overwrite the inactive domain's local FILES with the replica. Those that differ get a copy. */
 int firmware_install(const char *resource, const char *uuid, const struct domxml_firmware *files,
 		     struct ferry_error *err);
 

@@ -134,6 +134,18 @@ static void test_saved_files_are_flushed(void **state)
 	}
 }
 
+static void test_replaced_file_is_kept(void **state)
+{
+	if (access("drbd", F_OK) < 0)
+		skip();
+	put("vars", "newer");
+	assert_int_equal(firmware_install("r0", UUID, &(struct domxml_firmware){ .nvram = "vars" },
+					  NULL),
+			 0);
+	assert_file("vars", "new");
+	assert_file(UUID ".804f51f71254c408.nvram", "newer");
+}
+
 static void test_each_unsaved_copy_is_kept(void **state)
 {
 	gate_state = GATE_CLOSED;
@@ -155,6 +167,7 @@ int main(void)
 {
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_saved_files_are_flushed),
+		cmocka_unit_test(test_replaced_file_is_kept),
 		cmocka_unit_test(test_each_unsaved_copy_is_kept),
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
 	};
