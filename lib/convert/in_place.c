@@ -451,7 +451,7 @@ static int adapt_file(struct drbd_conf *conf, struct ferry_deadline deadline,
 	lock = drbd_files_lock(deadline, err);
 	if (lock < 0)
 		return lock;
-	if (!path || io_read_file(path, CONFIG_MAX, &old, NULL) < 0 ||
+	if (!path || io_read_file(path, CONFIG_MAX, &old, NULL) < 0 || io_make_way(backup) < 0 ||
 	    io_replace_file(backup, old, strlen(old), 0600) < 0)
 		return error_set(err, OCF_ERR_INSTALLED, EIO,
 				 "cannot back up the file that defines %s", conf->resource);
