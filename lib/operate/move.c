@@ -137,12 +137,15 @@ static int release(struct move *move, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *cib = xmlCopyDoc(move->view.cib, 1);
 	struct prediction prediction;
+	int r;
 
-	scheduler_set_pin(cib, move->guest, NULL);
-	move->result->pinned = is_on(move, scheduler_get_pin(&move->view, move->guest)) &&
-			       (scheduler_predict(cib, move->guest, move->opts->deadline,
-						  &prediction, NULL, NULL) < 0 ||
-				prediction.leaves);
+	move->result->pinned = false;
+	if (is_on(move, scheduler_get_pin(&move->view, move->guest))) {
+		scheduler_set_pin(cib, move->guest, NULL);
+		r = scheduler_predict(cib, move->guest, move->opts->deadline, &prediction, NULL,
+				      NULL);
+		move->result->pinned = (r < 0 && r != -ELOOP) || prediction.leaves;
+	}
 	return move->result->pinned ? 0 : pin(move, NULL, err);
 }
 

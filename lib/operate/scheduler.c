@@ -111,11 +111,11 @@ static int simulate_in(const char *dir, xmlDoc *cib, struct ferry_deadline deadl
 		return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", input, strerror(-r));
 	r = run_with_stdio(argv, NULL, (int[]){ -1, -1, -1 },
 			   deadline_min(deadline, SIMULATE_TIMEOUT_MS), err);
+	if (r < 0 || read_doc(graph, ret_graph, err) < 0)
+		return -EIO;
 	if (r > 0)
 		return error_set(err, OCF_ERR_GENERIC, ELOOP,
 				 "the scheduler finds no valid order for the actions");
-	if (r < 0 || read_doc(graph, ret_graph, err) < 0)
-		return -EIO;
 	return ret_after ? read_doc(output, ret_after, err) : 0;
 }
 
@@ -218,13 +218,15 @@ int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
 		int r = simulate(before ? before : cib, deadline, &graph,
 				 ret_after || transitions > 1 ? &after : NULL, err);
 
-		if (r < 0)
+		if (r < 0 && r != -ELOOP)
 			return r;
 		actions = xml_xpath_nodes(xmlDocGetRootElement(graph), "synapse/action_set/rsc_op");
-		if (!actions[0])
-			break;
 		for (xmlNode **action = actions; *action; action++)
 			read_action(*action, actions, guest, ret_prediction);
+		if (r < 0)
+			return r;
+		if (!actions[0])
+			break;
 	}
 	if (ret_after)
 		*ret_after = take_ptr(after);

@@ -28,7 +28,10 @@ struct prediction {
 	char rebooted[200]; /* the other guests that lose their memory, each after a space */
 };
 
-/* What Pacemaker would do with CIB. If RET_AFTER is not NULL, the caller frees the resulting CIB.
+/*
+ * What Pacemaker would do with CIB. If RET_AFTER is not NULL, the caller frees the resulting CIB.
+ * -ELOOP if not all of the plan can be executed, as while another guest is blocked in a standby.
+ * *RET_PREDICTION then has what is planned.
  */
 int scheduler_predict(xmlDoc *cib, const struct managed_guest *guest,
 		      struct ferry_deadline deadline, struct prediction *ret_prediction,
