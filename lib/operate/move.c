@@ -761,7 +761,6 @@ static void start_missing_replica(struct move *move)
  */
 static int strand(struct move *move, struct ferry_error *err)
 {
-	start_missing_replica(move);
 	if (move->stranded)
 		return -EAGAIN;
 	for (unsigned int i = 0; i < move->view.nodes->len; i++) {
@@ -807,6 +806,7 @@ static int unblock(struct move *move, struct ferry_error *err)
 	predict_node(move, self, node);
 	if (g_str_equal(node, self) || (!node[0] && !has_nowhere_to_go(move)))
 		return recover(move, err);
+	start_missing_replica(move);
 	/* One cause fails all migrations of a standby, and each stop's timeout is for one save. */
 	turn = supervisor_take_turn(err);
 	if (turn < 0)
