@@ -14,6 +14,7 @@
 #include "lib/operate/host.h"
 #include "lib/operate/readiness.h"
 #include "lib/operate/scheduler.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
 #define MIB (1024 * 1024)
@@ -469,13 +470,18 @@ static int ask_target(const struct check *check, const struct node_op *op,
 static bool starts_on_target(const struct check *check, const char *xml)
 {
 	struct json_object *args = json_object_new_object();
+	struct ferry_error cause = FERRY_ERROR_INIT;
 
 	json_add_string(args, "name", check->state->name);
 	json_add_string(args, "config",
 			cib_nvpair(check->guest->primitive, "instance_attributes", "config"));
 	json_add_string(args, "xml", xml);
-	return view_call(check->view, check->target->name, &readiness_op_try_start, args,
-			 check->deadline, NULL, NULL) == 0;
+	if (view_call(check->view, check->target->name, &readiness_op_try_start, args,
+		      check->deadline, NULL, &cause) == 0)
+		return true;
+	log_warning("%s would not start on %s: %s", check->guest->id, check->target->name,
+		    cause.text);
+	return false;
 }
 
 enum acceptance check_acceptance(const struct view *view, const struct managed_guest *guest,

@@ -179,6 +179,7 @@ struct json_object *readiness_examine(struct json_object *requests, struct ferry
 static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *err)
 {
 	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree xmlNode **logs = NULL;
 	xmlNode *root;
 	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
 
@@ -190,6 +191,12 @@ static int make_trial_xml(const char *xml, char **ret_xml, struct ferry_error *e
 		       "os/smbios | os/firmware | os/loader | os/nvram | "
 		       "devices/disk | devices/filesystem | devices/hostdev | devices/lease | "
 		       "devices/memory | devices/pstore | devices/shmem | devices/tpm");
+	/* A switch would take the port from the running guest, and its logs may be shared. */
+	xml_remove_all(root, "devices/interface[@type='hostdev' or virtualport]");
+	xml_remove_all(root, "devices/interface/mac");
+	logs = xml_xpath_nodes(root, "devices//log | devices//*[@type='file']/source");
+	for (xmlNode **log = logs; *log; log++)
+		xmlSetProp(*log, BAD_CAST "append", BAD_CAST "on");
 	xmlUnsetProp(xml_child(root, "os"), BAD_CAST "firmware");
 	xmlNodeSetContent(xml_need_child(root, "name"), BAD_CAST TRIAL_DOMAIN);
 	return xml_print(doc, ret_xml, err);
