@@ -109,8 +109,24 @@ static bool has_same_command(struct json_object *config, const struct container_
 	return same_arguments(command_argv(actual), command_argv(wanted));
 }
 
-static void read_volumes(struct json_object *mounts, struct container_info *info)
+/* Whether podman has made the volume NAME for this container. Its form alone does not show that. */
+static bool is_anonymous(struct json_object *root, const char *name)
 {
+	struct json_object *words =
+		json_object_object_get(json_object_object_get(root, "Config"), "CreateCommand");
+
+	for (size_t i = 0; i < json_array_length(words); i++) {
+		const char *word = json_object_get_string(json_object_array_get_idx(words, i));
+
+		if (word && (strstr(word, name) || g_str_has_prefix(word, "--volumes-from")))
+			return false;
+	}
+	return is_id(name) && json_array_length(words) > 0;
+}
+
+static void read_volumes(struct json_object *root, struct container_info *info)
+{
+	struct json_object *mounts = json_object_object_get(root, "Mounts");
 	size_t anonymous = 0;
 
 	for (size_t i = 0; i < json_array_length(mounts); i++) {
@@ -119,7 +135,7 @@ static void read_volumes(struct json_object *mounts, struct container_info *info
 
 		if (strcmp(json_get_string(mount, "Type"), "volume") != 0)
 			continue;
-		if (!is_id(name))
+		if (!is_anonymous(root, name))
 			g_strlcpy(info->named_volume, name, sizeof info->named_volume);
 		else if (anonymous < ANONYMOUS_VOLUMES_MAX)
 			g_strlcpy(info->anonymous_volumes[anonymous++], name, NAME_SIZE);
@@ -138,7 +154,8 @@ static bool may_have_written(struct json_object *root, const struct container_op
 	for (size_t i = 0; i < json_array_length(mounts); i++) {
 		struct json_object *mount = json_object_array_get_idx(mounts, i);
 
-		if (json_get_bool(mount, "RW") && !is_id(json_get_string(mount, "Name")))
+		if (json_get_bool(mount, "RW") &&
+		    !is_anonymous(root, json_get_string(mount, "Name")))
 			return true;
 	}
 	return false;
@@ -192,7 +209,7 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 	info.has_healthcheck = has_healthcheck(config);
 	info.unhealthy = strcmp(json_get_string(health, "Status"), "unhealthy") == 0;
 	info.address_moves = address_moves(root);
-	read_volumes(json_object_object_get(root, "Mounts"), &info);
+	read_volumes(root, &info);
 	*ret_info = info;
 	return 0;
 }

@@ -86,6 +86,17 @@ static void whose_it_is(void **state)
 	assert_false(inspect("redis", "CreateCommand", "Other").same_command);
 }
 
+static void a_volume_that_was_asked_for_is_not_anonymous(void **state)
+{
+	const struct container_info info = inspect("redis", NULL, NULL);
+	g_autofree char *option = g_strdup_printf("\"--volume=%s:/a\"", info.anonymous_volumes[0]);
+
+	(void)state;
+	assert_int_equal(inspect("redis", "\"-d\"", option).anonymous_volumes[0][0], 0);
+	assert_int_equal(inspect("redis", "\"-d\"", "\"--volumes-from=a\"").anonymous_volumes[0][0],
+			 0);
+}
+
 static void podman_4_prints_an_array(void **state)
 {
 	g_autofree char *json = fixture_read("container/podman-4.3-inspect.json", NULL);
@@ -176,6 +187,7 @@ int main(void)
 		cmocka_unit_test(a_running_container),
 		cmocka_unit_test(other_states),
 		cmocka_unit_test(whose_it_is),
+		cmocka_unit_test(a_volume_that_was_asked_for_is_not_anonymous),
 		cmocka_unit_test(podman_4_prints_an_array),
 		cmocka_unit_test(a_match_by_id_is_another_container),
 		cmocka_unit_test(a_bundle_is_adapted),
