@@ -37,6 +37,11 @@
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".container", name_valid };
 
+static bool is_held(const struct container *ct)
+{
+	return !container_is_active(ct) && (ct->state.dumped || container_is_unexported(ct));
+}
+
 /* ---- health ---- */
 
 /*
@@ -144,7 +149,7 @@ static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 			log_warning("%s: %s", ct->opts->name, taken.text);
 		if (ct->state.meta.state == RUN_META_NONE)
 			handle_missing_state(ct);
-		if (!container_is_active(ct) && ct->state.dumped)
+		if (is_held(ct))
 			return error_set(err, OCF_ERR_GENERIC, EINPROGRESS,
 					 "dumped by an action that has failed; a stop saves it");
 		if (!container_is_active(ct)) {
@@ -242,8 +247,11 @@ static int restore_or_boot(struct container *ct, bool no_boot, struct ferry_erro
 
 static int create(struct container *ct, bool migrating, struct ferry_error *err)
 {
-	int r = container_destroy(ct, err);
+	int r;
 
+	if (container_is_unexported(ct))
+		return container_resume(ct, true, err);
+	r = container_destroy(ct, err);
 	if (r < 0)
 		return r;
 	if (!ct->state.dumped) {
@@ -339,6 +347,9 @@ static int roll_back(struct container *ct, struct ferry_error *err)
 	if (container_is_active(ct)) {
 		io_remove_tree(ct->staging);
 		r = ct->state.meta.state == RUN_META_HELD ? container_adopt(ct, err) : 0;
+	} else if (container_is_unexported(ct)) {
+		io_remove_tree(ct->staging);
+		r = container_resume(ct, true, err);
 	} else if (ct->state.dumped) {
 		r = container_destroy(ct, err);
 		if (r == 0)
@@ -358,9 +369,16 @@ static int save(struct container *ct, const char *target, struct ferry_error *er
 	const struct ferry_deadline deadline = ct->deadline;
 	struct save_call call = { ct, target, deadline_reserve(deadline, SAVE_SHARE, SAVE_MAX_MS) };
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	const bool was_active = container_is_active(ct);
-	int r = was_active ? 0 : container_destroy(ct, err);
+	const bool was_active = container_is_active(ct) || container_is_unexported(ct);
+	int r = 0;
 
+	if (container_is_unexported(ct)) {
+		ct->deadline = call.deadline;
+		r = roll_back(ct, err);
+		ct->deadline = deadline;
+	} else if (!was_active) {
+		r = container_destroy(ct, err);
+	}
 	if (r < 0)
 		return r;
 	r = bounded("saving the checkpoint", save_in_child, &call, NULL, 0, call.deadline, err);
@@ -409,7 +427,7 @@ static int shut_down(struct container *ct, struct ferry_error *err)
 static bool should_save(const struct container *ct)
 {
 	if (!container_is_active(ct))
-		return ct->state.dumped;
+		return is_held(ct);
 	if (ct->opts->stop_mode != CONTAINER_CHECKPOINT)
 		return false;
 	if (container_has_failed(ct))
@@ -436,7 +454,7 @@ static int stop(struct container *ct, struct ferry_error *err)
 		r = save(ct, NULL, &cause);
 	if (r == 0)
 		return 0;
-	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || ct->state.dumped))
+	if (ct->opts->full_fails && r != -ESTALE && (container_is_active(ct) || is_held(ct)))
 		return error_set(err, OCF_ERR_GENERIC, -r, "on_full='fail': cannot save it: %s",
 				 cause.text);
 	log_warning("%s: cannot save it, so it is shut down: %s", ct->opts->name, cause.text);

@@ -76,6 +76,8 @@ static int parse_state(struct json_object *obj, struct container_state *state,
 	g_strlcpy(state->fingerprint, json_get_string(obj, "fingerprint"),
 		  sizeof state->fingerprint);
 	state->dumped = json_get_bool(obj, "dumped");
+	state->dumping = json_get_bool(obj, "dumping");
+	state->restored = json_get_bool(obj, "restored");
 	state->format = dump_format_from_json(obj);
 	state->pid = json_object_get_int(json_object_object_get(obj, "pid"));
 	state->start_time = json_object_get_uint64(json_object_object_get(obj, "start_time"));
@@ -119,6 +121,8 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 	json_add_string(obj, "meta", meta ? meta : "");
 	json_add_string(obj, "fingerprint", state->fingerprint);
 	json_add(obj, "dumped", json_object_new_boolean(state->dumped));
+	json_add(obj, "dumping", json_object_new_boolean(state->dumping));
+	json_add(obj, "restored", json_object_new_boolean(state->restored));
 	dump_format_to_json(&state->format, obj);
 	json_add(obj, "pid", json_object_new_int(state->pid));
 	json_add(obj, "start_time", json_object_new_uint64(state->start_time));
@@ -294,6 +298,12 @@ bool container_is_active(const struct container *ct)
 	return ct->info.status == CONTAINER_RUNNING || ct->info.status == CONTAINER_PAUSED;
 }
 
+bool container_is_unexported(const struct container *ct)
+{
+	return ct->state.dumping && ct->info.status == CONTAINER_STOPPED &&
+	       ct->driver->has_images && ct->driver->has_images(ct);
+}
+
 int container_destroy(struct container *ct, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
@@ -450,6 +460,10 @@ int container_dump(struct container *ct, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	remove_log(ct, CRIU_DUMP_LOG);
+	ct->state.dumping = true;
+	r = container_write_state(ct, err);
+	if (r < 0)
+		return r;
 	trace_event("dump-begin", "%s", ct->opts->name);
 	r = ct->driver->dump(ct, err);
 	check_dump_timeout(ct, r);
@@ -458,6 +472,7 @@ int container_dump(struct container *ct, struct ferry_error *err)
 		return r;
 	}
 	ct->state.dumped = true;
+	ct->state.dumping = false;
 	ct->state.pid = 0;
 	r = container_write_state(ct, err);
 	if (r < 0)
@@ -511,6 +526,7 @@ int container_restore(struct container *ct, struct ferry_error *err)
 
 	remove_log(ct, CRIU_RESTORE_LOG);
 	ct->state.dumped = false;
+	ct->state.restored = true;
 	r = container_write_state(ct, err);
 	if (r < 0)
 		return r;
@@ -529,12 +545,45 @@ int container_restore(struct container *ct, struct ferry_error *err)
 	return 0;
 }
 
+/* Like any dump, it counts as used unless there is proof that nothing has run from it. */
+static int undo_dump(struct container *ct, struct ferry_error *err)
+{
+	const struct ferry_deadline deadline = ct->deadline;
+	int r;
+
+	remove_log(ct, CRIU_RESTORE_LOG);
+	ct->state.dumping = false;
+	ct->state.restored = false; /* its volumes are in no dump */
+	r = container_write_state(ct, err);
+	ct->deadline = deadline_reserve(deadline, RESTORE_SHARE, RESTORE_RESERVE_MAX_MS);
+	if (r == 0)
+		r = ct->driver->undo_dump(ct, err);
+	ct->deadline = deadline;
+	if (r == 0) {
+		container_set_failed(ct, false); /* it was not CRIU that timed out */
+		return 0;
+	}
+	if (criu_terminate(ct->info.criu_dir, deadline_in(0), deadline, NULL) == 0 &&
+	    criu_restore_progress(ct->info.criu_dir) != CRIU_MAY_HAVE_RESUMED) {
+		ct->state.dumping = true;
+		container_write_state(ct, NULL);
+	}
+	criu_explain(ct->info.criu_dir, CRIU_RESTORE_LOG, err);
+	error_context(err, "cannot restore it after the failed export");
+	return r;
+}
+
 static int restore_or_start(const struct owner_guest *guest, struct ferry_error *err)
 {
 	struct container *ct = guest->opaque;
-	const bool restoring = ct->state.dumped;
-	int r = restoring ? container_restore(ct, err) : ct->driver->start(ct, err);
+	int r;
 
+	if (ct->state.dumped)
+		r = container_restore(ct, err);
+	else if (ct->state.dumping)
+		r = undo_dump(ct, err);
+	else
+		r = ct->driver->start(ct, err);
 	if (r < 0)
 		return r;
 	r = container_refresh(ct, err);
@@ -605,7 +654,10 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 		ct->state.meta = (struct run_meta){ .state = RUN_META_NONE };
 		network_finish_restore(ct);
 	}
+	if (ct->state.pid && !container_has_process(ct, ct->info.pid))
+		ct->state.restored = false;
 	ct->state.dumped = false;
+	ct->state.dumping = false;
 	note_process(ct);
 	r = container_write_state(ct, err);
 	if (r == 0)
@@ -645,9 +697,10 @@ int container_hold(struct container *ct, bool incremental, struct ferry_error *e
 int container_resume(struct container *ct, bool no_boot, struct ferry_error *err)
 {
 	const struct owner_store store = container_owner_store(ct);
+	const bool held = ct->state.dumped || ct->state.dumping;
 	const struct owner_policy policy = {
 		.stale_fails = no_boot,
-		.restored_from = ct->state.dumped ? ct->opts->store : NULL,
+		.restored_from = held ? ct->opts->store : NULL,
 	};
 	struct owner_guest guest;
 	int r = container_check_name(ct, err);
@@ -655,7 +708,7 @@ int container_resume(struct container *ct, bool no_boot, struct ferry_error *err
 	if (r < 0)
 		return r;
 	/* Before the claim, so that a node that cannot run it leaves the checkpoint valid. */
-	if (!ct->state.dumped && !container_is_active(ct)) {
+	if (!held && !container_is_active(ct)) {
 		ct->state.meta = (struct run_meta){ .state = RUN_META_RESERVED };
 		r = container_write_state(ct, err);
 		if (r == 0)

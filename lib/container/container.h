@@ -70,6 +70,9 @@ struct container_state {
 	bool dumped;
 	struct dump_format format;
 
+	bool dumping; /* a dump has begun and not succeeded, and nothing has run from it */
+	bool restored; /* the container and its anonymous volumes were made from a dump */
+
 	/* The first process, so that a monitor need not run the runtime. 0 if unknown. */
 	pid_t pid;
 	uint64_t start_time;
@@ -97,6 +100,8 @@ struct container_info {
 	bool has_healthcheck, unhealthy;
 	char named_volume[NAME_SIZE]; /* one that it uses, or "" */
 	char anonymous_volumes[ANONYMOUS_VOLUMES_MAX][NAME_SIZE]; /* unused ones are "" */
+	char volume_dir[PATH_MAX]; /* has their files, in NAME/_data; "" if unknown */
+	int64_t started_ms; /* by the wall clock; 0 if unknown */
 };
 
 struct container {
@@ -166,6 +171,12 @@ bool container_has_process(const struct container *ct, pid_t pid);
 
 /* Whether CT->info has processes. */
 bool container_is_active(const struct container *ct);
+
+/*
+ * Whether CRIU has ended the container, and the only dump is the runtime's own. container_resume()
+ * restores that, and container_destroy() would delete it.
+ */
+bool container_is_unexported(const struct container *ct);
 
 /* Kill the container and any CRIU that works on it, and remove it from its runtime. */
 int container_destroy(struct container *ct, struct ferry_error *err);

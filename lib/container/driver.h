@@ -42,6 +42,11 @@ struct container_driver {
 	int (*pre_dump)(const struct container *ct, struct ferry_error *err);
 	int (*dump)(const struct container *ct, struct ferry_error *err);
 
+	/* Optional. Whether a failed dump() has left the runtime a complete copy; and restore that.
+	 */
+	bool (*has_images)(const struct container *ct);
+	int (*undo_dump)(const struct container *ct, struct ferry_error *err);
+
 	/* Optional. Delete the runtime's own copy of a dump that it has restored. */
 	void (*remove_images)(const struct container *ct);
 

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "lib/container/criu.h"
 #include "lib/container/driver.h"
@@ -60,7 +61,8 @@ static int inspect(const struct container *ct, const char *kind, const char *nam
 static bool adopt(const struct container *ct, const struct container_info *info)
 {
 	/* A restore begins only while the name is free, and brings back the dump's labels. */
-	const bool restoring = ct->state.meta.state == RUN_META_HELD && !ct->state.dumped;
+	const bool restoring =
+		ct->state.meta.state == RUN_META_HELD && !ct->state.dumped && !ct->state.dumping;
 	const bool takeover = info->status != CONTAINER_STOPPED && info->same_command;
 	struct ferry_error err = FERRY_ERROR_INIT;
 	g_autofree char *id = NULL;
@@ -324,20 +326,26 @@ static int podman_pre_dump(const struct container *ct, struct ferry_error *err)
 	return command_run(command, plain_env, ct->deadline, err);
 }
 
+/* CRIU writes the inventory last. A podman start since then has made the images stale. */
+static bool podman_has_images(const struct container *ct)
+{
+	g_autofree char *path =
+		g_build_filename(ct->info.criu_dir, "checkpoint", "inventory.img", NULL);
+	struct stat st;
+
+	if (stat(path, &st) < 0)
+		return errno != ENOENT;
+	return st.st_mtime >= ct->info.started_ms / 1000;
+}
+
 /* The export follows the dump. If only that has failed, podman can still restore its own copy. */
-static void undo_dump(const struct container *ct)
+static int podman_undo_dump(const struct container *ct, struct ferry_error *err)
 {
 	g_autoptr(GPtrArray) command = podman(ct);
-	struct ferry_error err = FERRY_ERROR_INIT;
-	struct container_info info;
 
-	if (podman_query(ct, &info, NULL) < 0 || info.status != CONTAINER_STOPPED)
-		return;
 	remove_files(ct, (const char *const[]){ ROOTFS_FILES, NULL }); /* they may be truncated */
-	command_add(command, "container", "restore", ct->info.id, NULL);
-	if (run_criu(ct, command, &err) < 0)
-		log_warning("%s: cannot restore it after the failed export: %s", ct->opts->name,
-			    err.text);
+	command_add(command, "container", "restore", "--keep", ct->info.id, NULL);
+	return run_criu(ct, command, err);
 }
 
 static int podman_dump(const struct container *ct, struct ferry_error *err)
@@ -348,10 +356,8 @@ static int podman_dump(const struct container *ct, struct ferry_error *err)
 	if (ct->state.format.incremental)
 		command_add(command, "--with-previous", NULL);
 	r = run_criu(ct, command, err);
-	if (r == -EIO) {
-		io_remove_tree(ct->dump_dir);
-		undo_dump(ct);
-	}
+	if (r < 0)
+		io_remove_tree(ct->dump_dir); /* it may have filled the disk */
 	return r;
 }
 
@@ -365,18 +371,39 @@ static int podman_shutdown(const struct container *ct, struct ferry_deadline dea
 	return command_run(command, plain_env, ct->deadline, err);
 }
 
+/* podman restores a volume only if its name is free, and cannot rename one. */
+static int set_aside(const struct container *ct, const char *volume, struct ferry_error *err)
+{
+	g_autofree char *files = g_strdup_printf("%s/%s/_data", ct->info.volume_dir, volume);
+	g_autofree char *kept = g_strdup_printf("%s/%s.kept-%lld", ct->info.volume_dir, volume,
+						(long long)wall_ms());
+
+	if (rename(files, kept) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", files, strerror(errno));
+	log_info("%s: the files of its original volume are kept in %s", ct->opts->name, kept);
+	return 0;
+}
+
 /* Not by rm --volumes: a restored container's volumes no longer count as anonymous. */
 static int remove_volumes(const struct container *ct, struct ferry_error *err)
 {
+	const struct container_state *state = &ct->state;
+	const bool copies =
+		state->restored && state->meta.state == RUN_META_HELD && !state->dumping;
+	const bool ours = ct->info.labelled || copies;
 	g_autoptr(GPtrArray) command = podman(ct);
 
-	/* Those of an adopted container are kept, unless they are in a dump. */
-	if (!ct->info.anonymous_volumes[0][0] ||
-	    (!ct->info.labelled && ct->state.meta.state != RUN_META_HELD))
+	/* Those of an adopted container stay in place, unless they are in a dump. */
+	if (!ct->info.anonymous_volumes[0][0] || (!ours && !state->dumped))
 		return 0;
 	command_add(command, "volume", "rm", NULL);
-	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++)
+	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++) {
+		int r = ours ? 0 : set_aside(ct, ct->info.anonymous_volumes[i], err);
+
+		if (r < 0)
+			return r;
 		command_add(command, ct->info.anonymous_volumes[i], NULL);
+	}
 	return command_run(command, plain_env, ct->deadline, err);
 }
 
@@ -433,6 +460,8 @@ const struct container_driver podman_driver = {
 	.restore = podman_restore,
 	.pre_dump = podman_pre_dump,
 	.dump = podman_dump,
+	.has_images = podman_has_images,
+	.undo_dump = podman_undo_dump,
 	.remove_images = podman_remove_images,
 	.shutdown = podman_shutdown,
 	.destroy = podman_destroy,

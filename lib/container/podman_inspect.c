@@ -132,9 +132,14 @@ static void read_volumes(struct json_object *root, struct container_info *info)
 	for (size_t i = 0; i < json_array_length(mounts); i++) {
 		struct json_object *mount = json_object_array_get_idx(mounts, i);
 		const char *name = json_get_string(mount, "Name");
+		const char *source = json_get_string(mount, "Source");
+		g_autofree char *suffix = g_strdup_printf("/%s/_data", name);
 
 		if (strcmp(json_get_string(mount, "Type"), "volume") != 0)
 			continue;
+		if (is_id(name) && g_str_has_suffix(source, suffix))
+			snprintf(info->volume_dir, sizeof info->volume_dir, "%.*s",
+				 (int)(strlen(source) - strlen(suffix)), source);
 		if (!is_anonymous(root, name))
 			g_strlcpy(info->named_volume, name, sizeof info->named_volume);
 		else if (anonymous < ANONYMOUS_VOLUMES_MAX)
@@ -159,6 +164,13 @@ static bool may_have_written(struct json_object *root, const struct container_op
 			return true;
 	}
 	return false;
+}
+
+static int64_t read_time(struct json_object *state, const char *key)
+{
+	g_autoptr(GDateTime) time = g_date_time_new_from_iso8601(json_get_string(state, key), NULL);
+
+	return time ? MAX(g_date_time_to_unix(time), 0) * 1000 : 0;
 }
 
 /* podman 4.3 takes the format {{json .}} for "json", and prints an array with one element. */
@@ -206,6 +218,7 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 	info.labelled = strcmp(label, opts->name) == 0 || strcmp(label, "true") == 0;
 	info.same_command = has_same_command(config, opts);
 	info.may_have_written = may_have_written(root, opts);
+	info.started_ms = read_time(state, "StartedAt");
 	info.has_healthcheck = has_healthcheck(config);
 	info.unhealthy = strcmp(json_get_string(health, "Status"), "unhealthy") == 0;
 	info.address_moves = address_moves(root);

@@ -144,6 +144,26 @@ expect_output "it says why" "ocf-exit-reason:redis: podman container inspect exi
 rm /run/runtime/broken
 agent stop stop_mode=destroy
 
+# edit FILTER: changes what podman says about the container
+edit() { jq "$1" /run/runtime/container >"$tmp/new" && cp "$tmp/new" /run/runtime/container; }
+
+podman run -d --name=redis --network none redis
+volume=/run/runtime/volumes/$(printf %064d 2)
+mkdir -p "$volume/_data" && echo precious >"$volume/_data/file"
+edit ".Mounts = [{Type: \"volume\", Name: \"${volume##*/}\", Source: \"$volume/_data\"}]"
+touch /run/runtime/slow-export
+echo "container restore" >/run/runtime/fault
+returns "an export times out and cannot be undone: the stop fails" 1 stop on_full=fail \
+	CRM_meta_timeout=12000
+returns "a probe finds podman's dump" 1 probe
+rm -f /run/runtime/slow-export /run/runtime/fault
+returns "the next stop saves it" 0 stop on_full=fail
+check "the files of the adopted volume are kept" grep -r precious /run/runtime/volumes
+changes >/dev/null
+agent start
+check "so is the memory" grep '^container restore' /run/runtime/calls
+agent stop stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
