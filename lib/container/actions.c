@@ -223,6 +223,10 @@ static int load(struct container *ct, bool migrating, struct ferry_error *err)
 	memcpy(ct->state.fingerprint, fingerprint, sizeof fingerprint);
 	if (r == 0 || (r == -ENOENT && !migrating))
 		return 0;
+	if (!container_is_unusable(r) && !migrating)
+		log_warning("%s: its checkpoint is kept; to do without, run: " DISCARD_COMMAND
+			    " %s --checkpoint-store %s --yes",
+			    ct->opts->name, ct->opts->name, ct->opts->store);
 	if (!container_is_unusable(r) || migrating)
 		return error_set(err, cause.code, -r, "%s", cause.text);
 	if (ct->opts->stale_fails)

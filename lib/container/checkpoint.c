@@ -488,7 +488,7 @@ static int extract(const struct container *ct, enum part part, const struct mani
 	if (r == -ENOSPC)
 		error_context(err, "%s", dir);
 	if (r < 0)
-		return r == -EIO ? -EBADMSG : r; /* an unreadable chunk counts as damaged */
+		return r;
 	if (!archive_is_complete(&archive))
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG, "checkpoint %s is incomplete",
 				 manifest->id);
@@ -582,7 +582,7 @@ static int load_local(struct container *ct, const char *fingerprint, enum part *
 	r = extract_all(ct, &manifest, ret_damaged, err);
 	if (r < 0) {
 		io_remove_tree(ct->staging);
-		return r;
+		return r == -ENOENT ? -EIO : r; /* it is not the checkpoint that is missing */
 	}
 	ct->state.meta = manifest_run_meta(&manifest);
 	ct->state.dumped = true;
@@ -590,36 +590,80 @@ static int load_local(struct container *ct, const char *fingerprint, enum part *
 	return 0;
 }
 
-/* Returns whether it has fetched anything. REPLACE: also what this node has, which is damaged. */
-static bool fetch_part(const struct container *ct, enum part part, uint64_t epoch, bool replace)
+/* The local copy stays until the other one is here. */
+static int fetch_over(const struct container *ct, const struct catalog_location *location,
+		      struct ferry_deadline deadline, struct ferry_error *err)
+{
+	static const char *const suffixes[] = { STORE_SUFFIX_DATA, STORE_SUFFIX_MANIFEST };
+	g_autofree char *tmp =
+		g_strdup_printf("%s/.%s.ferry-fetch", ct->opts->store, ct->opts->name);
+	ferry_autoclose int from = -1, to = -1;
+	int r = store_dir_open(ct->opts->store, true, &to, err);
+
+	if (r < 0)
+		return r;
+	io_remove_tree(tmp);
+	r = store_dir_open(tmp, true, &from, err);
+	if (r == 0)
+		r = ferryd_run_fetch(location, tmp, deadline, err);
+	for (size_t i = 0; r == 0 && i < G_N_ELEMENTS(suffixes); i++) {
+		char name[STORE_FILENAME_SIZE];
+
+		store_dir_name(name, location->entry.domain, location->entry.id, suffixes[i]);
+		if (renameat(from, name, to, name) < 0)
+			r = error_set(err, OCF_ERR_GENERIC, errno, "%s/%s: %s", tmp, name,
+				      strerror(errno));
+	}
+	io_remove_tree(tmp);
+	return r;
+}
+
+/* Without checkpoint_peers there may be no ferryd at all. */
+static bool expects_replica(const struct container *ct, const struct owner_record *owner)
+{
+	return ct->opts->checkpoint_peers && owner->saved &&
+	       strcmp(owner->node, ct->opts->node) != 0;
+}
+
+/*
+ * Returns whether it has fetched anything. REPLACE: also what this node has, which is damaged.
+ * FAILURE is set if another node may have a copy that has not come.
+ */
+static bool fetch_part(const struct container *ct, enum part part, const struct owner_record *owner,
+		       bool replace, struct ferry_error *failure)
 {
 	g_autofree struct catalog_location *locations =
 		g_new0(struct catalog_location, LOCATIONS_MAX);
+	struct ferry_error cause = FERRY_ERROR_INIT;
 	const struct store store = get_store(ct);
 	char domain[NAME_SIZE];
 	bool fetched = false;
 	size_t n = 0;
+	int r = ferryd_run_locate(part_domain(ct, part, domain),
+				  deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), locations,
+				  LOCATIONS_MAX, &n, &cause);
 
-	ferryd_run_locate(part_domain(ct, part, domain),
-			  deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), locations, LOCATIONS_MAX,
-			  &n, NULL);
+	if ((r == -ETIMEDOUT && owner->saved) || (r < 0 && expects_replica(ct, owner)))
+		*failure = cause;
 	for (size_t i = 0; i < n; i++) {
 		ferry_cleanup(manifest_clear) struct manifest local = { 0 };
 		const struct catalog_entry *entry = &locations[i].entry;
+		const struct ferry_deadline deadline =
+			deadline_reserve(ct->deadline, FETCH_SHARE, FETCH_RESERVE_MAX_MS);
 		struct ferry_error err = FERRY_ERROR_INIT;
 
-		if (entry->epoch != epoch || strcmp(locations[i].node, ct->opts->node) == 0)
+		if (entry->epoch != owner->epoch || strcmp(locations[i].node, ct->opts->node) == 0)
 			continue;
 		if (replace && !fetched)
-			store_remove(&store, domain, entry->id, NULL);
-		if (store_find(&store, domain, entry->id, &local, NULL) == 0)
+			r = fetch_over(ct, &locations[i], deadline, &err);
+		else if (store_find(&store, domain, entry->id, &local, NULL) < 0)
+			r = ferryd_run_fetch(&locations[i], store.path, deadline, &err);
+		else
 			continue;
-		if (ferryd_run_fetch(&locations[i], store.path,
-				     deadline_reserve(ct->deadline, FETCH_SHARE,
-						      FETCH_RESERVE_MAX_MS),
-				     &err) < 0) {
+		if (r < 0) {
 			log_warning("%s: cannot fetch from %s: %s", domain, locations[i].node,
 				    err.text);
+			*failure = err;
 			continue;
 		}
 		trace_event("fetched", "%s %s by ferryd from %s", domain, entry->id,
@@ -630,28 +674,40 @@ static bool fetch_part(const struct container *ct, enum part part, uint64_t epoc
 }
 
 /* DAMAGED is PART_COUNT if no part is. */
-static bool fetch(struct container *ct, enum part damaged)
+static bool fetch(struct container *ct, enum part damaged, struct ferry_error *failure)
 {
 	const struct run_meta reserved = { .state = RUN_META_RESERVED };
 	char conflict[OWNER_REASON_SIZE];
 	struct owner_record owner;
 	bool fetched = false;
 
-	if (read_owner(ct, &reserved, &owner, conflict, NULL) < 0 || owner.epoch == 0)
+	if (read_owner(ct, &reserved, &owner, conflict, failure) < 0 || owner.epoch == 0)
 		return false;
 	for (enum part part = 0; part < PART_COUNT; part++)
-		fetched |= fetch_part(ct, part, owner.epoch, part == damaged);
+		fetched |= fetch_part(ct, part, &owner, part == damaged, failure);
 	return fetched;
+}
+
+static bool needs_other_copy(int r)
+{
+	return r == -ENOENT || r == -ESTALE || r == -EBADMSG;
 }
 
 int container_load(struct container *ct, const char *fingerprint, struct ferry_error *err)
 {
+	struct ferry_error failure = FERRY_ERROR_INIT;
 	enum part damaged;
 	int r = load_local(ct, fingerprint, &damaged, err);
 
-	if ((r != -ENOENT && r != -ESTALE && r != -EBADMSG) ||
-	    !container_store_is_local(ct->opts) || !fetch(ct, r == -EBADMSG ? damaged : PART_COUNT))
+	if (!needs_other_copy(r) || !container_store_is_local(ct->opts))
+		return r;
+	if (fetch(ct, r == -EBADMSG ? damaged : PART_COUNT, &failure)) {
+		error_clear(err);
+		r = load_local(ct, fingerprint, &damaged, err);
+	}
+	if (!needs_other_copy(r) || !failure.code)
 		return r;
 	error_clear(err);
-	return load_local(ct, fingerprint, &damaged, err);
+	return error_set(err, OCF_ERR_GENERIC, EREMOTEIO, "cannot fetch its checkpoint: %s",
+			 failure.text);
 }

@@ -20,8 +20,6 @@
 #include "lib/util/store_name.h"
 #include "lib/util/xml.h"
 
-#define DISCARD_COMMAND "ferry-container discard --name"
-
 #define CIB_SECRET "lrm://" /* stands for the value: see cibsecret(8) */
 #define PLAIN_RESOURCE_XPATH \
 	"/cib/configuration/resources//primitive[@id='%s'][not(@template)]" \

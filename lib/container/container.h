@@ -24,6 +24,8 @@
 /* Has a directory for each container, which takes its dumps on their way to and from the store. */
 #define CONTAINER_STAGING STATEFILE_LIB "/container"
 
+#define DISCARD_COMMAND "ferry-container discard --name"
+
 #define FINGERPRINT_SIZE 33
 #define ANONYMOUS_VOLUMES_MAX 32
 

@@ -258,7 +258,7 @@ static int podman_prepare_restore(const struct container *ct, struct ferry_error
 		    "--image-volume=ignore", "--entrypoint=/dev/null", ct->opts->image, NULL);
 	command_run(command, plain_env, ct->deadline, NULL);
 	if (!profile_is_loaded(profile))
-		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
 				 "this node lacks the checkpoint's AppArmor profile %s", profile);
 	return 0;
 }

@@ -164,6 +164,18 @@ agent start
 check "so is the memory" grep '^container restore' /run/runtime/calls
 agent stop stop_mode=destroy
 
+agent start && edit '.AppArmorProfile = "missing"' && agent stop
+echo "run --rm" >/run/runtime/fault
+returns "a node that lacks the AppArmor profile fails the start" 5 start
+check "and keeps the checkpoint" ls /var/lib/ferry/checkpoint/redis@container.*.ram
+agent stop stop_mode=destroy
+check "which can be discarded" "$builddir/ferry-container" discard --name redis --yes
+
+agent start && agent stop CRM_meta_on_node=node2
+mv /var/lib/ferry/checkpoint /var/lib/ferry/elsewhere
+returns "a node that cannot ask for the replica fails the start" 1 start checkpoint_peers=node2
+agent stop stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
