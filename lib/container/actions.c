@@ -125,13 +125,15 @@ static void handle_missing_state(struct container *ct)
 }
 
 /* The error advises to remove the other container, and then nothing shows that it has run. */
-static int check_namesake(struct container *ct, struct ferry_error *err)
+static int check_namesake(struct container *ct, bool starting, struct ferry_error *err)
 {
 	const struct ferry_deadline deadline = ct->deadline;
-	int r;
+	int r = 0;
 
 	ct->deadline = deadline_reserve(deadline, 2, INT32_MAX);
-	r = container_note_namesake(ct, err);
+	if ((ct->info.name_taken || ct->info.ran_outside) && ct->info.may_have_written &&
+	    !container_predates_checkpoint(ct))
+		r = container_note_namesake(ct, starting, err);
 	ct->deadline = deadline;
 	return r < 0 ? r : container_check_name(ct, err);
 }
@@ -145,7 +147,7 @@ static int monitor(struct container *ct, int *ret_code, struct ferry_error *err)
 		r = container_refresh(ct, err);
 		if (r < 0)
 			return r;
-		if (check_namesake(ct, &taken) < 0)
+		if (check_namesake(ct, false, &taken) < 0)
 			log_warning("%s: %s", ct->opts->name, taken.text);
 		if (ct->state.meta.state == RUN_META_NONE)
 			handle_missing_state(ct);
@@ -270,7 +272,7 @@ static int create(struct container *ct, bool migrating, struct ferry_error *err)
 static int activate(struct container *ct, bool migrating, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
-	int r = check_namesake(ct, err);
+	int r = check_namesake(ct, true, err);
 
 	if (r < 0)
 		return r;
@@ -444,8 +446,12 @@ static int stop(struct container *ct, struct ferry_error *err)
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	int r;
 
-	if (check_namesake(ct, &cause) < 0)
+	if (check_namesake(ct, false, &cause) < 0) {
 		log_warning("%s: %s", ct->opts->name, cause.text);
+		/* It has exited, and is all that shows the next start that it has run. */
+		if (ct->info.ran_outside)
+			return 0;
+	}
 	error_clear(&cause);
 	if (container_is_active(ct))
 		adopt_or_warn(ct);

@@ -36,6 +36,9 @@
 #define FINISH_MAX_MS 10000
 #define EXPIRE_TIMEOUT_MS 30000
 
+/* For clocks that differ, and for the time between a dump and its manifest */
+#define AGE_MARGIN_MS (24 * 3600 * 1000)
+
 enum part { PART_PRE_DUMP, PART_DUMP, PART_COUNT };
 
 static const char *part_domain(const struct container *ct, enum part part, char buf[NAME_SIZE])
@@ -104,6 +107,27 @@ int container_expire(const struct container *ct, uint64_t epoch, struct ferry_er
 				      deadline_min(ct->deadline, CATALOG_TIMEOUT_MS), NULL) < 0)
 			break;
 	return r;
+}
+
+static int check_age(void *arg, void *reply, struct ferry_error *err)
+{
+	ferry_cleanup(manifest_clear) struct manifest manifest = { 0 };
+	const struct container *ct = arg;
+	int r = find_dump(ct, &manifest, err);
+
+	*(bool *)reply = r == 0 && ct->info.finished_ms + AGE_MARGIN_MS < manifest.made_ms;
+	return r;
+}
+
+bool container_predates_checkpoint(struct container *ct)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+	bool older = false;
+
+	return ct->info.finished_ms &&
+	       bounded("reading the checkpoint", check_age, ct, &older, sizeof older,
+		       deadline_reserve(ct->deadline, 2, INT32_MAX), &err) == 0 &&
+	       older;
 }
 
 /* ---- saving ---- */

@@ -33,6 +33,7 @@
 
 static const struct statefile state_file = { STATEFILE_RUN "/container", ".json", name_valid };
 static const struct statefile failed_file = { STATEFILE_RUN "/container", ".failed", name_valid };
+static const struct statefile namesake_file = { STATEFILE_LIB "/namesake", ".run", name_valid };
 
 bool container_name_valid(const char *name)
 {
@@ -666,16 +667,31 @@ int container_adopt(struct container *ct, struct ferry_error *err)
 	return owner_register(&store, &guest, err);
 }
 
-int container_note_namesake(struct container *ct, struct ferry_error *err)
+int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err)
 {
 	const struct owner_store store = container_owner_store(ct);
 	const struct owner_guest guest = get_guest(ct);
+	g_autofree char *noted = NULL;
+	struct owner_record owner;
+	bool found = false;
 	int r;
 
-	if (!ct->info.name_taken || !ct->info.may_have_written)
+	if (statefile_read(&namesake_file, ct->opts->name, &noted, NULL, NULL) == 0 && noted[0] &&
+	    strcmp(noted, ct->info.last_run) == 0)
 		return 0;
 	r = container_claim_store(ct, err);
-	return r < 0 ? r : owner_revoke_saved(&store, &guest, err);
+	if (r < 0)
+		return r;
+	r = starting ? owner_invalidate(&store, &guest, err)
+		     : owner_revoke_saved(&store, &guest, err);
+	if (r < 0)
+		return r;
+	/* Any later checkpoint is younger than this run, whatever the clocks say. */
+	if (ct->info.last_run[0] &&
+	    owner_cib_read(ct->uuid, ct->deadline, &found, &owner, NULL) == 0 &&
+	    !(found && owner.saved))
+		statefile_write(&namesake_file, ct->opts->name, ct->info.last_run, NULL);
+	return 0;
 }
 
 int container_hold(struct container *ct, bool incremental, struct ferry_error *err)

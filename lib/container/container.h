@@ -87,7 +87,9 @@ enum container_status { CONTAINER_ABSENT, CONTAINER_STOPPED, CONTAINER_RUNNING, 
 struct container_info {
 	enum container_status status;
 	bool name_taken; /* by a container that is not this resource's; the status is then absent */
-	bool may_have_written; /* with name_taken: to the data of this resource */
+	bool ran_outside; /* it is this resource's and has exited, but Ferry has not started it */
+	bool may_have_written; /* with either of these: to the data of this resource */
+	char last_run[NAME_SIZE]; /* changes whenever it runs; "" if it is active, or unknown */
 	char id[NAME_SIZE]; /* for the runtime's commands */
 	pid_t pid; /* of the first process; 0 unless running or paused */
 	char runtime[8]; /* "runc" or "crun"; "" for any other */
@@ -103,7 +105,7 @@ struct container_info {
 	char named_volume[NAME_SIZE]; /* one that it uses, or "" */
 	char anonymous_volumes[ANONYMOUS_VOLUMES_MAX][NAME_SIZE]; /* unused ones are "" */
 	char volume_dir[PATH_MAX]; /* has their files, in NAME/_data; "" if unknown */
-	int64_t started_ms; /* by the wall clock; 0 if unknown */
+	int64_t started_ms, finished_ms; /* by the wall clock; 0 if unknown */
 };
 
 struct container {
@@ -209,8 +211,11 @@ struct owner_store container_owner_store(struct container *ct);
 /* Record the running container's process, and start a new epoch unless it owns the present one. */
 int container_adopt(struct container *ct, struct ferry_error *err);
 
-/* Make the saved memory stale if somebody else's container of this name may have used its data. */
-int container_note_namesake(struct container *ct, struct ferry_error *err);
+/*
+ * Make the saved memory stale, because the container in CT->info may have used its data.
+ * STARTING: the resource runs nowhere, so also memory that the record does not mention.
+ */
+int container_note_namesake(struct container *ct, bool starting, struct ferry_error *err);
 
 /* Dump the memory of the running container to CT->pre_dump_dir. It keeps running. */
 int container_pre_dump(struct container *ct, struct ferry_error *err);

@@ -122,6 +122,7 @@ static int parse_state(const struct container *ct, const struct run_result *resu
 {
 	json_auto struct json_object *state = json_read_object(result->out, result->out_len, err);
 	json_auto struct json_object *config = NULL;
+	g_autofree char *copy = run_path(ct, NULL);
 	const char *status = json_get_string(state, "status");
 	const char *bundle = json_get_string(state, "bundle");
 	const pid_t pid = json_object_get_int(json_object_object_get(state, "pid"));
@@ -130,6 +131,8 @@ static int parse_state(const struct container *ct, const struct run_result *resu
 		return -EINVAL;
 	info->name_taken = !is_own_bundle(ct, bundle) && !container_has_process(ct, pid);
 	info->may_have_written = strcmp(status, "created") != 0;
+	if (strcmp(status, "stopped") == 0)
+		g_strlcpy(info->last_run, json_get_string(state, "created"), sizeof info->last_run);
 	if (info->name_taken)
 		return 0;
 	info->status = strcmp(status, "running") == 0  ? CONTAINER_RUNNING
@@ -137,6 +140,8 @@ static int parse_state(const struct container *ct, const struct run_result *resu
 						       : CONTAINER_STOPPED;
 	if (info->status != CONTAINER_STOPPED)
 		info->pid = pid;
+	else
+		info->ran_outside = !is_same_directory(bundle, copy);
 	if (read_config(bundle, &config, NULL) == 0)
 		info->address_moves = has_own_network(ct, config);
 	return 0;

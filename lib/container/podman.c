@@ -93,12 +93,21 @@ static int podman_query(const struct container *ct, struct container_info *ret_i
 	r = podman_parse_inspect(result.out, result.out_len, ct->opts, ret_info, err);
 	if (r < 0)
 		return r;
-	if (ret_info->status != CONTAINER_ABSENT && !ret_info->labelled && !adopt(ct, ret_info))
-		*ret_info = (struct container_info){
+	if (ret_info->status != CONTAINER_ABSENT && !ret_info->labelled && !adopt(ct, ret_info)) {
+		struct container_info other = {
 			.status = CONTAINER_ABSENT,
 			.name_taken = true,
 			.may_have_written = ret_info->may_have_written,
+			.finished_ms = ret_info->finished_ms,
 		};
+
+		memcpy(other.last_run, ret_info->last_run, sizeof other.last_run);
+		*ret_info = other;
+	}
+	/* What Ferry has started since the boot has a state. */
+	ret_info->ran_outside = ret_info->status == CONTAINER_STOPPED &&
+				ct->state.meta.state == RUN_META_NONE &&
+				ret_info->started_ms > wall_ms() - g_get_monotonic_time() / 1000;
 	return 0;
 }
 

@@ -219,6 +219,13 @@ int podman_parse_inspect(const char *json, size_t len, const struct container_op
 	info.same_command = has_same_command(config, opts);
 	info.may_have_written = may_have_written(root, opts);
 	info.started_ms = read_time(state, "StartedAt");
+	if (info.status == CONTAINER_STOPPED) {
+		snprintf(info.last_run, sizeof info.last_run, "%.32s %.40s %.40s", info.id,
+			 json_get_string(state, "StartedAt"), json_get_string(state, "FinishedAt"));
+		/* After a crash of the node, that is the end of an earlier run. */
+		if (read_time(state, "FinishedAt") >= info.started_ms)
+			info.finished_ms = read_time(state, "FinishedAt");
+	}
 	info.has_healthcheck = has_healthcheck(config);
 	info.unhealthy = strcmp(json_get_string(health, "Status"), "unhealthy") == 0;
 	info.address_moves = address_moves(root);

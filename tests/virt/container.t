@@ -176,6 +176,25 @@ mv /var/lib/ferry/checkpoint /var/lib/ferry/elsewhere
 returns "a node that cannot ask for the replica fails the start" 1 start checkpoint_peers=node2
 agent stop stop_mode=destroy
 
+mount=run_opts=--volume=/srv:/data
+# exited_at TIME: prints how often a start restores, after a probe has found such a namesake
+exited_at() {
+	{
+		agent start $mount && agent stop $mount
+		podman create --name redis -v /srv:/data redis sh
+		edit ".Id = .Image | .State.FinishedAt = \"$1\""
+		agent probe $mount
+		podman rm redis
+		changes
+	} >/dev/null
+	agent start $mount && grep -c '^container restore' /run/runtime/calls
+	agent stop stop_mode=destroy
+}
+is "a namesake that exited long ago is harmless" "$(exited_at 2020-01-01T00:00:00Z)" 1
+recently=$(date -u +%FT%TZ)
+is "a recent one is not" "$(exited_at "$recently")" 0
+is "but it counts only once" "$(exited_at "$recently")" 1
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
@@ -193,6 +212,11 @@ bundle="image= run_opts= bundle=/srv/redis stop_mode=shutdown"
 		returns "$dir: stop" 0 stop $bundle
 		check "$dir: it has ended" not runs
 	done
+	agent start && agent stop
+	runc_runs /srv/redis && runc kill redis
+	agent stop $bundle
+	returns "an exited run of the bundle makes the checkpoint stale" 1 start on_stale=fail
+	agent stop stop_mode=destroy
 	for call in state kill delete; do
 		runc_runs /srv/redis
 		survives $call $bundle
