@@ -187,6 +187,13 @@ int container_monitor(const struct container_opts *opts, int *ret_code, struct f
 	int r = container_init(&ct, opts, err);
 
 	if (r == 0)
+		r = container_check_resource(&ct, false, err);
+	if (r == -EEXIST) {
+		error_clear(err);
+		*ret_code = OCF_NOT_RUNNING;
+		return 0;
+	}
+	if (r == 0)
 		r = monitor(&ct, ret_code, err);
 	if (r < 0)
 		error_context(err, "%s", opts->name);
@@ -527,6 +534,12 @@ static int run_locked(void *arg, struct detached *self, struct ferry_error *err)
 	if (lock < 0)
 		return error_set(err, OCF_ERR_GENERIC, -lock, "another action is still running");
 	r = container_init(&ct, opts, err);
+	if (r == 0)
+		r = container_check_resource(&ct, action->fn == start, err);
+	if (r == -EEXIST && action->fn == stop) {
+		error_clear(err);
+		return 0;
+	}
 	/* Pacemaker fences the node if a stop fails. */
 	ct.retries = action->fn == stop;
 	owner_shared_set_caching(&ct.shared, true);

@@ -25,6 +25,14 @@
 	"/cib/configuration/resources//primitive[@id='%s'][not(@template)]" \
 	"[not(../instance_attributes)][count(instance_attributes)=1][not(.//rule|.//@id-ref)]"
 
+#define IS_CONTAINER "@provider='ferry' and @type='container'"
+#define NAME_VALUE "instance_attributes/nvpair[@name='name']/@value"
+#define SAME_NAME_XPATH \
+	"/cib/configuration/resources//primitive[@id%s'%s']" \
+	"[(" IS_CONTAINER ") or @template=//template[" IS_CONTAINER "]/@id]" \
+	"[" NAME_VALUE "='%s' or (not(" NAME_VALUE ") and " \
+	"(@id='%s' or @template=//template[" NAME_VALUE "='%s']/@id))]"
+
 /* A third of the time, up to a limit, is reserved for what follows a restore that hangs. */
 #define RESTORE_SHARE 3
 #define RESTORE_RESERVE_MAX_MS 120000
@@ -74,6 +82,7 @@ static int parse_state(struct json_object *obj, struct container_state *state,
 		return -EINVAL;
 	g_strlcpy(state->fingerprint, json_get_string(obj, "fingerprint"),
 		  sizeof state->fingerprint);
+	g_strlcpy(state->instance, json_get_string(obj, "instance"), sizeof state->instance);
 	state->dumped = json_get_bool(obj, "dumped");
 	state->dumping = json_get_bool(obj, "dumping");
 	state->restored = json_get_bool(obj, "restored");
@@ -117,6 +126,7 @@ int container_write_state(const struct container *ct, struct ferry_error *err)
 	ferry_autofree char *meta = run_meta_to_xml(&state->meta);
 
 	json_add_string(obj, "runtime", state->runtime);
+	json_add_string(obj, "instance", ct->opts->instance ? ct->opts->instance : state->instance);
 	json_add_string(obj, "meta", meta ? meta : "");
 	json_add_string(obj, "fingerprint", state->fingerprint);
 	json_add(obj, "dumped", json_object_new_boolean(state->dumped));
@@ -339,7 +349,7 @@ struct owner_store container_owner_store(struct container *ct)
 {
 	return (struct owner_store){
 		.backend = &owner_backend_shared,
-		.resource = ct->opts->name,
+		.resource = ct->opts->instance ? ct->opts->instance : ct->opts->name,
 		.node = ct->opts->node,
 		.deadline = ct->deadline,
 		.shared = &ct->shared,
@@ -396,6 +406,43 @@ int container_claim_store(struct container *ct, struct ferry_error *err)
 	if (container_store_is_local(ct->opts))
 		return 0;
 	return bounded("checking checkpoint_store", claim_store, ct, NULL, 0, ct->deadline, err);
+}
+
+/* -EEXIST if a resource whose ID is "=" or "!=" to ID has the container's name. */
+static int check_unique(const struct container *ct, const char *relation, const char *id,
+			struct ferry_error *err)
+{
+	const char *name = ct->opts->name;
+	g_autofree char *xpath = g_strdup_printf(SAME_NAME_XPATH, relation, id, name, name, name);
+	ferry_autofree char *other = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	int r = pacemaker_query(NULL, xpath, ct->deadline, &doc, err);
+
+	if (r < 0 || !doc)
+		return r;
+	other = xml_xpath_string(xmlDocGetRootElement(doc), "//primitive/@id");
+	return error_set(err, OCF_ERR_CONFIGURED, EEXIST,
+			 "the resource %s has the same name; give one of them another", other);
+}
+
+int container_check_resource(const struct container *ct, bool starting, struct ferry_error *err)
+{
+	const char *self = ct->opts->instance, *holder = ct->state.instance;
+	struct owner_record owner;
+	bool found = false;
+	int r;
+
+	if (!self || strcmp(self, holder) == 0)
+		return 0;
+	/* A holder that is no longer configured has been renamed. */
+	if (holder[0])
+		return check_unique(ct, "=", holder, err);
+	if (!starting)
+		return 0;
+	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, NULL);
+	if (r == 0 && found && strcmp(owner.resource, self) == 0)
+		return 0;
+	return check_unique(ct, "!=", self, err);
 }
 
 /* ---- struct owner_guest_ops ---- */

@@ -66,6 +66,7 @@ struct dump_format {
 struct container_state {
 	char runtime[8]; /* "podman", "runc" or "crun" */
 	struct run_meta meta;
+	char instance[NAME_SIZE]; /* the resource that it belongs to; "" if unknown */
 	char fingerprint[FINGERPRINT_SIZE]; /* of what it was created from; "" if unknown */
 
 	/* The staging directory has a complete dump, from which nothing has run. */
@@ -142,6 +143,12 @@ void container_clear(struct container *ct);
  * Call this before changing the sidecar file or deleting a checkpoint.
  */
 int container_claim_store(struct container *ct, struct ferry_error *err);
+
+/*
+ * -EEXIST if another resource of the cluster has the same name, and CT->state is its. STARTING: or
+ * if the owner record does not show that this one has had the name.
+ */
+int container_check_resource(const struct container *ct, bool starting, struct ferry_error *err);
 
 /* Read CT->state again, after another process has changed it. */
 int container_read_state(struct container *ct, struct ferry_error *err);

@@ -195,6 +195,20 @@ recently=$(date -u +%FT%TZ)
 is "a recent one is not" "$(exited_at "$recently")" 0
 is "but it counts only once" "$(exited_at "$recently")" 1
 
+cibadmin -C -o resources -X '<primitive id="redis" class="ocf" provider="ferry" type="container">
+	<meta_attributes id="m"><nvpair id="n" name="is-managed" value="false"/></meta_attributes>
+	</primitive>'
+second=OCF_RESOURCE_INSTANCE=second
+agent start
+returns "a second resource of the same name is not running" 7 probe $second
+returns "its stop succeeds" 0 stop $second
+check "and leaves the first one alone" runs
+agent stop
+returns "it does not take the checkpoint" 6 start $second
+cibadmin -D --xpath "//primitive[@id='redis']"
+returns "a renamed resource does" 0 start $second on_stale=fail
+agent stop $second stop_mode=destroy
+
 # runc_runs BUNDLE
 runc_runs() {
 	mkdir -p /run/runc/redis "$1" && echo "{\"bundle\":\"$1\"}" >/run/runc/redis/state.json
