@@ -346,7 +346,16 @@ static int reload(struct container *ct, struct ferry_error *err)
 			   deadline_min(deadline_reserve(ct->deadline, 2, INT32_MAX),
 					ORPHAN_GRACE_MS),
 			   ct->deadline, err);
-	return r < 0 ? r : container_refresh(ct, err);
+	if (r == 0)
+		r = container_refresh(ct, err);
+	/* Only runc and crun have CRIU work in the staging directory. */
+	if (r < 0 || !ct->state.dumping || container_is_active(ct) || !criu_has_dumped(ct->staging))
+		return r;
+	ct->state.dumping = false;
+	ct->state.dumped = true;
+	ct->state.pid = 0;
+	container_set_failed(ct, false);
+	return container_write_state(ct, err);
 }
 
 static int roll_back(struct container *ct, struct ferry_error *err)

@@ -222,6 +222,11 @@ enum criu_progress criu_restore_progress(const char *dir)
 	return search_log(dir, CRIU_RESTORE_LOG, "", NULL) ? CRIU_NOT_RESUMED : CRIU_NOT_STARTED;
 }
 
+bool criu_has_dumped(const char *dir)
+{
+	return search_log(dir, CRIU_DUMP_LOG, "Dumping finished successfully", NULL) > 0;
+}
+
 /* CRIU dumps private pages once for each process that maps them, and shared ones once. */
 uint64_t criu_estimate_size(pid_t pid)
 {

@@ -41,3 +41,6 @@ enum criu_progress criu_restore_progress(const char *dir);
 
 /* Estimate the bytes in a dump of PID and its descendants. */
 uint64_t criu_estimate_size(pid_t pid);
+
+/* Whether the log in DIR proves that a dump is complete, and has ended the processes. */
+bool criu_has_dumped(const char *dir);

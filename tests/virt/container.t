@@ -235,5 +235,12 @@ bundle="image= run_opts= bundle=/srv/redis stop_mode=shutdown"
 		runc_runs /srv/redis
 		survives $call $bundle
 	done
+	mkdir -p /srv/redis/rootfs
+	jq 'del(.linux.namespaces[] | select(.type == "network"))' \
+		"$srcdir/tests/fixtures/container/runc-1.1-spec.json" >/srv/redis/config.json
+	runc_runs /srv/redis
+	agent stop $bundle stop_mode=checkpoint pre_dump=false
+	check "a dump that CRIU has completed is used, although runc was killed" \
+		grep ' restore --bundle' /run/runtime/calls
 }
 tap_end
