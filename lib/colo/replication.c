@@ -161,13 +161,16 @@ static char *quote_path(const struct script *s, const char *name, unsigned int i
 
 /* Events and the monitor */
 
-/* A failed read is served by the replica. A full disk pauses the guest, like any other guest. */
+/*
+ * The replica serves a read that has failed, so it has the only copy of those sectors, which the
+ * next synchronization would destroy. A full disk pauses the guest, like any other guest.
+ */
 static bool is_fatal_disk_error(struct json_object *data)
 {
-	return !has(data, "type", "read") && !has(data, "error", "No space left on device");
+	return !has(data, "error", "No space left on device");
 }
 
-static void on_event(void *arg, const char *event, struct json_object *data)
+void colo_note_event(void *arg, const char *event, struct json_object *data)
 {
 	struct colo_events *events = arg;
 
@@ -187,8 +190,8 @@ static void on_event(void *arg, const char *event, struct json_object *data)
 
 int colo_qemu_open(struct colo_qemu *qemu, struct ferry_error *err)
 {
-	return monitor_open(qemu->dir, qemu->pid, on_event, &qemu->events, stall_deadline(qemu),
-			    &qemu->monitor, err);
+	return monitor_open(qemu->dir, qemu->pid, colo_note_event, &qemu->events,
+			    stall_deadline(qemu), &qemu->monitor, err);
 }
 
 int colo_qemu_is_running(struct colo_qemu *qemu, bool *ret_running, struct ferry_error *err)

@@ -30,6 +30,9 @@ struct colo_events {
 	bool replica_failed, disk_failed;
 };
 
+/* The monitor's callback. ARG is a struct colo_events. */
+void colo_note_event(void *arg, const char *event, struct json_object *data);
+
 struct colo_qemu {
 	const struct colo_opts *opts;
 	struct monitor *monitor;

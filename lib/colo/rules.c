@@ -161,8 +161,10 @@ static struct colo_decision decide_primary(const struct colo_view *view)
 		return STEP(DESTROY, "it is being demoted, and the secondary cannot be reached");
 	if (isolated)
 		return STEP(WAIT, NULL);
-	if (view->failed && peer_is(view, COLO_SECONDARY) && view->peer_responded)
-		return STEP(DESTROY, "its disk has failed, or QEMU hangs");
+	/* An isolation would give up the secondary, which may be the only good copy. */
+	if (view->failed && peer_is(view, COLO_SECONDARY))
+		return view->peer_responded ? STEP(DESTROY, "its disk has failed, or QEMU hangs")
+					    : STEP(WAIT, NULL);
 	if (view->broken)
 		return STEP(ISOLATE, "replication has failed");
 	if (view->self.goal == COLO_GOAL_SHUT_DOWN && view->peer_present)

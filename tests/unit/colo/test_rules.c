@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "lib/colo/replication.h"
 #include "lib/colo/rules.h"
 
 static unsigned int pick(unsigned long *n, unsigned int choices)
@@ -115,9 +116,23 @@ static void the_primary_fails(void **state)
 	EXPECT(WAIT, .self = primary, .peer = secondary, PRESENT, .failed = true);
 	EXPECT(DESTROY, .self = primary, .peer = secondary, PRESENT, .failed = true,
 	       .peer_responded = true);
+	EXPECT(WAIT, .self = primary, .peer = secondary, PRESENT, .failed = true, .broken = true);
 	EXPECT(WAIT, .self = MEMBER(PRIMARY, ORIGINAL, SHUT_DOWN));
 	EXPECT(DESTROY, .self = MEMBER(PRIMARY, ORIGINAL, HAND_OVER), .peer_missing = true);
 	EXPECT(WAIT, .self = MEMBER(IDLE, NEWEST, RUN), .goal_served = true);
+}
+
+static void the_primary_cannot_read(void **state)
+{
+	json_auto struct json_object *data = json_object_new_object();
+	struct colo_events events = { 0 };
+
+	(void)state;
+	json_add_string(data, "node-name", "libvirt-1-format");
+	json_add_string(data, "type", "read");
+	json_add_string(data, "error", "Input/output error");
+	colo_note_event(&events, "QUORUM_REPORT_BAD", data);
+	assert_true(events.disk_failed);
 }
 
 static void both_nodes_start(void **state)
@@ -154,6 +169,7 @@ int main(void)
 		cmocka_unit_test(invariants),
 		cmocka_unit_test(the_secondary_fails),
 		cmocka_unit_test(the_primary_fails),
+		cmocka_unit_test(the_primary_cannot_read),
 		cmocka_unit_test(both_nodes_start),
 		cmocka_unit_test(a_handover_waits_for_a_synchronization),
 	};
