@@ -514,7 +514,8 @@ static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 		if (!cli_json(cli))
 			printf("%s is configured already%s\n", guest->id, note);
 	} else if (!guest->options.dry_run) {
-		if (is_new_colo(guest, wanted) && colo_claim(guest->def->name, false, err) < 0)
+		/* check() has seen that the other node has nothing to lose. */
+		if (is_new_colo(guest, wanted) && colo_claim(guest->def->name, true, err) < 0)
 			return -EIO;
 		r = merge(cli, doc, err);
 		if (r < 0)

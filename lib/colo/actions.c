@@ -392,6 +392,8 @@ static int record(const char *domain, enum colo_disk disk, struct ferry_error *e
 int colo_claim(const char *domain, bool force, struct ferry_error *err)
 {
 	struct colo_status status;
+	struct colo_view view = { 0 };
+	const char *obstacle;
 	enum colo_disk disk;
 
 	if (colo_status_read(domain, &status, err) < 0 ||
@@ -399,18 +401,17 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 		return -EIO;
 	if (disk == COLO_DISK_NEWEST)
 		return 0;
-	if (status.peer_present && colo_supervisor_pid(domain) &&
-	    status.peer.member.phase >= COLO_SECONDARY)
+	view.self.disk = disk;
+	view.peer = status.peer.member;
+	view.peer_present = status.peer_present && colo_supervisor_pid(domain);
+	if (view.peer_present && view.peer.phase >= COLO_SECONDARY)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s is running on %s", domain,
 				 status.peer.node);
-	if (disk != COLO_DISK_UNKNOWN && !force)
+	obstacle = colo_claim_obstacle(&view);
+	if (obstacle && !force)
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
-				 "%s: the disks here are %s; use the other node, or run: "
-				 "ferry-colo claim %s --force",
-				 domain,
-				 disk == COLO_DISK_INCONSISTENT ? "an incomplete copy"
-								: "possibly not the newest",
-				 domain);
+				 "%s: %s, or to use these anyway, run: ferry-colo claim %s --force",
+				 domain, obstacle, domain);
 	if (status.self.member.phase == COLO_SECONDARY)
 		return colo_probe_remove(domain, err);
 	return record(domain, COLO_DISK_NEWEST, err);

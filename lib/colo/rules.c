@@ -61,6 +61,23 @@ const char *colo_boot_obstacle(const struct colo_view *view)
 	return "no node is known to have the newest disks; run ferry-colo claim on one";
 }
 
+/* A peer without a record keeps whatever data it has: see images.h. */
+const char *colo_claim_obstacle(const struct colo_view *view)
+{
+	const enum colo_disk self = view->self.disk, peer = view->peer.disk;
+
+	if (self == COLO_DISK_INCONSISTENT)
+		return "the disks here are an incomplete copy; use the other node";
+	if (!view->peer_present)
+		return "the other node may have newer disks; start the resource on both nodes";
+	if (peer >= COLO_DISK_REPLICA && peer >= self)
+		return "the disks here are possibly not the newest; use the other node";
+	if (self == COLO_DISK_REPLICA)
+		return "the disks here may lack the last writes; look for newer ones on the other "
+		       "node";
+	return NULL;
+}
+
 static struct colo_decision decide_idle(const struct colo_view *view)
 {
 	const struct colo_member *self = &view->self;

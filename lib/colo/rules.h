@@ -109,6 +109,9 @@ int colo_score(const struct colo_view *view);
 /* Why a node without a guest cannot boot it, with a hint; NULL if it can. Static. */
 const char *colo_boot_obstacle(const struct colo_view *view);
 
+/* Likewise, why it takes force to declare this node's disks the newest. */
+const char *colo_claim_obstacle(const struct colo_view *view);
+
 static inline bool colo_has_guest(enum colo_phase phase)
 {
 	return phase >= COLO_TAKING_OVER;

@@ -48,7 +48,8 @@ left_alone "a namesake on a node without the XML"
 guest | namesake | tee /etc/ferry/vm1.xml | create
 left_alone "a namesake with its own XML"
 guest >/etc/ferry/vm1.xml
-colo claim vm1
+check "a node without a record cannot claim while the other is silent" not colo claim vm1
+colo claim vm1 --force
 guest | namesake | create
 left_alone "a namesake on the guest's node"
 

@@ -149,6 +149,23 @@ static void both_nodes_start(void **state)
 	       PRESENT);
 }
 
+static bool may_claim(enum colo_disk self, enum colo_disk peer)
+{
+	const struct colo_view view = { .self.disk = self, .peer.disk = peer, PRESENT };
+
+	return !colo_claim_obstacle(&view);
+}
+
+static void a_node_is_reinstalled(void **state)
+{
+	(void)state;
+	assert_true(may_claim(COLO_DISK_UNKNOWN, COLO_DISK_UNKNOWN));
+	assert_true(may_claim(COLO_DISK_ORIGINAL, COLO_DISK_UNKNOWN));
+	assert_false(may_claim(COLO_DISK_UNKNOWN, COLO_DISK_ORIGINAL));
+	assert_false(may_claim(COLO_DISK_UNKNOWN, COLO_DISK_REPLICA));
+	assert_false(may_claim(COLO_DISK_REPLICA, COLO_DISK_UNKNOWN));
+}
+
 static void a_handover_waits_for_a_synchronization(void **state)
 {
 	const struct colo_member self = MEMBER(UNPROTECTED, NEWEST, HAND_OVER);
@@ -171,6 +188,7 @@ int main(void)
 		cmocka_unit_test(the_primary_fails),
 		cmocka_unit_test(the_primary_cannot_read),
 		cmocka_unit_test(both_nodes_start),
+		cmocka_unit_test(a_node_is_reinstalled),
 		cmocka_unit_test(a_handover_waits_for_a_synchronization),
 	};
 
