@@ -502,7 +502,8 @@ static const struct cli_verb verbs[] = {
 		.longdesc = "Let this node boot the guest, and overwrite the other node's disks. A "
 			    "new guest needs this once; ferry configure does it. With --force, it "
 			    "starts a guest whose other node is lost for good, at the risk of "
-			    "losing what was written only there.",
+			    "losing what was written only there. On the node with the newest "
+			    "disks, --force accepts a disk that has been replaced or moved.",
 	},
 	{
 		.name = "discard",

@@ -399,6 +399,9 @@ int colo_claim(const char *domain, bool force, struct ferry_error *err)
 	if (colo_status_read(domain, &status, err) < 0 ||
 	    (colo_disk_read(domain, &disk, force ? NULL : err) < 0 && !force))
 		return -EIO;
+	/* A claim of a replica means the recorded disks, so only a further one accepts others. */
+	if (disk == COLO_DISK_NEWEST && force && virt_find_instance(domain, NULL) == 0)
+		return colo_images_forget(domain, err);
 	if (disk == COLO_DISK_NEWEST)
 		return 0;
 	view.self.disk = disk;

@@ -47,6 +47,12 @@ static struct json_object *new_record(void)
 	return record;
 }
 
+static int count_images(struct json_object *images)
+{
+	return json_object_is_type(images, json_type_object) ? json_object_object_length(images)
+							     : 0;
+}
+
 /* The caller frees *RET_PATH. */
 static int get_path(const struct colo_opts *opts, const struct domxml_disk *disk,
 		    struct ferry_deadline deadline, char **ret_path, struct ferry_error *err)
@@ -256,14 +262,11 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 	return 0;
 }
 
-static int write_record(const struct colo_opts *opts, const struct domxml *def,
-			struct ferry_deadline deadline, struct ferry_error *err)
+/* Add the IDs of DEF's replicated disks to IMAGES, by path. Those in KEPT take precedence. */
+static int list_images(const struct colo_opts *opts, const struct domxml *def,
+		       struct json_object *kept, struct json_object *images,
+		       struct ferry_deadline deadline, struct ferry_error *err)
 {
-	json_auto struct json_object *record = new_record();
-	struct json_object *images = json_object_new_object();
-
-	json_add_string(record, "uuid", def->uuid);
-	json_add(record, "images", images);
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
 		g_autofree char *path = NULL, *id = NULL;
 		int r;
@@ -276,18 +279,78 @@ static int write_record(const struct colo_opts *opts, const struct domxml *def,
 		r = get_id(path, &id);
 		if (r < 0)
 			return error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r));
-		json_add_string(images, path, id);
+		json_add_string(images, path,
+				json_object_object_get(kept, path) ? json_get_string(kept, path)
+								   : id);
 	}
-	return statefile_write_json(&images_file, opts->domain, record, err);
+	return 0;
+}
+
+/* The path of a disk in IMAGES that takes the place of one in KNOWN, or NULL. */
+static const char *find_replacement(struct json_object *images, struct json_object *known)
+{
+	struct json_object_iter image;
+	const char *added = NULL;
+	int missing = count_images(known);
+
+	json_object_object_foreachC(images, image)
+	{
+		const char *id = json_get_string(known, image.key);
+
+		if (!id[0])
+			added = image.key;
+		else if (strcmp(id, json_object_get_string(image.val)) == 0)
+			missing--;
+		else
+			return image.key;
+	}
+	return missing ? added : NULL;
+}
+
+int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *def,
+			   struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL, *images = json_object_new_object();
+	const char *path;
+	int r = read_record(opts->domain, &record, err);
+
+	if (r < 0)
+		return r;
+	r = list_images(opts, def, NULL, images, deadline, err);
+	if (r < 0)
+		return r;
+	path = find_replacement(images, json_object_object_get(record, "images"));
+	if (!path)
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ESTALE,
+			 "%s is not the disk that the guest last had here; correct %s, or to "
+			 "overwrite the other node's copy with it, run: ferry-colo claim %s "
+			 "--force",
+			 path, opts->config, opts->domain);
+}
+
+static int write_record(const struct colo_opts *opts, const struct domxml *def, bool running,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	json_auto struct json_object *record = new_record(), *old = NULL;
+	struct json_object *images = json_object_new_object(), *kept = NULL;
+	int r;
+
+	if (running && read_record(opts->domain, &old, NULL) == 0)
+		kept = json_object_object_get(old, "images");
+	json_add_string(record, "uuid", def->uuid);
+	json_add(record, "images", images);
+	r = list_images(opts, def, kept, images, deadline, err);
+	return r < 0 ? r : statefile_write_json(&images_file, opts->domain, record, err);
 }
 
 /* A guest must be protected even if the file system of the record is full. */
-void colo_images_record(const struct colo_opts *opts, const struct domxml *def,
+void colo_images_record(const struct colo_opts *opts, const struct domxml *def, bool running,
 			struct ferry_deadline deadline)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (write_record(opts, def, deadline, &err) < 0)
+	if (write_record(opts, def, running, deadline, &err) < 0)
 		log_warning("%s: cannot record its disks: %s", opts->domain, err.text);
 }
 
@@ -298,6 +361,18 @@ char *colo_images_uuid(const char *domain)
 	if (read_record(domain, &record, NULL) < 0 || !uuid_valid(json_get_string(record, "uuid")))
 		return NULL;
 	return g_strdup(json_get_string(record, "uuid"));
+}
+
+/* Without a list, the disks in the config file would count as the guest's. */
+int colo_images_forget(const char *domain, struct ferry_error *err)
+{
+	json_auto struct json_object *record = new_record();
+	g_autofree char *uuid = colo_images_uuid(domain);
+
+	json_add_string(record, "uuid", uuid ? uuid : "");
+	json_add(record, "images", json_object_new_object());
+	json_add(record, "forgotten", json_object_new_boolean(true));
+	return statefile_write_json(&images_file, domain, record, err);
 }
 
 int colo_images_give_up(const char *domain, struct ferry_error *err)

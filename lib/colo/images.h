@@ -21,9 +21,19 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		      struct json_object *offers, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
-/* Record the replicated disks of DEF as that guest's. A failure is logged. */
-void colo_images_record(const struct colo_opts *opts, const struct domxml *def,
+/* -ESTALE if a disk of DEF takes the place of a recorded one. Disks may be added, or removed. */
+int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *def,
+			   struct ferry_deadline deadline, struct ferry_error *err);
+
+/*
+ * Record the replicated disks of DEF as that guest's. A failure is logged. A guest that is RUNNING
+ * still has the disks that were recorded for it, whatever is at their paths now.
+ */
+void colo_images_record(const struct colo_opts *opts, const struct domxml *def, bool running,
 			struct ferry_deadline deadline);
+
+/* Keep only the UUID. Any disk may then be booted, and none that has data overwritten. */
+int colo_images_forget(const char *domain, struct ferry_error *err);
 
 /* The recorded UUID, or NULL. The caller frees it. */
 char *colo_images_uuid(const char *domain);

@@ -102,14 +102,21 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 	    check_domain(def, xml, err) < 0 ||
 	    colo_check_qemu(xml, launch->deadline, &version, err) < 0)
 		return -EINVAL;
-	if (def->uuid[0])
-		return create(launch, xml, def->uuid, reply, err);
+	r = colo_images_check_boot(launch->opts, def, launch->deadline, err);
+	if (r < 0)
+		return r;
 	/* If libvirt chose the UUID, the QEMU of an interrupted start could not be recognized. */
-	uuid = colo_images_uuid(launch->opts->domain);
-	if (!uuid)
-		uuid = g_uuid_string_random();
-	r = colo_domain_with_uuid(xml, uuid, &completed, err);
-	return r < 0 ? r : create(launch, completed, uuid, reply, err);
+	if (!def->uuid[0]) {
+		uuid = colo_images_uuid(launch->opts->domain);
+		if (!uuid)
+			uuid = g_uuid_string_random();
+		g_strlcpy(def->uuid, uuid, sizeof def->uuid);
+		r = colo_domain_with_uuid(xml, uuid, &completed, err);
+		if (r < 0)
+			return r;
+	}
+	colo_images_record(launch->opts, def, false, launch->deadline);
+	return create(launch, completed ? completed : xml, def->uuid, reply, err);
 }
 
 static int create_image(const struct domxml_disk *disk, uint64_t size,
@@ -194,7 +201,11 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	    colo_images_check(opts, def, offers, launch->deadline, err) < 0 ||
 	    create_config(opts->config, xml, err) < 0 || create_images(launch, def, err) < 0)
 		return -EINVAL;
-	colo_images_record(opts, def, launch->deadline);
+	colo_images_record(opts, def, false, launch->deadline);
+	/* A record that still names other disks would let this node boot those. */
+	if (colo_images_check_boot(opts, def, launch->deadline, NULL) == -ESTALE)
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "cannot record the guest's new disks; see syslog");
 	return create(launch, xml, def->uuid, reply, err);
 }
 
@@ -250,7 +261,7 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	    colo_domain_derive(xml, COLO_XML_OFFER, &derived, err) < 0 ||
 	    domxml_new(derived, strlen(derived), &def, err) < 0)
 		return -EIO;
-	colo_images_record(launch->opts, def, launch->deadline);
+	colo_images_record(launch->opts, def, true, launch->deadline);
 	if (g_strlcpy(description->xml, derived, COLO_XML_MAX) >= COLO_XML_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG, "the domain XML exceeds %d KiB",
 				 COLO_XML_MAX / 1024);

@@ -172,4 +172,25 @@ hint=$(colo claim vm1 2>&1 | sed -n 's/.*run: ferry-colo //p' | head -n 1)
 check "the command that a refused claim advises works" colo $hint
 step boot
 is "it keeps that one" "$(virsh domuuid vm1)" "$(domain_uuid other)"
+
+# boots WHAT, does_not_boot WHAT
+boots() { step boot; check "booted: $1" virsh -q destroy vm1; }
+does_not_boot() {
+	step boot
+	expect_output "not booted: $1" "is not the disk that the guest last had here"
+	check "nothing runs on it" not virsh -q destroy vm1
+}
+mv $image $image.old && truncate -s 4M $image
+step offer
+virsh -q destroy vm1 >/dev/null
+does_not_boot "a blank disk in the place of the guest's"
+colo claim vm1 --force
+boots "the same, once it is claimed"
+added=$(disk file "file='$image.old'" | sed s/vda/vdb/)
+guest "$(disk file "file='$image'")$added" >/etc/ferry/vm1.xml
+boots "with a further disk"
+echo "$xml" >/etc/ferry/vm1.xml
+boots "without it again"
+accepted "a disk that has moved on the primary" "$(guest "$(disk file "file='/srv/moved.img'")")"
+does_not_boot "the old image, which this node's XML still names"
 tap_end
