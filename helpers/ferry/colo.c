@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The part of ferry configure that is specific to COLO. */
+/* The parts of ferry configure and ferry remove that are specific to COLO. */
 #include "helpers/ferry/colo.h"
 
 #include <errno.h>
 #include <glib.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
@@ -12,6 +13,7 @@
 #include "lib/colo/images.h"
 #include "lib/node/sharing.h"
 #include "lib/resources/layout.h"
+#include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/xml.h"
 
@@ -219,4 +221,78 @@ int colo_check_new(const struct cli *cli, const xmlNode *cib, char *const *param
 	    check_disks(def, err) < 0)
 		return -EINVAL;
 	return check_nodes(cli, params, xml, err);
+}
+
+/* The state of the disks stays, so that the older ones are not configured by mistake. */
+static int release_node(struct json_object *args, struct json_object *reply,
+			struct ferry_deadline deadline, struct ferry_error *err)
+{
+	g_autofree char *uuid = NULL;
+	char domain[NAME_SIZE];
+	enum colo_disk disk;
+	int r = json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err);
+
+	(void)deadline;
+	if (r < 0)
+		return r;
+	colo_disk_read(domain, &disk, NULL);
+	json_add_string(reply, "disk", colo_disk_name(disk));
+	uuid = colo_images_uuid(domain);
+	return disk == COLO_DISK_UNKNOWN && !uuid ? 0 : colo_images_forget(domain, err);
+}
+
+const struct node_op colo_op_release = { "colo-release", release_node };
+
+static enum colo_disk call_release(const struct cli *cli, const char *domain, const char *node)
+{
+	json_auto struct json_object *args = json_object_new_object(), *reply = NULL;
+	struct ferry_error err = FERRY_ERROR_INIT;
+	enum colo_disk disk = COLO_DISK_UNKNOWN;
+	char self[NAME_SIZE];
+
+	if (pacemaker_local_node(cli_deadline(cli), self, NULL) == 0 &&
+	    g_ascii_strcasecmp(node, self) == 0)
+		node = NULL;
+	json_add_string(args, "domain", domain);
+	if (node_call(node, &colo_op_release, args, cli_deadline(cli), &reply, &err) < 0 ||
+	    colo_disk_parse(reply, &disk, &err) < 0)
+		log_warning("%s", err.text);
+	return disk;
+}
+
+static bool is_newer(enum colo_disk disk, enum colo_disk other)
+{
+	if (disk == COLO_DISK_ORIGINAL)
+		return other == COLO_DISK_REPLICA || other == COLO_DISK_INCONSISTENT;
+	return disk == COLO_DISK_NEWEST && other != COLO_DISK_NEWEST;
+}
+
+static void release_guest(const struct cli *cli, const xmlNode *guest)
+{
+	const char *domain = cib_param(guest, "domain");
+	char nodes[2][NAME_SIZE];
+	enum colo_disk disks[2];
+
+	if (sscanf(cib_param(guest, "nodes"), "%127s %127s", nodes[0], nodes[1]) != 2)
+		return;
+	for (int i = 0; i < 2; i++)
+		disks[i] = call_release(cli, domain, nodes[i]);
+	for (int i = 0; i < 2; i++) {
+		if (is_newer(disks[i], disks[!i])) {
+			log_info("%s: the newest disks are on %s", domain, nodes[i]);
+			return;
+		}
+	}
+	log_warning("%s: the disks are %s on %s and %s on %s; keep both, as either may be newer",
+		    domain, colo_disk_name(disks[0]), nodes[0], colo_disk_name(disks[1]), nodes[1]);
+}
+
+void colo_release(const struct cli *cli, const xmlNode *cib, const char *id)
+{
+	g_autofree xmlNode **guests = xml_xpath_nodes(cib, COLO_XPATH);
+
+	for (size_t i = 0; guests[i]; i++)
+		if (strcmp(cib_attr(guests[i], "id"), id) == 0 ||
+		    strcmp(cib_attr(guests[i]->parent, "id"), id) == 0)
+			release_guest(cli, guests[i]);
 }

@@ -4,8 +4,8 @@
 
 #include <errno.h>
 
+#include "helpers/ferry/colo.h"
 #include "helpers/ferry/ferry.h"
-#include "lib/colo/colo.h"
 #include "lib/resources/manage.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
@@ -17,7 +17,6 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	xml_autodoc xmlDoc *cib = NULL;
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
 	struct ferry_options options = { 0 };
-	enum colo_disk disk;
 	const char *id;
 	bool active = false;
 	int r = cli_read_params(cli, &options, err);
@@ -52,8 +51,7 @@ int cmd_remove(const struct cli *cli, int *ret_code, struct ferry_error *err)
 		   "resources", removal.resources);
 	report_ids(cli, options.dry_run ? "Would remove constraints" : "Removed constraints",
 		   "constraints", removal.constraints);
-	if (!options.dry_run && colo_disk_read(options.guest, &disk, NULL) == 0 && disk)
-		log_info("%s: the newest disks are on %s node", options.guest,
-			 disk == COLO_DISK_NEWEST ? "this" : "the other");
+	if (!options.dry_run)
+		colo_release(cli, xmlDocGetRootElement(cib), removal.vm);
 	return 0;
 }

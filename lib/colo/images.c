@@ -222,6 +222,7 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 	g_autofree char *xml = NULL;
 	struct proof proof = { .offers = offers };
 	enum colo_disk state;
+	bool current;
 	int r = read_record(opts->domain, &record, err);
 
 	if (r < 0)
@@ -230,8 +231,11 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		colo_config_load(opts, &xml, &config, NULL);
 	proof.given_up = json_get_bool(record, "given_up");
 	proof.discarded = json_object_object_get(record, "discarded");
+	/* While a guest is not configured, its disks may be put to another use. */
+	current = opts->config && !json_get_bool(record, "forgotten");
 	/* If this node's XML has no UUID, the other node may have booted the guest with any. */
-	if (strcmp(json_get_string(record, "uuid"), def->uuid) == 0 || (config && !config->uuid[0]))
+	if (current && (strcmp(json_get_string(record, "uuid"), def->uuid) == 0 ||
+			(config && !config->uuid[0])))
 		proof.images = json_object_object_get(record, "images");
 	/* After a claim, and from earlier releases, only the state of the disks is recorded. */
 	if (!proof.given_up && !json_object_object_get(record, "images") &&

@@ -11,7 +11,7 @@
 
 /*
  * OCF_ERR_INSTALLED unless each replicated disk of DEF is missing, empty, or recorded for that
- * guest. OPTS->config is NULL if the guest is only about to be configured.
+ * guest. OPTS->config is NULL if the guest is only about to be configured; no disk is its own then.
  * A node that has not had the guest must not have its NVRAM file either, or another guest's XML.
  *
  * OFFERS is the primary's array of sharing_begin(), or NULL. A shared disk is OCF_ERR_CONFIGURED,

@@ -94,10 +94,15 @@ refused "one of another format" "$(guest "$(disk file "file='$image'" qcow2)")"
 virsh -q pool-create-as images dir --target /srv >/dev/null
 volume=$(guest "$(disk volume "pool='images' volume='vm1.img'")")
 refused "a pool's volume" "$volume"
-jq -n --arg xml "$xml" --arg version "$("$builddir/ferry" --version | awk '{ print $NF; exit }')" '{
-	version: $version, operation: "colo-check",
-	arguments: {domain: "vm1", node: "node1", peer: "localhost", xml: $xml, secondary: true}}' |
-	"$builddir/ferry" node >"$tmp/output" 2>&1
+version=$("$builddir/ferry" --version | awk '{ print $NF; exit }')
+# check_node: what ferry configure asks of the secondary's node
+check_node() {
+	jq -n --arg xml "$xml" --arg version "$version" '{
+		version: $version, operation: "colo-check", arguments: {domain: "vm1",
+		node: "node1", peer: "localhost", xml: $xml, secondary: true, tls: true}}' |
+		"$builddir/ferry" node >"$tmp/output" 2>&1
+}
+check_node
 expect_output "ferry configure is told of it" "has data, and is not known to be this guest's"
 expect_output "the hint names the disk" "discard vm1 --disk '"
 touch /srv/other.img
@@ -193,4 +198,19 @@ echo "$xml" >/etc/ferry/vm1.xml
 boots "without it again"
 accepted "a disk that has moved on the primary" "$(guest "$(disk file "file='/srv/moved.img'")")"
 does_not_boot "the old image, which this node's XML still names"
+
+new_node
+accepted "a new replica"
+fill
+check_node
+expect_output "a new configuration does not trust an old record" "has data, and is not known"
+echo '{"disk":"original"}' >/var/lib/ferry/colo/vm1.json
+cibadmin -C -o resources -X '<clone id="c-vm1">
+	<primitive id="vm1" class="ocf" provider="ferry" type="colo"><instance_attributes id="i">
+	<nvpair id="i1" name="domain" value="vm1"/>
+	<nvpair id="i2" name="nodes" value="node1 node2"/>
+	</instance_attributes></primitive></clone>'
+"$builddir/ferry" remove vm1 --yes >"$tmp/output" 2>&1
+expect_output "ferry remove does not guess which disks are newer" "original on node1" "keep both"
+refused "the disk of a guest that was removed"
 tap_end
