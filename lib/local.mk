@@ -449,7 +449,9 @@ libferry_a_SOURCES += \
 	lib/node/sharing.c \
 	lib/node/sharing.h \
 	lib/node/tls.c \
-	lib/node/tls.h
+	lib/node/tls.h \
+	lib/node/tls_file.c \
+	lib/node/tls_file.h
 
 libferry_a_SOURCES += \
 	lib/colo/actions.c \

@@ -13,6 +13,7 @@
 #include "lib/cluster/cluster.h"
 #include "lib/cluster/pacemaker.h"
 #include "lib/fence/cib.h"
+#include "lib/node/tls_file.h"
 #include "lib/util/address.h"
 #include "lib/util/bounded.h"
 #include "lib/util/io.h"
@@ -132,6 +133,13 @@ int colo_check_tls(const struct colo_opts *opts, struct ferry_error *err)
 	static const char *const files[] = { "ca-cert", "server-cert", "server-key", "client-cert",
 					     "client-key" };
 
+	/* QEMU admits every client of the CA, and lets it write to the secondary's disks. */
+	if (opts->tls && strcmp(qemu_tls_dir(), QEMU_TLS_DIR) == 0 &&
+	    tls_file_is_foreign(QEMU_TLS_DIR "/ca-cert.pem"))
+		return error_set(err, OCF_ERR_INSTALLED, EPERM,
+				 "the CA in %s may admit others than the nodes; run ferry setup, "
+				 "or if it signs only for them, copy the files to %s",
+				 QEMU_TLS_DIR, QEMU_TLS_SUBDIR);
 	for (size_t i = 0; opts->tls && i < G_N_ELEMENTS(files); i++) {
 		g_autofree char *path = g_strdup_printf("%s/%s.pem", qemu_tls_dir(), files[i]);
 

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "lib/node/certificate.h"
+#include "lib/node/tls_file.h"
 #include "lib/util/address.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
@@ -20,7 +21,6 @@
 #include "lib/virt/qemu_tls.h"
 
 #define CLIENT_CERTIFICATE "/etc/pki/libvirt/clientcert.pem"
-#define FILE_MAX (1024 * 1024)
 #define IDENTITY_FILES 5
 
 enum content { CERTIFICATE, KEY, AUTHORITIES };
@@ -69,34 +69,10 @@ const char *tls_name(enum tls_identity identity)
 	return identities[identity].name;
 }
 
-/* PEM parsers skip the first line. Its checksum reveals an edit, such as an appended CA. */
-static char *with_header(const char *pem)
-{
-	g_autofree char *sum = g_compute_checksum_for_string(G_CHECKSUM_SHA256, pem, -1);
-
-	return g_strdup_printf("# Written by ferry setup: %s\n%s", sum, pem);
-}
-
-static bool is_foreign(const char *path)
-{
-	g_autofree char *text = NULL, *ours = NULL;
-	const char *newline;
-
-	if (g_file_test(path, G_FILE_TEST_IS_SYMLINK))
-		return true;
-	if (!g_file_test(path, G_FILE_TEST_EXISTS))
-		return false;
-	if (io_read_file(path, FILE_MAX, &text, NULL) < 0)
-		return true;
-	newline = strchr(text, '\n');
-	ours = with_header(newline ? newline + 1 : "");
-	return strcmp(text, ours) != 0;
-}
-
 static const char *find_foreign(const struct identity *id)
 {
 	for (size_t i = 0; i < IDENTITY_FILES; i++)
-		if (is_foreign(id->files[i].path))
+		if (tls_file_is_foreign(id->files[i].path))
 			return id->files[i].path;
 	return NULL;
 }
@@ -121,7 +97,7 @@ const char *tls_foreign_file(enum tls_identity identity)
 int tls_client_dn(char **ret_dn, struct ferry_error *err)
 {
 	g_autofree char *pem = NULL;
-	int r = io_read_file(CLIENT_CERTIFICATE, FILE_MAX, &pem, NULL);
+	int r = io_read_file(CLIENT_CERTIFICATE, TLS_FILE_MAX, &pem, NULL);
 
 	if (r < 0)
 		return error_set(err, OCF_ERR_CONFIGURED, -r, "cannot read %s: %s",
@@ -162,7 +138,7 @@ static void add_former_names(GPtrArray *names)
 	g_autofree char *pem = NULL;
 	g_auto(GStrv) former = NULL;
 
-	if (!is_foreign(path) || io_read_file(path, FILE_MAX, &pem, NULL) < 0)
+	if (!tls_file_is_foreign(path) || io_read_file(path, TLS_FILE_MAX, &pem, NULL) < 0)
 		return;
 	former = certificate_dns_names(pem);
 	for (char **name = former; *name; name++)
@@ -238,7 +214,7 @@ static bool file_is(const char *path, const char *text, mode_t mode, gid_t group
 	struct stat st;
 
 	return stat(path, &st) == 0 && (st.st_mode & ALLPERMS) == mode && st.st_gid == group &&
-	       io_read_file(path, FILE_MAX, &found, NULL) == 0 && strcmp(found, text) == 0;
+	       io_read_file(path, TLS_FILE_MAX, &found, NULL) == 0 && strcmp(found, text) == 0;
 }
 
 static int write_file(const char *path, const char *text, mode_t mode, gid_t group)
@@ -260,10 +236,11 @@ static char *format_file(struct json_object *record, enum content content, const
 	g_autofree char *bundle = NULL;
 
 	if (content != AUTHORITIES)
-		return with_header(json_get_string(record, content == KEY ? "key" : "certificate"));
+		return tls_file_with_header(
+			json_get_string(record, content == KEY ? "key" : "certificate"));
 	/* libvirt and QEMU look for their own certificate's issuer among the first 16 only. */
 	bundle = g_strconcat(json_get_string(record, "authority"), peers, NULL);
-	return with_header(bundle);
+	return tls_file_with_header(bundle);
 }
 
 int tls_install(enum tls_identity identity, const char *peers, bool dry_run,

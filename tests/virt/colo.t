@@ -213,4 +213,14 @@ cibadmin -C -o resources -X '<clone id="c-vm1">
 "$builddir/ferry" remove vm1 --yes >"$tmp/output" 2>&1
 expect_output "ferry remove does not guess which disks are newer" "original on node1" "keep both"
 refused "the disk of a guest that was removed"
+
+mkdir -p /etc/pki/qemu
+for name in ca-cert server-cert server-key client-cert client-key; do
+	echo site >/etc/pki/qemu/$name.pem
+done
+check_node
+expect_output "a site's CA is refused" "may admit others than the nodes"
+mkdir /etc/pki/qemu/ferry && cp /etc/pki/qemu/*.pem /etc/pki/qemu/ferry
+check_node
+check "the cluster's own is not" not grep /etc/pki "$tmp/output"
 tap_end

@@ -39,6 +39,7 @@ colo_prepare() {
 	linux_build && ssh_up || return 1
 	for node in $DATA_NODES; do
 		pki_node "$node" && pki_install "$node" qemu || return 1
+		on "$node" 'cd /etc/pki/qemu && mkdir -p ferry && cp -p ./*.pem ferry' || return 1
 		admin "crm_attribute -N $node -n replication -v 10.78.0.${node#node}" || return 1
 	done
 	local_server_xml | on -i node1 'mkdir -p /etc/ferry && cat >/etc/ferry/vm1.xml' &&
