@@ -213,6 +213,13 @@ static int check_nvram(const struct domxml *def, struct ferry_error *err)
 			 def->firmware.nvram);
 }
 
+/* Earlier releases did not record the path. */
+static bool nvram_has_moved(struct json_object *record, const struct domxml *def)
+{
+	return json_object_object_get(record, "nvram") &&
+	       strcmp(json_get_string(record, "nvram"), def->firmware.nvram) != 0;
+}
+
 int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		      struct json_object *offers, struct ferry_deadline deadline,
 		      struct ferry_error *err)
@@ -243,8 +250,11 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		proof.config = config;
 	if (proof.given_up || (!proof.images && !proof.config)) {
 		r = check_config(opts, config, def, err);
-		if (r == 0 && !proof.given_up)
-			r = check_nvram(def, err);
+		if (r < 0)
+			return r;
+	}
+	if (!proof.given_up && ((!proof.images && !proof.config) || nvram_has_moved(record, def))) {
+		r = check_nvram(def, err);
 		if (r < 0)
 			return r;
 	}
@@ -333,6 +343,23 @@ int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *de
 			 path, opts->config, opts->domain);
 }
 
+int colo_images_check_nvram(const struct colo_opts *opts, const struct domxml *def,
+			    struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+	const int r = read_record(opts->domain, &record, err);
+	const char *path = json_get_string(record, "nvram");
+
+	if (r < 0 || !path[0])
+		return r;
+	if (access(path, F_OK) == 0 && (!def->firmware.nvram[0] || !nvram_has_moved(record, def)))
+		return 0;
+	return error_set(err, OCF_ERR_INSTALLED, ESTALE,
+			 "the guest's UEFI variables, %s, are missing or not in %s; correct that, "
+			 "or to give them up on both nodes, run: ferry-colo claim %s --force",
+			 path, opts->config, opts->domain);
+}
+
 static int write_record(const struct colo_opts *opts, const struct domxml *def, bool running,
 			struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -343,6 +370,7 @@ static int write_record(const struct colo_opts *opts, const struct domxml *def, 
 	if (running && read_record(opts->domain, &old, NULL) == 0)
 		kept = json_object_object_get(old, "images");
 	json_add_string(record, "uuid", def->uuid);
+	json_add_string(record, "nvram", def->firmware.nvram);
 	json_add(record, "images", images);
 	r = list_images(opts, def, kept, images, deadline, err);
 	return r < 0 ? r : statefile_write_json(&images_file, opts->domain, record, err);

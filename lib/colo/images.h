@@ -25,6 +25,10 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *def,
 			   struct ferry_deadline deadline, struct ferry_error *err);
 
+/* Likewise, if a boot of DEF would not find the recorded UEFI variables. */
+int colo_images_check_nvram(const struct colo_opts *opts, const struct domxml *def,
+			    struct ferry_error *err);
+
 /*
  * Record the replicated disks of DEF as that guest's. A failure is logged. A guest that is RUNNING
  * still has the disks that were recorded for it, whatever is at their paths now.

@@ -105,6 +105,12 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 	r = colo_images_check_boot(launch->opts, def, launch->deadline, err);
 	if (r < 0)
 		return r;
+	r = colo_images_check_nvram(launch->opts, def, err);
+	if (r < 0)
+		return r;
+	/* If this boot fails before libvirt has created the file, the next must not miss it. */
+	if (access(def->firmware.nvram, F_OK) < 0)
+		def->firmware.nvram[0] = '\0';
 	/* If libvirt chose the UUID, the QEMU of an interrupted start could not be recognized. */
 	if (!def->uuid[0]) {
 		uuid = colo_images_uuid(launch->opts->domain);

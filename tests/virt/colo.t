@@ -131,6 +131,15 @@ check "it has no QEMU" not virsh -q destroy vm1
 rm /srv/vm1_VARS.fd
 accepted "missing UEFI variables" "$uefi"
 accepted "the guest's own UEFI variables" "$uefi"
+step boot
+check "it boots with them" virsh -q destroy vm1
+mv /srv/vm1_VARS.fd /srv/other_VARS.fd
+step boot
+expect_output "but not without" "vm1_VARS.fd, are missing"
+virsh -q destroy vm1 >/dev/null 2>&1
+step receive "$(echo "$uefi" | sed s/vm1_VARS/other_VARS/)"
+expect_output "refused: UEFI variables at a new path" "other_VARS.fd has UEFI variables"
+virsh -q destroy vm1 >/dev/null 2>&1
 
 new_node
 accepted "a missing image"
