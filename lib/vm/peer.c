@@ -64,6 +64,11 @@ int peer_open(const struct vm_opts *opts, const char *node, const char *domain,
 	return get_info(ret_peer, err);
 }
 
+static bool has_no_memory(const struct virt_info *info)
+{
+	return info->state == VIRT_OFF || info->meta.state == RUN_META_RESERVED;
+}
+
 static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 {
 	const struct query *query = arg;
@@ -73,7 +78,7 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 	int r = peer_open(query->opts, query->node, query->domain, &peer, err);
 
 	result->info = peer.info;
-	if (r < 0 || !query->scan || peer.info.state != VIRT_OFF)
+	if (r < 0 || !query->scan || !has_no_memory(&peer.info))
 		return r;
 
 	bounded_exit_after(SCAN_TIMEOUT_S);
@@ -101,10 +106,13 @@ int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 		return r;
 
 	*ret_info = result.info;
-	if (remote && result.scanned)
+	if (remote && result.scanned) {
 		*remote = result.remote;
-	else if (remote && result.info.state == VIRT_OFF)
+	} else if (remote && has_no_memory(&result.info)) {
 		log_warning("%s: cannot search %s for checkpoints: directory access timed out",
 			    domain, node);
+		remote->unsearched = ~0U;
+		snprintf(remote->unsearched_node, sizeof remote->unsearched_node, "%s", node);
+	}
 	return 0;
 }

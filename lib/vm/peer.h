@@ -12,7 +12,8 @@
  * The query runs in a child process, since libvirtd may accept the connection and never answer:
  * -ETIMEDOUT at DEADLINE.
  *
- * If REMOTE is not NULL and the guest is off, also run remote_checkpoint_scan(), for up to 5 s.
+ * If REMOTE is not NULL and the guest is off or reserved, also run remote_checkpoint_scan(). After
+ * 5 s, all of its directories count as unsearched.
  */
 int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 	       struct ferry_deadline deadline, struct virt_info *ret_info,

@@ -67,6 +67,10 @@ void remote_checkpoint_scan(struct virt_conn *conn, const struct vm_opts *opts, 
 		if (r < 0 && r != -ENOENT)
 			log_warning("%s: cannot search %s for checkpoints: %s", domain, node,
 				    err.text);
+		if (r < 0 && r != -ENOENT && !checkpoint_is_unusable(r)) {
+			remote->unsearched |= 1U << i;
+			g_strlcpy(remote->unsearched_node, node, sizeof remote->unsearched_node);
+		}
 		if (r < 0)
 			continue;
 		if (remote->found &&

@@ -20,11 +20,15 @@ struct remote_checkpoint {
 	char node[NAME_SIZE];
 	char dir[STORE_NAME_SIZE];
 	struct manifest manifest; /* without chunks, so there is nothing to free */
+	/* A bit for each of vm_checkpoint_dirs() that a peer could not list, and the last such
+	 * peer. */
+	unsigned int unsearched;
+	char unsearched_node[NAME_SIZE];
 };
 
 /*
  * Search NODE through its libvirt, CONN, and update REMOTE if it has a newer checkpoint. Errors
- * are only logged, so that the start continues. Has no timeout.
+ * are logged, and noted in REMOTE->unsearched. Has no timeout.
  */
 void remote_checkpoint_scan(struct virt_conn *conn, const struct vm_opts *opts, const char *node,
 			    const char *domain, struct remote_checkpoint *remote);

@@ -211,7 +211,7 @@ static int restore_replica(struct vm_ctx *vm, struct candidate *best, const char
 	return r < 0 ? error_set(err, cause.code, -r, "%s", cause.text) : 0;
 }
 
-int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remote,
 			bool *ret_restored, struct resume_policy *policy, struct ferry_error *err)
 {
 	ferry_cleanup(candidate_clear) struct candidate best = { 0 };
@@ -258,4 +258,34 @@ int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *remot
 	error_set(err, cause.code, cause.err, "%s: checkpoint %s in %s cannot be used: %s",
 		  vm->domain, best.manifest.id, best.store_name, cause.text);
 	return r;
+}
+
+/* A boot would make a checkpoint stale that a peer has, but could not list. */
+static int check_peers_searched(const struct vm_ctx *vm, const struct remote_checkpoint *remote,
+				struct ferry_error *err)
+{
+	struct store_name dirs[CHECKPOINT_DIRS];
+	const int n = vm_checkpoint_dirs(vm->opts, dirs, NULL);
+
+	for (int i = 0; i < n; i++) {
+		if (!(remote->unsearched & 1U << i))
+			continue;
+		if (vm->opts->stale_fails || vm_checkpoint_is_expected(vm, dirs[i].dir))
+			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+					 "%s: cannot search %s:%s for its checkpoint; start it "
+					 "there, repair the directory, or stop the cluster on that "
+					 "node",
+					 vm->domain, remote->unsearched_node, dirs[i].dir);
+	}
+	return 0;
+}
+
+int vm_checkpoint_start(struct vm_ctx *vm, const struct remote_checkpoint *remote,
+			bool *ret_restored, struct resume_policy *policy, struct ferry_error *err)
+{
+	int r = restore_best(vm, remote, ret_restored, policy, err);
+
+	if (r < 0 || *ret_restored)
+		return r;
+	return check_peers_searched(vm, remote, err);
 }

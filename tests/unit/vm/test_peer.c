@@ -132,6 +132,7 @@ static void test_checkpoint_scan(void **state)
 			 0);
 	assert_int_equal(info.state, VIRT_OFF); /* the state is still reported */
 	assert_false(remote.found);
+	assert_true(remote.unsearched);
 	directory_hangs = false;
 	assert_int_equal(peer_query(&opts, "node2", "vm1", deadline_in(60000), &info, &remote,
 				    &err),

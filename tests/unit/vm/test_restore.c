@@ -248,6 +248,32 @@ static void test_kept_until_replica_arrives(void **state)
 	assert_int_equal(ck_files(), 2);
 }
 
+/* With on_stale=boot. Returns 1 if the guest was restored, 0 if it would boot, or -errno. */
+static int start_or_boot(unsigned int unsearched)
+{
+	const struct vm_opts opts = { .gate = "r0", .store = ck_dir, .deadline = deadline_never() };
+	struct vm_ctx vm = { .opts = &opts, .domain = DOMAIN, .conf.resource = "r0" };
+	const struct remote_checkpoint remote = { .uuid = UUID_1, .unsearched = unsearched };
+	struct resume_policy policy;
+	bool restored;
+	int r = vm_checkpoint_start(&vm, &remote, &restored, &policy, NULL);
+
+	return r < 0 ? r : restored;
+}
+
+static void test_unsearched_peer(void **state)
+{
+	given_checkpoint(AUTHKEY, NULL);
+	on_disk.saved = true;
+	g_strlcpy(on_disk.checkpoint.store, ck_dir, sizeof on_disk.checkpoint.store);
+	assert_int_equal(start_or_boot(1), 1);
+	ck_empty_directory();
+	assert_int_equal(start_or_boot(1), -EAGAIN);
+	assert_int_equal(start_or_boot(2), 0);
+	on_disk.saved = false;
+	assert_int_equal(start_or_boot(1), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -257,6 +283,7 @@ int main(void)
 		cmocka_unit_test(test_replayed),
 		cmocka_unit_test(test_passing_io_error),
 		cmocka_unit_test(test_kept_until_replica_arrives),
+		cmocka_unit_test(test_unsearched_peer),
 	};
 
 	return cmocka_run_group_tests_name("restore", tests, ck_setup, ck_teardown);
