@@ -198,11 +198,12 @@ static int handle_undecided(const struct owner_store *store, struct owner_guest 
 {
 	const char *source = guest->meta.source;
 	bool original_gone = policy->restored_from && !policy->stale_fails && !owner->saved;
+	int r;
 
 	if (!original_gone) {
 		struct cluster_membership members;
-		int r = cluster_get_membership(store->deadline, &members, err);
 
+		r = cluster_get_membership(store->deadline, &members, err);
 		if (r < 0)
 			return r;
 		original_gone = source[0] && !cluster_has_node(&members, source);
@@ -215,6 +216,9 @@ static int handle_undecided(const struct owner_store *store, struct owner_guest 
 				 guest->ops->discard_command, guest->name, source,
 				 guest->meta.migration);
 
+	r = check_boot_allowed(guest, policy, owner, err);
+	if (r < 0)
+		return r;
 	log_warning("%s: source %s lost the guest without writing a handoff token; booting from "
 		    "the disk",
 		    guest->name, source);
@@ -241,6 +245,13 @@ static int apply_verdict(const struct owner_store *store, struct owner_guest *gu
 			return r;
 		return claim(store, guest, owner->epoch, err);
 	case VERDICT_BOOT_UNCLAIMED:
+		/* The successor may be in a checkpoint, which a Secondary cannot record. */
+		if (policy->stale_fails)
+			return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+					 "on_stale='fail': %s was migrated to %s, and its memory "
+					 "was not found; start it on that node, or set "
+					 "on_stale=boot",
+					 guest->name, owner->token.to);
 		log_warning("%s: the handoff token (migration %.8s to %s) was never claimed, and "
 			    "no node has the successor; booting from the disk",
 			    guest->name, owner->token.migration, owner->token.to);

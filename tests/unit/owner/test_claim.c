@@ -442,6 +442,24 @@ static void test_no_token(void **state)
 	assert_claimed();
 }
 
+static void test_every_boot_obeys_on_stale(void **state)
+{
+	static const struct owner_policy policy = { .stale_fails = true };
+	struct owner_guest guest;
+
+	reset(&single, reserved);
+	sim.record.has_token = true;
+	guest = begin_call(0);
+	assert_int_equal(owner_resume(&sim.store, &guest, &policy, NULL, NULL), -EKEYREJECTED);
+	assert_int_equal(resume(0), 0);
+
+	reset(&single, incoming);
+	sim.record.has_token = false;
+	sim.record.saved = sim.source_left = true;
+	guest = begin_call(0);
+	assert_int_equal(owner_resume(&sim.store, &guest, &policy, NULL, NULL), -EKEYREJECTED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -458,6 +476,7 @@ int main(void)
 		cmocka_unit_test(test_same_epoch_is_not_called_older),
 		cmocka_unit_test(test_migrated_outside_ferry),
 		cmocka_unit_test(test_no_token),
+		cmocka_unit_test(test_every_boot_obeys_on_stale),
 	};
 
 	trace_set_sink(record_event, NULL);
