@@ -32,6 +32,15 @@ const struct store_ops *store_get_ops(const struct store *store)
 	return backends[store->kind];
 }
 
+int store_mask_estale(int r, struct ferry_error *err)
+{
+	if (r != -ESTALE)
+		return r;
+	if (err)
+		err->err = EREMOTEIO;
+	return -EREMOTEIO;
+}
+
 /* Check names that become part of a path, or are compared with one. */
 static int validate_names(const char *domain, const char *id, struct ferry_error *err)
 {
@@ -269,7 +278,8 @@ static int find_best(const struct store *store, const char *domain, struct store
 	if (r < 0)
 		return r;
 	r = store_get_ops(store)->scan(store->path, domain, store_pick_one, &pick, err);
-	return store_pick_end(&pick, r, store->path, domain, ret_manifest, err);
+	r = store_pick_end(&pick, r, store->path, domain, ret_manifest, err);
+	return store_mask_estale(r, err);
 }
 
 int store_find(const struct store *store, const char *domain, const char *id,

@@ -68,3 +68,6 @@ static inline uint64_t store_align(uint64_t bytes)
 {
 	return (bytes + STORE_BLOCK - 1) / STORE_BLOCK * STORE_BLOCK;
 }
+
+/* Returns R, but -EREMOTEIO for NFS's -ESTALE, which callers take for "older than its disk". */
+int store_mask_estale(int r, struct ferry_error *err);

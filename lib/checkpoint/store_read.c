@@ -222,7 +222,7 @@ int store_read(const struct store *store, const struct manifest *manifest,
 		return r;
 	r = ops->open_data(store->path, manifest, &reader.fd, &reader.base, err);
 	if (r < 0)
-		return r;
+		return store_mask_estale(r, err);
 	/* A caller that only verifies wants to know what is on the disk, not in the cache. */
 	if (ops->cache_coherent && write)
 		page_cache_open(&reader.cache, reader.fd, manifest->stored_bytes);
@@ -232,5 +232,5 @@ int store_read(const struct store *store, const struct manifest *manifest,
 	if (!reader.window || !reader.image_hash)
 		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "out of memory reading checkpoint");
 	XXH3_64bits_reset(reader.image_hash);
-	return pipeline_run(&pipeline, err);
+	return store_mask_estale(pipeline_run(&pipeline, err), err);
 }

@@ -239,6 +239,8 @@ int remote_checkpoint_check(const struct vm_ctx *vm, const struct remote_checkpo
 
 bool remote_checkpoint_is_unusable(int r)
 {
+	if (r == -ESTALE) /* from NFS, since a fetch compares no epochs */
+		return false;
 	return checkpoint_is_unusable(r) || r == -ENOSPC || r == -EPERM || r == -EACCES ||
 	       r == -EROFS;
 }

@@ -274,6 +274,14 @@ static void test_unsearched_peer(void **state)
 	assert_int_equal(start_or_boot(1), 0);
 }
 
+static void test_stale_file_handle(void **state)
+{
+	given_checkpoint(AUTHKEY, NULL);
+	read_error = -ESTALE;
+	assert_int_equal(start_or_boot(0), -EREMOTEIO);
+	assert_int_equal(start_or_boot(0), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -284,6 +292,7 @@ int main(void)
 		cmocka_unit_test(test_passing_io_error),
 		cmocka_unit_test(test_kept_until_replica_arrives),
 		cmocka_unit_test(test_unsearched_peer),
+		cmocka_unit_test(test_stale_file_handle),
 	};
 
 	return cmocka_run_group_tests_name("restore", tests, ck_setup, ck_teardown);
