@@ -188,10 +188,12 @@ static int finish_save(struct virt_save *save, struct virt_dom *dom,
 	/* If the domain is gone despite an error, the checkpoint is all that is left: keep it. */
 	if (r == 0 || pid == 0 || !virt_instance_alive(pid, start_time))
 		return 0;
-	/* Likewise if libvirtd is lost: the domain stays paused until the stop kills it. */
-	if (hypervisor_has(HYPERVISOR_HOLD) && virt_get_info(dom, &info, NULL) < 0)
+	/* Likewise if libvirtd is late or lost: the domain stays paused until the stop kills it. */
+	if (hypervisor_has(HYPERVISOR_HOLD) &&
+	    (r == -ETIMEDOUT || virt_get_info(dom, &info, NULL) < 0))
 		return 0;
 
+	/* libvirt reports that the save has failed, so the image may be truncated. */
 	if (store_remove(&writer->store, manifest->domain, manifest->id, &cause) < 0)
 		log_warning("cannot delete checkpoint %s, whose domain is still active: %s",
 			    manifest->id, cause.text);
@@ -234,8 +236,11 @@ static int save_domain(struct virt_dom *dom, const struct guest_ctx *ctx,
 		    manifest->id, (unsigned long long)manifest->image_bytes,
 		    (unsigned long long)manifest->stored_bytes);
 
-	if (opts->committed && virt_save_release(save, NULL) == 0)
-		opts->committed(opts->arg, manifest);
+	if (opts->committed) {
+		r = virt_save_release(save, NULL);
+		if (r == 0 || r == -ETIMEDOUT)
+			opts->committed(opts->arg, manifest);
+	}
 	return finish_save(save, dom, writer, pid, start_time, ctx->deadline, err);
 }
 

@@ -115,12 +115,19 @@ static void test_lost_libvirtd_keeps_checkpoint(void **state)
 	assert_true(stored);
 }
 
+static void test_late_commit_keeps_checkpoint(void **state)
+{
+	assert_int_equal(save_with(-ETIMEDOUT), 0);
+	assert_true(stored);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_slow_exit_keeps_checkpoint),
 		cmocka_unit_test(test_failed_save_deletes_checkpoint),
 		cmocka_unit_test(test_lost_libvirtd_keeps_checkpoint),
+		cmocka_unit_test(test_late_commit_keeps_checkpoint),
 	};
 
 	return cmocka_run_group_tests_name("guest_checkpoint", tests, NULL, NULL);
