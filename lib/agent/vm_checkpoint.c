@@ -11,6 +11,7 @@
 #include "lib/guest/agent.h"
 #include "lib/guest/checkpoint.h"
 #include "lib/guest/guest.h"
+#include "lib/guest/resume_policy_file.h"
 #include "lib/owner/disk.h"
 #include "lib/storage/storage.h"
 #include "lib/util/log.h"
@@ -114,12 +115,14 @@ static void on_committed(void *arg, const struct manifest *manifest)
 }
 
 /* Older checkpoints can never be restored and only waste space. A newer replica is kept. */
-static void expire_older(const struct vm_ctx *vm, const struct store *store, const char *keep_id,
-			 uint64_t epoch)
+static void expire_older(const struct vm_ctx *vm, const struct store *store,
+			 const struct manifest *saved)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
+	struct resume_policy policy;
 
-	if (store_expire(store, vm->domain, vm->info.uuid, epoch, keep_id, NULL, &err) < 0)
+	resume_policy_read(vm->domain, &policy);
+	if (store_supersede(store, saved, policy.id, &err) < 0)
 		log_warning("%s: cannot delete older checkpoints: %s", vm->domain, err.text);
 }
 
@@ -180,7 +183,7 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	replicate_end(job.replication, r == 0, reserve_time(opts, FINISH_SHARE, FINISH_MAX_MS));
 	if (r < 0)
 		return r;
-	expire_older(vm, &store, id, writer.manifest.epoch);
+	expire_older(vm, &store, &writer.manifest);
 	manifest_clear(&writer.manifest);
 	return 0;
 }

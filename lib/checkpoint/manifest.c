@@ -55,9 +55,19 @@ uint32_t manifest_chunk_len(const struct manifest *manifest, size_t i)
 	return (uint32_t)MIN(manifest->image_bytes - offset, manifest->chunk_bytes);
 }
 
+/* An instance that has only arrived by a migration has neither, and may be its leftover. */
+static bool has_owned_disk(const struct manifest *manifest)
+{
+	return manifest->nonce[0] || manifest->claim[0];
+}
+
 bool manifest_newer(const struct manifest *a, const struct manifest *b)
 {
-	return a->epoch > b->epoch || (a->epoch == b->epoch && a->made_ms > b->made_ms);
+	if (a->epoch != b->epoch)
+		return a->epoch > b->epoch;
+	if (has_owned_disk(a) != has_owned_disk(b))
+		return has_owned_disk(a);
+	return a->made_ms > b->made_ms;
 }
 
 bool manifest_preferred(const struct manifest *a, const struct manifest *b, const char *uuid)

@@ -88,7 +88,7 @@ uint64_t manifest_padded(uint32_t stored);
 /* Length of chunk I of the image. */
 uint32_t manifest_chunk_len(const struct manifest *manifest, size_t i);
 
-/* Whether A has a higher epoch than B, or the same epoch and a later creation time. */
+/* Whether A ranks above B: by epoch, then by having a nonce or a claim, then by time. */
 bool manifest_newer(const struct manifest *a, const struct manifest *b);
 
 /* Whether to prefer A to B: a matching UUID (may be NULL or "") wins, then the newer one. */

@@ -439,6 +439,40 @@ int store_expire(const struct store *store, const char *domain, const char *uuid
 	return expire(store, domain, uuid, epoch, keep, removed, err);
 }
 
+struct supersede_ctx {
+	const struct store *store;
+	const struct manifest *saved;
+	const char *origin;
+	struct ferry_error *err;
+};
+
+static int remove_duplicate(void *arg, const char *id, const struct manifest *old,
+			    const struct ferry_error *cause G_GNUC_UNUSED)
+{
+	const struct supersede_ctx *ctx = arg;
+	const struct manifest *saved = ctx->saved;
+
+	if (!old || strcmp(id, saved->id) == 0 || strcmp(old->uuid, saved->uuid) != 0 ||
+	    old->epoch != saved->epoch || strcmp(old->nonce, saved->nonce) != 0)
+		return 0;
+	/* Migrated instances have no nonce to tell them apart, and a claim may be the owner's. */
+	if (strcmp(id, ctx->origin) != 0 && (!old->nonce[0] || old->claim[0]))
+		return 0;
+	return store_remove(ctx->store, saved->domain, id, ctx->err);
+}
+
+int store_supersede(const struct store *store, const struct manifest *saved, const char *origin,
+		    struct ferry_error *err)
+{
+	struct supersede_ctx ctx = { store, saved, origin, err };
+	int r = store_expire(store, saved->domain, saved->uuid, MAX(saved->epoch, 1) - 1, saved->id,
+			     NULL, err);
+
+	if (r < 0)
+		return r;
+	return store_each(store, saved->domain, remove_duplicate, &ctx, err);
+}
+
 static int survey_one(void *arg, const char *id G_GNUC_UNUSED, const struct manifest *manifest,
 		      const struct ferry_error *cause G_GNUC_UNUSED)
 {

@@ -137,6 +137,13 @@ int store_expire(const struct store *store, const char *domain, const char *uuid
 		 const char *keep, size_t *removed, struct ferry_error *err);
 
 /*
+ * Remove what the checkpoint SAVED makes redundant: those of earlier epochs, as store_expire()
+ * does, and those of the same instance. ORIGIN is the id from which that was restored, or "".
+ */
+int store_supersede(const struct store *store, const struct manifest *saved, const char *origin,
+		    struct ferry_error *err);
+
+/*
  * Remove every checkpoint of DOMAIN except KEEP (NULL: all), and data without a manifest that no
  * running process is writing.
  */

@@ -70,14 +70,16 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 	return 0;
 }
 
-/* A checkpoint may replace only a domain that never ran, or that is provably stale. */
+/* A checkpoint may replace only a domain that never ran, or that can never run again. */
 static bool is_replaceable(const struct virt_info *info, const struct owner_record *owner)
 {
+	const enum verdict verdict = verdict_of(&info->meta, info->uuid, owner);
+
 	if (info->state != VIRT_PAUSED_USER)
 		return false;
 	return info->meta.state == RUN_META_RESERVED ||
 	       (info->meta.state == RUN_META_HELD &&
-		verdict_of(&info->meta, info->uuid, owner) == VERDICT_STALE);
+		(verdict == VERDICT_STALE || verdict == VERDICT_UNDECIDED));
 }
 
 /* Replace *DOM with the restored checkpoint or, if the restore fails, with a reserved domain. */

@@ -282,6 +282,37 @@ static void test_stale_file_handle(void **state)
 	assert_int_equal(start_or_boot(0), 1);
 }
 
+/* Save what a migration has left behind, later than the original. ORIGIN was restored first. */
+static void save_leftover(const char *id, const char *origin)
+{
+	const struct store store = ck_directory();
+	struct manifest manifest = ck_manifest(DOMAIN, id, EPOCH);
+	size_t left = IMAGE_BYTES / 2;
+	struct signing_key key;
+	const struct image_source source = { read_memory, &left };
+	const struct image_opts opts = { .mac = &key.chunks };
+	struct store_writer *writer;
+
+	manifest.nonce[0] = '\0';
+	manifest.made_ms++;
+	assert_int_equal(keyring_choose(&manifest, deadline_never(), &key, NULL), 0);
+	assert_int_equal(store_begin(&store, DOMAIN, id, 0, &writer, NULL), 0);
+	assert_int_equal(image_pack(&source, &opts, writer, &manifest, NULL), 0);
+	assert_int_equal(signature_sign(&key, &manifest, NULL), 0);
+	assert_int_equal(store_commit(writer, &manifest, NULL), 0);
+	assert_int_equal(store_supersede(&store, &manifest, origin, NULL), 0);
+	manifest_clear(&manifest);
+}
+
+static void test_original_outlasts_leftover(void **state)
+{
+	given_checkpoint(AUTHKEY, NULL);
+	save_leftover(ID_B, "");
+	save_leftover(ID_C, ID_B);
+	assert_int_equal(ck_files(), 4);
+	assert_start(UUID_1, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -293,6 +324,7 @@ int main(void)
 		cmocka_unit_test(test_kept_until_replica_arrives),
 		cmocka_unit_test(test_unsearched_peer),
 		cmocka_unit_test(test_stale_file_handle),
+		cmocka_unit_test(test_original_outlasts_leftover),
 	};
 
 	return cmocka_run_group_tests_name("restore", tests, ck_setup, ck_teardown);
