@@ -111,9 +111,10 @@ static int read_slots(const struct area *area, struct result *res, struct ferry_
 	return 0;
 }
 
-static int zero_area(const struct area *area, off_t bytes, struct ferry_error *err)
+/* START and END are offsets in the device. */
+static int zero_range(const struct area *area, off_t start, off_t end, struct ferry_error *err)
 {
-	uint64_t range[] = { (uint64_t)area->offset, (uint64_t)bytes };
+	uint64_t range[] = { (uint64_t)start, (uint64_t)(end - start) };
 
 	if (ioctl(area->fd, BLKZEROOUT, range) < 0 || fsync(area->fd) < 0)
 		return record_io_error("clear", -errno, err);
@@ -371,7 +372,40 @@ static bool already_copied(const struct result *dest, const struct result *src)
 					     dest->owner.seq >= src->owner.seq);
 }
 
-/* Returns 0 or -errno. The areas may overlap. */
+static int copy_firmware_slot(const struct area *from, int from_slot, const struct area *to,
+			      int to_slot, void *buf)
+{
+	int r = io_pread_all(from->fd, buf, FIRMWARE_SLOT,
+			     from->offset + FIRMWARE_OFFSET + (off_t)from_slot * FIRMWARE_SLOT);
+
+	if (r < 0)
+		return r;
+	return io_pwrite_all(to->fd, buf, FIRMWARE_SLOT,
+			     to->offset + FIRMWARE_OFFSET + (off_t)to_slot * FIRMWARE_SLOT);
+}
+
+/*
+ * For areas that overlap; SLOTS has the old content, and is overwritten. No step writes over its
+ * own source, so a retry after a crash finds the current state: in an old slot if one is still
+ * valid, or else in the new slot 1, which begins after the end of the old slot 0.
+ */
+static int shift_firmware(const struct area *from, const struct area *to, void *slots)
+{
+	const int current = firmware_current_slot(slots);
+
+	if (current >= 0) {
+		int r = copy_firmware_slot(from, current, from, !current, slots);
+
+		if (r < 0)
+			return r;
+		r = copy_firmware_slot(from, 0, to, 1, slots);
+		if (r < 0)
+			return r;
+	}
+	return copy_firmware_slot(to, 1, to, 0, slots);
+}
+
+/* Returns 0 or -errno. */
 static int copy_firmware(const struct area *from, const struct area *to)
 {
 	ferry_autofree void *slots = aligned_alloc(OWNER_SLOT, FIRMWARE_SLOTS);
@@ -380,26 +414,52 @@ static int copy_firmware(const struct area *from, const struct area *to)
 	if (!slots)
 		return -ENOMEM;
 	r = io_pread_all(from->fd, slots, FIRMWARE_SLOTS, from->offset + FIRMWARE_OFFSET);
-	return r < 0 ? r
-		     : io_pwrite_all(to->fd, slots, FIRMWARE_SLOTS, to->offset + FIRMWARE_OFFSET);
+	if (r < 0)
+		return r;
+	if (to->offset - from->offset < OWNER_AREA)
+		return shift_firmware(from, to, slots);
+	return io_pwrite_all(to->fd, slots, FIRMWARE_SLOTS, to->offset + FIRMWARE_OFFSET);
+}
+
+/* Where the part of the area FROM ends that is erased once its record is in TO. */
+static off_t get_erase_end(const struct area *from, const struct area *to)
+{
+	if (to->offset < from->offset + OWNER_SLOTS)
+		return to->offset + OWNER_SLOT; /* see copy_record() */
+	return MIN(from->offset + OWNER_AREA, to->offset);
+}
+
+static int copy_record(const struct area *from, const struct area *to, struct owner_record owner,
+		       struct ferry_error *err)
+{
+	struct result written;
+
+	owner.seq++;
+	/* If even the slots overlap, go the same way as shift_firmware(), as far as slot 1. */
+	if (to->offset < from->offset + OWNER_SLOTS) {
+		int r = write_slot(from, &owner, &written, err);
+
+		if (r < 0)
+			return r;
+		owner.seq = (owner.seq + 1) | 1;
+	}
+	return write_slot(to, &owner, &written, err);
 }
 
 /* The reservation comes last, because with it an area without a record counts as in use. */
 static int copy_area(const struct area *from, const struct area *to, const struct result *src,
 		     struct ferry_error *err)
 {
-	struct owner_record owner = src->owner;
-	struct result written;
 	int r = copy_firmware(from, to);
 
 	if (r < 0)
 		return record_io_error("relocate", r, err);
-	r = zero_area(to, FIRMWARE_OFFSET, err);
+	r = zero_range(to, MAX(to->offset, from->offset + OWNER_SLOTS),
+		       to->offset + FIRMWARE_OFFSET, err);
 	if (r < 0)
 		return r;
 	if (src->state == OWNER_VALID) {
-		owner.seq++;
-		r = write_slot(to, &owner, &written, err);
+		r = copy_record(from, to, src->owner, err);
 		if (r < 0)
 			return r;
 	}
@@ -466,7 +526,7 @@ static int relocate_child(void *arg, void *reply, struct ferry_error *err)
 	if (req->resource && check_overlap(&old_area, req, true, NULL) < 0)
 		return 0;
 	/* The guest is about to see this part of the disk, which has had the secrets of its TPM. */
-	return zero_area(&old_area, MIN(OWNER_AREA, area.offset - old_area.offset), err);
+	return zero_range(&area, old_area.offset, get_erase_end(&old_area, &area), err);
 }
 
 int owner_disk_relocate(int minor, uint64_t old_offset, struct ferry_deadline deadline,

@@ -48,6 +48,14 @@ static uint64_t slot_seq(const unsigned char *slot)
 	return bytes_get64(slot + AT_SEQ);
 }
 
+int firmware_current_slot(const void *slots)
+{
+	const uint64_t first = slot_seq(slots);
+	const uint64_t second = slot_seq((const unsigned char *)slots + FIRMWARE_SLOT);
+
+	return first == 0 && second == 0 ? -ENOENT : second > first;
+}
+
 static void unpack(const unsigned char *slot, struct firmware_state *state)
 {
 	size_t lengths[FIRMWARE_FILES], total = 0, offset = 0;

@@ -52,3 +52,6 @@ struct firmware_state firmware_decode(const void *slots, const char *uuid);
  */
 int firmware_encode(const struct firmware_state *state, const char *uuid, void *slot,
 		    struct ferry_error *err);
+
+/* The valid slot with the higher seq in FIRMWARE_SLOTS bytes: 0 or 1, or -ENOENT. */
+int firmware_current_slot(const void *slots);

@@ -15,6 +15,8 @@
 #include "lib/gate/device.h"
 #include "lib/gate/firmware.h"
 #include "lib/guest/firmware.h"
+#include "lib/owner/content.h"
+#include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/io.h"
 #include "lib/util/json.h"
@@ -163,6 +165,107 @@ static void test_replicator_starts_without_pending_file(void **state)
 	assert_int_equal(replicators, 1);
 }
 
+#define MINOR 99999
+#define OLD_OFFSET (2 * OWNER_AREA)
+
+static int writes_to_crash; /* counted down in the child that relocates */
+
+/* The C library's headers choose among these names. */
+#define WRAP_OPEN(name) \
+	int __wrap_##name(const char *path, int flags); \
+	int __wrap_##name(const char *path, int flags) \
+	{ \
+		if (strcmp(path, "/dev/drbd" G_STRINGIFY(MINOR)) == 0) \
+			return openat(AT_FDCWD, "grown", O_RDWR | O_CLOEXEC); \
+		return openat(AT_FDCWD, path, flags, 0600); \
+	}
+WRAP_OPEN(open)
+WRAP_OPEN(open64)
+WRAP_OPEN(__open_2)
+WRAP_OPEN(__open64_2)
+
+/* A crash spoils all that was being written. */
+WRAP(int, io_pwrite_all, int fd, const void *buf, size_t len, off_t offset)
+{
+	g_autofree char *junk = NULL;
+
+	if (writes_to_crash == 0 || --writes_to_crash > 0)
+		return __real_io_pwrite_all(fd, buf, len, offset);
+	junk = g_strnfill(len, 'x');
+	__real_io_pwrite_all(fd, junk, len, offset);
+	return -EIO;
+}
+
+/* Only BLKZEROOUT is used. */
+int __wrap_ioctl(int fd, unsigned long request, const uint64_t *range);
+int __wrap___ioctl_time64(int fd, unsigned long request, const uint64_t *range)
+	__attribute__((alias("__wrap_ioctl")));
+
+int __wrap_ioctl(int fd, unsigned long request, const uint64_t *range)
+{
+	g_autofree char *zeros = g_malloc0(range[1]);
+
+	return __real_io_pwrite_all(fd, zeros, range[1], (off_t)range[0]);
+}
+
+WRAP(int, content_probe, const char *path, struct content *ret_content, struct ferry_error *err)
+{
+	*ret_content = (struct content){ 0 };
+	return 0;
+}
+
+/* The record and the firmware state are written SEQ times. Returns the volume's descriptor. */
+static int given_grown_volume(unsigned int seq, off_t growth)
+{
+	g_autofree char *area = g_malloc0(OWNER_AREA);
+	int fd = open("grown", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+	for (unsigned int i = 1; i <= seq; i++) {
+		struct owner_record owner = { .seq = i,
+					      .resource = "r0",
+					      .domain = "vm1",
+					      .uuid = UUID,
+					      .epoch = i,
+					      .node = "node1" };
+		size_t offset;
+
+		snprintf(owner.nonce, sizeof owner.nonce, "%032x", i);
+		assert_int_equal(owner_encode(&owner, area + i % 2 * OWNER_SLOT, &offset, NULL), 0);
+		firmware_encode(&(struct firmware_state){ .seq = i }, UUID,
+				area + FIRMWARE_OFFSET + i % 2 * FIRMWARE_SLOT, NULL);
+	}
+	assert_int_equal(io_pwrite_all(fd, area, OWNER_AREA, OLD_OFFSET), 0);
+	assert_int_equal(ftruncate(fd, OLD_OFFSET + OWNER_AREA + growth), 0);
+	return fd;
+}
+
+static void assert_survives(unsigned int seq, off_t growth, int crash)
+{
+	g_autofree char *area = g_malloc(OWNER_AREA);
+	const int fd = given_grown_volume(seq, growth);
+	struct owner_record owner;
+
+	writes_to_crash = crash;
+	owner_disk_relocate(MINOR, OLD_OFFSET, deadline_never(), NULL);
+	writes_to_crash = 0;
+	assert_int_equal(owner_disk_recover(MINOR, "r0", OLD_OFFSET, deadline_never(), NULL), 0);
+	assert_int_equal(io_pread_all(fd, area, OWNER_AREA, OLD_OFFSET + growth), 0);
+	assert_int_equal(owner_decode(area, &owner, NULL, 0), OWNER_VALID);
+	assert_int_equal(owner.epoch, seq);
+	assert_int_equal(firmware_decode(area + FIRMWARE_OFFSET, UUID).seq, seq);
+	close(fd);
+}
+
+static void test_interrupted_relocation(void **state)
+{
+	static const off_t growth_kib[] = { 1, 4, 6, 8, 16, 504, 520, 1024 };
+
+	for (size_t i = 0; i < G_N_ELEMENTS(growth_kib); i++)
+		for (unsigned int seq = 2; seq <= 3; seq++)
+			for (int crash = 0; crash <= 6; crash++)
+				assert_survives(seq, growth_kib[i] * 1024, crash);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -170,6 +273,7 @@ int main(void)
 		cmocka_unit_test(test_replaced_file_is_kept),
 		cmocka_unit_test(test_each_unsaved_copy_is_kept),
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
+		cmocka_unit_test(test_interrupted_relocation),
 	};
 	char dir[] = "/tmp/ferry-test-firmware.XXXXXX";
 	int failed;
