@@ -480,10 +480,10 @@ static int find_drbd_peer(struct conversion *conv, const xmlNode *cib, const str
 	return refuse(conv, err, "is not on a DRBD resource with exactly two cluster nodes");
 }
 
-static int check_primary(const struct conversion *conv, const struct convert_opts *opts,
-			 struct ferry_error *err)
+static int check_primary(const struct conversion *conv, const struct drbd_conf *conf,
+			 const struct convert_opts *opts, struct ferry_error *err)
 {
-	enum owner_state owner_state;
+	struct gate_set gates = { .count = 0 };
 	struct owner_record owner;
 	struct drbd_state state;
 	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
@@ -494,11 +494,15 @@ static int check_primary(const struct conversion *conv, const struct convert_opt
 		return error_set(err, OCF_ERR_GENERIC, EROFS,
 				 "DRBD resource %s is not Primary here; run this where %s runs",
 				 conv->resource, conv->domain);
-	r = owner_disk_read(state.volumes[0].minor, opts->deadline, &owner_state, &owner, NULL, 0,
-			    err);
-	if (r == 0 && owner_state == OWNER_VALID && (owner.saved || owner.has_token))
+	r = gate_list_configured(conf, gates.devices, &gates.count, err);
+	if (r < 0)
+		return r;
+	r = gate_find_owner(conv->resource, &gates.devices[0], opts->deadline, &owner, err);
+	if (r <= 0)
+		return r;
+	if (owner.saved || owner.has_token)
 		return refuse(conv, err, "has a checkpoint, or is being migrated; start it first");
-	return r;
+	return 0;
 }
 
 static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf *conf,
@@ -528,9 +532,9 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	    read_resource(conv, xmlDocGetRootElement(cib), err) < 0 ||
 	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0 ||
 	    find_drbd_peer(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
-	    check_primary(conv, opts, err) < 0 || subject_load(&guest, conv->domain, err) < 0 ||
-	    check_state(conv, &guest, err) < 0 || list_disks(conv, &guest, err) < 0 ||
-	    get_gate_sizes(conv, &conf, bytes, err) < 0)
+	    check_primary(conv, &conf, opts, err) < 0 ||
+	    subject_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
+	    list_disks(conv, &guest, err) < 0 || get_gate_sizes(conv, &conf, bytes, err) < 0)
 		return -EINVAL;
 	return convert_plan_images(conv, bytes, opts, err);
 }

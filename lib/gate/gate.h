@@ -6,6 +6,7 @@
 
 #include "lib/drbd/conf.h"
 #include "lib/gate/device.h"
+#include "lib/owner/record.h"
 
 struct gate_set {
 	struct gate_device devices[DRBD_MAX_VOLUMES];
@@ -65,6 +66,14 @@ void gate_note_size(const char *resource, const struct gate_device *gate, uint64
 
 /* Whether GATE, of volume 0, has had a smaller size since gate_recover_owner(). */
 bool gate_was_smaller(const char *resource, const struct gate_device *gate);
+
+/*
+ * On the Primary: read the owner record behind GATE, of volume 0, even if it has yet to be
+ * relocated. Writes nothing. Returns 1, 0 if there is none, or -errno.
+ */
+int gate_find_owner(const char *resource, const struct gate_device *gate,
+		    struct ferry_deadline deadline, struct owner_record *ret_owner,
+		    struct ferry_error *err);
 
 /* Before GATE, of volume 0, is opened: relocate an owner record that is at one of those sizes. */
 int gate_recover_owner(const char *resource, const struct gate_device *gate,

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
@@ -86,6 +87,34 @@ bool gate_was_smaller(const char *resource, const struct gate_device *gate)
 	ferry_autofree char *sizes = NULL;
 
 	return read_sizes(resource, &sizes, NULL) == 0 && size_below(sizes, gate->sectors) > 0;
+}
+
+int gate_find_owner(const char *resource, const struct gate_device *gate,
+		    struct ferry_deadline deadline, struct owner_record *ret_owner,
+		    struct ferry_error *err)
+{
+	g_autofree char *device = g_strdup_printf("/dev/drbd%u", gate->minor);
+	g_autofree char *noted = NULL, *sizes = NULL;
+	struct gate_info info;
+	int r = read_sizes(resource, &noted, err);
+
+	if (r < 0)
+		return r;
+	r = gate_get_info(gate, &info, err);
+	if (r < 0)
+		return r;
+	sizes = g_strdup_printf("%" PRIu64 "\n%s", info.sectors, noted ? noted : "");
+	for (uint64_t size = gate->sectors; size > 0; size = size_below(sizes, size)) {
+		enum owner_state state;
+
+		r = owner_disk_peek(device, size * 512 + OWNER_AREA, deadline, &state, ret_owner,
+				    err);
+		if (r < 0)
+			return r;
+		if (state == OWNER_VALID && strcmp(ret_owner->resource, resource) == 0)
+			return 1;
+	}
+	return 0;
 }
 
 int gate_recover_owner(const char *resource, const struct gate_device *gate,

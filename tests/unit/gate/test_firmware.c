@@ -14,6 +14,7 @@
 
 #include "lib/gate/device.h"
 #include "lib/gate/firmware.h"
+#include "lib/gate/gate.h"
 #include "lib/guest/firmware.h"
 #include "lib/owner/content.h"
 #include "lib/owner/disk.h"
@@ -266,6 +267,24 @@ static void test_interrupted_relocation(void **state)
 				assert_survives(seq, growth_kib[i] * 1024, crash);
 }
 
+/* The sizes that the gate has had. */
+WRAP(int, statefile_read, const struct statefile *file, const char *key, char **ret_text,
+     size_t *ret_len, struct ferry_error *err)
+{
+	*ret_text = g_strdup_printf("%d\n", OLD_OFFSET / 512);
+	return 0;
+}
+
+static void test_record_is_found_before_relocation(void **state)
+{
+	const struct gate_device gate = { .minor = MINOR, .sectors = 2 * OLD_OFFSET / 512 };
+	struct owner_record owner;
+
+	close(given_grown_volume(2, OLD_OFFSET));
+	assert_int_equal(gate_find_owner("r0", &gate, deadline_never(), &owner, NULL), 1);
+	assert_int_equal(owner.epoch, 2);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -274,6 +293,7 @@ int main(void)
 		cmocka_unit_test(test_each_unsaved_copy_is_kept),
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
 		cmocka_unit_test(test_interrupted_relocation),
+		cmocka_unit_test(test_record_is_found_before_relocation),
 	};
 	char dir[] = "/tmp/ferry-test-firmware.XXXXXX";
 	int failed;
