@@ -237,8 +237,8 @@ static int restore_best(struct vm_ctx *vm, const struct remote_checkpoint *remot
 	r = restore_unless_stale(vm, &best, remote->uuid, &cause);
 	if (r == -EBADMSG && vm->opts->checkpoint_peers)
 		r = restore_replica(vm, &best, remote->uuid, &cause);
-	if (r == 0 || r == -ESTALE) {
-		/* Have it deleted once the guest runs. */
+	if (r == 0 || (r == -ESTALE && !configured.is_volume)) {
+		/* Have it deleted once the guest runs, unless POLICY must name the volume. */
 		g_strlcpy(policy->store, best.store_name, sizeof policy->store);
 		memcpy(policy->id, best.manifest.id, sizeof policy->id);
 	}
