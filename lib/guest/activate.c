@@ -57,7 +57,7 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 	if (r == -ENOENT)
 		return r;
 	/* The mere chance of an unrecorded checkpoint does not keep the guest down. */
-	if (r < 0 && !owner->saved && !ctx->policy.stale_fails &&
+	if (r < 0 && !owner->saved && !owner->held && !ctx->policy.stale_fails &&
 	    store_is_dead(ret_store, domain, ctx->deadline))
 		return -ENOENT;
 	if (r < 0)

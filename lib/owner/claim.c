@@ -499,6 +499,7 @@ int owner_seal(const struct owner_store *store, const struct owner_guest *guest,
 		return r;
 
 	memcpy(owner.nonce, meta.claim, sizeof owner.nonce);
+	owner.held = true;
 	owner.saved = false;
 	r = store->backend->write(store, &owner, err);
 	if (r < 0)

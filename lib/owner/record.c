@@ -133,6 +133,7 @@ static int parse_payload(struct json_object *obj, struct owner_record *owner,
 	owner->has_token = json_object_object_get_ex(obj, "certificate", &member);
 	if (owner->has_token && parse_token(member, &owner->token, err) < 0)
 		return -EINVAL;
+	owner->held = json_get_bool(obj, "held");
 	owner->saved = json_object_object_get_ex(obj, "checkpoint", &member);
 	if (owner->saved && parse_checkpoint(member, &owner->checkpoint, err) < 0)
 		return -EINVAL;
@@ -267,6 +268,7 @@ static struct json_object *build_payload(const struct owner_record *owner)
 	    json_add(obj, "nonce", json_object_new_string(owner->nonce)) &&
 	    json_add(obj, "node", json_object_new_string(owner->node)) &&
 	    (!owner->has_token || add_token(obj, &owner->token)) &&
+	    (!owner->held || json_add(obj, "held", json_object_new_boolean(true))) &&
 	    (!owner->saved || add_checkpoint(obj, &owner->checkpoint)) &&
 	    (!owner->has_sidecar || json_add(obj, "beside", json_object_new_boolean(true))))
 		return obj;

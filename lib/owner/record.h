@@ -66,6 +66,7 @@ struct owner_record {
 	char node[NAME_SIZE]; /* that wrote the record */
 	bool has_token;
 	struct handoff_token token;
+	bool held; /* the guest has not run since it was held, and may be in any checkpoint */
 	bool saved; /* CHECKPOINT is valid */
 	struct owner_checkpoint checkpoint;
 	bool has_sidecar; /* see reconcile.h; JSON: "beside" */

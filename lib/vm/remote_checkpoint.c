@@ -15,6 +15,7 @@
 #include "lib/checkpoint/store_dir.h"
 #include "lib/cluster/cluster.h"
 #include "lib/drbd/drbd.h"
+#include "lib/gate/gate.h"
 #include "lib/guest/checkpoint.h"
 #include "lib/guest/compat.h"
 #include "lib/owner/disk.h"
@@ -157,6 +158,16 @@ static int peek_owner(const struct vm_ctx *vm, enum owner_state *ret_state,
 	return owner_disk_peek(disk, bytes, vm->opts->deadline, ret_state, ret_owner, err);
 }
 
+/* Then the owner record may still be at the former end of the device. */
+static bool has_grown(const struct vm_ctx *vm)
+{
+	struct gate_set gates = { .count = 0 };
+
+	return vm->opts->gate &&
+	       (gate_list_configured(&vm->conf, gates.devices, &gates.count, NULL) < 0 ||
+		gate_was_smaller(vm->conf.resource, &gates.devices[0]));
+}
+
 bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir)
 {
 	static const struct run_meta none = { .state = RUN_META_NONE };
@@ -172,8 +183,11 @@ bool vm_checkpoint_is_expected(const struct vm_ctx *vm, const char *dir)
 			return true;
 		found = state == OWNER_VALID;
 	}
-	return found &&
-	       (owner.has_token || (owner.saved && strcmp(owner.checkpoint.store, dir) == 0));
+	if (!found)
+		return has_grown(vm);
+	if (owner.saved && !owner.has_token)
+		return strcmp(owner.checkpoint.store, dir) == 0;
+	return owner.has_token || owner.held;
 }
 
 /*

@@ -343,6 +343,7 @@ static void test_parted_replica(void **state)
 	parted = sim.record;
 	assert_int_equal(seal(0), 0);
 	assert_true(may_resume(&sim.meta));
+	assert_true(sim.record.held);
 
 	sim.record = parted;
 	assert_int_equal(seal(0), 0);
