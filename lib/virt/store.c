@@ -171,9 +171,9 @@ static int manifest_sink(void *arg, const void *buf, size_t len, struct ferry_er
 	return 0;
 }
 
-/* Offer volume NAME to PICK if it is a manifest of DOMAIN. */
-static void consider_volume(struct virt_store *store, const char *name, const char *domain,
-			    struct store_pick *pick)
+/* Offer volume NAME to PICK if it is a manifest of DOMAIN. One that fails may be the newest. */
+static int consider_volume(struct virt_store *store, const char *name, const char *domain,
+			   struct store_pick *pick, struct ferry_error *err)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	char file_domain[NAME_SIZE], id[NONCE_SIZE];
@@ -185,14 +185,19 @@ static void consider_volume(struct virt_store *store, const char *name, const ch
 	if (!store_dir_parse(name, file_domain, id, &suffix) ||
 	    strcmp(suffix, STORE_SUFFIX_MANIFEST) != 0 || strcmp(file_domain, domain) != 0 ||
 	    (pick->id && strcmp(pick->id, id) != 0))
-		return;
+		return 0;
 	r = download(store, name, manifest_sink, &text, &cause);
+	if (r == -EIO) {
+		free(text.buf);
+		return error_set(err, cause.code, EIO, "%s", cause.text);
+	}
 	if (r == 0)
 		r = store_dir_manifest(store->dir, domain, id, text.buf ? text.buf : "", text.len,
 				       manifest_from_json, &manifest, &cause);
 	store_pick_one(pick, id, r == 0 ? &manifest : NULL, &cause);
 	manifest_clear(&manifest);
 	free(text.buf);
+	return 0;
 }
 
 static int find_manifest(struct virt_store *store, const char *domain, struct store_pick pick,
@@ -206,8 +211,8 @@ static int find_manifest(struct virt_store *store, const char *domain, struct st
 	for (int i = 0; i < n; i++) {
 		const char *name = store->api->virStorageVolGetName(vols[i]);
 
-		if (name)
-			consider_volume(store, name, domain, &pick);
+		if (name && r == 0)
+			r = consider_volume(store, name, domain, &pick, err);
 		store->api->virStorageVolFree(vols[i]);
 	}
 	free(vols);
