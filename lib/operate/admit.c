@@ -10,10 +10,14 @@
 #include "lib/owner/cib.h"
 #include "lib/storage/storage.h"
 #include "lib/util/ocf.h"
+#include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/virt/virt.h"
 
 #define REVOKE_TIMEOUT_MS 60000
+
+/* The administrator holds this lock to vouch for a start that the cluster cannot judge. */
+static const struct statefile manual_lock = { STATEFILE_LOCK, ".manual", domain_name_valid };
 
 static int refuse_migration(const char *guest, struct ferry_error *err)
 {
@@ -36,11 +40,38 @@ static bool is_revert(const struct view *view, const struct guest_state *state, 
 	       qemu_log_reverting(domain);
 }
 
+static int check_without_pacemaker(const char *domain, struct ferry_error *err)
+{
+	G_GNUC_UNUSED ferry_autoclose int lock = -1;
+
+	if (statefile_is_locked(&manual_lock, domain, LOCK_SH))
+		return 0;
+	/* This creates the directory, which flock(1) does not. */
+	lock = statefile_lock(&manual_lock, domain, LOCK_SH, deadline_in(0), NULL);
+	return error_set(err, OCF_ERR_PERM, EPERM,
+			 "%s is a guest of the cluster, and may be running on another node; start "
+			 "Pacemaker, which does not answer here; or, if no other node runs it or "
+			 "can start it, use: flock '%s/%s%s' virsh ...",
+			 domain, manual_lock.dir, domain, manual_lock.suffix);
+}
+
+/* Even if it is unmanaged: its next start may overwrite this node's disks with the other's. */
+static int refuse_colo(const char *domain, struct ferry_error *err)
+{
+	return error_set(err, OCF_ERR_PERM, EPERM,
+			 "%s is a COLO guest of the cluster, and must not be started or restored "
+			 "with libvirt's tools; start its resource with crm, or see ferry-host(7)",
+			 domain);
+}
+
 static int check_guest(const struct view *view, const struct managed_guest *guest,
 		       const struct domxml *def, bool incoming, struct ferry_error *err)
 {
 	state_auto struct guest_state state = { 0 };
 
+	/* A gate is open on one node at most. Nothing else keeps a second QEMU off the disks. */
+	if (!view->mon)
+		return guest->gate[0] ? 0 : check_without_pacemaker(def->name, err);
 	state_get(view, guest, &state);
 	if (state.unmanaged)
 		return 0;
@@ -115,9 +146,11 @@ int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline 
 	r = view_load(&view, def->name, VIEW_NO_REPORTS | VIEW_BY_NAME, deadline, NULL);
 	if (r == 0)
 		guest = view.guests->pdata[0];
+	if (guest && guest->kind == GUEST_COLO)
+		return refuse_colo(def->name, err);
 	if (guest && guest->kind != GUEST_VM)
 		return 0;
-	r = guest && view.mon ? check_guest(&view, guest, def, incoming, err) : 0;
+	r = guest ? check_guest(&view, guest, def, incoming, err) : 0;
 	/* For an incoming domain, libvirt calls the hook again as it starts QEMU. */
 	if (r < 0 || incoming || !view.configuration)
 		return r;

@@ -228,17 +228,25 @@ check "an unmanaged guest is booted and ended by hand" boot_by_hand
 agent start "$@"
 expect_output "its old memory is stale" "older than the disk"
 
+domain_xml twin >"$tmp/twin.xml"
+add_resource twin colo "<instance_attributes id='twin-params'>
+	<nvpair id='twin-config' name='config' value='$tmp/twin.xml'/></instance_attributes>"
+check "a COLO guest is refused, even if it is unmanaged" refused create "$tmp/twin.xml"
+
 save_hooked
 until_true 30 grep -q "stamp-$(domain_uuid hooked)" /var/lib/pacemaker/cib/cib.xml
 # shellcheck disable=SC2046 # several IDs
 kill -KILL $(pgrep ^pacemaker)
+boot_by_hand >"$tmp/output" 2>&1
+expect_output "without Pacemaker, a start is refused" "flock '/run/ferry/lock/hooked.manual'"
+vouch() { flock /run/ferry/lock/hooked.manual virsh start hooked; }
 mv "$tmp/disk.ferry-stamp" "$tmp/stamp"
-virsh start hooked >"$tmp/output" 2>&1
+vouch >"$tmp/output" 2>&1
 expect_output "it is not booted if no record can be written" "cannot mark its checkpoints"
 check "unless the hook is bypassed" flock /run/ferry/lock/hooked.start virsh start hooked
 virsh -q destroy hooked >/dev/null
 cp "$tmp/stamp" "$tmp/disk.ferry-stamp"
-check "with a sidecar file, it is booted without the CIB" boot_by_hand
+check "with a sidecar file, it is booted without the CIB" vouch
 check "and that file has advanced" not cmp "$tmp/stamp" "$tmp/disk.ferry-stamp"
 
 tap_end
