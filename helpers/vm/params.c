@@ -63,7 +63,7 @@ const struct param vm_param_table[] = {
 	{
 		.name = "config",
 		PARAM_STRING(vm.config, param_path),
-		.verbs = DOMAIN_VERBS,
+		.verbs = DOMAIN_VERBS | V_WATCH,
 		.shortdesc = "Domain XML file",
 		.longdesc = "Absolute path of the domain XML, which must be the same on every node "
 			    "that may run the guest. Either config or domain is required. config "

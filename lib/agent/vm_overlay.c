@@ -12,15 +12,20 @@
 
 #include "lib/agent/vm_xml.h"
 #include "lib/util/detach.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
+#include "lib/util/xml.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/migration_file.h"
 
 #define SEPARATOR ", " /* of the files in a note, which is NODE:FILES */
 #define SOURCE_MAX (sizeof((struct domstatus_disk *)NULL)->source - 1)
+
+#define POOL_DIR "/etc/libvirt/storage"
 
 #define WATCH_SHARE 8 /* of the action's time, at most */
 #define CIB_TIMEOUT_MS 5000
@@ -51,36 +56,81 @@ static char **get_files(const char *note)
 	return g_strsplit(colon ? colon + 1 : note, SEPARATOR, 0);
 }
 
+/* The caller frees the result, which is NULL if the path is unknown. */
+static char *get_path(const struct domxml_disk *disk)
+{
+	g_autofree char *pool = g_strdup_printf(POOL_DIR "/%s.xml", disk->pool), *xml = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+	char dir[PATH_MAX];
+	size_t len;
+
+	if (!disk->pool[0])
+		return disk->protocol[0] ? NULL : g_strdup(disk->source);
+	if (io_read_file(pool, DOMXML_MAX, &xml, &len) < 0 ||
+	    xml_read_doc(xml, len, DOMXML_MAX, pool, &doc, NULL) < 0 ||
+	    xml_text(xml_xpath_node(xmlDocGetRootElement(doc), "target/path"), dir, sizeof dir,
+		     NULL) < 0)
+		return NULL;
+	return g_build_filename(dir, disk->source, NULL);
+}
+
+static bool has_source(const struct domxml_disk *disk, const char *source)
+{
+	g_autofree char *path = NULL;
+	struct stat a, b;
+
+	if (strncmp(disk->source, source, SOURCE_MAX) == 0)
+		return true;
+	path = get_path(disk);
+	return path && stat(path, &a) == 0 && stat(source, &b) == 0 && a.st_dev == b.st_dev &&
+	       a.st_ino == b.st_ino;
+}
+
 static bool has_disk(const struct domxml *def, const char *source)
 {
 	for (unsigned int i = 0; def && i < def->ndisks; i++)
-		if (strncmp(def->disks[i].source, source, SOURCE_MAX) == 0)
+		if (!def->disks[i].readonly && has_source(&def->disks[i], source))
 			return true;
 	return false;
 }
 
-/* Whether DISK lies on top of DRBD, or of the image that DEF has in its place. */
-static bool is_overlay(const struct domxml *def, const struct domstatus *status,
-		       const struct domstatus_disk *disk)
+/* What a boot from DEF would use instead of DISK. NULL if it is the same, or was hot-plugged. */
+static const struct domxml_disk *find_substitute(const struct domxml *def,
+						 const struct domstatus_disk *disk)
 {
-	if (disk->transient)
-		return false;
-	if (disk->overlay)
-		return true;
-	for (unsigned int i = 0; def && i < def->ndisks; i++)
-		if (strcmp(def->disks[i].target, disk->target) == 0)
-			return domstatus_uses(status, def->disks[i].source) &&
-			       !has_disk(def, disk->source);
-	return false;
+	for (unsigned int i = 0; def && i < def->ndisks; i++) {
+		const struct domxml_disk *other = &def->disks[i];
+
+		if (strcmp(other->target, disk->target) != 0 || other->readonly ||
+		    strcmp(other->device, "floppy") == 0)
+			continue;
+		return has_source(other, disk->source) || has_disk(def, disk->source) ? NULL
+										      : other;
+	}
+	return NULL;
+}
+
+static bool was_started_with(pid_t qemu, const struct domxml_disk *disk)
+{
+	g_autofree char *file = g_strdup_printf("/proc/%d/cmdline", (int)qemu), *args = NULL;
+	g_autofree char *path = get_path(disk);
+	g_autofree char *quoted = g_strdup_printf("\"%s\"", path ? path : disk->source);
+	size_t len;
+
+	return io_read_file(file, DOMXML_MAX, &args, &len) == 0 &&
+	       memmem(args, len, quoted, strlen(quoted));
 }
 
 /* The watcher */
 
 struct watcher {
 	const struct vm_opts *opts;
-	struct domxml *def;
+	struct domxml *def; /* as it was at first, and may still be on other nodes */
 	int (*redirect)(struct ferry_error *err);
 	struct stat file; /* the status file, as it was last read */
+	struct domstatus status; /* its content */
+	GSList *pivots; /* the sources from or to which a disk has changed */
+	bool inherited; /* those include the note of an earlier watcher */
 	char *note; /* "" without an overlay; NULL while that is unknown */
 	bool pending; /* the CIB may differ from the note */
 	struct ferry_deadline retry;
@@ -89,24 +139,92 @@ struct watcher {
 static void watcher_clear(struct watcher *watcher)
 {
 	free(watcher->def);
+	g_slist_free_full(watcher->pivots, g_free);
 	g_free(watcher->note);
 }
 
-static void take_status(struct watcher *watcher, const struct domstatus *status)
+static bool is_pivot(const struct watcher *watcher, const char *source)
 {
-	g_auto(GStrv) known = get_files(watcher->note ? watcher->note : "");
+	for (const GSList *pivot = watcher->pivots; pivot; pivot = pivot->next)
+		if (strcmp(pivot->data, source) == 0)
+			return true;
+	return false;
+}
+
+static void add_pivot(struct watcher *watcher, const char *source)
+{
+	if (!is_pivot(watcher, source))
+		watcher->pivots = g_slist_prepend(watcher->pivots, g_strdup(source));
+}
+
+/* A disk that only differs from the XML is no pivot: that may have been edited for the next boot.
+ */
+static void find_pivot(struct watcher *watcher, const struct domstatus *status,
+		       const struct domstatus_disk *disk)
+{
+	const struct domxml_disk *configured = find_substitute(watcher->def, disk);
+	const struct domstatus *last = &watcher->status;
+
+	if (disk->overlay || (configured && domstatus_uses(status, configured->source)))
+		add_pivot(watcher, disk->source);
+	/* A conversion's journal says which copy is the latest, and it may return to the former. */
+	if (statefile_exists(&vm_conversion_journal, watcher->opts->domain))
+		return;
+	if (!last->pid && configured && was_started_with(status->pid, configured))
+		add_pivot(watcher, disk->source);
+	for (unsigned int i = 0; i < last->ndisks; i++) {
+		if (strcmp(last->disks[i].target, disk->target) != 0 ||
+		    strcmp(last->disks[i].source, disk->source) == 0)
+			continue;
+		add_pivot(watcher, last->disks[i].source);
+		add_pivot(watcher, disk->source);
+	}
+}
+
+/* The XML as it is now, or NULL. The caller frees it. */
+static struct domxml *read_def(const struct vm_opts *opts)
+{
+	g_autofree char *defined =
+		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, opts->domain);
+	g_autofree char *xml = NULL;
+
+	io_read_file(opts->config ? opts->config : defined, DOMXML_MAX, &xml, NULL);
+	return parse(xml);
+}
+
+static bool needs_note(struct watcher *watcher, const struct domstatus_disk *disk)
+{
+	g_autofree struct domxml *current = NULL;
+	const struct domxml_disk *configured;
+
+	if (disk->transient || !is_pivot(watcher, disk->source))
+		return false;
+	if (!watcher->def)
+		watcher->def = read_def(watcher->opts);
+	if (disk->overlay || !watcher->def || find_substitute(watcher->def, disk))
+		return true;
+	/* The XML may have followed the disk to an image that it has left again. */
+	current = read_def(watcher->opts);
+	configured = find_substitute(current, disk);
+	for (const GSList *pivot = watcher->pivots; configured && pivot; pivot = pivot->next)
+		if (has_source(configured, pivot->data))
+			return true;
+	return false;
+}
+
+static void update_note(struct watcher *watcher)
+{
+	const struct domstatus *status = &watcher->status;
 	g_autoptr(GString) note = g_string_new(NULL);
 
-	for (unsigned int i = 0; i < status->noff_drbd; i++) {
-		/* After a blockpull it has no backing chain, but still the latest writes. */
-		if (!is_overlay(watcher->def, status, &status->off_drbd[i]) &&
-		    !g_strv_contains((const char *const *)known, status->off_drbd[i].source))
+	for (unsigned int i = 0; i < status->ndisks; i++) {
+		if (!needs_note(watcher, &status->disks[i]))
 			continue;
 		if (note->len == 0)
 			g_string_printf(note, "%s:", watcher->opts->node);
 		else
 			g_string_append(note, SEPARATOR);
-		g_string_append(note, status->off_drbd[i].source);
+		g_string_append(note, status->disks[i].source);
 	}
 	/* A domain that is arriving or waiting need not be the guest that a note is about. */
 	if (status->state == VIRT_PAUSED_MIGRATING ||
@@ -129,13 +247,30 @@ static bool observe(struct watcher *watcher)
 
 	if (stat(path, &st) < 0)
 		return false;
-	if (st.st_ino == watcher->file.st_ino &&
-	    st.st_mtim.tv_nsec == watcher->file.st_mtim.tv_nsec)
-		return true;
-	if (virt_status_read(watcher->opts->domain, &status) == 0) {
+	if ((st.st_ino != watcher->file.st_ino ||
+	     st.st_mtim.tv_nsec != watcher->file.st_mtim.tv_nsec) &&
+	    virt_status_read(watcher->opts->domain, &status) == 0) {
+		for (unsigned int i = 0; i < status.ndisks; i++)
+			find_pivot(watcher, &status, &status.disks[i]);
 		watcher->file = st;
-		take_status(watcher, &status);
+		watcher->status = status;
 	}
+	update_note(watcher);
+	return true;
+}
+
+/* After a migration, only the note tells of a pivot. So it is never replaced unread. */
+static bool inherit(struct watcher *watcher, struct ferry_deadline deadline)
+{
+	g_autofree char *note = NULL;
+	g_auto(GStrv) files = NULL;
+
+	if (cluster_get_overlay_note(watcher->opts->instance, deadline, &note, NULL) < 0)
+		return false;
+	files = get_files(note ? note : "");
+	for (char **file = files; *file; file++)
+		add_pivot(watcher, *file);
+	update_note(watcher);
 	return true;
 }
 
@@ -146,7 +281,10 @@ static void publish(struct watcher *watcher, struct ferry_deadline deadline)
 
 	if (!watcher->pending)
 		return;
-	if (!watcher->note[0])
+	watcher->inherited = watcher->inherited || inherit(watcher, deadline);
+	if (!watcher->inherited)
+		log_info("%s: cannot read the note of its overlays", rsc);
+	else if (!watcher->note[0])
 		watcher->pending = cluster_delete_overlay_note(rsc, deadline, NULL) < 0;
 	else if (cluster_set_overlay_note(rsc, watcher->note, false, deadline, &err) == 0)
 		watcher->pending = false;
@@ -213,7 +351,8 @@ static int start_watcher(const struct vm_opts *opts, const char *xml, struct fer
 	static const char program[] = FERRY_SBINDIR "/ferry-vm";
 	const char *const argv[] = { program,	     "watch",	 "--instance",
 				     opts->instance, "--domain", opts->domain,
-				     "--node",	     opts->node, NULL };
+				     "--node",	     opts->node, opts->config ? "--config" : NULL,
+				     opts->config,   NULL };
 	ferry_cleanup(run_result_clear) struct run_result result = { .out = NULL };
 	int r = run_with_input(argv, xml ? xml : "", opts->deadline, &result, err);
 
@@ -265,8 +404,8 @@ int vm_overlay_check_note(const struct domxml *def, const char *note, struct fer
 	for (char **file = files; *file; file++)
 		if (!has_disk(def, *file))
 			return error_set(err, OCF_ERR_GENERIC, EXDEV,
-					 "its latest writes are in the overlay %s; see \"External "
-					 "snapshots\" in doc/howto/backup.md",
+					 "its latest writes are in the image or overlay %s; see "
+					 "\"External snapshots\" in doc/howto/backup.md",
 					 note);
 	return 0;
 }

@@ -2,6 +2,7 @@
 /*
  * After an external snapshot, a guest's latest writes are in an overlay that its XML does not name.
  * A boot from the disk below would change that disk, and the two could never be merged.
+ * Any other image to which a block job has pivoted counts as an overlay too.
  *
  * libvirt's status file names the overlay, but disappears with QEMU. So a watcher process follows
  * that file, and keeps a note in the CIB for as long as there is an overlay (cluster.h). A note

@@ -8,9 +8,8 @@
 #include "lib/convert/lvm.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/migration_file.h"
 
-static const struct statefile journal_file = { STATEFILE_LIB "/convert", ".json",
-					       domain_name_valid };
 static const struct statefile lock_file = { STATEFILE_LOCK, ".convert", domain_name_valid };
 
 static bool is_any(const char *text)
@@ -157,13 +156,13 @@ int journal_lock(const char *domain, struct ferry_error *err)
 int journal_read(const char *domain, struct conversion *conv, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = NULL;
-	int r = statefile_read_json(&journal_file, domain, &obj, err);
+	int r = statefile_read_json(&vm_conversion_journal, domain, &obj, err);
 
 	if (r < 0)
 		return r;
 	r = conversion_from_json(obj, conv, err);
 	if (r < 0)
-		statefile_error_context(&journal_file, domain, err);
+		statefile_error_context(&vm_conversion_journal, domain, err);
 	return r;
 }
 
@@ -197,10 +196,10 @@ int journal_write(const struct conversion *conv, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = conversion_to_json(conv);
 
-	return statefile_write_json(&journal_file, conv->domain, obj, err);
+	return statefile_write_json(&vm_conversion_journal, conv->domain, obj, err);
 }
 
 int journal_delete(const struct conversion *conv, struct ferry_error *err)
 {
-	return statefile_remove(&journal_file, conv->domain, err);
+	return statefile_remove(&vm_conversion_journal, conv->domain, err);
 }

@@ -92,15 +92,21 @@ static void parse_disk(const xmlNode *disk, struct domstatus *status)
 	struct domstatus_disk entry = { .transient = xml_child(disk, "transient") != NULL };
 	const xmlNode *layer = disk;
 	char path[PATH_MAX];
+	bool on_drbd;
 
 	record_sources(disk, status);
-	if (!get_source(disk, path) || record_gate(path, status) || domstatus_is_drbd(path))
+	if (!get_source(disk, path))
 		return;
+	on_drbd = record_gate(path, status) || domstatus_is_drbd(path);
 	snprintf(entry.source, sizeof entry.source, "%.*s", (int)sizeof entry.source - 1, path);
 	xml_attr(xml_child(disk, "target"), "dev", entry.target, sizeof entry.target, NULL);
-	while ((layer = xml_child(layer, "backingStore")) && get_source(layer, path))
+	while (!on_drbd && (layer = xml_child(layer, "backingStore")) && get_source(layer, path))
 		entry.overlay |= record_gate(path, status) || domstatus_is_drbd(path);
-	if (!xml_child(disk, "readonly") && status->noff_drbd < DOMSTATUS_DISKS)
+	if (xml_child(disk, "readonly"))
+		return;
+	if (status->ndisks < DOMSTATUS_DISKS)
+		status->disks[status->ndisks++] = entry;
+	if (!on_drbd && status->noff_drbd < DOMSTATUS_DISKS)
 		status->off_drbd[status->noff_drbd++] = entry;
 }
 

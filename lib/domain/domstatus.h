@@ -20,7 +20,7 @@
 
 #define DOMSTATUS_DISKS 64
 
-/* A writable disk whose active layer is neither a gate nor a DRBD device. */
+/* A writable disk. */
 struct domstatus_disk {
 	char target[32]; /* vda */
 	char source[160]; /* may be truncated */
@@ -45,7 +45,9 @@ struct domstatus {
 	struct domxml_firmware firmware;
 	unsigned int nsources;
 	uint64_t sources[4 * DOMSTATUS_DISKS]; /* hashes, for domstatus_uses() */
-	unsigned int noff_drbd;
+	unsigned int ndisks;
+	struct domstatus_disk disks[DOMSTATUS_DISKS];
+	unsigned int noff_drbd; /* those whose active layer is neither a gate nor a DRBD device */
 	struct domstatus_disk off_drbd[DOMSTATUS_DISKS];
 };
 

@@ -50,3 +50,6 @@ int migration_request_cancel(const char *domain, struct ferry_error *err);
 int migration_check_cancel(const char *domain, struct ferry_error *err);
 
 #define MIGRATION_CANCELLED "cancelled by the administrator"
+
+/* Exists while ferry convert moves a domain's disks. Only lib/convert knows its content. */
+extern const struct statefile vm_conversion_journal;

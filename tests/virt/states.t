@@ -144,6 +144,33 @@ sed -i "s,<source file='$tmp/disk',<driver type='qcow2'/><source file='$tmp/kept
 agent stop config="$xml" stop_mode=destroy
 returns "an overlay that the XML names: start" 0 start config="$xml"
 check "and its note is deleted" until_true 10 not noted .. kept
+virsh blockcommit vm1 vda --active --pivot >/dev/null
+check "a pivot away from that overlay is noted" until_true 10 noted eq disk
+copy() { virsh blockcopy vm1 vda "$tmp/$1" --pivot >/dev/null; }
+end_watcher() { pkill -x overlay-watcher && until_true 10 not pgrep -r R,S -x overlay-watcher; }
+start_fresh
+snapshot named >/dev/null
+sed -i "s,$tmp/disk,$tmp/named," "$xml"
+virsh blockcommit vm1 vda --active --pivot >/dev/null
+check "also if the XML has changed since the boot" until_true 10 noted eq disk
+start_fresh
+end_watcher >/dev/null
+copy copied
+agent monitor config="$xml"
+check "a copy is noted, even if no watcher saw the pivot" until_true 10 noted eq copied
+end_watcher >/dev/null
+virsh -q "save vm1 $tmp/saved; restore $tmp/saved" >/dev/null
+agent monitor config="$xml"
+end_watcher >/dev/null
+check "the note outlasts QEMU and its watcher, as in a migration" noted eq copied
+ln -s copied "$tmp/link"
+sed -i "s,$tmp/disk,$tmp/link," "$xml"
+agent stop config="$xml" stop_mode=destroy
+returns "the XML names the copy by a link: start" 0 start config="$xml"
+end_watcher >/dev/null
+sed -i "s,$tmp/link,$tmp/disk," "$xml"
+agent stop config="$xml" stop_mode=destroy
+returns "an XML that was edited for the next boot: start" 0 start config="$xml"
 agent stop config="$xml" stop_mode=destroy
 check "a stop leaves no watcher" not pgrep -r R,S -x overlay-watcher
 
