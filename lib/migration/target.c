@@ -33,7 +33,11 @@ static int destroy_instance(struct migration_worker *worker, const char *id,
 
 	if (r < 0 || peer.info.state == VIRT_OFF || strcmp(peer.info.meta.migration, id) != 0)
 		return r;
-	return virt_destroy(peer.dom, err);
+	/* ID may be "", as it is in an instance that has been resumed meanwhile. */
+	if (peer.info.meta.state != RUN_META_HELD && peer.info.meta.state != RUN_META_RESERVED)
+		return 0;
+	r = peer_check_leftover(&worker->vm, worker->target, &peer.info, err);
+	return r < 0 ? r : virt_destroy(peer.dom, err);
 }
 
 /* An instance that an uncommitted migration has left on the target would block this one. */
@@ -53,8 +57,9 @@ static int check_target(struct migration_worker *worker, struct ferry_error *err
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "cannot migrate: '%s' is already on %s, %s", worker->vm.domain,
 				 worker->target, virt_state_name(target_info.state));
-	if (worker->vm.opts->dry_run)
-		return 0;
+	r = peer_check_leftover(&worker->vm, worker->target, &target_info, err);
+	if (r < 0 || worker->vm.opts->dry_run)
+		return r;
 	/* This node is Primary and runs the owner, so that instance can never get a token. */
 	trace_event("leftover-discarded", "%s on %s, migration %.8s", worker->vm.domain,
 		    worker->target, target_info.meta.migration);

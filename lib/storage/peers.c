@@ -39,6 +39,14 @@ static bool has_run(enum virt_state state)
 	       state == VIRT_SHUTTING_DOWN || state == VIRT_PAUSED_JOB || state == VIRT_PMSUSPENDED;
 }
 
+/* Only a complete instance can be paused by its user, whether before the migration or after it. */
+static bool has_arrived(const struct virt_info *info)
+{
+	return has_run(info->state) ||
+	       (info->state == VIRT_PAUSED_USER &&
+		domstate_from_api(info->raw_state, info->raw_reason) == VIRT_PAUSED_USER);
+}
+
 /* Returns 0 if the guest is inactive on NODE, -EBUSY if it is active, -EAGAIN without a reply. */
 static int check_peer(struct vm_ctx *vm, const char *node, struct ferry_deadline deadline,
 		      struct remote_checkpoint *remote, struct ferry_error *err)
@@ -97,23 +105,21 @@ int peers_check_inactive(struct vm_ctx *vm, struct ferry_deadline deadline,
 	return 0;
 }
 
-/* With WILL_RESUME, the source's memory is to run again, so the disk must not have changed. */
-static int destroy_on_target(struct vm_ctx *vm, const char *target, bool will_resume,
-			     struct ferry_error *err)
+static int destroy_on_target(struct vm_ctx *vm, const char *target, struct ferry_error *err)
 {
 	ferry_cleanup(peer_close) struct peer peer;
 	int r = peer_open(vm->opts, target, vm->domain, &peer, err);
 
 	if (r < 0)
 		return r;
-	if (will_resume && (has_run(peer.info.state) || peer.info.state == VIRT_CRASHED ||
-			    peer.info.state == VIRT_PAUSED_BROKEN))
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "%s: left paused, because it has run on %s, where it is %s; on "
-				 "%s, run: virsh destroy '%s'",
-				 vm->domain, target, virt_state_name(peer.info.state),
-				 vm->opts->node, vm->domain);
 	if (peer.info.state != VIRT_OFF) {
+		r = peer_check_leftover(vm, target, &peer.info, err);
+		if (r < 0)
+			return r;
+		if (has_run(peer.info.state))
+			log_error("%s: ran on the source and on %s at the same time; destroying it "
+				  "on the target; check its disk",
+				  vm->domain, target);
 		r = virt_destroy(peer.dom, err);
 		if (r < 0)
 			return r;
@@ -141,13 +147,18 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 				 "%s; the source instance is gone, and the guest's state on %s is "
 				 "unknown (%s)",
 				 failure, target, cause.text);
-	if (!has_run(target_info.state))
+	if (target_info.state == VIRT_OFF || target_info.state == VIRT_CRASHED)
 		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "%s; the source instance is gone, and on %s the guest is %s: its "
 				 "memory is lost; crm resource refresh %s boots it from its disk",
 				 failure, target, virt_state_name(target_info.state),
 				 opts->instance ? opts->instance : domain);
-	log_warning("%s: running on %s, although the migration reported a failure: %s", domain,
+	if (!has_arrived(&target_info))
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "%s; the source instance is gone, and on %s the guest is %s; see "
+				 "ferry status",
+				 failure, target, virt_state_name(target_info.state));
+	log_warning("%s: arrived on %s, although the migration reported a failure: %s", domain,
 		    target, failure);
 	return 0;
 }
@@ -165,52 +176,78 @@ static void invalidate_other_instances(struct vm_ctx *vm)
 			    vm->domain, cause.text);
 }
 
+/* Another domain of the same name is not the guest, which is then VIRT_OFF. */
+static int query_target(struct vm_ctx *vm, const char *target, struct virt_info *ret_info,
+			struct ferry_error *err)
+{
+	int r = peer_query(vm->opts, target, vm->domain, query_deadline(vm->opts->deadline),
+			   ret_info, NULL, err);
+
+	if (r < 0)
+		return r;
+	if (strcmp(ret_info->uuid, vm->info.uuid) != 0)
+		ret_info->state = VIRT_OFF;
+	trace_event("state-queried", "%s on the source: %s; on %s: %s", vm->domain,
+		    virt_state_name(vm->info.state), target, virt_state_name(ret_info->state));
+	return 0;
+}
+
+/* The target may have changed the disk, whatever its state is now. The source never runs again. */
+static int roll_forward(struct vm_ctx *vm, const char *target, bool *ret_migrated,
+			struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_info info;
+	const int r = query_target(vm, target, &info, &cause);
+
+	*ret_migrated = r == 0 && has_arrived(&info);
+	if (*ret_migrated)
+		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+	return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+			 "%s: left paused, because it may have run on %s (now: %s); do not resume "
+			 "it; on %s, run: virsh destroy '%s'; ferry recover '%s'",
+			 vm->domain, target, r < 0 ? cause.text : virt_state_name(info.state),
+			 vm->opts->node, vm->domain, vm->domain);
+}
+
+static int roll_back(struct vm_ctx *vm, const char *target, bool resume, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	struct virt_info info;
+
+	if (query_target(vm, target, &info, &cause) < 0) {
+		log_warning("%s: continues on the source; an instance may be left on %s: %s",
+			    vm->domain, target, cause.text);
+		invalidate_other_instances(vm);
+	} else if (info.state != VIRT_OFF) {
+		const int r = destroy_on_target(vm, target, err);
+
+		if (r < 0)
+			return r;
+	}
+	return resume ? virt_resume(vm->dom, err) : 0;
+}
+
 int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *record,
 			    bool user_paused, bool *ret_migrated, struct ferry_error *err)
 {
-	const char *target = record->target;
-	struct ferry_error cause = FERRY_ERROR_INIT;
-	struct virt_info target_info;
-	/* That is how a restarted libvirtd reports a Xen domain that was suspended to be sent. */
-	const bool suspended =
-		vm->info.state == VIRT_PMSUSPENDED && !hypervisor_has(HYPERVISOR_HOLD);
-	const bool switching_over = suspended || vm->info.state == VIRT_PAUSED_MIGRATING ||
-				    (vm->info.state == VIRT_PAUSED_USER && !user_paused);
+	const enum virt_state state = vm->info.state;
+	const bool paused = state == VIRT_PAUSED_MIGRATING || state == VIRT_PAUSED_USER;
+	/* Only a claim may resume a guest that was being relayed. */
+	const bool stays_paused = (state == VIRT_PAUSED_USER && user_paused) ||
+				  vm->info.meta.state == RUN_META_HELD ||
+				  vm->info.meta.state == RUN_META_RESERVED;
 	int r = vm_undo_suspend(vm, err);
 
 	*ret_migrated = false;
 	if (r < 0)
 		return r;
-	r = peer_query(vm->opts, target, vm->domain, query_deadline(vm->opts->deadline),
-		       &target_info, NULL, &cause);
-	if (r < 0 && !switching_over) {
-		log_warning("%s: still running on the source; an instance may be left on %s: %s",
-			    vm->domain, target, cause.text);
-		invalidate_other_instances(vm);
-		return 0;
-	}
+	/* A restarted libvirtd may report a domain that was stopped to be sent in those states. */
+	if (paused || state == VIRT_PMSUSPENDED || state == VIRT_UNKNOWN)
+		r = virt_was_sent(vm->dom, &vm->info, err);
 	if (r < 0)
-		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-				 "%s: left paused, because its state on %s is unknown (%s); if it "
-				 "is not running there, use: virsh %s '%s'",
-				 vm->domain, target, cause.text,
-				 suspended ? "dompmwakeup" : "resume", vm->domain);
-	trace_event("state-queried", "%s on the source: %s; on %s: %s", vm->domain,
-		    virt_state_name(vm->info.state), target, virt_state_name(target_info.state));
-	if (has_run(target_info.state) && switching_over) {
-		*ret_migrated = true;
-		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
-	}
-	if (has_run(target_info.state))
-		log_error("%s: ran on the source and on %s at the same time; destroying it on the "
-			  "target; check its disk",
-			  vm->domain, target);
-	if (target_info.state != VIRT_OFF) {
-		r = destroy_on_target(vm, target, switching_over, err);
-		if (r < 0)
-			return r;
-	}
-	if (suspended)
-		return virt_wake_up(vm->dom, err);
-	return switching_over ? virt_resume(vm->dom, err) : 0;
+		return r;
+	if (r > 0)
+		return roll_forward(vm, record->target, ret_migrated, err);
+	return roll_back(vm, record->target, paused && !stays_paused, err);
 }

@@ -12,6 +12,7 @@
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/qemu_priv.h"
+#include "lib/virt/virt.h"
 #include "lib/virt/xen_priv.h"
 
 static const struct hypervisor_driver *const drivers[] = { &qemu_driver, &xen_driver };
@@ -191,4 +192,12 @@ enum virt_state virt_query_hypervisor(struct virt_dom *dom)
 bool virt_has_never_run(struct virt_dom *dom)
 {
 	return hypervisor_get()->has_never_run && hypervisor_get()->has_never_run(dom);
+}
+
+int virt_was_sent(struct virt_dom *dom, const struct virt_info *info, struct ferry_error *err)
+{
+	if (hypervisor_get()->was_sent)
+		return hypervisor_get()->was_sent(dom, err);
+	/* Xen cannot send a domain that its user has paused. */
+	return domstate_from_api(info->raw_state, info->raw_reason) != VIRT_PAUSED_USER;
 }

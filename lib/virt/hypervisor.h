@@ -107,6 +107,7 @@ struct hypervisor_driver {
 	bool (*log_started)(const char *domain, const struct domlog_position *since);
 	int (*activate_blocks)(struct virt_dom *dom, struct ferry_error *err);
 	bool (*has_never_run)(struct virt_dom *dom);
+	int (*was_sent)(struct virt_dom *dom, struct ferry_error *err);
 };
 
 /*
@@ -204,3 +205,9 @@ enum virt_state virt_query_hypervisor(struct virt_dom *dom);
 
 /* Whether the domain was created paused, and has not been resumed since. False when in doubt. */
 bool virt_has_never_run(struct virt_dom *dom);
+
+/*
+ * For the source of a failed migration, which is not running: 1 if it may have sent all of its
+ * memory, and has not run since; 0 if not; or -errno.
+ */
+int virt_was_sent(struct virt_dom *dom, const struct virt_info *info, struct ferry_error *err);

@@ -291,4 +291,5 @@ const struct hypervisor_driver qemu_driver = {
 	.activate_blocks = qmp_activate_blocks,
 	.query_state = qmp_query_state,
 	.has_never_run = qmp_is_prelaunch,
+	.was_sent = qmp_was_sent,
 };

@@ -19,4 +19,5 @@ int qmp_execute(struct virt_dom *dom, const char *command, struct json_object *a
 
 int qmp_activate_blocks(struct virt_dom *dom, struct ferry_error *err);
 enum virt_state qmp_query_state(struct virt_dom *dom);
+int qmp_was_sent(struct virt_dom *dom, struct ferry_error *err);
 bool qmp_is_prelaunch(struct virt_dom *dom);

@@ -9,6 +9,7 @@
  * Source: QEMU's QMP reference, "block-export-add".
  */
 #include <errno.h>
+#include <glib.h>
 #include <json-c/json.h>
 #include <stdlib.h>
 #include <string.h>
@@ -140,6 +141,26 @@ bool qmp_is_prelaunch(struct virt_dom *dom)
 
 	return qmp_execute(dom, "query-status", NULL, &reply, NULL) == 0 &&
 	       strcmp(json_get_string(reply, "status"), "prelaunch") == 0;
+}
+
+int qmp_was_sent(struct virt_dom *dom, struct ferry_error *err)
+{
+	json_auto json_object *run = NULL;
+	json_auto json_object *migration = NULL;
+	const char *status;
+	int r = qmp_execute(dom, "query-status", NULL, &run, err);
+
+	if (r < 0)
+		return r;
+	status = json_get_string(run, "status");
+	if (strcmp(status, "postmigrate") != 0 && strcmp(status, "finish-migrate") != 0)
+		return 0;
+	/* A failure in the last iteration leaves that state too. libvirt then runs no target. */
+	r = qmp_execute(dom, "query-migrate", NULL, &migration, err);
+	if (r < 0)
+		return r;
+	status = json_get_string(migration, "status");
+	return strcmp(status, "failed") != 0 && !g_str_has_prefix(status, "cancel");
 }
 
 /* These are the devices' counters, so what a migration has copied is not among them. */

@@ -2,11 +2,13 @@
 /* Querying libvirt on another node. */
 #include "lib/vm/peer.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
+#include "lib/util/ocf.h"
 #include "lib/vm/endpoint.h"
 
 /* The checkpoint directory may be on a file server that hangs. */
@@ -114,5 +116,21 @@ int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 		remote->unsearched = ~0U;
 		snprintf(remote->unsearched_node, sizeof remote->unsearched_node, "%s", node);
 	}
+	return 0;
+}
+
+int peer_check_leftover(const struct vm_ctx *vm, const char *node, const struct virt_info *theirs,
+			struct ferry_error *err)
+{
+	if (strcmp(theirs->uuid, vm->info.uuid) != 0)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: %s has another domain of that name, with the UUID %s; stop "
+				 "and rename that",
+				 vm->domain, node, theirs->uuid);
+	if (theirs->meta.epoch > vm->info.meta.epoch)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s: the instance on %s has a later epoch than this one; end one "
+				 "of them with virsh destroy",
+				 vm->domain, node);
 	return 0;
 }

@@ -33,3 +33,7 @@ int peer_open(const struct vm_opts *opts, const char *node, const char *domain,
 	      struct peer *ret_peer, struct ferry_error *err);
 
 void peer_close(struct peer *peer);
+
+/* -EBUSY unless THEIRS, which is active on NODE, is VM's guest, and of no later epoch. */
+int peer_check_leftover(const struct vm_ctx *vm, const char *node, const struct virt_info *theirs,
+			struct ferry_error *err);

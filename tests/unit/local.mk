@@ -177,7 +177,7 @@ tests_unit_storage_test_handoff_interrupted_LDFLAGS = $(call wrap, \
 	gate_check_space gate_open virt_find_instance takeover_exclude takeover_cancel \
 	handoff_file_begin handoff_file_done drbd_watch_poll drbd_secondary)
 tests_unit_storage_test_peers_LDFLAGS = $(call wrap, drbd_conf_load \
-	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy \
+	peer_query peer_open peer_close virt_destroy virt_resume guest_destroy virt_was_sent \
 	vm_ctx_load_shared_owner guest_reclaim virt_state_name cluster_get_membership)
 tests_unit_storage_test_takeover_LDFLAGS = $(call wrap, \
 	statefile_read_json statefile_write_json statefile_remove statefile_lock \
@@ -191,7 +191,7 @@ UNIT_TESTS += \
 	tests/unit/migration/test_target \
 	tests/unit/migration/test_worker
 tests_unit_migration_test_target_LDFLAGS = $(call wrap, \
-	peer_query cluster_get_membership virt_find_instance)
+	peer_query peer_open virt_destroy cluster_get_membership virt_find_instance)
 tests_unit_migration_test_worker_LDFLAGS = $(call wrap, \
 	owner_disk_update gate_list_configured drbd_get_state drbd_watch_poll \
 	drbd_watch_close detach_succeed detach_exit_after handoff_release \

@@ -15,6 +15,7 @@
 
 static bool target_answers;
 static enum virt_state target_state;
+static bool destroyed;
 
 WRAP(int, peer_query, const struct vm_opts *opts, const char *node, const char *domain,
      struct ferry_deadline deadline, struct virt_info *ret_info, struct remote_checkpoint *remote,
@@ -33,6 +34,21 @@ WRAP(int, cluster_get_membership, struct ferry_deadline deadline,
 
 WRAP(pid_t, virt_find_instance, const char *name, const char *uuid)
 {
+	return 0;
+}
+
+WRAP(int, peer_open, const struct vm_opts *opts, const char *node, const char *domain,
+     struct peer *ret_peer, struct ferry_error *err)
+{
+	*ret_peer = (struct peer){ .info = { .state = target_state,
+					     .uuid = "a",
+					     .meta = { .state = RUN_META_HELD, .epoch = 2 } } };
+	return 0;
+}
+
+WRAP(int, virt_destroy, struct virt_dom *dom, struct ferry_error *err)
+{
+	destroyed = true;
 	return 0;
 }
 
@@ -65,12 +81,35 @@ static void test_target_holds_the_guest(void **state)
 	assert_false(has_died(true, VIRT_PAUSED_USER));
 }
 
+static bool destroys(char uuid, uint64_t epoch)
+{
+	const struct vm_opts opts = { .deadline = deadline_in(60000) };
+	struct migration_worker worker = { .vm.opts = &opts,
+					   .vm.info = { .uuid = { uuid }, .meta.epoch = epoch },
+					   .target = "node2" };
+
+	target_answers = true;
+	target_state = VIRT_PAUSED_USER;
+	destroyed = false;
+	migration_destroy_target(&worker, "", NULL);
+	return destroyed;
+}
+
+static void test_only_leftovers_are_destroyed(void **state)
+{
+	(void)state;
+	assert_true(destroys('a', 2));
+	assert_false(destroys('a', 1));
+	assert_false(destroys('b', 2));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_target_has_left),
 		cmocka_unit_test(test_target_has_rebooted),
 		cmocka_unit_test(test_target_holds_the_guest),
+		cmocka_unit_test(test_only_leftovers_are_destroyed),
 	};
 
 	return cmocka_run_group_tests_name("migration target", tests, NULL, NULL);

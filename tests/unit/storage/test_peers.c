@@ -15,12 +15,15 @@
 #include "lib/storage/storage_priv.h"
 #include "lib/util/ocf.h"
 #include "lib/vm/peer.h"
+#include "tests/unit/wrap.h"
 
 #define SILENT (-1)
 
 static const struct migration_record to_node2 = { .target = "node2" };
 static int peer_state; /* enum virt_state of the guest on every other node, or SILENT */
 static enum run_meta_state peer_meta;
+static struct virt_info peer_info; /* the rest of what they report */
+static bool sent;
 static char queried[100];
 static bool resumed, source_destroyed, target_destroyed;
 static bool reclaimed; /* the source claimed a new epoch */
@@ -48,9 +51,16 @@ int __wrap_peer_query(const struct vm_opts *o, const char *node, const char *dom
 	strcat(strcat(queried, " "), node);
 	if (peer_state == SILENT)
 		return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT, "simulated");
-	*ret_info =
-		(struct virt_info){ .state = (enum virt_state)peer_state, .meta.state = peer_meta };
+	*ret_info = peer_info;
+	ret_info->state = (enum virt_state)peer_state;
+	ret_info->meta.state = peer_meta;
 	return 0;
+}
+
+WRAP(int, virt_was_sent, struct virt_dom *dom, const struct virt_info *info,
+     struct ferry_error *err)
+{
+	return sent;
 }
 
 int __wrap_drbd_conf_load(const char *resource, struct ferry_deadline deadline,
@@ -145,6 +155,8 @@ static void reset(void)
 	queried[0] = '\0';
 	resumed = source_destroyed = target_destroyed = reclaimed = false;
 	peer_meta = RUN_META_NONE;
+	peer_info = (struct virt_info){ .raw_state = 3, .raw_reason = 1 }; /* paused (user) */
+	sent = false;
 }
 
 static int start(const char *peers, const char *node, struct ferry_error *err)
@@ -238,7 +250,7 @@ static void test_confirm_migration(void **state)
 		bool resume_result =
 			peer_state == VIRT_RUNNING || peer_state == VIRT_PAUSED_IOERROR ||
 			peer_state == VIRT_SHUTTING_DOWN || peer_state == VIRT_PAUSED_JOB ||
-			peer_state == VIRT_PMSUSPENDED;
+			peer_state == VIRT_PMSUSPENDED || peer_state == VIRT_PAUSED_USER;
 
 		reset();
 		assert_int_equal(peers_confirm_migration(&o, "vm1", "node2", "simulated", NULL),
@@ -278,6 +290,12 @@ static void test_recover_migration(void **state)
 		{ VIRT_PAUSED_MIGRATING, false, SILENT, REFUSE },
 		{ VIRT_PAUSED_MIGRATING, false, VIRT_CRASHED, REFUSE },
 		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_BROKEN, REFUSE },
+		{ VIRT_PAUSED_USER, false, VIRT_OFF, REFUSE },
+		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_MIGRATING, REFUSE },
+		{ VIRT_PAUSED_USER, false, VIRT_PAUSED_USER, MIGRATED },
+		{ VIRT_PAUSED_USER, true, VIRT_RUNNING, MIGRATED },
+		{ VIRT_UNKNOWN, false, VIRT_RUNNING, MIGRATED },
+		{ VIRT_PAUSED_USER, false, SILENT, RESUME },
 	};
 
 	(void)state;
@@ -288,6 +306,8 @@ static void test_recover_migration(void **state)
 
 		reset();
 		peer_state = t[i].peer_state;
+		/* These are the outcomes once all memory was sent. */
+		sent = t[i].what == MIGRATED || t[i].what == REFUSE;
 		assert_int_equal(peers_recover_migration(&v, &to_node2, t[i].user_paused, &gone,
 							 NULL),
 				 t[i].what == REFUSE ? -EAGAIN : 0);
@@ -297,6 +317,27 @@ static void test_recover_migration(void **state)
 		assert_int_equal(target_destroyed,
 				 t[i].what == DESTROY_TARGET || t[i].what == BOTH);
 	}
+}
+
+static void test_not_a_leftover(void **state)
+{
+	struct vm_opts o = { .node = "node1", .deadline = deadline_never() };
+	struct vm_ctx v = { .opts = &o,
+			    .domain = "vm1",
+			    .info.state = VIRT_PAUSED_USER,
+			    .info.meta.state = RUN_META_HELD };
+	bool gone;
+
+	(void)state;
+	reset();
+	peer_state = VIRT_RUNNING;
+	peer_info.meta.epoch = 1;
+	assert_int_equal(peers_recover_migration(&v, &to_node2, false, &gone, NULL), -EBUSY);
+	strcpy(peer_info.uuid, "other");
+	assert_int_equal(peers_recover_migration(&v, &to_node2, false, &gone, NULL), 0);
+	sent = true;
+	assert_int_equal(peers_recover_migration(&v, &to_node2, false, &gone, NULL), -EAGAIN);
+	assert_false(target_destroyed || source_destroyed || resumed);
 }
 
 /* A silent target may have an instance, whose checkpoint must not pass for the latest. */
@@ -346,6 +387,7 @@ int main(void)
 		cmocka_unit_test(test_gated),
 		cmocka_unit_test(test_confirm_migration),
 		cmocka_unit_test(test_recover_migration),
+		cmocka_unit_test(test_not_a_leftover),
 		cmocka_unit_test(test_leftover_instance),
 		cmocka_unit_test(test_no_cib_claim_with_volume_store),
 	};
