@@ -72,6 +72,6 @@ enter_maintenance() {
 		wait_until "maintenance mode" 60 dc_is_idle || return 1
 	for node in $DATA_NODES; do
 		wait_until "the last action on $node to end" 120 \
-			on "$node" '! pgrep -x "ferry-(vm|gate|drbd)"'
+			on "$node" '! pgrep -ax "ferry-(vm|gate|drbd)" | grep -v " replicate "'
 	done
 }
