@@ -9,6 +9,8 @@
 #include "lib/convert/steps.h"
 #include "lib/drbd/drbd.h"
 
+#define NOT_VERBATIM "has a setting, such as <encryption> or <slices>, that a gate would drop"
+
 static inline bool is_active(const struct subject *guest)
 {
 	return guest->info.state != VIRT_OFF;

@@ -81,6 +81,9 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 
 		if (disk->readonly || !disk->source[0])
 			continue;
+		if (!disk->verbatim && strcmp(disk->format, "raw") == 0)
+			return error_set(err, OCF_ERR_CONFIGURED, EXDEV, "disk %s " NOT_VERBATIM,
+					 disk->target);
 		if (volume < 0 || strcmp(disk->format, "raw") != 0 || !name_valid(disk->target) ||
 		    conv->ndisks == DRBD_MAX_VOLUMES)
 			return error_set(err, OCF_ERR_CONFIGURED, EXDEV,

@@ -100,6 +100,8 @@ static int plan_disk(struct conversion *conv, struct convert_disk *disk,
 				      : "is no raw logical volume; stop the guest, and copy it to "
 					"one",
 			      err);
+	if (!def->verbatim)
+		return refuse(conv, disk, NOT_VERBATIM "; leave out --in-place", err);
 	if (!conv->was_running && volume.attributes[5] == 'o')
 		return refuse(conv, disk, "is in use outside libvirt; stop whatever has it open",
 			      err);
@@ -192,6 +194,8 @@ static int check_on_volumes(const struct conversion *conv, const char *xml, stru
 		const struct convert_disk *disk = &conv->disks[i];
 		const struct domxml_disk *live = definition_find_disk(def, disk->target);
 
+		if (live && !live->verbatim && strcmp(live->source, disk->source) == 0)
+			return refuse(conv, disk, NOT_VERBATIM "; undo that change", err);
 		if (live && strcmp(live->source, disk->source) != 0 &&
 		    strcmp(live->source, disk->dest) != 0)
 			return error_set(err, OCF_ERR_GENERIC, ESTALE,

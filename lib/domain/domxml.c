@@ -71,6 +71,10 @@ static void parse_disk_flags(const xmlNode *node, struct domxml_disk *disk)
 	xml_string(xml_xpath_node(node, "mirror/source/@dev | mirror/source/@file"),
 		   disk->mirror_dest, sizeof disk->mirror_dest, NULL);
 	disk->encrypted = xml_xpath_node(node, "encryption | source[1]/encryption");
+	/* What is not known to be harmless counts like <slices>. */
+	disk->verbatim =
+		!xml_xpath_node(node, "encryption | driver[@type != 'raw'] | "
+				      "source/*[not(self::seclabel or self::privateData)]");
 	/* An empty <backingStore/> terminates the chain. */
 	disk->backing = xml_xpath_node(node, "backingStore[source or format]");
 	disk->geometry = geometry && xmlHasProp(geometry, (const xmlChar *)"cyls") &&

@@ -248,4 +248,15 @@ echo mine >/etc/ferry/vm7.xml
 step convert-write-xml '{ "domain": "vm7", "xml": "<domain/>" }'
 is "a file that has taken the path of the XML is kept" "$(cat /etc/ferry/vm7.xml.unused)" mine
 
+config=$tmp/vm8.xml
+truncate -s 1M "$tmp/sliced"
+domain_xml vm8 "<disk><source file='$tmp/sliced'><slices>
+	<slice type='storage' offset='512' size='4096'/></slices></source>
+	<target dev='vda'/></disk>" >"$config"
+virsh -q create "$config" >/dev/null
+adopt vm8
+expect_output "an adoption does not drop a slice" "<slices>"
+step volumes "$(journal vm8 ".disks[0].source = \"$tmp/sliced\"")" OUTPUT="$volume"
+expect_output "nor does a conversion in place" "<slices>"
+
 tap_end
