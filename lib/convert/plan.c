@@ -454,6 +454,12 @@ static int read_resource(struct conversion *conv, const xmlNode *cib, struct fer
 
 	if (r < 0)
 		return r;
+	/* For a stopped guest, nothing else shows that DRBD lacks its latest data. */
+	for (unsigned int i = 0; i < removal.constraints->len; i++)
+		if (g_str_has_prefix(removal.constraints->pdata[i], OVERLAY_BAN_PREFIX))
+			return refuse(conv, err,
+				      "has an overlay that is not merged; first see "
+				      "\"External snapshots\" in doc/howto/backup.md");
 	xpath = g_strdup_printf("resources/primitive[@id='%s']", conv->instance);
 	vm = xml_xpath_node(cib, xpath);
 	g_strlcpy(conv->resource, cib_nvpair(vm, "instance_attributes", "gate"), NAME_SIZE);

@@ -259,4 +259,10 @@ expect_output "an adoption does not drop a slice" "<slices>"
 step volumes "$(journal vm8 ".disks[0].source = \"$tmp/sliced\"")" OUTPUT="$volume"
 expect_output "nor does a conversion in place" "<slices>"
 
+crm_attribute -n maintenance-mode -v true
+cibadmin -C -o resources -X '<primitive id="vm1" class="ocf" provider="ferry" type="vm"/>'
+cibadmin -C -o constraints -X '<rsc_location id="ferry-overlay-vm1" rsc="vm1" node="x" score="0"/>'
+step plan-plain "$(journal vm1 '.instance = "vm1"')"
+expect_output "--to-plain heeds the note of an overlay" "not merged"
+
 tap_end

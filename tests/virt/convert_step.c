@@ -174,6 +174,8 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 		return r;
 	if (g_str_equal(step, "volumes"))
 		return volumes_convert(&conv, &guest, &opts, err);
+	if (g_str_equal(step, "plan-plain"))
+		return convert_plan_plain(&conv, &opts, err);
 	if (g_str_equal(step, "abort"))
 		return convert_abort(&conv, &opts, err);
 	return convert_run(&conv, &opts, err);
