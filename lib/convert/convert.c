@@ -362,7 +362,6 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 		if (volumes_check_current(conv, &guest, opts, err) < 0)
 			return -EIO;
 		conv->to_plain = true;
-		conv->step = CONVERT_PREPARE;
 	}
 	/* Either this is an abort already, or plain images are what the guest is left with. */
 	if (conv->to_plain && (conv->has_replica || conversion_switched(conv) > 0))

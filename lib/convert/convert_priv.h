@@ -76,8 +76,8 @@ int volumes_check_current(const struct conversion *conv, const struct subject *g
 			  const struct convert_opts *opts, struct ferry_error *err);
 
 /* Undo any part of that, but leave the DRBD resource, which is outdated then. */
-int volumes_revert(const struct conversion *conv, struct subject *guest,
-		   const struct convert_opts *opts, struct ferry_error *err);
+int volumes_revert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		   struct ferry_error *err);
 
 /* drbd.c */
 

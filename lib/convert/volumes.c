@@ -21,6 +21,7 @@
 #include "lib/util/statefile.h"
 
 #define MIB (1024 * 1024)
+#define QUERY_TIMEOUT_MS 30000
 
 /* A checkpoint has the guest's memory, a little for each page, and its devices and manifest. */
 #define CHECKPOINT_PAGE_SHARE 128
@@ -207,12 +208,32 @@ static int check_on_volumes(const struct conversion *conv, const char *xml, stru
 	return 0;
 }
 
+/* DRBD detaches a disk that fails, and then only the peer has the guest's data. */
+static int check_up_to_date(const struct conversion *conv, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(conv->resource, deadline_in(QUERY_TIMEOUT_MS), &state, err);
+
+	if (r < 0)
+		return r;
+	for (unsigned int i = 0; i < conv->ndisks; i++)
+		if (i >= state.nvolumes || state.volumes[i].disk != DRBD_UPTODATE)
+			return error_set(err, OCF_ERR_GENERIC, EIO,
+					 "volume %u of %s is not UpToDate on this node; repair "
+					 "that first",
+					 i, conv->resource);
+	return 0;
+}
+
 static int format_destinations(const void *arg, const char *xml, char **ret_xml,
 			       struct ferry_error *err)
 {
 	g_autofree struct conversion *live = g_memdup2(arg, sizeof *live);
 	int r = check_on_volumes(arg, xml, err);
 
+	/* The guest has been writing until it was saved. */
+	if (r == 0 && live->to_plain && live->step == CONVERT_FINISH)
+		r = check_up_to_date(live, err);
 	if (r < 0)
 		return r;
 	live->xml = (char *)xml;
@@ -446,12 +467,16 @@ int volumes_convert(struct conversion *conv, struct subject *guest, const struct
 
 /* Reverting */
 
-/* DRBD detaches a disk that fails, and then only the peer has the guest's data. */
 int volumes_check_current(const struct conversion *conv, const struct subject *guest,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
+	const struct domxml_disk *live =
+		guest->def ? definition_find_disk(guest->def, conv->disks[0].target) : NULL;
 	struct drbd_state state;
 
+	/* An earlier abort has taken it off DRBD. */
+	if (conv->to_plain && live && strcmp(live->source, conv->disks[0].source) == 0)
+		return 0;
 	if (conv->step != CONVERT_FINISH && !(guest->def && is_on_destinations(conv, guest->def)))
 		return 0;
 	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0)
@@ -460,20 +485,17 @@ int volumes_check_current(const struct conversion *conv, const struct subject *g
 					   attach_drbd(conv, opts, err) < 0 ||
 					   await_connection(conv, opts->deadline, &state, err) < 0))
 		return -EIO;
-	for (unsigned int i = 0; i < conv->ndisks; i++)
-		if (i >= state.nvolumes || state.volumes[i].disk != DRBD_UPTODATE)
-			return error_set(err, OCF_ERR_GENERIC, EIO,
-					 "volume %u of %s is not UpToDate on this node; repair "
-					 "that first",
-					 i, conv->resource);
-	return 0;
+	return check_up_to_date(conv, err);
 }
 
-int volumes_revert(const struct conversion *conv, struct subject *guest,
-		   const struct convert_opts *opts, struct ferry_error *err)
+int volumes_revert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
+		   struct ferry_error *err)
 {
 	g_autofree struct conversion *back = g_memdup2(conv, sizeof *conv);
+	int r = volumes_check_current(conv, guest, opts, err);
 
+	if (r < 0)
+		return r;
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
 		strcpy(back->disks[i].source, conv->disks[i].dest);
 		strcpy(back->disks[i].dest, conv->disks[i].source);
@@ -483,6 +505,10 @@ int volumes_revert(const struct conversion *conv, struct subject *guest,
 	if (for_each_volume(conv, revert_volume, opts, err) < 0 ||
 	    switch_guest(back, guest, err) < 0)
 		return -EIO;
+	conv->step = CONVERT_PREPARE;
+	r = journal_write(conv, err);
+	if (r < 0)
+		return r;
 	if (conv->was_persistent && !guest->info.persistent &&
 	    (virt_define(guest->conn, conv->xml, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;

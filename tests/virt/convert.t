@@ -265,4 +265,8 @@ cibadmin -C -o constraints -X '<rsc_location id="ferry-overlay-vm1" rsc="vm1" no
 step plan-plain "$(journal vm1 '.instance = "vm1"')"
 expect_output "--to-plain heeds the note of an overlay" "not merged"
 
+step abort "$(journal vm1 '.step = 3 | .to_plain = true')" OUTPUT="$volume"
+is "a repeated abort needs proof that the volumes are current" \
+	"$? $(grep -cE 'lvrename|lvremove' "$tmp/output")" "1 0"
+
 tap_end
