@@ -61,6 +61,49 @@ static int check_gate(const char *name, const char *xml, struct ferry_error *err
 			 name, name);
 }
 
+static bool has_image(const struct domxml *def, const struct domxml_disk *image)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (strcmp(disk->source, image->source) == 0 &&
+		    strcmp(disk->pool, image->pool) == 0 &&
+		    strcmp(disk->server, image->server) == 0 &&
+		    strcmp(disk->format, image->format) == 0)
+			return true;
+	return false;
+}
+
+/* A disk with the guest's data that DEF has and OTHER lacks, or NULL. */
+static const struct domxml_disk *find_extra(const struct domxml *def, const struct domxml *other)
+{
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (!disk->readonly && !disk->transient && !has_image(other, disk))
+			return disk;
+	return NULL;
+}
+
+/* An edit may add or remove disks. One in place of another may be an old copy of it. */
+static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL, *live = NULL;
+	const struct domxml_disk *defined, *used;
+	g_autofree char *live_xml = NULL;
+	int r = virt_get_live_xml(dom, &live_xml, err);
+
+	if (r < 0)
+		return r;
+	if (domxml_new(xml, strlen(xml), &def, err) < 0 ||
+	    domxml_new(live_xml, strlen(live_xml), &live, err) < 0)
+		return -EINVAL;
+	defined = find_extra(def, live);
+	used = find_extra(live, def);
+	if (!defined || !used)
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "%s writes to %s, but libvirt's definition has %s instead; correct that "
+			 "with virsh edit on its node",
+			 live->name, used->source, defined->source);
+}
+
 static int run_read(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -81,6 +124,9 @@ static int run_read(struct json_object *args, struct json_object *reply,
 	if (definition_read(dom, &text, err) < 0)
 		return -EIO;
 	r = check_gate(name, text, err);
+	if (r < 0)
+		return r;
+	r = check_not_replaced(dom, text, err);
 	if (r < 0)
 		return r;
 	json_add_string(reply, "xml", text);

@@ -269,4 +269,10 @@ step abort "$(journal vm1 '.step = 3 | .to_plain = true')" OUTPUT="$volume"
 is "a repeated abort needs proof that the volumes are current" \
 	"$? $(grep -cE 'lvrename|lvremove' "$tmp/output")" "1 0"
 
+sed 's,/sliced,/outdated,' "$tmp/vm8.xml" | virsh -q define /dev/stdin >/dev/null
+step definition-read '{ "name": "vm8" }'
+expect_output "ferry save refuses a definition with another image" "outdated instead"
+virsh -q define "$tmp/vm8.xml" >/dev/null
+check "but not one with the same" step definition-read '{ "name": "vm8" }'
+
 tap_end
