@@ -258,6 +258,9 @@ static int run_extend(struct json_object *args, struct json_object *reply,
 	if (load_conf(args, deadline, &conf, err) < 0 || check_extensible(&conf, deadline, err) < 0)
 		return -EINVAL;
 	r = remove_gates(conf.resource, deadline, err);
+	if (r < 0)
+		return r;
+	r = gate_forget_sizes(conf.resource, err);
 	return r < 0 ? r : run_checked(argv, deadline, NULL, err);
 }
 

@@ -419,6 +419,9 @@ static int create_replica(const struct replica *replica, const char *path,
 	r = check_still_free(replica, path, deadline, err);
 	if (r < 0)
 		return r;
+	r = gate_forget_sizes(replica->resource, err);
+	if (r < 0)
+		return r;
 	r = lvm_list_tagged(replica->id, deadline, &existing, err);
 	if (r == 0 && existing[0])
 		r = check_not_shared(existing[0], deadline, err);
@@ -529,6 +532,13 @@ static bool defines_only(const char *path, const char *resource)
 	return found;
 }
 
+static int take_down(const struct disk_opts *disk, struct ferry_error *err)
+{
+	int r = disk_stop(disk, err);
+
+	return r < 0 ? r : gate_forget_sizes(disk->resource, err);
+}
+
 static int remove_replica(struct json_object *args, struct json_object *reply,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -544,14 +554,14 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 		return r;
 	path = drbd_file(resource);
 	if (!nonce_valid(id)) {
-		r = disk_stop(&disk, err);
+		r = take_down(&disk, err);
 		if (r < 0 || defines_only(path, resource))
 			return r < 0 ? r : set_aside(path, err);
 		log_warning("delete resource %s from DRBD's files, if it is still there", resource);
 		return 0;
 	}
 	if (file_is_ours(path, id) &&
-	    (disk_stop(&disk, err) < 0 || file_error(path, io_remove_file(path), err) < 0))
+	    (take_down(&disk, err) < 0 || file_error(path, io_remove_file(path), err) < 0))
 		return -EIO;
 	return lvm_delete_tagged(id, deadline, err);
 }

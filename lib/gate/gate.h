@@ -64,6 +64,9 @@ bool gate_needs_resize(const struct gate_device *gate, const struct gate_info *i
 /* Note durably that GATE has had this size, if it is that of volume 0. A failure is only logged. */
 void gate_note_size(const char *resource, const struct gate_device *gate, uint64_t sectors);
 
+/* Forget those sizes, once the places of earlier owner records may be the guest's. */
+int gate_forget_sizes(const char *resource, struct ferry_error *err);
+
 /* Whether GATE, of volume 0, has had a smaller size since gate_recover_owner(). */
 bool gate_was_smaller(const char *resource, const struct gate_device *gate);
 

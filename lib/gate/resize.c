@@ -82,6 +82,11 @@ void gate_note_size(const char *resource, const struct gate_device *gate, uint64
 		log_warning("%s", cause.text);
 }
 
+int gate_forget_sizes(const char *resource, struct ferry_error *err)
+{
+	return statefile_remove(&sizes_file, resource, err);
+}
+
 bool gate_was_smaller(const char *resource, const struct gate_device *gate)
 {
 	ferry_autofree char *sizes = NULL;

@@ -275,4 +275,12 @@ expect_output "ferry save refuses a definition with another image" "outdated ins
 virsh -q define "$tmp/vm8.xml" >/dev/null
 check "but not one with the same" step definition-read '{ "name": "vm8" }'
 
+mkdir -p /var/lib/ferry/gate
+rm -f $res
+for op in create remove; do
+	echo 2048 >/var/lib/ferry/gate/r0.sizes
+	step convert-$op "$(journal vm2 .replica)" OUTPUT=node1
+	check "$op: the sizes of earlier gates are forgotten" test ! -e /var/lib/ferry/gate/r0.sizes
+done
+
 tap_end
