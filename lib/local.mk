@@ -349,6 +349,8 @@ libferry_a_SOURCES += \
 	lib/vm/checkpoint.c \
 	lib/vm/config.c \
 	lib/vm/config.h \
+	lib/vm/config_file.c \
+	lib/vm/config_file.h \
 	lib/vm/endpoint.c \
 	lib/vm/endpoint.h \
 	lib/vm/identity.c \
@@ -520,8 +522,6 @@ libferry_a_SOURCES += \
 	lib/operate/view.h
 
 libferry_a_SOURCES += \
-	lib/convert/config_file.c \
-	lib/convert/config_file.h \
 	lib/convert/convert.c \
 	lib/convert/convert.h \
 	lib/convert/convert_priv.h \

@@ -16,6 +16,7 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/hypervisor.h"
+#include "lib/vm/config_file.h"
 
 /* See qemuDomainNVRAMPathFormat() in libvirt. */
 #define DEFAULT_NVRAM "/var/lib/libvirt/qemu/nvram/%s_VARS.%s"
@@ -156,6 +157,24 @@ void vm_firmware_before_boot(const struct vm_ctx *vm)
 	}
 }
 
+/* Define the guest with XML, or undefine DOM. The resource's file may be at libvirt's own path. */
+static int set_definition(const struct vm_ctx *vm, struct virt_dom *dom, const char *xml,
+			  struct ferry_error *err)
+{
+	/* A file that hangs is not libvirt's. */
+	const char *config =
+		vm->opts->config && !vm->opts->use_cached_config ? vm->opts->config : "";
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = config_file_keep(config, err);
+
+	if (r < 0)
+		return r;
+	r = xml ? virt_define(vm->conn, xml, err) : virt_undefine(dom, err);
+	if (config_file_put_back(config, &cause) < 0)
+		log_warning("%s", cause.text);
+	return r;
+}
+
 bool vm_firmware_define(const struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
@@ -166,7 +185,7 @@ bool vm_firmware_define(const struct vm_ctx *vm)
 	    !status.firmware.tpm[0])
 		return false;
 	if (virt_get_xml(vm->dom, &xml, &err) == 0 && matches(xml, HAS_TRANSIENT_TPM) &&
-	    virt_define(vm->conn, xml, &err) == 0)
+	    set_definition(vm, NULL, xml, &err) == 0)
 		return true;
 	if (err.code)
 		log_warning("%s: cannot keep its TPM state: %s", vm->domain, err.text);
@@ -185,7 +204,7 @@ void vm_firmware_undefine(const struct vm_ctx *vm)
 		    virt_get_info(dom, &info, NULL) < 0)
 			return;
 		if (info.state == VIRT_OFF) {
-			virt_undefine(dom, NULL);
+			set_definition(vm, dom, NULL, NULL);
 			return;
 		}
 		deadline_sleep(vm->opts->deadline, POLL_MS);

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "lib/convert/config_file.h"
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/image.h"
 #include "lib/drbd/drbd.h"
@@ -21,6 +20,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 #include "lib/virt/block.h"
+#include "lib/vm/config_file.h"
 
 #define POLL_MS 100
 #define DRAIN_POLL_MS 2

@@ -9,7 +9,6 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/convert/config_file.h"
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/relaunch.h"
 #include "lib/disk/disk.h"
@@ -25,6 +24,7 @@
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/config_file.h"
 
 #define MIB (1024 * 1024)
 #define GROWTH_MIB 4 /* for the owner record and DRBD's larger bitmap */

@@ -14,7 +14,6 @@
 #include <sys/utsname.h>
 
 #include "lib/agent/vm_xml.h"
-#include "lib/convert/config_file.h"
 #include "lib/convert/lvm.h"
 #include "lib/convert/replica.h"
 #include "lib/disk/disk.h"
@@ -26,6 +25,7 @@
 #include "lib/util/run.h"
 #include "lib/util/statefile.h"
 #include "lib/vm/config.h"
+#include "lib/vm/config_file.h"
 #include "lib/vm/endpoint.h"
 #include "lib/vm/identity.h"
 

@@ -283,4 +283,11 @@ for op in create remove; do
 	check "$op: the sizes of earlier gates are forgotten" test ! -e /var/lib/ferry/gate/r0.sizes
 done
 
+own=/etc/libvirt/qemu/vm9.xml
+domain_xml vm9 "$tpm" | tee $own >"$tmp/vm9.xml"
+virsh -q create $own >/dev/null
+instance=vm9
+returns "a transient guest with a TPM stops" 0 stop config=$own stop_mode=destroy
+check "and keeps its file in libvirt's directory" cmp $own "$tmp/vm9.xml"
+
 tap_end

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Protects a resource's domain XML file from libvirt. */
-#include "lib/convert/config_file.h"
+#include "lib/vm/config_file.h"
 
 #include <errno.h>
 #include <glib.h>
