@@ -147,6 +147,9 @@ enum cross_socket { SOCKET_LIBVIRT, SOCKET_MEMORY, SOCKET_DISKS, SOCKETS };
 /* Create the directories. Returns the paths for ssh, then NULL, which the caller frees; or NULL. */
 char **cross_sockets_create(const struct cross_record *record, struct ferry_error *err);
 
+/* Whether that has been done on this host. */
+bool cross_sockets_exist(const struct cross_record *record);
+
 /* Connect those paths with the ones that libvirt and QEMU use. At the source they must exist. */
 int cross_sockets_link(const struct cross_record *record, struct ferry_error *err);
 

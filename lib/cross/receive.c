@@ -337,10 +337,12 @@ static int open_end(struct cross_end *end, struct json_object *request, struct f
 		return error_set(err, OCF_ERR_INSTALLED, EPROTO,
 				 "Ferry's version is %s; install the same one at both ends",
 				 PACKAGE_VERSION);
-	if (strcmp(json_get_string(request, "host"), g_get_host_name()) == 0)
+	if (json_read_string(request, "id", nonce_valid, record->id, NONCE_SIZE, err) < 0)
+		return -EINVAL;
+	/* So far only the source has created them. Its name may be that of another host too. */
+	if (cross_sockets_exist(record))
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "--to-cluster: this is the guest's own host, or has the same "
-				 "name");
+				 "--to-cluster: this is the guest's own host");
 	if (json_read_string(json_object_object_get(request, "guest"), "domain", domain_name_valid,
 			     domain, sizeof domain, err) < 0 ||
 	    cross_end_open(end, domain, 0, err) < 0)
@@ -349,8 +351,7 @@ static int open_end(struct cross_end *end, struct json_object *request, struct f
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s has an unfinished migration; run there: ferry recover %s",
 				 domain, domain);
-	if (json_read_string(request, "id", nonce_valid, record->id, NONCE_SIZE, err) < 0 ||
-	    json_read_string(request, "host_id", nonce_valid, record->host_id, NONCE_SIZE, err) <
+	if (json_read_string(request, "host_id", nonce_valid, record->host_id, NONCE_SIZE, err) <
 		    0 ||
 	    json_read_string(request, "uuid", uuid_valid, record->uuid, UUID_SIZE, err) < 0)
 		return -EINVAL;

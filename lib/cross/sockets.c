@@ -72,6 +72,13 @@ char **cross_sockets_create(const struct cross_record *record, struct ferry_erro
 	return paths;
 }
 
+bool cross_sockets_exist(const struct cross_record *record)
+{
+	g_autofree char *dir = ssh_path(record, "");
+
+	return access(dir, F_OK) == 0;
+}
+
 /* Returns false with errno set. AppArmor would resolve a symbolic link for QEMU. */
 static bool link_socket(const struct cross_record *record, enum cross_socket socket, gid_t group)
 {

@@ -188,6 +188,10 @@ set -- ferry migrate vm1 --to-cluster node2 --dry-run
 
 start "$(image /srv/shared/vm1.img)"
 gives "an image that both hosts see is not copied" 0 "vda: /srv/shared/vm1.img is shared" "$@"
+on2 hostname node1
+gives "a destination may have the source's host name" 0 "is shared" "$@"
+on2 hostname node2
+gives "but may not be the source" 6 "own host" ferry migrate vm1 --to-cluster 192.0.2.1 --dry-run
 start "$(nbd "name='localhost'" | sed "s/'nbd'/& name='vm1'/; s/<host/& port='10810'/")"
 gives "an export of localhost is copied" 0 "/vm1 -> /var/lib/libvirt/images/" "$@"
 start "$(nbd "name='localhost'")"
