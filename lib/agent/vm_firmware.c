@@ -23,7 +23,6 @@
 #define HAS_NVRAM_FILE \
 	"os[@firmware='efi' or loader/@type='pflash'][not(loader/@stateless='yes')]" \
 	"[not(nvram/source)]"
-#define HAS_TRANSIENT_TPM "devices/tpm/backend[@type='emulator'][not(@persistent_state='yes')]"
 
 #define SHARED_TYPES "nfs4?|cifs|smb3|ceph|gfs2|ocfs2|gpfs|lustre|beegfs|9p|virtiofs|fuse\\.\\S+"
 
@@ -184,7 +183,7 @@ bool vm_firmware_define(const struct vm_ctx *vm)
 	if (vm->opts->gate || vm->info.persistent || !virt_status_active(vm->domain, &status) ||
 	    !status.firmware.tpm[0])
 		return false;
-	if (virt_get_xml(vm->dom, &xml, &err) == 0 && matches(xml, HAS_TRANSIENT_TPM) &&
+	if (virt_get_xml(vm->dom, &xml, &err) == 0 && matches(xml, DOMXML_TRANSIENT_TPM) &&
 	    set_definition(vm, NULL, xml, &err) == 0)
 		return true;
 	if (err.code)

@@ -84,7 +84,6 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 				 "%s belongs to %s, but may have run here since it arrived; save "
 				 "any new data, and run on %s: ferry recover %s --discard",
 				 domain, end->record.host, g_get_host_name(), domain);
-	/* First, so that libvirt deletes the TPM state. */
 	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0 &&
 	    (virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
@@ -236,11 +235,26 @@ static int write_nvram(const char *path, const char *id, const char *base64,
 	return flush(path, err);
 }
 
+/* An abort must not delete the TPM state: both ends may have the same directory for it. */
+static int keep_tpm_state(const char *xml, char **ret_xml, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	xmlNode *tpm;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	tpm = xml_xpath_node(xmlDocGetRootElement(doc), DOMXML_TRANSIENT_TPM);
+	if (tpm)
+		xmlSetProp(tpm, BAD_CAST "persistent_state", BAD_CAST "yes");
+	return xml_print(doc, ret_xml, err);
+}
+
 static int prepare(struct cross_end *end, struct session *session, const char *live_xml,
 		   struct json_object *message, struct ferry_error *err)
 {
 	struct cross_record *record = &end->record;
-	g_autofree char *completed = NULL;
+	g_autofree char *completed = NULL, *xml = NULL;
 	g_auto(GStrv) sockets = NULL;
 	struct json_object *reply;
 
@@ -252,11 +266,12 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 		return -EIO;
 	sockets = cross_sockets_create(record, err);
 	if (!sockets || cross_sockets_link(record, err) < 0 ||
-	    virt_complete_xml(live_xml, &completed, err) < 0)
+	    virt_complete_xml(live_xml, &completed, err) < 0 ||
+	    keep_tpm_state(completed ? completed : live_xml, &xml, err) < 0)
 		return -EIO;
 	trace_event("cross-prepared", "%s", record->conv.domain);
 	reply = json_object_new_object();
-	json_add_string(reply, "xml", completed ? completed : live_xml);
+	json_add_string(reply, "xml", xml);
 	session_send(session, reply);
 	return 0;
 }

@@ -9,6 +9,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/config_file.h"
 
 #define JOB_TIMEOUT_MS 120000
 #define POLL_MS 200
@@ -55,12 +56,49 @@ static int read_unbarred(const struct cross_end *end, char **ret_xml, struct fer
 	return with_kernel(current ? current : original, kernel, ret_xml, err);
 }
 
+/* Returns 1 or 0. Without one, libvirt may delete the TPM state before the commit. */
+static int needs_definition(const struct cross_end *end, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree char *xml = NULL;
+	int r = virt_get_xml(end->guest.dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_read_doc(xml, strlen(xml), &doc, err);
+	return r < 0 ? r : xml_xpath_node(xmlDocGetRootElement(doc), DOMXML_TRANSIENT_TPM) != NULL;
+}
+
+/* Undo cross_bar_source() for a guest that had no definition. Its TPM state stays. */
+static int drop_definition(const struct cross_end *end, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = end->guest.info.persistent ? virt_get_definition(end->guest.dom, &xml, err) : 0;
+
+	if (r < 0)
+		return r;
+	/* libvirt goes on showing the last definition for as long as the guest runs. */
+	if (xml && strstr(xml, MISSING_KERNEL) &&
+	    (virt_define(end->guest.conn, end->record.conv.xml, err) < 0 ||
+	     virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
+		return -EIO;
+	return config_file_put_back(end->record.conv.config, err);
+}
+
 int cross_bar_source(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	int r = convert_set_managed(&end->record.conv, false, &opts, err);
 
-	return r < 0 || !end->record.conv.was_persistent ? r : cross_bar_definition(end, err);
+	if (r < 0)
+		return r;
+	if (end->record.conv.was_persistent)
+		return cross_bar_definition(end, err);
+	r = needs_definition(end, err);
+	if (r <= 0)
+		return r;
+	r = config_file_keep(end->record.conv.config, err);
+	return r < 0 ? r : cross_bar_definition(end, err);
 }
 
 /* A job that has outlived its session cannot go on, but may be about to succeed. */
@@ -198,6 +236,8 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 		return -EIO;
 	end->may_boot = !conv->instance[0] && (end->may_boot || end->record.sent);
 	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)
+		return -EIO;
+	if (!conv->was_persistent && drop_definition(end, err) < 0)
 		return -EIO;
 	/* If the guest has stopped meanwhile, Pacemaker is to start it without a failure. */
 	if (conv->instance[0] && end->guest.info.state == VIRT_OFF &&

@@ -21,6 +21,9 @@
 #define DOMXML_MAX (1024 * 1024)
 #define DOMXML_MAX_DISKS 256
 
+/* The XPath of a TPM whose state libvirt deletes when a guest without a definition ends. */
+#define DOMXML_TRANSIENT_TPM "devices/tpm/backend[@type='emulator'][not(@persistent_state='yes')]"
+
 struct domxml_disk {
 	char device[16]; /* disk, cdrom, floppy, lun */
 	char type[16]; /* file, block, network, ... */

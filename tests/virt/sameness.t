@@ -79,6 +79,8 @@ on2 sh -c 'cat >/etc/libvirt/hooks/qemu && chmod +x /etc/libvirt/hooks/qemu' <<E
 [ "\$2" = migrate ] || exit 0
 cp /srv/node1/cross/vm1.json $tmp/source.json
 cp /var/lib/ferry/cross/vm1.json $tmp/destination.json
+cat >$tmp/incoming.xml
+nsenter -t $$ -m cp /etc/libvirt/qemu/vm1.xml $tmp/defined.xml
 exit 1
 EOF
 echo "host_uuid = \"$(domain_uuid node2)\"" >>/etc/libvirt/libvirtd.conf
@@ -177,6 +179,19 @@ lacks "no hint advises --discard" --discard
 gives "--force keeps the guest" 0 "is complete" ferry2 recover vm1 --force
 on2 virsh -q destroy vm1 >/dev/null
 on2 virsh -q undefine vm1 >/dev/null
+
+if needs swtpm_setup "the TPM state of a transient guest"; then
+	start "$(image /srv/shared/vm1.img)<tpm><backend type='emulator' version='2.0'/></tpm>"
+	ferry migrate vm1 --to-cluster node2
+	check "a definition keeps the TPM state at the source" grep nonexistent "$tmp/defined.xml"
+	check "until the abort" test ! -e /etc/libvirt/qemu/vm1.xml
+	check "the destination keeps it too" grep persistent_state "$tmp/incoming.xml"
+	on2 sed -i '1a exit 0' /etc/libvirt/hooks/qemu
+	gives "it migrates" 0 "is running on node2" ferry migrate vm1 --to-cluster node2
+	lacks "that definition is not taken for an edit" "was changed"
+	check "and is gone" not virsh domstate vm1
+	on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
+fi
 
 # --- The disks of a cross-cluster migration
 nbd() { disk network "<source protocol='nbd'><host $1/></source>"; }
