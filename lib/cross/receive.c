@@ -61,10 +61,19 @@ static int observe(struct cross_end *end, enum cross_memory *ret_memory, struct 
 static bool may_have_new_data(const struct cross_end *end)
 {
 	const struct cross_record *record = &end->record;
+	const enum domlog_fate fate = qemu_log_fate(record->conv.domain, &record->log);
 
-	if (record->since_ms <= 0 || record->conv.ndisks == 0)
+	if (record->conv.ndisks == 0)
 		return false;
-	return !is_ours(end) || qmp_may_have_written(end->guest.dom);
+	/* A later QEMU knows nothing of the writes of the first. */
+	if (fate == DOMLOG_RESTARTED || (fate == DOMLOG_ROTATED && !end->began))
+		return true;
+	/* Only the process that has followed the migration knows that nothing has arrived. */
+	if (end->began && record->since_ms <= 0)
+		return false;
+	if (is_ours(end))
+		return qmp_may_have_written(end->guest.dom);
+	return record->since_ms > 0 || fate == DOMLOG_ENDED;
 }
 
 static int clean_up(struct cross_end *end, struct ferry_error *err)
@@ -91,12 +100,10 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 	    guest_destroy(end->guest.dom, &end->guest.info, end->opts->deadline, err) < 0)
 		return -EIO;
 	/* Nobody can resume it any more, and a second attempt could not ask its QEMU. */
-	if (end->record.since_ms > 0) {
-		end->record.since_ms = 0;
-		r = cross_end_write(end, CROSS_ABORTED, err);
-		if (r < 0)
-			return r;
-	}
+	end->record.since_ms = 0;
+	end->record.log = qemu_log_mark(domain);
+	/* The file system may be full of the very copy that is to be deleted. */
+	cross_end_write(end, CROSS_ABORTED, NULL);
 	if (end->record.new_nvram[0])
 		r = image_delete(end->record.new_nvram, end->record.id, err);
 	return r < 0 ? r : cross_delete_storage(end, err);
@@ -259,6 +266,7 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	struct json_object *reply;
 
 	end->began = true;
+	record->log = qemu_log_mark(record->conv.domain);
 	if (cross_end_write(end, CROSS_RECEIVING, err) < 0 || cross_create_storage(end, err) < 0 ||
 	    write_nvram(record->new_nvram, record->id, json_get_string(message, "nvram"), err) <
 		    0 ||
@@ -411,6 +419,11 @@ int cross_receive(const struct cross_opts *opts, struct ferry_error *err)
 	if (!end.began)
 		return 0;
 	r = cross_advance(&end, CROSS_UNKNOWN, err);
+	/* The domain may have vanished between two calls. A recovery would know less about it. */
+	if (r < 0 && end.record.state != CROSS_COMMITTED) {
+		error_clear(err);
+		r = cross_advance(&end, CROSS_UNKNOWN, err);
+	}
 	send_state(&end, session, -1);
 	return r;
 }

@@ -7,6 +7,8 @@
 
 #include "lib/util/xxh3.h"
 
+static const char start[] = "starting up", stop[] = "shutting down";
+
 uint64_t domlog_tail_offset(uint64_t size)
 {
 	return size > DOMLOG_TAIL ? size - DOMLOG_TAIL : 0;
@@ -71,7 +73,6 @@ bool domlog_migrated(const struct domlog_position *since, const char *text, size
 
 bool domlog_started(const struct domlog_position *since, const char *text, size_t len)
 {
-	static const char start[] = "starting up", stop[] = "shutting down";
 	static const char failure[] = "shutting down, reason=failed\n";
 	const size_t tail_len = (size_t)(since->size - domlog_tail_offset(since->size));
 	const char *end = text + len;
@@ -90,4 +91,23 @@ bool domlog_started(const struct domlog_position *since, const char *text, size_
 		text = next;
 	}
 	return false;
+}
+
+enum domlog_fate domlog_fate(const struct domlog_position *since, const char *text, size_t len)
+{
+	static const struct domlog_position all = { 0 };
+	const size_t tail_len = (size_t)(since->size - domlog_tail_offset(since->size));
+	const char *first;
+
+	if (len < tail_len || domlog_position(text, since->size).sum != since->sum)
+		return DOMLOG_ROTATED;
+	first = memmem(text + tail_len, len - tail_len, start, strlen(start));
+	if (!first)
+		return DOMLOG_NO_END;
+	len -= (size_t)(first - text);
+	if (domlog_started(&all, first + 1, len - 1))
+		return DOMLOG_RESTARTED;
+	if (domlog_started(&all, first, len) && memmem(first, len, stop, strlen(stop)))
+		return DOMLOG_ENDED;
+	return DOMLOG_NO_END;
 }

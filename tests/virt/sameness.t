@@ -151,6 +151,7 @@ rm -f $record
 
 # The copy has been resumed by hand, and the source has aborted.
 aborted() {
+	on2 truncate -s 0 /var/log/libvirt/qemu/vm1.log
 	jq '.state = "aborted" | .since_ms = 1 | .new_nvram = "/srv/shared/other.fd"' \
 		"$tmp/destination.json" >"$state2/cross/vm1.json"
 }
@@ -170,6 +171,15 @@ on2 touch -d @0 /var/log/libvirt/qemu/vm1.log
 gives "and one whose host has crashed, which logs nothing" 1 "recover vm1 --discard" \
 	ferry2 recover vm1
 gives "the advised command deletes it" 0 "is undone" ferry2 recover vm1 --discard
+aborted
+on2 virsh -q "create $tmp/vm1.xml; destroy vm1; create --paused $tmp/vm1.xml" >/dev/null
+gives "a copy that has been restarted is kept" 1 "recover vm1 --discard" ferry2 recover vm1
+ferry2 recover vm1 --discard
+aborted
+cp "$tmp/destination.json" "$state2/cross/vm1.json"
+on2 virsh -q "create $tmp/vm1.xml; destroy vm1" >/dev/null
+gives "so is one that has run without a recorded arrival" 1 "vm1 --discard" ferry2 recover vm1
+ferry2 recover vm1 --discard
 
 jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"
 on2 qemu-img create -q -f qcow2 "$(jq -r '.guest.disks[0].dest' "$tmp/destination.json")" 1M
