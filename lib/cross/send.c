@@ -259,7 +259,7 @@ static uint64_t get_allocation(const struct domxml_disk *disk)
 	return (uint64_t)st.st_blocks * 512;
 }
 
-static void begin_proofs(struct sender *sender)
+static void begin_proofs(struct sender *sender, const char *xml)
 {
 	const struct domxml *def = sender->end.guest.def;
 
@@ -269,6 +269,7 @@ static void begin_proofs(struct sender *sender)
 		if (!sharing_is_needed(disk))
 			continue;
 		obj = sharing_begin(disk, sender->end.record.id, sender->request->assume_shared);
+		sharing_add_backing(obj, disk, xml, sender->end.opts->deadline);
 		json_add(obj, "allocated", json_object_new_uint64(get_allocation(disk)));
 		json_object_array_add(sender->disks, obj);
 	}
@@ -297,7 +298,7 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	if (request->networks &&
 	    networks_map(live, request->networks, true, NULL, NULL, &mapped, err) < 0)
 		return -EINVAL;
-	begin_proofs(sender);
+	begin_proofs(sender, live);
 	guest = conversion_to_json(&record->conv);
 	json_add_string(guest, "params", sender->params);
 	if (record->conv.instance[0]) /* on a single host, nothing else would start it */

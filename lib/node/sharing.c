@@ -20,6 +20,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 #include "lib/virt/block.h"
 #include "lib/virt/hypervisor.h"
 
@@ -316,11 +317,85 @@ struct json_object *sharing_begin(const struct domxml_disk *disk, const char *id
 	return offer;
 }
 
+/* A PATH that is not absolute proves nothing. Disks may have a common one, so each gets an ID. */
+static void offer_layer(struct json_object *layers, const char *path)
+{
+	struct json_object *layer = json_object_new_object();
+	char id[NONCE_SIZE];
+
+	json_add_string(layer, "source", path);
+	if (nonce_generate(id, NULL) == 0)
+		offer_path(layer, id);
+	json_object_array_add(layers, layer);
+}
+
+/* Those that the header of the image PATH leads to. */
+static void probe_layers(struct json_object *layers, const char *path, const char *format,
+			 struct ferry_deadline deadline)
+{
+	const char *const argv[] = {
+		"qemu-img", "info", "-U", "--backing-chain", "--output=json", "-f",
+		format,	    path,   NULL
+	};
+	json_auto struct json_object *chain = NULL;
+	g_autofree char *out = NULL;
+
+	if (strcmp(format, "raw") == 0 || path[0] != '/')
+		return;
+	if (run_checked(argv, deadline, &out, NULL) == 0)
+		chain = json_tokener_parse(out);
+	if (!chain)
+		offer_layer(layers, "");
+	for (size_t i = 1; i < json_array_length(chain); i++)
+		offer_layer(layers,
+			    json_get_string(json_object_array_get_idx(chain, i), "filename"));
+}
+
+void sharing_add_backing(struct json_object *offer, const struct domxml_disk *disk, const char *xml,
+			 struct ferry_deadline deadline)
+{
+	g_autofree char *xpath =
+		g_strdup_printf("devices/disk[target/@dev='%s']//backingStore[source]",
+				disk->target);
+	struct json_object *layers = json_object_new_array();
+	g_autofree xmlNode **nodes = NULL;
+	xml_autodoc xmlDoc *doc = NULL;
+
+	json_add(offer, "backing", layers);
+	/* The XML overrides the headers, as far as it goes. */
+	if (name_valid(disk->target) && domxml_read_doc(xml, strlen(xml), &doc, NULL) == 0)
+		nodes = xml_xpath_nodes(xmlDocGetRootElement(doc), xpath);
+	if (!nodes || !nodes[0]) {
+		probe_layers(layers, json_get_string(offer, "path"), disk->format, deadline);
+		return;
+	}
+	for (xmlNode **node = nodes; *node; node++) {
+		g_autofree char *path = xml_xpath_string(*node, "source/@file | source/@dev");
+		g_autofree char *format = xml_xpath_string(*node, "format/@type");
+
+		offer_layer(layers, path ? path : "");
+		if (path && format && !xml_child(*node, "backingStore"))
+			probe_layers(layers, path, format, deadline);
+	}
+}
+
+static bool shares_backing(struct json_object *offer)
+{
+	struct json_object *layers = json_object_object_get(offer, "backing");
+
+	for (size_t i = 0; i < json_array_length(layers); i++)
+		if (check_path(json_object_array_get_idx(layers, i)) != SHARING_PROVED)
+			return false;
+	return true;
+}
+
 enum sharing sharing_check(struct json_object *offer)
 {
-	const enum sharing found =
+	enum sharing found =
 		json_get_bool(offer, "is_network") ? check_server(offer) : check_path(offer);
 
+	if ((found == SHARING_PROVED || found == SHARING_SAME_ADDRESS) && !shares_backing(offer))
+		found = SHARING_UNKNOWN;
 	if (json_get_bool(offer, "is_assumed") &&
 	    (found == SHARING_UNKNOWN || found == SHARING_SAME_ADDRESS))
 		return SHARING_PROVED;
@@ -330,7 +405,10 @@ enum sharing sharing_check(struct json_object *offer)
 void sharing_end(struct json_object *offer)
 {
 	const char *id = json_get_string(offer, "marker");
+	struct json_object *layers = json_object_object_get(offer, "backing");
 
+	for (size_t i = 0; i < json_array_length(layers); i++)
+		sharing_end(json_object_array_get_idx(layers, i));
 	if (nonce_valid(id))
 		change_marker(unlink, json_get_string(offer, "path"), id);
 }
@@ -355,18 +433,21 @@ static int run_begin(struct json_object *args, struct json_object *reply,
 	char id[NONCE_SIZE];
 	int r = domxml_new(xml, strlen(xml), &def, err);
 
-	(void)deadline;
 	if (r < 0)
 		return r;
 	r = nonce_generate(id, err);
 	if (r < 0)
 		return r;
 	disks = json_object_new_array();
-	for (unsigned int i = 0; i < def->ndisks; i++)
-		if (must_be_shared(&def->disks[i]))
-			json_object_array_add(disks,
-					      sharing_begin(&def->disks[i], id,
-							    json_get_string(args, "assumed")));
+	for (unsigned int i = 0; i < def->ndisks; i++) {
+		struct json_object *offer;
+
+		if (!must_be_shared(&def->disks[i]))
+			continue;
+		offer = sharing_begin(&def->disks[i], id, json_get_string(args, "assumed"));
+		sharing_add_backing(offer, &def->disks[i], xml, deadline);
+		json_object_array_add(disks, offer);
+	}
 	json_add(reply, "disks", disks);
 	return 0;
 }
@@ -449,8 +530,8 @@ static int require_disk(const struct sharing_request *request, const char *node,
 		if (assumed)
 			return 0;
 		return error_set(err, OCF_ERR_CONFIGURED, ENODATA,
-				 "disk %s: nothing proves that %s is the same disk on %s and %s; "
-				 "if it is, add --assume-shared %s",
+				 "disk %s: nothing proves that %s is the same disk on %s and %s, "
+				 "with any backing files; if it is, add --assume-shared %s",
 				 target, path, first, node, target);
 	}
 }

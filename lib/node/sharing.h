@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Whether two hosts see the same disk. Equal paths, contents or LVM UUIDs prove nothing, because
- * one host may be a clone of the other. No disk is ever opened.
+ * one host may be a clone of the other. No disk is ever written.
  */
 #pragma once
 
@@ -29,6 +29,13 @@ bool sharing_is_needed(const struct domxml_disk *disk);
  */
 struct json_object *sharing_begin(const struct domxml_disk *disk, const char *id,
 				  const char *assumed);
+
+/*
+ * Extend OFFER to the backing files of DISK, which is in the domain XML. Unless they are shared
+ * too, the result is unknown: each host may have a copy of them, which may or may not be equal.
+ */
+void sharing_add_backing(struct json_object *offer, const struct domxml_disk *disk, const char *xml,
+			 struct ferry_deadline deadline);
 
 /* On the other host. The administrator's word counts as proof, unless there is one against it. */
 enum sharing sharing_check(struct json_object *offer);

@@ -217,6 +217,16 @@ on2 hostname node1
 gives "a destination may have the source's host name" 0 "is shared" "$@"
 on2 hostname node2
 gives "but may not be the source" 6 "own host" ferry migrate vm1 --to-cluster 192.0.2.1 --dry-run
+overlay() { image "/srv/shared/on-$1.qcow2" | sed s/raw/qcow2/; }
+on2 truncate -s 1M /srv/local/base.img
+for name in shared local; do
+	truncate -s 1M /srv/$name/base.img
+	qemu-img create -q -f qcow2 -F raw -b /srv/$name/base.img /srv/shared/on-$name.qcow2
+done
+start "$(overlay shared)"
+gives "an overlay of a shared image is shared" 0 "is shared" "$@"
+start "$(overlay local)"
+gives "one of a local image is copied" 0 " -> /var/lib/libvirt/images/" "$@"
 start "$(nbd "name='localhost'" | sed "s/'nbd'/& name='vm1'/; s/<host/& port='10810'/")"
 gives "an export of localhost is copied" 0 "/vm1 -> /var/lib/libvirt/images/" "$@"
 start "$(nbd "name='localhost'")"
@@ -242,6 +252,8 @@ configure() {
 added="Would add resources: vm1"
 
 gives "a shared image is accepted" 0 "$added" configure "$(image /srv/shared/vm1.img)"
+gives "so is a shared backing file" 0 "$added" configure "$(overlay shared)"
+gives "a local one is no proof" 6 "add --assume-shared vda" configure "$(overlay local)"
 gives "a copy on each node is refused" 6 "/srv/local/vm1.img is another disk on node2" \
 	configure "$(image /srv/local/vm1.img)"
 gives "whatever the administrator says" 6 "is another disk on node2" \
