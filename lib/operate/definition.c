@@ -26,18 +26,23 @@ int definition_check_disks(const char *name, struct ferry_error *err)
 	return 0;
 }
 
-int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
+static int format_file(const char *xml, char **ret_text, struct ferry_error *err)
 {
-	g_autofree char *xml = NULL, *plain = NULL;
-	int r = virt_get_definition(dom, &xml, err);
+	g_autofree char *plain = NULL;
+	int r = domxml_plain(xml, strlen(xml), &plain, err);
 
-	if (r < 0)
-		return r;
-	r = domxml_plain(xml, strlen(xml), &plain, err);
 	if (r < 0)
 		return r;
 	*ret_text = g_strconcat(plain, "\n", NULL);
 	return 0;
+}
+
+int definition_read(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = virt_get_definition(dom, &xml, err);
+
+	return r < 0 ? r : format_file(xml, ret_text, err);
 }
 
 /* libvirt may still have a definition from before the guest was adopted or converted. */
@@ -104,6 +109,23 @@ static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferr
 			 live->name, used->source, defined->source);
 }
 
+/* libvirt shows a definition that has been removed for as long as the guest runs. */
+static int read_current(struct virt_dom *dom, char **ret_text, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	struct virt_info info;
+	int r = virt_get_info(dom, &info, err);
+
+	if (r < 0)
+		return r;
+	r = definition_read(dom, ret_text, err);
+	if (r < 0 || info.persistent || check_not_replaced(dom, *ret_text, NULL) == 0)
+		return r;
+	g_clear_pointer(ret_text, g_free);
+	r = virt_get_xml(dom, &xml, err);
+	return r < 0 ? r : format_file(xml, ret_text, err);
+}
+
 static int run_read(struct json_object *args, struct json_object *reply,
 		    struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -121,7 +143,7 @@ static int run_read(struct json_object *args, struct json_object *reply,
 		return -EIO;
 	if (!dom)
 		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s is not running", name);
-	if (definition_read(dom, &text, err) < 0)
+	if (read_current(dom, &text, err) < 0)
 		return -EIO;
 	r = check_gate(name, text, err);
 	if (r < 0)

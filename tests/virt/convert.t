@@ -272,6 +272,8 @@ is "a repeated abort needs proof that the volumes are current" \
 sed 's,/sliced,/outdated,' "$tmp/vm8.xml" | virsh -q define /dev/stdin >/dev/null
 step definition-read '{ "name": "vm8" }'
 expect_output "ferry save refuses a definition with another image" "outdated instead"
+virsh -q undefine vm8 >/dev/null
+check "unless it has been removed" step definition-read '{ "name": "vm8" }'
 virsh -q define "$tmp/vm8.xml" >/dev/null
 check "but not one with the same" step definition-read '{ "name": "vm8" }'
 
