@@ -105,8 +105,8 @@ static int check_not_replaced(struct virt_dom *dom, const char *xml, struct ferr
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
 			 "%s writes to %s, but libvirt's definition has %s instead; correct that "
-			 "with virsh edit on its node",
-			 live->name, used->source, defined->source);
+			 "on its node, with: virsh edit '%s'",
+			 live->name, used->source, defined->source, live->name);
 }
 
 /* libvirt shows a definition that has been removed for as long as the guest runs. */

@@ -130,7 +130,7 @@ int peer_check_leftover(const struct vm_ctx *vm, const char *node, const struct 
 	if (theirs->meta.epoch > vm->info.meta.epoch)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s: the instance on %s has a later epoch than this one; end one "
-				 "of them with virsh destroy",
-				 vm->domain, node);
+				 "of them with: virsh destroy '%s'",
+				 vm->domain, node, vm->domain);
 	return 0;
 }
