@@ -570,11 +570,13 @@ static int extract_all(struct container *ct, const struct manifest *manifest,
 		return error_set(err, OCF_ERR_GENERIC, EBADMSG,
 				 "checkpoint %s has no valid " FORMAT_FILE, manifest->id);
 	ct->state.format = dump_format_from_json(format);
-	r = ct->driver->prepare_restore ? ct->driver->prepare_restore(ct, err) : 0;
-	if (r < 0 || !ct->state.format.incremental)
-		return r;
-	*ret_damaged = PART_PRE_DUMP;
-	return extract_pre_dump(ct, json_get_string(format, "pre_dump"), err);
+	if (ct->state.format.incremental) {
+		*ret_damaged = PART_PRE_DUMP;
+		r = extract_pre_dump(ct, json_get_string(format, "pre_dump"), err);
+		if (r < 0)
+			return r;
+	}
+	return ct->driver->prepare_restore ? ct->driver->prepare_restore(ct, err) : 0;
 }
 
 /* After -EBADMSG, *RET_DAMAGED is the part to blame. */

@@ -212,12 +212,16 @@ void criu_explain(const char *dir, const char *log, struct ferry_error *err)
 
 /*
  * CRIU logs this before it unlocks the network and lets the processes go. Its log is not buffered,
- * but proves nothing on a full disk.
+ * but proves nothing on a full disk. It does nothing unless it can create the log.
  */
 enum criu_progress criu_restore_progress(const char *dir)
 {
+	g_autofree char *log = g_build_filename(dir, CRIU_RESTORE_LOG, NULL);
+
+	if (!dir[0] || (access(log, F_OK) < 0 && errno == ENOENT))
+		return CRIU_NOT_STARTED;
 	if (search_log(dir, CRIU_RESTORE_LOG, "Running post-restore scripts", NULL) != 0 ||
-	    (dir[0] && io_free_space(dir) < DUMP_OVERHEAD))
+	    io_free_space(dir) < DUMP_OVERHEAD)
 		return CRIU_MAY_HAVE_RESUMED;
 	return search_log(dir, CRIU_RESTORE_LOG, "", NULL) ? CRIU_NOT_RESUMED : CRIU_NOT_STARTED;
 }

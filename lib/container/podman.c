@@ -15,6 +15,9 @@
 
 #define EXPORT_FILE "podman.tar"
 
+/* Bytes that an import must leave free, so that CRIU's log can be trusted */
+#define IMPORT_RESERVE (8 * 1024 * 1024)
+
 #define APPARMOR_PROFILES "/sys/kernel/security/apparmor/profiles"
 #define APPARMOR_PROFILES_MAX (16 * 1024 * 1024)
 
@@ -256,7 +259,7 @@ static bool profile_is_loaded(const char *profile)
  * Without the container's AppArmor profile, CRIU hangs. podman loads its own only when it runs a
  * container, not when it restores one. So after a boot, have it fail to run one.
  */
-static int podman_prepare_restore(const struct container *ct, struct ferry_error *err)
+static int load_profile(const struct container *ct, struct ferry_error *err)
 {
 	const char *profile = ct->state.format.apparmor_profile;
 	g_autoptr(GPtrArray) command = podman(ct);
@@ -270,6 +273,47 @@ static int podman_prepare_restore(const struct container *ct, struct ferry_error
 		return error_set(err, OCF_ERR_INSTALLED, ENOPKG,
 				 "this node lacks the checkpoint's AppArmor profile %s", profile);
 	return 0;
+}
+
+static uint64_t export_size(const char *dir)
+{
+	g_autofree char *path = g_build_filename(dir, EXPORT_FILE, NULL);
+	struct stat st;
+
+	return stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
+/* A directory in podman's storage, or NULL. podman info is slow, and this counts as downtime. */
+static char *find_storage(const struct container *ct)
+{
+	const char *const queries[][7] = {
+		{ "podman", "image", "inspect", "--format", "{{.GraphDriver.Data.UpperDir}}",
+		  ct->opts->image },
+		{ "podman", "info", "--format", "{{.Store.GraphRoot}}" },
+	};
+
+	for (size_t i = 0; i < G_N_ELEMENTS(queries); i++) {
+		g_autofree char *dir = NULL;
+
+		if (run_checked(queries[i], ct->deadline, &dir, NULL) == 0 &&
+		    access(g_strchomp(dir), W_OK) == 0)
+			return take_ptr(dir);
+	}
+	return NULL;
+}
+
+static int podman_prepare_restore(const struct container *ct, struct ferry_error *err)
+{
+	const uint64_t needed =
+		export_size(ct->dump_dir) + export_size(ct->pre_dump_dir) + IMPORT_RESERVE;
+	g_autofree char *storage = find_storage(ct);
+
+	if (storage && io_free_space(storage) < needed)
+		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
+				 "not enough space in podman's storage: need %llu bytes, have %llu",
+				 (unsigned long long)needed,
+				 (unsigned long long)io_free_space(storage));
+	return load_profile(ct, err);
 }
 
 static int run_criu(const struct container *ct, GPtrArray *command, struct ferry_error *err)

@@ -164,6 +164,13 @@ agent start
 check "so is the memory" grep '^container restore' /run/runtime/calls
 agent stop stop_mode=destroy
 
+agent start && agent stop
+mkdir /run/runtime/storage && mount -t tmpfs -o size=1M small /run/runtime/storage
+returns "podman's storage is full: the start fails" 1 start
+umount /run/runtime/storage
+returns "and leaves the checkpoint valid" 0 start on_stale=fail
+agent stop stop_mode=destroy
+
 agent start && edit '.AppArmorProfile = "missing"' && agent stop
 echo "run --rm" >/run/runtime/fault
 returns "a node that lacks the AppArmor profile fails the start" 5 start

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "lib/container/bundle.h"
+#include "lib/container/criu.h"
 #include "lib/container/driver.h"
 #include "tests/unit/fixture.h"
 
@@ -181,6 +182,13 @@ static void incomplete_bundles_are_refused(void **state)
 	}
 }
 
+/* /proc has no free space. */
+static void no_log_means_no_restore_even_on_a_full_disk(void **state)
+{
+	(void)state;
+	assert_int_equal(criu_restore_progress("/proc"), CRIU_NOT_STARTED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -193,6 +201,7 @@ int main(void)
 		cmocka_unit_test(a_bundle_is_adapted),
 		cmocka_unit_test(other_networks_are_kept),
 		cmocka_unit_test(incomplete_bundles_are_refused),
+		cmocka_unit_test(no_log_means_no_restore_even_on_a_full_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
