@@ -340,9 +340,7 @@ static int prepare_running(struct save *save, struct ferry_error *err)
 				 "the podman volume %s is local to this node; mount a directory on "
 				 "replicated or shared storage instead",
 				 ct->info.named_volume);
-	r = container_check_current(ct, err);
-	if (r == 0 && ct->info.status == CONTAINER_PAUSED)
-		r = ct->driver->unpause(ct, err);
+	r = ct->info.status == CONTAINER_PAUSED ? ct->driver->unpause(ct, err) : 0;
 	if (r < 0)
 		return r;
 	r = container_adopt(ct, err);
@@ -417,7 +415,7 @@ static void add_to_record(struct container *ct, const char *id)
 			    id, err.text);
 }
 
-int container_save(struct container *ct, const char *target, struct ferry_error *err)
+static int write_checkpoint(struct container *ct, const char *target, struct ferry_error *err)
 {
 	ferry_cleanup(save_clear) struct save save = { .ct = ct, .target = target };
 	ferry_cleanup(part_writer_clear) struct part_writer writer = { .part = PART_DUMP };
@@ -447,6 +445,17 @@ int container_save(struct container *ct, const char *target, struct ferry_error 
 	if (r == 0 && !target)
 		add_to_record(ct, writer.manifest.id);
 	return r;
+}
+
+int container_save(struct container *ct, const char *target, struct ferry_error *err)
+{
+	int r = container_is_active(ct) ? container_check_current(ct, err) : 0;
+
+	if (r < 0)
+		return r;
+	r = write_checkpoint(ct, target, err);
+	/* NFS has this code too, and does not mean that the memory is useless. */
+	return r == -ESTALE ? -EIO : r;
 }
 
 /* ---- loading ---- */
