@@ -369,9 +369,6 @@ static int prepare_held(struct save *save, struct ferry_error *err)
 		return r;
 	if (find_dump(ct, &stored, NULL) == 0 && strcmp(stored.nonce, ct->state.meta.nonce) == 0)
 		return 1;
-	r = expire_local(ct, ct->state.meta.epoch - 1, err);
-	if (r < 0)
-		return r;
 	return ct->state.format.incremental ? store_pre_dump(save, err) : 0;
 }
 
@@ -441,6 +438,8 @@ static int write_checkpoint(struct container *ct, const char *target, struct fer
 	if (r < 0)
 		return r;
 	r = part_commit(&save, &writer, err);
+	if (r == 0 && !running)
+		expire_local(ct, ct->state.meta.epoch - 1, NULL);
 	/* A change of the CIB would interrupt the transition of a migration. */
 	if (r == 0 && !target)
 		add_to_record(ct, writer.manifest.id);
@@ -449,11 +448,18 @@ static int write_checkpoint(struct container *ct, const char *target, struct fer
 
 int container_save(struct container *ct, const char *target, struct ferry_error *err)
 {
-	int r = container_is_active(ct) ? container_check_current(ct, err) : 0;
+	const bool running = container_is_active(ct);
+	int r = running ? container_check_current(ct, err) : 0;
 
 	if (r < 0)
 		return r;
 	r = write_checkpoint(ct, target, err);
+	/* Rather give up checkpoints that the owner record refuses than the only valid dump. */
+	if (r == -ENOSPC && !running && !ct->opts->full_fails &&
+	    expire_local(ct, ct->state.meta.epoch - 1, NULL) == 0) {
+		error_clear(err);
+		r = write_checkpoint(ct, target, err);
+	}
 	/* NFS has this code too, and does not mean that the memory is useless. */
 	return r == -ESTALE ? -EIO : r;
 }

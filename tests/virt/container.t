@@ -171,6 +171,16 @@ umount /run/runtime/storage
 returns "and leaves the checkpoint valid" 0 start on_stale=fail
 agent stop stop_mode=destroy
 
+agent start && agent stop
+echo "container restore" >/run/runtime/fault
+agent start
+format=/var/lib/ferry/container/redis/dump/ferry.json
+rm $format && mkdir $format
+returns "a held dump cannot be stored again" 1 stop on_full=fail
+check "the stored one is kept" ls /var/lib/ferry/checkpoint/redis@container.*.ram
+rmdir $format
+returns "the next stop replaces it" 0 stop on_full=fail
+
 agent start && edit '.AppArmorProfile = "missing"' && agent stop
 echo "run --rm" >/run/runtime/fault
 returns "a node that lacks the AppArmor profile fails the start" 5 start
