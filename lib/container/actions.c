@@ -405,6 +405,8 @@ static int save(struct container *ct, const char *target, struct ferry_error *er
 		return r;
 	r = bounded("saving the checkpoint", save_in_child, &call, NULL, 0, call.deadline, err);
 	if (r == 0) {
+		if (ct->driver->release_volumes)
+			ct->driver->release_volumes(ct);
 		container_forget(ct);
 		return 0;
 	}

@@ -555,11 +555,12 @@ static int restore_failed(struct container *ct, struct ferry_error *err)
 	}
 	criu_explain(ct->info.criu_dir, CRIU_RESTORE_LOG, err);
 	progress = criu_restore_progress(ct->info.criu_dir);
+	ct->state.dumped = progress != CRIU_MAY_HAVE_RESUMED;
 	if (container_destroy(ct, &cause) < 0) {
+		ct->state.dumped = false;
 		log_warning("%s: %s", ct->opts->name, cause.text);
 		return -EIO;
 	}
-	ct->state.dumped = progress != CRIU_MAY_HAVE_RESUMED;
 	if (container_write_state(ct, &cause) < 0)
 		log_warning("%s", cause.text);
 	return progress == CRIU_NOT_STARTED ? -EIO : -ENOEXEC;
@@ -622,9 +623,10 @@ static int undo_dump(struct container *ct, struct ferry_error *err)
 static int restore_or_start(const struct owner_guest *guest, struct ferry_error *err)
 {
 	struct container *ct = guest->opaque;
+	const bool from_dump = ct->state.dumped;
 	int r;
 
-	if (ct->state.dumped)
+	if (from_dump)
 		r = container_restore(ct, err);
 	else if (ct->state.dumping)
 		r = undo_dump(ct, err);
@@ -639,6 +641,8 @@ static int restore_or_start(const struct owner_guest *guest, struct ferry_error 
 	note_process(ct);
 	if (ct->driver->remove_images)
 		ct->driver->remove_images(ct);
+	if (from_dump && ct->driver->release_volumes)
+		ct->driver->release_volumes(ct);
 	return 0;
 }
 

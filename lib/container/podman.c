@@ -15,6 +15,9 @@
 
 #define EXPORT_FILE "podman.tar"
 
+/* In the staging directory: links to the files of volumes that the dump has too */
+#define DUMPED_VOLUME_PREFIX "volume-"
+
 /* Bytes that an import must leave free, so that CRIU's log can be trusted */
 #define IMPORT_RESERVE (8 * 1024 * 1024)
 
@@ -424,17 +427,49 @@ static int podman_shutdown(const struct container *ct, struct ferry_deadline dea
 	return command_run(command, plain_env, ct->deadline, err);
 }
 
-/* podman restores a volume only if its name is free, and cannot rename one. */
-static int set_aside(const struct container *ct, const char *volume, struct ferry_error *err)
+/*
+ * podman restores a volume only if its name is free, and cannot rename one. So its files are set
+ * aside: for good, or with IN_DUMP until podman_release_volumes().
+ */
+static int remove_volume(const struct container *ct, const char *volume, bool in_dump,
+			 struct ferry_error *err)
 {
+	const long long now = wall_ms();
 	g_autofree char *files = g_strdup_printf("%s/%s/_data", ct->info.volume_dir, volume);
-	g_autofree char *kept = g_strdup_printf("%s/%s.kept-%lld", ct->info.volume_dir, volume,
-						(long long)wall_ms());
+	g_autofree char *kept =
+		g_strdup_printf("%s/%s.kept-%lld", ct->info.volume_dir, volume, now);
+	g_autofree char *link =
+		g_strdup_printf("%s/" DUMPED_VOLUME_PREFIX "%s-%lld", ct->staging, volume, now);
+	g_autoptr(GDir) listing = g_dir_open(files, 0, NULL);
+	g_autoptr(GPtrArray) command = podman(ct);
+	int r;
 
+	command_add(command, "volume", "rm", volume, NULL);
+	if (listing && !g_dir_read_name(listing))
+		return command_run(command, plain_env, ct->deadline, err);
 	if (rename(files, kept) < 0)
 		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", files, strerror(errno));
-	log_info("%s: the files of its original volume are kept in %s", ct->opts->name, kept);
-	return 0;
+	r = command_run(command, plain_env, ct->deadline, err);
+	if (r < 0 && rename(kept, files) == 0) /* another container may use it */
+		return r;
+	log_info("%s: the files of its volume are set aside in %s", ct->opts->name, kept);
+	if (r == 0 && in_dump && symlink(kept, link) < 0)
+		log_warning("%s: %s", link, strerror(errno));
+	return r;
+}
+
+static void podman_release_volumes(const struct container *ct)
+{
+	g_autoptr(GDir) listing = g_dir_open(ct->staging, 0, NULL);
+	const char *name;
+
+	while (listing && (name = g_dir_read_name(listing))) {
+		g_autofree char *link = g_build_filename(ct->staging, name, NULL);
+		g_autofree char *kept = g_file_read_link(link, NULL);
+
+		if (kept && g_str_has_prefix(name, DUMPED_VOLUME_PREFIX))
+			io_remove_tree(kept);
+	}
 }
 
 /* Not by rm --volumes: a restored container's volumes no longer count as anonymous. */
@@ -444,20 +479,18 @@ static int remove_volumes(const struct container *ct, struct ferry_error *err)
 	const bool copies =
 		state->restored && state->meta.state == RUN_META_HELD && !state->dumping;
 	const bool ours = ct->info.labelled || copies;
-	g_autoptr(GPtrArray) command = podman(ct);
 
 	/* Those of an adopted container stay in place, unless they are in a dump. */
 	if (!ct->info.anonymous_volumes[0][0] || (!ours && !state->dumped))
 		return 0;
-	command_add(command, "volume", "rm", NULL);
 	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++) {
-		int r = ours ? 0 : set_aside(ct, ct->info.anonymous_volumes[i], err);
+		int r = remove_volume(ct, ct->info.anonymous_volumes[i], ours && state->dumped,
+				      err);
 
 		if (r < 0)
 			return r;
-		command_add(command, ct->info.anonymous_volumes[i], NULL);
 	}
-	return command_run(command, plain_env, ct->deadline, err);
+	return 0;
 }
 
 static int podman_destroy(const struct container *ct, struct ferry_error *err)
@@ -516,6 +549,7 @@ const struct container_driver podman_driver = {
 	.has_images = podman_has_images,
 	.undo_dump = podman_undo_dump,
 	.remove_images = podman_remove_images,
+	.release_volumes = podman_release_volumes,
 	.shutdown = podman_shutdown,
 	.destroy = podman_destroy,
 	.unpause = podman_unpause,

@@ -181,6 +181,18 @@ check "the stored one is kept" ls /var/lib/ferry/checkpoint/redis@container.*.ra
 rmdir $format
 returns "the next stop replaces it" 0 stop on_full=fail
 
+# start_with_volume TEXT
+start_with_volume() {
+	volume=/run/runtime/volumes/$(printf %064d 3)
+	agent start
+	mkdir -p "$volume/_data" && echo "$1" >"$volume/_data/file"
+	edit ".Mounts = [{Type: \"volume\", Name: \"${volume##*/}\", Source: \"$volume/_data\"}]"
+}
+start_with_volume saved && agent stop
+check "a volume that a checkpoint has is deleted" not grep -r saved /run/runtime/volumes
+start_with_volume crashed && crash && agent stop
+check "that of a crashed container is kept" grep -r crashed /run/runtime/volumes
+
 agent start && edit '.AppArmorProfile = "missing"' && agent stop
 echo "run --rm" >/run/runtime/fault
 returns "a node that lacks the AppArmor profile fails the start" 5 start
