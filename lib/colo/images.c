@@ -202,22 +202,30 @@ static int check_config(const struct colo_opts *opts, const struct domxml *confi
 			 "%s has the UUID of another guest; move it away", opts->config);
 }
 
-/* libvirt names the file after the domain, and a domain that is renamed keeps it. */
-static int check_nvram(const struct domxml *def, struct ferry_error *err)
+/* Earlier releases did not record the path. */
+static bool has_moved(struct json_object *record, const char *key, const char *path)
 {
-	if (!def->firmware.nvram[0] || access(def->firmware.nvram, F_OK) < 0)
-		return 0;
-	return error_set(err, OCF_ERR_INSTALLED, EEXIST,
-			 "%s has UEFI variables that are not known to be this guest's; move it "
-			 "away, and correct the <nvram> of any other domain that uses it",
-			 def->firmware.nvram);
+	return json_object_object_get(record, key) &&
+	       strcmp(json_get_string(record, key), path) != 0;
 }
 
-/* Earlier releases did not record the path. */
-static bool nvram_has_moved(struct json_object *record, const struct domxml *def)
+/* libvirt names the NVRAM file after the domain, and a domain that is renamed keeps it. */
+static int check_firmware(struct json_object *record, bool had_guest,
+			  const struct domxml_firmware *files, struct ferry_error *err)
 {
-	return json_object_object_get(record, "nvram") &&
-	       strcmp(json_get_string(record, "nvram"), def->firmware.nvram) != 0;
+	if ((!had_guest || has_moved(record, "nvram", files->nvram)) &&
+	    access(files->nvram, F_OK) == 0)
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "%s has UEFI variables that are not known to be this guest's; "
+				 "move it away, and correct the <nvram> of any other domain that "
+				 "uses it",
+				 files->nvram);
+	if ((!had_guest || has_moved(record, "tpm", files->tpm)) && access(files->tpm, F_OK) == 0)
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "%s has TPM state that is not known to be this guest's; move it "
+				 "away",
+				 files->tpm);
+	return 0;
 }
 
 int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
@@ -253,8 +261,8 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		if (r < 0)
 			return r;
 	}
-	if (!proof.given_up && ((!proof.images && !proof.config) || nvram_has_moved(record, def))) {
-		r = check_nvram(def, err);
+	if (!proof.given_up) {
+		r = check_firmware(record, proof.images || proof.config, &def->firmware, err);
 		if (r < 0)
 			return r;
 	}
@@ -343,21 +351,31 @@ int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *de
 			 path, opts->config, opts->domain);
 }
 
-int colo_images_check_nvram(const struct colo_opts *opts, const struct domxml *def,
-			    struct ferry_error *err)
+static int check_recorded(const struct colo_opts *opts, struct json_object *record, const char *key,
+			  const char *path, const char *what, struct ferry_error *err)
 {
-	json_auto struct json_object *record = NULL;
-	const int r = read_record(opts->domain, &record, err);
-	const char *path = json_get_string(record, "nvram");
+	const char *known = json_get_string(record, key);
 
-	if (r < 0 || !path[0])
-		return r;
-	if (access(path, F_OK) == 0 && (!def->firmware.nvram[0] || !nvram_has_moved(record, def)))
+	if (!known[0] || (access(known, F_OK) == 0 && (!path[0] || strcmp(known, path) == 0)))
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, ESTALE,
-			 "the guest's UEFI variables, %s, are missing or not in %s; correct that, "
+			 "the guest's %s, %s, are missing or not in %s; correct that, "
 			 "or to give them up on both nodes, run: ferry-colo claim %s --force",
-			 path, opts->config, opts->domain);
+			 what, known, opts->config, opts->domain);
+}
+
+int colo_images_check_firmware(const struct colo_opts *opts, const struct domxml *def,
+			       struct ferry_error *err)
+{
+	json_auto struct json_object *record = NULL;
+	int r = read_record(opts->domain, &record, err);
+
+	if (r < 0)
+		return r;
+	r = check_recorded(opts, record, "nvram", def->firmware.nvram, "UEFI variables", err);
+	if (r < 0)
+		return r;
+	return check_recorded(opts, record, "tpm", def->firmware.tpm, "TPM data", err);
 }
 
 static int write_record(const struct colo_opts *opts, const struct domxml *def, bool running,
@@ -371,6 +389,7 @@ static int write_record(const struct colo_opts *opts, const struct domxml *def, 
 		kept = json_object_object_get(old, "images");
 	json_add_string(record, "uuid", def->uuid);
 	json_add_string(record, "nvram", def->firmware.nvram);
+	json_add_string(record, "tpm", def->firmware.tpm);
 	json_add(record, "images", images);
 	r = list_images(opts, def, kept, images, deadline, err);
 	return r < 0 ? r : statefile_write_json(&images_file, opts->domain, record, err);

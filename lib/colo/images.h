@@ -12,7 +12,7 @@
 /*
  * OCF_ERR_INSTALLED unless each replicated disk of DEF is missing, empty, or recorded for that
  * guest. OPTS->config is NULL if the guest is only about to be configured; no disk is its own then.
- * A node that has not had the guest must not have its NVRAM file either, or another guest's XML.
+ * A node that has not had the guest must not have its NVRAM or TPM file, or another guest's XML.
  *
  * OFFERS is the primary's array of sharing_begin(), or NULL. A shared disk is OCF_ERR_CONFIGURED,
  * and one that exists but is not recorded needs proof that it is not shared.
@@ -25,9 +25,9 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *def,
 			   struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Likewise, if a boot of DEF would not find the recorded UEFI variables. */
-int colo_images_check_nvram(const struct colo_opts *opts, const struct domxml *def,
-			    struct ferry_error *err);
+/* Likewise, if a boot of DEF would not find the recorded UEFI variables or TPM state. */
+int colo_images_check_firmware(const struct colo_opts *opts, const struct domxml *def,
+			       struct ferry_error *err);
 
 /*
  * Record the replicated disks of DEF as that guest's. A failure is logged. A guest that is RUNNING

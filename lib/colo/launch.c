@@ -105,22 +105,28 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 	r = colo_images_check_boot(launch->opts, def, launch->deadline, err);
 	if (r < 0)
 		return r;
-	r = colo_images_check_nvram(launch->opts, def, err);
-	if (r < 0)
-		return r;
-	/* If this boot fails before libvirt has created the file, the next must not miss it. */
-	if (access(def->firmware.nvram, F_OK) < 0)
-		def->firmware.nvram[0] = '\0';
 	/* If libvirt chose the UUID, the QEMU of an interrupted start could not be recognized. */
 	if (!def->uuid[0]) {
 		uuid = colo_images_uuid(launch->opts->domain);
 		if (!uuid)
 			uuid = g_uuid_string_random();
-		g_strlcpy(def->uuid, uuid, sizeof def->uuid);
 		r = colo_domain_with_uuid(xml, uuid, &completed, err);
 		if (r < 0)
 			return r;
+		/* The path of the TPM state has the UUID. */
+		g_clear_pointer(&def, g_free);
+		r = domxml_new(completed, strlen(completed), &def, err);
+		if (r < 0)
+			return r;
 	}
+	r = colo_images_check_firmware(launch->opts, def, err);
+	if (r < 0)
+		return r;
+	/* If this boot fails before libvirt has created a file, the next must not miss it. */
+	if (access(def->firmware.nvram, F_OK) < 0)
+		def->firmware.nvram[0] = '\0';
+	if (access(def->firmware.tpm, F_OK) < 0)
+		def->firmware.tpm[0] = '\0';
 	colo_images_record(launch->opts, def, false, launch->deadline);
 	return create(launch, completed ? completed : xml, def->uuid, reply, err);
 }

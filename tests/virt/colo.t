@@ -142,6 +142,21 @@ expect_output "refused: UEFI variables at a new path" "other_VARS.fd has UEFI va
 virsh -q destroy vm1 >/dev/null 2>&1
 
 new_node
+tpm=$(guest "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>")
+state=/var/lib/libvirt/swtpm/$(domain_uuid vm1)
+mkdir -p "$state/tpm2" && touch "$state/tpm2/tpm2-00.permall"
+step receive "$tpm"
+expect_output "refused: unknown TPM state" "has TPM state"
+rm -r "$state"
+step receive "$tpm"
+virsh -q destroy vm1 >/dev/null 2>&1
+rm -rf "$state"
+echo "$tpm" | sed /uuid/d >/etc/ferry/vm1.xml
+step boot
+expect_output "no boot without the TPM state" "permall, are missing"
+virsh -q destroy vm1 >/dev/null 2>&1
+
+new_node
 accepted "a missing image"
 fill
 accepted "the replica that it has become"
