@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <glib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 
 #include "lib/colo/host.h"
@@ -17,6 +18,10 @@
 #include "lib/virt/block.h"
 
 #define IMAGES_FORMAT 1
+
+/* From OpenZFS, include/sys/fs/zfs.h */
+#define ZVOL_NAME_SIZE 256
+#define BLKZNAME _IOR(0x12, 125, char[ZVOL_NAME_SIZE])
 
 /* Only a disk that is full of zeros has to be read to its end. */
 #define READ_TIMEOUT_MS 60000
@@ -68,22 +73,66 @@ static int get_path(const struct colo_opts *opts, const struct domxml_disk *disk
 	return r < 0 ? r : virt_get_volume_path(conn, disk->pool, disk->source, ret_path, err);
 }
 
-/* Device numbers change with a boot. A device that has no ID is known only by its path. */
-static char *device_id(const struct statx *st)
+static int get_id(const char *path, char **ret_id);
+
+/* The first of FILES in DIR that is not empty, or NULL. The caller frees the result. */
+static char *read_attribute(const char *dir, const char *const files[])
 {
-	static const char *const files[] = { "dm/uuid",	    "md/uuid", "wwid",
-					     "device/wwid", "../wwid", "../device/wwid" };
+	for (; *files; files++) {
+		g_autofree char *path = g_build_filename(dir, *files, NULL), *text = NULL;
 
-	for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
-		g_autofree char *path =
-			g_strdup_printf("/sys/dev/block/%u:%u/%s", st->stx_rdev_major,
-					st->stx_rdev_minor, files[i]);
-		g_autofree char *id = NULL;
-
-		if (g_file_get_contents(path, &id, NULL, NULL))
-			return g_strescape(g_strchomp(id), NULL);
+		if (g_file_get_contents(path, &text, NULL, NULL) && g_strchomp(text)[0])
+			return take_ptr(text);
 	}
-	return g_strdup("device");
+	return NULL;
+}
+
+static int get_zvol_guid(const char *path, char **ret_guid)
+{
+	char name[ZVOL_NAME_SIZE];
+	const char *const argv[] = { "zfs", "get", "-Hpo", "value", "guid", name, NULL };
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 || ioctl(fd, BLKZNAME, name) < 0)
+		return -errno;
+	return run_checked(argv, deadline_in(READ_TIMEOUT_MS), ret_guid, NULL);
+}
+
+/* Device numbers change with a boot. A device that has no ID is known by its place on the bus. */
+static int get_device_id(const char *path, const struct statx *st, char **ret_id)
+{
+	static const char *const uuids[] = { "dm/uuid", "md/uuid",	  "wwid", "device/wwid",
+					     "../wwid", "../device/wwid", NULL };
+	static const char *const names[] = { "serial", "../serial", "../md/uuid", "dm/name", NULL };
+	static const char *const loops[] = { "loop/backing_file", "../loop/backing_file", NULL };
+	g_autofree char *dir =
+		g_strdup_printf("/sys/dev/block/%u:%u", st->stx_rdev_major, st->stx_rdev_minor);
+	g_autofree char *id = read_attribute(dir, uuids), *file = read_attribute(dir, loops);
+	g_autofree char *place = g_file_read_link(dir, NULL), *text = NULL;
+	int r = 0;
+
+	if (id) {
+		*ret_id = g_strescape(id, NULL);
+		return 0;
+	}
+	if (file)
+		r = get_id(file, &id);
+	else if (place && strstr(place, "/block/zd"))
+		r = get_zvol_guid(path, &id);
+	else
+		id = read_attribute(dir, names);
+	if (r < 0 || !place)
+		return -ENODEV; /* never -ENOENT: the disk is there */
+	if (!id) {
+		/* What follows is numbered in the order of probing. */
+		g_auto(GStrv) parts =
+			g_regex_split_simple("/(block/|(virtio|ata|host|usb)\\d)", place, 0, 0);
+
+		id = g_strdup(parts[0]);
+	}
+	text = g_strescape(g_strchomp(id), NULL);
+	*ret_id = g_strconcat("device ", text, NULL);
+	return 0;
 }
 
 /* Get what tells PATH from whatever takes its place later. The caller frees *RET_ID. */
@@ -96,12 +145,22 @@ static int get_id(const char *path, char **ret_id)
 	if (!(st.stx_mask & STATX_BTIME))
 		st.stx_btime = (struct statx_timestamp){ 0 };
 	if (S_ISBLK(st.stx_mode))
-		*ret_id = device_id(&st);
-	else
-		*ret_id = g_strdup_printf("inode %llu, created %lld.%09u",
-					  (unsigned long long)st.stx_ino,
-					  (long long)st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
+		return get_device_id(path, &st, ret_id);
+	*ret_id = g_strdup_printf("inode %llu, created %lld.%09u", (unsigned long long)st.stx_ino,
+				  (long long)st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
 	return 0;
+}
+
+/* Earlier releases have recorded "device" or "" for a device without a UUID or WWID. */
+static bool is_recorded(struct json_object *images, const char *path, const char *id)
+{
+	const char *known = json_get_string(images, path);
+
+	if (!json_object_object_get(images, path))
+		return false;
+	if (!known[0] || strcmp(known, "device") == 0)
+		return g_str_has_prefix(id, "device ");
+	return strcmp(known, id) == 0;
 }
 
 /* What this node knows about the guest's disks. */
@@ -123,8 +182,7 @@ static bool is_proved(const struct proof *proof, const struct domxml_disk *disk,
 		    strcmp(known->pool, disk->pool) == 0)
 			return true;
 	}
-	return strcmp(json_get_string(proof->images, path), id) == 0 ||
-	       strcmp(json_get_string(proof->discarded, path), id) == 0;
+	return is_recorded(proof->images, path, id) || is_recorded(proof->discarded, path, id);
 }
 
 static enum sharing get_sharing(const struct proof *proof, const struct domxml_disk *disk)
@@ -317,11 +375,9 @@ static const char *find_replacement(struct json_object *images, struct json_obje
 
 	json_object_object_foreachC(images, image)
 	{
-		const char *id = json_get_string(known, image.key);
-
-		if (!id[0])
+		if (!json_object_object_get(known, image.key))
 			added = image.key;
-		else if (strcmp(id, json_object_get_string(image.val)) == 0)
+		else if (is_recorded(known, image.key, json_object_get_string(image.val)))
 			missing--;
 		else
 			return image.key;

@@ -157,6 +157,22 @@ expect_output "no boot without the TPM state" "permall, are missing"
 virsh -q destroy vm1 >/dev/null 2>&1
 
 new_node
+fill && cp $image /srv/second.img
+for n in 0 1 2 3 4 5 6 7; do [ -e /dev/loop$n ] || mknod -m 666 /dev/loop$n b 7 $n; done
+if loop=$(losetup --find --show $image 2>/dev/null); then
+	guest "$(disk block "dev='$loop'")" >/etc/ferry/vm1.xml
+	step boot
+	check "a guest boots from a loop device" virsh -q destroy vm1
+	losetup -d "$loop" && until_true 60 losetup "$loop" /srv/second.img
+	step boot
+	expect_output "but not once that has another file" "is not the disk that the guest last had"
+	virsh -q destroy vm1 >/dev/null 2>&1
+	losetup -d "$loop"
+else
+	skip "a loop device with another file" "no loop device"
+fi
+
+new_node
 accepted "a missing image"
 fill
 accepted "the replica that it has become"
