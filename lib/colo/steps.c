@@ -21,7 +21,7 @@
 #define RETRY_MAX_MS 60000
 #define HANDOVER_ATTEMPTS 5
 #define THROTTLED_MAX_MS 60000
-/* A guest whose failover keeps failing for this long is destroyed. Pacemaker then restarts it. */
+/* A guest whose failover QEMU refuses for this long is destroyed. Pacemaker then restarts it. */
 #define FAILOVER_TIMEOUT_MS 90000
 
 static int set_disk(struct supervisor *sv, enum colo_disk disk, struct ferry_error *err)
@@ -417,7 +417,10 @@ int64_t supervisor_step(struct supervisor *sv, struct colo_decision decision)
 		return step == COLO_SYNCHRONIZE || step == COLO_REFUSE ? POLL_MS : 0;
 	}
 	supervisor_set_problem(sv, err.text);
-	if (step == COLO_TAKE_OVER || step == COLO_RESUME || step == COLO_DETACH) {
+	/* A QEMU that does not answer may be waiting for its storage, with the only memory. */
+	if (err.err != EIO) {
+		sv->gives_up_at = deadline_never();
+	} else if (step == COLO_TAKE_OVER || step == COLO_RESUME || step == COLO_DETACH) {
 		sv->gives_up_at = deadline_min(sv->gives_up_at, FAILOVER_TIMEOUT_MS);
 		if (deadline_passed(sv->gives_up_at))
 			destroy(sv, "the failover has failed", NULL);
