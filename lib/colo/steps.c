@@ -361,6 +361,11 @@ static int hand_over(struct supervisor *sv, struct ferry_error *err)
 		sv->status.broken = true;
 		return -EIO;
 	}
+	if (supervisor_nvram_stamp(sv) != sv->status.nvram_stamp) {
+		sv->status.broken = true;
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "the guest has changed its UEFI variables");
+	}
 	if (destroy(sv, "handing the guest over", err) < 0)
 		return -EIO;
 	self->handed_over = true;
