@@ -122,6 +122,16 @@ int gate_find_owner(const char *resource, const struct gate_device *gate,
 	return 0;
 }
 
+static bool ends_with_owner(const char *resource, const struct gate_device *gate,
+			    struct ferry_deadline deadline)
+{
+	struct owner_record owner;
+	enum owner_state state;
+
+	return owner_disk_read((int)gate->minor, deadline, &state, &owner, NULL, 0, NULL) == 0 &&
+	       state == OWNER_VALID && strcmp(owner.resource, resource) == 0;
+}
+
 int gate_recover_owner(const char *resource, const struct gate_device *gate,
 		       struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -130,6 +140,11 @@ int gate_recover_owner(const char *resource, const struct gate_device *gate,
 	int r = read_sizes(resource, &sizes, err);
 	uint64_t old = size_below(sizes, gate->sectors);
 
+	if (r < 0 && ends_with_owner(resource, gate, deadline)) {
+		error_clear(err);
+		write_sizes(resource, NULL, gate->sectors, NULL);
+		return 0;
+	}
 	if (r < 0 || old == 0 || gate->volume != 0)
 		return r;
 	r = gate_get_info(gate, &info, err);

@@ -267,12 +267,22 @@ static void test_interrupted_relocation(void **state)
 				assert_survives(seq, growth_kib[i] * 1024, crash);
 }
 
+static int sizes_error;
+
 /* The sizes that the gate has had. */
 WRAP(int, statefile_read, const struct statefile *file, const char *key, char **ret_text,
      size_t *ret_len, struct ferry_error *err)
 {
+	if (sizes_error)
+		return sizes_error;
 	*ret_text = g_strdup_printf("%d\n", OLD_OFFSET / 512);
 	return 0;
+}
+
+WRAP(int, statefile_write, const struct statefile *file, const char *key, const char *text,
+     struct ferry_error *err)
+{
+	return -EIO;
 }
 
 static void test_record_is_found_before_relocation(void **state)
@@ -285,6 +295,18 @@ static void test_record_is_found_before_relocation(void **state)
 	assert_int_equal(owner.epoch, 2);
 }
 
+static void test_unreadable_sizes(void **state)
+{
+	const struct gate_device gate = { .minor = MINOR, .sectors = OLD_OFFSET / 512 };
+
+	sizes_error = -EIO;
+	close(given_grown_volume(2, 0));
+	assert_int_equal(gate_recover_owner("r0", &gate, deadline_never(), NULL), 0);
+	close(given_grown_volume(2, OLD_OFFSET));
+	assert_int_equal(gate_recover_owner("r0", &gate, deadline_never(), NULL), -EIO);
+	sizes_error = 0;
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -294,6 +316,7 @@ int main(void)
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
 		cmocka_unit_test(test_interrupted_relocation),
 		cmocka_unit_test(test_record_is_found_before_relocation),
+		cmocka_unit_test(test_unreadable_sizes),
 	};
 	char dir[] = "/tmp/ferry-test-firmware.XXXXXX";
 	int failed;
