@@ -193,3 +193,14 @@ int store_pick_one(void *arg, const char *id, struct manifest *manifest,
 /* Release PICK. Returns SCAN_RESULT if that is negative, otherwise as store_find(). */
 int store_pick_end(struct store_pick *pick, int scan_result, const char *path, const char *domain,
 		   struct manifest *ret_manifest, struct ferry_error *err);
+
+/*
+ * For the checkpoint volume /dev/drbdMINOR of a guest without a gate: if it has grown, move the
+ * owner record to its end. The record's offset is noted as a line of text in the block after the
+ * volume's headers, where every node finds it. Nothing is written to a volume without a record.
+ */
+int store_track_owner(int minor, const char *resource, struct ferry_deadline deadline,
+		      struct ferry_error *err);
+
+/* Whether that device is seen to have an owner record of UUID, at its end or as noted. */
+bool store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline);

@@ -2,6 +2,7 @@
 /* The volume backend of the checkpoint store: one checkpoint on a raw block device. */
 #include <errno.h>
 #include <fcntl.h>
+#include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,10 +13,12 @@
 
 #include "lib/checkpoint/store_priv.h"
 #include "lib/checkpoint/volume_header.h"
-#include "lib/owner/record.h"
+#include "lib/owner/disk.h"
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
 
+#define OWNER_NOTE "Ferry: the owner record is at "
 #define MANIFEST_OVERHEAD 65536 /* upper bound for a manifest without its chunk list */
 
 struct volume {
@@ -23,6 +26,7 @@ struct volume {
 	struct volume_header header;
 	char detail[160]; /* explains the state */
 	uint64_t size; /* usable bytes */
+	uint64_t owner_offset; /* where an owner record belongs */
 };
 
 static bool has_checkpoint(const struct volume *volume)
@@ -58,6 +62,7 @@ static int open_volume(const char *path, bool writable, int *ret_fd, struct volu
 	store_io_direct(fd);
 	/* A guest without a gate has its owner record at the end. */
 	volume->size = (uint64_t)(size - OWNER_AREA) / STORE_BLOCK * STORE_BLOCK;
+	volume->owner_offset = (uint64_t)(size - OWNER_AREA) / 512 * 512;
 	*ret_fd = take_fd(&fd);
 	return 0;
 }
@@ -404,6 +409,124 @@ static int volume_prune(const char *path, const char *domain, const char *keep,
 	if (r == 0 || r == -EBUSY) /* skip a checkpoint that is being written */
 		return 0;
 	return error_set(err, cause.code, cause.err, "%s", cause.text);
+}
+
+/* ---- the owner record of a guest without a gate ---- */
+
+struct track_request {
+	int minor;
+	const char *resource;
+	struct ferry_deadline deadline;
+};
+
+/* *RET_OFFSET is 0 if none has been noted. */
+static int read_owner_note(const char *path, int fd, uint64_t *ret_offset, struct ferry_error *err)
+{
+	ferry_autofree char *block = store_io_alloc(STORE_BLOCK);
+	int r = block ? store_io_read(fd, block, STORE_BLOCK, VOLUME_HEADERS) : -ENOMEM;
+
+	*ret_offset = 0;
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot read header: %s", path,
+				 strerror(-r));
+	block[STORE_BLOCK - 1] = '\0';
+	if (g_str_has_prefix(block, OWNER_NOTE))
+		*ret_offset = g_ascii_strtoull(block + strlen(OWNER_NOTE), NULL, 10);
+	return 0;
+}
+
+/* This takes no lock, because the caller may be in the middle of a save. */
+static int write_owner_note(const char *path, struct volume *volume, uint64_t offset,
+			    struct ferry_error *err)
+{
+	ferry_autofree char *block = store_io_alloc(STORE_BLOCK);
+	ferry_autoclose int fd = open(path, O_RDWR | O_CLOEXEC);
+	int r;
+
+	if (fd < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", path, strerror(errno));
+	if (!block)
+		return error_set(err, OCF_ERR_GENERIC, ENOMEM, "%s: out of memory", path);
+	store_io_direct(fd);
+	/* Without a header, the note would count as foreign data. */
+	if (volume->state == VOLUME_ABSENT) {
+		r = write_empty(path, fd, &volume->header.seq, err);
+		if (r < 0)
+			return r;
+	}
+	memset(block, 0, STORE_BLOCK);
+	snprintf(block, STORE_BLOCK, OWNER_NOTE "%" PRIu64 "\n", offset);
+	r = write_sync(fd, block, STORE_BLOCK, VOLUME_HEADERS);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "%s: cannot write header: %s", path,
+				 strerror(-r));
+	return 0;
+}
+
+static int track_owner_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct track_request *req = arg;
+	g_autofree char *path = g_strdup_printf("/dev/drbd%d", req->minor);
+	ferry_autoclose int fd = -1;
+	struct owner_record owner;
+	enum owner_state state;
+	struct volume volume;
+	uint64_t noted;
+	int r = open_volume(path, false, &fd, &volume, err);
+
+	(void)reply;
+	if (r < 0)
+		return r;
+	r = read_header(path, fd, &volume, err);
+	if (r < 0 || volume.state == VOLUME_FOREIGN || volume.state == VOLUME_NEWER)
+		return r;
+	r = read_owner_note(path, fd, &noted, err);
+	if (r < 0 || noted == volume.owner_offset)
+		return r;
+	if (noted > 0 && noted < volume.owner_offset) {
+		r = owner_disk_recover(req->minor, req->resource, noted, req->deadline, err);
+		if (r < 0)
+			return r;
+	}
+	r = owner_disk_read(req->minor, req->deadline, &state, &owner, NULL, 0, err);
+	if (r < 0 || state != OWNER_VALID)
+		return r;
+	return write_owner_note(path, &volume, volume.owner_offset, err);
+}
+
+int store_track_owner(int minor, const char *resource, struct ferry_deadline deadline,
+		      struct ferry_error *err)
+{
+	struct track_request req = { minor, resource, deadline };
+
+	return bounded("locating the owner record", track_owner_child, &req, NULL, 0, deadline,
+		       err);
+}
+
+static int find_owner_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const char *path = arg;
+	ferry_autoclose int fd = -1;
+	struct volume volume;
+	int r = open_volume(path, false, &fd, &volume, err);
+
+	return r < 0 ? r : read_owner_note(path, fd, reply, err);
+}
+
+bool store_has_owner(int minor, const char *uuid, struct ferry_deadline deadline)
+{
+	g_autofree char *path = g_strdup_printf("/dev/drbd%d", minor);
+	struct owner_record owner;
+	enum owner_state state;
+	uint64_t noted = 0;
+	int r = owner_disk_read(minor, deadline, &state, &owner, NULL, 0, NULL);
+
+	if (r == 0 && state != OWNER_VALID)
+		r = bounded("locating the owner record", find_owner_child, path, &noted,
+			    sizeof noted, deadline, NULL);
+	if (r == 0 && noted > 0)
+		r = owner_disk_peek(path, noted + OWNER_AREA, deadline, &state, &owner, NULL);
+	return r == 0 && state == OWNER_VALID && strcmp(owner.uuid, uuid) == 0;
 }
 
 const struct store_ops store_volume_ops = {

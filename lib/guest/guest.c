@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/checkpoint/store.h"
 #include "lib/guest/firmware.h"
 #include "lib/guest/resume_policy_file.h"
 #include "lib/owner/claim.h"
@@ -210,10 +211,48 @@ static void instance_clear(struct instance *inst)
 	free(inst->xml);
 }
 
+static int volume_read(const struct owner_store *store, const struct run_meta *meta,
+		       bool *ret_found, struct owner_record *ret_owner, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	const int tracked =
+		store_track_owner(store->minor, store->resource, store->deadline, &cause);
+	int r = owner_backend_drbd.read(store, meta, ret_found, ret_owner, err);
+
+	if (r == 0 && !*ret_found && tracked < 0)
+		return error_set(err, cause.code, -tracked, "%s", cause.text);
+	return r;
+}
+
+static int volume_write(const struct owner_store *store, struct owner_record *owner,
+			struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = owner_backend_drbd.write(store, owner, err);
+
+	if (r == 0 && store_track_owner(store->minor, store->resource, store->deadline, &cause) < 0)
+		log_warning("%s", cause.text);
+	return r;
+}
+
+/* A record on a checkpoint volume, which has no gate that would notice its growth. */
+static const struct owner_backend volume_backend = {
+	.read = volume_read,
+	.write = volume_write,
+	.binds_node = true,
+};
+
+static const struct owner_backend *get_backend(const struct guest_ctx *ctx)
+{
+	if (ctx->shared)
+		return &owner_backend_shared;
+	return ctx->owner_in_store ? &volume_backend : &owner_backend_drbd;
+}
+
 static struct owner_store get_store(const struct guest_ctx *ctx)
 {
 	return (struct owner_store){
-		.backend = ctx->shared ? &owner_backend_shared : &owner_backend_drbd,
+		.backend = get_backend(ctx),
 		.resource = ctx->resource,
 		.node = ctx->node,
 		.deadline = ctx->deadline,

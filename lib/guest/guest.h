@@ -17,6 +17,7 @@ struct guest_ctx {
 	const char *resource; /* NULL if the guest has none */
 	struct owner_shared *shared; /* NULL if it is on DRBD */
 	int owner_minor; /* -1 if unknown */
+	bool owner_in_store; /* that is the checkpoint volume, and there is no gate */
 	const struct owner_record *owner; /* as read when the gate was opened, or NULL */
 
 	const char *node; /* the local node */

@@ -68,6 +68,7 @@ static int load(struct vm_ctx *vm, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
+	vm->guest.owner_in_store = true;
 	return storage_load_volume(vm, store.resource, store.volume, "checkpoint_store",
 				   vm->opts->store, err);
 }

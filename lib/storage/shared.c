@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/owner/disk.h"
+#include "lib/checkpoint/store.h"
 #include "lib/storage/storage_priv.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -38,17 +38,12 @@ static int check_no_owner_record(const struct vm_ctx *vm, const struct domxml *d
 				 const struct drbd_conf *conf, struct ferry_error *err)
 {
 	for (unsigned int n = 0; n < conf->nvolumes; n++) {
-		enum owner_state state;
-		struct owner_record owner;
-
-		if (owner_disk_read(conf->minors[n], vm->opts->deadline, &state, &owner, NULL, 0,
-				    NULL) == 0 &&
-		    state == OWNER_VALID && strcmp(owner.uuid, def->uuid) == 0)
+		if (store_has_owner(conf->minors[n], def->uuid, vm->opts->deadline))
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "'%s' has its owner record on volume %d of DRBD resource "
 					 "'%s', and would run without advancing it; set "
 					 "checkpoint_store=volume:%s/%d again, or wipe that "
-					 "volume's last MiB",
+					 "volume's first and last MiB",
 					 vm->domain, conf->volumes[n], conf->resource,
 					 conf->resource, conf->volumes[n]);
 	}

@@ -12,10 +12,12 @@
 
 #include <cmocka.h>
 
+#include "lib/checkpoint/store.h"
 #include "lib/gate/device.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
 #include "lib/guest/firmware.h"
+#include "lib/guest/guest.h"
 #include "lib/owner/content.h"
 #include "lib/owner/disk.h"
 #include "lib/util/blockdev.h"
@@ -307,6 +309,28 @@ static void test_unreadable_sizes(void **state)
 	sizes_error = 0;
 }
 
+static void test_checkpoint_volume_grows(void **state)
+{
+	const struct guest_ctx ctx = { .resource = "r0",
+				       .owner_minor = MINOR,
+				       .owner_in_store = true,
+				       .deadline = deadline_never() };
+	const struct run_meta meta = { .state = RUN_META_NONE };
+	const int fd = given_grown_volume(2, 0);
+
+	for (int i = 2; i <= 4; i++) {
+		struct owner_record owner;
+		bool found = false;
+
+		assert_int_equal(guest_read_owner(&ctx, &meta, &found, &owner, NULL), 0);
+		assert_true(found);
+		assert_int_equal(owner.epoch, 2);
+		assert_int_equal(ftruncate(fd, i * OLD_OFFSET), 0);
+		assert_true(store_has_owner(MINOR, UUID, ctx.deadline));
+	}
+	close(fd);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
@@ -316,6 +340,7 @@ int main(void)
 		cmocka_unit_test(test_replicator_starts_without_pending_file),
 		cmocka_unit_test(test_interrupted_relocation),
 		cmocka_unit_test(test_record_is_found_before_relocation),
+		cmocka_unit_test(test_checkpoint_volume_grows),
 		cmocka_unit_test(test_unreadable_sizes),
 	};
 	char dir[] = "/tmp/ferry-test-firmware.XXXXXX";
