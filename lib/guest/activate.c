@@ -71,11 +71,15 @@ static int find_checkpoint(const struct guest_ctx *ctx, const char *domain,
 }
 
 /* A checkpoint may replace only a domain that never ran, or that can never run again. */
-static bool is_replaceable(const struct virt_info *info, const struct owner_record *owner)
+static bool is_replaceable(const struct guest_ctx *ctx, const struct virt_info *info,
+			   const struct owner_record *owner)
 {
 	const enum verdict verdict = verdict_of(&info->meta, info->uuid, owner);
+	/* It was resumed by hand. Without a gate, it may have written before the error. */
+	const bool stopped_by_gate =
+		info->state == VIRT_PAUSED_IOERROR && !ctx->shared && !ctx->owner_in_store;
 
-	if (info->state != VIRT_PAUSED_USER)
+	if (info->state != VIRT_PAUSED_USER && !stopped_by_gate)
 		return false;
 	return info->meta.state == RUN_META_RESERVED ||
 	       (info->meta.state == RUN_META_HELD &&
@@ -166,7 +170,7 @@ static int restore_if_needed(struct virt_conn *conn, struct virt_dom **dom, stru
 	r = guest_read_owner(ctx, &info.meta, &found, &owner, err);
 	if (r < 0)
 		return r;
-	if (!found || !is_replaceable(&info, &owner))
+	if (!found || !is_replaceable(ctx, &info, &owner))
 		return 0;
 
 	r = restore_checkpoint(conn, dom, &info, ctx, &owner, &cause);

@@ -299,10 +299,11 @@ static int reload_firmware(struct instance *inst, struct ferry_error *err)
 	return r < 0 ? r : domain_recreate(&inst->guest, err);
 }
 
+/* One that was resumed by hand behind its closed gate has stopped at its first I/O. */
 static bool has_never_run(const struct virt_info *info)
 {
-	return info->state == VIRT_PAUSED_USER && info->meta.state == RUN_META_RESERVED &&
-	       !info->meta.claim[0];
+	return (info->state == VIRT_PAUSED_USER || info->state == VIRT_PAUSED_IOERROR) &&
+	       info->meta.state == RUN_META_RESERVED && !info->meta.claim[0];
 }
 
 /*
