@@ -144,6 +144,12 @@ static int discard_and_boot(const struct owner_store *store, struct owner_guest 
 static int check_boot_allowed(const struct owner_guest *guest, const struct owner_policy *policy,
 			      const struct owner_record *owner, struct ferry_error *err)
 {
+	/* A held guest is often saved on a Secondary, which cannot record that. */
+	if (!owner->saved && owner->held && policy->stale_fails)
+		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
+				 "on_stale='fail': %s was held on %s, and its memory was not "
+				 "found; start it on that node, or set on_stale=boot",
+				 guest->name, owner->node);
 	if (!owner->saved)
 		return 0;
 	if (policy->stale_fails)
@@ -190,14 +196,16 @@ static int handle_stale(const struct owner_store *store, struct owner_guest *gue
  * Same epoch but no handoff token, which only the source could have written: this instance can
  * never run. Boot from the disk unless the original may still be on the source. That is ruled out
  * if the source has left the cluster; or if this instance was restored, because the start searched
- * all nodes first, and the record names no checkpoint. (A fenced source may have rejoined by then.)
+ * all nodes first, and by the record the original was neither held nor saved. (A fenced source may
+ * have rejoined by then.)
  */
 static int handle_undecided(const struct owner_store *store, struct owner_guest *guest,
 			    const struct owner_policy *policy, const struct owner_record *owner,
 			    struct ferry_error *err)
 {
 	const char *source = guest->meta.source;
-	bool original_gone = policy->restored_from && !policy->stale_fails && !owner->saved;
+	bool original_gone =
+		policy->restored_from && !policy->stale_fails && !owner->saved && !owner->held;
 	int r;
 
 	if (!original_gone) {
@@ -429,7 +437,8 @@ int owner_revoke_saved(const struct owner_store *store, const struct owner_guest
 
 	if (r < 0)
 		return r;
-	if (!owner.saved && !(guest->meta.state == RUN_META_HELD && is_owner(verdict)))
+	if (!owner.saved && !owner.held &&
+	    !(guest->meta.state == RUN_META_HELD && is_owner(verdict)))
 		return 0;
 	log_warning("%s: its data may have changed, so its saved memory is stale", guest->name);
 	r = nonce_generate(nonce, err);

@@ -92,7 +92,7 @@ int owner_invalidate(const struct owner_store *store, const struct owner_guest *
 
 /*
  * Something else may have written to the disk. Start an epoch that nothing owns, if the present one
- * has ended with a checkpoint or GUEST is held in it. An instance that runs elsewhere keeps it.
+ * has ended with a checkpoint or a hold. An instance that runs elsewhere keeps it.
  */
 int owner_revoke_saved(const struct owner_store *store, const struct owner_guest *guest,
 		       struct ferry_error *err);

@@ -461,6 +461,20 @@ static void test_every_boot_obeys_on_stale(void **state)
 	assert_int_equal(owner_resume(&sim.store, &guest, &policy, NULL, NULL), -EKEYREJECTED);
 }
 
+static void test_unrecorded_checkpoint(void **state)
+{
+	static const struct owner_policy policy = { .stale_fails = true };
+	struct owner_guest guest;
+
+	reset(&single, reserved);
+	sim.record.held = true;
+	guest = begin_call(0);
+	assert_int_equal(owner_resume(&sim.store, &guest, &policy, NULL, NULL), -EKEYREJECTED);
+	assert_true(may_resume(&held));
+	assert_int_equal(owner_revoke_saved(&sim.store, &guest, NULL), 0);
+	assert_false(may_resume(&held));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -478,6 +492,7 @@ int main(void)
 		cmocka_unit_test(test_migrated_outside_ferry),
 		cmocka_unit_test(test_no_token),
 		cmocka_unit_test(test_every_boot_obeys_on_stale),
+		cmocka_unit_test(test_unrecorded_checkpoint),
 	};
 
 	trace_set_sink(record_event, NULL);
