@@ -64,13 +64,21 @@ static void select_rescue_store(const struct vm_ctx *vm, struct store_name *ret_
 	}
 }
 
-/* A pause by the user is recorded in the run metadata, so that it is restored with the guest. */
+/*
+ * A pause by the user is recorded in the run metadata, so that it is restored with the guest. So is
+ * one by a failing disk, or else the guest might be restored into the same error for ever.
+ */
 static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
 {
 	struct run_meta meta = vm->info.meta;
 	int r;
 
-	if (!virt_paused_by_user(&vm->info))
+	if (vm->info.state == VIRT_PAUSED_IOERROR && meta.state == RUN_META_RUNNING &&
+	    storage_get_access(vm->opts) != STORAGE_CLOSED)
+		log_warning("%s: paused by an I/O error, and will be restored paused; repair its "
+			    "storage, then run: virsh resume '%s'",
+			    vm->domain, vm->domain);
+	else if (!virt_paused_by_user(&vm->info))
 		return guest_hold(vm->dom, &vm->guest, err);
 	meta.state = RUN_META_HELD;
 	meta.user_paused = true;

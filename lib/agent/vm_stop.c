@@ -225,17 +225,21 @@ static void finish_claim(struct vm_ctx *vm)
 }
 
 /* on_full=fail prefers a failed stop to losing memory that should be saved. */
+static bool insists_on_checkpoint(const struct vm_opts *opts)
+{
+	return opts->stop_mode == VM_STOP_CHECKPOINT && opts->full_fails && !opts->rescue;
+}
+
 static bool must_keep_memory(const struct vm_ctx *vm)
 {
-	const bool saving = vm->opts->stop_mode == VM_STOP_CHECKPOINT && !vm->opts->rescue;
+	const bool saving = insists_on_checkpoint(vm->opts);
 	struct domstatus status;
 
 	if (!vm->opts->full_fails || !virt_status_active(vm->domain, &status))
 		return false;
-	if (status.meta.state == RUN_META_HELD && status.state == VIRT_PAUSED_IOERROR)
-		return true;
 	if (status.state == VIRT_SHUTTING_DOWN ||
-	    (status.state != VIRT_RUNNING && !domstate_leave_alone(status.state)))
+	    (status.state != VIRT_RUNNING && status.state != VIRT_PAUSED_IOERROR &&
+	     !domstate_leave_alone(status.state)))
 		return false;
 	return status.meta.state == RUN_META_HELD ||
 	       (saving && status.meta.state != RUN_META_RESERVED);
@@ -250,6 +254,29 @@ static void await_idle(struct vm_ctx *vm)
 	if (vm->opts->stop_mode != VM_STOP_DESTROY &&
 	    vm_await_idle(vm, !vm->opts->must_save, half, &err) < 0)
 		log_warning("%s", err.text);
+}
+
+/* Whether the guest runs, or would but for an I/O error, and has memory of its own. */
+static bool is_live(const struct vm_ctx *vm)
+{
+	if (vm->info.state != VIRT_RUNNING && vm->info.state != VIRT_PAUSED_IOERROR)
+		return false;
+	if (vm->info.meta.state == RUN_META_NONE)
+		return !storage_has_handoff(vm->opts);
+	return vm->info.meta.state != RUN_META_RESERVED;
+}
+
+/* For a live guest that has an I/O error, or whose epoch could not be claimed. */
+static int save_or_fail(struct vm_ctx *vm, struct ferry_error *err)
+{
+	if (vm->info.meta.state == RUN_META_NONE || !hypervisor_has(HYPERVISOR_HOLD))
+		return error_set(err, OCF_ERR_GENERIC, EINVAL,
+				 "%s: cannot save a guest whose epoch is unknown "
+				 "(on_full='fail'); shut it down or destroy it",
+				 vm->domain);
+	if (vm->info.meta.state == RUN_META_HELD || storage_get_access(vm->opts) == STORAGE_CLOSED)
+		return save_held(vm, err);
+	return save_or_shut_down(vm, err);
 }
 
 static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
@@ -271,6 +298,8 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 				 "been started by Ferry",
 				 vm->domain, virt_state_name(vm->info.state),
 				 run_meta_state_name(vm->info.meta.state));
+	if (insists_on_checkpoint(vm->opts) && is_live(vm))
+		return save_or_fail(vm, err);
 	switch (vm->info.state) {
 	case VIRT_OFF:
 		return 0;

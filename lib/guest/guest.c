@@ -391,7 +391,8 @@ int guest_register(struct virt_dom *dom, const struct guest_ctx *ctx, struct fer
 	r = instance_load(&inst, dom, err);
 	if (r < 0)
 		return r;
-	inst.guest.user_paused |= virt_paused_without_meta(&inst.info);
+	inst.guest.user_paused |=
+		virt_paused_without_meta(&inst.info) || inst.info.state == VIRT_PAUSED_IOERROR;
 	return owner_register(&store, &inst.guest, err);
 }
 

@@ -141,7 +141,8 @@ static int register_epoch(struct vm_ctx *vm, struct ferry_error *err)
 /* An instance that a failed migration has left on its target is not recorded as the guest. */
 static bool is_paused_without_epoch(const struct vm_ctx *vm)
 {
-	return (virt_paused_by_user(&vm->info) || virt_paused_without_meta(&vm->info)) &&
+	return (virt_paused_by_user(&vm->info) || virt_paused_without_meta(&vm->info) ||
+		vm->info.state == VIRT_PAUSED_IOERROR) &&
 	       !vm->info.meta.nonce[0] && vm_identity_recorded(vm->opts);
 }
 

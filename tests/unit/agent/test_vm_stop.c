@@ -279,6 +279,28 @@ static int reset(void **state)
 	return 0;
 }
 
+static void test_on_full_fail(void **state)
+{
+	const struct vm_opts opts = { .domain = "vm1",
+				      .node = "node1",
+				      .stop_mode = VM_STOP_CHECKPOINT,
+				      .full_fails = true,
+				      .deadline = { INT64_MAX } };
+
+	recover_before = recover_after = 0;
+	calls[0] = '\0';
+	run = VIRT_PAUSED_IOERROR;
+	qemu_exists = true;
+	assert_int_equal(vm_stop(&opts, NULL), 0);
+	assert_string_equal(calls, "recover saved");
+
+	calls[0] = '\0';
+	run = VIRT_RUNNING;
+	qemu_exists = held = true;
+	assert_int_equal(vm_stop(&opts, NULL), 0);
+	assert_string_equal(calls, "recover saved-held");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -287,6 +309,7 @@ int main(void)
 		cmocka_unit_test(test_recovery_fails),
 		cmocka_unit_test(test_after_cleanup),
 		cmocka_unit_test_teardown(test_held_guest_is_saved, reset),
+		cmocka_unit_test_teardown(test_on_full_fail, reset),
 		cmocka_unit_test_teardown(test_unknown_is_not_stopped, reset),
 	};
 
