@@ -313,13 +313,34 @@ static int discard(const struct move *move, const char *node, struct ferry_error
 	return call_with_name(move, node, &move_op_discard, err);
 }
 
-/* The guest runs elsewhere, in a later epoch, so such a copy could never be resumed. */
+/* Whether the same guest runs in a later epoch, or is the original of the copy on NODE. */
+static bool is_superseded(const struct move *move, const char *node)
+{
+	struct json_object *held = state_report(view_find_node(&move->view, node), move->guest);
+	struct json_object *running =
+		state_report(view_find_node(&move->view, move->state.node), move->guest);
+	const int64_t held_epoch = json_get_number(held, "epoch");
+	const int64_t epoch = json_get_number(running, "epoch");
+
+	if (!json_get_bool(running, "original") ||
+	    strcmp(json_get_string(held, "uuid"), json_get_string(running, "uuid")) != 0)
+		return false;
+	return held_epoch < epoch || (held_epoch == epoch && !json_get_bool(held, "original"));
+}
+
 static int discard_stale(struct move *move, struct ferry_error *err)
 {
 	const char *node = move->state.stale_node;
 
 	move->state.stale_node = "";
-	return node[0] ? discard(move, node, err) : 0;
+	if (!node[0])
+		return 0;
+	if (!is_superseded(move, node))
+		return error_set(err, OCF_ERR_GENERIC, EEXIST,
+				 "%s is held on %s, and nothing proves that the domain on %s is "
+				 "its successor; destroy the wrong one with virsh",
+				 move->guest->id, node, move->state.node);
+	return discard(move, node, err);
 }
 
 static int report_remaining(const struct managed_guest *guest, const struct guest_state *state,

@@ -81,6 +81,10 @@ static void report_domain(const struct entry *entry)
 
 	if (virt_status_active(entry->name, &status)) {
 		json_add_string(entry->reply, "state", describe_state(&status));
+		json_add_string(entry->reply, "uuid", status.uuid);
+		json_add(entry->reply, "epoch", json_object_new_int64((int64_t)status.meta.epoch));
+		json_add(entry->reply, "original",
+			 json_object_new_boolean(status.meta.nonce[0] != '\0'));
 		if (status.noff_drbd > 0 && definition_check_disks(entry->name, &cause) == -EXDEV)
 			json_add_string(entry->reply, "off_drbd", cause.text);
 	}

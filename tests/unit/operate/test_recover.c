@@ -45,6 +45,8 @@ static struct cluster {
 	const char *attributes, *flags,
 		*obstacle; /* of node2: in the CIB, crm_mon and its report */
 	int64_t skew_ms; /* of its clock */
+	const char *held_uuid; /* of a domain that is held there, or NULL */
+	int held_epoch;
 } cluster;
 
 WRAP(int, pacemaker_query, const char *node, const char *xpath, struct ferry_deadline deadline,
@@ -80,6 +82,17 @@ WRAP(int, run_with_stdio, const char *const argv[], const char *const extra_env[
 	return 0;
 }
 
+static void add_instance(struct json_object *reply, bool held)
+{
+	struct json_object *guest =
+		json_object_object_get(json_object_object_get(reply, "guests"), "vm1");
+
+	json_add_string(guest, "state", held ? "held" : "running");
+	json_add_string(guest, "uuid", held ? cluster.held_uuid : "same");
+	json_add(guest, "epoch", json_object_new_int(held ? cluster.held_epoch : 5));
+	json_add(guest, "original", json_object_new_boolean(true));
+}
+
 WRAP(void, node_call_all, struct node_result *results, size_t count, const struct node_op *op,
      struct json_object *args, struct ferry_deadline deadline)
 {
@@ -96,6 +109,8 @@ WRAP(void, node_call_all, struct node_result *results, size_t count, const struc
 		results[i].reply = json_read_object(text, strlen(text), NULL);
 		json_add(results[i].reply, "time",
 			 json_object_new_int64(wall_ms() + (i == 0 ? 0 : cluster.skew_ms)));
+		if (cluster.held_uuid)
+			add_instance(results[i].reply, i == 1);
 		if (i == 1 && cluster.long_reason) {
 			struct json_object *reasons = json_object_new_object();
 
@@ -281,6 +296,22 @@ static void test_clocks(void **state)
 	}
 }
 
+static void test_discard_needs_proof(void **state)
+{
+	const struct move_opts opts = { .guest = "vm1",
+					.dry_run = true,
+					.deadline = deadline_in(60000) };
+	struct move_result result;
+
+	cluster.held_uuid = "other";
+	cluster.held_epoch = 4;
+	assert_int_equal(move_recover(&opts, &result, NULL), -EEXIST);
+	cluster.held_uuid = "same";
+	assert_int_equal(move_recover(&opts, &result, NULL), 0);
+	cluster.held_epoch = 5;
+	assert_int_equal(move_recover(&opts, &result, NULL), -EEXIST);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -296,6 +327,7 @@ int main(void)
 		cmocka_unit_test_setup(test_failed_start_on_peer, reset),
 		cmocka_unit_test_setup(test_obstacle_outlasts_cleanup, reset),
 		cmocka_unit_test_setup(test_clocks, reset),
+		cmocka_unit_test_setup(test_discard_needs_proof, reset),
 	};
 
 	return cmocka_run_group_tests_name("recover", tests, NULL, NULL);
