@@ -4,6 +4,8 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "lib/gate/device.h"
 #include "lib/guest/resume_policy_file.h"
@@ -117,6 +119,26 @@ static int matching_criteria(const struct vm_ctx *vm, const struct domstatus *st
 	return match;
 }
 
+/* Whether SOURCE might be another name for one of the domain's disks. */
+static bool may_be_alias(const struct domstatus *status, const char *source)
+{
+	struct stat ours = { 0 }, theirs;
+
+	if (source[0] != '/' || (stat(source, &ours) < 0 && errno != ENOENT))
+		return true;
+	for (unsigned int i = 0; i < status->ndisks; i++) {
+		if (stat(status->disks[i].source, &theirs) < 0 ||
+		    (ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino))
+			return true;
+		/* Devices of different drivers may be stacked, like DRBD on a logical volume. */
+		if (S_ISBLK(ours.st_mode) && S_ISBLK(theirs.st_mode) &&
+		    (ours.st_rdev == theirs.st_rdev ||
+		     major(ours.st_rdev) != major(theirs.st_rdev)))
+			return true;
+	}
+	return false;
+}
+
 /* Whether the XML has writable disks, and the domain uses none of them. */
 static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *status)
 {
@@ -129,6 +151,9 @@ static bool has_other_disks(const struct vm_ctx *vm, const struct domstatus *sta
 		if (def->disks[i].readonly || !def->disks[i].source[0])
 			continue;
 		if (domstatus_uses(status, def->disks[i].source))
+			return false;
+		/* Without a UUID the disks are the only evidence, and a mistake starts it twice. */
+		if (!vm->uuid[0] && may_be_alias(status, def->disks[i].source))
 			return false;
 		has_writable = true;
 	}
@@ -148,8 +173,12 @@ static bool is_foreign(const struct vm_ctx *vm, const struct domstatus *status, 
 	other_resource = belongs_to_other_resource(vm->opts->instance, status->uuid);
 	if (multiple)
 		return other_file && other_resource;
-	return other_file || other_resource ||
-	       (match != BY_ORIGIN && vm->uuid[0] && has_other_disks(vm, status));
+	if (other_file || other_resource)
+		return true;
+	/* Ferry has started or adopted it, from a file that may have been moved and edited. */
+	if (!vm->uuid[0] && (status->origin.path[0] || status->meta.state != RUN_META_NONE))
+		return false;
+	return match != BY_ORIGIN && has_other_disks(vm, status);
 }
 
 /* Returns 1 if the guest is in *RET, -EEXIST if only another with its name or UUID is, else 0. */

@@ -107,6 +107,21 @@ libvirtd_start
 returns "then libvirt loses track of it: monitor" 1 monitor config="$xml"
 expect_stopped "unknown to libvirt" config="$xml"
 
+# namesake FILE: print an XML with that disk, and without a UUID
+namesake() {
+	domain_xml vm1 "<disk type='file'><source file='$tmp/$1'/><target dev='vda'/></disk>" |
+		sed 's,<uuid>.*</uuid>,,'
+}
+truncate -s 1M "$tmp/ours" "$tmp/theirs"
+ln -s theirs "$tmp/alias"
+namesake theirs >"$xml"
+virsh -q create "$xml" >/dev/null
+namesake ours >"$xml"
+returns "a namesake with another disk: stop" 0 stop config="$xml" stop_mode=destroy
+check "the namesake is left alone" qemu_pid vm1
+namesake alias >"$xml"
+expect_stopped "the same disk by another path" config="$xml"
+
 ids=+4711:+$(stat -c %g /var/lib/libvirt/qemu)
 label="<seclabel type='static' model='dac' relabel='yes'><label>$ids</label></seclabel>"
 domain_xml vm1 | sed "s,</domain>,$label&," >"$xml"
