@@ -344,6 +344,13 @@ int owner_resume(const struct owner_store *store, struct owner_guest *guest,
 	}
 
 	trace_event("verdict", "%s: %s", guest->name, verdict_name(verdict));
+	/* It can write to the disk, and once it is suspended a checkpoint would replace it. */
+	if (guest->running && !owner.has_token &&
+	    (verdict == VERDICT_BOOT || verdict == VERDICT_STALE)) {
+		r = owner_revoke_saved(store, guest, err);
+		if (r < 0)
+			return r;
+	}
 	if (guest->running && verdict != VERDICT_RUN_CLAIMED)
 		return error_set(err, OCF_ERR_GENERIC, EKEYREJECTED,
 				 "%s: resumed outside Ferry, and does not own its disk (%s); "

@@ -475,6 +475,14 @@ static void test_unrecorded_checkpoint(void **state)
 	assert_false(may_resume(&held));
 }
 
+static void test_intruder_outdates_checkpoint(void **state)
+{
+	reset(&single, reserved);
+	sim.record.saved = sim.running = true;
+	assert_int_equal(resume(0), -EKEYREJECTED);
+	assert_false(may_resume(&held));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -493,6 +501,7 @@ int main(void)
 		cmocka_unit_test(test_no_token),
 		cmocka_unit_test(test_every_boot_obeys_on_stale),
 		cmocka_unit_test(test_unrecorded_checkpoint),
+		cmocka_unit_test(test_intruder_outdates_checkpoint),
 	};
 
 	trace_set_sink(record_event, NULL);
