@@ -34,6 +34,7 @@ struct sender {
 	char *params; /* for the destination, quoted as in the shell */
 	struct json_object *disks; /* all that are writable, with their proofs (sharing.h) */
 	struct conversion *plan; /* the destination's */
+	char drbd[NAME_SIZE]; /* the DRBD resource that only this guest uses, or "" */
 
 	struct session *session;
 	enum cross_state peer;
@@ -130,18 +131,6 @@ static bool disk_leaves_too(const struct managed_guest *guest, const struct remo
 						g_str_equal, NULL);
 }
 
-static void list_backing_devices(const struct sender *sender, const char *resource)
-{
-	struct json_object *outdated = json_object_new_array();
-	struct drbd_conf conf;
-
-	if (drbd_conf_load(resource, sender->end.opts->deadline, &conf, NULL) == 0)
-		for (unsigned int i = 0; i < conf.nvolumes; i++)
-			json_object_array_add(outdated, json_object_new_string(conf.disks[i]));
-	json_add(sender->report, "outdated", outdated);
-	json_add_string(sender->report, "outdated_drbd_resource", resource);
-}
-
 /* Take the lock, and find out whether Pacemaker manages the guest. */
 static int open_end(struct sender *sender, struct ferry_error *err)
 {
@@ -184,7 +173,7 @@ static int open_end(struct sender *sender, struct ferry_error *err)
 	g_strlcpy(conv->instance, guest->id, sizeof conv->instance);
 	g_strlcpy(conv->config, cib_param(guest->primitive, "config"), sizeof conv->config);
 	if (disk_leaves_too(guest, &removal))
-		list_backing_devices(sender, guest->drbd);
+		g_strlcpy(sender->drbd, guest->drbd, sizeof sender->drbd);
 	return 0;
 }
 
@@ -355,6 +344,42 @@ static const struct convert_disk *find_copy(const struct conversion *plan, const
 	return NULL;
 }
 
+static bool is_copied(const struct sender *sender, int volume, int minor)
+{
+	const struct domxml *def = sender->end.guest.def;
+	g_autofree char *device = g_strdup_printf("/dev/drbd%d", minor);
+
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		ferry_autofree char *real = realpath(disk->source, NULL);
+
+		if (find_copy(sender->plan, disk->target) &&
+		    (domxml_gate_volume(disk, sender->drbd) == volume ||
+		     g_strcmp0(real, device) == 0))
+			return true;
+	}
+	return false;
+}
+
+/* A volume that has been detached from the guest still has the only copy of its data. */
+static void list_backing_devices(const struct sender *sender)
+{
+	struct json_object *outdated = json_object_new_array(), *others = json_object_new_array();
+	struct drbd_conf conf;
+
+	json_add(sender->report, "outdated", outdated);
+	json_add(sender->report, "not_copied", others);
+	if (drbd_conf_load(sender->drbd, sender->end.opts->deadline, &conf, NULL) < 0)
+		return;
+	for (unsigned int i = 0; i < conf.nvolumes; i++) {
+		const bool copied = is_copied(sender, conf.volumes[i], conf.minors[i]);
+
+		json_object_array_add(copied ? outdated : others,
+				      json_object_new_string(conf.disks[i]));
+	}
+	if (json_array_length(others) == 0)
+		json_add_string(sender->report, "outdated_drbd_resource", sender->drbd);
+}
+
 static void report_plan(struct sender *sender, struct json_object *reply)
 {
 	struct json_object *report = sender->report, *disks = json_object_new_array();
@@ -382,7 +407,9 @@ static void report_plan(struct sender *sender, struct json_object *reply)
 	json_add_string(report, "storage", json_get_string(reply, "storage"));
 	json_add_string(report, "parameters", sender->plan->params);
 	json_add(report, "disks", disks);
-	if (!json_object_object_get(report, "outdated"))
+	if (sender->drbd[0])
+		list_backing_devices(sender);
+	else
 		json_add(report, "outdated", json_object_get(outdated));
 	sender->request->planned(sender->request->arg, report);
 }

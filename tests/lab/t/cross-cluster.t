@@ -96,6 +96,7 @@ interrupted "Ctrl-C in a cluster" node2 node5 'pkill -INT -o -x ferry'
 admin 'crm_resource -r vm1 -p migration_downtime -v 700' >/dev/null
 wait_cluster_idle
 moves "on to a second cluster" node2 node5 /dev/mapper/ferry-vm1-0
+expect_result "... which lists the copied volume" 0 "^  /dev/vg0/vm1-drbd0"
 is "... with its parameters" "$(on node5 'crm_resource -r vm1 -g migration_downtime')" 700
 is "... the old volumes are kept" "$(storage_on node1 | grep -o drbd0 | xargs)" "drbd0 drbd0"
 delete_storage node1
