@@ -31,6 +31,7 @@ struct sender {
 	const struct cross_request *request;
 	struct cross_end end;
 	struct json_object *report;
+	char *live_xml; /* as it is offered */
 	char *params; /* for the destination, quoted as in the shell */
 	struct json_object *disks; /* all that are writable, with their proofs (sharing.h) */
 	struct conversion *plan; /* the destination's */
@@ -57,6 +58,7 @@ static void sender_clear(struct sender *sender)
 		conversion_clear(sender->plan);
 	g_free(sender->plan);
 	g_free(sender->params);
+	g_free(sender->live_xml);
 	json_object_put(sender->disks);
 }
 
@@ -226,6 +228,12 @@ static int read_guest(struct sender *sender, struct ferry_error *err)
 				 "Pacemaker has started %s, but its resource is not found; give "
 				 "the resource's ID",
 				 domain);
+	/* All else is read later, so it is current for as long as this is. */
+	if (virt_get_xml(end->guest.dom, &sender->live_xml, err) < 0 ||
+	    subject_load(&end->guest, domain, err) < 0)
+		return -EIO;
+	if (!end->guest.dom)
+		return error_set(err, OCF_ERR_GENERIC, ESRCH, "%s has stopped", domain);
 	record->is_source = true;
 	strcpy(record->uuid, end->guest.info.uuid);
 	g_strlcpy(record->host, sender->request->host, sizeof record->host);
@@ -274,15 +282,15 @@ static int send_offer(struct sender *sender, struct ferry_error *err)
 	const struct cross_request *request = sender->request;
 	const struct cross_record *record = &sender->end.record;
 	struct json_object *offer, *guest;
-	g_autofree char *live = NULL, *mapped = NULL;
+	const char *live = sender->live_xml;
+	g_autofree char *mapped = NULL;
 	struct virt_host_info host;
 	char host_id[NONCE_SIZE];
 	int r = cross_host_id(sender->end.opts->deadline, host_id, err);
 
 	if (r < 0)
 		return r;
-	if (virt_get_xml(sender->end.guest.dom, &live, err) < 0 ||
-	    virt_get_host_info(sender->end.guest.conn, &host, err) < 0)
+	if (virt_get_host_info(sender->end.guest.conn, &host, err) < 0)
 		return -EIO;
 	if (request->networks &&
 	    networks_map(live, request->networks, true, NULL, NULL, &mapped, err) < 0)
@@ -547,6 +555,7 @@ static int migrate(struct sender *sender, const char *dest_xml, struct ferry_err
 	const struct virt_migration migration = {
 		.endpoint = &endpoint,
 		.dest_xml = dest_xml,
+		.source_xml = sender->live_xml,
 		.paused = true,
 		.disks = disks,
 		.disks_uri = disks_uri,
@@ -600,8 +609,10 @@ static int transfer(struct sender *sender, struct ferry_error *err)
 {
 	struct cross_end *end = &sender->end;
 	json_auto struct json_object *ready = NULL;
-	int r;
+	int r = virt_check_same_disks(end->guest.dom, sender->live_xml, err);
 
+	if (r < 0)
+		return r;
 	end->record.since_ms = g_get_real_time() / 1000;
 	end->record.log = virt_log_position(end->record.conv.domain);
 	r = cross_end_write(end, CROSS_SENDING, err);

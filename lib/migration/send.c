@@ -172,7 +172,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 		r = make_flagged_xml(worker, &dest_xml, err);
 	if (r < 0)
 		return r;
-	mig.dest_xml = dest_xml;
+	mig.dest_xml = mig.source_xml = dest_xml;
 	trace_event("precopy-begin", "%s to %s", worker->vm.domain, worker->target);
 	/* Other migrations, and Pacemaker's reaction to our reply, compete with the handoff. */
 	proc_set_urgent(mig.gone != NULL);

@@ -22,6 +22,7 @@
 #define LIBVIRT_MESSAGE_MAX 320 /* bytes of libvirt's message, if a hint follows */
 #define ABORT_TIMEOUT_MS 5000
 #define POLL_INTERVAL_MS 200
+#define BEGIN_POLL_MS 10
 
 /*
  * A query blocks while QEMU flushes its disks for the switchover, and is answered just before QEMU
@@ -40,6 +41,7 @@ struct migration_job {
 	unsigned int flags;
 	int done_fd;
 	int result, error_code; /* of libvirt's call */
+	bool disks_checked; /* since the job has begun */
 	bool sent; /* some memory has been transferred */
 	struct ferry_error error;
 	bool watchdog_started; /* after an abort, to report a job that does not stop */
@@ -202,6 +204,79 @@ static bool migration_confirmed(const struct migration_job *job)
 	       status.migrated;
 }
 
+static int list_sources(const char *xml, GString *list, struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *doc = NULL;
+	g_autofree xmlNode **nodes = NULL;
+	int r = domxml_read_doc(xml, strlen(xml), &doc, err);
+
+	if (r < 0)
+		return r;
+	nodes = xml_xpath_nodes(xmlDocGetRootElement(doc),
+				"devices/disk[not(readonly)]//source[not(ancestor::mirror)]");
+	for (xmlNode **node = nodes; *node; node++) {
+		g_autofree char *name = xml_xpath_string(*node, "@file | @dev | @name | @volume");
+		g_autofree char *place =
+			xml_xpath_string(*node, "@pool | host/@name | host/@socket");
+
+		g_string_append_printf(list, "%s\n%s\n", place ? place : "", name ? name : "");
+	}
+	return 0;
+}
+
+int virt_check_same_disks(struct virt_dom *dom, const char *xml, struct ferry_error *err)
+{
+	g_autoptr(GString) before = g_string_new(NULL), now = g_string_new(NULL);
+	ferry_autofree char *live = NULL;
+
+	if (virt_get_xml(dom, &live, err) < 0 || list_sources(xml, before, err) < 0 ||
+	    list_sources(live, now, err) < 0)
+		return -EIO;
+	if (g_string_equal(before, now))
+		return 0;
+	return error_set(err, OCF_ERR_GENERIC, ESTALE,
+			 "its disks have changed since the migration was prepared; try again");
+}
+
+/*
+ * libvirt lets the target's XML name any disks, and allows snapshots and pivots until its job has
+ * begun. Returns false if this is to be repeated.
+ */
+static bool check_disks(struct migration_job *job, struct ferry_error *cause)
+{
+	struct ferry_error problem = FERRY_ERROR_INIT;
+	struct domstatus status;
+	int r;
+
+	if (job->disks_checked || !job->migration->source_xml ||
+	    !hypervisor_has(HYPERVISOR_MIGRATION_CONTROL))
+		return true;
+	if (virt_status_read(job->dom->api->virDomainGetName(job->dom->dom), &status) < 0 ||
+	    status.job != VIRT_JOB_MIGRATION_OUT)
+		return false;
+	r = virt_check_same_disks(job->dom, job->migration->source_xml, &problem);
+	if (r == -ESTALE)
+		error_set(cause, problem.code, ESTALE, "%s", problem.text);
+	job->disks_checked = r == 0 || r == -ESTALE;
+	return job->disks_checked;
+}
+
+/* Wait for one interval. A small guest could have left by its end, so look for the job's begin. */
+static int poll_job(struct migration_job *job, struct pollfd fds[2], struct ferry_error *cause)
+{
+	const struct ferry_deadline end = deadline_in(POLL_INTERVAL_MS);
+
+	if (cause->code)
+		return poll(fds, 2, POLL_INTERVAL_MS);
+	while (!check_disks(job, cause)) {
+		int r = poll(fds, 2, BEGIN_POLL_MS);
+
+		if (r != 0 || deadline_passed(end))
+			return r;
+	}
+	return poll(fds, 2, cause->code ? 0 : POLL_INTERVAL_MS);
+}
+
 /* A separate thread, because libvirt may also block the one that aborts the job. */
 static void *watchdog_thread(void *arg)
 {
@@ -222,7 +297,7 @@ static void monitor_job(struct migration_job *job, struct ferry_deadline deadlin
 				{ .fd = pidfd, .events = POLLIN } };
 	bool cancelled = false, downtime_set = false;
 
-	while (poll(fds, 2, POLL_INTERVAL_MS) <= 0 || !fds[0].revents) {
+	while (poll_job(job, fds, cause) <= 0 || !fds[0].revents) {
 		struct virt_progress progress;
 		int active;
 
@@ -359,6 +434,9 @@ int virt_migrate(struct virt_dom *dom, const struct virt_migration *migration,
 	if (r < 0)
 		return r;
 	r = job_build_params(&job, err);
+	if (r < 0)
+		return r;
+	r = migration->source_xml ? virt_check_same_disks(dom, migration->source_xml, err) : 0;
 	if (r < 0)
 		return r;
 	job.done_fd = eventfd(0, EFD_CLOEXEC);

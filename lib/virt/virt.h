@@ -153,9 +153,13 @@ int virt_shutdown(struct virt_dom *dom, enum virt_shutdown_mode mode, struct fer
 /* Forcibly stop the domain. Succeeds if it is already inactive. */
 int virt_destroy(struct virt_dom *dom, struct ferry_error *err);
 
+/* -ESTALE unless the writable disks and their backing files are as in XML, from virt_get_xml(). */
+int virt_check_same_disks(struct virt_dom *dom, const char *xml, struct ferry_error *err);
+
 struct virt_migration {
 	const struct endpoint *endpoint; /* how the source's libvirtd reaches the target's */
 	const char *dest_xml; /* domain XML for the target, including its run metadata */
+	const char *source_xml; /* optional: see virt_check_same_disks(); a change aborts the job */
 	bool paused; /* leave it paused on the target */
 	/* Optional, and ends with NULL: the targets of disks to copy. They must exist on the
 	 * target. */

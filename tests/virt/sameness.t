@@ -203,6 +203,23 @@ if needs swtpm_setup "the TPM state of a transient guest"; then
 	on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
 fi
 
+# --- Changes since the offer. The destination runs qemu-img after it, to create the copy.
+on2 sed -i '1a exit 0' /etc/libvirt/hooks/qemu
+truncate -s 1M /srv/shared/late.img
+start "$(image /srv/shared/late.img)$(image /srv/local/vm1.img | sed s/vda/vdb/)"
+cp "$(command -v qemu-img)" /srv/shared/qemu-img
+cat >/srv/shared/snapshot <<EOF
+#!/bin/sh
+[ "\$1" != create ] || nsenter -t $$ -m virsh -q snapshot-create-as vm1 new --disk-only \\
+	--no-metadata --diskspec vdb,snapshot=no
+exec /srv/shared/qemu-img "\$@"
+EOF
+chmod 755 /srv/shared/snapshot
+on2 mount --bind /srv/shared/snapshot "$(command -v qemu-img)"
+gives "a snapshot ends the migration" 1 "disks have changed" ferry migrate vm1 --to-cluster node2
+on2 umount "$(command -v qemu-img)"
+on2 virsh -q "destroy vm1; undefine vm1" >/dev/null 2>&1
+
 # --- The disks of a cross-cluster migration
 nbd() { disk network "<source protocol='nbd'><host $1/></source>"; }
 set -- qemu-nbd --fork --persistent --shared=0 --format=raw
