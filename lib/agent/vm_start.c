@@ -54,7 +54,7 @@ static int reserve_persistent(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
-	r = vm_managed_save_rename(vm, err);
+	r = vm_managed_save_rename(vm->dom, &vm->info, err);
 	if (r < 0)
 		return r;
 	r = virt_start_defined_paused(vm->dom, err);
@@ -80,7 +80,8 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
-	r = hypervisor_has(HYPERVISOR_FORCE_BOOT) ? 0 : vm_managed_save_rename(vm, err);
+	r = hypervisor_has(HYPERVISOR_FORCE_BOOT) ? 0
+						  : vm_managed_save_rename(vm->dom, &vm->info, err);
 	if (r < 0)
 		return r;
 	r = vm_config_with_origin(vm, &with_origin, err);

@@ -108,6 +108,9 @@ extern const struct cross_role cross_source, cross_destination;
 
 /* source.c */
 
+/* Load the guest, and replace the recorded XML by its definition, if any, without the bar. */
+int cross_refresh_definition(struct cross_end *end, struct ferry_error *err);
+
 /* Keep libvirt and Pacemaker from starting the guest, even after a reboot. */
 int cross_bar_source(struct cross_end *end, struct ferry_error *err);
 

@@ -6,6 +6,7 @@
 #include <sys/inotify.h>
 
 #include "lib/cluster/cib_nodes.h"
+#include "lib/convert/definition.h"
 #include "lib/convert/image.h"
 #include "lib/convert/ops.h"
 #include "lib/cross/cross_priv.h"
@@ -17,6 +18,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/managed_save.h"
 
 static bool is_ours(const struct cross_end *end)
 {
@@ -94,7 +96,8 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 				 "any new data, and run on %s: ferry recover %s --discard",
 				 domain, end->record.host, g_get_host_name(), domain);
 	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0 &&
-	    (virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
+	    (vm_managed_save_rename(end->guest.dom, &end->guest.info, err) < 0 ||
+	     virt_undefine(end->guest.dom, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
 	if (is_ours(end) &&
 	    guest_destroy(end->guest.dom, &end->guest.info, end->opts->deadline, err) < 0)
@@ -109,11 +112,34 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 	return r < 0 ? r : cross_delete_storage(end, err);
 }
 
+/* The XML that is about to be installed must not boot the guest from an outdated image. */
+static int check_disks(const struct cross_end *end, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	g_autofree struct domxml *def = NULL;
+	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
+
+	if (r < 0 || !is_ours(end))
+		return r;
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
+		const struct domxml_disk *live = definition_find_disk(end->guest.def, disk->target);
+
+		if (live && definition_is_copied(disk) && strcmp(live->source, disk->source) != 0)
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "%s, disk %s: its latest data is in %s; merge or copy "
+					 "that back to %s, and run: ferry recover %s",
+					 conv->domain, disk->target, live->source, disk->source,
+					 conv->domain);
+	}
+	return 0;
+}
+
 static int install_on_host(struct cross_end *end, struct ferry_error *err)
 {
 	const struct conversion *conv = &end->record.conv;
 
-	if (virt_define(end->guest.conn, conv->xml, err) < 0 ||
+	if (cross_refresh_definition(end, err) < 0 || check_disks(end, err) < 0 ||
+	    virt_define(end->guest.conn, conv->xml, err) < 0 ||
 	    subject_load(&end->guest, conv->domain, err) < 0 ||
 	    (conv->autostart && virt_set_autostart(end->guest.dom, err) < 0) ||
 	    virt_sync_definitions(err) < 0)
@@ -166,7 +192,10 @@ static int install_on_shared(struct cross_end *end, struct ferry_error *err)
 	json_auto struct json_object *args = json_object_new_object();
 	g_autofree char *id = layout_id(conv->domain), *text = g_strconcat(conv->xml, "\n", NULL);
 	g_auto(GStrv) nodes = g_strsplit(end->record.nodes, " ", 0);
+	int r = check_disks(end, err);
 
+	if (r < 0)
+		return r;
 	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "xml", text);
 	for (char **node = nodes; *node; node++)

@@ -32,28 +32,43 @@ static int with_kernel(const char *xml, const char *kernel, char **ret_xml, stru
 	return xml_print(doc, ret_xml, err);
 }
 
-int cross_bar_definition(struct cross_end *end, struct ferry_error *err)
-{
-	g_autofree char *barred = NULL;
-
-	if (with_kernel(end->record.conv.xml, MISSING_KERNEL, &barred, err) < 0 ||
-	    virt_define(end->guest.conn, barred, err) < 0)
-		return -EIO;
-	return virt_sync_definitions(err);
-}
-
 /* The definition as it is now, without the bar: it may have been edited during the copy. */
 static int read_unbarred(const struct cross_end *end, char **ret_xml, struct ferry_error *err)
 {
 	const char *original = end->record.conv.xml;
+	const bool is_defined =
+		end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0;
 	g_autofree char *current = NULL, *kernel = NULL;
 	xml_autodoc xmlDoc *doc = NULL;
 
 	if (domxml_read_doc(original, strlen(original), &doc, err) < 0 ||
-	    (end->guest.info.persistent && virt_get_definition(end->guest.dom, &current, err) < 0))
+	    (is_defined && virt_get_definition(end->guest.dom, &current, err) < 0))
 		return -EIO;
 	kernel = xml_xpath_string(xmlDocGetRootElement(doc), "os/kernel");
 	return with_kernel(current ? current : original, kernel, ret_xml, err);
+}
+
+int cross_refresh_definition(struct cross_end *end, struct ferry_error *err)
+{
+	char *xml = NULL;
+
+	if (subject_load(&end->guest, end->record.conv.domain, err) < 0 ||
+	    read_unbarred(end, &xml, err) < 0)
+		return -EIO;
+	g_free(end->record.conv.xml);
+	end->record.conv.xml = xml;
+	return 0;
+}
+
+int cross_bar_definition(struct cross_end *end, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL, *barred = NULL;
+
+	if (read_unbarred(end, &xml, err) < 0 ||
+	    with_kernel(xml, MISSING_KERNEL, &barred, err) < 0 ||
+	    virt_define(end->guest.conn, barred, err) < 0)
+		return -EIO;
+	return virt_sync_definitions(err);
 }
 
 /* Returns 1 or 0. Without one, libvirt may delete the TPM state before the commit. */
@@ -92,7 +107,8 @@ int cross_bar_source(struct cross_end *end, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
-	if (end->record.conv.was_persistent)
+	/* Without a resource, an abort may have to boot it, and must know its latest disks. */
+	if (end->record.conv.was_persistent || !end->record.conv.instance[0])
 		return cross_bar_definition(end, err);
 	r = needs_definition(end, err);
 	if (r <= 0)
@@ -216,25 +232,82 @@ int cross_make_running(struct cross_end *end, enum virt_state paused, struct fer
 		return virt_resume(end->guest.dom, err);
 	if (end->guest.info.state != VIRT_OFF || !end->may_boot)
 		return 0;
+	/* A later virsh start would restore that on the disks that this boot has changed. */
+	if (end->guest.info.managed_save)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "%s has a managed save; restore it on %s with virsh start, resume "
+				 "it if it is paused, and run: ferry recover %s",
+				 conv->domain, g_get_host_name(), conv->domain);
 	log_warning("%s has lost its memory, and is booted", conv->domain);
 	r = virt_create_paused(end->guest.conn, conv->xml, &created, err);
 	return r < 0 ? r : virt_resume(created, err);
+}
+
+/* Except in white space. */
+static bool differ(const char *a, const char *b)
+{
+	for (;; a++, b++) {
+		a += strspn(a, " \n");
+		b += strspn(b, " \n");
+		if (!*a || *a != *b)
+			return *a != *b;
+	}
+}
+
+/* As convert_op_release does with a resource's file. The kept disks are of no use without it. */
+static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
+{
+	const struct conversion *conv = &end->record.conv;
+	g_autofree char *path = g_strdup_printf(CONFIG_DIR "/%s.xml.unused", conv->domain);
+	g_autofree char *xml = NULL, *now = NULL, *before = NULL;
+	int r;
+
+	if (subject_load(&end->guest, conv->domain, err) < 0 || read_unbarred(end, &xml, err) < 0 ||
+	    with_kernel(xml, NULL, &now, err) < 0 || with_kernel(conv->xml, NULL, &before, err) < 0)
+		return -EIO;
+	/* An earlier attempt may have undefined it already. */
+	if (end->record.state == CROSS_COMMITTED && conv->was_persistent &&
+	    !end->guest.info.persistent)
+		return 0;
+	if (differ(now, before))
+		log_warning("the definition of %s was changed during the migration, and %s has the "
+			    "old one; see %s",
+			    conv->domain, end->record.host, path);
+	io_make_dirs(CONFIG_DIR, 0755);
+	r = io_make_way(path);
+	if (r == 0)
+		r = io_replace_file(path, xml, strlen(xml), 0600);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
+/* Whether libvirt's definition has followed all snapshots and pivots. */
+static bool knows_disks(const struct cross_end *end)
+{
+	const struct cross_record *record = &end->record;
+
+	return end->guest.info.persistent && (record->conv.was_persistent ||
+					      !virt_log_started(record->conv.domain, &record->log));
 }
 
 static int take_back(struct cross_end *end, struct ferry_error *err)
 {
 	const struct convert_opts opts = cross_convert_opts(end);
 	struct conversion *conv = &end->record.conv;
-	char *xml = NULL;
 
-	if (await_job(end, err) < 0 || read_unbarred(end, &xml, err) < 0)
+	if (await_job(end, err) < 0 || cross_refresh_definition(end, err) < 0)
 		return -EIO;
-	g_free(conv->xml);
-	conv->xml = xml;
-	if (conv->was_persistent &&
-	    (virt_define(end->guest.conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
+	if (conv->was_persistent && end->guest.info.persistent &&
+	    (virt_define(end->guest.conn, conv->xml, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
 	end->may_boot = !conv->instance[0] && (end->may_boot || end->record.sent);
+	if (end->may_boot && end->guest.info.state == VIRT_OFF && !knows_disks(end)) {
+		end->may_boot = false;
+		if (set_definition_aside(end, err) < 0)
+			return -EIO;
+		log_warning("%s is not booted, because it may have run with other disks; check "
+			    "those in %s/%s.xml.unused, and use virsh create",
+			    conv->domain, CONFIG_DIR, conv->domain);
+	}
 	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)
 		return -EIO;
 	if (!conv->was_persistent && drop_definition(end, err) < 0)
@@ -265,42 +338,6 @@ static int retire(struct json_object *args, struct json_object *reply,
 }
 
 const struct node_op cross_op_retire = { "cross-retire", retire };
-
-/* Except in white space. */
-static bool differ(const char *a, const char *b)
-{
-	for (;; a++, b++) {
-		a += strspn(a, " \n");
-		b += strspn(b, " \n");
-		if (!*a || *a != *b)
-			return *a != *b;
-	}
-}
-
-/* As convert_op_release does with a resource's file. The kept disks are of no use without it. */
-static int set_definition_aside(struct cross_end *end, struct ferry_error *err)
-{
-	const struct conversion *conv = &end->record.conv;
-	g_autofree char *path = g_strdup_printf(CONFIG_DIR "/%s.xml.unused", conv->domain);
-	g_autofree char *xml = NULL, *now = NULL, *before = NULL;
-	int r;
-
-	if (subject_load(&end->guest, conv->domain, err) < 0 || read_unbarred(end, &xml, err) < 0 ||
-	    with_kernel(xml, NULL, &now, err) < 0 || with_kernel(conv->xml, NULL, &before, err) < 0)
-		return -EIO;
-	/* An earlier attempt may have undefined it already. */
-	if (conv->was_persistent && !end->guest.info.persistent)
-		return 0;
-	if (differ(now, before))
-		log_warning("the definition of %s was changed during the migration, and %s has the "
-			    "old one; see %s",
-			    conv->domain, end->record.host, path);
-	io_make_dirs(CONFIG_DIR, 0755);
-	r = io_make_way(path);
-	if (r == 0)
-		r = io_replace_file(path, xml, strlen(xml), 0600);
-	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
-}
 
 static int give_up(struct cross_end *end, struct ferry_error *err)
 {

@@ -220,6 +220,20 @@ gives "a snapshot ends the migration" 1 "disks have changed" ferry migrate vm1 -
 on2 umount "$(command -v qemu-img)"
 on2 virsh -q "destroy vm1; undefine vm1" >/dev/null 2>&1
 
+virsh destroy vm1 >/dev/null 2>&1
+cp "$tmp/source.json" $record
+gives "a guest whose disks are unknown is not booted" 0 "is not booted" ferry recover vm1
+virsh destroy vm1 >/dev/null 2>&1
+
+domain_xml vm1 "$(image /srv/shared/late.img)" >"$tmp/vm1.xml"
+on2 virsh -q "define $tmp/vm1.xml; start vm1; managedsave vm1" >/dev/null
+jq '.state = "committed"' "$tmp/destination.json" >"$state2/cross/vm1.json"
+gives "nor is one with a managed save" 1 "has a managed save" ferry2 recover vm1
+on2 virsh -q start vm1 >/dev/null
+gives "the advised commands work" 0 "is complete" ferry2 recover vm1
+check "a definition keeps its newer disk" on2 grep late.img /etc/libvirt/qemu/vm1.xml
+on2 virsh -q "destroy vm1; undefine vm1" >/dev/null
+
 # --- The disks of a cross-cluster migration
 nbd() { disk network "<source protocol='nbd'><host $1/></source>"; }
 set -- qemu-nbd --fork --persistent --shared=0 --format=raw
