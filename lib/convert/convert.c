@@ -130,6 +130,9 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	    await_replica(conv, opts, err) < 0 || distribute_xml(conv, opts, err) < 0 ||
 	    subject_load(guest, conv->domain, err) < 0)
 		return -EIO;
+	/* The synchronization may have taken hours. */
+	if (is_active(guest) && copy_check_disks(conv, guest->def, err) < 0)
+		return -ESTALE;
 	trace_event("xml-distributed", "%s", conv->config);
 	if (guest->info.state == VIRT_RUNNING) {
 		conv->was_running = true;
@@ -248,6 +251,10 @@ static int copy_to_plain(struct conversion *conv, struct subject *guest,
 	    (convert_set_managed(conv, false, opts, err) < 0 || attach_drbd(conv, opts, err) < 0 ||
 	     begin_copy_step(conv, err) < 0 || subject_load(guest, conv->domain, err) < 0))
 		return -EIO;
+	/* Pacemaker may have run and stopped the guest since the plan. */
+	if (conv->step != CONVERT_FINISH && !conv->has_replica && conversion_switched(conv) == 0 &&
+	    check_replica_complete(conv, opts, err) < 0)
+		return -EINVAL;
 	return copy_disks(conv, guest, opts, err);
 }
 

@@ -16,7 +16,17 @@ static inline bool is_active(const struct subject *guest)
 	return guest->info.state != VIRT_OFF;
 }
 
+/* plan.c */
+
+/* Fail if the guest has a checkpoint or an overlay, which a copy of its gates would lack. */
+int check_replica_complete(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err);
+
 /* copy.c */
+
+/* Check that DEF has the disks of CONV, and no others that would have to be converted. */
+int copy_check_disks(const struct conversion *conv, const struct domxml *def,
+		     struct ferry_error *err);
 
 /*
  * Load GUEST, and record the disks that libvirt has switched since CONV was written. A switch that

@@ -77,8 +77,8 @@ static bool is_mirrored(const struct subject *guest, const struct convert_disk *
 	return live && live->mirror && strcmp(live->mirror_dest, disk->dest) == 0;
 }
 
-static int check_disks(const struct conversion *conv, const struct domxml *def,
-		       struct ferry_error *err)
+int copy_check_disks(const struct conversion *conv, const struct domxml *def,
+		     struct ferry_error *err)
 {
 	unsigned int on_gate = 0, copied = 0, matches = 0;
 
@@ -557,7 +557,7 @@ int refresh_definition(struct conversion *conv, const struct subject *guest,
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s has a managed save; start it",
 				 conv->domain);
 	if (guest->dom && (virt_check_no_snapshots(guest->dom, err) < 0 ||
-			   check_disks(conv, guest->def, err) < 0))
+			   copy_check_disks(conv, guest->def, err) < 0))
 		return -EINVAL;
 	if (conv->to_plain || conversion_switched(conv) > 0 || !conv->was_persistent)
 		return 0;
@@ -565,7 +565,7 @@ int refresh_definition(struct conversion *conv, const struct subject *guest,
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has been undefined meanwhile",
 				 conv->domain);
 	if (virt_get_definition(guest->dom, &xml, err) < 0 ||
-	    domxml_new(xml, strlen(xml), &def, err) < 0 || check_disks(conv, def, err) < 0)
+	    domxml_new(xml, strlen(xml), &def, err) < 0 || copy_check_disks(conv, def, err) < 0)
 		return -EINVAL;
 	g_free(conv->xml);
 	conv->xml = take_ptr(xml);
@@ -640,7 +640,7 @@ int copy_disks(struct conversion *conv, struct subject *guest, const struct conv
 	if (is_only_for_copy(conv, guest))
 		r = destroy(conv, guest, err);
 	else if (guest->dom && (is_active(guest) || !conv->to_plain))
-		r = check_disks(conv, guest->def, err);
+		r = copy_check_disks(conv, guest->def, err);
 	return r < 0 ? r : drop_definition(conv, guest, err);
 }
 

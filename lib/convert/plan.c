@@ -445,11 +445,10 @@ int convert_plan_images(struct conversion *conv, const uint64_t *bytes,
 			 opts->directory, available / MIB, conv->domain, needed / MIB);
 }
 
-static int read_resource(struct conversion *conv, const xmlNode *cib, struct ferry_error *err)
+static int check_no_overlay(const struct conversion *conv, const xmlNode *cib,
+			    struct ferry_error *err)
 {
 	ferry_cleanup(removal_clear) struct removal removal = { 0 };
-	g_autofree char *xpath = NULL;
-	const xmlNode *vm;
 	int r = resources_plan_remove(cib, conv->instance, &removal, err);
 
 	if (r < 0)
@@ -460,6 +459,17 @@ static int read_resource(struct conversion *conv, const xmlNode *cib, struct fer
 			return refuse(conv, err,
 				      "has an overlay that is not merged; first see "
 				      "\"External snapshots\" in doc/howto/backup.md");
+	return 0;
+}
+
+static int read_resource(struct conversion *conv, const xmlNode *cib, struct ferry_error *err)
+{
+	g_autofree char *xpath = NULL;
+	const xmlNode *vm;
+	int r = check_no_overlay(conv, cib, err);
+
+	if (r < 0)
+		return r;
 	xpath = g_strdup_printf("resources/primitive[@id='%s']", conv->instance);
 	vm = xml_xpath_node(cib, xpath);
 	g_strlcpy(conv->resource, cib_nvpair(vm, "instance_attributes", "gate"), NAME_SIZE);
@@ -508,6 +518,23 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 		return r;
 	if (owner.saved || owner.has_token)
 		return refuse(conv, err, "has a checkpoint, or is being migrated; start it first");
+	return 0;
+}
+
+int check_replica_complete(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err)
+{
+	xml_autodoc xmlDoc *cib = NULL;
+	struct drbd_conf conf;
+
+	if (resources_read_configuration(opts->deadline, &cib, err) < 0 ||
+	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0)
+		return -EIO;
+	if (check_no_overlay(conv, xmlDocGetRootElement(cib), err) < 0 ||
+	    check_primary(conv, &conf, opts, err) < 0) {
+		error_context(err, "end this conversion with --abort");
+		return -EINVAL;
+	}
 	return 0;
 }
 

@@ -205,7 +205,8 @@ static int check_on_volumes(const struct conversion *conv, const char *xml, stru
 					 "again",
 					 conv->domain, disk->target, live->source);
 	}
-	return 0;
+	/* A disk that has been hot-plugged would be neither replicated nor in the XML. */
+	return conv->to_plain ? 0 : copy_check_disks(conv, def, err);
 }
 
 /* DRBD detaches a disk that fails, and then only the peer has the guest's data. */

@@ -264,6 +264,15 @@ cibadmin -C -o resources -X '<primitive id="vm1" class="ocf" provider="ferry" ty
 cibadmin -C -o constraints -X '<rsc_location id="ferry-overlay-vm1" rsc="vm1" node="x" score="0"/>'
 step plan-plain "$(journal vm1 '.instance = "vm1"')"
 expect_output "--to-plain heeds the note of an overlay" "not merged"
+step run "$(journal vm1 '. + { instance: "vm1", to_plain: true, has_replica: false }')"
+expect_output "also when it is continued" "not merged"
+
+truncate -s 1M "$tmp/first" "$tmp/plugged"
+domain_xml vm10 "<disk><source file='$tmp/first'/><target dev='vda'/></disk>" >"$tmp/vm10.xml"
+virsh -q "create $tmp/vm10.xml; attach-disk vm10 $tmp/plugged vdb" >/dev/null
+step volumes "$(journal vm10 ".disks[0].source = \"$tmp/first\"")" OUTPUT="$volume"
+expect_output "a transient guest's new disk is noticed" "disks of vm10 have changed"
+virsh -q destroy vm10 >/dev/null
 
 step abort "$(journal vm1 '.step = 3 | .to_plain = true')" OUTPUT="$volume"
 is "a repeated abort needs proof that the volumes are current" \
