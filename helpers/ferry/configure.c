@@ -442,13 +442,17 @@ static bool is_new_colo(const struct guest *guest, const xmlNode *wanted)
 	return guest->options.colo && xml_xpath_node(wanted, "resources/*");
 }
 
-/* The nodes that may run a new guest must have the same disks, not only the same paths. */
+/*
+ * The nodes that may run a new guest must have the same disks, not only the same paths. Returns
+ * -ERESTART, without an error, if it has banned more nodes, so that WANTED must be built again.
+ */
 static int check_sharing(const struct cli *cli, const struct guest *guest, const xmlNode *wanted,
 			 struct ferry_error *err)
 {
 	g_autofree xmlNode **all = xml_xpath_nodes(xmlDocGetRootElement(guest->cib),
 						   "nodes/node[not(@type='remote')]");
 	g_autoptr(GPtrArray) nodes = g_ptr_array_new();
+	g_autoptr(GHashTable) to_ban = g_hash_table_new(g_str_hash, g_str_equal);
 	char self[NAME_SIZE];
 	int r;
 
@@ -466,12 +470,23 @@ static int check_sharing(const struct cli *cli, const struct guest *guest, const
 			g_ptr_array_insert(nodes, strcmp(name, self) == 0 ? 0 : -1, (char *)name);
 	}
 	g_ptr_array_add(nodes, NULL);
-	return sharing_require(&(struct sharing_request){ .xml = guest->xml,
-							  .nodes =
-								  (const char *const *)nodes->pdata,
-							  .self = self,
-							  .assumed = guest->options.assume_shared },
-			       cli_deadline(cli), err);
+	r = sharing_require(&(struct sharing_request){ .xml = guest->xml,
+						       .nodes = (const char *const *)nodes->pdata,
+						       .self = self,
+						       .assumed = guest->options.assume_shared,
+						       .to_ban = to_ban },
+			    cli_deadline(cli), err);
+	if (r < 0)
+		return r;
+	for (char **name = (char **)nodes->pdata; *name; name++) {
+		if (!g_hash_table_contains(to_ban, *name))
+			continue;
+		log_warning("%s is banned from %s, which cannot prove that it has the same disks",
+			    guest->id, *name);
+		list_add(guest->banned, g_strdup(*name));
+		r = -ERESTART;
+	}
+	return r;
 }
 
 static int check(const struct cli *cli, const struct guest *guest, xmlNode *wanted,
@@ -526,19 +541,23 @@ static int apply(const struct cli *cli, const struct guest *guest, xmlDoc *doc,
 	return 0;
 }
 
-static void print(const struct cli *cli, const struct guest *guest, xmlNode *wanted)
+static int print(const struct cli *cli, const struct guest *guest, xmlNode *wanted)
 {
 	g_autofree char *text = guest->options.format == OUTPUT_PCS ? resources_format_pcs(wanted)
 								    : resources_format_crm(wanted);
 	struct ferry_error problem = FERRY_ERROR_INIT;
+	int r = check(cli, guest, wanted, &problem);
 
-	if (check(cli, guest, wanted, &problem) < 0)
+	if (r == -ERESTART)
+		return r;
+	if (r < 0)
 		log_warning("--apply would refuse this: %s", problem.text);
 	else if (is_new_colo(guest, wanted))
 		log_warning("after loading this, run here: ferry-colo claim %s", guest->def->name);
 	cli_answer(cli, "text", json_object_new_string(text));
 	if (!cli_json(cli))
 		fputs(text, stdout);
+	return 0;
 }
 
 /* The caller frees the result. */
@@ -606,7 +625,6 @@ int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	ferry_cleanup(guest_clear) struct guest guest = { .params = list_new(),
 							  .banned = list_new() };
-	xml_autodoc xmlDoc *doc = NULL;
 	int r = cli_read_params(cli, &guest.options, err);
 
 	(void)ret_code;
@@ -618,9 +636,13 @@ int cmd_configure(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	r = guest.options.colo ? describe_colo(cli, &guest, err) : describe_guest(cli, &guest, err);
 	if (r < 0)
 		return r;
-	doc = build(&guest);
-	if (guest.options.apply)
-		return apply(cli, &guest, doc, err);
-	print(cli, &guest, xmlDocGetRootElement(doc));
-	return 0;
+	do {
+		xml_autodoc xmlDoc *doc = build(&guest);
+
+		if (guest.options.apply)
+			r = apply(cli, &guest, doc, err);
+		else
+			r = print(cli, &guest, xmlDocGetRootElement(doc));
+	} while (r == -ERESTART);
+	return r;
 }

@@ -501,8 +501,11 @@ static int require_disk(const struct sharing_request *request, const char *node,
 
 	if (r < 0)
 		log_warning("%s", cause.text);
-	if (r == -ENOPKG) /* It cannot run the guest, and may be only for quorum. */
+	/* It may be only for quorum, but could boot the guest as soon as it gets Ferry. */
+	if (r == -ENOPKG && !assumed && request->to_ban) {
+		g_hash_table_add(request->to_ban, (char *)node);
 		return 0;
+	}
 	switch (json_get_number(reply, "sharing")) {
 	case SHARING_PROVED:
 	case SHARING_SAME_ADDRESS:

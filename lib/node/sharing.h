@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include <glib.h>
 #include <stdbool.h>
 
 #include "lib/domain/domxml.h"
@@ -52,6 +53,7 @@ struct sharing_request {
 	const char *self; /* the local node */
 	const char *assumed; /* as above */
 	bool may_be_absent; /* a resource may provide a disk only where the guest runs */
+	GHashTable *to_ban; /* optional: this set gets the NODES without Ferry, which else fail */
 };
 
 /* Fails unless the nodes share each writable disk that is not on DRBD. Returns 0 or -errno. */

@@ -295,6 +295,13 @@ gives "so is an image that only this node has" 6 "only.img is not on node2" \
 gives "unless a resource provides it" 0 "$added" \
 	configure "$(image /srv/local/only.img)" --assume-shared vda
 
+printf '#!/bin/sh\nexit 127\n' >/srv/shared/missing
+chmod 755 /srv/shared/missing
+on2 mount --bind /srv/shared/missing "$builddir/ferry"
+configure "$(image /srv/local/vm1.img)"
+check "a node without Ferry is banned" grep "Would add constraints:.*node2" "$tmp/output"
+on2 umount "$builddir/ferry"
+
 for name in shared local; do
 	set -- virsh -q pool-create-as $name dir --target /srv/$name
 	{ "$@" && on2 "$@"; } >/dev/null
