@@ -170,6 +170,9 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 		r = make_dest_xml(worker, &dest_xml, err);
 	else if (!worker->relay && hypervisor_has(HYPERVISOR_HOOK))
 		r = make_flagged_xml(worker, &dest_xml, err);
+	/* A snapshot may have been made while the target was being checked. */
+	if (r == 0 && dest_xml)
+		r = storage_check_replicated(&worker->vm, NULL, err);
 	if (r < 0)
 		return r;
 	mig.dest_xml = mig.source_xml = dest_xml;
