@@ -218,6 +218,7 @@ chmod 755 /srv/shared/snapshot
 on2 mount --bind /srv/shared/snapshot "$(command -v qemu-img)"
 gives "a snapshot ends the migration" 1 "disks have changed" ferry migrate vm1 --to-cluster node2
 on2 umount "$(command -v qemu-img)"
+gives "the next one has the overlay" 0 "late.new is shared" ferry migrate vm1 --to-cluster node2
 on2 virsh -q "destroy vm1; undefine vm1" >/dev/null 2>&1
 
 virsh destroy vm1 >/dev/null 2>&1
