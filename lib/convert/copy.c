@@ -375,12 +375,27 @@ void disown_replica(const struct conversion *conv)
 			    conv->resource, cause.text);
 }
 
+/* After a snapshot, for example. Only libvirt's definition has that. */
+static bool has_newer_disk(const struct conversion *conv, const struct subject *guest)
+{
+	for (const struct convert_disk *disk = conv->disks; disk < conv->disks + conv->ndisks;
+	     disk++) {
+		const struct domxml_disk *live = live_disk(guest, disk);
+
+		if (live && strcmp(live->source, disk->source) != 0 && !is_pivoted(guest, disk))
+			return true;
+	}
+	return false;
+}
+
 /* From now on nothing must boot the guest from the sources. */
 static int retire_sources(const struct conversion *conv, const struct subject *guest,
 			  struct ferry_error *err)
 {
 	if (conv->to_plain)
 		disown_replica(conv);
+	if (guest->info.persistent && has_newer_disk(conv, guest))
+		return virt_sync_definitions(err);
 	return define(conv, guest, err);
 }
 

@@ -132,6 +132,9 @@ static int pause_and_save(const struct relaunch *relaunch, const struct subject 
 
 	if (r < 0)
 		return r;
+	r = virt_check_same_disks(guest->dom, xml, err);
+	if (r < 0)
+		return r;
 	r = record_writes(relaunch, xml, err);
 	if (r < 0)
 		return r;

@@ -235,7 +235,7 @@ int virt_check_same_disks(struct virt_dom *dom, const char *xml, struct ferry_er
 	if (g_string_equal(before, now))
 		return 0;
 	return error_set(err, OCF_ERR_GENERIC, ESTALE,
-			 "its disks have changed since the migration was prepared; try again");
+			 "the guest's disks have changed meanwhile; try again");
 }
 
 /*

@@ -273,6 +273,9 @@ virsh -q "create $tmp/vm10.xml; attach-disk vm10 $tmp/plugged vdb" >/dev/null
 step volumes "$(journal vm10 ".disks[0].source = \"$tmp/first\"")" OUTPUT="$volume"
 expect_output "a transient guest's new disk is noticed" "disks of vm10 have changed"
 virsh -q destroy vm10 >/dev/null
+sed s,/first,/overlay, "$tmp/vm10.xml" | virsh -q define /dev/stdin >/dev/null
+step run "$(journal vm10 '.step = 2 | .replica.kept = 0 | .disks[0].switched = true')"
+check "a continued switch keeps a later overlay" grep /overlay /etc/libvirt/qemu/vm10.xml
 
 step abort "$(journal vm1 '.step = 3 | .to_plain = true')" OUTPUT="$volume"
 is "a repeated abort needs proof that the volumes are current" \
