@@ -80,9 +80,14 @@ int guest_recreate_paused(struct virt_conn *conn, const struct virt_info *info, 
 			  struct virt_dom **ret_dom, struct ferry_error *err)
 {
 	static const struct run_meta reserved = { .state = RUN_META_RESERVED };
-	int r;
+	ferry_autofree struct domxml *def = NULL;
+	int r = domxml_new(xml, strlen(xml), &def, err);
 
-	if (!info->persistent) {
+	if (r < 0)
+		return r;
+	/* Beside a config file, a definition is a leftover that may have the guest's former disks.
+	 */
+	if (!info->persistent || def->origin.path[0] || info->meta.state == RUN_META_RESERVED) {
 		ferry_autofree char *reserved_xml = NULL;
 
 		r = domxml_with_run_meta(xml, strlen(xml), &reserved, &reserved_xml, err);

@@ -74,7 +74,8 @@ int guest_destroy(struct virt_dom *dom, const struct virt_info *info,
 		  struct ferry_deadline deadline, struct ferry_error *err);
 
 /*
- * Recreate a destroyed domain as reserved: from its definition, or from XML if it was transient.
+ * Recreate a destroyed domain as reserved: from XML, which it had. libvirt's definition is used
+ * only in place of the XML of old memory, and only if the guest has no config file.
  * The caller frees *RET_DOM, which may be set on error too.
  */
 int guest_recreate_paused(struct virt_conn *conn, const struct virt_info *info, const char *xml,

@@ -47,11 +47,18 @@ ok "the change is saved" wait_until "a save" 30 traced "$since" "node2 .* firmwa
 wait_until "the last save" 30 is_quiet node2
 ok "completely; and the monitor restarts a dead replicator" replicated node2
 
+# node1 has a forgotten definition, with the image from which the disk was imported.
+on node1 'truncate -s 16M /srv/old.img &&
+	sed "/<disk/s/block/file/; s|dev=./dev/mapper/ferry-vm1-0.|file=\"/srv/old.img\"|" \
+		/etc/ferry/vm1.xml | virsh -q define /dev/stdin && virsh domblklist vm1 | grep -q old' ||
+	bail_out "the domain cannot be defined"
 admin_on node1
 lines=$(uefi_lines node1 | wc -l)
 lose_power node2
 is "after a power loss it boots on the other node, with both" "$(uefi_wait node1 "$lines")" \
 	"state: keys 00 variable 02 tpm 02"
+is "and with its gate" "$(guest_disks node1 vm1)" /dev/mapper/ferry-vm1-0
+on node1 'virsh -q undefine --keep-nvram --keep-tpm vm1'
 rejoin node2 >/dev/null
 ok "the cluster recovers" wait_until "redundancy" 180 is_protected vm1 node1
 wait_cluster_idle
