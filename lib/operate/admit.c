@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
+#include "lib/operate/adoption.h"
 #include "lib/operate/state.h"
 #include "lib/owner/cib.h"
 #include "lib/storage/storage.h"
@@ -13,6 +14,7 @@
 #include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/virt/virt.h"
+#include "lib/vm/migration_file.h"
 
 #define REVOKE_TIMEOUT_MS 60000
 
@@ -64,11 +66,27 @@ static int refuse_colo(const char *domain, struct ferry_error *err)
 			 domain);
 }
 
+/* Whether DEF would get around the guest's gate, which only an unfinished conversion may do. */
+static bool bypasses_gate(const struct managed_guest *guest, const struct domxml *def)
+{
+	char resource[NAME_SIZE];
+
+	return guest->gate[0] && !domxml_find_gate(def, resource) &&
+	       !adoption_is_unfinished(guest) &&
+	       !statefile_exists(&vm_conversion_journal, def->name);
+}
+
 static int check_guest(const struct view *view, const struct managed_guest *guest,
 		       const struct domxml *def, bool incoming, struct ferry_error *err)
 {
 	state_auto struct guest_state state = { 0 };
 
+	if (bypasses_gate(guest, def))
+		return error_set(err, OCF_ERR_PERM, EPERM,
+				 "%s is a guest of the cluster, and this definition lacks its "
+				 "disks; "
+				 "use: crm resource start %s",
+				 def->name, guest->id);
 	/* A gate is open on one node at most. Nothing else keeps a second QEMU off the disks. */
 	if (!view->mon)
 		return guest->gate[0] ? 0 : check_without_pacemaker(def->name, err);

@@ -30,6 +30,11 @@ on "$to" "echo \"<domain type='qemu'><name>other</name><memory>16384</memory>
 virsh_on "$to" "create --paused /tmp/other.xml"
 expect_result "a domain that is not the cluster's starts" 0
 virsh_on "$to" "destroy other"
+on "$to" 'sed -i s/other/vm1/ /tmp/other.xml'
+admin 'crm_resource -r vm1 --meta -p is-managed -v false' >/dev/null
+virsh_on "$to" "create --paused /tmp/other.xml"
+expect_result "an unmanaged guest is not started without its gate" 1 "lacks its disks"
+admin 'crm_resource -r vm1 --meta -d is-managed' >/dev/null
 
 on "$at" "virsh -q dumpxml --inactive vm1 | sed 's|<name>|<title>edited</title>&|' |
 	virsh -q define /dev/stdin"
