@@ -516,7 +516,7 @@ static int check_primary(const struct conversion *conv, const struct drbd_conf *
 	r = gate_find_owner(conv->resource, &gates.devices[0], opts->deadline, &owner, err);
 	if (r <= 0)
 		return r;
-	if (owner.saved || owner.has_token)
+	if (owner.saved || owner.held || owner.has_token)
 		return refuse(conv, err, "has a checkpoint, or is being migrated; start it first");
 	return 0;
 }
