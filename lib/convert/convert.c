@@ -123,16 +123,17 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	const struct gate_opts gate = { .resource = conv->resource, .deadline = opts->deadline };
 	json_auto struct json_object *replica = replica_to_json(&conv->replica);
 	g_autofree char *id = layout_id(conv->domain);
-	int r;
+	int r = copy_track_disks(conv, guest, err);
 
-	/* The peer may have been restarted. */
+	if (r < 0)
+		return r;
+	/* The peer may have been restarted. The synchronization may take hours. */
 	if (node_call(conv->peer, &convert_op_create, replica, opts->deadline, NULL, err) < 0 ||
-	    await_replica(conv, opts, err) < 0 || distribute_xml(conv, opts, err) < 0 ||
-	    subject_load(guest, conv->domain, err) < 0)
+	    await_replica(conv, opts, err) < 0 || distribute_xml(conv, opts, err) < 0)
 		return -EIO;
-	/* The synchronization may have taken hours. */
-	if (is_active(guest) && copy_check_disks(conv, guest->def, err) < 0)
-		return -ESTALE;
+	r = copy_end_tracking(conv, guest, err);
+	if (r < 0)
+		return r;
 	trace_event("xml-distributed", "%s", conv->config);
 	if (guest->info.state == VIRT_RUNNING) {
 		conv->was_running = true;

@@ -24,6 +24,14 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
 
 /* copy.c */
 
+/*
+ * Until the guest has its resources, only a definition records a snapshot beyond the end of QEMU.
+ * The first function gives it one. The second removes that, or fails if the disks have changed.
+ */
+int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err);
+int copy_end_tracking(const struct conversion *conv, struct subject *guest,
+		      struct ferry_error *err);
+
 /* Check that DEF has the disks of CONV, and no others that would have to be converted. */
 int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 		     struct ferry_error *err);

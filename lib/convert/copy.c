@@ -522,6 +522,40 @@ static bool has_left_a_source(const struct conversion *conv, const struct subjec
 	return false;
 }
 
+int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	g_autofree char *xml = NULL;
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0 || !is_active(guest) || guest->info.persistent ||
+	    !replica_is_gated(&conv->replica))
+		return r;
+	r = copy_check_disks(conv, guest->def, err);
+	if (r < 0)
+		return r;
+	r = definition_format(conv, true, &xml, err);
+	if (r < 0)
+		return r;
+	r = virt_define(guest->conn, xml, err);
+	if (r < 0)
+		return r;
+	trace_event("disks-tracked", "%s", conv->domain);
+	return virt_sync_definitions(err);
+}
+
+int copy_end_tracking(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
+{
+	int r = subject_load(guest, conv->domain, err);
+
+	if (r < 0 || !guest->dom)
+		return r;
+	r = copy_check_disks(conv, guest->def, err);
+	if (r < 0)
+		return r;
+	r = undefine_guest(guest, err);
+	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
 int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		 struct ferry_error *err)
 {
@@ -544,6 +578,12 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 	}
 	if (conv->step == CONVERT_SWITCH)
 		return end_switch(conv, guest, err);
+	if (conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0] &&
+	    guest->info.persistent) {
+		if (conversion_in_place(conv))
+			return copy_end_tracking(conv, guest, err);
+		return copy_check_disks(conv, guest->def, err); /* drop_definition() follows */
+	}
 	if (conv->step != CONVERT_COPY || conversion_in_place(conv))
 		return 0;
 	/* The administrator may have pivoted a disk. Recording that can be interrupted too. */

@@ -50,6 +50,16 @@ is "a guest that has seen its new space keeps it" "$(convert_error node1 vm1)" \
 	"error: vm1 may have booted with a larger disk meanwhile; abort, and convert again (1)"
 ok "aborted" convert_guest node1 vm1 --abort
 
+ok "killed before the synchronization ends" convert_killed node1 disks-tracked vm1 --in-place
+on node1 'virsh dumpxml --inactive vm1 >/tmp/gated.xml && virsh -q snapshot-create-as vm1 \
+	--disk-only --no-metadata --diskspec vda,file=/srv/top --diskspec vdb,snapshot=no &&
+	virsh -q destroy vm1' >/dev/null
+ferry node1 convert vm1
+expect_result "a snapshot from that time is not forgotten" 1 "disks of vm1 have changed"
+on node1 'virsh -q define /tmp/gated.xml' >/dev/null
+ok "aborted once that is undone" convert_guest node1 vm1 --abort
+on -t 120 node1 'virsh -q start vm1' >/dev/null
+
 ok "killed at checkpoint-stored" convert_killed node1 checkpoint-stored vm1 --in-place
 on node1 'dd if=/dev/zero of=/dev/vg0/root bs=4k seek=300 count=1 oflag=direct status=none'
 ok "aborted after a write to a volume" convert_guest node1 vm1 --abort
@@ -62,7 +72,7 @@ start=$(now_ms)
 is "the data is unchanged" "$(sums node1 /dev/vg0/root /dev/vg0/data)" "$data"
 
 for event in volume-prepared replica-created checkpoint-begin checkpoint-written restored resumed \
-	switched volume-renamed configured; do
+	switched volume-renamed disks-tracked configured; do
 	ok "killed at $event" convert_killed node1 $event vm1 --in-place
 done
 ok "run again, it finishes" convert_guest node1 vm1
