@@ -50,8 +50,8 @@ ok "completely; and the monitor restarts a dead replicator" replicated node2
 # node1 has a forgotten definition, with the image from which the disk was imported.
 on node1 'truncate -s 16M /srv/old.img &&
 	sed "/<disk/s/block/file/; s|dev=./dev/mapper/ferry-vm1-0.|file=\"/srv/old.img\"|" \
-		/etc/ferry/vm1.xml | virsh -q define /dev/stdin && virsh domblklist vm1 | grep -q old' ||
-	bail_out "the domain cannot be defined"
+		/etc/ferry/vm1.xml | virsh -q define /dev/stdin &&
+	virsh domblklist vm1 | grep -q old' || bail_out "the domain cannot be defined"
 admin_on node1
 lines=$(uefi_lines node1 | wc -l)
 lose_power node2
