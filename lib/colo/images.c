@@ -190,8 +190,12 @@ static enum sharing get_sharing(const struct proof *proof, const struct domxml_d
 	for (size_t i = 0; i < json_array_length(proof->offers); i++) {
 		struct json_object *offer = json_object_array_get_idx(proof->offers, i);
 
-		if (strcmp(json_get_string(offer, "target"), disk->target) == 0)
-			return sharing_check(offer);
+		if (strcmp(json_get_string(offer, "target"), disk->target) != 0)
+			continue;
+		/* Only the top image is overwritten, whether its backing files are shared or not.
+		 */
+		json_object_object_del(offer, "backing");
+		return sharing_check(offer);
 	}
 	return SHARING_UNKNOWN;
 }
