@@ -3,6 +3,7 @@
 #include "lib/vm/peer.h"
 
 #include <errno.h>
+#include <glib.h>
 #include <string.h>
 
 #include "lib/util/bounded.h"
@@ -12,12 +13,15 @@
 #include "lib/vm/endpoint.h"
 
 /* The checkpoint directory may be on a file server that hangs. */
-#define SCAN_TIMEOUT_S 5
+/* A scan gets a quarter of the remaining time, within these limits. */
+#define SCAN_MIN_S 5
+#define SCAN_MAX_S 20
 
 struct query {
 	const struct vm_opts *opts;
 	const char *node, *domain;
 	bool scan;
+	unsigned int scan_s;
 };
 
 struct query_result {
@@ -83,7 +87,7 @@ static int query_in_child(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0 || !query->scan || !has_no_memory(&peer.info))
 		return r;
 
-	bounded_exit_after(SCAN_TIMEOUT_S);
+	bounded_exit_after(query->scan_s);
 	remote_checkpoint_scan(peer.conn, query->opts, query->node, query->domain, &remote);
 	bounded_exit_after(0);
 	result->remote = remote;
@@ -95,7 +99,8 @@ int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 	       struct ferry_deadline deadline, struct virt_info *ret_info,
 	       struct remote_checkpoint *remote, struct ferry_error *err)
 {
-	struct query query = { opts, node, domain, remote != NULL };
+	const int64_t scan_s = CLAMP((deadline.at - now_ms()) / 4000, SCAN_MIN_S, SCAN_MAX_S);
+	struct query query = { opts, node, domain, remote != NULL, (unsigned int)scan_s };
 	struct query_result result = { .info.state = VIRT_OFF };
 	char label[NAME_SIZE + 24];
 	int r;

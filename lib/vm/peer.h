@@ -13,7 +13,7 @@
  * -ETIMEDOUT at DEADLINE.
  *
  * If REMOTE is not NULL and the guest is off or reserved, also run remote_checkpoint_scan(). After
- * 5 s, all of its directories count as unsearched.
+ * 5 to 20 s, all of its directories count as unsearched.
  */
 int peer_query(const struct vm_opts *opts, const char *node, const char *domain,
 	       struct ferry_deadline deadline, struct virt_info *ret_info,

@@ -270,7 +270,7 @@ static int check_peers_searched(const struct vm_ctx *vm, const struct remote_che
 	for (int i = 0; i < n; i++) {
 		if (!(remote->unsearched & 1U << i))
 			continue;
-		if (vm->opts->stale_fails || vm_checkpoint_is_expected(vm, dirs[i].dir))
+		if (vm_checkpoint_is_expected(vm, dirs[i].dir))
 			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 					 "%s: cannot search %s:%s for its checkpoint; start it "
 					 "there, repair the directory, or stop the cluster on that "
