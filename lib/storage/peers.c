@@ -237,9 +237,14 @@ int peers_recover_migration(struct vm_ctx *vm, const struct migration_record *re
 	const bool stays_paused = (state == VIRT_PAUSED_USER && user_paused) ||
 				  vm->info.meta.state == RUN_META_HELD ||
 				  vm->info.meta.state == RUN_META_RESERVED;
-	int r = vm_undo_suspend(vm, err);
+	struct virt_info theirs;
+	int r;
 
 	*ret_migrated = false;
+	if (state == VIRT_STRANDED && query_target(vm, record->target, &theirs, NULL) == 0 &&
+	    has_arrived(&theirs))
+		return roll_forward(vm, record->target, ret_migrated, err);
+	r = vm_undo_suspend(vm, err);
 	if (r < 0)
 		return r;
 	/* A restarted libvirtd may report a domain that was stopped to be sent in those states. */
