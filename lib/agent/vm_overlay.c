@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "lib/agent/vm_xml.h"
+#include "lib/util/bounded.h"
 #include "lib/util/detach.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -361,23 +362,34 @@ static int start_watcher(const struct vm_opts *opts, const char *xml, struct fer
 	return r;
 }
 
+/* For bounded(), because the disks' file system may hang. */
+static int watch_once(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err G_GNUC_UNUSED)
+{
+	struct watcher *watcher = arg;
+
+	if (observe(watcher))
+		publish(watcher, watcher->opts->deadline);
+	return 0;
+}
+
 void vm_overlay_watch(const struct vm_ctx *vm)
 {
 	struct vm_opts opts = *vm->opts;
 	ferry_cleanup(watcher_clear) struct watcher stand_in = { .opts = &opts };
+	g_autofree char *status = virt_status_path(vm->domain), *xml = NULL;
 	struct ferry_error err = FERRY_ERROR_INIT;
-	g_autofree char *xml = NULL;
 
 	opts.domain = vm->domain;
 	opts.deadline = deadline_min(opts.deadline, deadline_poll_ms(opts.deadline) / WATCH_SHARE);
-	if (!applies(&opts) || statefile_find_holder(&lock_file, opts.instance) > 0)
+	if (!applies(&opts) || statefile_find_holder(&lock_file, opts.instance) > 0 ||
+	    access(status, F_OK) < 0)
 		return;
 	xml = vm_xml_for_boot(vm);
-	stand_in.def = parse(xml);
-	if (!observe(&stand_in) || start_watcher(&opts, xml, &err) == 0)
+	if (start_watcher(&opts, xml, &err) == 0)
 		return;
 	log_warning("%s: cannot watch for external snapshots: %s", vm->domain, err.text);
-	publish(&stand_in, opts.deadline);
+	stand_in.def = parse(xml);
+	bounded("noting the overlays", watch_once, &stand_in, NULL, 0, opts.deadline, NULL);
 }
 
 static struct ferry_deadline get_cib_deadline(const struct vm_opts *opts)
@@ -423,6 +435,19 @@ static int ban_unless_used(const struct vm_ctx *vm, const char *note, struct fer
 	return r;
 }
 
+struct ban_request {
+	const struct vm_ctx *vm;
+	const char *note;
+};
+
+/* For bounded(). If this hangs, the next start sets the ban. */
+static int ban_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+{
+	const struct ban_request *request = arg;
+
+	return ban_unless_used(request->vm, request->note, err);
+}
+
 void vm_overlay_after_stop(const struct vm_ctx *vm)
 {
 	const struct vm_opts *opts = vm->opts;
@@ -431,7 +456,8 @@ void vm_overlay_after_stop(const struct vm_ctx *vm)
 	if (applies(opts) &&
 	    cluster_get_overlay_note(opts->instance, get_cib_deadline(opts), &note, NULL) == 0 &&
 	    note && g_str_has_prefix(note, local))
-		ban_unless_used(vm, note, NULL);
+		bounded("banning the guest", ban_in_child, &(struct ban_request){ vm, note }, NULL,
+			0, get_cib_deadline(opts), NULL);
 }
 
 int vm_overlay_check_start(const struct vm_ctx *vm, struct ferry_error *err)
