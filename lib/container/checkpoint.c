@@ -729,20 +729,25 @@ static bool fetch(struct container *ct, enum part damaged, struct ferry_error *f
 	return fetched;
 }
 
+static bool is_unreadable(int r)
+{
+	return r == -EBADMSG || r == -EIO;
+}
+
 static bool needs_other_copy(int r)
 {
-	return r == -ENOENT || r == -ESTALE || r == -EBADMSG;
+	return r == -ENOENT || r == -ESTALE || is_unreadable(r);
 }
 
 int container_load(struct container *ct, const char *fingerprint, struct ferry_error *err)
 {
 	struct ferry_error failure = FERRY_ERROR_INIT;
-	enum part damaged;
+	enum part damaged = PART_DUMP;
 	int r = load_local(ct, fingerprint, &damaged, err);
 
 	if (!needs_other_copy(r) || !container_store_is_local(ct->opts))
 		return r;
-	if (fetch(ct, r == -EBADMSG ? damaged : PART_COUNT, &failure)) {
+	if (fetch(ct, is_unreadable(r) ? damaged : PART_COUNT, &failure)) {
 		error_clear(err);
 		r = load_local(ct, fingerprint, &damaged, err);
 	}
