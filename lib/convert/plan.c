@@ -551,6 +551,24 @@ static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf 
 	return r;
 }
 
+/* Such a disk would not be copied, and its gate is about to go. */
+static int check_no_readonly_gate(const struct conversion *conv, struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
+
+	if (r < 0)
+		return r;
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (!definition_is_copied(disk) && domxml_gate_volume(disk, conv->resource) >= 0)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "%s, disk %s: it is read-only, and would not be copied; "
+					 "first "
+					 "replace it by a copy of %s, or detach it",
+					 conv->domain, disk->target, disk->source);
+	return 0;
+}
+
 int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 		       struct ferry_error *err)
 {
@@ -567,7 +585,8 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	    find_drbd_peer(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
 	    check_primary(conv, &conf, opts, err) < 0 ||
 	    subject_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
-	    list_disks(conv, &guest, err) < 0 || get_gate_sizes(conv, &conf, bytes, err) < 0)
+	    list_disks(conv, &guest, err) < 0 || check_no_readonly_gate(conv, err) < 0 ||
+	    get_gate_sizes(conv, &conf, bytes, err) < 0)
 		return -EINVAL;
 	return convert_plan_images(conv, bytes, opts, err);
 }
