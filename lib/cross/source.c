@@ -235,9 +235,9 @@ int cross_make_running(struct cross_end *end, enum virt_state paused, struct fer
 	/* A later virsh start would restore that on the disks that this boot has changed. */
 	if (end->guest.info.managed_save)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s has a managed save; restore it on %s with virsh start, resume "
+				 "%s has a managed save; on %s, run: virsh start '%s'; resume "
 				 "it if it is paused, and run: ferry recover %s",
-				 conv->domain, g_get_host_name(), conv->domain);
+				 conv->domain, g_get_host_name(), conv->domain, conv->domain);
 	log_warning("%s has lost its memory, and is booted", conv->domain);
 	r = virt_create_paused(end->guest.conn, conv->xml, &created, err);
 	return r < 0 ? r : virt_resume(created, err);
@@ -305,7 +305,7 @@ static int take_back(struct cross_end *end, struct ferry_error *err)
 		if (set_definition_aside(end, err) < 0)
 			return -EIO;
 		log_warning("%s is not booted, because it may have run with other disks; check "
-			    "those in %s/%s.xml.unused, and use virsh create",
+			    "them, and run: virsh create %s/%s.xml.unused",
 			    conv->domain, CONFIG_DIR, conv->domain);
 	}
 	if (cross_make_running(end, VIRT_PAUSED_MIGRATING, err) < 0)
