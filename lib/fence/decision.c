@@ -108,6 +108,18 @@ bool fence_is_suspended(const struct drbd_state *state)
 	       strcmp(state->suspended_reason, "fencing") == 0;
 }
 
+bool fence_was_skipped(const struct drbd_state *state)
+{
+	if (state->role != DRBD_PRIMARY || state->suspended || !drbd_all_uptodate(state))
+		return false;
+	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
+	     peer++)
+		if (!peer->connected && peer->nvolumes > 0 && !peer->volumes[0].client &&
+		    peer->volumes[0].disk == DRBD_DISK_UNKNOWN)
+			return true;
+	return false;
+}
+
 bool fence_may_detach(const struct drbd_state *state)
 {
 	for (unsigned int i = 0; i < state->npeers; i++)

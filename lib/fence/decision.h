@@ -85,6 +85,12 @@ bool fence_peer_in_sync(const struct drbd_peer *peer);
 /* Whether this is a Primary whose I/O is suspended for fencing, and for no other reason. */
 bool fence_is_suspended(const struct drbd_state *state);
 
+/*
+ * Whether this Primary writes alone although DRBD knows nothing of a peer's disk. That happens if
+ * the connection was lost while there was no fencing policy, as during a conversion.
+ */
+bool fence_was_skipped(const struct drbd_state *state);
+
 /* Whether I/O that is resumed without the disks can only fail. Requests in flight could succeed. */
 bool fence_may_detach(const struct drbd_state *state);
 

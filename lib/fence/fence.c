@@ -352,6 +352,13 @@ static bool has_outdated_peer(const struct drbd_state *state)
 	return false;
 }
 
+static bool needs_ban(const struct drbd_state *state)
+{
+	return fence_was_skipped(state) ||
+	       (has_outdated_peer(state) &&
+		fence_file_is_marked(state->resource, FENCE_FILE_BANNED));
+}
+
 /* Peers must be able to find this node by its host name, even while it is down. */
 static int publish_hostname(const struct view *view, struct ferry_error *err)
 {
@@ -379,8 +386,7 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	ban = fence_cib_ban(view.constraints, &view.rsc, view.self, "");
-	if (ban == FENCE_BAN_NONE && has_outdated_peer(&view.drbd) &&
-	    fence_file_is_marked(resource, FENCE_FILE_BANNED)) {
+	if (ban == FENCE_BAN_NONE && needs_ban(&view.drbd)) {
 		log_warning("%s: the ban on the outdated peer is missing from the CIB", resource);
 		return is_quorate(&view) ? create_ban(&view, err) : 0;
 	}

@@ -59,7 +59,8 @@ bool fence_file_reconcile_due(const struct drbd_state *state)
 		due = !fence_file_is_recent(state->resource, FENCE_FILE_CLEAR, CLEAR_VALID_S);
 	else
 		due = fence_is_suspended(state) ||
-		      (fence_file_is_marked(state->resource, FENCE_FILE_BANNED) &&
+		      ((fence_was_skipped(state) ||
+			fence_file_is_marked(state->resource, FENCE_FILE_BANNED)) &&
 		       !fence_file_is_recent(state->resource, FENCE_FILE_BANNED, BANNED_VALID_S));
 	return due && !fence_file_is_locked(state->resource, FENCE_FILE_ACTIVE);
 }

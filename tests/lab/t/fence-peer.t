@@ -54,6 +54,16 @@ ok "a stale ban appears" admin 'cibadmin --create --scope constraints --xml-file
 expire_markers "$at"
 ok "the stale ban is removed" ban_becomes r0 ""
 
+# --- the link fails while there is no fencing policy, as at the end of a conversion
+since=$(now_ms)
+on "$at" 'drbdadm disk-options --fencing=dont-care r0'
+cut_link "$peer" data
+ok "a peer that was lost without a fencing policy is banned" ban_becomes r0 "$at"
+ok "although DRBD has called no handler for it" no traced "$since" "$at ferry-fence fence-peer"
+on "$at" 'drbdadm disk-options r0'
+heal_all
+ok "the resync removes that ban" ban_becomes r0 ""
+
 # --- the handler is killed
 since=$(now_ms)
 inject "$at" ferry-fence begin kill
