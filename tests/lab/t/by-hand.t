@@ -34,6 +34,8 @@ on "$to" 'sed -i s/other/vm1/ /tmp/other.xml'
 admin 'crm_resource -r vm1 --meta -p is-managed -v false' >/dev/null
 virsh_on "$to" "create --paused /tmp/other.xml"
 expect_result "an unmanaged guest is not started without its gate" 1 "lacks its disks"
+virsh_on "$to" "create $XML"
+expect_result "nor behind a closed one" 1 "gate is not open"
 admin 'crm_resource -r vm1 --meta -d is-managed' >/dev/null
 
 on "$at" "virsh -q dumpxml --inactive vm1 | sed 's|<name>|<title>edited</title>&|' |

@@ -113,6 +113,17 @@ agent_run node1 vm stop config=/etc/ferry/vm1.xml gate=vm1
 agent_timeout=
 ok "a paused guest is asked to shut down" traced "$since" shutdown-requested
 ok "and has a replicator meanwhile" traced "$since" firmware-watched
+
+# It is started by hand, with local variables that are outdated.
+on node1 'ferry-gate close --drbd-resource vm1 && rm /var/lib/libvirt/qemu/nvram/vm1_VARS.fd'
+lines=$(uefi_lines node1 | wc -l)
+on -t 300 node1 'ferry-gate open --drbd-resource vm1 && virsh -q create /etc/ferry/vm1.xml'
+is "a start by hand gets the replica" "$(uefi_wait node1 "$lines")" \
+	"state: keys 00 variable 05 tpm 05"
+since=$(now_ms) lines=$(uefi_lines node1 | wc -l)
+on node1 'virsh -q destroy vm1; ferry-gate close --drbd-resource vm1' >/dev/null
+ok "and closing the gate saves its changes" traced "$since" firmware-saved
+on node1 'ferry-gate open --drbd-resource vm1'
 admin 'crm configure property maintenance-mode=false; crm resource refresh vm1' >/dev/null 2>&1
 uefi_wait node1 "$lines" >/dev/null
 wait_cluster_idle
