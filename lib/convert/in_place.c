@@ -111,16 +111,27 @@ static int make_gated(const char *xml, const char *uuid, const struct drbd_conf 
 /* Parse the resource's XML, which may leave the path of the UEFI variables to libvirt. */
 static int parse_config(const char *xml, struct domxml **ret_def, struct ferry_error *err)
 {
-	g_autofree char *nvram = NULL;
+	static const char *const suffixes[] = { "fd", "qcow2" };
 	struct domxml_firmware *files;
 	int r = domxml_new(xml, strlen(xml), ret_def, err);
 
 	if (r < 0)
 		return r;
 	files = &(*ret_def)->firmware;
-	nvram = g_strdup_printf(NVRAM_DIR "/%s_VARS.fd", (*ret_def)->name);
-	if (!files->nvram[0] && access(nvram, F_OK) == 0)
+	if (files->nvram[0])
+		return 0;
+	for (size_t i = 0; i < G_N_ELEMENTS(suffixes); i++) {
+		g_autofree char *nvram =
+			g_strdup_printf(NVRAM_DIR "/%s_VARS.%s", (*ret_def)->name, suffixes[i]);
+
+		if (access(nvram, F_OK) < 0)
+			continue;
+		if (files->nvram[0])
+			return error_set(err, OCF_ERR_INSTALLED, ENOTUNIQ,
+					 "both %s and %s exist; name the guest's in its <nvram>",
+					 files->nvram, nvram);
 		g_strlcpy(files->nvram, nvram, sizeof files->nvram);
+	}
 	return 0;
 }
 
