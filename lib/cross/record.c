@@ -13,12 +13,10 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
+#include "lib/vm/migration_file.h"
 
-#define RECORD_SUFFIX ".json"
 #define HOST_ID "host-id"
 
-static const struct statefile record_file = { STATEFILE_LIB "/cross", RECORD_SUFFIX,
-					      domain_name_valid };
 static const struct statefile lock_file = { STATEFILE_LOCK, ".cross", domain_name_valid };
 static const struct statefile cancel_file = { STATEFILE_RUN "/cross", ".cancel", nonce_valid };
 static const struct statefile host_id_file = { STATEFILE_LIB, "", name_valid };
@@ -55,14 +53,14 @@ static int parse(struct json_object *obj, struct cross_record *record, struct fe
 static int read_record(const char *domain, struct cross_record *record, struct ferry_error *err)
 {
 	json_auto struct json_object *obj = NULL;
-	int r = statefile_read_json(&record_file, domain, &obj, err);
+	int r = statefile_read_json(&vm_cross_record, domain, &obj, err);
 
 	record->state = CROSS_NONE;
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	r = parse(obj, record, err);
 	if (r < 0)
-		statefile_error_context(&record_file, domain, err);
+		statefile_error_context(&vm_cross_record, domain, err);
 	return r;
 }
 
@@ -86,7 +84,7 @@ static int write_record(const struct cross_record *record, enum cross_state stat
 	json_add_string(obj, "nodes", record->nodes);
 	json_add_string(obj, "new_nvram", record->new_nvram);
 	json_add(obj, "guest", conversion_to_json(&record->conv));
-	return statefile_write_json(&record_file, record->conv.domain, obj, err);
+	return statefile_write_json(&vm_cross_record, record->conv.domain, obj, err);
 }
 
 void cross_end_clear(struct cross_end *end)
@@ -121,7 +119,7 @@ int cross_end_write(struct cross_end *end, enum cross_state state, struct ferry_
 {
 	struct cross_record *record = &end->record;
 	const bool changes = state != record->state;
-	int r = state == CROSS_NONE ? statefile_remove(&record_file, record->conv.domain, err)
+	int r = state == CROSS_NONE ? statefile_remove(&vm_cross_record, record->conv.domain, err)
 				    : write_record(record, state, err);
 
 	if (r < 0)
@@ -192,15 +190,15 @@ static bool is_record_of(const char *domain, const char *guest)
 char **cross_list(const char *guest)
 {
 	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
-	g_autoptr(GDir) dir = g_dir_open(record_file.dir, 0, NULL);
+	g_autoptr(GDir) dir = g_dir_open(vm_cross_record.dir, 0, NULL);
 	const char *name;
 
 	while (dir && (name = g_dir_read_name(dir))) {
 		g_autofree char *domain = NULL;
 
-		if (!g_str_has_suffix(name, RECORD_SUFFIX))
+		if (!g_str_has_suffix(name, vm_cross_record.suffix))
 			continue;
-		domain = g_strndup(name, strlen(name) - strlen(RECORD_SUFFIX));
+		domain = g_strndup(name, strlen(name) - strlen(vm_cross_record.suffix));
 		if (domain_name_valid(domain) && (!guest || is_record_of(domain, guest)))
 			g_strv_builder_add(builder, domain);
 	}

@@ -21,8 +21,6 @@
 #include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 
-#define LEND_TIMEOUT_MS 20000
-
 static const struct statefile copies[FIRMWARE_FILES] = {
 	[FIRMWARE_NVRAM] = { STATEFILE_LIB "/firmware", ".nvram", NULL },
 	[FIRMWARE_TPM] = { STATEFILE_LIB "/firmware", ".tpm", NULL },
@@ -155,20 +153,6 @@ int firmware_install(const char *resource, const char *uuid, const struct domxml
 		r = write_file(path_of(files, i), replica.files[i], err);
 	}
 	return r;
-}
-
-int firmware_lend(const char *resource, const char *uuid, const struct domxml_firmware *files,
-		  struct ferry_error *err)
-{
-	const struct firmware_source source = get_source(uuid, files);
-	int r;
-
-	if (!has_files(files))
-		return 0;
-	/* That copies the files of an earlier run behind this gate. */
-	gate_replicator_stop(resource, deadline_in(LEND_TIMEOUT_MS));
-	r = firmware_install(resource, uuid, files, err);
-	return r < 0 ? r : gate_firmware_set_pending(resource, &source, err);
 }
 
 /* After a migration or a restore, QEMU writes the variables to its file only when it resumes. */

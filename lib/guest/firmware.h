@@ -35,10 +35,6 @@ void firmware_keep_copy(const char *guest, enum firmware_file file, const char *
 /* Delete the copy that has the same content as PATH, if there is one. */
 void firmware_drop_copy(const char *guest, enum firmware_file file, const char *path);
 
-/* Before a run without a replicator: install the replica, and update it when the gate closes. */
-int firmware_lend(const char *resource, const char *uuid, const struct domxml_firmware *files,
-		  struct ferry_error *err);
-
 /* Overwrite the inactive domain's local FILES with the replica. Those that differ get a copy. */
 int firmware_install(const char *resource, const char *uuid, const struct domxml_firmware *files,
 		     struct ferry_error *err);

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "lib/cluster/cib_nodes.h"
-#include "lib/guest/firmware.h"
 #include "lib/operate/adoption.h"
 #include "lib/operate/state.h"
 #include "lib/owner/cib.h"
@@ -67,17 +66,32 @@ static int refuse_colo(const char *domain, struct ferry_error *err)
 			 domain);
 }
 
-static bool is_being_converted(const struct managed_guest *guest, const struct domxml *def)
-{
-	return adoption_is_unfinished(guest) || statefile_exists(&vm_conversion_journal, def->name);
-}
-
-static bool bypasses_gate(const struct managed_guest *guest, const struct domxml *def)
+static bool writes_to_gate(const struct domxml *def)
 {
 	char resource[NAME_SIZE];
 
-	return guest->gate[0] && !domxml_find_gate(def, resource) &&
-	       !is_being_converted(guest, def);
+	for (unsigned int i = 0; i < def->ndisks; i++)
+		if (!def->disks[i].readonly && domxml_gate_resource(def->disks[i].source, resource))
+			return true;
+	return false;
+}
+
+/*
+ * libvirt's tools would neither claim an epoch nor install and replicate the firmware state. Only a
+ * guest on its way into or out of the cluster may do without. GUEST is NULL if it has no resource.
+ */
+static int check_gate(const struct managed_guest *guest, const struct domxml *def,
+		      struct ferry_error *err)
+{
+	if (!writes_to_gate(def) && !(guest && guest->gate[0]))
+		return 0;
+	if (statefile_exists(&vm_conversion_journal, def->name) ||
+	    (guest ? adoption_is_unfinished(guest) : statefile_exists(&vm_cross_record, def->name)))
+		return 0;
+	return error_set(err, OCF_ERR_PERM, EPERM,
+			 "%s has its disks behind a gate, so only Ferry can start it; "
+			 "see \"Start a guest without Pacemaker\" in doc/howto/recover.md",
+			 def->name);
 }
 
 static int check_guest(const struct view *view, const struct managed_guest *guest,
@@ -85,12 +99,6 @@ static int check_guest(const struct view *view, const struct managed_guest *gues
 {
 	state_auto struct guest_state state = { 0 };
 
-	if (bypasses_gate(guest, def))
-		return error_set(err, OCF_ERR_PERM, EPERM,
-				 "%s is a guest of the cluster, and this definition lacks its "
-				 "disks; "
-				 "use: crm resource start %s",
-				 def->name, guest->id);
 	/* A gate is open on one node at most. Nothing else keeps a second QEMU off the disks. */
 	if (!view->mon)
 		return guest->gate[0] ? 0 : check_without_pacemaker(def->name, err);
@@ -123,12 +131,12 @@ static const char *get_param(const struct managed_guest *guest, const char *name
  * GUEST is NULL if no resource has the domain. Its record may have outlived one, which may return.
  */
 static int revoke_memory(const struct view *view, const struct managed_guest *guest,
-			 const struct domxml *def, const char *gate, struct ferry_error *err)
+			 const struct domxml *def, struct ferry_error *err)
 {
 	const struct vm_opts opts = {
 		.domain = def->name,
 		.config = get_param(guest, "config"),
-		.gate = gate ? gate : get_param(guest, "gate"),
+		.gate = get_param(guest, "gate"),
 		.store = get_param(guest, "checkpoint_store"),
 		.node = view->self[0] ? view->self : g_get_host_name(),
 		.deadline = deadline_in(REVOKE_TIMEOUT_MS),
@@ -137,18 +145,12 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 	struct ferry_error cause = FERRY_ERROR_INIT;
 	vm_autoctx struct vm_ctx vm = { 0 };
 
-	/* The record cannot be written now, and nothing would do that when the gate is opened. */
-	if (gate && storage_get_access(&opts) != STORAGE_OPEN)
-		return error_set(err, OCF_ERR_PERM, EPERM,
-				 "%s: its gate is not open on this node; see \"Start a saved guest "
-				 "by hand\" in doc/howto/checkpoints.md",
-				 def->name);
 	if (vm_ctx_init(&vm, &opts, NULL) < 0 || !vm.uuid[0])
 		memcpy(vm.uuid, def->uuid, sizeof vm.uuid);
 	/* A record that needs no loading is in the CIB. */
 	if (!storage_driver(&opts)->load && !owner_cib_is_in(view->configuration, vm.uuid))
 		return 0;
-	if (storage_revoke_memory(&vm, def, booted, &cause) == 0 || (!guest && !gate))
+	if (storage_revoke_memory(&vm, def, booted, &cause) == 0 || !guest)
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM,
 			 "%s: cannot mark its checkpoints as stale: %s; see \"Start a saved guest "
@@ -157,29 +159,18 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 			 def->name, cause.text);
 }
 
-/* Such a guest has no firmware replicator. So its files are copied when the gate closes. */
-static int lend_firmware(const struct domxml *def, const char *gate, struct ferry_error *err)
-{
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
-	if (firmware_lend(gate, def->uuid, &def->firmware, &cause) == 0)
-		return 0;
-	return error_set(err, OCF_ERR_PERM, EPERM, "%s: %s", def->name, cause.text);
-}
-
 int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline deadline,
 		 struct ferry_error *err)
 {
 	view_auto struct view view = { 0 };
 	const struct managed_guest *guest = NULL;
 	char resource[NAME_SIZE];
-	const char *gate = domxml_find_gate(def, resource) ? resource : NULL;
 	int r;
 
 	if (comes_from_ferry(def))
 		return 0;
 	/* It would arrive behind a closed gate, and without a handoff token. */
-	if (incoming && def->meta.state == RUN_META_RUNNING && gate)
+	if (incoming && def->meta.state == RUN_META_RUNNING && domxml_find_gate(def, resource))
 		return refuse_migration(def->name, err);
 
 	r = view_load(&view, def->name, VIEW_NO_REPORTS | VIEW_BY_NAME, deadline, NULL);
@@ -190,11 +181,10 @@ int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline 
 	if (guest && guest->kind != GUEST_VM)
 		return 0;
 	r = guest ? check_guest(&view, guest, def, incoming, err) : 0;
+	if (r == 0)
+		r = check_gate(guest, def, err);
 	/* For an incoming domain, libvirt calls the hook again as it starts QEMU. */
-	if (r < 0 || incoming || (!view.configuration && !gate))
+	if (r < 0 || incoming || !view.configuration)
 		return r;
-	r = revoke_memory(&view, guest, def, gate, err);
-	if (r < 0 || !gate || !guest || is_being_converted(guest, def))
-		return r;
-	return lend_firmware(def, gate, err);
+	return revoke_memory(&view, guest, def, err);
 }

@@ -10,8 +10,8 @@
 /*
  * Returns 0, or -EPERM with a message that names the command to use instead. DEF is the domain that
  * libvirt is about to start or, if INCOMING, to receive by a migration. What Ferry itself does is
- * admitted without a query. Others may start a guest only if it is unmanaged. While Pacemaker does
- * not answer, it needs a gate or the lock in ferry-host(7). Its checkpoints are then made stale.
+ * admitted without a query. Others may start a guest only if it has no gate, and is unmanaged or
+ * they hold the lock in ferry-host(7). Its checkpoints are then made stale.
  *
  * This never calls libvirt, which is waiting for its hook.
  */

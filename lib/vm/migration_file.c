@@ -17,6 +17,7 @@ static const struct statefile cancel_file = { RUN_DIR, ".cancel", domain_name_va
 static const struct statefile record_file = { STATEFILE_LIB "/move", "", domain_name_valid };
 static const struct statefile lock_file = { STATEFILE_LOCK, ".migration", domain_name_valid };
 
+const struct statefile vm_cross_record = { STATEFILE_LIB "/cross", ".json", domain_name_valid };
 const struct statefile vm_conversion_journal = { STATEFILE_LIB "/convert", ".json",
 						 domain_name_valid };
 

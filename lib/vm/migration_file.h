@@ -53,3 +53,6 @@ int migration_check_cancel(const char *domain, struct ferry_error *err);
 
 /* Exists while ferry convert moves a domain's disks. Only lib/convert knows its content. */
 extern const struct statefile vm_conversion_journal;
+
+/* Likewise during a migration to or from another cluster, for lib/cross. */
+extern const struct statefile vm_cross_record;

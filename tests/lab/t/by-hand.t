@@ -33,9 +33,9 @@ virsh_on "$to" "destroy other"
 on "$to" 'sed -i s/other/vm1/ /tmp/other.xml'
 admin 'crm_resource -r vm1 --meta -p is-managed -v false' >/dev/null
 virsh_on "$to" "create --paused /tmp/other.xml"
-expect_result "an unmanaged guest is not started without its gate" 1 "lacks its disks"
+expect_result "an unmanaged guest is not started without its gate" 1 "only Ferry can start it"
 virsh_on "$to" "create $XML"
-expect_result "nor behind a closed one" 1 "gate is not open"
+expect_result "nor with it" 1 "only Ferry can start it"
 admin 'crm_resource -r vm1 --meta -d is-managed' >/dev/null
 
 on "$at" "virsh -q dumpxml --inactive vm1 | sed 's|<name>|<title>edited</title>&|' |
@@ -62,6 +62,21 @@ set_op "$monitor" interval 10s
 ok "... and Pacemaker boots the guest" wait_until "that" 120 witness_rebooted r0 "$nonce"
 wait_cluster_idle
 ferry "$at" recover vm1
+
+admin 'crm --wait resource stop vm1' >/dev/null 2>&1
+enter_maintenance
+nonce=$(witness_now r0 | cut -d' ' -f1)
+ok "the commands for a start without Pacemaker work" on -t 180 "$at" "
+	ferry-vm start --instance vm1 --config $XML --gate r0 --migration-transport tcp &&
+	ferry-gate open --drbd-resource r0 --domain vm1"
+ok "... and the guest boots" wait_until "that" 120 witness_rebooted r0 "$nonce"
+since=$(now_ms)
+admin 'crm resource start vm1; crm resource refresh; crm_attribute -n maintenance-mode -D' \
+	>/dev/null 2>&1
+wait_cluster_idle
+ok "... and Pacemaker takes it over" wait_until "a clean status" 60 is_clean
+witness_ticks r0 5
+ok "... with its memory" witness_since r0 "$since"
 
 on "$to" "rm $XML"
 ok "a peer without the XML is reported" says "could not start on $to: $XML.*ferry save vm1"

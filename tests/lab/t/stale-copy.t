@@ -13,7 +13,8 @@ paused_on_target() { [ "$(on "$to" 'virsh -q domstate vm1' 2>/dev/null)" = pause
 stale_copy() {
 	on node3 'crm_resource -r vm1 --meta -p maintenance -v true' >/dev/null 2>&1 &&
 		wait_cluster_idle 60 || return 1
-	on "$at" 'virsh -q save vm1 /tmp/copy && virsh -q restore /tmp/copy' || return 1
+	on "$at" 'virsh -q save vm1 /tmp/copy &&
+		flock /run/ferry/lock/vm1.start virsh -q restore /tmp/copy' || return 1
 	on node3 'crm_resource -r vm1 --meta -d maintenance' >/dev/null 2>&1 &&
 		wait_cluster_idle 60 || return 1
 	get "$at" /tmp/copy "$FERRY_LAB_DIR/copy" && put "$to" "$FERRY_LAB_DIR/copy" /tmp/copy &&

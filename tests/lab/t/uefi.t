@@ -113,17 +113,6 @@ agent_run node1 vm stop config=/etc/ferry/vm1.xml gate=vm1
 agent_timeout=
 ok "a paused guest is asked to shut down" traced "$since" shutdown-requested
 ok "and has a replicator meanwhile" traced "$since" firmware-watched
-
-# It is started by hand, with local variables that are outdated.
-gate() { on node1 "ferry-gate $1 --drbd-resource vm1 --domain vm1"; }
-gate close && on node1 'rm /var/lib/libvirt/qemu/nvram/vm1_VARS.fd' && gate open
-on -t 300 node1 'virsh -q define /etc/ferry/vm1.xml && virsh -q start vm1' >/dev/null
-is "a start by hand gets the replica" "$(uefi_wait node1 "$lines")" \
-	"state: keys 00 variable 05 tpm 05"
-since=$(now_ms) lines=$(uefi_lines node1 | wc -l)
-on node1 'virsh -q destroy vm1' >/dev/null && gate close
-ok "and closing the gate saves its changes" traced "$since" firmware-saved
-on node1 'virsh -q undefine --keep-nvram --keep-tpm vm1' >/dev/null && gate open
 admin 'crm configure property maintenance-mode=false; crm resource refresh vm1' >/dev/null 2>&1
 uefi_wait node1 "$lines" >/dev/null
 wait_cluster_idle
