@@ -80,8 +80,8 @@ static int reserve_from_config(struct vm_ctx *vm, struct ferry_error *err)
 	if (r < 0)
 		return r;
 
-	r = hypervisor_has(HYPERVISOR_FORCE_BOOT) ? 0
-						  : vm_managed_save_rename(vm->dom, &vm->info, err);
+	/* A later virsh start would restore it on the disks that this boot changes. */
+	r = vm_managed_save_rename(vm->dom, &vm->info, err);
 	if (r < 0)
 		return r;
 	r = vm_config_with_origin(vm, &with_origin, err);
