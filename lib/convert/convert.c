@@ -132,6 +132,8 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	    await_replica(conv, opts, err) < 0 || distribute_xml(conv, opts, err) < 0)
 		return -EIO;
 	r = copy_end_tracking(conv, guest, err);
+	if (r == 0 && conv->was_running && replica_is_gated(&conv->replica))
+		r = copy_stopped_firmware(conv, guest, opts, err);
 	if (r < 0)
 		return r;
 	trace_event("xml-distributed", "%s", conv->config);

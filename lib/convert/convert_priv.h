@@ -32,6 +32,13 @@ int copy_track_disks(const struct conversion *conv, struct subject *guest, struc
 int copy_end_tracking(const struct conversion *conv, struct subject *guest,
 		      struct ferry_error *err);
 
+/*
+ * Save the firmware state of a stopped guest, which may have run on DRBD without a replicator. Does
+ * nothing once it has a resource, because it may then have run on the peer too.
+ */
+int copy_stopped_firmware(const struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err);
+
 /* Check that DEF has the disks of CONV, and no others that would have to be converted. */
 int copy_check_disks(const struct conversion *conv, const struct domxml *def,
 		     struct ferry_error *err);

@@ -21,6 +21,7 @@
 #include "lib/util/statefile.h"
 #include "lib/virt/block.h"
 #include "lib/vm/config_file.h"
+#include "lib/vm/managed_save.h"
 
 #define POLL_MS 100
 #define DRAIN_POLL_MS 2
@@ -489,12 +490,8 @@ static int switch_uninterrupted(struct conversion *conv, struct subject *guest,
 	return r;
 }
 
-/*
- * The guest may have run on DRBD without a replicator, and gets none if it has stopped since. Once
- * it has a resource, it may have run on the peer too.
- */
-static int save_stopped_firmware(const struct conversion *conv, const struct subject *guest,
-				 const struct convert_opts *opts, struct ferry_error *err)
+int copy_stopped_firmware(const struct conversion *conv, const struct subject *guest,
+			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	g_autofree struct domxml *undefined = NULL;
 	const struct domxml *def = guest->def;
@@ -572,7 +569,7 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 				 conv->domain);
 	if (conv->step >= CONVERT_SWITCH && !conversion_in_place(conv) &&
 	    has_left_a_source(conv, guest)) {
-		r = save_stopped_firmware(conv, guest, opts, err);
+		r = copy_stopped_firmware(conv, guest, opts, err);
 		if (r < 0)
 			return r;
 	}
@@ -580,6 +577,11 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 		return end_switch(conv, guest, err);
 	if (conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0] &&
 	    guest->info.persistent) {
+		/* libvirt-guests may have saved it at a reboot, which would prevent the undefine.
+		 */
+		r = vm_managed_save_rename(guest->dom, &guest->info, err);
+		if (r < 0)
+			return r;
 		if (conversion_in_place(conv))
 			return copy_end_tracking(conv, guest, err);
 		return copy_check_disks(conv, guest->def, err); /* drop_definition() follows */
@@ -595,7 +597,7 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 			    conv->domain, disk->target, disk->dest, disk->source);
 		pivoted = true;
 	}
-	r = pivoted ? save_stopped_firmware(conv, guest, opts, err) : 0;
+	r = pivoted ? copy_stopped_firmware(conv, guest, opts, err) : 0;
 	if (r < 0)
 		return r;
 	return pivoted || conversion_switched(conv) > 0 ? end_switch(conv, guest, err) : 0;
