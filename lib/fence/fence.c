@@ -388,7 +388,12 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	ban = fence_cib_ban(view.constraints, &view.rsc, view.self, "");
 	if (ban == FENCE_BAN_NONE && needs_ban(&view.drbd)) {
 		log_warning("%s: the ban on the outdated peer is missing from the CIB", resource);
-		return is_quorate(&view) ? create_ban(&view, err) : 0;
+		if (!is_quorate(&view))
+			return 0;
+		r = create_ban(&view, err);
+		if (r == 0) /* so that the monitor removes it after the resync */
+			fence_file_mark(resource, FENCE_FILE_BANNED);
+		return r;
 	}
 	if (ban == FENCE_BAN_PEER) {
 		fence_file_mark(resource, FENCE_FILE_BANNED);

@@ -56,13 +56,13 @@ ok "the stale ban is removed" ban_becomes r0 ""
 
 # --- the link fails while there is no fencing policy, as at the end of a conversion
 since=$(now_ms)
-on "$at" 'drbdadm disk-options --fencing=dont-care r0'
+on "$at" 'drbdsetup disk-options 0 --fencing=dont-care'
 cut_link "$peer" data
 ok "a peer that was lost without a fencing policy is banned" ban_becomes r0 "$at"
 ok "although DRBD has called no handler for it" no traced "$since" "$at ferry-fence fence-peer"
-on "$at" 'drbdadm disk-options r0'
 heal_all
 ok "the resync removes that ban" ban_becomes r0 ""
+on "$at" 'drbdsetup disk-options 0 --fencing=resource-and-stonith'
 
 # --- the handler is killed
 since=$(now_ms)
