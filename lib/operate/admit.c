@@ -85,8 +85,10 @@ static int check_gate(const struct managed_guest *guest, const struct domxml *de
 {
 	if (!writes_to_gate(def) && !(guest && guest->gate[0]))
 		return 0;
-	if (statefile_exists(&vm_conversion_journal, def->name) ||
-	    (guest ? adoption_is_unfinished(guest) : statefile_exists(&vm_cross_record, def->name)))
+	if (guest ? adoption_is_unfinished(guest) : statefile_exists(&vm_cross_record, def->name))
+		return 0;
+	/* An abort of --to-plain would return it to Pacemaker as it is. */
+	if (statefile_exists(&vm_conversion_journal, def->name) && !(guest && writes_to_gate(def)))
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM,
 			 "%s has its disks behind a gate, so only Ferry can start it; "
