@@ -21,7 +21,6 @@
 #include "lib/util/statefile.h"
 #include "lib/virt/block.h"
 #include "lib/vm/config_file.h"
-#include "lib/vm/managed_save.h"
 
 #define POLL_MS 100
 #define DRAIN_POLL_MS 2
@@ -521,7 +520,7 @@ static bool has_left_a_source(const struct conversion *conv, const struct subjec
 
 int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
 {
-	g_autofree char *xml = NULL;
+	g_autofree char *xml = NULL, *completed = NULL;
 	int r = subject_load(guest, conv->domain, err);
 
 	if (r < 0 || !is_active(guest) || guest->info.persistent ||
@@ -533,7 +532,12 @@ int copy_track_disks(const struct conversion *conv, struct subject *guest, struc
 	r = definition_format(conv, true, &xml, err);
 	if (r < 0)
 		return r;
-	r = virt_define(guest->conn, xml, err);
+	/* If the guest is restarted from this definition, its TPM state must outlast the undefine.
+	 */
+	r = virt_complete_xml(xml, &completed, err);
+	if (r < 0)
+		return r;
+	r = virt_define(guest->conn, completed ? completed : xml, err);
 	if (r < 0)
 		return r;
 	trace_event("disks-tracked", "%s", conv->domain);
@@ -551,6 +555,19 @@ int copy_end_tracking(const struct conversion *conv, struct subject *guest, stru
 		return r;
 	r = undefine_guest(guest, err);
 	return r < 0 ? r : subject_load(guest, conv->domain, err);
+}
+
+/* libvirt-guests may have saved it at a reboot, after which its gate must be opened again. */
+static int ask_for_restore(const struct conversion *conv, const struct convert_opts *opts,
+			   struct ferry_error *err)
+{
+	int r = attach_drbd(conv, opts, err);
+
+	if (r < 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EBUSY,
+			 "%s has a managed save; first run: virsh start '%s'", conv->domain,
+			 conv->domain);
 }
 
 int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
@@ -577,11 +594,8 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 		return end_switch(conv, guest, err);
 	if (conv->step == CONVERT_FINISH && !conv->to_plain && !conv->instance[0] &&
 	    guest->info.persistent) {
-		/* libvirt-guests may have saved it at a reboot, which would prevent the undefine.
-		 */
-		r = vm_managed_save_rename(guest->dom, &guest->info, err);
-		if (r < 0)
-			return r;
+		if (guest->info.managed_save)
+			return ask_for_restore(conv, opts, err);
 		if (conversion_in_place(conv))
 			return copy_end_tracking(conv, guest, err);
 		return copy_check_disks(conv, guest->def, err); /* drop_definition() follows */

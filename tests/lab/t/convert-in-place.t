@@ -44,6 +44,14 @@ ok "its abort is killed after the save" convert_killed node1 checkpoint-written 
 ok "aborted again" convert_guest node1 vm1 --abort
 ok "the guest has its memory after two aborts" goes_on
 
+ok "killed at disks-tracked" convert_killed node1 disks-tracked vm1 --in-place
+on -t 120 node1 'virsh -q managedsave vm1' >/dev/null
+ferry node1 convert vm1 --abort
+expect_result "a managed save from that time is not given up" 1 "first run: virsh start"
+ok "it can be restored" on -t 120 node1 'virsh -q start vm1'
+ok "aborted after that" convert_guest node1 vm1 --abort
+ok "with the guest's memory" goes_on
+
 ok "killed at volume-prepared" convert_killed node1 volume-prepared vm1 --in-place
 on -t 120 node1 'virsh -q destroy vm1 && virsh -q start vm1' >/dev/null
 is "a guest that has seen its new space keeps it" "$(convert_error node1 vm1)" \
