@@ -92,7 +92,7 @@ static int check_gate(const struct managed_guest *guest, const struct domxml *de
 		return 0;
 	return error_set(err, OCF_ERR_PERM, EPERM,
 			 "%s has its disks behind a gate, so only Ferry can start it; "
-			 "see \"Start a guest without Pacemaker\" in doc/howto/recover.md",
+			 "see \"Start a guest by hand\" in doc/howto/recover.md",
 			 def->name);
 }
 

@@ -66,7 +66,7 @@ ferry "$at" recover vm1
 admin 'crm --wait resource stop vm1' >/dev/null 2>&1
 enter_maintenance
 nonce=$(witness_now r0 | cut -d' ' -f1)
-ok "the commands for a start without Pacemaker work" on -t 180 "$at" "
+ok "the commands for a start by hand work" on -t 180 "$at" "
 	ferry-vm start --instance vm1 --config $XML --gate r0 --migration-transport tcp &&
 	ferry-gate open --drbd-resource r0 --domain vm1"
 ok "... and the guest boots" wait_until "that" 120 witness_rebooted r0 "$nonce"
