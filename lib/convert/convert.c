@@ -129,11 +129,14 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 		return r;
 	/* The peer may have been restarted. The synchronization may take hours. */
 	if (node_call(conv->peer, &convert_op_create, replica, opts->deadline, NULL, err) < 0 ||
-	    await_replica(conv, opts, err) < 0 || distribute_xml(conv, opts, err) < 0)
+	    await_replica(conv, opts, err) < 0)
 		return -EIO;
 	r = copy_end_tracking(conv, guest, err);
 	if (r == 0 && conv->was_running && replica_is_gated(&conv->replica))
 		r = copy_stopped_firmware(conv, guest, opts, err);
+	if (r < 0)
+		return r;
+	r = distribute_xml(conv, opts, err);
 	if (r < 0)
 		return r;
 	trace_event("xml-distributed", "%s", conv->config);

@@ -26,11 +26,11 @@ int check_replica_complete(const struct conversion *conv, const struct convert_o
 
 /*
  * Until the guest has its resources, only a definition records a snapshot beyond the end of QEMU.
- * The first function gives it one. The second removes that, or fails if the disks have changed.
+ * The first function gives it one. The second moves it to the journal, with any edits, or fails if
+ * the disks have changed.
  */
 int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err);
-int copy_end_tracking(const struct conversion *conv, struct subject *guest,
-		      struct ferry_error *err);
+int copy_end_tracking(struct conversion *conv, struct subject *guest, struct ferry_error *err);
 
 /*
  * Save the firmware state of a stopped guest, which may have run on DRBD without a replicator. Does

@@ -388,6 +388,27 @@ static bool has_newer_disk(const struct conversion *conv, const struct subject *
 	return false;
 }
 
+/* Keep what virsh edit has changed, before the definition is replaced or removed. */
+static int read_definition(struct conversion *conv, const struct subject *guest,
+			   struct ferry_error *err)
+{
+	g_autofree struct domxml *def = NULL;
+	g_autofree char *xml = NULL;
+	int r = virt_get_definition(guest->dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	r = copy_check_disks(conv, def, err);
+	if (r < 0)
+		return r;
+	g_free(conv->xml);
+	conv->xml = take_ptr(xml);
+	return 0;
+}
+
 /* From now on nothing must boot the guest from the sources. */
 static int retire_sources(const struct conversion *conv, const struct subject *guest,
 			  struct ferry_error *err)
@@ -425,6 +446,9 @@ static int end_switch(struct conversion *conv, struct subject *guest, struct fer
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->disks[i].switched |= is_pivoted(guest, &conv->disks[i]);
 	if (conversion_switched(conv) > 0) {
+		/* A definition with other disks could boot from a source, and is replaced. */
+		if (guest->info.persistent && !conv->to_plain)
+			read_definition(conv, guest, NULL);
 		conv->tracked = false;
 		if (journal_write(conv, err) < 0 || retire_sources(conv, guest, err) < 0)
 			return -EIO;
@@ -520,7 +544,6 @@ static bool has_left_a_source(const struct conversion *conv, const struct subjec
 
 int copy_track_disks(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
 {
-	g_autofree char *xml = NULL, *completed = NULL;
 	int r = subject_load(guest, conv->domain, err);
 
 	if (r < 0 || !is_active(guest) || guest->info.persistent ||
@@ -529,28 +552,30 @@ int copy_track_disks(const struct conversion *conv, struct subject *guest, struc
 	r = copy_check_disks(conv, guest->def, err);
 	if (r < 0)
 		return r;
-	r = definition_format(conv, true, &xml, err);
-	if (r < 0)
-		return r;
-	/* If the guest is restarted from this definition, its TPM state must outlast the undefine.
-	 */
-	r = virt_complete_xml(xml, &completed, err);
-	if (r < 0)
-		return r;
-	r = virt_define(guest->conn, completed ? completed : xml, err);
-	if (r < 0)
-		return r;
-	trace_event("disks-tracked", "%s", conv->domain);
-	return virt_sync_definitions(err);
+	r = define(conv, guest, err);
+	if (r == 0)
+		trace_event("disks-tracked", "%s", conv->domain);
+	return r;
 }
 
-int copy_end_tracking(const struct conversion *conv, struct subject *guest, struct ferry_error *err)
+static int record_edits(struct conversion *conv, const struct subject *guest,
+			struct ferry_error *err)
+{
+	int r = copy_check_disks(conv, guest->def, err);
+
+	if (r < 0 || !guest->info.persistent)
+		return r;
+	r = read_definition(conv, guest, err);
+	return r < 0 ? r : journal_write(conv, err);
+}
+
+int copy_end_tracking(struct conversion *conv, struct subject *guest, struct ferry_error *err)
 {
 	int r = subject_load(guest, conv->domain, err);
 
 	if (r < 0 || !guest->dom)
 		return r;
-	r = copy_check_disks(conv, guest->def, err);
+	r = record_edits(conv, guest, err);
 	if (r < 0)
 		return r;
 	r = undefine_guest(guest, err);
@@ -598,7 +623,7 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 			return ask_for_restore(conv, opts, err);
 		if (conversion_in_place(conv))
 			return copy_end_tracking(conv, guest, err);
-		return copy_check_disks(conv, guest->def, err); /* drop_definition() follows */
+		return record_edits(conv, guest, err); /* drop_definition() follows */
 	}
 	if (conv->step != CONVERT_COPY || conversion_in_place(conv))
 		return 0;
@@ -621,9 +646,6 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 int refresh_definition(struct conversion *conv, const struct subject *guest,
 		       struct ferry_error *err)
 {
-	g_autofree struct domxml *def = NULL;
-	g_autofree char *xml = NULL;
-
 	if (guest->info.managed_save)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY, "%s has a managed save; start it",
 				 conv->domain);
@@ -635,12 +657,7 @@ int refresh_definition(struct conversion *conv, const struct subject *guest,
 	if (!guest->info.persistent)
 		return error_set(err, OCF_ERR_GENERIC, ENOENT, "%s has been undefined meanwhile",
 				 conv->domain);
-	if (virt_get_definition(guest->dom, &xml, err) < 0 ||
-	    domxml_new(xml, strlen(xml), &def, err) < 0 || copy_check_disks(conv, def, err) < 0)
-		return -EINVAL;
-	g_free(conv->xml);
-	conv->xml = take_ptr(xml);
-	return 0;
+	return read_definition(conv, guest, err);
 }
 
 static int copy_remaining(struct conversion *conv, struct subject *guest,

@@ -86,6 +86,7 @@ int definition_format(const struct conversion *conv, bool all, char **ret_xml,
 {
 	xml_autodoc xmlDoc *doc = NULL;
 	g_autofree char *plain = NULL;
+	xmlNode *tpm;
 	int r = domxml_plain(conv->xml, strlen(conv->xml), &plain, err);
 
 	if (r < 0)
@@ -105,5 +106,9 @@ int definition_format(const struct conversion *conv, bool all, char **ret_xml,
 		if (node && (all || disk->switched))
 			replace_storage(node, disk, !conv->to_plain || conversion_in_place(conv));
 	}
+	/* If the guest is booted from this, its TPM state must outlast the definition. */
+	tpm = xml_xpath_node(xmlDocGetRootElement(doc), "devices/tpm/backend[@type='emulator']");
+	if (tpm && !conv->to_plain && conv->disks[0].switched)
+		xmlSetProp(tpm, BAD_CAST "persistent_state", BAD_CAST "yes");
 	return xml_print(doc, ret_xml, err);
 }

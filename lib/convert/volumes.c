@@ -493,6 +493,7 @@ int volumes_revert(struct conversion *conv, struct subject *guest, const struct 
 		   struct ferry_error *err)
 {
 	g_autofree struct conversion *back = g_memdup2(conv, sizeof *conv);
+	g_autofree char *xml = NULL;
 	int r = volumes_check_current(conv, guest, opts, err);
 
 	if (r < 0)
@@ -510,8 +511,11 @@ int volumes_revert(struct conversion *conv, struct subject *guest, const struct 
 	r = journal_write(conv, err);
 	if (r < 0)
 		return r;
+	r = definition_format(back, false, &xml, err);
+	if (r < 0)
+		return r;
 	if (conv->was_persistent && !guest->info.persistent &&
-	    (virt_define(guest->conn, conv->xml, err) < 0 || virt_sync_definitions(err) < 0))
+	    (virt_define(guest->conn, xml, err) < 0 || virt_sync_definitions(err) < 0))
 		return -EIO;
 	return subject_load(guest, conv->domain, err);
 }

@@ -44,7 +44,10 @@ on -t 120 node1 'virsh -q start vm1' >/dev/null
 IMAGE=$IMAGES/vm1-vda-2.qcow2
 
 # --- the resources are managed by hand
+ok "killed during the synchronization" convert_killed node1 sync-begin vm1
+ok "its definition is edited" on node1 'virsh -q desc vm1 --config edited-meanwhile'
 ok "killed when the resources are added" convert_killed node1 configured vm1
+ok "the peer's XML has that edit" on node2 'grep edited-meanwhile /etc/ferry/vm1.xml'
 ok "the probe restores the fencing policy" \
 	wait_until "the policy" 60 kernel_has node1 'fencing\s+resource-and-stonith'
 wait_cluster_idle 120
