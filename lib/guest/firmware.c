@@ -94,20 +94,25 @@ static char *get_copy_key(const char *guest, GBytes *bytes)
 	return g_strdup_printf("%s.%.16s", guest, digest);
 }
 
-void firmware_keep_copy(const char *guest, enum firmware_file file, const char *path,
-			GBytes *unless)
+int firmware_keep_copy(const char *guest, enum firmware_file file, const char *path, GBytes *unless)
 {
 	g_autoptr(GBytes) bytes = read_local(path);
 	struct ferry_error err = FERRY_ERROR_INIT;
 	g_autofree char *key = NULL;
+	int r;
 
 	if (!bytes || (unless && g_bytes_equal(bytes, unless)))
-		return;
+		return 0;
 	key = get_copy_key(guest, bytes);
-	if (!statefile_exists(&copies[file], key) &&
-	    statefile_write_len(&copies[file], key, g_bytes_get_data(bytes, NULL),
-				g_bytes_get_size(bytes), &err) < 0)
+	if (statefile_exists(&copies[file], key))
+		return 0;
+	r = statefile_write_len(&copies[file], key, g_bytes_get_data(bytes, NULL),
+				g_bytes_get_size(bytes), &err);
+	if (r < 0)
 		log_warning("cannot keep a copy of %s: %s", path, err.text);
+	else
+		log_info("kept a copy of %s in %s", path, copies[file].dir);
+	return r;
 }
 
 void firmware_drop_copy(const char *guest, enum firmware_file file, const char *path)
@@ -146,11 +151,17 @@ int firmware_install(const char *resource, const char *uuid, const struct domxml
 	int r = read_replica(resource, uuid, files, &replica, err);
 
 	for (int i = 0; r == 0 && i < FIRMWARE_FILES; i++) {
+		const char *path = path_of(files, i);
+
 		if (!replica.files[i])
 			continue;
-		/* The local file is newer if the guest has run by hand, without a replicator. */
-		firmware_keep_copy(uuid, i, path_of(files, i), replica.files[i]);
-		r = write_file(path_of(files, i), replica.files[i], err);
+		/* The local file is newer if the guest has run without a replicator. */
+		if (firmware_keep_copy(uuid, i, path, replica.files[i]) < 0)
+			r = io_set_aside(path);
+		if (r < 0)
+			return error_set(err, OCF_ERR_GENERIC, -r, "cannot rename %s: %s", path,
+					 strerror(-r));
+		r = write_file(path, replica.files[i], err);
 	}
 	return r;
 }

@@ -26,11 +26,10 @@ int firmware_has_replica(const char *resource, const char *uuid,
 
 /*
  * Keep a copy of PATH in /var/lib/ferry/firmware, under the name or UUID GUEST, except if it has
- * the content UNLESS (may be NULL). A failure is only logged, so that a full disk stops no
- * failover.
+ * the content UNLESS (may be NULL). Returns 0, or -errno after logging the failure.
  */
-void firmware_keep_copy(const char *guest, enum firmware_file file, const char *path,
-			GBytes *unless);
+int firmware_keep_copy(const char *guest, enum firmware_file file, const char *path,
+		       GBytes *unless);
 
 /* Delete the copy that has the same content as PATH, if there is one. */
 void firmware_drop_copy(const char *guest, enum firmware_file file, const char *path);
