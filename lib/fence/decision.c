@@ -117,7 +117,7 @@ bool fence_was_skipped(const struct drbd_state *state)
 		if (!peer->connected && peer->nvolumes > 0 && !peer->volumes[0].client &&
 		    peer->volumes[0].disk == DRBD_DISK_UNKNOWN)
 			return true;
-	return false;
+	return state->npeers == 0; /* DRBD 8.4 lists no peer while it is StandAlone */
 }
 
 bool fence_may_detach(const struct drbd_state *state)

@@ -290,6 +290,19 @@ static void test_no_detach_with_requests_in_flight(void **state)
 	assert_false(fence_may_detach(&drbd));
 }
 
+static void test_standalone_primary_needs_a_ban(void **state)
+{
+	struct drbd_state drbd;
+
+	(void)state;
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "exists resource name:r0 role:Secondary suspended:no");
+	feed(&drbd, "exists device name:r0 volume:0 minor:0 disk:UpToDate");
+	assert_false(fence_was_skipped(&drbd));
+	feed(&drbd, "change resource name:r0 role:Primary");
+	assert_true(fence_was_skipped(&drbd));
+}
+
 static int require_fencing(const char *property, const char *value, const char *resources)
 {
 	static const char format[] = "<configuration><crm_config><cluster_property_set>"
@@ -337,6 +350,7 @@ int main(void)
 		cmocka_unit_test(test_node_names),
 		cmocka_unit_test(test_drbd9_calls),
 		cmocka_unit_test(test_no_detach_with_requests_in_flight),
+		cmocka_unit_test(test_standalone_primary_needs_a_ban),
 		cmocka_unit_test(test_require_fencing),
 	};
 
