@@ -135,12 +135,13 @@ collect_logs() {
 	rm -rf "$keep" && mkdir -p "$keep" || return 1
 	timeline >"$keep/timeline" 2>/dev/null
 	cp "$FERRY_LAB_DIR"/witness.* "$keep" 2>/dev/null
-	cp "$FERRY_LAB_DIR"/power*.log "$keep" 2>/dev/null
+	cp "$FERRY_LAB_DIR"/power*.log "$FERRY_LAB_DIR/client.log" "$keep" 2>/dev/null
 	for node in $NODES; do
 		mkdir -p "$keep/$node"
 		cp "$FERRY_LAB_DIR/nodes/$node"/*.log "$keep/$node" 2>/dev/null
 		on -t 30 "$node" 'cd / && tar -czf - var/log/pacemaker/*.log var/log/corosync \
-			var/log/libvirt var/log/*.out var/log/*.log var/lib/ferry/trace \
+			var/log/libvirt var/log/*.out var/log/*.log var/log/*.console \
+			var/lib/ferry/trace \
 			var/lib/ferry/move var/lib/pacemaker/pengine 2>/dev/null' \
 			>"$keep/$node/logs.tar.gz"
 		[ "$FERRY_LAB_KIND" != stock ] || on -t 60 "$node" journalctl >"$keep/$node/journal"
