@@ -91,8 +91,10 @@ static int query_catalog(const struct vm_ctx *vm, struct catalog_location **ret_
 {
 	*ret_locations = g_new0(struct catalog_location, LOCATIONS_MAX);
 	*ret_n = 0;
-	return ferryd_run_locate(vm->domain, deadline_min(vm->opts->deadline, CATALOG_TIMEOUT_MS),
-				 *ret_locations, LOCATIONS_MAX, ret_n, err);
+	if (ferryd_run_locate(vm->domain, deadline_min(vm->opts->deadline, CATALOG_TIMEOUT_MS),
+			      *ret_locations, LOCATIONS_MAX, ret_n, err) < 0)
+		return -EAGAIN; /* whatever the cause, it says nothing about a checkpoint */
+	return 0;
 }
 
 static void merge_location(struct remote_checkpoint *remote,
@@ -129,7 +131,8 @@ void remote_checkpoint_locate(const struct vm_ctx *vm, struct remote_checkpoint 
 	struct ferry_error err = FERRY_ERROR_INIT;
 	size_t n;
 
-	if (query_catalog(vm, &locations, &n, &err) < 0)
+	remote->catalog_failed = query_catalog(vm, &locations, &n, &err) < 0;
+	if (remote->catalog_failed)
 		log_info("%s: cannot locate checkpoint replicas: %s", vm->domain, err.text);
 	for (size_t i = 0; i < n; i++)
 		if (strcmp(locations[i].node, vm->opts->node) != 0)
@@ -369,8 +372,10 @@ static int fetch_via_ferryd(const struct vm_ctx *vm, const struct remote_checkpo
 		deadline_min(ferryd_deadline(vm), FERRYD_RETRY_TIMEOUT_MS);
 
 	while (remote_checkpoint_fetch_id(vm, remote->manifest.id, err) < 0) {
-		if (deadline_passed(deadline) || node_has_left(remote->node, deadline))
+		if (node_has_left(remote->node, vm->opts->deadline))
 			return -EBADMSG; /* ERR has the cause */
+		if (deadline_passed(deadline))
+			return -EAGAIN;
 		trace_event("fetch-retry", "%s from %s", vm->domain, remote->node);
 		error_clear(err);
 		deadline_sleep(deadline, RETRY_MS);

@@ -12,6 +12,8 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
 
+#define REPLICA_HINT "repair ferryd, or unset checkpoint_peers to do without replicas"
+
 /* The best local checkpoint so far. */
 struct candidate {
 	bool found;
@@ -160,9 +162,9 @@ static int fetch_if_newer(struct vm_ctx *vm, const struct remote_checkpoint *rem
 		return fetched ? scan_directories(vm, remote->uuid, best, err) : 0;
 	if (!remote_checkpoint_is_unusable(r) || vm->opts->stale_fails)
 		return error_set(err, cause.code, cause.err,
-				 "%s: cannot fetch checkpoint from %s:%s: %s; start the guest "
-				 "there",
-				 vm->domain, remote->node, remote->dir, cause.text);
+				 "%s: cannot fetch checkpoint from %s:%s: %s; %s", vm->domain,
+				 remote->node, remote->dir, cause.text,
+				 remote->catalog_only ? REPLICA_HINT : "start the guest there");
 	log_warning("%s: checkpoint in %s:%s cannot be used on this node: %s", vm->domain,
 		    remote->node, remote->dir, cause.text);
 	return 0;
@@ -197,9 +199,14 @@ static int restore_replica(struct vm_ctx *vm, struct candidate *best, const char
 	int r;
 
 	log_warning("%s: %s; trying a replica", vm->domain, err->text);
-	if (remote_checkpoint_fetch_id(vm, best->manifest.id, &fetch_err) < 0) {
-		log_info("%s: %s", vm->domain, fetch_err.text);
+	r = remote_checkpoint_fetch_id(vm, best->manifest.id, &fetch_err);
+	if (r == -ENOENT)
 		return -EBADMSG;
+	if (r < 0) {
+		error_clear(err);
+		return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+				 "it is damaged, and no replica was fetched: %s; " REPLICA_HINT,
+				 fetch_err.text);
 	}
 	best->found = false;
 	r = scan_directories(vm, uuid, best, &cause);
@@ -268,9 +275,11 @@ static int check_peers_searched(const struct vm_ctx *vm, const struct remote_che
 	const int n = vm_checkpoint_dirs(vm->opts, dirs, NULL);
 
 	for (int i = 0; i < n; i++) {
-		if (!(remote->unsearched & 1U << i))
-			continue;
-		if (vm_checkpoint_is_expected(vm, dirs[i].dir))
+		if (remote->catalog_failed && vm_checkpoint_is_expected(vm, dirs[i].dir))
+			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
+					 "%s: cannot locate its checkpoint; " REPLICA_HINT,
+					 vm->domain);
+		if ((remote->unsearched & 1U << i) && vm_checkpoint_is_expected(vm, dirs[i].dir))
 			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
 					 "%s: cannot search %s:%s for its checkpoint; start it "
 					 "there, repair the directory, or stop the cluster on that "

@@ -195,6 +195,16 @@ returns "a paused guest without run metadata or a record stops" 0 stop "$@"
 returns "and starts" 0 start "$@"
 is "from its checkpoint" "$(virsh -q domstate adopted)" paused
 
+# No ferryd runs here, so nobody knows whether there is a replica.
+agent stop "$@"
+printf damage | dd of="$(echo /var/lib/ferry/checkpoint/adopted.*.ram)" conv=notrunc status=none
+returns "no boot while a damaged checkpoint may have a replica" 1 start config="$xml" \
+	checkpoint_peers=all
+rm -f /var/lib/ferry/checkpoint/adopted.*
+agent start config="$xml" checkpoint_peers=all
+expect_output "nor while a missing one may" "unset checkpoint_peers"
+returns "the hint works" 0 start config="$xml"
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf
