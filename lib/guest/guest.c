@@ -261,6 +261,8 @@ static struct owner_store get_store(const struct guest_ctx *ctx)
 		.resource = ctx->resource,
 		.node = ctx->node,
 		.deadline = ctx->deadline,
+		/* Checkpoints of an earlier record of this guest must rank below the new ones. */
+		.epoch_base = (uint64_t)wall_ms() / 1000,
 		.minor = ctx->owner_minor,
 		.prefetched = ctx->owner,
 		.shared = ctx->shared,

@@ -12,6 +12,11 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
+static uint64_t next_epoch(const struct owner_store *store, uint64_t last)
+{
+	return (last ? last : store->epoch_base) + 1;
+}
+
 /* Step 2 of a claim. */
 static int advance_epoch(const struct owner_store *store, const struct owner_guest *guest,
 			 uint64_t epoch, const char *nonce, struct ferry_error *err)
@@ -58,7 +63,7 @@ static int claim(const struct owner_store *store, const struct owner_guest *gues
 		 uint64_t disk_epoch, struct ferry_error *err)
 {
 	struct run_meta meta = guest->meta;
-	const uint64_t epoch = MAX(disk_epoch, meta.epoch) + 1;
+	const uint64_t epoch = next_epoch(store, MAX(disk_epoch, meta.epoch));
 	int r;
 
 	r = nonce_generate(meta.claim, err);
@@ -411,10 +416,10 @@ int owner_register(const struct owner_store *store, const struct owner_guest *gu
 	r = nonce_generate(nonce, err);
 	if (r < 0)
 		return r;
-	r = advance_epoch(store, guest, owner.epoch + 1, nonce, err);
+	r = advance_epoch(store, guest, next_epoch(store, owner.epoch), nonce, err);
 	if (r < 0)
 		return r;
-	return finish_claim(guest, owner.epoch + 1, nonce, err);
+	return finish_claim(guest, next_epoch(store, owner.epoch), nonce, err);
 }
 
 int owner_invalidate(const struct owner_store *store, const struct owner_guest *guest,

@@ -19,6 +19,7 @@ struct owner_store {
 	const char *resource; /* the DRBD resource; on shared storage, the guest's name */
 	const char *node; /* the local node */
 	struct ferry_deadline deadline;
+	uint64_t epoch_base; /* the first epoch of a new record follows this one */
 
 	/* For owner_backend_drbd */
 	int minor; /* of volume 0, which must be Primary */

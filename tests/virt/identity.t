@@ -205,6 +205,16 @@ agent start config="$xml" checkpoint_peers=all
 expect_output "nor while a missing one may" "unset checkpoint_peers"
 returns "the hint works" 0 start config="$xml"
 
+agent stop "$@"
+mkdir "$tmp/old"
+mv /var/lib/ferry/checkpoint/adopted.* "$tmp/old"
+cibadmin --delete --xpath "//template[@id='ferry-stamp-$(domain_uuid adopted)']"
+sleep 3 # the old record has had three epochs
+agent start "$@"
+agent stop "$@"
+mv "$tmp"/old/* /var/lib/ferry/checkpoint
+returns "a checkpoint of an earlier record does not outrank the current one" 0 start "$@"
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf

@@ -47,7 +47,7 @@ wait_cluster_idle 240
 ok "crm resource restart keeps its memory: $(memory_kept "$since")" witness_since vm3 "$since"
 had=$(owner_record)
 ok "the epoch is claimed in the CIB" \
-	sh -c 'echo "$1" | sed "s/&quot;//g" | grep "epoch:2,.*node:$2," ||
+	sh -c 'echo "$1" | sed "s/&quot;//g" | grep "epoch:[0-9]*,.*node:$2," ||
 		{ echo "$1"; exit 1; }' - "$had" "$(locate_resource vm3)"
 at=$(locate_resource vm3)
 to=$(peer_of "$at")
