@@ -17,7 +17,16 @@ static uint64_t next_epoch(const struct owner_store *store, uint64_t last)
 	return (last ? last : store->epoch_base) + 1;
 }
 
-/* Step 2 of a claim. */
+/* Step 1 of a claim. */
+static int record_claim(const struct owner_guest *guest, struct run_meta *meta,
+			struct ferry_error *err)
+{
+	int r = nonce_generate(meta->claim, err);
+
+	return r < 0 ? r : guest->ops->set_meta(guest, meta, err);
+}
+
+/* Step 2. */
 static int advance_epoch(const struct owner_store *store, const struct owner_guest *guest,
 			 uint64_t epoch, const char *nonce, struct ferry_error *err)
 {
@@ -66,10 +75,7 @@ static int claim(const struct owner_store *store, const struct owner_guest *gues
 	const uint64_t epoch = next_epoch(store, MAX(disk_epoch, meta.epoch));
 	int r;
 
-	r = nonce_generate(meta.claim, err);
-	if (r < 0)
-		return r;
-	r = guest->ops->set_meta(guest, &meta, err);
+	r = record_claim(guest, &meta, err);
 	if (r < 0)
 		return r;
 	trace_event("claim-recorded", "%s", guest->name);
@@ -512,10 +518,7 @@ int owner_seal(const struct owner_store *store, const struct owner_guest *guest,
 
 	if (r < 0 || verdict != VERDICT_RUN_ORIGINAL || owner.has_token)
 		return r;
-	r = nonce_generate(meta.claim, err);
-	if (r < 0)
-		return r;
-	r = guest->ops->set_meta(guest, &meta, err);
+	r = record_claim(guest, &meta, err);
 	if (r < 0)
 		return r;
 

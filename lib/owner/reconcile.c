@@ -36,7 +36,9 @@ static const char *find_conflict(const struct owner_record *cib, const struct ow
 		return file ? "the disk has a sidecar file that the CIB does not expect" : NULL;
 	if (!file)
 		return "the sidecar file is missing; is this another disk?";
-	if (same_claim(cib, file) || claim_interrupted(cib, file, meta))
+	/* A backup from while the guest ran has its nonce, but not its checkpoint. */
+	if ((same_claim(cib, file) && (file->saved || !cib->saved)) ||
+	    claim_interrupted(cib, file, meta))
 		return NULL;
 	if (file->epoch > cib->epoch)
 		return "the sidecar file has a later epoch: the CIB was rolled back, or the guest "

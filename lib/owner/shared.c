@@ -360,6 +360,10 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	/* If root is squashed there can be no sidecar file, and the CIB's record says so. */
 	owner->has_sidecar = cache->writable;
 
+	/* A checkpoint goes to the file first, so only a rollback leaves the file without it. */
+	r = owner->saved ? owner_shared_sync_file(shared, owner, deadline, err) : 0;
+	if (r < 0)
+		return r;
 	r = owner_cib_replace(old, owner, deadline, err);
 	if (r == -ESTALE && owner_cib_read(shared->uuid, deadline, &found, &winner, NULL) == 0 &&
 	    found)
@@ -369,7 +373,7 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	r = wait_confirmed(owner, &shared->members, deadline, err);
 	if (r < 0)
 		return r;
-	r = owner_shared_sync_file(shared, owner, deadline, err);
+	r = owner->saved ? 0 : owner_shared_sync_file(shared, owner, deadline, err);
 	if (r < 0)
 		return r;
 

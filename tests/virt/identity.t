@@ -215,6 +215,16 @@ agent stop "$@"
 mv "$tmp"/old/* /var/lib/ferry/checkpoint
 returns "a checkpoint of an earlier record does not outrank the current one" 0 start "$@"
 
+qemu-img create -q "$tmp/raw" 1M
+agent stop config="$xml" stop_mode=destroy
+domain_xml sealed "<disk><source file='$tmp/raw'/><target dev='vda'/></disk>" >"$xml"
+for action in start stop start; do returns "with a sidecar file: $action" 0 $action "$@"; done
+cp "$tmp/raw.ferry-stamp" "$tmp/stamp"
+agent stop "$@"
+cp "$tmp/stamp" "$tmp/raw.ferry-stamp"
+agent start "$@"
+expect_output "memory is refused on a snapshot from its own run" "restored from a backup"
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf
