@@ -139,6 +139,15 @@ static int bind_to_epoch(const struct virt_info *info, const char *resource, con
 	return 0;
 }
 
+static bool is_committed(void *arg)
+{
+	const struct checkpoint_writer *writer = arg;
+	ferry_cleanup(manifest_clear) struct manifest found = { 0 };
+
+	return store_find(&writer->store, writer->manifest.domain, writer->manifest.id, &found,
+			  NULL) == 0;
+}
+
 static int write_image(struct virt_save *save, const struct checkpoint_opts *opts,
 		       struct checkpoint_writer *writer, struct ferry_error *err)
 {
@@ -160,12 +169,15 @@ static int write_image(struct virt_save *save, const struct checkpoint_opts *opt
 	r = store_prepare(writer->data, manifest, err);
 	if (r < 0)
 		return r;
+	r = virt_save_guard(save, is_committed, writer, err);
+	if (r < 0)
+		return r;
 	trace_event("checkpoint-stored", "%s", manifest->id);
 
 	/*
 	 * Commit before libvirt may destroy the domain, so that a kill always leaves a domain or a
-	 * checkpoint. If it leaves both, resuming either advances the epoch and so invalidates the
-	 * other.
+	 * checkpoint. The guard keeps it from leaving both: "virsh resume" would change the disk
+	 * without a new epoch.
 	 */
 	return store_commit(take_ptr(writer->data), manifest, err);
 }

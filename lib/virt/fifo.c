@@ -25,6 +25,8 @@
 #define PIPE_SIZE (16 * 1024 * 1024)
 #define PIPE_SIZE_FALLBACK (1024 * 1024) /* the limit without CAP_SYS_RESOURCE */
 #define BATCH_DELAY_NS 1000000
+#define GUARD_STORE_TIMEOUT_S 30
+#define GUARD_HEADER_TIMEOUT_S 5
 #define GUARD_ATTEMPTS 50 /* libvirt may not have reached its open() yet */
 #define GUARD_INTERVAL_NS 100000000
 
@@ -68,23 +70,40 @@ static void remove_stale_directories(void)
 	}
 }
 
+static void release_if_stored(const struct virt_fifo *fifo, int latch_fd)
+{
+	char discard[4096];
+
+	alarm(GUARD_STORE_TIMEOUT_S); /* a store that hangs must not block libvirt for ever */
+	if (fifo->is_stored(fifo->arg)) {
+		while (read(latch_fd, discard, sizeof discard) > 0)
+			;
+		sleep(GUARD_HEADER_TIMEOUT_S); /* libvirt's last write needs a reader */
+	}
+	close(latch_fd);
+}
+
 /*
- * The guard closes everything but the pipe: it must not hold its parent's locks, or delay EOF on
- * its parent's output.
+ * The guard closes everything but the pipe and the latch, if any: it must not hold its parent's
+ * locks, or delay EOF on its parent's output.
  */
-static void __attribute__((noreturn)) guard_main(const char *path, int pipe_fd)
+static void __attribute__((noreturn)) guard_main(const struct virt_fifo *fifo, int pipe_fd,
+						 int latch_fd)
 {
 	const struct timespec interval = { 0, GUARD_INTERVAL_NS };
 	char renamed[160], c;
 	ssize_t n;
 
 	setsid();
-	if (dup2(pipe_fd, 0) < 0 || close_range(1, ~0U, 0) < 0)
+	if (dup2(pipe_fd, 0) < 0 || dup2(latch_fd < 0 ? 0 : latch_fd, 1) < 0 ||
+	    close_range(2, ~0U, 0) < 0)
 		_exit(1);
 	do
 		n = read(0, &c, 1);
 	while (n < 0 && errno == EINTR);
-	if (n == 0 && replace_with_directory(path, renamed, sizeof renamed) == 0) {
+	if (n == 0 && latch_fd >= 0)
+		release_if_stored(fifo, 1);
+	if (n == 0 && replace_with_directory(fifo->path, renamed, sizeof renamed) == 0) {
 		for (int i = 0; i < GUARD_ATTEMPTS; i++) {
 			int fd = open(renamed, O_RDWR | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
 
@@ -97,7 +116,7 @@ static void __attribute__((noreturn)) guard_main(const char *path, int pipe_fd)
 	_exit(0);
 }
 
-static int guard_start(struct virt_fifo *fifo, struct ferry_error *err)
+static int guard_start(struct virt_fifo *fifo, int latch_fd, struct ferry_error *err)
 {
 	int fds[2];
 
@@ -105,7 +124,7 @@ static int guard_start(struct virt_fifo *fifo, struct ferry_error *err)
 		return error_set(err, OCF_ERR_GENERIC, errno, "pipe: %s", strerror(errno));
 	fifo->guard = fork();
 	if (fifo->guard == 0)
-		guard_main(fifo->path, fds[0]);
+		guard_main(fifo, fds[0], latch_fd);
 	close(fds[0]);
 	fifo->guard_fd = fds[1];
 	if (fifo->guard < 0)
@@ -154,7 +173,13 @@ int fifo_init(struct virt_fifo *fifo, struct ferry_deadline deadline, struct fer
 		fifo->path[0] = '\0';
 		return r;
 	}
-	return guard_start(fifo, err);
+	return guard_start(fifo, -1, err);
+}
+
+int fifo_guard_latch(struct virt_fifo *fifo, int latch_fd, struct ferry_error *err)
+{
+	guard_stop(fifo);
+	return guard_start(fifo, latch_fd, err);
 }
 
 int fifo_create_sibling(const struct virt_fifo *fifo, char *ret_tmp, struct ferry_error *err)
@@ -170,6 +195,7 @@ void fifo_block(struct virt_fifo *fifo)
 	if (r < 0)
 		log_warning("%s: %s", fifo->path, strerror(-r));
 	remove(renamed);
+	guard_stop(fifo); /* its work is done, and it may keep the latch open */
 }
 
 static void *call_thread(void *arg)

@@ -16,6 +16,8 @@ struct virt_fifo {
 	char path[128]; /* of the FIFO, "" if there is none */
 	int guard_fd; /* pipe to the guard: a byte dismisses it, EOF triggers it */
 	pid_t guard;
+	bool (*is_stored)(void *arg); /* see fifo_guard_latch() */
+	void *arg;
 	int done_fd; /* readable once the call has returned */
 	int (*call)(struct virt_fifo *fifo);
 	pthread_t thread;
@@ -29,6 +31,9 @@ struct virt_fifo {
  * the FIFO, with the domain locked; the guard unblocks it. Call fifo_clear() also on error.
  */
 int fifo_init(struct virt_fifo *fifo, struct ferry_deadline deadline, struct ferry_error *err);
+
+/* Replace the guard by one that keeps LATCH_FD open, and drains it if FIFO->is_stored(). */
+int fifo_guard_latch(struct virt_fifo *fifo, int latch_fd, struct ferry_error *err);
 
 /* Create a second FIFO and return its path in RET_TMP, which is as large as fifo->path. */
 int fifo_create_sibling(const struct virt_fifo *fifo, char *ret_tmp, struct ferry_error *err);

@@ -264,6 +264,14 @@ ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err
 	return n;
 }
 
+int virt_save_guard(struct virt_save *save, bool (*is_stored)(void *arg), void *arg,
+		    struct ferry_error *err)
+{
+	save->fifo.is_stored = is_stored;
+	save->fifo.arg = arg;
+	return save->latch_fd < 0 ? 0 : fifo_guard_latch(&save->fifo, save->latch_fd, err);
+}
+
 /* Point of no return: once libvirt has rewritten the header, it destroys the domain. */
 int virt_save_release(struct virt_save *save, struct ferry_error *err)
 {

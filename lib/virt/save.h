@@ -29,6 +29,13 @@ int virt_save_begin(struct virt_dom *dom, struct ferry_deadline deadline,
 ssize_t virt_save_read(void *arg, void *buf, size_t len, struct ferry_error *err);
 
 /*
+ * Once the entire image has been read: if this process dies from now on, a child calls IS_STORED,
+ * and lets libvirt destroy the domain if that is true.
+ */
+int virt_save_guard(struct virt_save *save, bool (*is_stored)(void *arg), void *arg,
+		    struct ferry_error *err);
+
+/*
  * Allow libvirt to destroy the domain, without waiting. The entire image must have been read and be
  * crash-safe. Follow with virt_save_end(), with DURABLE true.
  */

@@ -136,7 +136,7 @@ tests_unit_guest_test_owner_LDFLAGS = $(call wrap, \
 tests_unit_guest_test_checkpoint_LDFLAGS = $(call wrap, \
 	virt_get_info virt_find_instance virt_instance_start virt_instance_alive \
 	virt_instance_wait_gone virt_save_begin virt_save_end image_pack signature_sign \
-	store_prepare store_commit store_remove)
+	store_prepare store_commit store_remove virt_save_guard)
 
 UNIT_TESTS += \
 	tests/unit/vm/test_migration_record \

@@ -225,6 +225,24 @@ cp "$tmp/stamp" "$tmp/raw.ferry-stamp"
 agent start "$@"
 expect_output "memory is refused on a snapshot from its own run" "restored from a backup"
 
+# kill_save EVENT: fails in a build without fault injection
+kill_save() {
+	agent start config="$xml"
+	mkdir -p /run/ferry/test
+	echo kill >"/run/ferry/test/ferry-vm.$1"
+	ferry-vm checkpoint save --config "$xml" --node node1 >"$tmp/output" 2>&1
+	! rm "/run/ferry/test/ferry-vm.$1" 2>/dev/null
+}
+if kill_save checkpoint-stored; then
+	check "a save that is killed before its commit leaves the guest" virsh resume sealed
+	kill_save checkpoint-written
+	check "after its commit, nothing is left to resume by hand" not virsh resume sealed
+	returns "and the checkpoint is restored" 0 start "$@"
+	is "and consumed" "$(find /var/lib/ferry/checkpoint -name 'sealed.*.json')" ""
+else
+	skip "a killed save" "needs --enable-fault-injection"
+fi
+
 # libvirt's hook. Pacemaker manages the guest, and is busy for ever with another resource.
 ocf=/usr/lib/ocf/resource.d/ferry
 mkdir -p /etc/libvirt/hooks $ocf

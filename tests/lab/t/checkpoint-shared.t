@@ -143,7 +143,7 @@ ok "the checkpoint was restored once: $(memory_kept "$since")" witness_since vm3
 at=$won
 to=$(peer_of "$at")
 
-for point in checkpoint-written checkpoint-begin checkpoint-stored; do
+for point in checkpoint-begin checkpoint-stored; do
 	since=$(now_ms)
 	inject "$at" ferry-vm $point
 	save "$at" >/dev/null 2>&1

@@ -113,7 +113,14 @@ vm="--config /etc/ferry/vm3.xml --gate r2 --node $at --migration-transport tcp \
 gate="--drbd-resource r2 --domain vm3 --node $at --timeout 60000"
 qemu_gone() { [ "$(on "$at" 'pgrep -cf "[g]uest=vm3,"')" = 0 ]; }
 restore() { on -t 200 "$at" "ferry-vm start $vm && ferry-gate open $gate"; }
-for point in checkpoint-begin checkpoint-written checkpoint-stored; do
+since=$(now_ms)
+inject "$at" ferry-vm checkpoint-written
+on -t 200 "$at" "ferry-vm checkpoint save $vm" >/dev/null 2>&1
+ok "a save that is killed after its commit completes" wait_until "QEMU to exit" 120 qemu_gone
+on "$at" "ferry-gate close $gate"
+ok "the guest is restored from it" wait_until "the restore to succeed" 200 restore
+ok "the guest kept its memory: $(memory_kept "$since")" memory_kept "$since"
+for point in checkpoint-begin checkpoint-stored; do
 	since=$(now_ms)
 	inject "$at" ferry-vm "$point"
 	on -t 200 "$at" "ferry-vm checkpoint save $vm" >/dev/null 2>&1

@@ -49,6 +49,12 @@ WRAP(int, virt_save_begin, struct virt_dom *dom, struct ferry_deadline deadline,
 	return 0;
 }
 
+WRAP(int, virt_save_guard, struct virt_save *save, bool (*is_stored)(void *arg), void *arg,
+     struct ferry_error *err)
+{
+	return 0;
+}
+
 WRAP(int, virt_save_end, struct virt_save *save, bool durable, struct ferry_error *err)
 {
 	return libvirt_result;
