@@ -31,6 +31,7 @@ struct cross_record {
 
 	/* The destination */
 	bool is_cluster;
+	char boot_id[UUID_SIZE]; /* the kernel's, when LOG was taken; or "" */
 	char nodes[CLUSTER_MAX_NODES * NAME_SIZE]; /* on shared storage: those that may run it */
 	char new_nvram[512]; /* the file for its UEFI variables, or "" */
 };

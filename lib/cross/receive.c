@@ -18,6 +18,7 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/proc.h"
 #include "lib/vm/managed_save.h"
 
 static bool is_ours(const struct cross_end *end)
@@ -64,9 +65,13 @@ static bool may_have_new_data(const struct cross_end *end)
 {
 	const struct cross_record *record = &end->record;
 	const enum domlog_fate fate = qemu_log_fate(record->conv.domain, &record->log);
+	char boot_id[UUID_SIZE];
 
 	if (record->conv.ndisks == 0)
 		return false;
+	/* libvirt does not flush its log, so after a crash that may lack a whole run. */
+	if (proc_boot_id(boot_id) < 0 || strcmp(boot_id, record->boot_id) != 0)
+		return true;
 	/* A later QEMU knows nothing of the writes of the first. */
 	if (fate == DOMLOG_RESTARTED || (fate == DOMLOG_ROTATED && !end->began))
 		return true;
@@ -75,7 +80,7 @@ static bool may_have_new_data(const struct cross_end *end)
 		return false;
 	if (is_ours(end))
 		return qmp_may_have_written(end->guest.dom);
-	return record->since_ms > 0 || fate == DOMLOG_ENDED;
+	return record->since_ms > 0 || fate == DOMLOG_STARTED;
 }
 
 static int clean_up(struct cross_end *end, struct ferry_error *err)
@@ -92,7 +97,7 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 				 domain, end->record.host, g_get_host_name(), domain);
 	if (!end->may_discard && may_have_new_data(end))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "%s belongs to %s, but may have run here since it arrived; save "
+				 "%s belongs to %s, but may have run here; save "
 				 "any new data, and run on %s: ferry recover %s --discard",
 				 domain, end->record.host, g_get_host_name(), domain);
 	if (end->guest.info.persistent && strcmp(end->guest.info.uuid, end->record.uuid) == 0 &&
@@ -104,6 +109,7 @@ static int clean_up(struct cross_end *end, struct ferry_error *err)
 		return -EIO;
 	/* Nobody can resume it any more, and a second attempt could not ask its QEMU. */
 	end->record.since_ms = 0;
+	proc_boot_id(end->record.boot_id);
 	end->record.log = qemu_log_mark(domain);
 	/* The file system may be full of the very copy that is to be deleted. */
 	cross_end_write(end, CROSS_ABORTED, NULL);
@@ -295,6 +301,7 @@ static int prepare(struct cross_end *end, struct session *session, const char *l
 	struct json_object *reply;
 
 	end->began = true;
+	proc_boot_id(record->boot_id);
 	record->log = qemu_log_mark(record->conv.domain);
 	if (cross_end_write(end, CROSS_RECEIVING, err) < 0 || cross_create_storage(end, err) < 0 ||
 	    write_nvram(record->new_nvram, record->id, json_get_string(message, "nvram"), err) <
@@ -341,7 +348,8 @@ static bool may_have_arrived(const char *domain, int watch)
 
 	while (watch >= 0 && read(watch, events, sizeof events) > 0)
 		continue;
-	return virt_status_active(domain, &status) && status.state == VIRT_PAUSED_USER;
+	return virt_status_active(domain, &status) &&
+	       (status.state == VIRT_PAUSED_USER || status.state == VIRT_RUNNING);
 }
 
 /* Until the migration is decided, or the source is lost. */

@@ -36,6 +36,7 @@ static int parse(struct json_object *obj, struct cross_record *record, struct fe
 	record->is_cluster = json_get_bool(obj, "is_cluster");
 	g_strlcpy(record->nodes, json_get_string(obj, "nodes"), sizeof record->nodes);
 	g_strlcpy(record->host_id, json_get_string(obj, "host_id"), sizeof record->host_id);
+	g_strlcpy(record->boot_id, json_get_string(obj, "boot_id"), sizeof record->boot_id);
 	record->since_ms = json_get_number(obj, "since_ms");
 	record->log.size = (uint64_t)json_get_number(obj, "log_size");
 	record->log.sum = (uint64_t)json_get_number(obj, "log_sum");
@@ -73,6 +74,7 @@ static int write_record(const struct cross_record *record, enum cross_state stat
 	json_add_string(obj, "id", record->id);
 	json_add_string(obj, "host", record->host);
 	json_add_string(obj, "host_id", record->host_id);
+	json_add_string(obj, "boot_id", record->boot_id);
 	json_add_string(obj, "uuid", record->uuid);
 	json_add(obj, "is_source", json_object_new_boolean(record->is_source));
 	json_add(obj, "applied", json_object_new_boolean(record->applied));

@@ -103,11 +103,9 @@ enum domlog_fate domlog_fate(const struct domlog_position *since, const char *te
 		return DOMLOG_ROTATED;
 	first = memmem(text + tail_len, len - tail_len, start, strlen(start));
 	if (!first)
-		return DOMLOG_NO_END;
+		return DOMLOG_NOT_STARTED;
 	len -= (size_t)(first - text);
 	if (domlog_started(&all, first + 1, len - 1))
 		return DOMLOG_RESTARTED;
-	if (domlog_started(&all, first, len) && memmem(first, len, stop, strlen(stop)))
-		return DOMLOG_ENDED;
-	return DOMLOG_NO_END;
+	return domlog_started(&all, first, len) ? DOMLOG_STARTED : DOMLOG_NOT_STARTED;
 }

@@ -44,8 +44,8 @@ bool domlog_migrated(const struct domlog_position *since, const char *text, size
 bool domlog_started(const struct domlog_position *since, const char *text, size_t len);
 
 enum domlog_fate {
-	DOMLOG_NO_END, /* there was no start, or it has failed, or no end is logged */
-	DOMLOG_ENDED,
+	DOMLOG_NOT_STARTED, /* there was no start, or it has failed */
+	DOMLOG_STARTED,
 	DOMLOG_RESTARTED, /* a later start has not failed */
 	DOMLOG_ROTATED,
 };

@@ -243,7 +243,7 @@ enum domlog_fate qemu_log_fate(const char *domain, const struct domlog_position 
 
 	if (text)
 		return domlog_fate(since, text, (size_t)(size - domlog_tail_offset(since->size)));
-	return since->size || virt_log_position(domain).size ? DOMLOG_ROTATED : DOMLOG_NO_END;
+	return since->size || virt_log_position(domain).size ? DOMLOG_ROTATED : DOMLOG_NOT_STARTED;
 }
 
 bool qemu_log_changed(const char *domain, int64_t since_ms)

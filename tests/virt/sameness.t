@@ -179,6 +179,11 @@ aborted
 cp "$tmp/destination.json" "$state2/cross/vm1.json"
 on2 virsh -q "create $tmp/vm1.xml; destroy vm1" >/dev/null
 gives "so is one that has run without a recorded arrival" 1 "vm1 --discard" ferry2 recover vm1
+on2 sed -i '/shutting down/d' /var/log/libvirt/qemu/vm1.log
+gives "even if its end is not logged" 1 "vm1 --discard" ferry2 recover vm1
+aborted
+jq '.boot_id = "earlier"' "$tmp/destination.json" >"$state2/cross/vm1.json"
+gives "or a crash has cost the whole log" 1 "vm1 --discard" ferry2 recover vm1
 ferry2 recover vm1 --discard
 
 jq '.state = "arrived"' "$tmp/destination.json" >"$state2/cross/vm1.json"

@@ -105,9 +105,9 @@ run_case() {
 	turn=$((1 - ${turn:-0}))
 	if [ $turn = 0 ]; then recover "$from" "$to"; else recover "$to" "$from"; fi
 	rc=$?
-	# After its host's crash, nothing proves that nobody has resumed a copy that had arrived.
-	case $4:$2:$rc:$output in
-	target-crash:arrived:1:*"may have run here"* | target-crash:sent:1:*"may have run here"*)
+	# After its host's crash, nothing proves that nobody has resumed the copy.
+	case $4:$rc:$output in
+	target-crash:1:*"may have run here"*)
 		ferry "$to" recover vm1 --discard
 		;;
 	esac
