@@ -425,6 +425,22 @@ static int check_unique(const struct container *ct, const char *relation, const 
 			 "the resource %s has the same name; give one of them another", other);
 }
 
+/*
+ * A holder that is no longer configured has been renamed. This waits for the CIB's answer, because
+ * an error would cost the container in a monitor, and the node in a stop.
+ */
+static int check_holder(const struct container *ct, struct ferry_error *err)
+{
+	for (;;) {
+		const int r = check_unique(ct, "=", ct->state.instance, err);
+
+		if (r == 0 || r == -EEXIST || deadline_poll_ms(ct->deadline) < 2 * RETRY_MS)
+			return r;
+		error_clear(err);
+		deadline_sleep(ct->deadline, RETRY_MS);
+	}
+}
+
 int container_check_resource(const struct container *ct, bool starting, struct ferry_error *err)
 {
 	const char *self = ct->opts->instance, *holder = ct->state.instance;
@@ -434,9 +450,8 @@ int container_check_resource(const struct container *ct, bool starting, struct f
 
 	if (!self || strcmp(self, holder) == 0)
 		return 0;
-	/* A holder that is no longer configured has been renamed. */
 	if (holder[0])
-		return check_unique(ct, "=", holder, err);
+		return check_holder(ct, err);
 	if (!starting)
 		return 0;
 	r = owner_cib_read(ct->uuid, ct->deadline, &found, &owner, NULL);

@@ -236,7 +236,12 @@ agent stop
 returns "it does not take the checkpoint" 6 start $second
 cibadmin -D --xpath "//primitive[@id='redis']"
 returns "a renamed resource does" 0 start $second on_stale=fail
-agent stop $second stop_mode=destroy
+libcib=$(realpath "$(ldconfig -p | awk '/libcib\.so\./ { print $NF; exit }')")
+mount --bind /dev/null "$libcib"
+{ sleep 3 && umount -l "$libcib"; } &
+returns "renamed while it runs, its stop outlasts an error of the CIB" 0 stop stop_mode=destroy
+wait $!
+check "and ends it" not runs
 
 # runc_runs BUNDLE
 runc_runs() {
