@@ -40,6 +40,13 @@ static int check_state(const struct conversion *conv, const struct subject *gues
 	return guest->dom ? virt_check_no_snapshots(guest->dom, err) : 0;
 }
 
+/* Even a read-only disk cannot stay on a gate that is about to go. */
+static bool is_copied(const struct conversion *conv, const struct domxml_disk *disk)
+{
+	return definition_is_copied(disk) ||
+	       (conv->to_plain && domxml_gate_volume(disk, conv->resource) >= 0);
+}
+
 static int add_disk(struct conversion *conv, const struct domxml_disk *disk,
 		    struct ferry_error *err)
 {
@@ -58,7 +65,7 @@ static int check_same_disks(const struct conversion *conv, const struct domxml *
 	bool same = true;
 
 	for (unsigned int i = 0; i < live->ndisks; i++) {
-		count += definition_is_copied(&live->disks[i]);
+		count += is_copied(conv, &live->disks[i]);
 		if (live->disks[i].mirror)
 			return refuse(conv, err, "has a block job; see virsh blockjob DOMAIN DISK");
 	}
@@ -80,7 +87,7 @@ static int list_disks(struct conversion *conv, const struct subject *guest, stru
 	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
 
 	for (unsigned int i = 0; r == 0 && i < def->ndisks; i++)
-		if (definition_is_copied(&def->disks[i]))
+		if (is_copied(conv, &def->disks[i]))
 			r = add_disk(conv, &def->disks[i], err);
 	if (r < 0)
 		return r;
@@ -551,24 +558,6 @@ static int get_gate_sizes(const struct conversion *conv, const struct drbd_conf 
 	return r;
 }
 
-/* Such a disk would not be copied, and its gate is about to go. */
-static int check_no_readonly_gate(const struct conversion *conv, struct ferry_error *err)
-{
-	g_autofree struct domxml *def = NULL;
-	int r = domxml_new(conv->xml, strlen(conv->xml), &def, err);
-
-	if (r < 0)
-		return r;
-	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
-		if (!definition_is_copied(disk) && domxml_gate_volume(disk, conv->resource) >= 0)
-			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-					 "%s, disk %s: it is read-only, and would not be copied; "
-					 "first "
-					 "replace it by a copy of %s, or detach it",
-					 conv->domain, disk->target, disk->source);
-	return 0;
-}
-
 int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 		       struct ferry_error *err)
 {
@@ -585,8 +574,7 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	    find_drbd_peer(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
 	    check_primary(conv, &conf, opts, err) < 0 ||
 	    subject_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
-	    list_disks(conv, &guest, err) < 0 || check_no_readonly_gate(conv, err) < 0 ||
-	    get_gate_sizes(conv, &conf, bytes, err) < 0)
+	    list_disks(conv, &guest, err) < 0 || get_gate_sizes(conv, &conf, bytes, err) < 0)
 		return -EINVAL;
 	return convert_plan_images(conv, bytes, opts, err);
 }

@@ -267,6 +267,22 @@ expect_output "--to-plain heeds the note of an overlay" "not merged"
 step run "$(journal vm1 '. + { instance: "vm1", to_plain: true, has_replica: false }')"
 expect_output "also when it is continued" "not merged"
 
+gate=/dev/mapper/ferry-r0-1
+mkdir -p /dev/mapper && yes | head -c 1M >$gate
+domain_xml ro "<disk><source file='$gate'/><target dev='vda'/><readonly/></disk>" >"$tmp/ro.xml"
+virsh -q create "$tmp/ro.xml" >/dev/null
+cibadmin -C -o nodes -X '<node id="2" uname="node2"/>'
+cibadmin -C -o resources -X "<primitive id='ro' class='ocf' provider='ferry' type='vm'>
+	<instance_attributes id='ro-i'><nvpair id='ro-g' name='gate' value='r0'/>
+	<nvpair id='ro-c' name='config' value='$tmp/ro.xml'/></instance_attributes></primitive>"
+step plan-plain "$(journal ro '. + { instance: "ro", has_replica: false, disks: [] }')" PRIMARY=1
+is "--to-plain takes a read-only disk along" "$? $(cat "$tmp/output")" "0 "
+check "with its data" qemu-img compare -U $gate /tmp/ro-vda.qcow2
+is "and it stays read-only" "$(virsh dumpxml --inactive ro | grep -c 'ro-vda\|<readonly')" 2
+virsh -q destroy ro >/dev/null
+cibadmin -D -o nodes -X '<node id="2"/>'
+rm $gate
+
 truncate -s 1M "$tmp/first" "$tmp/plugged"
 domain_xml vm10 "<disk><source file='$tmp/first'/><target dev='vda'/></disk>" >"$tmp/vm10.xml"
 virsh -q "create $tmp/vm10.xml; attach-disk vm10 $tmp/plugged vdb" >/dev/null

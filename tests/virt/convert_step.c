@@ -6,7 +6,7 @@
  * peer. JSON has the arguments of a node's operation, or a journal. Every program that would be run
  * is named on stdout, and answers with $OUTPUT; with $EXTENDED after an lvextend; and with nothing
  * if its arguments contain $ABSENT. The variables that run_hook() is given are shell commands.
- * After $LOSE_SAVE, a complete save fails.
+ * After $LOSE_SAVE, a complete save fails. With $PRIMARY, DRBD seems to have that role.
  */
 #include <errno.h>
 #include <signal.h>
@@ -59,7 +59,25 @@ WRAP(int, drbd_conf_load, const char *resource, struct ferry_deadline deadline,
      struct drbd_conf *ret_conf, struct ferry_error *err)
 {
 	*ret_conf = (struct drbd_conf){ .resource = "r0" };
+	if (getenv("PRIMARY"))
+		*ret_conf = (struct drbd_conf){ .resource = "r0",
+						.nhosts = 2,
+						.hosts = { "node1", "node2" } };
 	return 0;
+}
+
+WRAP(int, drbd_get_state, const char *resource, struct ferry_deadline deadline,
+     struct drbd_state *ret_state, struct ferry_error *err)
+{
+	*ret_state = (struct drbd_state){ .role = DRBD_PRIMARY };
+	return getenv("PRIMARY") ? 0 : __real_drbd_get_state(resource, deadline, ret_state, err);
+}
+
+WRAP(int, gate_find_owner, const char *resource, const struct gate_device *gate,
+     struct ferry_deadline deadline, struct owner_record *ret_owner, struct ferry_error *err)
+{
+	return getenv("PRIMARY") ? 0
+				 : __real_gate_find_owner(resource, gate, deadline, ret_owner, err);
 }
 
 WRAP(int, blockdev_written, unsigned int major, unsigned int minor, uint64_t *ret_sectors)
@@ -153,6 +171,7 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 					      &in_place_op_switch };
 	json_auto struct json_object *reply = json_object_new_object();
 	const struct convert_opts opts = { .deadline = deadline_never(),
+					   .directory = "/tmp",
 					   .progress = ignore_progress };
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
@@ -174,8 +193,13 @@ static int run_step(const char *step, struct json_object *args, struct ferry_err
 		return r;
 	if (g_str_equal(step, "volumes"))
 		return volumes_convert(&conv, &guest, &opts, err);
-	if (g_str_equal(step, "plan-plain"))
-		return convert_plan_plain(&conv, &opts, err);
+	if (g_str_equal(step, "plan-plain")) {
+		g_clear_pointer(&conv.xml, g_free);
+		r = convert_plan_plain(&conv, &opts, err);
+		if (r == 0)
+			r = subject_load(&guest, conv.domain, err);
+		return r < 0 ? r : copy_disks(&conv, &guest, &opts, err);
+	}
 	if (g_str_equal(step, "abort"))
 		return convert_abort(&conv, &opts, err);
 	return convert_run(&conv, &opts, err);
