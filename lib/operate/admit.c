@@ -17,6 +17,10 @@
 #include "lib/vm/migration_file.h"
 
 #define REVOKE_TIMEOUT_MS 60000
+#define ARRIVAL_S 120 /* between libvirt's two calls of the hook for an incoming domain */
+
+/* The second of those calls looks like any other start, so the first leaves this for it. */
+static const struct statefile arrival = { STATEFILE_RUN "/arrival", "", domain_name_valid };
 
 /* The administrator holds this lock to vouch for a start that the cluster cannot judge. */
 static const struct statefile manual_lock = { STATEFILE_LOCK, ".manual", domain_name_valid };
@@ -29,10 +33,11 @@ static int refuse_migration(const char *guest, struct ferry_error *err)
 			 guest, guest);
 }
 
-static bool comes_from_ferry(const struct domxml *def)
+/* This counts only in a migration: a dumped XML or a save image has the metadata too. */
+static bool is_sent_by_ferry(const struct domxml *def)
 {
 	return def->meta.state == RUN_META_HELD || def->meta.state == RUN_META_RESERVED ||
-	       def->incoming || virt_start_is_ours(def->name);
+	       def->incoming;
 }
 
 /* libvirt replaces QEMU for that. A gate has no snapshots. */
@@ -108,7 +113,7 @@ static int check_guest(const struct view *view, const struct managed_guest *gues
 	if (state.unmanaged)
 		return 0;
 	/* During an upgrade, the source may be too old to set the incoming flag. */
-	if (!guest->gate[0] && state.state == STATE_MIGRATING &&
+	if (incoming && !guest->gate[0] && state.state == STATE_MIGRATING &&
 	    (def->meta.state == RUN_META_RUNNING || def->origin.path[0]))
 		return 0;
 	if (incoming)
@@ -161,15 +166,16 @@ static int revoke_memory(const struct view *view, const struct managed_guest *gu
 			 def->name, cause.text);
 }
 
-int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline deadline,
-		 struct ferry_error *err)
+/* MIGRATING is true in both calls for an incoming domain, and INCOMING in the first. */
+static int check_domain(const struct domxml *def, bool incoming, bool migrating,
+			struct ferry_deadline deadline, struct ferry_error *err)
 {
 	view_auto struct view view = { 0 };
 	const struct managed_guest *guest = NULL;
 	char resource[NAME_SIZE];
 	int r;
 
-	if (comes_from_ferry(def))
+	if (virt_start_is_ours(def->name) || (migrating && is_sent_by_ferry(def)))
 		return 0;
 	/* It would arrive behind a closed gate, and without a handoff token. */
 	if (incoming && def->meta.state == RUN_META_RUNNING && domxml_find_gate(def, resource))
@@ -182,11 +188,22 @@ int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline 
 		return refuse_colo(def->name, err);
 	if (guest && guest->kind != GUEST_VM)
 		return 0;
-	r = guest ? check_guest(&view, guest, def, incoming, err) : 0;
+	r = guest ? check_guest(&view, guest, def, migrating, err) : 0;
 	if (r == 0)
 		r = check_gate(guest, def, err);
 	/* For an incoming domain, libvirt calls the hook again as it starts QEMU. */
 	if (r < 0 || incoming || !view.configuration)
 		return r;
 	return revoke_memory(&view, guest, def, err);
+}
+
+int admit_domain(const struct domxml *def, bool incoming, struct ferry_deadline deadline,
+		 struct ferry_error *err)
+{
+	const bool migrating = incoming || statefile_is_recent(&arrival, def->name, ARRIVAL_S);
+	int r;
+
+	statefile_remove(&arrival, def->name, NULL);
+	r = check_domain(def, incoming, migrating, deadline, err);
+	return r == 0 && incoming ? statefile_write(&arrival, def->name, "", err) : r;
 }

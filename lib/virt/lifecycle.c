@@ -126,7 +126,7 @@ int virt_get_completed_xml(struct virt_dom *dom, char **ret_xml, struct ferry_er
 }
 
 /* virt_start_is_ours() holds the lock for a moment. */
-static int lock_start(const char *domain)
+int virt_lock_start_by_name(const char *domain)
 {
 	return statefile_lock(&start_lock, domain, LOCK_SH, deadline_in(START_LOCK_TIMEOUT_MS),
 			      NULL);
@@ -137,7 +137,7 @@ int virt_lock_start(const char *xml)
 	ferry_autofree struct domxml *def = NULL;
 	int r = domxml_new(xml, strlen(xml), &def, NULL);
 
-	return r < 0 ? r : lock_start(def->name);
+	return r < 0 ? r : virt_lock_start_by_name(def->name);
 }
 
 bool virt_start_is_ours(const char *domain)
@@ -199,7 +199,8 @@ int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err)
 	const unsigned int flags =
 		VIR_DOMAIN_START_PAUSED |
 		(hypervisor_has(HYPERVISOR_FORCE_BOOT) ? VIR_DOMAIN_START_FORCE_BOOT : 0);
-	G_GNUC_UNUSED ferry_autoclose int lock = lock_start(dom->api->virDomainGetName(dom->dom));
+	G_GNUC_UNUSED ferry_autoclose int lock =
+		virt_lock_start_by_name(dom->api->virDomainGetName(dom->dom));
 	struct virt_conn conn = { dom->api, dom->api->virDomainGetConnect(dom->dom) };
 	virt_autodom struct virt_dom *active = NULL;
 	ferry_autofree char *xml = NULL, *completed = NULL;

@@ -115,6 +115,9 @@ int virt_start_defined_paused(struct virt_dom *dom, struct ferry_error *err);
 /* Whether a process is starting DOMAIN with one of those, or with virt_restore_file() and XML. */
 bool virt_start_is_ours(const char *domain);
 
+/* For any other start: returns a descriptor that makes that true, or -errno. */
+int virt_lock_start_by_name(const char *domain);
+
 /* Remove the incoming flag (lib/domain/metadata.h), if the domain has it. */
 int virt_clear_incoming(struct virt_dom *dom, struct ferry_error *err);
 

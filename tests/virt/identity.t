@@ -281,11 +281,19 @@ expect_output "a migration by hand is refused" "use: ferry migrate hooked"
 virsh -q save hooked "$tmp/saved" >/dev/null
 check "a restore is refused on the guest's own node" refused restore "$tmp/saved"
 check "and so is a start" refused start hooked
+mark="<f:mark xmlns:f='urn:ferry:mark:1' state='reserved' epoch='0'/>"
+sed "s,<devices>,<metadata>$mark</metadata>&," "$xml" >"$tmp/dump.xml"
+hook() { /etc/libvirt/hooks/qemu hooked "$1" begin - <"$tmp/dump.xml"; }
+check "a reserved domain may migrate here" hook migrate
+check "and its QEMU may start" hook prepare
+check "but its XML is refused otherwise" refused create "$tmp/dump.xml"
 
 crm_attribute -n maintenance-mode -v true
 # save_hooked, boot_by_hand: no action of the agent sees the latter
 save_hooked() { agent start config="$xml" && agent stop config="$xml" stop_mode=checkpoint; }
 boot_by_hand() { virsh start hooked && virsh destroy hooked; }
+save_hooked
+returns "the hook admits the restore of a checkpoint" 0 start "$@"
 save_hooked
 check "an unmanaged guest is booted and ended by hand" boot_by_hand
 agent start "$@"

@@ -24,7 +24,8 @@ stale_copy() {
 		move=\"0123456789abcdef0123456789abcdef\" source=\"$at\"/' >/tmp/copy.xml &&
 		grep -q 'state=\"held\"' /tmp/copy.xml &&
 		virsh -q save-image-define /tmp/copy /tmp/copy.xml --paused &&
-		virsh -q restore /tmp/copy --paused"
+		mkdir -p /run/ferry/lock &&
+		flock /run/ferry/lock/vm1.start virsh -q restore /tmp/copy --paused"
 }
 
 at=$(locate_resource vm1)
