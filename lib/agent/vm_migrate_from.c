@@ -136,7 +136,7 @@ static void record_arrival(struct vm_ctx *vm)
 {
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (!storage_has_handoff(vm->opts) && virt_clear_incoming(vm->dom, &err) < 0)
+	if (!storage_has_handoff(vm->opts) && virt_finish_incoming(vm->dom, &err) < 0)
 		log_warning("%s: %s", vm->domain, err.text);
 	vm_identity_record(vm);
 	vm_overlay_watch(vm);

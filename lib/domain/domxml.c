@@ -406,10 +406,12 @@ int domxml_with_takeover(const char *xml, size_t len, const struct takeover_requ
 				takeover_request_to_node(request), ret_xml, err);
 }
 
-int domxml_with_incoming(const char *xml, size_t len, char **ret_xml, struct ferry_error *err)
+int domxml_with_incoming(const char *xml, size_t len, bool resume, char **ret_xml,
+			 struct ferry_error *err)
 {
 	return replace_metadata(xml, len, INCOMING_URI, INCOMING_KEY,
-				xmlNewNode(NULL, BAD_CAST "guest"), ret_xml, err);
+				xmlNewNode(NULL, BAD_CAST(resume ? INCOMING_RESUME : "guest")),
+				ret_xml, err);
 }
 
 int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err)

@@ -82,7 +82,8 @@ int domxml_with_takeover(const char *xml, size_t len, const struct takeover_requ
 			 char **ret_xml, struct ferry_error *err);
 
 /* Likewise, adding the incoming flag. */
-int domxml_with_incoming(const char *xml, size_t len, char **ret_xml, struct ferry_error *err);
+int domxml_with_incoming(const char *xml, size_t len, bool resume, char **ret_xml,
+			 struct ferry_error *err);
 
 /* Likewise, removing all of Ferry's metadata. */
 int domxml_plain(const char *xml, size_t len, char **ret_xml, struct ferry_error *err);

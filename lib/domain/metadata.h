@@ -21,7 +21,8 @@
  *                           timeout="595"/>
  *
  * The incoming flag tells the target's hook that Ferry sends this guest, which has no gate and so
- * is not held. migrate_from removes it:
+ * is not held. It arrives paused; if it was running, the element is "resume" instead of "guest".
+ * The flag is removed once the source instance is gone:
  *
  *   <ferry-incoming:guest xmlns:ferry-incoming="urn:ferry:incoming:1"/>
  */
@@ -44,6 +45,7 @@
 
 #define INCOMING_URI "urn:ferry:incoming:1"
 #define INCOMING_KEY "ferry-incoming"
+#define INCOMING_RESUME "resume"
 
 #define TAKEOVER_URI "urn:ferry:takeover:1"
 #define TAKEOVER_KEY "ferry-takeover"

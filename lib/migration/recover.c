@@ -110,8 +110,8 @@ static int commit_if_completed(struct vm_ctx *vm, struct migration_record *recor
 	int r;
 
 	/* Query only device-mapper: the record may predate a crash, and DRBD may be down. */
-	*ret_completed = storage_has_handoff(vm->opts) &&
-			 (!record->nonce[0] || storage_get_access(vm->opts) == STORAGE_OPEN) &&
+	*ret_completed = (!storage_has_handoff(vm->opts) || !record->nonce[0] ||
+			  storage_get_access(vm->opts) == STORAGE_OPEN) &&
 			 migration_has_completed(record, vm->opts->deadline);
 	if (!*ret_completed)
 		return 0;

@@ -141,7 +141,9 @@ static int make_flagged_xml(const struct migration_worker *worker, char **ret_xm
 	ferry_autofree char *xml = NULL;
 	int r = virt_get_xml(worker->vm.dom, &xml, err);
 
-	return r < 0 ? r : domxml_with_incoming(xml, strlen(xml), ret_xml, err);
+	return r < 0 ? r
+		     : domxml_with_incoming(xml, strlen(xml), worker->vm.info.state == VIRT_RUNNING,
+					    ret_xml, err);
 }
 
 static int send_memory(struct migration_worker *worker, struct ferry_deadline deadline,
@@ -151,7 +153,8 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	struct virt_migrated done;
 	struct virt_migration mig = {
 		.endpoint = &worker->endpoint,
-		.paused = storage_has_handoff(worker->vm.opts),
+		/* libvirt resumes the source if the target's last reply is lost. */
+		.paused = hypervisor_has(HYPERVISOR_HOOK),
 		.downtime_ms = worker->vm.opts->downtime_ms,
 		.bandwidth_mib = worker->vm.opts->bandwidth_mib,
 		.parallel = worker->vm.opts->parallel,
@@ -219,13 +222,15 @@ static int handle_source_gone(struct migration_worker *worker, const struct ferr
 {
 	const struct vm_opts *opts = worker->vm.opts;
 	const struct storage_driver *storage = storage_driver(opts);
-	int r = 0;
+	int r;
 
 	/* libvirt's files are complete only now that QEMU is gone. */
+	if (migration_has_completed(&worker->record, opts->deadline))
+		return 1;
 	if (!storage_has_handoff(opts))
 		r = storage->confirm_migration(opts, worker->vm.domain, worker->target, cause->text,
 					       err);
-	else if (!migration_has_completed(&worker->record, opts->deadline))
+	else
 		r = error_set(err, OCF_ERR_GENERIC, EIO,
 			      "%s; the source instance is gone and the migration is in doubt: an "
 			      "instance on %s will not be resumed",

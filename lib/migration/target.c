@@ -9,6 +9,7 @@
 #include "lib/migration/recover.h"
 #include "lib/migration/worker.h"
 #include "lib/storage/storage.h"
+#include "lib/util/bounded.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
@@ -17,6 +18,7 @@
 #include "lib/vm/peer.h"
 
 #define POLL_MS 500
+#define RESUME_TIMEOUT_MS 10000
 /* The target's libvirt destroys an incomplete domain within this time. */
 #define TARGET_CLEANUP_MS 10000
 /* corosync notices a dead node within this time. */
@@ -179,6 +181,25 @@ bool migration_target_died(const struct migration_worker *worker)
 	/* It may have been fenced, and be back already. */
 	return target_info.state == VIRT_OFF &&
 	       migration_is_lost(worker->vm.opts, worker->vm.domain, worker->target);
+}
+
+static int resume_in_child(void *arg, void *reply, struct ferry_error *err)
+{
+	const struct migration_worker *worker = arg;
+	ferry_cleanup(peer_close) struct peer peer;
+	int r = peer_open(worker->vm.opts, worker->target, worker->vm.domain, &peer, err);
+
+	(void)reply;
+	return r < 0 || !peer.dom ? r : virt_finish_incoming(peer.dom, err);
+}
+
+void migration_resume_target(struct migration_worker *worker)
+{
+	struct ferry_error err = FERRY_ERROR_INIT;
+
+	if (bounded("resuming the guest", resume_in_child, worker, NULL, 0,
+		    deadline_in(RESUME_TIMEOUT_MS), &err) < 0)
+		log_warning("%s on %s: %s", worker->vm.domain, worker->target, err.text);
 }
 
 int migration_destroy_target(struct migration_worker *worker, const char *id,

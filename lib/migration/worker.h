@@ -55,6 +55,9 @@ bool migration_is_lost(const struct vm_opts *opts, const char *domain, const cha
 /* Whether the target has left the cluster, or has lost the guest. Waits up to 30 s to find out. */
 bool migration_target_died(const struct migration_worker *worker);
 
+/* Without a handoff, once the source instance is gone. If this fails, migrate_from does it. */
+void migration_resume_target(struct migration_worker *worker);
+
 /* Destroy the instance that migration ID has left on the target, if there is one. */
 int migration_destroy_target(struct migration_worker *worker, const char *id,
 			     struct ferry_error *err);

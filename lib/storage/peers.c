@@ -153,11 +153,13 @@ int peers_confirm_migration(const struct vm_opts *opts, const char *domain, cons
 				 "memory is lost; crm resource refresh %s boots it from its disk",
 				 failure, target, virt_state_name(target_info.state),
 				 opts->instance ? opts->instance : domain);
-	if (!has_arrived(&target_info))
+	/* libvirt may have resumed the source before that ended, which makes a paused one stale. */
+	if (!has_run(target_info.state))
 		return error_set(err, OCF_ERR_GENERIC, EIO,
-				 "%s; the source instance is gone, and on %s the guest is %s; see "
-				 "ferry status",
-				 failure, target, virt_state_name(target_info.state));
+				 "%s; the source instance is gone, and on %s the guest is %s, with "
+				 "memory that may be older than its disk; destroy it there, and "
+				 "run: ferry recover '%s'",
+				 failure, target, virt_state_name(target_info.state), domain);
 	log_warning("%s: arrived on %s, although the migration reported a failure: %s", domain,
 		    target, failure);
 	return 0;

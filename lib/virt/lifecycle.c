@@ -43,10 +43,21 @@ int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct fe
 	return 0;
 }
 
-int virt_clear_incoming(struct virt_dom *dom, struct ferry_error *err)
+int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err)
 {
-	if (hypervisor_has(HYPERVISOR_HOOK) &&
-	    dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL, NULL,
+	ferry_autofree char *flag =
+		dom->api->virDomainGetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, INCOMING_URI,
+					       VIR_DOMAIN_AFFECT_LIVE);
+	int r;
+
+	if (!flag && virt_api_errno(dom->api) == VIR_ERR_NO_DOMAIN_METADATA)
+		return 0;
+	if (!flag)
+		return virt_api_error(dom->api, err, "cannot read the incoming flag");
+	r = strstr(flag, INCOMING_RESUME) ? virt_resume(dom, err) : 0;
+	if (r < 0)
+		return r;
+	if (dom->api->virDomainSetMetadata(dom->dom, VIR_DOMAIN_METADATA_ELEMENT, NULL, NULL,
 					   INCOMING_URI, VIR_DOMAIN_AFFECT_LIVE) < 0)
 		return virt_api_error(dom->api, err, "cannot remove the incoming flag");
 	return 0;

@@ -118,8 +118,8 @@ bool virt_start_is_ours(const char *domain);
 /* For any other start: returns a descriptor that makes that true, or -errno. */
 int virt_lock_start_by_name(const char *domain);
 
-/* Remove the incoming flag (lib/domain/metadata.h), if the domain has it. */
-int virt_clear_incoming(struct virt_dom *dom, struct ferry_error *err);
+/* Resume the domain if its incoming flag (lib/domain/metadata.h) says so, and remove that. */
+int virt_finish_incoming(struct virt_dom *dom, struct ferry_error *err);
 
 /* QEMU only: create a paused domain and destroy it. If the caller dies, libvirt destroys it. */
 int virt_try_create(struct virt_conn *conn, const char *xml, struct ferry_error *err);

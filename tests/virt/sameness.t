@@ -360,4 +360,29 @@ gives "the administrator's word replaces its answer" 0 "$added" \
 on2 ip link set eth0 up
 silent "no proof is left behind" "$(find /srv -name '*.ferry-*')"
 
+# --- Without a gate, the target runs only when the source is gone
+on2 sh -c 'virsh destroy vm1; cat >/etc/libvirt/hooks/qemu' >/dev/null 2>&1 \
+	<<EOF
+$(sed "s,@sbindir@,$builddir," "$srcdir/agents/host/libvirt-hook.in")
+EOF
+install /dev/stdin /etc/libvirt/hooks/qemu <<EOF
+#!/bin/sh
+[ "\$2" != stopped ] || nsenter -t $node2 -m virsh -q domstate late >$tmp/state
+EOF
+libvirtd_kill
+# The two hosts share this file.
+sed -i /^host_uuid/d /etc/libvirt/libvirtd.conf
+libvirtd_start
+instance=late
+domain_xml late >"$tmp/late.xml"
+for state in running paused; do
+	agent start config="$tmp/late.xml"
+	[ $state = running ] || virsh -q suspend late >/dev/null
+	returns "a $state guest migrates" 0 migrate_to config="$tmp/late.xml" \
+		migration_transport=ssh CRM_meta_migrate_source=node1 CRM_meta_migrate_target=node2
+	is "the target waits for the end of the source" "$(cat "$tmp/state")" paused
+	is "then it is $state" "$(on2 virsh -q domstate late)" $state
+	on2 virsh -q destroy late >/dev/null
+done
+
 tap_end

@@ -250,7 +250,7 @@ static void test_confirm_migration(void **state)
 		bool resume_result =
 			peer_state == VIRT_RUNNING || peer_state == VIRT_PAUSED_IOERROR ||
 			peer_state == VIRT_SHUTTING_DOWN || peer_state == VIRT_PAUSED_JOB ||
-			peer_state == VIRT_PMSUSPENDED || peer_state == VIRT_PAUSED_USER;
+			peer_state == VIRT_PMSUSPENDED;
 
 		reset();
 		assert_int_equal(peers_confirm_migration(&o, "vm1", "node2", "simulated", NULL),
