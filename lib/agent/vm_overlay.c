@@ -35,6 +35,9 @@
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".overlay", name_valid };
 
+/* The watcher's arguments, one a line. libvirt's hook replaces a dead one as QEMU ends. */
+static const struct statefile args_file = { STATEFILE_RUN "/watcher", "", domain_name_valid };
+
 static bool applies(const struct vm_opts *opts)
 {
 	return opts->instance && name_valid(opts->instance) &&
@@ -75,16 +78,22 @@ static char *get_path(const struct domxml_disk *disk)
 	return g_build_filename(dir, disk->source, NULL);
 }
 
+static bool is_same_file(const char *one, const char *other)
+{
+	struct stat a, b;
+
+	return strcmp(one, other) == 0 || (stat(one, &a) == 0 && stat(other, &b) == 0 &&
+					   a.st_dev == b.st_dev && a.st_ino == b.st_ino);
+}
+
 static bool has_source(const struct domxml_disk *disk, const char *source)
 {
 	g_autofree char *path = NULL;
-	struct stat a, b;
 
 	if (strncmp(disk->source, source, SOURCE_MAX) == 0)
 		return true;
 	path = get_path(disk);
-	return path && stat(path, &a) == 0 && stat(source, &b) == 0 && a.st_dev == b.st_dev &&
-	       a.st_ino == b.st_ino;
+	return path && is_same_file(path, source);
 }
 
 static bool has_disk(const struct domxml *def, const char *source)
@@ -111,6 +120,7 @@ static const struct domxml_disk *find_substitute(const struct domxml *def,
 	return NULL;
 }
 
+/* True if QEMU is gone, and cannot tell. */
 static bool was_started_with(pid_t qemu, const struct domxml_disk *disk)
 {
 	g_autofree char *file = g_strdup_printf("/proc/%d/cmdline", (int)qemu), *args = NULL;
@@ -118,7 +128,7 @@ static bool was_started_with(pid_t qemu, const struct domxml_disk *disk)
 	g_autofree char *quoted = g_strdup_printf("\"%s\"", path ? path : disk->source);
 	size_t len;
 
-	return io_read_file(file, DOMXML_MAX, &args, &len) == 0 &&
+	return io_read_file(file, DOMXML_MAX, &args, &len) < 0 || len == 0 ||
 	       memmem(args, len, quoted, strlen(quoted));
 }
 
@@ -131,7 +141,7 @@ struct watcher {
 	struct stat file; /* the status file, as it was last read */
 	struct domstatus status; /* its content */
 	GSList *pivots; /* the sources from or to which a disk has changed */
-	bool inherited; /* those include the note of an earlier watcher */
+	char **inherited; /* the files in the note of an earlier watcher; NULL until it is read */
 	char *note; /* "" without an overlay; NULL while that is unknown */
 	bool pending; /* the CIB may differ from the note */
 	struct ferry_deadline retry;
@@ -141,6 +151,7 @@ static void watcher_clear(struct watcher *watcher)
 {
 	free(watcher->def);
 	g_slist_free_full(watcher->pivots, g_free);
+	g_strfreev(watcher->inherited);
 	g_free(watcher->note);
 }
 
@@ -198,6 +209,10 @@ static bool needs_note(struct watcher *watcher, const struct domstatus_disk *dis
 	g_autofree struct domxml *current = NULL;
 	const struct domxml_disk *configured;
 
+	/* That this node's XML names the file says nothing of the other nodes'. */
+	for (char **file = watcher->inherited; file && *file; file++)
+		if (is_same_file(*file, disk->source))
+			return true;
 	if (disk->transient || !is_pivot(watcher, disk->source))
 		return false;
 	if (!watcher->def)
@@ -264,12 +279,11 @@ static bool observe(struct watcher *watcher)
 static bool inherit(struct watcher *watcher, struct ferry_deadline deadline)
 {
 	g_autofree char *note = NULL;
-	g_auto(GStrv) files = NULL;
 
 	if (cluster_get_overlay_note(watcher->opts->instance, deadline, &note, NULL) < 0)
 		return false;
-	files = get_files(note ? note : "");
-	for (char **file = files; *file; file++)
+	watcher->inherited = get_files(note ? note : "");
+	for (char **file = watcher->inherited; *file; file++)
 		add_pivot(watcher, *file);
 	update_note(watcher);
 	return true;
@@ -282,8 +296,7 @@ static void publish(struct watcher *watcher, struct ferry_deadline deadline)
 
 	if (!watcher->pending)
 		return;
-	watcher->inherited = watcher->inherited || inherit(watcher, deadline);
-	if (!watcher->inherited)
+	if (!watcher->inherited && !inherit(watcher, deadline))
 		log_info("%s: cannot read the note of its overlays", rsc);
 	else if (!watcher->note[0])
 		watcher->pending = cluster_delete_overlay_note(rsc, deadline, NULL) < 0;
@@ -317,6 +330,8 @@ static int watcher_main(void *arg, struct detached *self, struct ferry_error *er
 	dir = open(hypervisor_get()->status_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (dir < 0 || fcntl(dir, F_NOTIFY, DN_RENAME | DN_MULTISHOT) < 0)
 		log_info("%s: polling its status file: %s", watcher->opts->domain, strerror(errno));
+	if (!watcher->def)
+		watcher->def = read_def(watcher->opts);
 	observe(watcher);
 	detach_succeed(self);
 
@@ -356,7 +371,11 @@ static int start_watcher(const struct vm_opts *opts, const char *xml, struct fer
 				     opts->config,   NULL };
 	ferry_cleanup(run_result_clear) struct run_result result = { .out = NULL };
 	int r = run_with_input(argv, xml ? xml : "", opts->deadline, &result, err);
+	g_autoptr(GString) args = g_string_new(NULL);
 
+	for (const char *const *arg = argv + 1; *arg; arg++)
+		g_string_append_printf(args, "%s\n", *arg);
+	statefile_write(&args_file, opts->domain, args->str, NULL);
 	if (r == 0 && result.status != 0)
 		return error_set(err, OCF_ERR_GENERIC, EIO, "%s", result.err);
 	return r;
@@ -397,11 +416,13 @@ static struct ferry_deadline get_cib_deadline(const struct vm_opts *opts)
 	return deadline_min(deadline_reserve(opts->deadline, 2, INT32_MAX), CIB_TIMEOUT_MS);
 }
 
-void vm_overlay_unwatch(const struct vm_opts *opts)
+void vm_overlay_unwatch(const struct vm_ctx *vm)
 {
+	const struct vm_opts *opts = vm->opts;
 	const pid_t pid = statefile_find_holder(&lock_file, opts->instance);
 	uint64_t start;
 
+	statefile_remove(&args_file, vm->domain, NULL);
 	if (pid <= 0 || proc_start_time(pid, &start, NULL) < 0)
 		return;
 	kill(pid, SIGTERM);
@@ -468,7 +489,7 @@ int vm_overlay_check_start(const struct vm_ctx *vm, struct ferry_error *err)
 	if (!applies(vm->opts))
 		return 0;
 	/* After a cleanup, no stop has followed the end of the guest's last QEMU. */
-	vm_overlay_unwatch(vm->opts);
+	vm_overlay_unwatch(vm);
 	r = cluster_get_overlay_note(vm->opts->instance, vm->opts->deadline, &note, err);
 	if (r == 0 && note)
 		r = ban_unless_used(vm, note, err);

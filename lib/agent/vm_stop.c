@@ -544,7 +544,7 @@ static int stop_guest(struct vm_ctx *vm, struct vm_opts *opts, struct ferry_erro
 			return r;
 	}
 
-	vm_overlay_unwatch(opts);
+	vm_overlay_unwatch(vm);
 	/* A guest that was gone already may have migrated with its overlay. */
 	if (pid != 0)
 		vm_overlay_after_stop(vm);

@@ -126,6 +126,8 @@ cibadmin -C -o resources -X '<primitive id="vm1" class="ocf" provider="pacemaker
 snapshot() { virsh snapshot-create-as vm1 --disk-only --no-metadata --diskspec "vda,file=$tmp/$1"; }
 noted() { cibadmin -Q -o constraints | grep -q "operation=.$1. value=.node1:$tmp/$2"; }
 crash() { kill -KILL "$(qemu_pid vm1)" && until_true 30 not virsh domid vm1 >/dev/null 2>&1; }
+end_watcher() { pkill -x overlay-watcher && until_true 10 not pgrep -r R,S -x overlay-watcher; }
+delete_note() { cibadmin -D -X '<rsc_location id="ferry-overlay-vm1"/>'; }
 start_fresh
 snapshot merged >/dev/null
 check "an overlay is noted without a monitor" until_true 10 noted eq merged
@@ -137,17 +139,18 @@ crash
 agent stop config="$xml"
 returns "QEMU crashes with an overlay: no start" 1 start config="$xml"
 check "and the note has become a ban" noted ne top
-cibadmin -D -X '<rsc_location id="ferry-overlay-vm1"/>'
+delete_note
 start_fresh
 snapshot kept >/dev/null
 sed -i "s,<source file='$tmp/disk',<driver type='qcow2'/><source file='$tmp/kept'," "$xml"
 agent stop config="$xml" stop_mode=destroy
 returns "an overlay that the XML names: start" 0 start config="$xml"
-check "and its note is deleted" until_true 10 not noted .. kept
+end_watcher >/dev/null
+check "its note stays, because another node's XML may be old" noted eq kept
+agent monitor config="$xml"
 virsh blockcommit vm1 vda --active --pivot >/dev/null
 check "a pivot away from that overlay is noted" until_true 10 noted eq disk
 copy() { virsh blockcopy vm1 vda "$tmp/$1" --pivot >/dev/null; }
-end_watcher() { pkill -x overlay-watcher && until_true 10 not pgrep -r R,S -x overlay-watcher; }
 start_fresh
 snapshot named >/dev/null
 sed -i "s,$tmp/disk,$tmp/named," "$xml"
@@ -168,11 +171,26 @@ sed -i "s,$tmp/disk,$tmp/link," "$xml"
 agent stop config="$xml" stop_mode=destroy
 returns "the XML names the copy by a link: start" 0 start config="$xml"
 end_watcher >/dev/null
+delete_note
 sed -i "s,$tmp/link,$tmp/disk," "$xml"
 agent stop config="$xml" stop_mode=destroy
 returns "an XML that was edited for the next boot: start" 0 start config="$xml"
 agent stop config="$xml" stop_mode=destroy
 check "a stop leaves no watcher" not pgrep -r R,S -x overlay-watcher
+
+sed "s,@sbindir@,$builddir," "$srcdir/agents/host/libvirt-hook.in" |
+	install -D /dev/stdin /etc/libvirt/hooks/qemu
+libvirtd_kill
+libvirtd_start
+for change in snapshot copy; do
+	start_fresh
+	end_watcher >/dev/null
+	$change unseen-$change >/dev/null
+	crash
+	returns "a $change and a crash without a watcher: no start" 1 start config="$xml"
+	delete_note
+done
+rm /etc/libvirt/hooks/qemu
 
 start_fresh
 hmp 'o/b 0x505 1' >/dev/null	# pvpanic
