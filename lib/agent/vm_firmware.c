@@ -15,10 +15,8 @@
 #include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
-#include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/vm/config_file.h"
-#include "lib/vm/migration_file.h"
 
 /* See qemuDomainNVRAMPathFormat() in libvirt. */
 #define DEFAULT_NVRAM "/var/lib/libvirt/qemu/nvram/%s_VARS.%s"
@@ -183,43 +181,14 @@ bool vm_firmware_define(const struct vm_ctx *vm)
 	struct domstatus status;
 
 	if (vm->opts->gate || vm->info.persistent || !virt_status_active(vm->domain, &status) ||
-	    !status.transient_tpm)
+	    !status.firmware.tpm[0])
 		return false;
-	if (virt_get_xml(vm->dom, &xml, &err) == 0 && set_definition(vm, NULL, xml, &err) == 0)
+	if (virt_get_xml(vm->dom, &xml, &err) == 0 && matches(xml, DOMXML_TRANSIENT_TPM) &&
+	    set_definition(vm, NULL, xml, &err) == 0)
 		return true;
 	if (err.code)
 		log_warning("%s: cannot keep its TPM state: %s", vm->domain, err.text);
 	return false;
-}
-
-/* For bounded(). */
-static int define_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
-{
-	ferry_cleanup(vm_ctx_disconnect) struct vm_ctx *vm = arg;
-	const int r = vm_ctx_connect(vm, err);
-	struct vm_opts opts = *vm->opts;
-	struct vm_ctx copy = *vm;
-
-	opts.use_cached_config = false; /* or the file would not be protected from libvirt */
-	copy.opts = &opts;
-	if (r == 0 && vm->dom)
-		vm_firmware_define(&copy);
-	return r;
-}
-
-void vm_firmware_protect(struct vm_ctx *vm, const struct domstatus *status)
-{
-	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
-	struct ferry_error err = FERRY_ERROR_INIT;
-
-	/* A conversion and a migration to another cluster manage the definition themselves. */
-	if (!status->transient_tpm || vm->opts->gate ||
-	    statefile_exists(&vm_conversion_journal, vm->domain) ||
-	    statefile_exists(&vm_cross_record, vm->domain))
-		return;
-	if (bounded("libvirt", define_in_child, vm, NULL, 0, deadline_min(half, KEEP_TIMEOUT_MS),
-		    &err) < 0)
-		log_warning("%s: cannot keep its TPM state: %s", vm->domain, err.text);
 }
 
 void vm_firmware_undefine(const struct vm_ctx *vm)

@@ -44,6 +44,3 @@ void vm_firmware_before_boot(const struct vm_ctx *vm);
  */
 bool vm_firmware_define(const struct vm_ctx *vm);
 void vm_firmware_undefine(const struct vm_ctx *vm);
-
-/* For the monitor: define such a guest for good, because it may crash. Failures are logged. */
-void vm_firmware_protect(struct vm_ctx *vm, const struct domstatus *status);

@@ -173,8 +173,6 @@ int domstatus_parse(const char *xml, size_t len, struct domstatus *ret_status,
 	r = parse_domain(domain, &status, err);
 	if (r < 0)
 		return r;
-	status.transient_tpm =
-		status.firmware.tpm[0] && xml_xpath_node(domain, DOMXML_TRANSIENT_TPM);
 
 	*ret_status = status;
 	return 0;

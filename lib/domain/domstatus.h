@@ -43,7 +43,6 @@ struct domstatus {
 	bool frozen; /* its file systems were frozen for a save (metadata.h) */
 	char gate[NAME_SIZE]; /* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
 	struct domxml_firmware firmware;
-	bool transient_tpm; /* libvirt deletes its state with the domain */
 	unsigned int nsources;
 	uint64_t sources[4 * DOMSTATUS_DISKS]; /* hashes, for domstatus_uses() */
 	unsigned int ndisks;

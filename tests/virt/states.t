@@ -228,11 +228,6 @@ if needs swtpm_setup "a TPM without a gate"; then
 	agent probe config="$xml"
 	check "the state outlasts a crash, and a probe copies it" \
 		cmp "$state" /var/lib/ferry/firmware/vm1.*.tpm
-	virsh create "$xml" >/dev/null
-	agent probe config="$xml"
-	virsh destroy vm1 >/dev/null
-	check "it also outlasts the sudden end of a guest that was only probed" test -s "$state"
-	virsh undefine vm1 --keep-tpm >/dev/null
 
 	crm_attribute -n maintenance-mode -v true
 	cibadmin -R -o resources -X "<resources>
