@@ -132,12 +132,25 @@ static int await_guest(struct vm_ctx *vm, const char *source, struct ferry_error
 	return 0;
 }
 
-static void record_arrival(struct vm_ctx *vm)
+/* Nothing later resumes it. A failure of this action would cost its memory, so that only warns. */
+static void finish_incoming(struct vm_ctx *vm)
 {
+	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	if (!storage_has_handoff(vm->opts) && virt_finish_incoming(vm->dom, &err) < 0)
-		log_warning("%s: %s", vm->domain, err.text);
+	while (!vm->dom || virt_finish_incoming(vm->dom, &err) < 0) {
+		if (deadline_passed(half)) {
+			log_warning("%s may be left paused: %s", vm->domain, err.text);
+			return;
+		}
+		error_clear(&err);
+		deadline_sleep(half, POLL_MS);
+		vm_ctx_connect(vm, &err);
+	}
+}
+
+static void record_arrival(struct vm_ctx *vm)
+{
 	vm_identity_record(vm);
 	vm_overlay_watch(vm);
 	vm_write_resume_policy(vm);
@@ -164,7 +177,10 @@ static int complete_arrival(const struct vm_opts *opts, const char *source, stru
 	r = resume_if_reversed(&vm, err);
 	if (r < 0)
 		return r;
-	record_arrival(&vm);
+	if (!storage_has_handoff(opts))
+		finish_incoming(&vm);
+	if (vm.dom)
+		record_arrival(&vm);
 	return 0;
 }
 
