@@ -348,6 +348,8 @@ int owner_shared_write(struct owner_shared *shared, struct owner_record *owner,
 	bool found = false;
 	int r;
 
+	if (owner->saved) /* another node may have claimed an epoch during the save */
+		shared->cache_valid = false;
 	r = prepare_write(shared, deadline, err);
 	shared->cache_valid = false;
 	if (r < 0)
