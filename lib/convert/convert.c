@@ -137,8 +137,10 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	if (r < 0)
 		return r;
 	r = distribute_xml(conv, opts, err);
-	if (r < 0)
+	if (r < 0) {
+		copy_track_disks(conv, guest, NULL); /* until the next run */
 		return r;
+	}
 	trace_event("xml-distributed", "%s", conv->config);
 	if (guest->info.state == VIRT_RUNNING) {
 		conv->was_running = true;
