@@ -464,7 +464,8 @@ static int check_no_overlay(const struct conversion *conv, const xmlNode *cib,
 	for (unsigned int i = 0; i < removal.constraints->len; i++)
 		if (g_str_has_prefix(removal.constraints->pdata[i], OVERLAY_BAN_PREFIX))
 			return refuse(conv, err,
-				      "has an overlay that is not merged; first see "
+				      "has a constraint for an overlay that is not merged; first "
+				      "see "
 				      "\"External snapshots\" in doc/howto/backup.md");
 	return 0;
 }

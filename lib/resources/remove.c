@@ -93,7 +93,8 @@ int removal_check(const struct removal *removal, struct ferry_deadline deadline,
 					 removal->vm, id);
 		if (g_str_has_prefix(id, OVERLAY_BAN_PREFIX))
 			return error_set(err, OCF_ERR_GENERIC, EBUSY,
-					 "%s has an overlay that is not merged; first see "
+					 "%s has a constraint for an overlay that is not merged; "
+					 "first see "
 					 "\"External snapshots\" in doc/howto/backup.md",
 					 removal->vm);
 	}

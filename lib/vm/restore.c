@@ -12,7 +12,7 @@
 #include "lib/util/ocf.h"
 #include "lib/vm/checkpoint.h"
 
-#define REPLICA_HINT "repair ferryd, or unset checkpoint_peers to do without replicas"
+#define REPLICA_HINT "correct that, or unset checkpoint_peers to do without replicas"
 
 /* The best local checkpoint so far. */
 struct candidate {
@@ -277,7 +277,8 @@ static int check_peers_searched(const struct vm_ctx *vm, const struct remote_che
 	for (int i = 0; i < n; i++) {
 		if (remote->catalog_failed && vm_checkpoint_is_expected(vm, dirs[i].dir))
 			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-					 "%s: cannot locate its checkpoint; " REPLICA_HINT,
+					 "%s: cannot locate its checkpoint: ferryd does not "
+					 "answer; " REPLICA_HINT,
 					 vm->domain);
 		if ((remote->unsearched & 1U << i) && vm_checkpoint_is_expected(vm, dirs[i].dir))
 			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
