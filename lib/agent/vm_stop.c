@@ -141,7 +141,8 @@ static int save_held(struct vm_ctx *vm, struct ferry_error *err)
 	/* There, only a restore leaves a guest held, and the checkpoint is kept until it runs. */
 	if (!hypervisor_has(HYPERVISOR_HOLD))
 		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
-	if (vm_checkpoint_held(vm, &cause) == 0)
+	/* Nothing could prove at the restore that a disk outside DRBD is unchanged. */
+	if (storage_check_replicated(vm, NULL, &cause) == 0 && vm_checkpoint_held(vm, &cause) == 0)
 		return 0;
 	if (vm->opts->full_fails || vm->opts->must_save)
 		return error_set(err, cause.code, cause.err, "%s", cause.text);

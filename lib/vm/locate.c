@@ -32,6 +32,30 @@ int vm_migrate_held(struct virt_dom *dom, const struct endpoint *endpoint,
 	return r;
 }
 
+/* On this node, the path of a hot-plugged disk may name other data. */
+static int check_replicated(const struct vm_ctx *vm, struct virt_dom *dom, const char *node,
+			    struct ferry_error *err)
+{
+	ferry_autofree struct domxml *def = NULL;
+	ferry_autofree char *xml = NULL;
+	char gate[NAME_SIZE];
+	int r = virt_get_live_xml(dom, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = domxml_new(xml, strlen(xml), &def, err);
+	if (r < 0)
+		return r;
+	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++)
+		if (disk->source[0] && !disk->readonly && !domstatus_is_drbd(disk->source) &&
+		    !domxml_gate_resource(disk->source, gate))
+			return error_set(err, OCF_ERR_GENERIC, EXDEV,
+					 "%s: held on %s, with disk %s outside DRBD; start it "
+					 "there",
+					 vm->domain, node, disk->target);
+	return 0;
+}
+
 /* Migrate the held guest from NODE to this node. PEER_OPTS selects NODE's address. */
 static int fetch_held(const struct vm_ctx *vm, const struct vm_opts *peer_opts, const char *node,
 		      struct ferry_error *err)
@@ -45,6 +69,9 @@ static int fetch_held(const struct vm_ctx *vm, const struct vm_opts *peer_opts, 
 	if (peer.info.state != VIRT_PAUSED_USER || peer.info.meta.state != RUN_META_HELD)
 		return error_set(err, OCF_ERR_GENERIC, EAGAIN, "%s: now %s on %s", vm->domain,
 				 virt_state_name(peer.info.state), node);
+	r = check_replicated(vm, peer.dom, node, err);
+	if (r < 0)
+		return r;
 	r = vm_endpoint(vm->opts, vm->opts->node, &local, err);
 	if (r < 0)
 		return r;
