@@ -137,10 +137,8 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	if (r < 0)
 		return r;
 	r = distribute_xml(conv, opts, err);
-	if (r < 0) {
-		copy_track_disks(conv, guest, NULL); /* until the next run */
+	if (r < 0)
 		return r;
-	}
 	trace_event("xml-distributed", "%s", conv->config);
 	if (guest->info.state == VIRT_RUNNING) {
 		conv->was_running = true;
@@ -202,12 +200,19 @@ static int copy_to_drbd(struct conversion *conv, struct subject *guest,
 static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		   struct ferry_error *err)
 {
-	if (!conv->instance[0] &&
-	    ((conversion_in_place(conv) ? volumes_convert : copy_to_drbd)(conv, guest, opts, err) <
-		     0 ||
-	     add_resources(conv, guest, opts, err) < 0))
-		return -EIO;
-	return hand_to_pacemaker(conv, opts, err);
+	int r;
+
+	if (conv->instance[0])
+		return hand_to_pacemaker(conv, opts, err);
+	if (conversion_in_place(conv))
+		r = volumes_convert(conv, guest, opts, err);
+	else
+		r = copy_to_drbd(conv, guest, opts, err);
+	if (r == 0)
+		r = add_resources(conv, guest, opts, err);
+	if (r < 0 && conv->step == CONVERT_FINISH)
+		copy_track_disks(conv, guest, NULL); /* until the next run */
+	return r < 0 ? r : hand_to_pacemaker(conv, opts, err);
 }
 
 /* To plain images */

@@ -98,7 +98,16 @@ static int check_gate(const struct managed_guest *guest, const struct domxml *de
 {
 	if (!writes_to_gate(def) && !(guest && guest->gate[0]))
 		return 0;
-	if (guest ? adoption_is_unfinished(guest) : statefile_exists(&vm_cross_record, def->name))
+	if (!guest && statefile_exists(&vm_cross_record, def->name))
+		return 0;
+	/* It would get a blank TPM, which would then replace the replica's. */
+	if (writes_to_gate(def) && def->firmware.tpm[0] && access(def->firmware.tpm, F_OK) < 0)
+		return error_set(err, OCF_ERR_PERM, EPERM,
+				 "%s has its TPM state on DRBD, so only Ferry can start it; finish "
+				 "any conversion, or see \"Start a guest by hand\" in "
+				 "doc/howto/recover.md",
+				 def->name);
+	if (guest && adoption_is_unfinished(guest))
 		return 0;
 	/* An abort of --to-plain would return it to Pacemaker as it is. */
 	if (statefile_exists(&vm_conversion_journal, def->name) && !(guest && writes_to_gate(def)))

@@ -45,6 +45,9 @@ IMAGE=$IMAGES/vm1-vda-2.qcow2
 
 # --- the resources are managed by hand
 ok "killed during the synchronization" convert_killed node1 sync-begin vm1
+ok "the hook refuses a boot without its TPM state" on node1 "virsh dumpxml --inactive vm1 |
+	sed 's,</devices>,<tpm><backend type=\"emulator\" version=\"2.0\"/></tpm>&,' |
+	/etc/libvirt/hooks/qemu.d/ferry vm1 prepare 2>&1 | grep 'TPM state on DRBD'"
 ok "its definition is edited" on node1 'virsh -q desc vm1 --config edited-meanwhile'
 ok "killed when the resources are added" convert_killed node1 configured vm1
 ok "the peer's XML has that edit" on node2 'grep edited-meanwhile /etc/ferry/vm1.xml'
