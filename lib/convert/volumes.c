@@ -459,6 +459,10 @@ static int move_onto_drbd(struct conversion *conv, struct subject *guest,
 int volumes_convert(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		    struct ferry_error *err)
 {
+	/* It may have changed since an earlier run, and a stopped guest is about to lose it. */
+	if (conv->step == CONVERT_PREPARE && guest->info.persistent &&
+	    (refresh_definition(conv, guest, err) < 0 || journal_write(conv, err) < 0))
+		return -EIO;
 	if (for_each_volume(conv, prepare_volume, opts, err) < 0 ||
 	    convert_prepare_replica(conv, opts, err) < 0 ||
 	    (conv->step != CONVERT_FINISH && move_onto_drbd(conv, guest, opts, err) < 0))
