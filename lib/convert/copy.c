@@ -586,13 +586,16 @@ int copy_end_tracking(struct conversion *conv, struct subject *guest, struct fer
 static int ask_for_restore(const struct conversion *conv, const struct convert_opts *opts,
 			   struct ferry_error *err)
 {
+	g_autofree char *past_hook =
+		g_strdup_printf("flock '" STATEFILE_LOCK "/%s.start' ", conv->domain);
 	int r = attach_drbd(conv, opts, err);
 
 	if (r < 0)
 		return r;
 	return error_set(err, OCF_ERR_GENERIC, EBUSY,
-			 "%s has a managed save; first run: virsh start '%s'", conv->domain,
-			 conv->domain);
+			 "%s has a managed save; first run: %svirsh start '%s'; or, if it has run "
+			 "since, virsh managedsave-remove",
+			 conv->domain, conv->instance[0] ? past_hook : "", conv->domain);
 }
 
 int copy_recover(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
@@ -625,6 +628,9 @@ int copy_recover(struct conversion *conv, struct subject *guest, const struct co
 			return copy_end_tracking(conv, guest, err);
 		return record_edits(conv, guest, err); /* drop_definition() follows */
 	}
+	if (conv->step == CONVERT_COPY && conv->to_plain && conv->tracked &&
+	    guest->info.managed_save)
+		return ask_for_restore(conv, opts, err);
 	if (conv->step != CONVERT_COPY || conversion_in_place(conv))
 		return 0;
 	/* The administrator may have pivoted a disk. Recording that can be interrupted too. */
