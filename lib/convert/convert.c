@@ -296,11 +296,11 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	int r;
 
-	if (journal_write(conv, err) < 0 || copy_recover(conv, &guest, opts, err) < 0)
-		return -EIO;
 	r = check_instance(conv, opts, err);
 	if (r < 0)
 		return r;
+	if (journal_write(conv, err) < 0 || copy_recover(conv, &guest, opts, err) < 0)
+		return -EIO;
 	if (conv->to_plain)
 		r = to_plain(conv, &guest, opts, err);
 	else
@@ -373,11 +373,11 @@ int convert_abort(struct conversion *conv, const struct convert_opts *opts, stru
 	ferry_cleanup(subject_clear) struct subject guest = { 0 };
 	int r;
 
-	if (copy_recover(conv, &guest, opts, err) < 0)
-		return -EIO;
 	r = check_instance(conv, opts, err);
 	if (r != 0)
 		return r < 0 ? r : finish_instead(conv, opts, err);
+	if (copy_recover(conv, &guest, opts, err) < 0)
+		return -EIO;
 	if (conversion_in_place(conv) && !conv->to_plain) {
 		if (volumes_check_current(conv, &guest, opts, err) < 0)
 			return -EIO;
