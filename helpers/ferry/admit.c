@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "helpers/ferry/ferry.h"
+#include "lib/convert/convert.h"
 #include "lib/util/io.h"
 #include "lib/util/ocf.h"
 
@@ -30,6 +31,9 @@ int cmd_admit(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (r < 0)
 		return error_set(err, OCF_ERR_ARGS, -r, "cannot read stdin: %s", strerror(-r));
 	r = domxml_new(xml, len, &def, err);
+	if (r < 0)
+		return r;
+	r = convert_admit(def, err);
 	if (r < 0)
 		return r;
 	return admit_domain(def, options.incoming, deadline_in(ADMIT_TIMEOUT_MS), err);

@@ -6,6 +6,7 @@
 #include "lib/convert/convert_priv.h"
 #include "lib/convert/image.h"
 #include "lib/convert/ops.h"
+#include "lib/convert/relaunch.h"
 #include "lib/drbd/drbd.h"
 #include "lib/gate/firmware.h"
 #include "lib/gate/gate.h"
@@ -306,6 +307,33 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
 	else
 		r = to_drbd(conv, &guest, opts, err);
 	return r < 0 ? r : journal_delete(conv, err);
+}
+
+int convert_admit(const struct domxml *def, struct ferry_error *err)
+{
+	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
+
+	if (virt_start_is_ours(def->name))
+		return 0;
+	if (relaunch_is_pending(def->name))
+		return error_set(err, OCF_ERR_PERM, EPERM,
+				 "%s is saved, and a boot would lose its memory; run the "
+				 "unfinished ferry convert or adopt again",
+				 def->name);
+	/* In place, a source is renamed instead, and becomes current again in an abort. */
+	if (journal_read(def->name, &conv, NULL) < 0 || conversion_in_place(&conv))
+		return 0;
+	for (const struct convert_disk *disk = conv.disks; disk < conv.disks + conv.ndisks;
+	     disk++) {
+		const struct domxml_disk *wanted = definition_find_disk(def, disk->target);
+
+		if (disk->switched && wanted && strcmp(wanted->source, disk->source) == 0)
+			return error_set(err, OCF_ERR_PERM, EPERM,
+					 "%s, disk %s: %s is outdated; run the unfinished ferry "
+					 "convert again",
+					 def->name, disk->target, disk->source);
+	}
+	return 0;
 }
 
 /* Abort */

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "lib/convert/journal.h"
+#include "lib/domain/domxml.h"
 #include "lib/util/deadline.h"
 
 struct convert_opts {
@@ -46,3 +47,6 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
  */
 int convert_abort(struct conversion *conv, const struct convert_opts *opts,
 		  struct ferry_error *err);
+
+/* For libvirt's hook: -EPERM if an unfinished conversion has newer disks or the memory of DEF. */
+int convert_admit(const struct domxml *def, struct ferry_error *err);

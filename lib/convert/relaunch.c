@@ -31,6 +31,11 @@ bool relaunch_has_image(const char *domain)
 	return statefile_exists(&image_file, domain);
 }
 
+bool relaunch_is_pending(const char *domain)
+{
+	return relaunch_has_image(domain) && statefile_exists(&record_file, domain);
+}
+
 uint64_t relaunch_free_space(void)
 {
 	io_make_dirs(STATEFILE_LIB, 0755);

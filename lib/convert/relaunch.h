@@ -36,6 +36,9 @@ int relaunch_guest(const struct relaunch *relaunch, struct subject *guest, struc
 /* Whether this node has the saved memory of DOMAIN. */
 bool relaunch_has_image(const char *domain);
 
+/* Whether it has an image from this boot of the node, which may therefore be restored. */
+bool relaunch_is_pending(const char *domain);
+
 /* Returns 1 if it has, and nothing has written to the disks since; else 0 or -errno. */
 int relaunch_is_current(const struct relaunch *relaunch, struct ferry_error *err);
 

@@ -40,6 +40,8 @@ check "its adoption is killed while it has no QEMU" not qemu_pid vm1
 expect_output "its TPM state has been replicated" gate_firmware_save
 check "and libvirt still has it" \
 	test -s "/var/lib/libvirt/swtpm/$(domain_uuid vm1)/tpm2/tpm2-00.permall"
+"$builddir/ferry" admit <"$config" >"$tmp/output" 2>&1
+expect_output "the hook refuses a boot meanwhile" "would lose its memory"
 adopt vm1
 is "run again, it resumes the guest" "$? $(state vm1)" "0 running"
 check "and leaves no definition" test ! -e /etc/libvirt/qemu/vm1.xml
@@ -63,6 +65,10 @@ volume="vg0 r0-drbd0 -wi-ao---- 8388608 4194304"
 
 truncate -s 1M "$tmp/root"
 domain_xml vm2 "<disk><source file='$tmp/root'/><target dev='vda'/></disk>" >"$tmp/vm2.xml"
+journal vm2 '.replica.kept = 0 | .disks[0].switched = true' >/var/lib/ferry/convert/vm2.json
+"$builddir/ferry" admit <"$tmp/vm2.xml" >"$tmp/output" 2>&1
+expect_output "the hook refuses a boot from a source that is switched" "is outdated"
+rm /var/lib/ferry/convert/vm2.json
 virsh -q create "$tmp/vm2.xml" >/dev/null
 check "a backup job makes a snapshot during a conversion in place" \
 	virsh snapshot-create-as vm2 backup --disk-only --no-metadata
