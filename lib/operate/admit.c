@@ -55,7 +55,7 @@ static bool may_be_reboot(const struct managed_guest *guest)
 	       vm_identity_recorded(&(struct vm_opts){ .instance = guest->id });
 }
 
-static int check_without_pacemaker(const char *domain, struct ferry_error *err)
+static int check_manual_lock(const char *domain, const char *advice, struct ferry_error *err)
 {
 	G_GNUC_UNUSED ferry_autoclose int lock = -1;
 
@@ -64,10 +64,10 @@ static int check_without_pacemaker(const char *domain, struct ferry_error *err)
 	/* This creates the directory, which flock(1) does not. */
 	lock = statefile_lock(&manual_lock, domain, LOCK_SH, deadline_in(0), NULL);
 	return error_set(err, OCF_ERR_PERM, EPERM,
-			 "%s is a guest of the cluster, and may be running on another node; start "
-			 "Pacemaker, which does not answer here; or, if no other node runs it or "
+			 "%s is a guest of the cluster, and may be running on another node; "
+			 "%s; or, if no other node runs it or "
 			 "can start it, use: flock '%s/%s%s' virsh ...",
-			 domain, manual_lock.dir, domain, manual_lock.suffix);
+			 domain, advice, manual_lock.dir, domain, manual_lock.suffix);
 }
 
 /* Even if it is unmanaged: its next start may overwrite this node's disks with the other's. */
@@ -125,8 +125,15 @@ static int check_guest(const struct view *view, const struct managed_guest *gues
 
 	/* A gate is open on one node at most. Nothing else keeps a second QEMU off the disks. */
 	if (!view->mon)
-		return guest->gate[0] ? 0 : check_without_pacemaker(def->name, err);
+		return guest->gate[0]
+			       ? 0
+			       : check_manual_lock(def->name,
+						   "start Pacemaker, which does not answer here",
+						   err);
 	state_get(view, guest, &state);
+	if (state.unmanaged && !incoming && !guest->gate[0] && state.node[0] &&
+	    strcmp(state.node, view->self) != 0)
+		return check_manual_lock(def->name, "see ferry status", err);
 	if (state.unmanaged)
 		return 0;
 	/* During an upgrade, the source may be too old to set the incoming flag. */
