@@ -158,7 +158,11 @@ static int state_to_ocf(const struct vm_ctx *vm, enum virt_state state, const st
 			  hypervisor_get()->instance_name);
 		return OCF_ERR_GENERIC;
 	}
-	if (state == VIRT_PAUSED_USER)
+	if (state == VIRT_PAUSED_USER && vm_is_unproved(vm->opts->instance, vm->domain))
+		error_set(err, code, 0,
+			  "%s: left by a migration in doubt; do not resume it; see ferry recover",
+			  vm->domain);
+	else if (state == VIRT_PAUSED_USER)
 		error_set(err, code, 0, "%s: paused by its user, until: virsh resume '%s'",
 			  vm->domain, vm->domain);
 	else if (code == OCF_DEGRADED || code == OCF_ERR_GENERIC)
@@ -321,7 +325,7 @@ static int monitor_guest(struct vm_ctx *vm, bool deep, struct monitor_result *re
 		deadline_sleep(vm->opts->deadline, REVERT_POLL_MS);
 	}
 
-	if (active) {
+	if (active && !vm_is_unproved(vm->opts->instance, vm->domain)) {
 		vm_identity_record(vm);
 		vm_overlay_watch(vm);
 	}

@@ -270,6 +270,9 @@ static int start_domain(struct vm_ctx *vm, struct ferry_error *err)
 
 	if (r < 0)
 		return r;
+	if (vm_is_unproved(vm->opts->instance, vm->domain))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s: left by a migration in doubt; see ferry recover", vm->domain);
 	/* A running guest is left as it is. */
 	if (vm->info.state != VIRT_RUNNING || vm->info.meta.state != RUN_META_RUNNING) {
 		r = vm_ctx_load_shared_owner(vm, err);

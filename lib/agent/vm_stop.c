@@ -284,6 +284,14 @@ static int stop_domain(struct vm_ctx *vm, struct ferry_error *err)
 {
 	const int owner_timeout_ms = storage_driver(vm->opts)->stop_owner_timeout_ms;
 
+	if (vm_is_unproved(vm->opts->instance, vm->domain)) {
+		if (vm->opts->must_save || must_keep_memory(vm))
+			return error_set(err, OCF_ERR_GENERIC, ESTALE,
+					 "%s: cannot save what a migration in doubt has left; see "
+					 "ferry recover",
+					 vm->domain);
+		return guest_destroy(vm->dom, &vm->info, vm->opts->deadline, err);
+	}
 	await_idle(vm);
 	if (owner_timeout_ms)
 		vm->guest.deadline = deadline_min(vm->opts->deadline, owner_timeout_ms);

@@ -149,6 +149,7 @@ static int parse_domain(const xmlNode *domain, struct domstatus *status, struct 
 		return -EINVAL;
 	origin_from_domain(domain, &status->origin);
 	status->frozen = frozen_in_domain(domain);
+	status->incoming = xml_metadata_next(domain, NULL, INCOMING_URI) != NULL;
 	return run_meta_from_domain(domain, &status->meta, err);
 }
 

@@ -40,6 +40,7 @@ struct domstatus {
 	bool migrated; /* migrated away: libvirt will kill this QEMU and never resume it */
 	struct run_meta meta;
 	struct origin origin;
+	bool incoming; /* it still has the flag of a migration without a gate */
 	bool frozen; /* its file systems were frozen for a save (metadata.h) */
 	char gate[NAME_SIZE]; /* RESOURCE of the first /dev/mapper/ferry-RESOURCE-N in use, or "" */
 	struct domxml_firmware firmware;

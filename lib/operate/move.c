@@ -17,6 +17,7 @@
 #include "lib/resources/manage.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/vm/identity.h"
 #include "lib/vm/migration_file.h"
 
 #define POLL_MS 400
@@ -289,7 +290,8 @@ static int run_discard(struct json_object *args, struct json_object *reply,
 		return -EIO;
 	if (!dom || info.state == VIRT_OFF)
 		return 0;
-	if (info.state != VIRT_PAUSED_USER || info.meta.state != RUN_META_HELD)
+	if ((info.state != VIRT_PAUSED_USER || info.meta.state != RUN_META_HELD) &&
+	    (info.state == VIRT_RUNNING || !vm_is_unproved(json_get_string(args, "id"), name)))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
 				 "%s is no longer held; see ferry status", name);
 	return guest_destroy(dom, &info, deadline, err);
@@ -302,6 +304,7 @@ static int call_with_name(const struct move *move, const char *node, const struc
 {
 	struct json_object *args = json_object_new_object();
 
+	json_add_string(args, "id", move->guest->id);
 	json_add_string(args, "name", move->state.name);
 	return view_call(&move->view, node, op, args, move->opts->deadline, NULL, err);
 }

@@ -20,6 +20,7 @@
 #include "lib/util/store_name.h"
 #include "lib/util/trace.h"
 #include "lib/virt/virt.h"
+#include "lib/vm/identity.h"
 #include "lib/vm/migration_file.h"
 
 #define QUERY_TIMEOUT_MS 10000
@@ -81,6 +82,8 @@ static void report_domain(const struct entry *entry)
 
 	if (virt_status_active(entry->name, &status)) {
 		json_add_string(entry->reply, "state", describe_state(&status));
+		if (vm_is_unproved(json_get_string(entry->request, "id"), entry->name))
+			json_add(entry->reply, "unproved", json_object_new_boolean(true));
 		json_add_string(entry->reply, "uuid", status.uuid);
 		json_add(entry->reply, "epoch", json_object_new_int64((int64_t)status.meta.epoch));
 		json_add(entry->reply, "original",

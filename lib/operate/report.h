@@ -13,6 +13,7 @@
  *   state       of the local domain: "running", "paused", "held" or "incoming"
  *   migration   see migration_progress_read()
  *   settling    true while the supervisor of a migration from here is at work
+ *   unproved    true if vm_is_unproved()
  *   in_doubt    true if the last migration from here is
  *   failure     why the last migrate_to here has failed
  *   checkpoint  when the newest local checkpoint was made, in ms since 1970

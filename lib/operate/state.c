@@ -312,7 +312,11 @@ static void read_report(const char *node, struct json_object *report, struct dom
 
 	if (!state->name[0] || domain[0])
 		state->name = json_get_string(report, "name");
-	if (strcmp(domain, "running") == 0 || strcmp(domain, "paused") == 0) {
+	if (strcmp(domain, "paused") == 0 && json_get_bool(report, "unproved")) {
+		domains->held = node;
+		state->in_doubt = true;
+		state->copies++;
+	} else if (strcmp(domain, "running") == 0 || strcmp(domain, "paused") == 0) {
 		*(domain[0] == 'r' ? &domains->running : &domains->paused) = node;
 		state->copies++;
 	} else if (strcmp(domain, "held") == 0) {

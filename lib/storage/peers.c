@@ -172,7 +172,7 @@ static void invalidate_other_instances(struct vm_ctx *vm)
 
 	if (vm->info.meta.nonce[0] &&
 	    (storage_load(vm, &cause) < 0 || vm_ctx_load_shared_owner(vm, &cause) < 0 ||
-	     (vm->guest.shared && guest_reclaim(vm->dom, &vm->guest, &cause) < 0)))
+	     (vm->guest.resource && guest_reclaim(vm->dom, &vm->guest, &cause) < 0)))
 		log_warning("%s: cannot claim a new epoch; do not save a leftover instance on "
 			    "another node: %s",
 			    vm->domain, cause.text);

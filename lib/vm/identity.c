@@ -69,7 +69,7 @@ bool vm_identity_recorded(const struct vm_opts *opts)
 {
 	struct identity identity;
 
-	return record_read(opts->instance, &identity);
+	return has_instance(opts) && record_read(opts->instance, &identity);
 }
 
 void vm_identity_label(const struct vm_ctx *vm)
@@ -300,4 +300,13 @@ bool vm_is_absent(const struct vm_opts *opts)
 	vm_autoctx struct vm_ctx vm = { 0 };
 
 	return vm_identify(&vm, opts, NULL) < 0 || vm_find_instance(&vm) == 0;
+}
+
+bool vm_is_unproved(const char *instance, const char *domain)
+{
+	struct domstatus status;
+
+	return !vm_identity_recorded(&(struct vm_opts){ .instance = instance }) &&
+	       virt_status_active(domain, &status) && status.incoming &&
+	       status.state != VIRT_RUNNING;
 }
