@@ -241,6 +241,10 @@ static int run_worker(struct migration_worker *worker, const struct vm_opts *opt
 
 	if (r < 0)
 		return r;
+	if (vm_is_unproved(opts->instance, worker->vm.domain))
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s: left by a migration in doubt; see ferry recover",
+				 worker->vm.domain);
 	worker->vm.connect_deadline = opts->deadline;
 	r = storage_load(&worker->vm, err);
 	if (r < 0)

@@ -124,12 +124,11 @@ static int check_guest(const struct view *view, const struct managed_guest *gues
 	state_auto struct guest_state state = { 0 };
 
 	/* A gate is open on one node at most. Nothing else keeps a second QEMU off the disks. */
+	if (!view->mon && guest->gate[0])
+		return 0;
 	if (!view->mon)
-		return guest->gate[0]
-			       ? 0
-			       : check_manual_lock(def->name,
-						   "start Pacemaker, which does not answer here",
-						   err);
+		return check_manual_lock(def->name, "start Pacemaker, which does not answer here",
+					 err);
 	state_get(view, guest, &state);
 	if (state.unmanaged && !incoming && !guest->gate[0] && state.node[0] &&
 	    strcmp(state.node, view->self) != 0)

@@ -41,11 +41,11 @@ bool vm_is_absent(const struct vm_opts *opts);
 
 /* Write, delete or test the record of the resource's guest. Failures to change it are logged. */
 void vm_identity_record(const struct vm_ctx *vm);
+void vm_identity_delete(const struct vm_opts *opts);
+bool vm_identity_recorded(const struct vm_opts *opts);
 
 /* Whether a migration has left DOMAIN paused here, and nothing has confirmed its arrival. */
 bool vm_is_unproved(const char *instance, const char *domain);
-void vm_identity_delete(const struct vm_opts *opts);
-bool vm_identity_recorded(const struct vm_opts *opts);
 
 /* Add origin metadata to a guest started outside Ferry, so a migration target can identify it. */
 void vm_identity_label(const struct vm_ctx *vm);

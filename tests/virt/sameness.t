@@ -385,4 +385,17 @@ for state in running paused; do
 	on2 virsh -q destroy late >/dev/null
 done
 
+instance=left
+set -- config="$tmp/late.xml" migration_transport=ssh stop_mode=checkpoint
+rm /etc/libvirt/hooks/qemu
+virsh -q create --paused "$tmp/late.xml" >/dev/null
+virsh -q metadata late urn:ferry:incoming:1 --live --key ferry-incoming --set '<incoming/>'
+agent monitor "$@"
+expect_output "what a failed migration has left is not taken for a paused guest" "do not resume"
+returns "it is not started" 1 start "$@"
+agent migrate_to "$@" CRM_meta_migrate_source=node1 CRM_meta_migrate_target=node2
+expect_output "nor migrated on" "in doubt"
+returns "it is stopped" 0 stop "$@"
+silent "without a checkpoint" "$(find /var/lib/ferry -path '*/checkpoint/late.*')"
+
 tap_end
