@@ -20,8 +20,11 @@ vg_up() {
 
 # vg_watch [NAME]: like witness_watch, for the first logical volume; NAME defaults to vg0
 vg_watch() {
-	witness_follow "${1:-vg0}" "node1=1048576:$FERRY_LAB_DIR/nodes/node1/r1.img" \
-		"node2=1048576:$FERRY_LAB_DIR/nodes/node2/r1.img"
+	set -- "${1:-vg0}"
+	for node in $DATA_NODES; do
+		set -- "$@" "$node=1048576:$FERRY_LAB_DIR/nodes/$node/r1.img"
+	done
+	witness_follow "$@"
 }
 
 # plain_disk TARGET FORMAT PATH [BUS]: print a <disk> with libvirt's default settings

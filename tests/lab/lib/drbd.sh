@@ -3,12 +3,16 @@
 #
 # Checks based on DRBD's own event streams and data.
 
+# has_drbd9 [NODE]: true if that module is loaded
+has_drbd9() { on "${1:-node1}" "grep -q '^version: 9' /proc/drbd"; }
+
 # drbd_events: print "NODE TIME EVENT" in time order: `drbdsetup events2 --timestamps` of both nodes
 # since boot, and each confirmed power-off. The nodes' clocks follow the host's, but can lag.
 drbd_events() {
 	{
 		for node in $DATA_NODES; do
-			tr -d '\r' <"$FERRY_LAB_DIR/nodes/$node/drbd-events.log" |
+			# DRBD 9 colors them, because the log is a terminal.
+			sed 's/\r//g; s/\x1b\[[0-9;]*m//g' "$FERRY_LAB_DIR/nodes/$node/drbd-events.log" |
 				grep -E '^2[0-9]{3}-' | sed "s/^/$node /"
 		done
 		TZ=UTC gawk '$2 == "off" {

@@ -4,7 +4,7 @@
 # Setting up and tearing down a lab.
 
 case ${FERRY_LAB_KIND:=three-node} in
-three-node) NODES="node1 node2 node3" ;;
+three-node | three-hosts) NODES="node1 node2 node3" ;;
 two-node | stock) NODES="node1 node2" ;;
 single) NODES=node1 ;;
 with-host) NODES="node1 node2 node4" ;;
@@ -13,7 +13,7 @@ two-clusters) NODES="node1 node2 node4 node5 node6" ;;
 	exit 2 ;;
 esac
 # shellcheck disable=SC2034 # used by the tests
-DATA_NODES=${NODES% node3}
+case $FERRY_LAB_KIND in three-node) DATA_NODES="node1 node2" ;; *) DATA_NODES=$NODES ;; esac
 CLUSTER_NODES=${NODES%% node4*} # of the first cluster
 RESOURCES="r0 r1 r2"
 
@@ -77,7 +77,7 @@ lab_disks() {
 		rm -f "$home"/*.img
 		# shellcheck source=/dev/null
 		(. "$FERRY_LAB_DIR/config" && engine_root_disk "$home/root.img") || return 1
-		[ "$node" = node3 ] && continue
+		[ "$FERRY_LAB_KIND $node" = "three-node node3" ] && continue
 		for res in $RESOURCES; do
 			truncate -s "${FERRY_LAB_DISK_MIB:-64}M" "$home/$res.img"
 		done
@@ -98,6 +98,7 @@ lab_config() {
 	END
 	(umask 077 && dd if=/dev/urandom of="$FERRY_LAB_DIR/etc/authkey" bs=256 count=1 status=none)
 	echo "$FERRY_LAB_KIND" >"$FERRY_LAB_DIR/etc/kind"
+	[ "${FERRY_LAB_DRBD:-}" != 8 ] || : >"$FERRY_LAB_DIR/etc/drbd8"
 	admin_on "${CLUSTER_NODES##* }"
 	[ "${FERRY_LAB_LIBVIRT:-}" != no ] || : >"$FERRY_LAB_DIR/etc/no-libvirt"
 	[ -z "${FERRY_LAB_BRIDGE:-}" ] || : >"$FERRY_LAB_DIR/etc/bridge"
@@ -149,6 +150,15 @@ lab_prepare() {
 	lab_engine=$(engine_prepare "$lab_root") || lab_fail "no kernel"
 }
 
+# lab_has_drbd9: true if the modules that the lab was given include DRBD 9
+lab_has_drbd9() {
+	case $FERRY_LAB_ENGINE in
+	uml) lab_modules=${FERRY_LAB_MODULES:-} ;;
+	*) lab_modules=${FERRY_LAB_QEMU_MODULES:-} ;;
+	esac
+	[ -n "$lab_modules" ] && grep -qs '^updates/.*drbd\.ko' "${lab_modules%/kernel}/modules.dep"
+}
+
 # lab_slowness: print the factor by which the running lab's engine stretches every timeout
 lab_slowness() { sed -n 's/^SLOWNESS=//p' "$FERRY_LAB_DIR/config"; }
 
@@ -196,6 +206,8 @@ lab_power_on() {
 	done
 	for node in $NODES; do
 		wait_until "$node to boot" 120 on "$node" true || return 1
+		! grep -a "NODE $node FAILED" "$FERRY_LAB_DIR/nodes/$node/console.log" >&2 ||
+			return 1
 	done
 }
 

@@ -101,12 +101,18 @@ healthy() {
 		redundant "${VM1_DRBD:-r0}"
 }
 
-# redundant RESOURCE: true if both nodes see both replicas of every volume as UpToDate
+# redundant RESOURCE: true if each node sees all replicas of every volume as UpToDate, and is
+# connected to any tiebreaker
 redundant() {
 	for node in $DATA_NODES; do
 		# A resource that is down is an answer.
-		redundant_states=$(on "$node" "drbdadm dstate $1 || true" 2>/dev/null) || return 125
-		echo "$redundant_states" | awk '!/UpToDate\/UpToDate/ { exit 1 }' || return 1
+		redundant_states=$(on "$node" "drbdsetup events2 --now $1 || true" 2>/dev/null) ||
+			return 125
+		echo "$redundant_states" | awk '
+			/disk:/ && !/disk:UpToDate/ && !(/disk:Diskless/ && /client:yes/) { bad = 1 }
+			/ connection:/ && !/ connection:Connected/ { bad = 1 }
+			/peer-disk:UpToDate/ { peers++ }
+			END { exit bad || !peers }' || return 1
 	done
 }
 
@@ -145,7 +151,8 @@ collect_logs() {
 			var/lib/ferry/move var/lib/pacemaker/pengine 2>/dev/null' \
 			>"$keep/$node/logs.tar.gz"
 		[ "$FERRY_LAB_KIND" != stock ] || on -t 60 "$node" journalctl >"$keep/$node/journal"
-		on -t 10 "$node" 'crm_mon -1rfA; cat /proc/drbd; dmsetup table; virsh list --all' \
+		on -t 10 "$node" 'crm_mon -1rfA; drbdsetup status -vs; dmsetup table
+			virsh list --all; dmesg | tail -n 500' \
 			>"$keep/$node/state" 2>&1
 	done
 	echo "# logs kept in $keep"
