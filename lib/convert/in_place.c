@@ -172,7 +172,7 @@ static int check_extensible(const struct drbd_conf *conf, struct ferry_deadline 
 				     NULL };
 	g_autofree char *out = NULL;
 
-	if (conf->nhosts != 2 || conf->volumes[0] != 0)
+	if (conf->nhosts != 2 || conf->ntiebreakers > 0 || conf->volumes[0] != 0)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "%s must have two hosts and a volume 0", conf->resource);
 	if (conf->disks[0][0] != '/' || run_checked(argv, deadline, &out, NULL) < 0)

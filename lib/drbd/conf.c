@@ -206,33 +206,38 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 
 	for (const xmlNode *node = xml_child(res, "host"); node; node = xml_next(node, "host")) {
 		int volumes[DRBD_MAX_VOLUMES], minors[DRBD_MAX_VOLUMES];
+		const bool diskless = !xml_xpath_node(node, "volume/disk[. != '' and . != 'none']");
+		const unsigned int seen = conf->nhosts + conf->ntiebreakers;
 		unsigned int n = 0;
+		char *name;
 		int r;
 
-		if (conf->nhosts >= DRBD_MAX_HOSTS)
+		if (seen >= DRBD_MAX_HOSTS)
 			return dump_error(err, conf->resource, "too many hosts");
-		r = xml_attr(node, "name", conf->hosts[conf->nhosts], sizeof conf->hosts[0], err);
+		name = diskless ? conf->tiebreakers[conf->ntiebreakers++]
+				: conf->hosts[conf->nhosts++];
+		r = xml_attr(node, "name", name, NAME_SIZE, err);
 		if (r < 0)
 			return r;
-		if (!name_valid(conf->hosts[conf->nhosts]))
+		if (!name_valid(name))
 			return dump_error(err, conf->resource, "invalid host name");
 		r = read_volumes(node, volumes, minors, &n, conf->resource, err);
 		if (r < 0)
 			return r;
-		if (conf->nhosts == 0) {
+		if (seen == 0) {
 			conf->nvolumes = n;
 			memcpy(conf->volumes, volumes, n * sizeof volumes[0]);
 		} else if (n != conf->nvolumes ||
 			   memcmp(volumes, conf->volumes, n * sizeof volumes[0]) != 0) {
 			return dump_error(err, conf->resource, "hosts with different volumes");
 		}
-		if (!found && (!host || strcmp(conf->hosts[conf->nhosts], host) == 0)) {
+		if (!found && (!host || strcmp(name, host) == 0)) {
+			conf->is_tiebreaker = diskless;
 			found = true;
 			r = read_local_host(node, minors, conf, err);
 			if (r < 0)
 				return r;
 		}
-		conf->nhosts++;
 	}
 	if (conf->nhosts == 0)
 		return dump_error(err, conf->resource, "no host");

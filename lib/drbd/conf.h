@@ -20,8 +20,10 @@
 
 struct drbd_conf {
 	char resource[NAME_SIZE];
-	unsigned int nhosts;
-	char hosts[DRBD_MAX_HOSTS][NAME_SIZE];
+	unsigned int nhosts, ntiebreakers;
+	char hosts[DRBD_MAX_HOSTS][NAME_SIZE]; /* those with a replica */
+	char tiebreakers[DRBD_MAX_HOSTS][NAME_SIZE]; /* those with "disk none" for every volume */
+	bool is_tiebreaker; /* this host is one of the latter */
 	unsigned int nvolumes; /* volumes must agree between hosts */
 	int volumes[DRBD_MAX_VOLUMES]; /* volume numbers, ascending */
 	int minors[DRBD_MAX_VOLUMES]; /* minor of each, on this host */

@@ -86,7 +86,7 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	r = kernel_is_stale(&conf, deadline, err);
 	if (r < 0)
 		return r;
-	json_add(reply, "hosts", json_object_new_uint64(conf.nhosts));
+	json_add(reply, "hosts", json_object_new_uint64(conf.nhosts + conf.ntiebreakers));
 	for (enum drbd_secret_option i = 0; i < DRBD_SECRET_OPTIONS; i++)
 		json_add_string(reply, drbd_secret_keys[i], get_option(&conf, i));
 	json_add(reply, "stale", json_object_new_boolean(r > 0));

@@ -53,7 +53,8 @@ static void test_9(void **state)
 
 	(void)state;
 	load_fixture("drbd/dump-xml-9.xml", "web", &conf);
-	assert_int_equal(conf.nhosts, 3);
+	assert_int_equal(conf.nhosts, 2);
+	assert_int_equal(conf.ntiebreakers, 1);
 	assert_int_equal(conf.nvolumes, 2);
 	assert_int_equal(conf.volumes[1], 5);
 	assert_int_equal(conf.minors[1], 15);
