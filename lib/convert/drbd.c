@@ -217,7 +217,7 @@ int await_replica(const struct conversion *conv, const struct convert_opts *opts
 
 	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0 ||
 	    ((state.npeers == 0 || drbd_standalone(&state)) &&
-	     drbd_connect(conv->resource, opts->deadline, err) < 0) ||
+	     drbd_connect(&state, opts->deadline, err) < 0) ||
 	    await_connection(conv, opts->deadline, &state, err) < 0)
 		return -EIO;
 	trace_event("sync-begin", "%s", conv->resource);

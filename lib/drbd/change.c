@@ -26,6 +26,7 @@
 /* Absolute values of enum drbd_state_rv and enum drbd_ret_code in linux/drbd.h */
 #define KERNEL_TWO_PRIMARIES 1
 #define KERNEL_DEVICE_IN_USE 12
+#define KERNEL_NO_QUORUM 25
 #define KERNEL_NEED_ALLOW_TWO_PRI 164
 
 /*
@@ -146,14 +147,26 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
 	return up_or_adjust(drbd_snapshot_path(resource, path), resource, deadline, err);
 }
 
-int drbd_connect(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
+int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
+		 struct ferry_error *err)
 {
-	char path[DRBD_SNAPSHOT_PATH_SIZE];
+	char path[DRBD_SNAPSHOT_PATH_SIZE], id[16];
+	const char *const argv[] = { "drbdsetup", "connect", state->resource, id, NULL };
+	int r = 0;
 
-	return run_drbdadm(drbd_snapshot_path(resource, path), "connect", resource, deadline, err);
+	if (state->npeers <= 1)
+		return run_drbdadm(drbd_snapshot_path(state->resource, path), "connect",
+				   state->resource, deadline, err);
+	/* drbdadm would fail at the first peer that is connected. */
+	for (unsigned int i = 0; r == 0 && i < state->npeers; i++) {
+		snprintf(id, sizeof id, "%d", state->peers[i].node_id);
+		if (strcmp(state->peers[i].connection, "StandAlone") == 0)
+			r = run_checked(argv, deadline, NULL, err);
+	}
+	return r;
 }
 
-/* On 8.4, drbdadm passes on only the options that it is given. SECOND may be NULL. */
+/* On 8.4, drbdadm passes on only the options that it is given. These may be NULL. */
 static int set_options(const char *resource, const char *command, const char *first,
 		       const char *second, struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -179,23 +192,69 @@ int drbd_set_secret(const struct drbd_conf *conf, struct ferry_deadline deadline
 	return set_options(conf->resource, "net-options", algorithm, secret, deadline, err);
 }
 
+int drbd_lift_quorum(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	const char *const argv[] = { "drbdsetup", "resource-options", resource, "--quorum=off",
+				     NULL };
+
+	return drbd_module_major() < 9 ? 0 : run_checked(argv, deadline, NULL, err);
+}
+
+int drbd_restore_quorum(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err)
+{
+	if (drbd_module_major() < 9)
+		return 0;
+	return set_options(resource, "resource-options", NULL, NULL, deadline, err);
+}
+
+/* Returns 1 if the kernel would not call the fence-peer handler for some peer, else 0 or -errno. */
+static int lacks_fencing(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	g_autofree char *text = NULL;
+	int r = drbd_show(resource, deadline, &text, err);
+
+	return r < 0 ? r
+		     : g_regex_match_simple("^\\s*fencing\\s+dont-care;", text, G_REGEX_MULTILINE,
+					    0);
+}
+
 int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
 	const char *command = drbd_module_major() >= 9 ? "net-options" : "disk-options";
-	g_autofree char *text = NULL, *policy = NULL;
+	g_autofree char *policy = NULL;
 	struct drbd_conf conf;
 	int r;
 
 	if (drbd_snapshot_read(resource, &conf) < 0 || strcmp(conf.fencing, "dont-care") == 0)
 		return 0;
-	r = drbd_show(resource, deadline, &text, err);
-	if (r < 0 ||
-	    !g_regex_match_simple("^\\s*fencing\\s+dont-care;", text, G_REGEX_MULTILINE, 0))
+	r = lacks_fencing(resource, deadline, err);
+	if (r <= 0)
 		return r;
 	policy = g_strconcat("--fencing=", conf.fencing, NULL);
 	r = set_options(resource, command, policy, NULL, deadline, err);
 	return r < 0 ? r : 1;
+}
+
+/*
+ * DRBD checks its quorum before it calls the handler, so a lone survivor would never be promoted,
+ * although its peers are fenced. Once the handler has outdated those, they have no votes.
+ */
+static int promote_without_quorum(const struct drbd_state *state, struct ferry_deadline deadline,
+				  int *ret_code, struct ferry_error *err)
+{
+	struct ferry_error cause = FERRY_ERROR_INIT;
+	int r = drbd_lift_quorum(state->resource, deadline, err);
+
+	if (r < 0)
+		return r;
+	trace_event("quorum-lifted", "%s", state->resource);
+	r = set_role(state, "primary", deadline, ret_code, err);
+	if (drbd_restore_quorum(state->resource, deadline, &cause) < 0)
+		log_warning("%s", cause.text);
+	return r;
 }
 
 int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
@@ -208,6 +267,11 @@ int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 		struct ferry_error cause = FERRY_ERROR_INIT;
 
 		r = set_role(state, "primary", deadline, &code, &cause);
+		if (r < 0 && code == KERNEL_NO_QUORUM &&
+		    lacks_fencing(state->resource, deadline, NULL) == 0) {
+			error_clear(&cause);
+			r = promote_without_quorum(state, deadline, &code, &cause);
+		}
 		if (r == 0)
 			break;
 		if (code != KERNEL_TWO_PRIMARIES)

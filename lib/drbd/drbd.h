@@ -60,6 +60,9 @@ int drbd_watch_until(struct drbd_watch *watch,
 int drbd_watch_poll(struct drbd_watch *watch, const struct drbd_state **ret_state,
 		    struct ferry_error *err);
 
+/* From now on, its state has only this peer; see drbd_state_select_peer(). */
+void drbd_watch_select_peer(struct drbd_watch *watch, int node_id);
+
 void drbd_watch_close(struct drbd_watch *watch); /* accepts NULL */
 
 /* Load the kernel module if necessary. */
@@ -77,8 +80,9 @@ int drbd_up(const char *resource, struct ferry_deadline deadline, struct ferry_e
  */
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
 
-/* Never discards data: DRBD itself refuses to connect over a split brain. */
-int drbd_connect(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
+/* Connect what is StandAlone. Never discards data: DRBD itself refuses that after a split brain. */
+int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
+		 struct ferry_error *err);
 
 /* True only if this host certainly lacks its replication address. */
 bool drbd_address_missing(const struct drbd_conf *conf);
@@ -96,7 +100,8 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 
 /*
  * Promote, never with --force. STATE supplies the minors, which 8.4 promotes one by one. Returns
- * -EBUSY if a peer is still Primary after a few seconds.
+ * -EBUSY if a peer is still Primary after a few seconds. Without DRBD's quorum, the fence-peer
+ * handler decides.
  */
 int drbd_primary(const struct drbd_state *state, struct ferry_deadline deadline,
 		 struct ferry_error *err);
@@ -126,6 +131,14 @@ int drbd_show(const char *resource, struct ferry_deadline deadline, char **ret_t
  */
 int drbd_restore_fencing(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err);
+
+/*
+ * Turn DRBD 9's quorum off, or set it as configured again. Both do nothing with DRBD 8.4. See
+ * "Quorum" in doc/design/fencing.md.
+ */
+int drbd_lift_quorum(const char *resource, struct ferry_deadline deadline, struct ferry_error *err);
+int drbd_restore_quorum(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err);
 
 /* Give the kernel the shared secret in CONF. A connection that is established stays so. */
 int drbd_set_secret(const struct drbd_conf *conf, struct ferry_deadline deadline,

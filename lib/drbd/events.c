@@ -20,7 +20,7 @@
 struct event {
 	const char *kind, *object;
 	const char *name, *new_name, *conn_name, *connection, *replication, *suspended;
-	const char *role, *disk, *peer_disk, *peer_client, *upper_pending;
+	const char *role, *disk, *peer_disk, *client, *peer_client, *upper_pending;
 	int64_t volume, minor, node_id, out_of_sync;
 };
 
@@ -46,6 +46,7 @@ static int parse_field(struct event *event, const char *key, const char *value,
 		{ "role", &event->role },
 		{ "disk", &event->disk },
 		{ "peer-disk", &event->peer_disk },
+		{ "client", &event->client },
 		{ "peer-client", &event->peer_client },
 		{ "upper-pending", &event->upper_pending },
 	};
@@ -184,6 +185,8 @@ static int feed_device(struct drbd_state *state, const struct event *event, bool
 		state->nvolumes++;
 	}
 	vol->disk = disk;
+	if (event->client)
+		vol->client = strcmp(event->client, "yes") == 0;
 	vol->drained = event->upper_pending && strcmp(event->upper_pending, "0") == 0;
 	if (event->minor >= 0)
 		vol->minor = (int)event->minor;

@@ -41,6 +41,7 @@ struct drbd_volume {
 	int volume; /* volume number */
 	int minor; /* /dev/drbdMINOR; -1 unknown */
 	enum drbd_disk disk;
+	bool client; /* intentionally diskless (a DRBD 9 tiebreaker) */
 	bool drained; /* no requests in flight (upper-pending:0) in the latest event */
 };
 
@@ -68,6 +69,7 @@ enum drbd_attempt {
 	DRBD_ATTEMPT_NO_ADDRESS, /* failed because the local address was missing */
 	DRBD_ATTEMPT_SPLIT_BRAIN,
 	DRBD_ATTEMPT_WRONG_SECRET, /* the other end failed to authenticate itself */
+	DRBD_ATTEMPT_PROTOCOL_ERROR, /* DRBD 9 has given up in the handshake */
 	DRBD_ATTEMPT_OTHER, /* anything else, such as a disconnect */
 };
 
@@ -93,6 +95,19 @@ void drbd_state_init(struct drbd_state *state, const char *resource);
  */
 int drbd_state_feed(struct drbd_state *state, const char *line, size_t len,
 		    struct ferry_error *err);
+
+/* Forget all peers but this one, so that the predicates below judge only the link to it. */
+void drbd_state_select_peer(struct drbd_state *state, int node_id);
+
+/* Whether all volumes are intentionally diskless, on this node or on PEER. */
+bool drbd_is_tiebreaker(const struct drbd_state *state);
+bool drbd_peer_is_tiebreaker(const struct drbd_peer *peer);
+
+/*
+ * Whether a guest could move to this node's replica: it is UpToDate, and either Primary or in sync
+ * with the Primary, and no block is known to differ from that one's.
+ */
+bool drbd_follows_primary(const struct drbd_state *state);
 
 /* Every volume's local disk is UpToDate (false when there is none). */
 bool drbd_all_uptodate(const struct drbd_state *state);
@@ -123,8 +138,8 @@ void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size
 
 /*
  * A static keyword that is stable during connection retries and resyncs: "suspended", "standalone",
- * "split-brain", "disconnected", "out-of-sync" or "mismatch". NULL if the resource is down, or if
- * it is fully redundant and no block is known to differ.
+ * "split-brain", "disconnected", "out-of-sync", "mismatch" or "no-tiebreaker". NULL if the resource
+ * is down, or if all nodes are connected and in sync.
  */
 const char *drbd_degradation(const struct drbd_state *state);
 

@@ -54,13 +54,24 @@ static bool names_device(const char *line, const struct drbd_state *state)
 	return false;
 }
 
+/* The message in LINE, if that is about a StandAlone connection. DRBD 9 names the peer. */
+static const char *connection_message(const char *line, const struct drbd_state *state)
+{
+	char prefix[2 * NAME_SIZE + 16];
+
+	snprintf(prefix, sizeof prefix, "drbd %s: ", state->resource);
+	for (unsigned int i = 0; i < state->npeers && !strstr(line, prefix); i++)
+		if (strcmp(state->peers[i].connection, "StandAlone") == 0)
+			snprintf(prefix, sizeof prefix, "drbd %s %s: ", state->resource,
+				 state->peers[i].name);
+	return strstr(line, prefix) ? strstr(line, prefix) + strlen(prefix) : "";
+}
+
 enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *state)
 {
 	enum drbd_attempt last = DRBD_ATTEMPT_UNKNOWN;
-	char alone[NAME_SIZE + 8], with_peer[NAME_SIZE + 8], line[2 * NAME_SIZE + 128];
+	char line[2 * NAME_SIZE + 128];
 
-	snprintf(alone, sizeof alone, "drbd %s: ", state->resource);
-	snprintf(with_peer, sizeof with_peer, "drbd %s ", state->resource);
 	while ((log = strstr(log, "drbd"))) {
 		const size_t len = strcspn(log, "\n");
 		const char *text;
@@ -68,14 +79,17 @@ enum drbd_attempt drbd_find_attempt(const char *log, const struct drbd_state *st
 
 		snprintf(line, sizeof line, "%.*s", (int)len, log);
 		log += len;
-		text = strstr(line, alone);
-		if ((text || strstr(line, with_peer)) && strstr(line, ": conn( StandAlone -> "))
+		text = connection_message(line, state);
+		if (g_str_has_prefix(text, "conn( StandAlone -> ") ||
+		    g_str_has_prefix(text, "conn( Unconnected -> Connecting"))
 			last = DRBD_ATTEMPT_OTHER;
-		else if (text && sscanf(text + strlen(alone), "bind before %*s failed, err = %5d",
-					&err) == 1)
+		else if (sscanf(text, "bind before %*s failed, err = %5d", &err) == 1)
 			last = err == -EADDRNOTAVAIL ? DRBD_ATTEMPT_NO_ADDRESS : DRBD_ATTEMPT_OTHER;
-		else if (text && strcmp(text + strlen(alone), "Authentication of peer failed") == 0)
+		else if (strcmp(text, "Authentication of peer failed") == 0)
 			last = DRBD_ATTEMPT_WRONG_SECRET;
+		else if (g_str_has_prefix(text, "error receiving P_STATE,") && state->npeers > 1 &&
+			 last != DRBD_ATTEMPT_SPLIT_BRAIN)
+			last = DRBD_ATTEMPT_PROTOCOL_ERROR;
 		else if (strstr(line, ": Split-Brain detected but unresolved") &&
 			 names_device(line, state))
 			last = DRBD_ATTEMPT_SPLIT_BRAIN;

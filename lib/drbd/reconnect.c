@@ -6,6 +6,7 @@
  * systemd-networkd remove the address of a direct link whenever the peer is powered off.
  *
  * It also stays so once it has refused a host without the secret, which could thus end replication.
+ * With three nodes, DRBD 9 may do so if a failover changes the data during a handshake.
  */
 #include <errno.h>
 #include <netdb.h>
@@ -68,6 +69,9 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 		log_warning("%s has refused a host with its peer's address and without its shared "
 			    "secret; reconnecting",
 			    state->resource);
+	} else if (last == DRBD_ATTEMPT_PROTOCOL_ERROR) {
+		log_warning("%s has dropped a connection in its handshake; reconnecting",
+			    state->resource);
 	} else if (!statefile_exists(&waiting_file, state->resource)) {
 		if (last == DRBD_ATTEMPT_UNKNOWN)
 			return 0;
@@ -77,7 +81,7 @@ int drbd_reconnect(const struct drbd_state *state, struct ferry_deadline deadlin
 	}
 	if (drbd_snapshot_read(state->resource, &conf) == 0 && drbd_address_missing(&conf))
 		return 0;
-	r = drbd_connect(state->resource, deadline, err);
+	r = drbd_connect(state, deadline, err);
 	if (r < 0)
 		return r;
 	statefile_remove(&waiting_file, state->resource, NULL);

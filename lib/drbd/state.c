@@ -121,16 +121,38 @@ static const struct drbd_peer_volume *peer_volume(const struct drbd_peer *peer, 
 	return NULL;
 }
 
-/* Whether all of the peer's volumes are intentionally diskless, as on a tiebreaker. */
-static bool peer_is_client(const struct drbd_state *state, const struct drbd_peer *peer)
+void drbd_state_select_peer(struct drbd_state *state, int node_id)
 {
-	for (unsigned int i = 0; i < state->nvolumes; i++) {
-		const struct drbd_peer_volume *vol = peer_volume(peer, state->volumes[i].volume);
+	unsigned int kept = 0;
 
-		if (!vol || !vol->client)
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->peers[i].node_id == node_id)
+			state->peers[kept++] = state->peers[i];
+	state->npeers = kept;
+}
+
+bool drbd_is_tiebreaker(const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		if (!state->volumes[i].client)
 			return false;
-	}
-	return true;
+	return state->nvolumes > 0;
+}
+
+bool drbd_peer_is_tiebreaker(const struct drbd_peer *peer)
+{
+	for (unsigned int i = 0; i < peer->nvolumes; i++)
+		if (!peer->volumes[i].client)
+			return false;
+	return peer->nvolumes > 0;
+}
+
+static const struct drbd_peer *find_lost_tiebreaker(const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected && drbd_peer_is_tiebreaker(&state->peers[i]))
+			return &state->peers[i];
+	return NULL;
 }
 
 /* A comma-separated list, truncated to SIZE. If BUF is NULL, faults are only counted. */
@@ -194,6 +216,8 @@ static bool lacks_sync_source(const struct drbd_state *state, const struct drbd_
 	for (unsigned int i = 0; vol->disk == DRBD_INCONSISTENT && i < state->npeers; i++) {
 		const struct drbd_peer_volume *remote = peer_volume(&state->peers[i], vol->volume);
 
+		if (drbd_peer_is_tiebreaker(&state->peers[i]))
+			continue;
 		if (!state->peers[i].connected || !remote || remote->disk != DRBD_INCONSISTENT ||
 		    !is_established(remote))
 			return false;
@@ -228,7 +252,7 @@ static void collect_faults(const struct drbd_state *state, bool need_local_disk,
 				  drbd_disk_name(disk));
 	}
 	for (unsigned int i = 0; i < state->npeers; i++) {
-		if (peer_is_client(state, &state->peers[i]))
+		if (drbd_peer_is_tiebreaker(&state->peers[i]))
 			continue;
 		replicas++;
 		collect_peer_faults(state, &state->peers[i], faults);
@@ -264,13 +288,33 @@ static uint64_t mismatch_kib(const struct drbd_state *state)
 {
 	uint64_t kib = 0;
 
-	if (!drbd_fully_redundant(state))
+	if (!drbd_all_uptodate(state) || state->suspended)
 		return 0;
-	for (unsigned int i = 0; i < state->npeers; i++)
-		for (unsigned int j = 0; j < state->peers[i].nvolumes; j++)
-			if (!state->peers[i].volumes[j].client)
-				kib += state->peers[i].volumes[j].out_of_sync_kib;
+	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
+	     peer++) {
+		struct faults faults = { NULL, 0, 0 };
+
+		collect_peer_faults(state, peer, &faults);
+		/* Two Secondaries also have marks while the Primary's writes are on their way. */
+		if (faults.count > 0 ||
+		    (peer->role != DRBD_PRIMARY && drbd_any_peer_primary(state)))
+			continue;
+		for (unsigned int i = 0; i < peer->nvolumes; i++)
+			kib += peer->volumes[i].out_of_sync_kib;
+	}
 	return kib;
+}
+
+bool drbd_follows_primary(const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->npeers; i++) {
+		struct drbd_state pair = *state;
+
+		drbd_state_select_peer(&pair, state->peers[i].node_id);
+		if (drbd_any_peer_primary(&pair))
+			return drbd_fully_redundant(&pair) && mismatch_kib(&pair) == 0;
+	}
+	return state->role == DRBD_PRIMARY && drbd_all_uptodate(state);
 }
 
 int drbd_check_migration(const struct drbd_state *state, struct ferry_error *err)
@@ -292,12 +336,16 @@ int drbd_check_migration(const struct drbd_state *state, struct ferry_error *err
 
 void drbd_redundancy_text(const struct drbd_state *state, char *buf, size_t size)
 {
+	const struct drbd_peer *tiebreaker = find_lost_tiebreaker(state);
 	struct faults faults = { buf, size, 0 };
 
 	if (size == 0)
 		return;
 	buf[0] = '\0';
-	collect_faults(state, true, &faults);
+	collect_faults(state, !drbd_is_tiebreaker(state), &faults);
+	if (tiebreaker)
+		add_fault(&faults, "the tiebreaker %s is not connected (%s)", tiebreaker->name,
+			  tiebreaker->connection);
 	if (mismatch_kib(state) > 0)
 		add_fault(&faults, "%" PRIu64 " KiB are out of sync between the replicas",
 			  mismatch_kib(state));
@@ -313,22 +361,23 @@ bool drbd_standalone(const struct drbd_state *state)
 
 enum drbd_repair drbd_repair_needed(const struct drbd_state *state)
 {
-	if (drbd_fully_redundant(state))
-		return mismatch_kib(state) > 0 ? DRBD_REPAIR_MISMATCH : DRBD_REPAIR_NONE;
 	if (state->last_attempt == DRBD_ATTEMPT_SPLIT_BRAIN)
 		return DRBD_REPAIR_SPLIT_BRAIN;
-	/* The monitor connects it when the address is back. */
-	if (drbd_standalone(state) && state->last_attempt != DRBD_ATTEMPT_NO_ADDRESS)
+	/* After these two, the monitor connects it. */
+	if (drbd_standalone(state) && state->last_attempt != DRBD_ATTEMPT_NO_ADDRESS &&
+	    state->last_attempt != DRBD_ATTEMPT_PROTOCOL_ERROR)
 		return DRBD_REPAIR_STANDALONE;
-	return DRBD_REPAIR_NONE;
+	return mismatch_kib(state) > 0 ? DRBD_REPAIR_MISMATCH : DRBD_REPAIR_NONE;
 }
 
 const char *drbd_degradation(const struct drbd_state *state)
 {
 	if (mismatch_kib(state) > 0)
 		return "mismatch";
-	if (!state->exists || drbd_fully_redundant(state))
+	if (!state->exists || (drbd_is_tiebreaker(state) && drbd_peers_current(state, NULL, 0)))
 		return NULL;
+	if (drbd_fully_redundant(state))
+		return find_lost_tiebreaker(state) ? "no-tiebreaker" : NULL;
 	if (state->suspended)
 		return "suspended";
 	if (state->last_attempt == DRBD_ATTEMPT_SPLIT_BRAIN)
@@ -336,7 +385,7 @@ const char *drbd_degradation(const struct drbd_state *state)
 	if (drbd_standalone(state))
 		return "standalone";
 	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected && !peer_is_client(state, &state->peers[i]))
+		if (!state->peers[i].connected && !drbd_peer_is_tiebreaker(&state->peers[i]))
 			return "disconnected";
 	return "out-of-sync";
 }

@@ -12,6 +12,7 @@
 struct drbd_watch {
 	struct run_stream *stream;
 	struct drbd_state state;
+	int only_peer; /* a node ID, or -1 */
 };
 
 int drbd_watch_open(const char *resource, struct drbd_watch **ret_watch, struct ferry_error *err)
@@ -26,6 +27,7 @@ int drbd_watch_open(const char *resource, struct drbd_watch **ret_watch, struct 
 		return r;
 	}
 	drbd_state_init(&watch->state, resource);
+	watch->only_peer = -1;
 	*ret_watch = watch;
 	return 0;
 }
@@ -38,8 +40,12 @@ static int process_event(struct drbd_watch *watch, struct ferry_deadline deadlin
 	size_t len;
 	int r = run_stream_line(watch->stream, deadline, &line, &len);
 
-	if (r == 1)
-		return drbd_state_feed(&watch->state, line, len, err);
+	if (r == 1) {
+		r = drbd_state_feed(&watch->state, line, len, err);
+		if (watch->only_peer >= 0)
+			drbd_state_select_peer(&watch->state, watch->only_peer);
+		return r;
+	}
 	if (r == 0)
 		return error_set(err, OCF_ERR_GENERIC, EPIPE,
 				 "drbdsetup events2 exited unexpectedly");
@@ -80,6 +86,12 @@ int drbd_watch_poll(struct drbd_watch *watch, const struct drbd_state **ret_stat
 		return r;
 	*ret_state = &watch->state;
 	return 0;
+}
+
+void drbd_watch_select_peer(struct drbd_watch *watch, int node_id)
+{
+	watch->only_peer = node_id;
+	drbd_state_select_peer(&watch->state, node_id);
 }
 
 void drbd_watch_close(struct drbd_watch *watch)

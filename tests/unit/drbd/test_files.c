@@ -122,7 +122,11 @@ static void test_last_attempt(void **state)
 		{ SPLIT("drbd r1/0 drbd1") "<6>drbd r1 node2: conn( StandAlone -> Unconnected )\n",
 		  DRBD_ATTEMPT_OTHER },
 	};
-	struct drbd_state drbd = { .resource = "r1", .nvolumes = 1, .volumes[0].minor = 1 };
+	struct drbd_state drbd = { .resource = "r1",
+				   .nvolumes = 1,
+				   .volumes[0].minor = 1,
+				   .npeers = 1,
+				   .peers[0] = { .name = "node2", .connection = "StandAlone" } };
 
 	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
