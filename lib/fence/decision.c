@@ -105,7 +105,8 @@ enum fence_local fence_local_state(const struct drbd_state *state)
 bool fence_is_suspended(const struct drbd_state *state)
 {
 	return state->role == DRBD_PRIMARY && state->suspended &&
-	       strcmp(state->suspended_reason, "fencing") == 0;
+	       (strcmp(state->suspended_reason, "fencing") == 0 ||
+		strcmp(state->suspended_reason, "fencing,quorum") == 0);
 }
 
 bool fence_was_skipped(const struct drbd_state *state)

@@ -82,7 +82,7 @@ enum fence_local fence_local_state(const struct drbd_state *state);
 /* Whether PEER is connected, and all its volumes are UpToDate. */
 bool fence_peer_in_sync(const struct drbd_peer *peer);
 
-/* Whether this is a Primary whose I/O is suspended for fencing, and for no other reason. */
+/* Whether this is a Primary whose I/O is suspended for fencing, and at most for quorum too. */
 bool fence_is_suspended(const struct drbd_state *state);
 
 /*

@@ -35,6 +35,9 @@
 #define PEER_TIMEOUT_MIN_S 2
 #define PEER_TIMEOUT_MAX_S 20
 
+/* The ban with this ID, provided that it exempts this node */
+#define BAN_XPATH "//rsc_location[@id='%s'][rule/expression/@value='%s']"
+
 /* DRBD's and the cluster's state. Exists only in a bounded() child, whose exit frees it. */
 struct view {
 	const struct fence_opts *opts;
@@ -114,16 +117,6 @@ static const struct drbd_peer *find_connection(const struct drbd_state *state, i
 		if (node_id < 0 || state->peers[i].node_id == node_id)
 			return &state->peers[i];
 	return NULL;
-}
-
-static bool is_diskless_client(const struct drbd_peer *peer)
-{
-	if (!peer)
-		return false;
-	for (unsigned int i = 0; i < peer->nvolumes; i++)
-		if (!peer->volumes[i].client)
-			return false;
-	return peer->nvolumes > 0;
 }
 
 static bool is_quorate(const struct view *view)
@@ -206,10 +199,10 @@ static int gather_facts(const struct view *view, struct progress *progress,
 	return r;
 }
 
-static int create_ban(const struct view *view, struct ferry_error *err)
+/* A ban that exempts this node and the peers that are in sync. The caller frees it. */
+static char *format_ban(const struct view *view)
 {
 	char exempt[DRBD_MAX_PEERS + 1][NAME_SIZE];
-	g_autofree char *ban = NULL;
 	unsigned int nexempt = 0;
 
 	strcpy(exempt[nexempt++], view->self);
@@ -217,8 +210,37 @@ static int create_ban(const struct view *view, struct ferry_error *err)
 		if (fence_peer_in_sync(&view->drbd.peers[i]) &&
 		    cib_node_name(view->nodes, view->drbd.peers[i].name, exempt[nexempt]))
 			nexempt++;
-	ban = fence_cib_format_ban(view->cib, &view->rsc, exempt, nexempt);
+	return fence_cib_format_ban(view->cib, &view->rsc, exempt, nexempt);
+}
+
+static int create_ban(const struct view *view, struct ferry_error *err)
+{
+	g_autofree char *ban = format_ban(view);
+
 	return pacemaker_create("constraints", ban, deadline_never(), err);
+}
+
+/* Exempt a replica that is in sync again while another one is still away. */
+static int readmit_peers(const struct view *view, struct ferry_error *err)
+{
+	g_autofree char *xpath = g_strdup_printf(BAN_XPATH, view->rsc.ban_id, view->self);
+	g_autofree char *ban = format_ban(view);
+	char node[NAME_SIZE];
+
+	if (!drbd_all_uptodate(&view->drbd) ||
+	    (view->drbd.role != DRBD_PRIMARY &&
+	     fence_cib_nexempt(view->constraints, &view->rsc) > 1))
+		return 0;
+	for (unsigned int i = 0; i < view->drbd.npeers; i++) {
+		if (!fence_peer_in_sync(&view->drbd.peers[i]) ||
+		    !cib_node_name(view->nodes, view->drbd.peers[i].name, node) ||
+		    fence_cib_ban(view->constraints, &view->rsc, view->self, node) !=
+			    FENCE_BAN_PEER)
+			continue;
+		trace_event("readmitting", "%s: %s", view->rsc.ban_id, node);
+		return pacemaker_replace(xpath, ban, deadline_never(), err);
+	}
+	return 0;
 }
 
 /* Remove the ban, or only the exemption of NODE, provided that it still exempts HOLDER. */
@@ -227,8 +249,7 @@ static int remove_from_ban(const struct view *view, const char *holder, const ch
 {
 	g_autoptr(GString) xpath = g_string_new(NULL);
 
-	g_string_printf(xpath, "//rsc_location[@id='%s'][rule/expression/@value='%s']",
-			view->rsc.ban_id, holder);
+	g_string_printf(xpath, BAN_XPATH, view->rsc.ban_id, holder);
 	if (node)
 		g_string_append_printf(xpath, "/rule/expression[@value='%s']", node);
 	return pacemaker_remove(xpath->str, deadline_never(), err);
@@ -284,7 +305,7 @@ static int fence_round(void *arg, void *reply, struct ferry_error *err)
 	/* A promotion with DRBD 8.4 blocks the handshake, so check the peer's role too. */
 	if (peer && peer->connected && peer->role != DRBD_ROLE_UNKNOWN)
 		return error_set(err, OCF_ERR_GENERIC, ECANCELED, "the peer is connected");
-	if (is_diskless_client(peer)) {
+	if (peer && drbd_peer_is_tiebreaker(peer)) {
 		progress->decision.action = FENCE_RELEASE;
 		progress->decision.reason = "the peer has no disk";
 		return 0;
@@ -347,6 +368,7 @@ static bool has_outdated_peer(const struct drbd_state *state)
 {
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (!state->peers[i].connected && state->peers[i].nvolumes > 0 &&
+		    !drbd_peer_is_tiebreaker(&state->peers[i]) &&
 		    state->peers[i].volumes[0].disk == DRBD_OUTDATED)
 			return drbd_all_uptodate(state);
 	return false;
@@ -398,13 +420,18 @@ static int update_ban(void *arg, void *reply, struct ferry_error *err)
 	if (ban == FENCE_BAN_PEER) {
 		fence_file_mark(resource, FENCE_FILE_BANNED);
 		if (!fence_may_unban(&view.drbd, fence_cib_nexempt(view.constraints, &view.rsc)))
-			return 0;
+			return view.drbd.npeers > 1 ? readmit_peers(&view, err) : 0;
 		r = remove_from_ban(&view, view.self, NULL, err);
 		if (r < 0)
 			return r;
 		trace_event("unbanned", "%s", view.rsc.ban_id);
 		log_info("%s: all replicas are in sync; removed %s", resource, view.rsc.ban_id);
 	}
+	/* A conversion, a promotion that was killed, or resume_io() may have left it off. */
+	if (view.drbd.npeers > 1 && drbd_fully_redundant(&view.drbd))
+		r = drbd_restore_quorum(resource, deadline_never(), err);
+	if (r < 0)
+		return r;
 	r = publish_hostname(&view, err);
 	if (r < 0)
 		return r;
@@ -448,16 +475,24 @@ static int resume_io(void *arg, void *reply, struct ferry_error *err)
 	const struct drbd_state *before = arg;
 	const struct fence_opts opts = { .resource = before->resource };
 	struct view view = { .opts = &opts };
+	bool lacks_replica = before->npeers == 0;
 	int r = read_drbd(&view, err);
 
 	(void)reply;
-	if (r < 0 || !fence_is_suspended(&view.drbd) || view.drbd.npeers != before->npeers ||
-	    !fence_file_is_marked(opts.resource, FENCE_FILE_BANNED))
+	if (r < 0 || !fence_is_suspended(&view.drbd) || view.drbd.npeers != before->npeers)
 		return r;
-	for (unsigned int i = 0; i < before->npeers; i++)
+	for (unsigned int i = 0; i < before->npeers; i++) {
 		if (view.drbd.peers[i].connected != before->peers[i].connected)
 			return 0;
-	return drbd_resume_io(&view.drbd, deadline_never(), err);
+		lacks_replica |=
+			!before->peers[i].connected && !drbd_peer_is_tiebreaker(&before->peers[i]);
+	}
+	if (lacks_replica && !fence_file_is_marked(opts.resource, FENCE_FILE_BANNED))
+		return 0;
+	/* Only the exit code of its own handler makes DRBD discount a peer's vote. */
+	if (strstr(view.drbd.suspended_reason, "quorum"))
+		r = drbd_lift_quorum(opts.resource, deadline_never(), err);
+	return r < 0 ? r : drbd_resume_io(&view.drbd, deadline_never(), err);
 }
 
 int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
@@ -487,7 +522,7 @@ static int drop_ban_in_child(void *arg, void *reply, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	peer = find_connection(&view.drbd, view.opts->peer_node_id);
-	if (is_diskless_client(peer))
+	if (peer && drbd_peer_is_tiebreaker(peer))
 		return 0;
 	r = read_cib(&view, err);
 	if (r < 0)
