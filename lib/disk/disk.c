@@ -46,6 +46,8 @@ static bool handshake_done(const struct drbd_state *state, void *arg)
 	for (unsigned int i = 0; i < state->npeers; i++) {
 		const struct drbd_peer *peer = &state->peers[i];
 
+		if (drbd_peer_is_tiebreaker(peer))
+			continue;
 		if (!peer->connected)
 			return false;
 		for (unsigned int v = 0; v < peer->nvolumes; v++)
@@ -148,7 +150,7 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err)
 	/* With dual-primary migration the guest uses the DRBD devices directly. */
 	if (opts->during_migration) {
 		disk_dual_reset(opts);
-	} else {
+	} else if (!conf.is_tiebreaker) {
 		r = create_gates(opts, &conf, err);
 		if (r < 0)
 			return r;
@@ -156,7 +158,7 @@ int disk_start(const struct disk_opts *opts, struct ferry_error *err)
 
 	if (opts->no_peer_wait)
 		return 0;
-	connect_ms = disk_peer_is_member(opts, &conf) ? CONNECT_TIMEOUT_MS : 0;
+	connect_ms = disk_count_members(opts, &conf) > 1 ? CONNECT_TIMEOUT_MS : 0;
 	if (drbd_wait(opts->resource, handshake_done, NULL,
 		      deadline_min(opts->deadline, connect_ms), &state, NULL) < 0) {
 		log_info("%s: the peer is not connected", opts->resource);

@@ -12,8 +12,8 @@ int disk_check_host(const struct disk_opts *opts, const struct drbd_conf *conf,
 
 /* score.c */
 
-/* Whether another node of the resource is a cluster member; true if unknown. */
-bool disk_peer_is_member(const struct disk_opts *opts, const struct drbd_conf *conf);
+/* How many hosts with a replica are cluster members; DRBD_MAX_HOSTS if that is unknown. */
+unsigned int disk_count_members(const struct disk_opts *opts, const struct drbd_conf *conf);
 
 /* disk_score(), or DISK_SCORE_NONE with a warning if DRBD's fencing would refuse the promotion. */
 int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state);

@@ -41,7 +41,7 @@ static bool lost_peer_is_member(const struct disk_opts *opts, const struct drbd_
 		return true;
 	if (drbd_module_major() == 8 ||
 	    cluster_get_membership(opts->deadline, &membership, NULL) < 0)
-		return disk_peer_is_member(opts, &conf);
+		return disk_count_members(opts, &conf) > 1;
 	for (unsigned int i = 0; i < state->npeers; i++)
 		if (!state->peers[i].connected &&
 		    cluster_has_host(&membership, state->peers[i].name, opts->deadline))

@@ -20,6 +20,8 @@
 
 int disk_check_attached(const struct drbd_state *state, struct ferry_error *err)
 {
+	if (drbd_is_tiebreaker(state))
+		return 0;
 	for (unsigned int i = 0; i < state->nvolumes; i++) {
 		enum drbd_disk disk = state->volumes[i].disk;
 
@@ -99,7 +101,7 @@ static int check_health(const struct disk_opts *opts, const struct drbd_state *s
 	int r;
 
 	r = disk_check_attached(state, err);
-	if (r < 0)
+	if (r < 0 || drbd_is_tiebreaker(state))
 		return r;
 	r = gate_list(opts->resource, gates, DRBD_MAX_VOLUMES, &count, err);
 	if (r < 0)
@@ -246,7 +248,8 @@ int disk_monitor(const struct disk_opts *opts, int *ret_code, struct drbd_state 
 	disk_report_redundancy(opts, ret_state);
 	if (!opts->probe) /* which holds a lock, and is followed by a monitor */
 		disk_follow_resync(opts, ret_state);
-	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY) {
+	if (!opts->probe && !opts->during_migration && ret_state->role != DRBD_PRIMARY &&
+	    !drbd_is_tiebreaker(ret_state)) {
 		drbd_conf_from_state(ret_state, &conf);
 		if (gate_resize(&conf, false, opts->deadline, &cause) < 0)
 			log_warning("%s", cause.text);

@@ -31,7 +31,7 @@ int disk_score(const struct drbd_state *state)
 		if (state->volumes[i].disk < DRBD_CONSISTENT)
 			consistent = false;
 	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].connected)
+		if (state->peers[i].connected && !drbd_peer_is_tiebreaker(&state->peers[i]))
 			consistent = false;
 	return consistent ? DISK_SCORE_CONSISTENT : DISK_SCORE_NONE;
 }
@@ -46,17 +46,17 @@ void disk_set_score(const struct disk_opts *opts, int score)
 		log_warning("%s", cause.text);
 }
 
-bool disk_peer_is_member(const struct disk_opts *opts, const struct drbd_conf *conf)
+unsigned int disk_count_members(const struct disk_opts *opts, const struct drbd_conf *conf)
 {
 	struct cluster_membership membership;
 	unsigned int members = 0;
 
 	if (!opts->instance || conf->nhosts == 0 ||
 	    cluster_get_membership(opts->deadline, &membership, NULL) < 0)
-		return true; /* safe: a start waits, and the kernel can still refuse to promote */
+		return DRBD_MAX_HOSTS; /* a start waits, and the kernel can refuse to promote */
 	for (unsigned int i = 0; i < conf->nhosts; i++)
 		members += cluster_has_host(&membership, conf->hosts[i], opts->deadline);
-	return members > 1;
+	return members;
 }
 
 /*
@@ -72,7 +72,7 @@ int disk_base_score(const struct disk_opts *opts, const struct drbd_state *state
 
 	if (opts->instance && score == DISK_SCORE_CONSISTENT &&
 	    drbd_conf_load(opts->resource, opts->deadline, &conf, NULL) == 0 &&
-	    !disk_peer_is_member(opts, &conf)) {
+	    disk_count_members(opts, &conf) < conf.nhosts) {
 		log_warning("%s: not promotable: the disk is only Consistent, and the peer is "
 			    "offline and may have newer data; start the peer, or if it is lost, "
 			    "see ferry-drbd(8), A NODE THAT COMES UP ALONE",
@@ -112,7 +112,7 @@ void disk_update_score(const struct disk_opts *opts, const struct drbd_state *st
 static bool is_uptodate_or_down(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
-	return !state->exists || drbd_all_uptodate(state);
+	return !state->exists || drbd_all_uptodate(state) || drbd_is_tiebreaker(state);
 }
 
 static int follower_main(void *arg, struct detached *self, struct ferry_error *err)

@@ -103,6 +103,8 @@ static int check_host(const struct disk_opts *opts, const struct drbd_conf *conf
 	check_handlers(conf, validating, &findings);
 	for (unsigned int i = 0; i < conf->nvolumes; i++) {
 		check_minor(opts, conf->minors[i], findings_next(&findings));
+		if (conf->is_tiebreaker)
+			continue;
 		check_backing_device(opts, conf->disks[i], conf->volumes[i], validating, &findings);
 		if (!opts->during_migration)
 			check_gate_name(opts->resource, conf->volumes[i], findings_next(&findings));
