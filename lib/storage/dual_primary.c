@@ -8,22 +8,11 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "lib/cluster/cluster.h"
 #include "lib/domain/domxml.h"
 #include "lib/drbd/drbd.h"
 #include "lib/storage/storage_priv.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/ocf.h"
-
-/* The peer on TARGET. DRBD 8.4 has only one, and does not report its name. */
-static const struct drbd_peer *find_peer(const struct drbd_state *state, const char *target,
-					 struct ferry_deadline deadline)
-{
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->npeers == 1 || cluster_host_is(state->peers[i].name, target, deadline))
-			return &state->peers[i];
-	return NULL;
-}
 
 /* So that the migration is cancelled if replication fails. One resource stands for the link. */
 static int watch_replication(const struct vm_ctx *vm, struct drbd_watch **watch,
@@ -53,7 +42,7 @@ static int check_device(const struct vm_ctx *vm, const char *target, struct drbd
 	}
 	if (vm->opts->dry_run) /* the target is promoted only for a real migration */
 		return 0;
-	peer = find_peer(&state, target, vm->opts->deadline);
+	peer = storage_find_peer(&state, target, vm->opts->deadline);
 	if (state.role == DRBD_PRIMARY && peer && peer->role == DRBD_PRIMARY)
 		return watch_replication(vm, watch, name, err);
 	return error_set(err, OCF_ERR_GENERIC, EROFS,

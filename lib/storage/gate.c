@@ -194,8 +194,9 @@ static int check_live_domain(const struct vm_ctx *vm, struct ferry_error *err)
 	return r;
 }
 
-/* The owner record must name this instance, and every replica must be up to date. */
-static int check_disk(struct vm_ctx *vm, struct drbd_watch **watch, struct ferry_error *err)
+/* The owner record must name this instance, and TARGET's replica must be up to date. */
+static int check_disk(struct vm_ctx *vm, const char *target, struct drbd_watch **watch,
+		      struct ferry_error *err)
 {
 	struct drbd_state drbd;
 	enum owner_state state;
@@ -217,6 +218,7 @@ static int check_disk(struct vm_ctx *vm, struct drbd_watch **watch, struct ferry
 		return error_set(err, OCF_ERR_GENERIC, EROFS,
 				 "cannot migrate: DRBD resource '%s' is %s on the source",
 				 vm->opts->gate, drbd_role_name(drbd.role));
+	storage_select_peer(*watch, &drbd, target, vm->opts->deadline);
 	r = drbd_check_migration(&drbd, err);
 	if (r < 0)
 		return r;
@@ -247,7 +249,6 @@ static int check_migration(struct vm_ctx *vm, const char *target, bool relay,
 {
 	int r;
 
-	(void)target;
 	if (relay)
 		return storage_check_replicated(vm, NULL, err);
 	r = check_live_domain(vm, err);
@@ -256,7 +257,7 @@ static int check_migration(struct vm_ctx *vm, const char *target, bool relay,
 	r = storage_check_replicated(vm, NULL, err);
 	if (r < 0)
 		return r;
-	return check_disk(vm, watch, err);
+	return check_disk(vm, target, watch, err);
 }
 
 /* A guest that the worker paused becomes held, so that the next claim resumes it. */

@@ -238,3 +238,27 @@ void storage_log_diverted(const struct vm_ctx *vm)
 				    vm->domain, disk->target, disk->source);
 	}
 }
+
+const struct drbd_peer *storage_find_peer(const struct drbd_state *state, const char *node,
+					  struct ferry_deadline deadline)
+{
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->npeers == 1 || strcmp(state->peers[i].name, node) == 0)
+			return &state->peers[i];
+	/* This queries the CIB. */
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (cluster_host_is(state->peers[i].name, node, deadline))
+			return &state->peers[i];
+	return NULL;
+}
+
+void storage_select_peer(struct drbd_watch *watch, struct drbd_state *state, const char *node,
+			 struct ferry_deadline deadline)
+{
+	const struct drbd_peer *peer = storage_find_peer(state, node, deadline);
+
+	if (!peer || state->npeers == 1)
+		return;
+	drbd_watch_select_peer(watch, peer->node_id);
+	drbd_state_select_peer(state, peer->node_id);
+}

@@ -15,6 +15,17 @@ extern const struct storage_driver storage_shared;
 int storage_load_volume(struct vm_ctx *vm, const char *resource, int volume, const char *param,
 			const char *value, struct ferry_error *err);
 
+/* DRBD's peer on NODE, or NULL. DRBD 8.4 has only one, and does not report its name. */
+const struct drbd_peer *storage_find_peer(const struct drbd_state *state, const char *node,
+					  struct ferry_deadline deadline);
+
+/*
+ * A migration depends only on the link between its two nodes. So make WATCH, whose initial state
+ * has been read into STATE, forget other peers than NODE. If none is known to be NODE, all count.
+ */
+void storage_select_peer(struct drbd_watch *watch, struct drbd_state *state, const char *node,
+			 struct ferry_deadline deadline);
+
 /* check_migration: disks on DRBD devices must be up to date and Primary on both nodes. */
 int dual_primary_check_migration(struct vm_ctx *vm, const char *target, bool relay,
 				 struct drbd_watch **watch, struct ferry_error *err);

@@ -14,7 +14,7 @@
 #include "lib/gate/gate.h"
 #include "lib/owner/disk.h"
 #include "lib/storage/gate_handoff.h"
-#include "lib/storage/storage.h"
+#include "lib/storage/storage_priv.h"
 #include "lib/util/bounded.h"
 #include "lib/util/detach.h"
 #include "lib/util/log.h"
@@ -218,7 +218,8 @@ static void takeover_clear(struct takeover *takeover)
 	vm_ctx_clear(&takeover->vm);
 }
 
-int takeover_run(const struct vm_opts *opts, const char *migration, struct ferry_error *err)
+int takeover_run(const struct vm_opts *opts, const char *migration, const char *source,
+		 struct ferry_error *err)
 {
 	ferry_cleanup(takeover_clear) struct takeover takeover = {
 		.opts = *opts,
@@ -227,6 +228,7 @@ int takeover_run(const struct vm_opts *opts, const char *migration, struct ferry
 	};
 	ferry_autoclose int lock = -1;
 	const struct virt_api *libvirt;
+	struct drbd_state state;
 	bool quorate;
 	int r = vm_ctx_init(&takeover.vm, &takeover.opts, err);
 
@@ -243,6 +245,10 @@ int takeover_run(const struct vm_opts *opts, const char *migration, struct ferry
 	r = drbd_watch_open(opts->gate, &takeover.watch, err);
 	if (r < 0)
 		return r;
+	r = drbd_watch_until(takeover.watch, NULL, NULL, opts->deadline, &state, err);
+	if (r < 0)
+		return r;
+	storage_select_peer(takeover.watch, &state, source, deadline_in(CLUSTER_TIMEOUT_MS));
 	trace_event("takeover-waiting", "%s, migration %.8s", opts->domain, migration);
 
 	lock = await_release(&takeover, err);
@@ -295,7 +301,7 @@ static int takeover_main(void *arg, struct detached *self, struct ferry_error *e
 
 	r = is_local_node(request->node, job->opts->node, err);
 	if (r > 0)
-		r = takeover_run(&opts, job->def->meta.migration, err);
+		r = takeover_run(&opts, job->def->meta.migration, job->def->meta.source, err);
 	if (r < 0) {
 		log_warning("%s: takeover left to Pacemaker: %s", opts.domain, err->text);
 		trace_event("handoff-deferred", "%s: %s", opts.gate, err->text);

@@ -23,4 +23,5 @@ int takeover_start(const struct vm_opts *opts, const char *xml, size_t len,
  * The body of that process, for the instance of OPTS->domain that MIGRATION (its ID) creates.
  * Returns 0 once that runs or is gone, or Pacemaker promotes; -errno after a failure.
  */
-int takeover_run(const struct vm_opts *opts, const char *migration, struct ferry_error *err);
+int takeover_run(const struct vm_opts *opts, const char *migration, const char *source,
+		 struct ferry_error *err);

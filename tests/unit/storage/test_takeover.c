@@ -295,7 +295,7 @@ static int run(void)
 				      .node = "node2",
 				      .deadline = deadline_in(120000) };
 	struct ferry_error err = FERRY_ERROR_INIT;
-	int r = takeover_run(&opts, MIGRATION, &err);
+	int r = takeover_run(&opts, MIGRATION, "node1", &err);
 
 	assert_int_equal(err.err, -r);
 	assert_true(node.action_lock >= 0 || !is_locked());
