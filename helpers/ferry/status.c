@@ -131,7 +131,29 @@ static struct json_object *to_array(const GPtrArray *texts)
 	return array;
 }
 
-static struct json_object *guest_to_json(const struct managed_guest *guest,
+/* The nodes that have its DRBD resource up, each with its own view. */
+static struct json_object *replicas_to_json(const struct view *view,
+					    const struct managed_guest *guest)
+{
+	struct json_object *replicas = json_object_new_object();
+
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		struct json_object *drbd = state_replica(VIEW_NODE(view, i), guest), *obj;
+		const char *role = json_get_bool(drbd, "primary") ? "primary" : "secondary";
+
+		if (!drbd)
+			continue;
+		obj = json_object_new_object();
+		json_add_string(obj, "role",
+				json_get_bool(drbd, "tiebreaker") ? "tiebreaker" : role);
+		json_add(obj, "current", json_object_new_boolean(json_get_bool(drbd, "current")));
+		json_add_string(obj, "problem", json_get_string(drbd, "problem"));
+		json_add(replicas, VIEW_NODE(view, i)->name, obj);
+	}
+	return replicas;
+}
+
+static struct json_object *guest_to_json(const struct view *view, const struct managed_guest *guest,
 					 const struct guest_state *state)
 {
 	struct json_object *obj = json_object_new_object();
@@ -142,6 +164,7 @@ static struct json_object *guest_to_json(const struct managed_guest *guest,
 	json_add_string(obj, "state", state_name(state->state));
 	json_add(obj, "failed", json_object_new_boolean(state->failed));
 	json_add_string(obj, "redundancy", redundancy_name(state->redundancy));
+	json_add(obj, "replicas", replicas_to_json(view, guest));
 	if (state->redundancy == REDUNDANCY_SYNCING)
 		json_add(obj, "sync_percent", json_object_new_int(state->sync_percent));
 	if (state->target[0]) {
@@ -164,8 +187,8 @@ static void answer(const struct cli *cli, const struct status *status)
 	struct json_object *guests = json_object_new_array();
 
 	for (unsigned int i = 0; i < status->count; i++)
-		json_object_array_add(guests,
-				      guest_to_json(guest_at(status, i), &status->states[i]));
+		json_object_array_add(guests, guest_to_json(&status->view, guest_at(status, i),
+							    &status->states[i]));
 	cli_answer(cli, "guests", guests);
 	cli_answer(cli, "problems", to_array(status->view.problems));
 }

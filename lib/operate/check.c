@@ -118,7 +118,8 @@ static char *explain_by_state(const struct check *check)
 	if (!xml_xpath_node(xmlDocGetRootElement(check->view->mon),
 			    "summary/current_dc[@with_quorum='true']"))
 		return g_strdup("the cluster has no quorum; start more nodes");
-	if (check->state->redundancy > REDUNDANCY_FULL)
+	if (check->state->redundancy > REDUNDANCY_FULL &&
+	    !state_has_current_replica(check->target, check->guest))
 		return g_strdup_printf("the replica on %s is not up to date", target);
 	return NULL;
 }
@@ -257,6 +258,12 @@ static void check_redundancy(const struct check *check)
 {
 	const struct guest_state *state = check->state;
 
+	if (state->redundancy > REDUNDANCY_FULL &&
+	    state_has_current_replica(check->target, check->guest)) {
+		note(check, SEVERITY_WARNING, "replica", "up to date on %s; but on %s, %s",
+		     check->target->name, state->problem_node, state->redundancy_problem);
+		return;
+	}
 	if (state->redundancy == REDUNDANCY_FULL)
 		note(check, SEVERITY_OK, "replica", "up to date");
 	else if (state->redundancy == REDUNDANCY_SYNCING)

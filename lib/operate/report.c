@@ -166,6 +166,9 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	drbd_redundancy_text(&owner->drbd, problem, sizeof problem);
 	json_add(obj, "primary", json_object_new_boolean(owner->drbd.role == DRBD_PRIMARY));
 	json_add(obj, "verifying", json_object_new_boolean(drbd_is_verifying(&owner->drbd)));
+	json_add(obj, "peers", json_object_new_uint64(owner->drbd.npeers));
+	json_add(obj, "tiebreaker", json_object_new_boolean(drbd_is_tiebreaker(&owner->drbd)));
+	json_add(obj, "current", json_object_new_boolean(drbd_follows_primary(&owner->drbd)));
 	json_add_string(obj, "problem", problem);
 	json_add(obj, "repair", json_object_new_int((int)drbd_repair_needed(&owner->drbd)));
 	if (is_syncing(&owner->drbd) && owner->size_kib > 0) {

@@ -69,6 +69,18 @@ struct json_object *state_report(const struct view_node *node, const struct mana
 	return json_object_object_get(json_object_object_get(node->report, "guests"), guest->id);
 }
 
+struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest)
+{
+	return json_object_object_get(state_report(node, guest), "drbd");
+}
+
+bool state_has_current_replica(const struct view_node *node, const struct managed_guest *guest)
+{
+	struct json_object *drbd = state_replica(node, guest);
+
+	return json_get_number(drbd, "peers") > 1 && json_get_bool(drbd, "current");
+}
+
 GArray *state_timeline(const struct view *view, const struct managed_guest *guest)
 {
 	GArray *timeline = timeline_new();
@@ -270,6 +282,7 @@ static void read_drbd(struct json_object *drbd, const char *node, struct guest_s
 	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
 		return;
 	state->redundancy_problem = json_get_string(drbd, "problem");
+	state->problem_node = node;
 	state->verifying = json_get_bool(drbd, "verifying");
 	state->sync_percent = (int)MIN(json_get_number(drbd, "percent"), 100);
 	if (json_object_object_get(drbd, "percent"))
@@ -383,6 +396,25 @@ static void describe_repair(const struct managed_guest *guest, struct guest_stat
 			 "in " DRBD_REPAIR_GUIDE);
 }
 
+/* With more than two nodes, one loss leaves a spare, and the Primary does not see every link. */
+static void read_other_links(const struct view *view, const struct managed_guest *guest,
+			     struct guest_state *state)
+{
+	for (unsigned int i = 0; i < view->nodes->len; i++) {
+		const struct view_node *node = VIEW_NODE(view, i);
+		struct json_object *drbd = state_replica(node, guest);
+
+		if (json_get_number(drbd, "peers") < 2 || json_get_bool(drbd, "primary"))
+			continue;
+		state->has_spare |= state_has_current_replica(node, guest);
+		if (state->redundancy == REDUNDANCY_FULL && json_get_string(drbd, "problem")[0]) {
+			state->redundancy = REDUNDANCY_LOST;
+			state->redundancy_problem = json_get_string(drbd, "problem");
+			state->problem_node = node->name;
+		}
+	}
+}
+
 static void read_reports(const struct view *view, const struct managed_guest *guest,
 			 struct guest_state *state)
 {
@@ -397,6 +429,7 @@ static void read_reports(const struct view *view, const struct managed_guest *gu
 			read_report(node->name, state_report(node, guest), &domains, state);
 	}
 	locate(view, guest, &domains, state);
+	read_other_links(view, guest, state);
 	describe_repair(guest, state);
 	state->history = timeline_summarize(timeline);
 }
@@ -431,7 +464,11 @@ static void add_warnings(const struct view *view, const struct managed_guest *gu
 		attend(state, "it cannot run with its memory; " OWNER_REFUSED_HINT);
 	else if (state->failed_parts->len > 0 || state->noted_node[0])
 		attend(state, "run: ferry recover %s", guest->id);
-	if (state->redundancy == REDUNDANCY_LOST)
+	if (state->redundancy == REDUNDANCY_LOST && state->has_spare)
+		attend(state, "less redundant: on %s, %s%s%s", state->problem_node,
+		       state->redundancy_problem, state->repair_hint[0] ? "; " : "",
+		       state->repair_hint);
+	else if (state->redundancy == REDUNDANCY_LOST)
 		attend(state, "not redundant: %s%s%s", state->redundancy_problem,
 		       state->repair_hint[0] ? "; " : "", state->repair_hint);
 	read_overlay_ban(view, guest, state);
@@ -632,6 +669,7 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		.failure = "",
 		.noted_node = "",
 		.redundancy_problem = "",
+		.problem_node = "",
 		.obstacle = "",
 		.repair_node = "",
 		.target = "",

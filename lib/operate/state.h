@@ -58,6 +58,8 @@ struct guest_state {
 	int sync_percent;
 	bool verifying; /* DRBD is comparing the replicas */
 	const char *redundancy_problem;
+	const char *problem_node; /* whose DRBD reports that */
+	bool has_spare; /* some Secondary is state_has_current_replica() */
 	const char *obstacle; /* with VIEW_READINESS: why no other node could start it */
 	enum drbd_repair repair; /* the highest that a node reports */
 	const char *repair_node; /* that node */
@@ -84,6 +86,15 @@ void state_clear(struct guest_state *state);
 
 /* NODE's report on the guest (report.h), or NULL. */
 struct json_object *state_report(const struct view_node *node, const struct managed_guest *guest);
+
+/* The part of that about DRBD, or NULL. */
+struct json_object *state_replica(const struct view_node *node, const struct managed_guest *guest);
+
+/*
+ * Whether DRBD has more than two nodes, and the guest could move to NODE's replica. With two, its
+ * redundancy says that.
+ */
+bool state_has_current_replica(const struct view_node *node, const struct managed_guest *guest);
 
 /* The guest's trace events in the view. The caller frees them. */
 GArray *state_timeline(const struct view *view, const struct managed_guest *guest);
