@@ -553,6 +553,14 @@ static int parse_command_line(struct cli *cli, int argc, char **argv, struct fer
 			return invalid_option(opt, argv[optind - 1], err);
 		default:
 			opt -= OPT_PARAM;
+			if (cli->values[opt] && params[opt].type == &param_name_list &&
+			    cli->program->interactive) {
+				g_autofree char *both =
+					g_strjoin(" ", cli->values[opt], optarg, NULL);
+
+				cli->values[opt] = g_intern_string(both);
+				break;
+			}
 			if (cli->values[opt] && cli->program->interactive)
 				return error_set(err, OCF_ERR_ARGS, EINVAL, "--%s is given twice",
 						 options[opt].name);

@@ -41,6 +41,8 @@ struct guest {
 	char drbd_resource[NAME_SIZE]; /* "" on shared storage */
 	GPtrArray *params; /* NAME=VALUE, then NULL */
 	GPtrArray *banned; /* node names, then NULL */
+	char **tiebreakers; /* may be NULL */
+	unsigned int drbd_nodes;
 	xmlDoc *cib;
 };
 
@@ -49,6 +51,7 @@ static void guest_clear(struct guest *guest)
 	g_free(guest->config);
 	g_free(guest->xml);
 	g_free(guest->id);
+	g_strfreev(guest->tiebreakers);
 	free(guest->def);
 	g_ptr_array_unref(guest->params);
 	g_ptr_array_unref(guest->banned);
@@ -201,12 +204,28 @@ static int check_disks(const struct domxml *def, const struct drbd_conf *conf,
 	return 0;
 }
 
-/* The cluster nodes that have a replica of the disk. The caller frees *RET_NODES. */
-static int get_drbd_nodes(const struct cli *cli, const struct guest *guest, const xmlNode *nodes,
+/* The caller frees *RET_NAMES in any case. */
+static int name_hosts(const struct guest *guest, const xmlNode *nodes, char hosts[][NAME_SIZE],
+		      unsigned int count, char ***ret_names, struct ferry_error *err)
+{
+	char node[NAME_SIZE];
+
+	*ret_names = g_new0(char *, count + 1);
+	for (unsigned int i = 0; i < count; i++) {
+		if (!cib_node_name(nodes, hosts[i], node))
+			return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
+					 "DRBD resource %s: host %s matches no cluster node; set "
+					 "that node's attribute " CIB_HOSTNAME_ATTRIBUTE " to it",
+					 guest->drbd_resource, hosts[i]);
+		(*ret_names)[i] = g_strdup(node);
+	}
+	return 0;
+}
+
+/* Set the tiebreakers, and get the nodes with a replica. The caller frees *RET_NODES. */
+static int get_drbd_nodes(const struct cli *cli, struct guest *guest, const xmlNode *nodes,
 			  char ***ret_nodes, struct ferry_error *err)
 {
-	g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
-	char node[NAME_SIZE];
 	struct drbd_conf conf;
 	int r = drbd_conf_load(guest->drbd_resource, cli_deadline(cli), &conf, err);
 
@@ -215,20 +234,33 @@ static int get_drbd_nodes(const struct cli *cli, const struct guest *guest, cons
 	r = check_disks(guest->def, &conf, err);
 	if (r < 0)
 		return r;
-	if (conf.nhosts != 2)
+	guest->drbd_nodes = conf.nhosts + conf.ntiebreakers;
+	if (conf.nhosts < 2)
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "DRBD resource %s has %u hosts, not 2; adapt an example instead",
-				 guest->drbd_resource, conf.nhosts);
-	for (unsigned int i = 0; i < conf.nhosts; i++) {
-		if (!cib_node_name(nodes, conf.hosts[i], node))
-			return error_set(err, OCF_ERR_CONFIGURED, ENOENT,
-					 "DRBD resource %s: host %s matches no cluster node; set "
-					 "that node's attribute " CIB_HOSTNAME_ATTRIBUTE " to it",
-					 guest->drbd_resource, conf.hosts[i]);
-		g_strv_builder_add(builder, node);
-	}
-	*ret_nodes = g_strv_builder_end(builder);
-	return 0;
+				 "DRBD resource %s needs at least two hosts with a disk",
+				 guest->drbd_resource);
+	if (guest->storage == LAYOUT_DUAL_PRIMARY && guest->drbd_nodes > 2)
+		return cli_refuse(cli, "dual_primary", err,
+				  "it has more than two hosts; put the guest behind a gate");
+	r = name_hosts(guest, nodes, conf.tiebreakers, conf.ntiebreakers, &guest->tiebreakers, err);
+	return r < 0 ? r : name_hosts(guest, nodes, conf.hosts, conf.nhosts, ret_nodes, err);
+}
+
+/* Likewise, for a resource that may not exist yet. */
+static char **get_planned_nodes(struct guest *guest)
+{
+	const struct conversion *conv = guest->conv;
+	char **names = g_new0(char *, conv->npeers + 2);
+
+	guest->drbd_nodes = conv->npeers + 1;
+	guest->tiebreakers = g_new0(char *, 2);
+	names[0] = g_strdup(conv->node);
+	for (unsigned int i = 0; i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i))
+			names[i + 1] = g_strdup(conv->peers[i]);
+		else
+			guest->tiebreakers[0] = g_strdup(conv->peers[i]);
+	return names;
 }
 
 /* Ban the guest from the nodes that lack its disk, or that are not among its peers. */
@@ -242,8 +274,7 @@ static int choose_nodes(const struct cli *cli, struct guest *guest, struct ferry
 	if (!guest->drbd_resource[0] && !peers)
 		return 0;
 	if (guest->conv && guest->drbd_resource[0])
-		allowed = g_strdupv(
-			(char *[]){ (char *)guest->conv->node, (char *)guest->conv->peer, NULL });
+		allowed = get_planned_nodes(guest);
 	else if (!guest->drbd_resource[0])
 		allowed = g_strsplit(peers, " ", 0);
 	else if (get_drbd_nodes(cli, guest, nodes, &allowed, err) < 0)
@@ -574,6 +605,8 @@ static xmlDoc *build(const struct guest *guest)
 		.filesystem = guest->filesystem ? (char **)guest->filesystem->pdata : NULL,
 		.params = (char **)guest->params->pdata,
 		.banned_nodes = (char **)guest->banned->pdata,
+		.tiebreakers = guest->tiebreakers,
+		.drbd_nodes = guest->drbd_nodes,
 		.unmanaged = guest->conv != NULL,
 		.stopped = guest->conv && !guest->conv->was_running,
 		.receiver = receiver ? cib_attr(receiver, "id") : NULL,

@@ -104,14 +104,20 @@ static void show_plan(const struct command *cmd, const struct conversion *conv, 
 		say(cmd->cli, "  Active-passive, with %.0f MiB for checkpoints on /dev/drbd%u\n",
 		    (double)replica->bytes[replica->owner_volume] / MIB,
 		    replica->minors[replica->owner_volume]);
-	say(cmd->cli, "  DRBD resource %s: %s (%s) and %s (%s), port %u\n", conv->resource,
-	    conv->node, replica->hosts[0].address, conv->peer, replica->hosts[1].address,
-	    replica->port);
-	say(cmd->cli, "  %s on both nodes replaces libvirt's definition\n", conv->config);
+	say(cmd->cli, "  DRBD resource %s: %s (%s)", conv->resource, conv->node,
+	    replica->hosts[0].address);
+	for (unsigned int i = 1; i < replica->nhosts; i++)
+		say(cmd->cli, " and %s%s (%s)",
+		    replica_host_has_disk(replica, i) ? "" : "the tiebreaker ", conv->peers[i - 1],
+		    replica->hosts[i].address);
+	say(cmd->cli, ", port %u\n", replica->port);
+	say(cmd->cli, "  %s on each node replaces libvirt's definition\n", conv->config);
 }
 
 static void show_abort(const struct command *cmd, const struct conversion *conv)
 {
+	g_autofree char *peers = conversion_join_peers(conv, " and ");
+
 	say(cmd->cli, "%s the conversion of %s:\n", cmd->options.dry_run ? "Would undo" : "Undoing",
 	    conv->domain);
 	if (conversion_in_place(conv))
@@ -124,11 +130,12 @@ static void show_abort(const struct command *cmd, const struct conversion *conv)
 	if (conv->has_replica)
 		say(cmd->cli, "  delete DRBD resource %s and its %svolumes in %s, on %s and %s\n",
 		    conv->resource, conversion_in_place(conv) ? "other " : "", conv->replica.vg,
-		    conv->node, conv->peer);
+		    conv->node, peers);
 }
 
 static void answer(const struct cli *cli, const struct conversion *conv)
 {
+	g_autofree char *peers = conversion_join_peers(conv, " ");
 	struct json_object *disks = json_object_new_array();
 
 	for (unsigned int i = 0; i < conv->ndisks; i++) {
@@ -140,7 +147,7 @@ static void answer(const struct cli *cli, const struct conversion *conv)
 		json_object_array_add(disks, disk);
 	}
 	cli_answer(cli, "drbd_resource", json_object_new_string(conv->resource));
-	cli_answer(cli, "peer", json_object_new_string(conv->peer));
+	cli_answer(cli, "peer", json_object_new_string(peers));
 	cli_answer(cli, "disks", disks);
 }
 
@@ -162,7 +169,7 @@ static void show_plain_result(const struct command *cmd, const struct conversion
 	if (conv->has_replica)
 		say(cmd->cli, "The images that these replace are outdated.\n");
 	else
-		say(cmd->cli, "These are outdated now. Delete them on both nodes when you wish:\n");
+		say(cmd->cli, "These are outdated now. Delete them on each node when you wish:\n");
 	for (unsigned int i = 0; i < cmd->conf.nvolumes; i++) {
 		g_autofree char *vg = g_path_get_dirname(cmd->conf.disks[i]);
 		g_autofree char *meta = g_strdup_printf("%s/%s-meta%u", vg, conv->resource, i);
@@ -241,8 +248,8 @@ static int plan_drbd(const struct command *cmd, struct conversion *conv, struct 
 
 static int check_options(const struct command *cmd, struct ferry_error *err)
 {
-	static const char *const only_to_drbd[] = { "peer",    "vg",	   "network", "params",
-						    "no_wait", "in_place", "abort" };
+	static const char *const only_to_drbd[] = { "peer",   "tiebreaker", "vg",	"network",
+						    "params", "no_wait",    "in_place", "abort" };
 	const struct ferry_options *options = &cmd->options;
 
 	for (size_t i = 0; options->to_plain && i < G_N_ELEMENTS(only_to_drbd); i++)
@@ -332,6 +339,7 @@ int cmd_convert(const struct cli *cli, int *ret_code, struct ferry_error *err)
 	if (lock < 0)
 		return lock;
 	opts = (struct convert_opts){ .peer = options->peer,
+				      .tiebreaker = options->tiebreaker,
 				      .vg = options->vg,
 				      .network = options->network,
 				      .directory = options->directory,

@@ -41,7 +41,7 @@ struct ferry_options {
 	const char *to_cluster, *pool, *map_network;
 
 	/* convert, and some for that too */
-	const char *peer, *vg, *network, *directory;
+	const char *peer, *tiebreaker, *vg, *network, *directory;
 	unsigned int bandwidth_mib;
 	bool in_place, no_wait, to_plain, abort;
 };

@@ -206,10 +206,19 @@ static const struct param param_table[] = {
 	},
 	{
 		.name = "peer",
-		PARAM_STRING(peer, param_name),
+		PARAM_STRING(peer, param_name_list),
 		.verbs = V_CONFIGURE | V_CONVERT | V_MIGRATE,
 		.metavar = "NODE",
 		.shortdesc = "Node for the second replica, if there is more than one other",
+		.longdesc = "The node for the second replica, if the cluster has more than one "
+			    "other. With DRBD 9, give this twice for three replicas.",
+	},
+	{
+		.name = "tiebreaker",
+		PARAM_STRING(tiebreaker, param_name),
+		.verbs = V_CONVERT,
+		.metavar = "NODE",
+		.shortdesc = "Node that takes part in DRBD 9's quorum, without a disk",
 	},
 	{
 		.name = "vg",
@@ -293,7 +302,7 @@ static const char setup_text[] = "Prepare every node: TLS certificates for libvi
 
 static const char convert_text[] =
 	"Copy the disks of a running or stopped libvirt domain to a new DRBD resource, and add the "
-	"guest to the cluster. Run this on the guest's node. Both nodes are checked first. A "
+	"guest to the cluster. Run this on the guest's node. All nodes are checked first. A "
 	"running guest is only paused for a moment, to switch to the copies. The original images "
 	"are kept. With --in-place, and on Xen, DRBD is put under its logical volumes instead.\n"
 	"If this is interrupted, run it again to continue, or with --abort to undo it. The choices "

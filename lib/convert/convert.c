@@ -16,15 +16,27 @@
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
+static int call_peers(const struct conversion *conv, const struct node_op *op,
+		      struct json_object *args, const struct convert_opts *opts,
+		      struct ferry_error *err)
+{
+	int r = 0;
+
+	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
+		if (conversion_peer_has_disk(conv, i) || op != &convert_op_write_xml)
+			r = node_call(conv->peers[i], op, args, opts->deadline, NULL, err);
+	return r;
+}
+
 /* Takes ownership of ARGS. */
-static int call_both(const struct conversion *conv, const struct node_op *op,
-		     struct json_object *args, const struct convert_opts *opts,
-		     struct ferry_error *err)
+static int call_all(const struct conversion *conv, const struct node_op *op,
+		    struct json_object *args, const struct convert_opts *opts,
+		    struct ferry_error *err)
 {
 	json_auto struct json_object *owned = args;
 	int r = node_call(NULL, op, owned, opts->deadline, NULL, err);
 
-	return r < 0 ? r : node_call(conv->peer, op, owned, opts->deadline, NULL, err);
+	return r < 0 ? r : call_peers(conv, op, owned, opts, err);
 }
 
 /* The guest's resources in the cluster. */
@@ -115,7 +127,7 @@ static int distribute_xml(const struct conversion *conv, const struct convert_op
 	args = json_object_new_object();
 	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "xml", text);
-	return call_both(conv, &convert_op_write_xml, args, opts, err);
+	return call_all(conv, &convert_op_write_xml, args, opts, err);
 }
 
 static int add_resources(struct conversion *conv, struct subject *guest,
@@ -129,7 +141,7 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	if (r < 0)
 		return r;
 	/* The peer may have been restarted. The synchronization may take hours. */
-	if (node_call(conv->peer, &convert_op_create, replica, opts->deadline, NULL, err) < 0 ||
+	if (call_peers(conv, &convert_op_create, replica, opts, err) < 0 ||
 	    await_replica(conv, opts, err) < 0)
 		return -EIO;
 	r = copy_end_tracking(conv, guest, err);
@@ -182,8 +194,8 @@ int convert_prepare_replica(const struct conversion *conv, const struct convert_
 			    struct ferry_error *err)
 {
 	if (conv->step == CONVERT_PREPARE) {
-		if (call_both(conv, &convert_op_create, replica_to_json(&conv->replica), opts,
-			      err) < 0)
+		if (call_all(conv, &convert_op_create, replica_to_json(&conv->replica), opts, err) <
+		    0)
 			return -EIO;
 		trace_event("replica-created", "%s", conv->resource);
 	}
@@ -229,7 +241,7 @@ static int release_guest(const struct conversion *conv, const struct subject *gu
 	args = json_object_new_object();
 	json_add_string(args, "config", conv->config);
 	json_add_string(args, "instance", conv->instance);
-	return call_both(conv, &convert_op_release, args, opts, err);
+	return call_all(conv, &convert_op_release, args, opts, err);
 }
 
 int convert_remove_resources(const struct conversion *conv, const struct convert_opts *opts,
@@ -253,7 +265,7 @@ int convert_remove_replica(const struct conversion *conv, const struct convert_o
 
 	json_add_string(args, "resource", conv->resource);
 	json_add_string(args, "id", conv->has_replica ? conv->replica.id : "");
-	return call_both(conv, &convert_op_remove, args, opts, err);
+	return call_all(conv, &convert_op_remove, args, opts, err);
 }
 
 static int copy_to_plain(struct conversion *conv, struct subject *guest,

@@ -13,7 +13,8 @@
 #include "lib/util/deadline.h"
 
 struct convert_opts {
-	const char *peer; /* NULL: the only other node */
+	const char *peer; /* one or more, separated by spaces; NULL: the only other node */
+	const char *tiebreaker; /* may be NULL */
 	const char *vg; /* NULL: this node's only volume group */
 	const char *network; /* for replication, ADDRESS/PREFIX; NULL: that of the ssh connection */
 	const char *transport, *address_attribute; /* as in struct vm_opts */

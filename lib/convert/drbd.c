@@ -29,12 +29,9 @@ static int drbdadm(const char *command, const char *option, const char *object,
 }
 
 /* The handshake is over, so each side knows which has the data. */
-static bool is_connected(const struct drbd_state *state, void *arg)
+static bool peer_is_connected(const struct drbd_state *state, const struct drbd_peer *peer)
 {
-	const struct drbd_peer *peer = &state->peers[0];
-
-	(void)arg;
-	if (state->npeers == 0 || !peer->connected || peer->nvolumes != state->nvolumes)
+	if (!peer->connected || peer->nvolumes != state->nvolumes)
 		return false;
 	for (unsigned int i = 0; i < peer->nvolumes; i++)
 		if (peer->volumes[i].disk == DRBD_DISK_UNKNOWN ||
@@ -44,16 +41,33 @@ static bool is_connected(const struct drbd_state *state, void *arg)
 	return true;
 }
 
+static bool is_connected(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!peer_is_connected(state, &state->peers[i]))
+			return false;
+	return state->npeers > 0;
+}
+
 int await_connection(const struct conversion *conv, struct ferry_deadline deadline,
 		     struct drbd_state *ret_state, struct ferry_error *err)
 {
+	unsigned int lost = 0;
+
+	drbd_state_init(ret_state, conv->resource);
 	if (drbd_wait(conv->resource, is_connected, NULL,
 		      deadline_min(deadline, CONNECT_TIMEOUT_MS), ret_state, NULL) == 0)
 		return 0;
+	for (unsigned int i = 0; i < ret_state->npeers; i++)
+		if (!peer_is_connected(ret_state, &ret_state->peers[i]))
+			lost = (unsigned int)CLAMP(ret_state->peers[i].node_id, 1,
+						   REPLICA_MAX_PEERS) -
+			       1;
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 			 "DRBD does not connect to %s; is port %u open between %s and %s?",
-			 conv->peer, conv->replica.port, conv->replica.hosts[0].address,
-			 conv->replica.hosts[1].address);
+			 conv->peers[lost], conv->replica.port, conv->replica.hosts[0].address,
+			 conv->replica.hosts[lost + 1].address);
 }
 
 /*
@@ -124,7 +138,7 @@ int init_owner(const struct conversion *conv, struct ferry_deadline deadline,
 
 /*
  * No other node has ever been Primary, or can be before Pacemaker has the resource. So the fencing
- * policy is off until then: its handler would suspend the guest's I/O if the peer were lost.
+ * policy and quorum are off until then: they would suspend the guest's I/O if a peer were lost.
  */
 static int promote_new(const struct conversion *conv, bool is_primary,
 		       const struct convert_opts *opts, struct ferry_deadline deadline,
@@ -134,6 +148,7 @@ static int promote_new(const struct conversion *conv, bool is_primary,
 	const bool is_empty = conv->step == CONVERT_PREPARE;
 
 	if (drbdadm(section, "--fencing=dont-care", conv->resource, deadline, err) < 0 ||
+	    drbd_lift_quorum(conv->resource, deadline, err) < 0 ||
 	    (is_empty && !is_primary && choose_first_sync(conv, opts, deadline, err) < 0) ||
 	    drbdadm("primary", is_empty ? "--force" : NULL, conv->resource, deadline, err) < 0)
 		return -EIO;
@@ -170,7 +185,7 @@ int forget_replica(const struct conversion *conv, const struct convert_opts *opt
 	struct drbd_state state;
 	int r = drbd_get_state(conv->resource, opts->deadline, &state, err);
 
-	if (r == 0 && state.npeers > 0 && !drbd_standalone(&state))
+	if (r == 0 && (state.npeers > 1 || !drbd_standalone(&state)))
 		r = drbdadm("disconnect", NULL, conv->resource, opts->deadline, err);
 	return r < 0 ? r : drbdadm("invalidate-remote", NULL, conv->resource, opts->deadline, err);
 }
@@ -206,13 +221,17 @@ static uint64_t get_out_of_sync(const char *resource, struct ferry_deadline dead
 static bool sync_has_ended(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
-	return drbd_fully_redundant(state) || state->npeers == 0 || !state->peers[0].connected;
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected)
+			return true;
+	return drbd_fully_redundant(state) || state->npeers == 0;
 }
 
 int await_replica(const struct conversion *conv, const struct convert_opts *opts,
 		  struct ferry_error *err)
 {
 	struct drbd_state state;
+	g_autofree char *peers = conversion_join_peers(conv, " and ");
 	uint64_t total = 0;
 
 	if (drbd_get_state(conv->resource, opts->deadline, &state, err) < 0 ||
@@ -226,7 +245,7 @@ int await_replica(const struct conversion *conv, const struct convert_opts *opts
 
 		if (sync_has_ended(&state, NULL) || deadline_passed(opts->deadline))
 			return error_set(err, OCF_ERR_GENERIC, ENOTCONN,
-					 "DRBD has not finished synchronizing with %s", conv->peer);
+					 "DRBD has not finished synchronizing with %s", peers);
 		total = MAX(total, left);
 		opts->progress(opts->arg, "Synchronizing", total - left, total);
 		drbd_wait(conv->resource, sync_has_ended, NULL,

@@ -37,7 +37,6 @@ static const struct field conversion_fields[] = {
 	FIELD(conversion, to_plain, NULL),
 	FIELD(conversion, domain, domain_name_valid),
 	FIELD(conversion, node, is_name_or_empty),
-	FIELD(conversion, peer, is_name_or_empty),
 	FIELD(conversion, resource, is_name_or_empty),
 	FIELD(conversion, instance, is_name_or_empty),
 	FIELD(conversion, config, is_any),
@@ -91,12 +90,34 @@ static int parse_fields(const struct field *field, struct json_object *obj, void
 	return 0;
 }
 
+static int parse_peers(const char *text, struct conversion *conv, struct ferry_error *err)
+{
+	g_auto(GStrv) names = g_strsplit(text, " ", DRBD_MAX_PEERS);
+
+	for (conv->npeers = 0; names[conv->npeers]; conv->npeers++) {
+		if (!name_valid(names[conv->npeers]))
+			return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid peer");
+		g_strlcpy(conv->peers[conv->npeers], names[conv->npeers], NAME_SIZE);
+	}
+	return 0;
+}
+
+char *conversion_join_peers(const struct conversion *conv, const char *separator)
+{
+	GString *text = g_string_new(NULL);
+
+	for (unsigned int i = 0; i < conv->npeers; i++)
+		g_string_append_printf(text, "%s%s", i ? separator : "", conv->peers[i]);
+	return g_string_free(text, false);
+}
+
 int conversion_from_json(struct json_object *obj, struct conversion *conv, struct ferry_error *err)
 {
 	struct json_object *disks = json_object_object_get(obj, "disks");
 	uint64_t step;
 
 	if (parse_fields(conversion_fields, obj, conv, err) < 0 ||
+	    parse_peers(json_get_string(obj, "peer"), conv, err) < 0 ||
 	    json_read_u64(obj, "step", CONVERT_FINISH, &step, err) < 0 ||
 	    (conv->has_replica &&
 	     replica_from_json(json_object_object_get(obj, "replica"), &conv->replica, err) < 0))
@@ -170,7 +191,9 @@ struct json_object *conversion_to_json(const struct conversion *conv)
 {
 	struct json_object *obj = format_fields(conversion_fields, conv);
 	struct json_object *disks = json_object_new_array();
+	g_autofree char *peers = conversion_join_peers(conv, " ");
 
+	json_add_string(obj, "peer", peers);
 	json_add(obj, "step", json_object_new_int((int)conv->step));
 	json_add(obj, "tracked", json_object_new_boolean(conv->tracked));
 	json_add_string(obj, "image_id", conv->image_id);

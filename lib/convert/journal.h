@@ -30,7 +30,9 @@ struct conversion {
 	bool to_plain; /* from DRBD to qcow2 files, not from anything to DRBD */
 	enum convert_step step;
 	char domain[NAME_SIZE];
-	char node[NAME_SIZE], peer[NAME_SIZE]; /* their names in the cluster */
+	/* DRBD's hosts by their names in the cluster; with a replica, in the order of its hosts */
+	char node[NAME_SIZE], peers[DRBD_MAX_PEERS][NAME_SIZE];
+	unsigned int npeers;
 	char resource[NAME_SIZE]; /* of DRBD */
 	char instance[NAME_SIZE]; /* the guest's resource, once it has one; else "" */
 	char config[512]; /* the path of that resource's domain XML */
@@ -51,6 +53,14 @@ static inline bool conversion_in_place(const struct conversion *conv)
 {
 	return conv->has_replica && conv->replica.nkept > 0;
 }
+
+static inline bool conversion_peer_has_disk(const struct conversion *conv, unsigned int peer)
+{
+	return replica_host_has_disk(&conv->replica, peer + 1);
+}
+
+/* The names of the peers, with SEPARATOR between them. The caller frees the result. */
+char *conversion_join_peers(const struct conversion *conv, const char *separator);
 
 void conversion_clear(struct conversion *conv);
 

@@ -216,12 +216,14 @@ static int inspect(struct json_object *args, struct json_object *reply,
 	uname(&host);
 	json_add_string(reply, "host", host.nodename);
 	json_add(reply, "used", used);
-	if (drbd_load_module(deadline, err) < 0 || list_drbd(used, deadline, err) < 0 ||
-	    inspect_vg(json_get_string(args, "vg"), reply, deadline, err) < 0 ||
-	    lvm_report("lvs", "lv_full_name", "lv_name!=\"\"", deadline, &lvs, err) < 0)
+	if (drbd_load_module(deadline, err) < 0 || list_drbd(used, deadline, err) < 0)
+		return -EINVAL;
+	if (!json_get_bool(args, "diskless") &&
+	    (inspect_vg(json_get_string(args, "vg"), reply, deadline, err) < 0 ||
+	     lvm_report("lvs", "lv_full_name", "lv_name!=\"\"", deadline, &lvs, err) < 0))
 		return -EINVAL;
 	json_add(reply, "drbd_major", json_object_new_int(drbd_module_major()));
-	for (char **lv = lvs; *lv; lv++)
+	for (char **lv = lvs; lv && *lv; lv++)
 		mark_used(used, "lv", *lv);
 	list_busy_ports(used);
 
@@ -369,7 +371,7 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 	const char *const format[] = { "drbdmeta",  "--force",
 				       minor,	    drbd9 ? "v09" : "v08",
 				       device,	    kept ? "flex-external" : "internal",
-				       "create-md", drbd9 ? "1" : NULL,
+				       "create-md", drbd9 ? G_STRINGIFY(REPLICA_MAX_PEERS) : NULL,
 				       NULL };
 	struct utsname host;
 	int r = 0;
@@ -403,13 +405,29 @@ static int check_not_shared(const char *lv, struct ferry_deadline deadline, stru
 			 lv, creator[0]);
 }
 
+static int create_volumes(const struct replica *replica, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	g_auto(GStrv) existing = NULL;
+	int r;
+
+	if (replica->has_tiebreaker &&
+	    strcmp(g_get_host_name(), replica->hosts[replica->nhosts - 1].name) == 0)
+		return 0;
+	r = lvm_list_tagged(replica->id, deadline, &existing, err);
+	if (r == 0 && existing[0])
+		r = check_not_shared(existing[0], deadline, err);
+	for (unsigned int i = 0; r == 0 && i < replica->nvolumes; i++)
+		r = create_volume(replica, i, existing, deadline, err);
+	return r;
+}
+
 /* The file comes last: once it exists, the volumes may have data. */
 static int create_replica(const struct replica *replica, const char *path,
 			  struct ferry_deadline deadline, struct ferry_error *err)
 {
 	g_autofree char *text = replica_format_config(replica, drbd_module_major());
 	ferry_autoclose int lock = statefile_lock(&lock_file, "all", LOCK_EX, deadline, err);
-	g_auto(GStrv) existing = NULL;
 	int r;
 
 	if (lock < 0)
@@ -422,11 +440,7 @@ static int create_replica(const struct replica *replica, const char *path,
 	r = gate_forget_sizes(replica->resource, err);
 	if (r < 0)
 		return r;
-	r = lvm_list_tagged(replica->id, deadline, &existing, err);
-	if (r == 0 && existing[0])
-		r = check_not_shared(existing[0], deadline, err);
-	for (unsigned int i = 0; r == 0 && i < replica->nvolumes; i++)
-		r = create_volume(replica, i, existing, deadline, err);
+	r = create_volumes(replica, deadline, err);
 	if (r < 0)
 		return r;
 	return file_error(path, io_replace_file(path, text, strlen(text), 0600), err);
@@ -563,7 +577,8 @@ static int remove_replica(struct json_object *args, struct json_object *reply,
 	if (file_is_ours(path, id) &&
 	    (take_down(&disk, err) < 0 || file_error(path, io_remove_file(path), err) < 0))
 		return -EIO;
-	return lvm_delete_tagged(id, deadline, err);
+	/* A tiebreaker needs no LVM. */
+	return run_is_installed("lvs") ? lvm_delete_tagged(id, deadline, err) : 0;
 }
 
 const struct node_op convert_op_remove = { "convert-remove", remove_replica };

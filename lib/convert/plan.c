@@ -160,40 +160,86 @@ static int read_guest(struct conversion *conv, struct subject *guest,
 	return in_place ? volumes_plan(conv, guest, opts, err) : 0;
 }
 
-static int choose_peer(struct conversion *conv, const struct convert_opts *opts,
-		       struct ferry_error *err)
+static int add_peer(struct conversion *conv, const struct cluster_membership *members,
+		    const char *option, const char *name, struct ferry_error *err)
 {
+	bool is_new = strcmp(name, conv->node) != 0;
+
+	for (unsigned int i = 0; i < conv->npeers; i++)
+		is_new &= strcmp(name, conv->peers[i]) != 0;
+	if (!is_new || !cluster_has_node(members, name))
+		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
+				 "%s \"%s\": name another node that is online; see crm_node -l",
+				 option, name);
+	if (conv->npeers == REPLICA_MAX_PEERS)
+		return error_set(err, OCF_ERR_CONFIGURED, E2BIG,
+				 "%s \"%s\": name at most %d other nodes", option, name,
+				 REPLICA_MAX_PEERS);
+	g_strlcpy(conv->peers[conv->npeers++], name, NAME_SIZE);
+	return 0;
+}
+
+/* "" unless exactly one node is neither this one nor the tiebreaker. */
+static const char *find_only_peer(const struct conversion *conv,
+				  const struct cluster_membership *members, const char *tiebreaker)
+{
+	const char *found = "";
+
+	for (unsigned int i = 0; i < members->nnodes; i++) {
+		if (g_str_equal(members->nodes[i], conv->node) ||
+		    g_strcmp0(members->nodes[i], tiebreaker) == 0)
+			continue;
+		if (found[0])
+			return "";
+		found = members->nodes[i];
+	}
+	return found;
+}
+
+static int choose_peers(struct conversion *conv, const struct convert_opts *opts,
+			struct ferry_error *err)
+{
+	g_auto(GStrv) named = g_strsplit(opts->peer ? opts->peer : "", " ", 0);
 	struct cluster_membership members;
-	const char *peer = opts->peer;
 	xml_autodoc xmlDoc *cib = NULL;
+	int r = 0;
 
 	if (resources_read_configuration(opts->deadline, &cib, err) < 0 ||
 	    fence_cib_require_fencing(xmlDocGetRootElement(cib), err) < 0 ||
 	    pacemaker_local_node(opts->deadline, conv->node, err) < 0 ||
 	    cluster_get_membership(opts->deadline, &members, err) < 0)
 		return -EIO;
-	if (!peer && members.nnodes == 2)
-		peer = members.nodes[strcmp(members.nodes[0], conv->node) == 0];
-	if (!peer || !cluster_has_node(&members, peer) || strcmp(peer, conv->node) == 0)
-		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
-				 "--peer \"%s\": name another node that is online; see crm_node -l",
-				 peer ? peer : "");
-	g_strlcpy(conv->peer, peer, sizeof conv->peer);
-	return 0;
+	conv->npeers = 0;
+	if (!named[0])
+		r = add_peer(conv, &members, "--peer",
+			     find_only_peer(conv, &members, opts->tiebreaker), err);
+	for (char **name = named; r == 0 && *name; name++)
+		r = add_peer(conv, &members, "--peer", *name, err);
+	if (r == 0 && opts->tiebreaker)
+		r = add_peer(conv, &members, "--tiebreaker", opts->tiebreaker, err);
+	conv->replica.nhosts = conv->npeers + 1;
+	conv->replica.has_tiebreaker = opts->tiebreaker != NULL;
+	return r;
 }
 
-/* The replies of convert_op_inspect: the local node's, then the peer's. */
+/* The cluster's name for a host of the new resource. */
+static const char *node_name(const struct conversion *conv, unsigned int host)
+{
+	return host ? conv->peers[host - 1] : conv->node;
+}
+
+/* The replies of convert_op_inspect, for each of those hosts. */
 struct inventory {
-	struct json_object *nodes[2];
+	struct json_object *nodes[REPLICA_MAX_PEERS + 1];
 };
 
 static void inventory_clear(struct inventory *inventory)
 {
-	json_object_put(inventory->nodes[0]);
-	json_object_put(inventory->nodes[1]);
+	for (size_t i = 0; i < G_N_ELEMENTS(inventory->nodes); i++)
+		json_object_put(inventory->nodes[i]);
 }
 
-static uint64_t get_number(const struct inventory *inventory, int node, const char *key)
+static uint64_t get_number(const struct inventory *inventory, unsigned int node, const char *key)
 {
 	return json_object_get_uint64(json_object_object_get(inventory->nodes[node], key));
 }
@@ -207,7 +253,7 @@ static bool is_used(const struct inventory *inventory, const char *fmt, ...)
 	va_start(ap, fmt);
 	key = g_strdup_vprintf(fmt, ap);
 	va_end(ap);
-	for (int i = 0; i < 2; i++)
+	for (size_t i = 0; i < G_N_ELEMENTS(inventory->nodes); i++)
 		if (json_object_object_get(json_object_object_get(inventory->nodes[i], "used"),
 					   key))
 			return true;
@@ -242,11 +288,15 @@ static int inspect_nodes(struct conversion *conv, const struct convert_opts *opt
 	    json_read_string(nodes[0], "vg", name_valid, replica->vg, NAME_SIZE, err) < 0)
 		return -EINVAL;
 	json_add_string(args, "vg", replica->vg);
-	if (node_call(conv->peer, &convert_op_inspect, args, opts->deadline, &nodes[1], err) < 0 ||
-	    read_host(nodes[0], nodes[1], &replica->hosts[0], err) < 0 ||
-	    read_host(nodes[1], nodes[0], &replica->hosts[1], err) < 0)
-		return -EINVAL;
-	return 0;
+	for (unsigned int i = 1; i < replica->nhosts; i++) {
+		json_add(args, "diskless",
+			 json_object_new_boolean(!replica_host_has_disk(replica, i)));
+		if (node_call(node_name(conv, i), &convert_op_inspect, args, opts->deadline,
+			      &nodes[i], err) < 0 ||
+		    read_host(nodes[i], nodes[0], &replica->hosts[i], err) < 0)
+			return -EINVAL;
+	}
+	return read_host(nodes[0], nodes[1], &replica->hosts[0], err);
 }
 
 static uint64_t round_up(uint64_t bytes, uint64_t unit)
@@ -254,8 +304,8 @@ static uint64_t round_up(uint64_t bytes, uint64_t unit)
 	return (bytes + unit - 1) / unit * unit;
 }
 
-static int check_space(const struct conversion *conv, const struct inventory *inventory, int node,
-		       struct ferry_error *err)
+static int check_space(const struct conversion *conv, const struct inventory *inventory,
+		       unsigned int node, struct ferry_error *err)
 {
 	const struct replica *replica = &conv->replica;
 	const uint64_t extent = MAX(get_number(inventory, node, "extent"), 1);
@@ -276,32 +326,48 @@ static int check_space(const struct conversion *conv, const struct inventory *in
 	return error_set(err, OCF_ERR_INSTALLED, ENOSPC,
 			 "%s: volume group %s has %" PRIu64 " MiB free, and %s needs %" PRIu64
 			 "; extend it%s",
-			 node ? conv->peer : conv->node, replica->vg, available / MIB, conv->domain,
+			 node_name(conv, node), replica->vg, available / MIB, conv->domain,
 			 needed / MIB, replica->nkept ? "" : ", or use another --vg");
+}
+
+static int check_host(const struct conversion *conv, const struct inventory *inventory,
+		      unsigned int node, struct ferry_error *err)
+{
+	const uint64_t major = get_number(inventory, node, "drbd_major");
+
+	if (conv->npeers > 1 && major < 9)
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s has DRBD 8.4, which connects only two nodes; name one --peer "
+				 "and no --tiebreaker, or see doc/howto/drbd9.md",
+				 node_name(conv, node));
+	if (major != get_number(inventory, 0, "drbd_major"))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "%s has another major version of DRBD; load the same on all nodes",
+				 node_name(conv, node));
+	if (!replica_host_has_disk(&conv->replica, node))
+		return 0;
+	if (get_number(inventory, node, "block_size") != get_number(inventory, 0, "block_size"))
+		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+				 "volume group %s has another sector size on %s; DRBD needs the "
+				 "same",
+				 conv->replica.vg, node_name(conv, node));
+	return check_space(conv, inventory, node, err);
 }
 
 static int check_storage(const struct conversion *conv, const struct inventory *inventory,
 			 struct ferry_error *err)
 {
 	const uint64_t block = MAX(get_number(inventory, 0, "block_size"), 512);
+	int r = 0;
 
-	if (get_number(inventory, 0, "drbd_major") != get_number(inventory, 1, "drbd_major"))
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "%s has another major version of DRBD; load the same on both "
-				 "nodes",
-				 conv->peer);
-	if (get_number(inventory, 1, "block_size") != block)
-		return error_set(err, OCF_ERR_INSTALLED, EINVAL,
-				 "volume group %s has another sector size on %s; DRBD needs the "
-				 "same",
-				 conv->replica.vg, conv->peer);
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		if (conv->replica.bytes[i] % block != 0)
 			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
 					 "disk %s: grow it to a multiple of %" PRIu64 " bytes",
 					 conv->disks[i].target, block);
-	return check_space(conv, inventory, 0, err) < 0 ? -ENOSPC
-							: check_space(conv, inventory, 1, err);
+	for (unsigned int i = 0; r == 0 && i < conv->replica.nhosts; i++)
+		r = check_host(conv, inventory, i, err);
+	return r;
 }
 
 static bool name_is_used(const struct replica *replica, const struct inventory *inventory)
@@ -355,6 +421,7 @@ static int validate_nodes(const struct conversion *conv, const char *live_xml,
 			  const struct convert_opts *opts, struct ferry_error *err)
 {
 	json_auto struct json_object *args = json_object_new_object();
+	const unsigned int count = conv->replica.nhosts - conv->replica.has_tiebreaker;
 	g_autofree char *xml = NULL;
 	int r = definition_format(conv, true, &xml, err);
 
@@ -366,10 +433,11 @@ static int validate_nodes(const struct conversion *conv, const char *live_xml,
 	json_add_string(args, "transport", opts->transport);
 	json_add_string(args, "address_attribute",
 			opts->address_attribute ? opts->address_attribute : "");
-	for (int remote = 0; r == 0 && remote < 2; remote++) {
-		json_add_string(args, "peer", remote ? conv->node : conv->peer);
-		json_add(args, "is_source", json_object_new_boolean(!remote));
-		r = node_call(remote ? conv->peer : NULL, &convert_op_validate, args,
+	/* Each node is checked, and connects to the next one. */
+	for (unsigned int i = 0; r == 0 && i < count; i++) {
+		json_add_string(args, "peer", node_name(conv, (i + 1) % count));
+		json_add(args, "is_source", json_object_new_boolean(i == 0));
+		r = node_call(i ? node_name(conv, i) : NULL, &convert_op_validate, args,
 			      opts->deadline, NULL, err);
 	}
 	return r;
@@ -397,7 +465,7 @@ int convert_plan_replica(struct conversion *conv, const char *live_xml,
 	for (unsigned int i = 0; i < conv->ndisks; i++)
 		conv->replica.bytes[i] = conv->disks[i].bytes;
 	snprintf(conv->config, sizeof conv->config, CONFIG_DIR "/%s.xml", conv->domain);
-	if (choose_peer(conv, opts, err) < 0 || inspect_nodes(conv, opts, &inventory, err) < 0 ||
+	if (choose_peers(conv, opts, err) < 0 || inspect_nodes(conv, opts, &inventory, err) < 0 ||
 	    check_storage(conv, &inventory, err) < 0 || allocate(conv, &inventory, err) < 0)
 		return -EINVAL;
 	return validate_nodes(conv, live_xml, opts, err);
@@ -494,14 +562,26 @@ static int read_resource(struct conversion *conv, const xmlNode *cib, struct fer
 	return 0;
 }
 
-static int find_drbd_peer(struct conversion *conv, const xmlNode *cib, const struct drbd_conf *conf,
-			  struct ferry_error *err)
+static int find_drbd_peers(struct conversion *conv, const xmlNode *cib,
+			   const struct drbd_conf *conf, struct ferry_error *err)
 {
-	for (unsigned int i = 0; conf->nhosts == 2 && i < conf->nhosts; i++)
-		if (cib_node_name(xml_child(cib, "nodes"), conf->hosts[i], conv->peer) &&
-		    strcmp(conv->peer, conv->node) != 0)
-			return 0;
-	return refuse(conv, err, "is not on a DRBD resource with exactly two cluster nodes");
+	char node[NAME_SIZE];
+
+	for (unsigned int i = 0; i < conf->nhosts + conf->ntiebreakers; i++) {
+		const char *host =
+			i < conf->nhosts ? conf->hosts[i] : conf->tiebreakers[i - conf->nhosts];
+
+		if (!cib_node_name(xml_child(cib, "nodes"), host, node) ||
+		    conv->npeers == DRBD_MAX_PEERS)
+			return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+					 "DRBD resource %s: host %s matches no cluster node; set "
+					 "that node's attribute " CIB_HOSTNAME_ATTRIBUTE " to it",
+					 conv->resource, host);
+		if (strcmp(node, conv->node) != 0)
+			strcpy(conv->peers[conv->npeers++], node);
+	}
+	return conv->npeers > 0 ? 0
+				: refuse(conv, err, "is on a DRBD resource without a known peer");
 }
 
 static int check_primary(const struct conversion *conv, const struct drbd_conf *conf,
@@ -572,7 +652,7 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	    resources_read_configuration(opts->deadline, &cib, err) < 0 ||
 	    read_resource(conv, xmlDocGetRootElement(cib), err) < 0 ||
 	    drbd_conf_load(conv->resource, opts->deadline, &conf, err) < 0 ||
-	    find_drbd_peer(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
+	    find_drbd_peers(conv, xmlDocGetRootElement(cib), &conf, err) < 0 ||
 	    check_primary(conv, &conf, opts, err) < 0 ||
 	    subject_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
 	    list_disks(conv, &guest, err) < 0 || get_gate_sizes(conv, &conf, bytes, err) < 0)

@@ -17,8 +17,11 @@
 #define MINOR_MAX 1048575
 #define BYTES_MAX (UINT64_C(1) << 50)
 
-/* Internal metadata has one bit for each 4 KiB, and 36 KiB more (DRBD User's Guide). */
-#define BYTES_PER_BITMAP_BYTE (8 * 4096)
+/*
+ * The metadata has a bit for each peer and 4 KiB, and 36 KiB more (DRBD User's Guide). A spare
+ * bitmap covers the metadata itself and LVM's rounding. DRBD 8.4 gets the same, for its upgrade.
+ */
+#define BYTES_PER_BITMAP_BYTE (8 * 4096 / (REPLICA_MAX_PEERS + 1))
 
 bool replica_address_valid(const char *address)
 {
@@ -41,9 +44,10 @@ struct json_object *replica_to_json(const struct replica *replica)
 	json_add(obj, "bandwidth", json_object_new_uint64(replica->bandwidth_mib));
 	json_add(obj, "kept", json_object_new_uint64(replica->nkept));
 	json_add(obj, "owner_volume", json_object_new_uint64(replica->owner_volume));
+	json_add(obj, "has_tiebreaker", json_object_new_boolean(replica->has_tiebreaker));
 	json_add(obj, "hosts", hosts);
 	json_add(obj, "volumes", volumes);
-	for (size_t i = 0; i < G_N_ELEMENTS(replica->hosts); i++) {
+	for (unsigned int i = 0; i < replica->nhosts; i++) {
 		struct json_object *host = json_object_new_object();
 
 		json_add_string(host, "name", replica->hosts[i].name);
@@ -82,18 +86,22 @@ int replica_from_json(struct json_object *obj, struct replica *ret_replica, stru
 {
 	struct json_object *hosts = json_object_object_get(obj, "hosts");
 	struct json_object *volumes = json_object_object_get(obj, "volumes");
-	struct replica new = { .nvolumes = (unsigned int)json_array_length(volumes) };
+	struct replica new = { .nvolumes = (unsigned int)json_array_length(volumes),
+			       .nhosts = (unsigned int)json_array_length(hosts),
+			       .has_tiebreaker = json_get_bool(obj, "has_tiebreaker") };
 
-	if (json_array_length(hosts) != 2 || new.nvolumes == 0 || new.nvolumes > DRBD_MAX_VOLUMES)
+	if (new.nhosts < 2U + new.has_tiebreaker || new.nhosts > G_N_ELEMENTS(new.hosts) ||
+	    new.nvolumes == 0 || new.nvolumes > DRBD_MAX_VOLUMES)
 		return error_set(err, OCF_ERR_GENERIC, EINVAL, "invalid hosts or volumes");
 	if (json_read_string(obj, "id", nonce_valid, new.id, sizeof new.id, err) < 0 ||
 	    json_read_string(obj, "resource", name_valid, new.resource, NAME_SIZE, err) < 0 ||
 	    json_read_string(obj, "vg", name_valid, new.vg, sizeof new.vg, err) < 0 ||
 	    read_uint(obj, "port", UINT16_MAX, &new.port, err) < 0 ||
-	    read_uint(obj, "bandwidth", REPLICA_BANDWIDTH_MAX, &new.bandwidth_mib, err) < 0 ||
-	    read_host(json_object_array_get_idx(hosts, 0), &new.hosts[0], err) < 0 ||
-	    read_host(json_object_array_get_idx(hosts, 1), &new.hosts[1], err) < 0)
+	    read_uint(obj, "bandwidth", REPLICA_BANDWIDTH_MAX, &new.bandwidth_mib, err) < 0)
 		return -EINVAL;
+	for (unsigned int i = 0; i < new.nhosts; i++)
+		if (read_host(json_object_array_get_idx(hosts, i), &new.hosts[i], err) < 0)
+			return -EINVAL;
 	if (json_get_string(obj, "secret")[0] &&
 	    json_read_string(obj, "secret", nonce_valid, new.secret, sizeof new.secret, err) < 0)
 		return -EINVAL;
@@ -122,8 +130,7 @@ uint64_t replica_backing_bytes(const struct replica *replica, unsigned int volum
 {
 	const uint64_t bytes = replica_device_bytes(replica, volume);
 
-	/* Twice the bitmap, which also covers the metadata and LVM's rounding. */
-	return ((bytes + 2 * bytes / BYTES_PER_BITMAP_BYTE) / MIB + 2) * MIB;
+	return ((bytes + bytes / BYTES_PER_BITMAP_BYTE) / MIB + 2) * MIB;
 }
 
 char *replica_lv(const struct replica *replica, unsigned int volume)
@@ -133,7 +140,7 @@ char *replica_lv(const struct replica *replica, unsigned int volume)
 
 uint64_t replica_metadata_bytes(const struct replica *replica, unsigned int volume)
 {
-	return (2 * replica_device_bytes(replica, volume) / BYTES_PER_BITMAP_BYTE / MIB + 2) * MIB;
+	return (replica_device_bytes(replica, volume) / BYTES_PER_BITMAP_BYTE / MIB + 2) * MIB;
 }
 
 char *replica_metadata_lv(const struct replica *replica, unsigned int volume)
@@ -142,7 +149,7 @@ char *replica_metadata_lv(const struct replica *replica, unsigned int volume)
 }
 
 static const char header[] = "# Made by ferry convert (%s).\n"
-			     "# Keep it the same on both nodes.\n"
+			     "# Keep it the same on all nodes.\n"
 			     "# To grow a volume, first delete its size.\n"
 			     "resource \"%s\" {\n"
 			     "\thandlers {\n"
@@ -162,7 +169,11 @@ static const char authentication[] = "\t\tcram-hmac-alg " DRBD_SECRET_ALGORITHM 
 
 static const char fencing[] = "\t\tfencing resource-and-stonith;\n";
 
-static const char drbd9_options[] = "\toptions {\n\t\tauto-promote no;\n\t\tquorum off;\n\t}\n";
+static const char drbd9_options[] = "\toptions {\n"
+				    "\t\tauto-promote no;\n"
+				    "\t\tquorum %s;\n"
+				    "\t\ton-no-quorum suspend-io;\n"
+				    "\t}\n";
 
 static const char volume_section[] = "\tvolume %u {\n"
 				     "\t\tdevice /dev/drbd%u;\n"
@@ -170,6 +181,22 @@ static const char volume_section[] = "\tvolume %u {\n"
 				     "\t\tmeta-disk %s%s;\n"
 				     "\t\tdisk { size %" PRIu64 "s; }\n"
 				     "\t}\n";
+
+static void format_host(GString *text, const struct replica *replica, unsigned int id, bool drbd9)
+{
+	const struct replica_host *host = &replica->hosts[id];
+	const bool ipv6 = strchr(host->address, ':');
+
+	g_string_append_printf(text, "\ton %s {\n", host->name);
+	/* drbdadm would derive one from the address, which could then never change. */
+	if (drbd9)
+		g_string_append_printf(text, "\t\tnode-id %u;\n", id);
+	g_string_append_printf(text, "\t\taddress %s%s%s:%u;\n", ipv6 ? "ipv6 [" : "",
+			       host->address, ipv6 ? "]" : "", replica->port);
+	for (unsigned int i = 0; i < replica->nvolumes && !replica_host_has_disk(replica, id); i++)
+		g_string_append_printf(text, "\t\tvolume %u { disk none; }\n", i);
+	g_string_append(text, "\t}\n");
+}
 
 char *replica_format_config(const struct replica *replica, int drbd_major)
 {
@@ -179,8 +206,11 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 	g_string_printf(text, header, replica->id, replica->resource);
 	if (replica->secret[0])
 		g_string_append_printf(text, authentication, replica->secret);
-	g_string_append_printf(text, "%s\t}\n%s\tdisk {\n%s", drbd9 ? fencing : "",
-			       drbd9 ? drbd9_options : "", drbd9 ? "" : fencing);
+	g_string_append_printf(text, "%s\t}\n", drbd9 ? fencing : "");
+	if (drbd9)
+		g_string_append_printf(text, drbd9_options,
+				       replica->nhosts > 2 ? "majority" : "off");
+	g_string_append_printf(text, "\tdisk {\n%s", drbd9 ? "" : fencing);
 	if (replica->bandwidth_mib)
 		g_string_append_printf(text, "\t\tc-max-rate %uM;\n", replica->bandwidth_mib);
 	/* The first resync competes with the guest, and by default would yield down to 250 KiB/s.
@@ -196,13 +226,13 @@ char *replica_format_config(const struct replica *replica, int drbd_major)
 				       meta ? "/dev/" : "internal", meta ? meta : "",
 				       replica_device_bytes(replica, i) / 512);
 	}
-	for (size_t i = 0; i < G_N_ELEMENTS(replica->hosts); i++) {
-		const struct replica_host *host = &replica->hosts[i];
-		const bool ipv6 = strchr(host->address, ':');
-
-		g_string_append_printf(text, "\ton %s {\n\t\taddress %s%s%s:%u;\n\t}\n", host->name,
-				       ipv6 ? "ipv6 [" : "", host->address, ipv6 ? "]" : "",
-				       replica->port);
+	for (unsigned int i = 0; i < replica->nhosts; i++)
+		format_host(text, replica, i, drbd9);
+	if (drbd9) {
+		g_string_append(text, "\tconnection-mesh {\n\t\thosts");
+		for (unsigned int i = 0; i < replica->nhosts; i++)
+			g_string_append_printf(text, " %s", replica->hosts[i].name);
+		g_string_append(text, ";\n\t}\n");
 	}
 	g_string_append(text, "}\n");
 	return g_string_free(text, false);

@@ -9,6 +9,8 @@
 #include "lib/util/json.h"
 
 #define REPLICA_BANDWIDTH_MAX 4095 /* MiB/s; DRBD's limit for c-max-rate */
+/* Slots in DRBD 9's metadata: for three replicas, and a fourth while one is being replaced. */
+#define REPLICA_MAX_PEERS 3
 
 struct replica_host {
 	char name[NAME_SIZE]; /* uname -n */
@@ -22,7 +24,9 @@ struct replica {
 	char vg[NAME_SIZE];
 	unsigned int port;
 	unsigned int bandwidth_mib; /* of a resync; 0: DRBD's default */
-	struct replica_host hosts[2];
+	unsigned int nhosts;
+	struct replica_host hosts[REPLICA_MAX_PEERS + 1]; /* the index is the node ID */
+	bool has_tiebreaker; /* the last host has no disk */
 	unsigned int nvolumes;
 	/* So many volumes, from 0, are the guest's own on hosts[0]. Their metadata is external. */
 	unsigned int nkept;
@@ -52,6 +56,11 @@ char *replica_lv(const struct replica *replica, unsigned int volume);
 /* Likewise for a volume's external metadata. */
 uint64_t replica_metadata_bytes(const struct replica *replica, unsigned int volume);
 char *replica_metadata_lv(const struct replica *replica, unsigned int volume);
+
+static inline bool replica_host_has_disk(const struct replica *replica, unsigned int host)
+{
+	return !replica->has_tiebreaker || host + 1 < replica->nhosts;
+}
 
 static inline bool replica_is_gated(const struct replica *replica)
 {

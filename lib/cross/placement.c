@@ -248,6 +248,7 @@ static int plan_images(struct plan *plan, const char *dir, struct ferry_error *e
 
 static int plan_drbd(struct plan *plan, struct ferry_error *err)
 {
+	g_autofree char *peers = NULL;
 	const struct conversion *conv = plan->conv;
 	struct convert_opts *opts = &plan->opts;
 
@@ -264,8 +265,9 @@ static int plan_drbd(struct plan *plan, struct ferry_error *err)
 	opts->address_attribute = layout_param(plan->params, "migration_address_attribute");
 	if (convert_plan_replica(plan->conv, conv->xml, opts, err) < 0)
 		return -EINVAL;
+	peers = conversion_join_peers(conv, " and ");
 	plan->storage = g_strdup_printf("DRBD resource %s in %s, on %s and %s", conv->resource,
-					conv->replica.vg, conv->node, conv->peer);
+					conv->replica.vg, conv->node, peers);
 	return 0;
 }
 

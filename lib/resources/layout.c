@@ -159,6 +159,9 @@ static void add_bans(struct builder *b, const char *name, const char *resource)
 	for (char *const *node = b->layout->banned_nodes; *node; node++) {
 		g_autofree char *id = g_strdup_printf("%s-not-%s", name, *node);
 
+		if (resource == b->clone && b->layout->tiebreakers &&
+		    g_strv_contains((const char *const *)b->layout->tiebreakers, *node))
+			continue;
 		add(b->constraints, "rsc_location", "id", g_strcanon(id, NAME_CHARS, '-'), "rsc",
 		    resource, "score", "-INFINITY", "node", *node, NULL);
 	}
@@ -204,10 +207,11 @@ static void add_disk(struct builder *b, const char *user)
 	set(add_op(b, disk, "monitor", "20s", 20), "role", "Unpromoted");
 	add_meta(b, clone,
 		 text(b,
-		      "promotable=true promoted-max=%d promoted-node-max=1 clone-max=2 "
+		      "promotable=true promoted-max=%d promoted-node-max=1 clone-max=%u "
 		      "clone-node-max=1 %sinterleave=true migration-threshold=1 "
 		      "resource-stickiness=%s",
-		      dual ? 2 : 1, dual ? "notify=true " : "", dual ? "1000" : "INFINITY"));
+		      dual ? 2 : 1, MAX(b->layout->drbd_nodes, 2), dual ? "notify=true " : "",
+		      dual ? "1000" : "INFINITY"));
 
 	add_bans(b, b->disk, b->clone);
 	if (!dual)

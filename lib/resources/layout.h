@@ -33,6 +33,8 @@ struct layout {
 	char *const *params; /* all of the guest's agent, as NAME=VALUE */
 	char *const *filesystem; /* LAYOUT_CONTAINER_DRBD: those of ocf:heartbeat:Filesystem */
 	char *const *banned_nodes;
+	char *const *tiebreakers; /* those of them that run the disk even so; may be NULL */
+	unsigned int drbd_nodes; /* including those; 0 means two */
 	bool has_remote_nodes; /* the cluster has remote or guest nodes, which have no disks */
 	bool unmanaged; /* with is-managed=false, until resources_release() */
 	bool stopped; /* the guest has target-role=Stopped */

@@ -19,6 +19,7 @@ static const struct replica example = {
 	.vg = "vg0",
 	.port = 7789,
 	.bandwidth_mib = 50,
+	.nhosts = 2,
 	.hosts = { { "node1", "192.0.2.1" }, { "node2", "2001:db8::2" } },
 	.nvolumes = 2,
 	.minors = { 1, 4 },
