@@ -96,13 +96,18 @@ convert_error() {
 	echo "$(echo "$error_output" | tail -n 1) ($error_code)"
 }
 
-# vg_replicas_identical: compare the first volume of vm1 on both nodes, with the guest suspended
+# vg_replicas_identical [NODE]...: compare the first volume of vm1 on node1 with that on node2, or
+# on these nodes, with the guest suspended
 vg_replicas_identical() {
 	identical_at=$(locate_resource vm1)
 	identical_bytes=$(on "$identical_at" 'virsh -q suspend vm1 >/dev/null &&
 		blockdev --getsize64 /dev/mapper/ferry-vm1-0') || return 1
-	cmp -i 1048576 -n $((identical_bytes + 1048576)) "$FERRY_LAB_DIR"/nodes/node[12]/r1.img
-	identical_result=$?
+	identical_result=0
+	for node in "${@:-node2}"; do
+		cmp -i 1048576 -n $((identical_bytes + 1048576)) \
+			"$FERRY_LAB_DIR/nodes/node1/r1.img" "$FERRY_LAB_DIR/nodes/$node/r1.img" ||
+			identical_result=1
+	done
 	on "$identical_at" 'virsh -q resume vm1' && return $identical_result
 }
 

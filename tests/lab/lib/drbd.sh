@@ -31,7 +31,8 @@ drbd_is_logged() (
 )
 
 # drbd_roles RESOURCE: print "NODE MS ROLE" for each role event. ROLE is also "gone" (resource down)
-# or "off" (node powered off). "Primary" is followed by the peer's role as NODE knew it.
+# or "off" (node powered off). "Primary" is followed by its peers' roles as NODE knew them: just
+# "Secondary" if all were that.
 # If RESOURCE is empty, print "NODE MS ROLE RESOURCE" for all resources.
 drbd_roles() {
 	drbd_events | gawk -v res="$1" '
@@ -43,13 +44,19 @@ drbd_roles() {
 	$3 == "off" { printf "%s %.3f off\n", $1, ms($2); next }
 	$4 != "resource" && $4 != "connection" { next }
 	{
-		name = role = ""
+		name = role = id = ""
 		for (i = 5; i <= NF; i++) {
 			if ($i ~ /^name:/) name = substr($i, 6)
+			if ($i ~ /^peer-node-id:/) id = $i
 			if ($i ~ /^role:/) role = substr($i, 6)
 		}
 		if (res != "" && name != res) next
-		if ($4 == "connection") { if (role != "") peer[$1] = role; next }
+		if ($4 == "connection") {
+			if (role == "") next
+			peer[$1] = roles[$1][id] = role
+			for (id in roles[$1]) if (roles[$1][id] != "Secondary") peer[$1] = roles[$1][id]
+			next
+		}
 		if ($3 == "destroy") role = "gone"
 		if (role != "")
 			printf "%s %.3f %s%s\n", $1, ms($2), role,
@@ -67,6 +74,7 @@ never_two_primaries() {
 	drbd_is_logged || return
 	drbd_roles "$1" | awk -v res="$1" -v since="$((${2:-0} / 1000 * 1000))" '
 	$3 != "Primary" {
+		if (now[$1] != "Primary") next
 		if (both && $2 - both > 1000) {
 			print "two Primaries: " event ", until " $0
 			bad = 1
@@ -78,9 +86,11 @@ never_two_primaries() {
 	{
 		if (now[$1] != "Primary" && $2 >= since) promotions++
 		now[$1] = $3
-		other = $1 == "node1" ? "node2" : "node1"
-		if ($4 == "Secondary") now[other] = ""
-		if (now[other] == "Primary" && $2 >= since) { both = $2; event = $0 }
+		for (other in now) {
+			if (other == $1) continue
+			if ($4 == "Secondary") now[other] = ""
+			if (now[other] == "Primary" && $2 >= since) { both = $2; event = $0 }
+		}
 	}
 	END {
 		if (both) { print "two Primaries: " event ", to the end"; bad = 1 }

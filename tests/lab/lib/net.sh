@@ -47,4 +47,14 @@ heal_link() {
 	done
 }
 
+# cut_between NODE NODE: drop DRBD's traffic between only these two. One such cut at a time.
+cut_between() { isolate_taps on "$@"; }
+heal_between() { isolate_taps off "$@"; }
+isolate_taps() {
+	for tap in "d${2#node}" "d${3#node}"; do
+		printf '%s\n' "link set $tap master br-data" \
+			"link set $tap type bridge_slave isolated $1"
+	done | ip -n "$NETNS" -batch -
+}
+
 heal_all() { for n in $NODES; do heal_link "$n" all; done; }

@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A guest with three replicas loses no write: migration with a node away, each link cut, power loss,
+# and a partition of one against two. tiebreaker.t does the same with a diskless third node.
+# lab: three-hosts
+# drbd: 9
+
+. "${FERRY_LAB:?}/lib.sh"
+test_lab three-replicas
+{ ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
+vg_watch
+stop_if_failed() { [ "$tap_failed" = 0 ] || test_end; }
+
+ferry node1 convert vm1 --peer node2 --peer node2
+expect_result "a peer that is named twice is refused" 6 'name another node'
+ok "convert" convert_guest node1 vm1 --peer node2 --peer node3 --network 10.78.0.0/24
+stop_if_failed
+ok "convert: it has three replicas" replicas_whole
+ferry node3 configure vm1 --apply "$CONVERT_PARAMS"
+expect_result "configure agrees with convert" 0 'configured already'
+ok "it migrates to node3" replicas_migrate node3
+stop_if_failed
+
+admin 'crm_standby -N node2 -v on'
+ok "standby: status names the node" replicas_report 'less redundant.*peer node2 is not connected'
+wait_dc_idle 120
+ok "standby: it migrates without node2" replicas_migrate node1
+admin 'crm_standby -N node2 -D' >/dev/null
+ok "standby: all replicas are back" replicas_whole
+stop_if_failed
+
+start=$(now_ms)
+cut_between node2 node3
+ok "between the Secondaries: status shows it" replicas_report 'on node2, peer node3 is not conn'
+heal_between node2 node3
+ok "between the Secondaries: it heals" replicas_whole
+
+cut_between node1 node3
+ok "to node3: only that is banned" wait_until "the ban" 60 replicas_exempt "node1 node2"
+ok "to node3: the guest writes on" witness_ticks vg0 10
+ferry node1 check vm1 node3
+expect_result "to node3: it cannot move there" 1 'node3 is not connected'
+
+replicas_isolate_primary
+heal_between node3 node3
+cut_between node2 node1
+ok "to node2: node3 is readmitted alone" wait_until "the ban" 90 replicas_exempt "node1 node3"
+ok "the guest has had its memory throughout" witness_since vg0 "$start"
+is "nobody has been fenced" "$(power_count 0 'asks: (reboot|off)')" 0
+stop_if_failed
+
+wait_dc_idle 120
+replicas_fail_over "power loss while node2 is behind" node1 kill_node node1
+heal_between node1 node2
+ok "power loss: node1 rejoins" replicas_rejoin node1
+ok "power loss: all replicas are back" replicas_whole
+stop_if_failed
+
+at=$(locate_resource vm1)
+replicas_fail_over "partition" "$at" cut_link "$at" all
+ok "partition: $at rejoins" replicas_rejoin "$at"
+ok "partition: all replicas are back" replicas_whole
+
+ok "DRBD never had two Primaries" never_two_primaries vm1
+ok "DRBD has seen no split brain" no_split_brain
+ok "all replicas are identical" vg_replicas_identical node2 node3
+ok "--to-plain" convert_guest "$(locate_resource vm1)" vm1 --to-plain
+none "--to-plain: no node has the resource" on_each "$NODES" 'find /etc/drbd.d -name vm1.res'
+test_end
