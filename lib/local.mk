@@ -84,9 +84,13 @@ libferry_a_SOURCES += \
 	lib/drbd/files.h \
 	lib/drbd/find.c \
 	lib/drbd/find.h \
+	lib/drbd/metadata.c \
+	lib/drbd/metadata.h \
 	lib/drbd/reconnect.c \
 	lib/drbd/sections.c \
 	lib/drbd/sections.h \
+	lib/drbd/upgrade.c \
+	lib/drbd/upgrade.h \
 	lib/drbd/state.c \
 	lib/drbd/state_priv.h \
 	lib/drbd/watch.c

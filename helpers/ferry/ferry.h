@@ -36,6 +36,7 @@ struct ferry_options {
 
 	bool incoming; /* admit */
 	const char *firmware_from; /* adopt */
+	const char *resource; /* upgrade-drbd */
 
 	/* migrate --to-cluster */
 	const char *to_cluster, *pool, *map_network;
@@ -63,6 +64,7 @@ int cmd_save(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_settle(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_setup(const struct cli *cli, int *ret_code, struct ferry_error *err);
 int cmd_status(const struct cli *cli, int *ret_code, struct ferry_error *err);
+int cmd_upgrade_drbd(const struct cli *cli, int *ret_code, struct ferry_error *err);
 
 /* What migrate and recover do for a cross-cluster migration. */
 int migrate_to_cluster(const struct cli *cli, const struct ferry_options *options,

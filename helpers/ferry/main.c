@@ -20,9 +20,10 @@ enum {
 	V_INCOMING = 1 << 14,
 	V_SETTLE = 1 << 15,
 	V_ADMIT = 1 << 16,
+	V_UPGRADE_DRBD = 1 << 17,
 };
 
-#define GUEST_VERBS ~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE | V_ADMIT)
+#define GUEST_VERBS ~(V_NODE | V_INCOMING | V_SETUP | V_EVACUATE | V_ADMIT | V_UPGRADE_DRBD)
 
 #define PARAM_STRUCT struct ferry_options
 static const struct param param_table[] = {
@@ -47,6 +48,12 @@ static const struct param param_table[] = {
 		.verbs = V_CHECK | V_MIGRATE | V_EVACUATE,
 		.metavar = "NODE",
 		.shortdesc = "Node to move to, usually given as an argument",
+	},
+	{
+		.name = "resource",
+		PARAM_STRING(resource, param_name),
+		.verbs = V_UPGRADE_DRBD,
+		.shortdesc = "Only this DRBD resource, usually given as an argument",
 	},
 	{
 		.name = "to_cluster",
@@ -399,6 +406,14 @@ static const char adopt_text[] = "Turn the ocf:heartbeat:VirtualDomain resource 
 				 "paused while its memory is saved and restored. Any other guest "
 				 "keeps running.\nIf this is interrupted, run it again.";
 
+static const char upgrade_drbd_text[] =
+	"Load DRBD 9, and prepare for it each of this node's DRBD resources that has Ferry's "
+	"handler, or only RESOURCE. The node must be in standby. Files are rewritten, with node "
+	"IDs, and the old ones are kept with ~ after their names. The metadata is converted, and "
+	"gets room for three peers. No data is touched, and no full resync follows. This also "
+	"serves resources that run on DRBD 9 already.\n"
+	"If this is interrupted, run it again. --dry-run changes nothing but the loaded module.";
+
 static const struct cli_verb verbs[] = {
 	{
 		.name = "status",
@@ -515,6 +530,15 @@ static const struct cli_verb verbs[] = {
 		.run = cmd_remove,
 		.shortdesc = "Stop a guest, and delete its resources and constraints",
 		.longdesc = remove_text,
+	},
+	{
+		.name = "upgrade-drbd",
+		.id = V_UPGRADE_DRBD,
+		.flags = VERB_SLOW | VERB_DAYS,
+		.args = { "resource" },
+		.run = cmd_upgrade_drbd,
+		.shortdesc = "Convert this node's files and metadata for DRBD 9",
+		.longdesc = upgrade_drbd_text,
 	},
 	{
 		.name = CROSS_VERB,

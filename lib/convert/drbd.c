@@ -62,7 +62,7 @@ int await_connection(const struct conversion *conv, struct ferry_deadline deadli
 	for (unsigned int i = 0; i < ret_state->npeers; i++)
 		if (!peer_is_connected(ret_state, &ret_state->peers[i]))
 			lost = (unsigned int)CLAMP(ret_state->peers[i].node_id, 1,
-						   REPLICA_MAX_PEERS) -
+						   DRBD_PEER_SLOTS) -
 			       1;
 	return error_set(err, OCF_ERR_GENERIC, ETIMEDOUT,
 			 "DRBD does not connect to %s; is port %u open between %s and %s?",

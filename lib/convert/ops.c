@@ -371,7 +371,7 @@ static int create_volume(const struct replica *replica, unsigned int volume, cha
 	const char *const format[] = { "drbdmeta",  "--force",
 				       minor,	    drbd9 ? "v09" : "v08",
 				       device,	    kept ? "flex-external" : "internal",
-				       "create-md", drbd9 ? G_STRINGIFY(REPLICA_MAX_PEERS) : NULL,
+				       "create-md", drbd9 ? G_STRINGIFY(DRBD_PEER_SLOTS) : NULL,
 				       NULL };
 	struct utsname host;
 	int r = 0;

@@ -171,10 +171,10 @@ static int add_peer(struct conversion *conv, const struct cluster_membership *me
 		return error_set(err, OCF_ERR_CONFIGURED, EINVAL,
 				 "%s \"%s\": name another node that is online; see crm_node -l",
 				 option, name);
-	if (conv->npeers == REPLICA_MAX_PEERS)
+	if (conv->npeers == DRBD_PEER_SLOTS)
 		return error_set(err, OCF_ERR_CONFIGURED, E2BIG,
 				 "%s \"%s\": name at most %d other nodes", option, name,
-				 REPLICA_MAX_PEERS);
+				 DRBD_PEER_SLOTS);
 	g_strlcpy(conv->peers[conv->npeers++], name, NAME_SIZE);
 	return 0;
 }
@@ -230,7 +230,7 @@ static const char *node_name(const struct conversion *conv, unsigned int host)
 
 /* The replies of convert_op_inspect, for each of those hosts. */
 struct inventory {
-	struct json_object *nodes[REPLICA_MAX_PEERS + 1];
+	struct json_object *nodes[DRBD_PEER_SLOTS + 1];
 };
 
 static void inventory_clear(struct inventory *inventory)

@@ -21,7 +21,7 @@
  * The metadata has a bit for each peer and 4 KiB, and 36 KiB more (DRBD User's Guide). A spare
  * bitmap covers the metadata itself and LVM's rounding. DRBD 8.4 gets the same, for its upgrade.
  */
-#define BYTES_PER_BITMAP_BYTE (8 * 4096 / (REPLICA_MAX_PEERS + 1))
+#define BYTES_PER_BITMAP_BYTE (8 * 4096 / (DRBD_PEER_SLOTS + 1))
 
 bool replica_address_valid(const char *address)
 {

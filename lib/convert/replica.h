@@ -5,12 +5,11 @@
 #include <netinet/in.h>
 
 #include "lib/drbd/events.h"
+#include "lib/drbd/metadata.h"
 #include "lib/util/ids.h"
 #include "lib/util/json.h"
 
 #define REPLICA_BANDWIDTH_MAX 4095 /* MiB/s; DRBD's limit for c-max-rate */
-/* Slots in DRBD 9's metadata: for three replicas, and a fourth while one is being replaced. */
-#define REPLICA_MAX_PEERS 3
 
 struct replica_host {
 	char name[NAME_SIZE]; /* uname -n */
@@ -25,7 +24,7 @@ struct replica {
 	unsigned int port;
 	unsigned int bandwidth_mib; /* of a resync; 0: DRBD's default */
 	unsigned int nhosts;
-	struct replica_host hosts[REPLICA_MAX_PEERS + 1]; /* the index is the node ID */
+	struct replica_host hosts[DRBD_PEER_SLOTS + 1]; /* the index is the node ID */
 	bool has_tiebreaker; /* the last host has no disk */
 	unsigned int nvolumes;
 	/* So many volumes, from 0, are the guest's own on hosts[0]. Their metadata is external. */

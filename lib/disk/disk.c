@@ -12,7 +12,9 @@
 #include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
+#include "lib/drbd/upgrade.h"
 #include "lib/gate/gate.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/run.h"
@@ -120,14 +122,20 @@ static int configure(const struct disk_opts *opts, struct drbd_conf *conf, struc
 
 static int bring_up(const struct disk_opts *opts, struct drbd_conf *conf, struct ferry_error *err)
 {
+	ferry_autoclose int lock = -1;
 	struct drbd_state state;
 	int r = drbd_load_module(opts->deadline, err);
 
 	if (r < 0)
 		return r;
+	lock = drbd_upgrade_exclude(opts->resource, opts->deadline, err);
+	if (lock < 0)
+		return lock;
 	r = configure(opts, conf, err);
-	if (r < 0)
+	if (r < 0) {
+		drbd_upgrade_explain(opts->resource, opts->deadline, err);
 		return r;
+	}
 	r = drbd_wait(opts->resource, is_attached, conf, opts->deadline, &state, err);
 	if (r < 0) {
 		error_context(err, "attaching the disks of '%s'", opts->resource);

@@ -10,6 +10,7 @@
 #include "lib/disk/disk_priv.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/files.h"
+#include "lib/drbd/upgrade.h"
 #include "lib/gate/gate.h"
 #include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
@@ -129,5 +130,9 @@ int disk_validate(const struct disk_opts *opts, int level, struct ferry_error *e
 	if (level < 10)
 		return 0;
 	r = drbd_files_read(opts->resource, opts->deadline, &conf, err);
-	return r < 0 ? r : check_host(opts, &conf, true, err);
+	if (r == 0)
+		r = check_host(opts, &conf, true, err);
+	if (r < 0)
+		drbd_upgrade_explain(opts->resource, opts->deadline, err);
+	return r;
 }

@@ -41,6 +41,16 @@ static int parse_kernel_code(const char *text)
 	return p && sscanf(p, ": (%d)", &code) == 1 ? (code < 0 ? -code : code) : 0;
 }
 
+/* DRBD's tools advise create-md whenever an attach fails, even if the volume has data. */
+static void drop_create_md_advice(char *text)
+{
+	g_autoptr(GRegex) advice = g_regex_new("[^;]*create-md[^;]*;?", 0, 0, NULL);
+	g_autofree char *rest = g_regex_replace_literal(advice, text, -1, 0, "", 0, NULL);
+
+	if (rest)
+		strcpy(text, rest);
+}
+
 /* FILE is NULL for the default configuration. */
 static int run_drbdadm(const char *file, const char *command, const char *resource,
 		       struct ferry_deadline deadline, struct ferry_error *err)
@@ -54,8 +64,9 @@ static int run_drbdadm(const char *file, const char *command, const char *resour
 
 	if (r < 0)
 		return r;
+	drop_create_md_advice(res.err);
 	/* drbdadm names the command that has failed, and drbdmeta is the first to read the disk. */
-	if (res.status != 0 && (strstr(res.err, "drbdmeta") || strstr(res.err, "meta data")))
+	if (res.status != 0 && g_regex_match_simple("drbdmeta|meta.data", res.err, 0, 0))
 		r = error_set(err, OCF_ERR_GENERIC, EIO,
 			      "drbdadm %s %s failed (%d): %.500s; " DRBD_FAILED_DISK_HINT, command,
 			      resource, res.status, res.err);

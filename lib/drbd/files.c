@@ -143,6 +143,46 @@ char *drbd_files_find(const char *resource)
 	return path;
 }
 
+char **drbd_files_list(void)
+{
+	g_autoptr(GHashTable) seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
+	struct extraction ctx = { "", fopen("/dev/null", "we"), .seen = seen };
+	g_autofree char **paths = NULL;
+
+	if (ctx.out) {
+		extract_file(&ctx, default_config_file());
+		fclose(ctx.out);
+	}
+	paths = (char **)g_hash_table_get_keys_as_array(seen, NULL);
+	return g_strdupv(paths);
+}
+
+char **drbd_files_list_resources(void)
+{
+	g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+	g_auto(GStrv) paths = drbd_files_list();
+
+	for (char **path = paths; *path; path++) {
+		ferry_autofree char *text = NULL;
+		struct drbd_section section;
+		struct drbd_span rest;
+		size_t len;
+
+		if (io_read_file(*path, FILE_MAX, &text, &len) < 0)
+			continue;
+		for (rest = (struct drbd_span){ text, text + len };
+		     drbd_section_next(&rest, &section);) {
+			g_autofree char *name =
+				g_strndup(section.name.begin,
+					  (size_t)(section.name.end - section.name.begin));
+
+			if (section.kind == DRBD_SECTION_RESOURCE && name_valid(name))
+				g_strv_builder_add(names, name);
+		}
+	}
+	return g_strv_builder_end(names);
+}
+
 int drbd_files_lock(struct ferry_deadline deadline, struct ferry_error *err)
 {
 	static const struct statefile lock_file = { STATEFILE_LOCK, ".files", name_valid };
@@ -170,6 +210,7 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 
 	if (!ctx.out)
 		return oom_error(err);
+	path = path ? path : default_config_file();
 	ctx.seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
 	r = extract_file(&ctx, path);
 	g_hash_table_destroy(ctx.seen);
@@ -230,13 +271,19 @@ static int snapshot_error(int r, struct ferry_error *err)
 	return r;
 }
 
-/* Run drbdadm COMMAND [OBJECT] with TEXT as its configuration. The caller frees *RET_OUTPUT. */
+/*
+ * Run drbdadm COMMAND [OBJECT] with TEXT as its configuration; "up" only as a dry run. The caller
+ * frees *RET_OUTPUT.
+ */
 static int run_with_config(const char *text, const char *command, const char *object,
 			   struct ferry_deadline deadline, char **ret_output,
 			   struct ferry_error *err)
 {
 	char temp[] = SNAPSHOT_DIR "/.new-XXXXXX";
-	const char *const argv[] = { "drbdadm", "--config-file", temp, command, object, NULL };
+	const char *const argv[] = { "drbdadm", "--config-file",
+				     temp,	command,
+				     object,	g_str_equal(command, "up") ? "--dry-run" : NULL,
+				     NULL };
 	ferry_autoclose int fd = -1;
 	ferry_cleanup(run_result_clear) struct run_result res = { .out = NULL };
 	int r = io_make_dirs(SNAPSHOT_DIR, 0700);
@@ -280,6 +327,21 @@ int drbd_files_read(const char *resource, struct ferry_deadline deadline,
 		return r;
 	r = run_with_config(text, "dump-xml", NULL, deadline, &xml, err);
 	return r < 0 ? r : parse_local(xml, resource, ret_conf, err);
+}
+
+int drbd_files_dry_run(const char *text, const char *resource, struct ferry_deadline deadline,
+		       char **ret_commands, struct ferry_error *err)
+{
+	ferry_autofree char *xml = NULL;
+	struct drbd_conf conf;
+	int r = run_with_config(text, "dump-xml", NULL, deadline, &xml, err);
+
+	if (r < 0)
+		return r;
+	r = parse_local(xml, resource, &conf, err);
+	if (r < 0)
+		return r == -ENOENT ? -ENXIO : r;
+	return run_with_config(text, "up", resource, deadline, ret_commands, err);
 }
 
 int drbd_files_check_metadata(const char *resource, int volume, struct ferry_deadline deadline,

@@ -20,10 +20,21 @@
 
 /*
  * Build an unvalidated snapshot of RESOURCE from the file PATH and its includes. The caller frees
- * *ret_text. Returns -ENOENT if RESOURCE is not defined.
+ * *ret_text. Returns -ENOENT if RESOURCE is not defined. PATH NULL means the default file.
  */
 int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 		       struct ferry_error *err);
+
+/* The real paths of all files, and the valid names of all resources. The caller frees them. */
+char **drbd_files_list(void);
+char **drbd_files_list_resources(void);
+
+/*
+ * Get the commands that "drbdadm up" would run with the configuration TEXT. The caller frees them
+ * in any case. Returns -ENXIO if this host is none of RESOURCE's.
+ */
+int drbd_files_dry_run(const char *text, const char *resource, struct ferry_deadline deadline,
+		       char **ret_commands, struct ferry_error *err);
 
 /* The path of the file that defines RESOURCE, which the caller frees; or NULL. */
 char *drbd_files_find(const char *resource);

@@ -124,8 +124,8 @@ static bool find_resource(const char *text, const char *resource, struct drbd_se
 	struct drbd_span rest = { text, text + strlen(text) };
 
 	while (drbd_section_next(&rest, ret_section))
-		if (ret_section->kind == DRBD_SECTION_RESOURCE && ret_section->body &&
-		    drbd_span_is(ret_section->name, resource))
+		if (ret_section->kind == (resource ? DRBD_SECTION_RESOURCE : DRBD_SECTION_COMMON) &&
+		    ret_section->body && (!resource || drbd_span_is(ret_section->name, resource)))
 			return true;
 	return false;
 }
@@ -182,4 +182,85 @@ char *drbd_section_set_option(const char *text, const char *resource, const char
 	}
 	g_string_append(out, copied);
 	return g_string_free(out, FALSE);
+}
+
+/* The value of KEY in a SUBSECTION (NULL: anywhere) of RESOURCE, or NULL. The caller frees it. */
+static char *get_option(const char *text, const char *resource, const char *subsection,
+			const char *key)
+{
+	struct drbd_span rest, token, previous = { text, text }, parent = previous;
+	struct drbd_section section;
+
+	if (!find_resource(text, resource, &section))
+		return NULL;
+	rest = (struct drbd_span){ section.body, section.text.end };
+	for (; token = next_token(&rest), token.begin != token.end; previous = token) {
+		if (drbd_span_is(token, "{"))
+			parent = previous;
+		if (!drbd_span_is(token, key) || (subsection && !drbd_span_is(parent, subsection)))
+			continue;
+		token = peek_value(rest);
+		return g_strndup(token.begin, (size_t)(token.end - token.begin));
+	}
+	return NULL;
+}
+
+static void edit_option(GString *text, const char *resource, const char *subsection,
+			const char *key, const char *value)
+{
+	g_autofree char *edited =
+		drbd_section_set_option(text->str, resource, subsection, key, value);
+
+	if (edited)
+		g_string_assign(text, edited);
+}
+
+static void move_fencing(GString *text, const char *resource)
+{
+	g_autofree char *policy = get_option(text->str, resource, "disk", "fencing");
+
+	if (policy)
+		edit_option(text, resource, "net", "fencing", policy);
+}
+
+static void add_node_ids(GString *text, const char *resource, int first_id)
+{
+	static const char *const lines[] = { "\n\t\tnode-id 0;", "\n\t\tnode-id 1;" };
+	struct drbd_span rest, token;
+	struct drbd_section section;
+	unsigned int count = 0;
+	gssize bodies[2] = { 0 };
+	bool is_host = false;
+
+	if (!find_resource(text->str, resource, &section))
+		return;
+	rest = (struct drbd_span){ section.body, section.text.end };
+	for (int depth = 1; token = next_token(&rest), token.begin != token.end;) {
+		is_host |= depth == 1 &&
+			   (drbd_span_is(token, "on") || drbd_span_is(token, "floating"));
+		depth += drbd_span_is(token, "{") - drbd_span_is(token, "}");
+		if (is_host && depth == 2)
+			bodies[count++ % 2] = token.end - text->str;
+		is_host &= depth == 1 && !drbd_span_is(token, ";");
+	}
+	if (count != 2)
+		return;
+	g_string_insert(text, bodies[1], lines[!first_id]);
+	g_string_insert(text, bodies[0], lines[first_id]);
+}
+
+char *drbd_section_upgrade(const char *text, const char *resource, int first_id)
+{
+	g_autofree char *node_id = get_option(text, resource, NULL, "node-id");
+	g_autofree char *auto_promote = get_option(text, resource, NULL, "auto-promote");
+	GString *edited = g_string_new(text);
+
+	move_fencing(edited, NULL);
+	move_fencing(edited, resource);
+	/* This is how DRBD 8.4 behaves. A resource with node IDs was written for DRBD 9. */
+	if (!auto_promote && !node_id)
+		edit_option(edited, resource, "options", "auto-promote", "no");
+	if (!node_id && first_id >= 0)
+		add_node_ids(edited, resource, first_id);
+	return g_string_free(edited, false);
 }

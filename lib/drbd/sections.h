@@ -39,9 +39,16 @@ bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 
 /*
  * TEXT with the option KEY of RESOURCE deleted wherever it is set, and then, unless VALUE is NULL,
- * set in its SUBSECTION. The caller frees it. NULL if TEXT does not define RESOURCE.
+ * set in its SUBSECTION. The caller frees it. NULL if TEXT does not define RESOURCE. If that is
+ * NULL, the common section is edited.
  */
 char *drbd_section_set_option(const char *text, const char *resource, const char *subsection,
 			      const char *key, const char *value);
+
+/*
+ * TEXT with RESOURCE and the common section, as far as it has them, written for DRBD 9. Two hosts
+ * without node IDs get FIRST_ID (0 or 1) and the other one, unless that is -1. The caller frees it.
+ */
+char *drbd_section_upgrade(const char *text, const char *resource, int first_id);
 
 bool drbd_span_is(struct drbd_span span, const char *word);

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * DRBD 9's metadata, in the text form of "drbdmeta dump-md" and "restore-md". Source: drbdmeta(8),
+ * and "DRBD metadata" in the User's Guide.
+ *
+ * restore-md silently drops all but the first 32 MiB of the bitmaps (drbd-utils 9.22). So the
+ * edited dumps have empty ones, for which it writes only the superblock.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Slots in new metadata: for three replicas, and a fourth while one is being replaced. */
+#define DRBD_PEER_SLOTS 3
+
+struct drbd_metadata {
+	unsigned int max_peers;
+	int node_id; /* -1 until the first attach */
+	bool is_clean; /* with one slot: neither its bitmap nor the activity log marks a block */
+	uint64_t current_uuid;
+	uint64_t data_bytes;
+	uint64_t bytes_per_bit;
+	uint64_t fixed_bytes; /* of the superblock and the activity log */
+};
+
+/* Returns 0 or -EINVAL. */
+int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata);
+
+/* The bytes that it takes with DRBD_PEER_SLOTS, if its bitmaps cover COVERED_BYTES. */
+uint64_t drbd_metadata_bytes(const struct drbd_metadata *metadata, uint64_t covered_bytes);
+
+/* DUMP with DRBD_PEER_SLOTS, or NULL. The caller frees it. */
+char *drbd_metadata_add_slots(const char *dump);
+
+/*
+ * drbdmeta's conversion from DRBD 8.4 forgets since which generation the bitmap counts, and gives
+ * the peer's flags to node 0. A node that was ahead of its peer would then be unrelated to it.
+ * Return DUMP with both given to PEER_ID, or NULL. The caller frees it.
+ */
+char *drbd_metadata_assign_peer(const char *dump, int node_id, int peer_id, uint64_t bitmap_uuid);

@@ -1,0 +1,530 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The upgrade of a resource's files and metadata for DRBD 9. */
+#include "lib/drbd/upgrade.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glib.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+
+#include "lib/drbd/drbd.h"
+#include "lib/drbd/files.h"
+#include "lib/drbd/metadata.h"
+#include "lib/drbd/sections.h"
+#include "lib/util/cleanup.h"
+#include "lib/util/io.h"
+#include "lib/util/log.h"
+#include "lib/util/ocf.h"
+#include "lib/util/run.h"
+#include "lib/util/statefile.h"
+
+#define HINT "on this node, run: ferry upgrade-drbd"
+#define MIB (1024 * 1024)
+#define DUMP_MAX (1024 * MIB)
+#define UUID_JUST_CREATED 4 /* linux/drbd.h */
+
+static const struct statefile lock_file = { STATEFILE_LOCK, ".upgrade", name_valid };
+
+/* While a volume is changed: journal_header(), then the old generation IDs or the new superblock.
+ */
+static const struct statefile format_journal = { STATEFILE_LIB "/drbd", ".format", name_valid };
+static const struct statefile slots_journal = { STATEFILE_LIB "/drbd", ".slots", name_valid };
+/* The input of restore-md */
+static const struct statefile input_file = { STATEFILE_RUN "/drbd", ".restore", name_valid };
+
+/* In the terms of drbdmeta(8). The strings are interned. */
+struct volume {
+	const char *minor, *device, *index;
+	const char *data; /* the backing device; DEVICE has the metadata */
+	bool is_internal;
+	bool has_size; /* it is configured, so the volume does not grow with its backing device */
+};
+
+/* What drbdadm would do to bring the resource up. */
+struct setup {
+	int node_id, peer_id;
+	unsigned int nvolumes;
+	struct volume volumes[DRBD_MAX_VOLUMES];
+};
+
+struct upgrade {
+	const struct drbd_upgrade_opts *opts;
+	struct setup setup;
+	int first_id; /* to be given to the first host in its file */
+	bool is_due; /* it cannot come up as it is */
+};
+
+/* Returns whether the change is to be made. */
+G_GNUC_PRINTF(2, 3)
+static bool announce(const struct upgrade *upgrade, const char *fmt, ...)
+{
+	g_autofree char *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = g_strdup_vprintf(fmt, ap);
+	va_end(ap);
+	if (upgrade->opts->announce)
+		upgrade->opts->announce(upgrade->opts->arg, upgrade->opts->resource, text);
+	return !upgrade->opts->dry_run;
+}
+
+/* Metadata */
+
+/* ARGUMENT and RET_OUT may be NULL. */
+static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, const char *format,
+		    const char *command, const char *argument, char **ret_out,
+		    struct ferry_error *err)
+{
+	const char *const argv[] = { "drbdmeta", "--force",	 volume->minor,
+				     format,	 volume->device, volume->index,
+				     command,	 argument,	 NULL };
+
+	return run_checked(argv, upgrade->opts->deadline, ret_out, err);
+}
+
+static bool has_format(const struct upgrade *upgrade, const struct volume *volume,
+		       const char *format)
+{
+	return drbdmeta(upgrade, volume, format, "dstate", NULL, NULL, NULL) == 0;
+}
+
+/* With its bitmap, a dump can exceed what run() accepts. The caller frees *RET_DUMP in any case. */
+static int read_dump(const struct upgrade *upgrade, const struct volume *volume, char **ret_dump,
+		     struct drbd_metadata *ret_metadata, struct ferry_error *err)
+{
+	const char *const argv[] = { "drbdmeta",     "--force",	    volume->minor, "v09",
+				     volume->device, volume->index, "dump-md",	   NULL };
+	ferry_autoclose int fd = memfd_create("dump-md", MFD_CLOEXEC);
+	const int r = run_with_stdio(argv, NULL, (const int[]){ -1, fd, -1 },
+				     upgrade->opts->deadline, err);
+
+	if (r == 0 && lseek(fd, 0, SEEK_SET) == 0 &&
+	    io_read_fd(fd, DUMP_MAX, ret_dump, NULL) == 0 &&
+	    drbd_metadata_parse(*ret_dump, ret_metadata) == 0)
+		return 0;
+	error_set(err, OCF_ERR_GENERIC, EIO, "drbdmeta cannot dump the metadata on %s",
+		  volume->device);
+	return -EIO;
+}
+
+static int write_superblock(const struct upgrade *upgrade, const struct volume *volume,
+			    const char *text, struct ferry_error *err)
+{
+	g_autofree char *path = statefile_path(&input_file, upgrade->opts->resource, NULL);
+	int r = statefile_write(&input_file, upgrade->opts->resource, text, err);
+
+	if (r == 0)
+		r = drbdmeta(upgrade, volume, "v09", "restore-md", path, NULL, err);
+	statefile_remove(&input_file, upgrade->opts->resource, NULL);
+	return r;
+}
+
+/* A disk that has replaced this one must never get its metadata, so this samples the data too. */
+static char *journal_header(const struct volume *volume)
+{
+	ferry_autoclose int fd = open(volume->data, O_RDONLY | O_CLOEXEC);
+	g_autofree guchar *data = g_malloc(MIB);
+	const ssize_t len = fd < 0 ? 0 : read(fd, data, MIB);
+	g_autofree char *digest =
+		g_compute_checksum_for_data(G_CHECKSUM_SHA256, data, (size_t)MAX(len, 0));
+
+	return g_strdup_printf("%s %s %s\n", volume->device, volume->index, digest);
+}
+
+static int write_journal(const struct upgrade *upgrade, const struct statefile *journal,
+			 const struct volume *volume, const char *text, struct ferry_error *err)
+{
+	g_autofree char *header = journal_header(volume);
+	g_autofree char *entry = g_strconcat(header, text, NULL);
+
+	return statefile_write(journal, upgrade->opts->resource, entry, err);
+}
+
+/* GENERATIONS is the output of get-gi for DRBD 8.4's metadata. */
+static int convert_format(const struct upgrade *upgrade, const struct volume *volume,
+			  const char *generations, struct ferry_error *err)
+{
+	g_autofree char *dump = NULL, *edited = NULL;
+	struct drbd_metadata metadata;
+	uint64_t current, bitmap;
+	int r;
+
+	if (sscanf(generations, "%" SCNx64 ":%" SCNx64, &current, &bitmap) != 2)
+		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: invalid generation IDs",
+				 volume->device);
+	r = read_dump(upgrade, volume, &dump, &metadata, err);
+	/* With a node ID, this has been done, or somebody has attached the volume. */
+	if (r < 0 || metadata.node_id >= 0 || metadata.current_uuid != current)
+		return r;
+	edited = drbd_metadata_assign_peer(dump, upgrade->setup.node_id, upgrade->setup.peer_id,
+					   bitmap);
+	return write_superblock(upgrade, volume, edited, err);
+}
+
+static int upgrade_format(const struct upgrade *upgrade, const struct volume *volume,
+			  struct ferry_error *err)
+{
+	g_autofree char *generations = NULL;
+	/* After a crash, this adds the blocks that were being written to the bitmap. */
+	int r = drbdmeta(upgrade, volume, "v08", "apply-al", NULL, NULL, err);
+
+	if (r < 0)
+		return r;
+	r = drbdmeta(upgrade, volume, "v08", "get-gi", NULL, &generations, err);
+	if (r < 0)
+		return r;
+	r = write_journal(upgrade, &format_journal, volume, generations, err);
+	if (r < 0)
+		return r;
+	/* This converts valid metadata of another format, such as that which has just been read. */
+	r = drbdmeta(upgrade, volume, "v09", "create-md", "1", NULL, err);
+	if (r < 0)
+		return r;
+	trace_event("metadata-converted", "%s", volume->device);
+	r = convert_format(upgrade, volume, generations, err);
+	return r < 0 ? r : statefile_remove(&format_journal, upgrade->opts->resource, err);
+}
+
+/* The bytes by which the device must grow for DRBD_PEER_SLOTS, or -errno. */
+static int64_t get_shortage(const struct volume *volume, const struct drbd_metadata *metadata,
+			    struct ferry_error *err)
+{
+	ferry_autoclose int fd = open(volume->device, O_RDONLY | O_CLOEXEC);
+	const int64_t bytes = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+	uint64_t needed = drbd_metadata_bytes(metadata, metadata->data_bytes);
+
+	if (bytes < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", volume->device,
+				 strerror(errno));
+	if (volume->is_internal)
+		needed = metadata->data_bytes + drbd_metadata_bytes(metadata, (uint64_t)bytes);
+	return MAX((int64_t)needed - bytes / 4096 * 4096, 0);
+}
+
+/* SUPERBLOCK is in the journal. create-md clears the bitmaps, which had no bit set. */
+static int rewrite_metadata(const struct upgrade *upgrade, const struct volume *volume,
+			    const char *superblock, struct ferry_error *err)
+{
+	struct drbd_metadata metadata;
+	int r;
+
+	if (drbd_metadata_parse(superblock, &metadata) < 0 ||
+	    get_shortage(volume, &metadata, err) != 0)
+		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
+				 "%s has no room for its new metadata; enlarge it", volume->device);
+	r = drbdmeta(upgrade, volume, "v09", "create-md", G_STRINGIFY(DRBD_PEER_SLOTS), NULL, err);
+	if (r < 0)
+		return r;
+	trace_event("metadata-cleared", "%s", volume->device);
+	return write_superblock(upgrade, volume, superblock, err);
+}
+
+static int extend_device(const struct upgrade *upgrade, const struct volume *volume, int64_t mib,
+			 bool only_test, struct ferry_error *err)
+{
+	g_autofree char *size = g_strdup_printf("--size=+%" PRId64 "m", mib);
+	const char *const argv[] = { "lvextend", size, volume->device, only_test ? "--test" : NULL,
+				     NULL };
+
+	return run_checked(argv, upgrade->opts->deadline, NULL, err);
+}
+
+/* A volume that cannot get them works as before, so that is no error. */
+static int add_slots(const struct upgrade *upgrade, const struct volume *volume,
+		     struct ferry_error *err)
+{
+	g_autofree char *dump = NULL, *superblock = NULL;
+	struct drbd_metadata metadata;
+	int64_t shortage, mib;
+	int r = read_dump(upgrade, volume, &dump, &metadata, err);
+
+	/* The place of metadata with a numeric index has a fixed size. */
+	if (r < 0 || metadata.max_peers > 1 || g_ascii_isdigit(volume->index[0]))
+		return r;
+	if (!metadata.is_clean) {
+		announce(upgrade,
+			 "%s keeps room for only one peer; run this again after the resync",
+			 volume->device);
+		return 0;
+	}
+	shortage = get_shortage(volume, &metadata, err);
+	if (shortage < 0)
+		return (int)shortage;
+	mib = shortage / MIB + 2; /* internal bitmaps cover the new space too */
+	if (shortage > 0 && ((volume->is_internal && !volume->has_size) ||
+			     extend_device(upgrade, volume, mib, true, NULL) < 0)) {
+		announce(upgrade,
+			 "%s keeps room for only one peer; for more, enlarge it by %" PRId64
+			 " MiB, and run this again",
+			 volume->device, mib);
+		return 0;
+	}
+	if (!announce(upgrade, "%s: %smake room for %d peers", volume->device,
+		      shortage > 0 ? "extend it, and " : "", DRBD_PEER_SLOTS))
+		return 0;
+	superblock = drbd_metadata_add_slots(dump);
+	r = write_journal(upgrade, &slots_journal, volume, superblock, err);
+	if (r == 0 && shortage > 0)
+		r = extend_device(upgrade, volume, mib, false, err);
+	if (r < 0)
+		return r;
+	trace_event("metadata-saved", "%s", volume->device);
+	r = rewrite_metadata(upgrade, volume, superblock, err);
+	return r < 0 ? r : statefile_remove(&slots_journal, upgrade->opts->resource, err);
+}
+
+static int resume_format(const struct upgrade *upgrade, const struct volume *volume,
+			 const char *text, struct ferry_error *err)
+{
+	return has_format(upgrade, volume, "v08") ? 0 : convert_format(upgrade, volume, text, err);
+}
+
+/* Metadata that has a generation is the old or the new, and may be later than the journal's. */
+static int resume_slots(const struct upgrade *upgrade, const struct volume *volume,
+			const char *text, struct ferry_error *err)
+{
+	g_autofree char *dump = NULL;
+	struct drbd_metadata metadata;
+
+	if (has_format(upgrade, volume, "v09")) {
+		const int r = read_dump(upgrade, volume, &dump, &metadata, err);
+
+		if (r < 0 || metadata.max_peers == 1 || metadata.current_uuid != UUID_JUST_CREATED)
+			return r;
+	}
+	return rewrite_metadata(upgrade, volume, text, err);
+}
+
+static int resume(const struct upgrade *upgrade, const struct statefile *journal,
+		  int (*step)(const struct upgrade *, const struct volume *, const char *,
+			      struct ferry_error *),
+		  struct ferry_error *err)
+{
+	g_autofree char *entry = NULL;
+	int r = statefile_read(journal, upgrade->opts->resource, &entry, NULL, err);
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	for (unsigned int i = 0; i < upgrade->setup.nvolumes; i++) {
+		const struct volume *volume = &upgrade->setup.volumes[i];
+		g_autofree char *header = journal_header(volume);
+
+		if (!g_str_has_prefix(entry, header))
+			continue;
+		if (!announce(upgrade, "%s: finish the change that was interrupted",
+			      volume->device))
+			return 0;
+		r = step(upgrade, volume, entry + strlen(header), err);
+		return r < 0 ? r : statefile_remove(journal, upgrade->opts->resource, err);
+	}
+	error_set(err, OCF_ERR_GENERIC, ESTALE,
+		  "its device is missing or has been replaced; activate it, or if it is lost, "
+		  "delete this file");
+	statefile_error_context(journal, upgrade->opts->resource, err);
+	return -ESTALE;
+}
+
+static int upgrade_volume(struct upgrade *upgrade, const struct volume *volume,
+			  struct ferry_error *err)
+{
+	int r;
+
+	/* As an attach does, move internal metadata to the end of a device that has grown. */
+	if (!upgrade->opts->dry_run &&
+	    drbdmeta(upgrade, volume, "v09", "check-resize", NULL, NULL, NULL) < 0)
+		drbdmeta(upgrade, volume, "v08", "check-resize", NULL, NULL, NULL);
+	if (has_format(upgrade, volume, "v08")) {
+		upgrade->is_due = true;
+		if (!announce(upgrade, "%s: convert the metadata", volume->device))
+			return 0;
+		r = upgrade_format(upgrade, volume, err);
+		if (r < 0)
+			return r;
+	}
+	if (!has_format(upgrade, volume, "v09"))
+		return error_set(err, OCF_ERR_GENERIC, ENODATA,
+				 "%s has no valid metadata; activate it, or " DRBD_FAILED_DISK_HINT,
+				 volume->device);
+	return add_slots(upgrade, volume, err);
+}
+
+/* Files */
+
+static void parse_command(const char *line, struct setup *setup)
+{
+	g_auto(GStrv) argv = NULL;
+	int argc = 0;
+
+	if (!g_shell_parse_argv(line, &argc, &argv, NULL) || argc < 4)
+		return;
+	if (g_str_equal(argv[1], "new-resource"))
+		setup->node_id = atoi(argv[3]);
+	if (g_str_equal(argv[1], "new-peer") && setup->peer_id < 0)
+		setup->peer_id = atoi(argv[3]);
+	if (g_str_equal(argv[1], "attach") && argc >= 6 && setup->nvolumes < DRBD_MAX_VOLUMES)
+		setup->volumes[setup->nvolumes++] = (struct volume){
+			.minor = g_intern_string(argv[2]),
+			.data = g_intern_string(argv[3]),
+			.device = g_intern_string(argv[4]),
+			.index = g_str_equal(argv[5], "flexible") ? "flex-external"
+								  : g_intern_string(argv[5]),
+			.is_internal = g_str_equal(argv[5], "internal"),
+			.has_size = strstr(line, " --size=") != NULL,
+		};
+}
+
+/* For the configuration TEXT after its upgrade; FIRST_ID is as for drbd_section_upgrade(). */
+static int read_setup(struct upgrade *upgrade, const char *text, int first_id,
+		      struct ferry_error *err)
+{
+	g_autofree char *upgraded = drbd_section_upgrade(text, upgrade->opts->resource, first_id);
+	g_autofree char *commands = NULL;
+	g_auto(GStrv) lines = NULL;
+	int r = drbd_files_dry_run(upgraded, upgrade->opts->resource, upgrade->opts->deadline,
+				   &commands, err);
+
+	if (r < 0)
+		return r;
+	upgrade->first_id = first_id;
+	upgrade->setup = (struct setup){ .node_id = -1, .peer_id = -1 };
+	lines = g_strsplit(commands, "\n", 0);
+	for (char **line = lines; *line; line++)
+		parse_command(*line, &upgrade->setup);
+	if (upgrade->setup.node_id < 0 || upgrade->setup.peer_id < 0)
+		return error_set(err, OCF_ERR_GENERIC, EPROTO, "drbdadm names no node IDs");
+	return 0;
+}
+
+/*
+ * Each node decides alone, and both must agree. So this node keeps the ID in its metadata, or else
+ * takes that which drbdadm derives from the two addresses.
+ */
+static int choose_node_ids(struct upgrade *upgrade, const char *text, struct ferry_error *err)
+{
+	const struct setup *setup = &upgrade->setup;
+	struct drbd_metadata metadata = { .node_id = -1 };
+	g_autofree char *dump = NULL;
+	int own, r = read_setup(upgrade, text, -1, err);
+
+	if (r == 0 && setup->nvolumes > 0 && !has_format(upgrade, setup->volumes, "v08"))
+		read_dump(upgrade, setup->volumes, &dump, &metadata, NULL);
+	if (r < 0)
+		return r;
+	own = metadata.node_id >= 0 ? metadata.node_id : setup->node_id;
+	upgrade->is_due |= own != setup->node_id;
+	for (int first_id = 0; first_id < 2; first_id++) {
+		r = read_setup(upgrade, text, first_id, err);
+		if (r < 0 || setup->node_id == own)
+			return r;
+	}
+	return error_set(err, OCF_ERR_INSTALLED, EINVAL,
+			 "its metadata has node-id %d; give this host that ID in every node's file",
+			 own);
+}
+
+static int upgrade_file(const struct upgrade *upgrade, const char *path, struct ferry_error *err)
+{
+	g_autofree char *backup = g_strconcat(path, "~", NULL), *old = NULL, *new = NULL;
+	struct stat st;
+	int r = stat(path, &st) < 0 ? -errno : io_read_file(path, DUMP_MAX, &old, NULL);
+
+	if (r == 0) {
+		new = drbd_section_upgrade(old, upgrade->opts->resource, upgrade->first_id);
+		if (g_str_equal(old, new) ||
+		    !announce(upgrade, "%s: rewrite it, and keep the old one as %s", path, backup))
+			return 0;
+		r = io_make_way(backup);
+	}
+	if (r == 0)
+		r = io_replace_file(backup, old, strlen(old), 0600);
+	if (r == 0)
+		r = io_replace_file(path, new, strlen(new), st.st_mode & 0777);
+	return r < 0 ? error_set(err, OCF_ERR_GENERIC, -r, "%s: %s", path, strerror(-r)) : 0;
+}
+
+static int upgrade_resource(struct upgrade *upgrade, struct ferry_error *err)
+{
+	const char *resource = upgrade->opts->resource;
+	g_auto(GStrv) paths = drbd_files_list();
+	g_autofree char *text = NULL, *upgraded = NULL;
+	int r = drbd_files_extract(NULL, resource, &text, err);
+
+	if (r < 0)
+		return r;
+	upgraded = drbd_section_upgrade(text, resource, -1);
+	upgrade->is_due = !g_str_equal(text, upgraded);
+	r = choose_node_ids(upgrade, text, err);
+	for (char **path = paths; r == 0 && *path; path++)
+		r = upgrade_file(upgrade, *path, err);
+	if (r < 0)
+		return r;
+	r = resume(upgrade, &format_journal, resume_format, err);
+	if (r < 0)
+		return r;
+	r = resume(upgrade, &slots_journal, resume_slots, err);
+	for (unsigned int i = 0; r == 0 && i < upgrade->setup.nvolumes; i++)
+		r = upgrade_volume(upgrade, &upgrade->setup.volumes[i], err);
+	return r;
+}
+
+static int lock_resource(const char *resource, int mode, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	const int fd = statefile_lock(&lock_file, resource, mode, deadline, err);
+
+	if (fd == -EWOULDBLOCK)
+		error_set(err, OCF_ERR_GENERIC, EBUSY,
+			  "%s is being started or upgraded; wait for that", resource);
+	return fd;
+}
+
+int drbd_upgrade(const struct drbd_upgrade_opts *opts, struct ferry_error *err)
+{
+	ferry_autoclose int files_lock = drbd_files_lock(opts->deadline, err), lock = -1;
+	struct upgrade upgrade = { .opts = opts };
+	struct drbd_state state;
+	int r;
+
+	if (files_lock < 0)
+		return files_lock;
+	lock = lock_resource(opts->resource, LOCK_EX, opts->deadline, err);
+	if (lock < 0)
+		return lock;
+	r = drbd_get_state(opts->resource, opts->deadline, &state, err);
+	if (r < 0)
+		return r;
+	if (state.exists)
+		return error_set(err, OCF_ERR_GENERIC, EBUSY,
+				 "it is up; first run: crm --wait node standby");
+	return upgrade_resource(&upgrade, err);
+}
+
+int drbd_upgrade_exclude(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err)
+{
+	ferry_autoclose int lock = lock_resource(resource, LOCK_SH, deadline, err);
+
+	if (lock >= 0 && (statefile_exists(&format_journal, resource) ||
+			  statefile_exists(&slots_journal, resource)))
+		return error_set(err, OCF_ERR_INSTALLED, EBUSY,
+				 "the upgrade of DRBD resource %s is unfinished; " HINT, resource);
+	return take_fd(&lock);
+}
+
+void drbd_upgrade_explain(const char *resource, struct ferry_deadline deadline,
+			  struct ferry_error *err)
+{
+	const struct drbd_upgrade_opts opts = { resource, .dry_run = true, .deadline = deadline };
+	struct upgrade upgrade = { .opts = &opts };
+
+	if (drbd_module_major() < 9 || upgrade_resource(&upgrade, NULL) < 0 || !upgrade.is_due)
+		return;
+	error_clear(err);
+	error_set(err, OCF_ERR_INSTALLED, EINVAL,
+		  "DRBD resource %s is not prepared for DRBD 9; " HINT, resource);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Brings one node's files and metadata of a resource up to what DRBD 9 and Ferry need: that
+ * version's syntax and format, explicit node IDs, and slots for more peers. No data is touched. See
+ * doc/design/drbd9.md. Functions return 0 or -errno unless noted.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "lib/util/deadline.h"
+#include "lib/util/error.h"
+
+struct drbd_upgrade_opts {
+	const char *resource;
+	bool dry_run;
+	struct ferry_deadline deadline;
+	void (*announce)(void *arg, const char *resource, const char *change); /* may be NULL */
+	void *arg;
+};
+
+/*
+ * DRBD 9 must be loaded, and the resource down. After an interruption, call it again. Returns
+ * -ENXIO if this host is none of the resource's.
+ */
+int drbd_upgrade(const struct drbd_upgrade_opts *opts, struct ferry_error *err);
+
+/* Keep an upgrade away, by a descriptor that is returned. Fails if one is unfinished. */
+int drbd_upgrade_exclude(const char *resource, struct ferry_deadline deadline,
+			 struct ferry_error *err);
+
+/* After a failure to bring RESOURCE up: replace ERR if the cause is that it needs the upgrade. */
+void drbd_upgrade_explain(const char *resource, struct ferry_deadline deadline,
+			  struct ferry_error *err);

@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# A guest that an earlier Ferry has converted on DRBD 8.4 keeps its memory while Ferry and DRBD are
+# upgraded on both nodes. Other resources have the harder cases.
+# lab: two-node
+# drbd: 8 9
+# wants: faults
+
+. "${FERRY_LAB:?}/lib.sh"
+EARLIER=2f7768b
+FERRY_LAB_DRBD=8 FERRY_LAB_DISK_MIB=256
+test_lab drbd-upgrade
+stop_if_failed() { [ "$tap_failed" = 0 ] || test_end; }
+
+install_earlier() {
+	built=${FERRY_CACHE:-/var/cache/ferry-lab}/ferry-$EARLIER-${FERRY_LAB_RELEASE:-host}
+	if [ ! -e "$built/complete" ]; then
+		mkdir -p "$built.src" && git -C "$FERRY_LAB/../.." archive $EARLIER >"$built.tar" &&
+			tar -C "$built.src" -xf "$built.tar" &&
+			"$built.src/tests/stage" "$built" CFLAGS=-O0 || return 1
+		rm -rf "$built.src" "$built.tar" && : >"$built/complete"
+	fi
+	mkdir "$FERRY_LAB_DIR/earlier" && cp -a "$built/stage" "$FERRY_LAB_DIR/earlier" &&
+		on_each "$NODES" "$FERRY_LAB/node/install $FERRY_LAB_DIR/earlier"
+}
+standby() {
+	admin "crm_standby -N $1 -v on" && replicas_arrives "$(peer_of "$1")" &&
+		wait_until "DRBD to stop" 60 no on "$1" 'drbdsetup status vm1'
+}
+killed_at() {
+	inject "$1" ferry "$2" && no on "$1" "ferry upgrade-drbd $3" && injected "$1" ferry "$2"
+}
+slots() { on "$1" "drbdadm dump-md $2" | sed -n 's/^max-peers //p'; }
+checksum() { on "$1" "dd if=$2 bs=1M count=$3 iflag=direct status=none | md5sum"; }
+received_kib() {
+	on "$1" "drbdsetup events2 --now --statistics $2" | sed -n 's/.* received:\([0-9]*\).*/\1/p'
+}
+
+install_earlier || bail_out "cannot build commit $EARLIER; this test needs Git's history"
+{ ssh_up && vg_up && plain_witness node1 vm1; } || bail_out "the ordinary guest does not start"
+vg_watch
+ok "DRBD 8.4 is loaded" no has_drbd9
+ok "the earlier Ferry converts the guest" convert_guest node1 vm1 --network 10.78.0.0/24
+ok "it writes to DRBD" witness_ticks vg0 5
+start=$(now_ms)
+
+# r0 gets writes that only node1 has. "full" has a size, and no room for larger metadata.
+on_each "$NODES" "lvcreate -q -y -L 128M -n full vg0 &&
+	sed 's/r0/full/; s/drbd0/drbd7/; s/7788/7797/; s,/dev/ubdb,/dev/vg0/full,
+		s/meta-disk internal;/& disk { size 131032k; }/' \
+		/etc/drbd.d/r0.res >/etc/drbd.d/full.res &&
+	dd if=$(command -v qemu-img) of=/dev/vg0/full bs=1M seek=127 count=1 oflag=direct &&
+	$FERRY_LAB/node/blank-drbd full" >/dev/null 2>&1
+tail_of_full() { on "$1" 'dd if=/dev/vg0/full bs=4k skip=32512 count=246 status=none | md5sum'; }
+tail=$(tail_of_full node2)
+ok "r0 is written without its peer" on node1 'drbdadm up r0 &&
+	drbdadm disk-options --fencing=dont-care r0 && drbdadm primary --force r0 &&
+	dd if=/dev/urandom of=/dev/drbd0 bs=1M count=2 oflag=direct && drbdadm down r0'
+
+on node2 "$FERRY_LAB/node/install $FERRY_LAB_DIR"
+ferry node2 upgrade-drbd
+expect_result "it is refused while DRBD is in use" 1 "node standby"
+ok "node2: standby" standby node2
+ferry node2 upgrade-drbd
+expect_result "it is refused without the module" 5 "install DRBD 9"
+stop_if_failed
+
+on node2 'rm /etc/modprobe.d/drbd8.conf'
+ferry node2 upgrade-drbd --dry-run
+expect_result "--dry-run lists the changes" 0 "vm1-drbd0: convert the metadata"
+admin 'crm_standby -N node2 -D' >/dev/null
+ok "if it is forgotten, the start says so" \
+	wait_until "the failure" 120 prints 'run: ferry upgrade-drbd' failures
+ok "node2: standby again" standby node2
+ok "killed after the conversion" killed_at node2 metadata-converted vm1
+ok "the disk does not start then" \
+	on node2 'ferry-drbd start --drbd-resource vm1 2>&1 | grep "is unfinished"'
+ok "killed without metadata" killed_at node2 metadata-cleared vm1
+ok "killed after a volume has been extended" killed_at node2 metadata-saved full
+ok "node2: ferry upgrade-drbd" on -t 300 node2 'ferry upgrade-drbd'
+is "there is room for three peers" "$(slots node2 vm1) $(slots node2 full)" "3; 3;"
+is "the data next to the old metadata is unchanged" "$(tail_of_full node2)" "$tail"
+none "a second run changes nothing" matching -v 'keeps room|^Done' on node2 'ferry upgrade-drbd'
+admin 'crm resource cleanup; crm_standby -N node2 -D' >/dev/null 2>&1
+ok "node2: it replicates with DRBD 8.4" wait_until "redundancy" 120 is_protected vm1 node1
+ok "node2: the resync was not a full one" test "$(received_kib node2 vm1)" -lt 8192
+stop_if_failed
+
+wait_dc_idle 120
+ok "node1: standby" standby node1
+on node1 "$FERRY_LAB/node/install $FERRY_LAB_DIR && rm /etc/modprobe.d/drbd8.conf"
+ok "node1: ferry upgrade-drbd" on -t 300 node1 'ferry upgrade-drbd'
+admin 'crm_standby -N node1 -D' >/dev/null
+ok "node1: it is redundant again" replicas_whole
+ok "both nodes have DRBD 9" eval 'has_drbd9 node1 && has_drbd9 node2'
+is "and the same file" "$(on node1 'cat /etc/drbd.d/vm1.res')" "$(on node2 'cat /etc/drbd.d/vm1.res')"
+ok "the guest migrates back" replicas_migrate node1
+ok "it has kept its memory throughout" witness_since vg0 "$start"
+ok "both replicas are identical" vg_replicas_identical
+
+# With derived node IDs, these addresses would swap them.
+on_each "$NODES" 'sed -i s/10.78.0/10.79.0/ /etc/drbd.d/r0.res' >/dev/null
+written=$(checksum node1 /dev/ubdb 2)
+ok "a resource comes up with other addresses" on_each "$NODES" 'drbdadm up r0'
+ok "the node that was ahead resynchronizes" wait_until "the resync" 60 redundant r0
+is "its writes have reached the other" "$(checksum node2 /dev/ubdb 2)" "$written"
+ok "DRBD has seen no split brain" no_split_brain
+
+on node1 'drbdadm down r0 && sed -i "/^\s*node-id/d" /etc/drbd.d/r0.res'
+ok "without node IDs, the start says what to do" \
+	on node1 'ferry-drbd start --drbd-resource r0 2>&1 | grep "run: ferry upgrade-drbd"'
+ok "they are taken from the metadata" \
+	on node1 'drbdadm down r0 && ferry upgrade-drbd r0 && drbdadm up r0'
+ok "and it connects" wait_until "the connection" 60 redundant r0
+test_end
