@@ -3,6 +3,7 @@
 #include <glib.h>
 #include <string.h>
 
+#include "lib/drbd/metadata.h"
 #include "lib/drbd/sections.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -26,5 +27,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	text = g_strndup((const char *)data, size);
 	edited = drbd_section_set_option(text, "r0", "net", "protocol", "C");
 	must(!edited || strstr(text, "r0"));
+	g_free(drbd_section_upgrade(text, "r0", 0));
+	/* The other text that an upgrade edits */
+	drbd_metadata_parse(text, &(struct drbd_metadata){ 0 });
+	g_free(drbd_metadata_assign_peer(text, 0, 1, 0));
+	g_free(drbd_metadata_add_slots(text));
 	return 0;
 }

@@ -44,7 +44,8 @@ UNIT_TESTS += \
 	tests/unit/drbd/test_dual \
 	tests/unit/drbd/test_events \
 	tests/unit/drbd/test_files \
-	tests/unit/drbd/test_sections
+	tests/unit/drbd/test_sections \
+	tests/unit/drbd/test_upgrade
 
 UNIT_TESTS += \
 	tests/unit/fence/test_fence

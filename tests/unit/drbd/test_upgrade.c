@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The edits of files and metadata for DRBD 9, and the state of a resource with three nodes. */
+#include <errno.h>
+#include <glib.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/drbd/events.h"
+#include "lib/drbd/find.h"
+#include "lib/drbd/metadata.h"
+#include "lib/drbd/sections.h"
+#include "tests/unit/fixture.h"
+
+#define assert_matches(text, pattern) assert_true(g_regex_match_simple(pattern, text, 0, 0))
+
+static void test_files(void **state)
+{
+	static const char old[] = "common { disk { fencing resource-only; } }\n"
+				  "resource r0 { disk { fencing resource-and-stonith; } # on x {\n"
+				  "  on a { volume 0 { disk /dev/a; } } on b { } }\n"
+				  "resource r1 { disk { fencing dont-care; } on a { } on b { } }\n";
+	g_autofree char *new = drbd_section_upgrade(old, "r0", 1);
+	g_autofree char *again = drbd_section_upgrade(new, "r0", 0);
+
+	(void)state;
+	assert_matches(new, "^common { disk { }\\s+net {\\s+fencing resource-only;");
+	assert_matches(new, "net {\\s+fencing resource-and-stonith;");
+	assert_matches(new, "on a {\\s+node-id 1; volume.* on b {\\s+node-id 0;");
+	assert_matches(new, "options {\\s+auto-promote no;");
+	assert_string_equal(strstr(new, "resource r1"), strstr(old, "resource r1"));
+	assert_string_equal(again, new);
+}
+
+static void test_metadata(void **state)
+{
+	g_autofree char *dump = fixture_read("drbd/dump-md.txt", NULL);
+	g_autofree char *assigned = drbd_metadata_assign_peer(dump, 0, 1, 0xABC);
+	g_autofree char *wider = drbd_metadata_add_slots(assigned);
+	struct drbd_metadata metadata;
+
+	(void)state;
+	assert_int_equal(drbd_metadata_parse("", &metadata), -EINVAL);
+	assert_int_equal(drbd_metadata_parse(dump, &metadata), 0);
+	assert_int_equal(metadata.node_id, -1);
+	assert_false(metadata.is_clean);
+	assert_int_equal(drbd_metadata_bytes(&metadata, UINT64_C(1) << 40), (96 << 20) + 36864);
+
+	assert_matches(assigned, "peer.1. {\\s+bitmap-index 0;\\s+bitmap-uuid 0x0+ABC;");
+	assert_matches(assigned, "bitmap.0. {\\s+}\\s+$");
+	assert_int_equal(drbd_metadata_parse(wider, &metadata), 0);
+	assert_int_equal(metadata.max_peers, DRBD_PEER_SLOTS);
+	assert_int_equal(metadata.node_id, 0);
+}
+
+static void feed(struct drbd_state *drbd, const char *fields)
+{
+	g_autofree char *line = g_strdup_printf("exists %s name:r0", fields);
+
+	assert_int_equal(drbd_state_feed(drbd, line, strlen(line), NULL), 0);
+}
+
+static void init_secondary(struct drbd_state *drbd)
+{
+	drbd_state_init(drbd, "r0");
+	feed(drbd, "resource role:Secondary");
+	feed(drbd, "device volume:0 minor:0 disk:UpToDate");
+	feed(drbd, "connection peer-node-id:0 conn-name:node1 connection:Connected role:Primary");
+	feed(drbd, "connection peer-node-id:2 conn-name:node3 connection:Connected role:Secondary");
+	feed(drbd,
+	     "peer-device peer-node-id:0 volume:0 replication:Established peer-disk:UpToDate");
+	feed(drbd,
+	     "peer-device peer-node-id:2 volume:0 replication:Established peer-disk:UpToDate");
+	feed(drbd, "-");
+}
+
+static void test_only_the_primarys_link_counts(void **state)
+{
+	struct drbd_state drbd;
+
+	(void)state;
+	init_secondary(&drbd);
+	feed(&drbd, "peer-device peer-node-id:2 volume:0 out-of-sync:4");
+	assert_null(drbd_degradation(&drbd));
+	feed(&drbd, "connection peer-node-id:2 connection:Connecting");
+	assert_string_equal(drbd_degradation(&drbd), "disconnected");
+	assert_true(drbd_follows_primary(&drbd));
+	feed(&drbd, "peer-device peer-node-id:0 volume:0 out-of-sync:4");
+	assert_false(drbd_follows_primary(&drbd));
+}
+
+static void test_failed_handshake(void **state)
+{
+#define FAILED "drbd r0 node3: error receiving P_STATE, e: -5 l: 0!\n"
+#define OTHER_PEER "drbd r0 node1: conn( Unconnected -> Connecting )\n"
+#define SPLIT "drbd r0/0 drbd0 node3: Split-Brain detected but unresolved, dropping connection!\n"
+	struct drbd_state drbd;
+
+	(void)state;
+	init_secondary(&drbd);
+	feed(&drbd, "connection peer-node-id:2 connection:StandAlone");
+	assert_int_equal(drbd_find_attempt(FAILED OTHER_PEER, &drbd), DRBD_ATTEMPT_PROTOCOL_ERROR);
+	assert_int_equal(drbd_find_attempt(SPLIT FAILED, &drbd), DRBD_ATTEMPT_SPLIT_BRAIN);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_files),
+		cmocka_unit_test(test_metadata),
+		cmocka_unit_test(test_only_the_primarys_link_counts),
+		cmocka_unit_test(test_failed_handshake),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
