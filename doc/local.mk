@@ -34,6 +34,7 @@ nobase_dist_doc_DATA = \
 	doc/design/cross-cluster.md \
 	doc/design/xen.md \
 	doc/design/failure-model.md \
+	doc/design/drbd9.md \
 	doc/design/fencing.md \
 	doc/design/firmware.md \
 	doc/design/handoff.md \
@@ -63,6 +64,7 @@ nobase_dist_doc_DATA = \
 	doc/howto/convert.md \
 	doc/howto/cross-cluster.md \
 	doc/howto/xen.md \
+	doc/howto/drbd9.md \
 	doc/howto/guests.md \
 	doc/howto/migrate.md \
 	doc/howto/recover.md \

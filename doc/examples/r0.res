@@ -6,7 +6,7 @@
 # not choose between two disks that are both new. One of these commands, owner-init, is only for a
 # guest behind a gate: a guest whose disk is /dev/drbd0 itself would lose data.
 #
-# As it stands it is for DRBD 8.4. DRBD 9 has the fencing policy in another section, and two
+# As it stands it is for DRBD 8.4. DRBD 9 has the fencing policy in another section, and a few
 # options more; this makes the file for it (drbd-utils 9 reads both):
 #	sed -e '/# 8\.4$/d' -e 's/\t# DRBD 9: /\t/' r0.res >/etc/drbd.d/r0.res
 #
@@ -39,7 +39,7 @@ resource r0 {
 	# DRBD 9: options {
 		# By default, opening the device would promote it behind Pacemaker's back.
 		# DRBD 9: auto-promote no;
-		# Pacemaker has the quorum. DRBD's own could disagree with it.
+		# DRBD's quorum needs a third node: see doc/howto/drbd9.md.
 		# DRBD 9: quorum off;
 	# DRBD 9: }
 	volume 0 {
@@ -51,9 +51,11 @@ resource r0 {
 	}
 	# The host names, as "uname -n" prints them. The cluster may name its nodes differently.
 	on node1 {
+		# DRBD 9: node-id 0;
 		address 192.0.2.1:7788;
 	}
 	on node2 {
+		# DRBD 9: node-id 1;
 		address 192.0.2.2:7788;
 	}
 }
