@@ -382,6 +382,22 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 	return 0;
 }
 
+/*
+ * That outdates this disk. If the other Secondaries see it, their promotion needs no handler, which
+ * would add to the downtime of a migration. A failure costs only that.
+ */
+static void leave_primary_first(const struct drbd_state *state, struct ferry_deadline deadline)
+{
+	char id[16];
+	const char *const argv[] = { "drbdsetup", "disconnect", state->resource, id, NULL };
+
+	for (unsigned int i = 0; state->npeers > 1 && i < state->npeers; i++) {
+		snprintf(id, sizeof id, "%d", state->peers[i].node_id);
+		if (state->peers[i].role == DRBD_PRIMARY)
+			run_checked(argv, deadline, NULL, NULL);
+	}
+}
+
 int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
 {
 	const struct ferry_deadline retry_deadline = deadline_reserve(deadline, 2, INT_MAX);
@@ -392,6 +408,7 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 
 	if (r < 0 || !state.exists)
 		return r;
+	leave_primary_first(&state, retry_deadline);
 	/* The kernel refuses while udev or LVM scans a device, or during another state change. */
 	while ((r = run_drbdsetup("down", resource, deadline, &code, &cause)) == -EBUSY &&
 	       !deadline_passed(retry_deadline)) {

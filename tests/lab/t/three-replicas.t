@@ -24,7 +24,10 @@ stop_if_failed
 admin 'crm_standby -N node2 -v on'
 ok "standby: status names the node" replicas_report 'less redundant.*peer node2 is not connected'
 wait_dc_idle 120
+start=$(now_ms)
 ok "standby: it migrates without node2" replicas_migrate node1
+ok "standby: the handoff has waited for no handler" no traced "$start" 'ferry-fence fence-peer'
+diag "$(matching handoff-downtime timeline)"
 admin 'crm_standby -N node2 -D' >/dev/null
 ok "standby: all replicas are back" replicas_whole
 stop_if_failed
