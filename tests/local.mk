@@ -65,6 +65,7 @@ EXTRA_DIST += \
 	tests/model/colo.pml \
 	tests/model/cross.pml \
 	tests/model/handoff.pml \
+	tests/model/three.pml \
 	tests/own_root.sh \
 	tests/package \
 	tests/results \
