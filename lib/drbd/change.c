@@ -177,7 +177,7 @@ int drbd_connect(const struct drbd_state *state, struct ferry_deadline deadline,
 	return r;
 }
 
-/* On 8.4, drbdadm passes on only the options that it is given. These may be NULL. */
+/* On 8.4, drbdadm passes on only the options that it is given. SECOND may be NULL. */
 static int set_options(const char *resource, const char *command, const char *first,
 		       const char *second, struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -203,20 +203,27 @@ int drbd_set_secret(const struct drbd_conf *conf, struct ferry_deadline deadline
 	return set_options(conf->resource, "net-options", algorithm, secret, deadline, err);
 }
 
-int drbd_lift_quorum(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
+static int set_quorum(const char *resource, const char *value, struct ferry_deadline deadline,
+		      struct ferry_error *err)
 {
-	const char *const argv[] = { "drbdsetup", "resource-options", resource, "--quorum=off",
-				     NULL };
+	g_autofree char *option = g_strconcat("--quorum=", value, NULL);
+	const char *const argv[] = { "drbdsetup", "resource-options", resource, option, NULL };
 
 	return drbd_module_major() < 9 ? 0 : run_checked(argv, deadline, NULL, err);
+}
+
+int drbd_lift_quorum(const char *resource, struct ferry_deadline deadline, struct ferry_error *err)
+{
+	return set_quorum(resource, "off", deadline, err);
 }
 
 int drbd_restore_quorum(const char *resource, struct ferry_deadline deadline,
 			struct ferry_error *err)
 {
-	if (drbd_module_major() < 9)
-		return 0;
-	return set_options(resource, "resource-options", NULL, NULL, deadline, err);
+	struct drbd_conf conf;
+	const int r = drbd_conf_load(resource, deadline, &conf, err);
+
+	return r < 0 || !conf.quorum[0] ? r : set_quorum(resource, conf.quorum, deadline, err);
 }
 
 /* Returns 1 if the kernel would not call the fence-peer handler for some peer, else 0 or -errno. */

@@ -97,6 +97,10 @@ static int read_scope(const xmlNode *scope, struct drbd_conf *conf, struct ferry
 	if (r < 0)
 		return r;
 
+	r = read_option(scope, "options", "quorum", conf->quorum, sizeof conf->quorum, &found, err);
+	if (r < 0)
+		return r;
+
 	r = read_option(scope, "net", "cram-hmac-alg", conf->cram_hmac_alg,
 			sizeof conf->cram_hmac_alg, &found, err);
 	if (r < 0)

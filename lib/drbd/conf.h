@@ -31,6 +31,7 @@ struct drbd_conf {
 	char address[128]; /* this host's, numeric; "" if only its connections have one */
 	char protocol; /* 'A', 'B', 'C'; 'C' if not set, which is DRBD's default */
 	char fencing[32]; /* "dont-care" if not set, which is DRBD's default */
+	char quorum[16]; /* "" if not set */
 	bool allow_two_primaries;
 	bool auto_promote; /* DRBD 9 defaults to yes */
 	bool auto_promote_set; /* configured explicitly */
