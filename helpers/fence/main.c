@@ -26,6 +26,7 @@ enum {
 	V_UNFENCE_PEER = 1 << 1,
 	V_RECONCILE = 1 << 2,
 	V_OUTDATE_PEER = 1 << 3,
+	V_EXCLUDE = 1 << 4,
 };
 
 struct fence_params {
@@ -39,7 +40,7 @@ static const struct param param_table[] = {
 	{
 		.name = "drbd_resource",
 		PARAM_STRING(fence.resource, param_name),
-		.required_by = V_RECONCILE | V_OUTDATE_PEER,
+		.required_by = V_RECONCILE | V_OUTDATE_PEER | V_EXCLUDE,
 		.shortdesc = "DRBD resource name; the handlers default to $DRBD_RESOURCE",
 	},
 	{
@@ -181,6 +182,15 @@ static int verb_reconcile(const struct cli *cli, int *ret_code, struct ferry_err
 	return run_in_background(fence_reconcile, cli, err);
 }
 
+static int verb_exclude(const struct cli *cli, int *ret_code, struct ferry_error *err)
+{
+	struct fence_params params;
+	int r = read_params(cli, &params, err);
+
+	(void)ret_code;
+	return r < 0 ? r : fence_exclude(&params.fence, err);
+}
+
 static int verb_outdate_peer(const struct cli *cli, int *ret_code, struct ferry_error *err)
 {
 	struct fence_params params;
@@ -229,6 +239,16 @@ static const struct cli_verb verbs[] = {
 			    "If I/O is suspended and no handler is running, do the handler's work "
 			    "and resume I/O. Started by the monitor of ocf_ferry_drbd(7) when "
 			    "needed; runs in the background.",
+	},
+	{
+		.name = "exclude",
+		.id = V_EXCLUDE,
+		.flags = VERB_SLOW,
+		.run = verb_exclude,
+		.shortdesc = "On a new Primary, ban the replicas that are not connected",
+		.longdesc =
+			"Do the handler's work for a peer that DRBD takes for outdated already. "
+			"With three nodes, the promote action of ocf_ferry_drbd(7) runs this.",
 	},
 	{
 		.name = "outdate-peer",

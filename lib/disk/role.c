@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The promote and demote actions. They add to migration downtime, so they avoid forking. */
 #include <errno.h>
+#include <glib.h>
 
 #include "lib/disk/disk_priv.h"
 #include "lib/disk/handoff_file.h"
 #include "lib/disk/takeover_lock.h"
 #include "lib/drbd/drbd.h"
 #include "lib/drbd/dual.h"
+#include "lib/fence/decision.h"
+#include "lib/fence/file.h"
 #include "lib/gate/device.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
+#include "lib/util/run.h"
 
 /* For the DRBD event that confirms a promotion. */
 #define CONFIRM_TIMEOUT_MS 5000
@@ -161,11 +165,35 @@ int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
 	return 0;
 }
 
+/*
+ * DRBD calls no handler for a peer that it knows as Outdated, although a third node may have
+ * synchronized and readmitted that since. So do its work before the gate opens.
+ */
+static int exclude_outdated_peers(const struct disk_opts *opts, const struct drbd_state *state,
+				  struct ferry_error *err)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry-fence";
+	const struct ferry_deadline deadline =
+		deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS);
+	const char *const argv[] = { program, "exclude", "--drbd-resource", opts->resource, NULL };
+	struct ferry_error cause = FERRY_ERROR_INIT;
+
+	if (!opts->instance || state->npeers < 2 || !fence_has_outdated_peer(state))
+		return 0;
+	if (state->role != DRBD_PRIMARY)
+		return run_checked(argv, deadline, NULL, err);
+	/* A takeover has resumed the guest already, and a failure would stop it. */
+	if (run_checked(argv, deadline, NULL, &cause) < 0)
+		log_warning("%s", cause.text);
+	return 0;
+}
+
 int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 {
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	ferry_autoclose int lock_fd = lock_role(opts);
 	struct drbd_watch *watch = NULL;
+	struct drbd_state state;
 	int r;
 
 	(void)lock_fd;
@@ -175,7 +203,11 @@ int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 	r = drbd_watch_open(opts->resource, &watch, err);
 	if (r < 0)
 		return r;
-	r = promote(opts, watch, err);
+	r = drbd_watch_until(watch, NULL, NULL, opts->deadline, &state, err);
+	if (r == 0)
+		r = promote(opts, watch, err);
+	if (r == 0)
+		r = exclude_outdated_peers(opts, &state, err);
 	drbd_watch_close(watch);
 	if (r < 0)
 		return r;
@@ -219,6 +251,9 @@ static int demote(const struct disk_opts *opts, struct ferry_error *err)
 	if (!state.exists)
 		return not_up_error(opts, err);
 	if (state.role != DRBD_SECONDARY) {
+		G_GNUC_UNUSED ferry_autoclose int lock =
+			state.npeers > 1 ? fence_file_lock_ban(opts->resource, opts->deadline) : -1;
+
 		r = check_gates_closed(opts->resource, err);
 		if (r < 0)
 			return r;

@@ -121,6 +121,16 @@ bool fence_was_skipped(const struct drbd_state *state)
 	return state->npeers == 0; /* DRBD 8.4 lists no peer while it is StandAlone */
 }
 
+bool fence_has_outdated_peer(const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (!state->peers[i].connected && state->peers[i].nvolumes > 0 &&
+		    !drbd_peer_is_tiebreaker(&state->peers[i]) &&
+		    state->peers[i].volumes[0].disk == DRBD_OUTDATED)
+			return drbd_all_uptodate(state);
+	return false;
+}
+
 bool fence_may_detach(const struct drbd_state *state)
 {
 	for (unsigned int i = 0; i < state->npeers; i++)
@@ -135,6 +145,5 @@ bool fence_may_detach(const struct drbd_state *state)
 bool fence_may_unban(const struct drbd_state *state, unsigned int nexempt)
 {
 	/* Only a node that may be writing alone knows for certain that it is not. */
-	return drbd_fully_redundant(state) &&
-	       (nexempt == 1 || state->role == DRBD_PRIMARY || !drbd_any_peer_primary(state));
+	return drbd_fully_redundant(state) && (nexempt == 1 || state->role == DRBD_PRIMARY);
 }

@@ -91,6 +91,9 @@ bool fence_is_suspended(const struct drbd_state *state);
  */
 bool fence_was_skipped(const struct drbd_state *state);
 
+/* Whether DRBD lets this node write without a disconnected peer. */
+bool fence_has_outdated_peer(const struct drbd_state *state);
+
 /* Whether I/O that is resumed without the disks can only fail. Requests in flight could succeed. */
 bool fence_may_detach(const struct drbd_state *state);
 

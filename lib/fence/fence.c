@@ -363,21 +363,10 @@ int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
 	}
 }
 
-/* Whether DRBD lets this node write without a disconnected peer. */
-static bool has_outdated_peer(const struct drbd_state *state)
-{
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (!state->peers[i].connected && state->peers[i].nvolumes > 0 &&
-		    !drbd_peer_is_tiebreaker(&state->peers[i]) &&
-		    state->peers[i].volumes[0].disk == DRBD_OUTDATED)
-			return drbd_all_uptodate(state);
-	return false;
-}
-
 static bool needs_ban(const struct drbd_state *state)
 {
 	return fence_was_skipped(state) ||
-	       (has_outdated_peer(state) &&
+	       (fence_has_outdated_peer(state) &&
 		fence_file_is_marked(state->resource, FENCE_FILE_BANNED));
 }
 
@@ -469,6 +458,26 @@ static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_s
 	return found ? 0 : error_set(err, OCF_ERR_GENERIC, ECANCELED, "all peers are connected");
 }
 
+static int fence_if_lost(const struct fence_opts *opts, struct ferry_error *err)
+{
+	const int r = fence_peer(opts, err);
+
+	if (r != -ECANCELED)
+		return r;
+	error_clear(err);
+	return 0;
+}
+
+int fence_exclude(const struct fence_opts *opts, struct ferry_error *err)
+{
+	struct drbd_state state;
+	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
+
+	if (r < 0 || state.role != DRBD_PRIMARY || !fence_has_outdated_peer(&state))
+		return r;
+	return for_each_lost_peer(opts, &state, fence_if_lost, err);
+}
+
 /* ARG: the state for which the peers were excluded. It must still hold, and so must the ban. */
 static int resume_io(void *arg, void *reply, struct ferry_error *err)
 {
@@ -490,7 +499,7 @@ static int resume_io(void *arg, void *reply, struct ferry_error *err)
 	if (lacks_replica && !fence_file_is_marked(opts.resource, FENCE_FILE_BANNED))
 		return 0;
 	/* Only the exit code of its own handler makes DRBD discount a peer's vote. */
-	if (strstr(view.drbd.suspended_reason, "quorum"))
+	if (before->npeers > 1 && (lacks_replica || strstr(view.drbd.suspended_reason, "quorum")))
 		r = drbd_lift_quorum(opts.resource, deadline_never(), err);
 	return r < 0 ? r : drbd_resume_io(&view.drbd, deadline_never(), err);
 }

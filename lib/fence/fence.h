@@ -30,3 +30,6 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err);
 
 /* Make this node's disk UpToDate, after the administrator has declared the absent peer lost. */
 int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err);
+
+/* On a Primary that knows a disconnected peer as Outdated: fence_peer() for each that is lost. */
+int fence_exclude(const struct fence_opts *opts, struct ferry_error *err);

@@ -2,12 +2,16 @@
 /* The locks and markers of ferry-fence. */
 #include "lib/fence/file.h"
 
+#include <errno.h>
+
 #include "lib/fence/decision.h"
 #include "lib/util/statefile.h"
 
 /* The CIB can be replaced, by an administrator or a joining node, so the markers expire. */
 #define CLEAR_VALID_S 900
 #define BANNED_VALID_S 60
+
+#define BAN_LOCK_TIMEOUT_MS 10000
 
 static const struct statefile files[] = {
 	[FENCE_FILE_ACTIVE] = { STATEFILE_LOCK, ".fence-active", name_valid },
@@ -23,6 +27,14 @@ int fence_file_lock(const char *resource, enum fence_file kind)
 	int mode = kind == FENCE_FILE_ACTIVE ? LOCK_SH : LOCK_EX;
 
 	return statefile_lock(&files[kind], resource, mode, deadline_never(), NULL);
+}
+
+int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline)
+{
+	if (!fence_file_is_marked(resource, FENCE_FILE_BANNED))
+		return -ENOENT;
+	return statefile_lock(&files[FENCE_FILE_UPDATE], resource, LOCK_EX,
+			      deadline_min(deadline, BAN_LOCK_TIMEOUT_MS), NULL);
 }
 
 bool fence_file_is_locked(const char *resource, enum fence_file kind)

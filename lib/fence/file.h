@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 #include "lib/drbd/events.h"
+#include "lib/util/deadline.h"
 
 enum fence_file {
 	FENCE_FILE_ACTIVE, /* shared lock: a ferry-fence is running */
@@ -21,6 +22,12 @@ enum fence_file {
 
 /* Wait for the lock. Returns a descriptor, which the caller closes to unlock, or -errno. */
 int fence_file_lock(const char *resource, enum fence_file kind);
+
+/*
+ * Hold this over a demotion. Only a Primary may relax a ban that exempts several nodes, so it must
+ * stay one until that is written. Returns a descriptor; or -errno without a ban, or after 10 s.
+ */
+int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline);
 
 bool fence_file_is_locked(const char *resource, enum fence_file kind);
 

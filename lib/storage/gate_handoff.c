@@ -3,12 +3,15 @@
 #include "lib/storage/gate_handoff.h"
 
 #include <errno.h>
+#include <glib.h>
 
 #include "lib/disk/disk.h"
 #include "lib/disk/handoff_file.h"
 #include "lib/drbd/drbd.h"
+#include "lib/fence/file.h"
 #include "lib/gate/gate.h"
 #include "lib/storage/gate_start.h"
+#include "lib/util/cleanup.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 
@@ -59,6 +62,8 @@ void handoff_release(struct vm_ctx *vm, const struct drbd_state *state)
 	const struct gate_opts gate =
 		make_gate_opts(vm->opts, vm->domain,
 			       deadline_min(vm->opts->deadline, RELEASE_TIMEOUT_MS));
+	G_GNUC_UNUSED ferry_autoclose int lock =
+		vm->conf.nhosts > 2 ? fence_file_lock_ban(gate.resource, gate.deadline) : -1;
 	struct ferry_error err = FERRY_ERROR_INIT;
 
 	if (release_disk(&gate, state, &err) < 0)

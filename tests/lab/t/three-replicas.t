@@ -27,6 +27,7 @@ wait_dc_idle 120
 start=$(now_ms)
 ok "standby: it migrates without node2" replicas_migrate node1
 ok "standby: the handoff has waited for no handler" no traced "$start" 'ferry-fence fence-peer'
+ok "standby: the promote action has banned node2 even so" replicas_exempt "node1 node3"
 diag "$(matching handoff-downtime timeline)"
 admin 'crm_standby -N node2 -D' >/dev/null
 ok "standby: all replicas are back" replicas_whole
