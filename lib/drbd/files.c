@@ -34,6 +34,7 @@ struct extraction {
 	GHashTable *seen; /* real paths: like drbdadm, read each file only once */
 	bool has_global, has_resource;
 	char **ret_path; /* of the resource; may be NULL */
+	char template[PATH_MAX]; /* the resource's template-file, once that is known */
 };
 
 /* The file that drbdadm reads by default. */
@@ -71,10 +72,13 @@ static void copy_section(struct extraction *ctx, const char *path, const char *t
 	if (section->kind == DRBD_SECTION_GLOBAL && section->body) {
 		fprintf(ctx->out, "%.*s" NO_IP_CHECK, (int)(section->body - from), from);
 		from = section->body;
-	} else if (section->template.begin) {
-		fprintf(ctx->out, "%.*s%.*s", (int)(section->template.begin - from), from,
-			prefix_length(path, section->template), path);
-		from = section->template.begin;
+	} else if (section->kind == DRBD_SECTION_RESOURCE && section->template.begin) {
+		const struct drbd_span name = section->template;
+
+		snprintf(ctx->template, sizeof ctx->template, "%.*s%.*s", prefix_length(path, name),
+			 path, (int)(name.end - name.begin), name.begin);
+		fprintf(ctx->out, "%.*s", (int)(section->template_text.begin - from), from);
+		from = section->template_text.end;
 	}
 	fprintf(ctx->out, "%.*s\n", (int)(section->text.end - from), from);
 	ctx->has_global |= section->kind == DRBD_SECTION_GLOBAL;
@@ -122,7 +126,8 @@ static int extract_file(struct extraction *ctx, const char *path)
 		if (section.kind == DRBD_SECTION_INCLUDE)
 			extract_included(ctx, path, section.name);
 		else if (section.kind == DRBD_SECTION_GLOBAL ||
-			 section.kind == DRBD_SECTION_COMMON ||
+			 (section.kind == DRBD_SECTION_COMMON &&
+			  (!ctx->template[0] || path == ctx->template)) ||
 			 (section.kind == DRBD_SECTION_RESOURCE &&
 			  drbd_span_is(section.name, ctx->resource)))
 			copy_section(ctx, path, text, &section);
@@ -213,12 +218,26 @@ int drbd_files_extract(const char *path, const char *resource, char **ret_text,
 	path = path ? path : default_config_file();
 	ctx.seen = g_hash_table_new_full(g_str_hash, g_str_equal, free, NULL);
 	r = extract_file(&ctx, path);
+	if (r == 0 && ctx.template[0]) {
+		/*
+		 * A template takes the place of the common section, so start again without that.
+		 * With template-file, dump-xml is malformed and lacks the template's options.
+		 */
+		rewind(ctx.out);
+		g_hash_table_remove_all(ctx.seen);
+		r = extract_file(&ctx, path);
+		if (r == 0) {
+			g_hash_table_remove_all(ctx.seen);
+			path = ctx.template;
+			r = extract_file(&ctx, path);
+		}
+	}
 	g_hash_table_destroy(ctx.seen);
 	if (fclose(ctx.out) != 0)
 		return oom_error(err);
 	if (r < 0)
-		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s; install drbd-utils", path,
-				 strerror(-r));
+		return error_set(err, OCF_ERR_INSTALLED, -r, "%s: %s%s", path, strerror(-r),
+				 ctx.template[0] ? "" : "; install drbd-utils");
 	if (!ctx.has_resource)
 		return error_set(err, OCF_ERR_INSTALLED, ENOENT,
 				 "DRBD resource %s is not in "

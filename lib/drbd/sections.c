@@ -90,7 +90,7 @@ static bool ends_section(const struct drbd_section *section, int depth, enum drb
 
 bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 {
-	struct drbd_span token = next_token(rest);
+	struct drbd_span token = next_token(rest), key = token, value = token;
 	struct drbd_section section = { .text = token };
 	int depth = 0;
 
@@ -109,11 +109,13 @@ bool drbd_section_next(struct drbd_span *rest, struct drbd_section *ret_section)
 		depth += drbd_span_is(token, "{") - drbd_span_is(token, "}");
 		if (depth == 1 && !section.body)
 			section.body = token.end;
-		if (drbd_span_is(token, "template-file"))
-			section.template = peek_value(*rest);
+		if (depth == 1 && drbd_span_is(key, "template-file") && drbd_span_is(token, ";")) {
+			section.template = peek_value(value);
+			section.template_text = (struct drbd_span){ key.begin, token.end };
+		}
+		key = value;
+		value = token;
 	}
-	if (section.template.begin && section.template.end > section.text.end) /* no value */
-		section.template = (struct drbd_span){ NULL, NULL };
 	rest->begin = token.begin;
 	*ret_section = section;
 	return true;

@@ -27,6 +27,7 @@ struct drbd_section {
 	struct drbd_span text;
 	struct drbd_span name; /* of a resource, or an include's pattern; without quotes */
 	struct drbd_span template; /* the value of template-file, without quotes; or NULLs */
+	struct drbd_span template_text; /* that whole statement */
 	const char *body; /* after the opening brace; NULL if there is none */
 };
 

@@ -81,7 +81,8 @@ static void test_relative_template(void **state)
 	ferry_autofree char *text = extract("templated");
 
 	(void)state;
-	assert_non_null(strstr(text, "/etc/drbd.d/nodes.tpl\"; }"));
+	assert_null(strstr(text, "template-file"));
+	assert_string_equal(strstr(text, "\ncommon"), "\ncommon { net { protocol A; } }\n");
 }
 
 static void test_unknown_resource_is_local(void **state)
