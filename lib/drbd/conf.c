@@ -188,9 +188,13 @@ static int read_volumes(const xmlNode *host, int *volumes, int *minors, unsigned
 static int read_local_host(const xmlNode *host, const int *minors, struct drbd_conf *conf,
 			   struct ferry_error *err)
 {
+	char weakest[sizeof conf->fencing] = "resource-and-stonith";
+
 	memcpy(conf->minors, minors, conf->nvolumes * sizeof minors[0]);
 	for (const xmlNode *vol = xml_child(host, "volume"); vol; vol = xml_next(vol, "volume")) {
+		char fencing[sizeof conf->fencing];
 		uint64_t number;
+		bool found;
 		int r = xml_attr_u64(vol, "vnr", 65535, &number, err);
 
 		for (unsigned int i = 0; r == 0 && i < conf->nvolumes; i++)
@@ -199,8 +203,33 @@ static int read_local_host(const xmlNode *host, const int *minors, struct drbd_c
 					     sizeof conf->disks[i], err);
 		if (r < 0)
 			return r;
+
+		/* In DRBD 8.4, a volume may override the resource's policy. */
+		strcpy(fencing, conf->fencing);
+		r = read_option(vol, "disk", "fencing", fencing, sizeof fencing, &found, err);
+		if (r < 0)
+			return r;
+		if (strcmp(fencing, "resource-and-stonith") != 0)
+			strcpy(weakest, fencing);
 	}
+	strcpy(conf->fencing, weakest);
 	return xml_text(xml_child(host, "address"), conf->address, sizeof conf->address, err);
+}
+
+static int add_hosts(char **names, bool diskless, struct drbd_conf *conf, struct ferry_error *err)
+{
+	if (!*names)
+		return dump_error(err, conf->resource, "floating host (use \"on HOST\")");
+	for (; *names; names++) {
+		if (conf->nhosts + conf->ntiebreakers >= DRBD_MAX_HOSTS)
+			return dump_error(err, conf->resource, "too many hosts");
+		if (!name_valid(*names))
+			return dump_error(err, conf->resource, "invalid host name");
+		g_strlcpy(diskless ? conf->tiebreakers[conf->ntiebreakers++]
+				   : conf->hosts[conf->nhosts++],
+			  *names, NAME_SIZE);
+	}
+	return 0;
 }
 
 static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *conf,
@@ -213,18 +242,16 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 		const bool diskless = !xml_xpath_node(node, "volume/disk[. != '' and . != 'none']");
 		const unsigned int seen = conf->nhosts + conf->ntiebreakers;
 		unsigned int n = 0;
-		char *name;
-		int r;
+		char list[DRBD_MAX_HOSTS * NAME_SIZE] = ""; /* "on" takes several names */
+		g_auto(GStrv) names = NULL;
+		int r = xml_attr(node, "name", list, sizeof list, err);
 
-		if (seen >= DRBD_MAX_HOSTS)
-			return dump_error(err, conf->resource, "too many hosts");
-		name = diskless ? conf->tiebreakers[conf->ntiebreakers++]
-				: conf->hosts[conf->nhosts++];
-		r = xml_attr(node, "name", name, NAME_SIZE, err);
 		if (r < 0)
 			return r;
-		if (!name_valid(name))
-			return dump_error(err, conf->resource, "invalid host name");
+		names = g_strsplit(list, " ", -1);
+		r = add_hosts(names, diskless, conf, err);
+		if (r < 0)
+			return r;
 		r = read_volumes(node, volumes, minors, &n, conf->resource, err);
 		if (r < 0)
 			return r;
@@ -235,7 +262,7 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 			   memcmp(volumes, conf->volumes, n * sizeof volumes[0]) != 0) {
 			return dump_error(err, conf->resource, "hosts with different volumes");
 		}
-		if (!found && (!host || strcmp(name, host) == 0)) {
+		if (!found && (!host || g_strv_contains((const char *const *)names, host))) {
 			conf->is_tiebreaker = diskless;
 			found = true;
 			r = read_local_host(node, minors, conf, err);

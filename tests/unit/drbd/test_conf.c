@@ -134,6 +134,21 @@ static void test_unknown_resource(void **state)
 	assert_non_null(strstr(err.text, "r2"));
 }
 
+static void test_host_sections(void **state)
+{
+	size_t len;
+	ferry_autofree char *xml = fixture_read("drbd/dump-xml-on.xml", &len);
+	struct drbd_conf conf;
+
+	(void)state;
+	assert_int_equal(drbd_conf_parse(xml, len, "r", "b", &conf, NULL), 0);
+	assert_int_equal(conf.nhosts, 3);
+	assert_string_equal(conf.address, "10.0.0.1");
+	assert_string_equal(conf.fencing, "dont-care");
+	assert_int_equal(drbd_conf_parse(xml, len, "r", "c", &conf, NULL), 0);
+	assert_string_equal(conf.fencing, "resource-and-stonith");
+}
+
 /* Truncated input is always rejected. */
 static void test_truncated(void **state)
 {
@@ -157,6 +172,7 @@ int main(void)
 		cmocka_unit_test(test_two_primaries_in_a_connection),
 		cmocka_unit_test(test_each_rule),
 		cmocka_unit_test(test_unknown_resource),
+		cmocka_unit_test(test_host_sections),
 		cmocka_unit_test(test_truncated),
 	};
 
