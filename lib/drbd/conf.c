@@ -232,6 +232,19 @@ static int add_hosts(char **names, bool diskless, struct drbd_conf *conf, struct
 	return 0;
 }
 
+/* Later versions of drbdadm ignore the case, and a domain that only one of the two names has. */
+static bool names_host(char **names, const char *host)
+{
+	for (; *names; names++) {
+		const size_t len = MIN(strlen(*names), strlen(host));
+
+		if (g_ascii_strncasecmp(*names, host, len) == 0 && strchr(".", (*names)[len]) &&
+		    strchr(".", host[len]))
+			return true;
+	}
+	return false;
+}
+
 static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *conf,
 		      struct ferry_error *err)
 {
@@ -262,7 +275,7 @@ static int read_hosts(const xmlNode *res, const char *host, struct drbd_conf *co
 			   memcmp(volumes, conf->volumes, n * sizeof volumes[0]) != 0) {
 			return dump_error(err, conf->resource, "hosts with different volumes");
 		}
-		if (!found && (!host || g_strv_contains((const char *const *)names, host))) {
+		if (!found && (!host || names_host(names, host))) {
 			conf->is_tiebreaker = diskless;
 			found = true;
 			r = read_local_host(node, minors, conf, err);

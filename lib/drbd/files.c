@@ -389,7 +389,7 @@ static const struct statefile xml_file = { SNAPSHOT_DIR, ".xml", NULL };
 int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 			 struct ferry_error *err)
 {
-	ferry_autofree char *old = NULL, *text = NULL, *xml = NULL;
+	ferry_autofree char *old = NULL, *text = NULL, *xml = NULL, *commands = NULL;
 	struct drbd_conf conf;
 	int r = drbd_files_extract(default_config_file(), resource, &text, err);
 
@@ -403,6 +403,9 @@ int drbd_snapshot_update(const char *resource, struct ferry_deadline deadline,
 	r = parse_local(xml, resource, &conf, err);
 	if (r == 0 && old)
 		r = drbd_conf_check_local(&conf, err);
+	/* dump-xml accepts some files that the other commands refuse, and so would the handlers. */
+	if (r == 0 && old)
+		r = run_with_config(text, "up", resource, deadline, &commands, err);
 	if (r < 0)
 		return r;
 	r = statefile_write(&xml_file, resource, xml, err);
