@@ -49,8 +49,8 @@ int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata)
 	*ret_metadata = (struct drbd_metadata){
 		.max_peers = (unsigned int)get_number(dump, "", "\nmax-peers "),
 		.node_id = (int)get_number(dump, "", "\nnode-id "),
-		.is_clean =
-			strstr(dump, "\n# bits-set 0;") && !strstr(dump, "\nThis_is_an_unclean"),
+		.is_clean = sectors > 0 && strstr(dump, "\n# bits-set 0;") &&
+			    !strstr(dump, "\nThis_is_an_unclean"),
 		.current_uuid = get_number(dump, "", "\ncurrent-uuid "),
 		.data_bytes = sectors * 512,
 		.bytes_per_bit = get_number(dump, "", "\nbm-byte-per-bit "),
@@ -97,19 +97,33 @@ char *drbd_metadata_add_slots(const char *dump)
 	return g_string_free(text, !complete);
 }
 
-char *drbd_metadata_assign_peer(const char *dump, int node_id, int peer_id, uint64_t bitmap_uuid)
+void drbd_metadata_strip(char *dump)
+{
+	char *end = strstr(dump, "\n# bm-bytes");
+
+	if (end)
+		*end = '\0';
+}
+
+char *drbd_metadata_complete(const char *dump, const char *old, int node_id, int peer_id)
 {
 	g_autofree char *own = g_strdup_printf("%d", node_id);
 	g_autofree char *peer = g_strdup_printf("\npeer[%d]", peer_id);
-	g_autofree char *uuid = g_strdup_printf("0x%016" PRIX64, bitmap_uuid);
+	/* The current UUID comes first, and then the bitmap's. */
+	g_autofree char *uuid = g_strdup_printf("0x%016" PRIX64, get_number(old, "\nuuid {", "; "));
+	g_autofree char *sectors =
+		g_strdup_printf("%" PRIu64, get_number(old, "", "\nla-size-sect "));
 	g_autofree char *flags =
 		g_strdup_printf("0x%08" PRIX64, get_number(dump, "\npeer[0]", " flags "));
 	GString *text = without_bitmaps(dump, 1);
-	const bool complete = set_value(text, "", "\nnode-id ", own) &&
-			      set_value(text, "\npeer[0]", " flags ", "0x00000000") &&
-			      set_value(text, peer, " flags ", flags) &&
-			      set_value(text, peer, " bitmap-index ", "0") &&
-			      set_value(text, peer, " bitmap-uuid ", uuid);
+	const bool complete =
+		get_number(old, "", "\nuuid {") == get_number(dump, "", "\ncurrent-uuid ") &&
+		set_value(text, "", "\nnode-id ", own) &&
+		set_value(text, "", "\nla-size-sect ", sectors) &&
+		set_value(text, "\npeer[0]", " flags ", "0x00000000") &&
+		set_value(text, peer, " flags ", flags) &&
+		set_value(text, peer, " bitmap-index ", "0") &&
+		set_value(text, peer, " bitmap-uuid ", uuid);
 
 	return g_string_free(text, !complete);
 }

@@ -19,7 +19,7 @@ struct drbd_metadata {
 	int node_id; /* -1 until the first attach */
 	bool is_clean; /* with one slot: neither its bitmap nor the activity log marks a block */
 	uint64_t current_uuid;
-	uint64_t data_bytes;
+	uint64_t data_bytes; /* 0 if unknown */
 	uint64_t bytes_per_bit;
 	uint64_t fixed_bytes; /* of the superblock and the activity log */
 };
@@ -33,9 +33,13 @@ uint64_t drbd_metadata_bytes(const struct drbd_metadata *metadata, uint64_t cove
 /* DUMP with DRBD_PEER_SLOTS, or NULL. The caller frees it. */
 char *drbd_metadata_add_slots(const char *dump);
 
+/* Cut DUMP, of either version, off before its bitmap. */
+void drbd_metadata_strip(char *dump);
+
 /*
  * drbdmeta's conversion from DRBD 8.4 forgets since which generation the bitmap counts, and gives
- * the peer's flags to node 0. A node that was ahead of its peer would then be unrelated to it.
- * Return DUMP with both given to PEER_ID, or NULL. The caller frees it.
+ * the peer's flags to node 0. In drbd-utils 9.28 to 9.32 it forgets the size too. Return DUMP with
+ * all that taken from OLD, the dump before the conversion, and given to PEER_ID. NULL if they are
+ * invalid, or of different generations. The caller frees it.
  */
-char *drbd_metadata_assign_peer(const char *dump, int node_id, int peer_id, uint64_t bitmap_uuid);
+char *drbd_metadata_complete(const char *dump, const char *old, int node_id, int peer_id);

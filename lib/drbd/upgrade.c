@@ -6,8 +6,9 @@
 #include <fcntl.h>
 #include <glib.h>
 #include <inttypes.h>
-#include <stdio.h>
+#include <linux/fs.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 
@@ -29,7 +30,7 @@
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".upgrade", name_valid };
 
-/* While a volume is changed: journal_header(), then the old generation IDs or the new superblock.
+/* While a volume is changed: journal_header(), then the old or the new superblock.
  */
 static const struct statefile format_journal = { STATEFILE_LIB "/drbd", ".format", name_valid };
 static const struct statefile slots_journal = { STATEFILE_LIB "/drbd", ".slots", name_valid };
@@ -75,41 +76,49 @@ static bool announce(const struct upgrade *upgrade, const char *fmt, ...)
 
 /* Metadata */
 
-/* ARGUMENT and RET_OUT may be NULL. */
+/* ARGUMENT may be NULL. */
 static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, const char *format,
-		    const char *command, const char *argument, char **ret_out,
-		    struct ferry_error *err)
+		    const char *command, const char *argument, struct ferry_error *err)
 {
 	const char *const argv[] = { "drbdmeta", "--force",	 volume->minor,
 				     format,	 volume->device, volume->index,
 				     command,	 argument,	 NULL };
 
-	return run_checked(argv, upgrade->opts->deadline, ret_out, err);
+	return run_checked(argv, upgrade->opts->deadline, NULL, err);
 }
 
 static bool has_format(const struct upgrade *upgrade, const struct volume *volume,
 		       const char *format)
 {
-	return drbdmeta(upgrade, volume, format, "dstate", NULL, NULL, NULL) == 0;
+	return drbdmeta(upgrade, volume, format, "dstate", NULL, NULL) == 0;
 }
 
 /* With its bitmap, a dump can exceed what run() accepts. The caller frees *RET_DUMP in any case. */
-static int read_dump(const struct upgrade *upgrade, const struct volume *volume, char **ret_dump,
-		     struct drbd_metadata *ret_metadata, struct ferry_error *err)
+static int run_dump(const struct upgrade *upgrade, const struct volume *volume, const char *format,
+		    char **ret_dump, struct ferry_error *err)
 {
-	const char *const argv[] = { "drbdmeta",     "--force",	    volume->minor, "v09",
+	const char *const argv[] = { "drbdmeta",     "--force",	    volume->minor, format,
 				     volume->device, volume->index, "dump-md",	   NULL };
 	ferry_autoclose int fd = memfd_create("dump-md", MFD_CLOEXEC);
 	const int r = run_with_stdio(argv, NULL, (const int[]){ -1, fd, -1 },
 				     upgrade->opts->deadline, err);
 
-	if (r == 0 && lseek(fd, 0, SEEK_SET) == 0 &&
-	    io_read_fd(fd, DUMP_MAX, ret_dump, NULL) == 0 &&
-	    drbd_metadata_parse(*ret_dump, ret_metadata) == 0)
+	if (r == 0 && lseek(fd, 0, SEEK_SET) == 0 && io_read_fd(fd, DUMP_MAX, ret_dump, NULL) == 0)
 		return 0;
 	error_set(err, OCF_ERR_GENERIC, EIO, "drbdmeta cannot dump the metadata on %s",
 		  volume->device);
 	return -EIO;
+}
+
+static int read_dump(const struct upgrade *upgrade, const struct volume *volume, char **ret_dump,
+		     struct drbd_metadata *ret_metadata, struct ferry_error *err)
+{
+	const int r = run_dump(upgrade, volume, "v09", ret_dump, err);
+
+	if (r < 0 || drbd_metadata_parse(*ret_dump, ret_metadata) == 0)
+		return r;
+	return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: drbdmeta's dump has an unknown form",
+			 volume->device);
 }
 
 static int write_superblock(const struct upgrade *upgrade, const struct volume *volume,
@@ -119,7 +128,7 @@ static int write_superblock(const struct upgrade *upgrade, const struct volume *
 	int r = statefile_write(&input_file, upgrade->opts->resource, text, err);
 
 	if (r == 0)
-		r = drbdmeta(upgrade, volume, "v09", "restore-md", path, NULL, err);
+		r = drbdmeta(upgrade, volume, "v09", "restore-md", path, err);
 	statefile_remove(&input_file, upgrade->opts->resource, NULL);
 	return r;
 }
@@ -145,48 +154,49 @@ static int write_journal(const struct upgrade *upgrade, const struct statefile *
 	return statefile_write(journal, upgrade->opts->resource, entry, err);
 }
 
-/* GENERATIONS is the output of get-gi for DRBD 8.4's metadata. */
-static int convert_format(const struct upgrade *upgrade, const struct volume *volume,
-			  const char *generations, struct ferry_error *err)
+/* OLD is the dump of DRBD 8.4's metadata. */
+static int complete_format(const struct upgrade *upgrade, const struct volume *volume,
+			   const char *old, struct ferry_error *err)
 {
 	g_autofree char *dump = NULL, *edited = NULL;
 	struct drbd_metadata metadata;
-	uint64_t current, bitmap;
-	int r;
+	const int r = read_dump(upgrade, volume, &dump, &metadata, err);
 
-	if (sscanf(generations, "%" SCNx64 ":%" SCNx64, &current, &bitmap) != 2)
-		return error_set(err, OCF_ERR_GENERIC, EINVAL, "%s: invalid generation IDs",
-				 volume->device);
-	r = read_dump(upgrade, volume, &dump, &metadata, err);
 	/* With a node ID, this has been done, or somebody has attached the volume. */
-	if (r < 0 || metadata.node_id >= 0 || metadata.current_uuid != current)
+	if (r < 0 || metadata.node_id >= 0)
 		return r;
-	edited = drbd_metadata_assign_peer(dump, upgrade->setup.node_id, upgrade->setup.peer_id,
-					   bitmap);
-	return write_superblock(upgrade, volume, edited, err);
+	edited = drbd_metadata_complete(dump, old, upgrade->setup.node_id, upgrade->setup.peer_id);
+	if (edited)
+		return write_superblock(upgrade, volume, edited, err);
+	error_set(err, OCF_ERR_GENERIC, ESTALE,
+		  "%s has other metadata by now; if that is intended, delete this file",
+		  volume->device);
+	statefile_error_context(&format_journal, upgrade->opts->resource, err);
+	return -ESTALE;
 }
 
 static int upgrade_format(const struct upgrade *upgrade, const struct volume *volume,
 			  struct ferry_error *err)
 {
-	g_autofree char *generations = NULL;
+	g_autofree char *old = NULL;
 	/* After a crash, this adds the blocks that were being written to the bitmap. */
-	int r = drbdmeta(upgrade, volume, "v08", "apply-al", NULL, NULL, err);
+	int r = drbdmeta(upgrade, volume, "v08", "apply-al", NULL, err);
 
 	if (r < 0)
 		return r;
-	r = drbdmeta(upgrade, volume, "v08", "get-gi", NULL, &generations, err);
+	r = run_dump(upgrade, volume, "v08", &old, err);
 	if (r < 0)
 		return r;
-	r = write_journal(upgrade, &format_journal, volume, generations, err);
+	drbd_metadata_strip(old);
+	r = write_journal(upgrade, &format_journal, volume, old, err);
 	if (r < 0)
 		return r;
 	/* This converts valid metadata of another format, such as that which has just been read. */
-	r = drbdmeta(upgrade, volume, "v09", "create-md", "1", NULL, err);
+	r = drbdmeta(upgrade, volume, "v09", "create-md", "1", err);
 	if (r < 0)
 		return r;
 	trace_event("metadata-converted", "%s", volume->device);
-	r = convert_format(upgrade, volume, generations, err);
+	r = complete_format(upgrade, volume, old, err);
 	return r < 0 ? r : statefile_remove(&format_journal, upgrade->opts->resource, err);
 }
 
@@ -206,6 +216,21 @@ static int64_t get_shortage(const struct volume *volume, const struct drbd_metad
 	return MAX((int64_t)needed - bytes / 4096 * 4096, 0);
 }
 
+/* On a device of their own, drbd-utils 9.22 clears only the beginning of the bitmaps. */
+static int clear_external(const struct volume *volume, const struct drbd_metadata *metadata,
+			  struct ferry_error *err)
+{
+	ferry_autoclose int fd = open(volume->device, O_WRONLY | O_EXCL | O_CLOEXEC);
+	uint64_t range[] = { metadata->fixed_bytes,
+			     drbd_metadata_bytes(metadata, metadata->data_bytes) -
+				     metadata->fixed_bytes };
+
+	if (fd < 0 || ioctl(fd, BLKZEROOUT, range) < 0)
+		return error_set(err, OCF_ERR_GENERIC, errno, "%s: %s", volume->device,
+				 strerror(errno));
+	return 0;
+}
+
 /* SUPERBLOCK is in the journal. create-md clears the bitmaps, which had no bit set. */
 static int rewrite_metadata(const struct upgrade *upgrade, const struct volume *volume,
 			    const char *superblock, struct ferry_error *err)
@@ -213,11 +238,14 @@ static int rewrite_metadata(const struct upgrade *upgrade, const struct volume *
 	struct drbd_metadata metadata;
 	int r;
 
-	if (drbd_metadata_parse(superblock, &metadata) < 0 ||
+	if (drbd_metadata_parse(superblock, &metadata) < 0 || metadata.data_bytes == 0 ||
 	    get_shortage(volume, &metadata, err) != 0)
 		return error_set(err, OCF_ERR_GENERIC, ENOSPC,
 				 "%s has no room for its new metadata; enlarge it", volume->device);
-	r = drbdmeta(upgrade, volume, "v09", "create-md", G_STRINGIFY(DRBD_PEER_SLOTS), NULL, err);
+	r = volume->is_internal ? 0 : clear_external(volume, &metadata, err);
+	if (r < 0)
+		return r;
+	r = drbdmeta(upgrade, volume, "v09", "create-md", G_STRINGIFY(DRBD_PEER_SLOTS), err);
 	if (r < 0)
 		return r;
 	trace_event("metadata-cleared", "%s", volume->device);
@@ -281,7 +309,7 @@ static int add_slots(const struct upgrade *upgrade, const struct volume *volume,
 static int resume_format(const struct upgrade *upgrade, const struct volume *volume,
 			 const char *text, struct ferry_error *err)
 {
-	return has_format(upgrade, volume, "v08") ? 0 : convert_format(upgrade, volume, text, err);
+	return has_format(upgrade, volume, "v08") ? 0 : complete_format(upgrade, volume, text, err);
 }
 
 /* Metadata that has a generation is the old or the new, and may be later than the journal's. */
@@ -336,8 +364,8 @@ static int upgrade_volume(struct upgrade *upgrade, const struct volume *volume,
 
 	/* As an attach does, move internal metadata to the end of a device that has grown. */
 	if (!upgrade->opts->dry_run &&
-	    drbdmeta(upgrade, volume, "v09", "check-resize", NULL, NULL, NULL) < 0)
-		drbdmeta(upgrade, volume, "v08", "check-resize", NULL, NULL, NULL);
+	    drbdmeta(upgrade, volume, "v09", "check-resize", NULL, NULL) < 0)
+		drbdmeta(upgrade, volume, "v08", "check-resize", NULL, NULL);
 	if (has_format(upgrade, volume, "v08")) {
 		upgrade->is_due = true;
 		if (!announce(upgrade, "%s: convert the metadata", volume->device))

@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	g_free(drbd_section_upgrade(text, "r0", 0));
 	/* The other text that an upgrade edits */
 	drbd_metadata_parse(text, &(struct drbd_metadata){ 0 });
-	g_free(drbd_metadata_assign_peer(text, 0, 1, 0));
+	g_free(drbd_metadata_complete(text, text, 0, 1));
 	g_free(drbd_metadata_add_slots(text));
 	return 0;
 }

@@ -51,6 +51,13 @@ on_each "$NODES" "lvcreate -q -y -L 128M -n full vg0 &&
 		/etc/drbd.d/r0.res >/etc/drbd.d/full.res &&
 	dd if=$(command -v qemu-img) of=/dev/vg0/full bs=1M seek=127 count=1 oflag=direct &&
 	$FERRY_LAB/node/blank-drbd full" >/dev/null 2>&1
+# "ext" has external metadata, as after a conversion in place.
+on_each "$NODES" "lvcreate -q -y -L 8M -n ext vg0 && lvcreate -q -y -L 4M -n meta vg0 &&
+	sed 's/r0/ext/; s/drbd0/drbd8/; s/7788/7798/; s,/dev/ubdb,/dev/vg0/ext,
+		s,internal,/dev/vg0/meta,' /etc/drbd.d/r0.res >/etc/drbd.d/ext.res &&
+	drbdmeta --force 8 v08 /dev/vg0/meta flex-external create-md && drbdadm up ext" >/dev/null 2>&1
+on node1 'drbdadm wait-connect ext && drbdadm new-current-uuid --clear-bitmap ext/0'
+wait_until "ext" 60 redundant ext && on_each "$NODES" 'drbdadm down ext' >/dev/null
 tail_of_full() { on "$1" 'dd if=/dev/vg0/full bs=4k skip=32512 count=246 status=none | md5sum'; }
 tail=$(tail_of_full node2)
 ok "r0 is written without its peer" on node1 'drbdadm up r0 &&
@@ -73,12 +80,17 @@ ok "if it is forgotten, the start says so" \
 	wait_until "the failure" 120 prints 'run: ferry upgrade-drbd' failures
 ok "node2: standby again" standby node2
 ok "killed after the conversion" killed_at node2 metadata-converted vm1
+ok "the size is forgotten, as by drbd-utils 9.28 to 9.32" on node2 "
+	drbdmeta --force 1 v09 /dev/vg0/vm1-drbd0 internal dump-md |
+	sed 's/^la-size-sect .*/la-size-sect 0;/; / times /d' >/tmp/md &&
+	drbdmeta --force 1 v09 /dev/vg0/vm1-drbd0 internal restore-md /tmp/md"
 ok "the disk does not start then" \
 	on node2 'ferry-drbd start --drbd-resource vm1 2>&1 | grep "is unfinished"'
 ok "killed without metadata" killed_at node2 metadata-cleared vm1
 ok "killed after a volume has been extended" killed_at node2 metadata-saved full
 ok "node2: ferry upgrade-drbd" on -t 300 node2 'ferry upgrade-drbd'
-is "there is room for three peers" "$(slots node2 vm1) $(slots node2 full)" "3; 3;"
+is "there is room for three peers" \
+	"$(slots node2 vm1) $(slots node2 full) $(slots node2 ext)" "3; 3; 3;"
 is "the data next to the old metadata is unchanged" "$(tail_of_full node2)" "$tail"
 none "a second run changes nothing" matching -v 'keeps room|^Done' on node2 'ferry upgrade-drbd'
 admin 'crm resource cleanup; crm_standby -N node2 -D' >/dev/null 2>&1
@@ -97,6 +109,12 @@ is "and the same file" "$(on node1 'cat /etc/drbd.d/vm1.res')" "$(on node2 'cat 
 ok "the guest migrates back" replicas_migrate node1
 ok "it has kept its memory throughout" witness_since vg0 "$start"
 ok "both replicas are identical" vg_replicas_identical
+
+for res in ext full; do
+	on_each "$NODES" "drbdadm up $res" >/dev/null
+	ok "$res is in sync" wait_until "that" 60 redundant $res
+	is "$res has needed no resync" "$(received_kib node1 $res) $(received_kib node2 $res)" "0 0"
+done
 
 # With derived node IDs, these addresses would swap them.
 on_each "$NODES" 'sed -i s/10.78.0/10.79.0/ /etc/drbd.d/r0.res' >/dev/null

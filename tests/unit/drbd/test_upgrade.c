@@ -39,7 +39,8 @@ static void test_files(void **state)
 static void test_metadata(void **state)
 {
 	g_autofree char *dump = fixture_read("drbd/dump-md.txt", NULL);
-	g_autofree char *assigned = drbd_metadata_assign_peer(dump, 0, 1, 0xABC);
+	g_autofree char *assigned =
+		drbd_metadata_complete(dump, "\nuuid {\n 0x04; 0xABC; }\nla-size-sect 8;", 0, 1);
 	g_autofree char *wider = drbd_metadata_add_slots(assigned);
 	struct drbd_metadata metadata;
 
@@ -55,6 +56,8 @@ static void test_metadata(void **state)
 	assert_int_equal(drbd_metadata_parse(wider, &metadata), 0);
 	assert_int_equal(metadata.max_peers, DRBD_PEER_SLOTS);
 	assert_int_equal(metadata.node_id, 0);
+	assert_int_equal(metadata.data_bytes, 4096);
+	assert_null(drbd_metadata_complete(dump, "\nuuid {\n 0x06; 0x0; }", 0, 1));
 }
 
 static void feed(struct drbd_state *drbd, const char *fields)
