@@ -31,7 +31,8 @@ int disk_score(const struct drbd_state *state)
 		if (state->volumes[i].disk < DRBD_CONSISTENT)
 			consistent = false;
 	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].connected && !drbd_peer_is_tiebreaker(&state->peers[i]))
+		if (state->peers[i].connected &&
+		    (state->npeers == 1 || state->peers[i].volumes[0].disk == DRBD_UPTODATE))
 			consistent = false;
 	return consistent ? DISK_SCORE_CONSISTENT : DISK_SCORE_NONE;
 }

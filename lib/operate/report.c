@@ -32,7 +32,7 @@ struct entry {
 	enum guest_kind kind;
 	char *name;
 	struct drbd_state drbd;
-	uint64_t size_kib, out_of_sync_kib;
+	uint64_t size_kib;
 	GQueue events; /* from the trace that is being read */
 };
 
@@ -143,16 +143,26 @@ static void feed_drbd_line(const struct report *report, const char *line)
 		return;
 	drbd_state_feed(&entry->drbd, line, strlen(line), NULL);
 	entry->size_kib += get_statistic(line, " size:");
-	entry->out_of_sync_kib += get_statistic(line, " out-of-sync:");
 }
 
-static bool is_syncing(const struct drbd_state *state)
+/* The KiB that the slowest resync has left, or -1 if there is none. */
+static int64_t get_resync_left(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		for (unsigned int v = 0; v < state->peers[i].nvolumes; v++)
-			if (strstr(state->peers[i].volumes[v].replication, "Sync"))
-				return true;
-	return false;
+	int64_t most = -1;
+
+	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
+	     peer++) {
+		bool syncing = false;
+		uint64_t left = 0;
+
+		for (unsigned int i = 0; i < peer->nvolumes; i++) {
+			syncing |= strstr(peer->volumes[i].replication, "Sync") != NULL;
+			left += peer->volumes[i].out_of_sync_kib;
+		}
+		if (syncing)
+			most = MAX(most, (int64_t)left);
+	}
+	return most;
 }
 
 /* Several guests may share a DRBD resource, whose state is then in OWNER. */
@@ -171,8 +181,11 @@ static void report_drbd(const struct entry *entry, struct entry *owner)
 	json_add(obj, "current", json_object_new_boolean(drbd_follows_primary(&owner->drbd)));
 	json_add_string(obj, "problem", problem);
 	json_add(obj, "repair", json_object_new_int((int)drbd_repair_needed(&owner->drbd)));
-	if (is_syncing(&owner->drbd) && owner->size_kib > 0) {
-		const uint64_t left = MIN(owner->out_of_sync_kib, owner->size_kib);
+	for (unsigned int i = 0; owner->drbd.npeers > 1 && i < owner->drbd.npeers; i++)
+		if (g_str_equal(owner->drbd.peers[i].connection, "StandAlone"))
+			json_add_string(obj, "standalone", owner->drbd.peers[i].name);
+	if (get_resync_left(&owner->drbd) >= 0 && owner->size_kib > 0) {
+		const uint64_t left = MIN((uint64_t)get_resync_left(&owner->drbd), owner->size_kib);
 
 		json_add(obj, "percent",
 			 json_object_new_uint64((owner->size_kib - left) * 100 / owner->size_kib));

@@ -277,6 +277,7 @@ static void read_drbd(struct json_object *drbd, const char *node, struct guest_s
 	if (json_get_number(drbd, "repair") > state->repair) {
 		state->repair = (enum drbd_repair)json_get_number(drbd, "repair");
 		state->repair_node = node;
+		state->repair_peer = json_get_string(drbd, "standalone");
 	}
 	/* Otherwise the Primary's word counts. */
 	if (!drbd || (state->redundancy != REDUNDANCY_NONE && !json_get_bool(drbd, "primary")))
@@ -388,8 +389,8 @@ static void describe_repair(const struct managed_guest *guest, struct guest_stat
 			 "resynchronize the replicas: see \"Replicas that differ\" "
 			 "in " DRBD_REPAIR_GUIDE);
 	else if (state->repair == DRBD_REPAIR_STANDALONE)
-		snprintf(hint, size, "on %s, run: drbdadm connect %s", state->repair_node,
-			 guest->drbd);
+		snprintf(hint, size, "on %s, run: drbdadm connect %s%s%s", state->repair_node,
+			 guest->drbd, state->repair_peer[0] ? ":" : "", state->repair_peer);
 	else if (state->repair == DRBD_REPAIR_SPLIT_BRAIN)
 		snprintf(hint, size,
 			 "DRBD has detected a split brain: see \"A split brain\" "
@@ -672,6 +673,7 @@ void state_get(const struct view *view, const struct managed_guest *guest,
 		.problem_node = "",
 		.obstacle = "",
 		.repair_node = "",
+		.repair_peer = "",
 		.target = "",
 		.checkpoint_node = "",
 		.attention = g_ptr_array_new_with_free_func(g_free),

@@ -63,6 +63,7 @@ struct guest_state {
 	const char *obstacle; /* with VIEW_READINESS: why no other node could start it */
 	enum drbd_repair repair; /* the highest that a node reports */
 	const char *repair_node; /* that node */
+	const char *repair_peer; /* if that has several peers, one towards which it is StandAlone */
 	char repair_hint[256]; /* if redundancy is lost, and only an administrator can restore it */
 
 	/* While a migration worker runs on NODE; see struct virt_progress. */

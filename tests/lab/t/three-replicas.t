@@ -37,6 +37,9 @@ start=$(now_ms)
 cut_between node2 node3
 ok "between the Secondaries: status shows it" replicas_report 'on node2, peer node3 is not conn'
 heal_between node2 node3
+on node2 'drbdadm disconnect vm1:node3'
+ok "between the Secondaries: StandAlone has a hint" replicas_report 'drbdadm connect vm1:node3'
+on node2 'drbdadm connect vm1:node3'
 ok "between the Secondaries: it heals" replicas_whole
 
 cut_between node1 node3
@@ -56,6 +59,10 @@ stop_if_failed
 wait_dc_idle 120
 replicas_fail_over "power loss while node2 is behind" node1 kill_node node1
 heal_between node1 node2
+nonce=$(witness_now vg0 | cut -d' ' -f1)
+ok "power loss: the disk is restarted" admin -t 400 \
+	'crm --wait resource stop c-disk-vm1 && crm --wait resource start c-disk-vm1'
+ok "power loss: two replicas suffice for that" wait_until "a boot" 120 witness_rebooted vg0 "$nonce"
 ok "power loss: node1 rejoins" replicas_rejoin node1
 ok "power loss: all replicas are back" replicas_whole
 stop_if_failed
