@@ -9,7 +9,7 @@
 #   FERRY_LAB_KIND       three-node (default), two-node, stock, single, ...; see README.md
 #   FERRY_LAB_ENGINE     uml (default) or qemu; README.md lists the variables of each
 #   FERRY_LAB_MODULES    the UML kernel's modules, with DRBD 9 among them; see README.md
-#   FERRY_LAB_DRBD       8: load the kernel's own DRBD 8.4 even so
+#   FERRY_LAB_DRBD       8: load the kernel's own DRBD 8.4 even so; 9: skip tests without DRBD 9
 #   FERRY_LAB_LIBVIRT    no: do not start libvirtd (not in a stock lab)
 #   FERRY_LAB_BRIDGE     1: the nodes have the bridge br0, on the management network
 #   FERRY_LAB_MEMORY_MIB memory of each node; default: 2048

@@ -228,7 +228,10 @@ class Run:
             shown = shown or text.splitlines()[-20:]
             shown += [reason for reason in reasons if not reason.startswith("not ok")]
             print("".join(f"    {line}\n" for line in shown), end="", flush=True)
-        if self.commit:
+        elif not passed:
+            for reason in dict.fromkeys(re.findall(r"# SKIP (.+)", text)):
+                print("   ", reason, flush=True)
+        if self.commit and (passed or failed):
             results.record(self.table, [result])
 
     def count_earlier(self, earlier):

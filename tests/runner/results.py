@@ -17,7 +17,8 @@ PAGE_HEAD = """\
 
 Each row is the latest run of a test that came to its end, on the code of the commit that it names.
 "passed" means that the test ran in one piece and no assertion failed: nothing was repeated or
-continued by hand. A test whose assertions were all skipped has not passed. The platform of a lab
+continued by hand. A run whose assertions were all skipped is not recorded. A name that ends in
+`:drbd9` is the same test on DRBD 9, which is skipped without that module. The platform of a lab
 test is what its nodes reported, and the [lab's engine](../../tests/lab/README.md#engines).
 [HACKING.md](../../HACKING.md#tests) says how to run the tests.
 """

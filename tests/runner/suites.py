@@ -12,6 +12,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 TESTS = TOP / "tests"
 CORE = "core"           # the suite that runs without arguments
+DRBD9 = ":drbd9"        # the suffix of a lab test that runs on DRBD 9
 ONLY_FULL = "full"      # the section of the tests that only --full runs
 
 
@@ -48,7 +49,8 @@ def lab_of(test):
     if not test.startswith("matrix/"):
         headers = dict(re.findall(r"(?m)^# (engine|release): (.*)$",
                                   source_of(test).read_text(encoding="utf-8")))
-    return headers.get("engine", "uml"), headers.get("release", test.partition(":")[2])
+    release = test.removesuffix(DRBD9).partition(":")[2]
+    return headers.get("engine", "uml"), headers.get("release", release)
 
 
 def runs_on_host_system(test):
