@@ -9,6 +9,8 @@
  *
  * With server=ADDRESS on the kernel's command line, it takes each step for one byte from a TCP
  * client instead, and replies with the beginning of sector 1 (src/linux_client.c).
+ *
+ * With --file PATH it is a service of the installed guest (guest/debian), and uses that file.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -197,6 +199,20 @@ static void serve(struct workload *load, const char *address)
 	printf("powering off\n");
 }
 
+/* The oldest slot is left out: an unacknowledged step may have overwritten it. */
+static void verify_previous_boot(struct workload load)
+{
+	if (pread(load.disk, load.w, 512, 512) != 512)
+		return;
+	for (uint32_t age = 0; age < SERVER_SLOTS - 1 && age < load.w->counter; age++) {
+		const uint32_t sequence = load.w->counter - age;
+
+		load.written[sequence % SERVER_SLOTS] = sequence;
+		verify_slot(&load, sequence % SERVER_SLOTS);
+	}
+	printf("boot %u left step %u, errors %u\n", load.w->nonce, load.w->counter, load.w->errors);
+}
+
 static void run_workload(int disk, uint32_t nonce)
 {
 	static struct workload load = { .slots = SLOTS };
@@ -207,6 +223,8 @@ static void run_workload(int disk, uint32_t nonce)
 	    posix_memalign((void **)&load.expected, 4096, BLOCK) ||
 	    posix_memalign((void **)&load.w, 4096, sizeof(*load.w)))
 		return;
+	if (getpid() != 1)
+		verify_previous_boot(load);
 	*load.w = (struct witness){ .magic = { 'T', 'I', 'C', 'K' }, .nonce = nonce };
 	for (size_t i = 0; i < PATTERN / 8; i++)
 		load.pattern[i] = mix(i ^ nonce);
@@ -220,11 +238,19 @@ static void run_workload(int disk, uint32_t nonce)
 	}
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
 	struct timespec t;
 	int disk;
 
+	if (argc == 3 && strcmp(argv[1], "--file") == 0) {
+		disk = open(argv[2], O_RDWR | O_CREAT | O_DIRECT | O_SYNC, 0600);
+		if (disk < 0)
+			return 1;
+		sync();
+		run_workload(disk, (uint32_t)mix((uint64_t)time(NULL)));
+		return 0;
+	}
 	if (getpid() != 1) /* as /sbin/poweroff, which the kernel runs when Xen asks it to */
 		return reboot(RB_POWER_OFF);
 	mkdir("/dev", 0755);
