@@ -196,6 +196,7 @@ fault_disk_busy() { on "$source" 'setsid sleep 100000 </dev/drbd0 >/dev/null 2>&
 
 # Wrap drbdsetup on the target so that "primary" fails as if the kernel had refused.
 DRBDSETUP=/lib/drbd/drbdsetup-84
+[ "${FERRY_LAB_DRBD:-}" = 8 ] || ! lab_has_drbd9 || DRBDSETUP=/usr/sbin/drbdsetup
 fault_promotion_refused() {
 	on "$target" 'printf "%s\n" "#!/bin/sh" \
 		"[ \"\$1\" != primary ] || { echo refused by the test >&2; exit 11; }" \

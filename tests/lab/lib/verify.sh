@@ -41,7 +41,7 @@ verify_outcome() {
 runs_or_blocked() {
 	sleep 0.5
 	if [ "$(witness_now r0)" != "$last_tick" ]; then
-		if on "$source" 'grep -q "^ *0: .* ro:Primary" /proc/drbd'; then
+		if on "$source" 'drbdsetup status r0 | grep -q "^r0 role:Primary"'; then
 			outcome=source
 		else
 			outcome=target

@@ -23,6 +23,10 @@ pivot_and_stop() {
 		on node1 'virsh -q destroy vm1'
 }
 kernel_has() { on "$1" "drbdsetup show vm1 | grep -qE '$2'"; }
+fencing_off() {
+	if has_drbd9; then section=net; else section=disk; fi
+	on node1 "drbdadm $section-options --fencing=dont-care vm1"
+}
 connected() { prints_exactly Connected on node1 'drbdadm cstate vm1'; }
 
 # --- a guest that could not run on its peer
@@ -54,7 +58,7 @@ ok "the peer's XML has that edit" on node2 'grep edited-meanwhile /etc/ferry/vm1
 ok "the probe restores the fencing policy" \
 	wait_until "the policy" 60 kernel_has node1 'fencing\s+resource-and-stonith'
 wait_cluster_idle 120
-on node1 'drbdadm disk-options --fencing=dont-care vm1'
+fencing_off
 admin 'crm_resource -r vm1 --meta -p is-managed -v true' >/dev/null
 wait_cluster_idle 120
 ok "run again, it finishes" convert_guest node1 vm1
@@ -66,11 +70,11 @@ is "only root can read the resource's files" \
 	"$(on_each "$NODES" 'stat -c %a /etc/drbd.d/vm1.res' | paste -sd' ')" "600 600"
 ok "DRBD can verify it" kernel_has node1 'verify-alg\s+"crc32c"'
 enter_maintenance
-on node1 'drbdadm disk-options --fencing=dont-care vm1'
+fencing_off
 on node2 "cp -p /etc/drbd.d/vm1.res /tmp && drbdadm disconnect vm1 &&
 	sed -i '/shared-secret/d; /cram-hmac-alg/d' /etc/drbd.d/vm1.res && dmesg -C"
 on node1 'dmesg -C; drbdadm connect vm1' >/dev/null 2>&1
-on node2 'drbdadm connect vm1'
+on node2 'drbdadm adjust vm1'
 ok "a host without the secret is refused" wait_until "the refusal" 60 \
 	on node1 "dmesg | grep -q 'Authentication of peer failed\|expected AuthChallenge'"
 ok "and gets no connection" no connected
