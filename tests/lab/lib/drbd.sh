@@ -12,7 +12,8 @@ drbd_events() {
 	{
 		for node in $DATA_NODES; do
 			# DRBD 9 colors them, because the log is a terminal.
-			sed 's/\r//g; s/\x1b\[[0-9;]*m//g' "$FERRY_LAB_DIR/nodes/$node/drbd-events.log" |
+			sed 's/\r//g; s/\x1b\[[0-9;]*m//g' \
+				"$FERRY_LAB_DIR/nodes/$node/drbd-events.log" |
 				grep -E '^2[0-9]{3}-' | sed "s/^/$node /"
 		done
 		TZ=UTC gawk '$2 == "off" {
@@ -54,7 +55,8 @@ drbd_roles() {
 		if ($4 == "connection") {
 			if (role == "") next
 			peer[$1] = roles[$1][id] = role
-			for (id in roles[$1]) if (roles[$1][id] != "Secondary") peer[$1] = roles[$1][id]
+			for (id in roles[$1])
+				if (roles[$1][id] != "Secondary") peer[$1] = roles[$1][id]
 			next
 		}
 		if ($3 == "destroy") role = "gone"

@@ -22,7 +22,8 @@ replicas_exempt() {
 replicas_whole() {
 	wait_until "all links" 90 redundant vm1 && wait_until "no ban" 60 replicas_exempt all &&
 		wait_until "a clean status" 60 status_is vm1 \
-			'.redundancy == "redundant" and .attention == []' && wait_dc_idle 120 && return
+			'.redundancy == "redundant" and .attention == []' &&
+		wait_dc_idle 120 && return
 	on node1 'ferry status'
 	return 1
 }

@@ -109,7 +109,8 @@ redundant() {
 		redundant_states=$(on "$node" "drbdsetup events2 --now $1 || true" 2>/dev/null) ||
 			return 125
 		echo "$redundant_states" | awk '
-			/disk:/ && !/disk:UpToDate/ && !(/disk:Diskless/ && /client:yes/) { bad = 1 }
+			/disk:Diskless/ && /client:yes/ { next }
+			/disk:/ && !/disk:UpToDate/ { bad = 1 }
 			/ connection:/ && !/ connection:Connected/ { bad = 1 }
 			/peer-disk:UpToDate/ { peers++ }
 			END { exit bad || !peers }' || return 1

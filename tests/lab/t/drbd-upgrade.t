@@ -55,7 +55,8 @@ on_each "$NODES" "lvcreate -q -y -L 128M -n full vg0 &&
 on_each "$NODES" "lvcreate -q -y -L 8M -n ext vg0 && lvcreate -q -y -L 4M -n meta vg0 &&
 	sed 's/r0/ext/; s/drbd0/drbd8/; s/7788/7798/; s,/dev/ubdb,/dev/vg0/ext,
 		s,internal,/dev/vg0/meta,' /etc/drbd.d/r0.res >/etc/drbd.d/ext.res &&
-	drbdmeta --force 8 v08 /dev/vg0/meta flex-external create-md && drbdadm up ext" >/dev/null 2>&1
+	drbdmeta --force 8 v08 /dev/vg0/meta flex-external create-md &&
+	drbdadm up ext" >/dev/null 2>&1
 on node1 'drbdadm wait-connect ext && drbdadm new-current-uuid --clear-bitmap ext/0'
 wait_until "ext" 60 redundant ext && on_each "$NODES" 'drbdadm down ext' >/dev/null
 tail_of_full() { on "$1" 'dd if=/dev/vg0/full bs=4k skip=32512 count=246 status=none | md5sum'; }
@@ -105,7 +106,8 @@ ok "node1: ferry upgrade-drbd" on -t 300 node1 'ferry upgrade-drbd'
 admin 'crm_standby -N node1 -D' >/dev/null
 ok "node1: it is redundant again" replicas_whole
 ok "both nodes have DRBD 9" eval 'has_drbd9 node1 && has_drbd9 node2'
-is "and the same file" "$(on node1 'cat /etc/drbd.d/vm1.res')" "$(on node2 'cat /etc/drbd.d/vm1.res')"
+is "and the same file" \
+	"$(on node1 'cat /etc/drbd.d/vm1.res')" "$(on node2 'cat /etc/drbd.d/vm1.res')"
 ok "the guest migrates back" replicas_migrate node1
 ok "it has kept its memory throughout" witness_since vg0 "$start"
 ok "both replicas are identical" vg_replicas_identical
