@@ -40,6 +40,38 @@ static bool set_value(GString *dump, const char *section, const char *key, const
 	return true;
 }
 
+static uint64_t divide_up(uint64_t number, uint64_t unit)
+{
+	return number / unit + (number % unit != 0);
+}
+
+/* Whether the first BITS of the first bitmap are there, and clear. Its padding can be anything. */
+static bool is_clear(const char *dump, uint64_t bits)
+{
+	const char *text = find_value(dump, "", "\nbitmap[0] {");
+
+	while (text && bits > 0) {
+		uint64_t words = 1, word;
+		char *end;
+
+		text += strspn(text, " \n;");
+		if (*text == '#') {
+			text = strchr(text, '\n');
+			continue;
+		}
+		word = g_ascii_strtoull(text, &end, 0);
+		if (strncmp(end, " times ", strlen(" times ")) == 0) {
+			words = MIN(word, bits);
+			word = g_ascii_strtoull(end + strlen(" times "), &end, 0);
+		}
+		if (*end != ';' || word << (64 - MIN(bits, 64)) != 0)
+			return false;
+		bits -= MIN(words * 64, bits);
+		text = end;
+	}
+	return bits == 0;
+}
+
 int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata)
 {
 	const uint64_t sectors = get_number(dump, "", "\nla-size-sect ");
@@ -49,8 +81,6 @@ int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata)
 	*ret_metadata = (struct drbd_metadata){
 		.max_peers = (unsigned int)get_number(dump, "", "\nmax-peers "),
 		.node_id = (int)get_number(dump, "", "\nnode-id "),
-		.is_clean = sectors > 0 && strstr(dump, "\n# bits-set 0;") &&
-			    !strstr(dump, "\nThis_is_an_unclean"),
 		.current_uuid = get_number(dump, "", "\ncurrent-uuid "),
 		.data_bytes = sectors * 512,
 		.bytes_per_bit = get_number(dump, "", "\nbm-byte-per-bit "),
@@ -59,12 +89,10 @@ int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata)
 	if (!find_value(dump, "\nnode-id ", "\nla-size-sect ") || sectors > SECTORS_MAX ||
 	    log_blocks == 0 || ret_metadata->max_peers == 0 || ret_metadata->bytes_per_bit < BLOCK)
 		return -EINVAL;
+	ret_metadata->is_clean =
+		sectors > 0 && !strstr(dump, "\nThis_is_an_unclean") &&
+		is_clear(dump, divide_up(sectors * 512, ret_metadata->bytes_per_bit));
 	return 0;
-}
-
-static uint64_t divide_up(uint64_t number, uint64_t unit)
-{
-	return number / unit + (number % unit != 0);
 }
 
 /* In one peer's bitmap, of 64 bits each. */

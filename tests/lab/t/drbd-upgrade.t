@@ -56,9 +56,10 @@ on_each "$NODES" "lvcreate -q -y -L 8M -n ext vg0 && lvcreate -q -y -L 4M -n met
 	sed 's/r0/ext/; s/drbd0/drbd8/; s/7788/7798/; s,/dev/ubdb,/dev/vg0/ext,
 		s,internal,/dev/vg0/meta,' /etc/drbd.d/r0.res >/etc/drbd.d/ext.res &&
 	drbdmeta --force 8 v08 /dev/vg0/meta flex-external create-md &&
-	drbdadm up ext" >/dev/null 2>&1
+	drbdadm up ext full" >/dev/null 2>&1
 on node1 'drbdadm wait-connect ext && drbdadm new-current-uuid --clear-bitmap ext/0'
-wait_until "ext" 60 redundant ext && on_each "$NODES" 'drbdadm down ext' >/dev/null
+wait_until "ext" 60 redundant ext && wait_until "full" 60 redundant full &&
+	on_each "$NODES" 'drbdadm down ext full' >/dev/null
 tail_of_full() { on "$1" 'dd if=/dev/vg0/full bs=4k skip=32512 count=246 status=none | md5sum'; }
 tail=$(tail_of_full node2)
 ok "r0 is written without its peer" on node1 'drbdadm up r0 &&
@@ -83,7 +84,7 @@ ok "node2: standby again" standby node2
 ok "killed after the conversion" killed_at node2 metadata-converted vm1
 ok "the size is forgotten, as by drbd-utils 9.28 to 9.32" on node2 "
 	drbdmeta --force 1 v09 /dev/vg0/vm1-drbd0 internal dump-md |
-	sed 's/^la-size-sect .*/la-size-sect 0;/; / times /d' >/tmp/md &&
+	sed 's/^la-size-sect .*/la-size-sect 0;/; /^bitmap/,/^}/{/0x/d}' >/tmp/md &&
 	drbdmeta --force 1 v09 /dev/vg0/vm1-drbd0 internal restore-md /tmp/md"
 ok "the disk does not start then" \
 	on node2 'ferry-drbd start --drbd-resource vm1 2>&1 | grep "is unfinished"'

@@ -60,6 +60,22 @@ static void test_metadata(void **state)
 	assert_null(drbd_metadata_complete(dump, "\nuuid {\n 0x06; 0x0; }", 0, 1));
 }
 
+/* The fixture has one bit set, for the 4 KiB at sector 2304000000. */
+static void test_padding_is_ignored(void **state)
+{
+	g_autofree char *dump = fixture_read("drbd/dump-md.txt", NULL);
+	char *size = strstr(dump, "2516582400");
+	struct drbd_metadata metadata;
+
+	(void)state;
+	memcpy(size, "2304000000", 10);
+	assert_int_equal(drbd_metadata_parse(dump, &metadata), 0);
+	assert_true(metadata.is_clean);
+	size[9] = '1';
+	assert_int_equal(drbd_metadata_parse(dump, &metadata), 0);
+	assert_false(metadata.is_clean);
+}
+
 static void feed(struct drbd_state *drbd, const char *fields)
 {
 	g_autofree char *line = g_strdup_printf("exists %s name:r0", fields);
@@ -115,6 +131,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files),
 		cmocka_unit_test(test_metadata),
+		cmocka_unit_test(test_padding_is_ignored),
 		cmocka_unit_test(test_only_the_primarys_link_counts),
 		cmocka_unit_test(test_failed_handshake),
 	};
