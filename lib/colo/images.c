@@ -389,6 +389,19 @@ static const char *find_replacement(struct json_object *images, struct json_obje
 	return missing ? added : NULL;
 }
 
+/* The path of a disk that is both in IMAGES and in KNOWN, or NULL. */
+static const char *find_recorded(struct json_object *images, struct json_object *known)
+{
+	struct json_object_iter image;
+
+	json_object_object_foreachC(images, image)
+	{
+		if (is_recorded(known, image.key, json_object_get_string(image.val)))
+			return image.key;
+	}
+	return NULL;
+}
+
 int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *def,
 			   struct ferry_deadline deadline, struct ferry_error *err)
 {
@@ -402,6 +415,8 @@ int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *de
 	if (r < 0)
 		return r;
 	path = find_replacement(images, json_object_object_get(record, "images"));
+	if (!path)
+		path = find_recorded(images, json_object_object_get(record, "outdated"));
 	if (!path)
 		return 0;
 	return error_set(err, OCF_ERR_INSTALLED, ESTALE,
@@ -438,31 +453,52 @@ int colo_images_check_firmware(const struct colo_opts *opts, const struct domxml
 	return check_recorded(opts, record, "tpm", def->firmware.tpm, "TPM data", err);
 }
 
-static int write_record(const struct colo_opts *opts, const struct domxml *def, bool running,
-			struct ferry_deadline deadline, struct ferry_error *err)
+/* Add the disks in KNOWN that IMAGES lacks to OUTDATED. Returns whether there are any. */
+static bool add_omitted(struct json_object *outdated, struct json_object *known,
+			struct json_object *images)
+{
+	struct json_object_iter image;
+	bool any = false;
+
+	if (count_images(known) == 0)
+		return false;
+	json_object_object_foreachC(known, image)
+	{
+		if (json_object_object_get(images, image.key))
+			continue;
+		json_add_string(outdated, image.key, json_get_string(known, image.key));
+		any = true;
+	}
+	return any;
+}
+
+int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
+		       enum colo_images_use use, struct ferry_deadline deadline)
 {
 	json_auto struct json_object *record = new_record(), *old = NULL;
-	struct json_object *images = json_object_new_object(), *kept = NULL;
+	struct json_object *images = json_object_new_object(), *known = NULL;
+	struct json_object *outdated = json_object_new_object();
+	struct ferry_error err = FERRY_ERROR_INIT;
+	bool omits;
 	int r;
 
-	if (running && read_record(opts->domain, &old, NULL) == 0)
-		kept = json_object_object_get(old, "images");
+	if (read_record(opts->domain, &old, NULL) == 0)
+		known = json_object_object_get(old, "images");
 	json_add_string(record, "uuid", def->uuid);
 	json_add_string(record, "nvram", def->firmware.nvram);
 	json_add_string(record, "tpm", def->firmware.tpm);
 	json_add(record, "images", images);
-	r = list_images(opts, def, kept, images, deadline, err);
-	return r < 0 ? r : statefile_write_json(&images_file, opts->domain, record, err);
-}
-
-/* A guest must be protected even if the file system of the record is full. */
-void colo_images_record(const struct colo_opts *opts, const struct domxml *def, bool running,
-			struct ferry_deadline deadline)
-{
-	struct ferry_error err = FERRY_ERROR_INIT;
-
-	if (write_record(opts, def, running, deadline, &err) < 0)
+	json_add(record, "outdated", outdated);
+	r = list_images(opts, def, use == COLO_IMAGES_RUNNING ? known : NULL, images, deadline,
+			&err);
+	add_omitted(outdated, json_object_object_get(old, "outdated"), images);
+	omits = use == COLO_IMAGES_SYNC && add_omitted(outdated, known, images);
+	if (r == 0)
+		r = statefile_write_json(&images_file, opts->domain, record, &err);
+	if (r < 0)
 		log_warning("%s: cannot record its disks: %s", opts->domain, err.text);
+	/* A guest must be protected even if the file system of the record is full. */
+	return omits ? r : 0;
 }
 
 char *colo_images_uuid(const char *domain)

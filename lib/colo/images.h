@@ -21,7 +21,7 @@ int colo_images_check(const struct colo_opts *opts, const struct domxml *def,
 		      struct json_object *offers, struct ferry_deadline deadline,
 		      struct ferry_error *err);
 
-/* -ESTALE if a disk of DEF takes the place of a recorded one. Disks may be added, or removed. */
+/* -ESTALE if a disk of DEF is outdated, or replaces a recorded one. Others may come and go. */
 int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *def,
 			   struct ferry_deadline deadline, struct ferry_error *err);
 
@@ -29,12 +29,18 @@ int colo_images_check_boot(const struct colo_opts *opts, const struct domxml *de
 int colo_images_check_firmware(const struct colo_opts *opts, const struct domxml *def,
 			       struct ferry_error *err);
 
+enum colo_images_use {
+	COLO_IMAGES_BOOT,
+	COLO_IMAGES_RUNNING, /* it still has the recorded disks, whatever is at their paths now */
+	COLO_IMAGES_SYNC, /* omitted disks become outdated: the other node may have written them */
+};
+
 /*
- * Record the replicated disks of DEF as that guest's. A failure is logged. A guest that is RUNNING
- * still has the disks that were recorded for it, whatever is at their paths now.
+ * Record the replicated disks of DEF as that guest's. A failure is logged, and is returned only if
+ * it leaves an outdated disk recorded as current.
  */
-void colo_images_record(const struct colo_opts *opts, const struct domxml *def, bool running,
-			struct ferry_deadline deadline);
+int colo_images_record(const struct colo_opts *opts, const struct domxml *def,
+		       enum colo_images_use use, struct ferry_deadline deadline);
 
 /* Keep only the UUID. Any disk may then be booted, and none that has data overwritten. */
 int colo_images_forget(const char *domain, struct ferry_error *err);

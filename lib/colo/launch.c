@@ -127,7 +127,7 @@ static int launch_primary(void *arg, void *reply, struct ferry_error *err)
 		def->firmware.nvram[0] = '\0';
 	if (access(def->firmware.tpm, F_OK) < 0)
 		def->firmware.tpm[0] = '\0';
-	colo_images_record(launch->opts, def, false, launch->deadline);
+	colo_images_record(launch->opts, def, COLO_IMAGES_BOOT, launch->deadline);
 	return create(launch, completed ? completed : xml, def->uuid, reply, err);
 }
 
@@ -213,9 +213,9 @@ static int launch_secondary(void *arg, void *reply, struct ferry_error *err)
 	    colo_images_check(opts, def, offers, launch->deadline, err) < 0 ||
 	    create_config(opts->config, xml, err) < 0 || create_images(launch, def, err) < 0)
 		return -EINVAL;
-	colo_images_record(opts, def, false, launch->deadline);
 	/* A record that still names other disks would let this node boot those. */
-	if (colo_images_check_boot(opts, def, launch->deadline, NULL) == -ESTALE)
+	if (colo_images_record(opts, def, COLO_IMAGES_SYNC, launch->deadline) < 0 ||
+	    colo_images_check_boot(opts, def, launch->deadline, NULL) == -ESTALE)
 		return error_set(err, OCF_ERR_GENERIC, EIO,
 				 "cannot record the guest's new disks; see syslog");
 	return create(launch, xml, def->uuid, reply, err);
@@ -273,7 +273,7 @@ static int describe(void *arg, void *reply, struct ferry_error *err)
 	    colo_domain_derive(xml, COLO_XML_OFFER, &derived, err) < 0 ||
 	    domxml_new(derived, strlen(derived), &def, err) < 0)
 		return -EIO;
-	colo_images_record(launch->opts, def, true, launch->deadline);
+	colo_images_record(launch->opts, def, COLO_IMAGES_RUNNING, launch->deadline);
 	if (g_strlcpy(description->xml, derived, COLO_XML_MAX) >= COLO_XML_MAX)
 		return error_set(err, OCF_ERR_GENERIC, EFBIG, "the domain XML exceeds %d KiB",
 				 COLO_XML_MAX / 1024);

@@ -236,6 +236,23 @@ guest "$(disk file "file='$image'")$added" >/etc/ferry/vm1.xml
 boots "with a further disk"
 echo "$xml" >/etc/ferry/vm1.xml
 boots "without it again"
+guest "$(disk file "file='$image'")$added" | tee "$tmp/two.xml" >/etc/ferry/vm1.xml
+boots "with the disk that it has last used here"
+record=/var/lib/ferry/colo/vm1.images
+mount --bind $record $record
+step receive "$xml"
+expect_output "a disk that is left out must be recorded" "cannot record the guest's"
+virsh -q destroy vm1 >/dev/null 2>&1
+umount $record
+accepted "a synchronization that leaves a disk out"
+echo "$xml" >/etc/ferry/vm1.xml
+boots "without that disk"
+cp "$tmp/two.xml" /etc/ferry/vm1.xml
+does_not_boot "with its outdated copy"
+colo discard vm1 --disk $image.old --assume-local --yes
+accepted "a synchronization that includes it" "$(guest "$added" | tee /etc/ferry/vm1.xml)"
+boots "with its new copy"
+echo "$xml" >/etc/ferry/vm1.xml
 accepted "a disk that has moved on the primary" "$(guest "$(disk file "file='/srv/moved.img'")")"
 does_not_boot "the old image, which this node's XML still names"
 
