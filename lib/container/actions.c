@@ -383,8 +383,8 @@ static int roll_back(struct container *ct, struct ferry_error *err)
 }
 
 /*
- * Leaves nothing on this node. After an error, a container that was running runs again if possible.
- * The store may hang at any time.
+ * Leaves only the files of its volumes on this node: the checkpoint may never be restored. After an
+ * error, a container that was running runs again if possible. The store may hang at any time.
  */
 static int save(struct container *ct, const char *target, struct ferry_error *err)
 {
@@ -405,8 +405,6 @@ static int save(struct container *ct, const char *target, struct ferry_error *er
 		return r;
 	r = bounded("saving the checkpoint", save_in_child, &call, NULL, 0, call.deadline, err);
 	if (r == 0) {
-		if (ct->driver->release_volumes)
-			ct->driver->release_volumes(ct);
 		container_forget(ct);
 		return 0;
 	}

@@ -50,7 +50,7 @@ struct container_driver {
 	/* Optional. Delete the runtime's own copy of a dump that it has restored. */
 	void (*remove_images)(const struct container *ct);
 
-	/* Optional. The dump is committed or restored: delete what destroy() kept until then. */
+	/* Optional. A dump is restored: delete what destroy() kept of its volumes until then. */
 	void (*release_volumes)(const struct container *ct);
 
 	/* Send the stop signal, and wait for the exit until DEADLINE. */

@@ -15,8 +15,8 @@
 
 #define EXPORT_FILE "podman.tar"
 
-/* In the staging directory: links to the files of volumes that the dump has too */
-#define DUMPED_VOLUME_PREFIX "volume-"
+/* Follows a volume's name, for files that were set aside and that a dump has too */
+#define DUMPED_INFIX ".dumped-"
 
 /* Bytes that an import must leave free, so that CRIU's log can be trusted */
 #define IMPORT_RESERVE (8 * 1024 * 1024)
@@ -436,10 +436,8 @@ static int remove_volume(const struct container *ct, const char *volume, bool in
 {
 	const long long now = wall_ms();
 	g_autofree char *files = g_strdup_printf("%s/%s/_data", ct->info.volume_dir, volume);
-	g_autofree char *kept =
-		g_strdup_printf("%s/%s.kept-%lld", ct->info.volume_dir, volume, now);
-	g_autofree char *link =
-		g_strdup_printf("%s/" DUMPED_VOLUME_PREFIX "%s-%lld", ct->staging, volume, now);
+	g_autofree char *kept = g_strdup_printf("%s/%s%s%lld", ct->info.volume_dir, volume,
+						in_dump ? DUMPED_INFIX : ".kept-", now);
 	g_autoptr(GDir) listing = g_dir_open(files, 0, NULL);
 	g_autoptr(GPtrArray) command = podman(ct);
 	int r;
@@ -453,22 +451,24 @@ static int remove_volume(const struct container *ct, const char *volume, bool in
 	if (r < 0 && rename(kept, files) == 0) /* another container may use it */
 		return r;
 	log_info("%s: the files of its volume are set aside in %s", ct->opts->name, kept);
-	if (r == 0 && in_dump && symlink(kept, link) < 0)
-		log_warning("%s: %s", link, strerror(errno));
 	return r;
 }
 
+/* The names are random, so a restored volume descends from every earlier dump of that name. */
 static void podman_release_volumes(const struct container *ct)
 {
-	g_autoptr(GDir) listing = g_dir_open(ct->staging, 0, NULL);
-	const char *name;
+	for (size_t i = 0; i < ANONYMOUS_VOLUMES_MAX && ct->info.anonymous_volumes[i][0]; i++) {
+		g_autofree char *prefix =
+			g_strconcat(ct->info.anonymous_volumes[i], DUMPED_INFIX, NULL);
+		g_autoptr(GDir) listing = g_dir_open(ct->info.volume_dir, 0, NULL);
+		const char *name;
 
-	while (listing && (name = g_dir_read_name(listing))) {
-		g_autofree char *link = g_build_filename(ct->staging, name, NULL);
-		g_autofree char *kept = g_file_read_link(link, NULL);
+		while (listing && (name = g_dir_read_name(listing))) {
+			g_autofree char *kept = g_build_filename(ct->info.volume_dir, name, NULL);
 
-		if (kept && g_str_has_prefix(name, DUMPED_VOLUME_PREFIX))
-			io_remove_tree(kept);
+			if (g_str_has_prefix(name, prefix))
+				io_remove_tree(kept);
+		}
 	}
 }
 

@@ -188,8 +188,11 @@ start_with_volume() {
 	mkdir -p "$volume/_data" && echo "$1" >"$volume/_data/file"
 	edit ".Mounts = [{Type: \"volume\", Name: \"${volume##*/}\", Source: \"$volume/_data\"}]"
 }
-start_with_volume saved && agent stop
-check "a volume that a checkpoint has is deleted" not grep -r saved /run/runtime/volumes
+start_with_volume saved && agent stop && agent start
+check "a volume's old files are deleted by its restore" not grep -r saved /run/runtime/volumes
+start_with_volume unused && agent stop
+returns "a changed container starts afresh" 0 start run_cmd=other
+check "the volume of its checkpoint is kept" grep -r unused /run/runtime/volumes
 start_with_volume crashed && crash && agent stop
 check "that of a crashed container is kept" grep -r crashed /run/runtime/volumes
 
