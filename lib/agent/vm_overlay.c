@@ -14,6 +14,7 @@
 #include "lib/util/bounded.h"
 #include "lib/util/detach.h"
 #include "lib/util/io.h"
+#include "lib/util/json.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/util/proc.h"
@@ -169,6 +170,26 @@ static void add_pivot(struct watcher *watcher, const char *source)
 		watcher->pivots = g_slist_prepend(watcher->pivots, g_strdup(source));
 }
 
+/* A conversion back to images knows which copy is the latest, and may return to the former. */
+static bool is_in_journal(const char *domain, const char *path)
+{
+	json_auto struct json_object *journal = NULL;
+	struct json_object *disks;
+
+	if (statefile_read_json(&vm_conversion_journal, domain, &journal, NULL) < 0 ||
+	    !json_get_bool(journal, "to_plain"))
+		return false;
+	disks = json_object_object_get(journal, "disks");
+	for (size_t i = 0; i < json_array_length(disks); i++) {
+		struct json_object *disk = json_object_array_get_idx(disks, i);
+
+		if (strncmp(json_get_string(disk, "source"), path, SOURCE_MAX) == 0 ||
+		    strncmp(json_get_string(disk, "dest"), path, SOURCE_MAX) == 0)
+			return true;
+	}
+	return false;
+}
+
 /* A disk that only differs from the XML is no pivot: that may have been edited for the next boot.
  */
 static void find_pivot(struct watcher *watcher, const struct domstatus *status,
@@ -179,8 +200,7 @@ static void find_pivot(struct watcher *watcher, const struct domstatus *status,
 
 	if (disk->overlay || (configured && domstatus_uses(status, configured->source)))
 		add_pivot(watcher, disk->source);
-	/* A conversion's journal says which copy is the latest, and it may return to the former. */
-	if (statefile_exists(&vm_conversion_journal, watcher->opts->domain))
+	if (is_in_journal(watcher->opts->domain, disk->source))
 		return;
 	if (!last->pid && configured && was_started_with(status->pid, configured))
 		add_pivot(watcher, disk->source);

@@ -99,8 +99,17 @@ static int check_instance(struct conversion *conv, const struct convert_opts *op
 		return 0;
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
 	r = find_resources(conv, opts, &resources, err);
+	if (r == 0 && conv->configured) {
+		r = journal_delete(conv, err);
+		return r < 0 ? r
+			     : error_set(err, OCF_ERR_ARGS, EALREADY,
+					 "%s was converted, and has left the cluster since; see "
+					 "ferry configure",
+					 conv->domain);
+	}
 	if (r == 0)
 		conv->instance[0] = '\0';
+	conv->configured |= r > 0;
 	return r <= 0 ? r : resources_is_managed(xmlDocGetRootElement(resources.cib), id);
 }
 
@@ -168,8 +177,10 @@ static int add_resources(struct conversion *conv, struct subject *guest,
 	g_strlcpy(conv->instance, id, sizeof conv->instance);
 	if (journal_write(conv, err) < 0 || opts->configure(opts->arg, conv, err) < 0)
 		return -EIO;
+	conv->configured = true;
+	r = journal_write(conv, err);
 	trace_event("configured", "%s", conv->instance);
-	return 0;
+	return r;
 }
 
 /*
@@ -223,7 +234,7 @@ static int to_drbd(struct conversion *conv, struct subject *guest, const struct 
 		r = copy_to_drbd(conv, guest, opts, err);
 	if (r == 0)
 		r = add_resources(conv, guest, opts, err);
-	if (r < 0 && conv->step == CONVERT_FINISH)
+	if (r < 0 && conv->step == CONVERT_FINISH && !conv->configured)
 		copy_track_disks(conv, guest, NULL); /* until the next run */
 	return r < 0 ? r : hand_to_pacemaker(conv, opts, err);
 }

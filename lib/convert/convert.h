@@ -43,8 +43,8 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
 
 /*
  * Undo an unfinished conversion. Disks that are on DRBD already are copied to new images, so CONV
- * then becomes a conversion to_plain, which has been run. Returns -EALREADY, with ERR untouched, if
- * the conversion turns out to be complete.
+ * then becomes a conversion to_plain, which has been run. Returns -EALREADY if the conversion turns
+ * out to be complete; ERR is then untouched, unless the guest has left the cluster again.
  */
 int convert_abort(struct conversion *conv, const struct convert_opts *opts,
 		  struct ferry_error *err);
