@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The steps of a conversion in either direction, and of its abort. Each can be repeated. */
 #include <errno.h>
+#include <libvirt/libvirt.h>
 #include <string.h>
 
 #include "lib/convert/convert_priv.h"
@@ -20,10 +21,11 @@ static int call_peers(const struct conversion *conv, const struct node_op *op,
 		      struct json_object *args, const struct convert_opts *opts,
 		      struct ferry_error *err)
 {
+	const bool is_for_guest = op == &convert_op_write_xml || op == &convert_op_absent;
 	int r = 0;
 
 	for (unsigned int i = 0; r == 0 && i < conv->npeers; i++)
-		if (conversion_peer_has_disk(conv, i) || op != &convert_op_write_xml)
+		if (conversion_peer_has_disk(conv, i) || !is_for_guest)
 			r = node_call(conv->peers[i], op, args, opts->deadline, NULL, err);
 	return r;
 }
@@ -221,6 +223,23 @@ static int copy_to_drbd(struct conversion *conv, struct subject *guest,
 	return copy_disks(conv, guest, opts, err);
 }
 
+/* Between two runs, virsh migrate may have left only its definition here, and outdated disks. */
+static int check_not_moved(const struct conversion *conv, const struct subject *guest,
+			   const struct convert_opts *opts, struct ferry_error *err)
+{
+	json_auto struct json_object *args = json_object_new_object();
+
+	if (is_active(guest) || conversion_switched(conv) > 0)
+		return 0;
+	if (guest->info.raw_reason == VIR_DOMAIN_SHUTOFF_MIGRATED)
+		return error_set(err, OCF_ERR_GENERIC, ESTALE,
+				 "%s has been migrated away; --abort this, and convert it where it "
+				 "is now",
+				 conv->domain);
+	json_add_string(args, "domain", conv->domain);
+	return call_peers(conv, &convert_op_absent, args, opts, err);
+}
+
 static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		   struct ferry_error *err)
 {
@@ -228,6 +247,9 @@ static int to_drbd(struct conversion *conv, struct subject *guest, const struct 
 
 	if (conv->instance[0])
 		return hand_to_pacemaker(conv, opts, err);
+	r = check_not_moved(conv, guest, opts, err);
+	if (r < 0)
+		return r;
 	if (conversion_in_place(conv))
 		r = volumes_convert(conv, guest, opts, err);
 	else
@@ -335,6 +357,8 @@ int convert_run(struct conversion *conv, const struct convert_opts *opts, struct
 int convert_admit(const struct domxml *def, struct ferry_error *err)
 {
 	ferry_cleanup(conversion_clear) struct conversion conv = { .xml = NULL };
+	g_autofree char *definition =
+		g_strdup_printf("%s/%s.xml", hypervisor_get()->config_dir, def->name);
 
 	if (virt_start_is_ours(def->name))
 		return 0;
@@ -343,17 +367,20 @@ int convert_admit(const struct domxml *def, struct ferry_error *err)
 				 "%s is saved, and a boot would lose its memory; run the "
 				 "unfinished ferry convert or adopt again",
 				 def->name);
-	/* In place, a source is renamed instead, and becomes current again in an abort. */
-	if (journal_read(def->name, &conv, NULL) < 0 || conversion_in_place(&conv))
+	if (journal_read(def->name, &conv, NULL) < 0)
+		return 0;
+	/* In place, only a definition shows the next run that the guest may have used new space. */
+	if (conversion_in_place(&conv) && (conv.to_plain || access(definition, F_OK) == 0))
 		return 0;
 	for (const struct convert_disk *disk = conv.disks; disk < conv.disks + conv.ndisks;
 	     disk++) {
 		const struct domxml_disk *wanted = definition_find_disk(def, disk->target);
 
-		if (disk->switched && wanted && strcmp(wanted->source, disk->source) == 0)
+		if ((disk->switched || conversion_in_place(&conv)) && wanted &&
+		    strcmp(wanted->source, disk->source) == 0)
 			return error_set(err, OCF_ERR_PERM, EPERM,
-					 "%s, disk %s: %s is outdated; run the unfinished ferry "
-					 "convert again",
+					 "%s, disk %s: %s is outdated or being converted; finish "
+					 "ferry convert, or --abort it",
 					 def->name, disk->target, disk->source);
 	}
 	return 0;

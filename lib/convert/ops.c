@@ -252,6 +252,24 @@ static void check_absent(struct virt_conn *conn, const char *domain, struct find
 			  domain);
 }
 
+static int absent(struct json_object *args, struct json_object *reply,
+		  struct ferry_deadline deadline, struct ferry_error *err)
+{
+	struct findings findings = FINDINGS_INIT;
+	virt_autoconn struct virt_conn *conn = NULL;
+	char domain[NAME_SIZE];
+
+	(void)reply;
+	(void)deadline;
+	if (json_read_string(args, "domain", domain_name_valid, domain, sizeof domain, err) < 0 ||
+	    virt_open(hypervisor_get()->system_uri, &conn, err) < 0)
+		return -EINVAL;
+	check_absent(conn, domain, &findings);
+	return findings_report(&findings, err);
+}
+
+const struct node_op convert_op_absent = { "convert-absent", absent };
+
 static void check_transport(const struct vm_opts *opts, const char *peer, struct findings *findings)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;

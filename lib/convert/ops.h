@@ -22,6 +22,9 @@ extern const struct node_op convert_op_inspect;
  */
 extern const struct node_op convert_op_validate;
 
+/* Fails if libvirt has the "domain". */
+extern const struct node_op convert_op_absent;
+
 /* Create the logical volumes and the DRBD resource of a struct replica, and bring it up. */
 extern const struct node_op convert_op_create;
 

@@ -68,6 +68,9 @@ domain_xml vm2 "<disk><source file='$tmp/root'/><target dev='vda'/></disk>" >"$t
 journal vm2 '.replica.kept = 0 | .disks[0].switched = true' >/var/lib/ferry/convert/vm2.json
 "$builddir/ferry" admit <"$tmp/vm2.xml" >"$tmp/output" 2>&1
 expect_output "the hook refuses a boot from a source that is switched" "is outdated"
+journal vm2 >/var/lib/ferry/convert/vm2.json
+"$builddir/ferry" admit <"$tmp/vm2.xml" >"$tmp/output" 2>&1
+expect_output "and one without a definition, during a conversion in place" "being converted"
 rm /var/lib/ferry/convert/vm2.json
 virsh -q create "$tmp/vm2.xml" >/dev/null
 check "a backup job makes a snapshot during a conversion in place" \
