@@ -138,7 +138,7 @@ static void finish_incoming(struct vm_ctx *vm)
 	const struct ferry_deadline half = deadline_reserve(vm->opts->deadline, 2, INT32_MAX);
 	struct ferry_error err = FERRY_ERROR_INIT;
 
-	while (!vm->dom || virt_finish_incoming(vm->dom, &err) < 0) {
+	while (vm->info.state == VIRT_OFF || virt_finish_incoming(vm->dom, &err) < 0) {
 		if (deadline_passed(half)) {
 			log_warning("%s may be left paused: %s", vm->domain, err.text);
 			return;
@@ -179,7 +179,7 @@ static int complete_arrival(const struct vm_opts *opts, const char *source, stru
 		return r;
 	if (!storage_has_handoff(opts))
 		finish_incoming(&vm);
-	if (vm.dom)
+	if (vm.info.state != VIRT_OFF)
 		record_arrival(&vm);
 	return 0;
 }

@@ -277,8 +277,8 @@ static int check_peers_searched(const struct vm_ctx *vm, const struct remote_che
 	for (int i = 0; i < n; i++) {
 		if (remote->catalog_failed && vm_checkpoint_is_expected(vm, dirs[i].dir))
 			return error_set(err, OCF_ERR_GENERIC, EAGAIN,
-					 "%s: cannot locate its checkpoint: ferryd does not "
-					 "answer; " REPLICA_HINT,
+					 "%s: cannot locate its checkpoint: no answer from "
+					 "ferryd; " REPLICA_HINT,
 					 vm->domain);
 		if ((remote->unsearched & 1U << i) && vm_checkpoint_is_expected(vm, dirs[i].dir))
 			return error_set(err, OCF_ERR_GENERIC, EAGAIN,

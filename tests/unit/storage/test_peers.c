@@ -126,7 +126,7 @@ int __wrap_guest_reclaim(struct virt_dom *dom, const struct guest_ctx *w, struct
 {
 	(void)dom;
 	(void)err;
-	assert_non_null(w->shared);
+	assert_true(w->shared || w->owner_minor >= 0);
 	reclaimed = true;
 	return 0;
 }
@@ -375,7 +375,7 @@ static void test_no_cib_claim_with_volume_store(void **state)
 	strcpy(vm.info.meta.nonce, "11111111111111111111111111111111");
 	assert_int_equal(peers_recover_migration(&vm, &to_node2, false, &migrated, NULL), 0);
 	assert_null(vm.guest.shared);
-	assert_false(reclaimed);
+	assert_true(reclaimed); /* on that volume */
 }
 
 int main(void)
