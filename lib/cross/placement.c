@@ -149,6 +149,14 @@ static int sort_disks(struct plan *plan, const struct conversion *offered, struc
 		const bool in_doubt = sharing == SHARING_UNKNOWN || sharing == SHARING_SAME_ADDRESS;
 		const struct convert_disk *copy = NULL;
 
+		if (live && live->readonly) {
+			if (sharing == SHARING_PROVED || json_get_bool(disk, "is_assumed"))
+				continue;
+			return error_set(err, OCF_ERR_CONFIGURED, ENODATA,
+					 "%s: the read-only %s is not shared; copy it here, and "
+					 "add --assume-shared %s",
+					 target, json_get_string(disk, "path"), target);
+		}
 		for (unsigned int j = 0; j < offered->ndisks; j++)
 			if (strcmp(offered->disks[j].target, target) == 0 && live &&
 			    !live->shareable)

@@ -263,7 +263,8 @@ static void begin_proofs(struct sender *sender, const char *xml)
 	for (const struct domxml_disk *disk = def->disks; disk < def->disks + def->ndisks; disk++) {
 		struct json_object *obj;
 
-		if (!sharing_is_needed(disk))
+		/* A read-only disk is not copied, but the guest may have it mounted. */
+		if (!sharing_is_needed(disk) && strcmp(disk->device, "disk") != 0)
 			continue;
 		obj = sharing_begin(disk, sender->end.record.id, sender->request->assume_shared);
 		sharing_add_backing(obj, disk, xml, sender->end.opts->deadline);
