@@ -510,12 +510,28 @@ static void show_progress(struct sender *sender, const struct virt_progress *mem
 	}
 }
 
+/* A recovery would take a rotated log for a start. While the job runs, there has been none. */
+static void follow_rotation(struct cross_end *end)
+{
+	struct domlog_position position;
+
+	if (!virt_log_started(end->record.conv.domain, &end->record.log))
+		return;
+	position = virt_log_position(end->record.conv.domain);
+	if (virt_job_active(end->guest.dom, NULL) <= 0)
+		return;
+	end->record.log = position;
+	cross_end_write(end, end->record.state, NULL);
+}
+
 static int watch(void *arg, const struct virt_progress *progress, struct ferry_error *cause)
 {
 	struct sender *sender = arg;
 
 	if (read_state(sender, deadline_in(0)) < 0)
 		return error_set(cause, OCF_ERR_GENERIC, ECONNRESET, "%s", sender->lost.text);
+	if (now_ms() - sender->shown_ms >= PROGRESS_MS)
+		follow_rotation(&sender->end);
 	show_progress(sender, progress);
 	return check_cancelled(sender, cause);
 }

@@ -345,7 +345,6 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 	const struct conversion *conv = &end->record.conv;
 	json_auto struct json_object *args = json_object_new_object();
 	g_auto(GStrv) others = NULL;
-	char self[NAME_SIZE];
 
 	json_add_string(args, "domain", conv->domain);
 	json_add_string(args, "uuid", end->record.uuid);
@@ -357,7 +356,7 @@ static int give_up(struct cross_end *end, struct ferry_error *err)
 	trace_event("cross-retired", "%s", conv->domain);
 	if (!conv->instance[0])
 		return 0;
-	if (cross_list_nodes(opts.deadline, self, &others, err) < 0)
+	if (resources_list_other_nodes(opts.deadline, &others, err) < 0)
 		return -EIO;
 	/* A node may be only for quorum, and without the resources nothing starts the guest. */
 	for (char **node = others; *node; node++) {
