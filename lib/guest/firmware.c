@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 
 #include "lib/gate/firmware.h"
 #include "lib/util/cleanup.h"
@@ -204,6 +205,7 @@ struct replicator {
 	struct domstatus status;
 	int (*redirect)(struct ferry_error *err);
 	struct pollfd fds[FDS];
+	int nvram; /* the file that QEMU has open, or negative */
 };
 
 /* The descriptors last until the process exits. */
@@ -220,9 +222,11 @@ static int open_events(struct replicator *rep, struct ferry_error *err)
 	rep->fds[FD_CHANGES] = (struct pollfd){ changes, POLLIN, 0 };
 	rep->fds[FD_QEMU] = (struct pollfd){ proc_open(rep->status.pid), POLLIN, 0 };
 	rep->fds[FD_SIGNAL] = (struct pollfd){ signalfd(-1, &term, SFD_CLOEXEC), POLLIN, 0 };
+	rep->nvram = firmware_file_open(files->nvram, O_RDONLY);
 	/* swtpm replaces its file. */
 	if (changes < 0 || rep->fds[FD_QEMU].fd < 0 || rep->fds[FD_SIGNAL].fd < 0 ||
-	    (files->nvram[0] && inotify_add_watch(changes, files->nvram, IN_MODIFY) < 0) ||
+	    (files->nvram[0] &&
+	     inotify_add_watch(changes, files->nvram, IN_MODIFY | IN_ATTRIB) < 0) ||
 	    (files->tpm[0] && inotify_add_watch(changes, tpm_dir, IN_MODIFY | IN_MOVED_TO) < 0))
 		return error_set(err, OCF_ERR_GENERIC, errno, "cannot watch the firmware files: %s",
 				 strerror(errno));
@@ -240,6 +244,27 @@ static bool await_change(struct replicator *rep)
 	while (read(rep->fds[FD_CHANGES].fd, events, sizeof events) > 0)
 		;
 	return true;
+}
+
+/* After "virsh undefine --nvram", QEMU goes on writing to a file that has no name. */
+static int rescue_nvram(const struct replicator *rep, struct ferry_error *err)
+{
+	const char *path = rep->status.firmware.nvram;
+	g_autoptr(GBytes) bytes = NULL;
+	struct stat st;
+	char *data;
+	size_t len;
+	int r;
+
+	if (fstat(rep->nvram, &st) < 0 || st.st_nlink > 0)
+		return 0;
+	lseek(rep->nvram, 0, SEEK_SET);
+	r = io_read_fd(rep->nvram, FIRMWARE_FILE_MAX, &data, &len);
+	if (r < 0)
+		return error_set(err, OCF_ERR_GENERIC, -r, "cannot read the deleted %s: %s", path,
+				 strerror(-r));
+	bytes = g_bytes_new_take(data, len);
+	return write_file(path, bytes, err);
 }
 
 static int replicator_main(void *arg, struct detached *self, struct ferry_error *err)
@@ -263,7 +288,9 @@ static int replicator_main(void *arg, struct detached *self, struct ferry_error 
 
 	for (bool more = true; more && r == 0;) {
 		more = await_change(rep);
-		r = firmware_save(rep->resource, status->uuid, &status->firmware, err);
+		r = rescue_nvram(rep, err);
+		if (r == 0)
+			r = firmware_save(rep->resource, status->uuid, &status->firmware, err);
 	}
 	/* The gate's monitor starts it again, and reports the error if it persists. */
 	if (r < 0)
