@@ -71,6 +71,8 @@ expect_output "the hook refuses a boot from a source that is switched" "is outda
 journal vm2 >/var/lib/ferry/convert/vm2.json
 "$builddir/ferry" admit <"$tmp/vm2.xml" >"$tmp/output" 2>&1
 expect_output "and one without a definition, during a conversion in place" "being converted"
+sed s/vm2/imported/ "$tmp/vm2.xml" | "$builddir/ferry" admit >"$tmp/output" 2>&1
+expect_output "also under another name" "being converted"
 rm /var/lib/ferry/convert/vm2.json
 virsh -q create "$tmp/vm2.xml" >/dev/null
 check "a backup job makes a snapshot during a conversion in place" \
