@@ -144,21 +144,26 @@ static int distribute_xml(const struct conversion *conv, const struct convert_op
 	return call_all(conv, &convert_op_write_xml, args, opts, err);
 }
 
-static int add_resources(struct conversion *conv, struct subject *guest,
-			 const struct convert_opts *opts, struct ferry_error *err)
+static int synchronize(const struct conversion *conv, struct subject *guest,
+		       const struct convert_opts *opts, struct ferry_error *err)
 {
-	const struct gate_opts gate = { .resource = conv->resource, .deadline = opts->deadline };
 	json_auto struct json_object *replica = replica_to_json(&conv->replica);
-	g_autofree char *id = layout_id(conv->domain);
 	int r = copy_track_disks(conv, guest, err);
 
 	if (r < 0)
 		return r;
-	/* The peer may have been restarted. The synchronization may take hours. */
-	if (call_peers(conv, &convert_op_create, replica, opts, err) < 0 ||
-	    await_replica(conv, opts, err) < 0)
-		return -EIO;
-	r = copy_end_tracking(conv, guest, err);
+	/* A peer may have been restarted. The synchronization may take hours. */
+	r = call_peers(conv, &convert_op_create, replica, opts, err);
+	return r < 0 ? r : await_replica(conv, opts, err);
+}
+
+static int add_resources(struct conversion *conv, struct subject *guest,
+			 const struct convert_opts *opts, struct ferry_error *err)
+{
+	const struct gate_opts gate = { .resource = conv->resource, .deadline = opts->deadline };
+	g_autofree char *id = layout_id(conv->domain);
+	int r = copy_end_tracking(conv, guest, err);
+
 	if (r == 0 && conv->was_running && replica_is_gated(&conv->replica))
 		r = copy_stopped_firmware(conv, guest, opts, err);
 	if (r < 0)
@@ -246,6 +251,7 @@ static int check_not_moved(const struct conversion *conv, const struct subject *
 static int to_drbd(struct conversion *conv, struct subject *guest, const struct convert_opts *opts,
 		   struct ferry_error *err)
 {
+	sigset_t old;
 	int r;
 
 	if (conv->instance[0])
@@ -258,9 +264,15 @@ static int to_drbd(struct conversion *conv, struct subject *guest, const struct 
 	else
 		r = copy_to_drbd(conv, guest, opts, err);
 	if (r == 0)
+		r = synchronize(conv, guest, opts, err);
+
+	/* Without a definition or a resource, nothing would record a snapshot. */
+	block_interruptions(&old);
+	if (r == 0)
 		r = add_resources(conv, guest, opts, err);
 	if (r < 0 && conv->step == CONVERT_FINISH && !conv->configured)
 		copy_track_disks(conv, guest, NULL); /* until the next run */
+	sigprocmask(SIG_SETMASK, &old, NULL);
 	return r < 0 ? r : hand_to_pacemaker(conv, opts, err);
 }
 
