@@ -657,5 +657,10 @@ int convert_plan_plain(struct conversion *conv, const struct convert_opts *opts,
 	    subject_load(&guest, conv->domain, err) < 0 || check_state(conv, &guest, err) < 0 ||
 	    list_disks(conv, &guest, err) < 0 || get_gate_sizes(conv, &conf, bytes, err) < 0)
 		return -EINVAL;
+	if (guest.dom && !is_active(&guest) && copy_check_disks(conv, guest.def, NULL) < 0)
+		return error_set(err, OCF_ERR_INSTALLED, EEXIST,
+				 "libvirt has an old definition of %s, with other disks; first "
+				 "run: virsh undefine '%s' --keep-nvram --keep-tpm",
+				 conv->domain, conv->domain);
 	return convert_plan_images(conv, bytes, opts, err);
 }
