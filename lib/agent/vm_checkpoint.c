@@ -14,6 +14,8 @@
 #include "lib/guest/resume_policy_file.h"
 #include "lib/owner/disk.h"
 #include "lib/storage/storage.h"
+#include "lib/util/bounded.h"
+#include "lib/util/io.h"
 #include "lib/util/log.h"
 #include "lib/util/ocf.h"
 #include "lib/virt/host_info.h"
@@ -89,6 +91,24 @@ static int hold_guest(struct vm_ctx *vm, struct ferry_error *err)
 	if (hypervisor_has(HYPERVISOR_HOLD))
 		return 0;
 	return virt_resume(vm->dom, err); /* its kernel takes part in the save */
+}
+
+/* For bounded(). With cache='unsafe', a paused QEMU leaves its writes in the page cache. */
+static int flush_in_child(void *arg, void *reply G_GNUC_UNUSED, struct ferry_error *err)
+{
+	const struct vm_ctx *vm = arg;
+	struct domstatus status;
+
+	if (!virt_status_active(vm->domain, &status))
+		return 0;
+	for (unsigned int i = 0; i < status.ndisks; i++) {
+		const char *path = status.disks[i].source;
+
+		/* A network disk has no path, and root may be squashed. */
+		if (path[0] == '/' && io_sync(path) == -EIO)
+			return error_set(err, OCF_ERR_GENERIC, EIO, "cannot flush %s", path);
+	}
+	return 0;
 }
 
 struct save_job {
@@ -178,6 +198,10 @@ static int save_guest(struct vm_ctx *vm, const struct store_name *name, bool hel
 	if (opts->freeze && vm->info.state == VIRT_RUNNING)
 		guest_agent_freeze(vm->dom, vm->domain, opts->deadline);
 	r = hold_guest(vm, err);
+	if (r == 0 && !held && vm->info.state != VIRT_PAUSED_IOERROR &&
+	    storage_get_access(opts) != STORAGE_CLOSED)
+		r = bounded("flushing the disks", flush_in_child, vm, NULL, 0,
+			    reserve_time(opts, FALLBACK_SHARE, SHUTDOWN_MAX_MS), err);
 	if (r < 0) {
 		replicate_end(job.replication, false, deadline_in(0));
 		checkpoint_abort(&writer);
