@@ -58,12 +58,15 @@ lose_power node2
 is "after a power loss it boots on the other node, with both" "$(uefi_wait node1 "$lines")" \
 	"state: keys 00 variable 02 tpm 02"
 is "and with its gate" "$(guest_disks node1 vm1)" /dev/mapper/ferry-vm1-0
-on node1 'virsh -q undefine --keep-nvram --keep-tpm vm1'
+on node1 'virsh -q undefine --nvram --keep-tpm vm1'
 rejoin node2 >/dev/null
 ok "the cluster recovers" wait_until "redundancy" 180 is_protected vm1 node1
 wait_cluster_idle
 
+since=$(now_ms)
 is "it writes again" "$(uefi_key node1 w)" "state: keys 01 variable 03 tpm 03"
+ok "its variables are still copied after virsh undefine --nvram" \
+	wait_until "that" 30 traced "$since" "node1 .* replicate firmware-installed"
 admin 'crm_resource -r vm1 -p stop_mode -v checkpoint
 	crm_resource -r vm1 --meta -p allow-migrate -v false' >/dev/null && wait_cluster_idle
 since=$(now_ms)
