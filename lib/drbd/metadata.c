@@ -50,13 +50,15 @@ static bool is_clear(const char *dump, uint64_t bits)
 {
 	const char *text = find_value(dump, "", "\nbitmap[0] {");
 
-	while (text && bits > 0) {
+	if (!text)
+		return false;
+	while (bits > 0) {
 		uint64_t words = 1, word;
 		char *end;
 
 		text += strspn(text, " \n;");
 		if (*text == '#') {
-			text = strchr(text, '\n');
+			text += strcspn(text, "\n");
 			continue;
 		}
 		word = g_ascii_strtoull(text, &end, 0);
@@ -69,7 +71,7 @@ static bool is_clear(const char *dump, uint64_t bits)
 		bits -= MIN(words * 64, bits);
 		text = end;
 	}
-	return bits == 0;
+	return true;
 }
 
 int drbd_metadata_parse(const char *dump, struct drbd_metadata *ret_metadata)
