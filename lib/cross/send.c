@@ -518,7 +518,8 @@ static void follow_rotation(struct cross_end *end)
 	if (!virt_log_started(end->record.conv.domain, &end->record.log))
 		return;
 	position = virt_log_position(end->record.conv.domain);
-	if (virt_job_active(end->guest.dom, NULL) <= 0)
+	/* A log counts as rotated for as long as it is empty. */
+	if (position.sum == end->record.log.sum || virt_job_active(end->guest.dom, NULL) <= 0)
 		return;
 	end->record.log = position;
 	cross_end_write(end, end->record.state, NULL);

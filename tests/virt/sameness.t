@@ -146,8 +146,29 @@ on2 sh -c 'mkdir -p /var/log/libvirt/qemu && echo starting up >>/var/log/libvirt
 ferry recover vm1
 expect_output "a start on that node prevents it" "may have run on node3"
 check "the migration is not committed" not grep -s committed $record "$tmp/output"
+cibadmin -M -o nodes -X '<node id="3" uname="node3.invalid"/>'
+in_doubt '.state = "committed" | .guest.instance = "vm1"'
+rm "$state2/cross/vm1.json"
+ferry recover vm1
+expect_output "a commit warns of an offline node" node3.invalid "delete the definition of vm1 there"
 cibadmin -D -o nodes -X '<node id="3"/>'
 rm -f $record
+
+# The log is emptied while libvirt's job runs. A link shows whether the record is replaced again.
+cat >"$tmp/rotate" <<EOF
+truncate -s 0 /var/log/libvirt/qemu/vm1.log
+timeout 20 sh -c 'until grep -q log_size.:0 $record; do sleep 0.2; done' || exit
+ln $record /var/lib/ferry/rotated
+sleep 3
+stat -c %h $record >$tmp/links
+EOF
+on2 sed -i "2a nsenter -t $$ -m sh $tmp/rotate; exit 1" /etc/libvirt/hooks/qemu
+start "$(image /srv/local/vm1.img)"
+ferry migrate vm1 --to-cluster node2
+check "the record follows a rotation during the migration" rm /var/lib/ferry/rotated
+check "and is written only once for it" grep -x 2 "$tmp/links"
+on2 sed -i 3d /etc/libvirt/hooks/qemu
+virsh destroy vm1 >/dev/null
 
 # The copy has been resumed by hand, and the source has aborted.
 aborted() {
