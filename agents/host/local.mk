@@ -13,8 +13,6 @@ $(UDEV_RULES): agents/host/ferry.rules
 
 libvirthookdir = $(sysconfdir)/libvirt/hooks/qemu.d
 libvirthook_SCRIPTS = agents/host/ferry
-libxlhookdir = $(sysconfdir)/libvirt/hooks/libxl.d
-libxlhook_SCRIPTS = agents/host/ferry
 EXTRA_DIST += agents/host/libvirt-hook.in
 CLEANFILES += $(libvirthook_SCRIPTS)
 

@@ -14,7 +14,6 @@
 #include "lib/util/statefile.h"
 #include "lib/virt/hypervisor.h"
 #include "lib/virt/virt.h"
-#include "lib/vm/identity.h"
 #include "lib/vm/migration_file.h"
 
 #define REVOKE_TIMEOUT_MS 60000
@@ -46,13 +45,6 @@ static bool is_revert(const struct view *view, const struct guest_state *state, 
 {
 	return state->state == STATE_RUNNING && strcmp(state->node, view->self) == 0 &&
 	       qemu_log_reverting(domain);
-}
-
-/* Xen starts a new domain for that. The agent has seen the guest here, and has not stopped it. */
-static bool may_be_reboot(const struct managed_guest *guest)
-{
-	return !hypervisor_has(HYPERVISOR_RESET) &&
-	       vm_identity_recorded(&(struct vm_opts){ .instance = guest->id });
 }
 
 static int check_manual_lock(const char *domain, const char *advice, struct ferry_error *err)
@@ -209,7 +201,7 @@ static int check_domain(const struct domxml *def, bool incoming, bool migrating,
 		guest = view.guests->pdata[0];
 	if (guest && guest->kind == GUEST_COLO)
 		return refuse_colo(def->name, err);
-	if (guest && (guest->kind != GUEST_VM || (!migrating && may_be_reboot(guest))))
+	if (guest && guest->kind != GUEST_VM)
 		return 0;
 	r = guest ? check_guest(&view, guest, def, migrating, err) : 0;
 	if (r == 0)

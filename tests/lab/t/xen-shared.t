@@ -57,10 +57,6 @@ is "only $to has the domain" "$(xen_nodes vm2)" "$to"
 ok "the guest has its memory and disk" xen_goes_on san "$boot"
 none "nothing has failed" failures
 
-ok "libvirt's hook refuses a second instance" on -t 120 "$(peer_of "$to")" \
-	"virsh -c xen+tcp://$to/system dumpxml vm2 | virsh create /dev/stdin 2>&1 |
-	grep 'must not be started'"
-
 # --- a reboot replaces the domain
 nonce=$(witness_now san | cut -d' ' -f1)
 since=$(now_ms)
