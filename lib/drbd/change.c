@@ -25,6 +25,7 @@
 
 /* Absolute values of enum drbd_state_rv and enum drbd_ret_code in linux/drbd.h */
 #define KERNEL_TWO_PRIMARIES 1
+#define KERNEL_REFUSED_BY_PEER 10
 #define KERNEL_DEVICE_IN_USE 12
 #define KERNEL_NO_QUORUM 25
 #define KERNEL_NEED_ALLOW_TWO_PRI 164
@@ -389,16 +390,16 @@ int drbd_resume_io(const struct drbd_state *state, struct ferry_deadline deadlin
 	return 0;
 }
 
-/*
- * That outdates this disk. If the other Secondaries see it, their promotion needs no handler, which
- * would add to the downtime of a migration. A failure costs only that.
- */
-static void leave_primary_first(const struct drbd_state *state, struct ferry_deadline deadline)
+/* DRBD 9 only. A failure shows in the "down" that follows. */
+static void leave_primary(const struct drbd_state *state, bool force,
+			  struct ferry_deadline deadline)
 {
 	char id[16];
-	const char *const argv[] = { "drbdsetup", "disconnect", state->resource, id, NULL };
+	const char *const argv[] = {
+		"drbdsetup", "disconnect", state->resource, id, force ? "--force" : NULL, NULL
+	};
 
-	for (unsigned int i = 0; state->npeers > 1 && i < state->npeers; i++) {
+	for (unsigned int i = 0; i < state->npeers; i++) {
 		snprintf(id, sizeof id, "%d", state->peers[i].node_id);
 		if (state->peers[i].role == DRBD_PRIMARY)
 			run_checked(argv, deadline, NULL, NULL);
@@ -415,10 +416,21 @@ int drbd_down(const char *resource, struct ferry_deadline deadline, struct ferry
 
 	if (r < 0 || !state.exists)
 		return r;
-	leave_primary_first(&state, retry_deadline);
+	/*
+	 * That outdates this disk. If the other Secondaries see it, their promotion needs no
+	 * handler, which would add to the downtime of a migration.
+	 */
+	if (state.npeers > 1)
+		leave_primary(&state, false, retry_deadline);
 	/* The kernel refuses while udev or LVM scans a device, or during another state change. */
 	while ((r = run_drbdsetup("down", resource, deadline, &code, &cause)) == -EBUSY &&
 	       !deadline_passed(retry_deadline)) {
+		/* DRBD 9's Primary lets no peer go whose disk has failed. Its handler bans it
+		 * instead. */
+		if (code == KERNEL_REFUSED_BY_PEER && drbd_module_major() >= 9 &&
+		    drbd_get_state(resource, deadline, &state, NULL) == 0 &&
+		    !drbd_all_uptodate(&state))
+			leave_primary(&state, true, retry_deadline);
 		deadline_sleep(retry_deadline, RETRY_MS);
 		error_clear(&cause);
 	}

@@ -18,6 +18,16 @@ stop_if_failed
 ok "convert: it has three replicas" replicas_whole
 ferry node3 configure vm1 --apply "$CONVERT_PARAMS"
 expect_result "configure agrees with convert" 0 'configured already'
+
+start=$(now_ms)
+on node1 'drbdadm detach --force vm1'
+ok "failed disk: its resource stops" wait_until "the stop" 120 is_on c-disk-vm1 "node2 node3"
+ok "failed disk: the guest has moved" replicas_arrives "$(locate_resource vm1)"
+ok "failed disk: with its memory" witness_since vg0 "$start"
+none "failed disk: nobody has been fenced" fencing_requests
+ok "failed disk: ferry recover" on -t 300 node1 'ferry recover vm1'
+ok "failed disk: all replicas are back" replicas_whole
+is_on vm1 node2 || replicas_migrate node2 >/dev/null 2>&1
 ok "it migrates to node3" replicas_migrate node3
 stop_if_failed
 
