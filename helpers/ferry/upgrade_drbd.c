@@ -27,7 +27,8 @@ static int unload_module(struct ferry_deadline deadline, struct ferry_error *err
 		return r;
 	if (strstr(events, "exists resource"))
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "DRBD 8.4 is in use; first run: crm --wait node standby");
+				 "DRBD 8.4 is in use; first run: crm node standby && crm_resource "
+				 "--wait");
 	return run_checked(unload, deadline, NULL, err);
 }
 

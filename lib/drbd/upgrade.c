@@ -528,7 +528,7 @@ int drbd_upgrade(const struct drbd_upgrade_opts *opts, struct ferry_error *err)
 		return r;
 	if (state.exists)
 		return error_set(err, OCF_ERR_GENERIC, EBUSY,
-				 "it is up; first run: crm --wait node standby");
+				 "it is up; first run: crm node standby && crm_resource --wait");
 	return upgrade_resource(&upgrade, err);
 }
 

@@ -110,6 +110,11 @@ static char *explain_by_state(const struct check *check)
 				       view_node_is(check->target, "maintenance")
 					       ? target
 					       : check->state->node);
+	if (check->guest->drbd[0] && !inventory_may_run(check->guest, target) &&
+	    !state_replica(check->target, check->guest))
+		return g_strdup_printf("a constraint keeps it off %s; to add a replica there, see "
+				       "doc/howto/drbd9.md",
+				       target);
 	if (check->state->failed)
 		return g_strdup_printf("a resource has failed; run: ferry recover %s", id);
 	if (check->state->unmanaged)
