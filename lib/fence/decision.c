@@ -113,6 +113,8 @@ bool fence_was_skipped(const struct drbd_state *state)
 {
 	if (state->role != DRBD_PRIMARY || state->suspended || !drbd_all_uptodate(state))
 		return false;
+	if (state->npeers > 1 && fence_has_outdated_peer(state))
+		return true;
 	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
 	     peer++)
 		if (!peer->connected && peer->nvolumes > 0 && !peer->volumes[0].client &&

@@ -86,8 +86,9 @@ bool fence_peer_in_sync(const struct drbd_peer *peer);
 bool fence_is_suspended(const struct drbd_state *state);
 
 /*
- * Whether this Primary writes alone although DRBD knows nothing of a peer's disk. That happens if
- * the connection was lost while there was no fencing policy, as during a conversion.
+ * Whether this Primary writes without a peer for which DRBD may have called no handler. Either the
+ * connection was lost while there was no fencing policy, as during a conversion, or the peer has
+ * outdated itself, which a third node can undo.
  */
 bool fence_was_skipped(const struct drbd_state *state);
 

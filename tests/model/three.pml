@@ -146,6 +146,15 @@ proctype connection(byte n; byte p) {
 		link[n] = link[n] & ~PEER; link[p] = link[p] & ~ME; printf("%d-%d breaks\n", n, p) }
 	:: d_step { (primary & ME) && (LOST & PEER & ~excluded[n]) && MAY_BAN && HANDLER_LOCK ->
 		ban(PEER); outdate_far(); printf("%d bans %d\n", n, p); check() }
+#ifdef NO_MONITOR_BAN
+	/*
+	 * A Secondary that notices the loss first outdates itself, and no handler is called. The
+	 * step above assumes that the monitor has banned it before the next link breaks.
+	 */
+	:: d_step { FAR(n) & PEER & ~excluded[n] ->
+		outdate_far(); excluded[n] = excluded[n] | PEER;
+		printf("%d tells %d that it is outdated\n", p, n); check() }
+#endif
 	/* The handshake outdates the older replica. A Primary cannot be that. */
 	:: d_step { n < p && !(link[n] & PEER) && (primary & (ME | PEER)) != (ME | PEER) &&
 		    !(primary & stale & (ME | PEER)) ->

@@ -33,11 +33,13 @@ stop_if_failed
 
 admin 'crm_standby -N node2 -v on'
 ok "standby: status names the node" replicas_report 'less redundant.*peer node2 is not connected'
+ok "standby: the monitor bans it" wait_until "the ban" 60 replicas_exempt "node1 node3"
 wait_dc_idle 120
 start=$(now_ms)
 ok "standby: it migrates without node2" replicas_migrate node1
 ok "standby: the handoff has waited for no handler" no traced "$start" 'ferry-fence fence-peer'
-ok "standby: the promote action has banned node2 even so" replicas_exempt "node1 node3"
+ok "standby: the promote action has checked the ban even so" \
+	traced "$start" 'node1 ferry-fence exclude peer-excluded'
 diag "$(matching handoff-downtime timeline)"
 admin 'crm_standby -N node2 -D' >/dev/null
 ok "standby: all replicas are back" replicas_whole

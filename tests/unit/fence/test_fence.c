@@ -303,6 +303,22 @@ static void test_standalone_primary_needs_a_ban(void **state)
 	assert_true(fence_was_skipped(&drbd));
 }
 
+static void test_outdated_one_of_three_needs_a_ban(void **state)
+{
+	struct drbd_state drbd;
+
+	(void)state;
+	drbd_state_init(&drbd, "r0");
+	feed(&drbd, "exists resource name:r0 role:Primary suspended:no");
+	feed(&drbd, "exists device name:r0 volume:0 minor:0 disk:UpToDate");
+	feed(&drbd, "exists connection name:r0 peer-node-id:2 conn-name:c connection:Connecting");
+	feed(&drbd, "exists peer-device name:r0 peer-node-id:2 conn-name:c volume:0 "
+		    "replication:Off peer-disk:Outdated");
+	assert_false(fence_was_skipped(&drbd));
+	feed(&drbd, "exists connection name:r0 peer-node-id:1 conn-name:b connection:Connected");
+	assert_true(fence_was_skipped(&drbd));
+}
+
 static int require_fencing(const char *property, const char *value, const char *resources)
 {
 	static const char format[] = "<configuration><crm_config><cluster_property_set>"
@@ -351,6 +367,7 @@ int main(void)
 		cmocka_unit_test(test_drbd9_calls),
 		cmocka_unit_test(test_no_detach_with_requests_in_flight),
 		cmocka_unit_test(test_standalone_primary_needs_a_ban),
+		cmocka_unit_test(test_outdated_one_of_three_needs_a_ban),
 		cmocka_unit_test(test_require_fencing),
 	};
 
