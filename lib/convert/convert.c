@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The steps of a conversion in either direction, and of its abort. Each can be repeated. */
 #include <errno.h>
-#include <libvirt/libvirt.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -239,7 +238,7 @@ static int check_not_moved(const struct conversion *conv, const struct subject *
 
 	if (is_active(guest) || conversion_switched(conv) > 0)
 		return 0;
-	if (guest->info.raw_reason == VIR_DOMAIN_SHUTOFF_MIGRATED)
+	if (virt_migrated_away(&guest->info))
 		return error_set(err, OCF_ERR_GENERIC, ESTALE,
 				 "%s has been migrated away; --abort this, and convert it where it "
 				 "is now",

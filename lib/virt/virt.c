@@ -155,6 +155,12 @@ bool virt_paused_without_meta(const struct virt_info *info)
 	       domstate_from_api(info->raw_state, info->raw_reason) == VIRT_PAUSED_USER;
 }
 
+bool virt_migrated_away(const struct virt_info *info)
+{
+	return info->raw_state == VIR_DOMAIN_SHUTOFF &&
+	       info->raw_reason == VIR_DOMAIN_SHUTOFF_MIGRATED;
+}
+
 static int get_run_meta(struct virt_dom *dom, struct run_meta *ret_run_meta,
 			struct ferry_error *err)
 {

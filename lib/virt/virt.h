@@ -81,6 +81,9 @@ bool virt_paused_by_user(const struct virt_info *info);
 /* The same for a domain without run metadata, such as an adopted one. */
 bool virt_paused_without_meta(const struct virt_info *info);
 
+/* Whether the domain is shut off because it has migrated. A restart of libvirtd forgets that. */
+bool virt_migrated_away(const struct virt_info *info);
+
 /* Replace an element in the live domain's <metadata>. */
 int virt_set_run_meta(struct virt_dom *dom, const struct run_meta *meta, struct ferry_error *err);
 int virt_set_origin(struct virt_dom *dom, const struct origin *origin, struct ferry_error *err);
