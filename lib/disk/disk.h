@@ -85,3 +85,9 @@ int disk_notify(const struct disk_opts *opts, const char *notification, struct f
 
 /* The promotion score by disk states alone. */
 int disk_score(const struct drbd_state *state);
+
+/*
+ * Whether DRBD is expected to make the disk UpToDate by itself: by a resync, or because the
+ * survivors of a lost Primary are Consistent only until all of them have noticed the loss.
+ */
+bool disk_is_catching_up(const struct drbd_state *state);

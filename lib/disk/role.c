@@ -40,7 +40,7 @@ static bool is_promoted(const struct drbd_state *state, void *arg)
 static bool resync_done(const struct drbd_state *state, void *arg)
 {
 	(void)arg;
-	return !state->exists || disk_score(state) >= 0 || !drbd_is_sync_target(state);
+	return !state->exists || !disk_is_catching_up(state);
 }
 
 /*
@@ -96,8 +96,9 @@ static int promote(const struct disk_opts *opts, struct drbd_watch *watch, struc
 	if (is_promoted(&state, NULL) && state.nvolumes == 1)
 		return 0;
 
-	wait_for_resync(opts, watch, &state);
+	/* In this order, because the loss of a Primary can leave this disk Consistent. */
 	wait_for_peer_demotion(opts, watch, &state);
+	wait_for_resync(opts, watch, &state);
 	if (disk_score(&state) < 0) {
 		drbd_redundancy_text(&state, text, sizeof text);
 		return error_set(err, OCF_ERR_GENERIC, EINVAL,

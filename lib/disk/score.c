@@ -37,6 +37,19 @@ int disk_score(const struct drbd_state *state)
 	return consistent ? DISK_SCORE_CONSISTENT : DISK_SCORE_NONE;
 }
 
+bool disk_is_catching_up(const struct drbd_state *state)
+{
+	bool consistent = false, connected = false;
+
+	for (unsigned int i = 0; i < state->nvolumes; i++)
+		consistent |= state->volumes[i].disk == DRBD_CONSISTENT;
+	for (unsigned int i = 0; i < state->npeers; i++)
+		connected |= state->peers[i].connected;
+	if (state->npeers > 1 && consistent && connected)
+		return true;
+	return disk_score(state) < 0 && drbd_is_sync_target(state);
+}
+
 void disk_set_score(const struct disk_opts *opts, int score)
 {
 	struct ferry_error cause = FERRY_ERROR_INIT;

@@ -73,12 +73,28 @@ static void test_down_or_empty(void **state)
 	assert_int_equal(disk_score(&drbd), -1);
 }
 
+static void test_survivors_wait_for_each_other(void **state)
+{
+	struct drbd_state drbd = with_disks(DRBD_CONSISTENT, DRBD_CONSISTENT, true);
+
+	(void)state;
+	assert_false(disk_is_catching_up(&drbd));
+	drbd.npeers = 2;
+	assert_true(disk_is_catching_up(&drbd));
+	drbd.peers[0].connected = false;
+	assert_false(disk_is_catching_up(&drbd));
+	drbd = with_disks(DRBD_UPTODATE, DRBD_UPTODATE, true);
+	drbd.npeers = 2;
+	assert_false(disk_is_catching_up(&drbd));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_pair_of_disks),
 		cmocka_unit_test(test_role_is_ignored),
 		cmocka_unit_test(test_down_or_empty),
+		cmocka_unit_test(test_survivors_wait_for_each_other),
 	};
 
 	return cmocka_run_group_tests_name("disk_score", tests, NULL, NULL);
