@@ -4,15 +4,24 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <glib.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
+#include "lib/util/run.h"
+
+/* From OpenZFS, include/sys/fs/zfs.h */
+#define ZVOL_NAME_SIZE 256
+#define BLKZNAME _IOR(0x12, 125, char[ZVOL_NAME_SIZE])
+
+#define ZFS_TIMEOUT_MS 60000
 
 /* Uses the kernel's name for the device: links in /dev/block exist only where udev runs. */
 int blockdev_path(unsigned int major, unsigned int minor, char *ret_path, size_t size)
@@ -170,4 +179,79 @@ bool blockdev_holder(unsigned int major, unsigned int minor, char *buf, size_t s
 		return true;
 	snprintf(buf, size, "an unknown holder");
 	return false;
+}
+
+/* The first of FILES in DIR that is not empty, or NULL. The caller frees the result. */
+static char *read_attribute(const char *dir, const char *const files[])
+{
+	for (; *files; files++) {
+		g_autofree char *path = g_build_filename(dir, *files, NULL), *text = NULL;
+
+		if (g_file_get_contents(path, &text, NULL, NULL) && g_strchomp(text)[0])
+			return take_ptr(text);
+	}
+	return NULL;
+}
+
+static int get_zvol_guid(const char *path, char **ret_guid)
+{
+	char name[ZVOL_NAME_SIZE];
+	const char *const argv[] = { "zfs", "get", "-Hpo", "value", "guid", name, NULL };
+	ferry_autoclose int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 || ioctl(fd, BLKZNAME, name) < 0)
+		return -errno;
+	return run_checked(argv, deadline_in(ZFS_TIMEOUT_MS), ret_guid, NULL);
+}
+
+/* Device numbers change with a boot. A device that has no ID is known by its place on the bus. */
+static int get_device_id(const char *path, const struct statx *st, char **ret_id)
+{
+	static const char *const uuids[] = { "dm/uuid", "md/uuid",	  "wwid", "device/wwid",
+					     "../wwid", "../device/wwid", NULL };
+	static const char *const names[] = { "serial", "../serial", "../md/uuid", "dm/name", NULL };
+	static const char *const loops[] = { "loop/backing_file", "../loop/backing_file", NULL };
+	g_autofree char *dir =
+		g_strdup_printf("/sys/dev/block/%u:%u", st->stx_rdev_major, st->stx_rdev_minor);
+	g_autofree char *id = read_attribute(dir, uuids), *file = read_attribute(dir, loops);
+	g_autofree char *place = g_file_read_link(dir, NULL), *text = NULL;
+	int r = 0;
+
+	if (id) {
+		*ret_id = g_strescape(id, NULL);
+		return 0;
+	}
+	if (file)
+		r = blockdev_get_id(file, &id);
+	else if (place && strstr(place, "/block/zd"))
+		r = get_zvol_guid(path, &id);
+	else
+		id = read_attribute(dir, names);
+	if (r < 0 || !place)
+		return -ENODEV; /* never -ENOENT: the disk is there */
+	if (!id) {
+		/* What follows is numbered in the order of probing. */
+		g_auto(GStrv) parts =
+			g_regex_split_simple("/(block/|(virtio|ata|host|usb)\\d)", place, 0, 0);
+
+		id = g_strdup(parts[0]);
+	}
+	text = g_strescape(g_strchomp(id), NULL);
+	*ret_id = g_strconcat("device ", text, NULL);
+	return 0;
+}
+
+int blockdev_get_id(const char *path, char **ret_id)
+{
+	struct statx st;
+
+	if (statx(AT_FDCWD, path, 0, STATX_TYPE | STATX_INO | STATX_BTIME, &st) < 0)
+		return -errno;
+	if (!(st.stx_mask & STATX_BTIME))
+		st.stx_btime = (struct statx_timestamp){ 0 };
+	if (S_ISBLK(st.stx_mode))
+		return get_device_id(path, &st, ret_id);
+	*ret_id = g_strdup_printf("inode %llu, created %lld.%09u", (unsigned long long)st.stx_ino,
+				  (long long)st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
+	return 0;
 }

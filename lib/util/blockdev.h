@@ -29,3 +29,10 @@ unsigned int blockdev_memory_alignment(unsigned int major, unsigned int minor);
  * none is found; BUF is printable in either case.
  */
 bool blockdev_holder(unsigned int major, unsigned int minor, char *buf, size_t size);
+
+/*
+ * Get one line of text that tells the device or image file PATH from whatever takes its place
+ * later. It survives a reboot and a resize. Returns 0, -ENOENT if there is no PATH, or another
+ * -errno. The caller frees *RET_ID.
+ */
+int blockdev_get_id(const char *path, char **ret_id);
