@@ -16,6 +16,7 @@
 #include "lib/drbd/files.h"
 #include "lib/drbd/metadata.h"
 #include "lib/drbd/sections.h"
+#include "lib/util/blockdev.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/io.h"
 #include "lib/util/log.h"
@@ -30,8 +31,7 @@
 
 static const struct statefile lock_file = { STATEFILE_LOCK, ".upgrade", name_valid };
 
-/* While a volume is changed: journal_header(), then the old or the new superblock.
- */
+/* While a volume is changed: journal_header(), then the old or the new superblock. */
 static const struct statefile format_journal = { STATEFILE_LIB "/drbd", ".format", name_valid };
 static const struct statefile slots_journal = { STATEFILE_LIB "/drbd", ".slots", name_valid };
 /* The input of restore-md */
@@ -87,10 +87,38 @@ static int drbdmeta(const struct upgrade *upgrade, const struct volume *volume, 
 	return run_checked(argv, upgrade->opts->deadline, NULL, err);
 }
 
-static bool has_format(const struct upgrade *upgrade, const struct volume *volume,
-		       const char *format)
+/* Returns 1 or 0, or -errno if drbdmeta has given no answer. */
+static int has_format(const struct upgrade *upgrade, const struct volume *volume,
+		      const char *format, struct ferry_error *err)
 {
-	return drbdmeta(upgrade, volume, format, "dstate", NULL, NULL) == 0;
+	const char *const argv[] = { "drbdmeta",     "--force",	    volume->minor, format,
+				     volume->device, volume->index, "dstate",	   NULL };
+	struct run_result result;
+	int r = run(argv, NULL, upgrade->opts->deadline, &result, err);
+
+	if (r < 0)
+		return r;
+	if (result.status == 0)
+		r = 1;
+	else if (!strstr(result.err_lines, "No valid meta data found"))
+		r = error_set(err, OCF_ERR_GENERIC, EIO,
+			      "cannot read %s (%s); activate it, or if it is "
+			      "lost, " DRBD_FAILED_DISK_HINT,
+			      volume->device, result.err);
+	run_result_clear(&result);
+	return r;
+}
+
+/* Returns the version of DRBD whose metadata the volume has, 0 if it has none, or -errno. */
+static int get_format(const struct upgrade *upgrade, const struct volume *volume,
+		      struct ferry_error *err)
+{
+	int r = has_format(upgrade, volume, "v08", err);
+
+	if (r != 0)
+		return r < 0 ? r : 8;
+	r = has_format(upgrade, volume, "v09", err);
+	return r > 0 ? 9 : r;
 }
 
 /* With its bitmap, a dump can exceed what run() accepts. The caller frees *RET_DUMP in any case. */
@@ -133,24 +161,36 @@ static int write_superblock(const struct upgrade *upgrade, const struct volume *
 	return r;
 }
 
-/* A disk that has replaced this one must never get its metadata, so this samples the data too. */
+/*
+ * A disk that has replaced this one must never get its metadata. Some devices are known only by
+ * their place on the bus, so this samples the data too. Returns NULL if a device cannot be read.
+ */
 static char *journal_header(const struct volume *volume)
 {
 	ferry_autoclose int fd = open(volume->data, O_RDONLY | O_CLOEXEC);
+	g_autofree char *data_id = NULL, *device_id = NULL, *digest = NULL;
 	g_autofree guchar *data = g_malloc(MIB);
-	const ssize_t len = fd < 0 ? 0 : read(fd, data, MIB);
-	g_autofree char *digest =
-		g_compute_checksum_for_data(G_CHECKSUM_SHA256, data, (size_t)MAX(len, 0));
+	const ssize_t len = fd < 0 ? -1 : read(fd, data, MIB);
 
-	return g_strdup_printf("%s %s %s\n", volume->device, volume->index, digest);
+	if (len <= 0 || blockdev_get_id(volume->data, &data_id) < 0 ||
+	    blockdev_get_id(volume->device, &device_id) < 0)
+		return NULL;
+	digest = g_compute_checksum_for_data(G_CHECKSUM_SHA256, data, (size_t)len);
+	return g_strdup_printf("%s %s %s %s %s\n", volume->device, volume->index, digest, data_id,
+			       device_id);
 }
 
 static int write_journal(const struct upgrade *upgrade, const struct statefile *journal,
 			 const struct volume *volume, const char *text, struct ferry_error *err)
 {
-	g_autofree char *header = journal_header(volume);
-	g_autofree char *entry = g_strconcat(header, text, NULL);
+	g_autofree char *header = journal_header(volume), *entry = NULL;
 
+	if (!header)
+		return error_set(err, OCF_ERR_GENERIC, EIO,
+				 "cannot read %s; activate it, or if it is "
+				 "lost, " DRBD_FAILED_DISK_HINT,
+				 volume->data);
+	entry = g_strconcat(header, text, NULL);
 	return statefile_write(journal, upgrade->opts->resource, entry, err);
 }
 
@@ -309,7 +349,11 @@ static int add_slots(const struct upgrade *upgrade, const struct volume *volume,
 static int resume_format(const struct upgrade *upgrade, const struct volume *volume,
 			 const char *text, struct ferry_error *err)
 {
-	return has_format(upgrade, volume, "v08") ? 0 : complete_format(upgrade, volume, text, err);
+	const int format = get_format(upgrade, volume, err);
+
+	if (format < 0)
+		return format;
+	return format == 8 ? 0 : complete_format(upgrade, volume, text, err);
 }
 
 /* Metadata that has a generation is the old or the new, and may be later than the journal's. */
@@ -318,8 +362,11 @@ static int resume_slots(const struct upgrade *upgrade, const struct volume *volu
 {
 	g_autofree char *dump = NULL;
 	struct drbd_metadata metadata;
+	const int format = get_format(upgrade, volume, err);
 
-	if (has_format(upgrade, volume, "v09")) {
+	if (format < 0)
+		return format;
+	if (format != 0) {
 		const int r = read_dump(upgrade, volume, &dump, &metadata, err);
 
 		if (r < 0 || metadata.max_peers == 1 || metadata.current_uuid != UUID_JUST_CREATED)
@@ -342,7 +389,7 @@ static int resume(const struct upgrade *upgrade, const struct statefile *journal
 		const struct volume *volume = &upgrade->setup.volumes[i];
 		g_autofree char *header = journal_header(volume);
 
-		if (!g_str_has_prefix(entry, header))
+		if (!header || !g_str_has_prefix(entry, header))
 			continue;
 		if (!announce(upgrade, "%s: finish the change that was interrupted",
 			      volume->device))
@@ -357,16 +404,26 @@ static int resume(const struct upgrade *upgrade, const struct statefile *journal
 	return -ESTALE;
 }
 
-static int upgrade_volume(struct upgrade *upgrade, const struct volume *volume,
-			  struct ferry_error *err)
+/* As an attach does, move internal metadata to the end of a device that has grown. */
+static void follow_resize(const struct upgrade *upgrade, const struct volume *volume)
 {
-	int r;
-
-	/* As an attach does, move internal metadata to the end of a device that has grown. */
 	if (!upgrade->opts->dry_run &&
 	    drbdmeta(upgrade, volume, "v09", "check-resize", NULL, NULL) < 0)
 		drbdmeta(upgrade, volume, "v08", "check-resize", NULL, NULL);
-	if (has_format(upgrade, volume, "v08")) {
+}
+
+static int upgrade_volume(struct upgrade *upgrade, const struct volume *volume,
+			  struct ferry_error *err)
+{
+	int r = get_format(upgrade, volume, err);
+
+	if (r < 0)
+		return r;
+	if (r == 0)
+		return error_set(err, OCF_ERR_GENERIC, ENODATA,
+				 "%s has no valid metadata; " DRBD_FAILED_DISK_HINT,
+				 volume->device);
+	if (r == 8) {
 		upgrade->is_due = true;
 		if (!announce(upgrade, "%s: convert the metadata", volume->device))
 			return 0;
@@ -374,10 +431,6 @@ static int upgrade_volume(struct upgrade *upgrade, const struct volume *volume,
 		if (r < 0)
 			return r;
 	}
-	if (!has_format(upgrade, volume, "v09"))
-		return error_set(err, OCF_ERR_GENERIC, ENODATA,
-				 "%s has no valid metadata; activate it, or " DRBD_FAILED_DISK_HINT,
-				 volume->device);
 	return add_slots(upgrade, volume, err);
 }
 
@@ -428,6 +481,27 @@ static int read_setup(struct upgrade *upgrade, const char *text, int first_id,
 	return 0;
 }
 
+/* Set *RET_ID to the node ID in the metadata of any volume. It is left alone if none has one. */
+static int read_node_id(const struct upgrade *upgrade, int *ret_id, struct ferry_error *err)
+{
+	for (unsigned int i = 0; i < upgrade->setup.nvolumes; i++) {
+		const struct volume *volume = &upgrade->setup.volumes[i];
+		struct drbd_metadata metadata = { .node_id = -1 };
+		g_autofree char *dump = NULL;
+		int r = get_format(upgrade, volume, err);
+
+		if (r == 9)
+			r = read_dump(upgrade, volume, &dump, &metadata, err);
+		if (r < 0)
+			return r;
+		if (metadata.node_id >= 0) {
+			*ret_id = metadata.node_id;
+			break;
+		}
+	}
+	return 0;
+}
+
 /*
  * Each node decides alone, and both must agree. So this node keeps the ID in its metadata, or else
  * takes that which drbdadm derives from the two addresses.
@@ -435,15 +509,14 @@ static int read_setup(struct upgrade *upgrade, const char *text, int first_id,
 static int choose_node_ids(struct upgrade *upgrade, const char *text, struct ferry_error *err)
 {
 	const struct setup *setup = &upgrade->setup;
-	struct drbd_metadata metadata = { .node_id = -1 };
-	g_autofree char *dump = NULL;
 	int own, r = read_setup(upgrade, text, -1, err);
 
-	if (r == 0 && setup->nvolumes > 0 && !has_format(upgrade, setup->volumes, "v08"))
-		read_dump(upgrade, setup->volumes, &dump, &metadata, NULL);
 	if (r < 0)
 		return r;
-	own = metadata.node_id >= 0 ? metadata.node_id : setup->node_id;
+	own = setup->node_id;
+	r = read_node_id(upgrade, &own, err);
+	if (r < 0)
+		return r;
 	upgrade->is_due |= own != setup->node_id;
 	for (int first_id = 0; first_id < 2; first_id++) {
 		r = read_setup(upgrade, text, first_id, err);
@@ -495,8 +568,10 @@ static int upgrade_resource(struct upgrade *upgrade, struct ferry_error *err)
 	if (r < 0)
 		return r;
 	r = resume(upgrade, &slots_journal, resume_slots, err);
-	for (unsigned int i = 0; r == 0 && i < upgrade->setup.nvolumes; i++)
+	for (unsigned int i = 0; r == 0 && i < upgrade->setup.nvolumes; i++) {
+		follow_resize(upgrade, &upgrade->setup.volumes[i]);
 		r = upgrade_volume(upgrade, &upgrade->setup.volumes[i], err);
+	}
 	return r;
 }
 

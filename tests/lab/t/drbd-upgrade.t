@@ -90,6 +90,13 @@ ok "the disk does not start then" \
 	on node2 'ferry-drbd start --drbd-resource vm1 2>&1 | grep "is unfinished"'
 ok "killed without metadata" killed_at node2 metadata-cleared vm1
 ok "killed after a volume has been extended" killed_at node2 metadata-saved full
+ok "killed before external metadata is rewritten" killed_at node2 metadata-saved ext
+ok "a volume with the same name and beginning takes its place" on node2 '
+	lvrename vg0 ext aside && lvcreate -q -y -L 8M -n ext vg0 &&
+	dd if=/dev/vg0/aside of=/dev/vg0/ext bs=1M count=1 oflag=direct'
+ferry node2 upgrade-drbd ext
+expect_result "that does not get its metadata" 1 "has been replaced"
+on node2 'lvremove -q -y vg0/ext && lvrename vg0 aside ext' >/dev/null
 ok "node2: ferry upgrade-drbd" on -t 300 node2 'ferry upgrade-drbd'
 is "there is room for three peers" \
 	"$(slots node2 vm1) $(slots node2 full) $(slots node2 ext)" "3; 3; 3;"
@@ -130,6 +137,11 @@ ok "DRBD has seen no split brain" no_split_brain
 on node1 'drbdadm down r0 && sed -i "/^\s*node-id/d" /etc/drbd.d/r0.res'
 ok "without node IDs, the start says what to do" \
 	on node1 'ferry-drbd start --drbd-resource r0 2>&1 | grep "run: ferry upgrade-drbd"'
+on node1 'drbdadm down r0 && sed -i s,/dev/ubdb,/dev/inactive, /etc/drbd.d/r0.res'
+ferry node1 upgrade-drbd r0
+expect_result "a disk that cannot be read is reported" 1 "cannot read /dev/inactive"
+none "and no ID is guessed" matching '^[[:space:]]*node-id' on node1 'cat /etc/drbd.d/r0.res'
+on node1 'sed -i s,/dev/inactive,/dev/ubdb, /etc/drbd.d/r0.res'
 ok "they are taken from the metadata" \
 	on node1 'drbdadm down r0 && ferry upgrade-drbd r0 && drbdadm up r0'
 ok "and it connects" wait_until "the connection" 60 redundant r0
