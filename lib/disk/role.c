@@ -252,9 +252,13 @@ static int demote(const struct disk_opts *opts, struct ferry_error *err)
 	if (!state.exists)
 		return not_up_error(opts, err);
 	if (state.role != DRBD_SECONDARY) {
-		G_GNUC_UNUSED ferry_autoclose int lock =
-			state.npeers > 1 ? fence_file_lock_ban(opts->resource, opts->deadline) : -1;
+		ferry_autoclose int lock = -1;
 
+		if (state.npeers > 1) {
+			lock = fence_file_lock_ban(opts->resource, opts->deadline, err);
+			if (lock < 0)
+				return lock;
+		}
 		r = check_gates_closed(opts->resource, err);
 		if (r < 0)
 			return r;

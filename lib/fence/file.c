@@ -5,13 +5,12 @@
 #include <errno.h>
 
 #include "lib/fence/decision.h"
+#include "lib/util/ocf.h"
 #include "lib/util/statefile.h"
 
 /* The CIB can be replaced, by an administrator or a joining node, so the markers expire. */
 #define CLEAR_VALID_S 900
 #define BANNED_VALID_S 60
-
-#define BAN_LOCK_TIMEOUT_MS 10000
 
 static const struct statefile files[] = {
 	[FENCE_FILE_ACTIVE] = { STATEFILE_LOCK, ".fence-active", name_valid },
@@ -29,12 +28,15 @@ int fence_file_lock(const char *resource, enum fence_file kind)
 	return statefile_lock(&files[kind], resource, mode, deadline_never(), NULL);
 }
 
-int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline)
+int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err)
 {
-	if (!fence_file_is_marked(resource, FENCE_FILE_BANNED))
-		return -ENOENT;
-	return statefile_lock(&files[FENCE_FILE_UPDATE], resource, LOCK_EX,
-			      deadline_min(deadline, BAN_LOCK_TIMEOUT_MS), NULL);
+	const int fd = statefile_lock(&files[FENCE_FILE_UPDATE], resource, LOCK_EX, deadline, err);
+
+	if (fd == -EWOULDBLOCK)
+		error_set(err, OCF_ERR_GENERIC, EBUSY,
+			  "%s: cannot demote while ferry-fence is waiting for the CIB", resource);
+	return fd;
 }
 
 bool fence_file_is_locked(const char *resource, enum fence_file kind)

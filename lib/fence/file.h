@@ -25,9 +25,10 @@ int fence_file_lock(const char *resource, enum fence_file kind);
 
 /*
  * Hold this over a demotion. Only a Primary may relax a ban that exempts several nodes, so it must
- * stay one until that is written. Returns a descriptor; or -errno without a ban, or after 10 s.
+ * stay one until that is written. Returns a descriptor, which the caller closes, or -errno.
  */
-int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline);
+int fence_file_lock_ban(const char *resource, struct ferry_deadline deadline,
+			struct ferry_error *err);
 
 bool fence_file_is_locked(const char *resource, enum fence_file kind);
 

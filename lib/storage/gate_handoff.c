@@ -62,11 +62,15 @@ void handoff_release(struct vm_ctx *vm, const struct drbd_state *state)
 	const struct gate_opts gate =
 		make_gate_opts(vm->opts, vm->domain,
 			       deadline_min(vm->opts->deadline, RELEASE_TIMEOUT_MS));
-	G_GNUC_UNUSED ferry_autoclose int lock =
-		vm->conf.nhosts > 2 ? fence_file_lock_ban(gate.resource, gate.deadline) : -1;
 	struct ferry_error err = FERRY_ERROR_INIT;
+	ferry_autoclose int lock = -1;
+	int r = 0;
 
-	if (release_disk(&gate, state, &err) < 0)
+	if (vm->conf.nhosts > 2)
+		r = lock = fence_file_lock_ban(gate.resource, gate.deadline, &err);
+	if (r >= 0)
+		r = release_disk(&gate, state, &err);
+	if (r < 0)
 		trace_event("handoff-deferred", "%s: %s", gate.resource, err.text);
 	else
 		trace_event("handoff-released", "%s", gate.resource);
