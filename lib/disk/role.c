@@ -138,6 +138,23 @@ static int lock_role(const struct disk_opts *opts)
 				 deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS));
 }
 
+/*
+ * DRBD calls no handler for a peer that it knows as Outdated, although a third node may have
+ * synchronized and readmitted that since. So a new Primary does its work before the gate opens.
+ */
+static int exclude_outdated_peers(const struct disk_opts *opts, const struct drbd_watch *watch,
+				  struct ferry_error *err)
+{
+	static const char program[] = FERRY_SBINDIR "/ferry-fence";
+	const char *const argv[] = { program, "exclude", "--drbd-resource", opts->resource, NULL };
+
+	if (!fence_peer_may_catch_up(drbd_watch_all_peers(watch)) ||
+	    gate_resource_state(opts->resource) == GATE_OPEN)
+		return 0;
+	return run_checked(argv, deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS),
+			   NULL, err);
+}
+
 int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
 		       struct drbd_state *ret_state, struct ferry_error *err)
 {
@@ -153,8 +170,10 @@ int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
 	*ret_state = *state;
 
 	/* The role does not change, so there is nothing to record. */
-	if (ret_state->role == DRBD_PRIMARY)
-		return promote(opts, watch, err);
+	if (ret_state->role == DRBD_PRIMARY) {
+		r = promote(opts, watch, err);
+		return r < 0 ? r : exclude_outdated_peers(opts, watch, err);
+	}
 
 	r = handoff_file_begin(HANDOFF_DISK, opts->resource, HANDOFF_ACQUIRED, err);
 	if (r < 0)
@@ -163,30 +182,7 @@ int disk_promote_early(const struct disk_opts *opts, struct drbd_watch *watch,
 	if (r < 0)
 		return r;
 	handoff_file_done(HANDOFF_DISK, opts->resource, HANDOFF_ACQUIRED);
-	return 0;
-}
-
-/*
- * DRBD calls no handler for a peer that it knows as Outdated, although a third node may have
- * synchronized and readmitted that since. So do its work before the gate opens.
- */
-static int exclude_outdated_peers(const struct disk_opts *opts, const struct drbd_state *state,
-				  struct ferry_error *err)
-{
-	static const char program[] = FERRY_SBINDIR "/ferry-fence";
-	const struct ferry_deadline deadline =
-		deadline_reserve(opts->deadline, RESERVE_SHARE, RESERVE_MAX_MS);
-	const char *const argv[] = { program, "exclude", "--drbd-resource", opts->resource, NULL };
-	struct ferry_error cause = FERRY_ERROR_INIT;
-
-	if (!opts->instance || state->npeers < 2 || !fence_has_outdated_peer(state))
-		return 0;
-	if (state->role != DRBD_PRIMARY)
-		return run_checked(argv, deadline, NULL, err);
-	/* A takeover has resumed the guest already, and a failure would stop it. */
-	if (run_checked(argv, deadline, NULL, &cause) < 0)
-		log_warning("%s", cause.text);
-	return 0;
+	return exclude_outdated_peers(opts, watch, err);
 }
 
 int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
@@ -194,7 +190,6 @@ int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 	TAKEOVER_EXCLUDE(opts->resource, opts->deadline);
 	ferry_autoclose int lock_fd = lock_role(opts);
 	struct drbd_watch *watch = NULL;
-	struct drbd_state state;
 	int r;
 
 	(void)lock_fd;
@@ -204,11 +199,9 @@ int disk_promote(const struct disk_opts *opts, struct ferry_error *err)
 	r = drbd_watch_open(opts->resource, &watch, err);
 	if (r < 0)
 		return r;
-	r = drbd_watch_until(watch, NULL, NULL, opts->deadline, &state, err);
-	if (r == 0)
-		r = promote(opts, watch, err);
-	if (r == 0)
-		r = exclude_outdated_peers(opts, &state, err);
+	r = promote(opts, watch, err);
+	if (r == 0 && opts->instance)
+		r = exclude_outdated_peers(opts, watch, err);
 	drbd_watch_close(watch);
 	if (r < 0)
 		return r;

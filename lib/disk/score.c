@@ -39,13 +39,11 @@ int disk_score(const struct drbd_state *state)
 
 bool disk_is_catching_up(const struct drbd_state *state)
 {
-	bool consistent = false, connected = false;
+	bool consistent = false;
 
 	for (unsigned int i = 0; i < state->nvolumes; i++)
 		consistent |= state->volumes[i].disk == DRBD_CONSISTENT;
-	for (unsigned int i = 0; i < state->npeers; i++)
-		connected |= state->peers[i].connected;
-	if (state->npeers > 1 && consistent && connected)
+	if (state->npeers > 1 && consistent && drbd_any_peer_connected(state))
 		return true;
 	return disk_score(state) < 0 && drbd_is_sync_target(state);
 }

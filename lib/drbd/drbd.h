@@ -63,6 +63,9 @@ int drbd_watch_poll(struct drbd_watch *watch, const struct drbd_state **ret_stat
 /* From now on, its state has only this peer; see drbd_state_select_peer(). */
 void drbd_watch_select_peer(struct drbd_watch *watch, int node_id);
 
+/* The state as of the last event processed, regardless of that selection. WATCH owns it. */
+const struct drbd_state *drbd_watch_all_peers(const struct drbd_watch *watch);
+
 void drbd_watch_close(struct drbd_watch *watch); /* accepts NULL */
 
 /* Load the kernel module if necessary. */

@@ -158,6 +158,8 @@ bool drbd_standalone(const struct drbd_state *state);
 
 bool drbd_any_peer_primary(const struct drbd_state *state);
 
+bool drbd_any_peer_connected(const struct drbd_state *state);
+
 /* A resync to a disk of this node is running or about to start; false while it is paused. */
 bool drbd_is_sync_target(const struct drbd_state *state);
 

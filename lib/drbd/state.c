@@ -80,6 +80,14 @@ bool drbd_any_peer_primary(const struct drbd_state *state)
 	return false;
 }
 
+bool drbd_any_peer_connected(const struct drbd_state *state)
+{
+	for (unsigned int i = 0; i < state->npeers; i++)
+		if (state->peers[i].connected)
+			return true;
+	return false;
+}
+
 bool drbd_is_sync_target(const struct drbd_state *state)
 {
 	static const char *const target_states[] = {

@@ -11,8 +11,9 @@
 
 struct drbd_watch {
 	struct run_stream *stream;
+	struct drbd_state all; /* with every peer */
 	struct drbd_state state;
-	int only_peer; /* a node ID, or -1 */
+	int only_peer; /* the node ID of the peer in STATE, or -1 for all */
 };
 
 int drbd_watch_open(const char *resource, struct drbd_watch **ret_watch, struct ferry_error *err)
@@ -27,6 +28,7 @@ int drbd_watch_open(const char *resource, struct drbd_watch **ret_watch, struct 
 		return r;
 	}
 	drbd_state_init(&watch->state, resource);
+	watch->all = watch->state;
 	watch->only_peer = -1;
 	*ret_watch = watch;
 	return 0;
@@ -41,7 +43,8 @@ static int process_event(struct drbd_watch *watch, struct ferry_deadline deadlin
 	int r = run_stream_line(watch->stream, deadline, &line, &len);
 
 	if (r == 1) {
-		r = drbd_state_feed(&watch->state, line, len, err);
+		r = drbd_state_feed(&watch->all, line, len, err);
+		watch->state = watch->all;
 		if (watch->only_peer >= 0)
 			drbd_state_select_peer(&watch->state, watch->only_peer);
 		return r;
@@ -92,6 +95,11 @@ void drbd_watch_select_peer(struct drbd_watch *watch, int node_id)
 {
 	watch->only_peer = node_id;
 	drbd_state_select_peer(&watch->state, node_id);
+}
+
+const struct drbd_state *drbd_watch_all_peers(const struct drbd_watch *watch)
+{
+	return &watch->all;
 }
 
 void drbd_watch_close(struct drbd_watch *watch)

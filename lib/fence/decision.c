@@ -113,7 +113,7 @@ bool fence_was_skipped(const struct drbd_state *state)
 {
 	if (state->role != DRBD_PRIMARY || state->suspended || !drbd_all_uptodate(state))
 		return false;
-	if (state->npeers > 1 && fence_has_outdated_peer(state))
+	if (fence_peer_may_catch_up(state))
 		return true;
 	for (const struct drbd_peer *peer = state->peers; peer < state->peers + state->npeers;
 	     peer++)
@@ -133,11 +133,15 @@ bool fence_has_outdated_peer(const struct drbd_state *state)
 	return false;
 }
 
+bool fence_peer_may_catch_up(const struct drbd_state *state)
+{
+	return state->npeers > 1 && fence_has_outdated_peer(state);
+}
+
 bool fence_may_detach(const struct drbd_state *state)
 {
-	for (unsigned int i = 0; i < state->npeers; i++)
-		if (state->peers[i].connected)
-			return false;
+	if (drbd_any_peer_connected(state))
+		return false;
 	for (unsigned int i = 0; i < state->nvolumes; i++)
 		if (!state->volumes[i].drained)
 			return false;

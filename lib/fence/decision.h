@@ -95,6 +95,9 @@ bool fence_was_skipped(const struct drbd_state *state);
 /* Whether DRBD lets this node write without a disconnected peer. */
 bool fence_has_outdated_peer(const struct drbd_state *state);
 
+/* Whether such a peer could become UpToDate through a third node, unknown to this one. */
+bool fence_peer_may_catch_up(const struct drbd_state *state);
+
 /* Whether I/O that is resumed without the disks can only fail. Requests in flight could succeed. */
 bool fence_may_detach(const struct drbd_state *state);
 

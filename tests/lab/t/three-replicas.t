@@ -38,8 +38,8 @@ wait_dc_idle 120
 start=$(now_ms)
 ok "standby: it migrates without node2" replicas_migrate node1
 ok "standby: the handoff has waited for no handler" no traced "$start" 'ferry-fence fence-peer'
-ok "standby: the promote action has checked the ban even so" \
-	traced "$start" 'node1 ferry-fence exclude peer-excluded'
+is "standby: the ban was checked before the gate opened" \
+	"$(timeline "$start" node1 | grep -oE 'peer-excluded|gate-opened' | head -n 1)" peer-excluded
 diag "$(matching handoff-downtime timeline)"
 admin 'crm_standby -N node2 -D' >/dev/null
 ok "standby: all replicas are back" replicas_whole
