@@ -488,8 +488,12 @@ static int read_node_id(const struct upgrade *upgrade, int *ret_id, struct ferry
 		const struct volume *volume = &upgrade->setup.volumes[i];
 		struct drbd_metadata metadata = { .node_id = -1 };
 		g_autofree char *dump = NULL;
-		int r = get_format(upgrade, volume, err);
+		int r;
 
+		/* Metadata that was being rewritten is taken from the journal instead. */
+		if (!statefile_exists(&slots_journal, upgrade->opts->resource))
+			follow_resize(upgrade, volume);
+		r = get_format(upgrade, volume, err);
 		if (r == 9)
 			r = read_dump(upgrade, volume, &dump, &metadata, err);
 		if (r < 0)
