@@ -47,7 +47,7 @@ struct view {
 	char self[NAME_SIZE], peer[NAME_SIZE]; /* cluster node names */
 };
 
-/* What one round of fence_peer() passes on to the next. */
+/* What one round of exclude_peer() passes on to the next. */
 struct progress {
 	bool is_promotion, was_primary;
 	int peer_timeout_s;
@@ -317,7 +317,7 @@ static int fence_round(void *arg, void *reply, struct ferry_error *err)
 	return decide_and_act(&view, peer, progress, err);
 }
 
-int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
+static int exclude_peer(const struct fence_opts *opts, struct ferry_error *err)
 {
 	struct progress progress = {
 		.peer_timeout_s = PEER_TIMEOUT_MIN_S,
@@ -451,6 +451,7 @@ static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_s
 			continue;
 		found = true;
 		peer_opts.peer_node_id = state->peers[i].node_id;
+		peer_opts.peer_host = NULL;
 		r = fn(&peer_opts, err);
 		if (r < 0)
 			return r;
@@ -460,7 +461,7 @@ static int for_each_lost_peer(const struct fence_opts *opts, const struct drbd_s
 
 static int fence_if_lost(const struct fence_opts *opts, struct ferry_error *err)
 {
-	const int r = fence_peer(opts, err);
+	const int r = exclude_peer(opts, err);
 
 	if (r != -ECANCELED)
 		return r;
@@ -471,11 +472,34 @@ static int fence_if_lost(const struct fence_opts *opts, struct ferry_error *err)
 int fence_exclude(const struct fence_opts *opts, struct ferry_error *err)
 {
 	struct drbd_state state;
-	int r = drbd_get_state(opts->resource, opts->deadline, &state, err);
+	int r = drbd_get_state(opts->resource, deadline_in(ROUND_TIMEOUT_MS), &state, err);
 
-	if (r < 0 || state.role != DRBD_PRIMARY || !fence_has_outdated_peer(&state))
+	if (r < 0 || state.role != DRBD_PRIMARY || !fence_peer_may_catch_up(&state))
 		return r;
 	return for_each_lost_peer(opts, &state, fence_if_lost, err);
+}
+
+int fence_peer(const struct fence_opts *opts, struct ferry_error *err)
+{
+	const int r = exclude_peer(opts, err);
+
+	/* A peer of DRBD 9 may be synchronizing an Outdated replica by now, so ban that too. */
+	if (r < 0 || opts->peer_node_id < 0)
+		return r;
+	return fence_exclude(opts, err);
+}
+
+static bool may_reconnect(const struct drbd_state *state, void *arg)
+{
+	(void)arg;
+	return !fence_is_suspended(state) || !fence_peer_may_catch_up(state);
+}
+
+int fence_delay_reconnection(const struct fence_opts *opts, struct ferry_error *err)
+{
+	struct drbd_state state;
+
+	return drbd_wait(opts->resource, may_reconnect, NULL, deadline_never(), &state, err);
 }
 
 /* ARG: the state for which the peers were excluded. It must still hold, and so must the ban. */
@@ -513,7 +537,7 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err)
 		return r;
 	if (!fence_is_suspended(&state))
 		return fence_update_ban(opts, err);
-	r = for_each_lost_peer(opts, &state, fence_peer, err);
+	r = for_each_lost_peer(opts, &state, exclude_peer, err);
 	if (r < 0)
 		return r;
 	return bounded("resuming I/O", resume_io, &state, NULL, 0, deadline_in(ROUND_TIMEOUT_MS),

@@ -22,6 +22,12 @@ struct fence_opts {
  */
 int fence_peer(const struct fence_opts *opts, struct ferry_error *err);
 
+/*
+ * Wait while a Primary is suspended for fence_peer(), and knows another replica as Outdated. A
+ * reconnection would resume its I/O before that replica is banned.
+ */
+int fence_delay_reconnection(const struct fence_opts *opts, struct ferry_error *err);
+
 /* Remove this node's ban if all replicas are in sync; write it again if it has been lost. */
 int fence_update_ban(const struct fence_opts *opts, struct ferry_error *err);
 
@@ -31,5 +37,5 @@ int fence_reconcile(const struct fence_opts *opts, struct ferry_error *err);
 /* Make this node's disk UpToDate, after the administrator has declared the absent peer lost. */
 int fence_outdate_peer(const struct fence_opts *opts, struct ferry_error *err);
 
-/* On a Primary that knows a disconnected peer as Outdated: fence_peer() for each that is lost. */
+/* On a Primary with fence_peer_may_catch_up(): wait until no lost peer can be promoted. */
 int fence_exclude(const struct fence_opts *opts, struct ferry_error *err);

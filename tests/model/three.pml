@@ -76,6 +76,19 @@ mtype memory = unsent;	/* the copy that node 0 sends to node 1 */
 #define DEMOTE_LOCK (updater != ME)
 #endif
 
+#ifdef NO_OTHERS
+#define HANDLER_BANS PEER
+#else
+#define HANDLER_BANS (PEER | excluded[n])
+#endif
+
+/* The "disconnected" handler of node i, for its peer j */
+#ifdef NO_DELAY
+#define DELAYED(i, j) false
+#else
+#define DELAYED(i, j) ((primary & (1 << i)) && excluded[i] && (DISKS & (1 << j) & ~excluded[i]))
+#endif
+
 #ifdef NO_TOKEN
 #define HAS_TOKEN true
 #else
@@ -145,19 +158,14 @@ proctype connection(byte n; byte p) {
 	:: d_step { n < p && (link[n] & PEER) ->
 		link[n] = link[n] & ~PEER; link[p] = link[p] & ~ME; printf("%d-%d breaks\n", n, p) }
 	:: d_step { (primary & ME) && (LOST & PEER & ~excluded[n]) && MAY_BAN && HANDLER_LOCK ->
-		ban(PEER); outdate_far(); printf("%d bans %d\n", n, p); check() }
-#ifdef NO_MONITOR_BAN
-	/*
-	 * A Secondary that notices the loss first outdates itself, and no handler is called. The
-	 * step above assumes that the monitor has banned it before the next link breaks.
-	 */
+		ban(HANDLER_BANS); outdate_far(); printf("%d bans %d\n", n, p); check() }
+	/* A Secondary that notices the loss first outdates itself, and no handler is called. */
 	:: d_step { FAR(n) & PEER & ~excluded[n] ->
 		outdate_far(); excluded[n] = excluded[n] | PEER;
 		printf("%d tells %d that it is outdated\n", p, n); check() }
-#endif
 	/* The handshake outdates the older replica. A Primary cannot be that. */
 	:: d_step { n < p && !(link[n] & PEER) && (primary & (ME | PEER)) != (ME | PEER) &&
-		    !(primary & stale & (ME | PEER)) ->
+		    !(primary & stale & (ME | PEER)) && !DELAYED(n, p) && !DELAYED(p, n) ->
 		link[n] = link[n] | PEER; link[p] = link[p] | ME;
 		excluded[n] = excluded[n] & ~PEER; excluded[p] = excluded[p] & ~ME;
 		when(DISKS & ~stale & (ME | PEER), outdated = outdated | (stale & (ME | PEER)));

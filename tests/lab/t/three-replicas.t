@@ -4,6 +4,7 @@
 # and a partition of one against two. tiebreaker.t does the same with a diskless third node.
 # lab: three-hosts
 # drbd: 9
+# wants: faults
 
 . "${FERRY_LAB:?}/lib.sh"
 test_lab three-replicas
@@ -41,6 +42,15 @@ ok "standby: the handoff has waited for no handler" no traced "$start" 'ferry-fe
 is "standby: the ban was checked before the gate opened" \
 	"$(timeline "$start" node1 | grep -oE 'peer-excluded|gate-opened' | head -n 1)" peer-excluded
 diag "$(matching handoff-downtime timeline)"
+
+inject node1 ferry-fence banning stop
+cut_between node1 node3
+ok "standby: the last link fails" wait_until "the handler" 60 injected node1 ferry-fence banning
+heal_between node1 node3
+none "standby: DRBD does not reconnect before the ban" \
+	matching -i '^(un)?connect' on node1 'drbdadm cstate vm1:node3'
+continue_helper node1 ferry-fence
+ok "standby: the guest writes on" witness_ticks vg0 10
 admin 'crm_standby -N node2 -D' >/dev/null
 ok "standby: all replicas are back" replicas_whole
 stop_if_failed
