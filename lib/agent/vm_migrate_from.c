@@ -177,7 +177,7 @@ static int complete_arrival(const struct vm_opts *opts, const char *source, stru
 	r = resume_if_reversed(&vm, err);
 	if (r < 0)
 		return r;
-	if (!storage_has_handoff(opts) && hypervisor_has(HYPERVISOR_HOOK))
+	if (!storage_has_handoff(opts))
 		finish_incoming(&vm);
 	if (vm.info.state != VIRT_OFF)
 		record_arrival(&vm);

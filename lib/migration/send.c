@@ -154,7 +154,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	struct virt_migration mig = {
 		.endpoint = &worker->endpoint,
 		/* libvirt resumes the source if the target's last reply is lost. */
-		.paused = hypervisor_has(HYPERVISOR_HOOK),
+		.paused = true,
 		.downtime_ms = worker->vm.opts->downtime_ms,
 		.bandwidth_mib = worker->vm.opts->bandwidth_mib,
 		.parallel = worker->vm.opts->parallel,
@@ -171,7 +171,7 @@ static int send_memory(struct migration_worker *worker, struct ferry_deadline de
 	/* A relayed guest keeps its run metadata, which names the migration in its token. */
 	if (storage_has_handoff(worker->vm.opts) && !worker->relay)
 		r = make_dest_xml(worker, &dest_xml, err);
-	else if (!worker->relay && hypervisor_has(HYPERVISOR_HOOK))
+	else if (!worker->relay)
 		r = make_flagged_xml(worker, &dest_xml, err);
 	/* A snapshot may have been made while the target was being checked. */
 	if (r == 0 && dest_xml)

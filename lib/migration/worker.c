@@ -125,7 +125,7 @@ static int complete_migration(struct migration_worker *worker, struct ferry_erro
 			      worker->vm.domain);
 		return r;
 	}
-	if (!handoff && !worker->relay && hypervisor_has(HYPERVISOR_HOOK))
+	if (!handoff && !worker->relay)
 		migration_resume_target(worker);
 	r = commit(worker, &state, err);
 	if (r < 0)

@@ -43,10 +43,8 @@ enum hypervisor_feature {
 	HYPERVISOR_RESET = 1 << 7,
 	/* The status file names the domain's job. */
 	HYPERVISOR_JOB_STATUS = 1 << 8,
-	/* libvirt calls Ferry's hook (lib/operate/admit.h). */
-	HYPERVISOR_HOOK = 1 << 9,
 	/* libvirt leaves out a missing image whose startupPolicy allows that. */
-	HYPERVISOR_STARTUP_POLICY = 1 << 10,
+	HYPERVISOR_STARTUP_POLICY = 1 << 9,
 };
 
 struct hypervisor_driver {

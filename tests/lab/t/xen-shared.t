@@ -54,6 +54,8 @@ ok "the retry succeeds" wait_until "vm2 on $to" 600 is_on vm2 "$to"
 wait_cluster_idle 300
 admin 'crm_resource --clear -r vm2' >/dev/null
 is "only $to has the domain" "$(xen_nodes vm2)" "$to"
+is "it has arrived paused, and was resumed" \
+	"$(on "$to" 'virsh -q domstate --reason vm2')" "running (unpaused)"
 ok "the guest has its memory and disk" xen_goes_on san "$boot"
 none "nothing has failed" failures
 
